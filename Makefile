@@ -21,16 +21,17 @@ TOOL    := $(GO) tool -modfile=internal/tools/go.mod
 LINT    := $(GO) tool -modfile=internal/tools/lint/go.mod golangci-lint
 DEMO    := /tmp/shoal-demo
 # The programs that tests run on the lab, so that no test builds its own.
-BINARIES := SHOAL_BIN=$(CURDIR)/bin/shoal WEB_BIN=$(CURDIR)/bin/web DOCKER_BIN=$(CURDIR)/bin/docker
+BINARIES = SHOAL_LAB_ENGINE=$(ENGINE) SHOAL_BIN=$(CURDIR)/bin/shoal WEB_BIN=$(CURDIR)/bin/web DOCKER_BIN=$(CURDIR)/bin/docker
 CAMPAIGNS := TestNetworks$$|TestNetworkFaults|TestNothingIsDropped|TestComposeFiles$$|TestFloods|TestHistories|TestCrashes|TestTransfers|TestUpgrades|TestRebalancingDropsNothing|TestRealHosts|TestDaemonsDoNotGrow|TestBuiltImage|TestRecoveryDrill|TestCanaries|AnswerAsWithSwarm
 N       ?= 5
+ENGINE  ?= installed
 FUZZTIME ?= 10s
 ARGS    ?=
 
 # Packages whose tests need no Docker Engine and no root.
-UNIT = $$($(GO) list -tags $(GOTAGS) ./... | grep -v '^shoal/integration' | grep -vxF "$(if $(ALL),$(ENGINE))")
+UNIT = $$($(GO) list -tags $(GOTAGS) ./... | grep -v '^shoal/integration' | grep -vxF "$(if $(ALL),$(DOCKER_PKGS))")
 # Packages that have tests for an engine, too: `make docker` runs all of theirs.
-ENGINE = $$(grep -rl --include='*_docker_test.go' '^//go:build docker' . | xargs -r -n1 dirname | sed 's/^\./shoal/' | sort -u | grep -v '^shoal/integration')
+DOCKER_PKGS = $$(grep -rl --include='*_docker_test.go' '^//go:build docker' . | xargs -r -n1 dirname | sed 's/^\./shoal/' | sort -u | grep -v '^shoal/integration')
 
 .PHONY: help setup build image fmt lint vet test unit race integration docker swarm chaos sim bench demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln changelog clean
 
@@ -75,7 +76,7 @@ integration: ## run whole clusters in one process
 
 # Two packages at a time: most of what they do is waiting; see docs/adr/0036-two-at-a-time.md.
 docker: setup build bin/docker ## run the tests that need a real engine, and those on the lab
-	$(BINARIES) $(TEST) -tags $(GOTAGS),docker -p 2 -timeout 60m -run $(or $(RUN),.) $(ARGS) ./integration/... $(ENGINE)
+	$(BINARIES) $(TEST) -tags $(GOTAGS),docker -p 2 -timeout 60m -run $(or $(RUN),.) $(ARGS) ./integration/... $(DOCKER_PKGS)
 
 swarm: setup build bin/docker ## ask Docker Swarm for what make test compares with, and write it down
 	UPDATE_GOLDEN=1 $(BINARIES) $(TEST) -tags $(GOTAGS),docker -count 1 -timeout 60m -v $(ARGS) ./integration/compat
@@ -96,11 +97,11 @@ demo: setup build ## form a one-node cluster here; deploy, open, update and roll
 demo-down: ## remove what `make demo` left running
 	@DEMO=$(DEMO) bash examples/demo down
 
-lab: setup build ## form a cluster of N hosts on this machine, each with its own engine: make lab N=5
-	bin/shoallab up -n $(N) -web bin/web
+lab: setup build ## form a cluster of N hosts on this machine, each with its own engine: make lab N=5 ENGINE=28
+	bin/shoallab up -n $(N) -engine $(ENGINE) -web bin/web $(ARGS)
 
 lab-swarm: setup build ## the same with Docker Swarm, to compare with
-	bin/shoallab up -n $(N) -web bin/web -form swarm
+	bin/shoallab up -n $(N) -engine $(ENGINE) -web bin/web -form swarm $(ARGS)
 
 lab-down: ## remove the lab, and what interrupted tests left of theirs
 	@test -x bin/shoallab || $(BUILD) -o bin/ ./integration/lab/shoallab

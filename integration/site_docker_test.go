@@ -32,9 +32,9 @@ type site struct {
 }
 
 // newSite builds a lab of n hosts that have the sample image.
-func newSite(t testing.TB, n int) *site {
+func newSite(t testing.TB, n int, perHost ...lab.HostConfig) *site {
 	t.Helper()
-	l := lab.ForTest(t, lab.Config{Hosts: n, Shoal: program(t, "SHOAL_BIN", "shoal")})
+	l := lab.ForTest(t, lab.Config{Hosts: n, PerHost: perHost, Shoal: program(t, "SHOAL_BIN", "shoal")})
 	if err := l.LoadImage(t.Context(), lab.WebImage(image, program(t, "WEB_BIN", "shoal/examples/web"))); err != nil {
 		t.Fatal(err)
 	}
@@ -46,9 +46,9 @@ func newSite(t testing.TB, n int) *site {
 }
 
 // formSite is newSite with a cluster on it.
-func formSite(t testing.TB, hosts, managers int) *site {
+func formSite(t testing.TB, hosts, managers int, perHost ...lab.HostConfig) *site {
 	t.Helper()
-	s := newSite(t, hosts)
+	s := newSite(t, hosts, perHost...)
 	if err := s.FormShoal(t.Context(), managers, "--metrics-addr", net.JoinHostPort("0.0.0.0", metricsPort)); err != nil {
 		t.Fatal(err)
 	}

@@ -11,11 +11,12 @@ import (
 // saved is what another process needs to take a detached lab over; the
 // hosts' trees are in a file each, because hosts come and go on their own.
 type saved struct {
-	Num    int
-	Hosts  int
-	Shoal  string
-	Switch *tree
-	Cuts   [][2]string
+	Num     int
+	Hosts   int
+	PerHost []HostConfig
+	Shoal   string
+	Switch  *tree
+	Cuts    [][2]string
 }
 
 const (
@@ -29,7 +30,7 @@ func (l *Lab) save() error {
 	if !l.cfg.Detach {
 		return nil
 	}
-	s := saved{Num: l.num, Hosts: len(l.hosts), Shoal: l.cfg.Shoal, Switch: l.sw}
+	s := saved{Num: l.num, Hosts: len(l.hosts), PerHost: l.cfg.PerHost, Shoal: l.cfg.Shoal, Switch: l.sw}
 	for c := range l.cuts {
 		s.Cuts = append(s.Cuts, [2]string{c.from, c.to})
 	}
@@ -71,7 +72,7 @@ func Open(dir string) (*Lab, error) {
 		return nil, err
 	}
 	l := &Lab{
-		cfg: Config{Dir: dir, Hosts: s.Hosts, Shoal: s.Shoal, Detach: true},
+		cfg: Config{Dir: dir, Hosts: s.Hosts, PerHost: s.PerHost, Shoal: s.Shoal, Detach: true},
 		num: s.Num, sw: s.Switch, log: slog.Default(), cuts: map[cut]bool{},
 	}
 	for i := range s.Hosts {

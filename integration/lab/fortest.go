@@ -1,16 +1,27 @@
 package lab
 
 import (
+	"errors"
+	"os"
 	"path/filepath"
 	"testing"
+
+	"shoal/integration/lab/debian"
 )
 
 // ForTest builds a lab for one test. When the test ends the lab is closed and
 // must have left nothing; when it failed, the ends of the daemons' logs are
-// printed first.
+// printed first. Without cfg.PerHost, hosts run the engine that
+// $SHOAL_LAB_ENGINE names. The test is skipped if a download fails.
 func ForTest(t testing.TB, cfg Config) *Lab {
 	t.Helper()
+	if cfg.PerHost == nil {
+		cfg.PerHost = []HostConfig{{Engine: os.Getenv("SHOAL_LAB_ENGINE")}}
+	}
 	l, err := New(t.Context(), cfg)
+	if errors.Is(err, debian.ErrDownload) {
+		t.Skip("NOT TESTED:", err)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

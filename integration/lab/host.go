@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -26,6 +27,7 @@ type Host struct {
 	Dir string
 
 	num        int
+	cfg        HostConfig
 	lab        *Lab
 	tree       *tree // nil when off
 	daemonArgs []string
@@ -33,7 +35,7 @@ type Host struct {
 
 func newHost(l *Lab, num int) *Host {
 	name := fmt.Sprintf("h%d", num)
-	return &Host{Name: name, Addr: l.addr(num), Addr6: l.addr6(num), Dir: filepath.Join(l.cfg.Dir, name), num: num, lab: l}
+	return &Host{Name: name, Addr: l.addr(num), Addr6: l.addr6(num), Dir: filepath.Join(l.cfg.Dir, name), num: num, cfg: l.cfg.hostConfig(num), lab: l}
 }
 
 // DockerSocket is the path of the engine's socket, from inside and outside.
@@ -75,7 +77,10 @@ func (h *Host) PowerOn(ctx context.Context) error {
 	if err := h.lab.plugIn(ctx, h); err != nil {
 		return err
 	}
-	return h.save()
+	if err := h.save(); err != nil {
+		return err
+	}
+	return h.bootFirewall(ctx)
 }
 
 // PowerOff pulls the plug: every process of the host is gone at once, the
@@ -114,14 +119,14 @@ func (h *Host) Restart(ctx context.Context) error {
 
 // StartEngine starts the host's dockerd and waits until it answers.
 func (h *Host) StartEngine(ctx context.Context) error {
-	p, err := h.Start(ctx, "engine", append([]string{
+	p, err := h.Start(ctx, "engine", slices.Concat([]string{
 		"dockerd",
 		"--data-root", filepath.Join(h.Dir, "docker"),
 		"--exec-root", "/run/docker", "--pidfile", "/run/docker.pid",
 		"-H", "unix:///run/docker.sock", "-H", "unix://" + h.DockerSocket(),
 		"--exec-opt", "native.cgroupdriver=cgroupfs",
 		"--cgroup-parent", "/" + labName(h.lab.num) + "/" + h.Name,
-	}, h.lab.cfg.EngineArgs...)...)
+	}, h.lab.cfg.EngineArgs, h.cfg.EngineArgs)...)
 	if err != nil {
 		return err
 	}
@@ -185,6 +190,9 @@ func (h *Host) Run(ctx context.Context, argv ...string) (string, error) {
 func (h *Host) RunInput(ctx context.Context, stdin string, argv ...string) (string, error) {
 	if !h.On() {
 		return "", fmt.Errorf("%s is off", h.Name)
+	}
+	if _, err := os.Lstat(h.binDir()); err == nil {
+		argv = append([]string{"env", "PATH=" + h.binDir() + ":" + os.Getenv("PATH")}, argv...)
 	}
 	return command(ctx, stdin, h.tree.enter(argv...)...)
 }

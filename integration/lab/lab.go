@@ -39,6 +39,9 @@ type Config struct {
 	Shoal string
 	// EngineArgs are more arguments for every dockerd.
 	EngineArgs []string
+	// PerHost configures h1, h2 and so on. A shorter list is repeated, so a
+	// single entry applies to every host.
+	PerHost []HostConfig
 	// NoEngines leaves the engines to the caller: hosts come up without.
 	NoEngines bool
 	// Detach lets the lab outlive this process, until Open and Close.
@@ -106,6 +109,9 @@ func (l *Lab) build(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, h := range l.hosts {
 		g.Go(func() error {
+			if err := h.provision(ctx); err != nil {
+				return err
+			}
 			if err := h.PowerOn(ctx); err != nil || l.cfg.NoEngines {
 				return err
 			}

@@ -22,6 +22,8 @@ import (
 const usage = `usage: shoallab [-dir DIR] COMMAND
 
   up [-n HOSTS] [-form shoal|swarm|none] [-shoal BINARY] [-web BINARY]
+     [-engine installed|26|28|newest|DIR[,...]] [-containerd-store]
+     [-engine-args FLAGS] [-iptables-legacy] [-firewall ufw]
                          build a lab of Docker hosts and form a cluster
   status                 show the hosts and what runs on them
   down                   remove the lab, and what dead labs left
@@ -84,6 +86,7 @@ func up(ctx context.Context, dir string, args []string, w io.Writer) error {
 	form := flags.String("form", "shoal", "cluster to form: shoal, swarm or none")
 	shoal := flags.String("shoal", "bin/shoal", "shoal binary")
 	web := flags.String("web", "", "program of the sample image to load as web:1")
+	perHost := hostFlags(flags)
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -92,7 +95,7 @@ func up(ctx context.Context, dir string, args []string, w io.Writer) error {
 		return err
 	}
 	start := time.Now()
-	l, err := lab.New(ctx, lab.Config{Dir: dir, Hosts: *n, Shoal: bin, Detach: true})
+	l, err := lab.New(ctx, lab.Config{Dir: dir, Hosts: *n, PerHost: perHost(), Shoal: bin, Detach: true})
 	if err != nil {
 		return err
 	}
@@ -101,6 +104,25 @@ func up(ctx context.Context, dir string, args []string, w io.Writer) error {
 	}
 	fmt.Fprintf(w, "%d hosts are up after %.1f s\n\n", *n, time.Since(start).Seconds())
 	return printStatus(l, w)
+}
+
+// hostFlags defines the flags that configure hosts. Call the result after parsing.
+func hostFlags(flags *flag.FlagSet) func() []lab.HostConfig {
+	engines := flags.String("engine", "installed", "engine: installed, 26, 28, newest or a directory; a comma-separated list is assigned to hosts in turn")
+	store := flags.Bool("containerd-store", false, "use the containerd image store")
+	args := flags.String("engine-args", "", "extra flags for dockerd")
+	legacy := flags.Bool("iptables-legacy", false, "use the legacy iptables backend")
+	firewall := flags.String("firewall", "", "firewall to enable, with only the cluster's ports open: ufw")
+	return func() []lab.HostConfig {
+		var hosts []lab.HostConfig
+		for engine := range strings.SplitSeq(*engines, ",") {
+			hosts = append(hosts, lab.HostConfig{
+				Engine: engine, ContainerdStore: *store, EngineArgs: strings.Fields(*args),
+				IptablesLegacy: *legacy, Firewall: lab.Firewall(*firewall),
+			})
+		}
+		return hosts
+	}
 }
 
 // furnish loads the image and forms the cluster.

@@ -1,0 +1,109 @@
+// Package debian unpacks Debian packages for the lab without installing them:
+// no maintainer script runs and no service starts on this machine.
+//
+// Packages come from the mirror that apt is configured with. They are cached in
+// $SHOAL_LAB_CACHE (default ~/.cache/shoal-lab), which all checkouts share.
+// Delete that directory to get newer versions.
+package debian
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	_ "embed"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+)
+
+// ErrDownload marks packages that are neither cached nor available from the mirror.
+var ErrDownload = errors.New("could not be downloaded")
+
+//go:embed download.sh
+var downloadScript string
+
+// Dependencies selects which dependencies are unpacked with a bundle's packages.
+type Dependencies string
+
+// The choices for Bundle.Dependencies.
+const (
+	NoDependencies      Dependencies = ""
+	MissingDependencies Dependencies = "missing" // those not installed on this machine
+	AllDependencies     Dependencies = "all"
+)
+
+// Bundle is a set of packages that are unpacked into one directory.
+type Bundle struct {
+	Name         string
+	Suite        string // such as "trixie"; empty for this machine's release
+	Packages     []string
+	Dependencies Dependencies
+	// Setup is a shell script that runs once, in the directory, after unpacking.
+	Setup string
+}
+
+const unpackScript = `for deb in .apt/archives/*.deb; do dpkg-deb -x "$deb" .; done
+rm -rf .apt
+`
+
+// Unpack returns the directory with the bundle's files, and downloads them on
+// first use. Several processes may call it at once.
+func (b Bundle) Unpack(ctx context.Context) (string, error) {
+	dir, err := b.dir()
+	if err != nil {
+		return "", err
+	}
+	lock, err := os.Create(dir + ".lock")
+	if err != nil {
+		return "", err
+	}
+	defer lock.Close()
+	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX); err != nil {
+		return "", fmt.Errorf("lock %s: %w", dir, err)
+	}
+	// Setup may record absolute paths, so the directory cannot be renamed into place.
+	complete := filepath.Join(dir, ".complete")
+	if _, err := os.Stat(complete); err == nil {
+		return dir, nil
+	}
+	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o755)); err != nil {
+		return "", err
+	}
+	if err := shell(ctx, dir, downloadScript, append([]string{b.Suite, string(b.Dependencies)}, b.Packages...)...); err != nil {
+		return "", fmt.Errorf("%s %w: %w", b.Name, ErrDownload, err)
+	}
+	if err := shell(ctx, dir, unpackScript+b.Setup); err != nil {
+		return "", fmt.Errorf("unpack %s: %w", b.Name, err)
+	}
+	return dir, os.WriteFile(complete, nil, 0o644)
+}
+
+// dir returns the bundle's place in the cache, which changes with its definition.
+func (b Bundle) dir() (string, error) {
+	cache := os.Getenv("SHOAL_LAB_CACHE")
+	if cache == "" {
+		user, err := os.UserCacheDir()
+		if err != nil {
+			return "", fmt.Errorf("%w; set SHOAL_LAB_CACHE to a directory for downloads", err)
+		}
+		cache = filepath.Join(user, "shoal-lab")
+	}
+	if err := os.MkdirAll(cache, 0o755); err != nil {
+		return "", err
+	}
+	sum := sha256.Sum256(fmt.Append(nil, b))
+	return filepath.Abs(filepath.Join(cache, fmt.Sprintf("%s-%x", b.Name, sum[:4])))
+}
+
+func shell(ctx context.Context, dir, script string, args ...string) error {
+	cmd := exec.CommandContext(ctx, "sh", append([]string{"-euc", script, "sh"}, args...)...)
+	cmd.Dir = dir
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%w: %s", err, bytes.TrimSpace(out))
+	}
+	return nil
+}
