@@ -41,6 +41,7 @@ type outcome struct {
 	given   map[string]int    // by kind: task, service, node; waiting, released
 	done    int               // items that were dealt with
 	tasks   map[string]string // what tasks wait for, "" if for nothing
+	order   []string          // the keys of tasks, in the order in which they were handled
 	lacks   map[item]string   // services and nodes that were looked at: what they lack, "" nothing
 	full    map[string]string // networks without an address left, and the words for it
 	passed  map[string]int    // how many of a queue were dealt with
@@ -120,6 +121,7 @@ func (p *planner) queue(key string) bool {
 func (p *planner) task(id string) {
 	t := p.view.Task(id)
 	p.out.tasks[id] = ""
+	p.out.order = append(p.out.order, id)
 	switch {
 	case t == nil:
 		return

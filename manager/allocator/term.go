@@ -5,6 +5,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"time"
 
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
@@ -14,6 +15,7 @@ import (
 // had from the state again.
 type term struct {
 	seen  uint64
+	view  *state.View // the last one noted
 	todo  map[item]bool
 	waits *waits            // tasks that lack something
 	stuck map[item]string   // services and nodes that do, and what
@@ -35,7 +37,7 @@ func (t *term) note(v *state.View) {
 			t.event(v, e)
 		}
 	}
-	t.seen = v.Index()
+	t.seen, t.view = v.Index(), v
 }
 
 // everything starts from nothing: all services, and the tasks and nodes that
@@ -162,14 +164,21 @@ func (t *term) unstick(kind state.Kind) {
 }
 
 // take returns what is to be looked at. What services and nodes need comes
-// before what tasks need, and those that wait before new ones.
+// before what tasks need, and those that wait before new ones. Tasks are ordered
+// by age, so a new leader rebuilds the same queues.
 func (t *term) take() worklist {
 	maps.DeleteFunc(t.todo, func(_ item, wanted bool) bool { return !wanted })
 	rank := func(i item) int {
 		return slices.Index([]state.Kind{state.KindNode, state.KindService, kindQueue, state.KindTask}, i.kind)
 	}
+	created := map[string]time.Time{}
+	for i := range t.todo {
+		if task := t.view.Task(i.id); task != nil && i.kind == state.KindTask {
+			created[i.id] = task.CreatedAt
+		}
+	}
 	items := slices.SortedFunc(maps.Keys(t.todo), func(a, b item) int {
-		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.id, b.id))
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), created[a.id].Compare(created[b.id]), cmp.Compare(a.id, b.id))
 	})
 	return worklist{items: items, waits: t.waits, full: t.full}
 }
@@ -183,8 +192,8 @@ func (t *term) settle(w worklist, out outcome) (news []string) {
 	for key, n := range out.passed {
 		t.waits.pass(key, n)
 	}
-	for task, key := range out.tasks {
-		t.waits.set(task, key)
+	for _, task := range out.order {
+		t.waits.set(task, out.tasks[task])
 	}
 	for i, lack := range out.lacks {
 		switch {

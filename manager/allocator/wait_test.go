@@ -3,8 +3,11 @@ package allocator
 import (
 	"fmt"
 	"log/slog"
+	"maps"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/prometheus/client_golang/prometheus"
@@ -70,7 +73,7 @@ func TestOneAddressWakesOneTask(t *testing.T) {
 	tm.note(store.View())
 	w := tm.take()
 	out := plan(store.View(), w, bygone(), chunk)
-	if len(w.items) != 1 || len(out.tasks) != 2 || out.tasks["t004"] != "" {
+	if len(w.items) != 1 || !maps.Equal(out.tasks, map[string]string{"t004": "", "t005": "tiny"}) {
 		t.Errorf("%d items, tasks looked at: %v, want the next one served and one that finds nothing left", len(w.items), out.tasks)
 	}
 	turn()
@@ -90,6 +93,29 @@ func TestOneAddressWakesOneTask(t *testing.T) {
 			t.Errorf("%s: %v, want %v", name, got[name], want[name])
 		}
 	}
+}
+
+func TestWaitingTasksAreServedOldestFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, r := statetest.Service("web", 40, on("tiny"))
+		store := statetest.New(subnetOf("tiny", "10.1.0.0/29"), s, r)
+		name := func(age int) string { return fmt.Sprint("t", 99-age) }
+		for i := range 40 {
+			time.Sleep(time.Second)
+			store.Put(newTask(name(i), "web"))
+		}
+		turn, _ := loop(t, store)
+		for i := range 36 {
+			if i == 20 {
+				turn, _ = loop(t, store) // a new leader
+			}
+			turn()
+			if next := store.View().Task(name(i + 3)); next.Status.State != taskstate.Pending {
+				t.Fatalf("after %d releases, task %s still waits", i, next.ID)
+			}
+			store.Apply(state.Delete(state.KindTask, name(i)))
+		}
+	})
 }
 
 func TestQueueGoesOnInTheNextUpdate(t *testing.T) {
