@@ -2,7 +2,7 @@ version: "2"
 
 run:
   build-tags: [hashicorpmetrics, docker]
-  timeout: 15m
+  allow-serial-runners: true
 
 # Each linter is on for a reason; what has no reason is off.
 linters:

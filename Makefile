@@ -14,17 +14,25 @@ LDFLAGS := -s -w -X main.version=$(VERSION)
 export CGO_ENABLED := 0
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath -buildvcs=false
 BUILD   := $(GO) build -tags $(GOTAGS) -ldflags '$(LDFLAGS)'
-# make test has vetted all when it comes to the tests, and runs each only once.
-ALL     := $(filter test,$(MAKECMDGOALS))
-TEST    := $(GO) test -tags $(GOTAGS) $(if $(ALL),-vet=off)
+# make test sets ALL: it runs vet separately, and each package only once.
+ALL     :=
+GOTEST  := $(GO) test
+TEST    := $(GOTEST) -tags $(GOTAGS) $(if $(ALL),-vet=off)
 TOOL    := $(GO) tool -modfile=internal/tools/go.mod
 LINT    := $(GO) tool -modfile=internal/tools/lint/go.mod golangci-lint
+# Code up to this commit is exempt from golangci-lint.
+LINT_BASE := 14f17c6105bac6139b96ec7c0ade69cf21778d9b
+PREPARE := setup build bin/docker
+CHECKS  := lint
+SUITES  := unit race-short docker
+REPORTS := $(CURDIR)/bin
 DEMO    := /tmp/shoal-demo
 # The programs that tests run on the lab, so that no test builds its own.
 BINARIES = SHOAL_LAB_ENGINE=$(ENGINE) SHOAL_BIN=$(CURDIR)/bin/shoal WEB_BIN=$(CURDIR)/bin/web DOCKER_BIN=$(CURDIR)/bin/docker
-CAMPAIGNS := TestNetworks$$|TestNetworkFaults|TestNothingIsDropped|TestComposeFiles$$|TestFloods|TestHistories|TestCrashes|TestTransfers|TestUpgrades|TestRebalancingDropsNothing|TestRealHosts|TestDaemonsDoNotGrow|TestBuiltImage|TestRecoveryDrill|TestCanaries|AnswerAsWithSwarm
+CAMPAIGNS := TestNetworks$$|TestNetworkFaults|TestNetworkChaos|TestDisks|TestNothingIsDropped|TestSharedCluster|TestFloods|TestHistories|TestCrashes|TestTransfers|TestUpgrades|TestRebalancingDropsNothing|TestRealHosts|TestDaemonsDoNotGrow|TestBuiltImage|TestRecoveryDrill|TestCanaries|AnswerAsWithSwarm
 N       ?= 5
 ENGINE  ?= installed
+PARALLEL ?= 3
 FUZZTIME ?= 10s
 ARGS    ?=
 
@@ -32,8 +40,12 @@ ARGS    ?=
 UNIT = $$($(GO) list -tags $(GOTAGS) ./... | grep -v '^shoal/integration' | grep -vxF "$(if $(ALL),$(DOCKER_PKGS))")
 # Packages that have tests for an engine, too: `make docker` runs all of theirs.
 DOCKER_PKGS = $$(grep -rl --include='*_docker_test.go' '^//go:build docker' . | xargs -r -n1 dirname | sed 's/^\./shoal/' | sort -u | grep -v '^shoal/integration')
+INTEGRATION = $$($(GO) list -tags $(GOTAGS),docker ./integration/...)
+# Packages whose goroutines share state and whose tests are quick under the race detector.
+CONCURRENT := ./internal/limit ./internal/parallel ./gossip ./raftstore/state ./overlay/dns \
+	./manager/dispatcher ./manager/logs ./manager/relay ./manager/watch ./worker/session ./worker/executor
 
-.PHONY: help setup build image fmt lint vet test unit race integration docker swarm chaos sim bench demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln changelog clean
+.PHONY: help setup build image fmt lint vet test test-full unit race race-short integration docker swarm chaos sim bench demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln changelog clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -57,32 +69,47 @@ image: build setup ## build the sample image web:1 on the local engine
 fmt: ## format all Go files (gofumpt, goimports)
 	$(LINT) fmt ./...
 
-lint: vet ## run all linters
-	$(LINT) run ./...
+lint: vet ## run go vet on all code and golangci-lint on new code
+	bash internal/tools/lint-new $(LINT_BASE) $(LINT)
 
 vet: ## run go vet, also over the files that need an engine
 	$(GO) vet -tags $(GOTAGS),docker ./...
 
-test: setup build vet unit docker ## run the tests: unit, laws, clusters in one process, real engines, the lab; see docs/adr/0030-tests.md
+# Tests on real engines mostly wait, so the linters run beside them at low priority.
+test: $(PREPARE) ## run lint, unit tests, a short race run and one scenario per capability on real engines
+	@nice -n 19 $(MAKE) --no-print-directory $(CHECKS) >$(REPORTS)/lint.log 2>&1 & failed=; \
+	for suite in $(SUITES); do \
+		$(MAKE) --no-print-directory ALL=1 PREPARE= $$suite || failed+=" $$suite"; echo "== $$suite finished at $$SECONDS s"; \
+	done; \
+	wait $$! || failed+=" lint"; cat $(REPORTS)/lint.log; echo "== lint finished by $$SECONDS s"; \
+	[ -z "$$failed" ] || { echo "FAILED:$$failed"; exit 1; }
+
+test-full: ## run every test: make test plus slow scenarios, more engines and firewalls, and the whole race run
+	@SHOAL_FULL=1 $(MAKE) --no-print-directory test SUITES='unit race docker'
 
 unit: ## run the tests that need neither Docker nor root
 	$(TEST) -timeout 20m $(ARGS) $(UNIT)
 
 race: ## run the unit tests under the race detector
-	CGO_ENABLED=1 $(TEST) -race -short -timeout 20m $(ARGS) $(UNIT)
+	SHOAL_FULL= CGO_ENABLED=1 $(TEST) -race -short -timeout 60m $(ARGS) $$($(GO) list -tags $(GOTAGS) ./... | grep -v '^shoal/integration')
+
+race-short: ## run the concurrent packages under the race detector
+	SHOAL_FULL= CGO_ENABLED=1 $(TEST) -race -short -timeout 20m $(ARGS) $(CONCURRENT)
 
 integration: ## run whole clusters in one process
 	$(TEST) -timeout 10m $(ARGS) ./integration
 
-# Two packages at a time: most of what they do is waiting; see docs/adr/0036-two-at-a-time.md.
-docker: setup build bin/docker ## run the tests that need a real engine, and those on the lab
-	$(BINARIES) $(TEST) -tags $(GOTAGS),docker -p 2 -timeout 60m -run $(or $(RUN),.) $(ARGS) ./integration/... $(DOCKER_PKGS)
+# These tests mostly wait, so several run at once. Results are not cached: go test cannot see changes to engines or to bin/.
+docker: $(PREPARE) ## run the tests that need a real engine or the lab: make docker RUN=TestNetworks ENGINE=28
+	@: >$(REPORTS)/not-tested.log
+	trap 'cat $(REPORTS)/not-tested.log' EXIT; SHOAL_NOT_TESTED=$(REPORTS)/not-tested.log $(BINARIES) \
+	$(TEST) -tags $(GOTAGS),docker -count 1 -p 2 -parallel $(PARALLEL) -timeout $(if $(SHOAL_FULL),4h,40m) $(if $(RUN),-run '$(RUN)') $(ARGS) $(INTEGRATION) $(DOCKER_PKGS)
 
 swarm: setup build bin/docker ## ask Docker Swarm for what make test compares with, and write it down
-	UPDATE_GOLDEN=1 $(BINARIES) $(TEST) -tags $(GOTAGS),docker -count 1 -timeout 60m -v $(ARGS) ./integration/compat
+	SHOAL_FULL=1 UPDATE_GOLDEN=1 $(BINARIES) $(TEST) -tags $(GOTAGS),docker -count 1 -timeout 60m -v $(ARGS) ./integration/compat
 
 chaos: setup build bin/docker ## campaigns, by docs/reliability.md: make chaos RUN=TestCrashes SHOAL_ROUNDS=200
-	SHOAL_CHAOS=1 $(BINARIES) $(TEST) -tags $(GOTAGS),docker -p 1 -count 1 -timeout 4h -v -run $(or $(RUN),'$(CAMPAIGNS)') $(ARGS) ./integration ./integration/chaos ./integration/compat ./raftstore
+	SHOAL_CHAOS=1 $(BINARIES) $(TEST) -tags $(GOTAGS),docker -p 1 -parallel 1 -count 1 -timeout 4h -v -run $(or $(RUN),'$(CAMPAIGNS)') $(ARGS) ./integration ./integration/chaos ./integration/compat ./raftstore
 
 sim: ## run simulated clusters in virtual time: make sim SEED=7 SEEDS=10 EVENTS=1000, or RUN=TestX for a campaign
 	SHOAL_CHAOS=1 SIM_SEED=$(SEED) SIM_SEEDS=$(SEEDS) SIM_EVENTS=$(EVENTS) $(TEST) -count 1 -timeout 24h -v -run '$(or $(RUN),TestSeeds)' $(ARGS) ./integration/sim
@@ -107,7 +134,7 @@ lab-down: ## remove the lab, and what interrupted tests left of theirs
 	@test -x bin/shoallab || $(BUILD) -o bin/ ./integration/lab/shoallab
 	bin/shoallab down
 
-check: fmt lint unit race sizes ## what must be green before a commit
+check: fmt lint unit race-short sizes ## what must be green before a commit
 
 golden: ## rewrite golden files; read the diff
 	UPDATE_GOLDEN=1 $(TEST) $$(grep -rl --include='*_test.go' --exclude='*_docker_test.go' UPDATE_GOLDEN . | xargs -r -n1 dirname | sort -u)

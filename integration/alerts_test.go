@@ -56,6 +56,7 @@ func absent() map[string][]string {
 // Prometheus can read the expressions is looked at as far as names, labels,
 // brackets and the threshold at the end go: its parser has over a hundred modules.
 func TestAlertsAreAboutMetricsThatThereAre(t *testing.T) {
+	t.Parallel()
 	m := form(t, 1, 0).machines[0]
 	create(t, m.api, spec("web", 1))
 	if _, err := m.api.NetworkCreate(t.Context(), "front", network.CreateOptions{Driver: "overlay"}); err != nil {

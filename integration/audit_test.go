@@ -75,6 +75,7 @@ func (m *machine) clientOf(t *testing.T, name string) *client.Client {
 }
 
 func TestWhoChangedWhatIsWrittenDown(t *testing.T) {
+	t.Parallel()
 	c := form(t, 2, 1)
 	manager, other := c.machines[0], c.machines[1]
 	const canary = "a canary that nobody must see"

@@ -27,6 +27,7 @@ func (m *machine) shoal(args ...string) (string, int) {
 // The only manager is lost with its disk. Another host takes over from a
 // backup, at another address; the worker follows, and its containers run on.
 func TestABackupIsRestoredOnANewHost(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
 	lost, worker, fresh := c.machines[0], c.machines[1], c.machines[2]
 	lost.init()
@@ -54,6 +55,7 @@ func TestABackupIsRestoredOnANewHost(t *testing.T) {
 
 // A manager goes back to a backup in place: it stays the node that it is.
 func TestABackupIsRestoredInPlace(t *testing.T) {
+	t.Parallel()
 	c := form(t, 1, 1)
 	manager, worker := c.machines[0], c.machines[1]
 	create(t, manager.api, spec("web", 4))

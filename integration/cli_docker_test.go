@@ -15,6 +15,7 @@ import (
 // TestCommandLines forms a cluster with the docker command line, works on it
 // with both, and takes it apart again.
 func TestCommandLines(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, 3)
 	formWithDocker(t, s)
 	for _, part := range []struct {

@@ -73,6 +73,7 @@ func newCluster(t testing.TB, n int) *cluster {
 		t.Fatal(err)
 	}
 	c := &cluster{t: t, dir: dir}
+	network := freeNetwork(t) // released after the machines have stopped
 	t.Cleanup(func() {
 		for _, m := range c.machines {
 			m.stop()
@@ -83,21 +84,21 @@ func newCluster(t testing.TB, n int) *cluster {
 		}
 		os.RemoveAll(dir)
 	})
-	network := freeNetwork(t)
 	for i := range n {
 		c.machines = append(c.machines, newMachine(t, dir, i+1, network))
 	}
 	return c
 }
 
-// freeNetwork finds a part of 127.0.0.0/8 that no other test uses.
+// freeNetwork finds a part of 127.0.0.0/8 that no other test uses, and reserves
+// it until the test ends by listening on its last address.
 func freeNetwork(t testing.TB) string {
 	t.Helper()
 	for third := range 250 {
 		network := fmt.Sprintf("127.%d.%d.", 1+os.Getpid()%250, third)
-		l, err := net.Listen("tcp", network+"1:2377")
+		l, err := net.Listen("tcp", network+"254:2376")
 		if err == nil {
-			l.Close()
+			t.Cleanup(func() { l.Close() })
 			return network
 		}
 	}

@@ -12,21 +12,22 @@ import (
 	"testing"
 
 	"golang.org/x/sync/errgroup"
+
+	"shoal/internal/tiertest"
 )
 
 // atOnce is how many stacks are deployed together: most of a deploy is waiting.
 const atOnce = 12
 
-// TestComposeFiles deploys the files of testdata/compose as they stand, many at
+// composeFiles deploys the files of testdata/compose as they stand, many at
 // once, and looks whether the containers are as the file says. Of the applications
-// every eighth is taken; all of them are a campaign.
-func TestComposeFiles(t *testing.T) {
-	s := formSite(t, 3, 1)
+// every eighth is taken; make test-full takes all.
+func composeFiles(t *testing.T, s *site) {
 	dir, err := filepath.Abs("testdata/compose")
 	ok(t, err)
 	files, err := filepath.Glob(filepath.Join(dir, "*.yaml"))
 	ok(t, err)
-	if !campaigns() {
+	if !tiertest.Full() {
 		sample := files[:0]
 		for i := 0; i < len(files); i += 8 {
 			sample = append(sample, files[i])

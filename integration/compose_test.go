@@ -15,6 +15,7 @@ import (
 // Stacks as people write them are taken in by a cluster, differ in nothing when
 // they are deployed again, and can be had back as compose files.
 func TestComposeFilesAreTakenIn(t *testing.T) {
+	t.Parallel()
 	files, err := filepath.Glob("testdata/compose/*.yaml")
 	if err != nil || len(files) < 30 {
 		t.Fatalf("%d files, %v", len(files), err)

@@ -13,6 +13,7 @@ import (
 // A manager and a copy of its disk, both running: two daemons that have one identity
 // and one log could vote twice.
 func TestACopyOfAManagerTakesNoPart(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2)
 	manager, other := c.machines[0], c.machines[1]
 	manager.init()

@@ -14,6 +14,7 @@ import (
 // Managers whose files are damaged come back by themselves: the others give them
 // the state. Afterwards each has all of it, and its vote.
 func TestDamagedManagersAreRefilled(t *testing.T) {
+	t.Parallel()
 	c := form(t, 3, 0)
 	create(t, c.machines[0].api, spec("before", 3))
 	c.converged(c.machines[0], "before", 3)

@@ -28,6 +28,7 @@ func setRole(t *testing.T, via *machine, id string, role swarm.NodeRole) (err er
 // A manager that is demoted has its vote until the others go on without it: with
 // one of four down, the first demotion needs all of the other three.
 func TestDemotionsKeepTheQuorum(t *testing.T) {
+	t.Parallel()
 	c := form(t, 4, 0)
 	first, second, away, last := c.machines[0], c.machines[1], c.machines[2], c.machines[3]
 	secondID, firstID, awayID := second.id(), first.id(), away.id()
@@ -57,6 +58,7 @@ func TestDemotionsKeepTheQuorum(t *testing.T) {
 }
 
 func TestTwoManagersAreDemotedAtOnce(t *testing.T) {
+	t.Parallel()
 	c := form(t, 3, 0)
 	stays := c.machines[2]
 	var g sync.WaitGroup
@@ -76,6 +78,7 @@ func TestTwoManagersAreDemotedAtOnce(t *testing.T) {
 
 // Whoever is promoted again forgets no log that it votes by, however soon that is.
 func TestRolesThatAlternateQuicklyLoseNothing(t *testing.T) {
+	t.Parallel()
 	c := form(t, 3, 0)
 	first, other := c.machines[0], c.machines[1]
 	id := other.id()

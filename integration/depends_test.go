@@ -42,6 +42,7 @@ func runsSince(t testing.TB, api *client.Client, service, before string) (at tim
 // After a power cut the hosts come back one by one, the one with the database
 // last: what depends on it waits, and says so.
 func TestServicesStartInOrderAfterAPowerCut(t *testing.T) {
+	t.Parallel()
 	c := form(t, 1, 2)
 	via := c.machines[0]
 	db := pinned("db", "h3")

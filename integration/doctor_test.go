@@ -27,6 +27,7 @@ func (m *machine) examine() check.Diagnosis {
 }
 
 func TestDoctorAsksEveryNode(t *testing.T) {
+	t.Parallel()
 	c := form(t, 2, 1)
 	for _, via := range c.machines[:2] { // the leader and another manager
 		d := via.examine()

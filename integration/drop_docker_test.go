@@ -17,6 +17,7 @@ import (
 
 	"shoal/integration/lab"
 	"shoal/integration/load"
+	"shoal/internal/tiertest"
 )
 
 // lossless is the service that no request may miss while it changes.
@@ -30,12 +31,10 @@ type under struct {
 }
 
 // campaign is for tests that take long and want a machine of their own: they
-// run with make chaos.
+// run with make test-full and make chaos.
 func campaign(t *testing.T) {
 	t.Helper()
-	if !campaigns() {
-		t.Skip("a campaign: make chaos")
-	}
+	tiertest.FullOnly(t)
 }
 
 // campaigns says whether this is make chaos.

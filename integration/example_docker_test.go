@@ -18,6 +18,7 @@ import (
 // TestExamples types the examples of --help, all of them, on hosts that have an
 // engine and nothing else, where everything is in its usual place.
 func TestExamples(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, 3)
 	for _, h := range s.Hosts() {
 		asInstalled(t, h)

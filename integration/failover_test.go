@@ -7,6 +7,7 @@ import (
 )
 
 func TestWritesThroughSurvivorsOutliveTheLeader(t *testing.T) {
+	t.Parallel()
 	c := form(t, 3, 0)
 	for round := range 3 {
 		leader := c.leader(c.machines[0])

@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"shoal/integration/lab"
+	"shoal/internal/tiertest"
 )
 
 // replicas is how many tasks the service has that faults must not harm: two
@@ -22,6 +23,7 @@ const replicas = 10
 // TestFaults breaks one cluster of three managers, h1 to h3, and two workers
 // in one way after the other. Each part leaves it whole.
 func TestFaults(t *testing.T) {
+	t.Parallel()
 	s := formSite(t, 5, 3)
 	create(t, s.shoal[s.Host(2)], spec("web", replicas, "/bin/sleep", "1000000"))
 	s.converged(t, s.Host(1), "web", replicas)
@@ -98,6 +100,7 @@ func killedDaemon(t *testing.T, s *site) {
 }
 
 func shortAbsence(t *testing.T, s *site) {
+	tiertest.FullOnly(t)
 	via := s.Host(1)
 	check := undisturbed(t, s, via)
 	paused, cut := s.Host(4), s.Host(5)
@@ -133,6 +136,7 @@ func restartedEngine(t *testing.T, s *site) {
 }
 
 func killedEngine(t *testing.T, s *site) {
+	tiertest.FullOnly(t)
 	h := s.Host(4)
 	ok(t, h.Engine().Kill9())
 	ok(t, h.StartEngine(t.Context()))
@@ -142,6 +146,7 @@ func killedEngine(t *testing.T, s *site) {
 
 // absentEngine: a daemon without an engine can run nothing, so its node is down.
 func absentEngine(t *testing.T, s *site) {
+	tiertest.FullOnly(t)
 	via, h := s.Host(1), s.Host(4)
 	id := s.nodeID(t, h)
 	ensureTasks(t, s, via, id)
@@ -195,6 +200,7 @@ func ensureTasks(t *testing.T, s *site, via *lab.Host, id string) {
 }
 
 func cutLeader(t *testing.T, s *site) {
+	tiertest.FullOnly(t)
 	leader := s.leader(t, s.Host(1))
 	underWrites(t, s, "cut", leader, leader.Cut, leader.Heal)
 }
@@ -233,6 +239,7 @@ func underWrites(t *testing.T, s *site, prefix string, leader *lab.Host, harm, h
 }
 
 func removedNode(t *testing.T, s *site) {
+	tiertest.FullOnly(t)
 	via, h := s.Host(1), s.Host(5)
 	id := s.nodeID(t, h)
 	ensureTasks(t, s, via, id)
@@ -281,6 +288,7 @@ func allDaemons(t *testing.T, s *site) {
 }
 
 func powerCut(t *testing.T, s *site) {
+	tiertest.FullOnly(t)
 	h := s.Host(1)
 	ok(t, h.PowerOff())
 	ok(t, h.PowerOn(t.Context()))

@@ -29,6 +29,7 @@ func (f *fakeStreams) image(ctx context.Context, w http.ResponseWriter, id, acti
 // An image that was built on a manager comes to all nodes, to one that joins
 // later too, and goes on from node to node when the first ones are gone.
 func TestImageWithoutARegistryReachesAllNodes(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 6)
 	via, late := c.machines[0], c.machines[5]
 	via.init()
@@ -59,6 +60,7 @@ func TestImageWithoutARegistryReachesAllNodes(t *testing.T) {
 
 // When no node has the image any more, the task says so, and what to do.
 func TestImageThatIsLostIsReported(t *testing.T) {
+	t.Parallel()
 	c := form(t, 1, 1)
 	via := c.machines[0]
 	id := via.engine.Build("shop-web")

@@ -11,6 +11,7 @@ import (
 
 // A job on a cluster: all runs end, it is counted, and an update runs it again.
 func TestAJobRunsToItsEndAndAgain(t *testing.T) {
+	t.Parallel()
 	c := form(t, 1, 2)
 	api := c.machines[0].api
 	concurrent, total := uint64(2), uint64(5)

@@ -23,6 +23,7 @@ func (m *machine) docker(stdin string, args ...string) string {
 }
 
 func TestKeysWithDockersCommands(t *testing.T) {
+	t.Parallel()
 	c := form(t, 3, 1)
 	manager, other := c.machines[0], c.machines[1]
 	root := manager.docker("", "swarm", "ca")
@@ -52,6 +53,7 @@ func TestKeysWithDockersCommands(t *testing.T) {
 }
 
 func TestAClusterCanBeginLocked(t *testing.T) {
+	t.Parallel()
 	only := newCluster(t, 1).machines[0]
 	only.docker("", "swarm", "init", "--autolock")
 	key := strings.TrimSpace(only.docker("", "swarm", "unlock-key", "--quiet"))

@@ -22,6 +22,7 @@ func (m *machine) typed(stdin string, args ...string) string {
 }
 
 func TestKeysWithShoalsCommands(t *testing.T) {
+	t.Parallel()
 	c := form(t, 1, 1)
 	manager := c.machines[0]
 	root := manager.typed("", "ca", "show")
@@ -53,6 +54,7 @@ func TestKeysWithShoalsCommands(t *testing.T) {
 
 // A token that expires lets a node in until then.
 func TestJoinWithATokenThatExpires(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2)
 	c.machines[0].init()
 	token := strings.TrimSpace(c.machines[0].typed("", "join-token", "--expires", "1h", "--quiet", "manager"))

@@ -63,6 +63,7 @@ func (m *machine) finalize() (f manager.Features, err error) {
 // back in between. Nobody's containers notice, nor those of a manager that goes
 // back too late: it is a worker's host still, and says what it needs.
 func TestUpgrade(t *testing.T) {
+	t.Parallel()
 	c := form(t, 3, 1)
 	first, second, third, worker := c.machines[0], c.machines[1], c.machines[2], c.machines[3]
 	create(t, first.api, spec("web", 8))

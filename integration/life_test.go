@@ -9,6 +9,7 @@ import (
 )
 
 func TestAServiceLivesOnClustersOfAnySize(t *testing.T) {
+	t.Parallel()
 	for _, size := range []struct{ managers, workers int }{{1, 0}, {3, 1}, {5, 0}} {
 		t.Run(fmt.Sprintf("%d managers %d workers", size.managers, size.workers), func(t *testing.T) {
 			c := form(t, size.managers, size.workers)
@@ -50,6 +51,7 @@ func TestAServiceLivesOnClustersOfAnySize(t *testing.T) {
 }
 
 func TestARestartedNodeKeepsItsIdentityAndItsContainers(t *testing.T) {
+	t.Parallel()
 	c := form(t, 3, 1)
 	via := c.machines[0]
 	create(t, via.api, spec("web", 8))
@@ -75,6 +77,7 @@ func TestARestartedNodeKeepsItsIdentityAndItsContainers(t *testing.T) {
 }
 
 func TestAWholeClusterComesBackFromItsDisks(t *testing.T) {
+	t.Parallel()
 	c := form(t, 3, 0)
 	via := c.machines[1]
 	id := create(t, via.api, spec("web", 5))

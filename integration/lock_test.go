@@ -82,6 +82,7 @@ func (m *machine) awaitState(want swarm.LocalNodeState) {
 }
 
 func TestALockedManagerNeedsItsKeyAfterARestart(t *testing.T) {
+	t.Parallel()
 	c := form(t, 3, 1)
 	manager, other, worker := c.machines[0], c.machines[1], c.machines[3]
 	create(t, manager.api, spec("web", 3))

@@ -12,6 +12,7 @@ import (
 )
 
 func TestABadOrRotatedTokenLetsNobodyIn(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2)
 	manager, other := c.machines[0], c.machines[1]
 	manager.init()
@@ -45,6 +46,7 @@ func TestABadOrRotatedTokenLetsNobodyIn(t *testing.T) {
 }
 
 func TestAWorkerThatLeavesTakesItsContainersAlong(t *testing.T) {
+	t.Parallel()
 	c := form(t, 1, 2)
 	manager, gone := c.machines[0], c.machines[2]
 	create(t, manager.api, spec("web", 6))
@@ -89,6 +91,7 @@ func TestAWorkerThatLeavesTakesItsContainersAlong(t *testing.T) {
 }
 
 func TestDrainEmptiesANodeAndActiveFillsItAgain(t *testing.T) {
+	t.Parallel()
 	c := form(t, 1, 2)
 	manager := c.machines[0]
 	create(t, manager.api, spec("web", 6))
@@ -123,6 +126,7 @@ func TestDrainEmptiesANodeAndActiveFillsItAgain(t *testing.T) {
 }
 
 func TestANodeIsPromotedAndDemotedInPlace(t *testing.T) {
+	t.Parallel()
 	c := form(t, 1, 2)
 	manager, other := c.machines[0], c.machines[1]
 	create(t, manager.api, spec("web", 6))
@@ -171,6 +175,7 @@ func (c *cluster) awaitControl(m *machine, want bool) {
 }
 
 func TestTheLastManagerIsNotDemotedAndLeavesOnlyByForce(t *testing.T) {
+	t.Parallel()
 	c := form(t, 1, 0)
 	manager := c.machines[0]
 	create(t, manager.api, spec("web", 2))
@@ -198,6 +203,7 @@ func TestTheLastManagerIsNotDemotedAndLeavesOnlyByForce(t *testing.T) {
 }
 
 func TestAManagerThatLeavesByForceIsMissedByNobody(t *testing.T) {
+	t.Parallel()
 	c := form(t, 3, 0)
 	leader := c.leader(c.machines[0])
 	var rest []*machine

@@ -11,11 +11,14 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/integration/lab"
+	"shoal/internal/tiertest"
 )
 
 // TestNodesGetOtherAddresses gives a worker and a manager other addresses while
 // their tasks serve.
 func TestNodesGetOtherAddresses(t *testing.T) {
+	tiertest.FullOnly(t)
+	t.Parallel()
 	s := newSite(t, 4)
 	for _, h := range s.Hosts() {
 		ok(t, h.StartDaemon(t.Context(), "--metrics-addr", net.JoinHostPort("0.0.0.0", metricsPort), "--listen-addr", "eth0", "--advertise-addr", "eth0"))

@@ -10,6 +10,7 @@ import (
 // TestDockerSeesNetworks is what the docker command line prints of networks, on
 // a manager and on a worker, and what becomes of the places of containers.
 func TestDockerSeesNetworks(t *testing.T) {
+	t.Parallel()
 	s := formSite(t, 2, 1)
 	manager, worker := s.Host(1), s.Host(2)
 	id := docker(t, manager, "network", "create", "-d", "overlay", "--attachable", "--subnet", "10.77.0.0/24", "--label", "a=b", "front")

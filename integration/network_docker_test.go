@@ -21,6 +21,7 @@ import (
 
 // TestNetworks runs services on networks of five hosts, as a user would.
 func TestNetworks(t *testing.T) {
+	t.Parallel()
 	s := formSite(t, 5, 3)
 	via := s.Host(1)
 	docker(t, via, "network", "create", "-d", "overlay", "--attachable", "front")

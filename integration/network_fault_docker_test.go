@@ -13,6 +13,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/integration/lab"
+	"shoal/internal/tiertest"
 )
 
 // repairTime is what is promised for any single damage. The test logs what it
@@ -23,6 +24,8 @@ const repairTime = 2 * time.Second
 // TestNetworkFaults breaks networks that carry traffic, one way after the
 // other. Each part leaves them whole.
 func TestNetworkFaults(t *testing.T) {
+	tiertest.FullOnly(t)
+	t.Parallel()
 	s := formSite(t, 3, 1)
 	via := s.Host(1)
 	shoal(t, via, "network", "create", "front")

@@ -13,6 +13,7 @@ import (
 // A network is the same wherever it is asked for, and a worker's containers
 // get their places by way of any manager.
 func TestNetworksOfACluster(t *testing.T) {
+	t.Parallel()
 	c := form(t, 3, 1)
 	m2, m3, worker := c.machines[1], c.machines[2], c.machines[3]
 	ctx := t.Context()

@@ -11,6 +11,7 @@ import (
 // TestManyNodesPullInTurns has ten nodes, whose sessions are with three
 // managers, pull one image that takes half a second.
 func TestManyNodesPullInTurns(t *testing.T) {
+	t.Parallel()
 	const first, ref = 4, "reg.example/app:1" // as many nodes as begin
 	c := form(t, 3, 7)
 	for _, m := range c.machines {

@@ -14,6 +14,7 @@ import (
 // tasks: by itself, or when somebody says so. On the way there are never fewer
 // containers than asked for. Docker's client, in between, loses no setting.
 func TestNodesThatComeGetTheirShare(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
 	via, late := c.machines[0], c.machines[2]
 	via.init()

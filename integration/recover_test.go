@@ -14,6 +14,7 @@ import (
 // to; the others' containers run on. When the lost ones come back after all, both
 // at once, they could go on with the old cluster: they become workers instead.
 func TestOneManagerRecoversTheCluster(t *testing.T) {
+	t.Parallel()
 	c := form(t, 3, 2)
 	last := c.machines[1]
 	id := create(t, last.api, spec("web", 10))

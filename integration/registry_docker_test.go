@@ -41,10 +41,10 @@ type registrySite struct {
 	shoal string
 }
 
-// TestPrivateRegistry deploys from Debian's docker-registry with TLS and a
+// privateRegistry deploys from Debian's docker-registry with TLS and a
 // password: what the nodes get, what they do not, and what is said of it.
-func TestPrivateRegistry(t *testing.T) {
-	s := newRegistrySite(t)
+func privateRegistry(t *testing.T, cluster *site) {
+	s := newRegistrySite(t, cluster)
 	s.login(t, regPassword)
 	s.push(t, "v1", "1")
 	for _, part := range []struct {
@@ -67,9 +67,9 @@ func TestPrivateRegistry(t *testing.T) {
 	}
 }
 
-func newRegistrySite(t *testing.T) *registrySite {
+func newRegistrySite(t *testing.T, cluster *site) *registrySite {
 	t.Helper()
-	s := &registrySite{site: formSite(t, 3, 1), home: t.TempDir(), shoal: program(t, "SHOAL_BIN", "shoal")}
+	s := &registrySite{site: cluster, home: t.TempDir(), shoal: program(t, "SHOAL_BIN", "shoal")}
 	reg, err := s.Host(1).StartRegistry(t.Context(), regUser, regHash)
 	ok(t, err)
 	s.reg, s.repo = reg, reg.Addr+"/team/web"

@@ -66,6 +66,7 @@ func (c *cluster) awaitRoot(via *machine, certs int, done bool) {
 }
 
 func TestTheRootIsReplacedUnderARunningCluster(t *testing.T) {
+	t.Parallel()
 	c := form(t, 2, 2)
 	manager, away := c.machines[0], c.machines[3]
 	create(t, manager.api, spec("web", 8))
@@ -141,6 +142,7 @@ func (m *machine) age(root *pki.Root, since time.Duration) {
 }
 
 func TestNodesThatWereOffForLongerThanCertificatesLastComeBack(t *testing.T) {
+	t.Parallel()
 	c := form(t, 3, 1)
 	manager, worker := c.machines[0], c.machines[3]
 	create(t, manager.api, spec("web", 4))

@@ -44,6 +44,7 @@ func post(t testing.TB, api *client.Client, path string, body any) {
 // What docker run can say reaches the engines, and survives a client that does
 // not know it; a gentle drain of a node never has fewer containers than asked.
 func TestRunSpecReachesTheContainers(t *testing.T) {
+	t.Parallel()
 	c := form(t, 1, 2)
 	via := c.machines[0]
 	via.post("/services/create", struct {

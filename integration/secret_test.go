@@ -100,6 +100,7 @@ func (c *cluster) leaveAll() {
 }
 
 func TestSecretsReachTasksAndNothingElse(t *testing.T) {
+	t.Parallel()
 	if os.Geteuid() != 0 {
 		t.Skip("only root may mount a tmpfs")
 	}

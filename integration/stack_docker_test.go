@@ -18,6 +18,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/integration/lab"
+	"shoal/internal/tiertest"
 )
 
 // shopFiles is a directory of its own with examples/shop.
@@ -28,9 +29,8 @@ func shopFiles(t testing.TB) string {
 	return dir
 }
 
-// TestStacks leads a stack through its life with both command lines.
-func TestStacks(t *testing.T) {
-	s := formSite(t, 3, 1)
+// stacks leads a stack through its life with both command lines.
+func stacks(t *testing.T, s *site) {
 	for _, part := range []struct {
 		name string
 		run  func(*testing.T, *site)
@@ -218,6 +218,7 @@ networks: {front: {}, back: {internal: true}}
 
 // stackCampaign deploys and removes one stack, as often as SHOAL_STACKS says.
 func stackCampaign(t *testing.T, s *site) {
+	tiertest.FullOnly(t)
 	n := 1
 	if given := os.Getenv("SHOAL_STACKS"); given != "" {
 		var err error

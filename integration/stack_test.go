@@ -102,6 +102,7 @@ func (m *machine) awaitStack(name string, phase stackspec.Phase) (s stackspec.St
 // deploy fails, and leaves nothing behind, whoever removes it. What is deployed
 // while the old one still goes takes its place.
 func TestStackLivesAsAWhole(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2)
 	via := c.machines[0]
 	via.init()
@@ -153,6 +154,7 @@ func TestStackLivesAsAWhole(t *testing.T) {
 // The largest stack that is accepted goes through the log of three managers, and
 // one that is larger is refused.
 func TestALargeStackIsDeployed(t *testing.T) {
+	t.Parallel()
 	c := form(t, 3, 0)
 	via := c.machines[1]
 	large := stackspec.Spec{}

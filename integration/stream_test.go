@@ -149,6 +149,7 @@ func logsOf(t *testing.T, body io.ReadCloser, err error) (lines []string) {
 }
 
 func TestStreamsReachTasksOnAllNodesFromAnyManager(t *testing.T) {
+	t.Parallel()
 	c := form(t, 2, 1)
 	create(t, c.machines[0].api, spec("web", 3, "serve"))
 	tasks := c.machines[0].runningTasks("web", 3)
@@ -204,6 +205,7 @@ func (m *machine) execElsewhere(ref string, at *machine) {
 }
 
 func TestLogsOfALostNodeCostAWarning(t *testing.T) {
+	t.Parallel()
 	c := form(t, 1, 2)
 	via, gone := c.machines[0], c.machines[2]
 	create(t, via.api, spec("web", 3, "serve"))
@@ -252,6 +254,7 @@ func (l *lines) Write(p []byte) (int, error) {
 }
 
 func TestEventsOfContainersOfAllNodes(t *testing.T) {
+	t.Parallel()
 	c := form(t, 2, 1)
 	create(t, c.machines[0].api, spec("web", 3, "serve"))
 	c.machines[0].runningTasks("web", 3)

@@ -76,6 +76,7 @@ func specimens(t *testing.T, c *cluster) map[string][]byte {
 // TestEveryFormatCarriesItsVersion: whatever leaves a process can be told from
 // what a later one writes. The rows of the table and what there is are the same.
 func TestEveryFormatCarriesItsVersion(t *testing.T) {
+	t.Parallel()
 	c := form(t, 1, 0)
 	m := c.machines[0]
 	create(t, m.api, spec("web", 1))

@@ -49,6 +49,7 @@ func (m *machine) awaitWhy(ref string, ok func(api.Why) bool) (why api.Why) {
 // Whatever manager is asked, why brings what the container has said from the
 // node that has it, and counts down to the next try.
 func TestWhyBringsWhatTheContainerSaid(t *testing.T) {
+	t.Parallel()
 	c := form(t, 2, 1)
 	on := func(m *machine, s swarm.ServiceSpec) swarm.ServiceSpec {
 		s.TaskTemplate.Placement = &swarm.Placement{Constraints: []string{"node.hostname==" + m.name}}
@@ -83,6 +84,7 @@ func TestWhyBringsWhatTheContainerSaid(t *testing.T) {
 
 // What is advised does place the task.
 func TestWhyAdvisesWhatHelps(t *testing.T) {
+	t.Parallel()
 	c := form(t, 1, 1)
 	via := c.machines[0]
 	s := spec("web", 1, "serve")
@@ -104,6 +106,7 @@ func TestWhyAdvisesWhatHelps(t *testing.T) {
 // A machine comes back with less than its tasks have reserved: they stay,
 // nothing more comes, and who asks is told.
 func TestANodeThatComesBackSmallerKeepsItsTasks(t *testing.T) {
+	t.Parallel()
 	c := form(t, 1, 1)
 	via, worker := c.machines[0], c.machines[1]
 	setAvailability(t, via.api, via.id(), swarm.NodeAvailabilityDrain)
@@ -144,6 +147,7 @@ func TestANodeThatComesBackSmallerKeepsItsTasks(t *testing.T) {
 
 // The log of a job that is complete ends.
 func TestTheLogOfAFinishedJobEnds(t *testing.T) {
+	t.Parallel()
 	c := form(t, 1, 1)
 	via := c.machines[0]
 	one := uint64(2)

@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"shoal/internal/tiertest"
 )
 
 // member is a manager as a process of its own, which opens its store again
@@ -232,15 +234,13 @@ func freeze(t *testing.T, random *rand.Rand, dir string, _ int) func() {
 // Whatever happens to the leader's disk, another manager leads soon, nothing is
 // confirmed that is lost later, and the first is back by itself once its disk is.
 func TestDisks(t *testing.T) {
-	if os.Getenv("SHOAL_CHAOS") == "" {
-		t.Skip("it takes minutes and mounts file systems: make chaos RUN=TestDisks SHOAL_ROUNDS=N")
-	}
+	tiertest.FullOnly(t)
 	c := newTrio(t)
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
 	longest := map[string]time.Duration{}
-	for round := range rounds(t, 0, 30) {
+	for round := range rounds(t, len(diskFaults()), 30) {
 		hurt, from := c.well()
 		fault := diskFaults()[round%len(diskFaults())]
 		undo := fault.do(t, random, c.dirs[hurt], c.pids[hurt])

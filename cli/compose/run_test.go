@@ -31,7 +31,7 @@ func unrun() map[string][]string {
 	}
 }
 
-// What is honoured is tried on real engines: TestComposeFiles of package
+// What is honoured is tried on real engines: TestSharedCluster of package
 // integration deploys all of these files.
 func TestHonouredKeysRunOnEngines(t *testing.T) {
 	const dir = "../../integration/testdata/compose/"

@@ -22,6 +22,7 @@ import (
 
 	"shoal/integration/lab"
 	"shoal/internal/pki"
+	"shoal/internal/tiertest"
 )
 
 // patience is how long a condition may take on a machine that is busy with
@@ -38,9 +39,7 @@ type cluster struct {
 // rounds is how often a campaign does what it does: SHOAL_ROUNDS, or otherwise.
 func rounds(t *testing.T, otherwise int) int {
 	t.Helper()
-	if os.Getenv("SHOAL_CHAOS") == "" {
-		t.Skip("a campaign: make chaos RUN=" + t.Name())
-	}
+	tiertest.FullOnly(t)
 	text := os.Getenv("SHOAL_ROUNDS")
 	if text == "" {
 		return otherwise

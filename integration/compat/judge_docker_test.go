@@ -11,11 +11,14 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"shoal/internal/tiertest"
 )
 
 // TestOtherClientsAnswerAsWithSwarm runs one program for each client on both
 // clusters. Each cleans up behind it: they share the labs.
 func TestOtherClientsAnswerAsWithSwarm(t *testing.T) {
+	tiertest.FullOnly(t)
 	for _, argv := range [][]string{{"/usr/bin/python3", "-c", "import docker"}, {"docker-compose", "version"}} {
 		if out, err := exec.CommandContext(t.Context(), argv[0], argv[1:]...).CombinedOutput(); err != nil {
 			t.Fatalf("%q: %v: %s (make setup installs what is missing)", argv, err, out)

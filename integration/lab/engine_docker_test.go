@@ -10,9 +10,12 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"shoal/internal/tiertest"
 )
 
 func TestHostsRunTheirOwnEngineAndFirewall(t *testing.T) {
+	tiertest.FullOnly(t)
 	l := ForTest(t, Config{Hosts: 2, PerHost: []HostConfig{
 		{Engine: "28", ContainerdStore: true, Firewall: UFW},
 		{Engine: "26", IptablesLegacy: true, EngineArgs: []string{"--label", "rack=7"}},

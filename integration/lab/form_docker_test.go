@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"shoal/internal/tiertest"
 )
 
 // shoalProgram is $SHOAL_BIN, as make builds it, or else built here.
@@ -24,6 +26,7 @@ func shoalProgram(t *testing.T) string {
 }
 
 func TestShoalFormsOnTheLab(t *testing.T) {
+	tiertest.FullOnly(t)
 	program := shoalProgram(t)
 	start := time.Now()
 	l := ForTest(t, Config{Hosts: 4, Shoal: program})
@@ -46,6 +49,7 @@ func TestShoalFormsOnTheLab(t *testing.T) {
 }
 
 func TestShoalSurvivesAPowerCutOfTheLeader(t *testing.T) {
+	tiertest.FullOnly(t)
 	l := ForTest(t, Config{Hosts: 3, Shoal: shoalProgram(t)})
 	if err := l.LoadImage(t.Context(), WebImage("web:1", webProgram(t))); err != nil {
 		t.Fatal(err)

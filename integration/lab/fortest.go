@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"shoal/integration/lab/debian"
+	"shoal/internal/tiertest"
 )
 
 // ForTest builds a lab for one test. When the test ends the lab is closed and
@@ -20,7 +21,7 @@ func ForTest(t testing.TB, cfg Config) *Lab {
 	}
 	l, err := New(t.Context(), cfg)
 	if errors.Is(err, debian.ErrDownload) {
-		t.Skip("NOT TESTED:", err)
+		tiertest.Unavailable(t, err)
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"shoal/internal/tiertest"
 )
 
 func webProgram(t *testing.T) string {
@@ -32,6 +34,7 @@ func docker(t *testing.T, h *Host, args ...string) string {
 }
 
 func TestFiveEnginesRunContainersAndLeaveNothing(t *testing.T) {
+	tiertest.FullOnly(t)
 	image := WebImage("web:1", webProgram(t))
 	start := time.Now()
 	l := ForTest(t, Config{Hosts: 5})
@@ -61,6 +64,7 @@ func TestFiveEnginesRunContainersAndLeaveNothing(t *testing.T) {
 }
 
 func TestContainerAnswersThroughTheHostsAddress(t *testing.T) {
+	tiertest.FullOnly(t)
 	l := ForTest(t, Config{Hosts: 2})
 	if err := l.LoadImage(t.Context(), WebImage("web:1", webProgram(t))); err != nil {
 		t.Fatal(err)
@@ -88,6 +92,7 @@ func reachable(t *testing.T, h *Host, argv ...string) {
 }
 
 func TestPowerCutKeepsTheDiskOnly(t *testing.T) {
+	tiertest.FullOnly(t)
 	l := ForTest(t, Config{Hosts: 1})
 	h := l.Host(1)
 	if err := l.LoadImage(t.Context(), WebImage("web:1", webProgram(t))); err != nil {
@@ -124,6 +129,7 @@ func TestPowerCutKeepsTheDiskOnly(t *testing.T) {
 }
 
 func TestEngineCanBeKilledPausedAndRestarted(t *testing.T) {
+	tiertest.FullOnly(t)
 	l := ForTest(t, Config{Hosts: 1, EngineArgs: []string{"--live-restore"}})
 	h := l.Host(1)
 	if err := l.LoadImage(t.Context(), WebImage("web:1", webProgram(t))); err != nil {
@@ -183,6 +189,7 @@ func TestEngineThatDoesNotStartSaysWhyAndLeavesNothing(t *testing.T) {
 }
 
 func TestSwarmFormsOnTheLab(t *testing.T) {
+	tiertest.FullOnly(t)
 	start := time.Now()
 	l := ForTest(t, Config{Hosts: 3})
 	if err := l.FormSwarm(t.Context(), 1); err != nil {

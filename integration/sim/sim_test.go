@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 
 	"golang.org/x/sync/errgroup"
+
+	"shoal/internal/tiertest"
 )
 
 // number reads a count from the environment.
@@ -62,9 +64,7 @@ func TestScripts(t *testing.T) {
 // Whatever happens, the rules hold. It is for make sim: SIM_SEED picks the first seed, SIM_SEEDS how
 // many there are; SIM_SCRIPT names a script to play in place of a drawn one.
 func TestSeeds(t *testing.T) {
-	if os.Getenv("SHOAL_CHAOS") == "" {
-		t.Skip("make sim draws scripts from seeds")
-	}
+	tiertest.FullOnly(t)
 	if path := os.Getenv("SIM_SCRIPT"); path != "" {
 		judge(t, read(t, path))
 		return

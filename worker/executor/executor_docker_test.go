@@ -19,6 +19,7 @@ import (
 
 	"shoal/internal/id"
 	"shoal/internal/taskstate"
+	"shoal/internal/tiertest"
 	"shoal/worker/assignment"
 	"shoal/worker/engine"
 	"shoal/worker/engine/enginetest"
@@ -213,6 +214,7 @@ func TestDockerTasksThatFail(t *testing.T) {
 // TestDockerStartIsFast compares a task with docker run, the numbers are in
 // the log.
 func TestDockerStartIsFast(t *testing.T) {
+	tiertest.FullOnly(t)
 	d := newDockerRun(t)
 	var runs, tasks []time.Duration
 	for i := range 9 {
@@ -240,6 +242,7 @@ func TestDockerStartIsFast(t *testing.T) {
 // TestDockerManyTasks compares many tasks at once with the engine alone, the
 // numbers are in the log.
 func TestDockerManyTasks(t *testing.T) {
+	tiertest.FullOnly(t)
 	d := newDockerRun(t)
 	const n = 30
 	var tasks []assignment.Task

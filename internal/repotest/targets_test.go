@@ -1,0 +1,111 @@
+package repotest
+
+import (
+	"go/ast"
+	"go/build"
+	"go/token"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// fullCommands returns the arguments of each go test command of make test-full.
+func fullCommands(t *testing.T) (commands [][]string) {
+	t.Helper()
+	read(t, "Makefile") // invalidates the cached result when the Makefile changes
+	cmd := exec.CommandContext(t.Context(), "make", "-s", "test-full", "PREPARE=", "CHECKS=help", "REPORTS="+t.TempDir(),
+		`GOTEST=sh -c 'echo "test full=$$SHOAL_FULL" "$$@"' sh`)
+	cmd.Dir = root
+	cmd.Env = append(os.Environ(), "MAKEFLAGS=", "SHOAL_FULL=", "RUN=", "ARGS=")
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("make test-full: %v\n%s", err, out)
+	}
+	for line := range strings.Lines(string(out)) {
+		if args, ok := strings.CutPrefix(line, "test full=1 "); ok {
+			commands = append(commands, strings.Fields(args))
+		}
+	}
+	return commands
+}
+
+// runsWholeFile reports whether go test with args runs every test in f.
+func runsWholeFile(args []string, f file) bool {
+	ctx := build.Default
+	for i, arg := range args {
+		switch arg {
+		case "-run", "-skip", "-short":
+			return false
+		case "-tags":
+			ctx.BuildTags = strings.Split(args[i+1], ",")
+		}
+	}
+	if !slices.Contains(args, path.Join("shoal", f.pkg)) {
+		return false
+	}
+	built, err := ctx.MatchFile(filepath.Join(root, f.pkg), path.Base(f.path))
+	return err == nil && built
+}
+
+func TestFullTargetRunsEveryTestFile(t *testing.T) {
+	commands := fullCommands(t)
+	for _, f := range goFiles(t) {
+		if f.test && !slices.ContainsFunc(commands, func(args []string) bool { return runsWholeFile(args, f) }) {
+			t.Errorf("make test-full does not run %s: check its build tags and the package lists in the Makefile", f.path)
+		}
+	}
+}
+
+// A test that is enabled by its own environment variable would run in no target.
+func TestOnlyTiersSkipByEnvironment(t *testing.T) {
+	// These files contain entry points for child processes of other tests.
+	children := []string{"integration/sim/apart_test.go", "internal/node/heartbeat_test.go", "overlay/tunnel/end_docker_test.go"}
+	for _, f := range goFiles(t) {
+		if !f.test || slices.Contains(children, f.path) {
+			continue
+		}
+		ast.Inspect(f.ast, func(n ast.Node) bool {
+			if s, ok := n.(*ast.IfStmt); ok && uses(s, "os.Getenv", "os.LookupEnv") && uses(s, "t.Skip", "t.Skipf", "t.SkipNow") {
+				t.Errorf("%s:%d skips depending on the environment: use tiertest.FullOnly", f.path, f.line(s.Pos()))
+			}
+			return true
+		})
+	}
+}
+
+func uses(n ast.Node, names ...string) (found bool) {
+	calls(n, func(name string, _ token.Pos) { found = found || slices.Contains(names, name) })
+	return found
+}
+
+func TestLintSelectsNewCode(t *testing.T) {
+	const history = `git init -q full && cd full
+for name in old middle recent; do
+	mkdir $name && echo "package $name" >$name/a.go && git add . && git -c user.name=test -c user.email=test@example.com commit -qm $name
+done
+base=$(git rev-parse HEAD~2)
+`
+	for name, c := range map[string]struct {
+		prepare, packages string
+		warns             bool
+	}{
+		"full history":   {":", "./middle ./recent", false},
+		"untracked file": {"mkdir draft && touch draft/a.go", "./draft ./middle ./recent", false},
+		"shallow clone":  {`git clone -q --depth 2 "file://$PWD" ../clone && cd ../clone`, "./recent", true},
+		"single commit":  {`git clone -q --depth 1 "file://$PWD" ../clone && cd ../clone`, "", true},
+		"no repository":  {"rm -rf .git", "", true},
+	} {
+		cmd := exec.CommandContext(t.Context(), "sh", "-ec", history+c.prepare+`; bash -c "$0" lint-new "$base" echo`, read(t, "internal/tools/lint-new"))
+		cmd.Dir, cmd.Env = t.TempDir(), []string{"PATH=" + os.Getenv("PATH")}
+		out, err := cmd.CombinedOutput()
+		_, args, _ := strings.Cut(string(out), "run --new-from-rev ")
+		_, packages, _ := strings.Cut(strings.TrimSpace(args), " ")
+		if err != nil || packages != c.packages || strings.Contains(string(out), "NOT TESTED") != c.warns {
+			t.Errorf("%s: got %q, %v; want packages %q, warning %v", name, out, err, c.packages, c.warns)
+		}
+	}
+}

@@ -1,0 +1,38 @@
+// Package tiertest assigns tests to make targets. A test runs in both `make test`
+// and `make test-full` unless it calls FullOnly.
+package tiertest
+
+import (
+	"fmt"
+	"os"
+	"testing"
+)
+
+// Full reports whether slow tests are enabled: by `make test-full`, or by
+// `make chaos` and `make sim`, which also raise the number of rounds.
+func Full() bool { return os.Getenv("SHOAL_FULL")+os.Getenv("SHOAL_CHAOS") != "" }
+
+// FullOnly leaves a test or subtest out of `make test`.
+func FullOnly(t testing.TB) {
+	t.Helper()
+	if !Full() {
+		t.Skip("slow test: run make test-full, or set SHOAL_FULL=1")
+	}
+}
+
+// Unavailable skips a test because something it needs could not be obtained.
+// go test hides skipped tests, so the reason is also appended to the file
+// $SHOAL_NOT_TESTED, which make prints at the end.
+func Unavailable(t testing.TB, reason error) {
+	t.Helper()
+	message := fmt.Sprintf("NOT TESTED: %s: %v", t.Name(), reason)
+	if path := os.Getenv("SHOAL_NOT_TESTED"); path != "" {
+		f, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
+		if err != nil {
+			t.Fatal(message, err)
+		}
+		defer f.Close()
+		fmt.Fprintln(f, message)
+	}
+	t.Skip(message)
+}
