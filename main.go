@@ -17,7 +17,7 @@ import (
 var version = "dev"
 
 // level makes this a daemon of another feature level, for tests of mixed
-// versions: -ldflags "-X main.level=2". Empty: its own.
+// versions: -ldflags "-X main.level=3". Empty: its own.
 var level = "" //nolint:gochecknoglobals // as above
 
 func main() {

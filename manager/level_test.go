@@ -39,7 +39,7 @@ func TestPlanLevel(t *testing.T) {
 		for _, change := range planLevel(v, said, Release{"v2", 2}, now, c.atOnce) {
 			got = change.Object().(*state.Cluster)
 		}
-		if got.CurrentLevel() == state.Level { // a view of this version holds no other
+		if got.CurrentLevel() <= state.Level { // a view of this version holds no other
 			v := statetest.View(got, statetest.Node("m1", statetest.Manager), statetest.Node("m2", statetest.Manager))
 			if again := planLevel(v, said, Release{"v2", 2}, now, false); again != nil {
 				t.Errorf("%s: planned again at once: %v", name, again)

@@ -13,6 +13,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/integration/lab"
+	"shoal/raftstore/state"
 )
 
 // TestUpgrades replaces the program of three managers by one of the next feature
@@ -22,7 +23,7 @@ func TestUpgrades(t *testing.T) {
 	rounds(t, 1)
 	dir := t.TempDir()
 	old, next, installed := os.Getenv("SHOAL_BIN"), filepath.Join(dir, "next"), filepath.Join(dir, "shoal")
-	ok(t, lab.Build(t.Context(), "shoal", next, "-ldflags", "-X main.version=next -X main.level=2"))
+	ok(t, lab.Build(t.Context(), "shoal", next, "-ldflags", fmt.Sprint("-X main.version=next -X main.level=", state.Level+1)))
 	install(t, old, installed)
 	c := formOf(t, installed)
 	acked := map[string]string{}
@@ -43,13 +44,13 @@ func TestUpgrades(t *testing.T) {
 	}
 	leader := c.await()
 	for _, h := range append(c.others(leader), leader) {
-		if text, _ := h.Shoal(t.Context(), "cluster", "finalize"); strings.Contains(text, "level 2") {
+		if text, _ := h.Shoal(t.Context(), "cluster", "finalize"); strings.Contains(text, fmt.Sprint("level ", state.Level+1)) {
 			t.Fatalf("%s runs the old version, and the level is raised: %s", h.Name, text)
 		}
 		replace(h, next, func() { c.await() })
 	}
 	text, err := leader.Shoal(t.Context(), "cluster", "finalize")
-	if err != nil || !strings.Contains(text, "level 2") {
+	if err != nil || !strings.Contains(text, fmt.Sprint("level ", state.Level+1)) {
 		t.Fatalf("finalize: %s, %v", text, err)
 	}
 	replace(leader, next, func() { c.await() }) // with entries of the new level in its log

@@ -16,6 +16,7 @@ type addresses struct {
 	listen    string // host:port, the host may be 0.0.0.0
 	advertise string // host:port
 	asked     asked
+	dataPath  dataPath
 }
 
 // resolveAddresses reads the addresses of an init or join request as Swarm

@@ -19,6 +19,7 @@ func (n *Node) firstManager(ctx context.Context, cluster *state.Cluster, addrs a
 	}
 	first, certPEM, err := ca.FirstNode(ctx, cluster, pki.JoinRequest{
 		CSR: csrPEM, Addr: addrs.advertise, GossipAddr: n.gossipAddr(addrs), Hostname: hostname(), Availability: availability,
+		DataPathAddr: addrs.dataPath.Addr,
 	}, time.Now())
 	if err != nil {
 		return nil, nil, err

@@ -83,11 +83,14 @@ func (n *Node) init(ctx context.Context, request initRequest) (nodeID string, er
 	if m, _ := n.current(); m != nil {
 		return "", errAlready
 	}
-	if err := checkInit(request); err != nil {
+	if err := api.CheckNewSwarm(ca.DefaultSpec(), request.Spec); err != nil {
 		return "", err
 	}
 	addrs, err := n.addresses(request.ListenAddr, request.AdvertiseAddr)
 	if err != nil {
+		return "", err
+	}
+	if addrs.dataPath, err = resolveDataPath(request.DataPathAddr); err != nil {
 		return "", err
 	}
 	if err := n.tryListen(addrs); err != nil {
@@ -102,14 +105,6 @@ func (n *Node) init(ctx context.Context, request initRequest) (nodeID string, er
 		return "", errors.Join(err, n.cfg.wipe())
 	}
 	return n.comeUp(ctx, newMember(n, r, founding))
-}
-
-// checkInit refuses what this version cannot do.
-func checkInit(r initRequest) error {
-	if r.DataPathAddr != "" {
-		return unsupported("DataPathAddr (--data-path-addr): the traffic of containers goes to the address that is advertised")
-	}
-	return api.CheckNewSwarm(ca.DefaultSpec(), r.Spec)
 }
 
 // found makes the identity and the first objects of a new cluster.
@@ -147,6 +142,9 @@ func (n *Node) join(ctx context.Context, request swarm.JoinRequest) error {
 	if err != nil {
 		return err
 	}
+	if addrs.dataPath, err = resolveDataPath(request.DataPathAddr); err != nil {
+		return err
+	}
 	if err := n.tryListen(addrs); err != nil {
 		return err
 	}
@@ -159,9 +157,6 @@ func (n *Node) join(ctx context.Context, request swarm.JoinRequest) error {
 }
 
 func checkJoin(r swarm.JoinRequest) (pki.Token, error) {
-	if r.DataPathAddr != "" {
-		return pki.Token{}, unsupported("DataPathAddr (--data-path-addr): the traffic of containers goes to the address that is advertised")
-	}
 	if len(r.RemoteAddrs) == 0 {
 		return pki.Token{}, invalid("at least 1 RemoteAddr is required to join")
 	}
@@ -190,7 +185,7 @@ func (n *Node) askToJoin(ctx context.Context, request swarm.JoinRequest, token p
 	ctx, cancel := context.WithTimeout(ctx, joinWait)
 	defer cancel()
 	ask := pki.JoinRequest{
-		Token: token.Text(), Addr: addrs.advertise, GossipAddr: n.gossipAddr(addrs),
+		Token: token.Text(), Addr: addrs.advertise, GossipAddr: n.gossipAddr(addrs), DataPathAddr: addrs.dataPath.Addr,
 		Hostname: hostname(), Availability: string(request.Availability), Level: n.cfg.Level,
 	}
 	if was := n.returning(token); was != nil {
@@ -231,6 +226,9 @@ func (n *Node) askManagers(ctx context.Context, remotes []string, token pki.Toke
 
 // admitted writes down what the cluster has given this node.
 func (n *Node) admitted(response *pki.JoinResponse, keyPEM []byte, addrs addresses) (*member, error) {
+	if response.DataPathAddr != addrs.dataPath.Addr {
+		return nil, unsupported("--data-path-addr requires a newer version of shoal on the managers; upgrade them, run 'shoal cluster finalize', remove the unused node %s and join again", response.NodeID)
+	}
 	credential, err := n.newCredential(keyPEM, response.Certificate, response.RootCert)
 	if err != nil {
 		return nil, err
@@ -294,7 +292,10 @@ func (n *Node) notUp(m *member, err error) error {
 }
 
 func (n *Node) newRecord(identity pki.Identity, addrs addresses) *record {
-	return &record{Version: recordVersion, NodeID: identity.NodeID, ClusterID: identity.ClusterID, Listen: addrs.listen, Advertise: addrs.advertise, Asked: &addrs.asked, Machine: n.cfg.Machine}
+	return &record{
+		Version: recordVersion, NodeID: identity.NodeID, ClusterID: identity.ClusterID,
+		Listen: addrs.listen, Advertise: addrs.advertise, Asked: &addrs.asked, DataPath: addrs.dataPath, Machine: n.cfg.Machine,
+	}
 }
 
 // addresses are those of the request, else those of the daemon's flags.

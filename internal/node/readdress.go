@@ -19,13 +19,14 @@ var errReaddressed = errors.New("this node has another address")
 // request to init or join said, else as the daemon's flags say, else at the
 // machine's only address. What cannot be told leaves everything as it is.
 func (m *member) readdress() (changed bool) {
+	changed = m.refreshDataPath()
 	r := m.record.Load()
 	if r.Asked == nil { // by a version that did not note it
-		return false
+		return changed
 	}
 	now, err := m.node.addresses(r.Asked.Listen, r.Asked.Advertise)
 	if err != nil || now.listen == r.Listen && now.advertise == r.Advertise {
-		return false
+		return changed
 	}
 	m.log.Warn("this node has another address", "listen", now.listen, "advertise", now.advertise, "was_listen", r.Listen, "was_advertise", r.Advertise)
 	m.remember(func(r *record) {

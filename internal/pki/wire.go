@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/netip"
 
 	"github.com/containerd/errdefs"
 
@@ -43,6 +44,8 @@ type JoinRequest struct {
 	Availability string `json:"availability,omitempty"` // active (default), pause or drain
 	// Level is the highest feature level that the node understands; 0: the first.
 	Level int `json:"level,omitempty"`
+	// DataPathAddr is the node's address for container traffic; zero: that of Addr.
+	DataPathAddr netip.Addr `json:"dataPathAddr,omitzero"`
 }
 
 // JoinResponse makes a node of the one who asked.
@@ -57,6 +60,8 @@ type JoinResponse struct {
 	GossipAddr  string    `json:"gossipAddr"`
 	Managers    []Manager `json:"managers"` // without the node itself
 	Era         uint64    `json:"era,omitempty"`
+	// DataPathAddr is the stored address. A manager of feature level 1 omits it.
+	DataPathAddr netip.Addr `json:"dataPathAddr,omitzero"`
 }
 
 // Manager is a manager that a node may talk to. It converts to

@@ -71,6 +71,9 @@ func peersOf(v *state.View, n *state.Network) (peers []network.PeerInfo) {
 
 // nodeIP is where packets for a node go to.
 func nodeIP(n *state.Node) string {
+	if n.DataPathAddr.IsValid() {
+		return n.DataPathAddr.String()
+	}
 	if host, _, err := net.SplitHostPort(n.Addr); err == nil {
 		return host
 	}

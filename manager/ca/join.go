@@ -105,10 +105,8 @@ func (c *CA) admit(ctx context.Context, a *application, token string) (node *sta
 // enough to come back as a manager.
 func planJoin(v *state.View, a *application) (node *state.Node, changed bool, err error) {
 	old := v.Node(a.nodeID)
-	if a.role == pki.RoleManager {
-		if err := v.Cluster().Readable(a.level); err != nil {
-			return nil, false, fmt.Errorf("%w: %w", err, errdefs.ErrFailedPrecondition)
-		}
+	if err := a.checkLevel(v.Cluster()); err != nil {
+		return nil, false, fmt.Errorf("%w: %w", err, errdefs.ErrFailedPrecondition)
 	}
 	if a.returns {
 		if err := a.checkReturn(old); err != nil {
@@ -122,14 +120,14 @@ func planJoin(v *state.View, a *application) (node *state.Node, changed bool, er
 		return nil, false, fmt.Errorf("node %s is a manager, use a manager's join token: %w", old.ID, errdefs.ErrPermissionDenied)
 	}
 	next := *old
-	next.Addr, next.GossipAddr = a.addr, a.gossipAddr
+	next.Addr, next.GossipAddr, next.DataPathAddr = a.addr, a.gossipAddr, a.dataPathAddr
 	next.Description.Hostname = a.hostname
 	next.Status.Addr = host(a.addr)
 	if a.returns {
 		a.ask(&next)
 	}
 	changed = next.Spec.Availability != old.Spec.Availability || next.Spec.Role != old.Spec.Role || next.Addr != old.Addr || next.GossipAddr != old.GossipAddr ||
-		next.Description.Hostname != old.Description.Hostname || next.Status.Addr != old.Status.Addr
+		next.Description.Hostname != old.Description.Hostname || next.Status.Addr != old.Status.Addr || next.DataPathAddr != old.DataPathAddr
 	return &next, changed, nil
 }
 
@@ -159,7 +157,7 @@ func (c *CA) welcome(node *state.Node, certPEM []byte) *pki.JoinResponse {
 	return &pki.JoinResponse{
 		NodeID: node.ID, ClusterID: cluster.ID, Role: pki.Role(node.CurrentRole()),
 		Certificate: certPEM, RootCert: cluster.RootCert, GossipKeys: cluster.GossipKeys,
-		Addr: node.Addr, GossipAddr: node.GossipAddr,
+		Addr: node.Addr, GossipAddr: node.GossipAddr, DataPathAddr: node.DataPathAddr,
 		Managers: managers(view, node.ID), Era: cluster.Era,
 	}
 }
@@ -183,6 +181,7 @@ type application struct {
 	role             pki.Role
 	level            int // the feature level that it understands
 	addr, gossipAddr string
+	dataPathAddr     netip.Addr
 	hostname         string
 	availability     swarm.NodeAvailability
 }
@@ -202,6 +201,9 @@ func readApplication(r pki.JoinRequest) (*application, error) {
 	}
 	if err := checkAddr("gossipAddr", r.GossipAddr); err != nil {
 		return nil, err
+	}
+	if a.dataPathAddr = r.DataPathAddr.Unmap(); a.dataPathAddr.IsValid() && !state.ValidDataPathAddr(a.dataPathAddr) {
+		return nil, fmt.Errorf("dataPathAddr: %q is not a routable unicast address: %w", r.DataPathAddr, errdefs.ErrInvalidArgument)
 	}
 	if err := checkHostname(r.Hostname); err != nil {
 		return nil, err
@@ -230,6 +232,17 @@ func (a *application) keepID(cluster *state.Cluster, r pki.JoinRequest) error {
 		return fmt.Errorf("certificate: %s of cluster %s is not who signed csr: %w", identity, identity.ClusterID, errdefs.ErrPermissionDenied)
 	}
 	a.nodeID, a.returns = identity.NodeID, true
+	return nil
+}
+
+// checkLevel rejects a request that does not fit the cluster's feature level.
+func (a *application) checkLevel(c *state.Cluster) error {
+	if a.dataPathAddr.IsValid() && c.CurrentLevel() < state.LevelDataPath {
+		return fmt.Errorf("--data-path-addr requires feature level %d, but the cluster uses level %d; upgrade all managers, then run 'shoal cluster finalize'", state.LevelDataPath, c.CurrentLevel())
+	}
+	if a.role == pki.RoleManager {
+		return c.Readable(a.level)
+	}
 	return nil
 }
 
@@ -275,7 +288,7 @@ func (a *application) newNode(cluster *state.Cluster) *state.Node {
 			Description: swarm.NodeDescription{Hostname: a.hostname, TLSInfo: cluster.TLSInfo},
 			Status:      swarm.NodeStatus{State: swarm.NodeStateUnknown, Addr: host(a.addr)},
 		},
-		Addr: a.addr, GossipAddr: a.gossipAddr, Role: swarm.NodeRole(a.role),
+		Addr: a.addr, GossipAddr: a.gossipAddr, DataPathAddr: a.dataPathAddr, Role: swarm.NodeRole(a.role),
 	}
 }
 

@@ -1,6 +1,7 @@
 package dispatcher
 
 import (
+	"net/netip"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -34,6 +35,8 @@ type Opened struct {
 	Boot   string `json:"boot"`
 	// Addr is host:port of the node's cluster listener, "" if not known.
 	Addr string `json:"addr,omitempty"`
+	// DataPathAddr is the node's current address for container traffic, if it has a separate one.
+	DataPathAddr netip.Addr `json:"dataPathAddr,omitzero"`
 	// Description is the zero value if the worker cannot tell now.
 	Description swarm.NodeDescription `json:"description"`
 	// TunnelKey is the public key of the node's end of encrypted tunnels.

@@ -105,8 +105,12 @@ func peerOf(n *state.Node) (assignment.Peer, bool) {
 	if err != nil {
 		return assignment.Peer{}, false
 	}
+	var advertised netip.Addr
+	if n.DataPathAddr.IsValid() && n.DataPathAddr != addr.Unmap() {
+		addr, advertised = n.DataPathAddr, addr.Unmap()
+	}
 	return assignment.Peer{
-		NodeID: n.ID, Name: n.Description.Hostname, Addr: addr.Unmap(),
+		NodeID: n.ID, Name: n.Description.Hostname, Addr: addr.Unmap(), AdvertiseAddr: advertised,
 		Index: n.MeshIndex, Mesh: n.Mesh, TunnelKey: n.TunnelKey,
 	}, true
 }

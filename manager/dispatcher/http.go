@@ -102,7 +102,10 @@ func (d *Dispatcher) open(r *http.Request, s *session) error {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), openTimeout)
 	defer cancel()
-	x := Opened{NodeID: s.nodeID, Boot: s.hello.Boot, Addr: nodeAddr(s.hello.Addr, r.RemoteAddr), Description: s.hello.Description, TunnelKey: s.hello.TunnelKey}
+	x := Opened{
+		NodeID: s.nodeID, Boot: s.hello.Boot, Addr: nodeAddr(s.hello.Addr, r.RemoteAddr), DataPathAddr: s.hello.DataPathAddr,
+		Description: s.hello.Description, TunnelKey: s.hello.TunnelKey,
+	}
 	var err error
 	if s.granted, err = d.outbox.grant(ctx, x); err != nil {
 		return err

@@ -42,6 +42,10 @@ func applyOpened(n *state.Node, o Opened, now time.Time) {
 	if len(o.TunnelKey) > 0 {
 		n.TunnelKey = o.TunnelKey
 	}
+	// Only init and join, which check the feature level, turn the setting on or off.
+	if n.DataPathAddr.IsValid() && state.ValidDataPathAddr(o.DataPathAddr) {
+		n.DataPathAddr = o.DataPathAddr.Unmap()
+	}
 	if o.Addr != "" {
 		n.Addr = o.Addr
 		if host, _, err := net.SplitHostPort(o.Addr); err == nil {

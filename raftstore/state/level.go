@@ -11,7 +11,10 @@ import (
 // Level is the highest feature level that this version of shoal understands. A
 // kind, field or meaning that the version before would read wrongly raises it,
 // and is written only while Cluster.FeatureLevel is as high; see Change.Needs.
-const Level = 1
+const Level = 2
+
+// LevelDataPath is the feature level of Node.DataPathAddr.
+const LevelDataPath = 2
 
 // ErrNewer says that a later version of shoal has written this. It is never
 // skipped: a replica without it would differ from the others.
@@ -43,6 +46,9 @@ func (c Change) Needs() int {
 	}
 	if cluster, ok := c.put.(*Cluster); ok && cluster.Trial != "" {
 		return Level + 1
+	}
+	if node, ok := c.put.(*Node); ok && node.DataPathAddr.IsValid() {
+		return LevelDataPath
 	}
 	return 1
 }
@@ -89,6 +95,9 @@ func written(v *View, changes []Change) error {
 		level = c.CurrentLevel()
 	}
 	for _, c := range changes {
+		if first, ok := c.put.(*Cluster); ok && v.Cluster() == nil {
+			level = first.CurrentLevel() // a new cluster has no older managers
+		}
 		if need := c.Needs(); need > level {
 			return fmt.Errorf("change %s %s: it needs feature level %d, the cluster uses %d", c.kind, c.key, need, level)
 		}

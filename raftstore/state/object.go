@@ -147,6 +147,9 @@ type Node struct {
 	Addr       string `json:",omitempty"` // host:port of its cluster listener
 	GossipAddr string `json:",omitempty"` // host:port of its gossip listener
 	Boot       string `json:",omitempty"` // drawn by each start of its daemon
+	// DataPathAddr is the node's address for VXLAN and WireGuard traffic. If it is
+	// zero, the host of Addr is used. It requires LevelDataPath.
+	DataPathAddr netip.Addr `json:",omitzero"`
 	// BootedAt is when that start was first heard of: what the state says of the
 	// node's tasks may be from before it.
 	BootedAt time.Time `json:",omitzero"`
@@ -168,6 +171,11 @@ type Node struct {
 	// that is to be a worker is one until the others have taken it out of the
 	// consensus. Empty in states older than this field: see CurrentRole.
 	Role swarm.NodeRole `json:",omitempty"`
+}
+
+// ValidDataPathAddr reports whether addr can be the DataPathAddr of a node.
+func ValidDataPathAddr(addr netip.Addr) bool {
+	return addr.Zone() == "" && (addr.IsGlobalUnicast() || addr.IsLoopback())
 }
 
 // CurrentRole is the role that the node has, whatever it should have.

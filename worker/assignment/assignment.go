@@ -127,6 +127,8 @@ type Hello struct {
 	// Addr is host:port of the node's cluster listener. Without a host the
 	// manager takes the address that the connection comes from.
 	Addr string `json:"addr,omitempty"`
+	// DataPathAddr is the node's current address for container traffic, if it has a separate one.
+	DataPathAddr netip.Addr `json:"dataPathAddr,omitzero"`
 	// Era is the newest of the cluster that the node has heard of. A manager of an
 	// older one refuses the session; one of a newer sends everything.
 	Era uint64 `json:"era,omitempty"`

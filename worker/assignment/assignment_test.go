@@ -2,11 +2,13 @@ package assignment
 
 import (
 	"encoding/json"
+	"net/netip"
 	"testing"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"shoal/internal/taskstate"
 )
@@ -79,7 +81,7 @@ func check[T any](t *testing.T, name, line string, want T) {
 		t.Errorf("%s: %v", name, err)
 		return
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
+	if diff := cmp.Diff(want, got, cmpopts.EquateComparable(netip.Addr{})); diff != "" {
 		t.Errorf("%s read (-want +got):\n%s", name, diff)
 	}
 	written, err := json.Marshal(want)

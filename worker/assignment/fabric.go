@@ -48,6 +48,8 @@ type Peer struct {
 	NodeID string     `json:"nodeID"`
 	Name   string     `json:"name"` // hostname
 	Addr   netip.Addr `json:"addr"` // where its packets come from and go to
+	// AdvertiseAddr is set if Addr is a separate data path address.
+	AdvertiseAddr netip.Addr `json:"advertiseAddr,omitzero"`
 	// Index numbers its place in the mesh, from 1; 0: it has none yet.
 	Index int `json:"index,omitempty"`
 	// Mesh are the subnets of its gateway network, one for each family.

@@ -97,7 +97,7 @@ func (c *connection) speak(ctx context.Context, addr string, hello assignment.He
 func (c *connection) hello(ctx context.Context) assignment.Hello {
 	cfg := c.s.cfg
 	h := assignment.Hello{
-		Version: assignment.Version, Boot: cfg.Boot, Addr: cfg.Addr,
+		Version: assignment.Version, Boot: cfg.Boot, Addr: cfg.Addr, DataPathAddr: cfg.DataPathAddr,
 		Description: c.s.currentDescription(ctx), Index: c.s.index, TunnelKey: cfg.TunnelKey, Era: cfg.Era(), Patient: true,
 	}
 	_, h.Managed = cfg.Held()

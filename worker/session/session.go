@@ -17,6 +17,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
+	"net/netip"
 	"reflect"
 	"sync"
 	"time"
@@ -58,6 +59,8 @@ type Config struct {
 	// Addr is host:port of this node's cluster listener; without a host, managers
 	// take the address that the connection comes from.
 	Addr string
+	// DataPathAddr is the node's current address for container traffic, if it has a separate one.
+	DataPathAddr netip.Addr
 	// Managers are those to try first, asked again before each try. Those that a
 	// manager names later are tried as well.
 	Managers func() []assignment.Manager
