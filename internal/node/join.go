@@ -41,7 +41,7 @@ type initRequest struct {
 
 func (n *Node) handleInit(w http.ResponseWriter, r *http.Request) {
 	var request initRequest
-	if err := decode(w, r, &request); err != nil {
+	if err := n.decode(w, r, &request); err != nil {
 		api.WriteError(w, err)
 		return
 	}
@@ -59,7 +59,7 @@ func (n *Node) handleInit(w http.ResponseWriter, r *http.Request) {
 
 func (n *Node) handleJoin(w http.ResponseWriter, r *http.Request) {
 	var request swarm.JoinRequest
-	if err := decode(w, r, &request); err != nil {
+	if err := n.decode(w, r, &request); err != nil {
 		api.WriteError(w, err)
 		return
 	}
@@ -68,11 +68,17 @@ func (n *Node) handleJoin(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func decode(w http.ResponseWriter, r *http.Request, into any) error {
-	dec := json.NewDecoder(http.MaxBytesReader(w, r.Body, 1<<20))
-	if err := dec.Decode(into); err != nil {
-		return invalid("request body is not the JSON that is expected here: %v", err)
+func (n *Node) decode(w http.ResponseWriter, r *http.Request, into any) error {
+	var body json.RawMessage
+	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 1<<20)).Decode(&body)
+	if err == nil {
+		err = json.Unmarshal(body, into)
 	}
+	if err != nil {
+		return invalid("invalid JSON in the request body: %v", err)
+	}
+	api.WarnUnknownFields(w, body, into)
+	api.LogUnknownFields(n.log, w, r)
 	return nil
 }
 

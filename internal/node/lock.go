@@ -156,7 +156,7 @@ func (m *member) awaitUnlock(ctx context.Context) error {
 
 func (n *Node) handleUnlock(w http.ResponseWriter, r *http.Request) {
 	var request swarm.UnlockRequest
-	err := decode(w, r, &request)
+	err := n.decode(w, r, &request)
 	if err == nil {
 		err = n.unlock(r.Context(), request.UnlockKey)
 	}

@@ -105,6 +105,7 @@ func (a *API) handle(name string, h handler) http.Handler {
 		start := time.Now()
 		rec := &recorder{ResponseWriter: w, status: http.StatusOK}
 		err := h(rec, r)
+		LogUnknownFields(a.log, w, r)
 		switch {
 		case err == nil:
 		case gone(r.Context(), err):
@@ -175,8 +176,8 @@ func writeBody(w http.ResponseWriter, status int, body []byte) {
 }
 
 // readJSON decodes the body into v and returns its bytes. An empty body leaves
-// v as it is. A field that v does not have is refused: it would not be
-// honoured.
+// v as it is. A field that v does not have is an error on shoal's own routes.
+// Docker's routes ignore it, as Docker does, and add a warning.
 func readJSON(w http.ResponseWriter, r *http.Request, v any) ([]byte, error) {
 	contentType := r.Header.Get("Content-Type")
 	if contentType == "" && r.ContentLength == 0 {
@@ -197,7 +198,10 @@ func readJSON(w http.ResponseWriter, r *http.Request, v any) ([]byte, error) {
 		return nil, nil
 	}
 	dec := json.NewDecoder(bytes.NewReader(body))
-	dec.DisallowUnknownFields()
+	strict := strings.HasPrefix(r.URL.Path, "/shoal/")
+	if strict {
+		dec.DisallowUnknownFields()
+	}
 	switch err := dec.Decode(v); {
 	case errors.Is(err, io.EOF):
 		return nil, invalid("invalid JSON: got EOF while reading request body")
@@ -206,6 +210,9 @@ func readJSON(w http.ResponseWriter, r *http.Request, v any) ([]byte, error) {
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
 		return nil, invalid("unexpected content after JSON")
+	}
+	if !strict {
+		WarnUnknownFields(w, body, v)
 	}
 	return body, nil
 }

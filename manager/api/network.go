@@ -72,7 +72,7 @@ func (a *API) createNetwork(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	networkID := id.New()
-	answer, err := encode(network.CreateResponse{ID: networkID})
+	answer, err := encode(network.CreateResponse{ID: networkID, Warning: strings.Join(fieldWarnings(w), "; ")})
 	if err != nil {
 		return err
 	}

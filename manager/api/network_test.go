@@ -265,7 +265,6 @@ func TestBadNetworksAreRefused(t *testing.T) {
 		{"mesh", "POST", "/networks/create", subnet("10.254.0.0/24"), 400, "overlaps with 10.252.0.0/14"},
 		{"too small", "POST", "/networks/create", subnet("10.7.0.0/30"), 400, "10.7.0.0/30 is too small"},
 		{"no subnet", "POST", "/networks/create", subnet("ten"), 400, "invalid subnet ten: invalid CIDR block notation"},
-		{"unknown field", "POST", "/networks/create", `{"Name":"x","Colour":"red"}`, 400, `unknown field "Colour"`},
 		{"not JSON", "POST", "/networks/create", `{`, 400, "invalid JSON"},
 		{"unknown", "GET", "/networks/nope", nil, 404, "network nope not found"},
 		{"ambiguous", "GET", "/networks/i", nil, 400, "network i is ambiguous (2 matches found)"},

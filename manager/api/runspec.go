@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"strings"
@@ -28,34 +29,22 @@ type wireSpec struct {
 // UnmarshalJSON reads Docker's spec as if nothing stood beside it, so that what
 // is wrong with it has Docker's words.
 func (w *wireSpec) UnmarshalJSON(text []byte) error {
-	var fields map[string]json.RawMessage
-	if json.Unmarshal(text, &fields) != nil {
-		return json.Unmarshal(text, &w.ServiceSpec) // says why not
+	if err := json.Unmarshal(text, &w.ServiceSpec); err != nil {
+		return err
 	}
-	ours := false
-	for name, into := range map[string]any{"Run": &w.Run, "Rebalance": &w.Rebalance, "DependsOn": &w.DependsOn} {
-		field, ok := fields[name]
-		if !ok {
-			continue
-		}
-		if err := strictly(field, into); err != nil {
-			return err
-		}
-		delete(fields, name)
-		ours = true
+	var own struct{ Run, Rebalance, DependsOn json.RawMessage }
+	if err := json.Unmarshal(text, &own); err != nil {
+		return err
 	}
-	if ours {
-		rest, err := json.Marshal(fields)
-		if err != nil {
-			return err
-		}
-		text = rest
-	}
-	return strictly(text, &w.ServiceSpec)
+	return errors.Join(strictly(own.Run, &w.Run), strictly(own.Rebalance, &w.Rebalance), strictly(own.DependsOn, &w.DependsOn))
 }
 
-// strictly refuses fields that there are not, as the rest of a request does.
+// strictly decodes one of shoal's own fields, if present, and rejects unknown
+// fields inside it.
 func strictly(text []byte, v any) error {
+	if text == nil {
+		return nil
+	}
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	return d.Decode(v)

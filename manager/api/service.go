@@ -169,7 +169,7 @@ func (a *API) createService(w http.ResponseWriter, r *http.Request) error {
 		service.JobStatus = &swarm.JobStatus{LastExecution: time.Now().UTC()}
 	}
 	warnings := a.pin(r, &service.Spec, auth)
-	answer, err := encode(swarm.ServiceCreateResponse{ID: service.ID, Warnings: warnings})
+	answer, err := encode(swarm.ServiceCreateResponse{ID: service.ID, Warnings: append(warnings, fieldWarnings(w)...)})
 	if err != nil {
 		return err
 	}

@@ -56,7 +56,7 @@ func (a *API) updateService(w http.ResponseWriter, r *http.Request) error {
 	if !u.rollback {
 		warnings = a.pin(r, &u.spec, u.auth)
 	}
-	answer, err := encode(swarm.ServiceUpdateResponse{Warnings: warnings})
+	answer, err := encode(swarm.ServiceUpdateResponse{Warnings: append(warnings, fieldWarnings(w)...)})
 	if err != nil {
 		return err
 	}

@@ -150,7 +150,6 @@ func TestBadValuesAreRefused(t *testing.T) {
 		{"taken config", "POST", "/configs/create", configSpec("conf", "x"), 409, "rpc error: code = AlreadyExists desc = config conf already exists"},
 		{"driver", "POST", "/secrets/create", driver, 501, "Spec.Driver: not supported"},
 		{"nameless driver", "POST", "/secrets/create", `{"Name":"d","Driver":{}}`, 400, "secret driver must have a name"},
-		{"driver of a config", "POST", "/configs/create", driver, 400, `unknown field "Driver"`},
 		{"old API", "POST", "/v1.36/secrets/create", template("golang", "x"), 400, "secret templating is not supported on the specified API version: 1.36"},
 		{"template driver", "POST", "/secrets/create", template("jinja", "x"), 400, `invalid Spec.Templating.Name "jinja"`},
 		{"template", "POST", "/secrets/create", template("golang", "x\n{{.canary}"), 400, "invalid Spec.Data: it is no Go template: line 2"},
