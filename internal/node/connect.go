@@ -58,7 +58,7 @@ func (n *Node) connectContainer(v networkView, w http.ResponseWriter, r *http.Re
 		b.leave(r.Context(), p)
 		return err
 	}
-	status, answer, err := b.engine.call(r.Context(), http.MethodPost, enginePath(r, "/networks/"+p.engineID+"/connect"), body)
+	status, answer, err := b.engine.call(r.Context(), http.MethodPost, b.engine.connectPath(r, p.engineID), body)
 	if err == nil && status != http.StatusOK {
 		b.leave(r.Context(), p)
 	}
@@ -69,6 +69,18 @@ func (n *Node) connectContainer(v networkView, w http.ResponseWriter, r *http.Re
 	}
 	writeRaw(w, status, answer)
 	return nil
+}
+
+// connectPath returns the engine's path for connecting a container to a network.
+// Engines that generate random MAC addresses accept a requested one only from
+// API 1.54 on, which no client of this socket negotiates.
+func (e *engineProxy) connectPath(r *http.Request, engineID string) string {
+	const macVersion = "1.54"
+	path := "/networks/" + engineID + "/connect"
+	if newer(macVersion, e.apiVersion(r.Context())) {
+		return enginePath(r, path)
+	}
+	return "/v" + macVersion + path
 }
 
 // connected is a container of this node with the engine's networks that it is

@@ -20,7 +20,7 @@ import (
 // cluster.
 func (m *member) engineDoor() http.Handler {
 	return &relay.Door{
-		Engine: m.node.engine.transport, Version: m.node.engine.apiVersion, Owns: m.owns, Dial: dialInside, Log: m.log,
+		Engine: containerView{m.node.engine}, Version: m.node.engine.apiVersion, Owns: m.owns, Dial: dialInside, Log: m.log,
 	}
 }
 

@@ -1,12 +1,9 @@
 package node
 
 import (
-	"bytes"
 	"encoding/json"
-	"io"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 
 	"github.com/containerd/errdefs"
@@ -72,21 +69,17 @@ func tellExec(r *http.Request, nodeID string) func(*http.Response) error {
 		if answer.StatusCode != http.StatusCreated {
 			return nil
 		}
-		defer answer.Body.Close()
-		var created map[string]any
-		if err := json.NewDecoder(io.LimitReader(answer.Body, 1<<20)).Decode(&created); err != nil {
-			return err
-		}
-		if id, ok := created["Id"].(string); ok {
-			created["Id"] = nodeID + execSeparator + id
-		}
-		body, err := json.Marshal(created)
-		if err != nil {
-			return err
-		}
-		answer.Body, answer.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
-		answer.Header.Set("Content-Length", strconv.Itoa(len(body)))
-		return nil
+		answer.Body = http.MaxBytesReader(nil, answer.Body, 1<<20)
+		return rewriteBody(answer, func(body []byte) ([]byte, error) {
+			var created map[string]any
+			if err := json.Unmarshal(body, &created); err != nil {
+				return nil, err
+			}
+			if id, ok := created["Id"].(string); ok {
+				created["Id"] = nodeID + execSeparator + id
+			}
+			return json.Marshal(created)
+		})
 	}
 }
 

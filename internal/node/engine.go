@@ -17,13 +17,14 @@ import (
 
 	"shoal/internal/limit"
 	"shoal/manager/api"
+	"shoal/manager/relay"
 )
 
 // ping answers with the headers by which clients choose a version and know
 // what this node is.
 func (n *Node) ping(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
-	h.Set("Api-Version", n.maxVersion(r.Context()))
+	h.Set("Api-Version", n.apiVersions(r.Context()).Max)
 	h.Set("Ostype", "linux")
 	n.engine.introduce(r.Context(), h)
 	h.Set("Server", "Shoal/"+n.cfg.Version+" (linux)")
@@ -52,16 +53,19 @@ func (n *Node) controlAvailable() bool {
 	return m != nil && m.manager() != nil
 }
 
-// maxVersion is the newest API version that all calls can be answered in: the
-// engine's, up to ours.
-func (n *Node) maxVersion(ctx context.Context) string {
+// apiVersions returns the API versions in which every route works: those that
+// both shoal and the engine accept.
+func (n *Node) apiVersions(ctx context.Context) versionRange {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	engine := n.engine.apiVersion(ctx)
-	if engine == "" || newer(engine, api.MaxVersion) {
-		return api.MaxVersion
+	v := n.engine.apiVersions(ctx)
+	if v.Max == "" || newer(v.Max, api.MaxVersion) {
+		v.Max = api.MaxVersion
 	}
-	return engine
+	if newer(api.MinVersion, v.Min) {
+		v.Min = api.MinVersion
+	}
+	return v
 }
 
 // newer reports whether API version a comes after b.
@@ -84,8 +88,8 @@ func (n *Node) version(w http.ResponseWriter, r *http.Request) {
 		writeError(w, http.StatusServiceUnavailable, err)
 		return
 	}
-	answer["ApiVersion"] = quote(n.maxVersion(r.Context()))
-	answer["MinAPIVersion"] = quote(api.MinVersion)
+	supported := n.apiVersions(r.Context())
+	answer["ApiVersion"], answer["MinAPIVersion"] = quote(supported.Max), quote(supported.Min)
 	writeJSON(w, answer)
 }
 
@@ -96,8 +100,9 @@ func quote(s string) json.RawMessage {
 
 // shoalVersion says what this binary is and which cluster it is in.
 func (n *Node) shoalVersion(w http.ResponseWriter, r *http.Request) {
+	supported := n.apiVersions(r.Context())
 	answer := map[string]string{
-		"Version": n.cfg.Version, "ApiVersion": n.maxVersion(r.Context()), "MinAPIVersion": api.MinVersion,
+		"Version": n.cfg.Version, "ApiVersion": supported.Max, "MinAPIVersion": supported.Min,
 		"State": string(n.state()), "Engine": n.cfg.Engine,
 	}
 	if m, _ := n.current(); m != nil {
@@ -153,6 +158,8 @@ func (n *Node) swarmInfo() swarm.Info {
 func (n *Node) events(w http.ResponseWriter, r *http.Request) {
 	m, _ := n.current()
 	if m == nil || m.manager() == nil {
+		r = r.Clone(r.Context())
+		r.URL.Path = relay.EventsPath(n.engine.apiVersion(r.Context()))
 		n.engine.ServeHTTP(w, r)
 		return
 	}

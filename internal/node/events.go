@@ -13,6 +13,7 @@ import (
 
 	"shoal/internal/limit"
 	"shoal/manager"
+	"shoal/manager/relay"
 	"shoal/manager/watch"
 )
 
@@ -73,7 +74,7 @@ func placed(m *member, mgr *manager.Manager, emit func(any) error) func(any) err
 
 // events hands on the engine's events until its stream ends.
 func (e *engineProxy) events(ctx context.Context, query string, emit func(any) error) error {
-	response, err := e.ask(ctx, "/events?"+query)
+	response, err := e.ask(ctx, relay.EventsPath(e.apiVersion(ctx))+"?"+query)
 	if err != nil {
 		return err
 	}

@@ -53,6 +53,10 @@ func (f *fakeNetworks) find(ref string) *network.Inspect {
 }
 
 func (f *fakeNetworks) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == "/version" {
+		writeJSON(w, versionRange{Max: "1.41"})
+		return
+	}
 	path := strings.TrimPrefix(r.URL.Path, "/v1.41")
 	f.requests = append(f.requests, r.Method+" "+path)
 	if text, ok := f.refuse[r.Method+" "+path]; ok {

@@ -22,8 +22,8 @@ type engineProxy struct {
 	transport *http.Transport
 	proxy     *httputil.ReverseProxy
 
-	mu      sync.Mutex
-	version string // newest API version of the engine, as last heard
+	mu       sync.Mutex
+	versions versionRange // last reported by the engine
 }
 
 func newEngineProxy(cfg Config) *engineProxy {
@@ -39,7 +39,7 @@ func newEngineProxy(cfg Config) *engineProxy {
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host, r.Out.Host = "http", "engine", "docker"
 		},
-		Transport:     e.transport,
+		Transport:     containerView{e},
 		FlushInterval: -1, // logs and events at once
 		ErrorLog:      slog.NewLogLogger(cfg.Log.Handler(), slog.LevelDebug),
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
@@ -103,20 +103,27 @@ func (e *engineProxy) distribution(ctx context.Context, image, auth string) (fou
 	return found, json.NewDecoder(response.Body).Decode(&found)
 }
 
-// apiVersion is the newest API version that the engine speaks; the last one
-// heard while it is down, empty if it was never up.
-func (e *engineProxy) apiVersion(ctx context.Context) string {
-	var v struct {
-		APIVersion string `json:"ApiVersion"`
-	}
+// versionRange is a range of API versions, as GET /version reports it.
+type versionRange struct {
+	Min string `json:"MinAPIVersion"`
+	Max string `json:"ApiVersion"`
+}
+
+// apiVersions returns the API versions that the engine accepts: the last known
+// ones while it is down, and the zero value if it was never up.
+func (e *engineProxy) apiVersions(ctx context.Context) versionRange {
+	var v versionRange
 	err := e.get(ctx, "/version", &v)
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if err == nil && v.APIVersion != "" {
-		e.version = v.APIVersion
+	if err == nil && v.Max != "" {
+		e.versions = v
 	}
-	return e.version
+	return e.versions
 }
+
+// apiVersion returns the newest of apiVersions.
+func (e *engineProxy) apiVersion(ctx context.Context) string { return e.apiVersions(ctx).Max }
 
 // introduce tells what the engine's own answer to a ping says of it: which
 // builder clients should use, and whether it is experimental.

@@ -100,6 +100,9 @@ func (j *taskJoin) attachments(t *state.Task) (list []swarm.NetworkAttachment) {
 		if n.Spec.Ingress {
 			// Its addresses there are those on its node's gateway network.
 			for _, addr := range t.Status.Addrs {
+				if addr.Is6() && !n.Spec.IPv6Enabled {
+					continue // service discovery would list the task twice
+				}
 				a.Addresses = append(a.Addresses, fmt.Sprintf("%s/%d", addr, j.meshBits(t.NodeID, addr.Is4())))
 			}
 		}

@@ -177,7 +177,7 @@ func TestTasksShowTheirNetworks(t *testing.T) {
 		t.Fatalf("networks %+v, err %v", got.NetworksAttachments, err)
 	}
 	first, second := got.NetworksAttachments[0], got.NetworksAttachments[1]
-	if first.Network.Spec.Name != "ingress" || !first.Network.Spec.Ingress || cmp.Diff([]string{"10.252.1.5/24", "fd00::5/64"}, first.Addresses) != "" {
+	if first.Network.Spec.Name != "ingress" || !first.Network.Spec.Ingress || cmp.Diff([]string{"10.252.1.5/24"}, first.Addresses) != "" {
 		t.Errorf("ingress: %+v", first)
 	}
 	if second.Network.ID != "netback" || second.Network.Spec.Name != "back" || cmp.Diff([]string{"10.1.1.7/24", "fd01::7/64"}, second.Addresses) != "" {

@@ -7,7 +7,17 @@ import (
 
 	"github.com/docker/docker/api/types/events"
 	"github.com/docker/docker/api/types/filters"
+	"github.com/docker/docker/api/types/versions"
 )
+
+// EventsPath returns the path at which an engine with this maximum API version
+// reports events with their status, id and from fields, which API 1.52 removed.
+func EventsPath(engineVersion string) string {
+	if versions.GreaterThan(engineVersion, "1.51") {
+		return "/v1.51/events"
+	}
+	return "/events"
+}
 
 // events tells what the containers of the cluster do on this node. Of others,
 // and of images, volumes and networks, managers hear nothing.
@@ -16,7 +26,7 @@ func (d *Door) events(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return refuse(http.StatusBadRequest, "filters: %w", err)
 	}
-	request, err := http.NewRequestWithContext(r.Context(), http.MethodGet, "http://docker/events?"+query.Encode(), nil)
+	request, err := http.NewRequestWithContext(r.Context(), http.MethodGet, "http://docker"+EventsPath(d.Version(r.Context()))+"?"+query.Encode(), nil)
 	if err != nil {
 		return refuse(http.StatusBadRequest, "events: %w", err)
 	}
