@@ -301,3 +301,13 @@ func TestWhichNamesHaveARegistry(t *testing.T) {
 		}
 	}
 }
+
+func TestPushFromTheContainerdImageStore(t *testing.T) {
+	const name = "reg.example/web:2"
+	f := &fakeBuilder{t: t, answer: `{"aux":{"ID":"` + testID + `"}}`, push: `{"status":"2: digest: ` + testDigest + ` size: 5"}{"aux":{"contentMissing":true}}`}
+	spec := &stackspec.Spec{Services: []stackspec.Service{service("web", name)}}
+	_, err := f.run([]Image{{Service: "web", Name: name, Context: tree(t, map[string]string{"Dockerfile": ""})}}, spec)
+	if got := spec.Services[0].TaskTemplate.ContainerSpec.Image; err != nil || got != name+"@"+testDigest {
+		t.Errorf("image %s, %v", got, err)
+	}
+}

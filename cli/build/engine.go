@@ -113,6 +113,10 @@ func (b Builder) push(ctx context.Context, service, name string) (string, error)
 		if m.Aux != nil {
 			_ = json.Unmarshal(*m.Aux, &pushed) // without a digest, it is an error below
 		}
+		// The containerd image store reports the digest only as "TAG: digest: DIGEST size: N".
+		if _, rest, ok := strings.Cut(m.Status, ": digest: "); ok {
+			pushed.Digest, _, _ = strings.Cut(rest, " ")
+		}
 	}); err != nil {
 		return "", err
 	}

@@ -244,7 +244,7 @@ func (m *member) newManager(ctx context.Context, registry *prometheus.Registry) 
 		Dir: m.cfg.raftDir(), BackupDir: m.cfg.backupDir(), Addr: m.record.Load().Advertise, Key: m.key, Credential: m.credential.Load(),
 		Raft: share(m.doors.byProtocol[protocolRaft]), Dial: m.dial, DialNode: m.dialNode, DialPeer: m.dialNodeID,
 		Dead:         func(id string) bool { return m.gossip.Presence(id).Presence == gossip.Dead },
-		Distribution: m.node.engine.distribution,
+		Distribution: m.node.engine.resolveImage,
 		Version:      m.cfg.Version, Level: m.cfg.Level,
 		Admission: func() (raftstore.Admission, error) {
 			return m.admission(ctx, func(err error) { m.log.Info("the leader does not take this manager in yet", "error", err) })

@@ -116,6 +116,8 @@ func (n *Node) answer(own []endpoint) http.Handler {
 		switch {
 		case isCluster(bare.URL.Path):
 			n.cluster(w, bare)
+		case strings.HasPrefix(bare.URL.Path, "/distribution/"):
+			n.engine.inspectDistribution(w, bare)
 		case !n.elsewhere(w, bare):
 			n.engine.ServeHTTP(w, r)
 		}

@@ -81,7 +81,8 @@ type Spec struct {
 type Image struct {
 	ID string
 	// Digests are the names with digest under which it came from, or went to,
-	// a registry. An image that was built or loaded here has none.
+	// a registry. An image that was built or loaded here has none in the classic
+	// image store; the containerd store lists one for every name.
 	Digests  []string
 	Platform string // OS/ARCH[/VARIANT]
 }

@@ -30,6 +30,8 @@ import (
 type Fake struct {
 	Description swarm.NodeDescription
 	Version     string // API version; 1.41
+	// ContainerdStore gives new images IDs and digests as the containerd image store does.
+	ContainerdStore bool
 
 	mu         sync.Mutex
 	containers map[string]*fakeContainer
@@ -88,7 +90,12 @@ func NewFake(images ...string) *Fake {
 func (f *Fake) Publish(ref string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.registry[full(ref)] = Image{ID: "sha256:" + randomHex(), Digests: []string{"x@sha256:" + randomHex()}, Platform: fakePlatform}
+	digest := "sha256:" + randomHex()
+	img := Image{ID: "sha256:" + randomHex(), Digests: []string{withDigest(ref, digest)}, Platform: fakePlatform}
+	if f.ContainerdStore {
+		img.ID = digest
+	}
+	f.registry[full(ref)], f.registry[full(img.Digests[0])] = img, img
 }
 
 // Fail makes the next times calls of a method fail with err; -1: all of them,

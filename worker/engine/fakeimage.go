@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/containerd/errdefs"
+	"github.com/distribution/reference"
 )
 
 // Save writes an image as an engine does, small as it is.
@@ -44,7 +45,7 @@ func (f *Fake) Load(ctx context.Context, archive io.Reader) error {
 		return err
 	}
 	var nameless bytes.Buffer
-	if err := withoutNames(&nameless, archive); err != nil {
+	if err := withoutNames(&nameless, archive, manifests{}); err != nil {
 		return err
 	}
 	files := map[string][]byte{}
@@ -79,6 +80,37 @@ func (f *Fake) Load(ctx context.Context, archive io.Reader) error {
 	return nil
 }
 
+// LoadAs is Engine.LoadAs, for an archive from the classic image store.
+func (f *Fake) LoadAs(ctx context.Context, id string, archive io.Reader) error {
+	if err := f.Load(ctx, archive); err != nil {
+		return err
+	}
+	if f.ContainerdStore {
+		f.Prune(id)
+		f.Build(Alias(id))
+	}
+	return nil
+}
+
+// InRegistry is Engine.InRegistry, for the digest of any image that Publish created.
+func (f *Fake) InRegistry(ctx context.Context, ref, _ string) error {
+	if err := f.begin(ctx, "InRegistry"); err != nil {
+		return err
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if _, ok := f.registry[full(ref)]; !ok {
+		return fmt.Errorf("manifest unknown: %w", errdefs.ErrNotFound)
+	}
+	return nil
+}
+
+// withDigest replaces the tag or digest of a valid reference.
+func withDigest(ref, digest string) string {
+	named, _ := reference.ParseNormalizedNamed(ref)
+	return reference.FamiliarName(named) + "@" + digest
+}
+
 // Tag is Engine.Tag.
 func (f *Fake) Tag(ctx context.Context, id, ref string) error {
 	if err := f.begin(ctx, "Tag"); err != nil {
@@ -101,6 +133,9 @@ func (f *Fake) Build(ref string) string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	img := Image{ID: "sha256:" + randomHex(), Platform: fakePlatform}
+	if f.ContainerdStore {
+		img.Digests = []string{withDigest(ref, img.ID)}
+	}
 	f.images[full(ref)], f.images[img.ID] = img, img
 	return img.ID
 }

@@ -24,36 +24,46 @@ const maxIndex = 4 << 20
 // the names that it gives them: it comes from another node, and only the caller
 // knows what its image is to be called.
 func (e *Engine) Load(ctx context.Context, archive io.Reader) error {
-	in, out := io.Pipe()
-	copied := make(chan error, 1)
-	go func() {
-		err := withoutNames(out, archive)
-		_ = out.CloseWithError(err) // never fails; nil is the end
-		copied <- err
-	}()
-	err := e.load(ctx, in)
-	_ = in.Close() // never fails
-	if broken := <-copied; broken != nil && !errors.Is(broken, io.ErrClosedPipe) {
-		return broken // the engine only says that something was wrong
-	}
+	_, err := e.loadNameless(ctx, archive, manifests{})
 	return err
 }
 
-func (e *Engine) load(ctx context.Context, archive io.Reader) error {
+// loadNameless returns the engine's ID for the loaded image, and adds the
+// archive's manifests to seen.
+func (e *Engine) loadNameless(ctx context.Context, archive io.Reader, seen manifests) (string, error) {
+	in, out := io.Pipe()
+	copied := make(chan error, 1)
+	go func() {
+		err := withoutNames(out, archive, seen)
+		_ = out.CloseWithError(err) // never fails; nil is the end
+		copied <- err
+	}()
+	id, err := e.load(ctx, in)
+	_ = in.Close() // never fails
+	if broken := <-copied; broken != nil && !errors.Is(broken, io.ErrClosedPipe) {
+		return "", broken // the engine only says that something was wrong
+	}
+	return id, err
+}
+
+func (e *Engine) load(ctx context.Context, archive io.Reader) (id string, err error) {
 	response, err := e.client().ImageLoad(ctx, archive, client.ImageLoadWithQuiet(true))
 	if err != nil {
-		return kind(err)
+		return "", kind(err)
 	}
 	defer response.Body.Close()
 	for decoder := json.NewDecoder(response.Body); ; {
 		var line jsonmessage.JSONMessage
 		switch err := decoder.Decode(&line); {
 		case errors.Is(err, io.EOF):
-			return nil
+			return id, nil
 		case err != nil:
-			return kind(err)
+			return "", kind(err)
 		case line.Error != nil:
-			return fmt.Errorf("%w: %s", errdefs.ErrUnknown, line.Error.Message)
+			return "", fmt.Errorf("%w: %s", errdefs.ErrUnknown, line.Error.Message)
+		}
+		if loaded, ok := strings.CutPrefix(line.Stream, "Loaded image ID: "); ok {
+			id = strings.TrimSpace(loaded)
 		}
 	}
 }
@@ -64,7 +74,8 @@ func (e *Engine) Tag(ctx context.Context, id, ref string) error {
 }
 
 // withoutNames copies an archive of images, and leaves out what would name them.
-func withoutNames(w io.Writer, archive io.Reader) error {
+// It adds the archive's manifests to seen.
+func withoutNames(w io.Writer, archive io.Reader, seen manifests) error {
 	in, out := tar.NewReader(archive), tar.NewWriter(w)
 	listed := false
 	for {
@@ -84,7 +95,11 @@ func withoutNames(w io.Writer, archive io.Reader) error {
 			return unavailable(err)
 		}
 		listed = listed || path.Clean(header.Name) == "manifest.json"
-		if err := copyNameless(out, in, header); err != nil {
+		content, err := seen.record(in, header.Size)
+		if err != nil {
+			return unavailable(err)
+		}
+		if err := copyNameless(out, content, header); err != nil {
 			return err
 		}
 	}

@@ -7,15 +7,37 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/container"
 
 	"shoal/internal/runspec"
+	"shoal/worker/engine"
 )
+
+// provide makes the image present and points config at it: a built image has a
+// different ID here if the node that built it uses the other image store.
+func (p *puller) provide(ctx context.Context, r request, config *container.Config) error {
+	if err := p.ensure(ctx, r); err != nil || r.id == "" {
+		return err
+	}
+	local, err := p.builtImage(ctx, r.id)
+	config.Image = local.ID
+	return err
+}
+
+// builtImage finds an image by the ID that it has on the node that built it.
+func (p *puller) builtImage(ctx context.Context, id string) (engine.Image, error) {
+	local, err := p.engine.Image(ctx, id)
+	if errdefs.IsNotFound(err) {
+		return p.engine.Image(ctx, engine.Alias(id))
+	}
+	return local, err
+}
 
 // ensureCarried makes an image present that is in no registry: one that was
 // built on some node, and comes from whatever node has it. It is what its id
 // says, so one that is here serves, whatever its name.
 func (p *puller) ensureCarried(ctx context.Context, r request) error {
-	local, err := p.engine.Image(ctx, r.id)
+	local, err := p.builtImage(ctx, r.id)
 	switch {
 	case err == nil:
 		return nil
@@ -36,8 +58,11 @@ func (p *puller) ensureCarried(ctx context.Context, r request) error {
 		}
 		return explainCarried(err, r)
 	}
+	if local, err = p.builtImage(ctx, r.id); err != nil {
+		return explainCarried(err, r)
+	}
 	// Without a name an image is the first that docker image prune removes.
-	if err := p.engine.Tag(ctx, r.id, r.image); err != nil {
+	if err := p.engine.Tag(ctx, local.ID, r.image); err != nil {
 		p.log.Warn("an image from another node has no name", "image", r.image, "id", r.id, "error", err)
 	}
 	return nil
@@ -53,14 +78,7 @@ func (p *puller) carry(ctx context.Context, id string) error {
 		return err
 	}
 	defer archive.Close()
-	if err := p.engine.Load(ctx, archive); err != nil {
-		return err
-	}
-	_, err = p.engine.Image(ctx, id)
-	if errdefs.IsNotFound(err) {
-		return refused("it has another id on this node's engine, which keeps images in another way (containerd's store) than the one that built it: push it to a registry")
-	}
-	return err
+	return p.engine.LoadAs(ctx, id, archive)
 }
 
 // patient lets what may pass be tried again, until patience is at its end.

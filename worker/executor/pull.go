@@ -15,6 +15,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	"golang.org/x/sync/semaphore"
 
+	"shoal/internal/pin"
 	"shoal/internal/runspec"
 	"shoal/worker/engine"
 )
@@ -71,7 +72,8 @@ func requestOf(o order) request {
 type flightKey struct {
 	image, auth, platform string
 	must                  bool
-	carried               bool // from another node; image is an id, auth nobody's
+	verify                string // pull only if the registry has this reference; see pin.Origin
+	carried               bool   // from another node; image is an id, auth nobody's
 }
 
 type flight struct {
@@ -128,7 +130,11 @@ func (p *puller) ensure(ctx context.Context, r request) error {
 			return fmt.Errorf("pull image %s: %w", r.image, err)
 		}
 	}
-	err = p.join(ctx, flightKey{image: reference.FamiliarString(named), auth: r.auth, platform: r.platform, must: !may}, host, may)
+	key := flightKey{image: reference.FamiliarString(named), auth: r.auth, platform: r.platform, must: !may}
+	if may {
+		_, key.verify = pin.Origin(named, local.ID, local.Digests)
+	}
+	err = p.join(ctx, key, host, may)
 	switch {
 	case err == nil:
 		return nil
@@ -178,9 +184,7 @@ func (p *puller) settled(named reference.Named, local engine.Image) bool {
 	if _, ok := named.(reference.Canonical); ok {
 		return true // a digest is the same everywhere
 	}
-	if len(local.Digests) == 0 && reference.Domain(named) == "docker.io" {
-		// Built or loaded here under a name that states no registry: whatever
-		// Docker Hub has under that name is another image.
+	if built, _ := pin.Origin(named, local.ID, local.Digests); built {
 		return true
 	}
 	p.mu.Lock()
@@ -256,6 +260,9 @@ func (p *puller) pull(ctx context.Context, key flightKey, host string, here bool
 	if key.carried {
 		return p.carry(ctx, key.image)
 	}
+	if key.verify != "" && !p.inRegistry(ctx, key, host) {
+		return nil
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	answered := func() {}
@@ -270,4 +277,15 @@ func (p *puller) pull(ctx context.Context, key flightKey, host string, here bool
 		err = cause
 	}
 	return p.answer(key, host, err)
+}
+
+// inRegistry reports whether the registry confirms that the local image came from it.
+func (p *puller) inRegistry(ctx context.Context, key flightKey, host string) bool {
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	err := p.answer(key, host, p.engine.InRegistry(ctx, key.verify, key.auth))
+	if err != nil {
+		p.log.Debug("image not found in its registry; using the local image", "image", key.image, "error", err)
+	}
+	return err == nil
 }

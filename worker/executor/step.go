@@ -162,7 +162,7 @@ func (e *Executor) prepare(ctx context.Context, o order) (*engine.Container, err
 	if err != nil {
 		return nil, err
 	}
-	if err := e.puller.ensure(ctx, requestOf(o)); err != nil {
+	if err := e.puller.provide(ctx, requestOf(o), spec.Config); err != nil {
 		return nil, err
 	}
 	attachment, err := e.attach(ctx, o.task)

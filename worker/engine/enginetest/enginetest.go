@@ -27,6 +27,7 @@ type Engine interface {
 	Image(ctx context.Context, ref string) (engine.Image, error)
 	Pull(ctx context.Context, ref, auth, platform string, answered func()) error
 	Load(ctx context.Context, archive io.Reader) error
+	LoadAs(ctx context.Context, id string, archive io.Reader) error
 	Tag(ctx context.Context, id, ref string) error
 	Create(ctx context.Context, s engine.Spec) (string, error)
 	Start(ctx context.Context, id string) error
@@ -160,7 +161,7 @@ func (s suite) describe(t *testing.T) {
 
 func (s suite) images(t *testing.T) {
 	img, err := s.e.Image(t.Context(), s.image)
-	if err != nil || img.ID == "" || len(img.Digests) != 0 || !strings.HasPrefix(img.Platform, "linux/") {
+	if err != nil || img.ID == "" || slices.ContainsFunc(img.Digests, func(d string) bool { return !strings.HasSuffix(d, img.ID) }) || !strings.HasPrefix(img.Platform, "linux/") {
 		t.Errorf("image built here: %+v, err %v; want an id, no digest and a platform", img, err)
 	}
 	if _, err := s.e.Image(t.Context(), img.ID); err != nil {

@@ -76,7 +76,7 @@ func (s suite) load(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.e.Load(t.Context(), bytes.NewReader(archive)); err != nil {
+	if err := s.e.LoadAs(t.Context(), img.ID, bytes.NewReader(archive)); err != nil {
 		t.Errorf("load: %v", err)
 	}
 	name := "shoal-loaded-" + id.New()[:8] + ":test"

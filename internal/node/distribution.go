@@ -1,0 +1,54 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/containerd/errdefs"
+	"github.com/distribution/reference"
+	"github.com/docker/docker/api/types/image"
+	"github.com/docker/docker/api/types/registry"
+
+	"shoal/internal/pin"
+	"shoal/manager/api"
+)
+
+// inspectDistribution serves the lookup with which clients pin a service's image
+// to a digest.
+func (e *engineProxy) inspectDistribution(w http.ResponseWriter, r *http.Request) {
+	name := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, "/distribution/"), "/json")
+	if err := e.checkPinnable(r.Context(), name, r.Header.Get(registry.AuthHeader)); err != nil {
+		api.WriteError(w, err)
+		return
+	}
+	e.original(w, r)
+}
+
+// resolveImage is the same lookup for clients that leave pinning to the manager.
+func (e *engineProxy) resolveImage(ctx context.Context, name, auth string) (registry.DistributionInspect, error) {
+	if err := e.checkPinnable(ctx, name, auth); err != nil {
+		return registry.DistributionInspect{}, err
+	}
+	return e.distribution(ctx, name, auth)
+}
+
+// checkPinnable rejects the name of a locally built image: pinned to Docker Hub's
+// digest, the service would run an unrelated image on every node.
+func (e *engineProxy) checkPinnable(ctx context.Context, name, auth string) error {
+	var found image.InspectResponse
+	named, err := reference.ParseNormalizedNamed(name)
+	if err != nil || e.get(ctx, "/images/"+name+"/json", &found) != nil {
+		return nil // no local image has this name
+	}
+	local, verify := pin.Origin(named, found.ID, found.RepoDigests)
+	if verify != "" {
+		_, err := e.distribution(ctx, verify, auth)
+		local = err != nil
+	}
+	if local {
+		return errdefs.ErrNotFound.WithMessage(fmt.Sprintf("image %s on this node is not known to come from Docker Hub; push it, or run 'docker pull %[1]s' to replace it", name))
+	}
+	return nil
+}

@@ -1,0 +1,30 @@
+package pin
+
+import (
+	"strings"
+
+	"github.com/distribution/reference"
+)
+
+// Origin reports whether an image on an engine was built, loaded or tagged there
+// under a name without a registry. Whatever Docker Hub has under such a name is
+// somebody else's image and must not replace it.
+//
+// The containerd image store lists a digest for every name, pulled or not. Then
+// Origin returns a reference to verify: the image is local unless the registry
+// has that reference.
+func Origin(named reference.Named, id string, repoDigests []string) (local bool, verify string) {
+	if _, pinned := named.(reference.Canonical); pinned || reference.Domain(named) != "docker.io" {
+		return false, ""
+	}
+	for _, ref := range repoDigests {
+		switch name, digest, _ := strings.Cut(ref, "@"); {
+		case name != reference.FamiliarName(named):
+		case digest == id:
+			return false, ref
+		default:
+			return false, ""
+		}
+	}
+	return true, ""
+}
