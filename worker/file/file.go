@@ -27,7 +27,8 @@ type File struct {
 // Store keeps the files of the tasks of a node, each below the task's id. It is
 // safe for concurrent use for different tasks.
 type Store struct {
-	dir string
+	dir     string
+	selinux bool // files need a label
 
 	mu    sync.Mutex
 	ready bool
@@ -38,7 +39,7 @@ func New(dir string) (*Store, error) {
 	if !filepath.IsAbs(dir) {
 		return nil, fmt.Errorf("directory %q for the files of tasks: its path is not absolute: %w", dir, errdefs.ErrInvalidArgument)
 	}
-	return &Store{dir: dir}, nil
+	return &Store{dir: dir, selinux: selinuxEnabled()}, nil
 }
 
 // Put replaces the files of a task and returns their paths, in order.
@@ -54,6 +55,9 @@ func (s *Store) Put(taskID string, files []File) ([]string, error) {
 		return nil, err
 	}
 	paths, err := write(dir, files)
+	if err == nil && s.selinux {
+		err = labelForContainers(paths)
+	}
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
