@@ -122,21 +122,19 @@ func (s *serviceFlags) applyEndpoint(spec *swarm.ServiceSpec) error {
 }
 
 func mergePorts(have, add, rm []swarm.PortConfig) []swarm.PortConfig {
+	removed := map[swarm.PortConfig]bool{}
+	for _, p := range rm {
+		removed[portTarget(p)] = true
+	}
+	kept := slices.DeleteFunc(slices.Clone(have), func(p swarm.PortConfig) bool { return removed[portTarget(p)] })
+	byText := map[string]swarm.PortConfig{}
+	for _, p := range slices.Backward(slices.Concat(kept, add)) { // the first of equal entries wins
+		byText[portText(p)] = p
+	}
 	var out []swarm.PortConfig
-	put := func(p swarm.PortConfig) {
-		if !slices.ContainsFunc(out, func(q swarm.PortConfig) bool { return portText(p) == portText(q) }) {
-			out = append(out, p)
-		}
+	for _, text := range slices.Sorted(maps.Keys(byText)) {
+		out = append(out, byText[text])
 	}
-	for _, p := range have {
-		if !slices.ContainsFunc(rm, func(q swarm.PortConfig) bool { return samePort(p, q) }) {
-			put(p)
-		}
-	}
-	for _, p := range add {
-		put(p)
-	}
-	sort.Slice(out, func(i, j int) bool { return portText(out[i]) < portText(out[j]) })
 	return out
 }
 
@@ -158,9 +156,9 @@ func modeOf(p swarm.PortConfig) swarm.PortConfigPublishMode {
 	return p.PublishMode
 }
 
-// samePort: --publish-rm means a target port; the published one is ignored.
-func samePort(p, q swarm.PortConfig) bool {
-	return p.TargetPort == q.TargetPort && protocolOf(p) == protocolOf(q) && modeOf(p) == modeOf(q)
+// portTarget is what --publish-rm matches: the published port is ignored.
+func portTarget(p swarm.PortConfig) swarm.PortConfig {
+	return swarm.PortConfig{TargetPort: p.TargetPort, Protocol: protocolOf(p), PublishMode: modeOf(p)}
 }
 
 func (s *serviceFlags) mergeMounts(have []mount.Mount) []mount.Mount {

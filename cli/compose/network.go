@@ -151,11 +151,18 @@ func (c *converter) network(p path, n types.NetworkConfig) network.CreateOptions
 	return out
 }
 
+// maxPortProblems stops the checks of ports early: one mistake in a range repeats
+// for each of its ports, and finding the line of each searches the whole file.
+const maxPortProblems = 100
+
 func (c *converter) endpoint(p path, mode string, ports []types.ServicePortConfig) *swarm.EndpointSpec {
 	c.oneOf(p.next("deploy", "endpoint_mode"), strings.ToLower(mode), "vip", "dnsrr")
 	out := &swarm.EndpointSpec{Mode: swarm.ResolutionMode(strings.ToLower(mode)), Ports: []swarm.PortConfig{}}
 	p = p.next("ports")
 	for _, port := range ports {
+		if len(c.report.problems) >= maxPortProblems {
+			break
+		}
 		text := strconv.FormatUint(uint64(port.Target), 10)
 		c.oneOf(p, port.Protocol, "tcp", "udp", "sctp")
 		c.oneOf(p, port.Mode, "ingress", "host")
@@ -196,7 +203,7 @@ func (c *converter) checkPorts(services []stackspec.Service) {
 			number := strconv.FormatUint(uint64(port.PublishedPort), 10)
 			id := fmt.Sprintf("%s/%s", number, cmp.Or(string(port.Protocol), "tcp"))
 			switch other := taken[id]; {
-			case port.PublishedPort == 0:
+			case port.PublishedPort == 0, len(c.report.problems) >= maxPortProblems:
 				continue
 			case mine[id]:
 				c.failAt(at("services", key, "ports"), number, "port %s is published twice: keep one", id)

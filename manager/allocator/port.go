@@ -60,10 +60,11 @@ func (g *giver) published(s *state.Service, spec []swarm.PortConfig) ([]swarm.Po
 		}
 	}
 	var ports []swarm.PortConfig
+	searched := map[swarm.PortConfigProtocol]uint32{}
 	for _, p := range spec {
 		// In host mode each node chooses, and reports it in the task's status.
 		if p.PublishedPort == 0 && p.PublishMode != swarm.PortConfigPublishModeHost {
-			if p.PublishedPort = g.dynamic(s, p, mine); p.PublishedPort == 0 {
+			if p.PublishedPort = g.dynamic(s, p, mine, searched); p.PublishedPort == 0 {
 				return nil, errdefs.ErrFailedPrecondition.WithMessage(fmt.Sprintf(
 					"no %s port from %d to %d is free: publish a port of your choice, or remove a service that publishes one of them",
 					p.Protocol, firstDynamic, lastDynamic))
@@ -86,8 +87,8 @@ func inUse(port uint32, o owner) error {
 }
 
 // dynamic chooses a port for p: the one that its entry has, else the lowest
-// that nobody has; 0: there is none.
-func (g *giver) dynamic(s *state.Service, p swarm.PortConfig, mine map[string]bool) uint32 {
+// that nobody has; 0: there is none. No port below searched is free.
+func (g *giver) dynamic(s *state.Service, p swarm.PortConfig, mine map[string]bool, searched map[swarm.PortConfigProtocol]uint32) uint32 {
 	free := func(port uint32) bool {
 		p.PublishedPort = port
 		key := state.PortKey(p.Protocol, port)
@@ -99,8 +100,9 @@ func (g *giver) dynamic(s *state.Service, p swarm.PortConfig, mine map[string]bo
 			return old.PublishedPort
 		}
 	}
-	for port := uint32(firstDynamic); port <= lastDynamic; port++ {
+	for port := max(firstDynamic, searched[p.Protocol]); port <= lastDynamic; port++ {
 		if free(port) {
+			searched[p.Protocol] = port
 			return port
 		}
 	}

@@ -271,8 +271,10 @@ func (p *stackPlan) release(list []*next) error {
 			continue
 		}
 		s := *n.old
+		before, after := requestedPorts(&n.old.Spec), requestedPorts(&n.to.Spec)
 		s.Endpoint.Ports = slices.DeleteFunc(slices.Clone(s.Endpoint.Ports), func(q swarm.PortConfig) bool {
-			return asksFor(&n.old.Spec, q) && !asksFor(&n.to.Spec, q)
+			key := state.PortKey(q.Protocol, q.PublishedPort)
+			return before[key] && !after[key]
 		})
 		if len(s.Endpoint.Ports) == len(n.old.Endpoint.Ports) {
 			continue
@@ -284,10 +286,15 @@ func (p *stackPlan) release(list []*next) error {
 	return nil
 }
 
-func asksFor(spec *swarm.ServiceSpec, q swarm.PortConfig) bool {
-	return spec.EndpointSpec != nil && slices.ContainsFunc(spec.EndpointSpec.Ports, func(p swarm.PortConfig) bool {
-		return p.Protocol == q.Protocol && p.PublishedPort == q.PublishedPort
-	})
+// requestedPorts returns the published ports of a spec by state.PortKey.
+func requestedPorts(spec *swarm.ServiceSpec) map[string]bool {
+	ports := map[string]bool{}
+	if spec.EndpointSpec != nil {
+		for _, p := range spec.EndpointSpec.Ports {
+			ports[state.PortKey(p.Protocol, p.PublishedPort)] = true
+		}
+	}
+	return ports
 }
 
 // accept are the changes that create or update a service.
