@@ -14,11 +14,11 @@ func (s *shell) auditCommand() *command {
 		form string
 		f    = &flags{}
 	)
-	f.add(&integer{p: &last, min: 1, max: 10000}, "int", "last,n", "Show so many of the newest changes").def("100")
-	f.choice(&form, "format", "Form of the answer", "table", "json").def("table")
+	f.add(&integer{p: &last, min: 1, max: 10000}, "int", "last,n", "Number of recent entries to show").def("100")
+	f.choice(&form, "format", "Output format", "table", "json").def("table")
 	return &command{
-		name: "audit", operands: "[OPTIONS]", short: "Show who changed what in the cluster",
-		long:  "The managers keep the last 10,000 changes. What the cluster does by itself is not among them.",
+		name: "audit", operands: "[OPTIONS]", short: "Show the audit log",
+		long:  "Managers keep the last 10,000 changes made by users. Automatic changes are not recorded.",
 		flags: f,
 		run: func(ctx context.Context, _ []string) error {
 			var found []struct {

@@ -21,17 +21,17 @@ func (s *shell) backupCommand() *command {
 		showKey bool
 		f       = &flags{}
 	)
-	f.toggle(&showKey, "show-key", "Print the key that opens the cluster's backups, and make none")
+	f.toggle(&showKey, "show-key", "Print the backup encryption key instead of creating a backup")
 	return &command{
-		name: "backup", operands: "[OPTIONS] FILE|-", short: "Save the state of the cluster",
-		long: "Writes all that managers know, secrets and certificates included, as of one moment, sealed with the cluster's backup key.\n" +
-			"Keep that key elsewhere: 'shoal backup --show-key' prints it, and 'shoal restore' asks for it. It stays the same.\n" +
-			"Managers also back up by themselves, every hour, into the directory backups below their state directory.",
+		name: "backup", operands: "[OPTIONS] FILE|-", short: "Back up the cluster state",
+		long: "Writes a consistent snapshot, including secrets and certificates, encrypted with the cluster's backup key.\n" +
+			"Print the key with 'shoal backup --show-key' and store it separately: 'shoal restore' requires it. The key never changes.\n" +
+			"Managers also write hourly backups to the backups directory in their state directory. Volume data is not included.",
 		flags: f, min: 0, max: 1,
 		run: func(ctx context.Context, args []string) error {
 			switch {
 			case showKey && len(args) > 0:
-				return errors.New("--show-key prints the key and makes no backup: leave out FILE")
+				return errors.New("--show-key cannot be combined with FILE")
 			case showKey:
 				var key string
 				if err := s.getJSON(ctx, node.BackupPath+"/key", &key); err != nil {
@@ -40,7 +40,7 @@ func (s *shell) backupCommand() *command {
 				_, err := fmt.Fprintln(s.out, key)
 				return err
 			case len(args) == 0:
-				return errors.New("no FILE: say where the backup goes, or - for standard output")
+				return errors.New("FILE is required: specify a path, or - for standard output")
 			}
 			return s.runBackup(ctx, args[0])
 		},
@@ -50,7 +50,7 @@ func (s *shell) backupCommand() *command {
 func (s *shell) runBackup(ctx context.Context, path string) error {
 	if path == "-" {
 		if s.terminal().outIs {
-			return errors.New("a backup is no text for a terminal: name a file, or redirect standard output")
+			return errors.New("refusing to write a backup to a terminal: specify a file or redirect standard output")
 		}
 		_, err := s.fetchBackup(ctx, s.out)
 		return err
@@ -71,7 +71,7 @@ func (s *shell) runBackup(ctx context.Context, path string) error {
 	if err := os.Rename(temp.Name(), path); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(s.out, "Written to %s, %d bytes, and read back by the manager.\nTo restore it you need the key that 'shoal backup --show-key' prints: keep that elsewhere.\n", path, size)
+	_, err = fmt.Fprintf(s.out, "Written to %s, %d bytes, verified by the manager.\nRestoring requires the key from 'shoal backup --show-key'. Store it separately from the backup.\n", path, size)
 	return err
 }
 
@@ -87,7 +87,7 @@ func (s *shell) fetchBackup(ctx context.Context, w io.Writer) (size int64, err e
 		return size, fmt.Errorf("receive the backup: %w", err)
 	}
 	if got, want := hex.EncodeToString(sum.Sum(nil)), resp.Header.Get(node.BackupSumHeader); got != want {
-		return size, fmt.Errorf("the backup was damaged on its way: its SHA-256 is %s, not %s", got, want)
+		return size, fmt.Errorf("the backup was corrupted in transit: SHA-256 is %s, expected %s", got, want)
 	}
 	return size, nil
 }
@@ -111,7 +111,7 @@ func (s *shell) stream(ctx context.Context, method, path string, header http.Hea
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		return nil, fmt.Errorf("ask %s: %w: %w", api.DaemonHost(), errUnreachable, err)
+		return nil, fmt.Errorf("request to %s: %w: %w", api.DaemonHost(), errUnreachable, err)
 	}
 	if resp.StatusCode/100 != 2 {
 		defer resp.Body.Close()
@@ -127,14 +127,14 @@ func (s *shell) restoreCommand() *command {
 		keyFile string
 		f       = &flags{}
 	)
-	f.text(&keyFile, "key-file", "File with the key of the backup, as 'shoal backup --show-key' prints it")
-	f.add(&address{p: &d.listen, port: "2377"}, "address", "listen-addr", "Address of the cluster listener, on a new host (format: IP[:PORT])").def("the daemon's, " + defaultListenAddr)
-	f.add(&address{p: &d.advertise, port: "2377", asGiven: true}, "address", "advertise-addr", "Address other nodes reach this one at, on a new host (format: IP|INTERFACE[:PORT])")
+	f.text(&keyFile, "key-file", "File containing the backup key from 'shoal backup --show-key'")
+	f.add(&address{p: &d.listen, port: "2377"}, "address", "listen-addr", "Listen address, when restoring on a new host (format: IP[:PORT])").def("the daemon's setting, " + defaultListenAddr)
+	f.add(&address{p: &d.advertise, port: "2377", asGiven: true}, "address", "advertise-addr", "Advertised address, when restoring on a new host (format: IP|INTERFACE[:PORT])")
 	d.local(f)
 	return &command{
-		name: "restore", operands: "[OPTIONS] FILE|-", short: "Make this node the only manager of a cluster as a backup has it",
-		long: "On a host that is in no cluster, or on a manager of the same cluster which has lost its leader.\n" +
-			"The other managers of the backup are workers then. Containers run on, and workers follow by themselves.",
+		name: "restore", operands: "[OPTIONS] FILE|-", short: "Restore a cluster from a backup, with this node as the only manager",
+		long: "Run on a host that is not in a cluster, on the cluster's only manager, or on a manager that has lost quorum.\n" +
+			"Other managers in the backup become workers. Containers keep running and workers reconnect automatically.",
 		flags: f, min: 1, max: 1,
 		run: func(ctx context.Context, args []string) error { return s.runRestore(ctx, args[0], keyFile, d, f) },
 	}
@@ -142,7 +142,7 @@ func (s *shell) restoreCommand() *command {
 
 func (s *shell) runRestore(ctx context.Context, path, keyFile string, d daemonFlags, f *flags) error {
 	if keyFile == "" {
-		return errors.New("no key: name the file that has the backup's key with --key-file")
+		return errors.New("--key-file is required: specify the file that contains the backup key")
 	}
 	key, err := os.ReadFile(keyFile)
 	if err != nil {
@@ -167,6 +167,7 @@ func (s *shell) runRestore(ctx context.Context, path, keyFile string, d daemonFl
 		return err
 	}
 	defer resp.Body.Close()
-	_, err = fmt.Fprintln(s.out, "Restored: this node is the only manager of its cluster. 'shoal node ls' shows who has followed.\nTo add managers, run 'shoal join-token manager' and follow the instructions, or promote workers with 'shoal node promote NODE'.")
+	_, err = fmt.Fprintln(s.out, "Restored: this node is the only manager of its cluster. Run 'shoal node ls' to see which nodes have reconnected.\n"+
+		"To add managers, run 'shoal join-token manager' and follow the instructions, or promote workers with 'shoal node promote NODE'.")
 	return err
 }

@@ -18,14 +18,14 @@ import (
 
 func (s *shell) caCommand() *command {
 	return &command{
-		name: "ca", operands: "COMMAND", short: "Show and replace the cluster's root certificate",
+		name: "ca", operands: "COMMAND", short: "Display and rotate the root CA",
 		commands: []*command{s.caShowCommand(), s.caRotateCommand()},
 	}
 }
 
 func (s *shell) caShowCommand() *command {
 	return &command{
-		name: "show", short: "Print the root certificate that nodes and clients trust",
+		name: "show", short: "Print the root CA certificate",
 		run: func(ctx context.Context, _ []string) error {
 			api, err := s.connect()
 			if err != nil {
@@ -51,20 +51,20 @@ func (s *shell) caRotateCommand() *command {
 		external          externalCAs
 		f                 = &flags{}
 	)
-	f.text(&certFile, "ca-cert", "Root certificate to take, in PEM").wants("a file")
-	f.text(&keyFile, "ca-key", "Its private key, in PEM: ECDSA P-256").wants("a file")
+	f.text(&certFile, "ca-cert", "Path to the new root CA certificate (PEM)").wants("a file")
+	f.text(&keyFile, "ca-key", "Path to the new root CA key (PEM, ECDSA P-256)").wants("a file")
 	f.add(&external, "external-ca", "external-ca", externalUsage)
-	f.toggle(&detach, "detach,d", "Do not wait until every node has changed")
-	f.toggle(&quiet, "quiet,q", "Show no progress")
+	f.toggle(&detach, "detach,d", "Exit immediately instead of waiting for the rotation to finish")
+	f.toggle(&quiet, "quiet,q", "Suppress progress output")
 	return &command{
-		name: "rotate", operands: "[OPTIONS]", short: "Replace the cluster's root certificate by a new one, or by one of your own",
-		long: "Every node gets a certificate of the new root, then the old root is trusted no more. No session ends and no container restarts." +
-			" A node that is away is waited for, however long: remove it, if it is not to come back." +
-			" At the end both join tokens have changed, and client certificates must be made again with 'shoal certificate'.",
+		name: "rotate", operands: "[OPTIONS]", short: "Rotate the root CA",
+		long: "Issues every node a certificate from the new root, then stops trusting the old root. Sessions and containers are not interrupted.\n" +
+			"The rotation waits for offline nodes; remove any that will not return.\n" +
+			"Both join tokens change, and client certificates must be reissued with 'shoal certificate'.",
 		flags: f,
 		run: func(ctx context.Context, _ []string) error {
 			if certFile == "" && keyFile != "" || keyFile == "" && certFile != "" && len(external) == 0 {
-				return errors.New("--ca-cert and --ca-key go together, unless --external-ca has the key")
+				return errors.New("--ca-cert and --ca-key must be used together, unless --external-ca holds the key")
 			}
 			config := swarm.CAConfig{ExternalCAs: external}
 			for file, into := range map[string]*string{certFile: &config.SigningCACert, keyFile: &config.SigningCAKey} {

@@ -13,9 +13,9 @@ import (
 
 func (s *shell) certificateCommand() *command {
 	return &command{
-		name: "certificate", operands: "NAME [DIRECTORY]", short: "Make a certificate for using the API over TCP",
-		long: "Writes ca.pem, cert.pem and key.pem into DIRECTORY (default: one called NAME below the current one).\n" +
-			"Whoever holds them may do on every manager what its socket's owner may. The key is made here and stays here.",
+		name: "certificate", operands: "NAME [DIRECTORY]", short: "Issue a client certificate for remote API access",
+		long: "Writes ca.pem, cert.pem and key.pem to DIRECTORY (default ./NAME).\n" +
+			"The certificate grants administrator access to the cluster. The private key is generated locally and is never sent.",
 		flags: &flags{}, min: 1, max: 2,
 		run: func(ctx context.Context, args []string) error {
 			dir := args[0]
@@ -29,7 +29,7 @@ func (s *shell) certificateCommand() *command {
 
 func (s *shell) runCertificate(ctx context.Context, name, dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, "key.pem")); !errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("%s exists: remove it, or name another directory", filepath.Join(dir, "key.pem"))
+		return fmt.Errorf("%s already exists: remove it or specify another directory", filepath.Join(dir, "key.pem"))
 	}
 	keyPEM, csrPEM, err := pki.NewKeyAndCSR()
 	if err != nil {

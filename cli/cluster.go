@@ -22,14 +22,14 @@ type features struct {
 
 func (s *shell) clusterCommand() *command {
 	return &command{
-		name: "cluster", operands: "COMMAND", short: "Show and end the upgrade of a cluster",
+		name: "cluster", operands: "COMMAND", short: "Inspect or finalize a cluster upgrade",
 		commands: []*command{s.clusterFeaturesCommand(), s.clusterFinalizeCommand()},
 	}
 }
 
 func (s *shell) clusterFeaturesCommand() *command {
 	return &command{
-		name: "features", short: "Show which version every manager runs, and whether what is new in it is used",
+		name: "features", short: "Show each manager's version and the cluster's feature level",
 		run: func(ctx context.Context, _ []string) error {
 			var f features
 			if err := s.getJSON(ctx, featuresPath, &f); err != nil {
@@ -49,7 +49,7 @@ func (s *shell) clusterFeaturesCommand() *command {
 			}
 			fmt.Fprintf(s.out, "\nThe cluster uses feature level %d.\n", f.Level)
 			if f.Next > f.Level {
-				fmt.Fprintf(s.out, "From %s on it uses %d, and managers cannot go back to an earlier version.\n", f.At.Local().Format(time.DateTime), f.Next)
+				fmt.Fprintf(s.out, "At %s it moves to level %d, after which managers cannot be downgraded.\n", f.At.Local().Format(time.DateTime), f.Next)
 			}
 			return nil
 		},
@@ -58,9 +58,8 @@ func (s *shell) clusterFeaturesCommand() *command {
 
 func (s *shell) clusterFinalizeCommand() *command {
 	return &command{
-		name: "finalize", short: "Use what a new version of shoal brought, now that every manager runs it",
-		long: "It happens by itself a day after the last manager was upgraded. Until then every node can go back to the version before;" +
-			" after it, no manager can.",
+		name: "finalize", short: "Finalize an upgrade and enable the new version's features",
+		long: "An upgrade is finalized automatically 24 hours after the last manager is upgraded. Managers cannot be downgraded afterwards.",
 		run: func(ctx context.Context, _ []string) error {
 			var f features
 			if err := s.postJSON(ctx, featuresPath, struct{}{}, &f); err != nil {

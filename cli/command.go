@@ -23,6 +23,7 @@ type command struct {
 	min, max      int // operands; max < 0: no limit
 	commands      []*command
 	hidden        bool
+	topic         string // heading in the parent's help; empty: "Commands"
 	// completes names what an operand is: "service", "stack", "node", "network", "secret", "config" or words.
 	completes string
 	run       func(ctx context.Context, args []string) error

@@ -275,7 +275,7 @@ func TestFollow(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			time.AfterFunc(time.Second, cancel)
 			out, took, err := followed(ctx, waitFlags{timeout: time.Hour}, &script{sights: []sight{starting}})
-			if code(err) != codeInterrupted || took != time.Second || !strings.Contains(out, "Operation continuing in background.\nUse `shoal service ps web` to check progress, `shoal why web` to see what it waits for.\n") {
+			if code(err) != codeInterrupted || took != time.Second || !strings.Contains(out, "Operation continuing in background.\nUse `shoal service ps web` to check progress, `shoal why web` to diagnose delays.\n") {
 				t.Errorf("after %s: %v\n%s", took, err, out)
 			}
 		})

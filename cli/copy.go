@@ -17,9 +17,10 @@ import (
 
 func (s *shell) copyCommand() *command {
 	return &command{
-		name: "cp", operands: "TASK|CONTAINER:PATH PATH|-", short: "Copy files between a task's container, wherever it runs, and this machine",
-		long: "The other way: shoal cp PATH|- TASK|CONTAINER:PATH. \"-\" is a tar archive on standard input or output.\n" +
-			"A directory that exists gets the source below it; PATH/. stands for what is in PATH. A task is named by its name, its ID, or its slot: web.1.",
+		name: "cp", operands: "TASK|CONTAINER:PATH PATH|-", short: "Copy files between a task and the local filesystem",
+		long: "To copy into a task: shoal cp PATH|- TASK|CONTAINER:PATH. \"-\" is a tar archive on standard input or output.\n" +
+			"If the destination is a directory, the source is copied into it; PATH/. copies the contents of PATH.\n" +
+			"Specify a task by name, ID or slot (web.1).",
 		flags: &flags{}, min: 2, max: 2, completes: "service",
 		run: func(ctx context.Context, args []string) error {
 			api, err := s.connect()
@@ -30,7 +31,7 @@ func (s *shell) copyCommand() *command {
 			to, target, in := inContainer(args[1])
 			switch {
 			case in == out:
-				return errors.New("one of source and target must be in a container, as TASK:PATH, and the other one here")
+				return errors.New("exactly one of source and destination must be a container path (TASK:PATH)")
 			case out:
 				return s.copyOut(ctx, api, from, source, target)
 			}
@@ -62,7 +63,7 @@ func (s *shell) copyOut(ctx context.Context, api *client.Client, ref, source, ta
 	defer archive.Close()
 	if target == "-" {
 		if s.terminal().outIs {
-			return errors.New("an archive is not for a terminal: redirect standard output")
+			return errors.New("refusing to write an archive to a terminal: redirect standard output")
 		}
 		_, err := io.Copy(s.out, archive)
 		return err
@@ -95,7 +96,7 @@ func (s *shell) copyOut(ctx context.Context, api *client.Client, ref, source, ta
 
 func (s *shell) copyIn(ctx context.Context, api *client.Client, source, ref, target string) error {
 	if target == "" {
-		return fmt.Errorf("which path in %s? want TASK:PATH", ref)
+		return fmt.Errorf("missing path for %s: use TASK:PATH", ref)
 	}
 	if source == "-" {
 		return api.CopyToContainer(ctx, ref, target, s.in, container.CopyToContainerOptions{})

@@ -40,17 +40,17 @@ func (s *shell) daemonCommand() *command {
 	}
 	f := &flags{}
 	d.local(f)
-	f.text(&d.socket, "socket", "Path of the unix socket of the API").def("/run/shoal/shoal.sock")
-	f.add(&address{p: &d.listen, port: "2377"}, "address", "listen-addr", "Address of the cluster listener (format: IP[:PORT])").def(defaultListenAddr)
-	f.add(&address{p: &d.advertise, port: "2377", asGiven: true}, "address", "advertise-addr", "Address other nodes reach this one at (format: IP|INTERFACE[:PORT])")
-	f.choice(&d.logFormat, "log-format", "Form of the log", "text", "json").def("text")
-	f.choice(&d.logLevel, "log-level", "Least severe messages to log", "debug", "info", "warn", "error").def("info")
+	f.text(&d.socket, "socket", "Path of the API socket").def("/run/shoal/shoal.sock")
+	f.add(&address{p: &d.listen, port: "2377"}, "address", "listen-addr", "Listen address (format: IP[:PORT])").def(defaultListenAddr)
+	f.add(&address{p: &d.advertise, port: "2377", asGiven: true}, "address", "advertise-addr", "Address advertised to other nodes (format: IP|INTERFACE[:PORT])")
+	f.choice(&d.logFormat, "log-format", "Log format", "text", "json").def("text")
+	f.choice(&d.logLevel, "log-level", "Minimum log level", "debug", "info", "warn", "error").def("info")
 	f.add(&address{p: &d.metrics}, "address", "metrics-addr", "Serve /metrics, /healthz, /livez and /readyz over HTTP at this address (format: IP:PORT)")
 	f.text(&d.unlockKeyFile, "unlock-key-file", "Unlock a locked manager with the key in this file")
-	f.toggle(&d.moved, "moved", "This machine took the place of the one that the state directory is from; give it once")
+	f.toggle(&d.moved, "moved", "Confirm that the state directory was moved to this machine (needed once)")
 	return &command{
-		name: "daemon", operands: "[OPTIONS]", short: "Run the node; init and join start it when it is not running",
-		long:  "Runs in the foreground until SIGTERM or SIGINT. Containers keep running when it ends.",
+		name: "daemon", operands: "[OPTIONS]", short: "Run the shoal daemon (started automatically by init and join)",
+		long:  "Runs in the foreground until SIGTERM or SIGINT. Containers keep running after it exits.",
 		flags: f, max: 0,
 		run: func(ctx context.Context, _ []string) error { return s.runDaemon(ctx, d, f) },
 	}
@@ -58,9 +58,9 @@ func (s *shell) daemonCommand() *command {
 
 // local adds the flags that init and join have too, for the daemon they start.
 func (d *daemonFlags) local(f *flags) {
-	f.text(&d.stateDir, "state-dir", "Directory of the node's state").def(defaultStateDir)
+	f.text(&d.stateDir, "state-dir", "State directory").def(defaultStateDir)
 	f.text(&d.engine, "engine", "Docker Engine that runs the containers (format: unix:///PATH)").def(defaultEngine)
-	f.add(&integer{p: &d.gossipPort, min: 1, max: math.MaxUint16}, "port", "gossip-port", "Port of the gossip between nodes, tcp and udp").def(strconv.Itoa(defaultGossipPort))
+	f.add(&integer{p: &d.gossipPort, min: 1, max: math.MaxUint16}, "port", "gossip-port", "Gossip port (TCP and UDP)").def(strconv.Itoa(defaultGossipPort))
 }
 
 func (d *daemonFlags) check() error {

@@ -15,7 +15,7 @@ func conditions() map[string]string {
 }
 
 func (s *serviceFlags) addDependsOn() {
-	s.pairFlag(&s.dependsOn, "depends-on", "", "Services that tasks wait for before they start", validateDependency).
+	s.pairFlag(&s.dependsOn, "depends-on", "", "Startup dependencies", validateDependency).
 		wants("SERVICE, SERVICE:healthy or SERVICE:completed")
 }
 
@@ -28,7 +28,7 @@ func parseDependency(given string) (stackspec.Dependency, error) {
 	service, word, _ := strings.Cut(given, ":")
 	condition, known := conditions()[word]
 	if service == "" || !known {
-		return stackspec.Dependency{}, fmt.Errorf("%q names no service and condition", given)
+		return stackspec.Dependency{}, fmt.Errorf("invalid dependency %q", given)
 	}
 	return stackspec.Dependency{Service: service, Condition: condition}, nil
 }

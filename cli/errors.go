@@ -22,7 +22,7 @@ func (e *exitError) Error() string {
 func (e *exitError) Unwrap() error { return e.err }
 
 // errUnreachable: nobody answered at all.
-var errUnreachable = errors.New("no answer")
+var errUnreachable = errors.New("no response")
 
 // usageError is a command line that cannot be meant: one line, and where to
 // read on.

@@ -16,17 +16,17 @@ func (s *shell) execCommand() *command {
 		env    []string
 		f      = &flags{}
 	)
-	f.toggle(&detach, "detach,d", "Do not wait for its end")
-	f.text(&o.DetachKeys, "detach-keys", "Keys that leave it running (format: ctrl-p,ctrl-q)")
+	f.toggle(&detach, "detach,d", "Run the command in the background")
+	f.text(&o.DetachKeys, "detach-keys", "Key sequence for detaching (format: ctrl-p,ctrl-q)")
 	f.add(opts.NewListOptsRef(&env, opts.ValidateEnv), "list", "env,e", "Environment variable, repeatable (format: NAME=VALUE)")
-	f.toggle(&o.AttachStdin, "interactive,i", "Hand standard input on to it")
-	f.toggle(&o.Privileged, "privileged", "Give it all rights on its host")
-	f.toggle(&o.Tty, "tty,t", "Give it a terminal")
+	f.toggle(&o.AttachStdin, "interactive,i", "Keep STDIN open")
+	f.toggle(&o.Privileged, "privileged", "Give extended privileges to the command")
+	f.toggle(&o.Tty, "tty,t", "Allocate a pseudo-TTY")
 	f.text(&o.User, "user,u", "User to run as (format: NAME|UID[:GROUP|GID])")
-	f.text(&o.WorkingDir, "workdir,w", "Directory to run in")
+	f.text(&o.WorkingDir, "workdir,w", "Working directory inside the container")
 	return &command{
-		name: "exec", operands: "[OPTIONS] TASK|CONTAINER COMMAND [ARG...]", short: "Run a command in a task's container, wherever it runs",
-		long:  "A task is named by its name, its ID, or its slot: web.1.\nExits with the code of the command.",
+		name: "exec", operands: "[OPTIONS] TASK|CONTAINER COMMAND [ARG...]", short: "Run a command in a task on any node",
+		long:  "Specify a task by name, ID or slot (web.1).\nReturns the command's exit code.",
 		flags: f, stopAtOperand: true, min: 2, max: -1, completes: "service",
 		run: func(ctx context.Context, args []string) error {
 			o.Cmd, o.Env = args[1:], env
@@ -64,7 +64,7 @@ func (s *shell) exec(ctx context.Context, ref string, o container.ExecOptions, d
 	}
 	after, err := api.ContainerExecInspect(ctx, created.ID)
 	if err != nil {
-		return fmt.Errorf("how the command ended is not known: %w", err)
+		return fmt.Errorf("cannot get the command's exit code: %w", err)
 	}
 	return endedWith(after.ExitCode)
 }
@@ -83,11 +83,12 @@ func (s *shell) attachCommand() *command {
 		noStdin bool
 		f       = &flags{}
 	)
-	f.text(&o.DetachKeys, "detach-keys", "Keys that leave it running (format: ctrl-p,ctrl-q)")
-	f.toggle(&noStdin, "no-stdin", "Do not hand standard input on")
+	f.text(&o.DetachKeys, "detach-keys", "Key sequence for detaching (format: ctrl-p,ctrl-q)")
+	f.toggle(&noStdin, "no-stdin", "Do not attach STDIN")
 	return &command{
-		name: "attach", operands: "[OPTIONS] TASK|CONTAINER", short: "Attach to the main program of a task's container, wherever it runs",
-		long:  "A task is named by its name, its ID, or its slot: web.1. Ctrl-C ends attach and not the program, unless it has a terminal.\nExits with the code of the program if it ends.",
+		name: "attach", operands: "[OPTIONS] TASK|CONTAINER", short: "Attach to a task's main process",
+		long: "Specify a task by name, ID or slot (web.1). Ctrl-C detaches without stopping the process, unless it has a TTY.\n" +
+			"Returns the process's exit code if it exits.",
 		flags: f, min: 1, max: 1, completes: "service",
 		run: func(ctx context.Context, args []string) error {
 			o.Stream, o.Stdin, o.Stdout, o.Stderr = true, !noStdin, true, true
@@ -106,7 +107,7 @@ func (s *shell) attach(ctx context.Context, ref string, o container.AttachOption
 		return err
 	}
 	if !c.State.Running {
-		return fmt.Errorf("container %s is not running, so that nothing can be attached to: see 'shoal logs %s'", ref, ref)
+		return fmt.Errorf("cannot attach: container %s is not running; see 'shoal logs %s'", ref, ref)
 	}
 	o.Stdin = o.Stdin && c.Config.OpenStdin
 	ended, failed := api.ContainerWait(ctx, c.ID, "")

@@ -87,7 +87,7 @@ func TestSIGINTLeavesTheServiceAsItIs(t *testing.T) {
 	defer stop()
 	f.looked = func() { _ = syscall.Kill(os.Getpid(), syscall.SIGINT) }
 	_, stderr, code := f.runContext(ctx, t, "service", "update", "--env-add", "B=2", "web")
-	want := "Operation continuing in background.\nUse `shoal service ps web` to check progress, `shoal why web` to see what it waits for.\n"
+	want := "Operation continuing in background.\nUse `shoal service ps web` to check progress, `shoal why web` to diagnose delays.\n"
 	if code != codeInterrupted || stderr != want {
 		t.Errorf("exit %d, stderr %q", code, stderr)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 )
 
-const externalUsage = "CA outside that makes the certificates, repeatable (format: protocol=cfssl,url=URL[,cacert=FILE][,profile=NAME])"
+const externalUsage = "External CA that signs node certificates, repeatable (format: protocol=cfssl,url=URL[,cacert=FILE][,profile=NAME])"
 
 // externalCAs are CAs outside of the cluster, written as for docker swarm.
 type externalCAs []*swarm.ExternalCA
@@ -28,7 +28,7 @@ func (e *externalCAs) Set(s string) error {
 		case !ok || word == "":
 			return fmt.Errorf("%q is not KEY=VALUE", field)
 		case key == "protocol" && !strings.EqualFold(word, string(ca.Protocol)):
-			return fmt.Errorf("protocol %q is not known, only cfssl is", word)
+			return fmt.Errorf("unsupported protocol %q: must be cfssl", word)
 		case key == "protocol":
 		case key == "url":
 			ca.URL = word
@@ -41,7 +41,7 @@ func (e *externalCAs) Set(s string) error {
 		case key == "profile" || key == "label":
 			ca.Options[key] = word
 		default:
-			return fmt.Errorf("%q is not known: want protocol, url, cacert, profile or label", key)
+			return fmt.Errorf("unknown option %q: must be protocol, url, cacert, profile or label", key)
 		}
 	}
 	if ca.URL == "" {

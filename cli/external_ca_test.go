@@ -29,7 +29,7 @@ func TestExternalCAIsSentAsDockerDoes(t *testing.T) {
 		t.Errorf("sent (-want +got):\n%s", diff)
 	}
 	for value, words := range map[string]string{
-		"protocol=cfssl": "url= is missing", "url": "is not KEY=VALUE", "url=https://a,protocol=acme": "only cfssl is", "url=https://a,token=x": `"token" is not known`,
+		"protocol=cfssl": "url= is missing", "url": "is not KEY=VALUE", "url=https://a,protocol=acme": "must be cfssl", "url=https://a,token=x": `unknown option "token"`,
 		"url=https://a,cacert=" + file + ".not": "no such file",
 	} {
 		if _, stderr, code := f.run(t, "update", "--external-ca", value); code != codeFlag || !strings.Contains(stderr, words) {

@@ -68,7 +68,7 @@ func (c *convergence) hopeless(s sight, now time.Time) error {
 	if why == "" {
 		why = string(t.Status.State)
 	}
-	return fmt.Errorf("service %s will not converge: a task has ended (%s) and the restart policy lets it be",
+	return fmt.Errorf("service %s will not converge: a task exited (%s) and the restart policy does not restart it",
 		s.service.Spec.Name, why)
 }
 

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"sort"
@@ -38,12 +39,13 @@ func writeHelp(w io.Writer, c *command) {
 }
 
 func writeCommands(w io.Writer, c *command) {
-	if len(c.commands) == 0 {
-		return
-	}
-	fmt.Fprint(w, "\nCommands:\n")
+	var heading string
 	tw := tabwriter.NewWriter(w, 0, 1, 3, ' ', 0)
 	for _, sub := range c.commands {
+		if topic := cmp.Or(sub.topic, "Commands"); topic != heading {
+			heading = topic
+			fmt.Fprintf(tw, "\n%s:\n", heading)
+		}
 		if !sub.hidden {
 			fmt.Fprintf(tw, "  %s\t%s\n", sub.name, sub.short)
 		}

@@ -26,11 +26,11 @@ type host struct {
 
 func (s *shell) globalFlags() *flags {
 	f := &flags{}
-	f.text(&s.host.addr, "host,H", "Daemon to speak to: unix://PATH, or tcp://HOST:PORT with the three TLS flags; also SHOAL_HOST").def(defaultHost)
+	f.text(&s.host.addr, "host,H", "Daemon to connect to: unix://PATH, or tcp://HOST:PORT with the TLS flags (env SHOAL_HOST)").def(defaultHost)
 	f.text(&s.host.ca, "tlscacert", "Trust certificates signed by the CA in this file")
 	f.text(&s.host.cert, "tlscert", "Client certificate file")
 	f.text(&s.host.key, "tlskey", "Client key file")
-	f.toggle(&s.showVersion, "version,v", "Print the version of this program and exit")
+	f.toggle(&s.showVersion, "version,v", "Print the version and exit")
 	return f
 }
 
@@ -52,7 +52,7 @@ func (h host) resolve(getenv func(string) string) (host, error) {
 	switch {
 	case u.Scheme == "unix" && strings.HasPrefix(h.addr, "unix:///") && u.Path != "/":
 		if h.ca != "" || h.cert != "" || h.key != "" {
-			return h, errors.New("--tlscacert, --tlscert and --tlskey are for tcp:// hosts; this one is " + h.addr)
+			return h, errors.New("--tlscacert, --tlscert and --tlskey require a tcp:// host, not " + h.addr)
 		}
 		return h, nil
 	case u.Scheme == "tcp" && u.Hostname() != "" && u.Port() != "" && strings.Trim(u.Path, "/") == "":
@@ -145,12 +145,12 @@ func (s *shell) callWith(ctx context.Context, method, path string, header http.H
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		return fmt.Errorf("ask %s: %w: %w", api.DaemonHost(), errUnreachable, err)
+		return fmt.Errorf("request to %s: %w: %w", api.DaemonHost(), errUnreachable, err)
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, 256<<20)) // 256 MiB: far above 25 revisions of a stack with large configs
 	if err != nil {
-		return fmt.Errorf("read the answer of %s: %w", path, err)
+		return fmt.Errorf("read response from %s: %w", path, err)
 	}
 	if resp.StatusCode/100 != 2 {
 		return daemonError(resp.StatusCode, body)
@@ -159,7 +159,7 @@ func (s *shell) callWith(ctx context.Context, method, path string, header http.H
 		return nil
 	}
 	if err := json.Unmarshal(body, into); err != nil {
-		return fmt.Errorf("decode the answer of %s: %w", path, err)
+		return fmt.Errorf("decode response from %s: %w", path, err)
 	}
 	return nil
 }

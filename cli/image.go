@@ -50,7 +50,7 @@ func (s *shell) registryAuth(image string) (string, error) {
 	}
 	if found.Username == "" && found.Auth == "" && found.IdentityToken == "" && found.RegistryToken == "" {
 		named, _ := reference.ParseNormalizedNamed(image) // credentials has seen to it
-		fmt.Fprintf(s.err, "WARNING: --with-registry-auth: there are no credentials for %s, so none are sent, and the service keeps none; docker login stores them\n", reference.Domain(named))
+		fmt.Fprintf(s.err, "WARNING: --with-registry-auth: no credentials for %s, so the service will have none; run docker login first\n", reference.Domain(named))
 	}
 	return registry.EncodeAuthConfig(found)
 }

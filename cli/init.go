@@ -40,10 +40,10 @@ type memberFlags struct {
 func (m *memberFlags) add(f *flags) {
 	m.stateDir, m.engine, m.gossipPort = defaultStateDir, defaultEngine, defaultGossipPort
 	m.f = f
-	f.add(&address{p: &m.listen, port: "2377"}, "address", "listen-addr", "Address of the cluster listener (format: IP[:PORT])").def("the daemon's, " + defaultListenAddr)
-	f.add(&address{p: &m.advertise, port: "2377", asGiven: true}, "address", "advertise-addr", "Address other nodes reach this one at (format: IP|INTERFACE[:PORT])")
+	f.add(&address{p: &m.listen, port: "2377"}, "address", "listen-addr", "Listen address (format: IP[:PORT])").def("the daemon's setting, " + defaultListenAddr)
+	f.add(&address{p: &m.advertise, port: "2377", asGiven: true}, "address", "advertise-addr", "Address advertised to other nodes (format: IP|INTERFACE[:PORT])")
 	f.choice(&m.availability, "availability", "Availability of the node", "active", "pause", "drain").def("active")
-	f.text(&m.dataAddr, "data-path-addr", "Address or interface of the traffic between containers (format: IP|INTERFACE)")
+	f.text(&m.dataAddr, "data-path-addr", "Address or interface for data path traffic (format: IP|INTERFACE)")
 	m.local(f)
 }
 
@@ -54,21 +54,21 @@ func (s *shell) initCommand() *command {
 		f = &flags{}
 	)
 	m.add(f)
-	f.toggle(&c.force, "force-new-cluster", "Go on with this manager alone after most managers were lost, as 'shoal recover'")
-	f.toggle(&c.autolock, "autolock", "Lock managers that restart until an unlock key is given")
-	f.add(&integer{p: &c.dataPort, min: 1024, max: 49151}, "port", "data-path-port", "Port of the traffic between containers (1024 to 49151)").def("4789")
-	f.add(&c.pools, "cidr", "default-addr-pool", "Address pool of the cluster's networks, repeatable (format: CIDR)")
-	f.add(&integer{p: &c.poolSize, min: 1, max: 29}, "bits", "default-addr-pool-mask-length", "Prefix length of each network from the pools").def("24")
-	f.add(&c.mesh, "cidr", "mesh-pool", "Address pool of the nodes' own networks, a /24 for each node (format: CIDR)").def("10.252.0.0/14")
-	f.add(&integer{p: &c.history, min: 0, max: math.MaxInt32}, "int", "task-history-limit", "Ended tasks kept per slot").def("5")
-	f.add(&span{p: &c.heartbeat, least: time.Second}, "duration", "dispatcher-heartbeat", "Heartbeat period of the nodes").def("chosen by the server")
+	f.toggle(&c.force, "force-new-cluster", "Recover from quorum loss (same as 'shoal recover')")
+	f.toggle(&c.autolock, "autolock", "Require an unlock key to restart a manager")
+	f.add(&integer{p: &c.dataPort, min: 1024, max: 49151}, "port", "data-path-port", "UDP port for data path traffic (1024 to 49151)").def("4789")
+	f.add(&c.pools, "cidr", "default-addr-pool", "Address pool for overlay networks, repeatable (format: CIDR)")
+	f.add(&integer{p: &c.poolSize, min: 1, max: 29}, "bits", "default-addr-pool-mask-length", "Prefix length of subnets allocated from the address pools").def("24")
+	f.add(&c.mesh, "cidr", "mesh-pool", "Address pool for the routing mesh, one /24 per node (format: CIDR)").def("10.252.0.0/14")
+	f.add(&integer{p: &c.history, min: 0, max: math.MaxInt32}, "int", "task-history-limit", "Task history retention limit per slot").def("5")
+	f.add(&span{p: &c.heartbeat, least: time.Second}, "duration", "dispatcher-heartbeat", "Accepted for Docker compatibility; only the default is supported").def("chosen by the server")
 	f.add(&span{p: &c.certExpiry, least: time.Hour}, "duration", "cert-expiry", "Validity of node certificates").def("2160h0m0s")
 	f.add(&c.external, "external-ca", "external-ca", externalUsage)
-	f.add(&integer{p: &c.snapshotInterval, min: 1, max: math.MaxInt64}, "int", "snapshot-interval", "Log entries between Raft snapshots").def("10000")
-	f.add(&integer{p: &c.maxSnapshots, min: 0, max: math.MaxInt32}, "int", "max-snapshots", "Additional Raft snapshots to keep").def("0")
+	f.add(&integer{p: &c.snapshotInterval, min: 1, max: math.MaxInt64}, "int", "snapshot-interval", "Accepted for Docker compatibility; only the default is supported").def("10000")
+	f.add(&integer{p: &c.maxSnapshots, min: 0, max: math.MaxInt32}, "int", "max-snapshots", "Accepted for Docker compatibility; only the default is supported").def("0")
 	return &command{
-		name: "init", operands: "[OPTIONS]", short: "Make this node the first manager of a new cluster",
-		long:  "Starts the daemon first when none answers: as shoal.service where systemd runs, else in the background.",
+		name: "init", operands: "[OPTIONS]", short: "Create a cluster with this node as its first manager",
+		long:  "Starts the daemon if it is not running: as shoal.service under systemd, otherwise in the background.",
 		flags: f, max: 0,
 		run: func(ctx context.Context, _ []string) error { return s.runInit(ctx, &m, &c) },
 	}

@@ -21,10 +21,11 @@ func (s *shell) joinCommand() *command {
 		f     = &flags{}
 	)
 	m.add(f)
-	f.text(&token, "token", "Join token, from 'shoal join-token worker' or 'manager' on a manager")
+	f.text(&token, "token", "Join token, from 'shoal join-token worker' or 'shoal join-token manager'")
 	return &command{
-		name: "join", operands: "[OPTIONS] HOST:PORT", short: "Join this node to a cluster, as the worker or manager that the token says",
-		long:  "HOST:PORT is any manager. Starts the daemon first when none answers: as shoal.service where systemd runs, else in the background.",
+		name: "join", operands: "[OPTIONS] HOST:PORT", short: "Join a cluster as a worker or manager",
+		long: "HOST:PORT is the address of any manager. The token determines the role.\n" +
+			"Starts the daemon if it is not running: as shoal.service under systemd, otherwise in the background.",
 		flags: f, min: 1, max: 1,
 		run: func(ctx context.Context, args []string) error { return s.runJoin(ctx, &m, token, args[0]) },
 	}
@@ -32,7 +33,7 @@ func (s *shell) joinCommand() *command {
 
 func (s *shell) runJoin(ctx context.Context, m *memberFlags, token, remote string) error {
 	if token == "" {
-		return badFlag("token", token, "is required; a manager prints one with 'shoal join-token worker'")
+		return badFlag("token", token, "is required; run 'shoal join-token worker' on a manager to get one")
 	}
 	// Tokens are SHMTKN-1-<50 base36>-<25 base36>, or SHMTKN-2 with the time at which
 	// they expire in between; they are secrets, so most of
@@ -74,9 +75,9 @@ func (s *shell) leaveCommand() *command {
 		force bool
 		f     = &flags{}
 	)
-	f.toggle(&force, "force,f", "Leave although this node is a manager, ignoring warnings")
+	f.toggle(&force, "force,f", "Force this node to leave, even if it is a manager")
 	return &command{
-		name: "leave", operands: "[OPTIONS]", short: "Take this node out of its cluster; its tasks move elsewhere", flags: f, max: 0,
+		name: "leave", operands: "[OPTIONS]", short: "Leave the cluster", flags: f, max: 0,
 		run: func(ctx context.Context, _ []string) error {
 			api, err := s.connect()
 			if err != nil {
@@ -98,10 +99,10 @@ func (s *shell) joinTokenCommand() *command {
 		f             = &flags{}
 	)
 	f.toggle(&quiet, "quiet,q", "Only display the token")
-	f.add(&span{p: &expires}, "duration", "expires", "Make another token that is good for so long: 1m to 8760h")
-	f.toggle(&rotate, "rotate", "Replace the token; the old one lets nobody in any more")
+	f.add(&span{p: &expires}, "duration", "expires", "Create a temporary token valid for this duration (1m to 8760h)")
+	f.toggle(&rotate, "rotate", "Rotate the token, invalidating the old one")
 	return &command{
-		name: "join-token", operands: "[OPTIONS] (worker|manager)", short: "Show or replace the token that lets nodes join", flags: f, min: 1, max: 1,
+		name: "join-token", operands: "[OPTIONS] (worker|manager)", short: "Display or rotate join tokens", flags: f, min: 1, max: 1,
 		completes: "worker manager",
 		run: func(ctx context.Context, args []string) error {
 			if expires != 0 {
@@ -153,7 +154,7 @@ func (s *shell) runJoinToken(ctx context.Context, role string, quiet, rotate boo
 // runLateToken prints a token beside the cluster's own that expires.
 func (s *shell) runLateToken(ctx context.Context, role string, life time.Duration, quiet, rotate bool) error {
 	if rotate {
-		return errors.New("--rotate replaces the token that does not expire: give it without --expires")
+		return errors.New("--rotate applies to the permanent token and cannot be combined with --expires")
 	}
 	var made struct{ Token string }
 	if err := s.getJSON(ctx, "/shoal/v1/join-token/"+url.PathEscape(role)+"?expires="+life.String(), &made); err != nil {
@@ -178,7 +179,7 @@ func tokenOf(sw swarm.Swarm, role string) string {
 }
 
 // errNoManager: a node that is no manager has no address for others to join at.
-var errNoManager = errors.New("this node has no manager address to join; ask another manager")
+var errNoManager = errors.New("this node has no manager address; run the command on another manager")
 
 // printJoin prints the command that joins another node through this one, with the
 // cluster's own token unless there is another.

@@ -38,11 +38,11 @@ func (s *shell) ensureDaemon(ctx context.Context, d daemonFlags, f *flags) error
 		return refuseLocal(f, h)
 	}
 	if d.socket != strings.TrimPrefix(defaultHost, "unix://") && !f.changed("state-dir") {
-		return fmt.Errorf("no daemon answers at %s: start `shoal daemon` there, or say with --state-dir where the one to be started keeps its state", h.addr)
+		return fmt.Errorf("no daemon is running at %s: start `shoal daemon`, or pass --state-dir to start one automatically", h.addr)
 	}
 	exe, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("find shoal's own program: %w", err)
+		return fmt.Errorf("locate the shoal executable: %w", err)
 	}
 	if _, err := os.Stat("/run/systemd/system"); err == nil {
 		return s.launchUnit(ctx, exe, d)
@@ -54,7 +54,7 @@ func (s *shell) ensureDaemon(ctx context.Context, d daemonFlags, f *flags) error
 func refuseLocal(f *flags, h host) error {
 	for _, name := range []string{"state-dir", "engine", "gossip-port"} {
 		if f.changed(name) {
-			return fmt.Errorf("--%s is for starting a daemon, but one answers at %s already; stop it first or leave the flag out", name, h.addr)
+			return fmt.Errorf("--%s only applies when starting a daemon, but one is already running at %s; stop it or omit the flag", name, h.addr)
 		}
 	}
 	return nil
@@ -84,10 +84,10 @@ func (d *daemonFlags) args() []string {
 // launchDetached starts the daemon in its own session, with a log file.
 func (s *shell) launchDetached(ctx context.Context, exe string, d daemonFlags) error {
 	if err := os.MkdirAll(d.stateDir, 0o700); err != nil {
-		return fmt.Errorf("make the state directory: %w", err)
+		return fmt.Errorf("create the state directory: %w", err)
 	}
 	if err := os.MkdirAll(filepath.Dir(d.socket), 0o755); err != nil {
-		return fmt.Errorf("make the directory of the socket: %w", err)
+		return fmt.Errorf("create the socket directory: %w", err)
 	}
 	logPath := filepath.Join(d.stateDir, "daemon.log")
 	log, err := os.OpenFile(logPath, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
@@ -127,17 +127,17 @@ func ended(pid int) error {
 
 // awaitSocket waits until the daemon answers, ends, or takes too long.
 func awaitSocket(ctx context.Context, socket string, ended func() error, why func() string) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, launchTimeout, fmt.Errorf("no answer within %s", launchTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, launchTimeout, fmt.Errorf("no response within %s", launchTimeout))
 	defer cancel()
 	tick := time.NewTicker(launchPoll)
 	defer tick.Stop()
 	for !answers(socket) {
 		if err := ended(); err != nil {
-			return fmt.Errorf("the daemon ended at once (%w):\n%s", err, why())
+			return fmt.Errorf("the daemon exited during startup (%w):\n%s", err, why())
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("the daemon does not answer at unix://%s: %w:\n%s", socket, context.Cause(ctx), why())
+			return fmt.Errorf("the daemon is not responding at unix://%s: %w:\n%s", socket, context.Cause(ctx), why())
 		case <-tick.C:
 		}
 	}

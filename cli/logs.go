@@ -22,16 +22,16 @@ type logsFlags struct {
 func (l *logsFlags) flags() *flags {
 	f := &flags{}
 	l.Tail = "all"
-	f.toggle(&l.Details, "details", "Show extra attributes of each line")
-	f.toggle(&l.Follow, "follow,f", "Go on with what is said, and with tasks that come")
+	f.toggle(&l.Details, "details", "Show extra log attributes")
+	f.toggle(&l.Follow, "follow,f", "Follow log output, including new tasks")
 	f.toggle(&l.noResolve, "no-resolve", "Show IDs of nodes and tasks instead of names")
-	f.toggle(&l.noIDs, "no-task-ids", "Leave the IDs of tasks out of their names")
-	f.toggle(&l.noTrunc, "no-trunc", "Show whole IDs")
-	f.toggle(&l.raw, "raw", "Show lines as they are, without the names of tasks")
-	f.text(&l.Since, "since", "Begin at this time (format: RFC 3339, or a duration ago such as 10m)")
-	f.text(&l.Tail, "tail,n", "Begin with so many of the last lines of each task").def("all")
-	f.toggle(&l.Timestamps, "timestamps,t", "Show when each line was said")
-	f.text(&l.Until, "until", "End at this time (format: as --since)")
+	f.toggle(&l.noIDs, "no-task-ids", "Do not include task IDs in output")
+	f.toggle(&l.noTrunc, "no-trunc", "Do not truncate IDs")
+	f.toggle(&l.raw, "raw", "Do not prefix lines with task names")
+	f.text(&l.Since, "since", "Show logs since a timestamp (RFC 3339) or relative time (such as 10m)")
+	f.text(&l.Tail, "tail,n", "Number of lines to show from the end of each task's log").def("all")
+	f.toggle(&l.Timestamps, "timestamps,t", "Show timestamps")
+	f.text(&l.Until, "until", "Show logs before a timestamp or relative time")
 	return f
 }
 
@@ -46,8 +46,8 @@ func (s *shell) serviceLogs() *command {
 func (s *shell) logsCommand() *command {
 	var l logsFlags
 	return &command{
-		name: "logs", operands: "[OPTIONS] SERVICE|TASK|CONTAINER", short: "Show the logs of a service, task or container, wherever it runs",
-		long:  "A task is named by its name, its ID, or its slot: web.1.",
+		name: "logs", operands: "[OPTIONS] SERVICE|TASK|CONTAINER", short: "Show the logs of a service, task or container",
+		long:  "Specify a task by name, ID or slot (web.1).",
 		flags: l.flags(), min: 1, max: 1, completes: "service",
 		run: func(ctx context.Context, args []string) error { return s.logs(ctx, &l, args[0], true) },
 	}
@@ -86,7 +86,7 @@ func hasTTY(t swarm.TaskSpec) bool { return t.ContainerSpec != nil && t.Containe
 
 func (s *shell) swarmLogs(ctx context.Context, api *client.Client, l *logsFlags, tty bool, open func(container.LogsOptions) (io.ReadCloser, error)) error {
 	if tty && !l.raw {
-		return errors.New("its tasks have terminals, whose lines do not tell where they are from: add --raw")
+		return errors.New("logs of services with a TTY require --raw")
 	}
 	o := l.LogsOptions
 	o.Details = !l.raw || l.Details // they say whose line it is

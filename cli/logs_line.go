@@ -36,7 +36,7 @@ func (n *namedLines) Write(p []byte) (int, error) {
 	text, line, found := bytes.Cut(line, []byte(" "))
 	details, err := url.ParseQuery(strings.ReplaceAll(string(text), ",", "&"))
 	if !found || err != nil {
-		return 0, fmt.Errorf("a line of the log does not say whose it is: %q", p)
+		return 0, fmt.Errorf("log line has no task details: %q", p)
 	}
 	name := n.names.of(details.Get(attributePrefix+"task.id"), details.Get(attributePrefix+"service.id"), details.Get(attributePrefix+"node.id"))
 	extra := ""

@@ -64,7 +64,7 @@ func TestUpdateReplacesByTarget(t *testing.T) {
 
 func TestUnknownNamesAreRefused(t *testing.T) {
 	for line, want := range map[string]string{
-		"--network nosuch":                            "network nosuch not found: --network takes a network of the cluster\n",
+		"--network nosuch":                            "network nosuch not found: --network requires a cluster network\n",
 		"--config nosuch":                             "config not found: nosuch\n",
 		"--secret key --secret source=x,target=key":   "duplicate secret target for x not allowed\n",
 		"--config conf --config source=x,target=conf": "duplicate config target for x not allowed\n",
@@ -101,7 +101,7 @@ func TestRegistryAuth(t *testing.T) {
 		if err := json.Unmarshal(raw, &got); err != nil || got.Username != user {
 			t.Errorf("%s: user %q, err %v; want %q", image, got.Username, err, user)
 		}
-		if warned := strings.Contains(said.String(), "there are no credentials for other.example.com"); warned != (user == "") {
+		if warned := strings.Contains(said.String(), "no credentials for other.example.com"); warned != (user == "") {
 			t.Errorf("%s: said %q", image, said.String())
 		}
 	}

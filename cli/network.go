@@ -31,7 +31,7 @@ func (s *shell) networkList() *command {
 	l.add(f, "IDs", "dangling", "driver", "id", "label", "name", "scope", "type")
 	f.toggle(&l.noTrunc, "no-trunc", "Do not truncate output")
 	return &command{
-		name: "ls", aliases: []string{"list"}, operands: "[OPTIONS]", short: "List networks of the cluster and of this node's engine", flags: f, max: 0,
+		name: "ls", aliases: []string{"list"}, operands: "[OPTIONS]", short: "List cluster and local networks", flags: f, max: 0,
 		run: func(ctx context.Context, _ []string) error {
 			api, err := s.connect()
 			if err != nil {
@@ -53,7 +53,7 @@ func (s *shell) networkInspect() *command {
 		f       = &flags{}
 	)
 	f.add((*templateValue)(&i.format), "string", "format,f", "Print with TEMPLATE (Go template) or \"json\"")
-	f.toggle(&verbose, "verbose,v", "Print services and tasks too")
+	f.toggle(&verbose, "verbose,v", "Include services and tasks")
 	return &command{
 		name: "inspect", operands: "[OPTIONS] NETWORK [NETWORK...]", short: "Display detailed information on one or more networks",
 		flags: f, min: 1, max: -1, completes: "network",
@@ -110,13 +110,13 @@ func (s *shell) networkPrune() *command {
 		filter = opts.NewFilterOpt()
 		f      = &flags{}
 	)
-	f.toggle(&force, "force,f", "Do not ask")
-	f.add(&filterValue{&filter, []string{"label", "label!", "until"}}, "filter", "filter", "Remove only those that match label, label!, until (format: KEY=VALUE)")
+	f.toggle(&force, "force,f", "Do not prompt for confirmation")
+	f.add(&filterValue{&filter, []string{"label", "label!", "until"}}, "filter", "filter", "Filter by label, label! or until (format: KEY=VALUE)")
 	return &command{
-		name: "prune", operands: "[OPTIONS]", short: "Remove all networks of the cluster and of this node's engine that nothing is on",
+		name: "prune", operands: "[OPTIONS]", short: "Remove unused cluster and local networks",
 		flags: f, max: 0,
 		run: func(ctx context.Context, _ []string) error {
-			if !force && !s.confirm("WARNING! This will remove all networks that no service and no container is on.\nAre you sure you want to continue?") {
+			if !force && !s.confirm("WARNING! This will remove all networks not used by a service or container.\nAre you sure you want to continue?") {
 				return errors.New("network prune has been cancelled")
 			}
 			api, err := s.connect()
@@ -149,10 +149,10 @@ func (s *shell) networkConnect() *command {
 		aliases []string
 		f       = &flags{}
 	)
-	f.add(opts.NewListOptsRef(&aliases, validateKey), "list", "alias", "Name of the container on this network, repeatable")
+	f.add(opts.NewListOptsRef(&aliases, validateKey), "list", "alias", "Network-scoped alias for the container, repeatable")
 	f.add(&ipv4{&ip}, "ip", "ip", "IPv4 address of the container")
 	return &command{
-		name: "connect", operands: "[OPTIONS] NETWORK CONTAINER", short: "Connect a container of this node to a network",
+		name: "connect", operands: "[OPTIONS] NETWORK CONTAINER", short: "Connect a local container to a network",
 		flags: f, min: 2, max: 2, completes: "network",
 		run: func(ctx context.Context, args []string) error {
 			api, err := s.connect()
@@ -171,9 +171,9 @@ func (s *shell) networkDisconnect() *command {
 		force bool
 		f     = &flags{}
 	)
-	f.toggle(&force, "force,f", "Disconnect also a container that does not answer")
+	f.toggle(&force, "force,f", "Force the container to disconnect")
 	return &command{
-		name: "disconnect", operands: "[OPTIONS] NETWORK CONTAINER", short: "Disconnect a container of this node from a network",
+		name: "disconnect", operands: "[OPTIONS] NETWORK CONTAINER", short: "Disconnect a local container from a network",
 		flags: f, min: 2, max: 2, completes: "network",
 		run: func(ctx context.Context, args []string) error {
 			api, err := s.connect()

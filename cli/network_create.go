@@ -28,20 +28,20 @@ func (s *shell) networkCreate() *command {
 		options: *opts.NewMapOpts(nil, nil), ipamOptions: *opts.NewMapOpts(nil, nil), aux: *opts.NewMapOpts(nil, validateAux),
 	}
 	f := &flags{}
-	f.add((*name)(&n.driver), "string", "driver,d", "Driver: overlay for the whole cluster, others for this node's engine alone").def(`"overlay"`)
-	f.add(&n.subnets, "cidr", "subnet", "Subnet, at most one of each family (format: CIDR)")
-	f.add(&n.ranges, "cidr", "ip-range", "Part of a subnet that addresses are given out from (format: CIDR)")
+	f.add((*name)(&n.driver), "string", "driver,d", "Network driver: overlay spans the cluster, other drivers are node-local").def(`"overlay"`)
+	f.add(&n.subnets, "cidr", "subnet", "Subnet, at most one IPv4 and one IPv6 (format: CIDR)")
+	f.add(&n.ranges, "cidr", "ip-range", "Allocate container addresses from this range (format: CIDR)")
 	f.add(&n.gateways, "ip", "gateway", "Gateway of a subnet")
-	f.add(&n.aux, "map", "aux-address", "Addresses that are never given out (format: NAME=IP)").wants("NAME=IP")
-	f.add(&n.options, "map", "opt,o", "Options of the driver: encrypted, com.docker.network.driver.mtu").wants("KEY or KEY=VALUE")
+	f.add(&n.aux, "map", "aux-address", "Addresses to exclude from allocation (format: NAME=IP)").wants("NAME=IP")
+	f.add(&n.options, "map", "opt,o", "Driver options: encrypted, com.docker.network.driver.mtu").wants("KEY or KEY=VALUE")
 	f.add(opts.NewListOptsRef(&n.labels, opts.ValidateLabel), "list", "label", "Labels").wants("KEY=VALUE")
-	f.toggle(&n.attachable, "attachable", "Let containers connect that no service has")
-	f.toggle(&n.internal, "internal", "Let containers reach nothing outside of the network")
-	f.toggle(&n.ingress, "ingress", "Make this the network of published ports")
-	f.toggle(&n.ipv6, "ipv6", "Give out IPv6 addresses too")
+	f.toggle(&n.attachable, "attachable", "Allow standalone containers to attach")
+	f.toggle(&n.internal, "internal", "Restrict external access to the network")
+	f.toggle(&n.ingress, "ingress", "Create the routing mesh network")
+	f.toggle(&n.ipv6, "ipv6", "Enable IPv6")
 	f.choice(&n.scope, "scope", "Scope of the network", "swarm", "local")
-	f.text(&n.ipamDriver, "ipam-driver", "Driver that gives out addresses").def(`"default"`)
-	f.add(&n.ipamOptions, "map", "ipam-opt", "Options of that driver")
+	f.text(&n.ipamDriver, "ipam-driver", "IP address management (IPAM) driver").def(`"default"`)
+	f.add(&n.ipamOptions, "map", "ipam-opt", "IPAM driver options")
 	return &command{
 		name: "create", operands: "[OPTIONS] NETWORK", short: "Create a network", flags: f, min: 1, max: 1,
 		run: func(ctx context.Context, args []string) error { return s.runNetworkCreate(ctx, &n, args[0]) },
@@ -164,7 +164,7 @@ func (p *prefixes) Set(s string) error {
 			return errors.New(`must be a CIDR such as "10.10.0.0/24"`)
 		}
 		if subnet != subnet.Masked() {
-			return fmt.Errorf("must be the beginning of a subnet: %s", subnet.Masked())
+			return fmt.Errorf("must be a network address: %s", subnet.Masked())
 		}
 		*p = append(*p, subnet)
 	}

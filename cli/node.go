@@ -19,12 +19,12 @@ func (s *shell) nodeCommand() *command {
 	return &command{
 		name: "node", short: "Manage nodes",
 		commands: []*command{
-			s.nodeAvailability("activate", "Give nodes new tasks again", swarm.NodeAvailabilityActive),
-			s.nodeRole("demote", "Make managers workers", swarm.NodeRoleWorker),
+			s.nodeAvailability("activate", "Resume scheduling tasks on nodes", swarm.NodeAvailabilityActive),
+			s.nodeRole("demote", "Demote managers to workers", swarm.NodeRoleWorker),
 			s.nodeDrain(),
 			s.nodeInspect(), s.nodeList(),
-			s.nodeAvailability("pause", "Give nodes no new tasks; what runs stays", swarm.NodeAvailabilityPause),
-			s.nodeRole("promote", "Make workers managers", swarm.NodeRoleManager),
+			s.nodeAvailability("pause", "Stop scheduling new tasks on nodes", swarm.NodeAvailabilityPause),
+			s.nodeRole("promote", "Promote workers to managers", swarm.NodeRoleManager),
 			s.nodePs(), s.nodeRemove(), s.nodeUpdate(),
 		},
 	}
@@ -175,7 +175,7 @@ func (s *shell) nodeRemove() *command {
 		force bool
 		f     = &flags{}
 	)
-	f.toggle(&force, "force,f", "Remove nodes although they are up")
+	f.toggle(&force, "force,f", "Force removal of nodes that are not down")
 	return &command{
 		name: "rm", aliases: []string{"remove"}, operands: "[OPTIONS] NODE [NODE...]", short: "Remove one or more nodes from the cluster",
 		flags: f, min: 1, max: -1, completes: "node",

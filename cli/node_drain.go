@@ -20,13 +20,14 @@ func (s *shell) nodeDrain() *command {
 		timeout time.Duration
 		f       = &flags{}
 	)
-	f.toggle(&wait, "wait", "Start the successor of each task before the task stops, and wait until none is left")
-	f.add(&span{p: &timeout}, "duration", "wait-timeout", "Give up waiting after this time, with exit code 124; the drain goes on").def("0 = wait as long as it takes")
+	f.toggle(&wait, "wait", "Start replacement tasks first, and wait until the node is empty")
+	f.add(&span{p: &timeout}, "duration", "wait-timeout", "Stop waiting after this duration (exit code 124); the drain continues").def("0 = no timeout")
 	return &command{
-		name: "drain", operands: "[OPTIONS] NODE [NODE...]", short: "Move all tasks off nodes and give them no new ones",
-		long: "Same as 'shoal node update --availability drain' for each node. With --wait, each task of a replicated service serves until its successor runs," +
-			" whatever the service's update order is, and the command ends when nothing runs on the nodes any more: not before every task has found another place." +
-			"\n\nExit codes: 0 drained, 1 refused, 124 --wait-timeout passed, 130 interrupted while waiting (the drain goes on).",
+		name: "drain", operands: "[OPTIONS] NODE [NODE...]", short: "Move all tasks off nodes and stop scheduling on them",
+		long: "Same as 'shoal node update --availability drain' for each node.\n" +
+			"With --wait, each replicated task keeps serving until its replacement is running, regardless of update order,\n" +
+			"and the command returns when the nodes are empty.\n\n" +
+			"Exit codes: 0 drained, 1 rejected, 124 timed out, 130 interrupted (the drain continues).",
 		flags: f, min: 1, max: -1, completes: "node",
 		run: func(ctx context.Context, args []string) error { return s.runNodeDrain(ctx, args, wait, timeout) },
 	}
@@ -63,7 +64,7 @@ func (s *shell) runNodeDrain(ctx context.Context, refs []string, wait bool, time
 			fmt.Fprintf(s.err, "Operation continuing in background.\nUse `shoal node ps %s` to check progress.\n", refs[i])
 			return &exitError{code: codeInterrupted}
 		case waiting.Err() != nil:
-			return &exitError{code: codeTimeout, err: fmt.Errorf("%d tasks are left on node %s after --wait-timeout %s; the drain continues in background, see 'shoal node ps %s', and 'shoal why TASK' for one that waits for a place", left, refs[i], timeout, refs[i])}
+			return &exitError{code: codeTimeout, err: fmt.Errorf("%d tasks are left on node %s after --wait-timeout %s; the drain continues in background, see 'shoal node ps %s', and 'shoal why TASK' for pending tasks", left, refs[i], timeout, refs[i])}
 		case err != nil:
 			return err
 		}

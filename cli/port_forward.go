@@ -20,9 +20,9 @@ func (s *shell) portForwardCommand() *command {
 	f := &flags{}
 	f.text(&address, "address", "IP address to listen on").def(address)
 	return &command{
-		name: "port-forward", operands: "[OPTIONS] TASK|CONTAINER LOCAL[:REMOTE] [LOCAL[:REMOTE]...]", short: "Reach ports of a task's container on this machine",
-		long: "Connections to the local port go to the remote one, inside of the container, wherever it runs and whatever it publishes; LOCAL 0 takes a free one.\n" +
-			"A task is named by its name, its ID, or its slot: web.1. It goes on until Ctrl-C.",
+		name: "port-forward", operands: "[OPTIONS] TASK|CONTAINER LOCAL[:REMOTE] [LOCAL[:REMOTE]...]", short: "Forward local ports to a task",
+		long: "Forwards connections to a container port on any node, whether or not it is published. LOCAL 0 selects a free port.\n" +
+			"Specify a task by name, ID or slot (web.1). Runs until interrupted.",
 		flags: f, min: 2, max: -1, completes: "service",
 		run: func(ctx context.Context, args []string) error {
 			if net.ParseIP(address) == nil {
@@ -49,7 +49,7 @@ func portPairs(args []string) (pairs []portPair, err error) {
 		l, err := strconv.ParseUint(local, 10, 16)
 		r, second := strconv.ParseUint(remote, 10, 16)
 		if err != nil || second != nil || r == 0 {
-			return nil, fmt.Errorf("invalid ports %q: want LOCAL[:REMOTE], each 1 to 65535, LOCAL may be 0", arg)
+			return nil, fmt.Errorf("invalid ports %q: expected LOCAL[:REMOTE], each 1 to 65535, LOCAL may be 0", arg)
 		}
 		pairs = append(pairs, portPair{uint16(l), uint16(r)})
 	}

@@ -18,7 +18,7 @@ import (
 // addRebalance adds the setting of a service or the cluster. fallback is the word
 // that takes it back.
 func (f *flags) addRebalance(p *string, fallback string) {
-	f.choice(p, "rebalance", "What is done when tasks would be better placed on other nodes: move them, tell who asks, nothing", "auto", "advise", "off", "default").def(fallback)
+	f.choice(p, "rebalance", "Rebalancing policy: move tasks automatically, only report imbalance, or do nothing", "auto", "advise", "off", "default").def(fallback)
 }
 
 // rebalanceSetting is what is sent for it; nil: it is left as it is.
@@ -48,16 +48,17 @@ func (s *shell) updateCommand() *command {
 		f         = &flags{}
 	)
 	f.addRebalance(&rebalance, `"advise"`)
-	f.add(&span{p: &standby}, "duration", "standby-after", "How long a manager is down before one that stands by votes in its place; 0s = 5m").def("5m")
-	f.toggle(&autolock, "autolock", "Lock managers that restart until they are given the unlock key")
+	f.add(&span{p: &standby}, "duration", "standby-after", "How long a voting manager can be down before a non-voting manager replaces it (0s = 5m)").def("5m")
+	f.toggle(&autolock, "autolock", "Require an unlock key to restart a manager")
 	f.add(&external, "external-ca", "external-ca", externalUsage)
 	return &command{
-		name: "update", operands: "[OPTIONS]", short: "Change settings of the cluster",
-		long:  "--rebalance counts for services that have no setting of their own: see 'shoal service update --rebalance' and 'shoal rebalance'.\n'docker swarm update' changes what Docker knows of.",
+		name: "update", operands: "[OPTIONS]", short: "Update cluster settings",
+		long: "--rebalance sets the default for services without their own policy; see 'shoal service update --rebalance'.\n" +
+			"For Swarm's other settings, use 'docker -H unix:///run/shoal/shoal.sock swarm update'.",
 		flags: f, max: 0,
 		run: func(ctx context.Context, _ []string) error {
 			if len(f.given()) == 0 {
-				return errors.New("nothing to change: give a setting, such as --rebalance")
+				return errors.New("nothing to change: specify a setting, such as --rebalance")
 			}
 			err := reread(func() error {
 				return s.updateCluster(ctx, func(spec *extendedSwarmSpec) {
@@ -109,21 +110,21 @@ func (s *shell) rebalanceCommand() *command {
 		all, dry bool
 		f        = &flags{}
 	)
-	f.toggle(&all, "all,a", "All services")
+	f.toggle(&all, "all,a", "Rebalance all services")
 	f.toggle(&dry, "dry-run", "Only show what would be moved")
 	return &command{
-		name: "rebalance", operands: "[OPTIONS] [SERVICE...]", short: "Move tasks to nodes where they are better placed today",
-		long: "Evens out, once, what nodes that joined or came back have left uneven: whatever the services' settings are, by the rules by which tasks are placed." +
-			" One task of a service moves at a time: its successor starts first, and the task serves until that runs." +
-			" It goes on in the background; see 'shoal service ps SERVICE' and 'shoal why SERVICE'.\n\n" +
-			"Left where they are: tasks of global services and jobs, tasks that write to a directory or volume of their node, and services that are being updated or do not run as they should.",
+		name: "rebalance", operands: "[OPTIONS] [SERVICE...]", short: "Redistribute tasks across nodes",
+		long: "Rebalances once, regardless of the services' rebalancing policy. Use it after nodes join or return.\n" +
+			"Tasks move in the background, one per service at a time, and keep serving until their replacement is running.\n" +
+			"Check progress with 'shoal service ps SERVICE' or 'shoal why SERVICE'.\n\n" +
+			"Skips global services, jobs, tasks with local volumes or writable bind mounts, and updating or degraded services.",
 		flags: f, min: 0, max: -1, completes: "service",
 		run: func(ctx context.Context, args []string) error {
 			switch {
 			case all && len(args) > 0:
-				return errors.New("--all goes without names of services")
+				return errors.New("--all cannot be combined with service names")
 			case !all && !dry && len(args) == 0:
-				return errors.New("name a service, or give --all")
+				return errors.New("specify a service or --all")
 			}
 			return s.runRebalance(ctx, args, dry)
 		},

@@ -60,9 +60,9 @@ func TestRebalance(t *testing.T) {
 		{"rebalance db", "", "service db cannot be rebalanced now: its update is paused", "db", 1},
 		{"rebalance web db", moves, "its update is paused", "db web", 1},
 		{"rebalance --dry-run", moves, "", "", 0},
-		{"rebalance --dry-run db api", "api: nothing to move\ndb: not now: its update is paused\n", "", "", 0},
-		{"rebalance", "", "name a service, or give --all", "", 1},
-		{"rebalance --all web", "", "--all goes without names of services", "", 1},
+		{"rebalance --dry-run db api", "api: nothing to move\ndb: skipped: its update is paused\n", "", "", 0},
+		{"rebalance", "", "specify a service or --all", "", 1},
+		{"rebalance --all web", "", "--all cannot be combined with service names", "", 1},
 	} {
 		f, asked := uneven(t)
 		out, stderr, code := f.run(t, strings.Fields(c.args)...)

@@ -7,10 +7,11 @@ import (
 
 func (s *shell) recoverCommand() *command {
 	return &command{
-		name: "recover", short: "Go on with this manager alone after most managers were lost",
-		long: "For a cluster that has no leader and will not get one: the other managers are gone for good, or more than half of them.\n" +
-			"Run it on the manager that knows most: 'shoal recover' keeps what that one has. Containers run on, and workers follow by themselves.\n" +
-			"A lost manager that comes back is a worker then. 'shoal init --force-new-cluster' is the same.",
+		name: "recover", short: "Recover from quorum loss, with this node as the only manager",
+		long: "Use only when the managers needed for quorum are permanently lost.\n" +
+			"Run it on the surviving manager with the highest last log index in 'shoal status'.\n" +
+			"Containers keep running and workers reconnect automatically. All other managers become workers.\n" +
+			"Same as 'shoal init --force-new-cluster'.",
 		flags: &flags{}, max: 0,
 		run: func(ctx context.Context, _ []string) error { return s.runRecover(ctx) },
 	}

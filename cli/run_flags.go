@@ -102,12 +102,12 @@ func (s *serviceFlags) addRun() {
 }
 
 func (s *serviceFlags) addRunImage() {
-	runMode(s, "pull", "When each node pulls the image", func(r *runspec.Spec) *string { return &r.Pull }, "always", "missing", "never")
-	s.runText("platform", "Platform of the image to run, whatever that of the node is", func(r *runspec.Spec) *string { return &r.Platform }).wants("OS[/ARCH[/VARIANT]]")
+	runMode(s, "pull", "Image pull policy", func(r *runspec.Spec) *string { return &r.Pull }, "always", "missing", "never")
+	s.runText("platform", "Image platform to pull and run", func(r *runspec.Spec) *string { return &r.Platform }).wants("OS[/ARCH[/VARIANT]]")
 	s.runText("domainname", "Container NIS domain name", func(r *runspec.Spec) *string { return &r.Domainname })
 	s.runText("mac-address", "Container MAC address, for services on the node's bridge", func(r *runspec.Spec) *string { return &r.MacAddress })
 	s.runToggle("publish-all,P", "Publish all exposed ports to random ports of the node", func(r *runspec.Spec) *bool { return &r.PublishAllPorts })
-	manifold(s, "expose", "Exposed ports, or ranges of them", many[string]{
+	manifold(s, "expose", "Exposed ports or port ranges", many[string]{
 		parse: option.Exposed, key: whole, field: func(r *runspec.Spec) *[]string { return &r.ExposedPorts },
 	}).wants("PORT[-PORT][/tcp|udp|sctp]")
 	s.runText("runtime", "Runtime to use for the container", func(r *runspec.Spec) *string { return &r.Runtime })
@@ -142,19 +142,19 @@ func (s *serviceFlags) addRunCPU() {
 func (s *serviceFlags) addRunMemory() {
 	s.runSize("shm-size", "Size of /dev/shm", 0, func(r *runspec.Spec) *int64 { return &r.ShmSize })
 	s.runSize("memory-reservation", "Memory soft limit", 0, func(r *runspec.Spec) *int64 { return &r.MemoryReservation })
-	s.runSize("memory-swap", "Limit of memory and swap together (-1: no limit)", -1, func(r *runspec.Spec) *int64 { return &r.MemorySwap })
+	s.runSize("memory-swap", "Limit of memory plus swap (-1: unlimited)", -1, func(r *runspec.Spec) *int64 { return &r.MemorySwap })
 	s.runSize("kernel-memory", "Kernel memory limit (engines before 23.0)", 0, func(r *runspec.Spec) *int64 { return &r.KernelMemory })
 	f := s.add(&swappiness{&s.run.given.MemorySwappiness}, "int", "memory-swappiness", "Tune container memory swappiness (0 to 100)")
-	f.def("-1: the node's")
+	f.def("-1: host setting")
 	single(s, f, func(r *runspec.Spec) **int64 { return &r.MemorySwappiness })
 	s.runToggle("oom-kill-disable", "Disable OOM Killer", func(r *runspec.Spec) *bool { return &r.OomKillDisable })
 }
 
 func (s *serviceFlags) addRunBlkio() {
 	f := s.add(&integer{p: &s.run.weight, min: 0, max: 1000}, "uint16", "blkio-weight", "Block IO (relative weight), between 10 and 1000")
-	f.def("0: the node's")
+	f.def("0: host setting")
 	s.run.settings = append(s.run.settings, setting{[]*flag{f}, func(r *runspec.Spec) { r.BlkioWeight = uint16(s.run.weight) }}) //nolint:gosec // 1000 at most
-	manifold(s, "blkio-weight-device", "Block IO weights of devices (relative)", many[blkiodev.WeightDevice]{
+	manifold(s, "blkio-weight-device", "Relative block IO weights of devices", many[blkiodev.WeightDevice]{
 		parse: each(opts.ValidateWeightDevice), key: func(d blkiodev.WeightDevice) string { return d.Path },
 		field: func(r *runspec.Spec) *[]blkiodev.WeightDevice { return &r.BlkioWeightDevice },
 	}).wants("/dev/DEVICE:WEIGHT")
@@ -163,10 +163,10 @@ func (s *serviceFlags) addRunBlkio() {
 		parse       opts.ValidatorThrottleFctType
 		field       func(*runspec.Spec) *[]blkiodev.ThrottleDevice
 	}{
-		{"device-read-bps", "Limits of the read rate (bytes per second) from devices", opts.ValidateThrottleBpsDevice, func(r *runspec.Spec) *[]blkiodev.ThrottleDevice { return &r.BlkioDeviceReadBps }},
-		{"device-write-bps", "Limits of the write rate (bytes per second) to devices", opts.ValidateThrottleBpsDevice, func(r *runspec.Spec) *[]blkiodev.ThrottleDevice { return &r.BlkioDeviceWriteBps }},
-		{"device-read-iops", "Limits of the read rate (IO per second) from devices", opts.ValidateThrottleIOpsDevice, func(r *runspec.Spec) *[]blkiodev.ThrottleDevice { return &r.BlkioDeviceReadIOps }},
-		{"device-write-iops", "Limits of the write rate (IO per second) to devices", opts.ValidateThrottleIOpsDevice, func(r *runspec.Spec) *[]blkiodev.ThrottleDevice { return &r.BlkioDeviceWriteIOps }},
+		{"device-read-bps", "Device read rate limits (bytes per second)", opts.ValidateThrottleBpsDevice, func(r *runspec.Spec) *[]blkiodev.ThrottleDevice { return &r.BlkioDeviceReadBps }},
+		{"device-write-bps", "Device write rate limits (bytes per second)", opts.ValidateThrottleBpsDevice, func(r *runspec.Spec) *[]blkiodev.ThrottleDevice { return &r.BlkioDeviceWriteBps }},
+		{"device-read-iops", "Device read rate limits (IO per second)", opts.ValidateThrottleIOpsDevice, func(r *runspec.Spec) *[]blkiodev.ThrottleDevice { return &r.BlkioDeviceReadIOps }},
+		{"device-write-iops", "Device write rate limits (IO per second)", opts.ValidateThrottleIOpsDevice, func(r *runspec.Spec) *[]blkiodev.ThrottleDevice { return &r.BlkioDeviceWriteIOps }},
 	} {
 		manifold(s, t.name, t.usage, many[blkiodev.ThrottleDevice]{
 			parse: each(t.parse), key: func(d blkiodev.ThrottleDevice) string { return d.Path }, field: t.field,
@@ -181,7 +181,7 @@ func (s *serviceFlags) addRunDevices() {
 			return []option.DeviceRef{d}, err
 		}, merge: mergeDevices,
 	}).wants("HOST[:CONTAINER][:rwm], or VENDOR/CLASS=NAME of a CDI device")
-	manifold(s, "device-cgroup-rule", "Rules for devices that the cgroup allows", many[string]{
+	manifold(s, "device-cgroup-rule", "Device cgroup rules", many[string]{
 		parse: one(option.CgroupRule), key: whole, field: func(r *runspec.Spec) *[]string { return &r.DeviceCgroupRules },
 	}).wants(`"TYPE MAJOR:MINOR MODE", such as "c 42:* rwm"`)
 	f := s.add(&gpus{&s.run.gpus}, "gpu-request", "gpus", `GPU devices to add to the container ("all" to pass all GPUs)`)

@@ -70,7 +70,7 @@ type swappiness struct{ p **int64 }
 func (w *swappiness) Set(s string) error {
 	n, err := strconv.ParseInt(s, 10, 64)
 	if err != nil || n < -1 || n > 100 {
-		return errors.New("must be a whole number from 0 to 100, or -1")
+		return errors.New("must be an integer from 0 to 100, or -1")
 	}
 	*w.p = &n
 	if n == -1 {
@@ -167,7 +167,7 @@ func (s *serviceFlags) runMap(name, usage, separator string, field func(*runspec
 	parse := func(text string) ([][2]string, error) {
 		k, v, found := strings.Cut(text, separator)
 		if k == "" || !found && separator == "=" {
-			return nil, errors.New("no key, or no " + separator)
+			return nil, errors.New("missing key or " + separator)
 		}
 		return [][2]string{{k, v}}, nil
 	}

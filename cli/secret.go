@@ -103,7 +103,7 @@ func (s *shell) valueRemove(k valueKind) *command {
 	return &command{
 		name: "rm", aliases: []string{"remove"}, operands: k.operand() + " [" + k.operand() + "...]",
 		short: "Remove one or more " + string(k) + "s", min: 1, max: -1, completes: string(k),
-		long: fmt.Sprintf("A %s goes with all its versions; %s@N removes version N alone, if it is not the newest.", k, k.operand()),
+		long: fmt.Sprintf("Removes a %s and all its versions. %s@N removes only version N, which must not be the newest.", k, k.operand()),
 		run: func(ctx context.Context, args []string) error {
 			api, err := s.connect()
 			if err != nil {
@@ -135,7 +135,7 @@ func (s *shell) valueVersions(k valueKind) *command {
 	f.toggle(&l.quiet, "quiet,q", "Only display IDs")
 	return &command{
 		name: "versions", operands: "[OPTIONS] " + k.operand(), short: "List the versions of a " + string(k) + " and the services that use them",
-		long:  "The newest comes first. One that no revision of a service refers to is forgotten, but for the last but one.",
+		long:  "Lists the newest first. Versions that no service revision references are deleted, except the newest two.",
 		flags: f, min: 1, max: 1, completes: string(k),
 		run: func(ctx context.Context, args []string) error {
 			var versions []format.ValueVersion

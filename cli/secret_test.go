@@ -94,10 +94,10 @@ func TestASetRollsAndWaits(t *testing.T) {
 	f := cluster(t)
 	f.runAll(f.services["service1xxxxxxxxxxxxxxxxx"])
 	stdout, stderr, code := f.runWith(t, "hunter3", "secret", "set", "db", "-")
-	if code != 0 || !strings.HasPrefix(stdout, "secret db: version 3\nservice web is updated\n") || !strings.Contains(stdout, "converged") {
+	if code != 0 || !strings.HasPrefix(stdout, "secret db: version 3\nupdating service web\n") || !strings.Contains(stdout, "converged") {
 		t.Errorf("%d %q", code, stdout)
 	}
-	if want := "service job stays with an older version: it refers to that one, or is a job\n"; stderr != want {
+	if want := "service job keeps an older version: it is pinned to that version or is a job\n"; stderr != want {
 		t.Errorf("says %q, want %q", stderr, want)
 	}
 	var body struct{ Data []byte }
@@ -105,7 +105,7 @@ func TestASetRollsAndWaits(t *testing.T) {
 	if string(body.Data) != "hunter3" {
 		t.Errorf("sent %q", body.Data)
 	}
-	if stdout, _, code := f.runWith(t, "x", "config", "set", "-d", "same", "-"); code != 0 || stdout != "config same: version 3 has this content already\nservice web is updated\n" {
+	if stdout, _, code := f.runWith(t, "x", "config", "set", "-d", "same", "-"); code != 0 || stdout != "config same: version 3 has this content already\nupdating service web\n" {
 		t.Errorf("%d %q", code, stdout)
 	}
 }

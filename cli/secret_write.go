@@ -30,7 +30,7 @@ func (s *shell) readValue(path string) (data []byte, err error) {
 		return nil, fmt.Errorf("read %s: %w", path, err)
 	}
 	if len(data) == 0 {
-		return nil, fmt.Errorf("%s is empty: there must be something to store", path)
+		return nil, fmt.Errorf("%s is empty: content is required", path)
 	}
 	return data, nil
 }
@@ -42,7 +42,7 @@ func (s *shell) valueCreate(k valueKind) *command {
 		f      = &flags{}
 	)
 	f.add(opts.NewListOptsRef(&labels, opts.ValidateLabel), "list", "label,l", "Labels").wants("KEY=VALUE")
-	f.choice(&driver, "template-driver", "Expand the content for each task, as a template", "golang")
+	f.choice(&driver, "template-driver", "Template driver used to render the content for each task", "golang")
 	return &command{
 		name: "create", operands: "[OPTIONS] " + k.operand() + " FILE|-", short: "Create a " + string(k) + " from a file or standard input",
 		flags: f, min: 2, max: 2,
@@ -86,10 +86,10 @@ func (s *shell) valueSet(k valueKind) *command {
 	)
 	w.add(f)
 	return &command{
-		name: "set", operands: "[OPTIONS] " + k.operand() + " FILE|-", short: "Make a new version of a " + string(k) + " and roll the services that use it",
-		long: fmt.Sprintf("Services that refer to %s are updated to the new version, each under its own update policy; a rollback\n"+
-			"of a service brings back the version that it had. Services that refer to one version, %s@N, and jobs stay as\n"+
-			"they are. Waits until the services have converged, unless --detach is given.", k.operand(), k.operand()),
+		name: "set", operands: "[OPTIONS] " + k.operand() + " FILE|-", short: "Create a new version of a " + string(k) + " and update the services that use it",
+		long: fmt.Sprintf("Services that reference %s get a rolling update; rolling a service back restores its previous version.\n"+
+			"Jobs and services pinned to %s@N are not updated.\n"+
+			"Waits until the services have converged, unless --detach is given.", k.operand(), k.operand()),
 		flags: f, min: 2, max: 2, completes: string(k),
 		run: func(ctx context.Context, args []string) error { return s.runValueSet(ctx, k, w, args[0], args[1]) },
 	}
@@ -118,11 +118,11 @@ func (s *shell) runValueSet(ctx context.Context, k valueKind, w waitFlags, ref, 
 		fmt.Fprintf(s.out, "%s %s: version %d has this content already\n", k, ref, set.Version)
 	}
 	for _, service := range set.Kept {
-		fmt.Fprintf(s.err, "service %s stays with an older version: it refers to that one, or is a job\n", service)
+		fmt.Fprintf(s.err, "service %s keeps an older version: it is pinned to that version or is a job\n", service)
 	}
 	var errs []error
 	for _, service := range set.Rolled {
-		fmt.Fprintf(s.out, "service %s is updated\n", service)
+		fmt.Fprintf(s.out, "updating service %s\n", service)
 	}
 	for _, service := range set.Rolled {
 		if w.detach {

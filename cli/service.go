@@ -28,13 +28,14 @@ func (s *shell) serviceCreate() *command {
 		mode     = "replicated"
 		envFiles []string
 	)
-	f.add(opts.NewListOptsRef(&f.groups.add, validateKey), "list", "group-add", "As --group") // docker run's name
-	f.text(&name, "name", "Service name").def("made up by the server")
+	f.add(opts.NewListOptsRef(&f.groups.add, validateKey), "list", "group-add", "Alias for --group") // docker run's name
+	f.text(&name, "name", "Service name").def("generated")
 	f.choice(&mode, "mode", "Service mode", "replicated", "global", "replicated-job", "global-job").def(`"replicated"`)
 	f.add(opts.NewListOptsRef(&envFiles, validateKey), "list", "env-file", "Read in a file of environment variables")
 	return &command{
 		name: "create", operands: "[OPTIONS] IMAGE [COMMAND] [ARG...]", short: "Create a new service",
-		long:  "Waits until the service has converged, unless --detach is given. Flags end at IMAGE: what follows is the command.\n\nExit codes: 0 converged, 1 refused or not converging, 124 --wait-timeout passed, 125 bad flag, 130 interrupted while waiting (the service stays).",
+		long: "Waits until the service has converged, unless --detach is given. Flags end at IMAGE: what follows is the command.\n\n" +
+			"Exit codes: 0 converged, 1 rejected or not converging, 124 timed out, 125 bad flag, 130 interrupted (the operation continues).",
 		flags: f.flags, min: 1, max: -1, stopAtOperand: true,
 		run: func(ctx context.Context, args []string) error {
 			return s.runServiceCreate(ctx, f, name, mode, envFiles, args)
@@ -143,7 +144,7 @@ func (s *shell) hint(f *flags, args []string) {
 			return
 		}
 		if len(arg) > 2 && arg[:2] == "--" && f.find(keyOf(arg[2:])) != nil {
-			fmt.Fprintf(s.err, "WARNING: %s stands after the image, so it is an argument of the container's command; flags of shoal go before the image\n", arg)
+			fmt.Fprintf(s.err, "WARNING: %s follows the image and is passed to the container's command; put shoal flags before the image\n", arg)
 			return
 		}
 	}

@@ -128,7 +128,7 @@ func (s *serviceFlags) addPolicies() {
 	s.add(&span{p: &s.restartWindow}, "duration", "restart-window", "Window used to evaluate the restart policy (ns|us|ms|s|m|h)")
 	s.addChange(&s.updates, "update", "updated", "pause", "continue", "rollback")
 	s.addChange(&s.rollbacks, "rollback", "rolled back", "pause", "continue")
-	s.addRebalance(&s.rebalance, "the cluster's")
+	s.addRebalance(&s.rebalance, "cluster setting")
 	s.addDependsOn()
 	s.choice(&s.endpointMode, "endpoint-mode", "Endpoint mode", "vip", "dnsrr").def(`"vip"`)
 }
@@ -161,8 +161,8 @@ func (s *serviceFlags) listFlag(add, rm value, kind, name, short, what string) *
 		}
 		return s.add(add, kind, name, what)
 	}
-	s.add(rm, kind, name+"-rm", "Remove from: "+what)
-	return s.add(add, kind, name+"-add", "Add or update in: "+what)
+	s.add(rm, kind, name+"-rm", "Remove: "+what)
+	return s.add(add, kind, name+"-add", "Add or update: "+what)
 }
 
 func (s *serviceFlags) pairFlag(p *pair, name, short, what string, valid opts.ValidatorFctType) *flag {
@@ -172,7 +172,7 @@ func (s *serviceFlags) pairFlag(p *pair, name, short, what string, valid opts.Va
 func (s *serviceFlags) addLists() {
 	s.pairFlag(&s.labels, "label", "l", "Service labels", opts.ValidateLabel).wants("KEY=VALUE")
 	s.pairFlag(&s.containerLabels, "container-label", "", "Container labels", opts.ValidateLabel).wants("KEY=VALUE")
-	s.pairFlag(&s.env, "env", "e", "Environment variables", opts.ValidateEnv).wants("NAME=VALUE, or NAME of a variable that is set here")
+	s.pairFlag(&s.env, "env", "e", "Environment variables", opts.ValidateEnv).wants("NAME=VALUE, or NAME to use the local environment")
 	s.pairFlag(&s.groups, "group", "", "Supplementary user groups of the container", validateKey)
 	s.pairFlag(&s.constraints, "constraint", "", "Placement constraints", option.Constraint)
 	s.pairFlag(&s.dns, "dns", "", "Custom DNS servers", opts.ValidateIPAddress).wants("an IP address")

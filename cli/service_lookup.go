@@ -30,7 +30,7 @@ func (s *serviceFlags) lookUp(ctx context.Context, api *client.Client, spec *swa
 func networkID(ctx context.Context, api *client.Client, name string) (string, error) {
 	n, err := api.NetworkInspect(ctx, name, network.InspectOptions{Scope: "swarm"})
 	if errdefs.IsNotFound(err) {
-		return "", fmt.Errorf("network %s not found: --network takes a network of the cluster", name)
+		return "", fmt.Errorf("network %s not found: --network requires a cluster network", name)
 	}
 	return n.ID, err
 }

@@ -24,10 +24,11 @@ func (s *shell) serviceHistory() *command {
 		f     = &flags{}
 	)
 	f.add((*templateValue)(&form), "string", "format", "Print with TEMPLATE (Go template), \"table TEMPLATE\" or \"json\"")
-	f.toggle(&quiet, "quiet,q", "Only display the numbers")
+	f.toggle(&quiet, "quiet,q", "Only display revision numbers")
 	return &command{
 		name: "history", operands: "[OPTIONS] SERVICE", short: "List the revisions of a service",
-		long:  "A revision is a specification that was accepted. The newest 10 are kept, and those of which tasks are left.\nSee also: shoal service diff, shoal service rollback --to.",
+		long: "Each change to a service's specification creates a revision. The last 10 are kept, plus any that still have tasks.\n" +
+			"See also: shoal service diff, shoal service rollback --to.",
 		flags: f, min: 1, max: 1, completes: "service",
 		run: func(ctx context.Context, args []string) error {
 			var h format.History
@@ -42,8 +43,9 @@ func (s *shell) serviceHistory() *command {
 func (s *shell) serviceDiff() *command {
 	return &command{
 		name: "diff", operands: "SERVICE [REVISION [REVISION]]", short: "Show what changed between two revisions of a service",
-		long: "Without a revision: from the one before the current one. With one: from that to the current one.\nLines that begin with '-' are gone, those with '+' are new. See also: shoal service history.",
-		min:  1, max: 3, completes: "service",
+		long: "Compares the current revision with the previous one, or with the revision given.\n" +
+			"Removed lines start with '-' and added lines with '+'. See also: shoal service history.",
+		min: 1, max: 3, completes: "service",
 		run: func(ctx context.Context, args []string) error {
 			numbers, err := revisionNumbers(args[1:])
 			if err != nil {
@@ -66,7 +68,7 @@ func revisionNumbers(args []string) (numbers []uint64, err error) {
 	for _, arg := range args {
 		var n count
 		if err := n.Set(arg); err != nil || n == 0 {
-			return nil, fmt.Errorf("invalid revision %q: a number from 1 is expected", arg)
+			return nil, fmt.Errorf("invalid revision %q: must be a positive integer", arg)
 		}
 		numbers = append(numbers, uint64(n))
 	}
@@ -89,7 +91,7 @@ func pickRevisions(h format.History, numbers []uint64) (from, to format.Revision
 				return r, nil
 			}
 		}
-		return format.Revision{}, fmt.Errorf("revision %d of service %s not found: %s are kept", n, h.Name, strings.Join(kept, ", "))
+		return format.Revision{}, fmt.Errorf("revision %d of service %s not found; available revisions: %s", n, h.Name, strings.Join(kept, ", "))
 	}
 	if current < 0 {
 		return from, to, fmt.Errorf("service %s has no current revision", h.Name)
@@ -109,7 +111,7 @@ func pickRevisions(h format.History, numbers []uint64) (from, to format.Revision
 	return from, to, err
 }
 
-const exitCodes = "\n\nExit codes: 0 converged, 1 refused, paused or failed, 124 --wait-timeout passed, 125 bad flag, 130 interrupted while waiting (it goes on)."
+const exitCodes = "\n\nExit codes: 0 converged, 1 rejected, paused or failed, 124 timed out, 125 bad flag, 130 interrupted (the operation continues)."
 
 func (s *shell) serviceRollback() *command {
 	var (
@@ -117,7 +119,7 @@ func (s *shell) serviceRollback() *command {
 		to count
 		f  = &flags{}
 	)
-	f.add(&to, "uint", "to", "Roll back to this revision, of those that \"shoal service history\" lists").def("the previous specification")
+	f.add(&to, "uint", "to", `Revision to roll back to (see "shoal service history")`).def("the previous specification")
 	w.add(f)
 	return &command{
 		name: "rollback", operands: "[OPTIONS] SERVICE", short: "Revert changes to a service's configuration",
@@ -127,7 +129,7 @@ func (s *shell) serviceRollback() *command {
 			what := "rollback"
 			if f.changed("to") {
 				if to == 0 {
-					return badFlag("to", "0", "must be a number from 1")
+					return badFlag("to", "0", "must be a positive integer")
 				}
 				what = fmt.Sprintf("rollback?to=%d", to)
 			}
@@ -140,7 +142,7 @@ func (s *shell) serviceRollback() *command {
 func (s *shell) servicePause() *command {
 	return &command{
 		name: "pause", operands: "SERVICE", short: "Pause the update of a service",
-		long: "No more tasks are replaced; what is being replaced comes to its end. A rollback can be paused too.\nSee also: shoal service resume, shoal service abort.",
+		long: "Replacements in progress finish, and no new ones start. Also pauses a rollback.\nSee also: shoal service resume, shoal service abort.",
 		min:  1, max: 1, completes: "service",
 		run: func(ctx context.Context, args []string) error {
 			return s.steer(ctx, waitFlags{detach: true}, args[0], "pause")
@@ -150,12 +152,12 @@ func (s *shell) servicePause() *command {
 
 func (s *shell) serviceResume() *command {
 	return s.steering("resume", "Resume the paused update of a service",
-		"Goes on where the update, or rollback, was paused, by a user or by a failure. Tasks that had failed before do not count any more.")
+		"Continues an update or rollback that was paused manually or by a failure. Earlier task failures are no longer counted.")
 }
 
 func (s *shell) serviceAbort() *command {
 	return s.steering("abort", "Abort the update of a service",
-		"Rolls the service back to what it was before the update, as its rollback settings say.")
+		"Rolls the service back to its previous specification, using its rollback settings.")
 }
 
 func (s *shell) steering(name, short, long string) *command {

@@ -119,7 +119,7 @@ func TestCreateStopsAtTheImage(t *testing.T) {
 	if diff := cmp.Diff([]string{"--replicas", "3"}, spec.TaskTemplate.ContainerSpec.Args); diff != "" || code != 0 {
 		t.Errorf("exit %d, args (-want +got):\n%s", code, diff)
 	}
-	if !strings.Contains(stderr, "WARNING: --replicas stands after the image") {
+	if !strings.Contains(stderr, "WARNING: --replicas follows the image") {
 		t.Errorf("no hint: %q", stderr)
 	}
 }

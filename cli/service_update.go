@@ -26,7 +26,8 @@ func (s *shell) serviceUpdate() *command {
 	u.toggle(&u.rollback, "rollback", "Roll back to the previous specification")
 	return &command{
 		name: "update", operands: "[OPTIONS] SERVICE", short: "Update a service",
-		long:  "Waits until the service has converged, unless --detach is given.\n\nExit codes: 0 converged, 1 refused, paused, rolled back or failed, 124 --wait-timeout passed, 125 bad flag, 130 interrupted while waiting (the update goes on).",
+		long: "Waits until the service has converged, unless --detach is given.\n\n" +
+			"Exit codes: 0 converged, 1 rejected, paused, rolled back or failed, 124 timed out, 125 bad flag, 130 interrupted (the operation continues).",
 		flags: u.flags, min: 1, max: 1, completes: "service",
 		run: func(ctx context.Context, args []string) error { return s.runServiceUpdate(ctx, u, args[0]) },
 	}

@@ -173,7 +173,7 @@ func validateGeneric(s string) (string, error) {
 		return "", fmt.Errorf("invalid generic-resource format `%s` expected `name=value`", s)
 	}
 	if n, err := strconv.ParseInt(number, 10, 64); err != nil || n <= 0 {
-		return "", fmt.Errorf("invalid generic-resource request `%s`: the value must be a whole number of 1 or more", s)
+		return "", fmt.Errorf("invalid generic-resource request `%s`: the value must be an integer of 1 or more", s)
 	}
 	return s, nil
 }

@@ -16,7 +16,7 @@ import (
 
 func (s *shell) stackCommand() *command {
 	return &command{
-		name: "stack", short: "Manage stacks: services, networks, secrets and configs that compose files describe",
+		name: "stack", short: "Manage stacks deployed from compose files",
 		commands: []*command{
 			s.stackDeploy(), s.stackPlan(), s.stackList(), s.stackPs(), s.stackServices(), s.stackConfig(), s.stackRemove(), s.stackLogs(),
 			s.stackHistory(), s.stackDiff(), s.stackRollback(), s.stackGet(), s.stackImport(), s.stackExport(),
@@ -55,7 +55,7 @@ func (s *shell) stackList() *command {
 	f.toggle(&quiet, "quiet,q", "Only display names")
 	return &command{
 		name: "ls", aliases: []string{"list"}, operands: "[OPTIONS]", short: "List stacks",
-		long:  "Those that 'docker stack deploy' has made are stacks too. --format also knows .Phase, .Revision, .Updated and .Message.",
+		long:  "Includes stacks created by 'docker stack deploy'. --format also supports .Phase, .Revision, .Updated and .Message.",
 		flags: f, max: 0,
 		run: func(ctx context.Context, _ []string) error {
 			stacks, err := s.stacks(ctx)

@@ -30,19 +30,19 @@ func (s *shell) stackDeploy() *command {
 	d := &deployFlags{flags: &flags{}, atomic: true}
 	d.compose.add(d.flags)
 	d.images.add(d.flags)
-	d.toggle(&d.prune, "prune", "Remove services of the stack that the files do not have")
-	d.toggle(&d.plan, "plan", "Only show what would be done, as 'shoal stack plan' does")
-	d.toggle(&d.atomic, "atomic", "Bring the whole stack back to its last revision if a service does not converge")
+	d.toggle(&d.prune, "prune", "Remove services that are no longer in the compose files")
+	d.toggle(&d.plan, "plan", "Preview the changes (same as 'shoal stack plan')")
+	d.toggle(&d.atomic, "atomic", "Roll back the whole stack if a service does not converge")
 	d.find("atomic").def("true")
-	d.toggle(&d.wait.detach, "detach,d", "Exit at once instead of waiting for the services to converge")
+	d.toggle(&d.wait.detach, "detach,d", "Exit immediately instead of waiting for the services to converge")
 	d.toggle(&d.wait.quiet, "quiet,q", "Suppress progress output")
-	d.add(&span{p: &d.wait.timeout}, "duration", "wait-timeout", "Call it failed, with exit code 124, if the services have not converged after this time").def("0 = as long as it takes")
+	d.add(&span{p: &d.wait.timeout}, "duration", "wait-timeout", "Fail with exit code 124 if the services have not converged after this duration").def("0 = no timeout")
 	return &command{
 		name: "deploy", aliases: []string{"up"}, operands: "[OPTIONS] STACK", short: "Deploy a new stack or update an existing stack",
-		long: "Makes all that the files describe, as one change; what has not changed is not touched. Waits until all services have converged." +
-			" If one does not, the whole stack goes back to what it was, unless --atomic=false is given.\n\n" +
-			"Exit codes: 0 converged or no changes, 1 refused or failed, 124 --wait-timeout passed, 125 bad flag, 130 interrupted while waiting (it goes on).\n" +
-			"With --plan: 0 no changes, 2 changes, 1 refused.",
+		long: "Applies the compose files as one change and waits until all services have converged. Unchanged services are not restarted.\n" +
+			"If a service fails, the whole stack is rolled back, unless --atomic=false is given.\n\n" +
+			"Exit codes: 0 converged or no changes, 1 rejected or failed, 124 timed out, 125 bad flag, 130 interrupted (the deployment continues).\n" +
+			"With --plan: 0 no changes, 2 changes, 1 rejected.",
 		flags: d.flags, min: 1, max: 1, completes: "stack",
 		run: func(ctx context.Context, args []string) error { return s.runStackDeploy(ctx, d, args[0]) },
 	}
@@ -52,12 +52,13 @@ func (s *shell) stackPlan() *command {
 	d := &deployFlags{flags: &flags{}, plan: true}
 	d.compose.add(d.flags)
 	d.images.add(d.flags)
-	d.toggle(&d.prune, "prune", "As if services were removed that the files do not have")
+	d.toggle(&d.prune, "prune", "Include the removal of services that are no longer in the compose files")
 	d.add((*templateValue)(&d.format), "string", "format", "Print with TEMPLATE (Go template) or \"json\"")
 	return &command{
-		name: "plan", operands: "[OPTIONS] STACK", short: "Show what a deploy would do",
-		long: "Names each service, network, secret and config that would be created, updated in place, recreated or removed, the fields that change," +
-			" and the nodes that new tasks would go to. What looks like a secret is hidden.\n\nExit codes: 0 no changes, 2 changes, 1 refused, 125 bad flag.",
+		name: "plan", operands: "[OPTIONS] STACK", short: "Preview the changes that a deployment would make",
+		long: "Lists each service, network, secret and config to be created, updated, recreated or removed,\n" +
+			"the changed fields, and the nodes chosen for new tasks. Values that look like secrets are redacted.\n\n" +
+			"Exit codes: 0 no changes, 2 changes, 1 rejected, 125 bad flag.",
 		flags: d.flags, min: 1, max: 1, completes: "stack",
 		run: func(ctx context.Context, args []string) error { return s.runStackDeploy(ctx, d, args[0]) },
 	}
@@ -88,7 +89,7 @@ func (s *shell) deploy(ctx context.Context, d *deployFlags, name string, spec st
 		return s.unchanged(ctx, d.wait, name)
 	}
 	if !format.Touches(plan) {
-		fmt.Fprintf(s.out, "stack %s: no changes; it has revisions from now on\n", name)
+		fmt.Fprintf(s.out, "stack %s: no changes; revision history is now enabled\n", name)
 	}
 	format.WriteDone(s.out, plan)
 	return s.waitStack(ctx, d.wait, name, plan.Revision, began)
@@ -99,7 +100,7 @@ func (s *shell) postDeploy(ctx context.Context, d *deployFlags, name string, spe
 		Spec: spec, Plan: d.plan, Prune: d.prune, Atomic: d.atomic, Timeout: d.wait.timeout,
 	}, &plan)
 	if ctx.Err() != nil && !d.plan {
-		fmt.Fprintf(s.err, "Interrupted before there was an answer: 'shoal stack history %s' tells whether it is deployed.\n", name)
+		fmt.Fprintf(s.err, "Interrupted before the manager responded. Run 'shoal stack history %s' to check whether the stack was deployed.\n", name)
 	}
 	s.warn(plan.Warnings)
 	return plan, err
@@ -165,11 +166,12 @@ func (s *shell) waitStack(ctx context.Context, w waitFlags, name string, revisio
 		}
 		return p.step(got, time.Now()), nil
 	}, func(format.Frame) error {
-		fmt.Fprintf(s.err, "The deploy continues in background.\nUse `shoal stack ps %[1]s` to check progress, `shoal stack ls` to see how it ends, `shoal stack rollback %[1]s` to take it back.\n", name)
+		fmt.Fprintf(s.err, "The deploy continues in background.\n"+
+			"Use `shoal stack ps %[1]s` to check progress, `shoal stack ls` to see the result, `shoal stack rollback %[1]s` to roll back.\n", name)
 		return &exitError{code: codeInterrupted}
 	})
 	if errdefs.IsNotFound(err) {
-		return fmt.Errorf("stack %s is gone%s", name, because(cmp.Or(p.message, "somebody has removed it")))
+		return fmt.Errorf("stack %s no longer exists%s", name, because(cmp.Or(p.message, "it was removed by another client")))
 	}
 	return err
 }

@@ -58,7 +58,7 @@ func TestStackPlan(t *testing.T) {
 	if len(f.stacks) > 0 {
 		t.Error("planning has deployed")
 	}
-	if _, stderr, code := f.run(t, "stack", "plan", "-c", "/nosuch.yaml", "shop"); code != 1 || !strings.Contains(stderr, "/nosuch.yaml: there is no such file") {
+	if _, stderr, code := f.run(t, "stack", "plan", "-c", "/nosuch.yaml", "shop"); code != 1 || !strings.Contains(stderr, "/nosuch.yaml: no such file") {
 		t.Errorf("exit %d, stderr %q", code, stderr)
 	}
 }
@@ -73,12 +73,12 @@ func TestStackDeployEnds(t *testing.T) {
 		code   int
 		stderr string
 	}{
-		{name: "rolled back", phases: []stackspec.Phase{stackspec.Deploying, stackspec.RollingBack, stackspec.RolledBack}, code: 1, stderr: "stack shop has failed: because; the whole stack is as it was before"},
-		{name: "left", phases: []stackspec.Phase{stackspec.Failed}, flag: "--atomic=false", code: 1, stderr: "what was deployed is left as it is"},
+		{name: "rolled back", phases: []stackspec.Phase{stackspec.Deploying, stackspec.RollingBack, stackspec.RolledBack}, code: 1, stderr: "stack shop has failed: because; the stack was rolled back (--atomic=false keeps failed tasks for debugging)"},
+		{name: "left", phases: []stackspec.Phase{stackspec.Failed}, flag: "--atomic=false", code: 1, stderr: "the failed deployment was left in place"},
 		{name: "late", phases: []stackspec.Phase{stackspec.Deploying, stackspec.Failed}, flag: "--wait-timeout=100ms", code: codeTimeout, stderr: "stack shop has failed: because"},
 		{name: "interrupted", phases: []stackspec.Phase{stackspec.Deploying}, cut: true, code: codeInterrupted, stderr: "The deploy continues in background.\nUse `shoal stack ps shop`"},
 		{name: "detached", phases: []stackspec.Phase{stackspec.Failed}, flag: "--detach"},
-		{name: "gone", phases: []stackspec.Phase{stackspec.RollingBack, ""}, code: 1, stderr: "stack shop is gone: because"},
+		{name: "gone", phases: []stackspec.Phase{stackspec.RollingBack, ""}, code: 1, stderr: "stack shop no longer exists: because"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -107,7 +107,7 @@ func TestResolveImage(t *testing.T) {
 	}{
 		{when: "always", running: "nginx:1@" + old, asked: "nginx:1", want: "nginx:1@" + fakeDigest},
 		{when: "always", asked: "nginx", want: "nginx:latest@" + fakeDigest},
-		{when: "always", running: "nginx:1@" + old, asked: "nginx:1", silent: true, want: "nginx:1@" + old, warning: "service shop_web keeps what it runs"},
+		{when: "always", running: "nginx:1@" + old, asked: "nginx:1", silent: true, want: "nginx:1@" + old, warning: "service shop_web keeps its current image"},
 		{when: "always", running: "nginx:1", asked: "nginx:1", silent: true, want: "nginx:1"},
 		{when: "always", running: "nginx:1@" + old, asked: "nginx:2", silent: true, want: "nginx:2", warning: "image nginx:2 could not be accessed"},
 		{when: "changed", running: "nginx:1@" + old, asked: "nginx:1", want: "nginx:1@" + old},

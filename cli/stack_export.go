@@ -21,14 +21,14 @@ func (s *shell) stackGet() *command {
 		revision count
 		f        = &flags{}
 	)
-	f.add(&revision, "uint", "revision", "Of this revision, of those that \"shoal stack history\" lists").def("the current one")
+	f.add(&revision, "uint", "revision", `Revision to print (see "shoal stack history")`).def("current revision")
 	return &command{
-		name: "get", operands: "[OPTIONS] STACK", short: "Print the compose file of what is deployed",
-		long:  "All files, variables and profiles of the deploy are in the one file that is printed; contents of secrets are not.",
+		name: "get", operands: "[OPTIONS] STACK", short: "Print the compose file of a deployed revision",
+		long:  "Prints one file with all overrides, variables and profiles applied. Secret contents are omitted.",
 		flags: f, min: 1, max: 1, completes: "stack",
 		run: func(ctx context.Context, args []string) error {
 			if f.changed("revision") && revision == 0 {
-				return badFlag("revision", "0", "must be a number from 1")
+				return badFlag("revision", "0", "must be a positive integer")
 			}
 			all, err := s.stackRevisions(ctx, args[0])
 			if err != nil {
@@ -50,9 +50,9 @@ func (s *shell) stackGet() *command {
 
 func (s *shell) stackExport() *command {
 	return &command{
-		name: "export", operands: "STACK", short: "Print a compose file of what runs of a stack, whoever deployed it",
-		long: "Made from the services, networks, secrets and configs as they are now, also of a stack that 'docker stack deploy' has made or" +
-			" services of which were changed by hand. Contents of secrets are never told: a file for each is named, to be filled in.",
+		name: "export", operands: "STACK", short: "Generate a compose file from a running stack",
+		long: "Uses the current services, networks, secrets and configs, including manual changes and stacks created by 'docker stack deploy'.\n" +
+			"Secret contents are omitted: each secret refers to a file that you must provide.",
 		min: 1, max: 1, completes: "stack",
 		run: func(ctx context.Context, args []string) error {
 			if err := checkStack(args[0]); err != nil {

@@ -25,11 +25,11 @@ type composeFlags struct {
 
 func (c *composeFlags) add(f *flags) {
 	files := opts.NewListOptsRef(&c.files, nil)
-	f.add(files, "list", "compose-file,c", "Path to a compose file, or \"-\" to read from standard input; later files add to earlier ones").
-		def("COMPOSE_FILE, or compose.yaml here or above")
-	f.add(files, "list", "file,f", "As --compose-file")
-	f.add(opts.NewListOptsRef(&c.envFiles, nil), "list", "env-file", "Take variables for the files from this one").def(".env beside the first file")
-	f.add(opts.NewListOptsRef(&c.profiles, nil), "list", "profile", "Also take services that have this profile")
+	f.add(files, "list", "compose-file,c", `Path to a compose file, or "-" for standard input; later files override earlier ones`).
+		def("COMPOSE_FILE, or compose.yaml in this or a parent directory")
+	f.add(files, "list", "file,f", "Alias for --compose-file")
+	f.add(opts.NewListOptsRef(&c.envFiles, nil), "list", "env-file", "File of variables for interpolation").def(".env next to the first compose file")
+	f.add(opts.NewListOptsRef(&c.profiles, nil), "list", "profile", "Enable a profile")
 }
 
 func (c *composeFlags) options(stdin io.Reader, stack string) compose.Options {
@@ -86,7 +86,7 @@ func (s *shell) keepBuilt(ctx context.Context, built map[string]bool, spec *stac
 		if c == nil || !built[c.Image] {
 			continue
 		}
-		fmt.Fprintf(s.err, "service %s: its image would be built; the plan takes it as unchanged\n", service.Name)
+		fmt.Fprintf(s.err, "service %s: image is built at deploy time; the plan assumes it is unchanged\n", service.Name)
 		running, raw, err := api.ServiceInspectWithRaw(ctx, service.Name, swarm.ServiceInspectOptions{})
 		if errdefs.IsNotFound(err) {
 			continue
@@ -137,7 +137,7 @@ func (s *shell) writeCompose(ctx context.Context, name string, spec stackspec.Sp
 	portable(&spec)
 	lost, err := compose.Write(ctx, s.out, name, spec)
 	for _, what := range lost {
-		fmt.Fprintf(s.err, "%s: compose files have no words for it, it is left out\n", what)
+		fmt.Fprintf(s.err, "%s: omitted because it has no compose equivalent\n", what)
 	}
 	return err
 }
@@ -180,10 +180,10 @@ func (s *shell) stackConfig() *command {
 		f   = &flags{}
 	)
 	c.add(f)
-	f.toggle(&raw, "skip-interpolation", "Leave variables as they are, and only merge the files")
+	f.toggle(&raw, "skip-interpolation", "Merge the files without interpolating variables")
 	return &command{
-		name: "config", operands: "[OPTIONS]", short: "Output the final compose file, after merging files and filling in variables",
-		long:  "Checks the files, and asks no daemon.",
+		name: "config", operands: "[OPTIONS]", short: "Print the final compose file, after merging and interpolation",
+		long:  "Validates the files locally, without connecting to a daemon.",
 		flags: f, max: 0,
 		run: func(ctx context.Context, _ []string) error {
 			return compose.Merged(ctx, s.out, c.options(s.in, ""), raw)

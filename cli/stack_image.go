@@ -21,7 +21,7 @@ type imageFlags struct {
 
 func (i *imageFlags) add(f *flags) {
 	i.resolve = "always"
-	f.choice(&i.resolve, "resolve-image", "Ask the registry for the digest that a tag has now", "always", "changed", "never").def(`"always"`)
+	f.choice(&i.resolve, "resolve-image", "Query the registry to resolve image tags to digests", "always", "changed", "never").def(`"always"`)
 	f.toggle(&i.registryAuth, "with-registry-auth", "Send registry authentication details to the nodes")
 }
 
@@ -79,7 +79,7 @@ func resolveImage(ctx context.Context, api *client.Client, when string, s *stack
 	}
 	c, now := *t.ContainerSpec, running.TaskTemplate.ContainerSpec.Image
 	if warning != "" && now != c.Image {
-		warning = fmt.Sprintf("image %s could not be accessed on a registry: service %s keeps what it runs, %s", c.Image, s.Name, now)
+		warning = fmt.Sprintf("image %s could not be accessed on a registry: service %s keeps its current image, %s", c.Image, s.Name, now)
 	} else {
 		warning = ""
 	}

@@ -23,18 +23,19 @@ func (s *shell) stackImport() *command {
 		deploy bool
 		d      = &deployFlags{flags: &flags{}, atomic: true}
 	)
-	d.text(&engine, "engine", "Docker Engine that runs it: unix://PATH or tcp://HOST:PORT").def("DOCKER_HOST, or " + defaultEngine)
-	d.toggle(&deploy, "deploy", "Deploy it to the cluster, as a stack of the same name, instead of printing its compose file")
+	d.text(&engine, "engine", "Docker Engine to import from: unix://PATH or tcp://HOST:PORT").def("DOCKER_HOST, or " + defaultEngine)
+	d.toggle(&deploy, "deploy", "Deploy as a stack of the same name instead of printing a compose file")
 	d.images.add(d.flags)
 	d.wait.add(d.flags)
 	return &command{
-		name: "import", operands: "[OPTIONS] PROJECT", short: "Make a stack of what docker compose or Docker Swarm runs on an engine",
-		long: "PROJECT is that of 'docker compose ls', or a stack of 'docker stack ls'. Prints a compose file; what will not be the same in the cluster is told on standard error." +
-			" Nothing is changed on the engine: before --deploy, stop there what uses the same ports. Services whose data is on the engine's host are placed there.",
+		name: "import", operands: "[OPTIONS] PROJECT", short: "Import a Docker Compose project or Swarm stack",
+		long: "PROJECT is a name from 'docker compose ls' or 'docker stack ls'. Prints a compose file, with warnings on standard error.\n" +
+			"The source is not modified: before using --deploy, stop any containers that use the same ports.\n" +
+			"Services with local data are constrained to the source host.",
 		flags: d.flags, min: 1, max: 1,
 		run: func(ctx context.Context, args []string) error {
 			if !deploy && d.changed("detach", "quiet", "wait-timeout", "resolve-image", "with-registry-auth") {
-				return errors.New("without --deploy nothing is deployed, and there is nothing to wait for: add it, or leave the other flags out")
+				return errors.New("deployment flags require --deploy: add it or remove them")
 			}
 			spec, err := s.foreignStack(ctx, engine, args[0])
 			if err != nil {
@@ -66,14 +67,14 @@ func (s *shell) foreignStack(ctx context.Context, host, name string) (spec stack
 	host = engine.DaemonHost()
 	containers, err := engine.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("label", adopt.ProjectLabel+"="+name))})
 	if err != nil {
-		return spec, fmt.Errorf("ask the engine at %s: %w", host, err)
+		return spec, fmt.Errorf("query the engine at %s: %w", host, err)
 	}
 	if len(containers) > 0 {
 		return s.composeProject(ctx, engine, name, containers)
 	}
 	info, err := engine.Info(ctx)
 	if err != nil {
-		return spec, fmt.Errorf("ask the engine at %s: %w", host, err)
+		return spec, fmt.Errorf("query the engine at %s: %w", host, err)
 	}
 	if info.Swarm.ControlAvailable {
 		if spec, err = runningStack(ctx, engine, name); err != nil {
@@ -81,10 +82,10 @@ func (s *shell) foreignStack(ctx context.Context, host, name string) (spec stack
 		}
 	}
 	if len(spec.Services) == 0 {
-		return spec, fmt.Errorf("the engine at %s runs no project or stack %s: see 'docker compose ls --all' and 'docker stack ls' there, or name another one with --engine", host, name)
+		return spec, fmt.Errorf("the engine at %s has no project or stack %s: check 'docker compose ls --all' and 'docker stack ls', or select another engine with --engine", host, name)
 	}
 	for _, secret := range spec.Secrets {
-		fmt.Fprintf(s.err, "secret %s: Docker does not tell what it holds; fill it in\n", secret.Name)
+		fmt.Fprintf(s.err, "secret %s: Docker does not export secret contents; provide the file yourself\n", secret.Name)
 	}
 	return spec, nil
 }
@@ -117,13 +118,13 @@ func (s *shell) composeProject(ctx context.Context, engine *client.Client, name 
 	}
 	spec, notes, err := p.Stack()
 	if err != nil {
-		return spec, fmt.Errorf("project %s cannot run in a cluster as it is:\n%w", name, err)
+		return spec, fmt.Errorf("project %s needs changes to run in a cluster:\n%w", name, err)
 	}
 	for _, note := range notes {
 		fmt.Fprintln(s.err, note)
 	}
 	if files := p.Files(); files != "" {
-		fmt.Fprintf(s.err, "the project was made from %s: 'shoal stack deploy --compose-file %s %s' deploys that\n", files, strings.ReplaceAll(files, ",", " --compose-file "), name)
+		fmt.Fprintf(s.err, "the project was created from %s; deploy the original with 'shoal stack deploy --compose-file %s %s'\n", files, strings.ReplaceAll(files, ",", " --compose-file "), name)
 	}
 	return spec, nil
 }

@@ -18,7 +18,7 @@ func (s *shell) stackLogs() *command {
 	var l logsFlags
 	return &command{
 		name: "logs", operands: "[OPTIONS] STACK", short: "Show the logs of all services of a stack",
-		long:  "In the order of time; with --follow, as they come.",
+		long:  "Lines are sorted by time, or printed as they arrive with --follow.",
 		flags: l.flags(), min: 1, max: 1, completes: "stack",
 		run: func(ctx context.Context, args []string) error { return s.runStackLogs(ctx, &l, args[0]) },
 	}
@@ -63,7 +63,7 @@ func (s *shell) runStackLogs(ctx context.Context, l *logsFlags, name string) err
 	}
 	for i, service := range services {
 		if hasTTY(service.Spec.TaskTemplate) {
-			fmt.Fprintf(s.err, "service %[1]s is left out, since its tasks have terminals: see 'shoal service logs --raw %[1]s'\n", service.Spec.Name)
+			fmt.Fprintf(s.err, "service %[1]s is skipped because it uses a TTY: see 'shoal service logs --raw %[1]s'\n", service.Spec.Name)
 			continue
 		}
 		to := make(chan logLine)

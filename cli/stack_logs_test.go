@@ -34,7 +34,7 @@ func talkative(t *testing.T) *fakeServer {
 func TestStackLogsAreInOrder(t *testing.T) {
 	const want = "line 0 of 1\nline 0 of 2\nline 1 of 1\nline 1 of 2\nline 2 of 1\nline 2 of 2\n"
 	stdout, stderr, code := talkative(t).run(t, "stack", "logs", "--raw", "shop")
-	if code != 0 || stdout != want || !strings.Contains(stderr, "service shop_tty is left out") {
+	if code != 0 || stdout != want || !strings.Contains(stderr, "service shop_tty is skipped") {
 		t.Errorf("exit %d, stderr %q, stdout:\n%s", code, stderr, stdout)
 	}
 	stdout, _, code = talkative(t).run(t, "stack", "logs", "--raw", "--timestamps", "shop")

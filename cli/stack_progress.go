@@ -63,9 +63,9 @@ func (p *stackProgress) step(s stackSight, now time.Time) outcome {
 	case s.stack.Phase == stackspec.Removing:
 		o.err = fmt.Errorf("stack %s is being removed", p.name)
 	case s.stack.Phase == stackspec.RolledBack:
-		o.err = p.failed(s.stack, "; the whole stack is as it was before")
+		o.err = p.failed(s.stack, "; the stack was rolled back (--atomic=false keeps failed tasks for debugging)")
 	case s.stack.Phase == stackspec.Failed:
-		o.err = p.failed(s.stack, "; what was deployed is left as it is, 'shoal stack rollback "+p.name+"' takes it back")
+		o.err = p.failed(s.stack, "; the failed deployment was left in place, run 'shoal stack rollback "+p.name+"' to roll back")
 	case p.timeout > 0 && !back && now.Sub(p.began) > p.timeout+patienceOfManagers:
 		o.err = &exitError{code: codeTimeout, err: fmt.Errorf("stack %s has not converged within --wait-timeout %s%s; it continues in background", p.name, p.timeout, waitsFor(s.stack))}
 	}

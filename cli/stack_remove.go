@@ -17,12 +17,12 @@ func (s *shell) stackRemove() *command {
 		w waitFlags
 		f = &flags{}
 	)
-	f.toggle(&w.detach, "detach,d", "Do not wait until everything is gone")
+	f.toggle(&w.detach, "detach,d", "Exit immediately instead of waiting for the removal to finish")
 	f.toggle(&w.quiet, "quiet,q", "Suppress progress output")
-	f.add(&span{p: &w.timeout}, "duration", "wait-timeout", "Give up waiting after this time, with exit code 124; the removal goes on").def("0 = as long as it takes")
+	f.add(&span{p: &w.timeout}, "duration", "wait-timeout", "Stop waiting after this duration (exit code 124); the removal continues").def("0 = no timeout")
 	return &command{
 		name: "rm", aliases: []string{"remove", "down"}, operands: "[OPTIONS] STACK [STACK...]", short: "Remove one or more stacks",
-		long:  "Waits until its last task has stopped and its networks, secrets and configs are gone, so that all names and ports are free. Volumes stay.",
+		long:  "Waits until the stack's tasks have stopped and its networks, secrets and configs are removed. Volumes are kept.",
 		flags: f, min: 1, max: -1, completes: "stack",
 		run: func(ctx context.Context, args []string) error {
 			var errs []error
@@ -80,7 +80,7 @@ func (s *shell) awaitRemoval(ctx context.Context, w waitFlags, name string) erro
 		}
 		f := format.Frame{Header: fmt.Sprintf("stack %s: %d services, %d networks left", name, len(now.Services), len(now.Networks)), Footer: now.Message}
 		if now.Phase != stackspec.Removing {
-			return outcome{frame: f, err: fmt.Errorf("stack %s has been deployed again while it was being removed", name)}, nil
+			return outcome{frame: f, err: fmt.Errorf("stack %s was redeployed during removal", name)}, nil
 		}
 		return outcome{frame: f}, nil
 	}, func(last format.Frame) error {

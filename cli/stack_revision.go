@@ -22,7 +22,7 @@ func (s *shell) stackRevisions(ctx context.Context, name string) (all []stackspe
 		return nil, err
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("stack %s has no revisions: no 'shoal stack deploy' has made it; 'shoal stack export %s' prints what runs", name, name)
+		return nil, fmt.Errorf("stack %s has no revisions because it was not deployed with 'shoal stack deploy'; use 'shoal stack export %s' to see its current state", name, name)
 	}
 	return all, nil
 }
@@ -34,10 +34,11 @@ func (s *shell) stackHistory() *command {
 		f     = &flags{}
 	)
 	f.add((*templateValue)(&form), "string", "format", "Print with TEMPLATE (Go template), \"table TEMPLATE\" or \"json\"")
-	f.toggle(&quiet, "quiet,q", "Only display the numbers")
+	f.toggle(&quiet, "quiet,q", "Only display revision numbers")
 	return &command{
 		name: "history", operands: "[OPTIONS] STACK", short: "List the revisions of a stack",
-		long:  "A revision is a deploy that was accepted. The newest 25 are kept.\nSee also: shoal stack diff, shoal stack rollback --to, shoal stack get --revision.",
+		long: "Each deployment that changes the stack creates a revision. The last 25 are kept.\n" +
+			"See also: shoal stack diff, shoal stack rollback --to, shoal stack get --revision.",
 		flags: f, min: 1, max: 1, completes: "stack",
 		run: func(ctx context.Context, args []string) error {
 			all, err := s.stackRevisions(ctx, args[0])
@@ -56,14 +57,15 @@ func (s *shell) stackDiff() *command {
 	)
 	c.add(f)
 	return &command{
-		name: "diff", operands: "[OPTIONS] STACK [REVISION [REVISION]]", short: "Show what changed between two revisions of a stack, or what files would change",
-		long: "Without a revision: from the one before the current one. With one: from that to the current one. With --compose-file: from what runs to what the files say.\n" +
-			"Lines that begin with '-' are gone, those with '+' are new. What looks like a secret is hidden. See also: shoal stack history, shoal stack plan.",
+		name: "diff", operands: "[OPTIONS] STACK [REVISION [REVISION]]", short: "Compare stack revisions, or a running stack with compose files",
+		long: "Compares the current revision with the previous one, with the revision given, or with --compose-file.\n" +
+			"Removed lines start with '-' and added lines with '+'. Values that look like secrets are redacted.\n" +
+			"See also: shoal stack history, shoal stack plan.",
 		flags: f, min: 1, max: 3, completes: "stack",
 		run: func(ctx context.Context, args []string) error {
 			if len(f.given()) > 0 {
 				if len(args) > 1 {
-					return errors.New("--compose-file compares with what runs: leave the revisions out")
+					return errors.New("--compose-file cannot be combined with revision numbers")
 				}
 				return s.diffFiles(ctx, &c, args[0])
 			}
@@ -152,7 +154,7 @@ func findStackRevision(name string, all []stackspec.Revision, n uint64) (stacksp
 		}
 		kept = append(kept, fmt.Sprint(r.Number))
 	}
-	return stackspec.Revision{}, fmt.Errorf("revision %d of stack %s not found: %s are kept", n, name, strings.Join(kept, ", "))
+	return stackspec.Revision{}, fmt.Errorf("revision %d of stack %s not found; available revisions: %s", n, name, strings.Join(kept, ", "))
 }
 
 func (s *shell) stackRollback() *command {
@@ -161,11 +163,11 @@ func (s *shell) stackRollback() *command {
 		to count
 		f  = &flags{}
 	)
-	f.add(&to, "uint", "to", "Roll back to this revision, of those that \"shoal stack history\" lists").def("the one before the current one")
+	f.add(&to, "uint", "to", `Revision to roll back to (see "shoal stack history")`).def("previous revision")
 	w.add(f)
 	return &command{
-		name: "rollback", operands: "[OPTIONS] STACK", short: "Bring a whole stack back to an earlier revision",
-		long:  "Services, networks, secrets and configs become what they were, as one change. Waits until the services have converged, unless --detach is given." + exitCodes,
+		name: "rollback", operands: "[OPTIONS] STACK", short: "Roll back a stack to an earlier revision",
+		long:  "Restores services, networks, secrets and configs as one change.\nWaits until the services have converged, unless --detach is given." + exitCodes,
 		flags: f, min: 1, max: 1, completes: "stack",
 		run: func(ctx context.Context, args []string) error {
 			if err := checkStack(args[0]); err != nil {
@@ -174,7 +176,7 @@ func (s *shell) stackRollback() *command {
 			what := "rollback"
 			if f.changed("to") {
 				if to == 0 {
-					return badFlag("to", "0", "must be a number from 1")
+					return badFlag("to", "0", "must be a positive integer")
 				}
 				what = fmt.Sprintf("rollback?to=%d", to)
 			}

@@ -69,12 +69,12 @@ func TestStackListsFilterByTheStack(t *testing.T) {
 func TestStackRefusals(t *testing.T) {
 	for line, want := range map[string]string{
 		"stack history nosuch":        "stack nosuch not found",
-		"stack diff shop 7":           "revision 7 of stack shop not found: 2, 1 are kept",
-		"stack diff shop x":           `invalid revision "x": a number from 1 is expected`,
-		"stack get --revision 9 shop": "revision 9 of stack shop not found: 2, 1 are kept",
+		"stack diff shop 7":           "revision 7 of stack shop not found; available revisions: 2, 1",
+		"stack diff shop x":           `invalid revision "x": must be a positive integer`,
+		"stack get --revision 9 shop": "revision 9 of stack shop not found; available revisions: 2, 1",
 		"stack rollback --to 0 shop":  `invalid argument "0" for "--to" flag`,
-		"stack import --quiet shop":   "without --deploy nothing is deployed",
-		"stack diff -c x.yaml shop 1": "--compose-file compares with what runs",
+		"stack import --quiet shop":   "deployment flags require --deploy",
+		"stack diff -c x.yaml shop 1": "--compose-file cannot be combined with revision numbers",
 	} {
 		if _, stderr, code := shop(t).run(t, strings.Fields(line)...); code == 0 || !strings.Contains(stderr, want) {
 			t.Errorf("%s: exit %d, stderr %q, want %q", line, code, stderr, want)

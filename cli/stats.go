@@ -23,10 +23,10 @@ func (s *shell) statsCommand() *command {
 		f    = &flags{}
 	)
 	f.add((*templateValue)(&form), "string", "format", "Print with TEMPLATE (Go template) or \"json\"")
-	f.toggle(&once, "no-stream", "Show one sample and end")
+	f.toggle(&once, "no-stream", "Print one sample and exit")
 	return &command{
-		name: "stats", operands: "[OPTIONS] TASK|CONTAINER [TASK|CONTAINER...]", short: "Show what tasks' containers use, wherever they run",
-		long:  "A task is named by its name, its ID, or its slot: web.1. It goes on, once a second, until Ctrl-C.",
+		name: "stats", operands: "[OPTIONS] TASK|CONTAINER [TASK|CONTAINER...]", short: "Show live resource usage of tasks",
+		long:  "Specify a task by name, ID or slot (web.1). Refreshes every second until interrupted.",
 		flags: f, min: 1, max: -1, completes: "service",
 		run: func(ctx context.Context, args []string) error {
 			api, err := s.connect()

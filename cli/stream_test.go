@@ -299,7 +299,7 @@ func TestCopyIntoAContainer(t *testing.T) {
 		}
 	}
 	for _, args := range [][]string{{source, here}, {"a:/x", "b:/y"}} {
-		if _, errs, code := f.run(t, append([]string{"cp"}, args...)...); code != 1 || !strings.Contains(errs, "one of source and target") {
+		if _, errs, code := f.run(t, append([]string{"cp"}, args...)...); code != 1 || !strings.Contains(errs, "one of source and destination") {
 			t.Errorf("%v: %d %s", args, code, errs)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 
 func (s *shell) topCommand() *command {
 	return &command{
-		name: "top", operands: "TASK|CONTAINER [PS OPTIONS]", short: "Show what runs in a task's container, wherever it runs",
-		long:  "A task is named by its name, its ID, or its slot: web.1.",
+		name: "top", operands: "TASK|CONTAINER [PS OPTIONS]", short: "Show the running processes of a task",
+		long:  "Specify a task by name, ID or slot (web.1).",
 		flags: &flags{}, stopAtOperand: true, min: 1, max: -1, completes: "service",
 		run: func(ctx context.Context, args []string) error {
 			api, err := s.connect()

@@ -16,8 +16,8 @@ import (
 func (s *shell) unlockCommand() *command {
 	return &command{
 		name: "unlock", short: "Unlock this manager after a restart",
-		long: "Asks for the key that 'shoal unlock-key' prints on a manager that runs, or reads it from standard input.\n" +
-			"'shoal daemon --unlock-key-file' gives it without anybody's help.",
+		long: "Prompts for the unlock key, or reads it from standard input. Get the key with 'shoal unlock-key' on an unlocked manager.\n" +
+			"For unattended restarts, use 'shoal daemon --unlock-key-file'.",
 		run: func(ctx context.Context, _ []string) error {
 			api, err := s.connect()
 			if err != nil {
@@ -69,10 +69,10 @@ func (s *shell) unlockKeyCommand() *command {
 		f             = &flags{}
 	)
 	f.toggle(&quiet, "quiet,q", "Only display the key")
-	f.toggle(&rotate, "rotate", "Replace the key; a manager that is away still needs the old one, once")
+	f.toggle(&rotate, "rotate", "Rotate the key; offline managers need the old key for their next unlock")
 	return &command{
-		name: "unlock-key", operands: "[OPTIONS]", short: "Show or replace the key that managers need after a restart",
-		long:  "Managers are locked with 'shoal update --autolock'.",
+		name: "unlock-key", operands: "[OPTIONS]", short: "Display or rotate the unlock key",
+		long:  "Enable autolock with 'shoal update --autolock'.",
 		flags: f,
 		run: func(ctx context.Context, _ []string) error {
 			api, err := s.connect()
@@ -102,12 +102,13 @@ func (s *shell) printUnlockKey(ctx context.Context, api *client.Client, quiet bo
 	case err != nil:
 		return err
 	case answer.UnlockKey == "":
-		return errors.New("managers are not locked: 'shoal update --autolock' locks them")
+		return errors.New("autolock is disabled: enable it with 'shoal update --autolock'")
 	case quiet:
 		fmt.Fprintln(s.out, answer.UnlockKey)
 		return nil
 	}
-	fmt.Fprintf(s.out, "A manager that restarts is locked until 'shoal unlock' there is given this key:\n\n    %s\n\n"+
-		"Keep it outside of the cluster: without it, no manager that restarts can be used again.\n", answer.UnlockKey)
+	fmt.Fprintf(s.out, "To unlock a manager after it restarts, run 'shoal unlock' and provide this key:\n\n"+
+		"    %s\n\n"+
+		"Store the key outside the cluster. Without it, a restarted manager cannot be unlocked.\n", answer.UnlockKey)
 	return nil
 }

@@ -67,7 +67,7 @@ func (c *count) Set(s string) error {
 	case errors.Is(err, strconv.ErrRange) || err == nil && v > math.MaxInt64:
 		return errors.New("must be at most 9223372036854775807")
 	case err != nil:
-		return errors.New("must be a whole number of 0 or more")
+		return errors.New("must be an integer of 0 or more")
 	}
 	*c = count(v)
 	return nil
@@ -84,9 +84,9 @@ func (i *integer) Set(s string) error {
 	v, err := strconv.ParseInt(s, 10, 64)
 	if err != nil || v < i.min || v > i.max {
 		if i.max == math.MaxInt64 {
-			return fmt.Errorf("must be a whole number of %d or more", i.min)
+			return fmt.Errorf("must be an integer of %d or more", i.min)
 		}
-		return fmt.Errorf("must be a whole number from %d to %d", i.min, i.max)
+		return fmt.Errorf("must be an integer from %d to %d", i.min, i.max)
 	}
 	*i.p = v
 	return nil
@@ -192,7 +192,7 @@ func splitWords(s string) ([]string, error) {
 		return nil, fmt.Errorf("missing closing %c", quote)
 	}
 	if escaped {
-		return nil, errors.New("nothing after the last backslash")
+		return nil, errors.New("trailing backslash")
 	}
 	if inWord {
 		out = append(out, word.String())

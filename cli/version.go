@@ -27,7 +27,7 @@ func (s *shell) versionCommand() *command {
 	)
 	f.add((*templateValue)(&form), "string", "format,f", "Print with TEMPLATE (Go template) or \"json\"")
 	return &command{
-		name: "version", operands: "[OPTIONS]", short: "Show the versions of shoal and of the daemon", flags: f, max: 0,
+		name: "version", operands: "[OPTIONS]", short: "Show client and daemon versions", flags: f, max: 0,
 		run: func(ctx context.Context, _ []string) error { return s.runVersion(ctx, form) },
 	}
 }

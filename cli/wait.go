@@ -32,7 +32,7 @@ type waitFlags struct {
 func (w *waitFlags) add(f *flags) {
 	f.toggle(&w.detach, "detach,d", "Exit immediately instead of waiting for the service to converge")
 	f.toggle(&w.quiet, "quiet,q", "Suppress progress output")
-	f.add(&span{p: &w.timeout}, "duration", "wait-timeout", "Give up waiting after this time, with exit code 124; the service is left as it is").def("0 = wait as long as it takes")
+	f.add(&span{p: &w.timeout}, "duration", "wait-timeout", "Stop waiting after this duration (exit code 124); the operation continues").def("0 = no timeout")
 }
 
 // watched is where sights come from.
@@ -127,7 +127,7 @@ func (s *shell) leaveBehind(parent context.Context, w waitFlags, ref string, las
 		}
 		return &exitError{code: codeTimeout, err: fmt.Errorf("service %s has not converged within --wait-timeout %s%s; it continues in background, see 'shoal why %s'", ref, w.timeout, where, ref)}
 	}
-	fmt.Fprintf(s.err, "Operation continuing in background.\nUse `shoal service ps %s` to check progress, `shoal why %s` to see what it waits for.\n", ref, ref)
+	fmt.Fprintf(s.err, "Operation continuing in background.\nUse `shoal service ps %s` to check progress, `shoal why %s` to diagnose delays.\n", ref, ref)
 	return &exitError{code: codeInterrupted}
 }
 

@@ -15,10 +15,10 @@ func (s *shell) whyCommand() *command {
 	)
 	f.add((*templateValue)(&form), "string", "format", "Print with TEMPLATE (Go template) or \"json\"")
 	return &command{
-		name: "why", operands: "[OPTIONS] TASK|SERVICE|NODE", short: "Say why a task, service or node is as it is, and what would help",
-		long: "A task is named by its name, its ID, or its slot: web.1. Of a service, the task that tells most of what is wrong is explained.\n" +
-			"Shows why each node refuses a task that waits and up to three ways to place it, the cheapest first; how a task ended, with the\n" +
-			"last lines of its output and its last failed health checks, from the node that has them; and when the next try is.",
+		name: "why", operands: "[OPTIONS] TASK|SERVICE|NODE", short: "Explain the state of a task, service or node and suggest fixes",
+		long: "Specify a task by name, ID or slot (web.1). For a service, explains the task with the most serious problem.\n" +
+			"For a pending task, shows why each node was rejected and up to three fixes, least disruptive first.\n" +
+			"For a failed task, shows the exit reason, recent output, failed health checks and the next restart time.",
 		flags: f, min: 1, max: 1, completes: "service",
 		run: func(ctx context.Context, args []string) error {
 			var w format.Why

@@ -92,7 +92,7 @@ func (p Project) networks(used map[string]bool) (out []network.CreateRequest, no
 		}
 		if n.Labels[ProjectLabel] != p.Name {
 			if !builtIn(n.Name) {
-				notes = append(notes, fmt.Sprintf("network %s is not the project's own: the cluster must have one of that name ('shoal network create %s')", n.Name, n.Name))
+				notes = append(notes, fmt.Sprintf("network %s is external and must exist in the cluster; create it with 'shoal network create %s'", n.Name, n.Name))
 			}
 			continue
 		}

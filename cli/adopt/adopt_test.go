@@ -79,9 +79,9 @@ func TestStackRefuses(t *testing.T) {
 		change func(*container.InspectResponse)
 		want   string
 	}{
-		"network of another": {func(c *container.InspectResponse) { c.HostConfig.NetworkMode = "container:abc" }, "uses the network of another container"},
-		"pid of another":     {func(c *container.InspectResponse) { c.HostConfig.PidMode = "container:abc" }, "shares processes or memory"},
-		"volumes of another": {func(c *container.InspectResponse) { c.HostConfig.VolumesFrom = []string{"abc"} }, "volumes_from names another container"},
+		"network of another": {func(c *container.InspectResponse) { c.HostConfig.NetworkMode = "container:abc" }, "another container's network"},
+		"pid of another":     {func(c *container.InspectResponse) { c.HostConfig.PidMode = "container:abc" }, "PID or IPC namespace"},
+		"volumes of another": {func(c *container.InspectResponse) { c.HostConfig.VolumesFrom = []string{"abc"} }, "volumes_from is not supported"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := project(t)

@@ -16,7 +16,7 @@ func (a *adoption) networks() (out []swarm.NetworkAttachmentConfig) {
 	mode := a.container.HostConfig.NetworkMode
 	switch {
 	case mode.IsContainer():
-		a.refuse("it uses the network of another container, and a cluster may place the two on different nodes")
+		a.refuse("sharing another container's network is not supported because tasks can run on different nodes")
 		return nil
 	case mode.IsHost(), mode.IsNone():
 		return []swarm.NetworkAttachmentConfig{{Target: string(mode)}}
@@ -35,7 +35,7 @@ func (a *adoption) networks() (out []swarm.NetworkAttachmentConfig) {
 			n.Aliases = append(n.Aliases, a.key) // the last one, as in Docker
 		}
 		if i := endpoint.IPAMConfig; i != nil && cmp.Or(i.IPv4Address, i.IPv6Address) != "" {
-			a.note("its fixed address %s on network %s is left out: the cluster chooses addresses, names stay", cmp.Or(i.IPv4Address, i.IPv6Address), name)
+			a.note("static address %s on network %s is omitted: the cluster assigns addresses, so connect by service name", cmp.Or(i.IPv4Address, i.IPv6Address), name)
 		}
 		out = append(out, n)
 	}
@@ -53,11 +53,11 @@ func (a *adoption) ports() (out []swarm.PortConfig) {
 		for _, b := range bindings {
 			published, err := strconv.ParseUint(cmp.Or(b.HostPort, "0"), 10, 16)
 			if err != nil {
-				a.refuse("published port %q is no number", b.HostPort)
+				a.refuse("published port %q is not a number", b.HostPort)
 				continue
 			}
 			if b.HostIP != "" && b.HostIP != "0.0.0.0" && b.HostIP != "::" {
-				a.note("port %s was published on %s only, and will be on all addresses of all nodes: take it out if nobody else should reach it", b.HostPort, b.HostIP)
+				a.note("port %s was published on %s only and will be published on all addresses of all nodes; remove it if it must stay private", b.HostPort, b.HostIP)
 			}
 			p := swarm.PortConfig{
 				Protocol: swarm.PortConfigProtocol(port.Proto()), TargetPort: uint32(port.Int()), //nolint:gosec // a port
@@ -82,7 +82,7 @@ func (a *adoption) mounts() (out []mount.Mount) {
 		asked[m.Target] = m
 	}
 	if len(a.container.HostConfig.VolumesFrom) > 0 {
-		a.refuse("volumes_from names another container: name its volumes instead")
+		a.refuse("volumes_from is not supported: list the volumes explicitly")
 	}
 	for _, p := range a.container.Mounts {
 		m := mount.Mount{Type: p.Type, Source: p.Source, Target: p.Destination, ReadOnly: !p.RW}
@@ -112,7 +112,7 @@ func (a *adoption) volume(p container.MountPoint) string {
 	if len(p.Name) != made {
 		return p.Name
 	}
-	a.note("the volume at %s has no name: what is in it stays behind", p.Destination)
+	a.note("the volume at %s is anonymous: its data is not migrated", p.Destination)
 	return ""
 }
 

@@ -53,7 +53,7 @@ func (a *adoption) service(replicas int) stackspec.Service {
 	if a.local {
 		host := a.project.Engine.Name
 		s.TaskTemplate.Placement = &swarm.Placement{Constraints: []string{"node.hostname==" + host}}
-		a.note("it has data on %s, so it is placed there", host)
+		a.note("constrained to node %s, which holds its data", host)
 	}
 	if ports := a.ports(); len(ports) > 0 {
 		s.EndpointSpec = &swarm.EndpointSpec{Ports: ports}
@@ -191,7 +191,7 @@ func (a *adoption) run() runspec.Spec {
 	}
 	slices.Sort(r.ExposedPorts)
 	if h.IpcMode.IsContainer() || h.PidMode.IsContainer() {
-		a.refuse("it shares processes or memory with another container, and a cluster may place the two on different nodes")
+		a.refuse("sharing another container's PID or IPC namespace is not supported because tasks can run on different nodes")
 	}
 	return r
 }

@@ -32,11 +32,11 @@ func (c *converter) build(p path, key, name string, s types.ServiceConfig) {
 	}
 	switch {
 	case b.Dockerfile != "" && b.DockerfileInline != "":
-		c.fail(p.next("dockerfile_inline"), "dockerfile is there too: keep one")
+		c.fail(p.next("dockerfile_inline"), "conflicts with dockerfile: remove one")
 	case len(b.Platforms) > 1:
-		c.fail(p.next("platforms"), "the engine's own builder makes one platform at a time: build with docker buildx build --push, and give the image")
+		c.fail(p.next("platforms"), "multi-platform builds are not supported: build with docker buildx build --push and set image")
 	case len(b.Platforms) == 1 && s.Platform != "" && s.Platform != b.Platforms[0]:
-		c.fail(p.next("platforms"), "the service runs %s: build that", s.Platform)
+		c.fail(p.next("platforms"), "must match the service's platform, %s", s.Platform)
 	case len(b.Platforms) == 1:
 		out.Platform = b.Platforms[0]
 	}

@@ -94,9 +94,9 @@ const projectName = "COMPOSE_PROJECT_NAME"
 func checkStackName(name string) error {
 	switch {
 	case name == "":
-		return errors.New(`the stack has no name: give one, or write "name: NAME" in the compose file`)
+		return errors.New(`a stack name is required: pass it as an argument or set "name: NAME" in the compose file`)
 	case !regexp.MustCompile(`^[a-zA-Z0-9]([-_]*[a-zA-Z0-9])*$`).MatchString(name):
-		return fmt.Errorf("invalid name of a stack %q: letters, digits, '-' and '_' are allowed, at both ends letters and digits", name)
+		return fmt.Errorf("invalid stack name %q: use letters, digits, '-' and '_', starting and ending with a letter or digit", name)
 	}
 	return nil
 }

@@ -36,11 +36,11 @@ func (c *converter) image(p path, key string, s types.ServiceConfig) string {
 	case name == "" && s.Provider != nil: // refused for that
 		return ""
 	case name == "":
-		c.fail(p, "it has neither an image nor a build section: add one")
+		c.fail(p, "either image or build is required")
 		return ""
 	}
 	if _, err := reference.ParseNormalizedNamed(name); err != nil {
-		c.fail(p.next("image"), "%q is no name of an image: %v", name, err)
+		c.fail(p.next("image"), "invalid image name %q: %v", name, err)
 	}
 	return name
 }
@@ -87,12 +87,12 @@ func (c *converter) health(p path, h *types.HealthCheckConfig) *container.Health
 	case h == nil:
 		return nil
 	case h.Disable && len(h.Test) > 0:
-		c.fail(p, "disable and test cannot both be there: keep one")
+		c.fail(p, "disable conflicts with test: remove one")
 		return nil
 	case h.Disable:
 		return &container.HealthConfig{Test: []string{"NONE"}}
 	case len(h.Test) > 0 && !slices.Contains([]string{"NONE", "CMD", "CMD-SHELL"}, h.Test[0]):
-		c.fail(p.next("test"), `a list begins with "CMD", "CMD-SHELL" or "NONE", not with %q`, h.Test[0])
+		c.fail(p.next("test"), `the list must start with "CMD", "CMD-SHELL" or "NONE", not %q`, h.Test[0])
 	}
 	out := &container.HealthConfig{Test: h.Test}
 	for _, f := range []struct {
@@ -105,7 +105,7 @@ func (c *converter) health(p path, h *types.HealthCheckConfig) *container.Health
 		}
 		*f.to = time.Duration(*f.from)
 		if *f.to < 0 || *f.to > 0 && *f.to < time.Millisecond {
-			c.fail(p.next(f.key), "%v is too short: engines take 1ms or more", *f.to)
+			c.fail(p.next(f.key), "%v is too short: the minimum is 1ms", *f.to)
 		}
 	}
 	if h.Retries != nil {
@@ -135,7 +135,7 @@ func (c *converter) environment(p path, s types.ServiceConfig) (out []string) {
 	for name, value := range found.ToMappingWithEquals().OverrideBy(given) {
 		switch {
 		case name == "" || strings.Contains(name, "\x00"):
-			c.fail(p.next("environment"), "a variable without a name: write NAME=VALUE")
+			c.fail(p.next("environment"), "variable name is empty: use NAME=VALUE")
 		case value == nil:
 			out = append(out, name)
 		default:
@@ -168,11 +168,11 @@ func (c *converter) variables(name, format string, vars types.Mapping, look func
 		return err
 	}
 	if c.read += len(content); c.read > maxRead {
-		return errors.New("the services read more than 64 MiB of variables: share them by fewer files")
+		return errors.New("environment files exceed 64 MiB in total: use fewer or smaller files")
 	}
 	if format != "raw" {
 		if format != "" {
-			return fmt.Errorf("format %q is not known: write raw, or leave it out", format)
+			return fmt.Errorf("unknown format %q: use raw or omit it", format)
 		}
 		return discreet(dotenv.ParseWithFormat(bytes.NewReader(content), filepath.Base(name), vars, look, ""))
 	}

@@ -51,7 +51,7 @@ func (c *converter) spec() (s stackspec.Spec) {
 	c.links()
 	c.findAwaited()
 	if len(c.p.Services) == 0 {
-		c.fail("services", "there is no service to deploy%s", disabled(c.p))
+		c.fail("services", "no services to deploy%s", disabled(c.p))
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.p.Services)) {
 		s.Services = append(s.Services, c.service(name, c.p.Services[name]))
@@ -75,7 +75,7 @@ func disabled(p *types.Project) string {
 		profiles = append(profiles, s.Profiles...)
 	}
 	slices.Sort(profiles)
-	return ": all have profiles, switch one on with --profile: " + strings.Join(slices.Compact(profiles), ", ")
+	return ": all services have profiles; enable one with --profile: " + strings.Join(slices.Compact(profiles), ", ")
 }
 
 // fates refuses and notes keys by the table.
@@ -106,7 +106,7 @@ func (c *converter) fates(n *node, value any, p path) {
 func (c *converter) fate(r *rule, value any, p path) {
 	switch {
 	case says(value) && r.fate == refused:
-		c.fail(p, "it cannot be honoured: %s", plain(r.note))
+		c.fail(p, "not supported: %s", plain(r.note))
 	case says(value):
 		c.note(p, "ignored: %s", plain(r.note))
 	}
@@ -176,9 +176,9 @@ func (c *converter) checkServiceName(p path, key string) {
 	name := c.scope(key, "")
 	switch {
 	case len(name) > most:
-		c.fail(p, "the service's name in the cluster, %s, has more than %d characters: shorten it", name, most)
+		c.fail(p, "service name %s is longer than %d characters: shorten it", name, most)
 	case checkStackName(name) != nil:
-		c.fail(p, "the service cannot be called %s in the cluster: letters, digits, '-' and '_' are allowed, at both ends letters and digits", name)
+		c.fail(p, "invalid service name %s: use letters, digits, '-' and '_', starting and ending with a letter or digit", name)
 	}
 }
 
@@ -203,11 +203,11 @@ func (c *converter) container(p path, image string, s types.ServiceConfig) *swar
 		Ulimits: ulimits(s.Ulimits), OomScoreAdj: s.OomScoreAdj, Isolation: container.Isolation(s.Isolation),
 	}
 	if s.Isolation != "" && s.Isolation != "default" {
-		c.fail(p.next("isolation"), `%q is for Windows: write "default", or leave it out`, s.Isolation)
+		c.fail(p.next("isolation"), `%q is Windows-only: use "default" or omit it`, s.Isolation)
 	}
 	for key, words := range map[string]types.ShellCommand{"entrypoint": s.Entrypoint, "command": s.Command} {
 		if words != nil && len(words) == 0 {
-			c.note(p.next(key), "an empty one leaves the image's own in place")
+			c.note(p.next(key), "an empty value does not override the image's default")
 		}
 	}
 	return out

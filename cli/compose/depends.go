@@ -30,14 +30,14 @@ func (c *converter) dependencies(p path, s types.ServiceConfig) (out []stackspec
 			_, off := c.p.DisabledServices[name]
 			switch {
 			case off && d.Required:
-				c.fail(at, "service %s is off, as none of its profiles is on: switch one on with --profile, or write required: false", name)
+				c.fail(at, "service %s is disabled: enable one of its profiles with --profile, or set required: false", name)
 			case !off && d.Required:
-				c.fail(at, "there is no service %s", name)
+				c.fail(at, "undefined service %s", name)
 			}
 			continue
 		}
 		if loop := c.loop(s.Name, name); loop != "" && s.Name == slices.Min(strings.Split(loop, " → ")) {
-			c.fail(at, "services wait for each other, so none can start: %s", loop)
+			c.fail(at, "dependency cycle: %s", loop)
 		}
 		out = append(out, stackspec.Dependency{
 			Service: c.scope(name, ""), Condition: cmp.Or(d.Condition, stackspec.Started), Restart: d.Restart, Optional: !d.Required,
@@ -87,17 +87,17 @@ func (c *converter) link(from, link string) {
 	name, alias, _ := strings.Cut(link, ":")
 	to, ok := c.p.Services[name]
 	if !ok {
-		c.failAt(p, link, "there is no service %s", name)
+		c.failAt(p, link, "undefined service %s", name)
 		return
 	}
 	shared := slices.DeleteFunc(keysOf(c.p.Services[from]), func(n string) bool { return !slices.Contains(keysOf(to), n) })
 	_, other := c.p.Services[alias]
 	switch {
 	case len(shared) == 0:
-		c.failAt(p, link, "%s and %s are on no common network: put them on one", from, name)
+		c.failAt(p, link, "%s and %s do not share a network: attach both to the same network", from, name)
 	case alias == "" || alias == name:
 	case other:
-		c.failAt(p, link, "%s is the name of another service: link under a name of its own", alias)
+		c.failAt(p, link, "%s is the name of another service: use a different link alias", alias)
 	default:
 		if c.linked[name] == nil {
 			c.linked[name] = map[string][]string{}
@@ -117,17 +117,17 @@ func (c *converter) settings(p path, extensions types.Extensions) (rebalance *st
 	p = p.next("x-shoal")
 	settings, ok := given.(map[string]any)
 	if !ok {
-		c.fail(p, "it must be a mapping, such as {rebalance: auto}")
+		c.fail(p, "must be a mapping, such as {rebalance: auto}")
 		return nil
 	}
 	for _, key := range slices.Sorted(maps.Keys(settings)) {
 		if key != "rebalance" {
-			c.fail(p.next(key), "there is no such setting; there is: rebalance")
+			c.fail(p.next(key), "unknown setting; the supported setting is rebalance")
 			continue
 		}
 		word, _ := settings[key].(string)
 		if !slices.Contains([]string{"auto", "advise", "off", "default"}, word) {
-			c.fail(p.next(key), `%v is not allowed: write auto, advise, "off" or default`, settings[key])
+			c.fail(p.next(key), `%v is not allowed: use auto, advise, "off" or default`, settings[key])
 		}
 		if word == "default" {
 			word = ""

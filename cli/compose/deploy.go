@@ -19,7 +19,7 @@ import (
 // oneOf refuses a word that is not allowed; "" is the default.
 func (c *converter) oneOf(p path, given string, allowed ...string) {
 	if given != "" && !slices.Contains(allowed, given) {
-		c.fail(p, "%q is not allowed: write %s", given, strings.Join(allowed, ", "))
+		c.fail(p, "%q is not allowed: use %s", given, strings.Join(allowed, ", "))
 	}
 }
 
@@ -27,14 +27,14 @@ func (c *converter) mode(p path, s types.ServiceConfig, d *types.DeployConfig) (
 	given, at := d.Replicas, p.next("deploy", "replicas")
 	if s.Scale != nil {
 		if given != nil && *given != *s.Scale {
-			c.fail(p.next("scale"), "it says %d, and deploy.replicas %d: keep one", *s.Scale, *given)
+			c.fail(p.next("scale"), "%d conflicts with deploy.replicas %d: remove one", *s.Scale, *given)
 		}
 		given, at = s.Scale, p.next("scale")
 	}
 	var replicas *uint64
 	if given != nil {
 		if *given < 0 {
-			c.fail(at, "%d is less than 0", *given)
+			c.fail(at, "%d must not be negative", *given)
 		}
 		replicas = new(uint64(max(*given, 0))) //nolint:gosec // not negative
 	}
@@ -44,12 +44,12 @@ func (c *converter) mode(p path, s types.ServiceConfig, d *types.DeployConfig) (
 		mode = "replicated-job" // which can complete; a service is to run
 	}
 	if strings.HasSuffix(mode, "-job") && d.UpdateConfig != nil {
-		c.fail(p.next("deploy", "update_config"), "a job is not updated, but runs anew: leave it out")
+		c.fail(p.next("deploy", "update_config"), "not supported for jobs, which rerun instead of updating: remove it")
 	}
 	switch mode {
 	case "global", "global-job":
 		if replicas != nil {
-			c.fail(at, "a %s service has one task on each node: leave the number out, or the mode", d.Mode)
+			c.fail(at, "a %s service runs one task per node: remove the replica count or the mode", d.Mode)
 		}
 		if d.Mode == "global" {
 			m.Global = &swarm.GlobalService{}
@@ -71,11 +71,11 @@ func (c *converter) updates(p path, u *types.UpdateConfig, actions ...string) *s
 	c.oneOf(p.next("failure_action"), u.FailureAction, actions...)
 	c.oneOf(p.next("order"), u.Order, "stop-first", "start-first")
 	if u.MaxFailureRatio < 0 || u.MaxFailureRatio > 1 {
-		c.fail(p.next("max_failure_ratio"), "%v is no ratio: write 0 to 1", u.MaxFailureRatio)
+		c.fail(p.next("max_failure_ratio"), "%v must be between 0 and 1", u.MaxFailureRatio)
 	}
 	for key, d := range map[string]types.Duration{"delay": u.Delay, "monitor": u.Monitor} {
 		if d < 0 {
-			c.fail(p.next(key), "%v is less than 0", time.Duration(d))
+			c.fail(p.next(key), "%v must not be negative", time.Duration(d))
 		}
 	}
 	parallelism := uint64(1)
@@ -88,7 +88,7 @@ func (c *converter) updates(p path, u *types.UpdateConfig, actions ...string) *s
 	}
 }
 
-const neverDone = `another service waits for it to complete, which it never does if it is always started again: write restart: "no", or on-failure`
+const neverDone = `another service waits for this one to complete, but it always restarts: set restart to "no" or on-failure`
 
 func (c *converter) restart(p path, s types.ServiceConfig, d *types.DeployConfig) *swarm.RestartPolicy {
 	if r := d.RestartPolicy; r != nil {
@@ -104,7 +104,7 @@ func (c *converter) restart(p path, s types.ServiceConfig, d *types.DeployConfig
 	known := policy.IsNone() || policy.IsAlways() || policy.IsUnlessStopped() || policy.IsOnFailure()
 	switch {
 	case err != nil || !known:
-		c.fail(p.next("restart"), "%q is not allowed: write no, always, unless-stopped or on-failure[:ATTEMPTS]", s.Restart)
+		c.fail(p.next("restart"), "%q is not allowed: use no, always, unless-stopped or on-failure[:ATTEMPTS]", s.Restart)
 	case c.awaited[s.Name] && (policy.IsAlways() || policy.IsUnlessStopped()):
 		c.fail(p.next("restart"), "%s", neverDone)
 	case policy.IsAlways(), policy.IsUnlessStopped():
@@ -148,7 +148,7 @@ func (c *converter) placement(p path, given types.Placement) *swarm.Placement {
 		}
 		key, value = strings.ToLower(strings.TrimSpace(key)), strings.TrimSpace(value)
 		if other, ok := wanted[key]; ok && !strings.EqualFold(other, value) {
-			c.failAt(p, text, "%s cannot be both %s and %s: keep one", key, other, value)
+			c.failAt(p, text, "%s cannot be both %s and %s: remove one", key, other, value)
 		}
 		wanted[key] = value
 	}
@@ -170,7 +170,7 @@ func (c *converter) resources(p path, s types.ServiceConfig, d *types.DeployConf
 		{"pids_limit", "pids", float64(s.PidsLimit), float64(limits.Pids)},
 	} {
 		if old.given != 0 && old.other != 0 && old.given != old.other {
-			c.fail(p.next(old.key), "deploy.resources.limits.%s says something else: keep one", old.now)
+			c.fail(p.next(old.key), "conflicts with deploy.resources.limits.%s: remove one", old.now)
 		}
 	}
 	limits.NanoCPUs = cmp.Or(limits.NanoCPUs, types.NanoCPUs(s.CPUS))
@@ -190,7 +190,7 @@ func (c *converter) resources(p path, s types.ServiceConfig, d *types.DeployConf
 			}
 		}
 		if l := out.Limits; l != nil && (l.NanoCPUs > 0 && out.Reservations.NanoCPUs > l.NanoCPUs || l.MemoryBytes > 0 && out.Reservations.MemoryBytes > l.MemoryBytes) {
-			c.fail(p, "more is reserved than the limits let the task use: raise the limit, or reserve less")
+			c.fail(p, "the reservation exceeds the limit: raise the limit or lower the reservation")
 		}
 	}
 	return out
@@ -204,7 +204,7 @@ func (c *converter) cpus(p path, n types.NanoCPUs) int64 {
 	nano, err := opts.ParseCPUs(strconv.FormatFloat(float64(n), 'f', -1, 32))
 	const least = 1e6
 	if err != nil || nano < least || math.IsInf(float64(n), 0) {
-		c.fail(p.next("cpus"), "%v is no number of CPUs: 0.001 is the least", n)
+		c.fail(p.next("cpus"), "invalid CPU count %v: the minimum is 0.001", n)
 	}
 	return nano
 }
@@ -212,7 +212,7 @@ func (c *converter) cpus(p path, n types.NanoCPUs) int64 {
 func (c *converter) memory(p path, n types.UnitBytes) int64 {
 	const least = 4 << 20
 	if n != 0 && n < least {
-		c.fail(p.next("memory"), `%d bytes are too few: 4M is the least`, n)
+		c.fail(p.next("memory"), `%d bytes is too small: the minimum is 4M`, n)
 	}
 	return int64(n)
 }

@@ -24,7 +24,7 @@ func (s *scan) entries(src *source, value map[string]any) {
 		for _, key := range []string{"command", "entrypoint"} {
 			if text, _ := service[key].(string); len(text) > maxCommand {
 				p := at("services", name, key)
-				s.fail(src, p, src.lines[p], "a text of more than %d bytes is no command: put it into a config, and run that", maxCommand)
+				s.fail(src, p, src.lines[p], "command is longer than %d bytes: move the script to a config", maxCommand)
 			}
 		}
 		for key, place := range map[string]func(any) (string, error){
@@ -38,7 +38,7 @@ func (s *scan) entries(src *source, value map[string]any) {
 				case err != nil:
 					s.fail(src, p.item(i), line, "%v", err)
 				case where != "" && seen[where]:
-					s.fail(src, p.item(i), line, "%s is there twice: keep one", where)
+					s.fail(src, p.item(i), line, "%s is listed twice: remove one", where)
 				}
 				seen[where] = true
 			}
@@ -61,7 +61,7 @@ func (s *scan) portOf(entry any) (string, error) {
 		most = max(most, last-first+1)
 	}
 	if s.ports += most; s.ports > maxPorts {
-		return "", fmt.Errorf("more than %d ports: name fewer", maxPorts)
+		return "", fmt.Errorf("more than %d ports: publish fewer", maxPorts)
 	}
 	_, err := types.ParsePortConfig(text)
 	return "", err
@@ -74,7 +74,7 @@ func targetOf(entry any) (string, error) {
 		return filepath.Clean(v.Target), err
 	case map[string]any:
 		if source, _ := e["source"].(string); e["type"] == types.VolumeTypeBind && source == "" {
-			return "", errors.New("a bind needs a source: name the path on the nodes")
+			return "", errors.New("a bind mount requires a source: specify the host path")
 		}
 		target, _ := e["target"].(string)
 		return filepath.Clean(target), nil
@@ -122,11 +122,11 @@ func (s *scan) chain(start *source, name string) {
 		}
 		here := base{src.abs, service}
 		if seen[here] {
-			s.fail(start, p, s.nearest(start, p), "service %s extends itself in the end: leave one extends out", service)
+			s.fail(start, p, s.nearest(start, p), "service %s has a circular extends: remove one extends", service)
 			return
 		}
 		if seen[here] = true; len(seen) > longest {
-			s.fail(start, p, s.nearest(start, p), "more than %d services extend each other in a row", longest)
+			s.fail(start, p, s.nearest(start, p), "extends is nested more than %d levels deep", longest)
 			return
 		}
 		if b.file != "" {
@@ -137,7 +137,7 @@ func (s *scan) chain(start *source, name string) {
 		}
 		if service = b.service; src.lines[at("services", service)] == 0 {
 			if src.lines["include"] == 0 { // else it may come from there
-				s.fail(start, p, s.nearest(start, p), "there is no service %s in %s", service, src.file)
+				s.fail(start, p, s.nearest(start, p), "service %s not found in %s", service, src.file)
 			}
 			return
 		}

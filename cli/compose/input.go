@@ -80,7 +80,7 @@ func (o Options) names(env types.Mapping) ([]string, error) {
 			return []string{main}, nil
 		}
 		if dir == filepath.Dir(dir) {
-			return nil, fmt.Errorf("no compose file in %s or above it: looked for %s; name one with --compose-file", start, strings.Join(cli.DefaultFileNames, ", "))
+			return nil, fmt.Errorf("no compose file found in %s or its parents: looked for %s; specify one with --compose-file", start, strings.Join(cli.DefaultFileNames, ", "))
 		}
 	}
 }
@@ -106,7 +106,7 @@ func (o Options) read(name string) (document, error) {
 		return readDocument(name)
 	}
 	if o.Stdin == nil {
-		return document{}, errors.New("there is no standard input to read a compose file from")
+		return document{}, errors.New("cannot read the compose file: standard input is not available")
 	}
 	content, err := io.ReadAll(io.LimitReader(o.Stdin, maxFile+1))
 	if err == nil && len(content) > maxFile {
@@ -120,7 +120,7 @@ func (o Options) read(name string) (document, error) {
 
 var (
 	errTooLarge = errors.New("more than 1 MiB")
-	errMissing  = errors.New("there is no such file")
+	errMissing  = errors.New("no such file")
 )
 
 func readDocument(name string) (document, error) {
@@ -161,13 +161,13 @@ func checkFile(name string, most int64) error {
 	case err != nil:
 		return bare(err)
 	case info.IsDir():
-		return errors.New("that is a directory, not a file")
+		return errors.New("is a directory, not a file")
 	case !info.Mode().IsRegular():
-		return errors.New("that is no regular file")
+		return errors.New("not a regular file")
 	case info.Size() > most && most == maxFile:
 		return errTooLarge
 	case info.Size() > most:
-		return fmt.Errorf("it has %d bytes, at most %d are allowed", info.Size(), most)
+		return fmt.Errorf("file is %d bytes; the maximum is %d", info.Size(), most)
 	}
 	return nil
 }

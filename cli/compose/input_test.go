@@ -77,13 +77,13 @@ func TestNothingToRead(t *testing.T) {
 		o    Options
 		want string
 	}{
-		"no file":      {Options{Dir: t.TempDir()}, "no compose file in"},
-		"missing file": {Options{Files: []string{"nowhere.yaml"}}, "nowhere.yaml: there is no such file"},
-		"a directory":  {Options{Files: []string{"."}}, "that is a directory"},
-		"no stdin":     {Options{Files: []string{"-"}}, "there is no standard input"},
-		"no .env":      {Options{Files: []string{"testdata/spec/common.yaml"}, EnvFiles: []string{"nowhere.env"}}, "nowhere.env: there is no such file"},
-		"bad name":     {Options{Files: []string{"testdata/spec/common.yaml"}, Stack: "a b", Env: []string{"TOKEN=x", "TAG=1"}}, `invalid name of a stack "a b"`},
-		"no name":      {Options{Files: []string{"-"}, Stdin: strings.NewReader("services: {a: {image: a}}")}, "the stack has no name"},
+		"no file":      {Options{Dir: t.TempDir()}, "no compose file found in"},
+		"missing file": {Options{Files: []string{"nowhere.yaml"}}, "nowhere.yaml: no such file"},
+		"a directory":  {Options{Files: []string{"."}}, "is a directory"},
+		"no stdin":     {Options{Files: []string{"-"}}, "standard input is not available"},
+		"no .env":      {Options{Files: []string{"testdata/spec/common.yaml"}, EnvFiles: []string{"nowhere.env"}}, "nowhere.env: no such file"},
+		"bad name":     {Options{Files: []string{"testdata/spec/common.yaml"}, Stack: "a b", Env: []string{"TOKEN=x", "TAG=1"}}, `invalid stack name "a b"`},
+		"no name":      {Options{Files: []string{"-"}, Stdin: strings.NewReader("services: {a: {image: a}}")}, "a stack name is required"},
 	} {
 		if _, err := Load(t.Context(), c.o); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
@@ -107,8 +107,8 @@ func TestNumbersThatWereTextsAreTold(t *testing.T) {
 	const file = "services: {web: {image: 'web:1', environment: {CODE: 01234, V: 1.0, PORT: 80, Q: '01234', YES: yes}}}"
 	p, err := Load(t.Context(), Options{Files: []string{"-"}, Stdin: strings.NewReader(file), Stack: "s"})
 	want := []string{
-		"standard input:1: services.web.environment.CODE: without quotes it is a number, and arrives in another form: put it in quotes",
-		"standard input:1: services.web.environment.V: without quotes it is a number, and arrives in another form: put it in quotes",
+		"standard input:1: services.web.environment.CODE: YAML parses this as a number and changes its format: put it in quotes",
+		"standard input:1: services.web.environment.V: YAML parses this as a number and changes its format: put it in quotes",
 	}
 	if err != nil || !slices.Equal(p.Warnings, want) {
 		t.Errorf("%v, warnings %q, want %q", err, p.Warnings, want)

@@ -25,7 +25,7 @@ func merge(ctx context.Context, in *input) (model map[string]any, p *types.Proje
 		// It follows values without asking for their type. The scan has checked
 		// them, but not what merging makes of them.
 		if fault := recover(); fault != nil {
-			err = fmt.Errorf("the files do not fit together: %v", fault)
+			err = fmt.Errorf("cannot merge the compose files: %v", fault)
 		}
 	}()
 	stack := in.env[projectName]
@@ -120,20 +120,20 @@ func explain(err error, value map[string]any) (path, string) {
 		return p, castFault(cause)
 	}
 	if m := regexp.MustCompile(`additional properties '(.*)' not allowed`).FindStringSubmatch(rest); m != nil {
-		return p, fmt.Sprintf("%q is no name: letters, digits, '.', '_' and '-' are allowed", m[1])
+		return p, fmt.Sprintf("invalid name %q: use letters, digits, '.', '_' and '-'", m[1])
 	}
 	if m := regexp.MustCompile(`^'(.*)' does not match pattern`).FindStringSubmatch(rest); m != nil {
 		return p, fmt.Sprintf("%q is not allowed%s", m[1], allowed(p))
 	}
 	if m := regexp.MustCompile(`^items at \d+ and (\d+) are equal$`).FindStringSubmatch(rest); m != nil {
 		i, _ := strconv.Atoi(m[1])
-		return p.item(i), "it is there twice: keep one"
+		return p.item(i), "duplicate entry: remove one"
 	}
 	switch rest {
 	case "must be a null": // the first of what it may be
-		return p, "must be a text, or a list of texts"
+		return p, "must be a string or a list of strings"
 	case "must be a string":
-		return p, "must be a text: put it in quotes"
+		return p, "must be a string: put it in quotes"
 	}
 	return p, rest
 }
@@ -160,9 +160,9 @@ func castFault(cause string) string {
 	m := regexp.MustCompile(`parsing (".*"): `).FindStringSubmatch(cause)
 	switch {
 	case m != nil:
-		return m[1] + " is no number, or one that is out of range"
+		return m[1] + " is not a number or is out of range"
 	case strings.HasPrefix(cause, "invalid boolean: "):
-		return fmt.Sprintf("%q is neither true nor false", strings.TrimPrefix(cause, "invalid boolean: "))
+		return fmt.Sprintf("%q must be true or false", strings.TrimPrefix(cause, "invalid boolean: "))
 	}
 	return cause
 }

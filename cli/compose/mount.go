@@ -19,14 +19,14 @@ func (c *converter) mounts(p path, volumes []types.ServiceVolumeConfig) []mount.
 		}
 		switch {
 		case !filepath.IsAbs(v.Target) && !strings.Contains(v.Target, "{{"):
-			c.failAt(p, v.Target, "the path in the container, %q, must begin with /", v.Target)
+			c.failAt(p, v.Target, "container path %q must be absolute", v.Target)
 		case filepath.Clean(v.Target) == "/":
-			c.failAt(p, v.Target, "nothing can be mounted over /: name a directory below it")
+			c.failAt(p, v.Target, "cannot mount over /: use a subdirectory")
 		case slices.ContainsFunc(out, func(o mount.Mount) bool { return filepath.Clean(o.Target) == filepath.Clean(v.Target) }):
-			c.failAt(p, v.Target, "%s is mounted twice: keep one", v.Target)
+			c.failAt(p, v.Target, "%s is mounted twice: remove one", v.Target)
 		}
 		if stray := strayOptions(v); stray != "" {
-			c.failAt(p, v.Target, "%s options are for another type than %s: leave them out", stray, v.Type)
+			c.failAt(p, v.Target, "%s options do not apply to type %s: remove them", stray, v.Type)
 		}
 		switch v.Type {
 		case types.VolumeTypeBind:
@@ -35,13 +35,13 @@ func (c *converter) mounts(p path, volumes []types.ServiceVolumeConfig) []mount.
 			c.volume(p, v, &m)
 		case types.VolumeTypeTmpfs:
 			if v.Source != "" {
-				c.failAt(p, v.Target, "a tmpfs has no source: leave it out")
+				c.failAt(p, v.Target, "a tmpfs has no source: remove it")
 			}
 			if t := v.Tmpfs; t != nil {
 				m.TmpfsOptions = &mount.TmpfsOptions{SizeBytes: int64(t.Size), Mode: os.FileMode(t.Mode)}
 			}
 		default:
-			c.failAt(p, v.Target, "type %s cannot be mounted: bind, volume and tmpfs can", v.Type)
+			c.failAt(p, v.Target, "unsupported mount type %s: use bind, volume or tmpfs", v.Type)
 		}
 		out = append(out, m)
 	}
@@ -64,7 +64,7 @@ func strayOptions(v types.ServiceVolumeConfig) string {
 func (c *converter) bind(p path, v types.ServiceVolumeConfig, m *mount.Mount) {
 	if strings.HasPrefix(m.Source, c.in.dir+string(filepath.Separator)) {
 		at := c.origin.findText(p, v.Target)
-		c.report.notes = append(c.report.notes, finding{at, p, m.Source + " is mounted from the node that a task runs on, and must be there on each: files that all need are better in configs"})
+		c.report.notes = append(c.report.notes, finding{at, p, m.Source + " is a bind mount and must exist on every node that runs a task; use configs to distribute files"})
 	}
 	if v.Bind == nil {
 		return
@@ -72,7 +72,7 @@ func (c *converter) bind(p path, v types.ServiceVolumeConfig, m *mount.Mount) {
 	created := bool(v.Bind.CreateHostPath) && c.origin.has(p, "target", v.Target, "bind.create_host_path")
 	o := mount.BindOptions{Propagation: mount.Propagation(v.Bind.Propagation), CreateMountpoint: created}
 	if o.Propagation != "" && !slices.Contains(mount.Propagations, o.Propagation) {
-		c.failAt(p, v.Target, "propagation %q is not allowed: write private, rprivate, shared, rshared, slave or rslave", o.Propagation)
+		c.failAt(p, v.Target, "propagation %q is not allowed: use private, rprivate, shared, rshared, slave or rslave", o.Propagation)
 	}
 	switch v.Bind.Recursive {
 	case "disabled":
@@ -94,7 +94,7 @@ func (c *converter) volume(p path, v types.ServiceVolumeConfig, m *mount.Mount) 
 	}
 	top, ok := c.p.Volumes[v.Source]
 	if !ok {
-		c.failAt(p, v.Source, "there is no volume %s: add it to the volumes of the file, or begin a path with ./", v.Source)
+		c.failAt(p, v.Source, "undefined volume %s: declare it under top-level volumes, or start a path with ./", v.Source)
 		return
 	}
 	m.Source = c.scope(v.Source, top.Name)
@@ -102,7 +102,7 @@ func (c *converter) volume(p path, v types.ServiceVolumeConfig, m *mount.Mount) 
 	if v.Volume != nil {
 		o.NoCopy, o.Subpath = v.Volume.NoCopy, v.Volume.Subpath
 		if o.Subpath != "" && !filepath.IsLocal(o.Subpath) {
-			c.failAt(p, v.Target, "subpath %q leaves the volume: name a directory in it", o.Subpath)
+			c.failAt(p, v.Target, "subpath %q must be inside the volume", o.Subpath)
 		}
 	}
 	m.VolumeOptions = o

@@ -39,7 +39,7 @@ func (c *converter) attachments(p path, key string, s types.ServiceConfig) []swa
 	for _, name := range keysOf(s) {
 		n, ok := c.p.Networks[name]
 		if !ok && name != defaultNetwork {
-			c.fail(p.next("networks", name), "there is no such network: add it to the networks of the file")
+			c.fail(p.next("networks", name), "undefined network: declare it under top-level networks")
 			continue
 		}
 		on := swarm.NetworkAttachmentConfig{Target: c.networkName(name, n)}
@@ -73,11 +73,11 @@ func (c *converter) aliases(key, name, target string, s types.ServiceConfig) (ou
 func (c *converter) networkMode(p path, s types.ServiceConfig) []swarm.NetworkAttachmentConfig {
 	switch {
 	case len(s.Networks) > 0:
-		c.fail(p, "networks cannot be there too: keep one")
+		c.fail(p, "conflicts with networks: remove one")
 	case strings.HasPrefix(s.NetworkMode, types.ServicePrefix), strings.HasPrefix(s.NetworkMode, types.ContainerPrefix):
-		c.fail(p, "%q: tasks run on any node, so none can share the network of another: put both services on one network", s.NetworkMode)
+		c.fail(p, "%q: tasks cannot share a network namespace: attach both services to the same network", s.NetworkMode)
 	case !slices.Contains([]string{"host", "bridge", "none"}, s.NetworkMode):
-		c.fail(p, `%q is not allowed: write "host", "bridge" or "none"; other networks belong below networks`, s.NetworkMode)
+		c.fail(p, `%q is not allowed: use "host", "bridge" or "none"; list other networks under networks`, s.NetworkMode)
 	}
 	return []swarm.NetworkAttachmentConfig{{Target: s.NetworkMode}}
 }
@@ -106,7 +106,7 @@ func (c *converter) networks() (out []network.CreateRequest) {
 		p := at("networks", key)
 		name := c.networkName(key, n)
 		if other, ok := names[name]; ok {
-			c.fail(p, "network %s has the same name, %s: give another one", other, name)
+			c.fail(p, "network %s has the same name, %s: rename one", other, name)
 		}
 		names[name] = key
 		if bool(n.External) {
@@ -123,18 +123,18 @@ func (c *converter) networks() (out []network.CreateRequest) {
 func (c *converter) network(p path, n types.NetworkConfig) network.CreateOptions {
 	driver := n.Driver
 	if driver == "bridge" {
-		c.note(p.next("driver"), `a network of a stack spans all nodes: it is made with "overlay", not with "bridge"`)
+		c.note(p.next("driver"), `stack networks span all nodes: using "overlay" instead of "bridge"`)
 		driver = ""
 	}
 	if cmp.Or(driver, "overlay") != "overlay" {
-		c.fail(p.next("driver"), `%q is on one node only: write "overlay", or leave it out`, driver)
+		c.fail(p.next("driver"), `driver %q is node-local: use "overlay" or omit it`, driver)
 	}
 	out := network.CreateOptions{
 		Driver: "overlay", Labels: c.labelled(n.Labels), Options: n.DriverOpts,
 		Internal: n.Internal, Attachable: n.Attachable, EnableIPv4: n.EnableIPv4, EnableIPv6: n.EnableIPv6,
 	}
 	if cmp.Or(n.Ipam.Driver, "default") != "default" {
-		c.fail(p.next("ipam", "driver"), "%q cannot be asked: the managers give out addresses, leave it out", n.Ipam.Driver)
+		c.fail(p.next("ipam", "driver"), "IPAM driver %q is not supported: remove it", n.Ipam.Driver)
 	}
 	if n.Ipam.Driver != "" || len(n.Ipam.Config) > 0 {
 		out.IPAM = &network.IPAM{Driver: n.Ipam.Driver}
@@ -144,7 +144,7 @@ func (c *converter) network(p path, n types.NetworkConfig) network.CreateOptions
 			continue
 		}
 		if _, err := netip.ParsePrefix(pool.Subnet); err != nil && pool.Subnet != "" {
-			c.fail(p.next("ipam", "config").item(i).next("subnet"), "%q is no subnet: write one such as 10.20.0.0/24", pool.Subnet)
+			c.fail(p.next("ipam", "config").item(i).next("subnet"), "invalid subnet %q: use CIDR notation, such as 10.20.0.0/24", pool.Subnet)
 		}
 		out.IPAM.Config = append(out.IPAM.Config, network.IPAMConfig{Subnet: pool.Subnet, IPRange: pool.IPRange, Gateway: pool.Gateway})
 	}
@@ -167,20 +167,20 @@ func (c *converter) endpoint(p path, mode string, ports []types.ServicePortConfi
 		c.oneOf(p, port.Protocol, "tcp", "udp", "sctp")
 		c.oneOf(p, port.Mode, "ingress", "host")
 		if ip, err := netip.ParseAddr(port.HostIP); port.HostIP != "" && (err != nil || !ip.IsUnspecified()) {
-			c.failAt(p, port.HostIP, "a port is published on all addresses of all nodes, not only on %s: leave the address out, or do not publish it: services reach each other's ports without", port.HostIP)
+			c.failAt(p, port.HostIP, "cannot publish on %s only, because ports are published on all addresses of all nodes: remove the address, or remove the port if only other services use it", port.HostIP)
 		}
 		published, err := strconv.ParseUint(cmp.Or(port.Published, "0"), 10, 16)
 		switch {
 		case strings.Contains(port.Published, "-"):
-			c.failAt(p, port.Published, "one port cannot be published on %s: name one, or as many ports of the container", port.Published)
+			c.failAt(p, port.Published, "cannot publish one container port on range %s: use a single port or ranges of equal size", port.Published)
 		case err != nil:
-			c.failAt(p, port.Published, "%q is no port: 1 to 65535 are", port.Published)
+			c.failAt(p, port.Published, "invalid port %q: must be 1 to 65535", port.Published)
 		case port.Target == 0 || port.Target > 65535:
-			c.failAt(p, text, "%d is no port of a container: 1 to 65535 are", port.Target)
+			c.failAt(p, text, "invalid container port %d: must be 1 to 65535", port.Target)
 		case out.Mode == swarm.ResolutionModeDNSRR && port.Mode != "host":
-			c.failAt(p, text, `a service with endpoint_mode "dnsrr" has no address to publish %d on: write mode: host, or leave endpoint_mode out`, port.Target)
+			c.failAt(p, text, `endpoint_mode "dnsrr" cannot publish port %d on the routing mesh: set mode: host or remove endpoint_mode`, port.Target)
 		case port.Protocol == "sctp" && port.Mode != "host":
-			c.failAt(p, text, "sctp is published with mode: host only")
+			c.failAt(p, text, "sctp ports require mode: host")
 		}
 		out.Ports = append(out.Ports, swarm.PortConfig{
 			Name: port.Name, Protocol: swarm.PortConfigProtocol(port.Protocol), TargetPort: port.Target,
@@ -206,9 +206,9 @@ func (c *converter) checkPorts(services []stackspec.Service) {
 			case port.PublishedPort == 0, len(c.report.problems) >= maxPortProblems:
 				continue
 			case mine[id]:
-				c.failAt(at("services", key, "ports"), number, "port %s is published twice: keep one", id)
+				c.failAt(at("services", key, "ports"), number, "port %s is published twice: remove one", id)
 			case other != "" && port.PublishMode != "host":
-				c.failAt(at("services", key, "ports"), number, "port %s is published by service %s already: choose another one", id, other)
+				c.failAt(at("services", key, "ports"), number, "port %s is already published by service %s: choose another port", id, other)
 			}
 			mine[id] = true
 			if port.PublishMode != "host" {

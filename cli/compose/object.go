@@ -77,14 +77,14 @@ func (c *converter) object(key string, o object, names map[string]string) (a swa
 		lookup = c.config
 	}
 	if other := names[a.Name]; other != "" && (!bool(o.External) || !bool(lookup(other).External)) {
-		c.fail(o.path, "%s %s has the same name, %s: give another one", o.kind, other, a.Name)
+		c.fail(o.path, "%s %s has the same name, %s: rename one", o.kind, other, a.Name)
 	}
 	names[a.Name] = key
 	if bool(o.External) {
 		return a, nil, false
 	}
 	if len(a.Name) > longest {
-		c.fail(o.path, "its name in the cluster, %s, has more than %d characters: shorten it", a.Name, longest)
+		c.fail(o.path, "name %s is longer than %d characters: shorten it", a.Name, longest)
 	}
 	a.Labels = c.labelled(o.Labels)
 	data, ok = c.content(o)
@@ -92,9 +92,9 @@ func (c *converter) object(key string, o object, names map[string]string) (a swa
 	case !ok:
 		return a, nil, false
 	case int64(len(data)) >= o.most:
-		c.fail(o.path, "it has %d bytes, and a %s less than %d: put it into the image, or a volume", len(data), o.kind, o.most)
+		c.fail(o.path, "content is %d bytes, but a %s must be smaller than %d: use an image or a volume", len(data), o.kind, o.most)
 	case len(data) == 0:
-		c.fail(o.path, "its value is empty: a %s has at least one byte", o.kind)
+		c.fail(o.path, "a %s must not be empty", o.kind)
 	}
 	return a, data, true
 }
@@ -104,7 +104,7 @@ func (c *converter) content(o object) ([]byte, bool) {
 	case o.Environment != "":
 		value, ok := c.in.env[o.Environment]
 		if !ok {
-			c.fail(o.path.next("environment"), "variable %s is not set: set it, or put it into .env", o.Environment)
+			c.fail(o.path.next("environment"), "variable %s is not set: export it or add it to .env", o.Environment)
 		}
 		return []byte(value), ok
 	case o.File != "":
@@ -118,7 +118,7 @@ func (c *converter) content(o object) ([]byte, bool) {
 	case o.Driver != "": // refused for that
 		return nil, false
 	}
-	c.fail(o.path, "it has no value: give file or environment, or external: true if the cluster has it")
+	c.fail(o.path, "no content: set file or environment, or external: true if it already exists in the cluster")
 	return nil, false
 }
 
@@ -131,13 +131,13 @@ type fileRef struct {
 // refer reads one entry of a service's secrets or configs.
 func (c *converter) refer(p path, r types.FileReferenceConfig, known bool, o object) (fileRef, bool) {
 	if !known {
-		c.failAt(p, r.Source, "there is no %s %s: add it to the %ss of the file", o.kind, r.Source, o.kind)
+		c.failAt(p, r.Source, "undefined %s %s: declare it under top-level %ss", o.kind, r.Source, o.kind)
 		return fileRef{}, false
 	}
 	out := fileRef{name: c.named(r.Source, o), target: cmp.Or(r.Target, r.Source), uid: cmp.Or(r.UID, "0"), gid: cmp.Or(r.GID, "0"), mode: 0o444}
 	if r.Mode != nil {
 		if *r.Mode < 0 || *r.Mode > 0o7777 {
-			c.failAt(p, r.Source, "mode %o is none: write one such as 0440", int64(*r.Mode))
+			c.failAt(p, r.Source, "invalid mode %o: use file permissions such as 0440", int64(*r.Mode))
 		}
 		out.mode = os.FileMode(*r.Mode & 0o7777) //nolint:gosec // 12 bits
 	}
@@ -179,7 +179,7 @@ func (c *converter) configRefs(p path, refs []types.ServiceConfigObjConfig) []*s
 
 func (c *converter) checkTarget(p path, source, target string, seen map[string]bool) {
 	if seen[target] {
-		c.failAt(p, source, "%s is there twice: give one another target", target)
+		c.failAt(p, source, "duplicate target %s: change one of them", target)
 	}
 	seen[target] = true
 }

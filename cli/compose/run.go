@@ -40,7 +40,7 @@ func (c *converter) run(p path, s types.ServiceConfig, d *types.DeployConfig) *r
 		{"userns_mode", s.UserNSMode, []string{"host"}},
 	} {
 		if strings.HasPrefix(ns.given, types.ServicePrefix) || strings.HasPrefix(ns.given, types.ContainerPrefix) {
-			c.fail(p.next(ns.key), "%q: tasks run on any node, so none can share a namespace of another: leave it out", ns.given)
+			c.fail(p.next(ns.key), "%q: tasks cannot share a namespace with another container: remove it", ns.given)
 			continue
 		}
 		c.oneOf(p.next(ns.key), ns.given, ns.allowed...)
@@ -64,7 +64,7 @@ func (c *converter) run(p path, s types.ServiceConfig, d *types.DeployConfig) *r
 func (c *converter) hooks(p path, given []types.ServiceHook) (out []runspec.Hook) {
 	for i, h := range given {
 		if len(h.Command) == 0 {
-			c.fail(p.item(i), "there is no command to run")
+			c.fail(p.item(i), "command is required")
 		}
 		hook := runspec.Hook{Cmd: h.Command, User: h.User, Privileged: h.Privileged, WorkingDir: h.WorkingDir}
 		for _, name := range slices.Sorted(maps.Keys(h.Environment)) {
@@ -95,7 +95,7 @@ func (c *converter) pull(p path, s types.ServiceConfig) string {
 		}
 		return ""
 	}
-	c.fail(p.next("pull_policy"), `%q cannot be honoured, images are not pulled by the clock: write "always"`, s.PullPolicy)
+	c.fail(p.next("pull_policy"), `time-based pull policy %q is not supported: use "always"`, s.PullPolicy)
 	return ""
 }
 
@@ -121,14 +121,14 @@ func (c *converter) lists(p path, s types.ServiceConfig, r *runspec.Spec) {
 			r.Tmpfs = map[string]string{}
 		}
 		if _, twice := r.Tmpfs[target]; twice || !strings.HasPrefix(target, "/") || target == "/" {
-			c.failAt(p.next("tmpfs"), text, "%q is there twice, or no directory of the container: write one such as /run", target)
+			c.failAt(p.next("tmpfs"), text, "%q is a duplicate or invalid path: use an absolute path such as /run", target)
 		}
 		r.Tmpfs[target] = options
 	}
 	for _, text := range s.DeviceCgroupRules {
 		rule, err := option.CgroupRule(text)
 		if err != nil {
-			c.failAt(p.next("device_cgroup_rules"), text, `%v: write "TYPE MAJOR:MINOR MODE", such as "c 42:* rwm"`, err)
+			c.failAt(p.next("device_cgroup_rules"), text, `%v: use "TYPE MAJOR:MINOR MODE", such as "c 42:* rwm"`, err)
 		}
 		r.DeviceCgroupRules = append(r.DeviceCgroupRules, rule)
 	}

@@ -86,7 +86,7 @@ func (s *scan) file(d document, dir string, env types.Mapping, extended bool) {
 		case r.failed:
 			return
 		case !ok:
-			s.fail(src, "", node.Line, `a compose file is a mapping that begins with "services:"`)
+			s.fail(src, "", node.Line, `a compose file must be a mapping with a "services:" key`)
 			return
 		}
 		if s.check(src, value) {
@@ -109,7 +109,7 @@ func (s *scan) syntax(src *source, err error) {
 		line, _ = strconv.Atoi(text[m[2]:m[3]])
 		text = text[m[1]:]
 	}
-	s.fail(src, "", line, "this is no YAML: %s", strings.TrimSpace(text))
+	s.fail(src, "", line, "invalid YAML: %s", strings.TrimSpace(text))
 }
 
 // check holds a document against the specification.
@@ -212,7 +212,7 @@ func (s *scan) include(src *source, p path, v any, dir string, env types.Mapping
 func (s *scan) linked(src *source, p path, file, dir, project string, env types.Mapping, extended bool) string {
 	line, abs := s.nearest(src, p), absolute(dir, file)
 	if !extended && slices.Contains(s.open, abs) {
-		s.fail(src, p, line, "%s is being included already, so this would never end: leave it out", file)
+		s.fail(src, p, line, "circular include of %s: remove it", file)
 		return abs
 	}
 	if slices.ContainsFunc(s.origin.sources, func(o *source) bool { return o.abs == abs }) {
@@ -221,7 +221,7 @@ func (s *scan) linked(src *source, p path, file, dir, project string, env types.
 	content, err := readFile(abs, maxFile)
 	if err != nil {
 		if strings.Contains(file, ":") {
-			err = errors.New("only files can be named here: fetch it first")
+			err = errors.New("only local files are supported: download it first")
 		}
 		s.fail(src, p, line, "%s: %v", file, err)
 		return abs

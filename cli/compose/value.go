@@ -44,7 +44,7 @@ func (r *reader) value(n *yaml.Node, p path, depth int) any {
 	case r.failed:
 		return nil
 	case r.values > maxValues:
-		return r.stop(n, "", "more than %d values, with those that aliases repeat: no stack has so many", maxValues)
+		return r.stop(n, "", "more than %d values after expanding aliases", maxValues)
 	case depth > maxDepth:
 		return r.stop(n, "", "nested deeper than %d levels; does an alias contain itself?", maxDepth)
 	}
@@ -96,12 +96,12 @@ func (r *reader) mapping(n *yaml.Node, p path, depth int, out map[string]any) {
 			key = key.Alias
 		}
 		if key.Kind != yaml.ScalarNode || key.ShortTag() != "!!str" {
-			r.stop(key, p, "key %q is no text: put it in quotes", shorten(key.Value))
+			r.stop(key, p, "key %q is not a string: put it in quotes", shorten(key.Value))
 			return
 		}
 		at := p.next(key.Value)
 		if line := seen[key.Value]; line > 0 {
-			r.stop(key, at, "it is there twice, in line %d too: keep one", line)
+			r.stop(key, at, "duplicate key, also on line %d: remove one", line)
 			return
 		}
 		seen[key.Value] = key.Line
@@ -120,7 +120,7 @@ func (r *reader) merged(n *yaml.Node, p path, depth int, out map[string]any) {
 	r.values++
 	switch {
 	case depth > maxDepth || r.values > maxValues:
-		r.stop(n, p, "what is merged here contains itself, or is too much")
+		r.stop(n, p, "the YAML merge is circular or too large")
 	case n.Kind == yaml.SequenceNode:
 		for _, one := range slices.Backward(n.Content) { // the first one wins
 			r.merged(one, p, depth+1, out)
@@ -128,7 +128,7 @@ func (r *reader) merged(n *yaml.Node, p path, depth int, out map[string]any) {
 	case n.Kind == yaml.MappingNode:
 		r.mapping(n, p, depth, out)
 	default:
-		r.stop(n, p, `"<<" merges mappings, and this is none`)
+		r.stop(n, p, `"<<" can only merge mappings`)
 	}
 }
 
@@ -164,7 +164,7 @@ func (r *reader) typed(n *yaml.Node, p path, v any) {
 	if read := fmt.Sprint(v); v != nil && read != n.Value && slices.ContainsFunc(p.parts(), texts) {
 		at := r.source.place
 		at.line = n.Line
-		r.report.notes = append(r.report.notes, finding{at, p, "without quotes it is a number, and arrives in another form: put it in quotes"})
+		r.report.notes = append(r.report.notes, finding{at, p, "YAML parses this as a number and changes its format: put it in quotes"})
 	}
 }
 
@@ -174,7 +174,7 @@ func (r *reader) fill(n *yaml.Node, p path, text string) string {
 		return text
 	}
 	if strings.Count(text, "$") > maxDollars || strings.Count(text, "${") > maxVariables || nesting(text) > maxNested {
-		r.stop(n, p, "more than %d variables in one value, or %d within each other", maxVariables, maxNested)
+		r.stop(n, p, "more than %d variables in one value, or more than %d levels of nesting", maxVariables, maxNested)
 		return ""
 	}
 	filled := 0
@@ -189,7 +189,7 @@ func (r *reader) fill(n *yaml.Node, p path, text string) string {
 		return v, ok
 	}, template.WithoutLogging)
 	if filled > maxFilled {
-		r.stop(n, p, "variables make it longer than 1 MiB")
+		r.stop(n, p, "value exceeds 1 MiB after interpolation")
 		return ""
 	}
 	if err != nil {
@@ -205,17 +205,17 @@ func (r *reader) unset(n *yaml.Node, p path, name string) {
 	}
 	at := r.source.place
 	at.line = n.Line
-	r.report.notes = append(r.report.notes, finding{at, p, "variable " + name + " is not set, so nothing stands in its place: set it, or write ${" + name + ":-DEFAULT}"})
+	r.report.notes = append(r.report.notes, finding{at, p, "variable " + name + " is not set and defaults to an empty string: set it, or use ${" + name + ":-DEFAULT}"})
 }
 
 func variableFault(err error) string {
 	if missing, ok := errors.AsType[*template.MissingRequiredError](err); ok {
 		if missing.Reason != "" {
-			return "variable " + missing.Variable + " is needed (" + missing.Reason + "): set it, or put it into .env"
+			return "variable " + missing.Variable + " is required (" + missing.Reason + "): export it or add it to .env"
 		}
-		return "variable " + missing.Variable + " is needed: set it, or put it into .env"
+		return "variable " + missing.Variable + " is required: export it or add it to .env"
 	}
-	return `there is no variable behind a dollar sign: write ${NAME}, and "$$" for the sign itself`
+	return `invalid interpolation: use ${NAME} for a variable or "$$" for a literal dollar sign`
 }
 
 // nesting is how deep ${…} stand within each other, at most.

@@ -36,7 +36,7 @@ func WriteBalance(out io.Writer, balances []Balance, named bool) error {
 		switch {
 		case !named || len(b.Moves) > 0:
 		case b.Held != "":
-			fmt.Fprintf(out, "%s: not now: %s\n", b.Name, b.Held)
+			fmt.Fprintf(out, "%s: skipped: %s\n", b.Name, b.Held)
 		default:
 			fmt.Fprintf(out, "%s: nothing to move\n", b.Name)
 		}

@@ -60,7 +60,7 @@ type plainValue struct {
 
 func contentLines(data []byte) []string {
 	if !utf8.Valid(data) {
-		return []string{fmt.Sprintf("%d bytes that are no text", len(data))}
+		return []string{fmt.Sprintf("%d bytes of binary data", len(data))}
 	}
 	return strings.Split(strings.TrimSuffix(string(data), "\n"), "\n")
 }

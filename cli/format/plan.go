@@ -33,7 +33,7 @@ func WritePlan(w io.Writer, p stackspec.Plan) error {
 			writeAction(&out, a)
 		}
 	}
-	fmt.Fprintf(&out, "%d to create, %d to update in place, %d to recreate, %d to remove; %d stay as they are\n",
+	fmt.Fprintf(&out, "%d to create, %d to update in place, %d to recreate, %d to remove; %d unchanged\n",
 		count[stackspec.Create], count[stackspec.Update], count[stackspec.Recreate], count[stackspec.Remove], count[stackspec.Keep])
 	_, err := io.WriteString(w, out.String())
 	return err
@@ -92,7 +92,7 @@ func movedDigest(from, to *stackspec.Service) string {
 	if before != after || old == now || old == "" || now == "" {
 		return ""
 	}
-	return fmt.Sprintf("image %s moves from %s to %s", Image(after), old, now)
+	return fmt.Sprintf("image %s changes from %s to %s", Image(after), old, now)
 }
 
 func splitDigest(image string) (name, digest string) {

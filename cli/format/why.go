@@ -40,7 +40,7 @@ type Checkup struct {
 func WriteWhy(out io.Writer, w Why, now time.Time) {
 	state := w.State
 	if w.DesiredState != "" && w.DesiredState != w.State {
-		state += " (wanted: " + w.DesiredState + ")"
+		state += " (desired: " + w.DesiredState + ")"
 	}
 	fmt.Fprintf(out, "%s %s (%s): %s\n", Title(w.Kind), w.Name, TruncateID(w.ID), state)
 	p := paragraphs{out}
@@ -80,7 +80,7 @@ func (p paragraphs) testimony(t Testimony, now time.Time) {
 		p.write("Output:", "the last lines of task "+t.Task)
 		p.quote(strings.Join(t.Output, "\n"))
 	case len(t.Missing) == 0:
-		p.write("Output:", "task "+t.Task+" has written nothing")
+		p.write("Output:", "task "+t.Task+" produced no output")
 	}
 	p.write("Missing:", t.Missing...)
 }
@@ -95,7 +95,7 @@ func (p paragraphs) quote(text string) {
 func checkupText(c Checkup, now time.Time) string {
 	what := fmt.Sprintf("exit code %d", c.ExitCode)
 	if c.ExitCode < 0 {
-		what = "it could not run, or not in time"
+		what = "failed to run or timed out"
 	}
 	if c.Times > 1 {
 		what += fmt.Sprintf(", %d times in a row", c.Times)

@@ -68,7 +68,7 @@ func Exposed(s string) (ports []string, err error) {
 	first, errFirst := strconv.ParseUint(from, 10, 16)
 	last, errLast := strconv.ParseUint(to, 10, 16)
 	if errors.Join(errFirst, errLast) != nil || first == 0 || last < first || !slices.Contains([]string{"tcp", "udp", "sctp"}, protocol) {
-		return nil, errors.New("not a port, or a range of ports")
+		return nil, errors.New("not a port or port range")
 	}
 	for port := first; port <= last; port++ {
 		ports = append(ports, fmt.Sprintf("%d/%s", port, protocol))
@@ -88,7 +88,7 @@ func Security(s string, read func(string) ([]byte, error)) (string, error) {
 	}
 	switch {
 	case (!found || v == "") && k != "no-new-privileges":
-		return "", fmt.Errorf("%q is no KEY=VALUE", s)
+		return "", fmt.Errorf("%q is not KEY=VALUE", s)
 	case k != "seccomp" || v == "builtin" || v == "unconfined":
 		return s, nil
 	}
@@ -97,7 +97,7 @@ func Security(s string, read func(string) ([]byte, error)) (string, error) {
 		return "", fmt.Errorf("opening seccomp profile (%s) failed: %w", v, err)
 	}
 	if len(profile) > maxProfile {
-		return "", fmt.Errorf("seccomp profile (%s) has more than 1 MiB", v)
+		return "", fmt.Errorf("seccomp profile (%s) exceeds 1 MiB", v)
 	}
 	var compact bytes.Buffer
 	if err := json.Compact(&compact, profile); err != nil {
@@ -128,13 +128,13 @@ func Constraint(s string) (string, error) {
 	}
 	key, val = strings.TrimSpace(key), strings.TrimSpace(val)
 	if !constraintKey(key) {
-		return "", fmt.Errorf("key %q is unknown; allowed are node.id, node.hostname, node.ip, node.role, node.platform.os, node.platform.arch, node.labels.KEY and engine.labels.KEY", key)
+		return "", fmt.Errorf("key %q is unknown; allowed values are node.id, node.hostname, node.ip, node.role, node.platform.os, node.platform.arch, node.labels.KEY and engine.labels.KEY", key)
 	}
 	if val == "" {
 		return "", fmt.Errorf("no value for key %q", key)
 	}
 	if !regexp.MustCompile(`^[\w:\-. *()?+\[\]\\^$|/]+$`).MatchString(val) {
-		return "", fmt.Errorf("value %q has a character that is not allowed", val)
+		return "", fmt.Errorf("value %q contains an invalid character", val)
 	}
 	if lower := strings.ToLower(val); strings.EqualFold(key, "node.role") && lower != "manager" && lower != "worker" {
 		return "", fmt.Errorf(`value %q of node.role must be "manager" or "worker"`, val)
