@@ -113,11 +113,11 @@ func validate(c Config) error {
 	case c.Label == "":
 		return fmt.Errorf("gossip without a label: %w", errdefs.ErrInvalidArgument)
 	case len(c.Meta) > MaxMeta:
-		return fmt.Errorf("gossip metadata of %d bytes, at most %d fit: %w", len(c.Meta), MaxMeta, errdefs.ErrInvalidArgument)
+		return fmt.Errorf("gossip metadata is %d bytes, the maximum is %d: %w", len(c.Meta), MaxMeta, errdefs.ErrInvalidArgument)
 	case c.BindAddr != "" && net.ParseIP(c.BindAddr) == nil:
-		return fmt.Errorf("gossip bind address %q is no IP address: %w", c.BindAddr, errdefs.ErrInvalidArgument)
+		return fmt.Errorf("gossip bind address %q is not an IP address: %w", c.BindAddr, errdefs.ErrInvalidArgument)
 	case c.AdvertiseAddr != "" && net.ParseIP(c.AdvertiseAddr) == nil:
-		return fmt.Errorf("gossip advertise address %q is no IP address: %w", c.AdvertiseAddr, errdefs.ErrInvalidArgument)
+		return fmt.Errorf("gossip advertise address %q is not an IP address: %w", c.AdvertiseAddr, errdefs.ErrInvalidArgument)
 	}
 	return nil
 }
@@ -159,16 +159,16 @@ func (g *Gossip) settings(c Config) (*memberlist.Config, prometheus.Counter, err
 
 func (g *Gossip) register(r prometheus.Registerer, refused prometheus.Counter) error {
 	g.rejoins = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "shoal_gossip_joins_total", Help: "Attempts to join seeds that are not seen alive.",
+		Name: "shoal_gossip_joins_total", Help: "Attempts to join seed nodes that are not live members.",
 	})
 	if r == nil {
 		return nil
 	}
 	alive := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "shoal_gossip_members", Help: "Nodes seen alive, this one included.",
+		Name: "shoal_gossip_members", Help: "Live gossip members, including this node.",
 	}, func() float64 { return float64(g.members.alive()) })
 	health := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "shoal_gossip_health_score", Help: "How badly this node keeps up with gossip; 0 is well.",
+		Name: "shoal_gossip_health_score", Help: "Gossip health score; 0 is healthy and higher is worse.",
 	}, func() float64 { return float64(g.list.GetHealthScore()) })
 	return errors.Join(r.Register(g.rejoins), r.Register(refused), r.Register(alive), r.Register(health))
 }
@@ -249,7 +249,7 @@ func (g *Gossip) join(ctx context.Context, seeds []string) {
 			g.log.Debug("gossip joined", "seed", seed)
 			return
 		}
-		g.log.Debug("gossip seed does not answer", "seed", seed, "error", err)
+		g.log.Debug("gossip seed is not responding", "seed", seed, "error", err)
 	}
 }
 
@@ -260,11 +260,11 @@ func (g *Gossip) Leave() { g.leave.Store(true) }
 func (g *Gossip) stop() {
 	if g.leave.Load() {
 		if err := g.list.Leave(leaveTimeout); err != nil {
-			g.log.Debug("gossip goodbye not heard", "error", err)
+			g.log.Debug("failed to broadcast gossip leave", "error", err)
 		}
 	}
 	if err := g.list.Shutdown(); err != nil {
-		g.log.Warn("gossip not stopped", "error", err)
+		g.log.Warn("failed to stop gossip", "error", err)
 	}
 }
 

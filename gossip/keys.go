@@ -33,7 +33,7 @@ func validateKeys(list [][]byte) error {
 	}
 	for i, key := range list {
 		if len(key) != KeySize {
-			return fmt.Errorf("gossip key %d has %d bytes, want %d: %w", i, len(key), KeySize, errdefs.ErrInvalidArgument)
+			return fmt.Errorf("gossip key %d has %d bytes, expected %d: %w", i, len(key), KeySize, errdefs.ErrInvalidArgument)
 		}
 	}
 	return nil

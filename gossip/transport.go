@@ -148,7 +148,7 @@ func (s *stream) Read(p []byte) (int, error) {
 	}
 	n, err := s.Conn.Read(p[:min(len(p), s.left)])
 	if s.sealAt >= 0 && s.sealAt < n && p[s.sealAt] == oldSeal {
-		return 0, fmt.Errorf("gossip stream with a seal of version %d: %w", oldSeal, errdefs.ErrInvalidArgument)
+		return 0, fmt.Errorf("gossip stream has unsupported encryption version %d: %w", oldSeal, errdefs.ErrInvalidArgument)
 	}
 	s.left -= n
 	s.sealAt -= n

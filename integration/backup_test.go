@@ -79,7 +79,7 @@ func TestABackupIsRestoredInPlace(t *testing.T) {
 func (c *cluster) backup(via *machine) (file, keyFile string) {
 	c.t.Helper()
 	file, keyFile = filepath.Join(c.dir, "shoal.backup"), filepath.Join(c.dir, "key")
-	if out, code := via.shoal("backup", file); code != 0 || !strings.Contains(out, "read back") {
+	if out, code := via.shoal("backup", file); code != 0 || !strings.Contains(out, "verified") {
 		c.t.Fatalf("backup: %d, %s", code, out)
 	}
 	key, code := via.shoal("backup", "--show-key")

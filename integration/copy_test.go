@@ -35,7 +35,7 @@ func TestACopyOfAManagerTakesNoPart(t *testing.T) {
 	waitFor(t, "the copy to say that it is one", func() (string, bool) {
 		info, err := other.api.Info(t.Context())
 		return fmt.Sprint(info.Swarm, err), err == nil && info.Swarm.LocalNodeState == swarm.LocalNodeStateError &&
-			strings.Contains(info.Swarm.Error, "is a copy of that of node "+id) && strings.Contains(info.Swarm.Error, "shoal leave --force")
+			strings.Contains(info.Swarm.Error, "is a copy from node "+id) && strings.Contains(info.Swarm.Error, "shoal leave --force")
 	})
 	if err := other.api.SwarmLeave(t.Context(), true); err != nil {
 		t.Fatal(err)

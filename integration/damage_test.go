@@ -24,7 +24,7 @@ func TestDamagedManagersAreRefilled(t *testing.T) {
 	} {
 		m, other := c.machines[i], c.machines[2]
 		running, id := len(m.engine.Containers()), m.id()
-		given := func() int { return strings.Count(c.logs(), `msg="managers changed" step=promote node=`+id) }
+		given := func() int { return strings.Count(c.logs(), `msg="Raft membership changed" step=promote node=`+id) }
 		votes := given()
 		m.stop()
 		if err := damage(filepath.Join(m.dir, "state", "raft")); err != nil {

@@ -48,7 +48,7 @@ func TestServicesStartInOrderAfterAPowerCut(t *testing.T) {
 	db := pinned("db", "h3")
 	db.TaskTemplate.ContainerSpec.Healthcheck = &container.HealthConfig{Test: []string{"CMD", "ok"}, Interval: time.Second}
 	via.post("/services/create", pinned("web", "h2", stackspec.Dependency{Service: "db", Condition: stackspec.Healthy}))
-	via.awaitWhy("web", func(w api.Why) bool { return strings.Contains(w.Cause, "waits for service db, which does not exist") })
+	via.awaitWhy("web", func(w api.Why) bool { return strings.Contains(w.Cause, "waiting for service db, which does not exist") })
 	via.post("/services/create", db)
 	old := map[string]string{}
 	for _, name := range []string{"db", "web"} {
@@ -63,7 +63,7 @@ func TestServicesStartInOrderAfterAPowerCut(t *testing.T) {
 		m.engine.Down(false)
 		m.start()
 	}
-	via.awaitWhy("web", func(w api.Why) bool { return strings.Contains(w.Cause, "waits for service db to be healthy") })
+	via.awaitWhy("web", func(w api.Why) bool { return strings.Contains(w.Cause, "waiting for service db to be healthy") })
 	c.machines[2].engine.Down(false)
 	c.machines[2].start()
 	var web, base time.Time

@@ -54,7 +54,7 @@ func (m *machine) finalize() (f manager.Features, err error) {
 	m.t.Helper()
 	waitFor(m.t, "an answer about the features", func() (string, bool) {
 		f, err = m.features(http.MethodPost)
-		return fmt.Sprint(err), err == nil || strings.Contains(err.Error(), "need it on every manager") && !strings.Contains(err.Error(), "does not answer")
+		return fmt.Sprint(err), err == nil || strings.Contains(err.Error(), "upgrade every manager") && !strings.Contains(err.Error(), "is unreachable")
 	})
 	return f, err
 }

@@ -161,7 +161,7 @@ func stackTakenBack(t *testing.T, s *site) {
 	broken := filepath.Join(dir, "broken.yaml")
 	ok(t, os.WriteFile(broken, []byte("services:\n  catalogue: {image: 127.0.0.1:1/no/such:image, deploy: {restart_policy: {condition: none}}}\n  extra: {image: web:1}\n"), 0o600))
 	out, code := exitCode(t, h1, "stack", "deploy", "-c", file, "-c", broken, "--wait-timeout", "60s", "shop")
-	if code != 1 && code != 124 || !strings.Contains(out, "shop_catalogue") || !strings.Contains(out, "the whole stack is as it was before") {
+	if code != 1 && code != 124 || !strings.Contains(out, "shop_catalogue") || !strings.Contains(out, "the stack was rolled back") {
 		t.Errorf("a deploy that fails: exit %d\n%s", code, out)
 	}
 	if got := docker(t, h1, "stack", "services", "--format", "{{.Name}}", "shop"); got != "shop_catalogue\nshop_front" {

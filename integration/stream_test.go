@@ -218,7 +218,7 @@ func TestLogsOfALostNodeCostAWarning(t *testing.T) {
 	}
 	defer followed.Close()
 	gone.stop()
-	out, warned := &lines{}, &lines{found: make(chan string, 10), want: "breaks off here: node h3"}
+	out, warned := &lines{}, &lines{found: make(chan string, 10), want: "was interrupted: node h3"}
 	go func() { _, _ = stdcopy.StdCopy(out, warned, followed) }() // ends with the body
 	select {
 	case <-warned.found:

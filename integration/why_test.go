@@ -91,7 +91,7 @@ func TestWhyAdvisesWhatHelps(t *testing.T) {
 	s.TaskTemplate.Placement = &swarm.Placement{Constraints: []string{"node.labels.disk==ssd"}}
 	create(t, via.api, s)
 	got := via.awaitWhy("web.1", func(w api.Why) bool { return len(w.Fixes) > 0 })
-	name, ok := strings.CutPrefix(got.Fix, "docker node update --label-add disk=ssd ")
+	name, ok := strings.CutPrefix(got.Fix, "shoal node update --label-add disk=ssd ")
 	if !ok {
 		t.Fatalf("advice %q", got.Fixes)
 	}
@@ -131,7 +131,7 @@ func TestANodeThatComesBackSmallerKeepsItsTasks(t *testing.T) {
 		return fmt.Sprintf("%+v %v", n, err), err == nil && n.Description.Resources.MemoryBytes == 2<<30 && n.Status.State == swarm.NodeStateReady
 	})
 	scale(t, via.api, "web", 2)
-	got := via.awaitWhy("web.2", func(w api.Why) bool { return strings.Contains(w.Cause, "no node can take it") })
+	got := via.awaitWhy("web.2", func(w api.Why) bool { return strings.Contains(w.Cause, "cannot be scheduled") })
 	if evidence := strings.Join(got.Evidence, "\n"); !strings.Contains(evidence, "node h2 has 2GiB memory and 3GiB reserved by running tasks, the task reserves 3GiB, has 0 gpu free, the task reserves 2") {
 		t.Errorf("evidence:\n%s", evidence)
 	}
@@ -140,7 +140,7 @@ func TestANodeThatComesBackSmallerKeepsItsTasks(t *testing.T) {
 		t.Errorf("%v; what ran before does not: %+v", err, tasks)
 	}
 	n, _, err := via.api.NodeInspectWithRaw(t.Context(), worker.id())
-	if want := "its tasks have reserved more than it has: 3GiB of 2GiB memory, 2 of 1 gpu"; err != nil || n.Status.Message != want {
+	if want := "task reservations exceed node capacity: 3GiB of 2GiB memory, 2 of 1 gpu"; err != nil || n.Status.Message != want {
 		t.Errorf("node inspect says %q, want %q", n.Status.Message, want)
 	}
 }

@@ -43,7 +43,7 @@ func backupKey(v *state.View) ([]byte, error) {
 	if c := v.Cluster(); c != nil && len(c.BackupKey) > 0 {
 		return c.BackupKey, nil
 	}
-	return nil, fmt.Errorf("the cluster has no backup key yet: its leader makes one as soon as there is one: %w", errdefs.ErrUnavailable)
+	return nil, fmt.Errorf("the cluster has no backup key yet; retry after a leader is elected: %w", errdefs.ErrUnavailable)
 }
 
 // ensureBackupKey makes the key of a cluster that began with a version of shoal
@@ -86,7 +86,7 @@ func (m *Manager) backups(ctx context.Context) error {
 		index := m.store.View().Index()
 		if index != saved {
 			if err := m.saveBackup(time.Now()); err != nil {
-				m.log.Error("back up the cluster's state", "dir", m.cfg.BackupDir, "error", err)
+				m.log.Error("automatic backup failed", "dir", m.cfg.BackupDir, "error", err)
 				continue
 			}
 			saved = index

@@ -40,10 +40,10 @@ type comparison struct {
 
 func newComparison(r prometheus.Registerer) (*comparison, error) {
 	c := &comparison{differ: prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "shoal_manager_states_differ", Help: "Managers whose state is not the leader's, on the leader. It must be 0.",
+		Name: "shoal_manager_states_differ", Help: "Managers whose state differs from the leader's. Reported by the leader; should be 0.",
 	})}
 	c.clock = prometheus.NewGaugeVec(prometheus.GaugeOpts{
-		Name: "shoal_manager_clock_offset_seconds", Help: "How far the clock of another manager is ahead of the leader's, to a second or so.",
+		Name: "shoal_manager_clock_offset_seconds", Help: "Clock offset of each manager from the leader, accurate to about one second.",
 	}, []string{"manager"})
 	if r == nil {
 		return c, nil
@@ -104,10 +104,10 @@ func (m *Manager) differing(own stateHash, peers []raftstore.Peer, ask func(addr
 		theirs, err := ask(p.Addr, own.index)
 		switch {
 		case err != nil:
-			m.log.Debug("a manager's state cannot be compared now", "node", p.ID, "error", err)
+			m.log.Debug("failed to compare manager state", "node", p.ID, "error", err)
 		case theirs != own.hash:
 			ids = append(ids, p.ID)
-			m.log.Error("A MANAGER'S STATE DIFFERS FROM THE LEADER'S: demote it with `shoal node demote`, then promote it again, so that it gets a copy of the leader's",
+			m.log.Error("manager state differs from the leader's: run `shoal node demote NODE`, then `shoal node promote NODE` to resynchronize it",
 				"node", p.ID, "index", own.index, "hash", theirs, "leader_hash", own.hash)
 		}
 	}

@@ -46,11 +46,11 @@ func (m *Manager) dialNodeID(ctx context.Context, nodeID string) (net.Conn, erro
 	n := m.store.View().Node(nodeID)
 	switch {
 	case n == nil:
-		return nil, errors.New("it is not, or no longer, part of the cluster")
+		return nil, errors.New("it is not a member of the cluster")
 	case n.Status.State == swarm.NodeStateDown:
 		return nil, errors.New("it is down")
 	case n.Addr == "" || m.cfg.DialPeer == nil:
-		return nil, errors.New("its address is not known")
+		return nil, errors.New("its address is unknown")
 	}
 	return m.cfg.DialPeer(ctx, nodeID, n.Addr)
 }

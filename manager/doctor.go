@@ -14,7 +14,7 @@ import (
 // doctor answers how all nodes are, as they say themselves now.
 func (m *Manager) doctor(w http.ResponseWriter, r *http.Request) {
 	if m.nodes == nil {
-		api.WriteError(w, fmt.Errorf("this manager cannot ask other nodes: %w", errdefs.ErrNotImplemented))
+		api.WriteError(w, fmt.Errorf("this manager cannot contact other nodes: %w", errdefs.ErrNotImplemented))
 		return
 	}
 	view, err := apiStore{m.store, m.log}.Linearizable(r.Context())

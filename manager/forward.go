@@ -35,8 +35,8 @@ const (
 var errNoLeader = errors.New("rpc error: code = Unknown desc = The swarm does not have a leader. It's possible that too few managers are online. Make sure more than half of the managers are online.") //nolint:revive,staticcheck // the text is Swarm's
 
 var (
-	errStopping = errors.New("this manager stops, the request was not carried out: send it to another one")
-	errUnknown  = errors.New("the leader was lost before it answered: the request may have been carried out or not, and may still be; look before you send it again, or send it under the same " + api.RequestHeader)
+	errStopping = errors.New("this manager is shutting down and did not apply the request: retry on another manager")
+	errUnknown  = errors.New("the leader was lost before it responded, so the request may or may not be applied; check the result before retrying, or retry with the same " + api.RequestHeader)
 )
 
 // leadership is where the leader is; raftstore.Store in production.

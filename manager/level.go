@@ -159,7 +159,7 @@ func (m *Manager) releaseOf(ctx context.Context, n *state.Node) (r Release, err 
 		return m.own(), nil
 	}
 	if m.nodes == nil {
-		return r, fmt.Errorf("node %s cannot be asked from here: %w", n.ID, errdefs.ErrUnavailable)
+		return r, fmt.Errorf("cannot contact node %s: %w", n.ID, errdefs.ErrUnavailable)
 	}
 	ctx, cancel := context.WithTimeout(ctx, summonTime)
 	defer cancel()
@@ -169,11 +169,11 @@ func (m *Manager) releaseOf(ctx context.Context, n *state.Node) (r Release, err 
 	}
 	response, err := m.nodes.RoundTrip(request)
 	if err != nil {
-		return r, fmt.Errorf("node %s does not answer at %s: %w: %w", n.ID, n.Addr, err, errdefs.ErrUnavailable)
+		return r, fmt.Errorf("node %s is unreachable at %s: %w: %w", n.ID, n.Addr, err, errdefs.ErrUnavailable)
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return r, fmt.Errorf("node %s says %s: %w", n.ID, response.Status, errdefs.ErrUnavailable)
+		return r, fmt.Errorf("node %s returned %s: %w", n.ID, response.Status, errdefs.ErrUnavailable)
 	}
 	return r, json.NewDecoder(io.LimitReader(response.Body, 1<<10)).Decode(&r)
 }
@@ -246,5 +246,5 @@ func notYet(said []NodeRelease, level int) error {
 	if !later {
 		return nil
 	}
-	return fmt.Errorf("the features of the new version need it on every manager: %s: %w", strings.Join(why, "; "), errdefs.ErrFailedPrecondition)
+	return fmt.Errorf("upgrade every manager before finalizing: %s: %w", strings.Join(why, "; "), errdefs.ErrFailedPrecondition)
 }

@@ -192,7 +192,7 @@ func (m *Manager) leaderAddr() string {
 func (m *Manager) tokens(v *state.View) (worker, manager string) {
 	tokens, err := ca.Tokens(v)
 	if err != nil {
-		m.log.Error("derive join tokens", "error", err)
+		m.log.Error("failed to derive join tokens", "error", err)
 	}
 	return tokens.Worker, tokens.Manager
 }
@@ -242,7 +242,7 @@ func (m *Manager) Rekey(ctx context.Context, keys []byte) error { return m.store
 // leader.
 func (m *Manager) Ready() error {
 	if m.store.View().Cluster() == nil {
-		return errors.New("the cluster's state has not arrived yet")
+		return errors.New("the cluster state has not been replicated yet")
 	}
 	if leader, _, _ := m.store.Leader(); leader == "" {
 		return errNoLeader
@@ -308,7 +308,7 @@ func (m *Manager) Describe(info *swarm.Info) {
 	case info.Managers == 2:
 		info.Warnings = append(info.Warnings, "WARNING: Running Swarm in a two-manager configuration. This configuration provides\n         no fault tolerance, and poses a high risk to lose control over the cluster.\n         Refer to https://docs.docker.com/engine/swarm/admin_guide/ to configure the\n         Swarm for fault-tolerance.")
 	case info.Managers > 2 && reachable == 1:
-		info.Warnings = append(info.Warnings, fmt.Sprintf("WARNING: Only one of %d managers is reachable: the cluster cannot be changed until a majority is.", info.Managers))
+		info.Warnings = append(info.Warnings, fmt.Sprintf("WARNING: Only one of %d managers is reachable: the cluster cannot be changed until quorum is restored.", info.Managers))
 	}
 }
 

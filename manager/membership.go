@@ -65,14 +65,14 @@ func (m *Manager) membership(ctx context.Context) error {
 func (m *Manager) logStep(step memberStep, err error, said map[memberStep]string) {
 	if err == nil {
 		delete(said, step)
-		m.log.Info("managers changed", "step", step.what, "node", step.nodeID)
+		m.log.Info("Raft membership changed", "step", step.what, "node", step.nodeID)
 		return
 	}
 	if errdefs.IsUnavailable(err) || said[step] == err.Error() {
 		return
 	}
 	said[step] = err.Error()
-	m.log.Warn("managers cannot be changed yet", "step", step.what, "node", step.nodeID, "error", err)
+	m.log.Warn("Raft membership change deferred", "step", step.what, "node", step.nodeID, "error", err)
 }
 
 // memberStep is one change of the consensus' members.

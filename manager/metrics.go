@@ -19,15 +19,15 @@ type census struct {
 func newCensus(m *Manager) census {
 	c := census{m, map[string]*prometheus.Desc{}, &tally{}}
 	for _, s := range []struct{ name, help, label string }{
-		{"voters", "Managers with a vote.", ""},
-		{"healthy_voters", "Managers with a vote that answer.", ""},
-		{"quorum_margin", "How many managers more may go before nothing can be changed; below 0: nothing can.", ""},
+		{"voters", "Voting managers.", ""},
+		{"healthy_voters", "Reachable voting managers.", ""},
+		{"quorum_margin", "Additional manager failures that the cluster can tolerate; negative when quorum is lost.", ""},
 		{"nodes", "Nodes, by state.", "state"},
-		{"tasks", "Tasks that are to run (desired), and those of them that do (running).", "kind"},
+		{"tasks", "Desired and running tasks.", "kind"},
 		{"oldest_pending_seconds", "How long the oldest task has waited for a node or an address.", ""},
 		{"root_expiry_seconds", "When the root certificate expires, in Unix time.", ""},
-		{"gossip_key_age_seconds", "Age of the newest key of gossip.", ""},
-		{"backup_age_seconds", "Since this manager's newest backup, which was read back, had everything.", ""},
+		{"gossip_key_age_seconds", "Age of the newest gossip key.", ""},
+		{"backup_age_seconds", "Time since this manager's newest verified backup was up to date.", ""},
 	} {
 		var labels []string
 		if s.label != "" {

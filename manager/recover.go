@@ -39,7 +39,7 @@ func (m *Manager) Led(ctx context.Context) bool {
 func Recover(r Replica) (era uint64, err error) {
 	err = raftstore.Recover(r.config(), func(v *state.View) ([]state.Change, error) {
 		if v.Node(r.NodeID) == nil || v.Cluster() == nil {
-			return nil, fmt.Errorf("node %s is not in the state: %w", r.NodeID, errdefs.ErrNotFound)
+			return nil, fmt.Errorf("node %s is not in the cluster state: %w", r.NodeID, errdefs.ErrNotFound)
 		}
 		next := nextEra(v.Cluster(), time.Now())
 		era = next.Era
@@ -64,7 +64,7 @@ func nextEra(c *state.Cluster, now time.Time) *state.Cluster {
 // have it, else nil. It returns the era that begins.
 func Restore(r Replica, backup *state.View, first *state.Node) (era uint64, err error) {
 	if first == nil && backup.Node(r.NodeID) == nil {
-		return 0, fmt.Errorf("this node joined after the backup was made: `shoal leave --force`, then restore as on a new host: %w", errdefs.ErrFailedPrecondition)
+		return 0, fmt.Errorf("this node joined after the backup was created: run `shoal leave --force`, then restore again: %w", errdefs.ErrFailedPrecondition)
 	}
 	draft := state.NewDraft(backup) // two steps, since both may put a node
 	if err := draft.Add(unheard(backup, r.NodeID)); err != nil {

@@ -23,7 +23,7 @@ func (m *Manager) refill(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if removed {
-		m.log.Warn("a manager has lost its log and is given another", "node", nodeID)
+		m.log.Warn("resynchronizing a manager that lost its Raft log", "node", nodeID)
 		select {
 		case m.emptied <- struct{}{}:
 		default: // membership looks soon anyway

@@ -38,7 +38,7 @@ func (m *Manager) Resign(ctx context.Context) error {
 		case <-changed:
 		case <-retryAfter(m.nodeID):
 		case <-ctx.Done():
-			return errors.New("the managers have not taken this one out of the consensus yet")
+			return errors.New("this manager has not been removed from Raft yet")
 		}
 	}
 }

@@ -33,12 +33,12 @@ func (m *Manager) retire(ctx context.Context, s memberStep) error {
 	}
 	response, err := m.nodes.RoundTrip(r)
 	if err != nil {
-		return fmt.Errorf("node %s is out of reach at %s: %w: %w", s.nodeID, s.addr, err, errdefs.ErrFailedPrecondition)
+		return fmt.Errorf("node %s is unreachable at %s: %w: %w", s.nodeID, s.addr, err, errdefs.ErrFailedPrecondition)
 	}
 	defer response.Body.Close()
 	if response.StatusCode == http.StatusOK {
 		return nil
 	}
 	text, _ := io.ReadAll(io.LimitReader(response.Body, 1<<10))
-	return fmt.Errorf("node %s is not ready for another role: %s: %w", s.nodeID, bytes.TrimSpace(text), errdefs.ErrUnavailable)
+	return fmt.Errorf("node %s is not ready to change role: %s: %w", s.nodeID, bytes.TrimSpace(text), errdefs.ErrUnavailable)
 }

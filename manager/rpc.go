@@ -129,7 +129,7 @@ func authorize(rpc RPC, member func(r *http.Request, nodeID string) error) http.
 func (m *Manager) Member(nodeID string) error {
 	view := m.store.View()
 	if view.Cluster() != nil && view.Node(nodeID) == nil {
-		return fmt.Errorf("node %s is not, or no longer, part of the cluster: %w", nodeID, errdefs.ErrPermissionDenied)
+		return fmt.Errorf("node %s is not a member of the cluster: %w", nodeID, errdefs.ErrPermissionDenied)
 	}
 	return nil
 }

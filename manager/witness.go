@@ -83,7 +83,7 @@ func (w witness) state(ctx context.Context, t *state.Task) (*container.State, er
 	defer body.Close()
 	var got struct{ State *container.State }
 	if err := json.NewDecoder(io.LimitReader(body, maxInspect)).Decode(&got); err != nil { //nolint:musttag // named as in Docker's API
-		return nil, fmt.Errorf("what node %s says of the container cannot be read: %w", w.name(t.NodeID), err)
+		return nil, fmt.Errorf("decode container details from node %s: %w", w.name(t.NodeID), err)
 	}
 	return got.State, nil
 }
@@ -91,9 +91,9 @@ func (w witness) state(ctx context.Context, t *state.Task) (*container.State, er
 func (w witness) reason(ctx context.Context, t *state.Task, err error) string {
 	switch {
 	case errdefs.IsNotFound(err):
-		return fmt.Sprintf("the container is gone from node %s", w.name(t.NodeID))
+		return fmt.Sprintf("the container no longer exists on node %s", w.name(t.NodeID))
 	case ctx.Err() != nil:
-		return fmt.Sprintf("node %s has not answered within %s", w.name(t.NodeID), witnessTime)
+		return fmt.Sprintf("node %s did not respond within %s", w.name(t.NodeID), witnessTime)
 	}
 	return err.Error()
 }

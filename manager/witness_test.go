@@ -72,13 +72,13 @@ func TestWitnessThatIsLostCostsALine(t *testing.T) {
 			name: func(id string) string { return "host-" + id },
 		}
 		got := w.ask(t.Context(), failedTask())
-		want := api.Testimony{Output: []string{"one"}, Missing: []string{"node host-n1 has not answered within 3s"}}
+		want := api.Testimony{Output: []string{"one"}, Missing: []string{"node host-n1 did not respond within 3s"}}
 		if diff := cmp.Diff(want, got); diff != "" || time.Since(began) != witnessTime {
 			t.Errorf("after %s, (-want +got):\n%s", time.Since(began), diff)
 		}
 	})
 	for err, want := range map[error]string{
-		errdefs.ErrNotFound.WithMessage("No such container: c1"):                    "the container is gone from node host-n1",
+		errdefs.ErrNotFound.WithMessage("No such container: c1"):                    "the container no longer exists on node host-n1",
 		errdefs.ErrUnavailable.WithMessage("node h1 cannot be reached: it is down"): "node h1 cannot be reached: it is down",
 		errors.New("configured logging driver does not support reading"):            "configured logging driver does not support reading",
 	} {
@@ -95,7 +95,7 @@ func TestWitnessThatIsLostCostsALine(t *testing.T) {
 	w.inspect = func(context.Context, string, string) (io.ReadCloser, error) {
 		return io.NopCloser(strings.NewReader("<html>")), nil
 	}
-	if got := w.ask(t.Context(), failedTask()); len(got.Missing) != 1 || !strings.Contains(got.Missing[0], "what node host-n1 says of the container cannot be read") {
+	if got := w.ask(t.Context(), failedTask()); len(got.Missing) != 1 || !strings.Contains(got.Missing[0], "decode container details from node host-n1") {
 		t.Errorf("nonsense: %+v", got)
 	}
 }

@@ -54,7 +54,7 @@ func (d *disk) admit(ask func() (Admission, error)) (uint64, error) {
 	}
 	a, err := ask()
 	if err != nil {
-		return 0, fmt.Errorf("wait for the leader to take this manager in: %w", err)
+		return 0, fmt.Errorf("wait for the leader to admit this manager: %w", err)
 	}
 	if err := d.require(a.Index); err != nil {
 		return 0, err
@@ -116,7 +116,7 @@ func (s *Store) grow() {
 	if err := s.reload(s.raft.Load(), func(c *raft.ReloadableConfig) {
 		c.HeartbeatTimeout, c.ElectionTimeout = s.cfg.Heartbeat, s.cfg.Election
 	}); err != nil {
-		s.fail(fmt.Errorf("take part in elections: %w", err))
+		s.fail(fmt.Errorf("enable elections: %w", err))
 	}
 }
 

@@ -38,7 +38,7 @@ type Backup struct {
 func writeBackup(w io.Writer, v *state.View, key []byte, now time.Time) error {
 	cluster := v.Cluster()
 	if cluster == nil {
-		return fmt.Errorf("back up: the cluster's state has not arrived yet: %w", errdefs.ErrUnavailable)
+		return fmt.Errorf("back up: the cluster state has not been replicated yet: %w", errdefs.ErrUnavailable)
 	}
 	var with salt
 	rand.Read(with[:]) // never fails
@@ -71,7 +71,7 @@ func writeBackup(w io.Writer, v *state.View, key []byte, now time.Time) error {
 // backupChunks seals or opens what follows the first line.
 func backupChunks(key []byte, with salt, head []byte) (chunks, error) {
 	if len(key) != keySize {
-		return chunks{}, fmt.Errorf("the key of a backup has %d bytes, not %d: %w", keySize, len(key), errdefs.ErrInvalidArgument)
+		return chunks{}, fmt.Errorf("a backup key must be %d bytes, not %d: %w", keySize, len(key), errdefs.ErrInvalidArgument)
 	}
 	aead, err := newSealer(key, "backup").derive(key, with)
 	sum := sha256.Sum256(head)
@@ -88,10 +88,10 @@ func readBackup(r io.Reader, key []byte) (Backup, io.Reader, error) {
 	head, err := in.ReadSlice('\n')
 	var b Backup
 	if err != nil || json.Unmarshal(head, &b) != nil || b.Format != backupFormat || len(b.Salt) != saltSize {
-		return b, nil, fmt.Errorf("this is no backup of shoal: %w", errdefs.ErrInvalidArgument)
+		return b, nil, fmt.Errorf("not a shoal backup: %w", errdefs.ErrInvalidArgument)
 	}
 	if b.Version != BackupVersion {
-		return b, nil, fmt.Errorf("the backup has format %d, this version of shoal knows %d: upgrade shoal: %w", b.Version, BackupVersion, errdefs.ErrInvalidArgument)
+		return b, nil, fmt.Errorf("the backup has format %d, this version of shoal supports %d: upgrade shoal: %w", b.Version, BackupVersion, errdefs.ErrInvalidArgument)
 	}
 	open, err := backupChunks(key, salt(b.Salt), head)
 	if err != nil {
@@ -100,7 +100,7 @@ func readBackup(r io.Reader, key []byte) (Backup, io.Reader, error) {
 	// The first chunk tells a wrong key before anything is done with the rest.
 	rest := &sealedReader{chunks: open, r: bufio.NewReaderSize(in, chunkSize+tagSize)}
 	if err := rest.chunk(); err != nil {
-		return b, nil, fmt.Errorf("the key is not the one of this backup, or the backup is damaged: %w", errdefs.ErrPermissionDenied)
+		return b, nil, fmt.Errorf("wrong backup key, or the backup is damaged: %w", errdefs.ErrPermissionDenied)
 	}
 	plain, err := gzip.NewReader(rest)
 	if err != nil {
@@ -140,7 +140,7 @@ func checkBackup(r io.Reader, key []byte, read func(io.Reader) (*state.Cluster, 
 		return b, fmt.Errorf("the backup is damaged: %w: %w", err, errdefs.ErrDataLoss)
 	}
 	if index != b.Index || cluster == nil || cluster.ID != b.Cluster {
-		return b, fmt.Errorf("the backup is not what it says: %w", errdefs.ErrDataLoss)
+		return b, fmt.Errorf("the backup does not match its header: %w", errdefs.ErrDataLoss)
 	}
 	return b, nil
 }
@@ -184,4 +184,4 @@ type plainSink struct{ io.Writer }
 
 func (plainSink) Close() error  { return nil }
 func (plainSink) ID() string    { return "backup" }
-func (plainSink) Cancel() error { return errors.New("a backup was given up") }
+func (plainSink) Cancel() error { return errors.New("backup aborted") }

@@ -35,7 +35,7 @@ func (d *disk) check() error {
 	}
 	for path, index := range damaged {
 		if index > max(whole, last) {
-			return fmt.Errorf("snapshot %s is damaged, and nothing else has what is in it: %w", path, errdefs.ErrDataLoss)
+			return fmt.Errorf("snapshot %s is damaged and cannot be rebuilt from the log: %w", path, errdefs.ErrDataLoss)
 		}
 		if err := os.RemoveAll(path); err != nil {
 			return err
@@ -84,7 +84,7 @@ func (d *disk) readSnapshots() (whole uint64, damaged map[string]uint64, err err
 		text, _, _ := strings.Cut(rest, "-")
 		index, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
-			return 0, nil, fmt.Errorf("%s is no snapshot: %w", path, errdefs.ErrDataLoss)
+			return 0, nil, fmt.Errorf("%s is not a snapshot: %w", path, errdefs.ErrDataLoss)
 		}
 		if d.readSnapshot(e.Name(), index) == nil {
 			whole = max(whole, index)

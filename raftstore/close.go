@@ -42,7 +42,7 @@ func (s *Store) close() error {
 	case closeErr := <-stopped:
 		return errors.Join(err, closeErr)
 	case <-limit.C:
-		return errors.Join(err, errors.New("close raft store: raft does not stop, its disk may hang"))
+		return errors.Join(err, errors.New("close raft store: shutdown timed out; the disk may be unresponsive"))
 	}
 }
 

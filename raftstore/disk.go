@@ -167,7 +167,7 @@ func checkKey(stable raft.StableStore, s *sealer) error {
 		return fmt.Errorf("read key check: %w", err)
 	}
 	if plain, err := s.open(sealed, name); err != nil || !bytes.Equal(plain, []byte(keyCheck)) {
-		return fmt.Errorf("the data key is not the one that this directory was sealed with: %w", errdefs.ErrPermissionDenied)
+		return fmt.Errorf("this directory was encrypted with a different data key: %w", errdefs.ErrPermissionDenied)
 	}
 	return nil
 }
@@ -217,7 +217,7 @@ func (d *disk) cutLog(index, term uint64, stored bool) error {
 		err = d.logs.DeleteRange(first, index)
 	}
 	if err != nil {
-		return fmt.Errorf("cut log at %d: %w", index, err)
+		return fmt.Errorf("truncate log at %d: %w", index, err)
 	}
 	return nil
 }

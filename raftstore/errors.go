@@ -14,7 +14,7 @@ var (
 
 	// ErrOutcomeUnknown says that an update was proposed and that nobody knows
 	// yet whether it will be applied. It is an errdefs.ErrUnavailable.
-	ErrOutcomeUnknown = fmt.Errorf("leadership was lost before the update was confirmed, it may or may not happen: %w", errdefs.ErrUnavailable)
+	ErrOutcomeUnknown = fmt.Errorf("leadership was lost before the update was confirmed; it may or may not be applied: %w", errdefs.ErrUnavailable)
 
 	// ErrClosed says that the store was closed.
 	ErrClosed = fmt.Errorf("the store is closed: %w", errdefs.ErrUnavailable)
@@ -26,4 +26,4 @@ var (
 
 // errReplan says that an update was planned on a state that did not come to
 // be. It never happened and is planned again.
-var errReplan = errors.New("planned on a state that did not come to be")
+var errReplan = errors.New("the update depends on an earlier update that was not committed")

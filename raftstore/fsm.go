@@ -48,7 +48,7 @@ func (f *fsm) forget(data []byte) {
 
 func (f *fsm) decode(data []byte) (state.Entry, error) {
 	if len(data) == 0 {
-		return state.Entry{}, errors.New("decode entry: it is empty")
+		return state.Entry{}, errors.New("decode entry: must not be empty")
 	}
 	f.mu.Lock()
 	e, ok := f.own[&data[0]]

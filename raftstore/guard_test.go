@@ -244,7 +244,7 @@ func TestHungDiskEndsLeadership(t *testing.T) {
 		answer := make(chan error, 1)
 		go func() { answer <- old.Update(t.Context(), put("a")) }()
 		<-old.Failed()
-		if err := old.Err(); !strings.Contains(err.Error(), "disk hangs") {
+		if err := old.Err(); !strings.Contains(err.Error(), "disk is unresponsive") {
 			t.Errorf("Err = %v", err)
 		}
 		next := c.leader(old.cfg.NodeID)
@@ -365,7 +365,7 @@ func TestUnknownEntryStopsTheManager(t *testing.T) {
 		// The last one cannot learn that the entry is committed.
 		c.until("a majority stops")(func() bool { return len(c.failed()) >= 2 }) // all three, if the leader has told of it before it stopped
 		for _, s := range c.failed() {
-			if err := s.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "format 99 is not known") {
+			if err := s.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "format 99 is unknown") {
 				t.Errorf("Run = %v", err)
 			}
 			if got := s.View().Index(); got != 1 {

@@ -47,7 +47,7 @@ func (g *guard) install(rpc raft.RPC, req *raft.InstallSnapshotRequest) {
 
 // drop reads a snapshot with nothing new to its end and accepts it.
 func (g *guard) drop(rpc raft.RPC, term uint64) {
-	g.store.log.Info("snapshot with nothing new dropped")
+	g.store.log.Info("ignoring stale snapshot")
 	if _, err := io.Copy(io.Discard, rpc.Reader); err != nil {
 		rpc.Respond(nil, fmt.Errorf("read snapshot: %w", err))
 		return
@@ -64,7 +64,7 @@ func (g *guard) clear(req *raft.InstallSnapshotRequest) error {
 	if err := s.disk.logs.GetLog(req.LastLogIndex, &own); err != nil || own.Term == req.LastLogTerm {
 		return nil // nothing there, or the same
 	}
-	s.log.Warn("log contradicts the leader's snapshot, its end is cut off", "from", req.LastLogIndex)
+	s.log.Warn("truncating log entries that conflict with the leader's snapshot", "from", req.LastLogIndex)
 	s.endTerm()
 	if err := s.raft.Load().Shutdown().Error(); err != nil {
 		return fmt.Errorf("stop raft: %w", err)

@@ -78,7 +78,7 @@ func (s *Store) openTerm(t *term) {
 	t.number = r.CurrentTerm()
 	if err := s.await(t.ctx, r.Barrier(0)); err != nil {
 		if t.ctx.Err() == nil && !errors.Is(err, raft.ErrLeadershipLost) && !errors.Is(err, raft.ErrNotLeader) {
-			s.log.Warn("leadership without effect", "error", err)
+			s.log.Warn("failed to establish leadership", "error", err)
 		}
 		return
 	}
@@ -104,7 +104,7 @@ func (s *Store) endTerm() {
 	}
 	if s.term.current != nil {
 		s.term.setLocked(nil)
-		s.log.Info("no longer leading")
+		s.log.Info("leadership lost")
 	}
 }
 
@@ -130,7 +130,7 @@ func (s *Store) Lead(ctx context.Context, f func(context.Context) error) error {
 			continue
 		}
 		if err := s.leadTerm(ctx, t, f); err != nil {
-			s.log.Error("the work of the leader ended, handing over", "error", err)
+			s.log.Error("controller failed; transferring leadership", "error", err)
 			if err := s.TransferLeadership(ctx); err == nil {
 				<-t.ctx.Done()
 				continue
@@ -173,7 +173,7 @@ func (s *Store) handOver() {
 	ctx, cancel := context.WithTimeout(context.Background(), handOverWait)
 	defer cancel()
 	if err := s.TransferLeadership(ctx); err != nil {
-		s.log.Warn("this manager stops without a successor, the others elect one", "error", err)
+		s.log.Warn("stopping without a leadership transfer; the remaining managers will hold an election", "error", err)
 	}
 }
 
@@ -233,12 +233,12 @@ func (s *Store) watchPeers() {
 			switch data := o.Data.(type) {
 			case raft.FailedHeartbeatObservation:
 				if !lost[data.PeerID] {
-					s.log.Warn("manager lost", "node", string(data.PeerID), "last_contact", data.LastContact)
+					s.log.Warn("manager unreachable", "node", string(data.PeerID), "last_contact", data.LastContact)
 				}
 				lost[data.PeerID] = true
 			case raft.ResumedHeartbeatObservation:
 				if lost[data.PeerID] {
-					s.log.Info("manager back", "node", string(data.PeerID))
+					s.log.Info("manager reachable again", "node", string(data.PeerID))
 				}
 				delete(lost, data.PeerID)
 			case raft.RaftState:

@@ -48,7 +48,7 @@ func TestLogHasOneLinePerEvent(t *testing.T) {
 		c.heal(away)
 		time.Sleep(time.Minute)
 		lines := logs[lead].lines()[before:]
-		if len(lines) > 3 || !strings.Contains(lines[0], `msg="manager lost"`) || !strings.Contains(lines[len(lines)-1], `msg="manager back"`) {
+		if len(lines) > 3 || !strings.Contains(lines[0], `msg="manager unreachable"`) || !strings.Contains(lines[len(lines)-1], `msg="manager reachable again"`) {
 			t.Errorf("the leader logged %d lines:\n%s", len(lines), strings.Join(lines, "\n"))
 		}
 		if lines := logs[away].lines(); len(lines) > 10 {

@@ -97,11 +97,11 @@ func (s *Store) Promote(ctx context.Context, id string) error {
 	case p.Voter:
 		return nil
 	case !p.Reachable:
-		return fmt.Errorf("promote manager %s: it is out of reach at %s: %w", id, p.Addr, errdefs.ErrFailedPrecondition)
+		return fmt.Errorf("promote manager %s: it is unreachable at %s: %w", id, p.Addr, errdefs.ErrFailedPrecondition)
 	case p.Behind > promoteLag:
 		return fmt.Errorf("promote manager %s: it is %d entries behind, at most %d are allowed: %w", id, p.Behind, promoteLag, errdefs.ErrFailedPrecondition)
 	case s.guard.peers.get(raft.ServerID(id)).index < s.guard.peers.needs(raft.ServerID(id), t.began):
-		return fmt.Errorf("promote manager %s: it does not have all yet that was there before it: %w", id, errdefs.ErrUnavailable)
+		return fmt.Errorf("promote manager %s: it has not caught up with the log: %w", id, errdefs.ErrUnavailable)
 	}
 	return s.change(ctx, "promote manager "+id, func(r *raft.Raft) raft.IndexFuture {
 		return r.AddVoter(raft.ServerID(id), raft.ServerAddress(p.Addr), 0, 0)
@@ -115,16 +115,16 @@ func (s *Store) StandBy(ctx context.Context, id string) error {
 		return ErrNotLeader
 	}
 	if id == s.cfg.NodeID {
-		return fmt.Errorf("take the vote of manager %s: it is the leader, transfer leadership first: %w", id, errdefs.ErrFailedPrecondition)
+		return fmt.Errorf("demote voter %s: it is the leader, transfer leadership first: %w", id, errdefs.ErrFailedPrecondition)
 	}
 	p, err := s.peer(id)
 	if err != nil || !p.Voter {
 		return err
 	}
 	if err := s.checkQuorumWithout(id); err != nil {
-		return fmt.Errorf("take the vote of manager %s: %w", id, err)
+		return fmt.Errorf("demote voter %s: %w", id, err)
 	}
-	return s.change(ctx, "take the vote of manager "+id, func(r *raft.Raft) raft.IndexFuture {
+	return s.change(ctx, "demote voter "+id, func(r *raft.Raft) raft.IndexFuture {
 		return r.DemoteVoter(raft.ServerID(id), 0, 0)
 	})
 }
@@ -169,7 +169,7 @@ func (s *Store) checkQuorumWithout(id string) error {
 		}
 	}
 	if need := voters/2 + 1; reachable < need {
-		return fmt.Errorf("of the %d managers left only %d can be reached, %d are needed: %w", voters, reachable, need, errdefs.ErrFailedPrecondition)
+		return fmt.Errorf("of the %d remaining managers only %d are reachable and %d are required: %w", voters, reachable, need, errdefs.ErrFailedPrecondition)
 	}
 	return nil
 }

@@ -90,10 +90,10 @@ func newMetrics() *metrics {
 		return prometheus.NewHistogram(prometheus.HistogramOpts{Name: name, Help: help, Buckets: prometheus.ExponentialBuckets(0.0001, 2.5, 14)})
 	}
 	return &metrics{
-		append: seconds("shoal_raftstore_append_seconds", "Writing entries to the log, with fsync."),
-		commit: seconds("shoal_raftstore_commit_seconds", "From proposing an entry until it is applied on the leader."),
+		append: seconds("shoal_raftstore_append_seconds", "Duration of Raft log appends, including fsync."),
+		commit: seconds("shoal_raftstore_commit_seconds", "Time from proposing an entry to applying it on the leader."),
 		updates: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_raftstore_entry_updates", Help: "Updates in one entry.", Buckets: prometheus.ExponentialBuckets(1, 2, 10),
+			Name: "shoal_raftstore_entry_updates", Help: "Updates per log entry.", Buckets: prometheus.ExponentialBuckets(1, 2, 10),
 		}),
 	}
 }
@@ -125,25 +125,25 @@ func flag(b bool) float64 {
 func gaugeList() []gauge {
 	return []gauge{
 		{"leading", "1 on the leader.", func(s Stats) float64 { return flag(s.Leading) }},
-		{"term", "Raft's term.", func(s Stats) float64 { return float64(s.Term) }},
-		{"last_index", "Last entry of the log.", func(s Stats) float64 { return float64(s.LastIndex) }},
+		{"term", "Current Raft term.", func(s Stats) float64 { return float64(s.Term) }},
+		{"last_index", "Last Raft log index.", func(s Stats) float64 { return float64(s.LastIndex) }},
 		{"commit_index", "Last committed entry.", func(s Stats) float64 { return float64(s.Commit) }},
-		{"applied_index", "Last entry handed to the state.", func(s Stats) float64 { return float64(s.Applied) }},
-		{"pending_entries", "Committed entries not yet handed to the state.", func(s Stats) float64 { return float64(s.Pending) }},
-		{"state_index", "Last update that the state contains.", func(s Stats) float64 { return float64(s.Index) }},
+		{"applied_index", "Last applied log index.", func(s Stats) float64 { return float64(s.Applied) }},
+		{"pending_entries", "Committed entries not yet applied.", func(s Stats) float64 { return float64(s.Pending) }},
+		{"state_index", "Index of the last update in the state.", func(s Stats) float64 { return float64(s.Index) }},
 		{"snapshot_index", "Last entry in the newest snapshot.", func(s Stats) float64 { return float64(s.Snapshot) }},
-		{"leader_changes", "Leaders seen since the start.", func(s Stats) float64 { return float64(s.LeaderChanges) }},
+		{"leader_changes", "Leader changes since startup.", func(s Stats) float64 { return float64(s.LeaderChanges) }},
 		{"managers", "Managers of the cluster.", func(s Stats) float64 { return float64(s.Peers) }},
-		{"disk_free_bytes", "Free space where the log is.", func(s Stats) float64 { return float64(s.FreeBytes) }},
-		{"disk_bytes", "Size of the disk where the log is.", func(s Stats) float64 { return float64(s.DiskBytes) }},
+		{"disk_free_bytes", "Free space on the Raft log's filesystem.", func(s Stats) float64 { return float64(s.FreeBytes) }},
+		{"disk_bytes", "Size of the Raft log's filesystem.", func(s Stats) float64 { return float64(s.DiskBytes) }},
 		{"has_leader", "1 while this manager knows a leader.", func(s Stats) float64 { return flag(s.HasLeader) }},
-		{"waiting", "1 while this manager waits for its log, before it takes part in elections.", func(s Stats) float64 { return flag(s.Waiting) }},
-		{"last_contact_seconds", "Since the leader was heard; 0 on the leader.", func(s Stats) float64 { return s.LastContact.Seconds() }},
-		{"appending_seconds", "How long the write to the log that is under way has taken.", func(s Stats) float64 { return s.Appending.Seconds() }},
-		{"log_file_bytes", "Size of the file that the log is in.", func(s Stats) float64 { return float64(s.LogBytes) }},
-		{"free_list_bytes", "Size of the list of that file's free pages.", func(s Stats) float64 { return float64(s.FreeListBytes) }},
+		{"waiting", "1 while this manager is waiting for initial replication and cannot vote.", func(s Stats) float64 { return flag(s.Waiting) }},
+		{"last_contact_seconds", "Time since the last contact with the leader; 0 on the leader.", func(s Stats) float64 { return s.LastContact.Seconds() }},
+		{"appending_seconds", "Duration of the log write in progress.", func(s Stats) float64 { return s.Appending.Seconds() }},
+		{"log_file_bytes", "Size of the Raft log file.", func(s Stats) float64 { return float64(s.LogBytes) }},
+		{"free_list_bytes", "Size of the Raft log file's freelist.", func(s Stats) float64 { return float64(s.FreeListBytes) }},
 		{"snapshot_bytes", "Size of the newest snapshot.", func(s Stats) float64 { return float64(s.SnapshotBytes) }},
-		{"snapshot_age_seconds", "Age of the newest snapshot; 0: there is none.", func(s Stats) float64 { return s.SnapshotAge.Seconds() }},
+		{"snapshot_age_seconds", "Age of the newest snapshot, or 0 if there is none.", func(s Stats) float64 { return s.SnapshotAge.Seconds() }},
 		{"disk_low", "1 while new objects are refused for lack of space.", func(s Stats) float64 { return flag(s.DiskLow) }},
 	}
 }

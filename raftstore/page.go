@@ -26,7 +26,7 @@ func parsePage(data []byte) (*boltPage, error) {
 	order := binary.NativeEndian
 	p := &boltPage{id: order.Uint64(data), branch: order.Uint16(data[8:]) == boltBranch}
 	if kind := order.Uint16(data[8:]); kind != boltBranch && kind != boltLeaf {
-		return nil, fmt.Errorf("it is of kind %d: %w", kind, errBolt)
+		return nil, fmt.Errorf("unexpected page type %d: %w", kind, errBolt)
 	}
 	count := int(order.Uint16(data[10:]))
 	p.used = boltPageHeader + count*boltLeafEntry // as long as that of a branch
@@ -59,7 +59,7 @@ func (p *boltPage) add(data []byte, at int) error {
 	}
 	key := data[p.used:value]
 	if n := len(p.keys); n > 0 && bytes.Compare(p.keys[n-1], key) >= 0 {
-		return fmt.Errorf("it is not in order: %w", errBolt)
+		return fmt.Errorf("keys are out of order: %w", errBolt)
 	}
 	p.keys, p.values, p.flags = append(p.keys, key), append(p.values, data[value:end]), append(p.flags, flags)
 	p.used = end

@@ -20,24 +20,24 @@ const resealBytes = 1 << 20
 // called again.
 func (s *Store) Rekey(ctx context.Context, keys []byte) error {
 	if len(keys) == 0 || len(keys)%keySize != 0 {
-		return fmt.Errorf("replace the data key: it has %d bytes", len(keys))
+		return fmt.Errorf("rotate the data key: invalid length of %d bytes", len(keys))
 	}
 	if s.cfg.Memory != nil {
 		return nil
 	}
 	if !s.disk.rekeying.TryLock() {
-		return errors.New("replace the data key: it is being replaced")
+		return errors.New("rotate the data key: a rotation is already in progress")
 	}
 	defer s.disk.rekeying.Unlock()
 	s.disk.use(keys)
 	for _, step := range []func(context.Context) error{s.resealLog, s.resealSnapshots} {
 		if err := step(ctx); err != nil {
-			return fmt.Errorf("replace the data key: %w", err)
+			return fmt.Errorf("rotate the data key: %w", err)
 		}
 	}
 	// Last: it is what tells a wrong key from a damaged file.
 	if err := writeKeyCheck(s.disk.checked, newSealer(keys[:keySize], "key check")); err != nil {
-		return fmt.Errorf("replace the data key: %w", err)
+		return fmt.Errorf("rotate the data key: %w", err)
 	}
 	s.disk.use(keys[:keySize])
 	return nil

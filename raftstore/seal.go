@@ -31,7 +31,7 @@ const (
 
 // errSealed says that sealed data was not written with this key or was
 // changed since.
-var errSealed = errors.New("it was sealed with another key or is damaged")
+var errSealed = errors.New("encrypted with a different key or damaged")
 
 type salt [saltSize]byte
 

@@ -119,7 +119,7 @@ func (s timelySink) Close() error {
 	defer s.store.closing.Unlock()
 	list, err := s.store.SnapshotStore.List()
 	if err == nil && len(list) > 0 && list[0].Index > s.index {
-		err = fmt.Errorf("snapshot of entry %d given up for that of entry %d: %w", s.index, list[0].Index, errLate)
+		err = fmt.Errorf("snapshot at entry %d superseded by the snapshot at entry %d: %w", s.index, list[0].Index, errLate)
 	}
 	if err != nil {
 		return errors.Join(err, s.SnapshotSink.Cancel())

@@ -26,7 +26,7 @@ func (s *Store) watchDisk() {
 		select {
 		case now := <-tick.C:
 			if took := s.disk.timed.pending(now); took > s.cfg.MaxAppend {
-				s.fail(fmt.Errorf("the disk hangs: a write to the log in %s takes more than %s", s.cfg.Dir, s.cfg.MaxAppend))
+				s.fail(fmt.Errorf("the disk is unresponsive: a Raft log write in %s took more than %s", s.cfg.Dir, s.cfg.MaxAppend))
 				return
 			}
 		case <-s.ctx.Done():
@@ -54,7 +54,7 @@ func (s *Store) lookAtSpace() {
 		if low {
 			s.log.Warn("disk nearly full, new objects are refused", "free", free, "needed", s.minFree(total))
 		} else {
-			s.log.Info("disk has space again", "free", free)
+			s.log.Info("disk space recovered", "free", free)
 		}
 	}
 	if !low {

@@ -169,7 +169,7 @@ func (s *Store) start() (err error) {
 	r.RegisterObserver(raft.NewObserver(s.seen, false, observed))
 	s.raft.Store(r)
 	s.waiting.Store(waiting)
-	tell := func(err error) { s.fail(fmt.Errorf("the disk of %s fails: %w", s.cfg.Dir, err)) }
+	tell := func(err error) { s.fail(fmt.Errorf("disk failure in %s: %w", s.cfg.Dir, err)) }
 	s.disk.broken.tell.Store(&tell)
 	s.observeLeader()
 	return nil
@@ -297,7 +297,7 @@ func (s *Store) fail(err error) {
 	if !first {
 		return
 	}
-	s.log.Error("this manager stops", "error", err)
+	s.log.Error("manager stopping after a store failure", "error", err)
 	s.guard.mute()
 	s.endTerm()
 	close(s.failed)

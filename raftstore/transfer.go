@@ -21,7 +21,7 @@ func (s *Store) TransferLeadership(ctx context.Context) error {
 	}
 	to := s.heir()
 	if to == nil {
-		return fmt.Errorf("transfer leadership: no other manager with a vote can be reached: %w", errdefs.ErrFailedPrecondition)
+		return fmt.Errorf("transfer leadership: no other voting manager is reachable: %w", errdefs.ErrFailedPrecondition)
 	}
 	t.writer.hold()
 	defer t.writer.release()
@@ -57,7 +57,7 @@ func (s *Store) handTo(ctx context.Context, t *term, to *Peer) error {
 		case <-t.ctx.Done():
 			return ErrNotLeader
 		case <-ctx.Done():
-			return fmt.Errorf("it does not get the rest of the log: %w", ctx.Err())
+			return fmt.Errorf("the target did not catch up with the log: %w", ctx.Err())
 		}
 	}
 	self := raft.RPCHeader{
@@ -80,7 +80,7 @@ func (s *Store) handTo(ctx context.Context, t *term, to *Peer) error {
 		case <-t.ctx.Done():
 			return nil
 		case <-ctx.Done():
-			return fmt.Errorf("it was not elected: %w", ctx.Err())
+			return fmt.Errorf("the target was not elected: %w", ctx.Err())
 		}
 	}
 }

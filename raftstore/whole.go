@@ -27,7 +27,7 @@ const (
 )
 
 // errBolt says that a file is not as bolt leaves it.
-var errBolt = errors.New("it is not what bolt writes")
+var errBolt = errors.New("invalid bolt database structure")
 
 // checkWhole refuses a bolt file that is damaged. bolt has a checksum on its
 // first two pages only: with another one damaged, it would end the process, hide
@@ -66,7 +66,7 @@ func checkBolt(r io.ReaderAt, size int64) error {
 	err = b.tree(root, nil, nil, func(name, bucket []byte, flags uint32) error {
 		names = append(names, string(name))
 		if flags != 1 || len(bucket) < boltBucketSize {
-			return fmt.Errorf("%q is no bucket: %w", name, errBolt)
+			return fmt.Errorf("%q is not a bucket: %w", name, errBolt)
 		}
 		if root := binary.NativeEndian.Uint64(bucket); root != 0 {
 			return b.tree(root, nil, nil, boltRecords(string(name)))
@@ -81,7 +81,7 @@ func checkBolt(r io.ReaderAt, size int64) error {
 		return page.each(boltRecords(string(name)))
 	})
 	if err == nil && !slices.Equal(names, []string{"conf", "logs"}) {
-		return fmt.Errorf("it has the buckets %q: %w", names, errBolt)
+		return fmt.Errorf("unexpected buckets %q: %w", names, errBolt)
 	}
 	return err
 }
@@ -112,7 +112,7 @@ func (b *boltWalk) meta(size int64) (root uint64, err error) {
 	for i := range changes {
 		var m [boltMetaSize]byte
 		if _, err := b.r.ReadAt(m[:], int64(i)*b.pageSize+boltPageHeader); errors.Is(err, io.EOF) {
-			return 0, fmt.Errorf("it has %d bytes: %w", size, errBolt)
+			return 0, fmt.Errorf("unexpected size of %d bytes: %w", size, errBolt)
 		} else if err != nil {
 			return 0, err
 		}
@@ -128,10 +128,10 @@ func (b *boltWalk) meta(size int64) (root uint64, err error) {
 		}
 	}
 	if changes[0]+1 != changes[1] && changes[1]+1 != changes[0] {
-		return 0, fmt.Errorf("its first two pages are of changes %d and %d: %w", changes[0], changes[1], errBolt)
+		return 0, fmt.Errorf("meta pages have inconsistent transaction IDs %d and %d: %w", changes[0], changes[1], errBolt)
 	}
 	if need := int64(pages) * b.pageSize; size < need { //nolint:gosec // under the checksum
-		return 0, fmt.Errorf("it is cut short, it has %d bytes of %d: %w", size, need, errBolt)
+		return 0, fmt.Errorf("file is truncated to %d of %d bytes: %w", size, need, errBolt)
 	}
 	b.seen = make([]bool, pages)
 	return root, nil
@@ -150,7 +150,7 @@ func (b *boltWalk) tree(id uint64, low, high []byte, record func(key, value []by
 	case page.id != id || len(page.keys) == 0:
 		err = errBolt
 	case bytes.Compare(page.keys[0], low) < 0 || high != nil && bytes.Compare(page.keys[len(page.keys)-1], high) >= 0:
-		err = fmt.Errorf("it has keys of another page: %w", errBolt)
+		err = fmt.Errorf("keys are outside the page's range: %w", errBolt)
 	}
 	if err != nil {
 		return fmt.Errorf("page %d: %w", id, err)
@@ -173,7 +173,7 @@ func (b *boltWalk) tree(id uint64, low, high []byte, record func(key, value []by
 // read returns a page with those that belong to it. Each is read once.
 func (b *boltWalk) read(id uint64) ([]byte, error) {
 	if id < 2 || id >= uint64(len(b.seen)) {
-		return nil, fmt.Errorf("page %d is referred to: %w", id, errBolt)
+		return nil, fmt.Errorf("invalid reference to page %d: %w", id, errBolt)
 	}
 	at := int64(id) * b.pageSize //nolint:gosec // below the number of pages
 	var header [boltPageHeader]byte
@@ -182,7 +182,7 @@ func (b *boltWalk) read(id uint64) ([]byte, error) {
 	}
 	end := id + 1 + uint64(binary.NativeEndian.Uint32(header[12:]))
 	if end > uint64(len(b.seen)) {
-		return nil, fmt.Errorf("page %d has no end: %w", id, errBolt)
+		return nil, fmt.Errorf("page %d extends past the end of the file: %w", id, errBolt)
 	}
 	for i := id; i < end; i++ {
 		if b.seen[i] {

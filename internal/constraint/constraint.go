@@ -53,7 +53,7 @@ func parse(expression string) (Constraint, error) {
 		}
 		key, value = strings.TrimSpace(key), strings.TrimSpace(value)
 		if !keyPattern.MatchString(key) {
-			return Constraint{}, fmt.Errorf("constraint %q: key '%s' is invalid: want a letter or _ and then letters, digits, '-', '_' and '.'", expression, key)
+			return Constraint{}, fmt.Errorf("constraint %q: key '%s' is invalid: expected a letter or _ and then letters, digits, '-', '_' and '.'", expression, key)
 		}
 		if !valuePattern.MatchString(value) {
 			return Constraint{}, fmt.Errorf("constraint %q: value '%s' is invalid", expression, value)

@@ -48,13 +48,13 @@ func (c *Callers) Admit(ctx context.Context, r Request) (done func(), err error)
 			return nil, ctx.Err()
 		}
 		c.refusals.Count(reason, r.Caller)
-		return nil, errdefs.ErrResourceExhausted.WithMessage(r.Caller + " " + fmt.Sprintf(text, args...) + ": ask again after a second")
+		return nil, errdefs.ErrResourceExhausted.WithMessage(r.Caller + " " + fmt.Sprintf(text, args...) + ": retry after one second")
 	}
 	if !wait(ctx, its.requests) {
-		return refuse(ReasonRate, "sends more than %d requests a second", Requests)
+		return refuse(ReasonRate, "exceeded the limit of %d requests per second", Requests)
 	}
 	if r.Writes && !wait(ctx, its.writes) {
-		return refuse(ReasonRate, "sends more than %d changes a second", Writes)
+		return refuse(ReasonRate, "exceeded the limit of %d writes per second", Writes)
 	}
 	if !r.Body {
 		return done, nil
@@ -62,7 +62,7 @@ func (c *Callers) Admit(ctx context.Context, r Request) (done func(), err error)
 	patience, cancel := context.WithTimeout(ctx, Patience)
 	defer cancel()
 	if its.bodies.Acquire(patience, 1) != nil {
-		return refuse(ReasonBodies, "sends more than %d requests with a body at a time", Bodies)
+		return refuse(ReasonBodies, "exceeded the limit of %d concurrent requests with a body", Bodies)
 	}
 	return func() { its.bodies.Release(1); c.leave(its) }, nil
 }

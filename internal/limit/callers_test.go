@@ -47,7 +47,7 @@ func TestFloodsAreRefusedAndHurtNobodyElse(t *testing.T) {
 				case err == nil:
 					in.Add(1)
 					done()
-				case errdefs.IsResourceExhausted(err) && strings.Contains(err.Error(), "client mallory sends more than 50 requests a second: ask again"):
+				case errdefs.IsResourceExhausted(err) && strings.Contains(err.Error(), "client mallory exceeded the limit of 50 requests per second: retry after one second"):
 					out.Add(1)
 				default:
 					t.Error(err)

@@ -39,7 +39,7 @@ type Refusals struct {
 // NewRefusals returns a counter that is known to r.
 func NewRefusals(r prometheus.Registerer, log *slog.Logger) (*Refusals, error) {
 	c := &Refusals{log: log, said: map[Reason]time.Time{}, total: prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "shoal_limit_rejected_total", Help: "What limits have refused, by reason.",
+		Name: "shoal_limit_rejected_total", Help: "Requests and connections rejected by limits, by reason.",
 	}, []string{"reason"})}
 	for _, row := range Table() {
 		if row.Reason != "" {
@@ -59,6 +59,6 @@ func (c *Refusals) Count(reason Reason, who string) {
 	defer c.mu.Unlock()
 	if now := time.Now(); now.Sub(c.said[reason]) > time.Minute {
 		c.said[reason] = now
-		c.log.Warn("a limit was reached; more of the same within a minute is only counted", "reason", string(reason), "by", who)
+		c.log.Warn("limit exceeded; suppressing repeats for one minute", "reason", string(reason), "by", who)
 	}
 }

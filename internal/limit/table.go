@@ -18,30 +18,30 @@ type Row struct {
 // Table lists all limits. docs/limits.md shows it.
 func Table() []Row {
 	size := func(n int) string { return units.CustomSize("%.4g %s", float64(n), 1024, []string{"B", "KiB", "MiB"}) }
-	second := func(n, burst int) string { return fmt.Sprintf("%d a second, %d at once", n, burst) }
+	second := func(n, burst int) string { return fmt.Sprintf("%d per second, burst %d", n, burst) }
 	answer := func(status int, text string) string { return fmt.Sprintf("%d: %s", status, text) }
 	return []Row{
 		{"TLS handshake", short(HandshakeTime), "closed", ""},
-		{"connections that have shown no certificate yet, or join, from one address", fmt.Sprint(StrangersPerAddress), "closed", ReasonAddress},
-		{"the same, from all addresses", fmt.Sprint(Strangers), "closed", ReasonStrangers},
-		{"handshakes that fail, from one address", fmt.Sprintf("%d a minute", BadHandshakes), "its connections are closed until there are fewer", ReasonHandshakes},
-		{"connections from other nodes and clients, in all", "half of the files that the daemon may open", "closed; the local socket has the other half", ReasonFiles},
-		{"connections of one worker or client", fmt.Sprint(ConnectionsPerCaller), "closed", ReasonConnections},
-		{"HTTP/2 streams of a connection", fmt.Sprint(Streams), "they wait; a connection that opens and resets more is closed", ""},
-		{"a connection without a request", short(IdleTime), "closed", ""},
-		{"header of a request", size(HeaderBytes) + ", " + short(HeaderTime), "431, or closed", ""},
-		{"requests of one worker or client", second(Requests, RequestsBurst), "they wait for up to " + short(Patience) + ", then " + answer(429, "ask again after a second"), ReasonRate},
-		{"requests of one client that change something", second(Writes, WritesBurst), "the same", ReasonRate},
-		{"requests with a body of one client, at a time", fmt.Sprint(Bodies), "the same", ReasonBodies},
-		{"body of a request about the cluster", size(Body) + "; a stack: " + size(StackBody), answer(413, "says the limit"), ReasonSize},
-		{"a secret, a config", size(Secret) + ", " + size(Config), answer(400, "says the limit"), ""},
-		{"JSON", fmt.Sprintf("%d levels, %d values", JSONDepth, JSONValues), answer(400, "says where"), ReasonJSON},
-		{"request of a node that joins", size(JoinBody), answer(413, "says the limit"), ReasonSize},
-		{"wrong join tokens", fmt.Sprintf("%d a minute from one address, %d from all", GuessesPerAddress, Guesses), answer(429, "a right one is not looked at either"), ReasonGuesses},
-		{"events that a reader is behind", fmt.Sprint(Events), "its stream ends, and says so", ReasonSlow},
-		{"a reader of events that takes nothing", short(StalledTime), "closed", ReasonSlow},
-		{"message of a task's log", size(LogMessage), "the log ends with an error; engines cut lines at 16 KiB", ""},
-		{"line of a worker to its manager", size(SessionLine), "the session ends", ""},
+		{"unauthenticated or joining connections per address", fmt.Sprint(StrangersPerAddress), "closed", ReasonAddress},
+		{"unauthenticated or joining connections in total", fmt.Sprint(Strangers), "closed", ReasonStrangers},
+		{"failed handshakes per address", fmt.Sprintf("%d per minute", BadHandshakes), "closed until the rate drops", ReasonHandshakes},
+		{"remote connections in total", "half of the file descriptor limit", "closed; the rest is reserved for local use", ReasonFiles},
+		{"connections per worker or client", fmt.Sprint(ConnectionsPerCaller), "closed", ReasonConnections},
+		{"HTTP/2 streams per connection", fmt.Sprint(Streams), "queued; rapid resets close the connection", ""},
+		{"idle connection", short(IdleTime), "closed", ""},
+		{"request header", size(HeaderBytes) + ", " + short(HeaderTime), "431, or closed", ""},
+		{"requests per worker or client", second(Requests, RequestsBurst), "queued for up to " + short(Patience) + ", then " + answer(429, "retry after one second"), ReasonRate},
+		{"write requests per client", second(Writes, WritesBurst), "as above", ReasonRate},
+		{"concurrent requests with a body per client", fmt.Sprint(Bodies), "as above", ReasonBodies},
+		{"cluster API request body", size(Body) + "; a stack: " + size(StackBody), answer(413, "reports the limit"), ReasonSize},
+		{"secret size, config size", size(Secret) + ", " + size(Config), answer(400, "reports the limit"), ""},
+		{"JSON", fmt.Sprintf("%d levels, %d values", JSONDepth, JSONValues), answer(400, "reports the position"), ReasonJSON},
+		{"join request", size(JoinBody), answer(413, "reports the limit"), ReasonSize},
+		{"invalid join tokens", fmt.Sprintf("%d per minute per address, %d in total", GuessesPerAddress, Guesses), answer(429, "valid tokens are also rejected"), ReasonGuesses},
+		{"event backlog per subscriber", fmt.Sprint(Events), "the stream ends with an error", ReasonSlow},
+		{"stalled event subscriber", short(StalledTime), "closed", ReasonSlow},
+		{"task log message", size(LogMessage), "the stream ends with an error; engines split lines at 16 KiB", ""},
+		{"worker session message", size(SessionLine), "the session ends", ""},
 		{"gossip streams", fmt.Sprintf("%d, %s each", GossipStreams, size(GossipBytes)), "closed, see `shoal_gossip_refused_streams_total`", ""},
 	}
 }

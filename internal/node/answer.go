@@ -80,7 +80,7 @@ func (e *engineProxy) call(ctx context.Context, method, path string, body []byte
 	}
 	response, err := e.transport.RoundTrip(r)
 	if err != nil {
-		return 0, nil, fmt.Errorf("the Docker Engine at unix://%s does not answer: %w", e.socket, err)
+		return 0, nil, fmt.Errorf("the Docker Engine at unix://%s is not responding: %w", e.socket, err)
 	}
 	defer response.Body.Close()
 	answer, err = io.ReadAll(response.Body)

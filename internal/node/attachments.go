@@ -77,7 +77,7 @@ func (a *attachments) release(ctx context.Context, attachmentID string) {
 	defer cancel()
 	err := a.call(ctx, manager.PathDetach, manager.Detach{ID: attachmentID}, nil)
 	if err != nil && !errdefs.IsNotFound(err) {
-		a.log.Debug("place on a network not given back yet", "attachment", attachmentID, "error", err)
+		a.log.Debug("failed to release network attachment; will retry", "attachment", attachmentID, "error", err)
 	}
 }
 
@@ -104,7 +104,7 @@ func (a *attachments) Run(ctx context.Context) error {
 		a.note(func() { active = a.active })
 		if active {
 			if err := a.look(ctx, time.Now()); err != nil && ctx.Err() == nil {
-				a.log.Debug("places on networks not compared", "error", err)
+				a.log.Debug("failed to reconcile network attachments", "error", err)
 			}
 		}
 		select {
@@ -129,7 +129,7 @@ func (a *attachments) Watch(ctx context.Context) error {
 		if time.Since(began) > time.Minute {
 			wait.Reset()
 		}
-		a.log.Debug("events of the engine ended", "error", err)
+		a.log.Debug("engine event stream ended", "error", err)
 		a.kick() // what happened meanwhile was not heard
 		if err := wait.Wait(ctx); err != nil {
 			return err
@@ -261,7 +261,7 @@ func (m *member) rpc(ctx context.Context, path string, body, into any) error {
 			last = relay.Refusal(status, answer)
 		}
 	}
-	return unavailable("no manager could be asked: %v", last)
+	return unavailable("no manager is reachable: %v", last)
 }
 
 func rankOf(nodeID, self string) int {
@@ -285,7 +285,7 @@ func post(ctx context.Context, t *wire.Transport, url, request string, body []by
 	defer response.Body.Close()
 	answer, err = io.ReadAll(io.LimitReader(response.Body, 16<<20)) // far above what one node has
 	if err != nil {
-		return 0, nil, fmt.Errorf("read the answer of %s: %w", url, err)
+		return 0, nil, fmt.Errorf("read response from %s: %w", url, err)
 	}
 	return response.StatusCode, answer, nil
 }

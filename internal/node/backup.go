@@ -97,7 +97,7 @@ func (n *Node) handleRestore(w http.ResponseWriter, r *http.Request) {
 		api.WriteError(w, err)
 		return
 	}
-	n.log.Warn("the cluster is as it was when the backup was made", "cluster", b.Cluster, "made", b.At)
+	n.log.Warn("cluster restored from backup", "cluster", b.Cluster, "made", b.At)
 	writeJSON(w, nodeID)
 }
 
@@ -147,7 +147,7 @@ func (n *Node) restoreHere(ctx context.Context, backup *state.View) (nodeID stri
 	}
 	r := *m.record.Load()
 	if r.ClusterID != backup.Cluster().ID {
-		return "", failed("the backup is of cluster %s, and this node is part of %s: `shoal leave --force` first", backup.Cluster().ID, r.ClusterID)
+		return "", failed("the backup belongs to cluster %s, but this node is in cluster %s: run `shoal leave --force` first", backup.Cluster().ID, r.ClusterID)
 	}
 	aside := m.replica()
 	aside.Dir = n.cfg.restoredDir()
@@ -170,7 +170,7 @@ func (n *Node) restoreHere(ctx context.Context, backup *state.View) (nodeID stri
 	again := newMember(n, &r, nil)
 	n.start(again)
 	if err != nil {
-		return "", fmt.Errorf("put the restored state in place: %w: %w", err, errdefs.ErrInternal)
+		return "", fmt.Errorf("install the restored state: %w: %w", err, errdefs.ErrInternal)
 	}
 	return r.NodeID, n.awaitReady(ctx, again)
 }

@@ -95,11 +95,11 @@ func (m *member) allow(peer pki.Identity, protocol string) error {
 	deny := func(why string) error { return denied("%s: %s", peer, why) }
 	switch protocol = doorOf(protocol); {
 	case protocol == protocolRaft && peer.Role != pki.RoleManager:
-		return deny("only managers speak Raft")
+		return deny("Raft connections require a manager certificate")
 	case (protocol == protocolRPC || protocol == protocolSession) && peer.Role == pki.RoleClient:
-		return deny("clients speak HTTP/1.1")
+		return deny("clients must use HTTP/1.1")
 	case protocol == protocolHTTP && peer.Role == pki.RoleWorker:
-		return deny("the API over TCP is for clients and managers")
+		return deny("the TCP API requires a client or manager certificate")
 	}
 	mgr := m.manager()
 	if mgr == nil || peer.Role == pki.RoleClient {
@@ -185,12 +185,12 @@ func (m *member) onManagers(list []assignment.Manager) {
 
 func (m *member) onGossipKeys(keys [][]byte) {
 	if err := m.gossip.SetKeys(keys); err != nil {
-		m.log.Error("take new gossip keys", "error", err)
+		m.log.Error("failed to install new gossip keys", "error", err)
 		return
 	}
 	m.remember(func(r *record) {
 		if err := r.sealGossipKeys(m.key, keys); err != nil {
-			m.log.Error("seal gossip keys", "error", err)
+			m.log.Error("failed to save gossip keys", "error", err)
 		}
 	})
 }
@@ -201,9 +201,9 @@ func (m *member) onGossipKeys(keys [][]byte) {
 func (m *member) onRefused(err error) {
 	switch {
 	case errdefs.IsPermissionDenied(err):
-		m.log.Error("the managers refuse this node: run `shoal leave` here, and join again if it should be part of the cluster", "error", err)
+		m.log.Error("the managers rejected this node: run `shoal leave` here, then join again if it should be part of the cluster", "error", err)
 	case errdefs.IsConflict(err):
-		m.log.Warn("the managers have just heard another daemon of this node: if that has ended, they forget it within seconds", "error", err)
+		m.log.Warn("another daemon recently used this node's identity; if it has stopped, its session expires within seconds", "error", err)
 	default:
 		return
 	}
@@ -221,7 +221,7 @@ func (m *member) remember(change func(*record)) {
 		return // an init or join that has yet to succeed writes it then
 	}
 	if err := m.saveRecord(); err != nil {
-		m.log.Error("write the node's record", "error", err)
+		m.log.Error("failed to write the node record", "error", err)
 	}
 }
 

@@ -48,10 +48,10 @@ func (c Config) withDefaults() (Config, error) {
 	c.Log = cmp.Or(c.Log, slog.Default())
 	c.Machine = cmp.Or(c.Machine, machineID())
 	if path, ok := strings.CutPrefix(c.Engine, "unix://"); !ok || !filepath.IsAbs(path) {
-		return c, invalid("engine %q: want unix:// and the absolute path of the Docker Engine's socket", c.Engine)
+		return c, invalid("engine %q: expected unix:// and the absolute path of the Docker Engine's socket", c.Engine)
 	}
 	if c.GossipPort < 1 || c.GossipPort > 65535 {
-		return c, invalid("gossip port %d: want 1 to 65535", c.GossipPort)
+		return c, invalid("gossip port %d: expected 1 to 65535", c.GossipPort)
 	}
 	return c, nil
 }

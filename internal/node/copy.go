@@ -48,7 +48,7 @@ func (m *member) checkCopy(ctx context.Context) error {
 	if r.Copy == "" {
 		return nil
 	}
-	return fmt.Errorf("the state directory %s is a copy of that of node %s: %s. Run `shoal leave --force` here and join as another node; if this machine took the place of that one, start `shoal daemon --moved` once: %w",
+	return fmt.Errorf("state directory %s is a copy from node %s: %s. Run `shoal leave --force` here and join as a new node; if this machine replaces the original, start `shoal daemon --moved` once: %w",
 		m.cfg.StateDir, r.NodeID, r.Copy, errdefs.ErrConflict)
 }
 
@@ -59,9 +59,9 @@ func whyCopy(r record, was, here string, local bool, answers func() bool) string
 	case was != "":
 		return was
 	case r.Machine != "" && here != "" && r.Machine != here && !local:
-		return "it was made on another machine, with the address " + r.Advertise
+		return "it was created on another machine, with address " + r.Advertise
 	case answers():
-		return "the node itself answers at " + r.Advertise
+		return "the original node is running at " + r.Advertise
 	}
 	return ""
 }

@@ -24,7 +24,7 @@ func TestWhoIsACopy(t *testing.T) {
 		"a new machine with its address":     {"m0", "", true, false, ""},
 		"by a version that noted no machine": {"", "", false, false, ""},
 		"a copy that starts first":           {"m0", "", false, false, "another machine"},
-		"a copy while the node runs":         {"m1", "", false, true, "answers"},
+		"a copy while the node runs":         {"m1", "", false, true, "original node is running"},
 		"a copy while the node restarts":     {"m1", "it answered", false, false, "it answered"},
 	} {
 		got := whyCopy(record{Machine: c.machine}, c.was, "m1", c.local, func() bool { return c.answers })

@@ -64,12 +64,12 @@ func enter(pid int) (back func() error, err error) {
 	other, err := os.Open("/proc/" + strconv.Itoa(pid) + "/ns/net")
 	if err != nil {
 		own.Close()
-		return nil, fmt.Errorf("its container has just ended: %w", err)
+		return nil, fmt.Errorf("the container has exited: %w", err)
 	}
 	defer other.Close()
 	if err := unix.Setns(int(other.Fd()), unix.CLONE_NEWNET); err != nil {
 		own.Close()
-		return nil, fmt.Errorf("enter its network: %w", err)
+		return nil, fmt.Errorf("enter the container's network namespace: %w", err)
 	}
 	return func() error {
 		defer own.Close()

@@ -89,7 +89,7 @@ func TestDialInside(t *testing.T) {
 		conn.Close()
 		t.Error("a port that nobody listens on answers")
 	}
-	if _, err := dialInside(context.Background(), 1<<30, port); err == nil || !strings.Contains(err.Error(), "has just ended") {
+	if _, err := dialInside(context.Background(), 1<<30, port); err == nil || !strings.Contains(err.Error(), "has exited") {
 		t.Errorf("a process that is not there: %v", err)
 	}
 }

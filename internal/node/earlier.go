@@ -58,7 +58,7 @@ func (n *Node) returning(token pki.Token) *pki.Credential {
 	key, _, keyErr := loadDataKey(at.dataKey(), nil)
 	own, err := pki.LoadCredential(at.certDir(), key)
 	if err = errors.Join(keyErr, err); err != nil {
-		n.log.Warn("this node joins as another one than before: who it was cannot be read", "was", r.NodeID, "error", err)
+		n.log.Warn("cannot read the previous node identity; joining as a new node", "was", r.NodeID, "error", err)
 		return nil
 	}
 	root, err := pki.ParseCert(own.RootPEM())

@@ -80,9 +80,9 @@ func mayUse(r *http.Request, roles []pki.Role) (status int, err error) {
 	case err != nil:
 		return http.StatusUnauthorized, err
 	case len(roles) == 0:
-		return http.StatusForbidden, denied("%s: %s is answered on the node's socket only", peer, r.URL.Path)
+		return http.StatusForbidden, denied("%s: %s is only available on the local socket", peer, r.URL.Path)
 	case !slices.Contains(roles, peer.Role):
-		return http.StatusForbidden, denied("%s: %s over TCP is for %v", peer, r.URL.Path, roles)
+		return http.StatusForbidden, denied("%s: %s over TCP requires role %v", peer, r.URL.Path, roles)
 	}
 	return 0, nil
 }

@@ -11,11 +11,10 @@ import (
 
 // errNewEra ends a run of a member so that the next one begins in the era that
 // this node has heard of.
-var errNewEra = errors.New("this node's cluster has been recovered")
+var errNewEra = errors.New("the cluster was recovered")
 
 // errGivenUp is why a node does not run the manager that its certificate names.
-var errGivenUp = errors.New("this manager was given up when its cluster was recovered from another one or from a backup: " +
-	"it becomes a worker as soon as it reaches a manager there; if there is none any more, run `shoal leave --force` here")
+var errGivenUp = errors.New("this manager is stale because the cluster was recovered from another manager or a backup: it becomes a worker when it reaches a current manager; if none is left, run `shoal leave --force` here")
 
 // enter takes in that the cluster is in an era. A later one than this node knows
 // ends its sessions, and its part as a manager of the one before.
@@ -23,7 +22,7 @@ func (m *member) enter(era uint64) {
 	if era <= m.record.Load().Era {
 		return
 	}
-	m.log.Warn("this node's cluster has been recovered: it follows", "era", era)
+	m.log.Warn("the cluster was recovered; switching to the new managers", "era", era)
 	m.remember(func(r *record) { r.Era = era })
 	select {
 	case m.newEra <- struct{}{}:
@@ -50,7 +49,7 @@ func (r *record) givenUp() bool { return r.HasLog && r.LogEra < r.Era }
 // awaitRole waits, where a manager was given up, until the certificate has
 // changed. Managers of its cluster say what this node is now.
 func (m *member) awaitRole(ctx context.Context, changed <-chan struct{}) error {
-	m.log.Warn("no manager runs here", "error", errGivenUp)
+	m.log.Warn("no manager is running on this node", "error", errGivenUp)
 	m.node.setError(errGivenUp)
 	m.renewer.SetRole(pki.RoleWorker)
 	select {

@@ -24,7 +24,7 @@ func (n *Node) handleLeave(w http.ResponseWriter, r *http.Request) {
 	if text := r.URL.Query().Get("force"); text != "" {
 		var err error
 		if force, err = strconv.ParseBool(text); err != nil {
-			api.WriteError(w, invalid("force: %q is neither true nor false", text))
+			api.WriteError(w, invalid("force: %q must be true or false", text))
 			return
 		}
 	}
@@ -56,7 +56,7 @@ func (n *Node) leave(ctx context.Context, force bool) error {
 		n.stop(m)
 		m.tellLeft(ctx)
 		if err := m.keepIdentity(); err != nil {
-			n.log.Warn("should this node join again, it will be another one: who it is could not be kept", "error", err)
+			n.log.Warn("failed to save the node identity; rejoining will create a new node", "error", err)
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, purgeTimeout)
@@ -98,7 +98,7 @@ func (m *member) tellLeft(ctx context.Context) {
 			return
 		}
 	}
-	m.log.Info("no manager could be told that this node leaves: they will notice its silence")
+	m.log.Info("failed to notify a manager before leaving; the node will be marked down after the heartbeat timeout")
 }
 
 // whyStay is why this node does not leave without force; nil: it may.
@@ -128,8 +128,7 @@ func managerStays(nodeID string, voters, reachable int) error {
 	case reachable-1 < voters/2+1:
 		text += fmt.Sprintf("Removing this node leaves %d managers out of %d. Without a Raft quorum your swarm will be inaccessible. ", reachable-1, voters)
 	}
-	return unavailable("%sThe only way to restore a swarm that has lost consensus is to reinitialize it with `--force-new-cluster`. Use `--force` to suppress this message. "+
-		"To lose nothing, run `shoal node demote %s` on another manager, and leave then.", text, nodeID)
+	return unavailable("%sThe only way to restore a swarm that has lost consensus is to reinitialize it with `--force-new-cluster`. Use `--force` to suppress this message. To leave safely, first run `shoal node demote %s` on another manager.", text, nodeID)
 }
 
 // stepDown asks the other managers to go on without this one, as far as it can
@@ -145,7 +144,7 @@ func (m *member) stepDown(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	if err := mgr.Resign(ctx); err != nil {
-		m.log.Warn("the other managers could not be told that this one leaves: `shoal node demote` it there, then `shoal node rm` it", "error", err)
+		m.log.Warn("failed to notify the other managers before leaving: run `shoal node demote NODE` and `shoal node rm NODE` on one of them", "error", err)
 	}
 }
 

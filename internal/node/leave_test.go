@@ -11,7 +11,7 @@ import (
 func TestAManagerThatLeavesHearsWhatThatCosts(t *testing.T) {
 	const (
 		last   = "Removing the last manager erases all current state of the swarm. Use `--force` to ignore this message."
-		demote = "To lose nothing, run `shoal node demote m1` on another manager, and leave then."
+		demote = "To leave safely, first run `shoal node demote m1` on another manager."
 	)
 	for _, c := range []struct {
 		voters, reachable int

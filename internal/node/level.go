@@ -38,8 +38,8 @@ func (m *member) noteLevel(v *state.View) {
 // another version of shoal has to be started here, or the node becomes a worker,
 // which it can be. Its containers run on, and its worker's part does.
 func (m *member) awaitUpgrade(ctx context.Context, why error) error {
-	m.log.Error("the manager's part of this node does not run", "error", why)
-	m.node.setError(fmt.Errorf("the manager's part of this node does not run: %w", why))
+	m.log.Error("the manager is not running on this node", "error", why)
+	m.node.setError(fmt.Errorf("the manager is not running on this node: %w", why))
 	for m.role() == pki.RoleManager {
 		changed := m.credential.Load().Changed()
 		select {

@@ -63,7 +63,7 @@ func writeDataKey(path string, key, unlockKey []byte) error {
 func loadDataKey(path string, unlockKey []byte) (key []byte, locked bool, err error) {
 	data, err := durable.Load(path)
 	if errors.Is(err, os.ErrNotExist) {
-		return nil, false, failed("data key %s is missing: what this node has on disk cannot be read without it; restore it from a backup, or run `shoal leave --force` here and join again", path)
+		return nil, false, failed("data key %s is missing, so the node's state cannot be decrypted; restore it from a backup, or run `shoal leave --force` here and join again", path)
 	}
 	if err != nil {
 		return nil, false, err
@@ -83,7 +83,7 @@ func loadDataKey(path string, unlockKey []byte) (key []byte, locked bool, err er
 		}
 	}
 	if len(data) == 0 || len(data)%dataKeySize != 0 {
-		return nil, locked, fmt.Errorf("data key %s has %d bytes, want %d", path, len(data), dataKeySize)
+		return nil, locked, fmt.Errorf("data key %s has %d bytes, expected %d", path, len(data), dataKeySize)
 	}
 	return data, locked, nil
 }
@@ -109,7 +109,7 @@ func (m *member) openDataKey() ([]byte, error) {
 		if failure != nil {
 			return nil, fmt.Errorf("%w (%s: %w)", errLocked, m.cfg.UnlockKeyFile, failure)
 		}
-		m.log.Info("unlocked with the key in a file", "file", m.cfg.UnlockKeyFile)
+		m.log.Info("unlocked with the unlock key file", "file", m.cfg.UnlockKeyFile)
 		m.key, m.unlockKey, err = key, unlockKey, nil
 	}
 	if err == nil {

@@ -44,11 +44,11 @@ func logLost(err error) bool { return errdefs.IsDataLoss(err) || errdefs.IsPermi
 func (m *member) refill(ctx context.Context, lost error) error {
 	self := m.record.Load().NodeID
 	if !slices.ContainsFunc(m.managers(), func(p pki.Manager) bool { return p.NodeID != self }) {
-		return fmt.Errorf("%w: no other manager has what was in it: restore the last backup with `shoal restore`", lost)
+		return fmt.Errorf("%w: no other manager has a copy: restore the latest backup with `shoal restore`", lost)
 	}
-	m.log.Error("the log of this manager is lost, it asks the others for theirs", "error", lost)
+	m.log.Error("Raft log lost; resynchronizing from the other managers", "error", lost)
 	if _, err := m.admission(ctx, func(err error) {
-		m.node.setError(fmt.Errorf("%w: the other managers cannot replace it yet: %w", lost, err))
+		m.node.setError(fmt.Errorf("%w: cannot resynchronize from the other managers yet: %w", lost, err))
 	}); err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (m *member) admission(ctx context.Context, tell func(error)) (a raftstore.A
 }
 
 // errNoManager ends what only a manager does.
-var errNoManager = errors.New("this node is not to be a manager any more")
+var errNoManager = errors.New("this node has been demoted")
 
 // putAside makes room for a new log. The damaged one stays for those who want to
 // know what happened to it, until there is another.

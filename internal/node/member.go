@@ -247,7 +247,7 @@ func (m *member) newManager(ctx context.Context, registry *prometheus.Registry) 
 		Distribution: m.node.engine.resolveImage,
 		Version:      m.cfg.Version, Level: m.cfg.Level,
 		Admission: func() (raftstore.Admission, error) {
-			return m.admission(ctx, func(err error) { m.log.Info("the leader does not take this manager in yet", "error", err) })
+			return m.admission(ctx, func(err error) { m.log.Info("waiting for the leader to admit this manager", "error", err) })
 		},
 		Founding: m.founding, Log: m.log, Registerer: registry, Refusals: m.node.refusals,
 	})

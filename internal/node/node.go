@@ -118,7 +118,7 @@ func (n *Node) resume() error {
 		return err
 	}
 	if err != nil {
-		return fmt.Errorf("%w: restore it from a backup, or remove what is in %s and join again", err, n.cfg.StateDir)
+		return fmt.Errorf("%w: restore it from a backup, or empty %s and join again", err, n.cfg.StateDir)
 	}
 	if err := os.RemoveAll(n.cfg.unfinished()); err != nil {
 		return err
@@ -136,7 +136,7 @@ func (n *Node) sayIgnored(r *record) {
 	}
 	a, err := n.addresses("", "")
 	if err != nil || n.cfg.ListenAddr != "" && a.listen != r.Listen || n.cfg.AdvertiseAddr != "" && a.advertise != r.Advertise {
-		n.log.Warn("this node keeps the addresses that it was told to have when it joined: leave the cluster and join again to change them",
+		n.log.Warn("keeping the addresses configured at join time; leave and rejoin the cluster to change them",
 			"listen", r.Listen, "advertise", r.Advertise, "listen-addr", n.cfg.ListenAddr, "advertise-addr", n.cfg.AdvertiseAddr)
 	}
 }
@@ -187,7 +187,7 @@ func (n *Node) keepRunning(ctx context.Context, m *member) {
 		}
 		if text := fmt.Sprint(err); text != said {
 			said = text // once for a reason: it may take hours until someone comes
-			n.log.Error("node stopped, trying again until it can start", "error", err)
+			n.log.Error("node stopped; retrying startup", "error", err)
 		}
 		if errors.Is(err, errLocked) {
 			if m.awaitUnlock(ctx) != nil {

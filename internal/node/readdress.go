@@ -13,7 +13,7 @@ import (
 
 // errReaddressed ends a run of a member so that the next one begins at the new
 // address.
-var errReaddressed = errors.New("this node has another address")
+var errReaddressed = errors.New("node address changed")
 
 // readdress looks where this node should listen and be reached now: as the
 // request to init or join said, else as the daemon's flags say, else at the
@@ -28,7 +28,7 @@ func (m *member) readdress() (changed bool) {
 	if err != nil || now.listen == r.Listen && now.advertise == r.Advertise {
 		return changed
 	}
-	m.log.Warn("this node has another address", "listen", now.listen, "advertise", now.advertise, "was_listen", r.Listen, "was_advertise", r.Advertise)
+	m.log.Warn("node address changed", "listen", now.listen, "advertise", now.advertise, "was_listen", r.Listen, "was_advertise", r.Advertise)
 	m.remember(func(r *record) {
 		r.Listen, r.Advertise = now.listen, now.advertise
 		r.Managers = slices.Clone(r.Managers) // others read the last one

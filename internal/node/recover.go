@@ -52,7 +52,7 @@ func (n *Node) recover(ctx context.Context) (nodeID string, err error) {
 	if err != nil {
 		return "", err
 	}
-	n.log.Warn("this manager goes on alone: the others are workers now, when they come back", "era", era)
+	n.log.Warn("recovered as the only manager; other managers will rejoin as workers", "era", era)
 	return r.NodeID, n.awaitReady(ctx, again)
 }
 
@@ -82,7 +82,7 @@ func (n *Node) lost(ctx context.Context) (*member, error) {
 	ctx, cancel := context.WithTimeout(ctx, electionWait)
 	defer cancel()
 	if voters, _ := mgr.Count(); voters > 1 && mgr.Led(ctx) {
-		return nil, failed("the cluster has a leader, so nothing is lost: see `shoal node ls`; managers that are gone are removed with `shoal node rm --force`")
+		return nil, failed("the cluster has a leader and does not need recovery: see `shoal node ls`; remove a lost manager with `shoal node demote NODE` and `shoal node rm --force NODE`")
 	}
 	return m, nil
 }

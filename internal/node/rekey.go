@@ -33,7 +33,7 @@ func (m *member) keepKeys(ctx context.Context, mgr *manager.Manager) {
 		unlockKey, root = cluster.UnlockKey, hex.EncodeToString(sum[:])
 	}
 	if err := m.beginKey(unlockKey, root); err != nil {
-		m.log.Error("seal the data key as the cluster wants it", "error", err)
+		m.log.Error("failed to apply the autolock setting to the data key", "error", err)
 		return
 	}
 	if !m.rekeying() {
@@ -41,11 +41,11 @@ func (m *member) keepKeys(ctx context.Context, mgr *manager.Manager) {
 	}
 	if err := m.finishKey(ctx, mgr, root); err != nil {
 		if ctx.Err() == nil {
-			m.log.Error("replace the data key", "error", err)
+			m.log.Error("failed to rotate the data key", "error", err)
 		}
 		return
 	}
-	m.log.Info("this node has another data key", "locked", len(unlockKey) > 0)
+	m.log.Info("data key rotated", "locked", len(unlockKey) > 0)
 }
 
 // beginKey writes data.key, with another key in front if one is due.
@@ -100,7 +100,7 @@ func (m *member) finishKey(ctx context.Context, mgr *manager.Manager, root strin
 	}
 	key := keys[:dataKeySize:dataKeySize]
 	if err := m.credential.Load().Reseal(key); err != nil {
-		return fmt.Errorf("seal the private key: %w", err)
+		return fmt.Errorf("encrypt the private key: %w", err)
 	}
 	if err := m.worker.Reseal(key); err != nil {
 		return err

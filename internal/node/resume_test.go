@@ -134,7 +134,7 @@ func TestLastingFailureIsLoggedOnce(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()
 		n.keepRunning(ctx, m)
-		if c := strings.Count(text.String(), "trying again"); c != 1 {
+		if c := strings.Count(text.String(), "retrying startup"); c != 1 {
 			t.Errorf("logged %d times:\n%s", c, &text)
 		}
 		if _, err := n.current(); err == nil {

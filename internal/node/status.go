@@ -25,9 +25,9 @@ func (n *Node) engineHealth(ctx context.Context) check.Finding {
 	defer cancel()
 	var v struct{ Version string }
 	if err := n.engine.get(ctx, "/version", &v); err != nil {
-		return check.Finding{Check: "engine", Level: check.Bad, Detail: err.Error(), Remedy: "start the Docker Engine; tasks of this node are replaced elsewhere meanwhile"}
+		return check.Finding{Check: "engine", Level: check.Bad, Detail: err.Error(), Remedy: "start the Docker Engine; this node's tasks are rescheduled while it is down"}
 	}
-	return check.Finding{Check: "engine", Level: check.OK, Detail: strings.TrimSpace("the Docker Engine answers " + v.Version)}
+	return check.Finding{Check: "engine", Level: check.OK, Detail: strings.TrimSpace("connected to Docker Engine " + v.Version)}
 }
 
 // health is all that this daemon knows of itself and its cluster.
@@ -38,14 +38,14 @@ func (n *Node) health() []check.Finding {
 	}
 	switch {
 	case m == nil:
-		return []check.Finding{bad("in no cluster", "`shoal init` starts one, `shoal join` joins one")}
+		return []check.Finding{bad("not part of a cluster", "run `shoal init` to create a cluster or `shoal join` to join one")}
 	case errors.Is(failure, errLocked):
-		return []check.Finding{bad("locked: its containers run on, but it manages nothing", "run `shoal unlock`; `shoal unlock-key` on another manager prints the key")}
+		return []check.Finding{bad("locked: containers keep running, but the manager is unavailable", "run `shoal unlock`; `shoal unlock-key` on another manager prints the key")}
 	}
 	r := m.record.Load()
 	found := []check.Finding{{Check: "node", Level: check.OK, Detail: fmt.Sprintf("%s %s of cluster %s, version %s", m.role(), r.NodeID, r.ClusterID, n.cfg.Version)}}
 	if failure != nil {
-		found[0] = bad(failure.Error(), "see the daemon's log; it tries again until it can start")
+		found[0] = bad(failure.Error(), "check the daemon log; startup is retried automatically")
 	}
 	if mgr := m.manager(); mgr != nil {
 		found = append(found, mgr.Health()...)
@@ -57,31 +57,31 @@ func (m *member) sessionHealth() check.Finding {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.session {
-		return check.Finding{Check: "session", Level: check.OK, Detail: "a manager serves this node"}
+		return check.Finding{Check: "session", Level: check.OK, Detail: "connected to a manager"}
 	}
 	var at []string
 	for _, manager := range m.managers() {
 		at = append(at, manager.Addr)
 	}
 	return check.Finding{
-		Check: "session", Level: check.Bad, Detail: "no manager serves this node: its containers run on, and are replaced elsewhere if others do not see it either",
-		Remedy: "see that a manager runs with a leader, and can be reached from here: " + strings.Join(at, ", "),
+		Check: "session", Level: check.Bad, Detail: "not connected to a manager: containers keep running, but are rescheduled if the node is marked down",
+		Remedy: "check that the cluster has a leader and that this node can reach a manager: " + strings.Join(at, ", "),
 	}
 }
 
 func (m *member) certificateHealth() check.Finding {
 	c := m.credential.Load()
 	if c == nil {
-		return check.Finding{Check: "certificate", Level: check.Bad, Detail: "not read yet", Remedy: "see the daemon's log"}
+		return check.Finding{Check: "certificate", Level: check.Bad, Detail: "not loaded yet", Remedy: "check the daemon log"}
 	}
 	leaf := c.Leaf()
-	f := check.Finding{Check: "certificate", Level: check.OK, Detail: "good until " + leaf.NotAfter.UTC().Format(time.RFC3339)}
+	f := check.Finding{Check: "certificate", Level: check.OK, Detail: "valid until " + leaf.NotAfter.UTC().Format(time.RFC3339)}
 	switch left := time.Until(leaf.NotAfter); {
 	case left < 0:
-		f.Level, f.Detail = check.Bad, "ended on "+leaf.NotAfter.UTC().Format(time.RFC3339)
-		f.Remedy = "see that this host's clock is right; the node renews it as soon as it reaches a manager"
+		f.Level, f.Detail = check.Bad, "expired on "+leaf.NotAfter.UTC().Format(time.RFC3339)
+		f.Remedy = "check the system clock; the certificate is renewed automatically when a manager is reachable"
 	case left < leaf.NotAfter.Sub(leaf.NotBefore)/10: // it is renewed after 80 % at the latest
-		f.Level, f.Remedy = check.Warn, "it should have been renewed: see the daemon's log"
+		f.Level, f.Remedy = check.Warn, "renewal is overdue: check the daemon log"
 	}
 	return f
 }

@@ -17,7 +17,7 @@ func TestANodeWithoutAClusterSaysWhatToDo(t *testing.T) {
 	}{
 		"/shoal/v1/healthz": {200, "ok"},
 		"/shoal/v1/livez":   {200, "ok"},
-		"/shoal/v1/readyz":  {503, "node: in no cluster\n  `shoal init` starts one, `shoal join` joins one"},
+		"/shoal/v1/readyz":  {503, "node: not part of a cluster\n  run `shoal init` to create a cluster or `shoal join` to join one"},
 		StatusPath:          {200, `"remedy":"start the Docker Engine`},
 	} {
 		w := httptest.NewRecorder()

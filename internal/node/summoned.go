@@ -26,17 +26,17 @@ func (m *member) summoned(w http.ResponseWriter, r *http.Request) {
 	}
 	own := m.era()
 	if era < own {
-		writeError(w, http.StatusConflict, fmt.Errorf("this node follows the cluster that was recovered in %d, and you are of era %d", own, era))
+		writeError(w, http.StatusConflict, fmt.Errorf("stale manager: this node is at recovery epoch %d, the caller at %d", own, era))
 		return
 	}
 	var list []pki.Manager
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxManagers)).Decode(&list); err != nil {
-		writeError(w, http.StatusBadRequest, fmt.Errorf("the request is not the JSON that is expected here: %w", err))
+		writeError(w, http.StatusBadRequest, fmt.Errorf("invalid JSON request: %w", err))
 		return
 	}
 	for _, peer := range list {
 		if _, _, err := net.SplitHostPort(peer.Addr); err != nil || peer.NodeID == "" {
-			writeError(w, http.StatusBadRequest, fmt.Errorf("manager %q at %q: want a node id and HOST:PORT", peer.NodeID, peer.Addr))
+			writeError(w, http.StatusBadRequest, fmt.Errorf("manager %q at %q: expected a node id and HOST:PORT", peer.NodeID, peer.Addr))
 			return
 		}
 	}
@@ -46,7 +46,7 @@ func (m *member) summoned(w http.ResponseWriter, r *http.Request) {
 	if session && era == own || len(list) == 0 {
 		return
 	}
-	m.log.Info("a manager says where the managers are", "managers", len(list))
+	m.log.Info("received updated manager addresses", "managers", len(list))
 	m.remember(func(r *record) { r.Managers = list })
 	m.enter(era)
 }

@@ -22,7 +22,7 @@ func (m *member) onTrust(t assignment.Trust) {
 	own := m.credential.Load()
 	if err := own.Trust(t.Root); err != nil {
 		// The certificate comes first: the managers wait for that, and tell again.
-		m.log.Error("take the cluster's root certificate", "error", err)
+		m.log.Error("failed to install the cluster's root certificate", "error", err)
 	}
 	m.renewer.SetIssuer(t.Issuer)
 }

@@ -62,7 +62,7 @@ func parseChain(chainPEM []byte) (chain []*x509.Certificate, err error) {
 	for rest := bytes.TrimSpace(chainPEM); len(rest) > 0 || len(chain) == 0; rest = bytes.TrimSpace(rest) {
 		var block *pem.Block
 		if block, rest = pem.Decode(rest); block == nil || block.Type != pemCertificate || len(chain) > maxCross {
-			return nil, fmt.Errorf("want 1 to %d PEM blocks %q: %w", maxCross+1, pemCertificate, errdefs.ErrInvalidArgument)
+			return nil, fmt.Errorf("expected 1 to %d PEM blocks %q: %w", maxCross+1, pemCertificate, errdefs.ErrInvalidArgument)
 		}
 		cert, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
@@ -92,7 +92,7 @@ func ReadEarlier(chainPEM, rootPEM []byte) (*x509.Certificate, Identity, error) 
 		return nil, Identity{}, fmt.Errorf("certificate: %w", err)
 	}
 	if _, err := issuerOf(chain[0], root, chain[1:]); err != nil {
-		return nil, Identity{}, fmt.Errorf("certificate: not of this cluster: %w: %w", err, errdefs.ErrPermissionDenied)
+		return nil, Identity{}, fmt.Errorf("certificate: not issued by this cluster: %w: %w", err, errdefs.ErrPermissionDenied)
 	}
 	identity, err := IdentityOf(chain[0])
 	if err != nil {
@@ -118,7 +118,7 @@ func (r *Root) CrossSign(next *Root, now time.Time) ([]byte, error) {
 		IsCA:                  true,
 	}, r.Cert, next.Cert.PublicKey, r.key)
 	if err != nil {
-		return nil, fmt.Errorf("certify the key of the next root: %w", err)
+		return nil, fmt.Errorf("cross-sign the new root: %w", err)
 	}
 	return encodeCert(der), nil
 }

@@ -134,7 +134,7 @@ func (c *Credential) Replace(keyPEM, certPEM []byte) error {
 		return fmt.Errorf("replace certificate: %w", err)
 	}
 	if next.identity.NodeID != old.identity.NodeID || next.identity.ClusterID != old.identity.ClusterID {
-		return fmt.Errorf("replace certificate of %s: new one is of %s in cluster %s: %w",
+		return fmt.Errorf("replace certificate of %s: the new certificate identifies %s in cluster %s: %w",
 			old.identity, next.identity, next.identity.ClusterID, errdefs.ErrInvalidArgument)
 	}
 	if err := c.persist(old, keyPEM, certPEM); err != nil {
@@ -159,7 +159,7 @@ func (c *Credential) Trust(rootPEM []byte) error {
 	}
 	next, err := hold(keyPEM, encodeChain(old.chain), rootPEM)
 	if err != nil {
-		return fmt.Errorf("trust another root: %w", err)
+		return fmt.Errorf("update the trusted root: %w", err)
 	}
 	if c.dir != "" {
 		if err := durable.Write(filepath.Join(c.dir, rootFile), encodeCert(next.root.Raw)); err != nil {

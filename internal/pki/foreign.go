@@ -23,7 +23,7 @@ func ForeignRoot(certPEM, tokenKeyPEM []byte) (*Root, error) {
 		return nil, fmt.Errorf("root certificate: %w", err)
 	}
 	if !cert.IsCA {
-		return nil, fmt.Errorf("root certificate %q may not sign others: %w", cert.Subject.CommonName, errdefs.ErrInvalidArgument)
+		return nil, fmt.Errorf("root certificate %q is not a CA certificate: %w", cert.Subject.CommonName, errdefs.ErrInvalidArgument)
 	}
 	keys, err := parseKeys(tokenKeyPEM)
 	if err != nil {
@@ -49,7 +49,7 @@ func (r *Root) Accept(certPEM, csrPEM []byte, identity Identity, now time.Time) 
 	}
 	for _, usage := range extUsages(identity.Role) {
 		if err := verifyChain(r.Cert, []*x509.Certificate{leaf}, usage, now); err != nil {
-			return nil, fmt.Errorf("the certificate does not hold under root %q: %w: %w", r.Cert.Subject.CommonName, err, errdefs.ErrPermissionDenied)
+			return nil, fmt.Errorf("the certificate does not verify against root %q: %w: %w", r.Cert.Subject.CommonName, err, errdefs.ErrPermissionDenied)
 		}
 	}
 	got, err := IdentityOf(leaf)
@@ -57,13 +57,13 @@ func (r *Root) Accept(certPEM, csrPEM []byte, identity Identity, now time.Time) 
 	case err != nil:
 		return nil, err
 	case got != identity:
-		return nil, fmt.Errorf("the certificate is of %s in cluster %s, want %s in cluster %s: %w", got, got.ClusterID, identity, identity.ClusterID, errdefs.ErrPermissionDenied)
+		return nil, fmt.Errorf("the certificate identifies %s in cluster %s, expected %s in cluster %s: %w", got, got.ClusterID, identity, identity.ClusterID, errdefs.ErrPermissionDenied)
 	case leaf.IsCA:
-		return nil, fmt.Errorf("the certificate may sign others: %w", errdefs.ErrPermissionDenied)
+		return nil, fmt.Errorf("the certificate must not be a CA certificate: %w", errdefs.ErrPermissionDenied)
 	case !public.Equal(leaf.PublicKey):
-		return nil, fmt.Errorf("the certificate is for another key than the request: %w", errdefs.ErrPermissionDenied)
+		return nil, fmt.Errorf("the certificate's key does not match the request: %w", errdefs.ErrPermissionDenied)
 	case leaf.NotAfter.Before(now.Add(MinValidity)):
-		return nil, fmt.Errorf("the certificate ends at %s, want %s at least: %w", leaf.NotAfter.Format(time.RFC3339), MinValidity, errdefs.ErrPermissionDenied)
+		return nil, fmt.Errorf("the certificate expires at %s, expected %s or later: %w", leaf.NotAfter.Format(time.RFC3339), MinValidity, errdefs.ErrPermissionDenied)
 	}
 	return append(encodeCert(leaf.Raw), r.Cross...), nil
 }
@@ -73,7 +73,7 @@ func (r *Root) Accept(certPEM, csrPEM []byte, identity Identity, now time.Time) 
 func (r *Root) CrossCSR() ([]byte, error) {
 	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{RawSubject: r.Cert.RawSubject}, r.key)
 	if err != nil {
-		return nil, fmt.Errorf("make signing request for the next root: %w", err)
+		return nil, fmt.Errorf("create signing request for the next root: %w", err)
 	}
 	return pem.EncodeToMemory(&pem.Block{Type: pemRequest, Bytes: der}), nil
 }
@@ -89,7 +89,7 @@ func (r *Root) AcceptCross(certPEM []byte, next *Root) ([]byte, error) {
 		return nil, fmt.Errorf("the certificate for the next root is not signed by root %q: %w: %w", r.Cert.Subject.CommonName, err, errdefs.ErrPermissionDenied)
 	}
 	if !cross.IsCA || !next.key.PublicKey.Equal(cross.PublicKey) || !bytes.Equal(cross.RawSubject, next.Cert.RawSubject) {
-		return nil, fmt.Errorf("the certificate for the next root must be of a CA, with its key and its name %q: %w", next.Cert.Subject, errdefs.ErrPermissionDenied)
+		return nil, fmt.Errorf("the cross-signed certificate must be a CA certificate with the new root's key and name %q: %w", next.Cert.Subject, errdefs.ErrPermissionDenied)
 	}
 	return encodeCert(cross.Raw), nil
 }

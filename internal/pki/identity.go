@@ -54,7 +54,7 @@ func (i Identity) validate() error {
 	case i.ClusterID == "":
 		return fmt.Errorf("identity without a cluster id: %w", errdefs.ErrInvalidArgument)
 	case !i.Role.valid():
-		return fmt.Errorf("identity with role %q, allowed are manager, worker and client: %w", i.Role, errdefs.ErrInvalidArgument)
+		return fmt.Errorf("identity with role %q, allowed values are manager, worker and client: %w", i.Role, errdefs.ErrInvalidArgument)
 	}
 	return nil
 }
@@ -65,13 +65,13 @@ func (i Identity) validate() error {
 func IdentityOf(cert *x509.Certificate) (Identity, error) {
 	name := cert.Subject
 	if len(name.OrganizationalUnit) != 1 || len(name.Organization) != 1 {
-		return Identity{}, fmt.Errorf("certificate of %q has %d units and %d organizations, want one of each: %w",
+		return Identity{}, fmt.Errorf("certificate of %q has %d units and %d organizations, expected one of each: %w",
 			name.CommonName, len(name.OrganizationalUnit), len(name.Organization), errdefs.ErrPermissionDenied)
 	}
 	role, ok := strings.CutPrefix(name.OrganizationalUnit[0], rolePrefix)
 	identity := Identity{NodeID: name.CommonName, Role: Role(role), ClusterID: name.Organization[0]}
 	if err := identity.validate(); err != nil || !ok {
-		return Identity{}, fmt.Errorf("certificate of %q with unit %q and organization %q names no identity of this system: %w",
+		return Identity{}, fmt.Errorf("certificate of %q with unit %q and organization %q is not a shoal identity: %w",
 			name.CommonName, name.OrganizationalUnit[0], identity.ClusterID, errdefs.ErrPermissionDenied)
 	}
 	return identity, nil

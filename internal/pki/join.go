@@ -45,7 +45,7 @@ func FetchJoin(ctx context.Context, addr string, token Token, request JoinReques
 		target, hops = addr, 0
 		if wait := pause.Wait(ctx); wait != nil {
 			if elsewhere != nil {
-				return nil, errdefs.ErrUnavailable.WithMessage(fmt.Sprintf("join through %s: its cluster has no leader that answers: more than half of the managers must be online", addr))
+				return nil, errdefs.ErrUnavailable.WithMessage(fmt.Sprintf("join through %s: the cluster has no reachable leader: more than half of the managers must be online", addr))
 			}
 			return nil, fmt.Errorf("join through %s: %w: %w", addr, err, wait)
 		}
@@ -92,7 +92,7 @@ func knock[T any](ctx context.Context, addr, path string, verify func(tls.Connec
 // token names.
 func verifyJoin(cs tls.ConnectionState, token Token) error {
 	if cs.NegotiatedProtocol != JoinProtocol {
-		return fmt.Errorf("peer is no shoal manager: it does not speak %s: %w", JoinProtocol, errdefs.ErrInvalidArgument)
+		return fmt.Errorf("peer is not a shoal manager: it does not support %s: %w", JoinProtocol, errdefs.ErrInvalidArgument)
 	}
 	chain := cs.PeerCertificates
 	root := chain[len(chain)-1] // a server shows at least one certificate
@@ -108,7 +108,7 @@ func verifyJoin(cs tls.ConnectionState, token Token) error {
 		return err
 	}
 	if peer.Role != RoleManager {
-		return fmt.Errorf("%s cannot let nodes in: join through a manager: %w", peer, errdefs.ErrInvalidArgument)
+		return fmt.Errorf("%s does not accept joins: join through a manager: %w", peer, errdefs.ErrInvalidArgument)
 	}
 	return nil
 }
@@ -118,17 +118,17 @@ func verifyJoin(cs tls.ConnectionState, token Token) error {
 func checkJoin(r *JoinResponse, token Token) error {
 	root, err := ParseCert(r.RootCert)
 	if err != nil {
-		return fmt.Errorf("root certificate in answer: %w", err)
+		return fmt.Errorf("root certificate in response: %w", err)
 	}
 	if Digest(root) != token.Digest {
 		return ErrWrongRoot
 	}
 	_, got, err := ReadEarlier(r.Certificate, r.RootCert)
 	if err != nil {
-		return fmt.Errorf("answer: %w", err)
+		return fmt.Errorf("response: %w", err)
 	}
 	if want := (Identity{r.NodeID, r.Role, r.ClusterID}); got != want {
-		return fmt.Errorf("certificate in answer is of %s, want %s: %w", got, want, errdefs.ErrPermissionDenied)
+		return fmt.Errorf("certificate in response identifies %s, expected %s: %w", got, want, errdefs.ErrPermissionDenied)
 	}
 	return nil
 }

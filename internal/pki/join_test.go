@@ -101,7 +101,7 @@ func TestFetchJoinSendsTheTokenToNobodyElse(t *testing.T) {
 	}{
 		{"another cluster", newCredential(t, foreign, manager), "remote CA does not match fingerprint"},
 		{"borrowed root", forged, "unknown authority"},
-		{"worker", newCredential(t, root, worker), "cannot let nodes in"},
+		{"worker", newCredential(t, root, worker), "does not accept joins"},
 		{"expired manager", newCredentialAt(t, root, manager, "", time.Now().Add(-100*24*time.Hour)), "is after"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -50,7 +50,7 @@ func FetchRenew(ctx context.Context, c *Credential, addr string, csrPEM []byte) 
 func (c *Credential) verifyManager(cs tls.ConnectionState) error {
 	peer, err := c.verify(cs, x509.ExtKeyUsageServerAuth, true)
 	if err == nil && (peer.Role != RoleManager || cs.NegotiatedProtocol != JoinProtocol) {
-		return fmt.Errorf("%s is no manager that lets nodes in: %w", peer, errdefs.ErrPermissionDenied)
+		return fmt.Errorf("%s is not a manager that accepts joins: %w", peer, errdefs.ErrPermissionDenied)
 	}
 	return err
 }
@@ -100,7 +100,7 @@ func NewRenewer(config RenewerConfig) (*Renewer, error) {
 
 func (r *Renewer) register() error {
 	r.failures = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "shoal_pki_renew_failures_total", Help: "Rounds in which no manager renewed this node's certificate.",
+		Name: "shoal_pki_renew_failures_total", Help: "Failed attempts to renew this node's certificate.",
 	})
 	expiry := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "shoal_pki_certificate_expiry_seconds", Help: "When this node's certificate expires, in Unix time.",
@@ -170,7 +170,7 @@ func (r *Renewer) Run(ctx context.Context) error {
 				at = renewAt(r.config.Credential)
 			} else if ctx.Err() == nil {
 				r.failures.Inc()
-				r.config.Log.Warn("certificate not renewed", "expires", r.config.Credential.Leaf().NotAfter, "error", err)
+				r.config.Log.Warn("failed to renew certificate", "expires", r.config.Credential.Leaf().NotAfter, "error", err)
 			}
 			if time.Now().Before(at) && !r.differs() {
 				pause.Reset()

@@ -53,7 +53,7 @@ type Root struct {
 func NewRoot(now time.Time) (*Root, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("make root key: %w", err)
+		return nil, fmt.Errorf("create root key: %w", err)
 	}
 	template := &x509.Certificate{
 		SerialNumber:          serial(),
@@ -83,7 +83,7 @@ func ParseRoot(certPEM, keyPEM []byte) (*Root, error) {
 		return nil, fmt.Errorf("root certificate: %w", err)
 	}
 	if !cert.IsCA {
-		return nil, fmt.Errorf("root certificate %q may not sign others: %w", cert.Subject.CommonName, errdefs.ErrInvalidArgument)
+		return nil, fmt.Errorf("root certificate %q is not a CA certificate: %w", cert.Subject.CommonName, errdefs.ErrInvalidArgument)
 	}
 	keys, err := parseKeys(keyPEM)
 	if err != nil {
@@ -157,7 +157,7 @@ func extUsages(role Role) []x509.ExtKeyUsage {
 func NewKeyAndCSR() (keyPEM, csrPEM []byte, err error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, nil, fmt.Errorf("make node key: %w", err)
+		return nil, nil, fmt.Errorf("create node key: %w", err)
 	}
 	if keyPEM, err = encodeKey(key); err != nil {
 		return nil, nil, err
@@ -169,7 +169,7 @@ func NewKeyAndCSR() (keyPEM, csrPEM []byte, err error) {
 func newCSR(key *ecdsa.PrivateKey) ([]byte, error) {
 	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, key)
 	if err != nil {
-		return nil, fmt.Errorf("make signing request: %w", err)
+		return nil, fmt.Errorf("create signing request: %w", err)
 	}
 	return pem.EncodeToMemory(&pem.Block{Type: pemRequest, Bytes: der}), nil
 }
@@ -230,7 +230,7 @@ func ParseCert(certPEM []byte) (*x509.Certificate, error) {
 func decodeOne(data []byte, kind string) ([]byte, error) {
 	block, rest := pem.Decode(data)
 	if block == nil || block.Type != kind || len(bytes.TrimSpace(rest)) != 0 {
-		return nil, fmt.Errorf("want exactly one PEM block %q: %w", kind, errdefs.ErrInvalidArgument)
+		return nil, fmt.Errorf("expected exactly one PEM block %q: %w", kind, errdefs.ErrInvalidArgument)
 	}
 	return block.Bytes, nil
 }

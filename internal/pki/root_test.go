@@ -116,7 +116,7 @@ func TestSignRefuses(t *testing.T) {
 		validity time.Duration
 		want     string
 	}{
-		"no csr":        {nil, worker, DefaultValidity, "csr: want exactly one PEM block"},
+		"no csr":        {nil, worker, DefaultValidity, "csr: expected exactly one PEM block"},
 		"torn csr":      {tear(good), worker, DefaultValidity, "csr: "},
 		"other key":     {ed, worker, DefaultValidity, "csr: key must be ECDSA P-256"},
 		"no node id":    {good, Identity{Role: RoleWorker, ClusterID: "c1"}, DefaultValidity, "without a node id"},

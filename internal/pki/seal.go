@@ -49,7 +49,7 @@ func openKeys(dataKey, data []byte) (keysPEM []byte, sealed bool, err error) {
 	if block == nil || block.Type != pemSealed {
 		return data, false, nil
 	}
-	err = errors.New("there is none")
+	err = errors.New("no data key")
 	for key := range slices.Chunk(dataKey, dataKeySize) {
 		var sealer cipher.AEAD
 		if sealer, err = aead(key); err != nil {
@@ -59,7 +59,7 @@ func openKeys(dataKey, data []byte) (keysPEM []byte, sealed bool, err error) {
 			return keysPEM, true, nil
 		}
 	}
-	return nil, true, fmt.Errorf("%s: the data key is not the one that sealed it: %w: %w", keyFile, err, errdefs.ErrInvalidArgument)
+	return nil, true, fmt.Errorf("%s: encrypted with a different data key: %w: %w", keyFile, err, errdefs.ErrInvalidArgument)
 }
 
 const unlockPrefix = "SHMKEY-1-"
@@ -77,7 +77,7 @@ func ParseUnlockKey(text string) ([]byte, error) {
 	body, ok := strings.CutPrefix(strings.TrimSpace(text), unlockPrefix)
 	key, err := base64.RawStdEncoding.DecodeString(body)
 	if !ok || err != nil || len(key) != 32 {
-		return nil, errdefs.ErrInvalidArgument.WithMessage("invalid unlock key: want " + unlockPrefix + " and 43 characters, as 'shoal unlock-key' prints it")
+		return nil, errdefs.ErrInvalidArgument.WithMessage("invalid unlock key: expected " + unlockPrefix + " and 43 characters, as printed by 'shoal unlock-key'")
 	}
 	return key, nil
 }

@@ -75,10 +75,10 @@ func ClientTLS(c Client) *tls.Config {
 				return err
 			}
 			if len(c.Roles) > 0 && !slices.Contains(c.Roles, peer.Role) {
-				return fmt.Errorf("peer is %s, want role %v: %w", peer, c.Roles, errdefs.ErrPermissionDenied)
+				return fmt.Errorf("peer is %s, expected role %v: %w", peer, c.Roles, errdefs.ErrPermissionDenied)
 			}
 			if c.NodeID != "" && c.NodeID != peer.NodeID {
-				return fmt.Errorf("peer is %s, want node %s: %w", peer, c.NodeID, errdefs.ErrPermissionDenied)
+				return fmt.Errorf("peer is %s, expected node %s: %w", peer, c.NodeID, errdefs.ErrPermissionDenied)
 			}
 			return nil
 		},
@@ -106,7 +106,7 @@ func (c *Credential) verify(cs tls.ConnectionState, usage x509.ExtKeyUsage, late
 		return Identity{}, err
 	}
 	if peer.ClusterID != own.identity.ClusterID {
-		return Identity{}, fmt.Errorf("peer %s is of cluster %s, not %s: %w",
+		return Identity{}, fmt.Errorf("peer %s belongs to cluster %s, not %s: %w",
 			peer, peer.ClusterID, own.identity.ClusterID, errdefs.ErrPermissionDenied)
 	}
 	return peer, nil

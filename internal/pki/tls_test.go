@@ -53,7 +53,7 @@ func TestHandshakeMatrix(t *testing.T) {
 		{"manager", newCredential(t, root, Identity{"m2", RoleManager, "c1"}), ""},
 		{"client", newCredential(t, root, client), ""},
 		{"of another root", self, "unknown authority"},
-		{"of another cluster", newCredential(t, root, otherCluster), "is of cluster c2, not c1"},
+		{"of another cluster", newCredential(t, root, otherCluster), "belongs to cluster c2, not c1"},
 		{"expired", newCredentialAt(t, root, worker, "", old), "is after"},
 		{"not yet valid", newCredentialAt(t, root, worker, "", soon), "is before"},
 	} {
@@ -135,10 +135,10 @@ func TestClientChecksWhomItReached(t *testing.T) {
 		{"any", newCredential(t, root, worker), Client{}, ""},
 		{"role fits", newCredential(t, root, manager), Client{Roles: []Role{RoleManager}}, ""},
 		{"node fits", newCredential(t, root, manager), Client{NodeID: "m1"}, ""},
-		{"worker plays manager", newCredential(t, root, worker), Client{Roles: []Role{RoleManager}}, "want role [manager]"},
-		{"another node", newCredential(t, root, manager), Client{NodeID: "m2"}, "want node m2"},
+		{"worker plays manager", newCredential(t, root, worker), Client{Roles: []Role{RoleManager}}, "expected role [manager]"},
+		{"another node", newCredential(t, root, manager), Client{NodeID: "m2"}, "expected node m2"},
 		{"another root", newCredential(t, newRoot(t), manager), Client{}, "unknown authority"},
-		{"another cluster", newCredential(t, root, Identity{"m1", RoleManager, "c2"}), Client{}, "is of cluster c2"},
+		{"another cluster", newCredential(t, root, Identity{"m1", RoleManager, "c2"}), Client{}, "belongs to cluster c2"},
 		{"client plays server", newCredential(t, root, client), Client{}, "incompatible key usage"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -30,7 +30,7 @@ var (
 	// ErrWrongRoot: the token is of another cluster, or someone sits in between.
 	ErrWrongRoot = errdefs.ErrPermissionDenied.WithMessage("remote CA does not match fingerprint")
 	// ErrTokenExpired: a token of this cluster that was good until a time.
-	ErrTokenExpired = errdefs.ErrInvalidArgument.WithMessage("the join token has expired: a manager prints another with 'shoal join-token'")
+	ErrTokenExpired = errdefs.ErrInvalidArgument.WithMessage("the join token has expired: get a new one with 'shoal join-token worker' or 'shoal join-token manager'")
 	// ErrTokenRefused: well-formed, but not a token of this cluster (any more).
 	ErrTokenRefused = errdefs.ErrInvalidArgument.WithMessage("A valid join token is necessary to join this cluster")
 )

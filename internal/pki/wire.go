@@ -120,17 +120,17 @@ func post[T any](ctx context.Context, client *http.Client, url string, body any)
 	}
 	answer, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer+1))
 	if err = errors.Join(err, response.Body.Close()); err != nil {
-		return nil, fmt.Errorf("read answer: %w: %w", err, errdefs.ErrUnavailable)
+		return nil, fmt.Errorf("read response: %w: %w", err, errdefs.ErrUnavailable)
 	}
 	if len(answer) > maxAnswer {
-		return nil, fmt.Errorf("answer is over %d bytes: %w", maxAnswer, errdefs.ErrOutOfRange)
+		return nil, fmt.Errorf("response is over %d bytes: %w", maxAnswer, errdefs.ErrOutOfRange)
 	}
 	if response.StatusCode != http.StatusOK {
 		return nil, refused(response.StatusCode, answer)
 	}
 	var out T
 	if err := json.Unmarshal(answer, &out); err != nil {
-		return nil, fmt.Errorf("decode answer: %w: %w", err, errdefs.ErrDataLoss)
+		return nil, fmt.Errorf("decode response: %w: %w", err, errdefs.ErrDataLoss)
 	}
 	return &out, nil
 }
@@ -139,7 +139,7 @@ func post[T any](ctx context.Context, client *http.Client, url string, body any)
 func refused(status int, body []byte) error {
 	var r Refusal
 	if err := json.Unmarshal(body, &r); err != nil || r.Message == "" {
-		r.Message = fmt.Sprintf("manager answered %d %s", status, http.StatusText(status))
+		r.Message = fmt.Sprintf("manager returned %d %s", status, http.StatusText(status))
 	}
 	if r.Message == ErrTokenRefused.Error() {
 		return ErrTokenRefused

@@ -31,7 +31,7 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 // Check refuses a call of another version.
 func Check(r *http.Request) error {
 	if v := r.Header.Get(Header); v != "" && v != Version {
-		return fmt.Errorf("a call of version %q, and this node answers version %s: run the same version of shoal on all nodes: %w", v, Version, errdefs.ErrNotImplemented)
+		return fmt.Errorf("request uses protocol version %q, but this node supports version %s: run the same version of shoal on all nodes: %w", v, Version, errdefs.ErrNotImplemented)
 	}
 	return nil
 }

@@ -111,15 +111,15 @@ func (a *API) attach(w http.ResponseWriter, r *http.Request) error {
 func checkAttach(r AttachRequest) error {
 	switch {
 	case r.Network == "":
-		return invalid("invalid Network: it is empty")
+		return invalid("invalid Network: must not be empty")
 	case r.NodeID == "":
-		return invalid("invalid NodeID: it is empty")
+		return invalid("invalid NodeID: must not be empty")
 	case r.Name == "" || len(r.Name) > maxContainerName:
 		return invalid("invalid Name: %q, 1 to %d characters are allowed", r.Name, maxContainerName)
 	case len(r.Aliases) > maxAliases:
-		return invalid("invalid Aliases: %d of them, at most %d are allowed", len(r.Aliases), maxAliases)
+		return invalid("invalid Aliases: got %d, at most %d are allowed", len(r.Aliases), maxAliases)
 	case r.Addr.IsValid() && !r.Addr.Is4():
-		return invalid("invalid Addr: %s, an IPv4 address can be asked for", r.Addr)
+		return invalid("invalid Addr: %s, must be an IPv4 address", r.Addr)
 	}
 	for i, alias := range r.Aliases {
 		if alias == "" || len(alias) > maxContainerName {

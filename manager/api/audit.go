@@ -27,7 +27,7 @@ func (a *API) listAudits(w http.ResponseWriter, r *http.Request) error {
 	if text := r.FormValue("last"); text != "" {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < 1 {
-			return invalid("invalid value for last: %q: want a number from 1", text)
+			return invalid("invalid value for last: %q: must be a positive integer", text)
 		}
 		last = n
 	}

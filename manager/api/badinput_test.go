@@ -175,7 +175,7 @@ func TestBadRequestsAreRefused(t *testing.T) {
 		{"rotation", "POST", cluster + "&rotateWorkerToken=maybe", defaultSwarmSpec(), nil, 400, "invalid value for rotateWorkerToken: maybe"},
 		{"manager rotation", "POST", cluster + "&rotateManagerToken=2", defaultSwarmSpec(), nil, 400, "invalid value for rotateManagerToken: 2"},
 		{"late token", "GET", "/shoal/v1/join-token/worker?expires=soon", nil, nil, 400, "invalid value for expires"},
-		{"unlock key rotation", "POST", cluster + "&rotateManagerUnlockKey=true", defaultSwarmSpec(), nil, 400, "rotateManagerUnlockKey: managers are not locked"},
+		{"unlock key rotation", "POST", cluster + "&rotateManagerUnlockKey=true", defaultSwarmSpec(), nil, 400, "rotateManagerUnlockKey: autolock is disabled"},
 		{"unlock key rotation value", "POST", cluster + "&rotateManagerUnlockKey=x", defaultSwarmSpec(), nil, 400, "invalid value for rotateManagerUnlockKey: x"},
 
 		{"unknown secret", "GET", "/secrets/x", nil, nil, 404, "secret x not found"},

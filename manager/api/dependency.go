@@ -19,9 +19,9 @@ func canonicalDependencies(given []stackspec.Dependency) ([]stackspec.Dependency
 		d.Condition = cmp.Or(d.Condition, stackspec.Started)
 		switch {
 		case d.Service == "" || !isServiceName(d.Service):
-			return nil, invalid("invalid DependsOn[%d].Service: %q: give the name of a service", i, d.Service)
+			return nil, invalid("invalid DependsOn[%d].Service: %q: must be a service name", i, d.Service)
 		case !slices.Contains(conditions(), d.Condition):
-			return nil, invalid("invalid DependsOn[%d].Condition: %q: allowed are %q", i, d.Condition, conditions())
+			return nil, invalid("invalid DependsOn[%d].Condition: %q: allowed values are %q", i, d.Condition, conditions())
 		}
 	}
 	slices.SortFunc(out, func(a, b stackspec.Dependency) int {
@@ -29,7 +29,7 @@ func canonicalDependencies(given []stackspec.Dependency) ([]stackspec.Dependency
 	})
 	for i := 1; i < len(out); i++ {
 		if strings.EqualFold(out[i-1].Service, out[i].Service) {
-			return nil, invalid("invalid DependsOn: service %s is there twice: give it one condition", out[i].Service)
+			return nil, invalid("invalid DependsOn: service %s is listed twice: specify one condition", out[i].Service)
 		}
 	}
 	return out, nil
@@ -80,7 +80,7 @@ func checkCycle(name string, of func(name string) []stackspec.Dependency) error 
 		return nil
 	}
 	if cycle := visit([]string{name}); cycle != nil {
-		return invalid("invalid DependsOn: services would wait for each other for ever: %s; leave one of these dependencies out", strings.Join(cycle, " -> "))
+		return invalid("invalid DependsOn: dependency cycle: %s; remove one of these dependencies", strings.Join(cycle, " -> "))
 	}
 	return nil
 }

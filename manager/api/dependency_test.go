@@ -74,16 +74,16 @@ func TestDependenciesThatCannotBeAreRefused(t *testing.T) {
 		on   []stackspec.Dependency
 		want string
 	}{
-		{[]stackspec.Dependency{on("db", "service_ready")}, `invalid DependsOn[0].Condition: "service_ready": allowed are ["service_started" "service_healthy" "service_completed_successfully"]`},
+		{[]stackspec.Dependency{on("db", "service_ready")}, `invalid DependsOn[0].Condition: "service_ready": allowed values are ["service_started" "service_healthy" "service_completed_successfully"]`},
 		{[]stackspec.Dependency{on("db", ""), on("", "")}, `invalid DependsOn[1].Service: ""`},
-		{[]stackspec.Dependency{on("db", ""), on("DB", stackspec.Healthy)}, `invalid DependsOn: service DB is there twice`},
-		{[]stackspec.Dependency{on("web", "")}, `for ever: web -> web;`},
-		{[]stackspec.Dependency{on("api", "")}, `for ever: web -> api -> web; leave one of these dependencies out`},
+		{[]stackspec.Dependency{on("db", ""), on("DB", stackspec.Healthy)}, `invalid DependsOn: service DB is listed twice`},
+		{[]stackspec.Dependency{on("web", "")}, `cycle: web -> web;`},
+		{[]stackspec.Dependency{on("api", "")}, `cycle: web -> api -> web; remove one of these dependencies`},
 	} {
 		h.refused(c.want, "POST", "/services/create", dependent{webSpec("web", 1), c.on}, nil, http.StatusBadRequest, c.want)
 	}
 	h.refused("update", "POST", "/services/db/update?version="+h.service("db").Version.String(),
-		dependent{webSpec("db", 1), []stackspec.Dependency{on("api", "")}}, nil, http.StatusBadRequest, `for ever: db -> api -> db;`)
+		dependent{webSpec("db", 1), []stackspec.Dependency{on("api", "")}}, nil, http.StatusBadRequest, `cycle: db -> api -> db;`)
 
 	var names []string
 	for s := range h.store.View().Dependents("Web") {
@@ -101,10 +101,10 @@ func TestWhyNamesTheServiceThatIsWaitedFor(t *testing.T) {
 		db         []state.Object
 		cause, fix string
 	}{
-		{stackspec.Started, nil, "waits for service db, which does not exist", "create service db"},
-		{stackspec.Healthy, objects(statetest.Service("db", 2)), "waits for service db to be healthy", "find out what keeps it: shoal why db"},
-		{stackspec.Completed, objects(statetest.Service("db", 2)), "waits for service db to complete successfully", "find out what keeps it: shoal why db"},
-		{stackspec.Started, append(objects(statetest.Service("db", 1)), statetest.Task("d", "db", 1, "n1")), "it is prepared and starts as soon as its predecessor has stopped", ""},
+		{stackspec.Started, nil, "waiting for service db, which does not exist", "create service db"},
+		{stackspec.Healthy, objects(statetest.Service("db", 2)), "waiting for service db to be healthy", "check the dependency: shoal why db"},
+		{stackspec.Completed, objects(statetest.Service("db", 2)), "waiting for service db to complete successfully", "check the dependency: shoal why db"},
+		{stackspec.Started, append(objects(statetest.Service("db", 1)), statetest.Task("d", "db", 1, "n1")), "ready, waiting for the previous task to stop", ""},
 	} {
 		s, r := statetest.Service("web", 1)
 		s.DependsOn = []stackspec.Dependency{on("db", c.condition)}

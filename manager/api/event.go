@@ -20,7 +20,7 @@ import (
 
 // ErrSlow ends the events of a reader that has fallen too far behind, or whose manager
 // had and took up the state without its history.
-var ErrSlow = errdefs.ErrResourceExhausted.WithMessage(fmt.Sprintf("the reader, or this manager, is more than %d events behind", limit.Events))
+var ErrSlow = errdefs.ErrResourceExhausted.WithMessage(fmt.Sprintf("the subscriber or this manager is more than %d events behind", limit.Events))
 
 // Run turns changes of the state into events until ctx ends. Every manager
 // runs it; without it Events has nothing to tell.

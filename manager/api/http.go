@@ -28,7 +28,7 @@ func BodyLimit(r *http.Request) int64 {
 // TooLarge refuses a body above its limit.
 func TooLarge(most int64) error {
 	if most == limit.StackBody {
-		return invalid("the stack is larger than %d bytes, in which secrets and configs count by 4/3 of their size: deploy it as several, or put large files into an image or a volume", most)
+		return invalid("the stack is larger than %d bytes, including base64-encoded secrets and configs: split it, or move large files to an image or a volume", most)
 	}
 	return invalid("invalid JSON: the body is larger than %d bytes", most)
 }
@@ -124,7 +124,7 @@ func (a *API) handle(name string, h handler) http.Handler {
 func (a *API) logFailure(name string, r *http.Request, status int, err error) {
 	switch {
 	case status == http.StatusServiceUnavailable:
-		a.log.Debug("request not answered", "request", name, "path", r.URL.Path, "error", err)
+		a.log.Debug("failed to send response", "request", name, "path", r.URL.Path, "error", err)
 	case status >= http.StatusInternalServerError:
 		a.log.Warn("request failed", "request", name, "path", r.URL.Path, "error", err)
 	}

@@ -32,7 +32,7 @@ func (a *API) pin(r *http.Request, spec *swarm.ServiceSpec, auth string) (warnin
 	if err := pin.Image(&pinned, func(image string) (registry.DistributionInspect, error) {
 		return a.config.Distribution(ctx, image, auth)
 	}); err != nil {
-		a.log.Debug("image not pinned", "image", c.Image, "error", err)
+		a.log.Debug("failed to resolve image digest", "image", c.Image, "error", err)
 		return []string{pin.Warning(c.Image)}
 	}
 	spec.TaskTemplate = pinned
@@ -63,7 +63,7 @@ func checkRegistryAuth(field, auth string) (string, error) {
 	}
 	var config registry.AuthConfig
 	if err != nil || json.Unmarshal(raw, &config) != nil {
-		return "", invalid("invalid %s: base64url of a JSON object with the credentials is expected", field)
+		return "", invalid("invalid %s: expected base64url-encoded JSON credentials", field)
 	}
 	return auth, nil
 }

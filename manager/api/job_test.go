@@ -106,7 +106,7 @@ func TestWhyOfAJobThatMayNotRun(t *testing.T) {
 	if code, body := h.call("POST", "/services/create", jobSpec(mode)); code != http.StatusCreated {
 		t.Fatalf("create: %d %s", code, body)
 	}
-	if got := h.why("job"); !strings.Contains(got.Cause, "none of its tasks may run") || got.Fix != "docker service update --max-concurrent 1 job" {
+	if got := h.why("job"); !strings.Contains(got.Cause, "no tasks can run") || got.Fix != "shoal service update --max-concurrent 1 job" {
 		t.Errorf("%+v", got)
 	}
 }

@@ -133,7 +133,7 @@ func placeOfAttachment(v *state.View, ref string) (p Place, err error) {
 			continue
 		}
 		if p.NodeID != "" && p.NodeID != a.NodeID {
-			return Place{}, invalid("container %s is ambiguous: nodes %s and %s have one of that name on a cluster network", ref, p.Node, NodeName(v, a.NodeID))
+			return Place{}, invalid("container %s is ambiguous: the name exists on nodes %s and %s", ref, p.Node, NodeName(v, a.NodeID))
 		}
 		p = Place{NodeID: a.NodeID, Node: NodeName(v, a.NodeID), ID: a.Name}
 	}

@@ -15,10 +15,10 @@ type metrics struct {
 func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	m := &metrics{
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_api_requests_total", Help: "Requests about cluster state, by route and status.",
+			Name: "shoal_api_requests_total", Help: "Cluster API requests, by route and status.",
 		}, []string{"route", "status"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "shoal_api_request_seconds", Help: "Time to answer a request about cluster state.",
+			Name: "shoal_api_request_seconds", Help: "Cluster API request duration.",
 			Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
 		}, []string{"route"}),
 	}

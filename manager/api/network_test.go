@@ -276,8 +276,8 @@ func TestBadNetworksAreRefused(t *testing.T) {
 		{"prune until", "POST", `/networks/prune?filters={"until":["soon"]}`, nil, 400, `invalid until filter "soon"`},
 		{"prune until twice", "POST", `/networks/prune?filters={"until":["1h","2h"]}`, nil, 400, "more than one until filter specified"},
 
-		{"attach to nothing", "POST", api.AttachmentPath, api.AttachRequest{NodeID: "n1", Name: "c"}, 400, "invalid Network: it is empty"},
-		{"attach nowhere", "POST", api.AttachmentPath, api.AttachRequest{Network: "idle", Name: "c"}, 400, "invalid NodeID: it is empty"},
+		{"attach to nothing", "POST", api.AttachmentPath, api.AttachRequest{NodeID: "n1", Name: "c"}, 400, "invalid Network: must not be empty"},
+		{"attach nowhere", "POST", api.AttachmentPath, api.AttachRequest{Network: "idle", Name: "c"}, 400, "invalid NodeID: must not be empty"},
 		{"attach nobody", "POST", api.AttachmentPath, api.AttachRequest{Network: "idle", NodeID: "n1"}, 400, "invalid Name"},
 		{"attach to an unknown network", "POST", api.AttachmentPath, api.AttachRequest{Network: "nope", NodeID: "n1", Name: "c"}, 404, "network nope not found"},
 		{"attach on an unknown node", "POST", api.AttachmentPath, api.AttachRequest{Network: "idle", NodeID: "n9", Name: "c"}, 404, "node n9 not found"},
@@ -285,9 +285,9 @@ func TestBadNetworksAreRefused(t *testing.T) {
 		{"attach to ingress", "POST", api.AttachmentPath, api.AttachRequest{Network: "ingress", NodeID: "n1", Name: "c"}, 403, "network ingress not manually attachable"},
 		{"address taken", "POST", api.AttachmentPath, api.AttachRequest{Network: "back", NodeID: "n1", Name: "c", Addr: netip.MustParseAddr("10.0.2.2")}, 400, "address 10.0.2.2 of network back is in use"},
 		{"address outside", "POST", api.AttachmentPath, api.AttachRequest{Network: "idle", NodeID: "n1", Name: "c", Addr: netip.MustParseAddr("10.9.0.1")}, 400, "address 10.9.0.1 is none of a host in subnet 10.0.3.0/24 of network idle"},
-		{"IPv6 address", "POST", api.AttachmentPath, api.AttachRequest{Network: "idle", NodeID: "n1", Name: "c", Addr: netip.MustParseAddr("fd00::1")}, 400, "an IPv4 address can be asked for"},
+		{"IPv6 address", "POST", api.AttachmentPath, api.AttachRequest{Network: "idle", NodeID: "n1", Name: "c", Addr: netip.MustParseAddr("fd00::1")}, 400, "must be an IPv4 address"},
 		{"empty alias", "POST", api.AttachmentPath, api.AttachRequest{Network: "idle", NodeID: "n1", Name: "c", Aliases: []string{""}}, 400, "invalid Aliases[0]"},
-		{"many aliases", "POST", api.AttachmentPath, api.AttachRequest{Network: "idle", NodeID: "n1", Name: "c", Aliases: make([]string, 65)}, 400, "invalid Aliases: 65 of them"},
+		{"many aliases", "POST", api.AttachmentPath, api.AttachRequest{Network: "idle", NodeID: "n1", Name: "c", Aliases: make([]string, 65)}, 400, "invalid Aliases: got 65"},
 		{"detach nothing", "DELETE", api.AttachmentPath + "/a9", nil, 404, "attachment a9 not found"},
 		{"detach another's", "DELETE", api.AttachmentPath + "/a1?node=n1", nil, 404, "attachment a1 not found"},
 	} {

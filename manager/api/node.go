@@ -105,7 +105,7 @@ func (a *API) roleText(n *state.Node) string {
 	if waits == "" {
 		return ""
 	}
-	return fmt.Sprintf("to become a %s it waits: %s", n.Spec.Role, waits)
+	return fmt.Sprintf("role change to %s is pending: %s", n.Spec.Role, waits)
 }
 
 // shortageText says what a node has less of than its tasks have reserved.
@@ -124,7 +124,7 @@ func shortageText(all []scheduler.Shortage) string {
 	if len(parts) == 0 {
 		return ""
 	}
-	return "its tasks have reserved more than it has: " + strings.Join(parts, ", ")
+	return "task reservations exceed node capacity: " + strings.Join(parts, ", ")
 }
 
 func (a *API) updateNode(w http.ResponseWriter, r *http.Request) error {
@@ -167,7 +167,7 @@ func startFirstParam(r *http.Request, spec swarm.NodeSpec) (*bool, error) {
 	}
 	first, err := boolParam(r, "startFirst")
 	if err == nil && first && spec.Availability != swarm.NodeAvailabilityDrain {
-		err = invalid("startFirst is for Availability drain, not %q", spec.Availability)
+		err = invalid("startFirst requires Availability drain, not %q", spec.Availability)
 	}
 	return &first, err
 }
@@ -245,7 +245,7 @@ func checkDemotion(v *state.View, n *state.Node, peers []Peer) error {
 		}
 	}
 	if need := members/2 + 1; reachable < need {
-		return rpcPrecondition("can't remove member from the raft: this would result in a loss of quorum: of the %d managers left only %d can be reached, %d are needed. Bring back those that are silent, or demote them first", members, reachable, need)
+		return rpcPrecondition("can't remove member from the raft: this would result in a loss of quorum: of the %d remaining managers only %d are reachable and %d are required. Restart or demote the unreachable managers first", members, reachable, need)
 	}
 	return nil
 }

@@ -61,9 +61,9 @@ func voteText(v *state.View, n *state.Node, peers []Peer) (text, fix string) {
 	after := c.StandbyTime()
 	if p.Standby {
 		if !p.answers() {
-			return "it has no vote, and is not missed", ""
+			return "non-voting manager: quorum is not affected", ""
 		}
-		return fmt.Sprintf("it stands by: it votes once it is needed, for a manager that has been down for %s, say", after), ""
+		return fmt.Sprintf("non-voting manager: becomes a voter when needed, such as when a voter has been down for %s", after), ""
 	}
 	if p.answers() {
 		return "", ""
@@ -80,9 +80,9 @@ func voteText(v *state.View, n *state.Node, peers []Peer) (text, fix string) {
 			}
 		}
 	}
-	text = fmt.Sprintf("its vote is missed: %d of %d managers answer, the cluster survives the loss of %d more", there, voters, max(0, there-voters/2-1))
+	text = fmt.Sprintf("voting manager is unreachable: %d of %d managers are reachable, and the cluster can tolerate %d more failures", there, voters, max(0, there-voters/2-1))
 	if heirs > 0 && !n.DownSince.IsZero() {
-		return text + ". Another manager votes in its place from " + n.DownSince.Add(after).UTC().Format(time.RFC3339), ""
+		return text + ". A non-voting manager replaces it at " + n.DownSince.Add(after).UTC().Format(time.RFC3339), ""
 	}
-	return text, fmt.Sprintf("`shoal node promote` another node: it votes in the place of this one once that has been down for %s; or `shoal node demote %s` if it is gone for good", after, cmp.Or(n.Description.Hostname, n.ID))
+	return text, fmt.Sprintf("run `shoal node promote NODE` to add a manager that takes over the vote after %s of downtime, or `shoal node demote %s` if this one is permanently lost", after, cmp.Or(n.Description.Hostname, n.ID))
 }

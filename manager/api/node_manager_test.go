@@ -18,11 +18,11 @@ import (
 func TestANodeSaysWhatItsVoteIsWorth(t *testing.T) {
 	for managers, want := range map[string]string{
 		"VV":    "",
-		"VvV":   "its vote is missed: 2 of 3 managers answer, the cluster survives the loss of 0 more",
-		"VvVVV": "4 of 5 managers answer, the cluster survives the loss of 1 more",
-		"VvVS":  "Another manager votes in its place from 2026-12-24T00:05:00Z",
-		"VSVV":  "it stands by: it votes once it is needed, for a manager that has been down for 5m0s",
-		"VsVV":  "it has no vote, and is not missed",
+		"VvV":   "voting manager is unreachable: 2 of 3 managers are reachable, and the cluster can tolerate 0 more failures",
+		"VvVVV": "4 of 5 managers are reachable, and the cluster can tolerate 1 more",
+		"VvVS":  "A non-voting manager replaces it at 2026-12-24T00:05:00Z",
+		"VSVV":  "becomes a voter when needed, such as when a voter has been down for 5m0s",
+		"VsVV":  "non-voting manager: quorum is not affected",
 	} {
 		down := func(n *state.Node) { n.DownSince = time.Date(2026, 12, 24, 0, 0, 0, 0, time.UTC) }
 		objects, peers := []state.Object{clusterObject()}, []api.Peer{}

@@ -18,7 +18,7 @@ func TestAnswersToWhoChangesMembers(t *testing.T) {
 	const (
 		rpc     = "rpc error: code = FailedPrecondition desc = "
 		quorum  = rpc + "can't remove member from the raft: this would result in a loss of quorum"
-		isUp    = " is not down and can't be removed: have it leave first, or use --force"
+		isUp    = " is not down and can't be removed: run `shoal leave` on it first, or use --force"
 		manages = " is a cluster manager and is a member of the raft cluster. It must be demoted to worker before removal"
 	)
 	for _, c := range []struct {
@@ -35,9 +35,9 @@ func TestAnswersToWhoChangesMembers(t *testing.T) {
 		{"m1", "demote m1", 400, rpc + "attempting to demote the last manager of the swarm", "promote another node first"},
 		{"m1 m2", "demote m1", 200, "", ""},
 		{"m1 M2", "demote M2", 200, "", ""},
-		{"m1 M2", "demote m1", 400, quorum, "of the 1 managers left only 0 can be reached, 1 are needed"},
+		{"m1 M2", "demote m1", 400, quorum, "of the 1 remaining managers only 0 are reachable and 1 are required"},
 		{"m1 m2 m3", "demote m1", 200, "", ""},
-		{"m1 m2 M3", "demote m2", 400, quorum, "Bring back those that are silent, or demote them first"},
+		{"m1 m2 M3", "demote m2", 400, quorum, "Restart or demote the unreachable managers first"},
 		{"m1 m2 M3", "demote M3", 200, "", ""},
 		{"m1 m2 M3 (m4)", "demote m2", 200, "", ""},
 		{"m1 m2 M3 (M4)", "demote m2", 400, quorum, ""},

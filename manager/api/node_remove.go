@@ -38,9 +38,9 @@ func planNodeRemoval(v *state.View, ref string, force bool, peers []Peer) (chang
 	case n.Spec.Role == swarm.NodeRoleManager:
 		return nil, false, rpcPrecondition("node %s is a cluster manager and is a member of the raft cluster. It must be demoted to worker before removal", n.ID)
 	case !force && n.Status.State != swarm.NodeStateDown:
-		return nil, false, rpcPrecondition("node %s is not down and can't be removed: have it leave first, or use --force", n.ID)
+		return nil, false, rpcPrecondition("node %s is not down and can't be removed: run `shoal leave` on it first, or use --force", n.ID)
 	case slices.ContainsFunc(peers, func(p Peer) bool { return p.NodeID == n.ID }):
-		return nil, true, rpcPrecondition("node %s is being demoted, but the other managers do not go on without it yet: `shoal node inspect --pretty %s` says what it waits for", n.ID, n.ID)
+		return nil, true, rpcPrecondition("node %s is being demoted and is still a Raft member: see `shoal node inspect --pretty %s`", n.ID, n.ID)
 	}
 	changes = []state.Change{state.Delete(state.KindNode, n.ID)}
 	for a := range v.AttachmentsOfNode(n.ID) { // nobody else would give their addresses back

@@ -76,7 +76,7 @@ func TestGentleDrainLastsAsLongAsTheDrain(t *testing.T) {
 	update("&startFirst=1", "drain", true)
 	update("", "active", false)
 	path := "/nodes/w1/update?version=" + h.store.View().Node("w1").Version.String() + "&startFirst="
-	h.refused("paused", "POST", path+"true", swarm.NodeSpec{Role: "worker", Availability: "pause"}, nil, 400, `startFirst is for Availability drain, not "pause"`)
+	h.refused("paused", "POST", path+"true", swarm.NodeSpec{Role: "worker", Availability: "pause"}, nil, 400, `startFirst requires Availability drain, not "pause"`)
 	h.refused("no boolean", "POST", path+"maybe", swarm.NodeSpec{Role: "worker", Availability: "drain"}, nil, 400, "invalid value for startFirst: maybe")
 }
 
@@ -214,7 +214,7 @@ func TestANodeThatIsTooSmallForItsTasksSaysSo(t *testing.T) {
 		n.Status.Message = "heartbeat is late"
 	}), statetest.Task("t1", "web", 1, "n1"), statetest.Task("t2", "web", 2, "n2"))
 	for id, want := range map[string]string{
-		"n1": "", "n2": "heartbeat is late; its tasks have reserved more than it has: 6GiB of 4GiB memory, 1.5 of 1 CPUs",
+		"n1": "", "n2": "heartbeat is late; task reservations exceed node capacity: 6GiB of 4GiB memory, 1.5 of 1 CPUs",
 	} {
 		n, _, err := h.docker.NodeInspectWithRaw(t.Context(), id)
 		if err != nil || n.Status.Message != want {

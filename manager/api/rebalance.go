@@ -31,7 +31,7 @@ type BalanceMove struct {
 // back.
 func validateRebalance(given *state.Rebalance) error {
 	if given != nil && *given != "" && !slices.Contains(state.Rebalances(), *given) {
-		return invalid("invalid Rebalance: %q: allowed are %q", *given, state.Rebalances())
+		return invalid("invalid Rebalance: %q: allowed values are %q", *given, state.Rebalances())
 	}
 	return nil
 }
@@ -149,15 +149,15 @@ func explainBalance(v *state.View, s *state.Service, now time.Time, why *finding
 	moved := setting == state.RebalanceAuto || asked
 	b := balances(v, []*state.Service{s}, asked || !moved, now)[0]
 	for _, m := range b.Moves {
-		why.Evidence = append(why.Evidence, fmt.Sprintf("%s would be better on %s than on %s: %s", m.Task, m.To, m.From, m.Why))
+		why.Evidence = append(why.Evidence, fmt.Sprintf("%s would be better placed on %s than on %s: %s", m.Task, m.To, m.From, m.Why))
 	}
 	switch {
 	case len(b.Moves) > 0 && moved:
-		why.Cause += "; they are being moved to where they are better placed, one at a time"
+		why.Cause += "; rebalancing is in progress, one task at a time"
 	case len(b.Moves) > 0:
-		why.Cause += fmt.Sprintf("; %d of them would be placed elsewhere today", len(b.Moves))
+		why.Cause += fmt.Sprintf("; rebalancing would move %d of them", len(b.Moves))
 		why.fix("shoal rebalance " + s.Spec.Name)
 	case moved && b.Held != "":
-		why.Evidence = append(why.Evidence, "no task is moved now: "+b.Held)
+		why.Evidence = append(why.Evidence, "rebalancing is on hold: "+b.Held)
 	}
 }

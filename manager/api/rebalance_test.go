@@ -69,7 +69,7 @@ func TestRebalanceOutlivesClientsThatDoNotKnowIt(t *testing.T) {
 			t.Errorf("%s: %q, want %q", c.body, got, c.want)
 		}
 	}
-	h.refused("service", "POST", "/services/create", balanced{webSpec("api", 1), new("always")}, nil, 400, `invalid Rebalance: "always": allowed are ["auto" "advise" "off"]`)
+	h.refused("service", "POST", "/services/create", balanced{webSpec("api", 1), new("always")}, nil, 400, `invalid Rebalance: "always": allowed values are ["auto" "advise" "off"]`)
 	h.refused("update", "POST", "/services/web/update?version="+h.service("web").Version.String(), balanced{webSpec("web", 1), new("yes")}, nil, 400, `invalid Rebalance: "yes"`)
 	h.refused("cluster", "POST", "/swarm/update?version="+version(), json.RawMessage(`{"Name":"default","Rebalance":"on"}`), nil, 400, `invalid Rebalance: "on"`)
 }
@@ -147,19 +147,19 @@ func TestRebalanceByHandSaysWhatStandsAgainstIt(t *testing.T) {
 
 func TestWhyTellsWhatWouldBeBetter(t *testing.T) {
 	for setting, want := range map[state.Rebalance][2]string{
-		state.RebalanceOff:  {"all tasks run", ""},
-		"":                  {"all tasks run; 1 of them would be placed elsewhere today", "shoal rebalance web"},
-		state.RebalanceAuto: {"all tasks run; they are being moved to where they are better placed, one at a time", ""},
+		state.RebalanceOff:  {"all tasks are running", ""},
+		"":                  {"all tasks are running; rebalancing would move 1 of them", "shoal rebalance web"},
+		state.RebalanceAuto: {"all tasks are running; rebalancing is in progress, one task at a time", ""},
 	} {
 		why := newHarness(t, lopsided(setting)...).why("web")
-		evidence := strings.Contains(strings.Join(why.Evidence, "\n"), "web.3 would be better on n2 than on n1: n1 has 3 tasks of the service, n2 has 0")
+		evidence := strings.Contains(strings.Join(why.Evidence, "\n"), "web.3 would be better placed on n2 than on n1: n1 has 3 tasks of the service, n2 has 0")
 		if why.Cause != want[0] || why.Fix != want[1] || evidence != (setting != state.RebalanceOff) {
 			t.Errorf("%q: %+v", setting, why)
 		}
 	}
 	objs := lopsided(state.RebalanceAuto)
 	objs[len(objs)-1].(*state.Task).Unmoved = state.Unmoved{Count: 1, Until: time.Now().Add(time.Minute), Err: "no such image"}
-	if why := newHarness(t, objs...).why("web"); !strings.Contains(strings.Join(why.Evidence, "\n"), "no task is moved now: a move was given up lately: no such image") {
+	if why := newHarness(t, objs...).why("web"); !strings.Contains(strings.Join(why.Evidence, "\n"), "rebalancing is on hold: a recent move failed: no such image") {
 		t.Errorf("after a failure: %+v", why)
 	}
 }

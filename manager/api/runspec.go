@@ -124,7 +124,7 @@ func (u *serviceUpdate) run(v *state.View, old *state.Service) (*runspec.Spec, e
 	}
 	kept := withoutStaleImage(v.RunOf(old), old.Spec, u.spec)
 	if err := validateRun(kept, &u.spec); err != nil {
-		return nil, fmt.Errorf(`%w; the request has no Run, so the service's is kept: change it with "shoal service update"`, err)
+		return nil, fmt.Errorf(`%w; the request omits Run, so the existing settings apply: change them with "shoal service update"`, err)
 	}
 	return kept, nil
 }

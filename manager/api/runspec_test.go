@@ -157,38 +157,38 @@ func TestBadRunSpecsAreRefused(t *testing.T) {
 		with conflict
 		want string
 	}{
-		{runspec.Spec{Pull: "sometimes"}, nil, `invalid Run.Pull "sometimes", allowed are always, missing and never`},
+		{runspec.Spec{Pull: "sometimes"}, nil, `invalid Run.Pull "sometimes", allowed values are always, missing and never`},
 		{runspec.Spec{Platform: "Linux/arm64"}, nil, `invalid Run.Platform "Linux/arm64"`},
 		{runspec.Spec{Platform: "a/b/c/d"}, nil, `invalid Run.Platform`},
-		{runspec.Spec{ImageID: "web:1"}, nil, `invalid Run.ImageID "web:1", expected the id of an image`},
-		{runspec.Spec{ImageID: "sha256:" + strings.Repeat("a", 64), Pull: "always"}, nil, `Run.ImageID is of an image that is in no registry, and Run.Pull is always`},
-		{runspec.Spec{IpcMode: "odd"}, nil, `invalid Run.IpcMode "odd", allowed are none, private, shareable, host`},
+		{runspec.Spec{ImageID: "web:1"}, nil, `invalid Run.ImageID "web:1", expected sha256:`},
+		{runspec.Spec{ImageID: "sha256:" + strings.Repeat("a", 64), Pull: "always"}, nil, `Run.ImageID refers to a local image, but Run.Pull is always`},
+		{runspec.Spec{IpcMode: "odd"}, nil, `invalid Run.IpcMode "odd", allowed values are none, private, shareable, host`},
 		{runspec.Spec{IpcMode: "container:x"}, nil, `a task cannot share a namespace with another container`},
-		{runspec.Spec{PidMode: "private"}, nil, `invalid Run.PidMode "private", allowed are host`},
+		{runspec.Spec{PidMode: "private"}, nil, `invalid Run.PidMode "private", allowed values are host`},
 		{runspec.Spec{UTSMode: "x"}, nil, `invalid Run.UTSMode`},
 		{runspec.Spec{UTSMode: "host"}, inContainer(func(c *swarm.ContainerSpec) { c.Hostname = "h" }), `conflicting options: hostname and the UTS mode`},
 		{runspec.Spec{UTSMode: "host", Domainname: "d"}, nil, `conflicting options: domainname and the UTS mode`},
 		{runspec.Spec{UsernsMode: "private"}, nil, `invalid Run.UsernsMode`},
-		{runspec.Spec{CgroupnsMode: "x"}, nil, `invalid Run.CgroupnsMode "x", allowed are private, host`},
+		{runspec.Spec{CgroupnsMode: "x"}, nil, `invalid Run.CgroupnsMode "x", allowed values are private, host`},
 		{runspec.Spec{Domainname: "a b"}, nil, `invalid Run.Domainname`},
 		{runspec.Spec{ShmSize: -1}, nil, `SHM size can not be less than 0`},
 		{runspec.Spec{MacAddress: "02:42"}, nil, `02:42 is not a valid mac address (Run.MacAddress)`},
 		{runspec.Spec{MacAddress: "02:42:ac:11:00:02"}, func(s *swarm.ServiceSpec) {
 			s.TaskTemplate.Networks = []swarm.NetworkAttachmentConfig{{Target: "front"}}
-		}, `this one is on network front`},
+		}, `the service is on network front`},
 		{runspec.Spec{MacAddress: "02:42:ac:11:00:02"}, func(s *swarm.ServiceSpec) {
 			s.EndpointSpec = &swarm.EndpointSpec{Ports: []swarm.PortConfig{{TargetPort: 80}}}
-		}, `this one publishes port 80: use mode=host`},
+		}, `publishes port 80 on the routing mesh: use mode=host`},
 		{runspec.Spec{ExposedPorts: []string{"0/tcp"}}, nil, `invalid Run.ExposedPorts[0] "0/tcp"`},
 		{runspec.Spec{ExposedPorts: []string{"80", "81/odd"}}, nil, `invalid Run.ExposedPorts[1] "81/odd"`},
 		{runspec.Spec{SecurityOpt: []string{"no-new-privileges", "odd=x"}}, nil, `invalid --security-opt 2: "odd=x" (Run.SecurityOpt[1])`},
-		{runspec.Spec{SecurityOpt: []string{"seccomp=profile.json"}}, nil, `allowed are label=, apparmor=, seccomp=unconfined|builtin|JSON`},
+		{runspec.Spec{SecurityOpt: []string{"seccomp=profile.json"}}, nil, `allowed values are label=, apparmor=, seccomp=unconfined|builtin|JSON`},
 		{runspec.Spec{SecurityOpt: []string{"no-new-privileges=maybe"}}, nil, `invalid --security-opt 1`},
 		{runspec.Spec{SecurityOpt: []string{"systempaths=x"}}, nil, `invalid --security-opt 1`},
 		{runspec.Spec{SecurityOpt: []string{"apparmor=x"}}, inContainer(func(c *swarm.ContainerSpec) {
 			c.Privileges = &swarm.Privileges{AppArmor: &swarm.AppArmorOpts{Mode: swarm.AppArmorModeDisabled}}
-		}), `apparmor is set by ContainerSpec.Privileges already`},
-		{runspec.Spec{PostStart: []runspec.Hook{{Cmd: []string{"a"}}, {User: "root"}}}, nil, `invalid Run.PostStart[1]: it needs a Cmd`},
+		}), `apparmor is already set by ContainerSpec.Privileges`},
+		{runspec.Spec{PostStart: []runspec.Hook{{Cmd: []string{"a"}}, {User: "root"}}}, nil, `invalid Run.PostStart[1]: Cmd is required`},
 		{runspec.Spec{PreStop: []runspec.Hook{{Cmd: []string{"a"}, WorkingDir: "tmp"}}}, nil, `invalid Run.PreStop[0].WorkingDir: path "tmp" must be absolute`},
 		{runspec.Spec{PreStop: []runspec.Hook{{Cmd: []string{"a"}, Env: []string{"A=1", "=2"}}}}, nil, `invalid Run.PreStop[0].Env[1]`},
 		{runspec.Spec{Annotations: map[string]string{" ": "x"}}, nil, `invalid Run.Annotations: a key is empty`},
@@ -222,7 +222,7 @@ func TestBadRunSpecsAreRefused(t *testing.T) {
 		{of(runspec.Resources{DeviceCgroupRules: []string{"c 1 r"}}), nil, `invalid Run.DeviceCgroupRules[0] "c 1 r"`},
 		{of(runspec.Resources{DeviceRequests: []container.DeviceRequest{{Count: 1, DeviceIDs: []string{"0"}}}}), nil, `cannot set both Count and DeviceIDs on device request`},
 		{of(runspec.Resources{DeviceRequests: []container.DeviceRequest{{Count: -2, Driver: "nvidia"}}}), nil, `invalid Run.DeviceRequests[0].Count -2`},
-		{of(runspec.Resources{DeviceRequests: []container.DeviceRequest{{Count: 1}}}), nil, `a Driver or Capabilities are needed`},
+		{of(runspec.Resources{DeviceRequests: []container.DeviceRequest{{Count: 1}}}), nil, `Driver or Capabilities is required`},
 	} {
 		spec := webSpec("bad", 1)
 		if c.with != nil {
@@ -245,7 +245,7 @@ func TestKeptRunSpecThatNoLongerFitsIsExplained(t *testing.T) {
 	spec := webSpec("web", 1)
 	withLimits(swarm.Limit{NanoCPUs: 1e9})(&spec)
 	h.refused("cpus", "POST", "/services/web/update?version="+h.service("web").Version.String(), spec, nil, http.StatusBadRequest,
-		`Run.CpuQuota); the request has no Run, so the service's is kept: change it with "shoal service update"`)
+		`Run.CpuQuota); the request omits Run, so the existing settings apply: change them with "shoal service update"`)
 	h.post("web", "", extended{spec, &runspec.Spec{}})
 }
 

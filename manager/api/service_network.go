@@ -19,19 +19,19 @@ func validateNetworks(spec *swarm.ServiceSpec) error {
 		field := fmt.Sprintf("TaskTemplate.Networks[%d]", i)
 		switch predefined := state.Predefined(n.Target); {
 		case n.Target == "":
-			return invalid("invalid %s.Target: it is empty", field)
+			return invalid("invalid %s.Target: must not be empty", field)
 		case len(n.DriverOpts) > 0:
-			return unsupported(field+".DriverOpts", "the network's own options hold for all that is on it, leave it out")
+			return unsupported(field+".DriverOpts", "set driver options on the network instead")
 		case predefined && len(networks) > 1:
-			return invalid("invalid %s.Target: a service on network %s can be on no other", field, n.Target)
+			return invalid("invalid %s.Target: network %s cannot be combined with other networks", field, n.Target)
 		case predefined && len(n.Aliases) > 0:
-			return unsupported(field+".Aliases", "network "+n.Target+" has no names, leave it out")
+			return unsupported(field+".Aliases", "network "+n.Target+" does not support aliases; remove them")
 		case predefined && n.Target != "bridge" && spec.EndpointSpec != nil && len(spec.EndpointSpec.Ports) > 0:
 			return invalid("EndpointSpec.Ports: tasks on network %s cannot publish ports", n.Target)
 		case predefined && state.Publishes(spec):
 			return invalid("EndpointSpec.Ports: tasks on network %s can publish ports with mode=host only", n.Target)
 		case slices.ContainsFunc(n.Aliases, func(a string) bool { return !isAlias(a) }):
-			return invalid("invalid %s.Aliases: %q: a name has letters, digits, '-', '_' and '.'", field, n.Aliases)
+			return invalid("invalid %s.Aliases: %q: use letters, digits, '-', '_' and '.'", field, n.Aliases)
 		}
 	}
 	return nil
@@ -62,7 +62,7 @@ func resolveNetworks(v *state.View, spec *swarm.ServiceSpec) error {
 			return rpcInvalid("Service cannot be explicitly attached to the ingress network %q", n.Spec.Name)
 		}
 		if seen[n.ID] {
-			return invalid("TaskTemplate.Networks: network %s is named twice", n.Spec.Name)
+			return invalid("TaskTemplate.Networks: network %s is listed twice", n.Spec.Name)
 		}
 		seen[n.ID] = true
 		at.Target = n.ID

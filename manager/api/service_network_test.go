@@ -201,22 +201,22 @@ func TestWhyNewTasksWait(t *testing.T) {
 		name, err, evidence, fix string
 		spec                     func(*swarm.ServiceSpec)
 	}{
-		{"full network", "network full has no free IPv4 address", "network full has 1 addresses, 0 of them free", "scale down what is on network full", on("full")},
-		{"removed network", "network gone not found", "network gone has been removed", "docker service update --network-rm gone web", on("gone")},
+		{"full network", "network full has no free IPv4 address", "network full has 1 addresses, 0 of them free", "scale down services on network full", on("full")},
+		{"removed network", "network gone not found", "network gone has been removed", "shoal service update --network-rm gone web", on("gone")},
 		{"taken port", "service web: port '80' is already in use", "", "--publish-rm", func(s *swarm.ServiceSpec) { s.EndpointSpec = published(80) }},
 	} {
 		s, r := statetest.Service("web", 1, c.spec)
 		h := newHarness(t, s, r, owner, stuck(c.err), ingressNetwork(), overlay("full", "full", "10.1.1.0/30"))
 		for _, ref := range []string{"t1", "web"} {
 			why := h.why(ref)
-			if !strings.Contains(why.Cause, "it cannot be given what it needs: "+c.err) || !strings.Contains(strings.Join(why.Evidence, "\n"), c.evidence) || !strings.Contains(why.Fix, c.fix) {
+			if !strings.Contains(why.Cause, "network allocation failed: "+c.err) || !strings.Contains(strings.Join(why.Evidence, "\n"), c.evidence) || !strings.Contains(why.Fix, c.fix) {
 				t.Errorf("%s, why %s: %+v", c.name, ref, why)
 			}
 		}
 	}
 	s, r := statetest.Service("web", 1, on("full"))
 	h := newHarness(t, s, r, statetest.Task("t1", "web", 1, ""), overlay("full", "full", "10.1.1.0/24"))
-	if why := h.why("t1"); !strings.Contains(why.Cause, "just been created") {
+	if why := h.why("t1"); !strings.Contains(why.Cause, "just created") {
 		t.Errorf("a fresh task: %+v", why)
 	}
 }

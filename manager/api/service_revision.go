@@ -41,12 +41,12 @@ func (p *proposal) toPrevious(v *state.View, ref, why string) error {
 // toRevision makes it a rollback to a revision that is kept.
 func (p *proposal) toRevision(v *state.View, number uint64) error {
 	if number == p.Revision {
-		return rpcPrecondition("service %s is at revision %d already", p.Spec.Name, number)
+		return rpcPrecondition("service %s is already at revision %d", p.Spec.Name, number)
 	}
 	r := v.Revision(p.ID, number)
 	if r == nil {
 		return errdefs.ErrNotFound.WithMessage(
-			"revision " + strconv.FormatUint(number, 10) + " of service " + p.Spec.Name + " not found; \"shoal service history\" lists those that are kept")
+			"revision " + strconv.FormatUint(number, 10) + " of service " + p.Spec.Name + ` not found; "shoal service history" lists the available revisions`)
 	}
 	p.run = r.Run
 	p.to(r.Spec, r.RegistryAuth, number, "manually requested rollback to revision "+strconv.FormatUint(number, 10))

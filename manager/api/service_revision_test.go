@@ -88,7 +88,7 @@ func TestRollbackRefusals(t *testing.T) {
 		text string
 	}{
 		"web/rollback":      {400, "service web does not have a previous spec"},
-		"web/rollback?to=1": {400, "is at revision 1 already"},
+		"web/rollback?to=1": {400, "is already at revision 1"},
 		"web/rollback?to=7": {404, "revision 7 of service web not found"},
 		"web/rollback?to=x": {400, "invalid revision 'x'"},
 		"web/rollback?to=0": {400, "invalid revision '0'"},
@@ -146,7 +146,7 @@ func TestPauseResumeAbort(t *testing.T) {
 		{at(swarm.UpdateStateUpdating), "abort", swarm.UpdateStateRollbackStarted, "update aborted by the user"},
 		{at(swarm.UpdateStatePaused), "abort", swarm.UpdateStateRollbackStarted, "update aborted by the user"},
 		{nil, "abort", swarm.UpdateStateRollbackStarted, "update aborted by the user"},
-		{at(swarm.UpdateStateRollbackStarted), "abort", "", "is being rolled back already"},
+		{at(swarm.UpdateStateRollbackStarted), "abort", "", "is already rolling back"},
 		{over, "abort", "", "is not being updated"},
 	} {
 		h := newHarness(t, updating(c.before)...)

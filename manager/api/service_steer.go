@@ -93,7 +93,7 @@ func abort(v *state.View, s *state.Service, now time.Time) ([]state.Change, erro
 		return nil, err
 	}
 	if u := s.UpdateStatus; u != nil && (u.State == swarm.UpdateStateRollbackStarted || u.State == swarm.UpdateStateRollbackPaused) {
-		return nil, rpcPrecondition("service %s is being rolled back already: pause or resume that, or update the service", s.Spec.Name)
+		return nil, rpcPrecondition("service %s is already rolling back: pause or resume the rollback, or update the service", s.Spec.Name)
 	}
 	next := proposal{Service: *s, now: now}
 	if err := next.toPrevious(v, s.Spec.Name, "update aborted by the user"); err != nil {
@@ -125,7 +125,7 @@ func (a *API) rollBackService(w http.ResponseWriter, r *http.Request) error {
 	if given := r.URL.Query().Get("to"); given != "" {
 		n, err := strconv.ParseUint(given, 10, 64)
 		if err != nil || n == 0 {
-			return invalid("invalid revision '%s': a number from 1 is expected", given)
+			return invalid("invalid revision '%s': must be a positive integer", given)
 		}
 		to = n
 	}
@@ -142,7 +142,7 @@ func withStatus(s *state.Service, status swarm.UpdateStatus, resumed time.Time) 
 func underway(v *state.View, s *state.Service) error {
 	switch u := s.UpdateStatus; {
 	case isJob(s.Spec.Mode):
-		return rpcPrecondition("service %s is a job: an update runs it again, and cannot be paused", s.Spec.Name)
+		return rpcPrecondition("service %s is a job: job updates cannot be paused", s.Spec.Name)
 	case u == nil && outdated(v, s): // accepted, and not begun yet
 	case u == nil || u.CompletedAt != nil:
 		return rpcPrecondition("service %s is not being updated", s.Spec.Name)

@@ -82,7 +82,7 @@ func (u *serviceUpdate) parse(r *http.Request) (err error) {
 	switch u.authFrom = query.Get("registryAuthFrom"); u.authFrom {
 	case "", swarm.RegistryAuthFromSpec, swarm.RegistryAuthFromPreviousSpec:
 	default:
-		return invalid("invalid registryAuthFrom: unsupported registryAuthFrom value '%s': allowed are spec and previous-spec", u.authFrom)
+		return invalid("invalid registryAuthFrom: unsupported registryAuthFrom value '%s': allowed values are spec and previous-spec", u.authFrom)
 	}
 	switch rollback := query.Get("rollback"); rollback {
 	case "", "none":

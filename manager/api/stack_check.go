@@ -43,7 +43,7 @@ func (f faults) err() error {
 // checkStackName: services and networks begin with it.
 func checkStackName(name string) error {
 	if name == "" || len(name) > maxServiceName || !isServiceName(name) {
-		return invalid("invalid name of a stack: %q: up to %d letters, digits, '-' and '_' are allowed, with a letter or digit at both ends", name, maxServiceName)
+		return invalid("invalid stack name %q: use up to %d letters, digits, '-' and '_', starting and ending with a letter or digit", name, maxServiceName)
 	}
 	return nil
 }
@@ -57,7 +57,7 @@ func checkStack(stack string, spec *stackspec.Spec) error {
 	once := func(kind, name string) error {
 		key := kind + " " + strings.ToLower(name)
 		if names[key] {
-			return invalid("it is there twice")
+			return invalid("defined twice")
 		}
 		names[key] = true
 		return nil
@@ -95,7 +95,7 @@ func checkStack(stack string, spec *stackspec.Spec) error {
 
 func checkStackNetwork(n *network.CreateRequest) error {
 	if n.Ingress {
-		return invalid("Ingress: the network that publishes ports belongs to the cluster, make it with \"docker network create --ingress\"")
+		return invalid(`Ingress: a stack cannot own the ingress network; create it with "shoal network create --ingress ingress"`)
 	}
 	return checkNetwork(n)
 }
@@ -113,7 +113,7 @@ func own(stack string, labels *map[string]string) error {
 		*labels = map[string]string{}
 	}
 	if given, ok := (*labels)[stackspec.Label]; ok && given != stack {
-		return invalid("label %s: %q is another stack than %q: leave it out", stackspec.Label, given, stack)
+		return invalid("label %s: %q does not match stack %q: remove the label", stackspec.Label, given, stack)
 	}
 	(*labels)[stackspec.Label] = stack
 	return nil

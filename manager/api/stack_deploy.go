@@ -23,7 +23,7 @@ func (a *API) deployStack(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if d.Timeout < 0 {
-		return invalid("invalid Timeout: %s: give a positive duration, or 0 for no limit", d.Timeout)
+		return invalid("invalid Timeout: %s: must be a positive duration, or 0 for no limit", d.Timeout)
 	}
 	if err := checkStack(name, &d.Spec); err != nil {
 		return err
@@ -39,7 +39,7 @@ func (a *API) rollBackStack(w http.ResponseWriter, r *http.Request) error {
 	if text := r.URL.Query().Get("to"); text != "" {
 		var err error
 		if to, err = strconv.ParseUint(text, 10, 64); err != nil || to == 0 {
-			return invalid("invalid to: %q: give the number of a revision, \"shoal stack history %s\" lists them", text, name)
+			return invalid(`invalid to: %q: must be a revision number from "shoal stack history %s"`, text, name)
 		}
 	}
 	plan, err := boolParam(r, "plan")
@@ -170,13 +170,13 @@ func planStackRollback(v *state.View, name string, to uint64, now time.Time, new
 	s := v.Stack(name)
 	if s == nil {
 		if len(current(v, name).Spec.Services) > 0 {
-			return nil, rpcPrecondition("stack %s has no revisions: they begin with its first deploy by shoal", name)
+			return nil, rpcPrecondition(`stack %s has no revisions: history starts with the first "shoal stack deploy"`, name)
 		}
 		return nil, notFound("stack", name)
 	}
 	if to == 0 {
 		if to = before(v, s); to == 0 {
-			return nil, plainError{rpcPrecondition("stack %s has no revision before the one that it is at", name)}
+			return nil, plainError{rpcPrecondition("stack %s has no previous revision", name)}
 		}
 	}
 	return restoreStack(v, name, to, "manually requested rollback to revision "+strconv.FormatUint(to, 10)+" of the stack", now, newID)
@@ -222,7 +222,7 @@ func restoreStack(v *state.View, name string, to uint64, why string, now time.Ti
 		if x := k.get(v, id); x != nil {
 			return x.spec.Data
 		}
-		f.add(string(k), name, rpcPrecondition("what it was in revision %d has been removed since: deploy the files of that time", to))
+		f.add(string(k), name, rpcPrecondition("the version used by revision %d has been removed: redeploy from the original files", to))
 		return nil
 	}
 	for i, id := range r.Secrets {

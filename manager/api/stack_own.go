@@ -43,7 +43,7 @@ func (p *stackPlan) network(r *network.CreateRequest) (action string, err error)
 	was := networkRequest(old)
 	if what := changedSettings(&was, r); len(what) > 0 {
 		if on := p.onNetwork(old); on != "" {
-			return "", rpcPrecondition("%s cannot change while %s is on it: give the new network another name, and services move over as they are updated, or remove the stack first",
+			return "", rpcPrecondition("%s cannot change while %s uses the network: rename the network in the compose file to migrate services to a new one, or remove the stack first",
 				strings.Join(what, " and "), on)
 		}
 		if err := p.put(state.Delete(state.KindNetwork, old.ID)); err != nil {

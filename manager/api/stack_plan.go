@@ -98,9 +98,9 @@ func (p *stackPlan) foreign(labels map[string]string) error {
 	case p.stack:
 		return nil
 	case "":
-		return conflict("it exists already and belongs to no stack: mark it as external in the file, or give this one another name")
+		return conflict("already exists outside any stack: mark it as external in the compose file, or rename it")
 	default:
-		return conflict("it exists already and belongs to stack %s: mark it as external in the file, or give this one another name", owner)
+		return conflict("already exists in stack %s: mark it as external in the compose file, or rename it", owner)
 	}
 }
 
@@ -172,7 +172,7 @@ func (p *stackPlan) compare(n *next) (err error) {
 			return err
 		}
 		if modeName(spec.Mode) != modeName(n.old.Spec.Mode) {
-			return rpcPrecondition("the mode of a service cannot change from %s to %s: remove it first with \"shoal service rm %s\", or give the new one another name",
+			return rpcPrecondition(`service mode cannot change from %s to %s: remove the service with "shoal service rm %s", or rename it`,
 				modeName(n.old.Spec.Mode), modeName(spec.Mode), n.old.Spec.Name)
 		}
 		spec.Name = n.old.Spec.Name // which may differ in case
@@ -334,7 +334,7 @@ func (p *stackPlan) resolve(spec *swarm.ServiceSpec) error {
 	var missing []error
 	for _, n := range spec.TaskTemplate.Networks {
 		if !state.Predefined(n.Target) && v.NetworkByName(n.Target) == nil && v.Network(n.Target) == nil {
-			missing = append(missing, notThere("network", n.Target, "docker network create --driver overlay "+n.Target))
+			missing = append(missing, notThere("network", n.Target, "shoal network create "+n.Target))
 		}
 	}
 	for _, k := range []valueKind{secretValue, configValue} {
@@ -357,5 +357,5 @@ func (p *stackPlan) resolve(spec *swarm.ServiceSpec) error {
 }
 
 func notThere(kind, name, create string) error {
-	return invalid("it needs %s %s, which does not exist: create it with %q, or have the stack create it", kind, name, create)
+	return invalid("requires %s %s, which does not exist: create it with %q, or define it in the stack", kind, name, create)
 }

@@ -48,7 +48,7 @@ func (p *stackPlan) preview() {
 	}
 	slices.Sort(services)
 	if complete = complete && f.run(services); !complete {
-		p.out.Warnings = append(p.out.Warnings, "the nodes of some tasks are not foreseen: there are too many steps")
+		p.out.Warnings = append(p.out.Warnings, "the placement preview is incomplete: too many scheduling steps")
 	}
 	for i := range p.out.Actions {
 		a := &p.out.Actions[i]
@@ -150,7 +150,7 @@ func (f *foresight) nodes(s *state.Service) (names []string, pending string) {
 	}
 	slices.Sort(names)
 	if without > 0 {
-		pending = fmt.Sprintf("%d without a node: %s", without, pending)
+		pending = fmt.Sprintf("%d unschedulable: %s", without, pending)
 	}
 	return names, pending
 }

@@ -256,5 +256,5 @@ func TestStackDoesNotGoBackToAValueThatIsGone(t *testing.T) {
 	if code, text := h.call("DELETE", "/secrets/app_password", nil); code != http.StatusNoContent {
 		t.Fatal(code, text)
 	}
-	h.refused("rollback", "POST", "/shoal/v1/stacks/app/rollback", nil, nil, 400, "secret app_password: what it was in revision 1 has been removed since")
+	h.refused("rollback", "POST", "/shoal/v1/stacks/app/rollback", nil, nil, 400, "secret app_password: the version used by revision 1 has been removed")
 }

@@ -203,7 +203,7 @@ func mergeFixed(old swarm.Spec, spec *swarm.Spec) error {
 		return rpcInvalid("heartbeat time period cannot be a negative duration")
 	}
 	if d := spec.Dispatcher.HeartbeatPeriod; d != 0 && d != old.Dispatcher.HeartbeatPeriod {
-		return unsupported("Dispatcher.HeartbeatPeriod", "nodes are declared down after 8 s without a sign of life, leave the field as GET /swarm returns it")
+		return unsupported("Dispatcher.HeartbeatPeriod", "the heartbeat timeout is fixed at 8 s; keep the value returned by GET /swarm")
 	}
 	spec.Dispatcher = old.Dispatcher
 	given, fixed := spec.Raft, old.Raft
@@ -218,7 +218,7 @@ func mergeFixed(old swarm.Spec, spec *swarm.Spec) error {
 		{"HeartbeatTick", given.HeartbeatTick != 0 && given.HeartbeatTick != fixed.HeartbeatTick},
 	} {
 		if f.changed {
-			return unsupported("Raft."+f.name, "leave the field as GET /swarm returns it")
+			return unsupported("Raft."+f.name, "keep the value returned by GET /swarm")
 		}
 	}
 	spec.Raft = fixed

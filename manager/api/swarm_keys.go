@@ -28,7 +28,7 @@ func (a *API) readRekeying(r *http.Request, version uint64, config swarm.CAConfi
 			return k, err
 		}
 		if wanted && a.config.RotateTokens == nil {
-			return k, unsupported(p.name, "leave it out")
+			return k, unsupported(p.name, "remove it")
 		}
 		if wanted {
 			k.tokens = append(k.tokens, p.role)
@@ -51,7 +51,7 @@ func (a *API) reconfigure(r *http.Request, version uint64, config swarm.CAConfig
 		return nil, nil
 	}
 	if a.config.Reconfigure == nil {
-		return nil, unsupported("CAConfig.SigningCACert, ForceRotate, ExternalCAs", "leave it as GET /swarm returns it")
+		return nil, unsupported("CAConfig.SigningCACert, ForceRotate, ExternalCAs", "keep the value returned by GET /swarm")
 	}
 	if c.Version.Index != version {
 		return nil, outOfSequence()
@@ -78,7 +78,7 @@ func (k rekeying) lock(c *state.Cluster) (*state.Cluster, error) {
 	case locked && k.unlockKey == nil:
 		return nil, unsupported("EncryptionConfig.AutoLockManagers", "set it to false")
 	case !locked && k.relock:
-		return nil, rpcInvalid("rotateManagerUnlockKey: managers are not locked: set EncryptionConfig.AutoLockManagers, as 'docker swarm update --autolock' does")
+		return nil, rpcInvalid("rotateManagerUnlockKey: autolock is disabled: set EncryptionConfig.AutoLockManagers or run 'shoal update --autolock'")
 	case !locked:
 		next.UnlockKey = nil
 	case k.relock || next.UnlockKey == nil:
@@ -97,7 +97,7 @@ func (a *API) lateToken(w http.ResponseWriter, r *http.Request) error {
 	}
 	life, err := time.ParseDuration(r.FormValue("expires"))
 	if err != nil {
-		return invalid("invalid value for expires: %q: want a duration such as 24h", r.FormValue("expires"))
+		return invalid("invalid value for expires: %q: expected a duration such as 24h", r.FormValue("expires"))
 	}
 	v, err := a.config.Linearizable(r.Context())
 	if err != nil {

@@ -53,7 +53,7 @@ func validateProcess(c *swarm.ContainerSpec) error {
 	}
 	for _, words := range [][]string{c.Command, c.Args} {
 		if slices.ContainsFunc(words, func(w string) bool { return strings.ContainsRune(w, 0) }) {
-			return rpcInvalid("ContainerSpec: Command and Args cannot hold a zero byte")
+			return rpcInvalid("ContainerSpec: Command and Args cannot contain a NUL byte")
 		}
 	}
 	switch {
@@ -93,7 +93,7 @@ func validateHealth(h *container.HealthConfig) error {
 		switch h.Test[0] {
 		case "NONE", "CMD", "CMD-SHELL":
 		default:
-			return rpcInvalid("ContainerSpec: unknown type %q in Test of HealthConfig, allowed are NONE, CMD and CMD-SHELL", h.Test[0])
+			return rpcInvalid("ContainerSpec: unknown type %q in Test of HealthConfig, allowed values are NONE, CMD and CMD-SHELL", h.Test[0])
 		}
 	}
 	const least = "1ms"
@@ -167,7 +167,7 @@ func validateKernel(c *swarm.ContainerSpec) error {
 		seen[u.Name] = true
 	}
 	if c.OomScoreAdj < -1000 || c.OomScoreAdj > 1000 {
-		return rpcInvalid("ContainerSpec: invalid OomScoreAdj %d, allowed are -1000 to 1000", c.OomScoreAdj)
+		return rpcInvalid("ContainerSpec: invalid OomScoreAdj %d, allowed values are -1000 to 1000", c.OomScoreAdj)
 	}
 	return nil
 }
@@ -197,14 +197,14 @@ func validatePrivileges(p *swarm.Privileges) error {
 				return rpcInvalid("ContainerSpec: Privileges.Seccomp.Profile must be valid JSON in mode custom")
 			}
 		default:
-			return rpcInvalid("ContainerSpec: invalid Privileges.Seccomp.Mode %q, allowed are default, unconfined and custom", s.Mode)
+			return rpcInvalid("ContainerSpec: invalid Privileges.Seccomp.Mode %q, allowed values are default, unconfined and custom", s.Mode)
 		}
 	}
 	if a := p.AppArmor; a != nil {
 		switch a.Mode {
 		case "", swarm.AppArmorModeDefault, swarm.AppArmorModeDisabled:
 		default:
-			return rpcInvalid("ContainerSpec: invalid Privileges.AppArmor.Mode %q, allowed are default and disabled", a.Mode)
+			return rpcInvalid("ContainerSpec: invalid Privileges.AppArmor.Mode %q, allowed values are default and disabled", a.Mode)
 		}
 	}
 	return nil

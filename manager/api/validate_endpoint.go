@@ -43,18 +43,18 @@ func validatePort(i int, p swarm.PortConfig) error {
 	switch p.Protocol {
 	case swarm.PortConfigProtocolTCP, swarm.PortConfigProtocolUDP, swarm.PortConfigProtocolSCTP:
 	default:
-		return invalid("invalid %s.Protocol: %q, allowed are tcp, udp and sctp", portField(i), p.Protocol)
+		return invalid("invalid %s.Protocol: %q, allowed values are tcp, udp and sctp", portField(i), p.Protocol)
 	}
 	switch p.PublishMode {
 	case swarm.PortConfigPublishModeHost, swarm.PortConfigPublishModeIngress:
 	default:
-		return invalid("invalid %s.PublishMode: %q, allowed are host and ingress", portField(i), p.PublishMode)
+		return invalid("invalid %s.PublishMode: %q, allowed values are host and ingress", portField(i), p.PublishMode)
 	}
 	if p.TargetPort == 0 || p.TargetPort > math.MaxUint16 {
-		return invalid("invalid %s.TargetPort: %d, allowed are 1 to 65535", portField(i), p.TargetPort)
+		return invalid("invalid %s.TargetPort: %d, allowed values are 1 to 65535", portField(i), p.TargetPort)
 	}
 	if p.PublishedPort > math.MaxUint16 {
-		return invalid("invalid %s.PublishedPort: %d, allowed are 0 (any) to 65535", portField(i), p.PublishedPort)
+		return invalid("invalid %s.PublishedPort: %d, allowed values are 0 (any) to 65535", portField(i), p.PublishedPort)
 	}
 	return nil
 }

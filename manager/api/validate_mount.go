@@ -32,9 +32,9 @@ func checkMountEnums(field string, m mount.Mount) error {
 	switch m.Type {
 	case mount.TypeBind, mount.TypeVolume, mount.TypeTmpfs:
 	case mount.TypeCluster:
-		return unsupported(field+".Type cluster", "use a volume of a driver that all nodes have")
+		return unsupported(field+".Type cluster", "use a volume driver that is installed on all nodes")
 	case mount.TypeNamedPipe:
-		return unsupported(field+".Type npipe", "it is for Windows nodes, use bind")
+		return unsupported(field+".Type npipe", "it is Windows-only, use bind")
 	default:
 		return invalid("invalid MountType: %q (%s)", m.Type, field)
 	}
@@ -135,11 +135,11 @@ func validateTmpfs(m mount.Mount, bad refuse) error {
 	case o.SizeBytes < 0:
 		return bad("invalid SizeBytes %d: must not be negative", o.SizeBytes)
 	case o.Mode > 0o7777:
-		return bad("invalid Mode %o: allowed are 0 to 7777", uint32(o.Mode))
+		return bad("invalid Mode %o: allowed values are 0 to 7777", uint32(o.Mode))
 	}
 	for _, option := range o.Options {
 		if len(option) < 1 || len(option) > 2 || strings.TrimSpace(option[0]) == "" {
-			return bad("invalid tmpfs option %q: a name, and maybe a value, are expected", option)
+			return bad("invalid tmpfs option %q: expected a name and an optional value", option)
 		}
 	}
 	return nil

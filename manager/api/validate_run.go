@@ -43,7 +43,7 @@ func validateImageRun(r *runspec.Spec) error {
 	switch r.Pull {
 	case "", runspec.PullAlways, runspec.PullMissing, runspec.PullNever:
 	default:
-		return rpcInvalid("invalid Run.Pull %q, allowed are always, missing and never", r.Pull)
+		return rpcInvalid("invalid Run.Pull %q, allowed values are always, missing and never", r.Pull)
 	}
 	if r.Platform != "" && !regexp.MustCompile(`^[a-z0-9_.-]+(/[a-z0-9_.-]+){0,2}$`).MatchString(r.Platform) {
 		return rpcInvalid("invalid Run.Platform %q, expected OS[/ARCH[/VARIANT]] in lower case, such as linux/arm64", r.Platform)
@@ -51,9 +51,9 @@ func validateImageRun(r *runspec.Spec) error {
 	switch _, err := digest.Parse(r.ImageID); {
 	case r.ImageID == "":
 	case err != nil || !strings.HasPrefix(r.ImageID, "sha256:"):
-		return rpcInvalid("invalid Run.ImageID %q, expected the id of an image, sha256: and 64 digits", r.ImageID)
+		return rpcInvalid("invalid Run.ImageID %q, expected sha256: and 64 hexadecimal digits", r.ImageID)
 	case r.Pull == runspec.PullAlways:
-		return rpcInvalid("conflicting options: Run.ImageID is of an image that is in no registry, and Run.Pull is always")
+		return rpcInvalid("conflicting options: Run.ImageID refers to a local image, but Run.Pull is always")
 	}
 	return nil
 }
@@ -70,10 +70,10 @@ func validateNamespaces(r *runspec.Spec, c *swarm.ContainerSpec) error {
 		{"CgroupnsMode", string(r.CgroupnsMode), []string{"private", "host"}},
 	} {
 		if strings.HasPrefix(mode.given, "container:") {
-			return rpcInvalid("invalid Run.%s %q: a task cannot share a namespace with another container, allowed are %s", mode.field, mode.given, strings.Join(mode.allowed, ", "))
+			return rpcInvalid("invalid Run.%s %q: a task cannot share a namespace with another container, allowed values are %s", mode.field, mode.given, strings.Join(mode.allowed, ", "))
 		}
 		if mode.given != "" && !slices.Contains(mode.allowed, mode.given) {
-			return rpcInvalid("invalid Run.%s %q, allowed are %s", mode.field, mode.given, strings.Join(mode.allowed, ", "))
+			return rpcInvalid("invalid Run.%s %q, allowed values are %s", mode.field, mode.given, strings.Join(mode.allowed, ", "))
 		}
 	}
 	switch {
@@ -100,13 +100,13 @@ func validateMacAddress(address string, spec *swarm.ServiceSpec) error {
 	}
 	for _, n := range spec.TaskTemplate.Networks {
 		if n.Target != "bridge" {
-			return rpcInvalid("Run.MacAddress is for services on each node's bridge only, this one is on network %s", n.Target)
+			return rpcInvalid("Run.MacAddress requires the bridge network, but the service is on network %s", n.Target)
 		}
 	}
 	if e := spec.EndpointSpec; e != nil {
 		for _, p := range e.Ports {
 			if p.PublishMode == swarm.PortConfigPublishModeIngress {
-				return rpcInvalid("Run.MacAddress is for services on each node's bridge only, this one publishes port %d: use mode=host", p.TargetPort)
+				return rpcInvalid("Run.MacAddress requires the bridge network, but the service publishes port %d on the routing mesh: use mode=host", p.TargetPort)
 			}
 		}
 	}
@@ -129,7 +129,7 @@ func validateHooks(field string, hooks []runspec.Hook) error {
 		field := "Run." + field + "[" + itoa(i) + "]"
 		switch {
 		case len(h.Cmd) == 0 || h.Cmd[0] == "":
-			return rpcInvalid("invalid %s: it needs a Cmd: the program and its arguments", field)
+			return rpcInvalid("invalid %s: Cmd is required", field)
 		case h.WorkingDir != "" && !path.IsAbs(h.WorkingDir):
 			return rpcInvalid("invalid %s.WorkingDir: path %q must be absolute", field, h.WorkingDir)
 		}
@@ -159,10 +159,9 @@ func validateSecurityOpts(options []string, p *swarm.Privileges) error {
 		}
 		switch {
 		case !securityOptAllowed(key, value, found):
-			return rpcInvalid("invalid --security-opt %d: %q (%s): allowed are label=, apparmor=, seccomp=unconfined|builtin|JSON,"+
-				" no-new-privileges[=true|false], writable-cgroups=true|false and systempaths=unconfined", i+1, shortened(opt), field)
+			return rpcInvalid("invalid --security-opt %d: %q (%s): allowed values are label=, apparmor=, seccomp=unconfined|builtin|JSON, no-new-privileges[=true|false], writable-cgroups=true|false and systempaths=unconfined", i+1, shortened(opt), field)
 		case said[key]:
-			return rpcInvalid("%s: %s is set by ContainerSpec.Privileges already", field, key)
+			return rpcInvalid("%s: %s is already set by ContainerSpec.Privileges", field, key)
 		}
 	}
 	return nil

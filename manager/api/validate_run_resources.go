@@ -67,7 +67,7 @@ func validateCPUSets(r *runspec.Resources) error {
 func validateMemory(r *runspec.Resources, limit int64) error {
 	switch {
 	case r.MemorySwap < -1:
-		return rpcInvalid("invalid Run.MemorySwap %d: allowed are sizes, 0 for the default and -1 for no limit", r.MemorySwap)
+		return rpcInvalid("invalid Run.MemorySwap %d: allowed values are sizes, 0 for the default and -1 for no limit", r.MemorySwap)
 	case r.MemorySwap > 0 && limit == 0:
 		return rpcInvalid("You should always set the Memory limit when using Memoryswap limit (Run.MemorySwap needs Resources.Limits.MemoryBytes)")
 	case r.MemorySwap > 0 && r.MemorySwap < limit:
@@ -114,7 +114,7 @@ func validateDevices(r *runspec.Resources) error {
 		case !path.IsAbs(d.PathOnHost) || !path.IsAbs(d.PathInContainer):
 			return rpcInvalid("invalid Run.Devices[%d]: paths %q and %q must be absolute", i, d.PathOnHost, d.PathInContainer)
 		case strings.Trim(d.CgroupPermissions, "rwm") != "" || len(d.CgroupPermissions) > len("rwm"):
-			return rpcInvalid("invalid Run.Devices[%d].CgroupPermissions %q, allowed are r, w and m", i, d.CgroupPermissions)
+			return rpcInvalid("invalid Run.Devices[%d].CgroupPermissions %q, allowed values are r, w and m", i, d.CgroupPermissions)
 		}
 	}
 	rule := regexp.MustCompile(`^[acb] (\d+|\*):(\d+|\*) [rwm]{1,3}$`)
@@ -132,9 +132,9 @@ func validateDeviceRequests(r *runspec.Resources) error {
 		case d.Count != 0 && len(d.DeviceIDs) > 0:
 			return rpcInvalid("cannot set both Count and DeviceIDs on device request (Run.DeviceRequests[%d])", i)
 		case d.Count < -1:
-			return rpcInvalid("invalid Run.DeviceRequests[%d].Count %d: allowed are a number, and -1 for all", i, d.Count)
+			return rpcInvalid("invalid Run.DeviceRequests[%d].Count %d: allowed values are a number, and -1 for all", i, d.Count)
 		case d.Driver == "" && len(d.Capabilities) == 0:
-			return rpcInvalid("Run.DeviceRequests[%d]: a Driver or Capabilities are needed to know which device is meant", i)
+			return rpcInvalid("Run.DeviceRequests[%d]: Driver or Capabilities is required", i)
 		}
 	}
 	return nil

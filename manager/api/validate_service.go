@@ -124,17 +124,17 @@ func validateLabels(field string, labels map[string]string) error {
 // validateJob: a job is not updated, it runs again.
 func validateJob(spec *swarm.ServiceSpec) error {
 	if isJob(spec.Mode) && spec.UpdateConfig != nil {
-		return rpcInvalid("Jobs may not have an update config: leave UpdateConfig out")
+		return rpcInvalid("Jobs may not have an update config: remove UpdateConfig")
 	}
 	job := spec.Mode.ReplicatedJob
 	if job == nil {
 		return nil
 	}
 	if n := *job.MaxConcurrent; n > maxReplicas {
-		return rpcInvalid("Mode.ReplicatedJob.MaxConcurrent: %d is more than the %d tasks that one service may have", n, maxReplicas)
+		return rpcInvalid("Mode.ReplicatedJob.MaxConcurrent: %d exceeds the limit of %d tasks per service", n, maxReplicas)
 	}
 	if n := *job.TotalCompletions; n > maxReplicas {
-		return rpcInvalid("Mode.ReplicatedJob.TotalCompletions: %d is more than the %d tasks that one service may have", n, maxReplicas)
+		return rpcInvalid("Mode.ReplicatedJob.TotalCompletions: %d exceeds the limit of %d tasks per service", n, maxReplicas)
 	}
 	return nil
 }
@@ -146,7 +146,7 @@ func validateMode(spec *swarm.ServiceSpec) error {
 	case *m.Replicas > math.MaxInt64:
 		return rpcInvalid("Number of replicas must be non-negative") // what Swarm sees of such a number
 	case *m.Replicas > maxReplicas:
-		return rpcInvalid("Mode.Replicated.Replicas: %d is more than the %d that one service may have", *m.Replicas, maxReplicas)
+		return rpcInvalid("Mode.Replicated.Replicas: %d exceeds the limit of %d per service", *m.Replicas, maxReplicas)
 	}
 	return nil
 }
@@ -170,7 +170,7 @@ func checkLater(spec *swarm.ServiceSpec) error {
 	c := spec.TaskTemplate.ContainerSpec
 	switch {
 	case c.Privileges != nil && c.Privileges.CredentialSpec != nil:
-		return unsupported("ContainerSpec.Privileges.CredentialSpec", "it is for Windows nodes, leave it out")
+		return unsupported("ContainerSpec.Privileges.CredentialSpec", "it is Windows-only, remove it")
 	}
 	return nil
 }

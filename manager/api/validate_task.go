@@ -71,13 +71,13 @@ func validateGeneric(resources []swarm.GenericResource) error {
 		d := g.DiscreteResourceSpec
 		switch {
 		case g.NamedResourceSpec != nil:
-			return rpcInvalid("%s: named resources are what nodes have, ask for a DiscreteResourceSpec", field)
+			return rpcInvalid("%s: named resources cannot be reserved, use a DiscreteResourceSpec", field)
 		case d == nil || d.Kind == "":
 			return rpcInvalid("%s: a DiscreteResourceSpec with a Kind is missing", field)
 		case d.Value <= 0:
 			return rpcInvalid("%s: invalid value %d of %s: must be at least 1", field, d.Value, d.Kind)
 		case seen[d.Kind]:
-			return rpcInvalid("%s: %s is asked for twice", field, d.Kind)
+			return rpcInvalid("%s: %s is requested twice", field, d.Kind)
 		}
 		seen[d.Kind] = true
 	}
@@ -108,11 +108,11 @@ func validatePlacement(p *swarm.Placement) error {
 	for i, preference := range p.Preferences {
 		field := "Placement.Preferences[" + itoa(i) + "].Spread"
 		if preference.Spread == nil {
-			return rpcInvalid("%s: missing, it is the only strategy there is", field)
+			return rpcInvalid("%s: missing; spread is the only supported strategy", field)
 		}
 		d := strings.ToLower(preference.Spread.SpreadDescriptor)
 		if label := strings.TrimPrefix(strings.TrimPrefix(d, "node.labels."), "engine.labels."); label == d || label == "" {
-			return rpcInvalid("%s: invalid descriptor %q, allowed are node.labels.KEY and engine.labels.KEY", field, preference.Spread.SpreadDescriptor)
+			return rpcInvalid("%s: invalid descriptor %q, allowed values are node.labels.KEY and engine.labels.KEY", field, preference.Spread.SpreadDescriptor)
 		}
 	}
 	return nil

@@ -54,7 +54,7 @@ func validateValues(spec *swarm.ServiceSpec) error {
 		case names[key] != "":
 			return rpcInvalid("%s references '%s' and '%s' have a conflicting target: '%s'", t.kind, names[key], t.source, t.name)
 		case taken[t.path()] != "":
-			return rpcInvalid("ContainerSpec: %s.File.Name: %s is taken by %s", t.field, t.path(), taken[t.path()])
+			return rpcInvalid("ContainerSpec: %s.File.Name: %s is already used by %s", t.field, t.path(), taken[t.path()])
 		default:
 			names[key] = t.source
 		}
@@ -103,7 +103,7 @@ func fileTargets(c *swarm.ContainerSpec) (targets []fileTarget, err error) {
 		case ref == nil || ref.ConfigID == "" || ref.ConfigName == "":
 			return nil, rpcInvalid("malformed config reference (ContainerSpec.Configs[%d] needs ConfigID and ConfigName)", i)
 		case ref.Runtime != nil:
-			return nil, unsupported(fmt.Sprintf("ContainerSpec.Configs[%d].Runtime", i), "credential specs are for Windows nodes, leave it out")
+			return nil, unsupported(fmt.Sprintf("ContainerSpec.Configs[%d].Runtime", i), "credential specs are for Windows nodes, remove it")
 		}
 		f := ref.File
 		targets = append(targets, fileTarget{fmt.Sprintf("Configs[%d]", i), configValue, ref.ConfigName, f.Name, f.UID, f.GID, f.Mode})

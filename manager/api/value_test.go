@@ -152,7 +152,7 @@ func TestBadValuesAreRefused(t *testing.T) {
 		{"nameless driver", "POST", "/secrets/create", `{"Name":"d","Driver":{}}`, 400, "secret driver must have a name"},
 		{"old API", "POST", "/v1.36/secrets/create", template("golang", "x"), 400, "secret templating is not supported on the specified API version: 1.36"},
 		{"template driver", "POST", "/secrets/create", template("jinja", "x"), 400, `invalid Spec.Templating.Name "jinja"`},
-		{"template", "POST", "/secrets/create", template("golang", "x\n{{.canary}"), 400, "invalid Spec.Data: it is no Go template: line 2"},
+		{"template", "POST", "/secrets/create", template("golang", "x\n{{.canary}"), 400, "invalid Spec.Data: not a valid Go template: line 2"},
 
 		{"missing", "GET", "/secrets/nope", nil, 404, "secret nope not found"},
 		{"ambiguous", "GET", "/secrets/x", nil, 400, "secret x is ambiguous (2 matches found)"},
@@ -209,10 +209,10 @@ func TestReferencesAreChecked(t *testing.T) {
 		}), 501, "ContainerSpec.Configs[0].Runtime: not supported"},
 		{"same target", change(func(c *swarm.ContainerSpec) { c.Secrets = append(c.Secrets, c.Secrets[0]) }), 400, "secret references 'db' and 'db' have a conflicting target: 'db'"},
 		{"same config target", change(func(c *swarm.ContainerSpec) { c.Configs = append(c.Configs, c.Configs[0]) }), 400, "config references 'conf' and 'conf' have a conflicting target: '/conf'"},
-		{"target of both", change(func(c *swarm.ContainerSpec) { c.Configs[0].File.Name = "/run/secrets/db" }), 400, "Configs[0].File.Name: /run/secrets/db is taken by secret db"},
+		{"target of both", change(func(c *swarm.ContainerSpec) { c.Configs[0].File.Name = "/run/secrets/db" }), 400, "Configs[0].File.Name: /run/secrets/db is already used by secret db"},
 		{"target of a mount", change(func(c *swarm.ContainerSpec) {
 			c.Mounts = []mount.Mount{{Type: mount.TypeTmpfs, Target: "/conf/"}}
-		}), 400, "Configs[0].File.Name: /conf is taken by mount /conf/"},
+		}), 400, "Configs[0].File.Name: /conf is already used by mount /conf/"},
 		{"user", change(func(c *swarm.ContainerSpec) { c.Secrets[0].File.UID = "root" }), 400, `invalid Secrets[0].File.UID "root": a number is expected`},
 		{"group", change(func(c *swarm.ContainerSpec) { c.Configs[0].File.GID = "-1" }), 400, `invalid Configs[0].File.GID "-1"`},
 		{"mode", change(func(c *swarm.ContainerSpec) { c.Secrets[0].File.Mode = 0o4444 }), 400, "invalid Secrets[0].File.Mode 04444"},

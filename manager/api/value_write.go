@@ -84,7 +84,7 @@ func (k valueKind) check(spec swarm.SecretSpec) error {
 	case spec.Driver != nil && spec.Driver.Name == "":
 		return rpcInvalid("secret driver must have a name")
 	case spec.Driver != nil:
-		return unsupported("Spec.Driver", "store the secret's data in the cluster, secret plugins are not asked")
+		return unsupported("Spec.Driver", "secret plugins are unavailable, store the secret's data in the cluster")
 	}
 	if err := validateLabels("Spec.Labels", spec.Labels); err != nil {
 		return err
@@ -103,12 +103,12 @@ func (k valueKind) checkData(spec swarm.SecretSpec) error {
 	case t.Name != "golang":
 		return rpcInvalid("invalid Spec.Templating.Name %q, the only template driver is golang", t.Name)
 	case len(t.Options) > 0:
-		return rpcInvalid("invalid Spec.Templating.Options: template driver golang has none")
+		return rpcInvalid("invalid Spec.Templating.Options: template driver golang has no options")
 	}
 	text := func(string) string { return "" }
 	_, err := template.New("").Funcs(template.FuncMap{"join": strings.Join, "secret": text, "config": text, "env": text}).Parse(string(spec.Data))
 	if err != nil {
-		return rpcInvalid("invalid Spec.Data: it is no Go template: %s", k.templateError(err))
+		return rpcInvalid("invalid Spec.Data: not a valid Go template: %s", k.templateError(err))
 	}
 	return nil
 }
@@ -120,7 +120,7 @@ func (k valueKind) templateError(err error) string {
 		return "line " + line[1]
 	}
 	if k == secretValue {
-		return "it cannot be read"
+		return "parse error"
 	}
 	return err.Error()
 }

@@ -144,20 +144,20 @@ func explainService(v *state.View, s *state.Service, now time.Time) finding {
 		why.Evidence, why.Fixes = append(why.Evidence, inner.Evidence...), inner.Fixes
 		why.RetryAt, why.about = inner.RetryAt, inner.about
 	case blocked(s) && left > 0:
-		why.Cause = "none of its tasks may run: the most that may run at a time is 0"
-		why.fix("docker service update --max-concurrent 1 " + s.Spec.Name)
+		why.Cause = "no tasks can run because max-concurrent is 0"
+		why.fix("shoal service update --max-concurrent 1 " + s.Spec.Name)
 	case job && left == 0:
 		why.Cause = "the job is complete"
 	case uint64(wanted) < status.DesiredTasks && (!job || uint64(wanted) < left): //nolint:gosec // a count
-		why.Cause = "tasks are still to be created, or the restart policy lets ended ones be"
+		why.Cause = "tasks have not been created yet, or have exited and the restart policy does not restart them"
 		explainLastEnd(v, s, &why)
 	case status.DesiredTasks == 0 && s.Spec.Mode.Global != nil:
 		why.Cause = "no node is ready, active and meets the constraints"
 		explainRefusals(v, &state.Task{ServiceID: s.ID, Revision: s.Revision}, now, &why)
 	case status.DesiredTasks == 0:
-		why.Cause = "it is scaled to 0"
+		why.Cause = "the service is scaled to 0"
 	default:
-		why.Cause = "all tasks run"
+		why.Cause = "all tasks are running"
 		explainBalance(v, s, now, &why)
 	}
 	explainUpdate(v, s, worst == nil, &why)
@@ -182,7 +182,7 @@ func explainUpdate(v *state.View, s *state.Service, calm bool, why *finding) {
 		return
 	}
 	cause, fix := ending(v, failed)
-	why.Cause += fmt.Sprintf(", but its last update did not go through: task %s: %s", TaskName(v, failed), cause)
+	why.Cause += fmt.Sprintf(", but the last update failed: task %s: %s", TaskName(v, failed), cause)
 	why.about = failed
 	why.fix(fix)
 }

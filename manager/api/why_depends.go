@@ -34,15 +34,15 @@ func explainWait(v *state.View, t *state.Task, now time.Time, why *finding) bool
 		return false
 	}
 	if wait.Missing {
-		why.Cause = fmt.Sprintf("it is prepared and waits for service %s, which does not exist", wait.Service)
+		why.Cause = fmt.Sprintf("waiting for service %s, which does not exist", wait.Service)
 		why.fix("create service " + wait.Service)
-		why.fix("wait for it no more: shoal service update --depends-on-rm " + wait.Service + " " + s.Spec.Name)
+		why.fix("remove the dependency: shoal service update --depends-on-rm " + wait.Service + " " + s.Spec.Name)
 		return true
 	}
-	why.Cause = fmt.Sprintf("it is prepared and waits for service %s %s", wait.Service, goalText(wait.Condition))
+	why.Cause = fmt.Sprintf("waiting for service %s %s", wait.Service, goalText(wait.Condition))
 	on := v.ServiceByName(wait.Service)
 	if start == depend.Instead && wait.Condition != stackspec.Completed {
-		why.Cause += ", once that is updated; until then the task before it goes on"
+		why.Cause += " after its update; the previous task keeps running until then"
 	}
 	status := serviceStatus(v, on)
 	evidence := fmt.Sprintf("service %s: %d of %d running", on.Spec.Name, status.RunningTasks, status.DesiredTasks)
@@ -53,7 +53,7 @@ func explainWait(v *state.View, t *state.Task, now time.Time, why *finding) bool
 		evidence += fmt.Sprintf("; its update is %s: %s", strings.ReplaceAll(string(u.State), "_", " "), u.Message)
 	}
 	why.Evidence = append(why.Evidence, evidence)
-	why.fix("find out what keeps it: shoal why " + on.Spec.Name)
+	why.fix("check the dependency: shoal why " + on.Spec.Name)
 	return true
 }
 

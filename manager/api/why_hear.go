@@ -47,7 +47,7 @@ func (a *API) hear(ctx context.Context, v *state.View, out *finding) {
 		c.Output = strings.Join(plain.Lines(c.Output, maxLine), "\n")
 	}
 	if said.OOM {
-		out.Evidence = append(out.Evidence, fmt.Sprintf("the kernel has killed processes of task %s for lack of memory", said.Task))
+		out.Evidence = append(out.Evidence, fmt.Sprintf("the kernel killed processes in task %s: out of memory", said.Task))
 	}
 	out.Container = &said
 }

@@ -61,7 +61,7 @@ func TestWhyHearsTheContainerThatItIsAbout(t *testing.T) {
 			t.Errorf("%s (-want +got):\n%s", ref, diff)
 		}
 	}
-	if got := h.why("old"); !strings.Contains(strings.Join(got.Evidence, "\n"), "the kernel has killed processes of task web.1.old for lack of memory") {
+	if got := h.why("old"); !strings.Contains(strings.Join(got.Evidence, "\n"), "the kernel killed processes in task web.1.old: out of memory") {
 		t.Errorf("killed by the kernel: %q", got.Evidence)
 	}
 }
@@ -76,17 +76,17 @@ func TestWhySaysWhatAnEndMeans(t *testing.T) {
 		spec       func(*swarm.ServiceSpec)
 		cause, fix string
 	}{
-		{1, "task: non-zero exit (1)", nil, "task: non-zero exit (1)", "read what it said: shoal logs t1"},
-		{3, "", nil, "it failed on node n1 (exit code 3)", "read what it said"},
-		{126, "task: non-zero exit (126)", nil, "(126): the program is there but cannot be executed", "check the command"},
-		{127, "task: non-zero exit (127)", nil, "(127): the program, or one that it runs, was not found", "check the command"},
-		{134, "task: non-zero exit (134)", nil, "(134): it aborted (SIGABRT)", "read what it said"},
-		{137, "task: non-zero exit (137)", nil, "(137): killed (SIGKILL)", "find out who killed it"},
-		{139, "task: non-zero exit (139)", nil, "(139): segmentation fault (SIGSEGV)", "read what it said"},
-		{143, "task: non-zero exit (143)", nil, "(143): ended by SIGTERM", "read what it said"},
-		{137, "task: non-zero exit (137): out of memory", limit, "(137): out of memory", "it needs more than its limit of 64MiB: docker service update --limit-memory 128MiB web"},
-		{137, "task: non-zero exit (137): out of memory", nil, "out of memory", "it has no limit, so its host was short of memory"},
-		{137, "task: non-zero exit (137): dockerexec: unhealthy container", limit, "dockerexec: unhealthy container", "see what its health check said"},
+		{1, "task: non-zero exit (1)", nil, "task: non-zero exit (1)", "check the logs: shoal logs t1"},
+		{3, "", nil, "failed on node n1 (exit code 3)", "check the logs"},
+		{126, "task: non-zero exit (126)", nil, "(126): command is not executable", "check the command"},
+		{127, "task: non-zero exit (127)", nil, "(127): command not found", "check the command"},
+		{134, "task: non-zero exit (134)", nil, "(134): aborted (SIGABRT)", "check the logs"},
+		{137, "task: non-zero exit (137)", nil, "(137): killed (SIGKILL)", "check dmesg"},
+		{139, "task: non-zero exit (139)", nil, "(139): segmentation fault (SIGSEGV)", "check the logs"},
+		{143, "task: non-zero exit (143)", nil, "(143): terminated by SIGTERM", "check the logs"},
+		{137, "task: non-zero exit (137): out of memory", limit, "(137): out of memory", "the task exceeded its memory limit of 64MiB: shoal service update --limit-memory 128MiB web"},
+		{137, "task: non-zero exit (137): out of memory", nil, "out of memory", "the node ran out of memory and the task has no limit"},
+		{137, "task: non-zero exit (137): dockerexec: unhealthy container", limit, "dockerexec: unhealthy container", "check the health check output; if the task needs longer to start: shoal service update --health-start-period 1m0s web"},
 	} {
 		options := []func(*swarm.ServiceSpec){}
 		if c.spec != nil {
@@ -109,7 +109,7 @@ func TestWhyCountsDownToTheNextTry(t *testing.T) {
 		want   string
 	}{
 		{nil, "restarting in 30s (restart 3; the delay doubles with each quick failure, up to 5m)"},
-		{&swarm.RestartPolicy{MaxAttempts: &attempts, Delay: &delay, Window: &window}, "restarting in 30s (restart 3, of 7 at most within 1m0s; the delay doubles with each quick failure, up to 5m)"},
+		{&swarm.RestartPolicy{MaxAttempts: &attempts, Delay: &delay, Window: &window}, "restarting in 30s (restart 3 of 7 within 1m0s; the delay doubles with each quick failure, up to 5m)"},
 		{&swarm.RestartPolicy{Delay: new(time.Hour)}, "restarting in 30s (restart 3)"},
 	} {
 		web, webRev := statetest.Service("web", 1, func(s *swarm.ServiceSpec) { s.TaskTemplate.RestartPolicy = c.policy })
@@ -119,7 +119,7 @@ func TestWhyCountsDownToTheNextTry(t *testing.T) {
 			}))
 		got := h.why("web")
 		got.Cause = regexp.MustCompile(`restarting in \d+s`).ReplaceAllString(got.Cause, "restarting in 30s") // it may have taken a while to ask
-		if want := "task web.1.t1: node n1 could not start it: No such image: web:1; " + c.want; got.Cause != want || got.RetryAt == nil || !strings.HasPrefix(got.Fix, "check the name and tag") {
+		if want := "task web.1.t1: node n1 could not start the task: No such image: web:1; " + c.want; got.Cause != want || got.RetryAt == nil || !strings.HasPrefix(got.Fix, "check the name and tag") {
 			t.Errorf("%+v\nwant %q", got, want)
 		}
 	}
@@ -137,14 +137,14 @@ func TestWhyTellsOfAnUpdateThatDidNotGoThrough(t *testing.T) {
 		statetest.Task("good", "web", 1, "n1", func(t *state.Task) { t.Revision = 2 }))
 	h.witness = func(*state.Task) api.Testimony { return api.Testimony{Output: []string{"no such flag"}} }
 	got := h.why("web")
-	want := "all tasks run, but its last update did not go through: task web.1.bad: it failed on node n1: task: non-zero exit (2)"
+	want := "all tasks are running, but the last update failed: task web.1.bad: failed on node n1: task: non-zero exit (2)"
 	if got.Cause != want || got.Container == nil || got.Container.Task != "web.1.bad" || !strings.Contains(strings.Join(got.Evidence, "\n"), "the update is rollback completed: rollback completed") {
 		t.Errorf("%+v\nwant %q", got, want)
 	}
 	for _, u := range []*swarm.UpdateStatus{nil, {State: swarm.UpdateStateCompleted, StartedAt: &began}, {State: swarm.UpdateStateUpdating, StartedAt: &began}} {
 		web.UpdateStatus = u
 		h.store.Put(web)
-		if got := h.why("web"); got.Cause != "all tasks run" || got.Container != nil {
+		if got := h.why("web"); got.Cause != "all tasks are running" || got.Container != nil {
 			t.Errorf("%+v: %+v", u, got)
 		}
 	}

@@ -10,10 +10,10 @@ import (
 // explainNew says what a task waits for that has no addresses yet.
 func explainNew(v *state.View, t *state.Task, why *finding) {
 	if t.Status.Message != allocator.MessageWaiting {
-		why.Cause = "it has just been created and waits to be handed to the scheduler"
+		why.Cause = "just created and waiting to be scheduled"
 		return
 	}
-	why.Cause = "it cannot be given what it needs: " + t.Status.Err
+	why.Cause = "network allocation failed: " + t.Status.Err
 	r := v.Revision(t.ServiceID, t.Revision)
 	if r == nil {
 		return
@@ -22,13 +22,13 @@ func explainNew(v *state.View, t *state.Task, why *finding) {
 		n := v.Network(id)
 		if n == nil {
 			why.Evidence = append(why.Evidence, "network "+id+" has been removed")
-			why.fix("docker service update --network-rm " + id + " " + r.Spec.Name)
+			why.fix("shoal service update --network-rm " + id + " " + r.Spec.Name)
 			continue
 		}
 		all, free := allocator.Room(v, n)
 		why.Evidence = append(why.Evidence, fmt.Sprintf("network %s has %d addresses, %d of them free", n.Spec.Name, all, free))
 		if free == 0 && len(why.Fixes) == 0 {
-			why.fix("scale down what is on network " + n.Spec.Name + ", or move services to a network with a larger subnet: docker network create -d overlay --subnet …, then docker service update --network-add")
+			why.fix("scale down services on network " + n.Spec.Name + ", or move them to a larger one: shoal network create --subnet CIDR NETWORK, then shoal service update --network-add NETWORK SERVICE")
 		}
 	}
 	s := v.Service(t.ServiceID)
@@ -36,6 +36,6 @@ func explainNew(v *state.View, t *state.Task, why *finding) {
 		return
 	}
 	if _, err := allocator.Endpoint(v, s); err != nil {
-		why.fix("change what the service publishes: docker service update --publish-rm … --publish-add … " + s.Spec.Name)
+		why.fix("publish a different port: shoal service update --publish-rm TARGET --publish-add PORT:TARGET " + s.Spec.Name)
 	}
 }

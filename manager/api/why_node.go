@@ -35,9 +35,9 @@ func explainNode(v *state.View, n *state.Node, peers []Peer, waits string) findi
 		if o := v.Node(p.NodeID); o != nil {
 			name = cmp.Or(o.Description.Hostname, name)
 		}
-		why.Evidence = append(why.Evidence, fmt.Sprintf("manager %s does not answer at %s", name, p.Addr))
+		why.Evidence = append(why.Evidence, fmt.Sprintf("manager %s is unreachable at %s", name, p.Addr))
 		if p.NodeID != n.ID {
-			why.fix(fmt.Sprintf("bring %s back, or `shoal node demote %s` if it is gone for good", name, name))
+			why.fix(fmt.Sprintf("restart %s, or run `shoal node demote %s` if it is permanently lost", name, name))
 		}
 	}
 	return why

@@ -19,8 +19,8 @@ func TestWhyANodeIsNotTheWorkerThatItShouldBe(t *testing.T) {
 	peers := []Peer{{NodeID: "a", Leader: true}, {NodeID: "b", Reachable: true}, {NodeID: "c", Addr: "192.0.2.3:2377"}}
 	want := Why{
 		Kind: "node", ID: "b", Name: "host-b", State: "manager, ready", DesiredState: "worker, ready", Cause: "no quorum",
-		Evidence: []string{"manager host-c does not answer at 192.0.2.3:2377"},
-		Fixes:    []string{"bring host-c back, or `shoal node demote host-c` if it is gone for good"},
+		Evidence: []string{"manager host-c is unreachable at 192.0.2.3:2377"},
+		Fixes:    []string{"restart host-c, or run `shoal node demote host-c` if it is permanently lost"},
 	}
 	if diff := cmp.Diff(want, explainNode(v, v.Node("b"), peers, "no quorum").Why); diff != "" {
 		t.Errorf("while it waits (-want +got):\n%s", diff)

@@ -18,10 +18,10 @@ import (
 // would let the task be placed.
 func explainPending(v *state.View, t *state.Task, now time.Time, why *finding) {
 	if !unplaceable(t) {
-		why.Cause = "the scheduler is about to give it a node"
+		why.Cause = "waiting for the scheduler"
 		return
 	}
-	why.Cause = "no node can take it: " + t.Status.Err
+	why.Cause = "cannot be scheduled: " + t.Status.Err
 	explainRefusals(v, t, now, why)
 }
 
@@ -47,7 +47,7 @@ func explainRefusals(v *state.View, t *state.Task, now time.Time, why *finding) 
 		return r.Lacks(scheduler.LowerMemory, scheduler.LowerCPU, scheduler.LowerGeneric, scheduler.RaiseMaxReplicas, scheduler.ChangePort, scheduler.Revive)
 	})
 	if another && t.NodeID == "" && len(why.Fixes) < mostFixes {
-		why.Fixes = append(why.Fixes, "join a node: docker swarm join-token worker")
+		why.Fixes = append(why.Fixes, "add a node: shoal join-token worker")
 	}
 }
 
@@ -75,7 +75,7 @@ func refusalText(v *state.View, r scheduler.Refusal) string {
 		case scheduler.RaiseMaxReplicas:
 			does = append(does, fmt.Sprintf("has %d tasks of the service, at most %d are allowed", s.Amount-1, s.Was))
 		case scheduler.ChangePort:
-			does = append(does, fmt.Sprintf("has port %d/%s taken by %s", s.Amount, s.Key, holderText(v, s)))
+			does = append(does, fmt.Sprintf("has port %d/%s in use by %s", s.Amount, s.Key, holderText(v, s)))
 		case scheduler.ChangeImage:
 			does = append(does, "is "+s.Value)
 		case scheduler.AddPlugin:
@@ -104,7 +104,7 @@ func platformText(v *state.View, t *state.Task) string {
 	for _, p := range v.Revision(t.ServiceID, t.Revision).Spec.TaskTemplate.Placement.Platforms {
 		all = append(all, p.OS+"/"+p.Architecture)
 	}
-	return "the image is for " + strings.Join(all, ", ")
+	return "the image supports " + strings.Join(all, ", ")
 }
 
 func memoryText(n int64) string { return units.BytesSize(float64(n)) }
@@ -152,20 +152,24 @@ func adviceText(v *state.View, t *state.Task, a scheduler.Advice) string {
 		w.add(v, t, s, nodeName(v, a.NodeID))
 	}
 	if a.Nodes > 1 {
-		w.notes = append(w.notes, fmt.Sprintf("%d nodes can take it then", a.Nodes))
+		w.notes = append(w.notes, fmt.Sprintf("makes %d nodes eligible", a.Nodes))
 	}
 	var all []string
 	if len(w.node) > 0 {
-		all = append(all, "docker node update "+strings.Join(w.node, " ")+" "+nodeName(v, a.NodeID))
+		all = append(all, "shoal node update "+strings.Join(w.node, " ")+" "+nodeName(v, a.NodeID))
 	}
 	if len(w.service) > 0 {
-		all = append(all, "docker service update "+strings.Join(w.service, " ")+" "+serviceName(v, t.ServiceID))
+		all = append(all, "shoal service update "+strings.Join(w.service, " ")+" "+serviceName(v, t.ServiceID))
 	}
-	text := strings.Join(append(all, w.other...), ", and ")
-	if len(w.notes) > 0 {
-		text += " (" + strings.Join(w.notes, "; ") + ")"
+	notes := strings.Join(w.notes, "; ")
+	if len(all) == 0 {
+		return strings.TrimSuffix(strings.Join(w.other, ", and ")+"; "+notes, "; ")
 	}
-	return text
+	// Prose goes in a shell comment, so that the whole line can be pasted.
+	if len(w.other) > 0 {
+		notes = strings.TrimSuffix("also "+strings.Join(w.other, ", and ")+"; "+notes, "; ")
+	}
+	return strings.TrimSuffix(strings.Join(all, " && ")+" # "+notes, " # ")
 }
 
 func (w *wording) add(v *state.View, t *state.Task, s scheduler.Step, where string) {
@@ -187,9 +191,9 @@ func (w *wording) add(v *state.View, t *state.Task, s scheduler.Step, where stri
 	case scheduler.AddPlugin:
 		w.other = append(w.other, fmt.Sprintf("install %s plugin %s on node %s", strings.ToLower(s.Key), s.Value, where))
 	case scheduler.ChangeImage:
-		w.other = append(w.other, fmt.Sprintf("use an image that is built for %s, as node %s is", s.Value, where))
+		w.other = append(w.other, fmt.Sprintf("use an image built for %s, the platform of node %s", s.Value, where))
 	case scheduler.Revive:
-		w.other = append(w.other, "bring node "+where+" back: its daemon, its Docker Engine or its network")
+		w.other = append(w.other, "bring node "+where+" back online: check its shoal daemon, Docker Engine and network")
 	}
 }
 
@@ -210,14 +214,14 @@ func (w *wording) lower(s scheduler.Step, where string) {
 			w.service = append(w.service, "--generic-resource-rm "+quoted(s.Key))
 		}
 	}
-	w.notes = append(w.notes, fmt.Sprintf("it is %s, node %s has %s free", text(s.Was), where, text(max(s.Free, 0))))
+	w.notes = append(w.notes, fmt.Sprintf("currently %s, node %s has %s free", text(s.Was), where, text(max(s.Free, 0))))
 }
 
 func portText(v *state.View, t *state.Task, s scheduler.Step) string {
 	if len(s.Holders) == 1 && s.Holders[0] == t.ServiceID {
 		return fmt.Sprintf("run at most one replica per node, or publish host port 0 instead of %d to let each node choose", s.Amount)
 	}
-	return fmt.Sprintf("publish another host port than %d/%s, which %s has", s.Amount, s.Key, holderText(v, s))
+	return fmt.Sprintf("publish a different host port: %d/%s is in use by %s", s.Amount, s.Key, holderText(v, s))
 }
 
 // quoted is text as a shell takes it.

@@ -27,7 +27,7 @@ func explainTask(v *state.View, t *state.Task, now time.Time) finding {
 	case t.Status.State.Terminal():
 		explainEnd(v, t, now, &why)
 	case t.Desired > taskstate.Complete:
-		why.Cause = "it is being stopped: another task has its place, or the service has shrunk or is gone"
+		why.Cause = "stopping: the task was replaced, or the service was scaled down or removed"
 		lateNode(v, t, &why)
 	case t.Desired == taskstate.Ready && t.StartAfter.After(now) && !unplaceable(t):
 		explainDelay(v, t, now, &why)
@@ -37,9 +37,12 @@ func explainTask(v *state.View, t *state.Task, now time.Time) finding {
 		explainNew(v, t, &why)
 	case explainWait(v, t, now, &why):
 	case t.Desired == taskstate.Ready && t.Status.State == taskstate.Ready:
-		why.Cause = "it is prepared and starts as soon as its predecessor has stopped"
+		why.Cause = "ready, waiting for the previous task to stop"
 	default:
 		why.Cause = progress(t, on, now)
+		if t.Status.Err != "" {
+			why.Evidence = append(why.Evidence, "error: "+t.Status.Err)
+		}
 		lateNode(v, t, &why)
 		if t.Status.State == taskstate.Starting {
 			why.about = t
@@ -55,7 +58,7 @@ func explainEnd(v *state.View, t *state.Task, now time.Time, why *finding) {
 	why.fix(fix)
 	switch {
 	case t.Desired > taskstate.Complete:
-		why.Evidence = append(why.Evidence, "it belongs to the history: its place has been given to another task or is gone")
+		why.Evidence = append(why.Evidence, "this is an old task: it was replaced or its slot was removed")
 	case restart.Early(t) && t.StartAfter.After(now):
 		why.Cause += "; " + nextTry(v, t, now, t.Restarts.Count+1, why)
 	}
@@ -69,18 +72,18 @@ func progress(t *state.Task, on string, now time.Time) string {
 	}
 	switch t.Status.State {
 	case taskstate.Assigned:
-		return "node " + on + " has not taken it up yet"
+		return "node " + on + " has not accepted the task yet"
 	case taskstate.Accepted, taskstate.Preparing:
-		return "node " + on + " is pulling the image or creating the container" + since
+		return "node " + on + " has been pulling the image or creating the container" + since
 	case taskstate.Ready:
-		return "its container is about to be started on node " + on
+		return "the container is about to start on node " + on
 	case taskstate.Starting:
 		if t.Status.Message == assignment.MessagePostStart {
-			return "its container runs on node " + on + since + " but its post_start commands have not ended yet"
+			return "the container has been running on node " + on + since + " but its post_start commands have not finished"
 		}
-		return "its container runs on node " + on + since + " but its health check has not passed yet"
+		return "the container has been running on node " + on + since + " but its health check has not passed yet"
 	default:
-		return "it runs on node " + on + since
+		return "running on node " + on + since
 	}
 }
 
@@ -93,7 +96,7 @@ func lateNode(v *state.View, t *state.Task, why *finding) {
 		why.Evidence = append(why.Evidence, "node "+t.NodeID+" has been removed")
 	case n.Status.State != swarm.NodeStateReady:
 		why.Evidence = append(why.Evidence, fmt.Sprintf("node %s is %s: %s", nodeName(v, n.ID), n.Status.State, n.Status.Message))
-		why.fix("bring node " + nodeName(v, n.ID) + " back: its daemon, its Docker Engine or its network")
+		why.fix("bring node " + nodeName(v, n.ID) + " back online: check its shoal daemon, Docker Engine and network")
 	}
 }
 
@@ -101,11 +104,11 @@ func lateNode(v *state.View, t *state.Task, why *finding) {
 func explainDelay(v *state.View, t *state.Task, now time.Time, why *finding) {
 	why.Cause = nextTry(v, t, now, t.Restarts.Count, why)
 	if t.Restarts.Quick > 1 {
-		why.Cause = fmt.Sprintf("crash loop: %d tasks in a row failed soon after their start; %s", t.Restarts.Quick, why.Cause)
+		why.Cause = fmt.Sprintf("crash loop: %d consecutive tasks failed shortly after starting; %s", t.Restarts.Quick, why.Cause)
 	}
 	if last := predecessor(v, t); last != nil {
 		cause, fix := ending(v, last)
-		why.Evidence = append(why.Evidence, fmt.Sprintf("before it, task %s: %s", last.ID, cause))
+		why.Evidence = append(why.Evidence, fmt.Sprintf("previous task %s: %s", last.ID, cause))
 		why.fix(fix)
 		why.about = last
 	}
@@ -123,7 +126,7 @@ func nextTry(v *state.View, t *state.Task, now time.Time, number uint64, why *fi
 		policy = r.Spec.TaskTemplate.RestartPolicy
 	}
 	if policy != nil && policy.MaxAttempts != nil && *policy.MaxAttempts > 0 {
-		text += fmt.Sprintf(", of %d at most", *policy.MaxAttempts)
+		text += fmt.Sprintf(" of %d", *policy.MaxAttempts)
 		if policy.Window != nil && *policy.Window > 0 {
 			text += fmt.Sprintf(" within %s", *policy.Window)
 		}
@@ -153,15 +156,15 @@ func ending(v *state.View, t *state.Task) (cause, fix string) {
 	text := cmp.Or(t.Status.Err, t.Status.Message)
 	switch t.Status.State {
 	case taskstate.Complete:
-		return "it ended by itself with exit code 0 on node " + on, "if it should keep running: check what its command does; a service's process must stay in the foreground"
+		return "exited with code 0 on node " + on, "if the task should keep running, make sure its command stays in the foreground"
 	case taskstate.Shutdown:
-		return "it was stopped on node " + on, ""
+		return "stopped on node " + on, ""
 	case taskstate.Orphaned:
-		return "its node " + on + " is gone for good", ""
+		return "node " + on + " is permanently lost", ""
 	case taskstate.Rejected:
-		cause = "node " + on + " could not start it"
+		cause = "node " + on + " could not start the task"
 	default:
-		cause = "it failed on node " + on
+		cause = "failed on node " + on
 	}
 	if text != "" {
 		cause += ": " + text
@@ -179,21 +182,21 @@ func ending(v *state.View, t *state.Task) (cause, fix string) {
 func meaning(code int) string {
 	switch code {
 	case 125:
-		return "by custom, the container could not be run"
+		return "usually means that the container could not be run"
 	case 126:
-		return "the program is there but cannot be executed"
+		return "command is not executable"
 	case 127:
-		return "the program, or one that it runs, was not found"
+		return "command not found"
 	case 128 + 1:
-		return "ended by SIGHUP"
+		return "terminated by SIGHUP"
 	case 128 + 2:
 		return "interrupted (SIGINT)"
 	case 128 + 3:
-		return "ended by SIGQUIT"
+		return "terminated by SIGQUIT"
 	case 128 + 4:
 		return "illegal instruction (SIGILL): is the image built for this processor?"
 	case 128 + 6:
-		return "it aborted (SIGABRT)"
+		return "aborted (SIGABRT)"
 	case 128 + 7:
 		return "bus error (SIGBUS)"
 	case 128 + 8:
@@ -205,7 +208,7 @@ func meaning(code int) string {
 	case 128 + 13:
 		return "broken pipe (SIGPIPE)"
 	case 128 + 15:
-		return "ended by SIGTERM"
+		return "terminated by SIGTERM"
 	}
 	return ""
 }
@@ -225,18 +228,18 @@ func remedy(v *state.View, t *state.Task, on string) string {
 	}{
 		{
 			[]string{"pull access denied", "unauthorized", "authentication required", "no basic auth"},
-			"docker login to the registry of " + image + ", then docker service update --with-registry-auth " + service,
+			"run docker login for the registry of " + image + ", then shoal service update --with-registry-auth " + service,
 		},
 		{
 			[]string{"No such image", "manifest unknown", "not found: manifest", "repository does not exist", "name unknown"},
-			"check the name and tag of image " + image + " and that node " + on + " reaches its registry",
+			"check the name and tag of image " + image + " and that node " + on + " can reach its registry",
 		},
 		{[]string{"bind source path does not exist"}, "create the directory on node " + on + ", or use a volume"},
 		{[]string{"port is already allocated", "address already in use"}, "free the port on node " + on + ", or publish another one"},
-		{[]string{"executable file not found", "no such file or directory", "permission denied: unknown"}, "check the command: image " + image + " has no such program"},
-		{[]string{"unhealthy"}, "see what its health check said; if it needs longer to start: docker service update --health-start-period with more " + service},
+		{[]string{"executable file not found", "no such file or directory", "permission denied: unknown"}, "check the command: image " + image + " has no such executable"},
+		{[]string{"unhealthy"}, "check the health check output; if the task needs longer to start: shoal service update --health-start-period " + longerStartPeriod(v, t).String() + " " + service},
 		{[]string{"out of memory"}, memoryRemedy(v, t, service)},
-		{[]string{"no longer meets constraints"}, "it is replaced on a node that meets them, if there is one"},
+		{[]string{"no longer meets constraints"}, "the task is rescheduled when a node satisfies the constraints"},
 	}
 	for _, k := range known {
 		for _, words := range k.words {
@@ -248,6 +251,15 @@ func remedy(v *state.View, t *state.Task, on string) string {
 	return remedyByCode(t, service)
 }
 
+// longerStartPeriod doubles the task's health check start period, to at least a minute.
+func longerStartPeriod(v *state.View, t *state.Task) time.Duration {
+	r := v.Revision(t.ServiceID, t.Revision)
+	if r == nil || r.Spec.TaskTemplate.ContainerSpec == nil || r.Spec.TaskTemplate.ContainerSpec.Healthcheck == nil {
+		return time.Minute
+	}
+	return max(time.Minute, 2*r.Spec.TaskTemplate.ContainerSpec.Healthcheck.StartPeriod)
+}
+
 func remedyByCode(t *state.Task, service string) string {
 	switch t.Status.ExitCode {
 	case 0:
@@ -255,19 +267,19 @@ func remedyByCode(t *state.Task, service string) string {
 	case 126, 127:
 		return "check the command: the program cannot be run (exit code 126) or is not in the image (127)"
 	case 137:
-		return "find out who killed it: its host for lack of memory (dmesg), or a docker kill; for a limit: docker service update --limit-memory with more, or none, " + service
+		return "check dmesg on the node for an out-of-memory kill, and docker events for a manual kill; to see the memory limit: shoal service inspect --pretty " + service
 	}
-	return "read what it said: shoal logs " + t.ID
+	return "check the logs: shoal logs " + t.ID
 }
 
 // memoryRemedy is about the limit that the kernel has enforced.
 func memoryRemedy(v *state.View, t *state.Task, service string) string {
 	r := v.Revision(t.ServiceID, t.Revision)
 	if r == nil || r.Spec.TaskTemplate.Resources == nil || r.Spec.TaskTemplate.Resources.Limits == nil || r.Spec.TaskTemplate.Resources.Limits.MemoryBytes == 0 {
-		return "it has no limit, so its host was short of memory: reserve what it needs with docker service update --reserve-memory " + service
+		return "the node ran out of memory and the task has no limit; reserve what it needs, for example: shoal service update --reserve-memory 512MiB " + service
 	}
 	limit := r.Spec.TaskTemplate.Resources.Limits.MemoryBytes
-	return fmt.Sprintf("it needs more than its limit of %s: docker service update --limit-memory %s %s", memoryText(limit), exactMemory(2*limit), service)
+	return fmt.Sprintf("the task exceeded its memory limit of %s: shoal service update --limit-memory %s %s", memoryText(limit), exactMemory(2*limit), service)
 }
 
 func nodeName(v *state.View, id string) string {

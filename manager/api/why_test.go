@@ -51,7 +51,7 @@ func TestWhyPending(t *testing.T) {
 	cpus := func(s *swarm.ServiceSpec) {
 		s.TaskTemplate.Resources = &swarm.ResourceRequirements{Reservations: &swarm.Resources{NanoCPUs: 55e8}}
 	}
-	const another = "join a node: docker swarm join-token worker"
+	const another = "add a node: shoal join-token worker"
 	for _, c := range []struct {
 		name     string
 		spec     func(*swarm.ServiceSpec)
@@ -60,15 +60,15 @@ func TestWhyPending(t *testing.T) {
 	}{
 		{
 			"memory", memory(20 * gib), "node n1 has 6GiB of 8GiB memory free, the task reserves 20GiB\nnode n2 has 5GiB of 8GiB memory free",
-			[]string{"docker service update --reserve-memory 6GiB web (it is 20GiB, node n1 has 6GiB free)", another},
+			[]string{"shoal service update --reserve-memory 6GiB web # currently 20GiB, node n1 has 6GiB free", another},
 		},
 		{
 			"memory of which a drained node has enough", memory(7 * gib), "node n3 has availability drain\n",
-			[]string{"docker node update --availability active n3", "docker service update --reserve-memory 6GiB web (it is 7GiB, node n1 has 6GiB free)", another},
+			[]string{"shoal node update --availability active n3", "shoal service update --reserve-memory 6GiB web # currently 7GiB, node n1 has 6GiB free", another},
 		},
 		{
 			"CPUs", cpus, "node n1 has 3 of 4 CPUs free, the task reserves 5.5",
-			[]string{"docker service update --reserve-cpu 3 web (it is 5.5, node n1 has 3 free)", another},
+			[]string{"shoal service update --reserve-cpu 3 web # currently 5.5, node n1 has 3 free", another},
 		},
 		{
 			"generic", func(s *swarm.ServiceSpec) {
@@ -76,15 +76,15 @@ func TestWhyPending(t *testing.T) {
 					{DiscreteResourceSpec: &swarm.DiscreteGenericResource{Kind: "gpu", Value: 3}},
 				}}}
 			}, "node n1 has 2 gpu free, the task reserves 3\nnode n2 has 0 gpu free",
-			[]string{"docker service update --generic-resource-add gpu=2 web (it is 3, node n1 has 2 free)", another},
+			[]string{"shoal service update --generic-resource-add gpu=2 web # currently 3, node n1 has 2 free", another},
 		},
 		{
 			"constraints", place(swarm.Placement{Constraints: []string{"node.labels.disk==ssd", "node.role==worker"}}), "node n1 does not meet node.labels.disk==ssd",
-			[]string{"docker node update --label-add disk=ssd n1", "docker service update --constraint-rm node.labels.disk==ssd web (2 nodes can take it then)"},
+			[]string{"shoal node update --label-add disk=ssd n1", "shoal service update --constraint-rm node.labels.disk==ssd web # makes 2 nodes eligible"},
 		},
 		{
 			"impossible constraint", place(swarm.Placement{Constraints: []string{"node.hostname == n9"}}), "node n2 does not meet node.hostname == n9",
-			[]string{"docker service update --constraint-rm 'node.hostname == n9' web (2 nodes can take it then)"},
+			[]string{"shoal service update --constraint-rm 'node.hostname == n9' web # makes 2 nodes eligible"},
 		},
 		{
 			"constraint and memory", func(s *swarm.ServiceSpec) {
@@ -92,22 +92,22 @@ func TestWhyPending(t *testing.T) {
 				place(swarm.Placement{Constraints: []string{"node.labels.disk==ssd"}})(s)
 			}, "node n1 has 6GiB of 8GiB memory free, the task reserves 9GiB, does not meet node.labels.disk==ssd",
 			[]string{
-				"docker node update --label-add disk=ssd n1, and docker service update --reserve-memory 6GiB web (it is 9GiB, node n1 has 6GiB free)",
-				"docker service update --reserve-memory 6GiB --constraint-rm node.labels.disk==ssd web (it is 9GiB, node n1 has 6GiB free)",
+				"shoal node update --label-add disk=ssd n1 && shoal service update --reserve-memory 6GiB web # currently 9GiB, node n1 has 6GiB free",
+				"shoal service update --reserve-memory 6GiB --constraint-rm node.labels.disk==ssd web # currently 9GiB, node n1 has 6GiB free",
 				another,
 			},
 		},
 		{
 			"replicas per node", place(swarm.Placement{MaxReplicas: 1}), "node n1 has 1 tasks of the service, at most 1 are allowed",
-			[]string{"docker node update --availability active n3", "docker service update --replicas-max-per-node 2 web (2 nodes can take it then)", another},
+			[]string{"shoal node update --availability active n3", "shoal service update --replicas-max-per-node 2 web # makes 2 nodes eligible", another},
 		},
 		{
-			"port", published, "node n2 has port 8080/tcp taken by fat, web",
-			[]string{"docker node update --availability active n3", "publish another host port than 8080/tcp, which fat, web has (2 nodes can take it then)", another},
+			"port", published, "node n2 has port 8080/tcp in use by fat, web",
+			[]string{"shoal node update --availability active n3", "publish a different host port: 8080/tcp is in use by fat, web; makes 2 nodes eligible", another},
 		},
 		{
-			"platform", place(swarm.Placement{Platforms: []swarm.Platform{{OS: "linux", Architecture: "arm64"}}}), "the image is for linux/arm64\nnode n1 is linux/amd64",
-			[]string{"use an image that is built for linux/amd64, as node n1 is (2 nodes can take it then)"},
+			"platform", place(swarm.Placement{Platforms: []swarm.Platform{{OS: "linux", Architecture: "arm64"}}}), "the image supports linux/arm64\nnode n1 is linux/amd64",
+			[]string{"use an image built for linux/amd64, the platform of node n1; makes 2 nodes eligible"},
 		},
 	} {
 		web, webRev := statetest.Service("web", 1, c.spec)
@@ -123,7 +123,7 @@ func TestWhyPending(t *testing.T) {
 		}
 		for _, ref := range []string{"t1", "web.1.t1", "web.1", "web"} {
 			got := h.why(ref)
-			if diff := cmp.Diff(c.fixes, got.Fixes); diff != "" || got.Fix != c.fixes[0] || !strings.Contains(got.Cause, "no node can take it: "+noNode) {
+			if diff := cmp.Diff(c.fixes, got.Fixes); diff != "" || got.Fix != c.fixes[0] || !strings.Contains(got.Cause, "cannot be scheduled: "+noNode) {
 				t.Errorf("%s: why %s: %s, fixes (-want +got):\n%s", c.name, ref, got.Cause, diff)
 			}
 			if all := strings.Join(got.Evidence, "\n") + "\n"; !strings.Contains(all, c.evidence) {
@@ -138,7 +138,7 @@ const noNode = "no suitable node (for some reason on 3 nodes)"
 func TestWhyPendingWithoutNodes(t *testing.T) {
 	web, webRev := statetest.Service("web", 1)
 	h := newHarness(t, web, webRev, statetest.Task("t1", "web", 1, "", pending("no suitable node (the cluster has no nodes)")))
-	if got := h.why("web"); got.Fix != "join a node: docker swarm join-token worker" || got.Container != nil {
+	if got := h.why("web"); got.Fix != "add a node: shoal join-token worker" || got.Container != nil {
 		t.Errorf("%+v", got)
 	}
 }
@@ -174,11 +174,11 @@ func TestWhyCrashLoop(t *testing.T) {
 			t.Restarts = state.Restarts{Count: 4, Quick: 3}
 		}))
 	got := h.why("web")
-	if !strings.Contains(got.Cause, "task web.1.t3: crash loop: 3 tasks in a row failed soon after their start; restarting in 20s (restart 4; the delay doubles with each quick failure, up to 5m)") || got.State != "0 of 1 running" ||
-		!strings.Contains(strings.Join(got.Evidence, "\n"), "before it, task t2: it failed on node one: task: non-zero exit (137)") || !strings.Contains(got.Fix, "lack of memory") || got.RetryAt == nil {
+	if !strings.Contains(got.Cause, "task web.1.t3: crash loop: 3 consecutive tasks failed shortly after starting; restarting in 20s (restart 4; the delay doubles with each quick failure, up to 5m)") || got.State != "0 of 1 running" ||
+		!strings.Contains(strings.Join(got.Evidence, "\n"), "previous task t2: failed on node one: task: non-zero exit (137)") || !strings.Contains(got.Fix, "out-of-memory kill") || got.RetryAt == nil {
 		t.Errorf("why web: %+v", got)
 	}
-	if got := h.why("t1"); got.State != "failed" || got.Fix != "read what it said: shoal logs t1" {
+	if got := h.why("t1"); got.State != "failed" || got.Fix != "check the logs: shoal logs t1" {
 		t.Errorf("why t1: %+v", got)
 	}
 }
@@ -189,8 +189,8 @@ func TestWhyEnded(t *testing.T) {
 		"No such image: web:1": "check the name and tag of image web:1",
 		`invalid mount config for type "bind": bind source path does not exist: /x`:  "create the directory on node n1",
 		"driver failed: Bind for 0.0.0.0:80 failed: port is already allocated":       "free the port on node n1",
-		`OCI runtime create failed: exec: "foo": executable file not found in $PATH`: "image web:1 has no such program",
-		"task: non-zero exit (1): dockerexec: unhealthy container":                   "see what its health check said",
+		`OCI runtime create failed: exec: "foo": executable file not found in $PATH`: "image web:1 has no such executable",
+		"task: non-zero exit (1): dockerexec: unhealthy container":                   "check the health check output",
 		"something nobody has seen": "shoal logs t1",
 	} {
 		web, webRev := statetest.Service("web", 1)
@@ -198,7 +198,7 @@ func TestWhyEnded(t *testing.T) {
 			t.Status = taskstate.Status{State: taskstate.Rejected, Err: err, ExitCode: 1}
 		}))
 		got := h.why("web")
-		if !strings.Contains(got.Cause, "node n1 could not start it: "+err) || !strings.Contains(got.Fix, fix) {
+		if !strings.Contains(got.Cause, "node n1 could not start the task: "+err) || !strings.Contains(got.Fix, fix) {
 			t.Errorf("rejected with %q: %+v, want fix %q", err, got, fix)
 		}
 	}
@@ -222,18 +222,18 @@ func TestWhyEachState(t *testing.T) {
 		statetest.Task("complete", "web", 4, "n1", statetest.Observed(taskstate.Complete)),
 		statetest.Task("lost", "web", 5, "n9", statetest.Observed(taskstate.Orphaned), statetest.Desired(taskstate.Shutdown)))
 	for ref, want := range map[string]string{
-		"new":       "has just been created",
-		"fresh":     "the scheduler is about to give it a node",
-		"assigned":  "node n2 has not taken it up yet",
-		"preparing": "node n1 is pulling the image",
-		"staged":    "starts as soon as its predecessor has stopped",
+		"new":       "just created",
+		"fresh":     "waiting for the scheduler",
+		"assigned":  "node n2 has not accepted the task yet",
+		"preparing": "node n1 has been pulling the image",
+		"staged":    "waiting for the previous task to stop",
 		"starting":  "its health check has not passed yet",
-		"running":   "it runs on node n1",
-		"stopping":  "it is being stopped",
-		"complete":  "ended by itself with exit code 0",
-		"lost":      "its node n9 is gone for good",
+		"running":   "running on node n1",
+		"stopping":  "stopping: the task was replaced",
+		"complete":  "exited with code 0",
+		"lost":      "node n9 is permanently lost",
 		"agent":     "no node is ready, active and meets the constraints",
-		"idle":      "it is scaled to 0",
+		"idle":      "the service is scaled to 0",
 	} {
 		if got := h.why(ref); !strings.Contains(got.Cause, want) || got.Evidence == nil {
 			t.Errorf("why %s: %+v, want %q", ref, got, want)
@@ -242,7 +242,7 @@ func TestWhyEachState(t *testing.T) {
 	if got := h.why("assigned"); !strings.Contains(got.Fix, "bring node n2 back") {
 		t.Errorf("why assigned: fix %q", got.Fix)
 	}
-	if got := h.why("agent"); got.Fix != "docker node update --label-add x=y n1" {
+	if got := h.why("agent"); got.Fix != "shoal node update --label-add x=y n1" {
 		t.Errorf("why agent: fix %q", got.Fix)
 	}
 }

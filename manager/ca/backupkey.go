@@ -31,7 +31,7 @@ func ParseBackupKey(text string) ([]byte, error) {
 	rest, ok := strings.CutPrefix(strings.TrimSpace(text), backupKeyPrefix)
 	key, err := base64.RawURLEncoding.Strict().DecodeString(rest)
 	if !ok || err != nil || len(key) != backupKeySize {
-		return nil, fmt.Errorf("this is no backup key: it begins with %s, and `shoal backup --show-key` prints it: %w", backupKeyPrefix, errdefs.ErrInvalidArgument)
+		return nil, fmt.Errorf("invalid backup key: expected the key starting with %s from `shoal backup --show-key`: %w", backupKeyPrefix, errdefs.ErrInvalidArgument)
 	}
 	return key, nil
 }

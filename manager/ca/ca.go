@@ -88,7 +88,7 @@ func New(config Config) (*CA, error) {
 		Name: "shoal_ca_certificates_issued_total", Help: "Node certificates issued, by reason.",
 	}, []string{"reason"})
 	c.refused = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "shoal_ca_tokens_refused_total", Help: "Joins refused for their token or for too many bad ones.",
+		Name: "shoal_ca_tokens_refused_total", Help: "Joins rejected for an invalid token or by rate limiting.",
 	})
 	if config.Registerer == nil {
 		return c, nil
@@ -109,7 +109,7 @@ func (c *CA) Renew(ctx context.Context, peer pki.Identity, csrPEM []byte) (*pki.
 		return nil, fmt.Errorf("no cluster: %w", errdefs.ErrUnavailable)
 	}
 	if peer.Role == pki.RoleClient || peer.ClusterID != cluster.ID {
-		return nil, fmt.Errorf("%s of cluster %s is no node of this cluster: %w", peer, peer.ClusterID, errdefs.ErrPermissionDenied)
+		return nil, fmt.Errorf("%s of cluster %s is not a member of this cluster: %w", peer, peer.ClusterID, errdefs.ErrPermissionDenied)
 	}
 	if node == nil {
 		return nil, fmt.Errorf("node %s has been removed from the cluster: %w", peer.NodeID, errdefs.ErrPermissionDenied)
@@ -133,7 +133,7 @@ func (c *CA) viewFor(ctx context.Context, peer pki.Identity) (*state.View, error
 	}
 	view, err := c.linearizable(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("the role of node %s changes: %w", peer.NodeID, err)
+		return nil, fmt.Errorf("node %s is changing role: %w", peer.NodeID, err)
 	}
 	return view, nil
 }

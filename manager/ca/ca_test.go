@@ -250,8 +250,8 @@ func TestRenewRefuses(t *testing.T) {
 		want string
 	}{
 		"removed node":    {pki.Identity{NodeID: "gone", Role: pki.RoleWorker, ClusterID: f.cluster.ID}, csr, errdefs.IsPermissionDenied, "has been removed"},
-		"other cluster":   {pki.Identity{NodeID: "w1", Role: pki.RoleWorker, ClusterID: "c2"}, csr, errdefs.IsPermissionDenied, "no node of this cluster"},
-		"client":          {pki.Identity{NodeID: "w1", Role: pki.RoleClient, ClusterID: f.cluster.ID}, csr, errdefs.IsPermissionDenied, "no node of this cluster"},
+		"other cluster":   {pki.Identity{NodeID: "w1", Role: pki.RoleWorker, ClusterID: "c2"}, csr, errdefs.IsPermissionDenied, "not a member of this cluster"},
+		"client":          {pki.Identity{NodeID: "w1", Role: pki.RoleClient, ClusterID: f.cluster.ID}, csr, errdefs.IsPermissionDenied, "not a member of this cluster"},
 		"no csr":          {good, nil, errdefs.IsInvalidArgument, "csr: "},
 		"certificate csr": {good, f.cluster.RootCert, errdefs.IsInvalidArgument, "csr: "},
 	} {

@@ -94,7 +94,7 @@ func (o outside) cross(ctx context.Context, csrPEM []byte) ([]byte, error) {
 func (o outside) root(ctx context.Context) ([]byte, error) {
 	base, ok := strings.CutSuffix(o.URL, "/sign")
 	if !ok {
-		return nil, fmt.Errorf("external CA %s: its root certificate is not known and can only be asked for where the URL ends in /sign: give it with cacert=FILE: %w", o.URL, errdefs.ErrInvalidArgument)
+		return nil, fmt.Errorf("external CA %s: cannot discover the root certificate unless the URL ends in /sign: specify it with cacert=FILE: %w", o.URL, errdefs.ErrInvalidArgument)
 	}
 	return o.post(ctx, base+"/info", signRequest{Label: o.Options["label"]})
 }
@@ -132,19 +132,19 @@ func (o outside) post(ctx context.Context, url string, question signRequest) ([]
 func readAnswer(response *http.Response) ([]byte, error) {
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer))
 	if err != nil {
-		return nil, fmt.Errorf("read its answer: %w: %w", err, errdefs.ErrUnavailable)
+		return nil, fmt.Errorf("read response: %w: %w", err, errdefs.ErrUnavailable)
 	}
 	var answer cfsslAnswer
 	err = json.Unmarshal(body, &answer)
 	switch {
 	case err == nil && len(answer.Errors) > 0 && !answer.Success:
-		return nil, fmt.Errorf("it refuses (%s): %s (code %d): %w", response.Status, answer.Errors[0].Message, answer.Errors[0].Code, errdefs.ErrUnavailable)
+		return nil, fmt.Errorf("request rejected (%s): %s (code %d): %w", response.Status, answer.Errors[0].Message, answer.Errors[0].Code, errdefs.ErrUnavailable)
 	case response.StatusCode != http.StatusOK:
-		return nil, fmt.Errorf("it answers %s: %w", response.Status, errdefs.ErrUnavailable)
+		return nil, fmt.Errorf("returned %s: %w", response.Status, errdefs.ErrUnavailable)
 	case err != nil:
-		return nil, fmt.Errorf("its answer is not that of cfssl: %w: %w", err, errdefs.ErrUnavailable)
+		return nil, fmt.Errorf("not a cfssl response: %w: %w", err, errdefs.ErrUnavailable)
 	case !answer.Success || answer.Result.Certificate == "":
-		return nil, fmt.Errorf("there is no certificate in its answer: %w", errdefs.ErrUnavailable)
+		return nil, fmt.Errorf("no certificate in response: %w", errdefs.ErrUnavailable)
 	}
 	return []byte(answer.Result.Certificate), nil
 }

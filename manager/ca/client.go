@@ -35,10 +35,10 @@ var clientName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.@-]{0,63}$`)
 // TCP, with the rights of whoever may use a manager's socket.
 func (c *CA) IssueClient(ctx context.Context, request ClientRequest) (*ClientResponse, error) {
 	if !clientName.MatchString(request.Name) {
-		return nil, fmt.Errorf("field Name, %q: want 1 to 64 letters, digits, '_', '.', '@' or '-', the first a letter or digit: %w", request.Name, errdefs.ErrInvalidArgument)
+		return nil, fmt.Errorf("field Name, %q: expected 1 to 64 letters, digits, '_', '.', '@' or '-', the first a letter or digit: %w", request.Name, errdefs.ErrInvalidArgument)
 	}
 	if len(request.CSR) == 0 {
-		return nil, fmt.Errorf("field CSR: want a certificate signing request in PEM: %w", errdefs.ErrInvalidArgument)
+		return nil, fmt.Errorf("field CSR: expected a certificate signing request in PEM: %w", errdefs.ErrInvalidArgument)
 	}
 	cluster := c.store.View().Cluster()
 	if cluster == nil {

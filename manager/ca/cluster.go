@@ -92,7 +92,7 @@ func ValidateSpec(c swarm.CAConfig) error {
 		return fmt.Errorf("CAConfig.NodeCertExpiry: minimum certificate expiry time is: %s, got %s: %w",
 			pki.MinValidity, c.NodeCertExpiry, errdefs.ErrInvalidArgument)
 	case c.SigningCACert != "" || c.SigningCAKey != "":
-		return fmt.Errorf("CAConfig.SigningCACert: a new cluster makes its own root: replace it with 'shoal ca rotate --ca-cert FILE --ca-key FILE' then: %w", errdefs.ErrInvalidArgument)
+		return fmt.Errorf("CAConfig.SigningCACert: a new cluster generates its own root: replace it afterwards with 'shoal ca rotate --ca-cert FILE --ca-key FILE': %w", errdefs.ErrInvalidArgument)
 	case c.ForceRotate != 0:
 		return fmt.Errorf("CAConfig.ForceRotate: a new cluster has no root to replace: %w", errdefs.ErrInvalidArgument)
 	}
@@ -107,7 +107,7 @@ func checkPools(f Founding) (mesh netip.Prefix, err error) {
 	}
 	size := orDefault(f.SubnetSize, defaultSubnetSize)
 	if size > 29 {
-		return mesh, fmt.Errorf("SubnetSize %d: a subnet of more than 29 bits has no room for tasks: %w", size, errdefs.ErrInvalidArgument)
+		return mesh, fmt.Errorf("SubnetSize %d: subnets smaller than /29 have no addresses for tasks: %w", size, errdefs.ErrInvalidArgument)
 	}
 	var seen []netip.Prefix
 	for _, text := range f.DefaultAddrPool {
@@ -116,9 +116,9 @@ func checkPools(f Founding) (mesh netip.Prefix, err error) {
 		case err != nil || !pool.Addr().Is4():
 			return mesh, fmt.Errorf("DefaultAddrPool: %q is not an IPv4 network such as 10.0.0.0/8: %w", text, errdefs.ErrInvalidArgument)
 		case uint32(pool.Bits()) > size: //nolint:gosec // 0 to 32
-			return mesh, fmt.Errorf("DefaultAddrPool: %s is smaller than the subnets of /%d to be taken from it: %w", text, size, errdefs.ErrInvalidArgument)
+			return mesh, fmt.Errorf("DefaultAddrPool: %s is smaller than the subnet size /%d: %w", text, size, errdefs.ErrInvalidArgument)
 		case mesh.Bits() <= pool.Bits() && mesh.Overlaps(pool):
-			return mesh, fmt.Errorf("DefaultAddrPool: %s lies in %s, where the nodes' own networks are: choose another pool for those with --mesh-pool: %w", text, mesh, errdefs.ErrInvalidArgument)
+			return mesh, fmt.Errorf("DefaultAddrPool: %s is inside the routing mesh pool %s: choose a different --mesh-pool: %w", text, mesh, errdefs.ErrInvalidArgument)
 		}
 		for _, other := range seen {
 			if pool.Overlaps(other) {
@@ -128,7 +128,7 @@ func checkPools(f Founding) (mesh netip.Prefix, err error) {
 		seen = append(seen, pool)
 	}
 	if p := f.DataPathPort; p != 0 && (p < 1024 || p > 49151) {
-		return mesh, fmt.Errorf("DataPathPort %d: want 1024 to 49151: %w", p, errdefs.ErrInvalidArgument)
+		return mesh, fmt.Errorf("DataPathPort %d: expected 1024 to 49151: %w", p, errdefs.ErrInvalidArgument)
 	}
 	return mesh, nil
 }
@@ -139,7 +139,7 @@ func readMeshPool(text string) (netip.Prefix, error) {
 	case err != nil || !pool.Addr().Is4() || pool != pool.Masked():
 		return pool, fmt.Errorf("MeshPool: %q is not an IPv4 network such as %s: %w", text, defaultMeshPool, errdefs.ErrInvalidArgument)
 	case pool.Bits() < 8 || pool.Bits() > maxMeshBits || !pool.Addr().IsGlobalUnicast():
-		return pool, fmt.Errorf("MeshPool: %s: want unicast addresses, /8 to /%d: every node takes a /24 of it: %w", pool, maxMeshBits, errdefs.ErrInvalidArgument)
+		return pool, fmt.Errorf("MeshPool: %s: must be a unicast range from /8 to /%d, because each node uses a /24: %w", pool, maxMeshBits, errdefs.ErrInvalidArgument)
 	}
 	return pool, nil
 }

@@ -29,14 +29,14 @@ func checkExternal(cas []*swarm.ExternalCA) error {
 			return fmt.Errorf("%s: is null: %w", field, errdefs.ErrInvalidArgument)
 		}
 		if ca.Protocol != "" && ca.Protocol != swarm.ExternalCAProtocolCFSSL {
-			return fmt.Errorf("%s.Protocol: %q, allowed is cfssl: %w", field, ca.Protocol, errdefs.ErrInvalidArgument)
+			return fmt.Errorf("%s.Protocol: %q, must be cfssl: %w", field, ca.Protocol, errdefs.ErrInvalidArgument)
 		}
 		if u, err := url.Parse(ca.URL); err != nil || u.Scheme != "https" || u.Host == "" || u.User != nil {
-			return fmt.Errorf("%s.URL: want one such as https://ca.example/api/v1/cfssl/sign, without a password: %w", field, errdefs.ErrInvalidArgument)
+			return fmt.Errorf("%s.URL: expected a URL such as https://ca.example/api/v1/cfssl/sign, without a password: %w", field, errdefs.ErrInvalidArgument)
 		}
 		for option := range ca.Options {
 			if option != "profile" && option != "label" {
-				return fmt.Errorf("%s.Options: %q is not known, allowed are profile and label: %w", field, option, errdefs.ErrInvalidArgument)
+				return fmt.Errorf("%s.Options: %q is unknown, allowed values are profile and label: %w", field, option, errdefs.ErrInvalidArgument)
 			}
 		}
 		if ca.CACert != "" {
@@ -67,7 +67,7 @@ func (show showCert) issue(ctx context.Context, cluster *state.Cluster, identity
 	}
 	cas := matching(cluster.Spec.CAConfig.ExternalCAs, root)
 	if len(cas) == 0 && root.Foreign() {
-		return nil, fmt.Errorf("no external CA is known that signs with root %q: %w", root.Cert.Subject.CommonName, errdefs.ErrFailedPrecondition)
+		return nil, fmt.Errorf("no external CA is configured for root %q: %w", root.Cert.Subject.CommonName, errdefs.ErrFailedPrecondition)
 	}
 	if len(cas) == 0 {
 		return root.Sign(csrPEM, identity, orDefault(cluster.Spec.CAConfig.NodeCertExpiry, pki.DefaultValidity), now, hosts...)
@@ -181,7 +181,7 @@ func (c *CA) Reconfigure(ctx context.Context, cluster *state.Cluster, config swa
 		}
 		out.Spec.CAConfig.ExternalCAs = withRoot(config.ExternalCAs, root.CertPEM)
 		if len(matching(out.Spec.CAConfig.ExternalCAs, root)) == 0 && (root.Foreign() || !same) {
-			return nil, fmt.Errorf("CAConfig.ExternalCAs: none signs with the cluster's root: leave CACert out if one does, or have the cluster take its root with 'shoal ca rotate --ca-cert FILE --external-ca …': %w", errdefs.ErrInvalidArgument)
+			return nil, fmt.Errorf("CAConfig.ExternalCAs: no CA matches the cluster's root: omit CACert if one does, or switch roots with 'shoal ca rotate --ca-cert FILE --external-ca SPEC': %w", errdefs.ErrInvalidArgument)
 		}
 		return &out, nil
 	}
@@ -217,7 +217,7 @@ func (show showCert) newRoot(ctx context.Context, cluster *state.Cluster, config
 		return out, err
 	}
 	if next.Foreign() {
-		return nil, fmt.Errorf("CAConfig.SigningCACert: the managers have the key of neither root: replace the present one by one of theirs first, with 'shoal ca rotate': %w", errdefs.ErrFailedPrecondition)
+		return nil, fmt.Errorf("CAConfig.SigningCACert: cannot rotate directly between two external roots: run 'shoal ca rotate' first to switch to a built-in root: %w", errdefs.ErrFailedPrecondition)
 	}
 	out.Cross, err = show.cross(ctx, cluster, present, next)
 	return out, err
@@ -229,7 +229,7 @@ func (show showCert) cross(ctx context.Context, cluster *state.Cluster, present,
 	if err != nil {
 		return nil, err
 	}
-	err = fmt.Errorf("no external CA is known that could certify the next root: %w", errdefs.ErrFailedPrecondition)
+	err = fmt.Errorf("no external CA is configured to cross-sign the new root: %w", errdefs.ErrFailedPrecondition)
 	for _, ca := range matching(cluster.Spec.CAConfig.ExternalCAs, present) {
 		asked := outside{ca, show}
 		var certPEM []byte

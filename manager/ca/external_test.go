@@ -282,9 +282,9 @@ func TestExternalCAsThatCannotSignAreRefusedAtOnce(t *testing.T) {
 		"ExternalCAs[0].Options":     {ExternalCAs: []*swarm.ExternalCA{{URL: "https://x", Options: map[string]string{"a": "b"}}}},
 		"ExternalCAs[0].CACert":      {ExternalCAs: []*swarm.ExternalCA{{URL: "https://x", CACert: "x"}}},
 		"ExternalCAs[0]: is null":    {ExternalCAs: []*swarm.ExternalCA{nil}},
-		"none signs with":            {ExternalCAs: c.at(c.root.CertPEM)},
+		"no CA matches":              {ExternalCAs: c.at(c.root.CertPEM)},
 		"https://127.0.0.1:1/sign":   {ExternalCAs: []*swarm.ExternalCA{{URL: "https://127.0.0.1:1/sign"}}},
-		"the root's key is missing":  {SigningCACert: good},
+		"the root key is missing":    {SigningCACert: good},
 		"certificate signed by unkn": {ExternalCAs: c.at(f.cluster.RootCert)}, // this host does not know the CA's server
 	} {
 		if err := f.reconfigure(t, config); err == nil || !strings.Contains(err.Error(), want) {

@@ -90,7 +90,7 @@ func (c *CA) write(w http.ResponseWriter, status int, body any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	if err := json.NewEncoder(w).Encode(body); err != nil {
-		c.log.Debug("answer not sent", "error", err)
+		c.log.Debug("failed to send response", "error", err)
 	}
 }
 

@@ -52,7 +52,7 @@ func (c *CA) Join(ctx context.Context, request pki.JoinRequest, from netip.Addr)
 	a.role = role
 	node, certPEM, err := c.certify(ctx, a, request, now)
 	if err != nil {
-		return nil, fmt.Errorf("let node %s in: %w", a.nodeID, err)
+		return nil, fmt.Errorf("admit node %s: %w", a.nodeID, err)
 	}
 	return c.welcome(node, certPEM), nil
 }
@@ -77,7 +77,7 @@ func (c *CA) certify(ctx context.Context, a *application, request pki.JoinReques
 	}
 	node, err := c.admit(ctx, a, request.Token)
 	if err == nil && node.CurrentRole() != planned.CurrentRole() {
-		err = fmt.Errorf("its role has just changed: try again: %w", errdefs.ErrUnavailable)
+		err = fmt.Errorf("the node's role has just changed: try again: %w", errdefs.ErrUnavailable)
 	}
 	return node, certPEM, err
 }
@@ -140,7 +140,7 @@ func succeed(v *state.View, node *state.Node) (changes []state.Change, err error
 			continue
 		}
 		if old.Status.State != swarm.NodeStateDown { // or nobody has missed it yet: whoever joins asks again
-			return nil, fmt.Errorf("addr: %s is that of manager %s, which is not down: give this node its own with --advertise-addr: %w", node.Addr, old.ID, errdefs.ErrUnavailable)
+			return nil, fmt.Errorf("addr: %s is in use by manager %s, which is not down: choose a different --advertise-addr: %w", node.Addr, old.ID, errdefs.ErrUnavailable)
 		}
 		next := *old
 		next.Spec.Role, next.Role = swarm.NodeRoleWorker, old.CurrentRole()
@@ -213,7 +213,7 @@ func readApplication(r pki.JoinRequest) (*application, error) {
 		a.availability = swarm.NodeAvailabilityActive
 	case swarm.NodeAvailabilityActive, swarm.NodeAvailabilityPause, swarm.NodeAvailabilityDrain:
 	default:
-		return nil, fmt.Errorf("availability: %q, allowed are active, pause and drain: %w", r.Availability, errdefs.ErrInvalidArgument)
+		return nil, fmt.Errorf("availability: %q, allowed values are active, pause and drain: %w", r.Availability, errdefs.ErrInvalidArgument)
 	}
 	return a, nil
 }
@@ -229,7 +229,7 @@ func (a *application) keepID(cluster *state.Cluster, r pki.JoinRequest) error {
 		return err
 	}
 	if identity.Role == pki.RoleClient || identity.ClusterID != cluster.ID || !a.key.Equal(cert.PublicKey) {
-		return fmt.Errorf("certificate: %s of cluster %s is not who signed csr: %w", identity, identity.ClusterID, errdefs.ErrPermissionDenied)
+		return fmt.Errorf("certificate: %s of cluster %s did not sign the csr: %w", identity, identity.ClusterID, errdefs.ErrPermissionDenied)
 	}
 	a.nodeID, a.returns = identity.NodeID, true
 	return nil
@@ -255,13 +255,13 @@ func (a *application) checkReturn(old *state.Node) error {
 	case old == nil:
 		why = "has been removed"
 	case old.CurrentRole() == swarm.NodeRoleManager:
-		why = "is a manager, and what it has voted for is lost"
+		why = "is a manager that has lost its Raft state"
 	case old.Status.State != swarm.NodeStateDown && old.Addr != a.addr:
-		why = "is there already, at " + old.Addr
+		why = "is already running at " + old.Addr
 	default:
 		return nil
 	}
-	return errdefs.ErrConflict.WithMessage(fmt.Sprintf("node %s %s: it can only join as a new one", a.nodeID, why))
+	return errdefs.ErrConflict.WithMessage(fmt.Sprintf("node %s %s: it can only join as a new node", a.nodeID, why))
 }
 
 // ask puts on a node that comes back what its user asks for now: to be a manager,
@@ -312,7 +312,7 @@ func checkAddr(field, addr string) error {
 	}
 	ip, err := netip.ParseAddr(hostPart)
 	if err != nil || ip.IsUnspecified() || ip.IsMulticast() {
-		return fmt.Errorf("%s: %q names no address of one host: %w", field, addr, errdefs.ErrInvalidArgument)
+		return fmt.Errorf("%s: %q is not a unicast host address: %w", field, addr, errdefs.ErrInvalidArgument)
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
 		return fmt.Errorf("%s: port of %q must be 1 to 65535: %w", field, addr, errdefs.ErrInvalidArgument)

@@ -115,13 +115,13 @@ func TestJoinWithAnEarlierCertificateKeepsTheID(t *testing.T) {
 		{"expired, own key", tokens.Worker, csr, certify(root, w1), "w1"},
 		{"again", tokens.Worker, csr, certify(root, w1), "w1"},
 		{"nobody has missed it yet", tokens.Worker, csr, certify(root, worker("near")), "near"},
-		{"a copy of one that is there", tokens.Worker, csr, certify(root, worker("w2")), "node w2 is there already"},
-		{"removed meanwhile", tokens.Worker, csr, certify(root, worker("gone")), "node gone has been removed: it can only join as a new one"},
-		{"manager", tokens.Manager, csr, certify(root, m1), "what it has voted for is lost"},
-		{"another key", tokens.Worker, otherCSR, certify(root, w1), "is not who signed csr"},
-		{"another root", tokens.Worker, csr, certify(foreign, w1), "certificate: not of this cluster"},
-		{"client", tokens.Worker, csr, certify(root, client), "is not who signed csr"},
-		{"no certificate", tokens.Worker, csr, []byte("x"), "certificate: want 1 to 5 PEM blocks"},
+		{"a copy of one that is there", tokens.Worker, csr, certify(root, worker("w2")), "node w2 is already running"},
+		{"removed meanwhile", tokens.Worker, csr, certify(root, worker("gone")), "node gone has been removed: it can only join as a new node"},
+		{"manager", tokens.Manager, csr, certify(root, m1), "has lost its Raft state"},
+		{"another key", tokens.Worker, otherCSR, certify(root, w1), "did not sign the csr"},
+		{"another root", tokens.Worker, csr, certify(foreign, w1), "certificate: not issued by this cluster"},
+		{"client", tokens.Worker, csr, certify(root, client), "did not sign the csr"},
+		{"no certificate", tokens.Worker, csr, []byte("x"), "certificate: expected 1 to 5 PEM blocks"},
 	} {
 		r := request(t)
 		r.Token, r.CSR, r.Certificate = c.token, c.csr, c.cert
@@ -228,12 +228,12 @@ func TestJoinNamesTheBadField(t *testing.T) {
 		spoil func(*pki.JoinRequest)
 		want  string
 	}{
-		{"no csr", func(r *pki.JoinRequest) { r.CSR = nil }, "csr: want exactly one PEM block"},
+		{"no csr", func(r *pki.JoinRequest) { r.CSR = nil }, "csr: expected exactly one PEM block"},
 		{"junk csr", func(r *pki.JoinRequest) { r.CSR = []byte("-----BEGIN") }, "csr: "},
 		{"no addr", func(r *pki.JoinRequest) { r.Addr = "" }, `addr: "" is not host:port`},
 		{"addr without port", func(r *pki.JoinRequest) { r.Addr = "10.0.0.2" }, `addr: "10.0.0.2" is not host:port`},
-		{"addr with a name", func(r *pki.JoinRequest) { r.Addr = "host:2377" }, `addr: "host:2377" names no address`},
-		{"addr multicast", func(r *pki.JoinRequest) { r.Addr = "224.0.0.1:2377" }, `addr: "224.0.0.1:2377" names no address`},
+		{"addr with a name", func(r *pki.JoinRequest) { r.Addr = "host:2377" }, `addr: "host:2377" is not a unicast`},
+		{"addr multicast", func(r *pki.JoinRequest) { r.Addr = "224.0.0.1:2377" }, `addr: "224.0.0.1:2377" is not a unicast`},
 		{"port zero", func(r *pki.JoinRequest) { r.Addr = "10.0.0.2:0" }, "addr: port"},
 		{"port too high", func(r *pki.JoinRequest) { r.Addr = "10.0.0.2:65536" }, "addr: port"},
 		{"port a word", func(r *pki.JoinRequest) { r.GossipAddr = "10.0.0.2:http" }, "gossipAddr: port"},
@@ -242,7 +242,7 @@ func TestJoinNamesTheBadField(t *testing.T) {
 		{"long hostname", func(r *pki.JoinRequest) { r.Hostname = strings.Repeat("x", 254) }, "has 254"},
 		{"hostname with newline", func(r *pki.JoinRequest) { r.Hostname = "a\nb" }, "hostname: "},
 		{"hostname with escape", func(r *pki.JoinRequest) { r.Hostname = "a\x1b[2J" }, "hostname: "},
-		{"availability", func(r *pki.JoinRequest) { r.Availability = "Active" }, `availability: "Active", allowed are active, pause and drain`},
+		{"availability", func(r *pki.JoinRequest) { r.Availability = "Active" }, `availability: "Active", allowed values are active, pause and drain`},
 	} {
 		r := request(t)
 		r.Token = f.tokens(t).Worker

@@ -30,7 +30,7 @@ func (c *CA) keep(ctx context.Context, r rotation) error {
 			if err != nil {
 				return fmt.Errorf("rotate the key of %s: %w", r.name, err)
 			}
-			c.log.Info("the cluster's keys have changed", "of", r.name)
+			c.log.Info("cluster keys rotated", "of", r.name)
 			continue
 		}
 		timer := time.NewTimer(wait)

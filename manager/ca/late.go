@@ -27,7 +27,7 @@ func (c *CA) RenewLate(ctx context.Context, request pki.RenewRequest) (*pki.Rene
 		return nil, err
 	}
 	if !key.Equal(earlier.PublicKey) {
-		return nil, fmt.Errorf("certificate: %s is not who signed csr: %w", peer, errdefs.ErrPermissionDenied)
+		return nil, fmt.Errorf("certificate: %s did not sign the csr: %w", peer, errdefs.ErrPermissionDenied)
 	}
 	response, err := c.Renew(ctx, peer, request.CSR)
 	if err == nil {

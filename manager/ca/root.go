@@ -63,7 +63,7 @@ func nextRoot(config swarm.CAConfig, present *pki.Root, now time.Time) (next *pk
 		next, err = pki.NewRoot(now)
 		return next, nil, err
 	case len(certPEM) == 0:
-		return nil, nil, fmt.Errorf("CAConfig.SigningCAKey goes with SigningCACert: give both, or none for a new root: %w", errdefs.ErrInvalidArgument)
+		return nil, nil, fmt.Errorf("CAConfig.SigningCAKey requires SigningCACert: specify both, or neither to generate a root: %w", errdefs.ErrInvalidArgument)
 	case len(keyPEM) == 0:
 		next, tokenKey, err = foreignRoot(certPEM)
 	default:
@@ -73,12 +73,12 @@ func nextRoot(config swarm.CAConfig, present *pki.Root, now time.Time) (next *pk
 	case err != nil:
 		return nil, nil, fmt.Errorf("CAConfig.SigningCACert, SigningCAKey: %w", err)
 	case next.Foreign() && len(matching(withRoot(config.ExternalCAs, certPEM), next)) == 0:
-		return nil, nil, fmt.Errorf("CAConfig.SigningCACert: the root's key is missing: give SigningCAKey, or in ExternalCAs who signs with it: %w", errdefs.ErrInvalidArgument)
+		return nil, nil, fmt.Errorf("CAConfig.SigningCACert: the root key is missing: specify SigningCAKey or ExternalCAs: %w", errdefs.ErrInvalidArgument)
 	case next.Cert.NotBefore.After(now) || next.Cert.NotAfter.Before(now.Add(minRootLife)):
-		return nil, nil, fmt.Errorf("CAConfig.SigningCACert: good from %s to %s, want a root certificate that is good for a year from now: %w",
+		return nil, nil, fmt.Errorf("CAConfig.SigningCACert: valid from %s to %s, but must be valid for a year from now: %w",
 			next.Cert.NotBefore.Format(time.DateOnly), next.Cert.NotAfter.Format(time.DateOnly), errdefs.ErrInvalidArgument)
 	case next.Cert.Equal(present.Cert):
-		return nil, nil, fmt.Errorf("CAConfig.SigningCACert: the cluster has this root already: %w", errdefs.ErrInvalidArgument)
+		return nil, nil, fmt.Errorf("CAConfig.SigningCACert: the cluster already uses this root: %w", errdefs.ErrInvalidArgument)
 	}
 	return next, tokenKey, nil
 }
@@ -104,9 +104,9 @@ func (c *CA) ReplaceRoot(ctx context.Context) error {
 		changed := c.store.Changed()
 		if renewed(c.store.View()) {
 			if err := c.store.Update(ctx, planRoot); err != nil {
-				return fmt.Errorf("replace the root certificate: %w", err)
+				return fmt.Errorf("rotate the root certificate: %w", err)
 			}
-			c.log.Info("the cluster has another root certificate, and other join tokens")
+			c.log.Info("root certificate and join tokens rotated")
 		}
 		select {
 		case <-changed:

@@ -89,10 +89,10 @@ const (
 func LateToken(cluster *state.Cluster, role pki.Role, life time.Duration, now time.Time) (pki.Token, error) {
 	generation, ok := generationOf(cluster, role)
 	if !ok {
-		return pki.Token{}, fmt.Errorf("role: %q, allowed are worker and manager: %w", role, errdefs.ErrInvalidArgument)
+		return pki.Token{}, fmt.Errorf("role: %q, allowed values are worker and manager: %w", role, errdefs.ErrInvalidArgument)
 	}
 	if life < minTokenLife || life > maxTokenLife {
-		return pki.Token{}, fmt.Errorf("expires: %s, want %s to %s: %w", life, minTokenLife, maxTokenLife, errdefs.ErrInvalidArgument)
+		return pki.Token{}, fmt.Errorf("expires: %s, expected %s to %s: %w", life, minTokenLife, maxTokenLife, errdefs.ErrInvalidArgument)
 	}
 	root, err := presentRoot(cluster)
 	if err != nil {

@@ -28,13 +28,13 @@ func (d *Dispatcher) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.Method != http.MethodPost:
 		w.Header().Set("Allow", http.MethodPost)
-		http.Error(w, "a session is opened with POST", http.StatusMethodNotAllowed)
+		http.Error(w, "a session requires POST", http.StatusMethodNotAllowed)
 		return
 	case r.ProtoMajor < 2:
 		http.Error(w, "a session needs HTTP/2", http.StatusHTTPVersionNotSupported)
 		return
 	case !ok || role != "worker" && role != "manager":
-		http.Error(w, "a session needs the certificate of a node", http.StatusForbidden)
+		http.Error(w, "a session requires a node certificate", http.StatusForbidden)
 		return
 	}
 	rc := http.NewResponseController(w)
@@ -64,7 +64,7 @@ func readHello(lines *bufio.Scanner) (assignment.Hello, error) {
 	case up.Hello == nil:
 		return assignment.Hello{}, errors.New("the first line is not a hello")
 	case up.Hello.Version != assignment.Version:
-		return assignment.Hello{}, fmt.Errorf("hello has version %d, this manager speaks %d", up.Hello.Version, assignment.Version)
+		return assignment.Hello{}, fmt.Errorf("hello has version %d, this manager supports %d", up.Hello.Version, assignment.Version)
 	case up.Hello.Boot == "":
 		return assignment.Hello{}, errors.New("hello without a boot id")
 	}
@@ -130,7 +130,7 @@ func (d *Dispatcher) era() uint64 {
 // may be of a future that was lost.
 func checkEra(hello *assignment.Hello, own uint64) error {
 	if hello.Era > own {
-		return fmt.Errorf("this manager is of era %d of the cluster, which was recovered in %d without it: %w", own, hello.Era, errdefs.ErrUnavailable)
+		return fmt.Errorf("stale manager: it is at recovery epoch %d, the cluster at %d: %w", own, hello.Era, errdefs.ErrUnavailable)
 	}
 	if hello.Era < own {
 		hello.Index = 0

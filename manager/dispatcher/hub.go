@@ -21,8 +21,8 @@ var (
 	errStopping = fmt.Errorf("manager is stopping: %w", errdefs.ErrUnavailable)
 	errReplaced = errors.New("the node has opened another session")
 	errRemoved  = errors.New("the node was removed from the cluster")
-	errFenced   = fmt.Errorf("manager does not reach the leader: %w", errdefs.ErrUnavailable)
-	errSilent   = errors.New("the worker is silent")
+	errFenced   = fmt.Errorf("manager cannot reach the leader: %w", errdefs.ErrUnavailable)
+	errSilent   = errors.New("worker heartbeat timed out")
 )
 
 // hub knows the sessions of this manager and leaves in each one's mail what a

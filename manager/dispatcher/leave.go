@@ -29,7 +29,7 @@ func (t *term) withdraw(ctx context.Context) error {
 		if ready := t.withdrawn(v, since, began); len(ready) > 0 {
 			err := t.update(ctx, func(v *state.View) []state.Change { return planWithdrawn(v, ready) })
 			if err != nil {
-				return fmt.Errorf("withdraw tasks: %w", err)
+				return fmt.Errorf("deregister tasks from load balancing: %w", err)
 			}
 		}
 		var news <-chan struct{}
@@ -95,7 +95,7 @@ func (t *term) withdrawn(v *state.View, since map[string]uint64, began map[strin
 		ready = append(ready, id)
 		if len(silent) > 0 {
 			t.d.metrics.unheard.Inc()
-			t.d.cfg.Log.Warn("a task is stopped although nodes have not said that they send it nothing more: they are silent", "task", id, "nodes", silent)
+			t.d.cfg.Log.Warn("stopping task before unreachable nodes confirmed its removal from load balancing", "task", id, "nodes", silent)
 		}
 	}
 	for id, at := range began {

@@ -88,7 +88,7 @@ func (l *ledger) hear(v *state.View, b Batch, now time.Time) (h heard) {
 		node := v.Node(a.NodeID)
 		if refusal, ok := l.refuseLocked(node, a.NodeID, a.Boot, now); ok {
 			if refusal.Clone && a.Age >= cloneWindow+a.Grace {
-				refusal.Clone, refusal.Reason = false, "the node's daemon has started anew"
+				refusal.Clone, refusal.Reason = false, "node daemon restarted"
 			}
 			h.refused = append(h.refused, refusal)
 			continue
@@ -170,7 +170,7 @@ func (l *ledger) refuseLocked(n *state.Node, nodeID, boot string, now time.Time)
 	}
 	w := l.words[nodeID]
 	if w.open && w.boot != boot && now.Sub(w.at) < cloneWindow+w.grace {
-		reason := fmt.Sprintf("another daemon with the identity of node %s is alive: a copy of its state directory must not be started", nodeID)
+		reason := fmt.Sprintf("another daemon is running with the identity of node %s: do not start a copy of its state directory", nodeID)
 		return Refusal{NodeID: nodeID, Boot: boot, Clone: true, Reason: reason}, true
 	}
 	return Refusal{}, false

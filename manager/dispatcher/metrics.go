@@ -18,25 +18,25 @@ type metrics struct {
 
 func newMetrics(r prometheus.Registerer, h *hub) (*metrics, error) {
 	m := &metrics{
-		statuses: prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_dispatcher_statuses_total", Help: "Task statuses taken from workers and committed."}),
+		statuses: prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_dispatcher_statuses_total", Help: "Task status updates committed."}),
 		refused:  prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_dispatcher_refused_total", Help: "Sessions refused."}),
 		downs:    prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_dispatcher_nodes_down_total", Help: "Nodes declared down by this manager."}),
-		leaving:  prometheus.NewGauge(prometheus.GaugeOpts{Name: "shoal_dispatcher_tasks_leaving", Help: "Tasks that stop once all nodes know it."}),
-		unheard:  prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_dispatcher_withdraw_unheard_total", Help: "Tasks stopped without the word of a node that was silent."}),
+		leaving:  prometheus.NewGauge(prometheus.GaugeOpts{Name: "shoal_dispatcher_tasks_leaving", Help: "Tasks waiting for removal from load balancing before they stop."}),
+		unheard:  prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_dispatcher_withdraw_unheard_total", Help: "Tasks stopped without confirmation from an unreachable node."}),
 		withdraw: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_dispatcher_withdraw_seconds", Help: "Time until all nodes knew that a task stops.",
+			Name: "shoal_dispatcher_withdraw_seconds", Help: "Time to remove a task from load balancing on all nodes.",
 			Buckets: prometheus.ExponentialBuckets(0.001, 2, 14),
 		}),
-		brake: prometheus.NewGauge(prometheus.GaugeOpts{Name: "shoal_dispatcher_brake", Help: "1 while too many nodes have vanished at once for any to be declared down."}),
+		brake: prometheus.NewGauge(prometheus.GaugeOpts{Name: "shoal_dispatcher_brake", Help: "1 while rescheduling is suspended because too many nodes became unreachable."}),
 	}
 	if r == nil {
 		return m, nil
 	}
 	gauge := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "shoal_dispatcher_sessions", Help: "Worker sessions that this manager holds."},
 		func() float64 { return float64(h.count()) })
-	waiting := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "shoal_dispatcher_pulls_waiting", Help: "Nodes that wait for their turn to pull an image, once for each image."},
+	waiting := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "shoal_dispatcher_pulls_waiting", Help: "Nodes queued to pull an image, counted per image."},
 		func() float64 { return float64(h.pullsWaiting()) })
-	silence := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "shoal_dispatcher_silence_seconds", Help: "How long the quietest node with a session here has said nothing; every 2 s is usual."},
+	silence := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "shoal_dispatcher_silence_seconds", Help: "Longest time since a heartbeat from a connected node; the normal interval is 2 s."},
 		func() float64 { return h.silence().Seconds() })
 	var errs []error
 	for _, c := range []prometheus.Collector{m.statuses, m.refused, m.downs, m.brake, m.leaving, m.unheard, m.withdraw, gauge, waiting, silence} {

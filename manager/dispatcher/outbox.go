@@ -203,7 +203,7 @@ func (d *Dispatcher) reportNodes(ctx context.Context) error {
 // fenceOff ends all sessions, since the leader does not hear of them.
 func (d *Dispatcher) fenceOff(cause error) {
 	if n := d.hub.shed(errFenced); n > 0 {
-		d.cfg.Log.Warn("leader out of reach, sessions ended", "sessions", n, "error", cause)
+		d.cfg.Log.Warn("leader unreachable; closing sessions", "sessions", n, "error", cause)
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 const (
 	messageDown     = "heartbeat failure"
 	messageBraked   = "not heard from; not declared down, because too many nodes vanished at once"
-	messageOrphaned = "node is gone for good"
+	messageOrphaned = "node is permanently lost"
 )
 
 // planNodes writes down what was heard of nodes: opened sessions, changed

@@ -128,7 +128,7 @@ func (s *session) read(lines *bufio.Scanner) error {
 		}
 		var up assignment.Up
 		if err := json.Unmarshal(lines.Bytes(), &up); err != nil {
-			return fmt.Errorf("line from the worker: %w", err)
+			return fmt.Errorf("message from the worker: %w", err)
 		}
 		if up.Description != nil {
 			s.d.outbox.describe(s.nodeID, *up.Description)

@@ -27,7 +27,7 @@ const (
 	orphansEvery = time.Minute
 )
 
-var errNotLeading = fmt.Errorf("this manager does not lead: %w", errdefs.ErrUnavailable)
+var errNotLeading = fmt.Errorf("this manager is not the leader: %w", errdefs.ErrUnavailable)
 
 // Run keeps the cluster's nodes until ctx ends. Only the leader runs it, in
 // each of its terms.
@@ -49,7 +49,7 @@ func (t *term) judgeOn(ctx context.Context) error {
 	defer tick.Stop()
 	for {
 		if err := t.round(ctx, time.Now()); err != nil {
-			return fmt.Errorf("keep nodes: %w", err)
+			return fmt.Errorf("monitor nodes: %w", err)
 		}
 		select {
 		case <-tick.C:
@@ -81,7 +81,7 @@ func (d *Dispatcher) Report(ctx context.Context, b Batch) (Answer, error) {
 			return planNodes(v, h.opened, b.Descriptions, h.revived, time.Now()), nil
 		})
 		if err != nil {
-			return Answer{}, fmt.Errorf("write down nodes: %w", err)
+			return Answer{}, fmt.Errorf("store node status: %w", err)
 		}
 	}
 	for statuses := range slices.Chunk(b.Statuses, maxChanges) {
@@ -89,7 +89,7 @@ func (d *Dispatcher) Report(ctx context.Context, b Batch) (Answer, error) {
 			return planStatuses(v, statuses), nil
 		})
 		if err != nil {
-			return Answer{}, fmt.Errorf("write down statuses: %w", err)
+			return Answer{}, fmt.Errorf("store task status: %w", err)
 		}
 	}
 	answer.Index = d.cfg.Store.View().Index()
@@ -110,7 +110,7 @@ func (d *Dispatcher) Left(ctx context.Context, nodeID string) error {
 		return planDown(v, []string{nodeID}, time.Now()), nil
 	})
 	if err != nil {
-		return fmt.Errorf("node %s leaves: %w", nodeID, err)
+		return fmt.Errorf("process leave of node %s: %w", nodeID, err)
 	}
 	d.cfg.Log.Info("node left", "node", nodeID)
 	return nil
@@ -130,7 +130,7 @@ type term struct {
 
 func (t *term) round(ctx context.Context, now time.Time) error {
 	if !t.last.IsZero() && now.Sub(t.last) > stallAfter {
-		t.d.cfg.Log.Warn("leader was held up, all nodes get a new grace period", "for", now.Sub(t.last))
+		t.d.cfg.Log.Warn("leader stalled; resetting the heartbeat grace period for all nodes", "for", now.Sub(t.last))
 		t.ledger.excuse(now)
 	}
 	t.last = now
@@ -188,11 +188,11 @@ func (t *term) brake(j verdict) {
 	t.braked = braked
 	if !braked {
 		t.d.metrics.brake.Set(0)
-		t.d.cfg.Log.Info("nodes are declared down again")
+		t.d.cfg.Log.Info("rescheduling resumed")
 		return
 	}
 	t.d.metrics.brake.Set(1)
-	t.d.cfg.Log.Error("too many nodes vanished within a minute: none is declared down until they are back, removed or drained",
+	t.d.cfg.Log.Error("too many nodes became unreachable within a minute; rescheduling is suspended until they return or are removed or drained",
 		"silent", len(j.braked), "vanished", j.lost, "nodes", j.nodes)
 }
 

@@ -139,7 +139,7 @@ func TestSessionRefusesWhoeverMayNotHaveOne(t *testing.T) {
 		status                             int
 		says                               string
 	}{
-		{"a user", "POST", "n1", "h2", hello, pki.RoleClient, 403, "certificate of a node"},
+		{"a user", "POST", "n1", "h2", hello, pki.RoleClient, 403, "node certificate"},
 		{"a stranger", "POST", "n7", "h2", hello, pki.RoleWorker, 403, "node n7 was removed"},
 		{"GET", "GET", "n1", "h2", "", pki.RoleWorker, 405, "POST"},
 		{"HTTP/1", "POST", "n1", "http/1.1", hello, pki.RoleWorker, 505, "HTTP/2"},

@@ -24,7 +24,7 @@ func newIdle(ctx context.Context, follow bool) (context.Context, *idle) {
 	return ctx, i
 }
 
-var errIdle = fmt.Errorf("it has not said anything for %s", idleTime)
+var errIdle = fmt.Errorf("no response for %s", idleTime)
 
 // reader is from, watched while something is being read of it.
 func (i *idle) reader(from io.Reader) io.Reader {
@@ -49,7 +49,7 @@ func (r idleReader) Read(p []byte) (int, error) {
 // reason is err, or that the log was given up.
 func (i *idle) reason(ctx context.Context, node string, err error) error {
 	if context.Cause(ctx) == errIdle { //nolint:errorlint // made here
-		return fmt.Errorf("node %s was given up: %w", node, errIdle)
+		return fmt.Errorf("node %s timed out: %w", node, errIdle)
 	}
 	return err
 }

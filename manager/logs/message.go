@@ -62,7 +62,7 @@ func (r *reader) next() (m message, err error) {
 	}
 	size := binary.BigEndian.Uint32(header[4:])
 	if m.stream = header[0]; m.stream > systemError || size > limit.LogMessage {
-		return m, fmt.Errorf("a frame of stream %d with %d bytes: this is no log", m.stream, size)
+		return m, fmt.Errorf("invalid log frame: stream %d, %d bytes", m.stream, size)
 	}
 	_, _ = r.in.Discard(headerSize) // they are there
 	if cap(r.frame) < int(size) {

@@ -114,7 +114,7 @@ func (s *source) copy(ctx context.Context) error {
 // warn puts a line into the log that says what is missing from it.
 func (s *source) warn(why error) error {
 	now := time.Now().UTC().Format("2006-01-02T15:04:05.000000000Z")
-	text := fmt.Sprintf("warning: the log of %s on node %s breaks off here: %v\n", s.name, s.node, why)
+	text := fmt.Sprintf("warning: the log of %s on node %s was interrupted: %v\n", s.name, s.node, why)
 	s.broke = s.out.write(s.form.append(nil, message{stream: stderr, stamp: []byte(now), text: []byte(text)}), false)
 	return s.broke
 }

@@ -82,7 +82,7 @@ func TestALogThatDoesNotEndIsGivenUp(t *testing.T) {
 		if !slices.Equal(out, []string{"one", "two"}) || time.Since(began) != idleTime*3/2 {
 			t.Errorf("after %s: %q", time.Since(began), out)
 		}
-		if text := errText(err); !strings.Contains(text, "node n1 was given up: it has not said anything for 10s") || !strings.Contains(text, "node n3 was given up") {
+		if text := errText(err); !strings.Contains(text, "node n1 timed out: no response for 10s") || !strings.Contains(text, "node n3 timed out") {
 			t.Errorf("it ends with %q", text)
 		}
 	})

@@ -117,11 +117,11 @@ func (p *planner) stranded(s *slot, t *state.Task) string {
 	case t.Status.State.Terminal():
 		return cmp.Or(t.Status.Err, t.Status.State.String())
 	case p.lost(s, t):
-		return "the node that it was to move to takes no tasks any more"
+		return "the target node no longer accepts tasks"
 	case t.Status.State <= taskstate.Pending && t.Status.Err != "":
 		return t.Status.Err
 	case !p.now.Before(t.CreatedAt.Add(moveWait)):
-		return "it did not run within " + moveWait.String()
+		return "the replacement did not start within " + moveWait.String()
 	}
 	return ""
 }

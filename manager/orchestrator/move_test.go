@@ -107,7 +107,7 @@ func TestMoveThatTakesTooLongIsGivenUp(t *testing.T) {
 	if b := store.View().Task("b"); b.Desired != taskstate.Remove {
 		t.Errorf("after %v the new task is wanted %v", moveWait, b.Desired)
 	}
-	if a := store.View().Task("a"); a.Desired != taskstate.Running || a.Unmoved.Err != "it did not run within 15m0s" {
+	if a := store.View().Task("a"); a.Desired != taskstate.Running || a.Unmoved.Err != "the replacement did not start within 15m0s" {
 		t.Errorf("the old one: %+v", a)
 	}
 }

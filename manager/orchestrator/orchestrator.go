@@ -65,10 +65,10 @@ func New(c Config) (*Orchestrator, error) {
 	o := &Orchestrator{
 		store: c.Store, log: c.Log, born: time.Now(),
 		made: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_orchestrator_tasks_made_total", Help: "Tasks made, by cause: new, restart, update or move.",
+			Name: "shoal_orchestrator_tasks_made_total", Help: "Tasks created, by cause: new, restart, update or move.",
 		}, []string{"cause"}),
 		planned: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "shoal_orchestrator_services_planned_total", Help: "Looks taken at a service.",
+			Name: "shoal_orchestrator_services_planned_total", Help: "Service reconciliations.",
 		}),
 	}
 	if o.log == nil {

@@ -63,11 +63,11 @@ func calmTasks(v *state.View, s *state.Service, now time.Time) (c calm) {
 	}
 	switch {
 	case running != want || len(slots) != want || len(c.tasks) != want:
-		return calm{held: fmt.Sprintf("%d of its %d tasks run", running, want)}
+		return calm{held: fmt.Sprintf("%d of its %d tasks are running", running, want)}
 	case now.Before(c.until):
-		return calm{held: "a move was given up lately: " + lastFailure(c.tasks), until: c.until}
+		return calm{held: "a recent move failed: " + lastFailure(c.tasks), until: c.until}
 	case now.Before(steady):
-		return calm{held: fmt.Sprintf("not all of its tasks have run for %s yet", steadyAfter), until: steady, soon: true}
+		return calm{held: fmt.Sprintf("some tasks have been running for less than %s", steadyAfter), until: steady, soon: true}
 	}
 	return calm{tasks: c.tasks}
 }
@@ -117,7 +117,7 @@ func rooted(spec *swarm.ServiceSpec) string {
 	for _, m := range spec.TaskTemplate.ContainerSpec.Mounts {
 		switch {
 		case m.Type == mount.TypeVolume && local(m):
-			return fmt.Sprintf("its tasks have a volume on their node, at %s", m.Target)
+			return fmt.Sprintf("its tasks use a local volume at %s", m.Target)
 		case m.Type == mount.TypeBind && !m.ReadOnly:
 			return fmt.Sprintf("its tasks write to %s on their node", m.Source)
 		}

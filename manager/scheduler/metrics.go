@@ -14,11 +14,11 @@ type metrics struct {
 func newMetrics(r prometheus.Registerer) (metrics, error) {
 	m := metrics{
 		round: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_scheduler_round_seconds", Help: "Time of one scheduling round, its commits included.",
+			Name: "shoal_scheduler_round_seconds", Help: "Duration of a scheduling round, including commits.",
 			Buckets: prometheus.ExponentialBuckets(0.001, 2, 14),
 		}),
 		decisions: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_scheduler_decisions_total", Help: "Tasks that were assigned, or found to fit nowhere.",
+			Name: "shoal_scheduler_decisions_total", Help: "Scheduling decisions: tasks assigned or found unschedulable.",
 		}, []string{"result"}),
 	}
 	if r == nil {

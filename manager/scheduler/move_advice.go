@@ -62,7 +62,7 @@ func (s *nodeSet) advise(svc *state.Service, ahead *ahead, byHand bool, now time
 		back()
 	}
 	if len(a.Moves) == 0 && !b.settles.IsZero() {
-		a.Held = fmt.Sprintf("a node came back, or tasks failed on it, less than %s ago", settleTime)
+		a.Held = fmt.Sprintf("a node rejoined or had task failures less than %s ago", settleTime)
 	}
 	return a
 }
@@ -97,7 +97,7 @@ func (s *nodeSet) reason(m *move, d *demand) string {
 		return fmt.Sprintf("%s has %d tasks, %s has %d", hostname(from), m.there, hostname(to), m.fewer)
 	}
 	l := d.spread[m.level]
-	return fmt.Sprintf("%d tasks of the service are where %q is, %d where %q is", m.there, l(from), m.fewer, l(to))
+	return fmt.Sprintf("%d tasks of the service are in %q, %d in %q", m.there, l(from), m.fewer, l(to))
 }
 
 func hostname(n *state.Node) string {

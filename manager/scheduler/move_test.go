@@ -255,7 +255,7 @@ func TestAdviseTellsAllMovesAndTheirReasons(t *testing.T) {
 	}
 	store.Put(statetest.Task("web.6", "web", 6, "n2", statetest.Observed(taskstate.Failed)))
 	v = store.View()
-	if got := AdviseMoves(v, []*state.Service{v.Service("web")}, true, long()); got[0].Held != "5 of its 6 tasks run" || len(got[0].Moves) > 0 {
+	if got := AdviseMoves(v, []*state.Service{v.Service("web")}, true, long()); got[0].Held != "5 of its 6 tasks are running" || len(got[0].Moves) > 0 {
 		t.Errorf("with a failed task: %+v", got)
 	}
 }

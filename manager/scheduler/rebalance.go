@@ -66,7 +66,7 @@ func (s *Scheduler) lookForMoves(ctx context.Context, nodes *nodeSet, u *unrest,
 	u.settle(services, m, skipped)
 	for _, h := range m.hints {
 		if h.to != "" && !slices.Contains(skipped, h.task.ServiceID) {
-			s.log.Info("task is to be moved", "service", h.task.ServiceID, "task", h.task.ID, "from", h.task.NodeID, "to", h.to)
+			s.log.Info("task selected for rebalancing", "service", h.task.ServiceID, "task", h.task.ID, "from", h.task.NodeID, "to", h.to)
 		}
 	}
 	return nil

@@ -212,7 +212,7 @@ func (j *judge) tasks() (failed string) {
 		case wanted(t) && j.fresh(t) && t.Restarts.Quick >= maxQuick && t.Status.State != taskstate.Running:
 			why = "its tasks keep failing: " + cmp.Or(t.Status.Err, j.lastError(t), t.Status.Message)
 		case !wanted(t) && ended && !j.through(t) && j.missed(t) && j.passed(t.UpdatedAt.Add(letBe)):
-			why = fmt.Sprintf("a task has ended (%s) and the restart policy lets it be", cmp.Or(t.Status.Err, t.Status.State.String()))
+			why = fmt.Sprintf("a task exited (%s) and the restart policy does not restart it", cmp.Or(t.Status.Err, t.Status.State.String()))
 		}
 		if why != "" && (failed == "" || why < failed) {
 			failed = why
@@ -256,7 +256,7 @@ func (j *judge) missed(t *state.Task) bool {
 
 // progress says what an unfinished service waits for.
 func (j *judge) progress() string {
-	text := fmt.Sprintf("%d of %d tasks run", j.out.Running, j.out.Desired)
+	text := fmt.Sprintf("%d of %d tasks running", j.out.Running, j.out.Desired)
 	if j.service.JobStatus != nil {
 		text = fmt.Sprintf("%d of %d tasks are complete", j.complete, j.out.Desired)
 	}

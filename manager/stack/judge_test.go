@@ -56,14 +56,14 @@ func TestJudge(t *testing.T) {
 		{name: "one is missing", tasks: []*state.Task{task(1, "n1")}, after: time.Minute, want: "waits", message: "1 of 2 tasks run"},
 		{name: "one is on a node that is down", tasks: []*state.Task{task(1, "n1"), task(2, "dead")}, after: time.Minute, want: "waits"},
 		{
-			name: "one has no node", after: time.Minute, want: "waits", message: "1 of 2 tasks run; no suitable node",
+			name: "one has no node", after: time.Minute, want: "waits", message: "1 of 2 tasks running; no suitable node",
 			tasks: []*state.Task{task(1, "n1"), task(2, "", func(t *state.Task) { t.Status = taskstate.Status{State: taskstate.Pending, Err: "no suitable node"} })},
 		},
 		{name: "one crashes for the second time", tasks: []*state.Task{task(1, "n1"), task(2, "n1", quick(2, taskstate.Ready))}, after: time.Minute, want: "waits"},
 		{name: "one is tried for the second time", tasks: []*state.Task{
 			task(1, "n1"), task(2, "dead", ended(taskstate.Failed, "no such device")),
 			task(2, "n1", func(t *state.Task) { t.Restarts.Count, t.Status.State, t.Status.Err = 1, taskstate.Preparing, "" }),
-		}, after: time.Minute, want: "waits", message: "1 of 2 tasks run; no such device"},
+		}, after: time.Minute, want: "waits", message: "1 of 2 tasks running; no such device"},
 		{name: "the next one is on its way", tasks: []*state.Task{
 			task(1, "n1"), task(2, "dead", ended(taskstate.Failed, "no such device")),
 			task(2, "n1", quick(4, taskstate.Preparing), func(t *state.Task) { t.Status.Err = "" }),

@@ -29,7 +29,7 @@ func plan(v *state.View, name string, now time.Time, restore Restore) outcome {
 		return takeApart(v, s)
 	case s.Revision != 0 && empty(v, name):
 		// Other clients have taken it apart: they do not know of this object.
-		return outcome{changes: forget(v, s), phase: stackspec.Removing, news: "nothing is left of it"}
+		return outcome{changes: forget(v, s), phase: stackspec.Removing, news: "all resources removed"}
 	case s.Phase == stackspec.Deploying, s.Phase == stackspec.RollingBack, s.Phase == stackspec.Failed:
 		return follow(v, s, now.Round(0).UTC(), restore)
 	}
@@ -128,13 +128,13 @@ func judged(v *state.View, s *state.Stack, as stackspec.Phase) []state.Change {
 func goBack(v *state.View, s *state.Stack, why string, now time.Time, restore Restore) outcome {
 	changes := judged(v, s, stackspec.RolledBack)
 	if s.Fallback == 0 {
-		next := &state.Stack{Name: s.Name, Phase: stackspec.RollingBack, Since: now, Message: why + "; there was nothing before, so all that was deployed is removed"}
+		next := &state.Stack{Name: s.Name, Phase: stackspec.RollingBack, Since: now, Message: why + "; no previous revision exists, so the stack is removed"}
 		return outcome{changes: append(changes, state.Put(next)), phase: next.Phase, news: next.Message}
 	}
-	message := fmt.Sprintf("%s; revision %d is brought back", why, s.Fallback)
+	message := fmt.Sprintf("%s; rolling back to revision %d", why, s.Fallback)
 	back, err := restore(v, s.Name, s.Fallback, message, now)
 	if err != nil {
-		return settle(v, s, stackspec.Failed, stackspec.Failed, fmt.Sprintf("%s; revision %d cannot be brought back: %v", why, s.Fallback, err))
+		return settle(v, s, stackspec.Failed, stackspec.Failed, fmt.Sprintf("%s; cannot roll back to revision %d: %v", why, s.Fallback, err))
 	}
 	return outcome{changes: append(changes, back...), phase: stackspec.RollingBack, news: message}
 }

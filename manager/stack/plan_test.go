@@ -69,7 +69,7 @@ func TestPlanSaysWhatBecameOfADeploy(t *testing.T) {
 			"too late",
 			state.Stack{Revision: 2, Phase: stackspec.Deploying, Since: now, Deadline: now.Add(30 * time.Second)},
 			starting, time.Minute,
-			stackspec.Failed, "not all services have converged within 30s; service app_web: 0 of 1 tasks run; waits for its disk", stackspec.Failed,
+			stackspec.Failed, "not all services have converged within 30s; service app_web: 0 of 1 tasks running; waits for its disk", stackspec.Failed,
 		},
 		{"it got over it", state.Stack{Revision: 2, Phase: stackspec.Failed, Message: "x"}, healthy, time.Minute, stackspec.Deployed, "", stackspec.Deployed},
 		{"it did not", state.Stack{Revision: 2, Phase: stackspec.Failed, Message: "x"}, crashing, time.Minute, stackspec.Failed, "x", ""},
@@ -98,7 +98,7 @@ func TestPlanSaysWhatBecameOfADeploy(t *testing.T) {
 func TestPlanBringsAnAtomicDeployBack(t *testing.T) {
 	store := app(state.Stack{Revision: 2, Phase: stackspec.Deploying, Atomic: true, Fallback: 1}, crashing)
 	got := plan(store.View(), "app", time.Now(), func(_ *state.View, name string, to uint64, why string, _ time.Time) ([]state.Change, error) {
-		if name != "app" || to != 1 || !strings.Contains(why, "service app_web: its tasks keep failing: exit 1; revision 1 is brought back") {
+		if name != "app" || to != 1 || !strings.Contains(why, "service app_web: its tasks keep failing: exit 1; rolling back to revision 1") {
 			t.Errorf("brings revision %d of %s back: %s", to, name, why)
 		}
 		return []state.Change{state.Put(&state.Stack{Name: name, Revision: 3, Phase: stackspec.RollingBack})}, nil
@@ -113,7 +113,7 @@ func TestPlanBringsAnAtomicDeployBack(t *testing.T) {
 		return nil, errors.New("secret db does not exist")
 	})
 	store.Apply(got.changes...)
-	if s := store.View().Stack("app"); s.Phase != stackspec.Failed || !strings.Contains(s.Message, "cannot be brought back: secret db") {
+	if s := store.View().Stack("app"); s.Phase != stackspec.Failed || !strings.Contains(s.Message, "cannot roll back to revision 1: secret db") {
 		t.Errorf("stack %+v", s)
 	}
 }

@@ -77,7 +77,7 @@ func leftovers(v *state.View, stack string) (changes []state.Change, used string
 			changes = append(changes, state.Delete(kind, id))
 			return
 		}
-		used = cmp.Or(used, string(kind)+" "+name+" is still used by "+user+": it goes when that has")
+		used = cmp.Or(used, string(kind)+" "+name+" is still used by "+user+": it will be removed when no longer in use")
 	}
 	for n := range v.NetworksOfStack(stack) {
 		add(state.KindNetwork, n.ID, n.Spec.Name, userOfNetwork(v, n.ID))

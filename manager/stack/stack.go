@@ -82,7 +82,7 @@ func (f *Follower) Run(ctx context.Context) error {
 		changed := f.store.Changed() // taken before the read, so no entry is missed
 		t.note(f.store.View())
 		if err := f.round(ctx, t); err != nil {
-			return fmt.Errorf("follow stacks: %w", err)
+			return fmt.Errorf("reconcile stacks: %w", err)
 		}
 		if err := backoff.Pause(ctx, spacing); err != nil {
 			return err
@@ -168,7 +168,7 @@ func (f *Follower) round(ctx context.Context, t *term) error {
 			})
 			switch {
 			case errdefs.IsResourceExhausted(err): // the disk is nearly full: nothing new is taken
-				f.log.Warn("stack not followed", "stack", name, "error", err)
+				f.log.Warn("failed to reconcile stack", "stack", name, "error", err)
 				out = outcome{due: time.Now().Add(retry)}
 			case err != nil:
 				return err

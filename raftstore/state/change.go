@@ -128,7 +128,7 @@ func (d *decoder) decode(text []byte, into any) error {
 	begin := d.json.InputOffset()
 	err := d.json.Decode(into)
 	if err == nil && d.json.InputOffset()-begin != int64(len(text)) {
-		err = errors.New("something follows the object")
+		err = errors.New("unexpected data after the object")
 	}
 	if err == nil {
 		return nil
@@ -155,7 +155,7 @@ type Entry struct {
 
 // ErrStale says that an entry was planned on a state that is not the current
 // one. It was not applied; every replica decides so alike.
-var ErrStale = errors.New("entry does not follow the state")
+var ErrStale = errors.New("entry is out of sequence")
 
 // Encode writes the entry. It puts the changes together by itself: json would go through
 // each a second time, as through all that writes itself.
@@ -303,7 +303,7 @@ func checkVersion(data []byte) error {
 		return err
 	}
 	if head.Version != EntryVersion {
-		return fmt.Errorf("format %d is not known, this version of shoal knows %d: %w: upgrade this manager", head.Version, EntryVersion, ErrNewer)
+		return fmt.Errorf("format %d is unknown, this version of shoal supports %d: %w: upgrade this manager", head.Version, EntryVersion, ErrNewer)
 	}
 	return nil
 }

@@ -99,7 +99,7 @@ func (v *View) open(updates [][]Change) (tables, error) {
 				continue
 			}
 			if next.of(c.kind) == nil {
-				return tables{}, fmt.Errorf("change %s %s: there is no such kind", c.kind, c.key)
+				return tables{}, fmt.Errorf("change %s %s: unknown kind", c.kind, c.key)
 			}
 			next.open(c.kind)
 			opened[c.kind] = true

@@ -18,7 +18,7 @@ const LevelDataPath = 2
 
 // ErrNewer says that a later version of shoal has written this. It is never
 // skipped: a replica without it would differ from the others.
-var ErrNewer = errors.New("made by a later version of shoal")
+var ErrNewer = errors.New("written by a newer version of shoal")
 
 // KindTrial is of the level after Level, whatever that is.
 const KindTrial Kind = "trial"
@@ -68,8 +68,8 @@ func (c *Cluster) Readable(level int) error {
 // TooOld says that something of one level was met by a replica of another, and
 // which version of shoal is needed, if that is known.
 func TooOld(level, own int, version string) error {
-	return fmt.Errorf("the cluster uses feature level %d, this version of shoal has %d: start shoal %s on this manager: %w",
-		level, own, cmp.Or(version, "of that level")+" or later", ErrNewer)
+	return fmt.Errorf("the cluster uses feature level %d, but this version of shoal supports %d: start shoal %s on this manager: %w",
+		level, own, cmp.Or(version, "with that feature level")+" or later", ErrNewer)
 }
 
 // read checks that a replica of this level understands the changes.

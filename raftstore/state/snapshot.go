@@ -144,7 +144,7 @@ func openSnapshot(r io.Reader) (*lineReader, uint64, error) {
 		return nil, 0, fmt.Errorf("header: %w", err)
 	}
 	if head.Format != snapshotFormat || head.Version != SnapshotVersion {
-		return nil, 0, fmt.Errorf("format %q version %d is not known, this version of shoal knows %d: %w: upgrade this manager", head.Format, head.Version, SnapshotVersion, ErrNewer)
+		return nil, 0, fmt.Errorf("format %q version %d is unknown, this version of shoal supports %d: %w: upgrade this manager", head.Format, head.Version, SnapshotVersion, ErrNewer)
 	}
 	return lines, head.Index, nil
 }
@@ -245,7 +245,7 @@ func (p part) decode() part {
 		}
 		err := p.changes[i].read(d, bytes.TrimSuffix(line, []byte("\n")))
 		if err == nil && p.changes[i].put == nil {
-			err = errors.New("a snapshot has no deletions")
+			err = errors.New("unexpected deletion in snapshot")
 		}
 		if err != nil {
 			p.changes, p.err = p.changes[:i], fmt.Errorf("object %d: %w", p.first+i+1, err)

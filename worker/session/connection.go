@@ -21,8 +21,8 @@ import (
 )
 
 var (
-	errSilent = errors.New("the manager is silent")
-	errEnded  = errors.New("the manager has ended the session")
+	errSilent = errors.New("manager heartbeat timed out")
+	errEnded  = errors.New("the manager closed the session")
 )
 
 // refusedError is a manager's answer to a hello that it does not accept.
@@ -165,10 +165,10 @@ func (c *connection) take(down assignment.Down) error {
 			return refusal(r.Status, []byte(r.Text))
 		}
 		if down.Welcome == nil || down.Welcome.Version != assignment.Version || down.Welcome.Heartbeat <= 0 {
-			return fmt.Errorf("the manager does not welcome this node: %w", errdefs.ErrFailedPrecondition)
+			return fmt.Errorf("the manager did not accept the session: %w", errdefs.ErrFailedPrecondition)
 		}
 		if own := c.s.cfg.Era(); down.Welcome.Era < own {
-			return fmt.Errorf("the manager is of era %d, and the cluster was recovered in %d: %w", down.Welcome.Era, own, errdefs.ErrFailedPrecondition)
+			return fmt.Errorf("stale manager: it is at recovery epoch %d, the cluster at %d: %w", down.Welcome.Era, own, errdefs.ErrFailedPrecondition)
 		}
 		c.open(down.Welcome)
 	}

@@ -14,7 +14,7 @@ type metrics struct {
 func newMetrics(r prometheus.Registerer, unsent func() int) (metrics, error) {
 	m := metrics{
 		open:  prometheus.NewGauge(prometheus.GaugeOpts{Name: "shoal_session_open", Help: "1 while this worker has a session with a manager."}),
-		tries: prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_session_tries_total", Help: "Sessions that this worker has tried to open."}),
+		tries: prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_session_tries_total", Help: "Session connection attempts."}),
 	}
 	if r == nil {
 		return m, nil

@@ -262,7 +262,7 @@ func (s *Session) note(err error) {
 		return
 	}
 	s.faults[err.Error()] = true
-	s.cfg.Log.Warn("no session with the managers, trying on", "error", err)
+	s.cfg.Log.Warn("cannot connect to a manager; retrying", "error", err)
 	if _, ok := errors.AsType[*refusedError](err); ok {
 		s.cfg.OnRefused(err)
 	}
@@ -317,7 +317,7 @@ func (s *Session) refreshDescription(ctx context.Context) bool {
 	defer cancel()
 	d, err := s.cfg.Describe(ctx)
 	if err != nil {
-		s.cfg.Log.Debug("node cannot be described now", "error", err)
+		s.cfg.Log.Debug("failed to collect node information", "error", err)
 		return false
 	}
 	d.TLSInfo, _ = s.cfg.Trust()
