@@ -68,6 +68,7 @@ func (s *shell) runNetworkCreate(ctx context.Context, n *networkFlags, name stri
 	if err != nil {
 		return err
 	}
+	s.warn([]string{answer.Warning})
 	fmt.Fprintln(s.out, answer.ID)
 	return nil
 }

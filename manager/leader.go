@@ -77,6 +77,8 @@ func (m *Manager) newLoops() (err error) {
 type Founding struct {
 	Cluster *state.Cluster
 	Node    *state.Node
+	// HostNetworks are those of the first node; the ingress network avoids them.
+	HostNetworks []allocator.HostNetwork
 }
 
 // found writes the first objects of a new cluster, unless they are there.
@@ -89,7 +91,7 @@ func (m *Manager) found(ctx context.Context) error {
 		if v.Cluster() != nil {
 			return nil, nil
 		}
-		ingress, err := allocator.FirstIngress(f.Cluster)
+		ingress, err := allocator.FirstIngress(f.Cluster, f.HostNetworks...)
 		if err != nil {
 			return nil, err
 		}

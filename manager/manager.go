@@ -160,7 +160,7 @@ func (m *Manager) compose() (err error) {
 	m.api, err = api.New(api.Config{
 		Store: apiStore{m.store, m.log}, Linearizable: apiStore{m.store, m.log}.Linearizable, Peers: m.peers, RoleWaits: m.waitsFor, Tokens: m.tokens, RotateTokens: rotateTokens, Reconfigure: m.ca.Reconfigure, LateToken: lateToken,
 		NewUnlockKey: ca.NewUnlockKey, UnlockKeyText: pki.UnlockKeyText, NodeRemoved: ca.NodeRemoved,
-		Distribution: m.cfg.Distribution, Witness: m.witness,
+		Distribution: m.cfg.Distribution, Witness: m.witness, HostNetworks: m.hostNetworks,
 		Log: m.log, Registerer: m.cfg.Registerer,
 	})
 	if err != nil {

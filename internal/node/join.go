@@ -130,7 +130,8 @@ func (n *Node) found(ctx context.Context, request initRequest, addrs addresses) 
 	if err != nil {
 		return nil, nil, err
 	}
-	return &manager.Founding{Cluster: cluster, Node: first}, credential, nil
+	founding := &manager.Founding{Cluster: cluster, Node: first}
+	return founding, credential, n.avoidHostNetworks(founding, request)
 }
 
 // join makes this node part of the cluster that the token is of.

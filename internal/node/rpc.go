@@ -22,6 +22,7 @@ func (m *member) rpcs() []manager.RPC {
 		{Method: http.MethodPost, Path: manager.PathManagers, Roles: managers, Handler: http.HandlerFunc(m.summoned)},
 		{Method: http.MethodPost, Path: manager.PathRetire, Roles: managers, Handler: http.HandlerFunc(m.retire)},
 		{Method: http.MethodGet, Path: manager.PathLevel, Roles: managers, Handler: http.HandlerFunc(m.tellLevel)},
+		{Method: http.MethodGet, Path: manager.PathHostNetworks, Roles: managers, Handler: http.HandlerFunc(m.listHostNetworks)},
 		{Path: relay.Path + "/", Roles: managers, Handler: m.engineDoor()},
 	}
 }

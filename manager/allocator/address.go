@@ -3,6 +3,8 @@ package allocator
 import (
 	"encoding/binary"
 	"fmt"
+	"iter"
+	"math"
 	"net/netip"
 	"slices"
 
@@ -126,19 +128,45 @@ func newGiver(v *state.View) *giver {
 	return &giver{view: v, addrs: map[netip.Addr]bool{}, ports: map[string][]owner{}}
 }
 
-// address gives the first free address of a family at or after number start.
-func (g *giver) address(family []space, start uint64) (netip.Prefix, bool) {
-	for _, s := range family {
-		for i := range s.size {
-			a := s.at((start + i) & (s.size - 1))
-			if s.special(a) || g.addrs[a] || g.view.AddrUsed(a) {
-				continue
-			}
-			g.addrs[a] = true
-			return netip.PrefixFrom(a, s.pool.Subnet.Bits()), true
+// How many free addresses to compare in search of the least recently released.
+// Tasks compare only a few: on a network where every address was once a virtual
+// IP, they would otherwise keep reusing the same one.
+const (
+	allCandidates  = math.MaxInt
+	taskCandidates = 16
+)
+
+// address allocates the first free address at or after number start that is not
+// a released virtual IP, which clients may have cached. If all candidates are,
+// it takes the one that was released longest ago.
+func (g *giver) address(family []space, start uint64, candidates int) (best netip.Prefix, ok bool) {
+	oldest := uint64(math.MaxUint64)
+	for a := range g.free(family, start) {
+		if at := g.view.VIPReleasedAt(a.Addr()); at < oldest {
+			best, oldest, ok = a, at, true
+		}
+		if candidates--; oldest == 0 || candidates == 0 {
+			break
 		}
 	}
-	return netip.Prefix{}, false
+	if ok {
+		g.addrs[best.Addr()] = true
+	}
+	return best, ok
+}
+
+// free yields the free addresses of a family from number start, wrapping around.
+func (g *giver) free(family []space, start uint64) iter.Seq[netip.Prefix] {
+	return func(yield func(netip.Prefix) bool) {
+		for _, s := range family {
+			for i := range s.size {
+				a := s.at((start + i) & (s.size - 1))
+				if !s.special(a) && !g.addrs[a] && !g.view.AddrUsed(a) && !yield(netip.PrefixFrom(a, s.pool.Subnet.Bits())) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // takeBack makes addresses free again that were given in vain.

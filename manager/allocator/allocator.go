@@ -115,7 +115,7 @@ func (a *Allocator) work(ctx context.Context, t *term) error {
 		}
 		a.metrics.count(out)
 		for _, text := range t.settle(w, out) {
-			a.log.Warn("nothing to allocate", "reason", text)
+			a.log.Warn("allocation failed", "reason", text)
 		}
 		w.items = w.items[out.done:]
 		if len(w.items) != len(t.todo) { // more is to be done, and has its place in the order

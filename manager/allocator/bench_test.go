@@ -62,7 +62,7 @@ func BenchmarkOneTaskAmongMany(b *testing.B) {
 	family := families(store.View().Network("wide"))[0]
 	for i := range 100_000 {
 		t := statetest.Task(fmt.Sprintf("t%06d", i), "web", i+1, "n1")
-		a, _ := g.address(family, start(t.ID, "wide"))
+		a, _ := g.address(family, start(t.ID, "wide"), taskCandidates)
 		t.Networks = []state.TaskNetwork{{NetworkID: "wide", Addrs: []netip.Prefix{a}}}
 		changes = append(changes, state.Put(t))
 	}

@@ -90,7 +90,7 @@ func noIngress() error {
 
 func noNetwork(id string) error {
 	return errdefs.ErrFailedPrecondition.WithMessage(fmt.Sprintf(
-		"network %s not found: it has been removed since the spec named it; update the service without it", id))
+		"network %s not found: it has been removed; update the service to detach it", id))
 }
 
 // onNetwork gives s an address of each family of a network, those that it has
@@ -99,7 +99,7 @@ func (g *giver) onNetwork(s *state.Service, n *state.Network) (vips []swarm.Endp
 	for _, family := range families(n) {
 		a, ok := held(s, n.ID, family)
 		if !ok {
-			a, ok = g.address(family, 0)
+			a, ok = g.address(family, 0, allCandidates)
 		}
 		if !ok {
 			return vips, family

@@ -14,7 +14,11 @@ import (
 const ingressVNI = 4096
 
 // FirstIngress makes the ingress network of a new cluster.
-func FirstIngress(c *state.Cluster) (*state.Network, error) {
+func FirstIngress(c *state.Cluster, hosts ...HostNetwork) (*state.Network, error) {
+	if subnet, err := freeSubnet(c, nil, hosts); err == nil {
+		return Ingress(subnet, subnet.Bits()), nil
+	}
+	// The mesh pool touches every subnet. Networks with explicit subnets still work.
 	text, mask := "10.0.0.0/8", 24
 	if len(c.DefaultAddrPool) > 0 {
 		text = c.DefaultAddrPool[0]

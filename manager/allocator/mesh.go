@@ -65,6 +65,6 @@ func (p *planner) node(id string) (reason string) {
 		p.put(&next, "node")
 		return ""
 	}
-	return fmt.Sprintf("node %s: the mesh pool %s has room for %s nodes: remove nodes that are gone, or found a cluster with a larger pool",
+	return fmt.Sprintf("node %s: the mesh pool %s has room for %s nodes: remove nodes that are gone, or create a cluster with a larger --mesh-pool",
 		id, pool, strconv.Itoa(meshSize(pool)))
 }

@@ -19,19 +19,19 @@ type metrics struct {
 func newMetrics(r prometheus.Registerer) (metrics, error) {
 	m := metrics{
 		given: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_allocator_given_total", Help: "Things that were given what they need, by kind: task, service, node; waiting: tasks that were told what they lack; released: tasks called off that gave theirs back.",
+			Name: "shoal_allocator_given_total", Help: "Allocations by kind: task, service, node, waiting (tasks marked as waiting) or released (cancelled tasks whose addresses were freed).",
 		}, []string{"kind"}),
 		waiting: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "shoal_allocator_waiting", Help: "Things that wait for an address, a port or a place in the mesh, by kind.",
+			Name: "shoal_allocator_waiting", Help: "Objects waiting for an address, a port or a mesh subnet, by kind.",
 		}, []string{"kind"}),
 		full: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "shoal_allocator_full_networks", Help: "Networks without an address for the next task.",
 		}),
 		used: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "shoal_allocator_addresses_used", Help: "Addresses of a network that tasks, services and attached containers have.",
+			Name: "shoal_allocator_addresses_used", Help: "Addresses of a network in use by tasks, services and attached containers.",
 		}, []string{"network", "family"}),
 		usable: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "shoal_allocator_addresses_usable", Help: "Addresses that a network has to give, used ones included.",
+			Name: "shoal_allocator_addresses_usable", Help: "Allocatable addresses of a network, including those in use.",
 		}, []string{"network", "family"}),
 	}
 	if r == nil {

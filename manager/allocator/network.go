@@ -66,8 +66,9 @@ func CheckNetwork(r *network.CreateRequest) error {
 }
 
 // NewNetwork makes the network that r asks for: its number and its subnets are
-// those asked for, else the lowest that no other network of the view has.
-func NewNetwork(v *state.View, id string, r *network.CreateRequest) (*state.Network, error) {
+// those asked for, else the lowest that no other network of the view has and that
+// avoid the host networks.
+func NewNetwork(v *state.View, id string, r *network.CreateRequest, hosts ...HostNetwork) (*state.Network, error) {
 	if err := checkKind(r); err != nil {
 		return nil, err
 	}
@@ -75,7 +76,7 @@ func NewNetwork(v *state.View, id string, r *network.CreateRequest) (*state.Netw
 	if err != nil {
 		return nil, err
 	}
-	pools, err := allocatePools(v, r)
+	pools, err := allocatePools(v, r, hosts)
 	if err != nil {
 		return nil, err
 	}
@@ -135,13 +136,13 @@ func enabled(p *bool, otherwise bool) bool {
 func checkKind(r *network.CreateRequest) error {
 	switch {
 	case r.ConfigOnly:
-		return unsupported("ConfigOnly (--config-only)", "a network of the cluster carries its own configuration")
+		return unsupported("ConfigOnly (--config-only)", "set the options on the overlay network itself")
 	case r.ConfigFrom != nil && r.ConfigFrom.Network != "":
-		return unsupported("ConfigFrom (--config-from)", "a network of the cluster carries its own configuration")
+		return unsupported("ConfigFrom (--config-from)", "set the options on the overlay network itself")
 	case r.Ingress && cmp.Or(r.Driver, "overlay") != "overlay":
 		return errdefs.ErrNotImplemented.WithMessage("rpc error: code = Unimplemented desc = only overlay driver is currently supported for ingress network")
 	case cmp.Or(r.Driver, "overlay") != "overlay":
-		return unsupported("Driver "+r.Driver+" with scope swarm", "networks of the cluster have driver overlay")
+		return unsupported("Driver "+r.Driver+" with scope swarm", "cluster networks use the overlay driver")
 	case r.Scope != "" && r.Scope != "swarm" && r.Scope != "global":
 		return invalid("invalid Scope: %q, networks with driver overlay have scope swarm", r.Scope)
 	case r.Ingress && r.Attachable:
@@ -151,11 +152,11 @@ func checkKind(r *network.CreateRequest) error {
 	case r.IPAM == nil:
 		return nil
 	case cmp.Or(r.IPAM.Driver, "default") != "default":
-		return unsupported("IPAM.Driver "+r.IPAM.Driver, "addresses are given out by the managers: leave it out")
+		return unsupported("IPAM.Driver "+r.IPAM.Driver, "managers allocate addresses, so omit it")
 	}
 	for _, key := range slices.Sorted(maps.Keys(r.IPAM.Options)) {
 		if key != optionSerial {
-			return unsupported("IPAM.Options "+key, "the managers' address driver has no options: leave it out")
+			return unsupported("IPAM.Options "+key, "the default IPAM driver has no options, so omit it")
 		}
 	}
 	return nil
@@ -175,7 +176,7 @@ func readOptions(r *network.CreateRequest) (o options, err error) {
 		case OptionEncrypted:
 			o.encrypted, err = strconv.ParseBool(cmp.Or(value, "true"))
 			if err != nil {
-				return o, invalid("invalid option %s: %q, allowed are true and false", key, value)
+				return o, invalid("invalid option %s: %q, must be true or false", key, value)
 			}
 		case OptionMTU:
 			least := minMTU
@@ -184,20 +185,20 @@ func readOptions(r *network.CreateRequest) (o options, err error) {
 			}
 			o.mtu, err = strconv.Atoi(value)
 			if err != nil || o.mtu < least || o.mtu > maxMTU {
-				return o, invalid("invalid option %s: %q, allowed are %d to %d", key, value, least, maxMTU)
+				return o, invalid("invalid option %s: %q, must be from %d to %d", key, value, least, maxMTU)
 			}
 		case OptionVNI:
 			n, err := strconv.ParseUint(value, 10, 32)
 			if err != nil || n == 0 || n > lastVNI || n == meshVNI {
-				return o, invalid("invalid option %s: %q, allowed is one number from 1 to %d; %d is that of the network between the nodes", key, value, lastVNI, meshVNI)
+				return o, invalid("invalid option %s: %q, must be one number from 1 to %d; %d is reserved for the routing mesh", key, value, lastVNI, meshVNI)
 			}
 			o.vni = uint32(n)
 		default:
-			return o, unsupported("Options "+key, "known are "+OptionEncrypted+", "+OptionMTU+" and "+OptionVNI)
+			return o, unsupported("Options "+key, "supported options are "+OptionEncrypted+", "+OptionMTU+" and "+OptionVNI)
 		}
 	}
 	if o.encrypted && r.Ingress {
-		return o, unsupported("Options encrypted of an ingress network", "published ports travel between the nodes' own addresses: leave it out")
+		return o, unsupported("Options encrypted of an ingress network", "routing mesh traffic cannot be encrypted, so omit it")
 	}
 	return o, nil
 }
@@ -206,7 +207,7 @@ func readOptions(r *network.CreateRequest) (o options, err error) {
 func allocateVNI(v *state.View, wish uint32) (uint32, error) {
 	if wish != 0 {
 		if other := v.NetworkByVNI(wish); other != nil {
-			return 0, refused("option %s: VXLAN number %d is that of network %s", OptionVNI, wish, other.Spec.Name)
+			return 0, refused("option %s: VXLAN ID %d is in use by network %s", OptionVNI, wish, other.Spec.Name)
 		}
 		return wish, nil
 	}
@@ -215,5 +216,5 @@ func allocateVNI(v *state.View, wish uint32) (uint32, error) {
 			return vni, nil
 		}
 	}
-	return 0, refused("all VXLAN numbers up to %d are taken: remove networks", lastVNI)
+	return 0, refused("all VXLAN IDs up to %d are taken: remove networks", lastVNI)
 }

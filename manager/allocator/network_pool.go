@@ -45,7 +45,7 @@ func readPools(r *network.CreateRequest) (pools []state.Pool, err error) {
 			return nil, invalid("subnet %s: the network has no IPv6, set EnableIPv6 (--ipv6)", p.Subnet)
 		}
 		if slices.ContainsFunc(pools, func(o state.Pool) bool { return o.Subnet.Addr().Is6() == family }) {
-			return nil, unsupported("a second subnet of one family, "+p.Subnet.String(), "a network has one IPv4 and one IPv6 subnet: give it a larger one, or make two networks")
+			return nil, unsupported("a second subnet of one family, "+p.Subnet.String(), "a network has one IPv4 and one IPv6 subnet: use a larger subnet, or create two networks")
 		}
 		pools = append(pools, p)
 	}
@@ -59,7 +59,7 @@ func readPool(c network.IPAMConfig) (p state.Pool, err error) {
 	case err != nil:
 		return p, invalid("invalid subnet %s: invalid CIDR block notation", c.Subnet)
 	case p.Subnet.Addr().Is4In6() || !p.Subnet.Addr().IsGlobalUnicast() || p.Subnet.Bits() < minBits:
-		return p, invalid("invalid subnet %s: it must be one of unicast addresses, /%d or smaller", c.Subnet, minBits)
+		return p, invalid("invalid subnet %s: it must be a unicast range, /%d or smaller", c.Subnet, minBits)
 	}
 	if c.IPRange != "" {
 		p.Range, _ = netip.ParsePrefix(c.IPRange) // checked by ValidateIPAM
@@ -85,7 +85,7 @@ func checkPool(p state.Pool) error {
 	last := LastAddr(p.Subnet)
 	switch g := p.Gateway; {
 	case !p.Subnet.Contains(g), g == p.Subnet.Addr(), g.Is4() && g == last:
-		return invalid("invalid gateway %s: it is no address of a host in subnet %s", g, p.Subnet)
+		return invalid("invalid gateway %s: it is not a host address in subnet %s", g, p.Subnet)
 	case slices.Contains(p.Reserved, g):
 		return invalid("invalid auxiliary address %s: it is the gateway of subnet %s", g, p.Subnet)
 	}
@@ -104,7 +104,7 @@ func checkPool(p state.Pool) error {
 	if p.Range.IsValid() {
 		where = p.Range
 	}
-	return invalid("invalid subnet %s: %s is too small: beside the gateway and auxiliary addresses it has %d addresses, and a service needs %d at least (itself and a task)", p.Subnet, where, found, least)
+	return invalid("invalid subnet %s: %s is too small: excluding the gateway and auxiliary addresses it has %d addresses, and a service needs %d at least (itself and a task)", p.Subnet, where, found, least)
 }
 
 // Addrs yields every address that a pool may give out: all of its range but the
@@ -138,29 +138,29 @@ func LastAddr(p netip.Prefix) netip.Addr {
 }
 
 // FreeAddr returns wish if nothing has it; a zero wish is the lowest free
-// address of the pool.
+// address of the pool, with released virtual IPs last.
 func FreeAddr(v *state.View, name string, p state.Pool, wish netip.Addr) (netip.Addr, error) {
 	if wish.IsValid() {
 		switch {
 		case !p.Subnet.Contains(wish), wish == p.Subnet.Addr(), wish.Is4() && wish == LastAddr(p.Subnet):
-			return netip.Addr{}, invalid("address %s is none of a host in subnet %s of network %s", wish, p.Subnet, name)
+			return netip.Addr{}, invalid("address %s is not a host address in subnet %s of network %s", wish, p.Subnet, name)
 		case v.AddrUsed(wish):
 			return netip.Addr{}, refused("address %s of network %s is in use", wish, name)
 		}
 		return wish, nil
 	}
+	if a, ok := newGiver(v).address([]space{spaceOf(p)}, 0, allCandidates); ok {
+		return a.Addr(), nil
+	}
 	used := 0
-	for a := range Addrs(p) {
-		if !v.AddrUsed(a) {
-			return a, nil
-		}
+	for range Addrs(p) {
 		used++
 	}
-	return netip.Addr{}, refused("network %s has no free address in %s: all %d are in use; remove services or containers from it, or make a network with a larger subnet", name, p.Subnet, used)
+	return netip.Addr{}, refused("network %s has no free address in %s: all %d are in use; remove services or containers from it, or create a network with a larger subnet", name, p.Subnet, used)
 }
 
 // allocatePools completes what was asked for with the lowest free subnets.
-func allocatePools(v *state.View, r *network.CreateRequest) ([]state.Pool, error) {
+func allocatePools(v *state.View, r *network.CreateRequest, hosts []HostNetwork) ([]state.Pool, error) {
 	pools, err := readPools(r)
 	if err != nil {
 		return nil, err
@@ -168,14 +168,14 @@ func allocatePools(v *state.View, r *network.CreateRequest) ([]state.Pool, error
 	mesh := meshPool(v)
 	for _, p := range pools {
 		if p.Subnet.Overlaps(mesh) {
-			return nil, refused("invalid pool request: subnet %s overlaps with %s, where the nodes' own networks are; see --mesh-pool of `shoal init`", p.Subnet, mesh)
+			return nil, refused("invalid pool request: subnet %s overlaps with %s, the mesh pool; choose another subnet, or see --mesh-pool of `shoal init`", p.Subnet, mesh)
 		}
 		if other, taken := overlapping(v, p.Subnet); other != nil {
 			return nil, refused("invalid pool request: Pool overlaps with other one on this address space: subnet %s overlaps with %s of network %s", p.Subnet, taken, other.Spec.Name)
 		}
 	}
 	if len(pools) == 0 || pools[0].Subnet.Addr().Is6() {
-		subnet, err := freeSubnet(v, mesh)
+		subnet, err := freeSubnet(v.Cluster(), slices.Collect(v.Networks()), hosts)
 		if err != nil {
 			return nil, err
 		}
@@ -210,37 +210,44 @@ func overlapping(v *state.View, subnet netip.Prefix) (*state.Network, netip.Pref
 }
 
 // freeSubnet is the lowest subnet of the cluster's pools that overlaps with no
-// network and not with the mesh.
-func freeSubnet(v *state.View, mesh netip.Prefix) (netip.Prefix, error) {
+// network, not with the mesh and, if possible, with no host network.
+func freeSubnet(c *state.Cluster, networks []*state.Network, hosts []HostNetwork) (netip.Prefix, error) {
 	texts, size := []string{defaultPool}, defaultPoolSize
-	if c := v.Cluster(); c != nil {
+	if c != nil {
 		if len(c.DefaultAddrPool) > 0 {
 			texts = c.DefaultAddrPool
 		}
 		size = cmp.Or(int(c.SubnetSize), defaultPoolSize)
 	}
-	taken := []netip.Prefix{mesh}
-	for n := range v.Networks() {
+	taken := []netip.Prefix{MeshPool(c)}
+	for _, n := range networks {
 		for _, p := range n.Pools {
 			if p.Subnet.Addr().Is4() {
 				taken = append(taken, p.Subnet)
 			}
 		}
 	}
-	slices.SortFunc(taken, func(a, b netip.Prefix) int { return a.Addr().Compare(b.Addr()) })
-	for _, text := range texts {
-		pool, err := netip.ParsePrefix(text)
-		if err != nil {
-			continue // refused at init
+	subnet, ok := avoidHosts(hosts, func(avoid []netip.Prefix) (netip.Prefix, bool) {
+		avoid = slices.Concat(taken, avoid)
+		slices.SortFunc(avoid, netip.Prefix.Compare)
+		for _, text := range texts {
+			pool, err := netip.ParsePrefix(text)
+			if err != nil {
+				continue // refused at init
+			}
+			if subnet, ok := lowest(pool.Masked(), size, avoid); ok {
+				return subnet, true
+			}
 		}
-		if subnet, ok := lowest(pool.Masked(), size, taken); ok {
-			return subnet, nil
-		}
+		return netip.Prefix{}, false
+	})
+	if ok {
+		return subnet, nil
 	}
-	return netip.Prefix{}, refused("no free subnet of /%d is left in the cluster's address pools %s: remove networks, or give one with --subnet", size, strings.Join(texts, ", "))
+	return netip.Prefix{}, refused("no free subnet of /%d is left in the cluster's address pools %s: remove networks, or specify one with --subnet", size, strings.Join(texts, ", "))
 }
 
-// lowest walks the taken subnets, which are sorted and do not overlap.
+// lowest walks the taken subnets, which are sorted by address.
 func lowest(pool netip.Prefix, size int, taken []netip.Prefix) (netip.Prefix, bool) {
 	if size < pool.Bits() || size > 32 {
 		return netip.Prefix{}, false
@@ -288,7 +295,7 @@ func freeSubnet6(v *state.View) (netip.Prefix, error) {
 			return subnet, nil
 		}
 		if number == 0xffff {
-			return netip.Prefix{}, refused("no free IPv6 subnet is left in the cluster's own %s: give one with --subnet", netip.PrefixFrom(netip.AddrFrom16(b), 49).Masked())
+			return netip.Prefix{}, refused("no free IPv6 subnet is left in the cluster's own %s: specify one with --subnet", netip.PrefixFrom(netip.AddrFrom16(b), 49).Masked())
 		}
 	}
 }

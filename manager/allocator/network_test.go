@@ -137,24 +137,24 @@ func TestNewNetworkRefuses(t *testing.T) {
 	}{
 		"no pool left":            {func(*network.CreateRequest) {}, "no free subnet of /24 is left in the cluster's address pools 10.3.0.0/24"},
 		"overlap":                 {subnets("10.3.0.128/25"), "subnet 10.3.0.128/25 overlaps with 10.3.0.0/24 of network web"},
-		"overlap from above":      {subnets("10.0.0.0/8"), "subnet 10.0.0.0/8 overlaps with 10.252.0.0/14, where the nodes' own networks are"},
+		"overlap from above":      {subnets("10.0.0.0/8"), "subnet 10.0.0.0/8 overlaps with 10.252.0.0/14, the mesh pool"},
 		"mesh":                    {subnets("10.253.7.0/24"), "overlaps with 10.252.0.0/14"},
 		"host bits":               {subnets("10.4.0.1/24"), "invalid network config: invalid subnet 10.4.0.1/24: it should be 10.4.0.0/24"},
 		"no CIDR":                 {subnets("10.4.0.0"), "invalid subnet 10.4.0.0: invalid CIDR block notation"},
 		"no subnet":               {ipam(network.IPAMConfig{Gateway: "10.4.0.1"}), "invalid subnet : invalid CIDR block notation"},
-		"loopback":                {subnets("127.1.0.0/24"), "it must be one of unicast addresses"},
-		"multicast":               {subnets("239.0.0.0/24"), "it must be one of unicast addresses"},
-		"everything":              {subnets("0.0.0.0/0"), "it must be one of unicast addresses"},
-		"link-local":              {subnets("fe80::/64"), "it must be one of unicast addresses"},
-		"mapped":                  {subnets("::ffff:10.4.0.0/120"), "it must be one of unicast addresses"},
-		"too small":               {subnets("10.4.0.0/30"), "10.4.0.0/30 is too small: beside the gateway and auxiliary addresses it has 1 addresses, and a service needs 2 at least"},
+		"loopback":                {subnets("127.1.0.0/24"), "it must be a unicast range"},
+		"multicast":               {subnets("239.0.0.0/24"), "it must be a unicast range"},
+		"everything":              {subnets("0.0.0.0/0"), "it must be a unicast range"},
+		"link-local":              {subnets("fe80::/64"), "it must be a unicast range"},
+		"mapped":                  {subnets("::ffff:10.4.0.0/120"), "it must be a unicast range"},
+		"too small":               {subnets("10.4.0.0/30"), "10.4.0.0/30 is too small: excluding the gateway and auxiliary addresses it has 1 addresses, and a service needs 2 at least"},
 		"one address":             {subnets("10.4.0.0/32"), "invalid gateway"},
 		"too small a range":       {ipam(network.IPAMConfig{Subnet: "10.4.0.0/24", IPRange: "10.4.0.8/32"}), "10.4.0.8/32 is too small"},
 		"range outside":           {ipam(network.IPAMConfig{Subnet: "10.4.0.0/24", IPRange: "10.5.0.0/25"}), "parent subnet 10.4.0.0/24 doesn't contain ip-range"},
 		"range too large":         {ipam(network.IPAMConfig{Subnet: "10.4.0.0/24", IPRange: "10.4.0.0/16"}), "CIDR block is bigger than its parent subnet"},
 		"gateway outside":         {ipam(network.IPAMConfig{Subnet: "10.4.0.0/24", Gateway: "10.5.0.1"}), "invalid gateway 10.5.0.1: parent subnet 10.4.0.0/24 doesn't contain this address"},
-		"gateway is the network":  {ipam(network.IPAMConfig{Subnet: "10.4.0.0/24", Gateway: "10.4.0.0"}), "it is no address of a host"},
-		"gateway is broadcast":    {ipam(network.IPAMConfig{Subnet: "10.4.0.0/24", Gateway: "10.4.0.255"}), "it is no address of a host"},
+		"gateway is the network":  {ipam(network.IPAMConfig{Subnet: "10.4.0.0/24", Gateway: "10.4.0.0"}), "it is not a host address"},
+		"gateway is broadcast":    {ipam(network.IPAMConfig{Subnet: "10.4.0.0/24", Gateway: "10.4.0.255"}), "it is not a host address"},
 		"gateway of another kind": {ipam(network.IPAMConfig{Subnet: "10.4.0.0/24", Gateway: "fd00::1"}), "parent subnet is an IPv4 block"},
 		"auxiliary outside":       {ipam(network.IPAMConfig{Subnet: "10.4.0.0/24", AuxAddress: map[string]string{"r": "10.5.0.1"}}), "invalid auxiliary address r"},
 		"auxiliary is gateway":    {ipam(network.IPAMConfig{Subnet: "10.4.0.0/24", Gateway: "10.4.0.9", AuxAddress: map[string]string{"r": "10.4.0.9"}}), "it is the gateway of subnet"},
@@ -166,13 +166,13 @@ func TestNewNetworkRefuses(t *testing.T) {
 		"no IPv4":             {func(r *network.CreateRequest) { r.EnableIPv4 = new(false) }, "IPv4 cannot be disabled in a Swarm scoped network"},
 		"unknown option":      {option("parent", "eth0"), "Options parent: not supported"},
 		"encrypted how":       {option("encrypted", "perhaps"), `invalid option encrypted: "perhaps"`},
-		"MTU":                 {option(allocator.OptionMTU, "100"), "allowed are 576 to 65485"},
-		"MTU of words":        {option(allocator.OptionMTU, "big"), "allowed are 576 to 65485"},
-		"MTU of IPv6":         {func(r *network.CreateRequest) { option(allocator.OptionMTU, "1000")(r); r.EnableIPv6 = new(true) }, "allowed are 1280 to 65485"},
-		"VNI of the mesh":     {option(allocator.OptionVNI, "4095"), "4095 is that of the network between the nodes"},
-		"VNI too large":       {option(allocator.OptionVNI, "16777216"), "allowed is one number from 1 to 16777215"},
-		"VNIs":                {option(allocator.OptionVNI, "4100,4101"), "allowed is one number"},
-		"VNI taken":           {func(r *network.CreateRequest) { subnets("10.4.0.0/24")(r); option(allocator.OptionVNI, "4097")(r) }, "VXLAN number 4097 is that of network web"},
+		"MTU":                 {option(allocator.OptionMTU, "100"), "must be from 576 to 65485"},
+		"MTU of words":        {option(allocator.OptionMTU, "big"), "must be from 576 to 65485"},
+		"MTU of IPv6":         {func(r *network.CreateRequest) { option(allocator.OptionMTU, "1000")(r); r.EnableIPv6 = new(true) }, "must be from 1280 to 65485"},
+		"VNI of the mesh":     {option(allocator.OptionVNI, "4095"), "4095 is reserved for the routing mesh"},
+		"VNI too large":       {option(allocator.OptionVNI, "16777216"), "must be one number from 1 to 16777215"},
+		"VNIs":                {option(allocator.OptionVNI, "4100,4101"), "must be one number"},
+		"VNI taken":           {func(r *network.CreateRequest) { subnets("10.4.0.0/24")(r); option(allocator.OptionVNI, "4097")(r) }, "VXLAN ID 4097 is in use by network web"},
 		"driver":              {func(r *network.CreateRequest) { r.Driver = "macvlan" }, "Driver macvlan with scope swarm: not supported"},
 		"scope":               {func(r *network.CreateRequest) { r.Scope = "local" }, `invalid Scope: "local"`},
 		"IPAM driver":         {func(r *network.CreateRequest) { r.IPAM = &network.IPAM{Driver: "dhcp"} }, "IPAM.Driver dhcp: not supported"},
@@ -214,7 +214,7 @@ func TestFreeAddrSkipsWhatIsGiven(t *testing.T) {
 		}
 		store.Put(&state.Attachment{ID: want, NetworkID: "x", Addrs: []netip.Prefix{netip.PrefixFrom(got, 29)}})
 	}
-	for wish, want := range map[string]string{"10.4.0.4": "is in use", "10.4.0.1": "is in use", "10.4.0.7": "none of a host", "10.5.0.1": "none of a host"} {
+	for wish, want := range map[string]string{"10.4.0.4": "is in use", "10.4.0.1": "is in use", "10.4.0.7": "not a host address", "10.5.0.1": "not a host address"} {
 		if got, err := allocator.FreeAddr(store.View(), "x", n.Pools[0], netip.MustParseAddr(wish)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("wish %s: %s, %v; want %q", wish, got, err, want)
 		}

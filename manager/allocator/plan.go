@@ -204,7 +204,7 @@ func (p *planner) network(t *state.Task, id string) (at state.TaskNetwork, ok bo
 		return at, false
 	}
 	for _, family := range families(n) {
-		a, ok := p.give.address(family, start(t.ID, id))
+		a, ok := p.give.address(family, start(t.ID, id), taskCandidates)
 		if !ok {
 			p.give.takeBack(at.Addrs)
 			p.short[id] = p.give.exhausted(n, family).Error()

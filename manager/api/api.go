@@ -26,6 +26,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"shoal/manager/allocator"
 	"shoal/raftstore/state"
 )
 
@@ -90,6 +91,9 @@ type Config struct {
 	// Distribution asks the registry of an image what it has, with an
 	// X-Registry-Auth value or none; nil: no registry is asked.
 	Distribution func(ctx context.Context, image, auth string) (registry.DistributionInspect, error)
+	// HostNetworks returns the networks that new subnets should avoid, within a
+	// few seconds; nil: there are none.
+	HostNetworks func(context.Context) []allocator.HostNetwork
 
 	Log        *slog.Logger          // slog.Default()
 	Registerer prometheus.Registerer // no metrics
@@ -119,6 +123,9 @@ func New(c Config) (*API, error) {
 	}
 	if c.RoleWaits == nil {
 		c.RoleWaits = func(string) string { return "" }
+	}
+	if c.HostNetworks == nil {
+		c.HostNetworks = func(context.Context) []allocator.HostNetwork { return nil }
 	}
 	if c.Peers == nil {
 		c.Peers = func() []Peer { return nil }

@@ -72,13 +72,18 @@ func (a *API) createNetwork(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	networkID := id.New()
-	answer, err := encode(network.CreateResponse{ID: networkID, Warning: strings.Join(fieldWarnings(w), "; ")})
-	if err != nil {
-		return err
-	}
+	hosts, ignored := a.config.HostNetworks(r.Context()), fieldWarnings(w)
 	out, err := a.write(r, body, func(v *state.View) ([]state.Change, outcome, error) {
-		changes, err := planNetwork(v, networkID, &request)
-		return changes, outcome{http.StatusCreated, answer}, err
+		n, err := planNetwork(v, networkID, &request, hosts)
+		if err != nil {
+			return nil, outcome{}, err
+		}
+		warnings := ignored
+		if overlap := allocator.OverlapWarning(n, hosts); overlap != "" {
+			warnings = append([]string{overlap}, ignored...)
+		}
+		answer, err := encode(network.CreateResponse{ID: networkID, Warning: strings.Join(warnings, "; ")})
+		return []state.Change{state.Put(n)}, outcome{http.StatusCreated, answer}, err
 	})
 	if err != nil {
 		return err
@@ -110,18 +115,14 @@ func checkNetwork(r *network.CreateRequest) error {
 	return allocator.CheckNetwork(r)
 }
 
-func planNetwork(v *state.View, networkID string, r *network.CreateRequest) ([]state.Change, error) {
+func planNetwork(v *state.View, networkID string, r *network.CreateRequest, hosts []allocator.HostNetwork) (*state.Network, error) {
 	if v.NetworkByName(r.Name) != nil {
 		return nil, errdefs.ErrConflict.WithMessage(fmt.Sprintf("network with name %s already exists", r.Name))
 	}
 	if old := v.Ingress(); old != nil && r.Ingress {
 		return nil, rpcExists("ingress network (%s) is already present", old.ID)
 	}
-	n, err := allocator.NewNetwork(v, networkID, r)
-	if err != nil {
-		return nil, err
-	}
-	return []state.Change{state.Put(n)}, nil
+	return allocator.NewNetwork(v, networkID, r, hosts...)
 }
 
 // checkUnused refuses to remove a network that anything is on, and names it.

@@ -284,7 +284,7 @@ func TestBadNetworksAreRefused(t *testing.T) {
 		{"not attachable", "POST", api.AttachmentPath, api.AttachRequest{Network: "front", NodeID: "n1", Name: "c"}, 403, "Could not attach to network front: rpc error: code = PermissionDenied desc = network front not manually attachable"},
 		{"attach to ingress", "POST", api.AttachmentPath, api.AttachRequest{Network: "ingress", NodeID: "n1", Name: "c"}, 403, "network ingress not manually attachable"},
 		{"address taken", "POST", api.AttachmentPath, api.AttachRequest{Network: "back", NodeID: "n1", Name: "c", Addr: netip.MustParseAddr("10.0.2.2")}, 400, "address 10.0.2.2 of network back is in use"},
-		{"address outside", "POST", api.AttachmentPath, api.AttachRequest{Network: "idle", NodeID: "n1", Name: "c", Addr: netip.MustParseAddr("10.9.0.1")}, 400, "address 10.9.0.1 is none of a host in subnet 10.0.3.0/24 of network idle"},
+		{"address outside", "POST", api.AttachmentPath, api.AttachRequest{Network: "idle", NodeID: "n1", Name: "c", Addr: netip.MustParseAddr("10.9.0.1")}, 400, "address 10.9.0.1 is not a host address in subnet 10.0.3.0/24 of network idle"},
 		{"IPv6 address", "POST", api.AttachmentPath, api.AttachRequest{Network: "idle", NodeID: "n1", Name: "c", Addr: netip.MustParseAddr("fd00::1")}, 400, "must be an IPv4 address"},
 		{"empty alias", "POST", api.AttachmentPath, api.AttachRequest{Network: "idle", NodeID: "n1", Name: "c", Aliases: []string{""}}, 400, "invalid Aliases[0]"},
 		{"many aliases", "POST", api.AttachmentPath, api.AttachRequest{Network: "idle", NodeID: "n1", Name: "c", Aliases: make([]string, 65)}, 400, "invalid Aliases: got 65"},

@@ -9,6 +9,7 @@ import (
 
 	"shoal/internal/id"
 	"shoal/internal/stackspec"
+	"shoal/manager/allocator"
 	"shoal/raftstore/state"
 )
 
@@ -28,8 +29,9 @@ func (a *API) deployStack(w http.ResponseWriter, r *http.Request) error {
 	if err := checkStack(name, &d.Spec); err != nil {
 		return err
 	}
+	hosts := a.hostNetworksFor(r.Context(), &d.Spec)
 	return a.writeStack(w, r, body, d.Plan, func(v *state.View) (*stackPlan, error) {
-		return planDeploy(v, name, &d, time.Now(), id.New)
+		return planDeploy(v, name, &d, hosts, time.Now(), id.New)
 	})
 }
 
@@ -46,8 +48,9 @@ func (a *API) rollBackStack(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	hosts := a.config.HostNetworks(r.Context())
 	return a.writeStack(w, r, nil, plan, func(v *state.View) (*stackPlan, error) {
-		return planStackRollback(v, name, to, time.Now(), id.New)
+		return planStackRollback(v, name, to, hosts, time.Now(), id.New)
 	})
 }
 
@@ -81,8 +84,8 @@ func (a *API) writeStack(w http.ResponseWriter, r *http.Request, body []byte, on
 }
 
 // planDeploy makes a stack what d says, and has the deploy followed.
-func planDeploy(v *state.View, name string, d *stackspec.Deploy, now time.Time, newID func() string) (*stackPlan, error) {
-	p := &stackPlan{stack: name, spec: d.Spec, now: now.Round(0).UTC(), newID: newID, prune: d.Prune}
+func planDeploy(v *state.View, name string, d *stackspec.Deploy, hosts []allocator.HostNetwork, now time.Time, newID func() string) (*stackPlan, error) {
+	p := &stackPlan{stack: name, spec: d.Spec, now: now.Round(0).UTC(), newID: newID, hosts: hosts, prune: d.Prune}
 	next := &state.Stack{Name: name, Phase: stackspec.Deploying, Atomic: d.Atomic}
 	if d.Timeout > 0 {
 		next.Deadline = p.now.Add(d.Timeout)
@@ -166,7 +169,7 @@ func fallback(v *state.View, old *state.Stack, last uint64) uint64 {
 
 // planStackRollback brings a revision of a stack back, 0: the one before the
 // last.
-func planStackRollback(v *state.View, name string, to uint64, now time.Time, newID func() string) (*stackPlan, error) {
+func planStackRollback(v *state.View, name string, to uint64, hosts []allocator.HostNetwork, now time.Time, newID func() string) (*stackPlan, error) {
 	s := v.Stack(name)
 	if s == nil {
 		if len(current(v, name).Spec.Services) > 0 {
@@ -179,7 +182,7 @@ func planStackRollback(v *state.View, name string, to uint64, now time.Time, new
 			return nil, plainError{rpcPrecondition("stack %s has no previous revision", name)}
 		}
 	}
-	return restoreStack(v, name, to, "manually requested rollback to revision "+strconv.FormatUint(to, 10)+" of the stack", now, newID)
+	return restoreStack(v, name, to, "manually requested rollback to revision "+strconv.FormatUint(to, 10)+" of the stack", hosts, now, newID)
 }
 
 // before is the revision that a rollback goes to: the newest that has worked
@@ -201,7 +204,7 @@ func before(v *state.View, s *state.Stack) (found uint64) {
 // RestoreStack returns the changes that bring revision to of a stack back as its
 // next one. why is told with it. Plans call it.
 func RestoreStack(v *state.View, name string, to uint64, why string, now time.Time) ([]state.Change, error) {
-	p, err := restoreStack(v, name, to, why, now, id.New)
+	p, err := restoreStack(v, name, to, why, nil, now, id.New)
 	if err != nil {
 		return nil, err
 	}
@@ -210,12 +213,12 @@ func RestoreStack(v *state.View, name string, to uint64, why string, now time.Ti
 
 // restoreStack gives a stack what it had in a revision of services, networks,
 // secrets and configs, and takes what came later.
-func restoreStack(v *state.View, name string, to uint64, why string, now time.Time, newID func() string) (*stackPlan, error) {
+func restoreStack(v *state.View, name string, to uint64, why string, hosts []allocator.HostNetwork, now time.Time, newID func() string) (*stackPlan, error) {
 	r := v.StackRevision(name, to)
 	if r == nil {
 		return nil, notFound("revision "+strconv.FormatUint(to, 10)+" of stack", name)
 	}
-	p := &stackPlan{stack: name, spec: r.Spec, now: now.Round(0).UTC(), newID: newID, prune: true, back: r, why: why}
+	p := &stackPlan{stack: name, spec: r.Spec, now: now.Round(0).UTC(), newID: newID, hosts: hosts, prune: true, back: r, why: why}
 	p.spec.Secrets, p.spec.Configs = slices.Clone(r.Spec.Secrets), slices.Clone(r.Spec.Configs)
 	var f faults
 	data := func(k valueKind, id, name string) []byte {

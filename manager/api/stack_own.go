@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"math"
@@ -60,11 +61,24 @@ func (p *stackPlan) network(r *network.CreateRequest) (action string, err error)
 }
 
 func (p *stackPlan) createNetwork(r *network.CreateRequest) error {
-	changes, err := planNetwork(p.view(), p.newID(), r)
+	n, err := planNetwork(p.view(), p.newID(), r, p.hosts)
 	if err != nil {
 		return err
 	}
-	return p.put(changes...)
+	if warning := allocator.OverlapWarning(n, p.hosts); warning != "" {
+		p.out.Warnings = append(p.out.Warnings, warning)
+	}
+	return p.put(state.Put(n))
+}
+
+// hostNetworksFor queries the nodes only if deploying spec creates a network.
+func (a *API) hostNetworksFor(ctx context.Context, spec *stackspec.Spec) []allocator.HostNetwork {
+	for _, r := range spec.Networks {
+		if old := a.config.Store.View().NetworkByName(r.Name); old == nil || len(changedSettings(new(networkRequest(old)), &r)) > 0 {
+			return a.config.HostNetworks(ctx)
+		}
+	}
+	return nil
 }
 
 // onNetwork names something that would lose its network: a container of

@@ -10,6 +10,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/internal/stackspec"
+	"shoal/manager/allocator"
 	"shoal/manager/stack"
 	"shoal/raftstore/state"
 )
@@ -24,6 +25,7 @@ type stackPlan struct {
 	spec  stackspec.Spec // checked
 	now   time.Time
 	newID func() string
+	hosts []allocator.HostNetwork
 	prune bool
 	back  *state.StackRevision // that it brings back; nil: none
 	why   string               // it is brought back

@@ -83,6 +83,7 @@ func (v *View) apply(first uint64, updates [][]Change) (*View, []Event, error) {
 				continue
 			}
 			event.Index = first + uint64(i)
+			next.released = next.released.after(event)
 			events = append(events, event)
 		}
 	}

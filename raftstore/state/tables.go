@@ -71,6 +71,8 @@ type tables struct {
 	stackRevisions *table[*StackRevision]
 	audits         *table[*Audit]
 	trials         *table[*Trial]
+
+	released releasedVIPs
 }
 
 func newTables() tables {
