@@ -31,6 +31,7 @@ func TestWritesThroughSurvivorsOutliveTheLeader(t *testing.T) {
 		w.verify(t, survivors[0].api)
 		leader.start()
 		c.awaitNodes(survivors[0], 3, 0)
+		c.awaitNodes(leader, 3, 0) // the survivors may not have noticed its absence
 		w.verify(t, leader.api)
 	}
 }
