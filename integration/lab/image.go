@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"shoal/integration/lab/debian"
 )
 
 // Image is a container image: one static program under some names in /bin.
@@ -38,6 +40,11 @@ func (i Image) Tar() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	return i.archive(layer)
+}
+
+// archive returns the image with the given file system, in the format of `docker save`.
+func (i Image) archive(layer []byte) ([]byte, error) {
 	config, err := json.Marshal(map[string]any{
 		"architecture": runtime.GOARCH, "os": "linux", "created": time.Unix(0, 0).UTC(),
 		"config": map[string]any{"Cmd": []string{"/bin/" + i.Names[0]}, "Env": append([]string{"PATH=/bin"}, i.Env...)},
@@ -131,6 +138,32 @@ func (l *Lab) LoadImage(ctx context.Context, i Image) error {
 	if err != nil {
 		return err
 	}
+	return l.loadArchive(ctx, tarball)
+}
+
+// LoadDebianImages loads each file system into all engines as lab/NAME:debian.
+func (l *Lab) LoadDebianImages(ctx context.Context, systems ...debian.RootFS) error {
+	for _, system := range systems {
+		file, err := system.Tar(ctx)
+		if err != nil {
+			return err
+		}
+		layer, err := os.ReadFile(file)
+		if err != nil {
+			return err
+		}
+		tarball, err := Image{Ref: "lab/" + system.Name + ":debian", Names: []string{"sh"}}.archive(layer)
+		if err != nil {
+			return err
+		}
+		if err := l.loadArchive(ctx, tarball); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *Lab) loadArchive(ctx context.Context, tarball []byte) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, h := range l.hosts {
 		g.Go(func() error { return h.LoadImage(ctx, tarball) })
