@@ -31,6 +31,7 @@ func TestRealStack(t *testing.T) {
 		{"newest", false, []lab.HostConfig{{Engine: "newest", Firewall: lab.UFW}}},
 		{"26", true, []lab.HostConfig{{Engine: "26", Firewall: lab.UFW}}},
 		{"containerd-store", true, []lab.HostConfig{{Engine: "newest", ContainerdStore: true, Firewall: lab.UFW}}},
+		{"firewalld", true, []lab.HostConfig{{Engine: "newest", Firewall: lab.Firewalld}}},
 		{"mixed", true, []lab.HostConfig{{}, {Engine: "26", IptablesLegacy: true, Firewall: lab.UFW}, {Engine: "newest", ContainerdStore: true}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -16,9 +16,10 @@ import (
 
 func TestHostsRunTheirOwnEngineAndFirewall(t *testing.T) {
 	tiertest.FullOnly(t)
-	l := ForTest(t, Config{Hosts: 2, PerHost: []HostConfig{
+	l := ForTest(t, Config{Hosts: 3, PerHost: []HostConfig{
 		{Engine: "28", ContainerdStore: true, Firewall: UFW},
 		{Engine: "26", IptablesLegacy: true, EngineArgs: []string{"--label", "rack=7"}},
+		{Firewall: Firewalld},
 	}})
 	if err := l.LoadImage(t.Context(), WebImage("web:1", webProgram(t))); err != nil {
 		t.Fatal(err)
@@ -36,6 +37,8 @@ func TestHostsRunTheirOwnEngineAndFirewall(t *testing.T) {
 		{2, "docker info -f {{.Labels}}", "rack=7"},
 		{2, "docker run --rm web:1 echo hello", "hello"},
 		{2, "iptables-legacy -S FORWARD", "DOCKER-USER"},
+		{3, "firewall-cmd --list-ports", "4789/udp"},
+		{3, "firewall-cmd --get-zone-of-interface docker0", "docker"},
 	} {
 		if out, err := l.Host(c.host).Run(t.Context(), strings.Fields(c.command)...); err != nil || !strings.Contains(out, c.want) {
 			t.Errorf("h%d: %s: got %q, %v; want %q", c.host, c.command, out, err, c.want)

@@ -10,8 +10,11 @@ import (
 // Firewall names a host firewall from Debian's packages.
 type Firewall string
 
-// UFW is ufw with its default policies: deny incoming and routed traffic.
-const UFW Firewall = "ufw"
+// Both keep their default policies, which deny incoming and routed traffic.
+const (
+	UFW       Firewall = "ufw"
+	Firewalld Firewall = "firewalld"
+)
 
 // clusterPorts are the ports that the README asks operators to open.
 const clusterPorts = "2377/tcp 7946/tcp 7946/udp 4789/udp 7947/udp"
@@ -33,24 +36,40 @@ const useLegacyIptables = `for program in iptables ip6tables; do
 	for suffix in "" -save -restore; do ln -sf /usr/sbin/xtables-legacy-multi /etc/alternatives/$program$suffix; done
 done`
 
-const enableUFW = `cp -a "$1/etc/." /etc
+// installBundle copies the unpacked packages in $1 into the host.
+const installBundle = `cp -a "$1/etc/." /etc
 cp -a "$1/usr/." /usr
 [ ! -d "$1/lib" ] || cp -a "$1/lib/." /usr/lib
-cp /usr/share/ufw/iptables/*.rules /usr/share/ufw/ufw.conf /etc/ufw
+`
+
+const enableUFW = `cp /usr/share/ufw/iptables/*.rules /usr/share/ufw/ufw.conf /etc/ufw
 for port in $2; do ufw allow "$port"; done
 ufw --force enable`
+
+// enableFirewalld starts firewalld on a system bus in the host's own /run.
+// It first does what the packages' installation scripts would have done.
+const enableFirewalld = `mount -t tmpfs none /var/log
+mkdir -p /run/dbus
+for user in messagebus polkitd; do getent passwd $user || useradd --system $user; done
+ln -sf org.fedoraproject.FirewallD1.server.policy.choice /usr/share/polkit-1/actions/org.fedoraproject.FirewallD1.policy
+setsid dbus-daemon --system --fork --nosyslog >/var/log/dbus 2>&1 </dev/null
+setsid /usr/lib/polkit-1/polkitd >/var/log/polkitd 2>&1 </dev/null &
+firewall-offline-cmd $(printf -- '--add-port=%s ' $2)
+setsid firewalld --nofork >/var/log/firewalld.out 2>&1 </dev/null &
+timeout 120 sh -c 'until firewall-cmd --state >/var/log/state 2>&1; do sleep 0.5; done' || { tail /var/log/* >&2; exit 1; }`
 
 // EnableFirewall installs a firewall in the host, with only the cluster's ports
 // open. Its command is available through Run until the host is powered off.
 func (h *Host) EnableFirewall(ctx context.Context, firewall Firewall) error {
-	if firewall != UFW {
-		return fmt.Errorf("unknown firewall %q: use ufw", firewall)
+	script, ok := map[Firewall]string{UFW: enableUFW, Firewalld: enableFirewalld}[firewall]
+	if !ok {
+		return fmt.Errorf("unknown firewall %q: use ufw or firewalld", firewall)
 	}
-	dir, err := debian.Bundle{Name: "ufw", Packages: []string{"ufw"}}.Unpack(ctx)
+	dir, err := debian.Bundle{Name: string(firewall), Packages: []string{string(firewall)}, Dependencies: debian.MissingDependencies}.Unpack(ctx)
 	if err != nil {
 		return err
 	}
-	return h.changeSystem(ctx, enableUFW, dir, clusterPorts)
+	return h.changeSystem(ctx, installBundle+script, dir, clusterPorts)
 }
 
 // bootFirewall applies the host's packet filter configuration.

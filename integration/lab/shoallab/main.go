@@ -23,7 +23,7 @@ const usage = `usage: shoallab [-dir DIR] COMMAND
 
   up [-n HOSTS] [-form shoal|swarm|none] [-shoal BINARY] [-web BINARY]
      [-engine installed|26|28|newest|DIR[,...]] [-containerd-store]
-     [-engine-args FLAGS] [-iptables-legacy] [-firewall ufw]
+     [-engine-args FLAGS] [-iptables-legacy] [-firewall ufw|firewalld]
                          build a lab of Docker hosts and form a cluster
   status                 show the hosts and what runs on them
   down                   remove the lab, and what dead labs left
@@ -112,7 +112,7 @@ func hostFlags(flags *flag.FlagSet) func() []lab.HostConfig {
 	store := flags.Bool("containerd-store", false, "use the containerd image store")
 	args := flags.String("engine-args", "", "extra flags for dockerd")
 	legacy := flags.Bool("iptables-legacy", false, "use the legacy iptables backend")
-	firewall := flags.String("firewall", "", "firewall to enable, with only the cluster's ports open: ufw")
+	firewall := flags.String("firewall", "", "firewall to enable, with only the cluster's ports open: ufw or firewalld")
 	return func() []lab.HostConfig {
 		var hosts []lab.HostConfig
 		for engine := range strings.SplitSeq(*engines, ",") {
