@@ -128,7 +128,7 @@ func BenchmarkCarryImage(b *testing.B) {
 		s.converged(b, first, name, 4)
 		b.Logf("shoal, %d MiB to 4 hosts, running: %s", size>>20, time.Since(start).Round(time.Millisecond))
 		for line := range strings.SplitSeq(first.Daemon().Log(20000), "\n") {
-			if strings.Contains(line, "image carried") && strings.Contains(line, service.Run.ImageID) {
+			if strings.Contains(line, "image transferred") && strings.Contains(line, service.Run.ImageID) {
 				b.Log(line)
 			}
 		}

@@ -221,8 +221,8 @@ func wrongPassword(t *testing.T, s *registrySite) {
 	said := s.refused(t, "service", "create", "--with-registry-auth", "--restart-condition", "none", "--name", "wrong", s.repo+":secret")
 	for _, want := range []string{
 		"could not be accessed on a registry to record",
-		"registry " + s.reg.Addr + " refuses the credentials that came with the service",
-		"docker login " + s.reg.Addr, "docker service update --with-registry-auth wrong",
+		"registry " + s.reg.Addr + " rejected the service's credentials",
+		"docker login " + s.reg.Addr, "shoal service update --with-registry-auth wrong",
 	} {
 		if !strings.Contains(said, want) {
 			t.Errorf("it does not say %q:\n%s", want, said)
@@ -256,7 +256,7 @@ func noCredentials(t *testing.T, s *registrySite) {
 		})
 	}
 	said := s.refused(t, "service", "create", "--restart-condition", "none", "--name", "bare", s.repo+":secret")
-	if want := "no credentials for registry " + s.reg.Addr + " came with the service: docker login " + s.reg.Addr + ", then docker service update --with-registry-auth bare"; !strings.Contains(said, want) {
+	if want := "the service has no credentials for registry " + s.reg.Addr + ": docker login " + s.reg.Addr + ", then shoal service update --with-registry-auth bare"; !strings.Contains(said, want) {
 		t.Errorf("it does not say %q:\n%s", want, said)
 	}
 	if why, err := s.shoalAs(t, "why", "bare"); err != nil || !strings.Contains(why, "--with-registry-auth bare") {

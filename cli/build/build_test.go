@@ -282,7 +282,7 @@ func TestBadBuilds(t *testing.T) {
 		{Image{Context: filepath.Join(dir, "file")}, "is not a directory"},
 		{Image{Context: dir}, "dockerfile: stat " + dir + "/Dockerfile"},
 		{Image{Context: dir, Dockerfile: "/none/Dockerfile"}, "dockerfile: open /none/Dockerfile"},
-		{Image{Context: "https://example.com/a.git", Inline: "FROM scratch"}, "dockerfile_inline needs a context on this machine"},
+		{Image{Context: "https://example.com/a.git", Inline: "FROM scratch"}, "dockerfile_inline requires a local build context"},
 	} {
 		c.image.Service = "web"
 		f := &fakeBuilder{t: t}

@@ -242,7 +242,7 @@ func AddFile(out *tar.Writer, file, name string, info fs.FileInfo, own func(*tar
 	}
 	defer f.Close()
 	if _, err := io.Copy(out, f); err != nil {
-		return fmt.Errorf("%s changed while it was sent: %w", file, err)
+		return fmt.Errorf("%s changed while the build context was being sent: %w", file, err)
 	}
 	return nil
 }

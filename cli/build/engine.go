@@ -33,7 +33,7 @@ func (b Builder) build(ctx context.Context, i Image) (id string, err error) {
 	fmt.Fprintf(b.Progress, "%s: building image %s\n", i.Service, i.Name)
 	if isRemote(i.Context) {
 		if i.Inline != "" {
-			return "", fmt.Errorf("dockerfile_inline needs a context on this machine, and %s is not", i.Context)
+			return "", fmt.Errorf("dockerfile_inline requires a local build context, but %s is remote", i.Context)
 		}
 		options.RemoteContext, options.Dockerfile = i.Context, i.Dockerfile
 		return b.send(ctx, i.Service, nil, options)
@@ -87,7 +87,7 @@ func (b Builder) send(ctx context.Context, service string, archive io.Reader, op
 	case err != nil:
 		return "", err
 	case id == "":
-		return "", errors.New("the engine did not say which image came of it")
+		return "", errors.New("the engine did not report the ID of the built image")
 	}
 	return id, nil
 }
@@ -122,7 +122,7 @@ func (b Builder) push(ctx context.Context, service, name string) (string, error)
 	}
 	pinned, err := reference.WithDigest(reference.TagNameOnly(named), digest.Digest(pushed.Digest))
 	if err != nil {
-		return "", fmt.Errorf("the engine did not tell its digest: %w", err)
+		return "", fmt.Errorf("the engine did not report the image digest: %w", err)
 	}
 	return reference.FamiliarString(pinned), nil
 }
@@ -136,7 +136,7 @@ func read(body io.Reader, each func(jsonmessage.JSONMessage)) error {
 		if err := decoder.Decode(&m); errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil {
-			return fmt.Errorf("the engine's answer broke off: %w", err)
+			return fmt.Errorf("the engine's response was interrupted: %w", err)
 		}
 		if m.Error != nil {
 			return errors.New(m.Error.Message)

@@ -75,7 +75,7 @@ func splitAddress(s, host string, port int) (string, string, error) {
 		h = host
 	}
 	if h == "" {
-		return "", "", errors.New("it has no host")
+		return "", "", errors.New("missing host")
 	}
 	return h, p, nil
 }

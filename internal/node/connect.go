@@ -163,7 +163,7 @@ func (n *Node) disconnectContainer(v networkView, w http.ResponseWriter, r *http
 		}
 	}
 	if half == "" {
-		return errdefs.ErrInvalidArgument.WithMessage("no container of this node is connected to network " + shared.Name)
+		return errdefs.ErrInvalidArgument.WithMessage("no container on this node is connected to network " + shared.Name)
 	}
 	r = r.Clone(r.Context())
 	r.URL.Path, r.URL.RawPath = "/networks/"+half+"/disconnect", ""

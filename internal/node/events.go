@@ -47,7 +47,7 @@ func (e *eventWriter) write(event any) error {
 func (e *eventWriter) giveUp(nodeID string, reason error) {
 	_ = e.write(events.Message{ // the connection is cut next
 		Type: events.DaemonEventType, Action: "disconnect", Scope: "swarm", Time: time.Now().Unix(), TimeNano: time.Now().UnixNano(),
-		Actor: events.Actor{ID: nodeID, Attributes: map[string]string{"reason": reason.Error() + ": ask again, with --since the last event that you have"}},
+		Actor: events.Actor{ID: nodeID, Attributes: map[string]string{"reason": reason.Error() + ": reconnect with --since set to the time of the last event received"}},
 	})
 	panic(http.ErrAbortHandler)
 }

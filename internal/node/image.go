@@ -30,7 +30,7 @@ func (m *member) fetchImage(ctx context.Context, imageID string) (io.ReadCloser,
 		}
 		response, err := transport.RoundTrip(r)
 		if err != nil {
-			last = unavailable("no manager answers: %v", err)
+			last = unavailable("no manager is reachable: %v", err)
 			continue
 		}
 		if response.StatusCode == http.StatusOK {

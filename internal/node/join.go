@@ -206,7 +206,7 @@ func (n *Node) askToJoin(ctx context.Context, request swarm.JoinRequest, token p
 		if !errdefs.IsConflict(err) {
 			return m, err
 		}
-		n.log.Info("this node joins as another one than before", "was", was.Identity().NodeID, "reason", err)
+		n.log.Info("joining with a new node ID", "was", was.Identity().NodeID, "reason", err)
 	}
 	keyPEM, csrPEM, err := pki.NewKeyAndCSR()
 	if err != nil {
@@ -291,11 +291,11 @@ func (n *Node) notUp(m *member, err error) error {
 	if !errors.Is(err, errTimeout) {
 		return err
 	}
-	const text = "the new cluster did not come up within %s and was given up: %v"
+	const text = "the new cluster did not start within %s and was removed: %v"
 	if _, failure := n.current(); failure != nil {
 		return unavailable(text, joinWait, failure)
 	}
-	return unavailable(text, joinWait, fmt.Sprintf("this node does not reach itself at %s: choose an address of this machine with --advertise-addr, and see that no firewall is in the way", m.record.Load().Advertise))
+	return unavailable(text, joinWait, fmt.Sprintf("this node cannot reach itself at %s; set --advertise-addr to an address of this host and check the firewall", m.record.Load().Advertise))
 }
 
 func (n *Node) newRecord(identity pki.Identity, addrs addresses) *record {
@@ -317,12 +317,12 @@ func (n *Node) addresses(listen, advertise string) (addresses, error) {
 
 // tryListen finds out before anything is written that a port is taken.
 func (n *Node) tryListen(a addresses) error {
-	if err := tryPort("tcp", a.listen, "another port can be chosen with --listen-addr"); err != nil {
+	if err := tryPort("tcp", a.listen, "choose another port with --listen-addr"); err != nil {
 		return err
 	}
 	host, _, _ := net.SplitHostPort(a.listen)
 	gossip := net.JoinHostPort(host, strconv.Itoa(n.cfg.GossipPort))
-	const wayOut = "free it: all nodes use one port for gossip, that of the daemon's --gossip-port"
+	const wayOut = "stop that process, or set the same --gossip-port on every node's daemon"
 	return errors.Join(tryPort("tcp", gossip, wayOut), tryPort("udp", gossip, wayOut))
 }
 

@@ -44,7 +44,7 @@ func newEngineProxy(cfg Config) *engineProxy {
 		ErrorLog:      slog.NewLogLogger(cfg.Log.Handler(), slog.LevelDebug),
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
 			if r.Context().Err() == nil {
-				writeError(w, http.StatusServiceUnavailable, fmt.Errorf("the Docker Engine at unix://%s does not answer: %w", e.socket, err))
+				writeError(w, http.StatusServiceUnavailable, fmt.Errorf("the Docker Engine at unix://%s is not responding: %w", e.socket, err))
 			}
 		},
 	}
@@ -65,7 +65,7 @@ func (e *engineProxy) ask(ctx context.Context, path string) (*http.Response, err
 	}
 	response, err := e.transport.RoundTrip(r)
 	if err != nil {
-		return nil, fmt.Errorf("the Docker Engine at unix://%s does not answer: %w", e.socket, err)
+		return nil, fmt.Errorf("the Docker Engine at unix://%s is not responding: %w", e.socket, err)
 	}
 	return response, nil
 }
@@ -78,7 +78,7 @@ func (e *engineProxy) get(ctx context.Context, path string, into any) error {
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("the Docker Engine answers %s to %s", response.Status, path)
+		return fmt.Errorf("the Docker Engine returned %s for %s", response.Status, path)
 	}
 	return json.NewDecoder(response.Body).Decode(into)
 }
@@ -94,11 +94,11 @@ func (e *engineProxy) distribution(ctx context.Context, image, auth string) (fou
 	}
 	response, err := e.transport.RoundTrip(r)
 	if err != nil {
-		return found, fmt.Errorf("the Docker Engine at unix://%s does not answer: %w", e.socket, err)
+		return found, fmt.Errorf("the Docker Engine at unix://%s is not responding: %w", e.socket, err)
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return found, fmt.Errorf("the Docker Engine answers %s when asked for the digest of %s", response.Status, image)
+		return found, fmt.Errorf("the Docker Engine returned %s for the digest of %s", response.Status, image)
 	}
 	return found, json.NewDecoder(response.Body).Decode(&found)
 }

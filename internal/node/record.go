@@ -69,7 +69,7 @@ func loadRecord(path string) (*record, error) {
 	}
 	var head struct{ Version int }
 	if json.Unmarshal(data, &head) == nil && head.Version > recordVersion { // another form of the rest is no damage
-		return nil, fmt.Errorf("%s has format %d, this version of shoal knows %d: start the version that was here before, or a later one: %w", path, head.Version, recordVersion, state.ErrNewer)
+		return nil, fmt.Errorf("%s has format %d, but this version of shoal supports format %d; run the previously installed version or a newer one: %w", path, head.Version, recordVersion, state.ErrNewer)
 	}
 	var r record
 	if err := json.Unmarshal(data, &r); err != nil {
@@ -108,7 +108,7 @@ func (r *record) sealGossipKeys(key []byte, keys [][]byte) error {
 func (r *record) openGossipKeys(key []byte) (keys [][]byte, err error) {
 	plain, err := openSealed(key, r.GossipKeys, []byte(r.ClusterID))
 	if err != nil {
-		return nil, fmt.Errorf("gossip keys: the data key is not the one that sealed them: %w", err)
+		return nil, fmt.Errorf("gossip keys: cannot be decrypted with this data key: %w", err)
 	}
 	return keys, json.Unmarshal(plain, &keys)
 }
@@ -133,7 +133,7 @@ func (r *record) sealTunnelKey(key, private []byte) error {
 func (r *record) openTunnelKey(key []byte) ([]byte, error) {
 	private, err := openSealed(key, r.TunnelKey, r.tunnelKeyOwner())
 	if err != nil {
-		return nil, fmt.Errorf("tunnel key: the data key is not the one that sealed it: %w", err)
+		return nil, fmt.Errorf("tunnel key: cannot be decrypted with this data key: %w", err)
 	}
 	return private, nil
 }

@@ -81,10 +81,10 @@ func (i *Images) Serve(w http.ResponseWriter, r *http.Request, nodeID, imageID s
 	begun := time.Now()
 	size, err := io.Copy(w, archive)
 	if err != nil {
-		i.Log.Warn("an image did not get to a node", "image", imageID, "from", holder, "to", nodeID, "bytes", size, "error", err)
+		i.Log.Warn("image transfer failed", "image", imageID, "from", holder, "to", nodeID, "bytes", size, "error", err)
 		panic(http.ErrAbortHandler) // resets the stream: any other end would look like the image's
 	}
-	i.Log.Info("image carried", "image", imageID, "from", holder, "to", nodeID, "bytes", size, "took", time.Since(begun))
+	i.Log.Info("image transferred", "image", imageID, "from", holder, "to", nodeID, "bytes", size, "took", time.Since(begun))
 }
 
 // awaitNeed returns nil once a task of the node is to run the image.
@@ -99,7 +99,7 @@ func (i *Images) awaitNeed(ctx context.Context, nodeID, imageID string) error {
 		select {
 		case <-changed:
 		case <-deadline.C:
-			return errdefs.ErrUnavailable.WithMessage(fmt.Sprintf("no task of node %s needs image %s, as far as this manager knows", nodeID, imageID))
+			return errdefs.ErrUnavailable.WithMessage(fmt.Sprintf("this manager knows no task on node %s that needs image %s", nodeID, imageID))
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -123,7 +123,7 @@ func (i *Images) open(ctx context.Context, nodeID, imageID string) (holder strin
 			if err == nil {
 				return holder, archive, nil
 			}
-			i.Log.Warn("an image cannot be read on a node that has it", "image", imageID, "node", holder, "error", err)
+			i.Log.Warn("failed to export an image from a node", "image", imageID, "node", holder, "error", err)
 			silent = append(silent, holder)
 			group = slices.DeleteFunc(group, func(id string) bool { return id == holder })
 		}
@@ -197,5 +197,5 @@ func (i *Images) nowhere(silent []string) error {
 	if more := len(names) - 5; more > 0 {
 		names = append(names[:5], fmt.Sprintf("%d more", more))
 	}
-	return errdefs.ErrUnavailable.WithMessage("no node that answers has it, and these do not answer: " + strings.Join(names, ", "))
+	return errdefs.ErrUnavailable.WithMessage("no reachable node has the image; unreachable nodes: " + strings.Join(names, ", "))
 }

@@ -86,10 +86,10 @@ func TestWhoHasTheImageIsFound(t *testing.T) {
 		{"where it was built", &engines{have: map[string]string{"m1": "tar of m1", "n4": "tar of n4"}}, "n1", 200, "tar of m1", []string{"m1 get"}},
 		{"where nobody would think", &engines{have: map[string]string{"n4": "tar of n4"}}, "n1", 200, "tar of n4", []string{"n4 get"}},
 		{"the first one fails", &engines{have: map[string]string{"n2": "refuse", "m1": "tar of m1"}}, "n1", 200, "tar of m1", []string{"n2 get", "m1 get"}},
-		{"a node is down", &engines{}, "n1", 503, "no node that answers has it, and these do not answer: n3", nil},
-		{"more do not answer", &engines{silent: []string{"n4"}}, "n1", 503, "these do not answer: n3, n4", nil},
-		{"no task needs it", &engines{have: map[string]string{"n2": "tar"}}, "n4", 503, "no task of node n4 needs image", nil},
-		{"a task that is to stop does not", &engines{have: map[string]string{"n2": "tar"}}, "n5", 503, "no task of node n5 needs image", nil},
+		{"a node is down", &engines{}, "n1", 503, "no reachable node has the image; unreachable nodes: n3", nil},
+		{"more do not answer", &engines{silent: []string{"n4"}}, "n1", 503, "unreachable nodes: n3, n4", nil},
+		{"no task needs it", &engines{have: map[string]string{"n2": "tar"}}, "n4", 503, "no task on node n4 that needs image", nil},
+		{"a task that is to stop does not", &engines{have: map[string]string{"n2": "tar"}}, "n5", 503, "no task on node n5 that needs image", nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

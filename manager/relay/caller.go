@@ -162,7 +162,7 @@ func (c *Caller) hijack(w http.ResponseWriter, r *http.Request, t Target, what c
 	}
 	conn, buffered, err := http.NewResponseController(w).Hijack()
 	if err != nil {
-		writeError(w, http.StatusInternalServerError, fmt.Errorf("this connection cannot become a stream: %w", err))
+		writeError(w, http.StatusInternalServerError, fmt.Errorf("cannot upgrade the connection to a stream: %w", err))
 		return
 	}
 	// Through the server's own reader, the end of what the client sends would end

@@ -73,7 +73,7 @@ func (d *Door) serve(w http.ResponseWriter, r *http.Request) error {
 	}
 	c, ok := parse(r.Method, path)
 	if !ok {
-		return refuse(http.StatusForbidden, "%s %s is not a call that a manager may make on another node", r.Method, path)
+		return refuse(http.StatusForbidden, "%s %s cannot be relayed to another node", r.Method, path)
 	}
 	s, err := d.subject(r.Context(), c)
 	if err != nil {
@@ -120,7 +120,7 @@ func (d *Door) subject(ctx context.Context, c call) (s subject, err error) {
 		return s, err
 	}
 	if !d.Owns(s.Config.Labels) {
-		return s, refuse(http.StatusForbidden, "container %s is neither of a task of this cluster nor on one of its networks: only its own node can reach it", c.ID)
+		return s, refuse(http.StatusForbidden, "container %s does not belong to a task or network of this cluster; run the command on its node", c.ID)
 	}
 	return s, nil
 }
@@ -144,7 +144,7 @@ func (d *Door) get(ctx context.Context, path string, into any) error {
 }
 
 func (d *Door) down(err error) error {
-	return fmt.Errorf("its Docker Engine does not answer: %w", err)
+	return fmt.Errorf("the node's Docker Engine is not responding: %w", err)
 }
 
 // pass hands a call on that has one body in and one out.

@@ -168,7 +168,7 @@ func TestDockerAttachThroughTheRelay(t *testing.T) {
 	}
 	foreign := h.must("run", "-d", image, "serve")
 	t.Cleanup(func() { h.must("rm", "-f", foreign) })
-	if out, errs, code := h.docker("", "exec", foreign, "/echo", "cat"); code == 0 || !strings.Contains(errs, "neither of a task of this cluster") {
+	if out, errs, code := h.docker("", "exec", foreign, "/echo", "cat"); code == 0 || !strings.Contains(errs, "does not belong to a task") {
 		t.Errorf("exec in a container that is none of the cluster's: %d %q %q", code, out, errs)
 	}
 }

@@ -180,7 +180,7 @@ func (r *request) node(ctx context.Context, id string) error {
 		case ctx.Err() != nil, err == nil && !r.until.IsZero(), v.Node(id) == nil:
 			return nil
 		case !r.until.IsZero() && !r.until.After(r.begun):
-			r.Log.Warn("events of a node are missing from an answer", "node", id, "error", err)
+			r.Log.Warn("failed to read events from a node", "node", id, "error", err)
 			return nil
 		}
 		if time.Since(began) > time.Minute {

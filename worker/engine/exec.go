@@ -41,7 +41,7 @@ func (e *Engine) Exec(ctx context.Context, id string, o container.ExecOptions) (
 		return Output{}, kind(ctx.Err())
 	}
 	if err != nil {
-		return Output{}, kind(fmt.Errorf("read what the command says: %w", err))
+		return Output{}, kind(fmt.Errorf("read command output: %w", err))
 	}
 	ended, err := cli.ContainerExecInspect(ctx, made.ID)
 	switch {

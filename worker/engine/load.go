@@ -115,7 +115,7 @@ func copyNameless(out *tar.Writer, in io.Reader, header *tar.Header) error {
 		}
 		fallthrough // any other could stand for one of the lists below
 	default:
-		return fmt.Errorf("the image has %s, which no image has: %w", header.Name, errdefs.ErrInvalidArgument)
+		return fmt.Errorf("the image archive contains an unsupported entry %s: %w", header.Name, errdefs.ErrInvalidArgument)
 	}
 	var strip func([]byte) ([]byte, error)
 	switch base {

@@ -46,7 +46,7 @@ func (p *puller) ensureCarried(ctx context.Context, r request) error {
 	case r.policy == runspec.PullNever:
 		return notHere(r, local)
 	case p.fetch == nil:
-		return refused("image %s is in no registry, and this node cannot ask others for it", r.image)
+		return refused("image %s is not in a registry, and this node cannot fetch it from other nodes", r.image)
 	}
 	if err := awaitTurn(ctx, r.turn); err != nil {
 		return err
@@ -63,7 +63,7 @@ func (p *puller) ensureCarried(ctx context.Context, r request) error {
 	}
 	// Without a name an image is the first that docker image prune removes.
 	if err := p.engine.Tag(ctx, local.ID, r.image); err != nil {
-		p.log.Warn("an image from another node has no name", "image", r.image, "id", r.id, "error", err)
+		p.log.Warn("failed to tag a transferred image", "image", r.image, "id", r.id, "error", err)
 	}
 	return nil
 }
@@ -107,7 +107,7 @@ func (p *puller) patient(key flightKey, err error) error {
 // explainCarried says what to do when no node has the image any more.
 func explainCarried(err error, r request) error {
 	if errdefs.IsNotFound(err) {
-		return fmt.Errorf("image %s (%.19s) did not come: %w: build it again, with shoal stack deploy, or push it to a registry", r.image, r.id, err)
+		return fmt.Errorf("image %s (%.19s) could not be transferred: %w: rebuild it with 'shoal stack deploy' or push it to a registry", r.image, r.id, err)
 	}
-	return fmt.Errorf("image %s (%.19s) did not come: %w", r.image, r.id, err)
+	return fmt.Errorf("image %s (%.19s) could not be transferred: %w", r.image, r.id, err)
 }

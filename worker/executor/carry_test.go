@@ -106,16 +106,16 @@ func TestImageThatNoNodeHas(t *testing.T) {
 		state taskstate.State
 		err   string
 	}{
-		{"nowhere", errdefs.ErrNotFound.WithMessage("no node has it"), time.Second, taskstate.Rejected, "no node has it: build it again, with shoal stack deploy"},
+		{"nowhere", errdefs.ErrNotFound.WithMessage("no node has it"), time.Second, taskstate.Rejected, "no node has it: rebuild it with 'shoal stack deploy'"},
 		{"a node is away", away, time.Minute, taskstate.Preparing, "h3 does not answer"},
-		{"it stays away", away, 5 * time.Minute, taskstate.Rejected, "for 2m0s: no node that answers has it, and h3 does not answer: build it again"},
+		{"it stays away", away, 5 * time.Minute, taskstate.Rejected, "for 2m0s: no node that answers has it, and h3 does not answer: rebuild it"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := newHarnessOf(t, engine.NewFake(), func(context.Context, string) (io.ReadCloser, error) { return nil, c.fail })
 				h.x.Set(set(carried("t1", id)), true)
 				h.after(c.after)
-				if got := h.last("t1"); got.State != c.state || !strings.Contains(got.Err, "image shop-web:latest (sha256:aaaaaaaaaaaa) did not come") || !strings.Contains(got.Err, c.err) {
+				if got := h.last("t1"); got.State != c.state || !strings.Contains(got.Err, "image shop-web:latest (sha256:aaaaaaaaaaaa) could not be transferred") || !strings.Contains(got.Err, c.err) {
 					t.Errorf("%s %q, want %s %q", got.State, got.Err, c.state, c.err)
 				}
 			})

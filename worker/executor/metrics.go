@@ -23,16 +23,16 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 			Name: "shoal_executor_engine_up", Help: "1 while the engine of this node answers.",
 		}),
 		tasks: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "shoal_executor_tasks", Help: "Tasks that this node works on, ended ones that are kept included.",
+			Name: "shoal_executor_tasks", Help: "Tasks on this node, including retained finished tasks.",
 		}),
 		orphans: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "shoal_executor_orphans_total", Help: "Containers removed because no task accounted for them.",
 		}),
 		withdrawTimeouts: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "shoal_executor_withdraw_timeouts_total", Help: "Tasks stopped before all nodes had ceased to send to them.",
+			Name: "shoal_executor_withdraw_timeouts_total", Help: "Tasks stopped before all nodes had removed them from load balancing.",
 		}),
 		steps: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "shoal_executor_step_seconds", Help: "Time that steps of tasks took.",
+			Name: "shoal_executor_step_seconds", Help: "Duration of task steps.",
 			Buckets: prometheus.ExponentialBuckets(0.001, 4, 9), // 1 ms to 65 s
 		}, []string{"op", "result"}),
 	}

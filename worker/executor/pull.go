@@ -141,7 +141,7 @@ func (p *puller) ensure(ctx context.Context, r request) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case may:
-		p.log.Warn("pull failed, the image on this node is used", "image", r.image, "error", err)
+		p.log.Warn("pull failed; using the local image", "image", r.image, "error", err)
 		return nil
 	}
 	return fmt.Errorf("pull image %s: %w", r.image, explain(err, r, host))

@@ -62,7 +62,7 @@ func (p *puller) answer(key flightKey, host string, err error) error {
 	if r == nil {
 		r = &rest{
 			wait: backoff.Backoff{Min: restMin, Max: restMax},
-			err:  errdefs.ErrUnavailable.WithMessage(fmt.Sprintf("registry %s is too busy and will be asked again: %v", host, err)),
+			err:  errdefs.ErrUnavailable.WithMessage(fmt.Sprintf("registry %s is overloaded or rate limiting; retrying: %v", host, err)),
 		}
 		p.rests[host] = r
 	}
@@ -75,7 +75,7 @@ func (p *puller) answer(key flightKey, host string, err error) error {
 	}
 	if now.Sub(since) > patience {
 		delete(p.failing, key)
-		return fmt.Errorf("registry %s has been too busy for %s: %w", host, patience, err)
+		return fmt.Errorf("registry %s has been overloaded or rate limiting for %s: %w", host, patience, err)
 	}
 	return r.err
 }
@@ -127,11 +127,11 @@ func explain(err error, r request, host string) error {
 	if host != "docker.io" {
 		login += " " + host
 	}
-	what := "registry " + host + " refuses the credentials that came with the service"
+	what := "registry " + host + " rejected the service's credentials"
 	if !hasCredentials(r.auth) {
-		what = "no credentials for registry " + host + " came with the service"
+		what = "the service has no credentials for registry " + host
 	}
-	return fmt.Errorf("%w; %s: %s, then docker service update --with-registry-auth %s", err, what, login, r.service)
+	return fmt.Errorf("%w; %s: %s, then shoal service update --with-registry-auth %s", err, what, login, r.service)
 }
 
 // hasCredentials reports whether an X-Registry-Auth value names anybody:

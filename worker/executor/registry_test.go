@@ -30,7 +30,7 @@ func TestBusyRegistryIsAskedAgain(t *testing.T) {
 		h := newHarness(t, fake)
 		h.x.Set(set(imageTask("t1", pinned, ""), imageTask("t2", pinned, "")), true)
 		h.after(time.Millisecond)
-		if got := h.last("t1"); got.State != taskstate.Preparing || !strings.Contains(got.Err, "pull image "+pinned+": registry reg.example is too busy and will be asked again: ") || !strings.Contains(got.Err, tooMany) {
+		if got := h.last("t1"); got.State != taskstate.Preparing || !strings.Contains(got.Err, "pull image "+pinned+": registry reg.example is overloaded or rate limiting; retrying: ") || !strings.Contains(got.Err, tooMany) {
 			t.Errorf("while the registry is busy: %s %q", got.State, got.Err)
 		}
 		h.after(30 * time.Second)
@@ -53,7 +53,7 @@ func TestBusyRegistryIsLeftAloneMoreAndMore(t *testing.T) {
 			t.Errorf("after %s: %s after %d pulls", patience-time.Second, got.State, fake.Calls("Pull"))
 		}
 		h.after(restMax + 10*time.Second)
-		if got := h.last("t1"); got.State != taskstate.Rejected || !strings.Contains(got.Err, "registry reg.example has been too busy for 2m0s") {
+		if got := h.last("t1"); got.State != taskstate.Rejected || !strings.Contains(got.Err, "registry reg.example has been overloaded or rate limiting for 2m0s") {
 			t.Errorf("in the end: %s %q", got.State, got.Err)
 		}
 	})
@@ -73,10 +73,10 @@ func TestBusyRegistryDoesNotKeepWhatIsHere(t *testing.T) {
 func TestRefusedCredentialsEndTheTaskWithWhatToDo(t *testing.T) {
 	const empty, login = "e30=", "eyJ1c2VybmFtZSI6ImFubiIsInBhc3N3b3JkIjoieCJ9"
 	for _, c := range []struct{ name, image, auth, said, want string }{
-		{"none", "reg.example/app", "", noLogin, "; no credentials for registry reg.example came with the service: docker login reg.example, then docker service update --with-registry-auth web"},
-		{"empty ones", "reg.example/app", empty, noLogin, "; no credentials for registry reg.example came with the service: docker login reg.example, "},
-		{"wrong ones", "reg.example/app", login, badLogin, "; registry reg.example refuses the credentials that came with the service: docker login reg.example, then "},
-		{"of Docker Hub", "ann/app", "", "pull access denied for ann/app, repository does not exist", "; no credentials for registry docker.io came with the service: docker login, then "},
+		{"none", "reg.example/app", "", noLogin, "; the service has no credentials for registry reg.example: docker login reg.example, then shoal service update --with-registry-auth web"},
+		{"empty ones", "reg.example/app", empty, noLogin, "; the service has no credentials for registry reg.example: docker login reg.example, "},
+		{"wrong ones", "reg.example/app", login, badLogin, "; registry reg.example rejected the service's credentials: docker login reg.example, then "},
+		{"of Docker Hub", "ann/app", "", "pull access denied for ann/app, repository does not exist", "; the service has no credentials for registry docker.io: docker login, then "},
 		{"another error", "reg.example/app", "", "manifest unknown", "pull image reg.example/app: manifest unknown"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

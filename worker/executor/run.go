@@ -33,10 +33,10 @@ func (e *Executor) takeError(t *task, r result) {
 	}
 	t.failed = true
 	if r.op == look { // as often as not the engine has just gone
-		e.log.Debug("container cannot be seen, trying again", "task", t.task.ID, "error", r.err)
+		e.log.Debug("failed to inspect container; retrying", "task", t.task.ID, "error", r.err)
 		return
 	}
-	e.log.Warn("step of a task failed, trying again", "task", t.task.ID, "op", r.op, "error", r.err)
+	e.log.Warn("task step failed; retrying", "task", t.task.ID, "op", r.op, "error", r.err)
 	if !t.status.State.Terminal() {
 		s := t.status
 		s.Err = r.err.Error()

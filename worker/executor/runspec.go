@@ -78,7 +78,7 @@ func checkRun(r *runspec.Spec, version string) error {
 	case len(r.Annotations) > 0 && versions.LessThan(version, "1.43"):
 		return refused("Annotations needs engine API 1.43 or later, this node's engine has %s", version)
 	case r.KernelMemory != 0 && versions.GreaterThanOrEqualTo(version, "1.42"):
-		return refused("KernelMemory is not known to engine API 1.42 and later, this node's engine has %s: leave it out", version)
+		return refused("KernelMemory is not supported by engine API 1.42 and later, and this node's engine has %s; remove the setting", version)
 	}
 	return nil
 }

@@ -98,7 +98,7 @@ func TestExtensionsThatAnEngineLacksAreRefused(t *testing.T) {
 		want      string
 	}{
 		{runspec.Spec{Annotations: map[string]string{"a": "b"}}, "1.41", "1.43", "Annotations needs engine API 1.43"},
-		{runspec.Spec{Resources: runspec.Resources{KernelMemory: 1}}, "1.42", "1.41", "KernelMemory is not known to engine API 1.42"},
+		{runspec.Spec{Resources: runspec.Resources{KernelMemory: 1}}, "1.42", "1.41", "KernelMemory is not supported by engine API 1.42"},
 	} {
 		task := aTask("t1", taskstate.Running)
 		task.Spec.Run = &c.run

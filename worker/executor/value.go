@@ -111,7 +111,7 @@ func (e *Executor) deliver(o order, s engine.Spec) (engine.Spec, error) {
 	}
 	paths, err := e.cfg.Files.Put(o.task.ID, files)
 	if err != nil {
-		return s, fmt.Errorf("files of the task: %w", err)
+		return s, fmt.Errorf("write secrets and configs: %w", err)
 	}
 	host := *s.HostConfig
 	host.Mounts = append([]mount.Mount(nil), host.Mounts...)

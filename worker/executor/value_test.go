@@ -212,7 +212,7 @@ func TestFilesThatCannotBeMadeEndTheTask(t *testing.T) {
 		s.fail(errors.New("no room"))
 		h.x.Set(set(withValues("t1", taskstate.Running)), true)
 		h.after(time.Second)
-		h.want("t1", taskstate.Rejected, "files of the task: no room")
+		h.want("t1", taskstate.Rejected, "write secrets and configs: no room")
 		if ids, _ := s.Tasks(); len(ids) != 1 {
 			t.Errorf("files of %v", ids)
 		}

@@ -37,7 +37,7 @@ type Store struct {
 // New returns a store in dir, which is made, and made a tmpfs, by the first Put.
 func New(dir string) (*Store, error) {
 	if !filepath.IsAbs(dir) {
-		return nil, fmt.Errorf("directory %q for the files of tasks: its path is not absolute: %w", dir, errdefs.ErrInvalidArgument)
+		return nil, fmt.Errorf("directory %q for secrets and configs: its path is not absolute: %w", dir, errdefs.ErrInvalidArgument)
 	}
 	return &Store{dir: dir, selinux: selinuxEnabled()}, nil
 }

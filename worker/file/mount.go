@@ -19,7 +19,7 @@ func (s *Store) prepare() error {
 		return nil
 	}
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
-		return fmt.Errorf("directory for the files of tasks: %w", err)
+		return fmt.Errorf("directory for secrets and configs: %w", err)
 	}
 	mounted, err := isMount(s.dir)
 	if err != nil {
@@ -31,10 +31,10 @@ func (s *Store) prepare() error {
 		}
 	}
 	if inMemory, err := inMemory(s.dir); err != nil || !inMemory {
-		return errors.Join(err, fmt.Errorf("%s is on a disk, secrets are kept in memory only: %w", s.dir, errdefs.ErrFailedPrecondition))
+		return errors.Join(err, fmt.Errorf("%s is not a tmpfs; secrets must not be written to disk: %w", s.dir, errdefs.ErrFailedPrecondition))
 	}
 	if err := os.Chmod(s.dir, 0o700); err != nil { //nolint:gosec // a directory needs the x
-		return fmt.Errorf("directory for the files of tasks: %w", err)
+		return fmt.Errorf("directory for secrets and configs: %w", err)
 	}
 	s.ready = true
 	return nil
@@ -54,7 +54,7 @@ func (s *Store) mount() error {
 	if inMemory, statErr := inMemory(s.dir); statErr == nil && inMemory {
 		return nil
 	}
-	return fmt.Errorf("mount a tmpfs for the files of tasks on %s (the daemon must be root): %w", s.dir, err)
+	return fmt.Errorf("mount a tmpfs for secrets and configs on %s (the daemon must be root): %w", s.dir, err)
 }
 
 // Close removes all files, and the tmpfs.
