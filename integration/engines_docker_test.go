@@ -116,8 +116,8 @@ func localNamesAreNotPulled(t *testing.T, s *site) {
 	publish("theirs", "old")
 	docker(t, h, "pull", "theirs")
 	publish("theirs", "new")
-	// In this order: a miss on the mirror makes Hub look unreachable for a minute.
-	for _, c := range [][2]string{{"theirs", "new"}, {"mine", "local"}} {
+	// The miss comes first: it must not stop the next image from being pulled.
+	for _, c := range [][2]string{{"mine", "local"}, {"theirs", "new"}} {
 		name, want := c[0], c[1]
 		for _, unpinned := range []string{"true", "false"} {
 			service := name + "-" + unpinned

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"strings"
 	"sync"
@@ -45,7 +46,7 @@ type puller struct {
 
 	mu      sync.Mutex
 	flights map[flightKey]*flight
-	deaf    map[string]time.Time    // registry host: not before
+	deaf    map[string]time.Time    // registry host or unverified reference: not before
 	rests   map[string]*rest        // by registry host
 	failing map[flightKey]time.Time // since when the registry is too busy for it
 }
@@ -184,12 +185,13 @@ func (p *puller) settled(named reference.Named, local engine.Image) bool {
 	if _, ok := named.(reference.Canonical); ok {
 		return true // a digest is the same everywhere
 	}
-	if built, _ := pin.Origin(named, local.ID, local.Digests); built {
+	built, verify := pin.Origin(named, local.ID, local.Digests)
+	if built {
 		return true
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return time.Now().Before(p.deaf[reference.Domain(named)])
+	return time.Now().Before(p.deaf[reference.Domain(named)]) || time.Now().Before(p.deaf[verify])
 }
 
 // join waits for the pull of this image, starting it if none is under way.
@@ -228,6 +230,7 @@ func (p *puller) join(ctx context.Context, key flightKey, host string, here bool
 
 // forgetLocked drops pulls that are no longer fresh, and failures.
 func (p *puller) forgetLocked() {
+	maps.DeleteFunc(p.deaf, func(_ string, until time.Time) bool { return time.Now().After(until) })
 	for key, f := range p.flights {
 		if !f.at.IsZero() && time.Since(f.at) > freshTime {
 			delete(p.flights, key)
@@ -260,7 +263,7 @@ func (p *puller) pull(ctx context.Context, key flightKey, host string, here bool
 	if key.carried {
 		return p.carry(ctx, key.image)
 	}
-	if key.verify != "" && !p.inRegistry(ctx, key, host) {
+	if key.verify != "" && !p.inRegistry(ctx, key) {
 		return nil
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -280,11 +283,16 @@ func (p *puller) pull(ctx context.Context, key flightKey, host string, here bool
 }
 
 // inRegistry reports whether the registry confirms that the local image came from it.
-func (p *puller) inRegistry(ctx context.Context, key flightKey, host string) bool {
+// A failure is remembered for this image only: behind a mirror, an unknown image
+// looks like an unreachable registry.
+func (p *puller) inRegistry(ctx context.Context, key flightKey) bool {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
-	err := p.answer(key, host, p.engine.InRegistry(ctx, key.verify, key.auth))
+	err := p.engine.InRegistry(ctx, key.verify, key.auth)
 	if err != nil {
+		p.mu.Lock()
+		p.deaf[key.verify] = time.Now().Add(deafTime)
+		p.mu.Unlock()
 		p.log.Debug("image not found in its registry; using the local image", "image", key.image, "error", err)
 	}
 	return err == nil
