@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/docker/docker/api/types"
 	"github.com/docker/docker/api/types/swarm"
 	"golang.org/x/sync/errgroup"
 
@@ -90,6 +91,15 @@ func (n *Node) version(w http.ResponseWriter, r *http.Request) {
 	}
 	supported := n.apiVersions(r.Context())
 	answer["ApiVersion"], answer["MinAPIVersion"] = quote(supported.Max), quote(supported.Min)
+	var components []types.ComponentVersion // docker version prints these
+	if json.Unmarshal(answer["Components"], &components) == nil {
+		for _, c := range components {
+			if c.Name == "Engine" && c.Details != nil {
+				c.Details["ApiVersion"], c.Details["MinAPIVersion"] = supported.Max, supported.Min
+			}
+		}
+		answer["Components"], _ = json.Marshal(components) // strings always encode
+	}
 	writeJSON(w, answer)
 }
 

@@ -84,3 +84,12 @@ func TestEventsKeepTheirLegacyFields(t *testing.T) {
 		}
 	}
 }
+
+func TestEngineComponentShowsTheSupportedVersions(t *testing.T) {
+	n := nodeWithEngine(t, func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, `{"ApiVersion":"1.56","MinAPIVersion":"1.40","Components":[{"Name":"Engine","Details":{"ApiVersion":"1.56","Os":"linux"}}]}`)
+	})
+	if got := responseTo(t, n.version, "/version"); !strings.Contains(got, `"Details":{"ApiVersion":"1.51","MinAPIVersion":"1.40","Os":"linux"}`) {
+		t.Errorf("got %s", got)
+	}
+}
