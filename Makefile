@@ -45,7 +45,7 @@ INTEGRATION = $$($(GO) list -tags $(GOTAGS),docker ./integration/...)
 CONCURRENT := ./internal/limit ./internal/parallel ./gossip ./raftstore/state ./overlay/dns \
 	./manager/dispatcher ./manager/logs ./manager/relay ./manager/watch ./worker/session ./worker/executor
 
-.PHONY: help setup build image fmt lint vet test test-full unit race race-short integration docker swarm chaos sim bench demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln changelog clean
+.PHONY: help setup build image fmt lint vet test test-full unit race race-short integration docker swarm chaos sim bench demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -108,7 +108,7 @@ docker: $(PREPARE) ## run the tests that need a real engine or the lab: make doc
 swarm: setup build bin/docker ## ask Docker Swarm for what make test compares with, and write it down
 	SHOAL_FULL=1 UPDATE_GOLDEN=1 $(BINARIES) $(TEST) -tags $(GOTAGS),docker -count 1 -timeout 60m -v $(ARGS) ./integration/compat
 
-chaos: setup build bin/docker ## campaigns, by docs/reliability.md: make chaos RUN=TestCrashes SHOAL_ROUNDS=200
+chaos: setup build bin/docker ## campaigns, by docs/benchmarks.md: make chaos RUN=TestCrashes SHOAL_ROUNDS=200
 	SHOAL_CHAOS=1 $(BINARIES) $(TEST) -tags $(GOTAGS),docker -p 1 -parallel 1 -count 1 -timeout 4h -v -run $(or $(RUN),'$(CAMPAIGNS)') $(ARGS) ./integration ./integration/chaos ./integration/compat ./raftstore
 
 sim: ## run simulated clusters in virtual time: make sim SEED=7 SEEDS=10 EVENTS=1000, or RUN=TestX for a campaign
@@ -157,9 +157,6 @@ deps: ## direct dependencies, how much they bring along, and what is not used
 
 vuln: ## look the dependencies up in the vulnerability database; needs the network
 	$(TOOL) govulncheck -tags $(GOTAGS) ./...
-
-changelog: ## print the unreleased entries, joined as a release would
-	@for kind in added changed fixed removed; do sed -n "/^kind: $$kind/,/^---/s/^text: /- $$kind: /p" docs/changelog/unreleased/*.md; done
 
 clean: ## remove what was built
 	rm -rf bin

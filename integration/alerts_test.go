@@ -77,15 +77,10 @@ func TestAlertsAreAboutMetricsThatThereAre(t *testing.T) {
 	if len(all) < 30 {
 		t.Fatalf("only %d alerts", len(all))
 	}
-	manual, err := os.ReadFile("../docs/operations.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	headings := strings.ReplaceAll(strings.ToLower(string(manual)), " ", "-")
 	names := map[string]bool{}
 	for _, r := range all {
-		if _, part, _ := strings.Cut(r.Annotations["runbook"], "#"); !strings.Contains(headings, "\n##-"+part+"\n") {
-			t.Errorf("%s: docs/operations.md has no part %q", r.Alert, part)
+		if r.Annotations["runbook"] == "" { // internal/repotest checks the link
+			t.Errorf("%s has no runbook", r.Alert)
 		}
 		if err := r.check(known); err != nil || names[r.Alert] {
 			t.Errorf("%s, %s: %v; twice: %v", r.Alert, r.Expr, err, names[r.Alert])

@@ -43,7 +43,7 @@ func TestABackupIsRestoredOnANewHost(t *testing.T) {
 		t.Errorf("restored on a worker: %d, %s", code, out)
 	}
 	lost.stop()
-	fresh.follow("All managers are lost", "", "KEY", keyFile, "FILE", file)
+	fresh.follow("Restore after losing all managers", "", "backup.key", keyFile, "cluster.backup", file)
 	c.awaitReady(fresh, 2)
 	if s, _, err := fresh.api.ServiceInspectWithRaw(t.Context(), "web", swarm.ServiceInspectOptions{}); err != nil || s.ID != id {
 		t.Errorf("the service was %s and is %s, err %v", id, s.ID, err)
@@ -64,7 +64,7 @@ func TestABackupIsRestoredInPlace(t *testing.T) {
 	file, keyFile := c.backup(manager)
 	create(t, manager.api, spec("late", 2))
 	c.converged(manager, "late", 2)
-	manager.follow("Something was removed that is needed again", "", "KEY", keyFile, "FILE", file)
+	manager.follow("Restore a running cluster", "", "backup.key", keyFile, "cluster.backup", file)
 	c.awaitNodes(manager, 1, 1)
 	if again := manager.id(); again != id {
 		t.Errorf("the manager was %s and is %s", id, again)

@@ -67,9 +67,8 @@ func TestExamples(t *testing.T) {
 func asInstalled(t *testing.T, h *lab.Host) {
 	t.Helper()
 	const state = "/var/lib/shoal"
-	if err := os.Mkdir(state, 0o700); err == nil { // to mount something on: it stays empty
-		t.Cleanup(func() { ok(t, os.Remove(state)) })
-	}
+	// The empty mount point is left behind: removing it would detach the mounts of parallel tests.
+	ok(t, os.MkdirAll(state, 0o700))
 	_, err := h.Run(t.Context(), "mount", "-t", "tmpfs", "none", state)
 	ok(t, err)
 	_, err = h.Docker(t.Context(), "tag", image, "web:2")

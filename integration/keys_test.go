@@ -26,7 +26,7 @@ func TestKeysWithShoalsCommands(t *testing.T) {
 	c := form(t, 1, 1)
 	manager := c.machines[0]
 	root := manager.typed("", "ca", "show")
-	if out := manager.follow("A disk or a backup was stolen", ""); !strings.Contains(out, "root: 2 of 2 nodes") || strings.Contains(out, root) {
+	if out := manager.follow("Respond to a stolen disk or backup", ""); !strings.Contains(out, "root: 2 of 2 nodes") || strings.Contains(out, root) {
 		t.Errorf("after rotation:\n%s", out)
 	}
 	if out := manager.typed("", "update", "--autolock"); !strings.Contains(out, "SHMKEY-1-") {

@@ -112,7 +112,7 @@ func TestALockedManagerNeedsItsKeyAfterARestart(t *testing.T) {
 	if ping, err := other.api.Ping(t.Context()); err != nil || ping.SwarmStatus == nil || ping.SwarmStatus.NodeState != swarm.LocalNodeStateLocked {
 		t.Errorf("ping says %+v, err %v", ping.SwarmStatus, err)
 	}
-	other.follow("A manager is locked after a restart", key+"\n")
+	other.follow("Unlock a manager", key+"\n")
 	c.awaitNodes(manager, 3, 1)
 
 	// From a file, without anybody's help.

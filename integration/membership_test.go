@@ -219,13 +219,13 @@ func TestAManagerThatLeavesByForceIsMissedByNobody(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.converged(rest[0], "web", 6)
-	rest[0].follow("A manager is lost for good", "", "NODE", id)
+	rest[0].follow("Replace a failed manager", "", "NODE", id)
 	c.awaitNodes(rest[1], 2, 0)
 	leader.join(rest[1], swarm.NodeRoleManager)
 	c.awaitNodes(leader, 3, 0)
 	id = leader.id()
 	leader.stop() // without a word
-	rest[0].follow("A manager is lost for good", "", "NODE", id)
+	rest[0].follow("Replace a failed manager", "", "NODE", id)
 	c.awaitNodes(rest[1], 2, 0)
 	first, last := c.leader(rest[0]), rest[0]
 	if first == last {

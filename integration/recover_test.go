@@ -30,7 +30,7 @@ func TestOneManagerRecoversTheCluster(t *testing.T) {
 		before[m] = m.running()
 	}
 	last.saysThatMostAreGone()
-	if out := last.follow("Most managers are lost", ""); !strings.Contains(out, last.id()) {
+	if out := last.follow("Recover from quorum loss", ""); !strings.Contains(out, last.id()) {
 		t.Errorf("recovered: %s", out)
 	}
 	if s, _, err := last.api.ServiceInspectWithRaw(t.Context(), "web", swarm.ServiceInspectOptions{}); err != nil || s.ID != id {

@@ -18,11 +18,11 @@ import (
 	"shoal/worker/assignment"
 )
 
-// marks are the rows of the table of versions in docs/wire.md: what begins a
+// marks are the rows of the table of versions in docs/contributing/formats.md: what begins a
 // message or file, or stands in it.
 func marks(t *testing.T) map[string]string {
 	t.Helper()
-	doc, err := os.ReadFile("../docs/wire.md")
+	doc, err := os.ReadFile("../docs/contributing/formats.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,7 +87,7 @@ func TestEveryFormatCarriesItsVersion(t *testing.T) {
 	for name, specimen := range messages {
 		met[name] = true
 		if mark, ok := rows[name]; !ok || !bytes.HasPrefix(specimen, []byte(mark)) {
-			t.Errorf("%s begins %.60q, docs/wire.md says %q", name, specimen, mark)
+			t.Errorf("%s begins %.60q, docs/contributing/formats.md says %q", name, specimen, mark)
 		}
 	}
 	dir := filepath.Join(m.dir, "state")
@@ -101,13 +101,13 @@ func TestEveryFormatCarriesItsVersion(t *testing.T) {
 			if ok, _ := filepath.Match(row, filepath.ToSlash(name)); ok {
 				met[row] = true
 				if !bytes.Contains(data, []byte(strings.ReplaceAll(mark, `\n`, "\n"))) {
-					t.Errorf("%s begins %.60q and has no %q, which docs/wire.md says", name, data, mark)
+					t.Errorf("%s begins %.60q and has no %q, which docs/contributing/formats.md says", name, data, mark)
 				}
 				return err
 			}
 		}
 		if len(data) > 0 {
-			t.Errorf("%s is in no row of the table of versions in docs/wire.md: what tells its format from the next one?", name)
+			t.Errorf("%s is in no row of the table of versions in docs/contributing/formats.md: what tells its format from the next one?", name)
 		}
 		return err
 	})
@@ -116,7 +116,7 @@ func TestEveryFormatCarriesItsVersion(t *testing.T) {
 	}
 	for row := range rows {
 		if !met[row] {
-			t.Errorf("docs/wire.md has a version of %q, which there is not", row)
+			t.Errorf("docs/contributing/formats.md has a version of %q, which there is not", row)
 		}
 	}
 }

@@ -25,7 +25,7 @@ type rule struct {
 	note      string // what it does; or why not, and what to do instead
 }
 
-// rules are all keys of the compose specification. docs/compose.md is made of
+// rules are all keys of the compose specification. docs/reference/compose.md is made of
 // them, and a test holds them against the specification.
 func rules() []rule {
 	return slices.Concat(fileRules(), serviceRules(), deployRules(), mountRules(), buildRules(), objectRules())

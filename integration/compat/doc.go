@@ -13,5 +13,5 @@
 //
 // What differs on purpose stands beside the command, or in
 // testdata/differences.txt, with its reason; one that no longer differs fails
-// the test. docs/compatibility.md tells users about them.
+// the test. docs/reference/compatibility.md tells users about them.
 package compat

@@ -15,7 +15,7 @@ type Row struct {
 	Reason Reason // under which that is counted; empty: it is not
 }
 
-// Table lists all limits. docs/limits.md shows it.
+// Table lists all limits. docs/reference/limits.md shows it.
 func Table() []Row {
 	size := func(n int) string { return units.CustomSize("%.4g %s", float64(n), 1024, []string{"B", "KiB", "MiB"}) }
 	second := func(n, burst int) string { return fmt.Sprintf("%d per second, burst %d", n, burst) }

@@ -9,7 +9,7 @@ import (
 
 // The page for operators shows the numbers that the code has.
 func TestDocumentShowsTheTable(t *testing.T) {
-	const path = "../../docs/limits.md"
+	const path = "../../docs/reference/limits.md"
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -20,7 +20,7 @@ func TestDocumentShowsTheTable(t *testing.T) {
 		t.Fatalf("%s has no place for the table", path)
 	}
 	var table strings.Builder
-	table.WriteString("\n| what | at most | beyond that | `reason` |\n|---|---|---|---|\n")
+	table.WriteString("\n| Resource | Limit | When exceeded | `reason` |\n|---|---|---|---|\n")
 	for _, r := range Table() {
 		reason := ""
 		if r.Reason != "" {

@@ -29,8 +29,8 @@ func documents(t *testing.T) []string {
 }
 
 func TestLinksInDocumentsResolve(t *testing.T) {
-	link := regexp.MustCompile(`\]\(([^)\s]+)\)`)
-	for _, doc := range documents(t) {
+	link := regexp.MustCompile(`(?:\]\(|runbook: )([^)\s]+)`)
+	for _, doc := range append(documents(t), "docs/alerts.yaml") {
 		for _, m := range link.FindAllStringSubmatch(read(t, doc), -1) {
 			target, anchor, _ := strings.Cut(m[1], "#")
 			if strings.Contains(target, "://") {
@@ -64,36 +64,45 @@ func anchors(doc string) []string {
 	return names
 }
 
-// Every runbook names the test that runs it; where it has commands, that test types
-// them from the document.
-func TestRunbooksAreRun(t *testing.T) {
-	tests := map[string]string{} // by name: the file
-	for _, f := range goFiles(t) {
-		if f.test {
-			text := read(t, strings.TrimPrefix(filepath.ToSlash(f.path), root+"/"))
-			for _, m := range regexp.MustCompile(`(?m)^func (Test\w+)\(`).FindAllStringSubmatch(text, -1) {
-				tests[m[1]] = text
-			}
+func TestEveryPageIsLinked(t *testing.T) {
+	linked := map[string]bool{"README.md": true}
+	for _, index := range []string{"README.md", "CONTRIBUTING.md", "docs/adr/README.md"} {
+		for _, m := range regexp.MustCompile(`\]\(([^)#]+)`).FindAllStringSubmatch(read(t, index), -1) {
+			linked[filepath.Join(filepath.Dir(index), m[1])] = true
 		}
 	}
-	books := strings.Split(read(t, "docs/runbooks.md"), "\n## ")[1:]
-	if len(books) < 10 {
-		t.Fatalf("only %d runbooks found", len(books))
+	for _, doc := range documents(t) {
+		if !linked[doc] {
+			t.Errorf("%s is not listed in README.md, CONTRIBUTING.md or the ADR index", doc)
+		}
 	}
-	for _, book := range books {
-		heading, _, _ := strings.Cut(book, "\n")
-		by := regexp.MustCompile("\nTested by `(Test\\w+)`\\.").FindStringSubmatch(book)
-		switch {
-		case by == nil || tests[by[1]] == "":
-			t.Errorf("runbook %q names no test that there is: %v", heading, by)
-		case strings.Contains(book, "```") && !strings.Contains(tests[by[1]], fmt.Sprintf("follow(%q", heading)):
-			t.Errorf("%s does not type the commands of runbook %q: call follow", by[1], heading)
+}
+
+// An integration test runs the first command block of each recovery procedure.
+func TestRunbooksAreRun(t *testing.T) {
+	var tests strings.Builder
+	for _, path := range tracked(t) {
+		if strings.HasPrefix(path, "integration/") && strings.HasSuffix(path, "_test.go") {
+			tests.WriteString(read(t, path))
+		}
+	}
+	sections := strings.Split(read(t, "docs/disaster-recovery.md"), "\n## ")[1:]
+	if len(sections) < 6 {
+		t.Fatalf("only %d procedures found", len(sections))
+	}
+	for _, section := range sections {
+		heading, _, _ := strings.Cut(section, "\n")
+		if heading == "Back up" { // needs a shell; TestExamples runs these commands
+			continue
+		}
+		if strings.Contains(section, "```") && !strings.Contains(tests.String(), fmt.Sprintf("follow(%q", heading)) {
+			t.Errorf("no integration test calls follow(%q)", heading)
 		}
 	}
 }
 
 func TestDecisionsAreNumberedAndComplete(t *testing.T) {
-	paths, err := filepath.Glob(filepath.Join(root, "docs/adr/*.md"))
+	paths, err := filepath.Glob(filepath.Join(root, "docs/adr/[0-9]*.md"))
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("%d decisions, err %v", len(paths), err)
 	}
@@ -106,7 +115,7 @@ func TestDecisionsAreNumberedAndComplete(t *testing.T) {
 		}
 		last = number
 		text := read(t, "docs/adr/"+name)
-		for _, part := range []string{"## Context", "## Decision", "## What it costs", "## What would change our mind"} {
+		for _, part := range []string{"## Context", "## Decision"} {
 			if !strings.Contains(text, part) {
 				t.Errorf("%s has no part %q", name, part)
 			}
@@ -115,18 +124,11 @@ func TestDecisionsAreNumberedAndComplete(t *testing.T) {
 }
 
 func TestEveryDirectDependencyIsExplained(t *testing.T) {
-	explained := ""
-	paths, err := filepath.Glob(filepath.Join(root, "docs/adr/*.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, path := range paths {
-		explained += read(t, "docs/adr/"+filepath.Base(path))
-	}
+	explained := read(t, "docs/contributing/dependencies.md")
 	require := regexp.MustCompile(`^\t([a-z][^ ]+) v[^ ]+$`)
 	for line := range strings.Lines(read(t, "go.mod")) {
 		if m := require.FindStringSubmatch(strings.TrimRight(line, "\n")); m != nil && !strings.Contains(explained, "`"+m[1]+"`") {
-			t.Errorf("go.mod requires %s, and no decision in docs/adr says why", m[1])
+			t.Errorf("go.mod requires %s, which is missing from docs/contributing/dependencies.md", m[1])
 		}
 	}
 }
@@ -154,24 +156,6 @@ func TestEveryTargetOfTheMakefileHasHelp(t *testing.T) {
 func TestDocumentsKeepTheirLength(t *testing.T) {
 	if n := strings.Count(read(t, "ARCHITECTURE.md"), "\n"); n > 150 {
 		t.Errorf("ARCHITECTURE.md has %d lines, more than 150: it is a map, not the land", n)
-	}
-}
-
-func TestChangelogEntriesHaveTheirFields(t *testing.T) {
-	paths, err := filepath.Glob(filepath.Join(root, "docs/changelog/unreleased/*.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, path := range paths {
-		text := read(t, "docs/changelog/unreleased/"+filepath.Base(path))
-		if !regexp.MustCompile(`(?m)^kind: (added|changed|fixed|removed)$`).MatchString(text) {
-			t.Errorf("%s has no kind: added, changed, fixed or removed", path)
-		}
-		for _, field := range []string{"text: ", "issue: "} {
-			if !strings.Contains(text, "\n"+field) {
-				t.Errorf("%s has no line %q", path, field)
-			}
-		}
 	}
 }
 

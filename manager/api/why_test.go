@@ -204,6 +204,16 @@ func TestWhyEnded(t *testing.T) {
 	}
 }
 
+func TestWhyShowsTheErrorOfAPreparingTask(t *testing.T) {
+	web, webRev := statetest.Service("web", 1)
+	h := newHarness(t, web, webRev, statetest.Node("n1"), statetest.Task("t1", "web", 1, "n1", func(t *state.Task) {
+		t.Status = taskstate.Status{State: taskstate.Preparing, Err: "network setup failed"}
+	}))
+	if got := strings.Join(h.why("web").Evidence, "\n"); !strings.Contains(got, "error: network setup failed") {
+		t.Errorf("evidence:\n%s", got)
+	}
+}
+
 func TestWhyEachState(t *testing.T) {
 	web, webRev := statetest.Service("web", 3)
 	agent, agentRev := statetest.Service("agent", 0, statetest.Global, func(s *swarm.ServiceSpec) {

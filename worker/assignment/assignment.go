@@ -1,6 +1,6 @@
 // Package assignment is what a manager and a worker say to each other: what
 // the worker must run, and what it saw. It holds wire types only; their bytes
-// and history are in docs/wire.md.
+// and history are in docs/contributing/formats.md.
 //
 // A session is newline-delimited JSON both ways: Up from the worker, Down from the
 // manager. It has a connection of its own (Protocol), or is one HTTP/2 request, POST
