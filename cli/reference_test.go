@@ -63,10 +63,9 @@ func TestDocumentedCommandsAndFlagsExist(t *testing.T) {
 		snippets := strings.Join(code.FindAllString(string(page), -1), "\n")
 		for _, match := range invocation.FindAllStringSubmatch(snippets, -1) {
 			checked++
-			// The placeholder completes prose that names a flag without its value.
 			args, err := splitWords(match[1])
 			if err == nil && isFlag(args[len(args)-1]) {
-				args = append(args, "VALUE")
+				args = append(args, "VALUE") // prose may name a flag without its value
 			}
 			if err == nil {
 				_, err = normalise(root, args)

@@ -94,7 +94,7 @@ func (s *store) write(c change) error {
 
 func (s *store) close() { _ = s.file.Close() } // every line is on the disk
 
-var errNoTable = errors.New("there is no such table: run migrate")
+var errNoTable = errors.New("no such table: run migrate")
 
 // create makes a table unless it is there.
 func (s *store) create(table string) error {
@@ -167,6 +167,6 @@ func migrate(ctx context.Context, db client) error {
 	if err := db.do(ctx, http.MethodPut, "/entries", nil, nil); err != nil {
 		return err
 	}
-	fmt.Println("table entries is there")
+	fmt.Println("created table entries")
 	return nil
 }

@@ -95,7 +95,7 @@ func checkStack(stack string, spec *stackspec.Spec) error {
 
 func checkStackNetwork(n *network.CreateRequest) error {
 	if n.Ingress {
-		return invalid(`Ingress: a stack cannot own the ingress network; create it with "shoal network create --ingress ingress"`)
+		return invalid(`Ingress: a stack cannot own the ingress network; remove it from the stack`)
 	}
 	return checkNetwork(n)
 }
