@@ -1,0 +1,71 @@
+package firewall
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"github.com/google/nftables"
+	"github.com/google/nftables/binaryutil"
+	"github.com/google/nftables/expr"
+	"github.com/google/nftables/userdata"
+	"golang.org/x/sys/unix"
+)
+
+// nativeRules are the input exceptions for a ruleset written with nft.
+func (c Config) nativeRules() [][]expr.Any {
+	equals := func(data []byte) expr.Any { return &expr.Cmp{Register: 1, Data: data} }
+	accept := func(link string, match ...expr.Any) []expr.Any {
+		from := []expr.Any{&expr.Meta{Key: expr.MetaKeyIIFNAME, Register: 1}, equals([]byte(link))}
+		return append(slices.Concat(from, match), &expr.Verdict{Kind: expr.VerdictAccept})
+	}
+	udp := func(link string, port uint16) []expr.Any {
+		return accept(link, &expr.Meta{Key: expr.MetaKeyL4PROTO, Register: 1}, equals([]byte{unix.IPPROTO_UDP}),
+			&expr.Payload{DestRegister: 1, Base: expr.PayloadBaseTransportHeader, Offset: 2, Len: 2}, equals(binary.BigEndian.AppendUint16(nil, port)))
+	}
+	// DNS queries are the only connections that shoal translates to the host.
+	translated := binaryutil.NativeEndian.PutUint32(1 << 5) // IPS_DST_NAT
+	dns := accept(c.Prefix, &expr.Ct{Register: 1, Key: expr.CtKeySTATUS},
+		&expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: 4, Mask: translated, Xor: make([]byte, 4)}, equals(translated))
+	return [][]expr.Any{dns, udp(c.TunnelLink, c.TunnelVXLAN), udp(c.MeshLink, c.ProbePort)}
+}
+
+// deniesInput reports whether a chain is a default-deny input chain that
+// neither iptables nor firewalld manages.
+func deniesInput(c *nftables.Chain) bool {
+	native := c.Table.Family == nftables.TableFamilyINet || c.Table.Family == nftables.TableFamilyIPv4 && c.Name != "INPUT"
+	return native && c.Table.Name != firewalldTable && c.Hooknum != nil && *c.Hooknum == *nftables.ChainHookInput &&
+		c.Policy != nil && *c.Policy == nftables.ChainPolicyDrop
+}
+
+// syncNative puts rules at the top of each such chain, identified by a comment.
+func syncNative(rules [][]expr.Any) (added []string, err error) {
+	conn := &nftables.Conn{}
+	chains, err := conn.ListChains()
+	if err != nil {
+		return nil, fmt.Errorf("list nftables chains: %w", err)
+	}
+	comment := userdata.AppendString(nil, userdata.TypeComment, "managed by shoal")
+	for _, c := range slices.DeleteFunc(chains, func(c *nftables.Chain) bool { return !deniesInput(c) }) {
+		have, err := conn.GetRules(c.Table, c)
+		if err != nil {
+			return nil, fmt.Errorf("list nftables chain %s: %w", c.Name, err)
+		}
+		have = slices.DeleteFunc(have, func(r *nftables.Rule) bool { return !bytes.Equal(r.UserData, comment) })
+		if len(have) == len(rules) {
+			continue
+		}
+		for _, r := range have {
+			_ = conn.DelRule(r) // fails only for a rule without a handle
+		}
+		for _, exprs := range rules {
+			conn.InsertRule(&nftables.Rule{Table: c.Table, Chain: c, Exprs: exprs, UserData: comment})
+		}
+		added = append(added, fmt.Sprintf("missing: exceptions in nftables chain %s %s", c.Table.Name, c.Name))
+	}
+	if err := conn.Flush(); err != nil {
+		return nil, fmt.Errorf("add exceptions to the nftables input chain: %w", err)
+	}
+	return added, nil
+}
