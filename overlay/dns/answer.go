@@ -47,6 +47,9 @@ func (s *Server) answer(packet []byte, from netip.Addr, stream bool) (reply []by
 	name := strings.TrimSuffix(lower(q.question().Name), ".")
 	f := table.find(q.client, name)
 	if f.verdict == foreign {
+		if q.client.CustomDNS {
+			return q.fail(packet, miekg.RcodeRefused), nil
+		}
 		if !q.client.NoForward {
 			return nil, q
 		}

@@ -15,6 +15,7 @@ import (
 	"net/netip"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -24,6 +25,7 @@ type Config struct {
 	ResolvConf string                // /etc/resolv.conf: where the host's resolvers are
 	Log        *slog.Logger          // slog.Default()
 	Registerer prometheus.Registerer // none
+	Standby    Standby               // none
 }
 
 // Server answers on one address at a time. It is safe for concurrent use.
@@ -32,6 +34,8 @@ type Server struct {
 	metrics *metrics
 	forward *forwarder
 	table   atomic.Pointer[Table] // read by every query, without a lock
+	standby Standby
+	updated chan struct{} // 1: the standby process has an older table
 
 	mu      sync.Mutex
 	sockets *sockets      // nil: not listening
@@ -50,7 +54,7 @@ func New(cfg Config) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("register the metrics of dns: %w", err)
 	}
-	s := &Server{log: cfg.Log, metrics: m, changed: make(chan struct{})}
+	s := &Server{log: cfg.Log, metrics: m, changed: make(chan struct{}), standby: cfg.Standby, updated: make(chan struct{}, 1)}
 	s.forward = newForwarder(cfg.ResolvConf, cfg.Log, m)
 	s.table.Store(&Table{})
 	return s, nil
@@ -62,6 +66,10 @@ func (s *Server) Set(t *Table) {
 		t = &Table{}
 	}
 	s.table.Store(t)
+	select {
+	case s.updated <- struct{}{}:
+	default:
+	}
 }
 
 // Listen answers on a free port of addr, UDP and TCP the same one, from now on,
@@ -73,7 +81,7 @@ func (s *Server) Listen(addr netip.Addr) (netip.AddrPort, error) {
 	if s.sockets != nil && s.sockets.at.Addr() == addr {
 		return s.sockets.at, nil
 	}
-	next, err := open(addr)
+	next, err := open(addr, readLease(s.standby.Lease).addr.Port())
 	if err != nil {
 		return netip.AddrPort{}, err
 	}
@@ -115,6 +123,9 @@ func (s *Server) serveUntil(ctx context.Context, now *sockets, changed <-chan st
 	var g sync.WaitGroup
 	if now != nil {
 		g.Go(func() { s.serve(ctx, now) })
+		if len(s.standby.Args) > 0 {
+			g.Go(func() { s.keepStandby(ctx, now) })
+		}
 	}
 	select {
 	case <-changed:
@@ -122,7 +133,10 @@ func (s *Server) serveUntil(ctx context.Context, now *sockets, changed <-chan st
 	}
 	cancel()
 	if now != nil {
-		now.close()
+		// Queries that were read are answered before the socket closes.
+		defer now.close()
+		_ = now.udp.SetReadDeadline(time.Now()) // fails if it is closed
+		now.tcp.Close()
 	}
 	g.Wait()
 }

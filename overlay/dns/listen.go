@@ -12,6 +12,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -35,26 +37,36 @@ type sockets struct {
 	tcp net.Listener
 }
 
-// open takes a port of addr that is free for both.
-func open(addr netip.Addr) (*sockets, error) {
-	var err error
+// open takes a port of addr that is free for both. It prefers port, if that is
+// not 0, and shares it with the standby process that may be there.
+func open(addr netip.Addr, port uint16) (k *sockets, err error) {
 	for range portTries {
-		var udp *net.UDPConn
-		if udp, err = net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(addr, 0))); err != nil {
+		if k, err = listenShared(netip.AddrPortFrom(addr, port)); !errors.Is(err, syscall.EADDRINUSE) {
 			break
 		}
-		at := netip.AddrPortFrom(addr, udp.LocalAddr().(*net.UDPAddr).AddrPort().Port())
-		tcp, taken := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(at))
-		if taken == nil {
-			return &sockets{at, udp, tcp}, nil
-		}
-		err = taken
-		(&sockets{udp: udp}).close()
-		if !errors.Is(err, syscall.EADDRINUSE) {
-			break
-		}
+		port = 0
 	}
-	return nil, fmt.Errorf("listen for DNS on %s: %w", addr, err)
+	if err != nil {
+		return nil, fmt.Errorf("listen for DNS on %s: %w", addr, err)
+	}
+	return k, nil
+}
+
+func listenShared(at netip.AddrPort) (*sockets, error) {
+	config := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
+		return control(raw, func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEPORT, 1) })
+	}}
+	// TCP first: for UDP the kernel may choose a port that another socket shares.
+	tcp, err := config.Listen(context.Background(), "tcp", at.String())
+	if err != nil {
+		return nil, err
+	}
+	at = netip.AddrPortFrom(at.Addr(), tcp.Addr().(*net.TCPAddr).AddrPort().Port())
+	udp, err := config.ListenPacket(context.Background(), "udp", at.String())
+	if err != nil {
+		return nil, errors.Join(err, tcp.Close())
+	}
+	return &sockets{at, udp.(*net.UDPConn), tcp}, nil
 }
 
 // close may be called again.
@@ -101,7 +113,7 @@ func (s *Server) serveUDP(ctx context.Context, g *sync.WaitGroup, k *sockets) {
 		packet := append([]byte(nil), buf[:n]...)
 		g.Go(func() {
 			defer s.forward.exit()
-			s.send(k, s.ask(ctx, q, packet, k.at.Addr()), from)
+			s.send(k, s.ask(context.WithoutCancel(ctx), q, packet, k.at.Addr()), from)
 		})
 	}
 }

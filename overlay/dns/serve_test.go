@@ -63,7 +63,7 @@ func write(t testing.TB, conf string, resolvers ...netip.AddrPort) {
 // resolver is a fake of somebody else's; it answers on UDP and TCP.
 func resolver(t testing.TB, addr string, answer miekg.HandlerFunc) netip.AddrPort {
 	t.Helper()
-	k, err := open(netip.MustParseAddr(addr))
+	k, err := open(netip.MustParseAddr(addr), 0)
 	if err != nil {
 		t.Fatal(err)
 	}

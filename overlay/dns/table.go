@@ -23,6 +23,9 @@ type Client struct {
 	// with networks that are all internal has NoForward.
 	Upstreams []netip.AddrPort
 	NoForward bool
+	// CustomDNS is set for a container with --dns servers. Other names are refused,
+	// so the engine asks those servers, from inside the container's networks.
+	CustomDNS bool
 }
 
 // Zone is the names on one network.
@@ -37,6 +40,8 @@ type Zone struct {
 	Reverse map[netip.Addr]string
 	// Subnets are those of the network: nobody else is asked about addresses in them.
 	Subnets []netip.Prefix
+	// Hostnames are those of containers. Names of any zone take precedence.
+	Hostnames map[string][]netip.Addr
 }
 
 type verdict int
@@ -58,7 +63,12 @@ type found struct {
 // find looks a name up for a client; it is in lower case, without a final dot.
 func (t *Table) find(c *Client, name string) found {
 	for _, z := range c.Zones {
-		if addrs, ok := z.lookup(name); ok {
+		if addrs, ok := z.lookup(z.Names, name); ok {
+			return found{verdict: exists, addrs: addrs}
+		}
+	}
+	for _, z := range c.Zones {
+		if addrs, ok := z.lookup(z.Hostnames, name); ok {
 			return found{verdict: exists, addrs: addrs}
 		}
 	}
@@ -76,12 +86,12 @@ func (t *Table) find(c *Client, name string) found {
 	return found{}
 }
 
-func (z *Zone) lookup(name string) ([]netip.Addr, bool) {
-	if addrs, ok := z.Names[name]; ok {
+func (z *Zone) lookup(names map[string][]netip.Addr, name string) ([]netip.Addr, bool) {
+	if addrs, ok := names[name]; ok {
 		return addrs, true
 	}
 	if len(name) > len(z.Network) && below(name, z.Network) {
-		addrs, ok := z.Names[name[:len(name)-len(z.Network)-1]]
+		addrs, ok := names[name[:len(name)-len(z.Network)-1]]
 		return addrs, ok
 	}
 	return nil, false

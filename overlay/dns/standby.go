@@ -1,0 +1,184 @@
+package dns
+
+import (
+	"context"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// Standby describes the process that answers queries while the daemon is down.
+//
+// It inherits the server's sockets and receives each table through a pipe. When
+// the pipe closes, it serves the last table. The next daemon binds the same
+// port, which keeps NAT entries valid, and replaces the lease file; the process
+// exits when that file no longer names it.
+type Standby struct {
+	// Args make this program call RunStandby. The lease file is appended.
+	Args []string
+	// Lease is a file for the process ID and the address.
+	Lease string
+}
+
+const (
+	// feedInterval limits how often the table is sent to the standby process.
+	feedInterval = 100 * time.Millisecond
+	// feedTimeout is how long the process may take to read one.
+	feedTimeout = 5 * time.Second
+	// respawnDelay is the wait before a failed standby process is replaced.
+	respawnDelay = 5 * time.Second
+)
+
+type lease struct {
+	pid  int
+	addr netip.AddrPort
+}
+
+// readLease returns the zero lease if the file is missing or invalid.
+func readLease(path string) (l lease) {
+	text, _ := os.ReadFile(path)
+	var addr string
+	_, _ = fmt.Sscan(string(text), &l.pid, &addr)
+	l.addr, _ = netip.ParseAddrPort(addr)
+	return l
+}
+
+// keepStandby runs a standby process for k until ctx ends, and leaves it running.
+func (s *Server) keepStandby(ctx context.Context, k *sockets) {
+	for {
+		err := s.runStandby(ctx, k)
+		if ctx.Err() != nil {
+			return
+		}
+		s.log.Warn("standby DNS process failed; restarting it", "error", err)
+		select {
+		case <-time.After(respawnDelay):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (s *Server) runStandby(ctx context.Context, k *sockets) error {
+	// An earlier process shares the port and answers from an outdated table, so it
+	// must stop even if no new one can start.
+	if err := os.Remove(s.standby.Lease); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	in, out, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	defer out.Close()
+	cmd, err := s.standby.start(in, k)
+	in.Close()
+	if err != nil {
+		return err
+	}
+	exited := make(chan error, 1)
+	go func() { exited <- cmd.Wait() }() // not awaited: the process outlives the server
+	if err := os.WriteFile(s.standby.Lease, fmt.Appendln(nil, cmd.Process.Pid, k.at), 0o600); err != nil {
+		return errors.Join(err, cmd.Process.Kill())
+	}
+	if err := s.feed(ctx, out, exited); err != nil {
+		return errors.Join(err, cmd.Process.Kill())
+	}
+	return nil
+}
+
+// feed sends each new table until ctx ends, and the final one then.
+func (s *Server) feed(ctx context.Context, pipe *os.File, exited <-chan error) error {
+	encoder := gob.NewEncoder(pipe)
+	for {
+		final := ctx.Err() != nil
+		if err := errors.Join(pipe.SetWriteDeadline(time.Now().Add(feedTimeout)), encoder.Encode(snapshotOf(s.table.Load()))); err != nil || final {
+			return err
+		}
+		select {
+		case <-time.After(feedInterval):
+		case <-ctx.Done():
+		}
+		select {
+		case <-s.updated:
+		case <-ctx.Done():
+		case err := <-exited:
+			return errors.Join(errors.New("process exited"), err)
+		}
+	}
+}
+
+func (sb Standby) start(pipe *os.File, k *sockets) (cmd *exec.Cmd, err error) {
+	udp, udpErr := duplicate(k.udp)
+	defer udp.Close()
+	tcp, tcpErr := duplicate(k.tcp.(*net.TCPListener))
+	defer tcp.Close()
+	if err := errors.Join(udpErr, tcpErr); err != nil {
+		return nil, err
+	}
+	// A running program cannot be overwritten, so an unlinked copy is preferred:
+	// it lets operators stop the daemon and copy a new binary over the old one.
+	const self = "/proc/self/exe"
+	copied := filepath.Join(filepath.Dir(sb.Lease), "shoal-dns")
+	defer os.Remove(copied) //nolint:errcheck // the next start replaces it
+	programs := []string{self}
+	if copyProgram(self, copied) == nil {
+		programs = []string{copied, self} // the directory may be mounted noexec
+	}
+	for _, program := range programs {
+		cmd = &exec.Cmd{
+			Path: program, Args: append(append([]string{"shoal-dns"}, sb.Args...), sb.Lease), Dir: "/",
+			ExtraFiles: []*os.File{pipe, udp, tcp}, SysProcAttr: &syscall.SysProcAttr{Setsid: true},
+		}
+		if err = cmd.Start(); err == nil {
+			break
+		}
+	}
+	return cmd, err
+}
+
+func copyProgram(from, to string) error {
+	src, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer src.Close()
+	// A child that inherited the open file would make it impossible to execute.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	dst, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o700)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(dst, src)
+	return errors.Join(err, dst.Close())
+}
+
+// duplicate returns a socket as a file. A file from the socket's File method
+// would switch the socket to blocking mode when it is passed to a child.
+func duplicate(c syscall.Conn) (file *os.File, err error) {
+	raw, err := c.SyscallConn()
+	if err != nil {
+		return nil, err
+	}
+	err = control(raw, func(fd int) error {
+		dup, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
+		file = os.NewFile(uintptr(dup), "socket")
+		return err
+	})
+	return file, err
+}
+
+func control(raw syscall.RawConn, f func(fd int) error) (err error) {
+	controlErr := raw.Control(func(fd uintptr) { err = f(int(fd)) })
+	return errors.Join(controlErr, err)
+}
