@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/signal"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 
 	"shoal/cli"
 	"shoal/internal/node"
+	"shoal/worker"
 )
 
 // version is set by the build: -ldflags "-X main.version=…".
@@ -25,11 +27,18 @@ func main() {
 }
 
 func run() int {
+	if isHelper, err := worker.RunHelper(os.Args[1:]); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	} else if isHelper {
+		return 0
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal kills at once
 	return cli.Run(ctx, cli.Config{Args: os.Args[1:], Version: version, Daemon: func(ctx context.Context, c node.Config) error {
 		c.Level, _ = strconv.Atoi(level) // 0: its own
+		c.Helpers = true
 		return node.Run(ctx, c)
 	}})
 }

@@ -20,10 +20,10 @@ const codeBad = 1
 func (s *shell) doctorCommand() *command {
 	var form string
 	f := &flags{}
-	f.choice(&form, "format", "Form of the answer", "table", "json").def("table")
+	f.choice(&form, "format", "Output format", "table", "json").def("table")
 	return &command{
-		name: "doctor", operands: "[OPTIONS]", short: "Examine all nodes and the ways between them",
-		long:  "Has every node compare its kernel with what it should be, look at its host, and probe all others.\nExits with 1 if something does not work. See also: shoal preflight.",
+		name: "doctor", operands: "[OPTIONS]", short: "Check node health and connectivity between nodes",
+		long:  "Checks every host, and runs a temporary container on each node to test overlay networks, virtual IPs,\npublished ports and DNS. No registry is needed.\nExits with 1 if something does not work. See also: shoal preflight.",
 		flags: f, max: 0,
 		run: func(ctx context.Context, _ []string) error {
 			var d check.Diagnosis
@@ -45,7 +45,7 @@ func (s *shell) doctorCommand() *command {
 func (s *shell) statusCommand() *command {
 	var form string
 	f := &flags{}
-	f.choice(&form, "format", "Form of the answer", "table", "json").def("table")
+	f.choice(&form, "format", "Output format", "table", "json").def("table")
 	return &command{
 		name: "status", operands: "[OPTIONS]", short: "Say how this node and its cluster are, also without a leader",
 		long:  "Asks no other node, so that it answers when nothing else does. What is wrong comes with what to do.\nExits with 1 if something does not work. See also: shoal doctor, shoal why.",
@@ -63,12 +63,12 @@ func (s *shell) statusCommand() *command {
 func (s *shell) preflightCommand() *command {
 	form, advertise, engine := "", "", defaultEngine
 	f := &flags{}
-	f.choice(&form, "format", "Form of the answer", "table", "json").def("table")
-	f.add(&address{p: &advertise, asGiven: true, port: "2377"}, "address", "advertise-addr", "Address other nodes will reach this one at (format: IP|INTERFACE[:PORT])")
+	f.choice(&form, "format", "Output format", "table", "json").def("table")
+	f.add(&address{p: &advertise, asGiven: true, port: "2377"}, "address", "advertise-addr", "Address to advertise to other nodes (format: IP|INTERFACE[:PORT])")
 	f.text(&engine, "engine", "Docker Engine that will run the containers (format: unix:///PATH)").def(defaultEngine)
 	return &command{
-		name: "preflight", operands: "[OPTIONS]", short: "Examine this host before it joins a cluster",
-		long:  "Looks at the kernel, the firewall, ports, routes, the clock and the engine. It needs no daemon and changes nothing.\nExits with 1 if something does not work. See also: shoal doctor.",
+		name: "preflight", operands: "[OPTIONS]", short: "Check this host before it joins a cluster",
+		long:  "Checks the kernel, the firewall, ports, routes, the clock and the engine. It needs no daemon and changes nothing.\nExits with 1 if something does not work. See also: shoal doctor.",
 		flags: f, max: 0,
 		run: func(ctx context.Context, _ []string) error {
 			if err := (&daemonFlags{stateDir: defaultStateDir, engine: engine}).check(); err != nil {

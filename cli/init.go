@@ -93,6 +93,7 @@ func (s *shell) runInit(ctx context.Context, m *memberFlags, c *clusterFlags) er
 		}
 		return err
 	}
+	s.reportPreflight(ctx)
 	fmt.Fprintf(s.out, "Swarm initialized: current node (%s) is now a manager.\n\n", id)
 	if err := s.printJoin(ctx, id, "worker", ""); err != nil && !errors.Is(err, errNoManager) {
 		return err

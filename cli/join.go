@@ -66,6 +66,7 @@ func (s *shell) runJoin(ctx context.Context, m *memberFlags, token, remote strin
 	if info.Swarm.ControlAvailable {
 		role = "manager"
 	}
+	s.reportPreflight(ctx)
 	fmt.Fprintf(s.out, "This node joined a swarm as a %s.\n", role)
 	return nil
 }

@@ -102,7 +102,8 @@ func damages(bridge, device, vip string) []string {
 		"nft delete table inet shoal",
 		"nft delete table inet shoal_zones",
 		"nft flush table inet shoal",
-		"iptables -F DOCKER-USER",
+		"iptables -F SHOAL-FORWARD",
+		"ip route flush table 8999",
 		"sh -c echo${IFS}0>/sys/class/net/" + bridge + "/bridge/nf_call_iptables",
 		"sysctl -w net.ipv4.conf.shoal0.rp_filter=1",
 		"sysctl -w net.ipv4.ip_forward=0",
@@ -270,7 +271,7 @@ func leavingNetworks(t *testing.T, s *site) {
 	shoal(t, h, "leave")
 	for _, what := range [][]string{{"ip", "-br", "link"}, {"nft", "list", "ruleset"}, {"ip", "rule"}, {"ip", "route", "show", "table", "all"}} {
 		out, err := h.Run(t.Context(), what...)
-		if err != nil || strings.Contains(out, "shoal") || strings.Contains(out, "5a0000") {
+		if err != nil || strings.Contains(strings.ToLower(out), "shoal") || strings.Contains(out, "5a0000") {
 			t.Errorf("%v after leave: err %v\n%s", what, err, out)
 		}
 	}

@@ -19,14 +19,14 @@ type metrics struct {
 func newMetrics(r prometheus.Registerer) (*metrics, error) {
 	m := &metrics{
 		apply: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_overlay_apply_seconds", Help: "Time to bring a change of the fabric into effect.",
+			Name: "shoal_overlay_apply_seconds", Help: "Time to apply a network configuration change.",
 			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 14),
 		}),
-		compared: prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_overlay_compared_total", Help: "Things in the kernel that were compared with what they should be."}),
+		compared: prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_overlay_compared_total", Help: "Kernel network settings compared with the desired state."}),
 		repaired: prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_overlay_repairs_total", Help: "Differences in the kernel that were found and repaired."}),
-		failures: prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_overlay_failures_total", Help: "Rounds that the kernel did not take."}),
-		waiting:  prometheus.NewGauge(prometheus.GaugeOpts{Name: "shoal_overlay_waiting", Help: "Things that wait for a bridge of the engine."}),
-		taken:    prometheus.NewGauge(prometheus.GaugeOpts{Name: "shoal_overlay_ports_taken", Help: "Published ports that another process of the host holds."}),
+		failures: prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_overlay_failures_total", Help: "Failed attempts to apply or audit the network configuration."}),
+		waiting:  prometheus.NewGauge(prometheus.GaugeOpts{Name: "shoal_overlay_waiting", Help: "Settings that are waiting for the engine to create a bridge."}),
+		taken:    prometheus.NewGauge(prometheus.GaugeOpts{Name: "shoal_overlay_ports_taken", Help: "Published ports that are in use by a host program."}),
 	}
 	if r == nil {
 		return m, nil

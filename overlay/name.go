@@ -8,7 +8,7 @@ import (
 // Names in the kernel. The engine makes the bridges, under the names that it is
 // told; the rest is made here.
 const (
-	MeshBridge = "shoal_gw" // the gateway network of this node: default route of its tasks
+	MeshBridge = "shoal_gw" // the gateway network of this node: default route of containers whose overlays provide none
 	MeshLink   = "shoal0"   // VXLAN between the gateway networks of all nodes
 	TunnelLink = "shoalwg"  // WireGuard between nodes, under encrypted networks
 )

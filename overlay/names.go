@@ -84,7 +84,7 @@ func byServing(a, b *assignment.Endpoint) int {
 func clients(k assignment.Known, local []*assignment.Endpoint, zones map[string]*dns.Zone) map[netip.Addr]*dns.Client {
 	out := make(map[netip.Addr]*dns.Client, 2*len(local))
 	for _, e := range local {
-		c := &dns.Client{NoForward: len(e.Mesh) == 0}
+		c := &dns.Client{NoForward: len(e.Mesh) == 0 && !k.Local[e.ID].HostPorts, CustomDNS: k.Local[e.ID].CustomDNS}
 		networks := make([]assignment.Network, 0, len(e.Networks))
 		for _, on := range e.Networks {
 			if network, ok := k.Networks[on.NetworkID]; ok {
@@ -171,6 +171,10 @@ func (m *members) zone(network assignment.Network) *dns.Zone {
 		z.Subnets = append(z.Subnets, p.Subnet)
 	}
 	names := nameSet(z.Names)
+	z.Hostnames = nameSet{}
+	for _, e := range m.endpoints {
+		nameSet(z.Hostnames).join(e.endpoint.Hostname, e.on.Addrs)
+	}
 	m.nameContainers(names)
 	m.nameSlots(names)
 	m.nameAliases(names)

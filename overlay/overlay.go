@@ -15,6 +15,7 @@ package overlay
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -25,6 +26,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/internal/backoff"
+	"shoal/overlay/dns"
 	"shoal/worker/assignment"
 )
 
@@ -34,6 +36,10 @@ type Config struct {
 	TunnelKey  []byte                // required: 32 bytes, the private key of this node's end of tunnels
 	Log        *slog.Logger          // slog.Default()
 	Registerer prometheus.Registerer // none
+	DNSStandby dns.Standby           // none: DNS stops with the daemon
+	// OnHostChange is called when the underlay's MTU or PortConflicts has changed.
+	// It must not block. Optional.
+	OnHostChange func()
 }
 
 const (
@@ -53,7 +59,8 @@ type Plane struct {
 	wake    chan struct{} // 1: something was set
 	damaged chan struct{} // 1: the kernel, or someone in it, has changed something
 
-	working sync.Mutex // whoever uses parts
+	working  sync.Mutex // whoever uses parts
+	firewall sync.Mutex // serializes changes to the host's firewall
 
 	mu      sync.Mutex
 	known   assignment.Known
@@ -61,6 +68,9 @@ type Plane struct {
 	tried   uint64 // newest generation that was tried
 	err     error  // what came of that
 	settled chan struct{}
+
+	mtu       int
+	conflicts []string
 }
 
 // New returns a Plane that does nothing until Run.
@@ -122,7 +132,10 @@ func (p *Plane) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	notify := func() { nudge(p.damaged) }
 	g.Go(func() error { return p.parts.links.Watch(ctx, notify) })
-	g.Go(func() error { return p.parts.filter.Watch(ctx, notify) })
+	rules := make(chan struct{}, 1)
+	g.Go(func() error { return p.parts.filter.Watch(ctx, func() { notify(); nudge(rules) }) })
+	p.prepareHost(ctx)
+	g.Go(func() error { return p.keepFirewall(ctx, rules) })
 	g.Go(func() error { return p.parts.filter.ResetFlows(ctx) })
 	g.Go(func() error { return p.parts.names.Run(ctx) })
 	g.Go(func() error { return p.loop(ctx) })
@@ -134,10 +147,17 @@ func (p *Plane) loop(ctx context.Context) error {
 	tick := time.NewTicker(auditPeriod)
 	defer tick.Stop()
 	retry := backoff.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
-	var again <-chan time.Time
+	var again, poll <-chan time.Time
 	var quiet <-chan time.Time // runs while damage is being gathered
 	for {
+		if poll == nil && len(p.PortConflicts()) > 0 {
+			poll = time.After(pollPeriod)
+		}
 		select {
+		case <-poll:
+			poll = nil
+			p.audit()
+			continue
 		case <-p.wake:
 		case <-again:
 		case <-p.damaged:
@@ -174,6 +194,7 @@ func (p *Plane) apply() error {
 	found, err := p.parts.apply(known)
 	p.working.Unlock()
 	p.metrics.applied(found, err, time.Since(started))
+	p.noteHost(found)
 	found.repaired = nil // made, not repaired
 	p.say(found, err)
 	p.mu.Lock()
@@ -190,6 +211,7 @@ func (p *Plane) audit() {
 	found, err := p.parts.audit()
 	p.working.Unlock()
 	p.metrics.audited(found, err)
+	p.noteHost(found)
 	p.say(found, err)
 	if err != nil {
 		nudge(p.wake) // the whole is tried again
@@ -205,20 +227,23 @@ func (p *Plane) Audit(ctx context.Context) (compared int, differences []string, 
 	p.working.Lock()
 	found, err := p.parts.audit()
 	p.working.Unlock()
+	added, firewallErr := p.ensureFirewall(ctx)
+	found.repaired, err = append(found.repaired, added...), errors.Join(err, firewallErr)
 	p.metrics.audited(found, err)
+	p.noteHost(found)
 	return found.compared, append(found.repaired, found.waiting...), err
 }
 
 // say logs what was repaired: once for a state of affairs.
 func (p *Plane) say(f finding, err error) {
 	if err != nil {
-		p.log.Error("networks of this node cannot be set up, trying again", "error", err)
+		p.log.Error("failed to configure node networking; retrying", "error", err)
 	}
 	if len(f.repaired) > 0 {
-		p.log.Warn("networks of this node differed from what they should be and were repaired", "count", len(f.repaired), "first", f.repaired[0])
+		p.log.Warn("repaired node network configuration", "count", len(f.repaired), "first", f.repaired[0])
 	}
 	for _, port := range f.newlyTaken {
-		p.log.Warn("a published port is held by another process of this host", "port", port)
+		p.log.Warn("port is in use by a host program and is not published on this node", "port", port)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"shoal/overlay/dns"
 	"shoal/overlay/filter"
 	"shoal/overlay/link"
+	"shoal/overlay/sandbox"
 	"shoal/overlay/tunnel"
 	"shoal/worker/assignment"
 )
@@ -26,6 +27,7 @@ type parts struct {
 	names  *dns.Server
 	namer  *namer
 
+	addr    netip.Addr  // of this node on the underlay
 	began   bool        // filter is what this process has made it
 	last    filter.Want // in effect
 	taken   []string    // as last found
@@ -39,6 +41,7 @@ type finding struct {
 	waiting    []string
 	taken      []string // published ports that foreign processes hold
 	newlyTaken []string
+	mtu        int // of the underlay
 }
 
 func newParts(cfg Config) (*parts, error) {
@@ -50,7 +53,7 @@ func newParts(cfg Config) (*parts, error) {
 	if err != nil {
 		return nil, fmt.Errorf("overlay filter: %w", err)
 	}
-	names, err := dns.New(dns.Config{Log: cfg.Log, Registerer: cfg.Registerer})
+	names, err := dns.New(dns.Config{Standby: cfg.DNSStandby, Log: cfg.Log, Registerer: cfg.Registerer})
 	if err != nil {
 		return nil, fmt.Errorf("overlay resolver: %w", err)
 	}
@@ -61,9 +64,11 @@ func newParts(cfg Config) (*parts, error) {
 func (p *parts) apply(k assignment.Known) (f finding, err error) {
 	at := facts{nodeID: p.cfg.NodeID, key: p.cfg.TunnelKey, mtu: UnderlayMTU(k.Peers[p.cfg.NodeID].Addr), v6: HasIPv6(), routers: routerLinks()}
 	w := plan(k, at)
+	names := p.namer.table(k, p.cfg.NodeID)
 	guard := guarding(p.last, w.filter)
 	if !p.began { // an earlier process has left devices and rules: they serve on
 		guard = w.filter
+		p.names.Set(names)              // queries arrive as soon as the port is bound
 		guard.Resolver, _ = p.listen(k) // its address may be there already
 	}
 	began := p.began
@@ -81,7 +86,8 @@ func (p *parts) apply(k assignment.Known) (f finding, err error) {
 	if w.filter.Resolver, err = p.listen(k); err != nil {
 		return f, err
 	}
-	p.names.Set(p.namer.table(k, p.cfg.NodeID))
+	p.names.Set(names)
+	p.addr, f.mtu = k.Peers[p.cfg.NodeID].Addr, at.mtu
 	return f, p.setFilter(w.filter, &f)
 }
 
@@ -179,7 +185,9 @@ func (p *parts) audit() (f finding, err error) {
 	f.compared += links.Compared
 	f.repaired, f.waiting = append(f.repaired, links.Repaired...), append(f.waiting, links.Waiting...)
 	p.waiting = len(links.Waiting) > 0
-	return f, errors.Join(filterErr, tunnelErr, linkErr)
+	repaired, ingressErr := sandbox.Repair()
+	f.repaired, f.mtu = append(f.repaired, repaired...), UnderlayMTU(p.addr)
+	return f, errors.Join(filterErr, tunnelErr, linkErr, ingressErr)
 }
 
 func (p *parts) close(log *slog.Logger) {

@@ -59,6 +59,12 @@ type planner struct {
 type joined struct {
 	network        assignment.Network
 	bridge, device string
+	mtu            int
+}
+
+// carries reports whether the MTU of the network allows the family of an address.
+func (n *joined) carries(a netip.Addr) bool {
+	return a.Is4() || n.mtu >= MinIPv6MTU
 }
 
 // plan says what this node's kernel should be for what is known. What cannot
@@ -69,6 +75,7 @@ func plan(k assignment.Known, f facts) wants {
 		MeshBridge: MeshBridge, MeshLink: MeshLink, TunnelLink: TunnelLink,
 		Port: p.port, SealedPort: SealedPort, Resolver: f.resolver,
 	}
+	p.v6 = p.v6 && p.mtu-encapsulation(p.self.Addr) >= MinIPv6MTU
 	p.mesh()
 	for _, n := range sorted(k.Networks) {
 		p.network(n)
@@ -132,6 +139,7 @@ func (p *planner) endpoint(e *assignment.Endpoint) {
 	}
 	if e.NodeID == p.nodeID {
 		w.Local = append(w.Local, w.Known[known:]...)
+		p.routeHostPorts(e)
 	}
 }
 
@@ -147,7 +155,6 @@ func (p *planner) mesh() {
 	if p.self.Index == 0 || !p.self.Addr.IsValid() {
 		return
 	}
-	p.w.filter.MeshPools = append(p.w.filter.MeshPools, p.known.Config.Pool)
 	p.w.filter.VNIs = append(p.w.filter.VNIs, MeshVNI)
 	p.w.link.Bridges = append(p.w.link.Bridges, link.Bridge{Name: MeshBridge})
 	p.w.link.VXLANs = append(p.w.link.VXLANs, link.VXLAN{
@@ -160,11 +167,13 @@ func (p *planner) mesh() {
 		}
 		_, _, self := MeshAddrs(subnet)
 		p.addr(MeshLink, self)
-		if subnet.Addr().Is6() {
-			p.w.filter.MeshPools = append(p.w.filter.MeshPools, netip.PrefixFrom(subnet.Addr(), 48).Masked())
-		}
+		p.w.filter.MeshPools = append(p.w.filter.MeshPools, subnet.Masked())
 	}
 	p.meshSysctls()
+	// Requests from the mesh, and the VXLAN packets around replies, have the mark
+	// of a peer too, and would loop.
+	p.rule(link.Rule{Priority: ruleNoReply, IIF: MeshLink, Goto: ruleEnd})
+	p.rule(link.Rule{Priority: ruleNoReply, IIF: "lo", Goto: ruleEnd})
 	p.rule(link.Rule{Priority: ruleSkip, Mask: markSpace, Goto: ruleEnd})
 	// Where the skip goes to: a rule that no packet meets, with an empty table.
 	p.rule(link.Rule{Priority: ruleEnd, Mark: markBase, Mask: filter.MarkMask, Table: tableBase})
@@ -201,9 +210,7 @@ func (p *planner) meshPeer(peer assignment.Peer) {
 			link.Route{Dst: subnet.Masked(), Link: MeshLink, Via: there},
 			link.Route{Dst: all, Link: MeshLink, Via: there, Table: table})
 	}
-	// Without iif the packet that carries this one, which has its mark, would
-	// meet the rule too and go round in circles.
-	p.rule(link.Rule{Priority: ruleBase + peer.Index, IIF: MeshBridge, Mark: mark, Mask: filter.MarkMask, Table: table})
+	p.rule(link.Rule{Priority: ruleBase + peer.Index, Mark: mark, Mask: filter.MarkMask, Table: table})
 }
 
 // rule is one for both families.
@@ -231,6 +238,9 @@ func (p *planner) meshSysctls() {
 		// For 127.0.0.1:PORT on this node; the filter keeps others out.
 		p.sysctl("/proc/sys/net/ipv4/conf/"+name+"/route_localnet", "1")
 	}
+	// The reverse path of a client is the node that it came through, so this node
+	// needs no route of its own to it.
+	p.sysctl("/proc/sys/net/ipv4/conf/"+MeshLink+"/src_valid_mark", "1")
 	p.bridged(MeshBridge)
 	if !p.v6 {
 		return
@@ -245,9 +255,7 @@ func (p *planner) meshSysctls() {
 // replies of a service's backend must get the service's address.
 func (p *planner) bridged(bridge string) {
 	p.sysctl("/sys/class/net/"+bridge+"/bridge/nf_call_iptables", "1")
-	if p.v6 {
-		p.sysctl("/sys/class/net/"+bridge+"/bridge/nf_call_ip6tables", "1")
-	}
+	p.sysctl("/sys/class/net/"+bridge+"/bridge/nf_call_ip6tables", "1")
 }
 
 // network joins the bridges of a cluster network.
@@ -271,8 +279,12 @@ func (p *planner) network(n assignment.Network) {
 	for _, pool := range n.Pools {
 		p.w.filter.Gateways = append(p.w.filter.Gateways, pool.Gateway)
 	}
+	if n.Internal {
+		p.w.filter.Internal = append(p.w.filter.Internal, bridge)
+	}
+	p.routeSubnets(n, bridge)
 	p.bridged(bridge)
-	p.here[n.ID] = &joined{network: n, bridge: bridge, device: device}
+	p.here[n.ID] = &joined{network: n, bridge: bridge, device: device, mtu: mtu}
 }
 
 // remote leads to an endpoint on another node.
@@ -287,7 +299,7 @@ func (p *planner) remote(n *joined, at assignment.EndpointNetwork, peer assignme
 	mac := EndpointMAC(at.Addrs[0])
 	p.w.link.Forwards = append(p.w.link.Forwards, link.Forward{Link: n.device, MAC: mac, Dst: dst})
 	for _, a := range at.Addrs {
-		if p.usable(a) {
+		if p.usable(a) && n.carries(a) {
 			p.w.link.Neighbours = append(p.w.link.Neighbours, link.Neighbour{Link: n.bridge, IP: a, MAC: mac})
 		}
 	}
@@ -302,11 +314,12 @@ func (p *planner) service(s assignment.Service) {
 			continue
 		}
 		for _, vip := range at.VIPs {
-			if !p.usable(vip) {
+			if !p.usable(vip) || !n.carries(vip) {
 				continue
 			}
 			p.addr(n.bridge, vip)
-			v := filter.VIP{Addr: vip, Backends: make([]netip.Addr, 0, len(backends))}
+			p.routeLocal(n.bridge, vip)
+			v := filter.VIP{Addr: vip, Bridge: n.bridge, Backends: make([]netip.Addr, 0, len(backends))}
 			for _, e := range backends {
 				v.Backends = appendAddrs(v.Backends, e, at.NetworkID, vip)
 			}
@@ -314,21 +327,6 @@ func (p *planner) service(s assignment.Service) {
 		}
 	}
 	p.published(s.Ports, backends)
-}
-
-// published answers at ports that are published on all nodes.
-func (p *planner) published(ports []assignment.Port, backends []*assignment.Endpoint) {
-	for _, port := range ports {
-		v := filter.Port{Protocol: port.Protocol, Port: port.Published}
-		for _, e := range backends {
-			for _, a := range e.Mesh {
-				if p.usable(a) {
-					v.Backends = append(v.Backends, netip.AddrPortFrom(a, port.Target))
-				}
-			}
-		}
-		p.w.filter.Ports = append(p.w.filter.Ports, v)
-	}
 }
 
 // appendAddrs adds the addresses of e on a network that are of like's family.

@@ -86,8 +86,8 @@ func TestPlanAnswersAtServiceAddresses(t *testing.T) {
 		}
 	}
 	wantVIPs := []filter.VIP{
-		{Addr: addr("10.0.1.2"), Backends: []netip.Addr{addr("10.0.1.10"), addr("10.0.1.11")}},
-		{Addr: addr("fd00:9::2"), Backends: []netip.Addr{addr("fd00:9::10"), addr("fd00:9::11")}},
+		{Bridge: "shoalb1001", Addr: addr("10.0.1.2"), Backends: []netip.Addr{addr("10.0.1.10"), addr("10.0.1.11")}},
+		{Bridge: "shoalb1001", Addr: addr("fd00:9::2"), Backends: []netip.Addr{addr("fd00:9::10"), addr("fd00:9::11")}},
 	}
 	if got := fmt.Sprint(w.filter.VIPs); got != fmt.Sprint(wantVIPs) {
 		t.Errorf("VIPs %v, want %v", got, wantVIPs)
@@ -141,13 +141,13 @@ func TestPlanLeadsRepliesBackThroughTheNodeTheyCameBy(t *testing.T) {
 	if !slices.Contains(w.link.Routes, route) {
 		t.Errorf("route %v is missing in %v", route, w.link.Routes)
 	}
-	rule := link.Rule{Priority: 9003, IIF: "shoal_gw", Mark: 0x5a000003, Mask: filter.MarkMask, Table: 9003}
+	rule := link.Rule{Priority: 9003, Mark: 0x5a000003, Mask: filter.MarkMask, Table: 9003}
 	if !slices.Contains(w.link.Rules, rule) {
 		t.Errorf("rule %v is missing in %v", rule, w.link.Rules)
 	}
-	for _, r := range w.link.Rules {
-		if r.Mark != 0 && r.Table != tableBase && r.IIF == "" {
-			t.Errorf("rule %v would catch the packet that carries the reply as well", r)
+	for _, from := range []string{"lo", "shoal0"} {
+		if skip := (link.Rule{Priority: 8999, IIF: from, Goto: ruleEnd}); !slices.Contains(w.link.Rules, skip) {
+			t.Errorf("marked packets from %s would loop: %v", from, w.link.Rules)
 		}
 	}
 }
@@ -194,7 +194,8 @@ func TestPlanWithoutAPlaceInTheMeshHasNoMesh(t *testing.T) {
 	self := peer(1)
 	self.Index, self.Mesh = 0, nil
 	w := plan(webFabric().With(assignment.Fabric{Peers: []assignment.Peer{self}}), here())
-	if len(w.link.Rules) != 0 || len(w.link.VXLANs) != 1 || w.link.VXLANs[0].Name != "shoalx1001" {
+	ofMesh := func(r link.Rule) bool { return r.Priority >= ruleNoReply && r.Priority <= ruleEnd }
+	if slices.ContainsFunc(w.link.Rules, ofMesh) || len(w.link.VXLANs) != 1 || w.link.VXLANs[0].Name != "shoalx1001" {
 		t.Errorf("rules %v, devices %v: want the network's device alone", w.link.Rules, w.link.VXLANs)
 	}
 }

@@ -1,10 +1,12 @@
 package overlay
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
 	"shoal/overlay/filter"
+	"shoal/overlay/firewall"
 	"shoal/overlay/link"
 	"shoal/overlay/tunnel"
 )
@@ -12,7 +14,7 @@ import (
 // Purge removes everything that a Plane has made in the kernel, for a node that
 // leaves its cluster. No Plane may run.
 func Purge() error {
-	err := errors.Join(filter.Purge(), link.Purge(), tunnel.Purge(TunnelLink))
+	err := errors.Join(firewall.Purge(context.Background(), firewallConfig()), filter.Purge(), link.Purge(), tunnel.Purge(TunnelLink))
 	if err != nil {
 		return fmt.Errorf("remove the data plane: %w", err)
 	}

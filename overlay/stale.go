@@ -58,7 +58,7 @@ func sameService(a, b assignment.Service) bool {
 }
 
 func sameEndpoint(a, b assignment.Endpoint) bool {
-	return a.Serving == b.Serving && a.ContainerID == b.ContainerID && a.Name == b.Name &&
+	return a.Serving == b.Serving && a.ContainerID == b.ContainerID && a.Name == b.Name && a.Hostname == b.Hostname &&
 		a.Slot == b.Slot && a.ServiceID == b.ServiceID && shared(a.Networks, b.Networks)
 }
 

@@ -112,8 +112,8 @@ func TestLineIsAcknowledgedOnceTheDataPlaneHasIt(t *testing.T) {
 	}
 	plane.open()
 	m.listen(t, h, func(h *heard) bool { return h.applied == 9 && h.states["t1"].State == taskstate.Running })
-	if got := h.states["t1"].Addrs; len(got) != 1 || got[0] != netip.MustParseAddr("10.252.1.2") {
-		t.Errorf("addresses reported: %v", got)
+	if got := h.states["t1"].Addrs; len(got) != 0 {
+		t.Errorf("a task without published ports reports mesh addresses: %v", got)
 	}
 	m.downs <- assignment.Down{Index: 12} // nothing but how far it goes
 	m.listen(t, h, func(h *heard) bool { return h.applied == 12 })

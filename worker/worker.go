@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"sync"
@@ -28,6 +29,7 @@ import (
 	"shoal/worker/executor"
 	"shoal/worker/file"
 	"shoal/worker/network"
+	"shoal/worker/pathcheck"
 	"shoal/worker/session"
 )
 
@@ -59,6 +61,9 @@ type Config struct {
 	Plane      network.Plane
 	Log        *slog.Logger          // slog.Default()
 	Registerer prometheus.Registerer // none
+	// Helpers says that this program calls RunHelper. Without it, DNS stops with
+	// the daemon, and doctor does not test container networking.
+	Helpers bool
 }
 
 // Engine is all that a worker needs of a Docker Engine.
@@ -77,6 +82,8 @@ type Worker struct {
 	values   *values
 	engine   Engine
 	network  *network.Network
+	plane    *overlay.Plane     // nil: the kernel is left alone
+	paths    *pathcheck.Checker // nil without Helpers
 	executor *executor.Executor
 	session  *session.Session
 	presence *presence
@@ -112,9 +119,17 @@ func New(cfg Config) (*Worker, error) {
 	if err != nil {
 		return nil, err
 	}
+	var configure func(assignment.Task, *engine.Container) ([]netip.Addr, error)
+	if w.plane != nil {
+		configure = w.network.Configure
+	}
+	if docker, ok := w.engine.(*engine.Engine); ok && w.plane != nil && cfg.Helpers {
+		w.paths = pathcheck.New(pathcheck.Config{Engine: docker, Network: w.network, NodeID: cfg.NodeID, Args: []string{probeCommand}})
+	}
+	w.network.SetTasks(w.held.tasks())
 	if w.executor, err = executor.New(executor.Config{
 		Engine: w.engine, NodeID: cfg.NodeID, ClusterID: cfg.ClusterID, Network: w.network, Report: w.report, OnEngine: w.onEngine,
-		Values: w.values, Files: files, Fetch: cfg.FetchImage,
+		Values: w.values, Files: files, Fetch: cfg.FetchImage, Configure: configure,
 		Offline: os.Getenv("DOCKER_SERVICE_PREFER_OFFLINE_IMAGE") == "1",
 		Log:     cfg.Log, Registerer: cfg.Registerer,
 	}); err != nil {
@@ -142,19 +157,20 @@ func (w *Worker) join(known *assignment.Known) error {
 	}
 	w.cfg.Session.TunnelKey = public
 	plane := cfg.Plane
+	var containers network.Containers
 	switch {
 	case plane != nil:
 	case cfg.Engine != nil:
 		plane = noPlane{}
 	default:
-		plane, err = overlay.New(overlay.Config{NodeID: cfg.NodeID, TunnelKey: key, Log: cfg.Log, Registerer: cfg.Registerer})
-		if err != nil {
+		if w.plane, err = w.newPlane(key); err != nil {
 			return err
 		}
+		plane, containers = w.plane, w.engine
 	}
 	w.network, err = network.New(network.Config{
 		Engine: w.engine, Plane: plane, NodeID: cfg.NodeID, ClusterID: cfg.ClusterID, Known: known, Applied: w.applied,
-		IPv6: kernelHasIPv6(), Log: cfg.Log, Registerer: cfg.Registerer,
+		Containers: containers, IPv6: kernelHasIPv6(), Log: cfg.Log, Registerer: cfg.Registerer,
 	})
 	return err
 }
@@ -167,7 +183,7 @@ func kernelHasIPv6() bool {
 func (w *Worker) sessionConfig() session.Config {
 	c := w.cfg.Session
 	c.NodeID, c.Log, c.Registerer = w.cfg.NodeID, w.log, w.cfg.Registerer
-	c.Describe, c.Held, c.Apply, c.Values, c.Peers = w.engine.Describe, w.held.index, w.apply, w.values.ids, w.peers
+	c.Describe, c.Held, c.Apply, c.Values, c.Peers = w.describe, w.held.index, w.apply, w.values.ids, w.peers
 	given, told := c.Managers, c.OnManagers
 	c.Managers = func() []assignment.Manager {
 		managers := w.held.managers()
@@ -222,6 +238,7 @@ func (w *Worker) apply(down assignment.Down) error {
 	w.network.Apply(down.Fabric, down.Index)
 	tasks, complete := w.held.apply(down)
 	if changesTasks(down) {
+		w.network.SetTasks(tasks)
 		w.executor.Set(tasks, complete)
 	}
 	return nil

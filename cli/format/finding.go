@@ -40,7 +40,7 @@ func WriteDiagnosis(out io.Writer, d check.Diagnosis) error {
 	fmt.Fprintln(tw, "NODE\tCHECKS\tCOMPARED\tDIFFERED\tCLOCK")
 	for _, n := range d.Nodes {
 		if !n.Reached {
-			fmt.Fprintf(tw, "%s\tnot reached\t-\t-\t-\n", n.Name)
+			fmt.Fprintf(tw, "%s\tunreachable\t-\t-\t-\n", n.Name)
 			continue
 		}
 		compared, differed := "-", "-"
@@ -56,14 +56,14 @@ func WriteDiagnosis(out io.Writer, d check.Diagnosis) error {
 		return err
 	}
 	if len(d.Findings) == 0 {
-		fmt.Fprintln(out, "\nAll is well.")
+		fmt.Fprintln(out, "\nNo problems found.")
 		return nil
 	}
 	fmt.Fprintln(out)
 	tw = table(out)
 	fmt.Fprintln(tw, "NODE\tCHECK\tLEVEL\tDETAIL")
 	var remedies []string
-	for _, f := range d.Findings {
+	for _, f := range groupFindings(d) {
 		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\n", f.Node, f.Check, f.Level, f.Detail)
 		if f.Remedy != "" {
 			remedies = append(remedies, fmt.Sprintf("%s, %s: %s", f.Node, f.Check, f.Remedy))
@@ -76,13 +76,33 @@ func WriteDiagnosis(out io.Writer, d check.Diagnosis) error {
 	return nil
 }
 
+// groupFindings merges identical findings of several nodes into one.
+func groupFindings(d check.Diagnosis) (grouped []check.NodeFinding) {
+	nodes := map[check.Finding][]string{}
+	for _, f := range d.Findings {
+		if nodes[f.Finding] == nil {
+			grouped = append(grouped, f)
+		}
+		nodes[f.Finding] = append(nodes[f.Finding], f.Node)
+	}
+	const shown = 3
+	for i, f := range grouped {
+		names := nodes[f.Finding]
+		grouped[i].Node = strings.Join(names[:min(len(names), shown)], ",")
+		if len(names) > shown {
+			grouped[i].Node += fmt.Sprintf(" and %d more", len(names)-shown)
+		}
+	}
+	return grouped
+}
+
 func writePairs(out io.Writer, pairs []check.Pair) error {
 	if len(pairs) == 0 {
 		return nil
 	}
 	fmt.Fprintln(out)
 	tw := table(out)
-	fmt.Fprintln(tw, "FROM\tTO\tTCP\tMTU\tMESH\tITS MTU")
+	fmt.Fprintln(tw, "FROM\tTO\tTCP\tMTU\tMESH\tMESH MTU")
 	for _, p := range pairs {
 		mesh, meshMTU := "-", "-"
 		if p.HasMesh {

@@ -50,6 +50,7 @@ type attachments struct {
 	active bool            // there may be places
 	making map[string]bool // ids whose container is being made
 	memory leases
+	sync   func(context.Context) error // see configure; nil until there is a worker
 }
 
 func newAttachments(call func(ctx context.Context, path string, body, into any) error, engine *engineProxy, log *slog.Logger) *attachments {
@@ -87,6 +88,19 @@ func (a *attachments) note(change func()) {
 	change()
 }
 
+// configure completes the networking of containers that were just created,
+// started or connected. After a failure, the next look repeats it.
+func (a *attachments) configure(ctx context.Context) {
+	var sync func(context.Context) error
+	a.note(func() { sync = a.sync })
+	if sync == nil {
+		return
+	}
+	if err := sync(ctx); err != nil && ctx.Err() == nil {
+		a.log.Warn("failed to configure standalone containers on cluster networks", "error", err)
+	}
+}
+
 // kick makes Run look at once.
 func (a *attachments) kick() {
 	select {
@@ -103,6 +117,7 @@ func (a *attachments) Run(ctx context.Context) error {
 		var active bool
 		a.note(func() { active = a.active })
 		if active {
+			a.configure(ctx)
 			if err := a.look(ctx, time.Now()); err != nil && ctx.Err() == nil {
 				a.log.Debug("failed to reconcile network attachments", "error", err)
 			}
@@ -116,9 +131,9 @@ func (a *attachments) Run(ctx context.Context) error {
 	}
 }
 
-// Watch kicks when the engine removes a container, or takes one off a network.
+// Watch kicks when the engine starts or removes a container, or takes one off a network.
 func (a *attachments) Watch(ctx context.Context) error {
-	const query = `filters={"type":["container","network"],"event":["destroy","disconnect"]}`
+	const query = `filters={"type":["container","network"],"event":["start","destroy","disconnect"]}`
 	wait := backoff.Backoff{Min: 200 * time.Millisecond, Max: 10 * time.Second}
 	for {
 		began := time.Now()

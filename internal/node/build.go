@@ -60,6 +60,8 @@ func (m *member) build(listener net.Listener) error {
 	})
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.attachments.note(func() { m.attachments.sync = m.worker.SyncContainers })
+	m.fabricConfig = m.worker.FabricConfig
 	m.gossip, m.networkReady, m.gatewayReady = g, m.worker.NetworkReady, m.worker.GatewayReady
 	return err
 }
@@ -72,6 +74,7 @@ func (m *member) newWorker(registry prometheus.Registerer) (*worker.Worker, erro
 	return worker.New(worker.Config{
 		Dir: m.cfg.workerDir(), Key: m.key, TunnelKey: tunnelKey, NodeID: m.record.Load().NodeID, ClusterID: m.record.Load().ClusterID,
 		FileDir:    m.cfg.fileDir(m.record.Load().NodeID),
+		Helpers:    m.cfg.Helpers,
 		EngineHost: m.cfg.Engine, Engine: m.cfg.WorkerEngine, FetchImage: m.fetchImage, Log: m.log, Registerer: registry,
 		Session: session.Config{
 			Boot: id.New(), Addr: m.record.Load().Advertise, DataPathAddr: m.record.Load().DataPath.Addr, Era: m.era, OnEra: m.enter,

@@ -35,6 +35,8 @@ type Config struct {
 	Log     *slog.Logger // slog.Default()
 	// WorkerEngine runs the tasks instead of Engine, in tests.
 	WorkerEngine worker.Engine
+	// Helpers says that this program calls worker.RunHelper.
+	Helpers bool
 }
 
 // withDefaults fills in what is missing and refuses what cannot work.

@@ -63,6 +63,7 @@ func (n *Node) connectContainer(v networkView, w http.ResponseWriter, r *http.Re
 		b.leave(r.Context(), p)
 	}
 	p.done()
+	b.attachments.configure(r.Context())
 	b.attachments.kick() // as after a container was made
 	if err != nil {
 		return unavailable("%v", err)

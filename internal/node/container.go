@@ -31,7 +31,7 @@ const (
 type place struct {
 	api.Attachment
 	engineID  string
-	gatewayID string // of this node's own network; empty: the network is internal
+	gatewayID string // of this node's own network; empty: not needed
 	done      func()
 }
 
@@ -128,8 +128,7 @@ func (b boarding) board(r *http.Request, ref, name string, given *network.Endpoi
 	return p, nil
 }
 
-// prepare makes ready what a container with this place is connected to: where it
-// leads outside, also this node's own network.
+// prepare makes ready what a container with this place is connected to.
 func (b boarding) prepare(r *http.Request, p *place) (err error) {
 	if b.ready == nil || b.gateway == nil {
 		return errors.New("its worker is not there yet")
@@ -137,16 +136,14 @@ func (b boarding) prepare(r *http.Request, p *place) (err error) {
 	if p.engineID, err = b.ready(r.Context(), p.NetworkID); err != nil {
 		return err
 	}
-	if len(p.Addrs) > 1 { // a host without IPv6 has half of the half
-		half, err := b.local(r, p.engineID)
-		if err != nil {
-			return err
-		}
-		if half != nil && !half.EnableIPv6 {
-			p.Addrs = p.Addrs[:1]
-		}
+	half, err := b.local(r, p.engineID)
+	if err != nil || half == nil {
+		return err
 	}
-	if !p.Internal {
+	if len(p.Addrs) > 1 && !half.EnableIPv6 { // a host without IPv6 has half of the half
+		p.Addrs = p.Addrs[:1]
+	}
+	if half.Internal && !p.Internal { // created at feature level 1, without a default route
 		p.gatewayID, err = b.gateway(r.Context())
 	}
 	return err
@@ -223,6 +220,7 @@ func (n *Node) createContainer(v networkView, w http.ResponseWriter, r *http.Req
 	for _, p := range places {
 		p.done()
 	}
+	b.attachments.configure(r.Context())
 	b.attachments.kick()
 	if err != nil {
 		return unavailable("%v", err)
@@ -253,8 +251,7 @@ func (b boarding) boardAll(r *http.Request, spec *containerSpec, name string) (p
 }
 
 // create has the engine make the container, and connects it to this node's own
-// network unless it is to reach nothing outside: cluster networks lead nowhere
-// else.
+// network if it needs that to reach the outside.
 func (b boarding) create(r *http.Request, query url.Values, body []byte, places []*place) (status int, answer []byte, err error) {
 	status, answer, err = b.engine.call(r.Context(), http.MethodPost, enginePath(r, "/containers/create")+"?"+query.Encode(), body)
 	gateway := outward(places)

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/docker/docker/api/types/network"
+
+	workernetwork "shoal/worker/network"
 )
 
 // containerSpec is the body of a container's creation. Only what is about
@@ -85,12 +87,10 @@ func (s *containerSpec) encode(places []*place, version string) ([]byte, error) 
 	}
 	var dns []string
 	_ = unmarshalField(s.host, "Dns", &dns) // another type: the engine says so
-	if len(dns) == 0 {
-		if err := setField(&s.host, "Dns", []string{places[0].Gateway.String()}); err != nil {
-			return nil, err
-		}
+	if err := setField(&s.host, "Dns", append([]string{places[0].Gateway.String()}, dns...)); err != nil {
+		return nil, err
 	}
-	if err := s.label(places); err != nil {
+	if err := s.label(places, len(dns) > 0); err != nil {
 		return nil, err
 	}
 	if err := setField(&s.networking, "EndpointsConfig", endpoints); err != nil {
@@ -105,7 +105,7 @@ func (s *containerSpec) encode(places []*place, version string) ([]byte, error) 
 	return json.Marshal(s.body)
 }
 
-func (s *containerSpec) label(places []*place) error {
+func (s *containerSpec) label(places []*place, customDNS bool) error {
 	labels := map[string]string{}
 	if err := unmarshalField(s.body, "Labels", &labels); err != nil {
 		return invalid("invalid Labels: %v", err)
@@ -118,6 +118,9 @@ func (s *containerSpec) label(places []*place) error {
 		ids = append(ids, p.ID)
 	}
 	labels[labelAttachment] = strings.Join(ids, ",")
+	if customDNS {
+		labels[workernetwork.CustomDNSLabel] = labels[labelAttachment]
+	}
 	return setField(&s.body, "Labels", labels)
 }
 

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -21,15 +22,48 @@ const maxExamine = 4 << 20
 func (m *member) examine(w http.ResponseWriter, r *http.Request) {
 	var request check.Request
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxExamine)).Decode(&request); err != nil {
-		writeError(w, http.StatusBadRequest, fmt.Errorf("the request is not the JSON that is expected here: %w", err))
+		writeError(w, http.StatusBadRequest, fmt.Errorf("invalid JSON: %w", err))
 		return
 	}
 	writeJSON(w, check.Answer(r.Context(), request, m.local(request.Port)))
 }
 
+// probeContainer starts or stops this node's probe container for the leader.
+func (m *member) probeContainer(w http.ResponseWriter, r *http.Request) {
+	var request check.ProbeRequest
+	var response check.ProbeResponse
+	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxExamine)).Decode(&request)
+	switch {
+	case err != nil:
+		writeError(w, http.StatusBadRequest, fmt.Errorf("invalid JSON: %w", err))
+		return
+	case m.worker == nil || m.worker.PathChecker() == nil:
+	case request.Stop:
+		err = m.worker.PathChecker().Stop()
+	default:
+		response.Addr, err = m.worker.PathChecker().Start(r.Context(), request.Encrypted)
+	}
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	writeJSON(w, response)
+}
+
 // local is what the checks need of this node. vxlan is the port that the
 // cluster uses.
 func (m *member) local(vxlan int) check.Local {
+	l := check.Local{NodeID: m.record.Load().NodeID, Dial: m.dialPeer, Options: m.checkOptions(vxlan)}
+	if m.worker != nil { // else it is not there yet
+		l.Audit, l.Findings = m.worker.AuditNetworks, m.worker.Findings
+		if paths := m.worker.PathChecker(); paths != nil {
+			l.Paths = paths.Check
+		}
+	}
+	return l
+}
+
+func (m *member) checkOptions(vxlan int) check.Options {
 	r := m.record.Load()
 	advertise, _ := netip.ParseAddrPort(r.Advertise) // checked when it was chosen
 	_, port, _ := net.SplitHostPort(r.Listen)
@@ -37,16 +71,9 @@ func (m *member) local(vxlan int) check.Local {
 	if vxlan == 0 {
 		vxlan = overlay.DefaultPort
 	}
-	l := check.Local{
-		NodeID: r.NodeID, Dial: m.dialPeer,
-		Options: check.Options{
-			Advertise: advertise.Addr(), Ports: check.Ports(listen, m.cfg.GossipPort, vxlan, overlay.TunnelPort), Engine: engineVersion{m.node.engine},
-		},
+	return check.Options{
+		Advertise: cmp.Or(r.DataPath.Addr, advertise.Addr()), Ports: check.Ports(listen, m.cfg.GossipPort, vxlan, overlay.TunnelPort), Engine: engineVersion{m.node.engine},
 	}
-	if m.worker != nil { // else it is not there yet
-		l.Audit = m.worker.AuditNetworks
-	}
-	return l
 }
 
 // dialPeer connects to a node and makes sure that it is that one.

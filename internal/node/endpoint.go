@@ -48,6 +48,7 @@ func (n *Node) endpoints() []endpoint {
 		{"GET /shoal/v1/readyz", remote, n.readyz},
 		{"GET /shoal/v1/livez", remote, n.livez},
 		{"GET " + StatusPath, remote, n.status},
+		{"GET " + PreflightPath, remote, n.preflight},
 		{"GET /shoal/v1/metrics", remote, n.metricsHandler().ServeHTTP},
 		{"GET /shoal/v1/debug/profile", socketOnly, pprof.Profile},
 		{"GET /shoal/v1/debug/trace", socketOnly, pprof.Trace},

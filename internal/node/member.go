@@ -19,6 +19,7 @@ import (
 	"shoal/raftstore"
 	"shoal/raftstore/state"
 	"shoal/worker"
+	"shoal/worker/assignment"
 )
 
 // member is this node's part in a cluster, from init or join until it leaves.
@@ -54,6 +55,7 @@ type member struct {
 	attachments  *attachments
 	networkReady func(ctx context.Context, networkID string) (engineNetworkID string, err error)
 	gatewayReady func(ctx context.Context) (engineNetworkID string, err error)
+	fabricConfig func(context.Context) assignment.FabricConfig
 
 	// Of one run.
 	raftName string // what its manager speaks with others: see raftProtocol

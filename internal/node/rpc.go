@@ -19,6 +19,7 @@ func (m *member) rpcs() []manager.RPC {
 	managers := []pki.Role{pki.RoleManager}
 	return []manager.RPC{
 		{Method: http.MethodPost, Path: check.Path, Roles: managers, Handler: http.HandlerFunc(m.examine)},
+		{Method: http.MethodPost, Path: check.ProbePath, Roles: managers, Handler: http.HandlerFunc(m.probeContainer)},
 		{Method: http.MethodPost, Path: manager.PathManagers, Roles: managers, Handler: http.HandlerFunc(m.summoned)},
 		{Method: http.MethodPost, Path: manager.PathRetire, Roles: managers, Handler: http.HandlerFunc(m.retire)},
 		{Method: http.MethodGet, Path: manager.PathLevel, Roles: managers, Handler: http.HandlerFunc(m.tellLevel)},

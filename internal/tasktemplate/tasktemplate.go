@@ -125,7 +125,7 @@ func hugeWidth(format string) bool {
 // short text can take for ever.
 func checkTemplate(t *template.Template) error {
 	if len(t.Templates()) > 1 {
-		return errors.New("a template cannot define others")
+		return errors.New("nested template definitions are not allowed")
 	}
 	if t.Tree == nil {
 		return nil

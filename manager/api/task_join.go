@@ -14,6 +14,7 @@ type taskJoin struct {
 	view      *state.View
 	revisions map[revisionKey]*state.Revision
 	same      map[revisionKey]state.Difference
+	conflicts portConflicts // nil until needed
 }
 
 type revisionKey struct {
@@ -41,7 +42,7 @@ func (j *taskJoin) present(t *state.Task) swarm.Task {
 		ID: t.ID, Meta: t.Meta, ServiceID: t.ServiceID, Slot: t.Slot, NodeID: t.NodeID,
 		Annotations: swarm.Annotations{Labels: map[string]string{}},
 		Status: swarm.TaskStatus{
-			Timestamp: t.Status.At, State: t.Status.State.Docker(), Message: t.Status.Message, Err: t.Status.Err,
+			Timestamp: t.Status.At, State: t.Status.State.Docker(), Message: t.Status.Message, Err: j.statusError(t),
 			PortStatus: swarm.PortStatus{Ports: t.Status.Ports},
 		},
 		DesiredState: t.Desired.Docker(), GenericResources: t.GenericResources, NetworksAttachments: j.attachments(t),

@@ -158,6 +158,7 @@ func explainService(v *state.View, s *state.Service, now time.Time) finding {
 		why.Cause = "the service is scaled to 0"
 	default:
 		why.Cause = "all tasks are running"
+		explainPortConflicts(v, s.ID, &why)
 		explainBalance(v, s, now, &why)
 	}
 	explainUpdate(v, s, worst == nil, &why)

@@ -43,6 +43,9 @@ func explainTask(v *state.View, t *state.Task, now time.Time) finding {
 		if t.Status.Err != "" {
 			why.Evidence = append(why.Evidence, "error: "+t.Status.Err)
 		}
+		if t.Status.State == taskstate.Running {
+			explainPortConflicts(v, t.ServiceID, &why)
+		}
 		lateNode(v, t, &why)
 		if t.Status.State == taskstate.Starting {
 			why.about = t

@@ -195,7 +195,7 @@ func taskEndpoint(v *state.View, t *state.Task) (e assignment.Endpoint, publishe
 func describeTask(v *state.View, t *state.Task) (e assignment.Endpoint, published bool) {
 	e = assignment.Endpoint{
 		ID: t.ID, ServiceID: t.ServiceID, Slot: t.Slot, Name: containerName(v, t), NodeID: t.NodeID,
-		ContainerID: t.Status.ContainerID, Mesh: t.Status.Addrs,
+		ContainerID: t.Status.ContainerID, Mesh: t.Status.Addrs, Hostname: hostnameOf(v, t),
 		// A task of a job runs with Complete as its desired state.
 		Serving: t.Status.State == taskstate.Running && t.Desired < taskstate.Shutdown,
 	}

@@ -40,27 +40,32 @@ const (
 // cluster address.
 func Examine(ctx context.Context, v *state.View, client *http.Client) (check.Diagnosis, error) {
 	if v.Cluster() == nil {
-		return check.Diagnosis{}, fmt.Errorf("examine the cluster: its state has not arrived yet: %w", errdefs.ErrUnavailable)
+		return check.Diagnosis{}, fmt.Errorf("cluster state is not loaded yet: %w", errdefs.ErrUnavailable)
 	}
 	asked := nodes(v)
-	var g errgroup.Group
-	g.SetLimit(atOnce)
-	for i := range asked {
-		g.Go(func() error {
-			ask(ctx, client, request(v, asked, i), &asked[i])
-			return nil
-		})
-	}
-	_ = g.Wait() // a node that cannot be asked is a finding
+	defer startProbes(ctx, v, client, asked)()
+	forEach(asked, func(i int, a *check.Asked) { ask(ctx, client, request(v, asked, i), a) })
 	if err := ctx.Err(); err != nil {
 		return check.Diagnosis{}, err
 	}
 	return check.Merge(asked), nil
 }
 
+func forEach(asked []check.Asked, f func(int, *check.Asked)) {
+	var g errgroup.Group
+	g.SetLimit(atOnce)
+	for i := range asked {
+		g.Go(func() error {
+			f(i, &asked[i])
+			return nil
+		})
+	}
+	_ = g.Wait() // a node that cannot be asked is a finding
+}
+
 func nodes(v *state.View) (asked []check.Asked) {
 	for n := range v.Nodes() {
-		a := check.Asked{Peer: check.Peer{NodeID: n.ID, Addr: n.Addr}, Name: n.Description.Hostname}
+		a := check.Asked{Peer: check.Peer{NodeID: n.ID, Addr: n.Addr, DataPath: n.DataPathAddr}, Name: n.Description.Hostname}
 		if a.Name == "" {
 			a.Name = n.ID
 		}
@@ -78,9 +83,9 @@ func nodes(v *state.View) (asked []check.Asked) {
 func request(v *state.View, asked []check.Asked, self int) check.Request {
 	cluster := v.Cluster()
 	r := check.Request{Self: asked[self].Peer, Pool: cluster.MeshPool, Port: cmp.Or(int(cluster.DataPathPort), overlay.DefaultPort), Window: window}
-	for i, a := range asked {
+	for i := range asked {
 		if i != self {
-			r.Peers = append(r.Peers, a.Peer)
+			r.Peers = append(r.Peers, asked[i].Peer)
 		}
 	}
 	if cluster.MeshPool.IsValid() {
@@ -101,36 +106,40 @@ func request(v *state.View, asked []check.Asked, self int) check.Request {
 
 // ask puts a node's report, or why there is none, into a.
 func ask(ctx context.Context, client *http.Client, r check.Request, a *check.Asked) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	timeout := patience
+	if a.Probe.IsValid() {
+		timeout = probeTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	a.Began = time.Now()
-	a.Report, a.Err = call(ctx, client, r)
+	a.Err = post(ctx, client, a.Addr, check.Path, r, &a.Report)
 	a.Ended = time.Now()
 	if a.Err == nil && a.Report.NodeID != a.NodeID {
-		a.Err = fmt.Errorf("node %s answers there: %w", a.Report.NodeID, errdefs.ErrConflict)
+		a.Err = fmt.Errorf("the address belongs to node %s: %w", a.Report.NodeID, errdefs.ErrConflict)
 	}
 }
 
-func call(ctx context.Context, client *http.Client, r check.Request) (report check.Report, err error) {
-	if r.Self.Addr == "" {
-		return report, fmt.Errorf("its address is not known: %w", errdefs.ErrUnavailable)
+func post[Request, Response any](ctx context.Context, client *http.Client, addr, path string, r Request, into *Response) error {
+	if addr == "" {
+		return fmt.Errorf("its address is not known: %w", errdefs.ErrUnavailable)
 	}
 	body, err := json.Marshal(r)
 	if err != nil {
-		return report, err
+		return err
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+r.Self.Addr+check.Path, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+addr+path, bytes.NewReader(body))
 	if err != nil {
-		return report, err
+		return err
 	}
 	response, err := client.Do(request)
 	if err != nil {
-		return report, fmt.Errorf("%w: %w", err, errdefs.ErrUnavailable)
+		return fmt.Errorf("%w: %w", err, errdefs.ErrUnavailable)
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
 		text, _ := io.ReadAll(io.LimitReader(response.Body, 1<<10))
-		return report, fmt.Errorf("%s: %s: %w", response.Status, bytes.TrimSpace(text), errdefs.ErrUnavailable)
+		return fmt.Errorf("%s: %s: %w", response.Status, bytes.TrimSpace(text), errdefs.ErrUnavailable)
 	}
-	return report, json.NewDecoder(io.LimitReader(response.Body, maxReport)).Decode(&report)
+	return json.NewDecoder(io.LimitReader(response.Body, maxReport)).Decode(into)
 }

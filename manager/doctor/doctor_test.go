@@ -83,7 +83,8 @@ func TestExamineAsksEveryNode(t *testing.T) {
 	for _, f := range d.Findings {
 		got = append(got, f.Node+" "+f.Check)
 	}
-	if want := []string{"host-b reachable", "host-c reachable", "host-d reachable", "host-e reachable"}; !slices.Equal(got, want) || len(d.Nodes) != 5 {
+	// Like a node of an earlier release, a runs no probe container.
+	if want := []string{"host-b reachable", "host-c reachable", "host-d reachable", "host-e reachable", "host-a containers"}; !slices.Equal(got, want) || len(d.Nodes) != 5 {
 		t.Errorf("findings %v, want %v; nodes %+v", got, want, d.Nodes)
 	}
 	r := nodes.asked["192.0.2.1:2377"]

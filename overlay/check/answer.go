@@ -18,6 +18,10 @@ type Local struct {
 	Dial    Dial
 	// Audit compares the data plane with what it should be; nil: there is none.
 	Audit func(ctx context.Context) (compared int, differences []string, err error)
+	// Paths connects from the probe container to those of targets; optional.
+	Paths func(ctx context.Context, targets []Peer) (Paths, error)
+	// Findings returns further problems of the node; optional.
+	Findings func(ctx context.Context) []Finding
 }
 
 // Answer does what the leader asks: it looks at this host, has the data plane
@@ -37,7 +41,7 @@ func Answer(ctx context.Context, r Request, l Local) Report {
 		return nil
 	})
 	g.Go(func() error {
-		report.audit(window, l.Audit)
+		report.audit(ctx, l.Audit)
 		return nil
 	})
 	links := make([]Link, len(r.Peers))
@@ -51,8 +55,12 @@ func Answer(ctx context.Context, r Request, l Local) Report {
 	}
 	_ = probes.Wait() // never fails
 	if err := g.Wait(); err != nil && !errors.Is(err, window.Err()) {
-		report.Findings = append(report.Findings, Finding{"mesh", Warn, err.Error(), "see whether the node's gateway network is there: docker network inspect shoal_gw"})
+		report.Findings = append(report.Findings, Finding{"mesh", Warn, err.Error(), "wait for any other doctor run to finish, and check the interface: ip address show shoal0"})
 	}
+	if l.Findings != nil {
+		report.Findings = append(report.Findings, l.Findings(ctx)...)
+	}
+	report.checkPaths(ctx, r, l)
 	report.Links, report.Sent = links, time.Now()
 	return report
 }

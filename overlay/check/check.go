@@ -56,7 +56,7 @@ func DefaultPools() []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix
 func Host(ctx context.Context, o Options) []Finding {
 	var found []Finding
 	found = append(found, features()...)
-	found = append(found, sysctls(procValue)...)
+	found = append(found, sysctls(afterLoading(ctx, procValue))...)
 	found = append(found, forwarding()...)
 	found = append(found, ports(o.Ports)...)
 	found = append(found, addresses(o)...)
@@ -75,11 +75,11 @@ func engine(ctx context.Context, e Engine) Finding {
 	const check = "engine"
 	version, err := e.Version(ctx)
 	if err != nil {
-		return Finding{check, Bad, err.Error(), "start the Docker Engine, or name its socket with --engine"}
+		return Finding{check, Bad, err.Error(), "start the Docker Engine, or set its socket with --engine"}
 	}
 	var major, minor int
 	if _, err := fmt.Sscanf(version, "%d.%d", &major, &minor); err != nil {
-		return Finding{check, Warn, fmt.Sprintf("Docker Engine %s: its version cannot be read", version), "see that it is 20.10 or later"}
+		return Finding{check, Warn, fmt.Sprintf("Docker Engine %s: cannot parse the version", version), "check that it is 20.10 or later"}
 	}
 	if major < 20 || major == 20 && minor < 10 {
 		return Finding{check, Bad, "Docker Engine " + version, "install 20.10 or later"}

@@ -173,23 +173,23 @@ func TestUnderlayIsTheLinkWithTheAddress(t *testing.T) {
 
 func TestMTU(t *testing.T) {
 	expect(t, "1500", []Finding{mtu("eth0", 1500)}, "mtu ok")
-	expect(t, "1400", []Finding{mtu("eth0", 1400)}, "mtu warn")
-	expect(t, "1300", []Finding{mtu("eth0", 1300)}, "mtu bad")
+	expect(t, "1400", []Finding{mtu("eth0", 1400)}, "mtu ok")
+	expect(t, "1300", []Finding{mtu("eth0", 1300)}, "mtu warn")
 }
 
 func TestForwardPolicy(t *testing.T) {
 	filter, drop, accept := &nftables.Table{Name: "filter"}, new(nftables.ChainPolicyDrop), new(nftables.ChainPolicyAccept)
 	forward := func(policy *nftables.ChainPolicy) *nftables.Chain {
-		return &nftables.Chain{Name: "FORWARD", Table: filter, Policy: policy}
+		return &nftables.Chain{Name: "FORWARD", Table: filter, Policy: policy, Hooknum: nftables.ChainHookForward}
 	}
 	user := &nftables.Chain{Name: "DOCKER-USER", Table: filter}
-	expect(t, "no rules", []Finding{forwardPolicy(nil)}, "forwarding ok")
-	expect(t, "accepted", []Finding{forwardPolicy([]*nftables.Chain{forward(accept)})}, "forwarding ok")
-	expect(t, "dropped", []Finding{forwardPolicy([]*nftables.Chain{forward(drop)})}, "forwarding bad")
-	expect(t, "dropped with Docker", []Finding{forwardPolicy([]*nftables.Chain{forward(drop), user})}, "forwarding ok")
+	expect(t, "no rules", []Finding{forwardPolicy(nil, true)}, "forwarding ok")
+	expect(t, "accepted", []Finding{forwardPolicy([]*nftables.Chain{forward(accept)}, false)}, "forwarding ok")
+	expect(t, "dropped", []Finding{forwardPolicy([]*nftables.Chain{forward(drop)}, false)}, "forwarding bad")
+	expect(t, "dropped with Docker", []Finding{forwardPolicy([]*nftables.Chain{forward(drop), user}, true)}, "forwarding ok")
 	other := forward(drop)
 	other.Table = &nftables.Table{Name: "mine"}
-	expect(t, "another table's", []Finding{forwardPolicy([]*nftables.Chain{other})}, "forwarding ok")
+	expect(t, "another table's", []Finding{forwardPolicy([]*nftables.Chain{other}, true)}, "forwarding warn")
 }
 
 func TestFeaturesThatAreMissing(t *testing.T) {

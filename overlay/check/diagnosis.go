@@ -57,6 +57,7 @@ type Asked struct {
 	Began, Ended time.Time // of the question, on the leader's clock
 	Report       Report
 	Err          error // why there is no report
+	ProbeErr     error // why its probe container did not start
 }
 
 // Differences of clocks: certificates of nodes are backdated by an hour.
@@ -84,7 +85,7 @@ func Merge(asked []Asked) Diagnosis {
 			continue
 		}
 		d.Nodes = append(d.Nodes, a.health())
-		for _, f := range a.Report.Findings {
+		for _, f := range slices.Concat(a.Report.Findings, a.pathFindings(names)) {
 			add(f)
 		}
 		for _, f := range append(a.audit(), a.clock()) {
@@ -94,6 +95,8 @@ func Merge(asked []Asked) Diagnosis {
 			d.Pairs = append(d.Pairs, Pair{
 				From: a.Name, To: names[l.NodeID], RTT: l.RTT, MTU: l.MTU, MeshRTT: l.Mesh.RTT, MeshMTU: l.Mesh.MTU, HasMesh: l.HasMesh, Error: l.Error,
 			})
+			// VXLAN works if containers communicate, even if the host drops the echo.
+			l.HasMesh = l.HasMesh && (l.Mesh.RTT > 0 || !a.reachedContainer(l.NodeID))
 			if reached(asked, l.NodeID) { // else one finding says it for all
 				add(l.finding(names[l.NodeID]))
 			}
@@ -122,9 +125,9 @@ func (a Asked) unreachable(asked []Asked) Finding {
 			}
 		}
 	}
-	f := Finding{"reachable", Bad, fmt.Sprintf("the leader does not reach %s: %v; %d of %d other nodes do", a.Addr, a.Err, reach, others), "see that the node is up and shoal runs on it"}
+	f := Finding{"reachable", Bad, fmt.Sprintf("the leader cannot reach %s: %v; %d of %d other nodes can", a.Addr, a.Err, reach, others), "check that the host is up and the shoal daemon is running"}
 	if reach > 0 {
-		f.Remedy = "see which firewall or route is between it and the leader"
+		f.Remedy = "check the firewalls and routes between the node and the leader"
 	}
 	return f
 }
@@ -158,9 +161,9 @@ func (a Asked) audit() (found []Finding) {
 	r := a.Report
 	switch {
 	case !r.Audited:
-		found = append(found, Finding{"data plane", Warn, "this node has none that could be compared with what should be", "upgrade shoal on it"})
+		found = append(found, Finding{"data plane", Warn, "this node cannot audit its network configuration", "upgrade shoal on it"})
 	case r.AuditError != "":
-		found = append(found, Finding{"data plane", Bad, r.AuditError, "see the log of shoal on that node"})
+		found = append(found, Finding{"data plane", Bad, r.AuditError, "check the daemon log on that node: journalctl -u shoal"})
 	}
 	if n := len(r.Differences); n > 0 {
 		const shown = 3
@@ -168,7 +171,7 @@ func (a Asked) audit() (found []Finding) {
 		if n > shown {
 			text += fmt.Sprintf("; and %d more", n-shown)
 		}
-		found = append(found, Finding{"data plane", Warn, fmt.Sprintf("%d of %d differed and were repaired: %s", n, r.Compared, text), "see what else changes the kernel's network there, if it comes again"})
+		found = append(found, Finding{"data plane", Warn, fmt.Sprintf("%d of %d settings differed and were repaired: %s", n, r.Compared, text), "if this recurs, find the program that changes the node's network configuration"})
 	}
 	return found
 }
@@ -178,11 +181,11 @@ func (l Link) finding(peer string) Finding {
 	check := "to " + peer
 	switch {
 	case l.Error != "":
-		return Finding{check, Bad, "no connection: " + l.Error, "open the cluster's port (2377/tcp) between the nodes"}
+		return Finding{check, Bad, "no connection: " + l.Error, "open the cluster management port (2377/tcp) between the nodes"}
 	case l.HasMesh && l.Mesh.RTT == 0:
-		return Finding{check, Bad, "nothing comes back through the mesh", "open VXLAN's port (4789/udp) between the nodes, in firewalls and security groups too"}
+		return Finding{check, Bad, "no reply through the VXLAN tunnel", "open the data path port (4789/udp by default) between the nodes, in firewalls and security groups"}
 	case l.HasMesh && l.Mesh.MTU < l.LocalMTU:
-		return Finding{check, Bad, fmt.Sprintf("packets of %d bytes get through the mesh, of %d do not", l.Mesh.MTU, l.LocalMTU), fmt.Sprintf("raise the MTU of the links between the nodes, or make networks with --opt com.docker.network.driver.mtu=%d", l.Mesh.MTU)}
+		return Finding{check, Bad, fmt.Sprintf("packets of %d bytes pass through the VXLAN tunnel, but packets of %d bytes are dropped", l.Mesh.MTU, l.LocalMTU), fmt.Sprintf("raise the MTU of the links between the nodes, or create networks with --opt com.docker.network.driver.mtu=%d", l.Mesh.MTU)}
 	}
 	return ok(check, "%s", l.RTT)
 }

@@ -98,7 +98,7 @@ func TestMergeOfANodeThatIsAway(t *testing.T) {
 	if diff := cmp.Diff([]string{"host-c reachable bad"}, findings(d)); diff != "" || !d.Bad() {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	want := "the leader does not reach 192.0.2.1:2377: timeout; 1 of 2 other nodes do"
+	want := "the leader cannot reach 192.0.2.1:2377: timeout; 1 of 2 other nodes can"
 	if f := d.Findings[0]; f.Detail != want {
 		t.Errorf("%q, want %q", f.Detail, want)
 	}

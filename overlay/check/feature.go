@@ -69,7 +69,7 @@ func features() []Finding {
 
 func tryFeatures(entered error, wanted []feature) (found []Finding) {
 	if entered != nil {
-		return []Finding{{"kernel", Warn, fmt.Sprintf("its features cannot be tried: %v", entered), "run this as root"}}
+		return []Finding{{"kernel", Warn, fmt.Sprintf("cannot test kernel features: %v", entered), "run this as root"}}
 	}
 	var have []string
 	for _, f := range wanted {
@@ -78,9 +78,9 @@ func tryFeatures(entered error, wanted []feature) (found []Finding) {
 			have = append(have, f.name)
 			continue
 		}
-		remedy := "use a kernel that has it"
+		remedy := "use a kernel with this feature"
 		if f.module != "" {
-			remedy = fmt.Sprintf("modprobe %s, and name it in /etc/modules-load.d/shoal.conf; a kernel without the module needs to be replaced", f.module)
+			remedy = fmt.Sprintf("run modprobe %s; if that fails, install the kernel modules package", f.module)
 		}
 		found = append(found, Finding{"kernel: " + f.name, Bad, err.Error(), remedy})
 	}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"shoal/internal/listeners"
 )
 
 // Port is one that shoal listens on.
@@ -23,7 +25,7 @@ type Port struct {
 // Ports are all that a node listens on.
 func Ports(cluster, gossip, vxlan, tunnel int) []Port {
 	return []Port{
-		{"tcp", cluster, "nodes among themselves"},
+		{"tcp", cluster, "cluster management"},
 		{"tcp", gossip, "gossip"},
 		{"udp", gossip, "gossip"},
 		{"udp", vxlan, "VXLAN"},
@@ -72,7 +74,7 @@ func tryPort(p Port) error {
 // held says what it means that somebody has a port.
 func held(p Port, err error, by process, links []string) Finding {
 	check := "port " + p.String()
-	const free = "stop what holds it, or let it use another port"
+	const free = "stop the program that uses it, or move that program to another port"
 	switch {
 	case !errors.Is(err, unix.EADDRINUSE):
 		return Finding{check, Bad, fmt.Sprintf("for %s: %v", p.For, err), "run this as root"}
@@ -85,7 +87,7 @@ func held(p Port, err error, by process, links []string) Finding {
 	case len(links) > 0:
 		return Finding{check, Warn, fmt.Sprintf("for %s: VXLAN device %s uses it too, which works as long as the network identifiers differ", p.For, strings.Join(links, ", ")), free}
 	}
-	return Finding{check, Bad, fmt.Sprintf("for %s: held by the kernel or by a process that this one cannot see (%v)", p.For, err), free}
+	return Finding{check, Bad, fmt.Sprintf("for %s: held by the kernel or by a process in another namespace (%v)", p.For, err), free}
 }
 
 func allOurs(links []string) bool {
@@ -140,15 +142,9 @@ func holder(p Port) (by process, err error) {
 
 // socketsOn finds in a table of /proc/net the sockets that listen on a port.
 func socketsOn(table string, p Port) (inodes []string) {
-	const listening = "0A"
-	for line := range strings.Lines(table) {
-		f := strings.Fields(line)
-		if len(f) < 10 || p.Protocol == "tcp" && f[3] != listening {
-			continue
-		}
-		_, port, _ := strings.Cut(f[1], ":")
-		if n, err := strconv.ParseUint(port, 16, 16); err == nil && int(n) == p.Number && f[9] != "0" {
-			inodes = append(inodes, f[9])
+	for _, s := range listeners.Parse(p.Protocol, table) {
+		if int(s.Addr.Port()) == p.Number && s.Inode != "0" {
+			inodes = append(inodes, s.Inode)
 		}
 	}
 	return inodes

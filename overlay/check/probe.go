@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -22,6 +23,9 @@ const (
 	tries     = 3 // of one size: a lost packet is not a small MTU
 )
 
+// EchoPort is the UDP port that doctor uses inside the mesh.
+const EchoPort = echoPort
+
 // Dial makes a connection to a peer's cluster listener, handshake included.
 type Dial func(ctx context.Context, p Peer) (net.Conn, error)
 
@@ -37,7 +41,7 @@ func Probe(ctx context.Context, r Request, p Peer, dial Dial) Link {
 		conn.Close()
 	}
 	if addr, err := netip.ParseAddrPort(p.Addr); err == nil && r.Port > 0 {
-		l.MTU = PathMTU(ctx, netip.AddrPortFrom(addr.Addr(), uint16(r.Port))) //nolint:gosec // a port
+		l.MTU = PathMTU(ctx, netip.AddrPortFrom(cmp.Or(p.DataPath, addr.Addr()), uint16(r.Port))) //nolint:gosec // a port
 	}
 	if l.HasMesh = r.Self.Mesh.IsValid() && p.Mesh.IsValid(); l.HasMesh {
 		l.LocalMTU = linkMTU(r.Self.Mesh)
@@ -202,7 +206,7 @@ func Echo(ctx context.Context, at netip.Addr, pool netip.Prefix) error {
 func echo(ctx context.Context, at netip.AddrPort, pool netip.Prefix) error {
 	conn, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(at))
 	if err != nil {
-		return fmt.Errorf("answer probes at %s: %w", at, err)
+		return fmt.Errorf("listen for probes on %s: %w", at, err)
 	}
 	shut := func() { _ = conn.Close() } // nothing is kept in it
 	stop := context.AfterFunc(ctx, shut)

@@ -23,9 +23,11 @@ type Request struct {
 
 // Peer is a node to probe.
 type Peer struct {
-	NodeID string     `json:"nodeID"`
-	Addr   string     `json:"addr"`          // host:port of its cluster listener
-	Mesh   netip.Addr `json:"mesh,omitzero"` // its own address in the mesh; zero: it has none yet
+	NodeID   string     `json:"nodeID"`
+	Addr     string     `json:"addr"`              // host:port of its cluster listener
+	Mesh     netip.Addr `json:"mesh,omitzero"`     // its own address in the mesh; zero: it has none yet
+	DataPath netip.Addr `json:"dataPath,omitzero"` // zero: the host of Addr
+	Probe    netip.Addr `json:"probe,omitzero"`    // mesh address of its probe container; zero: none runs
 }
 
 // Report is what a node answers.
@@ -40,6 +42,7 @@ type Report struct {
 	Differences []string `json:"differences,omitempty"` // found and repaired
 	AuditError  string   `json:"auditError,omitempty"`
 	Links       []Link   `json:"links,omitempty"`
+	Paths       *Paths   `json:"paths,omitempty"` // nil: not tested
 }
 
 // Link is the way from the node to a peer.

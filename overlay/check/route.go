@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/google/nftables"
 	"github.com/vishvananda/netlink"
 )
 
@@ -32,7 +31,7 @@ func addresses(o Options) (found []Finding) {
 	found = clashes(routes, o)
 	link, err := underlay(o.Advertise, routes)
 	if err != nil {
-		return append(found, Finding{"address", Bad, err.Error(), "give --advertise-addr an address of this host that the other nodes reach"})
+		return append(found, Finding{"address", Bad, err.Error(), "set --advertise-addr to an address of this host that the other nodes can reach"})
 	}
 	return append(found, mtu(link.Name, link.MTU))
 }
@@ -83,18 +82,18 @@ func clashes(routes []route, o Options) (found []Finding) {
 		inUse := false
 		for _, s := range o.Subnets {
 			if s.Overlaps(r.dst) {
-				found = append(found, Finding{"subnets", Bad, detail(s) + ", which the cluster uses", "give that network of the host, or the cluster's, another subnet"})
+				found = append(found, Finding{"subnets", Bad, detail(s) + ", which the cluster uses", "recreate the network with another --subnet, or the cluster with another --mesh-pool"})
 				inUse = true
 			}
 		}
 		for _, p := range o.Pools {
 			if !inUse && p.Overlaps(r.dst) {
-				found = append(found, Finding{"subnets", Warn, detail(p) + ", which networks are taken from", "choose another pool for the cluster with `shoal init --default-addr-pool`, or give networks subnets of their own"})
+				found = append(found, Finding{"subnets", Warn, detail(p) + ", the default address pool", "if tasks must reach these addresses, use --subnet for networks, or --default-addr-pool for a new cluster"})
 			}
 		}
 	}
 	if len(found) == 0 {
-		found = append(found, ok("subnets", "no route of the host is in the way"))
+		found = append(found, ok("subnets", "no host route overlaps a cluster subnet"))
 	}
 	return found
 }
@@ -110,7 +109,7 @@ func underlay(advertise netip.Addr, routes []route) (net.Interface, error) {
 				return *link, nil
 			}
 		}
-		return net.Interface{}, errors.New("there is no default route that would tell how other nodes reach this host")
+		return net.Interface{}, errors.New("cannot choose an address: this host has no default route")
 	}
 	links, err := net.Interfaces()
 	if err != nil {
@@ -131,42 +130,8 @@ func underlay(advertise netip.Addr, routes []route) (net.Interface, error) {
 }
 
 func mtu(link string, size int) Finding {
-	switch {
-	case size < 1280+vxlanOverhead:
-		return Finding{"mtu", Bad, fmt.Sprintf("%s has an MTU of %d: IPv6 does not fit through VXLAN on it", link, size), "raise the MTU of the link between nodes to 1500 or more"}
-	case size < 1500:
-		return Finding{"mtu", Warn, fmt.Sprintf("%s has an MTU of %d: only %d fit through VXLAN on it, less than the usual 1450", link, size, size-vxlanOverhead), fmt.Sprintf("raise it, or make networks with --opt com.docker.network.driver.mtu=%d", size-vxlanOverhead)}
+	if size < 1280+vxlanOverhead {
+		return Finding{"mtu", Warn, fmt.Sprintf("%s has an MTU of %d, so overlay networks and published ports on this node use only IPv4", link, size), "raise the MTU to at least 1330 if you need IPv6"}
 	}
 	return ok("mtu", "%s has an MTU of %d", link, size)
-}
-
-// forwarding looks for a policy that would drop what is forwarded.
-func forwarding() []Finding {
-	c, err := nftables.New()
-	if err != nil {
-		return []Finding{{"forwarding", Warn, fmt.Sprintf("the rules of the firewall cannot be read: %v", err), "run this as root"}}
-	}
-	chains, err := c.ListChainsOfTableFamily(nftables.TableFamilyIPv4)
-	if err != nil {
-		return []Finding{{"forwarding", Warn, fmt.Sprintf("the rules of the firewall cannot be read: %v", err), "run this as root"}}
-	}
-	return []Finding{forwardPolicy(chains)}
-}
-
-func forwardPolicy(chains []*nftables.Chain) Finding {
-	drops, docker := false, false
-	for _, c := range chains {
-		if c.Table.Name != "filter" {
-			continue
-		}
-		drops = drops || c.Name == "FORWARD" && c.Policy != nil && *c.Policy == nftables.ChainPolicyDrop
-		docker = docker || c.Name == "DOCKER-USER"
-	}
-	switch {
-	case drops && !docker:
-		return Finding{"forwarding", Bad, "the firewall drops what is forwarded, and there is no chain DOCKER-USER to make an exception in", "start the Docker Engine with its iptables rules, or iptables -P FORWARD ACCEPT"}
-	case drops:
-		return ok("forwarding", "dropped but for Docker's and shoal's exceptions")
-	}
-	return ok("forwarding", "nothing drops it")
 }

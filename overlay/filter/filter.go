@@ -1,6 +1,5 @@
 // Package filter makes the nftables of a node agree with what it should have:
-// one table of its own, a small one for zones, and a few rules in the engine's
-// chain for users.
+// one table of its own and a small one for zones.
 //
 // A service's address or published port is a chain that picks a backend, and an
 // element of a map that leads there; so a backend that comes or goes changes one
@@ -43,7 +42,10 @@ func New(log *slog.Logger) (*Filter, error) {
 }
 
 // Close gives the held ports back and leaves the tables as they are.
-func (f *Filter) Close() error { return f.ports.close() }
+func (f *Filter) Close() error {
+	f.ports.hold(nil, time.Now())
+	return nil
+}
 
 // bufferSize lets a transaction of thousands of rules through: the library
 // writes all of it before it reads an answer.
@@ -63,7 +65,7 @@ func dial() (*nftables.Conn, error) {
 func (f *Filter) Apply(w Want) (Result, error) {
 	old := f.want
 	before, after := narrow(old, w)
-	same := sameFrame(old, w)
+	same := !f.ports.hold(w.Ports, time.Now()) && sameFrame(old, w)
 	f.want = w
 	var changed int
 	var err error
@@ -75,7 +77,6 @@ func (f *Filter) Apply(w Want) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	f.ports.hold(w.Ports)
 	f.flows.doom(ended(old, w), ended(w, old))
 	return Result{Compared: changed, Taken: f.ports.taken()}, nil
 }
@@ -85,9 +86,11 @@ func (f *Filter) Apply(w Want) (Result, error) {
 // what differs lies between a common beginning and end.
 func narrow(before, after Want) (b, a Want) {
 	b, a = before, after
-	b.VIPs, a.VIPs = trim(b.VIPs, a.VIPs, func(x, y VIP) bool { return x.Addr == y.Addr && slices.Equal(x.Backends, y.Backends) })
+	b.VIPs, a.VIPs = trim(b.VIPs, a.VIPs, func(x, y VIP) bool {
+		return x.Addr == y.Addr && x.Bridge == y.Bridge && slices.Equal(x.Backends, y.Backends)
+	})
 	b.Ports, a.Ports = trim(b.Ports, a.Ports, func(x, y Port) bool {
-		return x.Port == y.Port && x.Protocol == y.Protocol && slices.Equal(x.Backends, y.Backends)
+		return x.Port == y.Port && x.Last == y.Last && x.Protocol == y.Protocol && slices.Equal(x.Backends, y.Backends)
 	})
 	equal := func(x, y netip.Addr) bool { return x == y }
 	b.Local, a.Local = trim(b.Local, a.Local, equal)
@@ -122,11 +125,12 @@ func (f *Filter) replace() (changed int, err error) {
 		return 0, fmt.Errorf("nftables: %w", err)
 	}
 	b := newBatch(conn)
+	b.exempt = f.ports.exemptions()
 	b.build(f.want)
 	if err := f.commit(b); err != nil {
 		return 0, err
 	}
-	return len(f.want.VIPs) + len(f.want.Ports), f.passEngine()
+	return len(f.want.VIPs) + len(f.want.Ports), nil
 }
 
 // change makes the difference.
@@ -137,6 +141,12 @@ func (f *Filter) change(before, after Want) (changed int, err error) {
 		return 0, fmt.Errorf("nftables: %w", err)
 	}
 	b := newBatch(conn)
+	for name, t := range had { // first: a new range may include their ports
+		if _, still := have[name]; !still {
+			b.removeTarget(t)
+			changed++
+		}
+	}
 	for name, t := range have {
 		old, there := had[name]
 		switch {
@@ -148,12 +158,6 @@ func (f *Filter) change(before, after Want) (changed int, err error) {
 			continue
 		}
 		changed++
-	}
-	for name, t := range had {
-		if _, still := have[name]; !still {
-			b.removeTarget(t)
-			changed++
-		}
 	}
 	changed += b.changeElements(before, after)
 	if changed == 0 {
@@ -210,7 +214,11 @@ func (f *Filter) commit(b *batch) error {
 
 // Audit compares the kernel with what was last applied, and repairs it.
 func (f *Filter) Audit() (Result, error) {
-	f.ports.hold(f.want.Ports)
+	if f.ports.hold(f.want.Ports, time.Now()) {
+		if _, err := f.replace(); err != nil {
+			return Result{}, err
+		}
+	}
 	r := Result{Compared: len(f.want.VIPs) + len(f.want.Ports) + len(f.want.Local) + len(f.want.Peers), Taken: f.ports.taken()}
 	found, err := f.differences()
 	if err != nil {
@@ -225,12 +233,7 @@ func (f *Filter) Audit() (Result, error) {
 			return r, err
 		}
 	}
-	passed, err := f.engineDiffers()
-	if err != nil || !passed {
-		return r, err
-	}
-	r.Repaired = append(r.Repaired, "rules in the engine's chain "+engineChain+" missing")
-	return r, f.passEngine()
+	return r, nil
 }
 
 // differences says how the table differs from what it was when it was good.
@@ -333,5 +336,5 @@ func Purge() error {
 	if err := conn.Flush(); err != nil {
 		return fmt.Errorf("nftables: remove table %s: %w", TableName, err)
 	}
-	return removeEngineRules()
+	return nil
 }

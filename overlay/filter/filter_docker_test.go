@@ -337,7 +337,14 @@ func TestPublishedPortsLookTaken(t *testing.T) {
 		l.Close()
 		t.Error("another program can listen on a published port")
 	}
+	if _, err := y.open("out", "192.0.2.1:9090"); err != nil {
+		t.Errorf("the host's program has lost its port: %v", err)
+	}
 	foreign.Close()
+	seen := f.ports.conflicts[portID{"tcp", 9090}].lastSeen
+	if f.ports.hold(w.Ports, seen.Add(releaseDelay/2)) || !f.ports.hold(w.Ports, seen.Add(releaseDelay)) {
+		t.Error("the port must stay the program's for releaseDelay, and no longer")
+	}
 	if r, err := f.Audit(); err != nil || len(r.Taken) > 0 {
 		t.Errorf("once the other has gone: taken %v, err %v", r.Taken, err)
 	}

@@ -66,7 +66,7 @@ func drawWant(t *rapid.T) (w Want) {
 		return list
 	}
 	for _, a := range addrs("VIPs") {
-		w.VIPs = append(w.VIPs, VIP{a, addrs("backends")})
+		w.VIPs = append(w.VIPs, VIP{Addr: a, Backends: addrs("backends")})
 	}
 	for _, i := range some(t, "ports") {
 		p := Port{Protocol: "tcp", Port: uint16(i)}

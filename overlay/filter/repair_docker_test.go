@@ -9,18 +9,10 @@ import (
 	"testing"
 )
 
-// engineRules are those of an engine, as far as they matter here.
-func (y *yard) engineRules() {
-	for _, rule := range []string{"-N DOCKER-USER", "-A DOCKER-USER -j RETURN", "-A FORWARD -j DOCKER-USER", "-A FORWARD -i shoal_gw -j ACCEPT", "-P FORWARD DROP"} {
-		y.run("iptables " + rule)
-	}
-}
-
 func TestDamageIsFoundAndRepaired(t *testing.T) {
 	y := newYard(t)
 	y.serve("b1", "80")
 	y.serve("b2", "80")
-	y.engineRules()
 	f := newFilter(t)
 	apply(t, f, both())
 	audit := func(what string, clean bool) {
@@ -41,32 +33,16 @@ func TestDamageIsFoundAndRepaired(t *testing.T) {
 		y.run(damage)
 		audit("after "+damage, false)
 		audit("again after "+damage, true)
-		if damage == "nft flush ruleset" {
-			y.engineRules()
-			audit("of the engine's chain that is new", false)
-		}
-	}
-	y.run("iptables -D DOCKER-USER 1")
-	y.run("iptables -I DOCKER-USER -i shoal_other -j ACCEPT")
-	audit("after a rule of the engine's chain was changed", false)
-	audit("again after that", true)
-	y.run("iptables -F DOCKER-USER")
-	audit("after a flush of the engine's chain", false)
-	listing := y.run("iptables -nvL DOCKER-USER")
-	for _, rule := range []string{"shoal0", "shoal_gw", "ctstate RELATED,ESTABLISHED"} {
-		if !strings.Contains(listing, rule) {
-			t.Errorf("iptables does not list %s:\n%s", rule, listing)
-		}
 	}
 	if backends, _ := y.asks("out", "192.0.2.1:8080", 24); len(backends) != 2 {
-		t.Errorf("with the engine's policy to drop: answered by %v", backends)
+		t.Errorf("after the repairs: answered by %v", backends)
 	}
 	y.run("nft add table ip other") // nobody's business
 	audit("after a table of somebody else", true)
 	if err := Purge(); err != nil {
 		t.Fatal(err)
 	}
-	if left := y.run("nft list tables") + y.run("iptables -S DOCKER-USER"); strings.Contains(left, "shoal") {
+	if left := y.run("nft list tables"); strings.Contains(left, "shoal") {
 		t.Errorf("purge leaves\n%s", left)
 	}
 }

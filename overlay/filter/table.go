@@ -36,6 +36,8 @@ type batch struct {
 	table *nftables.Table
 	sets  map[string]*nftables.Set
 	err   error
+	// exempt matches traffic to published ports that belongs to host programs.
+	exempt [][]expr.Any
 }
 
 func newBatch(conn *nftables.Conn) *batch {
@@ -95,7 +97,10 @@ const (
 	mapMarks    = "marks"  // of nodes, by MAC address
 	setPeers4   = "peers4" // who may send VXLAN
 	setPeers6   = "peers6"
+	setAllVIPs6 = "all_vips6"
 	setVNIs     = "vnis"     // which are ours, unencrypted
+	setBridges  = "bridges"  // each overlay bridge, paired with itself
+	setInternal = "internal" // bridges of internal networks
 	setGateways = "gateways" // where containers ask for names
 )
 
@@ -107,14 +112,17 @@ func shapes() map[string]nftables.Set {
 		mapPort:     {KeyType: pair, Concatenation: true, IsMap: true, DataType: nftables.TypeVerdict},
 		mapMarks:    {KeyType: nftables.TypeEtherAddr, IsMap: true, DataType: nftables.TypeMark},
 		mapZones:    {KeyType: nftables.TypeEtherAddr, IsMap: true, DataType: nftables.TypeInetService}, // any type of 16 bits
+		setAllVIPs6: {KeyType: nftables.TypeIP6Addr},
 		setPeers4:   {KeyType: nftables.TypeIPAddr},
 		setPeers6:   {KeyType: nftables.TypeIP6Addr},
 		setVNIs:     {KeyType: nftables.TypeInteger},
+		setBridges:  {KeyType: nftables.MustConcatSetType(nftables.TypeIFName, nftables.TypeIFName), Concatenation: true},
+		setInternal: {KeyType: nftables.TypeIFName, KeyByteOrder: binaryutil.NativeEndian},
 		setGateways: {KeyType: nftables.TypeIPAddr},
 	}
 	for _, f := range families() {
 		m[f.vips] = nftables.Set{KeyType: f.addr, IsMap: true, DataType: nftables.TypeVerdict}
-		m[f.vipSet] = nftables.Set{KeyType: f.addr}
+		m[f.vipSet] = nftables.Set{KeyType: nftables.MustConcatSetType(nftables.TypeIFName, f.addr), Concatenation: true}
 		m[f.own] = nftables.Set{KeyType: nftables.MustConcatSetType(f.addr, f.addr), Concatenation: true}
 	}
 	return m
@@ -152,6 +160,7 @@ func (b *batch) build(w Want) {
 	b.translate(w)
 	b.refuseRest()
 	b.forward(w)
+	b.isolate(w)
 }
 
 // guard keeps out what must not come in, before connections are tracked.
@@ -167,7 +176,11 @@ func (b *batch) guard(w Want) {
 		peers := []*nftables.Set{in4, in6}[i]
 		pre(isFamily(f), proto(unix.IPPROTO_UDP), dport(uint16(w.Port)), vni, in(b.sets[setVNIs]), []expr.Any{saddr(f)}, notIn(peers), drop()) //nolint:gosec // a port
 	}
-	v4 := families()[0]
+	// Masquerading would give a container's VXLAN frames the address of a peer.
+	pre(proto(unix.IPPROTO_UDP), dport(uint16(w.Port)), iifOurs(), vni, in(b.sets[setVNIs]), drop())
+	v4, v6 := families()[0], families()[1]
+	// IPv6 VIPs are local addresses for every interface; IPv4 VIPs only for their bridge.
+	pre(isFamily(v6), []expr.Any{daddr(v6, reg)}, in(b.sets[setAllVIPs6]), linkAndDestination(v6), notIn(b.sets[v6.vipSet]), drop())
 	pre(isFamily(v4), []expr.Any{daddr(v4, reg)}, within(v4.loopback), drop())
 	for _, pool := range w.MeshPools {
 		f := familyOf(pool.Addr())
@@ -190,14 +203,15 @@ func (b *batch) mark(w Want) {
 	add := b.chain("origin", nftables.ChainTypeFilter, nftables.ChainHookPrerouting, prioMark)
 	source := []expr.Any{payload(expr.PayloadBaseLLHeader, 6, 6, reg)}
 	keep := []expr.Any{&expr.Ct{Register: reg, Key: expr.CtKeyMARK, SourceRegister: true}}
-	add(iif(w.MeshLink), ctDirection(0), source, mapped(b.sets[mapMarks]), keep)
+	b.markOverlayReplies(add)
+	// Requests carry the mark too, for reverse path filtering.
+	add(iif(w.MeshLink), ctDirection(0), source, mapped(b.sets[mapMarks]), keep, setMark())
 	mark := []expr.Any{&expr.Ct{Register: reg, Key: expr.CtKeyMARK}}
 	isOurs := []expr.Any{
 		&expr.Bitwise{SourceRegister: reg, DestRegister: reg, Len: 4, Mask: binaryutil.NativeEndian.PutUint32(markSpace), Xor: make([]byte, 4)},
 		cmp(expr.CmpOpEq, binaryutil.NativeEndian.PutUint32(markOurs)),
 	}
-	set := []expr.Any{&expr.Meta{Key: expr.MetaKeyMARK, SourceRegister: true, Register: reg}}
-	add(iif(w.MeshBridge), ctDirection(1), mark, isOurs, mark, set)
+	add(ctDirection(1), mark, isOurs, mark, setMark())
 }
 
 // translate leads to backends, and keeps replies on their way.
@@ -215,29 +229,36 @@ func (b *batch) translate(w Want) {
 		}
 	}
 	for _, f := range families() {
-		pre(isFamily(f), []expr.Any{daddr(f, reg)}, verdictOf(b.sets[f.vips]))
+		pre(linkAndDestination(f), in(b.sets[f.vipSet]), []expr.Any{daddr(f, reg)}, verdictOf(b.sets[f.vips]))
 	}
+	b.exemptHostPorts(pre)
+	pre(iifOurs(), isFamily(v4), []expr.Any{daddr(v4, reg)}, in(b.sets[setGateways]), protoAndPort(), verdictOf(b.sets[mapPort]))
 	pre(toThisHost(), protoAndPort(), verdictOf(b.sets[mapPort]))
 	out := b.chain("backends_out", nftables.ChainTypeNAT, nftables.ChainHookOutput, prioDNAT)
 	// The kernel routes nothing from ::1 to another link, whatever it is turned
 	// into: such calls are refused at once, and clients turn to 127.0.0.1.
 	v6 := families()[1]
 	out(isFamily(v6), []expr.Any{daddr(v6, reg)}, within(v6.loopback), accept())
+	b.exemptHostPorts(out)
 	out(toThisHost(), protoAndPort(), verdictOf(b.sets[mapPort]))
 	b.source(w)
 }
 
-// source changes source addresses in the two cases in which replies would not
-// find back, and keeps the engine from changing others.
+func (b *batch) exemptHostPorts(add func(...[]expr.Any)) {
+	for _, match := range b.exempt {
+		add(match, accept())
+	}
+}
+
+// source masquerades the connections whose replies could not return otherwise.
 func (b *batch) source(w Want) {
 	post := b.chain("sources", nftables.ChainTypeNAT, nftables.ChainHookPostrouting, prioSNAT)
 	masquerade := []expr.Any{&expr.Masq{}}
 	for _, f := range families() {
 		post(isFamily(f), []expr.Any{saddr(f), daddr(f, f.second)}, in(b.sets[f.own]), masquerade)
-		for _, name := range []string{w.MeshBridge, w.MeshLink} {
-			post(oif(name), isFamily(f), []expr.Any{saddr(f)}, within(f.loopback), masquerade)
-		}
+		post(oifPrefix(owned), isFamily(f), []expr.Any{saddr(f)}, within(f.loopback), masquerade)
 	}
+	post(ctFromOverlay(), meta(expr.MetaKeyOIFNAME, expr.CmpOpNeq, []byte(bridgePrefix)), masquerade)
 	for _, h := range w.Homes {
 		f := familyOf(h.Addr)
 		same := []expr.Any{saddr(f), cmp(expr.CmpOpEq, h.Addr.AsSlice()), daddr(f, reg)}
@@ -245,8 +266,7 @@ func (b *batch) source(w Want) {
 	}
 	for _, pool := range w.MeshPools {
 		f := familyOf(pool.Addr())
-		stay := []expr.Any{saddr(f), &expr.NAT{Type: expr.NATTypeSourceNAT, Family: f.nat, RegAddrMin: reg}}
-		post(oif(w.MeshLink), isFamily(f), []expr.Any{saddr(f)}, within(pool), stay)
+		post(isFamily(f), []expr.Any{saddr(f)}, within(pool), meta(expr.MetaKeyOIFNAME, expr.CmpOpNeq, []byte(owned)), masquerade)
 	}
 }
 
@@ -256,9 +276,14 @@ func (b *batch) refuseRest() {
 	add := b.chain("refusals", nftables.ChainTypeFilter, nftables.ChainHookInput, prioFilter)
 	for _, p := range []byte{unix.IPPROTO_TCP, unix.IPPROTO_UDP} {
 		for _, f := range families() {
-			add(isFamily(f), []expr.Any{daddr(f, reg)}, in(b.sets[f.vipSet]), refuse(p))
+			add(linkAndDestination(f), in(b.sets[f.vipSet]), refuse(p))
 		}
-		add(proto(p), toThisHost(), protoAndPort(), in(b.sets[setPorts]), refuse(p))
+	}
+	b.exemptHostPorts(add)
+	add(ctEstablished(), accept()) // the host's own connections may use a published port as their source
+	add(ctTranslated(), accept())
+	for _, p := range []byte{unix.IPPROTO_TCP, unix.IPPROTO_UDP} {
+		add(proto(p), protoAndPort(), in(b.sets[setPorts]), toThisHost(), refuse(p))
 	}
 }
 
@@ -273,10 +298,25 @@ func elementsOf(w Want) map[string][]nftables.SetElement {
 	m := map[string][]nftables.SetElement{}
 	add := func(name string, key []byte) { m[name] = append(m[name], nftables.SetElement{Key: key}) }
 	for _, v := range w.VIPs {
-		add(familyOf(v.Addr).vipSet, v.Addr.AsSlice())
+		bridge := v.Bridge
+		if bridge == "" {
+			bridge = w.MeshBridge
+		}
+		add(familyOf(v.Addr).vipSet, append(linkName(bridge), v.Addr.AsSlice()...))
+		if v.Addr.Is6() {
+			add(setAllVIPs6, v.Addr.AsSlice())
+		}
+	}
+	for _, name := range w.Bridges {
+		add(setBridges, append(linkName(name), linkName(name)...))
+	}
+	for _, name := range w.Internal {
+		add(setInternal, linkName(name))
 	}
 	for _, p := range w.Ports {
-		add(setPorts, portKey(protocolOf(p.Protocol), p.Port))
+		for _, key := range portTarget(p).keys {
+			add(setPorts, key)
+		}
 	}
 	for _, a := range w.Local {
 		add(familyOf(a).own, append(a.AsSlice(), a.AsSlice()...))

@@ -18,13 +18,13 @@ import (
 type target struct {
 	chain    string
 	verdicts string // the map that has the element
-	key      []byte
+	keys     [][]byte
 	backends []netip.AddrPort // port 0: the one that was asked for
 }
 
 func vipTarget(v VIP) target {
 	f := familyOf(v.Addr)
-	t := target{chain: "vip-" + hex.EncodeToString(v.Addr.AsSlice()), verdicts: f.vips, key: v.Addr.AsSlice()}
+	t := target{chain: "vip-" + hex.EncodeToString(v.Addr.AsSlice()), verdicts: f.vips, keys: [][]byte{v.Addr.AsSlice()}}
 	for _, b := range v.Backends {
 		t.backends = append(t.backends, netip.AddrPortFrom(b, 0))
 	}
@@ -32,10 +32,14 @@ func vipTarget(v VIP) target {
 }
 
 func portTarget(p Port) target {
-	return target{
-		chain: fmt.Sprintf("port-%s-%d", p.Protocol, p.Port), verdicts: mapPort,
-		key: portKey(protocolOf(p.Protocol), p.Port), backends: p.Backends,
+	t := target{chain: fmt.Sprintf("port-%s-%d", p.Protocol, p.Port), verdicts: mapPort, backends: p.Backends}
+	if p.Last != 0 {
+		t.chain += fmt.Sprintf("-%d", p.Last)
 	}
+	for id := range p.ids() {
+		t.keys = append(t.keys, portKey(protocolOf(id.protocol), id.number))
+	}
+	return t
 }
 
 func (t target) equal(o target) bool { return slices.Equal(t.backends, o.backends) }
@@ -57,16 +61,19 @@ func targetsOf(w Want) map[string]target {
 func (b *batch) addTarget(t target) {
 	b.conn.AddChain(&nftables.Chain{Name: t.chain, Table: b.table})
 	b.choose(t)
-	b.add(t.verdicts, []nftables.SetElement{t.element()})
+	b.add(t.verdicts, t.elements())
 }
 
-func (t target) element() nftables.SetElement {
-	return nftables.SetElement{Key: t.key, VerdictData: &expr.Verdict{Kind: expr.VerdictGoto, Chain: t.chain}}
+func (t target) elements() (list []nftables.SetElement) {
+	for _, key := range t.keys {
+		list = append(list, nftables.SetElement{Key: key, VerdictData: &expr.Verdict{Kind: expr.VerdictGoto, Chain: t.chain}})
+	}
+	return list
 }
 
 func (b *batch) removeTarget(t target) {
 	c := &nftables.Chain{Name: t.chain, Table: b.table}
-	b.remove(t.verdicts, []nftables.SetElement{t.element()})
+	b.remove(t.verdicts, t.elements())
 	b.conn.FlushChain(c)
 	b.conn.DelChain(c)
 }
@@ -92,7 +99,10 @@ func (b *batch) choose(t target) {
 		}
 		match, second := []expr.Any(nil), uint32(0)
 		if t.verdicts == mapPort {
-			match, second = isFamily(f), f.second
+			match = isFamily(f)
+		}
+		if list[0].Port() != 0 {
+			second = f.second
 		}
 		b.conn.AddRule(&nftables.Rule{Table: b.table, Chain: c, Exprs: rule(match, b.pick(f, list, second), dnat(f, second))})
 	}

@@ -11,7 +11,8 @@ type Want struct {
 	// the tunnel, and the bridges of cluster networks.
 	MeshBridge, MeshLink, TunnelLink string
 	Bridges                          []string
-	MeshPools                        []netip.Prefix // that all gateway networks are in
+	MeshPools                        []netip.Prefix // the mesh subnets of this node
+	Internal                         []string       // the Bridges of internal networks
 
 	VIPs  []VIP
 	Ports []Port
@@ -51,6 +52,7 @@ type Want struct {
 type VIP struct {
 	Addr     netip.Addr
 	Backends []netip.Addr
+	Bridge   string // the only interface on which it is reachable; empty: MeshBridge
 }
 
 // Port is a published one: at any address of this node it goes to a backend of
@@ -59,6 +61,9 @@ type Port struct {
 	Protocol string // tcp or udp
 	Port     uint16
 	Backends []netip.AddrPort
+	// Last, if set, ends a range of ports that keep their numbers. The ports of
+	// its Backends are 0.
+	Last uint16
 }
 
 // Home is a node's address and its gateway network of the same family.

@@ -68,7 +68,7 @@ func TestIptablesRulesFollowTheOperators(t *testing.T) {
 func TestNativeInputChainGetsExceptions(t *testing.T) {
 	sh := newHost(t)
 	before := sh(`nft 'table inet filter { chain input { type filter hook input priority 0; policy drop;
-		ct state vmap { established : accept, invalid : drop }; ct original proto-dst 22 limit rate 5/second accept
+		ct state vmap { established : accept, invalid : drop }; meta l4proto tcp ct original proto-dst 22 limit rate 5/second accept
 		fib daddr type local tcp dport { 80, 443 } counter accept; log prefix "denied" reject; }; }'; nft list ruleset`)
 	ensure(t, true)
 	ensure(t, false)

@@ -210,7 +210,7 @@ func routeOf(r netlink.Route, family int, names map[int]string) Route {
 		out.Blackhole = true
 		return out
 	}
-	out.Link = names[r.LinkIndex]
+	out.Link, out.Local = names[r.LinkIndex], r.Type == unix.RTN_LOCAL
 	if via, ok := netip.AddrFromSlice(r.Gw); ok {
 		out.Via = via.Unmap()
 	}
@@ -228,6 +228,9 @@ func (kernel) readRules(s state, _ links, _ map[int]string) error {
 				continue
 			}
 			rule := Rule{Priority: r.Priority, IIF: r.IifName, Mark: r.Mark, V6: family == netlink.FAMILY_V6}
+			if r.Dst != nil {
+				rule.Dst, _ = netip.ParsePrefix(r.Dst.String()) // the kernel has checked it
+			}
 			if r.Mask != nil {
 				rule.Mask = *r.Mask
 			}

@@ -97,6 +97,9 @@ func (l *Links) compare() (Result, error) {
 		r.Compared, r.Waiting = wanted.size()+len(l.want.Sysctls), waiting
 		changes := diff(have, wanted)
 		if len(changes) == 0 {
+			if err := removeKernelRoutes(links, l.want.Private); err != nil {
+				return l.failed(r, err)
+			}
 			r.Waiting = append(r.Waiting, l.repairSysctls(&r, wasAway)...)
 			l.clean = len(r.Waiting) == 0
 			return r, nil

@@ -99,6 +99,10 @@ func routeMessage(all links, add bool, r Route) (*nl.NetlinkRequest, error) {
 		return nil, err
 	}
 	m.AddData(nl.NewRtAttr(unix.RTA_OIF, nl.Uint32Attr(uint32(index)))) //nolint:gosec // in range
+	if r.Local {
+		head.Type, head.Scope = unix.RTN_LOCAL, unix.RT_SCOPE_HOST
+		return m, nil
+	}
 	if !r.Via.IsValid() {
 		head.Scope = unix.RT_SCOPE_LINK
 		return m, nil
@@ -134,6 +138,10 @@ func ruleMessage(add bool, r Rule) *nl.NetlinkRequest {
 		number(nl.FRA_GOTO, r.Goto)
 	} else {
 		number(nl.FRA_TABLE, r.Table)
+	}
+	if r.Dst.IsValid() {
+		head.Dst_len = uint8(r.Dst.Bits())
+		m.AddData(nl.NewRtAttr(nl.FRA_DST, r.Dst.Addr().AsSlice()))
 	}
 	if r.IIF != "" {
 		m.AddData(nl.NewRtAttr(nl.FRA_IIFNAME, nl.ZeroTerminated(r.IIF)))

@@ -21,6 +21,9 @@ type Want struct {
 	Routes     []Route
 	Rules      []Rule
 	Sysctls    []Sysctl
+	// Private are bridges whose IPv4 addresses get no routes in the main and local
+	// tables. Routes and Rules must provide for them.
+	Private []string
 }
 
 // Protocol marks routes and rules as ours: unused in rtnetlink's list.
@@ -73,6 +76,7 @@ type Route struct {
 	Via       netip.Addr // on Link, whatever its addresses (onlink); zero: directly
 	Table     int
 	Blackhole bool // of last resort: Link and Via are not used
+	Local     bool // delivers to this host
 }
 
 // Rule is one of policy routing, for both families if V6.
@@ -84,6 +88,7 @@ type Rule struct {
 	Table    int // 0: go to Goto instead
 	Goto     int
 	V6       bool
+	Dst      netip.Prefix // zero: any
 }
 
 // Sysctl is a file below /proc/sys or /sys and what it should hold. One whose

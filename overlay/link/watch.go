@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -91,12 +92,12 @@ func (l *Links) concerns(kind uint16, data []byte) bool {
 	switch kind {
 	case unix.RTM_NEWLINK, unix.RTM_DELLINK:
 		link, err := netlink.LinkDeserialize(nil, data)
-		return err != nil || owned(link.Attrs().Name)
+		return err != nil || !strings.HasPrefix(link.Attrs().Name, "veth") // the underlay's MTU matters too
 	case unix.RTM_NEWNEIGH, unix.RTM_DELNEIGH:
 		n, err := netlink.NeighDeserialize(data)
 		return err != nil || n.Family == unix.AF_BRIDGE && n.State&netlink.NUD_REACHABLE == 0 || n.State&netlink.NUD_PERMANENT != 0 || l.knows(n.IP)
 	case unix.RTM_NEWROUTE, unix.RTM_DELROUTE, unix.RTM_NEWRULE, unix.RTM_DELRULE:
-		return ofProtocol(data)
+		return ofProtocol(data) || kind == unix.RTM_DELROUTE && nl.DeserializeRtMsg(data).Protocol == Protocol+1 // of ingress interfaces
 	}
 	return true
 }

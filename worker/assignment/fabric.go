@@ -117,6 +117,14 @@ type Endpoint struct {
 	// Serving says that it is healthy and wanted: new connections may go to it.
 	// Others keep those they have.
 	Serving bool `json:"serving,omitempty"`
+	// Hostname is the container's, if the service sets one.
+	Hostname string `json:"hostname,omitempty"`
+}
+
+// LocalOptions are the settings of an endpoint that only its own node needs.
+type LocalOptions struct {
+	HostPorts bool // the engine publishes ports of it
+	CustomDNS bool // it has its own upstream DNS servers
 }
 
 // EndpointNetwork is an endpoint on one network.
@@ -134,6 +142,8 @@ type Known struct {
 	Networks  map[string]Network  `json:"networks,omitempty"`
 	Services  map[string]Service  `json:"services,omitempty"`
 	Endpoints map[string]Endpoint `json:"endpoints,omitempty"`
+	// Local is filled in by the worker for the data plane, by endpoint ID.
+	Local map[string]LocalOptions `json:"-"`
 }
 
 // With returns what is known after a change.

@@ -81,8 +81,8 @@ func checkTask(t assignment.Task) (*swarm.ContainerSpec, error) {
 }
 
 // attached is a container that is connected as a says. Names are asked of the
-// cluster's resolver first: those that the user names are only asked when that
-// one does not answer.
+// cluster's resolver first, which refers other names to the servers that the
+// user has set.
 func attached(s engine.Spec, a engine.Attachment) engine.Spec {
 	s.Endpoints = a.Endpoints
 	if len(a.DNS) == 0 {

@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net/netip"
 	"runtime"
 	"time"
 
@@ -67,6 +68,9 @@ type Config struct {
 	ClusterID string // required
 	// Network: nil refuses tasks that are on networks of the cluster.
 	Network Network
+	// Configure completes the networking of a running container and returns its
+	// routing mesh addresses; nil: they are those on the gateway network.
+	Configure func(t assignment.Task, c *engine.Container) ([]netip.Addr, error)
 	// Values and Files: nil refuses tasks that have secrets or configs.
 	Values Values
 	Files  Files

@@ -33,19 +33,20 @@ type result struct {
 // order is all that a step needs to know, so that it shares nothing with the
 // loop.
 type order struct {
-	op    op
-	task  assignment.Task
-	id    string // container id, or empty
-	pid   int    // of the container
-	host  host
-	wait  time.Duration
-	turn  <-chan struct{} // see task
-	first bool            // it is told to stop for the first time
+	op     op
+	task   assignment.Task
+	id     string           // container id, or empty
+	pid    int              // of the container
+	status taskstate.Status // as last reported
+	host   host
+	wait   time.Duration
+	turn   <-chan struct{} // see task
+	first  bool            // it is told to stop for the first time
 }
 
 // launch takes one step of a task, in the goroutine of that task.
 func (e *Executor) launch(ctx context.Context, t *task, what op) {
-	o := order{op: what, task: t.task, id: t.id, pid: t.status.PID, host: e.host, turn: t.turn}
+	o := order{op: what, task: t.task, id: t.id, pid: t.status.PID, status: t.status, host: e.host, turn: t.turn}
 	if what == pause {
 		o.wait = t.wait.Next()
 	}
@@ -105,7 +106,7 @@ func (e *Executor) do(ctx context.Context, o order) (*engine.Container, error) {
 	case prepare:
 		return e.prepare(ctx, o)
 	case start:
-		return e.slotted(ctx, o, makeTime, e.start)
+		return e.startOrRecreate(ctx, o)
 	case greet:
 		return e.greet(ctx, o)
 	case stop:
@@ -150,7 +151,7 @@ func (e *Executor) look(ctx context.Context, o order) (*engine.Container, error)
 	case o.id == "" && !e.owns(c, o.task.ID):
 		return nil, nil
 	}
-	return c, nil
+	return e.configured(o, c)
 }
 
 func (e *Executor) owns(c *engine.Container, taskID string) bool {
@@ -208,7 +209,7 @@ func (e *Executor) adopt(ctx context.Context, o order, endpoints []engine.Endpoi
 	case !e.owns(c, o.task.ID):
 		return nil, conflict
 	case c.State != engine.Created || !c.Partial:
-		return c, nil
+		return e.configured(o, c)
 	}
 	for _, ep := range endpoints {
 		if err := e.cfg.Engine.Connect(ctx, c.ID, ep); err != nil {

@@ -30,7 +30,7 @@ func (n *Network) acknowledge(ctx context.Context) error {
 			n.metrics.failures.Inc()
 			if err.Error() != said {
 				said = err.Error()
-				n.log.Error("networks are not in effect on this node, trying again", "index", index, "error", err)
+				n.log.Error("failed to apply network configuration; retrying", "index", index, "error", err)
 			}
 			if err := wait.Wait(ctx); err != nil {
 				return err
@@ -38,7 +38,7 @@ func (n *Network) acknowledge(ctx context.Context) error {
 			continue
 		}
 		if said != "" {
-			n.log.Info("networks are in effect on this node", "index", index)
+			n.log.Info("network configuration applied", "index", index)
 		}
 		said = ""
 		wait.Reset()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -29,29 +30,28 @@ func (n *Network) Attach(ctx context.Context, t assignment.Task) (engine.Attachm
 	if err != nil {
 		return engine.Attachment{}, err
 	}
-	var specs []engine.NetworkSpec
-	var a engine.Attachment
-	for _, tn := range t.Networks {
-		if tn.Ingress {
-			continue
-		}
-		cn := k.Networks[tn.NetworkID]
-		specs = append(specs, n.spec(cn, k))
-		a.Endpoints = append(a.Endpoints, endpoint("", tn.Addrs, n.cfg.IPv6))
-		if len(a.DNS) == 0 && len(cn.Pools) > 0 {
-			a.DNS = []netip.Addr{cn.Pools[0].Gateway}
-		}
+	overlays := slices.DeleteFunc(slices.Clone(t.Networks), func(tn assignment.TaskNetwork) bool { return tn.Ingress })
+	specs := make([]engine.NetworkSpec, len(overlays))
+	for i, tn := range overlays {
+		specs[i] = n.spec(k.Networks[tn.NetworkID], k)
 	}
-	if needsGateway(t, k) {
-		specs = append(specs, n.gateway(k))
-		a.Endpoints = append(a.Endpoints, engine.Endpoint{})
-	}
-	ids, err := n.ready(ctx, specs)
+	locals, err := n.ready(ctx, specs)
 	if err != nil {
 		return engine.Attachment{}, err
 	}
-	for i := range a.Endpoints {
-		a.Endpoints[i].NetworkID = ids[i]
+	var a engine.Attachment
+	for i, local := range locals {
+		a.Endpoints = append(a.Endpoints, endpoint(local.ID, overlays[i].Addrs, hasIPv6(local.NetworkSpec)))
+		if len(a.DNS) == 0 && len(local.Subnets) > 0 {
+			a.DNS = []netip.Addr{local.Subnets[0].Gateway}
+		}
+	}
+	if needsGateway(t, k, locals) {
+		id, err := n.GatewayReady(ctx)
+		if err != nil {
+			return engine.Attachment{}, err
+		}
+		a.Endpoints = append(a.Endpoints, engine.Endpoint{NetworkID: id})
 	}
 	n.metrics.attach.Observe(time.Since(began).Seconds())
 	return a, nil
@@ -71,11 +71,11 @@ func (n *Network) Ready(ctx context.Context, networkID string) (engineNetworkID 
 	if err != nil {
 		return "", err
 	}
-	ids, err := n.ready(ctx, []engine.NetworkSpec{n.spec(k.Networks[networkID], k)})
+	locals, err := n.ready(ctx, []engine.NetworkSpec{n.spec(k.Networks[networkID], k)})
 	if err != nil {
 		return "", err
 	}
-	return ids[0], nil
+	return locals[0].ID, nil
 }
 
 // GatewayReady is Ready for the gateway network of this node.
@@ -84,25 +84,25 @@ func (n *Network) GatewayReady(ctx context.Context) (engineNetworkID string, err
 	defer cancel()
 	k, err := n.await(ctx, func(k assignment.Known) string {
 		if len(k.Peers[n.cfg.NodeID].Mesh) == 0 {
-			return "the gateway subnet of this node"
+			return "the mesh subnet of this node"
 		}
 		return ""
 	})
 	if err != nil {
 		return "", err
 	}
-	ids, err := n.ready(ctx, []engine.NetworkSpec{n.gateway(k)})
+	locals, err := n.ready(ctx, []engine.NetworkSpec{n.gateway(k)})
 	if err != nil {
 		return "", err
 	}
-	return ids[0], nil
+	return locals[0].ID, nil
 }
 
 // await returns what is known once nothing is lacking any more.
 func (n *Network) await(ctx context.Context, lacking func(assignment.Known) string) (assignment.Known, error) {
 	for {
 		n.mu.Lock()
-		k, changed := n.known, n.changed
+		k, changed := n.effectiveLocked(), n.changed
 		n.mu.Unlock()
 		what := lacking(k)
 		if what == "" {
@@ -111,22 +111,22 @@ func (n *Network) await(ctx context.Context, lacking func(assignment.Known) stri
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return k, fmt.Errorf("the managers have not told of %s yet: %w: %w", what, errdefs.ErrUnavailable, ctx.Err())
+			return k, fmt.Errorf("waiting for the managers to send %s: %w: %w", what, errdefs.ErrUnavailable, ctx.Err())
 		}
 	}
 }
 
 // ready makes these networks and waits until the data plane has them.
-func (n *Network) ready(ctx context.Context, specs []engine.NetworkSpec) ([]string, error) {
-	ids, err := n.ensure(ctx, specs)
+func (n *Network) ready(ctx context.Context, specs []engine.NetworkSpec) ([]engine.Network, error) {
+	locals, err := n.ensure(ctx, specs)
 	if err != nil {
 		return nil, err
 	}
 	_, generation, _ := n.newest()
 	if err := n.inEffect(ctx, generation); err != nil {
-		return nil, fmt.Errorf("networks are not in effect on this node: %w: %w", errdefs.ErrUnavailable, err)
+		return nil, fmt.Errorf("failed to configure node networking: %w: %w", errdefs.ErrUnavailable, err)
 	}
-	return ids, nil
+	return locals, nil
 }
 
 func (n *Network) spec(cn assignment.Network, k assignment.Known) engine.NetworkSpec {
@@ -136,7 +136,7 @@ func (n *Network) spec(cn assignment.Network, k assignment.Known) engine.Network
 
 func (n *Network) gateway(k assignment.Known) engine.NetworkSpec {
 	self := k.Peers[n.cfg.NodeID]
-	return gatewaySpec(self, n.cfg.ClusterID, fit(n.underlayMTU(self.Addr), self.Addr, false), n.cfg.IPv6)
+	return gatewaySpec(self, n.cfg.ClusterID, fit(n.underlayMTU(self.Addr), self.Addr, false))
 }
 
 // underlay is the MTU of the link that has an address of this node.

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/containerd/errdefs"
 
 	"shoal/overlay"
+	"shoal/worker/assignment"
 	"shoal/worker/engine"
 )
 
@@ -38,7 +40,7 @@ func (n *Network) keep(ctx context.Context) error {
 			continue
 		}
 		if err := n.keepOnce(ctx); err != nil && ctx.Err() == nil {
-			n.log.Warn("networks on the engine are not what they should be, trying again", "error", err)
+			n.log.Warn("failed to reconcile engine networks; retrying", "error", err)
 		}
 	}
 }
@@ -65,7 +67,7 @@ func (n *Network) keepOnce(ctx context.Context) error {
 		_, err := n.ensure(ctx, []engine.NetworkSpec{n.gateway(*k)})
 		errs = append(errs, err)
 	}
-	return errors.Join(append(errs, n.sweep(ctx))...)
+	return errors.Join(append(errs, n.sweep(ctx), n.syncContainers(ctx, false))...)
 }
 
 // sweep removes the networks that no task or attachment of this node needs any
@@ -104,14 +106,15 @@ func (n *Network) needless(networkID string) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	_, needed := n.known.Networks[networkID]
+	needed = needed || slices.ContainsFunc(n.extra.Networks, func(cn assignment.Network) bool { return cn.ID == networkID })
 	return n.complete && !needed && networkID != ""
 }
 
-// ensure makes the engine's networks agree with specs and returns their ids.
-func (n *Network) ensure(ctx context.Context, specs []engine.NetworkSpec) ([]string, error) {
-	ids, err := n.find(ctx, specs)
-	if err != nil || ids != nil {
-		return ids, err
+// ensure makes the engine's networks agree with specs and returns them.
+func (n *Network) ensure(ctx context.Context, specs []engine.NetworkSpec) ([]engine.Network, error) {
+	locals, err := n.find(ctx, specs)
+	if err != nil || locals != nil {
+		return locals, err
 	}
 	if err := n.engine.Acquire(ctx, parts); err != nil {
 		return nil, err
@@ -121,19 +124,19 @@ func (n *Network) ensure(ctx context.Context, specs []engine.NetworkSpec) ([]str
 	if err != nil {
 		return nil, fmt.Errorf("list networks of the engine: %w", err)
 	}
-	ids = make([]string, len(specs))
+	locals = make([]engine.Network, len(specs))
 	for i, s := range specs {
-		if ids[i], err = n.bring(ctx, s, list); err != nil {
+		if locals[i], err = n.bring(ctx, s, list); err != nil {
 			return nil, err
 		}
 	}
 	n.renew() // the plane has been waiting for the bridges
-	return ids, nil
+	return locals, nil
 }
 
-// find returns the ids of networks that are as specs want them, nil if one is
+// find returns the networks that are as specs want them, nil if one is
 // not.
-func (n *Network) find(ctx context.Context, specs []engine.NetworkSpec) ([]string, error) {
+func (n *Network) find(ctx context.Context, specs []engine.NetworkSpec) ([]engine.Network, error) {
 	if err := n.engine.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
@@ -142,15 +145,28 @@ func (n *Network) find(ctx context.Context, specs []engine.NetworkSpec) ([]strin
 	if err != nil {
 		return nil, fmt.Errorf("list networks of the engine: %w", err)
 	}
-	ids := make([]string, len(specs))
+	locals := make([]engine.Network, len(specs))
 	for i, s := range specs {
 		have := among(list, s)
-		if have == nil || !agrees(have.NetworkSpec, s, true) {
+		if have == nil || !n.usable(ctx, *have, s) {
 			return nil, nil
 		}
-		ids[i] = have.ID
+		locals[i] = *have
 	}
-	return ids, nil
+	return locals, nil
+}
+
+// usable reports whether a network matches its spec, or is close enough while
+// containers depend on it. A stopped container refers to its network by ID.
+func (n *Network) usable(ctx context.Context, have engine.Network, s engine.NetworkSpec) bool {
+	if exact := agrees(have.NetworkSpec, s, true); exact || !agrees(have.NetworkSpec, s, false) {
+		return exact
+	}
+	if hasAttachment(n.effective(), n.cfg.NodeID, s.Labels[NetworkLabel]) {
+		return true
+	}
+	got, err := n.cfg.Engine.InspectNetwork(ctx, have.ID)
+	return err == nil && len(got.Containers) > 0
 }
 
 func among(list []engine.Network, s engine.NetworkSpec) *engine.Network {
@@ -163,28 +179,28 @@ func among(list []engine.Network, s engine.NetworkSpec) *engine.Network {
 }
 
 // bring makes one network, or what is there of it usable.
-func (n *Network) bring(ctx context.Context, s engine.NetworkSpec, list []engine.Network) (string, error) {
+func (n *Network) bring(ctx context.Context, s engine.NetworkSpec, list []engine.Network) (engine.Network, error) {
 	have := among(list, s)
 	if have != nil {
-		if agrees(have.NetworkSpec, s, true) {
-			return have.ID, nil
+		if n.usable(ctx, *have, s) {
+			return *have, nil
 		}
 		err := n.cfg.Engine.RemoveNetwork(ctx, have.ID)
 		switch {
 		case errdefs.IsFailedPrecondition(err) && agrees(have.NetworkSpec, s, false):
-			return have.ID, nil // replaced when nobody is on it any more
+			return *have, nil // replaced when nobody is on it any more
 		case errdefs.IsFailedPrecondition(err):
-			return "", fmt.Errorf("network %s of this engine is in use and has changed: %w: %w", s.Name, errdefs.ErrUnavailable, err)
+			return engine.Network{}, fmt.Errorf("network %s of this engine is in use and has changed: %w: %w", s.Name, errdefs.ErrUnavailable, err)
 		case err != nil && !errdefs.IsNotFound(err):
-			return "", fmt.Errorf("replace network %s of the engine: %w", s.Name, err)
+			return engine.Network{}, fmt.Errorf("replace network %s of the engine: %w", s.Name, err)
 		}
 		n.log.Info("network on the engine replaced", "network", s.Name)
 	}
 	id, err := n.make(ctx, s)
 	if err != nil {
-		return "", fmt.Errorf("make network %s on the engine: %w", s.Name, err)
+		return engine.Network{}, fmt.Errorf("create network %s on the engine: %w", s.Name, err)
 	}
-	return id, nil
+	return engine.Network{ID: id, NetworkSpec: s}, nil
 }
 
 // make creates a network. If something is in its way, what other clusters have
@@ -202,7 +218,7 @@ func (n *Network) make(ctx context.Context, s engine.NetworkSpec) (string, error
 		id, err = n.cfg.Engine.CreateNetwork(ctx, s)
 	}
 	if errdefs.IsPermissionDenied(err) {
-		return "", fmt.Errorf("%w (a network of this host is in the way: see docker network ls and ip route)", err)
+		return "", fmt.Errorf("%w (it conflicts with a network of this host: see docker network ls and ip route)", err)
 	}
 	return id, err
 }
@@ -226,7 +242,7 @@ func (n *Network) evict(ctx context.Context, s engine.NetworkSpec) error {
 		}
 		err := n.cfg.Engine.RemoveNetwork(ctx, have.ID)
 		if err != nil && !errdefs.IsNotFound(err) && !errdefs.IsFailedPrecondition(err) {
-			return fmt.Errorf("remove network %s, which is in the way: %w", have.Name, err)
+			return fmt.Errorf("remove conflicting network %s: %w", have.Name, err)
 		}
 	}
 	return nil

@@ -19,7 +19,7 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 			Name: "shoal_network_engine_networks", Help: "Networks of the cluster on this node's engine, the gateway network included.",
 		}),
 		failures: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "shoal_network_apply_failures_total", Help: "Times that the kernel did not take what the managers say of networks.",
+			Name: "shoal_network_apply_failures_total", Help: "Failed attempts to apply the network configuration.",
 		}),
 		attach: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "shoal_network_attach_seconds", Help: "Time to make the networks of a task ready.",

@@ -64,6 +64,7 @@ type Config struct {
 	IPv6       bool                  // the kernel has it
 	Log        *slog.Logger          // slog.Default()
 	Registerer prometheus.Registerer // none
+	Containers Containers            // none: network namespaces are left alone
 }
 
 // Network is the networks of a node. It is safe for concurrent use.
@@ -77,6 +78,9 @@ type Network struct {
 	settle chan struct{} // 1: there may be something to acknowledge
 	tidy   chan struct{} // 1: the engine's networks may not be what is needed
 
+	syncing   sync.Mutex // serializes syncContainers
+	syncedMTU int        // of the underlay when containers were last configured
+
 	mu       sync.Mutex
 	known    assignment.Known
 	told     bool          // something is known: nothing was, before the first line
@@ -87,6 +91,9 @@ type Network struct {
 	owed     bool          // and it is not acknowledged
 	up       bool          // the engine answers
 	underlay underlay
+	extra    assignment.Fabric // see SetExtra
+
+	taskOptions, attachmentOptions map[string]assignment.LocalOptions
 }
 
 // New returns a Network that works once Run is called.
@@ -181,7 +188,7 @@ func (n *Network) renew() {
 // down what an earlier life has left in use.
 func (n *Network) renewLocked() {
 	if n.told {
-		n.plane = n.cfg.Plane.Set(n.known)
+		n.plane = n.cfg.Plane.Set(n.effectiveLocked())
 	}
 }
 

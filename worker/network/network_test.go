@@ -23,12 +23,12 @@ func TestTaskIsAttached(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		h.after(0)
 		have := h.networks()
 		want := engine.Attachment{
 			Endpoints: []engine.Endpoint{
 				{NetworkID: have["db"].ID, Addrs: []netip.Addr{addr("10.0.2.10"), addr("fd00:2::a")}},
 				{NetworkID: have["web"].ID, Addrs: []netip.Addr{addr("10.0.1.10")}},
-				{NetworkID: have["shoal_gw"].ID},
 			},
 			DNS: []netip.Addr{addr("10.0.2.1")},
 		}
@@ -69,7 +69,7 @@ func TestAttachWaitsForTheManagers(t *testing.T) {
 			t.Errorf("nothing is known: %v", err)
 		}
 		h.Apply(&assignment.Fabric{Full: true, Networks: []assignment.Network{web()}}, 1)
-		if _, err = h.Attach(t.Context(), task(web())); !errdefs.IsUnavailable(err) || !strings.Contains(err.Error(), "gateway subnet") {
+		if _, err = h.Attach(t.Context(), task(web())); !errdefs.IsUnavailable(err) || !strings.Contains(err.Error(), "mesh subnet") {
 			t.Errorf("the node has no subnet: %v", err)
 		}
 		done := make(chan error)
@@ -201,6 +201,7 @@ func TestRestartedDaemonGoesOnWithoutManagers(t *testing.T) {
 		if _, err := h.Attach(t.Context(), task(web())); err != nil {
 			t.Fatal(err)
 		}
+		h.after(0)
 		before, known := h.networks(), h.Known()
 		h.halt()
 		// On disk there is less than there was: nothing may be taken down for that.
@@ -266,8 +267,8 @@ func TestWhatIsInTheWay(t *testing.T) {
 	}{
 		"a name of the user's":     {foreign(func(s *engine.NetworkSpec) { s.Name, s.Labels = "web", nil }), "web.netweb012345"},
 		"a left cluster's":         {foreign(func(s *engine.NetworkSpec) { s.Name, s.Bridge = "web", "shoalb1001" }), "web"},
-		"a subnet of the user's":   {foreign(func(s *engine.NetworkSpec) { s.Subnets, s.Labels = networkSpec(web(), "", 0, true).Subnets, nil }), "is in the way"},
-		"a gateway of the user's":  {foreign(func(s *engine.NetworkSpec) { s.Name, s.Labels = "shoal_gw", nil }), "make network shoal_gw"},
+		"a subnet of the user's":   {foreign(func(s *engine.NetworkSpec) { s.Subnets, s.Labels = networkSpec(web(), "", 0, true).Subnets, nil }), "conflicts with a network"},
+		"a gateway of the user's":  {foreign(func(s *engine.NetworkSpec) { s.Name, s.Labels = "shoal_gw", nil }), "create network shoal_gw"},
 		"another cluster's, apart": {foreign(func(*engine.NetworkSpec) {}), "web"},
 		"a removed network's subnet": {foreign(func(s *engine.NetworkSpec) {
 			s.Subnets, s.Labels[ClusterLabel], s.Labels[NetworkLabel] = networkSpec(web(), "", 0, true).Subnets, testCluster, "removed"
@@ -281,6 +282,9 @@ func TestWhatIsInTheWay(t *testing.T) {
 				}
 				h.Apply(fabric(web()), 1)
 				_, err := h.Attach(t.Context(), task(web()))
+				if err == nil {
+					_, err = h.GatewayReady(t.Context())
+				}
 				if isError := strings.Contains(c.want, " "); isError || err != nil {
 					if !isError || err == nil || !strings.Contains(err.Error(), c.want) {
 						t.Errorf("attach: %v, want %q", err, c.want)
@@ -315,7 +319,7 @@ func TestEngineThatFailsIsAskedAgain(t *testing.T) {
 						t.Errorf("%s: %v, want unavailable", method, err)
 					}
 				}
-				if tries == 4 || len(h.networks()) != 2 {
+				if tries == 4 || len(h.networks()) != 1 {
 					t.Errorf("%s, answers lost %v: %d tries, networks %v", method, lose, tries, h.networks())
 				}
 			})
@@ -352,6 +356,7 @@ func TestPurgeRemovesTheClustersNetworks(t *testing.T) {
 		if err := h.fake.Start(t.Context(), id); err != nil {
 			t.Fatal(err)
 		}
+		h.after(0)
 		h.SetEngine(false)
 		if err := Purge(t.Context(), h.fake, testCluster); err != nil || len(h.networks()) != 1 {
 			t.Errorf("purge: %v, left %v; want that of the other cluster", err, h.networks())

@@ -2,6 +2,7 @@ package network
 
 import (
 	"cmp"
+	"encoding/binary"
 	"maps"
 	"net/netip"
 	"slices"
@@ -38,7 +39,7 @@ func fit(underlay int, addr netip.Addr, encrypted bool) int {
 // engine's to give: a container that brings none gets none.
 func networkSpec(n assignment.Network, clusterID string, mtu int, ipv6 bool) engine.NetworkSpec {
 	s := engine.NetworkSpec{
-		Name: n.Name, Bridge: overlay.Bridge(n.VNI), Internal: true, MTU: cmp.Or(n.MTU, mtu), Labels: maps.Clone(n.Labels),
+		Name: n.Name, Bridge: overlay.Bridge(n.VNI), Internal: n.Internal, MTU: cmp.Or(n.MTU, mtu), Labels: maps.Clone(n.Labels),
 	}
 	if s.Labels == nil {
 		s.Labels = map[string]string{}
@@ -46,7 +47,7 @@ func networkSpec(n assignment.Network, clusterID string, mtu int, ipv6 bool) eng
 	s.Labels[ClusterLabel], s.Labels[NetworkLabel] = clusterID, n.ID
 	s.Labels[AttachableLabel], s.Labels[InternalLabel] = strconv.FormatBool(n.Attachable), strconv.FormatBool(n.Internal)
 	for _, p := range n.Pools {
-		if p.Subnet.Addr().Is6() && !ipv6 {
+		if p.Subnet.Addr().Is6() && (!ipv6 || s.MTU < overlay.MinIPv6MTU) {
 			continue
 		}
 		s.Subnets = append(s.Subnets, engine.Subnet{
@@ -56,32 +57,36 @@ func networkSpec(n assignment.Network, clusterID string, mtu int, ipv6 bool) eng
 	return s
 }
 
-// gatewaySpec is the gateway network of a node: its tasks' way out of the
-// cluster, and the way in for published ports. The engine gives the addresses.
-func gatewaySpec(self assignment.Peer, clusterID string, mtu int, ipv6 bool) engine.NetworkSpec {
-	s := engine.NetworkSpec{
+// gatewaySpec is the gateway network: the default route of containers that get
+// none from an overlay. It is local to the node, so all nodes use slice 0 of the
+// mesh pool, which belongs to none of them.
+func gatewaySpec(self assignment.Peer, clusterID string, mtu int) engine.NetworkSpec {
+	first := self.Mesh[0].Masked().Addr().As4()
+	binary.BigEndian.PutUint32(first[:], binary.BigEndian.Uint32(first[:])-uint32(self.Index)<<8)
+	subnet := netip.PrefixFrom(netip.AddrFrom4(first), 24)
+	return engine.NetworkSpec{
 		Name: overlay.MeshBridge, Bridge: overlay.MeshBridge, MTU: mtu, Labels: map[string]string{ClusterLabel: clusterID},
+		Subnets: []engine.Subnet{{Prefix: subnet, Gateway: subnet.Addr().Next()}},
 	}
-	for _, subnet := range self.Mesh {
-		if subnet.Addr().Is6() && !ipv6 {
-			continue
-		}
-		gateway, tunnel, own := overlay.MeshAddrs(subnet)
-		reserved := []netip.Addr{tunnel, own}
-		slices.SortFunc(reserved, netip.Addr.Compare)
-		s.Subnets = append(s.Subnets, engine.Subnet{Prefix: subnet.Masked(), Gateway: gateway, Reserved: reserved})
-	}
-	return s
 }
 
-// needsGateway reports whether a task is on the gateway network too: all are
-// but those that may speak with nobody outside of their networks.
-func needsGateway(t assignment.Task, k assignment.Known) bool {
-	if t.Spec != nil && len(t.Spec.HostPorts) > 0 {
-		return true
+// needsGateway reports whether a task joins the gateway network besides locals,
+// the engine's networks of its overlays.
+func needsGateway(t assignment.Task, k assignment.Known, locals []engine.Network) bool {
+	if slices.ContainsFunc(locals, func(n engine.Network) bool { return !n.Internal }) {
+		return false
 	}
-	return slices.ContainsFunc(t.Networks, func(n assignment.TaskNetwork) bool { return n.Ingress || !k.Networks[n.NetworkID].Internal })
+	return len(locals) == 0 || t.Spec != nil && len(t.Spec.HostPorts) > 0 || onExternalNetwork(t, k)
 }
+
+// onExternalNetwork reports whether one of a task's overlays is not internal.
+func onExternalNetwork(t assignment.Task, k assignment.Known) bool {
+	return slices.ContainsFunc(t.Networks, func(n assignment.TaskNetwork) bool { return !n.Ingress && !k.Networks[n.NetworkID].Internal })
+}
+
+func hasIPv6(s engine.NetworkSpec) bool { return slices.ContainsFunc(s.Subnets, isIPv6) }
+
+func isIPv6(s engine.Subnet) bool { return s.Prefix.Addr().Is6() }
 
 // missing is what must be known before a task can be attached, empty if it is.
 func missing(t assignment.Task, k assignment.Known, nodeID string) string {
@@ -90,8 +95,8 @@ func missing(t assignment.Task, k assignment.Known, nodeID string) string {
 			return "network " + n.NetworkID
 		}
 	}
-	if needsGateway(t, k) && len(k.Peers[nodeID].Mesh) == 0 {
-		return "the gateway subnet of this node"
+	if len(k.Peers[nodeID].Mesh) == 0 {
+		return "the mesh subnet of this node"
 	}
 	return ""
 }
@@ -113,8 +118,17 @@ func owner(labels map[string]string) string { return labels[ClusterLabel] + "/" 
 // agrees reports whether containers can use a network as if it were made from
 // this spec; exactly also compares what may stay different while it is in use.
 func agrees(a, b engine.NetworkSpec, exactly bool) bool {
-	if a.Bridge != b.Bridge || a.Internal != b.Internal || exactly && a.MTU != b.MTU {
+	// At feature level 1, all overlays were internal to the engine, and the gateway
+	// network had the node's mesh subnets.
+	if a.Bridge != b.Bridge || b.Internal && !a.Internal || exactly && (a.MTU != b.MTU || a.Internal != b.Internal) {
 		return false
+	}
+	if !exactly {
+		if a.Bridge == overlay.MeshBridge {
+			return true
+		}
+		// IPv6 comes and goes with the MTU.
+		a.Subnets, b.Subnets = slices.DeleteFunc(slices.Clone(a.Subnets), isIPv6), slices.DeleteFunc(slices.Clone(b.Subnets), isIPv6)
 	}
 	return slices.EqualFunc(a.Subnets, b.Subnets, func(x, y engine.Subnet) bool {
 		return x.Prefix == y.Prefix && x.Gateway == y.Gateway && (!exactly || x.Range == y.Range && slices.Equal(x.Reserved, y.Reserved))

@@ -66,11 +66,10 @@ func TestSpecOfTheGatewayNetwork(t *testing.T) {
 	want := engine.NetworkSpec{
 		Name: "shoal_gw", Bridge: "shoal_gw", MTU: 1450, Labels: map[string]string{ClusterLabel: testCluster},
 		Subnets: []engine.Subnet{
-			{Prefix: prefix("10.252.1.0/24"), Gateway: addr("10.252.1.1"), Reserved: []netip.Addr{addr("10.252.1.253"), addr("10.252.1.254")}},
-			{Prefix: prefix("fd00:1::/64"), Gateway: addr("fd00:1::1"), Reserved: []netip.Addr{addr("fd00:1::2"), addr("fd00:1::3")}},
+			{Prefix: prefix("10.252.0.0/24"), Gateway: addr("10.252.0.1")},
 		},
 	}
-	if diff := cmp.Diff(want, gatewaySpec(self(), testCluster, 1450, true), addrs()); diff != "" {
+	if diff := cmp.Diff(want, gatewaySpec(self(), testCluster, 1450), addrs()); diff != "" {
 		t.Errorf("spec (-want +got):\n%s", diff)
 	}
 }
@@ -81,14 +80,20 @@ func TestWhoIsOnTheGatewayNetwork(t *testing.T) {
 	published.Networks = append(published.Networks, assignment.TaskNetwork{NetworkID: "in", Ingress: true})
 	host := task(internal())
 	host.Spec = &assignment.Spec{HostPorts: make([]swarm.PortConfig, 1)}
+	closed, routed := engine.Network{NetworkSpec: engine.NetworkSpec{Internal: true}}, engine.Network{}
 	for name, c := range map[string]struct {
-		task assignment.Task
-		want bool
+		task   assignment.Task
+		locals []engine.Network
+		want   bool
 	}{
-		"internal only": {task(internal()), false}, "one that is not": {task(internal(), web()), true},
-		"published": {published, true}, "host port": {host, true},
+		"internal only":     {task(internal()), []engine.Network{closed}, false},
+		"one that is not":   {task(internal(), web()), []engine.Network{closed, routed}, false},
+		"published":         {published, []engine.Network{closed}, false},
+		"host port":         {host, []engine.Network{closed}, true},
+		"no overlay":        {task(), nil, true},
+		"bridge of level 1": {task(web()), []engine.Network{closed}, true},
 	} {
-		if got := needsGateway(c.task, k); got != c.want {
+		if got := needsGateway(c.task, k, c.locals); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

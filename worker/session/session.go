@@ -119,6 +119,7 @@ type Session struct {
 	metrics metrics
 	queue   *queue
 
+	refresh  chan struct{} // 1: the description may have changed
 	describe chan struct{} // 1: the description has changed
 	applied  chan struct{} // 1: so has the index that is in effect
 
@@ -147,7 +148,7 @@ func New(cfg Config) (*Session, error) {
 		cfg.Log = slog.Default()
 	}
 	fillCallbacks(&cfg)
-	s := &Session{cfg: cfg, queue: newQueue(), describe: make(chan struct{}, 1), applied: make(chan struct{}, 1), faults: map[string]bool{}}
+	s := &Session{cfg: cfg, queue: newQueue(), refresh: make(chan struct{}, 1), describe: make(chan struct{}, 1), applied: make(chan struct{}, 1), faults: map[string]bool{}}
 	var err error
 	s.metrics, err = newMetrics(cfg.Registerer, s.queue.len)
 	return s, err
@@ -305,11 +306,15 @@ func (s *Session) keepDescription(ctx context.Context) error {
 		select {
 		case <-tick.C:
 		case <-renewed:
+		case <-s.refresh:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
 }
+
+// RefreshDescription has the node described again now. It does not block.
+func (s *Session) RefreshDescription() { wake(s.refresh) }
 
 // refreshDescription reports whether the description is new.
 func (s *Session) refreshDescription(ctx context.Context) bool {

@@ -1,0 +1,63 @@
+package api
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/internal/taskstate"
+	"shoal/raftstore/state"
+	"shoal/worker/assignment"
+)
+
+// portConflicts maps a published port, as "tcp/22", to the nodes on which a host
+// program uses it.
+type portConflicts map[string][]string
+
+func findPortConflicts(v *state.View) portConflicts {
+	found := portConflicts{}
+	for n := range v.Nodes() {
+		if list := n.Description.Engine.Labels[assignment.PortConflictsLabel]; list != "" && n.Status.State != swarm.NodeStateDown {
+			for port := range strings.SplitSeq(list, ",") {
+				found[port] = append(found[port], nodeName(v, n.ID))
+			}
+		}
+	}
+	return found
+}
+
+// describe returns the conflicts of a service, or "" if it has none.
+func (c portConflicts) describe(s *state.Service) string {
+	if s == nil || len(c) == 0 {
+		return ""
+	}
+	var lines []string
+	for _, p := range s.Endpoint.Ports {
+		nodes := slices.Sorted(slices.Values(c[fmt.Sprintf("%s/%d", p.Protocol, p.PublishedPort)]))
+		if len(nodes) > 0 && p.PublishMode != swarm.PortConfigPublishModeHost {
+			lines = append(lines, fmt.Sprintf("port %d/%s is in use by a host program on %s and is not published there", p.PublishedPort, p.Protocol, strings.Join(bounded(nodes), ", ")))
+		}
+	}
+	return strings.Join(lines, "; ")
+}
+
+// statusError returns the error of a task. For a running task without one, it
+// returns the port conflicts of its service, which service ps then shows.
+func (j *taskJoin) statusError(t *state.Task) string {
+	if t.Status.Err != "" || t.Status.State != taskstate.Running || len(t.Status.Addrs) == 0 {
+		return t.Status.Err
+	}
+	if j.conflicts == nil {
+		j.conflicts = findPortConflicts(j.view)
+	}
+	return j.conflicts.describe(j.view.Service(t.ServiceID))
+}
+
+func explainPortConflicts(v *state.View, serviceID string, why *finding) {
+	if text := findPortConflicts(v).describe(v.Service(serviceID)); text != "" {
+		why.Cause += ", but " + text
+		why.fix("stop that program (ss -tulpn on the node shows it), or publish another port")
+	}
+}

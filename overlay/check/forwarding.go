@@ -1,0 +1,34 @@
+package check
+
+import (
+	"fmt"
+	"os/exec"
+
+	"github.com/google/nftables"
+)
+
+// forwarding looks for a firewall policy to which shoal cannot add an exception.
+func forwarding() []Finding {
+	chains, err := new(nftables.Conn).ListChains()
+	if err != nil {
+		return []Finding{{"forwarding", Warn, fmt.Sprintf("cannot read the firewall rules: %v", err), "run this as root"}}
+	}
+	_, err = exec.LookPath("iptables-save")
+	return []Finding{forwardPolicy(chains, err == nil)}
+}
+
+func forwardPolicy(chains []*nftables.Chain, hasIptables bool) Finding {
+	for _, c := range chains {
+		if c.Policy == nil || *c.Policy != nftables.ChainPolicyDrop || c.Hooknum == nil || *c.Hooknum != *nftables.ChainHookForward {
+			continue
+		}
+		detail := fmt.Sprintf("chain %s of nftables table %s drops forwarded traffic by default", c.Name, c.Table.Name)
+		switch ofIptables := c.Table.Name == "filter" && c.Name == "FORWARD" && c.Table.Family != nftables.TableFamilyINet; {
+		case !ofIptables:
+			return Finding{"forwarding", Warn, detail, `make sure that it has the rules iifname "shoal*" accept and oifname "shoal*" accept`}
+		case !hasIptables:
+			return Finding{"forwarding", Bad, detail + ", and iptables is not installed", "install iptables, with which shoal adds its exceptions"}
+		}
+	}
+	return ok("forwarding", "no default policy blocks cluster traffic")
+}

@@ -1,0 +1,94 @@
+package overlay
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"shoal/overlay/check"
+	"shoal/overlay/firewall"
+	"shoal/overlay/sandbox"
+)
+
+const (
+	// firewallQuiet batches rule changes: each check runs iptables-save.
+	firewallQuiet = 700 * time.Millisecond
+	// pollPeriod is for changes that the kernel does not announce: iptables-legacy
+	// rules, and host programs that release a published port.
+	pollPeriod = 3 * time.Second
+)
+
+func firewallConfig() firewall.Config {
+	return firewall.Config{
+		Prefix: "shoal", BridgePrefix: "shoalb", IngressPrefix: sandbox.HostPrefix,
+		MeshLink: MeshLink, TunnelLink: TunnelLink, TunnelVXLAN: SealedPort, ProbePort: check.EchoPort,
+	}
+}
+
+// prepareHost runs before the first fabric is applied. Failures are logged, and
+// reported by doctor, but do not stop tasks that do not depend on them.
+func (p *Plane) prepareHost(ctx context.Context) {
+	if err := check.LoadModules(ctx); err != nil {
+		p.log.Error("cannot load a kernel module; virtual IPs will not work on this node", "error", err)
+	}
+	if _, err := p.ensureFirewall(ctx); err != nil {
+		p.log.Error("cannot add exceptions to the host firewall", "error", err)
+	}
+}
+
+func (p *Plane) ensureFirewall(ctx context.Context) ([]string, error) {
+	p.firewall.Lock()
+	defer p.firewall.Unlock()
+	return firewall.Ensure(ctx, firewallConfig())
+}
+
+// keepFirewall restores the exceptions in the host's firewall until ctx ends.
+func (p *Plane) keepFirewall(ctx context.Context, changed <-chan struct{}) error {
+	for {
+		period := auditPeriod
+		if firewall.NeedsPolling() {
+			period = pollPeriod
+		}
+		select {
+		case <-changed:
+		case <-time.After(period):
+		case <-ctx.Done():
+		}
+		select {
+		case <-time.After(firewallQuiet):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		added, err := p.ensureFirewall(ctx)
+		if ctx.Err() == nil {
+			p.metrics.repaired.Add(float64(len(added)))
+			p.say(finding{repaired: added}, err)
+		}
+	}
+}
+
+// PortConflicts returns the published ports that are left to programs on this
+// host, as "tcp/8080".
+func (p *Plane) PortConflicts() []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.conflicts
+}
+
+// noteHost records the port conflicts and the MTU, and reacts if they changed.
+func (p *Plane) noteHost(f finding) {
+	if f.mtu == 0 {
+		return // the round did not finish
+	}
+	p.mu.Lock()
+	resized := p.mtu != 0 && p.mtu != f.mtu
+	changed := resized || !slices.Equal(p.conflicts, f.taken)
+	p.mtu, p.conflicts = f.mtu, f.taken
+	p.mu.Unlock()
+	if resized {
+		nudge(p.wake)
+	}
+	if changed && p.cfg.OnHostChange != nil {
+		p.cfg.OnHostChange()
+	}
+}

@@ -1,0 +1,45 @@
+package executor
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/internal/taskstate"
+	"shoal/overlay"
+	"shoal/worker/engine"
+)
+
+// configured completes the networking of a running container, and replaces its
+// addresses on the gateway network with those in the routing mesh.
+func (e *Executor) configured(o order, c *engine.Container) (*engine.Container, error) {
+	if e.cfg.Configure == nil || len(o.task.Networks) == 0 || !running(c) || o.status.State.Terminal() || o.task.Desired >= taskstate.Shutdown {
+		return c, nil
+	}
+	o.task.Status = o.status
+	addrs, err := e.cfg.Configure(o.task, c)
+	if err != nil {
+		return nil, fmt.Errorf("connecting container to the routing mesh failed: %w", err)
+	}
+	c.Addrs = map[string][]netip.Addr{overlay.MeshBridge: addrs}
+	return c, nil
+}
+
+// startOrRecreate starts a container, and creates it again if it or its network
+// is gone: docker system prune removes both while a task waits to start.
+func (e *Executor) startOrRecreate(ctx context.Context, o order) (*engine.Container, error) {
+	c, err := e.slotted(ctx, o, makeTime, e.start)
+	if !errdefs.IsNotFound(err) {
+		return c, err
+	}
+	if _, err := e.slotted(ctx, o, makeTime, e.remove); err != nil {
+		return nil, err
+	}
+	if c, err = e.prepare(ctx, o); err != nil {
+		return nil, err
+	}
+	o.id = c.ID
+	return e.slotted(ctx, o, makeTime, e.start)
+}

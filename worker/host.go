@@ -1,0 +1,107 @@
+package worker
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/overlay"
+	"shoal/overlay/check"
+	"shoal/overlay/dns"
+	"shoal/worker/assignment"
+	"shoal/worker/pathcheck"
+)
+
+// The first arguments with which the worker runs its own program.
+const (
+	standbyCommand = "internal-dns-standby"
+	probeCommand   = "internal-probe"
+)
+
+// maxConflicts bounds the port conflicts in a node's description.
+const maxConflicts = 32
+
+// RunHelper runs the helper process that args name, and reports whether they
+// name one. A program that sets Config.Helpers must call it first.
+func RunHelper(args []string) (isHelper bool, err error) {
+	switch {
+	case len(args) == 2 && args[0] == standbyCommand:
+		return true, dns.RunStandby(args[1])
+	case len(args) == 1 && args[0] == probeCommand:
+		<-time.After(pathcheck.Lifetime)
+		return true, nil
+	}
+	return false, nil
+}
+
+func (w *Worker) newPlane(tunnelKey []byte) (*overlay.Plane, error) {
+	cfg := overlay.Config{NodeID: w.cfg.NodeID, TunnelKey: tunnelKey, Log: w.log, Registerer: w.cfg.Registerer}
+	cfg.OnHostChange = func() {
+		w.network.HostChanged()
+		w.session.RefreshDescription()
+	}
+	if w.cfg.Helpers {
+		cfg.DNSStandby = dns.Standby{Args: []string{standbyCommand}, Lease: filepath.Join(w.cfg.Dir, "dns.pid")}
+	}
+	return overlay.New(cfg)
+}
+
+func (w *Worker) portConflicts() []string {
+	if w.plane == nil {
+		return nil
+	}
+	list := w.plane.PortConflicts()
+	return list[:min(len(list), maxConflicts)]
+}
+
+// describe returns the engine's description of the node, with port conflicts.
+func (w *Worker) describe(ctx context.Context) (swarm.NodeDescription, error) {
+	d, err := w.engine.Describe(ctx)
+	if conflicts := w.portConflicts(); len(conflicts) > 0 {
+		if d.Engine.Labels == nil {
+			d.Engine.Labels = map[string]string{}
+		}
+		d.Engine.Labels[assignment.PortConflictsLabel] = strings.Join(conflicts, ",")
+	}
+	return d, err
+}
+
+// SyncContainers configures the standalone containers on cluster networks. Call
+// it when one was created, started or connected.
+func (w *Worker) SyncContainers(ctx context.Context) error { return w.network.SyncContainers(ctx) }
+
+// FabricConfig returns the cluster's network settings. It is zero if no manager
+// sends them within two seconds.
+func (w *Worker) FabricConfig(ctx context.Context) assignment.FabricConfig {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	return w.network.FabricConfig(ctx)
+}
+
+// PathChecker returns the runner of doctor's probe container, or nil if this
+// worker cannot run one.
+func (w *Worker) PathChecker() *pathcheck.Checker { return w.paths }
+
+// Findings returns the problems that only the worker knows of.
+func (w *Worker) Findings(ctx context.Context) (found []check.Finding) {
+	if conflicts := w.portConflicts(); len(conflicts) > 0 {
+		found = append(found, check.Finding{
+			Check: "published ports", Level: check.Warn,
+			Detail: fmt.Sprintf("not published on this node because a host program listens there: %s", strings.Join(conflicts, ", ")),
+			Remedy: "stop that program (ss -tulpn shows it), or publish another port",
+		})
+	}
+	// An unreachable engine is reported by its own check.
+	if names, _ := w.network.Outdated(ctx); len(names) > 0 {
+		found = append(found, check.Finding{
+			Check: "networks", Level: check.Warn,
+			Detail: fmt.Sprintf("created by an earlier release, so eth0 of their tasks is the gateway network: %s", strings.Join(names, ", ")),
+			Remedy: "remove standalone containers from these networks, then drain and reactivate the node",
+		})
+	}
+	return found
+}
