@@ -307,7 +307,7 @@ func BenchmarkNewConnections(b *testing.B) {
 func meshConnections(b *testing.B) {
 	s := networkSite(b, 3)
 	web := program(b, "WEB_BIN", "shoal/examples/web")
-	behind := s.behindMesh(b, s.Host(2), "server")
+	behind := s.taskNamespace(b, s.Host(2), "server").addrs(b, "ingress0")[0]
 	var sum knocked
 	var ways []way
 	for _, c := range []struct {
@@ -334,18 +334,6 @@ func meshConnections(b *testing.B) {
 	sum.report(b)
 	b.ReportMetric(rates.ratio("mesh", "direct"), "ratio")
 	b.ReportMetric(rates.ratio("mesh-world", "host-mode"), "ratio-world")
-}
-
-// behindMesh is the address that a service's container on h has on shoal_gw.
-func (s *site) behindMesh(b *testing.B, h *lab.Host, service string) string {
-	b.Helper()
-	c, err := s.engines[h].ContainerInspect(b.Context(), s.containerOf(b, h, service))
-	ok(b, err)
-	gateway := c.NetworkSettings.Networks["shoal_gw"]
-	if gateway == nil {
-		b.Fatalf("%s on %s is not on shoal_gw: %v", service, h.Name, c.NetworkSettings.Networks)
-	}
-	return gateway.IPAddress
 }
 
 // sightings are the files in which watches on all hosts write who has come into

@@ -1,0 +1,123 @@
+//go:build docker
+
+package integration
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"shoal/integration/lab"
+	"shoal/internal/tiertest"
+)
+
+// level1Release is the commit of the release with feature level 1.
+const level1Release = "14f17c6105bac6139b96ec7c0ade69cf21778d9b"
+
+// releasedProgram builds that release from the repository's history.
+func releasedProgram(t testing.TB) string {
+	t.Helper()
+	dir := t.TempDir()
+	if out, err := exec.Command("git", "-C", "..", "archive", "-o", filepath.Join(dir, "source.tar"), level1Release).CombinedOutput(); err != nil {
+		t.Skipf("NOT TESTED: the release is not in this clone: %v: %s", err, out)
+	}
+	build := exec.Command("sh", "-c", "tar xf source.tar && CGO_ENABLED=0 go build -trimpath -tags hashicorpmetrics -o shoal .")
+	build.Dir = dir
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("build the release: %v: %s", err, out)
+	}
+	return filepath.Join(dir, "shoal")
+}
+
+// TestNetworksOfTheReleaseAreUpgraded replaces the daemons under containers that
+// are on the shared gateway network of feature level 1.
+func TestNetworksOfTheReleaseAreUpgraded(t *testing.T) {
+	tiertest.FullOnly(t)
+	current, installed := program(t, "SHOAL_BIN", "shoal"), releasedProgram(t)
+	t.Setenv("SHOAL_BIN", installed)
+	s := formSite(t, 3, 1, lab.HostConfig{Engine: "installed"}, lab.HostConfig{Engine: "newest"})
+	h1, h2, h3 := s.Host(1), s.Host(2), s.Host(3)
+	serves := func(service, network string, port int) {
+		t.Helper()
+		s.converged(t, h1, service, 3)
+		for _, via := range s.Hosts() {
+			for _, h := range s.Hosts() {
+				namespace("/proc/thread-self/ns/net").reaches(t, at(via.Addr, port), h.Name+" version 1 to "+s.GatewayAddr())
+				s.taskNamespace(t, via, service).reaches(t, at(s.vip(t, service, network), 8080), "hello from "+h.Name)
+			}
+			s.taskNamespace(t, via, service).resolves(t, service, s.vip(t, service, network))
+		}
+	}
+	deploy := func(service, network string, port int) {
+		shoal(t, h1, "network", "create", "--attachable", network)
+		s.createService(t, service, fmt.Sprintf("--mode global --hostname {{.Node.Hostname}} --network %s -p %d:8080", network, port))
+		s.converged(t, h1, service, 3)
+	}
+	deploy("old", "front", 8001)
+	shoal(t, h1, "network", "create", "--attachable", "idle")
+	docker(t, h3, "run", "--name", "stopped", "--network", "idle", image, "exit", "0")
+	before, err := s.running(t, "old", s.Hosts()...)
+	ok(t, err)
+	ok(t, os.Remove(installed))
+	ok(t, os.Symlink(current, installed))
+	for _, h := range []*lab.Host{h2, h1, h3} {
+		ok(t, h.Daemon().Stop(t.Context()))
+		restartDaemon(t, h)
+		s.awaitReady(t, h1, 3)
+		if h == h2 {
+			deploy("mixed", "back", 8002)
+		}
+		serves("old", "front", 8001)
+		serves("mixed", "back", 8002)
+		if rules := onHost(t, h, "iptables -S DOCKER-USER"); strings.Contains(rules, "shoal") {
+			t.Errorf("rules of the release remain on %s:\n%s", h.Name, rules)
+		}
+	}
+	if after, err := s.running(t, "old", s.Hosts()...); !slices.Equal(before, after) {
+		t.Errorf("containers changed from %v to %v: %v", before, after, err)
+	}
+	docker(t, h3, "start", "stopped")
+	for _, addr := range s.taskNamespace(t, h1, "old").addrs(t, "") {
+		if page, _ := s.taskNamespace(t, h1, "mixed").get(at(addr, 8080)); page != "" {
+			t.Errorf("a container of the release is not isolated at %s", addr)
+		}
+	}
+	shoal(t, h1, "service", "update", "--force", "--update-order", "start-first", "--update-parallelism", "0", "old")
+	serves("old", "front", 8001)
+	shoal(t, h1, "node", "drain", "--wait", h2.Name)
+	waitFor(t, "h2 to be empty", func() (string, bool) {
+		out := onHost(t, h2, "docker ps -q")
+		return out, out == ""
+	})
+	shoal(t, h1, "node", "update", "--availability", "active", h2.Name)
+	serves("old", "front", 8001)
+	if eth0 := s.taskNamespace(t, h2, "old").addrs(t, "eth0"); !strings.HasPrefix(eth0[0], "10.0.") {
+		t.Errorf("after a drain eth0 has %v, want the overlay address", eth0)
+	}
+}
+
+// BenchmarkStartNetworkedTasks starts 100 tasks with an overlay and a published
+// port on two hosts, with the release of feature level 1 and with this build.
+func BenchmarkStartNetworkedTasks(b *testing.B) {
+	var baseline time.Duration
+	for i, binary := range []string{releasedProgram(b), program(b, "SHOAL_BIN", "shoal")} {
+		b.Run([]string{"release", "current"}[i], func(b *testing.B) {
+			b.Setenv("SHOAL_BIN", binary)
+			s := formSite(b, 2, 1)
+			shoal(b, s.Host(1), "network", "create", "front")
+			b.ResetTimer()
+			s.createService(b, "web", "--replicas 100 --network front -p 8080:8080")
+			s.converged(b, s.Host(1), "web", 100)
+			b.StopTimer()
+			if i == 0 {
+				baseline = b.Elapsed()
+			}
+			b.ReportMetric(b.Elapsed().Seconds()/baseline.Seconds(), "ratio")
+		})
+	}
+}
