@@ -10,6 +10,7 @@ import (
 	"github.com/google/nftables/binaryutil"
 	"github.com/google/nftables/expr"
 	"github.com/google/nftables/userdata"
+	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 )
 
@@ -48,11 +49,10 @@ func syncNative(rules [][]expr.Any) (added []string, err error) {
 	}
 	comment := userdata.AppendString(nil, userdata.TypeComment, "managed by shoal")
 	for _, c := range slices.DeleteFunc(chains, func(c *nftables.Chain) bool { return !deniesInput(c) }) {
-		have, err := conn.GetRules(c.Table, c)
+		have, err := rulesWithComment(c, comment)
 		if err != nil {
 			return nil, fmt.Errorf("list nftables chain %s: %w", c.Name, err)
 		}
-		have = slices.DeleteFunc(have, func(r *nftables.Rule) bool { return !bytes.Equal(r.UserData, comment) })
 		if len(have) == len(rules) {
 			continue
 		}
@@ -68,4 +68,24 @@ func syncNative(rules [][]expr.Any) (added []string, err error) {
 		return nil, fmt.Errorf("add exceptions to the nftables input chain: %w", err)
 	}
 	return added, nil
+}
+
+// rulesWithComment reads only handles and comments, because the nftables library
+// fails on some expressions that an operator can write.
+func rulesWithComment(c *nftables.Chain, comment []byte) (rules []*nftables.Rule, err error) {
+	request := nl.NewNetlinkRequest(unix.NFNL_SUBSYS_NFTABLES<<8|unix.NFT_MSG_GETRULE, unix.NLM_F_DUMP)
+	request.AddData(&nl.Nfgenmsg{NfgenFamily: uint8(c.Table.Family)})
+	request.AddData(nl.NewRtAttr(unix.NFTA_RULE_TABLE, nl.ZeroTerminated(c.Table.Name)))
+	request.AddData(nl.NewRtAttr(unix.NFTA_RULE_CHAIN, nl.ZeroTerminated(c.Name)))
+	messages, err := request.Execute(unix.NETLINK_NETFILTER, 0)
+	for _, m := range messages {
+		attrs, err := nl.ParseRouteAttrAsMap(m[nl.SizeofNfgenmsg:])
+		if err != nil {
+			return nil, err
+		}
+		if bytes.Equal(attrs[unix.NFTA_RULE_USERDATA].Value, comment) {
+			rules = append(rules, &nftables.Rule{Table: c.Table, Chain: c, Handle: binary.BigEndian.Uint64(attrs[unix.NFTA_RULE_HANDLE].Value)})
+		}
+	}
+	return rules, err
 }
