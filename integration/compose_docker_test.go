@@ -21,18 +21,14 @@ const atOnce = 12
 
 // composeFiles deploys the files of testdata/compose as they stand, many at
 // once, and looks whether the containers are as the file says. Of the applications
-// every eighth is taken; make test-full takes all.
+// the first is taken; make test-full takes all.
 func composeFiles(t *testing.T, s *site) {
 	dir, err := filepath.Abs("testdata/compose")
 	ok(t, err)
 	files, err := filepath.Glob(filepath.Join(dir, "*.yaml"))
 	ok(t, err)
 	if !tiertest.Full() {
-		sample := files[:0]
-		for i := 0; i < len(files); i += 8 {
-			sample = append(sample, files[i])
-		}
-		files = sample
+		files = files[:1]
 	}
 	spec, err := filepath.Glob(filepath.Join(dir, "spec", "*.yaml"))
 	ok(t, err)

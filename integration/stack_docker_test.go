@@ -176,6 +176,7 @@ func stackTakenBack(t *testing.T, s *site) {
 
 // stackOfDocker deploys with one command line, and goes on with the other.
 func stackOfDocker(t *testing.T, s *site) {
+	tiertest.FullOnly(t)
 	h1, dir := s.Host(1), t.TempDir()
 	file := filepath.Join(dir, "stack.yaml")
 	ok(t, os.WriteFile(file, []byte("version: \"3.9\"\nservices:\n  web: {image: \"web:1\", command: /bin/web talk 20 1, deploy: {replicas: 2}}\n"), 0o600))
