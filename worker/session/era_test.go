@@ -28,7 +28,7 @@ func TestAWorkerGoesBackToNoOlderEra(t *testing.T) {
 		if len(applied) != 1 || applied[0] != 6 || era != 6 {
 			t.Errorf("took in what managers of era %v sent, and is in %d", applied, era)
 		}
-		if m.sessions() < 3 || m.hellos[0].Era != 5 || m.hellos[2].Era != 6 {
+		if m.sessions() < 3 || m.hello(0).Era != 5 || m.hello(2).Era != 6 {
 			t.Errorf("hellos: %+v", m.hellos)
 		}
 	})

@@ -55,6 +55,12 @@ func (s *script) sessions() int {
 	return len(s.hellos)
 }
 
+func (s *script) hello(i int) assignment.Hello {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.hellos[i]
+}
+
 // say sends lines, the first with a welcome.
 func say(w http.ResponseWriter, lines ...assignment.Down) {
 	for _, line := range lines {
@@ -164,7 +170,7 @@ func TestSilentManagerIsLeft(t *testing.T) {
 		if n := m.sessions(); n != 2 {
 			t.Fatalf("%d sessions, want the second at once", n)
 		}
-		if first, second := m.hellos[0], m.hellos[1]; first.Index != 7 || len(first.Managed) != 1 || second.Index != 9 || second.Boot != "b1" {
+		if first, second := m.hello(0), m.hello(1); first.Index != 7 || len(first.Managed) != 1 || second.Index != 9 || second.Boot != "b1" {
 			t.Errorf("hellos: %+v, %+v", first, second)
 		}
 	})
@@ -180,8 +186,8 @@ func TestManagerSaysHowLongItIsSilent(t *testing.T) {
 	}
 	against(t, seldom, nil, func(m *script, _ *Session) {
 		settle(silence - time.Millisecond)
-		if n := m.sessions(); n != 1 || !m.hellos[0].Patient {
-			t.Errorf("%d sessions before the manager was silent for as long as it said, hello %+v", n, m.hellos[0])
+		if n := m.sessions(); n != 1 || !m.hello(0).Patient {
+			t.Errorf("%d sessions before the manager was silent for as long as it said, hello %+v", n, m.hello(0))
 		}
 		settle(500 * time.Millisecond)
 		if n := m.sessions(); n != 2 {
@@ -223,8 +229,8 @@ func TestFailedApplyAsksForEverything(t *testing.T) {
 	against(t, talk, fail, func(m *script, _ *Session) {
 		settle(time.Minute)
 		// It must not spin: 10 s of quick tries, then one every 1 to 2 s.
-		if n := m.sessions(); n < 30 || n > 150 || m.hellos[1].Index != 0 {
-			t.Errorf("%d sessions in a minute, the second from index %d", n, m.hellos[1].Index)
+		if n := m.sessions(); n < 30 || n > 150 || m.hello(1).Index != 0 {
+			t.Errorf("%d sessions in a minute, the second from index %d", n, m.hello(1).Index)
 		}
 	})
 }
