@@ -46,7 +46,7 @@ func doctorFindsCauses(t *testing.T, s *site) {
 		{"dns", "input", `iifname "shoal*" iifname != shoalwg drop`, "h2: containers cannot resolve service names"},
 		{"vxlan", "input", "udp dport 4789 drop", "4789/udp"},
 		{"wireguard", "input", "udp dport 7947 drop", "7947/udp"},
-		{"vip", "forward", `oifname "shoalb*" ct status dnat drop`, "unreachable through virtual IPs"},
+		{"vip", "forward", `iifname "shoalb*" oifname "shoalb*" ct status dnat drop`, "unreachable through virtual IPs"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if i > 0 {

@@ -56,7 +56,11 @@ func (b *batch) markOverlayReplies(prerouting func(...[]expr.Any)) {
 		&expr.Ct{Register: reg, Key: expr.CtKeyMARK, SourceRegister: true},
 	}
 	prerouting(iifPrefix(bridgePrefix), ctDirection(0), remember, accept())
-	prerouting(iifPrefix(bridgePrefix), accept()) // a mark would also route the enclosing VXLAN packet
+	// A mark would also route the enclosing VXLAN packet. Only masqueraded
+	// connections lead from one bridge to another, through a host-mode port.
+	const masqueraded = 1 << 4 // IPS_SRC_NAT
+	prerouting(ctHas(expr.CtKeySTATUS, masqueraded), ctFromOverlay(), setMark())
+	prerouting(iifPrefix(bridgePrefix), accept())
 	output := b.chain("origin_out", nftables.ChainTypeRoute, nftables.ChainHookOutput, prioMark)
 	output(ctDirection(1), ctFromOverlay(), setMark())
 }

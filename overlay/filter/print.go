@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 	"sort"
@@ -32,7 +33,14 @@ func ask(kind, answer, flags int, attrs ...*nl.RtAttr) ([][]byte, error) {
 	for _, a := range attrs {
 		r.AddData(a)
 	}
-	return r.Execute(unix.NETLINK_NETFILTER, uint16(subsystem|answer)) //nolint:gosec // small
+	// Any transaction, such as one of the engine's, interrupts a dump.
+	const attempts = 10
+	for i := 1; ; i++ {
+		got, err := r.Execute(unix.NETLINK_NETFILTER, uint16(subsystem|answer))
+		if i == attempts || !errors.Is(err, nl.ErrDumpInterrupted) {
+			return got, err
+		}
+	}
 }
 
 // generation numbers the transactions of the whole ruleset, those of others
