@@ -47,8 +47,8 @@ func (s *shell) statusCommand() *command {
 	f := &flags{}
 	f.choice(&form, "format", "Output format", "table", "json").def("table")
 	return &command{
-		name: "status", operands: "[OPTIONS]", short: "Say how this node and its cluster are, also without a leader",
-		long:  "Asks no other node, so that it answers when nothing else does. What is wrong comes with what to do.\nExits with 1 if something does not work. See also: shoal doctor, shoal why.",
+		name: "status", operands: "[OPTIONS]", short: "Show node and cluster health (works without a leader)",
+		long:  "Uses only local information, and suggests a fix for each problem.\nExits with 1 if a check fails. See also: shoal doctor, shoal why.",
 		flags: f, max: 0,
 		run: func(ctx context.Context, _ []string) error {
 			var found []check.Finding

@@ -114,7 +114,7 @@ func TestDecisionsAreNumberedAndComplete(t *testing.T) {
 			t.Errorf("%s should begin with a number of four digits above %s: none is used twice", name, last)
 		}
 		last = number
-		text := strings.Replace(read(t, "docs/adr/"+name), "## What it costs", "## Consequences", 1)
+		text := read(t, "docs/adr/"+name)
 		for _, part := range []string{"## Context", "## Decision", "## Consequences"} {
 			if !strings.Contains(text, part) {
 				t.Errorf("%s has no part %q", name, part)
