@@ -32,8 +32,8 @@ fi
 shift
 `
 
-const useLegacyIptables = `for program in iptables ip6tables; do
-	for suffix in "" -save -restore; do ln -sf /usr/sbin/xtables-legacy-multi /etc/alternatives/$program$suffix; done
+const useLegacyIptables = `for program in iptables iptables-save iptables-restore ip6tables ip6tables-save ip6tables-restore; do
+	ln -sf /usr/sbin/xtables-legacy-multi /etc/alternatives/$program
 done`
 
 // installBundle copies the unpacked packages in $1 into the host.
