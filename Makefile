@@ -105,13 +105,13 @@ docker: $(PREPARE) ## run the tests that need a real engine or the lab: make doc
 	trap 'cat $(REPORTS)/not-tested.log' EXIT; SHOAL_NOT_TESTED=$(REPORTS)/not-tested.log $(BINARIES) \
 	$(TEST) -tags $(GOTAGS),docker -count 1 -p 2 -parallel $(PARALLEL) -timeout $(if $(SHOAL_FULL),4h,40m) $(if $(RUN),-run '$(RUN)') $(ARGS) $(INTEGRATION) $(DOCKER_PKGS)
 
-swarm: setup build bin/docker ## ask Docker Swarm for what make test compares with, and write it down
+swarm: setup build bin/docker ## record the Docker Swarm responses that make test compares with
 	SHOAL_FULL=1 UPDATE_GOLDEN=1 $(BINARIES) $(TEST) -tags $(GOTAGS),docker -count 1 -timeout 60m -v $(ARGS) ./integration/compat
 
-chaos: setup build bin/docker ## campaigns, by docs/benchmarks.md: make chaos RUN=TestCrashes SHOAL_ROUNDS=200
+chaos: setup build bin/docker ## run fault injection and soak tests: make chaos RUN=TestCrashes SHOAL_ROUNDS=200
 	SHOAL_CHAOS=1 $(BINARIES) $(TEST) -tags $(GOTAGS),docker -p 1 -parallel 1 -count 1 -timeout 4h -v -run $(or $(RUN),'$(CAMPAIGNS)') $(ARGS) ./integration ./integration/chaos ./integration/compat ./raftstore
 
-sim: ## run simulated clusters in virtual time: make sim SEED=7 SEEDS=10 EVENTS=1000, or RUN=TestX for a campaign
+sim: ## run simulated clusters in virtual time: make sim SEED=7 SEEDS=10 EVENTS=1000, or RUN=TestX for a soak test
 	SHOAL_CHAOS=1 SIM_SEED=$(SEED) SIM_SEEDS=$(SEEDS) SIM_EVENTS=$(EVENTS) $(TEST) -count 1 -timeout 24h -v -run '$(or $(RUN),TestSeeds)' $(ARGS) ./integration/sim
 
 bench: build ## run the benchmarks, each beside its baseline

@@ -69,7 +69,7 @@ func TestImageThatIsLostIsReported(t *testing.T) {
 	s.TaskTemplate.ContainerSpec.Image = "shop-web:latest"
 	s.TaskTemplate.RestartPolicy = &swarm.RestartPolicy{Condition: swarm.RestartPolicyConditionNone}
 	via.post("/services/create", stackspec.Service{ServiceSpec: s, Run: &runspec.Spec{ImageID: id}})
-	want := fmt.Sprintf("image shop-web:latest (%.19s) could not be transferred: no node has it any more: rebuild it with 'shoal stack deploy' or push it to a registry", id)
+	want := fmt.Sprintf("image shop-web:latest (%.19s) could not be transferred: no node has the image: rebuild it with 'shoal stack deploy' or push it to a registry", id)
 	waitFor(t, "the task to say so", func() (string, bool) {
 		tasks, err := via.api.TaskList(t.Context(), swarm.TaskListOptions{})
 		if err != nil || len(tasks) == 0 {

@@ -14,7 +14,7 @@ import (
 // A restart of the engine takes less.
 const engineGrace = 10 * time.Second
 
-var errEngineLost = errors.New("the Docker Engine does not answer")
+var errEngineLost = errors.New("the Docker Engine is unreachable")
 
 // presence is whether the engine answers, and since when.
 type presence struct {
@@ -96,10 +96,10 @@ func (p *presence) while(ctx context.Context, log *slog.Logger, session func(con
 		if err := g.Wait(); ctx.Err() != nil || !errors.Is(err, errEngineLost) {
 			return err
 		}
-		log.Error("the Docker Engine does not answer: this node leaves its tasks to others until it does", "for", engineGrace)
+		log.Error("Docker Engine is unreachable; this node's tasks will be rescheduled", "for", engineGrace)
 		if err := p.back(ctx); err != nil {
 			return err
 		}
-		log.Info("the Docker Engine answers again")
+		log.Info("Docker Engine is reachable again")
 	}
 }

@@ -157,7 +157,7 @@ func (w *Worker) saveIfDirty() {
 
 func (w *Worker) save() {
 	if err := w.write(); err != nil {
-		w.log.Error("assignments are not on disk", "error", err)
+		w.log.Error("failed to save assignments", "error", err)
 		w.held.markDirty()
 	}
 }

@@ -214,7 +214,7 @@ func (w *Worker) peers() string {
 func (w *Worker) remembered() memory {
 	m, err := w.vault.load()
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		w.log.Error("last assignments are lost, waiting for a manager", "error", err)
+		w.log.Error("cannot read saved assignments; waiting for a manager", "error", err)
 	}
 	return m
 }

@@ -131,7 +131,7 @@ func (b boarding) board(r *http.Request, ref, name string, given *network.Endpoi
 // prepare makes ready what a container with this place is connected to.
 func (b boarding) prepare(r *http.Request, p *place) (err error) {
 	if b.ready == nil || b.gateway == nil {
-		return errors.New("its worker is not there yet")
+		return errors.New("the worker is still starting")
 	}
 	if p.engineID, err = b.ready(r.Context(), p.NetworkID); err != nil {
 		return err
@@ -152,16 +152,16 @@ func (b boarding) prepare(r *http.Request, p *place) (err error) {
 // readWish reads which address a container wants.
 func readWish(request *api.AttachRequest, given *network.EndpointSettings) (err error) {
 	if given.MacAddress != "" {
-		return invalid("MacAddress %s: on cluster networks the hardware address follows from the IP address, leave it out", given.MacAddress)
+		return invalid("MacAddress %s: overlay networks derive the MAC address from the IP address; remove this setting", given.MacAddress)
 	}
 	c := given.IPAMConfig
 	switch {
 	case c == nil:
 		return nil
 	case c.IPv6Address != "":
-		return invalid("IPAMConfig.IPv6Address %s: on cluster networks an IPv4 address can be chosen, the IPv6 address is given", c.IPv6Address)
+		return invalid("IPAMConfig.IPv6Address %s: overlay networks assign IPv6 addresses automatically; remove this setting", c.IPv6Address)
 	case len(c.LinkLocalIPs) > 0:
-		return invalid("IPAMConfig.LinkLocalIPs: not on cluster networks, leave it out")
+		return invalid("IPAMConfig.LinkLocalIPs: not supported on overlay networks; remove this setting")
 	case c.IPv4Address == "":
 		return nil
 	}
@@ -235,7 +235,7 @@ func (b boarding) boardAll(r *http.Request, spec *containerSpec, name string) (p
 	for _, ref := range spec.networks() {
 		p, err := b.board(r, ref, name, spec.endpoints[ref])
 		if err == nil && p != nil && spec.macAddress() != "" {
-			err = invalid("MacAddress %s: on cluster networks the hardware address follows from the IP address, leave it out", spec.macAddress())
+			err = invalid("MacAddress %s: overlay networks derive the MAC address from the IP address; remove this setting", spec.macAddress())
 			places = append(places, p)
 		}
 		if err != nil {

@@ -395,7 +395,7 @@ func TestAContainerThatCannotBeMadeLeavesNoPlace(t *testing.T) {
 		status int
 		want   string
 	}{
-		"no worker": {func(h *host) { h.node.member.networkReady = nil }, 503, "network back is not ready on this node: its worker is not there yet"},
+		"no worker": {func(h *host) { h.node.member.networkReady = nil }, 503, "network back is not ready on this node: the worker is still starting"},
 		"not ready": {func(h *host) {
 			h.node.member.gatewayReady = func(context.Context) (string, error) { return "", errdefs.ErrNotFound }
 		}, 503, "network back is not ready on this node"},

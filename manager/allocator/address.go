@@ -183,7 +183,7 @@ func (g *giver) exhausted(n *state.Network, family []space) error {
 	tasks := all - min(all, services+attachments) // those given a moment ago, too
 	return errdefs.ErrFailedPrecondition.WithMessage(fmt.Sprintf(
 		"network %s has no free %s address: all %d are in use (%d by tasks, %d by services, %d by attached containers); "+
-			"scale something on it down, or create a network with a larger subnet and use that",
+			"scale down a service on it, or use a network with a larger subnet",
 		n.Spec.Name, familyName(family[0].first), all, tasks, services, attachments))
 }
 

@@ -85,7 +85,7 @@ func (g *giver) virtualIPs(s *state.Service) (vips []swarm.EndpointVirtualIP, er
 
 func noIngress() error {
 	return errdefs.ErrFailedPrecondition.WithMessage(
-		"service needs ingress network, but no ingress network is present: create one with docker network create --ingress --driver overlay, or publish with mode=host")
+		"service needs ingress network, but no ingress network is present: create one with 'shoal network create --ingress ingress', or publish with mode=host")
 }
 
 func noNetwork(id string) error {

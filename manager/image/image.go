@@ -186,7 +186,7 @@ func (i *Images) has(ctx context.Context, nodeID, imageID string) error {
 // may change.
 func (i *Images) nowhere(silent []string) error {
 	if len(silent) == 0 {
-		return errdefs.ErrNotFound.WithMessage("no node has it any more")
+		return errdefs.ErrNotFound.WithMessage("no node has the image")
 	}
 	view, names := i.Store.View(), []string{}
 	for _, id := range silent {

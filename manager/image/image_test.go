@@ -112,7 +112,7 @@ func TestNowhereIsFinalOnceAllHaveAnswered(t *testing.T) {
 	store.Apply(state.Delete(state.KindNode, "n3"))
 	w := httptest.NewRecorder()
 	New(Config{Store: store, Open: (&engines{}).open}).Serve(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil), "n1", testID)
-	if w.Code != http.StatusNotFound || !strings.Contains(w.Body.String(), "no node has it any more") {
+	if w.Code != http.StatusNotFound || !strings.Contains(w.Body.String(), "no node has the image") {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
 }

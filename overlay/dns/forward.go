@@ -72,7 +72,7 @@ func (s *Server) ask(ctx context.Context, q *query, packet []byte, own netip.Add
 	reply, err := s.forward.exchange(ctx, s.forward.order(servers, own, start), q, packet)
 	s.metrics.forwardSeconds.Observe(time.Since(start).Seconds())
 	if err != nil {
-		s.log.Debug("question not answered", "name", q.question().Name, "error", err)
+		s.log.Debug("upstream query failed", "name", q.question().Name, "error", err)
 		return s.failed(q)
 	}
 	s.metrics.forwarded.Inc()
@@ -118,7 +118,7 @@ func (f *forwarder) exchange(ctx context.Context, servers []netip.AddrPort, q *q
 	ctx, cancel := context.WithTimeout(ctx, forwardTime)
 	defer cancel()
 	var excuse []byte
-	err := fmt.Errorf("no resolver to ask: %w", errdefs.ErrUnavailable)
+	err := fmt.Errorf("no upstream DNS server: %w", errdefs.ErrUnavailable)
 	for i := range 2 * len(servers) {
 		if ctx.Err() != nil || i >= len(servers) && excuse != nil {
 			break
@@ -182,7 +182,7 @@ func roundTrip(ctx context.Context, network string, at netip.AddrPort, q *query,
 		}
 		reply, err := readFrame(conn)
 		if err == nil && !q.answeredBy(reply, id) {
-			err = fmt.Errorf("not an answer to the question: %w", errdefs.ErrUnavailable)
+			err = fmt.Errorf("response does not match the query: %w", errdefs.ErrUnavailable)
 		}
 		return reply, err
 	}

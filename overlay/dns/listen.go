@@ -96,7 +96,7 @@ func (s *Server) serveUDP(ctx context.Context, g *sync.WaitGroup, k *sockets) {
 	for {
 		n, from, err := k.udp.ReadFromUDPAddrPort(buf)
 		if err != nil {
-			if !s.goOn(ctx, err, "read a question over UDP") {
+			if !s.goOn(ctx, err, "read a UDP query") {
 				return
 			}
 			continue

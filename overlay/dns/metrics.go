@@ -15,14 +15,14 @@ type metrics struct {
 func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	queries := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "shoal_dns_queries_total",
-		Help: "Questions of containers, by what became of them: answered, nodata and nxdomain are ours, forwarded came back from a resolver, failed did not, refused should not have been asked.",
+		Help: "DNS queries by result: answered, nodata or nxdomain for cluster names; forwarded or failed for upstream names; refused for invalid queries.",
 	}, []string{"result"})
 	m := &metrics{
 		answered: queries.WithLabelValues("answered"), nodata: queries.WithLabelValues("nodata"),
 		nxdomain: queries.WithLabelValues("nxdomain"), forwarded: queries.WithLabelValues("forwarded"),
 		refused: queries.WithLabelValues("refused"), failed: queries.WithLabelValues("failed"),
 		forwardSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_dns_forward_seconds", Help: "Time until a resolver answered a forwarded question, or none did.",
+			Name: "shoal_dns_forward_seconds", Help: "Duration of upstream DNS queries.",
 			Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2, 4},
 		}),
 	}

@@ -49,7 +49,7 @@ func (r *resolvConf) servers(now time.Time) []netip.AddrPort {
 		text, err = os.ReadFile(r.path)
 	}
 	if err != nil {
-		r.log.Warn("resolvers of this host unknown", "file", r.path, "error", err)
+		r.log.Warn("cannot read the host's DNS servers", "file", r.path, "error", err)
 		return r.list
 	}
 	r.modTime, r.size = info.ModTime(), info.Size()

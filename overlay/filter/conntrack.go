@@ -125,7 +125,7 @@ func remove(family byte, flow []byte) error {
 	r := conntrackRequest(family, nl.IPCTNL_MSG_CT_DELETE, unix.NLM_F_ACK)
 	r.AddRawData(flow[sizeofNfgenmsg:])
 	if _, err := r.Execute(unix.NETLINK_NETFILTER, 0); err != nil && !isGone(err) {
-		return fmt.Errorf("forget a connection: %w", err)
+		return fmt.Errorf("delete conntrack entry: %w", err)
 	}
 	return nil
 }

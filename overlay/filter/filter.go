@@ -239,7 +239,7 @@ func (f *Filter) Audit() (Result, error) {
 // differences says how the table differs from what it was when it was good.
 func (f *Filter) differences() ([]string, error) {
 	if !f.clean {
-		return []string{"table " + TableName + " is not as it was meant to be"}, nil
+		return []string{"table " + TableName + " is incomplete"}, nil
 	}
 	now, err := generation()
 	if err != nil {
@@ -313,7 +313,7 @@ func (f *Filter) Watch(ctx context.Context, notify func()) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		f.log.Debug("watching nftables begins anew", "error", err)
+		f.log.Debug("restarting nftables watch", "error", err)
 		notify()
 		select {
 		case <-time.After(time.Second): // a kernel that refuses must not be asked all the time

@@ -125,13 +125,13 @@ func (f *Filter) ResetFlows(ctx context.Context) error {
 			return ctx.Err()
 		}
 		if n > 0 {
-			f.log.Debug("connections of endpoints that are gone were reset", "count", n)
+			f.log.Debug("reset connections of removed endpoints", "count", n)
 		}
 		if err == nil {
 			retry.Reset()
 			continue
 		}
-		f.log.Warn("connections of endpoints that are gone are not reset yet", "error", err)
+		f.log.Warn("failed to reset connections of removed endpoints; retrying", "error", err)
 		if err := retry.Wait(ctx); err != nil {
 			return err
 		}
@@ -222,7 +222,7 @@ func (c flow) again() ([]byte, error) {
 	case isGone(err):
 		return nil, nil
 	case err != nil:
-		return nil, fmt.Errorf("look at a connection: %w", err)
+		return nil, fmt.Errorf("read conntrack entry: %w", err)
 	case len(told) == 0 || !bytes.Equal(attrBytes(told[0], nl.CTA_ID), attrBytes(c.told, nl.CTA_ID)):
 		return nil, nil
 	}

@@ -59,7 +59,7 @@ func generation() (uint32, error) {
 			return binary.BigEndian.Uint32(a.Value), nil
 		}
 	}
-	return 0, fmt.Errorf("nftables: the kernel does not tell its generation")
+	return 0, fmt.Errorf("nftables: response has no generation ID")
 }
 
 // takePrint looks at our tables; the print is empty if there is none.
@@ -213,7 +213,7 @@ func (p print) differences(now print) (lines []string) {
 	}
 	for name := range now {
 		if _, known := p[name]; !known {
-			lines = append(lines, name+" is not ours")
+			lines = append(lines, name+" is unexpected")
 		}
 	}
 	sort.Strings(lines)

@@ -25,7 +25,7 @@ func WatchAddresses(ctx context.Context, log *slog.Logger, notify func()) error 
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		log.Debug("watching this host's addresses begins anew", "error", err)
+		log.Debug("restarting address watch", "error", err)
 		if err := retry.Wait(ctx); err != nil {
 			return err
 		}

@@ -71,7 +71,7 @@ func (b *batch) flush() (err error) {
 	}
 	refused, err := b.answers()
 	if err != nil {
-		return fmt.Errorf("read what came of %d changes: %w", len(pending), err)
+		return fmt.Errorf("read the result of %d changes: %w", len(pending), err)
 	}
 	for i, c := range pending {
 		err = cmp.Or(err, b.note(c, refused[i]))

@@ -83,7 +83,7 @@ func (kernel) makeDevice(all links, d named) error {
 			continue
 		}
 		if !owned(name) {
-			return fmt.Errorf("VXLAN %d on UDP port %d is %s's, which is not shoal's: remove that device, or give the cluster another port with --data-path-port", d.vni, d.port, name)
+			return fmt.Errorf("VXLAN %d on UDP port %d is in use by %s; remove that device, or create the cluster with another --data-path-port", d.vni, d.port, name)
 		}
 		if err := netlink.LinkDel(l); err != nil && !missing(err) {
 			return err

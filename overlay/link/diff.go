@@ -132,7 +132,7 @@ func possible(s state, links links) (can state, away map[string]bool, waiting []
 	for name := range s.bridges {
 		if links[name] == nil {
 			away[name] = true
-			waiting = append(waiting, "bridge "+name+" is not there yet")
+			waiting = append(waiting, "bridge "+name+" does not exist yet")
 		}
 	}
 	for name, d := range s.devices {

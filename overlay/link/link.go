@@ -110,7 +110,7 @@ func (l *Links) compare() (Result, error) {
 			return l.failed(r, err)
 		}
 	}
-	return l.failed(r, errors.New("the kernel does not keep what it is given: "+strings.Join(r.Repaired[max(0, len(r.Repaired)-3):], "; ")))
+	return l.failed(r, errors.New("network configuration did not converge: "+strings.Join(r.Repaired[max(0, len(r.Repaired)-3):], "; ")))
 }
 
 // rounds is enough for: devices, what hangs on them, what hangs on that, and
@@ -134,7 +134,7 @@ func (l *Links) repairSysctls(r *Result, wasAway map[string]bool) (waiting []str
 			continue
 		}
 		if errors.Is(err, os.ErrNotExist) {
-			waiting = append(waiting, "setting "+s.Path+" is not there yet")
+			waiting = append(waiting, "setting "+s.Path+" does not exist yet")
 			continue
 		}
 		if err == nil {

@@ -27,7 +27,7 @@ func (l *Links) Watch(ctx context.Context, notify func()) error {
 			return ctx.Err()
 		}
 		// The kernel drops what nobody reads in time: look at everything.
-		l.log.Debug("watching the kernel's links begins anew", "error", err)
+		l.log.Debug("restarting link watch", "error", err)
 		notify()
 		select {
 		case <-time.After(time.Second): // a kernel that refuses must not be asked all the time

@@ -83,7 +83,7 @@ func changes(have, want Want) (text string, differed []string) {
 		if _, ok := wanted[string(p.PublicKey)]; !ok {
 			set("public_key", hex.EncodeToString(p.PublicKey))
 			set("remove", true)
-			differ("peer %s is not wanted", p.Endpoint)
+			differ("unexpected peer %s", p.Endpoint)
 		}
 	}
 	for _, p := range want.Peers {

@@ -59,7 +59,7 @@ func containerSpec(t assignment.Task, clusterID string, n Node, apiVersion strin
 // checkTask returns the container spec of a task that this worker can run.
 func checkTask(t assignment.Task) (*swarm.ContainerSpec, error) {
 	if t.Spec == nil {
-		return nil, refused("task %s came without the spec of revision %d", t.ID, t.Revision)
+		return nil, refused("task %s is missing the spec of revision %d", t.ID, t.Revision)
 	}
 	spec := t.Spec.Task
 	if spec.Runtime != "" && spec.Runtime != swarm.RuntimeContainer || spec.ContainerSpec == nil {

@@ -83,7 +83,7 @@ func (e *Executor) noteStop(t *task) {
 	t.alarm = nil
 	if !t.task.Withdrawn {
 		e.metrics.withdrawTimeouts.Inc()
-		e.log.Warn("stopping a task that not all nodes have withdrawn", "task", t.task.ID, "after", withdrawTime)
+		e.log.Warn("stopping a task before all nodes have removed it from load balancing", "task", t.task.ID, "after", withdrawTime)
 	}
 }
 

@@ -31,7 +31,7 @@ type task struct {
 func (e *Executor) take(ctx context.Context, n news) map[string]bool {
 	touched := map[string]bool{}
 	if n.lost != nil && !e.lost {
-		e.log.Warn("engine lost, tasks keep their last state", "error", n.lost)
+		e.log.Warn("engine is unreachable; tasks keep their last state", "error", n.lost)
 		e.lost = true
 		e.synced = false
 		e.metrics.up.Set(0)
@@ -210,7 +210,7 @@ func (e *Executor) dropOrphanFiles(ids []string) {
 		}
 		e.steps.Go(func() error {
 			if err := e.clean(id); err != nil {
-				e.log.Warn("files of a task that is no more are still there, trying again", "task", id, "error", err)
+				e.log.Warn("failed to remove the files of a deleted task; retrying", "task", id, "error", err)
 			}
 			return nil
 		})
@@ -223,7 +223,7 @@ func (e *Executor) adoptOrphan(c engine.Summary, touched map[string]bool) {
 	if e.tasks[c.ID] != nil {
 		return
 	}
-	e.log.Info("removing a container that no task accounts for", "container", c.ID, "name", c.Name)
+	e.log.Info("removing orphaned container", "container", c.ID, "name", c.Name)
 	e.metrics.orphans.Inc()
 	t := newTask(assignment.Task{ID: c.ID, Desired: taskstate.Remove, Status: taskstate.Status{State: taskstate.Shutdown}})
 	t.task.Desired, t.id = taskstate.Remove, c.ID
