@@ -118,12 +118,14 @@ func (s *Server) feed(ctx context.Context, pipe *os.File, exited <-chan error) e
 }
 
 func (sb Standby) start(pipe *os.File, k *sockets) (cmd *exec.Cmd, err error) {
-	udp, udpErr := duplicate(k.udp)
-	defer udp.Close()
-	tcp, tcpErr := duplicate(k.tcp.(*net.TCPListener))
-	defer tcp.Close()
-	if err := errors.Join(udpErr, tcpErr); err != nil {
-		return nil, err
+	files := []*os.File{pipe}
+	for _, socket := range []syscall.Conn{k.udp, k.tcp.(*net.TCPListener)} {
+		file, err := duplicate(socket)
+		if err != nil {
+			return nil, err
+		}
+		defer file.Close()
+		files = append(files, file)
 	}
 	// A running program cannot be overwritten, so an unlinked copy is preferred:
 	// it lets operators stop the daemon and copy a new binary over the old one.
@@ -137,7 +139,7 @@ func (sb Standby) start(pipe *os.File, k *sockets) (cmd *exec.Cmd, err error) {
 	for _, program := range programs {
 		cmd = &exec.Cmd{
 			Path: program, Args: append(append([]string{"shoal-dns"}, sb.Args...), sb.Lease), Dir: "/",
-			ExtraFiles: []*os.File{pipe, udp, tcp}, SysProcAttr: &syscall.SysProcAttr{Setsid: true},
+			ExtraFiles: files, SysProcAttr: &syscall.SysProcAttr{Setsid: true},
 		}
 		if err = cmd.Start(); err == nil {
 			break

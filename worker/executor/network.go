@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"time"
 
 	"github.com/containerd/errdefs"
 
+	"shoal/internal/backoff"
 	"shoal/internal/taskstate"
 	"shoal/overlay"
 	"shoal/worker/engine"
@@ -14,17 +16,36 @@ import (
 
 // configured completes the networking of a running container, and replaces its
 // addresses on the gateway network with those in the routing mesh.
-func (e *Executor) configured(o order, c *engine.Container) (*engine.Container, error) {
+func (e *Executor) configured(ctx context.Context, o order, c *engine.Container) (*engine.Container, error) {
 	if e.cfg.Configure == nil || len(o.task.Networks) == 0 || !running(c) || o.status.State.Terminal() || o.task.Desired >= taskstate.Shutdown {
 		return c, nil
 	}
 	o.task.Status = o.status
 	addrs, err := e.cfg.Configure(o.task, c)
+	if errdefs.IsUnavailable(err) {
+		if exited := e.awaitExit(ctx, c.ID); exited != nil {
+			return exited, nil
+		}
+	}
 	if err != nil {
 		return nil, fmt.Errorf("connecting container to the routing mesh failed: %w", err)
 	}
 	c.Addrs = map[string][]netip.Addr{overlay.MeshBridge: addrs}
 	return c, nil
+}
+
+// awaitExit returns the container once the engine has noticed that its process
+// is gone, or nil if that does not happen soon.
+func (e *Executor) awaitExit(ctx context.Context, id string) *engine.Container {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	wait := backoff.Backoff{Min: 20 * time.Millisecond, Max: 200 * time.Millisecond}
+	for wait.Wait(ctx) == nil {
+		if c, err := e.cfg.Engine.Inspect(ctx, id); err == nil && !running(c) {
+			return c
+		}
+	}
+	return nil
 }
 
 // startOrRecreate starts a container, and creates it again if it or its network

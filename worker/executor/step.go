@@ -151,7 +151,7 @@ func (e *Executor) look(ctx context.Context, o order) (*engine.Container, error)
 	case o.id == "" && !e.owns(c, o.task.ID):
 		return nil, nil
 	}
-	return e.configured(o, c)
+	return e.configured(ctx, o, c)
 }
 
 func (e *Executor) owns(c *engine.Container, taskID string) bool {
@@ -209,7 +209,7 @@ func (e *Executor) adopt(ctx context.Context, o order, endpoints []engine.Endpoi
 	case !e.owns(c, o.task.ID):
 		return nil, conflict
 	case c.State != engine.Created || !c.Partial:
-		return e.configured(o, c)
+		return e.configured(ctx, o, c)
 	}
 	for _, ep := range endpoints {
 		if err := e.cfg.Engine.Connect(ctx, c.ID, ep); err != nil {
