@@ -50,7 +50,7 @@ func TestChangesAreOnlyWhatDiffers(t *testing.T) {
 			[]string{"private key", "port 0, want 7947", "peer 192.0.2.1:7947: missing"},
 		},
 		"a peer more":     {wanted(peer(1)), wanted(peer(1), without(peer(2), func(p *Peer) { p.Allowed = nil })), []string{"public_key=" + two, "persistent_keepalive_interval=25", "preshared_key=" + hex.EncodeToString(key(102)), "endpoint=192.0.2.2:7947"}, []string{"peer 192.0.2.2:7947: missing"}},
-		"a peer less":     {wanted(peer(1), peer(2)), wanted(peer(1)), []string{"public_key=" + two, "remove=true"}, []string{"peer 192.0.2.2:7947 is not wanted"}},
+		"a peer less":     {wanted(peer(1), peer(2)), wanted(peer(1)), []string{"public_key=" + two, "remove=true"}, []string{"unexpected peer 192.0.2.2:7947"}},
 		"a preshared key": {wanted(peer(1), peer(2)), wanted(peer(1), without(peer(2), func(p *Peer) { p.Preshared = key(7) })), []string{"public_key=" + two, "preshared_key=" + hex.EncodeToString(key(7))}, []string{"peer 192.0.2.2:7947: preshared key"}},
 		"an endpoint":     {wanted(peer(1)), wanted(without(peer(1), func(p *Peer) { p.Endpoint = netip.MustParseAddrPort("192.0.2.7:1") })), []string{"public_key=" + one, "endpoint=192.0.2.7:1"}, []string{"peer 192.0.2.7:1: endpoint"}},
 		"addresses":       {wanted(peer(1)), wanted(without(peer(1), func(p *Peer) { p.Allowed = p.Allowed[:1] })), []string{"public_key=" + one, "replace_allowed_ips=true", "allowed_ip=10.252.1.253/32"}, []string{"peer 192.0.2.1:7947: addresses"}},

@@ -50,7 +50,7 @@ func TestEngineThatIsAwayIsSaidOncePerAbsence(t *testing.T) {
 		for _, want := range []int{1, 2} {
 			time.Sleep(time.Hour) // virtual
 			synctest.Wait()
-			if n := log.count("engine lost"); n != want {
+			if n := log.count("engine is unreachable"); n != want {
 				t.Errorf("said %d times, want %d", n, want)
 			}
 			fake.Down(false)
