@@ -32,6 +32,7 @@ type state struct {
 	neighbours set[Neighbour]
 	routes     set[Route]
 	rules      set[Rule]
+	misplaced  set[Addr] // in the kernel only; see beforeGateway
 }
 
 // entry is a static one in the table of a bridge: a MAC address is behind port.

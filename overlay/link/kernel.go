@@ -45,7 +45,7 @@ func (kernel) links() (links, error) {
 
 // read returns what there is of ours.
 func (k kernel) read(all links) (state, error) {
-	s := state{devices: map[string]device{}, bridges: map[string]Bridge{}, entries: set[entry]{}, forwards: set[Forward]{}, neighbours: set[Neighbour]{}, addrs: set[Addr]{}, routes: set[Route]{}, rules: set[Rule]{}}
+	s := state{devices: map[string]device{}, bridges: map[string]Bridge{}, entries: set[entry]{}, forwards: set[Forward]{}, neighbours: set[Neighbour]{}, addrs: set[Addr]{}, routes: set[Route]{}, rules: set[Rule]{}, misplaced: set[Addr]{}}
 	names := all.names()
 	for name, l := range all {
 		if !owned(name) {
@@ -157,6 +157,9 @@ func (kernel) readAddrs(s state, all links, names map[int]string) error {
 	list, err := dumped(func() ([]netlink.Addr, error) { return netlink.AddrList(nil, netlink.FAMILY_ALL) })
 	if err != nil {
 		return fmt.Errorf("list addresses: %w", err)
+	}
+	for _, a := range beforeGateway(list, names) {
+		s.misplaced[a] = struct{}{}
 	}
 	for _, a := range list {
 		name := names[a.LinkIndex]

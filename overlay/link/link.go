@@ -94,6 +94,9 @@ func (l *Links) compare() (Result, error) {
 		reflectAll(links)
 		wanted, away, waiting := possible(stateOf(l.want), links)
 		l.away = away
+		for a := range have.misplaced {
+			delete(wanted.addrs, a) // removed in this round, and added in the next
+		}
 		r.Compared, r.Waiting = wanted.size()+len(l.want.Sysctls), waiting
 		changes := diff(have, wanted)
 		if len(changes) == 0 {
@@ -115,7 +118,7 @@ func (l *Links) compare() (Result, error) {
 
 // rounds is enough for: devices, what hangs on them, what hangs on that, and
 // once more to see that nothing is left.
-const rounds = 5
+const rounds = 6
 
 // carryOut makes changes and returns those that were made.
 func (l *Links) carryOut(links links, changes changes) (made changes, err error) {

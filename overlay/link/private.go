@@ -2,6 +2,7 @@ package link
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 
 	"github.com/vishvananda/netlink"
@@ -32,4 +33,23 @@ func removeKernelRoutes(all links, private []string) error {
 		}
 	}
 	return nil
+}
+
+// beforeGateway returns the virtual IPs that precede the gateway address of their
+// bridge, because they were added while the engine was creating it. They must be
+// added again: an engine that restarts takes the first address for its own, fails
+// to add the gateway a second time, and abandons the network.
+func beforeGateway(list []netlink.Addr, names map[int]string) (misplaced []Addr) {
+	leading, hasGateway := map[int][]Addr{}, map[int]bool{}
+	for _, a := range list {
+		prefix, err := netip.ParsePrefix(a.IPNet.String())
+		switch {
+		case err != nil || !prefix.Addr().Is4() || hasGateway[a.LinkIndex]:
+		case prefix.IsSingleIP():
+			leading[a.LinkIndex] = append(leading[a.LinkIndex], Addr{Link: names[a.LinkIndex], Prefix: prefix})
+		default:
+			misplaced, hasGateway[a.LinkIndex] = append(misplaced, leading[a.LinkIndex]...), true
+		}
+	}
+	return misplaced
 }
