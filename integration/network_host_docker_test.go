@@ -3,6 +3,7 @@
 package integration
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -32,7 +33,7 @@ func TestHostNetworkingOnEngine29(t *testing.T) {
 	tiertest.FullOnly(t)
 	dir := os.Getenv("SHOAL_ENGINE_29")
 	if dir == "" {
-		t.Skip("NOT TESTED: Engine 29; set SHOAL_ENGINE_29 to the directory of its binaries")
+		tiertest.Unavailable(t, errors.New("engine 29: set SHOAL_ENGINE_29 to the directory of its binaries"))
 	}
 	t.Parallel()
 	hostNetworking(t, lab.HostConfig{Engine: dir, Firewall: lab.UFW}, lab.HostConfig{Engine: dir, EngineArgs: []string{"--firewall-backend=nftables", "--ip-forward=false"}})

@@ -24,7 +24,7 @@ func releasedProgram(t testing.TB) string {
 	t.Helper()
 	dir := t.TempDir()
 	if out, err := exec.Command("git", "-C", "..", "archive", "-o", filepath.Join(dir, "source.tar"), level1Release).CombinedOutput(); err != nil {
-		t.Skipf("NOT TESTED: the release is not in this clone: %v: %s", err, out)
+		tiertest.Unavailable(t, fmt.Errorf("the release is not in this clone: %w: %s", err, out))
 	}
 	build := exec.Command("sh", "-c", "tar xf source.tar && CGO_ENABLED=0 go build -trimpath -tags hashicorpmetrics -o shoal .")
 	build.Dir = dir

@@ -85,7 +85,7 @@ func Merge(asked []Asked) Diagnosis {
 			continue
 		}
 		d.Nodes = append(d.Nodes, a.health())
-		for _, f := range slices.Concat(a.Report.Findings, a.pathFindings(names)) {
+		for _, f := range a.findings(names) {
 			add(f)
 		}
 		for _, f := range append(a.audit(), a.clock()) {

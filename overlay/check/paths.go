@@ -62,7 +62,20 @@ func (r *Report) checkPaths(ctx context.Context, request Request, l Local) {
 }
 
 func notProbed(err error) Finding {
-	return Finding{"containers", Warn, "container networking was not tested: " + err.Error(), "check that the node runs a current, statically linked shoal and that its engine can start containers"}
+	remedy := "check that the node runs a current, statically linked shoal and that its engine can start containers"
+	if strings.Contains(err.Error(), "iptables") {
+		remedy = "restart Docker on the node to restore its firewall rules"
+	}
+	return Finding{"containers", Warn, "container networking was not tested: " + err.Error(), remedy}
+}
+
+// findings returns those of the host and of its probe container. A working probe
+// disproves the suspicion that the firewall blocks forwarding.
+func (a Asked) findings(names map[string]string) []Finding {
+	paths := a.pathFindings(names)
+	return slices.DeleteFunc(slices.Concat(a.Report.Findings, paths), func(f Finding) bool {
+		return f.Check == "forwarding" && a.Report.Paths != nil && len(paths) == 0
+	})
 }
 
 // pathFindings explains what the probe container of a node could not do.

@@ -205,6 +205,14 @@ func Echo(ctx context.Context, at netip.Addr, pool netip.Prefix) error {
 
 func echo(ctx context.Context, at netip.AddrPort, pool netip.Prefix) error {
 	conn, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(at))
+	for errors.Is(err, unix.EADDRINUSE) { // another doctor run answers until its window ends
+		select {
+		case <-time.After(pingEvery):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		conn, err = net.ListenUDP("udp", net.UDPAddrFromAddrPort(at))
+	}
 	if err != nil {
 		return fmt.Errorf("listen for probes on %s: %w", at, err)
 	}

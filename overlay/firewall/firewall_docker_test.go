@@ -79,3 +79,11 @@ func TestNativeInputChainGetsExceptions(t *testing.T) {
 		t.Errorf("purge: %v\n%s", err, sh("nft list ruleset"))
 	}
 }
+
+func TestOnlyDefaultDenyChainsAreChanged(t *testing.T) {
+	sh := newHost(t)
+	for body, denies := range map[string]bool{"policy drop": true, "counter reject": true, "log drop": true, "tcp dport 23 drop": false, "counter": false} {
+		sh("nft flush ruleset; nft 'table inet filter { chain input { type filter hook input priority 0; " + body + "; }; }'")
+		ensure(t, denies)
+	}
+}

@@ -32,15 +32,15 @@ func (c Config) nativeRules() [][]expr.Any {
 	return [][]expr.Any{dns, udp(c.TunnelLink, c.TunnelVXLAN), udp(c.MeshLink, c.ProbePort)}
 }
 
-// deniesInput reports whether a chain is a default-deny input chain that
-// neither iptables nor firewalld manages.
-func deniesInput(c *nftables.Chain) bool {
+// isNativeInput reports whether a chain filters input and is managed by neither
+// iptables nor firewalld.
+func isNativeInput(c *nftables.Chain) bool {
 	native := c.Table.Family == nftables.TableFamilyINet || c.Table.Family == nftables.TableFamilyIPv4 && c.Name != "INPUT"
-	return native && c.Table.Name != firewalldTable && c.Hooknum != nil && *c.Hooknum == *nftables.ChainHookInput &&
-		c.Policy != nil && *c.Policy == nftables.ChainPolicyDrop
+	return native && c.Table.Name != firewalldTable && c.Hooknum != nil && *c.Hooknum == *nftables.ChainHookInput
 }
 
-// syncNative puts rules at the top of each such chain, identified by a comment.
+// syncNative puts rules at the top of each such chain that denies by default.
+// A comment identifies them.
 func syncNative(rules [][]expr.Any) (added []string, err error) {
 	conn := &nftables.Conn{}
 	chains, err := conn.ListChains()
@@ -48,12 +48,12 @@ func syncNative(rules [][]expr.Any) (added []string, err error) {
 		return nil, fmt.Errorf("list nftables chains: %w", err)
 	}
 	comment := userdata.AppendString(nil, userdata.TypeComment, "managed by shoal")
-	for _, c := range slices.DeleteFunc(chains, func(c *nftables.Chain) bool { return !deniesInput(c) }) {
-		have, err := rulesWithComment(c, comment)
+	for _, c := range slices.DeleteFunc(chains, func(c *nftables.Chain) bool { return !isNativeInput(c) }) {
+		have, denies, err := readChain(c, comment)
 		if err != nil {
 			return nil, fmt.Errorf("list nftables chain %s: %w", c.Name, err)
 		}
-		if len(have) == len(rules) {
+		if len(have) == len(rules) || len(have) == 0 && !denies {
 			continue
 		}
 		for _, r := range have {
@@ -70,9 +70,9 @@ func syncNative(rules [][]expr.Any) (added []string, err error) {
 	return added, nil
 }
 
-// rulesWithComment reads only handles and comments, because the nftables library
-// fails on some expressions that an operator can write.
-func rulesWithComment(c *nftables.Chain, comment []byte) (rules []*nftables.Rule, err error) {
+// readChain returns the rules that have a comment, and whether the chain denies
+// by default. The nftables library fails on some expressions that operators write.
+func readChain(c *nftables.Chain, comment []byte) (rules []*nftables.Rule, denies bool, err error) {
 	request := nl.NewNetlinkRequest(unix.NFNL_SUBSYS_NFTABLES<<8|unix.NFT_MSG_GETRULE, unix.NLM_F_DUMP)
 	request.AddData(&nl.Nfgenmsg{NfgenFamily: uint8(c.Table.Family)})
 	request.AddData(nl.NewRtAttr(unix.NFTA_RULE_TABLE, nl.ZeroTerminated(c.Table.Name)))
@@ -81,11 +81,29 @@ func rulesWithComment(c *nftables.Chain, comment []byte) (rules []*nftables.Rule
 	for _, m := range messages {
 		attrs, err := nl.ParseRouteAttrAsMap(m[nl.SizeofNfgenmsg:])
 		if err != nil {
-			return nil, err
+			return nil, false, err
 		}
+		denies = denies || isCatchAll(attrs[unix.NFTA_RULE_EXPRESSIONS].Value)
 		if bytes.Equal(attrs[unix.NFTA_RULE_USERDATA].Value, comment) {
 			rules = append(rules, &nftables.Rule{Table: c.Table, Chain: c, Handle: binary.BigEndian.Uint64(attrs[unix.NFTA_RULE_HANDLE].Value)})
 		}
 	}
-	return rules, err
+	return rules, denies || c.Policy != nil && *c.Policy == nftables.ChainPolicyDrop, err
+}
+
+// isCatchAll reports whether a rule gives its verdict without a condition, as
+// "counter reject" does.
+func isCatchAll(expressions []byte) (verdict bool) {
+	list, _ := nl.ParseRouteAttr(expressions) // an unreadable rule is none
+	for _, e := range list {
+		attrs, _ := nl.ParseRouteAttrAsMap(e.Value)
+		switch unix.ByteSliceToString(attrs[unix.NFTA_EXPR_NAME].Value) {
+		case "reject", "immediate":
+			verdict = true
+		case "counter", "log":
+		default:
+			return false
+		}
+	}
+	return verdict
 }
