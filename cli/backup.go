@@ -58,7 +58,7 @@ func (s *shell) runBackup(ctx context.Context, path string) error {
 	// Beside the file, so that a backup which fails leaves the last one alone.
 	temp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*")
 	if err != nil {
-		return err
+		return fmt.Errorf("cannot write the backup to %s: %w", path, err)
 	}
 	defer func() { _ = os.Remove(temp.Name()) }() // not there any more, if all goes well
 	size, err := s.fetchBackup(ctx, temp)

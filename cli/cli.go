@@ -59,7 +59,7 @@ func Run(ctx context.Context, c Config) int {
 		exit.err = fmt.Errorf("cannot connect to the shoal daemon at %s: is it running? 'shoal init' and 'shoal join' start it", s.connected())
 	}
 	if exit.err != nil {
-		fmt.Fprintln(s.err, strings.TrimRight(exit.err.Error(), "\n"))
+		fmt.Fprintln(s.err, withHint(strings.TrimRight(exit.err.Error(), "\n")))
 	}
 	if exit.see != "" {
 		fmt.Fprintf(s.err, "See '%s'.\n", exit.see)

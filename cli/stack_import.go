@@ -31,7 +31,7 @@ func (s *shell) stackImport() *command {
 		name: "import", operands: "[OPTIONS] PROJECT", short: "Import a Docker Compose project or Swarm stack",
 		long: "PROJECT is a name from 'docker compose ls' or 'docker stack ls'. Prints a compose file, with warnings on standard error.\n" +
 			"The source is not modified: before using --deploy, stop any containers that use the same ports.\n" +
-			"Services with local data are constrained to the source host.",
+			"Compose services with local data are constrained to the source host. Swarm services are not: add constraints yourself.",
 		flags: d.flags, min: 1, max: 1,
 		run: func(ctx context.Context, args []string) error {
 			if !deploy && d.changed("detach", "quiet", "wait-timeout", "resolve-image", "with-registry-auth") {
@@ -84,10 +84,25 @@ func (s *shell) foreignStack(ctx context.Context, host, name string) (spec stack
 	if len(spec.Services) == 0 {
 		return spec, fmt.Errorf("the engine at %s has no project or stack %s: check 'docker compose ls --all' and 'docker stack ls', or select another engine with --engine", host, name)
 	}
-	for _, secret := range spec.Secrets {
-		fmt.Fprintf(s.err, "secret %s: Docker does not export secret contents; provide the file yourself\n", secret.Name)
-	}
+	s.warnNotImported(spec)
 	return spec, nil
+}
+
+// warnNotImported lists the parts of a Swarm stack that its spec does not contain.
+func (s *shell) warnNotImported(spec stackspec.Spec) {
+	for _, secret := range spec.Secrets {
+		fmt.Fprintf(s.err, "secret %s: Docker does not export secret contents; create it with 'shoal secret create %[1]s FILE'\n", secret.Name)
+	}
+	for _, service := range spec.Services {
+		if service.TaskTemplate.ContainerSpec == nil {
+			continue
+		}
+		for _, m := range service.TaskTemplate.ContainerSpec.Mounts {
+			if m.Source != "" {
+				fmt.Fprintf(s.err, "service %s: the data in %s is not copied; if it is local, constrain the service to the node shown by 'docker service ps %[1]s'\n", service.Name, m.Source)
+			}
+		}
+	}
 }
 
 func (s *shell) composeProject(ctx context.Context, engine *client.Client, name string, containers []container.Summary) (spec stackspec.Spec, err error) {
