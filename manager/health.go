@@ -39,12 +39,18 @@ func (m *Manager) leaderHealth() check.Finding {
 		return check.Finding{Check: "leader", Level: check.OK, Detail: fmt.Sprintf("%s at %s", m.NodeName(leader), addr)}
 	}
 	f := check.Finding{Check: "leader", Level: check.Bad, Detail: "no leader: containers keep running, but changes are rejected and failed tasks are not replaced"}
-	if voters, healthy := m.Count(); healthy > voters/2 {
-		f.Remedy = "wait a few seconds for the leader election to finish"
-	} else {
-		f.Remedy = "start the unreachable managers. If they are permanently lost, run `shoal recover` on the manager with the highest last log index"
-	}
+	f.Remedy = noLeaderRemedy(m.Count())
 	return f
+}
+
+func noLeaderRemedy(voters, reachable int) string {
+	switch {
+	case voters == 0:
+		return "this manager has not received the cluster state: check that the cluster has a leader that can reach this host's management port (2377/tcp by default)"
+	case reachable > voters/2:
+		return "wait a few seconds for the leader election to finish, then run `shoal status` again"
+	}
+	return "start the unreachable managers. If they are permanently lost, run `shoal recover` on the manager with the highest last log index"
 }
 
 func (m *Manager) quorumHealth() check.Finding {

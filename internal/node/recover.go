@@ -82,7 +82,7 @@ func (n *Node) lost(ctx context.Context) (*member, error) {
 	ctx, cancel := context.WithTimeout(ctx, electionWait)
 	defer cancel()
 	if voters, _ := mgr.Count(); voters > 1 && mgr.Led(ctx) {
-		return nil, failed("the cluster has a leader and does not need recovery: see `shoal node ls`; remove a lost manager with `shoal node demote NODE` and `shoal node rm --force NODE`")
+		return nil, failed("the cluster has a leader and does not need recovery: see `shoal node ls`; remove a lost manager with `shoal node demote NODE` and `shoal node rm --force NODE`; to restore a backup, first demote all other managers")
 	}
 	return m, nil
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/containerd/errdefs"
+
 	"shoal/internal/pki"
 	"shoal/overlay/check"
 )
@@ -45,12 +47,22 @@ func (n *Node) health() []check.Finding {
 	r := m.record.Load()
 	found := []check.Finding{{Check: "node", Level: check.OK, Detail: fmt.Sprintf("%s %s of cluster %s, version %s", m.role(), r.NodeID, r.ClusterID, n.cfg.Version)}}
 	if failure != nil {
-		found[0] = bad(failure.Error(), "check the daemon log; startup is retried automatically")
+		found[0] = bad(failure.Error(), failureRemedy(failure))
 	}
 	if mgr := m.manager(); mgr != nil {
 		found = append(found, mgr.Health()...)
 	}
 	return append(found, m.sessionHealth(), m.certificateHealth())
+}
+
+func failureRemedy(err error) string {
+	switch {
+	case errdefs.IsPermissionDenied(err):
+		return "if this node was removed from the cluster, run `shoal leave --force` and join again; otherwise check the daemon log"
+	case errdefs.IsConflict(err):
+		return "if the daemon has just restarted, wait a few seconds for its previous session to expire; otherwise check the daemon log"
+	}
+	return "check the daemon log; startup is retried automatically"
 }
 
 func (m *member) sessionHealth() check.Finding {

@@ -4,6 +4,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/containerd/errdefs"
 )
 
 func TestANodeWithoutAClusterSaysWhatToDo(t *testing.T) {
@@ -24,6 +26,18 @@ func TestANodeWithoutAClusterSaysWhatToDo(t *testing.T) {
 		n.dockerAPI().ServeHTTP(w, httptest.NewRequest("GET", path, nil))
 		if w.Code != want.status || !strings.Contains(w.Body.String(), want.text) {
 			t.Errorf("%s: %d %s, want %d %s", path, w.Code, w.Body, want.status, want.text)
+		}
+	}
+}
+
+func TestFailureRemedy(t *testing.T) {
+	for err, want := range map[error]string{
+		errdefs.ErrPermissionDenied: "shoal leave --force",
+		errdefs.ErrConflict:         "previous session",
+		errdefs.ErrUnavailable:      "retried automatically",
+	} {
+		if got := failureRemedy(err); !strings.Contains(got, want) {
+			t.Errorf("%v: got %q, want %q", err, got, want)
 		}
 	}
 }

@@ -181,7 +181,7 @@ func TestBadRequestsAreRefused(t *testing.T) {
 		{"unknown secret", "GET", "/secrets/x", nil, nil, 404, "secret x not found"},
 		{"removal of no config", "DELETE", "/configs/x", nil, nil, 404, "config x not found"},
 		{"update of no secret", "POST", "/secrets/x/update?version=1", swarm.SecretSpec{}, nil, 404, "secret x not found"},
-		{"why nothing", "GET", "/shoal/v1/why/nope", nil, nil, 404, "no task or service nope"},
+		{"why nothing", "GET", "/shoal/v1/why/nope", nil, nil, 404, "no task or service nope: see `shoal service ls`; services in a stack are named STACK_SERVICE"},
 		{"why ambiguous", "GET", "/shoal/v1/why/t", nil, nil, 400, "task t is ambiguous (2 matches found)"},
 	} {
 		h.refused(c.name, c.method, c.path, c.body, c.headers, c.status, c.message)

@@ -81,7 +81,7 @@ func explain(v *state.View, ref string, now time.Time) (finding, error) {
 	}
 	t, err := FindTask(v, ref)
 	if errdefs.IsNotFound(err) {
-		t, err = findSlot(v, ref), errdefs.ErrNotFound.WithMessage(fmt.Sprintf("no task or service %s", ref))
+		t, err = findSlot(v, ref), errdefs.ErrNotFound.WithMessage(fmt.Sprintf("no task or service %s: see `shoal service ls`; services in a stack are named STACK_SERVICE", ref))
 		if t != nil {
 			err = nil
 		}
