@@ -15,6 +15,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/versions"
+	"github.com/docker/docker/client"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 )
 
@@ -154,12 +155,22 @@ func (e *Engine) CreateNetwork(ctx context.Context, s NetworkSpec) (string, erro
 		}
 		opts.IPAM.Config = append(opts.IPAM.Config, c)
 	}
-	got, err := e.client().NetworkCreate(ctx, s.Name, opts)
+	cli, err := e.networkClient()
+	if err != nil {
+		return "", err
+	}
+	defer cli.Close() //nolint:errcheck // only idle connections
+	got, err := cli.NetworkCreate(ctx, s.Name, opts)
 	if err != nil {
 		return "", kind(err)
 	}
 	return got.ID, nil
 }
+
+// networkClient returns a client with a new connection. An engine that is shutting
+// down refuses those but serves open ones, and a network that it creates or
+// removes then can stay half-written in its database, blocking the bridge name.
+func (e *Engine) networkClient() (*client.Client, error) { return e.dial() }
 
 func family(p netip.Prefix) string {
 	if p.Addr().Is6() {
@@ -196,7 +207,12 @@ func (e *Engine) InspectNetwork(ctx context.Context, id string) (*Network, error
 // RemoveNetwork removes a network. One that running containers are on is
 // refused with an ErrFailedPrecondition.
 func (e *Engine) RemoveNetwork(ctx context.Context, id string) error {
-	err := kind(e.client().NetworkRemove(ctx, id))
+	cli, err := e.networkClient()
+	if err != nil {
+		return err
+	}
+	defer cli.Close() //nolint:errcheck // only idle connections
+	err = kind(cli.NetworkRemove(ctx, id))
 	if errdefs.IsPermissionDenied(err) && strings.Contains(err.Error(), "active endpoints") {
 		return fmt.Errorf("%w: %w", errdefs.ErrFailedPrecondition, err)
 	}

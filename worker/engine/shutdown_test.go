@@ -1,0 +1,28 @@
+package engine
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/containerd/errdefs"
+)
+
+func TestNetworksDoNotChangeDuringEngineShutdown(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "{}") }))
+	defer server.Close()
+	e, err := New(Config{Host: "tcp://" + server.Listener.Addr().String()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer e.Close()
+	if _, err := e.APIVersion(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	server.Listener.Close() // the open connection is still served
+	_, createErr := e.CreateNetwork(t.Context(), NetworkSpec{Name: "front"})
+	if removeErr := e.RemoveNetwork(t.Context(), "front"); !errdefs.IsUnavailable(createErr) || !errdefs.IsUnavailable(removeErr) {
+		t.Errorf("create: %v; remove: %v; want both unavailable", createErr, removeErr)
+	}
+}
