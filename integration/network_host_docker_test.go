@@ -156,6 +156,7 @@ func hostPortConflict(t *testing.T, s *site) {
 	server, err := h.Start(t.Context(), "server", "env", "ADDR=:2222", program(t, "WEB_BIN", "shoal/examples/web"))
 	ok(t, err)
 	lan.reaches(t, at(h.Addr, 2222), "hello from h1")
+	s.taskNamespace(t, h, "web").reaches(t, "10.77.1.1:2222", "hello from h1")
 	s.runService(t, s.Host(2), "rival", "--hostname rival -p 2222:8080")
 	for _, command := range []string{"service ps --no-trunc rival", "why rival"} {
 		waitFor(t, command+" to report the conflict", func() (string, bool) {

@@ -125,7 +125,7 @@ func (a Asked) unreachable(asked []Asked) Finding {
 			}
 		}
 	}
-	f := Finding{"reachable", Bad, fmt.Sprintf("the leader cannot reach %s: %v; %d of %d other nodes can", a.Addr, a.Err, reach, others), "check that the host is up and the shoal daemon is running"}
+	f := Finding{"reachable", Bad, fmt.Sprintf("the leader cannot reach %s: %v; %d of %d other nodes can", a.Addr, a.Err, reach, others), "check that the host is up, that the shoal daemon is running, and that its firewall allows the cluster ports"}
 	if reach > 0 {
 		f.Remedy = "check the firewalls and routes between the node and the leader"
 	}

@@ -80,6 +80,8 @@ func held(p Port, err error, by process, links []string) Finding {
 		return Finding{check, Bad, fmt.Sprintf("for %s: %v", p.For, err), "run this as root"}
 	case by.pid == os.Getpid() || by.name == "shoal":
 		return ok(check, "held by shoal, for %s", p.For)
+	case by.name == "dockerd":
+		return Finding{check, Bad, fmt.Sprintf("for %s: held by dockerd (pid %d)", p.For, by.pid), "if this host is in a Docker swarm, run docker swarm leave"}
 	case by.pid != 0:
 		return Finding{check, Bad, fmt.Sprintf("for %s: held by %s (pid %d)", p.For, by.name, by.pid), free}
 	case len(links) > 0 && allOurs(links):

@@ -147,10 +147,26 @@ func (t table) commands(c chain) (lines []string) {
 	if exists && c.rules == nil {
 		lines = append(lines, "-X "+c.name())
 	}
+	if c.parent == "INPUT" {
+		lines = append(lines, t.exemptFromUFWNotLocal(c.rules != nil)...)
+	}
 	if c.parent == "FORWARD" {
 		lines = append(lines, t.removeLevel1Rules()...)
 	}
 	return lines
+}
+
+// exemptFromUFWNotLocal lets packets to an overlay's gateway continue to the
+// operator's ufw rules. ufw drops destinations that are not in the local table.
+func (t table) exemptFromUFWNotLocal(want bool) []string {
+	const name, rule = "ufw-not-local", "-i shoalb+ -j RETURN"
+	switch has := slices.Contains(t[name], rule); {
+	case want && !has && len(t[name]) > 0:
+		return []string{"-I " + name + " 1 " + rule}
+	case !want && has:
+		return []string{"-D " + name + " " + rule}
+	}
+	return nil
 }
 
 // placeJump keeps one jump to a chain. In FORWARD it directly follows the jump
