@@ -83,7 +83,7 @@ func byServing(a, b *assignment.Endpoint) int {
 // that is not known yet is kept as quiet as if that were internal.
 func clients(k assignment.Known, local []*assignment.Endpoint, zones map[string]*dns.Zone) map[netip.Addr]*dns.Client {
 	out := make(map[netip.Addr]*dns.Client, 2*len(local))
-	for _, e := range local {
+	for _, e := range mergeAttachments(k, local) {
 		c := &dns.Client{NoForward: len(e.Mesh) == 0 && !k.Local[e.ID].HostPorts, CustomDNS: k.Local[e.ID].CustomDNS}
 		networks := make([]assignment.Network, 0, len(e.Networks))
 		for _, on := range e.Networks {
@@ -106,6 +106,25 @@ func clients(k assignment.Known, local []*assignment.Endpoint, zones map[string]
 		}
 	}
 	return out
+}
+
+// mergeAttachments returns one endpoint for each container. A standalone container
+// has an attachment for each network, but sends all queries from one address.
+func mergeAttachments(k assignment.Known, local []*assignment.Endpoint) (merged []*assignment.Endpoint) {
+	byName := map[string]*assignment.Endpoint{}
+	for _, e := range local {
+		first := byName[e.Name]
+		if first == nil || e.ServiceID != "" || e.Name == "" {
+			byName[e.Name] = new(*e)
+			merged = append(merged, byName[e.Name])
+			continue
+		}
+		first.Networks = slices.Concat(first.Networks, e.Networks)
+		if k.Local[e.ID].CustomDNS {
+			first.ID = e.ID
+		}
+	}
+	return merged
 }
 
 // members are what has names on one network.

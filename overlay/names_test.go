@@ -279,3 +279,17 @@ func BenchmarkNamesAfterOneChange(b *testing.B) {
 		n.table(k, "here")
 	}
 }
+
+func TestStandaloneContainerResolvesOnAllItsNetworks(t *testing.T) {
+	attachment := func(name, network, addr string) assignment.Endpoint {
+		return assignment.Endpoint{ID: addr, Name: name, NodeID: "n1", Networks: []assignment.EndpointNetwork{{NetworkID: network, Addrs: ips(addr)}}}
+	}
+	k := knownOf([]assignment.Network{front(), back()}, nil,
+		attachment("both", front().ID, "10.0.1.5"), attachment("both", back().ID, "10.0.2.5"), attachment("one", back().ID, "10.0.2.6"))
+	table := new(namer).table(k, "n1")
+	for client, want := range map[string]int{"10.0.1.5": 2, "10.0.2.5": 2, "10.0.2.6": 1} {
+		if got := len(table.Clients[addr(client)].Zones); got != want {
+			t.Errorf("%s resolves on %d networks, want %d", client, got, want)
+		}
+	}
+}
