@@ -209,7 +209,7 @@ func (n *Network) make(ctx context.Context, s engine.NetworkSpec) (string, error
 	id, err := n.cfg.Engine.CreateNetwork(ctx, s)
 	if errdefs.IsConflict(err) || errdefs.IsPermissionDenied(err) {
 		if evictErr := n.evict(ctx, s); evictErr != nil {
-			return "", errors.Join(err, evictErr)
+			return "", evictErr
 		}
 		id, err = n.cfg.Engine.CreateNetwork(ctx, s)
 	}
@@ -237,10 +237,17 @@ func (n *Network) evict(ctx context.Context, s engine.NetworkSpec) error {
 	}
 	for _, have := range list {
 		ours := have.Labels[ClusterLabel] == n.cfg.ClusterID
-		if ours && !n.needless(have.Labels[NetworkLabel]) || !clashes(have.NetworkSpec, s) {
+		if !clashes(have.NetworkSpec, s) {
 			continue
 		}
-		err := n.cfg.Engine.RemoveNetwork(ctx, have.ID)
+		var err error = errdefs.ErrFailedPrecondition
+		if !ours || n.needless(have.Labels[NetworkLabel]) {
+			err = n.cfg.Engine.RemoveNetwork(ctx, have.ID)
+		}
+		// Networks of one cluster conflict only until the containers of a removed one have stopped.
+		if ours && errdefs.IsFailedPrecondition(err) {
+			return fmt.Errorf("waiting for containers to leave the removed network %s: %w", have.Name, errdefs.ErrUnavailable)
+		}
 		if err != nil && !errdefs.IsNotFound(err) && !errdefs.IsFailedPrecondition(err) {
 			return fmt.Errorf("remove conflicting network %s: %w", have.Name, err)
 		}

@@ -366,3 +366,24 @@ func TestPurgeRemovesTheClustersNetworks(t *testing.T) {
 		}
 	})
 }
+
+func TestTaskWaitsForTheSubnetOfARemovedNetwork(t *testing.T) {
+	bubble(t, func(t *testing.T, h *harness) {
+		h.Apply(fabric(web()), 1)
+		a, _ := h.Attach(t.Context(), task(web()))
+		id, _ := h.fake.Create(t.Context(), engine.Spec{Name: "c", Config: &container.Config{Image: "probe"}, Endpoints: a.Endpoints})
+		if err := h.fake.Start(t.Context(), id); err != nil {
+			t.Fatal(err)
+		}
+		next := web()
+		next.ID, next.Name = "next", "next"
+		h.Apply(fabric(next), 2)
+		if _, err := h.Attach(t.Context(), task(next)); !errdefs.IsUnavailable(err) {
+			t.Errorf("while the subnet is in use: %v, want unavailable", err)
+		}
+		h.fake.Kill(id, 0, false)
+		if _, err := h.Attach(t.Context(), task(next)); err != nil {
+			t.Error(err)
+		}
+	})
+}
