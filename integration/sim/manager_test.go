@@ -105,7 +105,7 @@ func (w *world) newHost(name string, j *joined) (*host, error) {
 
 func (w *world) application(name string, csrPEM []byte) pki.JoinRequest {
 	addr := w.addr(name)
-	return pki.JoinRequest{CSR: csrPEM, Addr: addr, GossipAddr: addr, Hostname: name}
+	return pki.JoinRequest{CSR: csrPEM, Addr: addr, GossipAddr: addr, Hostname: name, Level: state.Level}
 }
 
 // now is the present run of the daemon, nil while there is none.
