@@ -21,6 +21,7 @@ import (
 	"shoal/manager"
 	"shoal/manager/ca"
 	"shoal/raftstore"
+	"shoal/raftstore/state"
 )
 
 // host is a machine with a manager. It can crash, and starts again from its disk.
