@@ -217,9 +217,14 @@ func TestLogsOfALostNodeCostAWarning(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer followed.Close()
-	gone.stop()
-	out, warned := &lines{}, &lines{found: make(chan string, 10), want: "was interrupted: node h3"}
+	out, warned := &lines{found: make(chan string, 10), want: "said by h3"}, &lines{found: make(chan string, 10), want: "was interrupted: node h3"}
 	go func() { _, _ = stdcopy.StdCopy(out, warned, followed) }() // ends with the body
+	select { // the stream from h3 opens after the response has begun
+	case <-out.found:
+	case <-time.After(patience):
+		t.Fatal("no log line from h3")
+	}
+	gone.stop()
 	select {
 	case <-warned.found:
 	case <-time.After(patience):
