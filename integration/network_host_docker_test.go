@@ -183,10 +183,11 @@ func largePortRange(t *testing.T, s *site) {
 }
 
 // systemPrune removes the container and network of a task in its restart delay.
+// The delay outlasts the prune, which can stop a container that starts meanwhile.
 func systemPrune(t *testing.T, s *site) {
 	h := s.Host(1)
 	shoal(t, h, "network", "create", "lonely")
-	s.runService(t, h, "waiter", "--network lonely --restart-delay 5s")
+	s.runService(t, h, "waiter", "--network lonely --restart-delay 30s")
 	onHost(t, h, "docker kill %s", s.containerOf(t, h, "waiter"))
 	waitFor(t, "the replacement task", func() (string, bool) {
 		out := onHost(t, h, "docker ps -aq --filter name=waiter")

@@ -219,7 +219,9 @@ func TestLogsOfALostNodeCostAWarning(t *testing.T) {
 	defer followed.Close()
 	out, warned := &lines{found: make(chan string, 10), want: "said by h3"}, &lines{found: make(chan string, 10), want: "was interrupted: node h3"}
 	go func() { _, _ = stdcopy.StdCopy(out, warned, followed) }() // ends with the body
-	select { // the stream from h3 opens after the response has begun
+
+	// The stream from h3 opens after the response has begun.
+	select {
 	case <-out.found:
 	case <-time.After(patience):
 		t.Fatal("no log line from h3")
