@@ -11,7 +11,7 @@ import (
 	"syscall"
 
 	"shoal/cli"
-	"shoal/internal/node"
+	"shoal/node"
 	"shoal/worker"
 )
 

@@ -13,7 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"shoal/internal/node"
+	"shoal/node"
 )
 
 func (s *shell) backupCommand() *command {

@@ -7,8 +7,8 @@ import (
 	"github.com/docker/cli/cli/config"
 	"github.com/docker/docker/api/types/registry"
 
+	"shoal/api/stackspec"
 	"shoal/cli/build"
-	"shoal/internal/stackspec"
 )
 
 // buildImages builds what a stack's files say is to be built, on the engine of

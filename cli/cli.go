@@ -16,7 +16,7 @@ import (
 
 	"github.com/docker/docker/client"
 
-	"shoal/internal/node"
+	"shoal/node"
 )
 
 // Config is what a run of the command line needs. Zero values take the default

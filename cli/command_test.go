@@ -11,7 +11,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"go.uber.org/goleak"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 )
 
 // cluster is three nodes and a service.

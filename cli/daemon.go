@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"shoal/internal/node"
+	"shoal/node"
 )
 
 // Defaults of the daemon; the flags of init and join that start one share them.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 )
 
 // conditions are the words of --depends-on, and compose's for the same.

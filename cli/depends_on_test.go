@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 )
 
 func TestDependsOn(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"shoal/cli/format"
-	"shoal/internal/node"
+	"shoal/node"
 	"shoal/overlay"
 	"shoal/overlay/check"
 )

@@ -25,9 +25,9 @@ import (
 	"github.com/docker/docker/api/types/system"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"shoal/api/runspec"
+	"shoal/api/stackspec"
 	"shoal/cli/format"
-	"shoal/internal/runspec"
-	"shoal/internal/stackspec"
 )
 
 // fakeServer answers as a manager does, from what is put into it.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"shoal/internal/node"
+	"shoal/node"
 	"shoal/overlay/check"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"github.com/docker/docker/api/types/container"
 
+	"shoal/api/runspec"
 	"shoal/cli/option"
-	"shoal/internal/runspec"
 )
 
 // deviceKey is what --device-rm names a device by.

@@ -9,8 +9,8 @@ import (
 	"github.com/docker/docker/api/types/blkiodev"
 	"github.com/docker/docker/api/types/container"
 
+	"shoal/api/runspec"
 	"shoal/cli/option"
-	"shoal/internal/runspec"
 )
 
 // runFlags are docker run's flags for what Docker's service spec cannot say.

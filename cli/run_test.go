@@ -10,7 +10,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/internal/runspec"
+	"shoal/api/runspec"
 )
 
 // runOfFlags is what a line of flags makes of a run spec.

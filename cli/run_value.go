@@ -11,7 +11,7 @@ import (
 	"github.com/docker/cli/opts"
 	"github.com/docker/go-units"
 
-	"shoal/internal/runspec"
+	"shoal/api/runspec"
 )
 
 // mode is one of a few words; "" goes back to the engine's default.

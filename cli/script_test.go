@@ -10,7 +10,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"shoal/internal/node"
+	"shoal/node"
 )
 
 // TestMain lets scripts run this binary as shoal. Its daemon is the fake

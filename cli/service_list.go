@@ -13,8 +13,8 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/client"
 
+	"shoal/api/runspec"
 	"shoal/cli/format"
-	"shoal/internal/runspec"
 )
 
 func (s *shell) serviceList() *command {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/stackspec"
 	"shoal/cli/format"
-	"shoal/internal/stackspec"
 )
 
 func (s *shell) stackCommand() *command {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api/stackspec"
 	"shoal/cli/format"
-	"shoal/internal/stackspec"
 )
 
 // codeChanges is what plan and deploy --plan return when something would be done.

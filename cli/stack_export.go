@@ -13,7 +13,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/client"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 )
 
 func (s *shell) stackGet() *command {

@@ -12,10 +12,10 @@ import (
 	"github.com/docker/cli/opts"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/runspec"
+	"shoal/api/stackspec"
 	"shoal/cli/compose"
 	"shoal/cli/format"
-	"shoal/internal/runspec"
-	"shoal/internal/stackspec"
 )
 
 // composeFlags say which compose files are meant, and how they are read.

@@ -10,7 +10,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/client"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 )
 
 // imageFlags say what is done about the images of a stack's services.

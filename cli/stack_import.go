@@ -13,8 +13,8 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/client"
 
+	"shoal/api/stackspec"
 	"shoal/cli/adopt"
-	"shoal/internal/stackspec"
 )
 
 func (s *shell) stackImport() *command {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/stackspec"
 	"shoal/cli/format"
-	"shoal/internal/stackspec"
 )
 
 // shopSight is a stack of a service that runs, and one that does not yet.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api/stackspec"
 	"shoal/cli/format"
-	"shoal/internal/stackspec"
 )
 
 func (s *shell) stackRemove() *command {

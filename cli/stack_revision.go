@@ -10,8 +10,8 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api/stackspec"
 	"shoal/cli/format"
-	"shoal/internal/stackspec"
 )
 
 func (s *shell) stackRevisions(ctx context.Context, name string) (all []stackspec.Revision, err error) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 )
 
 // shop is a cluster with a stack that was deployed twice.

@@ -17,7 +17,7 @@ import (
 	"github.com/docker/docker/client"
 
 	"shoal/integration/lab"
-	"shoal/internal/node"
+	"shoal/node"
 	"shoal/worker/engine"
 )
 

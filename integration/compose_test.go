@@ -8,8 +8,8 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/stackspec"
 	"shoal/cli/compose"
-	"shoal/internal/stackspec"
 )
 
 // Stacks as people write them are taken in by a cluster, differ in nothing when

@@ -16,9 +16,9 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"golang.org/x/sync/errgroup"
 
+	"shoal/api/stackspec"
 	"shoal/cli/build"
 	"shoal/integration/lab"
-	"shoal/internal/stackspec"
 )
 
 // buildOn builds an image on a host, as a stack's build section has it built,

@@ -11,7 +11,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/client"
 
-	"shoal/internal/runspec"
+	"shoal/api/runspec"
 )
 
 // post sends what Docker's client has no words for.

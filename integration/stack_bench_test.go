@@ -6,7 +6,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 )
 
 // BenchmarkStack: a stack of 200 services on three managers, from the request

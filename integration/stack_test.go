@@ -13,8 +13,8 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/stackspec"
 	"shoal/internal/id"
-	"shoal/internal/stackspec"
 )
 
 // guestbook is a stack of two services, a network and a secret.

@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
+	"shoal/api/assignment"
 	"shoal/internal/pki"
 	"shoal/internal/wire"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
-	"shoal/worker/assignment"
 )
 
 // marks are the rows of the table of versions in docs/contributing/formats.md: what begins a

@@ -15,12 +15,12 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api/assignment"
 	"shoal/internal/pki"
 	"shoal/internal/wire"
 	"shoal/manager/api"
 	"shoal/manager/dispatcher"
 	"shoal/raftstore"
-	"shoal/worker/assignment"
 )
 
 // Paths of the internal RPCs that are the manager's own.

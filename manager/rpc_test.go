@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
+	"shoal/api/assignment"
 	"shoal/internal/pki"
 	"shoal/internal/wire"
 	"shoal/manager/ca"
-	"shoal/worker/assignment"
 )
 
 // rpcMatrix says for every internal call which roles may make it. A call that

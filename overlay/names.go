@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"shoal/api/assignment"
 	"shoal/overlay/dns"
-	"shoal/worker/assignment"
 )
 
 // Suffix is the domain of ours: web.svc.shoal is the service web whatever a

@@ -9,8 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"shoal/api/assignment"
 	"shoal/overlay/dns"
-	"shoal/worker/assignment"
 )
 
 func ips(list ...string) (out []netip.Addr) {

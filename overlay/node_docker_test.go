@@ -13,7 +13,7 @@ import (
 
 	"github.com/vishvananda/netlink"
 
-	"shoal/worker/assignment"
+	"shoal/api/assignment"
 )
 
 // A big cluster: what its nodes have to be able to keep up with.

@@ -25,9 +25,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
+	"shoal/api/assignment"
 	"shoal/internal/backoff"
 	"shoal/overlay/dns"
-	"shoal/worker/assignment"
 )
 
 // Config is what a Plane needs. Zero values take the default named.

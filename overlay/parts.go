@@ -8,12 +8,12 @@ import (
 	"reflect"
 	"slices"
 
+	"shoal/api/assignment"
 	"shoal/overlay/dns"
 	"shoal/overlay/filter"
 	"shoal/overlay/link"
 	"shoal/overlay/sandbox"
 	"shoal/overlay/tunnel"
-	"shoal/worker/assignment"
 )
 
 // parts are the four that do the work, in the order that is safe: what keeps

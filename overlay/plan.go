@@ -7,10 +7,10 @@ import (
 	"net/netip"
 	"slices"
 
+	"shoal/api/assignment"
 	"shoal/overlay/filter"
 	"shoal/overlay/link"
 	"shoal/overlay/tunnel"
-	"shoal/worker/assignment"
 )
 
 // facts are what the plan has to know of this node besides the fabric.

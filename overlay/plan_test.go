@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/api/assignment"
 	"shoal/overlay/filter"
 	"shoal/overlay/link"
-	"shoal/worker/assignment"
 )
 
 func addr(s string) netip.Addr     { return netip.MustParseAddr(s) }

@@ -3,9 +3,9 @@ package overlay
 import (
 	"net/netip"
 
+	"shoal/api/assignment"
 	"shoal/overlay/filter"
 	"shoal/overlay/link"
-	"shoal/worker/assignment"
 )
 
 // IPv4 overlay subnets have their own routing table, so that they cannot capture

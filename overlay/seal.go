@@ -3,9 +3,9 @@ package overlay
 import (
 	"net/netip"
 
+	"shoal/api/assignment"
 	"shoal/overlay/link"
 	"shoal/overlay/tunnel"
-	"shoal/worker/assignment"
 )
 
 // What encapsulation adds to a packet: outer headers of IPv4 or IPv6, UDP,

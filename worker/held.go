@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync"
 
+	"shoal/api/assignment"
 	"shoal/internal/taskstate"
-	"shoal/worker/assignment"
 )
 
 // memory is what a worker holds, as it is kept on disk.

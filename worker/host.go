@@ -9,10 +9,10 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/assignment"
 	"shoal/overlay"
 	"shoal/overlay/check"
 	"shoal/overlay/dns"
-	"shoal/worker/assignment"
 	"shoal/worker/pathcheck"
 )
 

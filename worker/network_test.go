@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"shoal/api/assignment"
 	"shoal/internal/taskstate"
-	"shoal/worker/assignment"
 	"shoal/worker/engine"
 )
 

@@ -21,10 +21,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
+	"shoal/api/assignment"
 	"shoal/internal/taskstate"
 	"shoal/overlay"
 	"shoal/overlay/tunnel"
-	"shoal/worker/assignment"
 	"shoal/worker/engine"
 	"shoal/worker/executor"
 	"shoal/worker/file"

@@ -19,7 +19,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/api/types/system"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 )
 
 // Labels that docker compose gives to containers and networks.

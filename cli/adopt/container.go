@@ -13,8 +13,8 @@ import (
 	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/runspec"
-	"shoal/internal/stackspec"
+	"shoal/api/runspec"
+	"shoal/api/stackspec"
 )
 
 // adoption is one service on its way.

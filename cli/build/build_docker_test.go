@@ -15,8 +15,8 @@ import (
 	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/client"
 
+	"shoal/api/stackspec"
 	"shoal/internal/id"
-	"shoal/internal/stackspec"
 )
 
 // TestEngineBuildsWhatIsAsked has a real engine take every option, and looks into

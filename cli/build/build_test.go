@@ -19,8 +19,8 @@ import (
 	"github.com/docker/docker/client"
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/internal/runspec"
-	"shoal/internal/stackspec"
+	"shoal/api/runspec"
+	"shoal/api/stackspec"
 )
 
 // tree writes files, by name, below a new directory.

@@ -18,8 +18,8 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"shoal/api/stackspec"
 	"shoal/cli/build"
-	"shoal/internal/stackspec"
 )
 
 // Options say which files are read, and with what.

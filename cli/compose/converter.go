@@ -13,8 +13,8 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/stackspec"
 	"shoal/cli/build"
-	"shoal/internal/stackspec"
 )
 
 // converter makes a stack of a project. It goes on after a problem, so that all

@@ -8,7 +8,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 )
 
 // dependencies are what the cluster waits for before it starts a task.

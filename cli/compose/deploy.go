@@ -12,8 +12,8 @@ import (
 	"github.com/docker/cli/opts"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/stackspec"
 	"shoal/cli/option"
-	"shoal/internal/stackspec"
 )
 
 // oneOf refuses a word that is not allowed; "" is the default.

@@ -12,7 +12,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/loader"
 	"github.com/compose-spec/compose-go/v2/template"
 	"github.com/compose-spec/compose-go/v2/types"
-	"github.com/sirupsen/logrus" //nolint:depguard // compose-go's, to silence it
+	"github.com/sirupsen/logrus" // compose-go's, to silence it
 )
 
 // merge has compose-go make one project of all files. model is the same as

@@ -14,7 +14,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 )
 
 // defaultNetwork is the key of the network that services are on which name none.

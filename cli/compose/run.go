@@ -12,8 +12,8 @@ import (
 	"github.com/docker/docker/api/types/blkiodev"
 	"github.com/docker/docker/api/types/container"
 
+	"shoal/api/runspec"
 	"shoal/cli/option"
-	"shoal/internal/runspec"
 )
 
 // run is what Docker's service spec has no field for; nil: the file asks for

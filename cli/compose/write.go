@@ -18,7 +18,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"go.yaml.in/yaml/v4"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 )
 
 const imageLabel = "com.docker.stack.image"

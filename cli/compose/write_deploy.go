@@ -7,7 +7,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 )
 
 func (w *writer) deploy(s stackspec.Service) (t tree) {

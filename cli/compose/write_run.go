@@ -7,7 +7,7 @@ import (
 	"github.com/docker/docker/api/types/blkiodev"
 	"github.com/docker/docker/api/types/container"
 
-	"shoal/internal/runspec"
+	"shoal/api/runspec"
 )
 
 // run writes what Docker's service spec has no field for.

@@ -10,7 +10,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 )
 
 // roundTrip writes a stack and reads it again.

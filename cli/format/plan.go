@@ -8,7 +8,7 @@ import (
 
 	"github.com/distribution/reference"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 )
 
 // Touches reports whether a deploy changes anything of a stack. One that a stock

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"shoal/internal/runspec"
+	"shoal/api/runspec"
 )
 
 // PrettyRun prints what Docker's fields cannot say of a service: field by

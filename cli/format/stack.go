@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 )
 
 // StackRow is a line of `stack ls`. Docker's has Name and Services.

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"shoal/api/assignment"
 	"shoal/internal/limit"
 	"shoal/internal/taskstate"
-	"shoal/worker/assignment"
 )
 
 // faults are what goes wrong beside crashes and cut links: see acts.

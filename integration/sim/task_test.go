@@ -4,8 +4,8 @@ import (
 	"strings"
 	"time"
 
+	"shoal/api/assignment"
 	"shoal/internal/taskstate"
-	"shoal/worker/assignment"
 )
 
 // mood is how a machine treats its tasks.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/assignment"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
-	"shoal/worker/assignment"
 )
 
 const (

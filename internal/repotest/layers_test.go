@@ -12,15 +12,15 @@ import (
 func layers() map[string]int {
 	return map[string]int{
 		".":   90, // the process
-		"cli": 80, "cli/compose": 75, "cli/format": 74, "cli/build": 74, "cli/option": 74, "internal/node": 70,
+		"cli": 80, "cli/compose": 75, "cli/format": 74, "cli/build": 74, "cli/option": 74, "node": 70,
 		"manager": 60, "worker": 60, // composition roots
 		"manager/api": 50, "manager/ca": 50, // doors
 		"manager/orchestrator": 40, "manager/allocator": 40, "manager/scheduler": 40, // loops
 		"manager/dispatcher": 40, "manager/reaper": 40, "manager/stack": 40,
 		"worker/session": 40, "worker/executor": 40, "worker/network": 40,
 		"raftstore": 30, "gossip": 30, "overlay": 30, "worker/engine": 30, "worker/file": 30, // the outside world
-		"raftstore/state": 20, "worker/assignment": 20, // the domain
-		"internal/pki": 11, "internal/stackspec": 11, "internal/limit": 11, // leaves that use leaves
+		"raftstore/state": 20, "api/assignment": 20, // the domain
+		"internal/pki": 11, "api/stackspec": 11, "internal/limit": 11, // leaves that use leaves
 	}
 }
 
@@ -94,7 +94,7 @@ func bans() []ban {
 	return []ban{
 		{"worker", "shoal/manager", nil, "a worker runs where no manager does"},
 		{"worker", "shoal/raftstore", nil, "a worker knows assignments, not the cluster's state"},
-		{"manager", "shoal/worker", []string{"shoal/worker/assignment"}, "manager and worker share the wire types and nothing else"},
+		{"manager", "shoal/worker", []string{"shoal/api/assignment"}, "manager and worker share the wire types and nothing else"},
 		{"raftstore/state", "os", nil, pure},
 		{"raftstore/state", "net", []string{"net/netip"}, pure},
 		{"raftstore/state", "log/slog", nil, pure},
@@ -145,7 +145,7 @@ func homes() map[string][]string {
 		"github.com/google/btree":             {"raftstore/state", "manager/scheduler"},
 		"github.com/hashicorp/memberlist":     {"gossip"},
 		"github.com/docker/docker/client":     {"worker/engine", "cli"},
-		"github.com/docker/docker/pkg":        {"worker/engine", "cli", "manager/api", "internal/node"},
+		"github.com/docker/docker/pkg":        {"worker/engine", "cli", "manager/api", "node"},
 		"github.com/docker/cli":               {"cli"},
 		"github.com/moby/term":                {"cli"},
 		"github.com/moby/patternmatcher":      {"cli/build"},
@@ -158,9 +158,9 @@ func homes() map[string][]string {
 		"github.com/google/nftables":          {"overlay"},
 		"github.com/miekg/dns":                {"overlay"},
 		"golang.zx2c4.com/wireguard":          {"overlay"},
-		"github.com/coreos/go-systemd":        {"cli", "internal/node"},
+		"github.com/coreos/go-systemd":        {"cli", "node"},
 		"github.com/rogpeppe/go-internal":     {"cli"},
-		"github.com/hashicorp/go-metrics":     {"raftstore", "gossip", "internal/node"},
+		"github.com/hashicorp/go-metrics":     {"raftstore", "gossip", "node"},
 		"github.com/docker/docker/api/server": {},
 	}
 }

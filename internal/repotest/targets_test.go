@@ -63,7 +63,7 @@ func TestFullTargetRunsEveryTestFile(t *testing.T) {
 // A test that is enabled by its own environment variable would run in no target.
 func TestOnlyTiersSkipByEnvironment(t *testing.T) {
 	// These files contain entry points for child processes of other tests.
-	children := []string{"integration/sim/apart_test.go", "internal/node/heartbeat_test.go", "overlay/tunnel/end_docker_test.go"}
+	children := []string{"integration/sim/apart_test.go", "node/heartbeat_test.go", "overlay/tunnel/end_docker_test.go"}
 	for _, f := range goFiles(t) {
 		if !f.test || slices.Contains(children, f.path) {
 			continue

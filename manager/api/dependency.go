@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 	"shoal/raftstore/state"
 )
 

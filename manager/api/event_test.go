@@ -18,8 +18,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/goleak"
 
+	"shoal/api/stackspec"
 	"shoal/internal/limit"
-	"shoal/internal/stackspec"
 	"shoal/manager/api"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"

@@ -16,7 +16,7 @@ import (
 
 	"github.com/docker/docker/api/types/registry"
 	"github.com/docker/docker/api/types/swarm"
-	"github.com/docker/docker/client" //nolint:depguard // the caller that most users have
+	"github.com/docker/docker/client" // the caller that most users have
 
 	"shoal/manager/api"
 	"shoal/raftstore/state"

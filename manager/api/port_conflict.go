@@ -7,9 +7,9 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/assignment"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
-	"shoal/worker/assignment"
 )
 
 // portConflicts maps a published port, as "tcp/22", to the nodes on which a host

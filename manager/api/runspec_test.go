@@ -13,7 +13,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/internal/runspec"
+	"shoal/api/runspec"
 	"shoal/raftstore/state/statetest"
 )
 

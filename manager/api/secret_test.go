@@ -15,7 +15,7 @@ import (
 	"github.com/docker/docker/api/types/events"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 	"shoal/manager/api"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"

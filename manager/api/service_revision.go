@@ -11,7 +11,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/runspec"
+	"shoal/api/runspec"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )

@@ -6,8 +6,8 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/runspec"
-	"shoal/internal/stackspec"
+	"shoal/api/runspec"
+	"shoal/api/stackspec"
 	"shoal/raftstore/state"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 	"shoal/manager/stack"
 	"shoal/raftstore/state"
 )

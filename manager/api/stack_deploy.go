@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
+	"shoal/api/stackspec"
 	"shoal/internal/id"
-	"shoal/internal/stackspec"
 	"shoal/manager/allocator"
 	"shoal/raftstore/state"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 	"shoal/manager/allocator"
 	"shoal/manager/stack"
 	"shoal/raftstore/state"

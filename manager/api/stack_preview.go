@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"shoal/api/stackspec"
 	"shoal/internal/id"
-	"shoal/internal/stackspec"
 	"shoal/internal/taskstate"
 	"shoal/manager/allocator"
 	"shoal/manager/orchestrator"

@@ -18,7 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
 	"shoal/manager/allocator"
 	"shoal/manager/api"

@@ -10,7 +10,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 	"shoal/manager/allocator"
 	"shoal/raftstore/state"
 )

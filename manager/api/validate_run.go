@@ -12,7 +12,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/opencontainers/go-digest"
 
-	"shoal/internal/runspec"
+	"shoal/api/runspec"
 )
 
 // validateRun checks what the engine would refuse on every node, and what one

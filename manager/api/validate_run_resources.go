@@ -8,7 +8,7 @@ import (
 	"github.com/docker/docker/api/types/blkiodev"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/runspec"
+	"shoal/api/runspec"
 )
 
 // leastSoft is the smallest memory reservation that an engine takes.

@@ -8,10 +8,10 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/assignment"
 	"shoal/internal/taskstate"
 	"shoal/manager/orchestrator/restart"
 	"shoal/raftstore/state"
-	"shoal/worker/assignment"
 )
 
 func explainTask(v *state.View, t *state.Task, now time.Time) finding {

@@ -9,9 +9,9 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/assignment"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
-	"shoal/worker/assignment"
 )
 
 // assigned reports whether t is its node's business: from the moment it has a

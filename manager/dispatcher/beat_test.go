@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"shoal/api/assignment"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
-	"shoal/worker/assignment"
 )
 
 // served is a dispatcher that has a session with n0, one of so many nodes.

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"shoal/api/assignment"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
-	"shoal/worker/assignment"
 )
 
 const benchNodes = 10_000

@@ -5,7 +5,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/worker/assignment"
+	"shoal/api/assignment"
 )
 
 func TestSessionsByEra(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/assignment"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
-	"shoal/worker/assignment"
 )
 
 // What a cluster has that does not say otherwise.

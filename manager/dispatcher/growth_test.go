@@ -4,10 +4,10 @@ import (
 	"io"
 	"testing"
 
+	"shoal/api/assignment"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
-	"shoal/worker/assignment"
 )
 
 // serving is a dispatcher of a cluster of a size.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api/assignment"
 	"shoal/internal/limit"
-	"shoal/worker/assignment"
 )
 
 // helloTimeout is how long a worker may take to say hello.

@@ -11,9 +11,9 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/google/go-cmp/cmp"
 
+	"shoal/api/assignment"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
-	"shoal/worker/assignment"
 )
 
 func attached(t *testing.T, d *Dispatcher, node string) *session {

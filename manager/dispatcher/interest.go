@@ -5,8 +5,8 @@ import (
 	"reflect"
 	"slices"
 
+	"shoal/api/assignment"
 	"shoal/raftstore/state"
-	"shoal/worker/assignment"
 )
 
 // ids is a set of ids.

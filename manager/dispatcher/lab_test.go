@@ -18,11 +18,11 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"go.uber.org/goleak"
 
+	"shoal/api/assignment"
 	"shoal/internal/taskstate"
 	"shoal/manager/dispatcher"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
-	"shoal/worker/assignment"
 	"shoal/worker/session"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sync"
 
+	"shoal/api/assignment"
 	"shoal/raftstore/state"
-	"shoal/worker/assignment"
 )
 
 // peerList is what every worker is told of the nodes when its session begins: most

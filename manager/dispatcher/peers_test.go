@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"shoal/api/assignment"
 	"shoal/raftstore/state/statetest"
-	"shoal/worker/assignment"
 )
 
 // A worker that comes back, and has all peers, is not sent them again.

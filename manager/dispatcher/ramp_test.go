@@ -9,11 +9,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"shoal/internal/runspec"
+	"shoal/api/assignment"
+	"shoal/api/runspec"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
-	"shoal/worker/assignment"
 )
 
 // rampWorld has two services of one image on n nodes, one of another, and no

@@ -16,7 +16,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"golang.org/x/sync/errgroup"
 
-	"shoal/worker/assignment"
+	"shoal/api/assignment"
 )
 
 const (

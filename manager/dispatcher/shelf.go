@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
+	"shoal/api/assignment"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
-	"shoal/worker/assignment"
 )
 
 // shelf is which secrets and configs a worker has, and which of its tasks need

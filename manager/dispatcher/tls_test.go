@@ -13,11 +13,11 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/assignment"
 	"shoal/internal/pki"
 	"shoal/internal/taskstate"
 	"shoal/manager/dispatcher"
 	"shoal/raftstore/state/statetest"
-	"shoal/worker/assignment"
 	"shoal/worker/session"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/runspec"
+	"shoal/api/runspec"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )

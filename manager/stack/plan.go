@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 	"shoal/raftstore/state"
 )
 

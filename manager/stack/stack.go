@@ -17,8 +17,8 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api/stackspec"
 	"shoal/internal/backoff"
-	"shoal/internal/stackspec"
 	"shoal/raftstore/state"
 )
 

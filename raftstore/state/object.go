@@ -16,8 +16,8 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/api/types/volume"
 
-	"shoal/internal/runspec"
-	"shoal/internal/stackspec"
+	"shoal/api/runspec"
+	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
 )
 

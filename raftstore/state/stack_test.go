@@ -10,8 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"shoal/internal/runspec"
-	"shoal/internal/stackspec"
+	"shoal/api/runspec"
+	"shoal/api/stackspec"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )

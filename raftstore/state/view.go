@@ -4,7 +4,7 @@ import (
 	"iter"
 	"strings"
 
-	"shoal/internal/runspec"
+	"shoal/api/runspec"
 )
 
 // View is the state at one index. It is immutable and safe for concurrent use;

@@ -9,7 +9,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 
-	"shoal/internal/runspec"
+	"shoal/api/runspec"
 	"shoal/worker/engine"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/go-connections/nat"
 
-	"shoal/worker/assignment"
+	"shoal/api/assignment"
 	"shoal/worker/engine"
 )
 

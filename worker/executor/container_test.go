@@ -13,8 +13,8 @@ import (
 	"github.com/docker/go-connections/nat"
 	"github.com/google/go-cmp/cmp"
 
+	"shoal/api/assignment"
 	"shoal/internal/taskstate"
-	"shoal/worker/assignment"
 	"shoal/worker/engine"
 )
 

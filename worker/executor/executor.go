@@ -27,9 +27,9 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
+	"shoal/api/assignment"
 	"shoal/internal/backoff"
 	"shoal/internal/taskstate"
-	"shoal/worker/assignment"
 	"shoal/worker/engine"
 )
 

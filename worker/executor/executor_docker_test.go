@@ -17,10 +17,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"shoal/api/assignment"
 	"shoal/internal/id"
 	"shoal/internal/taskstate"
 	"shoal/internal/tiertest"
-	"shoal/worker/assignment"
 	"shoal/worker/engine"
 	"shoal/worker/engine/enginetest"
 )

@@ -11,8 +11,8 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/assignment"
 	"shoal/internal/taskstate"
-	"shoal/worker/assignment"
 	"shoal/worker/engine"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 
-	"shoal/internal/runspec"
-	"shoal/worker/assignment"
+	"shoal/api/assignment"
+	"shoal/api/runspec"
 	"shoal/worker/engine"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/runspec"
+	"shoal/api/runspec"
 	"shoal/internal/taskstate"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/go-connections/nat"
 
-	"shoal/worker/assignment"
+	"shoal/api/assignment"
 )
 
 func hostConfig(spec *assignment.Spec, c *swarm.ContainerSpec, ports nat.PortMap) *container.HostConfig {

@@ -3,7 +3,7 @@ package executor
 import (
 	"sync"
 
-	"shoal/worker/assignment"
+	"shoal/api/assignment"
 	"shoal/worker/engine"
 )
 

@@ -14,9 +14,9 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"shoal/api/assignment"
 	"shoal/internal/taskstate"
 	"shoal/overlay"
-	"shoal/worker/assignment"
 	"shoal/worker/engine"
 )
 

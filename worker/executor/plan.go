@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"shoal/api/assignment"
 	"shoal/internal/taskstate"
 	"shoal/overlay"
-	"shoal/worker/assignment"
 	"shoal/worker/engine"
 )
 

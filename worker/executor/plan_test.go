@@ -6,8 +6,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"shoal/api/assignment"
 	"shoal/internal/taskstate"
-	"shoal/worker/assignment"
 	"shoal/worker/engine"
 )
 

@@ -16,8 +16,8 @@ import (
 	"github.com/opencontainers/go-digest"
 	"golang.org/x/sync/semaphore"
 
+	"shoal/api/runspec"
 	"shoal/internal/pin"
-	"shoal/internal/runspec"
 	"shoal/worker/engine"
 )
 

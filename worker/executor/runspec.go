@@ -8,7 +8,7 @@ import (
 	"github.com/docker/docker/api/types/versions"
 	"github.com/docker/go-connections/nat"
 
-	"shoal/internal/runspec"
+	"shoal/api/runspec"
 	"shoal/worker/engine"
 )
 

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
+	"shoal/api/assignment"
 	"shoal/internal/backoff"
 	"shoal/internal/taskstate"
-	"shoal/worker/assignment"
 	"shoal/worker/engine"
 )
 

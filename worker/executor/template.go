@@ -9,7 +9,7 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/worker/assignment"
+	"shoal/api/assignment"
 )
 
 // Node is what tasks may know of the node that they run on.

@@ -13,7 +13,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/mount"
 
-	"shoal/worker/assignment"
+	"shoal/api/assignment"
 	"shoal/worker/engine"
 	"shoal/worker/file"
 )

@@ -13,9 +13,9 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/assignment"
 	"shoal/internal/id"
 	"shoal/internal/taskstate"
-	"shoal/worker/assignment"
 	"shoal/worker/file"
 )
 

@@ -15,8 +15,8 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
 
+	"shoal/api/assignment"
 	"shoal/internal/taskstate"
-	"shoal/worker/assignment"
 	"shoal/worker/engine"
 	"shoal/worker/file"
 )

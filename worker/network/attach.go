@@ -10,8 +10,8 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api/assignment"
 	"shoal/overlay"
-	"shoal/worker/assignment"
 	"shoal/worker/engine"
 )
 

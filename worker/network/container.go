@@ -11,9 +11,9 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api/assignment"
 	"shoal/overlay"
 	"shoal/overlay/sandbox"
-	"shoal/worker/assignment"
 	"shoal/worker/engine"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"maps"
 
-	"shoal/worker/assignment"
+	"shoal/api/assignment"
 )
 
 // SetExtra adds networks, services and endpoints that the managers do not know

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"shoal/worker/assignment"
+	"shoal/api/assignment"
 	"shoal/worker/engine"
 )
 

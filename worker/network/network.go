@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
-	"shoal/worker/assignment"
+	"shoal/api/assignment"
 	"shoal/worker/engine"
 )
 

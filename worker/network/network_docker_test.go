@@ -13,8 +13,8 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 
+	"shoal/api/assignment"
 	"shoal/internal/id"
-	"shoal/worker/assignment"
 	"shoal/worker/engine"
 	"shoal/worker/engine/enginetest"
 )

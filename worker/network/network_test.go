@@ -12,7 +12,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/worker/assignment"
+	"shoal/api/assignment"
 	"shoal/worker/engine"
 )
 

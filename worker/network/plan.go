@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strconv"
 
+	"shoal/api/assignment"
 	"shoal/overlay"
-	"shoal/worker/assignment"
 	"shoal/worker/engine"
 )
 

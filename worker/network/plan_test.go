@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"go.uber.org/goleak"
 
-	"shoal/worker/assignment"
+	"shoal/api/assignment"
 	"shoal/worker/engine"
 )
 

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"shoal/api/assignment"
 	"shoal/overlay/check"
-	"shoal/worker/assignment"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"strconv"
 
+	"shoal/api/assignment"
 	"shoal/overlay"
-	"shoal/worker/assignment"
 )
 
 // The indexes of the probe networks.

@@ -21,8 +21,8 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
 
+	"shoal/api/assignment"
 	"shoal/overlay/sandbox"
-	"shoal/worker/assignment"
 	"shoal/worker/engine"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/containerd/errdefs"
 	"golang.org/x/sync/errgroup"
 
-	"shoal/worker/assignment"
+	"shoal/api/assignment"
 )
 
 var (

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"shoal/worker/assignment"
+	"shoal/api/assignment"
 )
 
 // handshakeTimeout is for a manager that accepts connections and does no more.

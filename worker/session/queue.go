@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
+	"shoal/api/assignment"
 	"shoal/internal/taskstate"
-	"shoal/worker/assignment"
 )
 
 // maxBatch is how many statuses go into one line.

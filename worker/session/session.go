@@ -26,9 +26,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
+	"shoal/api/assignment"
 	"shoal/internal/backoff"
 	"shoal/internal/taskstate"
-	"shoal/worker/assignment"
 )
 
 const (

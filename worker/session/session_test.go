@@ -18,8 +18,8 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"go.uber.org/goleak"
 
+	"shoal/api/assignment"
 	"shoal/internal/taskstate"
-	"shoal/worker/assignment"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

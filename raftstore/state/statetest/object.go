@@ -3,7 +3,7 @@ package statetest
 import (
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/stackspec"
+	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )

@@ -22,11 +22,11 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"golang.org/x/sync/errgroup"
 
+	"shoal/api/assignment"
 	"shoal/internal/pki"
 	"shoal/manager/dispatcher"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
-	"shoal/worker/assignment"
 	"shoal/worker/session"
 )
 

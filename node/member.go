@@ -13,13 +13,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
+	"shoal/api/assignment"
 	"shoal/gossip"
 	"shoal/internal/pki"
 	"shoal/manager"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
 	"shoal/worker"
-	"shoal/worker/assignment"
 )
 
 // member is this node's part in a cluster, from init or join until it leaves.

@@ -11,7 +11,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/runspec"
+	"shoal/api/runspec"
 )
 
 // Label is on everything that belongs to a stack, with the stack's name. It is

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
+	"shoal/api/assignment"
 	"shoal/internal/backoff"
 	"shoal/internal/limit"
 	"shoal/internal/pki"
-	"shoal/worker/assignment"
 )
 
 // What is spoken on the cluster's one port, by ALPN name.

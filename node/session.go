@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"shoal/worker/assignment"
+	"shoal/api/assignment"
 )
 
 // partingTime is how long a worker that is refused may take to read why.

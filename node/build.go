@@ -14,12 +14,12 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"shoal/api/assignment"
 	"shoal/gossip"
 	"shoal/internal/id"
 	"shoal/internal/limit"
 	"shoal/internal/pki"
 	"shoal/worker"
-	"shoal/worker/assignment"
 	"shoal/worker/session"
 )
 

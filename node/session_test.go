@@ -9,10 +9,10 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api/assignment"
 	"shoal/internal/pki"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state/statetest"
-	"shoal/worker/assignment"
 	"shoal/worker/session"
 )
 
