@@ -55,7 +55,7 @@ func Answer(ctx context.Context, r Request, l Local) Report {
 	}
 	_ = probes.Wait() // never fails
 	if err := g.Wait(); err != nil && !errors.Is(err, window.Err()) {
-		report.Findings = append(report.Findings, Finding{"mesh", Warn, err.Error(), "check the interface: ip address show shoal0"})
+		report.Findings = append(report.Findings, Finding{Check: "mesh", Level: Warn, Detail: err.Error(), Remedy: "check the interface: ip address show shoal0"})
 	}
 	if l.Findings != nil {
 		report.Findings = append(report.Findings, l.Findings(ctx)...)

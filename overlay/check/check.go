@@ -12,24 +12,6 @@ import (
 	"net/netip"
 )
 
-// Level says how much a finding matters.
-type Level string
-
-// The levels.
-const (
-	OK   Level = "ok"
-	Warn Level = "warn" // works, but not for everyone or not for ever
-	Bad  Level = "bad"  // does not work
-)
-
-// Finding is what one check has found.
-type Finding struct {
-	Check  string `json:"check"` // what was looked at, in a word or two
-	Level  Level  `json:"level"`
-	Detail string `json:"detail"`
-	Remedy string `json:"remedy,omitempty"` // what to do; none for what is well
-}
-
 // Engine answers for the Docker Engine of the host.
 type Engine interface {
 	Version(ctx context.Context) (version string, err error)
@@ -75,14 +57,14 @@ func engine(ctx context.Context, e Engine) Finding {
 	const check = "engine"
 	version, err := e.Version(ctx)
 	if err != nil {
-		return Finding{check, Bad, err.Error(), "start the Docker Engine, or set its socket with --engine"}
+		return Finding{Check: check, Level: Bad, Detail: err.Error(), Remedy: "start the Docker Engine, or set its socket with --engine"}
 	}
 	var major, minor int
 	if _, err := fmt.Sscanf(version, "%d.%d", &major, &minor); err != nil {
-		return Finding{check, Warn, fmt.Sprintf("Docker Engine %s: cannot parse the version", version), "check that it is 20.10 or later"}
+		return Finding{Check: check, Level: Warn, Detail: fmt.Sprintf("Docker Engine %s: cannot parse the version", version), Remedy: "check that it is 20.10 or later"}
 	}
 	if major < 20 || major == 20 && minor < 10 {
-		return Finding{check, Bad, "Docker Engine " + version, "install 20.10 or later"}
+		return Finding{Check: check, Level: Bad, Detail: "Docker Engine " + version, Remedy: "install 20.10 or later"}
 	}
 	return ok(check, "Docker Engine %s", version)
 }

@@ -8,48 +8,6 @@ import (
 	"time"
 )
 
-// Diagnosis is what is known of the whole cluster once all nodes were asked.
-type Diagnosis struct {
-	Nodes    []NodeHealth  `json:"nodes"`
-	Pairs    []Pair        `json:"pairs"`    // both ways
-	Findings []NodeFinding `json:"findings"` // what is not well, worst first
-}
-
-// NodeHealth is a node in short.
-type NodeHealth struct {
-	NodeID      string        `json:"nodeID"`
-	Name        string        `json:"name"`
-	Reached     bool          `json:"reached"`
-	Offset      time.Duration `json:"offset"` // of its clock from the leader's
-	Audited     bool          `json:"audited"`
-	Compared    int           `json:"compared"` // things in its kernel that were compared with what should be
-	Differences []string      `json:"differences"`
-	Checks      int           `json:"checks"` // that were made
-}
-
-// Pair is the way from one node to another, by name.
-type Pair struct {
-	From    string        `json:"from"`
-	To      string        `json:"to"`
-	RTT     time.Duration `json:"rtt"`
-	MTU     int           `json:"mtu"`
-	MeshRTT time.Duration `json:"meshRTT"`
-	MeshMTU int           `json:"meshMTU"`
-	HasMesh bool          `json:"hasMesh"`
-	Error   string        `json:"error,omitempty"`
-}
-
-// NodeFinding is a finding on a node.
-type NodeFinding struct {
-	Node string `json:"node"` // its name
-	Finding
-}
-
-// Bad reports whether something does not work.
-func (d Diagnosis) Bad() bool {
-	return slices.ContainsFunc(d.Findings, func(f NodeFinding) bool { return f.Level == Bad })
-}
-
 // Asked is a node with its answer.
 type Asked struct {
 	Peer
@@ -76,7 +34,7 @@ func Merge(asked []Asked) Diagnosis {
 	for _, a := range asked {
 		add := func(f Finding) {
 			if f.Level != OK {
-				d.Findings = append(d.Findings, NodeFinding{a.Name, f})
+				d.Findings = append(d.Findings, NodeFinding{Node: a.Name, Finding: f})
 			}
 		}
 		if a.Err != nil {
@@ -125,7 +83,7 @@ func (a Asked) unreachable(asked []Asked) Finding {
 			}
 		}
 	}
-	f := Finding{"reachable", Bad, fmt.Sprintf("the leader cannot reach %s: %v; %d of %d other nodes can", a.Addr, a.Err, reach, others), "check that the host is up, that the shoal daemon is running, and that its firewall allows the cluster ports"}
+	f := Finding{Check: "reachable", Level: Bad, Detail: fmt.Sprintf("the leader cannot reach %s: %v; %d of %d other nodes can", a.Addr, a.Err, reach, others), Remedy: "check that the host is up, that the shoal daemon is running, and that its firewall allows the cluster ports"}
 	if reach > 0 {
 		f.Remedy = "check the firewalls and routes between the node and the leader"
 	}
@@ -154,16 +112,16 @@ func (a Asked) clock() Finding {
 	case off.Abs() >= offsetWarn:
 		level = Warn
 	}
-	return Finding{"clock", level, fmt.Sprintf("differs from the leader's by %s", off.Round(time.Millisecond)), "run chrony, ntpd or systemd-timesyncd on all nodes"}
+	return Finding{Check: "clock", Level: level, Detail: fmt.Sprintf("differs from the leader's by %s", off.Round(time.Millisecond)), Remedy: "run chrony, ntpd or systemd-timesyncd on all nodes"}
 }
 
 func (a Asked) audit() (found []Finding) {
 	r := a.Report
 	switch {
 	case !r.Audited:
-		found = append(found, Finding{"data plane", Warn, "this node cannot audit its network configuration", "upgrade shoal on it"})
+		found = append(found, Finding{Check: "data plane", Level: Warn, Detail: "this node cannot audit its network configuration", Remedy: "upgrade shoal on it"})
 	case r.AuditError != "":
-		found = append(found, Finding{"data plane", Bad, r.AuditError, "check the daemon log on that node: journalctl -u shoal"})
+		found = append(found, Finding{Check: "data plane", Level: Bad, Detail: r.AuditError, Remedy: "check the daemon log on that node: journalctl -u shoal"})
 	}
 	if n := len(r.Differences); n > 0 {
 		const shown = 3
@@ -171,7 +129,7 @@ func (a Asked) audit() (found []Finding) {
 		if n > shown {
 			text += fmt.Sprintf("; and %d more", n-shown)
 		}
-		found = append(found, Finding{"data plane", Warn, fmt.Sprintf("%d of %d settings differed and were repaired: %s", n, r.Compared, text), "if this recurs, find the program that changes the node's network configuration"})
+		found = append(found, Finding{Check: "data plane", Level: Warn, Detail: fmt.Sprintf("%d of %d settings differed and were repaired: %s", n, r.Compared, text), Remedy: "if this recurs, find the program that changes the node's network configuration"})
 	}
 	return found
 }
@@ -181,11 +139,11 @@ func (l Link) finding(peer string) Finding {
 	check := "to " + peer
 	switch {
 	case l.Error != "":
-		return Finding{check, Bad, "no connection: " + l.Error, "open the cluster management port (2377/tcp) between the nodes"}
+		return Finding{Check: check, Level: Bad, Detail: "no connection: " + l.Error, Remedy: "open the cluster management port (2377/tcp) between the nodes"}
 	case l.HasMesh && l.Mesh.RTT == 0:
-		return Finding{check, Bad, "no reply through the VXLAN tunnel", "open the data path port (4789/udp by default) between the nodes, in firewalls and security groups"}
+		return Finding{Check: check, Level: Bad, Detail: "no reply through the VXLAN tunnel", Remedy: "open the data path port (4789/udp by default) between the nodes, in firewalls and security groups"}
 	case l.HasMesh && l.Mesh.MTU < l.LocalMTU:
-		return Finding{check, Bad, fmt.Sprintf("packets of %d bytes pass through the VXLAN tunnel, but packets of %d bytes are dropped", l.Mesh.MTU, l.LocalMTU), fmt.Sprintf("raise the MTU of the links between the nodes, or create networks with --opt com.docker.network.driver.mtu=%d", l.Mesh.MTU)}
+		return Finding{Check: check, Level: Bad, Detail: fmt.Sprintf("packets of %d bytes pass through the VXLAN tunnel, but packets of %d bytes are dropped", l.Mesh.MTU, l.LocalMTU), Remedy: fmt.Sprintf("raise the MTU of the links between the nodes, or create networks with --opt com.docker.network.driver.mtu=%d", l.Mesh.MTU)}
 	}
 	return ok(check, "%s", l.RTT)
 }

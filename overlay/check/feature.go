@@ -82,7 +82,7 @@ func tryFeatures(entered error, wanted []feature) (found []Finding) {
 		if f.module != "" {
 			remedy = fmt.Sprintf("run modprobe %s; if that fails, install the kernel modules package", f.module)
 		}
-		found = append(found, Finding{"kernel: " + f.name, Bad, err.Error(), remedy})
+		found = append(found, Finding{Check: "kernel: " + f.name, Level: Bad, Detail: err.Error(), Remedy: remedy})
 	}
 	if len(have) > 0 {
 		found = append(found, ok("kernel", "%s", strings.Join(have, ", ")))

@@ -25,9 +25,9 @@ func forwardPolicy(chains []*nftables.Chain, hasIptables bool) Finding {
 		detail := fmt.Sprintf("chain %s of nftables table %s drops forwarded traffic by default", c.Name, c.Table.Name)
 		switch ofIptables := c.Table.Name == "filter" && c.Name == "FORWARD" && c.Table.Family != nftables.TableFamilyINet; {
 		case !ofIptables:
-			return Finding{"forwarding", Warn, detail, `make sure that it has the rules iifname "shoal*" accept and oifname "shoal*" accept`}
+			return Finding{Check: "forwarding", Level: Warn, Detail: detail, Remedy: `make sure that it has the rules iifname "shoal*" accept and oifname "shoal*" accept`}
 		case !hasIptables:
-			return Finding{"forwarding", Bad, detail + ", and iptables is not installed", "install iptables, with which shoal adds its exceptions"}
+			return Finding{Check: "forwarding", Level: Bad, Detail: detail + ", and iptables is not installed", Remedy: "install iptables, with which shoal adds its exceptions"}
 		}
 	}
 	return ok("forwarding", "no default policy blocks cluster traffic")

@@ -66,7 +66,7 @@ func notProbed(err error) Finding {
 	if strings.Contains(err.Error(), "iptables") {
 		remedy = "restart Docker on the node to restore its firewall rules"
 	}
-	return Finding{"containers", Warn, "container networking was not tested: " + err.Error(), remedy}
+	return Finding{Check: "containers", Level: Warn, Detail: "container networking was not tested: " + err.Error(), Remedy: remedy}
 }
 
 // findings returns those of the host and of its probe container. A working probe
@@ -87,7 +87,7 @@ func (a Asked) pathFindings(names map[string]string) (found []Finding) {
 		return nil
 	}
 	if !a.Report.Paths.DNS {
-		found = append(found, Finding{"dns", Bad, "containers cannot resolve service names: their queries do not reach the daemon", "remove the firewall rule that drops input from interfaces named shoal*; see iptables -S INPUT and nft list ruleset"})
+		found = append(found, Finding{Check: "dns", Level: Bad, Detail: "containers cannot resolve service names: their queries do not reach the daemon", Remedy: "remove the firewall rule that drops input from interfaces named shoal*; see iptables -S INPUT and nft list ruleset"})
 	}
 	for _, p := range a.Report.Paths.To {
 		// A failed tunnel has its own finding.
@@ -107,7 +107,7 @@ func (p ContainerPath) findings(peer string) (found []Finding) {
 	const forwarding = "remove the firewall rule that drops forwarded traffic on interfaces named shoal*, on either node; see iptables -S DOCKER-USER and nft list ruleset"
 	add := func(failed bool, by, remedy string) {
 		if failed {
-			found = append(found, Finding{"to " + peer, Bad, fmt.Sprintf("containers on %s are unreachable through %s", peer, by), remedy})
+			found = append(found, Finding{Check: "to " + peer, Level: Bad, Detail: fmt.Sprintf("containers on %s are unreachable through %s", peer, by), Remedy: remedy})
 		}
 	}
 	add(!p.Overlay, "overlay networks", forwarding)

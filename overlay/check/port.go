@@ -77,19 +77,19 @@ func held(p Port, err error, by process, links []string) Finding {
 	const free = "stop the program that uses it, or move that program to another port"
 	switch {
 	case !errors.Is(err, unix.EADDRINUSE):
-		return Finding{check, Bad, fmt.Sprintf("for %s: %v", p.For, err), "run this as root"}
+		return Finding{Check: check, Level: Bad, Detail: fmt.Sprintf("for %s: %v", p.For, err), Remedy: "run this as root"}
 	case by.pid == os.Getpid() || by.name == "shoal":
 		return ok(check, "held by shoal, for %s", p.For)
 	case by.name == "dockerd":
-		return Finding{check, Bad, fmt.Sprintf("for %s: held by dockerd (pid %d)", p.For, by.pid), "if this host is in a Docker swarm, run docker swarm leave"}
+		return Finding{Check: check, Level: Bad, Detail: fmt.Sprintf("for %s: held by dockerd (pid %d)", p.For, by.pid), Remedy: "if this host is in a Docker swarm, run docker swarm leave"}
 	case by.pid != 0:
-		return Finding{check, Bad, fmt.Sprintf("for %s: held by %s (pid %d)", p.For, by.name, by.pid), free}
+		return Finding{Check: check, Level: Bad, Detail: fmt.Sprintf("for %s: held by %s (pid %d)", p.For, by.name, by.pid), Remedy: free}
 	case len(links) > 0 && allOurs(links):
 		return ok(check, "held by shoal's VXLAN devices")
 	case len(links) > 0:
-		return Finding{check, Warn, fmt.Sprintf("for %s: VXLAN device %s uses it too, which works as long as the network identifiers differ", p.For, strings.Join(links, ", ")), free}
+		return Finding{Check: check, Level: Warn, Detail: fmt.Sprintf("for %s: VXLAN device %s uses it too, which works as long as the network identifiers differ", p.For, strings.Join(links, ", ")), Remedy: free}
 	}
-	return Finding{check, Bad, fmt.Sprintf("for %s: held by the kernel or by a process in another namespace (%v)", p.For, err), free}
+	return Finding{Check: check, Level: Bad, Detail: fmt.Sprintf("for %s: held by the kernel or by a process in another namespace (%v)", p.For, err), Remedy: free}
 }
 
 func allOurs(links []string) bool {

@@ -31,7 +31,7 @@ func addresses(o Options) (found []Finding) {
 	found = clashes(routes, o)
 	link, err := underlay(o.Advertise, routes)
 	if err != nil {
-		return append(found, Finding{"address", Bad, err.Error(), "set --advertise-addr to an address of this host that the other nodes can reach"})
+		return append(found, Finding{Check: "address", Level: Bad, Detail: err.Error(), Remedy: "set --advertise-addr to an address of this host that the other nodes can reach"})
 	}
 	return append(found, mtu(link.Name, link.MTU))
 }
@@ -82,13 +82,13 @@ func clashes(routes []route, o Options) (found []Finding) {
 		inUse := false
 		for _, s := range o.Subnets {
 			if s.Overlaps(r.dst) {
-				found = append(found, Finding{"subnets", Bad, detail(s) + ", which the cluster uses", "recreate the network with another --subnet, or the cluster with another --mesh-pool"})
+				found = append(found, Finding{Check: "subnets", Level: Bad, Detail: detail(s) + ", which the cluster uses", Remedy: "recreate the network with another --subnet, or the cluster with another --mesh-pool"})
 				inUse = true
 			}
 		}
 		for _, p := range o.Pools {
 			if !inUse && p.Overlaps(r.dst) {
-				found = append(found, Finding{"subnets", Warn, detail(p) + ", the default address pool", "if tasks must reach these addresses, use --subnet for networks, or --default-addr-pool for a new cluster"})
+				found = append(found, Finding{Check: "subnets", Level: Warn, Detail: detail(p) + ", the default address pool", Remedy: "if tasks must reach these addresses, use --subnet for networks, or --default-addr-pool for a new cluster"})
 			}
 		}
 	}
@@ -131,7 +131,7 @@ func underlay(advertise netip.Addr, routes []route) (net.Interface, error) {
 
 func mtu(link string, size int) Finding {
 	if size < 1280+vxlanOverhead {
-		return Finding{"mtu", Warn, fmt.Sprintf("%s has an MTU of %d, so overlay networks and published ports on this node use only IPv4", link, size), "raise the MTU to at least 1330 if you need IPv6"}
+		return Finding{Check: "mtu", Level: Warn, Detail: fmt.Sprintf("%s has an MTU of %d, so overlay networks and published ports on this node use only IPv4", link, size), Remedy: "raise the MTU to at least 1330 if you need IPv6"}
 	}
 	return ok("mtu", "%s has an MTU of %d", link, size)
 }

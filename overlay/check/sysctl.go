@@ -21,18 +21,18 @@ func procValue(path string) string {
 func sysctls(value func(path string) string) []Finding {
 	found := []Finding{ok("ip_forward", "IPv4 forwarding is enabled")}
 	if value("net/ipv4/ip_forward") != "1" {
-		found[0] = Finding{"ip_forward", Warn, "IPv4 forwarding is disabled; the daemon enables it when it starts", "sysctl -w net.ipv4.ip_forward=1, and keep it in /etc/sysctl.d"}
+		found[0] = Finding{Check: "ip_forward", Level: Warn, Detail: "IPv4 forwarding is disabled; the daemon enables it when it starts", Remedy: "sysctl -w net.ipv4.ip_forward=1, and keep it in /etc/sysctl.d"}
 	}
 	switch value("net/ipv6/conf/all/disable_ipv6") {
 	case "0":
 		found = append(found, ok("ipv6", "IPv6 is enabled"))
 	case "1":
-		found = append(found, Finding{"ipv6", Warn, "IPv6 is disabled: networks with IPv6 and published ports on IPv6 addresses do not work here", "sysctl -w net.ipv6.conf.all.disable_ipv6=0, if you need IPv6"})
+		found = append(found, Finding{Check: "ipv6", Level: Warn, Detail: "IPv6 is disabled: networks with IPv6 and published ports on IPv6 addresses do not work here", Remedy: "sysctl -w net.ipv6.conf.all.disable_ipv6=0, if you need IPv6"})
 	default:
-		found = append(found, Finding{"ipv6", Warn, "this kernel has no IPv6: networks with IPv6 do not work here", "use a kernel with IPv6 if you need it"})
+		found = append(found, Finding{Check: "ipv6", Level: Warn, Detail: "this kernel has no IPv6: networks with IPv6 do not work here", Remedy: "use a kernel with IPv6 if you need it"})
 	}
 	if value("net/bridge/bridge-nf-call-iptables") == "" {
-		return append(found, Finding{"br_netfilter", Bad, "the br_netfilter module cannot be loaded, so virtual IPs will not work", "install the kernel modules package, then run modprobe br_netfilter"})
+		return append(found, Finding{Check: "br_netfilter", Level: Bad, Detail: "the br_netfilter module cannot be loaded, so virtual IPs will not work", Remedy: "install the kernel modules package, then run modprobe br_netfilter"})
 	}
 	return append(found, ok("br_netfilter", "the module is available"))
 }
@@ -47,9 +47,9 @@ func clock() []Finding {
 func clockFinding(state int, status int32, err error) Finding {
 	switch {
 	case err != nil:
-		return Finding{"clock", Warn, fmt.Sprintf("cannot read the clock synchronization status: %v", err), "check that chrony or systemd-timesyncd is running"}
+		return Finding{Check: "clock", Level: Warn, Detail: fmt.Sprintf("cannot read the clock synchronization status: %v", err), Remedy: "check that chrony or systemd-timesyncd is running"}
 	case state == unix.TIME_ERROR || status&unix.STA_UNSYNC != 0:
-		return Finding{"clock", Warn, "system clock is not synchronized", "enable chrony or systemd-timesyncd"}
+		return Finding{Check: "clock", Level: Warn, Detail: "system clock is not synchronized", Remedy: "enable chrony or systemd-timesyncd"}
 	}
 	return ok("clock", "synchronized")
 }
