@@ -10,6 +10,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/client"
 
+	types "shoal/api"
 	"shoal/api/stackspec"
 	"shoal/manager/api"
 )
@@ -20,7 +21,7 @@ func pinned(name, host string, on ...stackspec.Dependency) stackspec.Service {
 	s := spec(name, 1)
 	s.TaskTemplate.Placement = &swarm.Placement{Constraints: []string{"node.hostname==" + host}}
 	s.TaskTemplate.RestartPolicy = &swarm.RestartPolicy{Delay: new(time.Duration)}
-	return stackspec.Service{ServiceSpec: s, DependsOn: on}
+	return stackspec.Service{ServiceSpec: s, Settings: types.Settings{DependsOn: on}}
 }
 
 // runsSince is when the newest task of a service came to run; zero: it does not,

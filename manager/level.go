@@ -32,30 +32,6 @@ const (
 	finalizeAfter = 24 * time.Hour
 )
 
-// Release is what a node runs.
-type Release struct {
-	Version string
-	Level   int // the highest feature level that it understands
-}
-
-// Features tell of the cluster's feature level.
-type Features struct {
-	Level int
-	// Next is the level that all managers have; it is used from At on, or as soon as
-	// a user asks for it. 0: there is none.
-	Next int       `json:",omitempty"`
-	At   time.Time `json:",omitzero"`
-	// Nodes are the managers and what they run, or why that is not known.
-	Nodes []NodeRelease
-}
-
-// NodeRelease is what one manager runs.
-type NodeRelease struct {
-	ID, Hostname string
-	Release
-	Err string `json:",omitempty"`
-}
-
 // raiseLevel has the cluster use what a new version of shoal brought, once every
 // manager has had that version for a while. Until then each can go back.
 func (m *Manager) raiseLevel(ctx context.Context) error {
@@ -94,7 +70,7 @@ func (m *Manager) tryOut(ctx context.Context) error {
 	})
 }
 
-func (m *Manager) own() Release { return Release{m.cfg.Version, m.cfg.Level} }
+func (m *Manager) own() Release { return Release{Version: m.cfg.Version, Level: m.cfg.Level} }
 
 func isManager(n *state.Node) bool {
 	return n.Spec.Role == swarm.NodeRoleManager || n.CurrentRole() == swarm.NodeRoleManager

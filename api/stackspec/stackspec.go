@@ -11,7 +11,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/runspec"
+	"shoal/api"
 )
 
 // Label is on everything that belongs to a stack, with the stack's name. It is
@@ -39,32 +39,16 @@ type Spec struct {
 }
 
 // Service is one service of a stack.
-type Service struct {
-	swarm.ServiceSpec
-	Run *runspec.Spec `json:",omitempty"`
-	// Rebalance is the service's own setting; nil: it is kept.
-	Rebalance *string      `json:",omitempty"`
-	DependsOn []Dependency `json:",omitempty"` // sorted by Service
-	// RegistryAuth is an X-Registry-Auth value, "" keeps the one that is stored.
-	// Secret: no answer has it.
-	RegistryAuth string `json:",omitempty"`
-}
+type Service = api.ServiceSpec
 
 // Dependency is a service that must have come so far before another one starts.
-type Dependency struct {
-	Service   string `json:"Service"`   // its name in the cluster
-	Condition string `json:"Condition"` // see the constants
-	// Restart has the dependent's tasks replaced when a deploy updates Service.
-	Restart bool `json:",omitempty"`
-	// Optional lets the dependent start when there is no such service.
-	Optional bool `json:",omitempty"`
-}
+type Dependency = api.Dependency
 
-// How far a dependency must have come: compose's words.
+// The conditions of a dependency.
 const (
-	Started   = "service_started"
-	Healthy   = "service_healthy"
-	Completed = "service_completed_successfully"
+	Started   = api.Started
+	Healthy   = api.Healthy
+	Completed = api.Completed
 )
 
 // Deploy is the body of POST /shoal/v1/stacks/{name}: make the stack what Spec

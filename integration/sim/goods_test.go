@@ -11,6 +11,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
+	types "shoal/api"
 	"shoal/api/stackspec"
 	"shoal/manager/api"
 	"shoal/raftstore/state"
@@ -96,7 +97,7 @@ func (u *users) deploy(stack, image, replicas string) {
 	s := stackspec.Spec{
 		Services: []stackspec.Service{
 			{ServiceSpec: specOf(db, imageGood, "1", options)},
-			{ServiceSpec: specOf(web, image, replicas, append(options, "start-first")), DependsOn: []stackspec.Dependency{{Service: db, Condition: stackspec.Started}}},
+			{ServiceSpec: specOf(web, image, replicas, append(options, "start-first")), Settings: types.Settings{DependsOn: []stackspec.Dependency{{Service: db, Condition: stackspec.Started}}}},
 		},
 		Networks: []network.CreateRequest{{Name: net, CreateOptions: network.CreateOptions{Driver: "overlay"}}},
 		Secrets:  []swarm.SecretSpec{{Annotations: swarm.Annotations{Name: stack + "_key"}, Data: []byte("key for " + image)}},

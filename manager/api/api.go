@@ -30,14 +30,6 @@ import (
 	"shoal/raftstore/state"
 )
 
-// Versions of the Docker API that are spoken. The highest is that of the types
-// and the client that shoal is built with; the lowest is what Docker still
-// spoke in the 20.10 days.
-const (
-	MaxVersion = "1.51"
-	MinVersion = "1.24"
-)
-
 // Store is what the API needs of the replicated state.
 type Store interface {
 	Changed() <-chan struct{}

@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"time"
 
 	"shoal/raftstore/state"
 )
@@ -12,14 +11,6 @@ import (
 // WhoHeader names who makes a request. The door of the node that the request
 // reaches first sets it, whatever the client says.
 const WhoHeader = "X-Shoal-Who"
-
-// Audit is a change that somebody made.
-type Audit struct {
-	At   time.Time
-	Who  string
-	Call string
-	What []string
-}
 
 // listAudits answers with the newest changes, oldest first.
 func (a *API) listAudits(w http.ResponseWriter, r *http.Request) error {

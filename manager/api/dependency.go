@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"shoal/api"
 	"shoal/api/stackspec"
 	"shoal/raftstore/state"
 )
@@ -39,14 +40,34 @@ func conditions() []string {
 	return []string{stackspec.Started, stackspec.Healthy, stackspec.Completed}
 }
 
-// dependOn gives s its dependencies; nil keeps those that it has.
-func dependOn(v *state.View, s *state.Service, given []stackspec.Dependency) error {
-	if given == nil {
-		return nil
+// checkSpec checks the spec of a new service and makes it canonical.
+func checkSpec(s *api.ServiceSpec) error {
+	canonical(&s.ServiceSpec)
+	if err := validateService(&s.ServiceSpec); err != nil {
+		return err
 	}
-	s.DependsOn = given
-	if len(given) == 0 {
-		s.DependsOn = nil
+	s.Run = canonicalRun(s.Run)
+	if err := validateRun(s.Run, &s.ServiceSpec); err != nil {
+		return err
+	}
+	return checkSettings(&s.Settings)
+}
+
+// checkSettings checks the settings of a service and makes them canonical.
+func checkSettings(s *api.Settings) (err error) {
+	if err := validateRebalance((*state.Rebalance)(s.Rebalance)); err != nil {
+		return err
+	}
+	s.DependsOn, err = canonicalDependencies(s.DependsOn)
+	return err
+}
+
+// applySettings gives s the settings that are not nil, unless they conflict with
+// those of other services.
+func applySettings(v *state.View, s *state.Service, given api.Settings) error {
+	s.SetSettings(given)
+	if given.DependsOn == nil {
+		return nil
 	}
 	return checkCycle(s.Spec.Name, func(name string) []stackspec.Dependency {
 		if strings.EqualFold(name, s.Spec.Name) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/manager/scheduler"
 	"shoal/raftstore/state"
 )
@@ -31,7 +32,7 @@ func (a *API) listNodes(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	peers := a.config.Peers()
-	return writeList(w, func(yield func(*wireNode) bool) {
+	return writeList(w, func(yield func(*api.Node) bool) {
 		for n := range nodesFiltered(v, f, roles, memberships) {
 			out := presentNode(n, peers)
 			addMessage(&out.Node, a.roleText(n))

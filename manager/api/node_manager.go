@@ -8,31 +8,19 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/raftstore/state"
 )
 
-// wireNode is a node as it is sent: Docker's, and in its manager status what only
-// shoal knows.
-type wireNode struct {
-	swarm.Node
-	ManagerStatus *managerStatus `json:",omitempty"`
-}
-
-type managerStatus struct {
-	swarm.ManagerStatus
-	// Standby says that the manager has no vote: it gets one when it is needed.
-	Standby bool `json:",omitempty"`
-}
-
 // presentNode is what clients see of a node. Only members of the consensus
 // have a manager status.
-func presentNode(n *state.Node, peers []Peer) wireNode {
-	out := wireNode{Node: n.Node}
+func presentNode(n *state.Node, peers []Peer) api.Node {
+	out := api.Node{Node: n.Node}
 	if out.Spec.Labels == nil {
 		out.Spec.Labels = map[string]string{}
 	}
 	if p := peerOf(peers, n.ID); p != nil {
-		status := &managerStatus{ManagerStatus: swarm.ManagerStatus{Leader: p.Leader, Addr: cmp.Or(p.Addr, n.Addr)}, Standby: p.Standby}
+		status := &api.ManagerStatus{ManagerStatus: swarm.ManagerStatus{Leader: p.Leader, Addr: cmp.Or(p.Addr, n.Addr)}, Standby: p.Standby}
 		status.Reachability = swarm.ReachabilityUnreachable
 		if p.answers() {
 			status.Reachability = swarm.ReachabilityReachable

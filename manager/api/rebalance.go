@@ -10,23 +10,6 @@ import (
 	"shoal/raftstore/state"
 )
 
-// Balance is what rebalancing would do with a service. GET /shoal/v1/rebalance
-// lists that, POST /shoal/v1/services/{id}/rebalance answers with it.
-type Balance struct {
-	ServiceID, Name string
-	Rebalance       state.Rebalance // the setting that counts
-	Asked           bool            // it is being done, because a user asked for it
-	Held            string          // why nothing moves now; "": nothing stands against it
-	Moves           []BalanceMove   // in order
-}
-
-// BalanceMove is one task that would be better placed elsewhere.
-type BalanceMove struct {
-	Task, TaskID string // Task is its name
-	From, To     string // names of nodes
-	Why          string
-}
-
 // validateRebalance checks a setting of a service or the cluster. Empty takes it
 // back.
 func validateRebalance(given *state.Rebalance) error {

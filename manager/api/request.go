@@ -12,14 +12,6 @@ import (
 	"shoal/raftstore/state"
 )
 
-// RequestHeader lets a client repeat a write whose answer it never got: the
-// same request under the same id is carried out once.
-const RequestHeader = "X-Shoal-Request"
-
-// RepeatedHeader says that the same request was sent before, and may still be
-// under way: refusing this one must refuse that one too.
-const RepeatedHeader = "X-Shoal-Repeated"
-
 // maxRequestID is enough for any UUID, and bounds what a key may cost.
 const maxRequestID = 64
 

@@ -6,25 +6,20 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/runspec"
-	"shoal/api/stackspec"
 	"shoal/raftstore/state"
 )
 
-// wireSpec is a service's spec as it is sent: Docker's, and beside it what only
-// shoal knows. Docker's clients read it without that and send it back without.
-type wireSpec struct {
-	swarm.ServiceSpec
-	Run *runspec.Spec `json:",omitempty"`
-	// Settings: not in previous specs, for they are no part of a revision.
-	Rebalance *state.Rebalance       `json:",omitempty"`
-	DependsOn []stackspec.Dependency `json:",omitempty"`
-}
+// wireSpec decodes the spec of a service on one of Docker's routes.
+type wireSpec api.ServiceSpec
 
 // UnmarshalJSON reads Docker's spec as if nothing stood beside it, so that what
 // is wrong with it has Docker's words.
@@ -32,56 +27,45 @@ func (w *wireSpec) UnmarshalJSON(text []byte) error {
 	if err := json.Unmarshal(text, &w.ServiceSpec); err != nil {
 		return err
 	}
-	var own struct{ Run, Rebalance, DependsOn json.RawMessage }
-	if err := json.Unmarshal(text, &own); err != nil {
+	var members map[string]json.RawMessage
+	if err := json.Unmarshal(text, &members); err != nil {
 		return err
 	}
-	return errors.Join(strictly(own.Run, &w.Run), strictly(own.Rebalance, &w.Rebalance), strictly(own.DependsOn, &w.DependsOn))
+	settings := reflect.ValueOf(&w.Settings).Elem()
+	var errs []error
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		is := func(field string) bool { return strings.EqualFold(field, name) }
+		if is("Run") {
+			errs = append(errs, strictly(members[name], &w.Run))
+		} else if field := settings.FieldByNameFunc(is); field.IsValid() {
+			errs = append(errs, strictly(members[name], field.Addr().Interface()))
+		}
+	}
+	if members["RegistryAuth"] != nil {
+		errs = append(errs, errors.New("field RegistryAuth is for stacks: send the X-Registry-Auth header instead"))
+	}
+	return errors.Join(errs...)
 }
 
-// strictly decodes one of shoal's own fields, if present, and rejects unknown
-// fields inside it.
+// strictly decodes one of shoal's own fields and rejects unknown fields
+// inside it.
 func strictly(text []byte, v any) error {
-	if text == nil {
-		return nil
-	}
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	return d.Decode(v)
 }
 
-// wireService is a service with such specs.
-type wireService struct {
-	swarm.Service
-	Spec         wireSpec
-	PreviousSpec *wireSpec `json:",omitempty"`
-}
-
 // withRun adds to a service what its specs in Docker's form cannot say.
 func withRun(v *state.View, s *state.Service, out swarm.Service) any {
-	run, previous := v.RunOf(s), v.PreviousRunOf(s)
-	if run == nil && previous == nil && s.Rebalance == "" && s.DependsOn == nil {
+	run, previous, settings := v.RunOf(s), v.PreviousRunOf(s), s.Settings()
+	if run == nil && previous == nil && reflect.ValueOf(settings).IsZero() {
 		return &out
 	}
-	w := wireService{Service: out, Spec: wireSpec{ServiceSpec: out.Spec, Run: run, DependsOn: s.DependsOn}}
-	if s.Rebalance != "" {
-		w.Spec.Rebalance = &s.Rebalance
-	}
+	w := api.Service{Service: out, Spec: api.ServiceSpec{ServiceSpec: out.Spec, Run: run, Settings: settings}}
 	if out.PreviousSpec != nil {
-		w.PreviousSpec = &wireSpec{ServiceSpec: *out.PreviousSpec, Run: previous}
+		w.PreviousSpec = &api.ServiceSpec{ServiceSpec: *out.PreviousSpec, Run: previous}
 	}
 	return &w
-}
-
-// wireTask is a task whose spec has what its service's says beside Docker's.
-type wireTask struct {
-	swarm.Task
-	Spec wireTaskSpec
-}
-
-type wireTaskSpec struct {
-	swarm.TaskSpec
-	Run *runspec.Spec `json:",omitempty"`
 }
 
 // show is present for clients that know Run.
@@ -91,7 +75,7 @@ func (j *taskJoin) show(t *state.Task) any {
 	if r == nil || r.Run == nil {
 		return &out
 	}
-	return &wireTask{Task: out, Spec: wireTaskSpec{out.Spec, r.Run}}
+	return &api.Task{Task: out, Spec: api.TaskSpec{TaskSpec: out.Spec, Run: r.Run}}
 }
 
 // canonicalRun gives equal run specs one form; one that says nothing is none.
@@ -119,11 +103,12 @@ func canonicalRun(r *runspec.Spec) *runspec.Spec {
 // run is the run spec that an update leaves the service with. One that the
 // request does not mention is kept: Docker's clients never do.
 func (u *serviceUpdate) run(v *state.View, old *state.Service) (*runspec.Spec, error) {
-	if u.hasRun {
-		return u.newRun, validateRun(u.newRun, &u.spec)
+	if u.spec.Run != nil {
+		run := canonicalRun(u.spec.Run)
+		return run, validateRun(run, &u.spec.ServiceSpec)
 	}
-	kept := withoutStaleImage(v.RunOf(old), old.Spec, u.spec)
-	if err := validateRun(kept, &u.spec); err != nil {
+	kept := withoutStaleImage(v.RunOf(old), old.Spec, u.spec.ServiceSpec)
+	if err := validateRun(kept, &u.spec.ServiceSpec); err != nil {
 		return nil, fmt.Errorf(`%w; the request omits Run, so the existing settings apply: change them with "shoal service update"`, err)
 	}
 	return kept, nil

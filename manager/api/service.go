@@ -9,6 +9,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/pkg/namesgenerator"
 
+	"shoal/api"
 	"shoal/api/runspec"
 	"shoal/internal/id"
 	"shoal/internal/taskstate"
@@ -141,40 +142,24 @@ func (a *API) createService(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	spec := sent.ServiceSpec
+	spec := api.ServiceSpec(sent)
+	spec.RegistryAuth = auth
 	names := []string{spec.Name}
 	if spec.Name == "" {
 		names = randomNames()
 		spec.Name = names[0]
 	}
-	canonical(&spec)
-	if err := validateService(&spec); err != nil {
+	if err := checkSpec(&spec); err != nil {
 		return err
 	}
-	run := canonicalRun(sent.Run)
-	if err := validateRun(run, &spec); err != nil {
-		return err
-	}
-	if err := validateRebalance(sent.Rebalance); err != nil {
-		return err
-	}
-	service := state.Service{Service: swarm.Service{ID: id.New(), Spec: spec}, Revision: 1, RegistryAuth: auth}
-	if sent.Rebalance != nil {
-		service.Rebalance = *sent.Rebalance
-	}
-	if service.DependsOn, err = canonicalDependencies(sent.DependsOn); err != nil {
-		return err
-	}
-	if isJob(spec.Mode) {
-		service.JobStatus = &swarm.JobStatus{LastExecution: time.Now().UTC()}
-	}
-	warnings := a.pin(r, &service.Spec, auth)
-	answer, err := encode(swarm.ServiceCreateResponse{ID: service.ID, Warnings: append(warnings, fieldWarnings(w)...)})
+	serviceID, now := id.New(), time.Now().UTC()
+	warnings := a.pin(r, &spec.ServiceSpec, auth)
+	answer, err := encode(swarm.ServiceCreateResponse{ID: serviceID, Warnings: append(warnings, fieldWarnings(w)...)})
 	if err != nil {
 		return err
 	}
 	out, err := a.write(r, body, func(v *state.View) ([]state.Change, outcome, error) {
-		changes, err := planCreate(v, service, run, names)
+		changes, err := planCreate(v, serviceID, spec, names, now)
 		return changes, outcome{http.StatusCreated, answer}, err
 	})
 	if err != nil {
@@ -186,7 +171,8 @@ func (a *API) createService(w http.ResponseWriter, r *http.Request) error {
 
 // planCreate puts the service under the first of the names that is free. What
 // is wrong is told in Swarm's order: networks, ports, values, the name.
-func planCreate(v *state.View, s state.Service, run *runspec.Spec, names []string) ([]state.Change, error) {
+func planCreate(v *state.View, serviceID string, spec api.ServiceSpec, names []string, now time.Time) ([]state.Change, error) {
+	s := state.Service{Service: swarm.Service{ID: serviceID, Spec: spec.ServiceSpec}, RegistryAuth: spec.RegistryAuth}
 	if err := resolveNetworks(v, &s.Spec); err != nil {
 		return nil, err
 	}
@@ -199,14 +185,23 @@ func planCreate(v *state.View, s state.Service, run *runspec.Spec, names []strin
 	for _, name := range names {
 		if v.ServiceByName(name) == nil {
 			s.Spec.Name = name
-			if err := dependOn(v, &s, s.DependsOn); err != nil {
+			if err := applySettings(v, &s, spec.Settings); err != nil {
 				return nil, err
 			}
-			revision := &state.Revision{ServiceID: s.ID, Number: s.Revision, Spec: s.Spec, RegistryAuth: s.RegistryAuth, Run: run}
-			return []state.Change{state.Put(&s), state.Put(revision)}, nil
+			return firstRevision(s, spec.Run, now), nil
 		}
 	}
 	return nil, rpcExists("name conflicts with an existing object: service %s already exists", names[0])
+}
+
+// firstRevision stores a new service with its revision 1.
+func firstRevision(s state.Service, run *runspec.Spec, now time.Time) []state.Change {
+	s.Revision = 1
+	if isJob(s.Spec.Mode) {
+		s.JobStatus = &swarm.JobStatus{LastExecution: now}
+	}
+	revision := &state.Revision{ServiceID: s.ID, Number: s.Revision, Spec: s.Spec, RegistryAuth: s.RegistryAuth, Run: run}
+	return []state.Change{state.Put(&s), state.Put(revision)}
 }
 
 // randomNames are what a service without a name may be called: the first of

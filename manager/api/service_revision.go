@@ -85,9 +85,9 @@ func (p *proposal) accept(v *state.View, old *state.Service) ([]state.Change, er
 // is the revision that it brings back, 0: none.
 func revise(v *state.View, old, s *state.Service, run *runspec.Spec, back uint64) []state.Change {
 	same := identical(old, s) && state.SameJSON(v.RunOf(old), run) && v.Revision(s.ID, s.Revision) != nil
-	if same && (s.Rebalance != old.Rebalance || !slices.Equal(s.DependsOn, old.DependsOn)) {
-		kept := *old // settings alone are no update: what is under way, or can be rolled back, stays so
-		kept.Rebalance, kept.DependsOn = s.Rebalance, s.DependsOn
+	if same && !state.SameJSON(s.Settings(), old.Settings()) {
+		kept := *s // settings alone are no update: what is under way, or can be rolled back, stays so
+		kept.Service = old.Service
 		return []state.Change{state.Put(&kept)}
 	}
 	previous := old.Spec
@@ -114,25 +114,6 @@ func nextRevision(v *state.View, s *state.Service) uint64 {
 		last = max(last, r.Number)
 	}
 	return last + 1
-}
-
-// Revision is a revision of a service as GET /shoal/v1/services/{id}/revisions
-// tells it.
-type Revision struct {
-	Number     uint64
-	CreatedAt  time.Time
-	Current    bool   `json:",omitempty"`
-	Previous   bool   `json:",omitempty"` // where a rollback goes
-	RollbackTo uint64 `json:",omitempty"` // the revision that it brought back
-	Tasks      int    // of this revision, that are meant to run
-	Spec       swarm.ServiceSpec
-	Run        *runspec.Spec `json:",omitempty"`
-}
-
-// Revisions is the history of a service, newest first.
-type Revisions struct {
-	ServiceID, Name string
-	Revisions       []Revision
 }
 
 func (a *API) listRevisions(w http.ResponseWriter, r *http.Request) error {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
@@ -33,7 +34,7 @@ func (a *API) steer(how steering) handler {
 					s = changed
 				}
 			}
-			answer, err := encode(struct{ UpdateStatus *swarm.UpdateStatus }{s.UpdateStatus})
+			answer, err := encode(api.UpdateResponse{UpdateStatus: s.UpdateStatus})
 			return changes, outcome{http.StatusOK, answer}, err
 		})
 		if err != nil {

@@ -6,8 +6,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/runspec"
-	"shoal/api/stackspec"
+	"shoal/api"
 	"shoal/raftstore/state"
 )
 
@@ -15,13 +14,8 @@ import (
 type serviceUpdate struct {
 	ref      string
 	version  uint64
-	spec     swarm.ServiceSpec
-	hasRun   bool // else the service's is kept
-	newRun   *runspec.Spec
-	balance  *state.Rebalance       // nil: the service's is kept
-	depends  []stackspec.Dependency // nil: the service's are kept
-	auth     string                 // "" keeps the one that authFrom names
-	authFrom string
+	spec     api.ServiceSpec // extensions that are nil are kept
+	authFrom string          // the credentials to keep if the spec has none
 	rollback bool
 	now      time.Time
 }
@@ -33,28 +27,16 @@ func (a *API) updateService(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := validateRebalance(sent.Rebalance); err != nil {
+	u.spec = api.ServiceSpec(sent)
+	if err := parseUpdate(r, &u); err != nil {
 		return err
 	}
-	u.balance = sent.Rebalance
-	if u.depends, err = canonicalDependencies(sent.DependsOn); err != nil {
-		return err
-	}
-	u.spec, u.hasRun, u.newRun = sent.ServiceSpec, sent.Run != nil, canonicalRun(sent.Run)
-	if err := u.parse(r); err != nil {
-		return err
-	}
-	canonical(&u.spec)
-	// Swarm draws a new name for a nameless spec and then refuses the renaming.
-	if u.spec.Name == "" {
-		return rpcUnimplemented("renaming services is not supported")
-	}
-	if err := validateService(&u.spec); err != nil {
+	if err := checkSpecUpdate(&u.spec); err != nil {
 		return err
 	}
 	var warnings []string
 	if !u.rollback {
-		warnings = a.pin(r, &u.spec, u.auth)
+		warnings = a.pin(r, &u.spec.ServiceSpec, u.spec.RegistryAuth)
 	}
 	answer, err := encode(swarm.ServiceUpdateResponse{Warnings: append(warnings, fieldWarnings(w)...)})
 	if err != nil {
@@ -71,11 +53,25 @@ func (a *API) updateService(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func (u *serviceUpdate) parse(r *http.Request) (err error) {
+// checkSpecUpdate checks the spec of a service update and makes it canonical. Run
+// is checked by the plan, because an update without it keeps the stored one.
+func checkSpecUpdate(s *api.ServiceSpec) error {
+	if err := checkSettings(&s.Settings); err != nil {
+		return err
+	}
+	canonical(&s.ServiceSpec)
+	// Swarm draws a new name for a nameless spec and then refuses the renaming.
+	if s.Name == "" {
+		return rpcUnimplemented("renaming services is not supported")
+	}
+	return validateService(&s.ServiceSpec)
+}
+
+func parseUpdate(r *http.Request, u *serviceUpdate) (err error) {
 	if u.version, err = versionParam(r, "service"); err != nil {
 		return err
 	}
-	if u.auth, err = registryAuth(r); err != nil {
+	if u.spec.RegistryAuth, err = registryAuth(r); err != nil {
 		return err
 	}
 	query := r.URL.Query()
@@ -108,11 +104,8 @@ func planServiceUpdate(v *state.View, u serviceUpdate) ([]state.Change, error) {
 		return nil, rpcUnimplemented("service mode change is not allowed")
 	}
 	next := proposal{Service: *old, now: u.now}
-	next.Spec, next.UpdateStatus = u.spec, nil
-	if u.balance != nil {
-		next.Rebalance = *u.balance
-	}
-	if err := dependOn(v, &next.Service, u.depends); err != nil {
+	next.Spec, next.UpdateStatus = u.spec.ServiceSpec, nil
+	if err := applySettings(v, &next.Service, u.spec.Settings); err != nil {
 		return nil, err
 	}
 	if next.RegistryAuth, err = u.registryAuth(v, old); err != nil {
@@ -136,8 +129,8 @@ func planServiceUpdate(v *state.View, u serviceUpdate) ([]state.Change, error) {
 
 func (u *serviceUpdate) registryAuth(v *state.View, old *state.Service) (string, error) {
 	switch {
-	case u.auth != "":
-		return u.auth, nil
+	case u.spec.RegistryAuth != "":
+		return u.spec.RegistryAuth, nil
 	case u.authFrom != swarm.RegistryAuthFromPreviousSpec:
 		return old.RegistryAuth, nil
 	case old.PreviousSpec == nil:

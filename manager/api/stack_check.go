@@ -11,7 +11,6 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/stackspec"
-	"shoal/raftstore/state"
 )
 
 // plainError is an error without the words that Swarm puts before it, which
@@ -121,18 +120,7 @@ func own(stack string, labels *map[string]string) error {
 
 func checkStackService(s *stackspec.Service) (err error) {
 	nameValues(&s.ServiceSpec)
-	canonical(&s.ServiceSpec)
-	if err := validateService(&s.ServiceSpec); err != nil {
-		return err
-	}
-	s.Run = canonicalRun(s.Run)
-	if err := validateRun(s.Run, &s.ServiceSpec); err != nil {
-		return err
-	}
-	if err := validateRebalance((*state.Rebalance)(s.Rebalance)); err != nil {
-		return err
-	}
-	if s.DependsOn, err = canonicalDependencies(s.DependsOn); err != nil {
+	if err := checkSpec(s); err != nil {
 		return err
 	}
 	_, err = checkRegistryAuth("RegistryAuth", s.RegistryAuth)

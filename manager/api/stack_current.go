@@ -43,11 +43,7 @@ func current(v *state.View, stack string) *state.StackRevision {
 
 // stackService is a service as a stack's spec would have it, without credentials.
 func stackService(v *state.View, s *state.Service) stackspec.Service {
-	out := stackspec.Service{ServiceSpec: byName(v, s.Spec), Run: v.RunOf(s), DependsOn: s.DependsOn}
-	if s.Rebalance != "" {
-		out.Rebalance = new(string(s.Rebalance))
-	}
-	return out
+	return stackspec.Service{ServiceSpec: byName(v, s.Spec), Run: v.RunOf(s), Settings: s.Settings()}
 }
 
 func namesOf[T any](list func(func(T) bool), name func(T) string) []string {

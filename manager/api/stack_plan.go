@@ -184,22 +184,17 @@ func (p *stackPlan) compare(n *next) (err error) {
 		return err
 	}
 	n.to = proposal{now: p.now, known: &spec, run: n.wanted.Run}
-	n.to.Spec, n.to.DependsOn, n.to.RegistryAuth = spec, n.wanted.DependsOn, n.wanted.RegistryAuth
-	if n.wanted.Rebalance != nil {
-		n.to.Rebalance = state.Rebalance(*n.wanted.Rebalance)
+	s := &n.to.Service
+	if n.old != nil {
+		*s = *n.old
 	}
-	if n.old == nil {
-		n.action = stackspec.Create
-		return nil
+	s.Spec, s.UpdateStatus = spec, nil
+	s.RegistryAuth = cmp.Or(n.wanted.RegistryAuth, s.RegistryAuth)
+	s.ReplaceSettings(n.wanted.Settings)
+	n.action = stackspec.Create
+	if n.old != nil {
+		n.action = p.difference(n)
 	}
-	s := *n.old
-	s.Spec, s.DependsOn, s.UpdateStatus = spec, n.to.DependsOn, nil
-	s.RegistryAuth = cmp.Or(n.to.RegistryAuth, s.RegistryAuth)
-	if n.wanted.Rebalance != nil {
-		s.Rebalance = n.to.Rebalance
-	}
-	n.to.Service = s
-	n.action = p.difference(n)
 	return nil
 }
 
@@ -210,7 +205,7 @@ func (p *stackPlan) difference(n *next) string {
 	switch {
 	case !sameRun || state.CompareSpecs(&old.Spec, &s.Spec) == state.Differs:
 		return stackspec.Recreate
-	case state.SameJSON(&old.Spec, &s.Spec) && s.RegistryAuth == old.RegistryAuth && s.Rebalance == old.Rebalance && slices.Equal(s.DependsOn, old.DependsOn) &&
+	case state.SameJSON(&old.Spec, &s.Spec) && s.RegistryAuth == old.RegistryAuth && state.SameJSON(s.Settings(), old.Settings()) &&
 		stack.UpdateFailed(old) == "": // else it is tried again
 		return stackspec.Keep
 	}
@@ -304,18 +299,13 @@ func (p *stackPlan) accept(n *next) ([]state.Change, error) {
 	v := p.view()
 	if n.old == nil {
 		s := n.to.Service
-		s.Revision = 1
-		if isJob(s.Spec.Mode) {
-			s.JobStatus = &swarm.JobStatus{LastExecution: p.now}
-		}
 		if p.back != nil {
 			s.RegistryAuth = cmp.Or(s.RegistryAuth, p.back.RegistryAuth[s.Spec.Name])
 		}
 		if err := allocate(v, &s); err != nil {
 			return nil, err
 		}
-		revision := &state.Revision{ServiceID: s.ID, Number: s.Revision, Spec: s.Spec, RegistryAuth: s.RegistryAuth, Run: n.to.run}
-		return []state.Change{state.Put(&s), state.Put(revision)}, nil
+		return firstRevision(s, n.to.run, p.now), nil
 	}
 	if p.back != nil && n.action == stackspec.Recreate {
 		number := uint64(0)

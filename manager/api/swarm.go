@@ -10,6 +10,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/raftstore/state"
 )
 
@@ -25,32 +26,16 @@ func (a *API) inspectSwarm(w http.ResponseWriter, r *http.Request) error {
 	out := swarm.Swarm{ClusterInfo: PresentCluster(c)}
 	out.JoinTokens.Worker, out.JoinTokens.Manager = a.config.Tokens(v)
 	if c.Rebalance != "" || c.StandbyAfter != 0 {
-		return writeJSON(w, wireSwarm{out, presentSpec(c, out.Spec)})
+		return writeJSON(w, api.Swarm{Swarm: out, Spec: presentSpec(c, out.Spec)})
 	}
 	return writeJSON(w, out)
-}
-
-// wireSwarm is the cluster with such a spec.
-type wireSwarm struct {
-	swarm.Swarm
-	Spec wireSwarmSpec
-}
-
-// wireSwarmSpec is the cluster's spec as it is sent: Docker's, and beside it what
-// only shoal knows. As with services, an update without it keeps it.
-type wireSwarmSpec struct {
-	swarm.Spec
-	Rebalance *state.Rebalance `json:",omitempty"`
-	// StandbyAfter is how long a manager is down before one that stands by votes in
-	// its place, in nanoseconds; 0: the default.
-	StandbyAfter *time.Duration `json:",omitempty"`
 }
 
 // minStandbyAfter is above what a restart of the daemon takes.
 const minStandbyAfter = 30 * time.Second
 
-func presentSpec(c *state.Cluster, spec swarm.Spec) wireSwarmSpec {
-	out := wireSwarmSpec{Spec: spec}
+func presentSpec(c *state.Cluster, spec swarm.Spec) api.SwarmSpec {
+	out := api.SwarmSpec{Spec: spec}
 	if c.Rebalance != "" {
 		out.Rebalance = &c.Rebalance
 	}
@@ -60,7 +45,7 @@ func presentSpec(c *state.Cluster, spec swarm.Spec) wireSwarmSpec {
 	return out
 }
 
-func (s wireSwarmSpec) validate() error {
+func validateSwarm(s api.SwarmSpec) error {
 	if d := deref(s.StandbyAfter); d != 0 && d < minStandbyAfter {
 		return invalid("invalid StandbyAfter: %s, it must be 0 for the default, or at least %s", d, minStandbyAfter)
 	}
@@ -95,12 +80,12 @@ func tlsInfo(rootPEM []byte) swarm.TLSInfo {
 }
 
 func (a *API) updateSwarm(w http.ResponseWriter, r *http.Request) error {
-	var sent wireSwarmSpec
+	var sent api.SwarmSpec
 	body, err := readJSON(w, r, &sent)
 	if err != nil {
 		return err
 	}
-	if err := sent.validate(); err != nil {
+	if err := validateSwarm(sent); err != nil {
 		return err
 	}
 	version, err := versionParam(r, "swarm")
@@ -123,7 +108,7 @@ func (a *API) updateSwarm(w http.ResponseWriter, r *http.Request) error {
 }
 
 // planSwarmUpdate replaces the cluster's spec, and keys of it.
-func (a *API) planSwarmUpdate(v *state.View, version uint64, sent wireSwarmSpec, keys rekeying) ([]state.Change, error) {
+func (a *API) planSwarmUpdate(v *state.View, version uint64, sent api.SwarmSpec, keys rekeying) ([]state.Change, error) {
 	old := v.Cluster()
 	if old == nil {
 		return nil, noCluster()

@@ -87,9 +87,6 @@ func (k rekeying) lock(c *state.Cluster) (*state.Cluster, error) {
 	return &next, nil
 }
 
-// JoinToken is a join token that expires.
-type JoinToken struct{ Token string }
-
 // lateToken makes a join token that expires, which changes nothing.
 func (a *API) lateToken(w http.ResponseWriter, r *http.Request) error {
 	if a.config.LateToken == nil {
@@ -110,7 +107,7 @@ func (a *API) lateToken(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return writeJSON(w, JoinToken{token})
+	return writeJSON(w, JoinToken{Token: token})
 }
 
 // unlockKey tells the key that managers are locked with, if they are.

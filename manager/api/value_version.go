@@ -4,34 +4,13 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/internal/id"
 	"shoal/raftstore/state"
 )
-
-// ValueSet answers POST /shoal/v1/secrets/{id}/set and .../configs/{id}/set,
-// whose body is {"Data":…}: another version of a name. Services that refer to
-// the name are rolled to it; those that refer to one version, NAME@N, and jobs,
-// which would run again, keep theirs.
-type ValueSet struct {
-	ID      string
-	Version uint64
-	New     bool     // false: the newest version had this data already
-	Rolled  []string // names of services that were changed to use it
-	Kept    []string // names of services that stay with an older one
-}
-
-// ValueVersion is an item of GET /shoal/v1/secrets/{id}/versions and
-// .../configs/{id}/versions, newest first.
-type ValueVersion struct {
-	ID        string
-	Version   uint64
-	CreatedAt time.Time
-	Services  []string // names of services that use it
-}
 
 func (a *API) listVersions(k valueKind) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
@@ -58,7 +37,7 @@ func (a *API) listVersions(k valueKind) handler {
 
 func (a *API) setValue(k valueKind) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		var request struct{ Data []byte }
+		var request api.ValueSetRequest
 		body, err := readJSON(w, r, &request)
 		if err != nil {
 			return err

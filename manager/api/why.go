@@ -13,20 +13,6 @@ import (
 	"shoal/raftstore/state"
 )
 
-// Why explains the state of a task, a service or a node.
-type Why struct {
-	Kind         string // "task", "service" or "node"
-	ID, Name     string
-	State        string
-	DesiredState string
-	Cause        string
-	Evidence     []string
-	Fix          string     // the smallest change that would help, Fixes[0]; "" if none is needed or known
-	Fixes        []string   `json:",omitempty"` // the cheapest first
-	RetryAt      *time.Time `json:",omitempty"` // when the next task of a crash loop starts
-	Container    *Testimony `json:",omitempty"` // what the container tells that it is about
-}
-
 // finding is a Why that comes to be.
 type finding struct {
 	Why

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"time"
 
 	"shoal/internal/plain"
 	"shoal/raftstore/state"
@@ -12,23 +11,6 @@ import (
 
 // maxLine is as much of a line of output as a person reads, in bytes.
 const maxLine = 400
-
-// Testimony is what a container, and the engine that has it, tell of an end.
-type Testimony struct {
-	Task    string    `json:",omitempty"` // whose container it is
-	Output  []string  `json:",omitempty"` // its last lines
-	Health  []Checkup `json:",omitempty"` // its last failed health checks, the oldest first
-	OOM     bool      `json:",omitempty"` // the kernel has killed it, or a part of it, for lack of memory
-	Missing []string  `json:",omitempty"` // what could not be told, and why
-}
-
-// Checkup is a health check that failed.
-type Checkup struct {
-	At       time.Time
-	ExitCode int
-	Output   string
-	Times    int `json:",omitempty"` // in a row, if more than once
-}
 
 // hear adds what the container tells that out is about. A node that does not
 // answer costs a line.

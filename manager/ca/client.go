@@ -15,18 +15,6 @@ import (
 // ClientPath is where a manager issues certificates for clients.
 const ClientPath = "/shoal/v1/certificates"
 
-// ClientRequest asks for a certificate for a user of the API over TCP.
-type ClientRequest struct {
-	Name string // of the user, for logs
-	CSR  []byte // PEM, made with the user's own key
-}
-
-// ClientResponse is what such a user needs besides their key.
-type ClientResponse struct {
-	Certificate []byte // PEM, with cross certificates
-	RootCert    []byte // PEM
-}
-
 // clientName keeps names apart from node ids, which have no dash or dot but are
 // 25 characters long: a name is shorter or longer.
 var clientName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.@-]{0,63}$`)

@@ -1,14 +1,15 @@
 package state
 
-// Rebalance says what is done about tasks that would be placed better today,
-// such as after a node has joined. Empty: what the next wider setting says.
-type Rebalance string
+import "shoal/api"
+
+// Rebalance is the rebalancing setting of a service or the cluster.
+type Rebalance = api.Rebalance
 
 // The settings.
 const (
-	RebalanceAuto   Rebalance = "auto"   // they are moved, one of a service at a time
-	RebalanceAdvise Rebalance = "advise" // who asks is told
-	RebalanceOff    Rebalance = "off"
+	RebalanceAuto   = api.RebalanceAuto
+	RebalanceAdvise = api.RebalanceAdvise
+	RebalanceOff    = api.RebalanceOff
 )
 
 // Rebalances are the settings that there are.

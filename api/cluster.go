@@ -1,0 +1,84 @@
+package api
+
+import (
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+)
+
+// SwarmSpec is the cluster's spec as it is sent: Docker's, and beside it what
+// only shoal knows. As with services, an update without it keeps it.
+type SwarmSpec struct {
+	swarm.Spec
+	Rebalance *Rebalance `json:",omitempty"`
+	// StandbyAfter is how long a manager is down before one that stands by votes in
+	// its place, in nanoseconds; 0: the default.
+	StandbyAfter *time.Duration `json:",omitempty"`
+}
+
+// Swarm is the cluster with such a spec.
+type Swarm struct {
+	swarm.Swarm
+	Spec SwarmSpec
+}
+
+// Node is a node as it is sent: Docker's, and in its manager status what only
+// shoal knows.
+type Node struct {
+	swarm.Node
+	ManagerStatus *ManagerStatus `json:",omitempty"`
+}
+
+// ManagerStatus is Docker's manager status with the voting state.
+type ManagerStatus struct {
+	swarm.ManagerStatus
+	// Standby says that the manager has no vote: it gets one when it is needed.
+	Standby bool `json:",omitempty"`
+}
+
+// JoinToken is a join token that expires.
+type JoinToken struct{ Token string }
+
+// Audit is a change that somebody made.
+type Audit struct {
+	At   time.Time
+	Who  string
+	Call string
+	What []string
+}
+
+// Release is what a node runs.
+type Release struct {
+	Version string
+	Level   int // the highest feature level that it understands
+}
+
+// Features tell of the cluster's feature level.
+type Features struct {
+	Level int
+	// Next is the level that all managers have; it is used from At on, or as soon as
+	// a user asks for it. 0: there is none.
+	Next int       `json:",omitempty"`
+	At   time.Time `json:",omitzero"`
+	// Nodes are the managers and what they run, or why that is not known.
+	Nodes []NodeRelease
+}
+
+// NodeRelease is what one manager runs.
+type NodeRelease struct {
+	ID, Hostname string
+	Release
+	Err string `json:",omitempty"`
+}
+
+// ClientRequest asks for a certificate for a user of the API over TCP.
+type ClientRequest struct {
+	Name string // of the user, for logs
+	CSR  []byte // PEM, made with the user's own key
+}
+
+// ClientResponse is what such a user needs besides their key.
+type ClientResponse struct {
+	Certificate []byte // PEM, with cross certificates
+	RootCert    []byte // PEM
+}

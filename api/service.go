@@ -1,0 +1,90 @@
+package api
+
+import (
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/runspec"
+)
+
+// ServiceSpec is Docker's service spec with shoal's extensions. Flags, compose
+// files, stacks and the service routes all use it. Docker's clients omit the
+// extensions, so a service update keeps those that are nil.
+type ServiceSpec struct {
+	swarm.ServiceSpec
+	// Run holds container options. Changing it replaces the tasks.
+	Run *runspec.Spec `json:",omitempty"`
+	Settings
+	// RegistryAuth is an X-Registry-Auth value; "" keeps the stored one. It is
+	// secret and never part of a response. Outside a stack, send the header instead.
+	RegistryAuth string `json:",omitempty"`
+}
+
+// Settings control how the managers treat a service. They are not part of a
+// revision: changing them replaces no task, and a rollback keeps them. In an
+// update, a nil field keeps the current value and an empty one clears it.
+type Settings struct {
+	// Rebalance is one of the [Rebalance] constants.
+	Rebalance *string `json:",omitempty"`
+	// DependsOn is sorted by Service. A stack deploy that omits it clears it.
+	DependsOn []Dependency `json:",omitzero"`
+}
+
+// Dependency is a service that must have come so far before another one starts.
+type Dependency struct {
+	Service   string `json:"Service"`   // its name in the cluster
+	Condition string `json:"Condition"` // see the constants
+	// Restart has the dependent's tasks replaced when a deploy updates Service.
+	Restart bool `json:",omitempty"`
+	// Optional lets the dependent start when there is no such service.
+	Optional bool `json:",omitempty"`
+}
+
+// How far a dependency must have come: compose's words.
+const (
+	Started   = "service_started"
+	Healthy   = "service_healthy"
+	Completed = "service_completed_successfully"
+)
+
+// Service is Docker's service with extended specs.
+type Service struct {
+	swarm.Service
+	Spec         ServiceSpec
+	PreviousSpec *ServiceSpec `json:",omitempty"`
+}
+
+// Task is Docker's task with an extended spec.
+type Task struct {
+	swarm.Task
+	Spec TaskSpec
+}
+
+// TaskSpec is Docker's task spec with the container options of its revision.
+type TaskSpec struct {
+	swarm.TaskSpec
+	Run *runspec.Spec `json:",omitempty"`
+}
+
+// UpdateResponse is the response to a pause, resume, abort or rollback.
+type UpdateResponse struct{ UpdateStatus *swarm.UpdateStatus }
+
+// Revision is a revision of a service as GET /shoal/v1/services/{id}/revisions
+// tells it.
+type Revision struct {
+	Number     uint64
+	CreatedAt  time.Time
+	Current    bool   `json:",omitempty"`
+	Previous   bool   `json:",omitempty"` // where a rollback goes
+	RollbackTo uint64 `json:",omitempty"` // the revision that it brought back
+	Tasks      int    // of this revision, that are meant to run
+	Spec       swarm.ServiceSpec
+	Run        *runspec.Spec `json:",omitempty"`
+}
+
+// Revisions is the history of a service, newest first.
+type Revisions struct {
+	ServiceID, Name string
+	Revisions       []Revision
+}
