@@ -9,7 +9,7 @@ import (
 // The flags that shoal why advises are ones that the command takes, and they do
 // what was advised.
 func TestAdvisedFlagsAreTaken(t *testing.T) {
-	f := cluster(t)
+	f := newCluster(t)
 	web := f.services["service1xxxxxxxxxxxxxxxxx"]
 	web.Spec.TaskTemplate.Placement = &swarm.Placement{Constraints: []string{"node.hostname == n9", "node.labels.disk==ssd"}}
 	web.Spec.TaskTemplate.Resources = &swarm.ResourceRequirements{Reservations: &swarm.Resources{

@@ -5,6 +5,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"shoal/cli/command"
 )
 
 // Every line of testdata/bad_input.txt is refused with its code and words, and
@@ -23,7 +25,7 @@ func TestBadInput(t *testing.T) {
 	var out strings.Builder
 	cases := 0
 	for i, line := range lines {
-		command, ok := strings.CutPrefix(line, "$ ")
+		typed, ok := strings.CutPrefix(line, "$ ")
 		if !ok {
 			if strings.HasPrefix(line, "#") {
 				fmt.Fprintln(&out, line)
@@ -31,7 +33,7 @@ func TestBadInput(t *testing.T) {
 			continue
 		}
 		cases++
-		args, err := splitWords(command)
+		args, err := command.SplitWords(typed)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -40,17 +42,17 @@ func TestBadInput(t *testing.T) {
 		got := fmt.Sprintf("%d %s", code, first)
 		fmt.Fprintf(&out, "%s\n%s\n", line, got)
 		if code == 0 || first == "" || strings.Contains(stdout, "scaled") {
-			t.Errorf("%s: exit %d, stdout %q, stderr %q", command, code, stdout, stderr)
+			t.Errorf("%s: exit %d, stdout %q, stderr %q", typed, code, stdout, stderr)
 		}
 		if !update && (i+1 >= len(lines) || lines[i+1] != got) {
-			t.Errorf("%s\n got: %s\nwant: %s", command, got, lines[min(i+1, len(lines)-1)])
+			t.Errorf("%s\n got: %s\nwant: %s", typed, got, lines[min(i+1, len(lines)-1)])
 		}
 		for _, w := range f.writes() {
 			// Things that only the server can know: it was asked, and refused.
 			if strings.HasPrefix(w, "DELETE ") && strings.HasSuffix(w, "/nosuch") {
 				continue
 			}
-			t.Errorf("%s: sent %s", command, w)
+			t.Errorf("%s: sent %s", typed, w)
 		}
 		f.requests = nil
 	}

@@ -2,8 +2,7 @@
 // an API call and prints the answer. It decides nothing that the server should
 // decide, and refuses what it can see to be wrong before it sends anything.
 //
-// Arguments are normalised (normalise.go) to the one form urfave/cli parses
-// as Docker's users mean it; urfave/cli is imported by this package alone.
+// This package assembles the command tree from the packages below cli/command.
 package cli
 
 import (
@@ -16,6 +15,7 @@ import (
 
 	"github.com/docker/docker/client"
 
+	"shoal/cli/command"
 	"shoal/node"
 )
 
@@ -33,114 +33,77 @@ type Config struct {
 	Getenv func(string) string
 }
 
-// Exit codes beside 0 and 1. Docker's meaning where Docker has one.
-const (
-	codeFlag        = 125 // a flag that is unknown, or has a bad value
-	codeTimeout     = 124 // --wait-timeout passed before the service converged
-	codeInterrupted = 130 // Ctrl-C
-)
-
 // Run executes one command line and returns the exit code of the process.
 func Run(ctx context.Context, c Config) int {
 	s := newShell(c)
-	defer s.close()
-	err := s.execute(ctx, c.Args)
+	defer s.Close()
+	err := execute(ctx, s, c.Args)
 	if err == nil {
 		return 0
 	}
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
-		err = &exitError{code: codeInterrupted}
+		err = &command.ExitError{Code: command.CodeInterrupted}
 	}
-	var exit *exitError
+	var exit *command.ExitError
 	if !errors.As(err, &exit) {
-		exit = &exitError{code: 1, err: err}
+		exit = &command.ExitError{Code: 1, Err: err}
 	}
-	if client.IsErrConnectionFailed(err) || errors.Is(err, errUnreachable) {
-		exit.err = fmt.Errorf("cannot connect to the shoal daemon at %s: is it running? 'shoal init' and 'shoal join' start it", s.connected())
+	if client.IsErrConnectionFailed(err) || errors.Is(err, command.ErrUnreachable) {
+		exit.Err = fmt.Errorf("cannot connect to the shoal daemon at %s: is it running? 'shoal init' and 'shoal join' start it", s.Connected())
 	}
-	if exit.err != nil {
-		fmt.Fprintln(s.err, withHint(strings.TrimRight(exit.err.Error(), "\n")))
+	if exit.Err != nil {
+		fmt.Fprintln(s.Err, withHint(strings.TrimRight(exit.Err.Error(), "\n")))
 	}
-	if exit.see != "" {
-		fmt.Fprintf(s.err, "See '%s'.\n", exit.see)
+	if exit.See != "" {
+		fmt.Fprintf(s.Err, "See '%s'.\n", exit.See)
 	}
-	return exit.code
+	return exit.Code
 }
 
-// shell is one run of the command line: its streams, its connection and the
-// values of the global flags.
-type shell struct {
-	in      io.Reader
-	out     io.Writer
-	err     io.Writer
-	version string
-	daemon  func(ctx context.Context, c node.Config) error
-	getenv  func(string) string
-
-	host        host     // values of the global flags
-	showVersion bool     // value of --version, which is looked for before parsing
-	root        *command // the tree, for help and completion
-	conn        *conn    // made by the first command that needs it
-}
-
-func newShell(c Config) *shell {
-	s := &shell{
-		in: c.Stdin, out: c.Stdout, err: c.Stderr,
-		version: c.Version, daemon: c.Daemon, getenv: c.Getenv,
+func newShell(c Config) *command.Shell {
+	s := &command.Shell{
+		In: c.Stdin, Out: c.Stdout, Err: c.Stderr,
+		Version: c.Version, Getenv: c.Getenv,
 	}
-	if s.in == nil {
-		s.in = os.Stdin
+	if s.In == nil {
+		s.In = os.Stdin
 	}
-	if s.out == nil {
-		s.out = os.Stdout
+	if s.Out == nil {
+		s.Out = os.Stdout
 	}
-	if s.err == nil {
-		s.err = os.Stderr
+	if s.Err == nil {
+		s.Err = os.Stderr
 	}
-	if s.version == "" {
-		s.version = "dev"
+	if s.Version == "" {
+		s.Version = "dev"
 	}
-	if s.getenv == nil {
-		s.getenv = os.Getenv
+	if s.Getenv == nil {
+		s.Getenv = os.Getenv
 	}
-	s.root = s.tree()
+	s.Root = tree(s, c.Daemon)
 	return s
 }
 
-// connected is the address of the daemon that was spoken to.
-func (s *shell) connected() string {
-	if s.conn == nil {
-		return s.host.addr
-	}
-	return s.conn.api.DaemonHost()
-}
-
-func (s *shell) close() {
-	if s.conn != nil {
-		_ = s.conn.api.Close() // only idle connections are left
-	}
-}
-
 // execute normalises the arguments and lets urfave/cli parse and dispatch them.
-func (s *shell) execute(ctx context.Context, args []string) error {
+func execute(ctx context.Context, s *command.Shell, args []string) error {
 	if len(args) > 0 && args[0] == completeCommand {
-		return s.complete(ctx, args[1:])
+		return s.Complete(ctx, args[1:])
 	}
-	line, err := normalise(s.root, args)
+	line, err := command.Normalise(s.Root, args)
 	if err != nil {
 		return err
 	}
-	if line.version() {
-		fmt.Fprintf(s.out, "shoal version %s\n", s.version)
+	if line.Version() {
+		fmt.Fprintf(s.Out, "shoal version %s\n", s.Version)
 		return nil
 	}
-	if line.help != nil {
-		out := s.out
-		if !line.asked { // a group without a command: nothing was done
-			out = s.err
+	if line.Help != nil {
+		out := s.Out
+		if !line.Asked { // a group without a command: nothing was done
+			out = s.Err
 		}
-		writeHelp(out, line.help)
+		command.WriteHelp(out, line.Help)
 		return nil
 	}
-	return s.app().RunContext(ctx, append([]string{s.root.name}, line.args...))
+	return s.App().RunContext(ctx, append([]string{s.Root.Name}, line.Args...))
 }

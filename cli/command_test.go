@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"net/http"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -12,10 +11,12 @@ import (
 	"go.uber.org/goleak"
 
 	"shoal/api/stackspec"
+	"shoal/cli/command"
+	"shoal/cli/command/cluster"
 )
 
-// cluster is three nodes and a service.
-func cluster(t *testing.T) *fakeServer {
+// newCluster is three nodes and a service.
+func newCluster(t *testing.T) *fakeServer {
 	t.Helper()
 	f := newFakeServer(t)
 	f.addNode("node2xxxxxxxxxxxxxxxxxxxxx", "host2", nil)
@@ -63,7 +64,7 @@ func TestCommands(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.line, func(t *testing.T) {
-			f := cluster(t)
+			f := newCluster(t)
 			stdout, stderr, code := f.run(t, strings.Fields(tt.line)...)
 			if code != 0 || stdout != tt.stdout {
 				t.Errorf("exit %d, stderr %q, stdout:\n%s\nwant:\n%s", code, stderr, stdout, tt.stdout)
@@ -76,7 +77,7 @@ func TestCommands(t *testing.T) {
 }
 
 func TestNodeUpdateKeepsTheRest(t *testing.T) {
-	f := cluster(t)
+	f := newCluster(t)
 	f.nodes["node2xxxxxxxxxxxxxxxxxxxxx"].Spec.Labels = map[string]string{"a": "1", "b": "2"}
 	if _, stderr, code := f.run(t, "node", "update", "--label-rm", "a", "--availability", "pause", "host2"); code != 0 {
 		t.Fatal(stderr)
@@ -93,7 +94,7 @@ func TestInitSendsWhatWasGiven(t *testing.T) {
 	if _, stderr, code := f.run(t, strings.Fields(line)...); code != 0 {
 		t.Fatal(stderr)
 	}
-	var got initRequest
+	var got cluster.InitRequest
 	f.body(t, "POST /swarm/init", &got)
 	if got.AdvertiseAddr != "192.0.2.1" || got.ListenAddr != "" || got.Availability != "drain" || *got.Spec.Orchestration.TaskHistoryRetentionLimit != 2 ||
 		got.Spec.CAConfig.NodeCertExpiry != 48*time.Hour || got.DefaultAddrPool[0] != "10.1.0.0/16" || got.SubnetSize != 26 || got.DataPathPort != 5000 || got.MeshPool != "172.16.0.0/16" || !got.AutoLockManagers {
@@ -111,22 +112,22 @@ func TestInitHintsAtTheAddress(t *testing.T) {
 }
 
 func TestPartialFailureIsFailure(t *testing.T) {
-	f := cluster(t)
+	f := newCluster(t)
 	stdout, stderr, code := f.run(t, "service", "rm", "nosuch", "web")
 	if code != 1 || stdout != "web\n" || !strings.Contains(stderr, "service nosuch not found") {
 		t.Errorf("exit %d, stdout %q, stderr %q", code, stdout, stderr)
 	}
-	stdout, stderr, code = cluster(t).run(t, "service", "inspect", "web", "nosuch", "--format", "{{.Spec.Name}}")
+	stdout, stderr, code = newCluster(t).run(t, "service", "inspect", "web", "nosuch", "--format", "{{.Spec.Name}}")
 	if code != 1 || stdout != "web\n" || stderr != "Error: no such service: nosuch\n" {
 		t.Errorf("exit %d, stdout %q, stderr %q", code, stdout, stderr)
 	}
 }
 
 func TestInterruptedCommandsExit130(t *testing.T) {
-	f := cluster(t)
+	f := newCluster(t)
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	if _, stderr, code := f.runContext(ctx, t, "service", "ls"); code != codeInterrupted || stderr != "" {
+	if _, stderr, code := f.runContext(ctx, t, "service", "ls"); code != command.CodeInterrupted || stderr != "" {
 		t.Errorf("exit %d, stderr %q", code, stderr)
 	}
 }
@@ -137,7 +138,7 @@ func TestPinGivesUp(t *testing.T) {
 	f.registry = func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
 	began := time.Now()
 	_, stderr, code := f.run(t, "service", "create", "-d", "nginx")
-	if took := time.Since(began); code != 0 || took > resolveTimeout+3*time.Second || !strings.Contains(stderr, "could not be accessed on a registry") {
+	if took := time.Since(began); code != 0 || took > command.ResolveTimeout+3*time.Second || !strings.Contains(stderr, "could not be accessed on a registry") {
 		t.Errorf("exit %d after %s, stderr %q", code, took, stderr)
 	}
 }
@@ -170,7 +171,7 @@ func TestComplete(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.words, func(t *testing.T) {
-			f := cluster(t)
+			f := newCluster(t)
 			f.deployed("shop", stackspec.Spec{}, 0)
 			stdout, stderr, code := f.run(t, append([]string{completeCommand}, strings.Split(tt.words, "|")...)...)
 			if got := strings.Join(strings.Fields(stdout), " "); got != tt.want || code != 0 || stderr != "" {
@@ -193,68 +194,42 @@ func TestCompletionNeedsNoDaemon(t *testing.T) {
 
 // Every command says what it does, and every flag too.
 func TestHelpIsComplete(t *testing.T) {
-	var walk func(c *command)
-	walk = func(c *command) {
-		if c.short == "" || len(c.commands) == 0 && c.run == nil {
-			t.Errorf("%s says nothing or does nothing", c.path())
+	var walk func(c *command.Command)
+	walk = func(c *command.Command) {
+		if c.Short == "" || len(c.Commands) == 0 && c.Run == nil {
+			t.Errorf("%s says nothing or does nothing", c.Path())
 		}
 		seen := map[string]bool{}
-		for _, f := range c.flags.list {
-			if f.usage == "" || seen[f.name] || f.short != "" && seen[f.short] {
-				t.Errorf("%s --%s: no usage, or twice", c.path(), f.name)
+		for _, f := range c.Flags.List {
+			if f.Usage == "" || seen[f.Name] || f.Short != "" && seen[f.Short] {
+				t.Errorf("%s --%s: no usage, or twice", c.Path(), f.Name)
 			}
-			seen[f.name], seen[f.short] = true, f.short != ""
+			seen[f.Name], seen[f.Short] = true, f.Short != ""
 		}
 		var b strings.Builder
-		writeHelp(&b, c)
-		if !strings.HasPrefix(b.String(), "Usage:  "+c.path()) {
-			t.Errorf("%s: %s", c.path(), b.String())
+		command.WriteHelp(&b, c)
+		if !strings.HasPrefix(b.String(), "Usage:  "+c.Path()) {
+			t.Errorf("%s: %s", c.Path(), b.String())
 		}
-		if example := strings.Contains(b.String(), "\nExamples:\n  "); example != (len(c.commands) == 0) && !c.hidden {
-			t.Errorf("%s: an example: %v", c.path(), example)
+		if example := strings.Contains(b.String(), "\nExamples:\n  "); example != (len(c.Commands) == 0) && !c.Hidden {
+			t.Errorf("%s: an example: %v", c.Path(), example)
 		}
-		for _, sub := range c.commands {
+		for _, sub := range c.Commands {
 			walk(sub)
 		}
 	}
 	walk(testTree())
 }
 
-func TestUnitQuotesItsArguments(t *testing.T) {
-	d := daemonFlags{stateDir: "/var/lib/a b%c", socket: "/run/s.sock", engine: "unix:///e.sock", gossipPort: 7946}
-	got := unit("/usr/bin/shoal", d)
-	want := `ExecStart=/usr/bin/shoal daemon --state-dir "/var/lib/a b%%c" --socket /run/s.sock --engine unix:///e.sock --gossip-port 7946` + "\n"
-	if !strings.Contains(got, want) {
-		t.Errorf("unit:\n%s\nwants %s", got, want)
-	}
-}
-
-func TestHostNeedsAllTLSFiles(t *testing.T) {
-	file := t.TempDir() + "/pem"
-	if err := os.WriteFile(file, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	none := func(string) string { return "" }
-	if _, err := (host{addr: "tcp://h:2377", ca: file, cert: file, key: file}).resolve(none); err != nil {
-		t.Error(err)
-	}
-	if _, err := (host{addr: "tcp://h:2377", ca: file, cert: file}).resolve(none); err == nil {
-		t.Error("a missing key is accepted")
-	}
-	if h, err := (host{}).resolve(none); err != nil || h.socket() != "/run/shoal/shoal.sock" {
-		t.Errorf("default: %+v, %v", h, err)
-	}
-}
-
 // A rival's write in between is no reason to fail.
 func TestUpdatesAreTriedAgain(t *testing.T) {
 	for _, line := range []string{"service scale -d web=3", "service update -d --env-add B=2 web", "node drain host2", "join-token --rotate worker"} {
-		f := cluster(t)
-		f.stale = updateTries - 1
+		f := newCluster(t)
+		f.stale = command.UpdateTries - 1
 		if _, stderr, code := f.run(t, strings.Fields(line)...); code != 0 {
 			t.Errorf("%s: exit %d, stderr %q", line, code, stderr)
 		}
-		f.stale = updateTries
+		f.stale = command.UpdateTries
 		if _, stderr, code := f.run(t, strings.Fields(line)...); code != 1 || !strings.Contains(stderr, "update out of sequence") {
 			t.Errorf("%s, for ever: exit %d, stderr %q", line, code, stderr)
 		}
@@ -267,13 +242,13 @@ func FuzzFlagValues(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(_ *testing.T, s string) {
-		var walk func(c *command)
-		walk = func(c *command) {
-			for _, fl := range c.flags.list {
+		var walk func(c *command.Command)
+		walk = func(c *command.Command) {
+			for _, fl := range c.Flags.List {
 				_ = fl.Set(s)
 				_ = fl.String()
 			}
-			for _, sub := range c.commands {
+			for _, sub := range c.Commands {
 				walk(sub)
 			}
 		}
@@ -284,7 +259,7 @@ func FuzzFlagValues(f *testing.F) {
 // A command ends its connections: whoever calls Run many times, as tests and
 // completion do, is left with nothing.
 func TestRunLeavesNothingRunning(t *testing.T) {
-	f := cluster(t)
+	f := newCluster(t)
 	before := goleak.IgnoreCurrent()
 	for _, line := range []string{"node ls", "service scale web=2", "service create --wait-timeout 1ms nginx", "why web"} {
 		f.run(t, strings.Fields(line)...)

@@ -3,7 +3,6 @@ package cli
 import (
 	"bytes"
 	"encoding/json"
-	"net"
 	"strings"
 	"testing"
 
@@ -37,35 +36,6 @@ func TestDoctorExitsWithOneWhenSomethingIsBad(t *testing.T) {
 		var again check.Diagnosis
 		if err := json.Unmarshal([]byte(out), &again); code != want || err != nil || len(again.Findings) != 1 {
 			t.Errorf("%s as JSON: exit %d, %v\n%s", level, code, err, out)
-		}
-	}
-}
-
-func TestWriteFindings(t *testing.T) {
-	var out bytes.Buffer
-	s := newShell(Config{Stdout: &out})
-	if err := s.writeFindings([]check.Finding{{Check: "kernel", Level: check.OK, Detail: "all"}}, "table"); err != nil || !strings.Contains(out.String(), "kernel") {
-		t.Errorf("%v\n%s", err, out.String())
-	}
-	out.Reset()
-	if err := s.writeFindings([]check.Finding{{Check: "kernel", Level: check.Bad}}, "json"); err == nil || !strings.Contains(out.String(), `"level": "bad"`) {
-		t.Errorf("%v\n%s", err, out.String())
-	}
-}
-
-func TestAdvertisedIsAnAddress(t *testing.T) {
-	for text, want := range map[string]string{"": "invalid IP", "192.0.2.1": "192.0.2.1", "192.0.2.1:2377": "192.0.2.1", "[fd00::1]:2377": "fd00::1", "fd00::1": "fd00::1"} {
-		if got, err := advertised(text); err != nil || got.String() != want {
-			t.Errorf("%q: %s, %v", text, got, err)
-		}
-	}
-	if _, err := advertised("no-such-link"); err == nil {
-		t.Error("an interface that is not there is no error")
-	}
-	// The loopback has no address that others could reach.
-	if _, err := net.InterfaceByName("lo"); err == nil {
-		if got, err := advertised("lo"); err == nil {
-			t.Errorf("lo: %s", got)
 		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	_ "embed"
 	"slices"
 	"strings"
+
+	"shoal/cli/command"
 )
 
 // examples is a walk through a cluster, from its making to its end, a line for
@@ -31,19 +33,21 @@ func Examples() (all []Example) {
 }
 
 // of reports whether a line is about c.
-func (e Example) of(c *command) bool {
-	return strings.Contains(" "+e.Line+" ", " "+c.path()+" ")
+func (e Example) of(c *command.Command) bool {
+	return strings.Contains(" "+e.Line+" ", " "+c.Path()+" ")
 }
 
-// examplesOf are the lines about c, none of a group of commands.
-func examplesOf(c *command) (lines []string) {
-	if len(c.commands) > 0 {
-		return nil
+// addExamples gives each command below c the lines about it. Groups have none.
+func addExamples(c *command.Command, all []Example) {
+	for _, sub := range c.Commands {
+		addExamples(sub, all)
 	}
-	for _, e := range Examples() {
-		if e.of(c) && !slices.Contains(lines, e.Line) {
-			lines = append(lines, e.Line)
+	if len(c.Commands) > 0 {
+		return
+	}
+	for _, e := range all {
+		if e.of(c) && !slices.Contains(c.Examples, e.Line) {
+			c.Examples = append(c.Examples, e.Line)
 		}
 	}
-	return lines
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/cli/command"
 )
 
 // What the exit code of each command that waits says of the service.
@@ -20,9 +22,9 @@ func TestExitCodesOfCommandsThatWait(t *testing.T) {
 		"rollback":      "service rollback %s web",
 		"rollback --to": "service rollback --to 2 %s web",
 	}
-	for command, line := range commands {
+	for typed, line := range commands {
 		ref := "web"
-		if command == "create" {
+		if typed == "create" {
 			ref = "new"
 		}
 		for _, c := range []struct {
@@ -38,14 +40,14 @@ func TestExitCodesOfCommandsThatWait(t *testing.T) {
 			{name: "rolled back", update: swarm.UpdateStateRollbackCompleted, code: 1, stderr: "service update rolled back: because; see 'shoal why " + ref + "'"},
 			{name: "paused", update: swarm.UpdateStatePaused, code: 1, stderr: "service update paused: because; see 'shoal why " + ref + "'"},
 			{name: "rollback paused", update: swarm.UpdateStateRollbackPaused, code: 1, stderr: "service rollback paused: because"},
-			{name: "timed out", state: swarm.TaskStateStarting, flag: "--wait-timeout 300ms", code: codeTimeout, stderr: "service " + ref + " has not converged within --wait-timeout 300ms"},
-			{name: "interrupted", state: swarm.TaskStateStarting, cut: true, code: codeInterrupted, stderr: "Operation continuing in background.\nUse `shoal service ps " + ref + "`"},
+			{name: "timed out", state: swarm.TaskStateStarting, flag: "--wait-timeout 300ms", code: command.CodeTimeout, stderr: "service " + ref + " has not converged within --wait-timeout 300ms"},
+			{name: "interrupted", state: swarm.TaskStateStarting, cut: true, code: command.CodeInterrupted, stderr: "Operation continuing in background.\nUse `shoal service ps " + ref + "`"},
 			{name: "detached", state: swarm.TaskStateStarting, flag: "--detach"},
 			{name: "detached from a failure", update: swarm.UpdateStatePaused, flag: "--detach"},
 		} {
-			t.Run(command+"/"+c.name, func(t *testing.T) {
+			t.Run(typed+"/"+c.name, func(t *testing.T) {
 				t.Parallel()
-				f := cluster(t)
+				f := newCluster(t)
 				f.begun = c.state
 				if c.update != "" {
 					f.update = &swarm.UpdateStatus{State: c.update, Message: "because"}
@@ -56,7 +58,7 @@ func TestExitCodesOfCommandsThatWait(t *testing.T) {
 					f.looked = cancel
 				}
 				want := c.code
-				if strings.HasPrefix(command, "rollback") && c.update == swarm.UpdateStateRollbackCompleted {
+				if strings.HasPrefix(typed, "rollback") && c.update == swarm.UpdateStateRollbackCompleted {
 					want, c.stderr = 0, "" // as it was asked
 				}
 				_, stderr, code := f.runContext(ctx, t, strings.Fields(strings.Replace(line, "%s", c.flag, 1))...)
@@ -70,10 +72,10 @@ func TestExitCodesOfCommandsThatWait(t *testing.T) {
 
 // What failed before the time was up is not forgotten.
 func TestScaleOfSeveralTellsAll(t *testing.T) {
-	f := cluster(t)
+	f := newCluster(t)
 	f.begun = swarm.TaskStateStarting
 	_, stderr, code := f.run(t, "service", "scale", "--wait-timeout", "300ms", "nosuch=1", "web=2")
-	if code != codeTimeout || !strings.Contains(stderr, "nosuch: ") || !strings.Contains(stderr, "service web has not converged") {
+	if code != command.CodeTimeout || !strings.Contains(stderr, "nosuch: ") || !strings.Contains(stderr, "service web has not converged") {
 		t.Errorf("exit %d, stderr %q", code, stderr)
 	}
 }
@@ -81,14 +83,14 @@ func TestScaleOfSeveralTellsAll(t *testing.T) {
 // The signal itself, as the process gets it: the service goes on, and how to
 // follow it is said.
 func TestSIGINTLeavesTheServiceAsItIs(t *testing.T) {
-	f := cluster(t)
+	f := newCluster(t)
 	f.begun = swarm.TaskStateStarting
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	f.looked = func() { _ = syscall.Kill(os.Getpid(), syscall.SIGINT) }
 	_, stderr, code := f.runContext(ctx, t, "service", "update", "--env-add", "B=2", "web")
 	want := "Operation continuing in background.\nUse `shoal service ps web` to check progress, `shoal why web` to diagnose delays.\n"
-	if code != codeInterrupted || stderr != want {
+	if code != command.CodeInterrupted || stderr != want {
 		t.Errorf("exit %d, stderr %q", code, stderr)
 	}
 	if writes := f.writes(); len(writes) != 1 {

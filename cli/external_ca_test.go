@@ -8,6 +8,9 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
+
+	"shoal/cli/command"
+	"shoal/cli/command/cluster"
 )
 
 func TestExternalCAIsSentAsDockerDoes(t *testing.T) {
@@ -19,7 +22,7 @@ func TestExternalCAIsSentAsDockerDoes(t *testing.T) {
 	if _, stderr, code := f.run(t, "init", "--external-ca", "protocol=cfssl,url=https://a/sign,cacert="+file+",profile=node", "--external-ca", "url=https://b/sign"); code != 0 {
 		t.Fatal(stderr)
 	}
-	var got initRequest
+	var got cluster.InitRequest
 	f.body(t, "POST /swarm/init", &got)
 	want := []*swarm.ExternalCA{
 		{Protocol: "cfssl", URL: "https://a/sign", CACert: "the root", Options: map[string]string{"profile": "node"}},
@@ -32,7 +35,7 @@ func TestExternalCAIsSentAsDockerDoes(t *testing.T) {
 		"protocol=cfssl": "url= is missing", "url": "is not KEY=VALUE", "url=https://a,protocol=acme": "must be cfssl", "url=https://a,token=x": `unknown option "token"`,
 		"url=https://a,cacert=" + file + ".not": "no such file",
 	} {
-		if _, stderr, code := f.run(t, "update", "--external-ca", value); code != codeFlag || !strings.Contains(stderr, words) {
+		if _, stderr, code := f.run(t, "update", "--external-ca", value); code != command.CodeFlag || !strings.Contains(stderr, words) {
 			t.Errorf("%s: exit %d, %s", value, code, stderr)
 		}
 	}

@@ -27,6 +27,8 @@ import (
 
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
+	"shoal/cli/command/cluster"
+	"shoal/cli/command/service"
 	"shoal/cli/format"
 )
 
@@ -208,9 +210,9 @@ func (f *fakeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		write(w, map[string]string{"Token": "SHMTKN-2-" + strings.TrimPrefix(path, "/shoal/v1/join-token/") + "-" + r.URL.Query().Get("expires")})
 	case path == "/shoal/v1/audit":
 		fmt.Fprint(w, `[{"At":"2026-12-18T10:00:00Z","Who":"uid 0","Call":"POST /services/create","What":["put service web"]}]`)
-	case path == featuresPath && r.Method == http.MethodPost:
+	case path == cluster.FeaturesPath && r.Method == http.MethodPost:
 		fmt.Fprint(w, `{"Level":2}`)
-	case path == featuresPath:
+	case path == cluster.FeaturesPath:
 		fmt.Fprint(w, `{"Level":1,"Next":2,"At":"2026-12-18T10:00:00Z","Nodes":[{"ID":"n1","Hostname":"h1","Version":"1.1","Level":2},{"ID":"n2","Hostname":"h2","Err":"node n2 does not answer"}]}`)
 	case path == "/shoal/v1/doctor":
 		fmt.Fprint(w, f.doctor)
@@ -401,13 +403,13 @@ func (f *fakeServer) serveServices(w http.ResponseWriter, r *http.Request, path 
 	default:
 		write(w, struct {
 			*swarm.Service
-			Spec extendedSpec
-		}{s, extendedSpec{ServiceSpec: s.Spec, Run: f.runs[s.ID]}})
+			Spec service.ExtendedSpec
+		}{s, service.ExtendedSpec{ServiceSpec: s.Spec, Run: f.runs[s.ID]}})
 	}
 }
 
 func (f *fakeServer) keepSpec(s *swarm.Service, body []byte) {
-	var sent extendedSpec
+	var sent service.ExtendedSpec
 	_ = json.Unmarshal(body, &sent)
 	s.Spec = sent.ServiceSpec
 	if sent.Run != nil {

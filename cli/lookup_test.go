@@ -12,6 +12,8 @@ import (
 	"github.com/docker/docker/api/types/registry"
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
+
+	"shoal/cli/command"
 )
 
 func TestNamesBecomeIDs(t *testing.T) {
@@ -88,8 +90,8 @@ func TestRegistryAuth(t *testing.T) {
 	}
 	for image, user := range map[string]string{"registry.example.com/web:1": "me", "nginx": "hub", "other.example.com/x": ""} {
 		var said strings.Builder
-		s := newShell(Config{Stderr: &said})
-		header, err := s.registryAuth(image)
+		s := &command.Shell{Err: &said}
+		header, err := s.RegistryAuth(image)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -104,28 +106,6 @@ func TestRegistryAuth(t *testing.T) {
 		if warned := strings.Contains(said.String(), "no credentials for other.example.com"); warned != (user == "") {
 			t.Errorf("%s: said %q", image, said.String())
 		}
-	}
-}
-
-func TestMergeCapabilities(t *testing.T) {
-	tests := []struct {
-		name                                            string
-		haveAdd, haveDrop, add, drop, wantAdd, wantDrop []string
-	}{
-		{"add", nil, nil, []string{"net_admin"}, nil, []string{"CAP_NET_ADMIN"}, nil},
-		{"adding a dropped one", nil, []string{"CAP_X"}, []string{"X"}, nil, nil, nil},
-		{"dropping an added one", []string{"CAP_X"}, nil, nil, []string{"X"}, nil, nil},
-		{"adding wins", nil, nil, []string{"X"}, []string{"X"}, []string{"CAP_X"}, nil},
-		{"all swallows the rest", []string{"CAP_X"}, nil, []string{"ALL"}, nil, []string{"ALL"}, nil},
-		{"reset", []string{"CAP_X"}, []string{"CAP_Y"}, []string{"RESET", "Z"}, []string{"RESET"}, []string{"CAP_Z"}, nil},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			add, drop := mergeCapabilities(true, tt.haveAdd, tt.haveDrop, tt.add, tt.drop)
-			if diff := cmp.Diff([][]string{tt.wantAdd, tt.wantDrop}, [][]string{add, drop}); diff != "" {
-				t.Errorf("add and drop (-want +got):\n%s", diff)
-			}
-		})
 	}
 }
 
@@ -146,7 +126,7 @@ func TestUpdateOfJobs(t *testing.T) {
 }
 
 func TestPsOfSelf(t *testing.T) {
-	f := cluster(t)
+	f := newCluster(t)
 	if _, stderr, code := f.run(t, "service", "ps", "-f", "node=self", "web"); code != 0 {
 		t.Fatal(stderr)
 	}

@@ -6,6 +6,8 @@ import (
 
 	"github.com/docker/docker/api/types/network"
 	"github.com/google/go-cmp/cmp"
+
+	"shoal/cli/command"
 )
 
 func TestNetworkCommands(t *testing.T) {
@@ -22,7 +24,7 @@ func TestNetworkCommands(t *testing.T) {
 		{"network create -d overlay back", "newnetworkidxxxxxxxxxxxxx\n", "POST /networks/create"},
 	} {
 		f := newFakeServer(t)
-		args, err := splitWords(c.line)
+		args, err := command.SplitWords(c.line)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/cli/command"
 )
 
 func TestDrainWaitsUntilNothingRuns(t *testing.T) {
-	f := cluster(t)
+	f := newCluster(t)
 	f.tasks = []swarm.Task{{ID: "t1", Status: swarm.TaskStatus{State: swarm.TaskStateShutdown}}}
 	out, stderr, code := f.run(t, "node", "drain", "--wait", "host2")
 	if code != 0 || out != "host2\n" {
@@ -23,7 +25,7 @@ func TestDrainWaitsUntilNothingRuns(t *testing.T) {
 
 	f.tasks = append(f.tasks, swarm.Task{ID: "t2", Status: swarm.TaskStatus{State: swarm.TaskStateRunning}})
 	_, stderr, code = f.run(t, "node", "drain", "--wait", "--wait-timeout", "300ms", "host2")
-	if code != codeTimeout || !strings.Contains(stderr, "host2: 1 tasks left") || !strings.Contains(stderr, "1 tasks are left on node host2 after --wait-timeout 300ms") {
+	if code != command.CodeTimeout || !strings.Contains(stderr, "host2: 1 tasks left") || !strings.Contains(stderr, "1 tasks are left on node host2 after --wait-timeout 300ms") {
 		t.Errorf("with a task that stays: exit %d: %s", code, stderr)
 	}
 }

@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"shoal/cli/command"
 )
 
-func testTree() *command {
-	return newShell(Config{}).root
+func testTree() *command.Command {
+	return newShell(Config{}).Root
 }
 
 func TestNormalise(t *testing.T) {
@@ -40,11 +42,11 @@ func TestNormalise(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.in, func(t *testing.T) {
-			l, err := normalise(testTree(), strings.Fields(tt.in))
+			l, err := command.Normalise(testTree(), strings.Fields(tt.in))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(strings.Fields(tt.want), l.args); diff != "" {
+			if diff := cmp.Diff(strings.Fields(tt.want), l.Args); diff != "" {
 				t.Errorf("normalise (-want +got):\n%s", diff)
 			}
 		})
@@ -73,13 +75,13 @@ func TestNormaliseRefusesWhatDockerRefuses(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.in, func(t *testing.T) {
-			_, err := normalise(testTree(), strings.Fields(tt.in))
+			_, err := command.Normalise(testTree(), strings.Fields(tt.in))
 			if err == nil {
 				t.Fatal("accepted")
 			}
 			first, _, _ := strings.Cut(err.Error(), "\n")
-			exit, ok := err.(*exitError) //nolint:errorlint // made here
-			if first != tt.want || !ok || exit.code != tt.code {
+			exit, ok := err.(*command.ExitError) //nolint:errorlint // made here
+			if first != tt.want || !ok || exit.Code != tt.code {
 				t.Errorf("got %q, exit %+v; want %q, exit %d", first, exit, tt.want, tt.code)
 			}
 		})
@@ -93,12 +95,12 @@ func TestNormaliseHelp(t *testing.T) {
 		"service update web --help": "shoal service update", "help service create": "shoal service create",
 		"service help create": "shoal service create",
 	} {
-		l, err := normalise(testTree(), strings.Fields(in))
-		if err != nil || l.help == nil || l.help.path() != want {
+		l, err := command.Normalise(testTree(), strings.Fields(in))
+		if err != nil || l.Help == nil || l.Help.Path() != want {
 			t.Errorf("%q: help %v, err %v; want help of %s", in, l, err, want)
 		}
 	}
-	if l, err := normalise(testTree(), []string{"service", "create", "nginx", "--help"}); err != nil || l.help != nil {
+	if l, err := command.Normalise(testTree(), []string{"service", "create", "nginx", "--help"}); err != nil || l.Help != nil {
 		t.Errorf("--help after the image is the container's: %+v, %v", l, err)
 	}
 }
@@ -111,16 +113,16 @@ func FuzzNormalise(f *testing.F) {
 	f.Fuzz(func(t *testing.T, s string) {
 		args := strings.Split(s, " ")
 		root := testTree()
-		l, err := normalise(root, args)
-		if err != nil || l.help != nil {
+		l, err := command.Normalise(root, args)
+		if err != nil || l.Help != nil {
 			return
 		}
-		again, err := normalise(root, l.args)
+		again, err := command.Normalise(root, l.Args)
 		if err != nil {
-			t.Fatalf("%q: normal form %q is refused: %v", args, l.args, err)
+			t.Fatalf("%q: normal form %q is refused: %v", args, l.Args, err)
 		}
-		if !slices.Equal(l.args, again.args) {
-			t.Fatalf("%q: %q becomes %q", args, l.args, again.args)
+		if !slices.Equal(l.Args, again.Args) {
+			t.Fatalf("%q: %q becomes %q", args, l.Args, again.Args)
 		}
 	})
 }

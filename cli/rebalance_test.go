@@ -7,13 +7,15 @@ import (
 	"testing"
 
 	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/cli/command"
 )
 
 // uneven is a fake cluster with one service that would be better spread, one that
 // cannot be now, and one that is as it should be.
 func uneven(t *testing.T) (f *fakeServer, asked *[]string) {
 	t.Helper()
-	f, asked = cluster(t), &[]string{}
+	f, asked = newCluster(t), &[]string{}
 	answers := map[string]string{
 		"web": `{"ServiceID":"web","Name":"web","Rebalance":"advise","Held":"","Moves":[{"Task":"web.3","TaskID":"t3","From":"host1","To":"host2","Why":"host1 has 3 tasks of the service, host2 has 0"}]}`,
 		"db":  `{"ServiceID":"db","Name":"db","Rebalance":"off","Held":"its update is paused","Moves":[]}`,
@@ -73,7 +75,7 @@ func TestRebalance(t *testing.T) {
 }
 
 func TestRebalanceSetting(t *testing.T) {
-	f := cluster(t)
+	f := newCluster(t)
 	f.swarm.Spec.Name = "default"
 	sent := func(request string) (setting *string, text string) {
 		t.Helper()
@@ -106,7 +108,7 @@ func TestRebalanceSetting(t *testing.T) {
 	if _, stderr, code := f.run(t, "update"); code != 1 || !strings.Contains(stderr, "nothing to change") {
 		t.Errorf("update of nothing: exit %d: %s", code, stderr)
 	}
-	if _, stderr, code := f.run(t, "update", "--rebalance", "always"); code != codeFlag || !strings.Contains(stderr, `must be one of "auto", "advise", "off", "default"`) {
+	if _, stderr, code := f.run(t, "update", "--rebalance", "always"); code != command.CodeFlag || !strings.Contains(stderr, `must be one of "auto", "advise", "off", "default"`) {
 		t.Errorf("a wrong value: exit %d: %s", code, stderr)
 	}
 	// It is no update: what has become of the last one does not matter, unless there is one now.

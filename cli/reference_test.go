@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"shoal/cli/command"
 )
 
 func TestCLIReference(t *testing.T) {
@@ -21,7 +23,7 @@ func TestCLIReference(t *testing.T) {
 	intro, _, _ := strings.Cut(string(page), marker)
 	var want strings.Builder
 	want.WriteString(intro + marker)
-	writeReference(&want, newShell(Config{}).root)
+	writeReference(&want, newShell(Config{}).Root)
 	if os.Getenv("UPDATE_GOLDEN") != "" {
 		if err := os.WriteFile(path, []byte(want.String()), 0o600); err != nil {
 			t.Fatal(err)
@@ -34,13 +36,13 @@ func TestCLIReference(t *testing.T) {
 }
 
 // writeReference writes the help of c and its subcommands as Markdown.
-func writeReference(w *strings.Builder, c *command) {
-	level := max(2, len(strings.Fields(c.path())))
-	fmt.Fprintf(w, "\n%s %s\n\n```text\n", strings.Repeat("#", level), c.path())
-	writeHelp(w, c)
+func writeReference(w *strings.Builder, c *command.Command) {
+	level := max(2, len(strings.Fields(c.Path())))
+	fmt.Fprintf(w, "\n%s %s\n\n```text\n", strings.Repeat("#", level), c.Path())
+	command.WriteHelp(w, c)
 	w.WriteString("```\n")
-	for _, sub := range c.commands {
-		if !sub.hidden {
+	for _, sub := range c.Commands {
+		if !sub.Hidden {
 			writeReference(w, sub)
 		}
 	}
@@ -53,7 +55,7 @@ func TestDocumentedCommandsAndFlagsExist(t *testing.T) {
 	}
 	code := regexp.MustCompile("(?s)```.*?```|`[^`]+`")
 	invocation := regexp.MustCompile("(?m)(?:^ *|`|\\| |h\\d# )shoal ([^`#|>\n]+)")
-	root := newShell(Config{}).root
+	root := newShell(Config{}).Root
 	checked := 0
 	for _, path := range append(pages, "../README.md", "../docs/alerts.yaml") {
 		page, err := os.ReadFile(path)
@@ -63,12 +65,12 @@ func TestDocumentedCommandsAndFlagsExist(t *testing.T) {
 		snippets := strings.Join(code.FindAllString(string(page), -1), "\n")
 		for _, match := range invocation.FindAllStringSubmatch(snippets, -1) {
 			checked++
-			args, err := splitWords(match[1])
-			if err == nil && isFlag(args[len(args)-1]) {
+			args, err := command.SplitWords(match[1])
+			if err == nil && command.IsFlag(args[len(args)-1]) {
 				args = append(args, "VALUE") // prose may name a flag without its value
 			}
 			if err == nil {
-				_, err = normalise(root, args)
+				_, err = command.Normalise(root, args)
 			}
 			if err != nil {
 				t.Errorf("%s: shoal %s: %v", path, match[1], err)

@@ -44,12 +44,12 @@ func TestPostsWhatTheDockerCommandPosts(t *testing.T) {
 
 func both(t *testing.T, line string) (docker, shoal swarm.ServiceSpec) {
 	t.Helper()
-	f := cluster(t)
+	f := newCluster(t)
 	if out, err := dockerCommand(t, f, line).CombinedOutput(); err != nil {
 		t.Fatalf("docker: %v\n%s", err, out)
 	}
 	docker = posted(t, f)
-	f = cluster(t)
+	f = newCluster(t)
 	if _, stderr, code := f.run(t, strings.Fields(line)...); code != 0 {
 		t.Fatalf("shoal: exit %d\n%s", code, stderr)
 	}
@@ -81,7 +81,7 @@ func posted(t *testing.T, f *fakeServer) swarm.ServiceSpec {
 }
 
 func TestPrintsWhatTheDockerCommandPrints(t *testing.T) {
-	f := cluster(t)
+	f := newCluster(t)
 	for _, line := range []string{
 		"node ls", "node ls -q", "service ls", "service ls -q", "service inspect --pretty web", "node inspect --pretty host1",
 		"service ps web", "service inspect web", "node inspect host1", "service ps nosuch", "service rm nosuch",

@@ -69,7 +69,7 @@ func (f *fakeServer) runWith(t *testing.T, stdin string, args ...string) (stdout
 }
 
 func TestSecretsAndConfigsAreCreated(t *testing.T) {
-	f := cluster(t)
+	f := newCluster(t)
 	path := filepath.Join(t.TempDir(), "content")
 	if err := os.WriteFile(path, []byte("hunter2"), 0o600); err != nil {
 		t.Fatal(err)
@@ -91,7 +91,7 @@ func TestSecretsAndConfigsAreCreated(t *testing.T) {
 }
 
 func TestASetRollsAndWaits(t *testing.T) {
-	f := cluster(t)
+	f := newCluster(t)
 	f.runAll(f.services["service1xxxxxxxxxxxxxxxxx"])
 	stdout, stderr, code := f.runWith(t, "hunter3", "secret", "set", "db", "-")
 	if code != 0 || !strings.HasPrefix(stdout, "secret db: version 3\nupdating service web\n") || !strings.Contains(stdout, "converged") {
@@ -111,7 +111,7 @@ func TestASetRollsAndWaits(t *testing.T) {
 }
 
 func TestVersionsAreListed(t *testing.T) {
-	f := cluster(t)
+	f := newCluster(t)
 	stdout, stderr, code := f.run(t, "config", "versions", "conf")
 	want := "VERSION   ID        CREATED         SERVICES\n2         newid     2 minutes ago   api, web\n1         oldid     2 days ago      \n"
 	if code != 0 || stderr != "" || stdout != want {
@@ -123,7 +123,7 @@ func TestVersionsAreListed(t *testing.T) {
 }
 
 func TestAPinnedVersionGoesWhereTheOthersGo(t *testing.T) {
-	f := cluster(t)
+	f := newCluster(t)
 	spec := created(t, f, "--secret", "key@1", "--secret", "source=key,target=now", "nginx")
 	var got []string
 	for _, ref := range spec.TaskTemplate.ContainerSpec.Secrets {
@@ -135,7 +135,7 @@ func TestAPinnedVersionGoesWhereTheOthersGo(t *testing.T) {
 }
 
 func TestNothingOfASecretIsPrinted(t *testing.T) {
-	f := cluster(t)
+	f := newCluster(t)
 	for _, args := range [][]string{{"secret", "create", "db", "-"}, {"secret", "set", "-d", "db", "-"}, {"secret", "set", "nosuch", "-"}} {
 		stdout, stderr, _ := f.runWith(t, "canary", args...)
 		if strings.Contains(stdout+stderr, "canary") {

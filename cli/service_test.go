@@ -12,6 +12,10 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
+
+	"shoal/api/runspec"
+	"shoal/cli/command"
+	"shoal/cli/command/service"
 )
 
 func created(t *testing.T, f *fakeServer, args ...string) swarm.ServiceSpec {
@@ -62,7 +66,7 @@ func TestCreateTakesEveryFlag(t *testing.T) {
 		--dns 192.0.2.53 --dns-option ndots:1 --dns-search example.com --host db:192.0.2.9 --log-driver json-file --log-opt max-size=10m
 		--health-cmd "curl localhost" --health-interval 1s --health-timeout 2s --health-retries 3 --health-start-period 4s --health-start-interval 5s
 		nginx:1 nginx -g "daemon off;"`
-	args, err := splitWords(line)
+	args, err := command.SplitWords(line)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -212,7 +216,7 @@ func TestUpdateMerges(t *testing.T) {
 			want := swarm.ServiceSpec{Annotations: swarm.Annotations{Name: "web"}, TaskTemplate: swarm.TaskSpec{ContainerSpec: &swarm.ContainerSpec{Image: "nginx:1@" + fakeDigest}}}
 			set(&want)
 			tt.want(&want)
-			args, err := splitWords(tt.line)
+			args, err := command.SplitWords(tt.line)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -235,5 +239,51 @@ func TestScaleChangesAllAndReportsEach(t *testing.T) {
 	want := "agent: scale can only be used with replicated or replicated-job mode\nnosuch: Error response from daemon: service nosuch not found\n"
 	if stderr != want {
 		t.Errorf("stderr %q, want %q", stderr, want)
+	}
+}
+
+func TestRunSpecIsSentOnlyWhenItChanges(t *testing.T) {
+	f := newFakeServer(t)
+	must := func(args ...string) (sent service.ExtendedSpec) {
+		t.Helper()
+		_, stderr, code := f.run(t, args...)
+		if code != 0 {
+			t.Fatalf("%v: exit %d: %s", args, code, stderr)
+		}
+		f.body(t, f.writes()[len(f.writes())-1], &sent)
+		return sent
+	}
+	if sent := must("service", "create", "-d", "--name", "plain", "nginx"); sent.Run != nil {
+		t.Errorf("a plain service has %+v", sent.Run)
+	}
+	sent := must("service", "create", "-d", "--name", "web", "--no-resolve-image", "--privileged", "-i", "--group-add", "7", "nginx")
+	c := sent.TaskTemplate.ContainerSpec
+	if sent.Run == nil || !sent.Run.Privileged || c.Image != "nginx:latest" || !c.OpenStdin || len(c.Groups) != 1 {
+		t.Errorf("sent %+v with %+v", sent.Run, c)
+	}
+	if sent := must("service", "update", "-d", "--label-add", "a=b", "web"); sent.Run != nil {
+		t.Errorf("an update of something else sends %+v", sent.Run)
+	}
+	if sent := must("service", "update", "-d", "--shm-size", "1m", "web"); sent.Run == nil || !sent.Run.Privileged || sent.Run.ShmSize != 1<<20 {
+		t.Errorf("an update sends %+v", sent.Run)
+	}
+	out, _, _ := f.run(t, "service", "inspect", "--pretty", "web")
+	if !strings.Contains(out, "Run:\n Privileged:\ttrue\n ShmSize:\t1048576\n") {
+		t.Errorf("inspect --pretty:\n%s", out)
+	}
+	if out, _, _ := f.run(t, "service", "inspect", "--format", "{{.Spec.Run.ShmSize}}", "web"); strings.TrimSpace(out) != "1.048576e+06" && strings.TrimSpace(out) != "1048576" {
+		t.Errorf("inspect --format: %s", out)
+	}
+	if sent := must("service", "update", "-d", "--shm-size", "0", "--privileged=false", "web"); sent.Run == nil || !cmp.Equal(sent.Run, &runspec.Spec{}) {
+		t.Errorf("an update that clears all sends %+v", sent.Run)
+	}
+}
+
+func BenchmarkTenThousandPorts(b *testing.B) {
+	for b.Loop() {
+		_, stderr, code := newFakeServer(b).run(b, "service", "create", "-d", "--name", "rtp", "-p", "10000-19999:10000-19999/udp", "web:1")
+		if code != 0 {
+			b.Fatal(stderr)
+		}
 	}
 }

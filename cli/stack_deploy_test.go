@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/docker/docker/api/types/swarm"
-
 	"shoal/api/stackspec"
+	"shoal/cli/command"
+	"shoal/cli/command/stack"
 )
 
 // composeFile writes a compose file with a service web of this image.
@@ -24,7 +24,7 @@ func composeFile(t *testing.T, image string) string {
 }
 
 func TestStackDeploy(t *testing.T) {
-	f := cluster(t)
+	f := newCluster(t)
 	f.phases = []stackspec.Phase{stackspec.Deploying, stackspec.Deployed}
 	file := composeFile(t, "nginx:1")
 	stdout, stderr, code := f.run(t, "stack", "deploy", "-c", file, "--prune", "--wait-timeout", "1m", "shop")
@@ -44,15 +44,15 @@ func TestStackDeploy(t *testing.T) {
 }
 
 func TestStackPlan(t *testing.T) {
-	f := cluster(t)
+	f := newCluster(t)
 	file := composeFile(t, "nginx:1")
 	for _, command := range []string{"plan", "deploy --plan"} {
 		stdout, stderr, code := f.run(t, append(strings.Fields("stack "+command), "-c", file, "shop")...)
-		if code != codeChanges || !strings.Contains(stdout, "create    service shop_web on host1\n") || strings.Contains(stdout+stderr, "hunter2") {
+		if code != stack.CodeChanges || !strings.Contains(stdout, "create    service shop_web on host1\n") || strings.Contains(stdout+stderr, "hunter2") {
 			t.Errorf("%s: exit %d, stderr %q, stdout:\n%s", command, code, stderr, stdout)
 		}
 	}
-	if stdout, _, code := f.run(t, "stack", "plan", "-c", file, "--format", "json", "shop"); code != codeChanges || strings.Contains(stdout, "hunter2") || !strings.Contains(stdout, `"Action":"create"`) {
+	if stdout, _, code := f.run(t, "stack", "plan", "-c", file, "--format", "json", "shop"); code != stack.CodeChanges || strings.Contains(stdout, "hunter2") || !strings.Contains(stdout, `"Action":"create"`) {
 		t.Errorf("exit %d, stdout:\n%s", code, stdout)
 	}
 	if len(f.stacks) > 0 {
@@ -75,14 +75,14 @@ func TestStackDeployEnds(t *testing.T) {
 	}{
 		{name: "rolled back", phases: []stackspec.Phase{stackspec.Deploying, stackspec.RollingBack, stackspec.RolledBack}, code: 1, stderr: "stack shop has failed: because; the stack was rolled back (--atomic=false keeps failed tasks for debugging)"},
 		{name: "left", phases: []stackspec.Phase{stackspec.Failed}, flag: "--atomic=false", code: 1, stderr: "the failed deployment was left in place"},
-		{name: "late", phases: []stackspec.Phase{stackspec.Deploying, stackspec.Failed}, flag: "--wait-timeout=100ms", code: codeTimeout, stderr: "stack shop has failed: because"},
-		{name: "interrupted", phases: []stackspec.Phase{stackspec.Deploying}, cut: true, code: codeInterrupted, stderr: "The deploy continues in background.\nUse `shoal stack ps shop`"},
+		{name: "late", phases: []stackspec.Phase{stackspec.Deploying, stackspec.Failed}, flag: "--wait-timeout=100ms", code: command.CodeTimeout, stderr: "stack shop has failed: because"},
+		{name: "interrupted", phases: []stackspec.Phase{stackspec.Deploying}, cut: true, code: command.CodeInterrupted, stderr: "The deploy continues in background.\nUse `shoal stack ps shop`"},
 		{name: "detached", phases: []stackspec.Phase{stackspec.Failed}, flag: "--detach"},
 		{name: "gone", phases: []stackspec.Phase{stackspec.RollingBack, ""}, code: 1, stderr: "stack shop no longer exists: because"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			f := cluster(t)
+			f := newCluster(t)
 			f.phases, f.stackMessage = c.phases, "because"
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
@@ -94,46 +94,5 @@ func TestStackDeployEnds(t *testing.T) {
 				t.Errorf("exit %d, want %d; stderr %q, want %q", code, c.code, stderr, c.stderr)
 			}
 		})
-	}
-}
-
-// A service keeps the digest that it runs as long as nobody says otherwise.
-func TestResolveImage(t *testing.T) {
-	const old = "sha256:bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
-	for _, tt := range []struct {
-		when, running, asked string
-		silent               bool // the registry
-		want, warning        string
-	}{
-		{when: "always", running: "nginx:1@" + old, asked: "nginx:1", want: "nginx:1@" + fakeDigest},
-		{when: "always", asked: "nginx", want: "nginx:latest@" + fakeDigest},
-		{when: "always", running: "nginx:1@" + old, asked: "nginx:1", silent: true, want: "nginx:1@" + old, warning: "service shop_web keeps its current image"},
-		{when: "always", running: "nginx:1", asked: "nginx:1", silent: true, want: "nginx:1"},
-		{when: "always", running: "nginx:1@" + old, asked: "nginx:2", silent: true, want: "nginx:2", warning: "image nginx:2 could not be accessed"},
-		{when: "changed", running: "nginx:1@" + old, asked: "nginx:1", want: "nginx:1@" + old},
-		{when: "changed", running: "nginx:2@" + old, asked: "nginx:1", want: "nginx:1@" + fakeDigest},
-		{when: "never", running: "nginx:latest@" + old, asked: "nginx", want: "nginx:latest@" + old},
-		{when: "never", running: "nginx:1@" + old, asked: "nginx:2", want: "nginx:2"},
-	} {
-		f := cluster(t)
-		if tt.silent {
-			f.fail["GET /distribution/"+tt.asked+"/json"] = "no route to host"
-		}
-		s := newShell(Config{Getenv: func(string) string { return f.host }})
-		api, err := s.connect()
-		if err != nil {
-			t.Fatal(err)
-		}
-		asked := stackspec.Service{}
-		asked.Name, asked.TaskTemplate.ContainerSpec = "shop_web", &swarm.ContainerSpec{Image: tt.asked}
-		var running swarm.ServiceSpec
-		if tt.running != "" {
-			running.TaskTemplate.ContainerSpec = &swarm.ContainerSpec{Image: tt.running}
-		}
-		warning := resolveImage(t.Context(), api, tt.when, &asked, running)
-		if got := asked.TaskTemplate.ContainerSpec.Image; got != tt.want || (warning == "") != (tt.warning == "") || !strings.Contains(warning, tt.warning) {
-			t.Errorf("%+v: got %s, warning %q", tt, got, warning)
-		}
-		s.close()
 	}
 }

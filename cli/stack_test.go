@@ -12,7 +12,7 @@ import (
 // shop is a cluster with a stack that was deployed twice.
 func shop(t *testing.T) *fakeServer {
 	t.Helper()
-	f := cluster(t)
+	f := newCluster(t)
 	spec := func(image string) stackspec.Spec {
 		var s stackspec.Service
 		s.Name, s.Labels = "shop_web", map[string]string{stackspec.Label: "shop"}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -18,6 +19,8 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/pkg/stdcopy"
+
+	"shoal/cli/command"
 )
 
 const logTask = "task1xxxxxxxxxxxxxxxxxxxxx"
@@ -167,7 +170,7 @@ func TestPortForward(t *testing.T) {
 		t.Errorf("%q, %v", got, err)
 	}
 	cancel()
-	if code := <-ended; code != codeInterrupted {
+	if code := <-ended; code != command.CodeInterrupted {
 		t.Errorf("exit code %d", code)
 	}
 	for _, ports := range []string{"x", "80:0", "70000", "1:2:3"} {
@@ -225,7 +228,8 @@ func TestCopyOutOfAContainer(t *testing.T) {
 		}
 	}
 	var archive bytes.Buffer
-	if err := pack(&archive, source, "dir"); err != nil {
+	w := tar.NewWriter(&archive)
+	if err := errors.Join(w.AddFS(os.DirFS(filepath.Dir(source))), w.Close()); err != nil {
 		t.Fatal(err)
 	}
 	f, _ := copyServer(t, archive.Bytes(), container.PathStat{Name: "dir", Mode: os.ModeDir | 0o755})
@@ -246,31 +250,6 @@ func TestCopyOutOfAContainer(t *testing.T) {
 	}
 	if _, errs, code := f.run(t, "cp", "web.1:/dir", filepath.Join(here, "new", "a")); code != 1 || !strings.Contains(errs, "is a file") {
 		t.Errorf("%d %q", code, errs)
-	}
-}
-
-func TestArchivesWriteNothingOutside(t *testing.T) {
-	outside, dir := filepath.Join(t.TempDir(), "outside"), t.TempDir()
-	for _, entries := range [][]*tar.Header{
-		{{Name: "dir/../../escaped", Typeflag: tar.TypeReg}},
-		{{Name: "dir/link", Typeflag: tar.TypeSymlink, Linkname: filepath.Dir(outside)}, {Name: "dir/link/outside", Typeflag: tar.TypeReg}},
-		{{Name: "dir/up", Typeflag: tar.TypeSymlink, Linkname: "../../.."}, {Name: "dir/up/escaped", Typeflag: tar.TypeReg}},
-	} {
-		var b bytes.Buffer
-		w := tar.NewWriter(&b)
-		_ = w.WriteHeader(&tar.Header{Name: "dir/", Typeflag: tar.TypeDir, Mode: 0o755})
-		for _, h := range entries {
-			h.Mode = 0o644
-			_ = w.WriteHeader(h)
-		}
-		_ = w.Close()
-		err := unpack(&b, dir, "dir")
-		if _, there := os.Lstat(outside); there == nil {
-			t.Errorf("%v: written outside, %v", entries[0].Name, err)
-		}
-		if _, there := os.Lstat(filepath.Join(filepath.Dir(dir), "escaped")); there == nil {
-			t.Errorf("%v: escaped, %v", entries[0].Name, err)
-		}
 	}
 }
 

@@ -1,30 +1,50 @@
 package cli
 
-import "slices"
+import (
+	"slices"
+
+	"shoal/cli/command"
+	"shoal/cli/command/cluster"
+	"shoal/cli/command/container"
+	"shoal/cli/command/network"
+	"shoal/cli/command/node"
+	"shoal/cli/command/secret"
+	"shoal/cli/command/service"
+	"shoal/cli/command/stack"
+	"shoal/cli/command/system"
+)
 
 // tree is every command of shoal.
-func (s *shell) tree() *command {
-	root := &command{
-		name:  "shoal",
-		short: "A Docker-compatible container orchestrator",
-		flags: s.globalFlags(),
-		commands: slices.Concat(
-			withTopic("Cluster Commands", s.initCommand(), s.joinCommand(), s.joinTokenCommand(), s.leaveCommand(), s.nodeCommand(), s.updateCommand(), s.clusterCommand()),
-			withTopic("Application Commands", s.stackCommand(), s.serviceCommand(), s.networkCommand(), s.valueCommand(secretKind), s.valueCommand(configKind), s.rebalanceCommand()),
-			withTopic("Task Commands", s.logsCommand(), s.execCommand(), s.attachCommand(), s.copyCommand(), s.topCommand(), s.statsCommand(), s.portForwardCommand()),
-			withTopic("Troubleshooting Commands", s.statusCommand(), s.whyCommand(), s.doctorCommand(), s.preflightCommand()),
-			withTopic("Security Commands", s.certificateCommand(), s.caCommand(), s.unlockCommand(), s.unlockKeyCommand(), s.auditCommand()),
-			withTopic("Backup and Recovery Commands", s.backupCommand(), s.restoreCommand(), s.recoverCommand()),
-			withTopic("Other Commands", s.daemonCommand(), s.versionCommand(), s.completionCommand()),
+func tree(s *command.Shell, daemon cluster.DaemonFunc) *command.Command {
+	root := &command.Command{
+		Name:  "shoal",
+		Short: "A Docker-compatible container orchestrator",
+		Flags: s.GlobalFlags(),
+		Commands: slices.Concat(
+			withTopic("Cluster Commands",
+				cluster.InitCommand(s), cluster.JoinCommand(s), cluster.JoinTokenCommand(s), cluster.LeaveCommand(s), node.Command(s), cluster.UpdateCommand(s), cluster.Command(s)),
+			withTopic("Application Commands",
+				stack.Command(s), service.Command(s), network.Command(s), secret.Command(s, secret.Secret), secret.Command(s, secret.Config), service.RebalanceCommand(s)),
+			withTopic("Task Commands",
+				container.LogsCommand(s), container.ExecCommand(s), container.AttachCommand(s), container.CopyCommand(s), container.TopCommand(s), container.StatsCommand(s), container.PortForwardCommand(s)),
+			withTopic("Troubleshooting Commands",
+				system.StatusCommand(s), system.WhyCommand(s), system.DoctorCommand(s), cluster.PreflightCommand(s)),
+			withTopic("Security Commands",
+				cluster.CertificateCommand(s), cluster.CaCommand(s), cluster.UnlockCommand(s), cluster.UnlockKeyCommand(s), cluster.AuditCommand(s)),
+			withTopic("Backup and Recovery Commands",
+				cluster.BackupCommand(s), cluster.RestoreCommand(s), cluster.RecoverCommand(s)),
+			withTopic("Other Commands",
+				cluster.DaemonCommand(s, daemon), system.VersionCommand(s), completionCommand(s)),
 		),
 	}
-	return root.link()
+	addExamples(root.Link(), Examples())
+	return root
 }
 
 // withTopic lists commands under one heading in the help.
-func withTopic(topic string, commands ...*command) []*command {
+func withTopic(topic string, commands ...*command.Command) []*command.Command {
 	for _, c := range commands {
-		c.topic = topic
+		c.Topic = topic
 	}
 	return commands
 }

@@ -14,7 +14,7 @@ const whyAnswer = `{"Kind":"task","ID":"t1","Name":"web.1.t1","State":"failed","
 	`"RetryAt":"2026-11-26T12:00:00Z","Container":{"Task":"web.1.t1","Output":["line"],"Health":[{"At":"2026-11-26T11:59:00Z","ExitCode":1,"Output":"sick","Times":2}],"OOM":true,"Missing":["more"]}}`
 
 func TestWhyPrintsAllThatTheManagerSays(t *testing.T) {
-	f := cluster(t)
+	f := newCluster(t)
 	f.why["web.1"] = whyAnswer
 	stdout, _, code := f.run(t, "why", "--format", "json", "web.1")
 	var sent, got format.Why

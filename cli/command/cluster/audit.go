@@ -1,0 +1,46 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"shoal/cli/command"
+)
+
+func AuditCommand(s *command.Shell) *command.Command {
+	var (
+		last int64 = 100
+		form string
+		f    = &command.Flags{}
+	)
+	f.Add(&command.Integer{P: &last, Min: 1, Max: 10000}, "int", "last,n", "Number of recent entries to show").Def("100")
+	f.Choice(&form, "format", "Output format", "table", "json").Def("table")
+	return &command.Command{
+		Name: "audit", Operands: "[OPTIONS]", Short: "Show the audit log",
+		Long:  "Managers keep the last 10,000 changes made by users. Automatic changes are not recorded.",
+		Flags: f,
+		Run: func(ctx context.Context, _ []string) error {
+			var found []struct {
+				At   time.Time
+				Who  string
+				Call string
+				What []string
+			}
+			if err := s.GetJSON(ctx, fmt.Sprint("/shoal/v1/audit?last=", last), &found); err != nil {
+				return err
+			}
+			if form == "json" {
+				return s.PrintJSON(found)
+			}
+			w := tabwriter.NewWriter(s.Out, 0, 0, 3, ' ', 0)
+			fmt.Fprintln(w, "TIME\tWHO\tWHAT\tCALL")
+			for _, a := range found {
+				fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", a.At.Local().Format(time.DateTime), a.Who, strings.Join(a.What, ", "), a.Call)
+			}
+			return w.Flush()
+		},
+	}
+}

@@ -1,0 +1,145 @@
+package cluster
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"shoal/cli/command"
+	"shoal/node"
+)
+
+func BackupCommand(s *command.Shell) *command.Command {
+	var (
+		showKey bool
+		f       = &command.Flags{}
+	)
+	f.Toggle(&showKey, "show-key", "Print the backup encryption key instead of creating a backup")
+	return &command.Command{
+		Name: "backup", Operands: "[OPTIONS] FILE|-", Short: "Back up the cluster state",
+		Long: "Writes a consistent snapshot, including secrets and certificates, encrypted with the cluster's backup key.\n" +
+			"Print the key with 'shoal backup --show-key' and store it separately: 'shoal restore' requires it. The key never changes.\n" +
+			"Managers also write hourly backups to the backups directory in their state directory. Volume data is not included.",
+		Flags: f, Min: 0, Max: 1,
+		Run: func(ctx context.Context, args []string) error {
+			switch {
+			case showKey && len(args) > 0:
+				return errors.New("--show-key cannot be combined with FILE")
+			case showKey:
+				var key string
+				if err := s.GetJSON(ctx, node.BackupPath+"/key", &key); err != nil {
+					return err
+				}
+				_, err := fmt.Fprintln(s.Out, key)
+				return err
+			case len(args) == 0:
+				return errors.New("FILE is required: specify a path, or - for standard output")
+			}
+			return runBackup(ctx, s, args[0])
+		},
+	}
+}
+
+func runBackup(ctx context.Context, s *command.Shell, path string) error {
+	if path == "-" {
+		if s.Terminal().OutIs {
+			return errors.New("refusing to write a backup to a terminal: specify a file or redirect standard output")
+		}
+		_, err := fetchBackup(ctx, s, s.Out)
+		return err
+	}
+	// Beside the file, so that a backup which fails leaves the last one alone.
+	temp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*")
+	if err != nil {
+		return fmt.Errorf("cannot write the backup to %s: %w", path, err)
+	}
+	defer func() { _ = os.Remove(temp.Name()) }() // not there any more, if all goes well
+	size, err := fetchBackup(ctx, s, temp)
+	if err == nil {
+		err = temp.Sync()
+	}
+	if err = errors.Join(err, temp.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(temp.Name(), path); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(s.Out, "Written to %s, %d bytes, verified by the manager.\nRestoring requires the key from 'shoal backup --show-key'. Store it separately from the backup.\n", path, size)
+	return err
+}
+
+// fetchBackup writes a backup to w and compares its sum.
+func fetchBackup(ctx context.Context, s *command.Shell, w io.Writer) (size int64, err error) {
+	resp, err := s.Stream(ctx, http.MethodGet, node.BackupPath, nil, nil)
+	if err != nil {
+		return 0, err
+	}
+	defer resp.Body.Close()
+	sum := sha256.New()
+	if size, err = io.Copy(io.MultiWriter(w, sum), resp.Body); err != nil {
+		return size, fmt.Errorf("receive the backup: %w", err)
+	}
+	if got, want := hex.EncodeToString(sum.Sum(nil)), resp.Header.Get(node.BackupSumHeader); got != want {
+		return size, fmt.Errorf("the backup was corrupted in transit: SHA-256 is %s, expected %s", got, want)
+	}
+	return size, nil
+}
+
+func RestoreCommand(s *command.Shell) *command.Command {
+	var (
+		d       = daemonFlags{stateDir: defaultStateDir, engine: command.DefaultEngine, gossipPort: defaultGossipPort}
+		keyFile string
+		f       = &command.Flags{}
+	)
+	f.Text(&keyFile, "key-file", "File containing the backup key from 'shoal backup --show-key'")
+	f.Add(&address{p: &d.listen, port: "2377"}, "address", "listen-addr", "Listen address, when restoring on a new host (format: IP[:PORT])").Def("the daemon's setting, " + defaultListenAddr)
+	f.Add(&address{p: &d.advertise, port: "2377", asGiven: true}, "address", "advertise-addr", "Advertised address, when restoring on a new host (format: IP|INTERFACE[:PORT])")
+	d.local(f)
+	return &command.Command{
+		Name: "restore", Operands: "[OPTIONS] FILE|-", Short: "Restore a cluster from a backup, with this node as the only manager",
+		Long: "Run on a host that is not in a cluster, on the cluster's only manager, or on a manager that has lost quorum.\n" +
+			"Other managers in the backup become workers. Containers keep running and workers reconnect automatically.",
+		Flags: f, Min: 1, Max: 1,
+		Run: func(ctx context.Context, args []string) error { return runRestore(ctx, s, args[0], keyFile, d, f) },
+	}
+}
+
+func runRestore(ctx context.Context, s *command.Shell, path, keyFile string, d daemonFlags, f *command.Flags) error {
+	if keyFile == "" {
+		return errors.New("--key-file is required: specify the file that contains the backup key")
+	}
+	key, err := os.ReadFile(keyFile)
+	if err != nil {
+		return err
+	}
+	in := s.In
+	if path != "-" {
+		file, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		in = file
+	}
+	if err := ensureDaemon(ctx, s, d, f); err != nil {
+		return err
+	}
+	query := url.Values{"listenAddr": {d.listen}, "advertiseAddr": {d.advertise}}
+	header := http.Header{node.BackupKeyHeader: {strings.TrimSpace(string(key))}, "Content-Type": {"application/octet-stream"}}
+	resp, err := s.Stream(ctx, http.MethodPost, node.RestorePath+"?"+query.Encode(), header, in)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	_, err = fmt.Fprintln(s.Out, "Restored: this node is the only manager of its cluster. Run 'shoal node ls' to see which nodes have reconnected.\n"+
+		"To add managers, run 'shoal join-token manager' and follow the instructions, or promote workers with 'shoal node promote NODE'.")
+	return err
+}

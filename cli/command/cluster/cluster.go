@@ -1,0 +1,76 @@
+// Package cluster implements the commands that create, join, configure, secure,
+// back up and restore a cluster, and those that start the local daemon.
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"text/tabwriter"
+	"time"
+
+	"shoal/cli/command"
+)
+
+// FeaturesPath is where managers tell of the cluster's feature level.
+const FeaturesPath = "/shoal/v1/features"
+
+// features are the answer there; see manager.Features.
+type features struct {
+	Level, Next int
+	At          time.Time
+	Nodes       []struct {
+		ID, Hostname, Version, Err string
+		Level                      int
+	}
+}
+
+func Command(s *command.Shell) *command.Command {
+	return &command.Command{
+		Name: "cluster", Operands: "COMMAND", Short: "Inspect or finalize a cluster upgrade",
+		Commands: []*command.Command{clusterFeaturesCommand(s), clusterFinalizeCommand(s)},
+	}
+}
+
+func clusterFeaturesCommand(s *command.Shell) *command.Command {
+	return &command.Command{
+		Name: "features", Short: "Show each manager's version and the cluster's feature level",
+		Run: func(ctx context.Context, _ []string) error {
+			var f features
+			if err := s.GetJSON(ctx, FeaturesPath, &f); err != nil {
+				return err
+			}
+			w := tabwriter.NewWriter(s.Out, 0, 0, 3, ' ', 0)
+			fmt.Fprintln(w, "MANAGER\tHOSTNAME\tVERSION\tFEATURE LEVEL")
+			for _, n := range f.Nodes {
+				if n.Err != "" {
+					fmt.Fprintf(w, "%s\t%s\tunknown\t%s\n", n.ID, n.Hostname, n.Err)
+					continue
+				}
+				fmt.Fprintf(w, "%s\t%s\t%s\t%d\n", n.ID, n.Hostname, n.Version, n.Level)
+			}
+			if err := w.Flush(); err != nil {
+				return err
+			}
+			fmt.Fprintf(s.Out, "\nThe cluster uses feature level %d.\n", f.Level)
+			if f.Next > f.Level {
+				fmt.Fprintf(s.Out, "At %s it moves to level %d, after which managers cannot be downgraded.\n", f.At.Local().Format(time.DateTime), f.Next)
+			}
+			return nil
+		},
+	}
+}
+
+func clusterFinalizeCommand(s *command.Shell) *command.Command {
+	return &command.Command{
+		Name: "finalize", Short: "Finalize an upgrade and enable the new version's features",
+		Long: "An upgrade is finalized automatically 24 hours after the last manager is upgraded. Managers cannot be downgraded afterwards.",
+		Run: func(ctx context.Context, _ []string) error {
+			var f features
+			if err := s.PostJSON(ctx, FeaturesPath, struct{}{}, &f); err != nil {
+				return err
+			}
+			fmt.Fprintf(s.Out, "The cluster uses feature level %d.\n", f.Level)
+			return nil
+		},
+	}
+}

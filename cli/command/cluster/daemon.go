@@ -1,0 +1,171 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"math"
+	"net"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"shoal/cli/command"
+	"shoal/node"
+)
+
+// Defaults of the daemon; the flags of init and join that start one share them.
+const (
+	defaultStateDir   = "/var/lib/shoal"
+	defaultListenAddr = "0.0.0.0:2377"
+	defaultGossipPort = 7946
+)
+
+// daemonFlags are the flags of `shoal daemon`.
+type daemonFlags struct {
+	stateDir, socket, engine   string
+	listen, advertise, metrics string
+	gossipPort                 int64
+	logFormat, logLevel        string
+	unlockKeyFile              string
+	moved                      bool
+}
+
+// DaemonFunc runs a node until ctx ends.
+type DaemonFunc = func(ctx context.Context, c node.Config) error
+
+func DaemonCommand(s *command.Shell, daemon DaemonFunc) *command.Command {
+	d := daemonFlags{
+		stateDir: defaultStateDir, engine: command.DefaultEngine, listen: defaultListenAddr,
+		gossipPort: defaultGossipPort, logFormat: "text", logLevel: "info",
+	}
+	f := &command.Flags{}
+	d.local(f)
+	f.Text(&d.socket, "socket", "Path of the API socket").Def("/run/shoal/shoal.sock")
+	f.Add(&address{p: &d.listen, port: "2377"}, "address", "listen-addr", "Listen address (format: IP[:PORT])").Def(defaultListenAddr)
+	f.Add(&address{p: &d.advertise, port: "2377", asGiven: true}, "address", "advertise-addr", "Address advertised to other nodes (format: IP|INTERFACE[:PORT])")
+	f.Choice(&d.logFormat, "log-format", "Log format", "text", "json").Def("text")
+	f.Choice(&d.logLevel, "log-level", "Minimum log level", "debug", "info", "warn", "error").Def("info")
+	f.Add(&address{p: &d.metrics}, "address", "metrics-addr", "Serve /metrics, /healthz, /livez and /readyz over HTTP at this address (format: IP:PORT)")
+	f.Text(&d.unlockKeyFile, "unlock-key-file", "Unlock a locked manager with the key in this file")
+	f.Toggle(&d.moved, "moved", "Confirm that the state directory was moved to this machine (needed once)")
+	return &command.Command{
+		Name: "daemon", Operands: "[OPTIONS]", Short: "Run the shoal daemon (started automatically by init and join)",
+		Long:  "Runs in the foreground until SIGTERM or SIGINT. Containers keep running after it exits.",
+		Flags: f, Max: 0,
+		Run: func(ctx context.Context, _ []string) error { return runDaemon(ctx, s, daemon, d, f) },
+	}
+}
+
+// local adds the flags that init and join have too, for the daemon they start.
+func (d *daemonFlags) local(f *command.Flags) {
+	f.Text(&d.stateDir, "state-dir", "State directory").Def(defaultStateDir)
+	f.Text(&d.engine, "engine", "Docker Engine that runs the containers (format: unix:///PATH)").Def(command.DefaultEngine)
+	f.Add(&command.Integer{P: &d.gossipPort, Min: 1, Max: math.MaxUint16}, "port", "gossip-port", "Gossip port (TCP and UDP)").Def(strconv.Itoa(defaultGossipPort))
+}
+
+func (d *daemonFlags) check() error {
+	if !filepath.IsAbs(d.stateDir) {
+		return command.BadFlag("state-dir", d.stateDir, "must be an absolute path")
+	}
+	if d.socket != "" && !filepath.IsAbs(d.socket) {
+		return command.BadFlag("socket", d.socket, "must be an absolute path")
+	}
+	const longest = 107 // sun_path of unix(7), less the closing zero
+	if len(d.socket) > longest {
+		return command.BadFlag("socket", d.socket, "must be at most %d bytes long", longest)
+	}
+	if path, ok := strings.CutPrefix(d.engine, "unix://"); !ok || !filepath.IsAbs(path) || path == "/" {
+		return command.BadFlag("engine", d.engine, "must be unix:///PATH")
+	}
+	return nil
+}
+
+func runDaemon(ctx context.Context, s *command.Shell, daemon DaemonFunc, d daemonFlags, f *command.Flags) error {
+	if d.socket == "" {
+		d.socket = strings.TrimPrefix(command.DefaultHost, "unix://")
+		if f.Changed("socket") {
+			return command.BadFlag("socket", "", "must be an absolute path")
+		}
+	}
+	if err := d.check(); err != nil {
+		return err
+	}
+	if daemon == nil {
+		return errors.New("this build of shoal has no daemon")
+	}
+	log, err := newLogger(s.Err, d.logFormat, d.logLevel)
+	if err != nil {
+		return err
+	}
+	err = daemon(ctx, node.Config{
+		StateDir: d.stateDir, Socket: d.socket, Engine: d.engine,
+		ListenAddr: d.listen, AdvertiseAddr: d.advertise, GossipPort: int(d.gossipPort), Moved: d.moved,
+		MetricsAddr: d.metrics, UnlockKeyFile: d.unlockKeyFile, Version: s.Version, Log: log,
+	})
+	if ctx.Err() != nil && (err == nil || errors.Is(err, context.Canceled)) {
+		return nil // asked to stop, and did
+	}
+	return err
+}
+
+func newLogger(w io.Writer, format, level string) (*slog.Logger, error) {
+	var l slog.Level
+	if err := l.UnmarshalText([]byte(level)); err != nil {
+		return nil, fmt.Errorf("log level %q: %w", level, err)
+	}
+	opts := &slog.HandlerOptions{Level: l}
+	if format == "json" {
+		return slog.New(slog.NewJSONHandler(w, opts)), nil
+	}
+	return slog.New(slog.NewTextHandler(w, opts)), nil
+}
+
+// address is IP, INTERFACE, HOST or any of them with a port.
+type address struct {
+	p       *string
+	port    string // added where none is given; "" makes the port mandatory
+	asGiven bool   // but do not add it: the daemon knows its port better
+}
+
+// Set implements value.
+func (a *address) Set(s string) error {
+	bad := errors.New(`must be ADDRESS or ADDRESS:PORT, for example "192.0.2.7:2377"`)
+	if a.port == "" {
+		bad = errors.New(`must be ADDRESS:PORT, for example "192.0.2.7:9323"`)
+	}
+	h, port, err := net.SplitHostPort(s)
+	if err != nil {
+		if a.port == "" {
+			return bad
+		}
+		h, port = strings.TrimSuffix(strings.TrimPrefix(s, "["), "]"), a.port
+		if strings.Contains(h, ":") && net.ParseIP(h) == nil {
+			return bad
+		}
+	}
+	if port == "" && a.port != "" {
+		port = a.port
+	}
+	if strings.ContainsAny(h, " /\t\n") || h == "" && a.port != "" {
+		return bad
+	}
+	n, err := strconv.ParseUint(port, 10, 16)
+	if err != nil || n == 0 {
+		return fmt.Errorf("port %q must be a number from 1 to 65535", port)
+	}
+	*a.p = net.JoinHostPort(h, port)
+	if a.asGiven {
+		*a.p = s
+	}
+	return nil
+}
+
+func (a *address) String() string {
+	if a.p == nil {
+		return ""
+	}
+	return *a.p
+}

@@ -1,0 +1,206 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"regexp"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/cli/command"
+	"shoal/cli/format"
+)
+
+func JoinCommand(s *command.Shell) *command.Command {
+	var (
+		m     memberFlags
+		token string
+		f     = &command.Flags{}
+	)
+	m.add(f)
+	f.Text(&token, "token", "Join token, from 'shoal join-token worker' or 'shoal join-token manager'")
+	return &command.Command{
+		Name: "join", Operands: "[OPTIONS] HOST:PORT", Short: "Join a cluster as a worker or manager",
+		Long: "HOST:PORT is the address of any manager. The token determines the role.\n" +
+			"Starts the daemon if it is not running: as shoal.service under systemd, otherwise in the background.",
+		Flags: f, Min: 1, Max: 1,
+		Run: func(ctx context.Context, args []string) error { return runJoin(ctx, s, &m, token, args[0]) },
+	}
+}
+
+func runJoin(ctx context.Context, s *command.Shell, m *memberFlags, token, remote string) error {
+	if token == "" {
+		return command.BadFlag("token", token, "is required; run 'shoal join-token worker' on a manager to get one")
+	}
+	// Tokens are SHMTKN-1-<50 base36>-<25 base36>, or SHMTKN-2 with the time at which
+	// they expire in between; they are secrets, so most of
+	// a wrong one is not shown.
+	if !regexp.MustCompile(`^SHMTKN-(1-[0-9a-z]{50}|2-[0-9a-z]{50}-[0-9a-z]{7})-[0-9a-z]{25}$`).MatchString(token) {
+		return command.BadFlag("token", format.Ellipsis(token, len("SHMTKN-1-")+1), `must look like "SHMTKN-1-<50 characters>-<25 characters>"; copy all of it`)
+	}
+	addr := remote
+	if err := (&address{p: &addr, port: "2377"}).Set(remote); err != nil {
+		return fmt.Errorf("invalid manager address %q: %w", remote, err)
+	}
+	if err := ensureDaemon(ctx, s, m.daemonFlags, m.f); err != nil {
+		return err
+	}
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	if err := api.SwarmJoin(ctx, swarm.JoinRequest{
+		ListenAddr: m.listen, AdvertiseAddr: m.advertise, DataPathAddr: m.dataAddr,
+		RemoteAddrs: []string{addr}, JoinToken: token, Availability: swarm.NodeAvailability(m.availability),
+	}); err != nil {
+		return err
+	}
+	info, err := api.Info(ctx)
+	if err != nil {
+		return err
+	}
+	role := "worker"
+	if info.Swarm.ControlAvailable {
+		role = "manager"
+	}
+	reportPreflight(ctx, s)
+	fmt.Fprintf(s.Out, "This node joined a swarm as a %s.\n", role)
+	return nil
+}
+
+func LeaveCommand(s *command.Shell) *command.Command {
+	var (
+		force bool
+		f     = &command.Flags{}
+	)
+	f.Toggle(&force, "force,f", "Force this node to leave, even if it is a manager")
+	return &command.Command{
+		Name: "leave", Operands: "[OPTIONS]", Short: "Leave the cluster", Flags: f, Max: 0,
+		Run: func(ctx context.Context, _ []string) error {
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			if err := api.SwarmLeave(ctx, force); err != nil {
+				return err
+			}
+			fmt.Fprintln(s.Out, "Node left the swarm.")
+			return nil
+		},
+	}
+}
+
+func JoinTokenCommand(s *command.Shell) *command.Command {
+	var (
+		quiet, rotate bool
+		expires       time.Duration
+		f             = &command.Flags{}
+	)
+	f.Toggle(&quiet, "quiet,q", "Only display the token")
+	f.Add(&command.Span{P: &expires}, "duration", "expires", "Create a temporary token valid for this duration (1m to 8760h)")
+	f.Toggle(&rotate, "rotate", "Rotate the token, invalidating the old one")
+	return &command.Command{
+		Name: "join-token", Operands: "[OPTIONS] (worker|manager)", Short: "Display or rotate join tokens", Flags: f, Min: 1, Max: 1,
+		Completes: "worker manager",
+		Run: func(ctx context.Context, args []string) error {
+			if expires != 0 {
+				return runLateToken(ctx, s, args[0], expires, quiet, rotate)
+			}
+			return runJoinToken(ctx, s, args[0], quiet, rotate)
+		},
+	}
+}
+
+func runJoinToken(ctx context.Context, s *command.Shell, role string, quiet, rotate bool) error {
+	if role != "worker" && role != "manager" {
+		return fmt.Errorf("unknown role %q: must be \"worker\" or \"manager\"", role)
+	}
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	if rotate {
+		err := command.Reread(func() error {
+			sw, err := api.SwarmInspect(ctx)
+			if err != nil {
+				return err
+			}
+			return api.SwarmUpdate(ctx, sw.Version, sw.Spec, swarm.UpdateFlags{RotateWorkerToken: role == "worker", RotateManagerToken: role == "manager"})
+		})
+		if err != nil {
+			return err
+		}
+		if !quiet {
+			fmt.Fprintf(s.Out, "Successfully rotated %s join token.\n\n", role)
+		}
+	}
+	if quiet {
+		sw, err := api.SwarmInspect(ctx)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintln(s.Out, tokenOf(sw, role))
+		return nil
+	}
+	info, err := api.Info(ctx)
+	if err != nil {
+		return err
+	}
+	return printJoin(ctx, s, info.Swarm.NodeID, role, "")
+}
+
+// runLateToken prints a token beside the cluster's own that expires.
+func runLateToken(ctx context.Context, s *command.Shell, role string, life time.Duration, quiet, rotate bool) error {
+	if rotate {
+		return errors.New("--rotate applies to the permanent token and cannot be combined with --expires")
+	}
+	var made struct{ Token string }
+	if err := s.GetJSON(ctx, "/shoal/v1/join-token/"+url.PathEscape(role)+"?expires="+life.String(), &made); err != nil {
+		return err
+	}
+	if quiet {
+		fmt.Fprintln(s.Out, made.Token)
+		return nil
+	}
+	info, err := s.Conn.API.Info(ctx)
+	if err != nil {
+		return err
+	}
+	return printJoin(ctx, s, info.Swarm.NodeID, role, made.Token)
+}
+
+func tokenOf(sw swarm.Swarm, role string) string {
+	if role == "manager" {
+		return sw.JoinTokens.Manager
+	}
+	return sw.JoinTokens.Worker
+}
+
+// errNoManager: a node that is no manager has no address for others to join at.
+var errNoManager = errors.New("this node has no manager address; run the command on another manager")
+
+// printJoin prints the command that joins another node through this one, with the
+// cluster's own token unless there is another.
+func printJoin(ctx context.Context, s *command.Shell, nodeID, role, token string) error {
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	node, _, err := api.NodeInspectWithRaw(ctx, nodeID)
+	if err != nil {
+		return err
+	}
+	sw, err := api.SwarmInspect(ctx)
+	if err != nil {
+		return err
+	}
+	if node.ManagerStatus == nil {
+		return errNoManager
+	}
+	fmt.Fprintf(s.Out, "To add a %s to this swarm, run the following command:\n\n    shoal join --token %s %s\n\n", role, cmp.Or(token, tokenOf(sw, role)), node.ManagerStatus.Addr)
+	return nil
+}

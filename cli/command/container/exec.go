@@ -1,0 +1,139 @@
+// Package container implements the commands that act on the containers of tasks:
+// logs, exec, attach, cp, top, stats and port-forward.
+package container
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/docker/cli/opts"
+	"github.com/docker/docker/api/types/container"
+
+	"shoal/cli/command"
+)
+
+func ExecCommand(s *command.Shell) *command.Command {
+	var (
+		o      container.ExecOptions
+		detach bool
+		env    []string
+		f      = &command.Flags{}
+	)
+	f.Toggle(&detach, "detach,d", "Run the command in the background")
+	f.Text(&o.DetachKeys, "detach-keys", "Key sequence for detaching (format: ctrl-p,ctrl-q)")
+	f.Add(opts.NewListOptsRef(&env, opts.ValidateEnv), "list", "env,e", "Environment variable, repeatable (format: NAME=VALUE)")
+	f.Toggle(&o.AttachStdin, "interactive,i", "Keep STDIN open")
+	f.Toggle(&o.Privileged, "privileged", "Give extended privileges to the command")
+	f.Toggle(&o.Tty, "tty,t", "Allocate a pseudo-TTY")
+	f.Text(&o.User, "user,u", "User to run as (format: NAME|UID[:GROUP|GID])")
+	f.Text(&o.WorkingDir, "workdir,w", "Working directory inside the container")
+	return &command.Command{
+		Name: "exec", Operands: "[OPTIONS] TASK|CONTAINER COMMAND [ARG...]", Short: "Run a command in a task on any node",
+		Long:  "Specify a task by name, ID or slot (web.1).\nReturns the command's exit code.",
+		Flags: f, StopAtOperand: true, Min: 2, Max: -1, Completes: "service",
+		Run: func(ctx context.Context, args []string) error {
+			o.Cmd, o.Env = args[1:], env
+			o.AttachStdout, o.AttachStderr = !detach, !detach
+			return exec(ctx, s, args[0], o, detach)
+		},
+	}
+}
+
+func exec(ctx context.Context, s *command.Shell, ref string, o container.ExecOptions, detach bool) error {
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	if o.Tty && o.AttachStdin && !detach && !s.Terminal().Is {
+		return errors.New("the input device is not a TTY")
+	}
+	created, err := api.ContainerExecCreate(ctx, ref, o)
+	if err != nil {
+		return err
+	}
+	if detach {
+		return api.ContainerExecStart(ctx, created.ID, container.ExecStartOptions{Detach: true, Tty: o.Tty})
+	}
+	stream, err := api.ContainerExecAttach(ctx, created.ID, container.ExecAttachOptions{Tty: o.Tty})
+	if err != nil {
+		return err
+	}
+	defer stream.Close()
+	resize := func(ctx context.Context, size container.ResizeOptions) error {
+		return api.ContainerExecResize(ctx, created.ID, size)
+	}
+	if err := converse(ctx, s, stream, o.Tty, o.AttachStdin, resize); err != nil {
+		return err
+	}
+	after, err := api.ContainerExecInspect(ctx, created.ID)
+	if err != nil {
+		return fmt.Errorf("cannot get the command's exit code: %w", err)
+	}
+	return endedWith(after.ExitCode)
+}
+
+// endedWith makes a program's exit code ours.
+func endedWith(code int) error {
+	if code == 0 {
+		return nil
+	}
+	return &command.ExitError{Code: code}
+}
+
+func AttachCommand(s *command.Shell) *command.Command {
+	var (
+		o       container.AttachOptions
+		noStdin bool
+		f       = &command.Flags{}
+	)
+	f.Text(&o.DetachKeys, "detach-keys", "Key sequence for detaching (format: ctrl-p,ctrl-q)")
+	f.Toggle(&noStdin, "no-stdin", "Do not attach STDIN")
+	return &command.Command{
+		Name: "attach", Operands: "[OPTIONS] TASK|CONTAINER", Short: "Attach to a task's main process",
+		Long: "Specify a task by name, ID or slot (web.1). Ctrl-C detaches without stopping the process, unless it has a TTY.\n" +
+			"Returns the process's exit code if it exits.",
+		Flags: f, Min: 1, Max: 1, Completes: "service",
+		Run: func(ctx context.Context, args []string) error {
+			o.Stream, o.Stdin, o.Stdout, o.Stderr = true, !noStdin, true, true
+			return attach(ctx, s, args[0], o)
+		},
+	}
+}
+
+func attach(ctx context.Context, s *command.Shell, ref string, o container.AttachOptions) error {
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	c, err := api.ContainerInspect(ctx, ref)
+	if err != nil {
+		return err
+	}
+	if !c.State.Running {
+		return fmt.Errorf("cannot attach: container %s is not running; see 'shoal logs %s'", ref, ref)
+	}
+	o.Stdin = o.Stdin && c.Config.OpenStdin
+	ended, failed := api.ContainerWait(ctx, c.ID, "")
+	stream, err := api.ContainerAttach(ctx, c.ID, o)
+	if err != nil {
+		return err
+	}
+	defer stream.Close()
+	resize := func(ctx context.Context, size container.ResizeOptions) error {
+		return api.ContainerResize(ctx, c.ID, size)
+	}
+	if err := converse(ctx, s, stream, c.Config.Tty, o.Stdin, resize); err != nil {
+		return err
+	}
+	// The stream ends with the program, or because the user has detached.
+	if now, err := api.ContainerInspect(ctx, c.ID); err == nil && now.State.Running {
+		return nil
+	}
+	select {
+	case end := <-ended:
+		return endedWith(int(end.StatusCode))
+	case err := <-failed:
+		return err
+	}
+}

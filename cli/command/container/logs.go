@@ -1,0 +1,128 @@
+package container
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/swarm"
+	"github.com/docker/docker/client"
+	"github.com/docker/docker/pkg/stdcopy"
+
+	"shoal/cli/command"
+)
+
+// LogsFlags are those of docker service logs and docker logs.
+type LogsFlags struct {
+	container.LogsOptions
+	Raw, noTrunc, noIDs, noResolve bool
+}
+
+func (l *LogsFlags) Flags() *command.Flags {
+	f := &command.Flags{}
+	l.Tail = "all"
+	f.Toggle(&l.Details, "details", "Show extra log attributes")
+	f.Toggle(&l.Follow, "follow,f", "Follow log output, including new tasks")
+	f.Toggle(&l.noResolve, "no-resolve", "Show IDs of nodes and tasks instead of names")
+	f.Toggle(&l.noIDs, "no-task-ids", "Do not include task IDs in output")
+	f.Toggle(&l.noTrunc, "no-trunc", "Do not truncate IDs")
+	f.Toggle(&l.Raw, "raw", "Do not prefix lines with task names")
+	f.Text(&l.Since, "since", "Show logs since a timestamp (RFC 3339) or relative time (such as 10m)")
+	f.Text(&l.Tail, "tail,n", "Number of lines to show from the end of each task's log").Def("all")
+	f.Toggle(&l.Timestamps, "timestamps,t", "Show timestamps")
+	f.Text(&l.Until, "until", "Show logs before a timestamp or relative time")
+	return f
+}
+
+func ServiceLogs(s *command.Shell) *command.Command {
+	var l LogsFlags
+	return &command.Command{
+		Name: "logs", Operands: "[OPTIONS] SERVICE|TASK", Short: "Show the logs of a service or task", Flags: l.Flags(), Min: 1, Max: 1, Completes: "service",
+		Run: func(ctx context.Context, args []string) error { return logs(ctx, s, &l, args[0], false) },
+	}
+}
+
+func LogsCommand(s *command.Shell) *command.Command {
+	var l LogsFlags
+	return &command.Command{
+		Name: "logs", Operands: "[OPTIONS] SERVICE|TASK|CONTAINER", Short: "Show the logs of a service, task or container",
+		Long:  "Specify a task by name, ID or slot (web.1).",
+		Flags: l.Flags(), Min: 1, Max: 1, Completes: "service",
+		Run: func(ctx context.Context, args []string) error { return logs(ctx, s, &l, args[0], true) },
+	}
+}
+
+// logs shows what ref says: a service first, then a task, then a container.
+func logs(ctx context.Context, s *command.Shell, l *LogsFlags, ref string, containers bool) error {
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	l.ShowStdout, l.ShowStderr = true, true
+	service, _, err := api.ServiceInspectWithRaw(ctx, ref, swarm.ServiceInspectOptions{})
+	if err == nil {
+		return swarmLogs(ctx, s, api, l, HasTTY(service.Spec.TaskTemplate), func(o container.LogsOptions) (io.ReadCloser, error) {
+			return api.ServiceLogs(ctx, service.ID, o)
+		})
+	}
+	if !errdefs.IsNotFound(err) {
+		return err
+	}
+	task, _, err := api.TaskInspectWithRaw(ctx, ref)
+	if err == nil {
+		return swarmLogs(ctx, s, api, l, HasTTY(task.Spec), func(o container.LogsOptions) (io.ReadCloser, error) { return api.TaskLogs(ctx, task.ID, o) })
+	}
+	if !errdefs.IsNotFound(err) {
+		return err
+	}
+	if containers {
+		return containerLogs(ctx, s, api, l, ref)
+	}
+	return fmt.Errorf("no such task or service: %s", ref)
+}
+
+func HasTTY(t swarm.TaskSpec) bool { return t.ContainerSpec != nil && t.ContainerSpec.TTY }
+
+func swarmLogs(ctx context.Context, s *command.Shell, api *client.Client, l *LogsFlags, tty bool, open func(container.LogsOptions) (io.ReadCloser, error)) error {
+	if tty && !l.Raw {
+		return errors.New("logs of services with a TTY require --raw")
+	}
+	o := l.LogsOptions
+	o.Details = !l.Raw || l.Details // they say whose line it is
+	stream, err := open(o)
+	if err != nil {
+		return err
+	}
+	defer stream.Close()
+	switch {
+	case tty:
+		_, err = io.Copy(s.Out, stream)
+	case l.Raw:
+		_, err = stdcopy.StdCopy(s.Out, s.Err, stream)
+	default:
+		names := &TaskNames{Ctx: ctx, Api: api, Flags: l}
+		_, err = stdcopy.StdCopy(&NamedLines{s.Out, names, l}, &NamedLines{s.Err, names, l}, stream)
+	}
+	return err
+}
+
+func containerLogs(ctx context.Context, s *command.Shell, api *client.Client, l *LogsFlags, ref string) error {
+	c, err := api.ContainerInspect(ctx, ref)
+	if err != nil {
+		return err
+	}
+	stream, err := api.ContainerLogs(ctx, ref, l.LogsOptions)
+	if err != nil {
+		return err
+	}
+	defer stream.Close()
+	if c.Config != nil && c.Config.Tty {
+		_, err = io.Copy(s.Out, stream)
+	} else {
+		_, err = stdcopy.StdCopy(s.Out, s.Err, stream)
+	}
+	return err
+}

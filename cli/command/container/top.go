@@ -1,0 +1,34 @@
+package container
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"text/tabwriter"
+
+	"shoal/cli/command"
+)
+
+func TopCommand(s *command.Shell) *command.Command {
+	return &command.Command{
+		Name: "top", Operands: "TASK|CONTAINER [PS OPTIONS]", Short: "Show the running processes of a task",
+		Long:  "Specify a task by name, ID or slot (web.1).",
+		Flags: &command.Flags{}, StopAtOperand: true, Min: 1, Max: -1, Completes: "service",
+		Run: func(ctx context.Context, args []string) error {
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			top, err := api.ContainerTop(ctx, args[0], args[1:])
+			if err != nil {
+				return err
+			}
+			w := tabwriter.NewWriter(s.Out, 20, 1, 3, ' ', 0)
+			fmt.Fprintln(w, strings.Join(top.Titles, "\t"))
+			for _, process := range top.Processes {
+				fmt.Fprintln(w, strings.Join(process, "\t"))
+			}
+			return w.Flush()
+		},
+	}
+}

@@ -1,0 +1,129 @@
+package command
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Value is what a flag holds; Docker's option types are values.
+type Value interface {
+	Set(string) error
+	String() string
+}
+
+// Flag is one flag of one command. It is the urfave/cli value too, so that it
+// notes what was given and keeps its own words for a refusal. Only the long
+// name is registered there: urfave/cli copies values between aliases by
+// setting them again, which would double every list.
+type Flag struct {
+	Value
+	Name, Short string
+	kind        string // in --help: "string", "duration", "" for a switch
+	Usage       string
+	defaults    string   // in --help, where it is not the zero value
+	allowed     string   // added to a refusal
+	Words       []string // for completion
+	Boolean     bool
+	Changed     bool
+	refused     *error
+}
+
+// Set implements urfave/cli's Generic.
+func (f *Flag) Set(s string) error {
+	if err := f.Value.Set(s); err != nil {
+		err = fmt.Errorf("invalid argument %q for %q flag: %w", s, f.names(), err)
+		if f.allowed != "" {
+			err = fmt.Errorf("%w (allowed: %s)", err, f.allowed)
+		}
+		if *f.refused == nil {
+			*f.refused = err
+		}
+		return err
+	}
+	f.Changed = true
+	return nil
+}
+
+// IsBoolFlag tells package flag that no value is needed.
+func (f *Flag) IsBoolFlag() bool { return f.Boolean }
+
+func (f *Flag) names() string {
+	if f.Short == "" {
+		return "--" + f.Name
+	}
+	return "-" + f.Short + ", --" + f.Name
+}
+
+// Wants adds to a refusal what would have been allowed.
+func (f *Flag) Wants(allowed string) { f.allowed = allowed }
+
+// Def is the default that --help shows.
+func (f *Flag) Def(text string) { f.defaults = text }
+
+// Flags are the flags of one command and what was given for them.
+type Flags struct {
+	List    []*Flag
+	refused error // the first value that was refused
+}
+
+func (f *Flags) Add(v Value, kind, names, usage string) *Flag {
+	name, short, _ := strings.Cut(names, ",")
+	fl := &Flag{Value: v, Name: name, Short: short, kind: kind, Usage: usage, refused: &f.refused}
+	f.List = append(f.List, fl)
+	return fl
+}
+
+func (f *Flags) Toggle(p *bool, names, usage string) {
+	fl := f.Add((*toggle)(p), "", names, usage)
+	fl.Boolean = true
+	fl.Wants("true or false")
+}
+
+func (f *Flags) Text(p *string, names, usage string) *Flag {
+	return f.Add((*text)(p), "string", names, usage)
+}
+
+func (f *Flags) Choice(p *string, names, usage string, words ...string) *Flag {
+	fl := f.Add(&choice{p: p, words: words}, "string", names, usage)
+	fl.Words = words
+	return fl
+}
+
+func (f *Flags) Find(name string) *Flag {
+	for _, fl := range f.List {
+		if fl.Name == name {
+			return fl
+		}
+	}
+	return nil
+}
+
+func (f *Flags) findShort(c string) *Flag {
+	for _, fl := range f.List {
+		if fl.Short == c {
+			return fl
+		}
+	}
+	return nil
+}
+
+// Changed tells whether any of the named flags was given.
+func (f *Flags) Changed(names ...string) bool {
+	for _, name := range names {
+		if fl := f.Find(name); fl != nil && fl.Changed {
+			return true
+		}
+	}
+	return false
+}
+
+// Given lists the flags that were given.
+func (f *Flags) Given() []string {
+	var names []string
+	for _, fl := range f.List {
+		if fl.Changed {
+			names = append(names, fl.Name)
+		}
+	}
+	return names
+}

@@ -1,0 +1,160 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/docker/cli/opts"
+	"github.com/docker/docker/api/types/swarm"
+	"github.com/docker/docker/client"
+
+	"shoal/cli/format"
+)
+
+// ListFlags are what lists have in common.
+type ListFlags struct {
+	Format    string
+	Quiet     bool
+	NoTrunc   bool
+	NoResolve bool
+	Filter    opts.FilterOpt
+}
+
+// Add makes the flags; keys are the filters that the list knows.
+func (l *ListFlags) Add(f *Flags, what string, keys ...string) {
+	l.Filter = opts.NewFilterOpt()
+	f.Add((*TemplateValue)(&l.Format), "string", "format", "Print with \"table TEMPLATE\", TEMPLATE (Go template) or \"json\"")
+	f.Toggle(&l.Quiet, "quiet,q", "Only display "+what)
+	f.Add(&FilterValue{&l.Filter, keys}, "filter", "filter,f", "Filter output by "+strings.Join(keys, ", ")+" (format: KEY=VALUE)")
+}
+
+// TemplateValue is a --format that can be parsed.
+type TemplateValue string
+
+// Set implements value.
+func (t *TemplateValue) Set(s string) error {
+	if err := format.Check(s); err != nil {
+		return err
+	}
+	*t = TemplateValue(s)
+	return nil
+}
+
+func (t *TemplateValue) String() string { return string(*t) }
+
+// FilterValue takes only filters that exist: a server that ignored one would
+// answer with too much.
+type FilterValue struct {
+	*opts.FilterOpt
+	Keys []string
+}
+
+// Set implements value.
+func (v *FilterValue) Set(s string) error {
+	key := strings.ToLower(strings.TrimSpace(KeyOf(s)))
+	if !strings.Contains(s, "=") {
+		return errors.New("bad format of filter (expected name=value)")
+	}
+	if slices.Contains(v.Keys, key) {
+		return v.FilterOpt.Set(s)
+	}
+	return fmt.Errorf("invalid filter %q: must be one of %s", key, QuoteAll(v.Keys))
+}
+
+func (l *ListFlags) table() bool {
+	return l.Format == "" || l.Format == "table" || strings.HasPrefix(l.Format, "table ")
+}
+
+// PrintTasks prints tasks as service ps and node ps do.
+func (s *Shell) PrintTasks(ctx context.Context, api *client.Client, tasks []swarm.Task, l *ListFlags) error {
+	v := format.TaskView{
+		Trunc: !l.NoTrunc && !l.Quiet, Indent: l.table(), Now: time.Now(),
+		Service: func(id string) string { return id }, Node: func(id string) string { return id },
+	}
+	if !l.NoResolve && !l.Quiet {
+		services, nodes, err := names(ctx, api)
+		if err != nil {
+			return err
+		}
+		v.Service, v.Node = nameOr(services), nameOr(nodes)
+	}
+	return format.Write(s.Out, format.Tasks(), l.Format, l.Quiet, format.TaskRows(tasks, v))
+}
+
+func nameOr(names map[string]string) func(string) string {
+	return func(id string) string {
+		if name := names[id]; name != "" {
+			return name
+		}
+		return id
+	}
+}
+
+// names lists services and nodes once, instead of asking for each.
+func names(ctx context.Context, api *client.Client) (services, nodes map[string]string, err error) {
+	serviceList, err := api.ServiceList(ctx, swarm.ServiceListOptions{})
+	if err != nil {
+		return nil, nil, err
+	}
+	nodeList, err := api.NodeList(ctx, swarm.NodeListOptions{})
+	if err != nil {
+		return nil, nil, err
+	}
+	services, nodes = map[string]string{}, map[string]string{}
+	for _, s := range serviceList {
+		services[s.ID] = s.Spec.Name
+	}
+	for _, n := range nodeList {
+		nodes[n.ID] = n.Description.Hostname
+		if n.Spec.Name != "" {
+			nodes[n.ID] = n.Spec.Name
+		}
+	}
+	return services, nodes, nil
+}
+
+// InspectFlags are what the inspect commands have in common.
+type InspectFlags struct {
+	Format string
+	pretty bool
+}
+
+func (i *InspectFlags) Add(f *Flags) {
+	f.Add((*TemplateValue)(&i.Format), "string", "format,f", "Print with TEMPLATE (Go template) or \"json\"")
+	f.Toggle(&i.pretty, "pretty", "Print the information in a human friendly format")
+}
+
+func (i *InspectFlags) Check() error {
+	if i.pretty && i.Format != "" {
+		return errors.New("--format is incompatible with human friendly format")
+	}
+	return nil
+}
+
+// Inspect prints what get finds, and reports what it does not.
+func (s *Shell) Inspect(i *InspectFlags, refs []string, get func(ref string) (any, []byte, error), pretty func(any)) error {
+	var errs []error
+	var found []format.Object
+	for _, ref := range refs {
+		typed, raw, err := get(ref)
+		if err != nil {
+			errs = append(errs, err)
+			continue
+		}
+		if i.pretty {
+			pretty(typed)
+			continue
+		}
+		found = append(found, format.Object{Typed: typed, Raw: raw})
+	}
+	if !i.pretty {
+		if i.Format == "" || i.Format == "json" || len(found) > 0 {
+			errs = append(errs, format.Inspect(s.Out, i.Format, found))
+		}
+	}
+	return errors.Join(errs...)
+}

@@ -1,0 +1,188 @@
+// Package network implements `shoal network`.
+package network
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/cli/opts"
+	"github.com/docker/docker/api/types/network"
+
+	"shoal/cli/command"
+	"shoal/cli/format"
+)
+
+func Command(s *command.Shell) *command.Command {
+	return &command.Command{
+		Name: "network", Short: "Manage networks",
+		Commands: []*command.Command{
+			networkConnect(s), networkCreate(s), networkDisconnect(s), networkInspect(s), networkList(s), networkPrune(s), networkRemove(s),
+		},
+	}
+}
+
+func networkList(s *command.Shell) *command.Command {
+	var (
+		l command.ListFlags
+		f = &command.Flags{}
+	)
+	l.Add(f, "IDs", "dangling", "driver", "id", "label", "name", "scope", "type")
+	f.Toggle(&l.NoTrunc, "no-trunc", "Do not truncate output")
+	return &command.Command{
+		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List cluster and local networks", Flags: f, Max: 0,
+		Run: func(ctx context.Context, _ []string) error {
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			networks, err := api.NetworkList(ctx, network.ListOptions{Filters: l.Filter.Value()})
+			if err != nil {
+				return err
+			}
+			return format.Write(s.Out, format.Networks(), l.Format, l.Quiet, format.NetworkRows(networks, !l.NoTrunc))
+		},
+	}
+}
+
+func networkInspect(s *command.Shell) *command.Command {
+	var (
+		i       command.InspectFlags
+		verbose bool
+		f       = &command.Flags{}
+	)
+	f.Add((*command.TemplateValue)(&i.Format), "string", "format,f", "Print with TEMPLATE (Go template) or \"json\"")
+	f.Toggle(&verbose, "verbose,v", "Include services and tasks")
+	return &command.Command{
+		Name: "inspect", Operands: "[OPTIONS] NETWORK [NETWORK...]", Short: "Display detailed information on one or more networks",
+		Flags: f, Min: 1, Max: -1, Completes: "network",
+		Run: func(ctx context.Context, args []string) error {
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			get := func(ref string) (any, []byte, error) {
+				n, raw, err := api.NetworkInspectWithRaw(ctx, ref, network.InspectOptions{Verbose: verbose})
+				if errdefs.IsNotFound(err) {
+					err = fmt.Errorf("Error: no such network: %s", ref)
+				}
+				return n, raw, err
+			}
+			return s.Inspect(&i, args, get, nil)
+		},
+	}
+}
+
+func networkRemove(s *command.Shell) *command.Command {
+	var (
+		force bool
+		f     = &command.Flags{}
+	)
+	f.Toggle(&force, "force,f", "Do not fail if a network does not exist")
+	return &command.Command{
+		Name: "rm", Aliases: []string{"remove"}, Operands: "[OPTIONS] NETWORK [NETWORK...]", Short: "Remove one or more networks",
+		Flags: f, Min: 1, Max: -1, Completes: "network",
+		Run: func(ctx context.Context, args []string) error {
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			var errs []error
+			for _, arg := range args {
+				err := api.NetworkRemove(ctx, arg)
+				switch {
+				case force && errdefs.IsNotFound(err):
+				case err != nil:
+					errs = append(errs, err)
+				default:
+					fmt.Fprintln(s.Out, arg)
+				}
+			}
+			return errors.Join(errs...)
+		},
+	}
+}
+
+func networkPrune(s *command.Shell) *command.Command {
+	var (
+		force  bool
+		filter = opts.NewFilterOpt()
+		f      = &command.Flags{}
+	)
+	f.Toggle(&force, "force,f", "Do not prompt for confirmation")
+	f.Add(&command.FilterValue{FilterOpt: &filter, Keys: []string{"label", "label!", "until"}}, "filter", "filter", "Filter by label, label! or until (format: KEY=VALUE)")
+	return &command.Command{
+		Name: "prune", Operands: "[OPTIONS]", Short: "Remove unused cluster and local networks",
+		Flags: f, Max: 0,
+		Run: func(ctx context.Context, _ []string) error {
+			if !force && !confirm(s, "WARNING! This will remove all networks not used by a service or container.\nAre you sure you want to continue?") {
+				return errors.New("network prune has been cancelled")
+			}
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			report, err := api.NetworksPrune(ctx, filter.Value())
+			if err != nil {
+				return err
+			}
+			if len(report.NetworksDeleted) > 0 {
+				fmt.Fprintf(s.Out, "Deleted Networks:\n%s\n\n", strings.Join(report.NetworksDeleted, "\n"))
+			}
+			return nil
+		},
+	}
+}
+
+// confirm asks a question that is answered with y.
+func confirm(s *command.Shell, question string) bool {
+	fmt.Fprint(s.Out, question+" [y/N] ")
+	answer, _ := bufio.NewReader(s.In).ReadString('\n') // no answer is no
+	fmt.Fprintln(s.Out)
+	return strings.EqualFold(strings.TrimSpace(answer), "y")
+}
+
+func networkConnect(s *command.Shell) *command.Command {
+	var (
+		ip      string
+		aliases []string
+		f       = &command.Flags{}
+	)
+	f.Add(opts.NewListOptsRef(&aliases, command.ValidateKey), "list", "alias", "Network-scoped alias for the container, repeatable")
+	f.Add(&ipv4{&ip}, "ip", "ip", "IPv4 address of the container")
+	return &command.Command{
+		Name: "connect", Operands: "[OPTIONS] NETWORK CONTAINER", Short: "Connect a local container to a network",
+		Flags: f, Min: 2, Max: 2, Completes: "network",
+		Run: func(ctx context.Context, args []string) error {
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			return api.NetworkConnect(ctx, args[0], args[1], &network.EndpointSettings{
+				IPAMConfig: &network.EndpointIPAMConfig{IPv4Address: ip}, Aliases: aliases,
+			})
+		},
+	}
+}
+
+func networkDisconnect(s *command.Shell) *command.Command {
+	var (
+		force bool
+		f     = &command.Flags{}
+	)
+	f.Toggle(&force, "force,f", "Force the container to disconnect")
+	return &command.Command{
+		Name: "disconnect", Operands: "[OPTIONS] NETWORK CONTAINER", Short: "Disconnect a local container from a network",
+		Flags: f, Min: 2, Max: 2, Completes: "network",
+		Run: func(ctx context.Context, args []string) error {
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			return api.NetworkDisconnect(ctx, args[0], args[1], force)
+		},
+	}
+}

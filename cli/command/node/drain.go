@@ -1,0 +1,138 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/docker/docker/api/types/filters"
+	"github.com/docker/docker/api/types/swarm"
+	"github.com/docker/docker/client"
+
+	"shoal/cli/command"
+	"shoal/cli/progress"
+)
+
+func nodeDrain(s *command.Shell) *command.Command {
+	var (
+		wait    bool
+		timeout time.Duration
+		f       = &command.Flags{}
+	)
+	f.Toggle(&wait, "wait", "Start replacement tasks first, and wait until the node is empty")
+	f.Add(&command.Span{P: &timeout}, "duration", "wait-timeout", "Stop waiting after this duration (exit code 124); the drain continues").Def("0 = no timeout")
+	return &command.Command{
+		Name: "drain", Operands: "[OPTIONS] NODE [NODE...]", Short: "Move all tasks off nodes and stop scheduling on them",
+		Long: "Same as 'shoal node update --availability drain' for each node.\n" +
+			"With --wait, each replicated task keeps serving until its replacement is running, regardless of update order,\n" +
+			"and the command returns when the nodes are empty.\n\n" +
+			"Exit codes: 0 drained, 1 rejected, 124 timed out, 130 interrupted (the drain continues).",
+		Flags: f, Min: 1, Max: -1, Completes: "node",
+		Run: func(ctx context.Context, args []string) error { return runNodeDrain(ctx, s, args, wait, timeout) },
+	}
+}
+
+func runNodeDrain(ctx context.Context, s *command.Shell, refs []string, wait bool, timeout time.Duration) error {
+	if !wait {
+		change := func(n *swarm.Node) error {
+			n.Spec.Availability = swarm.NodeAvailabilityDrain
+			return nil
+		}
+		return updateNodes(ctx, s, refs, change, func(ref string) { fmt.Fprintln(s.Out, ref) })
+	}
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	ids := make([]string, len(refs))
+	for i, ref := range refs {
+		if err := command.Reread(func() error { ids[i], err = drainGently(ctx, s, api, ref); return err }); err != nil {
+			return err
+		}
+	}
+	waiting := ctx
+	if timeout > 0 {
+		var cancel context.CancelFunc
+		waiting, cancel = context.WithTimeout(ctx, timeout)
+		defer cancel()
+	}
+	for i, id := range ids {
+		left, err := untilEmpty(waiting, s, api, refs[i], id)
+		switch {
+		case ctx.Err() != nil:
+			fmt.Fprintf(s.Err, "Operation continuing in background.\nUse `shoal node ps %s` to check progress.\n", refs[i])
+			return &command.ExitError{Code: command.CodeInterrupted}
+		case waiting.Err() != nil:
+			return &command.ExitError{Code: command.CodeTimeout, Err: fmt.Errorf("%d tasks are left on node %s after --wait-timeout %s; the drain continues in background, see 'shoal node ps %s', and 'shoal why TASK' for pending tasks", left, refs[i], timeout, refs[i])}
+		case err != nil:
+			return err
+		}
+		fmt.Fprintln(s.Out, refs[i])
+	}
+	return nil
+}
+
+// drainGently returns the node's ID.
+func drainGently(ctx context.Context, s *command.Shell, api *client.Client, ref string) (string, error) {
+	id, err := command.NodeRef(ctx, api, ref)
+	if err != nil {
+		return "", err
+	}
+	node, _, err := api.NodeInspectWithRaw(ctx, id)
+	if err != nil {
+		return "", err
+	}
+	node.Spec.Availability = swarm.NodeAvailabilityDrain
+	body, err := json.Marshal(node.Spec)
+	if err != nil {
+		return "", err
+	}
+	query := url.Values{"version": {node.Version.String()}, "startFirst": {"true"}}
+	path := "/nodes/" + url.PathEscape(node.ID) + "/update?" + query.Encode()
+	return node.ID, s.CallWith(ctx, http.MethodPost, path, http.Header{}, bytes.NewReader(body), nil)
+}
+
+// untilEmpty waits until no task runs, or is to run, on a node. It returns how
+// many were left when it was last seen.
+func untilEmpty(ctx context.Context, s *command.Shell, api *client.Client, ref, id string) (left int, err error) {
+	tick := time.NewTicker(progress.PollEvery)
+	defer tick.Stop()
+	shown, seen := -1, time.Now()
+	for {
+		tasks, err := api.TaskList(ctx, swarm.TaskListOptions{Filters: filters.NewArgs(filters.Arg("node", id))})
+		switch {
+		case err == nil:
+			seen, left = time.Now(), alive(tasks)
+		case ctx.Err() != nil || time.Since(seen) > progress.PollPatience:
+			return left, err
+		}
+		if left == 0 && err == nil {
+			return 0, nil
+		}
+		if left != shown {
+			fmt.Fprintf(s.Err, "%s: %d tasks left\n", ref, left)
+			shown = left
+		}
+		select {
+		case <-ctx.Done():
+			return left, ctx.Err()
+		case <-tick.C:
+		}
+	}
+}
+
+// alive counts tasks that have not ended.
+func alive(tasks []swarm.Task) (n int) {
+	for _, t := range tasks {
+		switch t.Status.State {
+		case swarm.TaskStateComplete, swarm.TaskStateShutdown, swarm.TaskStateFailed, swarm.TaskStateRejected, swarm.TaskStateRemove, swarm.TaskStateOrphaned:
+		default:
+			n++
+		}
+	}
+	return n
+}

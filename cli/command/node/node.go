@@ -1,0 +1,182 @@
+// Package node implements `shoal node`.
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/filters"
+	"github.com/docker/docker/api/types/swarm"
+	"github.com/docker/docker/api/types/system"
+	"github.com/docker/docker/client"
+
+	"shoal/cli/command"
+	"shoal/cli/format"
+)
+
+func Command(s *command.Shell) *command.Command {
+	return &command.Command{
+		Name: "node", Short: "Manage nodes",
+		Commands: []*command.Command{
+			nodeAvailability(s, "activate", "Resume scheduling tasks on nodes", swarm.NodeAvailabilityActive),
+			nodeRole(s, "demote", "Demote managers to workers", swarm.NodeRoleWorker),
+			nodeDrain(s),
+			nodeInspect(s), nodeList(s),
+			nodeAvailability(s, "pause", "Stop scheduling new tasks on nodes", swarm.NodeAvailabilityPause),
+			nodeRole(s, "promote", "Promote workers to managers", swarm.NodeRoleManager),
+			nodePs(s), nodeRemove(s), nodeUpdate(s),
+		},
+	}
+}
+
+func nodeList(s *command.Shell) *command.Command {
+	var (
+		l command.ListFlags
+		f = &command.Flags{}
+	)
+	l.Add(f, "IDs", "id", "label", "membership", "name", "node.label", "role")
+	return &command.Command{
+		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List nodes in the cluster", Flags: f, Max: 0,
+		Run: func(ctx context.Context, _ []string) error {
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			filters, err := filters.ToJSON(l.Filter.Value())
+			if err != nil {
+				return err
+			}
+			var nodes []format.Node // Docker's client leaves out who stands by
+			if err := s.GetJSON(ctx, "/nodes?"+url.Values{"filters": {filters}}.Encode(), &nodes); err != nil {
+				return err
+			}
+			var info system.Info
+			if len(nodes) > 0 && !l.Quiet {
+				if info, err = api.Info(ctx); err != nil {
+					return err
+				}
+			}
+			return format.Write(s.Out, format.Nodes(), l.Format, l.Quiet, format.NodeRows(nodes, info.Swarm.NodeID, info.Swarm.Cluster))
+		},
+	}
+}
+
+func nodePs(s *command.Shell) *command.Command {
+	var (
+		l command.ListFlags
+		f = &command.Flags{}
+	)
+	l.Add(f, "task IDs", "desired-state", "id", "label", "name")
+	f.Toggle(&l.NoTrunc, "no-trunc", "Do not truncate output")
+	f.Toggle(&l.NoResolve, "no-resolve", "Do not map IDs to Names")
+	return &command.Command{
+		Name: "ps", Operands: "[OPTIONS] [NODE...]", Short: "List tasks on one or more nodes, by default the current one",
+		Flags: f, Min: 0, Max: -1, Completes: "node",
+		Run: func(ctx context.Context, args []string) error { return runNodePs(ctx, s, &l, args) },
+	}
+}
+
+func runNodePs(ctx context.Context, s *command.Shell, l *command.ListFlags, refs []string) error {
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	if len(refs) == 0 {
+		refs = []string{"self"}
+	}
+	var errs []error
+	var tasks []swarm.Task
+	for _, ref := range refs {
+		found, err := nodeTasks(ctx, api, ref, l)
+		if err != nil {
+			errs = append(errs, err)
+			continue
+		}
+		tasks = append(tasks, found...)
+	}
+	if len(errs) == 0 || len(tasks) > 0 {
+		errs = append(errs, s.PrintTasks(ctx, api, tasks, l))
+	}
+	return errors.Join(errs...)
+}
+
+func nodeTasks(ctx context.Context, api *client.Client, ref string, l *command.ListFlags) ([]swarm.Task, error) {
+	id, err := command.NodeRef(ctx, api, ref)
+	if err != nil {
+		return nil, err
+	}
+	node, _, err := api.NodeInspectWithRaw(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	filter := l.Filter.Value().Clone()
+	filter.Add("node", node.ID)
+	return api.TaskList(ctx, swarm.TaskListOptions{Filters: filter})
+}
+
+func nodeInspect(s *command.Shell) *command.Command {
+	var (
+		i command.InspectFlags
+		f = &command.Flags{}
+	)
+	i.Add(f)
+	return &command.Command{
+		Name: "inspect", Operands: "[OPTIONS] self|NODE [NODE...]", Short: "Display detailed information on one or more nodes",
+		Flags: f, Min: 1, Max: -1, Completes: "node",
+		Run: func(ctx context.Context, args []string) error {
+			if err := i.Check(); err != nil {
+				return err
+			}
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			get := func(ref string) (any, []byte, error) {
+				id, err := command.NodeRef(ctx, api, ref)
+				if err != nil {
+					return nil, nil, err
+				}
+				node, raw, err := api.NodeInspectWithRaw(ctx, id)
+				if errdefs.IsNotFound(err) {
+					err = fmt.Errorf("Error: no such node: %s", ref)
+				}
+				return node, raw, err
+			}
+			return s.Inspect(&i, args, get, func(v any) {
+				if node, ok := v.(swarm.Node); ok {
+					format.PrettyNode(s.Out, node)
+				}
+			})
+		},
+	}
+}
+
+func nodeRemove(s *command.Shell) *command.Command {
+	var (
+		force bool
+		f     = &command.Flags{}
+	)
+	f.Toggle(&force, "force,f", "Force removal of nodes that are not down")
+	return &command.Command{
+		Name: "rm", Aliases: []string{"remove"}, Operands: "[OPTIONS] NODE [NODE...]", Short: "Remove one or more nodes from the cluster",
+		Flags: f, Min: 1, Max: -1, Completes: "node",
+		Run: func(ctx context.Context, args []string) error {
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			var errs []error
+			for _, arg := range args {
+				if err := api.NodeRemove(ctx, arg, swarm.NodeRemoveOptions{Force: force}); err != nil {
+					errs = append(errs, err)
+					continue
+				}
+				fmt.Fprintln(s.Out, arg)
+			}
+			return errors.Join(errs...)
+		},
+	}
+}

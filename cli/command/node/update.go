@@ -1,0 +1,128 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+
+	"github.com/docker/cli/opts"
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/cli/command"
+)
+
+func nodeUpdate(s *command.Shell) *command.Command {
+	var (
+		availability, role  string
+		addLabels, rmLabels []string
+		f                   = &command.Flags{}
+	)
+	f.Choice(&availability, "availability", "Availability of the node", "active", "pause", "drain")
+	f.Choice(&role, "role", "Role of the node", "worker", "manager")
+	f.Add(opts.NewListOptsRef(&addLabels, opts.ValidateLabel), "list", "label-add", "Add or update a node label (KEY=VALUE)").Wants("KEY=VALUE")
+	f.Add(opts.NewListOptsRef(&rmLabels, command.ValidateKey), "list", "label-rm", "Remove a node label if exists")
+	return &command.Command{
+		Name: "update", Operands: "[OPTIONS] NODE", Short: "Update a node", Flags: f, Min: 1, Max: 1, Completes: "node",
+		Run: func(ctx context.Context, args []string) error {
+			change := func(n *swarm.Node) error {
+				if role != "" {
+					n.Spec.Role = swarm.NodeRole(role)
+				}
+				if availability != "" {
+					n.Spec.Availability = swarm.NodeAvailability(availability)
+				}
+				return mergeNodeLabels(&n.Spec, addLabels, rmLabels)
+			}
+			return updateNodes(ctx, s, args, change, func(ref string) { fmt.Fprintln(s.Out, ref) })
+		},
+	}
+}
+
+func mergeNodeLabels(spec *swarm.NodeSpec, add, rm []string) error {
+	all := maps.Clone(spec.Labels)
+	if all == nil {
+		all = map[string]string{}
+	}
+	maps.Copy(all, opts.ConvertKVStringsToMap(add))
+	for _, key := range rm {
+		if _, ok := all[key]; !ok {
+			return fmt.Errorf("key %s doesn't exist in node's labels", key)
+		}
+		delete(all, key)
+	}
+	spec.Labels = all
+	return nil
+}
+
+// errUnchanged: the node is so already.
+var errUnchanged = errors.New("unchanged")
+
+func updateNodes(ctx context.Context, s *command.Shell, refs []string, change func(*swarm.Node) error, done func(ref string)) error {
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	for _, ref := range refs {
+		id, err := command.NodeRef(ctx, api, ref)
+		if err != nil {
+			return err
+		}
+		err = command.Reread(func() error {
+			node, _, err := api.NodeInspectWithRaw(ctx, id)
+			if err != nil {
+				return err
+			}
+			if err := change(&node); err != nil {
+				return err
+			}
+			return api.NodeUpdate(ctx, node.ID, node.Version, node.Spec)
+		})
+		switch {
+		case errors.Is(err, errUnchanged):
+			continue
+		case err != nil:
+			return err
+		}
+		done(ref)
+	}
+	return nil
+}
+
+func nodeRole(s *command.Shell, name, short string, role swarm.NodeRole) *command.Command {
+	return &command.Command{
+		Name: name, Operands: "NODE [NODE...]", Short: short, Min: 1, Max: -1, Completes: "node",
+		Run: func(ctx context.Context, args []string) error {
+			change := func(n *swarm.Node) error {
+				if n.Spec.Role == role {
+					fmt.Fprintf(s.Out, "Node %s is already a %s.\n", n.ID, role)
+					return errUnchanged
+				}
+				n.Spec.Role = role
+				return nil
+			}
+			return updateNodes(ctx, s, args, change, func(ref string) {
+				if role == swarm.NodeRoleManager {
+					fmt.Fprintf(s.Out, "Node %s promoted to a manager in the swarm.\n", ref)
+					return
+				}
+				fmt.Fprintf(s.Out, "Manager %s demoted in the swarm.\n", ref)
+			})
+		},
+	}
+}
+
+// nodeAvailability is short for node update --availability.
+func nodeAvailability(s *command.Shell, name, short string, a swarm.NodeAvailability) *command.Command {
+	return &command.Command{
+		Name: name, Operands: "NODE [NODE...]", Short: short, Min: 1, Max: -1, Completes: "node",
+		Long: fmt.Sprintf("Same as 'shoal node update --availability %s' for each node.", a),
+		Run: func(ctx context.Context, args []string) error {
+			change := func(n *swarm.Node) error {
+				n.Spec.Availability = a
+				return nil
+			}
+			return updateNodes(ctx, s, args, change, func(ref string) { fmt.Fprintln(s.Out, ref) })
+		},
+	}
+}

@@ -1,0 +1,18 @@
+package command
+
+// AddRebalance adds the setting of a service or the cluster. fallback is the word
+// that takes it back.
+func (f *Flags) AddRebalance(p *string, fallback string) {
+	f.Choice(p, "rebalance", "Rebalancing policy: move tasks automatically, only report imbalance, or do nothing", "auto", "advise", "off", "default").Def(fallback)
+}
+
+// RebalanceSetting is what is sent for it; nil: it is left as it is.
+func RebalanceSetting(f *Flags, word string) *string {
+	if !f.Changed("rebalance") {
+		return nil
+	}
+	if word == "default" {
+		word = ""
+	}
+	return &word
+}

@@ -1,0 +1,61 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"net/url"
+
+	"shoal/cli/command"
+	"shoal/cli/format"
+)
+
+func RebalanceCommand(s *command.Shell) *command.Command {
+	var (
+		all, dry bool
+		f        = &command.Flags{}
+	)
+	f.Toggle(&all, "all,a", "Rebalance all services")
+	f.Toggle(&dry, "dry-run", "Only show what would be moved")
+	return &command.Command{
+		Name: "rebalance", Operands: "[OPTIONS] [SERVICE...]", Short: "Redistribute tasks across nodes",
+		Long: "Rebalances once, regardless of the services' rebalancing policy. Use it after nodes join or return.\n" +
+			"Tasks move in the background, one per service at a time, and keep serving until their replacement is running.\n" +
+			"Check progress with 'shoal service ps SERVICE' or 'shoal why SERVICE'.\n\n" +
+			"Skips global services, jobs, tasks with local volumes or writable bind mounts, and updating or degraded services.",
+		Flags: f, Min: 0, Max: -1, Completes: "service",
+		Run: func(ctx context.Context, args []string) error {
+			switch {
+			case all && len(args) > 0:
+				return errors.New("--all cannot be combined with service names")
+			case !all && !dry && len(args) == 0:
+				return errors.New("specify a service or --all")
+			}
+			return runRebalance(ctx, s, args, dry)
+		},
+	}
+}
+
+func runRebalance(ctx context.Context, s *command.Shell, refs []string, dry bool) error {
+	query := url.Values{"service": refs}
+	var found []format.Balance
+	if err := s.GetJSON(ctx, "/shoal/v1/rebalance?"+query.Encode(), &found); err != nil {
+		return err
+	}
+	if dry {
+		return format.WriteBalance(s.Out, found, len(refs) > 0)
+	}
+	var errs []error
+	var begun []format.Balance
+	for _, b := range found {
+		if len(refs) == 0 && len(b.Moves) == 0 {
+			continue // of all services, those that need it
+		}
+		var answer format.Balance
+		if err := s.PostJSON(ctx, servicePath(b.ServiceID, "rebalance"), struct{}{}, &answer); err != nil {
+			errs = append(errs, err)
+			continue
+		}
+		begun = append(begun, answer)
+	}
+	return errors.Join(append(errs, format.WriteBalance(s.Out, begun, len(refs) > 0))...)
+}

@@ -1,0 +1,197 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/cli/command"
+	"shoal/cli/format"
+	"shoal/cli/progress"
+)
+
+// servicePath is a call that Docker's API does not have.
+func servicePath(ref, what string) string {
+	return "/shoal/v1/services/" + url.PathEscape(ref) + "/" + what
+}
+
+func serviceHistory(s *command.Shell) *command.Command {
+	var (
+		form  string
+		quiet bool
+		f     = &command.Flags{}
+	)
+	f.Add((*command.TemplateValue)(&form), "string", "format", "Print with TEMPLATE (Go template), \"table TEMPLATE\" or \"json\"")
+	f.Toggle(&quiet, "quiet,q", "Only display revision numbers")
+	return &command.Command{
+		Name: "history", Operands: "[OPTIONS] SERVICE", Short: "List the revisions of a service",
+		Long: "Each change to a service's specification creates a revision. The last 10 are kept, plus any that still have tasks.\n" +
+			"See also: shoal service diff, shoal service rollback --to.",
+		Flags: f, Min: 1, Max: 1, Completes: "service",
+		Run: func(ctx context.Context, args []string) error {
+			var h format.History
+			if err := s.GetJSON(ctx, servicePath(args[0], "revisions"), &h); err != nil {
+				return err
+			}
+			return format.Write(s.Out, format.RevisionTable(), form, quiet, format.RevisionRows(h, time.Now()))
+		},
+	}
+}
+
+func serviceDiff(s *command.Shell) *command.Command {
+	return &command.Command{
+		Name: "diff", Operands: "SERVICE [REVISION [REVISION]]", Short: "Show what changed between two revisions of a service",
+		Long: "Compares the current revision with the previous one, or with the revision given.\n" +
+			"Removed lines start with '-' and added lines with '+'. See also: shoal service history.",
+		Min: 1, Max: 3, Completes: "service",
+		Run: func(ctx context.Context, args []string) error {
+			numbers, err := RevisionNumbers(args[1:])
+			if err != nil {
+				return err
+			}
+			var h format.History
+			if err := s.GetJSON(ctx, servicePath(args[0], "revisions"), &h); err != nil {
+				return err
+			}
+			from, to, err := pickRevisions(h, numbers)
+			if err != nil {
+				return err
+			}
+			return format.WriteDiff(s.Out, h.Name, from, to)
+		},
+	}
+}
+
+func RevisionNumbers(args []string) (numbers []uint64, err error) {
+	for _, arg := range args {
+		var n command.Count
+		if err := n.Set(arg); err != nil || n == 0 {
+			return nil, fmt.Errorf("invalid revision %q: must be a positive integer", arg)
+		}
+		numbers = append(numbers, uint64(n))
+	}
+	return numbers, nil
+}
+
+// pickRevisions finds the two that are to be compared.
+func pickRevisions(h format.History, numbers []uint64) (from, to format.Revision, err error) {
+	kept := make([]string, 0, len(h.Revisions))
+	current := -1
+	for i, r := range h.Revisions {
+		kept = append(kept, fmt.Sprint(r.Number))
+		if r.Current {
+			current = i
+		}
+	}
+	find := func(n uint64) (format.Revision, error) {
+		for _, r := range h.Revisions {
+			if r.Number == n {
+				return r, nil
+			}
+		}
+		return format.Revision{}, fmt.Errorf("revision %d of service %s not found; available revisions: %s", n, h.Name, strings.Join(kept, ", "))
+	}
+	if current < 0 {
+		return from, to, fmt.Errorf("service %s has no current revision", h.Name)
+	}
+	to = h.Revisions[current]
+	switch {
+	case len(numbers) == 0 && current+1 == len(h.Revisions):
+		return from, to, fmt.Errorf("service %s has no revision before %d", h.Name, to.Number)
+	case len(numbers) == 0:
+		return h.Revisions[current+1], to, nil
+	case len(numbers) == 2:
+		if to, err = find(numbers[1]); err != nil {
+			return from, to, err
+		}
+	}
+	from, err = find(numbers[0])
+	return from, to, err
+}
+
+const ExitCodes = "\n\nExit codes: 0 converged, 1 rejected, paused or failed, 124 timed out, 125 bad flag, 130 interrupted (the operation continues)."
+
+func serviceRollback(s *command.Shell) *command.Command {
+	var (
+		w  progress.WaitFlags
+		to command.Count
+		f  = &command.Flags{}
+	)
+	f.Add(&to, "uint", "to", `Revision to roll back to (see "shoal service history")`).Def("the previous specification")
+	w.Add(f)
+	return &command.Command{
+		Name: "rollback", Operands: "[OPTIONS] SERVICE", Short: "Revert changes to a service's configuration",
+		Long:  "Waits until the service has converged, unless --detach is given." + ExitCodes,
+		Flags: f, Min: 1, Max: 1, Completes: "service",
+		Run: func(ctx context.Context, args []string) error {
+			what := "rollback"
+			if f.Changed("to") {
+				if to == 0 {
+					return command.BadFlag("to", "0", "must be a positive integer")
+				}
+				what = fmt.Sprintf("rollback?to=%d", to)
+			}
+			w.Rollback = true
+			return steer(ctx, s, w, args[0], what)
+		},
+	}
+}
+
+func servicePause(s *command.Shell) *command.Command {
+	return &command.Command{
+		Name: "pause", Operands: "SERVICE", Short: "Pause the update of a service",
+		Long: "Replacements in progress finish, and no new ones start. Also pauses a rollback.\nSee also: shoal service resume, shoal service abort.",
+		Min:  1, Max: 1, Completes: "service",
+		Run: func(ctx context.Context, args []string) error {
+			return steer(ctx, s, progress.WaitFlags{Detach: true}, args[0], "pause")
+		},
+	}
+}
+
+func serviceResume(s *command.Shell) *command.Command {
+	return steering(s, "resume", "Resume the paused update of a service",
+		"Continues an update or rollback that was paused manually or by a failure. Earlier task failures are no longer counted.")
+}
+
+func serviceAbort(s *command.Shell) *command.Command {
+	return steering(s, "abort", "Abort the update of a service",
+		"Rolls the service back to its previous specification, using its rollback settings.")
+}
+
+func steering(s *command.Shell, name, short, long string) *command.Command {
+	var (
+		w progress.WaitFlags
+		f = &command.Flags{}
+	)
+	w.Add(f)
+	return &command.Command{
+		Name: name, Operands: "[OPTIONS] SERVICE", Short: short,
+		Long:  long + "\nWaits until the service has converged, unless --detach is given." + ExitCodes,
+		Flags: f, Min: 1, Max: 1, Completes: "service",
+		Run: func(ctx context.Context, args []string) error { return steer(ctx, s, w, args[0], name) },
+	}
+}
+
+// steer asks for something to be done to the update of a service, and waits for
+// what comes of it.
+func steer(ctx context.Context, s *command.Shell, w progress.WaitFlags, ref, what string) error {
+	var answer struct{ UpdateStatus *swarm.UpdateStatus }
+	if err := s.PostJSON(ctx, servicePath(ref, what), struct{}{}, &answer); err != nil {
+		return err
+	}
+	fmt.Fprintln(s.Out, ref)
+	if w.Detach {
+		return nil
+	}
+	// Whoever resumes a rollback has asked for it as well.
+	w.Rollback = w.Rollback || answer.UpdateStatus != nil && answer.UpdateStatus.State == swarm.UpdateStateRollbackStarted
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	return progress.Wait(ctx, s, api, w, ref)
+}

@@ -1,0 +1,115 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/docker/docker/api/types/swarm"
+	"github.com/docker/docker/client"
+
+	"shoal/cli/command"
+	"shoal/cli/progress"
+)
+
+type scaling struct {
+	service  string
+	replicas uint64
+}
+
+func serviceScale(s *command.Shell) *command.Command {
+	var (
+		w progress.WaitFlags
+		f = &command.Flags{}
+	)
+	w.Add(f)
+	return &command.Command{
+		Name: "scale", Operands: "[OPTIONS] SERVICE=REPLICAS [SERVICE=REPLICAS...]", Short: "Scale one or multiple replicated services",
+		Long:  "Waits until each service has converged, unless --detach is given.",
+		Flags: f, Min: 1, Max: -1, Completes: "service",
+		Run: func(ctx context.Context, args []string) error { return runServiceScale(ctx, s, w, args) },
+	}
+}
+
+// parseScales refuses all before any is sent.
+func parseScales(args []string) ([]scaling, error) {
+	var out []scaling
+	seen := map[string]bool{}
+	for _, arg := range args {
+		name, number, ok := strings.Cut(arg, "=")
+		if !ok || name == "" || number == "" {
+			return nil, fmt.Errorf("invalid scale specifier '%s': must be SERVICE=REPLICAS", arg)
+		}
+		var n command.Count
+		if err := n.Set(number); err != nil {
+			return nil, fmt.Errorf("%s: invalid replicas value %s: %w", name, number, err)
+		}
+		if seen[name] {
+			return nil, fmt.Errorf("%s: given twice", name)
+		}
+		seen[name] = true
+		out = append(out, scaling{name, uint64(n)})
+	}
+	return out, nil
+}
+
+func runServiceScale(ctx context.Context, s *command.Shell, w progress.WaitFlags, args []string) error {
+	scales, err := parseScales(args)
+	if err != nil {
+		return err
+	}
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	var errs []error
+	var waitFor []string
+	for _, sc := range scales {
+		var warnings []string
+		err := command.Reread(func() (err error) {
+			warnings, err = scale(ctx, api, sc)
+			return err
+		})
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", sc.service, err))
+			continue
+		}
+		s.Warn(warnings)
+		fmt.Fprintf(s.Out, "%s scaled to %d\n", sc.service, sc.replicas)
+		waitFor = append(waitFor, sc.service)
+	}
+	if !w.Detach {
+		for _, service := range waitFor {
+			if err := progress.Wait(ctx, s, api, w, service); err != nil {
+				var exit *command.ExitError
+				if errors.As(err, &exit) && exit.Code != 1 { // a timeout or Ctrl-C is for all
+					return &command.ExitError{Code: exit.Code, Err: errors.Join(append(errs, exit.Err)...)}
+				}
+				errs = append(errs, fmt.Errorf("%s: %w", service, err))
+			}
+		}
+	}
+	if len(errs) == 0 {
+		return nil
+	}
+	return &command.ExitError{Code: 1, Err: errors.Join(errs...)}
+}
+
+func scale(ctx context.Context, api *client.Client, sc scaling) ([]string, error) {
+	service, _, err := api.ServiceInspectWithRaw(ctx, sc.service, swarm.ServiceInspectOptions{})
+	if err != nil {
+		return nil, err
+	}
+	mode := &service.Spec.Mode
+	switch {
+	case mode.Replicated != nil:
+		mode.Replicated.Replicas = &sc.replicas
+	case mode.ReplicatedJob != nil:
+		mode.ReplicatedJob.TotalCompletions = &sc.replicas
+	default:
+		return nil, errors.New("scale can only be used with replicated or replicated-job mode")
+	}
+	updated, err := api.ServiceUpdate(ctx, service.ID, service.Version, service.Spec, swarm.ServiceUpdateOptions{})
+	return updated.Warnings, err
+}

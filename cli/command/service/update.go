@@ -1,0 +1,202 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/docker/docker/api/types/swarm"
+	"github.com/docker/docker/client"
+
+	"shoal/cli/command"
+	"shoal/cli/progress"
+)
+
+// updateFlags are what only service update has.
+type updateFlags struct {
+	*serviceFlags
+	image           string
+	args            command.Words
+	force, rollback bool
+}
+
+func serviceUpdate(s *command.Shell) *command.Command {
+	u := &updateFlags{serviceFlags: newServiceFlags(true)}
+	u.Text(&u.image, "image", "Service image tag")
+	u.Add(&u.args, "command", "args", "Service command args")
+	u.Toggle(&u.force, "force", "Replace the tasks even if no change requires it")
+	u.Toggle(&u.rollback, "rollback", "Roll back to the previous specification")
+	return &command.Command{
+		Name: "update", Operands: "[OPTIONS] SERVICE", Short: "Update a service",
+		Long: "Waits until the service has converged, unless --detach is given.\n\n" +
+			"Exit codes: 0 converged, 1 rejected, paused, rolled back or failed, 124 timed out, 125 bad flag, 130 interrupted (the operation continues).",
+		Flags: u.Flags, Min: 1, Max: 1, Completes: "service",
+		Run: func(ctx context.Context, args []string) error { return runServiceUpdate(ctx, s, u, args[0]) },
+	}
+}
+
+// check refuses what is wrong whatever the service is.
+func (u *updateFlags) check() error {
+	if u.rollback {
+		alone := []string{"rollback", "detach", "quiet", "wait-timeout"}
+		for _, name := range u.Given() {
+			if !slices.Contains(alone, name) {
+				return fmt.Errorf("other flags may not be combined with --rollback (--%s was given)", name)
+			}
+		}
+	}
+	if u.Changed("image") {
+		if err := command.CheckImage(u.image); err != nil {
+			return fmt.Errorf("--image: %w", err)
+		}
+	}
+	// What apply refuses for any service, it refuses for an empty one.
+	empty := newSpec()
+	probe := *u.serviceFlags
+	probe.generic.rm = nil
+	return probe.apply(&empty)
+}
+
+func runServiceUpdate(ctx context.Context, s *command.Shell, u *updateFlags, ref string) error {
+	if err := u.check(); err != nil {
+		return err
+	}
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	var warnings []string
+	err = command.Reread(func() error {
+		warnings, err = updateService(ctx, s, api, u, ref)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	s.Warn(warnings)
+	fmt.Fprintln(s.Out, ref)
+	if u.wait.Detach || u.onlySettings() {
+		return nil
+	}
+	u.wait.Rollback = u.rollback
+	return progress.Wait(ctx, s, api, u.wait, ref)
+}
+
+// onlySettings reports whether there is nothing to wait for: settings begin no
+// update, and what has become of the last one says nothing about them.
+func (u *updateFlags) onlySettings() bool {
+	changes := u.Changed("rebalance") || u.dependsOnChanged()
+	for _, name := range u.Given() {
+		changes = changes && slices.Contains([]string{"rebalance", "depends-on-add", "depends-on-rm", "quiet", "wait-timeout"}, name)
+	}
+	return changes
+}
+
+func updateService(ctx context.Context, s *command.Shell, api *client.Client, u *updateFlags, ref string) (warnings []string, err error) {
+	service, raw, err := api.ServiceInspectWithRaw(ctx, ref, swarm.ServiceInspectOptions{})
+	if err != nil {
+		return nil, err
+	}
+	spec := service.Spec
+	o := swarm.ServiceUpdateOptions{RegistryAuthFrom: swarm.RegistryAuthFromSpec}
+	var warning string
+	if u.rollback {
+		o.Rollback = "previous"
+	} else if warning, err = change(ctx, s, api, u, &spec, &o); err != nil {
+		return nil, err
+	}
+	if u.runChanged() || u.Changed("rebalance") || u.dependsOnChanged() {
+		return updateWithRun(ctx, s, u, service, raw, spec, o, warning)
+	}
+	updated, err := api.ServiceUpdate(ctx, service.ID, service.Version, spec, o)
+	return append(updated.Warnings, warning), err
+}
+
+// updateWithRun is the end of an update that changes what Docker's client cannot
+// send. Where it is not sent, the daemon keeps it.
+func updateWithRun(ctx context.Context, s *command.Shell, u *updateFlags, service swarm.Service, raw []byte, spec swarm.ServiceSpec, o swarm.ServiceUpdateOptions, warning string) ([]string, error) {
+	extended := ExtendedSpec{ServiceSpec: spec, Rebalance: command.RebalanceSetting(u.Flags, u.rebalance)}
+	if u.runChanged() {
+		old, err := command.RunOf(raw)
+		if err != nil {
+			return nil, err
+		}
+		if old != nil && u.Changed("image") { // the id of the one before would hide it
+			old.ImageID = ""
+		}
+		if extended.Run, err = u.applyRun(old); err != nil {
+			return nil, err
+		}
+	}
+	old, err := dependenciesOf(raw)
+	if err != nil {
+		return nil, err
+	}
+	if extended.DependsOn, err = u.dependencies(old); err != nil {
+		return nil, err
+	}
+	updated, err := updateRun(ctx, s, service, extended, o)
+	return append(updated.Warnings, warning), err
+}
+
+// change applies the flags to the spec of a service.
+func change(ctx context.Context, s *command.Shell, api *client.Client, u *updateFlags, spec *swarm.ServiceSpec, o *swarm.ServiceUpdateOptions) (warning string, err error) {
+	job := spec.Mode.ReplicatedJob != nil || spec.Mode.GlobalJob != nil
+	if job && u.changesRollout() {
+		return "", errors.New("update and rollback configuration is not supported for jobs")
+	}
+	if err := u.changeMode(&spec.Mode); err != nil {
+		return "", err
+	}
+	if err := u.apply(spec); err != nil {
+		return "", err
+	}
+	c := spec.TaskTemplate.ContainerSpec
+	set(u.serviceFlags, "image", &c.Image, u.image)
+	set(u.serviceFlags, "args", &c.Args, []string(u.args))
+	if u.force {
+		spec.TaskTemplate.ForceUpdate++
+	}
+	if err := u.lookUp(ctx, api, spec); err != nil {
+		return "", err
+	}
+	if u.registryAuth {
+		if o.EncodedRegistryAuth, err = s.RegistryAuth(c.Image); err != nil {
+			return "", err
+		}
+		o.RegistryAuthFrom = ""
+	}
+	if u.Changed("image") && !u.noResolveImage {
+		warning = command.PinImage(ctx, api, &spec.TaskTemplate, o.EncodedRegistryAuth)
+	}
+	return warning, nil
+}
+
+func (u *updateFlags) changeMode(m *swarm.ServiceMode) error {
+	replicas, concurrent := uint64(u.replicas), uint64(u.maxConcurrent)
+	if u.Changed("replicas") {
+		switch {
+		case m.Replicated != nil:
+			m.Replicated = &swarm.ReplicatedService{Replicas: &replicas}
+		case m.ReplicatedJob != nil:
+			job := *m.ReplicatedJob
+			job.TotalCompletions = &replicas
+			m.ReplicatedJob = &job
+		default:
+			return errors.New("replicas can only be used with replicated or replicated-job mode")
+		}
+	}
+	if u.Changed("max-concurrent") {
+		if m.ReplicatedJob == nil {
+			return errors.New("max-concurrent can only be used with replicated-job mode")
+		}
+		job := *m.ReplicatedJob
+		job.MaxConcurrent = &concurrent
+		m.ReplicatedJob = &job
+	}
+	if u.maxPerNode > 0 && m.Replicated == nil && m.ReplicatedJob == nil {
+		return errors.New("replicas-max-per-node can only be used with replicated or replicated-job mode")
+	}
+	return nil
+}

@@ -1,0 +1,179 @@
+package stack
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/api/stackspec"
+	"shoal/cli/command"
+	"shoal/cli/format"
+	"shoal/cli/progress"
+)
+
+// CodeChanges is what plan and deploy --plan return when something would be done.
+const CodeChanges = 2
+
+// deployFlags are those of stack deploy.
+type deployFlags struct {
+	*command.Flags
+	compose composeFlags
+	images  imageFlags
+	wait    progress.WaitFlags
+
+	prune, plan, atomic bool
+	format              string // of the plan
+}
+
+func stackDeploy(s *command.Shell) *command.Command {
+	d := &deployFlags{Flags: &command.Flags{}, atomic: true}
+	d.compose.add(d.Flags)
+	d.images.add(d.Flags)
+	d.Toggle(&d.prune, "prune", "Remove services that are no longer in the compose files")
+	d.Toggle(&d.plan, "plan", "Preview the changes (same as 'shoal stack plan')")
+	d.Toggle(&d.atomic, "atomic", "Roll back the whole stack if a service does not converge")
+	d.Find("atomic").Def("true")
+	d.Toggle(&d.wait.Detach, "detach,d", "Exit immediately instead of waiting for the services to converge")
+	d.Toggle(&d.wait.Quiet, "quiet,q", "Suppress progress output")
+	d.Add(&command.Span{P: &d.wait.Timeout}, "duration", "wait-timeout", "Fail with exit code 124 if the services have not converged after this duration").Def("0 = no timeout")
+	return &command.Command{
+		Name: "deploy", Aliases: []string{"up"}, Operands: "[OPTIONS] STACK", Short: "Deploy a new stack or update an existing stack",
+		Long: "Applies the compose files as one change and waits until all services have converged. Unchanged services are not restarted.\n" +
+			"If a service fails, the whole stack is rolled back, unless --atomic=false is given.\n\n" +
+			"Exit codes: 0 converged or no changes, 1 rejected or failed, 124 timed out, 125 bad flag, 130 interrupted (the deployment continues).\n" +
+			"With --plan: 0 no changes, 2 changes, 1 rejected.",
+		Flags: d.Flags, Min: 1, Max: 1, Completes: "stack",
+		Run: func(ctx context.Context, args []string) error { return runStackDeploy(ctx, s, d, args[0]) },
+	}
+}
+
+func stackPlan(s *command.Shell) *command.Command {
+	d := &deployFlags{Flags: &command.Flags{}, plan: true}
+	d.compose.add(d.Flags)
+	d.images.add(d.Flags)
+	d.Toggle(&d.prune, "prune", "Include the removal of services that are no longer in the compose files")
+	d.Add((*command.TemplateValue)(&d.format), "string", "format", "Print with TEMPLATE (Go template) or \"json\"")
+	return &command.Command{
+		Name: "plan", Operands: "[OPTIONS] STACK", Short: "Preview the changes that a deployment would make",
+		Long: "Lists each service, network, secret and config to be created, updated, recreated or removed,\n" +
+			"the changed fields, and the nodes chosen for new tasks. Values that look like secrets are redacted.\n\n" +
+			"Exit codes: 0 no changes, 2 changes, 1 rejected, 125 bad flag.",
+		Flags: d.Flags, Min: 1, Max: 1, Completes: "stack",
+		Run: func(ctx context.Context, args []string) error { return runStackDeploy(ctx, s, d, args[0]) },
+	}
+}
+
+func runStackDeploy(ctx context.Context, s *command.Shell, d *deployFlags, name string) error {
+	if err := checkStack(name); err != nil {
+		return err
+	}
+	spec, err := readStack(ctx, s, d, name)
+	if err != nil {
+		return err
+	}
+	return deployStack(ctx, s, d, name, *spec)
+}
+
+// deployStack has the managers make the stack what spec says, or show the plan.
+func deployStack(ctx context.Context, s *command.Shell, d *deployFlags, name string, spec stackspec.Spec) error {
+	began := time.Now()
+	plan, err := postDeploy(ctx, s, d, name, spec)
+	if err != nil {
+		return err
+	}
+	if d.plan {
+		return showPlan(s, plan, d.format)
+	}
+	if !plan.Changed {
+		return unchanged(ctx, s, d.wait, name)
+	}
+	if !format.Touches(plan) {
+		fmt.Fprintf(s.Out, "stack %s: no changes; revision history is now enabled\n", name)
+	}
+	format.WriteDone(s.Out, plan)
+	return waitStack(ctx, s, d.wait, name, plan.Revision, began)
+}
+
+func postDeploy(ctx context.Context, s *command.Shell, d *deployFlags, name string, spec stackspec.Spec) (plan stackspec.Plan, err error) {
+	err = s.PostJSON(ctx, stackPath(name, ""), stackspec.Deploy{
+		Spec: spec, Plan: d.plan, Prune: d.prune, Atomic: d.atomic, Timeout: d.wait.Timeout,
+	}, &plan)
+	if ctx.Err() != nil && !d.plan {
+		fmt.Fprintf(s.Err, "Interrupted before the manager responded. Run 'shoal stack history %s' to check whether the stack was deployed.\n", name)
+	}
+	s.Warn(plan.Warnings)
+	return plan, err
+}
+
+func showPlan(s *command.Shell, plan stackspec.Plan, form string) error {
+	var err error
+	if form == "" {
+		err = format.WritePlan(s.Out, plan)
+	} else {
+		err = format.Write(s.Out, format.Table{}, form, false, []stackspec.Plan{format.VeilPlan(plan)})
+	}
+	if err == nil && format.Touches(plan) {
+		return &command.ExitError{Code: CodeChanges}
+	}
+	return err
+}
+
+// unchanged answers a deploy that changes nothing: what an earlier one began may
+// still be under way.
+func unchanged(ctx context.Context, s *command.Shell, w progress.WaitFlags, name string) error {
+	fmt.Fprintf(s.Out, "stack %s: no changes\n", name)
+	if w.Detach {
+		return nil
+	}
+	var now stackspec.Stack
+	if err := s.GetJSON(ctx, stackPath(name, ""), &now); err != nil {
+		return err
+	}
+	if now.Phase != stackspec.Deploying && now.Phase != stackspec.RollingBack {
+		return unconverged(now)
+	}
+	return waitStack(ctx, s, w, name, now.Revision, time.Now())
+}
+
+// unconverged is an error if a service of the stack is not as it should be.
+func unconverged(now stackspec.Stack) error {
+	for _, p := range now.Services {
+		if !p.Converged {
+			return fmt.Errorf("service %s has not converged%s; see 'shoal why %s'", p.Name, because(p.Message), p.Name)
+		}
+	}
+	return nil
+}
+
+func because(message string) string {
+	if message == "" {
+		return ""
+	}
+	return ": " + message
+}
+
+// waitStack follows a deploy until it has come to its end.
+func waitStack(ctx context.Context, s *command.Shell, w progress.WaitFlags, name string, revision uint64, began time.Time) error {
+	if w.Detach {
+		return nil
+	}
+	p := stackProgress{name: name, revision: revision, timeout: w.Timeout, began: began, asked: w.Rollback}
+	err := progress.Watch(ctx, 0, progress.Display(s, w.Quiet), func(ctx context.Context) (progress.Outcome, error) {
+		got, err := lookAtStack(ctx, s, name)
+		if err != nil {
+			return progress.Outcome{}, err
+		}
+		return p.step(got, time.Now()), nil
+	}, func(format.Frame) error {
+		fmt.Fprintf(s.Err, "The deploy continues in background.\n"+
+			"Use `shoal stack ps %[1]s` to check progress, `shoal stack ls` to see the result, `shoal stack rollback %[1]s` to roll back.\n", name)
+		return &command.ExitError{Code: command.CodeInterrupted}
+	})
+	if errdefs.IsNotFound(err) {
+		return fmt.Errorf("stack %s no longer exists%s", name, because(cmp.Or(p.message, "it was removed by another client")))
+	}
+	return err
+}

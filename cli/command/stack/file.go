@@ -1,0 +1,193 @@
+package stack
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"strings"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/cli/opts"
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/runspec"
+	"shoal/api/stackspec"
+	"shoal/cli/command"
+	"shoal/cli/compose"
+	"shoal/cli/format"
+)
+
+// composeFlags say which compose files are meant, and how they are read.
+type composeFlags struct {
+	files, envFiles, profiles []string
+}
+
+func (c *composeFlags) add(f *command.Flags) {
+	files := opts.NewListOptsRef(&c.files, nil)
+	f.Add(files, "list", "compose-file,c", `Path to a compose file, or "-" for standard input; later files override earlier ones`).
+		Def("COMPOSE_FILE, or compose.yaml in this or a parent directory")
+	f.Add(files, "list", "file,f", "Alias for --compose-file")
+	f.Add(opts.NewListOptsRef(&c.envFiles, nil), "list", "env-file", "File of variables for interpolation").Def(".env next to the first compose file")
+	f.Add(opts.NewListOptsRef(&c.profiles, nil), "list", "profile", "Enable a profile")
+}
+
+func (c *composeFlags) options(stdin io.Reader, stack string) compose.Options {
+	var files []string
+	for _, f := range c.files {
+		files = append(files, strings.Split(f, ",")...) // as docker takes them
+	}
+	return compose.Options{Files: files, Stdin: stdin, Stack: stack, Env: os.Environ(), EnvFiles: c.envFiles, Profiles: c.profiles}
+}
+
+// load reads the files of a stack, and tells what is not as they may lead to
+// expect.
+func load(ctx context.Context, s *command.Shell, c *composeFlags, name string) (*compose.Project, error) {
+	p, err := compose.Load(ctx, c.options(s.In, name))
+	if err != nil {
+		return nil, err
+	}
+	s.Warn(p.Warnings)
+	return p, nil
+}
+
+// readStack is what the files describe. Images are built on the way, unless it
+// is for a plan only: then services keep those that they run.
+func readStack(ctx context.Context, s *command.Shell, d *deployFlags, name string) (*stackspec.Spec, error) {
+	p, err := load(ctx, s, &d.compose, name)
+	if err != nil {
+		return nil, err
+	}
+	built := map[string]bool{}
+	for _, b := range p.Builds {
+		built[b.Name] = true
+	}
+	if d.plan {
+		err = keepBuilt(ctx, s, built, &p.Spec)
+	} else {
+		err = buildImages(ctx, s, p.Builds, &p.Spec)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &p.Spec, resolveImages(ctx, s, &d.images, name, &p.Spec, built)
+}
+
+// keepBuilt gives services whose image a deploy would build the one that they
+// run: only building tells whether it would be another.
+func keepBuilt(ctx context.Context, s *command.Shell, built map[string]bool, spec *stackspec.Spec) error {
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	for i := range spec.Services {
+		service := &spec.Services[i]
+		c := service.TaskTemplate.ContainerSpec
+		if c == nil || !built[c.Image] {
+			continue
+		}
+		fmt.Fprintf(s.Err, "service %s: image is built at deploy time; the plan assumes it is unchanged\n", service.Name)
+		running, raw, err := api.ServiceInspectWithRaw(ctx, service.Name, swarm.ServiceInspectOptions{})
+		if errdefs.IsNotFound(err) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		run, err := command.RunOf(raw)
+		if err != nil {
+			return err
+		}
+		if run == nil || run.ImageID == "" || running.Spec.TaskTemplate.ContainerSpec == nil {
+			continue
+		}
+		c.Image = running.Spec.TaskTemplate.ContainerSpec.Image
+		given := runspec.Spec{}
+		if service.Run != nil {
+			given = *service.Run
+		}
+		given.ImageID, service.Run = run.ImageID, &given
+		if p := running.Spec.TaskTemplate.Placement; p != nil {
+			keepPlatforms(&service.TaskTemplate, p.Platforms)
+		}
+	}
+	return nil
+}
+
+// diffFiles shows what the files say in another way than what runs.
+func diffFiles(ctx context.Context, s *command.Shell, c *composeFlags, name string) error {
+	d := &deployFlags{compose: *c, plan: true, prune: true}
+	d.images.resolve = "changed"
+	spec, err := readStack(ctx, s, d, name)
+	if err != nil {
+		return err
+	}
+	plan, err := postDeploy(ctx, s, d, name, *spec)
+	if err != nil {
+		return err
+	}
+	for i := range plan.Actions {
+		plan.Actions[i].Nodes, plan.Actions[i].Pending = nil, ""
+	}
+	return format.WritePlan(s.Out, plan)
+}
+
+// writeCompose prints a compose file that deploys spec again.
+func writeCompose(ctx context.Context, s *command.Shell, name string, spec stackspec.Spec) error {
+	portable(&spec)
+	lost, err := compose.Write(ctx, s.Out, name, spec)
+	for _, what := range lost {
+		fmt.Fprintf(s.Err, "%s: omitted because it has no compose equivalent\n", what)
+	}
+	return err
+}
+
+// portable takes out of services what only this cluster knows, and what a deploy
+// finds out anew.
+func portable(spec *stackspec.Spec) {
+	for i := range spec.Services {
+		s := &spec.Services[i]
+		t := &s.TaskTemplate
+		t.ForceUpdate = 0
+		if t.Placement != nil {
+			placement := *t.Placement
+			placement.Platforms, t.Placement = nil, &placement
+		}
+		if t.ContainerSpec == nil {
+			continue
+		}
+		asked := s.Labels[stackspec.ImageLabel]
+		if asked != "" && sameImage(t.ContainerSpec.Image, asked) {
+			t.ContainerSpec.Image = asked
+		}
+		if s.Labels = maps.Clone(s.Labels); s.Labels == nil {
+			s.Labels = map[string]string{}
+		}
+		s.Labels[stackspec.ImageLabel] = t.ContainerSpec.Image
+		for _, ref := range t.ContainerSpec.Secrets {
+			ref.SecretID = ""
+		}
+		for _, ref := range t.ContainerSpec.Configs {
+			ref.ConfigID = ""
+		}
+	}
+}
+
+func stackConfig(s *command.Shell) *command.Command {
+	var (
+		c   composeFlags
+		raw bool
+		f   = &command.Flags{}
+	)
+	c.add(f)
+	f.Toggle(&raw, "skip-interpolation", "Merge the files without interpolating variables")
+	return &command.Command{
+		Name: "config", Operands: "[OPTIONS]", Short: "Print the final compose file, after merging and interpolation",
+		Long:  "Validates the files locally, without connecting to a daemon.",
+		Flags: f, Max: 0,
+		Run: func(ctx context.Context, _ []string) error {
+			return compose.Merged(ctx, s.Out, c.options(s.In, ""), raw)
+		},
+	}
+}

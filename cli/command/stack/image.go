@@ -1,0 +1,120 @@
+package stack
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/distribution/reference"
+	"github.com/docker/docker/api/types/filters"
+	"github.com/docker/docker/api/types/swarm"
+	"github.com/docker/docker/client"
+
+	"shoal/api/stackspec"
+	"shoal/cli/command"
+)
+
+// imageFlags say what is done about the images of a stack's services.
+type imageFlags struct {
+	resolve      string
+	registryAuth bool
+}
+
+func (i *imageFlags) add(f *command.Flags) {
+	i.resolve = "always"
+	f.Choice(&i.resolve, "resolve-image", "Query the registry to resolve image tags to digests", "always", "changed", "never").Def(`"always"`)
+	f.Toggle(&i.registryAuth, "with-registry-auth", "Send registry authentication details to the nodes")
+}
+
+// resolveImages fixes the images of spec to the digests that their tags have
+// now, and adds the user's credentials. Images that are built here stay as they
+// are.
+func resolveImages(ctx context.Context, s *command.Shell, i *imageFlags, name string, spec *stackspec.Spec, built map[string]bool) error {
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	listed, err := api.ServiceList(ctx, swarm.ServiceListOptions{Filters: filters.NewArgs(filters.Arg("label", inStack(name)))})
+	if err != nil {
+		return err
+	}
+	running := map[string]swarm.ServiceSpec{}
+	for _, service := range listed {
+		running[service.Spec.Name] = service.Spec
+	}
+	var (
+		all      sync.WaitGroup
+		warnings = make([]string, len(spec.Services))
+	)
+	for n := range spec.Services {
+		service := &spec.Services[n]
+		c := service.TaskTemplate.ContainerSpec
+		if c == nil || built[c.Image] || service.Run != nil && service.Run.ImageID != "" {
+			continue
+		}
+		if i.registryAuth {
+			if service.RegistryAuth, err = s.RegistryAuth(c.Image); err != nil {
+				return fmt.Errorf("service %s: %w", service.Name, err)
+			}
+		}
+		all.Go(func() { warnings[n] = resolveImage(ctx, api, i.resolve, service, running[service.Name]) })
+	}
+	all.Wait()
+	s.Warn(warnings)
+	return ctx.Err()
+}
+
+// resolveImage leaves a service with the very image that it runs, where the file
+// says the same name and either nobody wants to know what that is now, or the
+// registry does not tell: its tasks would be replaced for nothing.
+func resolveImage(ctx context.Context, api *client.Client, when string, s *stackspec.Service, running swarm.ServiceSpec) (warning string) {
+	t := &s.TaskTemplate
+	same := running.TaskTemplate.ContainerSpec != nil && sameImage(running.TaskTemplate.ContainerSpec.Image, t.ContainerSpec.Image)
+	if when == "always" || when == "changed" && !same {
+		if warning = command.PinImage(ctx, api, t, s.RegistryAuth); warning == "" {
+			return ""
+		}
+	}
+	if !same {
+		return warning
+	}
+	c, now := *t.ContainerSpec, running.TaskTemplate.ContainerSpec.Image
+	if warning != "" && now != c.Image {
+		warning = fmt.Sprintf("image %s could not be accessed on a registry: service %s keeps its current image, %s", c.Image, s.Name, now)
+	} else {
+		warning = ""
+	}
+	c.Image, t.ContainerSpec = now, &c
+	if p := running.TaskTemplate.Placement; p != nil {
+		keepPlatforms(t, p.Platforms)
+	}
+	return warning
+}
+
+// keepPlatforms: those that an image exists for go with the image.
+func keepPlatforms(t *swarm.TaskSpec, platforms []swarm.Platform) {
+	if len(platforms) == 0 {
+		return
+	}
+	placement := swarm.Placement{}
+	if t.Placement != nil {
+		placement = *t.Placement
+	}
+	placement.Platforms, t.Placement = platforms, &placement
+}
+
+// sameImage reports whether a service runs what a file asks for: the same name
+// and tag, at whatever digest if the file gives none.
+func sameImage(running, asked string) bool {
+	a, errA := reference.ParseNormalizedNamed(running)
+	b, errB := reference.ParseNormalizedNamed(asked)
+	if errA != nil || errB != nil {
+		return running == asked
+	}
+	if _, exact := b.(reference.Digested); exact {
+		return a.String() == b.String()
+	}
+	tagged, ok := a.(reference.Tagged)
+	wanted, _ := reference.TagNameOnly(b).(reference.Tagged)
+	return ok && a.Name() == b.Name() && tagged.Tag() == wanted.Tag()
+}

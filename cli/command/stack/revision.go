@@ -1,0 +1,200 @@
+package stack
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/api/stackspec"
+	"shoal/cli/command"
+	"shoal/cli/command/service"
+	"shoal/cli/format"
+	"shoal/cli/progress"
+)
+
+func stackRevisions(ctx context.Context, s *command.Shell, name string) (all []stackspec.Revision, err error) {
+	if err := checkStack(name); err != nil {
+		return nil, err
+	}
+	if err := s.GetJSON(ctx, stackPath(name, "revisions"), &all); err != nil {
+		return nil, err
+	}
+	if len(all) == 0 {
+		return nil, fmt.Errorf("stack %s has no revisions because it was not deployed with 'shoal stack deploy'; use 'shoal stack export %s' to see its current state", name, name)
+	}
+	return all, nil
+}
+
+func stackHistory(s *command.Shell) *command.Command {
+	var (
+		form  string
+		quiet bool
+		f     = &command.Flags{}
+	)
+	f.Add((*command.TemplateValue)(&form), "string", "format", "Print with TEMPLATE (Go template), \"table TEMPLATE\" or \"json\"")
+	f.Toggle(&quiet, "quiet,q", "Only display revision numbers")
+	return &command.Command{
+		Name: "history", Operands: "[OPTIONS] STACK", Short: "List the revisions of a stack",
+		Long: "Each deployment that changes the stack creates a revision. The last 25 are kept.\n" +
+			"See also: shoal stack diff, shoal stack rollback --to, shoal stack get --revision.",
+		Flags: f, Min: 1, Max: 1, Completes: "stack",
+		Run: func(ctx context.Context, args []string) error {
+			all, err := stackRevisions(ctx, s, args[0])
+			if err != nil {
+				return err
+			}
+			return format.Write(s.Out, format.StackRevisions(), form, quiet, format.StackRevisionRows(all, time.Now()))
+		},
+	}
+}
+
+func stackDiff(s *command.Shell) *command.Command {
+	var (
+		c composeFlags
+		f = &command.Flags{}
+	)
+	c.add(f)
+	return &command.Command{
+		Name: "diff", Operands: "[OPTIONS] STACK [REVISION [REVISION]]", Short: "Compare stack revisions, or a running stack with compose files",
+		Long: "Compares the current revision with the previous one, with the revision given, or with --compose-file.\n" +
+			"Removed lines start with '-' and added lines with '+'. Values that look like secrets are redacted.\n" +
+			"See also: shoal stack history, shoal stack plan.",
+		Flags: f, Min: 1, Max: 3, Completes: "stack",
+		Run: func(ctx context.Context, args []string) error {
+			if len(f.Given()) > 0 {
+				if len(args) > 1 {
+					return errors.New("--compose-file cannot be combined with revision numbers")
+				}
+				return diffFiles(ctx, s, &c, args[0])
+			}
+			numbers, err := service.RevisionNumbers(args[1:])
+			if err != nil {
+				return err
+			}
+			all, err := stackRevisions(ctx, s, args[0])
+			if err != nil {
+				return err
+			}
+			from, to, err := pickStackRevisions(args[0], all, numbers)
+			if err != nil {
+				return err
+			}
+			for _, r := range []*stackspec.Revision{&from, &to} {
+				if err := fillConfigs(ctx, s, &r.Spec); err != nil {
+					return err
+				}
+			}
+			return format.WriteStackDiff(s.Out, fmt.Sprintf("stack %s: revision %d to %d", args[0], from.Number, to.Number), from.Spec, to.Spec)
+		},
+	}
+}
+
+// fillConfigs gets the contents of a revision's configs, which are stored once
+// and not with each revision.
+func fillConfigs(ctx context.Context, s *command.Shell, spec *stackspec.Spec) error {
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	ids := map[string]string{}
+	for _, service := range spec.Services {
+		if c := service.TaskTemplate.ContainerSpec; c != nil {
+			for _, ref := range c.Configs {
+				ids[ref.ConfigName] = ref.ConfigID
+			}
+		}
+	}
+	for i := range spec.Configs {
+		c := &spec.Configs[i]
+		if c.Data != nil {
+			continue
+		}
+		found, _, err := api.ConfigInspectWithRaw(ctx, cmp.Or(ids[c.Name], c.Name))
+		if errdefs.IsNotFound(err) {
+			continue // removed by hand, with all its versions
+		}
+		if err != nil {
+			return err
+		}
+		c.Data = found.Spec.Data
+	}
+	return nil
+}
+
+// pickStackRevisions finds the two that are to be compared.
+func pickStackRevisions(name string, all []stackspec.Revision, numbers []uint64) (from, to stackspec.Revision, err error) {
+	current := 0
+	for i, r := range all {
+		if r.Current {
+			current = i
+		}
+	}
+	to = all[current]
+	switch {
+	case len(numbers) == 0 && current+1 == len(all):
+		return from, to, fmt.Errorf("stack %s has no revision before %d", name, to.Number)
+	case len(numbers) == 0:
+		return all[current+1], to, nil
+	case len(numbers) == 2:
+		if to, err = findStackRevision(name, all, numbers[1]); err != nil {
+			return from, to, err
+		}
+	}
+	from, err = findStackRevision(name, all, numbers[0])
+	return from, to, err
+}
+
+func findStackRevision(name string, all []stackspec.Revision, n uint64) (stackspec.Revision, error) {
+	kept := make([]string, 0, len(all))
+	for _, r := range all {
+		if r.Number == n {
+			return r, nil
+		}
+		kept = append(kept, fmt.Sprint(r.Number))
+	}
+	return stackspec.Revision{}, fmt.Errorf("revision %d of stack %s not found; available revisions: %s", n, name, strings.Join(kept, ", "))
+}
+
+func stackRollback(s *command.Shell) *command.Command {
+	var (
+		w  progress.WaitFlags
+		to command.Count
+		f  = &command.Flags{}
+	)
+	f.Add(&to, "uint", "to", `Revision to roll back to (see "shoal stack history")`).Def("previous revision")
+	w.Add(f)
+	return &command.Command{
+		Name: "rollback", Operands: "[OPTIONS] STACK", Short: "Roll back a stack to an earlier revision",
+		Long:  "Restores services, networks, secrets and configs as one change.\nWaits until the services have converged, unless --detach is given." + service.ExitCodes,
+		Flags: f, Min: 1, Max: 1, Completes: "stack",
+		Run: func(ctx context.Context, args []string) error {
+			if err := checkStack(args[0]); err != nil {
+				return err
+			}
+			what := "rollback"
+			if f.Changed("to") {
+				if to == 0 {
+					return command.BadFlag("to", "0", "must be a positive integer")
+				}
+				what = fmt.Sprintf("rollback?to=%d", to)
+			}
+			var plan stackspec.Plan
+			began := time.Now()
+			if err := s.PostJSON(ctx, stackPath(args[0], what), struct{}{}, &plan); err != nil {
+				return err
+			}
+			s.Warn(plan.Warnings)
+			if !plan.Changed {
+				return unchanged(ctx, s, w, args[0])
+			}
+			format.WriteDone(s.Out, plan)
+			w.Rollback = true
+			return waitStack(ctx, s, w, args[0], plan.Revision, began)
+		},
+	}
+}

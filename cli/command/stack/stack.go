@@ -1,0 +1,136 @@
+// Package stack implements `shoal stack`.
+package stack
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/stackspec"
+	"shoal/cli/command"
+	"shoal/cli/format"
+)
+
+func Command(s *command.Shell) *command.Command {
+	return &command.Command{
+		Name: "stack", Short: "Manage stacks deployed from compose files",
+		Commands: []*command.Command{
+			stackDeploy(s), stackPlan(s), stackList(s), stackPs(s), stackServices(s), stackConfig(s), stackRemove(s), stackLogs(s),
+			stackHistory(s), stackDiff(s), stackRollback(s), stackGet(s), stackImport(s), stackExport(s),
+		},
+	}
+}
+
+// stackPath is a call about a stack, what "" the one about the stack itself.
+func stackPath(name, what string) string {
+	path := "/shoal/v1/stacks/" + url.PathEscape(name)
+	if what != "" {
+		path += "/" + what
+	}
+	return path
+}
+
+// checkStack refuses what is no name of a stack: names of its services begin
+// with it.
+func checkStack(name string) error {
+	if strings.Trim(name, " \t\n'\"") == "" {
+		return fmt.Errorf("invalid stack name: %q", name)
+	}
+	return nil
+}
+
+// inStack is the filter for what belongs to a stack.
+func inStack(name string) string { return stackspec.Label + "=" + name }
+
+func stackList(s *command.Shell) *command.Command {
+	var (
+		form  string
+		quiet bool
+		f     = &command.Flags{}
+	)
+	f.Add((*command.TemplateValue)(&form), "string", "format", "Print with \"table TEMPLATE\", TEMPLATE (Go template) or \"json\"")
+	f.Toggle(&quiet, "quiet,q", "Only display names")
+	return &command.Command{
+		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List stacks",
+		Long:  "Includes stacks created by 'docker stack deploy'. --format also supports .Phase, .Revision, .Updated and .Message.",
+		Flags: f, Max: 0,
+		Run: func(ctx context.Context, _ []string) error {
+			stacks, err := s.Stacks(ctx)
+			if err != nil {
+				return err
+			}
+			return format.Write(s.Out, format.Stacks(), form, quiet, format.StackRows(stacks, time.Now()))
+		},
+	}
+}
+
+func stackServices(s *command.Shell) *command.Command {
+	var (
+		l command.ListFlags
+		f = &command.Flags{}
+	)
+	l.Add(f, "IDs", "id", "label", "mode", "name")
+	return &command.Command{
+		Name: "services", Operands: "[OPTIONS] STACK", Short: "List the services in the stack", Flags: f, Min: 1, Max: 1, Completes: "stack",
+		Run: func(ctx context.Context, args []string) error {
+			if err := checkStack(args[0]); err != nil {
+				return err
+			}
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			filter := l.Filter.Value()
+			filter.Add("label", inStack(args[0]))
+			services, err := api.ServiceList(ctx, swarm.ServiceListOptions{Filters: filter, Status: !l.Quiet})
+			if err != nil {
+				return err
+			}
+			if len(services) == 0 {
+				fmt.Fprintln(s.Err, "Nothing found in stack:", args[0])
+				return nil
+			}
+			return format.Write(s.Out, format.Services(), l.Format, l.Quiet, format.ServiceRows(services, true))
+		},
+	}
+}
+
+func stackPs(s *command.Shell) *command.Command {
+	var (
+		l command.ListFlags
+		f = &command.Flags{}
+	)
+	l.Add(f, "task IDs", "desired-state", "id", "name", "node")
+	f.Toggle(&l.NoTrunc, "no-trunc", "Do not truncate output")
+	f.Toggle(&l.NoResolve, "no-resolve", "Do not map IDs to Names")
+	return &command.Command{
+		Name: "ps", Operands: "[OPTIONS] STACK", Short: "List the tasks in the stack", Flags: f, Min: 1, Max: 1, Completes: "stack",
+		Run: func(ctx context.Context, args []string) error {
+			if err := checkStack(args[0]); err != nil {
+				return err
+			}
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			filter := l.Filter.Value()
+			if err := command.ResolveSelf(ctx, api, filter); err != nil {
+				return err
+			}
+			filter.Add("label", inStack(args[0]))
+			tasks, err := api.TaskList(ctx, swarm.TaskListOptions{Filters: filter})
+			if err != nil {
+				return err
+			}
+			if len(tasks) == 0 {
+				return errors.New("nothing found in stack: " + args[0])
+			}
+			return s.PrintTasks(ctx, api, tasks, &l)
+		},
+	}
+}

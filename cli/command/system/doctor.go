@@ -1,0 +1,77 @@
+// Package system implements the diagnostic commands: status, why, doctor and version.
+package system
+
+import (
+	"context"
+	"slices"
+
+	"shoal/cli/command"
+	"shoal/cli/format"
+	"shoal/node"
+	"shoal/overlay/check"
+)
+
+// codeBad is the exit code of doctor and preflight when something does not work.
+const codeBad = 1
+
+func DoctorCommand(s *command.Shell) *command.Command {
+	var form string
+	f := &command.Flags{}
+	f.Choice(&form, "format", "Output format", "table", "json").Def("table")
+	return &command.Command{
+		Name: "doctor", Operands: "[OPTIONS]", Short: "Check node health and connectivity between nodes",
+		Long:  "Checks every host, and runs a temporary container on each node to test overlay networks, virtual IPs,\npublished ports and DNS. No registry is needed.\nExits with 1 if something does not work. See also: shoal preflight.",
+		Flags: f, Max: 0,
+		Run: func(ctx context.Context, _ []string) error {
+			var d check.Diagnosis
+			if err := s.GetJSON(ctx, "/shoal/v1/doctor", &d); err != nil {
+				return err
+			}
+			if form == "json" {
+				if err := s.PrintJSON(d); err != nil {
+					return err
+				}
+			} else if err := format.WriteDiagnosis(s.Out, d); err != nil {
+				return err
+			}
+			return badIf(d.Bad())
+		},
+	}
+}
+
+func StatusCommand(s *command.Shell) *command.Command {
+	var form string
+	f := &command.Flags{}
+	f.Choice(&form, "format", "Output format", "table", "json").Def("table")
+	return &command.Command{
+		Name: "status", Operands: "[OPTIONS]", Short: "Show node and cluster health (works without a leader)",
+		Long:  "Uses only local information, and suggests a fix for each problem.\nExits with 1 if a check fails. See also: shoal doctor, shoal why.",
+		Flags: f, Max: 0,
+		Run: func(ctx context.Context, _ []string) error {
+			var found []check.Finding
+			if err := s.GetJSON(ctx, node.StatusPath, &found); err != nil {
+				return err
+			}
+			return WriteFindings(s, found, form)
+		},
+	}
+}
+
+func WriteFindings(s *command.Shell, found []check.Finding, form string) error {
+	if form == "json" {
+		if err := s.PrintJSON(found); err != nil {
+			return err
+		}
+	} else if err := format.WriteFindings(s.Out, found); err != nil {
+		return err
+	}
+	return badIf(slices.ContainsFunc(found, func(f check.Finding) bool { return f.Level == check.Bad }))
+}
+
+// badIf ends the program without another word: what is bad was printed.
+func badIf(bad bool) error {
+	if bad {
+		return &command.ExitError{Code: codeBad}
+	}
+	return nil
+}

@@ -1,0 +1,22 @@
+package system
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"shoal/cli/command"
+	"shoal/overlay/check"
+)
+
+func TestWriteFindings(t *testing.T) {
+	var out bytes.Buffer
+	s := &command.Shell{Out: &out}
+	if err := WriteFindings(s, []check.Finding{{Check: "kernel", Level: check.OK, Detail: "all"}}, "table"); err != nil || !strings.Contains(out.String(), "kernel") {
+		t.Errorf("%v\n%s", err, out.String())
+	}
+	out.Reset()
+	if err := WriteFindings(s, []check.Finding{{Check: "kernel", Level: check.Bad}}, "json"); err == nil || !strings.Contains(out.String(), `"level": "bad"`) {
+		t.Errorf("%v\n%s", err, out.String())
+	}
+}

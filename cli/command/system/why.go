@@ -1,0 +1,36 @@
+package system
+
+import (
+	"context"
+	"net/url"
+	"time"
+
+	"shoal/cli/command"
+	"shoal/cli/format"
+)
+
+func WhyCommand(s *command.Shell) *command.Command {
+	var (
+		form string
+		f    = &command.Flags{}
+	)
+	f.Add((*command.TemplateValue)(&form), "string", "format", "Print with TEMPLATE (Go template) or \"json\"")
+	return &command.Command{
+		Name: "why", Operands: "[OPTIONS] TASK|SERVICE|NODE", Short: "Explain the state of a task, service or node and suggest fixes",
+		Long: "Specify a task by name, ID or slot (web.1). For a service, explains the task with the most serious problem.\n" +
+			"For a pending task, shows why each node was rejected and up to three fixes, least disruptive first.\n" +
+			"For a failed task, shows the exit reason, recent output, failed health checks and the next restart time.",
+		Flags: f, Min: 1, Max: 1, Completes: "service",
+		Run: func(ctx context.Context, args []string) error {
+			var w format.Why
+			if err := s.GetJSON(ctx, "/shoal/v1/why/"+url.PathEscape(args[0]), &w); err != nil {
+				return err
+			}
+			if form == "" {
+				format.WriteWhy(s.Out, w, time.Now())
+				return nil
+			}
+			return format.Write(s.Out, format.Table{}, form, false, []format.Why{w})
+		},
+	}
+}

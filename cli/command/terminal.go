@@ -1,0 +1,58 @@
+package command
+
+import (
+	"context"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/docker/docker/api/types/container"
+	"github.com/moby/term"
+)
+
+// Terminal is what the user sits at.
+type Terminal struct {
+	In, out uintptr
+	Is      bool // standard input is one
+	OutIs   bool
+}
+
+func (s *Shell) Terminal() Terminal {
+	var t Terminal
+	if f, ok := s.In.(*os.File); ok {
+		t.In, t.Is = f.Fd(), term.IsTerminal(f.Fd())
+	}
+	if f, ok := s.Out.(*os.File); ok {
+		t.out, t.OutIs = f.Fd(), term.IsTerminal(f.Fd())
+	}
+	return t
+}
+
+// Raw hands keys on as they are pressed, until back is called.
+func (t Terminal) Raw() (back func(), err error) {
+	if !t.Is {
+		return func() {}, nil
+	}
+	before, err := term.SetRawTerminal(t.In)
+	if err != nil {
+		return nil, err
+	}
+	return func() { _ = term.RestoreTerminal(t.In, before) }, nil
+}
+
+// Follow tells the size of the terminal, and again when it changes.
+func (t Terminal) Follow(ctx context.Context, resize func(context.Context, container.ResizeOptions) error) {
+	changed := make(chan os.Signal, 1)
+	signal.Notify(changed, syscall.SIGWINCH)
+	defer signal.Stop(changed)
+	for {
+		if size, err := term.GetWinsize(t.out); err == nil {
+			_ = resize(ctx, container.ResizeOptions{Height: uint(size.Height), Width: uint(size.Width)}) // it has ended, if it fails
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}

@@ -1,0 +1,179 @@
+// Package progress waits for operations to finish and displays their progress.
+package progress
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/filters"
+	"github.com/docker/docker/api/types/swarm"
+	"github.com/docker/docker/client"
+	"github.com/moby/term"
+
+	"shoal/cli/command"
+	"shoal/cli/format"
+)
+
+const (
+	// PollEvery is Docker's period.
+	PollEvery = 200 * time.Millisecond
+	// PollPatience: a change of leader takes a second or two.
+	PollPatience = 15 * time.Second
+)
+
+// WaitFlags say whether and how long to wait for a service.
+type WaitFlags struct {
+	Detach, Quiet bool
+	Timeout       time.Duration
+	Rollback      bool // the user asked for it
+}
+
+func (w *WaitFlags) Add(f *command.Flags) {
+	f.Toggle(&w.Detach, "detach,d", "Exit immediately instead of waiting for the service to converge")
+	f.Toggle(&w.Quiet, "quiet,q", "Suppress progress output")
+	f.Add(&command.Span{P: &w.Timeout}, "duration", "wait-timeout", "Stop waiting after this duration (exit code 124); the operation continues").Def("0 = no timeout")
+}
+
+// watched is where sights come from.
+type watched interface {
+	look(ctx context.Context) (sight, error)
+}
+
+// Wait shows the service's progress until it has converged.
+func Wait(ctx context.Context, s *command.Shell, api *client.Client, w WaitFlags, ref string) error {
+	return follow(ctx, s, w, ref, &apiSource{api: api, ref: ref}, Display(s, w.Quiet))
+}
+
+// Display picks how to show it: redrawn on a terminal, else a line per change.
+func Display(s *command.Shell, quiet bool) format.Progress {
+	if quiet {
+		return format.Silent{}
+	}
+	f, ok := s.Out.(*os.File)
+	if !ok || !term.IsTerminal(f.Fd()) || s.Getenv("TERM") == "dumb" {
+		return format.NewLines(s.Out)
+	}
+	size := func() (width, height int) {
+		ws, err := term.GetWinsize(f.Fd())
+		if err != nil || ws.Width == 0 {
+			return 80, 24 // the size of a terminal that does not tell
+		}
+		return int(ws.Width), int(ws.Height)
+	}
+	return format.NewScreen(s.Out, size)
+}
+
+// follow is wait with its edges cut off.
+func follow(parent context.Context, s *command.Shell, w WaitFlags, ref string, from watched, show format.Progress) error {
+	c := convergence{asked: w.Rollback}
+	return Watch(parent, w.Timeout, show, func(ctx context.Context) (Outcome, error) {
+		got, err := from.look(ctx)
+		if err != nil {
+			return Outcome{}, err
+		}
+		o := c.step(got, time.Now())
+		if o.Err != nil {
+			o.Err = fmt.Errorf("%w; see 'shoal why %s'", o.Err, ref)
+		}
+		return o, nil
+	}, func(last format.Frame) error { return leaveBehind(parent, s, w, ref, last) })
+}
+
+// Watch looks again and again, until it is over or the time is up: then left has
+// the last word. A manager that does not answer is waited for.
+func Watch(parent context.Context, timeout time.Duration, show format.Progress, look func(context.Context) (Outcome, error), left func(last format.Frame) error) error {
+	ctx := parent
+	if timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(parent, timeout)
+		defer cancel()
+	}
+	tick := time.NewTicker(PollEvery)
+	defer tick.Stop()
+	var last format.Frame
+	seen := time.Now()
+	for {
+		o, err := look(ctx)
+		switch {
+		case ctx.Err() != nil:
+			return left(last)
+		case err != nil && (errdefs.IsNotFound(err) || time.Since(seen) > PollPatience):
+			return err
+		case err == nil:
+			seen = time.Now()
+			if o.Frame.Header != "" {
+				last = o.Frame
+				show.Show(o.Frame)
+			}
+			if o.Err != nil || o.Done {
+				return o.Err
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return left(last)
+		case <-tick.C:
+		}
+	}
+}
+
+// leaveBehind says that the service goes on without us.
+func leaveBehind(parent context.Context, s *command.Shell, w WaitFlags, ref string, last format.Frame) error {
+	if parent.Err() == nil {
+		where := ""
+		if last.Header != "" {
+			where = " (" + last.Header + ")"
+		}
+		return &command.ExitError{Code: command.CodeTimeout, Err: fmt.Errorf("service %s has not converged within --wait-timeout %s%s; it continues in background, see 'shoal why %s'", ref, w.Timeout, where, ref)}
+	}
+	fmt.Fprintf(s.Err, "Operation continuing in background.\nUse `shoal service ps %s` to check progress, `shoal why %s` to diagnose delays.\n", ref, ref)
+	return &command.ExitError{Code: command.CodeInterrupted}
+}
+
+// apiSource looks through the API.
+type apiSource struct {
+	api    *client.Client
+	ref    string
+	down   map[string]bool
+	looked time.Time // when the nodes were listed
+}
+
+// nodesEvery: nodes go down within seconds, not milliseconds.
+const nodesEvery = time.Second
+
+func (a *apiSource) look(ctx context.Context) (sight, error) {
+	service, _, err := a.api.ServiceInspectWithRaw(ctx, a.ref, swarm.ServiceInspectOptions{})
+	if err != nil {
+		return sight{}, err
+	}
+	a.ref = service.ID
+	tasks, err := a.api.TaskList(ctx, swarm.TaskListOptions{Filters: filters.NewArgs(
+		filters.Arg("service", service.ID), filters.Arg("_up-to-date", "true"))})
+	if err != nil {
+		return sight{}, err
+	}
+	if time.Since(a.looked) >= nodesEvery {
+		if err := a.listNodes(ctx); err != nil {
+			return sight{}, err
+		}
+	}
+	return sight{service: service, tasks: tasks, down: a.down}, nil
+}
+
+func (a *apiSource) listNodes(ctx context.Context) error {
+	nodes, err := a.api.NodeList(ctx, swarm.NodeListOptions{})
+	if err != nil {
+		return err
+	}
+	a.down = map[string]bool{}
+	for _, n := range nodes {
+		if n.Status.State == swarm.NodeStateDown {
+			a.down[n.ID] = true
+		}
+	}
+	a.looked = time.Now()
+	return nil
+}
