@@ -15,6 +15,7 @@ import (
 
 	"shoal/api/stackspec"
 	"shoal/cli/build"
+	"shoal/cli/compose/internal/writer"
 )
 
 // converter makes a stack of a project. It goes on after a problem, so that all
@@ -147,8 +148,8 @@ func (c *converter) service(key string, s types.ServiceConfig) stackspec.Service
 		deploy = &types.DeployConfig{}
 	}
 	maps.Copy(labels, c.labelled(deploy.Labels))
-	if labels[imageLabel] == "" { // a file that was written has it, if the image is pinned
-		labels[imageLabel] = image
+	if labels[writer.ImageLabel] == "" { // a file that was written has it, if the image is pinned
+		labels[writer.ImageLabel] = image
 	}
 	out := stackspec.Service{ServiceSpec: swarm.ServiceSpec{
 		Annotations: swarm.Annotations{Name: c.scope(key, ""), Labels: labels},

@@ -15,10 +15,8 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/stackspec"
+	"shoal/cli/compose/internal/writer"
 )
-
-// defaultNetwork is the key of the network that services are on which name none.
-const defaultNetwork = "default"
 
 // keysOf are the keys of the networks that a service is on.
 func keysOf(s types.ServiceConfig) []string {
@@ -26,7 +24,7 @@ func keysOf(s types.ServiceConfig) []string {
 	case s.NetworkMode != "":
 		return nil
 	case len(s.Networks) == 0:
-		return []string{defaultNetwork}
+		return []string{writer.DefaultNetwork}
 	}
 	return slices.Sorted(maps.Keys(s.Networks))
 }
@@ -38,7 +36,7 @@ func (c *converter) attachments(p path, key string, s types.ServiceConfig) []swa
 	out := []swarm.NetworkAttachmentConfig{}
 	for _, name := range keysOf(s) {
 		n, ok := c.p.Networks[name]
-		if !ok && name != defaultNetwork {
+		if !ok && name != writer.DefaultNetwork {
 			c.fail(p.next("networks", name), "undefined network: declare it under top-level networks")
 			continue
 		}
@@ -100,7 +98,7 @@ func (c *converter) networks() (out []network.CreateRequest) {
 	names := map[string]string{}
 	for _, key := range slices.Sorted(maps.Keys(used)) {
 		n, ok := c.p.Networks[key]
-		if !ok && key != defaultNetwork {
+		if !ok && key != writer.DefaultNetwork {
 			continue // told at the service
 		}
 		p := at("networks", key)

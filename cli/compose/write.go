@@ -2,7 +2,6 @@ package compose
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -10,69 +9,27 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
-	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/swarm"
-	"go.yaml.in/yaml/v4"
 
 	"shoal/api/stackspec"
+	"shoal/cli/compose/internal/writer"
 )
-
-const imageLabel = "com.docker.stack.image"
-
-// writer makes a compose file of a stack. It gathers what services refer to.
-type writer struct {
-	stack   string
-	volumes map[string]tree // by key
-	outside struct{ networks, secrets, configs map[string]string }
-	owned   struct{ networks, secrets, configs map[string]bool }
-}
 
 // Write writes a stack as one compose file, which Load makes the same stack of.
 // Values of secrets are not written, nor those of configs that spec has without:
 // the file names them, and the cluster has to have them. lost tells what a compose
 // file has no words for.
 func Write(ctx context.Context, to io.Writer, stack string, spec stackspec.Spec) (lost []string, err error) {
-	w := &writer{stack: stack, volumes: map[string]tree{}}
-	w.owned.networks, w.owned.secrets, w.owned.configs = map[string]bool{}, map[string]bool{}, map[string]bool{}
-	w.outside.networks, w.outside.secrets, w.outside.configs = map[string]string{}, map[string]string{}, map[string]string{}
-	for _, n := range spec.Networks {
-		w.owned.networks[n.Name] = true
-	}
-	for _, c := range spec.Configs {
-		w.owned.configs[c.Name] = len(c.Data) > 0
-	}
-	file := tree{{"name", stack}}
-	services := tree{}
-	for _, s := range spec.Services {
-		services.put(strings.TrimPrefix(s.Name, stack+"_"), w.service(s))
-	}
-	file.add("services", services)
-	file.add("networks", w.networks(spec.Networks))
-	volumes := tree{}
-	for _, key := range sortedKeys(w.volumes) {
-		volumes.put(key, w.volumes[key])
-	}
-	file.add("volumes", volumes)
-	file.add("configs", w.configs(spec.Configs))
-	file.add("secrets", external(w.outside.secrets))
-	root, err := file.node()
+	file, err := writer.Marshal(stack, spec)
 	if err != nil {
 		return nil, err
 	}
-	var out bytes.Buffer
-	encoder := yaml.NewEncoder(&out)
-	encoder.SetIndent(2)
-	if err := encoder.Encode(root); err != nil {
+	if lost, err = compare(ctx, file, stack, spec); err != nil {
 		return nil, err
 	}
-	if lost, err = compare(ctx, out.Bytes(), stack, spec); err != nil {
-		return nil, err
-	}
-	_, err = to.Write(out.Bytes())
+	_, err = to.Write(file)
 	return lost, err
 }
 
@@ -178,156 +135,8 @@ func differing(a, b any, at string) (fields []string) {
 	all := map[string]any{}
 	maps.Copy(all, m) // either may be nil
 	maps.Copy(all, n)
-	for _, key := range sortedKeys(all) {
+	for _, key := range slices.Sorted(maps.Keys(all)) {
 		fields = append(fields, differing(m[key], n[key], at+"."+key)...)
 	}
 	return fields
-}
-
-// without are labels that Load adds again.
-func (w *writer) without(labels map[string]string, image string) map[string]string {
-	out := maps.Clone(labels)
-	delete(out, stackspec.Label)
-	if out[imageLabel] == image {
-		delete(out, imageLabel)
-	}
-	return out
-}
-
-func (w *writer) service(s stackspec.Service) (t tree) {
-	spec, c := s.TaskTemplate, s.TaskTemplate.ContainerSpec
-	if c == nil {
-		return nil
-	}
-	t.add("image", c.Image)
-	t.add("entrypoint", c.Command)
-	t.add("command", c.Args)
-	t.add("hostname", c.Hostname)
-	t.add("working_dir", c.Dir)
-	t.add("user", c.User)
-	t.add("group_add", c.Groups)
-	t.add("environment", environment(c.Env))
-	t.add("labels", w.without(c.Labels, ""))
-	t.add("tty", c.TTY)
-	t.add("stdin_open", c.OpenStdin)
-	t.add("read_only", c.ReadOnly)
-	if c.Init != nil {
-		t.put("init", *c.Init)
-	}
-	t.add("stop_signal", c.StopSignal)
-	t.add("stop_grace_period", lasting(c.StopGracePeriod))
-	t.add("healthcheck", healthcheck(c.Healthcheck))
-	t.add("extra_hosts", extraHosts(c.Hosts))
-	if d := c.DNSConfig; d != nil {
-		t.add("dns", d.Nameservers)
-		t.add("dns_search", d.Search)
-		t.add("dns_opt", d.Options)
-	}
-	t.add("isolation", string(c.Isolation))
-	t.add("sysctls", c.Sysctls)
-	t.add("cap_add", c.CapabilityAdd)
-	t.add("cap_drop", c.CapabilityDrop)
-	limits := tree{}
-	for _, u := range c.Ulimits {
-		limits.put(u.Name, tree{{"soft", u.Soft}, {"hard", u.Hard}})
-	}
-	t.add("ulimits", limits)
-	t.add("oom_score_adj", c.OomScoreAdj)
-	if l := spec.LogDriver; l != nil {
-		logging := tree{}
-		logging.add("driver", l.Name)
-		logging.add("options", l.Options)
-		t.put("logging", logging)
-	}
-	t.add("volumes", w.mounts(c.Mounts))
-	t.add("secrets", w.secretRefs(c.Secrets))
-	t.add("configs", w.configRefs(c.Configs))
-	w.attachments(&t, s)
-	t.add("ports", ports(s.EndpointSpec))
-	w.run(&t, s.Run)
-	t.add("depends_on", w.dependencies(s.DependsOn))
-	t.add("deploy", w.deploy(s))
-	if s.Rebalance != nil {
-		t.put("x-shoal", tree{{"rebalance", cmp.Or(*s.Rebalance, "default")}})
-	}
-	return t
-}
-
-func environment(env []string) (t tree) {
-	for _, kv := range env {
-		if name, value, ok := strings.Cut(kv, "="); ok {
-			t.put(name, value)
-		} else {
-			t.put(name, nil)
-		}
-	}
-	return t
-}
-
-func lasting(d *time.Duration) string {
-	if d == nil {
-		return ""
-	}
-	return d.String()
-}
-
-func healthcheck(h *container.HealthConfig) (t tree) {
-	switch {
-	case h == nil:
-		return nil
-	case slices.Equal(h.Test, []string{"NONE"}):
-		return tree{{"disable", true}}
-	}
-	t.add("test", h.Test)
-	for _, d := range []struct {
-		key   string
-		value time.Duration
-	}{{"interval", h.Interval}, {"timeout", h.Timeout}, {"start_period", h.StartPeriod}, {"start_interval", h.StartInterval}} {
-		if d.value != 0 {
-			t.put(d.key, d.value.String())
-		}
-	}
-	t.add("retries", h.Retries)
-	return t
-}
-
-// extraHosts turns "IP NAME…" into NAME=IP.
-func extraHosts(hosts []string) (out []string) {
-	for _, line := range hosts {
-		fields := strings.Fields(line)
-		for _, name := range fields[min(1, len(fields)):] {
-			out = append(out, name+"="+fields[0])
-		}
-	}
-	return out
-}
-
-func ports(e *swarm.EndpointSpec) (out []tree) {
-	if e == nil {
-		return nil
-	}
-	for _, p := range e.Ports {
-		t := tree{}
-		t.add("name", p.Name)
-		t.put("target", p.TargetPort)
-		if p.PublishedPort != 0 {
-			t.put("published", strconv.FormatUint(uint64(p.PublishedPort), 10))
-		}
-		t.add("protocol", string(p.Protocol))
-		t.add("mode", string(p.PublishMode))
-		out = append(out, t)
-	}
-	return out
-}
-
-func (w *writer) dependencies(all []stackspec.Dependency) (t tree) {
-	for _, d := range all {
-		on := tree{{"condition", d.Condition}}
-		on.add("restart", d.Restart)
-		if d.Optional {
-			on.put("required", false)
-		}
-		t.put(strings.TrimPrefix(d.Service, w.stack+"_"), on)
-	}
-	return t
 }

@@ -1,7 +1,9 @@
-package compose
+package writer
 
 import (
+	"maps"
 	"reflect"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
@@ -53,7 +55,7 @@ func nodeOf(value any) (*yaml.Node, error) {
 		return sequence(v)
 	case map[string]string:
 		var t tree
-		for _, key := range sortedKeys(v) {
+		for _, key := range slices.Sorted(maps.Keys(v)) {
 			t.put(key, v[key])
 		}
 		return t.node()

@@ -1,4 +1,4 @@
-package compose
+package writer
 
 import (
 	"fmt"
@@ -24,7 +24,7 @@ func (w *writer) key(name string) (key string, written bool) {
 
 // external are objects that the file does not make.
 func external(keys map[string]string) (t tree) {
-	for _, key := range sortedKeys(keys) {
+	for _, key := range slices.Sorted(maps.Keys(keys)) {
 		t.put(key, tree{{"name", keys[key]}, {"external", true}})
 	}
 	return t
@@ -62,7 +62,7 @@ func (w *writer) networks(owned []network.CreateRequest) (t tree) {
 			ipam.add("config", pools)
 			on.add("ipam", ipam)
 		}
-		if key != defaultNetwork || len(on) > 0 {
+		if key != DefaultNetwork || len(on) > 0 {
 			t.put(key, on)
 		}
 	}
@@ -110,7 +110,7 @@ func (w *writer) attachments(t *tree, s stackspec.Service) {
 			on.put("use_service_name_alias", false)
 		}
 		on.add("aliases", aliases)
-		plain = plain && key == defaultNetwork && len(on) == 0
+		plain = plain && key == DefaultNetwork && len(on) == 0
 		networks.put(key, on)
 	}
 	if !plain {
@@ -222,3 +222,6 @@ func (w *writer) volume(m mount.Mount) string {
 	w.volumes[key] = on
 	return key
 }
+
+// DefaultNetwork is the key of the network that services are on which name none.
+const DefaultNetwork = "default"

@@ -1,7 +1,9 @@
-package compose
+package writer
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/docker/docker/api/types/blkiodev"
@@ -26,7 +28,7 @@ func (w *writer) run(t *tree, r *runspec.Spec) {
 	t.add("annotations", r.Annotations)
 	t.add("storage_opt", r.StorageOpt)
 	var tmpfs []string
-	for _, target := range sortedKeys(r.Tmpfs) {
+	for _, target := range slices.Sorted(maps.Keys(r.Tmpfs)) {
 		tmpfs = append(tmpfs, strings.TrimSuffix(target+":"+r.Tmpfs[target], ":"))
 	}
 	t.add("tmpfs", tmpfs)

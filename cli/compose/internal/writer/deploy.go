@@ -1,4 +1,4 @@
-package compose
+package writer
 
 import (
 	"strconv"
