@@ -110,3 +110,22 @@ func TestUpgrade(t *testing.T) {
 		m.stillRuns(containers)
 	}
 }
+
+func TestNewFieldRequiresFinalize(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2)
+	leader, worker := c.machines[0], c.machines[1]
+	leader.restart(1)
+	leader.init()
+	leader.restart(state.Level)
+	c.awaitNodes(leader, 1, 0)
+	join := swarm.JoinRequest{JoinToken: leader.token(swarm.NodeRoleWorker), RemoteAddrs: []string{leader.addr + ":2377"}, DataPathAddr: "127.0.0.1"}
+	code, text := worker.call(http.MethodPost, "/swarm/join", join, nil)
+	if code != http.StatusBadRequest || !strings.Contains(text, "DataPathAddr requires feature level 2") || !strings.Contains(text, "shoal cluster finalize") {
+		t.Fatalf("join before finalize: %d %s", code, text)
+	}
+	leader.typed("", "cluster", "finalize")
+	if code, text := worker.call(http.MethodPost, "/swarm/join", join, nil); code != http.StatusOK {
+		t.Fatalf("join after finalize: %d %s", code, text)
+	}
+}

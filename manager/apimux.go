@@ -136,7 +136,7 @@ type apiStore struct {
 }
 
 func (s apiStore) Update(ctx context.Context, plan func(*state.View) ([]state.Change, error)) error {
-	signed, said := s.signed(ctx, plan)
+	signed, said := s.signed(ctx, s.RequireSpace(plan))
 	err := s.LinearizableUpdate(ctx, signed)
 	note(ctx, err, err == nil || errors.Is(err, raftstore.ErrOutcomeUnknown))
 	if err == nil {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"shoal/internal/durable"
+	"shoal/raftstore"
 	"shoal/raftstore/state"
 	"shoal/worker"
 )
@@ -35,6 +36,8 @@ type Config struct {
 	Log     *slog.Logger // slog.Default()
 	// WorkerEngine runs the tasks instead of Engine, in tests.
 	WorkerEngine worker.Engine
+	// TuneStore adjusts the configuration of the Raft store, in tests.
+	TuneStore func(*raftstore.Config)
 	// Helpers says that this program calls worker.RunHelper.
 	Helpers bool
 }

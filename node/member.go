@@ -247,7 +247,7 @@ func (m *member) newManager(ctx context.Context, registry *prometheus.Registry) 
 		Raft: share(m.doors.byProtocol[protocolRaft]), Dial: m.dial, DialNode: m.dialNode, DialPeer: m.dialNodeID,
 		Dead:         func(id string) bool { return m.gossip.Presence(id).Presence == gossip.Dead },
 		Distribution: m.node.engine.resolveImage,
-		Version:      m.cfg.Version, Level: m.cfg.Level,
+		Version:      m.cfg.Version, Level: m.cfg.Level, Tune: m.cfg.TuneStore,
 		Admission: func() (raftstore.Admission, error) {
 			return m.admission(ctx, func(err error) { m.log.Info("waiting for the leader to admit this manager", "error", err) })
 		},

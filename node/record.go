@@ -28,7 +28,7 @@ type record struct {
 	Listen    string        `json:"listen"`    // host:port
 	Advertise string        `json:"advertise"` // host:port
 	Asked     *asked        `json:"asked,omitempty"`
-	DataPath  dataPath      `json:"dataPath,omitzero"` // only in clusters of state.LevelDataPath
+	DataPath  dataPath      `json:"dataPath,omitzero"` // only in clusters of feature level 2
 	Managers  []pki.Manager `json:"managers"`
 	HasLog    bool          `json:"hasLog,omitempty"` // this manager's Raft log holds what it has voted for
 	// Machine is the one that this directory was last used on, and Copy why it is that

@@ -49,6 +49,8 @@ type Config struct {
 
 	MaxAppend time.Duration // 5s; a log write that takes longer ends this store
 	MinFree   uint64        // bytes; default a tenth of the disk, within 256 MiB and 2 GiB
+	// FreeSpace, for tests, replaces statfs on Dir.
+	FreeSpace func() (free, total uint64, err error)
 
 	Memory *Memory // takes the place of Dir: nothing is written to disk
 
@@ -58,7 +60,6 @@ type Config struct {
 // hooks let the tests of this package stand in for a disk.
 type hooks struct {
 	logs func(raft.LogStore) raft.LogStore
-	free func() (free, total uint64, err error)
 }
 
 func (c *Config) validate() error {

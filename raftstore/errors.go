@@ -20,7 +20,7 @@ var (
 	ErrClosed = fmt.Errorf("the store is closed: %w", errdefs.ErrUnavailable)
 
 	// ErrDiskLow says that new objects are refused because the disk that holds
-	// the log is nearly full. Deletions are still accepted.
+	// the log is nearly full. See Store.RequireSpace.
 	ErrDiskLow = fmt.Errorf("the disk of the leader is nearly full, new objects are refused: %w", errdefs.ErrResourceExhausted)
 )
 

@@ -222,7 +222,7 @@ func withDisks(disks map[string]*slowDisk) func(*Config) {
 			d.LogStore = inner
 			return d
 		}
-		c.hooks.free = func() (uint64, uint64, error) {
+		c.FreeSpace = func() (uint64, uint64, error) {
 			if d.fail.Load() != nil {
 				return 0, 1 << 40, nil
 			}
@@ -293,41 +293,6 @@ type testPathError struct{ err error }
 
 func (e *testPathError) Error() string { return "write raft.db: " + e.err.Error() }
 func (e *testPathError) Unwrap() error { return e.err }
-
-// G5: before the disk is full, nothing new is taken in; what is there can go.
-func TestLowDiskRefusesNewObjects(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var free atomic.Uint64
-		free.Store(100 << 30)
-		c := newCluster(t, 1, func(c *Config) {
-			c.hooks.free = func() (uint64, uint64, error) { return free.Load(), 1 << 40, nil }
-		})
-		defer c.close()
-		s := c.leader()
-		service := func(id string, replicas uint64) Plan {
-			return func(*state.View) ([]state.Change, error) {
-				svc, rev := statetest.Service(id, replicas)
-				return []state.Change{state.Put(svc), state.Put(rev)}, nil
-			}
-		}
-		must(t, s.Update(t.Context(), service("a", 1)))
-		free.Store(1 << 30)
-		time.Sleep(2 * diskCheck)
-		if err := s.Update(t.Context(), service("b", 1)); !errdefs.IsResourceExhausted(err) {
-			t.Errorf("new service = %v", err)
-		}
-		must(t, s.Update(t.Context(), service("a", 2)))
-		must(t, s.Update(t.Context(), func(*state.View) ([]state.Change, error) {
-			return []state.Change{state.Put(statetest.Task("t1", "a", 1, ""))}, nil
-		}))
-		must(t, s.Update(t.Context(), func(*state.View) ([]state.Change, error) {
-			return []state.Change{state.Delete(state.KindService, "a")}, nil
-		}))
-		free.Store(100 << 30)
-		time.Sleep(2 * diskCheck)
-		must(t, s.Update(t.Context(), service("b", 1)))
-	})
-}
 
 // A full disk must not end the process when raft stores its term.
 func TestFullDiskDelaysTheTerm(t *testing.T) {

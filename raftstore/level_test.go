@@ -48,7 +48,7 @@ func TestLevelsLiveTogether(t *testing.T) {
 			lead := c.leader()
 			led[lead.cfg.Level] = true
 			must(t, c.updateAnywhere(t.Context(), count))
-			if err := c.updateAnywhere(t.Context(), try); err == nil || !strings.Contains(err.Error(), "needs feature level") {
+			if err := c.updateAnywhere(t.Context(), try); err == nil || !strings.Contains(err.Error(), "requires feature level") {
 				t.Fatalf("led by level %d, a change of the next one: %v", lead.cfg.Level, err)
 			}
 			c.settled()

@@ -63,8 +63,8 @@ func (s *Store) lookAtSpace() {
 }
 
 func (s *Store) freeSpace() (free, total uint64, err error) {
-	if s.cfg.hooks.free != nil {
-		return s.cfg.hooks.free()
+	if s.cfg.FreeSpace != nil {
+		return s.cfg.FreeSpace()
 	}
 	if s.cfg.Memory != nil {
 		return 1, 1, nil
@@ -83,56 +83,27 @@ func (s *Store) minFree(total uint64) uint64 {
 	switch {
 	case s.cfg.MinFree > 0:
 		return s.cfg.MinFree
-	case s.cfg.Memory != nil && s.cfg.hooks.free == nil:
+	case s.cfg.Memory != nil && s.cfg.FreeSpace == nil:
 		return 0
 	default:
 		return min(max(total/10, 256<<20), 2<<30)
 	}
 }
 
-// checkSpace refuses changes that make something new on a disk that is nearly
-// full. Tasks, nodes and remembered requests may be new: without them the
-// cluster could not keep what it has running, nor confirm a deletion.
-func (s *Store) checkSpace(v *state.View, changes []state.Change) error {
-	if !s.space.low.Load() {
-		return nil
-	}
-	for _, c := range changes {
-		if c.Object() != nil && refusable(c.Kind()) && !exists(v, c) {
-			return fmt.Errorf("create %s: %w", c.Kind(), ErrDiskLow)
+// RequireSpace wraps the plan of a user request so that it fails with ErrDiskLow if
+// it creates a user object while the disk is nearly full. Controllers must not use
+// it: the remaining space is reserved for keeping existing workloads running.
+func (s *Store) RequireSpace(plan Plan) Plan {
+	return func(v *state.View) ([]state.Change, error) {
+		changes, err := plan(v)
+		if err != nil || !s.space.low.Load() {
+			return changes, err
 		}
-	}
-	return nil
-}
-
-func refusable(k state.Kind) bool {
-	switch k {
-	case state.KindService, state.KindRevision, state.KindNetwork, state.KindSecret, state.KindConfig, state.KindVolume, state.KindStackRevision:
-		return true
-	case state.KindCluster, state.KindNode, state.KindTask, state.KindRequest, state.KindAttachment, state.KindStack:
-		return false
-	default:
-		return true
-	}
-}
-
-func exists(v *state.View, c state.Change) bool {
-	switch o := c.Object().(type) {
-	case *state.Service:
-		return v.Service(o.ID) != nil
-	case *state.Revision:
-		return v.Revision(o.ServiceID, o.Number) != nil
-	case *state.Network:
-		return v.Network(o.ID) != nil
-	case *state.Secret:
-		return v.Secret(o.ID) != nil
-	case *state.Config:
-		return v.Config(o.ID) != nil
-	case *state.Volume:
-		return v.Volume(c.Key()) != nil
-	case *state.StackRevision:
-		return v.StackRevision(o.Stack, o.Number) != nil
-	default:
-		return false
+		for _, c := range changes {
+			if c.CreatesUserObject(v) {
+				return nil, fmt.Errorf("create %s: %w", c.Kind(), ErrDiskLow)
+			}
+		}
+		return changes, nil
 	}
 }

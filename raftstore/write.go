@@ -140,9 +140,6 @@ func (w *writer) plan(p Plan) (*batch, error) {
 	}
 	view := w.draft.View()
 	changes, err := p(view)
-	if err == nil {
-		err = w.store.checkSpace(view, changes)
-	}
 	if err != nil || len(changes) == 0 {
 		return w.tailLocked(), err // true only if what it saw comes to be
 	}
@@ -157,7 +154,7 @@ func (w *writer) plan(p Plan) (*batch, error) {
 		return nil, fmt.Errorf("check update: %w", err)
 	}
 	if err := w.draft.Add(e.Updates[0]); err != nil {
-		return nil, fmt.Errorf("check update: %w", err)
+		return nil, err
 	}
 	return w.gatherLocked(e, data), nil
 }

@@ -2,10 +2,8 @@ package ca
 
 import (
 	"net/netip"
-	"strings"
 	"testing"
 
-	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/internal/pki"
@@ -14,19 +12,14 @@ import (
 )
 
 func TestJoinWithDataPathAddr(t *testing.T) {
-	atLevel := func(level int) *state.Cluster {
-		return &state.Cluster{ClusterInfo: swarm.ClusterInfo{ID: "c1"}, FeatureLevel: level}
-	}
+	cluster := &state.Cluster{ClusterInfo: swarm.ClusterInfo{ID: "c1"}, FeatureLevel: 2}
 	a := &application{nodeID: "n1", role: pki.RoleWorker, addr: "192.0.2.1:2377", dataPathAddr: netip.MustParseAddr("198.51.100.1")}
-	if _, _, err := planJoin(statetest.View(atLevel(1)), a); !errdefs.IsFailedPrecondition(err) || !strings.Contains(err.Error(), "shoal cluster finalize") {
-		t.Errorf("join at level 1: %v", err)
-	}
-	node, _, err := planJoin(statetest.View(atLevel(state.LevelDataPath)), a)
+	node, _, err := planJoin(statetest.View(cluster), a)
 	if err != nil || node.DataPathAddr != a.dataPathAddr {
 		t.Fatalf("join: %+v, %v", node, err)
 	}
 	a.dataPathAddr = netip.Addr{}
-	node, changed, err := planJoin(statetest.View(atLevel(state.LevelDataPath), node), a)
+	node, changed, err := planJoin(statetest.View(cluster, node), a)
 	if err != nil || !changed || node.DataPathAddr.IsValid() {
 		t.Errorf("second join without the address: %+v, changed %t, %v", node, changed, err)
 	}

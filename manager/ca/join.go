@@ -237,9 +237,6 @@ func (a *application) keepID(cluster *state.Cluster, r pki.JoinRequest) error {
 
 // checkLevel rejects a request that does not fit the cluster's feature level.
 func (a *application) checkLevel(c *state.Cluster) error {
-	if a.dataPathAddr.IsValid() && c.CurrentLevel() < state.LevelDataPath {
-		return fmt.Errorf("--data-path-addr requires feature level %d, but the cluster uses level %d; upgrade all managers, then run 'shoal cluster finalize'", state.LevelDataPath, c.CurrentLevel())
-	}
 	if a.role == pki.RoleManager {
 		return c.Readable(a.level)
 	}

@@ -319,7 +319,7 @@ func Stamp(v *View, changes []Change, index uint64, now time.Time) []Change {
 			stamped[i] = c
 			continue
 		}
-		o := c.put.clone()
+		o := kindByName[c.kind].cloneObject(c.put)
 		m := o.meta()
 		m.Version.Index = index
 		m.UpdatedAt = now

@@ -102,7 +102,7 @@ func (v *View) open(updates [][]Change) (tables, error) {
 			if next.of(c.kind) == nil {
 				return tables{}, fmt.Errorf("change %s %s: unknown kind", c.kind, c.key)
 			}
-			next.open(c.kind)
+			kindByName[c.kind].cloneTable(&next)
 			opened[c.kind] = true
 		}
 	}

@@ -48,8 +48,8 @@ func (t *table[T]) fill(x index[T]) {
 // fill fills the indexes of all tables.
 func (t *tables) fill() {
 	fills := func(yield func(func()) bool) {
-		for _, k := range kinds() {
-			if !t.of(k).fills(yield) {
+		for _, k := range kinds {
+			if !k.table(t).fills(yield) {
 				return
 			}
 		}

@@ -4,8 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"reflect"
+	"strconv"
 
-	"github.com/docker/docker/api/types/swarm"
+	"github.com/containerd/errdefs"
+
+	"shoal/internal/jsonfield"
 )
 
 // Level is the highest feature level that this version of shoal understands. A
@@ -13,56 +17,75 @@ import (
 // and is written only while Cluster.FeatureLevel is as high; see Change.Needs.
 const Level = 2
 
-// LevelDataPath is the feature level of Node.DataPathAddr.
-const LevelDataPath = 2
-
 // ErrNewer says that a later version of shoal has written this. It is never
 // skipped: a replica without it would differ from the others.
 var ErrNewer = errors.New("written by a newer version of shoal")
 
-// KindTrial is of the level after Level, whatever that is.
-const KindTrial Kind = "trial"
-
-// Trial is an object that no release writes, so that a daemon of the next level
-// can be played today: tests see with it what mixed versions do.
-type Trial struct {
-	ID string
-	swarm.Meta
+// LevelError rejects a write that uses a kind or field above the cluster's feature
+// level. It is an errdefs.ErrFailedPrecondition.
+type LevelError struct {
+	Kind              Kind
+	Name              string // of the object
+	Field             string // JSON path; empty if the kind itself is too new
+	Required, Current int
 }
 
-func (*Trial) Kind() Kind          { return KindTrial }   // Kind implements Object.
-func (t *Trial) Key() string       { return t.ID }        // Key implements Object.
-func (t *Trial) meta() *swarm.Meta { return &t.Meta }     //
-func (t *Trial) clone() Object     { d := *t; return &d } //
+// Error implements error.
+func (e *LevelError) Error() string {
+	subject := fmt.Sprintf("%s %s", e.Kind, e.Name)
+	if e.Field != "" {
+		subject += ": " + e.Field
+	}
+	return fmt.Sprintf("%s requires feature level %d, but the cluster uses level %d; upgrade all managers, then run 'shoal cluster finalize'",
+		subject, e.Required, e.Current)
+}
 
-// Trial returns the trial with an id, nil if there is none.
-func (v *View) Trial(id string) *Trial { return v.tables.trials.get(id) }
+// Unwrap returns the errdefs class.
+func (*LevelError) Unwrap() error { return errdefs.ErrFailedPrecondition }
 
-// Needs is the feature level that a replica must have to understand the change.
-// What comes with a level has its line here.
+// gate is a field that may be set only from a feature level on.
+type gate struct {
+	field *jsonfield.Field
+	level int
+}
+
+// gatesOf finds the fields of t, at any depth, that have a tag such as level:"2".
+func gatesOf(t reflect.Type) (gates []gate) {
+	for _, f := range jsonfield.List(t) {
+		switch tag := f.Tag.Get("level"); tag {
+		case "":
+		case "next": // see Trial
+			gates = append(gates, gate{&f, Level + 1})
+		default:
+			level, err := strconv.Atoi(tag)
+			if err != nil || level < 2 || level > Level {
+				panic(fmt.Sprintf("%s.%s: level tag %q is not between 2 and state.Level", t, f.Path, tag))
+			}
+			gates = append(gates, gate{&f, level})
+		}
+	}
+	return gates
+}
+
+// Needs is the feature level that a replica must have to understand the change:
+// the highest among its kind and the level tags of the fields that are set.
 func (c Change) Needs() int {
-	if c.kind == KindTrial {
-		return Level + 1
-	}
-	if cluster, ok := c.put.(*Cluster); ok && cluster.Trial != "" {
-		return Level + 1
-	}
-	if node, ok := c.put.(*Node); ok && node.DataPathAddr.IsValid() {
-		return LevelDataPath
-	}
-	return 1
+	level, _ := c.needs()
+	return level
 }
 
-// CurrentLevel is the feature level that the cluster uses.
-func (c *Cluster) CurrentLevel() int { return max(1, c.FeatureLevel) }
-
-// Readable returns an ErrNewer if a replica of this level cannot hold the state
-// of the cluster, and names the version that can.
-func (c *Cluster) Readable(level int) error {
-	if c == nil || c.CurrentLevel() <= level {
-		return nil
+func (c Change) needs() (level int, field string) {
+	k := kindByName[c.kind]
+	if k == nil {
+		return 1, "" // View.open rejects it
 	}
-	return TooOld(c.CurrentLevel(), level, c.FeatureVersion)
+	level = k.level
+	for _, g := range k.gates() {
+		if g.level > level && c.put != nil && g.field.IsSet(c.put) {
+			level, field = g.level, g.field.Path
+		}
+	}
+	return level, field
 }
 
 // TooOld says that something of one level was met by a replica of another, and
@@ -98,8 +121,8 @@ func written(v *View, changes []Change) error {
 		if first, ok := c.put.(*Cluster); ok && v.Cluster() == nil {
 			level = first.CurrentLevel() // a new cluster has no older managers
 		}
-		if need := c.Needs(); need > level {
-			return fmt.Errorf("change %s %s: it needs feature level %d, the cluster uses %d", c.kind, c.key, need, level)
+		if need, field := c.needs(); need > level {
+			return &LevelError{Kind: c.kind, Name: c.Name(v), Field: field, Required: need, Current: level}
 		}
 	}
 	return nil

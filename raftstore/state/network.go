@@ -5,12 +5,65 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/docker/docker/api/types/swarm"
-
-	"shoal/internal/taskstate"
 )
+
+// KindNetwork is the kind of Network.
+const KindNetwork Kind = "network"
+
+// Network is a cluster network.
+type Network struct {
+	swarm.Network
+	VNI       uint32 `json:",omitempty"` // VXLAN network identifier
+	Pools     []Pool `json:",omitempty"` // the same as IPAMOptions, IPv4 first
+	Encrypted bool   `json:",omitempty"`
+	MTU       int    `json:",omitempty"` // as the user asked; 0: each node's default
+}
+
+// Kind implements Object.
+func (*Network) Kind() Kind { return KindNetwork }
+
+// Key implements Object.
+func (n *Network) Key() string { return n.ID }
+
+func (n *Network) meta() *swarm.Meta { return &n.Meta }
+
+// Positions of the indexes in the table.
+const (
+	byVNI          = 1 // of networks
+	byGateway      = 2 // of networks, with their reserved addresses
+	byIngress      = 3 // of the one network that is
+	networkByStack = 4
+)
+
+func networkKind() kindSpec[*Network] {
+	return kindSpec[*Network]{
+		level:   1,
+		lowDisk: refuseCreate,
+		name:    func(n *Network) string { return n.Spec.Name },
+		indexes: []index[*Network]{
+			newIndex(func(n *Network) (string, bool) { return n.Spec.Name, true }, nil),
+			newIndex(func(n *Network) (string, bool) { return vniKey(n.VNI), n.VNI != 0 }, nil),
+			newMultiIndex(networkGateways),
+			newIndex(func(n *Network) (string, bool) { return "", n.Spec.Ingress }, nil),
+			newIndex(func(n *Network) (string, bool) { return stackOf(&n.Spec.Annotations) }, nil),
+		},
+	}
+}
+
+// Network returns the network with this id, or nil.
+func (v *View) Network(id string) *Network { return v.tables.networks.get(id) }
+
+// NetworkByName returns the network with this name, or nil.
+func (v *View) NetworkByName(name string) *Network {
+	return first(v.tables.networks.indexes[byName].equal(name))
+}
+
+// NetworksByPrefix yields the networks whose id begins with prefix.
+func (v *View) NetworksByPrefix(prefix string) iter.Seq[*Network] {
+	return v.tables.networks.prefix(prefix)
+}
 
 // Pool is a subnet of a network and where addresses are taken from in it.
 type Pool struct {
@@ -19,26 +72,6 @@ type Pool struct {
 	Gateway netip.Addr   // the same on every node
 	// Reserved are addresses that are never given out.
 	Reserved []netip.Addr `json:",omitempty"`
-}
-
-// TaskNetwork is a network that a task is on, with its addresses there, one for
-// each family. On the ingress network the node gives the address:
-// Task.Status.Addrs has it.
-type TaskNetwork struct {
-	NetworkID string
-	Addrs     []netip.Prefix `json:",omitempty"` // with the length of their subnets
-}
-
-// Attachment is the place on a network of a container that no service has:
-// one that `docker run` started on a node.
-type Attachment struct {
-	ID string
-	swarm.Meta
-	NetworkID string
-	NodeID    string
-	Name      string // of the container; other containers find it under this
-	Addrs     []netip.Prefix
-	Aliases   []string `json:",omitempty"`
 }
 
 // Predefined reports whether a network exists on each engine by itself, so that
@@ -87,33 +120,6 @@ func (v *View) AddrUsed(a netip.Addr) bool {
 		first(v.tables.networks.indexes[byGateway].equal(key)) != nil
 }
 
-// TasksOfNetwork yields the tasks on a network that have not ended.
-func (v *View) TasksOfNetwork(networkID string) iter.Seq[*Task] {
-	return v.tables.tasks.indexes[byNetwork].equal(networkID)
-}
-
-// TasksLeaving yields the running tasks that are to stop and are still known as
-// backends somewhere: their nodes wait for Withdrawn.
-func (v *View) TasksLeaving() iter.Seq[*Task] {
-	return v.tables.tasks.indexes[byStage].equal(stageLeaving)
-}
-
-// ServicesOfNetwork yields the services whose spec names a cluster network.
-func (v *View) ServicesOfNetwork(networkID string) iter.Seq[*Service] {
-	return v.tables.services.indexes[serviceByNetwork].equal(networkID)
-}
-
-// ServicesPublished yields the services that publish a port on all nodes.
-func (v *View) ServicesPublished() iter.Seq[*Service] {
-	return v.tables.services.indexes[serviceByNetwork].equal("")
-}
-
-// ServicesOfPort yields the services that publish this port, in either mode;
-// port is that of the endpoint, so an allocated one counts too.
-func (v *View) ServicesOfPort(protocol swarm.PortConfigProtocol, port uint32) iter.Seq[*Service] {
-	return v.tables.services.indexes[byPort].equal(PortKey(protocol, port))
-}
-
 // Networks yields all cluster networks by id.
 func (v *View) Networks() iter.Seq[*Network] { return v.NetworksByPrefix("") }
 
@@ -127,79 +133,11 @@ func (v *View) Ingress() *Network {
 	return first(v.tables.networks.indexes[byIngress].equal(""))
 }
 
-// NodeByMesh returns the node with this place in the mesh, or nil.
-func (v *View) NodeByMesh(index int) *Node {
-	return first(v.tables.nodes.indexes[byMesh].equal(strconv.Itoa(index)))
-}
-
-// Attachment returns the attachment with this id, or nil.
-func (v *View) Attachment(id string) *Attachment { return v.tables.attachments.get(id) }
-
-// Attachments yields all attachments by id.
-func (v *View) Attachments() iter.Seq[*Attachment] { return v.tables.attachments.prefix("") }
-
-// AttachmentsOfNode yields the attachments on a node.
-func (v *View) AttachmentsOfNode(nodeID string) iter.Seq[*Attachment] {
-	return v.tables.attachments.indexes[attachmentByNode].equal(nodeID)
-}
-
-// AttachmentsOfNetwork yields the attachments on a network.
-func (v *View) AttachmentsOfNetwork(networkID string) iter.Seq[*Attachment] {
-	return v.tables.attachments.indexes[attachmentByNetwork].equal(networkID)
-}
-
 func vniKey(vni uint32) string { return strconv.FormatUint(uint64(vni), 10) }
 
 func addrKeys(addrs []netip.Prefix, yield func(string)) {
 	for _, a := range addrs {
 		yield(a.Addr().String())
-	}
-}
-
-func taskAddrs(t *Task, yield func(string)) {
-	if t.Status.State.Terminal() {
-		return
-	}
-	for _, n := range t.Networks {
-		addrKeys(n.Addrs, yield)
-	}
-}
-
-func taskNetworks(t *Task, yield func(string)) {
-	if t.Status.State.Terminal() {
-		return
-	}
-	for _, n := range t.Networks {
-		yield(n.NetworkID)
-	}
-}
-
-// Leaving reports whether a task is to stop and its node waits for Withdrawn.
-func (t *Task) Leaving() bool {
-	return t.Desired >= taskstate.Shutdown && t.Status.State == taskstate.Running && !t.Withdrawn && len(t.Networks) > 0
-}
-
-func serviceVIPs(s *Service, yield func(string)) {
-	for _, vip := range s.Endpoint.VirtualIPs {
-		addr, _, _ := strings.Cut(vip.Addr, "/")
-		yield(addr)
-	}
-}
-
-func serviceNetworks(s *Service, yield func(string)) {
-	for _, id := range OverlaysOf(&s.Spec) {
-		yield(id)
-	}
-	if Publishes(&s.Spec) {
-		yield("")
-	}
-}
-
-func servicePorts(s *Service, yield func(string)) {
-	for _, p := range s.Endpoint.Ports {
-		if p.PublishedPort != 0 {
-			yield(PortKey(p.Protocol, p.PublishedPort))
-		}
 	}
 }
 
@@ -210,4 +148,9 @@ func networkGateways(n *Network, yield func(string)) {
 			yield(a.String())
 		}
 	}
+}
+
+// NetworksOfStack yields the networks that belong to a stack.
+func (v *View) NetworksOfStack(name string) iter.Seq[*Network] {
+	return v.tables.networks.indexes[networkByStack].equal(name)
 }

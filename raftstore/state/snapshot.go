@@ -34,17 +34,10 @@ type (
 
 const snapshotFormat = "shoal state"
 
-func kinds() []Kind {
-	return []Kind{
-		KindCluster, KindNode, KindService, KindRevision, KindTask, KindNetwork, KindSecret, KindConfig, KindVolume, KindRequest, KindAttachment,
-		KindStack, KindStackRevision, KindAudit, KindTrial,
-	}
-}
-
 // Objects yields every object of the view, by kind and key.
 func (v *View) objects(yield func(Object) error) error {
-	for _, k := range kinds() {
-		for o := range v.tables.of(k).all {
+	for _, k := range kinds {
+		for o := range k.table(&v.tables).all {
 			if err := yield(o); err != nil {
 				return err
 			}

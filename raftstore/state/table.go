@@ -13,6 +13,9 @@ import (
 // change cheap, as it copies the nodes on its path.
 const degree = 16
 
+// byName is the position of the name index of services, networks, secrets and configs.
+const byName = 0
+
 // pointer is a pointer to an object of one kind; nil is none.
 type pointer interface {
 	comparable
@@ -61,6 +64,10 @@ func newTree[T pointer](tie func(a, b T) int) *btree.BTreeG[row[T]] {
 
 func newTable[T pointer](indexes ...index[T]) *table[T] {
 	rows := btree.NewG(degree, func(a, b row[T]) bool { return a.key < b.key })
+	indexes = slices.Clone(indexes)
+	for i := range indexes {
+		indexes[i].tree = newTree(indexes[i].tie)
+	}
 	return &table[T]{rows: rows, indexes: indexes}
 }
 
@@ -70,7 +77,7 @@ func newIndex[T pointer](key func(T) (string, bool), tie func(a, b T) int) index
 	if tie == nil {
 		tie = byKey[T]
 	}
-	return index[T]{tree: newTree(tie), tie: tie, keys: func(o T, yield func(string)) {
+	return index[T]{tie: tie, keys: func(o T, yield func(string)) {
 		if k, ok := key(o); ok {
 			yield(k)
 		}
@@ -79,7 +86,7 @@ func newIndex[T pointer](key func(T) (string, bool), tie func(a, b T) int) index
 
 // newMultiIndex sorts the objects by each of their keys, then by Key.
 func newMultiIndex[T pointer](keys func(T, func(string))) index[T] {
-	return index[T]{tree: newTree(byKey[T]), tie: byKey[T], keys: keys}
+	return index[T]{tie: byKey[T], keys: keys}
 }
 
 // clone returns a table that can be changed while this one stays as it is.

@@ -1,0 +1,98 @@
+package state
+
+import (
+	"cmp"
+	"iter"
+	"net/netip"
+	"strconv"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+)
+
+// KindNode is the kind of Node.
+const KindNode Kind = "node"
+
+// Node is a machine of the cluster. Spec.Role is the role that it should have;
+// ManagerStatus is not stored, it is computed when asked for.
+type Node struct {
+	swarm.Node
+	Addr       string `json:",omitempty"` // host:port of its cluster listener
+	GossipAddr string `json:",omitempty"` // host:port of its gossip listener
+	Boot       string `json:",omitempty"` // drawn by each start of its daemon
+	// DataPathAddr is the node's address for VXLAN and WireGuard traffic. If it is
+	// zero, the host of Addr is used.
+	DataPathAddr netip.Addr `json:",omitzero" level:"2"`
+	// BootedAt is when that start was first heard of: what the state says of the
+	// node's tasks may be from before it.
+	BootedAt time.Time `json:",omitzero"`
+	// DownSince is when Status.State became down; zero in every other state.
+	DownSince time.Time `json:",omitzero"`
+	// StartFirst says that the node is drained so that each task serves until its
+	// successor runs, whatever its service says.
+	StartFirst bool `json:",omitempty"`
+	// ReturnedAt is when the node was last heard of again after it had been down;
+	// zero: never.
+	ReturnedAt time.Time `json:",omitzero"`
+	// MeshIndex numbers the node's place in the mesh, from 1, and Mesh are the
+	// subnets of its gateway network, one for each family; 0: it has none yet.
+	MeshIndex int            `json:",omitempty"`
+	Mesh      []netip.Prefix `json:",omitempty"`
+	// TunnelKey is the public key of the node's end of encrypted tunnels.
+	TunnelKey []byte `json:",omitempty"`
+	// Role is the role that the node has, which its certificate says: a manager
+	// that is to be a worker is one until the others have taken it out of the
+	// consensus. Empty in states older than this field: see CurrentRole.
+	Role swarm.NodeRole `json:",omitempty"`
+}
+
+// Kind implements Object.
+func (*Node) Kind() Kind { return KindNode }
+
+// Key implements Object.
+func (n *Node) Key() string { return n.ID }
+
+func (n *Node) meta() *swarm.Meta { return &n.Meta }
+
+// Positions of the indexes in the table.
+const (
+	byMesh = 0 // of nodes
+)
+
+func nodeKind() kindSpec[*Node] {
+	return kindSpec[*Node]{
+		level:   1,
+		lowDisk: allowCreate,
+		name:    func(n *Node) string { return n.Description.Hostname },
+		indexes: []index[*Node]{
+			newIndex(func(n *Node) (string, bool) { return strconv.Itoa(n.MeshIndex), n.MeshIndex != 0 }, nil),
+		},
+	}
+}
+
+// ValidDataPathAddr reports whether addr can be the DataPathAddr of a node.
+func ValidDataPathAddr(addr netip.Addr) bool {
+	return addr.Zone() == "" && (addr.IsGlobalUnicast() || addr.IsLoopback())
+}
+
+// CurrentRole is the role that the node has, whatever it should have.
+func (n *Node) CurrentRole() swarm.NodeRole { return cmp.Or(n.Role, n.Spec.Role) }
+
+// Node returns the node with this id, or nil.
+func (v *View) Node(id string) *Node { return v.tables.nodes.get(id) }
+
+// Nodes yields all nodes by id.
+func (v *View) Nodes() iter.Seq[*Node] { return v.NodesByPrefix("") }
+
+// NodeCount is how many nodes there are.
+func (v *View) NodeCount() int { return v.tables.nodes.rows.Len() }
+
+// NodesByPrefix yields the nodes whose id begins with prefix.
+func (v *View) NodesByPrefix(prefix string) iter.Seq[*Node] {
+	return v.tables.nodes.prefix(prefix)
+}
+
+// NodeByMesh returns the node with this place in the mesh, or nil.
+func (v *View) NodeByMesh(index int) *Node {
+	return first(v.tables.nodes.indexes[byMesh].equal(strconv.Itoa(index)))
+}

@@ -1,0 +1,45 @@
+package state
+
+// tables are all objects at one index.
+type tables struct {
+	clusters       *table[*Cluster]
+	nodes          *table[*Node]
+	services       *table[*Service]
+	revisions      *table[*Revision]
+	tasks          *table[*Task]
+	networks       *table[*Network]
+	secrets        *table[*Secret]
+	configs        *table[*Config]
+	volumes        *table[*Volume]
+	requests       *table[*Request]
+	attachments    *table[*Attachment]
+	stacks         *table[*Stack]
+	stackRevisions *table[*StackRevision]
+	audits         *table[*Audit]
+	trials         *table[*Trial]
+
+	released releasedVIPs
+}
+
+// kinds is the registry of stored kinds. Decoding, snapshots, backups, feature levels
+// and the low-disk policy all derive from it, and an unregistered kind cannot be
+// written. Append only: its order is that of snapshots, whose hashes managers compare.
+//
+//nolint:gochecknoglobals // immutable
+var kinds = []*kindInfo{
+	register(clusterKind(), func(t *tables) **table[*Cluster] { return &t.clusters }),
+	register(nodeKind(), func(t *tables) **table[*Node] { return &t.nodes }),
+	register(serviceKind(), func(t *tables) **table[*Service] { return &t.services }),
+	register(revisionKind(), func(t *tables) **table[*Revision] { return &t.revisions }),
+	register(taskKind(), func(t *tables) **table[*Task] { return &t.tasks }),
+	register(networkKind(), func(t *tables) **table[*Network] { return &t.networks }),
+	register(secretKind(), func(t *tables) **table[*Secret] { return &t.secrets }),
+	register(configKind(), func(t *tables) **table[*Config] { return &t.configs }),
+	register(volumeKind(), func(t *tables) **table[*Volume] { return &t.volumes }),
+	register(requestKind(), func(t *tables) **table[*Request] { return &t.requests }),
+	register(attachmentKind(), func(t *tables) **table[*Attachment] { return &t.attachments }),
+	register(stackKind(), func(t *tables) **table[*Stack] { return &t.stacks }),
+	register(stackRevisionKind(), func(t *tables) **table[*StackRevision] { return &t.stackRevisions }),
+	register(auditKind(), func(t *tables) **table[*Audit] { return &t.audits }),
+	register(trialKind(), func(t *tables) **table[*Trial] { return &t.trials }),
+}

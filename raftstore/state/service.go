@@ -1,0 +1,149 @@
+package state
+
+import (
+	"iter"
+	"strings"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/stackspec"
+)
+
+// KindService is the kind of Service.
+const KindService Kind = "service"
+
+// Service is what the user asked for. Spec is that of Revision.
+type Service struct {
+	swarm.Service
+	Revision         uint64 `json:",omitempty"` // from 1
+	PreviousRevision uint64 `json:",omitempty"` // of PreviousSpec; 0: none
+	// UpdateResumed is when the update under way was last resumed: slots that had
+	// failed before are forgiven. Zero: it never was.
+	UpdateResumed time.Time `json:",omitzero"`
+	// RegistryAuth is the X-Registry-Auth value that came with Spec. Secret.
+	RegistryAuth string `json:",omitempty"`
+	// Rebalance is the service's own setting; it stays in updates and rollbacks.
+	Rebalance Rebalance `json:",omitempty"`
+	// RebalanceAsked is when a user asked for the tasks to be spread anew,
+	// whatever the setting is. Zero: that is done, or was never asked.
+	RebalanceAsked time.Time `json:",omitzero"`
+	// DependsOn are the services that must have come far enough before a task of
+	// this one starts, sorted by name; it stays in updates and rollbacks.
+	DependsOn []stackspec.Dependency `json:",omitempty"`
+}
+
+// Kind implements Object.
+func (*Service) Kind() Kind { return KindService }
+
+// Key implements Object.
+func (s *Service) Key() string { return s.ID }
+
+func (s *Service) meta() *swarm.Meta { return &s.Meta }
+
+// Positions of the indexes in the table.
+const (
+	byVIP            = 1 // of services
+	serviceByNetwork = 2 // of services; "" for those that publish ports
+	byPort           = 3 // of services
+	serviceByValue   = 4 // of services
+	byDependency     = 5 // of services; by the name of what they depend on
+	serviceByStack   = 6 // of services
+)
+
+func serviceKind() kindSpec[*Service] {
+	return kindSpec[*Service]{
+		level:   1,
+		lowDisk: refuseCreate,
+		name:    func(s *Service) string { return s.Spec.Name },
+		indexes: []index[*Service]{
+			newIndex(func(s *Service) (string, bool) { return strings.ToLower(s.Spec.Name), true }, nil),
+			newMultiIndex(serviceVIPs),
+			newMultiIndex(serviceNetworks),
+			newMultiIndex(servicePorts),
+			newMultiIndex(func(s *Service, yield func(string)) { valueKeys(&s.Spec, yield) }),
+			newMultiIndex(serviceDependencies),
+			newIndex(func(s *Service) (string, bool) { return stackOf(&s.Spec.Annotations) }, nil),
+		},
+	}
+}
+
+// Service returns the service with this id, or nil.
+func (v *View) Service(id string) *Service { return v.tables.services.get(id) }
+
+// ServiceByName returns the service with this name, upper and lower case
+// being the same, or nil.
+func (v *View) ServiceByName(name string) *Service {
+	return first(v.tables.services.indexes[byName].equal(strings.ToLower(name)))
+}
+
+// Services yields all services by id.
+func (v *View) Services() iter.Seq[*Service] { return v.ServicesByPrefix("") }
+
+// ServicesByPrefix yields the services whose id begins with prefix.
+func (v *View) ServicesByPrefix(prefix string) iter.Seq[*Service] {
+	return v.tables.services.prefix(prefix)
+}
+
+// ServicesOfNetwork yields the services whose spec names a cluster network.
+func (v *View) ServicesOfNetwork(networkID string) iter.Seq[*Service] {
+	return v.tables.services.indexes[serviceByNetwork].equal(networkID)
+}
+
+// ServicesPublished yields the services that publish a port on all nodes.
+func (v *View) ServicesPublished() iter.Seq[*Service] {
+	return v.tables.services.indexes[serviceByNetwork].equal("")
+}
+
+// ServicesOfPort yields the services that publish this port, in either mode;
+// port is that of the endpoint, so an allocated one counts too.
+func (v *View) ServicesOfPort(protocol swarm.PortConfigProtocol, port uint32) iter.Seq[*Service] {
+	return v.tables.services.indexes[byPort].equal(PortKey(protocol, port))
+}
+
+func serviceVIPs(s *Service, yield func(string)) {
+	for _, vip := range s.Endpoint.VirtualIPs {
+		addr, _, _ := strings.Cut(vip.Addr, "/")
+		yield(addr)
+	}
+}
+
+func serviceNetworks(s *Service, yield func(string)) {
+	for _, id := range OverlaysOf(&s.Spec) {
+		yield(id)
+	}
+	if Publishes(&s.Spec) {
+		yield("")
+	}
+}
+
+func servicePorts(s *Service, yield func(string)) {
+	for _, p := range s.Endpoint.Ports {
+		if p.PublishedPort != 0 {
+			yield(PortKey(p.Protocol, p.PublishedPort))
+		}
+	}
+}
+
+// ServicesUsing yields the services whose spec names the secret or config with
+// this id.
+func (v *View) ServicesUsing(valueID string) iter.Seq[*Service] {
+	return v.tables.services.indexes[serviceByValue].equal(valueID)
+}
+
+func serviceDependencies(s *Service, yield func(string)) {
+	for _, d := range s.DependsOn {
+		yield(strings.ToLower(d.Service))
+	}
+}
+
+// Dependents yields the services that depend on the one with this name, whether
+// or not there is one.
+func (v *View) Dependents(name string) iter.Seq[*Service] {
+	return v.tables.services.indexes[byDependency].equal(strings.ToLower(name))
+}
+
+// ServicesOfStack yields the services that belong to a stack.
+func (v *View) ServicesOfStack(name string) iter.Seq[*Service] {
+	return v.tables.services.indexes[serviceByStack].equal(name)
+}

@@ -1,0 +1,96 @@
+package state
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/stackspec"
+)
+
+// KindStackRevision is the kind of StackRevision.
+const KindStackRevision Kind = "stackrevision"
+
+// StackRevision is one accepted deploy of a stack, with all that is needed to
+// bring it back.
+type StackRevision struct {
+	swarm.Meta
+	Stack  string
+	Number uint64
+	// Spec has no data, and no credentials. References to secrets and configs have
+	// the ids of the versions that they meant, references to networks their names.
+	Spec stackspec.Spec
+	// Secrets and Configs are the ids of the versions of those in Spec, in its order.
+	Secrets []string `json:",omitempty"`
+	Configs []string `json:",omitempty"`
+	// RegistryAuth are the X-Registry-Auth values of services, by name. Secret.
+	RegistryAuth map[string]string `json:",omitempty"`
+	RollbackTo   uint64            `json:",omitempty"` // the revision that this one brings back; 0: none
+	Outcome      stackspec.Phase   `json:",omitempty"` // what has become of it; "": another came before that was known
+}
+
+// Kind implements Object.
+func (*StackRevision) Kind() Kind { return KindStackRevision }
+
+// Key implements Object.
+func (r *StackRevision) Key() string { return RevisionKey(r.Stack, r.Number) }
+
+func (r *StackRevision) meta() *swarm.Meta { return &r.Meta }
+
+// Positions of the indexes in the table.
+const (
+	stackRevisionByValue = 0
+)
+
+func stackRevisionKind() kindSpec[*StackRevision] {
+	return kindSpec[*StackRevision]{
+		level:   1,
+		lowDisk: allowCreate,
+		indexes: []index[*StackRevision]{
+			newMultiIndex(func(r *StackRevision, yield func(string)) {
+				for id := range r.Values() {
+					yield(id)
+				}
+			}),
+		},
+	}
+}
+
+// StackRevision returns revision n of a stack, or nil.
+func (v *View) StackRevision(stack string, n uint64) *StackRevision {
+	return v.tables.stackRevisions.get(RevisionKey(stack, n))
+}
+
+// StackRevisions yields the stored revisions of a stack, oldest first.
+func (v *View) StackRevisions(stack string) iter.Seq[*StackRevision] {
+	return v.tables.stackRevisions.prefix(stack + "/")
+}
+
+// StackRevisionsUsing yields the revisions of stacks that need the secret or
+// config with this id to be brought back.
+func (v *View) StackRevisionsUsing(valueID string) iter.Seq[*StackRevision] {
+	return v.tables.stackRevisions.indexes[stackRevisionByValue].equal(valueID)
+}
+
+// Values yields the ids of the secrets and configs that the revision needs, each
+// once.
+func (r *StackRevision) Values() iter.Seq[string] {
+	return func(yield func(string) bool) {
+		seen := map[string]bool{}
+		for _, id := range slices.Concat(r.Secrets, r.Configs) {
+			if !seen[id] && !yield(id) {
+				return
+			}
+			seen[id] = true
+		}
+		for i := range r.Spec.Services {
+			for id := range ValuesOf(&r.Spec.Services[i].ServiceSpec) {
+				if !seen[id] && !yield(id) {
+					return
+				}
+				seen[id] = true
+			}
+		}
+	}
+}
