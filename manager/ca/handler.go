@@ -96,7 +96,7 @@ func (c *CA) write(w http.ResponseWriter, status int, body any) {
 
 func statusOf(err error) int {
 	switch {
-	case errdefs.IsInvalidArgument(err):
+	case errdefs.IsInvalidArgument(err), errdefs.IsFailedPrecondition(err):
 		return http.StatusBadRequest
 	case errdefs.IsUnauthorized(err):
 		return http.StatusUnauthorized
