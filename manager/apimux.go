@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 
+	"shoal/internal/httperr"
 	"shoal/internal/pki"
 	"shoal/manager/api"
 	"shoal/manager/ca"
@@ -43,7 +44,7 @@ func (m *Manager) admit(next http.Handler) http.Handler {
 	for _, route := range m.Routes() {
 		mux.HandleFunc(route.Method+" "+route.Pattern, func(w http.ResponseWriter, r *http.Request) {
 			if err := mayCall(r, route); err != nil {
-				writeError(w, http.StatusForbidden, err)
+				httperr.WriteStatus(w, http.StatusForbidden, err)
 				return
 			}
 			next.ServeHTTP(w, r)
@@ -98,7 +99,7 @@ func markRetry(next http.Handler) http.Handler {
 			// This manager stops, or the client has gone. Without this the answer
 			// would be a 200 for something that was not done.
 			m.fate = fate{lost: true, changed: true}
-			writeError(m, http.StatusServiceUnavailable, r.Context().Err())
+			httperr.WriteStatus(m, http.StatusServiceUnavailable, r.Context().Err())
 		}
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/backoff"
+	"shoal/internal/httperr"
 	"shoal/manager/api"
 	"shoal/raftstore"
 )
@@ -138,7 +139,7 @@ func (m *Manager) askHash(ctx context.Context, addr string, index uint64) (strin
 func (m *Manager) hash(w http.ResponseWriter, r *http.Request) {
 	index, err := strconv.ParseUint(r.URL.Query().Get("index"), 10, 64)
 	if err != nil {
-		writeError(w, http.StatusBadRequest, fmt.Errorf("index: %w", err))
+		httperr.WriteStatus(w, http.StatusBadRequest, fmt.Errorf("index: %w", err))
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), compareWait)

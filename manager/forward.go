@@ -3,7 +3,6 @@ package manager
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"maps"
@@ -12,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"shoal/internal/httperr"
 	"shoal/internal/id"
 	"shoal/internal/limit"
 	"shoal/manager/api"
@@ -110,7 +110,7 @@ func giveUp(w http.ResponseWriter, r *http.Request, unknown bool, status int, er
 	if unknown && r.Method != http.MethodGet && r.Method != http.MethodHead {
 		status, err = http.StatusGatewayTimeout, errUnknown
 	}
-	writeError(w, status, err)
+	httperr.WriteStatus(w, status, err)
 }
 
 // read returns the body of a request. If it is not to be passed on, this has
@@ -119,7 +119,7 @@ func (f *forwarder) read(w http.ResponseWriter, r *http.Request) (body []byte, o
 	most := f.body(r)
 	refuse := func(reason limit.Reason, status int, err error) ([]byte, bool) {
 		f.refusals.Count(reason, r.Header.Get(api.WhoHeader))
-		writeError(w, status, err)
+		httperr.WriteStatus(w, status, err)
 		return nil, false
 	}
 	if r.ContentLength > most { // who asks first, as curl does, need not send it
@@ -205,10 +205,4 @@ func (f *forwarder) relay(out *attempt, r *http.Request, addr string) {
 	}
 	_, _ = out.Write(head) // the client has gone, if it fails
 	_, _ = io.Copy(out, response.Body)
-}
-
-func writeError(w http.ResponseWriter, status int, err error) {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(map[string]string{"message": err.Error()}) // the client has gone, if it fails
 }

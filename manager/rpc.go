@@ -16,6 +16,7 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/api/assignment"
+	"shoal/internal/httperr"
 	"shoal/internal/pki"
 	"shoal/internal/wire"
 	"shoal/manager/api"
@@ -88,7 +89,7 @@ func (m *Manager) Join() http.Handler {
 	door := audited(m.ca.Door())
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := wire.Check(r); err != nil {
-			writeError(w, http.StatusNotImplemented, err)
+			httperr.WriteStatus(w, http.StatusNotImplemented, err)
 			return
 		}
 		from, _, _ := net.SplitHostPort(r.RemoteAddr)
@@ -100,24 +101,24 @@ func (m *Manager) Join() http.Handler {
 func authorize(rpc RPC, member func(r *http.Request, nodeID string) error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.TLS == nil {
-			writeError(w, http.StatusUnauthorized, errors.New("no certificate"))
+			httperr.WriteStatus(w, http.StatusUnauthorized, errors.New("no certificate"))
 			return
 		}
 		peer, err := pki.PeerIdentity(*r.TLS)
 		if err != nil {
-			writeError(w, http.StatusUnauthorized, err)
+			httperr.WriteStatus(w, http.StatusUnauthorized, err)
 			return
 		}
 		if !slices.Contains(rpc.Roles, peer.Role) {
-			writeError(w, http.StatusForbidden, fmt.Errorf("%s may not call %s", peer, rpc.Path))
+			httperr.WriteStatus(w, http.StatusForbidden, fmt.Errorf("%s may not call %s", peer, rpc.Path))
 			return
 		}
 		if err := member(r, peer.NodeID); err != nil {
-			writeError(w, http.StatusForbidden, err)
+			httperr.WriteStatus(w, http.StatusForbidden, err)
 			return
 		}
 		if err := wire.Check(r); err != nil {
-			writeError(w, http.StatusNotImplemented, err)
+			httperr.WriteStatus(w, http.StatusNotImplemented, err)
 			return
 		}
 		rpc.Handler.ServeHTTP(w, r)
@@ -155,7 +156,7 @@ func (m *Manager) left(w http.ResponseWriter, r *http.Request) {
 func (m *Manager) report(w http.ResponseWriter, r *http.Request) {
 	var batch dispatcher.Batch
 	if err := json.NewDecoder(io.LimitReader(r.Body, 64<<20)).Decode(&batch); err != nil {
-		writeError(w, http.StatusBadRequest, err)
+		httperr.WriteStatus(w, http.StatusBadRequest, err)
 		return
 	}
 	answer, err := m.dispatcher.Report(r.Context(), batch)

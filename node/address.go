@@ -7,6 +7,9 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+
+	"shoal/internal/apierr"
+	"shoal/node/statedir"
 )
 
 const defaultPort = 2377
@@ -15,8 +18,8 @@ const defaultPort = 2377
 type addresses struct {
 	listen    string // host:port, the host may be 0.0.0.0
 	advertise string // host:port
-	asked     asked
-	dataPath  dataPath
+	asked     statedir.Asked
+	dataPath  statedir.DataPath
 }
 
 // resolveAddresses reads the addresses of an init or join request as Swarm
@@ -24,11 +27,11 @@ type addresses struct {
 func resolveAddresses(listen, advertise string) (addresses, error) {
 	host, port, err := splitAddress(listen, "0.0.0.0", defaultPort)
 	if err != nil {
-		return addresses{}, invalid("invalid ListenAddr %q: %v", listen, err)
+		return addresses{}, apierr.Invalid("invalid ListenAddr %q: %v", listen, err)
 	}
 	listenIP, err := lookupIP(host)
 	if err != nil {
-		return addresses{}, invalid("invalid ListenAddr %q: %v", listen, err)
+		return addresses{}, apierr.Invalid("invalid ListenAddr %q: %v", listen, err)
 	}
 	a := addresses{listen: net.JoinHostPort(listenIP.String(), port)}
 	if advertise == "" {
@@ -42,14 +45,14 @@ func resolveAddresses(listen, advertise string) (addresses, error) {
 	listenPort, _ := strconv.Atoi(port)
 	host, port, err = splitAddress(advertise, "", listenPort)
 	if err != nil {
-		return addresses{}, invalid("advertise address must be a non-zero IP address or network interface (with optional port number): got %q", advertise)
+		return addresses{}, apierr.Invalid("advertise address must be a non-zero IP address or network interface (with optional port number): got %q", advertise)
 	}
 	ip, err := lookupIP(host)
 	if err != nil {
-		return addresses{}, invalid("advertise address must be a non-zero IP address or network interface (with optional port number): %q: %v", advertise, err)
+		return addresses{}, apierr.Invalid("advertise address must be a non-zero IP address or network interface (with optional port number): %q: %v", advertise, err)
 	}
 	if ip.IsUnspecified() {
-		return addresses{}, invalid("advertise address must be a non-zero IP address or network interface (with optional port number): got %q", advertise)
+		return addresses{}, apierr.Invalid("advertise address must be a non-zero IP address or network interface (with optional port number): got %q", advertise)
 	}
 	a.advertise = net.JoinHostPort(ip.String(), port)
 	return a, nil
@@ -149,13 +152,13 @@ func defaultAdvertise(listen netip.Addr) (netip.Addr, error) {
 		}
 		for _, ip := range ips {
 			if found.IsValid() {
-				return netip.Addr{}, invalid("could not choose an IP address to advertise since this system has multiple addresses on different interfaces (%s on %s and %s on %s): specify one with --advertise-addr", found, foundOn, ip, iface.Name)
+				return netip.Addr{}, apierr.Invalid("could not choose an IP address to advertise since this system has multiple addresses on different interfaces (%s on %s and %s on %s): specify one with --advertise-addr", found, foundOn, ip, iface.Name)
 			}
 			found, foundOn = ip, iface.Name
 		}
 	}
 	if !found.IsValid() {
-		return netip.Addr{}, invalid("could not find the system's IP address: specify one with --advertise-addr")
+		return netip.Addr{}, apierr.Invalid("could not find the system's IP address: specify one with --advertise-addr")
 	}
 	return found, nil
 }

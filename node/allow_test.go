@@ -11,6 +11,8 @@ import (
 
 	"shoal/internal/pki"
 	"shoal/manager"
+	"shoal/node/listener"
+	"shoal/node/statedir"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -25,11 +27,11 @@ func TestAManagerWithoutALeaderLetsUnknownManagersIn(t *testing.T) {
 	if _, err := manager.Restore(replica, v, nil); err != nil {
 		t.Fatal(err)
 	}
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	mgr, err := manager.New(manager.Config{Dir: replica.Dir, Addr: "127.0.0.1:2", Key: replica.Key, Credential: h.credential("m2", pki.RoleManager), Raft: listener})
+	mgr, err := manager.New(manager.Config{Dir: replica.Dir, Addr: "127.0.0.1:2", Key: replica.Key, Credential: h.credential("m2", pki.RoleManager), Raft: l})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,12 +42,12 @@ func TestAManagerWithoutALeaderLetsUnknownManagersIn(t *testing.T) {
 			t.Errorf("Run = %v", err)
 		}
 	}()
-	m := newMember(testNode(t), &record{NodeID: "m2"}, nil)
+	m := newMember(testNode(t), &statedir.Record{NodeID: "m2"}, nil)
 	m.inCharge = mgr
 	for _, c := range []struct {
 		nodeID, protocol string
 		want             bool
-	}{{"late", protocolRaft, true}, {"m1", protocolRaft, true}, {"late", protocolHTTP, false}, {"m1", protocolHTTP, true}} {
+	}{{"late", listener.ProtocolRaft, true}, {"m1", listener.ProtocolRaft, true}, {"late", listener.ProtocolHTTP, false}, {"m1", listener.ProtocolHTTP, true}} {
 		err := m.allow(pki.Identity{NodeID: c.nodeID, Role: pki.RoleManager, ClusterID: "c1"}, c.protocol)
 		if (err == nil) != c.want {
 			t.Errorf("%s over %s: %v, want it let in: %v", c.nodeID, c.protocol, err, c.want)

@@ -12,9 +12,11 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/internal/apierr"
+	"shoal/internal/httperr"
 	"shoal/internal/pki"
+	"shoal/internal/wire"
 	"shoal/manager"
-	"shoal/manager/api"
 	"shoal/manager/ca"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
@@ -49,12 +51,12 @@ func (n *Node) backupManager() (*manager.Manager, error) {
 func (n *Node) handleBackup(w http.ResponseWriter, _ *http.Request) {
 	mgr, err := n.backupManager()
 	if err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
 	data, _, err := mgr.Backup()
 	if err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
 	sum := sha256.Sum256(data)
@@ -67,15 +69,15 @@ func (n *Node) handleBackup(w http.ResponseWriter, _ *http.Request) {
 func (n *Node) handleBackupKey(w http.ResponseWriter, _ *http.Request) {
 	mgr, err := n.backupManager()
 	if err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
 	key, err := mgr.BackupKey()
 	if err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
-	writeJSON(w, key)
+	wire.WriteJSON(w, key)
 }
 
 // handleRestore takes a backup and makes this node the only manager of its
@@ -83,22 +85,22 @@ func (n *Node) handleBackupKey(w http.ResponseWriter, _ *http.Request) {
 func (n *Node) handleRestore(w http.ResponseWriter, r *http.Request) {
 	key, err := ca.ParseBackupKey(r.Header.Get(BackupKeyHeader))
 	if err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
 	b, backup, err := raftstore.OpenBackup(http.MaxBytesReader(w, r.Body, maxBackup), key)
 	if err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
 	q := r.URL.Query()
 	nodeID, err := n.restore(context.WithoutCancel(r.Context()), backup, q.Get("listenAddr"), q.Get("advertiseAddr"))
 	if err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
 	n.log.Warn("cluster restored from backup", "cluster", b.Cluster, "made", b.At)
-	writeJSON(w, nodeID)
+	wire.WriteJSON(w, nodeID)
 }
 
 func (n *Node) restore(ctx context.Context, backup *state.View, listen, advertise string) (nodeID string, err error) {
@@ -116,14 +118,14 @@ func (n *Node) restore(ctx context.Context, backup *state.View, listen, advertis
 	}
 	m, err := n.restored(ctx, backup, addrs)
 	if err != nil {
-		return "", errors.Join(err, n.cfg.wipe())
+		return "", errors.Join(err, n.cfg.dir().Wipe())
 	}
 	return n.comeUp(ctx, m)
 }
 
 // restored writes what a new host needs to manage the cluster of a backup.
 func (n *Node) restored(ctx context.Context, backup *state.View, addrs addresses) (*member, error) {
-	if err := n.cfg.begin(); err != nil {
+	if err := n.cfg.dir().Begin(); err != nil {
 		return nil, err
 	}
 	first, credential, err := n.firstManager(ctx, backup.Cluster(), addrs, "")
@@ -134,7 +136,7 @@ func (n *Node) restored(ctx context.Context, backup *state.View, addrs addresses
 	if err != nil {
 		return nil, err
 	}
-	r.Era, err = manager.Restore(manager.Replica{Dir: n.cfg.raftDir(), NodeID: r.NodeID, Addr: r.Advertise, Key: key, Level: n.cfg.Level, Log: n.log}, backup, first)
+	r.Era, err = manager.Restore(manager.Replica{Dir: n.cfg.dir().RaftDir(), NodeID: r.NodeID, Addr: r.Advertise, Key: key, Level: n.cfg.Level, Log: n.log}, backup, first)
 	return newMember(n, r, nil), err
 }
 
@@ -147,10 +149,10 @@ func (n *Node) restoreHere(ctx context.Context, backup *state.View) (nodeID stri
 	}
 	r := *m.record.Load()
 	if r.ClusterID != backup.Cluster().ID {
-		return "", failed("the backup belongs to cluster %s, but this node is in cluster %s: run `shoal leave --force` first", backup.Cluster().ID, r.ClusterID)
+		return "", apierr.Precondition("the backup belongs to cluster %s, but this node is in cluster %s: run `shoal leave --force` first", backup.Cluster().ID, r.ClusterID)
 	}
 	aside := m.replica()
-	aside.Dir = n.cfg.restoredDir()
+	aside.Dir = n.cfg.dir().RestoredDir()
 	if err := os.RemoveAll(aside.Dir); err != nil { // of a try that was cut short
 		return "", err
 	}
@@ -160,12 +162,12 @@ func (n *Node) restoreHere(ctx context.Context, backup *state.View) (nodeID stri
 	r.LogEra = r.Era
 	r.Managers = []pki.Manager{{NodeID: r.NodeID, Addr: r.Advertise}}
 	n.stop(m)
-	err = os.RemoveAll(n.cfg.raftDir())
+	err = os.RemoveAll(n.cfg.dir().RaftDir())
 	if err == nil {
-		err = os.Rename(aside.Dir, n.cfg.raftDir())
+		err = os.Rename(aside.Dir, n.cfg.dir().RaftDir())
 	}
 	if err == nil {
-		err = r.save(n.cfg.record())
+		err = r.Save(n.cfg.dir().Record())
 	}
 	again := newMember(n, &r, nil)
 	n.start(again)

@@ -16,26 +16,30 @@ import (
 
 	"shoal/api/assignment"
 	"shoal/gossip"
+	"shoal/internal/apierr"
 	"shoal/internal/id"
 	"shoal/internal/limit"
 	"shoal/internal/pki"
+	"shoal/node/engineproxy"
+	"shoal/node/listener"
+	"shoal/node/statedir"
 	"shoal/worker"
 	"shoal/worker/session"
 )
 
 // build makes the parts of one run. Those that need closing take nothing
 // before they run, but for gossip, which comes last.
-func (m *member) build(listener net.Listener) error {
+func (m *member) build(l net.Listener) error {
 	registry := prometheus.NewRegistry()
 	m.mu.Lock()
 	m.metrics = prometheus.Gatherers{registry}
-	m.attachments = newAttachments(m.rpc, m.node.engine, m.log)
+	m.attachments = engineproxy.NewAttachments(m.rpc, m.node.engine, m.log)
 	m.mu.Unlock()
 	m.raftName = m.raftProtocol()
-	m.doors = newDoors(listener, pki.ServerTLS(pki.Server{
+	m.doors = listener.NewDoors(l, pki.ServerTLS(pki.Server{
 		Credential: m.credential.Load(),
-		Protocols:  []string{m.raftName, protocolSession, protocolRPC, protocolJoin, protocolHTTP},
-		Anonymous:  []string{protocolJoin},
+		Protocols:  []string{m.raftName, listener.ProtocolSession, listener.ProtocolRPC, listener.ProtocolJoin, listener.ProtocolHTTP},
+		Anonymous:  []string{listener.ProtocolJoin},
 		Late:       []string{m.raftName},
 		Allow:      m.allow,
 	}), limit.NewConnections(m.node.refusals), m.log)
@@ -47,7 +51,7 @@ func (m *member) build(listener net.Listener) error {
 	if m.worker, err = m.newWorker(registry); err != nil {
 		return fmt.Errorf("worker: %w", err)
 	}
-	keys, err := m.record.Load().openGossipKeys(m.key)
+	keys, err := m.record.Load().OpenGossipKeys(m.key)
 	if err != nil {
 		return err
 	}
@@ -60,19 +64,19 @@ func (m *member) build(listener net.Listener) error {
 	})
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.attachments.note(func() { m.attachments.sync = m.worker.SyncContainers })
+	m.attachments.SetSync(m.worker.SyncContainers)
 	m.fabricConfig = m.worker.FabricConfig
 	m.gossip, m.networkReady, m.gatewayReady = g, m.worker.NetworkReady, m.worker.GatewayReady
 	return err
 }
 
 func (m *member) newWorker(registry prometheus.Registerer) (*worker.Worker, error) {
-	tunnelKey, err := m.record.Load().openTunnelKey(m.key)
+	tunnelKey, err := m.record.Load().OpenTunnelKey(m.key)
 	if err != nil {
 		return nil, err
 	}
 	return worker.New(worker.Config{
-		Dir: m.cfg.workerDir(), Key: m.key, TunnelKey: tunnelKey, NodeID: m.record.Load().NodeID, ClusterID: m.record.Load().ClusterID,
+		Dir: m.cfg.dir().WorkerDir(), Key: m.key, TunnelKey: tunnelKey, NodeID: m.record.Load().NodeID, ClusterID: m.record.Load().ClusterID,
 		FileDir:    m.cfg.fileDir(m.record.Load().NodeID),
 		Helpers:    m.cfg.Helpers,
 		EngineHost: m.cfg.Engine, Engine: m.cfg.WorkerEngine, FetchImage: m.fetchImage, Log: m.log, Registerer: registry,
@@ -80,7 +84,7 @@ func (m *member) newWorker(registry prometheus.Registerer) (*worker.Worker, erro
 			Boot: id.New(), Addr: m.record.Load().Advertise, DataPathAddr: m.record.Load().DataPath.Addr, Era: m.era, OnEra: m.enter,
 			Managers: func() []assignment.Manager { return toAssignment(m.managers()) },
 			TLS: func() (*tls.Config, error) {
-				return pki.ClientTLS(pki.Client{Credential: m.credential.Load(), Protocols: []string{protocolSession, protocolRPC}, Roles: []pki.Role{pki.RoleManager}}), nil
+				return pki.ClientTLS(pki.Client{Credential: m.credential.Load(), Protocols: []string{listener.ProtocolSession, listener.ProtocolRPC}, Roles: []pki.Role{pki.RoleManager}}), nil
 			},
 			Trust:        m.trust,
 			OnTrust:      m.onTrust,
@@ -95,13 +99,13 @@ func (m *member) newWorker(registry prometheus.Registerer) (*worker.Worker, erro
 
 // allow decides which peers with a good certificate may use which protocol.
 func (m *member) allow(peer pki.Identity, protocol string) error {
-	deny := func(why string) error { return denied("%s: %s", peer, why) }
-	switch protocol = doorOf(protocol); {
-	case protocol == protocolRaft && peer.Role != pki.RoleManager:
+	deny := func(why string) error { return apierr.Denied("%s: %s", peer, why) }
+	switch protocol = listener.DoorOf(protocol); {
+	case protocol == listener.ProtocolRaft && peer.Role != pki.RoleManager:
 		return deny("Raft connections require a manager certificate")
-	case (protocol == protocolRPC || protocol == protocolSession) && peer.Role == pki.RoleClient:
+	case (protocol == listener.ProtocolRPC || protocol == listener.ProtocolSession) && peer.Role == pki.RoleClient:
 		return deny("clients must use HTTP/1.1")
-	case protocol == protocolHTTP && peer.Role == pki.RoleWorker:
+	case protocol == listener.ProtocolHTTP && peer.Role == pki.RoleWorker:
 		return deny("the TCP API requires a client or manager certificate")
 	}
 	mgr := m.manager()
@@ -110,12 +114,12 @@ func (m *member) allow(peer pki.Identity, protocol string) error {
 	}
 	// A manager that was away does not know who has joined since, and one of those
 	// may lead now: who is of the cluster it learns from its leader.
-	if protocol == protocolRaft && mgr.Ready() != nil {
+	if protocol == listener.ProtocolRaft && mgr.Ready() != nil {
 		return nil
 	}
 	// RPCs look themselves, so that a node which was removed is told: it cannot
 	// read that from a handshake that fails.
-	if protocol != protocolRPC && protocol != protocolSession {
+	if protocol != listener.ProtocolRPC && protocol != listener.ProtocolSession {
 		return mgr.Member(peer.NodeID)
 	}
 	return nil
@@ -123,7 +127,7 @@ func (m *member) allow(peer pki.Identity, protocol string) error {
 
 // dial connects to a manager's cluster listener.
 func (m *member) dial(ctx context.Context, addr, protocol string) (net.Conn, error) {
-	late := protocol == protocolRaft
+	late := protocol == listener.ProtocolRaft
 	if late {
 		protocol = m.raftName
 	}
@@ -142,26 +146,14 @@ func tlsDialer(c pki.Client) *tls.Dialer { return &tls.Dialer{Config: pki.Client
 // serveJoin answers nodes that have no certificate yet.
 func (m *member) serveJoin(ctx context.Context) error {
 	h := m.managerOnly(func(w http.ResponseWriter, r *http.Request, mgr handlers) { mgr.Join().ServeHTTP(w, r) })
-	return serve(ctx, plain{m.doors.door(protocolJoin)}, h, func(s *http.Server) {
+	return listener.Serve(ctx, listener.Plain{Listener: m.doors.Door(listener.ProtocolJoin)}, h, func(s *http.Server) {
 		s.ReadTimeout, s.WriteTimeout = 10*time.Second, 30*time.Second
 	})
 }
 
-// plain hides from net/http that its connections are TLS: it drops those that
-// have negotiated a protocol which it does not know.
-type plain struct{ net.Listener }
-
-func (p plain) Accept() (net.Conn, error) {
-	conn, err := p.Listener.Accept()
-	if err != nil {
-		return nil, err
-	}
-	return struct{ net.Conn }{conn}, nil
-}
-
 // serveTCP answers the Docker API to clients with a certificate.
 func (m *member) serveTCP(ctx context.Context) error {
-	return serve(ctx, m.doors.door(protocolHTTP), m.node.dockerAPI(), nil)
+	return listener.Serve(ctx, m.doors.Door(listener.ProtocolHTTP), m.node.dockerAPI(), nil)
 }
 
 // gossipSeeds are the managers' gossip listeners, on the port that all use.
@@ -183,7 +175,7 @@ func (m *member) onManagers(list []assignment.Manager) {
 	if len(managers) == 0 {
 		return
 	}
-	m.remember(func(r *record) { r.Managers = managers })
+	m.remember(func(r *statedir.Record) { r.Managers = managers })
 }
 
 func (m *member) onGossipKeys(keys [][]byte) {
@@ -191,8 +183,8 @@ func (m *member) onGossipKeys(keys [][]byte) {
 		m.log.Error("failed to install new gossip keys", "error", err)
 		return
 	}
-	m.remember(func(r *record) {
-		if err := r.sealGossipKeys(m.key, keys); err != nil {
+	m.remember(func(r *statedir.Record) {
+		if err := r.SealGossipKeys(m.key, keys); err != nil {
 			m.log.Error("failed to save gossip keys", "error", err)
 		}
 	})
@@ -214,7 +206,7 @@ func (m *member) onRefused(err error) {
 }
 
 // remember changes the record, and the file if the node is in the cluster.
-func (m *member) remember(change func(*record)) {
+func (m *member) remember(change func(*statedir.Record)) {
 	m.mu.Lock()
 	next := *m.record.Load()
 	change(&next)
@@ -231,7 +223,7 @@ func (m *member) remember(change func(*record)) {
 func (m *member) saveRecord() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.record.Load().save(m.cfg.record())
+	return m.record.Load().Save(m.cfg.dir().Record())
 }
 
 func toAssignment(list []pki.Manager) []assignment.Manager {

@@ -13,6 +13,8 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/internal/pki"
+	"shoal/node/listener"
+	"shoal/node/statedir"
 )
 
 const (
@@ -40,7 +42,7 @@ func (m *member) checkCopy(ctx context.Context) error {
 		r.Machine = here
 	}
 	if r.Copy != was {
-		if err := r.save(m.cfg.record()); err != nil {
+		if err := r.Save(m.cfg.dir().Record()); err != nil {
 			return err
 		}
 	}
@@ -54,7 +56,7 @@ func (m *member) checkCopy(ctx context.Context) error {
 
 // whyCopy says why a node's directory is a copy on the machine here, and what was
 // said before; "": it is none. local: this machine has the node's address.
-func whyCopy(r record, was, here string, local bool, answers func() bool) string {
+func whyCopy(r statedir.Record, was, here string, local bool, answers func() bool) string {
 	switch {
 	case was != "":
 		return was
@@ -68,10 +70,10 @@ func whyCopy(r record, was, here string, local bool, answers func() bool) string
 
 // answers reports whether a daemon with this node's identity listens where this
 // one has yet to begin.
-func (m *member) answers(ctx context.Context, r *record) bool {
+func (m *member) answers(ctx context.Context, r *statedir.Record) bool {
 	ctx, cancel := context.WithTimeout(ctx, knockTime)
 	defer cancel()
-	dialer := tlsDialer(pki.Client{Credential: m.credential.Load(), Protocols: []string{protocolRPC}, NodeID: r.NodeID})
+	dialer := tlsDialer(pki.Client{Credential: m.credential.Load(), Protocols: []string{listener.ProtocolRPC}, NodeID: r.NodeID})
 	dialer.NetDialer = &net.Dialer{Timeout: connectTime}
 	conn, err := dialer.DialContext(ctx, "tcp", r.Advertise)
 	if err != nil {

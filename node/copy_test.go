@@ -8,6 +8,8 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/internal/pki"
+	"shoal/node/listener"
+	"shoal/node/statedir"
 )
 
 // Another machine with the directory of a node is no node: neither while that
@@ -27,7 +29,7 @@ func TestWhoIsACopy(t *testing.T) {
 		"a copy while the node runs":         {"m1", "", false, true, "original node is running"},
 		"a copy while the node restarts":     {"m1", "it answered", false, false, "it answered"},
 	} {
-		got := whyCopy(record{Machine: c.machine}, c.was, "m1", c.local, func() bool { return c.answers })
+		got := whyCopy(statedir.Record{Machine: c.machine}, c.was, "m1", c.local, func() bool { return c.answers })
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
@@ -38,7 +40,7 @@ func TestACopyStaysOneUntilSomebodySaysOtherwise(t *testing.T) {
 	h := newHall(t) // the node "here" answers
 	n := testNode(t)
 	n.cfg.Machine = "m1"
-	m := newMember(n, &record{NodeID: "here", Advertise: h.doors.listener.Addr().String()}, nil)
+	m := newMember(n, &statedir.Record{NodeID: "here", Advertise: h.doors.Door(listener.ProtocolRPC).Addr().String()}, nil)
 	m.credential.Store(h.credential("here", pki.RoleManager))
 	for tries := 0; !m.answers(t.Context(), m.record.Load()); tries++ {
 		if tries == 100 {
@@ -53,7 +55,7 @@ func TestACopyStaysOneUntilSomebodySaysOtherwise(t *testing.T) {
 	}
 	m.cfg.Moved = true
 	err := m.checkCopy(t.Context())
-	written, readErr := os.ReadFile(n.cfg.record())
+	written, readErr := os.ReadFile(n.cfg.dir().Record())
 	if err != nil || readErr != nil || strings.Contains(string(written), "copy") || !strings.Contains(string(written), "m1") {
 		t.Errorf("in the place of the old machine: %v; on disk is %s, %v", err, written, readErr)
 	}

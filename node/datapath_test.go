@@ -8,6 +8,7 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/internal/pki"
+	"shoal/node/statedir"
 )
 
 func TestInvalidDataPathAddr(t *testing.T) {
@@ -26,13 +27,13 @@ func TestDataPathAfterRestart(t *testing.T) {
 	for requested, want := range map[string]string{"lo": "127.0.0.1", previous: previous, "nosuch0": previous} {
 		n := testNode(t)
 		saved := n.newRecord(pki.Identity{NodeID: "n1", ClusterID: "c1"}, addresses{
-			listen: "127.0.0.1:2377", advertise: "127.0.0.1:2377", asked: asked{"lo", "lo"},
-			dataPath: dataPath{requested, netip.MustParseAddr(previous)},
+			listen: "127.0.0.1:2377", advertise: "127.0.0.1:2377", asked: statedir.Asked{"lo", "lo"},
+			dataPath: statedir.DataPath{requested, netip.MustParseAddr(previous)},
 		})
-		if err := saved.save(n.cfg.record()); err != nil {
+		if err := saved.Save(n.cfg.dir().Record()); err != nil {
 			t.Fatal(err)
 		}
-		loaded, err := loadRecord(n.cfg.record())
+		loaded, err := statedir.LoadRecord(n.cfg.dir().Record())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -45,7 +46,7 @@ func TestDataPathAfterRestart(t *testing.T) {
 }
 
 func TestJoinFailsIfTheManagerIgnoresTheDataPath(t *testing.T) {
-	_, err := testNode(t).admitted(&pki.JoinResponse{NodeID: "n1"}, nil, addresses{dataPath: dataPath{"lo", netip.MustParseAddr("127.0.0.1")}})
+	_, err := testNode(t).admitted(&pki.JoinResponse{NodeID: "n1"}, nil, addresses{dataPath: statedir.DataPath{"lo", netip.MustParseAddr("127.0.0.1")}})
 	if !errdefs.IsNotImplemented(err) {
 		t.Errorf("got %v, want a request to upgrade the managers", err)
 	}

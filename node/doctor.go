@@ -10,7 +10,11 @@ import (
 	"net/netip"
 	"strconv"
 
+	"shoal/internal/httperr"
 	"shoal/internal/pki"
+	"shoal/internal/wire"
+	"shoal/node/engineproxy"
+	"shoal/node/listener"
 	"shoal/overlay"
 	"shoal/overlay/check"
 )
@@ -22,10 +26,10 @@ const maxExamine = 4 << 20
 func (m *member) examine(w http.ResponseWriter, r *http.Request) {
 	var request check.Request
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxExamine)).Decode(&request); err != nil {
-		writeError(w, http.StatusBadRequest, fmt.Errorf("invalid JSON: %w", err))
+		httperr.WriteStatus(w, http.StatusBadRequest, fmt.Errorf("invalid JSON: %w", err))
 		return
 	}
-	writeJSON(w, check.Answer(r.Context(), request, m.local(request.Port)))
+	wire.WriteJSON(w, check.Answer(r.Context(), request, m.local(request.Port)))
 }
 
 // probeContainer starts or stops this node's probe container for the leader.
@@ -35,7 +39,7 @@ func (m *member) probeContainer(w http.ResponseWriter, r *http.Request) {
 	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxExamine)).Decode(&request)
 	switch {
 	case err != nil:
-		writeError(w, http.StatusBadRequest, fmt.Errorf("invalid JSON: %w", err))
+		httperr.WriteStatus(w, http.StatusBadRequest, fmt.Errorf("invalid JSON: %w", err))
 		return
 	case m.worker == nil || m.worker.PathChecker() == nil:
 	case request.Stop:
@@ -47,7 +51,7 @@ func (m *member) probeContainer(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
-	writeJSON(w, response)
+	wire.WriteJSON(w, response)
 }
 
 // local is what the checks need of this node. vxlan is the port that the
@@ -82,17 +86,17 @@ func (m *member) dialPeer(ctx context.Context, p check.Peer) (net.Conn, error) {
 }
 
 func (m *member) dialNodeID(ctx context.Context, nodeID, addr string) (net.Conn, error) {
-	dialer := tlsDialer(pki.Client{Credential: m.credential.Load(), Protocols: []string{protocolRPC}, NodeID: nodeID})
+	dialer := tlsDialer(pki.Client{Credential: m.credential.Load(), Protocols: []string{listener.ProtocolRPC}, NodeID: nodeID})
 	return dialer.DialContext(ctx, "tcp", addr)
 }
 
 // engineVersion asks the local engine.
-type engineVersion struct{ proxy *engineProxy }
+type engineVersion struct{ proxy *engineproxy.Proxy }
 
 // Version implements check.Engine.
 func (e engineVersion) Version(ctx context.Context) (string, error) {
 	var v struct{ Version string }
-	err := e.proxy.get(ctx, "/version", &v)
+	err := e.proxy.Get(ctx, "/version", &v)
 	return v.Version, err
 }
 
@@ -102,7 +106,7 @@ func EngineVersion(ctx context.Context, engine string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	proxy := newEngineProxy(cfg)
-	defer proxy.close()
+	proxy := engineproxy.New(cfg.engineSocket(), cfg.Log)
+	defer proxy.Close()
 	return engineVersion{proxy}.Version(ctx)
 }

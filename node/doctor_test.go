@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"shoal/internal/pki"
+	"shoal/node/statedir"
 	"shoal/overlay/check"
 )
 
@@ -40,7 +41,7 @@ func TestExamineByIdentity(t *testing.T) {
 	h := newHall(t)
 	n := testNode(t)
 	n.cfg.GossipPort = 0 // 0 is always free
-	m := newMember(n, &record{NodeID: "w1", Listen: "0.0.0.0:0", Advertise: "127.0.0.1:2377"}, nil)
+	m := newMember(n, &statedir.Record{NodeID: "w1", Listen: "0.0.0.0:0", Advertise: "127.0.0.1:2377"}, nil)
 	call := func(peer *pki.Credential, body string) *httptest.ResponseRecorder {
 		w := httptest.NewRecorder()
 		m.rpcHandler(m.rpcs()).ServeHTTP(w, requestAs(t, peer, http.MethodPost, check.Path, strings.NewReader(body)))

@@ -1,21 +1,15 @@
 package node
 
 import (
-	"bufio"
-	"context"
-	"errors"
-	"fmt"
-	"net"
 	"net/http"
 	"net/http/httptest"
-	"runtime"
 	"strings"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
 	"shoal/internal/pki"
 	"shoal/manager/relay"
+	"shoal/node/engineproxy"
+	"shoal/node/statedir"
 )
 
 // TestEngineDoorByIdentity is this call's row of the matrix of RPCs and
@@ -23,7 +17,7 @@ import (
 func TestEngineDoorByIdentity(t *testing.T) {
 	h := newHall(t)
 	n := testNode(t)
-	m := newMember(n, &record{NodeID: "w1"}, nil)
+	m := newMember(n, &statedir.Record{NodeID: "w1"}, nil)
 	call := func(peer *pki.Credential) int {
 		w := httptest.NewRecorder()
 		m.rpcHandler(m.rpcs()).ServeHTTP(w, requestAs(t, peer, http.MethodGet, relay.Path+"/images/json", nil))
@@ -44,9 +38,9 @@ func TestEngineDoorByIdentity(t *testing.T) {
 }
 
 func TestOwnsContainersOfThisCluster(t *testing.T) {
-	m := newMember(testNode(t), &record{NodeID: "w1", ClusterID: "c1"}, nil)
+	m := newMember(testNode(t), &statedir.Record{NodeID: "w1", ClusterID: "c1"}, nil)
 	for want, all := range map[bool][]map[string]string{
-		true:  {{"shoal.task.id": "t", "shoal.cluster.id": "c1"}, {labelAttachment: "a1"}},
+		true:  {{"shoal.task.id": "t", "shoal.cluster.id": "c1"}, {engineproxy.LabelAttachment: "a1"}},
 		false: {{}, {"shoal.task.id": "t"}, {"shoal.task.id": "t", "shoal.cluster.id": "c2"}, {"com.docker.swarm.task.id": "t"}, {"shoal.cluster.id": "c1"}},
 	} {
 		for _, labels := range all {
@@ -54,42 +48,5 @@ func TestOwnsContainersOfThisCluster(t *testing.T) {
 				t.Errorf("%v: want %v", labels, want)
 			}
 		}
-	}
-}
-
-func TestDialInside(t *testing.T) {
-	runtime.LockOSThread() // the main thread may be in a network of its own by now
-	defer runtime.UnlockOSThread()
-	self := unix.Gettid()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	go func() {
-		if conn, err := l.Accept(); err == nil {
-			fmt.Fprintln(conn, "hello")
-			conn.Close()
-		}
-	}()
-	port := uint16(l.Addr().(*net.TCPAddr).Port) //nolint:gosec // a port
-	conn, err := dialInside(context.Background(), self, port)
-	if errors.Is(err, unix.EPERM) {
-		t.Skip("only root may enter networks")
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	if line, err := bufio.NewReader(conn).ReadString('\n'); line != "hello\n" || err != nil {
-		t.Errorf("%q, %v", line, err)
-	}
-	l.Close()
-	if conn, err := dialInside(context.Background(), self, port); err == nil {
-		conn.Close()
-		t.Error("a port that nobody listens on answers")
-	}
-	if _, err := dialInside(context.Background(), 1<<30, port); err == nil || !strings.Contains(err.Error(), "has exited") {
-		t.Errorf("a process that is not there: %v", err)
 	}
 }

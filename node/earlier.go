@@ -3,26 +3,20 @@ package node
 import (
 	"errors"
 	"os"
-	"path/filepath"
 
 	"shoal/internal/pki"
+	"shoal/node/statedir"
 )
 
 // A worker that leaves keeps who it was. If its machine joins the same cluster again
 // it is the same node, with the id and the labels by which users know it, unless
 // they have removed it meanwhile.
 
-// earlier is where a node that has left keeps who it was.
-func (c Config) earlier() Config {
-	c.StateDir = filepath.Join(c.StateDir, "earlier")
-	return c
-}
-
 // keepIdentity writes down who this node was. A manager is not kept: it forgets the
 // log that it has voted by, and must not be taken for one that has it.
 func (m *member) keepIdentity() error {
-	at, own := m.cfg.earlier(), m.credential.Load()
-	if err := os.RemoveAll(at.StateDir); err != nil {
+	at, own := m.cfg.dir().Earlier(), m.credential.Load()
+	if err := os.RemoveAll(string(at)); err != nil {
 		return err
 	}
 	if own == nil || own.Identity().Role != pki.RoleWorker {
@@ -32,31 +26,31 @@ func (m *member) keepIdentity() error {
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(at.certDir(), 0o700); err != nil {
+	if err := os.MkdirAll(at.CertDir(), 0o700); err != nil {
 		return err
 	}
-	key, err := makeDataKey(at.dataKey())
+	key, err := statedir.MakeDataKey(at.DataKey())
 	if err != nil {
 		return err
 	}
-	if _, err := pki.NewCredential(at.certDir(), key, keyPEM, own.CertPEM(), own.RootPEM()); err != nil {
+	if _, err := pki.NewCredential(at.CertDir(), key, keyPEM, own.CertPEM(), own.RootPEM()); err != nil {
 		return err
 	}
 	was := m.record.Load()
-	r := record{Version: recordVersion, NodeID: was.NodeID, ClusterID: was.ClusterID, Listen: was.Listen, Advertise: was.Advertise, Machine: was.Machine}
-	return r.save(at.record())
+	r := statedir.Record{Version: statedir.RecordVersion, NodeID: was.NodeID, ClusterID: was.ClusterID, Listen: was.Listen, Advertise: was.Advertise, Machine: was.Machine}
+	return r.Save(at.Record())
 }
 
 // returning is who this machine was in the cluster that a token is of; nil: nobody,
 // or what it has is a copy of another machine's.
 func (n *Node) returning(token pki.Token) *pki.Credential {
-	at := n.cfg.earlier()
-	r, err := loadRecord(at.record())
+	at := n.cfg.dir().Earlier()
+	r, err := statedir.LoadRecord(at.Record())
 	if err != nil || !sameMachine(r, n.cfg.Machine, isLocal(r.Advertise)) {
 		return nil
 	}
-	key, _, keyErr := loadDataKey(at.dataKey(), nil)
-	own, err := pki.LoadCredential(at.certDir(), key)
+	key, _, keyErr := statedir.LoadDataKey(at.DataKey(), nil)
+	own, err := pki.LoadCredential(at.CertDir(), key)
 	if err = errors.Join(keyErr, err); err != nil {
 		n.log.Warn("cannot read the previous node identity; joining as a new node", "was", r.NodeID, "error", err)
 		return nil
@@ -70,7 +64,7 @@ func (n *Node) returning(token pki.Token) *pki.Credential {
 
 // sameMachine reports whether r was written on the machine here. One without a name
 // is known by the address that it had.
-func sameMachine(r *record, here string, local bool) bool {
+func sameMachine(r *statedir.Record, here string, local bool) bool {
 	if r.Machine == "" || here == "" {
 		return local
 	}

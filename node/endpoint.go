@@ -5,8 +5,11 @@ import (
 	"net/http/pprof"
 	"slices"
 
+	"shoal/internal/apierr"
+	"shoal/internal/httperr"
 	"shoal/internal/pki"
 	"shoal/manager/logs"
+	"shoal/node/engineproxy"
 )
 
 // endpoint is a call of the API that this node answers itself, whether it is a
@@ -27,14 +30,18 @@ func (n *Node) endpoints() []endpoint {
 	remote := overTCP()
 	// Profiles tell much about a process: only who may use the socket sees them.
 	socketOnly := []pki.Role{}
-	return slices.Concat(n.networkEndpoints(remote), []endpoint{
+	var networks []endpoint
+	for pattern, h := range n.engine.NetworkHandlers(n.membership) {
+		networks = append(networks, endpoint{pattern, remote, h})
+	}
+	return slices.Concat(networks, []endpoint{
 		{"GET /_ping", remote, n.ping},
-		{"GET /version", remote, n.version},
+		{"GET /version", remote, n.engine.Version},
 		{"GET /info", remote, n.info},
 		{"GET /events", remote, n.events},
 		{"GET /services/{id}/logs", remote, n.logs((*logs.Logs).Service)},
 		{"GET /tasks/{id}/logs", remote, n.logs((*logs.Logs).Task)},
-		{"POST /shoal/v1/forward/{container}", remote, n.forwardPort},
+		{"POST /shoal/v1/forward/{container}", remote, n.withManager(engineproxy.ForwardPort)},
 		{"POST /swarm/init", remote, n.handleInit},
 		{"POST /swarm/join", remote, n.handleJoin},
 		{"POST /swarm/leave", remote, n.handleLeave},
@@ -62,7 +69,7 @@ func (n *Node) endpoints() []endpoint {
 func only(roles []pki.Role, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if status, err := mayUse(r, roles); err != nil {
-			writeError(w, status, err)
+			httperr.WriteStatus(w, status, err)
 			return
 		}
 		next.ServeHTTP(w, r)
@@ -81,9 +88,9 @@ func mayUse(r *http.Request, roles []pki.Role) (status int, err error) {
 	case err != nil:
 		return http.StatusUnauthorized, err
 	case len(roles) == 0:
-		return http.StatusForbidden, denied("%s: %s is only available on the local socket", peer, r.URL.Path)
+		return http.StatusForbidden, apierr.Denied("%s: %s is only available on the local socket", peer, r.URL.Path)
 	case !slices.Contains(roles, peer.Role):
-		return http.StatusForbidden, denied("%s: %s over TCP requires role %v", peer, r.URL.Path, roles)
+		return http.StatusForbidden, apierr.Denied("%s: %s over TCP requires role %v", peer, r.URL.Path, roles)
 	}
 	return 0, nil
 }

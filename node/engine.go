@@ -8,26 +8,28 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"strconv"
-	"strings"
-	"time"
 
-	"github.com/docker/docker/api/types"
 	"github.com/docker/docker/api/types/swarm"
 	"golang.org/x/sync/errgroup"
 
+	"shoal/api"
+	"shoal/internal/httperr"
 	"shoal/internal/limit"
-	"shoal/manager/api"
+	"shoal/internal/wire"
+	"shoal/manager"
+	managerapi "shoal/manager/api"
+	"shoal/manager/logs"
 	"shoal/manager/relay"
+	"shoal/node/engineproxy"
 )
 
 // ping answers with the headers by which clients choose a version and know
 // what this node is.
 func (n *Node) ping(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
-	h.Set("Api-Version", n.apiVersions(r.Context()).Max)
+	h.Set("Api-Version", n.engine.SupportedVersions(r.Context()).Max)
 	h.Set("Ostype", "linux")
-	n.engine.introduce(r.Context(), h)
+	n.engine.Introduce(r.Context(), h)
 	h.Set("Server", "Shoal/"+n.cfg.Version+" (linux)")
 	h.Set("Swarm", n.swarmHeader())
 	h.Set("Cache-Control", "no-cache, no-store, must-revalidate")
@@ -54,84 +56,27 @@ func (n *Node) controlAvailable() bool {
 	return m != nil && m.manager() != nil
 }
 
-// apiVersions returns the API versions in which every route works: those that
-// both shoal and the engine accept.
-func (n *Node) apiVersions(ctx context.Context) versionRange {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	v := n.engine.apiVersions(ctx)
-	if v.Max == "" || newer(v.Max, api.MaxVersion) {
-		v.Max = api.MaxVersion
-	}
-	if newer(api.MinVersion, v.Min) {
-		v.Min = api.MinVersion
-	}
-	return v
-}
-
-// newer reports whether API version a comes after b.
-func newer(a, b string) bool {
-	parse := func(s string) (major, minor int) {
-		first, second, _ := strings.Cut(s, ".")
-		major, _ = strconv.Atoi(first)
-		minor, _ = strconv.Atoi(second)
-		return major, minor
-	}
-	majorA, minorA := parse(a)
-	majorB, minorB := parse(b)
-	return majorA > majorB || majorA == majorB && minorA > minorB
-}
-
-// version is the engine's, with the API versions that this socket speaks.
-func (n *Node) version(w http.ResponseWriter, r *http.Request) {
-	answer := map[string]json.RawMessage{}
-	if err := n.engine.get(r.Context(), "/version", &answer); err != nil {
-		writeError(w, http.StatusServiceUnavailable, err)
-		return
-	}
-	supported := n.apiVersions(r.Context())
-	answer["ApiVersion"], answer["MinAPIVersion"] = quote(supported.Max), quote(supported.Min)
-	var components []types.ComponentVersion // docker version prints these
-	if json.Unmarshal(answer["Components"], &components) == nil {
-		for _, c := range components {
-			if c.Name == "Engine" && c.Details != nil {
-				c.Details["ApiVersion"], c.Details["MinAPIVersion"] = supported.Max, supported.Min
-			}
-		}
-		answer["Components"], _ = json.Marshal(components) // strings always encode
-	}
-	writeJSON(w, answer)
-}
-
-func quote(s string) json.RawMessage {
-	text, _ := json.Marshal(s) // a string never fails
-	return text
-}
-
 // shoalVersion says what this binary is and which cluster it is in.
 func (n *Node) shoalVersion(w http.ResponseWriter, r *http.Request) {
-	supported := n.apiVersions(r.Context())
-	answer := map[string]string{
-		"Version": n.cfg.Version, "ApiVersion": supported.Max, "MinAPIVersion": supported.Min,
-		"State": string(n.state()), "Engine": n.cfg.Engine,
-	}
+	supported := n.engine.SupportedVersions(r.Context())
+	answer := api.Version{Version: n.cfg.Version, APIVersion: supported.Max, MinAPIVersion: supported.Min, State: n.state(), Engine: n.cfg.Engine}
 	if m, _ := n.current(); m != nil {
-		answer["NodeID"], answer["ClusterID"], answer["Role"] = m.record.Load().NodeID, m.record.Load().ClusterID, string(m.role())
+		answer.NodeID, answer.ClusterID, answer.Role = m.record.Load().NodeID, m.record.Load().ClusterID, swarm.NodeRole(m.role())
 	}
-	writeJSON(w, answer)
+	wire.WriteJSON(w, answer)
 }
 
 // info is the engine's, with the cluster's part put in.
 func (n *Node) info(w http.ResponseWriter, r *http.Request) {
 	answer := map[string]json.RawMessage{}
-	if err := n.engine.get(r.Context(), "/info", &answer); err != nil {
-		writeError(w, http.StatusServiceUnavailable, err)
+	if err := n.engine.Get(r.Context(), "/info", &answer); err != nil {
+		httperr.WriteStatus(w, http.StatusServiceUnavailable, err)
 		return
 	}
 	cluster := n.swarmInfo()
 	text, err := json.Marshal(cluster)
 	if err != nil {
-		writeError(w, http.StatusInternalServerError, err)
+		httperr.WriteStatus(w, http.StatusInternalServerError, err)
 		return
 	}
 	answer["Swarm"] = text
@@ -140,7 +85,7 @@ func (n *Node) info(w http.ResponseWriter, r *http.Request) {
 		_ = json.Unmarshal(answer["Warnings"], &warnings) // absent or null: none
 		answer["Warnings"], _ = json.Marshal(append(warnings, cluster.Warnings...))
 	}
-	writeJSON(w, answer)
+	wire.WriteJSON(w, answer)
 }
 
 func (n *Node) swarmInfo() swarm.Info {
@@ -169,7 +114,7 @@ func (n *Node) events(w http.ResponseWriter, r *http.Request) {
 	m, _ := n.current()
 	if m == nil || m.manager() == nil {
 		r = r.Clone(r.Context())
-		r.URL.Path = relay.EventsPath(n.engine.apiVersion(r.Context()))
+		r.URL.Path = relay.EventsPath(n.engine.APIVersion(r.Context()))
 		n.engine.ServeHTTP(w, r)
 		return
 	}
@@ -181,7 +126,7 @@ func (n *Node) events(w http.ResponseWriter, r *http.Request) {
 	for _, tell := range []func() error{
 		func() error { return mgr.Events(ctx, r.URL.Query(), out.write) },
 		func() error { return mgr.ContainerEvents(ctx, r.URL.Query(), out.write) },
-		func() error { return n.engine.events(ctx, r.URL.RawQuery, placed(m, mgr, out.write)) },
+		func() error { return n.engine.Events(ctx, r.URL.RawQuery, placed(m, mgr, out.write)) },
 	} {
 		all.Go(func() error {
 			err := tell()
@@ -193,10 +138,55 @@ func (n *Node) events(w http.ResponseWriter, r *http.Request) {
 	}
 	err := all.Wait()
 	switch {
-	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, api.ErrSlow):
+	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, managerapi.ErrSlow):
 		n.refusals.Count(limit.ReasonSlow, n.who(r))
 		out.giveUp(m.record.Load().NodeID, err)
 	case err != nil && r.Context().Err() == nil && !out.begun():
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 	}
+}
+
+// membership describes this node to the engine proxy. It is nil outside a cluster.
+func (n *Node) membership() *engineproxy.Membership {
+	m, _ := n.current()
+	if m == nil {
+		return nil
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	out := &engineproxy.Membership{
+		NodeID: m.record.Load().NodeID, NotManager: n.cluster,
+		Attachments: m.attachments, NetworkReady: m.networkReady, GatewayReady: m.gatewayReady,
+	}
+	if mgr := m.inCharge; mgr != nil {
+		out.Cluster = mgr.API()
+		out.HasNetwork = func(name string) bool { return mgr.View().NetworkByName(name) != nil }
+	}
+	return out
+}
+
+// container serves a request about a container, which a manager finds on any node.
+func (n *Node) container(w http.ResponseWriter, r *http.Request) {
+	if m, _ := n.current(); m == nil || !n.engine.Elsewhere(m.manager(), m.record.Load().NodeID, w, r) {
+		n.engine.Original(w, r)
+	}
+}
+
+// withManager has serve respond on this node's manager, without the leader.
+func (n *Node) withManager(serve func(*manager.Manager, http.ResponseWriter, *http.Request)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if m, _ := n.current(); m != nil {
+			if mgr := m.manager(); mgr != nil {
+				serve(mgr, w, r)
+				return
+			}
+		}
+		n.cluster(w, r) // says why not
+	}
+}
+
+// logs answers a call for logs on this manager: they are streams, which a leader
+// has no part in.
+func (n *Node) logs(serve func(*logs.Logs, http.ResponseWriter, *http.Request)) http.HandlerFunc {
+	return n.withManager(func(mgr *manager.Manager, w http.ResponseWriter, r *http.Request) { serve(mgr.Logs(), w, r) })
 }

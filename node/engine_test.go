@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"encoding/json"
 	"io"
 	"net"
@@ -9,21 +8,25 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
+	"shoal/internal/wire"
 	"shoal/manager/relay"
+	"shoal/node/engineproxy"
+	"shoal/node/statedir"
 )
 
 // nodeWithEngine returns a node in no cluster whose engine is the handler.
 func nodeWithEngine(t *testing.T, engine http.HandlerFunc) *Node {
 	t.Helper()
-	server := httptest.NewServer(engine)
-	t.Cleanup(server.Close)
 	n := testNode(t)
-	n.engine = newEngineProxy(n.cfg)
-	n.engine.transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return (&net.Dialer{}).DialContext(ctx, "tcp", server.Listener.Addr().String())
+	l, err := net.Listen("unix", n.cfg.engineSocket())
+	if err != nil {
+		t.Fatal(err)
 	}
-	t.Cleanup(n.engine.close)
+	server := &httptest.Server{Listener: l, Config: &http.Server{Handler: engine, ReadHeaderTimeout: time.Minute}}
+	server.Start()
+	t.Cleanup(server.Close)
 	return n
 }
 
@@ -36,47 +39,42 @@ func responseTo(t *testing.T, h http.HandlerFunc, path string) string {
 
 func TestAPIVersionsFollowTheEngine(t *testing.T) {
 	for _, c := range []struct {
-		engine, advertised versionRange
-		connect            string
+		engine, advertised engineproxy.VersionRange
 	}{
-		{versionRange{"1.12", "1.41"}, versionRange{"1.24", "1.41"}, "/v1.41"},
-		{versionRange{"1.44", "1.52"}, versionRange{"1.44", "1.51"}, "/v1.41"},
-		{versionRange{"1.40", "1.56"}, versionRange{"1.40", "1.51"}, "/v1.54"},
+		{engineproxy.VersionRange{Min: "1.12", Max: "1.41"}, engineproxy.VersionRange{Min: "1.24", Max: "1.41"}},
+		{engineproxy.VersionRange{Min: "1.44", Max: "1.52"}, engineproxy.VersionRange{Min: "1.44", Max: "1.51"}},
+		{engineproxy.VersionRange{Min: "1.40", Max: "1.56"}, engineproxy.VersionRange{Min: "1.40", Max: "1.51"}},
 	} {
-		n := nodeWithEngine(t, func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, c.engine) })
-		for _, h := range []http.HandlerFunc{n.version, n.shoalVersion} {
-			var got versionRange
+		n := nodeWithEngine(t, func(w http.ResponseWriter, _ *http.Request) { wire.WriteJSON(w, c.engine) })
+		for _, h := range []http.HandlerFunc{n.engine.Version, n.shoalVersion} {
+			var got engineproxy.VersionRange
 			if err := json.Unmarshal([]byte(responseTo(t, h, "/version")), &got); err != nil || got != c.advertised {
 				t.Errorf("engine %v: advertised %v, %v; want %v", c.engine, got, err, c.advertised)
 			}
-		}
-		r := withOriginal(httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", nil), "/v1.41/networks/front/connect")
-		if got := n.engine.connectPath(r, "e1"); got != c.connect+"/networks/e1/connect" {
-			t.Errorf("engine %v: connects at %s, want %s", c.engine, got, c.connect)
 		}
 	}
 }
 
 func TestEventsKeepTheirLegacyFields(t *testing.T) {
-	const event = `{"status":"start","Actor":{"Attributes":{"` + labelAttachment + `":"a1"}}}`
+	const event = `{"status":"start","Actor":{"Attributes":{"` + engineproxy.LabelAttachment + `":"a1"}}}`
 	for version, path := range map[string]string{"1.41": "/events", "1.56": "/v1.51/events"} {
 		n := nodeWithEngine(t, func(w http.ResponseWriter, r *http.Request) {
 			switch r.URL.Path {
 			case "/version":
-				writeJSON(w, versionRange{Max: version})
+				wire.WriteJSON(w, engineproxy.VersionRange{Max: version})
 			case path:
 				_, _ = io.WriteString(w, event)
 			}
 		})
 		merged := func(w http.ResponseWriter, r *http.Request) {
-			if err := n.engine.events(r.Context(), "", json.NewEncoder(w).Encode); err != nil {
+			if err := n.engine.Events(r.Context(), "", json.NewEncoder(w).Encode); err != nil {
 				t.Error(err)
 			}
 		}
 		for name, got := range map[string]string{
 			"worker":  responseTo(t, n.events, "/events"),
 			"manager": responseTo(t, merged, "/events"),
-			"relayed": responseTo(t, newMember(n, &record{}, nil).engineDoor().ServeHTTP, relay.Path+"/events"),
+			"relayed": responseTo(t, newMember(n, &statedir.Record{}, nil).engineDoor().ServeHTTP, relay.Path+"/events"),
 		} {
 			if got != event {
 				t.Errorf("%s, API %s: got %q", name, version, got)
@@ -89,7 +87,7 @@ func TestEngineComponentShowsTheSupportedVersions(t *testing.T) {
 	n := nodeWithEngine(t, func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, `{"ApiVersion":"1.56","MinAPIVersion":"1.40","Components":[{"Name":"Engine","Details":{"ApiVersion":"1.56","Os":"linux"}}]}`)
 	})
-	if got := responseTo(t, n.version, "/version"); !strings.Contains(got, `"Details":{"ApiVersion":"1.51","MinAPIVersion":"1.40","Os":"linux"}`) {
+	if got := responseTo(t, n.engine.Version, "/version"); !strings.Contains(got, `"Details":{"ApiVersion":"1.51","MinAPIVersion":"1.40","Os":"linux"}`) {
 		t.Errorf("got %s", got)
 	}
 }

@@ -4,9 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"shoal/internal/pki"
+	"shoal/node/listener"
+	"shoal/node/statedir"
 )
 
 // errNewEra ends a run of a member so that the next one begins in the era that
@@ -23,7 +24,7 @@ func (m *member) enter(era uint64) {
 		return
 	}
 	m.log.Warn("the cluster was recovered; switching to the new managers", "era", era)
-	m.remember(func(r *record) { r.Era = era })
+	m.remember(func(r *statedir.Record) { r.Era = era })
 	select {
 	case m.newEra <- struct{}{}:
 	default:
@@ -41,10 +42,6 @@ func (m *member) watchEra(ctx context.Context) error {
 		return ctx.Err()
 	}
 }
-
-// givenUp reports whether the log of this manager is from before the cluster was
-// recovered. An era never changes within a log: it begins with one.
-func (r *record) givenUp() bool { return r.HasLog && r.LogEra < r.Era }
 
 // awaitRole waits, where a manager was given up, until the certificate has
 // changed. Managers of its cluster say what this node is now.
@@ -67,18 +64,7 @@ func (m *member) awaitRole(ctx context.Context, changed <-chan struct{}) error {
 // began with: once it has heard of another era, its log is still the old one.
 func (m *member) raftProtocol() string {
 	if era := m.era(); era > 0 {
-		return fmt.Sprintf("%s.%d", protocolRaft, era)
+		return fmt.Sprintf("%s.%d", listener.ProtocolRaft, era)
 	}
-	return protocolRaft
-}
-
-// doorOf is the door that a protocol leads to.
-func doorOf(protocol string) string {
-	if protocol == "" {
-		return protocolHTTP
-	}
-	if strings.HasPrefix(protocol, protocolRaft+".") {
-		return protocolRaft
-	}
-	return protocol
+	return listener.ProtocolRaft
 }

@@ -1,10 +1,7 @@
 package node
 
 import (
-	"context"
 	"encoding/json"
-	"fmt"
-	"io"
 	"net/http"
 	"sync"
 	"time"
@@ -13,7 +10,6 @@ import (
 
 	"shoal/internal/limit"
 	"shoal/manager"
-	"shoal/manager/relay"
 	"shoal/manager/watch"
 )
 
@@ -69,33 +65,5 @@ func placed(m *member, mgr *manager.Manager, emit func(any) error) func(any) err
 			return emit(raw)
 		}
 		return emit(watch.Placed(e, id, mgr.NodeName(id)))
-	}
-}
-
-// events hands on the engine's events until its stream ends.
-func (e *engineProxy) events(ctx context.Context, query string, emit func(any) error) error {
-	response, err := e.ask(ctx, relay.EventsPath(e.apiVersion(ctx))+"?"+query)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		var refusal struct {
-			Message string `json:"message"`
-		}
-		_ = json.NewDecoder(response.Body).Decode(&refusal) // the status says enough
-		return fmt.Errorf("events of the Docker Engine: %s: %s", response.Status, refusal.Message)
-	}
-	dec := json.NewDecoder(response.Body)
-	for {
-		var event json.RawMessage
-		if err := dec.Decode(&event); err == io.EOF {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		if err := emit(event); err != nil {
-			return err
-		}
 	}
 }

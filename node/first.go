@@ -8,6 +8,7 @@ import (
 
 	"shoal/internal/pki"
 	"shoal/manager/ca"
+	"shoal/node/statedir"
 	"shoal/raftstore/state"
 )
 
@@ -30,14 +31,14 @@ func (n *Node) firstManager(ctx context.Context, cluster *state.Cluster, addrs a
 
 // firstRecord is what the only manager of a cluster remembers, and the key that
 // seals what it has on disk.
-func (n *Node) firstRecord(cluster *state.Cluster, credential *pki.Credential, addrs addresses) (*record, []byte, error) {
+func (n *Node) firstRecord(cluster *state.Cluster, credential *pki.Credential, addrs addresses) (*statedir.Record, []byte, error) {
 	r := n.newRecord(credential.Identity(), addrs)
 	r.Managers = []pki.Manager{{NodeID: r.NodeID, Addr: addrs.advertise}}
-	key, _, err := loadDataKey(n.cfg.dataKey(), nil)
+	key, _, err := statedir.LoadDataKey(n.cfg.dir().DataKey(), nil)
 	if err != nil {
 		return nil, nil, err
 	}
-	return r, key, errors.Join(r.sealGossipKeys(key, cluster.GossipKeys), r.makeTunnelKey(key))
+	return r, key, errors.Join(r.SealGossipKeys(key, cluster.GossipKeys), r.MakeTunnelKey(key))
 }
 
 // comeUp starts the only manager of a cluster and waits until it leads.
@@ -48,11 +49,11 @@ func (n *Node) comeUp(ctx context.Context, m *member) (nodeID string, err error)
 	if err := n.awaitReady(ctx, m); err != nil {
 		err = n.notUp(m, err)
 		n.stop(m)
-		return "", errors.Join(err, n.cfg.wipe())
+		return "", errors.Join(err, n.cfg.dir().Wipe())
 	}
 	if err := m.saveRecord(); err != nil {
 		n.stop(m)
-		return "", errors.Join(err, n.cfg.wipe())
+		return "", errors.Join(err, n.cfg.dir().Wipe())
 	}
-	return m.record.Load().NodeID, os.RemoveAll(n.cfg.unfinished())
+	return m.record.Load().NodeID, os.RemoveAll(n.cfg.dir().Unfinished())
 }

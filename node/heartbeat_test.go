@@ -25,6 +25,7 @@ import (
 	"shoal/api/assignment"
 	"shoal/internal/pki"
 	"shoal/manager/dispatcher"
+	"shoal/node/listener"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 	"shoal/worker/session"
@@ -111,15 +112,19 @@ func manage(t testing.TB, h *hall, store *statetest.Store) {
 	}
 	run(t, leader.Run)
 	run(t, follower.Serve)
-	run(t, func(ctx context.Context) error { return serveHTTP2(ctx, h.doors.door(protocolRPC), follower) })
-	run(t, func(ctx context.Context) error { return serveSessions(ctx, h.doors.door(protocolSession), follower) })
+	run(t, func(ctx context.Context) error {
+		return listener.ServeHTTP2(ctx, h.doors.Door(listener.ProtocolRPC), follower)
+	})
+	run(t, func(ctx context.Context) error {
+		return listener.ServeSessions(ctx, h.doors.Door(listener.ProtocolSession), follower)
+	})
 }
 
 // startCrowd starts the process of the workers, and returns when all have a session.
 func startCrowd(b *testing.B, h *hall, workers int) {
 	b.Helper()
 	cmd := exec.CommandContext(b.Context(), os.Args[0], "-test.run=^TestCrowd$", "-test.timeout=1h")
-	cmd.Env = append(os.Environ(), envCrowd+"="+h.doors.listener.Addr().String())
+	cmd.Env = append(os.Environ(), envCrowd+"="+h.doors.Door(listener.ProtocolRPC).Addr().String())
 	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()
 	if err != nil {
@@ -198,7 +203,7 @@ func (h *hall) worker(name, addr string, change func(*session.Config)) *session.
 		NodeID: name, Boot: "boot", Addr: ":2377", Log: slog.New(slog.DiscardHandler),
 		Managers: func() []assignment.Manager { return []assignment.Manager{{NodeID: "follower", Addr: addr}} },
 		TLS: func() (*tls.Config, error) {
-			return pki.ClientTLS(pki.Client{Credential: credential, Protocols: []string{protocolSession, protocolRPC}, Roles: []pki.Role{pki.RoleManager}}), nil
+			return pki.ClientTLS(pki.Client{Credential: credential, Protocols: []string{listener.ProtocolSession, listener.ProtocolRPC}, Roles: []pki.Role{pki.RoleManager}}), nil
 		},
 		Describe: func(context.Context) (swarm.NodeDescription, error) {
 			return swarm.NodeDescription{Hostname: name}, nil

@@ -4,6 +4,9 @@ import (
 	"net/http"
 	"net/netip"
 
+	"shoal/api"
+	"shoal/internal/httperr"
+	"shoal/internal/wire"
 	"shoal/manager"
 	"shoal/manager/allocator"
 	"shoal/overlay/check"
@@ -22,15 +25,15 @@ func (c Config) hostNetworks() ([]netip.Prefix, error) {
 func (m *member) listHostNetworks(w http.ResponseWriter, _ *http.Request) {
 	prefixes, err := m.cfg.hostNetworks()
 	if err != nil {
-		writeError(w, http.StatusInternalServerError, err)
+		httperr.WriteStatus(w, http.StatusInternalServerError, err)
 		return
 	}
-	writeJSON(w, prefixes)
+	wire.WriteJSON(w, prefixes)
 }
 
 // avoidHostNetworks keeps the mesh pool and the ingress network of a new cluster
 // out of this host's networks.
-func (n *Node) avoidHostNetworks(f *manager.Founding, request initRequest) error {
+func (n *Node) avoidHostNetworks(f *manager.Founding, request api.InitRequest) error {
 	prefixes, err := n.cfg.hostNetworks()
 	if err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"shoal/internal/pki"
+	"shoal/node/listener"
 )
 
 // Every door against certificates that are good in all ways but one. What the
@@ -43,7 +44,7 @@ func TestDoorsByFlaw(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, protocol := range []string{protocolRaft, protocolSession, protocolRPC, protocolHTTP} {
+		for _, protocol := range []string{listener.ProtocolRaft, listener.ProtocolSession, listener.ProtocolRPC, listener.ProtocolHTTP} {
 			h.greet(protocol)
 			got, err := h.dial(&tls.Config{InsecureSkipVerify: true, NextProtos: []string{protocol}, GetClientCertificate: own.GetClientCertificate}) //nolint:gosec // see above
 			if open := err == nil && got == protocol; open != c.open {

@@ -4,6 +4,9 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+
+	"shoal/internal/apierr"
+	"shoal/node/statedir"
 )
 
 func TestFlagsThatAreNotLookedAtAreNamed(t *testing.T) {
@@ -22,7 +25,7 @@ func TestFlagsThatAreNotLookedAtAreNamed(t *testing.T) {
 			var text strings.Builder
 			n.log = slog.New(slog.NewTextHandler(&text, nil))
 			n.cfg.ListenAddr, n.cfg.AdvertiseAddr = c.listen, c.advertise
-			n.sayIgnored(&record{Listen: "127.0.0.1:2377", Advertise: "127.0.0.1:2377", Asked: &asked{Listen: "127.0.0.1"}})
+			n.sayIgnored(&statedir.Record{Listen: "127.0.0.1:2377", Advertise: "127.0.0.1:2377", Asked: &statedir.Asked{Listen: "127.0.0.1"}})
 			if said := strings.Contains(text.String(), "keeping the addresses"); said != c.said {
 				t.Errorf("said %v, want %v: %s", said, c.said, &text)
 			}
@@ -32,12 +35,12 @@ func TestFlagsThatAreNotLookedAtAreNamed(t *testing.T) {
 
 func TestInitThatGivesUpSaysWhy(t *testing.T) {
 	n := testNode(t)
-	m := newMember(n, &record{Advertise: "192.0.2.1:2377"}, nil)
+	m := newMember(n, &statedir.Record{Advertise: "192.0.2.1:2377"}, nil)
 	err := n.notUp(m, errTimeout)
 	if err == nil || !strings.Contains(err.Error(), "192.0.2.1:2377") || !strings.Contains(err.Error(), "--advertise-addr") || strings.Contains(err.Error(), "background") {
 		t.Errorf("got %v", err)
 	}
-	n.setError(invalid("the disk is full"))
+	n.setError(apierr.Invalid("the disk is full"))
 	if err := n.notUp(m, errTimeout); !strings.Contains(err.Error(), "the disk is full") {
 		t.Errorf("got %v", err)
 	}

@@ -8,10 +8,11 @@ import (
 	"net/http"
 	"slices"
 
+	"shoal/internal/apierr"
+	"shoal/internal/httperr"
 	"shoal/internal/pki"
 	"shoal/internal/wire"
 	"shoal/manager"
-	"shoal/manager/relay"
 )
 
 // fetchImage opens an image that another node has, through any manager: this
@@ -22,7 +23,7 @@ func (m *member) fetchImage(ctx context.Context, imageID string) (io.ReadCloser,
 	self := m.record.Load().NodeID
 	slices.SortStableFunc(managers, func(a, b pki.Manager) int { return rankOf(a.NodeID, self) - rankOf(b.NodeID, self) })
 	transport := manager.NewTransport(m.dial)
-	last := unavailable("no manager is known")
+	last := apierr.Unavailable("no manager is known")
 	for _, peer := range managers {
 		r, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+peer.Addr+manager.PathImage+"/"+imageID, nil)
 		if err != nil {
@@ -30,7 +31,7 @@ func (m *member) fetchImage(ctx context.Context, imageID string) (io.ReadCloser,
 		}
 		response, err := transport.RoundTrip(r)
 		if err != nil {
-			last = unavailable("no manager is reachable: %v", err)
+			last = apierr.Unavailable("no manager is reachable: %v", err)
 			continue
 		}
 		if response.StatusCode == http.StatusOK {
@@ -38,7 +39,7 @@ func (m *member) fetchImage(ctx context.Context, imageID string) (io.ReadCloser,
 		}
 		text, _ := io.ReadAll(io.LimitReader(response.Body, 1<<10)) // the status says enough
 		response.Body.Close()
-		last = relay.Refusal(response.StatusCode, text)
+		last = httperr.Parse(response.StatusCode, text)
 		if response.StatusCode != http.StatusServiceUnavailable {
 			break
 		}

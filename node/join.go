@@ -17,10 +17,15 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
+	"shoal/internal/apierr"
+	"shoal/internal/httperr"
 	"shoal/internal/pki"
+	"shoal/internal/wire"
 	"shoal/manager"
-	"shoal/manager/api"
+	managerapi "shoal/manager/api"
 	"shoal/manager/ca"
+	"shoal/node/statedir"
 )
 
 // joinWait is how long init and join wait for the node to be part of the
@@ -28,21 +33,15 @@ import (
 const joinWait = 20 * time.Second
 
 var (
-	errAlready = unavailable(`This node is already part of a swarm. Use "docker swarm leave" to leave this swarm and join another one.`)
-	errNotPart = unavailable("This node is not part of a swarm")
-	errTimeout = unavailable(`Timeout was reached before node joined. The attempt to join the swarm will continue in the background. Use the "docker info" command to see the current swarm status of your node`)
+	errAlready = apierr.Unavailable(`This node is already part of a swarm. Use "docker swarm leave" to leave this swarm and join another one.`)
+	errNotPart = apierr.Unavailable("This node is not part of a swarm")
+	errTimeout = apierr.Unavailable(`Timeout was reached before node joined. The attempt to join the swarm will continue in the background. Use the "docker info" command to see the current swarm status of your node`)
 )
 
-// initRequest is Docker's, and what shoal alone has.
-type initRequest struct {
-	swarm.InitRequest
-	MeshPool string // where the nodes' own networks are taken from
-}
-
 func (n *Node) handleInit(w http.ResponseWriter, r *http.Request) {
-	var request initRequest
+	var request api.InitRequest
 	if err := n.decode(w, r, &request); err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
 	if request.ForceNewCluster {
@@ -51,20 +50,20 @@ func (n *Node) handleInit(w http.ResponseWriter, r *http.Request) {
 	}
 	nodeID, err := n.init(r.Context(), request)
 	if err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
-	writeJSON(w, nodeID)
+	wire.WriteJSON(w, nodeID)
 }
 
 func (n *Node) handleJoin(w http.ResponseWriter, r *http.Request) {
 	var request swarm.JoinRequest
 	if err := n.decode(w, r, &request); err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
 	if err := n.join(r.Context(), request); err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 	}
 }
 
@@ -75,21 +74,21 @@ func (n *Node) decode(w http.ResponseWriter, r *http.Request, into any) error {
 		err = json.Unmarshal(body, into)
 	}
 	if err != nil {
-		return invalid("invalid JSON in the request body: %v", err)
+		return apierr.Invalid("invalid JSON in the request body: %v", err)
 	}
-	api.WarnUnknownFields(w, body, into)
-	api.LogUnknownFields(n.log, w, r)
+	managerapi.WarnUnknownFields(w, body, into)
+	managerapi.LogUnknownFields(n.log, w, r)
 	return nil
 }
 
 // init starts a cluster of this node alone.
-func (n *Node) init(ctx context.Context, request initRequest) (nodeID string, err error) {
+func (n *Node) init(ctx context.Context, request api.InitRequest) (nodeID string, err error) {
 	n.change.Lock()
 	defer n.change.Unlock()
 	if m, _ := n.current(); m != nil {
 		return "", errAlready
 	}
-	if err := api.CheckNewSwarm(ca.DefaultSpec(), request.Spec); err != nil {
+	if err := managerapi.CheckNewSwarm(ca.DefaultSpec(), request.Spec); err != nil {
 		return "", err
 	}
 	addrs, err := n.addresses(request.ListenAddr, request.AdvertiseAddr)
@@ -104,18 +103,18 @@ func (n *Node) init(ctx context.Context, request initRequest) (nodeID string, er
 	}
 	founding, credential, err := n.found(ctx, request, addrs)
 	if err != nil {
-		return "", errors.Join(err, n.cfg.wipe())
+		return "", errors.Join(err, n.cfg.dir().Wipe())
 	}
 	r, _, err := n.firstRecord(founding.Cluster, credential, addrs)
 	if err != nil {
-		return "", errors.Join(err, n.cfg.wipe())
+		return "", errors.Join(err, n.cfg.dir().Wipe())
 	}
 	return n.comeUp(ctx, newMember(n, r, founding))
 }
 
 // found makes the identity and the first objects of a new cluster.
-func (n *Node) found(ctx context.Context, request initRequest, addrs addresses) (*manager.Founding, *pki.Credential, error) {
-	if err := n.cfg.begin(); err != nil {
+func (n *Node) found(ctx context.Context, request api.InitRequest, addrs addresses) (*manager.Founding, *pki.Credential, error) {
+	if err := n.cfg.dir().Begin(); err != nil {
 		return nil, nil, err
 	}
 	request.Spec.EncryptionConfig.AutoLockManagers = request.Spec.EncryptionConfig.AutoLockManagers || request.AutoLockManagers
@@ -157,7 +156,7 @@ func (n *Node) join(ctx context.Context, request swarm.JoinRequest) error {
 	}
 	m, err := n.askToJoin(ctx, request, token, addrs)
 	if err != nil {
-		return errors.Join(err, n.cfg.wipe())
+		return errors.Join(err, n.cfg.dir().Wipe())
 	}
 	n.start(m)
 	return n.awaitReady(ctx, m)
@@ -165,17 +164,17 @@ func (n *Node) join(ctx context.Context, request swarm.JoinRequest) error {
 
 func checkJoin(r swarm.JoinRequest) (pki.Token, error) {
 	if len(r.RemoteAddrs) == 0 {
-		return pki.Token{}, invalid("at least 1 RemoteAddr is required to join")
+		return pki.Token{}, apierr.Invalid("at least 1 RemoteAddr is required to join")
 	}
 	for _, addr := range r.RemoteAddrs {
 		if _, _, err := splitAddress(addr, "", defaultPort); err != nil || addr == "" {
-			return pki.Token{}, invalid("RemoteAddrs: %q is not HOST:PORT of a manager", addr)
+			return pki.Token{}, apierr.Invalid("RemoteAddrs: %q is not HOST:PORT of a manager", addr)
 		}
 	}
 	switch r.Availability {
 	case "", swarm.NodeAvailabilityActive, swarm.NodeAvailabilityPause, swarm.NodeAvailabilityDrain:
 	default:
-		return pki.Token{}, invalid("Availability: %q is not active, pause or drain", r.Availability)
+		return pki.Token{}, apierr.Invalid("Availability: %q is not active, pause or drain", r.Availability)
 	}
 	if r.JoinToken == "" {
 		return pki.Token{}, pki.ErrTokenRefused
@@ -186,7 +185,7 @@ func checkJoin(r swarm.JoinRequest) (pki.Token, error) {
 // askToJoin asks for a certificate: as the node that this machine was before, if
 // the cluster takes it back, else as a new one.
 func (n *Node) askToJoin(ctx context.Context, request swarm.JoinRequest, token pki.Token, addrs addresses) (*member, error) {
-	if err := n.cfg.begin(); err != nil {
+	if err := n.cfg.dir().Begin(); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, joinWait)
@@ -234,38 +233,38 @@ func (n *Node) askManagers(ctx context.Context, remotes []string, token pki.Toke
 // admitted writes down what the cluster has given this node.
 func (n *Node) admitted(response *pki.JoinResponse, keyPEM []byte, addrs addresses) (*member, error) {
 	if response.DataPathAddr != addrs.dataPath.Addr {
-		return nil, unsupported("--data-path-addr requires a newer version of shoal on the managers; upgrade them, run 'shoal cluster finalize', remove the unused node %s and join again", response.NodeID)
+		return nil, apierr.NotImplemented("--data-path-addr requires a newer version of shoal on the managers; upgrade them, run 'shoal cluster finalize', remove the unused node %s and join again", response.NodeID)
 	}
 	credential, err := n.newCredential(keyPEM, response.Certificate, response.RootCert)
 	if err != nil {
 		return nil, err
 	}
-	key, _, err := loadDataKey(n.cfg.dataKey(), nil)
+	key, _, err := statedir.LoadDataKey(n.cfg.dir().DataKey(), nil)
 	if err != nil {
 		return nil, err
 	}
 	r := n.newRecord(credential.Identity(), addrs)
 	r.Managers, r.Era = response.Managers, response.Era
-	if err := errors.Join(r.sealGossipKeys(key, response.GossipKeys), r.makeTunnelKey(key)); err != nil {
+	if err := errors.Join(r.SealGossipKeys(key, response.GossipKeys), r.MakeTunnelKey(key)); err != nil {
 		return nil, err
 	}
-	if err := r.save(n.cfg.record()); err != nil {
+	if err := r.Save(n.cfg.dir().Record()); err != nil {
 		return nil, err
 	}
-	return newMember(n, r, nil), errors.Join(os.RemoveAll(n.cfg.unfinished()), os.RemoveAll(n.cfg.earlier().StateDir))
+	return newMember(n, r, nil), errors.Join(os.RemoveAll(n.cfg.dir().Unfinished()), os.RemoveAll(string(n.cfg.dir().Earlier())))
 }
 
 // newCredential writes this node's identity to disk, and the data key that seals
 // it and all that follows.
 func (n *Node) newCredential(keyPEM, certPEM, rootPEM []byte) (*pki.Credential, error) {
-	if err := os.MkdirAll(n.cfg.certDir(), 0o700); err != nil {
+	if err := os.MkdirAll(n.cfg.dir().CertDir(), 0o700); err != nil {
 		return nil, err
 	}
-	key, err := makeDataKey(n.cfg.dataKey())
+	key, err := statedir.MakeDataKey(n.cfg.dir().DataKey())
 	if err != nil {
 		return nil, err
 	}
-	return pki.NewCredential(n.cfg.certDir(), key, keyPEM, certPEM, rootPEM)
+	return pki.NewCredential(n.cfg.dir().CertDir(), key, keyPEM, certPEM, rootPEM)
 }
 
 // awaitReady waits until the node is part of the cluster.
@@ -293,14 +292,14 @@ func (n *Node) notUp(m *member, err error) error {
 	}
 	const text = "the new cluster did not start within %s and was removed: %v"
 	if _, failure := n.current(); failure != nil {
-		return unavailable(text, joinWait, failure)
+		return apierr.Unavailable(text, joinWait, failure)
 	}
-	return unavailable(text, joinWait, fmt.Sprintf("this node cannot reach itself at %s; set --advertise-addr to an address of this host and check the firewall", m.record.Load().Advertise))
+	return apierr.Unavailable(text, joinWait, fmt.Sprintf("this node cannot reach itself at %s; set --advertise-addr to an address of this host and check the firewall", m.record.Load().Advertise))
 }
 
-func (n *Node) newRecord(identity pki.Identity, addrs addresses) *record {
-	return &record{
-		Version: recordVersion, NodeID: identity.NodeID, ClusterID: identity.ClusterID,
+func (n *Node) newRecord(identity pki.Identity, addrs addresses) *statedir.Record {
+	return &statedir.Record{
+		Version: statedir.RecordVersion, NodeID: identity.NodeID, ClusterID: identity.ClusterID,
 		Listen: addrs.listen, Advertise: addrs.advertise, Asked: &addrs.asked, DataPath: addrs.dataPath, Machine: n.cfg.Machine,
 	}
 }
@@ -311,7 +310,7 @@ func (n *Node) addresses(listen, advertise string) (addresses, error) {
 		listen = "" // the docker CLI sends its default always
 	}
 	a, err := resolveAddresses(cmp.Or(listen, n.cfg.ListenAddr), cmp.Or(advertise, n.cfg.AdvertiseAddr))
-	a.asked = asked{listen, advertise}
+	a.asked = statedir.Asked{Listen: listen, Advertise: advertise}
 	return a, err
 }
 
@@ -336,9 +335,9 @@ func tryPort(network, addr, wayOut string) error {
 	}
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return failed("listen address %s/%s is in use by another process: %s", addr, network, wayOut)
+		return apierr.Precondition("listen address %s/%s is in use by another process: %s", addr, network, wayOut)
 	case err != nil:
-		return failed("listen address %s/%s: %v", addr, network, err)
+		return apierr.Precondition("listen address %s/%s: %v", addr, network, err)
 	}
 	return l.Close()
 }

@@ -10,9 +10,11 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/internal/apierr"
+	"shoal/internal/httperr"
 	"shoal/internal/pki"
 	"shoal/manager"
-	"shoal/manager/api"
+	"shoal/node/statedir"
 	"shoal/worker"
 )
 
@@ -24,13 +26,13 @@ func (n *Node) handleLeave(w http.ResponseWriter, r *http.Request) {
 	if text := r.URL.Query().Get("force"); text != "" {
 		var err error
 		if force, err = strconv.ParseBool(text); err != nil {
-			api.WriteError(w, invalid("force: %q must be true or false", text))
+			httperr.Write(w, apierr.Invalid("force: %q must be true or false", text))
 			return
 		}
 	}
 	// A client that goes away must not leave half a node behind.
 	if err := n.leave(context.WithoutCancel(r.Context()), force); err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 	}
 }
 
@@ -68,7 +70,7 @@ func (n *Node) leave(ctx context.Context, force bool) error {
 			purge = fmt.Errorf("the node has left, but some of its containers or networks could not be removed: %w", err)
 		}
 	}
-	return errors.Join(purge, n.cfg.wipe())
+	return errors.Join(purge, n.cfg.dir().Wipe())
 }
 
 // tellLeft tells the leader that this node has left, so that its tasks move at
@@ -104,7 +106,7 @@ func (m *member) tellLeft(ctx context.Context) {
 // whyStay is why this node does not leave without force; nil: it may.
 func (m *member) whyStay(failure error) error {
 	switch mgr := m.manager(); {
-	case errors.Is(failure, errLocked):
+	case errors.Is(failure, statedir.ErrLocked):
 		return errLockedLeave
 	case m.role() != pki.RoleManager:
 		return nil
@@ -122,13 +124,13 @@ func managerStays(nodeID string, voters, reachable int) error {
 	text := "You are attempting to leave the swarm on a node that is participating as a manager. "
 	switch {
 	case voters == 1:
-		return unavailable("%sRemoving the last manager erases all current state of the swarm. Use `--force` to ignore this message.", text)
+		return apierr.Unavailable("%sRemoving the last manager erases all current state of the swarm. Use `--force` to ignore this message.", text)
 	case voters == 0:
 		text += "Doing so may lose the consensus of your cluster. "
 	case reachable-1 < voters/2+1:
 		text += fmt.Sprintf("Removing this node leaves %d managers out of %d. Without a Raft quorum your swarm will be inaccessible. ", reachable-1, voters)
 	}
-	return unavailable("%sThe only way to restore a swarm that has lost consensus is to reinitialize it with `--force-new-cluster`. Use `--force` to suppress this message. To leave safely, first run `shoal node demote %s` on another manager.", text, nodeID)
+	return apierr.Unavailable("%sThe only way to restore a swarm that has lost consensus is to reinitialize it with `--force-new-cluster`. Use `--force` to suppress this message. To leave safely, first run `shoal node demote %s` on another manager.", text, nodeID)
 }
 
 // stepDown asks the other managers to go on without this one, as far as it can

@@ -6,22 +6,15 @@ import (
 	"net/http"
 
 	"shoal/internal/pki"
+	"shoal/internal/wire"
 	"shoal/manager"
+	"shoal/node/statedir"
 	"shoal/raftstore/state"
 )
 
 // tellLevel answers a manager's question which version of shoal runs here.
 func (m *member) tellLevel(w http.ResponseWriter, r *http.Request) {
-	writeJSON(w, manager.Release{Version: m.cfg.Version, Level: m.cfg.Level})
-}
-
-// checkLevel refuses to open the log of a manager that a later version of shoal
-// has written to: nothing is changed in it.
-func (r *record) checkLevel(own int) error {
-	if r.Level <= own {
-		return nil
-	}
-	return state.TooOld(r.Level, own, r.LevelVersion)
+	wire.WriteJSON(w, manager.Release{Version: m.cfg.Version, Level: m.cfg.Level})
 }
 
 // noteLevel remembers the cluster's feature level beside the log that holds what
@@ -31,7 +24,7 @@ func (m *member) noteLevel(v *state.View) {
 	if c == nil || c.CurrentLevel() == max(1, m.record.Load().Level) {
 		return
 	}
-	m.remember(func(r *record) { r.Level, r.LevelVersion = c.CurrentLevel(), c.FeatureVersion })
+	m.remember(func(r *statedir.Record) { r.Level, r.LevelVersion = c.CurrentLevel(), c.FeatureVersion })
 }
 
 // awaitUpgrade waits for the end of a manager that is too old for its cluster:

@@ -4,18 +4,11 @@ import (
 	"net/http"
 	"strings"
 
+	"shoal/internal/httperr"
 	"shoal/internal/limit"
 	"shoal/internal/pki"
+	"shoal/node/listener"
 )
-
-// bounded is how the accounts of limits know a peer; empty: it has none, since
-// managers can do anything to each other anyhow.
-func bounded(peer pki.Identity) string {
-	if peer.Role == pki.RoleManager {
-		return ""
-	}
-	return peer.String()
-}
 
 // admit has a request of a worker or client wait for its turn. If it comes, done
 // is to be called at the end of the request, else this has answered. Requests on
@@ -25,7 +18,7 @@ func (n *Node) admit(w http.ResponseWriter, r *http.Request) (done func(), ok bo
 		return func() {}, true
 	}
 	peer, err := pki.PeerIdentity(*r.TLS)
-	caller := bounded(peer)
+	caller := listener.Bounded(peer)
 	if err != nil || caller == "" {
 		return func() {}, true // who may call what is not decided here
 	}
@@ -35,7 +28,7 @@ func (n *Node) admit(w http.ResponseWriter, r *http.Request) (done func(), ok bo
 		if r.ProtoMajor == 2 {
 			w.Header().Set("Connection", "close") // whoever opens streams and resets them would not read this
 		}
-		writeError(w, http.StatusTooManyRequests, err)
+		httperr.WriteStatus(w, http.StatusTooManyRequests, err)
 	}
 	return done, err == nil
 }

@@ -14,20 +14,21 @@ import (
 
 	"shoal/internal/limit"
 	"shoal/internal/pki"
+	"shoal/node/listener"
 )
 
 // hall is a node's listener with its doors, and the cluster around it.
 type hall struct {
 	t     testing.TB
 	root  *pki.Root
-	doors *doors
+	doors *listener.Doors
 }
 
 // newHall opens doors for these protocols, or for all.
 func newHall(t testing.TB, protocols ...string) *hall {
 	t.Helper()
 	if len(protocols) == 0 {
-		protocols = []string{protocolRaft, protocolSession, protocolRPC, protocolJoin, protocolHTTP}
+		protocols = []string{listener.ProtocolRaft, listener.ProtocolSession, listener.ProtocolRPC, listener.ProtocolJoin, listener.ProtocolHTTP}
 	}
 	before := goleak.IgnoreCurrent()
 	t.Cleanup(func() { goleak.VerifyNone(t, before) })
@@ -36,14 +37,14 @@ func newHall(t testing.TB, protocols ...string) *hall {
 		t.Fatal(err)
 	}
 	h := &hall{t: t, root: root}
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	m := &member{}
-	h.doors = newDoors(listener, pki.ServerTLS(pki.Server{
+	h.doors = listener.NewDoors(l, pki.ServerTLS(pki.Server{
 		Credential: h.credential("here", pki.RoleManager), Protocols: protocols,
-		Anonymous: []string{protocolJoin}, Allow: m.allow,
+		Anonymous: []string{listener.ProtocolJoin}, Allow: m.allow,
 	}), limit.NewConnections(nil), slog.New(slog.DiscardHandler))
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
@@ -76,7 +77,7 @@ func (h *hall) credential(node string, role pki.Role) *pki.Credential {
 
 // greet serves one connection at a door: it sends the name of the door.
 func (h *hall) greet(protocol string) {
-	l := h.doors.door(protocol)
+	l := h.doors.Door(protocol)
 	go func() {
 		conn, err := l.Accept()
 		if err != nil {
@@ -89,7 +90,7 @@ func (h *hall) greet(protocol string) {
 
 // dial returns what a peer reads that asks for a protocol, or how it fails.
 func (h *hall) dial(c *tls.Config) (string, error) {
-	conn, err := tls.Dial("tcp", h.doors.listener.Addr().String(), c)
+	conn, err := tls.Dial("tcp", h.doors.Door(listener.ProtocolRPC).Addr().String(), c)
 	if err != nil {
 		return "", err
 	}
@@ -100,16 +101,16 @@ func (h *hall) dial(c *tls.Config) (string, error) {
 
 func TestConnectionsComeToTheDoorOfTheirProtocol(t *testing.T) {
 	h := newHall(t)
-	for _, protocol := range []string{protocolRaft, protocolSession, protocolRPC, protocolJoin, protocolHTTP} {
+	for _, protocol := range []string{listener.ProtocolRaft, listener.ProtocolSession, listener.ProtocolRPC, listener.ProtocolJoin, listener.ProtocolHTTP} {
 		h.greet(protocol)
 		got, err := h.dial(pki.ClientTLS(pki.Client{Credential: h.credential("m1", pki.RoleManager), Protocols: []string{protocol}}))
 		if err != nil || got != protocol {
 			t.Errorf("%s: read %q, %v", protocol, got, err)
 		}
 	}
-	h.greet(protocolHTTP)
+	h.greet(listener.ProtocolHTTP)
 	got, err := h.dial(pki.ClientTLS(pki.Client{Credential: h.credential("alice", pki.RoleClient)}))
-	if err != nil || got != protocolHTTP {
+	if err != nil || got != listener.ProtocolHTTP {
 		t.Errorf("no protocol: read %q, %v", got, err)
 	}
 }
@@ -121,18 +122,18 @@ func TestDoorsByRole(t *testing.T) {
 		role     pki.Role
 		open     bool
 	}{
-		{protocolRaft, pki.RoleManager, true},
-		{protocolRaft, pki.RoleWorker, false},
-		{protocolRaft, pki.RoleClient, false},
-		{protocolSession, pki.RoleManager, true},
-		{protocolSession, pki.RoleWorker, true},
-		{protocolSession, pki.RoleClient, false},
-		{protocolRPC, pki.RoleManager, true},
-		{protocolRPC, pki.RoleWorker, true},
-		{protocolRPC, pki.RoleClient, false},
-		{protocolHTTP, pki.RoleManager, true},
-		{protocolHTTP, pki.RoleWorker, false},
-		{protocolHTTP, pki.RoleClient, true},
+		{listener.ProtocolRaft, pki.RoleManager, true},
+		{listener.ProtocolRaft, pki.RoleWorker, false},
+		{listener.ProtocolRaft, pki.RoleClient, false},
+		{listener.ProtocolSession, pki.RoleManager, true},
+		{listener.ProtocolSession, pki.RoleWorker, true},
+		{listener.ProtocolSession, pki.RoleClient, false},
+		{listener.ProtocolRPC, pki.RoleManager, true},
+		{listener.ProtocolRPC, pki.RoleWorker, true},
+		{listener.ProtocolRPC, pki.RoleClient, false},
+		{listener.ProtocolHTTP, pki.RoleManager, true},
+		{listener.ProtocolHTTP, pki.RoleWorker, false},
+		{listener.ProtocolHTTP, pki.RoleClient, true},
 	} {
 		h.greet(c.protocol)
 		got, err := h.dial(pki.ClientTLS(pki.Client{Credential: h.credential("x", c.role), Protocols: []string{c.protocol}}))
@@ -144,10 +145,10 @@ func TestDoorsByRole(t *testing.T) {
 
 func TestOnlyTheJoinDoorIsOpenWithoutACertificate(t *testing.T) {
 	h := newHall(t)
-	for _, protocol := range []string{protocolRaft, protocolSession, protocolRPC, protocolHTTP, protocolJoin} {
+	for _, protocol := range []string{listener.ProtocolRaft, listener.ProtocolSession, listener.ProtocolRPC, listener.ProtocolHTTP, listener.ProtocolJoin} {
 		h.greet(protocol)
 		got, err := h.dial(&tls.Config{InsecureSkipVerify: true, NextProtos: []string{protocol}}) //nolint:gosec // a stranger's view
-		if open := err == nil && got == protocol; open != (protocol == protocolJoin) {
+		if open := err == nil && got == protocol; open != (protocol == listener.ProtocolJoin) {
 			t.Errorf("%s: read %q, %v", protocol, got, err)
 		}
 	}
@@ -155,29 +156,9 @@ func TestOnlyTheJoinDoorIsOpenWithoutACertificate(t *testing.T) {
 
 func TestConnectionsOfAnotherClusterAreRefused(t *testing.T) {
 	h, other := newHall(t), newHall(t)
-	h.greet(protocolRPC)
-	c := &tls.Config{InsecureSkipVerify: true, NextProtos: []string{protocolRPC}, GetClientCertificate: other.credential("m1", pki.RoleManager).GetClientCertificate} //nolint:gosec // an attacker's
+	h.greet(listener.ProtocolRPC)
+	c := &tls.Config{InsecureSkipVerify: true, NextProtos: []string{listener.ProtocolRPC}, GetClientCertificate: other.credential("m1", pki.RoleManager).GetClientCertificate} //nolint:gosec // an attacker's
 	if got, err := h.dial(c); err == nil && got != "" {
 		t.Errorf("read %q", got)
-	}
-}
-
-func TestTenantsOfADoorComeAndGo(t *testing.T) {
-	d := &door{conns: make(chan net.Conn), closed: make(chan struct{})}
-	first := share(d)
-	first.Close()
-	if _, err := first.Accept(); !errors.Is(err, net.ErrClosed) {
-		t.Errorf("a tenant that has left still accepts: %v", err)
-	}
-	second, ours := share(d), make(chan net.Conn, 1)
-	near, far := net.Pipe()
-	defer far.Close()
-	go d.deliver(t.Context(), near)
-	go func() {
-		conn, _ := second.Accept()
-		ours <- conn
-	}()
-	if got := <-ours; got != near {
-		t.Errorf("the next tenant got %v", got)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"shoal/internal/durable"
 	"shoal/internal/pki"
 	"shoal/manager"
+	"shoal/node/statedir"
 	"shoal/raftstore"
 )
 
@@ -26,7 +27,7 @@ func (m *member) checkLog() error {
 	if !m.record.Load().HasLog {
 		return nil
 	}
-	path := filepath.Join(m.cfg.raftDir(), "raft.db")
+	path := filepath.Join(m.cfg.dir().RaftDir(), "raft.db")
 	if info, err := os.Stat(path); err == nil && info.Size() > 0 || err != nil && !os.IsNotExist(err) {
 		return nil // opening it says the rest
 	}
@@ -77,16 +78,16 @@ var errNoManager = errors.New("this node has been demoted")
 // putAside makes room for a new log. The damaged one stays for those who want to
 // know what happened to it, until there is another.
 func (m *member) putAside() error {
-	if err := os.RemoveAll(m.cfg.damagedDir()); err != nil {
+	if err := os.RemoveAll(m.cfg.dir().DamagedDir()); err != nil {
 		return err
 	}
-	if err := os.Rename(m.cfg.raftDir(), m.cfg.damagedDir()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Rename(m.cfg.dir().RaftDir(), m.cfg.dir().DamagedDir()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	if err := durable.SyncDir(m.cfg.StateDir); err != nil {
 		return err
 	}
-	m.remember(func(r *record) { r.HasLog = false })
+	m.remember(func(r *statedir.Record) { r.HasLog = false })
 	return m.saveRecord()
 }
 
@@ -94,7 +95,7 @@ func (m *member) putAside() error {
 // era that is.
 func (m *member) noteLog(era uint64) {
 	if r := m.record.Load(); m.isReady() && (!r.HasLog || r.LogEra != era) {
-		m.remember(func(r *record) { r.HasLog, r.LogEra = true, era })
+		m.remember(func(r *statedir.Record) { r.HasLog, r.LogEra = true, era })
 	}
 	m.enter(era)
 }
@@ -103,7 +104,7 @@ func (m *member) noteLog(era uint64) {
 // and its log mean nothing to the others.
 func (m *member) forgetLog() error {
 	if m.record.Load().HasLog {
-		m.remember(func(r *record) { r.HasLog, r.Level, r.LevelVersion = false, 0, "" })
+		m.remember(func(r *statedir.Record) { r.HasLog, r.Level, r.LevelVersion = false, 0, "" })
 	}
-	return removeAll(m.cfg.raftDir())
+	return removeAll(m.cfg.dir().RaftDir())
 }

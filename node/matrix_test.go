@@ -19,6 +19,8 @@ import (
 	"shoal/manager"
 	"shoal/manager/api"
 	"shoal/manager/ca"
+	"shoal/node/listener"
+	"shoal/node/statedir"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -52,26 +54,26 @@ func newSite(t *testing.T) *site {
 	if err != nil {
 		t.Fatal(err)
 	}
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := &site{t: t, cluster: cluster}
 	own := s.credential(pki.Identity{NodeID: "m1", Role: pki.RoleManager, ClusterID: cluster.ID}, nil, 0)
 	m1 := statetest.Node("m1", statetest.Manager)
-	m1.Addr = listener.Addr().String()
+	m1.Addr = l.Addr().String()
 	replica := manager.Replica{Dir: filepath.Join(t.TempDir(), "raft"), NodeID: "m1", Addr: m1.Addr, Key: make([]byte, 32)}
 	if _, err := manager.Restore(replica, statetest.View(cluster, m1, statetest.Node("w1")), nil); err != nil {
 		t.Fatal(err)
 	}
 	n := testNode(t)
-	m := newMember(n, &record{NodeID: "m1", ClusterID: cluster.ID}, nil)
+	m := newMember(n, &statedir.Record{NodeID: "m1", ClusterID: cluster.ID}, nil)
 	m.credential.Store(own)
-	m.doors = newDoors(listener, pki.ServerTLS(pki.Server{
-		Credential: own, Protocols: []string{protocolRaft, protocolSession, protocolRPC, protocolJoin, protocolHTTP},
-		Anonymous: []string{protocolJoin}, Late: []string{protocolRaft}, Allow: m.allow,
+	m.doors = listener.NewDoors(l, pki.ServerTLS(pki.Server{
+		Credential: own, Protocols: []string{listener.ProtocolRaft, listener.ProtocolSession, listener.ProtocolRPC, listener.ProtocolJoin, listener.ProtocolHTTP},
+		Anonymous: []string{listener.ProtocolJoin}, Late: []string{listener.ProtocolRaft}, Allow: m.allow,
 	}), limit.NewConnections(n.refusals), n.log)
-	s.manager, err = manager.New(manager.Config{Dir: replica.Dir, Addr: m1.Addr, Key: replica.Key, Credential: own, Raft: share(m.doors.byProtocol[protocolRaft]), Dial: m.dial, Log: n.log})
+	s.manager, err = manager.New(manager.Config{Dir: replica.Dir, Addr: m1.Addr, Key: replica.Key, Credential: own, Raft: m.doors.Share(listener.ProtocolRaft), Dial: m.dial, Log: n.log})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,9 +109,13 @@ func (s *site) open(n *Node) {
 		func() error { return s.manager.Run(ctx) },
 		func() error { return s.member.doors.Run(ctx) },
 		func() error { return s.member.serveJoin(ctx) },
-		func() error { return serveHTTP2(ctx, s.member.doors.door(protocolRPC), s.member.rpcHandler(rpcs)) },
-		func() error { return serve(ctx, s.member.doors.door(protocolHTTP), n.answer(endpoints), nil) },
-		func() error { return serve(ctx, socket, n.answer(endpoints), nil) },
+		func() error {
+			return listener.ServeHTTP2(ctx, s.member.doors.Door(listener.ProtocolRPC), s.member.rpcHandler(rpcs))
+		},
+		func() error {
+			return listener.Serve(ctx, s.member.doors.Door(listener.ProtocolHTTP), n.answer(endpoints), nil)
+		},
+		func() error { return listener.Serve(ctx, socket, n.answer(endpoints), nil) },
 	} {
 		running.Go(func() {
 			if err := run(); !errors.Is(err, context.Canceled) {
@@ -153,7 +159,7 @@ func (s *site) credential(i pki.Identity, root *pki.Root, ago time.Duration) *pk
 // routes are all calls behind certificates, by what they declare.
 func (s *site) routes() (all []route) {
 	for _, rpc := range slices.Concat(s.member.rpcs(), s.manager.RPCs()) {
-		r := route{protocolRPC, rpc.Method, rpc.Path, nil}
+		r := route{listener.ProtocolRPC, rpc.Method, rpc.Path, nil}
 		for _, role := range rpc.Roles {
 			r.roles = append(r.roles, string(role))
 		}
@@ -161,14 +167,14 @@ func (s *site) routes() (all []route) {
 	}
 	for _, e := range s.member.node.endpoints() {
 		method, path, _ := strings.Cut(e.pattern, " ")
-		r := route{protocolHTTP, method, path, nil}
+		r := route{listener.ProtocolHTTP, method, path, nil}
 		for _, role := range e.roles {
 			r.roles = append(r.roles, string(role))
 		}
 		all = append(all, r)
 	}
 	for _, a := range s.manager.Routes() {
-		all = append(all, route{protocolHTTP, a.Method, a.Pattern, a.Roles})
+		all = append(all, route{listener.ProtocolHTTP, a.Method, a.Pattern, a.Roles})
 	}
 	return all
 }
@@ -179,10 +185,10 @@ func (s *site) client(door string, c *pki.Credential) *http.Transport {
 	if c != nil {
 		config.GetClientCertificate = c.GetClientCertificate
 	}
-	t := &http.Transport{ForceAttemptHTTP2: door == protocolRPC}
+	t := &http.Transport{ForceAttemptHTTP2: door == listener.ProtocolRPC}
 	t.DialTLSContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
-		conn, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", s.member.doors.listener.Addr().String())
-		if err == nil && door == protocolJoin {
+		conn, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", s.member.doors.Door(listener.ProtocolRPC).Addr().String())
+		if err == nil && door == listener.ProtocolJoin {
 			conn = struct{ net.Conn }{conn} // net/http does not know the protocol
 		}
 		return conn, err
@@ -213,7 +219,7 @@ func (r route) reaches(ctx context.Context, client *http.Transport, scheme strin
 		return false, err
 	}
 	denied := response.StatusCode == http.StatusForbidden || response.StatusCode == http.StatusUnauthorized
-	answered := r.door == protocolHTTP && response.Header.Get("Content-Type") == "application/json" && !denied
+	answered := r.door == listener.ProtocolHTTP && response.Header.Get("Content-Type") == "application/json" && !denied
 	return response.Header.Get(reachedHeader) != "" || answered, nil
 }
 
@@ -249,7 +255,7 @@ func TestWhoReachesWhat(t *testing.T) {
 		{"a manager of another cluster", s.credential(elsewhere, nil, 0), ""},
 		{"a manager by a root of its own", s.credential(as("m1", pki.RoleManager), stranger, 0), ""},
 	} {
-		for _, door := range []string{protocolRPC, protocolHTTP, protocolJoin} {
+		for _, door := range []string{listener.ProtocolRPC, listener.ProtocolHTTP, listener.ProtocolJoin} {
 			client, open := s.client(door, who.cred), true
 			for _, r := range routes {
 				want := r.door == door && slices.Contains(r.roles, string(who.role))
@@ -267,7 +273,7 @@ func TestWhoReachesWhat(t *testing.T) {
 	local := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return net.Dial("unix", s.socket) }}
 	defer local.CloseIdleConnections()
 	for _, r := range routes {
-		if got, err := r.reaches(t.Context(), local, "http"); got != (r.door == protocolHTTP) || err != nil {
+		if got, err := r.reaches(t.Context(), local, "http"); got != (r.door == listener.ProtocolHTTP) || err != nil {
 			t.Errorf("through the socket, %s %s is reached: %v, %v", r.method, r.path, got, err)
 		}
 	}

@@ -17,6 +17,9 @@ import (
 	"shoal/gossip"
 	"shoal/internal/pki"
 	"shoal/manager"
+	"shoal/node/engineproxy"
+	"shoal/node/listener"
+	"shoal/node/statedir"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
 	"shoal/worker"
@@ -30,7 +33,7 @@ type member struct {
 	cfg        Config
 	log        *slog.Logger
 	credential atomic.Pointer[pki.Credential] // nil before the first run
-	record     atomic.Pointer[record]
+	record     atomic.Pointer[statedir.Record]
 	founding   *manager.Founding // of the cluster that this node starts; nil: it exists
 
 	left  context.Context // ends when the node is to leave
@@ -52,20 +55,20 @@ type member struct {
 	// attachments are of one run; networkReady makes the engine's half of a
 	// cluster network and gatewayReady this node's own network, nil before the
 	// worker is there.
-	attachments  *attachments
+	attachments  *engineproxy.Attachments
 	networkReady func(ctx context.Context, networkID string) (engineNetworkID string, err error)
 	gatewayReady func(ctx context.Context) (engineNetworkID string, err error)
 	fabricConfig func(context.Context) assignment.FabricConfig
 
 	// Of one run.
 	raftName string // what its manager speaks with others: see raftProtocol
-	doors    *doors
+	doors    *listener.Doors
 	gossip   *gossip.Gossip
 	worker   *worker.Worker
 	renewer  *pki.Renewer
 }
 
-func newMember(n *Node, r *record, founding *manager.Founding) *member {
+func newMember(n *Node, r *statedir.Record, founding *manager.Founding) *member {
 	m := &member{
 		node: n, cfg: n.cfg, founding: founding, log: n.log,
 		done: make(chan struct{}), ready: make(chan struct{}), unlocked: make(chan struct{}, 1), newEra: make(chan struct{}, 1),
@@ -113,12 +116,12 @@ func (m *member) run(ctx context.Context) error {
 		return err
 	}
 	m.readdress()
-	listener, err := net.Listen("tcp", m.record.Load().Listen)
+	l, err := net.Listen("tcp", m.record.Load().Listen)
 	if err != nil {
 		return fmt.Errorf("cluster listener: %w", err)
 	}
-	if err := m.build(listener); err != nil {
-		return errors.Join(err, listener.Close())
+	if err := m.build(l); err != nil {
+		return errors.Join(err, l.Close())
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	for _, run := range []func(context.Context) error{
@@ -136,7 +139,7 @@ func (m *member) load() error {
 	if err != nil {
 		return err
 	}
-	credential, err := pki.LoadCredential(m.cfg.certDir(), key)
+	credential, err := pki.LoadCredential(m.cfg.dir().CertDir(), key)
 	if err != nil {
 		return err
 	}
@@ -154,11 +157,11 @@ func (m *member) ensureTunnelKeyLocked() error {
 		return nil
 	}
 	next := *m.record.Load()
-	if err := next.makeTunnelKey(m.key); err != nil {
+	if err := next.MakeTunnelKey(m.key); err != nil {
 		return err
 	}
 	m.record.Store(&next)
-	return next.save(m.cfg.record())
+	return next.Save(m.cfg.dir().Record())
 }
 
 // manage runs the manager while this node is one.
@@ -166,7 +169,7 @@ func (m *member) manage(ctx context.Context) error {
 	for {
 		changed := m.credential.Load().Changed()
 		m.setRetired(false) // before the look at the role: see retire
-		if m.role() == pki.RoleManager && m.record.Load().givenUp() {
+		if m.role() == pki.RoleManager && m.record.Load().GivenUp() {
 			if err := m.awaitRole(ctx, changed); err != nil {
 				return err
 			}
@@ -236,17 +239,17 @@ func (m *member) runManager(ctx context.Context) error {
 // newManager opens the manager's store, which fails with errdefs.ErrDataLoss if
 // that is damaged.
 func (m *member) newManager(ctx context.Context, registry *prometheus.Registry) (*manager.Manager, error) {
-	if err := m.record.Load().checkLevel(m.cfg.Level); err != nil {
+	if err := m.record.Load().CheckLevel(m.cfg.Level); err != nil {
 		return nil, err
 	}
 	if err := m.checkLog(); err != nil {
 		return nil, err
 	}
 	return manager.New(manager.Config{
-		Dir: m.cfg.raftDir(), BackupDir: m.cfg.backupDir(), Addr: m.record.Load().Advertise, Key: m.key, Credential: m.credential.Load(),
-		Raft: share(m.doors.byProtocol[protocolRaft]), Dial: m.dial, DialNode: m.dialNode, DialPeer: m.dialNodeID,
+		Dir: m.cfg.dir().RaftDir(), BackupDir: m.cfg.dir().BackupDir(), Addr: m.record.Load().Advertise, Key: m.key, Credential: m.credential.Load(),
+		Raft: m.doors.Share(listener.ProtocolRaft), Dial: m.dial, DialNode: m.dialNode, DialPeer: m.dialNodeID,
 		Dead:         func(id string) bool { return m.gossip.Presence(id).Presence == gossip.Dead },
-		Distribution: m.node.engine.resolveImage,
+		Distribution: m.node.engine.ResolveImage,
 		Version:      m.cfg.Version, Level: m.cfg.Level, Tune: m.cfg.TuneStore,
 		Admission: func() (raftstore.Admission, error) {
 			return m.admission(ctx, func(err error) { m.log.Info("waiting for the leader to admit this manager", "error", err) })

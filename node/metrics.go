@@ -9,6 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"shoal/node/listener"
 )
 
 func newRegistry(version string) *prometheus.Registry {
@@ -40,7 +42,7 @@ func (n *Node) serveMetrics(ctx context.Context) error {
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	listener, err := net.Listen("tcp", n.cfg.MetricsAddr)
+	l, err := net.Listen("tcp", n.cfg.MetricsAddr)
 	if err != nil {
 		return fmt.Errorf("metrics address: %w", err)
 	}
@@ -49,7 +51,7 @@ func (n *Node) serveMetrics(ctx context.Context) error {
 	mux.HandleFunc("GET /healthz", n.healthz)
 	mux.HandleFunc("GET /readyz", n.readyz)
 	mux.HandleFunc("GET /livez", n.livez)
-	return serve(ctx, listener, mux, nil)
+	return listener.Serve(ctx, l, mux, nil)
 }
 
 func (n *Node) metricsHandler() http.Handler {

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"time"
@@ -19,10 +18,12 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/sys/unix"
 
+	"shoal/internal/apierr"
 	"shoal/internal/backoff"
 	"shoal/internal/limit"
+	"shoal/node/engineproxy"
+	"shoal/node/statedir"
 	"shoal/raftstore/state"
 )
 
@@ -30,7 +31,7 @@ import (
 type Node struct {
 	cfg      Config
 	log      *slog.Logger
-	engine   *engineProxy
+	engine   *engineproxy.Proxy
 	registry *prometheus.Registry
 	refusals *limit.Refusals
 	callers  *limit.Callers
@@ -49,7 +50,7 @@ func Run(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	lock, err := prepare(cfg)
+	lock, err := cfg.dir().Prepare()
 	if err != nil {
 		return err
 	}
@@ -58,7 +59,7 @@ func Run(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	defer n.engine.close()
+	defer n.engine.Close()
 	if err := n.resume(); err != nil {
 		return err
 	}
@@ -77,42 +78,22 @@ func newNode(cfg Config) (*Node, error) {
 	registry := newRegistry(cfg.Version)
 	refusals, err := limit.NewRefusals(registry, cfg.Log)
 	return &Node{
-		cfg: cfg, log: cfg.Log, engine: newEngineProxy(cfg), registry: registry,
+		cfg: cfg, log: cfg.Log, engine: engineproxy.New(cfg.engineSocket(), cfg.Log), registry: registry,
 		refusals: refusals, callers: limit.NewCallers(refusals), joined: make(chan *member, 1),
 	}, err
-}
-
-// prepare makes the state directory and locks it: two daemons on one
-// directory would be two nodes with one identity.
-func prepare(cfg Config) (*os.File, error) {
-	if err := os.MkdirAll(cfg.StateDir, 0o700); err != nil {
-		return nil, fmt.Errorf("state directory: %w", err)
-	}
-	if err := os.Chmod(cfg.StateDir, 0o700); err != nil { //nolint:gosec // a directory
-		return nil, fmt.Errorf("state directory: %w", err)
-	}
-	lock, err := os.OpenFile(filepath.Join(cfg.StateDir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
-	if err != nil {
-		return nil, fmt.Errorf("state directory: %w", err)
-	}
-	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		lock.Close()
-		return nil, failed("state directory %s is in use by another shoal daemon", cfg.StateDir)
-	}
-	return lock, nil
 }
 
 // resume takes up the membership that is on disk. What an interrupted init or
 // join has left behind is removed: it never got as far as a record.
 func (n *Node) resume() error {
-	_, unfinished := os.Lstat(n.cfg.unfinished())
-	r, err := loadRecord(n.cfg.record())
+	_, unfinished := os.Lstat(n.cfg.dir().Unfinished())
+	r, err := statedir.LoadRecord(n.cfg.dir().Record())
 	if errdefs.IsNotFound(err) {
-		found := n.cfg.leftovers()
+		found := n.cfg.dir().Leftovers()
 		if unfinished == nil || len(found) == 0 {
-			return n.cfg.wipe()
+			return n.cfg.dir().Wipe()
 		}
-		return failed("%s is missing, but this node was in a cluster: restore it from a backup, or remove %s to start without that cluster", n.cfg.record(), strings.Join(found, ", "))
+		return apierr.Precondition("%s is missing, but this node was in a cluster: restore it from a backup, or remove %s to start without that cluster", n.cfg.dir().Record(), strings.Join(found, ", "))
 	}
 	if errors.Is(err, state.ErrNewer) {
 		return err
@@ -120,7 +101,7 @@ func (n *Node) resume() error {
 	if err != nil {
 		return fmt.Errorf("%w: restore it from a backup, or empty %s and join again", err, n.cfg.StateDir)
 	}
-	if err := os.RemoveAll(n.cfg.unfinished()); err != nil {
+	if err := os.RemoveAll(n.cfg.dir().Unfinished()); err != nil {
 		return err
 	}
 	n.sayIgnored(r)
@@ -130,8 +111,8 @@ func (n *Node) resume() error {
 
 // sayIgnored tells of flags that do not count, because the request to init or
 // join said otherwise.
-func (n *Node) sayIgnored(r *record) {
-	if n.cfg.ListenAddr == "" && n.cfg.AdvertiseAddr == "" || r.Asked != nil && *r.Asked == (asked{}) {
+func (n *Node) sayIgnored(r *statedir.Record) {
+	if n.cfg.ListenAddr == "" && n.cfg.AdvertiseAddr == "" || r.Asked != nil && *r.Asked == (statedir.Asked{}) {
 		return
 	}
 	a, err := n.addresses("", "")
@@ -189,7 +170,7 @@ func (n *Node) keepRunning(ctx context.Context, m *member) {
 			said = text // once for a reason: it may take hours until someone comes
 			n.log.Error("node stopped; retrying startup", "error", err)
 		}
-		if errors.Is(err, errLocked) {
+		if errors.Is(err, statedir.ErrLocked) {
 			if m.awaitUnlock(ctx) != nil {
 				return
 			}
@@ -231,7 +212,7 @@ func (n *Node) state() swarm.LocalNodeState {
 	switch {
 	case m == nil:
 		return swarm.LocalNodeStateInactive
-	case errors.Is(err, errLocked):
+	case errors.Is(err, statedir.ErrLocked):
 		return swarm.LocalNodeStateLocked
 	case err != nil:
 		return swarm.LocalNodeStateError

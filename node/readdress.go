@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"shoal/node/statedir"
 	"shoal/overlay/link"
 )
 
@@ -29,7 +30,7 @@ func (m *member) readdress() (changed bool) {
 		return changed
 	}
 	m.log.Warn("node address changed", "listen", now.listen, "advertise", now.advertise, "was_listen", r.Listen, "was_advertise", r.Advertise)
-	m.remember(func(r *record) {
+	m.remember(func(r *statedir.Record) {
 		r.Listen, r.Advertise = now.listen, now.advertise
 		r.Managers = slices.Clone(r.Managers) // others read the last one
 		for i := range r.Managers {

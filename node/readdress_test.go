@@ -4,26 +4,27 @@ import (
 	"testing"
 
 	"shoal/internal/pki"
+	"shoal/node/statedir"
 )
 
 func TestReaddress(t *testing.T) {
 	for name, c := range map[string]struct {
-		asked             *asked
+		asked             *statedir.Asked
 		listen, advertise string // flags
 		want              string // advertised then
 		changed           bool
 	}{
 		"an older version's record": {nil, "127.0.0.2:2377", "127.0.0.2", "127.0.0.1:2377", false},
-		"as before":                 {&asked{}, "127.0.0.1:2377", "127.0.0.1", "127.0.0.1:2377", false},
-		"another flag":              {&asked{}, "127.0.0.2:2377", "127.0.0.2", "127.0.0.2:2377", true},
-		"the request said":          {&asked{"127.0.0.1:2377", "127.0.0.1"}, "127.0.0.2:2377", "127.0.0.2", "127.0.0.1:2377", false},
-		"an interface":              {&asked{"lo", "lo"}, "", "", "127.0.0.1:2377", false},
-		"not to be told":            {&asked{}, "nosuch0", "", "127.0.0.1:2377", false},
+		"as before":                 {&statedir.Asked{}, "127.0.0.1:2377", "127.0.0.1", "127.0.0.1:2377", false},
+		"another flag":              {&statedir.Asked{}, "127.0.0.2:2377", "127.0.0.2", "127.0.0.2:2377", true},
+		"the request said":          {&statedir.Asked{"127.0.0.1:2377", "127.0.0.1"}, "127.0.0.2:2377", "127.0.0.2", "127.0.0.1:2377", false},
+		"an interface":              {&statedir.Asked{"lo", "lo"}, "", "", "127.0.0.1:2377", false},
+		"not to be told":            {&statedir.Asked{}, "nosuch0", "", "127.0.0.1:2377", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := testNode(t)
 			n.cfg.ListenAddr, n.cfg.AdvertiseAddr = c.listen, c.advertise
-			r := &record{NodeID: "n1", Listen: "127.0.0.1:2377", Advertise: "127.0.0.1:2377", Asked: c.asked, Managers: managersAt("127.0.0.1:2377")}
+			r := &statedir.Record{NodeID: "n1", Listen: "127.0.0.1:2377", Advertise: "127.0.0.1:2377", Asked: c.asked, Managers: managersAt("127.0.0.1:2377")}
 			m := newMember(n, r, nil)
 			if changed := m.readdress(); changed != c.changed {
 				t.Errorf("changed %v, want %v", changed, c.changed)

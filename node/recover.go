@@ -6,9 +6,12 @@ import (
 	"net/http"
 	"time"
 
+	"shoal/internal/apierr"
+	"shoal/internal/httperr"
 	"shoal/internal/pki"
+	"shoal/internal/wire"
 	"shoal/manager"
-	"shoal/manager/api"
+	"shoal/node/statedir"
 )
 
 // handleRecover answers POST /shoal/v1/recover.
@@ -16,10 +19,10 @@ func (n *Node) handleRecover(w http.ResponseWriter, r *http.Request) {
 	// A client that goes away must not leave half a cluster behind.
 	nodeID, err := n.recover(context.WithoutCancel(r.Context()))
 	if err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
-	writeJSON(w, nodeID)
+	wire.WriteJSON(w, nodeID)
 }
 
 // recover makes this manager the only one of its cluster, after a majority has
@@ -44,7 +47,7 @@ func (n *Node) recover(ctx context.Context) (nodeID string, err error) {
 		next := *r
 		next.Era, next.LogEra = era, era
 		next.Managers = []pki.Manager{{NodeID: r.NodeID, Addr: r.Advertise}}
-		r, err = &next, next.save(n.cfg.record())
+		r, err = &next, next.Save(n.cfg.dir().Record())
 	}
 	again := newMember(n, r, nil)
 	again.key, again.unlockKey = m.key, m.unlockKey // what is unlocked stays so
@@ -66,14 +69,14 @@ func (n *Node) lost(ctx context.Context) (*member, error) {
 	if m == nil {
 		return nil, errNotPart
 	}
-	if errors.Is(failure, errLocked) {
-		return nil, errLocked
+	if errors.Is(failure, statedir.ErrLocked) {
+		return nil, statedir.ErrLocked
 	}
 	if m.role() != pki.RoleManager {
 		return nil, errWorker
 	}
-	if m.record.Load().givenUp() {
-		return nil, failed("%v", errGivenUp)
+	if m.record.Load().GivenUp() {
+		return nil, apierr.Precondition("%v", errGivenUp)
 	}
 	mgr := m.manager()
 	if mgr == nil {
@@ -82,7 +85,7 @@ func (n *Node) lost(ctx context.Context) (*member, error) {
 	ctx, cancel := context.WithTimeout(ctx, electionWait)
 	defer cancel()
 	if voters, _ := mgr.Count(); voters > 1 && mgr.Led(ctx) {
-		return nil, failed("the cluster has a leader and does not need recovery: see `shoal node ls`; remove a lost manager with `shoal node demote NODE` and `shoal node rm --force NODE`; to restore a backup, first demote all other managers")
+		return nil, apierr.Precondition("the cluster has a leader and does not need recovery: see `shoal node ls`; remove a lost manager with `shoal node demote NODE` and `shoal node rm --force NODE`; to restore a backup, first demote all other managers")
 	}
 	return m, nil
 }
@@ -91,5 +94,5 @@ func (n *Node) lost(ctx context.Context) (*member, error) {
 func (m *member) replica() manager.Replica {
 	r := m.record.Load()
 	key, _ := m.openDataKey() // without it the log does not open, which says so
-	return manager.Replica{Dir: m.cfg.raftDir(), NodeID: r.NodeID, Addr: r.Advertise, Key: key, Level: m.cfg.Level, Log: m.log}
+	return manager.Replica{Dir: m.cfg.dir().RaftDir(), NodeID: r.NodeID, Addr: r.Advertise, Key: key, Level: m.cfg.Level, Log: m.log}
 }

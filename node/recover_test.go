@@ -4,23 +4,25 @@ import (
 	"testing"
 
 	"shoal/internal/pki"
+	"shoal/node/listener"
+	"shoal/node/statedir"
 )
 
 // The log of a manager is from before a recovery that the node has heard of; what
 // it was promoted for since is another log.
 func TestManagersFromBeforeARecoveryAreGivenUp(t *testing.T) {
 	for name, c := range map[string]struct {
-		record record
+		record statedir.Record
 		want   bool
 	}{
-		"never recovered":               {record{HasLog: true}, false},
-		"recovered without it":          {record{HasLog: true, Era: 5}, true},
-		"recovered twice":               {record{HasLog: true, Era: 7, LogEra: 5}, true},
-		"the one that went on alone":    {record{HasLog: true, Era: 5, LogEra: 5}, false},
-		"a worker that is promoted":     {record{Era: 5}, false},
-		"a recovery that was cut short": {record{HasLog: true, LogEra: 5}, false},
+		"never recovered":               {statedir.Record{HasLog: true}, false},
+		"recovered without it":          {statedir.Record{HasLog: true, Era: 5}, true},
+		"recovered twice":               {statedir.Record{HasLog: true, Era: 7, LogEra: 5}, true},
+		"the one that went on alone":    {statedir.Record{HasLog: true, Era: 5, LogEra: 5}, false},
+		"a worker that is promoted":     {statedir.Record{Era: 5}, false},
+		"a recovery that was cut short": {statedir.Record{HasLog: true, LogEra: 5}, false},
 	} {
-		if got := c.record.givenUp(); got != c.want {
+		if got := c.record.GivenUp(); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}
@@ -34,24 +36,24 @@ func TestManagersOfTwoErasDoNotMeet(t *testing.T) {
 		era  uint64
 		open bool
 	}{{0, true}, {5, false}} {
-		m := newMember(testNode(t), &record{NodeID: "m1", Era: c.era}, nil)
-		h.greet(protocolRaft)
+		m := newMember(testNode(t), &statedir.Record{NodeID: "m1", Era: c.era}, nil)
+		h.greet(listener.ProtocolRaft)
 		got, err := h.dial(pki.ClientTLS(pki.Client{Credential: h.credential("m1", pki.RoleManager), Protocols: []string{m.raftProtocol()}}))
-		if (err == nil && got == protocolRaft) != c.open {
+		if (err == nil && got == listener.ProtocolRaft) != c.open {
 			t.Errorf("era %d: read %q, %v", c.era, got, err)
 		}
 		m.credential.Store(h.credential("m1", pki.RoleManager))
 		m.raftName = m.raftProtocol()
 		m.enter(9) // the run is about to end, and its manager still speaks
-		h.greet(protocolRaft)
-		conn, err := m.dial(t.Context(), h.doors.listener.Addr().String(), protocolRaft)
+		h.greet(listener.ProtocolRaft)
+		conn, err := m.dial(t.Context(), h.doors.Door(listener.ProtocolRPC).Addr().String(), listener.ProtocolRaft)
 		if (err == nil) != c.open {
 			t.Errorf("era %d that hears of the next: %v", c.era, err)
 		}
 		if err == nil {
 			conn.Close()
 		}
-		if door := doorOf(m.raftProtocol()); door != protocolRaft {
+		if door := listener.DoorOf(m.raftProtocol()); door != listener.ProtocolRaft {
 			t.Errorf("era %d leads to the door of %s", c.era, door)
 		}
 	}

@@ -9,7 +9,9 @@ import (
 	"fmt"
 	"os"
 
+	"shoal/internal/datakey"
 	"shoal/manager"
+	"shoal/node/statedir"
 )
 
 // A manager's data key is replaced whenever a key of the cluster is that says that
@@ -54,11 +56,11 @@ func (m *member) beginKey(unlockKey []byte, root string) error {
 	defer m.mu.Unlock()
 	known := m.record.Load().KeyRoot
 	relock := !bytes.Equal(unlockKey, m.unlockKey)
-	if !relock && (known == root || len(m.key) > dataKeySize) {
+	if !relock && (known == root || len(m.key) > datakey.Size) {
 		return nil
 	}
 	keys := m.key
-	_, err := os.Lstat(m.cfg.record())
+	_, err := os.Lstat(m.cfg.dir().Record())
 	switch {
 	case errors.Is(err, os.ErrNotExist): // the membership has just begun, and so has its key
 		if !relock {
@@ -70,11 +72,11 @@ func (m *member) beginKey(unlockKey []byte, root string) error {
 		next := *m.record.Load()
 		next.KeyRoot = root
 		m.record.Store(&next)
-		return next.save(m.cfg.record())
+		return next.Save(m.cfg.dir().Record())
 	default:
-		keys = append(newKey(), m.key...)
+		keys = append(datakey.New(), m.key...)
 	}
-	if err := writeDataKey(m.cfg.dataKey(), keys, unlockKey); err != nil {
+	if err := statedir.WriteDataKey(m.cfg.dir().DataKey(), keys, unlockKey); err != nil {
 		return err
 	}
 	m.key, m.unlockKey = keys, unlockKey
@@ -84,7 +86,7 @@ func (m *member) beginKey(unlockKey []byte, root string) error {
 func (m *member) rekeying() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return len(m.key) > dataKeySize
+	return len(m.key) > datakey.Size
 }
 
 // finishKey seals all that this node has on disk with its new data key, then
@@ -98,7 +100,7 @@ func (m *member) finishKey(ctx context.Context, mgr *manager.Manager, root strin
 			return err
 		}
 	}
-	key := keys[:dataKeySize:dataKeySize]
+	key := keys[:datakey.Size:datakey.Size]
 	if err := m.credential.Load().Reseal(key); err != nil {
 		return fmt.Errorf("encrypt the private key: %w", err)
 	}
@@ -108,30 +110,17 @@ func (m *member) finishKey(ctx context.Context, mgr *manager.Manager, root strin
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	next := *m.record.Load()
-	if err := next.reseal(keys); err != nil {
+	if err := next.Reseal(keys); err != nil {
 		return err
 	}
 	next.KeyRoot = root
-	if err := next.save(m.cfg.record()); err != nil {
+	if err := next.Save(m.cfg.dir().Record()); err != nil {
 		return err
 	}
 	m.record.Store(&next)
-	if err := writeDataKey(m.cfg.dataKey(), key, m.unlockKey); err != nil {
+	if err := statedir.WriteDataKey(m.cfg.dir().DataKey(), key, m.unlockKey); err != nil {
 		return err
 	}
 	m.key = key
 	return nil
-}
-
-// reseal seals the keys in the record with the first of the data keys.
-func (r *record) reseal(keys []byte) error {
-	gossipKeys, err := r.openGossipKeys(keys)
-	if err != nil {
-		return err
-	}
-	tunnelKey, err := r.openTunnelKey(keys)
-	if err != nil {
-		return err
-	}
-	return errors.Join(r.sealGossipKeys(keys, gossipKeys), r.sealTunnelKey(keys, tunnelKey))
 }

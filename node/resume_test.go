@@ -12,11 +12,13 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
+
+	"shoal/node/statedir"
 )
 
 func testNode(t *testing.T) *Node {
 	t.Helper()
-	cfg, err := Config{StateDir: t.TempDir(), Log: slog.New(slog.DiscardHandler)}.withDefaults()
+	cfg, err := Config{StateDir: t.TempDir(), Engine: "unix://" + filepath.Join(t.TempDir(), "e"), Log: slog.New(slog.DiscardHandler)}.withDefaults()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -24,14 +26,14 @@ func testNode(t *testing.T) *Node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(n.engine.close)
+	t.Cleanup(n.engine.Close)
 	return n
 }
 
 // furnish puts in place what a membership leaves on disk, without its record.
 func furnish(t *testing.T, c Config) []string {
 	t.Helper()
-	files := []string{c.dataKey(), filepath.Join(c.certDir(), "node.key"), filepath.Join(c.raftDir(), "raft.db")}
+	files := []string{c.dir().DataKey(), filepath.Join(c.dir().CertDir(), "node.key"), filepath.Join(c.dir().RaftDir(), "raft.db")}
 	for _, path := range files {
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			t.Fatal(err)
@@ -49,12 +51,12 @@ func TestResumeDestroysNothingWhenTheRecordIsUnreadable(t *testing.T) {
 			n := testNode(t)
 			files := furnish(t, n.cfg)
 			if text != nil {
-				if err := os.WriteFile(n.cfg.record(), []byte(*text), 0o600); err != nil {
+				if err := os.WriteFile(n.cfg.dir().Record(), []byte(*text), 0o600); err != nil {
 					t.Fatal(err)
 				}
 			}
 			err := n.resume()
-			if err == nil || !strings.Contains(err.Error(), n.cfg.record()) || !strings.Contains(err.Error(), "restore it from a backup") {
+			if err == nil || !strings.Contains(err.Error(), n.cfg.dir().Record()) || !strings.Contains(err.Error(), "restore it from a backup") {
 				t.Errorf("resume: %v, want the file and the way out", err)
 			}
 			for _, path := range files {
@@ -68,7 +70,7 @@ func TestResumeDestroysNothingWhenTheRecordIsUnreadable(t *testing.T) {
 
 func TestResumeRemovesWhatAnInterruptedJoinLeft(t *testing.T) {
 	n := testNode(t)
-	if err := n.cfg.begin(); err != nil {
+	if err := n.cfg.dir().Begin(); err != nil {
 		t.Fatal(err)
 	}
 	furnish(t, n.cfg)
@@ -85,7 +87,7 @@ func TestResumeRemovesWhatAnInterruptedJoinLeft(t *testing.T) {
 
 func TestMissingDataKeyIsNotReplaced(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "data.key")
-	if _, _, err := loadDataKey(path, nil); err == nil || !strings.Contains(err.Error(), "is missing") {
+	if _, _, err := statedir.LoadDataKey(path, nil); err == nil || !strings.Contains(err.Error(), "is missing") {
 		t.Errorf("got %v", err)
 	}
 	if _, err := os.Lstat(path); err == nil {
@@ -130,7 +132,7 @@ func TestLastingFailureIsLoggedOnce(t *testing.T) {
 		n := testNode(t)
 		var text strings.Builder
 		n.log = slog.New(slog.NewTextHandler(&text, nil))
-		m := newMember(n, &record{NodeID: "n1"}, nil) // it has no data key
+		m := newMember(n, &statedir.Record{NodeID: "n1"}, nil) // it has no data key
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()
 		n.keepRunning(ctx, m)
@@ -145,15 +147,15 @@ func TestLastingFailureIsLoggedOnce(t *testing.T) {
 
 func TestManagerWithoutItsLogDoesNotRun(t *testing.T) {
 	n := testNode(t)
-	m := newMember(n, &record{NodeID: "n1", HasLog: true}, nil)
-	log := filepath.Join(n.cfg.raftDir(), "raft.db")
+	m := newMember(n, &statedir.Record{NodeID: "n1", HasLog: true}, nil)
+	log := filepath.Join(n.cfg.dir().RaftDir(), "raft.db")
 	if err := m.checkLog(); !errdefs.IsDataLoss(err) || !strings.Contains(err.Error(), log) {
 		t.Errorf("no log: %v, want that the file is lost", err)
 	}
 	if err := m.refill(t.Context(), errdefs.ErrDataLoss); !errdefs.IsDataLoss(err) || !strings.Contains(err.Error(), "shoal restore") {
 		t.Errorf("nobody to ask for it: %v, want the way out", err)
 	}
-	if err := os.MkdirAll(n.cfg.raftDir(), 0o700); err != nil {
+	if err := os.MkdirAll(n.cfg.dir().RaftDir(), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	for size, want := range map[string]bool{"": false, "something": true} {
@@ -168,7 +170,7 @@ func TestManagerWithoutItsLogDoesNotRun(t *testing.T) {
 	if err := m.forgetLog(); err != nil {
 		t.Fatal(err)
 	}
-	if r, err := os.ReadFile(n.cfg.record()); err != nil || strings.Contains(string(r), "hasLog") {
+	if r, err := os.ReadFile(n.cfg.dir().Record()); err != nil || strings.Contains(string(r), "hasLog") {
 		t.Errorf("after a demotion the record says %s, %v", r, err)
 	}
 	if err := m.checkLog(); err != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"shoal/internal/httperr"
 	"shoal/internal/pki"
 	"shoal/manager"
 )
@@ -14,7 +15,7 @@ import (
 // here and the log of an earlier one is forgotten.
 func (m *member) retire(w http.ResponseWriter, r *http.Request) {
 	if own, meant := m.record.Load().NodeID, r.URL.Query().Get(manager.ParamNode); meant != "" && meant != own {
-		writeError(w, http.StatusConflict, fmt.Errorf("this is node %s, not %s", own, meant))
+		httperr.WriteStatus(w, http.StatusConflict, fmt.Errorf("this is node %s, not %s", own, meant))
 		return
 	}
 	m.mu.Lock()
@@ -22,7 +23,7 @@ func (m *member) retire(w http.ResponseWriter, r *http.Request) {
 	m.mu.Unlock()
 	if !retired {
 		m.renewer.SetRole(pki.RoleWorker)
-		writeError(w, http.StatusConflict, errors.New("the node is still a manager"))
+		httperr.WriteStatus(w, http.StatusConflict, errors.New("the node is still a manager"))
 	}
 }
 

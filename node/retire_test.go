@@ -7,6 +7,7 @@ import (
 
 	"shoal/internal/pki"
 	"shoal/manager"
+	"shoal/node/statedir"
 )
 
 // TestRetireByIdentity is this call's row of the matrix of RPCs and identities.
@@ -27,7 +28,7 @@ func TestRetireByIdentity(t *testing.T) {
 		{pki.RoleClient, true, "w1", http.StatusForbidden},
 		{"", true, "w1", http.StatusUnauthorized},
 	} {
-		m := newMember(n, &record{NodeID: "w1"}, nil)
+		m := newMember(n, &statedir.Record{NodeID: "w1"}, nil)
 		m.setRetired(c.retired)
 		var err error
 		if m.renewer, err = pki.NewRenewer(pki.RenewerConfig{Credential: h.credential("w1", pki.RoleManager), Managers: m.managers}); err != nil {

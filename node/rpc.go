@@ -3,14 +3,16 @@ package node
 import (
 	"context"
 	"errors"
-	"net"
 	"net/http"
 
-	"shoal/internal/limit"
+	"shoal/internal/httperr"
 	"shoal/internal/pki"
 	"shoal/manager"
 	"shoal/manager/relay"
+	"shoal/node/engineproxy"
+	"shoal/node/listener"
 	"shoal/overlay/check"
+	"shoal/worker/executor"
 )
 
 // rpcs are the calls that every node answers, whatever its role. A manager's own
@@ -58,16 +60,7 @@ func (m *member) rpcHandler(own []manager.RPC) http.Handler {
 }
 
 func (m *member) serveRPC(ctx context.Context) error {
-	return serveHTTP2(ctx, m.doors.door(protocolRPC), m.rpcHandler(m.rpcs()))
-}
-
-func serveHTTP2(ctx context.Context, l net.Listener, h http.Handler) error {
-	return serve(ctx, l, h, func(s *http.Server) {
-		s.Protocols = new(http.Protocols)
-		s.Protocols.SetHTTP2(true)
-		// A worker that is cut off is noticed by its silence, not by pings.
-		s.HTTP2 = &http.HTTP2Config{MaxConcurrentStreams: limit.Streams}
-	})
+	return listener.ServeHTTP2(ctx, m.doors.Door(listener.ProtocolRPC), m.rpcHandler(m.rpcs()))
 }
 
 // handlers is what a manager serves on the cluster's listener.
@@ -80,9 +73,28 @@ func (m *member) managerOnly(h func(http.ResponseWriter, *http.Request, handlers
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mgr := m.manager()
 		if mgr == nil {
-			writeError(w, http.StatusServiceUnavailable, errors.New("this node is not a manager"))
+			httperr.WriteStatus(w, http.StatusServiceUnavailable, errors.New("this node is not a manager"))
 			return
 		}
 		h(w, r, mgr)
 	})
+}
+
+// engineDoor lets managers call this node's engine, for containers of the
+// cluster.
+func (m *member) engineDoor() http.Handler {
+	return m.node.engine.Door(m.owns, m.log)
+}
+
+// owns reports whether a container with these labels is of the cluster: of one
+// of its tasks, or on one of its networks since it was made.
+func (m *member) owns(labels map[string]string) bool {
+	if labels[executor.TaskLabel] != "" {
+		return labels[executor.ClusterLabel] == m.record.Load().ClusterID
+	}
+	return labels[engineproxy.LabelAttachment] != ""
+}
+
+func (m *member) serveSessions(ctx context.Context) error {
+	return listener.ServeSessions(ctx, m.doors.Door(listener.ProtocolSession), m.rpcHandler(nil))
 }

@@ -12,6 +12,7 @@ import (
 	"shoal/api/assignment"
 	"shoal/internal/pki"
 	"shoal/internal/taskstate"
+	"shoal/node/listener"
 	"shoal/raftstore/state/statetest"
 	"shoal/worker/session"
 )
@@ -19,15 +20,15 @@ import (
 // Workers and managers of all versions have sessions with each other, and are told
 // the same if they are refused.
 func TestSessionsWithAndWithoutHTTP(t *testing.T) {
-	both, old := []string{protocolSession, protocolRPC}, []string{protocolRPC}
+	both, old := []string{listener.ProtocolSession, listener.ProtocolRPC}, []string{listener.ProtocolRPC}
 	for _, c := range []struct {
 		name            string
 		worker, manager []string
 		want            string
 	}{
-		{"both new", both, both, protocolSession},
-		{"an older worker", old, both, protocolRPC},
-		{"an older manager", both, old, protocolRPC},
+		{"both new", both, both, listener.ProtocolSession},
+		{"an older worker", old, both, listener.ProtocolRPC},
+		{"an older manager", both, old, listener.ProtocolRPC},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			service, revision := statetest.Service("web", 1)
@@ -48,7 +49,7 @@ func TestSessionsWithAndWithoutHTTP(t *testing.T) {
 				}
 			}
 			lines := make(chan assignment.Down, 100)
-			s := h.worker("w1", h.doors.listener.Addr().String(), func(config *session.Config) {
+			s := h.worker("w1", h.doors.Door(listener.ProtocolRPC).Addr().String(), func(config *session.Config) {
 				as(config)
 				config.Apply = func(d assignment.Down) error { lines <- d; return nil }
 			})
@@ -64,7 +65,7 @@ func TestSessionsWithAndWithoutHTTP(t *testing.T) {
 				next(t, changed)
 			}
 			refused := make(chan error, 100)
-			stranger := h.worker("w9", h.doors.listener.Addr().String(), func(config *session.Config) {
+			stranger := h.worker("w9", h.doors.Door(listener.ProtocolRPC).Addr().String(), func(config *session.Config) {
 				as(config)
 				config.OnRefused = func(err error) { refused <- err }
 			})

@@ -10,42 +10,44 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api"
 	"shoal/internal/pki"
-	"shoal/overlay/check"
+	"shoal/internal/wire"
+	"shoal/node/statedir"
 )
 
 // StatusPath is where a node says how it is, what is wrong and what to do, without
-// asking any other: []check.Finding.
+// asking any other: []api.Finding.
 const StatusPath = "/shoal/v1/status"
 
 func (n *Node) status(w http.ResponseWriter, r *http.Request) {
-	writeJSON(w, append(n.health(), n.engineHealth(r.Context())))
+	wire.WriteJSON(w, append(n.health(), n.engineHealth(r.Context())))
 }
 
-func (n *Node) engineHealth(ctx context.Context) check.Finding {
+func (n *Node) engineHealth(ctx context.Context) api.Finding {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	var v struct{ Version string }
-	if err := n.engine.get(ctx, "/version", &v); err != nil {
-		return check.Finding{Check: "engine", Level: check.Bad, Detail: err.Error(), Remedy: "start the Docker Engine; this node's tasks are rescheduled while it is down"}
+	if err := n.engine.Get(ctx, "/version", &v); err != nil {
+		return api.Finding{Check: "engine", Level: api.Bad, Detail: err.Error(), Remedy: "start the Docker Engine; this node's tasks are rescheduled while it is down"}
 	}
-	return check.Finding{Check: "engine", Level: check.OK, Detail: strings.TrimSpace("connected to Docker Engine " + v.Version)}
+	return api.Finding{Check: "engine", Level: api.OK, Detail: strings.TrimSpace("connected to Docker Engine " + v.Version)}
 }
 
 // health is all that this daemon knows of itself and its cluster.
-func (n *Node) health() []check.Finding {
+func (n *Node) health() []api.Finding {
 	m, failure := n.current()
-	bad := func(detail, remedy string) check.Finding {
-		return check.Finding{Check: "node", Level: check.Bad, Detail: detail, Remedy: remedy}
+	bad := func(detail, remedy string) api.Finding {
+		return api.Finding{Check: "node", Level: api.Bad, Detail: detail, Remedy: remedy}
 	}
 	switch {
 	case m == nil:
-		return []check.Finding{bad("not part of a cluster", "run `shoal init` to create a cluster or `shoal join` to join one")}
-	case errors.Is(failure, errLocked):
-		return []check.Finding{bad("locked: containers keep running, but the manager is unavailable", "run `shoal unlock`; `shoal unlock-key` on another manager prints the key")}
+		return []api.Finding{bad("not part of a cluster", "run `shoal init` to create a cluster or `shoal join` to join one")}
+	case errors.Is(failure, statedir.ErrLocked):
+		return []api.Finding{bad("locked: containers keep running, but the manager is unavailable", "run `shoal unlock`; `shoal unlock-key` on another manager prints the key")}
 	}
 	r := m.record.Load()
-	found := []check.Finding{{Check: "node", Level: check.OK, Detail: fmt.Sprintf("%s %s of cluster %s, version %s", m.role(), r.NodeID, r.ClusterID, n.cfg.Version)}}
+	found := []api.Finding{{Check: "node", Level: api.OK, Detail: fmt.Sprintf("%s %s of cluster %s, version %s", m.role(), r.NodeID, r.ClusterID, n.cfg.Version)}}
 	if failure != nil {
 		found[0] = bad(failure.Error(), failureRemedy(failure))
 	}
@@ -65,35 +67,35 @@ func failureRemedy(err error) string {
 	return "check the daemon log; startup is retried automatically"
 }
 
-func (m *member) sessionHealth() check.Finding {
+func (m *member) sessionHealth() api.Finding {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.session {
-		return check.Finding{Check: "session", Level: check.OK, Detail: "connected to a manager"}
+		return api.Finding{Check: "session", Level: api.OK, Detail: "connected to a manager"}
 	}
 	var at []string
 	for _, manager := range m.managers() {
 		at = append(at, manager.Addr)
 	}
-	return check.Finding{
-		Check: "session", Level: check.Bad, Detail: "not connected to a manager: containers keep running, but are rescheduled if the node is marked down",
+	return api.Finding{
+		Check: "session", Level: api.Bad, Detail: "not connected to a manager: containers keep running, but are rescheduled if the node is marked down",
 		Remedy: "check that the cluster has a leader and that this node can reach a manager: " + strings.Join(at, ", "),
 	}
 }
 
-func (m *member) certificateHealth() check.Finding {
+func (m *member) certificateHealth() api.Finding {
 	c := m.credential.Load()
 	if c == nil {
-		return check.Finding{Check: "certificate", Level: check.Bad, Detail: "not loaded yet", Remedy: "check the daemon log"}
+		return api.Finding{Check: "certificate", Level: api.Bad, Detail: "not loaded yet", Remedy: "check the daemon log"}
 	}
 	leaf := c.Leaf()
-	f := check.Finding{Check: "certificate", Level: check.OK, Detail: "valid until " + leaf.NotAfter.UTC().Format(time.RFC3339)}
+	f := api.Finding{Check: "certificate", Level: api.OK, Detail: "valid until " + leaf.NotAfter.UTC().Format(time.RFC3339)}
 	switch left := time.Until(leaf.NotAfter); {
 	case left < 0:
-		f.Level, f.Detail = check.Bad, "expired on "+leaf.NotAfter.UTC().Format(time.RFC3339)
+		f.Level, f.Detail = api.Bad, "expired on "+leaf.NotAfter.UTC().Format(time.RFC3339)
 		f.Remedy = "check the system clock; the certificate is renewed automatically when a manager is reachable"
 	case left < leaf.NotAfter.Sub(leaf.NotBefore)/10: // it is renewed after 80 % at the latest
-		f.Level, f.Remedy = check.Warn, "renewal is overdue: check the daemon log"
+		f.Level, f.Remedy = api.Warn, "renewal is overdue: check the daemon log"
 	}
 	return f
 }
@@ -115,7 +117,7 @@ func (n *Node) livez(w http.ResponseWriter, _ *http.Request) {
 func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 	var wrong []string
 	for _, f := range n.health() {
-		if f.Level == check.Bad {
+		if f.Level == api.Bad {
 			wrong = append(wrong, fmt.Sprintf("%s: %s\n  %s", f.Check, f.Detail, f.Remedy))
 		}
 	}

@@ -6,13 +6,15 @@ import (
 	"testing"
 
 	"github.com/containerd/errdefs"
+
+	"shoal/node/engineproxy"
 )
 
 func TestANodeWithoutAClusterSaysWhatToDo(t *testing.T) {
 	n := testNode(t)
 	n.cfg.Engine = "unix:///no/such/docker.sock"
-	n.engine = newEngineProxy(n.cfg)
-	defer n.engine.close()
+	n.engine = engineproxy.New(n.cfg.engineSocket(), n.cfg.Log)
+	defer n.engine.Close()
 	for path, want := range map[string]struct {
 		status int
 		text   string

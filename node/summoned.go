@@ -8,8 +8,10 @@ import (
 	"net/http"
 	"strconv"
 
+	"shoal/internal/httperr"
 	"shoal/internal/pki"
 	"shoal/manager"
+	"shoal/node/statedir"
 )
 
 // maxManagers is far above what a list of managers takes.
@@ -21,22 +23,22 @@ const maxManagers = 64 << 10
 func (m *member) summoned(w http.ResponseWriter, r *http.Request) {
 	era, err := eraOf(r)
 	if err != nil {
-		writeError(w, http.StatusBadRequest, err)
+		httperr.WriteStatus(w, http.StatusBadRequest, err)
 		return
 	}
 	own := m.era()
 	if era < own {
-		writeError(w, http.StatusConflict, fmt.Errorf("stale manager: this node is at recovery epoch %d, the caller at %d", own, era))
+		httperr.WriteStatus(w, http.StatusConflict, fmt.Errorf("stale manager: this node is at recovery epoch %d, the caller at %d", own, era))
 		return
 	}
 	var list []pki.Manager
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxManagers)).Decode(&list); err != nil {
-		writeError(w, http.StatusBadRequest, fmt.Errorf("invalid JSON request: %w", err))
+		httperr.WriteStatus(w, http.StatusBadRequest, fmt.Errorf("invalid JSON request: %w", err))
 		return
 	}
 	for _, peer := range list {
 		if _, _, err := net.SplitHostPort(peer.Addr); err != nil || peer.NodeID == "" {
-			writeError(w, http.StatusBadRequest, fmt.Errorf("manager %q at %q: expected a node id and HOST:PORT", peer.NodeID, peer.Addr))
+			httperr.WriteStatus(w, http.StatusBadRequest, fmt.Errorf("manager %q at %q: expected a node id and HOST:PORT", peer.NodeID, peer.Addr))
 			return
 		}
 	}
@@ -47,7 +49,7 @@ func (m *member) summoned(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	m.log.Info("received updated manager addresses", "managers", len(list))
-	m.remember(func(r *record) { r.Managers = list })
+	m.remember(func(r *statedir.Record) { r.Managers = list })
 	m.enter(era)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"shoal/internal/pki"
 	"shoal/manager"
+	"shoal/node/statedir"
 )
 
 // Who was given up still believes in the old cluster: its managers, and sessions
@@ -27,7 +28,7 @@ func TestSummonsByEra(t *testing.T) {
 		{"?era=6", http.StatusOK, 6, true},
 		{"?era=x", http.StatusBadRequest, 5, false},
 	} {
-		m := newMember(n, &record{NodeID: "w1", Era: 5, Managers: []pki.Manager{{NodeID: "m1", Addr: "192.0.2.1:2377"}}}, nil)
+		m := newMember(n, &statedir.Record{NodeID: "w1", Era: 5, Managers: []pki.Manager{{NodeID: "m1", Addr: "192.0.2.1:2377"}}}, nil)
 		m.session = true
 		w := httptest.NewRecorder()
 		m.summoned(w, requestAs(t, h.credential("m2", pki.RoleManager), http.MethodPost, manager.PathManagers+c.query, strings.NewReader(`[{"nodeID":"m2","addr":"192.0.2.2:2377"}]`)))
@@ -61,7 +62,7 @@ func TestSummonsByIdentity(t *testing.T) {
 		{pki.RoleClient, list, false, http.StatusForbidden, false},
 		{"", list, false, http.StatusUnauthorized, false},
 	} {
-		m := newMember(n, &record{NodeID: "w1", Managers: []pki.Manager{{NodeID: "m1", Addr: "192.0.2.1:2377"}}}, nil)
+		m := newMember(n, &statedir.Record{NodeID: "w1", Managers: []pki.Manager{{NodeID: "m1", Addr: "192.0.2.1:2377"}}}, nil)
 		m.session = c.session
 		var peer *pki.Credential
 		if c.role != "" {

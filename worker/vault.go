@@ -1,10 +1,8 @@
 package worker
 
 import (
+	"bytes"
 	"context"
-	"crypto/aes"
-	"crypto/cipher"
-	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -14,6 +12,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/internal/datakey"
 	"shoal/internal/durable"
 )
 
@@ -30,15 +29,14 @@ const (
 // vault keeps a memory on disk. Specs hold registry credentials, so nothing is
 // written in the clear.
 type vault struct {
-	dir   string
-	aeads []cipher.AEAD // the first seals, all open
+	dir  string
+	keys []byte // the first seals, all open
 	// owner is bound to the content: a file of another node does not open.
 	owner []byte
 }
 
 func openVault(dir string, key []byte, clusterID, nodeID string) (*vault, error) {
-	aeads, err := ciphers(key)
-	if err != nil {
+	if err := checkKeys(key); err != nil {
 		return nil, err
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -47,39 +45,23 @@ func openVault(dir string, key []byte, clusterID, nodeID string) (*vault, error)
 	if err := os.Chmod(dir, 0o700); err != nil { //nolint:gosec // a directory needs the x
 		return nil, fmt.Errorf("worker's directory: %w", err)
 	}
-	return &vault{dir: dir, aeads: aeads, owner: []byte(format + clusterID + "/" + nodeID)}, nil
+	return &vault{dir: dir, keys: slices.Clone(key), owner: []byte(format + clusterID + "/" + nodeID)}, nil
 }
 
-// keySize is that of a data key. While one is being replaced, the one before it
-// follows.
-const keySize = 32
-
-func ciphers(keys []byte) (aeads []cipher.AEAD, err error) {
-	if len(keys) == 0 || len(keys)%keySize != 0 {
-		return nil, fmt.Errorf("worker's key has %d bytes, want %d: %w", len(keys), keySize, errdefs.ErrInvalidArgument)
+func checkKeys(keys []byte) error {
+	if len(keys) == 0 || len(keys)%datakey.Size != 0 {
+		return fmt.Errorf("worker's key has %d bytes, want %d: %w", len(keys), datakey.Size, errdefs.ErrInvalidArgument)
 	}
-	for key := range slices.Chunk(keys, keySize) {
-		block, err := aes.NewCipher(key)
-		if err != nil {
-			return nil, fmt.Errorf("worker's key: %w", err)
-		}
-		aead, err := cipher.NewGCM(block)
-		if err != nil {
-			return nil, fmt.Errorf("worker's key: %w", err)
-		}
-		aeads = append(aeads, aead)
-	}
-	return aeads, nil
+	return nil
 }
 
 // Reseal has what the worker keeps on disk sealed with another key.
 func (w *Worker) Reseal(key []byte) error {
-	aeads, err := ciphers(key)
-	if err != nil {
+	if err := checkKeys(key); err != nil {
 		return err
 	}
 	w.writing.Lock()
-	w.vault.aeads = aeads
+	w.vault.keys = slices.Clone(key)
 	w.writing.Unlock()
 	return w.write()
 }
@@ -91,16 +73,11 @@ func (v *vault) load() (memory, error) {
 	if err != nil {
 		return memory{}, err
 	}
-	start := len(format) + v.aeads[0].NonceSize()
-	if len(raw) < start || string(raw[:len(format)]) != format {
+	sealed, ok := bytes.CutPrefix(raw, []byte(format))
+	if !ok {
 		return memory{}, fmt.Errorf("%s is not a file of this worker: %w", v.path(), errdefs.ErrDataLoss)
 	}
-	var text []byte
-	for _, aead := range v.aeads {
-		if text, err = aead.Open(nil, raw[len(format):start], raw[start:], v.owner); err == nil {
-			break
-		}
-	}
+	text, err := datakey.Decrypt(v.keys, sealed, v.owner)
 	if err != nil {
 		return memory{}, fmt.Errorf("open %s: %w: %w", v.path(), errdefs.ErrDataLoss, err)
 	}
@@ -117,10 +94,11 @@ func (v *vault) save(m memory) error {
 	if err != nil {
 		return fmt.Errorf("encode assignments: %w", err)
 	}
-	nonce := make([]byte, v.aeads[0].NonceSize())
-	rand.Read(nonce) // never fails
-	sealed := v.aeads[0].Seal(append([]byte(format), nonce...), nonce, text, v.owner)
-	if err := durable.Write(v.path(), sealed); err != nil {
+	sealed, err := datakey.Encrypt(v.keys, text, v.owner)
+	if err != nil {
+		return fmt.Errorf("encrypt assignments: %w", err)
+	}
+	if err := durable.Write(v.path(), append([]byte(format), sealed...)); err != nil {
 		return fmt.Errorf("save assignments: %w", err)
 	}
 	return nil

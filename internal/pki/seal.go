@@ -1,16 +1,14 @@
 package pki
 
 import (
-	"crypto/aes"
-	"crypto/cipher"
 	"encoding/base64"
 	"encoding/pem"
-	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/containerd/errdefs"
+
+	"shoal/internal/datakey"
 )
 
 // pemSealed is a private key, or two, as PEM that is sealed with the node's data
@@ -19,27 +17,15 @@ const pemSealed = "SEALED PRIVATE KEY"
 
 const sealedKeyOwner = "shoal node key"
 
-// dataKeySize is that of a data key. While one is being replaced, the one before
-// it follows, which only opens.
-const dataKeySize = 32
-
-func aead(key []byte) (cipher.AEAD, error) {
-	block, err := aes.NewCipher(key)
-	if err != nil {
-		return nil, err
-	}
-	return cipher.NewGCMWithRandomNonce(block)
-}
-
 func sealKeys(dataKey, keysPEM []byte) ([]byte, error) {
 	if len(dataKey) == 0 {
 		return keysPEM, nil
 	}
-	sealer, err := aead(dataKey[:min(dataKeySize, len(dataKey))])
+	sealed, err := datakey.Encrypt(dataKey, keysPEM, []byte(sealedKeyOwner))
 	if err != nil {
 		return nil, err
 	}
-	return pem.EncodeToMemory(&pem.Block{Type: pemSealed, Bytes: sealer.Seal(nil, nil, keysPEM, []byte(sealedKeyOwner))}), nil
+	return pem.EncodeToMemory(&pem.Block{Type: pemSealed, Bytes: sealed}), nil
 }
 
 // openKeys returns what sealKeys was given, and whether data was sealed at all:
@@ -49,15 +35,8 @@ func openKeys(dataKey, data []byte) (keysPEM []byte, sealed bool, err error) {
 	if block == nil || block.Type != pemSealed {
 		return data, false, nil
 	}
-	err = errors.New("no data key")
-	for key := range slices.Chunk(dataKey, dataKeySize) {
-		var sealer cipher.AEAD
-		if sealer, err = aead(key); err != nil {
-			return nil, true, err
-		}
-		if keysPEM, err = sealer.Open(nil, nil, block.Bytes, []byte(sealedKeyOwner)); err == nil {
-			return keysPEM, true, nil
-		}
+	if keysPEM, err = datakey.Decrypt(dataKey, block.Bytes, []byte(sealedKeyOwner)); err == nil {
+		return keysPEM, true, nil
 	}
 	return nil, true, fmt.Errorf("%s: encrypted with a different data key: %w: %w", keyFile, err, errdefs.ErrInvalidArgument)
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/internal/httperr"
 	"shoal/internal/wire"
 )
 
@@ -93,7 +94,7 @@ func (c *Caller) Open(ctx context.Context, t Target) (io.ReadCloser, error) {
 	}
 	defer response.Body.Close()
 	text, _ := io.ReadAll(io.LimitReader(response.Body, 1<<10)) // the status says enough
-	return nil, Refusal(response.StatusCode, text)
+	return nil, httperr.Parse(response.StatusCode, text)
 }
 
 // Serve has the node of t answer r. alter may change the answer; nil: not.
@@ -114,7 +115,7 @@ func (c *Caller) Serve(w http.ResponseWriter, r *http.Request, t Target, alter f
 		ErrorLog:       slog.NewLogLogger(c.log.Handler(), slog.LevelDebug),
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
 			if r.Context().Err() == nil {
-				writeError(w, http.StatusServiceUnavailable, t.lost(err))
+				httperr.WriteStatus(w, http.StatusServiceUnavailable, t.lost(err))
 			}
 		},
 	}
@@ -133,7 +134,7 @@ func (c *Caller) Serve(w http.ResponseWriter, r *http.Request, t Target, alter f
 func (c *Caller) hijack(w http.ResponseWriter, r *http.Request, t Target, what call) {
 	head, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxHead))
 	if err != nil {
-		writeError(w, http.StatusBadRequest, fmt.Errorf("read the request: %w", err))
+		httperr.WriteStatus(w, http.StatusBadRequest, fmt.Errorf("read the request: %w", err))
 		return
 	}
 	var start struct{ Tty bool } // of an exec
@@ -151,7 +152,7 @@ func (c *Caller) hijack(w http.ResponseWriter, r *http.Request, t Target, what c
 	}
 	answer, err := c.transport.RoundTrip(request)
 	if err != nil {
-		writeError(w, http.StatusServiceUnavailable, t.lost(err))
+		httperr.WriteStatus(w, http.StatusServiceUnavailable, t.lost(err))
 		return
 	}
 	defer answer.Body.Close()
@@ -162,7 +163,7 @@ func (c *Caller) hijack(w http.ResponseWriter, r *http.Request, t Target, what c
 	}
 	conn, buffered, err := http.NewResponseController(w).Hijack()
 	if err != nil {
-		writeError(w, http.StatusInternalServerError, fmt.Errorf("cannot upgrade the connection to a stream: %w", err))
+		httperr.WriteStatus(w, http.StatusInternalServerError, fmt.Errorf("cannot upgrade the connection to a stream: %w", err))
 		return
 	}
 	// Through the server's own reader, the end of what the client sends would end

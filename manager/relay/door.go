@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/docker/docker/api/types/versions"
+
+	"shoal/internal/httperr"
 )
 
 // Door lets managers call this node's engine for containers of the cluster.
@@ -57,7 +59,7 @@ func (d *Door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if own := (*refused)(nil); errors.As(err, &own) {
 			status = own.status
 		}
-		writeError(w, status, err)
+		httperr.WriteStatus(w, status, err)
 	}
 }
 
@@ -138,7 +140,7 @@ func (d *Door) get(ctx context.Context, path string, into any) error {
 	defer answer.Body.Close()
 	if answer.StatusCode != http.StatusOK {
 		text, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<10)) // the status says enough
-		return &refused{answer.StatusCode, Refusal(answer.StatusCode, text)}
+		return &refused{answer.StatusCode, httperr.Parse(answer.StatusCode, text)}
 	}
 	return json.NewDecoder(answer.Body).Decode(into)
 }
@@ -159,7 +161,7 @@ func (d *Door) pass(w http.ResponseWriter, r *http.Request, path string, flush t
 		ErrorLog:      slog.NewLogLogger(d.Log.Handler(), slog.LevelDebug),
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
 			if r.Context().Err() == nil {
-				writeError(w, http.StatusServiceUnavailable, d.down(err))
+				httperr.WriteStatus(w, http.StatusServiceUnavailable, d.down(err))
 			}
 		},
 	}

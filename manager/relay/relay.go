@@ -9,7 +9,6 @@
 package relay
 
 import (
-	"encoding/json"
 	"net/http"
 	"regexp"
 	"slices"
@@ -104,11 +103,4 @@ func (c call) path(id string) string {
 		return "/exec/" + id + "/" + c.action
 	}
 	return "/containers/" + id + "/" + c.action
-}
-
-// writeError answers in Docker's form.
-func writeError(w http.ResponseWriter, status int, err error) {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(map[string]string{"message": err.Error()}) // the client has gone, if it fails
 }

@@ -20,6 +20,8 @@ import (
 
 	"github.com/docker/docker/api/types/events"
 	"go.uber.org/goleak"
+
+	"shoal/internal/httperr"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -46,7 +48,7 @@ func (f *fakeEngine) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case parts[0] == "exec" && action == "start":
 		f.echo(w, r)
 	case id != "task" && id != "whole-id" && id != "mine":
-		writeError(w, http.StatusNotFound, errors.New("No such container: "+id))
+		httperr.WriteStatus(w, http.StatusNotFound, errors.New("No such container: "+id))
 	case action == "json":
 		labels := map[string]string{"shoal.task.id": "t1"}
 		if id == "mine" {

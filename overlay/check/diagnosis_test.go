@@ -58,7 +58,9 @@ func TestMergeTellsWhatIsWrong(t *testing.T) {
 		change func(*Report)
 		want   []string
 	}{
-		"a finding":           {func(r *Report) { r.Findings = []Finding{{"mtu", Warn, "d", "r"}, {"engine", Bad, "d", "r"}} }, []string{"host-a engine bad", "host-a mtu warn"}},
+		"a finding": {func(r *Report) {
+			r.Findings = []Finding{{Check: "mtu", Level: Warn, Detail: "d", Remedy: "r"}, {Check: "engine", Level: Bad, Detail: "d", Remedy: "r"}}
+		}, []string{"host-a engine bad", "host-a mtu warn"}},
 		"no data plane":       {func(r *Report) { r.Audited = false }, []string{"host-a data plane warn"}},
 		"differences":         {func(r *Report) { r.Differences = []string{"1", "2", "3", "4"} }, []string{"host-a data plane warn"}},
 		"an audit that fails": {func(r *Report) { r.AuditError = "no" }, []string{"host-a data plane bad"}},

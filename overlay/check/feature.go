@@ -69,7 +69,7 @@ func features() []Finding {
 
 func tryFeatures(entered error, wanted []feature) (found []Finding) {
 	if entered != nil {
-		return []Finding{{"kernel", Warn, fmt.Sprintf("cannot test kernel features: %v", entered), "run this as root"}}
+		return []Finding{{Check: "kernel", Level: Warn, Detail: fmt.Sprintf("cannot test kernel features: %v", entered), Remedy: "run this as root"}}
 	}
 	var have []string
 	for _, f := range wanted {

@@ -11,7 +11,7 @@ import (
 func forwarding() []Finding {
 	chains, err := new(nftables.Conn).ListChains()
 	if err != nil {
-		return []Finding{{"forwarding", Warn, fmt.Sprintf("cannot read the firewall rules: %v", err), "run this as root"}}
+		return []Finding{{Check: "forwarding", Level: Warn, Detail: fmt.Sprintf("cannot read the firewall rules: %v", err), Remedy: "run this as root"}}
 	}
 	_, err = exec.LookPath("iptables-save")
 	return []Finding{forwardPolicy(chains, err == nil)}

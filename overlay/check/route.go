@@ -26,7 +26,7 @@ type route struct {
 func addresses(o Options) (found []Finding) {
 	routes, err := hostRoutes()
 	if err != nil {
-		return []Finding{{"routes", Warn, err.Error(), "run this as root"}}
+		return []Finding{{Check: "routes", Level: Warn, Detail: err.Error(), Remedy: "run this as root"}}
 	}
 	found = clashes(routes, o)
 	link, err := underlay(o.Advertise, routes)

@@ -1,4 +1,4 @@
-package node
+package engineproxy
 
 import (
 	"encoding/json"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/docker/docker/api/types/network"
 
+	"shoal/internal/apierr"
 	workernetwork "shoal/worker/network"
 )
 
@@ -108,7 +109,7 @@ func (s *containerSpec) encode(places []*place, version string) ([]byte, error) 
 func (s *containerSpec) label(places []*place, customDNS bool) error {
 	labels := map[string]string{}
 	if err := unmarshalField(s.body, "Labels", &labels); err != nil {
-		return invalid("invalid Labels: %v", err)
+		return apierr.Invalid("invalid Labels: %v", err)
 	}
 	if labels == nil { // null
 		labels = map[string]string{}
@@ -117,9 +118,9 @@ func (s *containerSpec) label(places []*place, customDNS bool) error {
 	for _, p := range places {
 		ids = append(ids, p.ID)
 	}
-	labels[labelAttachment] = strings.Join(ids, ",")
+	labels[LabelAttachment] = strings.Join(ids, ",")
 	if customDNS {
-		labels[workernetwork.CustomDNSLabel] = labels[labelAttachment]
+		labels[workernetwork.CustomDNSLabel] = labels[LabelAttachment]
 	}
 	return setField(&s.body, "Labels", labels)
 }

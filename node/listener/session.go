@@ -1,4 +1,4 @@
-package node
+package listener
 
 import (
 	"context"
@@ -17,16 +17,12 @@ import (
 // partingTime is how long a worker that is refused may take to read why.
 const partingTime = time.Second
 
-func (m *member) serveSessions(ctx context.Context) error {
-	return serveSessions(ctx, m.doors.door(protocolSession), m.rpcHandler(nil))
-}
-
-// serveSessions serves the sessions of workers that have a connection each, without
+// ServeSessions serves the sessions of workers that have a connection each, without
 // HTTP on it. To h each one is the request that it would be over HTTP/2.
-func serveSessions(ctx context.Context, l net.Listener, h http.Handler) error {
-	return serve(ctx, l, h, func(s *http.Server) {
+func ServeSessions(ctx context.Context, l net.Listener, h http.Handler) error {
+	return Serve(ctx, l, h, func(s *http.Server) {
 		s.TLSNextProto = map[string]func(*http.Server, *tls.Conn, http.Handler){
-			protocolSession: func(_ *http.Server, conn *tls.Conn, h http.Handler) { serveSession(ctx, conn, h) },
+			ProtocolSession: func(_ *http.Server, conn *tls.Conn, h http.Handler) { serveSession(ctx, conn, h) },
 		}
 	})
 }

@@ -1,4 +1,4 @@
-package node
+package engineproxy
 
 import (
 	"encoding/json"
@@ -8,27 +8,25 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/internal/httperr"
 	"shoal/internal/id"
 	"shoal/manager"
 	"shoal/manager/api"
-	"shoal/manager/logs"
 	"shoal/manager/relay"
 )
 
-// elsewhere answers a call that is about a container of another node, or one of
+// Elsewhere answers a call that is about a container of another node, or one of
 // this node by a name that only the cluster knows. It reports whether it did:
 // what the engine here knows, it answers.
-func (n *Node) elsewhere(w http.ResponseWriter, r *http.Request) bool {
+func (e *Proxy) Elsewhere(mgr *manager.Manager, nodeID string, w http.ResponseWriter, r *http.Request) bool {
 	ref, exec, ok := relay.Carries(r.Method, r.URL.Path)
-	m, _ := n.current()
-	if !ok || m == nil || m.manager() == nil {
+	if !ok || mgr == nil {
 		return false
 	}
-	mgr := m.manager()
 	if exec {
-		return n.execElsewhere(mgr, w, r, ref)
+		return execElsewhere(mgr, w, r, ref)
 	}
-	status, _, err := n.engine.call(r.Context(), http.MethodGet, enginePath(r, "/containers/"+url.PathEscape(ref)+"/json"), nil)
+	status, _, err := e.call(r.Context(), http.MethodGet, enginePath(r, "/containers/"+url.PathEscape(ref)+"/json"), nil)
 	if err == nil && status != http.StatusNotFound {
 		return false
 	}
@@ -37,14 +35,14 @@ func (n *Node) elsewhere(w http.ResponseWriter, r *http.Request) bool {
 	case errdefs.IsNotFound(err):
 		return false // the engine says so
 	case err != nil:
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return true
 	}
 	path := strings.Replace(r.URL.Path, "/containers/"+ref+"/", "/containers/"+place.ID+"/", 1)
-	if place.NodeID == m.record.Load().NodeID {
+	if place.NodeID == nodeID {
 		r = r.Clone(r.Context())
 		r.URL.Path, r.URL.RawPath = path, ""
-		n.engine.original(w, r)
+		e.Original(w, r)
 		return true
 	}
 	mgr.Relay().Serve(w, r, target(r, place, path), tellExec(r, place.NodeID)) //nolint:bodyclose // nothing is opened here
@@ -84,7 +82,7 @@ func tellExec(r *http.Request, nodeID string) func(*http.Response) error {
 }
 
 // execElsewhere answers a call about an exec whose id names its node.
-func (n *Node) execElsewhere(mgr *manager.Manager, w http.ResponseWriter, r *http.Request, ref string) bool {
+func execElsewhere(mgr *manager.Manager, w http.ResponseWriter, r *http.Request, ref string) bool {
 	nodeID, execID, found := strings.Cut(ref, execSeparator)
 	if !found || !id.Valid(nodeID) {
 		return false
@@ -95,33 +93,15 @@ func (n *Node) execElsewhere(mgr *manager.Manager, w http.ResponseWriter, r *htt
 	return true
 }
 
-// logs answers a call for logs on this manager: they are streams, which a leader
-// has no part in.
-func (n *Node) logs(serve func(*logs.Logs, http.ResponseWriter, *http.Request)) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		m, _ := n.current()
-		if m == nil || m.manager() == nil {
-			n.cluster(w, r) // says why not
-			return
-		}
-		serve(m.manager().Logs(), w, r)
-	}
-}
-
-// forwardPort makes a connection to a port of a container, on whatever node it
+// ForwardPort makes a connection to a port of a container, on whatever node it
 // runs.
-func (n *Node) forwardPort(w http.ResponseWriter, r *http.Request) {
-	m, _ := n.current()
-	if m == nil || m.manager() == nil {
-		n.cluster(w, r) // says why not
-		return
-	}
-	place, err := m.manager().Locate(r.PathValue("container"))
+func ForwardPort(mgr *manager.Manager, w http.ResponseWriter, r *http.Request) {
+	place, err := mgr.Locate(r.PathValue("container"))
 	if err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
-	m.manager().Relay().Serve(w, r, relay.Target{
+	mgr.Relay().Serve(w, r, relay.Target{
 		NodeID: place.NodeID, Name: place.Node, TTY: true, // what is not framed
 		Path: "/containers/" + place.ID + "/forward", Query: url.Values{"port": {r.URL.Query().Get("port")}}.Encode(),
 	}, nil)

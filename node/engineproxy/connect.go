@@ -1,4 +1,4 @@
-package node
+package engineproxy
 
 import (
 	"encoding/json"
@@ -10,31 +10,31 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/network"
 
-	"shoal/manager/relay"
+	"shoal/internal/apierr"
+	"shoal/internal/httperr"
 )
 
 // connectContainer puts a container that is there onto a network.
-func (n *Node) connectContainer(v networkView, w http.ResponseWriter, r *http.Request) error {
+func (v networkView) connectContainer(w http.ResponseWriter, r *http.Request) error {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxNetworkBody))
 	if err != nil {
-		return invalid("read the request: %v", err)
+		return apierr.Invalid("read the request: %v", err)
 	}
 	restore(r, body)
 	var request network.ConnectOptions
-	b := n.boarding(v)
 	if json.Unmarshal(body, &request) != nil || request.Container == "" { // the engine says so
-		n.engine.original(w, r)
+		v.engine.Original(w, r)
 		return nil
 	}
-	wanted, err := b.clusterNetwork(r, r.PathValue("name"))
+	wanted, err := v.clusterNetwork(r, r.PathValue("id"))
 	if err != nil {
 		return err
 	}
 	if wanted == "" {
-		n.engine.original(w, r)
+		v.engine.Original(w, r)
 		return nil
 	}
-	c, err := b.container(r, request.Container)
+	c, err := v.container(r, request.Container)
 	if err != nil {
 		return err
 	}
@@ -45,28 +45,28 @@ func (n *Node) connectContainer(v networkView, w http.ResponseWriter, r *http.Re
 	if half != "" && c.isOn(half) {
 		return errdefs.ErrConflict.WithMessage(request.Container + " is already attached to network " + shared.Name)
 	}
-	p, err := b.board(r, r.PathValue("name"), c.name(), request.EndpointConfig)
+	p, err := v.board(r, r.PathValue("id"), c.name(), request.EndpointConfig)
 	if err != nil {
 		return err
 	}
 	if p == nil {
-		n.engine.original(w, r)
+		v.engine.Original(w, r)
 		return nil
 	}
 	request.EndpointConfig = p.endpoint(request.EndpointConfig)
 	if body, err = json.Marshal(request); err != nil {
-		b.leave(r.Context(), p)
+		v.leave(r.Context(), p)
 		return err
 	}
-	status, answer, err := b.engine.call(r.Context(), http.MethodPost, b.engine.connectPath(r, p.engineID), body)
+	status, answer, err := v.engine.call(r.Context(), http.MethodPost, v.engine.connectPath(r, p.engineID), body)
 	if err == nil && status != http.StatusOK {
-		b.leave(r.Context(), p)
+		v.leave(r.Context(), p)
 	}
 	p.done()
-	b.attachments.configure(r.Context())
-	b.attachments.kick() // as after a container was made
+	v.Attachments.configure(r.Context())
+	v.Attachments.kick() // as after a container was made
 	if err != nil {
-		return unavailable("%v", err)
+		return apierr.Unavailable("%v", err)
 	}
 	writeRaw(w, status, answer)
 	return nil
@@ -75,10 +75,10 @@ func (n *Node) connectContainer(v networkView, w http.ResponseWriter, r *http.Re
 // connectPath returns the engine's path for connecting a container to a network.
 // Engines that generate random MAC addresses accept a requested one only from
 // API 1.54 on, which no client of this socket negotiates.
-func (e *engineProxy) connectPath(r *http.Request, engineID string) string {
+func (e *Proxy) connectPath(r *http.Request, engineID string) string {
 	const macVersion = "1.54"
 	path := "/networks/" + engineID + "/connect"
-	if newer(macVersion, e.apiVersion(r.Context())) {
+	if newer(macVersion, e.APIVersion(r.Context())) {
 		return enginePath(r, path)
 	}
 	return "/v" + macVersion + path
@@ -105,13 +105,13 @@ func (c connected) isOn(engineID string) bool {
 	return false
 }
 
-func (b boarding) container(r *http.Request, ref string) (c connected, err error) {
-	status, body, err := b.engine.call(r.Context(), http.MethodGet, enginePath(r, "/containers/"+url.PathEscape(ref)+"/json"), nil)
+func (v networkView) container(r *http.Request, ref string) (c connected, err error) {
+	status, body, err := v.engine.call(r.Context(), http.MethodGet, enginePath(r, "/containers/"+url.PathEscape(ref)+"/json"), nil)
 	if err != nil {
-		return c, unavailable("%v", err)
+		return c, apierr.Unavailable("%v", err)
 	}
 	if status != http.StatusOK {
-		return c, relay.Refusal(status, body)
+		return c, httperr.Parse(status, body)
 	}
 	return c, json.Unmarshal(body, &c)
 }
@@ -128,20 +128,19 @@ func (v networkView) sharedHalf(r *http.Request, ref string) (*network.Inspect, 
 }
 
 // disconnectContainer takes a container off a network.
-func (n *Node) disconnectContainer(v networkView, w http.ResponseWriter, r *http.Request) error {
-	ref := r.PathValue("name")
-	b := n.boarding(v)
-	wanted, err := b.clusterNetwork(r, ref)
+func (v networkView) disconnectContainer(w http.ResponseWriter, r *http.Request) error {
+	ref := r.PathValue("id")
+	wanted, err := v.clusterNetwork(r, ref)
 	if err != nil {
 		return err
 	}
 	if wanted == "" {
-		n.engine.original(w, r)
+		v.engine.Original(w, r)
 		return nil
 	}
 	shared, half, err := v.sharedHalf(r, wanted)
 	if errdefs.IsNotFound(err) {
-		n.engine.original(w, r) // says so
+		v.engine.Original(w, r) // says so
 		return nil
 	}
 	if err != nil {
@@ -149,12 +148,12 @@ func (n *Node) disconnectContainer(v networkView, w http.ResponseWriter, r *http
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxNetworkBody))
 	if err != nil {
-		return invalid("read the request: %v", err)
+		return apierr.Invalid("read the request: %v", err)
 	}
 	restore(r, body)
 	var request network.DisconnectOptions
 	if json.Unmarshal(body, &request) == nil && request.Container != "" {
-		c, err := b.container(r, request.Container)
+		c, err := v.container(r, request.Container)
 		switch {
 		case err == nil && (half == "" || !c.isOn(half)): // 500, as Swarm
 			return errdefs.ErrUnknown.WithMessage("container " + c.ID + " is not connected to network " + shared.Name)
@@ -168,7 +167,7 @@ func (n *Node) disconnectContainer(v networkView, w http.ResponseWriter, r *http
 	}
 	r = r.Clone(r.Context())
 	r.URL.Path, r.URL.RawPath = "/networks/"+half+"/disconnect", ""
-	n.engine.original(w, r)
-	b.attachments.kick()
+	v.engine.Original(w, r)
+	v.Attachments.kick()
 	return nil
 }

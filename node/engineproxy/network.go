@@ -1,7 +1,8 @@
-package node
+package engineproxy
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -13,7 +14,9 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/network"
 
-	"shoal/internal/pki"
+	"shoal/internal/apierr"
+	"shoal/internal/httperr"
+	"shoal/internal/wire"
 	"shoal/manager/api"
 	"shoal/raftstore/state"
 )
@@ -21,53 +24,49 @@ import (
 // maxNetworkBody is far above what describes a network.
 const maxNetworkBody = 1 << 20
 
+// Membership is what the network routes need from a node that is in a cluster.
+type Membership struct {
+	NodeID string
+	// Cluster serves the cluster API, and HasNetwork looks a name up in the local
+	// replica. Both are nil unless the node is a manager.
+	Cluster     http.Handler
+	HasNetwork  func(name string) bool
+	NotManager  http.HandlerFunc // responds with the reason why Cluster is nil
+	Attachments *Attachments
+	// NetworkReady makes this node's half of a network complete, GatewayReady this node's
+	// own network, and both return the engine's id of it; nil: this node cannot.
+	NetworkReady func(ctx context.Context, networkID string) (engineNetworkID string, err error)
+	GatewayReady func(ctx context.Context) (engineNetworkID string, err error)
+}
+
 // networkView is the networks that a client of this node sees: the engine's
 // own, and the cluster's in place of the halves of them that the engine has.
 type networkView struct {
-	engine  *engineProxy
-	cluster http.Handler // answers for the whole cluster; nil: this node is no manager
+	*Membership
+	engine *Proxy
 }
 
-// networks is what this node shows of networks; not ok: it is in no cluster, so
-// that the engine alone answers.
-func (n *Node) networks() (view networkView, ok bool) {
-	m, _ := n.current()
-	if m == nil {
-		return networkView{}, false
-	}
-	view.engine = n.engine
-	if mgr := m.manager(); mgr != nil {
-		view.cluster = mgr.API()
-	}
-	return view, true
-}
-
-// networkEndpoints are the calls about networks, and those that put containers
-// onto them.
-func (n *Node) networkEndpoints(roles []pki.Role) []endpoint {
-	return []endpoint{
-		{"GET /networks", roles, n.withNetworks(networkView.list)},
-		{"GET /networks/{name}", roles, n.withNetworks(networkView.inspect)},
-		{"POST /networks/create", roles, n.withNetworks(n.createNetwork)},
-		{"POST /networks/prune", roles, n.withNetworks(networkView.prune)},
-		{"DELETE /networks/{name}", roles, n.withNetworks(n.removeNetwork)},
-		{"POST /networks/{name}/connect", roles, n.withNetworks(n.connectContainer)},
-		{"POST /networks/{name}/disconnect", roles, n.withNetworks(n.disconnectContainer)},
-		{"POST /containers/create", roles, n.withNetworks(n.createContainer)},
-	}
-}
-
-// withNetworks has h answer where this node is in a cluster.
-func (n *Node) withNetworks(h func(networkView, http.ResponseWriter, *http.Request) error) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		v, ok := n.networks()
-		if !ok {
-			n.engine.original(w, r)
-			return
+// NetworkHandlers returns, by route pattern, the handlers for networks and for
+// attaching containers to them. While membership returns nil, the engine serves these routes.
+func (e *Proxy) NetworkHandlers(membership func() *Membership) map[string]http.HandlerFunc {
+	with := func(h func(networkView, http.ResponseWriter, *http.Request) error) http.HandlerFunc {
+		return func(w http.ResponseWriter, r *http.Request) {
+			if m := membership(); m == nil {
+				e.Original(w, r)
+			} else if err := h(networkView{m, e}, w, r); err != nil {
+				httperr.Write(w, err)
+			}
 		}
-		if err := h(v, w, r); err != nil {
-			api.WriteError(w, err)
-		}
+	}
+	return map[string]http.HandlerFunc{
+		"GET /networks":                  with(networkView.list),
+		"GET /networks/{id}":             with(networkView.inspect),
+		"POST /networks/create":          with(networkView.createNetwork),
+		"POST /networks/prune":           with(networkView.prune),
+		"DELETE /networks/{id}":          with(networkView.removeNetwork),
+		"POST /networks/{id}/connect":    with(networkView.connectContainer),
+		"POST /networks/{id}/disconnect": with(networkView.disconnectContainer),
+		"POST /containers/create":        with(networkView.createContainer),
 	}
 }
 
@@ -82,8 +81,8 @@ func (v networkView) list(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	var local []json.RawMessage
-	if err := v.engine.get(r.Context(), enginePath(r, "/networks")+"?"+r.URL.RawQuery, &local); err != nil {
-		return unavailable("%v", err)
+	if err := v.engine.Get(r.Context(), enginePath(r, "/networks")+"?"+r.URL.RawQuery, &local); err != nil {
+		return apierr.Unavailable("%v", err)
 	}
 	for _, raw := range local {
 		var n network.Summary
@@ -91,14 +90,14 @@ func (v networkView) list(w http.ResponseWriter, r *http.Request) error {
 			all = append(all, raw)
 		}
 	}
-	writeJSON(w, all)
+	wire.WriteJSON(w, all)
 	return nil
 }
 
 func (v networkView) clusterList(r *http.Request, filter api.NetworkFilter) (all []json.RawMessage, err error) {
 	all = []json.RawMessage{}
-	if v.cluster != nil {
-		answer := ask(v.cluster, r, http.MethodGet, "/networks", r.URL.RawQuery)
+	if v.Cluster != nil {
+		answer := ask(v.Cluster, r, http.MethodGet, "/networks", r.URL.RawQuery)
 		if answer.status != http.StatusOK {
 			return nil, answer.err()
 		}
@@ -126,12 +125,12 @@ func (v networkView) clusterList(r *http.Request, filter api.NetworkFilter) (all
 // name are the cluster's as well as the engine's: the docker CLI asks for them
 // with scope swarm before it creates a service.
 func (v networkView) inspect(w http.ResponseWriter, r *http.Request) error {
-	ref, scope := r.PathValue("name"), r.URL.Query().Get("scope")
+	ref, scope := r.PathValue("id"), r.URL.Query().Get("scope")
 	if state.Predefined(ref) {
 		if scope == "swarm" {
-			writeJSON(w, predefined(ref))
+			wire.WriteJSON(w, predefined(ref))
 		} else {
-			v.engine.original(w, r)
+			v.engine.Original(w, r)
 		}
 		return nil
 	}
@@ -140,13 +139,13 @@ func (v networkView) inspect(w http.ResponseWriter, r *http.Request) error {
 	case err != nil:
 		return err
 	case found == nil:
-		v.engine.original(w, r)
+		v.engine.Original(w, r)
 		return nil
 	}
 	if found.Containers, err = v.containers(r, found.ID); err != nil {
 		return err
 	}
-	writeJSON(w, found)
+	wire.WriteJSON(w, found)
 	return nil
 }
 
@@ -165,7 +164,7 @@ func predefined(name string) network.Inspect {
 func (v networkView) find(r *http.Request, ref, scope string) (*network.Inspect, error) {
 	local, err := v.local(r, ref)
 	if err != nil {
-		return nil, unavailable("%v", err)
+		return nil, apierr.Unavailable("%v", err)
 	}
 	if local != nil && halfOf(*local) != "" {
 		ref, local = halfOf(*local), nil
@@ -185,15 +184,15 @@ func (v networkView) find(r *http.Request, ref, scope string) (*network.Inspect,
 	case err != nil:
 		return nil, err
 	case local != nil && !exact(shared):
-		return nil, invalid("network %s is ambiguous (2 matches found on ID prefix)", ref)
+		return nil, apierr.Invalid("network %s is ambiguous (2 matches found on ID prefix)", ref)
 	}
 	return shared, nil
 }
 
 // localOnly refuses a half: it is no network of its own.
 func (v networkView) localOnly(r *http.Request, ref string, local *network.Inspect) error {
-	if local == nil && ref != r.PathValue("name") {
-		return errdefs.ErrNotFound.WithMessage(fmt.Sprintf("network %s not found", r.PathValue("name")))
+	if local == nil && ref != r.PathValue("id") {
+		return errdefs.ErrNotFound.WithMessage(fmt.Sprintf("network %s not found", r.PathValue("id")))
 	}
 	return nil
 }
@@ -213,12 +212,12 @@ func (v networkView) local(r *http.Request, ref string) (*network.Inspect, error
 // goes by the halves that it has.
 func (v networkView) shared(r *http.Request, ref string) (*network.Inspect, error) {
 	var n network.Inspect
-	if v.cluster != nil {
+	if v.Cluster != nil {
 		query := url.Values{}
 		if verbose := r.URL.Query().Get("verbose"); verbose != "" {
 			query.Set("verbose", verbose)
 		}
-		answer := ask(v.cluster, r, http.MethodGet, "/networks/"+ref, query.Encode())
+		answer := ask(v.Cluster, r, http.MethodGet, "/networks/"+ref, query.Encode())
 		if answer.status != http.StatusOK {
 			return nil, answer.err()
 		}
@@ -241,49 +240,49 @@ func (v networkView) shared(r *http.Request, ref string) (*network.Inspect, erro
 
 // createNetwork leaves the networks of one host to the engine. A name is that
 // of one network, whoever has it.
-func (n *Node) createNetwork(v networkView, w http.ResponseWriter, r *http.Request) error {
+func (v networkView) createNetwork(w http.ResponseWriter, r *http.Request) error {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxNetworkBody))
 	if err != nil {
-		return invalid("read the network: %v", err)
+		return apierr.Invalid("read the network: %v", err)
 	}
 	restore(r, body)
 	var request network.CreateRequest
 	_ = json.Unmarshal(body, &request) // what is not JSON the engine refuses
 	taken := errdefs.ErrConflict.WithMessage(fmt.Sprintf("network with name %s already exists", request.Name))
 	if request.Driver != "overlay" && request.Scope != "swarm" && !request.Ingress {
-		if m, _ := n.current(); m != nil && m.manager() != nil && m.manager().View().NetworkByName(request.Name) != nil {
+		if v.HasNetwork != nil && v.HasNetwork(request.Name) {
 			return taken
 		}
-		n.engine.original(w, r)
+		v.engine.Original(w, r)
 		return nil
 	}
-	if request.Name != "" && !state.Predefined(request.Name) && v.cluster != nil {
+	if request.Name != "" && !state.Predefined(request.Name) && v.Cluster != nil {
 		local, err := v.local(r, request.Name)
 		if err != nil {
-			return unavailable("%v", err)
+			return apierr.Unavailable("%v", err)
 		}
 		if local != nil && local.Name == request.Name && halfOf(*local) == "" {
 			return taken
 		}
 	}
-	n.toCluster(v, w, r)
+	v.toCluster(w, r)
 	return nil
 }
 
 // toCluster has the cluster answer, or this node say why it cannot.
-func (n *Node) toCluster(v networkView, w http.ResponseWriter, r *http.Request) {
-	if v.cluster == nil {
-		n.cluster(w, r)
+func (v networkView) toCluster(w http.ResponseWriter, r *http.Request) {
+	if v.Cluster == nil {
+		v.NotManager(w, r)
 		return
 	}
-	v.cluster.ServeHTTP(w, r)
+	v.Cluster.ServeHTTP(w, r)
 }
 
 // removeNetwork removes a network of the cluster, or one of the engine's.
-func (n *Node) removeNetwork(v networkView, w http.ResponseWriter, r *http.Request) error {
-	ref := r.PathValue("name")
+func (v networkView) removeNetwork(w http.ResponseWriter, r *http.Request) error {
+	ref := r.PathValue("id")
 	if state.Predefined(ref) {
-		n.engine.original(w, r)
+		v.engine.Original(w, r)
 		return nil
 	}
 	found, err := v.find(r, ref, "")
@@ -291,12 +290,12 @@ func (n *Node) removeNetwork(v networkView, w http.ResponseWriter, r *http.Reque
 		return err
 	}
 	if found == nil {
-		n.engine.original(w, r)
+		v.engine.Original(w, r)
 		return nil
 	}
 	r = r.Clone(r.Context())
 	r.URL.Path, r.URL.RawPath = "/networks/"+found.ID, ""
-	n.toCluster(v, w, r)
+	v.toCluster(w, r)
 	return nil
 }
 
@@ -309,8 +308,8 @@ func (v networkView) prune(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	report := network.PruneReport{}
-	if v.cluster != nil {
-		answer := ask(v.cluster, r, http.MethodPost, "/networks/prune", r.URL.RawQuery)
+	if v.Cluster != nil {
+		answer := ask(v.Cluster, r, http.MethodPost, "/networks/prune", r.URL.RawQuery)
 		if answer.status != http.StatusOK {
 			return answer.err()
 		}
@@ -320,8 +319,8 @@ func (v networkView) prune(w http.ResponseWriter, r *http.Request) error {
 	}
 	var unused []network.Summary
 	query := url.Values{"filters": {`{"dangling":["true"],"type":["custom"]}`}}
-	if err := v.engine.get(r.Context(), enginePath(r, "/networks")+"?"+query.Encode(), &unused); err != nil {
-		return unavailable("%v", err)
+	if err := v.engine.Get(r.Context(), enginePath(r, "/networks")+"?"+query.Encode(), &unused); err != nil {
+		return apierr.Unavailable("%v", err)
 	}
 	for _, n := range unused {
 		if halfOf(n) != "" || n.Name == gatewayNetwork || !filter.Match(n.Created, n.Labels) {
@@ -329,13 +328,13 @@ func (v networkView) prune(w http.ResponseWriter, r *http.Request) error {
 		}
 		status, _, err := v.engine.call(r.Context(), http.MethodDelete, enginePath(r, "/networks/"+n.ID), nil)
 		if err != nil {
-			return unavailable("%v", err)
+			return apierr.Unavailable("%v", err)
 		}
 		if status == http.StatusNoContent { // else something has just come onto it
 			report.NetworksDeleted = append(report.NetworksDeleted, n.Name)
 		}
 	}
-	writeJSON(w, report)
+	wire.WriteJSON(w, report)
 	return nil
 }
 

@@ -1,4 +1,6 @@
-package node
+// Package listener accepts connections on the cluster port and the local socket.
+// It completes TLS handshakes and dispatches connections by ALPN protocol.
+package listener
 
 import (
 	"context"
@@ -6,6 +8,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"strings"
 	"sync"
 	"time"
 
@@ -17,16 +20,16 @@ import (
 
 // What is spoken on the cluster's one port, by ALPN name.
 const (
-	protocolRaft    = "shoal-raft/1"      // managers among themselves
-	protocolSession = assignment.Protocol // workers
-	protocolRPC     = "h2"                // renewal, calls to the leader, sessions of older workers
-	protocolJoin    = pki.JoinProtocol    // nodes without a certificate
-	protocolHTTP    = "http/1.1"          // the Docker API over TCP; also without ALPN
+	ProtocolRaft    = "shoal-raft/1"      // managers among themselves
+	ProtocolSession = assignment.Protocol // workers
+	ProtocolRPC     = "h2"                // renewal, calls to the leader, sessions of older workers
+	ProtocolJoin    = pki.JoinProtocol    // nodes without a certificate
+	ProtocolHTTP    = "http/1.1"          // the Docker API over TCP; also without ALPN
 )
 
-// doors accepts connections on one listener and hands each, after its TLS
+// Doors accepts connections on one listener and hands each, after its TLS
 // handshake, to the door of its protocol.
-type doors struct {
+type Doors struct {
 	listener   net.Listener
 	tls        *tls.Config
 	log        *slog.Logger
@@ -35,18 +38,23 @@ type doors struct {
 	wait       sync.WaitGroup
 }
 
-func newDoors(l net.Listener, c *tls.Config, limits *limit.Connections, log *slog.Logger) *doors {
-	d := &doors{listener: l, tls: c, log: log, byProtocol: map[string]*door{}, limits: limits}
-	for _, p := range []string{protocolRaft, protocolSession, protocolRPC, protocolJoin, protocolHTTP} {
+// NewDoors returns Doors that accept on l once they run.
+func NewDoors(l net.Listener, c *tls.Config, limits *limit.Connections, log *slog.Logger) *Doors {
+	d := &Doors{listener: l, tls: c, log: log, byProtocol: map[string]*door{}, limits: limits}
+	for _, p := range []string{ProtocolRaft, ProtocolSession, ProtocolRPC, ProtocolJoin, ProtocolHTTP} {
 		d.byProtocol[p] = &door{addr: l.Addr(), conns: make(chan net.Conn), closed: make(chan struct{})}
 	}
 	return d
 }
 
-func (d *doors) door(protocol string) net.Listener { return d.byProtocol[protocol] }
+// Share returns a listener for a protocol that can be closed and obtained again.
+func (d *Doors) Share(protocol string) net.Listener { return share(d.byProtocol[protocol]) }
+
+// Door returns the listener of a protocol.
+func (d *Doors) Door(protocol string) net.Listener { return d.byProtocol[protocol] }
 
 // Run accepts until ctx ends, and returns when every handshake has.
-func (d *doors) Run(ctx context.Context) error {
+func (d *Doors) Run(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, func() { d.listener.Close() })
 	defer stop()
 	defer d.wait.Wait()
@@ -75,14 +83,14 @@ func (d *doors) Run(ctx context.Context) error {
 	}
 }
 
-func (d *doors) close() {
+func (d *Doors) close() {
 	d.listener.Close()
 	for _, door := range d.byProtocol {
 		door.close()
 	}
 }
 
-func (d *doors) handshake(ctx context.Context, raw *limit.Connection) {
+func (d *Doors) handshake(ctx context.Context, raw *limit.Connection) {
 	ctx, cancel := context.WithTimeout(ctx, limit.HandshakeTime)
 	defer cancel()
 	conn := tls.Server(raw, d.tls)
@@ -92,10 +100,10 @@ func (d *doors) handshake(ctx context.Context, raw *limit.Connection) {
 		raw.Close()
 		return
 	}
-	protocol := doorOf(conn.ConnectionState().NegotiatedProtocol)
-	if protocol != protocolJoin { // there certificates are not looked at
+	protocol := DoorOf(conn.ConnectionState().NegotiatedProtocol)
+	if protocol != ProtocolJoin { // there certificates are not looked at
 		peer, err := pki.PeerIdentity(conn.ConnectionState())
-		if err != nil || !raw.Known(bounded(peer)) {
+		if err != nil || !raw.Known(Bounded(peer)) {
 			conn.Close()
 			return
 		}
@@ -165,4 +173,24 @@ func (s *shared) Accept() (net.Conn, error) {
 func (s *shared) Close() error {
 	s.once.Do(func() { close(s.left) })
 	return nil
+}
+
+// DoorOf is the door that a protocol leads to.
+func DoorOf(protocol string) string {
+	if protocol == "" {
+		return ProtocolHTTP
+	}
+	if strings.HasPrefix(protocol, ProtocolRaft+".") {
+		return ProtocolRaft
+	}
+	return protocol
+}
+
+// Bounded is how the accounts of limits know a peer; empty: it has none, since
+// managers can do anything to each other anyhow.
+func Bounded(peer pki.Identity) string {
+	if peer.Role == pki.RoleManager {
+		return ""
+	}
+	return peer.String()
 }

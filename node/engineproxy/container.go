@@ -1,4 +1,4 @@
-package node
+package engineproxy
 
 import (
 	"context"
@@ -14,17 +14,18 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/network"
 
+	"shoal/internal/apierr"
+	"shoal/internal/httperr"
 	"shoal/manager/api"
-	"shoal/manager/relay"
 	"shoal/raftstore/state"
 )
 
 const (
 	// maxContainerBody is far above what describes a container.
 	maxContainerBody = 4 << 20
-	// labelAttachment holds the ids of the places on networks that a container
+	// LabelAttachment holds the ids of the places on networks that a container
 	// was made with.
-	labelAttachment = "shoal.attachment"
+	LabelAttachment = "shoal.attachment"
 )
 
 // place is a place on a cluster network and what the engine calls its half.
@@ -58,36 +59,15 @@ func hardwareAddr(a netip.Addr) string {
 	return fmt.Sprintf("02:42:%02x:%02x:%02x:%02x", b[0], b[1], b[2], b[3])
 }
 
-// boarding brings containers onto cluster networks.
-type boarding struct {
-	networkView
-	attachments *attachments
-	// ready makes this node's half of a network complete, gateway this node's
-	// own network, and both return the engine's id of it; nil: this node cannot.
-	ready   func(ctx context.Context, networkID string) (engineNetworkID string, err error)
-	gateway func(ctx context.Context) (engineNetworkID string, err error)
-	nodeID  string
-}
-
-func (n *Node) boarding(v networkView) boarding {
-	m, _ := n.current()
-	if m == nil { // it has just left
-		return boarding{networkView: v}
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return boarding{networkView: v, attachments: m.attachments, ready: m.networkReady, gateway: m.gatewayReady, nodeID: m.record.Load().NodeID}
-}
-
 // clusterNetwork is what to ask the managers for when a container names a
 // network; empty: it is the engine's, or none at all.
-func (b boarding) clusterNetwork(r *http.Request, ref string) (string, error) {
-	if ref == "" || ref == "default" || state.Predefined(ref) || strings.HasPrefix(ref, "container:") || b.attachments == nil {
+func (v networkView) clusterNetwork(r *http.Request, ref string) (string, error) {
+	if ref == "" || ref == "default" || state.Predefined(ref) || strings.HasPrefix(ref, "container:") || v.Attachments == nil {
 		return "", nil
 	}
-	local, err := b.local(r, ref)
+	local, err := v.local(r, ref)
 	if err != nil {
-		return "", unavailable("%v", err)
+		return "", apierr.Unavailable("%v", err)
 	}
 	switch {
 	case local == nil:
@@ -100,19 +80,19 @@ func (b boarding) clusterNetwork(r *http.Request, ref string) (string, error) {
 
 // board gets a place on the network that ref names; nil: it is none of the
 // cluster's.
-func (b boarding) board(r *http.Request, ref, name string, given *network.EndpointSettings) (*place, error) {
-	wanted, err := b.clusterNetwork(r, ref)
+func (v networkView) board(r *http.Request, ref, name string, given *network.EndpointSettings) (*place, error) {
+	wanted, err := v.clusterNetwork(r, ref)
 	if err != nil || wanted == "" {
 		return nil, err
 	}
-	request := api.AttachRequest{Network: wanted, NodeID: b.nodeID, Name: name}
+	request := api.AttachRequest{Network: wanted, NodeID: v.NodeID, Name: name}
 	if given != nil {
 		request.Aliases = given.Aliases
 		if err := readWish(&request, given); err != nil {
 			return nil, err
 		}
 	}
-	at, done, err := b.attachments.attach(r.Context(), request)
+	at, done, err := v.Attachments.attach(r.Context(), request)
 	if errdefs.IsNotFound(err) {
 		return nil, nil // the engine will say so
 	}
@@ -120,23 +100,23 @@ func (b boarding) board(r *http.Request, ref, name string, given *network.Endpoi
 		return nil, err
 	}
 	p := &place{Attachment: at, done: done}
-	if err := b.prepare(r, p); err != nil {
-		b.leave(r.Context(), p)
+	if err := v.prepare(r, p); err != nil {
+		v.leave(r.Context(), p)
 		// Not as of the cause's kind: the docker CLI takes 404 for a missing image.
-		return nil, unavailable("network %s is not ready on this node: %v", at.Network, err)
+		return nil, apierr.Unavailable("network %s is not ready on this node: %v", at.Network, err)
 	}
 	return p, nil
 }
 
 // prepare makes ready what a container with this place is connected to.
-func (b boarding) prepare(r *http.Request, p *place) (err error) {
-	if b.ready == nil || b.gateway == nil {
+func (v networkView) prepare(r *http.Request, p *place) (err error) {
+	if v.NetworkReady == nil || v.GatewayReady == nil {
 		return errors.New("the worker is still starting")
 	}
-	if p.engineID, err = b.ready(r.Context(), p.NetworkID); err != nil {
+	if p.engineID, err = v.NetworkReady(r.Context(), p.NetworkID); err != nil {
 		return err
 	}
-	half, err := b.local(r, p.engineID)
+	half, err := v.local(r, p.engineID)
 	if err != nil || half == nil {
 		return err
 	}
@@ -144,7 +124,7 @@ func (b boarding) prepare(r *http.Request, p *place) (err error) {
 		p.Addrs = p.Addrs[:1]
 	}
 	if half.Internal && !p.Internal { // created at feature level 1, without a default route
-		p.gatewayID, err = b.gateway(r.Context())
+		p.gatewayID, err = v.GatewayReady(r.Context())
 	}
 	return err
 }
@@ -152,94 +132,93 @@ func (b boarding) prepare(r *http.Request, p *place) (err error) {
 // readWish reads which address a container wants.
 func readWish(request *api.AttachRequest, given *network.EndpointSettings) (err error) {
 	if given.MacAddress != "" {
-		return invalid("MacAddress %s: overlay networks derive the MAC address from the IP address; remove this setting", given.MacAddress)
+		return apierr.Invalid("MacAddress %s: overlay networks derive the MAC address from the IP address; remove this setting", given.MacAddress)
 	}
 	c := given.IPAMConfig
 	switch {
 	case c == nil:
 		return nil
 	case c.IPv6Address != "":
-		return invalid("IPAMConfig.IPv6Address %s: overlay networks assign IPv6 addresses automatically; remove this setting", c.IPv6Address)
+		return apierr.Invalid("IPAMConfig.IPv6Address %s: overlay networks assign IPv6 addresses automatically; remove this setting", c.IPv6Address)
 	case len(c.LinkLocalIPs) > 0:
-		return invalid("IPAMConfig.LinkLocalIPs: not supported on overlay networks; remove this setting")
+		return apierr.Invalid("IPAMConfig.LinkLocalIPs: not supported on overlay networks; remove this setting")
 	case c.IPv4Address == "":
 		return nil
 	}
 	if request.Addr, err = netip.ParseAddr(c.IPv4Address); err != nil {
-		return invalid("invalid IPv4 address: %s", c.IPv4Address)
+		return apierr.Invalid("invalid IPv4 address: %s", c.IPv4Address)
 	}
 	return nil
 }
 
 // leave gives places back whose container did not come to be.
-func (b boarding) leave(ctx context.Context, places ...*place) {
+func (v networkView) leave(ctx context.Context, places ...*place) {
 	for _, p := range places {
 		p.done()
-		b.attachments.release(ctx, p.ID)
+		v.Attachments.release(ctx, p.ID)
 	}
 }
 
 // createContainer makes a container; one that names cluster networks gets a
 // place on each first.
-func (n *Node) createContainer(v networkView, w http.ResponseWriter, r *http.Request) error {
+func (v networkView) createContainer(w http.ResponseWriter, r *http.Request) error {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxContainerBody))
 	if err != nil {
-		return invalid("read the container: %v", err)
+		return apierr.Invalid("read the container: %v", err)
 	}
 	restore(r, body)
 	spec, err := readContainer(body)
 	if err != nil { // not JSON: the engine says so
-		n.engine.original(w, r)
+		v.engine.Original(w, r)
 		return nil
 	}
-	b := n.boarding(v)
 	query := r.URL.Query()
 	name := strings.TrimPrefix(query.Get("name"), "/")
 	if name == "" { // the engine would choose it too late
 		name = api.RandomName()
 	}
-	places, err := b.boardAll(r, spec, name)
+	places, err := v.boardAll(r, spec, name)
 	if err != nil {
 		return err
 	}
 	if len(places) == 0 {
-		n.engine.original(w, r)
+		v.engine.Original(w, r)
 		return nil
 	}
 	query.Set("name", name)
 	if body, err = spec.encode(places, api.Version(r)); err != nil {
-		b.leave(r.Context(), places...)
+		v.leave(r.Context(), places...)
 		return err
 	}
-	status, answer, err := b.create(r, query, body, places)
+	status, answer, err := v.create(r, query, body, places)
 	if err == nil && status != http.StatusCreated {
-		b.leave(r.Context(), places...)
+		v.leave(r.Context(), places...)
 	}
 	// After an error there may be a container: whoever looks at the places will
 	// find out. Before they are given back, it has to have been seen.
 	for _, p := range places {
 		p.done()
 	}
-	b.attachments.configure(r.Context())
-	b.attachments.kick()
+	v.Attachments.configure(r.Context())
+	v.Attachments.kick()
 	if err != nil {
-		return unavailable("%v", err)
+		return apierr.Unavailable("%v", err)
 	}
 	writeRaw(w, status, answer)
 	return nil
 }
 
 // boardAll gets a place on each cluster network that a container names.
-func (b boarding) boardAll(r *http.Request, spec *containerSpec, name string) (places []*place, err error) {
+func (v networkView) boardAll(r *http.Request, spec *containerSpec, name string) (places []*place, err error) {
 	spec.places = map[string]*place{}
 	for _, ref := range spec.networks() {
-		p, err := b.board(r, ref, name, spec.endpoints[ref])
+		p, err := v.board(r, ref, name, spec.endpoints[ref])
 		if err == nil && p != nil && spec.macAddress() != "" {
-			err = invalid("MacAddress %s: overlay networks derive the MAC address from the IP address; remove this setting", spec.macAddress())
+			err = apierr.Invalid("MacAddress %s: overlay networks derive the MAC address from the IP address; remove this setting", spec.macAddress())
 			places = append(places, p)
 		}
 		if err != nil {
-			b.leave(r.Context(), places...)
+			v.leave(r.Context(), places...)
 			return nil, err
 		}
 		if p != nil {
@@ -252,8 +231,8 @@ func (b boarding) boardAll(r *http.Request, spec *containerSpec, name string) (p
 
 // create has the engine make the container, and connects it to this node's own
 // network if it needs that to reach the outside.
-func (b boarding) create(r *http.Request, query url.Values, body []byte, places []*place) (status int, answer []byte, err error) {
-	status, answer, err = b.engine.call(r.Context(), http.MethodPost, enginePath(r, "/containers/create")+"?"+query.Encode(), body)
+func (v networkView) create(r *http.Request, query url.Values, body []byte, places []*place) (status int, answer []byte, err error) {
+	status, answer, err = v.engine.call(r.Context(), http.MethodPost, enginePath(r, "/containers/create")+"?"+query.Encode(), body)
 	gateway := outward(places)
 	if err != nil || status != http.StatusCreated || gateway == "" {
 		return status, answer, err
@@ -268,15 +247,15 @@ func (b boarding) create(r *http.Request, query url.Values, body []byte, places 
 	if err != nil {
 		return status, answer, err
 	}
-	code, text, err := b.engine.call(r.Context(), http.MethodPost, enginePath(r, "/networks/"+gateway+"/connect"), connect)
+	code, text, err := v.engine.call(r.Context(), http.MethodPost, enginePath(r, "/networks/"+gateway+"/connect"), connect)
 	if err == nil && code != http.StatusOK {
-		err = relay.Refusal(code, text)
+		err = httperr.Parse(code, text)
 	}
 	if err == nil {
 		return status, answer, nil
 	}
 	// Half a container would look like a whole one.
-	_, _, remove := b.engine.call(context.WithoutCancel(r.Context()), http.MethodDelete, enginePath(r, "/containers/"+created.ID)+"?force=1", nil)
+	_, _, remove := v.engine.call(context.WithoutCancel(r.Context()), http.MethodDelete, enginePath(r, "/containers/"+created.ID)+"?force=1", nil)
 	if remove != nil {
 		err = fmt.Errorf("%w; container %s could not be removed: %w", err, created.ID, remove)
 	}

@@ -1,4 +1,4 @@
-package node
+package engineproxy
 
 import (
 	"bytes"
@@ -7,13 +7,10 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
 	"net/url"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -23,9 +20,10 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
 
+	"shoal/internal/apierr"
+	"shoal/internal/httperr"
 	"shoal/manager"
 	"shoal/manager/api"
-	"shoal/manager/relay"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -34,7 +32,6 @@ import (
 // state in memory.
 type host struct {
 	*testing.T
-	node   *Node
 	view   networkView
 	store  *statetest.Store
 	engine *fakeNetworks
@@ -43,28 +40,9 @@ type host struct {
 func newHost(t *testing.T, manager bool, objs ...state.Object) *host {
 	t.Helper()
 	h := &host{T: t, store: statetest.New(objs...), engine: &fakeNetworks{containers: map[string]string{}, refuse: map[string]string{}}}
-	dir, err := os.MkdirTemp("", "shoal-node") //nolint:usetesting // TempDir is too long for a socket
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	socket := filepath.Join(dir, "e.sock")
-	l, err := net.Listen("unix", socket)
-	if err != nil {
-		t.Fatal(err)
-	}
-	server := httptest.NewUnstartedServer(h.engine)
-	server.Listener.Close()
-	server.Listener = l
-	server.Start()
-	t.Cleanup(server.Close)
-	cfg, err := Config{StateDir: dir, Engine: "unix://" + socket, Log: slog.New(slog.DiscardHandler)}.withDefaults()
-	if err != nil {
-		t.Fatal(err)
-	}
-	h.node = &Node{cfg: cfg, log: cfg.Log, engine: newEngineProxy(cfg), joined: make(chan *member, 1)}
-	t.Cleanup(h.node.engine.close)
-	a, err := api.New(api.Config{Store: h.store, Log: cfg.Log})
+	h.view.engine = proxyFor(t, h.engine.ServeHTTP)
+	log := slog.New(slog.DiscardHandler)
+	a, err := api.New(api.Config{Store: h.store, Log: log})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,16 +50,17 @@ func newHost(t *testing.T, manager bool, objs ...state.Object) *host {
 	for _, r := range a.Routes() {
 		mux.Handle(r.Method+" "+r.Pattern, r.Handler)
 	}
-	m := newMember(h.node, &record{NodeID: "n1", ClusterID: "c1"}, nil)
-	m.attachments = newAttachments(rpcOver(mux), h.node.engine, cfg.Log)
-	m.networkReady = func(_ context.Context, networkID string) (string, error) {
+	m := &Membership{NodeID: "n1", Attachments: NewAttachments(rpcOver(mux), h.view.engine, log)}
+	m.NotManager = func(w http.ResponseWriter, _ *http.Request) {
+		httperr.Write(w, apierr.Unavailable("This node is not a swarm manager"))
+	}
+	m.NetworkReady = func(_ context.Context, networkID string) (string, error) {
 		return h.engine.add(networkID, h.store.View().Network(networkID).Spec.Name), nil
 	}
-	m.gatewayReady = func(context.Context) (string, error) { return "abe", nil }
-	h.node.member = m
-	h.view = networkView{engine: h.node.engine}
+	m.GatewayReady = func(context.Context) (string, error) { return "abe", nil }
+	h.view.Membership = m
 	if manager {
-		h.view.cluster = mux
+		h.view.Cluster = mux
 	}
 	return h
 }
@@ -108,7 +87,7 @@ func rpcOver(mux http.Handler) func(ctx context.Context, path string, body, into
 		w := httptest.NewRecorder()
 		mux.ServeHTTP(w, r)
 		if w.Code >= 300 {
-			return relay.Refusal(w.Code, w.Body.Bytes())
+			return httperr.Parse(w.Code, w.Body.Bytes())
 		}
 		if into == nil {
 			return nil
@@ -121,21 +100,9 @@ func rpcOver(mux http.Handler) func(ctx context.Context, path string, body, into
 func (h *host) do(method, path string, body any) (int, string) {
 	h.Helper()
 	mux := http.NewServeMux()
-	with := func(f func(networkView, http.ResponseWriter, *http.Request) error) http.HandlerFunc {
-		return func(w http.ResponseWriter, r *http.Request) {
-			if err := f(h.view, w, r); err != nil {
-				api.WriteError(w, err)
-			}
-		}
+	for pattern, handler := range h.view.engine.NetworkHandlers(func() *Membership { return h.view.Membership }) {
+		mux.Handle(pattern, handler)
 	}
-	mux.Handle("GET /networks", with(networkView.list))
-	mux.Handle("GET /networks/{name}", with(networkView.inspect))
-	mux.Handle("POST /networks/create", with(h.node.createNetwork))
-	mux.Handle("POST /networks/prune", with(networkView.prune))
-	mux.Handle("DELETE /networks/{name}", with(h.node.removeNetwork))
-	mux.Handle("POST /networks/{name}/connect", with(h.node.connectContainer))
-	mux.Handle("POST /networks/{name}/disconnect", with(h.node.disconnectContainer))
-	mux.Handle("POST /containers/create", with(h.node.createContainer))
 	var content []byte
 	if body != nil {
 		var err error
@@ -150,7 +117,7 @@ func (h *host) do(method, path string, body any) (int, string) {
 		h.Fatal(err)
 	}
 	w := httptest.NewRecorder()
-	mux.ServeHTTP(w, withOriginal(bare, r.URL.Path))
+	mux.ServeHTTP(w, WithOriginal(bare, r.URL.Path))
 	return w.Code, strings.TrimSpace(w.Body.String())
 }
 
@@ -334,7 +301,7 @@ func TestContainersGetAPlace(t *testing.T) {
 	}
 	half := h.engine.find("back").ID
 	want := map[string]any{
-		"Image": "web:1", "Labels": map[string]any{"a": "b", labelAttachment: at.ID}, "MacAddress": "02:42:0a:00:01:09",
+		"Image": "web:1", "Labels": map[string]any{"a": "b", LabelAttachment: at.ID}, "MacAddress": "02:42:0a:00:01:09",
 		"HostConfig": map[string]any{"NetworkMode": half, "Memory": 7.0, "Dns": []any{"10.0.1.1"}},
 	}
 	networking := h.engine.body["NetworkingConfig"].(map[string]any)["EndpointsConfig"].(map[string]any)[half].(map[string]any)
@@ -395,9 +362,9 @@ func TestAContainerThatCannotBeMadeLeavesNoPlace(t *testing.T) {
 		status int
 		want   string
 	}{
-		"no worker": {func(h *host) { h.node.member.networkReady = nil }, 503, "network back is not ready on this node: the worker is still starting"},
+		"no worker": {func(h *host) { h.view.NetworkReady = nil }, 503, "network back is not ready on this node: the worker is still starting"},
 		"not ready": {func(h *host) {
-			h.node.member.gatewayReady = func(context.Context) (string, error) { return "", errdefs.ErrNotFound }
+			h.view.GatewayReady = func(context.Context) (string, error) { return "", errdefs.ErrNotFound }
 		}, 503, "network back is not ready on this node"},
 		"refused by the engine": {func(h *host) {
 			h.engine.refuse["POST /containers/create"] = "No such image: web:1"

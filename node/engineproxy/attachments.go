@@ -1,15 +1,8 @@
-package node
+package engineproxy
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io"
 	"log/slog"
-	"net/http"
 	"net/netip"
 	"slices"
 	"sync"
@@ -19,12 +12,8 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"shoal/internal/backoff"
-	"shoal/internal/id"
-	"shoal/internal/pki"
-	"shoal/internal/wire"
 	"shoal/manager"
 	"shoal/manager/api"
-	"shoal/manager/relay"
 )
 
 // How often the places of this node's containers are looked at while it has
@@ -35,14 +24,14 @@ const (
 	attachmentGrace  = time.Minute
 )
 
-// attachments are the places that containers of this node, which no service
+// Attachments are the places that containers of this node, which no service
 // has, have on cluster networks. A place is given back when its container is
 // gone: what is there is compared with what there should be, so that neither
 // a restart nor a lost answer leaves one behind.
-type attachments struct {
+type Attachments struct {
 	// call asks a manager; into is nil if no answer is wanted.
 	call   func(ctx context.Context, path string, body, into any) error
-	engine *engineProxy
+	engine *Proxy
 	log    *slog.Logger
 	kicked chan struct{}
 
@@ -53,16 +42,20 @@ type attachments struct {
 	sync   func(context.Context) error // see configure; nil until there is a worker
 }
 
-func newAttachments(call func(ctx context.Context, path string, body, into any) error, engine *engineProxy, log *slog.Logger) *attachments {
-	return &attachments{
+// NewAttachments returns Attachments that reach the managers through call.
+func NewAttachments(call func(ctx context.Context, path string, body, into any) error, engine *Proxy, log *slog.Logger) *Attachments {
+	return &Attachments{
 		call: call, engine: engine, log: log, kicked: make(chan struct{}, 1), active: true,
 		making: map[string]bool{}, memory: leases{seen: map[string]bool{}, missing: map[string]time.Time{}},
 	}
 }
 
+// SetSync sets the function that completes the networking of containers.
+func (a *Attachments) SetSync(sync func(context.Context) error) { a.note(func() { a.sync = sync }) }
+
 // attach asks for a place. done must be called once its container is there, or
 // will not be.
-func (a *attachments) attach(ctx context.Context, r api.AttachRequest) (at api.Attachment, done func(), err error) {
+func (a *Attachments) attach(ctx context.Context, r api.AttachRequest) (at api.Attachment, done func(), err error) {
 	// Active before and after: a look at the places may come in between.
 	a.note(func() { a.active = true })
 	if err := a.call(ctx, manager.PathAttach, r, &at); err != nil {
@@ -73,7 +66,7 @@ func (a *attachments) attach(ctx context.Context, r api.AttachRequest) (at api.A
 }
 
 // release gives a place back; if nobody can be told now, a later look does it.
-func (a *attachments) release(ctx context.Context, attachmentID string) {
+func (a *Attachments) release(ctx context.Context, attachmentID string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()
 	err := a.call(ctx, manager.PathDetach, manager.Detach{ID: attachmentID}, nil)
@@ -82,7 +75,7 @@ func (a *attachments) release(ctx context.Context, attachmentID string) {
 	}
 }
 
-func (a *attachments) note(change func()) {
+func (a *Attachments) note(change func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	change()
@@ -90,7 +83,7 @@ func (a *attachments) note(change func()) {
 
 // configure completes the networking of containers that were just created,
 // started or connected. After a failure, the next look repeats it.
-func (a *attachments) configure(ctx context.Context) {
+func (a *Attachments) configure(ctx context.Context) {
 	var sync func(context.Context) error
 	a.note(func() { sync = a.sync })
 	if sync == nil {
@@ -102,7 +95,7 @@ func (a *attachments) configure(ctx context.Context) {
 }
 
 // kick makes Run look at once.
-func (a *attachments) kick() {
+func (a *Attachments) kick() {
 	select {
 	case a.kicked <- struct{}{}:
 	default: // it will
@@ -110,7 +103,7 @@ func (a *attachments) kick() {
 }
 
 // Run gives places back whose containers are gone, until ctx ends.
-func (a *attachments) Run(ctx context.Context) error {
+func (a *Attachments) Run(ctx context.Context) error {
 	tick := time.NewTicker(attachmentsEvery)
 	defer tick.Stop()
 	for {
@@ -132,12 +125,12 @@ func (a *attachments) Run(ctx context.Context) error {
 }
 
 // Watch kicks when the engine starts or removes a container, or takes one off a network.
-func (a *attachments) Watch(ctx context.Context) error {
+func (a *Attachments) Watch(ctx context.Context) error {
 	const query = `filters={"type":["container","network"],"event":["start","destroy","disconnect"]}`
 	wait := backoff.Backoff{Min: 200 * time.Millisecond, Max: 10 * time.Second}
 	for {
 		began := time.Now()
-		err := a.engine.events(ctx, query, func(any) error { a.kick(); return nil })
+		err := a.engine.Events(ctx, query, func(any) error { a.kick(); return nil })
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -153,7 +146,7 @@ func (a *attachments) Watch(ctx context.Context) error {
 }
 
 // look compares once.
-func (a *attachments) look(ctx context.Context, now time.Time) error {
+func (a *Attachments) look(ctx context.Context, now time.Time) error {
 	var list []api.Attachment
 	if err := a.call(ctx, manager.PathAttachments, struct{}{}, &list); err != nil {
 		return err
@@ -180,9 +173,9 @@ func (a *attachments) look(ctx context.Context, now time.Time) error {
 
 // containerAddrs are the addresses that containers of this engine have, or will
 // have when they are started.
-func (a *attachments) containerAddrs(ctx context.Context) (map[netip.Addr]bool, error) {
+func (a *Attachments) containerAddrs(ctx context.Context) (map[netip.Addr]bool, error) {
 	var list []container.Summary
-	if err := a.engine.get(ctx, "/containers/json?all=1", &list); err != nil {
+	if err := a.engine.Get(ctx, "/containers/json?all=1", &list); err != nil {
 		return nil, err
 	}
 	taken := map[netip.Addr]bool{}
@@ -243,64 +236,4 @@ func (l *leases) over(list []api.Attachment, taken map[netip.Addr]bool, now time
 		}
 	}
 	return ids
-}
-
-// rpc asks one manager after the other, this node's own first. The id makes the
-// request one that happens once, whoever of them hears of it.
-func (m *member) rpc(ctx context.Context, path string, body, into any) error {
-	data, err := json.Marshal(body)
-	if err != nil {
-		return err
-	}
-	managers := m.managers()
-	self := m.record.Load().NodeID
-	slices.SortStableFunc(managers, func(a, b pki.Manager) int {
-		return cmp.Compare(rankOf(a.NodeID, self), rankOf(b.NodeID, self))
-	})
-	transport := manager.NewTransport(m.dial)
-	defer transport.CloseIdleConnections()
-	request := id.New()
-	last := errors.New("no manager is known")
-	for _, peer := range managers {
-		status, answer, err := post(ctx, transport, "https://"+peer.Addr+path, request, data)
-		if err == nil && status < http.StatusMultipleChoices {
-			if into == nil {
-				return nil
-			}
-			return json.Unmarshal(answer, into)
-		}
-		if err == nil && status != http.StatusServiceUnavailable {
-			return relay.Refusal(status, answer)
-		}
-		if last = err; err == nil {
-			last = relay.Refusal(status, answer)
-		}
-	}
-	return unavailable("no manager is reachable: %v", last)
-}
-
-func rankOf(nodeID, self string) int {
-	if nodeID == self {
-		return 0
-	}
-	return 1
-}
-
-func post(ctx context.Context, t *wire.Transport, url, request string, body []byte) (status int, answer []byte, err error) {
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
-	if err != nil {
-		return 0, nil, err
-	}
-	r.Header.Set("Content-Type", "application/json")
-	r.Header.Set(api.RequestHeader, request)
-	response, err := t.RoundTrip(r)
-	if err != nil {
-		return 0, nil, err
-	}
-	defer response.Body.Close()
-	answer, err = io.ReadAll(io.LimitReader(response.Body, 16<<20)) // far above what one node has
-	if err != nil {
-		return 0, nil, fmt.Errorf("read response from %s: %w", url, err)
-	}
-	return response.StatusCode, answer, nil
 }

@@ -1,10 +1,13 @@
-package node
+// Package engineproxy passes API requests to the local Docker Engine. It presents
+// cluster networks in place of their bridges, attaches standalone containers to
+// them, and relays requests for containers on other nodes.
+package engineproxy
 
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -13,21 +16,25 @@ import (
 	"time"
 
 	"github.com/docker/docker/api/types/registry"
+
+	"shoal/internal/httperr"
+	"shoal/manager/relay"
 )
 
-// engineProxy passes calls that are not about the cluster to the local Docker
+// Proxy passes calls that are not about the cluster to the local Docker
 // Engine: streams and hijacked connections included.
-type engineProxy struct {
+type Proxy struct {
 	socket    string
 	transport *http.Transport
 	proxy     *httputil.ReverseProxy
 
 	mu       sync.Mutex
-	versions versionRange // last reported by the engine
+	versions VersionRange // last reported by the engine
 }
 
-func newEngineProxy(cfg Config) *engineProxy {
-	e := &engineProxy{socket: cfg.engineSocket()}
+// New returns a proxy for the engine at a unix socket.
+func New(socket string, log *slog.Logger) *Proxy {
+	e := &Proxy{socket: socket}
 	e.transport = &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return (&net.Dialer{}).DialContext(ctx, "unix", e.socket)
@@ -41,24 +48,25 @@ func newEngineProxy(cfg Config) *engineProxy {
 		},
 		Transport:     containerView{e},
 		FlushInterval: -1, // logs and events at once
-		ErrorLog:      slog.NewLogLogger(cfg.Log.Handler(), slog.LevelDebug),
+		ErrorLog:      slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
 			if r.Context().Err() == nil {
-				writeError(w, http.StatusServiceUnavailable, fmt.Errorf("the Docker Engine at unix://%s is not responding: %w", e.socket, err))
+				httperr.WriteStatus(w, http.StatusServiceUnavailable, fmt.Errorf("the Docker Engine at unix://%s is not responding: %w", e.socket, err))
 			}
 		},
 	}
 	return e
 }
 
-func (e *engineProxy) close() { e.transport.CloseIdleConnections() }
+// Close closes idle connections.
+func (e *Proxy) Close() { e.transport.CloseIdleConnections() }
 
-func (e *engineProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (e *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	e.proxy.ServeHTTP(w, r)
 }
 
 // ask sends a GET to the engine.
-func (e *engineProxy) ask(ctx context.Context, path string) (*http.Response, error) {
+func (e *Proxy) ask(ctx context.Context, path string) (*http.Response, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://docker"+path, nil)
 	if err != nil {
 		return nil, err
@@ -70,8 +78,8 @@ func (e *engineProxy) ask(ctx context.Context, path string) (*http.Response, err
 	return response, nil
 }
 
-// get asks the engine and decodes its answer.
-func (e *engineProxy) get(ctx context.Context, path string, into any) error {
+// Get asks the engine and decodes its answer.
+func (e *Proxy) Get(ctx context.Context, path string, into any) error {
 	response, err := e.ask(ctx, path)
 	if err != nil {
 		return err
@@ -84,7 +92,7 @@ func (e *engineProxy) get(ctx context.Context, path string, into any) error {
 }
 
 // distribution has the engine ask the registry of an image what it has.
-func (e *engineProxy) distribution(ctx context.Context, image, auth string) (found registry.DistributionInspect, err error) {
+func (e *Proxy) distribution(ctx context.Context, image, auth string) (found registry.DistributionInspect, err error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://docker/distribution/"+image+"/json", nil)
 	if err != nil {
 		return found, err
@@ -103,17 +111,17 @@ func (e *engineProxy) distribution(ctx context.Context, image, auth string) (fou
 	return found, json.NewDecoder(response.Body).Decode(&found)
 }
 
-// versionRange is a range of API versions, as GET /version reports it.
-type versionRange struct {
+// VersionRange is a range of API versions, as GET /version reports it.
+type VersionRange struct {
 	Min string `json:"MinAPIVersion"`
 	Max string `json:"ApiVersion"`
 }
 
 // apiVersions returns the API versions that the engine accepts: the last known
 // ones while it is down, and the zero value if it was never up.
-func (e *engineProxy) apiVersions(ctx context.Context) versionRange {
-	var v versionRange
-	err := e.get(ctx, "/version", &v)
+func (e *Proxy) apiVersions(ctx context.Context) VersionRange {
+	var v VersionRange
+	err := e.Get(ctx, "/version", &v)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err == nil && v.Max != "" {
@@ -122,12 +130,12 @@ func (e *engineProxy) apiVersions(ctx context.Context) versionRange {
 	return e.versions
 }
 
-// apiVersion returns the newest of apiVersions.
-func (e *engineProxy) apiVersion(ctx context.Context) string { return e.apiVersions(ctx).Max }
+// APIVersion returns the newest of apiVersions.
+func (e *Proxy) APIVersion(ctx context.Context) string { return e.apiVersions(ctx).Max }
 
-// introduce tells what the engine's own answer to a ping says of it: which
+// Introduce tells what the engine's own answer to a ping says of it: which
 // builder clients should use, and whether it is experimental.
-func (e *engineProxy) introduce(ctx context.Context, h http.Header) {
+func (e *Proxy) Introduce(ctx context.Context, h http.Header) {
 	h.Set("Docker-Experimental", "false")
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -143,18 +151,28 @@ func (e *engineProxy) introduce(ctx context.Context, h http.Header) {
 	}
 }
 
-func writeError(w http.ResponseWriter, status int, err error) {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(map[string]string{"message": err.Error()}) // fails if the client has gone
-}
-
-func writeJSON(w http.ResponseWriter, v any) {
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(v) // fails if the client has gone
-}
-
-// isClosed reports whether a server ended because it was told to.
-func isClosed(err error) bool {
-	return err == nil || errors.Is(err, http.ErrServerClosed) || errors.Is(err, net.ErrClosed)
+// Events hands on the engine's events until its stream ends.
+func (e *Proxy) Events(ctx context.Context, query string, emit func(any) error) error {
+	response, err := e.ask(ctx, relay.EventsPath(e.APIVersion(ctx))+"?"+query)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		var refusal httperr.Response
+		_ = json.NewDecoder(response.Body).Decode(&refusal) // the status says enough
+		return fmt.Errorf("events of the Docker Engine: %s: %s", response.Status, refusal.Message)
+	}
+	dec := json.NewDecoder(response.Body)
+	for {
+		var event json.RawMessage
+		if err := dec.Decode(&event); err == io.EOF {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		if err := emit(event); err != nil {
+			return err
+		}
+	}
 }

@@ -1,7 +1,8 @@
-package node
+package engineproxy
 
 import (
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/docker/docker/api/types/filters"
 
+	"shoal/internal/wire"
 	"shoal/manager/relay"
 )
 
@@ -23,7 +25,7 @@ func testBridges() bridges {
 
 func TestContainersShowClusterNetworks(t *testing.T) {
 	container := func(mode, networks string) string {
-		return `{"Config":{"Labels":{"` + labelAttachment + `":"a1"}},"HostConfig":{"Memory":9007199254740993,"NetworkMode":"` + mode +
+		return `{"Config":{"Labels":{"` + LabelAttachment + `":"a1"}},"HostConfig":{"Memory":9007199254740993,"NetworkMode":"` + mode +
 			`"},"Id":"c1","NetworkSettings":{"Networks":{` + networks + `}}}`
 	}
 	for name, c := range map[string]struct{ engine, want string }{
@@ -38,10 +40,10 @@ func TestContainersShowClusterNetworks(t *testing.T) {
 		},
 		"no cluster network": {container("bridge", `"bridge":{"Z":1,"A":2}`), container("bridge", `"bridge":{"Z":1,"A":2}`)},
 	} {
-		n := nodeWithEngine(t, func(w http.ResponseWriter, r *http.Request) {
+		e := proxyFor(t, func(w http.ResponseWriter, r *http.Request) {
 			switch r.URL.Path {
 			case "/networks":
-				writeJSON(w, testBridges())
+				wire.WriteJSON(w, testBridges())
 			case "/containers/json":
 				_, _ = io.WriteString(w, "["+c.engine+"]")
 			default:
@@ -49,9 +51,9 @@ func TestContainersShowClusterNetworks(t *testing.T) {
 			}
 		})
 		got := []string{
-			responseTo(t, n.engine.ServeHTTP, "/v1.41/containers/c1/json"),
-			responseTo(t, newMember(n, &record{}, nil).engineDoor().ServeHTTP, relay.Path+"/containers/c1/json"),
-			responseTo(t, n.engine.ServeHTTP, "/containers/json"),
+			responseTo(t, e.ServeHTTP, "/v1.41/containers/c1/json"),
+			responseTo(t, e.Door(func(map[string]string) bool { return true }, slog.Default()).ServeHTTP, relay.Path+"/containers/c1/json"),
+			responseTo(t, e.ServeHTTP, "/containers/json"),
 		}
 		if want := []string{c.want, c.want, "[" + c.want + "]"}; !slices.Equal(got, want) {
 			t.Errorf("%s:\n got %s\nwant %s", name, got, want)

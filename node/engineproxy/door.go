@@ -1,9 +1,10 @@
-package node
+package engineproxy
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
@@ -13,24 +14,11 @@ import (
 	"golang.org/x/sys/unix"
 
 	"shoal/manager/relay"
-	"shoal/worker/executor"
 )
 
-// engineDoor lets managers call this node's engine, for containers of the
-// cluster.
-func (m *member) engineDoor() http.Handler {
-	return &relay.Door{
-		Engine: containerView{m.node.engine}, Version: m.node.engine.apiVersion, Owns: m.owns, Dial: dialInside, Log: m.log,
-	}
-}
-
-// owns reports whether a container with these labels is of the cluster: of one
-// of its tasks, or on one of its networks since it was made.
-func (m *member) owns(labels map[string]string) bool {
-	if labels[executor.TaskLabel] != "" {
-		return labels[executor.ClusterLabel] == m.record.Load().ClusterID
-	}
-	return labels[labelAttachment] != ""
+// Door returns the handler for relayed requests. owns selects the containers that they may reach.
+func (e *Proxy) Door(owns func(labels map[string]string) bool, log *slog.Logger) http.Handler {
+	return &relay.Door{Engine: containerView{e}, Version: e.APIVersion, Owns: owns, Dial: dialInside, Log: log}
 }
 
 // dialInside connects to a port as a process does that asks for localhost, or

@@ -1,4 +1,4 @@
-package node
+package engineproxy
 
 import (
 	"encoding/json"
@@ -10,6 +10,9 @@ import (
 
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/network"
+
+	"shoal/internal/httperr"
+	"shoal/internal/wire"
 )
 
 // fakeNetworks is as much of an engine as networks need.
@@ -54,13 +57,13 @@ func (f *fakeNetworks) find(ref string) *network.Inspect {
 
 func (f *fakeNetworks) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path == "/version" {
-		writeJSON(w, versionRange{Max: "1.41"})
+		wire.WriteJSON(w, VersionRange{Max: "1.41"})
 		return
 	}
 	path := strings.TrimPrefix(r.URL.Path, "/v1.41")
 	f.requests = append(f.requests, r.Method+" "+path)
 	if text, ok := f.refuse[r.Method+" "+path]; ok {
-		writeError(w, http.StatusNotFound, errors.New(text))
+		httperr.WriteStatus(w, http.StatusNotFound, errors.New(text))
 		return
 	}
 	parts := strings.Split(path, "/")[1:]
@@ -69,22 +72,22 @@ func (f *fakeNetworks) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		f.list(w, r.URL.Query())
 	case path == "/networks/create":
 		w.WriteHeader(http.StatusCreated)
-		writeJSON(w, network.CreateResponse{ID: "created-by-the-engine"})
+		wire.WriteJSON(w, network.CreateResponse{ID: "created-by-the-engine"})
 	case path == "/containers/create":
 		_ = json.NewDecoder(r.Body).Decode(&f.body)
 		f.containers[r.URL.Query().Get("name")] = f.addr()
 		w.WriteHeader(http.StatusCreated)
-		writeJSON(w, map[string]string{"Id": "c0ffee"})
+		wire.WriteJSON(w, map[string]string{"Id": "c0ffee"})
 	case path == "/containers/json":
 		f.listContainers(w)
 	case parts[0] == "containers" && len(parts) == 3:
-		writeJSON(w, map[string]any{"Id": parts[1] + "id", "Name": "/" + parts[1], "NetworkSettings": map[string]any{
+		wire.WriteJSON(w, map[string]any{"Id": parts[1] + "id", "Name": "/" + parts[1], "NetworkSettings": map[string]any{
 			"Networks": map[string]any{"any": network.EndpointSettings{NetworkID: f.on[parts[1]]}},
 		}})
 	case parts[0] == "containers" && r.Method == http.MethodDelete:
 		clear(f.containers)
 	case parts[0] == "networks" && f.find(parts[1]) == nil:
-		writeError(w, http.StatusNotFound, errors.New("network "+parts[1]+" not found"))
+		httperr.WriteStatus(w, http.StatusNotFound, errors.New("network "+parts[1]+" not found"))
 	case parts[0] == "networks" && len(parts) == 3:
 		var o network.ConnectOptions
 		_ = json.NewDecoder(r.Body).Decode(&o)
@@ -100,7 +103,7 @@ func (f *fakeNetworks) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		f.networks = slices.DeleteFunc(f.networks, func(n network.Inspect) bool { return n.ID == gone })
 		w.WriteHeader(http.StatusNoContent)
 	default:
-		writeJSON(w, f.find(parts[1]))
+		wire.WriteJSON(w, f.find(parts[1]))
 	}
 }
 
@@ -114,7 +117,7 @@ func (f *fakeNetworks) list(w http.ResponseWriter, query url.Values) {
 		}
 		out = append(out, n)
 	}
-	writeJSON(w, out)
+	wire.WriteJSON(w, out)
 }
 
 // addr is the IPv4 address that the last container was made with.
@@ -137,5 +140,5 @@ func (f *fakeNetworks) listContainers(w http.ResponseWriter) {
 			"x": map[string]any{"IPAMConfig": map[string]string{"IPv4Address": addr}},
 		}}})
 	}
-	writeJSON(w, out)
+	wire.WriteJSON(w, out)
 }

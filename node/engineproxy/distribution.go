@@ -1,4 +1,4 @@
-package node
+package engineproxy
 
 import (
 	"context"
@@ -11,23 +11,23 @@ import (
 	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/api/types/registry"
 
+	"shoal/internal/httperr"
 	"shoal/internal/pin"
-	"shoal/manager/api"
 )
 
-// inspectDistribution serves the lookup with which clients pin a service's image
+// InspectDistribution serves the lookup with which clients pin a service's image
 // to a digest.
-func (e *engineProxy) inspectDistribution(w http.ResponseWriter, r *http.Request) {
+func (e *Proxy) InspectDistribution(w http.ResponseWriter, r *http.Request) {
 	name := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, "/distribution/"), "/json")
 	if err := e.checkPinnable(r.Context(), name, r.Header.Get(registry.AuthHeader)); err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
-	e.original(w, r)
+	e.Original(w, r)
 }
 
-// resolveImage is the same lookup for clients that leave pinning to the manager.
-func (e *engineProxy) resolveImage(ctx context.Context, name, auth string) (registry.DistributionInspect, error) {
+// ResolveImage is the same lookup for clients that leave pinning to the manager.
+func (e *Proxy) ResolveImage(ctx context.Context, name, auth string) (registry.DistributionInspect, error) {
 	if err := e.checkPinnable(ctx, name, auth); err != nil {
 		return registry.DistributionInspect{}, err
 	}
@@ -36,10 +36,10 @@ func (e *engineProxy) resolveImage(ctx context.Context, name, auth string) (regi
 
 // checkPinnable rejects the name of a locally built image: pinned to Docker Hub's
 // digest, the service would run an unrelated image on every node.
-func (e *engineProxy) checkPinnable(ctx context.Context, name, auth string) error {
+func (e *Proxy) checkPinnable(ctx context.Context, name, auth string) error {
 	var found image.InspectResponse
 	named, err := reference.ParseNormalizedNamed(name)
-	if err != nil || e.get(ctx, "/images/"+name+"/json", &found) != nil {
+	if err != nil || e.Get(ctx, "/images/"+name+"/json", &found) != nil {
 		return nil // no local image has this name
 	}
 	local, verify := pin.Origin(named, found.ID, found.RepoDigests)

@@ -1,4 +1,4 @@
-package node
+package engineproxy
 
 import (
 	"net/http"
@@ -61,7 +61,7 @@ func TestARemovedContainerGivesItsPlaceBack(t *testing.T) {
 	if status, text := h.do("POST", "/containers/create", body); status != http.StatusCreated {
 		t.Fatalf("create: %d %s", status, text)
 	}
-	a := h.node.member.attachments
+	a := h.view.Attachments
 	look := func(want int) {
 		t.Helper()
 		if err := a.look(t.Context(), time.Now()); err != nil {

@@ -1,4 +1,4 @@
-package node
+package engineproxy
 
 import (
 	"bytes"
@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"strings"
 
-	"shoal/manager/relay"
+	"shoal/internal/httperr"
 )
 
 // capture takes an answer in, for one that is made of others.
@@ -29,7 +29,7 @@ func (c *capture) Write(p []byte) (int, error) {
 }
 
 // err is the refusal that an answer is, with a kind of the same status.
-func (c *capture) err() error { return relay.Refusal(c.status, c.body.Bytes()) }
+func (c *capture) err() error { return httperr.Parse(c.status, c.body.Bytes()) }
 
 // ask has h answer a call that r leads to.
 func ask(h http.Handler, r *http.Request, method, path, query string) *capture {
@@ -45,9 +45,9 @@ func ask(h http.Handler, r *http.Request, method, path, query string) *capture {
 
 type originalKey struct{}
 
-// withOriginal notes the path as the client sent it, with its version: the
+// WithOriginal notes the path as the client sent it, with its version: the
 // engine has to answer in that one.
-func withOriginal(r *http.Request, path string) *http.Request {
+func WithOriginal(r *http.Request, path string) *http.Request {
 	return r.WithContext(context.WithValue(r.Context(), originalKey{}, path))
 }
 
@@ -61,8 +61,8 @@ func enginePath(r *http.Request, path string) string {
 	return "/" + head + path
 }
 
-// original passes a request on in the version that it was sent in.
-func (e *engineProxy) original(w http.ResponseWriter, r *http.Request) {
+// Original passes a request on in the version that it was sent in.
+func (e *Proxy) Original(w http.ResponseWriter, r *http.Request) {
 	r = r.Clone(r.Context())
 	r.URL.Path, r.URL.RawPath = enginePath(r, r.URL.Path), ""
 	e.ServeHTTP(w, r)
@@ -70,7 +70,7 @@ func (e *engineProxy) original(w http.ResponseWriter, r *http.Request) {
 
 // call asks the engine for something of this daemon's own, and returns the
 // answer. path may have a query.
-func (e *engineProxy) call(ctx context.Context, method, path string, body []byte) (status int, answer []byte, err error) {
+func (e *Proxy) call(ctx context.Context, method, path string, body []byte) (status int, answer []byte, err error) {
 	r, err := http.NewRequestWithContext(ctx, method, "http://docker"+path, bytes.NewReader(body))
 	if err != nil {
 		return 0, nil, err

@@ -1,4 +1,4 @@
-package node
+package engineproxy
 
 import (
 	"io"
@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/docker/docker/api/types/image"
+
+	"shoal/internal/wire"
 )
 
 func TestLocalImagesAreNotPinnedToDockerHub(t *testing.T) {
@@ -22,18 +24,18 @@ func TestLocalImagesAreNotPinnedToDockerHub(t *testing.T) {
 		"containerd store, built":  {"me/web:1", "sha256:built", "me/web@sha256:built", false},
 		"names a registry":         {"reg.example/web:1", "sha256:config", "", true},
 	} {
-		n := nodeWithEngine(t, func(w http.ResponseWriter, r *http.Request) {
+		e := proxyFor(t, func(w http.ResponseWriter, r *http.Request) {
 			switch path := r.URL.Path; {
 			case path == "/images/"+c.image+"/json" && c.id != "":
-				writeJSON(w, image.InspectResponse{ID: c.id, RepoDigests: strings.Fields(c.digest)})
+				wire.WriteJSON(w, image.InspectResponse{ID: c.id, RepoDigests: strings.Fields(c.digest)})
 			case strings.HasPrefix(path, "/distribution/") && !strings.Contains(path, "sha256:built"):
 				_, _ = io.WriteString(w, `{"Descriptor":{"digest":"sha256:newest"}}`)
 			default:
 				http.NotFound(w, r)
 			}
 		})
-		got := responseTo(t, n.engine.inspectDistribution, "/distribution/"+c.image+"/json")
-		_, err := n.engine.resolveImage(t.Context(), c.image, "")
+		got := responseTo(t, e.InspectDistribution, "/distribution/"+c.image+"/json")
+		_, err := e.ResolveImage(t.Context(), c.image, "")
 		if strings.Contains(got, "sha256:newest") != c.pinned || (err == nil) != c.pinned {
 			t.Errorf("%s: got %s and %v, want pinned: %t", name, got, err, c.pinned)
 		}

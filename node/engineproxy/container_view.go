@@ -1,4 +1,4 @@
-package node
+package engineproxy
 
 import (
 	"bytes"
@@ -23,7 +23,7 @@ import (
 // containerView is the transport for requests that clients make to the engine,
 // directly or through a manager. In container lists and inspections it replaces
 // shoal's bridges with the cluster networks that they implement.
-type containerView struct{ engine *engineProxy }
+type containerView struct{ engine *Proxy }
 
 // rawObject preserves the fields that shoal does not know.
 type rawObject = map[string]json.RawMessage
@@ -74,7 +74,7 @@ type bridges []network.Summary
 
 func (v containerView) bridges(ctx context.Context) (own bridges, err error) {
 	query := url.Values{"filters": {`{"label":["` + workernet.ClusterLabel + `"]}`}}
-	err = v.engine.get(ctx, "/networks?"+query.Encode(), &own)
+	err = v.engine.Get(ctx, "/networks?"+query.Encode(), &own)
 	return own, err
 }
 

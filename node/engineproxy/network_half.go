@@ -1,4 +1,4 @@
-package node
+package engineproxy
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/docker/docker/api/types/network"
 
+	"shoal/internal/apierr"
 	"shoal/overlay"
 	workernet "shoal/worker/network"
 )
@@ -32,8 +33,8 @@ func halfOf(n network.Summary) string { return n.Labels[labelNetwork] }
 // halves are those that this node's engine has.
 func (v networkView) halves(ctx context.Context) (halves []network.Summary, err error) {
 	query := url.Values{"filters": {`{"label":["` + labelNetwork + `"]}`}}
-	if err := v.engine.get(ctx, "/networks?"+query.Encode(), &halves); err != nil {
-		return nil, unavailable("%v", err)
+	if err := v.engine.Get(ctx, "/networks?"+query.Encode(), &halves); err != nil {
+		return nil, apierr.Unavailable("%v", err)
 	}
 	return halves, nil
 }
@@ -83,7 +84,7 @@ func (v networkView) containers(r *http.Request, networkID string) (map[string]n
 	}
 	status, body, err := v.engine.call(r.Context(), http.MethodGet, enginePath(r, "/networks/"+id), nil)
 	if err != nil {
-		return nil, unavailable("%v", err)
+		return nil, apierr.Unavailable("%v", err)
 	}
 	if status != http.StatusOK { // it has just gone
 		return nil, nil
