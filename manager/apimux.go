@@ -3,14 +3,13 @@ package manager
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
-	"slices"
 
+	"shoal/api/route"
 	"shoal/internal/httperr"
-	"shoal/internal/pki"
 	"shoal/manager/api"
+	"shoal/manager/authz"
 	"shoal/manager/ca"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
@@ -18,50 +17,25 @@ import (
 
 // apiMux routes the API's calls to their handlers, on the leader.
 func (m *Manager) apiMux() http.Handler {
-	mux := http.NewServeMux()
-	for _, route := range m.Routes() {
-		mux.Handle(route.Method+" "+route.Pattern, route.Handler)
-	}
-	return markRetry(audited(mux))
+	return markRetry(audited(authz.Bind(route.For(route.Leader), m.apiHandlers())))
 }
 
-// Routes lists every call that the leader answers, and which roles may make it.
-func (m *Manager) Routes() []api.Route {
-	remote := api.Remote()
-	return append(m.api.Routes(),
-		api.Route{Method: http.MethodPost, Pattern: ca.ClientPath, Roles: remote, Handler: m.ca.ClientHandler()},
-		api.Route{Method: http.MethodGet, Pattern: "/shoal/v1/doctor", Roles: remote, Handler: http.HandlerFunc(m.doctor)},
-		api.Route{Method: http.MethodGet, Pattern: pathFeatures, Roles: remote, Handler: http.HandlerFunc(m.features)},
-		api.Route{Method: http.MethodPost, Pattern: pathFeatures, Roles: remote, Handler: http.HandlerFunc(m.features)},
-	)
+func (m *Manager) apiHandlers() authz.Handlers {
+	handlers := authz.Handlers{
+		"POST " + ca.ClientPath: m.ca.ClientHandler().ServeHTTP,
+		"GET /shoal/v1/doctor":  m.doctor,
+		"GET " + pathFeatures:   m.features,
+		"POST " + pathFeatures:  m.features,
+	}
+	for _, r := range m.api.Routes() {
+		handlers[r.Method+" "+r.Pattern] = r.Handler.ServeHTTP
+	}
+	return handlers
 }
 
-// admit has next answer those whose certificate has a role that the route is for,
-// and whoever may use the node's socket.
-func (m *Manager) admit(next http.Handler) http.Handler {
-	mux := http.NewServeMux()
-	mux.Handle("/", next) // what is no call, the leader says
-	for _, route := range m.Routes() {
-		mux.HandleFunc(route.Method+" "+route.Pattern, func(w http.ResponseWriter, r *http.Request) {
-			if err := mayCall(r, route); err != nil {
-				httperr.WriteStatus(w, http.StatusForbidden, err)
-				return
-			}
-			next.ServeHTTP(w, r)
-		})
-	}
-	return mux
-}
-
-func mayCall(r *http.Request, route api.Route) error {
-	if r.TLS == nil {
-		return nil
-	}
-	peer, err := pki.PeerIdentity(*r.TLS)
-	if err == nil && !slices.Contains(route.Roles, string(peer.Role)) {
-		err = fmt.Errorf("%s may not call %s %s", peer, route.Method, route.Pattern)
-	}
-	return err
+// asSelf authorizes requests with this manager's own role. The audit log shows who.
+func (m *Manager) asSelf(ctx context.Context, who string) context.Context {
+	return authz.WithCaller(ctx, authz.Caller{Role: route.Manager, Name: m.nodeID, Description: who})
 }
 
 // versioned takes the API version off a forwarded path again.

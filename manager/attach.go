@@ -29,7 +29,7 @@ func (m *Manager) attach(w http.ResponseWriter, r *http.Request) {
 		api.WriteError(w, err)
 		return
 	}
-	request.NodeID, _, _ = identity(r) // authorize has seen to it
+	request.NodeID, _, _ = identity(r) // authz.Bind has seen to it
 	body, err := json.Marshal(request)
 	if err != nil {
 		api.WriteError(w, err)
@@ -76,11 +76,11 @@ func decodeRPC(r *http.Request, into any) error {
 // onBehalf has the leader answer a call of the API. The id under which a node
 // repeats a request whose answer was lost goes with it.
 func (m *Manager) onBehalf(w http.ResponseWriter, r *http.Request, method, path string, query url.Values, body []byte) {
-	call := r.Clone(r.Context())
+	nodeID, _, _ := identity(r)
+	call := r.Clone(m.asSelf(r.Context(), "node "+nodeID))
 	call.Method, call.Body, call.ContentLength = method, io.NopCloser(bytes.NewReader(body)), int64(len(body))
 	call.URL = &url.URL{Path: path, RawQuery: query.Encode()}
-	nodeID, _, _ := identity(r)
-	call.Header = http.Header{api.WhoHeader: {"node " + nodeID}}
+	call.Header = http.Header{}
 	if body != nil {
 		call.Header.Set("Content-Type", "application/json")
 	}

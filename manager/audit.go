@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"shoal/internal/id"
-	"shoal/manager/api"
+	"shoal/manager/authz"
 	"shoal/raftstore/state"
 )
 
@@ -24,14 +24,10 @@ type authorKey struct{}
 // author is who makes a request that changes the state.
 type author struct{ who, call string }
 
-// audited notes who makes the requests that next answers. The door that a request
-// came through has put the name into its header; other managers pass that on.
+// audited notes who makes the requests that next answers.
 func audited(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		who := r.Header.Get(api.WhoHeader)
-		if who == "" {
-			who = "unknown"
-		}
+		who := authz.CallerOf(r.Context()).String()
 		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), authorKey{}, author{who, r.Method + " " + r.URL.Path})))
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"shoal/internal/id"
 	"shoal/internal/limit"
 	"shoal/manager/api"
+	"shoal/manager/authz"
 )
 
 // How long a request waits for a leader, as one that hangs on a lost quorum
@@ -118,7 +119,7 @@ func giveUp(w http.ResponseWriter, r *http.Request, unknown bool, status int, er
 func (f *forwarder) read(w http.ResponseWriter, r *http.Request) (body []byte, ok bool) {
 	most := f.body(r)
 	refuse := func(reason limit.Reason, status int, err error) ([]byte, bool) {
-		f.refusals.Count(reason, r.Header.Get(api.WhoHeader))
+		f.refusals.Count(reason, authz.CallerOf(r.Context()).String())
 		httperr.WriteStatus(w, status, err)
 		return nil, false
 	}
@@ -180,6 +181,7 @@ func (f *forwarder) relay(out *attempt, r *http.Request, addr string) {
 	r.URL.Path = f.prefix + "/v" + api.Version(r) + r.URL.Path
 	r.URL.RawPath = ""
 	r.Host = addr
+	authz.CallerOf(r.Context()).SetHeader(r.Header)
 	for _, h := range []string{"Connection", "Upgrade", "Keep-Alive", "Te", "Trailer", "Transfer-Encoding"} {
 		r.Header.Del(h)
 	}

@@ -93,8 +93,7 @@ type Manager struct {
 	nodes      *wire.Transport // reaches every node; nil: see Config.DialNode
 	relay      *relay.Caller
 	handler    http.Handler // the API, wherever the leader is
-	door       http.Handler // the same, for those from outside who may call it
-	rpcs       []RPC
+	rpc, join  http.Handler
 	comparison *comparison
 	backedUp   atomic.Int64                      // Unix seconds: when the newest backup was last known to have everything; 0: there are none
 	waits      atomic.Pointer[map[string]string] // see waitsFor
@@ -174,9 +173,7 @@ func (m *Manager) compose() (err error) {
 			return err
 		}
 	}
-	m.handler = m.forward(pathAPI, m.apiMux())
-	m.door = m.admit(m.handler)
-	m.rpcs = m.newRPCs()
+	m.bindRoutes()
 	return m.newLoops()
 }
 
@@ -252,7 +249,8 @@ func (m *Manager) Ready() error {
 
 // API answers the calls of the Docker API that are about the cluster, by
 // having the leader answer them.
-func (m *Manager) API() http.Handler { return m.door }
+// The leader denies a request whose context has no authz.Caller.
+func (m *Manager) API() http.Handler { return m.handler }
 
 // Changed is closed when the manager's view has changed.
 func (m *Manager) Changed() <-chan struct{} { return m.store.Changed() }

@@ -14,6 +14,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/internal/pki"
+	"shoal/manager/authz"
 )
 
 // Resign has this manager made a worker, and waits until the others have taken
@@ -58,7 +59,7 @@ func (m *Manager) call(ctx context.Context, method, path string, query url.Value
 	if err != nil {
 		return err
 	}
-	r, err := http.NewRequestWithContext(ctx, method, path+"?"+query.Encode(), bytes.NewReader(data))
+	r, err := http.NewRequestWithContext(m.asSelf(ctx, authz.CallerOf(ctx).String()), method, path+"?"+query.Encode(), bytes.NewReader(data))
 	if err != nil {
 		return err
 	}

@@ -4,22 +4,21 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/containerd/errdefs"
 
 	"shoal/api/assignment"
+	"shoal/api/route"
 	"shoal/internal/httperr"
 	"shoal/internal/pki"
 	"shoal/internal/wire"
 	"shoal/manager/api"
+	"shoal/manager/authz"
 	"shoal/manager/dispatcher"
 	"shoal/raftstore"
 )
@@ -37,93 +36,42 @@ const (
 	PathAttachments = "/rpc/attachments"
 )
 
-// RPC is one call that other nodes may make, over HTTP/2 with certificates on
-// both ends.
-type RPC struct {
-	Method  string
-	Path    string     // a final slash stands for all below
-	Roles   []pki.Role // of the certificates that may call it
-	Handler http.Handler
+func (m *Manager) rpcHandlers() authz.Handlers {
+	return authz.Handlers{
+		"POST " + assignment.Path: m.dispatcher.ServeHTTP,
+		"POST " + pki.RenewPath:   m.ca.RenewHandler().ServeHTTP,
+		"POST " + PathLeave:       m.left,
+		"POST " + PathAttach:      m.attach,
+		"POST " + PathDetach:      m.detach,
+		"POST " + PathAttachments: m.attachments,
+		"GET " + PathImage + "/":  m.image,
+		"POST " + pathReport:      m.report,
+		"POST " + PathRefill:      m.refill,
+		"GET " + pathHash:         m.hash,
+		pathAPI + "/":             http.StripPrefix(pathAPI, versioned(m.apiMux())).ServeHTTP,
+	}
 }
 
-// RPCs lists the internal calls that managers answer. A test walks them with every
-// identity.
-func (m *Manager) RPCs() []RPC { return m.rpcs }
+// bindRoutes builds the handlers that API, RPC and Join return.
+func (m *Manager) bindRoutes() {
+	m.handler = m.forward(pathAPI, m.apiMux())
+	member := func(_ *http.Request, peer authz.Caller) error { return m.Member(peer.Name) }
+	m.rpc = authz.Authenticate(authz.ByCertificate, authz.Bind(route.For(route.ManagerRPC), m.rpcHandlers(), member, authz.SameProtocol))
+	issue := audited(m.ca.Door()).ServeHTTP
+	m.join = authz.Authenticate(joiningNode, authz.Bind(route.For(route.Join), authz.Handlers{pki.JoinPath: issue, pki.RenewPath: issue}, authz.SameProtocol))
+}
 
-func (m *Manager) newRPCs() []RPC {
-	nodes := []pki.Role{pki.RoleManager, pki.RoleWorker}
-	managers := []pki.Role{pki.RoleManager}
-	return []RPC{
-		{http.MethodPost, assignment.Path, nodes, m.dispatcher},
-		{http.MethodPost, pki.RenewPath, nodes, m.ca.RenewHandler()},
-		{http.MethodPost, PathLeave, nodes, http.HandlerFunc(m.left)},
-		{http.MethodPost, PathAttach, nodes, http.HandlerFunc(m.attach)},
-		{http.MethodPost, PathDetach, nodes, http.HandlerFunc(m.detach)},
-		{http.MethodPost, PathAttachments, nodes, http.HandlerFunc(m.attachments)},
-		{http.MethodGet, PathImage + "/", nodes, http.HandlerFunc(m.image)},
-		{http.MethodPost, pathReport, managers, http.HandlerFunc(m.report)},
-		{http.MethodPost, PathRefill, managers, http.HandlerFunc(m.refill)},
-		{http.MethodGet, pathHash, managers, http.HandlerFunc(m.hash)},
-		{"", pathAPI + "/", managers, http.StripPrefix(pathAPI, versioned(m.apiMux()))},
-	}
+func joiningNode(r *http.Request) authz.Caller {
+	from, _, _ := net.SplitHostPort(r.RemoteAddr)
+	return authz.Caller{Role: route.Anonymous, Description: "join token from " + from}
 }
 
 // RPC serves the internal calls. It authorises each: the peer's certificate
 // must have the role, and its node must still be of the cluster.
-func (m *Manager) RPC() http.Handler {
-	return RPCMux(m.rpcs, func(_ *http.Request, nodeID string) error { return m.Member(nodeID) })
-}
-
-// RPCMux routes internal calls to their handlers, for those who may make them.
-// member says whether the node that calls is still of the cluster.
-func RPCMux(rpcs []RPC, member func(r *http.Request, nodeID string) error) *http.ServeMux {
-	mux := http.NewServeMux()
-	for _, rpc := range rpcs {
-		mux.Handle(strings.TrimSpace(rpc.Method+" "+rpc.Path), authorize(rpc, member))
-	}
-	return mux
-}
+func (m *Manager) RPC() http.Handler { return m.rpc }
 
 // Join serves the door for nodes that have no certificate yet.
-func (m *Manager) Join() http.Handler {
-	door := audited(m.ca.Door())
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := wire.Check(r); err != nil {
-			httperr.WriteStatus(w, http.StatusNotImplemented, err)
-			return
-		}
-		from, _, _ := net.SplitHostPort(r.RemoteAddr)
-		r.Header.Set(api.WhoHeader, "join token from "+from)
-		door.ServeHTTP(w, r)
-	})
-}
-
-func authorize(rpc RPC, member func(r *http.Request, nodeID string) error) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.TLS == nil {
-			httperr.WriteStatus(w, http.StatusUnauthorized, errors.New("no certificate"))
-			return
-		}
-		peer, err := pki.PeerIdentity(*r.TLS)
-		if err != nil {
-			httperr.WriteStatus(w, http.StatusUnauthorized, err)
-			return
-		}
-		if !slices.Contains(rpc.Roles, peer.Role) {
-			httperr.WriteStatus(w, http.StatusForbidden, fmt.Errorf("%s may not call %s", peer, rpc.Path))
-			return
-		}
-		if err := member(r, peer.NodeID); err != nil {
-			httperr.WriteStatus(w, http.StatusForbidden, err)
-			return
-		}
-		if err := wire.Check(r); err != nil {
-			httperr.WriteStatus(w, http.StatusNotImplemented, err)
-			return
-		}
-		rpc.Handler.ServeHTTP(w, r)
-	})
-}
+func (m *Manager) Join() http.Handler { return m.join }
 
 // Member reports whether a node is of the cluster, as far as this manager
 // knows: one that has no state yet cannot tell, and lets the leader decide.
@@ -137,16 +85,13 @@ func (m *Manager) Member(nodeID string) error {
 
 // identity names who sent a request.
 func identity(r *http.Request) (nodeID, role string, ok bool) {
-	if r.TLS == nil {
-		return "", "", false
-	}
-	peer, err := pki.PeerIdentity(*r.TLS)
-	return peer.NodeID, string(peer.Role), err == nil
+	peer := authz.ByCertificate(r)
+	return peer.Name, string(peer.Role), peer.Role != ""
 }
 
 // left notes that the calling node leaves. Only the leader can.
 func (m *Manager) left(w http.ResponseWriter, r *http.Request) {
-	nodeID, _, _ := identity(r) // authorize has seen to it
+	nodeID, _, _ := identity(r) // authz.Bind has seen to it
 	if err := m.dispatcher.Left(r.Context(), nodeID); err != nil {
 		api.WriteError(w, err)
 	}

@@ -3,8 +3,6 @@ package manager
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"fmt"
-	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -14,6 +12,7 @@ import (
 	"time"
 
 	"shoal/api/assignment"
+	"shoal/api/route"
 	"shoal/internal/pki"
 	"shoal/internal/wire"
 	"shoal/manager/ca"
@@ -125,19 +124,10 @@ func TestCallsOfALaterVersionAreRefused(t *testing.T) {
 }
 
 func TestEveryRPCStatesWhoMayCallIt(t *testing.T) {
-	s := newSeat(t)
-	matrix := rpcMatrix()
-	for _, rpc := range s.manager.RPCs() {
-		name := strings.TrimSpace(rpc.Method + " " + rpc.Path)
-		if _, ok := matrix[name]; !ok {
-			t.Errorf("%s has no row in the matrix: decide who may call it", name)
+	for _, rt := range route.For(route.ManagerRPC) {
+		if rpcMatrix()[rt.Pattern] == nil {
+			t.Errorf("%s has no row in the matrix: decide who may call it", rt.Pattern)
 		}
-		if len(rpc.Roles) == 0 {
-			t.Errorf("%s may be called by nobody", name)
-		}
-	}
-	if len(matrix) != len(s.manager.RPCs()) {
-		t.Errorf("the matrix has %d rows (%v) for %d calls", len(matrix), slices.Sorted(maps.Keys(matrix)), len(s.manager.RPCs()))
 	}
 }
 
@@ -173,13 +163,5 @@ func TestRPCsRefuseStrangeCertificates(t *testing.T) {
 	}
 	if got := s.call(t, http.MethodPost, "/rpc/unknown", &pki.Identity{NodeID: "n1", Role: pki.RoleManager, ClusterID: s.cluster}).Code; got != http.StatusNotFound {
 		t.Errorf("an unknown call: %d", got)
-	}
-}
-
-func TestEveryAPIRouteStatesItsRoles(t *testing.T) {
-	for _, route := range newSeat(t).manager.Routes() {
-		if len(route.Roles) == 0 || slices.Contains(route.Roles, string(pki.RoleWorker)) {
-			t.Errorf("%s: roles %v: want some, and no worker among them", fmt.Sprint(route.Method, " ", route.Pattern), route.Roles)
-		}
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"shoal/internal/id"
 	"shoal/internal/limit"
 	"shoal/internal/pki"
+	"shoal/manager/authz"
 	"shoal/node/engineproxy"
 	"shoal/node/listener"
 	"shoal/node/statedir"
@@ -153,7 +154,7 @@ func (m *member) serveJoin(ctx context.Context) error {
 
 // serveTCP answers the Docker API to clients with a certificate.
 func (m *member) serveTCP(ctx context.Context) error {
-	return listener.Serve(ctx, m.doors.Door(listener.ProtocolHTTP), m.node.dockerAPI(), nil)
+	return listener.Serve(ctx, m.doors.Door(listener.ProtocolHTTP), authz.Authenticate(authz.ByCertificate, m.node.api), nil)
 }
 
 // gossipSeeds are the managers' gossip listeners, on the port that all use.

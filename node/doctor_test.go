@@ -44,7 +44,7 @@ func TestExamineByIdentity(t *testing.T) {
 	m := newMember(n, &statedir.Record{NodeID: "w1", Listen: "0.0.0.0:0", Advertise: "127.0.0.1:2377"}, nil)
 	call := func(peer *pki.Credential, body string) *httptest.ResponseRecorder {
 		w := httptest.NewRecorder()
-		m.rpcHandler(m.rpcs()).ServeHTTP(w, requestAs(t, peer, http.MethodPost, check.Path, strings.NewReader(body)))
+		m.rpcHandler().ServeHTTP(w, requestAs(t, peer, http.MethodPost, check.Path, strings.NewReader(body)))
 		return w
 	}
 	for role, want := range map[pki.Role]int{pki.RoleManager: http.StatusOK, pki.RoleWorker: http.StatusForbidden, pki.RoleClient: http.StatusForbidden} {

@@ -20,7 +20,7 @@ func TestEngineDoorByIdentity(t *testing.T) {
 	m := newMember(n, &statedir.Record{NodeID: "w1"}, nil)
 	call := func(peer *pki.Credential) int {
 		w := httptest.NewRecorder()
-		m.rpcHandler(m.rpcs()).ServeHTTP(w, requestAs(t, peer, http.MethodGet, relay.Path+"/images/json", nil))
+		m.rpcHandler().ServeHTTP(w, requestAs(t, peer, http.MethodGet, relay.Path+"/images/json", nil))
 		if role := "may not call " + relay.Path; w.Code == http.StatusForbidden && strings.Contains(w.Body.String(), role) {
 			return http.StatusUnauthorized
 		}

@@ -1,96 +1,81 @@
 package node
 
 import (
+	"fmt"
+	"maps"
 	"net/http"
 	"net/http/pprof"
-	"slices"
 
-	"shoal/internal/apierr"
-	"shoal/internal/httperr"
-	"shoal/internal/pki"
+	"shoal/api"
+	"shoal/api/route"
+	"shoal/manager/authz"
 	"shoal/manager/logs"
 	"shoal/node/engineproxy"
 )
 
-// endpoint is a call of the API that this node answers itself, whether it is a
-// manager or not. Literals of it name all three, so none goes without roles.
-type endpoint struct {
-	pattern string // of http.ServeMux, without the version of the API
-	// roles are the certificate roles that may call it over TCP. Who may open the
-	// node's socket may call everything.
-	roles   []pki.Role
-	handler http.HandlerFunc
-}
-
-// overTCP are the roles that the API over TCP is for.
-func overTCP() []pki.Role { return []pki.Role{pki.RoleClient, pki.RoleManager} }
-
-// endpoints are the calls that are neither the managers' nor the engine's.
-func (n *Node) endpoints() []endpoint {
-	remote := overTCP()
-	// Profiles tell much about a process: only who may use the socket sees them.
-	socketOnly := []pki.Role{}
-	var networks []endpoint
-	for pattern, h := range n.engine.NetworkHandlers(n.membership) {
-		networks = append(networks, endpoint{pattern, remote, h})
+// endpoints are the handlers of the route.Node routes.
+func (n *Node) endpoints() authz.Handlers {
+	handlers := authz.Handlers{
+		"GET /_ping":              n.ping,
+		"GET /version":            n.engine.Version,
+		"GET /info":               n.info,
+		"GET /events":             n.events,
+		"GET /services/{id}/logs": n.logs((*logs.Logs).Service),
+		"GET /tasks/{id}/logs":    n.logs((*logs.Logs).Task),
+		"POST " + api.ForwardPath + "/{container}": n.withManager(engineproxy.ForwardPort),
+		"POST /swarm/init":                         n.handleInit,
+		"POST /swarm/join":                         n.handleJoin,
+		"POST /swarm/leave":                        n.handleLeave,
+		"POST /swarm/unlock":                       n.handleUnlock,
+		"POST " + api.RecoverPath:                  n.handleRecover,
+		"GET " + api.BackupPath:                    n.handleBackup,
+		"GET " + api.BackupKeyPath:                 n.handleBackupKey,
+		"POST " + api.RestorePath:                  n.handleRestore,
+		"GET " + api.VersionPath:                   n.shoalVersion,
+		"GET /shoal/v1/healthz":                    n.healthz,
+		"GET /shoal/v1/readyz":                     n.readyz,
+		"GET /shoal/v1/livez":                      n.livez,
+		"GET " + api.StatusPath:                    n.status,
+		"GET " + api.PreflightPath:                 n.preflight,
+		"GET /shoal/v1/metrics":                    n.metricsHandler().ServeHTTP,
+		"GET /shoal/v1/debug/profile":              pprof.Profile,
+		"GET /shoal/v1/debug/trace":                pprof.Trace,
+		"GET /shoal/v1/debug/{profile}":            namedProfile,
+		"GET /distribution/":                       n.engine.InspectDistribution,
+		"/":                                        n.passThrough,
 	}
-	return slices.Concat(networks, []endpoint{
-		{"GET /_ping", remote, n.ping},
-		{"GET /version", remote, n.engine.Version},
-		{"GET /info", remote, n.info},
-		{"GET /events", remote, n.events},
-		{"GET /services/{id}/logs", remote, n.logs((*logs.Logs).Service)},
-		{"GET /tasks/{id}/logs", remote, n.logs((*logs.Logs).Task)},
-		{"POST /shoal/v1/forward/{container}", remote, n.withManager(engineproxy.ForwardPort)},
-		{"POST /swarm/init", remote, n.handleInit},
-		{"POST /swarm/join", remote, n.handleJoin},
-		{"POST /swarm/leave", remote, n.handleLeave},
-		{"POST /swarm/unlock", remote, n.handleUnlock},
-		{"POST /shoal/v1/recover", remote, n.handleRecover},
-		{"GET " + BackupPath, remote, n.handleBackup},
-		{"GET " + BackupPath + "/key", remote, n.handleBackupKey},
-		{"POST " + RestorePath, remote, n.handleRestore},
-		{"GET /shoal/v1/version", remote, n.shoalVersion},
-		{"GET /shoal/v1/healthz", remote, n.healthz},
-		{"GET /shoal/v1/readyz", remote, n.readyz},
-		{"GET /shoal/v1/livez", remote, n.livez},
-		{"GET " + StatusPath, remote, n.status},
-		{"GET " + PreflightPath, remote, n.preflight},
-		{"GET /shoal/v1/metrics", remote, n.metricsHandler().ServeHTTP},
-		{"GET /shoal/v1/debug/profile", socketOnly, pprof.Profile},
-		{"GET /shoal/v1/debug/trace", socketOnly, pprof.Trace},
-		{"GET /shoal/v1/debug/{profile}", socketOnly, func(w http.ResponseWriter, r *http.Request) {
-			pprof.Handler(r.PathValue("profile")).ServeHTTP(w, r)
-		}},
-	})
+	maps.Copy(handlers, n.engine.NetworkHandlers(n.membership))
+	return handlers
 }
 
-// only has next answer those who may call it.
-func only(roles []pki.Role, next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if status, err := mayUse(r, roles); err != nil {
-			httperr.WriteStatus(w, status, err)
-			return
+// bindAPI binds the node's own handlers, and passes the other API routes to the leader or an engine.
+func (n *Node) bindAPI(own authz.Handlers) http.Handler {
+	handlers, routes := maps.Clone(own), route.For(route.API)
+	for _, rt := range routes {
+		if rt.Servers&route.Node != 0 {
+			continue
 		}
-		next.ServeHTTP(w, r)
-	})
+		if own[rt.Pattern] != nil {
+			panic(fmt.Sprintf("route %q has a handler but is not a route.Node route", rt.Pattern))
+		}
+		handlers[rt.Pattern] = n.cluster
+		if rt.Servers == route.Engine {
+			handlers[rt.Pattern] = n.container
+		}
+	}
+	return authz.Bind(routes, handlers)
 }
 
-// mayUse reports whether who made a request has one of the roles. On the socket
-// that is for its mode to say. Over TCP the door has refused strangers and workers
-// before, and this is the second lock.
-func mayUse(r *http.Request, roles []pki.Role) (status int, err error) {
-	if r.TLS == nil {
-		return 0, nil
+// passThrough serves paths that have no route of their own. Cluster paths go to
+// the leader, which may run a newer version, and never to the engine's Swarm.
+func (n *Node) passThrough(w http.ResponseWriter, r *http.Request) {
+	if isCluster(r.URL.Path) {
+		n.cluster(w, r)
+		return
 	}
-	peer, err := pki.PeerIdentity(*r.TLS)
-	switch {
-	case err != nil:
-		return http.StatusUnauthorized, err
-	case len(roles) == 0:
-		return http.StatusForbidden, apierr.Denied("%s: %s is only available on the local socket", peer, r.URL.Path)
-	case !slices.Contains(roles, peer.Role):
-		return http.StatusForbidden, apierr.Denied("%s: %s over TCP requires role %v", peer, r.URL.Path, roles)
-	}
-	return 0, nil
+	n.engine.Original(w, r)
+}
+
+func namedProfile(w http.ResponseWriter, r *http.Request) {
+	pprof.Handler(r.PathValue("profile")).ServeHTTP(w, r)
 }

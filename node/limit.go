@@ -4,25 +4,21 @@ import (
 	"net/http"
 	"strings"
 
+	"shoal/api/route"
 	"shoal/internal/httperr"
 	"shoal/internal/limit"
-	"shoal/internal/pki"
-	"shoal/node/listener"
+	"shoal/manager/authz"
 )
 
 // admit has a request of a worker or client wait for its turn. If it comes, done
 // is to be called at the end of the request, else this has answered. Requests on
 // the local socket have no certificate, and never wait.
 func (n *Node) admit(w http.ResponseWriter, r *http.Request) (done func(), ok bool) {
-	if r.TLS == nil {
-		return func() {}, true
-	}
-	peer, err := pki.PeerIdentity(*r.TLS)
-	caller := listener.Bounded(peer)
-	if err != nil || caller == "" {
+	caller := authz.CallerOf(r.Context())
+	if caller.Role == "" || caller.Role == route.Local || caller.Role == route.Manager {
 		return func() {}, true // who may call what is not decided here
 	}
-	done, err = n.callers.Admit(r.Context(), weigh(r, caller))
+	done, err := n.callers.Admit(r.Context(), weigh(r, caller.String()))
 	if err != nil {
 		w.Header().Set("Retry-After", "1")
 		if r.ProtoMajor == 2 {

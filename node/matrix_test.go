@@ -1,12 +1,16 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
-	"errors"
+	"encoding/json"
+	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,121 +18,66 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/limit"
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api"
+	"shoal/api/route"
 	"shoal/internal/pki"
-	"shoal/manager"
-	"shoal/manager/api"
-	"shoal/manager/ca"
+	"shoal/internal/wire"
+	"shoal/manager/authz"
 	"shoal/node/listener"
-	"shoal/node/statedir"
 	"shoal/raftstore/state"
-	"shoal/raftstore/state/statetest"
+	"shoal/worker/engine"
 )
 
-// site is a node that manages a cluster alone, with all its doors open. What it
-// answers itself only says that it was reached; the cluster's API is real.
+// site is a cluster of two managers. Their route.Node handlers do nothing; all
+// listeners and all other handlers are real.
 type site struct {
-	t       *testing.T
-	cluster *state.Cluster
-	manager *manager.Manager
-	member  *member
-	socket  string
+	t                *testing.T
+	cluster          *state.Cluster
+	leader, follower *Node
 }
-
-// route is a call behind one of the doors, and the roles that it is for.
-type route struct {
-	door, method, path string
-	roles              []string
-}
-
-const (
-	reachedHeader = "Reached"
-	pretended     = "somebody else"
-)
-
-func reached(w http.ResponseWriter, _ *http.Request) { w.Header().Set(reachedHeader, "yes") }
 
 func newSite(t *testing.T) *site {
 	t.Helper()
-	cluster, err := ca.NewCluster(t.Context(), ca.Founding{}, time.Now())
-	if err != nil {
+	s := &site{t: t, leader: startNode(t)}
+	if _, err := s.leader.init(t.Context(), api.InitRequest{}); err != nil {
 		t.Fatal(err)
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
+	w := httptest.NewRecorder()
+	s.leader.api.ServeHTTP(w, httptest.NewRequestWithContext(authz.WithCaller(t.Context(), authz.Caller{Role: route.Local}), http.MethodGet, "/swarm", nil))
+	var cluster swarm.Swarm
+	if err := json.Unmarshal(w.Body.Bytes(), &cluster); err != nil {
 		t.Fatal(err)
 	}
-	s := &site{t: t, cluster: cluster}
-	own := s.credential(pki.Identity{NodeID: "m1", Role: pki.RoleManager, ClusterID: cluster.ID}, nil, 0)
-	m1 := statetest.Node("m1", statetest.Manager)
-	m1.Addr = l.Addr().String()
-	replica := manager.Replica{Dir: filepath.Join(t.TempDir(), "raft"), NodeID: "m1", Addr: m1.Addr, Key: make([]byte, 32)}
-	if _, err := manager.Restore(replica, statetest.View(cluster, m1, statetest.Node("w1")), nil); err != nil {
+	s.cluster, s.follower = s.leader.member.manager().View().Cluster(), startNode(t)
+	if err := s.follower.join(t.Context(), swarm.JoinRequest{RemoteAddrs: []string{s.leader.cfg.ListenAddr}, JoinToken: cluster.JoinTokens.Manager}); err != nil {
 		t.Fatal(err)
 	}
-	n := testNode(t)
-	m := newMember(n, &statedir.Record{NodeID: "m1", ClusterID: cluster.ID}, nil)
-	m.credential.Store(own)
-	m.doors = listener.NewDoors(l, pki.ServerTLS(pki.Server{
-		Credential: own, Protocols: []string{listener.ProtocolRaft, listener.ProtocolSession, listener.ProtocolRPC, listener.ProtocolJoin, listener.ProtocolHTTP},
-		Anonymous: []string{listener.ProtocolJoin}, Late: []string{listener.ProtocolRaft}, Allow: m.allow,
-	}), limit.NewConnections(n.refusals), n.log)
-	s.manager, err = manager.New(manager.Config{Dir: replica.Dir, Addr: m1.Addr, Key: replica.Key, Credential: own, Raft: m.doors.Share(listener.ProtocolRaft), Dial: m.dial, Log: n.log})
-	if err != nil {
-		t.Fatal(err)
-	}
-	m.inCharge, n.member, s.member = s.manager, m, m
-	s.open(n)
 	return s
 }
 
-// open serves all doors, and the socket, until the test ends.
-func (s *site) open(n *Node) {
-	for i := range s.manager.RPCs() {
-		s.manager.RPCs()[i].Handler = http.HandlerFunc(reached)
+func startNode(t *testing.T) *Node {
+	t.Helper()
+	n := nodeWithEngine(t, func(http.ResponseWriter, *http.Request) {})
+	// A random loopback address keeps concurrent test runs apart.
+	host := fmt.Sprintf("127.%d.%d.%d", 1+rand.N(250), rand.N(250), 1+rand.N(250))
+	n.cfg.ListenAddr, n.cfg.AdvertiseAddr, n.cfg.MetricsAddr = host+":2377", host, host+":9323"
+	n.cfg.Socket, n.cfg.WorkerEngine = filepath.Join(t.TempDir(), "s"), engine.NewFake()
+	own := n.endpoints()
+	for pattern := range own {
+		own[pattern] = func(http.ResponseWriter, *http.Request) {}
 	}
-	rpcs, endpoints := s.member.rpcs(), n.endpoints()
-	for i := range rpcs {
-		rpcs[i].Handler = http.HandlerFunc(reached)
-	}
-	for i := range endpoints {
-		endpoints[i].handler = func(w http.ResponseWriter, r *http.Request) {
-			if r.Header.Get(api.WhoHeader) != pretended { // who it is, the node says
-				reached(w, r)
-			}
+	for _, rt := range route.For(route.Leader) {
+		if rt.Servers&route.Node != 0 {
+			own[rt.Pattern] = n.cluster
 		}
 	}
-	s.socket = filepath.Join(s.t.TempDir(), "s")
-	socket, err := net.Listen("unix", s.socket)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	for _, run := range []func() error{
-		func() error { return s.manager.Run(ctx) },
-		func() error { return s.member.doors.Run(ctx) },
-		func() error { return s.member.serveJoin(ctx) },
-		func() error {
-			return listener.ServeHTTP2(ctx, s.member.doors.Door(listener.ProtocolRPC), s.member.rpcHandler(rpcs))
-		},
-		func() error {
-			return listener.Serve(ctx, s.member.doors.Door(listener.ProtocolHTTP), n.answer(endpoints), nil)
-		},
-		func() error { return listener.Serve(ctx, socket, n.answer(endpoints), nil) },
-	} {
-		running.Go(func() {
-			if err := run(); !errors.Is(err, context.Canceled) {
-				s.t.Error(err)
-			}
-		})
-	}
-	s.t.Cleanup(func() { cancel(); running.Wait() })
-	patience, stop := context.WithTimeout(ctx, 2*time.Minute)
-	defer stop()
-	if !s.manager.Led(patience) {
-		s.t.Fatal("the manager does not lead")
-	}
+	n.api = n.dockerAPI(own)
+	run(t, n.serveSocket)
+	run(t, n.serveMetrics)
+	run(t, n.supervise)
+	return n
 }
 
 // credential is signed by root, nil: the cluster's, and issued so long ago for an
@@ -156,39 +105,19 @@ func (s *site) credential(i pki.Identity, root *pki.Root, ago time.Duration) *pk
 	return c
 }
 
-// routes are all calls behind certificates, by what they declare.
-func (s *site) routes() (all []route) {
-	for _, rpc := range slices.Concat(s.member.rpcs(), s.manager.RPCs()) {
-		r := route{listener.ProtocolRPC, rpc.Method, rpc.Path, nil}
-		for _, role := range rpc.Roles {
-			r.roles = append(r.roles, string(role))
-		}
-		all = append(all, r)
-	}
-	for _, e := range s.member.node.endpoints() {
-		method, path, _ := strings.Cut(e.pattern, " ")
-		r := route{listener.ProtocolHTTP, method, path, nil}
-		for _, role := range e.roles {
-			r.roles = append(r.roles, string(role))
-		}
-		all = append(all, r)
-	}
-	for _, a := range s.manager.Routes() {
-		all = append(all, route{listener.ProtocolHTTP, a.Method, a.Pattern, a.Roles})
-	}
-	return all
-}
-
-// client speaks through a door as whoever has this credential; nil: a stranger.
-func (s *site) client(door string, c *pki.Credential) *http.Transport {
-	config := &tls.Config{InsecureSkipVerify: true, NextProtos: []string{door}} //nolint:gosec // what an attacker thinks of the node plays no part
+// client connects to a listener, with TLS if a protocol is given. c may be nil.
+func (s *site) client(network, addr, protocol string, c *pki.Credential) *http.Transport {
+	config := &tls.Config{InsecureSkipVerify: true, NextProtos: []string{protocol}} //nolint:gosec // only the server's checks are tested
 	if c != nil {
 		config.GetClientCertificate = c.GetClientCertificate
 	}
-	t := &http.Transport{ForceAttemptHTTP2: door == listener.ProtocolRPC}
+	t := &http.Transport{ForceAttemptHTTP2: protocol == listener.ProtocolRPC}
 	t.DialTLSContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
-		conn, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", s.member.doors.Door(listener.ProtocolRPC).Addr().String())
-		if err == nil && door == listener.ProtocolJoin {
+		if protocol == "" {
+			return new(net.Dialer).DialContext(ctx, network, addr)
+		}
+		conn, err := (&tls.Dialer{Config: config}).DialContext(ctx, network, addr)
+		if err == nil && protocol == listener.ProtocolJoin {
 			conn = struct{ net.Conn }{conn} // net/http does not know the protocol
 		}
 		return conn, err
@@ -197,84 +126,124 @@ func (s *site) client(door string, c *pki.Credential) *http.Transport {
 	return t
 }
 
-// reaches reports whether somebody is let through to a call. An error means that
-// the door is closed to them.
-func (r route) reaches(ctx context.Context, client *http.Transport, scheme string) (bool, error) {
-	path := strings.NewReplacer("{", "", "}", "").Replace(r.path)
-	if strings.HasSuffix(path, "/") {
-		path += "x"
-	}
-	request, err := http.NewRequestWithContext(ctx, r.method, scheme+"://node"+path, strings.NewReader("{"))
-	if err != nil {
-		return false, err
-	}
-	request.Header.Set("Content-Type", "application/json")
-	request.Header.Set(api.WhoHeader, pretended)
-	response, err := client.RoundTrip(request)
+// requestFor returns a request for a route that changes nothing: its body is invalid.
+func requestFor(ctx context.Context, prefix string, rt route.Route) *http.Request {
+	method, path := rt.Split()
+	r := httptest.NewRequestWithContext(ctx, cmp.Or(method, http.MethodPut), "https://node"+prefix+strings.NewReplacer("{", "", "}", "").Replace(path), strings.NewReader("{"))
+	r.RequestURI, r.TLS = "", nil
+	r.Header.Set("Content-Type", "application/json")
+	return r
+}
+
+// allowed reports whether a request matched a route and passed authorization.
+func allowed(client *http.Transport, r *http.Request) (bool, error) {
+	response, err := client.RoundTrip(r)
 	if err != nil {
 		return false, err
 	}
 	defer response.Body.Close()
-	if _, err := io.Copy(io.Discard, response.Body); err != nil {
+	_, err = io.Copy(io.Discard, response.Body)
+	switch response.StatusCode {
+	case http.StatusUnauthorized, http.StatusForbidden:
 		return false, err
+	case http.StatusNotFound, http.StatusMethodNotAllowed: // a mux responds in plain text
+		return response.Header.Get("Content-Type") == "application/json", err
 	}
-	denied := response.StatusCode == http.StatusForbidden || response.StatusCode == http.StatusUnauthorized
-	answered := r.door == listener.ProtocolHTTP && response.Header.Get("Content-Type") == "application/json" && !denied
-	return response.Header.Get(reachedHeader) != "" || answered, nil
+	return true, err
 }
 
-// Every call, through every door, by everybody: who reaches it is who it says. The
-// door for joining, which asks for no certificate, leads to none of them.
-func TestWhoReachesWhat(t *testing.T) {
+// check sends every request of the table to one listener, and expects access
+// exactly where the listener has a matching route that lists the role.
+func (s *site) check(name string, client *http.Transport, servers route.Server, role route.Role) {
+	mux, roles := http.NewServeMux(), map[string][]route.Role{}
+	for _, rt := range route.For(servers) {
+		mux.Handle(rt.Pattern, http.NotFoundHandler())
+		roles[rt.Pattern] = rt.Roles
+	}
+	var err error
+	for _, rt := range route.All() {
+		r := requestFor(s.t.Context(), "", rt)
+		r.Header.Set(wire.Header, "0") // stops an authorized RPC before its handler
+		if servers == route.API {
+			authz.Caller{Role: route.Worker}.SetHeader(r.Header) // would be denied if it reached the leader
+		}
+		got := false
+		if err == nil { // a failed handshake applies to all routes
+			got, err = allowed(client, r)
+		}
+		if _, pattern := mux.Handler(r); got != slices.Contains(roles[pattern], role) {
+			s.t.Errorf("%s: %s: allowed is %t, error %v", name, rt.Pattern, got, err)
+		}
+	}
+}
+
+func TestEveryRouteWithEveryRole(t *testing.T) {
 	s := newSite(t)
-	stranger, err := pki.NewRoot(time.Now())
+	otherRoot, err := pki.NewRoot(time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
+	id := s.follower.member.record.Load().NodeID
 	as := func(id string, role pki.Role) pki.Identity {
 		return pki.Identity{NodeID: id, Role: role, ClusterID: s.cluster.ID}
 	}
-	elsewhere := as("m1", pki.RoleManager)
-	elsewhere.ClusterID = "another"
-	routes := s.routes()
-	if len(routes) < 90 {
-		t.Fatalf("%d calls: some are missing", len(routes))
-	}
-	for _, who := range []struct {
-		name string
+	callers := map[string]struct {
 		cred *pki.Credential
-		role pki.Role // that counts; "": none does
+		role route.Role
 	}{
-		{"a manager", s.credential(as("m1", pki.RoleManager), nil, 0), pki.RoleManager},
-		{"a worker", s.credential(as("w1", pki.RoleWorker), nil, 0), pki.RoleWorker},
-		{"a client", s.credential(as("alice", pki.RoleClient), nil, 0), pki.RoleClient},
-		{"who has no certificate", nil, ""},
-		{"a manager that was removed", s.credential(as("m9", pki.RoleManager), nil, 0), ""},
-		{"a worker that was removed", s.credential(as("w9", pki.RoleWorker), nil, 0), ""},
-		{"a manager whose certificate has expired", s.credential(as("m1", pki.RoleManager), nil, 3*time.Hour), ""},
-		{"a manager of another cluster", s.credential(elsewhere, nil, 0), ""},
-		{"a manager by a root of its own", s.credential(as("m1", pki.RoleManager), stranger, 0), ""},
-	} {
-		for _, door := range []string{listener.ProtocolRPC, listener.ProtocolHTTP, listener.ProtocolJoin} {
-			client, open := s.client(door, who.cred), true
-			for _, r := range routes {
-				want := r.door == door && slices.Contains(r.roles, string(who.role))
-				got := false
-				if open { // a door that is closed is so for all
-					got, err = r.reaches(t.Context(), client, "https")
-					open = err == nil
-				}
-				if got != want {
-					t.Errorf("%s, through the door %s, reaches %s %s: %v (%v), want %v", who.name, door, r.method, r.path, got, err, want)
-				}
-			}
+		"manager":         {s.credential(as(id, pki.RoleManager), nil, 0), route.Manager},
+		"worker":          {s.credential(as(id, pki.RoleWorker), nil, 0), route.Worker},
+		"client":          {s.credential(as("alice", pki.RoleClient), nil, 0), route.Client},
+		"no certificate":  {},
+		"removed manager": {cred: s.credential(as("m9", pki.RoleManager), nil, 0)},
+		"removed worker":  {cred: s.credential(as("w9", pki.RoleWorker), nil, 0)},
+		"expired":         {cred: s.credential(as(id, pki.RoleManager), nil, 3*time.Hour)},
+		"another cluster": {cred: s.credential(pki.Identity{NodeID: id, Role: pki.RoleManager, ClusterID: "another"}, nil, 0)},
+		"another root":    {cred: s.credential(as(id, pki.RoleManager), otherRoot, 0)},
+	}
+	var all sync.WaitGroup // concurrent, because each doctor request takes seconds
+	defer all.Wait()
+	for via, n := range map[string]*Node{"leader": s.leader, "follower": s.follower} {
+		all.Go(func() { s.check(via+", socket", s.client("unix", n.cfg.Socket, "", nil), route.API, route.Local) })
+		s.check(via+", metrics", s.client("tcp", n.cfg.MetricsAddr, "", nil), route.Metrics, route.Anonymous)
+		for name, c := range callers {
+			name, addr := via+", "+name, n.cfg.ListenAddr
+			all.Go(func() { s.check(name+", API", s.client("tcp", addr, listener.ProtocolHTTP, c.cred), route.API, c.role) })
+			s.check(name+", RPC", s.client("tcp", addr, listener.ProtocolRPC, c.cred), route.RPC, c.role)
+			s.check(name+", join", s.client("tcp", addr, listener.ProtocolJoin, c.cred), route.Join, route.Anonymous)
+		}
+		// The leader authorizes again, whatever the receiving node has let through.
+		for _, rt := range route.For(route.Leader) {
+			expectDenied(t, n.member.manager().API(), "", rt)
 		}
 	}
-	local := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return net.Dial("unix", s.socket) }}
-	defer local.CloseIdleConnections()
-	for _, r := range routes {
-		if got, err := r.reaches(t.Context(), local, "http"); got != (r.door == listener.ProtocolHTTP) || err != nil {
-			t.Errorf("through the socket, %s %s is reached: %v, %v", r.method, r.path, got, err)
+}
+
+// expectDenied calls a handler without an identity, and with each role that the route does not list.
+func expectDenied(t *testing.T, h http.Handler, prefix string, rt route.Route) {
+	t.Helper()
+	for _, role := range []route.Role{"", "unknown", route.Anonymous, route.Worker, route.Client, route.Manager, route.Local} {
+		if slices.Contains(rt.Roles, role) {
+			continue
 		}
+		ctx, want := t.Context(), http.StatusUnauthorized
+		if role != "" {
+			ctx, want = authz.WithCaller(ctx, authz.Caller{Role: role, Name: rt.Pattern}), http.StatusForbidden // rate limits are per name
+		}
+		w, r := httptest.NewRecorder(), requestFor(ctx, prefix, rt)
+		authz.Caller{Role: route.Local}.SetHeader(r.Header)
+		h.ServeHTTP(w, r)
+		if w.Code != want {
+			t.Errorf("%s %s with role %q: status %d, want %d", r.Method, r.URL.Path, role, w.Code, want)
+		}
+	}
+}
+
+// A listener without TLS that serves the API handler grants nothing.
+func TestAPIDeniesByDefault(t *testing.T) {
+	n := testNode(t)
+	for _, rt := range route.For(route.API) {
+		expectDenied(t, n.api, "", rt)
+		expectDenied(t, n.api, "/v1.41", rt)
 	}
 }

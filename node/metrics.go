@@ -10,6 +10,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"shoal/api/route"
+	"shoal/manager/authz"
 	"shoal/node/listener"
 )
 
@@ -46,12 +48,11 @@ func (n *Node) serveMetrics(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("metrics address: %w", err)
 	}
-	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", n.metricsHandler())
-	mux.HandleFunc("GET /healthz", n.healthz)
-	mux.HandleFunc("GET /readyz", n.readyz)
-	mux.HandleFunc("GET /livez", n.livez)
-	return listener.Serve(ctx, l, mux, nil)
+	mux := authz.Bind(route.For(route.Metrics), authz.Handlers{
+		"GET /metrics": n.metricsHandler().ServeHTTP, "GET /healthz": n.healthz, "GET /readyz": n.readyz, "GET /livez": n.livez,
+	})
+	anonymous := func(*http.Request) authz.Caller { return authz.Caller{Role: route.Anonymous} }
+	return listener.Serve(ctx, l, authz.Authenticate(anonymous, mux), nil)
 }
 
 func (n *Node) metricsHandler() http.Handler {

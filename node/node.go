@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"os"
 	"strings"
 	"sync"
@@ -35,6 +36,7 @@ type Node struct {
 	registry *prometheus.Registry
 	refusals *limit.Refusals
 	callers  *limit.Callers
+	api      http.Handler // requires an authz.Caller
 
 	joined chan *member // from Init and Join to the supervisor
 	change sync.Mutex   // one of init, join and leave at a time
@@ -77,10 +79,12 @@ func Run(ctx context.Context, cfg Config) error {
 func newNode(cfg Config) (*Node, error) {
 	registry := newRegistry(cfg.Version)
 	refusals, err := limit.NewRefusals(registry, cfg.Log)
-	return &Node{
+	n := &Node{
 		cfg: cfg, log: cfg.Log, engine: engineproxy.New(cfg.engineSocket(), cfg.Log), registry: registry,
 		refusals: refusals, callers: limit.NewCallers(refusals), joined: make(chan *member, 1),
-	}, err
+	}
+	n.api = n.dockerAPI(n.endpoints())
+	return n, err
 }
 
 // resume takes up the membership that is on disk. What an interrupted init or

@@ -39,7 +39,7 @@ func TestRetireByIdentity(t *testing.T) {
 			peer = h.credential("x", c.role)
 		}
 		w := httptest.NewRecorder()
-		m.rpcHandler(m.rpcs()).ServeHTTP(w, requestAs(t, peer, http.MethodPost, manager.PathRetire+"?"+manager.ParamNode+"="+c.meant, nil))
+		m.rpcHandler().ServeHTTP(w, requestAs(t, peer, http.MethodPost, manager.PathRetire+"?"+manager.ParamNode+"="+c.meant, nil))
 		if w.Code != c.want {
 			t.Errorf("%q asks %q, retired %v: %d, want %d", c.role, c.meant, c.retired, w.Code, c.want)
 		}

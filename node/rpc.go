@@ -5,9 +5,10 @@ import (
 	"errors"
 	"net/http"
 
+	"shoal/api/route"
 	"shoal/internal/httperr"
-	"shoal/internal/pki"
 	"shoal/manager"
+	"shoal/manager/authz"
 	"shoal/manager/relay"
 	"shoal/node/engineproxy"
 	"shoal/node/listener"
@@ -17,23 +18,22 @@ import (
 
 // rpcs are the calls that every node answers, whatever its role. A manager's own
 // are behind them.
-func (m *member) rpcs() []manager.RPC {
-	managers := []pki.Role{pki.RoleManager}
-	return []manager.RPC{
-		{Method: http.MethodPost, Path: check.Path, Roles: managers, Handler: http.HandlerFunc(m.examine)},
-		{Method: http.MethodPost, Path: check.ProbePath, Roles: managers, Handler: http.HandlerFunc(m.probeContainer)},
-		{Method: http.MethodPost, Path: manager.PathManagers, Roles: managers, Handler: http.HandlerFunc(m.summoned)},
-		{Method: http.MethodPost, Path: manager.PathRetire, Roles: managers, Handler: http.HandlerFunc(m.retire)},
-		{Method: http.MethodGet, Path: manager.PathLevel, Roles: managers, Handler: http.HandlerFunc(m.tellLevel)},
-		{Method: http.MethodGet, Path: manager.PathHostNetworks, Roles: managers, Handler: http.HandlerFunc(m.listHostNetworks)},
-		{Path: relay.Path + "/", Roles: managers, Handler: m.engineDoor()},
+func (m *member) rpcs() authz.Handlers {
+	return authz.Handlers{
+		"POST " + check.Path:              m.examine,
+		"POST " + check.ProbePath:         m.probeContainer,
+		"POST " + manager.PathManagers:    m.summoned,
+		"POST " + manager.PathRetire:      m.retire,
+		"GET " + manager.PathLevel:        m.tellLevel,
+		"GET " + manager.PathHostNetworks: m.listHostNetworks,
+		relay.Path + "/":                  m.engineDoor().ServeHTTP,
 	}
 }
 
 // isMember reports whether the node that calls is of the cluster, as far as a
 // manager runs here that can tell. Who manages the cluster since it was recovered
 // this node may not know yet: it is just about to be told.
-func (m *member) isMember(r *http.Request, nodeID string) error {
+func (m *member) isMember(r *http.Request, peer authz.Caller) error {
 	mgr := m.manager()
 	if mgr == nil {
 		return nil
@@ -43,24 +43,24 @@ func (m *member) isMember(r *http.Request, nodeID string) error {
 			return nil
 		}
 	}
-	return mgr.Member(nodeID)
+	return mgr.Member(peer.Name)
 }
 
 // rpcHandler answers sessions and the calls of other managers, and on every node
 // the leader who asks how it is, and managers who want its engine.
-func (m *member) rpcHandler(own []manager.RPC) http.Handler {
-	mux := manager.RPCMux(own, m.isMember)
+func (m *member) rpcHandler() http.Handler {
+	mux := authz.Bind(route.For(route.NodeRPC), m.rpcs(), m.isMember, authz.SameProtocol)
 	mux.Handle("/", m.managerOnly(func(w http.ResponseWriter, r *http.Request, mgr handlers) {
 		if done, ok := m.node.admit(w, r); ok {
 			defer done()
 			mgr.RPC().ServeHTTP(w, r)
 		}
 	}))
-	return mux
+	return authz.Authenticate(authz.ByCertificate, mux)
 }
 
 func (m *member) serveRPC(ctx context.Context) error {
-	return listener.ServeHTTP2(ctx, m.doors.Door(listener.ProtocolRPC), m.rpcHandler(m.rpcs()))
+	return listener.ServeHTTP2(ctx, m.doors.Door(listener.ProtocolRPC), m.rpcHandler())
 }
 
 // handlers is what a manager serves on the cluster's listener.
@@ -96,5 +96,5 @@ func (m *member) owns(labels map[string]string) bool {
 }
 
 func (m *member) serveSessions(ctx context.Context) error {
-	return listener.ServeSessions(ctx, m.doors.Door(listener.ProtocolSession), m.rpcHandler(nil))
+	return listener.ServeSessions(ctx, m.doors.Door(listener.ProtocolSession), m.rpcHandler())
 }

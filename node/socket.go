@@ -11,6 +11,7 @@ import (
 	"shoal/internal/httperr"
 	"shoal/internal/pki"
 	"shoal/manager/api"
+	"shoal/manager/authz"
 	"shoal/node/engineproxy"
 	"shoal/node/listener"
 	"shoal/node/statedir"
@@ -22,21 +23,15 @@ func (n *Node) serveSocket(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return listener.Serve(ctx, l, n.dockerAPI(), func(s *http.Server) { s.ConnContext = withPeer })
+	return listener.Serve(ctx, l, authz.Authenticate(n.socketUser, n.api), func(s *http.Server) { s.ConnContext = withPeer })
 }
 
 // dockerAPI is a Docker Engine's API: what is about the cluster is answered
 // here or by a manager, the rest by the engine of whatever node it is about.
-func (n *Node) dockerAPI() http.Handler { return n.answer(n.endpoints()) }
-
-// answer is dockerAPI with these calls of the node's own.
-func (n *Node) answer(own []endpoint) http.Handler {
-	local := http.NewServeMux()
-	for _, e := range own {
-		local.Handle(e.pattern, only(e.roles, e.handler))
-	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		r.Header.Set(api.WhoHeader, n.who(r)) // whatever the client says
+func (n *Node) dockerAPI(own authz.Handlers) http.Handler {
+	routes := n.bindAPI(own)
+	mux := http.NewServeMux() // redirects unclean paths while they still have their version
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		bare, err := api.Unversioned(r)
 		if err != nil {
 			httperr.Write(w, err)
@@ -47,24 +42,9 @@ func (n *Node) answer(own []endpoint) http.Handler {
 			return
 		}
 		defer done()
-		bare = engineproxy.WithOriginal(bare, r.URL.Path)
-		if _, pattern := local.Handler(bare); pattern != "" {
-			local.ServeHTTP(w, bare)
-			return
-		}
-		if status, err := mayUse(bare, overTCP()); err != nil {
-			httperr.WriteStatus(w, status, err)
-			return
-		}
-		switch {
-		case isCluster(bare.URL.Path):
-			n.cluster(w, bare)
-		case strings.HasPrefix(bare.URL.Path, "/distribution/"):
-			n.engine.InspectDistribution(w, bare)
-		default:
-			n.container(w, bare)
-		}
+		routes.ServeHTTP(w, engineproxy.WithOriginal(bare, r.URL.Path))
 	})
+	return mux
 }
 
 // isCluster reports whether a path is about the cluster, so that only a

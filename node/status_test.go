@@ -7,6 +7,8 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api/route"
+	"shoal/manager/authz"
 	"shoal/node/engineproxy"
 )
 
@@ -25,7 +27,7 @@ func TestANodeWithoutAClusterSaysWhatToDo(t *testing.T) {
 		StatusPath:          {200, `"remedy":"start the Docker Engine`},
 	} {
 		w := httptest.NewRecorder()
-		n.dockerAPI().ServeHTTP(w, httptest.NewRequest("GET", path, nil))
+		n.api.ServeHTTP(w, httptest.NewRequestWithContext(authz.WithCaller(t.Context(), authz.Caller{Role: route.Local}), "GET", path, nil))
 		if w.Code != want.status || !strings.Contains(w.Body.String(), want.text) {
 			t.Errorf("%s: %d %s, want %d %s", path, w.Code, w.Body, want.status, want.text)
 		}

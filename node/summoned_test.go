@@ -69,7 +69,7 @@ func TestSummonsByIdentity(t *testing.T) {
 			peer = h.credential("x", c.role)
 		}
 		w := httptest.NewRecorder()
-		m.rpcHandler(m.rpcs()).ServeHTTP(w, requestAs(t, peer, http.MethodPost, manager.PathManagers, strings.NewReader(c.body)))
+		m.rpcHandler().ServeHTTP(w, requestAs(t, peer, http.MethodPost, manager.PathManagers, strings.NewReader(c.body)))
 		if taken := m.managers()[0].NodeID == "m2"; w.Code != c.want || taken != c.taken {
 			t.Errorf("%q sends %s, session %v: %d, taken %v, want %d, %v", c.role, c.body, c.session, w.Code, taken, c.want, c.taken)
 		}

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"net/http"
 	"os/user"
@@ -10,7 +9,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"shoal/internal/pki"
+	"shoal/api/route"
+	"shoal/manager/authz"
 )
 
 type peerKey struct{}
@@ -32,24 +32,19 @@ func withPeer(ctx context.Context, conn net.Conn) context.Context {
 	return context.WithValue(ctx, peerKey{}, peer.Uid)
 }
 
-// who names the maker of a request, for the audit log: by certificate, or by the
-// user at the other end of the socket.
-func (n *Node) who(r *http.Request) string {
-	if r.TLS != nil {
-		if peer, err := pki.PeerIdentity(*r.TLS); err == nil {
-			return peer.String()
-		}
-	}
+// socketUser identifies the user at the other end of the socket.
+func (n *Node) socketUser(r *http.Request) authz.Caller {
 	uid, ok := r.Context().Value(peerKey{}).(uint32)
 	if !ok {
-		return "unknown"
+		return authz.Caller{}
 	}
-	name := fmt.Sprint("uid ", uid)
-	if found, err := user.LookupId(strconv.FormatUint(uint64(uid), 10)); err == nil {
+	id := strconv.FormatUint(uint64(uid), 10)
+	name := "uid " + id
+	if found, err := user.LookupId(id); err == nil {
 		name += " (" + found.Username + ")"
 	}
 	if m, _ := n.current(); m != nil {
 		name += " on node " + m.record.Load().NodeID
 	}
-	return name
+	return authz.Caller{Role: route.Local, Name: id, Description: name}
 }

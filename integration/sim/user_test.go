@@ -16,7 +16,9 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/route"
 	"shoal/manager/api"
+	"shoal/manager/authz"
 )
 
 // refusal is an answer that is no success.
@@ -37,9 +39,9 @@ func call(ctx context.Context, h http.Handler, method, path, key string, in, out
 	if err != nil {
 		return err
 	}
+	ctx = authz.WithCaller(ctx, authz.Caller{Role: route.Local, Description: "simulation"})
 	r := httptest.NewRequestWithContext(ctx, method, path, bytes.NewReader(data))
 	r.RemoteAddr = "10.2.0.1:1"
-	r.Header.Set(api.WhoHeader, "simulation")
 	r.Header.Set("Content-Type", "application/json")
 	if key != "" {
 		r.Header.Set(api.RequestHeader, key)

@@ -19,6 +19,7 @@ import (
 
 	"shoal/internal/httperr"
 	"shoal/internal/wire"
+	"shoal/manager/authz"
 )
 
 // Config is what a Caller needs. Zero values take the default named.
@@ -31,8 +32,21 @@ type Config struct {
 
 // Caller has the engines of other nodes answer.
 type Caller struct {
-	transport *wire.Transport
+	transport transport
 	log       *slog.Logger
+}
+
+// transport names the original caller in every request that has one.
+type transport struct{ *wire.Transport }
+
+// RoundTrip implements http.RoundTripper.
+func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.Header.Del(authz.Header)
+	if c := authz.CallerOf(r.Context()); c.Role != "" {
+		c.SetHeader(r.Header)
+	}
+	return t.Transport.RoundTrip(r)
 }
 
 // New returns a Caller. Close it.
@@ -40,7 +54,7 @@ func New(c Config) *Caller {
 	if c.Log == nil {
 		c.Log = slog.Default()
 	}
-	return &Caller{log: c.Log, transport: &wire.Transport{Transport: &http.Transport{
+	return &Caller{log: c.Log, transport: transport{&wire.Transport{Transport: &http.Transport{
 		DialTLSContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
 			ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // as between managers
 			defer cancel()
@@ -56,7 +70,7 @@ func New(c Config) *Caller {
 		// A node that is lost is noticed after 3 s, whatever flows. What waits for a
 		// slow reader is a stream's window: 256 KiB are 5 MB/s at 50 ms.
 		HTTP2: &http.HTTP2Config{SendPingTimeout: time.Second, PingTimeout: 2 * time.Second, MaxReceiveBufferPerStream: 256 << 10},
-	}}}
+	}}}}
 }
 
 // Close gives idle connections up. What runs goes on.

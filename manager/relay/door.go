@@ -17,6 +17,7 @@ import (
 	"github.com/docker/docker/api/types/versions"
 
 	"shoal/internal/httperr"
+	"shoal/manager/authz"
 )
 
 // Door lets managers call this node's engine for containers of the cluster.
@@ -80,6 +81,9 @@ func (d *Door) serve(w http.ResponseWriter, r *http.Request) error {
 	s, err := d.subject(r.Context(), c)
 	if err != nil {
 		return err
+	}
+	if r.Method != http.MethodGet && c.action != "resize" || c.action == "archive" {
+		d.Log.Info("relayed", "component", "audit", "who", authz.CallerOf(r.Context()).String(), "call", r.Method+" "+path, "container", s.ID)
 	}
 	id := s.ID
 	if c.exec {

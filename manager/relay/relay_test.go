@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -21,7 +22,9 @@ import (
 	"github.com/docker/docker/api/types/events"
 	"go.uber.org/goleak"
 
+	"shoal/api/route"
 	"shoal/internal/httperr"
+	"shoal/manager/authz"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -124,6 +127,7 @@ type pair struct {
 	node   *httptest.Server
 	front  *httptest.Server // what clients talk to
 	target Target
+	seen   atomic.Value // authz.Caller of the last request on the node
 }
 
 func newPair(t *testing.T) *pair {
@@ -134,7 +138,7 @@ func newPair(t *testing.T) *pair {
 		return (&net.Dialer{}).DialContext(ctx, "tcp", engine.Listener.Addr().String())
 	}}
 	log := slog.New(slog.DiscardHandler)
-	p.node = httptest.NewUnstartedServer(&Door{
+	door := &Door{
 		Engine: transport, Log: log, Version: func(context.Context) string { return "1.41" },
 		Owns: func(labels map[string]string) bool { return labels["shoal.task.id"] != "" },
 		Dial: func(ctx context.Context, pid int, port uint16) (net.Conn, error) {
@@ -149,7 +153,13 @@ func newPair(t *testing.T) *pair {
 			}()
 			return near, nil
 		},
-	})
+	}
+	routes := slices.DeleteFunc(route.All(), func(rt route.Route) bool { return rt.Pattern != Path+"/" })
+	mux := authz.Bind(routes, authz.Handlers{Path + "/": func(w http.ResponseWriter, r *http.Request) {
+		p.seen.Store(authz.CallerOf(r.Context()))
+		door.ServeHTTP(w, r)
+	}})
+	p.node = httptest.NewUnstartedServer(authz.Authenticate(func(*http.Request) authz.Caller { return authz.Caller{Role: route.Manager, Name: "m1"} }, mux))
 	p.node.EnableHTTP2 = true
 	p.node.StartTLS()
 	p.caller = New(Config{Log: log, Dial: func(ctx context.Context, nodeID string) (net.Conn, error) {
@@ -163,7 +173,7 @@ func newPair(t *testing.T) *pair {
 	p.front = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		target := p.target
 		target.Path, target.Query = r.URL.Path, r.URL.RawQuery
-		p.caller.Serve(w, r, target, nil)
+		p.caller.Serve(w, r.WithContext(authz.WithCaller(r.Context(), authz.Caller{Role: route.Client, Name: "alice"})), target, nil)
 	}))
 	t.Cleanup(func() {
 		p.front.CloseClientConnections()

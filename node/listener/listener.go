@@ -103,7 +103,7 @@ func (d *Doors) handshake(ctx context.Context, raw *limit.Connection) {
 	protocol := DoorOf(conn.ConnectionState().NegotiatedProtocol)
 	if protocol != ProtocolJoin { // there certificates are not looked at
 		peer, err := pki.PeerIdentity(conn.ConnectionState())
-		if err != nil || !raw.Known(Bounded(peer)) {
+		if err != nil || !raw.Known(bounded(peer)) {
 			conn.Close()
 			return
 		}
@@ -186,9 +186,9 @@ func DoorOf(protocol string) string {
 	return protocol
 }
 
-// Bounded is how the accounts of limits know a peer; empty: it has none, since
+// bounded is how the accounts of limits know a peer; empty: it has none, since
 // managers can do anything to each other anyhow.
-func Bounded(peer pki.Identity) string {
+func bounded(peer pki.Identity) string {
 	if peer.Role == pki.RoleManager {
 		return ""
 	}

@@ -1,0 +1,24 @@
+package route
+
+import (
+	"net/http"
+	"slices"
+	"testing"
+)
+
+func TestTableInvariants(t *testing.T) {
+	servers := map[Role]Server{Local: API, Client: API, Manager: API | RPC, Worker: ManagerRPC, Anonymous: Join | Metrics}
+	for _, r := range All() {
+		if r.Servers == 0 || r.Verb == "" || r.Resource == "" || len(r.Roles) == 0 {
+			t.Errorf("incomplete route %+v", r)
+		}
+		for _, role := range r.Roles {
+			if r.Servers&^servers[role] != 0 || r.Verb == Impersonate && role != Manager || r.Resource == Profiles && role != Local {
+				t.Errorf("%s must not allow role %s", r.Pattern, role)
+			}
+		}
+		if method, _ := r.Split(); r.Servers&API != 0 && method != http.MethodGet && slices.Contains([]Verb{Get, List, Watch}, r.Verb) && r.Pattern != "POST /containers/{id}/wait" {
+			t.Errorf("%s has the read-only verb %s", r.Pattern, r.Verb)
+		}
+	}
+}

@@ -1,0 +1,82 @@
+// Package authz identifies callers and enforces the route table. A request is
+// denied unless a listener has identified its caller and the table lists that
+// caller's role.
+package authz
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/api/route"
+	"shoal/internal/apierr"
+	"shoal/internal/httperr"
+	"shoal/internal/wire"
+)
+
+// Authorize decides whether c may call a route. path is the requested path, for messages.
+func Authorize(c Caller, rt route.Route, path string) error {
+	switch {
+	case c.Role == "":
+		return errdefs.ErrUnauthenticated.WithMessage("no certificate")
+	case slices.Contains(rt.Roles, c.Role):
+		return nil
+	case slices.Equal(rt.Roles, []route.Role{route.Local}):
+		return apierr.Denied("%s: %s is only available on the local socket", c, path)
+	}
+	return apierr.Denied("%s may not call %s", c, path)
+}
+
+// Handlers maps route patterns to their handlers.
+type Handlers map[string]http.HandlerFunc
+
+// Check is a further condition on an authorized request from a direct peer.
+type Check func(r *http.Request, peer Caller) error
+
+// Bind returns a mux that authorizes each request before it calls the handler.
+// It panics unless routes and handlers match one to one.
+func Bind(routes []route.Route, handlers Handlers, checks ...Check) *http.ServeMux {
+	mux, unbound := http.NewServeMux(), maps.Clone(handlers)
+	for _, rt := range routes {
+		next := handlers[rt.Pattern]
+		if next == nil {
+			panic(fmt.Sprintf("route %q has no handler", rt.Pattern))
+		}
+		delete(unbound, rt.Pattern)
+		mux.HandleFunc(rt.Pattern, func(w http.ResponseWriter, r *http.Request) {
+			if r, err := admit(r, rt, checks); err != nil {
+				httperr.Write(w, err)
+			} else {
+				next(w, r)
+			}
+		})
+	}
+	if len(unbound) > 0 {
+		panic(fmt.Sprintf("handlers %q are not in the table of package api/route", slices.Sorted(maps.Keys(unbound))))
+	}
+	return mux
+}
+
+// admit returns the request as its handler should see it.
+func admit(r *http.Request, rt route.Route, checks []Check) (*http.Request, error) {
+	c := CallerOf(r.Context())
+	if err := Authorize(c, rt, r.URL.Path); err != nil {
+		return nil, err
+	}
+	for _, check := range checks {
+		if err := check(r, c); err != nil {
+			return nil, err
+		}
+	}
+	if rt.Verb != route.Impersonate {
+		return r, nil
+	}
+	c, err := original(c, r.Header)
+	return r.WithContext(WithCaller(r.Context(), c)), err
+}
+
+// SameProtocol is a Check that rejects RPCs of another protocol version.
+func SameProtocol(r *http.Request, _ Caller) error { return wire.Check(r) }
