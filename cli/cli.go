@@ -13,8 +13,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/docker/docker/client"
-
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/node"
 )
@@ -48,7 +47,7 @@ func Run(ctx context.Context, c Config) int {
 	if !errors.As(err, &exit) {
 		exit = &command.ExitError{Code: 1, Err: err}
 	}
-	if client.IsErrConnectionFailed(err) || errors.Is(err, command.ErrUnreachable) {
+	if client.IsConnectionFailed(err) {
 		exit.Err = fmt.Errorf("cannot connect to the shoal daemon at %s: is it running? 'shoal init' and 'shoal join' start it", s.Connected())
 	}
 	if exit.Err != nil {

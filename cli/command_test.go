@@ -10,9 +10,9 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"go.uber.org/goleak"
 
+	"shoal/api"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
-	"shoal/cli/command/cluster"
 )
 
 // newCluster is three nodes and a service.
@@ -94,7 +94,7 @@ func TestInitSendsWhatWasGiven(t *testing.T) {
 	if _, stderr, code := f.run(t, strings.Fields(line)...); code != 0 {
 		t.Fatal(stderr)
 	}
-	var got cluster.InitRequest
+	var got api.InitRequest
 	f.body(t, "POST /swarm/init", &got)
 	if got.AdvertiseAddr != "192.0.2.1" || got.ListenAddr != "" || got.Availability != "drain" || *got.Spec.Orchestration.TaskHistoryRetentionLimit != 2 ||
 		got.Spec.CAConfig.NodeCertExpiry != 48*time.Hour || got.DefaultAddrPool[0] != "10.1.0.0/16" || got.SubnetSize != 26 || got.DataPathPort != 5000 || got.MeshPool != "172.16.0.0/16" || !got.AutoLockManagers {

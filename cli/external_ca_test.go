@@ -9,8 +9,8 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
 
+	"shoal/api"
 	"shoal/cli/command"
-	"shoal/cli/command/cluster"
 )
 
 func TestExternalCAIsSentAsDockerDoes(t *testing.T) {
@@ -22,7 +22,7 @@ func TestExternalCAIsSentAsDockerDoes(t *testing.T) {
 	if _, stderr, code := f.run(t, "init", "--external-ca", "protocol=cfssl,url=https://a/sign,cacert="+file+",profile=node", "--external-ca", "url=https://b/sign"); code != 0 {
 		t.Fatal(stderr)
 	}
-	var got cluster.InitRequest
+	var got api.InitRequest
 	f.body(t, "POST /swarm/init", &got)
 	want := []*swarm.ExternalCA{
 		{Protocol: "cfssl", URL: "https://a/sign", CACert: "the root", Options: map[string]string{"profile": "node"}},

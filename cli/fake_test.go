@@ -25,11 +25,9 @@ import (
 	"github.com/docker/docker/api/types/system"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
+	"shoal/api"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
-	"shoal/cli/command/cluster"
-	"shoal/cli/command/service"
-	"shoal/cli/format"
 )
 
 // fakeServer answers as a manager does, from what is put into it.
@@ -210,9 +208,9 @@ func (f *fakeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		write(w, map[string]string{"Token": "SHMTKN-2-" + strings.TrimPrefix(path, "/shoal/v1/join-token/") + "-" + r.URL.Query().Get("expires")})
 	case path == "/shoal/v1/audit":
 		fmt.Fprint(w, `[{"At":"2026-12-18T10:00:00Z","Who":"uid 0","Call":"POST /services/create","What":["put service web"]}]`)
-	case path == cluster.FeaturesPath && r.Method == http.MethodPost:
+	case path == "/shoal/v1/features" && r.Method == http.MethodPost:
 		fmt.Fprint(w, `{"Level":2}`)
-	case path == cluster.FeaturesPath:
+	case path == "/shoal/v1/features":
 		fmt.Fprint(w, `{"Level":1,"Next":2,"At":"2026-12-18T10:00:00Z","Nodes":[{"ID":"n1","Hostname":"h1","Version":"1.1","Level":2},{"ID":"n2","Hostname":"h2","Err":"node n2 does not answer"}]}`)
 	case path == "/shoal/v1/doctor":
 		fmt.Fprint(w, f.doctor)
@@ -262,10 +260,10 @@ func (f *fakeServer) serveRevisions(w http.ResponseWriter, r *http.Request, path
 		write(w, map[string]any{"UpdateStatus": swarm.UpdateStatus{State: swarm.UpdateStateRollbackStarted}})
 		return
 	}
-	h := format.History{Name: name}
+	h := api.Revisions{Name: name}
 	for n := uint64(3); n > 0; n-- {
 		spec := swarm.ServiceSpec{TaskTemplate: swarm.TaskSpec{ContainerSpec: &swarm.ContainerSpec{Image: fmt.Sprintf("nginx:%d", n)}}}
-		h.Revisions = append(h.Revisions, format.Revision{Number: n, Current: n == 3, Previous: n == 2, Spec: spec})
+		h.Revisions = append(h.Revisions, api.Revision{Number: n, Current: n == 3, Previous: n == 2, Spec: spec})
 	}
 	write(w, h)
 }
@@ -403,13 +401,13 @@ func (f *fakeServer) serveServices(w http.ResponseWriter, r *http.Request, path 
 	default:
 		write(w, struct {
 			*swarm.Service
-			Spec service.ExtendedSpec
-		}{s, service.ExtendedSpec{ServiceSpec: s.Spec, Run: f.runs[s.ID]}})
+			Spec api.ServiceSpec
+		}{s, api.ServiceSpec{ServiceSpec: s.Spec, Run: f.runs[s.ID]}})
 	}
 }
 
 func (f *fakeServer) keepSpec(s *swarm.Service, body []byte) {
-	var sent service.ExtendedSpec
+	var sent api.ServiceSpec
 	_ = json.Unmarshal(body, &sent)
 	s.Spec = sent.ServiceSpec
 	if sent.Run != nil {

@@ -13,9 +13,9 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
 
+	"shoal/api"
 	"shoal/api/runspec"
 	"shoal/cli/command"
-	"shoal/cli/command/service"
 )
 
 func created(t *testing.T, f *fakeServer, args ...string) swarm.ServiceSpec {
@@ -244,7 +244,7 @@ func TestScaleChangesAllAndReportsEach(t *testing.T) {
 
 func TestRunSpecIsSentOnlyWhenItChanges(t *testing.T) {
 	f := newFakeServer(t)
-	must := func(args ...string) (sent service.ExtendedSpec) {
+	must := func(args ...string) (sent api.ServiceSpec) {
 		t.Helper()
 		_, stderr, code := f.run(t, args...)
 		if code != 0 {

@@ -30,7 +30,7 @@ func tree(s *command.Shell, daemon cluster.DaemonFunc) *command.Command {
 			withTopic("Troubleshooting Commands",
 				system.StatusCommand(s), system.WhyCommand(s), system.DoctorCommand(s), cluster.PreflightCommand(s)),
 			withTopic("Security Commands",
-				cluster.CertificateCommand(s), cluster.CaCommand(s), cluster.UnlockCommand(s), cluster.UnlockKeyCommand(s), cluster.AuditCommand(s)),
+				cluster.CertificateCommand(s), cluster.CACommand(s), cluster.UnlockCommand(s), cluster.UnlockKeyCommand(s), cluster.AuditCommand(s)),
 			withTopic("Backup and Recovery Commands",
 				cluster.BackupCommand(s), cluster.RestoreCommand(s), cluster.RecoverCommand(s)),
 			withTopic("Other Commands",

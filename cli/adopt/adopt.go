@@ -19,6 +19,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/api/types/system"
 
+	"shoal/api"
 	"shoal/api/stackspec"
 )
 
@@ -122,20 +123,20 @@ func own(labels map[string]string) map[string]string {
 }
 
 // dependencies reads "db:service_healthy:false,cache:service_started:true".
-func (a *adoption) dependencies() (out []stackspec.Dependency) {
+func (a *adoption) dependencies() (out []api.Dependency) {
 	for one := range strings.SplitSeq(a.container.Config.Labels[dependsLabel], ",") {
 		words := strings.Split(one, ":")
 		if words[0] == "" {
 			continue
 		}
-		d := stackspec.Dependency{Service: a.scoped(words[0]), Condition: stackspec.Started}
+		d := api.Dependency{Service: a.scoped(words[0]), Condition: api.Started}
 		if len(words) > 1 {
 			d.Condition = words[1]
 		}
 		d.Restart = len(words) > 2 && words[2] == "true"
 		out = append(out, d)
 	}
-	slices.SortFunc(out, func(a, b stackspec.Dependency) int { return cmp.Compare(a.Service, b.Service) })
+	slices.SortFunc(out, func(a, b api.Dependency) int { return cmp.Compare(a.Service, b.Service) })
 	return out
 }
 
@@ -144,7 +145,7 @@ func makeJobs(services []stackspec.Service) {
 	for _, s := range services {
 		for _, d := range s.DependsOn {
 			i := slices.IndexFunc(services, func(o stackspec.Service) bool { return o.Name == d.Service })
-			if i < 0 || d.Condition != stackspec.Completed || services[i].Mode.Replicated == nil {
+			if i < 0 || d.Condition != api.Completed || services[i].Mode.Replicated == nil {
 				continue
 			}
 			n := services[i].Mode.Replicated.Replicas

@@ -10,9 +10,8 @@ import (
 
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
-	"github.com/docker/docker/client"
 
-	"shoal/api/stackspec"
+	"shoal/api/client"
 )
 
 // completeTimeout: a user waits with a finger on the tab key.
@@ -149,7 +148,7 @@ func (s *Shell) operandNames(ctx context.Context, c *Command) []string {
 	case "secret", "config":
 		return valueNames(ctx, api, c.Completes)
 	case "stack":
-		return s.stackNames(ctx)
+		return stackNames(ctx, api)
 	}
 	services, err := api.ServiceList(ctx, swarm.ServiceListOptions{})
 	if err != nil {
@@ -167,8 +166,8 @@ func (s *Shell) operandNames(ctx context.Context, c *Command) []string {
 	return out
 }
 
-func (s *Shell) stackNames(ctx context.Context) (out []string) {
-	stacks, _ := s.Stacks(ctx) // without an answer there are no names
+func stackNames(ctx context.Context, api *client.Client) (out []string) {
+	stacks, _ := api.ListStacks(ctx) // without an answer there are no names
 	for _, stack := range stacks {
 		out = append(out, stack.Name)
 	}
@@ -215,9 +214,4 @@ func nodeNames(ctx context.Context, api *client.Client) []string {
 	}
 	sort.Strings(out)
 	return out
-}
-
-func (s *Shell) Stacks(ctx context.Context) (all []stackspec.Stack, err error) {
-	err = s.GetJSON(ctx, "/shoal/v1/stacks", &all)
-	return all, err
 }

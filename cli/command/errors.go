@@ -1,9 +1,6 @@
 package command
 
-import (
-	"errors"
-	"fmt"
-)
+import "fmt"
 
 // ExitError ends the process with a code; a nil err prints nothing.
 type ExitError struct {
@@ -20,9 +17,6 @@ func (e *ExitError) Error() string {
 }
 
 func (e *ExitError) Unwrap() error { return e.Err }
-
-// ErrUnreachable: nobody answered at all.
-var ErrUnreachable = errors.New("no response")
 
 // usageError is a command line that cannot be meant: one line, and where to
 // read on.

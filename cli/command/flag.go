@@ -66,6 +66,7 @@ type Flags struct {
 	refused error // the first value that was refused
 }
 
+// Add registers a flag. names is "long" or "long,short"; kind is its type in the help.
 func (f *Flags) Add(v Value, kind, names, usage string) *Flag {
 	name, short, _ := strings.Cut(names, ",")
 	fl := &Flag{Value: v, Name: name, Short: short, kind: kind, Usage: usage, refused: &f.refused}
@@ -73,22 +74,26 @@ func (f *Flags) Add(v Value, kind, names, usage string) *Flag {
 	return fl
 }
 
+// Toggle adds a boolean flag.
 func (f *Flags) Toggle(p *bool, names, usage string) {
 	fl := f.Add((*toggle)(p), "", names, usage)
 	fl.Boolean = true
 	fl.Wants("true or false")
 }
 
+// Text adds a string flag.
 func (f *Flags) Text(p *string, names, usage string) *Flag {
 	return f.Add((*text)(p), "string", names, usage)
 }
 
+// Choice adds a flag that accepts one of words.
 func (f *Flags) Choice(p *string, names, usage string, words ...string) *Flag {
 	fl := f.Add(&choice{p: p, words: words}, "string", names, usage)
 	fl.Words = words
 	return fl
 }
 
+// Find returns the flag with this long name, or nil.
 func (f *Flags) Find(name string) *Flag {
 	for _, fl := range f.List {
 		if fl.Name == name {

@@ -9,8 +9,8 @@ import (
 	"github.com/docker/cli/cli/config"
 	"github.com/docker/docker/api/types/registry"
 	"github.com/docker/docker/api/types/swarm"
-	"github.com/docker/docker/client"
 
+	"shoal/api/client"
 	"shoal/internal/pin"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/docker/cli/opts"
 	"github.com/docker/docker/api/types/swarm"
-	"github.com/docker/docker/client"
 
+	"shoal/api/client"
 	"shoal/cli/format"
 )
 
@@ -123,11 +123,13 @@ type InspectFlags struct {
 	pretty bool
 }
 
+// Add registers the flags in f.
 func (i *InspectFlags) Add(f *Flags) {
 	f.Add((*TemplateValue)(&i.Format), "string", "format,f", "Print with TEMPLATE (Go template) or \"json\"")
 	f.Toggle(&i.pretty, "pretty", "Print the information in a human friendly format")
 }
 
+// Check rejects conflicting flags.
 func (i *InspectFlags) Check() error {
 	if i.pretty && i.Format != "" {
 		return errors.New("--format is incompatible with human friendly format")

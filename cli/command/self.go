@@ -6,7 +6,8 @@ import (
 
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/swarm"
-	"github.com/docker/docker/client"
+
+	"shoal/api/client"
 )
 
 // NodeRef turns "self" into the ID of the node that is asked.

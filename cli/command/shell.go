@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+
+	"shoal/api/client"
 )
 
 // Shell is one run of the command line: its streams, its connection and the
@@ -15,26 +17,28 @@ type Shell struct {
 	Version string
 	Getenv  func(string) string
 
-	Host        Host     // values of the global flags
-	showVersion bool     // value of --version, which is looked for before parsing
-	Root        *Command // the tree, for help and completion
-	Conn        *Conn    // made by the first command that needs it
+	Host        Host           // values of the global flags
+	showVersion bool           // value of --version, which is looked for before parsing
+	Root        *Command       // the tree, for help and completion
+	client      *client.Client // made by the first command that needs it
 }
 
 // Connected is the address of the daemon that was spoken to.
 func (s *Shell) Connected() string {
-	if s.Conn == nil {
+	if s.client == nil {
 		return s.Host.Addr
 	}
-	return s.Conn.API.DaemonHost()
+	return s.client.DaemonHost()
 }
 
+// Close releases the connection to the daemon.
 func (s *Shell) Close() {
-	if s.Conn != nil {
-		_ = s.Conn.API.Close() // only idle connections are left
+	if s.client != nil {
+		_ = s.client.Close() // only idle connections are left
 	}
 }
 
+// PrintJSON prints v as indented JSON.
 func (s *Shell) PrintJSON(v any) error {
 	enc := json.NewEncoder(s.Out)
 	enc.SetEscapeHTML(false)
@@ -42,6 +46,7 @@ func (s *Shell) PrintJSON(v any) error {
 	return enc.Encode(v)
 }
 
+// Warn prints the non-empty warnings to standard error.
 func (s *Shell) Warn(warnings []string) {
 	for _, w := range warnings {
 		if w != "" {

@@ -17,6 +17,7 @@ type Terminal struct {
 	OutIs   bool
 }
 
+// Terminal detects whether standard input and output are terminals.
 func (s *Shell) Terminal() Terminal {
 	var t Terminal
 	if f, ok := s.In.(*os.File); ok {

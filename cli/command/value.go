@@ -50,6 +50,7 @@ func (c *choice) String() string {
 	return *c.p
 }
 
+// QuoteAll returns a comma-separated list of quoted words.
 func QuoteAll(words []string) string {
 	quoted := make([]string, len(words))
 	for i, w := range words {
@@ -206,6 +207,7 @@ func KeyOf(s string) string {
 	return k
 }
 
+// ValidateKey rejects an empty flag value.
 func ValidateKey(s string) (string, error) {
 	if strings.TrimSpace(s) == "" {
 		return "", errors.New("must not be empty")

@@ -15,7 +15,6 @@ import (
 
 	"shoal/api/stackspec"
 	"shoal/cli/build"
-	"shoal/cli/compose/internal/writer"
 )
 
 // converter makes a stack of a project. It goes on after a problem, so that all
@@ -148,8 +147,8 @@ func (c *converter) service(key string, s types.ServiceConfig) stackspec.Service
 		deploy = &types.DeployConfig{}
 	}
 	maps.Copy(labels, c.labelled(deploy.Labels))
-	if labels[writer.ImageLabel] == "" { // a file that was written has it, if the image is pinned
-		labels[writer.ImageLabel] = image
+	if labels[stackspec.ImageLabel] == "" { // a file that was written has it, if the image is pinned
+		labels[stackspec.ImageLabel] = image
 	}
 	out := stackspec.Service{ServiceSpec: swarm.ServiceSpec{
 		Annotations: swarm.Annotations{Name: c.scope(key, ""), Labels: labels},
@@ -167,8 +166,7 @@ func (c *converter) service(key string, s types.ServiceConfig) stackspec.Service
 		RollbackConfig: c.updates(p.next("deploy", "rollback_config"), deploy.RollbackConfig, "pause", "continue"),
 	}}
 	out.Run = c.run(p, s, deploy)
-	out.Rebalance = c.settings(p, s.Extensions)
-	out.DependsOn = c.dependencies(p, s)
+	out.Settings = c.settings(p, s)
 	return out
 }
 

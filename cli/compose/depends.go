@@ -8,11 +8,11 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"shoal/api/stackspec"
+	"shoal/api"
 )
 
 // dependencies are what the cluster waits for before it starts a task.
-func (c *converter) dependencies(p path, s types.ServiceConfig) (out []stackspec.Dependency) {
+func (c *converter) dependencies(p path, s types.ServiceConfig) (out []api.Dependency) {
 	on := maps.Clone(s.DependsOn)
 	if on == nil {
 		on = types.DependsOnConfig{}
@@ -21,7 +21,7 @@ func (c *converter) dependencies(p path, s types.ServiceConfig) (out []stackspec
 		name, _, _ := strings.Cut(link, ":")
 		_, there := c.p.Services[name] // else links() has told
 		if _, said := on[name]; !said && there {
-			on[name] = types.ServiceDependency{Condition: stackspec.Started, Required: true}
+			on[name] = types.ServiceDependency{Condition: api.Started, Required: true}
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(on)) {
@@ -39,11 +39,11 @@ func (c *converter) dependencies(p path, s types.ServiceConfig) (out []stackspec
 		if loop := c.loop(s.Name, name); loop != "" && s.Name == slices.Min(strings.Split(loop, " → ")) {
 			c.fail(at, "dependency cycle: %s", loop)
 		}
-		out = append(out, stackspec.Dependency{
-			Service: c.scope(name, ""), Condition: cmp.Or(d.Condition, stackspec.Started), Restart: d.Restart, Optional: !d.Required,
+		out = append(out, api.Dependency{
+			Service: c.scope(name, ""), Condition: cmp.Or(d.Condition, api.Started), Restart: d.Restart, Optional: !d.Required,
 		})
 	}
-	slices.SortFunc(out, func(a, b stackspec.Dependency) int { return cmp.Compare(a.Service, b.Service) })
+	slices.SortFunc(out, func(a, b api.Dependency) int { return cmp.Compare(a.Service, b.Service) })
 	return out
 }
 
@@ -106,33 +106,4 @@ func (c *converter) link(from, link string) {
 			c.linked[name][n] = append(c.linked[name][n], alias)
 		}
 	}
-}
-
-// settings reads x-shoal of a service: what only shoal has.
-func (c *converter) settings(p path, extensions types.Extensions) (rebalance *string) {
-	given, ok := extensions["x-shoal"]
-	if !ok || given == nil {
-		return nil
-	}
-	p = p.next("x-shoal")
-	settings, ok := given.(map[string]any)
-	if !ok {
-		c.fail(p, "must be a mapping, such as {rebalance: auto}")
-		return nil
-	}
-	for _, key := range slices.Sorted(maps.Keys(settings)) {
-		if key != "rebalance" {
-			c.fail(p.next(key), "unknown setting; the supported setting is rebalance")
-			continue
-		}
-		word, _ := settings[key].(string)
-		if !slices.Contains([]string{"auto", "advise", "off", "default"}, word) {
-			c.fail(p.next(key), `%v is not allowed: use auto, advise, "off" or default`, settings[key])
-		}
-		if word == "default" {
-			word = ""
-		}
-		rebalance = &word
-	}
-	return rebalance
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/docker/cli/opts"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/stackspec"
+	"shoal/api"
 	"shoal/cli/option"
 )
 
@@ -123,7 +123,7 @@ func (c *converter) findAwaited() {
 	c.awaited = map[string]bool{}
 	for _, s := range c.p.Services {
 		for name, d := range s.DependsOn {
-			if d.Condition == stackspec.Completed {
+			if d.Condition == api.Completed {
 				c.awaited[name] = true
 			}
 		}

@@ -4,18 +4,13 @@ import (
 	"fmt"
 	"io"
 	"text/tabwriter"
-)
 
-// Balance is which tasks of a service would be better placed elsewhere.
-type Balance struct {
-	ServiceID, Name string
-	Held            string // why none moves now
-	Moves           []struct{ Task, From, To, Why string }
-}
+	"shoal/api"
+)
 
 // WriteBalance prints moves for people, a line each. named: also what there is
 // to say of services without any.
-func WriteBalance(out io.Writer, balances []Balance, named bool) error {
+func WriteBalance(out io.Writer, balances []api.Balance, named bool) error {
 	moves := 0
 	for _, b := range balances {
 		moves += len(b.Moves)

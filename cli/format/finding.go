@@ -7,16 +7,16 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"shoal/overlay/check"
+	"shoal/api"
 )
 
 // WriteFindings prints what a host is like: what is not well first, each with
 // what to do.
-func WriteFindings(out io.Writer, found []check.Finding) error {
+func WriteFindings(out io.Writer, found []api.Finding) error {
 	tw := table(out)
 	fmt.Fprintln(tw, "CHECK\tLEVEL\tDETAIL")
 	var remedies []string
-	for _, level := range []check.Level{check.Bad, check.Warn, check.OK} {
+	for _, level := range []api.Level{api.Bad, api.Warn, api.OK} {
 		for _, f := range found {
 			if f.Level != level {
 				continue
@@ -35,7 +35,7 @@ func WriteFindings(out io.Writer, found []check.Finding) error {
 }
 
 // WriteDiagnosis prints how the whole cluster is.
-func WriteDiagnosis(out io.Writer, d check.Diagnosis) error {
+func WriteDiagnosis(out io.Writer, d api.Diagnosis) error {
 	tw := table(out)
 	fmt.Fprintln(tw, "NODE\tCHECKS\tCOMPARED\tDIFFERED\tCLOCK")
 	for _, n := range d.Nodes {
@@ -77,8 +77,8 @@ func WriteDiagnosis(out io.Writer, d check.Diagnosis) error {
 }
 
 // groupFindings merges identical findings of several nodes into one.
-func groupFindings(d check.Diagnosis) (grouped []check.NodeFinding) {
-	nodes := map[check.Finding][]string{}
+func groupFindings(d api.Diagnosis) (grouped []api.NodeFinding) {
+	nodes := map[api.Finding][]string{}
 	for _, f := range d.Findings {
 		if nodes[f.Finding] == nil {
 			grouped = append(grouped, f)
@@ -96,7 +96,7 @@ func groupFindings(d check.Diagnosis) (grouped []check.NodeFinding) {
 	return grouped
 }
 
-func writePairs(out io.Writer, pairs []check.Pair) error {
+func writePairs(out io.Writer, pairs []api.Pair) error {
 	if len(pairs) == 0 {
 		return nil
 	}

@@ -5,13 +5,13 @@ import (
 	"strings"
 	"testing"
 
-	"shoal/overlay/check"
+	"shoal/api"
 )
 
 func TestSharedFindingIsPrintedOnce(t *testing.T) {
-	var d check.Diagnosis
+	var d api.Diagnosis
 	for i := range 50 {
-		d.Findings = append(d.Findings, check.NodeFinding{Node: fmt.Sprint("n", i), Finding: check.Finding{Check: "clock", Level: check.Warn, Detail: "drifts", Remedy: "enable chrony"}})
+		d.Findings = append(d.Findings, api.NodeFinding{Node: fmt.Sprint("n", i), Finding: api.Finding{Check: "clock", Level: api.Warn, Detail: "drifts", Remedy: "enable chrony"}})
 	}
 	var out strings.Builder
 	err := WriteDiagnosis(&out, d)

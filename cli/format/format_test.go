@@ -15,7 +15,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/overlay/check"
+	"shoal/api"
 )
 
 // golden compares got with testdata/name.golden.
@@ -178,10 +178,10 @@ func TestNodeList(t *testing.T) {
 	spare := swarm.Node{ID: "n4xxxxxxxxxxxxxxxxxxxxxxx"}
 	spare.Description.Hostname, spare.Status.State, spare.Spec.Availability = "host11", "ready", "active"
 	nodes := []Node{
-		{ten, &ManagerStatus{ManagerStatus: *ten.ManagerStatus}},
-		{two, nil},
-		{one, &ManagerStatus{ManagerStatus: *one.ManagerStatus}},
-		{spare, &ManagerStatus{swarm.ManagerStatus{Reachability: "reachable"}, true}},
+		{Node: ten, ManagerStatus: &ManagerStatus{ManagerStatus: *ten.ManagerStatus}},
+		{Node: two, ManagerStatus: nil},
+		{Node: one, ManagerStatus: &ManagerStatus{ManagerStatus: *one.ManagerStatus}},
+		{Node: spare, ManagerStatus: &ManagerStatus{ManagerStatus: swarm.ManagerStatus{Reachability: "reachable"}, Standby: true}},
 	}
 	for name, format := range map[string]string{"node-table": "", "node-json": "json", "node-tls": `table {{.Hostname}}\t{{.TLSStatus}}`} {
 		t.Run(name, func(t *testing.T) {
@@ -300,11 +300,11 @@ func TestNaturalLess(t *testing.T) {
 	}
 }
 
-func testFindings() []check.Finding {
-	return []check.Finding{
-		{Check: "kernel", Level: check.OK, Detail: "bridge, veth, vxlan"},
-		{Check: "clock", Level: check.Warn, Detail: "nobody keeps the time of this host right", Remedy: "run chrony"},
-		{Check: "port 4789/udp", Level: check.Bad, Detail: "for VXLAN: held by flanneld (pid 12)", Remedy: "stop what holds it"},
+func testFindings() []api.Finding {
+	return []api.Finding{
+		{Check: "kernel", Level: api.OK, Detail: "bridge, veth, vxlan"},
+		{Check: "clock", Level: api.Warn, Detail: "nobody keeps the time of this host right", Remedy: "run chrony"},
+		{Check: "port 4789/udp", Level: api.Bad, Detail: "for VXLAN: held by flanneld (pid 12)", Remedy: "stop what holds it"},
 	}
 }
 
@@ -317,29 +317,29 @@ func TestFindings(t *testing.T) {
 }
 
 func TestDiagnosis(t *testing.T) {
-	d := check.Diagnosis{
-		Nodes: []check.NodeHealth{
+	d := api.Diagnosis{
+		Nodes: []api.NodeHealth{
 			{NodeID: "a", Name: "host1", Reached: true, Offset: -3 * time.Millisecond, Audited: true, Compared: 120, Checks: 9},
 			{NodeID: "b", Name: "host2", Reached: true, Offset: 1500 * time.Millisecond, Audited: true, Compared: 80, Differences: []string{"route 10.0.1.0/24 missing"}, Checks: 9},
 			{NodeID: "c", Name: "host3"},
 			{NodeID: "d", Name: "host4", Reached: true, Checks: 3},
 		},
-		Pairs: []check.Pair{
+		Pairs: []api.Pair{
 			{From: "host1", To: "host2", RTT: 1234 * time.Microsecond, MTU: 1500, MeshRTT: 300 * time.Microsecond, MeshMTU: 1450, HasMesh: true},
 			{From: "host1", To: "host3", HasMesh: true, Error: "timeout"},
 			{From: "host1", To: "host4", RTT: time.Millisecond, MTU: 1500},
 		},
-		Findings: []check.NodeFinding{{Node: "host3", Finding: check.Finding{Check: "reachable", Level: check.Bad, Detail: "the leader does not reach 192.0.2.3:2377", Remedy: "see that the node is up"}}},
+		Findings: []api.NodeFinding{{Node: "host3", Finding: api.Finding{Check: "reachable", Level: api.Bad, Detail: "the leader does not reach 192.0.2.3:2377", Remedy: "see that the node is up"}}},
 	}
 	for _, f := range testFindings()[1:] {
-		d.Findings = append(d.Findings, check.NodeFinding{Node: "host2", Finding: f})
+		d.Findings = append(d.Findings, api.NodeFinding{Node: "host2", Finding: f})
 	}
 	var out bytes.Buffer
 	if err := WriteDiagnosis(&out, d); err != nil {
 		t.Fatal(err)
 	}
 	out.WriteString("-- a cluster of one node that is well --\n")
-	if err := WriteDiagnosis(&out, check.Diagnosis{Nodes: d.Nodes[:1]}); err != nil {
+	if err := WriteDiagnosis(&out, api.Diagnosis{Nodes: d.Nodes[:1]}); err != nil {
 		t.Fatal(err)
 	}
 	golden(t, "diagnosis", out.String())

@@ -6,19 +6,9 @@ import (
 	"sort"
 
 	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api"
 )
-
-// Node is a node as managers show it: Docker's, and what only shoal knows.
-type Node struct {
-	swarm.Node
-	ManagerStatus *ManagerStatus
-}
-
-// ManagerStatus is Docker's, and whether the manager stands by, without a vote.
-type ManagerStatus struct {
-	swarm.ManagerStatus
-	Standby bool
-}
 
 // NodeRow is a line of `node ls`.
 type NodeRow struct {
@@ -40,7 +30,7 @@ func Nodes() Table {
 
 // NodeRows makes rows in natural order of host names. cluster is nil where it
 // is not known.
-func NodeRows(nodes []Node, self string, cluster *swarm.ClusterInfo) []NodeRow {
+func NodeRows(nodes []api.Node, self string, cluster *swarm.ClusterInfo) []NodeRow {
 	sorted := slices.Clone(nodes)
 	sort.SliceStable(sorted, func(i, j int) bool {
 		return NaturalLess(sorted[i].Description.Hostname, sorted[j].Description.Hostname)

@@ -10,24 +10,9 @@ import (
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api"
 )
-
-// Revision is an accepted spec of a service, as the API tells it.
-type Revision struct {
-	Number     uint64
-	CreatedAt  time.Time
-	Current    bool
-	Previous   bool
-	RollbackTo uint64
-	Tasks      int
-	Spec       swarm.ServiceSpec
-}
-
-// History is the revisions of a service, newest first.
-type History struct {
-	ServiceID, Name string
-	Revisions       []Revision
-}
 
 // RevisionRow is a line of `service history`.
 type RevisionRow struct {
@@ -45,12 +30,12 @@ func RevisionTable() Table {
 }
 
 // RevisionRows makes the rows of a history.
-func RevisionRows(h History, now time.Time) []RevisionRow {
+func RevisionRows(h api.Revisions, now time.Time) []RevisionRow {
 	rows := make([]RevisionRow, 0, len(h.Revisions))
 	for i, r := range h.Revisions {
 		row := RevisionRow{
 			ID: strconv.FormatUint(r.Number, 10), CreatedSince: Ago(r.CreatedAt, now), CreatedAt: r.CreatedAt.UTC().Format(time.RFC3339),
-			Tasks: strconv.Itoa(r.Tasks), Note: r.note(),
+			Tasks: strconv.Itoa(r.Tasks), Note: note(r),
 		}
 		if c := r.Spec.TaskTemplate.ContainerSpec; c != nil {
 			row.Image = Image(c.Image)
@@ -63,7 +48,7 @@ func RevisionRows(h History, now time.Time) []RevisionRow {
 	return rows
 }
 
-func (r Revision) note() string {
+func note(r api.Revision) string {
 	var notes []string
 	if r.Current {
 		notes = append(notes, "current")
@@ -96,7 +81,7 @@ func changed(from, to swarm.ServiceSpec) string {
 
 // WriteDiff prints what a service's spec has lost and got between two
 // revisions, a line for each value.
-func WriteDiff(w io.Writer, service string, from, to Revision) error {
+func WriteDiff(w io.Writer, service string, from, to api.Revision) error {
 	if _, err := fmt.Fprintf(w, "service %s: revision %d to %d\n", service, from.Number, to.Number); err != nil {
 		return err
 	}

@@ -12,6 +12,8 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/go-units"
+
+	"shoal/api"
 )
 
 // SecretRow is a line of `secret ls`.
@@ -99,19 +101,11 @@ func joinLabels(labels map[string]string) string {
 	return strings.Join(pairs, ",")
 }
 
-// ValueVersion is a version of a secret or config, as /shoal/v1 lists it.
-type ValueVersion struct {
-	ID        string
-	Version   uint64
-	CreatedAt time.Time
-	Services  []string
-}
-
 // VersionRow is a line of `secret versions`.
 type VersionRow struct{ CreatedAt, ID, Services, Version string }
 
 // VersionRows makes rows in the given order.
-func VersionRows(versions []ValueVersion, now time.Time) []VersionRow {
+func VersionRows(versions []api.ValueVersion, now time.Time) []VersionRow {
 	rows := make([]VersionRow, 0, len(versions))
 	for _, v := range versions {
 		rows = append(rows, VersionRow{

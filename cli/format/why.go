@@ -6,38 +6,12 @@ import (
 	"strings"
 	"time"
 
+	"shoal/api"
 	"shoal/internal/plain"
 )
 
-// Why is why a task or service is as it is.
-type Why struct {
-	Kind, ID, Name, State, DesiredState, Cause string
-	Evidence                                   []string
-	Fix                                        string
-	Fixes                                      []string   `json:",omitempty"`
-	RetryAt                                    *time.Time `json:",omitempty"`
-	Container                                  *Testimony `json:",omitempty"`
-}
-
-// Testimony is what the container of a task tells.
-type Testimony struct {
-	Task    string
-	Output  []string  `json:",omitempty"`
-	Health  []Checkup `json:",omitempty"`
-	OOM     bool      `json:",omitempty"`
-	Missing []string  `json:",omitempty"`
-}
-
-// Checkup is a health check that failed.
-type Checkup struct {
-	At       time.Time
-	ExitCode int
-	Output   string
-	Times    int `json:",omitempty"`
-}
-
 // WriteWhy prints w for people.
-func WriteWhy(out io.Writer, w Why, now time.Time) {
+func WriteWhy(out io.Writer, w api.Why, now time.Time) {
 	state := w.State
 	if w.DesiredState != "" && w.DesiredState != w.State {
 		state += " (desired: " + w.DesiredState + ")"
@@ -70,7 +44,7 @@ func (p paragraphs) write(label string, lines ...string) {
 	}
 }
 
-func (p paragraphs) testimony(t Testimony, now time.Time) {
+func (p paragraphs) testimony(t api.Testimony, now time.Time) {
 	for i, c := range t.Health {
 		p.write([]string{"Health:", ""}[min(i, 1)], checkupText(c, now))
 		p.quote(c.Output)
@@ -92,7 +66,7 @@ func (p paragraphs) quote(text string) {
 	}
 }
 
-func checkupText(c Checkup, now time.Time) string {
+func checkupText(c api.Checkup, now time.Time) string {
 	what := fmt.Sprintf("exit code %d", c.ExitCode)
 	if c.ExitCode < 0 {
 		what = "failed to run or timed out"

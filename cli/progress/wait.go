@@ -10,9 +10,9 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/swarm"
-	"github.com/docker/docker/client"
 	"github.com/moby/term"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
 )
@@ -31,6 +31,7 @@ type WaitFlags struct {
 	Rollback      bool // the user asked for it
 }
 
+// Add registers the flags in f.
 func (w *WaitFlags) Add(f *command.Flags) {
 	f.Toggle(&w.Detach, "detach,d", "Exit immediately instead of waiting for the service to converge")
 	f.Toggle(&w.Quiet, "quiet,q", "Suppress progress output")

@@ -10,6 +10,7 @@ import (
 	"shoal/cli/command"
 )
 
+// AuditCommand returns `shoal audit`.
 func AuditCommand(s *command.Shell) *command.Command {
 	var (
 		last int64 = 100
@@ -23,13 +24,12 @@ func AuditCommand(s *command.Shell) *command.Command {
 		Long:  "Managers keep the last 10,000 changes made by users. Automatic changes are not recorded.",
 		Flags: f,
 		Run: func(ctx context.Context, _ []string) error {
-			var found []struct {
-				At   time.Time
-				Who  string
-				Call string
-				What []string
+			api, err := s.Connect()
+			if err != nil {
+				return err
 			}
-			if err := s.GetJSON(ctx, fmt.Sprint("/shoal/v1/audit?last=", last), &found); err != nil {
+			found, err := api.Audit(ctx, int(last))
+			if err != nil {
 				return err
 			}
 			if form == "json" {

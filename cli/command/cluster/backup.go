@@ -2,21 +2,17 @@ package cluster
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
 
+	"shoal/api/client"
 	"shoal/cli/command"
-	"shoal/node"
 )
 
+// BackupCommand returns `shoal backup`.
 func BackupCommand(s *command.Shell) *command.Command {
 	var (
 		showKey bool
@@ -34,11 +30,15 @@ func BackupCommand(s *command.Shell) *command.Command {
 			case showKey && len(args) > 0:
 				return errors.New("--show-key cannot be combined with FILE")
 			case showKey:
-				var key string
-				if err := s.GetJSON(ctx, node.BackupPath+"/key", &key); err != nil {
+				api, err := s.Connect()
+				if err != nil {
 					return err
 				}
-				_, err := fmt.Fprintln(s.Out, key)
+				key, err := api.BackupKey(ctx)
+				if err != nil {
+					return err
+				}
+				_, err = fmt.Fprintln(s.Out, key)
 				return err
 			case len(args) == 0:
 				return errors.New("FILE is required: specify a path, or - for standard output")
@@ -49,11 +49,15 @@ func BackupCommand(s *command.Shell) *command.Command {
 }
 
 func runBackup(ctx context.Context, s *command.Shell, path string) error {
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
 	if path == "-" {
 		if s.Terminal().OutIs {
 			return errors.New("refusing to write a backup to a terminal: specify a file or redirect standard output")
 		}
-		_, err := fetchBackup(ctx, s, s.Out)
+		_, err := api.Backup(ctx, s.Out)
 		return err
 	}
 	// Beside the file, so that a backup which fails leaves the last one alone.
@@ -62,7 +66,7 @@ func runBackup(ctx context.Context, s *command.Shell, path string) error {
 		return fmt.Errorf("cannot write the backup to %s: %w", path, err)
 	}
 	defer func() { _ = os.Remove(temp.Name()) }() // not there any more, if all goes well
-	size, err := fetchBackup(ctx, s, temp)
+	size, err := api.Backup(ctx, temp)
 	if err == nil {
 		err = temp.Sync()
 	}
@@ -76,23 +80,7 @@ func runBackup(ctx context.Context, s *command.Shell, path string) error {
 	return err
 }
 
-// fetchBackup writes a backup to w and compares its sum.
-func fetchBackup(ctx context.Context, s *command.Shell, w io.Writer) (size int64, err error) {
-	resp, err := s.Stream(ctx, http.MethodGet, node.BackupPath, nil, nil)
-	if err != nil {
-		return 0, err
-	}
-	defer resp.Body.Close()
-	sum := sha256.New()
-	if size, err = io.Copy(io.MultiWriter(w, sum), resp.Body); err != nil {
-		return size, fmt.Errorf("receive the backup: %w", err)
-	}
-	if got, want := hex.EncodeToString(sum.Sum(nil)), resp.Header.Get(node.BackupSumHeader); got != want {
-		return size, fmt.Errorf("the backup was corrupted in transit: SHA-256 is %s, expected %s", got, want)
-	}
-	return size, nil
-}
-
+// RestoreCommand returns `shoal restore`.
 func RestoreCommand(s *command.Shell) *command.Command {
 	var (
 		d       = daemonFlags{stateDir: defaultStateDir, engine: command.DefaultEngine, gossipPort: defaultGossipPort}
@@ -132,13 +120,14 @@ func runRestore(ctx context.Context, s *command.Shell, path, keyFile string, d d
 	if err := ensureDaemon(ctx, s, d, f); err != nil {
 		return err
 	}
-	query := url.Values{"listenAddr": {d.listen}, "advertiseAddr": {d.advertise}}
-	header := http.Header{node.BackupKeyHeader: {strings.TrimSpace(string(key))}, "Content-Type": {"application/octet-stream"}}
-	resp, err := s.Stream(ctx, http.MethodPost, node.RestorePath+"?"+query.Encode(), header, in)
+	api, err := s.Connect()
 	if err != nil {
 		return err
 	}
-	defer resp.Body.Close()
+	o := client.RestoreOptions{Key: strings.TrimSpace(string(key)), ListenAddr: d.listen, AdvertiseAddr: d.advertise}
+	if _, err := api.Restore(ctx, in, o); err != nil {
+		return err
+	}
 	_, err = fmt.Fprintln(s.Out, "Restored: this node is the only manager of its cluster. Run 'shoal node ls' to see which nodes have reconnected.\n"+
 		"To add managers, run 'shoal join-token manager' and follow the instructions, or promote workers with 'shoal node promote NODE'.")
 	return err

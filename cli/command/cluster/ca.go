@@ -10,15 +10,16 @@ import (
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
-	"github.com/docker/docker/client"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
 	"shoal/cli/progress"
 	"shoal/internal/backoff"
 )
 
-func CaCommand(s *command.Shell) *command.Command {
+// CACommand returns `shoal ca`.
+func CACommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "ca", Operands: "COMMAND", Short: "Display and rotate the root CA",
 		Commands: []*command.Command{caShowCommand(s), caRotateCommand(s)},

@@ -8,10 +8,12 @@ import (
 	"os"
 	"path/filepath"
 
+	"shoal/api"
 	"shoal/cli/command"
 	"shoal/internal/pki"
 )
 
+// CertificateCommand returns `shoal certificate`.
 func CertificateCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "certificate", Operands: "NAME [DIRECTORY]", Short: "Issue a client certificate for remote API access",
@@ -36,8 +38,12 @@ func runCertificate(ctx context.Context, s *command.Shell, name, dir string) err
 	if err != nil {
 		return err
 	}
-	var answer struct{ Certificate, RootCert []byte }
-	if err := s.PostJSON(ctx, "/shoal/v1/certificates", map[string]any{"Name": name, "CSR": csrPEM}, &answer); err != nil {
+	apiClient, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	answer, err := apiClient.SignCertificate(ctx, api.ClientRequest{Name: name, CSR: csrPEM})
+	if err != nil {
 		return err
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -48,11 +54,11 @@ func runCertificate(ctx context.Context, s *command.Shell, name, dir string) err
 			return err
 		}
 	}
-	api, err := s.Connect()
+	apiClient, err = s.Connect()
 	if err != nil {
 		return err
 	}
-	info, err := api.Info(ctx)
+	info, err := apiClient.Info(ctx)
 	if err != nil {
 		return err
 	}

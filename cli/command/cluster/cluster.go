@@ -11,19 +11,7 @@ import (
 	"shoal/cli/command"
 )
 
-// FeaturesPath is where managers tell of the cluster's feature level.
-const FeaturesPath = "/shoal/v1/features"
-
-// features are the answer there; see manager.Features.
-type features struct {
-	Level, Next int
-	At          time.Time
-	Nodes       []struct {
-		ID, Hostname, Version, Err string
-		Level                      int
-	}
-}
-
+// Command returns `shoal cluster`.
 func Command(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "cluster", Operands: "COMMAND", Short: "Inspect or finalize a cluster upgrade",
@@ -35,8 +23,12 @@ func clusterFeaturesCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "features", Short: "Show each manager's version and the cluster's feature level",
 		Run: func(ctx context.Context, _ []string) error {
-			var f features
-			if err := s.GetJSON(ctx, FeaturesPath, &f); err != nil {
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			f, err := api.Features(ctx)
+			if err != nil {
 				return err
 			}
 			w := tabwriter.NewWriter(s.Out, 0, 0, 3, ' ', 0)
@@ -65,8 +57,12 @@ func clusterFinalizeCommand(s *command.Shell) *command.Command {
 		Name: "finalize", Short: "Finalize an upgrade and enable the new version's features",
 		Long: "An upgrade is finalized automatically 24 hours after the last manager is upgraded. Managers cannot be downgraded afterwards.",
 		Run: func(ctx context.Context, _ []string) error {
-			var f features
-			if err := s.PostJSON(ctx, FeaturesPath, struct{}{}, &f); err != nil {
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			f, err := api.FinalizeUpgrade(ctx)
+			if err != nil {
 				return err
 			}
 			fmt.Fprintf(s.Out, "The cluster uses feature level %d.\n", f.Level)

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/node"
 )
@@ -36,6 +37,7 @@ type daemonFlags struct {
 // DaemonFunc runs a node until ctx ends.
 type DaemonFunc = func(ctx context.Context, c node.Config) error
 
+// DaemonCommand returns `shoal daemon`.
 func DaemonCommand(s *command.Shell, daemon DaemonFunc) *command.Command {
 	d := daemonFlags{
 		stateDir: defaultStateDir, engine: command.DefaultEngine, listen: defaultListenAddr,
@@ -85,7 +87,7 @@ func (d *daemonFlags) check() error {
 
 func runDaemon(ctx context.Context, s *command.Shell, daemon DaemonFunc, d daemonFlags, f *command.Flags) error {
 	if d.socket == "" {
-		d.socket = strings.TrimPrefix(command.DefaultHost, "unix://")
+		d.socket = strings.TrimPrefix(client.DefaultHost, "unix://")
 		if f.Changed("socket") {
 			return command.BadFlag("socket", "", "must be an absolute path")
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/cli/command"
 )
 
@@ -23,12 +24,6 @@ type clusterFlags struct {
 	pools                                   cidrs
 	mesh                                    meshPool
 	external                                externalCAs
-}
-
-// InitRequest is Docker's, and what shoal alone has.
-type InitRequest struct {
-	swarm.InitRequest
-	MeshPool string `json:",omitempty"`
 }
 
 // memberFlags are what init and join say about this node.
@@ -49,6 +44,7 @@ func (m *memberFlags) add(f *command.Flags) {
 	m.local(f)
 }
 
+// InitCommand returns `shoal init`.
 func InitCommand(s *command.Shell) *command.Command {
 	var (
 		m memberFlags
@@ -83,19 +79,22 @@ func runInit(ctx context.Context, s *command.Shell, m *memberFlags, c *clusterFl
 	if err := ensureDaemon(ctx, s, m.daemonFlags, m.f); err != nil {
 		return err
 	}
-	var id string
-	err := s.PostJSON(ctx, "/swarm/init", InitRequest{MeshPool: string(c.mesh), InitRequest: swarm.InitRequest{
+	apiClient, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	id, err := apiClient.InitSwarm(ctx, api.InitRequest{MeshPool: string(c.mesh), InitRequest: swarm.InitRequest{
 		ListenAddr: m.listen, AdvertiseAddr: m.advertise, DataPathAddr: m.dataAddr, DataPathPort: uint32(c.dataPort), //nolint:gosec // bounded by its flag
 		Spec: c.spec(m.f), AutoLockManagers: c.autolock, Availability: swarm.NodeAvailability(m.availability),
 		DefaultAddrPool: c.pools, SubnetSize: uint32(c.poolSize), //nolint:gosec // bounded by its flag
-	}}, &id)
+	}})
 	if err != nil {
 		if strings.Contains(err.Error(), "address to advertise") || strings.Contains(err.Error(), "could not find the system's IP address") {
 			return fmt.Errorf("%w - specify one with --advertise-addr", err)
 		}
 		return err
 	}
-	reportPreflight(ctx, s)
+	reportPreflight(ctx, s, apiClient)
 	fmt.Fprintf(s.Out, "Swarm initialized: current node (%s) is now a manager.\n\n", id)
 	if err := printJoin(ctx, s, id, "worker", ""); err != nil && !errors.Is(err, errNoManager) {
 		return err

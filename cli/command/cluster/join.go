@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"regexp"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 	"shoal/cli/format"
 )
 
+// JoinCommand returns `shoal join`.
 func JoinCommand(s *command.Shell) *command.Command {
 	var (
 		m     memberFlags
@@ -67,11 +67,12 @@ func runJoin(ctx context.Context, s *command.Shell, m *memberFlags, token, remot
 	if info.Swarm.ControlAvailable {
 		role = "manager"
 	}
-	reportPreflight(ctx, s)
+	reportPreflight(ctx, s, api)
 	fmt.Fprintf(s.Out, "This node joined a swarm as a %s.\n", role)
 	return nil
 }
 
+// LeaveCommand returns `shoal leave`.
 func LeaveCommand(s *command.Shell) *command.Command {
 	var (
 		force bool
@@ -94,6 +95,7 @@ func LeaveCommand(s *command.Shell) *command.Command {
 	}
 }
 
+// JoinTokenCommand returns `shoal join-token`.
 func JoinTokenCommand(s *command.Shell) *command.Command {
 	var (
 		quiet, rotate bool
@@ -158,15 +160,19 @@ func runLateToken(ctx context.Context, s *command.Shell, role string, life time.
 	if rotate {
 		return errors.New("--rotate applies to the permanent token and cannot be combined with --expires")
 	}
-	var made struct{ Token string }
-	if err := s.GetJSON(ctx, "/shoal/v1/join-token/"+url.PathEscape(role)+"?expires="+life.String(), &made); err != nil {
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	made, err := api.JoinToken(ctx, swarm.NodeRole(role), life)
+	if err != nil {
 		return err
 	}
 	if quiet {
 		fmt.Fprintln(s.Out, made.Token)
 		return nil
 	}
-	info, err := s.Conn.API.Info(ctx)
+	info, err := api.Info(ctx)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 )
 
@@ -39,7 +40,7 @@ func ensureDaemon(ctx context.Context, s *command.Shell, d daemonFlags, f *comma
 	if d.socket == "" || answers(d.socket) {
 		return refuseLocal(f, h)
 	}
-	if d.socket != strings.TrimPrefix(command.DefaultHost, "unix://") && !f.Changed("state-dir") {
+	if d.socket != strings.TrimPrefix(client.DefaultHost, "unix://") && !f.Changed("state-dir") {
 		return fmt.Errorf("no daemon is running at %s: start `shoal daemon`, or pass --state-dir to start one automatically", h.Addr)
 	}
 	exe, err := os.Executable()

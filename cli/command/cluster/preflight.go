@@ -6,6 +6,8 @@ import (
 	"net"
 	"net/netip"
 
+	"shoal/api"
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/command/system"
 	"shoal/node"
@@ -15,18 +17,19 @@ import (
 
 // reportPreflight warns of what will not work on a host that has just become a
 // node. The daemon runs the checks, because it may be on another machine.
-func reportPreflight(ctx context.Context, s *command.Shell) {
-	var found []check.Finding
-	if s.GetJSON(ctx, node.PreflightPath, &found) != nil {
+func reportPreflight(ctx context.Context, s *command.Shell, apiClient *client.Client) {
+	found, err := apiClient.Preflight(ctx)
+	if err != nil {
 		return // an older daemon
 	}
 	for _, f := range found {
-		if f.Level == check.Bad || f.Level == check.Warn && (f.Check == "mtu" || f.Check == "forwarding") {
+		if f.Level == api.Bad || f.Level == api.Warn && (f.Check == "mtu" || f.Check == "forwarding") {
 			fmt.Fprintf(s.Err, "WARNING: preflight check %q: %s\n  To fix it: %s\n", f.Check, f.Detail, f.Remedy)
 		}
 	}
 }
 
+// PreflightCommand returns `shoal preflight`.
 func PreflightCommand(s *command.Shell) *command.Command {
 	form, advertise, engine := "", "", command.DefaultEngine
 	f := &command.Flags{}

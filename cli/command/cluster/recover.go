@@ -7,6 +7,7 @@ import (
 	"shoal/cli/command"
 )
 
+// RecoverCommand returns `shoal recover`.
 func RecoverCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "recover", Short: "Recover from quorum loss, with this node as the only manager",
@@ -20,10 +21,14 @@ func RecoverCommand(s *command.Shell) *command.Command {
 }
 
 func runRecover(ctx context.Context, s *command.Shell) error {
-	var id string
-	if err := s.PostJSON(ctx, "/shoal/v1/recover", struct{}{}, &id); err != nil {
+	api, err := s.Connect()
+	if err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(s.Out, "This node (%s) is the only manager of its cluster.\nTo add others, run 'shoal join-token manager' and follow the instructions, or promote workers with 'shoal node promote NODE'.\n", id)
+	id, err := api.Recover(ctx)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(s.Out, "This node (%s) is the only manager of its cluster.\nTo add others, run 'shoal join-token manager' and follow the instructions, or promote workers with 'shoal node promote NODE'.\n", id)
 	return err
 }

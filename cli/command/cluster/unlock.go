@@ -9,12 +9,13 @@ import (
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
-	"github.com/docker/docker/client"
 	"github.com/moby/term"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 )
 
+// UnlockCommand returns `shoal unlock`.
 func UnlockCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "unlock", Short: "Unlock this manager after a restart",
@@ -65,6 +66,7 @@ func askKey(s *command.Shell) (string, error) {
 	return "", fmt.Errorf("no unlock key was given (%w)", err)
 }
 
+// UnlockKeyCommand returns `shoal unlock-key`.
 func UnlockKeyCommand(s *command.Shell) *command.Command {
 	var (
 		quiet, rotate bool

@@ -1,27 +1,17 @@
 package cluster
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
 	"time"
 
-	"github.com/docker/docker/api/types/swarm"
-
+	"shoal/api"
+	"shoal/api/client"
 	"shoal/cli/command"
 )
 
-// extendedSwarmSpec is the cluster's spec with what Docker's types leave out.
-type extendedSwarmSpec struct {
-	swarm.Spec
-	Rebalance    *string        `json:",omitempty"`
-	StandbyAfter *time.Duration `json:",omitempty"`
-}
-
+// UpdateCommand returns `shoal update`.
 func UpdateCommand(s *command.Shell) *command.Command {
 	var (
 		rebalance string
@@ -43,9 +33,13 @@ func UpdateCommand(s *command.Shell) *command.Command {
 			if len(f.Given()) == 0 {
 				return errors.New("nothing to change: specify a setting, such as --rebalance")
 			}
-			err := command.Reread(func() error {
-				return updateCluster(ctx, s, func(spec *extendedSwarmSpec) {
-					spec.Rebalance = command.RebalanceSetting(f, rebalance)
+			apiClient, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			err = command.Reread(func() error {
+				return updateCluster(ctx, apiClient, func(spec *api.SwarmSpec) {
+					spec.Rebalance = (*api.Rebalance)(command.RebalanceSetting(f, rebalance))
 					if f.Changed("standby-after") {
 						spec.StandbyAfter = &standby
 					}
@@ -64,26 +58,17 @@ func UpdateCommand(s *command.Shell) *command.Command {
 			if !autolock {
 				return nil
 			}
-			return printUnlockKey(ctx, s, s.Conn.API, false)
+			return printUnlockKey(ctx, s, apiClient, false)
 		},
 	}
 }
 
-func updateCluster(ctx context.Context, s *command.Shell, change func(*extendedSwarmSpec)) error {
-	api, err := s.Connect()
+func updateCluster(ctx context.Context, apiClient *client.Client, change func(*api.SwarmSpec)) error {
+	cluster, err := apiClient.SwarmInspect(ctx)
 	if err != nil {
 		return err
 	}
-	cluster, err := api.SwarmInspect(ctx)
-	if err != nil {
-		return err
-	}
-	spec := extendedSwarmSpec{Spec: cluster.Spec}
+	spec := api.SwarmSpec{Spec: cluster.Spec}
 	change(&spec)
-	body, err := json.Marshal(spec)
-	if err != nil {
-		return err
-	}
-	query := url.Values{"version": {cluster.Version.String()}}
-	return s.CallWith(ctx, http.MethodPost, "/swarm/update?"+query.Encode(), http.Header{}, bytes.NewReader(body), nil)
+	return apiClient.UpdateSwarm(ctx, cluster.Version, spec)
 }

@@ -12,11 +12,12 @@ import (
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/client"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 )
 
+// CopyCommand returns `shoal cp`.
 func CopyCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "cp", Operands: "TASK|CONTAINER:PATH PATH|-", Short: "Copy files between a task and the local filesystem",

@@ -13,6 +13,7 @@ import (
 	"shoal/cli/command"
 )
 
+// ExecCommand returns `shoal exec`.
 func ExecCommand(s *command.Shell) *command.Command {
 	var (
 		o      container.ExecOptions
@@ -81,6 +82,7 @@ func endedWith(code int) error {
 	return &command.ExitError{Code: code}
 }
 
+// AttachCommand returns `shoal attach`.
 func AttachCommand(s *command.Shell) *command.Command {
 	var (
 		o       container.AttachOptions

@@ -9,9 +9,9 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/swarm"
-	"github.com/docker/docker/client"
 	"github.com/docker/docker/pkg/stdcopy"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 )
 
@@ -21,6 +21,7 @@ type LogsFlags struct {
 	Raw, noTrunc, noIDs, noResolve bool
 }
 
+// Flags returns the flags that set these options.
 func (l *LogsFlags) Flags() *command.Flags {
 	f := &command.Flags{}
 	l.Tail = "all"
@@ -37,6 +38,7 @@ func (l *LogsFlags) Flags() *command.Flags {
 	return f
 }
 
+// ServiceLogs returns `shoal service logs`.
 func ServiceLogs(s *command.Shell) *command.Command {
 	var l LogsFlags
 	return &command.Command{
@@ -45,6 +47,7 @@ func ServiceLogs(s *command.Shell) *command.Command {
 	}
 }
 
+// LogsCommand returns `shoal logs`.
 func LogsCommand(s *command.Shell) *command.Command {
 	var l LogsFlags
 	return &command.Command{
@@ -84,6 +87,7 @@ func logs(ctx context.Context, s *command.Shell, l *LogsFlags, ref string, conta
 	return fmt.Errorf("no such task or service: %s", ref)
 }
 
+// HasTTY reports whether the container has a terminal, so that its log is not multiplexed.
 func HasTTY(t swarm.TaskSpec) bool { return t.ContainerSpec != nil && t.ContainerSpec.TTY }
 
 func swarmLogs(ctx context.Context, s *command.Shell, api *client.Client, l *LogsFlags, tty bool, open func(container.LogsOptions) (io.ReadCloser, error)) error {
@@ -103,7 +107,7 @@ func swarmLogs(ctx context.Context, s *command.Shell, api *client.Client, l *Log
 	case l.Raw:
 		_, err = stdcopy.StdCopy(s.Out, s.Err, stream)
 	default:
-		names := &TaskNames{Ctx: ctx, Api: api, Flags: l}
+		names := &TaskNames{Ctx: ctx, API: api, Flags: l}
 		_, err = stdcopy.StdCopy(&NamedLines{s.Out, names, l}, &NamedLines{s.Err, names, l}, stream)
 	}
 	return err

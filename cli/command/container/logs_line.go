@@ -13,7 +13,8 @@ import (
 
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/swarm"
-	"github.com/docker/docker/client"
+
+	"shoal/api/client"
 )
 
 // NamedLines puts before each line whose it is: what is written to it is one
@@ -64,7 +65,7 @@ func shownDetails(details url.Values) string {
 // TaskNames turns ids into "web.1.abc@node".
 type TaskNames struct {
 	Ctx   context.Context //nolint:containedctx // of the one command that writes lines
-	Api   *client.Client
+	API   *client.Client
 	Flags *LogsFlags
 
 	names map[string]string // by task
@@ -85,11 +86,11 @@ func (t *TaskNames) of(taskID, serviceID, nodeID string) string {
 
 func (t *TaskNames) task(taskID, serviceID, nodeID string) string {
 	slot, service, node := nodeID, serviceID, nodeID
-	if task, _, err := t.Api.TaskInspectWithRaw(t.Ctx, taskID); err == nil && task.Slot != 0 {
+	if task, _, err := t.API.TaskInspectWithRaw(t.Ctx, taskID); err == nil && task.Slot != 0 {
 		slot = strconv.Itoa(task.Slot)
 	}
 	if !t.Flags.noResolve {
-		if s, _, err := t.Api.ServiceInspectWithRaw(t.Ctx, serviceID, swarm.ServiceInspectOptions{}); err == nil {
+		if s, _, err := t.API.ServiceInspectWithRaw(t.Ctx, serviceID, swarm.ServiceInspectOptions{}); err == nil {
 			service = s.Spec.Name
 		}
 		node = t.node(nodeID)
@@ -113,7 +114,7 @@ func (t *TaskNames) short(id string) string {
 
 func (t *TaskNames) node(id string) string {
 	if len(t.nodes) == 0 {
-		nodes, err := t.Api.NodeList(t.Ctx, swarm.NodeListOptions{Filters: filters.NewArgs()})
+		nodes, err := t.API.NodeList(t.Ctx, swarm.NodeListOptions{Filters: filters.NewArgs()})
 		if err != nil {
 			return id
 		}

@@ -1,22 +1,19 @@
 package container
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"io"
 	"net"
-	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
 	"sync"
 
-	"github.com/docker/docker/client"
-
+	"shoal/api/client"
 	"shoal/cli/command"
 )
 
+// PortForwardCommand returns `shoal port-forward`.
 func PortForwardCommand(s *command.Shell) *command.Command {
 	address := "127.0.0.1"
 	f := &command.Flags{}
@@ -99,7 +96,7 @@ func portForward(ctx context.Context, s *command.Shell, ref, address string, pai
 // forwardOne joins a connection with one to the container's port.
 func forwardOne(ctx context.Context, api *client.Client, conn net.Conn, ref string, port uint16) error {
 	defer conn.Close()
-	far, in, err := dialForward(ctx, api, ref, port)
+	far, err := api.Forward(ctx, ref, port)
 	if err != nil {
 		return err
 	}
@@ -109,10 +106,10 @@ func forwardOne(ctx context.Context, api *client.Client, conn net.Conn, ref stri
 	sent := make(chan struct{})
 	go func() {
 		defer close(sent)
-		_, _ = io.Copy(far, conn) // either end may go first
-		closeWrite(far)
+		_, _ = io.Copy(far.Conn, conn) // either end may go first
+		closeWrite(far.Conn)
 	}()
-	_, err = io.Copy(conn, in)
+	_, err = io.Copy(conn, far.Reader)
 	closeWrite(conn)
 	if err != nil {
 		far.Close()
@@ -125,33 +122,4 @@ func closeWrite(c net.Conn) {
 	if half, ok := c.(interface{ CloseWrite() error }); ok {
 		_ = half.CloseWrite() // what is closed already needs no end
 	}
-}
-
-func dialForward(ctx context.Context, api *client.Client, ref string, port uint16) (net.Conn, io.Reader, error) {
-	conn, err := api.Dialer()(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	path := "/shoal/v1/forward/" + url.PathEscape(ref) + "?port=" + strconv.Itoa(int(port))
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://shoal"+path, http.NoBody)
-	if err != nil {
-		conn.Close()
-		return nil, nil, err
-	}
-	r.Header.Set("Connection", "Upgrade")
-	r.Header.Set("Upgrade", "tcp")
-	in := bufio.NewReader(conn)
-	if err = r.Write(conn); err == nil {
-		var answer *http.Response
-		answer, err = http.ReadResponse(in, r) //nolint:bodyclose // it ends with the connection
-		if err == nil && answer.StatusCode != http.StatusSwitchingProtocols {
-			text, _ := io.ReadAll(io.LimitReader(answer.Body, 4<<10)) // the status says enough
-			err = command.DaemonError(answer.StatusCode, text)
-		}
-	}
-	if err != nil {
-		conn.Close()
-		return nil, nil, err
-	}
-	return conn, in, nil
 }

@@ -9,14 +9,15 @@ import (
 	"time"
 
 	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/client"
 	"github.com/docker/go-units"
 	"golang.org/x/sync/errgroup"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
 )
 
+// StatsCommand returns `shoal stats`.
 func StatsCommand(s *command.Shell) *command.Command {
 	var (
 		once bool

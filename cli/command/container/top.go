@@ -9,6 +9,7 @@ import (
 	"shoal/cli/command"
 )
 
+// TopCommand returns `shoal top`.
 func TopCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "top", Operands: "TASK|CONTAINER [PS OPTIONS]", Short: "Show the running processes of a task",

@@ -16,6 +16,7 @@ import (
 	"shoal/cli/format"
 )
 
+// Command returns `shoal network`.
 func Command(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "network", Short: "Manage networks",

@@ -1,18 +1,14 @@
 package node
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
-	"net/http"
-	"net/url"
 	"time"
 
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/swarm"
-	"github.com/docker/docker/client"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/progress"
 )
@@ -50,7 +46,7 @@ func runNodeDrain(ctx context.Context, s *command.Shell, refs []string, wait boo
 	}
 	ids := make([]string, len(refs))
 	for i, ref := range refs {
-		if err := command.Reread(func() error { ids[i], err = drainGently(ctx, s, api, ref); return err }); err != nil {
+		if err := command.Reread(func() error { ids[i], err = drainGently(ctx, api, ref); return err }); err != nil {
 			return err
 		}
 	}
@@ -77,7 +73,7 @@ func runNodeDrain(ctx context.Context, s *command.Shell, refs []string, wait boo
 }
 
 // drainGently returns the node's ID.
-func drainGently(ctx context.Context, s *command.Shell, api *client.Client, ref string) (string, error) {
+func drainGently(ctx context.Context, api *client.Client, ref string) (string, error) {
 	id, err := command.NodeRef(ctx, api, ref)
 	if err != nil {
 		return "", err
@@ -86,14 +82,7 @@ func drainGently(ctx context.Context, s *command.Shell, api *client.Client, ref 
 	if err != nil {
 		return "", err
 	}
-	node.Spec.Availability = swarm.NodeAvailabilityDrain
-	body, err := json.Marshal(node.Spec)
-	if err != nil {
-		return "", err
-	}
-	query := url.Values{"version": {node.Version.String()}, "startFirst": {"true"}}
-	path := "/nodes/" + url.PathEscape(node.ID) + "/update?" + query.Encode()
-	return node.ID, s.CallWith(ctx, http.MethodPost, path, http.Header{}, bytes.NewReader(body), nil)
+	return node.ID, api.DrainNode(ctx, node)
 }
 
 // untilEmpty waits until no task runs, or is to run, on a node. It returns how

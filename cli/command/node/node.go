@@ -5,18 +5,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 
 	"github.com/containerd/errdefs"
-	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/api/types/system"
-	"github.com/docker/docker/client"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
 )
 
+// Command returns `shoal node`.
 func Command(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "node", Short: "Manage nodes",
@@ -45,12 +44,8 @@ func nodeList(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
-			filters, err := filters.ToJSON(l.Filter.Value())
+			nodes, err := api.ListNodes(ctx, swarm.NodeListOptions{Filters: l.Filter.Value()})
 			if err != nil {
-				return err
-			}
-			var nodes []format.Node // Docker's client leaves out who stands by
-			if err := s.GetJSON(ctx, "/nodes?"+url.Values{"filters": {filters}}.Encode(), &nodes); err != nil {
 				return err
 			}
 			var info system.Info

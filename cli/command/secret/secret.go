@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"strings"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 // Kind is "secret" or "config": the two have the same commands.
 type Kind string
 
+// The kinds of values.
 const (
 	Secret Kind = "secret"
 	Config Kind = "config"
@@ -26,11 +26,7 @@ const (
 // operand is the name of one in --help.
 func (k Kind) operand() string { return strings.ToUpper(string(k)) }
 
-// path is that of a call beside Docker's API.
-func (k Kind) path(ref, call string) string {
-	return "/shoal/v1/" + string(k) + "s/" + url.PathEscape(ref) + "/" + call
-}
-
+// Command returns `shoal secret` or `shoal config`.
 func Command(s *command.Shell, k Kind) *command.Command {
 	return &command.Command{
 		Name: string(k), Short: "Manage " + string(k) + "s",
@@ -140,8 +136,16 @@ func valueVersions(s *command.Shell, k Kind) *command.Command {
 		Long:  "Lists the newest first. Versions that no service revision references are deleted, except the newest two.",
 		Flags: f, Min: 1, Max: 1, Completes: string(k),
 		Run: func(ctx context.Context, args []string) error {
-			var versions []format.ValueVersion
-			if err := s.GetJSON(ctx, k.path(args[0], "versions"), &versions); err != nil {
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			list := api.SecretVersions
+			if k == Config {
+				list = api.ConfigVersions
+			}
+			versions, err := list(ctx, args[0])
+			if err != nil {
 				return err
 			}
 			return format.Write(s.Out, format.Versions(), l.Format, l.Quiet, format.VersionRows(versions, time.Now()))

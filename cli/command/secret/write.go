@@ -107,12 +107,12 @@ func runValueSet(ctx context.Context, s *command.Shell, k Kind, w progress.WaitF
 	if err != nil {
 		return err
 	}
-	var set struct {
-		Version      uint64
-		New          bool
-		Rolled, Kept []string
+	send := api.SetSecret
+	if k == Config {
+		send = api.SetConfig
 	}
-	if err := s.PostJSON(ctx, k.path(ref, "set"), map[string][]byte{"Data": data}, &set); err != nil {
+	set, err := send(ctx, ref, data)
+	if err != nil {
 		return err
 	}
 	if set.New {

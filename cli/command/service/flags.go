@@ -38,7 +38,7 @@ type serviceFlags struct {
 	endpointMode                 string
 	registryAuth, noResolveImage bool
 	run                          runFlags
-	rebalance                    string
+	settings                     settingFlags
 	logDriver                    string
 	logOpts                      []string
 	health                       healthFlags
@@ -47,7 +47,7 @@ type serviceFlags struct {
 
 	labels, containerLabels, env, groups, constraints pair
 	dns, dnsOptions, dnsSearch, hosts, sysctls        pair
-	generic, dependsOn                                pair
+	generic                                           pair
 	prefs, prefsRemoved                               placementPrefs
 	ports, portsRemoved                               swarmopts.PortOpt
 	mounts                                            opts.MountOpt
@@ -130,8 +130,7 @@ func (s *serviceFlags) addPolicies() {
 	s.Add(&command.Span{P: &s.restartWindow}, "duration", "restart-window", "Window used to evaluate the restart policy (ns|us|ms|s|m|h)")
 	s.addChange(&s.updates, "update", "updated", "pause", "continue", "rollback")
 	s.addChange(&s.rollbacks, "rollback", "rolled back", "pause", "continue")
-	s.AddRebalance(&s.rebalance, "cluster setting")
-	s.addDependsOn()
+	s.addSettings()
 	s.Choice(&s.endpointMode, "endpoint-mode", "Endpoint mode", "vip", "dnsrr").Def(`"vip"`)
 }
 

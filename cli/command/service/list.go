@@ -11,8 +11,8 @@ import (
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
-	"github.com/docker/docker/client"
 
+	"shoal/api/client"
 	"shoal/api/runspec"
 	"shoal/cli/command"
 	"shoal/cli/format"
@@ -157,14 +157,12 @@ func serviceInspect(s *command.Shell) *command.Command {
 			}
 			var run *runspec.Spec // of the service that was got last
 			get := func(ref string) (any, []byte, error) {
-				service, raw, err := api.ServiceInspectWithRaw(ctx, ref, swarm.ServiceInspectOptions{InsertDefaults: true})
+				service, raw, err := api.InspectService(ctx, ref, swarm.ServiceInspectOptions{InsertDefaults: true})
 				if errdefs.IsNotFound(err) {
 					err = fmt.Errorf("Error: no such service: %s", ref)
 				}
-				if err == nil {
-					run, err = command.RunOf(raw)
-				}
-				return service, raw, err
+				run = service.Spec.Run
+				return service.Service, raw, err
 			}
 			network := func(id string) string {
 				n, err := api.NetworkInspect(ctx, id, network.InspectOptions{Scope: "swarm"})

@@ -11,7 +11,8 @@ import (
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
-	"github.com/docker/docker/client"
+
+	"shoal/api/client"
 )
 
 // lookUp changes in spec what names have to be turned into IDs for: networks,

@@ -3,12 +3,13 @@ package service
 import (
 	"context"
 	"errors"
-	"net/url"
 
+	"shoal/api"
 	"shoal/cli/command"
 	"shoal/cli/format"
 )
 
+// RebalanceCommand returns `shoal rebalance`.
 func RebalanceCommand(s *command.Shell) *command.Command {
 	var (
 		all, dry bool
@@ -36,22 +37,25 @@ func RebalanceCommand(s *command.Shell) *command.Command {
 }
 
 func runRebalance(ctx context.Context, s *command.Shell, refs []string, dry bool) error {
-	query := url.Values{"service": refs}
-	var found []format.Balance
-	if err := s.GetJSON(ctx, "/shoal/v1/rebalance?"+query.Encode(), &found); err != nil {
+	apiClient, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	found, err := apiClient.PreviewRebalance(ctx, refs...)
+	if err != nil {
 		return err
 	}
 	if dry {
 		return format.WriteBalance(s.Out, found, len(refs) > 0)
 	}
 	var errs []error
-	var begun []format.Balance
+	var begun []api.Balance
 	for _, b := range found {
 		if len(refs) == 0 && len(b.Moves) == 0 {
 			continue // of all services, those that need it
 		}
-		var answer format.Balance
-		if err := s.PostJSON(ctx, servicePath(b.ServiceID, "rebalance"), struct{}{}, &answer); err != nil {
+		answer, err := apiClient.RebalanceService(ctx, b.ServiceID)
+		if err != nil {
 			errs = append(errs, err)
 			continue
 		}

@@ -3,21 +3,17 @@ package service
 import (
 	"context"
 	"fmt"
-	"net/url"
 	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
 	"shoal/cli/progress"
 )
-
-// servicePath is a call that Docker's API does not have.
-func servicePath(ref, what string) string {
-	return "/shoal/v1/services/" + url.PathEscape(ref) + "/" + what
-}
 
 func serviceHistory(s *command.Shell) *command.Command {
 	var (
@@ -33,8 +29,12 @@ func serviceHistory(s *command.Shell) *command.Command {
 			"See also: shoal service diff, shoal service rollback --to.",
 		Flags: f, Min: 1, Max: 1, Completes: "service",
 		Run: func(ctx context.Context, args []string) error {
-			var h format.History
-			if err := s.GetJSON(ctx, servicePath(args[0], "revisions"), &h); err != nil {
+			apiClient, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			h, err := apiClient.ServiceRevisions(ctx, args[0])
+			if err != nil {
 				return err
 			}
 			return format.Write(s.Out, format.RevisionTable(), form, quiet, format.RevisionRows(h, time.Now()))
@@ -53,8 +53,12 @@ func serviceDiff(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
-			var h format.History
-			if err := s.GetJSON(ctx, servicePath(args[0], "revisions"), &h); err != nil {
+			apiClient, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			h, err := apiClient.ServiceRevisions(ctx, args[0])
+			if err != nil {
 				return err
 			}
 			from, to, err := pickRevisions(h, numbers)
@@ -66,6 +70,7 @@ func serviceDiff(s *command.Shell) *command.Command {
 	}
 }
 
+// RevisionNumbers parses operands that are revision numbers.
 func RevisionNumbers(args []string) (numbers []uint64, err error) {
 	for _, arg := range args {
 		var n command.Count
@@ -78,7 +83,7 @@ func RevisionNumbers(args []string) (numbers []uint64, err error) {
 }
 
 // pickRevisions finds the two that are to be compared.
-func pickRevisions(h format.History, numbers []uint64) (from, to format.Revision, err error) {
+func pickRevisions(h api.Revisions, numbers []uint64) (from, to api.Revision, err error) {
 	kept := make([]string, 0, len(h.Revisions))
 	current := -1
 	for i, r := range h.Revisions {
@@ -87,13 +92,13 @@ func pickRevisions(h format.History, numbers []uint64) (from, to format.Revision
 			current = i
 		}
 	}
-	find := func(n uint64) (format.Revision, error) {
+	find := func(n uint64) (api.Revision, error) {
 		for _, r := range h.Revisions {
 			if r.Number == n {
 				return r, nil
 			}
 		}
-		return format.Revision{}, fmt.Errorf("revision %d of service %s not found; available revisions: %s", n, h.Name, strings.Join(kept, ", "))
+		return api.Revision{}, fmt.Errorf("revision %d of service %s not found; available revisions: %s", n, h.Name, strings.Join(kept, ", "))
 	}
 	if current < 0 {
 		return from, to, fmt.Errorf("service %s has no current revision", h.Name)
@@ -113,6 +118,7 @@ func pickRevisions(h format.History, numbers []uint64) (from, to format.Revision
 	return from, to, err
 }
 
+// ExitCodes is the help paragraph of commands that wait for convergence.
 const ExitCodes = "\n\nExit codes: 0 converged, 1 rejected, paused or failed, 124 timed out, 125 bad flag, 130 interrupted (the operation continues)."
 
 func serviceRollback(s *command.Shell) *command.Command {
@@ -128,15 +134,13 @@ func serviceRollback(s *command.Shell) *command.Command {
 		Long:  "Waits until the service has converged, unless --detach is given." + ExitCodes,
 		Flags: f, Min: 1, Max: 1, Completes: "service",
 		Run: func(ctx context.Context, args []string) error {
-			what := "rollback"
-			if f.Changed("to") {
-				if to == 0 {
-					return command.BadFlag("to", "0", "must be a positive integer")
-				}
-				what = fmt.Sprintf("rollback?to=%d", to)
+			if f.Changed("to") && to == 0 {
+				return command.BadFlag("to", "0", "must be a positive integer")
 			}
 			w.Rollback = true
-			return steer(ctx, s, w, args[0], what)
+			return steer(ctx, s, w, args[0], func(c *client.Client, ctx context.Context, ref string) (api.UpdateResponse, error) {
+				return c.RollbackService(ctx, ref, uint64(to))
+			})
 		},
 	}
 }
@@ -147,22 +151,25 @@ func servicePause(s *command.Shell) *command.Command {
 		Long: "Replacements in progress finish, and no new ones start. Also pauses a rollback.\nSee also: shoal service resume, shoal service abort.",
 		Min:  1, Max: 1, Completes: "service",
 		Run: func(ctx context.Context, args []string) error {
-			return steer(ctx, s, progress.WaitFlags{Detach: true}, args[0], "pause")
+			return steer(ctx, s, progress.WaitFlags{Detach: true}, args[0], (*client.Client).PauseUpdate)
 		},
 	}
 }
 
 func serviceResume(s *command.Shell) *command.Command {
-	return steering(s, "resume", "Resume the paused update of a service",
+	return steering(s, (*client.Client).ResumeUpdate, "resume", "Resume the paused update of a service",
 		"Continues an update or rollback that was paused manually or by a failure. Earlier task failures are no longer counted.")
 }
 
 func serviceAbort(s *command.Shell) *command.Command {
-	return steering(s, "abort", "Abort the update of a service",
+	return steering(s, (*client.Client).AbortUpdate, "abort", "Abort the update of a service",
 		"Rolls the service back to its previous specification, using its rollback settings.")
 }
 
-func steering(s *command.Shell, name, short, long string) *command.Command {
+// updateAction is a client method that controls the update of a service.
+type updateAction func(*client.Client, context.Context, string) (api.UpdateResponse, error)
+
+func steering(s *command.Shell, action updateAction, name, short, long string) *command.Command {
 	var (
 		w progress.WaitFlags
 		f = &command.Flags{}
@@ -172,15 +179,19 @@ func steering(s *command.Shell, name, short, long string) *command.Command {
 		Name: name, Operands: "[OPTIONS] SERVICE", Short: short,
 		Long:  long + "\nWaits until the service has converged, unless --detach is given." + ExitCodes,
 		Flags: f, Min: 1, Max: 1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error { return steer(ctx, s, w, args[0], name) },
+		Run: func(ctx context.Context, args []string) error { return steer(ctx, s, w, args[0], action) },
 	}
 }
 
 // steer asks for something to be done to the update of a service, and waits for
 // what comes of it.
-func steer(ctx context.Context, s *command.Shell, w progress.WaitFlags, ref, what string) error {
-	var answer struct{ UpdateStatus *swarm.UpdateStatus }
-	if err := s.PostJSON(ctx, servicePath(ref, what), struct{}{}, &answer); err != nil {
+func steer(ctx context.Context, s *command.Shell, w progress.WaitFlags, ref string, action updateAction) error {
+	apiClient, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	answer, err := action(apiClient, ctx, ref)
+	if err != nil {
 		return err
 	}
 	fmt.Fprintln(s.Out, ref)
@@ -189,9 +200,5 @@ func steer(ctx context.Context, s *command.Shell, w progress.WaitFlags, ref, wha
 	}
 	// Whoever resumes a rollback has asked for it as well.
 	w.Rollback = w.Rollback || answer.UpdateStatus != nil && answer.UpdateStatus.State == swarm.UpdateStateRollbackStarted
-	api, err := s.Connect()
-	if err != nil {
-		return err
-	}
-	return progress.Wait(ctx, s, api, w, ref)
+	return progress.Wait(ctx, s, apiClient, w, ref)
 }

@@ -7,8 +7,9 @@ import (
 	"strings"
 
 	"github.com/docker/docker/api/types/swarm"
-	"github.com/docker/docker/client"
 
+	"shoal/api"
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/progress"
 )
@@ -59,7 +60,7 @@ func runServiceScale(ctx context.Context, s *command.Shell, w progress.WaitFlags
 	if err != nil {
 		return err
 	}
-	api, err := s.Connect()
+	apiClient, err := s.Connect()
 	if err != nil {
 		return err
 	}
@@ -68,7 +69,7 @@ func runServiceScale(ctx context.Context, s *command.Shell, w progress.WaitFlags
 	for _, sc := range scales {
 		var warnings []string
 		err := command.Reread(func() (err error) {
-			warnings, err = scale(ctx, api, sc)
+			warnings, err = scale(ctx, apiClient, sc)
 			return err
 		})
 		if err != nil {
@@ -81,7 +82,7 @@ func runServiceScale(ctx context.Context, s *command.Shell, w progress.WaitFlags
 	}
 	if !w.Detach {
 		for _, service := range waitFor {
-			if err := progress.Wait(ctx, s, api, w, service); err != nil {
+			if err := progress.Wait(ctx, s, apiClient, w, service); err != nil {
 				var exit *command.ExitError
 				if errors.As(err, &exit) && exit.Code != 1 { // a timeout or Ctrl-C is for all
 					return &command.ExitError{Code: exit.Code, Err: errors.Join(append(errs, exit.Err)...)}
@@ -96,8 +97,8 @@ func runServiceScale(ctx context.Context, s *command.Shell, w progress.WaitFlags
 	return &command.ExitError{Code: 1, Err: errors.Join(errs...)}
 }
 
-func scale(ctx context.Context, api *client.Client, sc scaling) ([]string, error) {
-	service, _, err := api.ServiceInspectWithRaw(ctx, sc.service, swarm.ServiceInspectOptions{})
+func scale(ctx context.Context, apiClient *client.Client, sc scaling) ([]string, error) {
+	service, _, err := apiClient.ServiceInspectWithRaw(ctx, sc.service, swarm.ServiceInspectOptions{})
 	if err != nil {
 		return nil, err
 	}
@@ -110,6 +111,6 @@ func scale(ctx context.Context, api *client.Client, sc scaling) ([]string, error
 	default:
 		return nil, errors.New("scale can only be used with replicated or replicated-job mode")
 	}
-	updated, err := api.ServiceUpdate(ctx, service.ID, service.Version, service.Spec, swarm.ServiceUpdateOptions{})
+	updated, err := apiClient.UpdateService(ctx, service.ID, service.Version, api.ServiceSpec{ServiceSpec: service.Spec}, client.UpdateServiceOptions{})
 	return updated.Warnings, err
 }

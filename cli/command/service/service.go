@@ -10,11 +10,13 @@ import (
 	"github.com/docker/cli/opts"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/cli/command"
 	"shoal/cli/command/container"
 	"shoal/cli/progress"
 )
 
+// Command returns `shoal service`.
 func Command(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "service", Short: "Manage services",
@@ -54,40 +56,35 @@ func runServiceCreate(ctx context.Context, s *command.Shell, f *serviceFlags, na
 		return err
 	}
 	hint(s, f.Flags, args[1:])
-	var o swarm.ServiceCreateOptions
+	var auth string
 	if f.registryAuth {
-		if o.EncodedRegistryAuth, err = s.RegistryAuth(args[0]); err != nil {
+		if auth, err = s.RegistryAuth(args[0]); err != nil {
 			return err
 		}
 	}
-	api, err := s.Connect()
+	apiClient, err := s.Connect()
 	if err != nil {
 		return err
 	}
-	if err := f.lookUp(ctx, api, &spec); err != nil {
+	if err := f.lookUp(ctx, apiClient, &spec); err != nil {
 		return err
 	}
 	var warning string
 	if !f.noResolveImage {
-		warning = command.PinImage(ctx, api, &spec.TaskTemplate, o.EncodedRegistryAuth)
+		warning = command.PinImage(ctx, apiClient, &spec.TaskTemplate, auth)
 	}
 	run, err := f.applyRun(nil)
 	if err != nil {
 		return err
 	}
-	var created swarm.ServiceCreateResponse
-	extended := ExtendedSpec{ServiceSpec: spec, Rebalance: command.RebalanceSetting(f.Flags, f.rebalance)}
+	extended := api.ServiceSpec{ServiceSpec: spec, RegistryAuth: auth}
 	if !nothing(run) {
 		extended.Run = run
 	}
-	if extended.DependsOn, err = f.dependencies(nil); err != nil {
+	if extended.Settings, err = f.applySettings(api.Settings{}); err != nil {
 		return err
 	}
-	if extended.Run == nil && extended.Rebalance == nil && extended.DependsOn == nil {
-		created, err = api.ServiceCreate(ctx, spec, o)
-	} else {
-		created, err = createRun(ctx, s, extended, o.EncodedRegistryAuth)
-	}
+	created, err := apiClient.CreateService(ctx, extended)
 	if err != nil {
 		return err
 	}
@@ -100,7 +97,7 @@ func runServiceCreate(ctx context.Context, s *command.Shell, f *serviceFlags, na
 	if name != "" {
 		ref = name // what the user knows it by
 	}
-	return progress.Wait(ctx, s, api, f.wait, ref)
+	return progress.Wait(ctx, s, apiClient, f.wait, ref)
 }
 
 // newSpec makes the spec of a new service, refusing what cannot be right.
@@ -160,13 +157,13 @@ func serviceRemove(s *command.Shell) *command.Command {
 		Name: "rm", Aliases: []string{"remove"}, Operands: "SERVICE [SERVICE...]", Short: "Remove one or more services",
 		Min: 1, Max: -1, Completes: "service",
 		Run: func(ctx context.Context, args []string) error {
-			api, err := s.Connect()
+			apiClient, err := s.Connect()
 			if err != nil {
 				return err
 			}
 			var errs []error
 			for _, arg := range args {
-				if err := api.ServiceRemove(ctx, arg); err != nil {
+				if err := apiClient.ServiceRemove(ctx, arg); err != nil {
 					errs = append(errs, err)
 					continue
 				}

@@ -7,8 +7,9 @@ import (
 	"slices"
 
 	"github.com/docker/docker/api/types/swarm"
-	"github.com/docker/docker/client"
 
+	"shoal/api"
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/progress"
 )
@@ -62,13 +63,13 @@ func runServiceUpdate(ctx context.Context, s *command.Shell, u *updateFlags, ref
 	if err := u.check(); err != nil {
 		return err
 	}
-	api, err := s.Connect()
+	apiClient, err := s.Connect()
 	if err != nil {
 		return err
 	}
 	var warnings []string
 	err = command.Reread(func() error {
-		warnings, err = updateService(ctx, s, api, u, ref)
+		warnings, err = updateService(ctx, s, apiClient, u, ref)
 		return err
 	})
 	if err != nil {
@@ -80,68 +81,57 @@ func runServiceUpdate(ctx context.Context, s *command.Shell, u *updateFlags, ref
 		return nil
 	}
 	u.wait.Rollback = u.rollback
-	return progress.Wait(ctx, s, api, u.wait, ref)
+	return progress.Wait(ctx, s, apiClient, u.wait, ref)
 }
 
 // onlySettings reports whether there is nothing to wait for: settings begin no
 // update, and what has become of the last one says nothing about them.
 func (u *updateFlags) onlySettings() bool {
-	changes := u.Changed("rebalance") || u.dependsOnChanged()
-	for _, name := range u.Given() {
-		changes = changes && slices.Contains([]string{"rebalance", "depends-on-add", "depends-on-rm", "quiet", "wait-timeout"}, name)
-	}
-	return changes
+	given := slices.DeleteFunc(u.Given(), func(name string) bool { return name == "quiet" || name == "wait-timeout" })
+	return len(given) > 0 && !slices.ContainsFunc(given, func(name string) bool { return !slices.Contains(u.settings.flags, u.Find(name)) })
 }
 
-func updateService(ctx context.Context, s *command.Shell, api *client.Client, u *updateFlags, ref string) (warnings []string, err error) {
-	service, raw, err := api.ServiceInspectWithRaw(ctx, ref, swarm.ServiceInspectOptions{})
+func updateService(ctx context.Context, s *command.Shell, apiClient *client.Client, u *updateFlags, ref string) (warnings []string, err error) {
+	service, _, err := apiClient.InspectService(ctx, ref, swarm.ServiceInspectOptions{})
 	if err != nil {
 		return nil, err
 	}
-	spec := service.Spec
-	o := swarm.ServiceUpdateOptions{RegistryAuthFrom: swarm.RegistryAuthFromSpec}
+	spec, err := u.applyExtensions(service.Spec)
+	if err != nil {
+		return nil, err
+	}
+	var o client.UpdateServiceOptions
 	var warning string
 	if u.rollback {
 		o.Rollback = "previous"
-	} else if warning, err = change(ctx, s, api, u, &spec, &o); err != nil {
+	} else if warning, err = change(ctx, s, apiClient, u, &spec); err != nil {
 		return nil, err
 	}
-	if u.runChanged() || u.Changed("rebalance") || u.dependsOnChanged() {
-		return updateWithRun(ctx, s, u, service, raw, spec, o, warning)
+	if !u.registryAuth {
+		o.RegistryAuthFrom = swarm.RegistryAuthFromSpec
 	}
-	updated, err := api.ServiceUpdate(ctx, service.ID, service.Version, spec, o)
+	updated, err := apiClient.UpdateService(ctx, service.ID, service.Version, spec, o)
 	return append(updated.Warnings, warning), err
 }
 
-// updateWithRun is the end of an update that changes what Docker's client cannot
-// send. Where it is not sent, the daemon keeps it.
-func updateWithRun(ctx context.Context, s *command.Shell, u *updateFlags, service swarm.Service, raw []byte, spec swarm.ServiceSpec, o swarm.ServiceUpdateOptions, warning string) ([]string, error) {
-	extended := ExtendedSpec{ServiceSpec: spec, Rebalance: command.RebalanceSetting(u.Flags, u.rebalance)}
+// applyExtensions returns old with only the extensions that the flags change. The
+// daemon keeps the others, including fields that this version does not know.
+func (u *updateFlags) applyExtensions(old api.ServiceSpec) (spec api.ServiceSpec, err error) {
+	spec.ServiceSpec = old.ServiceSpec
 	if u.runChanged() {
-		old, err := command.RunOf(raw)
-		if err != nil {
-			return nil, err
+		if spec.Run, err = u.applyRun(old.Run); err != nil {
+			return spec, err
 		}
-		if old != nil && u.Changed("image") { // the id of the one before would hide it
-			old.ImageID = ""
-		}
-		if extended.Run, err = u.applyRun(old); err != nil {
-			return nil, err
+		if u.Changed("image") { // the id of the one before would hide it
+			spec.Run.ImageID = ""
 		}
 	}
-	old, err := dependenciesOf(raw)
-	if err != nil {
-		return nil, err
-	}
-	if extended.DependsOn, err = u.dependencies(old); err != nil {
-		return nil, err
-	}
-	updated, err := updateRun(ctx, s, service, extended, o)
-	return append(updated.Warnings, warning), err
+	spec.Settings, err = u.applySettings(old.Settings)
+	return spec, err
 }
 
 // change applies the flags to the spec of a service.
-func change(ctx context.Context, s *command.Shell, api *client.Client, u *updateFlags, spec *swarm.ServiceSpec, o *swarm.ServiceUpdateOptions) (warning string, err error) {
+func change(ctx context.Context, s *command.Shell, apiClient *client.Client, u *updateFlags, spec *api.ServiceSpec) (warning string, err error) {
 	job := spec.Mode.ReplicatedJob != nil || spec.Mode.GlobalJob != nil
 	if job && u.changesRollout() {
 		return "", errors.New("update and rollback configuration is not supported for jobs")
@@ -149,7 +139,7 @@ func change(ctx context.Context, s *command.Shell, api *client.Client, u *update
 	if err := u.changeMode(&spec.Mode); err != nil {
 		return "", err
 	}
-	if err := u.apply(spec); err != nil {
+	if err := u.apply(&spec.ServiceSpec); err != nil {
 		return "", err
 	}
 	c := spec.TaskTemplate.ContainerSpec
@@ -158,17 +148,16 @@ func change(ctx context.Context, s *command.Shell, api *client.Client, u *update
 	if u.force {
 		spec.TaskTemplate.ForceUpdate++
 	}
-	if err := u.lookUp(ctx, api, spec); err != nil {
+	if err := u.lookUp(ctx, apiClient, &spec.ServiceSpec); err != nil {
 		return "", err
 	}
 	if u.registryAuth {
-		if o.EncodedRegistryAuth, err = s.RegistryAuth(c.Image); err != nil {
+		if spec.RegistryAuth, err = s.RegistryAuth(c.Image); err != nil {
 			return "", err
 		}
-		o.RegistryAuthFrom = ""
 	}
 	if u.Changed("image") && !u.noResolveImage {
-		warning = command.PinImage(ctx, api, &spec.TaskTemplate, o.EncodedRegistryAuth)
+		warning = command.PinImage(ctx, apiClient, &spec.TaskTemplate, spec.RegistryAuth)
 	}
 	return warning, nil
 }

@@ -31,7 +31,7 @@ func buildImages(ctx context.Context, s *command.Shell, images []build.Image, sp
 	for host, c := range stored {
 		credentials[host] = registry.AuthConfig(c)
 	}
-	b := build.Builder{Client: api, Credentials: credentials, Progress: s.Err, PushAuth: func(image string) (string, error) {
+	b := build.Builder{Client: api.Client, Credentials: credentials, Progress: s.Err, PushAuth: func(image string) (string, error) {
 		found, err := s.Credentials(image)
 		if err != nil {
 			return "", err

@@ -98,9 +98,13 @@ func deployStack(ctx context.Context, s *command.Shell, d *deployFlags, name str
 }
 
 func postDeploy(ctx context.Context, s *command.Shell, d *deployFlags, name string, spec stackspec.Spec) (plan stackspec.Plan, err error) {
-	err = s.PostJSON(ctx, stackPath(name, ""), stackspec.Deploy{
+	api, err := s.Connect()
+	if err != nil {
+		return plan, err
+	}
+	plan, err = api.DeployStack(ctx, name, stackspec.Deploy{
 		Spec: spec, Plan: d.plan, Prune: d.prune, Atomic: d.atomic, Timeout: d.wait.Timeout,
-	}, &plan)
+	})
 	if ctx.Err() != nil && !d.plan {
 		fmt.Fprintf(s.Err, "Interrupted before the manager responded. Run 'shoal stack history %s' to check whether the stack was deployed.\n", name)
 	}
@@ -128,8 +132,12 @@ func unchanged(ctx context.Context, s *command.Shell, w progress.WaitFlags, name
 	if w.Detach {
 		return nil
 	}
-	var now stackspec.Stack
-	if err := s.GetJSON(ctx, stackPath(name, ""), &now); err != nil {
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	now, err := api.InspectStack(ctx, name)
+	if err != nil {
 		return err
 	}
 	if now.Phase != stackspec.Deploying && now.Phase != stackspec.RollingBack {

@@ -3,16 +3,14 @@ package stack
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
-	"github.com/docker/docker/client"
 
+	"shoal/api/client"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 )
@@ -138,13 +136,9 @@ func runningServices(ctx context.Context, api *client.Client, own filters.Args, 
 		names[n.ID] = n.Name
 	}
 	for _, listed := range services {
-		_, raw, err := api.ServiceInspectWithRaw(ctx, listed.ID, swarm.ServiceInspectOptions{}) // it has what Docker's types have not
+		o, _, err := api.InspectService(ctx, listed.ID, swarm.ServiceInspectOptions{})
 		if err != nil {
 			return err
-		}
-		var o struct{ Spec stackspec.Service }
-		if err := json.Unmarshal(raw, &o); err != nil {
-			return fmt.Errorf("decode service %s: %w", listed.Spec.Name, err)
 		}
 		for i := range o.Spec.TaskTemplate.Networks {
 			n := &o.Spec.TaskTemplate.Networks[i]

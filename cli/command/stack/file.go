@@ -88,17 +88,14 @@ func keepBuilt(ctx context.Context, s *command.Shell, built map[string]bool, spe
 			continue
 		}
 		fmt.Fprintf(s.Err, "service %s: image is built at deploy time; the plan assumes it is unchanged\n", service.Name)
-		running, raw, err := api.ServiceInspectWithRaw(ctx, service.Name, swarm.ServiceInspectOptions{})
+		running, _, err := api.InspectService(ctx, service.Name, swarm.ServiceInspectOptions{})
 		if errdefs.IsNotFound(err) {
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		run, err := command.RunOf(raw)
-		if err != nil {
-			return err
-		}
+		run := running.Spec.Run
 		if run == nil || run.ImageID == "" || running.Spec.TaskTemplate.ContainerSpec == nil {
 			continue
 		}

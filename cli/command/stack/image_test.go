@@ -8,8 +8,9 @@ import (
 	"testing"
 
 	"github.com/docker/docker/api/types/swarm"
-	"github.com/docker/docker/client"
+	docker "github.com/docker/docker/client"
 
+	"shoal/api/client"
 	"shoal/api/stackspec"
 )
 
@@ -39,7 +40,7 @@ func TestResolveImage(t *testing.T) {
 			}
 			fmt.Fprintf(w, `{"Descriptor":{"digest":%q}}`, fakeDigest)
 		}))
-		api, err := client.NewClientWithOpts(client.WithHost("tcp://" + daemon.Listener.Addr().String()))
+		api, err := docker.NewClientWithOpts(docker.WithHost("tcp://" + daemon.Listener.Addr().String()))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -49,7 +50,7 @@ func TestResolveImage(t *testing.T) {
 		if tt.running != "" {
 			running.TaskTemplate.ContainerSpec = &swarm.ContainerSpec{Image: tt.running}
 		}
-		warning := resolveImage(t.Context(), api, tt.when, &asked, running)
+		warning := resolveImage(t.Context(), &client.Client{Client: api}, tt.when, &asked, running)
 		if got := asked.TaskTemplate.ContainerSpec.Image; got != tt.want || (warning == "") != (tt.warning == "") || !strings.Contains(warning, tt.warning) {
 			t.Errorf("%+v: got %s, warning %q", tt, got, warning)
 		}

@@ -11,8 +11,9 @@ import (
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/api/types/network"
-	"github.com/docker/docker/client"
+	docker "github.com/docker/docker/client"
 
+	"shoal/api/client"
 	"shoal/api/stackspec"
 	"shoal/cli/adopt"
 	"shoal/cli/command"
@@ -56,11 +57,11 @@ func stackImport(s *command.Shell) *command.Command {
 
 // foreignStack reads a project of docker compose, or a stack of Docker Swarm.
 func foreignStack(ctx context.Context, s *command.Shell, host, name string) (spec stackspec.Spec, err error) {
-	from := []client.Opt{client.FromEnv, client.WithAPIVersionNegotiation()}
+	from := []docker.Opt{docker.FromEnv, docker.WithAPIVersionNegotiation()}
 	if host != "" {
-		from = append(from, client.WithHost(host))
+		from = append(from, docker.WithHost(host))
 	}
-	engine, err := client.NewClientWithOpts(from...)
+	engine, err := docker.NewClientWithOpts(from...)
 	if err != nil {
 		return spec, command.BadFlag("engine", host, "must be unix:///PATH or tcp://HOST:PORT: %v", err)
 	}
@@ -78,7 +79,7 @@ func foreignStack(ctx context.Context, s *command.Shell, host, name string) (spe
 		return spec, fmt.Errorf("query the engine at %s: %w", host, err)
 	}
 	if info.Swarm.ControlAvailable {
-		if spec, err = runningStack(ctx, engine, name); err != nil {
+		if spec, err = runningStack(ctx, &client.Client{Client: engine}, name); err != nil {
 			return spec, err
 		}
 	}
@@ -106,7 +107,7 @@ func warnNotImported(s *command.Shell, spec stackspec.Spec) {
 	}
 }
 
-func composeProject(ctx context.Context, s *command.Shell, engine *client.Client, name string, containers []container.Summary) (spec stackspec.Spec, err error) {
+func composeProject(ctx context.Context, s *command.Shell, engine *docker.Client, name string, containers []container.Summary) (spec stackspec.Spec, err error) {
 	p := adopt.Project{Name: name, Images: map[string]image.InspectResponse{}}
 	if p.Engine, err = engine.Info(ctx); err != nil {
 		return spec, err

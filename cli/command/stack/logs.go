@@ -10,9 +10,9 @@ import (
 
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/swarm"
-	"github.com/docker/docker/client"
 	"github.com/docker/docker/pkg/stdcopy"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/command/container"
 )
@@ -127,7 +127,7 @@ func (l *lineSender) Write(p []byte) (int, error) {
 // printLines prints what comes from the sources, always the oldest line that is
 // there, until all have ended.
 func printLines(ctx context.Context, s *command.Shell, api *client.Client, l *container.LogsFlags, sources []chan logLine) error {
-	names := &container.TaskNames{Ctx: ctx, Api: api, Flags: l}
+	names := &container.TaskNames{Ctx: ctx, API: api, Flags: l}
 	writers := map[bool]io.Writer{false: s.Out, true: s.Err}
 	if !l.Raw {
 		writers = map[bool]io.Writer{false: &container.NamedLines{Out: s.Out, Names: names, Flags: l}, true: &container.NamedLines{Out: s.Err, Names: names, Flags: l}}

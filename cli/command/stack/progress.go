@@ -25,11 +25,11 @@ type stackSight struct {
 }
 
 func lookAtStack(ctx context.Context, s *command.Shell, name string) (got stackSight, err error) {
-	if err = s.GetJSON(ctx, stackPath(name, ""), &got.stack); err != nil {
-		return got, err
-	}
 	api, err := s.Connect()
 	if err != nil {
+		return got, err
+	}
+	if got.stack, err = api.InspectStack(ctx, name); err != nil {
 		return got, err
 	}
 	got.tasks, err = api.TaskList(ctx, swarm.TaskListOptions{Filters: filters.NewArgs(

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api/client"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/format"
@@ -44,10 +44,13 @@ func stackRemove(s *command.Shell) *command.Command {
 }
 
 func removeStack(ctx context.Context, s *command.Shell, w progress.WaitFlags, name string) error {
-	var had stackspec.Stack
-	err := s.GetJSON(ctx, stackPath(name, ""), &had)
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	had, err := api.InspectStack(ctx, name)
 	if err == nil {
-		err = s.CallJSON(ctx, http.MethodDelete, stackPath(name, ""), nil, nil)
+		err = api.RemoveStack(ctx, name)
 	}
 	if errdefs.IsNotFound(err) {
 		fmt.Fprintln(s.Err, "Nothing found in stack:", name)
@@ -70,14 +73,14 @@ func removeStack(ctx context.Context, s *command.Shell, w progress.WaitFlags, na
 	if w.Detach {
 		return nil
 	}
-	return awaitRemoval(ctx, s, w, name)
+	return awaitRemoval(ctx, s, api, w, name)
 }
 
 // awaitRemoval ends when nobody knows the stack any more.
-func awaitRemoval(ctx context.Context, s *command.Shell, w progress.WaitFlags, name string) error {
+func awaitRemoval(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags, name string) error {
 	err := progress.Watch(ctx, w.Timeout, progress.Display(s, w.Quiet), func(ctx context.Context) (progress.Outcome, error) {
-		var now stackspec.Stack
-		if err := s.GetJSON(ctx, stackPath(name, ""), &now); err != nil {
+		now, err := api.InspectStack(ctx, name)
+		if err != nil {
 			return progress.Outcome{}, err
 		}
 		f := format.Frame{Header: fmt.Sprintf("stack %s: %d services, %d networks left", name, len(now.Services), len(now.Networks)), Footer: now.Message}

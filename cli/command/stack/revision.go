@@ -10,6 +10,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api/client"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/command/service"
@@ -21,7 +22,11 @@ func stackRevisions(ctx context.Context, s *command.Shell, name string) (all []s
 	if err := checkStack(name); err != nil {
 		return nil, err
 	}
-	if err := s.GetJSON(ctx, stackPath(name, "revisions"), &all); err != nil {
+	api, err := s.Connect()
+	if err != nil {
+		return nil, err
+	}
+	if all, err = api.StackRevisions(ctx, name); err != nil {
 		return nil, err
 	}
 	if len(all) == 0 {
@@ -176,16 +181,16 @@ func stackRollback(s *command.Shell) *command.Command {
 			if err := checkStack(args[0]); err != nil {
 				return err
 			}
-			what := "rollback"
-			if f.Changed("to") {
-				if to == 0 {
-					return command.BadFlag("to", "0", "must be a positive integer")
-				}
-				what = fmt.Sprintf("rollback?to=%d", to)
+			if f.Changed("to") && to == 0 {
+				return command.BadFlag("to", "0", "must be a positive integer")
 			}
-			var plan stackspec.Plan
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
 			began := time.Now()
-			if err := s.PostJSON(ctx, stackPath(args[0], what), struct{}{}, &plan); err != nil {
+			plan, err := api.RollbackStack(ctx, args[0], client.RollbackStackOptions{To: uint64(to)})
+			if err != nil {
 				return err
 			}
 			s.Warn(plan.Warnings)

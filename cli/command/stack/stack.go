@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"strings"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"shoal/cli/format"
 )
 
+// Command returns `shoal stack`.
 func Command(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "stack", Short: "Manage stacks deployed from compose files",
@@ -24,15 +24,6 @@ func Command(s *command.Shell) *command.Command {
 			stackHistory(s), stackDiff(s), stackRollback(s), stackGet(s), stackImport(s), stackExport(s),
 		},
 	}
-}
-
-// stackPath is a call about a stack, what "" the one about the stack itself.
-func stackPath(name, what string) string {
-	path := "/shoal/v1/stacks/" + url.PathEscape(name)
-	if what != "" {
-		path += "/" + what
-	}
-	return path
 }
 
 // checkStack refuses what is no name of a stack: names of its services begin
@@ -60,7 +51,11 @@ func stackList(s *command.Shell) *command.Command {
 		Long:  "Includes stacks created by 'docker stack deploy'. --format also supports .Phase, .Revision, .Updated and .Message.",
 		Flags: f, Max: 0,
 		Run: func(ctx context.Context, _ []string) error {
-			stacks, err := s.Stacks(ctx)
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			stacks, err := api.ListStacks(ctx)
 			if err != nil {
 				return err
 			}

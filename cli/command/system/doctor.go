@@ -5,15 +5,15 @@ import (
 	"context"
 	"slices"
 
+	"shoal/api"
 	"shoal/cli/command"
 	"shoal/cli/format"
-	"shoal/node"
-	"shoal/overlay/check"
 )
 
 // codeBad is the exit code of doctor and preflight when something does not work.
 const codeBad = 1
 
+// DoctorCommand returns `shoal doctor`.
 func DoctorCommand(s *command.Shell) *command.Command {
 	var form string
 	f := &command.Flags{}
@@ -23,8 +23,12 @@ func DoctorCommand(s *command.Shell) *command.Command {
 		Long:  "Checks every host, and runs a temporary container on each node to test overlay networks, virtual IPs,\npublished ports and DNS. No registry is needed.\nExits with 1 if something does not work. See also: shoal preflight.",
 		Flags: f, Max: 0,
 		Run: func(ctx context.Context, _ []string) error {
-			var d check.Diagnosis
-			if err := s.GetJSON(ctx, "/shoal/v1/doctor", &d); err != nil {
+			apiClient, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			d, err := apiClient.Doctor(ctx)
+			if err != nil {
 				return err
 			}
 			if form == "json" {
@@ -39,6 +43,7 @@ func DoctorCommand(s *command.Shell) *command.Command {
 	}
 }
 
+// StatusCommand returns `shoal status`.
 func StatusCommand(s *command.Shell) *command.Command {
 	var form string
 	f := &command.Flags{}
@@ -48,8 +53,12 @@ func StatusCommand(s *command.Shell) *command.Command {
 		Long:  "Uses only local information, and suggests a fix for each problem.\nExits with 1 if a check fails. See also: shoal doctor, shoal why.",
 		Flags: f, Max: 0,
 		Run: func(ctx context.Context, _ []string) error {
-			var found []check.Finding
-			if err := s.GetJSON(ctx, node.StatusPath, &found); err != nil {
+			apiClient, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			found, err := apiClient.Status(ctx)
+			if err != nil {
 				return err
 			}
 			return WriteFindings(s, found, form)
@@ -57,7 +66,8 @@ func StatusCommand(s *command.Shell) *command.Command {
 	}
 }
 
-func WriteFindings(s *command.Shell, found []check.Finding, form string) error {
+// WriteFindings prints check results and returns an exit error if a check failed.
+func WriteFindings(s *command.Shell, found []api.Finding, form string) error {
 	if form == "json" {
 		if err := s.PrintJSON(found); err != nil {
 			return err
@@ -65,7 +75,7 @@ func WriteFindings(s *command.Shell, found []check.Finding, form string) error {
 	} else if err := format.WriteFindings(s.Out, found); err != nil {
 		return err
 	}
-	return badIf(slices.ContainsFunc(found, func(f check.Finding) bool { return f.Level == check.Bad }))
+	return badIf(slices.ContainsFunc(found, func(f api.Finding) bool { return f.Level == api.Bad }))
 }
 
 // badIf ends the program without another word: what is bad was printed.

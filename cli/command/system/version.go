@@ -21,6 +21,7 @@ type clientVersion struct {
 	Version, APIVersion, GoVersion, Os, Arch string
 }
 
+// VersionCommand returns `shoal version`.
 func VersionCommand(s *command.Shell) *command.Command {
 	var (
 		form string

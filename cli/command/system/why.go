@@ -2,13 +2,13 @@ package system
 
 import (
 	"context"
-	"net/url"
 	"time"
 
 	"shoal/cli/command"
 	"shoal/cli/format"
 )
 
+// WhyCommand returns `shoal why`.
 func WhyCommand(s *command.Shell) *command.Command {
 	var (
 		form string
@@ -22,8 +22,12 @@ func WhyCommand(s *command.Shell) *command.Command {
 			"For a failed task, shows the exit reason, recent output, failed health checks and the next restart time.",
 		Flags: f, Min: 1, Max: 1, Completes: "service",
 		Run: func(ctx context.Context, args []string) error {
-			var w format.Why
-			if err := s.GetJSON(ctx, "/shoal/v1/why/"+url.PathEscape(args[0]), &w); err != nil {
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			w, err := api.Why(ctx, args[0])
+			if err != nil {
 				return err
 			}
 			if form == "" {

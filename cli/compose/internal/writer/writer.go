@@ -14,11 +14,9 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"go.yaml.in/yaml/v4"
 
+	"shoal/api"
 	"shoal/api/stackspec"
 )
-
-// ImageLabel records the image of a service as the compose file names it.
-const ImageLabel = "com.docker.stack.image"
 
 // writer makes a compose file of a stack. It gathers what services refer to.
 type writer struct {
@@ -70,8 +68,8 @@ func Marshal(stack string, spec stackspec.Spec) ([]byte, error) {
 func (w *writer) without(labels map[string]string, image string) map[string]string {
 	out := maps.Clone(labels)
 	delete(out, stackspec.Label)
-	if out[ImageLabel] == image {
-		delete(out, ImageLabel)
+	if out[stackspec.ImageLabel] == image {
+		delete(out, stackspec.ImageLabel)
 	}
 	return out
 }
@@ -202,7 +200,7 @@ func ports(e *swarm.EndpointSpec) (out []tree) {
 	return out
 }
 
-func (w *writer) dependencies(all []stackspec.Dependency) (t tree) {
+func (w *writer) dependencies(all []api.Dependency) (t tree) {
 	for _, d := range all {
 		on := tree{{"condition", d.Condition}}
 		on.add("restart", d.Restart)

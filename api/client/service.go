@@ -1,0 +1,122 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+
+	"github.com/distribution/reference"
+	"github.com/docker/docker/api/types/registry"
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api"
+)
+
+// InspectService returns a service with its extended spec, and the raw response.
+func (c *Client) InspectService(ctx context.Context, ref string, o swarm.ServiceInspectOptions) (api.Service, []byte, error) {
+	base, raw, err := c.ServiceInspectWithRaw(ctx, ref, o)
+	if err != nil {
+		return api.Service{}, nil, err
+	}
+	var service api.Service
+	if err := json.Unmarshal(raw, &service); err != nil {
+		return api.Service{}, nil, fmt.Errorf("decode service %s: %w", ref, err)
+	}
+	service.Service = base // decoding skips the embedded specs, which the extended ones shadow
+	return service, raw, nil
+}
+
+// CreateService creates a service. It adds :latest to an untagged image, but does
+// not resolve the tag to a digest.
+func (c *Client) CreateService(ctx context.Context, spec api.ServiceSpec) (swarm.ServiceCreateResponse, error) {
+	var created swarm.ServiceCreateResponse
+	if err := c.checkMounts(ctx, spec.TaskTemplate.ContainerSpec); err != nil {
+		return created, err
+	}
+	err := c.sendSpec(ctx, "/services/create", spec, &created)
+	return created, err
+}
+
+// UpdateServiceOptions are the options of [Client.UpdateService].
+type UpdateServiceOptions struct {
+	// RegistryAuthFrom selects the stored credentials to use if the spec has none:
+	// "spec" (the default) or "previous-spec".
+	RegistryAuthFrom string
+	// Rollback is "previous" to restore the previous spec instead.
+	Rollback string
+}
+
+// UpdateService replaces the spec of a service that is still at the given version.
+// Extensions that are nil in spec keep their values.
+func (c *Client) UpdateService(ctx context.Context, ref string, version swarm.Version, spec api.ServiceSpec, o UpdateServiceOptions) (swarm.ServiceUpdateResponse, error) {
+	query := params{"version": version.String(), "registryAuthFrom": o.RegistryAuthFrom, "rollback": o.Rollback}
+	var updated swarm.ServiceUpdateResponse
+	err := c.sendSpec(ctx, "/services/"+url.PathEscape(ref)+"/update"+query.encode(), spec, &updated)
+	return updated, err
+}
+
+// sendSpec posts a spec with a tagged image and the credentials in a header.
+func (c *Client) sendSpec(ctx context.Context, path string, spec api.ServiceSpec, out any) error {
+	if given := spec.TaskTemplate.ContainerSpec; given != nil {
+		container := *given
+		if named, err := reference.ParseNormalizedNamed(container.Image); err == nil {
+			container.Image = reference.FamiliarString(reference.TagNameOnly(named))
+		}
+		spec.TaskTemplate.ContainerSpec = &container
+	}
+	header := map[string]string{registry.AuthHeader: spec.RegistryAuth}
+	spec.RegistryAuth = ""
+	return c.call(ctx, http.MethodPost, path, header, spec, out)
+}
+
+// checkMounts rejects recursively read-only mounts if the engine would leave them
+// writable, as Docker's client does.
+func (c *Client) checkMounts(ctx context.Context, container *swarm.ContainerSpec) error {
+	if container == nil {
+		return nil
+	}
+	for _, m := range container.Mounts {
+		if m.BindOptions != nil && m.BindOptions.ReadOnlyForceRecursive {
+			return c.NewVersionError(ctx, "1.44", "bind-recursive=readonly")
+		}
+	}
+	return nil
+}
+
+// ServiceRevisions returns the history of a service.
+func (c *Client) ServiceRevisions(ctx context.Context, ref string) (api.Revisions, error) {
+	return get[api.Revisions](ctx, c, objectPath("services", ref)+"/revisions")
+}
+
+// RollbackService restores a revision, or the previous spec if to is 0.
+func (c *Client) RollbackService(ctx context.Context, ref string, to uint64) (api.UpdateResponse, error) {
+	return post[api.UpdateResponse](ctx, c, objectPath("services", ref)+"/rollback"+params{"to": optional(to)}.encode(), struct{}{})
+}
+
+// PauseUpdate pauses the update or rollback of a service.
+func (c *Client) PauseUpdate(ctx context.Context, ref string) (api.UpdateResponse, error) {
+	return post[api.UpdateResponse](ctx, c, objectPath("services", ref)+"/pause", struct{}{})
+}
+
+// ResumeUpdate resumes the paused update or rollback of a service.
+func (c *Client) ResumeUpdate(ctx context.Context, ref string) (api.UpdateResponse, error) {
+	return post[api.UpdateResponse](ctx, c, objectPath("services", ref)+"/resume", struct{}{})
+}
+
+// AbortUpdate stops the update of a service and rolls it back.
+func (c *Client) AbortUpdate(ctx context.Context, ref string) (api.UpdateResponse, error) {
+	return post[api.UpdateResponse](ctx, c, objectPath("services", ref)+"/abort", struct{}{})
+}
+
+// PreviewRebalance returns the tasks that rebalancing would move, for the given
+// services or for all.
+func (c *Client) PreviewRebalance(ctx context.Context, refs ...string) ([]api.Balance, error) {
+	return get[[]api.Balance](ctx, c, prefix+"/rebalance?"+url.Values{"service": refs}.Encode())
+}
+
+// RebalanceService starts redistributing the tasks of a service.
+func (c *Client) RebalanceService(ctx context.Context, ref string) (api.Balance, error) {
+	return post[api.Balance](ctx, c, objectPath("services", ref)+"/rebalance", struct{}{})
+}

@@ -1,0 +1,45 @@
+package client
+
+import (
+	"context"
+	"net/http"
+
+	"shoal/api/stackspec"
+)
+
+// ListStacks returns all stacks.
+func (c *Client) ListStacks(ctx context.Context) ([]stackspec.Stack, error) {
+	return get[[]stackspec.Stack](ctx, c, prefix+"/stacks")
+}
+
+// InspectStack returns a stack and the progress of its services.
+func (c *Client) InspectStack(ctx context.Context, name string) (stackspec.Stack, error) {
+	return get[stackspec.Stack](ctx, c, objectPath("stacks", name))
+}
+
+// DeployStack starts a deployment, or only plans it if d.Plan is set.
+func (c *Client) DeployStack(ctx context.Context, name string, d stackspec.Deploy) (stackspec.Plan, error) {
+	return post[stackspec.Plan](ctx, c, objectPath("stacks", name), d)
+}
+
+// RemoveStack starts removing a stack.
+func (c *Client) RemoveStack(ctx context.Context, name string) error {
+	return c.call(ctx, http.MethodDelete, objectPath("stacks", name), nil, nil, nil)
+}
+
+// StackRevisions returns the history of a stack, newest first.
+func (c *Client) StackRevisions(ctx context.Context, name string) ([]stackspec.Revision, error) {
+	return get[[]stackspec.Revision](ctx, c, objectPath("stacks", name)+"/revisions")
+}
+
+// RollbackStackOptions are the options of [Client.RollbackStack].
+type RollbackStackOptions struct {
+	To   uint64 // revision to restore; 0 means the previous one
+	Plan bool   // only return what would change
+}
+
+// RollbackStack restores an earlier revision of a stack.
+func (c *Client) RollbackStack(ctx context.Context, name string, o RollbackStackOptions) (stackspec.Plan, error) {
+	query := params{"to": optional(o.To), "plan": optional(o.Plan)}
+	return post[stackspec.Plan](ctx, c, objectPath("stacks", name)+"/rollback"+query.encode(), struct{}{})
+}
