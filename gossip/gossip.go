@@ -37,7 +37,8 @@ const (
 	// suspicionMult 6 instead of the LAN profile's 4: a node has six seconds to
 	// answer before it is called dead. After a pause of five seconds, of which
 	// the first passes before anybody suspects, two are left for its protest to
-	// get around; 4 would leave none.
+	// get around; 4 would leave none. Six seconds is the minimum: above ten nodes
+	// memberlist multiplies it by log10 of their number.
 	suspicionMult = 6
 	// retransmitMult 6 instead of 4: a node that wakes up spends its first
 	// messages, the protest among them, on stale probes.

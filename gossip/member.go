@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"bytes"
+	"maps"
 	"sync"
 	"time"
 
@@ -37,7 +38,8 @@ type Member struct {
 type members struct {
 	mu      sync.Mutex
 	table   map[string]Member
-	count   int // alive
+	count   int       // alive
+	swept   time.Time // when dead members were last expired
 	changed chan struct{}
 }
 
@@ -59,17 +61,19 @@ func (m *members) put(n *memberlist.Node, presence Presence) {
 	next := Member{NodeID: n.Name, Presence: presence, Addr: n.Address(), Meta: bytes.Clone(n.Meta), Since: now}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if old, ok := m.table[n.Name]; ok && old.Presence == presence {
+	old := m.table[n.Name]
+	switch {
+	case old.Presence == presence:
 		next.Since = old.Since
+	case presence == Alive:
+		m.count++
+	case old.Presence == Alive:
+		m.count--
 	}
 	m.table[n.Name] = next
-	m.count = 0
-	for id, member := range m.table {
-		if member.Presence == Alive {
-			m.count++
-		} else if now.Sub(member.Since) > forget {
-			delete(m.table, id)
-		}
+	if now.Sub(m.swept) > time.Minute { // a scan per event would make joining quadratic
+		m.swept = now
+		maps.DeleteFunc(m.table, func(_ string, x Member) bool { return x.Presence == Dead && now.Sub(x.Since) > forget })
 	}
 	close(m.changed)
 	m.changed = make(chan struct{})
