@@ -1,9 +1,12 @@
 package raftstore
 
 import (
+	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -11,13 +14,16 @@ import (
 
 	"github.com/containerd/errdefs"
 	"github.com/hashicorp/raft"
+
+	"shoal/raftstore/state"
 )
 
 // check reads all that is on disk before any of it is used, so that damage is
 // found while nobody relies on this manager. It fails with errdefs.ErrDataLoss.
 //
 // A snapshot that is damaged is no loss if the one before it and the log have it
-// all: then it is removed.
+// all: then it is removed. One that cannot be read for any other reason is kept, and
+// fails the check with that reason unless a newer one is intact.
 func (d *disk) check() error {
 	if d.dir == "" {
 		return nil
@@ -37,6 +43,8 @@ func (d *disk) check() error {
 		if index > max(whole, last) {
 			return fmt.Errorf("snapshot %s is damaged and cannot be rebuilt from the log: %w", path, errdefs.ErrDataLoss)
 		}
+	}
+	for path := range damaged {
 		if err := os.RemoveAll(path); err != nil {
 			return err
 		}
@@ -75,6 +83,7 @@ func (d *disk) readSnapshots() (whole uint64, damaged map[string]uint64, err err
 		return 0, nil, err
 	}
 	damaged = map[string]uint64{}
+	unreadable := map[uint64]error{}
 	for _, e := range entries {
 		if !e.IsDir() {
 			continue // raft tries whether it may write there
@@ -86,13 +95,31 @@ func (d *disk) readSnapshots() (whole uint64, damaged map[string]uint64, err err
 		if err != nil {
 			return 0, nil, fmt.Errorf("%s is not a snapshot: %w", path, errdefs.ErrDataLoss)
 		}
-		if d.readSnapshot(e.Name(), index) == nil {
+		switch err := d.readSnapshot(e.Name(), index); {
+		case err == nil:
 			whole = max(whole, index)
-		} else {
+		case isCorrupt(err):
 			damaged[path] = index
+		default:
+			unreadable[index] = fmt.Errorf("read snapshot %s: %w", path, err)
+		}
+	}
+	for index, err := range unreadable {
+		if index >= whole {
+			return 0, nil, err
 		}
 	}
 	return whole, damaged, nil
+}
+
+// isCorrupt reports whether err proves that a snapshot's files are missing or have
+// wrong contents. Unknown errors do not.
+func isCorrupt(err error) bool {
+	return errors.Is(err, errSealed) || errors.Is(err, fs.ErrNotExist) ||
+		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
+		errors.As(err, new(*json.SyntaxError)) || errors.As(err, new(*json.UnmarshalTypeError)) ||
+		errors.As(err, new(base64.CorruptInputError)) ||
+		err.Error() == "CRC mismatch" // raft has no sentinel for it
 }
 
 func (d *disk) readSnapshot(id string, index uint64) error {
@@ -104,5 +131,19 @@ func (d *disk) readSnapshot(id string, index uint64) error {
 	if err == nil && (meta.Index != index || meta.ID != id) {
 		err = errSealed
 	}
+	if err == nil && meta.Version > raft.SnapshotVersionMax { // raft would silently skip it
+		err = fmt.Errorf("metadata version %d: %w: upgrade this manager", meta.Version, state.ErrNewer)
+	}
 	return errors.Join(err, r.Close())
+}
+
+// newestSnapshot hides older snapshots from raft, which falls back to one after any
+// read error, even if the log no longer has the entries in between. Only check may
+// decide to fall back.
+type newestSnapshot struct{ raft.SnapshotStore }
+
+// List implements raft.SnapshotStore.
+func (n newestSnapshot) List() ([]*raft.SnapshotMeta, error) {
+	list, err := n.SnapshotStore.List()
+	return list[:min(1, len(list))], err
 }

@@ -78,9 +78,10 @@ func (c *cluster) open(id string) *Store {
 
 // reopen is open for a store that may refuse: the one before it stays, closed.
 func (c *cluster) reopen(id string) error {
-	wire := newWire(id + ":2377")
 	cfg := c.cfg(id)
-	cfg.Transport = wire
+	if cfg.Stream == nil {
+		cfg.Transport = newWire(id + ":2377")
+	}
 	if cfg.Dir != "" {
 		cfg.Dir, cfg.Memory = filepath.Join(cfg.Dir, id), nil
 	}
@@ -91,8 +92,11 @@ func (c *cluster) reopen(id string) error {
 	if c.stores[id] == nil {
 		c.ids = append(c.ids, id)
 	}
-	c.stores[id], c.wires[id] = s, wire
-	c.heal(id)
+	c.stores[id] = s
+	if w, ok := cfg.Transport.(*wire); ok {
+		c.wires[id] = w
+		c.heal(id)
+	}
 	return nil
 }
 

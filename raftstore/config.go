@@ -47,14 +47,15 @@ type Config struct {
 	SnapshotInterval time.Duration // 2m; how often the number of entries is looked at
 	TrailingEntries  uint64        // 10240; kept behind a snapshot for slow followers
 
-	MaxAppend time.Duration // 5s; a log write that takes longer ends this store
+	MaxAppend time.Duration // 5s; a log write that takes longer ends this store, unless the quorum needs it
 	MinFree   uint64        // bytes; default a tenth of the disk, within 256 MiB and 2 GiB
 	// FreeSpace, for tests, replaces statfs on Dir.
 	FreeSpace func() (free, total uint64, err error)
 
 	Memory *Memory // takes the place of Dir: nothing is written to disk
 
-	hooks hooks
+	recovering bool // set by Recover; see ErrMetaPage
+	hooks      hooks
 }
 
 // hooks let the tests of this package stand in for a disk.

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -30,7 +29,7 @@ type disk struct {
 	snapshots raft.SnapshotStore
 	bolt      *raftboltdb.BoltStore // nil in memory
 	still     *standstill
-	broken    broken
+	fault     ioFault
 
 	sealedLogs      *sealedLogs      // below logs
 	sealedSnapshots *sealedSnapshots // snapshots itself
@@ -48,7 +47,7 @@ const (
 )
 
 func openDisk(cfg Config, log *slog.Logger, took func(time.Duration)) (*disk, error) {
-	d := &disk{dir: cfg.Dir, still: newStandstill(), broken: broken{new(atomic.Pointer[func(error)])}}
+	d := &disk{dir: cfg.Dir, still: newStandstill()}
 	var logs raft.LogStore
 	var stable raft.StableStore
 	var snapshots raft.SnapshotStore
@@ -59,7 +58,7 @@ func openDisk(cfg Config, log *slog.Logger, took func(time.Duration)) (*disk, er
 			return nil, err
 		}
 		var err error
-		if d.bolt, err = openBolt(filepath.Join(cfg.Dir, boltFile)); err != nil {
+		if d.bolt, err = openBolt(filepath.Join(cfg.Dir, boltFile), cfg.recovering); err != nil {
 			return nil, err
 		}
 		logs, stable = d.bolt, d.bolt
@@ -79,13 +78,13 @@ func openDisk(cfg Config, log *slog.Logger, took func(time.Duration)) (*disk, er
 	}
 	d.checked = stable
 	d.sealedLogs = &sealedLogs{LogStore: logs, sealer: newSealer(cfg.Key, "log")}
-	d.timed = &timedLogs{LogStore: d.sealedLogs, took: took, still: d.still, broken: d.broken}
+	d.timed = &timedLogs{LogStore: d.sealedLogs, took: took, still: d.still, fault: &d.fault}
 	cache, err := raft.NewLogCache(cachedEntries, d.timed)
 	if err != nil {
 		return nil, errors.Join(err, d.close())
 	}
 	d.logs = cache
-	d.stable = &stableStore{StableStore: stable, broken: d.broken}
+	d.stable = &stableStore{StableStore: stable, fault: &d.fault}
 	d.sealedSnapshots = &sealedSnapshots{SnapshotStore: snapshots, dir: d.dir, sealer: newSealer(cfg.Key, "snapshot")}
 	d.snapshots = d.sealedSnapshots
 	if err := d.check(); err != nil {
@@ -96,12 +95,12 @@ func openDisk(cfg Config, log *slog.Logger, took func(time.Duration)) (*disk, er
 
 // openBolt opens the file, or makes one. A file that was being made when the
 // power failed is not taken for a good one.
-func openBolt(path string) (*raftboltdb.BoltStore, error) {
+func openBolt(path string, recovering bool) (*raftboltdb.BoltStore, error) {
 	_, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = createBolt(path)
 	} else if err == nil {
-		err = checkWhole(path)
+		err = checkWhole(path, recovering)
 	}
 	if err != nil {
 		return nil, err

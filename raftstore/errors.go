@@ -19,6 +19,11 @@ var (
 	// ErrClosed says that the store was closed.
 	ErrClosed = fmt.Errorf("the store is closed: %w", errdefs.ErrUnavailable)
 
+	// ErrMetaPage reports that one of the log's two meta pages is damaged. The other
+	// may lack the last write, which can be a vote or an acknowledged entry, so only
+	// Recover falls back to it.
+	ErrMetaPage = errors.New("one of the two meta pages is invalid")
+
 	// ErrDiskLow says that new objects are refused because the disk that holds
 	// the log is nearly full. See Store.RequireSpace.
 	ErrDiskLow = fmt.Errorf("the disk of the leader is nearly full, new objects are refused: %w", errdefs.ErrResourceExhausted)

@@ -2,7 +2,9 @@ package raftstore
 
 import (
 	"io"
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -79,6 +81,32 @@ func (g *guard) beside(rpc raft.RPC) bool {
 	g.mu.Unlock()
 	beat(rpc)
 	return true
+}
+
+func isHeartbeat(r *raft.AppendEntriesRequest) bool {
+	return r.PrevLogEntry == 0 && len(r.Entries) == 0 && r.LeaderCommitIndex == 0
+}
+
+// awaitHeartbeat delays the error of a replication call until the follower responds
+// to a heartbeat, is removed, or the term ends. raft doubles its replication backoff
+// with each error, up to 10 s, and heartbeats do not reset it. This way an outage of
+// any length counts as one error, and replication resumes when the follower returns.
+func (g *guard) awaitHeartbeat(id raft.ServerID, term uint64) {
+	s, failed := g.store, time.Now()
+	tick := time.NewTicker(s.cfg.Heartbeat / 10) // raft's heartbeat interval
+	defer tick.Stop()
+	for !g.peers.get(id).last.After(failed) {
+		r := s.raft.Load()
+		if r == nil || r.State() != raft.Leader || r.CurrentTerm() != term ||
+			!slices.ContainsFunc(s.members(), func(m raft.Server) bool { return m.ID == id }) {
+			return
+		}
+		select {
+		case <-tick.C:
+		case <-s.ctx.Done():
+			return
+		}
+	}
 }
 
 // stillFSM has raft's own goroutine wait while it restores a snapshot.

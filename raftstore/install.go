@@ -61,8 +61,11 @@ func (g *guard) drop(rpc raft.RPC, term uint64) {
 func (g *guard) clear(req *raft.InstallSnapshotRequest) error {
 	s := g.store
 	var own raft.Log
-	if err := s.disk.logs.GetLog(req.LastLogIndex, &own); err != nil || own.Term == req.LastLogTerm {
+	switch err := s.disk.logs.GetLog(req.LastLogIndex, &own); {
+	case errors.Is(err, raft.ErrLogNotFound), err == nil && own.Term == req.LastLogTerm:
 		return nil // nothing there, or the same
+	case err != nil:
+		return err
 	}
 	s.log.Warn("truncating log entries that conflict with the leader's snapshot", "from", req.LastLogIndex)
 	s.endTerm()
@@ -93,6 +96,11 @@ type joinedLogs struct {
 func (j joinedLogs) GetLog(index uint64, l *raft.Log) error {
 	err := j.LogStore.GetLog(index, l)
 	if !errors.Is(err, raft.ErrLogNotFound) || index == 1 { // a leader sends entry 1 without one before it
+		return err
+	}
+	// A leader reads the previous entry before it sends one. While that is absent it
+	// sends the snapshot instead, so the placeholder is never replicated.
+	if !errors.Is(j.LogStore.GetLog(index-1, new(raft.Log)), raft.ErrLogNotFound) {
 		return err
 	}
 	if list, listErr := j.snapshots.List(); listErr == nil && len(list) > 0 && list[0].Index == index {

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -124,29 +123,14 @@ type timedLogs struct {
 	full  atomic.Bool  // the disk had no space for the last append
 	took  func(time.Duration)
 	still *standstill // only raft's own goroutine writes to the log
-	broken
-}
-
-// broken is told when the disk fails below raft. raft would end the process, so it
-// does not return, but ends the calling goroutine. There is nobody to tell while raft
-// starts: then the error is returned.
-type broken struct{ tell *atomic.Pointer[func(error)] }
-
-func (b broken) note(err error) {
-	if b.tell == nil {
-		return
-	}
-	if tell := b.tell.Load(); tell != nil {
-		(*tell)(err)
-		runtime.Goexit()
-	}
+	fault *ioFault
 }
 
 // GetLog implements raft.LogStore.
 func (t *timedLogs) GetLog(index uint64, l *raft.Log) error {
 	err := t.LogStore.GetLog(index, l)
 	if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
-		t.note(err)
+		t.fault.record(err)
 	}
 	return err
 }
@@ -158,14 +142,16 @@ func (t *timedLogs) StoreLog(l *raft.Log) error { return t.StoreLogs([]*raft.Log
 func (t *timedLogs) StoreLogs(logs []*raft.Log) (err error) {
 	began := time.Now()
 	t.began.Store(began.UnixNano())
-	t.still.during(func() { err = t.LogStore.StoreLogs(logs) })
+	t.still.during(func() { err = t.fault.write(func() error { return t.LogStore.StoreLogs(logs) }) })
 	t.began.Store(0)
 	t.full.Store(noSpace(err))
 	t.took(time.Since(began))
-	if err != nil && !noSpace(err) {
-		t.note(err) // what the disk has now is only known once it is read again
-	}
 	return err
+}
+
+// DeleteRange implements raft.LogStore.
+func (t *timedLogs) DeleteRange(first, last uint64) error {
+	return t.fault.write(func() error { return t.LogStore.DeleteRange(first, last) })
 }
 
 // pending is how long the append under way has taken.

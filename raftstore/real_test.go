@@ -23,8 +23,12 @@ func openManager(t testing.TB, cfg Config) *manager {
 	if addr == "" {
 		addr = "127.0.0.1:0"
 	}
-	l, err := net.Listen("tcp", addr)
-	must(t, err)
+	var l net.Listener
+	var err error
+	eventually(t, addr+" is free", func() bool { // a parallel test may hold the port briefly
+		l, err = net.Listen("tcp", addr)
+		return err == nil
+	})
 	cfg.Addr = l.Addr().String()
 	cfg.Stream = NewStream(l, func(addr string, limit time.Duration) (net.Conn, error) {
 		return net.DialTimeout("tcp", addr, limit)

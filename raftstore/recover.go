@@ -16,11 +16,12 @@ import (
 
 // Recover makes this manager, whose store must be closed, the only one of its
 // cluster. It keeps all that its log holds, what was never confirmed included,
-// and then makes the changes of plan.
+// and then makes the changes of plan. It accepts a log that fails with ErrMetaPage.
 func Recover(cfg Config, plan Plan) error {
+	cfg.recovering = true
 	return offline(cfg, func(d *disk, c *raft.Config, f *lastWord, servers raft.Configuration, wire raft.Transport) error {
 		f.plan = plan
-		if err := raft.RecoverCluster(c, f, d.logs, d.stable, d.snapshots, wire, servers); err != nil {
+		if err := raft.RecoverCluster(c, f, d.logs, d.stable, newestSnapshot{d.snapshots}, wire, servers); err != nil {
 			return err
 		}
 		return d.require(0) // who might have had more is not asked any more

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"shoal/internal/durable"
+	"shoal/raftstore/state"
 )
 
 // A sealed snapshot is a version byte and a salt, then chunks of 64 KiB, each
@@ -162,14 +163,21 @@ func (s *sealedSnapshots) openFresh(id string) (*raft.SnapshotMeta, io.ReadClose
 	}
 	prefix := make([]byte, snapshotPrefix)
 	_, err = io.ReadFull(file, prefix)
-	if err == nil && prefix[0] != 1 && prefix[0] != snapshotVersion {
+	if err == nil && prefix[0] > snapshotVersion { // not damage: raft has verified the file's checksum
+		err = fmt.Errorf("format %d: %w: upgrade this manager", prefix[0], state.ErrNewer)
+	} else if err == nil && prefix[0] == 0 {
 		err = errSealed
 	}
 	r := bufio.NewReaderSize(file, chunkSize+tagSize)
 	place := snapshotPlace(prefix[0], meta)
+	var first []byte
+	if err == nil {
+		if first, err = r.Peek(chunkSize + tagSize); errors.Is(err, io.EOF) {
+			err = nil // what is wrong with a short one, reading it finds
+		}
+	}
 	var found opener
 	if err == nil {
-		first, _ := r.Peek(chunkSize + tagSize) // what is wrong with a short one, reading it finds
 		found, err = s.sealer.find(salt(prefix[1:]), func(a cipher.AEAD) bool {
 			c := chunks{aead: a, place: place}
 			_, err := a.Open(nil, c.nonce(len(first) < chunkSize+tagSize), first, place)

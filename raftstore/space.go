@@ -16,23 +16,44 @@ const diskCheck = 500 * time.Millisecond
 // which fills up is noticed before it is full, and that the log stays short.
 //
 // raft sends heartbeats while an append hangs, so the others would follow a
-// leader that can never commit again.
+// leader that can never commit again. If they have no quorum without this manager,
+// stopping it gains nothing, and it waits for the disk instead.
 func (s *Store) watchDisk() {
 	tick := time.NewTicker(diskCheck)
 	defer tick.Stop()
+	warned := false
 	for {
 		s.lookAtSpace()
 		s.lookAtReplay()
 		select {
 		case now := <-tick.C:
-			if took := s.disk.timed.pending(now); took > s.cfg.MaxAppend {
+			slow := s.disk.timed.pending(now) > s.cfg.MaxAppend
+			if slow && s.othersFormQuorum() {
 				s.fail(fmt.Errorf("the disk is unresponsive: a Raft log write in %s took more than %s", s.cfg.Dir, s.cfg.MaxAppend))
 				return
 			}
+			if slow && !warned {
+				s.log.Warn("Raft log write is blocked; changes wait for the disk", "dir", s.cfg.Dir, "limit", s.cfg.MaxAppend)
+			}
+			warned = slow
 		case <-s.ctx.Done():
 			return
 		}
 	}
+}
+
+// othersFormQuorum reports whether the other managers are a majority of the voters.
+func (s *Store) othersFormQuorum() bool {
+	voters, others := 0, 0
+	for _, p := range s.Peers() {
+		if p.Voter {
+			voters++
+			if p.ID != s.cfg.NodeID {
+				others++
+			}
+		}
+	}
+	return others > voters/2
 }
 
 // space is what is known of the free space of the disk.

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -43,13 +44,25 @@ func stableKeys() []string {
 // looking at that candidate's log.
 type stableStore struct {
 	raft.StableStore
-	mu   sync.Mutex
-	term uint64 // of a vote whose candidate has not come yet
-	broken
+	mu    sync.Mutex
+	term  uint64 // of a vote whose candidate has not come yet
+	fault *ioFault
+}
+
+// expectKey rejects keys that raft v1.7.3 does not use: they would be mistaken for
+// the term or the vote.
+func expectKey(key []byte, known ...string) error {
+	if !slices.Contains(known, string(key)) {
+		return fmt.Errorf("unknown stable store key %q: %w", key, errdefs.ErrNotImplemented)
+	}
+	return nil
 }
 
 // SetUint64 implements raft.StableStore, for the two numbers that raft keeps.
 func (s *stableStore) SetUint64(key []byte, value uint64) error {
+	if err := expectKey(key, termKey, voteTerm); err != nil {
+		return err
+	}
 	if string(key) != voteTerm {
 		return s.put(termRecord, binary.BigEndian.AppendUint64(nil, value))
 	}
@@ -60,7 +73,10 @@ func (s *stableStore) SetUint64(key []byte, value uint64) error {
 }
 
 // Set implements raft.StableStore, for the candidate of a vote.
-func (s *stableStore) Set(_, value []byte) error {
+func (s *stableStore) Set(key, value []byte) error {
+	if err := expectKey(key, voteCandidate); err != nil {
+		return err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.put(voteRecord, append(binary.BigEndian.AppendUint64(nil, s.term), value...))
@@ -98,10 +114,7 @@ func (s *stableStore) get(name, old string) ([]byte, error) {
 // cannot store its term, but a manager whose disk is full only has to wait.
 func (s *stableStore) write(f func() error) error {
 	for {
-		err := f()
-		if err != nil && !noSpace(err) {
-			s.note(err)
-		}
+		err := s.fault.write(f)
 		if !noSpace(err) {
 			return err
 		}
@@ -111,6 +124,9 @@ func (s *stableStore) write(f func() error) error {
 
 // GetUint64 implements raft.StableStore.
 func (s *stableStore) GetUint64(key []byte) (uint64, error) {
+	if err := expectKey(key, termKey, voteTerm); err != nil {
+		return 0, err
+	}
 	name, old := termRecord, termKey
 	if string(key) == voteTerm {
 		name, old = voteRecord, oldVoteRecord
@@ -123,7 +139,10 @@ func (s *stableStore) GetUint64(key []byte) (uint64, error) {
 }
 
 // Get implements raft.StableStore.
-func (s *stableStore) Get([]byte) ([]byte, error) {
+func (s *stableStore) Get(key []byte) ([]byte, error) {
+	if err := expectKey(key, voteCandidate); err != nil {
+		return nil, err
+	}
 	value, err := s.get(voteRecord, oldVoteRecord)
 	if err != nil {
 		return nil, err

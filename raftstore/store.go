@@ -21,6 +21,11 @@
 //	G11 who has an old configuration votes for managers it lacks    transport.go
 //	G12 a log may differ from the leader's right after a snapshot   install.go
 //	G13 a snapshot that is done late does not replace a newer one   snapshot.go
+//	G14 a stalled snapshot transfer does not block elections        deadline.go
+//	G15 the deadline of a request grows with its size               deadline.go
+//	G16 replication resumes as soon as a follower returns           heartbeat.go
+//	G17 a disk error fails the store instead of the process         fault.go
+//	G18 a read error does not fall back to an older snapshot        check.go
 package raftstore
 
 import (
@@ -145,7 +150,7 @@ func newStore(cfg Config) (*Store, error) {
 
 // start makes a raft instance on the disk and the transport of the store.
 func (s *Store) start() (err error) {
-	s.disk.broken.tell.Store(nil)
+	s.disk.fault.onFault.Store(nil)
 	if err := s.disk.reconcile(); err != nil {
 		return err
 	}
@@ -161,8 +166,14 @@ func (s *Store) start() (err error) {
 			err = fmt.Errorf("start raft: %v", p)
 		}
 	}()
-	logs := joinedLogs{s.disk.logs, s.disk.snapshots}
-	r, err := raft.NewRaft(s.raftConfig(waiting), stillFSM{s.fsm, s.disk.still}, logs, s.disk.stable, s.disk.snapshots, s.guard)
+	logs := noPanicLogs{joinedLogs{s.disk.logs, s.disk.snapshots}, &s.disk.fault}
+	// Shutdown closes a transport that has a Close method. This one must survive
+	// guard.clear, so raft sees only these two interfaces.
+	transport := struct {
+		raft.Transport
+		raft.WithPreVote
+	}{s.guard, s.guard}
+	r, err := raft.NewRaft(s.raftConfig(waiting), stillFSM{s.fsm, s.disk.still}, logs, noPanicStable{s.disk.stable}, newestSnapshot{s.disk.snapshots}, transport)
 	if err != nil {
 		return errors.Join(fmt.Errorf("start raft: %w", err), s.Err()) // raft does not say why a snapshot was refused
 	}
@@ -170,7 +181,7 @@ func (s *Store) start() (err error) {
 	s.raft.Store(r)
 	s.waiting.Store(waiting)
 	tell := func(err error) { s.fail(fmt.Errorf("disk failure in %s: %w", s.cfg.Dir, err)) }
-	s.disk.broken.tell.Store(&tell)
+	s.disk.fault.onFault.Store(&tell)
 	s.observeLeader()
 	return nil
 }

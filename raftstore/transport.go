@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// rpcTimeout bounds one call between managers, apart from snapshots. A call on
+// rpcTimeout bounds one small call between managers; see outboundConn. A call on
 // a cut link ends after it, and the next one finds out whether it has healed.
 const rpcTimeout = 2 * time.Second
 
@@ -47,7 +47,7 @@ func (s *trackedStream) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.track(c)
+	return s.track(&inboundConn{Conn: c})
 }
 
 // Dial implements raft.StreamLayer.
@@ -62,7 +62,7 @@ func (s *trackedStream) Dial(addr raft.ServerAddress, timeout time.Duration) (ne
 	if err != nil {
 		return nil, err
 	}
-	return s.track(c)
+	return s.track(&outboundConn{Conn: c})
 }
 
 func (s *trackedStream) track(c net.Conn) (net.Conn, error) {
@@ -160,6 +160,8 @@ func (g *guard) AppendEntries(id raft.ServerID, addr raft.ServerAddress, req *ra
 		if news {
 			g.store.wakeNudge()
 		}
+	} else if !isHeartbeat(req) {
+		g.awaitHeartbeat(id, req.Term)
 	}
 	return err
 }
@@ -211,7 +213,9 @@ func (g *guard) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress, req *
 	}
 	asked := time.Now()
 	err := g.Transport.InstallSnapshot(id, addr, req, resp, data)
-	if err == nil && resp.Success {
+	if err != nil {
+		g.awaitHeartbeat(id, req.Term)
+	} else if resp.Success {
 		g.peers.saw(id, asked, contact{time.Now(), req.LastLogIndex, req.Term})
 	}
 	return err
@@ -279,6 +283,7 @@ func (g *guard) receive(rpc raft.RPC) {
 // has an old one: where its vote is needed, nobody would lead any more. Who has all of the
 // log that this one has may have its vote (Ongaro, Consensus: Bridging Theory and Practice,
 // 4.1); and one that was removed disturbs nobody, as long as there is a leader.
+// The substitution relies on raft recording votes by address: see TestCandidatesDoNotShareAVote.
 func (s *Store) knownVoter(candidate []byte) []byte {
 	other := candidate
 	for _, m := range s.members() {

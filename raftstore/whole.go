@@ -35,7 +35,7 @@ var errBolt = errors.New("invalid bolt database structure")
 // the newer is damaged, without the last change.
 //
 // What the records hold is not looked at here: they are sealed, or have a sum.
-func checkWhole(path string) error {
+func checkWhole(path string, recovering bool) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return err
@@ -47,7 +47,7 @@ func checkWhole(path string) error {
 	if err != nil {
 		return err
 	}
-	switch err := checkBolt(f, info.Size()); {
+	switch err := checkBolt(f, info.Size(), recovering); {
 	case errors.Is(err, errBolt):
 		return fmt.Errorf("%s is damaged: %w: %w", path, err, errdefs.ErrDataLoss)
 	case err != nil:
@@ -56,9 +56,9 @@ func checkWhole(path string) error {
 	return nil
 }
 
-func checkBolt(r io.ReaderAt, size int64) error {
-	b := &boltWalk{r: r, pageSize: int64(os.Getpagesize())}
-	root, err := b.meta(size)
+func checkBolt(r io.ReaderAt, size int64, recovering bool) error {
+	b := &boltWalk{r: r}
+	root, err := b.meta(size, recovering)
 	if err != nil {
 		return err
 	}
@@ -104,37 +104,56 @@ type boltWalk struct {
 	seen     []bool // by page
 }
 
+// boltMeta is a valid meta page; the zero value stands for an invalid one.
+type boltMeta struct {
+	pageSize          int64
+	root, pages, txID uint64
+}
+
+func (b *boltWalk) readMeta(offset int64) (boltMeta, error) {
+	var m [boltMetaSize]byte
+	if _, err := b.r.ReadAt(m[:], offset+boltPageHeader); err != nil && !errors.Is(err, io.EOF) {
+		return boltMeta{}, err
+	}
+	order := binary.NativeEndian
+	sum := fnv.New64a()
+	_, _ = sum.Write(m[:56]) // never fails
+	pageSize := int64(order.Uint32(m[8:]))
+	if order.Uint32(m[:]) != boltMagic || order.Uint64(m[56:]) != sum.Sum64() || offset != 0 && offset != pageSize {
+		return boltMeta{}, nil
+	}
+	return boltMeta{pageSize, order.Uint64(m[16:]), order.Uint64(m[40:]), order.Uint64(m[48:])}, nil
+}
+
 // meta reads the first two pages. bolt writes them in turn, so they are one
 // change apart. It returns the page where the newer one's tree begins.
-func (b *boltWalk) meta(size int64) (root uint64, err error) {
-	var changes [2]uint64
-	var pages uint64
-	for i := range changes {
-		var m [boltMetaSize]byte
-		if _, err := b.r.ReadAt(m[:], int64(i)*b.pageSize+boltPageHeader); errors.Is(err, io.EOF) {
-			return 0, fmt.Errorf("unexpected size of %d bytes: %w", size, errBolt)
-		} else if err != nil {
-			return 0, err
-		}
-		order := binary.NativeEndian
-		sum := fnv.New64a()
-		_, _ = sum.Write(m[:56]) // never fails
-		if order.Uint32(m[:]) != boltMagic || order.Uint64(m[56:]) != sum.Sum64() || int64(order.Uint32(m[8:])) != b.pageSize {
-			return 0, fmt.Errorf("page %d: %w", i, errBolt)
-		}
-		changes[i] = order.Uint64(m[48:])
-		if i == 0 || changes[1] > changes[0] {
-			root, pages = order.Uint64(m[16:]), order.Uint64(m[40:])
-		}
+func (b *boltWalk) meta(size int64, recovering bool) (root uint64, err error) {
+	var older boltMeta
+	newer, err := b.readMeta(0)
+	// The page size is that of the kernel that created the file. Like bolt, search
+	// for the second page, in case the first is damaged.
+	for offset := int64(1 << 10); err == nil && older.pageSize == 0 && offset <= 16<<20; offset *= 2 {
+		older, err = b.readMeta(offset)
 	}
-	if changes[0]+1 != changes[1] && changes[1]+1 != changes[0] {
-		return 0, fmt.Errorf("meta pages have inconsistent transaction IDs %d and %d: %w", changes[0], changes[1], errBolt)
+	if newer.pageSize == 0 || older.txID > newer.txID {
+		newer, older = older, newer
 	}
-	if need := int64(pages) * b.pageSize; size < need { //nolint:gosec // under the checksum
+	need := int64(newer.pages) * newer.pageSize //nolint:gosec // under the checksum
+	switch {
+	case err != nil:
+		return 0, err
+	case newer.pageSize == 0:
+		return 0, fmt.Errorf("no valid meta page: %w", errBolt)
+	case size < need:
 		return 0, fmt.Errorf("file is truncated to %d of %d bytes: %w", size, need, errBolt)
+	case older.pageSize == 0 && recovering: // bolt's next commit overwrites the invalid page
+	case older.pageSize == 0:
+		return 0, fmt.Errorf("%w: %w", ErrMetaPage, errBolt)
+	case older.txID+1 != newer.txID || older.pageSize != newer.pageSize:
+		return 0, fmt.Errorf("meta pages of transactions %d and %d are inconsistent: %w", older.txID, newer.txID, errBolt)
 	}
-	b.seen = make([]bool, pages)
-	return root, nil
+	b.pageSize, b.seen = newer.pageSize, make([]bool, newer.pages)
+	return newer.root, nil
 }
 
 // tree walks through the tree that begins at a page, whose keys must be from low

@@ -49,10 +49,6 @@ func (w *wire) run() {
 	}
 }
 
-func isHeartbeat(r *raft.AppendEntriesRequest) bool {
-	return r.PrevLogEntry == 0 && len(r.Entries) == 0 && r.LeaderCommitIndex == 0
-}
-
 func (w *wire) Consumer() <-chan raft.RPC            { return w.out }
 func (w *wire) SetHeartbeatHandler(f func(raft.RPC)) { w.beat.Store(&f) }
 
