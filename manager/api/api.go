@@ -18,10 +18,9 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
-	"sync"
+	"net/url"
 	"time"
 
-	"github.com/docker/docker/api/types/events"
 	"github.com/docker/docker/api/types/registry"
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/prometheus/client_golang/prometheus"
@@ -97,12 +96,7 @@ type API struct {
 	log     *slog.Logger
 	metrics *metrics
 	cache   cache
-
-	mu     sync.Mutex
-	recent []events.Message // of the cluster, the newest limit.Events
-	wrote  time.Time        // of Run: when the last update was made
-	total  uint64           // events so far, recent included
-	more   chan struct{}    // closed when total grows
+	feed    *Feed
 }
 
 // New returns an API. It starts nothing: Run does.
@@ -132,7 +126,15 @@ func New(c Config) (*API, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &API{config: c, log: c.Log, metrics: m, more: make(chan struct{})}, nil
+	return &API{config: c, log: c.Log, metrics: m, feed: NewFeed(c.Store)}, nil
+}
+
+// Run turns changes of the state into events until ctx ends.
+func (a *API) Run(ctx context.Context) error { return a.feed.Run(ctx) }
+
+// Events calls emit with the events that the parameters of GET /events select.
+func (a *API) Events(ctx context.Context, params url.Values, emit func(any) error) error {
+	return a.feed.Events(ctx, params, emit)
 }
 
 // Route is one call of the API.

@@ -64,7 +64,7 @@ func (a *API) attach(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	attachmentID, now := id.New(), time.Now().UTC()
-	out, err := a.write(r, body, func(v *state.View) ([]state.Change, outcome, error) {
+	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
 		at, n, err := planAttach(v, attachmentID, request)
 		if err != nil {
 			return nil, outcome{}, err
@@ -74,11 +74,6 @@ func (a *API) attach(w http.ResponseWriter, r *http.Request) error {
 		answer, err := encode(shown)
 		return []state.Change{state.Put(at)}, outcome{http.StatusCreated, answer}, err
 	})
-	if err != nil {
-		return err
-	}
-	writeBody(w, out.status, out.body)
-	return nil
 }
 
 func checkAttach(r AttachRequest) error {
@@ -132,16 +127,17 @@ func planAttach(v *state.View, attachmentID string, r AttachRequest) (*state.Att
 
 func (a *API) detach(w http.ResponseWriter, r *http.Request) error {
 	ref, nodeID := r.PathValue("id"), r.URL.Query().Get("node")
-	out, err := a.write(r, nil, func(v *state.View) ([]state.Change, outcome, error) {
-		at := v.Attachment(ref)
-		if at == nil || nodeID != "" && at.NodeID != nodeID {
-			return nil, outcome{}, notFound("attachment", ref)
-		}
-		return []state.Change{state.Delete(state.KindAttachment, at.ID)}, outcome{status: http.StatusOK}, nil
+	return a.commit(w, r, nil, func(v *state.View) ([]state.Change, outcome, error) {
+		changes, err := planDetach(v, ref, nodeID)
+		return changes, outcome{status: http.StatusOK}, err
 	})
-	if err != nil {
-		return err
+}
+
+// planDetach deletes an attachment. If nodeID is set, it must be on that node.
+func planDetach(v *state.View, ref, nodeID string) ([]state.Change, error) {
+	at := v.Attachment(ref)
+	if at == nil || nodeID != "" && at.NodeID != nodeID {
+		return nil, notFound("attachment", ref)
 	}
-	writeBody(w, out.status, out.body)
-	return nil
+	return []state.Change{state.Delete(state.KindAttachment, at.ID)}, nil
 }

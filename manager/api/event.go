@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -22,19 +23,39 @@ import (
 // had and took up the state without its history.
 var ErrSlow = errdefs.ErrResourceExhausted.WithMessage(fmt.Sprintf("the subscriber or this manager is more than %d events behind", limit.Events))
 
+// Source is a replica of the cluster state.
+type Source interface {
+	Changed() <-chan struct{}
+	View() *state.View
+}
+
+// Feed keeps the most recent events of the cluster for subscribers.
+type Feed struct {
+	store Source
+
+	mu     sync.Mutex
+	recent []events.Message // of the cluster, the newest limit.Events
+	wrote  time.Time        // of Run: when the last update was made
+	total  uint64           // events so far, recent included
+	more   chan struct{}    // closed when total grows
+}
+
+// NewFeed returns a feed of the changes of store. Run fills it.
+func NewFeed(store Source) *Feed { return &Feed{store: store, more: make(chan struct{})} }
+
 // Run turns changes of the state into events until ctx ends. Every manager
 // runs it; without it Events has nothing to tell.
-func (a *API) Run(ctx context.Context) error {
-	index := a.config.Store.View().Oldest() // a reader may go on here with what it heard from another manager
+func (f *Feed) Run(ctx context.Context) error {
+	index := f.store.View().Oldest() // a reader may go on here with what it heard from another manager
 	for {
-		changed := a.config.Store.Changed() // taken before the read, so no change is missed
-		v := a.config.Store.View()
+		changed := f.store.Changed() // taken before the read, so no change is missed
+		v := f.store.View()
 		changes, ok := v.Since(index)
 		if !ok { // a restored snapshot has no history; what has come after it has
-			a.skip()
+			f.skip()
 			changes, _ = v.Since(v.Oldest())
 		}
-		a.publish(v, changes, time.Now())
+		f.publish(v, changes, time.Now())
 		index = v.Index()
 		select {
 		case <-changed:
@@ -45,24 +66,24 @@ func (a *API) Run(ctx context.Context) error {
 }
 
 // skip ends what readers follow: something has changed that cannot be told.
-func (a *API) skip() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.recent = nil
-	a.total++
-	close(a.more)
-	a.more = make(chan struct{})
+func (f *Feed) skip() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.recent = nil
+	f.total++
+	close(f.more)
+	f.more = make(chan struct{})
 }
 
 // publish tells of changes. All managers give an event the same time, so a reader can go
 // on at any of them where another one has ended. A deletion of which no time was noted
 // has that of the change before it.
-func (a *API) publish(v *state.View, changes []state.Event, now time.Time) {
+func (f *Feed) publish(v *state.View, changes []state.Event, now time.Time) {
 	var messages []events.Message
 	values := valueNews{view: v, changes: changes, told: map[string]bool{}}
 	for _, c := range changes {
-		a.wrote = cmp.Or(c.At(), a.wrote, now)
-		if m, ok := message(c, a.wrote); ok && !values.silent(c) {
+		f.wrote = cmp.Or(c.At(), f.wrote, now)
+		if m, ok := message(c, f.wrote); ok && !values.silent(c) {
 			versioned(c, &m)
 			messages = append(messages, m)
 		}
@@ -70,15 +91,15 @@ func (a *API) publish(v *state.View, changes []state.Event, now time.Time) {
 	if len(messages) == 0 {
 		return
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.recent = append(a.recent, messages...)
-	if extra := len(a.recent) - limit.Events; extra > 0 {
-		a.recent = append([]events.Message(nil), a.recent[extra:]...)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.recent = append(f.recent, messages...)
+	if extra := len(f.recent) - limit.Events; extra > 0 {
+		f.recent = append([]events.Message(nil), f.recent[extra:]...)
 	}
-	a.total += uint64(len(messages))
-	close(a.more)
-	a.more = make(chan struct{})
+	f.total += uint64(len(messages))
+	close(f.more)
+	f.more = make(chan struct{})
 }
 
 // eventQuery is which events a client wants.
@@ -91,8 +112,8 @@ type eventQuery struct {
 // asks for, in order, until the query's end or that of ctx. A query that cannot
 // be read is refused at once. A reader that falls too far behind gets ErrSlow
 // instead of events with a gap.
-func (a *API) Events(ctx context.Context, query url.Values, emit func(any) error) error {
-	q, err := parseEventQuery(query)
+func (f *Feed) Events(ctx context.Context, params url.Values, emit func(any) error) error {
+	q, err := parseEventQuery(params)
 	if err != nil {
 		return err
 	}
@@ -102,9 +123,9 @@ func (a *API) Events(ctx context.Context, query url.Values, emit func(any) error
 		defer timer.Stop()
 		end = timer.C
 	}
-	next := a.firstEvent(q.since.IsZero() && q.until.IsZero())
+	next := f.firstEvent(q.since.IsZero() && q.until.IsZero())
 	for begun := false; ; begun = true {
-		messages, after, more := a.eventsFrom(next)
+		messages, after, more := f.eventsFrom(next)
 		if begun && uint64(len(messages)) < after-next {
 			return ErrSlow
 		}
@@ -127,27 +148,27 @@ func (a *API) Events(ctx context.Context, query url.Values, emit func(any) error
 	}
 }
 
-func parseEventQuery(query url.Values) (q eventQuery, err error) {
-	if q.since, err = eventTime(query, "since"); err != nil {
+func parseEventQuery(params url.Values) (q eventQuery, err error) {
+	if q.since, err = eventTime(params, "since"); err != nil {
 		return q, err
 	}
-	if q.until, err = eventTime(query, "until"); err != nil {
+	if q.until, err = eventTime(params, "until"); err != nil {
 		return q, err
 	}
 	if !q.since.IsZero() && !q.until.IsZero() && q.since.After(q.until) {
-		return q, invalid("`since` time (%s) cannot be after `until` time (%s)", query.Get("since"), query.Get("until"))
+		return q, invalid("`since` time (%s) cannot be after `until` time (%s)", params.Get("since"), params.Get("until"))
 	}
-	args, err := filters.FromJSON(query.Get("filters"))
+	args, err := filters.FromJSON(params.Get("filters"))
 	if err != nil {
 		return q, invalid("%v", err)
 	}
-	q.filter = filter{args} // with any key: the engine has more of them
+	q.filter = filter{args: args} // with any key: the engine has more of them
 	return q, nil
 }
 
 // eventTime reads seconds, maybe with a fraction, since 1970.
-func eventTime(query url.Values, name string) (time.Time, error) {
-	text := query.Get(name)
+func eventTime(params url.Values, name string) (time.Time, error) {
+	text := params.Get(name)
 	if text == "" {
 		return time.Time{}, nil
 	}
@@ -159,23 +180,23 @@ func eventTime(query url.Values, name string) (time.Time, error) {
 }
 
 // firstEvent is the number of the event to begin with.
-func (a *API) firstEvent(newOnly bool) uint64 {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (f *Feed) firstEvent(newOnly bool) uint64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	if newOnly {
-		return a.total
+		return f.total
 	}
-	return a.total - uint64(len(a.recent))
+	return f.total - uint64(len(f.recent))
 }
 
 // eventsFrom returns the events from number next on, the number after them,
 // and what is closed when there are more.
-func (a *API) eventsFrom(next uint64) ([]events.Message, uint64, <-chan struct{}) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	first := a.total - uint64(len(a.recent))
+func (f *Feed) eventsFrom(next uint64) ([]events.Message, uint64, <-chan struct{}) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	first := f.total - uint64(len(f.recent))
 	next = max(next, first)
-	return a.recent[next-first:], a.total, a.more
+	return f.recent[next-first:], f.total, f.more
 }
 
 func (q eventQuery) matches(m events.Message) bool {

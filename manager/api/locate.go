@@ -3,6 +3,8 @@ package api
 import (
 	"strings"
 
+	"github.com/containerd/errdefs"
+
 	"shoal/raftstore/state"
 )
 
@@ -37,7 +39,7 @@ func Locate(v *state.View, ref string) (Place, error) {
 	if second != nil || p.NodeID != "" {
 		return p, second
 	}
-	if err != nil && status(err) == 400 {
+	if errdefs.IsInvalidArgument(err) {
 		return p, err // an ambiguous prefix
 	}
 	return p, notFound("container", ref)

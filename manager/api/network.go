@@ -73,7 +73,7 @@ func (a *API) createNetwork(w http.ResponseWriter, r *http.Request) error {
 	}
 	networkID := id.New()
 	hosts, ignored := a.config.HostNetworks(r.Context()), fieldWarnings(w)
-	out, err := a.write(r, body, func(v *state.View) ([]state.Change, outcome, error) {
+	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
 		n, err := planNetwork(v, networkID, &request, hosts)
 		if err != nil {
 			return nil, outcome{}, err
@@ -85,11 +85,6 @@ func (a *API) createNetwork(w http.ResponseWriter, r *http.Request) error {
 		answer, err := encode(network.CreateResponse{ID: networkID, Warning: strings.Join(warnings, "; ")})
 		return []state.Change{state.Put(n)}, outcome{http.StatusCreated, answer}, err
 	})
-	if err != nil {
-		return err
-	}
-	writeBody(w, out.status, out.body)
-	return nil
 }
 
 // checkNetwork refuses what no state of the cluster would take in.
@@ -188,16 +183,11 @@ func (a *API) pruneNetworks(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	out, err := a.write(r, nil, func(v *state.View) ([]state.Change, outcome, error) {
+	return a.commit(w, r, nil, func(v *state.View) ([]state.Change, outcome, error) {
 		changes, report := planPrune(v, f)
 		answer, err := encode(report)
 		return changes, outcome{http.StatusOK, answer}, err
 	})
-	if err != nil {
-		return err
-	}
-	writeBody(w, out.status, out.body)
-	return nil
 }
 
 // planPrune removes the networks that nothing is on, but for ingress.

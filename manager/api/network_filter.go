@@ -21,8 +21,8 @@ type NetworkFilter struct {
 }
 
 // ParseNetworkFilter reads the filters of a query.
-func ParseNetworkFilter(query url.Values) (f NetworkFilter, err error) {
-	if f.filter, err = decodeFilters(query.Get("filters"), "dangling", "driver", "id", "label", "name", "scope", "type"); err != nil {
+func ParseNetworkFilter(params url.Values) (f NetworkFilter, err error) {
+	if f.filter, err = decodeFilters(params.Get("filters"), "dangling", "driver", "id", "label", "name", "scope", "type"); err != nil {
 		return f, err
 	}
 	for _, kind := range f.values("type") {
@@ -59,8 +59,8 @@ type PruneFilter struct {
 }
 
 // ParsePruneFilter reads the filters of a query that was asked at now.
-func ParsePruneFilter(query url.Values, now time.Time) (f PruneFilter, err error) {
-	if f.filter, err = decodeFilters(query.Get("filters"), "label", "label!", "until"); err != nil {
+func ParsePruneFilter(params url.Values, now time.Time) (f PruneFilter, err error) {
+	if f.filter, err = decodeFilters(params.Get("filters"), "label", "label!", "until"); err != nil {
 		return f, err
 	}
 	values := f.values("until")

@@ -16,14 +16,8 @@ const leavingWait = 30 * time.Second
 // for it right after it has removed the services.
 func (a *API) removeNetwork(w http.ResponseWriter, r *http.Request) error {
 	return a.writeOnceFree(w, r, leavingWait, func(v *state.View) ([]state.Change, outcome, bool, error) {
-		n, err := findNetwork(v, r.PathValue("id"))
-		if err != nil {
-			return nil, outcome{}, false, err
-		}
-		if err := checkUnused(v, n); err != nil {
-			return nil, outcome{}, onlyLeaving(v, n), err
-		}
-		return []state.Change{state.Delete(state.KindNetwork, n.ID)}, outcome{status: http.StatusNoContent}, false, nil
+		changes, leaving, err := planNetworkRemoval(v, r.PathValue("id"))
+		return changes, outcome{status: http.StatusNoContent}, leaving, err
 	})
 }
 
@@ -42,4 +36,17 @@ func onlyLeaving(v *state.View, n *state.Network) bool {
 		}
 	}
 	return !n.Spec.Ingress
+}
+
+// planNetworkRemoval deletes an unused network. With an error, leaving reports that
+// only tasks of removed services use it.
+func planNetworkRemoval(v *state.View, ref string) (changes []state.Change, leaving bool, err error) {
+	n, err := findNetwork(v, ref)
+	if err != nil {
+		return nil, false, err
+	}
+	if err := checkUnused(v, n); err != nil {
+		return nil, onlyLeaving(v, n), err
+	}
+	return []state.Change{state.Delete(state.KindNetwork, n.ID)}, false, nil
 }

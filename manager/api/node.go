@@ -31,11 +31,10 @@ func (a *API) listNodes(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	peers := a.config.Peers()
+	e := a.explainer()
 	return writeList(w, func(yield func(*api.Node) bool) {
 		for n := range nodesFiltered(v, f, roles, memberships) {
-			out := presentNode(n, peers)
-			addMessage(&out.Node, a.roleText(n))
+			out := e.NodeSummary(n)
 			if !yield(&out) {
 				return
 			}
@@ -84,13 +83,23 @@ func (a *API) inspectNode(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	peers := a.config.Peers()
-	out := presentNode(n, peers)
-	addMessage(&out.Node, a.roleText(n))
-	vote, _ := voteText(v, n, peers)
+	return writeJSON(w, a.explainer().NodeDetail(v, n))
+}
+
+// NodeSummary returns a node for a list, with a pending role change in its message.
+func (e Explainer) NodeSummary(n *state.Node) api.Node {
+	out := presentNode(n, e.Peers)
+	addMessage(&out.Node, e.roleText(n))
+	return out
+}
+
+// NodeDetail adds the voting state and resource shortages to NodeSummary.
+func (e Explainer) NodeDetail(v *state.View, n *state.Node) api.Node {
+	out := e.NodeSummary(n)
+	vote, _ := voteText(v, n, e.Peers)
 	addMessage(&out.Node, vote)
 	addMessage(&out.Node, shortageText(scheduler.Shortages(v, n)))
-	return writeJSON(w, &out)
+	return out
 }
 
 func addMessage(n *swarm.Node, text string) {
@@ -101,8 +110,8 @@ func addMessage(n *swarm.Node, text string) {
 }
 
 // roleText says that a node does not have the role yet that it should have.
-func (a *API) roleText(n *state.Node) string {
-	waits := a.config.RoleWaits(n.ID)
+func (e Explainer) roleText(n *state.Node) string {
+	waits := e.RoleWaits(n.ID)
 	if waits == "" {
 		return ""
 	}
@@ -149,15 +158,10 @@ func (a *API) updateNode(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	ref, peers := r.PathValue("id"), a.config.Peers()
-	out, err := a.write(r, body, func(v *state.View) ([]state.Change, outcome, error) {
+	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
 		changes, err := planNodeUpdate(v, ref, version, spec, gentle, peers)
 		return changes, outcome{status: http.StatusOK}, err
 	})
-	if err != nil {
-		return err
-	}
-	writeBody(w, out.status, out.body)
-	return nil
 }
 
 // startFirstParam says how a node is to be drained; nil: as it is, or as each

@@ -21,7 +21,7 @@ func findPortConflicts(v *state.View) portConflicts {
 	for n := range v.Nodes() {
 		if list := n.Description.Engine.Labels[assignment.PortConflictsLabel]; list != "" && n.Status.State != swarm.NodeStateDown {
 			for port := range strings.SplitSeq(list, ",") {
-				found[port] = append(found[port], nodeName(v, n.ID))
+				found[port] = append(found[port], hostnameOf(v, n.ID))
 			}
 		}
 	}

@@ -62,7 +62,7 @@ func balance(v *state.View, s *state.Service, advice scheduler.MoveAdvice) Balan
 	}
 	for _, m := range advice.Moves {
 		b.Moves = append(b.Moves, BalanceMove{
-			Task: fmt.Sprintf("%s.%d", s.Spec.Name, m.Slot), TaskID: m.TaskID, From: nodeName(v, m.From), To: nodeName(v, m.To), Why: m.Why,
+			Task: fmt.Sprintf("%s.%d", s.Spec.Name, m.Slot), TaskID: m.TaskID, From: hostnameOf(v, m.From), To: hostnameOf(v, m.To), Why: m.Why,
 		})
 	}
 	return b
@@ -88,14 +88,9 @@ func (a *API) rebalanceService(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	out, err := a.write(r, nil, func(v *state.View) ([]state.Change, outcome, error) {
+	return a.commit(w, r, nil, func(v *state.View) ([]state.Change, outcome, error) {
 		return planRebalance(v, s.ID, needed, now), outcome{http.StatusOK, answer}, nil
 	})
-	if err != nil {
-		return err
-	}
-	writeBody(w, out.status, out.body)
-	return nil
 }
 
 // begin says what rebalancing a service will do, and whether it is to begin.

@@ -63,6 +63,16 @@ func (a *API) write(r *http.Request, body []byte, plan writePlan) (outcome, erro
 	return out, err
 }
 
+// commit is write followed by the response.
+func (a *API) commit(w http.ResponseWriter, r *http.Request, body []byte, plan writePlan) error {
+	out, err := a.write(r, body, plan)
+	if err != nil {
+		return err
+	}
+	writeBody(w, out.status, out.body)
+	return nil
+}
+
 // notYet is a refusal that is no answer: what is against the write is about to go.
 type notYet struct{ error }
 

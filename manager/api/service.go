@@ -158,15 +158,10 @@ func (a *API) createService(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	out, err := a.write(r, body, func(v *state.View) ([]state.Change, outcome, error) {
+	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
 		changes, err := planCreate(v, serviceID, spec, names, now)
 		return changes, outcome{http.StatusCreated, answer}, err
 	})
-	if err != nil {
-		return err
-	}
-	writeBody(w, out.status, out.body)
-	return nil
 }
 
 // planCreate puts the service under the first of the names that is free. What
@@ -216,16 +211,17 @@ func randomNames() []string {
 
 func (a *API) removeService(w http.ResponseWriter, r *http.Request) error {
 	ref := r.PathValue("id")
-	out, err := a.write(r, nil, func(v *state.View) ([]state.Change, outcome, error) {
-		s, err := FindService(v, ref)
-		if err != nil {
-			return nil, outcome{}, err
-		}
-		return []state.Change{state.Delete(state.KindService, s.ID)}, outcome{status: http.StatusOK}, nil
+	return a.commit(w, r, nil, func(v *state.View) ([]state.Change, outcome, error) {
+		changes, err := planServiceRemoval(v, ref)
+		return changes, outcome{status: http.StatusOK}, err
 	})
+}
+
+// planServiceRemoval deletes a service. The orchestrator then stops its tasks.
+func planServiceRemoval(v *state.View, ref string) ([]state.Change, error) {
+	s, err := FindService(v, ref)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	writeBody(w, out.status, out.body)
-	return nil
+	return []state.Change{state.Delete(state.KindService, s.ID)}, nil
 }

@@ -3,6 +3,7 @@ package api
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"net/http"
 	"slices"
 	"strconv"
@@ -101,8 +102,8 @@ func revise(v *state.View, old, s *state.Service, run *runspec.Spec, back uint64
 }
 
 func identical(a, b *state.Service) bool {
-	x, errA := encode(&a.Spec)
-	y, errB := encode(&b.Spec)
+	x, errA := json.Marshal(&a.Spec)
+	y, errB := json.Marshal(&b.Spec)
 	return errA == nil && errB == nil && a.RegistryAuth == b.RegistryAuth && bytes.Equal(x, y)
 }
 

@@ -20,7 +20,7 @@ type steering func(v *state.View, s *state.Service, now time.Time) ([]state.Chan
 func (a *API) steer(how steering) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		ref, now := r.PathValue("id"), time.Now().UTC()
-		out, err := a.write(r, nil, func(v *state.View) ([]state.Change, outcome, error) {
+		return a.commit(w, r, nil, func(v *state.View) ([]state.Change, outcome, error) {
 			s, err := FindService(v, ref)
 			if err != nil {
 				return nil, outcome{}, err
@@ -37,11 +37,6 @@ func (a *API) steer(how steering) handler {
 			answer, err := encode(api.UpdateResponse{UpdateStatus: s.UpdateStatus})
 			return changes, outcome{http.StatusOK, answer}, err
 		})
-		if err != nil {
-			return err
-		}
-		writeBody(w, out.status, out.body)
-		return nil
 	}
 }
 

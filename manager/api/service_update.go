@@ -42,15 +42,10 @@ func (a *API) updateService(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	out, err := a.write(r, body, func(v *state.View) ([]state.Change, outcome, error) {
+	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
 		changes, err := planServiceUpdate(v, u)
 		return changes, outcome{http.StatusOK, answer}, err
 	})
-	if err != nil {
-		return err
-	}
-	writeBody(w, out.status, out.body)
-	return nil
 }
 
 // checkSpecUpdate checks the spec of a service update and makes it canonical. Run
@@ -74,13 +69,13 @@ func parseUpdate(r *http.Request, u *serviceUpdate) (err error) {
 	if u.spec.RegistryAuth, err = registryAuth(r); err != nil {
 		return err
 	}
-	query := r.URL.Query()
-	switch u.authFrom = query.Get("registryAuthFrom"); u.authFrom {
+	params := r.URL.Query()
+	switch u.authFrom = params.Get("registryAuthFrom"); u.authFrom {
 	case "", swarm.RegistryAuthFromSpec, swarm.RegistryAuthFromPreviousSpec:
 	default:
 		return invalid("invalid registryAuthFrom: unsupported registryAuthFrom value '%s': allowed values are spec and previous-spec", u.authFrom)
 	}
-	switch rollback := query.Get("rollback"); rollback {
+	switch rollback := params.Get("rollback"); rollback {
 	case "", "none":
 	case "previous":
 		u.rollback = true

@@ -78,9 +78,39 @@ func (a *API) listStackRevisions(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	name := r.PathValue("name")
+	list, err := stackRevisions(v, name)
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, list)
+}
+
+// removeStack has a stack taken apart and answers at once: GET finds it until
+// that is done.
+func (a *API) removeStack(w http.ResponseWriter, r *http.Request) error {
+	name := r.PathValue("name")
+	return a.commit(w, r, nil, func(v *state.View) ([]state.Change, outcome, error) {
+		changes, err := planStackRemoval(v, name, time.Now())
+		return changes, outcome{status: http.StatusAccepted}, err
+	})
+}
+
+// planStackRemoval marks a stack for removal by the stack controller.
+func planStackRemoval(v *state.View, name string, now time.Time) ([]state.Change, error) {
+	if s := v.Stack(name); s != nil && s.Phase == stackspec.Removing {
+		return nil, nil
+	}
+	if presentStack(v, name, time.Time{}) == nil {
+		return nil, notFound("stack", name)
+	}
+	return []state.Change{state.Put(&state.Stack{Name: name, Phase: stackspec.Removing, Since: now.UTC()})}, nil
+}
+
+// stackRevisions returns the history of a stack, newest first.
+func stackRevisions(v *state.View, name string) ([]stackspec.Revision, error) {
 	s := v.Stack(name)
-	if s == nil && presentStack(v, name, time.Now()) == nil {
-		return notFound("stack", name)
+	if s == nil && presentStack(v, name, time.Time{}) == nil {
+		return nil, notFound("stack", name)
 	}
 	list := []stackspec.Revision{}
 	for rev := range v.StackRevisions(name) {
@@ -90,26 +120,5 @@ func (a *API) listStackRevisions(w http.ResponseWriter, r *http.Request) error {
 		})
 	}
 	slices.Reverse(list) // newest first, as those of a service
-	return writeJSON(w, list)
-}
-
-// removeStack has a stack taken apart and answers at once: GET finds it until
-// that is done.
-func (a *API) removeStack(w http.ResponseWriter, r *http.Request) error {
-	name := r.PathValue("name")
-	out, err := a.write(r, nil, func(v *state.View) ([]state.Change, outcome, error) {
-		done := outcome{status: http.StatusAccepted}
-		if s := v.Stack(name); s != nil && s.Phase == stackspec.Removing {
-			return nil, done, nil
-		}
-		if presentStack(v, name, time.Time{}) == nil {
-			return nil, outcome{}, notFound("stack", name)
-		}
-		return []state.Change{state.Put(&state.Stack{Name: name, Phase: stackspec.Removing, Since: time.Now().UTC()})}, done, nil
-	})
-	if err != nil {
-		return err
-	}
-	writeBody(w, out.status, out.body)
-	return nil
+	return list, nil
 }

@@ -73,7 +73,7 @@ func checkStack(stack string, spec *stackspec.Spec) error {
 	}
 	for _, k := range []valueKind{secretValue, configValue} {
 		for _, x := range ownedValues(spec, k) {
-			f.add(string(k), x.Name, errors.Join(once(string(k), x.Name), own(stack, &x.Labels), k.check(x)))
+			f.add(string(k), x.Name, errors.Join(once(string(k), x.Name), own(stack, &x.Labels), checkValue(k, x)))
 		}
 	}
 	for i := range spec.Services {

@@ -68,7 +68,7 @@ func (a *API) writeStack(w http.ResponseWriter, r *http.Request, body []byte, on
 		p.preview()
 		return writeJSON(w, &p.out)
 	}
-	out, err := a.write(r, body, func(v *state.View) ([]state.Change, outcome, error) {
+	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
 		p, err := plan(v)
 		if err != nil {
 			return nil, outcome{}, err
@@ -76,11 +76,6 @@ func (a *API) writeStack(w http.ResponseWriter, r *http.Request, body []byte, on
 		answer, err := encode(&p.out)
 		return p.changes, outcome{http.StatusOK, answer}, err
 	})
-	if err != nil {
-		return err
-	}
-	writeBody(w, out.status, out.body)
-	return nil
 }
 
 // planDeploy makes a stack what d says, and has the deploy followed.

@@ -73,12 +73,18 @@ func (p *stackPlan) createNetwork(r *network.CreateRequest) error {
 
 // hostNetworksFor queries the nodes only if deploying spec creates a network.
 func (a *API) hostNetworksFor(ctx context.Context, spec *stackspec.Spec) []allocator.HostNetwork {
-	for _, r := range spec.Networks {
-		if old := a.config.Store.View().NetworkByName(r.Name); old == nil || len(changedSettings(new(networkRequest(old)), &r)) > 0 {
-			return a.config.HostNetworks(ctx)
-		}
+	if !createsNetwork(a.config.Store.View(), spec) {
+		return nil
 	}
-	return nil
+	return a.config.HostNetworks(ctx)
+}
+
+// createsNetwork reports whether deploying spec creates or replaces a network.
+func createsNetwork(v *state.View, spec *stackspec.Spec) bool {
+	return slices.ContainsFunc(spec.Networks, func(r network.CreateRequest) bool {
+		old := v.NetworkByName(r.Name)
+		return old == nil || len(changedSettings(new(networkRequest(old)), &r)) > 0
+	})
 }
 
 // onNetwork names something that would lose its network: a container of

@@ -142,7 +142,7 @@ func (f *foresight) nodes(s *state.Service) (names []string, pending string) {
 		switch {
 		case f.base.Task(t.ID) != nil || t.Desired > taskstate.Complete:
 		case t.NodeID != "" && t.Status.State >= taskstate.Assigned:
-			names = append(names, nodeName(v, t.NodeID))
+			names = append(names, hostnameOf(v, t.NodeID))
 		default:
 			without++
 			pending = cmp.Or(t.Status.Err, pending, t.Status.Message)

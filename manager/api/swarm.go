@@ -52,6 +52,7 @@ func validateSwarm(s api.SwarmSpec) error {
 	return validateRebalance(s.Rebalance)
 }
 
+// noCluster reports that the cluster has not been created yet: status 503.
 func noCluster() error {
 	return errdefs.ErrUnavailable.WithMessage(`This node is not a swarm manager. Use "docker swarm init" or "docker swarm join" to connect this node to swarm and try again.`)
 }
@@ -96,19 +97,14 @@ func (a *API) updateSwarm(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	out, err := a.write(r, body, func(v *state.View) ([]state.Change, outcome, error) {
-		changes, err := a.planSwarmUpdate(v, version, sent, keys)
+	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
+		changes, err := planSwarmUpdate(v, version, sent, keys)
 		return changes, outcome{status: http.StatusOK}, err
 	})
-	if err != nil {
-		return err
-	}
-	writeBody(w, out.status, out.body)
-	return nil
 }
 
 // planSwarmUpdate replaces the cluster's spec, and keys of it.
-func (a *API) planSwarmUpdate(v *state.View, version uint64, sent api.SwarmSpec, keys rekeying) ([]state.Change, error) {
+func planSwarmUpdate(v *state.View, version uint64, sent api.SwarmSpec, keys rekeying) ([]state.Change, error) {
 	old := v.Cluster()
 	if old == nil {
 		return nil, noCluster()
@@ -128,7 +124,7 @@ func (a *API) planSwarmUpdate(v *state.View, version uint64, sent api.SwarmSpec,
 	if sent.StandbyAfter != nil {
 		c.StandbyAfter = *sent.StandbyAfter
 	}
-	next, err := keys.apply(a, &c)
+	next, err := keys.apply(&c)
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,8 @@ type rekeying struct {
 	root      func(*state.Cluster) (*state.Cluster, error) // begins with another root or other CAs outside; nil: they stay
 	unlockKey []byte                                       // for managers that are locked now; nil: they cannot be
 	relock    bool                                         // take it although there is one
+
+	rotateTokens func(*state.Cluster, ...swarm.NodeRole) (*state.Cluster, error) // required with Tokens
 }
 
 func (a *API) readRekeying(r *http.Request, version uint64, config swarm.CAConfig) (k rekeying, err error) {
@@ -40,6 +42,7 @@ func (a *API) readRekeying(r *http.Request, version uint64, config swarm.CAConfi
 	if a.config.NewUnlockKey != nil {
 		k.unlockKey = a.config.NewUnlockKey()
 	}
+	k.rotateTokens = a.config.RotateTokens
 	k.root, err = a.reconfigure(r, version, config)
 	return k, err
 }
@@ -60,13 +63,13 @@ func (a *API) reconfigure(r *http.Request, version uint64, config swarm.CAConfig
 }
 
 // apply returns a copy of c, whose spec is the new one, with other keys.
-func (k rekeying) apply(a *API, c *state.Cluster) (*state.Cluster, error) {
+func (k rekeying) apply(c *state.Cluster) (*state.Cluster, error) {
 	next, err := k.lock(c)
 	if err == nil && k.root != nil {
 		next, err = k.root(next)
 	}
 	if err == nil && len(k.tokens) > 0 {
-		next, err = a.config.RotateTokens(next, k.tokens...)
+		next, err = k.rotateTokens(next, k.tokens...)
 	}
 	return next, err
 }

@@ -21,21 +21,11 @@ func (a *API) listTasks(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	q, err := newTaskQuery(v, f)
+	tasks, err := tasksFiltered(v, f)
 	if err != nil {
 		return err
 	}
-	j := newTaskJoin(v)
-	return writeList(w, func(yield func(any) bool) {
-		for t := range q.tasks() {
-			if !q.matches(t) || q.upToDate && !j.upToDate(t) {
-				continue
-			}
-			if !yield(j.show(t)) {
-				return
-			}
-		}
-	})
+	return writeList(w, tasks)
 }
 
 func (a *API) inspectTask(w http.ResponseWriter, r *http.Request) error {
@@ -48,6 +38,25 @@ func (a *API) inspectTask(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return writeJSON(w, newTaskJoin(v).show(t))
+}
+
+// tasksFiltered yields the tasks that match f, as clients see them.
+func tasksFiltered(v *state.View, f filter) (iter.Seq[any], error) {
+	q, err := newTaskQuery(v, f)
+	if err != nil {
+		return nil, err
+	}
+	j := newTaskJoin(v)
+	return func(yield func(any) bool) {
+		for t := range q.tasks() {
+			if !q.matches(t) || q.upToDate && !j.upToDate(t) {
+				continue
+			}
+			if !yield(j.show(t)) {
+				return
+			}
+		}
+	}, nil
 }
 
 // taskQuery is a filter over tasks with its names resolved.

@@ -209,3 +209,17 @@ func (k valueKind) filtered(v *state.View, f filter) iter.Seq[any] {
 		}
 	}
 }
+
+// history returns the versions of a name with their services, newest first.
+func (k valueKind) history(v *state.View, name string) []ValueVersion {
+	list := []ValueVersion{}
+	for _, x := range k.versions(v, name) {
+		item := ValueVersion{ID: x.id, Version: x.number, CreatedAt: x.CreatedAt, Services: []string{}}
+		for s := range v.ServicesUsing(x.id) {
+			item.Services = append(item.Services, s.Spec.Name)
+		}
+		slices.Sort(item.Services)
+		list = append(list, item)
+	}
+	return list
+}

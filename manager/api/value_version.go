@@ -22,16 +22,7 @@ func (a *API) listVersions(k valueKind) handler {
 		if err != nil {
 			return err
 		}
-		list := []ValueVersion{}
-		for _, x := range k.versions(v, x.spec.Name) {
-			item := ValueVersion{ID: x.id, Version: x.number, CreatedAt: x.CreatedAt, Services: []string{}}
-			for s := range v.ServicesUsing(x.id) {
-				item.Services = append(item.Services, s.Spec.Name)
-			}
-			slices.Sort(item.Services)
-			list = append(list, item)
-		}
-		return writeJSON(w, list)
+		return writeJSON(w, k.history(v, x.spec.Name))
 	}
 }
 
@@ -42,30 +33,25 @@ func (a *API) setValue(k valueKind) handler {
 		if err != nil {
 			return err
 		}
-		if err := k.checkData(swarm.SecretSpec{Data: request.Data}); err != nil {
+		if err := checkValueData(k, swarm.SecretSpec{Data: request.Data}); err != nil {
 			return err
 		}
 		ref, newID := r.PathValue("id"), id.New()
-		out, err := a.write(r, body, func(v *state.View) ([]state.Change, outcome, error) {
-			changes, set, err := k.planSet(v, ref, newID, request.Data)
+		return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
+			changes, set, err := planSet(k, v, ref, newID, request.Data)
 			if err != nil {
 				return nil, outcome{}, err
 			}
 			answer, err := encode(set)
 			return changes, outcome{http.StatusOK, answer}, err
 		})
-		if err != nil {
-			return err
-		}
-		writeBody(w, out.status, out.body)
-		return nil
 	}
 }
 
 // planSet makes data the newest version of a name, unless it is that already,
 // and gives it to the services that follow the name, each by a revision of its
 // own: a rollback of the service then brings back the version before.
-func (k valueKind) planSet(v *state.View, ref, newID string, data []byte) ([]state.Change, ValueSet, error) {
+func planSet(k valueKind, v *state.View, ref, newID string, data []byte) ([]state.Change, ValueSet, error) {
 	old, err := k.find(v, ref)
 	if err != nil {
 		return nil, ValueSet{}, err
@@ -73,7 +59,7 @@ func (k valueKind) planSet(v *state.View, ref, newID string, data []byte) ([]sta
 	old = k.newest(v, old.spec.Name)
 	x := &value{id: newID, number: old.number + 1, spec: old.spec}
 	x.spec.Data = data
-	if err := k.checkData(x.spec); err != nil { // it may have become a template that cannot be read
+	if err := checkValueData(k, x.spec); err != nil { // it may have become a template that cannot be read
 		return nil, ValueSet{}, err
 	}
 	set := ValueSet{ID: old.id, Version: old.number}
@@ -83,10 +69,10 @@ func (k valueKind) planSet(v *state.View, ref, newID string, data []byte) ([]sta
 		changes = append(changes, state.Put(k.object(x)))
 	}
 	set.Rolled, set.Kept = []string{}, []string{}
-	for _, s := range k.usersOfOlder(v, old.spec.Name, set.ID) {
+	for _, s := range usersOfOlder(k, v, old.spec.Name, set.ID) {
 		next := *s
 		next.UpdateStatus = nil
-		if !k.roll(v, &next.Spec, old.spec.Name, set.ID) {
+		if !roll(k, v, &next.Spec, old.spec.Name, set.ID) {
 			set.Kept = append(set.Kept, s.Spec.Name)
 			continue
 		}
@@ -97,7 +83,7 @@ func (k valueKind) planSet(v *state.View, ref, newID string, data []byte) ([]sta
 }
 
 // usersOfOlder are the services that use another version of a name, by name.
-func (k valueKind) usersOfOlder(v *state.View, name, newest string) []*state.Service {
+func usersOfOlder(k valueKind, v *state.View, name, newest string) []*state.Service {
 	found := map[string]*state.Service{}
 	for _, x := range k.versions(v, name) {
 		if x.id == newest {
@@ -116,7 +102,7 @@ func (k valueKind) usersOfOlder(v *state.View, name, newest string) []*state.Ser
 
 // roll makes the references of a spec that follow a name refer to its version
 // id. It reports false if none did.
-func (k valueKind) roll(v *state.View, spec *swarm.ServiceSpec, name, id string) (rolled bool) {
+func roll(k valueKind, v *state.View, spec *swarm.ServiceSpec, name, id string) (rolled bool) {
 	if spec.Mode.ReplicatedJob != nil || spec.Mode.GlobalJob != nil {
 		return false
 	}

@@ -20,16 +20,16 @@ import (
 
 const maxValueName = 64 // Swarm's
 
-// max is what the data must be smaller than.
-func (k valueKind) max() int {
+// maxData is what the data must be smaller than.
+func maxData(k valueKind) int {
 	if k == configValue {
 		return limit.Config
 	}
 	return limit.Secret
 }
 
-// read decodes the spec of a secret, or of a config in the form of a secret's.
-func (k valueKind) read(w http.ResponseWriter, r *http.Request) (spec swarm.SecretSpec, body []byte, err error) {
+// readValue decodes the spec of a secret, or of a config in the form of a secret's.
+func readValue(k valueKind, w http.ResponseWriter, r *http.Request) (spec swarm.SecretSpec, body []byte, err error) {
 	if k == configValue {
 		var c swarm.ConfigSpec
 		body, err = readJSON(w, r, &c)
@@ -45,14 +45,14 @@ func (k valueKind) read(w http.ResponseWriter, r *http.Request) (spec swarm.Secr
 
 func (a *API) createValue(k valueKind) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		spec, body, err := k.read(w, r)
+		spec, body, err := readValue(k, w, r)
 		if err != nil {
 			return err
 		}
 		if spec.Templating != nil && versions.LessThan(Version(r), "1.37") {
 			return invalid("%s templating is not supported on the specified API version: %s", k, Version(r))
 		}
-		if err := k.check(spec); err != nil {
+		if err := checkValue(k, spec); err != nil {
 			return err
 		}
 		x := &value{id: id.New(), number: 1, spec: spec}
@@ -60,22 +60,15 @@ func (a *API) createValue(k valueKind) handler {
 		if err != nil {
 			return err
 		}
-		out, err := a.write(r, body, func(v *state.View) ([]state.Change, outcome, error) {
-			if k.newest(v, spec.Name) != nil {
-				return nil, outcome{}, rpcExists("%s %s already exists", k, spec.Name)
-			}
-			return []state.Change{state.Put(k.object(x))}, outcome{http.StatusCreated, answer}, nil
+		return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
+			changes, err := planValueCreate(k, v, x)
+			return changes, outcome{http.StatusCreated, answer}, err
 		})
-		if err != nil {
-			return err
-		}
-		writeBody(w, out.status, out.body)
-		return nil
 	}
 }
 
-// check refuses what no state of the cluster would take in.
-func (k valueKind) check(spec swarm.SecretSpec) error {
+// checkValue refuses what no state of the cluster would take in.
+func checkValue(k valueKind, spec swarm.SecretSpec) error {
 	switch name := spec.Name; {
 	case name == "":
 		return rpcInvalid("name must be provided")
@@ -89,12 +82,12 @@ func (k valueKind) check(spec swarm.SecretSpec) error {
 	if err := validateLabels("Spec.Labels", spec.Labels); err != nil {
 		return err
 	}
-	return k.checkData(spec)
+	return checkValueData(k, spec)
 }
 
-func (k valueKind) checkData(spec swarm.SecretSpec) error {
-	if len(spec.Data) == 0 || len(spec.Data) >= k.max() {
-		return rpcInvalid("%s data must be larger than 0 and less than %d bytes", k, k.max())
+func checkValueData(k valueKind, spec swarm.SecretSpec) error {
+	if len(spec.Data) == 0 || len(spec.Data) >= maxData(k) {
+		return rpcInvalid("%s data must be larger than 0 and less than %d bytes", k, maxData(k))
 	}
 	t := spec.Templating
 	switch {
@@ -108,14 +101,14 @@ func (k valueKind) checkData(spec swarm.SecretSpec) error {
 	text := func(string) string { return "" }
 	_, err := template.New("").Funcs(template.FuncMap{"join": strings.Join, "secret": text, "config": text, "env": text}).Parse(string(spec.Data))
 	if err != nil {
-		return rpcInvalid("invalid Spec.Data: not a valid Go template: %s", k.templateError(err))
+		return rpcInvalid("invalid Spec.Data: not a valid Go template: %s", templateError(k, err))
 	}
 	return nil
 }
 
 // templateError is what may be said of a template that cannot be read: of a
 // secret's only where, as the rest quotes it.
-func (k valueKind) templateError(err error) string {
+func templateError(k valueKind, err error) string {
 	if line := regexp.MustCompile(`^template: :(\d+):`).FindStringSubmatch(err.Error()); k == secretValue && line != nil {
 		return "line " + line[1]
 	}
@@ -138,7 +131,7 @@ func (a *API) updateValue(k valueKind) handler {
 		if err != nil {
 			return err
 		}
-		spec, body, err := k.read(w, r)
+		spec, body, err := readValue(k, w, r)
 		if err != nil {
 			return err
 		}
@@ -146,20 +139,15 @@ func (a *API) updateValue(k valueKind) handler {
 			return err
 		}
 		ref := r.PathValue("id")
-		out, err := a.write(r, body, func(v *state.View) ([]state.Change, outcome, error) {
-			changes, err := k.planLabels(v, ref, version, spec)
+		return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
+			changes, err := planLabels(k, v, ref, version, spec)
 			return changes, outcome{status: http.StatusOK}, err
 		})
-		if err != nil {
-			return err
-		}
-		writeBody(w, out.status, out.body)
-		return nil
 	}
 }
 
 // planLabels changes the labels: a value itself never changes.
-func (k valueKind) planLabels(v *state.View, ref string, version uint64, spec swarm.SecretSpec) ([]state.Change, error) {
+func planLabels(k valueKind, v *state.View, ref string, version uint64, spec swarm.SecretSpec) ([]state.Change, error) {
 	old, err := k.find(v, ref)
 	switch {
 	case err != nil:
@@ -184,21 +172,16 @@ func (k valueKind) same(a, b []byte) bool {
 func (a *API) removeValue(k valueKind) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		ref := r.PathValue("id")
-		out, err := a.write(r, nil, func(v *state.View) ([]state.Change, outcome, error) {
-			changes, err := k.planRemove(v, ref)
+		return a.commit(w, r, nil, func(v *state.View) ([]state.Change, outcome, error) {
+			changes, err := planRemove(k, v, ref)
 			return changes, outcome{status: http.StatusNoContent}, err
 		})
-		if err != nil {
-			return err
-		}
-		writeBody(w, out.status, out.body)
-		return nil
 	}
 }
 
 // planRemove removes a name with all its versions, or the one older version
 // that ref means.
-func (k valueKind) planRemove(v *state.View, ref string) (changes []state.Change, err error) {
+func planRemove(k valueKind, v *state.View, ref string) (changes []state.Change, err error) {
 	x, err := k.find(v, ref)
 	if err != nil {
 		return nil, err
@@ -223,4 +206,12 @@ func (k valueKind) planRemove(v *state.View, ref string) (changes []state.Change
 		return nil, rpcInvalid("%s '%s' is in use by the following %s: %s", k, x.spec.Name, word, names)
 	}
 	return changes, nil
+}
+
+// planValueCreate stores the first version of a secret or config.
+func planValueCreate(k valueKind, v *state.View, x *value) ([]state.Change, error) {
+	if k.newest(v, x.spec.Name) != nil {
+		return nil, rpcExists("%s %s already exists", k, x.spec.Name)
+	}
+	return []state.Change{state.Put(k.object(x))}, nil
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strings"
@@ -12,6 +13,34 @@ import (
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
+
+// Explainer holds what explanations need besides the stored state.
+type Explainer struct {
+	Peers []Peer
+	// RoleWaits returns why the role change of a node is pending, or "". Required.
+	RoleWaits func(nodeID string) string
+	// Witness fetches the last output of a task from its node. Optional.
+	Witness func(context.Context, *state.Task) Testimony
+}
+
+// Why explains the state of the service, task, slot or node that ref names.
+func (e Explainer) Why(ctx context.Context, v *state.View, ref string, now time.Time) (Why, error) {
+	out, err := explain(v, ref, now)
+	if errdefs.IsNotFound(err) {
+		if n, _ := findNode(v, ref); n != nil {
+			out, err = explainNode(v, n, e.Peers, e.roleText(n)), nil
+		}
+	}
+	if err != nil {
+		return Why{}, err
+	}
+	e.hear(ctx, v, &out)
+	out.Evidence = bounded(out.Evidence)
+	if len(out.Fixes) > 0 {
+		out.Fix = out.Fixes[0]
+	}
+	return out.Why, nil
+}
 
 // finding is a Why that comes to be.
 type finding struct {
@@ -30,21 +59,15 @@ func (a *API) why(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	out, err := explain(v, r.PathValue("id"), time.Now())
-	if errdefs.IsNotFound(err) {
-		if n, _ := findNode(v, r.PathValue("id")); n != nil {
-			out, err = explainNode(v, n, a.config.Peers(), a.roleText(n)), nil
-		}
-	}
+	out, err := a.explainer().Why(r.Context(), v, r.PathValue("id"), time.Now())
 	if err != nil {
 		return err
 	}
-	a.hear(r.Context(), v, &out)
-	out.Evidence = bounded(out.Evidence)
-	if len(out.Fixes) > 0 {
-		out.Fix = out.Fixes[0]
-	}
-	return writeJSON(w, out.Why)
+	return writeJSON(w, out)
+}
+
+func (a *API) explainer() Explainer {
+	return Explainer{Peers: a.config.Peers(), RoleWaits: a.config.RoleWaits, Witness: a.config.Witness}
 }
 
 // bounded keeps what a person reads of a long list.

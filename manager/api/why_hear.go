@@ -14,12 +14,12 @@ const maxLine = 400
 
 // hear adds what the container tells that out is about. A node that does not
 // answer costs a line.
-func (a *API) hear(ctx context.Context, v *state.View, out *finding) {
+func (e Explainer) hear(ctx context.Context, v *state.View, out *finding) {
 	t := out.about
-	if t == nil || t.Status.ContainerID == "" || t.NodeID == "" || a.config.Witness == nil {
+	if t == nil || t.Status.ContainerID == "" || t.NodeID == "" || e.Witness == nil {
 		return
 	}
-	said := a.config.Witness(ctx, t)
+	said := e.Witness(ctx, t)
 	said.Task = TaskName(v, t)
 	for i, line := range said.Output {
 		said.Output[i] = plain.Line(line, maxLine)

@@ -86,7 +86,7 @@ func refusalText(v *state.View, r scheduler.Refusal) string {
 	if len(unmet) > 0 {
 		does = append(does, "does not meet "+strings.Join(unmet, ", "))
 	}
-	return "node " + nodeName(v, r.NodeID) + " " + strings.Join(does, ", ")
+	return "node " + hostnameOf(v, r.NodeID) + " " + strings.Join(does, ", ")
 }
 
 // roomText says what is left of a resource. More may be reserved than there is,
@@ -149,14 +149,14 @@ type wording struct {
 func adviceText(v *state.View, t *state.Task, a scheduler.Advice) string {
 	var w wording
 	for _, s := range a.Steps {
-		w.add(v, t, s, nodeName(v, a.NodeID))
+		w.add(v, t, s, hostnameOf(v, a.NodeID))
 	}
 	if a.Nodes > 1 {
 		w.notes = append(w.notes, fmt.Sprintf("makes %d nodes eligible", a.Nodes))
 	}
 	var all []string
 	if len(w.node) > 0 {
-		all = append(all, "shoal node update "+strings.Join(w.node, " ")+" "+nodeName(v, a.NodeID))
+		all = append(all, "shoal node update "+strings.Join(w.node, " ")+" "+hostnameOf(v, a.NodeID))
 	}
 	if len(w.service) > 0 {
 		all = append(all, "shoal service update "+strings.Join(w.service, " ")+" "+serviceName(v, t.ServiceID))

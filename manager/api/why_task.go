@@ -19,7 +19,7 @@ func explainTask(v *state.View, t *state.Task, now time.Time) finding {
 		Kind: "task", ID: t.ID, Name: TaskName(v, t),
 		State: t.Status.State.String(), DesiredState: t.Desired.String(),
 	}}
-	on := nodeName(v, t.NodeID)
+	on := hostnameOf(v, t.NodeID)
 	if t.Status.Message != "" {
 		why.Evidence = append(why.Evidence, "message: "+t.Status.Message)
 	}
@@ -98,8 +98,8 @@ func lateNode(v *state.View, t *state.Task, why *finding) {
 	case n == nil:
 		why.Evidence = append(why.Evidence, "node "+t.NodeID+" has been removed")
 	case n.Status.State != swarm.NodeStateReady:
-		why.Evidence = append(why.Evidence, fmt.Sprintf("node %s is %s: %s", nodeName(v, n.ID), n.Status.State, n.Status.Message))
-		why.fix("bring node " + nodeName(v, n.ID) + " back online: check its shoal daemon, Docker Engine and network")
+		why.Evidence = append(why.Evidence, fmt.Sprintf("node %s is %s: %s", hostnameOf(v, n.ID), n.Status.State, n.Status.Message))
+		why.fix("bring node " + hostnameOf(v, n.ID) + " back online: check its shoal daemon, Docker Engine and network")
 	}
 }
 
@@ -155,7 +155,7 @@ func predecessor(v *state.View, t *state.Task) (last *state.Task) {
 
 // ending says how a task ended, and what would help if that is known.
 func ending(v *state.View, t *state.Task) (cause, fix string) {
-	on := nodeName(v, t.NodeID)
+	on := hostnameOf(v, t.NodeID)
 	text := cmp.Or(t.Status.Err, t.Status.Message)
 	switch t.Status.State {
 	case taskstate.Complete:
@@ -283,11 +283,4 @@ func memoryRemedy(v *state.View, t *state.Task, service string) string {
 	}
 	limit := r.Spec.TaskTemplate.Resources.Limits.MemoryBytes
 	return fmt.Sprintf("the task exceeded its memory limit of %s: shoal service update --limit-memory %s %s", memoryText(limit), exactMemory(2*limit), service)
-}
-
-func nodeName(v *state.View, id string) string {
-	if n := v.Node(id); n != nil && n.Description.Hostname != "" {
-		return n.Description.Hostname
-	}
-	return id
 }
