@@ -1,12 +1,6 @@
-// Package api answers the Docker-compatible calls that read or change the
-// state of the cluster, and what is under /shoal/v1: why, which explains it, the
-// revisions and updates of services, and where their tasks would be better.
-//
-// It owns what users ask for: specs of services, nodes and the cluster,
-// networks, the places of containers on them, secrets and configs. A
-// write is decoded and checked first, then one short plan compares it with the
-// state and proposes it. What this version cannot honour is refused by name,
-// and so is a field that it does not know; nothing is left out in silence.
+// Package api holds the HTTP handlers of the routes that read or change the cluster
+// state. A handler decodes the request, calls manager/validate and then
+// manager/query, control, explain or stack/deploy, and encodes the result.
 //
 // Handlers run on the leader. Finding the leader, the version prefix of paths
 // and every call that is not about the cluster are the business of whoever
@@ -25,7 +19,11 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"shoal/api"
 	"shoal/manager/allocator"
+	"shoal/manager/control"
+	"shoal/manager/events"
+	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
@@ -36,15 +34,6 @@ type Store interface {
 	Update(ctx context.Context, plan func(*state.View) ([]state.Change, error)) error
 }
 
-// Peer is a manager as the consensus sees it.
-type Peer struct {
-	NodeID    string
-	Addr      string // host:port of its cluster listener
-	Leader    bool
-	Reachable bool
-	Standby   bool // it has no vote
-}
-
 // Config is what an API needs. Zero values take the default named.
 type Config struct {
 	Store Store // required
@@ -52,7 +41,7 @@ type Config struct {
 	// the call. Store.View, if nil.
 	Linearizable func(context.Context) (*state.View, error)
 	// Peers returns the members of the consensus; nil: none are known.
-	Peers func() []Peer
+	Peers func() []query.Peer
 	// RoleWaits says why a node does not have the role yet that it should have;
 	// nil or empty: nothing is known to keep it.
 	RoleWaits func(nodeID string) string
@@ -78,7 +67,7 @@ type Config struct {
 	// Witness asks the node that has a task's container for what that has said
 	// last. It answers within a few seconds, whatever the node does. nil: nobody
 	// is asked.
-	Witness func(ctx context.Context, t *state.Task) Testimony
+	Witness func(ctx context.Context, t *state.Task) api.Testimony
 	// Distribution asks the registry of an image what it has, with an
 	// X-Registry-Auth value or none; nil: no registry is asked.
 	Distribution func(ctx context.Context, image, auth string) (registry.DistributionInspect, error)
@@ -96,7 +85,7 @@ type API struct {
 	log     *slog.Logger
 	metrics *metrics
 	cache   cache
-	feed    *Feed
+	feed    *events.Feed
 }
 
 // New returns an API. It starts nothing: Run does.
@@ -114,7 +103,7 @@ func New(c Config) (*API, error) {
 		c.HostNetworks = func(context.Context) []allocator.HostNetwork { return nil }
 	}
 	if c.Peers == nil {
-		c.Peers = func() []Peer { return nil }
+		c.Peers = func() []query.Peer { return nil }
 	}
 	if c.Tokens == nil {
 		c.Tokens = func(*state.View) (string, string) { return "", "" }
@@ -126,7 +115,7 @@ func New(c Config) (*API, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &API{config: c, log: c.Log, metrics: m, feed: NewFeed(c.Store)}, nil
+	return &API{config: c, log: c.Log, metrics: m, feed: events.NewFeed(c.Store)}, nil
 }
 
 // Run turns changes of the state into events until ctx ends.
@@ -184,11 +173,11 @@ func (a *API) Routes() []Route {
 	add("GET", "/networks/{id}", a.inspectNetwork)
 	add("DELETE", "/networks/{id}", a.removeNetwork)
 
-	add("GET", AttachmentPath, a.listAttachments)
-	add("POST", AttachmentPath, a.attach)
-	add("DELETE", AttachmentPath+"/{id}", a.detach)
+	add("GET", api.AttachmentPath, a.listAttachments)
+	add("POST", api.AttachmentPath, a.attach)
+	add("DELETE", api.AttachmentPath+"/{id}", a.detach)
 
-	for _, k := range []valueKind{secretValue, configValue} {
+	for _, k := range []query.ValueKind{query.SecretValue, query.ConfigValue} {
 		at := "/" + string(k) + "s"
 		add("GET", at, a.listValues(k))
 		add("POST", at+"/create", a.createValue(k))
@@ -204,9 +193,9 @@ func (a *API) Routes() []Route {
 	add("GET", "/shoal/v1/why/{id}", a.why)
 	add("GET", "/shoal/v1/services/{id}/revisions", a.listRevisions)
 	add("POST", "/shoal/v1/services/{id}/rollback", a.rollBackService)
-	add("POST", "/shoal/v1/services/{id}/pause", a.steer(pause))
-	add("POST", "/shoal/v1/services/{id}/resume", a.steer(resume))
-	add("POST", "/shoal/v1/services/{id}/abort", a.steer(abort))
+	add("POST", "/shoal/v1/services/{id}/pause", a.steer(control.Pause))
+	add("POST", "/shoal/v1/services/{id}/resume", a.steer(control.Resume))
+	add("POST", "/shoal/v1/services/{id}/abort", a.steer(control.Abort))
 	add("GET", "/shoal/v1/stacks", a.listStacks)
 	add("GET", "/shoal/v1/stacks/{name}", a.inspectStack)
 	add("POST", "/shoal/v1/stacks/{name}", a.deployStack)

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 
+	"shoal/api"
+	"shoal/internal/apierr"
 	"shoal/raftstore/state"
 )
 
@@ -18,7 +20,7 @@ func (a *API) listAudits(w http.ResponseWriter, r *http.Request) error {
 	if text := r.FormValue("last"); text != "" {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < 1 {
-			return invalid("invalid value for last: %q: must be a positive integer", text)
+			return apierr.Invalid("invalid value for last: %q: must be a positive integer", text)
 		}
 		last = n
 	}
@@ -28,13 +30,13 @@ func (a *API) listAudits(w http.ResponseWriter, r *http.Request) error {
 	}
 	all := slices.Collect(v.Audits())
 	all = all[max(0, len(all)-last):]
-	out := make([]Audit, 0, len(all))
+	out := make([]api.Audit, 0, len(all))
 	for _, s := range all {
 		out = append(out, presentAudit(s))
 	}
 	return writeJSON(w, out)
 }
 
-func presentAudit(s *state.Audit) Audit {
-	return Audit{At: s.CreatedAt, Who: s.Who, Call: s.Call, What: s.What}
+func presentAudit(s *state.Audit) api.Audit {
+	return api.Audit{At: s.CreatedAt, Who: s.Who, Call: s.Call, What: s.What}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
@@ -33,7 +34,7 @@ func (c *cache) service(v *state.View, s *state.Service) ([]byte, error) {
 	if ok && known.of == s {
 		return known.json, nil
 	}
-	raw, err := encode(withRun(v, s, presentService(s)))
+	raw, err := encode(query.WithRun(v, s, query.PresentService(s)))
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +70,7 @@ func (c *cache) items(buf *bytes.Buffer, v *state.View, services iter.Seq[*state
 			raw, err := c.service(v, s)
 			buf.Write(raw)
 			if err == nil && withStatus {
-				addStatus(buf, serviceStatus(v, s))
+				addStatus(buf, query.ServiceStatus(v, s))
 			}
 			if !yield(err) {
 				return

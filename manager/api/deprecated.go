@@ -1,8 +1,20 @@
 package api
 
-import "shoal/api"
+import (
+	"net/url"
+	"time"
 
-// Aliases of types that are declared in shoal/api.
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api"
+	"shoal/manager/events"
+	"shoal/manager/query"
+	"shoal/manager/stack/deploy"
+	"shoal/manager/validate"
+	"shoal/raftstore/state"
+)
+
+// Aliases of types that have moved to other packages.
 //
 //nolint:revive // each is documented where it is declared
 type (
@@ -19,6 +31,11 @@ type (
 	ValueSet      = api.ValueSet
 	ValueVersion  = api.ValueVersion
 	Why           = api.Why
+
+	NetworkFilter = query.NetworkFilter
+	Peer          = query.Peer
+	Place         = query.Place
+	PruneFilter   = query.PruneFilter
 )
 
 // Constants that are declared in shoal/api.
@@ -29,3 +46,61 @@ const (
 	RepeatedHeader = api.RepeatedHeader
 	RequestHeader  = api.RequestHeader
 )
+
+// ErrSlow is [events.ErrSlow].
+var ErrSlow = events.ErrSlow
+
+// FindService calls [query.FindService].
+func FindService(v *state.View, ref string) (*state.Service, error) {
+	return query.FindService(v, ref)
+}
+
+// FindTask calls [query.FindTask].
+func FindTask(v *state.View, ref string) (*state.Task, error) {
+	return query.FindTask(v, ref)
+}
+
+// Locate calls [query.Locate].
+func Locate(v *state.View, ref string) (Place, error) {
+	return query.Locate(v, ref)
+}
+
+// NodeName calls [query.NodeName].
+func NodeName(v *state.View, id string) string {
+	return query.NodeName(v, id)
+}
+
+// TaskName calls [query.TaskName].
+func TaskName(v *state.View, t *state.Task) string {
+	return query.TaskName(v, t)
+}
+
+// TaskTTY calls [query.TaskTTY].
+func TaskTTY(v *state.View, t *state.Task) bool {
+	return query.TaskTTY(v, t)
+}
+
+// ParseNetworkFilter calls [query.ParseNetworkFilter].
+func ParseNetworkFilter(params url.Values) (NetworkFilter, error) {
+	return query.ParseNetworkFilter(params)
+}
+
+// ParsePruneFilter calls [query.ParsePruneFilter].
+func ParsePruneFilter(params url.Values, now time.Time) (PruneFilter, error) {
+	return query.ParsePruneFilter(params, now)
+}
+
+// PresentCluster calls [query.PresentCluster].
+func PresentCluster(c *state.Cluster) swarm.ClusterInfo {
+	return query.PresentCluster(c)
+}
+
+// CheckNewSwarm calls [validate.CheckNewSwarm].
+func CheckNewSwarm(defaults, spec swarm.Spec) error {
+	return validate.CheckNewSwarm(defaults, spec)
+}
+
+// RestoreStack calls [deploy.RestoreStack].
+func RestoreStack(v *state.View, name string, to uint64, why string, now time.Time) ([]state.Change, error) {
+	return deploy.RestoreStack(v, name, to, why, now)
+}

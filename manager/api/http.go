@@ -14,7 +14,10 @@ import (
 
 	"github.com/docker/docker/api/types/versions"
 
+	"shoal/api"
+	"shoal/internal/apierr"
 	"shoal/internal/limit"
+	"shoal/manager/query"
 )
 
 // BodyLimit is how large the body of a request may be.
@@ -28,9 +31,9 @@ func BodyLimit(r *http.Request) int64 {
 // TooLarge refuses a body above its limit.
 func TooLarge(most int64) error {
 	if most == limit.StackBody {
-		return invalid("the stack is larger than %d bytes, including base64-encoded secrets and configs: split it, or move large files to an image or a volume", most)
+		return apierr.Invalid("the stack is larger than %d bytes, including base64-encoded secrets and configs: split it, or move large files to an image or a volume", most)
 	}
-	return invalid("invalid JSON: the body is larger than %d bytes", most)
+	return apierr.Invalid("invalid JSON: the body is larger than %d bytes", most)
 }
 
 type versionKey struct{}
@@ -45,7 +48,7 @@ func Version(r *http.Request) string {
 	if v, ok := r.Context().Value(versionKey{}).(string); ok && v != "" {
 		return v
 	}
-	return MaxVersion
+	return api.MaxVersion
 }
 
 // AtLeast reports whether a request was made in this version of the API, or in a
@@ -63,10 +66,10 @@ func SplitVersion(path string) (version, rest string, err error) {
 		return "", path, nil
 	}
 	switch {
-	case versions.GreaterThan(version, MaxVersion):
-		return "", "", invalid("client version %s is too new. Maximum supported API version is %s", version, MaxVersion)
-	case versions.LessThan(version, MinVersion):
-		return "", "", invalid("client version %s is too old. Minimum supported API version is %s, please upgrade your client to a newer version", version, MinVersion)
+	case versions.GreaterThan(version, api.MaxVersion):
+		return "", "", apierr.Invalid("client version %s is too new. Maximum supported API version is %s", version, api.MaxVersion)
+	case versions.LessThan(version, api.MinVersion):
+		return "", "", apierr.Invalid("client version %s is too old. Minimum supported API version is %s, please upgrade your client to a newer version", version, api.MinVersion)
 	}
 	return version, "/" + rest, nil
 }
@@ -184,7 +187,7 @@ func readJSON(w http.ResponseWriter, r *http.Request, v any) ([]byte, error) {
 		return nil, nil
 	}
 	if media, _, err := mime.ParseMediaType(contentType); err != nil || media != "application/json" {
-		return nil, invalid("unsupported Content-Type header (%s): must be 'application/json'", contentType)
+		return nil, apierr.Invalid("unsupported Content-Type header (%s): must be 'application/json'", contentType)
 	}
 	most := BodyLimit(r)
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, most))
@@ -192,7 +195,7 @@ func readJSON(w http.ResponseWriter, r *http.Request, v any) ([]byte, error) {
 		return nil, TooLarge(most)
 	}
 	if err != nil {
-		return nil, invalid("read body: %v", err)
+		return nil, apierr.Invalid("read body: %v", err)
 	}
 	if r.ContentLength == 0 {
 		return nil, nil
@@ -204,12 +207,12 @@ func readJSON(w http.ResponseWriter, r *http.Request, v any) ([]byte, error) {
 	}
 	switch err := dec.Decode(v); {
 	case errors.Is(err, io.EOF):
-		return nil, invalid("invalid JSON: got EOF while reading request body")
+		return nil, apierr.Invalid("invalid JSON: got EOF while reading request body")
 	case err != nil:
-		return nil, invalid("invalid JSON: %v", err)
+		return nil, apierr.Invalid("invalid JSON: %v", err)
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return nil, invalid("unexpected content after JSON")
+		return nil, apierr.Invalid("unexpected content after JSON")
 	}
 	if !strict {
 		WarnUnknownFields(w, body, v)
@@ -222,7 +225,7 @@ func versionParam(r *http.Request, kind string) (uint64, error) {
 	raw := r.URL.Query().Get("version")
 	version, err := strconv.ParseUint(raw, 10, 64)
 	if err != nil {
-		return 0, invalid("invalid %s version '%s': %v", kind, raw, err)
+		return 0, apierr.Invalid("invalid %s version '%s': %v", kind, raw, err)
 	}
 	return version, nil
 }
@@ -235,7 +238,21 @@ func boolParam(r *http.Request, name string) (bool, error) {
 	}
 	value, err := strconv.ParseBool(raw)
 	if err != nil {
-		return false, invalid("invalid value for %s: %s: %v", name, raw, err)
+		return false, apierr.Invalid("invalid value for %s: %s: %v", name, raw, err)
 	}
 	return value, nil
+}
+
+func parseFilters(r *http.Request, accepted ...string) (query.Filter, error) {
+	return query.DecodeFilters(r.URL.Query().Get("filters"), accepted...)
+}
+
+// looseBool is how the engine reads a flag: anything but a few words for no
+// means yes.
+func looseBool(r *http.Request, name string) bool {
+	switch strings.ToLower(strings.TrimSpace(r.URL.Query().Get(name))) {
+	case "", "0", "no", "false", "none":
+		return false
+	}
+	return true
 }

@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"iter"
 	"net/http"
-	"slices"
-	"strings"
 )
 
 // flushAt bounds what a list holds in memory while it is sent.
@@ -55,25 +53,4 @@ func writeArray(w http.ResponseWriter, items func(*bytes.Buffer) iter.Seq[error]
 	buf.WriteString("]\n")
 	_, _ = w.Write(buf.Bytes()) // as above
 	return nil
-}
-
-// byPrefixes yields what scan yields for each of the prefixes, each object
-// once; everything if there are none.
-func byPrefixes[T any](prefixes []string, scan func(string) iter.Seq[T]) iter.Seq[T] {
-	if len(prefixes) == 0 {
-		return scan("")
-	}
-	sorted := slices.Sorted(slices.Values(prefixes))
-	return func(yield func(T) bool) {
-		for i, p := range sorted {
-			if slices.ContainsFunc(sorted[:i], func(q string) bool { return strings.HasPrefix(p, q) }) {
-				continue // seen already
-			}
-			for o := range scan(p) {
-				if !yield(o) {
-					return
-				}
-			}
-		}
-	}
 }

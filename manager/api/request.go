@@ -8,7 +8,10 @@ import (
 	"net/http"
 	"time"
 
+	"shoal/api"
+	"shoal/internal/apierr"
 	"shoal/internal/backoff"
+	"shoal/manager/validate"
 	"shoal/raftstore/state"
 )
 
@@ -33,7 +36,7 @@ func (a *API) write(r *http.Request, body []byte, plan writePlan) (outcome, erro
 	if err != nil {
 		return outcome{}, err
 	}
-	repeated := key != "" && r.Header.Get(RepeatedHeader) != ""
+	repeated := key != "" && r.Header.Get(api.RepeatedHeader) != ""
 	var out outcome
 	var refused error
 	err = a.config.Store.Update(r.Context(), func(v *state.View) ([]state.Change, error) {
@@ -106,12 +109,12 @@ func (a *API) writeOnceFree(w http.ResponseWriter, r *http.Request, wait time.Du
 // requestKey names a request in the state: its id and what it asks for, so
 // that an id which is used again for something else is no repetition.
 func requestKey(r *http.Request, body []byte) (string, error) {
-	id := r.Header.Get(RequestHeader)
+	id := r.Header.Get(api.RequestHeader)
 	if id == "" {
 		return "", nil
 	}
-	if len(id) > maxRequestID || !every(id, isRequestIDByte) {
-		return "", invalid("invalid %s header: at most %d letters, digits, '-', '_' and '.' are allowed", RequestHeader, maxRequestID)
+	if len(id) > maxRequestID || !validate.Every(id, isRequestIDByte) {
+		return "", apierr.Invalid("invalid %s header: at most %d letters, digits, '-', '_' and '.' are allowed", api.RequestHeader, maxRequestID)
 	}
 	sum := sha256.New()
 	for _, part := range []string{r.Method, r.URL.Path, r.URL.RawQuery, string(body)} {
@@ -122,18 +125,5 @@ func requestKey(r *http.Request, body []byte) (string, error) {
 }
 
 func isRequestIDByte(c byte) bool {
-	return isAlphanumeric(c) || c == '-' || c == '_' || c == '.'
-}
-
-func isAlphanumeric(c byte) bool {
-	return '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
-}
-
-func every(s string, ok func(byte) bool) bool {
-	for i := range len(s) {
-		if !ok(s[i]) {
-			return false
-		}
-	}
-	return true
+	return validate.IsAlphanumeric(c) || c == '-' || c == '_' || c == '.'
 }

@@ -2,141 +2,114 @@ package api
 
 import (
 	"net/http"
+	"strconv"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/internal/apierr"
+	"shoal/manager/control"
+	"shoal/manager/query"
+	"shoal/manager/validate"
 	"shoal/raftstore/state"
 )
 
-// serviceUpdate is a decoded and checked request to update a service.
-type serviceUpdate struct {
-	ref      string
-	version  uint64
-	spec     api.ServiceSpec // extensions that are nil are kept
-	authFrom string          // the credentials to keep if the spec has none
-	rollback bool
-	now      time.Time
-}
-
 func (a *API) updateService(w http.ResponseWriter, r *http.Request) error {
-	u := serviceUpdate{ref: r.PathValue("id"), now: time.Now().UTC()}
+	u := control.ServiceUpdate{Ref: r.PathValue("id"), Now: time.Now().UTC()}
 	var sent wireSpec
 	body, err := readJSON(w, r, &sent)
 	if err != nil {
 		return err
 	}
-	u.spec = api.ServiceSpec(sent)
+	u.Spec = api.ServiceSpec(sent)
 	if err := parseUpdate(r, &u); err != nil {
 		return err
 	}
-	if err := checkSpecUpdate(&u.spec); err != nil {
+	if err := validate.CheckSpecUpdate(&u.Spec); err != nil {
 		return err
 	}
 	var warnings []string
-	if !u.rollback {
-		warnings = a.pin(r, &u.spec.ServiceSpec, u.spec.RegistryAuth)
+	if !u.Rollback {
+		warnings = a.pin(r, &u.Spec.ServiceSpec, u.Spec.RegistryAuth)
 	}
 	answer, err := encode(swarm.ServiceUpdateResponse{Warnings: append(warnings, fieldWarnings(w)...)})
 	if err != nil {
 		return err
 	}
 	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
-		changes, err := planServiceUpdate(v, u)
+		changes, err := control.PlanServiceUpdate(v, u)
 		return changes, outcome{http.StatusOK, answer}, err
 	})
 }
 
-// checkSpecUpdate checks the spec of a service update and makes it canonical. Run
-// is checked by the plan, because an update without it keeps the stored one.
-func checkSpecUpdate(s *api.ServiceSpec) error {
-	if err := checkSettings(&s.Settings); err != nil {
+func parseUpdate(r *http.Request, u *control.ServiceUpdate) (err error) {
+	if u.Version, err = versionParam(r, "service"); err != nil {
 		return err
 	}
-	canonical(&s.ServiceSpec)
-	// Swarm draws a new name for a nameless spec and then refuses the renaming.
-	if s.Name == "" {
-		return rpcUnimplemented("renaming services is not supported")
-	}
-	return validateService(&s.ServiceSpec)
-}
-
-func parseUpdate(r *http.Request, u *serviceUpdate) (err error) {
-	if u.version, err = versionParam(r, "service"); err != nil {
-		return err
-	}
-	if u.spec.RegistryAuth, err = registryAuth(r); err != nil {
+	if u.Spec.RegistryAuth, err = registryAuth(r); err != nil {
 		return err
 	}
 	params := r.URL.Query()
-	switch u.authFrom = params.Get("registryAuthFrom"); u.authFrom {
+	switch u.AuthFrom = params.Get("registryAuthFrom"); u.AuthFrom {
 	case "", swarm.RegistryAuthFromSpec, swarm.RegistryAuthFromPreviousSpec:
 	default:
-		return invalid("invalid registryAuthFrom: unsupported registryAuthFrom value '%s': allowed values are spec and previous-spec", u.authFrom)
+		return apierr.Invalid("invalid registryAuthFrom: unsupported registryAuthFrom value '%s': allowed values are spec and previous-spec", u.AuthFrom)
 	}
 	switch rollback := params.Get("rollback"); rollback {
 	case "", "none":
 	case "previous":
-		u.rollback = true
+		u.Rollback = true
 	default:
-		return failed("unrecognized rollback option %s", rollback)
+		return apierr.Failed("unrecognized rollback option %s", rollback)
 	}
 	return nil
 }
 
-// planServiceUpdate makes the new spec, or on a rollback the previous one,
-// the service's next revision.
-func planServiceUpdate(v *state.View, u serviceUpdate) ([]state.Change, error) {
-	old, err := FindService(v, u.ref)
+func (a *API) listRevisions(w http.ResponseWriter, r *http.Request) error {
+	v, err := a.config.Linearizable(r.Context())
 	if err != nil {
-		return nil, err
+		return err
 	}
-	switch {
-	case u.spec.Name != old.Spec.Name:
-		return nil, rpcUnimplemented("renaming services is not supported")
-	case modeName(u.spec.Mode) != modeName(old.Spec.Mode):
-		return nil, rpcUnimplemented("service mode change is not allowed")
+	s, err := query.FindService(v, r.PathValue("id"))
+	if err != nil {
+		return err
 	}
-	next := proposal{Service: *old, now: u.now}
-	next.Spec, next.UpdateStatus = u.spec.ServiceSpec, nil
-	if err := applySettings(v, &next.Service, u.spec.Settings); err != nil {
-		return nil, err
-	}
-	if next.RegistryAuth, err = u.registryAuth(v, old); err != nil {
-		return nil, err
-	}
-	if u.rollback {
-		if err := next.toPrevious(v, u.ref, "manually requested rollback"); err != nil {
-			return nil, err
-		}
-	}
-	if u.version != old.Version.Index {
-		return nil, outOfSequence()
-	}
-	if !u.rollback {
-		if next.run, err = u.run(v, old); err != nil {
-			return nil, err
-		}
-	}
-	return next.accept(v, old)
+	return writeJSON(w, query.RevisionsOf(v, s))
 }
 
-func (u *serviceUpdate) registryAuth(v *state.View, old *state.Service) (string, error) {
-	switch {
-	case u.spec.RegistryAuth != "":
-		return u.spec.RegistryAuth, nil
-	case u.authFrom != swarm.RegistryAuthFromPreviousSpec:
-		return old.RegistryAuth, nil
-	case old.PreviousSpec == nil:
-		return "", failed("service does not have a previous spec")
+// steer answers with the service's update status, as the request leaves it.
+func (a *API) steer(how control.Steering) handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		ref, now := r.PathValue("id"), time.Now().UTC()
+		return a.commit(w, r, nil, func(v *state.View) ([]state.Change, outcome, error) {
+			s, err := query.FindService(v, ref)
+			if err != nil {
+				return nil, outcome{}, err
+			}
+			changes, err := how(v, s, now)
+			if err != nil {
+				return nil, outcome{}, err
+			}
+			for _, c := range changes {
+				if changed, ok := c.Object().(*state.Service); ok {
+					s = changed
+				}
+			}
+			answer, err := encode(api.UpdateResponse{UpdateStatus: s.UpdateStatus})
+			return changes, outcome{http.StatusOK, answer}, err
+		})
 	}
-	return previousAuth(v, old), nil
 }
 
-func previousAuth(v *state.View, s *state.Service) string {
-	if r := v.Revision(s.ID, s.PreviousRevision); r != nil {
-		return r.RegistryAuth
+func (a *API) rollBackService(w http.ResponseWriter, r *http.Request) error {
+	var to uint64
+	if given := r.URL.Query().Get("to"); given != "" {
+		n, err := strconv.ParseUint(given, 10, 64)
+		if err != nil || n == 0 {
+			return apierr.Invalid("invalid revision '%s': must be a positive integer", given)
+		}
+		to = n
 	}
-	return ""
+	return a.steer(control.RollBack(to))(w, r)
 }

@@ -1,13 +1,18 @@
 package api
 
 import (
+	"context"
 	"net/http"
-	"slices"
-	"strings"
+	"strconv"
 	"time"
 
 	"shoal/api/stackspec"
-	"shoal/manager/stack"
+	"shoal/internal/apierr"
+	"shoal/internal/id"
+	"shoal/manager/allocator"
+	"shoal/manager/query"
+	"shoal/manager/stack/deploy"
+	"shoal/manager/validate"
 	"shoal/raftstore/state"
 )
 
@@ -18,7 +23,7 @@ func (a *API) listStacks(w http.ResponseWriter, r *http.Request) error {
 	}
 	list, now := []*stackspec.Stack{}, time.Now()
 	for _, name := range v.StackNames() {
-		list = append(list, presentStack(v, name, now))
+		list = append(list, query.PresentStack(v, name, now))
 	}
 	return writeJSON(w, list)
 }
@@ -28,48 +33,11 @@ func (a *API) inspectStack(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	s := presentStack(v, r.PathValue("name"), time.Now())
+	s := query.PresentStack(v, r.PathValue("name"), time.Now())
 	if s == nil {
-		return notFound("stack", r.PathValue("name"))
+		return apierr.NotFound("stack", r.PathValue("name"))
 	}
 	return writeJSON(w, s)
-}
-
-// presentStack is what clients see of a stack, nil if there is nothing of it.
-func presentStack(v *state.View, name string, now time.Time) *stackspec.Stack {
-	out := &stackspec.Stack{Name: name, Services: []stackspec.Progress{}}
-	converged, failed := true, false
-	for s := range v.ServicesOfStack(name) {
-		p, _ := stack.Judge(v, s, now)
-		out.Services = append(out.Services, p)
-		converged, failed = converged && p.Converged, failed || p.Failed
-		if s.UpdatedAt.After(out.UpdatedAt) {
-			out.UpdatedAt = s.UpdatedAt
-		}
-	}
-	slices.SortFunc(out.Services, func(a, b stackspec.Progress) int { return strings.Compare(a.Name, b.Name) })
-	for n := range v.NetworksOfStack(name) {
-		out.Networks = append(out.Networks, n.Spec.Name)
-	}
-	slices.Sort(out.Networks)
-	out.Secrets = namesOf(v.SecretsOfStack(name), func(s *state.Secret) string { return s.Spec.Name })
-	out.Configs = namesOf(v.ConfigsOfStack(name), func(c *state.Config) string { return c.Spec.Name })
-	switch s := v.Stack(name); {
-	case s != nil:
-		out.Revision, out.Phase, out.Message, out.UpdatedAt = s.Revision, s.Phase, s.Message, s.UpdatedAt
-		if s.Waits != "" {
-			out.Message = strings.TrimPrefix(s.Message+"; "+s.Waits, "; ")
-		}
-	case len(out.Services)+len(out.Networks)+len(out.Secrets)+len(out.Configs) == 0:
-		return nil
-	case failed:
-		out.Phase = stackspec.Failed
-	case converged:
-		out.Phase = stackspec.Deployed
-	default:
-		out.Phase = stackspec.Deploying
-	}
-	return out
 }
 
 func (a *API) listStackRevisions(w http.ResponseWriter, r *http.Request) error {
@@ -78,7 +46,7 @@ func (a *API) listStackRevisions(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	name := r.PathValue("name")
-	list, err := stackRevisions(v, name)
+	list, err := query.StackRevisions(v, name)
 	if err != nil {
 		return err
 	}
@@ -90,35 +58,80 @@ func (a *API) listStackRevisions(w http.ResponseWriter, r *http.Request) error {
 func (a *API) removeStack(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("name")
 	return a.commit(w, r, nil, func(v *state.View) ([]state.Change, outcome, error) {
-		changes, err := planStackRemoval(v, name, time.Now())
+		changes, err := deploy.PlanStackRemoval(v, name, time.Now())
 		return changes, outcome{status: http.StatusAccepted}, err
 	})
 }
 
-// planStackRemoval marks a stack for removal by the stack controller.
-func planStackRemoval(v *state.View, name string, now time.Time) ([]state.Change, error) {
-	if s := v.Stack(name); s != nil && s.Phase == stackspec.Removing {
-		return nil, nil
+func (a *API) deployStack(w http.ResponseWriter, r *http.Request) error {
+	name := r.PathValue("name")
+	if err := validate.CheckStackName(name); err != nil {
+		return err
 	}
-	if presentStack(v, name, time.Time{}) == nil {
-		return nil, notFound("stack", name)
+	var d stackspec.Deploy
+	body, err := readJSON(w, r, &d)
+	if err != nil {
+		return err
 	}
-	return []state.Change{state.Put(&state.Stack{Name: name, Phase: stackspec.Removing, Since: now.UTC()})}, nil
+	if d.Timeout < 0 {
+		return apierr.Invalid("invalid Timeout: %s: must be a positive duration, or 0 for no limit", d.Timeout)
+	}
+	if err := deploy.CheckStack(name, &d.Spec); err != nil {
+		return err
+	}
+	hosts := a.hostNetworksFor(r.Context(), &d.Spec)
+	return a.writeStack(w, r, body, d.Plan, func(v *state.View) (*deploy.StackPlan, error) {
+		return deploy.PlanDeploy(v, name, &d, hosts, time.Now(), id.New)
+	})
 }
 
-// stackRevisions returns the history of a stack, newest first.
-func stackRevisions(v *state.View, name string) ([]stackspec.Revision, error) {
-	s := v.Stack(name)
-	if s == nil && presentStack(v, name, time.Time{}) == nil {
-		return nil, notFound("stack", name)
+func (a *API) rollBackStack(w http.ResponseWriter, r *http.Request) error {
+	name := r.PathValue("name")
+	var to uint64
+	if text := r.URL.Query().Get("to"); text != "" {
+		var err error
+		if to, err = strconv.ParseUint(text, 10, 64); err != nil || to == 0 {
+			return apierr.Invalid(`invalid to: %q: must be a revision number from "shoal stack history %s"`, text, name)
+		}
 	}
-	list := []stackspec.Revision{}
-	for rev := range v.StackRevisions(name) {
-		list = append(list, stackspec.Revision{
-			Number: rev.Number, CreatedAt: rev.CreatedAt, Current: s != nil && s.Revision == rev.Number,
-			RollbackTo: rev.RollbackTo, Outcome: rev.Outcome, Spec: rev.Spec,
-		})
+	plan, err := boolParam(r, "plan")
+	if err != nil {
+		return err
 	}
-	slices.Reverse(list) // newest first, as those of a service
-	return list, nil
+	hosts := a.config.HostNetworks(r.Context())
+	return a.writeStack(w, r, nil, plan, func(v *state.View) (*deploy.StackPlan, error) {
+		return deploy.PlanStackRollback(v, name, to, hosts, time.Now(), id.New)
+	})
+}
+
+// writeStack carries a plan out, or only tells it.
+func (a *API) writeStack(w http.ResponseWriter, r *http.Request, body []byte, only bool, plan func(*state.View) (*deploy.StackPlan, error)) error {
+	if only {
+		v, err := a.config.Linearizable(r.Context())
+		if err != nil {
+			return err
+		}
+		p, err := plan(v)
+		if err != nil {
+			return err
+		}
+		p.Preview()
+		return writeJSON(w, &p.Out)
+	}
+	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
+		p, err := plan(v)
+		if err != nil {
+			return nil, outcome{}, err
+		}
+		answer, err := encode(&p.Out)
+		return p.Changes, outcome{http.StatusOK, answer}, err
+	})
+}
+
+// hostNetworksFor queries the nodes only if deploying spec creates a network.
+func (a *API) hostNetworksFor(ctx context.Context, spec *stackspec.Spec) []allocator.HostNetwork {
+	if !deploy.CreatesNetwork(a.config.Store.View(), spec) {
+		return nil
+	}
+	return a.config.HostNetworks(ctx)
 }

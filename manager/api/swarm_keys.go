@@ -6,21 +6,13 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
+	"shoal/internal/apierr"
+	"shoal/manager/control"
 	"shoal/raftstore/state"
 )
 
-// rekeying is what an update of the cluster does to its keys. What is random in
-// it was drawn before: a plan must come out the same each time.
-type rekeying struct {
-	tokens    []swarm.NodeRole                             // whose join tokens to replace
-	root      func(*state.Cluster) (*state.Cluster, error) // begins with another root or other CAs outside; nil: they stay
-	unlockKey []byte                                       // for managers that are locked now; nil: they cannot be
-	relock    bool                                         // take it although there is one
-
-	rotateTokens func(*state.Cluster, ...swarm.NodeRole) (*state.Cluster, error) // required with Tokens
-}
-
-func (a *API) readRekeying(r *http.Request, version uint64, config swarm.CAConfig) (k rekeying, err error) {
+func (a *API) readRekeying(r *http.Request, version uint64, config swarm.CAConfig) (k control.Rekeying, err error) {
 	for _, p := range []struct {
 		name string
 		role swarm.NodeRole
@@ -30,20 +22,20 @@ func (a *API) readRekeying(r *http.Request, version uint64, config swarm.CAConfi
 			return k, err
 		}
 		if wanted && a.config.RotateTokens == nil {
-			return k, unsupported(p.name, "remove it")
+			return k, apierr.Unsupported(p.name, "remove it")
 		}
 		if wanted {
-			k.tokens = append(k.tokens, p.role)
+			k.Tokens = append(k.Tokens, p.role)
 		}
 	}
-	if k.relock, err = boolParam(r, "rotateManagerUnlockKey"); err != nil {
+	if k.Relock, err = boolParam(r, "rotateManagerUnlockKey"); err != nil {
 		return k, err
 	}
 	if a.config.NewUnlockKey != nil {
-		k.unlockKey = a.config.NewUnlockKey()
+		k.UnlockKey = a.config.NewUnlockKey()
 	}
-	k.rotateTokens = a.config.RotateTokens
-	k.root, err = a.reconfigure(r, version, config)
+	k.RotateTokens = a.config.RotateTokens
+	k.Root, err = a.reconfigure(r, version, config)
 	return k, err
 }
 
@@ -54,63 +46,35 @@ func (a *API) reconfigure(r *http.Request, version uint64, config swarm.CAConfig
 		return nil, nil
 	}
 	if a.config.Reconfigure == nil {
-		return nil, unsupported("CAConfig.SigningCACert, ForceRotate, ExternalCAs", "keep the value returned by GET /swarm")
+		return nil, apierr.Unsupported("CAConfig.SigningCACert, ForceRotate, ExternalCAs", "keep the value returned by GET /swarm")
 	}
 	if c.Version.Index != version {
-		return nil, outOfSequence()
+		return nil, apierr.OutOfSequence()
 	}
 	return a.config.Reconfigure(r.Context(), c, config)
-}
-
-// apply returns a copy of c, whose spec is the new one, with other keys.
-func (k rekeying) apply(c *state.Cluster) (*state.Cluster, error) {
-	next, err := k.lock(c)
-	if err == nil && k.root != nil {
-		next, err = k.root(next)
-	}
-	if err == nil && len(k.tokens) > 0 {
-		next, err = k.rotateTokens(next, k.tokens...)
-	}
-	return next, err
-}
-
-func (k rekeying) lock(c *state.Cluster) (*state.Cluster, error) {
-	next := *c
-	locked := c.Spec.EncryptionConfig.AutoLockManagers
-	switch {
-	case locked && k.unlockKey == nil:
-		return nil, unsupported("EncryptionConfig.AutoLockManagers", "set it to false")
-	case !locked && k.relock:
-		return nil, rpcInvalid("rotateManagerUnlockKey: autolock is disabled: set EncryptionConfig.AutoLockManagers or run 'shoal update --autolock'")
-	case !locked:
-		next.UnlockKey = nil
-	case k.relock || next.UnlockKey == nil:
-		next.UnlockKey = k.unlockKey
-	}
-	return &next, nil
 }
 
 // lateToken makes a join token that expires, which changes nothing.
 func (a *API) lateToken(w http.ResponseWriter, r *http.Request) error {
 	if a.config.LateToken == nil {
-		return unsupported("join-token", "use the join tokens of GET /swarm")
+		return apierr.Unsupported("join-token", "use the join tokens of GET /swarm")
 	}
 	life, err := time.ParseDuration(r.FormValue("expires"))
 	if err != nil {
-		return invalid("invalid value for expires: %q: expected a duration such as 24h", r.FormValue("expires"))
+		return apierr.Invalid("invalid value for expires: %q: expected a duration such as 24h", r.FormValue("expires"))
 	}
 	v, err := a.config.Linearizable(r.Context())
 	if err != nil {
 		return err
 	}
 	if v.Cluster() == nil {
-		return noCluster()
+		return apierr.NoCluster()
 	}
 	token, err := a.config.LateToken(v.Cluster(), r.PathValue("role"), life)
 	if err != nil {
 		return err
 	}
-	return writeJSON(w, JoinToken{Token: token})
+	return writeJSON(w, api.JoinToken{Token: token})
 }
 
 // unlockKey tells the key that managers are locked with, if they are.
@@ -121,7 +85,7 @@ func (a *API) unlockKey(w http.ResponseWriter, r *http.Request) error {
 	}
 	c := v.Cluster()
 	if c == nil {
-		return noCluster()
+		return apierr.NoCluster()
 	}
 	var answer swarm.UnlockKeyResponse
 	if len(c.UnlockKey) > 0 {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/api/stackspec"
+	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
@@ -47,7 +48,7 @@ type verdict struct {
 func judgeAll(v *state.View, stack string, now time.Time) verdict {
 	out := verdict{converged: true}
 	for _, s := range sorted(v, stack) {
-		p, due := Judge(v, s, now)
+		p, due := query.Judge(v, s, now)
 		if !due.IsZero() && (out.due.IsZero() || due.Before(out.due)) {
 			out.due = due
 		}

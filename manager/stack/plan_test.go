@@ -38,7 +38,7 @@ func app(s state.Stack, web func(*state.Task)) *statetest.Store {
 func healthy(*state.Task) {}
 
 func crashing(t *state.Task) {
-	t.Status.State, t.Status.Err, t.Restarts.Quick = taskstate.Ready, "exit 1", maxQuick
+	t.Status.State, t.Status.Err, t.Restarts.Quick = taskstate.Ready, "exit 1", 4
 }
 
 func starting(t *state.Task) { t.Status.State, t.Status.Err = taskstate.Starting, "waits for its disk" }

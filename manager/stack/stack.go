@@ -5,8 +5,6 @@
 // It owns what becomes of a Stack once a user has deployed, rolled back or
 // removed it, and StackRevision.Outcome; and it removes what belongs to a stack
 // that is to go. Volumes stay.
-//
-// Judge says how far a service has come; the API tells the same.
 package stack
 
 import (

@@ -1,0 +1,288 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api"
+	"shoal/api/assignment"
+	"shoal/internal/taskstate"
+	"shoal/manager/orchestrator/restart"
+	"shoal/manager/query"
+	"shoal/raftstore/state"
+)
+
+func explainTask(v *state.View, t *state.Task, now time.Time) finding {
+	why := finding{Why: api.Why{
+		Kind: "task", ID: t.ID, Name: query.TaskName(v, t),
+		State: t.Status.State.String(), DesiredState: t.Desired.String(),
+	}}
+	on := query.HostnameOf(v, t.NodeID)
+	if t.Status.Message != "" {
+		why.Evidence = append(why.Evidence, "message: "+t.Status.Message)
+	}
+	switch {
+	case t.Status.State.Terminal():
+		explainEnd(v, t, now, &why)
+	case t.Desired > taskstate.Complete:
+		why.Cause = "stopping: the task was replaced, or the service was scaled down or removed"
+		lateNode(v, t, &why)
+	case t.Desired == taskstate.Ready && t.StartAfter.After(now) && !unplaceable(t):
+		explainDelay(v, t, now, &why)
+	case t.Status.State == taskstate.Pending:
+		explainPending(v, t, now, &why)
+	case t.Status.State == taskstate.New:
+		explainNew(v, t, &why)
+	case explainWait(v, t, now, &why):
+	case t.Desired == taskstate.Ready && t.Status.State == taskstate.Ready:
+		why.Cause = "ready, waiting for the previous task to stop"
+	default:
+		why.Cause = progress(t, on, now)
+		if t.Status.Err != "" {
+			why.Evidence = append(why.Evidence, "error: "+t.Status.Err)
+		}
+		if t.Status.State == taskstate.Running {
+			explainPortConflicts(v, t.ServiceID, &why)
+		}
+		lateNode(v, t, &why)
+		if t.Status.State == taskstate.Starting {
+			why.about = t
+		}
+	}
+	return why
+}
+
+// explainEnd says how a task ended, and what follows.
+func explainEnd(v *state.View, t *state.Task, now time.Time, why *finding) {
+	cause, fix := ending(v, t)
+	why.Cause, why.about = cause, t
+	why.fix(fix)
+	switch {
+	case t.Desired > taskstate.Complete:
+		why.Evidence = append(why.Evidence, "this is an old task: it was replaced or its slot was removed")
+	case restart.Early(t) && t.StartAfter.After(now):
+		why.Cause += "; " + nextTry(v, t, now, t.Restarts.Count+1, why)
+	}
+}
+
+// progress says what a worker is doing with a task.
+func progress(t *state.Task, on string, now time.Time) string {
+	since := ""
+	if !t.Status.At.IsZero() {
+		since = " for " + now.Sub(t.Status.At).Round(time.Second).String()
+	}
+	switch t.Status.State {
+	case taskstate.Assigned:
+		return "node " + on + " has not accepted the task yet"
+	case taskstate.Accepted, taskstate.Preparing:
+		return "node " + on + " has been pulling the image or creating the container" + since
+	case taskstate.Ready:
+		return "the container is about to start on node " + on
+	case taskstate.Starting:
+		if t.Status.Message == assignment.MessagePostStart {
+			return "the container has been running on node " + on + since + " but its post_start commands have not finished"
+		}
+		return "the container has been running on node " + on + since + " but its health check has not passed yet"
+	default:
+		return "running on node " + on + since
+	}
+}
+
+// lateNode adds that the task's node is not heard of.
+func lateNode(v *state.View, t *state.Task, why *finding) {
+	n := v.Node(t.NodeID)
+	switch {
+	case t.NodeID == "":
+	case n == nil:
+		why.Evidence = append(why.Evidence, "node "+t.NodeID+" has been removed")
+	case n.Status.State != swarm.NodeStateReady:
+		why.Evidence = append(why.Evidence, fmt.Sprintf("node %s is %s: %s", query.HostnameOf(v, n.ID), n.Status.State, n.Status.Message))
+		why.fix("bring node " + query.HostnameOf(v, n.ID) + " back online: check its shoal daemon, Docker Engine and network")
+	}
+}
+
+// explainDelay: the task waits because those before it ended too soon.
+func explainDelay(v *state.View, t *state.Task, now time.Time, why *finding) {
+	why.Cause = nextTry(v, t, now, t.Restarts.Count, why)
+	if t.Restarts.Quick > 1 {
+		why.Cause = fmt.Sprintf("crash loop: %d consecutive tasks failed shortly after starting; %s", t.Restarts.Quick, why.Cause)
+	}
+	if last := predecessor(v, t); last != nil {
+		cause, fix := ending(v, last)
+		why.Evidence = append(why.Evidence, fmt.Sprintf("previous task %s: %s", last.ID, cause))
+		why.fix(fix)
+		why.about = last
+	}
+}
+
+// nextTry is the countdown to the start of t, or of what follows it: the given
+// number of the restarts of the slot.
+func nextTry(v *state.View, t *state.Task, now time.Time, number uint64, why *finding) string {
+	at := t.StartAfter
+	why.RetryAt = &at
+	wait := max(at.Sub(now).Round(time.Second), time.Second)
+	text := fmt.Sprintf("restarting in %s (restart %d", wait, number)
+	var policy *swarm.RestartPolicy
+	if r := v.Revision(t.ServiceID, t.Revision); r != nil {
+		policy = r.Spec.TaskTemplate.RestartPolicy
+	}
+	if policy != nil && policy.MaxAttempts != nil && *policy.MaxAttempts > 0 {
+		text += fmt.Sprintf(" of %d", *policy.MaxAttempts)
+		if policy.Window != nil && *policy.Window > 0 {
+			text += fmt.Sprintf(" within %s", *policy.Window)
+		}
+	}
+	if policy == nil || policy.Delay == nil || *policy.Delay < restart.MaxDelay {
+		text += fmt.Sprintf("; the delay doubles with each quick failure, up to %s", strings.TrimSuffix(restart.MaxDelay.String(), "0s"))
+	}
+	return text + ")"
+}
+
+// predecessor is the task that last ended in t's place.
+func predecessor(v *state.View, t *state.Task) (last *state.Task) {
+	for o := range v.TasksOfSlot(t.ServiceID, t.Slot) {
+		if o.ID == t.ID || !o.Status.State.Terminal() || t.Slot == 0 && o.NodeID != t.NodeID {
+			continue
+		}
+		if last == nil || o.Status.At.After(last.Status.At) {
+			last = o
+		}
+	}
+	return last
+}
+
+// ending says how a task ended, and what would help if that is known.
+func ending(v *state.View, t *state.Task) (cause, fix string) {
+	on := query.HostnameOf(v, t.NodeID)
+	text := cmp.Or(t.Status.Err, t.Status.Message)
+	switch t.Status.State {
+	case taskstate.Complete:
+		return "exited with code 0 on node " + on, "if the task should keep running, make sure its command stays in the foreground"
+	case taskstate.Shutdown:
+		return "stopped on node " + on, ""
+	case taskstate.Orphaned:
+		return "node " + on + " is permanently lost", ""
+	case taskstate.Rejected:
+		cause = "node " + on + " could not start the task"
+	default:
+		cause = "failed on node " + on
+	}
+	if text != "" {
+		cause += ": " + text
+	}
+	if t.Status.ExitCode != 0 && !strings.Contains(text, "exit") {
+		cause += fmt.Sprintf(" (exit code %d)", t.Status.ExitCode)
+	}
+	if means := meaning(t.Status.ExitCode); means != "" && !strings.Contains(text, "unhealthy") && !strings.Contains(text, "out of memory") {
+		cause += ": " + means
+	}
+	return cause, remedy(v, t, on)
+}
+
+// meaning is what an exit code says by custom: 128 and more are signals.
+func meaning(code int) string {
+	switch code {
+	case 125:
+		return "usually means that the container could not be run"
+	case 126:
+		return "command is not executable"
+	case 127:
+		return "command not found"
+	case 128 + 1:
+		return "terminated by SIGHUP"
+	case 128 + 2:
+		return "interrupted (SIGINT)"
+	case 128 + 3:
+		return "terminated by SIGQUIT"
+	case 128 + 4:
+		return "illegal instruction (SIGILL): is the image built for this processor?"
+	case 128 + 6:
+		return "aborted (SIGABRT)"
+	case 128 + 7:
+		return "bus error (SIGBUS)"
+	case 128 + 8:
+		return "arithmetic error (SIGFPE)"
+	case 128 + 9:
+		return "killed (SIGKILL)"
+	case 128 + 11:
+		return "segmentation fault (SIGSEGV)"
+	case 128 + 13:
+		return "broken pipe (SIGPIPE)"
+	case 128 + 15:
+		return "terminated by SIGTERM"
+	}
+	return ""
+}
+
+// remedy knows the usual reasons by the engine's words for them.
+func remedy(v *state.View, t *state.Task, on string) string {
+	service, image := t.ServiceID, ""
+	if s := v.Service(t.ServiceID); s != nil {
+		service = s.Spec.Name
+	}
+	if r := v.Revision(t.ServiceID, t.Revision); r != nil && r.Spec.TaskTemplate.ContainerSpec != nil {
+		image = r.Spec.TaskTemplate.ContainerSpec.Image
+	}
+	known := []struct {
+		words []string
+		fix   string
+	}{
+		{
+			[]string{"pull access denied", "unauthorized", "authentication required", "no basic auth"},
+			"run docker login for the registry of " + image + ", then shoal service update --with-registry-auth " + service,
+		},
+		{
+			[]string{"No such image", "manifest unknown", "not found: manifest", "repository does not exist", "name unknown"},
+			"check the name and tag of image " + image + " and that node " + on + " can reach its registry",
+		},
+		{[]string{"bind source path does not exist"}, "create the directory on node " + on + ", or use a volume"},
+		{[]string{"port is already allocated", "address already in use"}, "free the port on node " + on + ", or publish another one"},
+		{[]string{"executable file not found", "no such file or directory", "permission denied: unknown"}, "check the command: image " + image + " has no such executable"},
+		{[]string{"unhealthy"}, "check the health check output; if the task needs longer to start: shoal service update --health-start-period " + longerStartPeriod(v, t).String() + " " + service},
+		{[]string{"out of memory"}, memoryRemedy(v, t, service)},
+		{[]string{"no longer meets constraints"}, "the task is rescheduled when a node satisfies the constraints"},
+	}
+	for _, k := range known {
+		for _, words := range k.words {
+			if strings.Contains(t.Status.Err, words) {
+				return k.fix
+			}
+		}
+	}
+	return remedyByCode(t, service)
+}
+
+// longerStartPeriod doubles the task's health check start period, to at least a minute.
+func longerStartPeriod(v *state.View, t *state.Task) time.Duration {
+	r := v.Revision(t.ServiceID, t.Revision)
+	if r == nil || r.Spec.TaskTemplate.ContainerSpec == nil || r.Spec.TaskTemplate.ContainerSpec.Healthcheck == nil {
+		return time.Minute
+	}
+	return max(time.Minute, 2*r.Spec.TaskTemplate.ContainerSpec.Healthcheck.StartPeriod)
+}
+
+func remedyByCode(t *state.Task, service string) string {
+	switch t.Status.ExitCode {
+	case 0:
+		return ""
+	case 126, 127:
+		return "check the command: the program cannot be run (exit code 126) or is not in the image (127)"
+	case 137:
+		return "check dmesg on the node for an out-of-memory kill, and docker events for a manual kill; to see the memory limit: shoal service inspect --pretty " + service
+	}
+	return "check the logs: shoal logs " + t.ID
+}
+
+// memoryRemedy is about the limit that the kernel has enforced.
+func memoryRemedy(v *state.View, t *state.Task, service string) string {
+	r := v.Revision(t.ServiceID, t.Revision)
+	if r == nil || r.Spec.TaskTemplate.Resources == nil || r.Spec.TaskTemplate.Resources.Limits == nil || r.Spec.TaskTemplate.Resources.Limits.MemoryBytes == 0 {
+		return "the node ran out of memory and the task has no limit; reserve what it needs, for example: shoal service update --reserve-memory 512MiB " + service
+	}
+	limit := r.Spec.TaskTemplate.Resources.Limits.MemoryBytes
+	return fmt.Sprintf("the task exceeded its memory limit of %s: shoal service update --limit-memory %s %s", memoryText(limit), exactMemory(2*limit), service)
+}

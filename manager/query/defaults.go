@@ -1,0 +1,67 @@
+package query
+
+import (
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+)
+
+// InsertDefaults returns the spec with what applies where it says nothing.
+// The spec handed in is not touched.
+func InsertDefaults(spec swarm.ServiceSpec) swarm.ServiceSpec {
+	t := &spec.TaskTemplate
+	if t.ContainerSpec != nil {
+		c := *t.ContainerSpec
+		if c.StopGracePeriod == nil {
+			c.StopGracePeriod = new(10 * time.Second)
+		}
+		if c.DNSConfig == nil {
+			c.DNSConfig = &swarm.DNSConfig{}
+		}
+		t.ContainerSpec = &c
+	}
+	if t.Resources == nil {
+		t.Resources = &swarm.ResourceRequirements{}
+	}
+	if t.Placement == nil {
+		t.Placement = &swarm.Placement{}
+	}
+	t.RestartPolicy = defaultRestart(t.RestartPolicy)
+	spec.UpdateConfig = defaultUpdate(spec.UpdateConfig)
+	spec.RollbackConfig = defaultUpdate(spec.RollbackConfig)
+	return spec
+}
+
+func defaultRestart(given *swarm.RestartPolicy) *swarm.RestartPolicy {
+	p := swarm.RestartPolicy{Condition: swarm.RestartPolicyConditionAny}
+	if given != nil {
+		p = *given
+	}
+	if p.Delay == nil {
+		p.Delay = new(5 * time.Second)
+	}
+	if p.MaxAttempts == nil {
+		p.MaxAttempts = new(uint64(0))
+	}
+	return &p
+}
+
+func defaultUpdate(given *swarm.UpdateConfig) *swarm.UpdateConfig {
+	u := swarm.UpdateConfig{
+		Parallelism: 1, FailureAction: swarm.UpdateFailureActionPause, Order: swarm.UpdateOrderStopFirst,
+	}
+	if given != nil {
+		u = *given
+	}
+	if u.Monitor == 0 {
+		u.Monitor = 5 * time.Second
+	}
+	return &u
+}
+
+func Deref[T any](p *T) (v T) {
+	if p != nil {
+		v = *p
+	}
+	return v
+}

@@ -1,0 +1,138 @@
+package query
+
+import (
+	"iter"
+	"reflect"
+	"slices"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api"
+	"shoal/internal/taskstate"
+	"shoal/raftstore/state"
+)
+
+func ServicesFiltered(v *state.View, f Filter) iter.Seq[*state.Service] {
+	return func(yield func(*state.Service) bool) {
+		for s := range byPrefixes(f.values("id"), v.ServicesByPrefix) {
+			if !f.prefix("name", s.Spec.Name) || !f.Labels("label", s.Spec.Labels) ||
+				!f.Exact("mode", ModeName(s.Spec.Mode)) || !f.Exact("runtime", string(swarm.RuntimeContainer)) {
+				continue
+			}
+			if !yield(s) {
+				return
+			}
+		}
+	}
+}
+
+// PresentService is what clients see of a service. One that publishes nothing
+// has no endpoint.
+func PresentService(s *state.Service) swarm.Service {
+	out := s.Service
+	if spec := s.Spec.EndpointSpec; spec != nil && len(spec.Ports) > 0 && out.Endpoint.Spec.Mode == "" {
+		out.Endpoint.Spec = *spec
+		out.Endpoint.Ports = spec.Ports
+	}
+	return out
+}
+
+func ServiceStatus(v *state.View, s *state.Service) *swarm.ServiceStatus {
+	if IsJob(s.Spec.Mode) {
+		return jobStatus(v, s)
+	}
+	status := &swarm.ServiceStatus{}
+	for t := range v.TasksOfService(s.ID) {
+		if t.Status.State == taskstate.Running && !isDown(v, t.NodeID) {
+			status.RunningTasks++
+		}
+		if t.Desired == taskstate.Running {
+			status.DesiredTasks++
+		}
+	}
+	if m := s.Spec.Mode.Replicated; m != nil && m.Replicas != nil {
+		status.DesiredTasks = *m.Replicas
+	}
+	return status
+}
+
+// jobStatus counts the tasks of a job's current run. A replicated job's desired
+// tasks are those that may run at once, also when it is complete.
+func jobStatus(v *state.View, s *state.Service) *swarm.ServiceStatus {
+	status := &swarm.ServiceStatus{}
+	for t := range v.TasksOfService(s.ID) {
+		switch {
+		case !ThisRun(s, t):
+		case t.Status.State == taskstate.Complete:
+			status.CompletedTasks++
+		case t.Desired == taskstate.Complete && !t.Status.State.Terminal():
+			status.DesiredTasks++
+			if t.Status.State == taskstate.Running && !isDown(v, t.NodeID) {
+				status.RunningTasks++
+			}
+		}
+	}
+	if m := s.Spec.Mode.ReplicatedJob; m != nil && m.MaxConcurrent != nil {
+		status.DesiredTasks = *m.MaxConcurrent
+	}
+	return status
+}
+
+// ThisRun reports whether a task belongs to the current run of a job.
+func ThisRun(s *state.Service, t *state.Task) bool {
+	return s.JobStatus != nil && t.JobIteration != nil && t.JobIteration.Index == s.JobStatus.JobIteration.Index
+}
+
+// isDown reports whether a node is down, so that what it last said of its
+// tasks is no news: their replacements are counted.
+func isDown(v *state.View, nodeID string) bool {
+	n := v.Node(nodeID)
+	return n != nil && n.Status.State == swarm.NodeStateDown
+}
+
+// WithRun adds to a service what its specs in Docker's form cannot say.
+func WithRun(v *state.View, s *state.Service, out swarm.Service) any {
+	run, previous, settings := v.RunOf(s), v.PreviousRunOf(s), s.Settings()
+	if run == nil && previous == nil && reflect.ValueOf(settings).IsZero() {
+		return &out
+	}
+	w := api.Service{Service: out, Spec: api.ServiceSpec{ServiceSpec: out.Spec, Run: run, Settings: settings}}
+	if out.PreviousSpec != nil {
+		w.PreviousSpec = &api.ServiceSpec{ServiceSpec: *out.PreviousSpec, Run: previous}
+	}
+	return &w
+}
+
+func RevisionsOf(v *state.View, s *state.Service) *api.Revisions {
+	tasks := map[uint64]int{}
+	for t := range v.TasksOfService(s.ID) {
+		if t.Desired <= taskstate.Complete && !t.Status.State.Terminal() {
+			tasks[t.Revision]++
+		}
+	}
+	out := &api.Revisions{ServiceID: s.ID, Name: s.Spec.Name, Revisions: []api.Revision{}}
+	for r := range v.Revisions(s.ID) {
+		out.Revisions = append(out.Revisions, api.Revision{
+			Number: r.Number, CreatedAt: r.CreatedAt, Current: r.Number == s.Revision,
+			Previous: s.PreviousSpec != nil && r.Number == s.PreviousRevision, RollbackTo: r.RollbackTo, Tasks: tasks[r.Number], Spec: r.Spec, Run: r.Run,
+		})
+	}
+	slices.Reverse(out.Revisions)
+	return out
+}
+
+// IsJob reports whether tasks of the mode run to their end.
+func IsJob(m swarm.ServiceMode) bool { return m.ReplicatedJob != nil || m.GlobalJob != nil }
+
+// ModeName is how filters and messages name a service's mode.
+func ModeName(m swarm.ServiceMode) string {
+	switch {
+	case m.Global != nil:
+		return "global"
+	case m.ReplicatedJob != nil:
+		return "replicated-job"
+	case m.GlobalJob != nil:
+		return "global-job"
+	}
+	return "replicated"
+}

@@ -1,0 +1,74 @@
+package query
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"shoal/api/stackspec"
+	"shoal/internal/apierr"
+	"shoal/raftstore/state"
+)
+
+// PresentStack is what clients see of a stack, nil if there is nothing of it.
+func PresentStack(v *state.View, name string, now time.Time) *stackspec.Stack {
+	out := &stackspec.Stack{Name: name, Services: []stackspec.Progress{}}
+	converged, failed := true, false
+	for s := range v.ServicesOfStack(name) {
+		p, _ := Judge(v, s, now)
+		out.Services = append(out.Services, p)
+		converged, failed = converged && p.Converged, failed || p.Failed
+		if s.UpdatedAt.After(out.UpdatedAt) {
+			out.UpdatedAt = s.UpdatedAt
+		}
+	}
+	slices.SortFunc(out.Services, func(a, b stackspec.Progress) int { return strings.Compare(a.Name, b.Name) })
+	for n := range v.NetworksOfStack(name) {
+		out.Networks = append(out.Networks, n.Spec.Name)
+	}
+	slices.Sort(out.Networks)
+	out.Secrets = NamesOf(v.SecretsOfStack(name), func(s *state.Secret) string { return s.Spec.Name })
+	out.Configs = NamesOf(v.ConfigsOfStack(name), func(c *state.Config) string { return c.Spec.Name })
+	switch s := v.Stack(name); {
+	case s != nil:
+		out.Revision, out.Phase, out.Message, out.UpdatedAt = s.Revision, s.Phase, s.Message, s.UpdatedAt
+		if s.Waits != "" {
+			out.Message = strings.TrimPrefix(s.Message+"; "+s.Waits, "; ")
+		}
+	case len(out.Services)+len(out.Networks)+len(out.Secrets)+len(out.Configs) == 0:
+		return nil
+	case failed:
+		out.Phase = stackspec.Failed
+	case converged:
+		out.Phase = stackspec.Deployed
+	default:
+		out.Phase = stackspec.Deploying
+	}
+	return out
+}
+
+// StackRevisions returns the history of a stack, newest first.
+func StackRevisions(v *state.View, name string) ([]stackspec.Revision, error) {
+	s := v.Stack(name)
+	if s == nil && PresentStack(v, name, time.Time{}) == nil {
+		return nil, apierr.NotFound("stack", name)
+	}
+	list := []stackspec.Revision{}
+	for rev := range v.StackRevisions(name) {
+		list = append(list, stackspec.Revision{
+			Number: rev.Number, CreatedAt: rev.CreatedAt, Current: s != nil && s.Revision == rev.Number,
+			RollbackTo: rev.RollbackTo, Outcome: rev.Outcome, Spec: rev.Spec,
+		})
+	}
+	slices.Reverse(list) // newest first, as those of a service
+	return list, nil
+}
+
+func NamesOf[T any](list func(func(T) bool), name func(T) string) []string {
+	names := map[string]bool{}
+	for o := range list {
+		names[name(o)] = true
+	}
+	return slices.Sorted(maps.Keys(names))
+}

@@ -1,0 +1,91 @@
+package deploy
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/docker/docker/api/types/network"
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/stackspec"
+	"shoal/manager/query"
+	"shoal/raftstore/state"
+)
+
+// current is what a stack is, as a revision: what a deploy or other clients have
+// made of it.
+func current(v *state.View, stack string) *state.StackRevision {
+	r := &state.StackRevision{Stack: stack, RegistryAuth: map[string]string{}}
+	for s := range v.ServicesOfStack(stack) {
+		r.Spec.Services = append(r.Spec.Services, stackService(v, s))
+		if s.RegistryAuth != "" {
+			r.RegistryAuth[s.Spec.Name] = s.RegistryAuth
+		}
+	}
+	slices.SortFunc(r.Spec.Services, func(a, b stackspec.Service) int { return strings.Compare(a.Name, b.Name) })
+	for n := range v.NetworksOfStack(stack) {
+		r.Spec.Networks = append(r.Spec.Networks, networkRequest(n))
+	}
+	for _, name := range query.NamesOf(v.SecretsOfStack(stack), func(s *state.Secret) string { return s.Spec.Name }) {
+		s := v.SecretByName(name)
+		spec := s.Spec
+		spec.Data = nil
+		r.Spec.Secrets, r.Secrets = append(r.Spec.Secrets, spec), append(r.Secrets, s.ID)
+	}
+	for _, name := range query.NamesOf(v.ConfigsOfStack(stack), func(c *state.Config) string { return c.Spec.Name }) {
+		c := v.ConfigByName(name)
+		spec := c.Spec
+		spec.Data = nil
+		r.Spec.Configs, r.Configs = append(r.Spec.Configs, spec), append(r.Configs, c.ID)
+	}
+	return r
+}
+
+// stackService is a service as a stack's spec would have it, without credentials.
+func stackService(v *state.View, s *state.Service) stackspec.Service {
+	return stackspec.Service{ServiceSpec: byName(v, s.Spec), Run: v.RunOf(s), Settings: s.Settings()}
+}
+
+// byName is a spec whose networks go by their names, which outlive their ids.
+func byName(v *state.View, spec swarm.ServiceSpec) swarm.ServiceSpec {
+	networks := slices.Clone(spec.TaskTemplate.Networks)
+	for i := range networks {
+		if n := v.Network(networks[i].Target); n != nil {
+			networks[i].Target = n.Spec.Name
+		}
+	}
+	spec.TaskTemplate.Networks = networks
+	return spec
+}
+
+// networkRequest is what a network was asked for with.
+func networkRequest(n *state.Network) network.CreateRequest {
+	s := &n.Spec
+	r := network.CreateRequest{Name: s.Name, CreateOptions: network.CreateOptions{
+		Driver: "overlay", Scope: "swarm", Internal: s.Internal, Attachable: s.Attachable, Ingress: s.Ingress, Labels: s.Labels,
+	}}
+	if s.IPv6Enabled {
+		r.EnableIPv6 = &s.IPv6Enabled
+	}
+	if s.DriverConfiguration != nil {
+		r.Options = s.DriverConfiguration.Options
+	}
+	if s.IPAMOptions == nil {
+		return r
+	}
+	r.IPAM = &network.IPAM{Driver: s.IPAMOptions.Driver.Name}
+	for _, c := range s.IPAMOptions.Configs {
+		config := network.IPAMConfig{Subnet: c.Subnet, IPRange: c.Range, Gateway: c.Gateway}
+		for _, pool := range n.Pools {
+			if pool.Subnet.String() != c.Subnet || len(pool.Reserved) == 0 {
+				continue
+			}
+			config.AuxAddress = map[string]string{}
+			for _, a := range pool.Reserved {
+				config.AuxAddress[a.String()] = a.String()
+			}
+		}
+		r.IPAM.Config = append(r.IPAM.Config, config)
+	}
+	return r
+}

@@ -1,0 +1,124 @@
+package validate
+
+import (
+	"reflect"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api"
+	"shoal/internal/apierr"
+	"shoal/manager/query"
+)
+
+// minStandbyAfter is above what a restart of the daemon takes.
+const minStandbyAfter = 30 * time.Second
+
+func Swarm(s api.SwarmSpec) error {
+	if d := query.Deref(s.StandbyAfter); d != 0 && d < minStandbyAfter {
+		return apierr.Invalid("invalid StandbyAfter: %s, it must be 0 for the default, or at least %s", d, minStandbyAfter)
+	}
+	return validateRebalance(s.Rebalance)
+}
+
+// CheckNewSwarm checks the spec of a cluster that is to be made, against the one
+// that it would have by default: what cannot be changed later cannot be given
+// at first either.
+func CheckNewSwarm(defaults, spec swarm.Spec) error {
+	if spec.Name == "" {
+		spec.Name = defaults.Name
+	}
+	_, err := MergeSwarmSpec(defaults, spec)
+	return err
+}
+
+// MergeSwarmSpec checks a new spec. Fields that are zero keep their value:
+// Swarm would store the zero, which it then takes for the default or, worse,
+// does not.
+func MergeSwarmSpec(old, spec swarm.Spec) (swarm.Spec, error) {
+	if spec.Name == "" { // python3-docker sends none
+		spec.Name = "default"
+	}
+	if spec.Name != "default" {
+		return spec, apierr.RPCInvalid("modification of cluster name is not allowed")
+	}
+	dropEmpty(reflect.ValueOf(&spec))
+	if spec.Labels == nil {
+		spec.Labels = map[string]string{}
+	}
+	if spec.Orchestration.TaskHistoryRetentionLimit == nil {
+		spec.Orchestration = old.Orchestration
+	}
+	if err := mergeFixed(old, &spec); err != nil {
+		return spec, err
+	}
+	if spec.CAConfig.NodeCertExpiry == 0 {
+		spec.CAConfig.NodeCertExpiry = old.CAConfig.NodeCertExpiry
+	}
+	if len(spec.CAConfig.ExternalCAs) == 0 {
+		spec.CAConfig.ExternalCAs = old.CAConfig.ExternalCAs
+	}
+	if d := spec.CAConfig.NodeCertExpiry; d != 0 && d < time.Hour {
+		return spec, apierr.RPCInvalid("minimum certificate expiry time is: %s", time.Hour)
+	}
+	if err := checkLaterSwarm(old, spec); err != nil {
+		return spec, err
+	}
+	spec.CAConfig.SigningCACert, spec.CAConfig.SigningCAKey = "", "" // Reconfigure has taken them
+	return spec, nil
+}
+
+// mergeFixed refuses to change what the managers have built in.
+func mergeFixed(old swarm.Spec, spec *swarm.Spec) error {
+	if spec.Dispatcher.HeartbeatPeriod < 0 {
+		return apierr.RPCInvalid("heartbeat time period cannot be a negative duration")
+	}
+	if d := spec.Dispatcher.HeartbeatPeriod; d != 0 && d != old.Dispatcher.HeartbeatPeriod {
+		return apierr.Unsupported("Dispatcher.HeartbeatPeriod", "the heartbeat timeout is fixed at 8 s; keep the value returned by GET /swarm")
+	}
+	spec.Dispatcher = old.Dispatcher
+	given, fixed := spec.Raft, old.Raft
+	for _, f := range []struct {
+		name    string
+		changed bool
+	}{
+		{"SnapshotInterval", given.SnapshotInterval != 0 && given.SnapshotInterval != fixed.SnapshotInterval},
+		{"KeepOldSnapshots", given.KeepOldSnapshots != nil && *given.KeepOldSnapshots != query.Deref(fixed.KeepOldSnapshots)},
+		{"LogEntriesForSlowFollowers", given.LogEntriesForSlowFollowers != 0 && given.LogEntriesForSlowFollowers != fixed.LogEntriesForSlowFollowers},
+		{"ElectionTick", given.ElectionTick != 0 && given.ElectionTick != fixed.ElectionTick},
+		{"HeartbeatTick", given.HeartbeatTick != 0 && given.HeartbeatTick != fixed.HeartbeatTick},
+	} {
+		if f.changed {
+			return apierr.Unsupported("Raft."+f.name, "keep the value returned by GET /swarm")
+		}
+	}
+	spec.Raft = fixed
+	return nil
+}
+
+// checkLaterSwarm refuses what a later version will do.
+func checkLaterSwarm(old, spec swarm.Spec) error {
+	if !reflect.DeepEqual(spec.TaskDefaults.LogDriver, old.TaskDefaults.LogDriver) {
+		return apierr.Unsupported("TaskDefaults.LogDriver", "set TaskTemplate.LogDriver of each service")
+	}
+	return nil
+}
+
+func Node(spec swarm.NodeSpec) error {
+	switch spec.Role {
+	case swarm.NodeRoleWorker, swarm.NodeRoleManager:
+	default:
+		return apierr.Invalid("invalid Role: %q", spec.Role)
+	}
+	switch spec.Availability {
+	case swarm.NodeAvailabilityActive, swarm.NodeAvailabilityPause, swarm.NodeAvailabilityDrain:
+	default:
+		return apierr.Invalid("invalid Availability: %q", spec.Availability)
+	}
+	for k := range spec.Labels {
+		if k == "" {
+			return apierr.Invalid("invalid Labels: a label needs a key")
+		}
+	}
+	return nil
+}

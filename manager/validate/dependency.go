@@ -1,0 +1,66 @@
+package validate
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"shoal/api/stackspec"
+	"shoal/internal/apierr"
+)
+
+// canonicalDependencies checks what a service is to depend on and sorts it. nil,
+// which says nothing of it, stays nil. There need not be such services yet: what
+// depends on them waits.
+func canonicalDependencies(given []stackspec.Dependency) ([]stackspec.Dependency, error) {
+	out := slices.Clone(given)
+	for i := range out {
+		d := &out[i]
+		d.Condition = cmp.Or(d.Condition, stackspec.Started)
+		switch {
+		case d.Service == "" || !isServiceName(d.Service):
+			return nil, apierr.Invalid("invalid DependsOn[%d].Service: %q: must be a service name", i, d.Service)
+		case !slices.Contains(conditions(), d.Condition):
+			return nil, apierr.Invalid("invalid DependsOn[%d].Condition: %q: allowed values are %q", i, d.Condition, conditions())
+		}
+	}
+	slices.SortFunc(out, func(a, b stackspec.Dependency) int {
+		return strings.Compare(strings.ToLower(a.Service), strings.ToLower(b.Service))
+	})
+	for i := 1; i < len(out); i++ {
+		if strings.EqualFold(out[i-1].Service, out[i].Service) {
+			return nil, apierr.Invalid("invalid DependsOn: service %s is listed twice: specify one condition", out[i].Service)
+		}
+	}
+	return out, nil
+}
+
+func conditions() []string {
+	return []string{stackspec.Started, stackspec.Healthy, stackspec.Completed}
+}
+
+// CheckCycle refuses dependencies that lead from a service back to itself: none
+// of them would ever start. of tells those of any service.
+func CheckCycle(name string, of func(name string) []stackspec.Dependency) error {
+	seen := map[string]bool{}
+	var visit func(path []string) []string
+	visit = func(path []string) []string {
+		for _, d := range of(path[len(path)-1]) {
+			next := append(slices.Clip(path), d.Service)
+			if strings.EqualFold(d.Service, name) {
+				return next
+			}
+			if key := strings.ToLower(d.Service); !seen[key] {
+				seen[key] = true
+				if cycle := visit(next); cycle != nil {
+					return cycle
+				}
+			}
+		}
+		return nil
+	}
+	if cycle := visit([]string{name}); cycle != nil {
+		return apierr.Invalid("invalid DependsOn: dependency cycle: %s; remove one of these dependencies", strings.Join(cycle, " -> "))
+	}
+	return nil
+}
