@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"shoal/internal/pki"
+	"shoal/manager/controller"
 	"shoal/overlay/check"
 )
 
@@ -26,6 +27,9 @@ func (m *Manager) Health() []check.Finding {
 		disk.Level, disk.Remedy = check.Warn, "free disk space: changes are rejected while this manager is the leader"
 	}
 	found = append(found, disk)
+	if failures, leading := m.controllers.Failures(); leading {
+		found = append(found, controllerHealth(failures))
+	}
 	if cluster := m.store.View().Cluster(); cluster != nil {
 		if root, err := pki.ParseCert(cluster.RootCert); err == nil && time.Until(root.NotAfter) < 180*24*time.Hour {
 			found = append(found, check.Finding{Check: "root", Level: check.Warn, Detail: "the root certificate expires on " + root.NotAfter.Format(time.DateOnly), Remedy: "run `shoal ca rotate`"})
@@ -68,6 +72,24 @@ func (m *Manager) quorumHealth() check.Finding {
 	}
 	if healthy <= voters/2 {
 		f.Level = check.Bad
+	}
+	return f
+}
+
+func (m *Manager) controllerFailures() []controller.Failure {
+	failures, _ := m.controllers.Failures()
+	return failures
+}
+
+// controllerHealth is a warning at most: a failing object must not take the leader out of service.
+func controllerHealth(failures []controller.Failure) check.Finding {
+	f := check.Finding{Check: "controllers", Level: check.OK, Detail: "running without errors"}
+	if len(failures) > 0 {
+		f.Level, f.Detail = check.Warn, failures[0].String()
+		f.Remedy = "it is retried automatically. If the error persists, update or remove the object and check this manager's log"
+	}
+	if len(failures) > 1 {
+		f.Detail += fmt.Sprintf("; and %d more", len(failures)-1)
 	}
 	return f
 }

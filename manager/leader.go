@@ -2,12 +2,9 @@ package manager
 
 import (
 	"context"
-	"fmt"
-
-	"golang.org/x/sync/errgroup"
 
 	"shoal/manager/allocator"
-	"shoal/manager/api"
+	"shoal/manager/controller"
 	"shoal/manager/orchestrator"
 	"shoal/manager/reaper"
 	"shoal/manager/scheduler"
@@ -16,7 +13,7 @@ import (
 )
 
 // lead runs the loops of one term. Each starts from the state alone; one that
-// fails ends the term, and leadership goes to another manager.
+// fails is restarted while the others continue.
 func (m *Manager) lead(ctx context.Context) error {
 	if err := m.found(ctx); err != nil {
 		return err
@@ -24,35 +21,31 @@ func (m *Manager) lead(ctx context.Context) error {
 	if err := m.ensureBackupKey(ctx); err != nil {
 		return err
 	}
-	g, ctx := errgroup.WithContext(ctx)
-	for name, run := range map[string]func(context.Context) error{
-		"orchestrator": m.orchestrator.Run,
-		"allocator":    m.allocator.Run,
-		"scheduler":    m.scheduler.Run,
-		"rebalancing":  m.scheduler.Rebalance,
-		"reaper":       m.reaper.Run,
-		"stacks":       m.stacks.Run,
-		"dispatcher":   m.dispatcher.Run,
-		"membership":   m.membership,
-		"comparison":   m.compare,
-		"summons":      m.summon,
-		"features":     m.raiseLevel,
-		"tunnel keys":  m.ca.RotateOverlayKeys,
-		"gossip keys":  m.ca.RotateGossipKeys,
-		"root":         m.ca.ReplaceRoot,
-	} {
-		g.Go(func() error {
-			if err := run(ctx); err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
-			return nil
-		})
-	}
-	return g.Wait()
+	m.controllers.Run(ctx, map[string]controller.Controller{
+		"orchestrator":  m.orchestrator.Run,
+		"allocator":     m.allocator.Run,
+		"scheduler":     m.scheduler.Run,
+		"rebalancing":   m.scheduler.Rebalance,
+		"reaper":        m.reaper.Run,
+		"stacks":        m.stacks.Run,
+		"dispatcher":    m.dispatcher.Run,
+		"membership":    m.membership,
+		"consistency":   m.compare,
+		"announcement":  m.summon,
+		"features":      m.raiseLevel,
+		"tunnel-keys":   m.ca.RotateOverlayKeys,
+		"gossip-keys":   m.ca.RotateGossipKeys,
+		"root-rotation": m.ca.ReplaceRoot,
+	})
+	return ctx.Err()
 }
 
 // newLoops makes the loops that lead runs.
 func (m *Manager) newLoops() (err error) {
+	m.controllers, err = controller.New(controller.Config{Log: m.log, Registerer: m.cfg.Registerer})
+	if err != nil {
+		return err
+	}
 	m.orchestrator, err = orchestrator.New(orchestrator.Config{Store: m.store, Log: m.log, Registerer: m.cfg.Registerer})
 	if err != nil {
 		return err
@@ -69,7 +62,7 @@ func (m *Manager) newLoops() (err error) {
 	if err != nil {
 		return err
 	}
-	m.stacks, err = stack.New(stack.Config{Store: m.store, Restore: api.RestoreStack, Log: m.log})
+	m.stacks, err = stack.New(stack.Config{Store: m.store, Log: m.log})
 	return err
 }
 

@@ -25,6 +25,7 @@ import (
 	"shoal/manager/allocator"
 	"shoal/manager/api"
 	"shoal/manager/ca"
+	"shoal/manager/controller"
 	"shoal/manager/dispatcher"
 	"shoal/manager/orchestrator"
 	"shoal/manager/reaper"
@@ -100,6 +101,7 @@ type Manager struct {
 	emptied    chan struct{}                     // the consensus has changed in a way that no state tells: see refill
 
 	// The loops of a term.
+	controllers  *controller.Runner
 	orchestrator *orchestrator.Orchestrator
 	allocator    *allocator.Allocator
 	scheduler    *scheduler.Scheduler
@@ -159,7 +161,7 @@ func (m *Manager) compose() (err error) {
 	m.api, err = api.New(api.Config{
 		Store: apiStore{m.store, m.log}, Linearizable: apiStore{m.store, m.log}.Linearizable, Peers: m.peers, RoleWaits: m.waitsFor, Tokens: m.tokens, RotateTokens: rotateTokens, Reconfigure: m.ca.Reconfigure, LateToken: lateToken,
 		NewUnlockKey: ca.NewUnlockKey, UnlockKeyText: pki.UnlockKeyText, NodeRemoved: ca.NodeRemoved,
-		Distribution: m.cfg.Distribution, Witness: m.witness, HostNetworks: m.hostNetworks,
+		Distribution: m.cfg.Distribution, Witness: m.witness, Failures: m.controllerFailures, HostNetworks: m.hostNetworks,
 		Log: m.log, Registerer: m.cfg.Registerer,
 	})
 	if err != nil {

@@ -14,6 +14,7 @@ package allocator
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -21,7 +22,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/internal/backoff"
+	"shoal/manager/controller"
 	"shoal/raftstore/state"
 )
 
@@ -43,11 +44,7 @@ const (
 )
 
 // Store is the replicated state as the leader sees it.
-type Store interface {
-	Changed() <-chan struct{}
-	View() *state.View
-	Update(ctx context.Context, plan func(*state.View) ([]state.Change, error)) error
-}
+type Store = controller.Store
 
 // Config is what an Allocator needs. Zero values take the default named.
 type Config struct {
@@ -82,45 +79,47 @@ func New(c Config) (*Allocator, error) {
 func (a *Allocator) Run(ctx context.Context) error {
 	defer a.metrics.clear() // they are the leader's to tell
 	t := newTerm()
-	for {
-		changed := a.store.Changed() // taken before the read, so no update is missed
-		started := time.Now()
+	return controller.Loop(ctx, a.store, controller.Pace{Max: maxQuiet}, func(ctx context.Context) (time.Time, error) {
 		v := a.store.View()
 		t.note(v)
-		if err := a.work(ctx, t); err != nil {
-			return fmt.Errorf("allocate: %w", err)
-		}
+		err := a.work(ctx, t)
 		a.metrics.show(v, t)
-		if err := backoff.Pause(ctx, min(time.Since(started), maxQuiet)); err != nil {
-			return err
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
+		return time.Time{}, err
+	})
 }
 
 // work deals with all that was noted, in updates of at most some chunk changes.
 func (a *Allocator) work(ctx context.Context, t *term) error {
-	for w := t.take(); len(w.items) > 0; {
-		var out outcome
-		err := a.store.Update(ctx, func(v *state.View) ([]state.Change, error) {
-			out = plan(v, w, time.Now().Round(0).UTC(), chunk)
-			return out.changes, nil
+	object := func(i item) controller.Object { return controller.Object{Kind: i.kind, ID: i.id} }
+	for {
+		w := t.take()
+		err := controller.Batch(ctx, w.items, object, func(items []item) (int, error) {
+			w.items = items
+			return a.update(ctx, t, w)
 		})
-		if err != nil {
+		if !errors.Is(err, controller.ErrStop) {
 			return err
 		}
-		a.metrics.count(out)
-		for _, text := range t.settle(w, out) {
-			a.log.Warn("allocation failed", "reason", text)
-		}
-		w.items = w.items[out.done:]
-		if len(w.items) != len(t.todo) { // more is to be done, and has its place in the order
-			w = t.take()
-		}
 	}
-	return nil
+}
+
+// update commits the plan for a prefix of w and returns its length.
+func (a *Allocator) update(ctx context.Context, t *term, w worklist) (done int, err error) {
+	var out outcome
+	err = a.store.Update(ctx, func(v *state.View) ([]state.Change, error) {
+		out = plan(v, w, time.Now().Round(0).UTC(), chunk)
+		return out.changes, nil
+	})
+	if err != nil {
+		return 0, err
+	}
+	a.metrics.count(out)
+	remaining := len(t.todo) - out.done
+	for _, text := range t.settle(w, out) {
+		a.log.Warn("allocation failed", "reason", text)
+	}
+	if remaining != len(t.todo) { // more is to be done, and has its place in the order
+		return out.done, controller.ErrStop
+	}
+	return out.done, nil
 }

@@ -22,6 +22,7 @@ import (
 	"shoal/api"
 	"shoal/manager/allocator"
 	"shoal/manager/control"
+	"shoal/manager/controller"
 	"shoal/manager/events"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
@@ -68,6 +69,8 @@ type Config struct {
 	// last. It answers within a few seconds, whatever the node does. nil: nobody
 	// is asked.
 	Witness func(ctx context.Context, t *state.Task) api.Testimony
+	// Failures returns the objects that controllers cannot reconcile. Optional.
+	Failures func() []controller.Failure
 	// Distribution asks the registry of an image what it has, with an
 	// X-Registry-Auth value or none; nil: no registry is asked.
 	Distribution func(ctx context.Context, image, auth string) (registry.DistributionInspect, error)

@@ -20,5 +20,5 @@ func (a *API) why(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (a *API) explainer() explain.Explainer {
-	return explain.Explainer{Peers: a.config.Peers(), RoleWaits: a.config.RoleWaits, Witness: a.config.Witness}
+	return explain.Explainer{Peers: a.config.Peers(), RoleWaits: a.config.RoleWaits, Witness: a.config.Witness, Failures: a.config.Failures}
 }

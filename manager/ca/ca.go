@@ -19,15 +19,12 @@ import (
 
 	"shoal/internal/limit"
 	"shoal/internal/pki"
+	"shoal/manager/controller"
 	"shoal/raftstore/state"
 )
 
 // Store is the cluster's state.
-type Store interface {
-	Changed() <-chan struct{}
-	View() *state.View
-	Update(ctx context.Context, plan func(v *state.View) ([]state.Change, error)) error
-}
+type Store = controller.Store
 
 // Config is what a CA needs. Zero values take the default named.
 type Config struct {

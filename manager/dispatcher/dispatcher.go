@@ -21,10 +21,10 @@ import (
 	"sync"
 	"time"
 
+	"shoal/manager/controller"
+
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
-
-	"shoal/raftstore/state"
 )
 
 const (
@@ -60,11 +60,7 @@ const (
 )
 
 // Store is what the dispatcher needs of the replicated state.
-type Store interface {
-	Changed() <-chan struct{}
-	View() *state.View
-	Update(ctx context.Context, plan func(*state.View) ([]state.Change, error)) error
-}
+type Store = controller.Store
 
 // Config is what a Dispatcher needs.
 type Config struct {

@@ -27,7 +27,7 @@ func (t *term) withdraw(ctx context.Context) error {
 		v := t.d.cfg.Store.View()
 		seen = noteLeaving(v, seen, since)
 		if ready := t.withdrawn(v, since, began); len(ready) > 0 {
-			err := t.update(ctx, func(v *state.View) []state.Change { return planWithdrawn(v, ready) })
+			_, err := t.updateEach(ctx, state.KindTask, ready, planWithdrawn)
 			if err != nil {
 				return fmt.Errorf("deregister tasks from load balancing: %w", err)
 			}

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/internal/id"
+	"shoal/manager/controller"
 	"shoal/raftstore/state"
 )
 
@@ -76,21 +77,11 @@ func (d *Dispatcher) Report(ctx context.Context, b Batch) (Answer, error) {
 	}
 	h := t.ledger.hear(d.cfg.Store.View(), b, time.Now())
 	answer := Answer{Refused: h.refused, Term: t.name}
-	if len(h.opened)+len(b.Descriptions)+len(h.revived) > 0 {
-		err := d.cfg.Store.Update(ctx, func(v *state.View) ([]state.Change, error) {
-			return planNodes(v, h.opened, b.Descriptions, h.revived, time.Now()), nil
-		})
-		if err != nil {
-			return Answer{}, fmt.Errorf("store node status: %w", err)
-		}
+	if err := d.storeNodes(ctx, h.opened, b.Descriptions, h.revived); err != nil {
+		return Answer{}, fmt.Errorf("store node status: %w", err)
 	}
-	for statuses := range slices.Chunk(b.Statuses, maxChanges) {
-		err := d.cfg.Store.Update(ctx, func(v *state.View) ([]state.Change, error) {
-			return planStatuses(v, statuses), nil
-		})
-		if err != nil {
-			return Answer{}, fmt.Errorf("store task status: %w", err)
-		}
+	if err := d.storeStatuses(ctx, b.Statuses); err != nil {
+		return Answer{}, fmt.Errorf("store task status: %w", err)
 	}
 	answer.Index = d.cfg.Store.View().Index()
 	return answer, nil
@@ -159,20 +150,18 @@ func (t *term) judge(ctx context.Context, now time.Time) error {
 		t.judgeDue = now.Add(calmFor)
 	}
 	t.brake(j)
-	for ids := range slices.Chunk(j.braked, maxChanges) {
-		if err := t.update(ctx, func(v *state.View) []state.Change { return planBraked(v, ids) }); err != nil {
-			return err
-		}
+	if _, err := t.updateEach(ctx, state.KindNode, j.braked, planBraked); err != nil {
+		return err
 	}
-	for ids := range slices.Chunk(slices.Concat(j.down, j.absent), maxChanges) {
-		if err := t.update(ctx, func(v *state.View) []state.Change { return planDown(v, ids, now) }); err != nil {
-			return err
-		}
-		for _, id := range ids {
-			t.d.cfg.Log.Warn("node down", "node", id)
-			t.d.metrics.downs.Inc()
-		}
+	down, err := t.updateEach(ctx, state.KindNode, slices.Concat(j.down, j.absent), func(v *state.View, ids []string) []state.Change { return planDown(v, ids, now) })
+	if err != nil {
+		return err
 	}
+	for _, id := range down {
+		t.d.cfg.Log.Warn("node down", "node", id)
+		t.d.metrics.downs.Inc()
+	}
+	j.down = slices.DeleteFunc(j.down, func(id string) bool { return !slices.Contains(down, id) })
 	if len(j.down) > 0 {
 		t.ledger.declared(t.d.cfg.Store.View(), j.down, now)
 	}
@@ -245,4 +234,18 @@ func (t *term) untilDone(ctx context.Context, plan func(*state.View) []state.Cha
 
 func (t *term) update(ctx context.Context, plan func(*state.View) []state.Change) error {
 	return t.d.cfg.Store.Update(ctx, func(v *state.View) ([]state.Change, error) { return plan(v), nil })
+}
+
+// updateEach applies plan to batches of objects and returns those that it succeeded for.
+func (t *term) updateEach(ctx context.Context, kind state.Kind, ids []string, plan func(*state.View, []string) []state.Change) (done []string, err error) {
+	object := func(id string) controller.Object { return controller.Object{Kind: kind, ID: id} }
+	err = controller.Batch(ctx, ids, object, func(batch []string) (int, error) {
+		batch = batch[:min(len(batch), maxChanges)]
+		if err := t.update(ctx, func(v *state.View) []state.Change { return plan(v, batch) }); err != nil {
+			return 0, err
+		}
+		done = append(done, batch...)
+		return len(batch), nil
+	})
+	return done, err
 }

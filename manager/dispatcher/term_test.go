@@ -13,6 +13,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/prometheus/client_golang/prometheus"
 
+
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state/statetest"
 )
@@ -67,7 +68,7 @@ func TestReportFailsWhenNothingIsCommitted(t *testing.T) {
 	store := statetest.New(statetest.Node("n1"), statetest.Task("t", "web", 1, "n1"))
 	d := newDispatcher(t, store, nil)
 	d.setTerm(&term{d: d, ledger: newLedger(time.Now())})
-	boom := errors.New("no quorum")
+	boom := errdefs.ErrUnavailable.WithMessage("no quorum")
 	store.Fail(boom)
 	for _, b := range []Batch{
 		{Opened: []Opened{{NodeID: "n1", Boot: "b"}}},
@@ -83,7 +84,7 @@ func TestTermEndsWhenTheStateCannotBeWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := statetest.New(statetest.Node("n1"))
 		d := newDispatcher(t, store, prometheus.NewRegistry())
-		boom := errors.New("not the leader")
+		boom := errdefs.ErrUnavailable.WithMessage("not the leader")
 		time.AfterFunc(time.Second, func() { store.Fail(boom) })
 		if err := d.Run(t.Context()); !errors.Is(err, boom) {
 			t.Errorf("Run: %v", err)

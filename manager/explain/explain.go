@@ -13,6 +13,7 @@ import (
 
 	"shoal/api"
 	"shoal/internal/taskstate"
+	"shoal/manager/controller"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -22,6 +23,8 @@ type Explainer struct {
 	Peers []query.Peer
 	// RoleWaits returns why the role change of a node is pending, or "". Required.
 	RoleWaits func(nodeID string) string
+	// Failures returns the objects that controllers cannot reconcile. Optional.
+	Failures func() []controller.Failure
 	// Witness fetches the last output of a task from its node. Optional.
 	Witness func(context.Context, *state.Task) api.Testimony
 }
@@ -37,6 +40,7 @@ func (e Explainer) Why(ctx context.Context, v *state.View, ref string, now time.
 	if err != nil {
 		return api.Why{}, err
 	}
+	e.addFailures(v, &out)
 	e.hear(ctx, v, &out)
 	out.Evidence = query.Bounded(out.Evidence)
 	if len(out.Fixes) > 0 {

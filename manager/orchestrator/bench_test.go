@@ -1,7 +1,6 @@
 package orchestrator
 
 import (
-	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -10,6 +9,7 @@ import (
 
 	"shoal/internal/id"
 	"shoal/internal/taskstate"
+	"shoal/manager/controller"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -38,20 +38,24 @@ func rounds(tb testing.TB, store *statetest.Store) (round func() int) {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	t := &term{dirty: map[string]bool{}, due: map[string]time.Time{}}
-	t.seen = store.View().Index()
-	return func() (planned int) {
-		for {
-			o.note(t)
-			if len(t.dirty) == 0 {
-				return planned
-			}
-			planned += len(t.dirty)
-			if err := o.round(context.Background(), t); err != nil {
+	q, planned := o.queue(), 0
+	plan := q.Plan
+	q.Plan = func(v *state.View, id string, now time.Time) (controller.Result, error) {
+		planned++
+		return plan(v, id, now)
+	}
+	round = func() int {
+		planned = 0
+		for before := -1; before != planned; {
+			before = planned
+			if _, err := q.Round(tb.Context()); err != nil {
 				tb.Fatal(err)
 			}
 		}
+		return planned
 	}
+	round() // the first round plans every service
+	return round
 }
 
 // How many services are looked at for a change does not depend on how many
@@ -119,9 +123,7 @@ func BenchmarkFromNothing(b *testing.B) {
 				if err != nil {
 					b.Fatal(err)
 				}
-				t := &term{dirty: map[string]bool{}, due: map[string]time.Time{}}
-				everything(store.View(), t.dirty)
-				if err := o.round(context.Background(), t); err != nil {
+				if _, err := o.queue().Round(b.Context()); err != nil {
 					b.Fatal(err)
 				}
 			}

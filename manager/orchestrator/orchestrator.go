@@ -15,23 +15,18 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"slices"
 	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/internal/backoff"
 	"shoal/internal/id"
+	"shoal/manager/controller"
 	"shoal/raftstore/state"
 )
 
 // Store is the replicated state as the leader sees it.
-type Store interface {
-	Changed() <-chan struct{}
-	View() *state.View
-	Update(ctx context.Context, plan func(*state.View) ([]state.Change, error)) error
-}
+type Store = controller.Store
 
 // Config is what an Orchestrator needs. Zero values take the default named.
 type Config struct {
@@ -85,78 +80,18 @@ func New(c Config) (*Orchestrator, error) {
 	return o, nil
 }
 
-// term is what the loop knows within one term of the leader. All of it can be
-// had from the state again.
-type term struct {
-	seen  uint64               // index up to which changes were noted
-	dirty map[string]bool      // services to look at
-	due   map[string]time.Time // services to look at later
-}
-
 // Run keeps services and tasks in agreement until ctx ends.
-func (o *Orchestrator) Run(ctx context.Context) error {
-	t := &term{dirty: map[string]bool{}, due: map[string]time.Time{}}
-	everything(o.note(t), t.dirty)
-	for {
-		changed := o.store.Changed() // taken before the read, so no entry is missed
-		o.note(t)
-		t.takeDue(time.Now())
-		if err := o.round(ctx, t); err != nil {
-			return fmt.Errorf("reconcile services: %w", err)
-		}
-		if err := backoff.Pause(ctx, spacing); err != nil {
-			return err
-		}
-		if err := backoff.Until(ctx, changed, t.nextDue()); err != nil {
-			return err
-		}
-	}
-}
+func (o *Orchestrator) Run(ctx context.Context) error { return o.queue().Run(ctx) }
 
-// note adds what has changed since the last note to the services to look at.
-func (o *Orchestrator) note(t *term) *state.View {
-	v := o.store.View()
-	if events, ok := v.Since(t.seen); ok {
-		touched(v, events, t.dirty)
-	} else {
-		everything(v, t.dirty)
+func (o *Orchestrator) queue() *controller.Queue {
+	return &controller.Queue{
+		Store: o.store, Kind: state.KindService, Pace: controller.Every(spacing), MaxChanges: chunk,
+		All: everything, Touched: touched,
+		Plan: func(v *state.View, service string, now time.Time) (controller.Result, error) {
+			out := plan(v, service, o.born, now, id.New, chunk)
+			return controller.Result{Changes: out.changes, Due: out.due, More: out.more, Committed: func() { o.report(service, out) }}, nil
+		},
 	}
-	t.seen = v.Index()
-	return v
-}
-
-// round looks at all dirty services, in updates of at most chunk changes.
-func (o *Orchestrator) round(ctx context.Context, t *term) error {
-	for len(t.dirty) > 0 {
-		ids := make([]string, 0, len(t.dirty))
-		for id := range t.dirty {
-			ids = append(ids, id)
-		}
-		slices.Sort(ids)
-		var outcomes []outcome // of the first len(outcomes) ids
-		err := o.store.Update(ctx, func(v *state.View) (changes []state.Change, err error) {
-			outcomes = outcomes[:0]
-			for _, service := range ids {
-				// A service that does not fit is left whole for the next update,
-				// unless it would not fit there either.
-				out := plan(v, service, o.born, time.Now(), id.New, chunk)
-				if len(changes) > 0 && len(changes)+len(out.changes) > chunk {
-					break
-				}
-				changes = append(changes, out.changes...)
-				outcomes = append(outcomes, out)
-			}
-			return changes, nil
-		})
-		if err != nil {
-			return err
-		}
-		for i, out := range outcomes {
-			o.report(ids[i], out)
-			t.settle(ids[i], out)
-		}
-	}
-	return nil
 }
 
 // report counts and logs what was done for a service.
@@ -168,33 +103,4 @@ func (o *Orchestrator) report(service string, out outcome) {
 	if s := out.status; s != nil {
 		o.log.Info("service update", "service", service, "state", s.State, "message", s.Message)
 	}
-}
-
-// settle notes when a service needs another look.
-func (t *term) settle(service string, out outcome) {
-	if !out.more {
-		delete(t.dirty, service)
-	}
-	delete(t.due, service)
-	if !out.due.IsZero() {
-		t.due[service] = out.due
-	}
-}
-
-func (t *term) takeDue(now time.Time) {
-	for service, at := range t.due {
-		if !now.Before(at) {
-			t.dirty[service] = true
-		}
-	}
-}
-
-// nextDue is the earliest time at which a service needs a look; zero: never.
-func (t *term) nextDue() (next time.Time) {
-	for _, at := range t.due {
-		if next.IsZero() || at.Before(next) {
-			next = at
-		}
-	}
-	return next
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/containerd/errdefs"
+
 	"shoal/internal/taskstate"
 	"shoal/manager/orchestrator"
 	"shoal/raftstore/state"
@@ -286,7 +288,7 @@ func TestNewLeaderContinuesUpdate(t *testing.T) {
 }
 
 func TestRunPassesErrorsOfTheStoreOn(t *testing.T) {
-	lost := errors.New("leadership lost")
+	lost := errdefs.ErrUnavailable.WithMessage("leadership lost")
 	s, r := statetest.Service("web", 1)
 	store := statetest.New(s, r)
 	store.Fail(lost)

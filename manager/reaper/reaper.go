@@ -9,21 +9,19 @@ package reaper
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/internal/backoff"
+	"shoal/manager/controller"
 	"shoal/raftstore/state"
 )
 
 // Store is the replicated state as the leader sees it.
-type Store interface {
-	Changed() <-chan struct{}
-	View() *state.View
-	Update(ctx context.Context, plan func(*state.View) ([]state.Change, error)) error
-}
+type Store = controller.Store
 
 // Config is what a Reaper needs. Zero values take the default named.
 type Config struct {
@@ -77,19 +75,11 @@ type term struct {
 func (r *Reaper) Run(ctx context.Context) error {
 	t := &term{}
 	t.everything(r.store.View())
-	for {
-		changed := r.store.Changed() // taken before the read, so no entry is missed
+	return controller.Loop(ctx, r.store, controller.Every(quiet), func(ctx context.Context) (time.Time, error) {
 		t.note(r.store.View())
-		if err := r.round(ctx, t); err != nil {
-			return fmt.Errorf("reap: %w", err)
-		}
-		if err := backoff.Until(ctx, changed, t.due); err != nil {
-			return err
-		}
-		if err := backoff.Pause(ctx, quiet); err != nil {
-			return err
-		}
-	}
+		err := r.round(ctx, t)
+		return t.due, err
+	})
 }
 
 // note adds what has changed since the last note to what is looked at.
@@ -200,13 +190,13 @@ func (t *term) everything(v *state.View) {
 }
 
 func (r *Reaper) round(ctx context.Context, t *term) error {
-	if err := reap(ctx, r, t.places, planTasks); err != nil {
+	if err := reap(ctx, r, "slot", t.places, planTasks); err != nil {
 		return err
 	}
-	if err := reap(ctx, r, t.services, planRevisions); err != nil {
+	if err := reap(ctx, r, state.KindService, t.services, planRevisions); err != nil {
 		return err
 	}
-	if err := reap(ctx, r, t.names, planVersions); err != nil {
+	if err := reap(ctx, r, "versions", t.names, planVersions); err != nil {
 		return err
 	}
 	for t.requests > keepRequests || !t.due.IsZero() && !time.Now().Before(t.due) {
@@ -231,12 +221,13 @@ func (r *Reaper) round(ctx context.Context, t *term) error {
 }
 
 // reap plans all of what is in todo, in updates of about chunk changes.
-func reap[K comparable](ctx context.Context, r *Reaper, todo map[K]bool, plan func(*state.View, K) []state.Change) error {
-	for len(todo) > 0 {
+func reap[K comparable](ctx context.Context, r *Reaper, kind state.Kind, todo map[K]bool, plan func(*state.View, K) []state.Change) error {
+	object := func(k K) controller.Object { return controller.Object{Kind: kind, ID: fmt.Sprint(k)} }
+	return controller.Batch(ctx, slices.Collect(maps.Keys(todo)), object, func(keys []K) (int, error) {
 		var done []K
 		_, err := r.update(ctx, func(v *state.View) (changes []state.Change) {
 			done = done[:0]
-			for k := range todo {
+			for _, k := range keys {
 				if len(changes) >= chunk {
 					break
 				}
@@ -251,13 +242,13 @@ func reap[K comparable](ctx context.Context, r *Reaper, todo map[K]bool, plan fu
 			return changes
 		})
 		if err != nil {
-			return err
+			return 0, err
 		}
 		for _, k := range done {
 			delete(todo, k)
 		}
-	}
-	return nil
+		return len(done), nil
+	})
 }
 
 // update carries out the deletions that plan returns and counts them.

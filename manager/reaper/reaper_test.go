@@ -14,6 +14,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
+	"github.com/containerd/errdefs"
+
 	"shoal/api/runspec"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
@@ -317,7 +319,7 @@ func TestRunNoticesLimitsAndLostNodes(t *testing.T) {
 }
 
 func TestRunPassesErrorsOfTheStoreOn(t *testing.T) {
-	lost := errors.New("leadership lost")
+	lost := errdefs.ErrUnavailable.WithMessage("leadership lost")
 	store := statetest.New(tasks("Xs")...)
 	store.Fail(lost)
 	r, err := New(Config{Store: store})

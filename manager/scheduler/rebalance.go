@@ -2,13 +2,12 @@ package scheduler
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
-	"shoal/internal/backoff"
 	"shoal/internal/taskstate"
+	"shoal/manager/controller"
 	"shoal/raftstore/state"
 )
 
@@ -31,27 +30,25 @@ type unrest struct {
 func (s *Scheduler) Rebalance(ctx context.Context) error {
 	nodes := newNodeSet()
 	u := &unrest{dirty: map[string]bool{}, due: map[string]time.Time{}, waiting: map[string]bool{}}
-	for {
-		changed := s.store.Changed() // taken before the read, so no update is missed
-		now, v := time.Now(), s.store.View()
-		u.note(v, now)
+	object := func(id string) controller.Object { return controller.Object{Kind: state.KindService, ID: id} }
+	return controller.Loop(ctx, s.store, controller.Every(lookEvery), func(ctx context.Context) (next time.Time, err error) {
+		now := time.Now()
+		u.note(s.store.View(), now)
+		err = controller.Batch(ctx, slices.Sorted(maps.Keys(u.dirty)), object, func(services []string) (int, error) {
+			nodes.sync(s.store.View(), now)
+			return len(services), s.lookForMoves(ctx, nodes, u, services, now)
+		})
 		if len(u.dirty) > 0 {
-			nodes.sync(v, now)
-			if err := s.lookForMoves(ctx, nodes, u, now); err != nil {
-				return fmt.Errorf("mark tasks to be moved: %w", err)
-			}
+			return now, err
 		}
-		if err := backoff.Pause(ctx, lookEvery); err != nil {
-			return err
+		for _, at := range u.due {
+			next = controller.Earlier(next, at)
 		}
-		if err := u.wait(ctx, changed); err != nil {
-			return err
-		}
-	}
+		return next, err
+	})
 }
 
-func (s *Scheduler) lookForMoves(ctx context.Context, nodes *nodeSet, u *unrest, now time.Time) error {
-	services := slices.Sorted(maps.Keys(u.dirty))
+func (s *Scheduler) lookForMoves(ctx context.Context, nodes *nodeSet, u *unrest, services []string, now time.Time) error {
 	m := planMoves(nodes, services, now)
 	var skipped []string
 	if len(m.hints)+len(m.done) > 0 {
@@ -77,8 +74,8 @@ func (u *unrest) settle(looked []string, m *moves, skipped []string) {
 	for _, id := range looked {
 		delete(u.due, id)
 		delete(u.waiting, id)
+		delete(u.dirty, id)
 	}
-	clear(u.dirty)
 	for _, id := range skipped {
 		u.dirty[id] = true
 	}
@@ -170,17 +167,3 @@ func stirs(e state.Event) bool {
 
 // settled reports whether a task runs or has ended.
 func settled(t *state.Task) bool { return t.Status.State >= taskstate.Running }
-
-// wait returns when changed is closed, or when a service is due.
-func (u *unrest) wait(ctx context.Context, changed <-chan struct{}) error {
-	var next time.Time
-	for _, at := range u.due {
-		if next.IsZero() || at.Before(next) {
-			next = at
-		}
-	}
-	if len(u.dirty) > 0 {
-		return nil
-	}
-	return backoff.Until(ctx, changed, next)
-}

@@ -21,8 +21,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/internal/backoff"
 	"shoal/internal/taskstate"
+	"shoal/manager/controller"
 	"shoal/raftstore/state"
 )
 
@@ -40,11 +40,7 @@ const maxChanges = 2000
 const maxQuiet = 100 * time.Millisecond
 
 // Store is what the scheduler needs of the replicated state.
-type Store interface {
-	Changed() <-chan struct{}
-	View() *state.View
-	Update(ctx context.Context, plan func(*state.View) ([]state.Change, error)) error
-}
+type Store = controller.Store
 
 // Config is what a Scheduler needs. Zero values take the default named.
 type Config struct {
@@ -78,42 +74,30 @@ func New(c Config) (*Scheduler, error) {
 // Run assigns tasks until ctx ends. Only the leader runs it.
 func (s *Scheduler) Run(ctx context.Context) error {
 	nodes := newNodeSet()
-	for {
-		changed := s.store.Changed() // taken before the read, so no update is missed
-		started := time.Now()
-		if nodes.sync(s.store.View(), started) {
-			if err := s.round(ctx, nodes, started); err != nil {
-				return fmt.Errorf("assign tasks: %w", err)
-			}
+	return controller.Loop(ctx, s.store, controller.Pace{Max: maxQuiet}, func(ctx context.Context) (due time.Time, err error) {
+		if started := time.Now(); nodes.sync(s.store.View(), started) || controller.RetryDue(ctx) {
+			err = s.round(ctx, nodes, started)
 		}
-		if err := backoff.Pause(ctx, min(time.Since(started), maxQuiet)); err != nil {
-			return err
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
+		return time.Time{}, err
+	})
 }
 
 // round places what is pending in the view that nodes is at.
 func (s *Scheduler) round(ctx context.Context, nodes *nodeSet, started time.Time) error {
-	decisions := plan(nodes, started)
-	for len(decisions) > 0 {
-		n := min(len(decisions), maxChanges)
-		batch := decisions[:n]
-		decisions = decisions[n:]
+	object := func(d decision) controller.Object { return controller.Object{Kind: state.KindTask, ID: d.taskID} }
+	err := controller.Batch(ctx, plan(nodes, started), object, func(batch []decision) (int, error) {
+		batch = batch[:min(len(batch), maxChanges)]
 		err := s.store.Update(ctx, func(v *state.View) ([]state.Change, error) {
 			return commit(v, batch), nil
 		})
 		if err != nil {
-			return err
+			return 0, err
 		}
 		s.metrics.count(batch)
-	}
+		return len(batch), nil
+	})
 	s.metrics.round.Observe(time.Since(started).Seconds())
-	return nil
+	return err
 }
 
 // decision is what a round found for one task.

@@ -16,6 +16,8 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 
+	"github.com/containerd/errdefs"
+
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
@@ -404,7 +406,7 @@ func TestRunPlacesTasksAsTheyCome(t *testing.T) {
 
 func TestRunEndsWhenItCannotUpdate(t *testing.T) {
 	store := storeOf([]state.Object{statetest.Node("n1")}, service("web"), pending("web", 1))
-	lost := errors.New("leadership lost")
+	lost := errdefs.ErrUnavailable.WithMessage("leadership lost")
 	store.Fail(lost)
 	s, err := New(Config{Store: store})
 	if err != nil {
