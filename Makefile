@@ -33,6 +33,7 @@ CAMPAIGNS := TestNetworks$$|TestNetworkFaults|TestNetworkChaos|TestDisks|TestNot
 N       ?= 5
 ENGINE  ?= installed
 PARALLEL ?= 3
+PLATFORMS ?= darwin-arm64 windows-amd64
 FUZZTIME ?= 10s
 ARGS    ?=
 
@@ -45,7 +46,7 @@ INTEGRATION = $$($(GO) list -tags $(GOTAGS),docker ./integration/...)
 CONCURRENT := ./internal/limit ./internal/parallel ./gossip ./raftstore/state ./overlay/dns \
 	./manager/dispatcher ./manager/logs ./manager/relay ./manager/watch ./worker/session ./worker/executor
 
-.PHONY: help setup build image fmt lint vet test test-full unit race race-short integration docker swarm chaos sim bench demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
+.PHONY: help setup build cross image fmt lint vet test test-full unit race race-short integration docker swarm chaos sim bench demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -56,6 +57,9 @@ setup: ## install what is missing on a bare Debian 12, and start Docker if it do
 build: ## build bin/shoal, bin/web (the sample program), bin/shoallab and the program of the example stack
 	$(BUILD) -o bin/ . ./examples/web ./integration/lab/shoallab
 	$(BUILD) -o examples/guestbook/rootfs/ ./examples/guestbook
+
+cross: ## build the client for macOS and Windows into bin/OS-ARCH/: make cross PLATFORMS=darwin-amd64
+	for p in $(PLATFORMS); do GOOS=$${p%-*} GOARCH=$${p#*-} $(BUILD) -o bin/$$p/ .; done
 
 # Debian has the docker command 20.10; the one of later engines is built.
 bin/docker: internal/tools/docker/go.mod
@@ -84,8 +88,8 @@ test: $(PREPARE) ## run lint, unit tests, a short race run and one scenario per 
 	wait $$! || failed+=" lint"; cat $(REPORTS)/lint.log; echo "== lint finished by $$SECONDS s"; \
 	[ -z "$$failed" ] || { echo "FAILED:$$failed"; exit 1; }
 
-test-full: ## run every test: make test plus slow scenarios, more engines and firewalls, and the whole race run
-	@SHOAL_FULL=1 $(MAKE) --no-print-directory test SUITES='unit race docker'
+test-full: ## run every test: make test plus slow scenarios, more engines and firewalls, the whole race run and cross builds
+	@SHOAL_FULL=1 $(MAKE) --no-print-directory test SUITES='unit race docker cross'
 
 unit: ## run the tests that need neither Docker nor root
 	$(TEST) -timeout 20m $(ARGS) $(UNIT)

@@ -15,7 +15,7 @@ import (
 
 	"shoal/api/client"
 	"shoal/cli/command"
-	"shoal/node"
+	"shoal/cli/command/cluster"
 )
 
 // Config is what a run of the command line needs. Zero values take the default
@@ -26,8 +26,9 @@ type Config struct {
 	Stdout  io.Writer // os.Stdout
 	Stderr  io.Writer // os.Stderr
 	Version string    // "dev"
-	// Daemon runs a node until ctx ends; it is node.Run, or a fake.
-	Daemon func(ctx context.Context, c node.Config) error
+	// Daemon runs a node until ctx ends; it is node.Run, or a fake. It is only
+	// used on Linux.
+	Daemon cluster.DaemonFunc
 	// Getenv is os.Getenv.
 	Getenv func(string) string
 }
@@ -48,7 +49,7 @@ func Run(ctx context.Context, c Config) int {
 		exit = &command.ExitError{Code: 1, Err: err}
 	}
 	if client.IsConnectionFailed(err) {
-		exit.Err = fmt.Errorf("cannot connect to the shoal daemon at %s: is it running? 'shoal init' and 'shoal join' start it", s.Connected())
+		exit.Err = fmt.Errorf("cannot connect to the shoal daemon at %s: %s", s.Connected(), cluster.NoDaemonHint)
 	}
 	if exit.Err != nil {
 		fmt.Fprintln(s.Err, withHint(strings.TrimRight(exit.Err.Error(), "\n")))

@@ -22,6 +22,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/client"
+	"shoal/api/route"
 	"shoal/api/stackspec"
 )
 
@@ -224,6 +225,29 @@ func TestBackupVerifiesTheChecksum(t *testing.T) {
 		var out strings.Builder
 		if size, err := c.Backup(t.Context(), &out); !errors.Is(err, want) || out.String() != body || size != int64(len(body)) {
 			t.Errorf("%s: wrote %q, size %d, %v", body, &out, size, err)
+		}
+	}
+}
+
+func TestEveryRouteHasAMethod(t *testing.T) {
+	mux, missing := http.NewServeMux(), map[string]bool{}
+	for _, r := range route.For(route.Node | route.Leader) {
+		if method, path := r.Split(); method != "" {
+			mux.Handle(r.Pattern, http.NotFoundHandler())
+			missing[r.Pattern] = strings.HasPrefix(path, "/shoal/v1/")
+		}
+	}
+	for line := range requests(t) {
+		method, target, _ := strings.Cut(line, " ")
+		_, pattern := mux.Handler(httptest.NewRequestWithContext(t.Context(), method, target, nil))
+		if pattern == "" {
+			t.Errorf("%s matches no route", line)
+		}
+		missing[pattern] = false
+	}
+	for pattern, isMissing := range missing {
+		if isMissing {
+			t.Errorf("%s has no client method, or no entry in requests", pattern)
 		}
 	}
 }

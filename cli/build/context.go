@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 
 	"github.com/moby/patternmatcher"
@@ -222,11 +223,14 @@ func AddFile(out *tar.Writer, file, name string, info fs.FileInfo, own func(*tar
 			return err
 		}
 	}
-	header, err := tar.FileInfoHeader(info, link)
+	header, err := tar.FileInfoHeader(info, filepath.ToSlash(link))
 	if err != nil {
 		return err
 	}
 	header.Name = name
+	if runtime.GOOS == "windows" { // it has no execute bits; Docker's client does the same
+		header.Mode = header.Mode&0o755 | 0o111
+	}
 	if info.IsDir() {
 		header.Name += "/"
 	}

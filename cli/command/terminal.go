@@ -3,8 +3,6 @@ package command
 import (
 	"context"
 	"os"
-	"os/signal"
-	"syscall"
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/moby/term"
@@ -43,12 +41,14 @@ func (t Terminal) Raw() (back func(), err error) {
 
 // Follow tells the size of the terminal, and again when it changes.
 func (t Terminal) Follow(ctx context.Context, resize func(context.Context, container.ResizeOptions) error) {
-	changed := make(chan os.Signal, 1)
-	signal.Notify(changed, syscall.SIGWINCH)
-	defer signal.Stop(changed)
+	changed, stop := resizeEvents()
+	defer stop()
+	var last term.Winsize
 	for {
-		if size, err := term.GetWinsize(t.out); err == nil {
-			_ = resize(ctx, container.ResizeOptions{Height: uint(size.Height), Width: uint(size.Width)}) // it has ended, if it fails
+		if size, err := term.GetWinsize(t.out); err == nil && *size != last {
+			if resize(ctx, container.ResizeOptions{Height: uint(size.Height), Width: uint(size.Width)}) == nil { // it has ended, if it fails
+				last = *size
+			}
 		}
 		select {
 		case <-changed:

@@ -3,7 +3,7 @@ package compose
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
+	posix "path"
 	"regexp"
 	"strconv"
 
@@ -71,13 +71,13 @@ func targetOf(entry any) (string, error) {
 	switch e := entry.(type) {
 	case string:
 		v, err := format.ParseVolume(e)
-		return filepath.Clean(v.Target), err
+		return posix.Clean(v.Target), err
 	case map[string]any:
 		if source, _ := e["source"].(string); e["type"] == types.VolumeTypeBind && source == "" {
 			return "", errors.New("a bind mount requires a source: specify the host path")
 		}
 		target, _ := e["target"].(string)
-		return filepath.Clean(target), nil
+		return posix.Clean(target), nil
 	}
 	return "", nil
 }

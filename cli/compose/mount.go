@@ -3,6 +3,7 @@ package compose
 import (
 	"maps"
 	"os"
+	posix "path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,11 +19,11 @@ func (c *converter) mounts(p path, volumes []types.ServiceVolumeConfig) []mount.
 			Type: mount.Type(v.Type), Source: v.Source, Target: v.Target, ReadOnly: v.ReadOnly, Consistency: mount.Consistency(v.Consistency),
 		}
 		switch {
-		case !filepath.IsAbs(v.Target) && !strings.Contains(v.Target, "{{"):
+		case !posix.IsAbs(v.Target) && !strings.Contains(v.Target, "{{"):
 			c.failAt(p, v.Target, "container path %q must be absolute", v.Target)
-		case filepath.Clean(v.Target) == "/":
+		case posix.Clean(v.Target) == "/":
 			c.failAt(p, v.Target, "cannot mount over /: use a subdirectory")
-		case slices.ContainsFunc(out, func(o mount.Mount) bool { return filepath.Clean(o.Target) == filepath.Clean(v.Target) }):
+		case slices.ContainsFunc(out, func(o mount.Mount) bool { return posix.Clean(o.Target) == posix.Clean(v.Target) }):
 			c.failAt(p, v.Target, "%s is mounted twice: remove one", v.Target)
 		}
 		if stray := strayOptions(v); stray != "" {

@@ -17,7 +17,7 @@ import (
 func fullCommands(t *testing.T) (commands [][]string) {
 	t.Helper()
 	read(t, "Makefile") // invalidates the cached result when the Makefile changes
-	cmd := exec.CommandContext(t.Context(), "make", "-s", "test-full", "PREPARE=", "CHECKS=help", "REPORTS="+t.TempDir(),
+	cmd := exec.CommandContext(t.Context(), "make", "-s", "test-full", "PREPARE=", "CHECKS=help", "PLATFORMS=", "REPORTS="+t.TempDir(),
 		`GOTEST=sh -c 'echo "test full=$$SHOAL_FULL" "$$@"' sh`)
 	cmd.Dir = root
 	cmd.Env = append(os.Environ(), "MAKEFLAGS=", "SHOAL_FULL=", "RUN=", "ARGS=")

@@ -4,17 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"log/slog"
 	"math"
 	"net"
-	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 
-	"shoal/api/client"
 	"shoal/cli/command"
-	"shoal/node"
 )
 
 // Defaults of the daemon; the flags of init and join that start one share them.
@@ -33,9 +29,6 @@ type daemonFlags struct {
 	unlockKeyFile              string
 	moved                      bool
 }
-
-// DaemonFunc runs a node until ctx ends.
-type DaemonFunc = func(ctx context.Context, c node.Config) error
 
 // DaemonCommand returns `shoal daemon`.
 func DaemonCommand(s *command.Shell, daemon DaemonFunc) *command.Command {
@@ -66,63 +59,6 @@ func (d *daemonFlags) local(f *command.Flags) {
 	f.Text(&d.stateDir, "state-dir", "State directory").Def(defaultStateDir)
 	f.Text(&d.engine, "engine", "Docker Engine that runs the containers (format: unix:///PATH)").Def(command.DefaultEngine)
 	f.Add(&command.Integer{P: &d.gossipPort, Min: 1, Max: math.MaxUint16}, "port", "gossip-port", "Gossip port (TCP and UDP)").Def(strconv.Itoa(defaultGossipPort))
-}
-
-func (d *daemonFlags) check() error {
-	if !filepath.IsAbs(d.stateDir) {
-		return command.BadFlag("state-dir", d.stateDir, "must be an absolute path")
-	}
-	if d.socket != "" && !filepath.IsAbs(d.socket) {
-		return command.BadFlag("socket", d.socket, "must be an absolute path")
-	}
-	const longest = 107 // sun_path of unix(7), less the closing zero
-	if len(d.socket) > longest {
-		return command.BadFlag("socket", d.socket, "must be at most %d bytes long", longest)
-	}
-	if path, ok := strings.CutPrefix(d.engine, "unix://"); !ok || !filepath.IsAbs(path) || path == "/" {
-		return command.BadFlag("engine", d.engine, "must be unix:///PATH")
-	}
-	return nil
-}
-
-func runDaemon(ctx context.Context, s *command.Shell, daemon DaemonFunc, d daemonFlags, f *command.Flags) error {
-	if d.socket == "" {
-		d.socket = strings.TrimPrefix(client.DefaultHost, "unix://")
-		if f.Changed("socket") {
-			return command.BadFlag("socket", "", "must be an absolute path")
-		}
-	}
-	if err := d.check(); err != nil {
-		return err
-	}
-	if daemon == nil {
-		return errors.New("this build of shoal has no daemon")
-	}
-	log, err := newLogger(s.Err, d.logFormat, d.logLevel)
-	if err != nil {
-		return err
-	}
-	err = daemon(ctx, node.Config{
-		StateDir: d.stateDir, Socket: d.socket, Engine: d.engine,
-		ListenAddr: d.listen, AdvertiseAddr: d.advertise, GossipPort: int(d.gossipPort), Moved: d.moved,
-		MetricsAddr: d.metrics, UnlockKeyFile: d.unlockKeyFile, Version: s.Version, Log: log,
-	})
-	if ctx.Err() != nil && (err == nil || errors.Is(err, context.Canceled)) {
-		return nil // asked to stop, and did
-	}
-	return err
-}
-
-func newLogger(w io.Writer, format, level string) (*slog.Logger, error) {
-	var l slog.Level
-	if err := l.UnmarshalText([]byte(level)); err != nil {
-		return nil, fmt.Errorf("log level %q: %w", level, err)
-	}
-	opts := &slog.HandlerOptions{Level: l}
-	if format == "json" {
-		return slog.New(slog.NewJSONHandler(w, opts)), nil
-	}
-	return slog.New(slog.NewTextHandler(w, opts)), nil
 }
 
 // address is IP, INTERFACE, HOST or any of them with a port.
@@ -170,4 +106,23 @@ func (a *address) String() string {
 		return ""
 	}
 	return *a.p
+}
+
+// refuseLocal: flags for a daemon to be started say nothing to one that runs.
+func refuseLocal(f *command.Flags, h command.Host) error {
+	for _, name := range []string{"state-dir", "engine", "gossip-port"} {
+		if f.Changed(name) {
+			return fmt.Errorf("--%s only applies when starting a daemon, but one is already running at %s; stop it or omit the flag", name, h.Addr)
+		}
+	}
+	return nil
+}
+
+func answers(socket string) bool {
+	c, err := net.DialTimeout("unix", socket, time.Second)
+	if err != nil {
+		return false
+	}
+	c.Close()
+	return true
 }

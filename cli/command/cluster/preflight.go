@@ -3,16 +3,10 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"net"
-	"net/netip"
 
 	"shoal/api"
 	"shoal/api/client"
 	"shoal/cli/command"
-	"shoal/cli/command/system"
-	"shoal/node"
-	"shoal/overlay"
-	"shoal/overlay/check"
 )
 
 // reportPreflight warns of what will not work on a host that has just become a
@@ -41,54 +35,7 @@ func PreflightCommand(s *command.Shell) *command.Command {
 		Long:  "Checks the kernel, the firewall, ports, routes, the clock and the engine. It needs no daemon and changes nothing.\nExits with 1 if something does not work. See also: shoal doctor.",
 		Flags: f, Max: 0,
 		Run: func(ctx context.Context, _ []string) error {
-			if err := (&daemonFlags{stateDir: defaultStateDir, engine: engine}).check(); err != nil {
-				return err
-			}
-			o := check.Options{
-				Subnets: check.DefaultSubnets(), Pools: check.DefaultPools(), Engine: engineAt(engine),
-				Ports: check.Ports(2377, defaultGossipPort, overlay.DefaultPort, overlay.TunnelPort),
-			}
-			var err error
-			if o.Advertise, err = advertised(advertise); err != nil {
-				return command.BadFlag("advertise-addr", advertise, "%v", err)
-			}
-			return system.WriteFindings(s, check.Host(ctx, o), form)
+			return runPreflight(ctx, s, engine, advertise, form)
 		},
 	}
-}
-
-// advertised is the IP address of what --advertise-addr names.
-func advertised(text string) (netip.Addr, error) {
-	if text == "" {
-		return netip.Addr{}, nil
-	}
-	host, _, err := net.SplitHostPort(text)
-	if err != nil {
-		host = text
-	}
-	if addr, err := netip.ParseAddr(host); err == nil {
-		return addr.Unmap(), nil
-	}
-	link, err := net.InterfaceByName(host)
-	if err != nil {
-		return netip.Addr{}, fmt.Errorf("%q is neither an IP address nor a network interface", host)
-	}
-	addrs, err := link.Addrs()
-	if err != nil {
-		return netip.Addr{}, fmt.Errorf("addresses of interface %s: %w", host, err)
-	}
-	for _, a := range addrs {
-		if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().IsGlobalUnicast() {
-			return p.Addr().Unmap(), nil
-		}
-	}
-	return netip.Addr{}, fmt.Errorf("interface %s has no usable IP address", host)
-}
-
-// engineAt is the engine at a unix:// address.
-type engineAt string
-
-// Version implements check.Engine.
-func (e engineAt) Version(ctx context.Context) (string, error) {
-	return node.EngineVersion(ctx, string(e))
 }

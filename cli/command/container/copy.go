@@ -45,7 +45,7 @@ func CopyCommand(s *command.Shell) *command.Command {
 
 // inContainer splits "web.1:/etc". A path that begins with / or . is here.
 func inContainer(arg string) (ref, file string, ok bool) {
-	if strings.HasPrefix(arg, "/") || strings.HasPrefix(arg, ".") {
+	if filepath.IsAbs(arg) || strings.HasPrefix(arg, "/") || strings.HasPrefix(arg, ".") {
 		return "", arg, false
 	}
 	ref, file, ok = strings.Cut(arg, ":")
@@ -56,7 +56,9 @@ func inContainer(arg string) (ref, file string, ok bool) {
 }
 
 // contents reports whether a path stands for what is in it.
-func contents(file string) bool { return file == "." || strings.HasSuffix(file, "/.") }
+func contents(file string) bool {
+	return file == "." || strings.HasSuffix(filepath.ToSlash(file), "/.")
+}
 
 func copyOut(ctx context.Context, s *command.Shell, api *client.Client, ref, source, target string) error {
 	archive, stat, err := api.CopyFromContainer(ctx, ref, source)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -51,25 +50,6 @@ func ensureDaemon(ctx context.Context, s *command.Shell, d daemonFlags, f *comma
 		return launchUnit(ctx, s, exe, d)
 	}
 	return launchDetached(ctx, s, exe, d)
-}
-
-// refuseLocal: flags for a daemon to be started say nothing to one that runs.
-func refuseLocal(f *command.Flags, h command.Host) error {
-	for _, name := range []string{"state-dir", "engine", "gossip-port"} {
-		if f.Changed(name) {
-			return fmt.Errorf("--%s only applies when starting a daemon, but one is already running at %s; stop it or omit the flag", name, h.Addr)
-		}
-	}
-	return nil
-}
-
-func answers(socket string) bool {
-	c, err := net.DialTimeout("unix", socket, time.Second)
-	if err != nil {
-		return false
-	}
-	c.Close()
-	return true
 }
 
 // args are the flags of the `shoal daemon` that d describes.

@@ -1,0 +1,78 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"path/filepath"
+	"strings"
+
+	"shoal/api/client"
+	"shoal/cli/command"
+	"shoal/node"
+)
+
+// NoDaemonHint follows the error about an unreachable daemon.
+const NoDaemonHint = "is it running? 'shoal init' and 'shoal join' start it"
+
+// DaemonFunc runs a node until ctx ends.
+type DaemonFunc = func(ctx context.Context, c node.Config) error
+
+func (d *daemonFlags) check() error {
+	if !filepath.IsAbs(d.stateDir) {
+		return command.BadFlag("state-dir", d.stateDir, "must be an absolute path")
+	}
+	if d.socket != "" && !filepath.IsAbs(d.socket) {
+		return command.BadFlag("socket", d.socket, "must be an absolute path")
+	}
+	const longest = 107 // sun_path of unix(7), less the closing zero
+	if len(d.socket) > longest {
+		return command.BadFlag("socket", d.socket, "must be at most %d bytes long", longest)
+	}
+	if path, ok := strings.CutPrefix(d.engine, "unix://"); !ok || !filepath.IsAbs(path) || path == "/" {
+		return command.BadFlag("engine", d.engine, "must be unix:///PATH")
+	}
+	return nil
+}
+
+func runDaemon(ctx context.Context, s *command.Shell, daemon DaemonFunc, d daemonFlags, f *command.Flags) error {
+	if d.socket == "" {
+		d.socket = strings.TrimPrefix(client.DefaultHost, "unix://")
+		if f.Changed("socket") {
+			return command.BadFlag("socket", "", "must be an absolute path")
+		}
+	}
+	if err := d.check(); err != nil {
+		return err
+	}
+	if daemon == nil {
+		return errors.New("this build of shoal has no daemon")
+	}
+	log, err := newLogger(s.Err, d.logFormat, d.logLevel)
+	if err != nil {
+		return err
+	}
+	err = daemon(ctx, node.Config{
+		StateDir: d.stateDir, Socket: d.socket, Engine: d.engine,
+		ListenAddr: d.listen, AdvertiseAddr: d.advertise, GossipPort: int(d.gossipPort), Moved: d.moved,
+		MetricsAddr: d.metrics, UnlockKeyFile: d.unlockKeyFile, Version: s.Version, Log: log,
+	})
+	if ctx.Err() != nil && (err == nil || errors.Is(err, context.Canceled)) {
+		return nil // asked to stop, and did
+	}
+	return err
+}
+
+func newLogger(w io.Writer, format, level string) (*slog.Logger, error) {
+	var l slog.Level
+	if err := l.UnmarshalText([]byte(level)); err != nil {
+		return nil, fmt.Errorf("log level %q: %w", level, err)
+	}
+	opts := &slog.HandlerOptions{Level: l}
+	if format == "json" {
+		return slog.New(slog.NewJSONHandler(w, opts)), nil
+	}
+	return slog.New(slog.NewTextHandler(w, opts)), nil
+}

@@ -1,0 +1,21 @@
+package main
+
+import (
+	"context"
+	"strconv"
+
+	"shoal/node"
+	"shoal/worker"
+)
+
+// level makes this a daemon of another feature level, for tests of mixed
+// versions: -ldflags "-X main.level=3". Empty: its own.
+var level = "" //nolint:gochecknoglobals // set by the build
+
+func runHelper(args []string) (isHelper bool, err error) { return worker.RunHelper(args) }
+
+func runDaemon(ctx context.Context, c node.Config) error {
+	c.Level, _ = strconv.Atoi(level) // 0: its own
+	c.Helpers = true
+	return node.Run(ctx, c)
+}
