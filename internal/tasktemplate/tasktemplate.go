@@ -1,5 +1,5 @@
-// Package tasktemplate expands the templates of a service spec on a manager,
-// within limits of time and memory.
+// Package tasktemplate expands the templates of a service spec, within limits of
+// time and memory. Managers validate with the same code that workers run.
 package tasktemplate
 
 import (

@@ -2,13 +2,12 @@ package validate
 
 import (
 	"regexp"
-	"strings"
-	"text/template"
 
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/internal/apierr"
 	"shoal/internal/limit"
+	"shoal/internal/tasktemplate"
 	"shoal/manager/query"
 )
 
@@ -53,8 +52,7 @@ func CheckValueData(k query.ValueKind, spec swarm.SecretSpec) error {
 	case len(t.Options) > 0:
 		return apierr.RPCInvalid("invalid Spec.Templating.Options: template driver golang has no options")
 	}
-	text := func(string) string { return "" }
-	_, err := template.New("").Funcs(template.FuncMap{"join": strings.Join, "secret": text, "config": text, "env": text}).Parse(string(spec.Data))
+	_, err := tasktemplate.ParsePayload(string(spec.Data), tasktemplate.PayloadFuncs{})
 	if err != nil {
 		return apierr.RPCInvalid("invalid Spec.Data: not a valid Go template: %s", templateError(k, err))
 	}

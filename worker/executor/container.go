@@ -34,8 +34,8 @@ func containerSpec(t assignment.Task, clusterID string, n Node, apiVersion strin
 	if err != nil {
 		return engine.Spec{}, err
 	}
-	if c, err = scopeOf(t, n).expandSpec(c); err != nil {
-		return engine.Spec{}, err
+	if c, err = scopeOf(t, n).ExpandSpec(c); err != nil {
+		return engine.Spec{}, invalid("%v", err)
 	}
 	if err := checkMounts(c.Mounts); err != nil {
 		return engine.Spec{}, err

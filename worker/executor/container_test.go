@@ -35,17 +35,17 @@ func TestTemplates(t *testing.T) {
 		"{{.Task.ID}} {{.Task.Name}} {{.Task.Slot}}":            "t1 web.1.t1 1",
 		`{{join "-" .Service.Name .Task.Slot}}`:                 "web-1",
 	} {
-		if got, err := scopeOf(task, node()).expand(text); err != nil || got != want {
+		if got, err := scopeOf(task, node()).Expand(text); err != nil || got != want {
 			t.Errorf("%s: %q, err %v; want %q", text, got, err, want)
 		}
 	}
 	for _, text := range []string{"{{", "{{.Nope}}", "{{.Service.Labels.nope}}", "{{.Node.Labels}}", `{{env "HOME"}}`} {
-		if got, err := scopeOf(task, node()).expand(text); err == nil {
+		if got, err := scopeOf(task, node()).Expand(text); err == nil {
 			t.Errorf("%s: %q, want an error", text, got)
 		}
 	}
 	task.Slot = 0
-	if got, err := scopeOf(task, node()).expand("{{.Task.Name}} {{.Task.Slot}}"); err != nil || got != "web.node1.t1 node1" {
+	if got, err := scopeOf(task, node()).Expand("{{.Task.Name}} {{.Task.Slot}}"); err != nil || got != "web.node1.t1 node1" {
 		t.Errorf("task without slot: %q, err %v", got, err)
 	}
 }
@@ -191,7 +191,7 @@ func TestWhatCannotBeDoneIsRefused(t *testing.T) {
 		{"source must be empty", amount(mount.Mount{Type: mount.TypeTmpfs, Source: "x", Target: "/b"}), ""},
 		{"invalid mount type: odd", amount(mount.Mount{Type: "odd", Target: "/b"}), ""},
 		{"cluster volumes", amount(mount.Mount{Type: mount.TypeCluster, Source: "x", Target: "/b"}), ""},
-		{"Hostname: template", func(c *swarm.ContainerSpec) { c.Hostname = "{{.Nope}}" }, ""},
+		{"expanding hostname failed", func(c *swarm.ContainerSpec) { c.Hostname = "{{.Nope}}" }, ""},
 		{"image required", func(c *swarm.ContainerSpec) { c.Image = "" }, ""},
 	} {
 		task := with(aTask("t1", taskstate.Running), c.change)

@@ -8,12 +8,12 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"text/template"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/mount"
 
 	"shoal/api/assignment"
+	"shoal/internal/tasktemplate"
 	"shoal/worker/engine"
 	"shoal/worker/file"
 )
@@ -141,7 +141,7 @@ func (e *Executor) value(ref fileRef) (assignment.Value, error) {
 // payload is what templates in secrets and configs see: what those of the spec
 // do, and the task's environment, secrets and configs.
 type payload struct {
-	scope
+	scope tasktemplate.Scope
 	refs  []fileRef
 	env   []string
 	value func(fileRef) (assignment.Value, error)
@@ -170,12 +170,11 @@ func (x payload) file(ref fileRef) (f file.File, err error) {
 }
 
 func (x payload) expandValue(ref fileRef, text string) ([]byte, error) {
-	functions := template.FuncMap{
-		"join": join, "env": x.lookUpEnv,
-		"secret": func(target string) (string, error) { return x.lookUp(true, target) },
-		"config": func(target string) (string, error) { return x.lookUp(false, target) },
-	}
-	tmpl, err := template.New("").Option("missingkey=error").Funcs(functions).Parse(text)
+	tmpl, err := tasktemplate.ParsePayload(text, tasktemplate.PayloadFuncs{
+		Env:    x.lookUpEnv,
+		Secret: func(target string) (string, error) { return x.lookUp(true, target) },
+		Config: func(target string) (string, error) { return x.lookUp(false, target) },
+	})
 	var out bounded
 	if err == nil {
 		err = tmpl.Execute(&out, x.scope)
