@@ -249,6 +249,14 @@ groups:
           summary: 'The Docker Engine on {{ $labels.instance }} is not responding'
           description: 'Run `systemctl status docker` there.'
           runbook: administration.md#failure-behavior
+      - alert: ShoalControllerFailing
+        expr: shoal_controller_failing_objects > 0
+        for: 5m
+        labels: {severity: warn}
+        annotations:
+          summary: 'The {{ $labels.controller }} controller cannot reconcile an object'
+          description: 'Run `shoal status` on {{ $labels.instance }} to see the object and the error.'
+          runbook: monitoring.md#metrics
       - alert: ShoalLeaks
         expr: deriv(process_resident_memory_bytes[6h]) * 21600 > 268435456
         for: 1h
