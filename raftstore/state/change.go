@@ -320,6 +320,9 @@ func Stamp(v *View, changes []Change, index uint64, now time.Time) []Change {
 			continue
 		}
 		o := kindByName[c.kind].cloneObject(c.put)
+		if r, ok := o.(*StackRevision); ok {
+			r.dropEmptyDependencies()
+		}
 		m := o.meta()
 		m.Version.Index = index
 		m.UpdatedAt = now

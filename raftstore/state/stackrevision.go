@@ -94,3 +94,14 @@ func (r *StackRevision) Values() iter.Seq[string] {
 		}
 	}
 }
+
+// dropEmptyDependencies keeps the level 1 encoding. The API encodes an empty
+// DependsOn, but level 1 managers omit it and would compute a different state hash.
+func (r *StackRevision) dropEmptyDependencies() {
+	r.Spec.Services = slices.Clone(r.Spec.Services)
+	for i := range r.Spec.Services {
+		if s := &r.Spec.Services[i]; len(s.DependsOn) == 0 {
+			s.DependsOn = nil
+		}
+	}
+}

@@ -41,11 +41,12 @@ func newDB(t testing.TB) *state.DB {
 
 // entry makes the entry that follows db, the way a leader does.
 func entry(db *state.DB, now time.Time, updates ...[]state.Change) state.Entry {
-	draft := state.NewDraft(db.View())
+	draft := mustNew() // unlike a Draft, it ignores the feature level of the cluster
+	draft.Resume(db.View(), 0)
 	e := state.Entry{Version: state.EntryVersion, First: db.View().Index() + 1}
 	for i, changes := range updates {
 		stamped := state.Stamp(draft.View(), changes, e.First+uint64(i), now)
-		if err := draft.Add(stamped); err != nil {
+		if err := draft.Apply(state.Entry{First: e.First + uint64(i), Updates: [][]state.Change{stamped}}); err != nil {
 			panic(err)
 		}
 		e.Updates = append(e.Updates, stamped)
@@ -362,7 +363,12 @@ func drawUpdates(t *rapid.T) (updates [][]state.Change) {
 	return updates
 }
 
+var fullObjects = sync.OnceValue(state.FullObjects)
+
 func drawObject(t *rapid.T, key string) state.Object {
+	if rapid.IntRange(0, 3).Draw(t, "source") == 3 {
+		return rapid.SampledFrom(fullObjects()).Draw(t, "registered kind")
+	}
 	service, revision := statetest.Service(key, rapid.Uint64Range(0, 3).Draw(t, "replicas"))
 	network, secret, config, volume := &state.Network{}, &state.Secret{}, &state.Config{}, &state.Volume{}
 	network.ID, secret.ID, config.ID, volume.Name = key, key, key, key
