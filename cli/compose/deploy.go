@@ -13,7 +13,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
-	"shoal/cli/option"
+	"shoal/internal/constraint"
 )
 
 // oneOf refuses a word that is not allowed; "" is the default.
@@ -138,12 +138,13 @@ func (c *converter) placement(p path, given types.Placement) *swarm.Placement {
 	p = p.next("deploy", "placement", "constraints")
 	wanted := map[string]string{}
 	for _, text := range given.Constraints {
-		if _, err := option.Constraint(text); err != nil {
+		parsed, err := constraint.ParseStrict(text)
+		if err != nil {
 			c.failAt(p, text, "%q: %v", text, err)
 			continue
 		}
-		key, value, equal := strings.Cut(text, "==")
-		if !equal || strings.Contains(key, "!=") {
+		key, value, negated := parsed.Parts()
+		if negated {
 			continue
 		}
 		key, value = strings.ToLower(strings.TrimSpace(key)), strings.TrimSpace(value)

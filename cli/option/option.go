@@ -15,6 +15,8 @@ import (
 	"strings"
 
 	"github.com/docker/docker/api/types/container"
+
+	"shoal/internal/constraint"
 )
 
 // DeviceRef is a device of the host, or one that CDI knows by name.
@@ -119,33 +121,8 @@ func CgroupRule(s string) (string, error) {
 
 // Constraint takes KEY==VALUE and KEY!=VALUE with a key that can match.
 func Constraint(s string) (string, error) {
-	key, val, ok := strings.Cut(s, "==")
-	if k, v, not := strings.Cut(s, "!="); not && (!ok || len(k) < len(key)) {
-		key, val, ok = k, v, true
-	}
-	if !ok {
-		return "", errors.New(`must be KEY==VALUE or KEY!=VALUE, for example "node.role==worker"`)
-	}
-	key, val = strings.TrimSpace(key), strings.TrimSpace(val)
-	if !constraintKey(key) {
-		return "", fmt.Errorf("key %q is unknown; allowed values are node.id, node.hostname, node.ip, node.role, node.platform.os, node.platform.arch, node.labels.KEY and engine.labels.KEY", key)
-	}
-	if val == "" {
-		return "", fmt.Errorf("no value for key %q", key)
-	}
-	if !regexp.MustCompile(`^[\w:\-. *()?+\[\]\\^$|/]+$`).MatchString(val) {
-		return "", fmt.Errorf("value %q contains an invalid character", val)
-	}
-	if lower := strings.ToLower(val); strings.EqualFold(key, "node.role") && lower != "manager" && lower != "worker" {
-		return "", fmt.Errorf(`value %q of node.role must be "manager" or "worker"`, val)
+	if _, err := constraint.ParseStrict(s); err != nil {
+		return "", err
 	}
 	return s, nil
-}
-
-func constraintKey(key string) bool {
-	switch strings.ToLower(key) {
-	case "node.id", "node.hostname", "node.ip", "node.role", "node.platform.os", "node.platform.arch":
-		return true
-	}
-	return regexp.MustCompile(`^(?i:node|engine)\.(?i:labels)\.[A-Za-z0-9_][\w.\-]*$`).MatchString(key)
 }

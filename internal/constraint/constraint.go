@@ -3,6 +3,7 @@
 package constraint
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"regexp"
@@ -46,22 +47,49 @@ func Parse(expressions []string) ([]Constraint, error) {
 }
 
 func parse(expression string) (Constraint, error) {
-	for _, operator := range []string{"==", "!="} {
-		key, value, found := strings.Cut(expression, operator)
-		if !found {
-			continue
-		}
-		key, value = strings.TrimSpace(key), strings.TrimSpace(value)
-		if !keyPattern.MatchString(key) {
-			return Constraint{}, fmt.Errorf("constraint %q: key '%s' is invalid: expected a letter or _ and then letters, digits, '-', '_' and '.'", expression, key)
-		}
-		if !valuePattern.MatchString(value) {
-			return Constraint{}, fmt.Errorf("constraint %q: value '%s' is invalid", expression, value)
-		}
-		return Constraint{key: key, value: value, negated: operator == "!="}, nil
+	c, ok := split(expression)
+	switch {
+	case !ok:
+		return Constraint{}, fmt.Errorf("constraint expected one operator from ==, !=: got %q", expression)
+	case !keyPattern.MatchString(c.key):
+		return Constraint{}, fmt.Errorf("constraint %q: key '%s' is invalid: expected a letter or _ and then letters, digits, '-', '_' and '.'", expression, c.key)
+	case !valuePattern.MatchString(c.value):
+		return Constraint{}, fmt.Errorf("constraint %q: value '%s' is invalid", expression, c.value)
 	}
-	return Constraint{}, fmt.Errorf("constraint expected one operator from ==, !=: got %q", expression)
+	return c, nil
 }
+
+// ParseStrict parses user input. Unlike Parse, which must accept what Swarm
+// accepts, it also rejects keys and roles that no node can have.
+func ParseStrict(expression string) (Constraint, error) {
+	c, ok := split(expression)
+	_, known := Facts{}.lookup(c.key)
+	switch {
+	case !ok:
+		return Constraint{}, errors.New(`must be KEY==VALUE or KEY!=VALUE, for example "node.role==worker"`)
+	case !known || !keyPattern.MatchString(c.key):
+		return Constraint{}, fmt.Errorf("key %q is unknown; allowed values are node.id, node.hostname, node.ip, node.role, node.platform.os, node.platform.arch, node.labels.KEY and engine.labels.KEY", c.key)
+	case c.value == "":
+		return Constraint{}, fmt.Errorf("no value for key %q", c.key)
+	case !valuePattern.MatchString(c.value):
+		return Constraint{}, fmt.Errorf("value %q contains an invalid character", c.value)
+	case strings.EqualFold(c.key, "node.role") && !strings.EqualFold(c.value, "manager") && !strings.EqualFold(c.value, "worker"):
+		return Constraint{}, fmt.Errorf(`value %q of node.role must be "manager" or "worker"`, c.value)
+	}
+	return c, nil
+}
+
+func split(expression string) (c Constraint, ok bool) {
+	for _, operator := range []string{"==", "!="} {
+		if key, value, found := strings.Cut(expression, operator); found {
+			return Constraint{key: strings.TrimSpace(key), value: strings.TrimSpace(value), negated: operator == "!="}, true
+		}
+	}
+	return Constraint{}, false
+}
+
+// Parts returns the key and value, and whether the operator is !=.
+func (c Constraint) Parts() (key, value string, negated bool) { return c.key, c.value, c.negated }
 
 // String is the constraint in its plain form.
 func (c Constraint) String() string {
@@ -85,27 +113,36 @@ func MatchAll(constraints []Constraint, f Facts) bool {
 // regard to case; keys of labels do not. A label that the node lacks is the
 // empty string, and a key that nobody knows is met by no node.
 func (c Constraint) Match(f Facts) bool {
-	if label, ok := cutPrefixFold(c.key, "node.labels."); ok {
-		return c.compare(f.NodeLabels[label])
-	}
-	if label, ok := cutPrefixFold(c.key, "engine.labels."); ok {
-		return c.compare(f.EngineLabels[label])
-	}
-	switch strings.ToLower(c.key) {
-	case "node.id":
-		return c.compare(f.ID)
-	case "node.hostname":
-		return c.compare(f.Hostname)
-	case "node.ip":
+	if strings.EqualFold(c.key, "node.ip") {
 		return c.compareIP(f.IP)
-	case "node.role":
-		return c.compare(f.Role)
-	case "node.platform.os":
-		return c.compare(f.OS)
-	case "node.platform.arch":
-		return c.compare(f.Arch)
 	}
-	return false
+	have, known := f.lookup(c.key)
+	return known && c.compare(have)
+}
+
+// lookup returns the fact that a constraint key names.
+func (f Facts) lookup(key string) (value string, known bool) {
+	if label, ok := cutPrefixFold(key, "node.labels."); ok {
+		return f.NodeLabels[label], true
+	}
+	if label, ok := cutPrefixFold(key, "engine.labels."); ok {
+		return f.EngineLabels[label], true
+	}
+	switch strings.ToLower(key) {
+	case "node.id":
+		return f.ID, true
+	case "node.hostname":
+		return f.Hostname, true
+	case "node.ip":
+		return f.IP, true
+	case "node.role":
+		return f.Role, true
+	case "node.platform.os":
+		return f.OS, true
+	case "node.platform.arch":
+		return f.Arch, true
+	}
+	return "", false
 }
 
 func (c Constraint) compare(have string) bool {
