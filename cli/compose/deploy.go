@@ -147,7 +147,7 @@ func (c *converter) placement(p path, given types.Placement) *swarm.Placement {
 		if negated {
 			continue
 		}
-		key, value = strings.ToLower(strings.TrimSpace(key)), strings.TrimSpace(value)
+		key = strings.ToLower(key)
 		if other, ok := wanted[key]; ok && !strings.EqualFold(other, value) {
 			c.failAt(p, text, "%s cannot be both %s and %s: remove one", key, other, value)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/converge"
 	"shoal/cli/command"
 	"shoal/cli/format"
 )
@@ -80,12 +81,12 @@ func TestStepCountsPlaces(t *testing.T) {
 	}{
 		{"a replacement that is not up hides what it replaces", sight{service: replicated(1), tasks: []swarm.Task{task(1, "running", "shutdown"), task(1, "preparing", "running")}}, "0 out of 1 tasks"},
 		{"a task to be shut down does not count", sight{service: replicated(1), tasks: []swarm.Task{task(1, "running", "shutdown")}}, "0 out of 1 tasks"},
-		{"a task on a node that is down does not count", sight{service: replicated(2), tasks: runningTasks(2), down: map[string]bool{"n1": true}}, "0 out of 2 tasks"},
+		{"a task on a node that is down does not count", sight{service: replicated(2), tasks: runningTasks(2), nodes: map[string]converge.Node{"n1": {Down: true}}}, "0 out of 2 tasks"},
 		{"tasks of unknown states are passed over", sight{service: replicated(1), tasks: []swarm.Task{task(1, "orphaned", "running")}}, "0 out of 1 tasks"},
 		{"no replicas are wanted", sight{service: replicated(0)}, "0 out of 0 tasks"},
 		{"global: one per node", sight{service: global, tasks: []swarm.Task{on("n1", "running"), on("n2", "starting")}}, "1 out of 2 tasks"},
 		{"global: none yet", sight{service: global}, "waiting for new tasks"},
-		{"global: a node that is down is not waited for", sight{service: global, tasks: []swarm.Task{on("n1", "running"), on("n2", "running")}, down: map[string]bool{"n2": true}}, "1 out of 1 tasks"},
+		{"global: a node that is down is not waited for", sight{service: global, tasks: []swarm.Task{on("n1", "running"), on("n2", "running")}, nodes: map[string]converge.Node{"n2": {Down: true}}}, "1 out of 1 tasks"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -210,7 +211,7 @@ func TestStepGivesUpWhatThePolicyGaveUp(t *testing.T) {
 		if o := c1.step(c.sight, now); o.Err != nil {
 			t.Errorf("%s: at once: %v", name, o.Err)
 		}
-		o := c1.step(c.sight, now.Add(giveUpAfter))
+		o := c1.step(c.sight, now.Add(converge.GiveUpAfter))
 		if (o.Err != nil) != c.over || c.over && !strings.Contains(o.Err.Error(), "restart policy") {
 			t.Errorf("%s: %v", name, o.Err)
 		}
@@ -309,4 +310,44 @@ func TestFollow(t *testing.T) {
 			}
 		})
 	})
+}
+
+func TestStepAgreesWithTheManager(t *testing.T) {
+	once := replicated(1)
+	once.Spec.TaskTemplate.RestartPolicy = &swarm.RestartPolicy{Condition: "none"}
+	global := swarm.Service{}
+	global.Spec.Mode.Global = &swarm.GlobalService{}
+	updating, rollingBack := global, replicated(1)
+	updating.UpdateStatus, rollingBack.UpdateStatus = &swarm.UpdateStatus{State: "updating"}, &swarm.UpdateStatus{State: "rollback_started"}
+	onN2 := func(state, desired swarm.TaskState) swarm.Task {
+		t := task(0, state, desired)
+		t.NodeID = "n2"
+		return t
+	}
+	running, skewed := task(0, "running", "running"), task(1, "running", "running")
+	skewed.UpdatedAt = time.Now().Add(time.Hour)
+	drained := map[string]converge.Node{"n2": {Unavailable: true}}
+	type tasks = []swarm.Task
+	for name, c := range map[string]struct {
+		sight sight
+		done  bool
+	}{
+		"run-once task exited with 0":          {sight{service: once, tasks: tasks{task(1, "complete", "shutdown")}}, true},
+		"global task stopped by a drain":       {sight{service: global, tasks: tasks{running, onN2("shutdown", "shutdown")}, nodes: drained}, true},
+		"global task failed on a drained node": {sight{service: global, tasks: tasks{running, onN2("failed", "shutdown")}, nodes: drained}, true},
+		"failed task in a surplus slot":        {sight{service: replicated(1), tasks: tasks{task(1, "starting", "running"), task(2, "failed", "shutdown")}}, false},
+		"global update between two nodes":      {sight{service: updating, tasks: tasks{running}, outdated: tasks{onN2("running", "running")}}, false},
+		"old failure ahead of a rollback":      {sight{service: rollingBack, tasks: tasks{task(1, "failed", "shutdown")}, outdated: runningTasks(1)}, false},
+		"manager's clock is ahead":             {sight{service: replicated(1), tasks: tasks{skewed}}, true},
+	} {
+		if got := c.sight.needsOutdated(); got != (c.sight.outdated != nil) {
+			t.Errorf("%s: needsOutdated is %t", name, got)
+		}
+		var follower convergence
+		now := time.Now()
+		follower.step(c.sight, now)
+		if o := follower.step(c.sight, now.Add(time.Minute)); o.Done != c.done || o.Err != nil {
+			t.Errorf("%s: %+v", name, o)
+		}
+	}
 }

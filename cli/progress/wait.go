@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -13,6 +14,7 @@ import (
 	"github.com/moby/term"
 
 	"shoal/api/client"
+	"shoal/api/converge"
 	"shoal/cli/command"
 	"shoal/cli/format"
 )
@@ -138,7 +140,7 @@ func leaveBehind(parent context.Context, s *command.Shell, w WaitFlags, ref stri
 type apiSource struct {
 	api    *client.Client
 	ref    string
-	down   map[string]bool
+	nodes  map[string]converge.Node
 	looked time.Time // when the nodes were listed
 }
 
@@ -161,7 +163,31 @@ func (a *apiSource) look(ctx context.Context) (sight, error) {
 			return sight{}, err
 		}
 	}
-	return sight{service: service, tasks: tasks, down: a.down}, nil
+	s := sight{service: service, tasks: tasks, nodes: a.nodes}
+	if s.needsOutdated() {
+		s.outdated, err = a.listOutdated(ctx, tasks)
+	}
+	return s, err
+}
+
+// needsOutdated reports whether slots that an update has not reached yet could be
+// mistaken for absent or abandoned ones. Otherwise the extra request is skipped.
+func (s sight) needsOutdated() bool {
+	u := s.service.UpdateStatus
+	if u == nil || u.State != swarm.UpdateStateUpdating && u.State != swarm.UpdateStateRollbackStarted {
+		return false
+	}
+	return s.service.Spec.Mode.Global != nil || slices.ContainsFunc(s.tasks, func(t swarm.Task) bool { return converge.TaskOf(t).Exited() })
+}
+
+func (a *apiSource) listOutdated(ctx context.Context, upToDate []swarm.Task) ([]swarm.Task, error) {
+	ids := make(map[string]bool, len(upToDate))
+	for _, t := range upToDate {
+		ids[t.ID] = true
+	}
+	tasks, err := a.api.TaskList(ctx, swarm.TaskListOptions{Filters: filters.NewArgs(
+		filters.Arg("service", a.ref), filters.Arg("desired-state", "running"))})
+	return slices.DeleteFunc(tasks, func(t swarm.Task) bool { return ids[t.ID] }), err
 }
 
 func (a *apiSource) listNodes(ctx context.Context) error {
@@ -169,11 +195,9 @@ func (a *apiSource) listNodes(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	a.down = map[string]bool{}
+	a.nodes = map[string]converge.Node{}
 	for _, n := range nodes {
-		if n.Status.State == swarm.NodeStateDown {
-			a.down[n.ID] = true
-		}
+		a.nodes[n.ID] = converge.NodeOf(n.Status.State, n.Spec.Availability)
 	}
 	a.looked = time.Now()
 	return nil

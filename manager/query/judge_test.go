@@ -97,6 +97,13 @@ func TestJudge(t *testing.T) {
 			tasks: []*state.Task{task(1, "n1"), task(2, "n1")},
 		},
 		{name: "a global service runs everywhere", global: true, tasks: []*state.Task{task(0, "n1")}, after: time.Minute, want: "converged"},
+		{name: "a global task is on a node that is down", global: true, tasks: []*state.Task{task(0, "n1"), task(0, "dead")}, after: time.Minute, want: "converged"},
+		{name: "a global task just failed, with a short monitor period", global: true, change: func(s *state.Service) {
+			s.Spec.UpdateConfig = &swarm.UpdateConfig{Monitor: time.Millisecond}
+		}, tasks: []*state.Task{task(0, "n1", ended(taskstate.Failed, "exit 1"))}, after: time.Second, want: "waits"},
+		{name: "run-once tasks are complete and a surplus slot failed", change: once, after: time.Minute, want: "converged", tasks: []*state.Task{
+			task(1, "n1", ended(taskstate.Complete, "")), task(2, "n1", ended(taskstate.Complete, "")), task(3, "n1", ended(taskstate.Failed, "exit 1")),
+		}},
 		{name: "a global service failed somewhere", global: true, tasks: []*state.Task{task(0, "n1", ended(taskstate.Rejected, "no such image"))}, after: time.Minute, want: "failed", message: "no such image"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/converge"
 	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
@@ -38,7 +39,7 @@ func app(s state.Stack, web func(*state.Task)) *statetest.Store {
 func healthy(*state.Task) {}
 
 func crashing(t *state.Task) {
-	t.Status.State, t.Status.Err, t.Restarts.Quick = taskstate.Ready, "exit 1", 4
+	t.Status.State, t.Status.Err, t.Restarts.Quick = taskstate.Ready, "exit 1", converge.MaxQuickRestarts
 }
 
 func starting(t *state.Task) { t.Status.State, t.Status.Err = taskstate.Starting, "waits for its disk" }

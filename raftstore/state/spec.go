@@ -6,6 +6,8 @@ import (
 	"reflect"
 
 	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/converge"
 )
 
 // Difference is what separates two specs of a service, as far as it matters to
@@ -56,10 +58,7 @@ func (v *View) DifferenceOf(s *Service, revision uint64) Difference {
 
 // RunsOnce reports whether a task that has ended well has done all that it was
 // asked: its service wants none to be started again but those that failed.
-func RunsOnce(s *swarm.ServiceSpec) bool {
-	p := s.TaskTemplate.RestartPolicy
-	return p != nil && (p.Condition == swarm.RestartPolicyConditionNone || p.Condition == swarm.RestartPolicyConditionOnFailure)
-}
+func RunsOnce(s *swarm.ServiceSpec) bool { return converge.RunsOnce(s) }
 
 // SameJSON reports whether two values are the same in JSON, where what is empty
 // counts as absent.

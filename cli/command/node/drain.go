@@ -9,6 +9,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/client"
+	"shoal/api/converge"
 	"shoal/cli/command"
 	"shoal/cli/progress"
 )
@@ -117,9 +118,7 @@ func untilEmpty(ctx context.Context, s *command.Shell, api *client.Client, ref, 
 // alive counts tasks that have not ended.
 func alive(tasks []swarm.Task) (n int) {
 	for _, t := range tasks {
-		switch t.Status.State {
-		case swarm.TaskStateComplete, swarm.TaskStateShutdown, swarm.TaskStateFailed, swarm.TaskStateRejected, swarm.TaskStateRemove, swarm.TaskStateOrphaned:
-		default:
+		if !converge.TaskOf(t).State.Terminal() {
 			n++
 		}
 	}

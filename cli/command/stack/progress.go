@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"sort"
 	"strconv"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/converge"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/format"
@@ -134,8 +134,16 @@ func stackFrame(s stackSight) format.Frame {
 
 // taskBars are the places of a service that are on their way.
 func taskBars(p stackspec.Progress, tasks []swarm.Task) (bars []format.Bar) {
-	own := slices.DeleteFunc(slices.Clone(tasks), func(t swarm.Task) bool { return t.ServiceID != p.ID })
-	for place, t := range progress.Best(own, nil, placeName) {
+	current := map[string]*converge.Task{}
+	for _, listed := range tasks {
+		if listed.ServiceID != p.ID || listed.DesiredState == swarm.TaskStateRemove {
+			continue
+		}
+		if t, place := converge.TaskOf(listed), placeName(listed); t.Supersedes(current[place]) {
+			current[place] = t
+		}
+	}
+	for place, t := range current {
 		b := format.Bar{Name: p.Name + "." + place}
 		progress.Fill(&b, t)
 		if b.Text != "" {

@@ -12,12 +12,13 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/converge"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
 
 // DefaultMonitor is how long a replaced task is watched for failure.
-const DefaultMonitor = 5 * time.Second
+const DefaultMonitor = converge.DefaultMonitor
 
 // Slot is a place of the service as an update sees it.
 type Slot struct {

@@ -1,0 +1,214 @@
+// Package converge decides whether the tasks of a service have converged. It is
+// pure: managers call it with their state, and clients with API responses.
+//
+// Callers interpret the service's UpdateStatus, because whether a rollback is a
+// failure depends on who requested it.
+package converge
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/internal/taskstate"
+)
+
+const (
+	// DefaultMonitor is how long tasks must be stable if the spec sets no monitor period.
+	DefaultMonitor = 5 * time.Second
+	// GiveUpAfter is how long an exited task must have no replacement to count as a
+	// failure. It is longer than a manager needs to start a rollback.
+	GiveUpAfter = 2 * time.Second
+	// MaxQuickRestarts consecutive failures soon after start are a crash loop. That
+	// takes 35 s with the default delays, enough for a dependency to start.
+	MaxQuickRestarts = 4
+)
+
+// Service is the desired state.
+type Service struct {
+	Spec      *swarm.ServiceSpec
+	JobStatus *swarm.JobStatus
+	UpdatedAt time.Time
+}
+
+// Result is the state of a service at one moment.
+type Result struct {
+	// Slots has the current task of each slot.
+	Slots map[Slot]*Task
+	// Desired slots must each be Running or, for jobs and services that run once, Complete.
+	Desired, Running, Complete uint64
+	// Ready means that all slots are running or complete. Converged means that they
+	// have also been stable for the monitor period, which ends at StableAt.
+	Ready, Converged bool
+	StableAt         time.Time
+	// Failure says why the service will not converge without intervention.
+	Failure string
+	// Blocked is the error of a task that has not started yet.
+	Blocked string
+	// Due is when the result may change with the same input; zero means never.
+	Due time.Time
+}
+
+// IsJob reports whether a service is a replicated or global job.
+func IsJob(s *swarm.ServiceSpec) bool { return s.Mode.ReplicatedJob != nil || s.Mode.GlobalJob != nil }
+
+// RunsOnce reports whether a task that exits with 0 is finished and not restarted.
+func RunsOnce(s *swarm.ServiceSpec) bool {
+	p := s.TaskTemplate.RestartPolicy
+	return p != nil && (p.Condition == swarm.RestartPolicyConditionNone || p.Condition == swarm.RestartPolicyConditionOnFailure)
+}
+
+// Evaluate compares the tasks with the service. now and all UpdatedAt fields must
+// come from the same clock.
+func Evaluate(s Service, tasks iter.Seq[*Task], now time.Time) Result {
+	e := evaluation{service: s, now: now, lastFailed: map[Slot]*Task{}}
+	e.collect(tasks)
+	e.count()
+	for slot, t := range e.Slots {
+		e.diagnose(slot, t)
+	}
+	job := IsJob(s.Spec)
+	if job {
+		e.Ready = e.Complete == e.Desired
+	} else {
+		e.Ready = e.Running == e.Desired || e.Complete > 0 && e.Running == e.wanted && e.Running+e.Complete >= e.Desired
+	}
+	e.Ready = e.Ready && !e.incomplete
+	e.Converged = e.Ready && e.Failure == "" && (job && e.Complete > 0 || e.passed(e.StableAt))
+	return e.Result
+}
+
+type evaluation struct {
+	Result
+	service    Service
+	now        time.Time
+	lastFailed map[Slot]*Task
+	wanted     uint64 // slots whose task is meant to run
+	incomplete bool   // a required slot has an exited task and no replacement
+}
+
+// collect finds the current task and the last failed task of each slot.
+func (e *evaluation) collect(tasks iter.Seq[*Task]) {
+	e.Slots = map[Slot]*Task{}
+	mode := e.service.Spec.Mode
+	for t := range tasks {
+		if !e.relevant(t) {
+			continue
+		}
+		slot := Slot{Number: t.Slot}
+		if mode.Global != nil || mode.GlobalJob != nil {
+			slot.NodeID = t.NodeID
+		}
+		if t.Supersedes(e.Slots[slot]) {
+			e.Slots[slot] = t
+		}
+		if last := e.lastFailed[slot]; t.State.Terminal() && t.Err != "" && (last == nil || t.CreatedAt.After(last.CreatedAt)) {
+			e.lastFailed[slot] = t
+		}
+	}
+}
+
+// relevant excludes earlier runs of a job, removed slots, and global tasks on
+// nodes that are down.
+func (e *evaluation) relevant(t *Task) bool {
+	if job := e.service.JobStatus; job != nil {
+		return t.JobIteration != nil && t.JobIteration.Index == job.JobIteration.Index
+	}
+	return t.Desired != taskstate.Remove && (e.service.Spec.Mode.Global == nil || !t.Node.Down)
+}
+
+func (e *evaluation) count() {
+	spec, changed := e.service.Spec, e.service.UpdatedAt
+	for _, t := range e.Slots {
+		if t.UpdatedAt.After(changed) {
+			changed = t.UpdatedAt
+		}
+		switch {
+		case e.complete(t):
+			e.Complete++
+		case t.Wanted() && t.State == taskstate.Running && !t.Outdated && !t.Node.Down:
+			e.Running++
+		}
+		if t.Wanted() {
+			e.wanted++
+		}
+	}
+	switch m := spec.Mode; {
+	case m.Replicated != nil && m.Replicated.Replicas != nil:
+		e.Desired = *m.Replicated.Replicas
+	case m.ReplicatedJob != nil && m.ReplicatedJob.TotalCompletions != nil:
+		e.Desired = *m.ReplicatedJob.TotalCompletions
+	case IsJob(spec):
+		e.Desired = uint64(len(e.Slots))
+	default:
+		e.Desired = e.wanted + e.Complete
+	}
+	monitor := DefaultMonitor
+	if spec.UpdateConfig != nil {
+		monitor = cmp.Or(spec.UpdateConfig.Monitor, monitor)
+	}
+	e.StableAt = changed.Add(monitor)
+}
+
+// complete reports whether t has finished the work of its slot.
+func (e *evaluation) complete(t *Task) bool {
+	spec := e.service.Spec
+	return t.State == taskstate.Complete && (IsJob(spec) || RunsOnce(spec) && !t.Wanted() && !t.Outdated)
+}
+
+// diagnose records why a slot is blocked or has failed.
+func (e *evaluation) diagnose(slot Slot, t *Task) {
+	if !t.Wanted() {
+		if t.Exited() && !e.complete(t) && e.required(t) {
+			e.incomplete = true
+			if e.passed(t.UpdatedAt.Add(GiveUpAfter)) {
+				keepFirst(&e.Failure, fmt.Sprintf("a task exited (%s) and the restart policy does not restart it", cmp.Or(t.Err, t.State.String())))
+			}
+		}
+		return
+	}
+	err := t.Err
+	if last := e.lastFailed[slot]; err == "" && last != nil && (t.Restarts > 0 || t.QuickRestarts > 0) {
+		err = last.Err
+	}
+	if t.State < taskstate.Running {
+		keepFirst(&e.Blocked, err)
+	}
+	if !t.Outdated && t.QuickRestarts >= MaxQuickRestarts && t.State != taskstate.Running {
+		keepFirst(&e.Failure, "its tasks keep failing: "+cmp.Or(err, t.Message))
+	}
+}
+
+// required reports whether the slot of t still needs a task: the service was not
+// scaled down, and the node accepts tasks.
+func (e *evaluation) required(t *Task) bool {
+	switch spec := e.service.Spec; {
+	case IsJob(spec):
+		return t.Desired != taskstate.Remove
+	case spec.Mode.Replicated != nil:
+		return e.wanted+e.Complete < e.Desired
+	default:
+		return !t.Node.Unavailable
+	}
+}
+
+// passed reports whether at has been reached, and otherwise makes it due.
+func (e *evaluation) passed(at time.Time) bool {
+	if !e.now.Before(at) {
+		return true
+	}
+	if e.Due.IsZero() || at.Before(e.Due) {
+		e.Due = at
+	}
+	return false
+}
+
+// keepFirst keeps the message that sorts first, so that map order has no effect.
+func keepFirst(kept *string, message string) {
+	if message != "" && (*kept == "" || message < *kept) {
+		*kept = message
+	}
+}
