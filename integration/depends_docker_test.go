@@ -9,6 +9,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
 )
@@ -21,7 +22,7 @@ func TestRealHostsStartInOrderAfterAPowerCut(t *testing.T) {
 	s := formSite(t, 3, 3)
 	via := s.Host(2)
 	db := pinned("db", s.Host(3).Name)
-	web := pinned("web", s.Host(2).Name, stackspec.Dependency{Service: "db", Condition: stackspec.Started})
+	web := pinned("web", s.Host(2).Name, api.Dependency{Service: "db", Condition: api.Started})
 	for _, one := range []*stackspec.Service{&db, &web} {
 		one.TaskTemplate.ContainerSpec.Command = []string{"/bin/sleep", "1000000"}
 		one.Run = &runspec.Spec{PostStart: []runspec.Hook{{Cmd: []string{"/bin/sleep", "1"}}}}

@@ -17,7 +17,7 @@ import (
 
 // pinned is a service with one task, on one host, that is restarted at once and
 // depends on others.
-func pinned(name, host string, on ...stackspec.Dependency) stackspec.Service {
+func pinned(name, host string, on ...types.Dependency) stackspec.Service {
 	s := spec(name, 1)
 	s.TaskTemplate.Placement = &swarm.Placement{Constraints: []string{"node.hostname==" + host}}
 	s.TaskTemplate.RestartPolicy = &swarm.RestartPolicy{Delay: new(time.Duration)}
@@ -48,7 +48,7 @@ func TestServicesStartInOrderAfterAPowerCut(t *testing.T) {
 	via := c.machines[0]
 	db := pinned("db", "h3")
 	db.TaskTemplate.ContainerSpec.Healthcheck = &container.HealthConfig{Test: []string{"CMD", "ok"}, Interval: time.Second}
-	via.post("/services/create", pinned("web", "h2", stackspec.Dependency{Service: "db", Condition: stackspec.Healthy}))
+	via.post("/services/create", pinned("web", "h2", types.Dependency{Service: "db", Condition: types.Healthy}))
 	via.awaitWhy("web", func(w api.Why) bool { return strings.Contains(w.Cause, "waiting for service db, which does not exist") })
 	via.post("/services/create", db)
 	old := map[string]string{}

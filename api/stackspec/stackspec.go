@@ -41,16 +41,6 @@ type Spec struct {
 // Service is one service of a stack.
 type Service = api.ServiceSpec
 
-// Dependency is a service that must have come so far before another one starts.
-type Dependency = api.Dependency
-
-// The conditions of a dependency.
-const (
-	Started   = api.Started
-	Healthy   = api.Healthy
-	Completed = api.Completed
-)
-
 // Deploy is the body of POST /shoal/v1/stacks/{name}: make the stack what Spec
 // says, as one change.
 type Deploy struct {

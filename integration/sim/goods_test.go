@@ -97,7 +97,7 @@ func (u *users) deploy(stack, image, replicas string) {
 	s := stackspec.Spec{
 		Services: []stackspec.Service{
 			{ServiceSpec: specOf(db, imageGood, "1", options)},
-			{ServiceSpec: specOf(web, image, replicas, append(options, "start-first")), Settings: types.Settings{DependsOn: []stackspec.Dependency{{Service: db, Condition: stackspec.Started}}}},
+			{ServiceSpec: specOf(web, image, replicas, append(options, "start-first")), Settings: types.Settings{DependsOn: []types.Dependency{{Service: db, Condition: types.Started}}}},
 		},
 		Networks: []network.CreateRequest{{Name: net, CreateOptions: network.CreateOptions{Driver: "overlay"}}},
 		Secrets:  []swarm.SecretSpec{{Annotations: swarm.Annotations{Name: stack + "_key"}, Data: []byte("key for " + image)}},

@@ -1,43 +1,47 @@
 package repotest
 
 import (
+	"maps"
 	"path"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// layers ranks every package: an import points to a lower rank, or to a
-// package below the importing one. ARCHITECTURE.md draws the same picture.
-func layers() map[string]int {
-	return map[string]int{
-		".":   90, // the process
-		"cli": 80, "cli/compose": 75, "cli/format": 74, "cli/build": 74, "cli/option": 74, "node": 70,
-		"manager": 60, "worker": 60, // composition roots
-		"manager/api": 50, "manager/ca": 50, // doors
-		"manager/orchestrator": 40, "manager/allocator": 40, "manager/scheduler": 40, // loops
-		"manager/dispatcher": 40, "manager/reaper": 40, "manager/stack": 40,
-		"worker/session": 40, "worker/executor": 40, "worker/network": 40,
-		"raftstore": 30, "gossip": 30, "overlay": 30, "worker/engine": 30, "worker/file": 30, // the outside world
-		"raftstore/state": 20, "api/assignment": 20, // the domain
-		"internal/pki": 11, "api/stackspec": 11, "internal/limit": 11, // leaves that use leaves
-	}
-}
+// layers maps each package of the diagram in ARCHITECTURE.md to its row, from the top.
+type layers map[string]int
 
-const leaf = 10
-
-// rank finds the layer of a package; one below a ranked package, such as
-// manager/orchestrator/restart, is just under it.
-func rank(pkg string) (int, bool) {
-	for p, under := pkg, 0; p != "."; p, under = path.Dir(p), under+1 {
-		if r, ok := layers()[p]; ok {
-			return r - under, true
+func readLayers(t *testing.T) layers {
+	_, diagram, _ := strings.Cut(read(t, "ARCHITECTURE.md"), "```text\n")
+	diagram, _, _ = strings.Cut(diagram, "```")
+	rows := layers{}
+	for row, line := range strings.Split(diagram, "\n") {
+		_, packages, _ := strings.Cut(line, "  ")
+		for group := range strings.FieldsSeq(packages) {
+			prefix, names, _ := strings.Cut(strings.TrimSuffix(group, "}"), "{")
+			for name := range strings.SplitSeq(names, ",") {
+				rows[prefix+name] = row
+			}
 		}
 	}
-	if strings.HasPrefix(pkg, "internal/") {
-		return leaf, true
+	return rows
+}
+
+// of returns the entry that a package belongs to, or "". Every directory of
+// manager needs its own.
+func (l layers) of(pkg string) string {
+	if pkg == "." {
+		return "main"
 	}
-	return layers()["."], pkg == "."
+	for ; pkg != "."; pkg = path.Dir(pkg) {
+		if _, ok := l[pkg]; ok {
+			return pkg
+		}
+		if path.Dir(pkg) == "manager" {
+			break
+		}
+	}
+	return ""
 }
 
 // free packages may import everything, and only tests and they import them.
@@ -56,27 +60,43 @@ func ours(imported string) (string, bool) {
 }
 
 func TestImportsPointDown(t *testing.T) {
+	rows := readLayers(t)
+	unused := maps.Clone(rows)
 	for _, f := range goFiles(t) {
 		if free(f.pkg) || f.test { // a test may put both ends of a line together
 			continue
 		}
-		from, known := rank(f.pkg)
-		if !known {
-			t.Errorf("%s: package %s has no layer; give it one in layers() and in ARCHITECTURE.md", f.path, f.pkg)
+		from := rows.of(f.pkg)
+		if from == "" {
+			t.Errorf("%s: add package %s to the diagram in ARCHITECTURE.md", f.path, f.pkg)
 			continue
 		}
+		delete(unused, from)
 		for _, imported := range f.imports(t) {
-			to, ok := ours(imported)
-			if !ok || f.pkg == to || within(to, f.pkg) {
-				continue
-			}
-			if free(to) {
+			switch to, ok := ours(imported); {
+			case !ok:
+			case free(to):
 				t.Errorf("%s imports %s, which is for tests only", f.path, to)
-				continue
+			case rows.of(to) != from && rows[rows.of(to)] <= rows[from]:
+				t.Errorf("%s imports %s, which is not below it in ARCHITECTURE.md", f.path, to)
 			}
-			if r, _ := rank(to); r >= from {
-				t.Errorf("%s (layer %d) imports %s (layer %d): imports point down, never sideways; loops meet in the store", f.path, from, to, r)
-			}
+		}
+	}
+	for pkg := range unused {
+		t.Errorf("ARCHITECTURE.md lists %s, which does not exist", pkg)
+	}
+}
+
+func TestPackagesAreSmall(t *testing.T) {
+	lines := map[string]int{}
+	for _, f := range goFiles(t) {
+		if !f.test && f.pkg != "raftstore" {
+			lines[f.pkg] += f.line(f.ast.End())
+		}
+	}
+	for pkg, n := range lines {
+		if n > 4200 {
+			t.Errorf("package %s has %d source lines; split it at about 4,000", pkg, n)
 		}
 	}
 }
@@ -91,10 +111,16 @@ type ban struct {
 
 func bans() []ban {
 	pure := "the domain decides the same on every node, so it has no clock, chance, I/O or log"
+	noHTTP := "controllers call this logic too; HTTP belongs in manager/api"
 	return []ban{
 		{"worker", "shoal/manager", nil, "a worker runs where no manager does"},
 		{"worker", "shoal/raftstore", nil, "a worker knows assignments, not the cluster's state"},
-		{"manager", "shoal/worker", []string{"shoal/api/assignment"}, "manager and worker share the wire types and nothing else"},
+		{"manager", "shoal/worker", nil, "manager and worker share the wire types and nothing else"},
+		{"manager/control", "net/http", nil, noHTTP},
+		{"manager/explain", "net/http", nil, noHTTP},
+		{"manager/query", "net/http", nil, noHTTP},
+		{"manager/stack", "net/http", nil, noHTTP},
+		{"manager/validate", "net/http", nil, noHTTP},
 		{"raftstore/state", "os", nil, pure},
 		{"raftstore/state", "net", []string{"net/netip"}, pure},
 		{"raftstore/state", "log/slog", nil, pure},
@@ -145,7 +171,7 @@ func homes() map[string][]string {
 		"github.com/google/btree":             {"raftstore/state", "manager/scheduler"},
 		"github.com/hashicorp/memberlist":     {"gossip"},
 		"github.com/docker/docker/client":     {"worker/engine", "api/client", "cli"},
-		"github.com/docker/docker/pkg":        {"worker/engine", "cli", "manager/api", "node"},
+		"github.com/docker/docker/pkg":        {"worker/engine", "cli", "manager/api", "manager/control", "node"},
 		"github.com/docker/cli":               {"cli"},
 		"github.com/moby/term":                {"cli"},
 		"github.com/moby/patternmatcher":      {"cli/build"},
@@ -185,7 +211,7 @@ func TestEachForeignDependencyHasOneHome(t *testing.T) {
 
 func TestDomainKnowsNoDockerClientOrStore(t *testing.T) {
 	for _, f := range goFiles(t) {
-		if r, _ := rank(f.pkg); r >= 20 || f.test || free(f.pkg) {
+		if !within(f.pkg, "internal") || f.test || free(f.pkg) {
 			continue
 		}
 		for _, imported := range f.imports(t) {

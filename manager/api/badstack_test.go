@@ -8,6 +8,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/stackspec"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
@@ -47,7 +48,7 @@ func TestBadStacksAreRefused(t *testing.T) {
 		{"rebalance", "POST", path, web(func(s *stackspec.Service) { s.Rebalance = new("often") }), 400, `service app_web: invalid Rebalance: "often"`},
 		{"condition", "POST", path, web(func(s *stackspec.Service) { s.DependsOn[0].Condition = "well" }), 400, `service app_web: invalid DependsOn[0].Condition: "well"`},
 		{"cycle", "POST", path, with(func(s *stackspec.Spec) {
-			s.Services[1].DependsOn = []stackspec.Dependency{{Service: "app_web", Condition: stackspec.Started}}
+			s.Services[1].DependsOn = []api.Dependency{{Service: "app_web", Condition: api.Started}}
 		}), 400, "service app_db: invalid DependsOn: dependency cycle: app_db -> app_web -> app_db"},
 		{"two faults, the first", "POST", path, two, 400, "network app_default: Driver bridge with scope swarm: not supported"},
 		{"two faults, the second", "POST", path, two, 400, "secret app_password: secret data must be larger than 0"},

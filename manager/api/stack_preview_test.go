@@ -18,6 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	types "shoal/api"
 	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
 	"shoal/manager/allocator"
@@ -126,7 +127,7 @@ func drawStackServices(t *rapid.T, image string) (s stackspec.Spec) {
 		}
 		service := stackspec.Service{ServiceSpec: w}
 		if i > 0 && rapid.Bool().Draw(t, "depends") {
-			service.DependsOn = []stackspec.Dependency{{Service: fmt.Sprintf("app_%d", i-1), Condition: stackspec.Started}}
+			service.DependsOn = []types.Dependency{{Service: fmt.Sprintf("app_%d", i-1), Condition: types.Started}}
 		}
 		s.Services = append(s.Services, service)
 	}

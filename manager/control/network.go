@@ -15,6 +15,7 @@ import (
 	"shoal/raftstore/state"
 )
 
+// PlanNetwork returns a new network with its subnets allocated.
 func PlanNetwork(v *state.View, networkID string, r *network.CreateRequest, hosts []allocator.HostNetwork) (*state.Network, error) {
 	if v.NetworkByName(r.Name) != nil {
 		return nil, errdefs.ErrConflict.WithMessage(fmt.Sprintf("network with name %s already exists", r.Name))

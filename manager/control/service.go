@@ -9,7 +9,6 @@ import (
 
 	"shoal/api"
 	"shoal/api/runspec"
-	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/manager/query"
 	"shoal/manager/validate"
@@ -23,7 +22,7 @@ func applySettings(v *state.View, s *state.Service, given api.Settings) error {
 	if given.DependsOn == nil {
 		return nil
 	}
-	return validate.CheckCycle(s.Spec.Name, func(name string) []stackspec.Dependency {
+	return validate.CheckCycle(s.Spec.Name, func(name string) []api.Dependency {
 		if strings.EqualFold(name, s.Spec.Name) {
 			return s.DependsOn
 		}

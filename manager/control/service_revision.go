@@ -53,6 +53,7 @@ func (p *Proposal) toRevision(v *state.View, number uint64) error {
 	return nil
 }
 
+// To makes the proposal a rollback to the given revision.
 func (p *Proposal) To(spec swarm.ServiceSpec, auth string, number uint64, why string) {
 	p.Spec, p.RegistryAuth, p.back, p.Known = spec, auth, number, &spec
 	p.UpdateStatus = &swarm.UpdateStatus{State: swarm.UpdateStateRollbackStarted, StartedAt: &p.Now, Message: why}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/stackspec"
+	"shoal/api"
 	"shoal/internal/taskstate"
 	"shoal/manager/orchestrator/depend"
 	"shoal/manager/query"
@@ -42,7 +42,7 @@ func explainWait(v *state.View, t *state.Task, now time.Time, why *finding) bool
 	}
 	why.Cause = fmt.Sprintf("waiting for service %s %s", wait.Service, goalText(wait.Condition))
 	on := v.ServiceByName(wait.Service)
-	if start == depend.Instead && wait.Condition != stackspec.Completed {
+	if start == depend.Instead && wait.Condition != api.Completed {
 		why.Cause += " after its update; the previous task keeps running until then"
 	}
 	status := query.ServiceStatus(v, on)
@@ -61,6 +61,6 @@ func explainWait(v *state.View, t *state.Task, now time.Time, why *finding) bool
 // goalText is what a condition asks of a service.
 func goalText(condition string) string {
 	return cmp.Or(map[string]string{
-		stackspec.Started: "to start", stackspec.Healthy: "to be healthy", stackspec.Completed: "to complete successfully",
+		api.Started: "to start", api.Healthy: "to be healthy", api.Completed: "to complete successfully",
 	}[condition], "to be "+condition)
 }

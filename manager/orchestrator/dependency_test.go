@@ -8,7 +8,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
 
-	"shoal/api/stackspec"
+	"shoal/api"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
@@ -17,7 +17,7 @@ import (
 // on has the service in a list of objects depend on db.
 func on(condition string, objs []state.Object) []state.Object {
 	s := *objs[len(objs)-1].(*state.Service)
-	s.DependsOn = []stackspec.Dependency{{Service: "db", Condition: condition}}
+	s.DependsOn = []api.Dependency{{Service: "db", Condition: condition}}
 	objs[len(objs)-1] = &s
 	return append(objs, statetest.Node("n1"), statetest.Node("n2"))
 }
@@ -35,22 +35,22 @@ func TestPlanWaitsForDependencies(t *testing.T) {
 		objs []state.Object
 		want string
 	}{
-		"a new task is prepared":        {with(on(stackspec.Healthy, svc(2)), waits), "1 - r1 ready/pending; 2 - r1 ready/pending"},
-		"there is no such service":      {on(stackspec.Healthy, svc(1)), "1 - r1 ready/pending"},
-		"and starts when it may":        {with(on(stackspec.Healthy, svc(1)), runs, task("a", 1, "n1", desired(taskstate.Ready), observed(taskstate.Ready))), "1 n1 r1 running/ready"},
-		"at once if nothing is missing": {with(on(stackspec.Healthy, svc(1)), runs), "1 - r1 running/pending"},
-		"one that runs goes on":         {with(on(stackspec.Healthy, svc(1)), waits, task("a", 1, "n1")), "1 n1 r1 running/running"},
-		"one that fails waits": {with(on(stackspec.Healthy, svc(1, func(s *swarm.ServiceSpec) {
+		"a new task is prepared":        {with(on(api.Healthy, svc(2)), waits), "1 - r1 ready/pending; 2 - r1 ready/pending"},
+		"there is no such service":      {on(api.Healthy, svc(1)), "1 - r1 ready/pending"},
+		"and starts when it may":        {with(on(api.Healthy, svc(1)), runs, task("a", 1, "n1", desired(taskstate.Ready), observed(taskstate.Ready))), "1 n1 r1 running/ready"},
+		"at once if nothing is missing": {with(on(api.Healthy, svc(1)), runs), "1 - r1 running/pending"},
+		"one that runs goes on":         {with(on(api.Healthy, svc(1)), waits, task("a", 1, "n1")), "1 n1 r1 running/running"},
+		"one that fails waits": {with(on(api.Healthy, svc(1, func(s *swarm.ServiceSpec) {
 			s.TaskTemplate.RestartPolicy = &swarm.RestartPolicy{Delay: new(time.Duration)}
 		})), waits, task("a", 1, "n1", rev(2), observed(taskstate.Failed))), "1 - r2 ready/pending; 1 n1 r2 shutdown/failed"},
-		"a global one waits on each node": {with(on(stackspec.Started, svc(1, statetest.Global)), waits), "0 n1 r2 ready/pending; 0 n2 r2 ready/pending"},
-		"a job waits":                     {with(on(stackspec.Healthy, reversed(jobOf(runs1(), 0))), waits), "0 - r1 ready/pending"},
+		"a global one waits on each node": {with(on(api.Started, svc(1, statetest.Global)), waits), "0 n1 r2 ready/pending; 0 n2 r2 ready/pending"},
+		"a job waits":                     {with(on(api.Healthy, reversed(jobOf(runs1(), 0))), waits), "0 - r1 ready/pending"},
 
-		"an update leaves the old one":           {with(on(stackspec.Healthy, svc(1, image("web:2"))), waits, task("a", 1, "n1"), next, updating()), "1 n1 r1 running/running; 1 n2 r2 ready/ready"},
-		"until the new one may start":            {with(on(stackspec.Healthy, svc(1, image("web:2"))), runs, task("a", 1, "n1"), next, updating()), "1 n1 r1 shutdown/running; 1 n2 r2 ready/ready"},
-		"start-first, too":                       {with(on(stackspec.Healthy, svc(1, both(image("web:2"), startFirst))), waits, task("a", 1, "n1")), "1 - r2 ready/pending; 1 n1 r1 running/running"},
-		"and starts it then":                     {with(on(stackspec.Healthy, svc(1, both(image("web:2"), startFirst))), runs, task("a", 1, "n1"), next, updating()), "1 n1 r1 running/running; 1 n2 r2 running/ready"},
-		"a drained node's successor is prepared": {with(on(stackspec.Healthy, svc(1, startFirst)), waits, statetest.Node("n1", statetest.Drained), task("a", 1, "n1", rev(2))), "1 - r2 ready/pending; 1 n1 r2 running/running"},
+		"an update leaves the old one":           {with(on(api.Healthy, svc(1, image("web:2"))), waits, task("a", 1, "n1"), next, updating()), "1 n1 r1 running/running; 1 n2 r2 ready/ready"},
+		"until the new one may start":            {with(on(api.Healthy, svc(1, image("web:2"))), runs, task("a", 1, "n1"), next, updating()), "1 n1 r1 shutdown/running; 1 n2 r2 ready/ready"},
+		"start-first, too":                       {with(on(api.Healthy, svc(1, both(image("web:2"), startFirst))), waits, task("a", 1, "n1")), "1 - r2 ready/pending; 1 n1 r1 running/running"},
+		"and starts it then":                     {with(on(api.Healthy, svc(1, both(image("web:2"), startFirst))), runs, task("a", 1, "n1"), next, updating()), "1 n1 r1 running/running; 1 n2 r2 running/ready"},
+		"a drained node's successor is prepared": {with(on(api.Healthy, svc(1, startFirst)), waits, statetest.Node("n1", statetest.Drained), task("a", 1, "n1", rev(2))), "1 - r2 ready/pending; 1 n1 r2 running/running"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			store := statetest.New(prepareWeb(c.objs)...)
@@ -84,7 +84,7 @@ func prepareWeb(objs []state.Object) []state.Object {
 func TestDependentsAreTouched(t *testing.T) {
 	service, revision := statetest.Service("db", 2)
 	starting := statetest.Task("db1", "db", 1, "n1", statetest.Observed(taskstate.Starting))
-	store := statetest.New(append(on(stackspec.Started, svc(1)), service, revision, starting, statetest.Task("db2", "db", 2, "n1"))...)
+	store := statetest.New(append(on(api.Started, svc(1)), service, revision, starting, statetest.Task("db2", "db", 2, "n1"))...)
 	look := func(change func()) bool {
 		before := store.View().Index()
 		change()

@@ -9,7 +9,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"pgregory.net/rapid"
 
-	"shoal/api/stackspec"
+	"shoal/api"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
@@ -24,7 +24,7 @@ func chain(replicas uint64) (objs []state.Object) {
 			s.TaskTemplate.RestartPolicy = &swarm.RestartPolicy{Delay: new(time.Duration)} // what else keeps them in order
 		})
 		if last != "" {
-			s.DependsOn = []stackspec.Dependency{{Service: last, Condition: stackspec.Healthy}}
+			s.DependsOn = []api.Dependency{{Service: last, Condition: api.Healthy}}
 		}
 		last = name
 		objs = append(objs, s, r)

@@ -10,6 +10,7 @@ import (
 	"shoal/raftstore/state"
 )
 
+// PresentSpec adds shoal's cluster settings to Docker's spec.
 func PresentSpec(c *state.Cluster, spec swarm.Spec) api.SwarmSpec {
 	out := api.SwarmSpec{Spec: spec}
 	if c.Rebalance != "" {

@@ -59,6 +59,7 @@ func defaultUpdate(given *swarm.UpdateConfig) *swarm.UpdateConfig {
 	return &u
 }
 
+// Deref returns the value that p points to, or the zero value.
 func Deref[T any](p *T) (v T) {
 	if p != nil {
 		v = *p

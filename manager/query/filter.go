@@ -16,6 +16,7 @@ type Filter struct {
 	Args filters.Args
 }
 
+// DecodeFilters parses Docker's JSON filters and rejects keys that are not accepted.
 func DecodeFilters(text string, accepted ...string) (Filter, error) {
 	args, err := filters.FromJSON(text)
 	if err != nil {

@@ -46,6 +46,7 @@ func FindService(v *state.View, ref string) (*state.Service, error) {
 	return choose("service", ref, v.Service, one(v.ServiceByName(ref)), v.ServicesByPrefix(ref))
 }
 
+// FindNode finds a node by ID, name, hostname or ID prefix.
 func FindNode(v *state.View, ref string) (*state.Node, error) {
 	named := func(yield func(*state.Node) bool) {
 		for n := range v.Nodes() {
@@ -82,6 +83,7 @@ func TaskName(v *state.View, t *state.Task) string {
 	return SlotName(service, t) + "." + t.ID
 }
 
+// SlotName returns SERVICE.SLOT, or SERVICE.NODE for a task without a slot.
 func SlotName(service string, t *state.Task) string {
 	if t.Slot == 0 {
 		return service + "." + t.NodeID
@@ -89,10 +91,12 @@ func SlotName(service string, t *state.Task) string {
 	return service + "." + strconv.Itoa(t.Slot)
 }
 
+// FindNetwork finds a network by ID, name or ID prefix.
 func FindNetwork(v *state.View, ref string) (*state.Network, error) {
 	return choose("network", ref, v.Network, one(v.NetworkByName(ref)), v.NetworksByPrefix(ref))
 }
 
+// HostnameOf returns the hostname of a node, or its ID if that is unknown.
 func HostnameOf(v *state.View, nodeID string) string {
 	if n := v.Node(nodeID); n != nil && n.Description.Hostname != "" {
 		return n.Description.Hostname

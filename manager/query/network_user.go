@@ -5,6 +5,7 @@ import (
 	"shoal/raftstore/state"
 )
 
+// PresentAttachment converts an attachment for clients. n may be nil.
 func PresentAttachment(a *state.Attachment, n *state.Network) api.Attachment {
 	out := api.Attachment{ID: a.ID, NodeID: a.NodeID, Name: a.Name, NetworkID: a.NetworkID, Addrs: a.Addrs, CreatedAt: a.CreatedAt}
 	if n != nil {

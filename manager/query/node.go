@@ -29,6 +29,7 @@ func PresentNode(n *state.Node, peers []Peer) api.Node {
 	return out
 }
 
+// PeerOf returns the Raft member with a node ID, or nil.
 func PeerOf(peers []Peer, nodeID string) *Peer {
 	if i := slices.IndexFunc(peers, func(p Peer) bool { return p.NodeID == nodeID }); i >= 0 {
 		return &peers[i]
@@ -36,6 +37,7 @@ func PeerOf(peers []Peer, nodeID string) *Peer {
 	return nil
 }
 
+// Answers reports whether the manager is reachable.
 func (p Peer) Answers() bool { return p.Reachable || p.Leader }
 
 // Peer is a manager as the consensus sees it.
@@ -47,6 +49,7 @@ type Peer struct {
 	Standby   bool // it has no vote
 }
 
+// NodesFiltered yields the nodes that match the filters of a node list.
 func NodesFiltered(v *state.View, f Filter, roles, memberships []string) iter.Seq[*state.Node] {
 	return func(yield func(*state.Node) bool) {
 		if len(memberships) > 0 && !slices.Contains(memberships, "accepted") {

@@ -16,6 +16,7 @@ import (
 // program uses it.
 type portConflicts map[string][]string
 
+// FindPortConflicts collects the port conflicts that nodes report.
 func FindPortConflicts(v *state.View) portConflicts {
 	found := portConflicts{}
 	for n := range v.Nodes() {

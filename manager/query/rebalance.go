@@ -9,6 +9,7 @@ import (
 	"shoal/raftstore/state"
 )
 
+// Balances returns what rebalancing would do with each service.
 func Balances(v *state.View, services []*state.Service, byHand bool, now time.Time) []api.Balance {
 	out := make([]api.Balance, 0, len(services))
 	for i, advice := range scheduler.AdviseMoves(v, services, byHand, now) {
@@ -17,6 +18,7 @@ func Balances(v *state.View, services []*state.Service, byHand bool, now time.Ti
 	return out
 }
 
+// Balance converts the scheduler's advice for clients.
 func Balance(v *state.View, s *state.Service, advice scheduler.MoveAdvice) api.Balance {
 	b := api.Balance{
 		ServiceID: s.ID, Name: s.Spec.Name, Rebalance: v.RebalanceOf(s), Asked: !s.RebalanceAsked.IsZero(),

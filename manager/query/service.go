@@ -12,6 +12,7 @@ import (
 	"shoal/raftstore/state"
 )
 
+// ServicesFiltered yields the services that match the filters of a service list.
 func ServicesFiltered(v *state.View, f Filter) iter.Seq[*state.Service] {
 	return func(yield func(*state.Service) bool) {
 		for s := range byPrefixes(f.values("id"), v.ServicesByPrefix) {
@@ -37,6 +38,7 @@ func PresentService(s *state.Service) swarm.Service {
 	return out
 }
 
+// ServiceStatus counts the running, desired and completed tasks of a service.
 func ServiceStatus(v *state.View, s *state.Service) *swarm.ServiceStatus {
 	if IsJob(s.Spec.Mode) {
 		return jobStatus(v, s)
@@ -103,6 +105,7 @@ func WithRun(v *state.View, s *state.Service, out swarm.Service) any {
 	return &w
 }
 
+// RevisionsOf returns the history of a service.
 func RevisionsOf(v *state.View, s *state.Service) *api.Revisions {
 	tasks := map[uint64]int{}
 	for t := range v.TasksOfService(s.ID) {

@@ -65,6 +65,7 @@ func StackRevisions(v *state.View, name string) ([]stackspec.Revision, error) {
 	return list, nil
 }
 
+// NamesOf returns the sorted, distinct names of objects.
 func NamesOf[T any](list func(func(T) bool), name func(T) string) []string {
 	names := map[string]bool{}
 	for o := range list {

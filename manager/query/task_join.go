@@ -25,6 +25,7 @@ type revisionKey struct {
 	number    uint64
 }
 
+// NewTaskJoin returns a TaskJoin for one view.
 func NewTaskJoin(v *state.View) *taskJoin {
 	return &taskJoin{view: v, revisions: map[revisionKey]*state.Revision{}, same: map[revisionKey]state.Difference{}}
 }

@@ -18,6 +18,7 @@ import (
 // It is the word that messages use.
 type ValueKind state.Kind
 
+// The kinds of values.
 const (
 	SecretValue = ValueKind(state.KindSecret)
 	ConfigValue = ValueKind(state.KindConfig)
@@ -31,6 +32,7 @@ type Value struct {
 	Spec   swarm.SecretSpec
 }
 
+// ValueOfSecret converts a secret, which may be nil.
 func ValueOfSecret(s *state.Secret) *Value {
 	if s == nil {
 		return nil
@@ -38,6 +40,7 @@ func ValueOfSecret(s *state.Secret) *Value {
 	return &Value{Meta: s.Meta, ID: s.ID, Number: s.VersionNumber(), Spec: s.Spec}
 }
 
+// ValueOfConfig converts a config, which may be nil.
 func ValueOfConfig(c *state.Config) *Value {
 	if c == nil {
 		return nil
@@ -62,6 +65,7 @@ func mapped[A, B any](seq iter.Seq[A], f func(A) B) iter.Seq[B] {
 	}
 }
 
+// Get returns the version with an ID, or nil.
 func (k ValueKind) Get(v *state.View, id string) *Value {
 	if k == ConfigValue {
 		return ValueOfConfig(v.Config(id))
@@ -94,6 +98,7 @@ func (k ValueKind) Newest(v *state.View, name string) *Value {
 	return ValueOfSecret(v.SecretByName(name))
 }
 
+// IsNewest reports whether x is the newest version of its name.
 func (k ValueKind) IsNewest(v *state.View, x *Value) bool { return k.Newest(v, x.Spec.Name).ID == x.ID }
 
 // Named is what a name means: the newest version, or the one that it names by
@@ -115,6 +120,7 @@ func (k ValueKind) Named(v *state.View, ref string) *Value {
 	return nil
 }
 
+// Find finds a version by ID, NAME, NAME@N or ID prefix.
 func (k ValueKind) Find(v *state.View, ref string) (*Value, error) {
 	byID := func(id string) *Value { return k.Get(v, id) }
 	return choose(string(k), ref, byID, one(k.Named(v, ref)), k.byPrefix(v)(ref))
@@ -215,6 +221,7 @@ func (k ValueKind) MapReferences(spec *swarm.ServiceSpec, to func(id, name strin
 	spec.TaskTemplate.ContainerSpec = &c
 }
 
+// Same compares data, in constant time for secrets.
 func (k ValueKind) Same(a, b []byte) bool {
 	if k == ConfigValue {
 		return bytes.Equal(a, b)

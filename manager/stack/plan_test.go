@@ -12,6 +12,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/converge"
 	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
@@ -28,7 +29,7 @@ func app(s state.Stack, web func(*state.Task)) *statetest.Store {
 		svc, r := statetest.Service(name, 1, statetest.InStack("app"))
 		task := statetest.Task(name+".1", name, 1, "n1")
 		if name == "app_web" {
-			svc.DependsOn = []stackspec.Dependency{{Service: "app_db", Condition: stackspec.Started}}
+			svc.DependsOn = []api.Dependency{{Service: "app_db", Condition: api.Started}}
 			web(task)
 		}
 		store.Put(svc, r, task)

@@ -8,6 +8,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/stackspec"
 	"shoal/raftstore/state"
 )
@@ -51,7 +52,7 @@ func takeApart(v *state.View, s *state.Stack) outcome {
 // neededBy reports whether another of the services depends on s.
 func neededBy(services []*state.Service, s *state.Service) bool {
 	return slices.ContainsFunc(services, func(o *state.Service) bool {
-		return o.ID != s.ID && slices.ContainsFunc(o.DependsOn, func(d stackspec.Dependency) bool {
+		return o.ID != s.ID && slices.ContainsFunc(o.DependsOn, func(d api.Dependency) bool {
 			return strings.EqualFold(d.Service, s.Spec.Name)
 		})
 	})

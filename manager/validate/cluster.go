@@ -14,6 +14,7 @@ import (
 // minStandbyAfter is above what a restart of the daemon takes.
 const minStandbyAfter = 30 * time.Second
 
+// Swarm checks shoal's cluster settings.
 func Swarm(s api.SwarmSpec) error {
 	if d := query.Deref(s.StandbyAfter); d != 0 && d < minStandbyAfter {
 		return apierr.Invalid("invalid StandbyAfter: %s, it must be 0 for the default, or at least %s", d, minStandbyAfter)
@@ -104,6 +105,7 @@ func checkLaterSwarm(old, spec swarm.Spec) error {
 	return nil
 }
 
+// Node checks the spec of a node.
 func Node(spec swarm.NodeSpec) error {
 	switch spec.Role {
 	case swarm.NodeRoleWorker, swarm.NodeRoleManager:

@@ -5,18 +5,18 @@ import (
 	"slices"
 	"strings"
 
-	"shoal/api/stackspec"
+	"shoal/api"
 	"shoal/internal/apierr"
 )
 
 // canonicalDependencies checks what a service is to depend on and sorts it. nil,
 // which says nothing of it, stays nil. There need not be such services yet: what
 // depends on them waits.
-func canonicalDependencies(given []stackspec.Dependency) ([]stackspec.Dependency, error) {
+func canonicalDependencies(given []api.Dependency) ([]api.Dependency, error) {
 	out := slices.Clone(given)
 	for i := range out {
 		d := &out[i]
-		d.Condition = cmp.Or(d.Condition, stackspec.Started)
+		d.Condition = cmp.Or(d.Condition, api.Started)
 		switch {
 		case d.Service == "" || !isServiceName(d.Service):
 			return nil, apierr.Invalid("invalid DependsOn[%d].Service: %q: must be a service name", i, d.Service)
@@ -24,7 +24,7 @@ func canonicalDependencies(given []stackspec.Dependency) ([]stackspec.Dependency
 			return nil, apierr.Invalid("invalid DependsOn[%d].Condition: %q: allowed values are %q", i, d.Condition, conditions())
 		}
 	}
-	slices.SortFunc(out, func(a, b stackspec.Dependency) int {
+	slices.SortFunc(out, func(a, b api.Dependency) int {
 		return strings.Compare(strings.ToLower(a.Service), strings.ToLower(b.Service))
 	})
 	for i := 1; i < len(out); i++ {
@@ -36,12 +36,12 @@ func canonicalDependencies(given []stackspec.Dependency) ([]stackspec.Dependency
 }
 
 func conditions() []string {
-	return []string{stackspec.Started, stackspec.Healthy, stackspec.Completed}
+	return []string{api.Started, api.Healthy, api.Completed}
 }
 
 // CheckCycle refuses dependencies that lead from a service back to itself: none
 // of them would ever start. of tells those of any service.
-func CheckCycle(name string, of func(name string) []stackspec.Dependency) error {
+func CheckCycle(name string, of func(name string) []api.Dependency) error {
 	seen := map[string]bool{}
 	var visit func(path []string) []string
 	visit = func(path []string) []string {

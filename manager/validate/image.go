@@ -11,6 +11,7 @@ import (
 	"shoal/internal/apierr"
 )
 
+// IsPinned reports whether an image needs no digest lookup.
 func IsPinned(image string) bool {
 	ref, err := reference.ParseNormalizedNamed(image)
 	_, canonical := ref.(reference.Canonical)

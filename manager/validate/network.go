@@ -20,6 +20,7 @@ const (
 	maxAliases       = 64
 )
 
+// CheckAttach checks a request to attach a standalone container.
 func CheckAttach(r api.AttachRequest) error {
 	switch {
 	case r.Network == "":

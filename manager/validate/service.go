@@ -115,6 +115,7 @@ func isServiceName(name string) bool {
 		IsAlphanumeric(name[0]) && IsAlphanumeric(name[len(name)-1])
 }
 
+// Labels checks labels. field names them in the error.
 func Labels(field string, labels map[string]string) error {
 	for k := range labels {
 		if strings.TrimSpace(k) == "" {
@@ -178,10 +179,12 @@ func checkLater(spec *swarm.ServiceSpec) error {
 	return nil
 }
 
+// IsAlphanumeric reports whether c is an ASCII letter or digit.
 func IsAlphanumeric(c byte) bool {
 	return '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
 }
 
+// Every reports whether ok accepts every byte of s.
 func Every(s string, ok func(byte) bool) bool {
 	for i := range len(s) {
 		if !ok(s[i]) {

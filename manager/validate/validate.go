@@ -55,7 +55,7 @@ func CheckSpecUpdate(s *api.ServiceSpec) error {
 	return validateService(&s.ServiceSpec)
 }
 
-// CheckStackName: services and networks begin with it.
+// CheckStackName checks the name of a stack: services and networks begin with it.
 func CheckStackName(name string) error {
 	if name == "" || len(name) > maxServiceName || !isServiceName(name) {
 		return apierr.Invalid("invalid stack name %q: use up to %d letters, digits, '-' and '_', starting and ending with a letter or digit", name, maxServiceName)

@@ -39,6 +39,7 @@ func CheckValue(k query.ValueKind, spec swarm.SecretSpec) error {
 	return CheckValueData(k, spec)
 }
 
+// CheckValueData checks the size and the template of a secret or config.
 func CheckValueData(k query.ValueKind, spec swarm.SecretSpec) error {
 	if len(spec.Data) == 0 || len(spec.Data) >= maxData(k) {
 		return apierr.RPCInvalid("%s data must be larger than 0 and less than %d bytes", k, maxData(k))

@@ -13,8 +13,8 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/runspec"
-	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
@@ -130,8 +130,8 @@ func goldenMove() [][]state.Change {
 // goldenDepends holds a service that depends on others.
 func goldenDepends() [][]state.Change {
 	service, revision := statetest.Service("web", 1)
-	service.DependsOn = []stackspec.Dependency{
-		{Service: "cache", Condition: stackspec.Healthy, Restart: true, Optional: true}, {Service: "db", Condition: stackspec.Started},
+	service.DependsOn = []api.Dependency{
+		{Service: "cache", Condition: api.Healthy, Restart: true, Optional: true}, {Service: "db", Condition: api.Started},
 	}
 	return [][]state.Change{{state.Put(service), state.Put(revision)}}
 }

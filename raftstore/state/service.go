@@ -7,7 +7,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/stackspec"
+	"shoal/api"
 )
 
 // KindService is the kind of Service.
@@ -30,7 +30,7 @@ type Service struct {
 	RebalanceAsked time.Time `json:",omitzero"`
 	// DependsOn are the services that must have come far enough before a task of
 	// this one starts, sorted by name; it stays in updates and rollbacks.
-	DependsOn []stackspec.Dependency `json:",omitempty"`
+	DependsOn []api.Dependency `json:",omitempty"`
 }
 
 // Kind implements Object.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/stackspec"
+	"shoal/api"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
@@ -39,7 +39,7 @@ const settleTime = 10 * time.Second
 
 // Wait is a dependency that has not come far enough.
 type Wait struct {
-	stackspec.Dependency
+	api.Dependency
 	Missing bool      // there is no such service
 	Until   time.Time // when time alone may end the wait; zero: never
 }
@@ -56,8 +56,8 @@ func Next(v *state.View, s *state.Service, start Start, born, now time.Time) *Wa
 			return &Wait{Dependency: d, Missing: true}
 		}
 		l := look{view: v, on: on, start: start, born: born, now: now, current: map[uint64]bool{}}
-		if d.Condition == stackspec.Completed && (start == Again || l.completed()) ||
-			d.Condition != stackspec.Completed && l.serves(d.Condition == stackspec.Healthy) {
+		if d.Condition == api.Completed && (start == Again || l.completed()) ||
+			d.Condition != api.Completed && l.serves(d.Condition == api.Healthy) {
 			continue
 		}
 		return &Wait{Dependency: d, Until: l.until}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/stackspec"
+	"shoal/api"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
@@ -17,7 +17,7 @@ func now() time.Time { return time.Now().Add(time.Hour) } // all that the state 
 func web(conditions ...string) *state.Service {
 	s, _ := statetest.Service("web", 1)
 	for _, c := range conditions {
-		s.DependsOn = append(s.DependsOn, stackspec.Dependency{Service: "db", Condition: c})
+		s.DependsOn = append(s.DependsOn, api.Dependency{Service: "db", Condition: c})
 	}
 	return s
 }
@@ -58,7 +58,7 @@ func run(n uint64) func(*state.Task) {
 }
 
 func TestNext(t *testing.T) {
-	const s, h, c = stackspec.Started, stackspec.Healthy, stackspec.Completed
+	const s, h, c = api.Started, api.Healthy, api.Completed
 	leaving := statetest.Desired(taskstate.Shutdown)
 	outdated := task("a", 1, "n1", taskstate.Running)
 	outdated.Revision = 1
@@ -116,7 +116,7 @@ func objs(tasks ...*state.Task) (all []state.Object) {
 }
 
 func TestNextWithoutTheService(t *testing.T) {
-	s := web(stackspec.Started)
+	s := web(api.Started)
 	if got := Next(statetest.View(), s, Anew, time.Time{}, now()); got == nil || !got.Missing || got.Service != "db" {
 		t.Errorf("%+v, want one that is missing", got)
 	}
@@ -131,20 +131,20 @@ func TestNextDoesNotTrustWhatIsOlderThanTheDaemons(t *testing.T) {
 	v := statetest.View(append(db(1), task("a", 1, "n1", taskstate.Running))...)
 	written := v.Task("a").UpdatedAt
 	born := written.Add(time.Minute)
-	got := Next(v, web(stackspec.Started), Anew, born, born.Add(time.Second))
+	got := Next(v, web(api.Started), Anew, born, born.Add(time.Second))
 	if got == nil || !got.Until.Equal(born.Add(settleTime)) {
 		t.Errorf("the leader has just started: %+v", got)
 	}
-	if got := Next(v, web(stackspec.Started), Anew, born, born.Add(settleTime)); got != nil {
+	if got := Next(v, web(api.Started), Anew, born, born.Add(settleTime)); got != nil {
 		t.Errorf("nothing was heard to the contrary: %+v", got)
 	}
 	n := *v.Node("n1")
 	n.BootedAt = born.Add(time.Minute)
 	v = statetest.View(append(db(1), &n, task("a", 1, "n1", taskstate.Running))...)
-	if got := Next(v, web(stackspec.Started), Anew, born, n.BootedAt.Add(time.Second)); got == nil || !got.Until.Equal(n.BootedAt.Add(settleTime)) {
+	if got := Next(v, web(api.Started), Anew, born, n.BootedAt.Add(time.Second)); got == nil || !got.Until.Equal(n.BootedAt.Add(settleTime)) {
 		t.Errorf("the node has just started: %+v", got)
 	}
-	if got := Next(v, web(stackspec.Started), Anew, time.Time{}, now()); got != nil {
+	if got := Next(v, web(api.Started), Anew, time.Time{}, now()); got != nil {
 		t.Errorf("long after: %+v", got)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/manager/query"
@@ -75,12 +76,12 @@ func CheckStack(stack string, spec *stackspec.Spec) error {
 		s := &spec.Services[i]
 		f.add("service", s.Name, errors.Join(once("service", s.Name), own(stack, &s.Labels), checkStackService(s)))
 	}
-	depends := map[string][]stackspec.Dependency{}
+	depends := map[string][]api.Dependency{}
 	for _, s := range spec.Services {
 		depends[strings.ToLower(s.Name)] = s.DependsOn
 	}
 	for _, s := range spec.Services {
-		f.add("service", s.Name, validate.CheckCycle(s.Name, func(name string) []stackspec.Dependency { return depends[strings.ToLower(name)] }))
+		f.add("service", s.Name, validate.CheckCycle(s.Name, func(name string) []api.Dependency { return depends[strings.ToLower(name)] }))
 	}
 	slices.SortFunc(spec.Services, func(a, b stackspec.Service) int { return strings.Compare(a.Name, b.Name) })
 	slices.SortFunc(spec.Networks, func(a, b network.CreateRequest) int { return strings.Compare(a.Name, b.Name) })

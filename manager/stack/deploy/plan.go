@@ -10,6 +10,7 @@ import (
 	"github.com/distribution/reference"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/manager/allocator"
@@ -253,7 +254,7 @@ func (p *StackPlan) restart(list []*next) {
 		again = false
 		for _, n := range list {
 			name := strings.ToLower(n.wanted.Name)
-			if recreated[name] || n.old == nil || !slices.ContainsFunc(n.wanted.DependsOn, func(d stackspec.Dependency) bool {
+			if recreated[name] || n.old == nil || !slices.ContainsFunc(n.wanted.DependsOn, func(d api.Dependency) bool {
 				return d.Restart && recreated[strings.ToLower(d.Service)]
 			}) {
 				continue
