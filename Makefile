@@ -30,6 +30,7 @@ DEMO    := /tmp/shoal-demo
 # The programs that tests run on the lab, so that no test builds its own.
 BINARIES = SHOAL_LAB_ENGINE=$(ENGINE) SHOAL_BIN=$(CURDIR)/bin/shoal WEB_BIN=$(CURDIR)/bin/web DOCKER_BIN=$(CURDIR)/bin/docker
 CAMPAIGNS := TestNetworks$$|TestNetworkFaults|TestNetworkChaos|TestDisks|TestNothingIsDropped|TestSharedCluster|TestFloods|TestHistories|TestCrashes|TestTransfers|TestUpgrades|TestRebalancingDropsNothing|TestRealHosts|TestDaemonsDoNotGrow|TestBuiltImage|TestRecoveryDrill|TestCanaries|AnswerAsWithSwarm
+COMPARED := ServiceCreate|ServiceList|TaskList|DeployStack|OneOf5000|TenThousandTasksInAHundredNetworks|Schedule100kTasks1kNodes|Statuses2000|Update|ApplyTasks
 N       ?= 5
 ENGINE  ?= installed
 PARALLEL ?= 3
@@ -46,7 +47,7 @@ INTEGRATION = $$($(GO) list -tags $(GOTAGS),docker ./integration/...)
 CONCURRENT := ./internal/limit ./internal/parallel ./gossip ./raftstore/state ./overlay/dns \
 	./manager/dispatcher ./manager/logs ./manager/relay ./manager/watch ./worker/session ./worker/executor
 
-.PHONY: help setup build cross image fmt lint vet test test-full unit race race-short integration docker swarm chaos sim bench demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
+.PHONY: help setup build cross image fmt lint vet test test-full unit race race-short integration docker swarm chaos sim bench bench-release demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -121,6 +122,10 @@ sim: ## run simulated clusters in virtual time: make sim SEED=7 SEEDS=10 EVENTS=
 bench: build ## run the benchmarks, each beside its baseline
 	$(TEST) -run '^$$' -bench . -benchmem -timeout 30m $(ARGS) $(UNIT)
 	$(BINARIES) $(TEST) -tags $(GOTAGS),docker -run '^$$' -bench . -timeout 60m $(ARGS) ./integration/...
+
+bench-release: ## compare control plane benchmarks with the last release: make bench-release N=5 RUN=ServiceCreate
+	bash internal/tools/bench-release $(LINT_BASE) '$(or $(RUN),Benchmark($(COMPARED))$$)' $(N) \
+		./manager/api ./manager/orchestrator ./manager/allocator ./manager/scheduler ./manager/dispatcher ./raftstore ./raftstore/state
 
 demo: setup build ## form a one-node cluster here; deploy, open, update and roll back an application on it
 	@DEMO=$(DEMO) bash examples/demo
