@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -78,7 +79,10 @@ func (p *puller) carry(ctx context.Context, id string) error {
 		return err
 	}
 	defer archive.Close()
-	return p.engine.LoadAs(ctx, id, archive)
+	if store, ok := p.engine.(imageStore); ok {
+		return store.LoadAs(ctx, id, archive)
+	}
+	return p.engine.Load(ctx, archive)
 }
 
 // patient lets what may pass be tried again, until patience is at its end.
@@ -111,3 +115,12 @@ func explainCarried(err error, r request) error {
 	}
 	return fmt.Errorf("image %s (%.19s) could not be transferred: %w", r.image, r.id, err)
 }
+
+// imageStore is an optional extension of Engine, whose method set is fixed because
+// other programs may implement it.
+type imageStore interface {
+	InRegistry(ctx context.Context, ref, auth string) error
+	LoadAs(ctx context.Context, id string, archive io.Reader) error
+}
+
+var _ imageStore = (*engine.Engine)(nil)

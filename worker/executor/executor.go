@@ -40,8 +40,7 @@ type Engine interface {
 	APIVersion(ctx context.Context) (string, error)
 	Image(ctx context.Context, ref string) (engine.Image, error)
 	Pull(ctx context.Context, ref, auth, platform string, answered func()) error
-	InRegistry(ctx context.Context, ref, auth string) error
-	LoadAs(ctx context.Context, id string, archive io.Reader) error
+	Load(ctx context.Context, archive io.Reader) error
 	Tag(ctx context.Context, id, ref string) error
 	Create(ctx context.Context, s engine.Spec) (string, error)
 	Start(ctx context.Context, id string) error

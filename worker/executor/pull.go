@@ -286,9 +286,13 @@ func (p *puller) pull(ctx context.Context, key flightKey, host string, here bool
 // A failure is remembered for this image only: behind a mirror, an unknown image
 // looks like an unreachable registry.
 func (p *puller) inRegistry(ctx context.Context, key flightKey) bool {
+	store, ok := p.engine.(imageStore)
+	if !ok {
+		return true // the pull will find out
+	}
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
-	err := p.engine.InRegistry(ctx, key.verify, key.auth)
+	err := store.InRegistry(ctx, key.verify, key.auth)
 	if err != nil {
 		p.mu.Lock()
 		p.deaf[key.verify] = time.Now().Add(deafTime)

@@ -27,7 +27,6 @@ type Engine interface {
 	Image(ctx context.Context, ref string) (engine.Image, error)
 	Pull(ctx context.Context, ref, auth, platform string, answered func()) error
 	Load(ctx context.Context, archive io.Reader) error
-	LoadAs(ctx context.Context, id string, archive io.Reader) error
 	Tag(ctx context.Context, id, ref string) error
 	Create(ctx context.Context, s engine.Spec) (string, error)
 	Start(ctx context.Context, id string) error

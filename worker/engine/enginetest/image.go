@@ -76,7 +76,14 @@ func (s suite) load(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.e.LoadAs(t.Context(), img.ID, bytes.NewReader(archive)); err != nil {
+	if e, ok := s.e.(interface {
+		LoadAs(ctx context.Context, id string, archive io.Reader) error
+	}); ok {
+		err = e.LoadAs(t.Context(), img.ID, bytes.NewReader(archive))
+	} else {
+		err = s.e.Load(t.Context(), bytes.NewReader(archive))
+	}
+	if err != nil {
 		t.Errorf("load: %v", err)
 	}
 	name := "shoal-loaded-" + id.New()[:8] + ":test"
