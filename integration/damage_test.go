@@ -1,14 +1,21 @@
 package integration
 
 import (
+	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
+	"github.com/hashicorp/raft"
+
+	"shoal/raftstore"
 )
 
 // Managers whose files are damaged come back by themselves: the others give them
@@ -56,4 +63,60 @@ func (c *cluster) logs() string {
 		all.WriteString(m.log(1 << 30))
 	}
 	return all.String()
+}
+
+// failingLogs fails one write when told to.
+type failingLogs struct {
+	raft.LogStore
+	fail *atomic.Bool
+}
+
+func (f failingLogs) StoreLogs(logs []*raft.Log) error {
+	if f.fail.Swap(false) {
+		return syscall.EIO
+	}
+	return f.LogStore.StoreLogs(logs)
+}
+
+func TestSoleManagerSurvivesDiskFaults(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	m := c.machines[0]
+	var fail atomic.Bool
+	m.stop()
+	m.tuneStore = func(cfg *raftstore.Config) {
+		cfg.WrapLogs = func(logs raft.LogStore) raft.LogStore { return failingLogs{logs, &fail} }
+	}
+	m.start()
+	m.init()
+
+	m.typed("", "service", "create", "-d", "--no-resolve-image", "--restart-delay=1ms", "--name=web", image)
+	c.converged(m, "web", 1)
+	fail.Store(true)
+	m.engine.Kill(c.containers("web")[0], 1, false) // storing its status fails
+	waitFor(t, "the manager to restart", func() (string, bool) {
+		return m.log(1000), strings.Contains(c.logs(), "manager stopped; restarting it")
+	})
+	c.converged(m, "web", 1)
+	if strings.Contains(c.logs(), "node stopped") {
+		t.Error("a write error restarted the whole node")
+	}
+
+	m.stop()
+	db, err := os.OpenFile(filepath.Join(m.dir, "state", "raft", "raft.db"), os.O_WRONLY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := db.Write(make([]byte, 512)); errors.Join(err, db.Close()) != nil {
+		t.Fatal("cannot overwrite the first meta page")
+	}
+	m.start()
+	waitFor(t, "status to suggest recovery", func() (string, bool) {
+		out, _ := m.shoal("status")
+		return out, strings.Contains(out, "run `shoal recover`, which may lose the last write")
+	})
+	if code, text := m.call(http.MethodPost, "/shoal/v1/recover", nil, nil); code != http.StatusOK {
+		t.Fatalf("recover: %d %s", code, text)
+	}
+	c.converged(m, "web", 1)
 }

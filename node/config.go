@@ -34,7 +34,7 @@ type Config struct {
 	Log     *slog.Logger // slog.Default()
 	// WorkerEngine runs the tasks instead of Engine, in tests.
 	WorkerEngine worker.Engine
-	// TuneStore adjusts the configuration of the Raft store, in tests.
+	// TuneStore adjusts the configuration of the Raft store; nil keeps the defaults.
 	TuneStore func(*raftstore.Config)
 	// Helpers says that this program calls worker.RunHelper.
 	Helpers bool

@@ -45,6 +45,9 @@ func logLost(err error) bool { return errdefs.IsDataLoss(err) || errdefs.IsPermi
 func (m *member) refill(ctx context.Context, lost error) error {
 	self := m.record.Load().NodeID
 	if !slices.ContainsFunc(m.managers(), func(p pki.Manager) bool { return p.NodeID != self }) {
+		if errors.Is(lost, raftstore.ErrMetaPage) {
+			return fmt.Errorf("%w: no other manager has a copy: run `shoal recover`, which may lose the last write, or `shoal restore`", lost)
+		}
 		return fmt.Errorf("%w: no other manager has a copy: restore the latest backup with `shoal restore`", lost)
 	}
 	m.log.Error("Raft log lost; resynchronizing from the other managers", "error", lost)

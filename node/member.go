@@ -9,12 +9,14 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
 	"shoal/api/assignment"
 	"shoal/gossip"
+	"shoal/internal/backoff"
 	"shoal/internal/pki"
 	"shoal/manager"
 	"shoal/node/engineproxy"
@@ -176,11 +178,7 @@ func (m *member) manage(ctx context.Context) error {
 			continue
 		}
 		if m.role() == pki.RoleManager {
-			err := m.runManager(ctx)
-			if errors.Is(err, state.ErrNewer) {
-				err = m.awaitUpgrade(ctx, err)
-			}
-			if err != nil {
+			if err := m.handleManagerExit(ctx, m.runManager(ctx)); err != nil {
 				return err
 			}
 			continue
@@ -197,6 +195,28 @@ func (m *member) manage(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
+}
+
+// managerRestartDelay is the pause before a failed manager is started again.
+const managerRestartDelay = 2 * time.Second
+
+// handleManagerExit returns nil when the manager may start again. Once the node is
+// up, a failed manager restarts alone: the worker, gossip and listener keep running.
+func (m *member) handleManagerExit(ctx context.Context, err error) error {
+	if m.isReady() {
+		m.founding = nil // the cluster exists and must not be bootstrapped again
+	}
+	switch {
+	case errors.Is(err, state.ErrNewer):
+		return m.awaitUpgrade(ctx, err)
+	case err == nil || ctx.Err() != nil || !m.isReady():
+		return err
+	}
+	if _, previous := m.node.current(); previous == nil || previous.Error() != err.Error() {
+		m.log.Error("manager stopped; restarting it", "error", err)
+	}
+	m.node.setError(err)
+	return backoff.Pause(ctx, managerRestartDelay)
 }
 
 // runManager returns nil when the node is no manager any more.

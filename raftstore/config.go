@@ -51,16 +51,12 @@ type Config struct {
 	MinFree   uint64        // bytes; default a tenth of the disk, within 256 MiB and 2 GiB
 	// FreeSpace, for tests, replaces statfs on Dir.
 	FreeSpace func() (free, total uint64, err error)
+	// WrapLogs, for tests, injects faults below the log.
+	WrapLogs func(raft.LogStore) raft.LogStore
 
 	Memory *Memory // takes the place of Dir: nothing is written to disk
 
 	recovering bool // set by Recover; see ErrMetaPage
-	hooks      hooks
-}
-
-// hooks let the tests of this package stand in for a disk.
-type hooks struct {
-	logs func(raft.LogStore) raft.LogStore
 }
 
 func (c *Config) validate() error {

@@ -73,8 +73,8 @@ func openDisk(cfg Config, log *slog.Logger, took func(time.Duration)) (*disk, er
 	if err := checkKey(stable, newSealer(cfg.Key, "key check")); err != nil {
 		return nil, errors.Join(err, d.close())
 	}
-	if cfg.hooks.logs != nil {
-		logs = cfg.hooks.logs(logs)
+	if cfg.WrapLogs != nil {
+		logs = cfg.WrapLogs(logs)
 	}
 	d.checked = stable
 	d.sealedLogs = &sealedLogs{LogStore: logs, sealer: newSealer(cfg.Key, "log")}

@@ -218,7 +218,7 @@ func withDisks(disks map[string]*slowDisk) func(*Config) {
 	return func(c *Config) {
 		d := &slowDisk{}
 		disks[c.NodeID] = d
-		c.hooks.logs = func(inner raft.LogStore) raft.LogStore {
+		c.WrapLogs = func(inner raft.LogStore) raft.LogStore {
 			d.LogStore = inner
 			return d
 		}

@@ -28,6 +28,8 @@ type daemonFlags struct {
 	logFormat, logLevel        string
 	unlockKeyFile              string
 	moved                      bool
+
+	electionTimeout, diskTimeout time.Duration
 }
 
 // DaemonCommand returns `shoal daemon`.
@@ -45,6 +47,8 @@ func DaemonCommand(s *command.Shell, daemon DaemonFunc) *command.Command {
 	f.Choice(&d.logLevel, "log-level", "Minimum log level", "debug", "info", "warn", "error").Def("info")
 	f.Add(&address{p: &d.metrics}, "address", "metrics-addr", "Serve /metrics, /healthz, /livez and /readyz over HTTP at this address (format: IP:PORT)")
 	f.Text(&d.unlockKeyFile, "unlock-key-file", "Unlock a locked manager with the key in this file")
+	f.Add(&command.Span{P: &d.electionTimeout, Least: 500 * time.Millisecond}, "duration", "election-timeout", "Time without a leader heartbeat before an election, at most 2s").Def("500ms")
+	f.Add(&command.Span{P: &d.diskTimeout, Least: time.Second}, "duration", "disk-timeout", "Time a Raft log write may take before other managers take over").Def("5s")
 	f.Toggle(&d.moved, "moved", "Confirm that the state directory was moved to this machine (needed once)")
 	return &command.Command{
 		Name: "daemon", Operands: "[OPTIONS]", Short: "Run the shoal daemon (started automatically by init and join)",

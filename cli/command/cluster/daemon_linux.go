@@ -8,10 +8,12 @@ import (
 	"log/slog"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/node"
+	"shoal/raftstore"
 )
 
 // NoDaemonHint follows the error about an unreachable daemon.
@@ -33,6 +35,11 @@ func (d *daemonFlags) check() error {
 	}
 	if path, ok := strings.CutPrefix(d.engine, "unix://"); !ok || !filepath.IsAbs(path) || path == "/" {
 		return command.BadFlag("engine", d.engine, "must be unix:///PATH")
+	}
+	// A leader sends heartbeats at up to a fifth of its timeout, which must stay below
+	// the 500ms of managers that use the default.
+	if d.electionTimeout > 2*time.Second {
+		return command.BadFlag("election-timeout", d.electionTimeout.String(), "must be at most 2s")
 	}
 	return nil
 }
@@ -58,6 +65,9 @@ func runDaemon(ctx context.Context, s *command.Shell, daemon DaemonFunc, d daemo
 		StateDir: d.stateDir, Socket: d.socket, Engine: d.engine,
 		ListenAddr: d.listen, AdvertiseAddr: d.advertise, GossipPort: int(d.gossipPort), Moved: d.moved,
 		MetricsAddr: d.metrics, UnlockKeyFile: d.unlockKeyFile, Version: s.Version, Log: log,
+		TuneStore: func(c *raftstore.Config) { // zero selects the default
+			c.Heartbeat, c.Election, c.Lease, c.MaxAppend = d.electionTimeout, d.electionTimeout, d.electionTimeout, d.diskTimeout
+		},
 	})
 	if ctx.Err() != nil && (err == nil || errors.Is(err, context.Canceled)) {
 		return nil // asked to stop, and did
