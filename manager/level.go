@@ -99,6 +99,9 @@ func planLevel(v *state.View, said []NodeRelease, own Release, now time.Time, at
 	case !all:
 	case atOnce || !c.FeatureReadyAt.IsZero() && now.Sub(c.FeatureReadyAt) >= finalizeAfter:
 		next.FeatureLevel, next.FeatureVersion, next.FeatureReadyAt = lowest, own.Version, time.Time{}
+		if c.CurrentLevel() < state.LevelCapabilities {
+			next.CapabilitiesSince = now.UTC().Round(0)
+		}
 	case c.FeatureReadyAt.IsZero():
 		next.FeatureReadyAt = now.UTC().Round(0)
 	}

@@ -83,7 +83,8 @@ func (m *member) newWorker(registry prometheus.Registerer) (*worker.Worker, erro
 		EngineHost: m.cfg.Engine, Engine: m.cfg.WorkerEngine, FetchImage: m.fetchImage, Log: m.log, Registerer: registry,
 		Session: session.Config{
 			Boot: id.New(), Addr: m.record.Load().Advertise, DataPathAddr: m.record.Load().DataPath.Addr, Era: m.era, OnEra: m.enter,
-			Managers: func() []assignment.Manager { return toAssignment(m.managers()) },
+			Capabilities: m.capabilities(),
+			Managers:     func() []assignment.Manager { return toAssignment(m.managers()) },
 			TLS: func() (*tls.Config, error) {
 				return pki.ClientTLS(pki.Client{Credential: m.credential.Load(), Protocols: []string{listener.ProtocolSession, listener.ProtocolRPC}, Roles: []pki.Role{pki.RoleManager}}), nil
 			},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"shoal/api/assignment"
 	"shoal/internal/pki"
 	"shoal/internal/wire"
 	"shoal/manager"
@@ -42,4 +43,13 @@ func (m *member) awaitUpgrade(ctx context.Context, why error) error {
 		}
 	}
 	return nil
+}
+
+// capabilities are those of this node's worker. Tests emulate the first release,
+// which has none, with Config.Level.
+func (m *member) capabilities() []string {
+	if m.cfg.Level < state.LevelCapabilities {
+		return nil
+	}
+	return assignment.Capabilities()
 }

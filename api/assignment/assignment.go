@@ -145,6 +145,8 @@ type Hello struct {
 	Peers string `json:"peers,omitempty"`
 	// Patient says that the worker heeds Welcome.Silence.
 	Patient bool `json:"patient,omitempty"`
+	// Capabilities are the worker's [Capabilities]. The first release reports none.
+	Capabilities []string `json:"capabilities,omitempty"`
 }
 
 // Down is one line from a manager. A line with nothing set is a heartbeat.

@@ -12,13 +12,14 @@ import (
 // Batch is what one manager has heard from its workers. It travels to the
 // leader as JSON. Handling one twice does no harm.
 type Batch struct {
-	ManagerID    string        `json:"managerID"`
-	Opened       []Opened      `json:"opened,omitempty"` // want to be granted
-	Alive        []Alive       `json:"alive,omitempty"`
-	Gone         []Gone        `json:"gone,omitempty"` // sessions that were closed
-	Descriptions []Description `json:"descriptions,omitempty"`
-	Statuses     []Status      `json:"statuses,omitempty"`
-	Applied      []Applied     `json:"applied,omitempty"`
+	ManagerID    string         `json:"managerID"`
+	Opened       []Opened       `json:"opened,omitempty"` // want to be granted
+	Alive        []Alive        `json:"alive,omitempty"`
+	Gone         []Gone         `json:"gone,omitempty"` // sessions that were closed
+	Descriptions []Description  `json:"descriptions,omitempty"`
+	Statuses     []Status       `json:"statuses,omitempty"`
+	Applied      []Applied      `json:"applied,omitempty"`
+	Capabilities []Capabilities `json:"capabilities,omitempty"`
 }
 
 // Applied says up to which index of the state a node has its networks in
@@ -41,6 +42,8 @@ type Opened struct {
 	Description swarm.NodeDescription `json:"description"`
 	// TunnelKey is the public key of the node's end of encrypted tunnels.
 	TunnelKey []byte `json:"tunnelKey,omitempty"`
+	// Capabilities replace the stored ones, so a downgraded worker loses them.
+	Capabilities []string `json:"capabilities,omitempty"`
 }
 
 // Alive is the newest sign of life of a session.

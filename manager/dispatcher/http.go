@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -67,6 +68,8 @@ func readHello(lines *bufio.Scanner) (assignment.Hello, error) {
 		return assignment.Hello{}, fmt.Errorf("hello has version %d, this manager supports %d", up.Hello.Version, assignment.Version)
 	case up.Hello.Boot == "":
 		return assignment.Hello{}, errors.New("hello without a boot id")
+	case len(strings.Join(up.Hello.Capabilities, ",")) > maxCapabilityBytes:
+		return assignment.Hello{}, fmt.Errorf("hello has more than %d bytes of capabilities", maxCapabilityBytes)
 	}
 	return *up.Hello, nil
 }
@@ -104,7 +107,7 @@ func (d *Dispatcher) open(r *http.Request, s *session) error {
 	defer cancel()
 	x := Opened{
 		NodeID: s.nodeID, Boot: s.hello.Boot, Addr: nodeAddr(s.hello.Addr, r.RemoteAddr), DataPathAddr: s.hello.DataPathAddr,
-		Description: s.hello.Description, TunnelKey: s.hello.TunnelKey,
+		Description: s.hello.Description, TunnelKey: s.hello.TunnelKey, Capabilities: s.hello.Capabilities,
 	}
 	var err error
 	if s.granted, err = d.outbox.grant(ctx, x); err != nil {

@@ -37,6 +37,7 @@ type lab struct {
 	managers map[string]*manager
 	workers  []*worker
 	dead     sync.Map // node id: gossip calls it dead
+	stall    atomic.Pointer[chan struct{}]
 
 	mu     sync.Mutex
 	leader *manager
@@ -79,7 +80,7 @@ type manager struct {
 func (l *lab) startManager(id string) {
 	m := &manager{id: id}
 	d, err := dispatcher.New(dispatcher.Config{
-		NodeID: id, Store: l.store, Log: testLog(l.t),
+		NodeID: id, Store: stallingStore{l.store, l}, Log: testLog(l.t),
 		// The connection's remote address names the node: see network.dial.
 		Identity: func(r *http.Request) (string, string, bool) {
 			host, _, err := net.SplitHostPort(r.RemoteAddr)
@@ -186,8 +187,8 @@ func (l *lab) start(node, boot string, last *worker) *worker {
 	}
 	s, err := session.New(session.Config{
 		NodeID: node, Boot: boot, Addr: ":2377", Log: slog.New(slog.DiscardHandler),
-		Managers: l.addrs,
-		Dial:     func(ctx context.Context, addr string) (net.Conn, error) { return l.net.dial(ctx, node, addr) },
+		Managers: l.addrs, Capabilities: assignment.Capabilities(),
+		Dial: func(ctx context.Context, addr string) (net.Conn, error) { return l.net.dial(ctx, node, addr) },
 		Describe: func(context.Context) (swarm.NodeDescription, error) {
 			return swarm.NodeDescription{Hostname: node}, nil
 		},

@@ -223,7 +223,11 @@ func (d *Dispatcher) reportOnce(ctx context.Context, alive []Alive, fence time.T
 	}
 	try, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	answer, err := d.send(try, p.batch(alive))
+	b := p.batch(alive)
+	if len(alive) > 0 { // once per heartbeat
+		b.Capabilities = d.hub.unrecordedCapabilities()
+	}
+	answer, err := d.send(try, b)
 	if err != nil {
 		d.told = "" // the leader may have heard nothing of this
 		d.outbox.putBack(p)

@@ -23,7 +23,12 @@ const (
 func planNodes(v *state.View, opened []Opened, described []Description, revived []string, now time.Time) []state.Change {
 	d := nodeDrafts(v)
 	for _, o := range opened {
-		d.edit(o.NodeID, func(n *state.Node) { applyOpened(n, o, now) })
+		d.edit(o.NodeID, func(n *state.Node) {
+			applyOpened(n, o, now)
+			if storesCapabilities(v) {
+				n.Capabilities = o.Capabilities
+			}
+		})
 	}
 	for _, x := range described {
 		d.edit(x.NodeID, func(n *state.Node) { describe(n, x.Description) })

@@ -75,10 +75,20 @@ func (d *Dispatcher) Report(ctx context.Context, b Batch) (Answer, error) {
 	if t == nil {
 		return Answer{}, errNotLeading
 	}
-	h := t.ledger.hear(d.cfg.Store.View(), b, time.Now())
+	began := time.Now()
+	h := t.ledger.hear(d.cfg.Store.View(), b, began)
 	answer := Answer{Refused: h.refused, Term: t.name}
 	if err := d.storeNodes(ctx, h.opened, b.Descriptions, h.revived); err != nil {
+		if time.Since(began) > stallAfter {
+			// No session can open while commits time out, so missing heartbeats prove nothing.
+			t.ledger.excuse(time.Now())
+		}
 		return Answer{}, fmt.Errorf("store node status: %w", err)
+	}
+	if len(b.Capabilities) > 0 {
+		if err := t.update(ctx, func(v *state.View) []state.Change { return planCapabilities(v, b.Capabilities) }); err != nil {
+			return Answer{}, fmt.Errorf("store node capabilities: %w", err)
+		}
 	}
 	if err := d.storeStatuses(ctx, b.Statuses); err != nil {
 		return Answer{}, fmt.Errorf("store task status: %w", err)

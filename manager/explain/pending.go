@@ -81,6 +81,8 @@ func refusalText(v *state.View, r scheduler.Refusal) string {
 			does = append(does, "is "+s.Value)
 		case scheduler.AddPlugin:
 			does = append(does, "lacks the "+strings.ToLower(s.Key)+" plugin "+s.Value)
+		case scheduler.UpgradeNode:
+			does = append(does, "runs a shoal version that does not support "+strings.Join(s.Capabilities, " or "))
 		case scheduler.AddLabel, scheduler.RemoveLabel: // there is a DropConstraint for each
 		}
 	}
@@ -193,6 +195,8 @@ func (w *wording) add(v *state.View, t *state.Task, s scheduler.Step, where stri
 		w.other = append(w.other, fmt.Sprintf("install %s plugin %s on node %s", strings.ToLower(s.Key), s.Value, where))
 	case scheduler.ChangeImage:
 		w.other = append(w.other, fmt.Sprintf("use an image built for %s, the platform of node %s", s.Value, where))
+	case scheduler.UpgradeNode:
+		w.other = append(w.other, "upgrade shoal on node "+where)
 	case scheduler.Revive:
 		w.other = append(w.other, "bring node "+where+" back online: check its shoal daemon, Docker Engine and network")
 	}

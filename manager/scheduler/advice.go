@@ -46,6 +46,7 @@ const (
 	AddPlugin                        // Key is its type, Value its name
 	ChangeImage                      // to one for the platform Value, of the form OS/ARCH
 	Revive                           // the node is not ready
+	UpgradeNode                      // to a version of shoal with Capabilities
 )
 
 // Step is one change, of a node or of the service's spec.
@@ -56,6 +57,8 @@ type Step struct {
 	Amount, Was int64
 	Free        int64    // of what is reserved, exactly; below 0: more is in use than there is
 	Holders     []string // ids of services
+
+	Capabilities []string // that the node lacks
 }
 
 // fault is a filter's refusal: any of the steps mends it.
@@ -82,7 +85,7 @@ func Examine(v *state.View, t *state.Task, now time.Time) ([]Refusal, []Advice) 
 	if revision == nil {
 		return nil, nil
 	}
-	a := &adviser{nodes: newNodeSet(), task: t, revision: revision, demand: newDemand(revision), best: map[string]proposal{}, least: maxFaults}
+	a := &adviser{nodes: newNodeSet(), task: t, revision: revision, demand: newDemand(v, revision), best: map[string]proposal{}, least: maxFaults}
 	a.nodes.sync(v, now)
 	var refusals []Refusal
 	for n := range v.Nodes() {
@@ -188,7 +191,7 @@ func (a *adviser) helps(n *nodeInfo, steps []Step) bool {
 	for _, s := range steps {
 		s.Apply(&node, &revision.Spec)
 	}
-	return after.reject(newDemand(&revision), a.task.ServiceID) == ""
+	return after.reject(newDemand(a.nodes.view, &revision), a.task.ServiceID) == ""
 }
 
 // choose takes the best ways of different kinds.
@@ -273,6 +276,8 @@ func (s Step) Apply(n *state.Node, spec *swarm.ServiceSpec) {
 		n.Spec.Availability = swarm.NodeAvailabilityActive
 	case Revive:
 		n.Status.State = swarm.NodeStateReady
+	case UpgradeNode:
+		n.Capabilities = slices.Concat(n.Capabilities, s.Capabilities)
 	case AddPlugin:
 		n.Description.Engine.Plugins = append(slices.Clone(n.Description.Engine.Plugins), swarm.PluginDescription{Type: s.Key, Name: s.Value})
 	case ChangePort:

@@ -28,9 +28,11 @@ type demand struct {
 	spread      []label                   // of the placement preferences
 	rooted      bool                      // its tasks leave data on their node
 	volumes     []string                  // on the disk of each node
+
+	capabilities []string
 }
 
-func newDemand(r *state.Revision) *demand {
+func newDemand(v *state.View, r *state.Revision) *demand {
 	d, spec := &demand{name: r.Spec.Name, point: pointOf(r.Spec.Name)}, r.Spec.TaskTemplate
 	if spec.Resources != nil && spec.Resources.Reservations != nil {
 		reserved := spec.Resources.Reservations
@@ -51,6 +53,7 @@ func newDemand(r *state.Revision) *demand {
 			}
 		}
 	}
+	d.capabilities = requiredCapabilities(v, r)
 	d.plugins = neededPlugins(spec)
 	d.rooted, d.volumes = rooted(&r.Spec) != "", localVolumes(&spec)
 	return d
@@ -106,6 +109,7 @@ var filters = [...]filter{ //nolint:gochecknoglobals // a constant table
 	{refusePlugins, mendPlugins},
 	{refuseConstraints, mendConstraints},
 	{refusePlatform, mendPlatform},
+	{refuseCapabilities, fixCapabilities},
 	{refusePorts, mendPorts},
 	{refuseReplicas, mendReplicas},
 }

@@ -194,7 +194,7 @@ func (s *nodeSet) demand(key revisionKey) *demand {
 	d := s.demands[key]
 	if d == nil {
 		if r := s.view.Revision(key.serviceID, key.number); r != nil {
-			d = newDemand(r)
+			d = newDemand(s.view, r)
 			s.demands[key] = d
 		}
 	}

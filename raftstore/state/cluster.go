@@ -60,6 +60,9 @@ type Cluster struct {
 	// StandbyAfter is how long a manager is down before one that stands by votes in
 	// its place; 0: see StandbyTime.
 	StandbyAfter time.Duration `json:",omitempty"`
+	// CapabilitiesSince is when the cluster was raised to LevelCapabilities. It is
+	// zero if the cluster was created at that level or later.
+	CapabilitiesSince time.Time `json:",omitzero" level:"2"`
 }
 
 // Kind implements Object.

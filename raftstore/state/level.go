@@ -17,6 +17,9 @@ import (
 // and is written only while Cluster.FeatureLevel is as high; see Change.Needs.
 const Level = 2
 
+// LevelCapabilities is the feature level from which Node.Capabilities are stored.
+const LevelCapabilities = 2
+
 // ErrNewer says that a later version of shoal has written this. It is never
 // skipped: a replica without it would differ from the others.
 var ErrNewer = errors.New("written by a newer version of shoal")
@@ -118,8 +121,8 @@ func written(v *View, changes []Change) error {
 		level = c.CurrentLevel()
 	}
 	for _, c := range changes {
-		if first, ok := c.put.(*Cluster); ok && v.Cluster() == nil {
-			level = first.CurrentLevel() // a new cluster has no older managers
+		if cluster, ok := c.put.(*Cluster); ok {
+			level = cluster.CurrentLevel() // the update that sets the level may already use it
 		}
 		if need, field := c.needs(); need > level {
 			return &LevelError{Kind: c.kind, Name: c.Name(v), Field: field, Required: need, Current: level}

@@ -44,6 +44,8 @@ type Node struct {
 	// that is to be a worker is one until the others have taken it out of the
 	// consensus. Empty in states older than this field: see CurrentRole.
 	Role swarm.NodeRole `json:",omitempty"`
+	// Capabilities are those that the worker last reported; see assignment.Capabilities.
+	Capabilities []string `json:",omitempty" level:"2"`
 }
 
 // Kind implements Object.

@@ -99,6 +99,7 @@ func (c *connection) hello(ctx context.Context) assignment.Hello {
 	h := assignment.Hello{
 		Version: assignment.Version, Boot: cfg.Boot, Addr: cfg.Addr, DataPathAddr: cfg.DataPathAddr,
 		Description: c.s.currentDescription(ctx), Index: c.s.index, TunnelKey: cfg.TunnelKey, Era: cfg.Era(), Patient: true,
+		Capabilities: cfg.Capabilities,
 	}
 	_, h.Managed = cfg.Held()
 	if cfg.Values != nil {

@@ -61,6 +61,8 @@ type Config struct {
 	Addr string
 	// DataPathAddr is the node's current address for container traffic, if it has a separate one.
 	DataPathAddr netip.Addr
+	// Capabilities are reported in each Hello.
+	Capabilities []string
 	// Managers are those to try first, asked again before each try. Those that a
 	// manager names later are tried as well.
 	Managers func() []assignment.Manager

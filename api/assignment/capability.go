@@ -1,0 +1,52 @@
+package assignment
+
+import (
+	"reflect"
+	"sync"
+
+	"shoal/api/runspec"
+	"shoal/internal/jsonfield"
+)
+
+// CapabilityCustomDNS means that a task on a cluster network resolves external names
+// through its own DNS servers. Workers without it use those of the host.
+const CapabilityCustomDNS = "custom-dns"
+
+// Capabilities returns what a worker of this version reports in Hello. A capability
+// is a part of a task's spec that earlier workers silently ignore. Names are stored
+// and compared across versions, so they never change.
+func Capabilities() []string {
+	names := []string{CapabilityCustomDNS}
+	for _, f := range gatedRunFields() {
+		names = append(names, f.Path)
+	}
+	return names
+}
+
+// RunCapabilities returns the capabilities that run, which may be nil, requires.
+func RunCapabilities(run *runspec.Spec) []string { return setPaths(gatedRunFields(), run) }
+
+// gatedRunFields are the container options with a level tag. Each is a capability
+// named after its JSON path, such as "Run.Probe".
+//
+//nolint:gochecknoglobals // immutable
+var gatedRunFields = sync.OnceValue(gatedFields[runspec.Spec])
+
+func gatedFields[T any]() (fields []jsonfield.Field) {
+	for _, f := range jsonfield.List(reflect.TypeFor[T]()) {
+		if f.Tag.Get("level") != "" {
+			f.Path = "Run." + f.Path
+			fields = append(fields, f)
+		}
+	}
+	return fields
+}
+
+func setPaths(fields []jsonfield.Field, value any) (paths []string) {
+	for _, f := range fields {
+		if f.IsSet(value) {
+			paths = append(paths, f.Path)
+		}
+	}
+	return paths
+}
