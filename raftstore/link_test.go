@@ -97,7 +97,7 @@ func putConfigs(t *testing.T, s *Store, count, size int) {
 	}
 }
 
-// G14
+// G14.
 func TestLeaderLostDuringSnapshotTransfer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, ls := linkedCluster(t, 3)
@@ -116,7 +116,7 @@ func TestLeaderLostDuringSnapshotTransfer(t *testing.T) {
 	})
 }
 
-// G15
+// G15.
 func TestCatchUpOverSlowLink(t *testing.T) {
 	for name, load := range map[string]struct{ count, size int }{"many entries": {30, 50_000}, "one large entry": {1, 3_000_000}} {
 		t.Run(name, func(t *testing.T) {
@@ -133,7 +133,7 @@ func TestCatchUpOverSlowLink(t *testing.T) {
 	}
 }
 
-// G16
+// G16.
 func TestRollingRebootDoesNotStallWrites(t *testing.T) {
 	for _, compact := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

@@ -60,7 +60,7 @@ func setField(v reflect.Value, index []int) {
 		v.SetMapIndex(reflect.Zero(v.Type().Key()), elem)
 	default:
 		v.Set(reflect.ValueOf(1).Convert(v.Type()))
-		if s, ok := v.Addr().Interface().(*taskstate.State); ok {
+		if s, ok := reflect.TypeAssert[*taskstate.State](v.Addr()); ok {
 			*s = taskstate.Running
 		}
 	}
