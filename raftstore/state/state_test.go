@@ -41,12 +41,11 @@ func newDB(t testing.TB) *state.DB {
 
 // entry makes the entry that follows db, the way a leader does.
 func entry(db *state.DB, now time.Time, updates ...[]state.Change) state.Entry {
-	draft := mustNew() // unlike a Draft, it ignores the feature level of the cluster
-	draft.Resume(db.View(), 0)
+	draft := state.NewDraft(db.View())
 	e := state.Entry{Version: state.EntryVersion, First: db.View().Index() + 1}
 	for i, changes := range updates {
 		stamped := state.Stamp(draft.View(), changes, e.First+uint64(i), now)
-		if err := draft.Apply(state.Entry{First: e.First + uint64(i), Updates: [][]state.Change{stamped}}); err != nil {
+		if err := draft.Add(stamped); err != nil {
 			panic(err)
 		}
 		e.Updates = append(e.Updates, stamped)
@@ -251,7 +250,7 @@ func TestReplicasFedTheSameEntriesAreEqual(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := mustNew(), mustNew()
 		for range rapid.IntRange(1, 12).Draw(t, "entries") {
-			e := entry(a, drawTime(t), drawUpdates(t)...)
+			e := drawEntry(t, a)
 			data, err := e.Encode()
 			if err != nil {
 				t.Fatal(err)
@@ -272,7 +271,7 @@ func TestReplicasFedTheSameEntriesAreEqual(t *testing.T) {
 func TestSnapshotAndRestoreIsTheIdentity(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := mustNew(), mustNew()
-		if err := a.Apply(entry(a, drawTime(t), drawUpdates(t)...)); err != nil {
+		if err := a.Apply(drawEntry(t, a)); err != nil {
 			t.Fatal(err)
 		}
 		var snapshot bytes.Buffer
@@ -286,7 +285,7 @@ func TestSnapshotAndRestoreIsTheIdentity(t *testing.T) {
 		if _, ok := b.View().Since(0); ok && a.View().Index() > 0 {
 			t.Fatal("Since knows what was before a restored snapshot")
 		}
-		if err := b.Apply(entry(b, drawTime(t), drawUpdates(t)...)); err != nil {
+		if err := b.Apply(drawEntry(t, b)); err != nil {
 			t.Fatalf("a restored state cannot go on: %v", err)
 		}
 	})
@@ -340,6 +339,15 @@ func equal(t *rapid.T, a, b *state.DB) {
 	if hashA != hashB {
 		t.Fatalf("states differ at index %d and %d", a.View().Index(), b.View().Index())
 	}
+}
+
+// drawEntry draws the entry that follows db, regardless of the cluster's feature level.
+func drawEntry(t *rapid.T, db *state.DB) state.Entry {
+	e := state.Entry{Version: state.EntryVersion, First: db.View().Index() + 1}
+	for i, changes := range drawUpdates(t) {
+		e.Updates = append(e.Updates, state.Stamp(db.View(), changes, e.First+uint64(i), drawTime(t)))
+	}
+	return e
 }
 
 func drawTime(t *rapid.T) time.Time {
