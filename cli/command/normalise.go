@@ -11,7 +11,7 @@ type Line struct {
 	Asked   bool     // because --help was given
 }
 
-// Version: --version stands before any command.
+// Version reports whether --version stands before any command.
 func (l *Line) Version() bool {
 	for _, arg := range l.Args {
 		if arg == "--version=true" {
@@ -117,7 +117,7 @@ func (l *Line) leaf(args []string) error {
 	return nil
 }
 
-// IsFlag: a lone dash is an operand.
+// IsFlag reports whether an argument is a flag: a lone dash is an operand.
 func IsFlag(arg string) bool { return len(arg) > 1 && arg[0] == '-' }
 
 // flag normalises the flag in args[0] and says how many arguments it took.

@@ -2,7 +2,7 @@ package command
 
 import "strings"
 
-// UpdateTries: a writer that loses this often has a rival that never rests.
+// UpdateTries limits Reread: a writer that loses this often has a rival that never rests.
 const UpdateTries = 5
 
 // Reread reads, changes and writes an object again when somebody else has

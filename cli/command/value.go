@@ -62,6 +62,7 @@ func QuoteAll(words []string) string {
 // Count is a whole number of 0 or more.
 type Count uint64
 
+// Set implements Value.
 func (c *Count) Set(s string) error {
 	v, err := strconv.ParseUint(s, 10, 64)
 	switch {
@@ -81,6 +82,7 @@ type Integer struct {
 	Min, Max int64
 }
 
+// Set implements Value.
 func (i *Integer) Set(s string) error {
 	v, err := strconv.ParseInt(s, 10, 64)
 	if err != nil || v < i.Min || v > i.Max {
@@ -103,6 +105,7 @@ func (i *Integer) String() string {
 // Ratio is a number from 0 to 1.
 type Ratio float32
 
+// Set implements Value.
 func (r *Ratio) Set(s string) error {
 	v, err := strconv.ParseFloat(s, 32)
 	if err != nil || math.IsNaN(v) || v < 0 || v > 1 {
@@ -119,6 +122,7 @@ type Span struct {
 	Least time.Duration
 }
 
+// Set implements Value.
 func (d *Span) Set(s string) error {
 	v, err := time.ParseDuration(s)
 	switch {
@@ -143,6 +147,7 @@ func (d *Span) String() string {
 // Words is a string split as a shell would.
 type Words []string
 
+// Set implements Value.
 func (w *Words) Set(s string) error {
 	split, err := SplitWords(s)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"shoal/internal/taskstate"
 )
 
-// MaxBars: above it only the sums are shown, as Docker does.
+// MaxBars limits the display: above it only the sums are shown, as Docker does.
 const MaxBars = 20
 
 func (c *convergence) replicatedBars(r converge.Result) (bars []format.Bar) {

@@ -22,7 +22,7 @@ import (
 const (
 	// PollEvery is Docker's period.
 	PollEvery = 200 * time.Millisecond
-	// PollPatience: a change of leader takes a second or two.
+	// PollPatience is how long failed requests are retried: a change of leader takes a second or two.
 	PollPatience = 15 * time.Second
 )
 

@@ -68,7 +68,7 @@ func networkInspect(s *command.Shell) *command.Command {
 			get := func(ref string) (any, []byte, error) {
 				n, raw, err := api.NetworkInspectWithRaw(ctx, ref, network.InspectOptions{Verbose: verbose})
 				if errdefs.IsNotFound(err) {
-					err = fmt.Errorf("Error: no such network: %s", ref)
+					err = fmt.Errorf("Error: no such network: %s", ref) //nolint:staticcheck // Docker's wording
 				}
 				return n, raw, err
 			}

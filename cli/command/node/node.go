@@ -136,7 +136,7 @@ func nodeInspect(s *command.Shell) *command.Command {
 				}
 				node, raw, err := api.NodeInspectWithRaw(ctx, id)
 				if errdefs.IsNotFound(err) {
-					err = fmt.Errorf("Error: no such node: %s", ref)
+					err = fmt.Errorf("Error: no such node: %s", ref) //nolint:staticcheck // Docker's wording
 				}
 				return node, raw, err
 			}
