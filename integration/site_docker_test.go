@@ -34,7 +34,12 @@ type site struct {
 // newSite builds a lab of n hosts that have the sample image.
 func newSite(t testing.TB, n int, perHost ...lab.HostConfig) *site {
 	t.Helper()
-	l := lab.ForTest(t, lab.Config{Hosts: n, PerHost: perHost, Shoal: program(t, "SHOAL_BIN", "shoal")})
+	return newSiteOf(t, lab.Config{Hosts: n, PerHost: perHost, Shoal: program(t, "SHOAL_BIN", "shoal")})
+}
+
+func newSiteOf(t testing.TB, cfg lab.Config) *site {
+	t.Helper()
+	l := lab.ForTest(t, cfg)
 	if err := l.LoadImage(t.Context(), lab.WebImage(image, program(t, "WEB_BIN", "shoal/examples/web"))); err != nil {
 		t.Fatal(err)
 	}
