@@ -1,0 +1,103 @@
+package route
+
+import (
+	"net/http"
+
+	"github.com/getkin/kin-openapi/openapi3"
+
+	"shoal/api"
+	"shoal/api/stackspec"
+)
+
+// operation documents a /shoal/v1 route. A body is a value of its JSON type, or a mediaType.
+type operation struct {
+	id, summary string
+	in, out     any
+	status      int // of success; default 200
+	params      params
+}
+
+type (
+	mediaType string
+	params    []*openapi3.Parameter
+)
+
+const (
+	text   mediaType = "text/plain"
+	binary mediaType = "application/octet-stream"
+)
+
+func query(name string, schema *openapi3.Schema, description string) *openapi3.Parameter {
+	return openapi3.NewQueryParameter(name).WithSchema(schema).WithDescription(description)
+}
+
+// operations returns the documentation by pattern, without the /shoal/v1 prefix.
+func operations() map[string]operation {
+	str, positive := openapi3.NewStringSchema(), openapi3.NewIntegerSchema().WithMin(1)
+	to := query("to", positive, "Revision number. Defaults to the previous revision.")
+	node := query("node", str, "Consider only attachments of the node with this ID.")
+	seconds := query("seconds", positive, "Duration of the recording.")
+	return map[string]operation{
+		"GET /version":   {id: "Version", summary: "Show the daemon's version and cluster membership", out: api.Version{}},
+		"GET /healthz":   {id: "Healthz", summary: "Check that the daemon responds", out: text},
+		"GET /livez":     {id: "Livez", summary: "Check that the daemon is not deadlocked", out: text},
+		"GET /readyz":    {id: "Readyz", summary: "Check that the node is a working cluster member", out: text},
+		"GET /metrics":   {id: "Metrics", summary: "Get Prometheus metrics", out: text},
+		"GET /status":    {id: "Status", summary: "Show node and cluster health, without contacting the leader", out: []api.Finding{}},
+		"GET /preflight": {id: "Preflight", summary: "Check the host against the cluster's ports and subnets", out: []api.Finding{}},
+		"GET /doctor":    {id: "Doctor", summary: "Check all nodes and the connectivity between them", out: api.Diagnosis{}},
+		"GET /why/{id}":  {id: "Why", summary: "Explain the state of a service, task or node", out: api.Why{}},
+		"GET /audit":     {id: "AuditList", summary: "List recent changes, oldest first", out: []api.Audit{}, params: params{query("last", positive, "Number of records. Defaults to 100.")}},
+
+		"GET /debug/profile":   {id: "DebugCPU", summary: "Record a CPU profile", out: binary, params: params{seconds}},
+		"GET /debug/trace":     {id: "DebugTrace", summary: "Record an execution trace", out: binary, params: params{seconds}},
+		"GET /debug/{profile}": {id: "DebugProfile", summary: "Get a Go profile, such as heap or goroutine", out: binary, params: params{seconds}},
+
+		"GET /features":      {id: "FeaturesInspect", summary: "Show the feature level and the managers' versions", out: api.Features{}},
+		"POST /features":     {id: "FeaturesFinalize", summary: "Finalize an upgrade", out: api.Features{}},
+		"POST /certificates": {id: "CertificateCreate", summary: "Sign a client certificate", in: api.ClientRequest{}, out: api.ClientResponse{}},
+		"GET /join-token/{role}": {id: "JoinTokenCreate", summary: "Create a temporary join token for a worker or manager", out: api.JoinToken{}, params: params{
+			query("expires", str, "Lifetime, such as 24h.").WithRequired(true),
+		}},
+		"GET /backup":     {id: "Backup", summary: "Download an encrypted backup", out: binary},
+		"GET /backup/key": {id: "BackupKey", summary: "Get the key that decrypts backups", out: ""},
+		"POST /recover":   {id: "Recover", summary: "Make this node the only manager and return its ID", out: ""},
+		"POST /restore": {id: "Restore", summary: "Restore a backup on this node and return its ID", in: binary, out: "", params: params{
+			openapi3.NewHeaderParameter(api.BackupKeyHeader).WithSchema(str).WithDescription("Key of the backup.").WithRequired(true),
+			query("listenAddr", str, "Listen address of a node that is not in a cluster."),
+			query("advertiseAddr", str, "Advertised address of a node that is not in a cluster."),
+		}},
+
+		"GET /services/{id}/revisions":  {id: "ServiceRevisions", summary: "List the revisions of a service", out: api.Revisions{}},
+		"POST /services/{id}/rollback":  {id: "ServiceRollback", summary: "Roll a service back", out: api.UpdateResponse{}, params: params{to}},
+		"POST /services/{id}/pause":     {id: "ServicePause", summary: "Pause an update", out: api.UpdateResponse{}},
+		"POST /services/{id}/resume":    {id: "ServiceResume", summary: "Resume a paused update", out: api.UpdateResponse{}},
+		"POST /services/{id}/abort":     {id: "ServiceAbort", summary: "Abort an update", out: api.UpdateResponse{}},
+		"POST /services/{id}/rebalance": {id: "ServiceRebalance", summary: "Start rebalancing a service", out: api.Balance{}},
+		"GET /rebalance": {id: "RebalancePreview", summary: "Preview rebalancing", out: []api.Balance{}, params: params{
+			query("service", openapi3.NewArraySchema().WithItems(str), "Service names or IDs. Defaults to all replicated services."),
+		}},
+
+		"GET /stacks":                  {id: "StackList", summary: "List stacks", out: []stackspec.Stack{}},
+		"GET /stacks/{name}":           {id: "StackInspect", summary: "Inspect a stack", out: stackspec.Stack{}},
+		"POST /stacks/{name}":          {id: "StackDeploy", summary: "Deploy a stack or preview the deployment", in: stackspec.Deploy{}, out: stackspec.Plan{}},
+		"DELETE /stacks/{name}":        {id: "StackRemove", summary: "Start removing a stack", status: http.StatusAccepted},
+		"GET /stacks/{name}/revisions": {id: "StackRevisions", summary: "List the revisions of a stack, newest first", out: []stackspec.Revision{}},
+		"POST /stacks/{name}/rollback": {id: "StackRollback", summary: "Roll a stack back", out: stackspec.Plan{}, params: params{
+			to, query("plan", openapi3.NewBoolSchema(), "Preview without changing anything."),
+		}},
+
+		"GET /secrets/{id}/versions": {id: "SecretVersions", summary: "List the versions of a secret", out: []api.ValueVersion{}},
+		"POST /secrets/{id}/set":     {id: "SecretSet", summary: "Create a secret version and update its services", in: api.ValueSetRequest{}, out: api.ValueSet{}},
+		"GET /configs/{id}/versions": {id: "ConfigVersions", summary: "List the versions of a config", out: []api.ValueVersion{}},
+		"POST /configs/{id}/set":     {id: "ConfigSet", summary: "Create a config version and update its services", in: api.ValueSetRequest{}, out: api.ValueSet{}},
+
+		"GET /attachments":         {id: "AttachmentList", summary: "List overlay addresses of standalone containers", out: []api.Attachment{}, params: params{node}},
+		"POST /attachments":        {id: "AttachmentCreate", summary: "Allocate an overlay address", in: api.AttachRequest{}, out: api.Attachment{}, status: http.StatusCreated},
+		"DELETE /attachments/{id}": {id: "AttachmentRemove", summary: "Release an overlay address", params: params{node}},
+		"POST /forward/{container}": {id: "PortForward", summary: "Upgrade the connection to a TCP stream to a container", status: http.StatusSwitchingProtocols, params: params{
+			query("port", openapi3.NewIntegerSchema().WithMin(1).WithMax(65535), "Container port.").WithRequired(true),
+			openapi3.NewHeaderParameter("Upgrade").WithSchema(openapi3.NewStringSchema().WithEnum("tcp")).WithRequired(true),
+		}},
+	}
+}

@@ -1,0 +1,2760 @@
+# Generated from api/route by `make golden`. Do not edit.
+components:
+  parameters:
+    RequestID:
+      description: A unique ID. A retry with the same ID is applied at most once.
+      in: header
+      name: X-Shoal-Request
+      schema:
+        maxLength: 64
+        type: string
+  responses:
+    Error:
+      content:
+        application/json:
+          schema:
+            $ref: '#/components/schemas/httperr.Response'
+      description: |
+        - 400: invalid request, or a feature that requires "shoal cluster finalize"
+        - 401, 403: the caller is unknown or not authorized
+        - 404: no such object
+        - 409: conflict with the current state
+        - 413: the body is too large
+        - 429: rate limit exceeded
+        - 500: internal error, or no leader
+        - 501: not supported by this version
+        - 503: the node is not a manager, is locked or is not ready
+        - 504: the leader was lost, and the write may have been applied
+  schemas:
+    api.AttachRequest:
+      properties:
+        Addr:
+          type: string
+        Aliases:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Name:
+          type: string
+        Network:
+          type: string
+        NodeID:
+          type: string
+      type: object
+    api.Attachment:
+      properties:
+        Addrs:
+          items:
+            type: string
+          nullable: true
+          type: array
+        CreatedAt:
+          format: date-time
+          type: string
+        Gateway:
+          type: string
+        ID:
+          type: string
+        Internal:
+          type: boolean
+        Name:
+          type: string
+        Network:
+          type: string
+        NetworkID:
+          type: string
+        NodeID:
+          type: string
+        VNI:
+          format: int64
+          type: integer
+      type: object
+    api.Audit:
+      properties:
+        At:
+          format: date-time
+          type: string
+        Call:
+          type: string
+        What:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Who:
+          type: string
+      type: object
+    api.Balance:
+      properties:
+        Asked:
+          type: boolean
+        Held:
+          type: string
+        Moves:
+          items:
+            $ref: '#/components/schemas/api.BalanceMove'
+          nullable: true
+          type: array
+        Name:
+          type: string
+        Rebalance:
+          type: string
+        ServiceID:
+          type: string
+      type: object
+    api.BalanceMove:
+      properties:
+        From:
+          type: string
+        Task:
+          type: string
+        TaskID:
+          type: string
+        To:
+          type: string
+        Why:
+          type: string
+      type: object
+    api.Checkup:
+      properties:
+        At:
+          format: date-time
+          type: string
+        ExitCode:
+          format: int64
+          type: integer
+        Output:
+          type: string
+        Times:
+          format: int64
+          type: integer
+      type: object
+    api.ClientRequest:
+      properties:
+        CSR:
+          format: byte
+          nullable: true
+          type: string
+        Name:
+          type: string
+      type: object
+    api.ClientResponse:
+      properties:
+        Certificate:
+          format: byte
+          nullable: true
+          type: string
+        RootCert:
+          format: byte
+          nullable: true
+          type: string
+      type: object
+    api.Dependency:
+      properties:
+        Condition:
+          type: string
+        Optional:
+          type: boolean
+        Restart:
+          type: boolean
+        Service:
+          type: string
+      type: object
+    api.Diagnosis:
+      properties:
+        findings:
+          items:
+            $ref: '#/components/schemas/api.NodeFinding'
+          nullable: true
+          type: array
+        nodes:
+          items:
+            $ref: '#/components/schemas/api.NodeHealth'
+          nullable: true
+          type: array
+        pairs:
+          items:
+            $ref: '#/components/schemas/api.Pair'
+          nullable: true
+          type: array
+      type: object
+    api.Features:
+      properties:
+        At:
+          format: date-time
+          type: string
+        Level:
+          format: int64
+          type: integer
+        Next:
+          format: int64
+          type: integer
+        Nodes:
+          items:
+            $ref: '#/components/schemas/api.NodeRelease'
+          nullable: true
+          type: array
+      type: object
+    api.Finding:
+      properties:
+        check:
+          type: string
+        detail:
+          type: string
+        level:
+          type: string
+        remedy:
+          type: string
+      type: object
+    api.JoinToken:
+      properties:
+        Token:
+          type: string
+      type: object
+    api.NodeFinding:
+      properties:
+        check:
+          type: string
+        detail:
+          type: string
+        level:
+          type: string
+        node:
+          type: string
+        remedy:
+          type: string
+      type: object
+    api.NodeHealth:
+      properties:
+        audited:
+          type: boolean
+        checks:
+          format: int64
+          type: integer
+        compared:
+          format: int64
+          type: integer
+        differences:
+          items:
+            type: string
+          nullable: true
+          type: array
+        name:
+          type: string
+        nodeID:
+          type: string
+        offset:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        reached:
+          type: boolean
+      type: object
+    api.NodeRelease:
+      properties:
+        Err:
+          type: string
+        Hostname:
+          type: string
+        ID:
+          type: string
+        Level:
+          format: int64
+          type: integer
+        Version:
+          type: string
+      type: object
+    api.Pair:
+      properties:
+        error:
+          type: string
+        from:
+          type: string
+        hasMesh:
+          type: boolean
+        meshMTU:
+          format: int64
+          type: integer
+        meshRTT:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        mtu:
+          format: int64
+          type: integer
+        rtt:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        to:
+          type: string
+      type: object
+    api.Revision:
+      properties:
+        CreatedAt:
+          format: date-time
+          type: string
+        Current:
+          type: boolean
+        Number:
+          format: int64
+          type: integer
+        Previous:
+          type: boolean
+        RollbackTo:
+          format: int64
+          type: integer
+        Run:
+          $ref: '#/components/schemas/runspec.Spec'
+        Spec:
+          $ref: '#/components/schemas/swarm.ServiceSpec'
+        Tasks:
+          format: int64
+          type: integer
+      type: object
+    api.Revisions:
+      properties:
+        Name:
+          type: string
+        Revisions:
+          items:
+            $ref: '#/components/schemas/api.Revision'
+          nullable: true
+          type: array
+        ServiceID:
+          type: string
+      type: object
+    api.ServiceSpec:
+      properties:
+        DependsOn:
+          items:
+            $ref: '#/components/schemas/api.Dependency'
+          nullable: true
+          type: array
+        EndpointSpec:
+          $ref: '#/components/schemas/swarm.EndpointSpec'
+        Labels:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+        Mode:
+          $ref: '#/components/schemas/swarm.ServiceMode'
+        Name:
+          type: string
+        Networks:
+          items:
+            $ref: '#/components/schemas/swarm.NetworkAttachmentConfig'
+          nullable: true
+          type: array
+        Rebalance:
+          type: string
+        RegistryAuth:
+          type: string
+        RollbackConfig:
+          $ref: '#/components/schemas/swarm.UpdateConfig'
+        Run:
+          $ref: '#/components/schemas/runspec.Spec'
+        TaskTemplate:
+          $ref: '#/components/schemas/swarm.TaskSpec'
+        UpdateConfig:
+          $ref: '#/components/schemas/swarm.UpdateConfig'
+      type: object
+    api.Testimony:
+      properties:
+        Health:
+          items:
+            $ref: '#/components/schemas/api.Checkup'
+          nullable: true
+          type: array
+        Missing:
+          items:
+            type: string
+          nullable: true
+          type: array
+        OOM:
+          type: boolean
+        Output:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Task:
+          type: string
+      type: object
+    api.UpdateResponse:
+      properties:
+        UpdateStatus:
+          $ref: '#/components/schemas/swarm.UpdateStatus'
+      type: object
+    api.ValueSet:
+      properties:
+        ID:
+          type: string
+        Kept:
+          items:
+            type: string
+          nullable: true
+          type: array
+        New:
+          type: boolean
+        Rolled:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Version:
+          format: int64
+          type: integer
+      type: object
+    api.ValueSetRequest:
+      properties:
+        Data:
+          format: byte
+          nullable: true
+          type: string
+      type: object
+    api.ValueVersion:
+      properties:
+        CreatedAt:
+          format: date-time
+          type: string
+        ID:
+          type: string
+        Services:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Version:
+          format: int64
+          type: integer
+      type: object
+    api.Version:
+      properties:
+        ApiVersion:
+          type: string
+        ClusterID:
+          type: string
+        Engine:
+          type: string
+        MinAPIVersion:
+          type: string
+        NodeID:
+          type: string
+        Role:
+          type: string
+        State:
+          type: string
+        Version:
+          type: string
+      type: object
+    api.Why:
+      properties:
+        Cause:
+          type: string
+        Container:
+          $ref: '#/components/schemas/api.Testimony'
+        DesiredState:
+          type: string
+        Evidence:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Fix:
+          type: string
+        Fixes:
+          items:
+            type: string
+          nullable: true
+          type: array
+        ID:
+          type: string
+        Kind:
+          type: string
+        Name:
+          type: string
+        RetryAt:
+          format: date-time
+          type: string
+        State:
+          type: string
+      type: object
+    blkiodev.ThrottleDevice:
+      properties:
+        Path:
+          type: string
+        Rate:
+          format: int64
+          type: integer
+      type: object
+    blkiodev.WeightDevice:
+      properties:
+        Path:
+          type: string
+        Weight:
+          format: int64
+          type: integer
+      type: object
+    container.DeviceMapping:
+      properties:
+        CgroupPermissions:
+          type: string
+        PathInContainer:
+          type: string
+        PathOnHost:
+          type: string
+      type: object
+    container.DeviceRequest:
+      properties:
+        Capabilities:
+          items:
+            items:
+              type: string
+            nullable: true
+            type: array
+          nullable: true
+          type: array
+        Count:
+          format: int64
+          type: integer
+        DeviceIDs:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Driver:
+          type: string
+        Options:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+      type: object
+    go-units.Ulimit:
+      properties:
+        Hard:
+          format: int64
+          type: integer
+        Name:
+          type: string
+        Soft:
+          format: int64
+          type: integer
+      type: object
+    httperr.Response:
+      properties:
+        message:
+          type: string
+      type: object
+    mount.BindOptions:
+      properties:
+        CreateMountpoint:
+          type: boolean
+        NonRecursive:
+          type: boolean
+        Propagation:
+          type: string
+        ReadOnlyForceRecursive:
+          type: boolean
+        ReadOnlyNonRecursive:
+          type: boolean
+      type: object
+    mount.ClusterOptions:
+      type: object
+    mount.Driver:
+      properties:
+        Name:
+          type: string
+        Options:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+      type: object
+    mount.ImageOptions:
+      properties:
+        Subpath:
+          type: string
+      type: object
+    mount.Mount:
+      properties:
+        BindOptions:
+          $ref: '#/components/schemas/mount.BindOptions'
+        ClusterOptions:
+          $ref: '#/components/schemas/mount.ClusterOptions'
+        Consistency:
+          type: string
+        ImageOptions:
+          $ref: '#/components/schemas/mount.ImageOptions'
+        ReadOnly:
+          type: boolean
+        Source:
+          type: string
+        Target:
+          type: string
+        TmpfsOptions:
+          $ref: '#/components/schemas/mount.TmpfsOptions'
+        Type:
+          type: string
+        VolumeOptions:
+          $ref: '#/components/schemas/mount.VolumeOptions'
+      type: object
+    mount.TmpfsOptions:
+      properties:
+        Mode:
+          format: int64
+          type: integer
+        Options:
+          items:
+            items:
+              type: string
+            nullable: true
+            type: array
+          nullable: true
+          type: array
+        SizeBytes:
+          format: int64
+          type: integer
+      type: object
+    mount.VolumeOptions:
+      properties:
+        DriverConfig:
+          $ref: '#/components/schemas/mount.Driver'
+        Labels:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+        NoCopy:
+          type: boolean
+        Subpath:
+          type: string
+      type: object
+    network.ConfigReference:
+      nullable: true
+      properties:
+        Network:
+          type: string
+      type: object
+    network.CreateRequest:
+      properties:
+        Attachable:
+          type: boolean
+        CheckDuplicate:
+          type: boolean
+        ConfigFrom:
+          $ref: '#/components/schemas/network.ConfigReference'
+        ConfigOnly:
+          type: boolean
+        Driver:
+          type: string
+        EnableIPv4:
+          type: boolean
+        EnableIPv6:
+          type: boolean
+        IPAM:
+          $ref: '#/components/schemas/network.IPAM'
+        Ingress:
+          type: boolean
+        Internal:
+          type: boolean
+        Labels:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+        Name:
+          type: string
+        Options:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+        Scope:
+          type: string
+      type: object
+    network.IPAM:
+      nullable: true
+      properties:
+        Config:
+          items:
+            $ref: '#/components/schemas/network.IPAMConfig'
+          nullable: true
+          type: array
+        Driver:
+          type: string
+        Options:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+      type: object
+    network.IPAMConfig:
+      properties:
+        AuxiliaryAddresses:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+        Gateway:
+          type: string
+        IPRange:
+          type: string
+        Subnet:
+          type: string
+      type: object
+    runspec.Hook:
+      properties:
+        Cmd:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Env:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Privileged:
+          type: boolean
+        User:
+          type: string
+        WorkingDir:
+          type: string
+      type: object
+    runspec.Spec:
+      properties:
+        Annotations:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+        BlkioDeviceReadBps:
+          items:
+            $ref: '#/components/schemas/blkiodev.ThrottleDevice'
+          nullable: true
+          type: array
+        BlkioDeviceReadIOps:
+          items:
+            $ref: '#/components/schemas/blkiodev.ThrottleDevice'
+          nullable: true
+          type: array
+        BlkioDeviceWriteBps:
+          items:
+            $ref: '#/components/schemas/blkiodev.ThrottleDevice'
+          nullable: true
+          type: array
+        BlkioDeviceWriteIOps:
+          items:
+            $ref: '#/components/schemas/blkiodev.ThrottleDevice'
+          nullable: true
+          type: array
+        BlkioWeight:
+          format: int64
+          type: integer
+        BlkioWeightDevice:
+          items:
+            $ref: '#/components/schemas/blkiodev.WeightDevice'
+          nullable: true
+          type: array
+        CgroupParent:
+          type: string
+        CgroupnsMode:
+          type: string
+        CpuPeriod:
+          format: int64
+          type: integer
+        CpuQuota:
+          format: int64
+          type: integer
+        CpuRealtimePeriod:
+          format: int64
+          type: integer
+        CpuRealtimeRuntime:
+          format: int64
+          type: integer
+        CpuShares:
+          format: int64
+          type: integer
+        CpusetCpus:
+          type: string
+        CpusetMems:
+          type: string
+        DeviceCgroupRules:
+          items:
+            type: string
+          nullable: true
+          type: array
+        DeviceRequests:
+          items:
+            $ref: '#/components/schemas/container.DeviceRequest'
+          nullable: true
+          type: array
+        Devices:
+          items:
+            $ref: '#/components/schemas/container.DeviceMapping'
+          nullable: true
+          type: array
+        Domainname:
+          type: string
+        ExposedPorts:
+          items:
+            type: string
+          nullable: true
+          type: array
+        ImageID:
+          type: string
+        IpcMode:
+          type: string
+        KernelMemory:
+          format: int64
+          type: integer
+        MacAddress:
+          type: string
+        MemoryReservation:
+          format: int64
+          type: integer
+        MemorySwap:
+          format: int64
+          type: integer
+        MemorySwappiness:
+          format: int64
+          type: integer
+        OomKillDisable:
+          type: boolean
+        PidMode:
+          type: string
+        Platform:
+          type: string
+        PostStart:
+          items:
+            $ref: '#/components/schemas/runspec.Hook'
+          nullable: true
+          type: array
+        PreStop:
+          items:
+            $ref: '#/components/schemas/runspec.Hook'
+          nullable: true
+          type: array
+        Privileged:
+          type: boolean
+        PublishAllPorts:
+          type: boolean
+        Pull:
+          type: string
+        Runtime:
+          type: string
+        SecurityOpt:
+          items:
+            type: string
+          nullable: true
+          type: array
+        ShmSize:
+          format: int64
+          type: integer
+        StorageOpt:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+        Tmpfs:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+        UTSMode:
+          type: string
+        UsernsMode:
+          type: string
+      type: object
+    runtime.PluginPrivilege:
+      properties:
+        description:
+          type: string
+        name:
+          type: string
+        value:
+          items:
+            type: string
+          nullable: true
+          type: array
+      type: object
+    runtime.PluginSpec:
+      properties:
+        disabled:
+          type: boolean
+        env:
+          items:
+            type: string
+          nullable: true
+          type: array
+        name:
+          type: string
+        privileges:
+          items:
+            $ref: '#/components/schemas/runtime.PluginPrivilege'
+          nullable: true
+          type: array
+        remote:
+          type: string
+      type: object
+    stackspec.Action:
+      properties:
+        Action:
+          type: string
+        Kind:
+          type: string
+        Name:
+          type: string
+        New:
+          $ref: '#/components/schemas/api.ServiceSpec'
+        Nodes:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Old:
+          $ref: '#/components/schemas/api.ServiceSpec'
+        Pending:
+          type: string
+      type: object
+    stackspec.Deploy:
+      properties:
+        Atomic:
+          type: boolean
+        Plan:
+          type: boolean
+        Prune:
+          type: boolean
+        Spec:
+          $ref: '#/components/schemas/stackspec.Spec'
+        Timeout:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+      type: object
+    stackspec.Plan:
+      properties:
+        Actions:
+          items:
+            $ref: '#/components/schemas/stackspec.Action'
+          nullable: true
+          type: array
+        Changed:
+          type: boolean
+        Revision:
+          format: int64
+          type: integer
+        Stack:
+          type: string
+        Warnings:
+          items:
+            type: string
+          nullable: true
+          type: array
+      type: object
+    stackspec.Progress:
+      properties:
+        Converged:
+          type: boolean
+        Desired:
+          format: int64
+          type: integer
+        Failed:
+          type: boolean
+        ID:
+          type: string
+        Message:
+          type: string
+        Name:
+          type: string
+        Running:
+          format: int64
+          type: integer
+      type: object
+    stackspec.Revision:
+      properties:
+        CreatedAt:
+          format: date-time
+          type: string
+        Current:
+          type: boolean
+        Number:
+          format: int64
+          type: integer
+        Outcome:
+          type: string
+        RollbackTo:
+          format: int64
+          type: integer
+        Spec:
+          $ref: '#/components/schemas/stackspec.Spec'
+      type: object
+    stackspec.Spec:
+      properties:
+        Configs:
+          items:
+            $ref: '#/components/schemas/swarm.ConfigSpec'
+          nullable: true
+          type: array
+        Networks:
+          items:
+            $ref: '#/components/schemas/network.CreateRequest'
+          nullable: true
+          type: array
+        Secrets:
+          items:
+            $ref: '#/components/schemas/swarm.SecretSpec'
+          nullable: true
+          type: array
+        Services:
+          items:
+            $ref: '#/components/schemas/api.ServiceSpec'
+          nullable: true
+          type: array
+      type: object
+    stackspec.Stack:
+      properties:
+        Configs:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Message:
+          type: string
+        Name:
+          type: string
+        Networks:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Phase:
+          type: string
+        Revision:
+          format: int64
+          type: integer
+        Secrets:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Services:
+          items:
+            $ref: '#/components/schemas/stackspec.Progress'
+          nullable: true
+          type: array
+        UpdatedAt:
+          format: date-time
+          type: string
+      type: object
+    swarm.AppArmorOpts:
+      properties:
+        Mode:
+          type: string
+      type: object
+    swarm.ConfigReference:
+      properties:
+        ConfigID:
+          type: string
+        ConfigName:
+          type: string
+        File:
+          $ref: '#/components/schemas/swarm.ConfigReferenceFileTarget'
+        Runtime:
+          $ref: '#/components/schemas/swarm.ConfigReferenceRuntimeTarget'
+      type: object
+    swarm.ConfigReferenceFileTarget:
+      properties:
+        GID:
+          type: string
+        Mode:
+          format: int64
+          type: integer
+        Name:
+          type: string
+        UID:
+          type: string
+      type: object
+    swarm.ConfigReferenceRuntimeTarget:
+      type: object
+    swarm.ConfigSpec:
+      properties:
+        Data:
+          format: byte
+          nullable: true
+          type: string
+        Labels:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+        Name:
+          type: string
+        Templating:
+          $ref: '#/components/schemas/swarm.Driver'
+      type: object
+    swarm.ContainerSpec:
+      properties:
+        Args:
+          items:
+            type: string
+          nullable: true
+          type: array
+        CapabilityAdd:
+          items:
+            type: string
+          nullable: true
+          type: array
+        CapabilityDrop:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Command:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Configs:
+          items:
+            $ref: '#/components/schemas/swarm.ConfigReference'
+          nullable: true
+          type: array
+        DNSConfig:
+          $ref: '#/components/schemas/swarm.DNSConfig'
+        Dir:
+          type: string
+        Env:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Groups:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Healthcheck:
+          $ref: '#/components/schemas/v1.HealthcheckConfig'
+        Hostname:
+          type: string
+        Hosts:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Image:
+          type: string
+        Init:
+          type: boolean
+        Isolation:
+          type: string
+        Labels:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+        Mounts:
+          items:
+            $ref: '#/components/schemas/mount.Mount'
+          nullable: true
+          type: array
+        OomScoreAdj:
+          format: int64
+          type: integer
+        OpenStdin:
+          type: boolean
+        Privileges:
+          $ref: '#/components/schemas/swarm.Privileges'
+        ReadOnly:
+          type: boolean
+        Secrets:
+          items:
+            $ref: '#/components/schemas/swarm.SecretReference'
+          nullable: true
+          type: array
+        StopGracePeriod:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        StopSignal:
+          type: string
+        Sysctls:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+        TTY:
+          type: boolean
+        Ulimits:
+          items:
+            $ref: '#/components/schemas/go-units.Ulimit'
+          nullable: true
+          type: array
+        User:
+          type: string
+      type: object
+    swarm.CredentialSpec:
+      nullable: true
+      properties:
+        Config:
+          type: string
+        File:
+          type: string
+        Registry:
+          type: string
+      type: object
+    swarm.DNSConfig:
+      properties:
+        Nameservers:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Options:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Search:
+          items:
+            type: string
+          nullable: true
+          type: array
+      type: object
+    swarm.DiscreteGenericResource:
+      properties:
+        Kind:
+          type: string
+        Value:
+          format: int64
+          type: integer
+      type: object
+    swarm.Driver:
+      properties:
+        Name:
+          type: string
+        Options:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+      type: object
+    swarm.EndpointSpec:
+      properties:
+        Mode:
+          type: string
+        Ports:
+          items:
+            $ref: '#/components/schemas/swarm.PortConfig'
+          nullable: true
+          type: array
+      type: object
+    swarm.GenericResource:
+      properties:
+        DiscreteResourceSpec:
+          $ref: '#/components/schemas/swarm.DiscreteGenericResource'
+        NamedResourceSpec:
+          $ref: '#/components/schemas/swarm.NamedGenericResource'
+      type: object
+    swarm.GlobalJob:
+      type: object
+    swarm.GlobalService:
+      type: object
+    swarm.Limit:
+      properties:
+        MemoryBytes:
+          format: int64
+          type: integer
+        NanoCPUs:
+          format: int64
+          type: integer
+        Pids:
+          format: int64
+          type: integer
+      type: object
+    swarm.NamedGenericResource:
+      properties:
+        Kind:
+          type: string
+        Value:
+          type: string
+      type: object
+    swarm.NetworkAttachmentConfig:
+      properties:
+        Aliases:
+          items:
+            type: string
+          nullable: true
+          type: array
+        DriverOpts:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+        Target:
+          type: string
+      type: object
+    swarm.NetworkAttachmentSpec:
+      properties:
+        ContainerID:
+          type: string
+      type: object
+    swarm.Placement:
+      properties:
+        Constraints:
+          items:
+            type: string
+          nullable: true
+          type: array
+        MaxReplicas:
+          format: int64
+          type: integer
+        Platforms:
+          items:
+            $ref: '#/components/schemas/swarm.Platform'
+          nullable: true
+          type: array
+        Preferences:
+          items:
+            $ref: '#/components/schemas/swarm.PlacementPreference'
+          nullable: true
+          type: array
+      type: object
+    swarm.PlacementPreference:
+      properties:
+        Spread:
+          $ref: '#/components/schemas/swarm.SpreadOver'
+      type: object
+    swarm.Platform:
+      properties:
+        Architecture:
+          type: string
+        OS:
+          type: string
+      type: object
+    swarm.PortConfig:
+      properties:
+        Name:
+          type: string
+        Protocol:
+          type: string
+        PublishMode:
+          type: string
+        PublishedPort:
+          format: int64
+          type: integer
+        TargetPort:
+          format: int64
+          type: integer
+      type: object
+    swarm.Privileges:
+      properties:
+        AppArmor:
+          $ref: '#/components/schemas/swarm.AppArmorOpts'
+        CredentialSpec:
+          $ref: '#/components/schemas/swarm.CredentialSpec'
+        NoNewPrivileges:
+          type: boolean
+        SELinuxContext:
+          $ref: '#/components/schemas/swarm.SELinuxContext'
+        Seccomp:
+          $ref: '#/components/schemas/swarm.SeccompOpts'
+      type: object
+    swarm.ReplicatedJob:
+      properties:
+        MaxConcurrent:
+          format: int64
+          type: integer
+        TotalCompletions:
+          format: int64
+          type: integer
+      type: object
+    swarm.ReplicatedService:
+      properties:
+        Replicas:
+          format: int64
+          type: integer
+      type: object
+    swarm.ResourceRequirements:
+      properties:
+        Limits:
+          $ref: '#/components/schemas/swarm.Limit'
+        Reservations:
+          $ref: '#/components/schemas/swarm.Resources'
+      type: object
+    swarm.Resources:
+      properties:
+        GenericResources:
+          items:
+            $ref: '#/components/schemas/swarm.GenericResource'
+          nullable: true
+          type: array
+        MemoryBytes:
+          format: int64
+          type: integer
+        NanoCPUs:
+          format: int64
+          type: integer
+      type: object
+    swarm.RestartPolicy:
+      properties:
+        Condition:
+          type: string
+        Delay:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        MaxAttempts:
+          format: int64
+          type: integer
+        Window:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+      type: object
+    swarm.SELinuxContext:
+      nullable: true
+      properties:
+        Disable:
+          type: boolean
+        Level:
+          type: string
+        Role:
+          type: string
+        Type:
+          type: string
+        User:
+          type: string
+      type: object
+    swarm.SeccompOpts:
+      properties:
+        Mode:
+          type: string
+        Profile:
+          format: byte
+          nullable: true
+          type: string
+      type: object
+    swarm.SecretReference:
+      properties:
+        File:
+          $ref: '#/components/schemas/swarm.SecretReferenceFileTarget'
+        SecretID:
+          type: string
+        SecretName:
+          type: string
+      type: object
+    swarm.SecretReferenceFileTarget:
+      nullable: true
+      properties:
+        GID:
+          type: string
+        Mode:
+          format: int64
+          type: integer
+        Name:
+          type: string
+        UID:
+          type: string
+      type: object
+    swarm.SecretSpec:
+      properties:
+        Data:
+          format: byte
+          nullable: true
+          type: string
+        Driver:
+          $ref: '#/components/schemas/swarm.Driver'
+        Labels:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+        Name:
+          type: string
+        Templating:
+          $ref: '#/components/schemas/swarm.Driver'
+      type: object
+    swarm.ServiceMode:
+      properties:
+        Global:
+          $ref: '#/components/schemas/swarm.GlobalService'
+        GlobalJob:
+          $ref: '#/components/schemas/swarm.GlobalJob'
+        Replicated:
+          $ref: '#/components/schemas/swarm.ReplicatedService'
+        ReplicatedJob:
+          $ref: '#/components/schemas/swarm.ReplicatedJob'
+      type: object
+    swarm.ServiceSpec:
+      properties:
+        EndpointSpec:
+          $ref: '#/components/schemas/swarm.EndpointSpec'
+        Labels:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+        Mode:
+          $ref: '#/components/schemas/swarm.ServiceMode'
+        Name:
+          type: string
+        Networks:
+          items:
+            $ref: '#/components/schemas/swarm.NetworkAttachmentConfig'
+          nullable: true
+          type: array
+        RollbackConfig:
+          $ref: '#/components/schemas/swarm.UpdateConfig'
+        TaskTemplate:
+          $ref: '#/components/schemas/swarm.TaskSpec'
+        UpdateConfig:
+          $ref: '#/components/schemas/swarm.UpdateConfig'
+      type: object
+    swarm.SpreadOver:
+      nullable: true
+      properties:
+        SpreadDescriptor:
+          type: string
+      type: object
+    swarm.TaskSpec:
+      properties:
+        ContainerSpec:
+          $ref: '#/components/schemas/swarm.ContainerSpec'
+        ForceUpdate:
+          format: int64
+          type: integer
+        LogDriver:
+          $ref: '#/components/schemas/swarm.Driver'
+        NetworkAttachmentSpec:
+          $ref: '#/components/schemas/swarm.NetworkAttachmentSpec'
+        Networks:
+          items:
+            $ref: '#/components/schemas/swarm.NetworkAttachmentConfig'
+          nullable: true
+          type: array
+        Placement:
+          $ref: '#/components/schemas/swarm.Placement'
+        PluginSpec:
+          $ref: '#/components/schemas/runtime.PluginSpec'
+        Resources:
+          $ref: '#/components/schemas/swarm.ResourceRequirements'
+        RestartPolicy:
+          $ref: '#/components/schemas/swarm.RestartPolicy'
+        Runtime:
+          type: string
+      type: object
+    swarm.UpdateConfig:
+      properties:
+        Delay:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        FailureAction:
+          type: string
+        MaxFailureRatio:
+          type: number
+        Monitor:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Order:
+          type: string
+        Parallelism:
+          format: int64
+          type: integer
+      type: object
+    swarm.UpdateStatus:
+      nullable: true
+      properties:
+        CompletedAt:
+          format: date-time
+          type: string
+        Message:
+          type: string
+        StartedAt:
+          format: date-time
+          type: string
+        State:
+          type: string
+      type: object
+    v1.HealthcheckConfig:
+      properties:
+        Interval:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Retries:
+          format: int64
+          type: integer
+        StartInterval:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        StartPeriod:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Test:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Timeout:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+      type: object
+info:
+  description: Extensions to the Docker Engine API, served on /run/shoal/shoal.sock
+    and on 2377/tcp with a client certificate. Requests must not contain unknown fields.
+    Later versions may add fields to responses.
+  title: shoal API
+  version: "1"
+openapi: 3.0.3
+paths:
+  /shoal/v1/attachments:
+    get:
+      operationId: AttachmentList
+      parameters:
+        - description: Consider only attachments of the node with this ID.
+          in: query
+          name: node
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/api.Attachment'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List overlay addresses of standalone containers
+      tags:
+        - attachments
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: list
+    post:
+      operationId: AttachmentCreate
+      parameters:
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/api.AttachRequest'
+        required: true
+      responses:
+        "201":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/api.Attachment'
+          description: Created
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Allocate an overlay address
+      tags:
+        - attachments
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: create
+  /shoal/v1/attachments/{id}:
+    delete:
+      operationId: AttachmentRemove
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - description: Consider only attachments of the node with this ID.
+          in: query
+          name: node
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Release an overlay address
+      tags:
+        - attachments
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: delete
+  /shoal/v1/audit:
+    get:
+      operationId: AuditList
+      parameters:
+        - description: Number of records. Defaults to 100.
+          in: query
+          name: last
+          schema:
+            minimum: 1
+            type: integer
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/api.Audit'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List recent changes, oldest first
+      tags:
+        - audit
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: list
+  /shoal/v1/backup:
+    get:
+      operationId: Backup
+      responses:
+        "200":
+          content:
+            application/octet-stream:
+              schema:
+                format: binary
+                type: string
+          description: OK
+          headers:
+            X-Shoal-Backup-Sum:
+              description: SHA-256 of the body, in hex.
+              required: true
+              schema:
+                type: string
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Download an encrypted backup
+      tags:
+        - backups
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: create
+  /shoal/v1/backup/key:
+    get:
+      operationId: BackupKey
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                type: string
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Get the key that decrypts backups
+      tags:
+        - credentials
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+  /shoal/v1/certificates:
+    post:
+      operationId: CertificateCreate
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/api.ClientRequest'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/api.ClientResponse'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Sign a client certificate
+      tags:
+        - credentials
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: create
+  /shoal/v1/configs/{id}/set:
+    post:
+      operationId: ConfigSet
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/api.ValueSetRequest'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/api.ValueSet'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Create a config version and update its services
+      tags:
+        - configs
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/configs/{id}/versions:
+    get:
+      operationId: ConfigVersions
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/api.ValueVersion'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List the versions of a config
+      tags:
+        - configs
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+  /shoal/v1/debug/{profile}:
+    get:
+      operationId: DebugProfile
+      parameters:
+        - in: path
+          name: profile
+          required: true
+          schema:
+            type: string
+        - description: Duration of the recording.
+          in: query
+          name: seconds
+          schema:
+            minimum: 1
+            type: integer
+      responses:
+        "200":
+          content:
+            application/octet-stream:
+              schema:
+                format: binary
+                type: string
+          description: OK
+        "404":
+          content:
+            text/plain:
+              schema:
+                type: string
+          description: Not Found
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Get a Go profile, such as heap or goroutine
+      tags:
+        - profiles
+      x-roles:
+        - local
+      x-verb: get
+  /shoal/v1/debug/profile:
+    get:
+      operationId: DebugCPU
+      parameters:
+        - description: Duration of the recording.
+          in: query
+          name: seconds
+          schema:
+            minimum: 1
+            type: integer
+      responses:
+        "200":
+          content:
+            application/octet-stream:
+              schema:
+                format: binary
+                type: string
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Record a CPU profile
+      tags:
+        - profiles
+      x-roles:
+        - local
+      x-verb: get
+  /shoal/v1/debug/trace:
+    get:
+      operationId: DebugTrace
+      parameters:
+        - description: Duration of the recording.
+          in: query
+          name: seconds
+          schema:
+            minimum: 1
+            type: integer
+      responses:
+        "200":
+          content:
+            application/octet-stream:
+              schema:
+                format: binary
+                type: string
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Record an execution trace
+      tags:
+        - profiles
+      x-roles:
+        - local
+      x-verb: get
+  /shoal/v1/doctor:
+    get:
+      operationId: Doctor
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/api.Diagnosis'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Check all nodes and the connectivity between them
+      tags:
+        - diagnostics
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: create
+  /shoal/v1/features:
+    get:
+      operationId: FeaturesInspect
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/api.Features'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Show the feature level and the managers' versions
+      tags:
+        - cluster
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+    post:
+      operationId: FeaturesFinalize
+      parameters:
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/api.Features'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Finalize an upgrade
+      tags:
+        - cluster
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/forward/{container}:
+    post:
+      operationId: PortForward
+      parameters:
+        - in: path
+          name: container
+          required: true
+          schema:
+            type: string
+        - description: Container port.
+          in: query
+          name: port
+          required: true
+          schema:
+            maximum: 65535
+            minimum: 1
+            type: integer
+        - in: header
+          name: Upgrade
+          required: true
+          schema:
+            enum:
+              - tcp
+            type: string
+      responses:
+        "101":
+          description: Switching Protocols
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Upgrade the connection to a TCP stream to a container
+      tags:
+        - containers
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: exec
+  /shoal/v1/healthz:
+    get:
+      operationId: Healthz
+      responses:
+        "200":
+          content:
+            text/plain:
+              schema:
+                type: string
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Check that the daemon responds
+      tags:
+        - system
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+  /shoal/v1/join-token/{role}:
+    get:
+      operationId: JoinTokenCreate
+      parameters:
+        - in: path
+          name: role
+          required: true
+          schema:
+            type: string
+        - description: Lifetime, such as 24h.
+          in: query
+          name: expires
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/api.JoinToken'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Create a temporary join token for a worker or manager
+      tags:
+        - credentials
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: create
+  /shoal/v1/livez:
+    get:
+      operationId: Livez
+      responses:
+        "200":
+          content:
+            text/plain:
+              schema:
+                type: string
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Check that the daemon is not deadlocked
+      tags:
+        - system
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+  /shoal/v1/metrics:
+    get:
+      operationId: Metrics
+      responses:
+        "200":
+          content:
+            text/plain:
+              schema:
+                type: string
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Get Prometheus metrics
+      tags:
+        - system
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+  /shoal/v1/preflight:
+    get:
+      operationId: Preflight
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/api.Finding'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Check the host against the cluster's ports and subnets
+      tags:
+        - diagnostics
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+  /shoal/v1/readyz:
+    get:
+      operationId: Readyz
+      responses:
+        "200":
+          content:
+            text/plain:
+              schema:
+                type: string
+          description: OK
+        "503":
+          content:
+            text/plain:
+              schema:
+                type: string
+          description: Service Unavailable
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Check that the node is a working cluster member
+      tags:
+        - system
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+  /shoal/v1/rebalance:
+    get:
+      operationId: RebalancePreview
+      parameters:
+        - description: Service names or IDs. Defaults to all replicated services.
+          in: query
+          name: service
+          schema:
+            items:
+              type: string
+            type: array
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/api.Balance'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Preview rebalancing
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: list
+  /shoal/v1/recover:
+    post:
+      operationId: Recover
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                type: string
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Make this node the only manager and return its ID
+      tags:
+        - cluster
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/restore:
+    post:
+      operationId: Restore
+      parameters:
+        - description: Key of the backup.
+          in: header
+          name: X-Shoal-Backup-Key
+          required: true
+          schema:
+            type: string
+        - description: Listen address of a node that is not in a cluster.
+          in: query
+          name: listenAddr
+          schema:
+            type: string
+        - description: Advertised address of a node that is not in a cluster.
+          in: query
+          name: advertiseAddr
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/octet-stream:
+            schema:
+              format: binary
+              type: string
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                type: string
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Restore a backup on this node and return its ID
+      tags:
+        - cluster
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/secrets/{id}/set:
+    post:
+      operationId: SecretSet
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/api.ValueSetRequest'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/api.ValueSet'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Create a secret version and update its services
+      tags:
+        - secrets
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/secrets/{id}/versions:
+    get:
+      operationId: SecretVersions
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/api.ValueVersion'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List the versions of a secret
+      tags:
+        - secrets
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+  /shoal/v1/services/{id}/abort:
+    post:
+      operationId: ServiceAbort
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/api.UpdateResponse'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Abort an update
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/services/{id}/pause:
+    post:
+      operationId: ServicePause
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/api.UpdateResponse'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Pause an update
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/services/{id}/rebalance:
+    post:
+      operationId: ServiceRebalance
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/api.Balance'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Start rebalancing a service
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/services/{id}/resume:
+    post:
+      operationId: ServiceResume
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/api.UpdateResponse'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Resume a paused update
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/services/{id}/revisions:
+    get:
+      operationId: ServiceRevisions
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/api.Revisions'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List the revisions of a service
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+  /shoal/v1/services/{id}/rollback:
+    post:
+      operationId: ServiceRollback
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - description: Revision number. Defaults to the previous revision.
+          in: query
+          name: to
+          schema:
+            minimum: 1
+            type: integer
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/api.UpdateResponse'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Roll a service back
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/stacks:
+    get:
+      operationId: StackList
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/stackspec.Stack'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List stacks
+      tags:
+        - stacks
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: list
+  /shoal/v1/stacks/{name}:
+    delete:
+      operationId: StackRemove
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "202":
+          description: Accepted
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Start removing a stack
+      tags:
+        - stacks
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: delete
+    get:
+      operationId: StackInspect
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/stackspec.Stack'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Inspect a stack
+      tags:
+        - stacks
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+    post:
+      operationId: StackDeploy
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/stackspec.Deploy'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/stackspec.Plan'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Deploy a stack or preview the deployment
+      tags:
+        - stacks
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/stacks/{name}/revisions:
+    get:
+      operationId: StackRevisions
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/stackspec.Revision'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List the revisions of a stack, newest first
+      tags:
+        - stacks
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+  /shoal/v1/stacks/{name}/rollback:
+    post:
+      operationId: StackRollback
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - description: Revision number. Defaults to the previous revision.
+          in: query
+          name: to
+          schema:
+            minimum: 1
+            type: integer
+        - description: Preview without changing anything.
+          in: query
+          name: plan
+          schema:
+            type: boolean
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/stackspec.Plan'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Roll a stack back
+      tags:
+        - stacks
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/status:
+    get:
+      operationId: Status
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/api.Finding'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Show node and cluster health, without contacting the leader
+      tags:
+        - system
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+  /shoal/v1/version:
+    get:
+      operationId: Version
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/api.Version'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Show the daemon's version and cluster membership
+      tags:
+        - system
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+  /shoal/v1/why/{id}:
+    get:
+      operationId: Why
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/api.Why'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Explain the state of a service, task or node
+      tags:
+        - diagnostics
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
