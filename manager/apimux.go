@@ -43,7 +43,7 @@ func versioned(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		bare, err := api.Unversioned(r)
 		if err != nil {
-			api.WriteError(w, err)
+			httperr.Write(w, err)
 			return
 		}
 		next.ServeHTTP(w, bare)

@@ -10,8 +10,9 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api"
+	"shoal/internal/httperr"
 	"shoal/internal/id"
-	"shoal/manager/api"
 )
 
 // Nodes may attach containers, but only their own: the API's calls, with the
@@ -26,13 +27,13 @@ type Detach struct {
 func (m *Manager) attach(w http.ResponseWriter, r *http.Request) {
 	var request api.AttachRequest
 	if err := decodeRPC(r, &request); err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
 	request.NodeID, _, _ = identity(r) // authz.Bind has seen to it
 	body, err := json.Marshal(request)
 	if err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
 	m.onBehalf(w, r, http.MethodPost, api.AttachmentPath, nil, body)
@@ -42,11 +43,11 @@ func (m *Manager) attach(w http.ResponseWriter, r *http.Request) {
 func (m *Manager) detach(w http.ResponseWriter, r *http.Request) {
 	var request Detach
 	if err := decodeRPC(r, &request); err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
 	if !id.Valid(request.ID) {
-		api.WriteError(w, errdefs.ErrInvalidArgument.WithMessage(fmt.Sprintf("invalid ID: %q", request.ID)))
+		httperr.Write(w, errdefs.ErrInvalidArgument.WithMessage(fmt.Sprintf("invalid ID: %q", request.ID)))
 		return
 	}
 	m.onBehalf(w, r, http.MethodDelete, api.AttachmentPath+"/"+request.ID, ofCaller(r), nil)
@@ -55,7 +56,7 @@ func (m *Manager) detach(w http.ResponseWriter, r *http.Request) {
 // attachments lists what the calling node has.
 func (m *Manager) attachments(w http.ResponseWriter, r *http.Request) {
 	if err := decodeRPC(r, &struct{}{}); err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
 	m.onBehalf(w, r, http.MethodGet, api.AttachmentPath, ofCaller(r), nil)

@@ -14,7 +14,6 @@ import (
 
 	"shoal/internal/backoff"
 	"shoal/internal/httperr"
-	"shoal/manager/api"
 	"shoal/raftstore"
 )
 
@@ -146,7 +145,7 @@ func (m *Manager) hash(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	h, err := m.hashAt(ctx, index)
 	if err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
 	_, _ = io.WriteString(w, h.hash) // the other end has gone, if it fails

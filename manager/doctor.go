@@ -7,24 +7,24 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/manager/api"
+	"shoal/internal/httperr"
 	"shoal/manager/doctor"
 )
 
 // doctor answers how all nodes are, as they say themselves now.
 func (m *Manager) doctor(w http.ResponseWriter, r *http.Request) {
 	if m.nodes == nil {
-		api.WriteError(w, fmt.Errorf("this manager cannot contact other nodes: %w", errdefs.ErrNotImplemented))
+		httperr.Write(w, fmt.Errorf("this manager cannot contact other nodes: %w", errdefs.ErrNotImplemented))
 		return
 	}
 	view, err := apiStore{m.store, m.log}.Linearizable(r.Context())
 	if err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
 	diagnosis, err := doctor.Examine(r.Context(), view, &http.Client{Transport: m.nodes})
 	if err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/internal/backoff"
-	"shoal/manager/api"
+	"shoal/internal/httperr"
 	"shoal/raftstore/state"
 )
 
@@ -177,7 +177,7 @@ func (m *Manager) checkLevel(ctx context.Context, nodeID string) error {
 // features answers what the cluster's feature level is and, to a POST, raises it.
 func (m *Manager) features(w http.ResponseWriter, r *http.Request) {
 	if m.store.View().Cluster() == nil {
-		api.WriteError(w, errNoLeader)
+		httperr.Write(w, errNoLeader)
 		return
 	}
 	var said []NodeRelease
@@ -188,7 +188,7 @@ func (m *Manager) features(w http.ResponseWriter, r *http.Request) {
 			err = notYet(said, before)
 		}
 		if err != nil {
-			api.WriteError(w, err)
+			httperr.Write(w, err)
 			return
 		}
 	} else {

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 
-	"shoal/manager/api"
+	"shoal/internal/httperr"
 )
 
 // PathRefill is where a manager says that it has no log, because it is new or has lost
@@ -19,7 +19,7 @@ func (m *Manager) refill(w http.ResponseWriter, r *http.Request) {
 	nodeID, _, _ := identity(r) // authorize has seen to it
 	admission, removed, err := m.store.Admit(r.Context(), nodeID)
 	if err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
 	if removed {

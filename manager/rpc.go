@@ -17,7 +17,6 @@ import (
 	"shoal/internal/httperr"
 	"shoal/internal/pki"
 	"shoal/internal/wire"
-	"shoal/manager/api"
 	"shoal/manager/authz"
 	"shoal/manager/dispatcher"
 	"shoal/raftstore"
@@ -93,7 +92,7 @@ func identity(r *http.Request) (nodeID, role string, ok bool) {
 func (m *Manager) left(w http.ResponseWriter, r *http.Request) {
 	nodeID, _, _ := identity(r) // authz.Bind has seen to it
 	if err := m.dispatcher.Left(r.Context(), nodeID); err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 	}
 }
 
@@ -106,7 +105,7 @@ func (m *Manager) report(w http.ResponseWriter, r *http.Request) {
 	}
 	answer, err := m.dispatcher.Report(r.Context(), batch)
 	if err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api"
 	"shoal/internal/apierr"
 	"shoal/internal/httperr"
 	"shoal/internal/pki"
@@ -20,17 +21,6 @@ import (
 	"shoal/manager/ca"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
-)
-
-// Where this node's own state is backed up and restored, and the headers that
-// go with it.
-const (
-	BackupPath  = "/shoal/v1/backup"
-	RestorePath = "/shoal/v1/restore"
-	// BackupSumHeader has the SHA-256 of a backup, in hex.
-	BackupSumHeader = "X-Shoal-Backup-Sum"
-	// BackupKeyHeader has the key of the backup that is sent.
-	BackupKeyHeader = "X-Shoal-Backup-Key"
 )
 
 // maxBackup is far above the state of the largest cluster that we know.
@@ -62,7 +52,7 @@ func (n *Node) handleBackup(w http.ResponseWriter, _ *http.Request) {
 	sum := sha256.Sum256(data)
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Content-Length", strconv.Itoa(len(data)))
-	w.Header().Set(BackupSumHeader, hex.EncodeToString(sum[:]))
+	w.Header().Set(api.BackupSumHeader, hex.EncodeToString(sum[:]))
 	_, _ = w.Write(data) // the client has gone, if it fails
 }
 
@@ -83,7 +73,7 @@ func (n *Node) handleBackupKey(w http.ResponseWriter, _ *http.Request) {
 // handleRestore takes a backup and makes this node the only manager of its
 // cluster.
 func (n *Node) handleRestore(w http.ResponseWriter, r *http.Request) {
-	key, err := ca.ParseBackupKey(r.Header.Get(BackupKeyHeader))
+	key, err := ca.ParseBackupKey(r.Header.Get(api.BackupKeyHeader))
 	if err != nil {
 		httperr.Write(w, err)
 		return

@@ -17,8 +17,8 @@ import (
 	"shoal/internal/limit"
 	"shoal/internal/wire"
 	"shoal/manager"
-	managerapi "shoal/manager/api"
 	"shoal/manager/authz"
+	"shoal/manager/events"
 	"shoal/manager/logs"
 	"shoal/manager/relay"
 	"shoal/node/engineproxy"
@@ -139,7 +139,7 @@ func (n *Node) events(w http.ResponseWriter, r *http.Request) {
 	}
 	err := all.Wait()
 	switch {
-	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, managerapi.ErrSlow):
+	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, events.ErrSlow):
 		n.refusals.Count(limit.ReasonSlow, authz.CallerOf(r.Context()).String())
 		out.giveUp(m.record.Load().NodeID, err)
 	case err != nil && r.Context().Err() == nil && !out.begun():

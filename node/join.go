@@ -25,6 +25,7 @@ import (
 	"shoal/manager"
 	managerapi "shoal/manager/api"
 	"shoal/manager/ca"
+	"shoal/manager/validate"
 	"shoal/node/statedir"
 )
 
@@ -88,7 +89,7 @@ func (n *Node) init(ctx context.Context, request api.InitRequest) (nodeID string
 	if m, _ := n.current(); m != nil {
 		return "", errAlready
 	}
-	if err := managerapi.CheckNewSwarm(ca.DefaultSpec(), request.Spec); err != nil {
+	if err := validate.CheckNewSwarm(ca.DefaultSpec(), request.Spec); err != nil {
 		return "", err
 	}
 	addrs, err := n.addresses(request.ListenAddr, request.AdvertiseAddr)

@@ -8,10 +8,6 @@ import (
 	"shoal/overlay/check"
 )
 
-// PreflightPath is where a cluster member checks its host with the ports and
-// subnets of its cluster: []api.Finding.
-const PreflightPath = "/shoal/v1/preflight"
-
 func (n *Node) preflight(w http.ResponseWriter, r *http.Request) {
 	m, _ := n.current()
 	if m == nil || n.cfg.WorkerEngine != nil { // no task runs on this host

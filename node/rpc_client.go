@@ -11,13 +11,13 @@ import (
 	"net/http"
 	"slices"
 
+	"shoal/api"
 	"shoal/internal/apierr"
 	"shoal/internal/httperr"
 	"shoal/internal/id"
 	"shoal/internal/pki"
 	"shoal/internal/wire"
 	"shoal/manager"
-	"shoal/manager/api"
 )
 
 // rpc asks one manager after the other, this node's own first. The id makes the

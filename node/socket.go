@@ -10,7 +10,7 @@ import (
 	"shoal/internal/apierr"
 	"shoal/internal/httperr"
 	"shoal/internal/pki"
-	"shoal/manager/api"
+	managerapi "shoal/manager/api"
 	"shoal/manager/authz"
 	"shoal/node/engineproxy"
 	"shoal/node/listener"
@@ -32,7 +32,7 @@ func (n *Node) dockerAPI(own authz.Handlers) http.Handler {
 	routes := n.bindAPI(own)
 	mux := http.NewServeMux() // redirects unclean paths while they still have their version
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		bare, err := api.Unversioned(r)
+		bare, err := managerapi.Unversioned(r)
 		if err != nil {
 			httperr.Write(w, err)
 			return

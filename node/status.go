@@ -16,10 +16,6 @@ import (
 	"shoal/node/statedir"
 )
 
-// StatusPath is where a node says how it is, what is wrong and what to do, without
-// asking any other: []api.Finding.
-const StatusPath = "/shoal/v1/status"
-
 func (n *Node) status(w http.ResponseWriter, r *http.Request) {
 	wire.WriteJSON(w, append(n.health(), n.engineHealth(r.Context())))
 }

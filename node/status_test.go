@@ -7,6 +7,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api"
 	"shoal/api/route"
 	"shoal/manager/authz"
 	"shoal/node/engineproxy"
@@ -24,7 +25,7 @@ func TestANodeWithoutAClusterSaysWhatToDo(t *testing.T) {
 		"/shoal/v1/healthz": {200, "ok"},
 		"/shoal/v1/livez":   {200, "ok"},
 		"/shoal/v1/readyz":  {503, "node: not part of a cluster\n  run `shoal init` to create a cluster or `shoal join` to join one"},
-		StatusPath:          {200, `"remedy":"start the Docker Engine`},
+		api.StatusPath:      {200, `"remedy":"start the Docker Engine`},
 	} {
 		w := httptest.NewRecorder()
 		n.api.ServeHTTP(w, httptest.NewRequestWithContext(authz.WithCaller(t.Context(), authz.Caller{Role: route.Local}), "GET", path, nil))

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"shoal/internal/apierr"
 	"shoal/raftstore/state"
 )
 
@@ -59,7 +60,7 @@ func OverlapWarning(n *state.Network, hosts []HostNetwork) string {
 // cannot be changed later, so a warning would come too late.
 func CheckMeshPool(pool netip.Prefix, hosts []HostNetwork) error {
 	if h, ok := overlappingHost(hosts, pool); ok {
-		return invalid("MeshPool: %s overlaps with this host's network %s; choose another --mesh-pool, or omit it to have one chosen", pool, h.Prefix)
+		return apierr.Invalid("MeshPool: %s overlaps with this host's network %s; choose another --mesh-pool, or omit it to have one chosen", pool, h.Prefix)
 	}
 	return nil
 }

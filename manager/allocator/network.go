@@ -2,7 +2,6 @@ package allocator
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -11,6 +10,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/internal/apierr"
 	"shoal/raftstore/state"
 )
 
@@ -40,18 +40,6 @@ const (
 	minMTU6 = 1280
 	maxMTU  = 65535 - 50
 )
-
-func invalid(format string, args ...any) error {
-	return errdefs.ErrInvalidArgument.WithMessage(fmt.Sprintf(format, args...))
-}
-
-func refused(format string, args ...any) error {
-	return errdefs.ErrFailedPrecondition.WithMessage(fmt.Sprintf(format, args...))
-}
-
-func unsupported(field, instead string) error {
-	return errdefs.ErrNotImplemented.WithMessage(fmt.Sprintf("%s: not supported by this version of shoal; %s", field, instead))
-}
 
 // CheckNetwork refuses a network that no state of the cluster could take in.
 func CheckNetwork(r *network.CreateRequest) error {
@@ -136,27 +124,27 @@ func enabled(p *bool, otherwise bool) bool {
 func checkKind(r *network.CreateRequest) error {
 	switch {
 	case r.ConfigOnly:
-		return unsupported("ConfigOnly (--config-only)", "set the options on the overlay network itself")
+		return apierr.Unsupported("ConfigOnly (--config-only)", "set the options on the overlay network itself")
 	case r.ConfigFrom != nil && r.ConfigFrom.Network != "":
-		return unsupported("ConfigFrom (--config-from)", "set the options on the overlay network itself")
+		return apierr.Unsupported("ConfigFrom (--config-from)", "set the options on the overlay network itself")
 	case r.Ingress && cmp.Or(r.Driver, "overlay") != "overlay":
 		return errdefs.ErrNotImplemented.WithMessage("rpc error: code = Unimplemented desc = only overlay driver is currently supported for ingress network")
 	case cmp.Or(r.Driver, "overlay") != "overlay":
-		return unsupported("Driver "+r.Driver+" with scope swarm", "cluster networks use the overlay driver")
+		return apierr.Unsupported("Driver "+r.Driver+" with scope swarm", "cluster networks use the overlay driver")
 	case r.Scope != "" && r.Scope != "swarm" && r.Scope != "global":
-		return invalid("invalid Scope: %q, networks with driver overlay have scope swarm", r.Scope)
+		return apierr.Invalid("invalid Scope: %q, networks with driver overlay have scope swarm", r.Scope)
 	case r.Ingress && r.Attachable:
 		return errdefs.ErrInvalidArgument.WithMessage("rpc error: code = InvalidArgument desc = ingress network cannot be attachable")
 	case !enabled(r.EnableIPv4, true):
-		return invalid("IPv4 cannot be disabled in a Swarm scoped network")
+		return apierr.Invalid("IPv4 cannot be disabled in a Swarm scoped network")
 	case r.IPAM == nil:
 		return nil
 	case cmp.Or(r.IPAM.Driver, "default") != "default":
-		return unsupported("IPAM.Driver "+r.IPAM.Driver, "managers allocate addresses, so omit it")
+		return apierr.Unsupported("IPAM.Driver "+r.IPAM.Driver, "managers allocate addresses, so omit it")
 	}
 	for _, key := range slices.Sorted(maps.Keys(r.IPAM.Options)) {
 		if key != optionSerial {
-			return unsupported("IPAM.Options "+key, "the default IPAM driver has no options, so omit it")
+			return apierr.Unsupported("IPAM.Options "+key, "the default IPAM driver has no options, so omit it")
 		}
 	}
 	return nil
@@ -176,7 +164,7 @@ func readOptions(r *network.CreateRequest) (o options, err error) {
 		case OptionEncrypted:
 			o.encrypted, err = strconv.ParseBool(cmp.Or(value, "true"))
 			if err != nil {
-				return o, invalid("invalid option %s: %q, must be true or false", key, value)
+				return o, apierr.Invalid("invalid option %s: %q, must be true or false", key, value)
 			}
 		case OptionMTU:
 			least := minMTU
@@ -185,20 +173,20 @@ func readOptions(r *network.CreateRequest) (o options, err error) {
 			}
 			o.mtu, err = strconv.Atoi(value)
 			if err != nil || o.mtu < least || o.mtu > maxMTU {
-				return o, invalid("invalid option %s: %q, must be from %d to %d", key, value, least, maxMTU)
+				return o, apierr.Invalid("invalid option %s: %q, must be from %d to %d", key, value, least, maxMTU)
 			}
 		case OptionVNI:
 			n, err := strconv.ParseUint(value, 10, 32)
 			if err != nil || n == 0 || n > lastVNI || n == meshVNI {
-				return o, invalid("invalid option %s: %q, must be one number from 1 to %d; %d is reserved for the routing mesh", key, value, lastVNI, meshVNI)
+				return o, apierr.Invalid("invalid option %s: %q, must be one number from 1 to %d; %d is reserved for the routing mesh", key, value, lastVNI, meshVNI)
 			}
 			o.vni = uint32(n)
 		default:
-			return o, unsupported("Options "+key, "supported options are "+OptionEncrypted+", "+OptionMTU+" and "+OptionVNI)
+			return o, apierr.Unsupported("Options "+key, "supported options are "+OptionEncrypted+", "+OptionMTU+" and "+OptionVNI)
 		}
 	}
 	if o.encrypted && r.Ingress {
-		return o, unsupported("Options encrypted of an ingress network", "routing mesh traffic cannot be encrypted, so omit it")
+		return o, apierr.Unsupported("Options encrypted of an ingress network", "routing mesh traffic cannot be encrypted, so omit it")
 	}
 	return o, nil
 }
@@ -207,7 +195,7 @@ func readOptions(r *network.CreateRequest) (o options, err error) {
 func allocateVNI(v *state.View, wish uint32) (uint32, error) {
 	if wish != 0 {
 		if other := v.NetworkByVNI(wish); other != nil {
-			return 0, refused("option %s: VXLAN ID %d is in use by network %s", OptionVNI, wish, other.Spec.Name)
+			return 0, apierr.Precondition("option %s: VXLAN ID %d is in use by network %s", OptionVNI, wish, other.Spec.Name)
 		}
 		return wish, nil
 	}
@@ -216,5 +204,5 @@ func allocateVNI(v *state.View, wish uint32) (uint32, error) {
 			return vni, nil
 		}
 	}
-	return 0, refused("all VXLAN IDs up to %d are taken: remove networks", lastVNI)
+	return 0, apierr.Precondition("all VXLAN IDs up to %d are taken: remove networks", lastVNI)
 }

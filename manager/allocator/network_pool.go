@@ -11,6 +11,7 @@ import (
 
 	"github.com/docker/docker/api/types/network"
 
+	"shoal/internal/apierr"
 	"shoal/raftstore/state"
 )
 
@@ -33,7 +34,7 @@ func readPools(r *network.CreateRequest) (pools []state.Pool, err error) {
 	// The engine's own words for what is wrong inside of a subnet. IPv6 is
 	// looked at always: it would be left out in silence.
 	if err := network.ValidateIPAM(r.IPAM, true); err != nil {
-		return nil, invalid("%s", strings.ReplaceAll(err.Error(), "config:\n", "config: "))
+		return nil, apierr.Invalid("%s", strings.ReplaceAll(err.Error(), "config:\n", "config: "))
 	}
 	for _, c := range r.IPAM.Config {
 		p, err := readPool(c)
@@ -42,10 +43,10 @@ func readPools(r *network.CreateRequest) (pools []state.Pool, err error) {
 		}
 		family := p.Subnet.Addr().Is6()
 		if family && !enabled(r.EnableIPv6, false) {
-			return nil, invalid("subnet %s: the network has no IPv6, set EnableIPv6 (--ipv6)", p.Subnet)
+			return nil, apierr.Invalid("subnet %s: the network has no IPv6, set EnableIPv6 (--ipv6)", p.Subnet)
 		}
 		if slices.ContainsFunc(pools, func(o state.Pool) bool { return o.Subnet.Addr().Is6() == family }) {
-			return nil, unsupported("a second subnet of one family, "+p.Subnet.String(), "a network has one IPv4 and one IPv6 subnet: use a larger subnet, or create two networks")
+			return nil, apierr.Unsupported("a second subnet of one family, "+p.Subnet.String(), "a network has one IPv4 and one IPv6 subnet: use a larger subnet, or create two networks")
 		}
 		pools = append(pools, p)
 	}
@@ -57,9 +58,9 @@ func readPool(c network.IPAMConfig) (p state.Pool, err error) {
 	p.Subnet, err = netip.ParsePrefix(c.Subnet)
 	switch {
 	case err != nil:
-		return p, invalid("invalid subnet %s: invalid CIDR block notation", c.Subnet)
+		return p, apierr.Invalid("invalid subnet %s: invalid CIDR block notation", c.Subnet)
 	case p.Subnet.Addr().Is4In6() || !p.Subnet.Addr().IsGlobalUnicast() || p.Subnet.Bits() < minBits:
-		return p, invalid("invalid subnet %s: it must be a unicast range, /%d or smaller", c.Subnet, minBits)
+		return p, apierr.Invalid("invalid subnet %s: it must be a unicast range, /%d or smaller", c.Subnet, minBits)
 	}
 	if c.IPRange != "" {
 		p.Range, _ = netip.ParsePrefix(c.IPRange) // checked by ValidateIPAM
@@ -85,9 +86,9 @@ func checkPool(p state.Pool) error {
 	last := LastAddr(p.Subnet)
 	switch g := p.Gateway; {
 	case !p.Subnet.Contains(g), g == p.Subnet.Addr(), g.Is4() && g == last:
-		return invalid("invalid gateway %s: it is not a host address in subnet %s", g, p.Subnet)
+		return apierr.Invalid("invalid gateway %s: it is not a host address in subnet %s", g, p.Subnet)
 	case slices.Contains(p.Reserved, g):
-		return invalid("invalid auxiliary address %s: it is the gateway of subnet %s", g, p.Subnet)
+		return apierr.Invalid("invalid auxiliary address %s: it is the gateway of subnet %s", g, p.Subnet)
 	}
 	// A service needs two at least: its own and one for a task.
 	const least = 2
@@ -104,7 +105,7 @@ func checkPool(p state.Pool) error {
 	if p.Range.IsValid() {
 		where = p.Range
 	}
-	return invalid("invalid subnet %s: %s is too small: excluding the gateway and auxiliary addresses it has %d addresses, and a service needs %d at least (itself and a task)", p.Subnet, where, found, least)
+	return apierr.Invalid("invalid subnet %s: %s is too small: excluding the gateway and auxiliary addresses it has %d addresses, and a service needs %d at least (itself and a task)", p.Subnet, where, found, least)
 }
 
 // Addrs yields every address that a pool may give out: all of its range but the
@@ -143,9 +144,9 @@ func FreeAddr(v *state.View, name string, p state.Pool, wish netip.Addr) (netip.
 	if wish.IsValid() {
 		switch {
 		case !p.Subnet.Contains(wish), wish == p.Subnet.Addr(), wish.Is4() && wish == LastAddr(p.Subnet):
-			return netip.Addr{}, invalid("address %s is not a host address in subnet %s of network %s", wish, p.Subnet, name)
+			return netip.Addr{}, apierr.Invalid("address %s is not a host address in subnet %s of network %s", wish, p.Subnet, name)
 		case v.AddrUsed(wish):
-			return netip.Addr{}, refused("address %s of network %s is in use", wish, name)
+			return netip.Addr{}, apierr.Precondition("address %s of network %s is in use", wish, name)
 		}
 		return wish, nil
 	}
@@ -156,7 +157,7 @@ func FreeAddr(v *state.View, name string, p state.Pool, wish netip.Addr) (netip.
 	for range Addrs(p) {
 		used++
 	}
-	return netip.Addr{}, refused("network %s has no free address in %s: all %d are in use; remove services or containers from it, or create a network with a larger subnet", name, p.Subnet, used)
+	return netip.Addr{}, apierr.Precondition("network %s has no free address in %s: all %d are in use; remove services or containers from it, or create a network with a larger subnet", name, p.Subnet, used)
 }
 
 // allocatePools completes what was asked for with the lowest free subnets.
@@ -168,10 +169,10 @@ func allocatePools(v *state.View, r *network.CreateRequest, hosts []HostNetwork)
 	mesh := meshPool(v)
 	for _, p := range pools {
 		if p.Subnet.Overlaps(mesh) {
-			return nil, refused("invalid pool request: subnet %s overlaps with %s, the mesh pool; choose another subnet, or see --mesh-pool of `shoal init`", p.Subnet, mesh)
+			return nil, apierr.Precondition("invalid pool request: subnet %s overlaps with %s, the mesh pool; choose another subnet, or see --mesh-pool of `shoal init`", p.Subnet, mesh)
 		}
 		if other, taken := overlapping(v, p.Subnet); other != nil {
-			return nil, refused("invalid pool request: Pool overlaps with other one on this address space: subnet %s overlaps with %s of network %s", p.Subnet, taken, other.Spec.Name)
+			return nil, apierr.Precondition("invalid pool request: Pool overlaps with other one on this address space: subnet %s overlaps with %s of network %s", p.Subnet, taken, other.Spec.Name)
 		}
 	}
 	if len(pools) == 0 || pools[0].Subnet.Addr().Is6() {
@@ -244,7 +245,7 @@ func freeSubnet(c *state.Cluster, networks []*state.Network, hosts []HostNetwork
 	if ok {
 		return subnet, nil
 	}
-	return netip.Prefix{}, refused("no free subnet of /%d is left in the cluster's address pools %s: remove networks, or specify one with --subnet", size, strings.Join(texts, ", "))
+	return netip.Prefix{}, apierr.Precondition("no free subnet of /%d is left in the cluster's address pools %s: remove networks, or specify one with --subnet", size, strings.Join(texts, ", "))
 }
 
 // lowest walks the taken subnets, which are sorted by address.
@@ -295,7 +296,7 @@ func freeSubnet6(v *state.View) (netip.Prefix, error) {
 			return subnet, nil
 		}
 		if number == 0xffff {
-			return netip.Prefix{}, refused("no free IPv6 subnet is left in the cluster's own %s: specify one with --subnet", netip.PrefixFrom(netip.AddrFrom16(b), 49).Masked())
+			return netip.Prefix{}, apierr.Precondition("no free IPv6 subnet is left in the cluster's own %s: specify one with --subnet", netip.PrefixFrom(netip.AddrFrom16(b), 49).Masked())
 		}
 	}
 }

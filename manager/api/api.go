@@ -135,13 +135,9 @@ type Route struct {
 	Pattern string // of http.ServeMux, without method and version prefix
 	Handler http.Handler
 	Write   bool // changes the state
-	// Roles are the certificate roles that may call it over the network. The
-	// owner of the local socket may call everything.
+	// Roles is informational: package api/route decides who may call a route.
 	Roles []string
 }
-
-// Remote are the roles that calls over the network are for, unless they say else.
-func Remote() []string { return []string{"manager", "client"} }
 
 // Routes lists every call that the API answers.
 func (a *API) Routes() []Route {

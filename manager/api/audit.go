@@ -10,10 +10,6 @@ import (
 	"shoal/raftstore/state"
 )
 
-// WhoHeader names who makes a request. The door of the node that the request
-// reaches first sets it, whatever the client says.
-const WhoHeader = "X-Shoal-Who"
-
 // listAudits answers with the newest changes, oldest first.
 func (a *API) listAudits(w http.ResponseWriter, r *http.Request) error {
 	last := 100

@@ -1,12 +1,16 @@
 package api
 
 import (
+	"net/http"
 	"net/url"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/route"
+	"shoal/internal/httperr"
+	"shoal/manager/authz"
 	"shoal/manager/events"
 	"shoal/manager/query"
 	"shoal/manager/stack/deploy"
@@ -104,3 +108,12 @@ func CheckNewSwarm(defaults, spec swarm.Spec) error {
 func RestoreStack(v *state.View, name string, to uint64, why string, now time.Time) ([]state.Change, error) {
 	return deploy.RestoreStack(v, name, to, why, now)
 }
+
+// WhoHeader is [authz.Header].
+const WhoHeader = authz.Header
+
+// Remote returns the certificate roles that may use the API. See package api/route.
+func Remote() []string { return []string{string(route.Manager), string(route.Client)} }
+
+// WriteError responds with an error in Docker's format.
+func WriteError(w http.ResponseWriter, err error) { httperr.Write(w, err) }

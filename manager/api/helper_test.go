@@ -18,6 +18,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/client" // the caller that most users have
 
+	"shoal/internal/httperr"
 	"shoal/manager/api"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
@@ -101,7 +102,7 @@ func serve(a *api.API) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		version, path, err := api.SplitVersion(r.URL.Path)
 		if err != nil {
-			api.WriteError(w, err)
+			httperr.Write(w, err)
 			return
 		}
 		r = r.WithContext(api.WithVersion(r.Context(), version))

@@ -16,6 +16,7 @@ import (
 
 	"shoal/api"
 	"shoal/internal/apierr"
+	"shoal/internal/httperr"
 	"shoal/internal/limit"
 	"shoal/manager/query"
 )
@@ -114,7 +115,7 @@ func (a *API) handle(name string, h handler) http.Handler {
 		case gone(r.Context(), err):
 			rec.status = 499 // not sent: what proxies log for a client that left
 		default:
-			WriteError(rec, err)
+			httperr.Write(rec, err)
 			a.logFailure(name, r, rec.status, err)
 		}
 		a.metrics.observe(name, rec.status, time.Since(start))
@@ -255,4 +256,9 @@ func looseBool(r *http.Request, name string) bool {
 		return false
 	}
 	return true
+}
+
+// gone reports whether the client went away rather than anything failing.
+func gone(ctx context.Context, err error) bool {
+	return ctx.Err() != nil && errors.Is(err, context.Canceled)
 }

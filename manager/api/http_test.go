@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"shoal/internal/httperr"
 	"shoal/manager/api"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
@@ -27,7 +28,7 @@ func TestErrorsHaveDockersStatus(t *testing.T) {
 		errdefs.ErrUnknown: 500, errdefs.ErrAborted: 500, errdefs.ErrInternal: 500, context.DeadlineExceeded: 500, errors.New("plain"): 500,
 	} {
 		w := httptest.NewRecorder()
-		api.WriteError(w, fmt.Errorf("a <b> & c: %w", kind))
+		httperr.Write(w, fmt.Errorf("a <b> & c: %w", kind))
 		if w.Code != want || !strings.HasPrefix(w.Body.String(), `{"message":"a <b> & c: `) || w.Header().Get("Content-Type") != "application/json" {
 			t.Errorf("%v: %d %s, want %d", kind, w.Code, w.Body, want)
 		}

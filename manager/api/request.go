@@ -11,6 +11,7 @@ import (
 	"shoal/api"
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
+	"shoal/internal/httperr"
 	"shoal/manager/validate"
 	"shoal/raftstore/state"
 )
@@ -49,7 +50,7 @@ func (a *API) write(r *http.Request, body []byte, plan writePlan) (outcome, erro
 		changes, o, err := plan(v)
 		_, later := errors.AsType[notYet](err)
 		if refused = err; err != nil && repeated && !later {
-			return []state.Change{state.Put(&state.Request{ID: key, Status: status(err), Body: refusal(err)})}, nil
+			return []state.Change{state.Put(&state.Request{ID: key, Status: httperr.Status(err), Body: httperr.Body(err)})}, nil
 		}
 		if err != nil {
 			return nil, err

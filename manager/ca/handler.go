@@ -9,6 +9,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/internal/httperr"
 	"shoal/internal/limit"
 	"shoal/internal/pki"
 )
@@ -94,21 +95,10 @@ func (c *CA) write(w http.ResponseWriter, status int, body any) {
 	}
 }
 
+// statusOf adds the status of the join rate limit to the common mapping.
 func statusOf(err error) int {
-	switch {
-	case errdefs.IsInvalidArgument(err), errdefs.IsFailedPrecondition(err):
-		return http.StatusBadRequest
-	case errdefs.IsUnauthorized(err):
-		return http.StatusUnauthorized
-	case errdefs.IsPermissionDenied(err):
-		return http.StatusForbidden
-	case errdefs.IsConflict(err):
-		return http.StatusConflict
-	case errdefs.IsResourceExhausted(err):
+	if errdefs.IsResourceExhausted(err) {
 		return http.StatusTooManyRequests
-	case errdefs.IsUnavailable(err):
-		return http.StatusServiceUnavailable
-	default:
-		return http.StatusInternalServerError
 	}
+	return httperr.Status(err)
 }

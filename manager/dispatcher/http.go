@@ -14,6 +14,7 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/api/assignment"
+	"shoal/internal/httperr"
 	"shoal/internal/limit"
 )
 
@@ -148,13 +149,10 @@ func refusedError(r Refusal) error {
 	return fmt.Errorf("%s: %w", r.Reason, errdefs.ErrPermissionDenied)
 }
 
+// statusOf makes the worker try another manager unless the refusal is final.
 func statusOf(err error) int {
-	switch {
-	case errdefs.IsConflict(err):
-		return http.StatusConflict
-	case errdefs.IsPermissionDenied(err):
-		return http.StatusForbidden
-	default:
-		return http.StatusServiceUnavailable
+	if errdefs.IsConflict(err) || errdefs.IsPermissionDenied(err) {
+		return httperr.Status(err)
 	}
+	return http.StatusServiceUnavailable
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	"golang.org/x/sync/errgroup"
 
+	"shoal/internal/httperr"
 	"shoal/manager/api"
 	"shoal/raftstore/state"
 )
@@ -65,16 +66,16 @@ func New(c Config) *Images {
 // Serve sends an image to a node, if a task there is to run it.
 func (i *Images) Serve(w http.ResponseWriter, r *http.Request, nodeID, imageID string) {
 	if _, err := digest.Parse(imageID); err != nil {
-		api.WriteError(w, errdefs.ErrInvalidArgument.WithMessage(fmt.Sprintf("invalid image id %q", imageID)))
+		httperr.Write(w, errdefs.ErrInvalidArgument.WithMessage(fmt.Sprintf("invalid image id %q", imageID)))
 		return
 	}
 	if err := i.awaitNeed(r.Context(), nodeID, imageID); err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
 	holder, archive, err := i.open(r.Context(), nodeID, imageID)
 	if err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
 	defer archive.Close()

@@ -17,6 +17,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/internal/httperr"
 	"shoal/manager/api"
 	"shoal/raftstore/state"
 )
@@ -79,7 +80,7 @@ func (l *Logs) Task(w http.ResponseWriter, r *http.Request) {
 func (l *Logs) answer(w http.ResponseWriter, r *http.Request, find func(*state.View) (selection, error)) {
 	opt, err := parseOptions(r.URL.Query())
 	if err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
 	chosen, err := l.find(r.Context(), find)
@@ -87,7 +88,7 @@ func (l *Logs) answer(w http.ResponseWriter, r *http.Request, find func(*state.V
 		err = opt.checkTail() // Swarm looks for the service first
 	}
 	if err != nil {
-		api.WriteError(w, err)
+		httperr.Write(w, err)
 		return
 	}
 	kind := "application/vnd.docker.raw-stream"

@@ -11,9 +11,9 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 
+	"shoal/api"
 	"shoal/internal/backoff"
 	"shoal/manager"
-	"shoal/manager/api"
 )
 
 // How often the places of this node's containers are looked at while it has

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/manager/api"
+	"shoal/api"
 	"shoal/raftstore/state/statetest"
 )
 

@@ -14,9 +14,10 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/network"
 
+	"shoal/api"
 	"shoal/internal/apierr"
 	"shoal/internal/httperr"
-	"shoal/manager/api"
+	managerapi "shoal/manager/api"
 	"shoal/raftstore/state"
 )
 
@@ -175,7 +176,7 @@ func (v networkView) createContainer(w http.ResponseWriter, r *http.Request) err
 	query := r.URL.Query()
 	name := strings.TrimPrefix(query.Get("name"), "/")
 	if name == "" { // the engine would choose it too late
-		name = api.RandomName()
+		name = managerapi.RandomName()
 	}
 	places, err := v.boardAll(r, spec, name)
 	if err != nil {
@@ -186,7 +187,7 @@ func (v networkView) createContainer(w http.ResponseWriter, r *http.Request) err
 		return nil
 	}
 	query.Set("name", name)
-	if body, err = spec.encode(places, api.Version(r)); err != nil {
+	if body, err = spec.encode(places, managerapi.Version(r)); err != nil {
 		v.leave(r.Context(), places...)
 		return err
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/network"
 
-	"shoal/manager/api"
+	managerapi "shoal/manager/api"
 	workernet "shoal/worker/network"
 )
 
@@ -30,7 +30,7 @@ type rawObject = map[string]json.RawMessage
 
 // RoundTrip implements http.RoundTripper.
 func (v containerView) RoundTrip(r *http.Request) (*http.Response, error) {
-	_, path, _ := api.SplitVersion(r.URL.Path) // the version was checked on arrival
+	_, path, _ := managerapi.SplitVersion(r.URL.Path) // the version was checked on arrival
 	if r.Method != http.MethodGet || !strings.HasPrefix(path, "/containers/") || !strings.HasSuffix(path, "/json") {
 		return v.engine.transport.RoundTrip(r)
 	}

@@ -11,7 +11,7 @@ import (
 	"shoal/internal/httperr"
 	"shoal/internal/id"
 	"shoal/manager"
-	"shoal/manager/api"
+	"shoal/manager/query"
 	"shoal/manager/relay"
 )
 
@@ -49,7 +49,7 @@ func (e *Proxy) Elsewhere(mgr *manager.Manager, nodeID string, w http.ResponseWr
 	return true
 }
 
-func target(r *http.Request, p api.Place, path string) relay.Target {
+func target(r *http.Request, p query.Place, path string) relay.Target {
 	return relay.Target{NodeID: p.NodeID, Name: p.Node, Path: enginePath(r, path), Query: r.URL.RawQuery, TTY: p.TTY}
 }
 
@@ -87,7 +87,7 @@ func execElsewhere(mgr *manager.Manager, w http.ResponseWriter, r *http.Request,
 	if !found || !id.Valid(nodeID) {
 		return false
 	}
-	place := api.Place{NodeID: nodeID, Node: mgr.NodeName(nodeID)}
+	place := query.Place{NodeID: nodeID, Node: mgr.NodeName(nodeID)}
 	path := strings.Replace(r.URL.Path, "/exec/"+ref+"/", "/exec/"+execID+"/", 1)
 	mgr.Relay().Serve(w, r, target(r, place, path), nil)
 	return true

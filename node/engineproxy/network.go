@@ -17,7 +17,7 @@ import (
 	"shoal/internal/apierr"
 	"shoal/internal/httperr"
 	"shoal/internal/wire"
-	"shoal/manager/api"
+	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
@@ -72,7 +72,7 @@ func (e *Proxy) NetworkHandlers(membership func() *Membership) map[string]http.H
 
 // list merges both lists. The engine's entries are passed on as they are.
 func (v networkView) list(w http.ResponseWriter, r *http.Request) error {
-	filter, err := api.ParseNetworkFilter(r.URL.Query())
+	filter, err := query.ParseNetworkFilter(r.URL.Query())
 	if err != nil {
 		return err
 	}
@@ -94,7 +94,7 @@ func (v networkView) list(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func (v networkView) clusterList(r *http.Request, filter api.NetworkFilter) (all []json.RawMessage, err error) {
+func (v networkView) clusterList(r *http.Request, filter query.NetworkFilter) (all []json.RawMessage, err error) {
 	all = []json.RawMessage{}
 	if v.Cluster != nil {
 		answer := ask(v.Cluster, r, http.MethodGet, "/networks", r.URL.RawQuery)
@@ -213,11 +213,11 @@ func (v networkView) local(r *http.Request, ref string) (*network.Inspect, error
 func (v networkView) shared(r *http.Request, ref string) (*network.Inspect, error) {
 	var n network.Inspect
 	if v.Cluster != nil {
-		query := url.Values{}
+		params := url.Values{}
 		if verbose := r.URL.Query().Get("verbose"); verbose != "" {
-			query.Set("verbose", verbose)
+			params.Set("verbose", verbose)
 		}
-		answer := ask(v.Cluster, r, http.MethodGet, "/networks/"+ref, query.Encode())
+		answer := ask(v.Cluster, r, http.MethodGet, "/networks/"+ref, params.Encode())
 		if answer.status != http.StatusOK {
 			return nil, answer.err()
 		}
@@ -303,7 +303,7 @@ func (v networkView) removeNetwork(w http.ResponseWriter, r *http.Request) error
 // the engine's. Halves and the gateway network come and go by themselves, so the
 // engine cannot be asked to prune.
 func (v networkView) prune(w http.ResponseWriter, r *http.Request) error {
-	filter, err := api.ParsePruneFilter(r.URL.Query(), time.Now())
+	filter, err := query.ParsePruneFilter(r.URL.Query(), time.Now())
 	if err != nil {
 		return err
 	}
@@ -318,8 +318,8 @@ func (v networkView) prune(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	var unused []network.Summary
-	query := url.Values{"filters": {`{"dangling":["true"],"type":["custom"]}`}}
-	if err := v.engine.Get(r.Context(), enginePath(r, "/networks")+"?"+query.Encode(), &unused); err != nil {
+	params := url.Values{"filters": {`{"dangling":["true"],"type":["custom"]}`}}
+	if err := v.engine.Get(r.Context(), enginePath(r, "/networks")+"?"+params.Encode(), &unused); err != nil {
 		return apierr.Unavailable("%v", err)
 	}
 	for _, n := range unused {

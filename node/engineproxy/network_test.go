@@ -20,10 +20,11 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
 
+	"shoal/api"
 	"shoal/internal/apierr"
 	"shoal/internal/httperr"
 	"shoal/manager"
-	"shoal/manager/api"
+	managerapi "shoal/manager/api"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -42,7 +43,7 @@ func newHost(t *testing.T, manager bool, objs ...state.Object) *host {
 	h := &host{T: t, store: statetest.New(objs...), engine: &fakeNetworks{containers: map[string]string{}, refuse: map[string]string{}}}
 	h.view.engine = proxyFor(t, h.engine.ServeHTTP)
 	log := slog.New(slog.DiscardHandler)
-	a, err := api.New(api.Config{Store: h.store, Log: log})
+	a, err := managerapi.New(managerapi.Config{Store: h.store, Log: log})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,7 +113,7 @@ func (h *host) do(method, path string, body any) (int, string) {
 	}
 	r := httptest.NewRequestWithContext(h.Context(), method, "/v1.41"+path, bytes.NewReader(content))
 	r.Header.Set("Content-Type", "application/json")
-	bare, err := api.Unversioned(r)
+	bare, err := managerapi.Unversioned(r)
 	if err != nil {
 		h.Fatal(err)
 	}

@@ -10,9 +10,9 @@ import (
 
 	"github.com/docker/docker/api/types"
 
+	"shoal/api"
 	"shoal/internal/httperr"
 	"shoal/internal/wire"
-	"shoal/manager/api"
 )
 
 // SupportedVersions returns the API versions in which every route works: those that

@@ -18,6 +18,7 @@ import (
 // have negotiated a protocol which it does not know.
 type Plain struct{ net.Listener }
 
+// Accept implements net.Listener.
 func (p Plain) Accept() (net.Conn, error) {
 	conn, err := p.Listener.Accept()
 	if err != nil {

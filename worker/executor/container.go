@@ -16,6 +16,7 @@ import (
 	"github.com/docker/go-connections/nat"
 
 	"shoal/api/assignment"
+	"shoal/internal/apierr"
 	"shoal/worker/engine"
 )
 
@@ -35,7 +36,7 @@ func containerSpec(t assignment.Task, clusterID string, n Node, apiVersion strin
 		return engine.Spec{}, err
 	}
 	if c, err = scopeOf(t, n).ExpandSpec(c); err != nil {
-		return engine.Spec{}, invalid("%v", err)
+		return engine.Spec{}, apierr.Invalid("invalid %v", err)
 	}
 	if err := checkMounts(c.Mounts); err != nil {
 		return engine.Spec{}, err

@@ -9,6 +9,8 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/api/types/versions"
+
+	"shoal/internal/apierr"
 )
 
 // gate is a field that engines below an API version cannot carry out. The
@@ -62,38 +64,32 @@ func checkVersion(c *swarm.ContainerSpec, version string) error {
 func checkMounts(mounts []mount.Mount) error {
 	for _, m := range mounts {
 		if !path.IsAbs(m.Target) && m.Type != mount.TypeNamedPipe {
-			return invalid("mount target, must be an absolute path: %s", m.Target)
+			return apierr.Invalid("invalid mount target, must be an absolute path: %s", m.Target)
 		}
 		switch m.Type {
 		case mount.TypeBind:
 			if !path.IsAbs(m.Source) {
-				return invalid("bind mount source, must be an absolute path: %s", m.Source)
+				return apierr.Invalid("invalid bind mount source, must be an absolute path: %s", m.Source)
 			}
 		case mount.TypeVolume:
 			if path.IsAbs(m.Source) {
-				return invalid("volume mount source, must not be an absolute path: %s", m.Source)
+				return apierr.Invalid("invalid volume mount source, must not be an absolute path: %s", m.Source)
 			}
 		case mount.TypeTmpfs:
 			if m.Source != "" {
-				return invalid("tmpfs source, source must be empty, not %s", m.Source)
+				return apierr.Invalid("invalid tmpfs source, source must be empty, not %s", m.Source)
 			}
 		case mount.TypeNamedPipe, mount.TypeImage:
 			if m.Source == "" {
-				return invalid("%s source, source must not be empty", m.Type)
+				return apierr.Invalid("invalid %s source, source must not be empty", m.Type)
 			}
 		case mount.TypeCluster:
 			return refused("mount %s: cluster volumes are not available on this node", m.Target)
 		default:
-			return invalid("mount type: %s", m.Type)
+			return apierr.Invalid("invalid mount type: %s", m.Type)
 		}
 	}
 	return nil
-}
-
-// invalid and refused make errors whose text people read in a task's status:
-// it does not name the kind.
-func invalid(format string, args ...any) error {
-	return errdefs.ErrInvalidArgument.WithMessage("invalid " + fmt.Sprintf(format, args...))
 }
 
 func refused(format string, args ...any) error {

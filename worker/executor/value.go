@@ -13,6 +13,7 @@ import (
 	"github.com/docker/docker/api/types/mount"
 
 	"shoal/api/assignment"
+	"shoal/internal/apierr"
 	"shoal/internal/tasktemplate"
 	"shoal/worker/engine"
 	"shoal/worker/file"
@@ -73,7 +74,7 @@ func references(t assignment.Task) (list []fileRef, err error) {
 	c := t.Spec.Task.ContainerSpec
 	for _, ref := range c.Secrets {
 		if ref.File == nil {
-			return nil, invalid("secret reference %s: it has no target", ref.SecretName)
+			return nil, apierr.Invalid("invalid secret reference %s: it has no target", ref.SecretName)
 		}
 		list = append(list, fileRef{true, ref.SecretID, ref.SecretName, ref.File.Name, ref.File.UID, ref.File.GID, ref.File.Mode})
 	}
@@ -162,7 +163,7 @@ func (x payload) file(ref fileRef) (f file.File, err error) {
 			continue
 		}
 		if *into, err = strconv.Atoi(*field); err != nil {
-			return f, invalid("owner of %s %s: %q is not a number", ref.kind(), ref.name, *field)
+			return f, apierr.Invalid("invalid owner of %s %s: %q is not a number", ref.kind(), ref.name, *field)
 		}
 	}
 	f.Mode = ref.mode
@@ -180,7 +181,7 @@ func (x payload) expandValue(ref fileRef, text string) ([]byte, error) {
 		err = tmpl.Execute(&out, x.scope)
 	}
 	if err != nil {
-		return nil, invalid("template of %s %s: %s", ref.kind(), ref.name, templateError(ref, text, err))
+		return nil, apierr.Invalid("invalid template of %s %s: %s", ref.kind(), ref.name, templateError(ref, text, err))
 	}
 	return out.Bytes(), nil
 }

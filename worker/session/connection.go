@@ -11,13 +11,13 @@ import (
 	"net"
 	"net/http"
 	"reflect"
-	"strings"
 	"time"
 
 	"github.com/containerd/errdefs"
 	"golang.org/x/sync/errgroup"
 
 	"shoal/api/assignment"
+	"shoal/internal/httperr"
 )
 
 var (
@@ -136,7 +136,7 @@ func (c *connection) read(l *line) error {
 }
 
 func refusal(status int, text []byte) error {
-	e := &refusedError{kind: errdefs.ErrUnavailable, text: refusalText(text)}
+	e := &refusedError{kind: errdefs.ErrUnavailable, text: httperr.Parse(status, text).Error()}
 	switch status {
 	case http.StatusForbidden:
 		e.kind = errdefs.ErrPermissionDenied
@@ -146,17 +146,6 @@ func refusal(status int, text []byte) error {
 		return errdefs.ErrUnavailable.WithMessage(e.text) // another manager may serve
 	}
 	return e
-}
-
-// refusalText is what a manager says, in plain text or as {"message": …}.
-func refusalText(body []byte) string {
-	var answer struct {
-		Message string `json:"message"`
-	}
-	if json.Unmarshal(body, &answer) == nil && answer.Message != "" {
-		return answer.Message
-	}
-	return strings.TrimSpace(string(body))
 }
 
 // take acts on one line.

@@ -263,7 +263,7 @@ func TestRefusalTextIsWhatTheManagerSays(t *testing.T) {
 		"another daemon has this identity\n":                     "another daemon has this identity",
 		`{"message":""}`:                                         `{"message":""}`,
 	} {
-		if got := refusalText([]byte(body)); got != want {
+		if got := refusal(http.StatusServiceUnavailable, []byte(body)).Error(); got != want {
 			t.Errorf("%q: got %q, want %q", body, got, want)
 		}
 	}
