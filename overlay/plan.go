@@ -73,7 +73,7 @@ func plan(k assignment.Known, f facts) wants {
 	p := &planner{facts: f, known: k, self: k.Peers[f.nodeID], port: cmp.Or(k.Config.Port, DefaultPort), backends: make(map[string][]*assignment.Endpoint, len(k.Services)), here: map[string]*joined{}}
 	p.w.filter = filter.Want{
 		MeshBridge: MeshBridge, MeshLink: MeshLink, TunnelLink: TunnelLink,
-		Port: p.port, SealedPort: SealedPort, Resolver: f.resolver,
+		Port: p.port, SealedPort: SealedPort, Resolver: f.resolver, Groups: k.GatewayGroups,
 	}
 	p.v6 = p.v6 && p.mtu-encapsulation(p.self.Addr) >= MinIPv6MTU
 	p.mesh()

@@ -144,6 +144,8 @@ type Known struct {
 	Endpoints map[string]Endpoint `json:"endpoints,omitempty"`
 	// Local is filled in by the worker for the data plane, by endpoint ID.
 	Local map[string]LocalOptions `json:"-"`
+	// GatewayGroups, also filled in by the worker, are addresses on the gateway network that may reach each other.
+	GatewayGroups [][]netip.Addr `json:"-"`
 }
 
 // With returns what is known after a change.

@@ -93,6 +93,9 @@ func narrow(before, after Want) (b, a Want) {
 		return x.Port == y.Port && x.Last == y.Last && x.Protocol == y.Protocol && slices.Equal(x.Backends, y.Backends)
 	})
 	equal := func(x, y netip.Addr) bool { return x == y }
+	if slices.EqualFunc(b.Groups, a.Groups, slices.Equal) { // groups overlap, so they cannot be trimmed
+		b.Groups, a.Groups = nil, nil
+	}
 	b.Local, a.Local = trim(b.Local, a.Local, equal)
 	b.Known, a.Known = trim(b.Known, a.Known, equal)
 	return b, a

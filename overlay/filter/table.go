@@ -124,6 +124,7 @@ func shapes() map[string]nftables.Set {
 		m[f.vips] = nftables.Set{KeyType: f.addr, IsMap: true, DataType: nftables.TypeVerdict}
 		m[f.vipSet] = nftables.Set{KeyType: nftables.MustConcatSetType(nftables.TypeIFName, f.addr), Concatenation: true}
 		m[f.own] = nftables.Set{KeyType: nftables.MustConcatSetType(f.addr, f.addr), Concatenation: true}
+		m[f.pairs] = m[f.own]
 	}
 	return m
 }
@@ -318,6 +319,7 @@ func elementsOf(w Want) map[string][]nftables.SetElement {
 			add(setPorts, key)
 		}
 	}
+	addPairs(add, w.Groups)
 	for _, a := range w.Local {
 		add(familyOf(a).own, append(a.AsSlice(), a.AsSlice()...))
 	}

@@ -13,6 +13,8 @@ type Want struct {
 	Bridges                          []string
 	MeshPools                        []netip.Prefix // the mesh subnets of this node
 	Internal                         []string       // the Bridges of internal networks
+	// Groups are addresses on MeshBridge that may reach each other.
+	Groups [][]netip.Addr
 
 	VIPs  []VIP
 	Ports []Port

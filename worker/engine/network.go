@@ -34,6 +34,7 @@ type Network struct {
 	// Containers are the ids of those that run and are connected. Only
 	// InspectNetwork tells.
 	Containers []string
+	Addrs      map[string][]netip.Addr // of Containers, by ID
 }
 
 // Endpoint is a container's place on a network.

@@ -201,6 +201,14 @@ func (e *Engine) InspectNetwork(ctx context.Context, id string) (*Network, error
 	}
 	n := networkOf(got)
 	n.Containers = slices.Sorted(maps.Keys(got.Containers))
+	n.Addrs = map[string][]netip.Addr{}
+	for id, c := range got.Containers {
+		for _, text := range []string{c.IPv4Address, c.IPv6Address} {
+			if p, err := netip.ParsePrefix(text); err == nil {
+				n.Addrs[id] = append(n.Addrs[id], p.Addr())
+			}
+		}
+	}
 	return &n, nil
 }
 

@@ -142,7 +142,9 @@ func (n *Network) HostChanged() {
 
 // SyncContainers configures the standalone containers on cluster networks, and
 // the tasks too if the MTU has changed. It returns when that is in effect.
-func (n *Network) SyncContainers(ctx context.Context) error { return n.syncContainers(ctx, true) }
+func (n *Network) SyncContainers(ctx context.Context) error {
+	return errors.Join(n.syncGatewayGroups(ctx), n.syncContainers(ctx, true))
+}
 
 // syncContainers does nothing unless standalone is set or the MTU has changed.
 func (n *Network) syncContainers(ctx context.Context, standalone bool) error {

@@ -31,6 +31,7 @@ func (n *Network) effective() assignment.Known {
 
 func (n *Network) effectiveLocked() assignment.Known {
 	k := n.known.With(n.extra)
+	k.GatewayGroups = n.gatewayGroups
 	k.Local = map[string]assignment.LocalOptions{}
 	maps.Copy(k.Local, n.attachmentOptions)
 	maps.Copy(k.Local, n.taskOptions)
@@ -42,7 +43,7 @@ func (n *Network) effectiveLocked() assignment.Known {
 func (n *Network) Outdated(ctx context.Context) (names []string, err error) {
 	list, err := n.cfg.Engine.Networks(ctx, ClusterLabel, n.cfg.ClusterID)
 	for _, local := range list {
-		if local.Internal && local.Labels[InternalLabel] == "false" {
+		if isLevel1(local) {
 			names = append(names, local.Name)
 		}
 	}

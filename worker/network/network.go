@@ -10,6 +10,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net/netip"
 	"sync"
 
 	"github.com/containerd/errdefs"
@@ -81,6 +82,9 @@ type Network struct {
 	syncing   sync.Mutex // serializes syncContainers
 	syncedMTU int        // of the underlay when containers were last configured
 
+	grouping  sync.Mutex // serializes syncGatewayGroups; never held while waiting for the plane
+	converted bool       // no overlay of feature level 1 is left
+
 	mu       sync.Mutex
 	known    assignment.Known
 	told     bool          // something is known: nothing was, before the first line
@@ -92,6 +96,8 @@ type Network struct {
 	up       bool          // the engine answers
 	underlay underlay
 	extra    assignment.Fabric // see SetExtra
+
+	gatewayGroups [][]netip.Addr // see syncGatewayGroups
 
 	taskOptions, attachmentOptions map[string]assignment.LocalOptions
 }
@@ -122,6 +128,7 @@ func New(cfg Config) (*Network, error) {
 // Run keeps plane and engine in step with what is known, until ctx ends. What
 // is there stays then.
 func (n *Network) Run(ctx context.Context) error {
+	_ = n.syncGatewayGroups(ctx) // before the first rules; keep retries and logs failures
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return n.cfg.Plane.Run(ctx) })
 	group.Go(func() error { return n.acknowledge(ctx) })
