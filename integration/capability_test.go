@@ -22,6 +22,7 @@ func TestTasksAvoidWorkersWithoutTheCapability(t *testing.T) {
 		leader.typed("", "service", "create", "-d", "--no-resolve-image", "--network=net", "--dns=192.0.2.53", "--name", name, flag, image)
 	}
 	createWithDNS("existing", "--constraint=node.hostname==h2")
+	leader.typed("", "service", "create", "-d", "--no-resolve-image", "--network=net", "--constraint=node.hostname==h2", "--name=later", image)
 	leader.restart(state.Level)
 	c.awaitNodes(leader, 1, 1)
 	leader.typed("", "cluster", "finalize")
@@ -33,10 +34,16 @@ func TestTasksAvoidWorkersWithoutTheCapability(t *testing.T) {
 		t.Errorf("%d tasks run on the old worker", n)
 	}
 	createWithDNS("global", "--mode=global")
-	waitFor(t, "why to suggest an upgrade", func() (string, bool) {
-		out, _ := leader.shoal("why", "global")
-		return out, strings.Contains(out, "node h2 runs a shoal version that does not support custom-dns") && strings.Contains(out, "upgrade shoal on node h2")
-	})
+	leader.typed("", "service", "update", "-d", "--dns-add=192.0.2.53", "later")
+	for _, name := range []string{"global", "later"} {
+		waitFor(t, "why to suggest an upgrade for "+name, func() (string, bool) {
+			out, _ := leader.shoal("why", name)
+			return out, strings.Contains(out, "node h2 runs a shoal version that does not support custom-dns") && strings.Contains(out, "upgrade shoal on node h2")
+		})
+	}
+	if out, _ := leader.shoal("node", "promote", "h2"); !strings.Contains(out, "the cluster uses feature level 2") {
+		t.Errorf("promoting the old worker: %s", out)
+	}
 	old.restart(state.Level)
 	c.converged(leader, "global", 2)
 }

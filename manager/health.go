@@ -1,6 +1,7 @@
 package manager
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -23,8 +24,10 @@ func (m *Manager) Health() []check.Finding {
 	case stats.Appending > time.Second:
 		disk.Level, disk.Detail = check.Bad, fmt.Sprintf("a Raft log write in %s has been blocked for %s", m.cfg.Dir, stats.Appending.Round(time.Second))
 		disk.Remedy = "check the disk for heavy I/O or hardware errors"
+	case m.store.DiskFull():
+		disk.Level, disk.Remedy = check.Bad, "free disk space: this manager cannot store changes and does not count toward quorum"
 	case stats.DiskLow:
-		disk.Level, disk.Remedy = check.Warn, "free disk space: changes are rejected while this manager is the leader"
+		disk.Level, disk.Remedy = check.Warn, "free disk space: new objects are rejected while this manager is the leader"
 	}
 	found = append(found, disk)
 	if failures, leading := m.controllers.Failures(); leading {
@@ -69,6 +72,13 @@ func (m *Manager) quorumHealth() check.Finding {
 	if len(silent) > 0 {
 		f.Level, f.Detail = check.Warn, f.Detail+"; unreachable: "+strings.Join(silent, ", ")
 		f.Remedy = "restart the unreachable managers. If one is permanently lost, run `shoal node demote NODE` once the cluster has a leader"
+	}
+	for _, p := range m.members() {
+		if p.Voter && p.Reachable && p.WriteFailed {
+			healthy--
+			f.Level, f.Detail = check.Warn, f.Detail+"; "+m.NodeName(p.ID)+" cannot store changes"
+			f.Remedy = cmp.Or(f.Remedy, "run `shoal status` on that manager, and repair it before you restart another one")
+		}
 	}
 	if healthy <= voters/2 {
 		f.Level = check.Bad

@@ -159,7 +159,7 @@ func (m *Manager) compose() (err error) {
 		return err
 	}
 	m.api, err = api.New(api.Config{
-		Store: apiStore{m.store, m.log}, Linearizable: apiStore{m.store, m.log}.Linearizable, Peers: m.peers, RoleWaits: m.waitsFor, Tokens: m.tokens, RotateTokens: rotateTokens, Reconfigure: m.ca.Reconfigure, LateToken: lateToken,
+		Store: apiStore{m.store, m.log}, Linearizable: apiStore{m.store, m.log}.Linearizable, Peers: m.peers, RoleWaits: m.waitsFor, CheckLevel: m.checkLevel, Tokens: m.tokens, RotateTokens: rotateTokens, Reconfigure: m.ca.Reconfigure, LateToken: lateToken,
 		NewUnlockKey: ca.NewUnlockKey, UnlockKeyText: pki.UnlockKeyText, NodeRemoved: ca.NodeRemoved,
 		Distribution: m.cfg.Distribution, Witness: m.witness, Failures: m.controllerFailures, HostNetworks: m.hostNetworks,
 		Log: m.log, Registerer: m.cfg.Registerer,
@@ -245,6 +245,9 @@ func (m *Manager) Ready() error {
 	}
 	if leader, _, _ := m.store.Leader(); leader == "" {
 		return errNoLeader
+	}
+	if m.store.DiskFull() {
+		return errors.New("the disk of the Raft log is full")
 	}
 	return m.store.Err()
 }

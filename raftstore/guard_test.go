@@ -281,8 +281,11 @@ func TestFullDiskEndsLeadership(t *testing.T) {
 		if err := next.guard.TimeoutNow("x", raft.ServerAddress(old.cfg.Addr), &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}, &raft.TimeoutNowResponse{}); err == nil {
 			t.Error("it takes leadership over")
 		}
+		reported := func() bool { p, _ := next.peer(old.cfg.NodeID); return p.WriteFailed }
+		c.until("both sides report the full disk")(func() bool { return old.DiskFull() && reported() })
 		disks[old.cfg.NodeID].fail.Store(nil)
 		must(t, c.updateAnywhere(t.Context(), put("c")))
+		c.until("the report ends")(func() bool { return !old.DiskFull() && !reported() })
 		if v := c.settled(); v.Node("b") == nil || v.Node("c") == nil {
 			t.Error("updates are missing")
 		}

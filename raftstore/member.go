@@ -22,6 +22,7 @@ type Peer struct {
 	Reachable   bool      // answered within two heartbeat timeouts
 	LastContact time.Time // zero: not since this manager leads
 	Behind      uint64    // entries of the leader's log that it lacks
+	WriteFailed bool      // it responds, but could not store the last entries sent to it
 }
 
 // CaughtUp reports whether a manager has enough of the log to be given a vote.
@@ -43,6 +44,7 @@ func (s *Store) Peers() []Peer {
 			p.LastContact = c.last
 			p.Reachable = now.Sub(c.last) <= s.reachable()
 			p.Behind = last - min(last, c.index)
+			p.WriteFailed = p.Behind > 0 && s.guard.peers.writeFailed(m.ID, c.index)
 		}
 		peers = append(peers, p)
 	}

@@ -21,6 +21,7 @@ type peerTable struct {
 	acks     map[raft.ServerID]*ack
 	since    map[raft.ServerID]time.Time // it was forgotten: what it was asked before does not count
 	admitted map[raft.ServerID]uint64    // Admission.Index
+	failedAt sync.Map                    // by raft.ServerID: its last index when it failed to append
 	changed  broadcast                   // an index went up, of a contact or an ack
 }
 
@@ -50,6 +51,7 @@ func (p *peerTable) forget(id raft.ServerID, now time.Time) {
 	defer p.mu.Unlock()
 	delete(p.byID, id)
 	delete(p.acks, id)
+	p.failedAt.Delete(id)
 	p.since[id] = now
 }
 
@@ -74,4 +76,10 @@ func (p *peerTable) get(id raft.ServerID) contact {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.byID[id]
+}
+
+// writeFailed reports whether a manager whose log ends at index failed to append to it.
+func (p *peerTable) writeFailed(id raft.ServerID, index uint64) bool {
+	at, _ := p.failedAt.Load(id)
+	return at == index
 }

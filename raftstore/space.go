@@ -111,6 +111,9 @@ func (s *Store) minFree(total uint64) uint64 {
 	}
 }
 
+// DiskFull reports whether the last append failed for lack of space.
+func (s *Store) DiskFull() bool { return s.disk.timed.full.Load() }
+
 // RequireSpace wraps the plan of a user request so that it fails with ErrDiskLow if
 // it creates a user object while the disk is nearly full. Controllers must not use
 // it: the remaining space is reserved for keeping existing workloads running.

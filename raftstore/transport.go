@@ -157,6 +157,10 @@ func (g *guard) AppendEntries(id raft.ServerID, addr raft.ServerAddress, req *ra
 	if err == nil {
 		news := resp.Success && g.peers.acked(id, addr, req)
 		g.peers.saw(id, asked, contact{time.Now(), resp.LastLog + uint64(accepted(req, resp)), req.Term})
+		// Raft sets NoRetryBackoff when the logs merely do not match yet.
+		if len(req.Entries) > 0 && !resp.Success && !resp.NoRetryBackoff && resp.Term == req.Term {
+			g.peers.failedAt.Store(id, resp.LastLog)
+		}
 		if news {
 			g.store.wakeNudge()
 		}

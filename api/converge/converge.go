@@ -164,7 +164,8 @@ func (e *evaluation) diagnose(slot Slot, t *Task) {
 	if !t.Wanted() {
 		if t.Exited() && !e.complete(t) && e.required(t) {
 			e.incomplete = true
-			if e.passed(t.UpdatedAt.Add(GiveUpAfter)) {
+			// An update replaces an outdated task, whatever the restart policy is.
+			if !t.Outdated && e.passed(t.UpdatedAt.Add(GiveUpAfter)) && e.passed(e.service.UpdatedAt.Add(GiveUpAfter)) {
 				keepFirst(&e.Failure, fmt.Sprintf("a task exited (%s) and the restart policy does not restart it", cmp.Or(t.Err, t.State.String())))
 			}
 		}

@@ -46,6 +46,8 @@ type Config struct {
 	// RoleWaits says why a node does not have the role yet that it should have;
 	// nil or empty: nothing is known to keep it.
 	RoleWaits func(nodeID string) string
+	// CheckLevel fails with a precondition error if a node is too old to be a manager. Optional.
+	CheckLevel func(ctx context.Context, nodeID string) error
 	// Tokens returns the join tokens as text. Required for GET /swarm.
 	Tokens func(*state.View) (worker, manager string)
 	// RotateTokens returns a copy of the cluster with new join tokens for roles.

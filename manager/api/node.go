@@ -1,9 +1,11 @@
 package api
 
 import (
+	"context"
 	"net/http"
 	"time"
 
+	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
@@ -75,10 +77,28 @@ func (a *API) updateNode(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	ref, peers := r.PathValue("id"), a.config.Peers()
+	if err := a.checkPromotion(r.Context(), ref, spec); err != nil {
+		return err
+	}
 	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
 		changes, err := control.PlanNodeUpdate(v, ref, version, spec, gentle, peers)
 		return changes, outcome{status: http.StatusOK}, err
 	})
+}
+
+// checkPromotion rejects the promotion of a node whose version is known to be too
+// old. A node that does not respond is checked when it returns.
+func (a *API) checkPromotion(ctx context.Context, ref string, spec swarm.NodeSpec) error {
+	n, _ := query.FindNode(a.config.Store.View(), ref) // the plan reports the error
+	if a.config.CheckLevel == nil || n == nil || spec.Role != swarm.NodeRoleManager || n.Spec.Role == spec.Role || n.Status.State != swarm.NodeStateReady {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if err := a.config.CheckLevel(ctx, n.ID); errdefs.IsFailedPrecondition(err) {
+		return err
+	}
+	return nil
 }
 
 // startFirstParam says how a node is to be drained; nil: as it is, or as each

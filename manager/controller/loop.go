@@ -36,7 +36,7 @@ func Loop(ctx context.Context, store Store, pace Pace, round Round) error {
 			return err
 		}
 		took := time.Since(started)
-		t.duration.Observe(took.Seconds())
+		t.duration.WithLabelValues(t.name).Observe(took.Seconds())
 		for _, f := range t.current() {
 			if f.RetryAt.After(started) {
 				due = Earlier(due, f.RetryAt)

@@ -53,7 +53,7 @@ type tracker struct {
 	name     string
 	log      *slog.Logger
 	errors   prometheus.Counter
-	duration prometheus.Observer
+	duration prometheus.ObserverVec // only controllers that use Loop have rounds
 
 	mu       sync.Mutex
 	failures map[Object]Failure
@@ -62,7 +62,7 @@ type tracker struct {
 func newTracker(name string, log *slog.Logger, m *metrics) *tracker {
 	return &tracker{
 		name: name, log: log, failures: map[Object]Failure{},
-		errors: m.errors.WithLabelValues(name), duration: m.duration.WithLabelValues(name),
+		errors: m.errors.WithLabelValues(name), duration: m.duration,
 	}
 }
 

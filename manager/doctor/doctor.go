@@ -139,6 +139,10 @@ func post[Request, Response any](ctx context.Context, client *http.Client, addr,
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
 		text, _ := io.ReadAll(io.LimitReader(response.Body, 1<<10))
+		// A worker treats an RPC that it does not know as one for managers.
+		if response.StatusCode == http.StatusNotFound || bytes.Contains(text, []byte("not a manager")) {
+			return errdefs.ErrUnavailable.WithMessage("the shoal version on this node does not support this check")
+		}
 		return fmt.Errorf("%s: %s: %w", response.Status, bytes.TrimSpace(text), errdefs.ErrUnavailable)
 	}
 	return json.NewDecoder(io.LimitReader(response.Body, maxReport)).Decode(into)

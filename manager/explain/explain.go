@@ -139,6 +139,8 @@ func explainService(v *state.View, s *state.Service, now time.Time) finding {
 		why.fix("shoal service update --max-concurrent 1 " + s.Spec.Name)
 	case job && left == 0:
 		why.Cause = "the job is complete"
+	case !job && wanted == 0 && status.DesiredTasks > 0 && converged(v, s, now):
+		why.Cause = "all tasks have finished, and the restart policy does not restart them"
 	case uint64(wanted) < status.DesiredTasks && (!job || uint64(wanted) < left): //nolint:gosec // a count
 		why.Cause = "tasks have not been created yet, or have exited and the restart policy does not restart them"
 		explainLastEnd(v, s, &why)
@@ -154,6 +156,11 @@ func explainService(v *state.View, s *state.Service, now time.Time) finding {
 	}
 	explainUpdate(v, s, worst == nil, &why)
 	return why
+}
+
+func converged(v *state.View, s *state.Service, now time.Time) bool {
+	p, _ := query.Judge(v, s, now)
+	return p.Converged
 }
 
 // explainUpdate says what has become of the service's update, unless that went

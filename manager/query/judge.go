@@ -9,7 +9,6 @@ import (
 
 	"shoal/api/converge"
 	"shoal/api/stackspec"
-	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
 
@@ -50,7 +49,7 @@ func (j *judge) tasks(yield func(*converge.Task) bool) {
 			task.Node = converge.NodeOf(n.Status.State, n.Spec.Availability)
 		}
 		// Comparing specs is expensive, and makes no difference for other tasks.
-		task.Outdated = (task.Wanted() || task.State == taskstate.Complete) && !j.fresh(t)
+		task.Outdated = (task.Wanted() || task.Exited()) && !j.fresh(t)
 		if !yield(task) {
 			return
 		}

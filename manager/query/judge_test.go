@@ -82,6 +82,10 @@ func TestJudge(t *testing.T) {
 		}, tasks: []*state.Task{task(1, "n1", ended(taskstate.Complete, "")), task(2, "n1", ended(taskstate.Complete, ""))}, after: time.Minute, want: "converged"},
 		{name: "one has done its work, and one is at it", change: once, tasks: []*state.Task{task(1, "n1", ended(taskstate.Complete, "")), task(2, "n1")}, after: time.Minute, want: "converged"},
 		{name: "one has done its work, and one has not begun", change: once, tasks: []*state.Task{task(1, "n1", ended(taskstate.Complete, ""))}, after: time.Minute, want: "waits"},
+		{name: "exited tasks wait for the update", after: time.Minute, want: "waits", change: func(s *state.Service) {
+			once(s)
+			s.Revision, s.Spec.TaskTemplate.ForceUpdate = 2, 1
+		}, tasks: []*state.Task{task(1, "n1", ended(taskstate.Complete, "")), task(2, "n1", ended(taskstate.Failed, "exit 1"))}},
 		{name: "one could not do its work", change: once, tasks: []*state.Task{task(1, "n1", ended(taskstate.Complete, "")), task(2, "n1", ended(taskstate.Failed, "exit 1"))}, after: time.Minute, want: "failed", message: "exit 1"},
 		{name: "its update is paused", change: update(swarm.UpdateStatePaused, true), tasks: []*state.Task{task(1, "n1"), task(2, "n1")}, want: "failed", message: "task t1 failed"},
 		{name: "its update rolled itself back", change: update(swarm.UpdateStateRollbackCompleted, false), after: time.Minute, tasks: []*state.Task{task(1, "n1"), task(2, "n1")}, want: "failed", message: "rolled back"},

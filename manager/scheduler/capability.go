@@ -11,19 +11,33 @@ import (
 // result is cached per revision, so it must not change when the cluster is finalized.
 func requiredCapabilities(v *state.View, r *state.Revision) []string {
 	names := assignment.RunCapabilities(r.Run)
-	c := r.Spec.TaskTemplate.ContainerSpec
-	if c != nil && c.DNSConfig != nil && len(c.DNSConfig.Nameservers) > 0 && state.NeedsAddresses(&r.Spec) && !predatesCapabilities(v, r.ServiceID) {
+	if usesCustomDNS(r) && !predatesCapabilities(v, r) {
 		names = append(names, assignment.CapabilityCustomDNS)
 	}
 	return names
 }
 
-// predatesCapabilities reports whether a service was created at feature level 1. Such
+func usesCustomDNS(r *state.Revision) bool {
+	c := r.Spec.TaskTemplate.ContainerSpec
+	return c != nil && c.DNSConfig != nil && len(c.DNSConfig.Nameservers) > 0 && state.NeedsAddresses(&r.Spec)
+}
+
+// predatesCapabilities reports whether custom DNS was set at feature level 1. Such
 // a service may depend on an old worker, for example for a volume, and finalization,
 // which can be automatic, must not make that worker ineligible.
-func predatesCapabilities(v *state.View, serviceID string) bool {
-	c, s := v.Cluster(), v.Service(serviceID)
-	return c == nil || s == nil || c.CurrentLevel() < state.LevelCapabilities || s.CreatedAt.Before(c.CapabilitiesSince)
+func predatesCapabilities(v *state.View, r *state.Revision) bool {
+	c, s := v.Cluster(), v.Service(r.ServiceID)
+	if c == nil || s == nil || c.CurrentLevel() < state.LevelCapabilities {
+		return true
+	}
+	since, used := s.CreatedAt, true
+	for earlier := range v.Revisions(s.ID) {
+		if !used && earlier.Number <= r.Number {
+			since = earlier.CreatedAt
+		}
+		used = usesCustomDNS(earlier)
+	}
+	return since.Before(c.CapabilitiesSince)
 }
 
 func (n *nodeInfo) missingCapabilities(d *demand) (missing []string) {
