@@ -201,6 +201,9 @@ func readJSON(w http.ResponseWriter, r *http.Request, v any) ([]byte, error) {
 	if r.ContentLength == 0 {
 		return nil, nil
 	}
+	if decodesExactly(body, v) {
+		return body, nil
+	}
 	dec := json.NewDecoder(bytes.NewReader(body))
 	strict := strings.HasPrefix(r.URL.Path, "/shoal/")
 	if strict {
@@ -219,6 +222,17 @@ func readJSON(w http.ResponseWriter, r *http.Request, v any) ([]byte, error) {
 		WarnUnknownFields(w, body, v)
 	}
 	return body, nil
+}
+
+// decodesExactly decodes body into v and reports whether it needs neither an error
+// nor a warning. This common case takes one pass instead of four.
+func decodesExactly(body []byte, v any) bool {
+	if spec, ok := v.(*wireSpec); ok {
+		return decodesExactly(body, (*api.ServiceSpec)(spec)) && spec.RegistryAuth == ""
+	}
+	dec := json.NewDecoder(bytes.NewReader(body))
+	dec.DisallowUnknownFields()
+	return dec.Decode(v) == nil && len(bytes.TrimSpace(body[dec.InputOffset():])) == 0
 }
 
 // versionParam reads the version of the object that an update is based on.

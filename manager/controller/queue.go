@@ -63,6 +63,9 @@ func (q *Queue) Round(ctx context.Context) (next time.Time, err error) {
 			return len(results), nil
 		})
 	}
+	if len(q.dirty) == 0 {
+		q.dirty = map[string]bool{} // iterating a map costs as much as its largest size ever
+	}
 	for _, at := range q.due {
 		next = Earlier(next, at)
 	}
