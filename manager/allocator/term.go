@@ -171,15 +171,26 @@ func (t *term) take() worklist {
 	rank := func(i item) int {
 		return slices.Index([]state.Kind{state.KindNode, state.KindService, kindQueue, state.KindTask}, i.kind)
 	}
-	created := map[string]time.Time{}
-	for i := range t.todo {
-		if task := t.view.Task(i.id); task != nil && i.kind == state.KindTask {
-			created[i.id] = task.CreatedAt
-		}
+	type entry struct {
+		item
+		rank    int
+		created time.Time
 	}
-	items := slices.SortedFunc(maps.Keys(t.todo), func(a, b item) int {
-		return cmp.Or(cmp.Compare(rank(a), rank(b)), created[a.id].Compare(created[b.id]), cmp.Compare(a.id, b.id))
+	entries := make([]entry, 0, len(t.todo))
+	for i := range t.todo {
+		e := entry{item: i, rank: rank(i)}
+		if task := t.view.Task(i.id); task != nil && i.kind == state.KindTask {
+			e.created = task.CreatedAt
+		}
+		entries = append(entries, e)
+	}
+	slices.SortFunc(entries, func(a, b entry) int {
+		return cmp.Or(cmp.Compare(a.rank, b.rank), a.created.Compare(b.created), cmp.Compare(a.id, b.id))
 	})
+	items := make([]item, len(entries))
+	for i, e := range entries {
+		items[i] = e.item
+	}
 	return worklist{items: items, waits: t.waits, full: t.full}
 }
 

@@ -37,6 +37,7 @@ type Queue struct {
 	seen  uint64
 	dirty map[string]bool
 	due   map[string]time.Time
+	next  time.Time // no entry of due is earlier
 }
 
 // Run reconciles until ctx ends.
@@ -66,10 +67,7 @@ func (q *Queue) Round(ctx context.Context) (next time.Time, err error) {
 	if len(q.dirty) == 0 {
 		q.dirty = map[string]bool{} // iterating a map costs as much as its largest size ever
 	}
-	for _, at := range q.due {
-		next = Earlier(next, at)
-	}
-	return next, err
+	return q.next, err
 }
 
 func (q *Queue) mark(v *state.View, now time.Time) {
@@ -82,8 +80,14 @@ func (q *Queue) mark(v *state.View, now time.Time) {
 		q.All(v, q.dirty)
 	}
 	q.seen = v.Index()
+	if now.Before(q.next) {
+		return
+	}
+	q.next = time.Time{}
 	for id, at := range q.due {
-		if !now.Before(at) {
+		if now.Before(at) {
+			q.next = Earlier(q.next, at)
+		} else {
 			q.dirty[id] = true
 			delete(q.due, id)
 		}
@@ -122,7 +126,7 @@ func (q *Queue) finish(id string, r Result) {
 	}
 	delete(q.due, id)
 	if !r.Due.IsZero() {
-		q.due[id] = r.Due
+		q.due[id], q.next = r.Due, Earlier(q.next, r.Due)
 	}
 	if r.Committed != nil {
 		r.Committed()
