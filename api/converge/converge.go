@@ -92,8 +92,12 @@ type evaluation struct {
 
 // collect finds the current task and the last failed task of each slot.
 func (e *evaluation) collect(tasks iter.Seq[*Task]) {
-	e.Slots = map[Slot]*Task{}
 	mode := e.service.Spec.Mode
+	var sizeHint uint64
+	if mode.Replicated != nil && mode.Replicated.Replicas != nil {
+		sizeHint = min(*mode.Replicated.Replicas, 10_000) // the tasks may not exist yet
+	}
+	e.Slots = make(map[Slot]*Task, sizeHint)
 	for t := range tasks {
 		if !e.relevant(t) {
 			continue
