@@ -36,12 +36,12 @@ func TestPlanLevel(t *testing.T) {
 		v := statetest.View(cluster, statetest.Node("m1", statetest.Manager), statetest.Node("m2", statetest.Manager), statetest.Node("w1"))
 		said := []NodeRelease{runs("m1", 2), c.m2}
 		got := cluster
-		for _, change := range planLevel(v, said, Release{"v2", 2}, now, c.atOnce) {
+		for _, change := range planLevel(v, said, Release{Version: "v2", Level: 2}, now, c.atOnce) {
 			got = change.Object().(*state.Cluster)
 		}
 		if got.CurrentLevel() <= state.Level { // a view of this version holds no other
 			v := statetest.View(got, statetest.Node("m1", statetest.Manager), statetest.Node("m2", statetest.Manager))
-			if again := planLevel(v, said, Release{"v2", 2}, now, false); again != nil {
+			if again := planLevel(v, said, Release{Version: "v2", Level: 2}, now, false); again != nil {
 				t.Errorf("%s: planned again at once: %v", name, again)
 			}
 		}

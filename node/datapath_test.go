@@ -27,8 +27,8 @@ func TestDataPathAfterRestart(t *testing.T) {
 	for requested, want := range map[string]string{"lo": "127.0.0.1", previous: previous, "nosuch0": previous} {
 		n := testNode(t)
 		saved := n.newRecord(pki.Identity{NodeID: "n1", ClusterID: "c1"}, addresses{
-			listen: "127.0.0.1:2377", advertise: "127.0.0.1:2377", asked: statedir.Asked{"lo", "lo"},
-			dataPath: statedir.DataPath{requested, netip.MustParseAddr(previous)},
+			listen: "127.0.0.1:2377", advertise: "127.0.0.1:2377", asked: statedir.Asked{Listen: "lo", Advertise: "lo"},
+			dataPath: statedir.DataPath{Requested: requested, Addr: netip.MustParseAddr(previous)},
 		})
 		if err := saved.Save(n.cfg.dir().Record()); err != nil {
 			t.Fatal(err)
@@ -46,7 +46,7 @@ func TestDataPathAfterRestart(t *testing.T) {
 }
 
 func TestJoinFailsIfTheManagerIgnoresTheDataPath(t *testing.T) {
-	_, err := testNode(t).admitted(&pki.JoinResponse{NodeID: "n1"}, nil, addresses{dataPath: statedir.DataPath{"lo", netip.MustParseAddr("127.0.0.1")}})
+	_, err := testNode(t).admitted(&pki.JoinResponse{NodeID: "n1"}, nil, addresses{dataPath: statedir.DataPath{Requested: "lo", Addr: netip.MustParseAddr("127.0.0.1")}})
 	if !errdefs.IsNotImplemented(err) {
 		t.Errorf("got %v, want a request to upgrade the managers", err)
 	}

@@ -17,8 +17,8 @@ func TestReaddress(t *testing.T) {
 		"an older version's record": {nil, "127.0.0.2:2377", "127.0.0.2", "127.0.0.1:2377", false},
 		"as before":                 {&statedir.Asked{}, "127.0.0.1:2377", "127.0.0.1", "127.0.0.1:2377", false},
 		"another flag":              {&statedir.Asked{}, "127.0.0.2:2377", "127.0.0.2", "127.0.0.2:2377", true},
-		"the request said":          {&statedir.Asked{"127.0.0.1:2377", "127.0.0.1"}, "127.0.0.2:2377", "127.0.0.2", "127.0.0.1:2377", false},
-		"an interface":              {&statedir.Asked{"lo", "lo"}, "", "", "127.0.0.1:2377", false},
+		"the request said":          {&statedir.Asked{Listen: "127.0.0.1:2377", Advertise: "127.0.0.1"}, "127.0.0.2:2377", "127.0.0.2", "127.0.0.1:2377", false},
+		"an interface":              {&statedir.Asked{Listen: "lo", Advertise: "lo"}, "", "", "127.0.0.1:2377", false},
 		"not to be told":            {&statedir.Asked{}, "nosuch0", "", "127.0.0.1:2377", false},
 	} {
 		t.Run(name, func(t *testing.T) {
