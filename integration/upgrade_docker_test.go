@@ -46,8 +46,10 @@ type upgrade struct {
 	backup  string
 }
 
+// The upgrade tests do not run in parallel: other labs can starve the load
+// generator until its requests time out.
 func TestUpgradeManagersFirst(t *testing.T) {
-	t.Parallel()
+	tiertest.FullOnly(t)
 	u := newUpgrade(t)
 	u.underTraffic(u.upgradeManagers, u.upgradeWorker)
 	u.finalize()
@@ -56,7 +58,6 @@ func TestUpgradeManagersFirst(t *testing.T) {
 
 func TestUpgradeWorkersFirst(t *testing.T) {
 	tiertest.FullOnly(t)
-	t.Parallel()
 	u := newUpgrade(t)
 	u.underTraffic(u.upgradeWorker, u.upgradeManagers)
 	u.finalize()
