@@ -13,7 +13,6 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/prometheus/client_golang/prometheus"
 
-
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state/statetest"
 )

@@ -111,23 +111,7 @@ func explainService(v *state.View, s *state.Service, now time.Time) finding {
 	if job {
 		left = explainJob(s, status, &why)
 	}
-	counts, worst := map[taskstate.State]int{}, (*state.Task)(nil)
-	wanted := 0
-	for t := range v.TasksOfService(s.ID) {
-		if t.Desired > taskstate.Complete || job && (t.Status.State == taskstate.Complete || !query.ThisRun(s, t)) {
-			continue
-		}
-		wanted++
-		counts[t.Status.State]++
-		if t.Status.State != taskstate.Running && (worst == nil || trouble(t) > trouble(worst)) {
-			worst = t
-		}
-	}
-	for _, st := range taskstate.All() {
-		if n := counts[st]; n > 0 {
-			why.Evidence = append(why.Evidence, fmt.Sprintf("%s: %d", st, n))
-		}
-	}
+	wanted, worst := surveyTasks(v, s, &why)
 	switch {
 	case worst != nil:
 		inner := explainTask(v, worst, now)
@@ -156,6 +140,28 @@ func explainService(v *state.View, s *state.Service, now time.Time) finding {
 	}
 	explainUpdate(v, s, worst == nil, &why)
 	return why
+}
+
+// surveyTasks adds the number of tasks in each state to the evidence. It returns
+// how many tasks should be running, and the one that is furthest from running.
+func surveyTasks(v *state.View, s *state.Service, why *finding) (wanted int, worst *state.Task) {
+	counts, job := map[taskstate.State]int{}, query.IsJob(s.Spec.Mode)
+	for t := range v.TasksOfService(s.ID) {
+		if t.Desired > taskstate.Complete || job && (t.Status.State == taskstate.Complete || !query.ThisRun(s, t)) {
+			continue
+		}
+		wanted++
+		counts[t.Status.State]++
+		if t.Status.State != taskstate.Running && (worst == nil || trouble(t) > trouble(worst)) {
+			worst = t
+		}
+	}
+	for _, st := range taskstate.All() {
+		if n := counts[st]; n > 0 {
+			why.Evidence = append(why.Evidence, fmt.Sprintf("%s: %d", st, n))
+		}
+	}
+	return wanted, worst
 }
 
 func converged(v *state.View, s *state.Service, now time.Time) bool {
