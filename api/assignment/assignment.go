@@ -60,6 +60,8 @@ type Task struct {
 	// Hold says that the image must not be pulled yet: other nodes are asking its
 	// registry for it. Without it, also later, the node may pull for good.
 	Hold bool `json:"hold,omitempty"`
+	// Volumes are the tracked volumes among the mounts. Others go to the engine unchanged.
+	Volumes []Volume `json:"volumes,omitempty"`
 	// Status is what the managers last heard.
 	Status taskstate.Status `json:"status"`
 	// Spec is filled in by the receiver from Down.Specs; see Spec.

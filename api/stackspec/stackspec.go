@@ -12,6 +12,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/volumespec"
 )
 
 // Label is on everything that belongs to a stack, with the stack's name. It is
@@ -36,6 +37,10 @@ type Spec struct {
 	// manager; what is kept and told of a secret never has it.
 	Secrets []swarm.SecretSpec `json:",omitempty"`
 	Configs []swarm.ConfigSpec `json:",omitempty"`
+	// Claims are created or updated by a deploy, and ExternalVolumes must exist. Neither
+	// is part of a revision: data does not roll back, and outlives the stack.
+	Claims          []volumespec.Claim `json:",omitempty" level:"2"`
+	ExternalVolumes []string           `json:",omitempty" level:"2"`
 }
 
 // Service is one service of a stack.
@@ -77,7 +82,7 @@ type Plan struct {
 
 // Action is what becomes of one object.
 type Action struct {
-	Kind   string // "service", "network", "secret" or "config"
+	Kind   string // "service", "network", "secret", "config" or "claim"
 	Name   string
 	Action string // see the constants
 	// Old and New are the specs of a service that changes, when a plan is asked

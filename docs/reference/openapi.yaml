@@ -995,9 +995,19 @@ components:
       type: object
     stackspec.Spec:
       properties:
+        Claims:
+          items:
+            $ref: '#/components/schemas/volumespec.Claim'
+          nullable: true
+          type: array
         Configs:
           items:
             $ref: '#/components/schemas/swarm.ConfigSpec'
+          nullable: true
+          type: array
+        ExternalVolumes:
+          items:
+            type: string
           nullable: true
           type: array
         Networks:
@@ -1609,6 +1619,86 @@ components:
           description: Nanoseconds.
           format: int64
           type: integer
+      type: object
+    volumespec.Claim:
+      properties:
+        Access:
+          type: string
+        Availability:
+          type: string
+        Class:
+          type: string
+        Group:
+          type: string
+        Labels:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+        Name:
+          type: string
+        OnDelete:
+          type: string
+        OnNodeLoss:
+          type: string
+        OnScaleDown:
+          type: string
+        Owner:
+          type: string
+        Per:
+          type: string
+        Quiesce:
+          $ref: '#/components/schemas/volumespec.Quiesce'
+        Size:
+          format: int64
+          type: integer
+        Snapshots:
+          $ref: '#/components/schemas/volumespec.Schedule'
+        Standby:
+          $ref: '#/components/schemas/volumespec.Standby'
+      type: object
+    volumespec.Quiesce:
+      properties:
+        PauseTimeout:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Post:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Pre:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Timeout:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+      type: object
+    volumespec.Schedule:
+      properties:
+        Every:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Keep:
+          format: int64
+          type: integer
+        KeepDaily:
+          format: int64
+          type: integer
+      type: object
+    volumespec.Standby:
+      properties:
+        Every:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Node:
+          type: string
       type: object
 info:
   description: Extensions to the Docker Engine API, served on /run/shoal/shoal.sock

@@ -63,6 +63,8 @@ type Cluster struct {
 	// CapabilitiesSince is when the cluster was raised to LevelCapabilities. It is
 	// zero if the cluster was created at that level or later.
 	CapabilitiesSince time.Time `json:",omitzero" level:"2"`
+	// OnNodeLoss is the default for volumes; "": volumespec.Wait.
+	OnNodeLoss string `json:",omitempty" level:"2"`
 }
 
 // Kind implements Object.

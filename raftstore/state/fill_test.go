@@ -21,6 +21,7 @@ func TestIndexesFilledAtTheEnd(t *testing.T) {
 			ID: strconv.Itoa(i), ServiceID: strconv.Itoa(n % 20), Slot: n % 7, NodeID: strconv.Itoa(n % 30),
 			Status:   taskstate.Status{State: taskstate.State(n % 3), ContainerID: strconv.Itoa(n % 900)},
 			Networks: []TaskNetwork{{NetworkID: strconv.Itoa(n % 5), Addrs: []netip.Prefix{netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(n)}), 16)}}},
+			Volumes:  []TaskVolume{{VolumeID: strconv.Itoa(n % 11)}},
 		}
 	}
 	grown, filled := newTables(), newTables()

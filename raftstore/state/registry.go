@@ -18,6 +18,12 @@ type tables struct {
 	audits         *table[*Audit]
 	trials         *table[*Trial]
 
+	persistentVolumes *table[*PersistentVolume]
+	volumeClaims      *table[*VolumeClaim]
+	volumeClasses     *table[*VolumeClass]
+	volumeSnapshots   *table[*VolumeSnapshot]
+	nodeStorage       *table[*NodeStorage]
+
 	released releasedVIPs
 }
 
@@ -42,4 +48,9 @@ var kinds = []*kindInfo{
 	register(stackRevisionKind(), func(t *tables) **table[*StackRevision] { return &t.stackRevisions }),
 	register(auditKind(), func(t *tables) **table[*Audit] { return &t.audits }),
 	register(trialKind(), func(t *tables) **table[*Trial] { return &t.trials }),
+	register(persistentVolumeKind(), func(t *tables) **table[*PersistentVolume] { return &t.persistentVolumes }),
+	register(volumeClaimKind(), func(t *tables) **table[*VolumeClaim] { return &t.volumeClaims }),
+	register(volumeClassKind(), func(t *tables) **table[*VolumeClass] { return &t.volumeClasses }),
+	register(volumeSnapshotKind(), func(t *tables) **table[*VolumeSnapshot] { return &t.volumeSnapshots }),
+	register(nodeStorageKind(), func(t *tables) **table[*NodeStorage] { return &t.nodeStorage }),
 }

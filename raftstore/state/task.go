@@ -45,6 +45,8 @@ type Task struct {
 	Moves string `json:",omitempty"`
 	// Unmoved tells of moves of this task that were given up.
 	Unmoved Unmoved `json:",omitzero"`
+	// Volumes are bound in the update that assigns the node. Each volume appears once.
+	Volumes []TaskVolume `json:",omitempty" level:"2"`
 }
 
 // Kind implements Object.
@@ -63,6 +65,7 @@ const (
 	byAddr      = 3 // of tasks that have not ended
 	byNetwork   = 4 // of tasks that have not ended
 	byContainer = 5 // of tasks that have one
+	byVolume    = 6 // of tasks that have not ended
 )
 
 func taskKind() kindSpec[*Task] {
@@ -76,6 +79,7 @@ func taskKind() kindSpec[*Task] {
 			newMultiIndex(taskAddrs),
 			newMultiIndex(taskNetworks),
 			newIndex(func(t *Task) (string, bool) { return t.Status.ContainerID, t.Status.ContainerID != "" }, nil),
+			newMultiIndex(taskVolumes),
 		},
 	}
 }

@@ -1,0 +1,22 @@
+package assignment
+
+import "shoal/api/volumespec"
+
+// CapabilityVolumes means that the node serves volumerpc.Agent and honors Task.Volumes.
+const CapabilityVolumes = "volumes"
+
+// Volume is the data behind one mount of a task.
+type Volume struct {
+	Source   string              `json:"source"` // of the volume or cluster mount, with templates expanded
+	Location volumespec.Location `json:"location"`
+	// Create allows the worker to create and activate the location. Otherwise a
+	// missing or replaced location rejects the task.
+	Create   bool   `json:"create,omitempty"`
+	Owner    string `json:"owner,omitempty"`    // UID[:GID], for Create
+	ReadOnly bool   `json:"readOnly,omitempty"` // whatever the mount says
+	// Exclusive delays the start while another container of the same service name and
+	// slot is running on the volume, such as one that the managers have given up.
+	Exclusive bool `json:"exclusive,omitempty"`
+	// Sole extends Exclusive to every container that can write to the volume.
+	Sole bool `json:"sole,omitempty"`
+}

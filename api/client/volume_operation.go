@@ -1,0 +1,75 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"shoal/api/volumespec"
+)
+
+// MoveVolume starts a move.
+func (c *Client) MoveVolume(ctx context.Context, ref string, m volumespec.Move) (volumespec.Operation, error) {
+	return post[volumespec.Operation](ctx, c, objectPath("volumes", ref)+"/move", m)
+}
+
+// DrainWithData pauses a node and starts to move its volumes. The managers drain the
+// node when all moves have succeeded.
+func (c *Client) DrainWithData(ctx context.Context, node string) ([]volumespec.Operation, error) {
+	return post[[]volumespec.Operation](ctx, c, objectPath("nodes", node)+"/drain", struct{}{})
+}
+
+// CreateSnapshot starts a snapshot.
+func (c *Client) CreateSnapshot(ctx context.Context, ref string, s volumespec.CreateSnapshot) (volumespec.Operation, error) {
+	return post[volumespec.Operation](ctx, c, objectPath("volumes", ref)+"/snapshots", s)
+}
+
+// ListSnapshots returns the snapshots of a volume, or of all volumes for "", oldest first.
+func (c *Client) ListSnapshots(ctx context.Context, ref string) ([]volumespec.Snapshot, error) {
+	return get[[]volumespec.Snapshot](ctx, c, prefix+"/volume-snapshots"+params{"volume": ref}.encode())
+}
+
+// RemoveSnapshot deletes a snapshot.
+func (c *Client) RemoveSnapshot(ctx context.Context, ref, name string) error {
+	return c.call(ctx, http.MethodDelete, objectPath("volumes", ref)+"/snapshots/"+url.PathEscape(name), nil, nil, nil)
+}
+
+// RestoreVolume starts to restore a snapshot or a backup.
+func (c *Client) RestoreVolume(ctx context.Context, ref string, r volumespec.Restore) (volumespec.Operation, error) {
+	return post[volumespec.Operation](ctx, c, objectPath("volumes", ref)+"/restore", r)
+}
+
+// CloneVolume starts to copy a volume into a new claim.
+func (c *Client) CloneVolume(ctx context.Context, ref string, clone volumespec.Clone) (volumespec.Operation, error) {
+	return post[volumespec.Operation](ctx, c, objectPath("volumes", ref)+"/clone", clone)
+}
+
+// BackupVolume starts a backup from a new snapshot.
+func (c *Client) BackupVolume(ctx context.Context, ref string, r volumespec.Repository) (volumespec.Operation, error) {
+	return post[volumespec.Operation](ctx, c, objectPath("volumes", ref)+"/backup", r)
+}
+
+// ListVolumeBackups returns the backups in a repository, oldest first.
+func (c *Client) ListVolumeBackups(ctx context.Context, l volumespec.ListBackups) ([]volumespec.Backup, error) {
+	return post[[]volumespec.Backup](ctx, c, prefix+"/volume-backups", l)
+}
+
+// PromoteStandby starts to replace a volume with its standby copy.
+func (c *Client) PromoteStandby(ctx context.Context, ref string) (volumespec.Operation, error) {
+	return post[volumespec.Operation](ctx, c, objectPath("volumes", ref)+"/promote", struct{}{})
+}
+
+// ListVolumeOperations returns the current and recent operations, oldest first.
+func (c *Client) ListVolumeOperations(ctx context.Context) ([]volumespec.Operation, error) {
+	return get[[]volumespec.Operation](ctx, c, prefix+"/volume-operations")
+}
+
+// InspectVolumeOperation returns an operation with its progress.
+func (c *Client) InspectVolumeOperation(ctx context.Context, id string) (volumespec.Operation, error) {
+	return get[volumespec.Operation](ctx, c, objectPath("volume-operations", id))
+}
+
+// CancelVolumeOperation stops an operation and leaves its volumes as they were.
+func (c *Client) CancelVolumeOperation(ctx context.Context, id string) error {
+	return c.call(ctx, http.MethodDelete, objectPath("volume-operations", id), nil, nil, nil)
+}

@@ -1,0 +1,72 @@
+package volumespec
+
+// Register adds an existing directory as a volume that a claim can bind.
+type Register struct {
+	Name  string
+	Path  string
+	Node  string `json:",omitempty"` // required for local classes
+	Class string `json:",omitempty"`
+	Size  int64  `json:",omitempty"`
+}
+
+// Resize grows a volume and, unless it has one volume per replica, its claim. The
+// name of such a claim grows all of its volumes.
+type Resize struct{ Size int64 }
+
+// Rebind changes which data a volume's tasks use. Exactly one of Empty, Keep, NodeOff
+// and To must be set.
+type Rebind struct {
+	// Empty replaces the data with an empty volume. The old data goes to the trash.
+	Empty bool `json:",omitempty"`
+	// Keep chooses this copy for the tasks that are waiting, and accepts the data that
+	// a lost volume's node has now.
+	Keep bool `json:",omitempty"`
+	// NodeOff declares that the node that last wrote to shared storage is powered off.
+	NodeOff bool `json:",omitempty"`
+	// To binds a volume without a claim to this claim: NAME or NAME.REPLICA.
+	To string `json:",omitempty"`
+}
+
+// Undelete takes a volume out of the trash.
+type Undelete struct {
+	As string `json:",omitempty"` // a new name, required if the old one is in use
+}
+
+// Move transfers a volume, and those that share a task with it, to another node.
+type Move struct {
+	Node string `json:",omitempty"` // unset, shoal chooses
+}
+
+// CreateSnapshot takes a snapshot.
+type CreateSnapshot struct {
+	Name string
+	With []string `json:",omitempty"` // other volumes on the node, captured at the same instant
+}
+
+// Restore replaces a volume's data. The previous data goes to the trash. With
+// Repository, the volume need not exist.
+type Restore struct {
+	Snapshot   string      `json:",omitempty"`
+	Repository *Repository `json:",omitempty"`
+	Backup     string      `json:",omitempty"` // ID; unset, the newest backup of From
+	From       string      `json:",omitempty"` // Backup.Volume; unset, the volume's own name
+	Node       string      `json:",omitempty"` // unset, the volume's node, or shoal chooses
+}
+
+// Clone creates a claim that starts with a copy of a volume or of its snapshot.
+type Clone struct {
+	Claim    Claim
+	Snapshot string `json:",omitempty"`
+	Node     string `json:",omitempty"`
+}
+
+// ListBackups reads a repository from a node.
+type ListBackups struct {
+	Repository Repository
+	Node       string `json:",omitempty"`
+}
+
+// Settings are the cluster's defaults for volumes.
+type Settings struct {
+	OnNodeLoss string
+}

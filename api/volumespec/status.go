@@ -1,0 +1,90 @@
+package volumespec
+
+import "time"
+
+// Phase is the state of a volume's data.
+type Phase string
+
+// The phases.
+const (
+	Pending  Phase = "pending" // created when its first task is prepared
+	Ready    Phase = "ready"
+	Lost     Phase = "lost" // its node no longer has it
+	Trashed  Phase = "trashed"
+	Deleting Phase = "deleting"
+)
+
+// Volume is a volume as the API reports it. Requests refer to one by ID or ID prefix,
+// or as NAME, NAME.REPLICA or NAME@NODE.
+type Volume struct {
+	ID, Name  string
+	Ref       string // the shortest unambiguous reference
+	CreatedAt time.Time
+	Phase     Phase
+	Message   string `json:",omitempty"` // what needs attention
+	Location  Location
+	Node      string    `json:",omitempty"` // hostname
+	Class     string    `json:",omitempty"`
+	Claimed   bool      `json:",omitempty"` // bound to the claim called Name
+	Available bool      `json:",omitempty"` // pre-registered, and not bound yet
+	Replica   string    `json:",omitempty"`
+	Slots     []string  `json:",omitempty"` // SERVICE.SLOT of the tasks that return to it
+	Services  []string  `json:",omitempty"` // existing services that use it
+	Tasks     []string  `json:",omitempty"` // IDs of tasks that may have it mounted
+	Used      *int64    `json:",omitempty"` // latest sample
+	IdleSince time.Time `json:",omitzero"`  // zero while in use
+	DeleteAt  time.Time `json:",omitzero"`  // of a trashed volume; zero: never
+	Operation string    `json:",omitempty"` // ID of the one in progress
+
+	SnapshotAt  time.Time `json:",omitzero"` // of the newest snapshot
+	BackupAt    time.Time `json:",omitzero"`
+	StandbyAt   time.Time `json:",omitzero"` // age of the standby's data
+	StandbyNode string    `json:",omitempty"`
+}
+
+// ClaimStatus is a claim as the API reports it.
+type ClaimStatus struct {
+	Claim
+	ID        string
+	Version   uint64
+	CreatedAt time.Time
+	UpdatedAt time.Time
+	Volumes   []Volume `json:",omitempty"` // none until a task is placed
+	Services  []string `json:",omitempty"`
+}
+
+// Snapshot is a consistent copy of a volume.
+type Snapshot struct {
+	ID, Name  string
+	VolumeID  string
+	Volume    string // reference
+	Node      string `json:",omitempty"` // hostname
+	TakenAt   time.Time
+	Bytes     int64
+	Scheduled bool `json:",omitempty"`
+}
+
+// Backup is a snapshot in a repository.
+type Backup struct {
+	ID      string
+	Volume  string // NAME or NAME.REPLICA
+	TakenAt time.Time
+	Bytes   int64 `json:",omitempty"`
+}
+
+// Operation is a long operation. It continues without its client, on any leader.
+type Operation struct {
+	ID        string
+	Type      string   // move, snapshot, restore, clone, backup, standby or promote
+	Volumes   []string // references
+	Step      string   // for display
+	CreatedAt time.Time
+	Done      bool          `json:",omitempty"`
+	Error     string        `json:",omitempty"` // the cause of failure if Done, else of the last retry
+	Result    string        `json:",omitempty"` // one line for the user
+	Downtime  time.Duration `json:",omitempty"` // how long tasks were stopped or paused
+	Progress  Progress      `json:",omitzero"`  // of the current step
+}
+
+// Progress counts the bytes of a transfer. Total is 0 if unknown.
+type Progress struct{ Bytes, Total int64 }

@@ -1,0 +1,58 @@
+package state
+
+import "github.com/docker/docker/api/types/swarm"
+
+// KindNodeStorage is the kind of NodeStorage.
+const KindNodeStorage Kind = "nodestorage"
+
+// NodeStorage is what a node offers to volumes. It is separate from Node, whose version
+// clients compare when they update it.
+type NodeStorage struct {
+	NodeID string
+	swarm.Meta
+	Tools []string `json:",omitempty"`
+	// Allocatable is the free space plus what sized volumes already use of their size, by
+	// class path. It is rewritten only when it changes substantially.
+	Allocatable map[string]int64 `json:",omitempty"`
+}
+
+// Kind implements Object.
+func (*NodeStorage) Kind() Kind { return KindNodeStorage }
+
+// Key implements Object.
+func (s *NodeStorage) Key() string { return s.NodeID }
+
+func (s *NodeStorage) meta() *swarm.Meta { return &s.Meta }
+
+func nodeStorageKind() kindSpec[*NodeStorage] {
+	return kindSpec[*NodeStorage]{level: LevelVolumes, lowDisk: allowCreate}
+}
+
+// NodeStorage returns what a node last reported, or nil.
+func (v *View) NodeStorage(nodeID string) *NodeStorage { return v.tables.nodeStorage.get(nodeID) }
+
+// UnreservedSpace returns the space below a class path of a node that no volume has
+// reserved. It reports false if the node has not reported that path.
+func (v *View) UnreservedSpace(nodeID, path string) (int64, bool) {
+	s := v.NodeStorage(nodeID)
+	if s == nil {
+		return 0, false
+	}
+	space, ok := s.Allocatable[path]
+	for p := range v.VolumesOfNode(nodeID) {
+		if p.Reserves() && p.Location.Path == path {
+			space -= p.Location.Size
+		}
+	}
+	return max(space, 0), ok
+}
+
+// Reserves reports whether the volume's size counts against the space of its node.
+func (p *PersistentVolume) Reserves() bool {
+	return p.Live() && p.Location.Driver.Local() && !p.Location.External
+}
+
+// TracksVolumes reports whether the cluster's feature level allows volume records.
+func (v *View) TracksVolumes() bool {
+	return v.Cluster() != nil && v.Cluster().CurrentLevel() >= LevelVolumes
+}

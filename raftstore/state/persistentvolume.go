@@ -1,0 +1,145 @@
+package state
+
+import (
+	"iter"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/volumespec"
+)
+
+// KindPersistentVolume is the kind of PersistentVolume.
+const KindPersistentVolume Kind = "persistentvolume"
+
+// LevelVolumes is the feature level from which volumes are tracked.
+const LevelVolumes = 2
+
+// PersistentVolume records where data is. It outlives tasks, services and stacks. Plain
+// volumes with one name may exist on several nodes, and each has its own record.
+type PersistentVolume struct {
+	ID string
+	swarm.Meta
+	Name     string // the source of mounts
+	Phase    volumespec.Phase
+	Location volumespec.Location // without an ID until a task is placed
+	Hostname string              `json:",omitempty"` // of the node, which may have been removed
+	// Inactive means that the node has set the data aside, or has yet to activate it.
+	Inactive bool   `json:",omitempty"`
+	Message  string `json:",omitempty"` // why it is lost or trashed
+	Class    string `json:",omitempty"`
+	// Claimed binds it to the claim called Name, and Replica to a slot number or, for
+	// global services, a node ID.
+	Claimed   bool     `json:",omitempty"`
+	Replica   string   `json:",omitempty"`
+	Available bool     `json:",omitempty"` // pre-registered: any matching claim may bind it
+	Slots     []string `json:",omitempty"` // SERVICE.SLOT, sorted
+	// Claim is the removed claim of a trashed volume, which undelete recreates.
+	Claim *volumespec.Claim `json:",omitempty"`
+
+	Reclaim   volumespec.Reclaim `json:",omitempty"`
+	TrashTime time.Duration      `json:",omitempty"`
+	DeleteAt  time.Time          `json:",omitzero"`  // zero: it stays in the trash
+	Growing   bool               `json:",omitempty"` // the node has yet to apply Location.Size
+	Alert     int                `json:",omitempty"` // percentage of the size exceeded: 80 or 95
+	IdleSince time.Time          `json:",omitzero"`
+	BackupAt  time.Time          `json:",omitzero"`
+
+	// Operation is the ID of the operation in progress. While it sets Held, the tasks
+	// are stopped and no new ones are placed.
+	Operation string `json:",omitempty"`
+	Held      bool   `json:",omitempty"`
+}
+
+// TaskVolume is a volume that the scheduler bound for a task.
+type TaskVolume struct {
+	Source     string // of the mount, with templates expanded
+	VolumeID   string
+	LocationID string // the task is replaced when the volume has another
+	ReadOnly   bool   `json:",omitempty"`
+	Exclusive  bool   `json:",omitempty"` // see assignment.Volume
+}
+
+// Kind implements Object.
+func (*PersistentVolume) Kind() Kind { return KindPersistentVolume }
+
+// Key implements Object.
+func (p *PersistentVolume) Key() string { return p.ID }
+
+func (p *PersistentVolume) meta() *swarm.Meta { return &p.Meta }
+
+// Live reports whether tasks can be bound to the volume.
+func (p *PersistentVolume) Live() bool {
+	return p.Phase != volumespec.Trashed && p.Phase != volumespec.Deleting
+}
+
+// Positions of the indexes in the table, after byName.
+const (
+	volumeByNode = iota + 1
+	volumeBySlot
+	volumeAvailable
+)
+
+func persistentVolumeKind() kindSpec[*PersistentVolume] {
+	return kindSpec[*PersistentVolume]{
+		level:   LevelVolumes,
+		lowDisk: allowCreate,
+		name:    func(p *PersistentVolume) string { return p.Name },
+		indexes: []index[*PersistentVolume]{
+			newIndex(func(p *PersistentVolume) (string, bool) { return p.Name, true }, nil),
+			newIndex(func(p *PersistentVolume) (string, bool) { return p.Location.NodeID, true }, nil),
+			newMultiIndex(func(p *PersistentVolume, yield func(string)) {
+				for _, slot := range p.Slots {
+					if p.Live() {
+						yield(p.Name + "/" + slot)
+					}
+				}
+			}),
+			newIndex(func(p *PersistentVolume) (string, bool) { return p.Class, p.Available && p.Live() }, nil),
+		},
+	}
+}
+
+// PersistentVolume returns the volume with this ID, or nil.
+func (v *View) PersistentVolume(id string) *PersistentVolume {
+	return v.tables.persistentVolumes.get(id)
+}
+
+// PersistentVolumes yields the volumes whose ID begins with prefix.
+func (v *View) PersistentVolumes(prefix string) iter.Seq[*PersistentVolume] {
+	return v.tables.persistentVolumes.prefix(prefix)
+}
+
+// VolumesNamed yields the volumes with this name, including trashed ones.
+func (v *View) VolumesNamed(name string) iter.Seq[*PersistentVolume] {
+	return v.tables.persistentVolumes.indexes[byName].equal(name)
+}
+
+// VolumesOfNode yields the volumes whose location has this node ID, which may be empty.
+func (v *View) VolumesOfNode(nodeID string) iter.Seq[*PersistentVolume] {
+	return v.tables.persistentVolumes.indexes[volumeByNode].equal(nodeID)
+}
+
+// VolumeOfSlot returns the live volume with this name that SERVICE.SLOT is bound to, or nil.
+func (v *View) VolumeOfSlot(name, slot string) *PersistentVolume {
+	return first(v.tables.persistentVolumes.indexes[volumeBySlot].equal(name + "/" + slot))
+}
+
+// AvailableVolumes yields the pre-registered volumes of a class that no claim has bound.
+func (v *View) AvailableVolumes(class string) iter.Seq[*PersistentVolume] {
+	return v.tables.persistentVolumes.indexes[volumeAvailable].equal(class)
+}
+
+// TasksOfVolume yields the tasks that have not ended and are bound to a volume.
+func (v *View) TasksOfVolume(id string) iter.Seq[*Task] {
+	return v.tables.tasks.indexes[byVolume].equal(id)
+}
+
+func taskVolumes(t *Task, yield func(string)) {
+	if t.Status.State.Terminal() {
+		return
+	}
+	for _, tv := range t.Volumes {
+		yield(tv.VolumeID)
+	}
+}
