@@ -1,0 +1,139 @@
+package volumerpc
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/api/volumespec"
+	"shoal/internal/apierr"
+	"shoal/internal/httperr"
+)
+
+// Client is the Agent of another node. Cancelling a call cancels the work on that node.
+type Client struct {
+	transport http.RoundTripper
+	addr      string
+}
+
+// NewClient returns a client for the node whose cluster port is at addr.
+func NewClient(rt http.RoundTripper, addr string) *Client { return &Client{rt, addr} }
+
+func call[T any](ctx context.Context, c *Client, method string, request any, report Report) (result T, err error) {
+	body, err := json.Marshal(request)
+	if err != nil {
+		return result, err
+	}
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+c.addr+Path+method, bytes.NewReader(body))
+	if err != nil {
+		return result, apierr.Invalid("node address %q: %v", c.addr, err)
+	}
+	r.Header.Set("Content-Type", "application/json")
+	response, err := c.transport.RoundTrip(r)
+	if err != nil {
+		return result, c.unreachable(err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return result, c.refusal(response)
+	}
+	for decoder := json.NewDecoder(response.Body); ; {
+		var l line[T]
+		switch err := decoder.Decode(&l); {
+		case err != nil:
+			return result, c.unreachable(err)
+		case l.Error != nil:
+			return result, l.Error
+		case l.Result != nil:
+			return *l.Result, nil
+		case l.Progress != nil && report != nil:
+			report(*l.Progress)
+		}
+	}
+}
+
+func (c *Client) unreachable(err error) error {
+	return fmt.Errorf("%w: %w", apierr.Unavailable("node at %s is unreachable", c.addr), err)
+}
+
+// refusal is the error of a request that did not reach an agent. It is never
+// ErrNotFound, which would mean that data is missing.
+func (c *Client) refusal(response *http.Response) error {
+	text, _ := io.ReadAll(io.LimitReader(response.Body, 1<<10)) // the status suffices
+	err := httperr.Parse(response.StatusCode, text)
+	if errdefs.IsNotFound(err) {
+		return apierr.NotImplemented("node at %s does not support volumes; upgrade shoal there", c.addr)
+	}
+	return err
+}
+
+func (c *Client) change(ctx context.Context, method string, l volumespec.Location) error {
+	_, err := call[none](ctx, c, method, l, nil)
+	return err
+}
+
+// Inventory implements Agent.
+func (c *Client) Inventory(ctx context.Context, r InventoryRequest) (Inventory, error) {
+	return call[Inventory](ctx, c, "inventory", r, nil)
+}
+
+// Create implements Agent.
+func (c *Client) Create(ctx context.Context, l volumespec.Location) error {
+	return c.change(ctx, "create", l)
+}
+
+// Activate implements Agent.
+func (c *Client) Activate(ctx context.Context, l volumespec.Location) (string, error) {
+	return call[string](ctx, c, "activate", l, nil)
+}
+
+// SetAside implements Agent.
+func (c *Client) SetAside(ctx context.Context, l volumespec.Location) error {
+	return c.change(ctx, "set-aside", l)
+}
+
+// Delete implements Agent.
+func (c *Client) Delete(ctx context.Context, l volumespec.Location) error {
+	return c.change(ctx, "delete", l)
+}
+
+// Resize implements Agent.
+func (c *Client) Resize(ctx context.Context, l volumespec.Location) error {
+	return c.change(ctx, "resize", l)
+}
+
+// Export implements Agent.
+func (c *Client) Export(ctx context.Context, r ExportRequest) (string, error) {
+	return call[string](ctx, c, "export", r, nil)
+}
+
+// Copy implements Agent.
+func (c *Client) Copy(ctx context.Context, r CopyRequest, report Report) (Result, error) {
+	return call[Result](ctx, c, "copy", r, report)
+}
+
+// Snapshot implements Agent.
+func (c *Client) Snapshot(ctx context.Context, r SnapshotRequest, report Report) (Result, error) {
+	return call[Result](ctx, c, "snapshot", r, report)
+}
+
+// Backup implements Agent.
+func (c *Client) Backup(ctx context.Context, r BackupRequest, report Report) (Result, error) {
+	return call[Result](ctx, c, "backup", r, report)
+}
+
+// RestoreBackup implements Agent.
+func (c *Client) RestoreBackup(ctx context.Context, r RestoreRequest, report Report) (Result, error) {
+	return call[Result](ctx, c, "restore-backup", r, report)
+}
+
+// ListBackups implements Agent.
+func (c *Client) ListBackups(ctx context.Context, r Repository) ([]volumespec.Backup, error) {
+	list, err := call[backups](ctx, c, "list-backups", r, nil)
+	return list.Backups, err
+}
