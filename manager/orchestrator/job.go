@@ -121,7 +121,7 @@ func (p *planner) globalJob(slots []*slot) (here []*slot) {
 	}
 	for n := range p.view.Nodes() {
 		s := byNode[n.ID]
-		if !usable(n) || !constraint.MatchAll(p.constraints, facts(n)) {
+		if !usable(n) || !constraint.MatchAll(p.constraints, n.Facts()) {
 			continue
 		}
 		delete(byNode, n.ID)

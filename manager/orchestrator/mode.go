@@ -73,7 +73,7 @@ func (p *planner) global(slots []*slot) []*slot {
 	var here []*slot
 	for n := range p.view.Nodes() {
 		s := byNode[n.ID]
-		if !usable(n) || !constraint.MatchAll(p.constraints, facts(n)) {
+		if !usable(n) || !constraint.MatchAll(p.constraints, n.Facts()) {
 			continue
 		}
 		delete(byNode, n.ID)

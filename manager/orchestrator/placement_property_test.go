@@ -104,7 +104,7 @@ func (p *placer) work() (worked bool) {
 
 func fits(n *state.Node) bool {
 	c, err := constraint.Parse([]string{"node.labels.zone == a"})
-	return err == nil && constraint.MatchAll(c, facts(n))
+	return err == nil && constraint.MatchAll(c, n.Facts())
 }
 
 func (p *placer) check(rt *rapid.T, replicas int) {

@@ -294,7 +294,7 @@ func (p *planner) dirty(t *state.Task) bool {
 		return true
 	case state.DiffersInPlacement:
 		n := p.view.Node(t.NodeID)
-		return n == nil || !constraint.MatchAll(p.constraints, facts(n))
+		return n == nil || !constraint.MatchAll(p.constraints, n.Facts())
 	default:
 		return p.asksInVain(t)
 	}

@@ -171,7 +171,7 @@ func (p *planner) lingers(s *slot, t *state.Task) bool {
 		return false
 	}
 	n := p.view.Node(t.NodeID)
-	return n != nil && n.Status.State != swarm.NodeStateDown && constraint.MatchAll(p.constraintsOf(t.Revision), facts(n))
+	return n != nil && n.Status.State != swarm.NodeStateDown && constraint.MatchAll(p.constraintsOf(t.Revision), n.Facts())
 }
 
 // giveWay has a task that lingers succeeded by one that starts at once. It stops
@@ -298,7 +298,7 @@ func (p *planner) lost(s *slot, t *state.Task) bool {
 	if !known {
 		n := p.view.Node(t.NodeID)
 		over = n == nil || !usable(n) ||
-			n.Spec.Availability == swarm.NodeAvailabilityActive && !constraint.MatchAll(p.constraintsOf(t.Revision), facts(n))
+			n.Spec.Availability == swarm.NodeAvailabilityActive && !constraint.MatchAll(p.constraintsOf(t.Revision), n.Facts())
 		p.over[at] = over
 	}
 	return over

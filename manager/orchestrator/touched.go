@@ -101,7 +101,7 @@ func nodeMatters(e state.Event) bool {
 		return true
 	}
 	a, b := e.Old.(*state.Node), e.New.(*state.Node)
-	fa, fb := facts(a), facts(b)
+	fa, fb := a.Facts(), b.Facts()
 	return a.Status.State != b.Status.State || a.Spec.Availability != b.Spec.Availability || a.StartFirst != b.StartFirst ||
 		fa.Hostname != fb.Hostname || fa.IP != fb.IP || fa.Role != fb.Role || fa.OS != fb.OS || fa.Arch != fb.Arch ||
 		!maps.Equal(fa.NodeLabels, fb.NodeLabels) || !maps.Equal(fa.EngineLabels, fb.EngineLabels)

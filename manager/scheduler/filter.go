@@ -222,13 +222,7 @@ func (n *nodeInfo) has(p swarm.PluginDescription) bool {
 }
 
 // Facts returns what constraints may ask about a node.
-func Facts(n *state.Node) constraint.Facts {
-	return constraint.Facts{
-		ID: n.ID, Hostname: n.Description.Hostname, IP: n.Status.Addr, Role: string(n.Spec.Role),
-		OS: n.Description.Platform.OS, Arch: n.Description.Platform.Architecture,
-		NodeLabels: n.Spec.Labels, EngineLabels: n.Description.Engine.Labels,
-	}
-}
+func Facts(n *state.Node) constraint.Facts { return n.Facts() }
 
 // Unmet returns the constraints of a placement that a node does not meet.
 func Unmet(n *state.Node, p *swarm.Placement) (failed []string) {

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/internal/constraint"
 )
 
 // KindNode is the kind of Node.
@@ -75,6 +77,15 @@ func nodeKind() kindSpec[*Node] {
 // ValidDataPathAddr reports whether addr can be the DataPathAddr of a node.
 func ValidDataPathAddr(addr netip.Addr) bool {
 	return addr.Zone() == "" && (addr.IsGlobalUnicast() || addr.IsLoopback())
+}
+
+// Facts returns what constraints may ask about the node.
+func (n *Node) Facts() constraint.Facts {
+	return constraint.Facts{
+		ID: n.ID, Hostname: n.Description.Hostname, IP: n.Status.Addr, Role: string(n.Spec.Role),
+		OS: n.Description.Platform.OS, Arch: n.Description.Platform.Architecture,
+		NodeLabels: n.Spec.Labels, EngineLabels: n.Description.Engine.Labels,
+	}
 }
 
 // CurrentRole is the role that the node has, whatever it should have.

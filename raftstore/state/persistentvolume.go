@@ -2,8 +2,10 @@ package state
 
 import (
 	"iter"
+	"slices"
 	"time"
 
+	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/volumespec"
@@ -141,5 +143,24 @@ func taskVolumes(t *Task, yield func(string)) {
 	}
 	for _, tv := range t.Volumes {
 		yield(tv.VolumeID)
+	}
+}
+
+// ServicesMounting yields the services whose spec has a volume or cluster mount with this source.
+func (v *View) ServicesMounting(source string) iter.Seq[*Service] {
+	return v.tables.services.indexes[serviceByVolume].equal(source)
+}
+
+func serviceVolumes(s *Service, yield func(string)) {
+	c := s.Spec.TaskTemplate.ContainerSpec
+	if c == nil {
+		return
+	}
+	var seen []string
+	for _, m := range c.Mounts {
+		if (m.Type == mount.TypeVolume || m.Type == mount.TypeCluster) && m.Source != "" && !slices.Contains(seen, m.Source) {
+			seen = append(seen, m.Source)
+			yield(m.Source)
+		}
 	}
 }

@@ -49,6 +49,7 @@ const (
 	serviceByValue   = 4 // of services
 	byDependency     = 5 // of services; by the name of what they depend on
 	serviceByStack   = 6 // of services
+	serviceByVolume  = 7 // of services
 )
 
 func serviceKind() kindSpec[*Service] {
@@ -64,6 +65,7 @@ func serviceKind() kindSpec[*Service] {
 			newMultiIndex(func(s *Service, yield func(string)) { valueKeys(&s.Spec, yield) }),
 			newMultiIndex(serviceDependencies),
 			newIndex(func(s *Service) (string, bool) { return stackOf(&s.Spec.Annotations) }, nil),
+			newMultiIndex(serviceVolumes),
 		},
 	}
 }

@@ -1,0 +1,138 @@
+package binding
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"shoal/api/volumespec"
+	"shoal/internal/taskstate"
+	"shoal/raftstore/state"
+)
+
+// blocked returns why the task cannot mount p now, or nil.
+func (r *Request) blocked(n need, p *state.PersistentVolume) *Conflict {
+	switch {
+	case p.Held || p.Location.ID == "":
+		return conflict(Busy, p, "volume %s is being moved or restored", p.Name)
+	case p.Phase == volumespec.Lost:
+		return conflict(Lost, p, "volume %s is lost: %s", p.Name, p.Message)
+	case p.Inactive && !Down(r.view.Node(p.Location.NodeID)), p.Inactive && !p.Location.Driver.Local():
+		return conflict(Busy, p, "volume %s is being activated", p.Name)
+	case p.Phase == volumespec.Pending && !p.Location.Driver.Local() && !n.attaches() && !Down(r.view.Node(p.Location.NodeID)):
+		// One node creates it, so that a node without the shared mount fails instead of
+		// starting on its own empty directory.
+		return conflict(Busy, p, "volume %s is being created", p.Name)
+	}
+	for o := range r.view.TasksOfVolume(p.ID) {
+		if c := r.excludes(n, p, o); c != nil {
+			return c
+		}
+	}
+	return nil
+}
+
+// excludes returns why the task cannot mount p while o has not ended, or nil.
+func (r *Request) excludes(n need, p *state.PersistentVolume, o *state.Task) *Conflict {
+	theirs := o.Volumes[slices.IndexFunc(o.Volumes, func(tv state.TaskVolume) bool { return tv.VolumeID == p.ID })]
+	revision := r.view.Revision(o.ServiceID, o.Revision)
+	// A down node is dealt with by the volume's node, which the task cannot leave.
+	if o.ID == r.task.ID || revision == nil || theirs.LocationID != p.Location.ID || Down(r.view.Node(o.NodeID)) {
+		return nil
+	}
+	other := slotOf(&revision.Spec, o)
+	sameSlot := other == r.slot
+	if sameSlot && o.ServiceID == r.task.ServiceID && r.task.Desired == taskstate.Ready {
+		return nil // the orchestrator starts a replacement only after o has ended
+	}
+	bothWrite := !n.ReadOnly && !theirs.ReadOnly
+	limited := n.access() == volumespec.SingleWriter || n.access() == volumespec.OneWriter && bothWrite
+	switch {
+	case !limited && (!sameSlot || !bothWrite || !n.exclusive(n.claim)):
+		return nil
+	case sameSlot || o.Desired > taskstate.Complete:
+		return conflict(Busy, p, "volume %s is in use until task %s has stopped", p.Name, other)
+	}
+	return conflict(InUse, p, "volume %s has access mode %s and is in use by task %s", p.Name, n.access(), other)
+}
+
+// neverCreated reports whether a new volume can still go to any node, because its node
+// confirmed the end of all its tasks before it had created their containers.
+func neverCreated(v *state.View, p *state.PersistentVolume) bool {
+	if p.Phase != volumespec.Pending {
+		return false
+	}
+	confirmed := false
+	for t := range v.TasksOfNode(p.Location.NodeID) {
+		if !slices.ContainsFunc(t.Volumes, func(tv state.TaskVolume) bool { return tv.LocationID == p.Location.ID }) {
+			continue
+		}
+		if s := t.Status; s.ContainerID != "" || s.State != taskstate.Rejected && s.State != taskstate.Shutdown {
+			return false
+		}
+		confirmed = true
+	}
+	return confirmed
+}
+
+// Evicted reports whether a task must stop because of one of its volumes.
+func Evicted(v *state.View, t *state.Task) bool {
+	return slices.ContainsFunc(t.Volumes, func(tv state.TaskVolume) bool {
+		p := v.PersistentVolume(tv.VolumeID)
+		if p == nil {
+			return false
+		}
+		claim := v.ClaimOf(p)
+		return p.Held || p.Location.ID != tv.LocationID || claim != nil && claim.Spec.Availability == volumespec.Drain
+	})
+}
+
+// Services returns the existing services that use a volume or would return to it.
+func Services(v *state.View, p *state.PersistentVolume) []*state.Service {
+	if !p.Live() {
+		return nil
+	}
+	var services []*state.Service
+	if claim := v.ClaimOf(p); claim != nil && p.Replica == "" {
+		services = slices.Collect(v.ServicesMounting(p.Name))
+	}
+	for _, key := range p.Slots {
+		slot := parseSlot(key)
+		if s := v.ServiceByName(slot.service); s != nil && mayMount(s, p.Name) && !scaledAway(s, slot.replica) {
+			services = append(services, s)
+		}
+	}
+	for t := range v.TasksOfVolume(p.ID) {
+		if s := v.Service(t.ServiceID); s != nil && t.Desired <= taskstate.Complete {
+			services = append(services, s)
+		}
+	}
+	return distinct(services)
+}
+
+// ClaimServices returns the existing services that mount a claim.
+func ClaimServices(v *state.View, c *state.VolumeClaim) []*state.Service {
+	services := slices.Collect(v.ServicesMounting(c.Spec.Name))
+	for _, p := range v.VolumesOfClaim(c.Spec.Name) {
+		services = append(services, Services(v, p)...)
+	}
+	return distinct(services)
+}
+
+func distinct(services []*state.Service) []*state.Service {
+	slices.SortFunc(services, func(a, b *state.Service) int { return strings.Compare(a.Spec.Name, b.Spec.Name) })
+	return slices.Compact(services)
+}
+
+func mayMount(s *state.Service, name string) bool {
+	return slices.ContainsFunc(Mounts(&s.Spec.TaskTemplate), func(m Mount) bool {
+		return m.Source == name || strings.Contains(m.Source, "{{") || strings.HasPrefix(m.Source, groupPrefix)
+	})
+}
+
+// scaledAway reports whether a service runs without a replica. One at zero is only stopped.
+func scaledAway(s *state.Service, replica string) bool {
+	number, err := strconv.Atoi(replica)
+	count := replicas(&s.Spec)
+	return err == nil && count > 0 && number > count
+}

@@ -1,0 +1,166 @@
+// Package binding decides which data the mounts of a task refer to, and so on which
+// nodes the task can run. It is pure: the scheduler commits its changes together with
+// the placement, and explanations, operations and the API reuse its rules.
+//
+// A slot returns to the volume that it was bound to, or waits for it. Bindings use the
+// service's name, so they survive its removal.
+package binding
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/docker/docker/api/types/mount"
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/volumespec"
+	"shoal/internal/tasktemplate"
+	"shoal/raftstore/state"
+)
+
+// groupPrefix marks the source of a cluster mount that accepts any claim of a group.
+const groupPrefix = "group:"
+
+// Mount is a named volume that a task spec mounts, at one target or several.
+type Mount struct {
+	Source     string
+	Cluster    bool // it requires a claim
+	ReadOnly   bool
+	Remote     bool // the engine mounts it from elsewhere, so it is not tracked
+	HasOptions bool
+	Shareable  bool
+	OnNodeLoss string
+}
+
+// Mounts returns the named volumes of a spec that can outlive a task. Templates in
+// their sources are not expanded.
+func Mounts(spec *swarm.TaskSpec) (mounts []Mount) {
+	if spec.ContainerSpec == nil {
+		return nil
+	}
+	for _, m := range spec.ContainerSpec.Mounts {
+		next, ok := mountOf(m)
+		if !ok {
+			continue
+		}
+		if i := slices.IndexFunc(mounts, func(o Mount) bool { return o.Source == m.Source }); i >= 0 {
+			mounts[i].ReadOnly = mounts[i].ReadOnly && next.ReadOnly
+		} else {
+			mounts = append(mounts, next)
+		}
+	}
+	return mounts
+}
+
+func mountOf(m mount.Mount) (Mount, bool) {
+	named := (m.Type == mount.TypeVolume || m.Type == mount.TypeCluster) && m.Source != ""
+	if !named || refersTo(m.Source, ".Task.ID", ".Task.Name") {
+		return Mount{}, false
+	}
+	out := Mount{Source: m.Source, Cluster: m.Type == mount.TypeCluster, ReadOnly: m.ReadOnly}
+	o := m.VolumeOptions
+	if o == nil {
+		return out, true
+	}
+	out.Shareable, _ = strconv.ParseBool(o.Labels[volumespec.LabelShareable]) // validated; unset is false
+	out.OnNodeLoss = o.Labels[volumespec.LabelOnNodeLoss]
+	if d := o.DriverConfig; d != nil {
+		out.Remote, out.HasOptions = !volumespec.OnLocalDisk(d.Name, d.Options), len(d.Options) > 0
+		return out, d.Options["type"] != "tmpfs"
+	}
+	return out, true
+}
+
+func refersTo(source string, fields ...string) bool {
+	return strings.Contains(source, "{{") && slices.ContainsFunc(fields, func(f string) bool { return strings.Contains(source, f) })
+}
+
+// Exclusive returns a volume that two tasks of one slot must not mount at once, or "".
+func Exclusive(v *state.View, spec *swarm.TaskSpec) string {
+	for _, m := range Mounts(spec) {
+		if m.exclusive(v.VolumeClaim(m.Source)) {
+			return m.Source
+		}
+	}
+	return ""
+}
+
+func (m Mount) exclusive(claim *state.VolumeClaim) bool {
+	if claim != nil {
+		switch claim.Spec.Access {
+		case volumespec.SingleWriter:
+			return true
+		case volumespec.OneWriter:
+			return !m.ReadOnly
+		case volumespec.Many, volumespec.ReadOnly:
+			return false
+		case volumespec.SingleNode:
+		}
+	}
+	return !m.ReadOnly && !m.Shareable
+}
+
+// slot identifies the place of a task independently of the service's ID.
+type slot struct {
+	service string
+	replica string // the slot number, or the node ID of a global service
+}
+
+func (s slot) String() string { return s.service + "." + s.replica }
+
+func parseSlot(key string) slot {
+	i := strings.LastIndexByte(key, '.')
+	return slot{key[:max(i, 0)], key[i+1:]}
+}
+
+func slotOf(spec *swarm.ServiceSpec, t *state.Task) slot {
+	if spec.Mode.Global != nil || spec.Mode.GlobalJob != nil {
+		return slot{spec.Name, t.NodeID}
+	}
+	return slot{spec.Name, strconv.Itoa(t.Slot)}
+}
+
+func isJob(spec *swarm.ServiceSpec) bool {
+	return spec.Mode.ReplicatedJob != nil || spec.Mode.GlobalJob != nil
+}
+
+func replicas(spec *swarm.ServiceSpec) int {
+	if r := spec.Mode.Replicated; r != nil && r.Replicas != nil {
+		return int(*r.Replicas) //nolint:gosec // the API bounds it
+	}
+	return 1
+}
+
+// trackedMounts returns the mounts of a task that refer to tracked data, with templates
+// expanded. A name that depends on the node says that each node has its own data.
+func trackedMounts(v *state.View, spec *swarm.ServiceSpec, t *state.Task) (mounts []Mount) {
+	var scope tasktemplate.Scope
+	scope.Service.ID, scope.Service.Name, scope.Service.Labels = t.ServiceID, spec.Name, spec.Labels
+	scope.Task.Slot = slotOf(spec, t).replica
+	if spec.Mode.ReplicatedJob != nil && t.Slot == 0 {
+		scope.Task.Slot = "" // workers use their node's ID for slot 0
+	}
+	for _, m := range Mounts(&spec.TaskTemplate) {
+		if refersTo(m.Source, ".Node") || scope.Task.Slot == "" && refersTo(m.Source, ".Task.Slot") {
+			continue
+		}
+		source, err := scope.Expand(m.Source) // the worker reports an error
+		m.Source = source
+		known := slices.ContainsFunc(mounts, func(o Mount) bool { return o.Source == source })
+		if err == nil && source != "" && !known && (!m.Remote || v.VolumeClaim(source) != nil) {
+			mounts = append(mounts, m)
+		}
+	}
+	return mounts
+}
+
+// startsEmpty reports whether a task may continue on an empty volume instead of waiting.
+func (m Mount) startsEmpty(v *state.View, claim *state.VolumeClaim) bool {
+	policy := m.OnNodeLoss
+	if claim != nil {
+		policy = cmp.Or(claim.Spec.OnNodeLoss, policy)
+	}
+	return cmp.Or(policy, v.Cluster().OnNodeLoss) == volumespec.Empty
+}

@@ -1,0 +1,103 @@
+package binding
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"shoal/internal/taskstate"
+	"shoal/raftstore/state"
+)
+
+// resolvePlain finds the data of a volume without a claim, which every node may have
+// its own copy of.
+func (r *Request) resolvePlain(m Mount) (need, *Conflict) {
+	n := need{Mount: m, name: m.Source, soft: m.startsEmpty(r.view, nil)}
+	if own := r.view.VolumeOfSlot(n.name, r.Slot()); own != nil {
+		return r.usePlain(n, own)
+	}
+	copies := r.candidates(n.name)
+	for _, p := range copies {
+		if !p.Location.Driver.Local() || neverCreated(r.view, p) { // any node can have it
+			return r.use(n, p)
+		}
+	}
+	if len(copies) == 0 {
+		return n, nil
+	}
+	used := slices.DeleteFunc(slices.Clone(copies), func(p *state.PersistentVolume) bool { return len(Services(r.view, p)) == 0 })
+	if len(used) > 0 {
+		copies = used
+	}
+	switch {
+	case n.soft:
+		r.Prefer = cmp.Or(r.Prefer, copies[0].Location.NodeID)
+	case len(copies) == 1:
+		n.choices = copies
+		return n, r.blocked(n, copies[0])
+	case len(used) == 0 && !isJob(r.spec) && len(copies) > r.unboundSlots(n.name):
+		return n, ambiguous(r.view, n.name, copies)
+	default:
+		n.choices = copies
+	}
+	return n, nil
+}
+
+func (r *Request) usePlain(n need, own *state.PersistentVolume) (need, *Conflict) {
+	if !n.soft || !own.Location.Driver.Local() || own.Held {
+		return r.use(n, own)
+	}
+	// Other slots may share this copy, so the slot leaves it instead of replacing it.
+	if away(r.view.Node(own.Location.NodeID)) {
+		return n, nil
+	}
+	r.Prefer = cmp.Or(r.Prefer, own.Location.NodeID)
+	_, c := r.use(n, own)
+	return n, c
+}
+
+// candidates are the copies that a slot without a binding could take: those that its
+// constraints allow and that belong to no other replica of the service.
+func (r *Request) candidates(name string) []*state.PersistentVolume {
+	return slices.DeleteFunc(Copies(r.view, name), func(p *state.PersistentVolume) bool {
+		if p.Location.Driver.Local() {
+			node := r.view.Node(p.Location.NodeID)
+			if node == nil && r.task.NodeID != "" || node != nil && !r.eligible(node) {
+				return true
+			}
+		}
+		return slices.ContainsFunc(p.Slots, r.isSibling)
+	})
+}
+
+// isSibling reports whether key is another slot of the service that is meant to run.
+func (r *Request) isSibling(key string) bool {
+	s := parseSlot(key)
+	if s.service != r.slot.service {
+		return false
+	}
+	number, err := strconv.Atoi(s.replica)
+	if err != nil {
+		return r.spec.Mode.Global != nil
+	}
+	for t := range r.view.TasksOfSlot(r.task.ServiceID, number) {
+		if t.Desired <= taskstate.Complete {
+			return true
+		}
+	}
+	return false
+}
+
+// unboundSlots counts the replicas that still need a copy. If there are enough of them,
+// no copy is left out, and it does not matter which replica gets which.
+func (r *Request) unboundSlots(name string) int {
+	count := r.replicas()
+	for _, p := range Copies(r.view, name) {
+		for _, key := range p.Slots {
+			if r.isSibling(key) {
+				count--
+			}
+		}
+	}
+	return count
+}

@@ -1,0 +1,119 @@
+package binding
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"slices"
+	"strings"
+	"time"
+
+	"shoal/api/volumespec"
+	"shoal/internal/id"
+	"shoal/raftstore/state"
+)
+
+// The messages of a lost volume.
+const (
+	Missing  = "its data was deleted from the node"
+	Replaced = "the node has a different volume with this name"
+)
+
+// DeriveID returns an ID that depends only on its arguments, which keeps plans pure.
+func DeriveID(parts ...string) string {
+	sum := sha256.Sum256([]byte(strings.Join(parts, "\x00")))
+	return id.Base36(sum[:16], id.Length)
+}
+
+// NewLocation returns a location for the volume called name. A plain volume keeps that
+// name in the engine. Others get a unique one, so that no plain volume can shadow them.
+func NewLocation(id, name, nodeID string, s volumespec.Storage, size int64) volumespec.Location {
+	l := volumespec.Location{ID: id, NodeID: nodeID, Storage: s, EngineName: name, Size: size}
+	if s.Driver != volumespec.Docker {
+		l.EngineName += "-" + id[max(len(id)-8, 0):]
+	}
+	return l
+}
+
+// NewVolume returns a volume of a claim that has no location yet.
+func NewVolume(v *state.View, id string, claim *state.VolumeClaim, replica string) *state.PersistentVolume {
+	return Claimed(v, &state.PersistentVolume{ID: id, Phase: volumespec.Pending}, claim, replica)
+}
+
+// Claimed returns a copy of p that is bound to a claim.
+func Claimed(v *state.View, p *state.PersistentVolume, claim *state.VolumeClaim, replica string) *state.PersistentVolume {
+	class, _ := v.VolumeClass(claim.Spec.Class)
+	next := *p
+	next.Name, next.Claimed, next.Available, next.Replica = claim.Spec.Name, true, false, replica
+	next.Class, next.Reclaim, next.TrashTime = class.Name, class.Reclaim, class.TrashTime
+	if next.Location.ID != "" && claim.Spec.Size > next.Location.Size {
+		next.Location.Size, next.Growing = claim.Spec.Size, next.Location.Driver == volumespec.XFS
+	}
+	return &next
+}
+
+// Expiry returns when a volume that is trashed now is deleted.
+func Expiry(p *state.PersistentVolume, now time.Time) time.Time {
+	return now.Add(cmp.Or(p.TrashTime, volumespec.TrashTime)).UTC().Round(0)
+}
+
+// Trash returns a copy of p in the trash. It keeps its slots for undelete.
+func Trash(p *state.PersistentVolume, reason string, deleteAt time.Time) *state.PersistentVolume {
+	next := *p
+	next.Phase, next.Message, next.DeleteAt = volumespec.Trashed, reason, deleteAt
+	next.Operation, next.Held, next.Alert, next.Growing = "", false, 0, false
+	if p.Phase == volumespec.Lost {
+		next.Location.Identity = "" // whatever has taken its name is set aside instead
+	}
+	return &next
+}
+
+// Replace gives a volume other data, which its node has yet to activate. The previous
+// data, if there is any, goes to the trash as a separate volume.
+func Replace(p *state.PersistentVolume, to volumespec.Location, hostname, trashID, reason string, deleteAt time.Time) (next, trashed *state.PersistentVolume) {
+	if p.Location.ID != "" {
+		trashed = Trash(p, reason, deleteAt)
+		trashed.ID, trashed.Slots = trashID, nil
+	}
+	replaced := *p
+	replaced.Location, replaced.Hostname, replaced.Phase, replaced.Inactive = to, hostname, volumespec.Ready, true
+	replaced.Message, replaced.Alert, replaced.Growing = "", 0, false
+	return &replaced, trashed
+}
+
+// Emptied is Replace with a volume that is created wherever its next task is placed.
+func Emptied(p *state.PersistentVolume, trashID, reason string, deleteAt time.Time) (next, trashed *state.PersistentVolume) {
+	next, trashed = Replace(p, volumespec.Location{}, "", trashID, reason, deleteAt)
+	next.Phase, next.Inactive = volumespec.Pending, false
+	return next, trashed
+}
+
+// Discard returns a record that has a location deleted from its node.
+func Discard(id, name string, l volumespec.Location) *state.PersistentVolume {
+	return &state.PersistentVolume{ID: id, Name: name, Phase: volumespec.Deleting, Location: l, Inactive: true}
+}
+
+// Copies returns the live volumes with a name that no claim has bound.
+func Copies(v *state.View, name string) (copies []*state.PersistentVolume) {
+	for p := range v.VolumesNamed(name) {
+		if p.Live() && !p.Claimed {
+			copies = append(copies, p)
+		}
+	}
+	return copies
+}
+
+// WithSlot returns a copy of p to which SERVICE.SLOT is bound.
+func WithSlot(p *state.PersistentVolume, slot string) *state.PersistentVolume {
+	next := *p
+	if i, found := slices.BinarySearch(p.Slots, slot); !found {
+		next.Slots = slices.Insert(slices.Clone(p.Slots), i, slot)
+	}
+	return &next
+}
+
+// WithoutSlot reverses WithSlot.
+func WithoutSlot(p *state.PersistentVolume, slot string) *state.PersistentVolume {
+	next := *p
+	next.Slots = slices.DeleteFunc(slices.Clone(p.Slots), func(s string) bool { return s == slot })
+	return &next
+}

@@ -1,0 +1,185 @@
+package control
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/api/volumespec"
+	"shoal/internal/apierr"
+	"shoal/manager/binding"
+	"shoal/manager/query"
+	"shoal/raftstore/state"
+)
+
+// ErrStopping marks a refusal that ends when tasks that were asked to stop have stopped.
+var ErrStopping = errors.New("retry when it has stopped")
+
+type stoppingError struct{ error }
+
+func (e stoppingError) Unwrap() []error { return []error{e.error, ErrStopping} }
+
+func errInUse(ref string, services []*state.Service) error {
+	var names []string
+	for _, s := range services {
+		names = append(names, s.Spec.Name)
+	}
+	return apierr.Conflict("volume %s is in use by service %s; remove the service first", ref, strings.Join(names, ", "))
+}
+
+func errOperation(v *state.View, p *state.PersistentVolume) error {
+	return apierr.Conflict(`volume %s has an operation in progress; wait for it, or run "shoal volume operation cancel %s"`, query.VolumeRef(v, p), p.Operation)
+}
+
+// checkIdle refuses to take away a volume that an operation or a reachable task still has.
+func checkIdle(v *state.View, p *state.PersistentVolume) error {
+	if p.Operation != "" {
+		return errOperation(v, p)
+	}
+	for t := range v.TasksOfVolume(p.ID) {
+		if !binding.Down(v.Node(t.NodeID)) {
+			return stoppingError{apierr.Conflict("volume %s is in use by task %s; retry when it has stopped", query.VolumeRef(v, p), query.TaskName(v, t))}
+		}
+	}
+	return nil
+}
+
+// PlanVolumeRemoval moves a volume to the trash, or with purge deletes it, also from the
+// trash. The name of a claim removes the claim with all its volumes.
+func PlanVolumeRemoval(v *state.View, ref string, purge bool, now time.Time) ([]state.Change, error) {
+	policy := volumespec.ReclaimTrash
+	if purge {
+		policy = volumespec.ReclaimDelete
+	}
+	if c := v.VolumeClaim(ref); c != nil {
+		return PlanClaimRemoval(v, c, policy, now)
+	}
+	p, err := query.FindVolume(v, ref)
+	if purge && errdefs.IsNotFound(err) {
+		if p, trashErr := query.FindTrashedVolume(v, ref); !errdefs.IsNotFound(trashErr) {
+			if trashErr != nil {
+				return nil, trashErr
+			}
+			return []state.Change{Reclaim(p, policy, nil, "removed", now)}, nil
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if c := v.ClaimOf(p); c != nil && p.Replica == "" {
+		return PlanClaimRemoval(v, c, policy, now)
+	}
+	if services := binding.Services(v, p); len(services) > 0 {
+		return nil, errInUse(query.VolumeRef(v, p), services)
+	}
+	return []state.Change{Reclaim(p, policy, nil, "removed", now)}, checkIdle(v, p)
+}
+
+// PlanVolumeUndelete takes a volume out of the trash, with its claim if that was removed too.
+func PlanVolumeUndelete(v *state.View, ref, as, claimID string) ([]state.Change, error) {
+	p, err := query.FindTrashedVolume(v, ref)
+	if err != nil {
+		return nil, err
+	}
+	next := *p
+	next.Phase, next.Message, next.DeleteAt, next.Claim = volumespec.Ready, "", time.Time{}, nil
+	if as != "" && as != p.Name {
+		if !p.Inactive || p.Location.External && p.Location.Driver == volumespec.Docker {
+			return nil, apierr.Conflict("volume %s cannot be renamed until node %s has set it aside", p.Name, binding.Hostname(v, p))
+		}
+		next.Name, next.Slots, next.Replica, next.Claimed = as, nil, "", false
+		next.Location.EngineName = binding.NewLocation(p.Location.ID, as, "", p.Location.Storage, 0).EngineName
+	}
+	if err := checkNameFree(v, &next); err != nil {
+		return nil, err
+	}
+	if !next.Claimed || v.VolumeClaim(next.Name) != nil {
+		return []state.Change{state.Put(&next)}, nil
+	}
+	if p.Claim == nil {
+		next.Claimed = false
+		return []state.Change{state.Put(&next)}, nil
+	}
+	spec := *p.Claim
+	spec.OnDelete = "" // or it would be removed again at once
+	return []state.Change{state.Put(&next), state.Put(&state.VolumeClaim{ID: claimID, Spec: spec})}, resolveClass(v, &spec)
+}
+
+// checkNameFree refuses a volume that would compete with a live one for its tasks. Only the
+// replicas of a claim, and plain volumes on different nodes for different slots, can share a name.
+func checkNameFree(v *state.View, p *state.PersistentVolume) error {
+	for o := range v.VolumesNamed(p.Name) {
+		replicas := o.Replica != "" && p.Replica != "" && o.Replica != p.Replica
+		copies := !o.Claimed && len(p.Slots) > 0 && o.Location.NodeID != p.Location.NodeID && !sharesSlot(v, p)
+		if o.Live() && !replicas && !copies {
+			return apierr.Conflict("volume %s already exists; choose another name, for undelete with --as", query.VolumeRef(v, o))
+		}
+	}
+	return nil
+}
+
+func sharesSlot(v *state.View, p *state.PersistentVolume) bool {
+	for _, slot := range p.Slots {
+		if v.VolumeOfSlot(p.Name, slot) != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// PlanVolumeResize grows a claim with its volumes, or a single volume.
+func PlanVolumeResize(v *state.View, ref string, size int64) ([]state.Change, error) {
+	c := v.VolumeClaim(ref)
+	if c == nil {
+		p, err := query.FindVolume(v, ref)
+		if err != nil {
+			return nil, err
+		}
+		if c = v.ClaimOf(p); c == nil || p.Replica != "" {
+			if size < p.Location.Size {
+				return nil, errShrink(ref, p.Location.Size, size)
+			}
+			return grow(v, []*state.PersistentVolume{p}, size)
+		}
+	}
+	if size < c.Spec.Size {
+		return nil, errShrink(ref, c.Spec.Size, size)
+	}
+	spec := c.Spec
+	spec.Size = size
+	return PlanClaimUpdate(v, c, spec)
+}
+
+// PlanVolumeRegister returns the record of an existing directory.
+func PlanVolumeRegister(v *state.View, id string, r volumespec.Register) (*state.PersistentVolume, error) {
+	if err := RequireVolumes(v, r.Name); err != nil {
+		return nil, err
+	}
+	class, ok := v.VolumeClass(r.Class)
+	switch {
+	case !ok:
+		return nil, apierr.Invalid(`unknown class %q; "shoal volume class ls" lists the classes`, r.Class)
+	case class.Driver != volumespec.Directory && class.Driver != volumespec.Shared:
+		return nil, apierr.Invalid("class %s has driver %s; only directory and shared classes can register a path", class.Name, class.Driver)
+	case class.Driver.Local() == (r.Node == ""):
+		return nil, apierr.Invalid("node is required for a directory class, and not allowed for a shared one")
+	}
+	p := &state.PersistentVolume{ID: id, Name: r.Name, Phase: volumespec.Ready, Class: class.Name, Available: true}
+	p.Location = binding.NewLocation(binding.DeriveID(id), r.Name, "", volumespec.Storage{Driver: class.Driver, Path: r.Path}, r.Size)
+	p.Location.External = true
+	if r.Node != "" {
+		n, err := query.FindNode(v, r.Node)
+		if err != nil {
+			return nil, err
+		}
+		p.Location.NodeID, p.Hostname = n.ID, n.Description.Hostname
+	}
+	for o := range v.PersistentVolumes("") {
+		if l := o.Location; o.Live() && l.External && l.Path == r.Path && (!l.Driver.Local() || l.NodeID == p.Location.NodeID) {
+			return nil, apierr.Conflict("path %s is already registered as volume %s", r.Path, query.VolumeRef(v, o))
+		}
+	}
+	return p, checkNameFree(v, p)
+}

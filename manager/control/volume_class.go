@@ -1,0 +1,63 @@
+package control
+
+import (
+	"shoal/api/volumespec"
+	"shoal/internal/apierr"
+	"shoal/raftstore/state"
+)
+
+// PlanClassPut creates a validated class, or with replace updates it.
+func PlanClassPut(v *state.View, spec volumespec.Class, replace bool) ([]state.Change, error) {
+	old, exists := v.VolumeClass(spec.Name)
+	switch {
+	case exists && !replace:
+		return nil, apierr.Conflict(`class %s already exists; change it with "shoal volume class update"`, spec.Name)
+	case !exists && replace:
+		return nil, apierr.NotFound("class", spec.Name)
+	case exists && old.Driver != spec.Driver:
+		if err := checkClassUnused(v, spec.Name, "change its driver"); err != nil {
+			return nil, err
+		}
+	}
+	changes := []state.Change{state.Put(&state.VolumeClass{Spec: spec})}
+	if previous, _ := v.VolumeClass(""); spec.Default && previous.Name != spec.Name {
+		previous.Default = false
+		changes = append(changes, state.Put(&state.VolumeClass{Spec: previous}))
+	}
+	return changes, nil
+}
+
+// PlanClassRemoval removes a class that nothing uses.
+func PlanClassRemoval(v *state.View, name string) ([]state.Change, error) {
+	if _, ok := v.VolumeClass(name); !ok {
+		return nil, apierr.NotFound("class", name)
+	}
+	if name == volumespec.DefaultClass {
+		return nil, apierr.Invalid(`class %s is built in; change it with "shoal volume class update"`, name)
+	}
+	return []state.Change{state.Delete(state.KindVolumeClass, name)}, checkClassUnused(v, name, "remove it")
+}
+
+func checkClassUnused(v *state.View, name, action string) error {
+	for c := range v.VolumeClaims() {
+		if c.Spec.Class == name {
+			return apierr.Conflict("class %s is in use by claim %s; remove the claim before you %s", name, c.Spec.Name, action)
+		}
+	}
+	for p := range v.PersistentVolumes("") {
+		if p.Class == name && p.Live() {
+			return apierr.Conflict("class %s is in use by volume %s; remove the volume before you %s", name, p.Name, action)
+		}
+	}
+	return nil
+}
+
+// PlanVolumeSettings replaces the cluster's defaults for volumes.
+func PlanVolumeSettings(v *state.View, s volumespec.Settings) ([]state.Change, error) {
+	if err := RequireVolumes(v, "settings"); err != nil {
+		return nil, err
+	}
+	next := *v.Cluster()
+	next.OnNodeLoss = s.OnNodeLoss
+	return []state.Change{state.Put(&next)}, nil
+}

@@ -1,0 +1,118 @@
+package control
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"shoal/api/volumespec"
+	"shoal/internal/apierr"
+	"shoal/internal/taskstate"
+	"shoal/manager/binding"
+	"shoal/manager/query"
+	"shoal/raftstore/state"
+)
+
+// PlanVolumeRebind changes which data the tasks of a volume use. id names the trashed
+// volume that it may create.
+func PlanVolumeRebind(v *state.View, ref string, r volumespec.Rebind, id string, now time.Time) ([]state.Change, error) {
+	if chosen := slices.DeleteFunc([]bool{r.Empty, r.Keep, r.NodeOff, r.To != ""}, func(set bool) bool { return !set }); len(chosen) != 1 {
+		return nil, apierr.Invalid("specify exactly one of --empty, --keep, --node-off and --to")
+	}
+	p, err := query.FindVolume(v, ref)
+	switch {
+	case err != nil:
+		return nil, err
+	case r.NodeOff:
+		return declareOff(v, p)
+	case p.Operation != "":
+		return nil, errOperation(v, p)
+	case r.Empty:
+		return startEmpty(v, p, id, now)
+	case r.Keep:
+		return keepCopy(v, p)
+	}
+	return bindToClaim(v, p, r.To)
+}
+
+func startEmpty(v *state.View, p *state.PersistentVolume, trashID string, now time.Time) ([]state.Change, error) {
+	for t := range v.TasksOfVolume(p.ID) {
+		if t.Status.State == taskstate.Running && t.Desired <= taskstate.Complete && p.Phase != volumespec.Lost && !binding.Down(v.Node(t.NodeID)) {
+			return nil, apierr.Conflict("volume %s is in use by running task %s; scale its service to 0 first", query.VolumeRef(v, p), query.TaskName(v, t))
+		}
+	}
+	deleteAt := binding.Expiry(p, now)
+	if binding.Down(v.Node(p.Location.NodeID)) && p.Location.Driver.Local() {
+		deleteAt = time.Time{} // the only copy of the data may come back much later
+	}
+	next, trashed := binding.Emptied(p, trashID, "replaced by an empty volume", deleteAt)
+	if trashed == nil {
+		return nil, nil
+	}
+	return []state.Change{state.Put(next), state.Put(trashed)}, nil
+}
+
+// keepCopy accepts what a lost volume's node has now, and gives the copy to a task that
+// could not choose between several.
+func keepCopy(v *state.View, p *state.PersistentVolume) ([]state.Change, error) {
+	if p.Phase == volumespec.Lost {
+		if p.Message != binding.Replaced {
+			return nil, apierr.Conflict(`node %s has no data for volume %s; put it back, or use "shoal volume restore" or --empty`, binding.Hostname(v, p), p.Name)
+		}
+		next := *p
+		next.Phase, next.Message, next.Location.Identity = volumespec.Ready, "", ""
+		return []state.Change{state.Put(&next)}, nil
+	}
+	for t := range v.TasksPending() {
+		r := binding.Resolve(v, t)
+		if t.Desired <= taskstate.Complete && r != nil && r.Conflict != nil && r.Conflict.Cause == binding.Ambiguous && slices.Contains(r.Conflict.Volumes, p) {
+			return []state.Change{state.Put(binding.WithSlot(p, r.Slot()))}, nil
+		}
+	}
+	return nil, apierr.Conflict(`volume %s is not lost, and no task is waiting for a choice between its copies; see "shoal why SERVICE"`, query.VolumeRef(v, p))
+}
+
+func declareOff(v *state.View, p *state.PersistentVolume) ([]state.Change, error) {
+	switch {
+	case p.Location.Driver.Local():
+		return nil, apierr.Conflict(`volume %s is on the disk of node %s; use "shoal volume promote", "shoal volume restore" or --empty`, p.Name, binding.Hostname(v, p))
+	case p.Location.NodeID == "":
+		return nil, nil
+	case !binding.Down(v.Node(p.Location.NodeID)):
+		return nil, apierr.Conflict("node %s is running and releases volume %s when its tasks have stopped", binding.Hostname(v, p), p.Name)
+	}
+	next := *p
+	next.Location.NodeID, next.Hostname = "", ""
+	return []state.Change{state.Put(&next)}, nil
+}
+
+func bindToClaim(v *state.View, p *state.PersistentVolume, to string) ([]state.Change, error) {
+	claim, replica := v.VolumeClaim(to), ""
+	if dot := strings.LastIndexByte(to, '.'); claim == nil && dot > 0 {
+		claim, replica = v.VolumeClaim(to[:dot]), to[dot+1:]
+	}
+	switch {
+	case claim == nil:
+		return nil, apierr.NotFound("claim", to)
+	case (claim.Spec.Per == volumespec.PerReplica) == (replica == ""):
+		return nil, apierr.Invalid("claim %s has per: %s; use NAME.REPLICA only for per: replica", claim.Spec.Name, claim.Spec.Per)
+	case p.Claimed:
+		return nil, apierr.Conflict(`volume %s is bound to a claim; release it with "shoal volume claim rm"`, query.VolumeRef(v, p))
+	}
+	if services := binding.Services(v, p); len(services) > 0 {
+		return nil, errInUse(query.VolumeRef(v, p), services)
+	}
+	next := binding.Claimed(v, p, claim, replica)
+	next.Slots = nil
+	changes := []state.Change{state.Put(next)}
+	for _, o := range v.VolumesOfClaim(claim.Spec.Name) {
+		if o.Replica != replica {
+			continue
+		}
+		if o.Location.ID != "" || o.Operation != "" {
+			return nil, apierr.Conflict(`claim %s already has a volume; scale its services to 0 and run "shoal volume rebind %s --empty" first`, to, to)
+		}
+		changes = append(changes, state.Delete(state.KindPersistentVolume, o.ID))
+	}
+	return changes, checkAdoption(v, claim, p)
+}
