@@ -51,5 +51,8 @@ func (m *member) capabilities() []string {
 	if m.cfg.Level < state.LevelCapabilities {
 		return nil
 	}
-	return assignment.Capabilities()
+	if m.cfg.WorkerEngine != nil && m.cfg.VolumeAgent == nil {
+		return assignment.Capabilities()
+	}
+	return append(assignment.Capabilities(), assignment.CapabilityVolumes)
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"shoal/api/route"
+	"shoal/api/volumerpc"
 	"shoal/internal/httperr"
 	"shoal/manager"
 	"shoal/manager/authz"
@@ -14,6 +15,7 @@ import (
 	"shoal/node/listener"
 	"shoal/overlay/check"
 	"shoal/worker/executor"
+	"shoal/worker/volume"
 )
 
 // rpcs are the calls that every node answers, whatever its role. A manager's own
@@ -26,8 +28,22 @@ func (m *member) rpcs() authz.Handlers {
 		"POST " + manager.PathRetire:      m.retire,
 		"GET " + manager.PathLevel:        m.tellLevel,
 		"GET " + manager.PathHostNetworks: m.listHostNetworks,
+		"POST " + volumerpc.Path:          m.serveVolumes,
+		"POST " + volume.DataPath:         m.serveVolumeData,
 		relay.Path + "/":                  m.engineDoor().ServeHTTP,
 	}
+}
+
+func (m *member) serveVolumes(w http.ResponseWriter, r *http.Request) {
+	agent := m.cfg.VolumeAgent
+	if own := m.worker.Volumes(); agent == nil && own != nil {
+		agent = own
+	}
+	volumerpc.NewHandler(agent).ServeHTTP(w, r)
+}
+
+func (m *member) serveVolumeData(w http.ResponseWriter, r *http.Request) {
+	m.worker.Volumes().ServeData(w, r, authz.CallerOf(r.Context()).Name)
 }
 
 // isMember reports whether the node that calls is of the cluster, as far as a

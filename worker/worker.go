@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -31,6 +32,7 @@ import (
 	"shoal/worker/network"
 	"shoal/worker/pathcheck"
 	"shoal/worker/session"
+	"shoal/worker/volume"
 )
 
 // Config is what a Worker needs. Zero values take the default named.
@@ -51,6 +53,8 @@ type Config struct {
 	// FetchImage opens an image that is in no registry and that another node has,
 	// as docker save writes it; nil: there is no way to get one.
 	FetchImage func(ctx context.Context, imageID string) (io.ReadCloser, error)
+	// DialNode opens an HTTP/2 connection to another node, to copy a volume from it.
+	DialNode func(ctx context.Context, nodeID, addr string) (net.Conn, error)
 	// Engine is used instead of the one at EngineHost, in tests.
 	Engine Engine
 	// TunnelKey is the private key, 32 bytes, of this node's end of encrypted
@@ -84,6 +88,7 @@ type Worker struct {
 	network  *network.Network
 	plane    *overlay.Plane     // nil: the kernel is left alone
 	paths    *pathcheck.Checker // nil without Helpers
+	volumes  *volume.Agent      // nil with Config.Engine
 	executor *executor.Executor
 	session  *session.Session
 	presence *presence
@@ -103,12 +108,15 @@ func New(cfg Config) (*Worker, error) {
 	if w.vault, err = openVault(cfg.Dir, cfg.Key, cfg.ClusterID, cfg.NodeID); err != nil {
 		return nil, err
 	}
+	var volumes executor.Volumes
 	if w.engine == nil {
 		docker, err := engine.New(engine.Config{Host: cfg.EngineHost})
 		if err != nil {
 			return nil, err
 		}
 		w.engine, w.close = docker, docker.Close
+		w.volumes = volume.New(volume.Config{Engine: docker, StateDir: cfg.Dir, TaskLabel: executor.TaskLabel, Dial: cfg.DialNode, Log: cfg.Log})
+		volumes = w.volumes
 	}
 	last := w.remembered()
 	w.held = newHeld(last)
@@ -129,7 +137,7 @@ func New(cfg Config) (*Worker, error) {
 	w.network.SetTasks(w.held.tasks())
 	if w.executor, err = executor.New(executor.Config{
 		Engine: w.engine, NodeID: cfg.NodeID, ClusterID: cfg.ClusterID, Network: w.network, Report: w.report, OnEngine: w.onEngine,
-		Values: w.values, Files: files, Fetch: cfg.FetchImage, Configure: configure,
+		Values: w.values, Files: files, Volumes: volumes, Fetch: cfg.FetchImage, Configure: configure,
 		Offline: os.Getenv("DOCKER_SERVICE_PREFER_OFFLINE_IMAGE") == "1",
 		Log:     cfg.Log, Registerer: cfg.Registerer,
 	}); err != nil {
@@ -228,8 +236,14 @@ func (w *Worker) Run(ctx context.Context) error {
 	group.Go(func() error { return w.executor.Run(ctx) })
 	group.Go(func() error { return w.presence.while(ctx, w.log, w.session.Run) })
 	group.Go(func() error { return w.remember(ctx) })
+	if w.volumes != nil {
+		group.Go(func() error { return w.volumes.Run(ctx) })
+	}
 	return group.Wait()
 }
+
+// Volumes returns the volume agent, or nil if the worker was given Config.Engine.
+func (w *Worker) Volumes() *volume.Agent { return w.volumes }
 
 // apply takes in what a manager assigns. Networks and values come first: tasks
 // are made from what is known of them.

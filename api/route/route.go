@@ -99,4 +99,5 @@ const (
 	Stacks       Resource = "stacks"
 	System       Resource = "system" // a daemon's version, health and metrics
 	Tasks        Resource = "tasks"
+	Volumes      Resource = "volumes"
 )

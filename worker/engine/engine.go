@@ -36,6 +36,9 @@ const (
 	Starting  Health = "starting"
 	Healthy   Health = "healthy"
 	Unhealthy Health = "unhealthy"
+	// Suspended lasts from a pause until a probe succeeds or the retries are used up.
+	// The engine calls that unhealthy, and so does a Summary from a list.
+	Suspended Health = "suspended"
 )
 
 // Summary is what a list tells of a container.

@@ -26,6 +26,9 @@ func observe(got container.InspectResponse) (*Container, error) {
 	}
 	if got.State.Health != nil && c.State == Running {
 		c.Health = healthOf(got.State.Health.Status)
+		if c.Health == Unhealthy && got.State.Health.FailingStreak < retriesOf(got.Config.Healthcheck) {
+			c.Health = Suspended
+		}
 	}
 	if got.NetworkSettings != nil {
 		c.Ports = boundPorts(got.NetworkSettings.Ports)
@@ -33,6 +36,14 @@ func observe(got container.InspectResponse) (*Container, error) {
 		c.Partial = partial(c.Labels, len(got.NetworkSettings.Networks))
 	}
 	return c, nil
+}
+
+// retriesOf returns how many failed probes make a container unhealthy.
+func retriesOf(check *container.HealthConfig) int {
+	if check == nil || check.Retries <= 0 {
+		return 3 // the engine's default
+	}
+	return check.Retries
 }
 
 // addrsOf returns the addresses on each network; a container that does not run

@@ -38,6 +38,9 @@ func containerSpec(t assignment.Task, clusterID string, n Node, apiVersion strin
 	if c, err = scopeOf(t, n).ExpandSpec(c); err != nil {
 		return engine.Spec{}, apierr.Invalid("invalid %v", err)
 	}
+	if c.Mounts, err = volumeMounts(t, c.Mounts); err != nil {
+		return engine.Spec{}, err
+	}
 	if err := checkMounts(c.Mounts); err != nil {
 		return engine.Spec{}, err
 	}

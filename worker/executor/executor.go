@@ -73,6 +73,8 @@ type Config struct {
 	// Values and Files: nil refuses tasks that have secrets or configs.
 	Values Values
 	Files  Files
+	// Volumes: nil mounts tracked volumes by their engine names, without checks.
+	Volumes Volumes
 	// Fetch opens an image that another node has, as docker save writes it; nil
 	// refuses tasks whose image is in no registry and not on this node.
 	Fetch func(ctx context.Context, imageID string) (io.ReadCloser, error)

@@ -153,7 +153,7 @@ func observeRunning(k known, now time.Time) step {
 		// Without a process id it does not count as started: see newTask.
 		s.Message, s.PID = assignment.MessagePostStart, 0
 		return step{status: s, op: greet}
-	case k.container.Health == engine.Starting:
+	case k.container.Health == engine.Starting, k.container.Health == engine.Suspended && k.status.State < taskstate.Running:
 		s := enter(k, taskstate.Starting, "starting", now)
 		s.Message = "starting"
 		return step{status: s, op: none}

@@ -166,6 +166,9 @@ func (e *Executor) prepare(ctx context.Context, o order) (*engine.Container, err
 	if err := e.puller.provide(ctx, requestOf(o), spec.Config); err != nil {
 		return nil, err
 	}
+	if err := e.provideVolumes(ctx, o.task, spec.HostConfig.Mounts); err != nil {
+		return nil, err
+	}
 	attachment, err := e.attach(ctx, o.task)
 	if err != nil {
 		return nil, err
@@ -220,6 +223,11 @@ func (e *Executor) adopt(ctx context.Context, o order, endpoints []engine.Endpoi
 }
 
 func (e *Executor) start(ctx context.Context, o order) (*engine.Container, error) {
+	release, err := e.admit(ctx, o.task)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
 	if err := e.cfg.Engine.Start(ctx, o.id); err != nil {
 		return nil, fmt.Errorf("starting container failed: %w", err)
 	}

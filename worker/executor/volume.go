@@ -1,0 +1,81 @@
+package executor
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/docker/docker/api/types/mount"
+
+	"shoal/api/assignment"
+	"shoal/internal/apierr"
+)
+
+// Volumes provides the tracked volumes of tasks: volume.Agent is one. ErrUnavailable
+// makes a task wait, and any other error ends it.
+type Volumes interface {
+	// Prepare checks or creates a volume, and returns the mount to give to the engine.
+	Prepare(ctx context.Context, v assignment.Volume, m mount.Mount) (mount.Mount, error)
+	// Admit checks a task's volumes again, right before its container starts. It keeps
+	// competing writers out until release is called.
+	Admit(ctx context.Context, volumes []assignment.Volume, containerName string) (release func(), err error)
+}
+
+// volumeTime allows for formatting a large image.
+const volumeTime = 5 * time.Minute
+
+// trackedVolume returns the volume behind a mount, or nil.
+func trackedVolume(t assignment.Task, m mount.Mount) *assignment.Volume {
+	i := slices.IndexFunc(t.Volumes, func(v assignment.Volume) bool { return v.Source == m.Source })
+	if i < 0 || m.Type != mount.TypeVolume && m.Type != mount.TypeCluster {
+		return nil
+	}
+	return &t.Volumes[i]
+}
+
+// volumeMounts turns the mounts of tracked volumes into volume mounts. They keep their
+// sources until provideVolumes.
+func volumeMounts(t assignment.Task, mounts []mount.Mount) ([]mount.Mount, error) {
+	mounts = slices.Clone(mounts)
+	for i, m := range mounts {
+		v := trackedVolume(t, m)
+		if v == nil {
+			continue
+		}
+		if o := m.VolumeOptions; o != nil && o.Subpath != "" && !filepath.IsLocal(o.Subpath) {
+			return nil, apierr.Invalid("mount %s: subpath %q must be a relative path inside volume %s", m.Target, o.Subpath, m.Source)
+		}
+		m.Type, m.ClusterOptions, m.ReadOnly = mount.TypeVolume, nil, m.ReadOnly || v.ReadOnly
+		mounts[i] = m
+	}
+	return mounts, nil
+}
+
+// provideVolumes points the mounts of tracked volumes at their data.
+func (e *Executor) provideVolumes(ctx context.Context, t assignment.Task, mounts []mount.Mount) error {
+	ctx, cancel := context.WithTimeout(ctx, volumeTime)
+	defer cancel()
+	for i, m := range mounts {
+		v := trackedVolume(t, m)
+		if v == nil {
+			continue
+		}
+		m.Source = v.Location.EngineName
+		if e.cfg.Volumes != nil {
+			var err error
+			if m, err = e.cfg.Volumes.Prepare(ctx, *v, m); err != nil {
+				return err
+			}
+		}
+		mounts[i] = m
+	}
+	return nil
+}
+
+func (e *Executor) admit(ctx context.Context, t assignment.Task) (release func(), err error) {
+	if e.cfg.Volumes == nil || len(t.Volumes) == 0 {
+		return func() {}, nil
+	}
+	return e.cfg.Volumes.Admit(ctx, t.Volumes, containerName(t, e.cfg.NodeID))
+}

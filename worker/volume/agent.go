@@ -1,0 +1,248 @@
+// Package volume manages the volumes of one node. It implements volumerpc.Agent for the
+// leader and executor.Volumes for tasks. Its state is in the directories of the volumes,
+// so it survives leaving the cluster; docs/contributing/formats.md has the layout.
+package volume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/api/volumerpc"
+	"shoal/api/volumespec"
+	"shoal/internal/apierr"
+	"shoal/internal/backoff"
+	"shoal/internal/durable"
+	"shoal/worker/engine"
+)
+
+// Config is what an Agent needs.
+type Config struct {
+	Engine *engine.Engine
+	// StateDir holds the pause journal and rsync's configuration.
+	StateDir string
+	// TaskLabel marks the containers that may be removed once they have stopped.
+	TaskLabel string
+	// Dial opens an HTTP/2 connection with mutual TLS to the node with that ID.
+	Dial func(ctx context.Context, nodeID, addr string) (net.Conn, error)
+	// Parent replaces the default parent directory, <engine data root>/shoal-volumes.
+	Parent string
+	Log    *slog.Logger
+}
+
+// Agent manages the volumes of a node. It is safe for concurrent use.
+type Agent struct {
+	cfg     Config
+	engine  *engine.Engine
+	locks   locks
+	probes  probes
+	tickets tickets
+	stopped context.Context // ends with Run, and cancels measurements
+	stop    context.CancelFunc
+
+	mu       sync.Mutex
+	dataRoot string
+	samples  map[string]sample       // by location ID
+	known    map[string]cachedVolume // by name
+}
+
+var _ volumerpc.Agent = (*Agent)(nil)
+
+// New returns an agent. It does not contact the engine.
+func New(cfg Config) *Agent {
+	a := &Agent{cfg: cfg, engine: cfg.Engine, samples: map[string]sample{}, known: map[string]cachedVolume{}}
+	a.stopped, a.stop = context.WithCancel(context.Background())
+	return a
+}
+
+// Run resumes containers that an interrupted snapshot left paused, until ctx ends.
+func (a *Agent) Run(ctx context.Context) error {
+	defer a.stop()
+	for {
+		if err := a.recoverPause(ctx); err != nil && ctx.Err() == nil {
+			a.cfg.Log.Warn("failed to resume containers after a snapshot", "error", err)
+		}
+		if err := backoff.Pause(ctx, 2*time.Second); err != nil {
+			return err
+		}
+	}
+}
+
+// change runs fn with exclusive access to a location and its engine name.
+func (a *Agent) change(ctx context.Context, l volumespec.Location, m mode, fn func(place) error) error {
+	p, err := a.locate(ctx, l)
+	if err != nil {
+		return err
+	}
+	_, release, err := a.locks.acquire(ctx, m, l.ID)
+	if err != nil {
+		return err
+	}
+	defer release()
+	if p.EngineName != "" {
+		_, release, err := a.locks.acquire(ctx, using, "name/"+p.EngineName)
+		if err != nil {
+			return err
+		}
+		defer release()
+	}
+	return fn(p)
+}
+
+// Create implements volumerpc.Agent.
+func (a *Agent) Create(ctx context.Context, l volumespec.Location) error {
+	return a.change(ctx, l, changing, func(p place) error { return a.create(ctx, p) })
+}
+
+func (a *Agent) create(ctx context.Context, p place) error {
+	switch {
+	case p.Driver == volumespec.Plugin:
+		_, err := a.engine.CreateVolume(ctx, p.engineVolume())
+		return err
+	case p.Driver == volumespec.Docker:
+		return a.createDocker(ctx, p)
+	case p.External || exists(p.file(activeFile)):
+		return a.open(ctx, p)
+	}
+	if err := p.makeDir(); err != nil {
+		return err
+	}
+	if p.Driver == volumespec.XFS {
+		if err := a.createImage(ctx, p); err != nil {
+			return err
+		}
+	}
+	return makeData(p.data)
+}
+
+// Activate implements volumerpc.Agent. Only the docker driver has identities.
+func (a *Agent) Activate(ctx context.Context, l volumespec.Location) (identity string, err error) {
+	err = a.change(ctx, l, changing, func(p place) error {
+		identity, err = a.activate(ctx, p)
+		return err
+	})
+	return identity, err
+}
+
+func (a *Agent) activate(ctx context.Context, p place) (string, error) {
+	switch {
+	case p.EngineName == "":
+		return "", apierr.Invalid("location %s: EngineName is required to activate it", p.ID)
+	case p.Driver == volumespec.Plugin:
+		return "", a.findPlugin(ctx, p)
+	}
+	if err := durable.Remove(p.file(restoredFile)); err != nil {
+		return "", err
+	}
+	if p.Driver == volumespec.Docker {
+		return a.activateDocker(ctx, p)
+	}
+	if err := a.open(ctx, p); err != nil {
+		return "", err
+	}
+	if previous := p.activeName(); previous != p.EngineName {
+		if err := a.unbind(ctx, p, previous); err != nil {
+			return "", err
+		}
+	}
+	if err := a.bind(ctx, p); err != nil || p.External || p.activeName() == p.EngineName {
+		return "", err
+	}
+	return "", durable.Write(p.file(activeFile), []byte(p.EngineName))
+}
+
+// SetAside implements volumerpc.Agent.
+func (a *Agent) SetAside(ctx context.Context, l volumespec.Location) error {
+	return a.change(ctx, l, changing, func(p place) error {
+		switch p.Driver {
+		case volumespec.Docker:
+			return a.setAsideDocker(ctx, p)
+		case volumespec.Plugin: // removing the engine's volume would delete the data
+			return a.checkIdle(ctx, p.EngineName)
+		default:
+			if err := a.deactivate(ctx, p); err != nil || p.present() {
+				return err
+			}
+			return p.missing()
+		}
+	})
+}
+
+func (a *Agent) deactivate(ctx context.Context, p place) error {
+	for _, name := range []string{p.EngineName, p.activeName()} {
+		if err := a.unbind(ctx, p, name); err != nil {
+			return err
+		}
+	}
+	return durable.Remove(p.file(activeFile))
+}
+
+// Delete implements volumerpc.Agent.
+func (a *Agent) Delete(ctx context.Context, l volumespec.Location) error {
+	err := a.change(ctx, l, changing, func(p place) error {
+		var err error
+		switch p.Driver {
+		case volumespec.Docker:
+			err = a.deleteDocker(ctx, p)
+		case volumespec.Plugin:
+			if err = a.findPlugin(ctx, p); err == nil {
+				err = a.removeVolume(ctx, p.EngineName)
+			}
+		default:
+			if err = a.deactivate(ctx, p); err == nil {
+				err = unmountImage(p)
+			}
+		}
+		if err != nil {
+			return err
+		}
+		return discard(p.dir)
+	})
+	if errdefs.IsNotFound(err) {
+		return nil
+	}
+	return err
+}
+
+// Resize implements volumerpc.Agent. Only the xfs driver enforces a size.
+func (a *Agent) Resize(ctx context.Context, l volumespec.Location) error {
+	return a.change(ctx, l, using, func(p place) error {
+		if p.Driver != volumespec.XFS || p.External {
+			return nil
+		}
+		if err := a.open(ctx, p); err != nil {
+			return err
+		}
+		return growImage(ctx, p)
+	})
+}
+
+// roots returns the engine's directory of volumes and the default parent.
+func (a *Agent) roots(ctx context.Context) (engineVolumes, parent string, err error) {
+	a.mu.Lock()
+	root := a.dataRoot
+	a.mu.Unlock()
+	if root == "" {
+		if root, err = a.engine.DataRoot(ctx); err != nil {
+			return "", "", fmt.Errorf("find the engine's data root: %w", err)
+		}
+		if _, err := os.Stat(filepath.Join(root, "volumes")); err != nil || !filepath.IsAbs(root) {
+			return "", "", errors.Join(apierr.Precondition("shoal cannot access the engine's data root %q; run it as root on the engine's host", root), err)
+		}
+		a.mu.Lock()
+		a.dataRoot = root
+		a.mu.Unlock()
+	}
+	if parent = a.cfg.Parent; parent == "" {
+		parent = filepath.Join(root, "shoal-volumes")
+	}
+	return filepath.Join(root, "volumes"), parent, nil
+}

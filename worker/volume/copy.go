@@ -1,0 +1,345 @@
+package volume
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"shoal/api/volumerpc"
+	"shoal/api/volumespec"
+	"shoal/internal/apierr"
+	"shoal/internal/durable"
+)
+
+// source is a location that is being read.
+type source struct {
+	data       string
+	engineName string // empty while containers cannot mount it
+}
+
+// read opens a location. The context ends if it is deleted or overwritten.
+func (a *Agent) read(ctx context.Context, l volumespec.Location) (context.Context, source, func(), error) {
+	p, err := a.locate(ctx, l)
+	if err != nil {
+		return nil, source{}, nil, err
+	}
+	ctx, release, err := a.locks.acquire(ctx, reading, l.ID)
+	if err != nil {
+		return nil, source{}, nil, err
+	}
+	s, err := a.sourceOf(ctx, p)
+	if err != nil {
+		release()
+		return nil, source{}, nil, err
+	}
+	return ctx, s, release, nil
+}
+
+func (a *Agent) sourceOf(ctx context.Context, p place) (s source, err error) {
+	switch p.Driver {
+	case volumespec.Plugin:
+		return s, noTransfers(p)
+	case volumespec.Docker:
+		s, err = a.dockerSource(ctx, p)
+	default:
+		if s = (source{p.data, p.activeName()}); p.External {
+			s.engineName = p.EngineName
+		}
+		err = a.open(ctx, p)
+	}
+	if err == nil {
+		s.data, err = filepath.EvalSymlinks(s.data)
+	}
+	return s, err
+}
+
+func (a *Agent) dockerSource(ctx context.Context, p place) (source, error) {
+	r, err := p.load()
+	if err != nil {
+		return source{}, err
+	}
+	v, err := a.findPlain(ctx, p.EngineName)
+	switch {
+	case err != nil:
+		return source{}, err
+	case p.present() && !v.is(r.Live):
+		return source{data: p.data}, nil
+	case !v.matches(p.Identity):
+		return source{}, notFound("volume %s no longer exists on this node, or was replaced", p.EngineName)
+	case v.Options["device"] == "" && isDir(v.Mountpoint):
+		return source{v.Mountpoint, v.Name}, nil
+	case strings.Contains(v.Options["o"], "bind") && filepath.IsAbs(v.Options["device"]):
+		return source{v.Options["device"], v.Name}, nil
+	}
+	return source{}, apierr.Precondition("volume %s is a device or a link, which shoal cannot copy", v.Name)
+}
+
+func noTransfers(p place) error {
+	return apierr.Precondition("volumes of plugin %s cannot be copied by shoal; use the plugin's own tools", p.Plugin)
+}
+
+// fill runs fn as the only writer of an inactive location, which it creates if necessary.
+func (a *Agent) fill(ctx context.Context, l volumespec.Location, fn func(context.Context, place) error) error {
+	p, err := a.locate(ctx, l)
+	if err != nil {
+		return err
+	}
+	ctx, release, err := a.locks.acquire(ctx, filling, l.ID)
+	if err != nil {
+		return err
+	}
+	defer release()
+	if err := a.openTarget(ctx, p); err != nil {
+		return err
+	}
+	return fn(ctx, p)
+}
+
+func (a *Agent) openTarget(ctx context.Context, p place) error {
+	switch {
+	case p.Driver == volumespec.Plugin:
+		return noTransfers(p)
+	case p.External:
+		return apierr.Precondition("location %s is external, and shoal does not overwrite external data", p.ID)
+	}
+	if err := a.create(ctx, p); err != nil {
+		return err
+	}
+	if exists(p.file(activeFile)) || !p.present() {
+		return apierr.Conflict("location %s is active and cannot be overwritten", p.ID)
+	}
+	return nil
+}
+
+// Copy implements volumerpc.Agent. It continues where an interrupted call ended.
+func (a *Agent) Copy(ctx context.Context, r volumerpc.CopyRequest, report volumerpc.Report) (volumerpc.Result, error) {
+	if r.From.ID == r.To.ID {
+		return volumerpc.Result{}, apierr.Invalid("location %s cannot be copied to itself", r.To.ID)
+	}
+	if _, err := findTool(volumerpc.Rsync); err != nil {
+		return volumerpc.Result{}, err
+	}
+	var size usage
+	err := a.fill(ctx, r.To, func(ctx context.Context, to place) (err error) {
+		t := pass{to: to, final: r.Final, report: report}
+		if r.Addr != "" {
+			size, err = a.copyRemote(ctx, r, t)
+		} else {
+			size, err = a.copyLocal(ctx, r.From, t)
+		}
+		if err != nil || !r.Final {
+			return err
+		}
+		return flush(to.data)
+	})
+	return volumerpc.Result{Bytes: []int64{size.Allocated}}, err
+}
+
+func (a *Agent) copyLocal(ctx context.Context, from volumespec.Location, t pass) (usage, error) {
+	ctx, s, release, err := a.read(ctx, from)
+	if err != nil {
+		return usage{}, err
+	}
+	defer release()
+	if t.size, err = a.offer(ctx, s, t.final); err != nil {
+		return usage{}, err
+	}
+	if err := t.reserve(ctx); err != nil {
+		return usage{}, err
+	}
+	if err := a.pullLocal(ctx, s, t); err != nil || !t.final {
+		return t.size, err
+	}
+	return t.size, a.checkIdle(ctx, s.engineName)
+}
+
+// offer checks that a source is ready for a pass, and measures it.
+func (a *Agent) offer(ctx context.Context, s source, final bool) (usage, error) {
+	if final {
+		if err := a.checkIdle(ctx, s.engineName); err != nil {
+			return usage{}, err
+		}
+	}
+	return measure(ctx, s.data)
+}
+
+// pass is one run of rsync.
+type pass struct {
+	to     place
+	size   usage // of the source
+	final  bool
+	local  bool
+	report volumerpc.Report // may be nil
+}
+
+// reserve checks the free space. rsync writes a changed file beside the old one, so a
+// pass that precedes another fails early if there is no room for that.
+func (t pass) reserve(ctx context.Context) error {
+	have, err := measure(ctx, t.to.data)
+	if err != nil {
+		return err
+	}
+	need := t.size.Allocated - have.Allocated
+	if !t.final {
+		need += t.size.Largest
+	}
+	return checkSpace(t.to.data, need)
+}
+
+// pullLocal uses a chrooted sender too: a container could otherwise swap a directory for
+// a symbolic link while rsync is reading it.
+func (a *Agent) pullLocal(ctx context.Context, s source, t pass) error {
+	if within(t.to.data, s.data) || within(s.data, t.to.data) {
+		return apierr.Invalid("cannot copy %s to %s: one contains the other", s.data, t.to.data)
+	}
+	t.local = true
+	return t.pull(ctx, func(ctx context.Context, requests, data *os.File) error { return a.send(ctx, s.data, requests, data) })
+}
+
+func within(path, dir string) bool {
+	rel, err := filepath.Rel(dir, path)
+	return err == nil && filepath.IsLocal(rel)
+}
+
+// tunnel is rsync's remote shell. It connects to the sender through descriptors 3 and 4.
+const tunnel = `sh -c 'cat <&3 4>&- & exec cat >&4 3<&-'`
+
+// args never has --inplace, which corrupts a file whose hard link was split at the source.
+func (t pass) args() []string {
+	args := []string{"-aHAXS", "--numeric-ids", "--delete", "--modify-window=-1", "--partial", "--info=progress2", "--no-h", "--blocking-io", "-e", tunnel}
+	if t.final {
+		args = append(args, "-c") // a write through mmap may leave the mtime unchanged
+	}
+	if t.local {
+		args = append(args, "--whole-file")
+	}
+	return append(args, "source::data/", t.to.data+"/")
+}
+
+// pull runs the receiving rsync against a sender, which must close both of its files.
+func (t pass) pull(ctx context.Context, sender func(ctx context.Context, requests, data *os.File) error) error {
+	if err := durable.Remove(t.to.file(restoredFile)); err != nil {
+		return err
+	}
+	c, err := newCommand(ctx, volumerpc.Rsync, t.args()...)
+	if err != nil {
+		return err
+	}
+	dataOut, dataIn, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	requestsOut, requestsIn, err := os.Pipe()
+	if err != nil {
+		return errors.Join(err, dataOut.Close(), dataIn.Close())
+	}
+	c.ExtraFiles, c.Stdout = []*os.File{dataOut, requestsIn}, &lines{each: t.progress}
+	sending, cancel := context.WithCancel(ctx)
+	defer cancel()
+	sent := make(chan error, 1)
+	go func() { sent <- sender(sending, requestsOut, dataIn) }()
+	if err = t.classify(c.run(c.ExtraFiles...)); err != nil {
+		cancel()
+		<-sent
+		return err
+	}
+	if err := <-sent; err != nil {
+		return err
+	}
+	t.reportBytes(t.size.Apparent)
+	return nil
+}
+
+// The exit codes of rsync.
+const (
+	exitPartial  = 23
+	exitVanished = 24
+)
+
+func exitCode(err error) int {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		return exit.ExitCode()
+	}
+	return 0
+}
+
+func (t pass) classify(err error) error {
+	if err == nil {
+		return nil
+	}
+	const protocol, startup, socket, stream, signal, timeout, killed = 2, 5, 10, 12, 20, 30, -1
+	code, text := exitCode(err), err.Error()
+	switch {
+	case strings.Contains(text, "No space left on device"), strings.Contains(text, "quota exceeded"):
+		return apierr.Precondition("not enough space in %s; free some space or choose another node: %v", t.to.data, err)
+	case !t.final && (code == exitVanished || code == exitPartial && !strings.Contains(text, "[receiver]") && !strings.Contains(text, "[generator]")):
+		return nil // files of a live volume changed while they were read
+	case slices.Contains([]int{protocol, startup, socket, stream, signal, timeout, killed, exitVanished}, code) && !strings.Contains(text, "@ERROR"):
+		return apierr.Unavailable("the transfer was interrupted: %v", err)
+	}
+	return err
+}
+
+// progress parses a line such as "1238099  42%  146.38MB/s  0:00:08".
+func (t pass) progress(line []byte) {
+	if fields := bytes.Fields(line); len(fields) > 1 && bytes.HasSuffix(fields[1], []byte("%")) {
+		if n, err := strconv.ParseInt(strings.ReplaceAll(string(fields[0]), ",", ""), 10, 64); err == nil {
+			t.reportBytes(n)
+		}
+	}
+}
+
+func (t pass) reportBytes(n int64) {
+	if t.report != nil {
+		t.report(volumespec.Progress{Bytes: n, Total: max(n, t.size.Apparent)})
+	}
+}
+
+// senderConfig takes the path from the environment, so that no path can add a setting.
+const senderConfig = `log file = /dev/null
+reverse lookup = no
+[data]
+path = %SHOAL_VOLUME%
+read only = yes
+use chroot = yes
+uid = 0
+gid = 0
+numeric ids = yes
+munge symlinks = no
+`
+
+// send serves dir, read-only, to one rsync client. It closes requests, and data if that is a file.
+func (a *Agent) send(ctx context.Context, dir string, requests *os.File, data io.Writer) error {
+	inherited := []*os.File{requests}
+	if f, ok := data.(*os.File); ok {
+		inherited = append(inherited, f)
+	}
+	defer func() {
+		for _, f := range inherited {
+			f.Close()
+		}
+	}()
+	config := filepath.Join(a.cfg.StateDir, "rsyncd.conf")
+	if have, _ := os.ReadFile(config); string(have) != senderConfig { // a missing file is written too
+		if err := durable.Write(config, []byte(senderConfig)); err != nil {
+			return fmt.Errorf("configure rsync: %w", err)
+		}
+	}
+	c, err := newCommand(ctx, volumerpc.Rsync, "--server", "--daemon", "--config="+config, ".")
+	if err != nil {
+		return err
+	}
+	c.Env, c.Stdin, c.Stdout = append(c.Env, "SHOAL_VOLUME="+dir), requests, data
+	if err := c.run(inherited...); exitCode(err) == 0 {
+		return err
+	}
+	return nil // the client has received the error, and decides whether it matters
+}

@@ -1,0 +1,200 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/docker/go-units"
+	"golang.org/x/sys/unix"
+
+	"shoal/api/volumerpc"
+	"shoal/internal/apierr"
+	"shoal/internal/durable"
+)
+
+// exists errs on the side of true, because callers overwrite what does not exist.
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, unix.ENOTDIR)
+}
+
+// isDir does not follow a symbolic link.
+func isDir(path string) bool {
+	info, err := os.Lstat(path)
+	return err == nil && info.IsDir()
+}
+
+func isEmpty(dir string) bool {
+	f, err := os.Open(dir)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	_, err = f.Readdirnames(1)
+	return errors.Is(err, io.EOF)
+}
+
+// makeData creates the root of a volume with the mode that the engine would give it.
+func makeData(path string) error { return makeOne(path, 0o755) }
+
+// makeOne creates a directory durably, whatever the umask.
+func makeOne(path string, perm fs.FileMode) error {
+	switch err := os.Mkdir(path, perm); {
+	case errors.Is(err, fs.ErrExist) && isDir(path):
+		return nil
+	case errors.Is(err, fs.ErrExist):
+		return apierr.Precondition("%s exists and is not a directory; remove it", path)
+	case err != nil:
+		return err
+	}
+	return errors.Join(os.Chmod(path, perm), durable.SyncDir(filepath.Dir(path)))
+}
+
+// rename moves a directory durably. Unlike os.Rename, it replaces an empty directory.
+func rename(from, to string) error {
+	if err := unix.Rename(from, to); err != nil {
+		return &os.LinkError{Op: "rename", Old: from, New: to, Err: err}
+	}
+	return errors.Join(durable.SyncDir(filepath.Dir(to)), durable.SyncDir(filepath.Dir(from)))
+}
+
+// discard deletes a directory, which is never seen half deleted under its name.
+func discard(path string) error { return replace(path, "") }
+
+// replace discards a directory and, unless with is empty, puts another in its place.
+func replace(path, with string) error {
+	old := path + ".deleted"
+	if err := os.RemoveAll(old); err != nil {
+		return err
+	}
+	if err := rename(path, old); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if with != "" {
+		if err := rename(with, path); err != nil {
+			return err
+		}
+	}
+	return os.RemoveAll(old)
+}
+
+// copyTree copies a directory that nothing writes to. It replaces to.
+func copyTree(ctx context.Context, from, to, reflink string) error {
+	if err := os.RemoveAll(to); err != nil {
+		return err
+	}
+	if err := run(ctx, "cp", "-aT", "--reflink="+reflink, "--", from, to); err != nil {
+		return errors.Join(err, os.RemoveAll(to))
+	}
+	return nil
+}
+
+// flush writes the file system that holds path to disk.
+func flush(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return os.NewSyscallError("syncfs", unix.Syncfs(int(f.Fd())))
+}
+
+// identityOf distinguishes a directory from a later one with the same path or inode.
+// It is empty if the directory does not exist.
+func identityOf(dir string) (string, error) {
+	var s unix.Statx_t
+	err := unix.Statx(unix.AT_FDCWD, dir, unix.AT_SYMLINK_NOFOLLOW, unix.STATX_INO|unix.STATX_BTIME, &s)
+	switch {
+	case errors.Is(err, unix.ENOENT), errors.Is(err, unix.ENOTDIR):
+		return "", nil
+	case err != nil:
+		return "", apierr.Unavailable("examine %s: %v", dir, err)
+	case s.Mask&unix.STATX_BTIME == 0:
+		s.Btime = unix.StatxTimestamp{}
+	}
+	return fmt.Sprintf("%d-%d.%09d", s.Ino, s.Btime.Sec, s.Btime.Nsec), nil
+}
+
+func space(path string) (volumerpc.Space, error) {
+	var s unix.Statfs_t
+	if err := unix.Statfs(path, &s); err != nil {
+		return volumerpc.Space{}, &fs.PathError{Op: "statfs", Path: path, Err: err}
+	}
+	return volumerpc.Space{Capacity: int64(s.Blocks) * s.Frsize, Free: int64(s.Bavail) * s.Frsize}, nil
+}
+
+func checkSpace(path string, need int64) error {
+	s, err := space(path)
+	if err == nil && need > s.Free {
+		return apierr.Precondition("not enough space in %s: %s needed, %s free; free some space or choose another node",
+			path, units.BytesSize(float64(need)), units.BytesSize(float64(s.Free)))
+	}
+	return err
+}
+
+// usage is the size of a directory tree in bytes.
+type usage struct {
+	Allocated int64
+	Apparent  int64 // of regular files, with holes
+	Largest   int64 // allocated by one file
+}
+
+// measure follows no link and holds only one batch of names per level in memory.
+func measure(ctx context.Context, dir string) (usage, error) {
+	var u usage
+	f, err := os.Open(dir)
+	if err != nil {
+		return u, err
+	}
+	if err := u.addDir(ctx, f); err != nil {
+		return u, fmt.Errorf("measure %s: %w", dir, err)
+	}
+	return u, nil
+}
+
+// addDir closes dir.
+func (u *usage) addDir(ctx context.Context, dir *os.File) error {
+	defer dir.Close()
+	for ctx.Err() == nil {
+		names, err := dir.Readdirnames(256)
+		if errors.Is(err, io.EOF) || errors.Is(err, fs.ErrNotExist) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		for _, name := range names {
+			// A live volume changes during the walk.
+			err := u.add(ctx, int(dir.Fd()), name)
+			if err != nil && !errors.Is(err, unix.ENOENT) && !errors.Is(err, unix.ENOTDIR) && !errors.Is(err, unix.ELOOP) {
+				return err
+			}
+		}
+	}
+	return ctx.Err()
+}
+
+func (u *usage) add(ctx context.Context, dir int, name string) error {
+	var s unix.Stat_t
+	if err := unix.Fstatat(dir, name, &s, unix.AT_SYMLINK_NOFOLLOW); err != nil {
+		return err
+	}
+	allocated := s.Blocks * 512
+	if s.Mode&unix.S_IFMT != unix.S_IFDIR {
+		links := max(int64(s.Nlink), 1) // each link counts for its share, which needs no table of inodes
+		u.Allocated += allocated / links
+		u.Apparent += s.Size / links
+		u.Largest = max(u.Largest, allocated)
+		return nil
+	}
+	u.Allocated += allocated
+	fd, err := unix.Openat(dir, name, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return err
+	}
+	return u.addDir(ctx, os.NewFile(uintptr(fd), name))
+}

@@ -1,0 +1,318 @@
+package volume
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/api/volumerpc"
+	"shoal/api/volumespec"
+	"shoal/worker/engine"
+)
+
+const (
+	// maxEngineVolumes limits Inventory.Engine. Locations are examined regardless.
+	maxEngineVolumes = 1000
+	measureInterval  = time.Minute
+)
+
+// Inventory implements volumerpc.Agent. It normally makes one call to the engine.
+func (a *Agent) Inventory(ctx context.Context, r volumerpc.InventoryRequest) (volumerpc.Inventory, error) {
+	engineDir, parent, err := a.roots(ctx)
+	if err != nil {
+		return volumerpc.Inventory{}, err
+	}
+	users, err := a.engine.VolumeUsers(ctx, "")
+	if err != nil {
+		return volumerpc.Inventory{}, fmt.Errorf("list containers: %w", err)
+	}
+	s := &survey{agent: a, engineDir: engineDir, parent: parent, inUse: map[string]bool{}}
+	s.result = volumerpc.Inventory{Tools: tools(), Space: map[string]volumerpc.Space{}, Locations: map[string]volumerpc.Observation{}}
+	for _, u := range users {
+		for name := range u.Writable {
+			s.inUse[name] = true
+		}
+	}
+	var group sync.WaitGroup
+	for key, places := range a.byStorage(ctx, r.Locations) {
+		group.Go(func() { s.examineAll(ctx, key, places) })
+	}
+	for _, path := range r.Paths {
+		group.Go(func() { s.addSpace(ctx, path) })
+	}
+	list, err := s.plainVolumes(ctx)
+	group.Wait()
+	s.result.Engine = list
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	maps.DeleteFunc(a.samples, func(_ string, s sample) bool { return time.Since(s.at) > 10*measureInterval })
+	return s.result, err
+}
+
+func tools() (found []string) {
+	for _, program := range []string{volumerpc.Rsync, volumerpc.Restic, "mkfs.xfs"} {
+		if _, err := findTool(program); err == nil {
+			found = append(found, packageOf(program))
+		}
+	}
+	return found
+}
+
+// byStorage groups valid locations by what may hang.
+func (a *Agent) byStorage(ctx context.Context, locations []volumespec.Location) map[string][]place {
+	groups := map[string][]place{}
+	for _, l := range locations {
+		p, err := a.placeOf(ctx, l)
+		if err != nil {
+			continue
+		}
+		key := p.storage()
+		if l.Driver == volumespec.Plugin {
+			key = "plugin " + l.Plugin
+		}
+		groups[key] = append(groups[key], p)
+	}
+	return groups
+}
+
+// survey is one call of Inventory.
+type survey struct {
+	agent             *Agent
+	engineDir, parent string
+	inUse             map[string]bool // by engine name
+
+	mu     sync.Mutex
+	result volumerpc.Inventory
+}
+
+func (s *survey) addSpace(ctx context.Context, path string) {
+	dir := cmp.Or(path, s.parent)
+	got, err := probe(ctx, &s.agent.probes, dir, func() (volumerpc.Space, error) {
+		if path == "" && !exists(dir) {
+			return space(filepath.Dir(dir))
+		}
+		return space(dir)
+	})
+	if err == nil {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.result.Space[path] = got
+	}
+}
+
+// finding is an examined location. data is empty if it cannot be measured.
+type finding struct {
+	volumerpc.Observation
+	place place
+	data  string
+}
+
+func (s *survey) examineAll(ctx context.Context, key string, places []place) {
+	found, err := probe(ctx, &s.agent.probes, key, func() (found []finding, _ error) {
+		if err := s.agent.reach(ctx, places[0]); err != nil {
+			return nil, err
+		}
+		for _, p := range places {
+			if f, err := s.examine(ctx, p); err == nil {
+				found = append(found, f)
+			}
+		}
+		return found, nil
+	})
+	if err != nil {
+		s.agent.cfg.Log.Debug("cannot examine volumes", "storage", key, "error", err)
+		return
+	}
+	s.agent.addUsage(key, found)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, f := range found {
+		s.result.Locations[f.place.ID] = f.Observation
+	}
+}
+
+func (s *survey) examine(ctx context.Context, p place) (finding, error) {
+	f := finding{place: p}
+	var err error
+	switch {
+	case p.Driver == volumespec.Docker:
+		return s.examineDocker(ctx, p)
+	case p.Driver == volumespec.Plugin:
+		err = s.agent.findPlugin(ctx, p)
+		f.InUse = s.inUse[p.EngineName]
+	case p.present():
+		f.data = p.data
+		f.InUse = s.inUse[p.EngineName] && (p.External || p.activeName() == p.EngineName)
+	default:
+		err = p.missing()
+	}
+	if f.Exists = err == nil; errdefs.IsNotFound(err) {
+		return f, nil
+	}
+	return f, err
+}
+
+// examineDocker reports that a location exists if it is staged or any plain volume has
+// its name. The leader compares the identities.
+func (s *survey) examineDocker(ctx context.Context, p place) (finding, error) {
+	f := finding{place: p}
+	staged := p.present() // before and after, because the data may be moving
+	v, err := s.lookUp(ctx, p.EngineName)
+	if err != nil {
+		return f, err
+	}
+	if v.matches("") {
+		f.Exists, f.Identity = true, v.identity
+	}
+	switch {
+	case staged || p.present():
+		f.Exists, f.data = true, p.data
+	case v.matches(p.Identity):
+		f.InUse = s.inUse[p.EngineName]
+		if v.Options["device"] == "" {
+			f.data = v.Mountpoint
+		}
+	}
+	return f, nil
+}
+
+// cachedVolume is valid while the engine's directory for the volume has that identity.
+type cachedVolume struct {
+	engine.Volume
+	shell string
+}
+
+// lookUp is findPlain for volumes of the local driver. It avoids asking the engine, which
+// would wait for every plugin and every mounted file server.
+func (s *survey) lookUp(ctx context.Context, name string) (*plainVolume, error) {
+	a := s.agent
+	shell, err := identityOf(filepath.Join(s.engineDir, name))
+	if shell == "" || name == "" {
+		return nil, err
+	}
+	a.mu.Lock()
+	cached := a.known[name]
+	a.mu.Unlock()
+	if cached.shell != shell {
+		v, err := probe(ctx, &a.probes, "volume "+name, func() (*engine.Volume, error) { return a.findVolume(a.stopped, name) })
+		if v == nil {
+			return nil, err
+		}
+		cached = cachedVolume{*v, shell}
+		a.mu.Lock()
+		a.known[name] = cached
+		a.mu.Unlock()
+	}
+	// The volume is empty until Activate has moved the staged data into it.
+	if id := cached.Labels[stagedLabel]; id != "" && isDir(filepath.Join(s.parent, id, dataDir)) {
+		return nil, nil
+	}
+	return identify(cached.Volume)
+}
+
+func (s *survey) plainVolumes(ctx context.Context) (list []volumerpc.EngineVolume, _ error) {
+	entries, err := os.ReadDir(s.engineDir)
+	if err != nil {
+		return nil, fmt.Errorf("list volumes: %w", err)
+	}
+	names := map[string]bool{}
+	for _, entry := range entries {
+		name := entry.Name()
+		names[name] = true
+		if !entry.IsDir() || anonymous(name) || len(list) == maxEngineVolumes {
+			continue
+		}
+		if v, err := s.lookUp(ctx, name); err == nil && v.matches("") && onLocalDisk(v.Options) {
+			list = append(list, volumerpc.EngineVolume{Name: name, Identity: v.identity, External: len(v.Options) > 0})
+		}
+	}
+	s.agent.mu.Lock()
+	defer s.agent.mu.Unlock()
+	maps.DeleteFunc(s.agent.known, func(name string, _ cachedVolume) bool { return !names[name] })
+	return list, nil
+}
+
+func anonymous(name string) bool {
+	return len(name) == 64 && strings.Trim(name, "0123456789abcdef") == ""
+}
+
+// onLocalDisk reports whether the options of the local driver name a disk of this node.
+func onLocalDisk(options map[string]string) bool {
+	device := options["device"]
+	if slices.Contains([]string{"nfs", "nfs4", "cifs", "smb3", "ceph", "glusterfs", "9p", "tmpfs", "ramfs"}, options["type"]) ||
+		strings.Contains(options["o"], "addr=") {
+		return false
+	}
+	return device == "" || filepath.IsAbs(device) && !strings.HasPrefix(device, "//")
+}
+
+// sample is the last attempt to measure a location.
+type sample struct {
+	at   time.Time
+	used *int64
+}
+
+// addUsage fills in the last samples, and renews the old ones in the background.
+func (a *Agent) addUsage(key string, found []finding) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	var due []finding
+	for i, f := range found {
+		if f.data == "" {
+			continue
+		}
+		last := a.samples[f.place.ID]
+		if found[i].Used = last.used; time.Since(last.at) >= measureInterval {
+			due = append(due, f)
+		}
+	}
+	if len(due) == 0 {
+		return
+	}
+	a.probes.start("measure "+key, func() {
+		for _, f := range due {
+			used, err := a.used(a.stopped, f)
+			s := sample{at: time.Now()}
+			if err == nil {
+				s.used = &used
+			}
+			a.mu.Lock()
+			a.samples[f.place.ID] = s
+			a.mu.Unlock()
+		}
+	})
+}
+
+// used counts the overhead of an image too, so that a full one reaches its size.
+func (a *Agent) used(ctx context.Context, f finding) (int64, error) {
+	p := f.place
+	if p.Driver != volumespec.XFS || p.External {
+		u, err := measure(ctx, f.data)
+		return u.Allocated, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTime)
+	defer cancel()
+	ctx, release, err := a.locks.acquire(ctx, reading, p.ID)
+	if err != nil {
+		return 0, err
+	}
+	defer release()
+	if err := a.open(ctx, p); err != nil {
+		return 0, err
+	}
+	image, err := os.Stat(p.file(imageFile))
+	if err != nil {
+		return 0, err
+	}
+	s, err := space(p.data)
+	return image.Size() - s.Free, err
+}

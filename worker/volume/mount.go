@@ -1,0 +1,196 @@
+package volume
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/docker/go-units"
+	"golang.org/x/sys/unix"
+
+	"shoal/api/volumespec"
+	"shoal/internal/apierr"
+)
+
+// minImageBytes is just above the smallest file system that mkfs.xfs creates.
+const minImageBytes = 320 << 20
+
+// mountSource returns what is mounted at dir, or "". It does not access dir itself.
+func mountSource(dir string) (string, error) {
+	parent, err := filepath.EvalSymlinks(filepath.Dir(dir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	} else if err != nil {
+		return "", err
+	}
+	table, err := os.ReadFile("/proc/self/mounts")
+	if err != nil {
+		return "", err
+	}
+	escaped := strings.NewReplacer(`\`, `\134`, " ", `\040`, "\t", `\011`).Replace(filepath.Join(parent, filepath.Base(dir)))
+	for line := range strings.Lines(string(table)) {
+		if fields := strings.Split(line, " "); len(fields) > 1 && fields[1] == escaped {
+			return fields[0], nil
+		}
+	}
+	return "", nil
+}
+
+// createImage formats and mounts the image of a location, unless it exists.
+func (a *Agent) createImage(ctx context.Context, p place) error {
+	if image := p.file(imageFile); !exists(image) {
+		partial := p.file(partialDir)
+		if err := formatImage(ctx, partial, p.Size); err != nil {
+			return errors.Join(err, os.RemoveAll(partial))
+		}
+		if err := rename(partial, image); err != nil {
+			return err
+		}
+	}
+	return a.mountImage(ctx, p)
+}
+
+func formatImage(ctx context.Context, path string, size int64) error {
+	if _, err := findTool("mkfs.xfs"); err != nil {
+		return err
+	}
+	if err := allocate(path, size); err != nil {
+		return err
+	}
+	// Without -K, mkfs would discard the preallocated blocks.
+	if err := run(ctx, "mkfs.xfs", "-q", "-f", "-K", path); err != nil {
+		return err
+	}
+	return allocate(path, size)
+}
+
+// allocate reserves the blocks of an image: a sparse one fails when the disk is full.
+// It never shrinks the image.
+func allocate(path string, size int64) error {
+	size = (max(size, minImageBytes) + units.MiB - 1) / units.MiB * units.MiB
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|unix.O_NOFOLLOW, 0o600)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	var s unix.Stat_t
+	if err := unix.Fstat(int(f.Fd()), &s); err != nil {
+		return err
+	}
+	if err := checkSpace(filepath.Dir(path), size-s.Blocks*512); err != nil {
+		return err
+	}
+	if err := unix.Fallocate(int(f.Fd()), 0, 0, size); err != nil {
+		return apierr.Precondition("preallocate %s for %s: %v", units.BytesSize(float64(size)), path, err)
+	}
+	return f.Sync()
+}
+
+// mountImage mounts the image of a location unless it is mounted. mount(8) reuses a loop
+// device that has the file attached, and has the kernel free it after the last unmount.
+func (a *Agent) mountImage(ctx context.Context, p place) error {
+	_, release, err := a.locks.acquire(ctx, using, "mount/"+p.ID)
+	if err != nil {
+		return err
+	}
+	defer release()
+	dir := p.file(mountDir)
+	if device, err := mountSource(dir); device != "" || err != nil {
+		return err
+	}
+	if err := makeOne(dir, 0o700); err != nil {
+		return err
+	}
+	if err := run(ctx, "mount", "-t", "xfs", "-o", "loop", "--", p.file(imageFile), dir); err != nil {
+		return fmt.Errorf("mount location %s: %w", p.ID, err)
+	}
+	if err := controlLoop(dir, unix.LOOP_SET_DIRECT_IO, 1); err != nil {
+		a.cfg.Log.Info("volume image does not support direct I/O; its data is cached twice", "location", p.ID, "error", err)
+	}
+	return nil
+}
+
+// controlLoop sends a request to the loop device that is mounted at dir.
+func controlLoop(dir string, request uint, value int) error {
+	device, err := mountSource(dir)
+	if err != nil {
+		return err
+	}
+	f, err := os.Open(device)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return os.NewSyscallError("ioctl "+device, unix.IoctlSetInt(int(f.Fd()), request, value))
+}
+
+func growImage(ctx context.Context, p place) error {
+	if _, err := findTool("xfs_growfs"); err != nil {
+		return err
+	}
+	if err := allocate(p.file(imageFile), p.Size); err != nil {
+		return err
+	}
+	if err := controlLoop(p.file(mountDir), unix.LOOP_SET_CAPACITY, 0); err != nil {
+		return err
+	}
+	return run(ctx, "xfs_growfs", "-d", p.file(mountDir))
+}
+
+func unmountImage(p place) error {
+	dir := p.file(mountDir)
+	if device, err := mountSource(dir); device == "" || !isDir(p.dir) {
+		return err
+	}
+	if err := unix.Unmount(dir, unix.UMOUNT_NOFOLLOW); err != nil {
+		return apierr.Unavailable("unmount %s: %v", dir, err)
+	}
+	return nil
+}
+
+// nfsMountPoint is shared by the locations with the same export and options.
+func nfsMountPoint(parent string, s volumespec.Storage) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", s.Server, s.Path, nfsOptions(s)))
+	return filepath.Join(parent, ".nfs", fmt.Sprintf("%x", sum[:8]))
+}
+
+func nfsOptions(s volumespec.Storage) (options []string) {
+	for _, name := range slices.Sorted(maps.Keys(s.Options)) {
+		if value := s.Options[name]; value != "" {
+			name += "=" + value
+		}
+		options = append(options, name)
+	}
+	return options
+}
+
+// mountNFS mounts an export at dir unless it is mounted. It may outlast its caller's probe.
+func mountNFS(ctx context.Context, s volumespec.Storage, dir string) error {
+	if source, err := mountSource(dir); source != "" || err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
+	defer cancel()
+	host := strings.Trim(s.Server, "[]")
+	export := strings.TrimSuffix(net.JoinHostPort(host, "0"), "0") + s.Path
+	// The kernel resolves no names, and the mount.nfs helper may not be installed.
+	addrs, err := net.DefaultResolver.LookupHost(ctx, host)
+	if err == nil {
+		options := append(nfsOptions(s), "addr="+addrs[0])
+		err = cmp.Or(os.MkdirAll(dir, 0o700), run(ctx, "mount", "-t", "nfs", "-o", strings.Join(options, ","), "--", export, dir))
+	}
+	if err != nil {
+		return apierr.Unavailable("mount NFS export %s: %v", export, err)
+	}
+	return nil
+}

@@ -1,0 +1,311 @@
+package volume
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/container"
+	"golang.org/x/sys/unix"
+
+	"shoal/api/volumerpc"
+	"shoal/api/volumespec"
+	"shoal/internal/apierr"
+	"shoal/internal/durable"
+	"shoal/worker/engine"
+)
+
+const (
+	defaultHookTime  = 30 * time.Second
+	defaultPauseTime = time.Minute
+	// pauseKey admits one pause at a time. It guards the journal.
+	pauseKey = "/pause"
+)
+
+// capture is the snapshot of one volume.
+type capture struct {
+	pass
+	from    source
+	reflink bool
+}
+
+// Snapshot implements volumerpc.Agent.
+func (a *Agent) Snapshot(ctx context.Context, r volumerpc.SnapshotRequest, report volumerpc.Report) (result volumerpc.Result, err error) {
+	if _, err := findTool(volumerpc.Rsync); err != nil {
+		return result, err
+	}
+	seen := map[string]bool{}
+	for _, pair := range r.Pairs {
+		seen[pair.From.ID], seen[pair.To.ID] = true, true
+	}
+	if len(r.Pairs) == 0 || len(seen) != 2*len(r.Pairs) {
+		return result, apierr.Invalid("a snapshot needs at least one pair of locations, and each location only once")
+	}
+	err = a.openPairs(ctx, r.Pairs, nil, func(ctx context.Context, captures []capture) error {
+		if err := a.precopy(ctx, captures, report); err != nil {
+			return err
+		}
+		if result.TakenAt, result.Paused, err = a.quiesced(ctx, captures, r.Quiesce); err != nil {
+			return err
+		}
+		result.Bytes, err = complete(ctx, captures)
+		return err
+	})
+	return result, err
+}
+
+// openPairs runs fn while it holds all locations of pairs.
+func (a *Agent) openPairs(ctx context.Context, pairs []volumerpc.Pair, open []capture, fn func(context.Context, []capture) error) error {
+	if len(pairs) == 0 {
+		return fn(ctx, open)
+	}
+	ctx, from, release, err := a.read(ctx, pairs[0].From)
+	if err != nil {
+		return err
+	}
+	defer release()
+	return a.fill(ctx, pairs[0].To, func(ctx context.Context, to place) error {
+		return a.openPairs(ctx, pairs[1:], append(open, capture{pass{to: to}, from, canReflink(from.data, to.data)}), fn)
+	})
+}
+
+// canReflink reports whether two directories are on one file system that can clone files.
+func canReflink(from, to string) bool {
+	var a, b unix.Stat_t
+	if unix.Stat(from, &a) != nil || unix.Stat(to, &b) != nil || a.Dev != b.Dev || within(to, from) {
+		return false
+	}
+	var files [2]int
+	for i := range files {
+		fd, err := unix.Open(to, unix.O_TMPFILE|unix.O_RDWR|unix.O_CLOEXEC, 0o600)
+		if err != nil {
+			return false
+		}
+		defer unix.Close(fd) //nolint:errcheck // nothing was written
+		files[i] = fd
+	}
+	return unix.IoctlFileClone(files[0], files[1]) == nil
+}
+
+func (p place) partial() string { return filepath.Join(filepath.Dir(p.data), partialDir) }
+
+// precopy copies the live volumes, so that little remains for the pause.
+func (a *Agent) precopy(ctx context.Context, captures []capture, report volumerpc.Report) (err error) {
+	var done, total int64
+	for i, c := range captures {
+		if captures[i].size, err = measure(ctx, c.from.data); err != nil {
+			return err
+		}
+		total += captures[i].size.Apparent
+	}
+	for _, c := range captures {
+		if report != nil {
+			c.report = func(p volumespec.Progress) {
+				report(volumespec.Progress{Bytes: min(done+p.Bytes, total), Total: total})
+			}
+		}
+		if c.reflink {
+			err = os.RemoveAll(c.to.partial())
+		} else if err = c.reserve(ctx); err == nil {
+			err = a.pullLocal(ctx, c.from, c.pass)
+		}
+		if err != nil {
+			return err
+		}
+		done += c.size.Apparent
+	}
+	return nil
+}
+
+// complete makes the snapshots durable, and returns their sizes.
+func complete(ctx context.Context, captures []capture) (sizes []int64, _ error) {
+	for _, c := range captures {
+		if c.reflink {
+			if err := replace(c.to.data, c.to.partial()); err != nil {
+				return nil, err
+			}
+		}
+		u, err := measure(ctx, c.to.data)
+		if err = cmp.Or(err, flush(c.to.data)); err != nil {
+			return nil, err
+		}
+		sizes = append(sizes, u.Allocated)
+	}
+	return sizes, nil
+}
+
+// journal is on disk from before the first hook until after the last one.
+type journal struct {
+	Containers []string
+	Quiesce    volumespec.Quiesce
+}
+
+func (a *Agent) journalPath() string { return filepath.Join(a.cfg.StateDir, "paused.json") }
+
+// quiesced finishes the copies while the containers that write to the volumes are paused.
+func (a *Agent) quiesced(ctx context.Context, captures []capture, q volumespec.Quiesce) (at time.Time, paused time.Duration, err error) {
+	_, release, err := a.locks.acquire(ctx, using, pauseKey)
+	if err != nil {
+		return at, 0, err
+	}
+	defer release()
+	if err := a.resume(ctx); err != nil {
+		return at, 0, err
+	}
+	writers, err := a.writers(ctx, captures)
+	if err != nil {
+		return at, 0, err
+	}
+	j := journal{Quiesce: q}
+	for _, w := range writers {
+		if w.Health == engine.Starting { // a pause would end its start period
+			return at, 0, apierr.Unavailable("waiting for container %s to become healthy", w.Name)
+		}
+		if !w.Paused {
+			j.Containers = append(j.Containers, w.ID)
+		}
+	}
+	data, err := json.Marshal(j)
+	if err = cmp.Or(err, durable.Write(a.journalPath(), data)); err != nil {
+		return at, 0, err
+	}
+	defer func() { err = errors.Join(err, a.resume(context.WithoutCancel(ctx))) }()
+	for _, id := range j.Containers {
+		if err := a.hook(ctx, id, "pre", q.Pre, q.Timeout); err != nil {
+			return at, 0, err
+		}
+	}
+	return a.whilePaused(ctx, j, func(ctx context.Context) error { return a.finish(ctx, captures, writers) })
+}
+
+func (a *Agent) whilePaused(ctx context.Context, j journal, fn func(context.Context) error) (at time.Time, paused time.Duration, err error) {
+	if len(j.Containers) == 0 {
+		return time.Now(), 0, fn(ctx)
+	}
+	limit, began := cmp.Or(j.Quiesce.PauseTimeout, defaultPauseTime), time.Now()
+	ctx, cancel := context.WithTimeoutCause(ctx, limit,
+		apierr.Precondition("the snapshot needs a pause of more than %s; raise the pause timeout in the claim's quiesce settings", limit))
+	defer cancel()
+	for _, id := range j.Containers {
+		// If it were cancelled, the engine could complete the pause after it has been undone.
+		pausing, cancel := context.WithTimeout(context.WithoutCancel(ctx), defaultHookTime)
+		err := a.engine.Pause(pausing, id)
+		cancel()
+		if err != nil {
+			return at, 0, apierr.Unavailable("pause container %.12s: %v", id, err)
+		}
+	}
+	at = time.Now()
+	// The timeout also holds if the copy hangs in the kernel. resume reports failures.
+	unpause := sync.OnceFunc(func() { _ = a.unpause(context.WithoutCancel(ctx), j) })
+	defer context.AfterFunc(ctx, unpause)()
+	if err = fn(ctx); ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	unpause()
+	return at, time.Since(began), err
+}
+
+// finish makes the copies equal to their sources, and checks that nothing wrote meanwhile.
+func (a *Agent) finish(ctx context.Context, captures []capture, before []engine.VolumeUser) (err error) {
+	for _, c := range captures {
+		if c.final = true; c.reflink {
+			err = copyTree(ctx, c.from.data, c.to.partial(), "always")
+		} else {
+			err = a.pullLocal(ctx, c.from, c.pass)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	after, err := a.writers(ctx, captures)
+	if err == nil && !slices.EqualFunc(before, after, func(b, a engine.VolumeUser) bool { return a.ID == b.ID && a.Paused }) {
+		return apierr.Unavailable("a container started or stopped during the snapshot")
+	}
+	return err
+}
+
+// writers returns the running containers that can write to the volumes, ordered by ID.
+func (a *Agent) writers(ctx context.Context, captures []capture) ([]engine.VolumeUser, error) {
+	users, err := a.engine.VolumeUsers(ctx, "")
+	users = slices.DeleteFunc(users, func(u engine.VolumeUser) bool {
+		return !slices.ContainsFunc(captures, func(c capture) bool { return u.Writable[c.from.engineName] })
+	})
+	slices.SortFunc(users, func(a, b engine.VolumeUser) int { return cmp.Compare(a.ID, b.ID) })
+	return users, err
+}
+
+// hook omits the command from errors, because its arguments may hold a password.
+func (a *Agent) hook(ctx context.Context, id, name string, command []string, limit time.Duration) error {
+	if len(command) == 0 {
+		return nil
+	}
+	limit = cmp.Or(limit, defaultHookTime)
+	limited, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	out, err := a.engine.Exec(limited, id, container.ExecOptions{Cmd: command})
+	switch {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case limited.Err() != nil:
+		return apierr.Precondition("the %s-snapshot command did not finish within %s in container %.12s", name, limit, id)
+	case errdefs.IsNotFound(err), errdefs.IsConflict(err):
+		return nil // the container has stopped, which finish detects if it matters
+	case err != nil:
+		return fmt.Errorf("run the %s-snapshot command in container %.12s: %w", name, id, err)
+	case out.ExitCode != 0:
+		return apierr.Precondition("the %s-snapshot command exited with code %d in container %.12s: %s", name, out.ExitCode, id, out.Last)
+	}
+	return nil
+}
+
+func (a *Agent) unpause(ctx context.Context, j journal) (failed error) {
+	ctx, cancel := context.WithTimeout(ctx, defaultHookTime)
+	defer cancel()
+	for _, id := range j.Containers {
+		if err := a.engine.Unpause(ctx, id); err != nil && !errdefs.IsNotFound(err) {
+			failed = apierr.Unavailable("unpause container %.12s: %v", id, err)
+		}
+	}
+	return failed
+}
+
+// resume undoes what the journal lists. The journal stays until the engine has responded.
+func (a *Agent) resume(ctx context.Context) error {
+	data, err := os.ReadFile(a.journalPath())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	var j journal
+	if err = cmp.Or(err, json.Unmarshal(data, &j)); err != nil {
+		return fmt.Errorf("read %s: %w", a.journalPath(), err)
+	}
+	if err := a.unpause(ctx, j); err != nil {
+		return err
+	}
+	for _, id := range j.Containers {
+		err = errors.Join(err, a.hook(ctx, id, "post", j.Quiesce.Post, j.Quiesce.Timeout))
+	}
+	if ctx.Err() != nil || errdefs.IsUnavailable(err) {
+		return err
+	}
+	return errors.Join(err, durable.Remove(a.journalPath()))
+}
+
+func (a *Agent) recoverPause(ctx context.Context) error {
+	_, release, err := a.locks.acquire(ctx, using, pauseKey)
+	if err != nil {
+		return err
+	}
+	defer release()
+	return a.resume(ctx)
+}

@@ -1,0 +1,247 @@
+package volume
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strconv"
+	"strings"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/mount"
+
+	"shoal/api/assignment"
+	"shoal/api/volumespec"
+	"shoal/internal/apierr"
+	"shoal/internal/durable"
+)
+
+// Prepare implements executor.Volumes.
+func (a *Agent) Prepare(ctx context.Context, v assignment.Volume, m mount.Mount) (mount.Mount, error) {
+	if _, _, err := parseOwner(v.Owner); err != nil {
+		return m, fmt.Errorf("volume %s: %w", v.Source, err)
+	}
+	err := a.change(ctx, v.Location, using, func(p place) error {
+		if v.Create {
+			if err := a.provision(ctx, p); err != nil {
+				return err
+			}
+		}
+		data, err := a.verify(ctx, p, v.Create)
+		if err != nil {
+			return err
+		}
+		if m.Source = p.EngineName; p.Driver != volumespec.Docker {
+			m.VolumeOptions = managedOptions(p, m.VolumeOptions)
+		}
+		if err := noteOwner(p, v, data); err != nil || data == "" || !v.Create || p.External {
+			return err
+		}
+		return makeSubpath(data, m.VolumeOptions, v.Owner)
+	})
+	return m, rejection(v, err)
+}
+
+// provision creates and activates a location for its first task.
+func (a *Agent) provision(ctx context.Context, p place) error {
+	if p.Driver != volumespec.Docker {
+		if err := a.create(ctx, p); err != nil {
+			return err
+		}
+	} else if !p.present() {
+		return nil // the engine creates it with the container
+	}
+	_, err := a.activate(ctx, p)
+	return err
+}
+
+// verify checks that the engine name of a location leads to its data. It returns the
+// data's directory, or "" if that is not accessible before a container mounts it.
+func (a *Agent) verify(ctx context.Context, p place, create bool) (string, error) {
+	switch p.Driver {
+	case volumespec.Docker:
+		return a.verifyDocker(ctx, p, create)
+	case volumespec.Plugin:
+		return "", a.findPlugin(ctx, p)
+	default:
+		if err := a.open(ctx, p); err != nil {
+			return "", err
+		}
+		if !p.External && p.activeName() != p.EngineName {
+			return "", apierr.Precondition("its data has been set aside, or is not activated yet")
+		}
+		return p.data, a.bind(ctx, p)
+	}
+}
+
+func (a *Agent) verifyDocker(ctx context.Context, p place, create bool) (string, error) {
+	v, err := a.findPlain(ctx, p.EngineName)
+	switch {
+	case err != nil || v == nil && create:
+		return "", err
+	case v == nil:
+		return "", notFound("Docker volume %s does not exist", p.EngineName)
+	case v.Labels[locationLabel] != "":
+		return "", nameTaken(p.EngineName)
+	case v.Driver != "local" && p.Identity == "":
+		return "", nil // a plugin's volume has no identity
+	case v.identity == "":
+		return "", notFound("the directory of Docker volume %s does not exist", p.EngineName)
+	case !create && !v.matches(p.Identity):
+		return "", notFound("Docker volume %s was removed and created again", p.EngineName)
+	case v.Options["device"] != "":
+		return "", nil
+	}
+	return v.Mountpoint, nil
+}
+
+// managedOptions describes the engine volume in the mount too. If a prune removes it
+// before the container is created, the engine then recreates it instead of an empty one.
+func managedOptions(p place, given *mount.VolumeOptions) *mount.VolumeOptions {
+	v := p.engineVolume()
+	o := &mount.VolumeOptions{Labels: v.Labels, DriverConfig: &mount.Driver{Name: v.Driver, Options: v.Options}}
+	if given != nil {
+		o.NoCopy, o.Subpath = given.NoCopy, given.Subpath
+	}
+	return o
+}
+
+// makeSubpath creates the subpath of a new volume, which the engine requires to exist.
+func makeSubpath(data string, o *mount.VolumeOptions, owner string) error {
+	if o == nil || o.Subpath == "" {
+		return nil
+	}
+	root, err := os.OpenRoot(data)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	if _, err = root.Stat(o.Subpath); errors.Is(err, fs.ErrNotExist) {
+		uid, gid, _ := parseOwner(owner) // checked by Prepare
+		err = cmp.Or(root.MkdirAll(o.Subpath, 0o755), root.Lchown(o.Subpath, uid, gid))
+	}
+	if err != nil {
+		return apierr.Invalid("subpath %q: %v", o.Subpath, err)
+	}
+	return nil
+}
+
+// noteOwner records the owner of an empty volume for Admit. Setting it now would not
+// last: the engine copies the owner from the image when it creates the container.
+func noteOwner(p place, v assignment.Volume, data string) error {
+	if v.Owner == "" || data == "" && !v.Create || data != "" && !isEmpty(data) {
+		return nil
+	}
+	if err := p.makeDir(); err != nil {
+		return err
+	}
+	return durable.Write(p.file(ownerFile), []byte(v.Owner))
+}
+
+func (a *Agent) applyOwner(ctx context.Context, p place, data string) error {
+	owner, err := os.ReadFile(p.file(ownerFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	uid, gid, err := parseOwner(string(owner))
+	if err != nil {
+		return err
+	}
+	if p.Driver == volumespec.Plugin {
+		if v, err := a.findVolume(ctx, p.EngineName); err != nil {
+			return err
+		} else if v != nil && isDir(v.Mountpoint) {
+			data = v.Mountpoint
+		}
+	}
+	if data == "" {
+		a.cfg.Log.Warn("cannot set the owner of a volume whose driver reports no directory", "volume", p.EngineName)
+	} else if err := os.Chown(data, uid, gid); err != nil {
+		return fmt.Errorf("set the owner: %w", err)
+	}
+	return durable.Remove(p.file(ownerFile))
+}
+
+// parseOwner parses UID[:GID]. A missing part is -1, which chown leaves unchanged.
+func parseOwner(owner string) (uid, gid int, err error) {
+	ids := []int{-1, -1}
+	if owner == "" {
+		return -1, -1, nil
+	}
+	for i, part := range strings.SplitN(owner, ":", 2) {
+		n, err := strconv.ParseUint(part, 10, 32)
+		if err != nil {
+			return 0, 0, apierr.Invalid("owner %q: expected a numeric UID or UID:GID", owner)
+		}
+		ids[i] = int(n)
+	}
+	return ids[0], ids[1], nil
+}
+
+// Admit implements executor.Volumes. containerName is SERVICE.SLOT.TASK.
+func (a *Agent) Admit(ctx context.Context, volumes []assignment.Volume, containerName string) (func(), error) {
+	var keys []string
+	for _, v := range volumes {
+		if v.Sole {
+			keys = append(keys, "writer/"+v.Location.ID)
+		} else if v.Exclusive {
+			keys = append(keys, "writer/"+slotOf(containerName))
+		}
+	}
+	_, release, err := a.locks.acquire(ctx, using, keys...)
+	if err != nil {
+		return nil, err
+	}
+	for _, v := range volumes {
+		err := a.change(ctx, v.Location, using, func(p place) error {
+			data, err := a.verify(ctx, p, v.Create)
+			if err != nil {
+				return err
+			}
+			if err := a.checkWriters(ctx, p, v, containerName); err != nil {
+				return err
+			}
+			return a.applyOwner(ctx, p, data)
+		})
+		if err != nil {
+			release()
+			return nil, rejection(v, err)
+		}
+	}
+	return release, nil
+}
+
+func slotOf(containerName string) string {
+	return containerName[:strings.LastIndexByte(containerName, '.')+1]
+}
+
+func (a *Agent) checkWriters(ctx context.Context, p place, v assignment.Volume, containerName string) error {
+	if !v.Exclusive && !v.Sole {
+		return nil
+	}
+	users, err := a.running(ctx, p.EngineName)
+	for _, u := range users {
+		sameSlot := u.Labels[a.cfg.TaskLabel] != "" && slotOf(u.Name) == slotOf(containerName)
+		if u.Name != containerName && (sameSlot || v.Sole && u.Writable[p.EngineName]) {
+			return apierr.Unavailable("waiting for container %s to stop", u.Name)
+		}
+	}
+	return err
+}
+
+// rejection words an error for the status of a task. It is never ErrNotFound, which the
+// executor takes for a missing container or network.
+func rejection(v assignment.Volume, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errdefs.IsNotFound(err):
+		return apierr.Precondition("volume %s is lost on this node: %v; restore it, or start empty with 'shoal volume rebind --empty'", v.Source, err)
+	}
+	return fmt.Errorf("volume %s: %w", v.Source, err)
+}
