@@ -20,17 +20,18 @@ import (
 // converter makes a stack of a project. It goes on after a problem, so that all
 // of them are told at once.
 type converter struct {
-	stack    string
-	in       *input
-	model    map[string]any
-	p        *types.Project
-	origin   *origin
-	report   *report
-	builds   []build.Image
-	external External
-	awaited  map[string]bool                // services that others wait for to complete
-	read     int                            // bytes of variables
-	linked   map[string]map[string][]string // service, network: names by which others link to it
+	stack        string
+	in           *input
+	model        map[string]any
+	p            *types.Project
+	origin       *origin
+	report       *report
+	builds       []build.Image
+	external     External
+	volumeLabels map[string]map[string]string   // by volume key: the mount labels from x-volume
+	awaited      map[string]bool                // services that others wait for to complete
+	read         int                            // bytes of variables
+	linked       map[string]map[string][]string // service, network: names by which others link to it
 }
 
 func (c *converter) fail(p path, format string, args ...any) {
@@ -50,6 +51,7 @@ func (c *converter) spec() (s stackspec.Spec) {
 	c.fates(keys(), c.model, "")
 	c.links()
 	c.findAwaited()
+	s.Claims = c.volumeExtensions()
 	if len(c.p.Services) == 0 {
 		c.fail("services", "no services to deploy%s", disabled(c.p))
 	}
@@ -57,6 +59,7 @@ func (c *converter) spec() (s stackspec.Spec) {
 		s.Services = append(s.Services, c.service(name, c.p.Services[name]))
 	}
 	c.checkPorts(s.Services)
+	s.ExternalVolumes = c.externalVolumes()
 	s.Networks = c.networks()
 	s.Secrets, s.Configs = c.secrets(), c.configs()
 	slices.SortFunc(s.Services, func(a, b stackspec.Service) int { return cmp.Compare(a.Name, b.Name) })

@@ -132,7 +132,7 @@ func deployRules() []rule {
 func mountRules() []rule {
 	const v, f = "services.*.volumes.[]", "mounted as a file"
 	return []rule{
-		{v, "type", honoured, "`bind`, `volume` and `tmpfs`"},
+		{v, "type", honoured, "`bind`, `volume`, `cluster` and `tmpfs`"},
 		{v, "source target read_only consistency", honoured, "as in Docker"},
 		{v + ".bind", "propagation", honoured, "as in Docker"},
 		{v + ".bind", "recursive", honoured, "`enabled`, `disabled`, `writable` and `readonly`"},
@@ -169,7 +169,7 @@ func objectRules() []rule {
 		{"networks.*.ipam", "options", refused, "the built-in IPAM driver has no options; remove it"},
 		{"networks.*.ipam.config.[]", "subnet ip_range gateway", honoured, "as in Docker"},
 		{"networks.*.ipam.config.[]", "aux_addresses", refused, "exclude the addresses from `ip_range` instead"},
-		{"volumes.*", "name driver driver_opts labels", honoured, "created on each node when a task needs it"},
+		{"volumes.*", "name driver driver_opts labels", honoured, "created when a task needs it; the task then returns to that node"},
 		{"volumes.*", "external", honoured, outside},
 		{"volumes.*.external", "name", honoured, "legacy form of `name`"},
 		{"secrets.*", "file environment name labels template_driver", honoured, "changed content creates a new secret version"},

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"maps"
 	"os"
 	posix "path"
@@ -34,6 +35,8 @@ func (c *converter) mounts(p path, volumes []types.ServiceVolumeConfig) []mount.
 			c.bind(p, v, &m)
 		case types.VolumeTypeVolume, "":
 			c.volume(p, v, &m)
+		case types.VolumeTypeCluster:
+			c.clusterVolume(p, v, &m)
 		case types.VolumeTypeTmpfs:
 			if v.Source != "" {
 				c.failAt(p, v.Target, "a tmpfs has no source: remove it")
@@ -42,7 +45,7 @@ func (c *converter) mounts(p path, volumes []types.ServiceVolumeConfig) []mount.
 				m.TmpfsOptions = &mount.TmpfsOptions{SizeBytes: int64(t.Size), Mode: os.FileMode(t.Mode)}
 			}
 		default:
-			c.failAt(p, v.Target, "unsupported mount type %s: use bind, volume or tmpfs", v.Type)
+			c.failAt(p, v.Target, "unsupported mount type %s: use bind, volume, cluster or tmpfs", v.Type)
 		}
 		out = append(out, m)
 	}
@@ -112,13 +115,32 @@ func (c *converter) volume(p path, v types.ServiceVolumeConfig, m *mount.Mount) 
 			m.Source = v.Source
 		}
 		c.external.Volumes = append(c.external.Volumes, m.Source)
+		if labels := c.volumeLabels[v.Source]; len(labels) > 0 {
+			o.Labels = maps.Clone(labels)
+		}
 		return
 	}
 	o.Labels = c.labelled(top.Labels)
+	maps.Copy(o.Labels, c.volumeLabels[v.Source])
 	if v.Volume != nil {
 		maps.Copy(o.Labels, c.labelled(types.Labels(v.Volume.Labels)))
 	}
-	if top.Driver != "" || top.DriverOpts != nil {
+	if (top.Driver != "" || top.DriverOpts != nil) && !hasClaim(top) { // the driver of x-cluster-spec is a class
 		o.DriverConfig = &mount.Driver{Name: top.Driver, Options: top.DriverOpts}
+	}
+}
+
+// clusterVolume converts a mount of Docker's type cluster, whose source is a claim or group:NAME.
+func (c *converter) clusterVolume(p path, v types.ServiceVolumeConfig, m *mount.Mount) {
+	m.ClusterOptions = &mount.ClusterOptions{}
+	switch top := c.p.Volumes[v.Source]; {
+	case strings.HasPrefix(v.Source, "group:"):
+	case bool(top.External):
+		m.Source = cmp.Or(top.Name, v.Source)
+		c.external.Volumes = append(c.external.Volumes, m.Source)
+	case hasClaim(top):
+		m.Source = c.scope(v.Source, top.Name)
+	default:
+		c.failAt(p, v.Target, "the source of a cluster mount must be a claim: declare it under top-level volumes with x-claim or external: true")
 	}
 }

@@ -3,7 +3,9 @@ package stack
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -58,7 +60,7 @@ func stackPlan(s *command.Shell) *command.Command {
 	d.Add((*command.TemplateValue)(&d.format), "string", "format", "Print with TEMPLATE (Go template) or \"json\"")
 	return &command.Command{
 		Name: "plan", Operands: "[OPTIONS] STACK", Short: "Preview the changes that a deployment would make",
-		Long: "Lists each service, network, secret and config to be created, updated, recreated or removed,\n" +
+		Long: "Lists each service, network, secret, config and claim to be created, updated, recreated or removed,\n" +
 			"the changed fields, and the nodes chosen for new tasks. Values that look like secrets are redacted.\n\n" +
 			"Exit codes: 0 no changes, 2 changes, 1 rejected, 125 bad flag.",
 		Flags: d.Flags, Min: 1, Max: 1, Completes: "stack",
@@ -102,14 +104,25 @@ func postDeploy(ctx context.Context, s *command.Shell, d *deployFlags, name stri
 	if err != nil {
 		return plan, err
 	}
-	plan, err = api.DeployStack(ctx, name, stackspec.Deploy{
-		Spec: spec, Plan: d.plan, Prune: d.prune, Atomic: d.atomic, Timeout: d.wait.Timeout,
-	})
+	request := stackspec.Deploy{Spec: spec, Plan: d.plan, Prune: d.prune, Atomic: d.atomic, Timeout: d.wait.Timeout}
+	plan, err = api.DeployStack(ctx, name, request)
+	if unknownField(err, "ExternalVolumes") { // a manager that does not track volumes cannot check them
+		request.Spec.ExternalVolumes = nil
+		plan, err = api.DeployStack(ctx, name, request)
+	}
+	if unknownField(err, "Claims") {
+		err = errors.New("the cluster does not support volume claims yet: upgrade all managers and run 'shoal cluster finalize', or remove x-claim")
+	}
 	if ctx.Err() != nil && !d.plan {
 		fmt.Fprintf(s.Err, "Interrupted before the manager responded. Run 'shoal stack history %s' to check whether the stack was deployed.\n", name)
 	}
 	s.Warn(plan.Warnings)
 	return plan, err
+}
+
+// unknownField reports whether an older manager rejected a request because of this field.
+func unknownField(err error, name string) bool {
+	return errdefs.IsInvalidArgument(err) && strings.Contains(err.Error(), `unknown field "`+name+`"`)
 }
 
 func showPlan(s *command.Shell, plan stackspec.Plan, form string) error {

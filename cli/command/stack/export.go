@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
@@ -23,7 +24,7 @@ func stackGet(s *command.Shell) *command.Command {
 	f.Add(&revision, "uint", "revision", `Revision to print (see "shoal stack history")`).Def("current revision")
 	return &command.Command{
 		Name: "get", Operands: "[OPTIONS] STACK", Short: "Print the compose file of a deployed revision",
-		Long:  "Prints one file with all overrides, variables and profiles applied. Secret contents are omitted.",
+		Long:  "Prints one file with all overrides, variables and profiles applied. Secret contents are omitted.\nVolume claims have no revisions, and are printed as they are now.",
 		Flags: f, Min: 1, Max: 1, Completes: "stack",
 		Run: func(ctx context.Context, args []string) error {
 			if f.Changed("revision") && revision == 0 {
@@ -42,7 +43,7 @@ func stackGet(s *command.Shell) *command.Command {
 			if err := fillConfigs(ctx, s, &wanted.Spec); err != nil {
 				return err
 			}
-			return writeCompose(ctx, s, args[0], wanted.Spec)
+			return writeWithClaims(ctx, s, args[0], wanted.Spec)
 		},
 	}
 }
@@ -68,9 +69,28 @@ func stackExport(s *command.Shell) *command.Command {
 			if len(spec.Services)+len(spec.Networks)+len(spec.Secrets)+len(spec.Configs) == 0 {
 				return errors.New("nothing found in stack: " + args[0])
 			}
-			return writeCompose(ctx, s, args[0], spec)
+			return writeWithClaims(ctx, s, args[0], spec)
 		},
 	}
+}
+
+// writeWithClaims prints a compose file with the stack's current claims.
+func writeWithClaims(ctx context.Context, s *command.Shell, name string, spec stackspec.Spec) error {
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	claims, err := api.ListClaims(ctx)
+	if err != nil && !errdefs.IsNotFound(err) { // Docker Swarm and older managers have no such route
+		return err
+	}
+	spec.Claims = nil
+	for _, c := range claims {
+		if c.Labels[stackspec.Label] == name {
+			spec.Claims = append(spec.Claims, c.Claim)
+		}
+	}
+	return writeCompose(ctx, s, name, spec)
 }
 
 // runningStack is what a manager, of shoal or of Docker Swarm, has of a stack.

@@ -155,7 +155,7 @@ func (w *writer) mounts(all []mount.Mount) (out []tree) {
 	for _, m := range all {
 		t := tree{{"type", string(m.Type)}}
 		source := m.Source
-		if m.Type == mount.TypeVolume && m.Source != "" {
+		if m.Type == mount.TypeVolume && m.Source != "" || m.Type == mount.TypeCluster && !strings.HasPrefix(m.Source, "group:") {
 			source = w.volume(m)
 		}
 		t.add("source", source)
@@ -197,30 +197,6 @@ func bindTree(b *mount.BindOptions) tree {
 		t.put("recursive", "readonly")
 	}
 	return t
-}
-
-// volume adds the volume of a mount to the file, and returns its key.
-func (w *writer) volume(m mount.Mount) string {
-	key, written := w.key(m.Source)
-	on := tree{}
-	o := m.VolumeOptions
-	switch {
-	case o == nil || o.Labels[stackspec.Label] == "":
-		on = tree{{"name", m.Source}, {"external", true}}
-	default:
-		if written {
-			on.put("name", m.Source)
-		}
-		labels := maps.Clone(o.Labels)
-		delete(labels, stackspec.Label)
-		on.add("labels", labels)
-		if d := o.DriverConfig; d != nil {
-			on.add("driver", d.Name)
-			on.add("driver_opts", d.Options)
-		}
-	}
-	w.volumes[key] = on
-	return key
 }
 
 // DefaultNetwork is the key of the network that services are on which name none.

@@ -44,6 +44,9 @@ func Marshal(stack string, spec stackspec.Spec) ([]byte, error) {
 	}
 	file.add("services", services)
 	file.add("networks", w.networks(spec.Networks))
+	for _, c := range spec.Claims {
+		w.claim(c)
+	}
 	volumes := tree{}
 	for _, key := range slices.Sorted(maps.Keys(w.volumes)) {
 		volumes.put(key, w.volumes[key])
