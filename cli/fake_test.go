@@ -50,6 +50,8 @@ type fakeServer struct {
 	// streams may answer a call itself, nothing held.
 	streams  func(w http.ResponseWriter, r *http.Request, path string) bool
 	registry func(w http.ResponseWriter, r *http.Request)
+	// canned are the responses to requests, in order; the last one repeats.
+	canned map[string][]any
 	// fail answers these requests with an error.
 	fail map[string]string
 	// begun, if set, is what tasks are doing that a write has made, and update
@@ -202,6 +204,8 @@ func (f *fakeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			f.looked()
 		}
 		write(w, f.tasks)
+	case len(f.canned[key]) > 0:
+		f.serveCanned(w, r, key)
 	case strings.HasPrefix(path, "/shoal/v1/stacks"):
 		f.serveStacks(w, r, strings.TrimPrefix(path, "/shoal/v1/stacks"), body.Bytes())
 	case strings.HasPrefix(path, "/shoal/v1/join-token/"):

@@ -12,6 +12,7 @@ import (
 	"shoal/cli/command/service"
 	"shoal/cli/command/stack"
 	"shoal/cli/command/system"
+	"shoal/cli/command/volume"
 )
 
 // tree is every command of shoal.
@@ -24,7 +25,7 @@ func tree(s *command.Shell, daemon cluster.DaemonFunc) *command.Command {
 			withTopic("Cluster Commands",
 				cluster.InitCommand(s), cluster.JoinCommand(s), cluster.JoinTokenCommand(s), cluster.LeaveCommand(s), node.Command(s), cluster.UpdateCommand(s), cluster.Command(s)),
 			withTopic("Application Commands",
-				stack.Command(s), service.Command(s), network.Command(s), secret.Command(s, secret.Secret), secret.Command(s, secret.Config), service.RebalanceCommand(s)),
+				stack.Command(s), service.Command(s), network.Command(s), volume.Command(s), secret.Command(s, secret.Secret), secret.Command(s, secret.Config), service.RebalanceCommand(s)),
 			withTopic("Task Commands",
 				container.LogsCommand(s), container.ExecCommand(s), container.AttachCommand(s), container.CopyCommand(s), container.TopCommand(s), container.StatsCommand(s), container.PortForwardCommand(s)),
 			withTopic("Troubleshooting Commands",

@@ -30,7 +30,7 @@ type Command struct {
 	Commands      []*Command
 	Hidden        bool
 	Topic         string // heading in the parent's help; empty: "Commands"
-	// Completes names what an operand is: "service", "stack", "node", "network", "secret", "config" or words.
+	// Completes names what an operand is: "service", "stack", "node", "network", "volume", "secret", "config" or words.
 	Completes string
 	Run       func(ctx context.Context, args []string) error
 

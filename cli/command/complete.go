@@ -133,7 +133,7 @@ func (c *Command) waiting(w string) *Flag {
 
 // operandNames asks the daemon for names; without one there are none.
 func (s *Shell) operandNames(ctx context.Context, c *Command) []string {
-	if !slices.Contains([]string{"service", "node", "network", "secret", "config", "stack"}, c.Completes) {
+	if !slices.Contains([]string{"service", "node", "network", "volume", "secret", "config", "stack"}, c.Completes) {
 		return strings.Fields(c.Completes)
 	}
 	api, err := s.Connect()
@@ -145,6 +145,8 @@ func (s *Shell) operandNames(ctx context.Context, c *Command) []string {
 		return nodeNames(ctx, api)
 	case "network":
 		return networkNames(ctx, api)
+	case "volume":
+		return volumeNames(ctx, api)
 	case "secret", "config":
 		return valueNames(ctx, api, c.Completes)
 	case "stack":
@@ -185,6 +187,19 @@ func networkNames(ctx context.Context, api *client.Client) (out []string) {
 	}
 	sort.Strings(out)
 	return out
+}
+
+func volumeNames(ctx context.Context, api *client.Client) (out []string) {
+	volumes, _ := api.ListVolumes(ctx, false) // without a response there are no names
+	for _, v := range volumes {
+		out = append(out, v.Ref)
+	}
+	claims, _ := api.ListClaims(ctx)
+	for _, c := range claims {
+		out = append(out, c.Name)
+	}
+	sort.Strings(out)
+	return slices.Compact(out)
 }
 
 func valueNames(ctx context.Context, api *client.Client, kind string) (out []string) {

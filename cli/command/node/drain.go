@@ -1,7 +1,9 @@
 package node
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -11,25 +13,40 @@ import (
 	"shoal/api/client"
 	"shoal/api/converge"
 	"shoal/cli/command"
+	"shoal/cli/format"
 	"shoal/cli/progress"
 )
 
 func nodeDrain(s *command.Shell) *command.Command {
 	var (
-		wait    bool
-		timeout time.Duration
-		f       = &command.Flags{}
+		wait, withData, detach bool
+		timeout                time.Duration
+		f                      = &command.Flags{}
 	)
 	f.Toggle(&wait, "wait", "Start replacement tasks first, and wait until the node is empty")
+	f.Toggle(&withData, "with-data", "Move the node's volumes to other nodes first, and wait until the node is empty")
+	f.Toggle(&detach, "detach,d", "With --with-data, print the IDs of the moves and exit")
 	f.Add(&command.Span{P: &timeout}, "duration", "wait-timeout", "Stop waiting after this duration (exit code 124); the drain continues").Def("0 = no timeout")
 	return &command.Command{
 		Name: "drain", Operands: "[OPTIONS] NODE [NODE...]", Short: "Move all tasks off nodes and stop scheduling on them",
 		Long: "Same as 'shoal node update --availability drain' for each node.\n" +
 			"With --wait, each replicated task keeps serving until its replacement is running, regardless of update order,\n" +
-			"and the command returns when the nodes are empty.\n\n" +
-			"Exit codes: 0 drained, 1 rejected, 124 timed out, 130 interrupted (the drain continues).",
+			"and the command returns when the nodes are empty.\n" +
+			"A task whose volume is on the node waits for the node to return. With --with-data, the node is paused,\n" +
+			"its volumes and their tasks are moved, and it is drained when all moves have succeeded.\n\n" +
+			"Exit codes: 0 drained, 1 rejected or failed, 124 timed out, 130 interrupted (the drain continues).",
 		Flags: f, Min: 1, Max: -1, Completes: "node",
-		Run: func(ctx context.Context, args []string) error { return runNodeDrain(ctx, s, args, wait, timeout) },
+		Run: func(ctx context.Context, args []string) error {
+			switch {
+			case detach && wait:
+				return errors.New("--detach cannot be combined with --wait")
+			case withData && len(args) > 1: // the first node's data could move to the second
+				return errors.New("--with-data drains one node at a time; pause the others first, so that they receive no data")
+			case withData:
+				return drainWithData(ctx, s, args[0], progress.WaitFlags{Detach: detach, Timeout: timeout})
+			}
+			return runNodeDrain(ctx, s, args, wait, timeout)
+		},
 	}
 }
 
@@ -51,6 +68,54 @@ func runNodeDrain(ctx context.Context, s *command.Shell, refs []string, wait boo
 			return err
 		}
 	}
+	return waitEmpty(ctx, s, api, refs, ids, timeout)
+}
+
+func drainWithData(ctx context.Context, s *command.Shell, ref string, w progress.WaitFlags) error {
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	id, err := command.NodeRef(ctx, api, ref)
+	if err != nil {
+		return err
+	}
+	node, _, err := api.NodeInspectWithRaw(ctx, id)
+	if err != nil {
+		return err
+	}
+	began := time.Now()
+	moves, err := api.DrainWithData(ctx, node.ID)
+	if err != nil {
+		return err
+	}
+	if len(moves) > 0 {
+		err = progress.WaitOperations(ctx, s, api, w, moves...)
+	}
+	if err != nil || w.Detach {
+		return err
+	}
+	if w.Timeout > 0 {
+		w.Timeout = max(w.Timeout-time.Since(began).Truncate(time.Second), time.Second)
+	}
+	if err := waitDraining(ctx, api, ref, node.ID); err != nil {
+		return err
+	}
+	return waitEmpty(ctx, s, api, []string{ref}, []string{node.ID}, w.Timeout)
+}
+
+// waitDraining waits for the managers to drain a node after its last move.
+func waitDraining(ctx context.Context, api *client.Client, ref, id string) error {
+	return progress.Watch(ctx, progress.PollPatience, format.Silent{}, func(ctx context.Context) (progress.Outcome, error) {
+		node, _, err := api.NodeInspectWithRaw(ctx, id)
+		return progress.Outcome{Done: node.Spec.Availability == swarm.NodeAvailabilityDrain}, err
+	}, func(format.Frame) error {
+		return cmp.Or(ctx.Err(), fmt.Errorf("the volumes of node %s were moved, but the node is not draining; see 'shoal volume operation ls', and run the command again", ref))
+	})
+}
+
+// waitEmpty prints each node when it has no tasks left.
+func waitEmpty(ctx context.Context, s *command.Shell, api *client.Client, refs, ids []string, timeout time.Duration) error {
 	waiting := ctx
 	if timeout > 0 {
 		var cancel context.CancelFunc

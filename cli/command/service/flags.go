@@ -184,7 +184,7 @@ func (s *serviceFlags) addLists() {
 	s.pairFlag(&s.generic, "generic-resource", "", "User defined resources", validateGeneric)
 	s.listFlag(&s.prefs, &s.prefsRemoved, "pref", "placement-pref", "", "Placement preferences")
 	s.listFlag(&s.ports, &s.portsRemoved, "port", "publish", "p", "Published ports").Wants("[PUBLISHED:]TARGET[/tcp|udp|sctp], or target=,published=,protocol=,mode=ingress|host")
-	s.listFlag(&mountValue{&s.mounts}, opts.NewListOptsRef(&s.mountsRemoved, command.ValidateKey), "mount", "mount", "", "Filesystem mounts (by target)").Wants("type=bind|volume|tmpfs,source=,target=,...")
+	s.listFlag(&mountValue{&s.mounts}, opts.NewListOptsRef(&s.mountsRemoved, command.ValidateKey), "mount", "mount", "", "Filesystem mounts (by target)").Wants("type=bind|volume|cluster|tmpfs,source=,target=,...")
 	s.listFlag(&networkValue{&s.networks}, opts.NewListOptsRef(&s.networksRemoved, command.ValidateKey), "network", "network", "", "Network attachments").Wants("NETWORK, or name=,alias=,driver-opt=")
 	s.listFlag(&s.secrets, opts.NewListOptsRef(&s.secretsRemoved, command.ValidateKey), "secret", "secret", "", "Secrets exposed to the service").Wants("SECRET, or source=,target=,uid=,gid=,mode=")
 	s.listFlag(&s.configs, opts.NewListOptsRef(&s.configsRemoved, command.ValidateKey), "config", "config", "", "Configurations exposed to the service").Wants("CONFIG, or source=,target=,uid=,gid=,mode=")

@@ -1,0 +1,104 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"shoal/api/client"
+	"shoal/api/volumespec"
+	"shoal/cli/command"
+	"shoal/cli/format"
+)
+
+const repositoryOperands = " --repo URL --password-secret NAME"
+
+func repositoryFlags(f *command.Flags) *volumespec.Repository {
+	r := &volumespec.Repository{}
+	f.Text(&r.URL, "repo", "restic repository: an absolute directory on the node, or s3:ENDPOINT/BUCKET[/PREFIX] (required)")
+	f.Text(&r.PasswordSecret, "password-secret", "Secret that holds the repository's password (required)")
+	f.Text(&r.CredentialsSecret, "credentials-secret", "Secret with the lines AWS_ACCESS_KEY_ID=VALUE and AWS_SECRET_ACCESS_KEY=VALUE")
+	return r
+}
+
+func checkRepository(r *volumespec.Repository) error {
+	switch {
+	case r.URL == "":
+		return errors.New("--repo is required: name a directory or s3:ENDPOINT/BUCKET")
+	case r.PasswordSecret == "":
+		return errors.New("--password-secret is required: store the repository's password with 'shoal secret create'")
+	}
+	return nil
+}
+
+func backup(s *command.Shell) *command.Command {
+	f := &command.Flags{}
+	repository := repositoryFlags(f)
+	return &command.Command{
+		Name: "backup", Operands: "[OPTIONS] VOLUME" + repositoryOperands, Short: "Back up a volume to a directory or S3",
+		Long: "Takes a snapshot and stores it with restic, which the volume's node needs. A new repository is initialized.\n" +
+			"Keep a copy of the password outside the cluster: the backup cannot be read without it." + exitCodes,
+		Flags: f, Min: 1, Max: 1, Completes: "volume",
+		Run: operation(s, f, func(ctx context.Context, api *client.Client, args []string) (o volumespec.Operation, err error) {
+			if err := checkRepository(repository); err != nil {
+				return o, err
+			}
+			return api.BackupVolume(ctx, args[0], *repository)
+		}),
+	}
+}
+
+func restore(s *command.Shell) *command.Command {
+	f := &command.Flags{}
+	r := volumespec.Restore{Repository: repositoryFlags(f)}
+	f.Text(&r.Backup, "backup", "ID of the backup, from 'shoal volume backups'").Def("the newest")
+	f.Text(&r.From, "from", "Name of the volume that was backed up").Def("VOLUME")
+	f.Text(&r.Node, "node", "Node to restore on").Def("the volume's node")
+	return &command.Command{
+		Name: "restore", Operands: "[OPTIONS] VOLUME" + repositoryOperands, Short: "Restore a volume from a backup",
+		Long:  "A volume that does not exist is created. Otherwise its tasks are restarted, and its previous data goes to the trash." + exitCodes,
+		Flags: f, Min: 1, Max: 1, Completes: "volume",
+		Run: operation(s, f, func(ctx context.Context, api *client.Client, args []string) (o volumespec.Operation, err error) {
+			if err := checkRepository(r.Repository); err != nil {
+				return o, err
+			}
+			if r.Node, err = nodeRef(ctx, api, r.Node); err != nil {
+				return o, err
+			}
+			return api.RestoreVolume(ctx, args[0], r)
+		}),
+	}
+}
+
+func listBackups(s *command.Shell) *command.Command {
+	var (
+		l    command.ListFlags
+		node string
+		f    = &command.Flags{}
+	)
+	repository := repositoryFlags(f)
+	f.Text(&node, "node", "Node that reads the repository")
+	l.Add(f, "IDs", "id", "volume")
+	f.Toggle(&l.NoTrunc, "no-trunc", "Do not truncate output")
+	return &command.Command{
+		Name: "backups", Operands: "[OPTIONS]" + repositoryOperands, Short: "List the backups in a repository", Flags: f, Max: 0,
+		Run: connected(s, func(ctx context.Context, api *client.Client, _ []string) (err error) {
+			if err := checkRepository(repository); err != nil {
+				return err
+			}
+			if node, err = nodeRef(ctx, api, node); err != nil {
+				return err
+			}
+			backups, err := api.ListVolumeBackups(ctx, volumespec.ListBackups{Repository: *repository, Node: node})
+			if err != nil {
+				return err
+			}
+			filter := l.Filter.Value()
+			backups = slices.DeleteFunc(backups, func(b volumespec.Backup) bool {
+				return !hasPrefix(filter, "id", b.ID) || !equals(filter, "volume", b.Volume)
+			})
+			return format.Write(s.Out, format.Backups(), l.Format, l.Quiet, format.BackupRows(backups, !l.NoTrunc && !l.Quiet, time.Now()))
+		}),
+	}
+}

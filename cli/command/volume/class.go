@@ -1,0 +1,168 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/docker/cli/opts"
+
+	"shoal/api/client"
+	"shoal/api/volumespec"
+	"shoal/cli/command"
+	"shoal/cli/format"
+)
+
+func classCommand(s *command.Shell) *command.Command {
+	return &command.Command{
+		Name: "class", Short: "Manage volume classes",
+		Commands: []*command.Command{
+			createClass(s),
+			inspectCommand(s, "CLASS", "classes", func(ctx context.Context, api *client.Client, name string) (any, error) {
+				return findClass(ctx, api, name)
+			}),
+			listClasses(s),
+			{
+				Name: "rm", Aliases: []string{"remove"}, Operands: "CLASS [CLASS...]", Short: "Remove classes that no claim uses", Min: 1, Max: -1,
+				Run: forEach(s, func(ctx context.Context, api *client.Client, name string) error { return api.RemoveClass(ctx, name) }),
+			},
+			updateClass(s),
+		},
+	}
+}
+
+// classFlags are the flags of class create and update. Only those given change a class.
+type classFlags struct {
+	*command.Flags
+	given              volumespec.Class
+	options            pairs
+	removedConstraints []string
+}
+
+func newClassFlags() *classFlags {
+	f := &classFlags{Flags: &command.Flags{}}
+	c := &f.given
+	f.Choice((*string)(&c.Driver), "driver,d", `Storage driver ("directory", "xfs", "shared", "nfs", "plugin")`,
+		string(volumespec.Directory), string(volumespec.XFS), string(volumespec.Shared), string(volumespec.NFS), string(volumespec.Plugin))
+	f.Text(&c.Path, "path", "Parent directory of the volumes, or the export of an NFS server")
+	f.Text(&c.Server, "server", "Address of the NFS server")
+	f.Text(&c.Plugin, "plugin", "Name of the Docker volume plugin")
+	f.Choice((*string)(&c.Reclaim), "reclaim", `What happens to a volume when its claim is removed ("keep", "trash", "delete")`,
+		string(volumespec.ReclaimKeep), string(volumespec.ReclaimTrash), string(volumespec.ReclaimDelete))
+	f.Add(durationValue{&c.TrashTime}, "duration", "trash-time", "How long removed volumes can be undeleted").Def("72h")
+	f.Toggle(&c.Default, "default", "Use this class for claims that name none")
+	return f
+}
+
+func (f *classFlags) applyTo(c *volumespec.Class) error {
+	set(f.Flags, "driver", &c.Driver, f.given.Driver)
+	set(f.Flags, "path", &c.Path, f.given.Path)
+	set(f.Flags, "server", &c.Server, f.given.Server)
+	set(f.Flags, "plugin", &c.Plugin, f.given.Plugin)
+	set(f.Flags, "reclaim", &c.Reclaim, f.given.Reclaim)
+	set(f.Flags, "trash-time", &c.TrashTime, f.given.TrashTime)
+	set(f.Flags, "default", &c.Default, f.given.Default)
+	if f.Changed("trash-time") && c.TrashTime == 0 {
+		return command.BadFlag("trash-time", "0", "must be positive; use --reclaim delete or 'shoal volume rm --purge' to skip the trash")
+	}
+	c.Options = f.options.applyTo(c.Options)
+	for _, removed := range f.removedConstraints {
+		i := slices.Index(c.Constraints, removed)
+		if i < 0 {
+			return fmt.Errorf("class %s has no constraint %q; see 'shoal volume class ls'", c.Name, removed)
+		}
+		c.Constraints = slices.Delete(c.Constraints, i, i+1)
+	}
+	for _, added := range f.given.Constraints {
+		if !slices.Contains(c.Constraints, added) {
+			c.Constraints = append(c.Constraints, added)
+		}
+	}
+	return nil
+}
+
+func createClass(s *command.Shell) *command.Command {
+	f := newClassFlags()
+	f.Find("driver").Def(`"directory"`)
+	f.Find("reclaim").Def(`"keep"`)
+	f.Add(funcValue(f.options.add), "list", "opt,o", "NFS mount option or plugin option, repeatable (format: KEY[=VALUE])")
+	f.Add(opts.NewListOptsRef(&f.given.Constraints, command.ValidateKey), "list", "constraint", "Placement constraint for eligible nodes, repeatable")
+	return &command.Command{
+		Name: "create", Operands: "[OPTIONS] CLASS", Short: "Create a volume class",
+		Long: "Drivers:\n" +
+			"  directory   a directory on one node; the size is monitored\n" +
+			"  xfs         an XFS loop file on one node; the size is enforced\n" +
+			"  shared      a directory under --path, which all eligible nodes have mounted\n" +
+			"  nfs         a directory of the export --path on --server\n" +
+			"  plugin      a volume of the Docker volume plugin --plugin",
+		Flags: f.Flags, Min: 1, Max: 1,
+		Run: forEach(s, func(ctx context.Context, api *client.Client, name string) error {
+			class := volumespec.Class{Name: name, Storage: volumespec.Storage{Driver: volumespec.Directory}}
+			if err := f.applyTo(&class); err != nil {
+				return err
+			}
+			return api.CreateClass(ctx, class)
+		}),
+	}
+}
+
+func updateClass(s *command.Shell) *command.Command {
+	f := newClassFlags()
+	f.Add(funcValue(f.options.add), "list", "opt-add", "Add or update an NFS mount option or plugin option (format: KEY[=VALUE])")
+	f.Add(funcValue(f.options.remove), "list", "opt-rm", "Remove an option by its key")
+	f.Add(opts.NewListOptsRef(&f.given.Constraints, command.ValidateKey), "list", "constraint-add", "Add a placement constraint")
+	f.Add(opts.NewListOptsRef(&f.removedConstraints, command.ValidateKey), "list", "constraint-rm", "Remove a placement constraint")
+	return &command.Command{
+		Name: "update", Operands: "[OPTIONS] CLASS", Short: "Update a volume class",
+		Long:  "Existing volumes keep their driver and location.",
+		Flags: f.Flags, Min: 1, Max: 1,
+		Run: forEach(s, func(ctx context.Context, api *client.Client, name string) error {
+			if len(f.Given()) == 0 {
+				return errors.New("nothing to update; see 'shoal volume class update --help'")
+			}
+			class, err := findClass(ctx, api, name)
+			if err != nil {
+				return err
+			}
+			if err := f.applyTo(&class); err != nil {
+				return err
+			}
+			return api.UpdateClass(ctx, class)
+		}),
+	}
+}
+
+func findClass(ctx context.Context, api *client.Client, name string) (volumespec.Class, error) {
+	classes, err := api.ListClasses(ctx)
+	if err != nil {
+		return volumespec.Class{}, err
+	}
+	i := slices.IndexFunc(classes, func(c volumespec.Class) bool { return c.Name == name })
+	if i < 0 {
+		return volumespec.Class{}, fmt.Errorf("volume class %s not found; see 'shoal volume class ls'", name)
+	}
+	return classes[i], nil
+}
+
+func listClasses(s *command.Shell) *command.Command {
+	var (
+		l command.ListFlags
+		f = &command.Flags{}
+	)
+	l.Add(f, "names", "driver", "name")
+	return &command.Command{
+		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List volume classes", Flags: f, Max: 0,
+		Run: connected(s, func(ctx context.Context, api *client.Client, _ []string) error {
+			classes, err := api.ListClasses(ctx)
+			if err != nil {
+				return err
+			}
+			filter := l.Filter.Value()
+			classes = slices.DeleteFunc(classes, func(c volumespec.Class) bool {
+				return !hasPrefix(filter, "name", c.Name) || !equals(filter, "driver", string(c.Driver))
+			})
+			return format.Write(s.Out, format.Classes(), l.Format, l.Quiet, format.ClassRows(classes))
+		}),
+	}
+}

@@ -1,0 +1,189 @@
+// Package volume implements `shoal volume`.
+package volume
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"shoal/api/client"
+	"shoal/api/volumespec"
+	"shoal/cli/command"
+	"shoal/cli/option"
+)
+
+// Command returns `shoal volume`.
+func Command(s *command.Shell) *command.Command {
+	return &command.Command{
+		Name: "volume", Short: "Manage volumes",
+		Long: "VOLUME is a name or an ID. Use NAME.REPLICA for one volume of a per-replica claim,\n" +
+			"and NAME@NODE if several nodes have a volume with that name.",
+		Commands: []*command.Command{
+			backup(s), listBackups(s), claimCommand(s), classCommand(s), create(s), inspect(s), list(s), move(s), operationCommand(s), promote(s),
+			rebind(s), register(s), resize(s), restore(s), remove(s), settings(s), snapshotCommand(s), undelete(s), update(s),
+		},
+	}
+}
+
+type runFunc = func(ctx context.Context, args []string) error
+
+// connected passes the client to run.
+func connected(s *command.Shell, run func(ctx context.Context, api *client.Client, args []string) error) runFunc {
+	return func(ctx context.Context, args []string) error {
+		api, err := s.Connect()
+		if err != nil {
+			return err
+		}
+		return run(ctx, api, args)
+	}
+}
+
+// forEach calls do for every operand, and prints those that succeed.
+func forEach(s *command.Shell, do func(ctx context.Context, api *client.Client, ref string) error) runFunc {
+	return connected(s, func(ctx context.Context, api *client.Client, args []string) error {
+		var errs []error
+		for _, ref := range args {
+			if err := do(ctx, api, ref); err != nil {
+				errs = append(errs, err)
+				continue
+			}
+			fmt.Fprintln(s.Out, ref)
+		}
+		return errors.Join(errs...)
+	})
+}
+
+func remove(s *command.Shell) *command.Command {
+	var (
+		purge bool
+		f     = &command.Flags{}
+	)
+	f.Toggle(&purge, "purge", "Delete the data now instead of moving it to the trash")
+	return &command.Command{
+		Name: "rm", Aliases: []string{"remove"}, Operands: "[OPTIONS] VOLUME [VOLUME...]", Short: "Move volumes to the trash",
+		Long: "The name of a claim removes the claim and all its volumes. A volume that is in use is not removed.\n" +
+			"The trash keeps data for 72 hours, unless its class sets another time; see 'shoal volume undelete'.",
+		Flags: f, Min: 1, Max: -1, Completes: "volume",
+		Run: forEach(s, func(ctx context.Context, api *client.Client, ref string) error {
+			return api.RemoveVolume(ctx, ref, purge)
+		}),
+	}
+}
+
+func undelete(s *command.Shell) *command.Command {
+	var (
+		u volumespec.Undelete
+		f = &command.Flags{}
+	)
+	f.Text(&u.As, "as", "New name, required if the old one is in use")
+	return &command.Command{
+		Name: "undelete", Operands: "[OPTIONS] VOLUME", Short: "Take a volume out of the trash",
+		Long:  "VOLUME is a name or an ID from 'shoal volume ls --trash'.",
+		Flags: f, Min: 1, Max: 1,
+		Run: forEach(s, func(ctx context.Context, api *client.Client, ref string) error {
+			return api.UndeleteVolume(ctx, ref, u)
+		}),
+	}
+}
+
+func resize(s *command.Shell) *command.Command {
+	return &command.Command{
+		Name: "resize", Operands: "VOLUME SIZE", Short: "Grow a volume without restarting its tasks",
+		Long: "SIZE is the new total in binary units, such as 40G. Volumes cannot shrink.",
+		Min:  2, Max: 2, Completes: "volume",
+		Run: func(ctx context.Context, args []string) error {
+			size, err := option.VolumeSize(args[1])
+			if err != nil {
+				return fmt.Errorf("invalid size %q: %w", args[1], err)
+			}
+			return forEach(s, func(ctx context.Context, api *client.Client, ref string) error {
+				return api.ResizeVolume(ctx, ref, size)
+			})(ctx, args[:1])
+		},
+	}
+}
+
+func rebind(s *command.Shell) *command.Command {
+	var (
+		r volumespec.Rebind
+		f = &command.Flags{}
+	)
+	f.Toggle(&r.Empty, "empty", "Start again with an empty volume; the old data goes to the trash")
+	f.Toggle(&r.Keep, "keep", "Choose this copy for waiting tasks, or accept the data that a lost volume's node has now")
+	f.Toggle(&r.NodeOff, "node-off", "Declare that the node that last wrote to this shared volume is powered off")
+	f.Text(&r.To, "to", "Bind a volume that has no claim to this claim (format: CLAIM or CLAIM.REPLICA)")
+	return &command.Command{
+		Name: "rebind", Operands: "VOLUME --empty | --keep | --node-off | --to CLAIM", Short: "Change which data a volume's tasks use",
+		Long:  "Use --node-off only after the node is really off: if it still runs, two tasks write to the same data.",
+		Flags: f, Min: 1, Max: 1, Completes: "volume",
+		Run: forEach(s, func(ctx context.Context, api *client.Client, ref string) error {
+			switch r {
+			case volumespec.Rebind{Empty: true}, volumespec.Rebind{Keep: true}, volumespec.Rebind{NodeOff: true}:
+			default:
+				if r.To == "" || r != (volumespec.Rebind{To: r.To}) {
+					return errors.New("specify exactly one of --empty, --keep, --node-off and --to")
+				}
+			}
+			return api.RebindVolume(ctx, ref, r)
+		}),
+	}
+}
+
+func register(s *command.Shell) *command.Command {
+	var (
+		r volumespec.Register
+		f = &command.Flags{}
+	)
+	f.Text(&r.Node, "node", "Node that has the directory; required unless the class is shared")
+	f.Text(&r.Class, "class", "Class of the claims that may bind it").Def("the default class")
+	f.Add(sizeValue{&r.Size}, "bytes", "size", "Capacity to offer, such as 20G")
+	return &command.Command{
+		Name: "register", Operands: "[OPTIONS] NAME PATH", Short: "Add an existing directory as a volume",
+		Long:  "A claim of the same class binds the smallest registered volume that fits. shoal never deletes the directory.",
+		Flags: f, Min: 2, Max: 2,
+		Run: connected(s, func(ctx context.Context, api *client.Client, args []string) (err error) {
+			r.Name, r.Path = args[0], args[1]
+			if r.Node, err = nodeRef(ctx, api, r.Node); err != nil {
+				return err
+			}
+			if _, err := api.RegisterVolume(ctx, r); err != nil {
+				return err
+			}
+			fmt.Fprintln(s.Out, r.Name)
+			return nil
+		}),
+	}
+}
+
+func settings(s *command.Shell) *command.Command {
+	var (
+		onNodeLoss string
+		f          = &command.Flags{}
+	)
+	f.Choice(&onNodeLoss, "on-node-loss", `What a task does when its volume's node is unavailable ("wait", "empty")`, volumespec.Wait, volumespec.Empty)
+	return &command.Command{
+		Name: "settings", Operands: "[OPTIONS]", Short: "Show or change the cluster's defaults for volumes",
+		Flags: f, Max: 0,
+		Run: connected(s, func(ctx context.Context, api *client.Client, _ []string) error {
+			current, err := api.VolumeSettings(ctx)
+			if err == nil && onNodeLoss != "" {
+				current.OnNodeLoss = onNodeLoss
+				err = api.SetVolumeSettings(ctx, current)
+			}
+			if err != nil {
+				return err
+			}
+			fmt.Fprintln(s.Out, "on-node-loss:", cmp.Or(current.OnNodeLoss, volumespec.Wait))
+			return nil
+		}),
+	}
+}
+
+// nodeRef resolves "self". An empty reference stays empty.
+func nodeRef(ctx context.Context, api *client.Client, ref string) (string, error) {
+	if ref == "" {
+		return "", nil
+	}
+	return command.NodeRef(ctx, api, ref)
+}
