@@ -13,6 +13,9 @@ func TestTableInvariants(t *testing.T) {
 			t.Errorf("incomplete route %+v", r)
 		}
 		for _, role := range r.Roles {
+			if role == Worker && r.Pattern == "POST /rpc/volume-data" {
+				continue // the only call between workers, which needs a ticket from the leader
+			}
 			if r.Servers&^servers[role] != 0 || r.Verb == Impersonate && role != Manager || r.Resource == Profiles && role != Local {
 				t.Errorf("%s must not allow role %s", r.Pattern, role)
 			}
