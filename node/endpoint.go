@@ -11,6 +11,7 @@ import (
 	"shoal/manager/authz"
 	"shoal/manager/logs"
 	"shoal/node/engineproxy"
+	"shoal/node/volumeapi"
 )
 
 // endpoints are the handlers of the route.Node routes.
@@ -45,6 +46,7 @@ func (n *Node) endpoints() authz.Handlers {
 		"/":                                        n.passThrough,
 	}
 	maps.Copy(handlers, n.engine.NetworkHandlers(n.membership))
+	maps.Copy(handlers, volumeapi.Handlers(n.engine, n.membership))
 	return handlers
 }
 

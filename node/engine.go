@@ -160,7 +160,7 @@ func (n *Node) membership() *engineproxy.Membership {
 		Attachments: m.attachments, NetworkReady: m.networkReady, GatewayReady: m.gatewayReady,
 	}
 	if mgr := m.inCharge; mgr != nil {
-		out.Cluster = mgr.API()
+		out.Cluster, out.View = mgr.API(), mgr.View
 		out.HasNetwork = func(name string) bool { return mgr.View().NetworkByName(name) != nil }
 	}
 	return out

@@ -144,6 +144,11 @@ func engineRoutes() []Route {
 		{"POST /exec/{id}/resize", Engine, Exec, Containers, admins()},
 		{"POST /shoal/v1/forward/{container}", Node, Exec, Containers, admins()},
 		{"GET /containers/{id}/logs", Engine, Get, Logs, admins()},
+		{"GET /volumes", Node, List, Volumes, admins()},
+		{"POST /volumes/create", Node, Create, Volumes, admins()},
+		{"GET /volumes/{name}", Node, Get, Volumes, admins()},
+		{"PUT /volumes/{name}", Node, Update, Volumes, admins()},
+		{"DELETE /volumes/{name}", Node, Delete, Volumes, admins()},
 		{"GET /distribution/", Node, Get, Images, admins()},
 		{"/", Node, Proxy, DockerEngine, admins()}, // the rest of the Engine API
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -33,14 +34,39 @@ func (c *capture) err() error { return httperr.Parse(c.status, c.body.Bytes()) }
 
 // ask has h answer a call that r leads to.
 func ask(h http.Handler, r *http.Request, method, path, query string) *capture {
+	return send(h, r, method, path, query, nil)
+}
+
+func send(h http.Handler, r *http.Request, method, path, query string, body []byte) *capture {
 	c := &capture{header: http.Header{}}
 	call := r.Clone(r.Context())
 	call.Method = method
 	call.URL.Path, call.URL.RawPath, call.URL.RawQuery = path, "", query
-	restore(call, nil)
+	restore(call, body)
+	if body != nil {
+		call.Header.Set("Content-Type", "application/json")
+	}
 	h.ServeHTTP(c, call)
 	c.WriteHeader(http.StatusOK)
 	return c
+}
+
+// Call has h serve a JSON request on behalf of the caller of r. in and out may be nil.
+func Call(h http.Handler, r *http.Request, method, path, query string, in, out any) (err error) {
+	var body []byte
+	if in != nil {
+		if body, err = json.Marshal(in); err != nil {
+			return err
+		}
+	}
+	c := send(h, r, method, path, query, body)
+	switch {
+	case c.status/100 != 2:
+		return c.err()
+	case out == nil:
+		return nil
+	}
+	return json.Unmarshal(c.body.Bytes(), out)
 }
 
 type originalKey struct{}

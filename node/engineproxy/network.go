@@ -24,12 +24,13 @@ import (
 // maxNetworkBody is far above what describes a network.
 const maxNetworkBody = 1 << 20
 
-// Membership is what the network routes need from a node that is in a cluster.
+// Membership is what the network and volume routes need from a node that is in a cluster.
 type Membership struct {
 	NodeID string
-	// Cluster serves the cluster API, and HasNetwork looks a name up in the local
-	// replica. Both are nil unless the node is a manager.
+	// Cluster serves the cluster API, View returns the local replica, and HasNetwork
+	// looks a name up in it. All are nil unless the node is a manager.
 	Cluster     http.Handler
+	View        func() *state.View
 	HasNetwork  func(name string) bool
 	NotManager  http.HandlerFunc // responds with the reason why Cluster is nil
 	Attachments *Attachments
