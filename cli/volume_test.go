@@ -188,13 +188,12 @@ func TestDrainWithData(t *testing.T) {
 	moved := volumespec.Operation{Type: "move", Volumes: []string{"db"}, Done: true}
 	failed := volumespec.Operation{Type: "move", Volumes: []string{"logs"}, Done: true, Error: "no space"}
 	f := newCluster(t)
-	f.canned = map[string][]any{"POST /shoal/v1/nodes/" + id + "/drain": {[]volumespec.Operation{moved, failed}, []volumespec.Operation{moved}}}
+	f.canned = map[string][]any{"POST /shoal/v1/nodes/" + id + "/drain": {[]volumespec.Operation{moved, failed}, []volumespec.Operation{moved, {Type: "drain", Done: true}}}}
 	stdout, stderr, code := f.run(t, "node", "drain", "--with-data", "host2")
 	if code != 1 || !strings.HasSuffix(stdout, "move of db finished\n") || stderr != "move of logs failed: no space\n" {
 		t.Errorf("with a failed move: exit %d, stderr %q, stdout:\n%s", code, stderr, stdout)
 	}
-	f.nodes[id].Spec.Availability = swarm.NodeAvailabilityDrain
-	if stdout, stderr, code = f.run(t, "node", "drain", "--with-data", "host2"); code != 0 || !strings.HasSuffix(stdout, "finished\nhost2\n") {
+	if stdout, stderr, code = f.run(t, "node", "drain", "--with-data", "host2"); code != 0 || !strings.HasSuffix(stdout, "\ndrain finished\nhost2\n") {
 		t.Errorf("exit %d, stderr %q, stdout:\n%s", code, stderr, stdout)
 	}
 }

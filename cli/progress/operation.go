@@ -72,7 +72,12 @@ func printResults(s *command.Shell, operations []volumespec.Operation) error {
 	return errors.Join(errs...)
 }
 
-func title(o volumespec.Operation) string { return o.Type + " of " + strings.Join(o.Volumes, ", ") }
+func title(o volumespec.Operation) string {
+	if len(o.Volumes) == 0 { // a drain
+		return o.Type
+	}
+	return o.Type + " of " + strings.Join(o.Volumes, ", ")
+}
 
 // operationsOutcome has a line for each operation's step, and a bar for its transfer.
 func operationsOutcome(operations []volumespec.Operation, redrawn bool) Outcome {

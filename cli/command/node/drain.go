@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +12,6 @@ import (
 	"shoal/api/client"
 	"shoal/api/converge"
 	"shoal/cli/command"
-	"shoal/cli/format"
 	"shoal/cli/progress"
 )
 
@@ -25,7 +23,7 @@ func nodeDrain(s *command.Shell) *command.Command {
 	)
 	f.Toggle(&wait, "wait", "Start replacement tasks first, and wait until the node is empty")
 	f.Toggle(&withData, "with-data", "Move the node's volumes to other nodes first, and wait until the node is empty")
-	f.Toggle(&detach, "detach,d", "With --with-data, print the IDs of the moves and exit")
+	f.Toggle(&detach, "detach,d", "With --with-data, print the IDs of the operations and exit")
 	f.Add(&command.Span{P: &timeout}, "duration", "wait-timeout", "Stop waiting after this duration (exit code 124); the drain continues").Def("0 = no timeout")
 	return &command.Command{
 		Name: "drain", Operands: "[OPTIONS] NODE [NODE...]", Short: "Move all tasks off nodes and stop scheduling on them",
@@ -85,33 +83,17 @@ func drainWithData(ctx context.Context, s *command.Shell, ref string, w progress
 		return err
 	}
 	began := time.Now()
-	moves, err := api.DrainWithData(ctx, node.ID)
+	operations, err := api.DrainWithData(ctx, node.ID) // the moves, and the drain that follows them
 	if err != nil {
 		return err
 	}
-	if len(moves) > 0 {
-		err = progress.WaitOperations(ctx, s, api, w, moves...)
-	}
-	if err != nil || w.Detach {
+	if err := progress.WaitOperations(ctx, s, api, w, operations...); err != nil || w.Detach {
 		return err
 	}
 	if w.Timeout > 0 {
 		w.Timeout = max(w.Timeout-time.Since(began).Truncate(time.Second), time.Second)
 	}
-	if err := waitDraining(ctx, api, ref, node.ID); err != nil {
-		return err
-	}
 	return waitEmpty(ctx, s, api, []string{ref}, []string{node.ID}, w.Timeout)
-}
-
-// waitDraining waits for the managers to drain a node after its last move.
-func waitDraining(ctx context.Context, api *client.Client, ref, id string) error {
-	return progress.Watch(ctx, progress.PollPatience, format.Silent{}, func(ctx context.Context) (progress.Outcome, error) {
-		node, _, err := api.NodeInspectWithRaw(ctx, id)
-		return progress.Outcome{Done: node.Spec.Availability == swarm.NodeAvailabilityDrain}, err
-	}, func(format.Frame) error {
-		return cmp.Or(ctx.Err(), fmt.Errorf("the volumes of node %s were moved, but the node is not draining; see 'shoal volume operation ls', and run the command again", ref))
-	})
 }
 
 // waitEmpty prints each node when it has no tasks left.

@@ -33,7 +33,7 @@ func stackImport(s *command.Shell) *command.Command {
 		Name: "import", Operands: "[OPTIONS] PROJECT", Short: "Import a Docker Compose project or Swarm stack",
 		Long: "PROJECT is a name from 'docker compose ls' or 'docker stack ls'. Prints a compose file, with warnings on standard error.\n" +
 			"The source is not modified: before using --deploy, stop any containers that use the same ports.\n" +
-			"Compose services with local data are constrained to the source host. Swarm services are not: add constraints yourself.",
+			"Compose services with local data are constrained to the source host. Swarm services are not: add constraints for bind mounts.",
 		Flags: d.Flags, Min: 1, Max: 1,
 		Run: func(ctx context.Context, args []string) error {
 			if !deploy && d.Changed("detach", "quiet", "wait-timeout", "resolve-image", "with-registry-auth") {

@@ -46,7 +46,7 @@ func newClaimFlags() *claimFlags {
 	f.Text(&c.Group, "group", "Group, for mounts with type=cluster,source=group:NAME")
 	f.Choice(&c.Availability, "availability", `Whether tasks may use the volume ("active", "pause", "drain")`, volumespec.Active, volumespec.Pause, volumespec.Drain)
 
-	const maxKeep = 10000
+	const maxKeep = 1000
 	f.Add(durationValue{&f.snapshotEvery}, "duration", "snapshot-every", "Take a snapshot at this interval; 0 removes the schedule")
 	f.Add(&command.Integer{P: &f.keep, Max: maxKeep}, "int", "snapshot-keep", "Number of scheduled snapshots to keep")
 	f.Add(&command.Integer{P: &f.keepDaily, Max: maxKeep}, "int", "snapshot-keep-daily", "Also keep the last scheduled snapshot of this many days")
