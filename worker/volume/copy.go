@@ -210,7 +210,8 @@ func within(path, dir string) bool {
 }
 
 // tunnel is rsync's remote shell. It connects to the sender through descriptors 3 and 4.
-const tunnel = `sh -c 'cat <&3 4>&- & exec cat >&4 3<&-'`
+// rsync waits for it to exit, so the half that the sender ends is in the foreground.
+const tunnel = `sh -c 'exec 5<&0; cat <&5 >&4 3<&- & exec cat <&3 4>&-'`
 
 // args never has --inplace, which corrupts a file whose hard link was split at the source.
 func (t pass) args() []string {

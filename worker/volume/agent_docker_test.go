@@ -1,0 +1,277 @@
+//go:build docker
+
+package volume
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/mount"
+
+	"shoal/api/assignment"
+	"shoal/api/volumerpc"
+	"shoal/api/volumespec"
+	"shoal/internal/id"
+	"shoal/internal/tiertest"
+	"shoal/worker/engine"
+	"shoal/worker/engine/enginetest"
+)
+
+func TestDockerLifeOfALocation(t *testing.T) {
+	image := enginetest.Image(t)
+	for _, driver := range []volumespec.Driver{volumespec.Docker, volumespec.Directory, volumespec.XFS, volumespec.Shared} {
+		t.Run(string(driver), func(t *testing.T) {
+			if driver == volumespec.XFS || driver == volumespec.Shared {
+				tiertest.FullOnly(t)
+			}
+			n := newNode(t)
+			n.image = image
+			s := volumespec.Storage{Driver: driver}
+			if driver == volumespec.Shared {
+				s.Path = t.TempDir()
+			}
+			l := n.location(s)
+			first := n.task("db.1", assignment.Volume{Location: l, Create: true, Owner: "70:71"})
+			n.want(n.inside(first), "stat -c %u:%g .; head -c 1M /dev/zero >big; echo rows >f", "70:71")
+			var o volumerpc.Observation
+			n.waitFor("a measurement", func() bool { o, _ = n.observe(l); return o.Used != nil })
+			if l.Identity = o.Identity; !o.Exists || !o.InUse || *o.Used < 1<<20 || (o.Identity != "") != (driver == volumespec.Docker) {
+				t.Fatalf("observed %+v", o)
+			}
+			n.fails(n.SetAside(n.ctx, l), errdefs.IsUnavailable, first)
+			n.fails(n.Delete(n.ctx, l), errdefs.IsUnavailable, first)
+			n.kill(first)
+			n.ok(n.SetAside(n.ctx, l))
+			n.ok(n.SetAside(n.ctx, l))
+			if _, err := n.prepare("db.1", assignment.Volume{Location: l}); !errdefs.IsFailedPrecondition(err) {
+				t.Fatalf("a location that was set aside can be mounted: %v", err)
+			}
+
+			l.EngineName += "-undeleted"
+			var err error
+			for range 2 {
+				l.Identity, err = n.Activate(n.ctx, l)
+				n.ok(err)
+				n.ok(n.Create(n.ctx, l)) // delayed
+			}
+			second := n.task("db.1", assignment.Volume{Location: l})
+			n.want(n.inside(second), "cat f", "rows")
+			n.kill(second)
+			n.ok(n.Delete(n.ctx, l))
+			n.ok(n.Delete(n.ctx, l))
+			if o, ok := n.observe(l); !ok || o.Exists {
+				t.Errorf("after Delete: %+v, examined %t", o, ok)
+			}
+			n.want(n.cfg.Parent, "ls; docker volume ls -qf name="+l.EngineName, "")
+			_, err = n.prepare("db.1", assignment.Volume{Source: "db_data", Location: l})
+			n.fails(err, errdefs.IsFailedPrecondition, "volume db_data is lost")
+		})
+	}
+}
+
+func TestDockerAdmission(t *testing.T) {
+	tiertest.FullOnly(t)
+	n := newNode(t)
+	n.image = enginetest.Image(t)
+	l, data := n.active(directory)
+	n.ok(n.engine.RemoveVolume(n.ctx, l.EngineName)) // as a prune does
+	exclusive, sole := assignment.Volume{Location: l, Exclusive: true}, assignment.Volume{Location: l, Sole: true}
+	n.task("reader.1", assignment.Volume{Location: l, ReadOnly: true})
+	old := n.task("db.1", sole)
+	other := n.task("db.2", exclusive)
+	next, err := n.prepare("db.1", exclusive)
+	n.ok(err)
+	n.fails(n.start(next, exclusive), errdefs.IsUnavailable, old)
+	n.kill(old)
+	n.fails(n.start(next, sole), errdefs.IsUnavailable, other)
+	n.ok(n.start(next, exclusive))
+
+	n.sh(data, "ln -s "+t.TempDir()+" out")
+	_, err = n.Prepare(n.ctx, assignment.Volume{Location: l, Create: true}, mount.Mount{VolumeOptions: &mount.VolumeOptions{Subpath: "out/sub"}})
+	n.fails(err, errdefs.IsInvalidArgument, "subpath")
+	n.want(data, "ls out/", "")
+
+	// A plain volume is replaced between the two checks.
+	l, data = n.active(plain)
+	next, err = n.prepare("db.3", assignment.Volume{Location: l})
+	n.ok(err)
+	n.sh("/", "rmdir "+data+"; mkdir "+data)
+	n.fails(n.start(next, assignment.Volume{Location: l}), errdefs.IsFailedPrecondition, "removed and created again")
+}
+
+func TestDockerOtherVolumesAreLeftAlone(t *testing.T) {
+	n := newNode(t)
+	l, data := n.active(plain)
+	n.sh(data, "echo mine >f")
+	other := l
+	other.ID, other.Identity = id.New(), "1-2.3"
+	n.fails(n.SetAside(n.ctx, other), errdefs.IsNotFound, "replaced")
+	n.ok(n.Delete(n.ctx, other))
+	other.Identity = ""
+	n.ok(n.Delete(n.ctx, other))
+	for _, other.Driver = range []volumespec.Driver{volumespec.Docker, volumespec.Directory} {
+		n.ok(n.Create(n.ctx, other))
+		_, err := n.Activate(n.ctx, other)
+		n.fails(err, errdefs.IsConflict, l.EngineName)
+		n.ok(n.SetAside(n.ctx, other))
+		n.ok(n.Delete(n.ctx, other))
+	}
+	n.want(data, "cat f", "mine")
+
+	dir := t.TempDir()
+	external := n.location(volumespec.Storage{Driver: volumespec.Directory, Path: dir})
+	external.External = true
+	n.sh(dir, "echo theirs >f")
+	_, err := n.Activate(n.ctx, external)
+	n.ok(err)
+	_, err = n.Copy(n.ctx, volumerpc.CopyRequest{From: l, To: external}, nil)
+	n.fails(err, errdefs.IsFailedPrecondition, "external")
+
+	bound, memory := n.of(volumespec.Docker), n.of(volumespec.Docker)
+	n.sh(dir, "docker volume create -o type=none -o o=bind -o device=$PWD "+bound.EngineName+"; docker volume create -o type=tmpfs -o device=tmpfs "+memory.EngineName)
+	inventory, err := n.Inventory(n.ctx, volumerpc.InventoryRequest{Paths: []string{"", dir, dir + "/missing"}})
+	n.ok(err)
+	listed := map[string]volumerpc.EngineVolume{}
+	for _, v := range inventory.Engine {
+		listed[v.Name] = v
+	}
+	if listed[l.EngineName].Identity != l.Identity || !listed[bound.EngineName].External || listed[external.EngineName].Name+listed[memory.EngineName].Name != "" {
+		t.Errorf("listed %v", listed)
+	}
+	if len(inventory.Space) != 2 || inventory.Space[""].Free == 0 || !slices.Equal(inventory.Tools, []string{"rsync", "restic", "xfsprogs"}) {
+		t.Errorf("space %v, tools %v", inventory.Space, inventory.Tools)
+	}
+	bound.External = true
+	n.ok(n.SetAside(n.ctx, bound))
+	n.ok(n.SetAside(n.ctx, bound))
+	bound.Identity, err = n.Activate(n.ctx, bound)
+	n.ok(err)
+	if n.data(bound) != dir {
+		t.Errorf("undeleted volume is at %s", n.data(bound))
+	}
+	n.ok(n.Delete(n.ctx, bound))
+	n.ok(n.Delete(n.ctx, external))
+	n.want(dir, "ls; cat f", "f\ntheirs")
+}
+
+// Each script leaves what a crash would. Whichever call comes next must find the data.
+func TestDockerMovesSurviveACrash(t *testing.T) {
+	tiertest.FullOnly(t)
+	for name, c := range map[string]struct{ script string }{
+		"recorded":              {""},
+		"half copied out":       {"mkdir $DIR/partial; echo junk >$DIR/partial/junk"},
+		"copied, then written":  {"cp -a $DATA $DIR/data; echo outdated >$DIR/data/suid"},
+		"moved out":             {"mv $DATA $DIR/data"},
+		"engine volume created": {"mv $DATA $DIR/data; docker volume rm $NAME; docker volume create --label " + stagedLabel + "=$ID $NAME"},
+		"half copied in":        {"mv $DATA $DIR/data; mkdir $DATA $DATA.shoal; echo junk >$DATA.shoal/junk"},
+	} {
+		for _, next := range []string{"activate", "set aside", "set aside on another file system"} {
+			t.Run(name+", "+next, func(t *testing.T) {
+				n := newNode(t)
+				if next != "set aside" {
+					n.cfg.Parent = n.tmpfs("32m")
+				}
+				l := n.of(volumespec.Docker)
+				v, err := n.engine.CreateVolume(n.ctx, engine.Volume{Name: l.EngineName})
+				n.ok(err)
+				n.sh(v.Mountpoint, populate)
+				want := n.sh(v.Mountpoint, fingerprint)
+				p, err := n.locate(n.ctx, l)
+				n.ok(err)
+				l.Identity, _ = identityOf(v.Mountpoint)
+				shell, _ := identityOf(filepath.Dir(v.Mountpoint))
+				n.ok(p.save(record{Name: v.Name, Live: l.Identity, Shell: shell}))
+				n.sh("/", "DIR="+p.dir+" DATA="+v.Mountpoint+" NAME="+v.Name+" ID="+l.ID+"; "+c.script)
+				if next != "activate" {
+					n.ok(n.SetAside(n.ctx, l))
+					n.want("/", "docker volume ls -qf name="+v.Name, "")
+				}
+				l.Identity, err = n.Activate(n.ctx, l)
+				n.ok(err)
+				n.want(v.Mountpoint, fingerprint, want)
+				n.want(p.dir, "test -e data || echo gone", "gone")
+				if o, _ := n.observe(l); o.Identity != l.Identity {
+					t.Errorf("observed %+v, want identity %s", o, l.Identity)
+				}
+			})
+		}
+	}
+}
+
+func TestDockerImageEnforcesItsSizeAndGrows(t *testing.T) {
+	tiertest.FullOnly(t)
+	n := newNode(t)
+	n.image = enginetest.Image(t)
+	l, data := n.active(xfs)
+	dir := filepath.Join(n.cfg.Parent, l.ID)
+	n.sh(data, "echo rows >f")
+	n.sh(dir, "umount mnt") // a reboot
+	inside := n.inside(n.task("db.1", assignment.Volume{Location: l}))
+	n.want(inside, "cat f; fallocate -l 400M big 2>/dev/null || echo full; rm big", "rows\nfull")
+	l.Size = 1 << 60
+	n.fails(n.Resize(n.ctx, l), errdefs.IsFailedPrecondition, "not enough space")
+	l.Size = 600 << 20
+	n.ok(n.Resize(n.ctx, l))
+	n.ok(n.Resize(n.ctx, l))
+	n.sh(inside, "fallocate -l 400M big")
+	n.want(dir, "echo $(($(stat -c %b image) / 2048)); losetup -nO AUTOCLEAR,DIO -j image | xargs", "600\n1 1")
+}
+
+func TestDockerSharedStorage(t *testing.T) {
+	n, peer := newNode(t), newNode(t)
+	s := volumespec.Storage{Driver: volumespec.Shared, Path: t.TempDir()}
+	l, data := n.active(s)
+	n.sh(data, "echo rows >f")
+	// This node misses that another one sets the location aside and reuses its name.
+	n.sh(data, "rm ../active")
+	next := peer.location(s)
+	next.EngineName = l.EngineName
+	_, err := n.Prepare(n.ctx, assignment.Volume{Location: next, Create: true}, mount.Mount{})
+	n.ok(err)
+	n.want("/", "docker volume inspect -f {{.Options.device}} "+l.EngineName, peer.data(next))
+	n.want(data, "cat f", "rows")
+
+	for _, l.Path = range []string{s.Path + "/missing", t.TempDir()} { // the second is an empty mount point
+		if o, ok := n.observe(l); ok {
+			t.Errorf("%s was examined: %+v", l.Path, o)
+		}
+		_, err = n.Prepare(n.ctx, assignment.Volume{Location: l}, mount.Mount{})
+		n.fails(err, errdefs.IsUnavailable, "mounted")
+	}
+}
+
+// The test's mount program stands in for the kernel's NFS client.
+func TestDockerNFS(t *testing.T) {
+	n, bin, export := newNode(t), t.TempDir(), t.TempDir()
+	n.ok(os.WriteFile(bin+"/mount", []byte("#!/bin/sh\necho $1 $2 $4 $6 >>"+bin+"/calls; exec /bin/mount --bind "+export+" $7\n"), 0o700))
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	s := volumespec.Storage{Driver: volumespec.NFS, Server: "127.0.0.1", Path: "/srv", Options: map[string]string{"vers": "4", "hard": ""}}
+	unmount := func() { n.sh("/", "umount "+nfsMountPoint(n.cfg.Parent, s)) }
+	t.Cleanup(unmount)
+	l, data := n.active(s)
+	n.sh(data, "echo rows >f")
+	n.want(export, "cat "+l.ID+"/data/f "+bin+"/calls", "rows\n-t nfs hard,vers=4,addr=127.0.0.1 127.0.0.1:/srv")
+	unmount() // a reboot
+	if o, _ := n.observe(l); !o.Exists {
+		t.Errorf("observed %+v", o)
+	}
+}
+
+func TestDockerLinksAreNotFollowed(t *testing.T) {
+	n, outside := newNode(t), t.TempDir()
+	from, _ := n.active(directory)
+	n.sh(outside, "mkdir data; echo keep >data/f")
+	for _, script := range []string{"ln -s " + outside + " $ID", "mkdir $ID; ln -s " + outside + "/data $ID/data"} {
+		l := n.of(volumespec.Directory)
+		n.sh(n.cfg.Parent, "ID="+l.ID+"; "+script)
+		_, err := n.Copy(n.ctx, volumerpc.CopyRequest{From: from, To: l}, nil)
+		n.fails(err, errdefs.IsFailedPrecondition, "not a directory")
+		_, err = n.Activate(n.ctx, l)
+		n.fails(err, errdefs.IsNotFound, "symbolic link")
+		n.ok(n.Delete(n.ctx, l))
+	}
+	n.want(outside, "find . -type f | xargs cat", "keep")
+}
