@@ -73,6 +73,8 @@ type Inventory struct {
 	Locations map[string]Observation `json:",omitempty"`
 	// Engine lists the engine's plain named volumes on local storage, tracked or not.
 	Engine []EngineVolume `json:",omitempty"`
+	// Remote names the engine's other named volumes, such as those of plugins, sorted.
+	Remote []string `json:",omitempty"`
 }
 
 // Space is that of a file system.

@@ -75,6 +75,15 @@ func neverCreated(v *state.View, p *state.PersistentVolume) bool {
 	return confirmed
 }
 
+// AttachedTo is part of the status of a pending task that could run on another node, once
+// the current one has released shared storage.
+const AttachedTo = " is attached to node "
+
+// AwaitsRelease reports whether a task can be placed only after its predecessor has stopped.
+func AwaitsRelease(t *state.Task) bool {
+	return t.Status.State == taskstate.Pending && strings.Contains(t.Status.Err, AttachedTo)
+}
+
 // Evicted reports whether a task must stop because of one of its volumes.
 func Evicted(v *state.View, t *state.Task) bool {
 	return slices.ContainsFunc(t.Volumes, func(tv state.TaskVolume) bool {

@@ -29,7 +29,7 @@ type Mount struct {
 	Cluster    bool // it requires a claim
 	ReadOnly   bool
 	Remote     bool // the engine mounts it from elsewhere, so it is not tracked
-	HasOptions bool
+	HasOptions bool // the mount names the device that holds the data
 	Shareable  bool
 	OnNodeLoss string
 }
@@ -67,7 +67,7 @@ func mountOf(m mount.Mount) (Mount, bool) {
 	out.Shareable, _ = strconv.ParseBool(o.Labels[volumespec.LabelShareable]) // validated; unset is false
 	out.OnNodeLoss = o.Labels[volumespec.LabelOnNodeLoss]
 	if d := o.DriverConfig; d != nil {
-		out.Remote, out.HasOptions = !volumespec.OnLocalDisk(d.Name, d.Options), len(d.Options) > 0
+		out.Remote, out.HasOptions = !volumespec.OnLocalDisk(d.Name, d.Options), d.Options["device"] != ""
 		return out, d.Options["type"] != "tmpfs"
 	}
 	return out, true
@@ -149,11 +149,17 @@ func trackedMounts(v *state.View, spec *swarm.ServiceSpec, t *state.Task) (mount
 		source, err := scope.Expand(m.Source) // the worker reports an error
 		m.Source = source
 		known := slices.ContainsFunc(mounts, func(o Mount) bool { return o.Source == source })
-		if err == nil && source != "" && !known && (!m.Remote || v.VolumeClaim(source) != nil) {
+		if err == nil && source != "" && !known && m.tracked(v) {
 			mounts = append(mounts, m)
 		}
 	}
 	return mounts
+}
+
+// tracked reports whether the mount's data can be on a node. A volume that was created on
+// remote storage beforehand has no options in the mount, so only the nodes know.
+func (m Mount) tracked(v *state.View) bool {
+	return m.Cluster || v.VolumeClaim(m.Source) != nil || !m.Remote && (!v.HasRemoteVolume(m.Source) || len(Copies(v, m.Source)) > 0)
 }
 
 // startsEmpty reports whether a task may continue on an empty volume instead of waiting.

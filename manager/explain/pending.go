@@ -23,7 +23,9 @@ func explainPending(v *state.View, t *state.Task, now time.Time, why *finding) {
 		return
 	}
 	why.Cause = "cannot be scheduled: " + t.Status.Err
-	explainRefusals(v, t, now, why)
+	if !explainVolumes(v, t, now, why) {
+		explainRefusals(v, t, now, why)
+	}
 }
 
 // unplaceable reports whether the scheduler has found no node for a task. What

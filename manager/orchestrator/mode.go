@@ -29,7 +29,9 @@ func (p *planner) replicated(slots []*slot) []*slot {
 		}
 	}
 	if len(present) > want {
-		keepers(present)
+		if !p.keepLowest(present) {
+			keepers(present)
+		}
 		p.remove(present[want:])
 		p.remove(rest)
 		return bySlot(present[:want])

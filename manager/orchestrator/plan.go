@@ -167,11 +167,7 @@ func (p *planner) create(s *slot, revision uint64, d taskstate.State, why cause)
 
 // allocated reports whether tasks of a revision need addresses.
 func (p *planner) allocated(revision uint64) bool {
-	spec := &p.svc.Spec
-	if r := p.view.Revision(p.svc.ID, revision); r != nil {
-		spec = &r.Spec
-	}
-	return state.NeedsAddresses(spec)
+	return state.NeedsAddresses(p.specOf(revision))
 }
 
 // remove asks for all tasks of the slots to be stopped and forgotten.

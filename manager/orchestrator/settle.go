@@ -8,13 +8,14 @@ import (
 
 	"shoal/internal/constraint"
 	"shoal/internal/taskstate"
+	"shoal/manager/binding"
 	"shoal/manager/orchestrator/restart"
 	"shoal/manager/orchestrator/update"
 	"shoal/raftstore/state"
 )
 
-// stopWait bounds how long a successor waits for its predecessor to stop, as
-// in Docker Swarm.
+// stopWait is the least that a successor waits for its predecessor to stop, as
+// in Docker Swarm. See stopLimit.
 const stopWait = time.Minute
 
 // settle brings one slot to rest: ended and lost tasks get successors,
@@ -101,6 +102,8 @@ func (p *planner) prepared(s *slot, t *state.Task) bool {
 		return false
 	case t.Status.State == taskstate.New:
 		return t.Status.Err != ""
+	case binding.AwaitsRelease(t):
+		return true
 	case p.now.Before(t.StartAfter) || p.lost(s, t):
 		return false
 	}
@@ -110,11 +113,9 @@ func (p *planner) prepared(s *slot, t *state.Task) bool {
 // startsFirst reports whether t's successor is to run before t stops: because
 // the service says so, or whoever drains its node.
 func (p *planner) startsFirst(t *state.Task) bool {
-	if update.Config(p.svc).Order == swarm.UpdateOrderStartFirst {
-		return true
-	}
 	n := p.view.Node(t.NodeID)
-	return n != nil && n.StartFirst
+	asked := update.Config(p.svc).Order == swarm.UpdateOrderStartFirst || n != nil && n.StartFirst
+	return asked && !p.exclusive(p.svc.Revision) && !p.exclusive(t.Revision) && !binding.Evicted(p.view, t)
 }
 
 // restart gives a task that has ended its successor, if the policy wants one.
@@ -140,7 +141,7 @@ func (p *planner) restart(s *slot, t *state.Task) {
 // task that fills the slot is another: without delay, and not counted as an
 // attempt.
 func (p *planner) move(s *slot, t, keep *state.Task) {
-	more := p.anotherWanted(s)
+	more := p.anotherWanted(s) || !s.closed && binding.Evicted(p.view, t)
 	p.desire(s, t, taskstate.Shutdown)
 	if !more || t != keep {
 		return
@@ -204,7 +205,7 @@ func (p *planner) successorRevision(t *state.Task) uint64 {
 
 // renew replaces the slot's outdated tasks by one of the service's revision.
 func (p *planner) renew(s *slot) {
-	if update.Config(p.svc).Order == swarm.UpdateOrderStartFirst {
+	if p.updatesStartFirst() {
 		// One task serves until the new one does, and no more than one.
 		serving := p.keep(s)
 		for _, t := range slices.Clone(s.tasks) {
@@ -246,12 +247,12 @@ func (p *planner) mayStart(s *slot, t *state.Task) bool {
 		p.wake(t.StartAfter)
 		return false
 	}
-	free := true
+	free := !p.volumeBusy(s, t)
 	for _, o := range s.tasks {
 		switch {
 		case o.ID == t.ID:
 		case wanted(o) && p.dirty(o) && !p.dirty(t) && !p.redundant(s, o, t):
-			if update.Config(p.svc).Order != swarm.UpdateOrderStartFirst {
+			if !p.updatesStartFirst() {
 				return false
 			}
 		case p.stopping(o):
@@ -259,7 +260,7 @@ func (p *planner) mayStart(s *slot, t *state.Task) bool {
 			if o.UpdatedAt.After(asked) {
 				asked = o.UpdatedAt
 			}
-			if limit := asked.Add(stopWait); p.now.Before(limit) {
+			if limit := asked.Add(p.stopLimit(o)); p.now.Before(limit) {
 				p.wake(limit)
 				free = false
 			}
@@ -290,6 +291,9 @@ type stay struct {
 // node is gone or being drained, or no longer meets the constraints. A paused
 // node keeps what it has, as in Swarm.
 func (p *planner) lost(s *slot, t *state.Task) bool {
+	if binding.Evicted(p.view, t) {
+		return true
+	}
 	if t.NodeID == "" || s.node != "" { // the nodes of a global service are chosen elsewhere
 		return false
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/internal/taskstate"
+	"shoal/manager/binding"
 	"shoal/manager/orchestrator/update"
 	"shoal/raftstore/state"
 )
@@ -15,6 +16,7 @@ func touched(v *state.View, events []state.Event, ids map[string]bool) {
 	globals := false
 	for _, e := range events {
 		dependents(v, e, ids)
+		volumeUsers(v, e, ids)
 		switch o := e.Object().(type) {
 		case *state.Service:
 			ids[o.ID] = true
@@ -69,6 +71,9 @@ func taskMatters(v *state.View, e state.Event) bool {
 	if before.Status.State == after.Status.State {
 		if after.Moves != "" && before.Status.Err != after.Status.Err {
 			return true // it may be that the better place is none
+		}
+		if binding.AwaitsRelease(after) {
+			return true
 		}
 		// Without an address, it may be that its predecessor has to give its up.
 		return after.Status.State == taskstate.New && after.Desired == taskstate.Ready && before.Status.Err != after.Status.Err

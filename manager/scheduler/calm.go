@@ -2,13 +2,14 @@ package scheduler
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/volumespec"
 	"shoal/internal/taskstate"
+	"shoal/manager/binding"
 	"shoal/raftstore/state"
 )
 
@@ -37,6 +38,9 @@ func calmOf(v *state.View, s *state.Service, now time.Time) calm {
 	}
 	if why := rooted(&s.Spec); why != "" {
 		return calm{held: why}
+	}
+	if name := binding.Exclusive(v, &s.Spec.TaskTemplate); name != "" {
+		return calm{held: "a move would start a second writer on volume " + name}
 	}
 	return calmTasks(v, s, now)
 }
@@ -116,7 +120,7 @@ func rooted(spec *swarm.ServiceSpec) string {
 	}
 	for _, m := range spec.TaskTemplate.ContainerSpec.Mounts {
 		switch {
-		case m.Type == mount.TypeVolume && local(m):
+		case m.Type == mount.TypeVolume && local(m), m.Type == mount.TypeCluster:
 			return fmt.Sprintf("its tasks use a local volume at %s", m.Target)
 		case m.Type == mount.TypeBind && !m.ReadOnly:
 			return fmt.Sprintf("its tasks write to %s on their node", m.Source)
@@ -132,9 +136,5 @@ func local(m mount.Mount) bool {
 		return true
 	}
 	d := m.VolumeOptions.DriverConfig
-	if d.Name != "" && d.Name != "local" {
-		return false
-	}
-	kind := d.Options["type"]
-	return !strings.HasPrefix(kind, "nfs") && kind != "cifs"
+	return volumespec.OnLocalDisk(d.Name, d.Options)
 }

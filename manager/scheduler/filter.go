@@ -10,6 +10,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/internal/constraint"
+	"shoal/manager/binding"
 	"shoal/raftstore/state"
 )
 
@@ -30,6 +31,7 @@ type demand struct {
 	volumes     []string                  // on the disk of each node
 
 	capabilities []string
+	mounts       bool // its tasks have named volumes
 }
 
 func newDemand(v *state.View, r *state.Revision) *demand {
@@ -54,6 +56,7 @@ func newDemand(v *state.View, r *state.Revision) *demand {
 		}
 	}
 	d.capabilities = requiredCapabilities(v, r)
+	d.mounts = len(binding.Mounts(&spec)) > 0
 	d.plugins = neededPlugins(spec)
 	d.rooted, d.volumes = rooted(&r.Spec) != "", localVolumes(&spec)
 	return d

@@ -120,7 +120,9 @@ func (s *nodeSet) apply(e state.Event, now time.Time) (relevant bool) {
 			s.count(after, +1)
 			s.noteFailure(before, after, now)
 		}
-		return waiting(after) && !waiting(before) || takes(before) && !takes(after)
+		return waiting(after) && (!waiting(before) || before.Desired != after.Desired) || takes(before) && !takes(after)
+	case *state.PersistentVolume, *state.VolumeClaim, *state.VolumeClass, *state.NodeStorage, *state.Cluster:
+		return true
 	case *state.Revision:
 		if r, ok := e.Old.(*state.Revision); ok && e.New == nil {
 			delete(s.demands, revisionKey{r.ServiceID, r.Number})

@@ -47,6 +47,7 @@ type placement struct {
 	nodes *nodeSet
 	now   time.Time
 	done  []placed
+	draft *state.Draft // with the volumes that the round has bound; nil until needed
 }
 
 type placed struct {
@@ -68,6 +69,9 @@ func (p *placement) undo() {
 
 func (p *placement) group(d *demand, key revisionKey, tasks []*state.Task) []decision {
 	decisions := make([]decision, 0, len(tasks))
+	if d.mounts {
+		decisions, tasks = p.groupWithVolumes(d, key, tasks)
+	}
 	var free []*state.Task
 	for _, t := range tasks {
 		place := p.home

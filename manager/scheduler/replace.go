@@ -4,13 +4,14 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/internal/taskstate"
+	"shoal/manager/binding"
 	"shoal/raftstore/state"
 )
 
 // replaced returns the task in whose place t will start once that has stopped:
 // the one that still serves in the slot of a task that is held back. nil: none.
 func (p *placement) replaced(t *state.Task) *state.Task {
-	if s := p.nodes.view.Service(t.ServiceID); t.Desired != taskstate.Ready || s == nil || startsFirst(s) {
+	if s := p.nodes.view.Service(t.ServiceID); t.Desired != taskstate.Ready || s == nil || startsFirst(s) && binding.Exclusive(p.nodes.view, &s.Spec.TaskTemplate) == "" {
 		return nil
 	}
 	for o := range p.nodes.view.TasksOfSlot(t.ServiceID, t.Slot) {

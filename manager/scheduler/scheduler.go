@@ -1,8 +1,9 @@
 // Package scheduler gives every pending task a node.
 //
 // It owns Task.NodeID (of tasks that the orchestrator has not bound to a node
-// already), Task.GenericResources and the step from Pending to Assigned. For a
-// task that fits nowhere it writes why into Status.Err.
+// already), Task.GenericResources, Task.Volumes with the bindings of those volumes,
+// and the step from Pending to Assigned. For a task that fits nowhere it writes why
+// into Status.Err.
 //
 // A round works on what is pending: tasks of one service revision form a group,
 // every node is filtered once for a group, and a heap hands out the nodes that
@@ -73,9 +74,16 @@ func New(c Config) (*Scheduler, error) {
 
 // Run assigns tasks until ctx ends. Only the leader runs it.
 func (s *Scheduler) Run(ctx context.Context) error {
-	nodes := newNodeSet()
+	nodes, adopted := newNodeSet(), false
 	return controller.Loop(ctx, s.store, controller.Pace{Max: maxQuiet}, func(ctx context.Context) (due time.Time, err error) {
-		if started := time.Now(); nodes.sync(s.store.View(), started) || controller.RetryDue(ctx) {
+		view := s.store.View()
+		if !adopted && view.TracksVolumes() {
+			if err := s.adopt(ctx); err != nil {
+				return due, err
+			}
+			view, adopted = s.store.View(), true
+		}
+		if started := time.Now(); nodes.sync(view, started) || controller.RetryDue(ctx) {
 			err = s.round(ctx, nodes, started)
 		}
 		return time.Time{}, err
@@ -108,12 +116,15 @@ type decision struct {
 	explanation string
 	status      taskstate.Status
 	claimed     claims
+	bind        bool // its volumes are bound in the same update
 }
 
 // commit turns decisions into changes. A task that has changed since it was
 // looked at, or whose node has gone, waits for the next round.
 func commit(v *state.View, decisions []decision) []state.Change {
 	changes := make([]state.Change, 0, len(decisions))
+	var bound []state.Change
+	var draft *state.Draft
 	for _, d := range decisions {
 		old := v.Task(d.taskID)
 		if old == nil || old.Version.Index != d.version {
@@ -122,13 +133,27 @@ func commit(v *state.View, decisions []decision) []state.Change {
 		if d.nodeID != "" && v.Node(d.nodeID) == nil {
 			continue
 		}
-		task := *old
-		task.Status = d.status
-		if d.nodeID != "" {
-			task.NodeID = d.nodeID
-			task.GenericResources = d.claimed
+		if !d.bind {
+			changes = append(changes, state.Put(assigned(old, d)))
+			continue
 		}
-		changes = append(changes, state.Put(&task))
+		if draft == nil {
+			draft = state.NewDraft(v)
+		}
+		if step, ok := bindTask(draft, assigned(old, d), d.status.At); ok {
+			bound = append(bound, step...)
+		}
 	}
-	return changes
+	return append(changes, lastPuts(bound)...)
+}
+
+// assigned returns a copy of a task with a decision applied.
+func assigned(t *state.Task, d decision) *state.Task {
+	task := *t
+	task.Status = d.status
+	if d.nodeID != "" {
+		task.NodeID = d.nodeID
+		task.GenericResources = d.claimed
+	}
+	return &task
 }

@@ -1,6 +1,11 @@
 package state
 
-import "github.com/docker/docker/api/types/swarm"
+import (
+	"iter"
+	"slices"
+
+	"github.com/docker/docker/api/types/swarm"
+)
 
 // KindNodeStorage is the kind of NodeStorage.
 const KindNodeStorage Kind = "nodestorage"
@@ -11,6 +16,8 @@ type NodeStorage struct {
 	NodeID string
 	swarm.Meta
 	Tools []string `json:",omitempty"`
+	// Remote names the engine's volumes on remote storage, which are not tracked.
+	Remote []string `json:",omitempty"`
 	// Allocatable is the free space plus what sized volumes already use of their size, by
 	// class path. It is rewritten only when it changes substantially.
 	Allocatable map[string]int64 `json:",omitempty"`
@@ -55,4 +62,17 @@ func (p *PersistentVolume) Reserves() bool {
 // TracksVolumes reports whether the cluster's feature level allows volume records.
 func (v *View) TracksVolumes() bool {
 	return v.Cluster() != nil && v.Cluster().CurrentLevel() >= LevelVolumes
+}
+
+// AllNodeStorage yields what all nodes last reported.
+func (v *View) AllNodeStorage() iter.Seq[*NodeStorage] { return v.tables.nodeStorage.prefix("") }
+
+// HasRemoteVolume reports whether some node's engine has a remote volume with this name.
+func (v *View) HasRemoteVolume(name string) bool {
+	for s := range v.AllNodeStorage() {
+		if slices.Contains(s.Remote, name) {
+			return true
+		}
+	}
+	return false
 }

@@ -164,3 +164,8 @@ func serviceVolumes(s *Service, yield func(string)) {
 		}
 	}
 }
+
+// VolumeNodeIDs yields the distinct node IDs of all volumes, including those of removed nodes.
+func (v *View) VolumeNodeIDs() iter.Seq[string] {
+	return v.tables.persistentVolumes.indexes[volumeByNode].distinct()
+}

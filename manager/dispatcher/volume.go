@@ -1,0 +1,45 @@
+package dispatcher
+
+import (
+	"slices"
+
+	"shoal/api/assignment"
+	"shoal/api/volumespec"
+	"shoal/manager/binding"
+	"shoal/raftstore/state"
+)
+
+// volumesOf returns what a worker needs to mount the volumes of a task.
+func volumesOf(v *state.View, t *state.Task) (volumes []assignment.Volume) {
+	if t.Status.State.Terminal() {
+		return nil
+	}
+	for _, tv := range t.Volumes {
+		out := assignment.Volume{Source: tv.Source, ReadOnly: tv.ReadOnly, Exclusive: tv.Exclusive}
+		p := v.PersistentVolume(tv.VolumeID)
+		if p == nil || !p.Live() || p.Location.ID != tv.LocationID {
+			// The task is about to be replaced. It must not start on the new data, nor on
+			// a volume that the engine would create, so it gets a location that is missing.
+			out.Location = binding.NewLocation(t.ID, "replaced", t.NodeID, volumespec.Storage{Driver: volumespec.Directory}, 0)
+			volumes = append(volumes, out)
+			continue
+		}
+		out.Location, out.Create = p.Location, p.Phase == volumespec.Pending || recreatable(v, t, p)
+		if claim := v.ClaimOf(p); claim != nil {
+			access := claim.Spec.Access
+			out.Owner, out.Sole = claim.Spec.Owner, access == volumespec.SingleWriter || access == volumespec.OneWriter && !tv.ReadOnly
+		}
+		volumes = append(volumes, out)
+	}
+	return volumes
+}
+
+// recreatable reports whether the engine's volume only points to a device that the mount
+// names, so that nothing is lost when it is pruned.
+func recreatable(v *state.View, t *state.Task, p *state.PersistentVolume) bool {
+	r := v.Revision(t.ServiceID, t.Revision)
+	if r == nil || p.Location.Driver != volumespec.Docker || !p.Location.External {
+		return false
+	}
+	return slices.ContainsFunc(binding.Mounts(&r.Spec.TaskTemplate), func(m binding.Mount) bool { return m.HasOptions })
+}

@@ -1,0 +1,119 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"shoal/api/volumespec"
+	"shoal/manager/binding"
+	"shoal/manager/query"
+	"shoal/manager/scheduler"
+	"shoal/raftstore/state"
+)
+
+// explainVolumes explains a pending task that its volumes restrict. It reports whether
+// that is the whole explanation.
+func explainVolumes(v *state.View, t *state.Task, now time.Time, why *finding) bool {
+	r := binding.Resolve(v, t)
+	switch {
+	case r == nil:
+		return false
+	case r.Conflict != nil:
+		explainConflict(v, r.Conflict, why)
+		return true
+	case len(r.Anchors) > 0:
+		explainAnchor(v, t, r.Anchors[0], now, why)
+		return true
+	}
+	for n := range v.Nodes() {
+		if reason := r.Fits(n); reason != "" && (t.NodeID == "" || t.NodeID == n.ID) {
+			why.Evidence = append(why.Evidence, "node "+query.HostnameOf(v, n.ID)+": "+reason)
+		}
+	}
+	if len(why.Evidence) > 0 {
+		why.fix(`free space or change the claim's size or class; "shoal volume ls --orphans" lists unused data`)
+	}
+	return false
+}
+
+func explainConflict(v *state.View, c *binding.Conflict, why *finding) {
+	var ref string
+	for _, p := range slices.Backward(c.Volumes[:min(len(c.Volumes), 10)]) {
+		ref = query.VolumeRef(v, p)
+		why.Evidence = append(why.Evidence, volumeText(v, p))
+	}
+	switch c.Cause {
+	case binding.Lost:
+		if c.Volumes[0].Message == binding.Replaced {
+			why.fix("shoal volume rebind " + ref + " --keep # use the data that the node has now")
+		}
+		waysWithoutData(v, c.Volumes[0], why)
+	case binding.Ambiguous:
+		for _, p := range c.Volumes[:min(len(c.Volumes), mostFixes)] {
+			why.fix("shoal volume rebind " + query.VolumeRef(v, p) + " --keep # use this copy")
+		}
+	case binding.Split:
+		why.fix("shoal volume move " + ref + " --to " + binding.Hostname(v, c.Volumes[1]))
+	case binding.NoClaim:
+		why.fix(`create the claim with "shoal volume create", or run "shoal volume update --availability active" on it`)
+	case binding.InUse:
+		why.fix("run one task, or use a claim with per: replica or another access mode")
+	case binding.Busy:
+		if c.Volumes[0].Operation != "" {
+			why.fix("shoal volume operation ls # shows its progress")
+		}
+	}
+}
+
+func volumeText(v *state.View, p *state.PersistentVolume) string {
+	text := fmt.Sprintf("volume %s is %s", query.VolumeRef(v, p), p.Phase)
+	if p.Location.NodeID != "" {
+		text += " on node " + binding.Hostname(v, p)
+	}
+	if p.Message != "" {
+		text += ": " + p.Message
+	}
+	return text
+}
+
+// explainAnchor explains a task that waits for the node of its volume.
+func explainAnchor(v *state.View, t *state.Task, p *state.PersistentVolume, now time.Time, why *finding) {
+	why.Evidence = append(why.Evidence, volumeText(v, p))
+	node, host, ref := v.Node(p.Location.NodeID), binding.Hostname(v, p), query.VolumeRef(v, p)
+	if node != nil {
+		there := *t
+		there.NodeID = node.ID
+		refusals, advice := scheduler.Examine(v, &there, now)
+		for _, r := range refusals {
+			why.Evidence = append(why.Evidence, refusalText(v, r))
+		}
+		if len(advice) > 0 {
+			why.fix(adviceText(v, t, advice[0]))
+		}
+	}
+	switch {
+	case !p.Location.Driver.Local() && binding.Down(node):
+		why.fix("shoal volume rebind " + ref + " --node-off # only after you have powered off node " + host)
+	case !p.Location.Driver.Local():
+	case binding.Down(node):
+		waysWithoutData(v, p, why)
+	default:
+		why.fix("shoal volume move " + ref + " --to NODE")
+		waysWithoutData(v, p, why)
+	}
+}
+
+// waysWithoutData lists how to continue without the volume's current data.
+func waysWithoutData(v *state.View, p *state.PersistentVolume, why *finding) {
+	ref := query.VolumeRef(v, p)
+	if status := query.PresentVolume(v, p, func(string) (int64, bool) { return 0, false }); !status.StandbyAt.IsZero() {
+		why.fix(fmt.Sprintf("shoal volume promote %s # the standby on node %s has the data of %s", ref, status.StandbyNode, status.StandbyAt.Format(time.RFC3339)))
+	}
+	why.fix("shoal volume restore " + ref + " --repo URL --password-secret NAME # from a backup")
+	empty := "shoal volume rebind " + ref + " --empty # start without the data"
+	if p.Phase != volumespec.Lost {
+		empty += ", which goes to the trash"
+	}
+	why.fix(empty)
+}

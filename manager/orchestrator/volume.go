@@ -1,0 +1,78 @@
+package orchestrator
+
+import (
+	"slices"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/internal/taskstate"
+	"shoal/manager/binding"
+	"shoal/manager/orchestrator/update"
+	"shoal/raftstore/state"
+)
+
+// stopMargin is how long after its grace period a task may take to be reported as stopped.
+const stopMargin = 30 * time.Second
+
+func (p *planner) specOf(revision uint64) *swarm.ServiceSpec {
+	if r := p.view.Revision(p.svc.ID, revision); r != nil {
+		return &r.Spec
+	}
+	return &p.svc.Spec
+}
+
+// exclusive reports whether tasks of a revision have a volume that the tasks of a slot
+// must not mount at once.
+func (p *planner) exclusive(revision uint64) bool {
+	return binding.Exclusive(p.view, &p.specOf(revision).TaskTemplate) != ""
+}
+
+// updatesStartFirst reports whether the service asks for start-first, and its volumes allow it.
+func (p *planner) updatesStartFirst() bool {
+	return update.Config(p.svc).Order == swarm.UpdateOrderStartFirst && !p.exclusive(p.svc.Revision)
+}
+
+// volumeBusy reports whether t must wait, however long that takes, because another task of
+// its slot may be writing to its volume.
+func (p *planner) volumeBusy(s *slot, t *state.Task) bool {
+	return slices.ContainsFunc(s.tasks, func(o *state.Task) bool {
+		return o.ID != t.ID && o.Status.State >= taskstate.Assigned && !o.Status.State.Terminal() && !p.gone(o.NodeID)
+	}) && p.exclusive(t.Revision)
+}
+
+// stopLimit is how long a replacement waits for t to stop.
+func (p *planner) stopLimit(t *state.Task) time.Duration {
+	if c := p.specOf(t.Revision).TaskTemplate.ContainerSpec; c != nil && c.StopGracePeriod != nil {
+		return max(stopWait, *c.StopGracePeriod+stopMargin)
+	}
+	return stopWait
+}
+
+// keepLowest sorts the slots of a service with volumes so that a scale-down keeps those
+// that a later scale-up would create first, with their data. It reports whether it did.
+func (p *planner) keepLowest(slots []*slot) bool {
+	if !slices.ContainsFunc(binding.Mounts(&p.svc.Spec.TaskTemplate), func(m binding.Mount) bool { return !m.ReadOnly && !m.Remote }) {
+		return false
+	}
+	bySlot(slots)
+	return true
+}
+
+// volumeUsers adds the services whose tasks a change to a volume or claim may evict.
+func volumeUsers(v *state.View, e state.Event, ids map[string]bool) {
+	var volumes []*state.PersistentVolume
+	switch o := e.New.(type) {
+	case *state.PersistentVolume:
+		if old, _ := e.Old.(*state.PersistentVolume); old != nil && (old.Held != o.Held || old.Location.ID != o.Location.ID) {
+			volumes = append(volumes, o)
+		}
+	case *state.VolumeClaim:
+		volumes = v.VolumesOfClaim(o.Spec.Name)
+	}
+	for _, volume := range volumes {
+		for t := range v.TasksOfVolume(volume.ID) {
+			ids[t.ServiceID] = true
+		}
+	}
+}
