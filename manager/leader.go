@@ -28,6 +28,8 @@ func (m *Manager) lead(ctx context.Context) error {
 		"rebalancing":   m.scheduler.Rebalance,
 		"reaper":        m.reaper.Run,
 		"stacks":        m.stacks.Run,
+		"volumes":       m.volumes.Reconcile,
+		"volume-nodes":  m.volumes.Run,
 		"dispatcher":    m.dispatcher.Run,
 		"membership":    m.membership,
 		"consistency":   m.compare,

@@ -32,6 +32,7 @@ import (
 	"shoal/manager/relay"
 	"shoal/manager/scheduler"
 	"shoal/manager/stack"
+	"shoal/manager/volume"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
 )
@@ -92,6 +93,7 @@ type Manager struct {
 	client     *http.Client
 	transport  *wire.Transport
 	nodes      *wire.Transport // reaches every node; nil: see Config.DialNode
+	agents     *wire.Transport // reaches the volume agents of nodes
 	relay      *relay.Caller
 	handler    http.Handler // the API, wherever the leader is
 	rpc, join  http.Handler
@@ -107,6 +109,7 @@ type Manager struct {
 	scheduler    *scheduler.Scheduler
 	reaper       *reaper.Reaper
 	stacks       *stack.Follower
+	volumes      *volume.Controller
 }
 
 // New opens the manager's store and composes what runs on it. The manager
@@ -158,7 +161,12 @@ func (m *Manager) compose() (err error) {
 	if err != nil {
 		return err
 	}
+	m.agents = m.newAgentTransport()
+	if m.volumes, err = volume.New(volume.Config{Store: m.store, Agent: m.volumeAgent, Log: m.log, Registerer: m.cfg.Registerer}); err != nil {
+		return err
+	}
 	m.api, err = api.New(api.Config{
+		VolumeUsage: m.volumes.Used, RefreshVolumes: m.volumes.Refresh,
 		Store: apiStore{m.store, m.log}, Linearizable: apiStore{m.store, m.log}.Linearizable, Peers: m.peers, RoleWaits: m.waitsFor, CheckLevel: m.checkLevel, Tokens: m.tokens, RotateTokens: rotateTokens, Reconfigure: m.ca.Reconfigure, LateToken: lateToken,
 		NewUnlockKey: ca.NewUnlockKey, UnlockKeyText: pki.UnlockKeyText, NodeRemoved: ca.NodeRemoved,
 		Distribution: m.cfg.Distribution, Witness: m.witness, Failures: m.controllerFailures, HostNetworks: m.hostNetworks,
@@ -212,6 +220,7 @@ func lateToken(c *state.Cluster, role string, life time.Duration) (string, error
 // Run takes part in the cluster until ctx ends or the store fails.
 func (m *Manager) Run(ctx context.Context) error {
 	defer m.transport.CloseIdleConnections()
+	defer m.agents.CloseIdleConnections()
 	defer m.relay.Close()
 	if m.nodes != nil {
 		defer m.nodes.CloseIdleConnections()

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"maps"
 	"net/http"
 
 	"github.com/getkin/kin-openapi/openapi3"
@@ -37,7 +38,7 @@ func operations() map[string]operation {
 	to := query("to", positive, "Revision number. Defaults to the previous revision.")
 	node := query("node", str, "Consider only attachments of the node with this ID.")
 	seconds := query("seconds", positive, "Duration of the recording.")
-	return map[string]operation{
+	all := map[string]operation{
 		"GET /version":   {id: "Version", summary: "Show the daemon's version and cluster membership", out: api.Version{}},
 		"GET /healthz":   {id: "Healthz", summary: "Check that the daemon responds", out: text},
 		"GET /livez":     {id: "Livez", summary: "Check that the daemon is not deadlocked", out: text},
@@ -100,4 +101,6 @@ func operations() map[string]operation {
 			openapi3.NewHeaderParameter("Upgrade").WithSchema(openapi3.NewStringSchema().WithEnum("tcp")).WithRequired(true),
 		}},
 	}
+	maps.Copy(all, volumeOperations())
+	return all
 }

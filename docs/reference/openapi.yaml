@@ -1657,6 +1657,124 @@ components:
         Standby:
           $ref: '#/components/schemas/volumespec.Standby'
       type: object
+    volumespec.ClaimStatus:
+      properties:
+        Access:
+          type: string
+        Availability:
+          type: string
+        Class:
+          type: string
+        CreatedAt:
+          format: date-time
+          type: string
+        Group:
+          type: string
+        ID:
+          type: string
+        Labels:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+        Name:
+          type: string
+        OnDelete:
+          type: string
+        OnNodeLoss:
+          type: string
+        OnScaleDown:
+          type: string
+        Owner:
+          type: string
+        Per:
+          type: string
+        Quiesce:
+          $ref: '#/components/schemas/volumespec.Quiesce'
+        Services:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Size:
+          format: int64
+          type: integer
+        Snapshots:
+          $ref: '#/components/schemas/volumespec.Schedule'
+        Standby:
+          $ref: '#/components/schemas/volumespec.Standby'
+        UpdatedAt:
+          format: date-time
+          type: string
+        Version:
+          format: int64
+          type: integer
+        Volumes:
+          items:
+            $ref: '#/components/schemas/volumespec.Volume'
+          nullable: true
+          type: array
+      type: object
+    volumespec.Class:
+      properties:
+        Constraints:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Default:
+          type: boolean
+        Driver:
+          type: string
+        Name:
+          type: string
+        Options:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+        Path:
+          type: string
+        Plugin:
+          type: string
+        Reclaim:
+          type: string
+        Server:
+          type: string
+        TrashTime:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+      type: object
+    volumespec.Location:
+      properties:
+        Driver:
+          type: string
+        EngineName:
+          type: string
+        External:
+          type: boolean
+        ID:
+          type: string
+        Identity:
+          type: string
+        NodeID:
+          type: string
+        Options:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+        Path:
+          type: string
+        Plugin:
+          type: string
+        Server:
+          type: string
+        Size:
+          format: int64
+          type: integer
+      type: object
     volumespec.Quiesce:
       properties:
         PauseTimeout:
@@ -1678,6 +1796,37 @@ components:
           format: int64
           type: integer
       type: object
+    volumespec.Rebind:
+      properties:
+        Empty:
+          type: boolean
+        Keep:
+          type: boolean
+        NodeOff:
+          type: boolean
+        To:
+          type: string
+      type: object
+    volumespec.Register:
+      properties:
+        Class:
+          type: string
+        Name:
+          type: string
+        Node:
+          type: string
+        Path:
+          type: string
+        Size:
+          format: int64
+          type: integer
+      type: object
+    volumespec.Resize:
+      properties:
+        Size:
+          format: int64
+          type: integer
+      type: object
     volumespec.Schedule:
       properties:
         Every:
@@ -1691,6 +1840,11 @@ components:
           format: int64
           type: integer
       type: object
+    volumespec.Settings:
+      properties:
+        OnNodeLoss:
+          type: string
+      type: object
     volumespec.Standby:
       properties:
         Every:
@@ -1699,6 +1853,76 @@ components:
           type: integer
         Node:
           type: string
+      type: object
+    volumespec.Undelete:
+      properties:
+        As:
+          type: string
+      type: object
+    volumespec.Volume:
+      properties:
+        Available:
+          type: boolean
+        BackupAt:
+          format: date-time
+          type: string
+        Claimed:
+          type: boolean
+        Class:
+          type: string
+        CreatedAt:
+          format: date-time
+          type: string
+        DeleteAt:
+          format: date-time
+          type: string
+        ID:
+          type: string
+        IdleSince:
+          format: date-time
+          type: string
+        Location:
+          $ref: '#/components/schemas/volumespec.Location'
+        Message:
+          type: string
+        Name:
+          type: string
+        Node:
+          type: string
+        Operation:
+          type: string
+        Phase:
+          type: string
+        Ref:
+          type: string
+        Replica:
+          type: string
+        Services:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Slots:
+          items:
+            type: string
+          nullable: true
+          type: array
+        SnapshotAt:
+          format: date-time
+          type: string
+        StandbyAt:
+          format: date-time
+          type: string
+        StandbyNode:
+          type: string
+        Tasks:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Used:
+          format: int64
+          type: integer
       type: object
 info:
   description: Extensions to the Docker Engine API, served on /run/shoal/shoal.sock
@@ -2822,6 +3046,470 @@ paths:
         - client
         - manager
       x-verb: get
+  /shoal/v1/volume-claims:
+    get:
+      operationId: ClaimList
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/volumespec.ClaimStatus'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List claims
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: list
+    post:
+      operationId: ClaimCreate
+      parameters:
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.Claim'
+        required: true
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Create a claim
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: create
+  /shoal/v1/volume-claims/{id}:
+    delete:
+      operationId: ClaimDelete
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Remove a claim and apply its reclaim policy
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: delete
+    get:
+      operationId: ClaimInspect
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/volumespec.ClaimStatus'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Inspect a claim
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+    post:
+      operationId: ClaimUpdate
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - description: Version of the claim that is replaced.
+          in: query
+          name: version
+          required: true
+          schema:
+            type: integer
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.Claim'
+        required: true
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Update a claim
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/volume-classes:
+    get:
+      operationId: ClassList
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/volumespec.Class'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List volume classes
+      tags:
+        - volumeclasses
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: list
+    post:
+      operationId: ClassCreate
+      parameters:
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.Class'
+        required: true
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Create a volume class
+      tags:
+        - volumeclasses
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: create
+  /shoal/v1/volume-classes/{id}:
+    delete:
+      operationId: ClassDelete
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Remove a volume class
+      tags:
+        - volumeclasses
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: delete
+    post:
+      operationId: ClassUpdate
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.Class'
+        required: true
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Update a volume class
+      tags:
+        - volumeclasses
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/volume-settings:
+    get:
+      operationId: VolumeSettings
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/volumespec.Settings'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Show the defaults for volumes
+      tags:
+        - cluster
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+    post:
+      operationId: VolumeSettingsUpdate
+      parameters:
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.Settings'
+        required: true
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Change the defaults for volumes
+      tags:
+        - cluster
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/volumes:
+    get:
+      operationId: VolumeList
+      parameters:
+        - description: List the volumes in the trash instead.
+          in: query
+          name: trash
+          schema:
+            type: boolean
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/volumespec.Volume'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List volumes
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: list
+    post:
+      operationId: VolumeRegister
+      parameters:
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.Register'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/volumespec.Volume'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Register an existing directory
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: create
+  /shoal/v1/volumes/{id}:
+    delete:
+      operationId: VolumeDelete
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - description: Delete the data at once.
+          in: query
+          name: purge
+          schema:
+            type: boolean
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Move a volume to the trash
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: delete
+    get:
+      operationId: VolumeInspect
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/volumespec.Volume'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Inspect a volume
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+  /shoal/v1/volumes/{id}/rebind:
+    post:
+      operationId: VolumeRebind
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.Rebind'
+        required: true
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Change which data the tasks of a volume use
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/volumes/{id}/resize:
+    post:
+      operationId: VolumeResize
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.Resize'
+        required: true
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Grow a volume
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/volumes/{id}/undelete:
+    post:
+      operationId: VolumeUndelete
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.Undelete'
+        required: true
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Take a volume out of the trash
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
   /shoal/v1/why/{id}:
     get:
       operationId: Why

@@ -79,6 +79,10 @@ type Config struct {
 	// HostNetworks returns the networks that new subnets should avoid, within a
 	// few seconds; nil: there are none.
 	HostNetworks func(context.Context) []allocator.HostNetwork
+	// VolumeUsage returns samples of used bytes. Optional.
+	VolumeUsage query.Usage
+	// RefreshVolumes asks the nodes for these volumes, within a few seconds. Optional.
+	RefreshVolumes func(ctx context.Context, names []string)
 
 	Log        *slog.Logger          // slog.Default()
 	Registerer prometheus.Registerer // no metrics
@@ -106,6 +110,12 @@ func New(c Config) (*API, error) {
 	}
 	if c.HostNetworks == nil {
 		c.HostNetworks = func(context.Context) []allocator.HostNetwork { return nil }
+	}
+	if c.VolumeUsage == nil {
+		c.VolumeUsage = func(string) (int64, bool) { return 0, false }
+	}
+	if c.RefreshVolumes == nil {
+		c.RefreshVolumes = func(context.Context, []string) {}
 	}
 	if c.Peers == nil {
 		c.Peers = func() []query.Peer { return nil }
@@ -188,6 +198,8 @@ func (a *API) Routes() []Route {
 		add("GET", "/shoal/v1"+at+"/{id}/versions", a.listVersions(k))
 		add("POST", "/shoal/v1"+at+"/{id}/set", a.setValue(k))
 	}
+
+	a.addVolumeRoutes(add)
 
 	add("GET", "/shoal/v1/join-token/{role}", a.lateToken)
 	add("GET", "/shoal/v1/audit", a.listAudits)

@@ -191,7 +191,7 @@ func badSpecs() []badSpec {
 		{"mount type", mnt(mount.Mount{Type: "nfs", Target: "/a"}), 400, `invalid MountType: "nfs"`},
 		{"image mount", mnt(mount.Mount{Type: mount.TypeImage, Source: "web:1", Target: "/a"}), 400, `invalid MountType: "image"`},
 		{"no mount type", mnt(mount.Mount{Target: "/a"}), 400, `invalid MountType: ""`},
-		{"cluster mount", mnt(mount.Mount{Type: mount.TypeCluster, Source: "v", Target: "/a"}), 501, "Mounts[0].Type cluster: not supported"},
+		{"cluster mount", mnt(mount.Mount{Type: mount.TypeCluster, Source: "v", Target: "/a"}), 400, "field Source must be the name of a volume"},
 		{"npipe mount", mnt(mount.Mount{Type: mount.TypeNamedPipe, Source: "v", Target: "/a"}), 501, "Mounts[0].Type npipe: not supported"},
 		{"mount without target", mnt(mount.Mount{Type: mount.TypeVolume, Source: "vv"}), 400, "field Target must not be empty"},
 		{"relative target", mnt(mount.Mount{Type: mount.TypeVolume, Source: "vv", Target: "a"}), 400, "invalid mount path: 'a' mount path must be absolute"},

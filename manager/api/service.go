@@ -75,7 +75,7 @@ func (a *API) createService(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	serviceID, now := id.New(), time.Now().UTC()
-	warnings := a.pin(r, &spec.ServiceSpec, auth)
+	warnings := append(a.pin(r, &spec.ServiceSpec, auth), a.prepareVolumes(r.Context(), &spec.ServiceSpec)...)
 	answer, err := encode(swarm.ServiceCreateResponse{ID: serviceID, Warnings: append(warnings, fieldWarnings(w)...)})
 	if err != nil {
 		return err

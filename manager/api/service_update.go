@@ -31,7 +31,7 @@ func (a *API) updateService(w http.ResponseWriter, r *http.Request) error {
 	}
 	var warnings []string
 	if !u.Rollback {
-		warnings = a.pin(r, &u.Spec.ServiceSpec, u.Spec.RegistryAuth)
+		warnings = append(a.pin(r, &u.Spec.ServiceSpec, u.Spec.RegistryAuth), a.prepareVolumes(r.Context(), &u.Spec.ServiceSpec)...)
 	}
 	answer, err := encode(swarm.ServiceUpdateResponse{Warnings: append(warnings, fieldWarnings(w)...)})
 	if err != nil {

@@ -79,6 +79,7 @@ func (a *API) deployStack(w http.ResponseWriter, r *http.Request) error {
 	if err := deploy.CheckStack(name, &d.Spec); err != nil {
 		return err
 	}
+	a.refreshStackVolumes(r.Context(), &d.Spec)
 	hosts := a.hostNetworksFor(r.Context(), &d.Spec)
 	return a.writeStack(w, r, body, d.Plan, func(v *state.View) (*deploy.StackPlan, error) {
 		return deploy.PlanDeploy(v, name, &d, hosts, time.Now(), id.New)

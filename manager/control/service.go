@@ -40,6 +40,9 @@ func PlanServiceCreate(v *state.View, serviceID string, spec api.ServiceSpec, na
 	if err := ResolveNetworks(v, &s.Spec); err != nil {
 		return nil, err
 	}
+	if err := CheckVolumes(v, &s.Spec); err != nil {
+		return nil, err
+	}
 	if err := Allocate(v, &s); err != nil {
 		return nil, err
 	}

@@ -70,6 +70,9 @@ func (p *Proposal) Accept(v *state.View, old *state.Service) ([]state.Change, er
 	if err := resolveValues(v, &s.Spec, cmp.Or(p.Known, &old.Spec)); err != nil {
 		return nil, err
 	}
+	if err := CheckVolumes(v, &s.Spec); err != nil {
+		return nil, err
+	}
 	if err := Allocate(v, &s); err != nil {
 		return nil, err
 	}

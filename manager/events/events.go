@@ -258,6 +258,11 @@ func message(c state.Event, wrote time.Time) (events.Message, bool) {
 			old = before
 		}
 		note(attributes, "phase", string(old.Phase), string(o.Phase))
+	case *state.PersistentVolume:
+		kind, meta, attributes["name"] = events.VolumeEventType, o.Meta, o.Name
+		if !volumeChanges(attributes, c) {
+			return events.Message{}, false
+		}
 	default:
 		return events.Message{}, false
 	}

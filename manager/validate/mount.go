@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"cmp"
 	"path"
 	"path/filepath"
 	"slices"
@@ -32,9 +33,7 @@ func validateMounts(mounts []mount.Mount) error {
 
 func checkMountEnums(field string, m mount.Mount) error {
 	switch m.Type {
-	case mount.TypeBind, mount.TypeVolume, mount.TypeTmpfs:
-	case mount.TypeCluster:
-		return apierr.Unsupported(field+".Type cluster", "use a volume driver that is installed on all nodes")
+	case mount.TypeBind, mount.TypeVolume, mount.TypeTmpfs, mount.TypeCluster:
 	case mount.TypeNamedPipe:
 		return apierr.Unsupported(field+".Type npipe", "it is Windows-only, use bind")
 	default:
@@ -75,7 +74,11 @@ func validateMount(field string, m mount.Mount) error {
 			return bad("invalid mount path: '%s' mount path must be absolute", m.Source)
 		}
 	case mount.TypeVolume:
-		return validateVolume(m, bad)
+		return cmp.Or(validateVolume(m, bad), checkVolumeLabels(m.VolumeOptions))
+	case mount.TypeCluster:
+		if !isTemplate(m.Source) && !isVolumeName(strings.TrimPrefix(m.Source, "group:")) {
+			return bad("field Source must be the name of a volume, or group:NAME")
+		}
 	case mount.TypeTmpfs:
 		return validateTmpfs(m, bad)
 	default: // refused before
@@ -94,7 +97,7 @@ func strayOptions(m mount.Mount) string {
 		return "TmpfsOptions"
 	case m.ImageOptions != nil:
 		return "ImageOptions"
-	case m.ClusterOptions != nil:
+	case m.ClusterOptions != nil && m.Type != mount.TypeCluster:
 		return "ClusterOptions"
 	}
 	return ""

@@ -72,6 +72,10 @@ func CheckStack(stack string, spec *stackspec.Spec) error {
 			f.add(string(k), x.Name, errors.Join(once(string(k), x.Name), own(stack, &x.Labels), validate.CheckValue(k, x)))
 		}
 	}
+	for i := range spec.Claims {
+		c := &spec.Claims[i]
+		f.add("volume", c.Name, errors.Join(once("volume", c.Name), own(stack, &c.Labels), validate.Claim(c)))
+	}
 	for i := range spec.Services {
 		s := &spec.Services[i]
 		f.add("service", s.Name, errors.Join(once("service", s.Name), own(stack, &s.Labels), checkStackService(s)))

@@ -62,7 +62,7 @@ func (p *StackPlan) run(v *state.View) error {
 	if err := p.removeServices(); err != nil {
 		return err
 	}
-	for _, step := range []func() error{p.networks, p.values, p.services} {
+	for _, step := range []func() error{p.networks, p.values, p.volumes, p.services} {
 		if err := step(); err != nil {
 			return err
 		}
@@ -71,7 +71,7 @@ func (p *StackPlan) run(v *state.View) error {
 		return err
 	}
 	slices.SortStableFunc(p.Out.Actions, func(a, b stackspec.Action) int {
-		order := []string{"service", "network", "secret", "config"}
+		order := []string{"service", "network", "secret", "config", kindClaim}
 		return cmp.Or(cmp.Compare(slices.Index(order, a.Kind), slices.Index(order, b.Kind)), strings.Compare(a.Name, b.Name))
 	})
 	return nil

@@ -1,0 +1,162 @@
+package api
+
+import (
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"shoal/api/volumespec"
+	"shoal/internal/id"
+	"shoal/manager/control"
+	"shoal/manager/query"
+	"shoal/manager/validate"
+	"shoal/raftstore/state"
+)
+
+// volumeReleaseWait is how long a removal waits for the tasks of a removed service to stop.
+const volumeReleaseWait = 20 * time.Second
+
+func (a *API) addVolumeRoutes(add func(method, pattern string, h handler)) {
+	const volumes, claims, classes = "/shoal/v1/volumes", "/shoal/v1/volume-claims", "/shoal/v1/volume-classes"
+	add("GET", volumes, a.listVolumes)
+	add("POST", volumes, a.registerVolume)
+	add("GET", volumes+"/{id}", reader(a, a.inspectVolume))
+	add("DELETE", volumes+"/{id}", a.removeVolume)
+	add("POST", volumes+"/{id}/resize", writer(a, func(s *volumespec.Resize) error { return validate.VolumeSize(s.Size) }, resizeVolume))
+	add("POST", volumes+"/{id}/rebind", writer(a, func(*volumespec.Rebind) error { return nil }, rebindVolume))
+	add("POST", volumes+"/{id}/undelete", writer(a, checkUndelete, undeleteVolume))
+	add("GET", claims, reader(a, a.listClaims))
+	add("POST", claims, a.createClaim)
+	add("GET", claims+"/{id}", reader(a, a.inspectClaim))
+	add("POST", claims+"/{id}", writer(a, validate.Claim, updateClaim))
+	add("DELETE", claims+"/{id}", a.removeClaim)
+	add("GET", classes, reader(a, func(v *state.View, _ *http.Request) ([]volumespec.Class, error) { return v.VolumeClasses(), nil }))
+	add("POST", classes, writer(a, validate.VolumeClass, putClass))
+	add("POST", classes+"/{id}", writer(a, validate.VolumeClass, putClass))
+	add("DELETE", classes+"/{id}", a.removeClass)
+	add("GET", "/shoal/v1/volume-settings", reader(a, volumeSettings))
+	add("POST", "/shoal/v1/volume-settings", writer(a, func(s *volumespec.Settings) error { return validate.OnNodeLoss(s.OnNodeLoss) }, setVolumeSettings))
+}
+
+// reader serves the result of a query.
+func reader[T any](a *API, read func(*state.View, *http.Request) (T, error)) handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		v, err := a.config.Linearizable(r.Context())
+		if err != nil {
+			return err
+		}
+		out, err := read(v, r)
+		if err != nil {
+			return err
+		}
+		return writeJSON(w, out)
+	}
+}
+
+// writer decodes and checks a body, commits its plan, and responds without a body.
+func writer[T any](a *API, check func(*T) error, plan func(*state.View, *http.Request, T) ([]state.Change, error)) handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		var in T
+		body, err := readJSON(w, r, &in)
+		if err != nil {
+			return err
+		}
+		if err := check(&in); err != nil {
+			return err
+		}
+		return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
+			changes, err := plan(v, r, in)
+			return changes, outcome{status: http.StatusOK}, err
+		})
+	}
+}
+
+// removeWhenStopped commits a removal, and waits for tasks that are stopping.
+func (a *API) removeWhenStopped(w http.ResponseWriter, r *http.Request, plan func(*state.View) ([]state.Change, error)) error {
+	return a.writeOnceFree(w, r, volumeReleaseWait, func(v *state.View) ([]state.Change, outcome, bool, error) {
+		changes, err := plan(v)
+		return changes, outcome{status: http.StatusOK}, errors.Is(err, control.ErrStopping), err
+	})
+}
+
+func (a *API) listVolumes(w http.ResponseWriter, r *http.Request) error {
+	trash, err := boolParam(r, "trash")
+	if err != nil {
+		return err
+	}
+	return reader(a, func(v *state.View, _ *http.Request) ([]volumespec.Volume, error) {
+		list := []volumespec.Volume{}
+		for p := range v.PersistentVolumes("") {
+			if trash && p.Phase == volumespec.Trashed || !trash && p.Live() {
+				list = append(list, query.PresentVolume(v, p, a.config.VolumeUsage))
+			}
+		}
+		slices.SortStableFunc(list, func(x, y volumespec.Volume) int { return strings.Compare(x.Name+" "+x.Ref, y.Name+" "+y.Ref) })
+		return list, nil
+	})(w, r)
+}
+
+func (a *API) inspectVolume(v *state.View, r *http.Request) (volumespec.Volume, error) {
+	p, err := query.FindVolume(v, r.PathValue("id"))
+	if trashed := v.PersistentVolume(r.PathValue("id")); trashed != nil {
+		p, err = trashed, nil
+	}
+	if err != nil {
+		return volumespec.Volume{}, err
+	}
+	return query.PresentVolume(v, p, a.config.VolumeUsage), nil
+}
+
+func (a *API) registerVolume(w http.ResponseWriter, r *http.Request) error {
+	var in volumespec.Register
+	body, err := readJSON(w, r, &in)
+	if err != nil {
+		return err
+	}
+	in.Path, err = validate.VolumePath(in.Path)
+	if err := errors.Join(err, validate.VolumeName("volume name", in.Name), validate.VolumeSize(in.Size)); err != nil {
+		return err
+	}
+	volumeID := id.New()
+	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
+		p, err := control.PlanVolumeRegister(v, volumeID, in)
+		if err != nil {
+			return nil, outcome{}, err
+		}
+		out := query.PresentVolume(v, p, a.config.VolumeUsage)
+		out.Ref = p.Name
+		answer, err := encode(out)
+		return []state.Change{state.Put(p)}, outcome{http.StatusOK, answer}, err
+	})
+}
+
+func (a *API) removeVolume(w http.ResponseWriter, r *http.Request) error {
+	purge, err := boolParam(r, "purge")
+	if err != nil {
+		return err
+	}
+	return a.removeWhenStopped(w, r, func(v *state.View) ([]state.Change, error) {
+		return control.PlanVolumeRemoval(v, r.PathValue("id"), purge, time.Now())
+	})
+}
+
+func resizeVolume(v *state.View, r *http.Request, in volumespec.Resize) ([]state.Change, error) {
+	return control.PlanVolumeResize(v, r.PathValue("id"), in.Size)
+}
+
+func rebindVolume(v *state.View, r *http.Request, in volumespec.Rebind) ([]state.Change, error) {
+	return control.PlanVolumeRebind(v, r.PathValue("id"), in, id.New(), time.Now())
+}
+
+func checkUndelete(in *volumespec.Undelete) error {
+	if in.As == "" {
+		return nil
+	}
+	return validate.VolumeName("volume name", in.As)
+}
+
+func undeleteVolume(v *state.View, r *http.Request, in volumespec.Undelete) ([]state.Change, error) {
+	return control.PlanVolumeUndelete(v, r.PathValue("id"), in.As, id.New())
+}

@@ -1,0 +1,70 @@
+package deploy
+
+import (
+	"fmt"
+
+	"shoal/api/stackspec"
+	"shoal/api/volumespec"
+	"shoal/internal/apierr"
+	"shoal/manager/binding"
+	"shoal/manager/control"
+	"shoal/raftstore/state"
+)
+
+const kindClaim = "claim"
+
+// volumes creates and updates the stack's claims, and checks its external volumes.
+func (p *StackPlan) volumes() error {
+	for _, spec := range p.spec.Claims {
+		action, changes, err := p.claim(spec)
+		if err != nil {
+			p.faults.add("volume", spec.Name, err)
+			continue
+		}
+		p.act(kindClaim, spec.Name, action)
+		if err := p.put(changes...); err != nil {
+			return err
+		}
+	}
+	for _, name := range p.spec.ExternalVolumes {
+		p.faults.add("volume", name, p.checkExternal(name))
+	}
+	for i := range p.spec.Services {
+		spec := &p.spec.Services[i].ServiceSpec
+		p.faults.add("service", spec.Name, control.CheckVolumes(p.view(), spec))
+		p.Out.Warnings = append(p.Out.Warnings, control.VolumeWarnings(p.view(), spec)...)
+	}
+	return nil
+}
+
+func (p *StackPlan) claim(spec volumespec.Claim) (action string, changes []state.Change, err error) {
+	old := p.view().VolumeClaim(spec.Name)
+	if old == nil {
+		changes, err = control.PlanClaimCreate(p.view(), p.newID(), spec)
+		return stackspec.Create, changes, err
+	}
+	if err := p.foreign(old.Spec.Labels); err != nil {
+		return "", nil, err
+	}
+	spec.Availability = old.Spec.Availability // set by operators, not by files
+	if changes, err = control.PlanClaimUpdate(p.view(), old, spec); len(changes) == 0 {
+		return stackspec.Keep, nil, err
+	}
+	return stackspec.Update, changes, err
+}
+
+// checkExternal refuses a volume that no node has. Nodes that do not report their volumes
+// might have it, which leaves only a warning.
+func (p *StackPlan) checkExternal(name string) error {
+	v := p.view()
+	if !v.TracksVolumes() || v.VolumeClaim(name) != nil || len(binding.Copies(v, name)) > 0 || v.HasRemoteVolume(name) {
+		return nil
+	}
+	for n := range v.Nodes() {
+		if !binding.Down(n) && !binding.HasAgent(n) {
+			p.Out.Warnings = append(p.Out.Warnings, fmt.Sprintf("external volume %s cannot be checked, because node %s does not report its volumes", name, n.Description.Hostname))
+			return nil
+		}
+	}
+	return apierr.Invalid(`is external, but no node has it: create it with "shoal volume create %s", or remove external: true`, name)
+}

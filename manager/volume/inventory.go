@@ -1,0 +1,263 @@
+package volume
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"shoal/api/volumerpc"
+	"shoal/api/volumespec"
+	"shoal/manager/binding"
+	"shoal/raftstore/state"
+)
+
+const (
+	// maxDiscovered bounds one update; the next poll continues.
+	maxDiscovered = 500
+	// Below both limits of free space, the trash is emptied early, oldest first.
+	pressureBytes, pressurePercent = 1 << 30, 5
+	// alertHysteresis is how many percent usage must fall below a level to clear its alert.
+	alertHysteresis = 5
+)
+
+// survey is one node's answer about the volumes, as they were when it was asked.
+type survey struct {
+	nodeID    string
+	volumes   []*state.PersistentVolume
+	inventory volumerpc.Inventory
+	seed      string // for new IDs
+}
+
+// newSurvey returns the request for a node. It includes the volumes of an earlier node with
+// the same hostname, because a host that leaves and joins again gets a new ID.
+func newSurvey(v *state.View, n *state.Node, seed string) (*survey, volumerpc.InventoryRequest) {
+	s := &survey{nodeID: n.ID, seed: seed, volumes: slices.Collect(v.VolumesOfNode(n.ID))}
+	for id := range v.VolumeNodeIDs() {
+		if id == "" || !binding.Down(v.Node(id)) {
+			continue
+		}
+		for p := range v.VolumesOfNode(id) {
+			if p.Location.Driver.Local() && p.Operation == "" && binding.Hostname(v, p) == n.Description.Hostname {
+				s.volumes = append(s.volumes, p)
+			}
+		}
+	}
+	for p := range v.VolumesOfNode("") {
+		if usedOn(v, p, n.ID, func(state.TaskVolume) bool { return true }) {
+			s.volumes = append(s.volumes, p)
+		}
+	}
+	request := volumerpc.InventoryRequest{Paths: []string{""}}
+	for _, p := range s.volumes {
+		request.Locations = append(request.Locations, p.Location)
+		if p.Reserves() {
+			request.Paths = append(request.Paths, p.Location.Path)
+		}
+	}
+	for _, class := range v.VolumeClasses() {
+		if class.Driver.Local() {
+			request.Paths = append(request.Paths, class.Path)
+		}
+	}
+	request.Paths = slices.Compact(slices.Sorted(slices.Values(request.Paths)))
+	return s, request
+}
+
+func usedOn(v *state.View, p *state.PersistentVolume, nodeID string, match func(state.TaskVolume) bool) bool {
+	for t := range v.TasksOfVolume(p.ID) {
+		if t.NodeID == nodeID && slices.ContainsFunc(t.Volumes, func(tv state.TaskVolume) bool { return tv.VolumeID == p.ID && match(tv) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// plan records the answer. A volume that changed since the request is left to the next poll.
+func (s *survey) plan(v *state.View) (changes []state.Change) {
+	if v.Node(s.nodeID) == nil {
+		return nil
+	}
+	rejoined, victim := map[string]bool{}, s.underPressure()
+	for _, p := range s.volumes {
+		seen, ok := s.inventory.Locations[p.Location.ID]
+		if now := v.PersistentVolume(p.ID); !ok || now == nil || now.Version != p.Version {
+			continue
+		}
+		next := *p
+		switch {
+		case p.Location.Driver.Local() && p.Location.NodeID != s.nodeID:
+			if s.isSameData(v, p, seen) {
+				rejoined[p.Location.NodeID], next.Location.NodeID = true, s.nodeID
+			}
+		case p == victim:
+			next.Phase = volumespec.Deleting
+		case !p.Live() || p.Inactive:
+		case isForgettable(v, p) && !seen.Exists && seen.Identity == "":
+			changes = append(changes, state.Delete(state.KindPersistentVolume, p.ID))
+		default:
+			s.observe(v, &next, seen)
+		}
+		changes = append(changes, putIfChanged(p, &next)...)
+	}
+	return slices.Concat(changes, s.rehomeSnapshots(v, rejoined), s.discover(v), s.planStorage(v))
+}
+
+func (s *survey) isSameData(v *state.View, p *state.PersistentVolume, seen volumerpc.Observation) bool {
+	return seen.Exists && binding.Down(v.Node(p.Location.NodeID)) && (p.Inactive || !replaced(p, seen))
+}
+
+func replaced(p *state.PersistentVolume, seen volumerpc.Observation) bool {
+	return p.Location.Driver == volumespec.Docker && p.Location.Identity != "" && seen.Identity != "" && seen.Identity != p.Location.Identity
+}
+
+// isForgettable reports whether a record only mirrors the engine's list.
+func isForgettable(v *state.View, p *state.PersistentVolume) bool {
+	for range v.VolumeSnapshots(p.ID) {
+		return false
+	}
+	return p.Location.Driver == volumespec.Docker && !p.Claimed && len(p.Slots) == 0 && p.Operation == "" && !hasTasks(v, p)
+}
+
+func (s *survey) observe(v *state.View, p *state.PersistentVolume, seen volumerpc.Observation) {
+	if seen.Used != nil {
+		p.Alert = alertLevel(p.Alert, *seen.Used, p.Location.Size)
+	}
+	switch {
+	case p.Phase == volumespec.Pending:
+		if !seen.Exists && !hasTasks(v, p) && p.Operation == "" {
+			p.Location, p.Hostname = volumespec.Location{}, ""
+		} else if seen.InUse {
+			p.Phase = volumespec.Ready
+		}
+	case !p.Location.Driver.Local():
+		// Missing data may be a missing mount on this node, so only its tasks fail.
+		if p.Location.NodeID == s.nodeID && p.Operation == "" && s.released(v, p, seen) {
+			p.Location.NodeID, p.Hostname = "", ""
+		}
+	case p.Location.Driver == volumespec.Docker && p.Location.External: // its data is elsewhere
+	case replaced(p, seen) && !isForgettable(v, p):
+		p.Phase, p.Message = volumespec.Lost, binding.Replaced
+	case !seen.Exists && seen.Identity == "":
+		p.Phase, p.Message = volumespec.Lost, binding.Missing
+	case p.Phase == volumespec.Lost && p.Location.Driver == volumespec.Docker && p.Location.Identity == "":
+		p.Message = binding.Replaced // it vanished before its identity was recorded
+	default:
+		if p.Phase == volumespec.Lost {
+			p.Phase, p.Message = volumespec.Ready, ""
+		}
+		p.Location.Identity = seen.Identity
+	}
+}
+
+// released reports whether the node confirms that it no longer writes to shared storage.
+func (s *survey) released(v *state.View, p *state.PersistentVolume, seen volumerpc.Observation) bool {
+	if claim := v.ClaimOf(p); claim != nil && claim.Spec.Access == volumespec.OneWriter {
+		readers := usedOn(v, p, s.nodeID, func(tv state.TaskVolume) bool { return tv.ReadOnly })
+		return (!seen.InUse || readers) && !usedOn(v, p, s.nodeID, func(tv state.TaskVolume) bool { return !tv.ReadOnly })
+	}
+	return !seen.InUse && !usedOn(v, p, s.nodeID, func(state.TaskVolume) bool { return true })
+}
+
+func alertLevel(current int, used, size int64) int {
+	if size == 0 {
+		return 0
+	}
+	percent := float64(used) / float64(size) * 100
+	for _, level := range []int{95, 80} {
+		if percent >= float64(level) || current >= level && percent > float64(level-alertHysteresis) {
+			return level
+		}
+	}
+	return 0
+}
+
+// underPressure returns the trashed volume to delete early, or nil. Copies that are kept
+// without a time limit may be the only one of recent writes, and never qualify.
+func (s *survey) underPressure() (oldest *state.PersistentVolume) {
+	for _, p := range s.volumes {
+		space, known := s.inventory.Space[p.Location.Path]
+		full := known && space.Free < min(pressureBytes, space.Capacity/100*pressurePercent)
+		if p.Phase == volumespec.Deleting {
+			return nil // see first what that frees
+		}
+		if !full || p.Phase != volumespec.Trashed || p.DeleteAt.IsZero() || !p.Location.Driver.Local() || p.Location.External {
+			continue
+		}
+		if oldest == nil || p.DeleteAt.Before(oldest.DeleteAt) {
+			oldest = p
+		}
+	}
+	return oldest
+}
+
+func (s *survey) rehomeSnapshots(v *state.View, from map[string]bool) (changes []state.Change) {
+	if len(from) == 0 {
+		return nil
+	}
+	for snapshot := range v.VolumeSnapshots("") {
+		if from[snapshot.Location.NodeID] {
+			next := *snapshot
+			next.Location.NodeID = s.nodeID
+			changes = append(changes, state.Put(&next))
+		}
+	}
+	return changes
+}
+
+// discover records the engine's volumes that were unknown both before and after the request.
+func (s *survey) discover(v *state.View) (changes []state.Change) {
+	known := map[string]bool{}
+	note := func(p *state.PersistentVolume) {
+		if p.Location.Driver == volumespec.Docker && (p.Live() || !p.Inactive) {
+			known[p.Location.EngineName] = true
+		}
+	}
+	for p := range v.VolumesOfNode(s.nodeID) {
+		note(p)
+	}
+	for _, p := range s.volumes {
+		if p.Location.NodeID == s.nodeID || s.isSameData(v, p, s.inventory.Locations[p.Location.ID]) {
+			note(p)
+		}
+	}
+	for _, e := range s.inventory.Engine {
+		if known[e.Name] || len(changes) == maxDiscovered {
+			continue
+		}
+		p := binding.Discovered(v, s.seed, e.Name, s.nodeID)
+		if p.Location.External = e.External; !e.External {
+			p.Location.Identity = e.Identity
+		}
+		changes = append(changes, state.Put(p))
+	}
+	return changes
+}
+
+func (s *survey) planStorage(v *state.View) []state.Change {
+	next := &state.NodeStorage{NodeID: s.nodeID, Tools: s.inventory.Tools, Remote: s.inventory.Remote, Allocatable: map[string]int64{}}
+	for path, space := range s.inventory.Space {
+		next.Allocatable[path] = space.Free
+	}
+	for _, p := range s.volumes {
+		seen := s.inventory.Locations[p.Location.ID]
+		if _, known := next.Allocatable[p.Location.Path]; !known || !p.Reserves() || !seen.Exists {
+			continue
+		}
+		if p.Location.Driver == volumespec.XFS && !p.Growing {
+			next.Allocatable[p.Location.Path] += p.Location.Size // preallocated
+		} else if seen.Used != nil {
+			next.Allocatable[p.Location.Path] += min(*seen.Used, p.Location.Size)
+		}
+	}
+	similar := func(a, b int64) bool { return max(a-b, b-a) <= max(a, b)/50 }
+	old := v.NodeStorage(s.nodeID)
+	if old != nil && slices.Equal(old.Tools, next.Tools) && slices.Equal(old.Remote, next.Remote) && maps.EqualFunc(old.Allocatable, next.Allocatable, similar) {
+		return nil
+	}
+	return []state.Change{state.Put(next)}
+}
+
+// pollPeriod keeps the leader below 20 polls a second in large clusters.
+func pollPeriod(v *state.View) time.Duration {
+	return max(10*time.Second, time.Duration(v.NodeCount())*50*time.Millisecond)
+}

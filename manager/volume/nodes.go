@@ -1,0 +1,194 @@
+package volume
+
+import (
+	"context"
+	"time"
+
+	"github.com/containerd/errdefs"
+	"golang.org/x/sync/errgroup"
+
+	"shoal/internal/id"
+	"shoal/internal/taskstate"
+	"shoal/manager/binding"
+	"shoal/raftstore/state"
+)
+
+const (
+	pollTimeout = 30 * time.Second
+	// refreshTimeout is the most that unresponsive nodes delay a request to the API.
+	refreshTimeout = 2 * time.Second
+	refreshAtOnce  = 256
+)
+
+// Run polls the nodes and has them act on volumes, until ctx ends.
+func (c *Controller) Run(ctx context.Context) error {
+	c.resetSamples(map[string]int64{})
+	defer c.resetSamples(nil)
+	ctx, cancel := context.WithCancel(ctx)
+	polls, actions := newWorkers(ctx, c.pollAgain), newWorkers(ctx, c.actAgain)
+	defer polls.wait()
+	defer actions.wait()
+	defer cancel()
+	var seen *state.View
+	for {
+		changed := c.Store.Changed()
+		v := c.Store.View()
+		var events []state.Event
+		complete := seen != nil && seen.TracksVolumes()
+		if complete {
+			events, complete = v.Since(seen.Index())
+		}
+		if !complete && v.TracksVolumes() {
+			wakeAll(v, polls, actions)
+		}
+		for _, e := range events {
+			c.wakeFor(v, e, polls, actions)
+		}
+		seen = v
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+func wakeAll(v *state.View, polls, actions *workers) {
+	for n := range v.Nodes() {
+		if reachable(n) {
+			polls.wake(n.ID)
+		}
+	}
+	for p := range v.PersistentVolumes("") {
+		if nextAction(p) != "" {
+			actions.wake(p.ID)
+		}
+	}
+	for s := range v.AllNodeStorage() {
+		if v.Node(s.NodeID) == nil {
+			polls.wake(s.NodeID)
+		}
+	}
+}
+
+func (c *Controller) wakeFor(v *state.View, e state.Event, polls, actions *workers) {
+	switch o := e.Object().(type) {
+	case *state.VolumeClass:
+		wakeAll(v, polls, actions)
+	case *state.Node:
+		if old, _ := e.Old.(*state.Node); e.New == nil || reachable(o) && !reachable(old) {
+			wakeNode(v, o.ID, polls, actions)
+		}
+	case *state.Task:
+		old, _ := e.Old.(*state.Task)
+		if len(o.Volumes) > 0 && old != nil && old.Status.State != o.Status.State && o.Status.State >= taskstate.Starting {
+			wakeNode(v, o.NodeID, polls, actions)
+		}
+	case *state.PersistentVolume:
+		old, _ := e.Old.(*state.PersistentVolume)
+		if e.New == nil {
+			c.withSamples(func(used map[string]int64) { delete(used, o.ID) })
+		}
+		// Its own error message must not restart an action that is backing off.
+		if e.New == nil || nextAction(old) != nextAction(o) || old == nil || old.Location.NodeID != o.Location.NodeID {
+			actions.wake(o.ID)
+			wakeActions(v, o.Name, actions)
+		}
+	}
+}
+
+func wakeNode(v *state.View, nodeID string, polls, actions *workers) {
+	polls.wake(nodeID)
+	for p := range v.VolumesOfNode(nodeID) {
+		if nextAction(p) != "" {
+			actions.wake(p.ID)
+		}
+	}
+}
+
+func wakeActions(v *state.View, name string, actions *workers) {
+	for p := range v.VolumesNamed(name) {
+		if nextAction(p) == activate {
+			actions.wake(p.ID)
+		}
+	}
+}
+
+func (c *Controller) actAgain(ctx context.Context, id string) (time.Duration, error) {
+	err := c.act(ctx, id)
+	if err != nil && !errdefs.IsUnavailable(err) && ctx.Err() == nil {
+		c.Log.Warn("volume action failed; retrying", "volume", id, "error", err)
+	}
+	return 0, err
+}
+
+func (c *Controller) pollAgain(ctx context.Context, nodeID string) (time.Duration, error) {
+	v := c.Store.View()
+	n := v.Node(nodeID)
+	if n == nil && v.NodeStorage(nodeID) != nil {
+		return 0, c.Store.Update(ctx, func(*state.View) ([]state.Change, error) {
+			return []state.Change{state.Delete(state.KindNodeStorage, nodeID)}, nil
+		})
+	}
+	if !reachable(n) {
+		return 0, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+	defer cancel()
+	err := c.poll(ctx, v, n)
+	if err != nil {
+		c.Log.Debug("volume inventory failed; retrying", "node", nodeID, "error", err)
+	}
+	return pollPeriod(v), err
+}
+
+func (c *Controller) poll(ctx context.Context, v *state.View, n *state.Node) (err error) {
+	s, request := newSurvey(v, n, id.New())
+	if s.inventory, err = c.Agent(n.ID).Inventory(ctx, request); err != nil {
+		return err
+	}
+	c.withSamples(func(used map[string]int64) {
+		for _, p := range s.volumes {
+			if seen := s.inventory.Locations[p.Location.ID]; seen.Used != nil {
+				used[p.ID] = *seen.Used
+			}
+		}
+	})
+	if len(s.plan(c.Store.View())) == 0 {
+		return nil
+	}
+	return c.Store.Update(ctx, func(v *state.View) ([]state.Change, error) { return s.plan(v), nil })
+}
+
+// Refresh polls all nodes now unless every name is a claim or a volume that tasks are
+// bound to, so that a volume created a moment ago with the docker CLI is found.
+func (c *Controller) Refresh(ctx context.Context, names []string) {
+	v, settled := c.Store.View(), true
+	for _, name := range names {
+		settled = settled && isBound(v, name)
+	}
+	if settled || !v.TracksVolumes() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
+	defer cancel()
+	var g errgroup.Group
+	g.SetLimit(refreshAtOnce)
+	for n := range v.Nodes() {
+		if reachable(n) {
+			g.Go(func() error { return c.poll(ctx, v, n) })
+		}
+	}
+	if err := g.Wait(); err != nil {
+		c.Log.Warn("continuing without the current volumes of some nodes", "error", err)
+	}
+}
+
+func isBound(v *state.View, name string) bool {
+	for _, p := range binding.Copies(v, name) {
+		if hasTasks(v, p) {
+			return true
+		}
+	}
+	return v.VolumeClaim(name) != nil
+}

@@ -1,0 +1,156 @@
+package volume
+
+import (
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"shoal/api/volumespec"
+	"shoal/manager/binding"
+	"shoal/manager/control"
+	"shoal/raftstore/state"
+)
+
+func allVolumes(v *state.View, dirty map[string]bool) {
+	for p := range v.PersistentVolumes("") {
+		dirty[p.ID] = true
+	}
+}
+
+func touchedVolumes(v *state.View, events []state.Event, dirty map[string]bool) {
+	for _, e := range events {
+		switch o := e.Object().(type) {
+		case *state.PersistentVolume:
+			dirty[o.ID] = true
+		case *state.VolumeClaim:
+			for p := range v.VolumesNamed(o.Spec.Name) {
+				dirty[p.ID] = true
+			}
+		case *state.Task:
+			for _, tv := range o.Volumes {
+				dirty[tv.VolumeID] = true
+			}
+		case *state.Service:
+			touchMounts(v, o, dirty)
+		case *state.Node:
+			if e.New == nil {
+				for p := range v.VolumesOfNode(o.ID) {
+					dirty[p.ID] = true
+				}
+			}
+		}
+	}
+}
+
+func touchMounts(v *state.View, s *state.Service, dirty map[string]bool) {
+	for _, m := range binding.Mounts(&s.Spec.TaskTemplate) {
+		for p := range v.VolumesNamed(m.Source) {
+			dirty[p.ID] = true
+		}
+	}
+}
+
+// plan returns the next step of a volume that needs no node, and when to look again.
+func plan(v *state.View, id string, now time.Time) (changes []state.Change, due time.Time) {
+	p := v.PersistentVolume(id)
+	if p == nil {
+		return nil, due
+	}
+	next := *p
+	switch {
+	case p.Phase == volumespec.Deleting && p.Location.Driver.Local() && v.Node(p.Location.NodeID) == nil, isPlaceholder(v, p):
+		return []state.Change{state.Delete(state.KindPersistentVolume, id)}, due
+	case p.Phase == volumespec.Trashed && !p.DeleteAt.IsZero() && now.Before(p.DeleteAt):
+		return nil, p.DeleteAt
+	case p.Phase == volumespec.Trashed && !p.DeleteAt.IsZero():
+		next.Phase = volumespec.Deleting
+	case p.Live():
+		if changes := reclaim(v, p, now); changes != nil {
+			return changes, due
+		}
+		followTasks(v, &next, now)
+	}
+	return putIfChanged(p, &next), due
+}
+
+func putIfChanged(old, next *state.PersistentVolume) []state.Change {
+	if reflect.DeepEqual(old, next) {
+		return nil
+	}
+	return []state.Change{state.Put(next)}
+}
+
+// isPlaceholder reports whether a plain volume has neither data nor a purpose. While other
+// copies exist, it keeps its slots from taking one of them.
+func isPlaceholder(v *state.View, p *state.PersistentVolume) bool {
+	return p.Live() && p.Location.ID == "" && !p.Claimed && p.Operation == "" && len(binding.Copies(v, p.Name)) == 1
+}
+
+func followTasks(v *state.View, p *state.PersistentVolume, now time.Time) {
+	if p.Phase == volumespec.Pending && hadContainer(v, p) {
+		p.Phase = volumespec.Ready
+	}
+	if claim := v.ClaimOf(p); claim != nil && p.Phase == volumespec.Ready && !p.Location.Driver.Local() {
+		if a := claim.Spec.Access; a == volumespec.Many || a == volumespec.ReadOnly {
+			p.Location.NodeID = ""
+		}
+	}
+	if hasTasks(v, p) {
+		p.IdleSince = time.Time{}
+	} else if p.IdleSince.IsZero() {
+		p.IdleSince = now.UTC().Round(0)
+	}
+}
+
+func hadContainer(v *state.View, p *state.PersistentVolume) bool {
+	for t := range v.TasksOfNode(p.Location.NodeID) {
+		if t.Status.ContainerID != "" && slices.ContainsFunc(t.Volumes, func(tv state.TaskVolume) bool { return tv.LocationID == p.Location.ID }) {
+			return true
+		}
+	}
+	return false
+}
+
+func hasTasks(v *state.View, p *state.PersistentVolume) bool {
+	for range v.TasksOfVolume(p.ID) {
+		return true
+	}
+	return false
+}
+
+// reclaim applies a claim's on_delete and on_scale_down. Both go through the trash.
+func reclaim(v *state.View, p *state.PersistentVolume, now time.Time) []state.Change {
+	claim := v.ClaimOf(p)
+	if claim == nil || len(p.Slots) == 0 || p.Operation != "" || hasTasks(v, p) {
+		return nil
+	}
+	services := func() (existing []*state.Service) {
+		for _, slot := range p.Slots {
+			if s := v.ServiceByName(slot[:strings.LastIndexByte(slot, '.')]); s != nil {
+				existing = append(existing, s)
+			}
+		}
+		return existing
+	}()
+	// A claim that was created after the volume's last task has seen no removal.
+	if !p.IdleSince.IsZero() && claim.CreatedAt.After(p.IdleSince) {
+		return nil
+	}
+	if claim.Spec.OnDelete == volumespec.Delete && len(services) == 0 {
+		changes, _ := control.PlanClaimRemoval(v, claim, volumespec.ReclaimTrash, now) // refused while anything uses it
+		return changes
+	}
+	number, err := strconv.ParseUint(p.Replica, 10, 64)
+	needed := func(s *state.Service) bool {
+		r := s.Spec.Mode.Replicated
+		return r == nil || r.Replicas == nil || number <= *r.Replicas
+	}
+	if claim.Spec.OnScaleDown == volumespec.Delete && err == nil && len(services) > 0 && !slices.ContainsFunc(services, needed) {
+		trashed := binding.Trash(p, "its replica was scaled away", binding.Expiry(p, now))
+		trashed.Slots = nil // or it would be trashed again after undelete
+		return []state.Change{state.Put(trashed)}
+	}
+	return nil
+}
