@@ -41,6 +41,15 @@ func (e *Engine) Volume(ctx context.Context, name string) (Volume, error) {
 	return volumeOf(v), kind(err)
 }
 
+// Volumes lists the volumes of all drivers. It is not complete if a plugin has failed.
+func (e *Engine) Volumes(ctx context.Context) (list []Volume, complete bool, _ error) {
+	got, err := e.client().VolumeList(ctx, volume.ListOptions{})
+	for _, v := range got.Volumes {
+		list = append(list, volumeOf(*v))
+	}
+	return list, err == nil && len(got.Warnings) == 0, kind(err)
+}
+
 // CreateVolume creates a volume. If one with that name exists, it is returned unchanged.
 func (e *Engine) CreateVolume(ctx context.Context, v Volume) (Volume, error) {
 	got, err := e.client().VolumeCreate(ctx, volume.CreateOptions{Name: v.Name, Driver: v.Driver, DriverOpts: v.Options, Labels: v.Labels})

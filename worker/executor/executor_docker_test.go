@@ -33,8 +33,9 @@ type dockerRun struct {
 	image   string
 	x       *Executor
 	halt    func()
-	values  Values // nil: none
-	files   Files  // nil: none
+	values  Values  // nil: none
+	files   Files   // nil: none
+	volumes Volumes // nil: none
 
 	mu      sync.Mutex
 	changed chan struct{}
@@ -64,7 +65,7 @@ func newDockerRunWith(t *testing.T, values Values, files Files) *dockerRun {
 }
 
 func (d *dockerRun) boot() {
-	x, err := New(Config{Engine: d.engine, NodeID: testNode, ClusterID: d.cluster, Values: d.values, Files: d.files, Report: d.report})
+	x, err := New(Config{Engine: d.engine, NodeID: testNode, ClusterID: d.cluster, Values: d.values, Files: d.files, Volumes: d.volumes, Report: d.report})
 	if err != nil {
 		d.t.Fatal(err)
 	}

@@ -50,6 +50,7 @@ type Agent struct {
 
 	mu       sync.Mutex
 	dataRoot string
+	remote   []string                // the last Inventory.Remote
 	samples  map[string]sample       // by location ID
 	known    map[string]cachedVolume // by name
 }

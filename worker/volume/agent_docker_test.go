@@ -141,6 +141,9 @@ func TestDockerOtherVolumesAreLeftAlone(t *testing.T) {
 	if listed[l.EngineName].Identity != l.Identity || !listed[bound.EngineName].External || listed[external.EngineName].Name+listed[memory.EngineName].Name != "" {
 		t.Errorf("listed %v", listed)
 	}
+	if !slices.Contains(inventory.Remote, memory.EngineName) || slices.Contains(inventory.Remote, external.EngineName) {
+		t.Errorf("remote volumes %v", inventory.Remote)
+	}
 	if len(inventory.Space) != 2 || inventory.Space[""].Free == 0 || !slices.Equal(inventory.Tools, []string{"rsync", "restic", "xfsprogs"}) {
 		t.Errorf("space %v, tools %v", inventory.Space, inventory.Tools)
 	}

@@ -177,6 +177,7 @@ type pass struct {
 	size   usage // of the source
 	final  bool
 	local  bool
+	live   bool             // containers can mount the source
 	report volumerpc.Report // may be nil
 }
 
@@ -200,7 +201,7 @@ func (a *Agent) pullLocal(ctx context.Context, s source, t pass) error {
 	if within(t.to.data, s.data) || within(s.data, t.to.data) {
 		return apierr.Invalid("cannot copy %s to %s: one contains the other", s.data, t.to.data)
 	}
-	t.local = true
+	t.local, t.live = true, s.engineName != ""
 	return t.pull(ctx, func(ctx context.Context, requests, data *os.File) error { return a.send(ctx, s.data, requests, data) })
 }
 
@@ -281,7 +282,7 @@ func (t pass) classify(err error) error {
 	switch {
 	case strings.Contains(text, "No space left on device"), strings.Contains(text, "quota exceeded"):
 		return apierr.Precondition("not enough space in %s; free some space or choose another node: %v", t.to.data, err)
-	case !t.final && (code == exitVanished || code == exitPartial && !strings.Contains(text, "[receiver]") && !strings.Contains(text, "[generator]")):
+	case t.live && !t.final && (code == exitVanished || code == exitPartial && !strings.Contains(text, "[receiver]") && !strings.Contains(text, "[generator]")):
 		return nil // files of a live volume changed while they were read
 	case slices.Contains([]int{protocol, startup, socket, stream, signal, timeout, killed, exitVanished}, code) && !strings.Contains(text, "@ERROR"):
 		return apierr.Unavailable("the transfer was interrupted: %v", err)

@@ -20,12 +20,13 @@ import (
 )
 
 const (
-	// maxEngineVolumes limits Inventory.Engine. Locations are examined regardless.
+	// maxEngineVolumes limits Inventory.Engine and Inventory.Remote. Locations are examined regardless.
 	maxEngineVolumes = 1000
 	measureInterval  = time.Minute
 )
 
-// Inventory implements volumerpc.Agent. It normally makes one call to the engine.
+// Inventory implements volumerpc.Agent. It walks no directory tree and waits at most
+// probeTime for storage that hangs.
 func (a *Agent) Inventory(ctx context.Context, r volumerpc.InventoryRequest) (volumerpc.Inventory, error) {
 	engineDir, parent, err := a.roots(ctx)
 	if err != nil {
@@ -49,6 +50,7 @@ func (a *Agent) Inventory(ctx context.Context, r volumerpc.InventoryRequest) (vo
 	for _, path := range r.Paths {
 		group.Go(func() { s.addSpace(ctx, path) })
 	}
+	group.Go(func() { s.result.Remote = a.remoteVolumes(ctx) })
 	list, err := s.plainVolumes(ctx)
 	group.Wait()
 	s.result.Engine = list
@@ -231,7 +233,7 @@ func (s *survey) plainVolumes(ctx context.Context) (list []volumerpc.EngineVolum
 		if !entry.IsDir() || anonymous(name) || len(list) == maxEngineVolumes {
 			continue
 		}
-		if v, err := s.lookUp(ctx, name); err == nil && v.matches("") && onLocalDisk(v.Options) {
+		if v, err := s.lookUp(ctx, name); err == nil && v.matches("") && volumespec.OnLocalDisk(v.Driver, v.Options) {
 			list = append(list, volumerpc.EngineVolume{Name: name, Identity: v.identity, External: len(v.Options) > 0})
 		}
 	}
@@ -245,14 +247,29 @@ func anonymous(name string) bool {
 	return len(name) == 64 && strings.Trim(name, "0123456789abcdef") == ""
 }
 
-// onLocalDisk reports whether the options of the local driver name a disk of this node.
-func onLocalDisk(options map[string]string) bool {
-	device := options["device"]
-	if slices.Contains([]string{"nfs", "nfs4", "cifs", "smb3", "ceph", "glusterfs", "9p", "tmpfs", "ramfs"}, options["type"]) ||
-		strings.Contains(options["o"], "addr=") {
-		return false
-	}
-	return device == "" || filepath.IsAbs(device) && !strings.HasPrefix(device, "//")
+// remoteVolumes names the volumes that are not on a local disk. Only the engine's list has
+// those of plugins. If that hangs or is incomplete, earlier names are kept.
+func (a *Agent) remoteVolumes(ctx context.Context) []string {
+	_, _ = probe(ctx, &a.probes, "volume list", func() (struct{}, error) {
+		list, complete, err := a.engine.Volumes(a.stopped)
+		var names []string
+		for _, v := range list {
+			if !anonymous(v.Name) && v.Labels[locationLabel] == "" && !volumespec.OnLocalDisk(v.Driver, v.Options) {
+				names = append(names, v.Name)
+			}
+		}
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		if !complete {
+			names = append(names, a.remote...)
+		}
+		names = slices.Compact(slices.Sorted(slices.Values(names)))
+		a.remote = names[:min(len(names), maxEngineVolumes)]
+		return struct{}{}, err
+	})
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.Clone(a.remote)
 }
 
 // sample is the last attempt to measure a location.

@@ -27,6 +27,7 @@ const DataPath = "/rpc/volume-data"
 const (
 	ticketHeader  = "Shoal-Ticket"
 	finalHeader   = "Shoal-Final"
+	liveHeader    = "Shoal-Live"
 	usageHeader   = "Shoal-Usage"
 	resultTrailer = "Shoal-Result" // resultOK, or why the copy is not valid
 	resultOK      = "ok"
@@ -122,17 +123,25 @@ func (a *Agent) serveData(w http.ResponseWriter, r *http.Request, nodeID string)
 		return err
 	}
 	w.Header().Set(usageHeader, string(encoded))
+	w.Header().Set(liveHeader, strconv.FormatBool(s.engineName != ""))
 	w.Header().Set("Trailer", resultTrailer)
 	control := http.NewResponseController(w)
 	_ = control.Flush() // a failure ends the context
-	// A peer that has stopped reading must not keep the location locked.
-	defer context.AfterFunc(ctx, func() { _ = control.SetWriteDeadline(time.Now()) })()
 	var copying sync.WaitGroup
+	sent := make(chan struct{})
+	copying.Go(func() {
+		select {
+		case <-ctx.Done(): // a peer that has stopped reading must not keep the location locked
+			_ = control.SetWriteDeadline(time.Now())
+		case <-sent:
+		}
+	})
 	copying.Go(func() {
 		defer requestsIn.Close()
 		_, _ = io.Copy(requestsIn, r.Body) // rsync notices a truncated stream
 	})
 	err = a.send(ctx, s.data, requests, flushing{w, control})
+	close(sent)
 	r.Body.Close()
 	copying.Wait()
 	if err == nil && final {
@@ -192,6 +201,7 @@ func (a *Agent) copyRemote(ctx context.Context, r volumerpc.CopyRequest, t pass)
 	if err := json.Unmarshal([]byte(response.Header.Get(usageHeader)), &t.size); err != nil {
 		return usage{}, apierr.Failed("source node at %s sent an invalid size: %v", r.Addr, err)
 	}
+	t.live = response.Header.Get(liveHeader) == "true"
 	if err := t.reserve(ctx); err != nil {
 		return usage{}, err
 	}

@@ -1,0 +1,44 @@
+package executor
+
+import (
+	"testing"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/mount"
+	"github.com/google/go-cmp/cmp"
+
+	"shoal/api/assignment"
+	"shoal/api/volumespec"
+)
+
+func TestMountsOfTrackedVolumes(t *testing.T) {
+	task := assignment.Task{Volumes: []assignment.Volume{
+		{Source: "group:db", Location: volumespec.Location{EngineName: "db-1"}, ReadOnly: true},
+		{Source: "data", Location: volumespec.Location{EngineName: "data-2"}},
+	}}
+	subpath := &mount.VolumeOptions{Subpath: "a/b"}
+	mounts, err := volumeMounts(task, []mount.Mount{
+		{Type: mount.TypeCluster, Source: "group:db", ClusterOptions: &mount.ClusterOptions{}},
+		{Type: mount.TypeVolume, Source: "data", VolumeOptions: subpath},
+		{Type: mount.TypeVolume, Source: "untracked"},
+		{Type: mount.TypeImage, Source: "data"},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := new(Executor).provideVolumes(t.Context(), task, mounts); err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff([]mount.Mount{
+		{Type: mount.TypeVolume, Source: "db-1", ReadOnly: true},
+		{Type: mount.TypeVolume, Source: "data-2", VolumeOptions: subpath},
+		{Type: mount.TypeVolume, Source: "untracked"},
+		{Type: mount.TypeImage, Source: "data"},
+	}, mounts); diff != "" {
+		t.Error(diff)
+	}
+	subpath.Subpath = "a/../../b"
+	if _, err := volumeMounts(task, []mount.Mount{{Type: mount.TypeVolume, Source: "data", VolumeOptions: subpath}}); !errdefs.IsInvalidArgument(err) {
+		t.Errorf("a subpath that leaves the volume: %v", err)
+	}
+}
