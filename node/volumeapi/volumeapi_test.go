@@ -142,7 +142,8 @@ func TestWrites(t *testing.T) {
 		{create, `not JSON`, 200, []string{`engine POST /volumes/create not JSON`}},
 		{
 			create, `{"Name":"x","Driver":"nas","ClusterVolumeSpec":{"Group":"g","AccessMode":{"Scope":"multi","Sharing":"all","BlockVolume":{}},"CapacityRange":{"LimitBytes":9},"AccessibilityRequirements":{}}}`,
-			201, []string{`leader POST /shoal/v1/volume-claims {"Name":"x","Size":9,"Class":"nas","Access":"many","Group":"g"}`},
+			201,
+			[]string{`leader POST /shoal/v1/volume-claims {"Name":"x","Size":9,"Class":"nas","Access":"many","Group":"g"}`},
 		},
 		{create, `{"ClusterVolumeSpec":{"AccessMode":{"Scope":"all"}}}`, 400, nil},
 		{create, `{"ClusterVolumeSpec":{"Group":1}}`, 400, nil},
