@@ -136,6 +136,7 @@ func (g *volumeGroup) fitting(r *binding.Request) (fit []*candidate) {
 			g.reasons[reason]++
 			return nil
 		}
+		c.shares = false // the request says where the data is
 		return c
 	}
 	if len(r.Anchors) == 0 {

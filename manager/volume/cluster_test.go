@@ -1,0 +1,262 @@
+package volume_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/docker/docker/api/types/mount"
+	"github.com/docker/docker/api/types/swarm"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/api"
+	"shoal/api/assignment"
+	"shoal/api/volumerpc"
+	"shoal/api/volumespec"
+	"shoal/internal/httperr"
+	"shoal/internal/taskstate"
+	managerapi "shoal/manager/api"
+	"shoal/manager/orchestrator"
+	"shoal/manager/scheduler"
+	"shoal/manager/volume"
+	"shoal/raftstore/state"
+	"shoal/raftstore/state/statetest"
+)
+
+// cluster is the leader's API and controllers with simulated hosts, in virtual time.
+type cluster struct {
+	t        *testing.T
+	store    *statetest.Store
+	mux      *http.ServeMux
+	registry *prometheus.Registry
+	*hosts
+}
+
+func run(t *testing.T, level int, test func(c *cluster)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		c := &cluster{t: t, store: statetest.New(&state.Cluster{FeatureLevel: level}), mux: http.NewServeMux(), registry: prometheus.NewRegistry()}
+		c.hosts = newHosts(t, c.store)
+		for _, id := range []string{"h1", "h2", "h3"} {
+			c.join(id, id)
+		}
+		log := slog.New(slog.DiscardHandler)
+		volumes, err := volume.New(volume.Config{
+			Store: c.store, Log: log, Registerer: c.registry,
+			Agent: func(id string) volumerpc.Agent { return agent{hosts: c.hosts, nodeID: id} },
+		})
+		c.ok(err)
+		tasks, err := orchestrator.New(orchestrator.Config{Store: c.store, Log: log})
+		c.ok(err)
+		placement, err := scheduler.New(scheduler.Config{Store: c.store, Log: log})
+		c.ok(err)
+		handlers, err := managerapi.New(managerapi.Config{Store: c.store, Log: log, VolumeUsage: volumes.Used, RefreshVolumes: volumes.Refresh})
+		c.ok(err)
+		for _, r := range handlers.Routes() {
+			c.mux.Handle(r.Method+" "+r.Pattern, r.Handler)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		var group sync.WaitGroup
+		defer group.Wait()
+		defer cancel()
+		for _, loop := range []func(context.Context) error{volumes.Run, volumes.Reconcile, tasks.Run, placement.Run, placement.Rebalance, c.work} {
+			group.Go(func() {
+				if err := loop(ctx); ctx.Err() == nil {
+					t.Errorf("a controller stopped: %v", err)
+				}
+			})
+		}
+		c.settle()
+		test(c)
+	})
+}
+
+func (c *cluster) ok(err error) {
+	c.t.Helper()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *cluster) refused(err error, want string) {
+	c.t.Helper()
+	if err == nil || !strings.Contains(err.Error(), want) {
+		c.t.Fatalf("got error %v, want %q", err, want)
+	}
+}
+
+func (c *cluster) settle() { c.wait(40 * time.Second) }
+
+func (c *cluster) wait(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
+
+func (c *cluster) join(id, hostname string) {
+	c.store.Put(statetest.Node(id, func(n *state.Node) {
+		n.Description.Hostname, n.Capabilities = hostname, []string{assignment.CapabilityVolumes}
+	}))
+}
+
+func (c *cluster) node(id string, change func(*state.Node)) {
+	n := *c.store.View().Node(id)
+	change(&n)
+	c.store.Put(&n)
+	c.settle()
+}
+
+func up(n *state.Node) {
+	n.Status.State, n.Spec.Availability = swarm.NodeStateReady, swarm.NodeAvailabilityActive
+}
+
+// request calls the API, and fails the test on a server error.
+func (c *cluster) request(method, path string, in, out any) error {
+	body, err := json.Marshal(in)
+	c.ok(err)
+	r, w := httptest.NewRequestWithContext(c.t.Context(), method, path, bytes.NewReader(body)), httptest.NewRecorder()
+	r.Header.Set("Content-Type", "application/json")
+	c.mux.ServeHTTP(w, r)
+	switch {
+	case w.Code >= http.StatusInternalServerError:
+		c.t.Fatalf("%s %s: %d %s", method, path, w.Code, w.Body)
+	case w.Code >= http.StatusBadRequest:
+		return httperr.Parse(w.Code, w.Body.Bytes())
+	case out != nil:
+		c.ok(json.Unmarshal(w.Body.Bytes(), out))
+	}
+	return nil
+}
+
+func (c *cluster) post(path string, in any) error {
+	defer c.settle()
+	return c.request(http.MethodPost, "/shoal/v1/"+path, in, nil)
+}
+
+func (c *cluster) delete(path string) error {
+	defer c.settle()
+	return c.request(http.MethodDelete, "/shoal/v1/"+path, nil, nil)
+}
+
+func get[T any](c *cluster, path string) (out T) {
+	c.t.Helper()
+	c.ok(c.request(http.MethodGet, "/shoal/v1/"+path, nil, &out))
+	return out
+}
+
+type option = func(*swarm.ServiceSpec)
+
+func mounts(source string, labels ...string) option {
+	return func(s *swarm.ServiceSpec) {
+		m := mount.Mount{Type: mount.TypeVolume, Source: source, Target: "/" + strconv.Itoa(len(s.TaskTemplate.ContainerSpec.Mounts))}
+		if len(labels) > 0 {
+			m.VolumeOptions = &mount.VolumeOptions{Labels: map[string]string{labels[0]: labels[1]}}
+		}
+		s.TaskTemplate.ContainerSpec.Mounts = append(s.TaskTemplate.ContainerSpec.Mounts, m)
+	}
+}
+
+func readOnly(s *swarm.ServiceSpec) { s.TaskTemplate.ContainerSpec.Mounts[0].ReadOnly = true }
+
+func on(hostname string) option {
+	return func(s *swarm.ServiceSpec) {
+		s.TaskTemplate.Placement = &swarm.Placement{Constraints: []string{"node.hostname==" + hostname}}
+	}
+}
+
+func anywhere(s *swarm.ServiceSpec) { s.TaskTemplate.Placement = nil }
+
+func force(s *swarm.ServiceSpec) { s.TaskTemplate.ForceUpdate++ }
+
+func startFirst(s *swarm.ServiceSpec) {
+	s.UpdateConfig = &swarm.UpdateConfig{Order: swarm.UpdateOrderStartFirst, Parallelism: 1}
+}
+
+func scale(n uint64) option {
+	return func(s *swarm.ServiceSpec) { s.Mode.Replicated.Replicas = &n }
+}
+
+func spec(name string, options ...option) swarm.ServiceSpec {
+	s, _ := statetest.Service(name, 1, options...)
+	return s.Spec
+}
+
+func (c *cluster) create(name string, options ...option) (warnings []string) {
+	c.t.Helper()
+	var out swarm.ServiceCreateResponse
+	c.ok(c.request(http.MethodPost, "/services/create", spec(name, options...), &out))
+	c.settle()
+	return out.Warnings
+}
+
+func (c *cluster) update(name string, options ...option) {
+	c.t.Helper()
+	var s swarm.Service
+	c.ok(c.request(http.MethodGet, "/services/"+name, nil, &s))
+	for _, o := range options {
+		o(&s.Spec)
+	}
+	c.ok(c.request(http.MethodPost, fmt.Sprintf("/services/%s/update?version=%d", name, s.Version.Index), s.Spec, nil))
+	c.settle()
+}
+
+func (c *cluster) remove(name string) {
+	c.t.Helper()
+	c.ok(c.request(http.MethodDelete, "/services/"+name, nil, nil))
+}
+
+// running returns "SLOT:NODE:DATA" for each task that is meant to run and does. Every new
+// volume has a different number as its data.
+func (c *cluster) running(service string) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	v := c.store.View()
+	var list []string
+	for t := range v.TasksOfService(v.ServiceByName(service).ID) {
+		if t.Desired == taskstate.Running && t.Status.State == taskstate.Running {
+			list = append(list, fmt.Sprintf("%d:%s:%d", t.Slot, t.NodeID, c.containers[t.ID].data[0].number))
+		}
+	}
+	return strings.Join(list, " ")
+}
+
+func (c *cluster) expect(service, want string) {
+	c.t.Helper()
+	if got := c.running(service); got != want {
+		c.t.Fatalf("service %s runs as %q, want %q: %s", service, got, want, c.why(service))
+	}
+}
+
+func (c *cluster) why(service string) string {
+	why := get[api.Why](c, "why/"+service)
+	return strings.Join(slices.Concat([]string{why.Cause}, why.Evidence, why.Fixes), "\n")
+}
+
+func (c *cluster) waits(service string, want ...string) {
+	c.t.Helper()
+	c.expect(service, "")
+	for _, text := range want {
+		if why := c.why(service); !strings.Contains(why, text) {
+			c.t.Fatalf("why %s lacks %q:\n%s", service, text, why)
+		}
+	}
+}
+
+func (c *cluster) volume(ref string) volumespec.Volume {
+	c.t.Helper()
+	return get[volumespec.Volume](c, "volumes/"+ref)
+}
+
+func (c *cluster) trash() []volumespec.Volume {
+	return get[[]volumespec.Volume](c, "volumes?trash=true")
+}
