@@ -22,7 +22,9 @@ func (s stub) Copy(ctx context.Context, _ CopyRequest, report Report) (Result, e
 	return s.copy(ctx, report)
 }
 
-func (stub) Activate(_ context.Context, l volumespec.Location) (string, error) { return l.Identity, nil }
+func (stub) Activate(_ context.Context, l volumespec.Location) (string, error) {
+	return l.Identity, nil
+}
 
 func (stub) Delete(_ context.Context, l volumespec.Location) error {
 	if kind := kinds()[l.ID]; kind != nil {

@@ -250,7 +250,7 @@ func (t pass) pull(ctx context.Context, sender func(ctx context.Context, request
 	go func() { sent <- sender(sending, requestsOut, dataIn) }()
 	if err = t.classify(c.run(c.ExtraFiles...)); err != nil {
 		cancel()
-		<-sent
+		<-sent //nolint:errcheck // a consequence of err
 		return err
 	}
 	if err := <-sent; err != nil {

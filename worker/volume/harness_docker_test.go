@@ -46,7 +46,7 @@ func newNodeAt(t *testing.T, host string) *node {
 	n.ok(err)
 	root, err := e.DataRoot(n.ctx)
 	n.ok(err)
-	parent, err := os.MkdirTemp(root, "shoal-volume-test")
+	parent, err := os.MkdirTemp(root, "shoal-volume-test") //nolint:usetesting // must be on the engine's file system
 	n.ok(err)
 	n.Agent = New(Config{
 		Engine: e, StateDir: t.TempDir(), TaskLabel: testTaskLabel, Parent: parent, Log: slog.New(slog.DiscardHandler),
