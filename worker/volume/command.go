@@ -3,7 +3,9 @@ package volume
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"shoal/api/volumerpc"
 	"shoal/internal/apierr"
@@ -86,6 +90,29 @@ func run(ctx context.Context, program string, args ...string) error {
 		return err
 	}
 	return c.run()
+}
+
+type pipe struct{ r, w *os.File }
+
+// pipes returns the two directions of rsync's protocol.
+func pipes() (requests, data pipe, err error) {
+	if requests.r, requests.w, err = os.Pipe(); err != nil {
+		return requests, data, err
+	}
+	if data.r, data.w, err = os.Pipe(); err != nil {
+		return requests, data, errors.Join(err, requests.r.Close(), requests.w.Close())
+	}
+	// Fd would make the pipe blocking. The larger buffer only saves context switches.
+	if raw, err := data.w.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { _, _ = unix.FcntlInt(fd, unix.F_SETPIPE_SZ, 1<<20) })
+	}
+	return requests, data, nil
+}
+
+// pump is io.Copy with a larger buffer, which the methods of os.File would bypass.
+func pump(w io.Writer, r io.Reader) error {
+	_, err := io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{r}, make([]byte, 512<<10))
+	return err
 }
 
 // head keeps the start of an output, which has the first error.

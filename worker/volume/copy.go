@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -235,19 +234,15 @@ func (t pass) pull(ctx context.Context, sender func(ctx context.Context, request
 	if err != nil {
 		return err
 	}
-	dataOut, dataIn, err := os.Pipe()
+	requests, data, err := pipes()
 	if err != nil {
 		return err
 	}
-	requestsOut, requestsIn, err := os.Pipe()
-	if err != nil {
-		return errors.Join(err, dataOut.Close(), dataIn.Close())
-	}
-	c.ExtraFiles, c.Stdout = []*os.File{dataOut, requestsIn}, &lines{each: t.progress}
+	c.ExtraFiles, c.Stdout = []*os.File{data.r, requests.w}, &lines{each: t.progress}
 	sending, cancel := context.WithCancel(ctx)
 	defer cancel()
 	sent := make(chan error, 1)
-	go func() { sent <- sender(sending, requestsOut, dataIn) }()
+	go func() { sent <- sender(sending, requests.r, data.w) }()
 	if err = t.classify(c.run(c.ExtraFiles...)); err != nil {
 		cancel()
 		<-sent //nolint:errcheck // a consequence of err
@@ -318,17 +313,10 @@ numeric ids = yes
 munge symlinks = no
 `
 
-// send serves dir, read-only, to one rsync client. It closes requests, and data if that is a file.
-func (a *Agent) send(ctx context.Context, dir string, requests *os.File, data io.Writer) error {
-	inherited := []*os.File{requests}
-	if f, ok := data.(*os.File); ok {
-		inherited = append(inherited, f)
-	}
-	defer func() {
-		for _, f := range inherited {
-			f.Close()
-		}
-	}()
+// send serves dir, read-only, to one rsync client. It closes both files.
+func (a *Agent) send(ctx context.Context, dir string, requests, data *os.File) error {
+	defer requests.Close()
+	defer data.Close()
 	config := filepath.Join(a.cfg.StateDir, "rsyncd.conf")
 	if have, _ := os.ReadFile(config); string(have) != senderConfig { // a missing file is written too
 		if err := durable.Write(config, []byte(senderConfig)); err != nil {
@@ -340,7 +328,7 @@ func (a *Agent) send(ctx context.Context, dir string, requests *os.File, data io
 		return err
 	}
 	c.Env, c.Stdin, c.Stdout = append(c.Env, "SHOAL_VOLUME="+dir), requests, data
-	if err := c.run(inherited...); exitCode(err) == 0 {
+	if err := c.run(requests, data); exitCode(err) == 0 {
 		return err
 	}
 	return nil // the client has received the error, and decides whether it matters

@@ -118,7 +118,7 @@ func (a *Agent) serveData(w http.ResponseWriter, r *http.Request, nodeID string)
 	if err != nil {
 		return err
 	}
-	requests, requestsIn, err := os.Pipe()
+	requests, data, err := pipes()
 	if err != nil {
 		return err
 	}
@@ -137,10 +137,14 @@ func (a *Agent) serveData(w http.ResponseWriter, r *http.Request, nodeID string)
 		}
 	})
 	copying.Go(func() {
-		defer requestsIn.Close()
-		_, _ = io.Copy(requestsIn, r.Body) // rsync notices a truncated stream
+		defer requests.w.Close()
+		_, _ = io.Copy(requests.w, r.Body) // rsync notices a truncated stream
 	})
-	err = a.send(ctx, s.data, requests, flushing{w, control})
+	var sender sync.WaitGroup
+	sender.Go(func() { err = a.send(ctx, s.data, requests.r, data.w) })
+	_ = pump(flushing{w, control}, data.r) // after a failure, the trailer is not sent either
+	data.r.Close()
+	sender.Wait()
 	close(sent)
 	r.Body.Close()
 	copying.Wait()
@@ -218,7 +222,7 @@ func relay(response *http.Response, body *io.PipeWriter, requests, data *os.File
 		_, err := io.Copy(body, requests)
 		body.CloseWithError(err)
 	})
-	_, err := io.Copy(data, response.Body)
+	err := pump(data, response.Body)
 	data.Close()
 	body.CloseWithError(nil)
 	requests.Close()
