@@ -13,7 +13,7 @@ import (
 // blocked returns why the task cannot mount p now, or nil.
 func (r *Request) blocked(n need, p *state.PersistentVolume) *Conflict {
 	switch {
-	case p.Held || p.Location.ID == "":
+	case p.Held || p.Location.ID == "" && p.Phase != volumespec.Lost:
 		return conflict(Busy, p, "volume %s is being moved or restored", p.Name)
 	case p.Phase == volumespec.Lost:
 		return conflict(Lost, p, "volume %s is lost: %s", p.Name, p.Message)

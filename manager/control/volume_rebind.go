@@ -47,7 +47,7 @@ func startEmpty(v *state.View, p *state.PersistentVolume, trashID string, now ti
 	}
 	next, trashed := binding.Emptied(p, trashID, "replaced by an empty volume", deleteAt)
 	if trashed == nil {
-		return nil, nil
+		return []state.Change{state.Put(next)}, nil
 	}
 	return []state.Change{state.Put(next), state.Put(trashed)}, nil
 }

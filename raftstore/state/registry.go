@@ -23,6 +23,7 @@ type tables struct {
 	volumeClasses     *table[*VolumeClass]
 	volumeSnapshots   *table[*VolumeSnapshot]
 	nodeStorage       *table[*NodeStorage]
+	volumeOperations  *table[*VolumeOperation]
 
 	released releasedVIPs
 }
@@ -53,4 +54,5 @@ var kinds = []*kindInfo{
 	register(volumeClassKind(), func(t *tables) **table[*VolumeClass] { return &t.volumeClasses }),
 	register(volumeSnapshotKind(), func(t *tables) **table[*VolumeSnapshot] { return &t.volumeSnapshots }),
 	register(nodeStorageKind(), func(t *tables) **table[*NodeStorage] { return &t.nodeStorage }),
+	register(volumeOperationKind(), func(t *tables) **table[*VolumeOperation] { return &t.volumeOperations }),
 }

@@ -1,0 +1,62 @@
+package operation
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/manager/controller"
+	"shoal/manager/query"
+)
+
+// metrics is a prometheus.Collector. Only the leader reports on policies.
+type metrics struct {
+	store    controller.Store
+	leading  atomic.Bool
+	failures *prometheus.CounterVec
+	age      *prometheus.Desc
+	interval *prometheus.Desc
+}
+
+func newMetrics(store controller.Store) *metrics {
+	labels := []string{"volume", "type"}
+	m := &metrics{
+		store: store,
+		failures: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "shoal_volume_operation_failures_total", Help: "Volume operations that failed, including scheduled ones that could not start.",
+		}, []string{"type"}),
+		age:      prometheus.NewDesc("shoal_volume_copy_age_seconds", "Age of the newest scheduled snapshot or standby copy; without one, the age of the volume.", labels, nil),
+		interval: prometheus.NewDesc("shoal_volume_copy_interval_seconds", "Configured interval of scheduled snapshots or standby refreshes.", labels, nil),
+	}
+	for _, kind := range []string{typeMove, typeDrain, typeSnapshot, typeRestore, typeClone, typeBackup, typeStandby, typePromote} {
+		m.failures.WithLabelValues(kind)
+	}
+	return m
+}
+
+func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
+	m.failures.Describe(ch)
+	ch <- m.age
+	ch <- m.interval
+}
+
+func (m *metrics) Collect(ch chan<- prometheus.Metric) {
+	m.failures.Collect(ch)
+	if !m.leading.Load() {
+		return
+	}
+	v := m.store.View()
+	for claim := range v.VolumeClaims() {
+		for kind, every := range intervals(claim) {
+			for _, p := range v.VolumesOfClaim(claim.Spec.Name) {
+				since, ref := p.CreatedAt, query.VolumeRef(v, p)
+				if s := newestCopy(v, p.ID, kind); s != nil {
+					since = s.TakenAt
+				}
+				ch <- prometheus.MustNewConstMetric(m.age, prometheus.GaugeValue, time.Since(since).Seconds(), ref, kind)
+				ch <- prometheus.MustNewConstMetric(m.interval, prometheus.GaugeValue, every.Seconds(), ref, kind)
+			}
+		}
+	}
+}

@@ -1,0 +1,227 @@
+package operation
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/volumerpc"
+	"shoal/api/volumespec"
+	"shoal/internal/taskstate"
+	"shoal/manager/binding"
+	"shoal/manager/query"
+	"shoal/raftstore/state"
+)
+
+// maxHistory is the number of finished operations of users that are kept.
+const maxHistory = 100
+
+// planAdvance records that the current step has succeeded, and begins the next one.
+func planAdvance(v *state.View, old *state.VolumeOperation, r volumerpc.Result, now time.Time) []state.Change {
+	op := *old
+	op.Parts, op.BackupID = slices.Clone(op.Parts), cmp.Or(r.BackupID, op.BackupID)
+	if len(r.Bytes) == len(op.Parts) {
+		for i, bytes := range r.Bytes {
+			op.Parts[i].Bytes = bytes
+		}
+	}
+	if op.Step == stepSnapshot {
+		op.TakenAt, op.Downtime = cmp.Or(r.TakenAt, now), r.Paused
+	}
+	all := steps(&op)
+	next := slices.Index(all, op.Step) + 1
+	if next == len(all) {
+		return planSuccess(v, &op, now)
+	}
+	var changes []state.Change
+	switch op.Step = all[next]; op.Step {
+	case stepStop:
+		op.HeldAt, op.Running = now, runningTasks(v, &op)
+		changes = updateVolumes(v, &op, func(p *state.PersistentVolume) { p.Held = true })
+	case stepStart:
+		for _, part := range op.Parts {
+			changes = append(changes, planSwitch(v, &op, part, now)...)
+		}
+	}
+	return append(changes, state.Put(&op))
+}
+
+// updateVolumes changes the volumes that still belong to an operation.
+func updateVolumes(v *state.View, op *state.VolumeOperation, change func(*state.PersistentVolume)) (changes []state.Change) {
+	for _, part := range op.Parts {
+		if p := v.PersistentVolume(part.VolumeID); p != nil && p.Operation == op.ID {
+			next := *p
+			change(&next)
+			changes = append(changes, state.Put(&next))
+		}
+	}
+	return changes
+}
+
+func release(p *state.PersistentVolume) { p.Operation, p.Held = "", false }
+
+// runningTasks counts the tasks that run on the current locations of an operation's volumes.
+func runningTasks(v *state.View, op *state.VolumeOperation) int {
+	running := map[string]bool{}
+	for _, part := range op.Parts {
+		p := v.PersistentVolume(part.VolumeID)
+		current := func(tv state.TaskVolume) bool { return p != nil && tv.LocationID == p.Location.ID }
+		for t := range v.TasksOfVolume(part.VolumeID) {
+			if t.Status.State == taskstate.Running && t.Desired == taskstate.Running && slices.ContainsFunc(t.Volumes, current) {
+				running[t.ID] = true
+			}
+		}
+	}
+	return len(running)
+}
+
+// planSwitch gives a volume its new location and puts the old one in the trash.
+func planSwitch(v *state.View, op *state.VolumeOperation, part state.VolumePart, now time.Time) (changes []state.Change) {
+	p, to := v.PersistentVolume(part.VolumeID), part.To
+	hostname, deleteAt := query.HostnameOf(v, to.NodeID), binding.Expiry(p, now)
+	reason := "replaced by a " + op.Type
+	switch op.Type {
+	case typeMove:
+		reason = "moved to " + hostname
+	case typePromote: // it has writes that the standby copy lacks
+		reason, deleteAt = "replaced by the standby copy on "+hostname, time.Time{}
+		changes = append(changes, state.Delete(state.KindVolumeSnapshot, standbyCopy(v, p.ID, standbyComplete).Key()))
+	}
+	if !to.Driver.Local() {
+		to.NodeID, hostname = "", "" // no node writes to it yet
+	}
+	to.Size = max(to.Size, p.Location.Size)
+	next, trashed := binding.Replace(p, to, hostname, binding.DeriveID("trash", op.ID, p.ID), reason, deleteAt)
+	next.Growing = to.Driver == volumespec.XFS && to.Size > part.To.Size
+	release(next)
+	if changes = append(changes, state.Put(next)); trashed != nil {
+		changes = append(changes, state.Put(trashed))
+	}
+	return changes
+}
+
+// planSuccess stores what an operation has produced, and finishes it.
+func planSuccess(v *state.View, op *state.VolumeOperation, now time.Time) []state.Change {
+	changes := updateVolumes(v, op, func(p *state.PersistentVolume) {
+		if release(p); op.Type == typeBackup {
+			p.BackupAt = op.TakenAt
+		}
+	})
+	for _, part := range op.Parts {
+		switch {
+		case op.Type == typeSnapshot:
+			changes = append(changes, state.Put(&state.VolumeSnapshot{
+				ID: part.Snapshot.ID, VolumeID: part.VolumeID, Name: op.Snapshot, Location: part.Snapshot,
+				TakenAt: op.TakenAt, Bytes: part.Bytes, Scheduled: op.Background,
+			}))
+		case op.Type == typeStandby:
+			changes = append(changes, recordStandby(v, op, part)...)
+		case part.Snapshot.ID != "":
+			op.Garbage = append(op.Garbage, part.Snapshot)
+		}
+	}
+	if op.Drain != nil {
+		changes = append(changes, setAvailability(v.Node(op.Drain.NodeID), swarm.NodeAvailabilityDrain))
+	}
+	if op.Running > 0 {
+		op.Downtime = now.Sub(op.HeldAt)
+	}
+	op.Done, op.Result = true, result(v, op)
+	return slices.Concat(changes, pruneHistory(v), []state.Change{state.Put(op)})
+}
+
+func result(v *state.View, op *state.VolumeOperation) string {
+	if op.Drain != nil {
+		return "drained node " + query.HostnameOf(v, op.Drain.NodeID)
+	}
+	var refs []string
+	var total int64
+	for _, part := range op.Parts {
+		refs, total = append(refs, part.Ref), total+part.Bytes
+	}
+	what := fmt.Sprintf("%s (%s)", strings.Join(refs, ", "), bytesText(total))
+	node, takenAt := query.HostnameOf(v, op.Parts[0].To.NodeID), op.TakenAt.UTC().Format(time.RFC3339)
+	text := map[string]string{
+		typeMove:     "moved " + what + " to " + node,
+		typeSnapshot: "created snapshot " + op.Snapshot + " of " + what,
+		typeBackup:   "created backup " + op.BackupID + " of " + what,
+		typeRestore:  "restored " + what + " on " + node + " as of " + takenAt,
+		typeClone:    "created " + what + " on " + node,
+		typeStandby:  "refreshed the standby copy of " + what + " on " + node,
+		typePromote:  "promoted the standby copy of " + what + " on " + node + " as of " + takenAt,
+	}[op.Type]
+	if op.Step == stepStart && !started(v, op) {
+		text += `; its tasks are not running yet, see "shoal why SERVICE"`
+	}
+	return text
+}
+
+// planFailure finishes an operation that has not switched, and releases its volumes.
+func planFailure(v *state.View, old *state.VolumeOperation, cause string, now time.Time) (changes []state.Change) {
+	op := *old
+	op.Done, op.Error = true, cause
+	if op.Running > 0 {
+		op.Downtime = now.Sub(op.HeldAt)
+	}
+	for _, part := range op.Parts {
+		if part.Snapshot.ID != "" {
+			op.Garbage = append(op.Garbage, part.Snapshot)
+		}
+		if part.To.ID != "" && op.Type != typePromote {
+			op.Garbage = append(op.Garbage, part.To)
+		}
+	}
+	if len(op.Parts) > 0 && op.Parts[0].Created {
+		changes = planUnfilled(v, &op)
+	} else {
+		changes = updateVolumes(v, &op, release)
+	}
+	// Tasks that a failed move has stopped cannot return to a paused node.
+	if d := op.Drain; d != nil && d.Before == swarm.NodeAvailabilityActive {
+		if n := v.Node(d.NodeID); n != nil && n.Spec.Availability == swarm.NodeAvailabilityPause {
+			changes = append(changes, setAvailability(n, d.Before))
+		}
+	}
+	return slices.Concat(changes, pruneHistory(v), []state.Change{state.Put(&op)})
+}
+
+// planUnfilled removes the volume that a failed operation has created. If a service is
+// waiting for the data, the volume is lost instead, so that no task starts empty.
+func planUnfilled(v *state.View, op *state.VolumeOperation) []state.Change {
+	p := v.PersistentVolume(op.Parts[0].VolumeID)
+	if p == nil || p.Location.ID != "" || len(users(v, p)) > 0 {
+		return updateVolumes(v, op, func(p *state.PersistentVolume) {
+			if release(p); p.Location.ID == "" {
+				p.Phase, p.Message = volumespec.Lost, "its "+op.Type+" did not finish: "+op.Error
+			}
+		})
+	}
+	changes := []state.Change{state.Delete(state.KindPersistentVolume, p.ID)}
+	if op.Type == typeClone && len(v.VolumesOfClaim(p.Name)) == 1 {
+		changes = append(changes, state.Delete(state.KindVolumeClaim, p.Name))
+	}
+	return changes
+}
+
+// planCleanup hands the garbage of a finished operation to the lifecycle controller.
+func planCleanup(old *state.VolumeOperation) (changes []state.Change) {
+	op := *old
+	for _, l := range op.Garbage {
+		changes = append(changes, discard(op.Parts[0].Ref, l))
+	}
+	op.Garbage = nil
+	return append(changes, state.Put(&op))
+}
+
+// pruneHistory makes room for one more finished operation.
+func pruneHistory(v *state.View) (changes []state.Change) {
+	past := slices.SortedFunc(v.PastVolumeOperations(), func(a, b *state.VolumeOperation) int { return cmp.Compare(b.Version.Index, a.Version.Index) })
+	for _, op := range past[min(len(past), maxHistory-1):] {
+		changes = append(changes, state.Delete(state.KindVolumeOperation, op.ID))
+	}
+	return changes
+}

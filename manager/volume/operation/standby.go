@@ -1,0 +1,133 @@
+package operation
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"shoal/api/volumerpc"
+	"shoal/api/volumespec"
+	"shoal/internal/apierr"
+	"shoal/manager/binding"
+	"shoal/manager/query"
+	"shoal/raftstore/state"
+)
+
+// A standby has up to three copies, which are VolumeSnapshots with these names. Only the
+// complete one has a TakenAt. A refresh updates the other two, so that it copies only what
+// has changed, and then exchanges the spare and the complete copy.
+const (
+	standbyComplete = "standby"
+	standbySpare    = "standby-spare"  // the previous complete copy
+	standbySource   = "standby-source" // a snapshot on the volume's node
+)
+
+func standbyCopy(v *state.View, volumeID, name string) *state.VolumeSnapshot {
+	for s := range v.VolumeSnapshots(volumeID) {
+		if s.Standby && s.Name == name {
+			return s
+		}
+	}
+	return nil
+}
+
+func standbyPolicy(v *state.View, p *state.PersistentVolume) *volumespec.Standby {
+	if claim := v.ClaimOf(p); claim != nil {
+		return claim.Spec.Standby
+	}
+	return nil
+}
+
+// refresh plans to update the standby copy of a volume. Volumes that share a task and also
+// have a standby are captured at the same instant and kept on the same node.
+func (pl *Planner) refresh(p *state.PersistentVolume) error {
+	if err := cmp.Or(pl.checkManaged(p), pl.checkLocal(p)); err != nil {
+		return err
+	}
+	members := slices.DeleteFunc(group(pl.v, p), func(m *state.PersistentVolume) bool { return standbyPolicy(pl.v, m) == nil })
+	parts, err := pl.snapshotParts(members...)
+	if err != nil {
+		return err
+	}
+	d, node := need{tool: volumerpc.Rsync, avoid: p.Location.NodeID}, ""
+	for i, m := range members {
+		c := newCopy{volume: m, bytes: parts[i].Bytes}
+		if spare := standbyCopy(pl.v, m.ID, standbySpare); spare != nil {
+			c.onNode = spare.Location.NodeID
+		}
+		if complete := standbyCopy(pl.v, m.ID, standbyComplete); complete != nil {
+			d.prefer = cmp.Or(d.prefer, complete.Location.NodeID)
+		}
+		d.copies, node = append(d.copies, c), cmp.Or(node, standbyPolicy(pl.v, m).Node)
+	}
+	if n, _ := query.FindNode(pl.v, node); n != nil && n.ID == d.avoid {
+		node = "" // the volume was promoted or moved to that node
+	}
+	n, err := pl.target(node, d)
+	if err != nil {
+		return fmt.Errorf("no place for the standby copy: %w", err)
+	}
+	for i, m := range members {
+		parts[i].Snapshot = pl.reuse(m, standbySource, parts[i].Snapshot)
+		parts[i].To = pl.reuse(m, standbySpare, pl.newLocation(m, n.ID))
+	}
+	pl.start(&state.VolumeOperation{Type: typeStandby, Background: true, Parts: parts}, nil)
+	return nil
+}
+
+// reuse takes over the location of a standby's copy if it can stand in for fresh.
+func (pl *Planner) reuse(p *state.PersistentVolume, name string, fresh volumespec.Location) volumespec.Location {
+	s := standbyCopy(pl.v, p.ID, name)
+	if s == nil {
+		return fresh
+	}
+	if l := s.Location; l.NodeID != fresh.NodeID || l.Driver != fresh.Driver || l.Path != fresh.Path || l.Size != fresh.Size {
+		pl.changes = append(pl.changes, discardSnapshot(s, p.Name)...)
+		return fresh
+	}
+	pl.changes = append(pl.changes, state.Delete(state.KindVolumeSnapshot, s.Key()))
+	return s.Location
+}
+
+// recordStandby makes the copy that a refresh has written the complete one.
+func recordStandby(v *state.View, op *state.VolumeOperation, part state.VolumePart) (changes []state.Change) {
+	record := func(name string, l volumespec.Location) *state.VolumeSnapshot {
+		return &state.VolumeSnapshot{ID: binding.DeriveID(op.ID, l.ID), VolumeID: part.VolumeID, Name: name, Location: l, Bytes: part.Bytes, Standby: true}
+	}
+	if old := standbyCopy(v, part.VolumeID, standbyComplete); old != nil {
+		changes = append(changes, state.Delete(state.KindVolumeSnapshot, old.Key()), state.Put(record(standbySpare, old.Location)))
+	}
+	complete := record(standbyComplete, part.To)
+	complete.TakenAt = op.TakenAt
+	return append(changes, state.Put(complete), state.Put(record(standbySource, part.Snapshot)))
+}
+
+// Promote plans to replace a volume with its standby copy. Volumes that share a task with
+// it and have a copy on the same node are promoted too. The volume's node is not needed.
+func (pl *Planner) Promote(ref string) (*state.VolumeOperation, error) {
+	p, err := query.FindVolume(pl.v, ref)
+	if err != nil {
+		return nil, err
+	}
+	first := standbyCopy(pl.v, p.ID, standbyComplete)
+	if first == nil {
+		return nil, apierr.Conflict("volume %s has no complete standby copy: restore a snapshot or a backup instead", pl.ref(p))
+	}
+	op, d := &state.VolumeOperation{Type: typePromote, TakenAt: first.TakenAt}, need{tool: volumerpc.Rsync}
+	for _, m := range group(pl.v, p) {
+		s := standbyCopy(pl.v, m.ID, standbyComplete)
+		if s == nil || s.Location.NodeID != first.Location.NodeID {
+			continue
+		}
+		if err := pl.checkIdle(m); err != nil {
+			return nil, err
+		}
+		part := pl.part(m)
+		part.To, part.Bytes = s.Location, s.Bytes
+		op.Parts, d.copies = append(op.Parts, part), append(d.copies, newCopy{volume: m, onNode: s.Location.NodeID})
+	}
+	if _, err := pl.target(first.Location.NodeID, d); err != nil {
+		return nil, fmt.Errorf("cannot promote the standby copy of volume %s: %w", pl.ref(p), err)
+	}
+	return pl.start(op, nil), nil
+}

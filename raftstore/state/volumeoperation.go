@@ -1,0 +1,120 @@
+package state
+
+import (
+	"iter"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/volumespec"
+)
+
+// KindVolumeOperation is the kind of VolumeOperation.
+const KindVolumeOperation Kind = "volumeoperation"
+
+// VolumeOperation is the journal of a long operation on volumes. Any leader continues it
+// by repeating its current step.
+type VolumeOperation struct {
+	ID string
+	swarm.Meta
+	Type  string
+	Step  string
+	Parts []VolumePart `json:",omitempty"`
+	// Background operations are started by a claim's policy. They do not set the
+	// Operation of their volumes, so they block nothing.
+	Background bool `json:",omitempty"`
+
+	Snapshot   string                 `json:",omitempty"` // name of the one to take or restore
+	Repository *volumespec.Repository `json:",omitempty"`
+	BackupID   string                 `json:",omitempty"`
+	Drain      *VolumeDrain           `json:",omitempty"`
+
+	TakenAt  time.Time     `json:",omitzero"`  // the instant that the data shows
+	HeldAt   time.Time     `json:",omitzero"`  // when the tasks were told to stop
+	Running  int           `json:",omitempty"` // tasks at that time
+	Downtime time.Duration `json:",omitempty"`
+
+	Done   bool   `json:",omitempty"`
+	Error  string `json:",omitempty"`
+	Result string `json:",omitempty"`
+	// Garbage is discarded once no call of the operation is in flight.
+	Garbage []volumespec.Location `json:",omitempty"`
+}
+
+// VolumePart is the share of one volume in an operation. Unused locations have no ID.
+type VolumePart struct {
+	VolumeID string
+	Ref      string // for display
+	// LocationID is the volume's at the start. The operation fails if it changes.
+	LocationID string `json:",omitempty"`
+	// Created means that the operation created the volume's record.
+	Created bool `json:",omitempty"`
+
+	From     volumespec.Location `json:",omitzero"`  // is only read
+	Snapshot volumespec.Location `json:",omitzero"`  // of From
+	To       volumespec.Location `json:",omitzero"`  // receives Snapshot, From or a backup
+	Bytes    int64               `json:",omitempty"` // an estimate until the data is copied
+}
+
+// VolumeDrain is a drain that takes a node's volumes along.
+type VolumeDrain struct {
+	NodeID string
+	Before swarm.NodeAvailability // restored if the drain fails
+	Moves  []string               `json:",omitempty"` // IDs of operations
+}
+
+// Kind implements Object.
+func (*VolumeOperation) Kind() Kind { return KindVolumeOperation }
+
+// Key implements Object.
+func (o *VolumeOperation) Key() string { return o.ID }
+
+func (o *VolumeOperation) meta() *swarm.Meta { return &o.Meta }
+
+// Positions of the indexes in the table.
+const (
+	operationByVolume = iota
+	operationActive
+	operationHistory
+)
+
+func volumeOperationKind() kindSpec[*VolumeOperation] {
+	return kindSpec[*VolumeOperation]{
+		level: LevelVolumes, lowDisk: allowCreate,
+		indexes: []index[*VolumeOperation]{
+			newMultiIndex(func(o *VolumeOperation, yield func(string)) {
+				for _, part := range o.Parts {
+					yield(part.VolumeID)
+				}
+			}),
+			newIndex(func(o *VolumeOperation) (string, bool) { return "", o.Active() }, nil),
+			newIndex(func(o *VolumeOperation) (string, bool) { return "", !o.Active() && !o.Background }, nil),
+		},
+	}
+}
+
+// Active reports whether the operation has steps or garbage left.
+func (o *VolumeOperation) Active() bool { return !o.Done || len(o.Garbage) > 0 }
+
+// VolumeOperation returns the operation with this ID, or nil.
+func (v *View) VolumeOperation(id string) *VolumeOperation { return v.tables.volumeOperations.get(id) }
+
+// VolumeOperations yields the operations whose ID begins with prefix.
+func (v *View) VolumeOperations(prefix string) iter.Seq[*VolumeOperation] {
+	return v.tables.volumeOperations.prefix(prefix)
+}
+
+// OperationsOfVolume yields the current and recent operations on a volume.
+func (v *View) OperationsOfVolume(id string) iter.Seq[*VolumeOperation] {
+	return v.tables.volumeOperations.indexes[operationByVolume].equal(id)
+}
+
+// ActiveVolumeOperations yields the operations that have steps or garbage left.
+func (v *View) ActiveVolumeOperations() iter.Seq[*VolumeOperation] {
+	return v.tables.volumeOperations.indexes[operationActive].equal("")
+}
+
+// PastVolumeOperations yields the operations that users started and that are not active.
+func (v *View) PastVolumeOperations() iter.Seq[*VolumeOperation] {
+	return v.tables.volumeOperations.indexes[operationHistory].equal("")
+}
