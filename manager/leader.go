@@ -30,6 +30,8 @@ func (m *Manager) lead(ctx context.Context) error {
 		"stacks":        m.stacks.Run,
 		"volumes":       m.volumes.Reconcile,
 		"volume-nodes":  m.volumes.Run,
+		"volume-ops":    m.operations.Run,
+		"volume-copies": m.operations.RunPolicies,
 		"dispatcher":    m.dispatcher.Run,
 		"membership":    m.membership,
 		"consistency":   m.compare,

@@ -33,6 +33,7 @@ import (
 	"shoal/manager/scheduler"
 	"shoal/manager/stack"
 	"shoal/manager/volume"
+	"shoal/manager/volume/operation"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
 )
@@ -110,6 +111,7 @@ type Manager struct {
 	reaper       *reaper.Reaper
 	stacks       *stack.Follower
 	volumes      *volume.Controller
+	operations   *operation.Controller
 }
 
 // New opens the manager's store and composes what runs on it. The manager
@@ -165,8 +167,12 @@ func (m *Manager) compose() (err error) {
 	if m.volumes, err = volume.New(volume.Config{Store: m.store, Agent: m.volumeAgent, Log: m.log, Registerer: m.cfg.Registerer}); err != nil {
 		return err
 	}
+	m.operations, err = operation.New(operation.Config{Store: m.store, Agent: m.volumeAgent, Used: m.volumes.Used, Log: m.log, Registerer: m.cfg.Registerer})
+	if err != nil {
+		return err
+	}
 	m.api, err = api.New(api.Config{
-		VolumeUsage: m.volumes.Used, RefreshVolumes: m.volumes.Refresh,
+		VolumeUsage: m.volumes.Used, RefreshVolumes: m.volumes.Refresh, VolumeOperations: m.operations,
 		Store: apiStore{m.store, m.log}, Linearizable: apiStore{m.store, m.log}.Linearizable, Peers: m.peers, RoleWaits: m.waitsFor, CheckLevel: m.checkLevel, Tokens: m.tokens, RotateTokens: rotateTokens, Reconfigure: m.ca.Reconfigure, LateToken: lateToken,
 		NewUnlockKey: ca.NewUnlockKey, UnlockKeyText: pki.UnlockKeyText, NodeRemoved: ca.NodeRemoved,
 		Distribution: m.cfg.Distribution, Witness: m.witness, Failures: m.controllerFailures, HostNetworks: m.hostNetworks,

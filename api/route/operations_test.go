@@ -102,5 +102,6 @@ func operations() map[string]operation {
 		}},
 	}
 	maps.Copy(all, volumeOperations())
+	maps.Copy(all, volumeDataOperations())
 	return all
 }

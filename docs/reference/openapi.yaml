@@ -1620,6 +1620,19 @@ components:
           format: int64
           type: integer
       type: object
+    volumespec.Backup:
+      properties:
+        Bytes:
+          format: int64
+          type: integer
+        ID:
+          type: string
+        TakenAt:
+          format: date-time
+          type: string
+        Volume:
+          type: string
+      type: object
     volumespec.Claim:
       properties:
         Access:
@@ -1746,6 +1759,32 @@ components:
           format: int64
           type: integer
       type: object
+    volumespec.Clone:
+      properties:
+        Claim:
+          $ref: '#/components/schemas/volumespec.Claim'
+        Node:
+          type: string
+        Snapshot:
+          type: string
+      type: object
+    volumespec.CreateSnapshot:
+      properties:
+        Name:
+          type: string
+        With:
+          items:
+            type: string
+          nullable: true
+          type: array
+      type: object
+    volumespec.ListBackups:
+      properties:
+        Node:
+          type: string
+        Repository:
+          $ref: '#/components/schemas/volumespec.Repository'
+      type: object
     volumespec.Location:
       properties:
         Driver:
@@ -1772,6 +1811,49 @@ components:
         Server:
           type: string
         Size:
+          format: int64
+          type: integer
+      type: object
+    volumespec.Move:
+      properties:
+        Node:
+          type: string
+      type: object
+    volumespec.Operation:
+      properties:
+        CreatedAt:
+          format: date-time
+          type: string
+        Done:
+          type: boolean
+        Downtime:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Error:
+          type: string
+        ID:
+          type: string
+        Progress:
+          $ref: '#/components/schemas/volumespec.Progress'
+        Result:
+          type: string
+        Step:
+          type: string
+        Type:
+          type: string
+        Volumes:
+          items:
+            type: string
+          nullable: true
+          type: array
+      type: object
+    volumespec.Progress:
+      properties:
+        Bytes:
+          format: int64
+          type: integer
+        Total:
           format: int64
           type: integer
       type: object
@@ -1821,11 +1903,33 @@ components:
           format: int64
           type: integer
       type: object
+    volumespec.Repository:
+      properties:
+        CredentialsSecret:
+          type: string
+        PasswordSecret:
+          type: string
+        URL:
+          type: string
+      type: object
     volumespec.Resize:
       properties:
         Size:
           format: int64
           type: integer
+      type: object
+    volumespec.Restore:
+      properties:
+        Backup:
+          type: string
+        From:
+          type: string
+        Node:
+          type: string
+        Repository:
+          $ref: '#/components/schemas/volumespec.Repository'
+        Snapshot:
+          type: string
       type: object
     volumespec.Schedule:
       properties:
@@ -1843,6 +1947,27 @@ components:
     volumespec.Settings:
       properties:
         OnNodeLoss:
+          type: string
+      type: object
+    volumespec.Snapshot:
+      properties:
+        Bytes:
+          format: int64
+          type: integer
+        ID:
+          type: string
+        Name:
+          type: string
+        Node:
+          type: string
+        Scheduled:
+          type: boolean
+        TakenAt:
+          format: date-time
+          type: string
+        Volume:
+          type: string
+        VolumeID:
           type: string
       type: object
     volumespec.Standby:
@@ -2460,6 +2585,36 @@ paths:
         - client
         - manager
       x-verb: get
+  /shoal/v1/nodes/{id}/drain:
+    post:
+      operationId: NodeDrainWithData
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/volumespec.Operation'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Start moving a node's volumes, and drain it afterwards
+      tags:
+        - nodes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
   /shoal/v1/preflight:
     get:
       operationId: Preflight
@@ -3046,6 +3201,37 @@ paths:
         - client
         - manager
       x-verb: get
+  /shoal/v1/volume-backups:
+    post:
+      operationId: VolumeBackupList
+      parameters:
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.ListBackups'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/volumespec.Backup'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List the backups in a repository, oldest first
+      tags:
+        - backups
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: create
   /shoal/v1/volume-claims:
     get:
       operationId: ClaimList
@@ -3271,6 +3457,77 @@ paths:
         - client
         - manager
       x-verb: update
+  /shoal/v1/volume-operations:
+    get:
+      operationId: VolumeOperationList
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/volumespec.Operation'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List current and recent volume operations, oldest first
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: list
+  /shoal/v1/volume-operations/{id}:
+    delete:
+      operationId: VolumeOperationCancel
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Cancel a volume operation
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+    get:
+      operationId: VolumeOperationInspect
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/volumespec.Operation'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Inspect a volume operation
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
   /shoal/v1/volume-settings:
     get:
       operationId: VolumeSettings
@@ -3314,6 +3571,35 @@ paths:
         - client
         - manager
       x-verb: update
+  /shoal/v1/volume-snapshots:
+    get:
+      operationId: SnapshotList
+      parameters:
+        - description: Defaults to all volumes.
+          in: query
+          name: volume
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/volumespec.Snapshot'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List snapshots, oldest first
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: list
   /shoal/v1/volumes:
     get:
       operationId: VolumeList
@@ -3423,6 +3709,132 @@ paths:
         - client
         - manager
       x-verb: get
+  /shoal/v1/volumes/{id}/backup:
+    post:
+      operationId: VolumeBackup
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.Repository'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/volumespec.Operation'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Start a backup of a volume
+      tags:
+        - backups
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: create
+  /shoal/v1/volumes/{id}/clone:
+    post:
+      operationId: VolumeClone
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.Clone'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/volumespec.Operation'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Start copying a volume into a new claim
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: create
+  /shoal/v1/volumes/{id}/move:
+    post:
+      operationId: VolumeMove
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.Move'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/volumespec.Operation'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Start moving a volume to another node
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/volumes/{id}/promote:
+    post:
+      operationId: VolumePromote
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/volumespec.Operation'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Start replacing a volume with its standby copy
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
   /shoal/v1/volumes/{id}/rebind:
     post:
       operationId: VolumeRebind
@@ -3481,6 +3893,100 @@ paths:
         - client
         - manager
       x-verb: update
+  /shoal/v1/volumes/{id}/restore:
+    post:
+      operationId: VolumeRestore
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.Restore'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/volumespec.Operation'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Start restoring a snapshot or a backup
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/volumes/{id}/snapshots:
+    post:
+      operationId: SnapshotCreate
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.CreateSnapshot'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/volumespec.Operation'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Start a snapshot
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: create
+  /shoal/v1/volumes/{id}/snapshots/{name}:
+    delete:
+      operationId: SnapshotDelete
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Delete a snapshot
+      tags:
+        - volumes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: delete
   /shoal/v1/volumes/{id}/undelete:
     post:
       operationId: VolumeUndelete

@@ -25,6 +25,7 @@ import (
 	"shoal/manager/controller"
 	"shoal/manager/events"
 	"shoal/manager/query"
+	"shoal/manager/volume/operation"
 	"shoal/raftstore/state"
 )
 
@@ -83,6 +84,8 @@ type Config struct {
 	VolumeUsage query.Usage
 	// RefreshVolumes asks the nodes for these volumes, within a few seconds. Optional.
 	RefreshVolumes func(ctx context.Context, names []string)
+	// VolumeOperations plans operations on volumes and knows their progress. Their routes require it.
+	VolumeOperations *operation.Controller
 
 	Log        *slog.Logger          // slog.Default()
 	Registerer prometheus.Registerer // no metrics
@@ -200,6 +203,7 @@ func (a *API) Routes() []Route {
 	}
 
 	a.addVolumeRoutes(add)
+	a.addVolumeOperationRoutes(add)
 
 	add("GET", "/shoal/v1/join-token/{role}", a.lateToken)
 	add("GET", "/shoal/v1/audit", a.listAudits)

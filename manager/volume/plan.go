@@ -85,7 +85,7 @@ func putIfChanged(old, next *state.PersistentVolume) []state.Change {
 // isPlaceholder reports whether a plain volume has neither data nor a purpose. While other
 // copies exist, it keeps its slots from taking one of them.
 func isPlaceholder(v *state.View, p *state.PersistentVolume) bool {
-	return p.Live() && p.Location.ID == "" && !p.Claimed && p.Operation == "" && len(binding.Copies(v, p.Name)) == 1
+	return p.Phase == volumespec.Pending && p.Location.ID == "" && !p.Claimed && p.Operation == "" && len(binding.Copies(v, p.Name)) == 1
 }
 
 func followTasks(v *state.View, p *state.PersistentVolume, now time.Time) {

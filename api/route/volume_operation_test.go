@@ -1,0 +1,28 @@
+package route
+
+import (
+	"github.com/getkin/kin-openapi/openapi3"
+
+	"shoal/api/volumespec"
+)
+
+func volumeDataOperations() map[string]operation {
+	started := volumespec.Operation{}
+	return map[string]operation{
+		"POST /volumes/{id}/move":               {id: "VolumeMove", summary: "Start moving a volume to another node", in: volumespec.Move{}, out: started},
+		"POST /volumes/{id}/restore":            {id: "VolumeRestore", summary: "Start restoring a snapshot or a backup", in: volumespec.Restore{}, out: started},
+		"POST /volumes/{id}/promote":            {id: "VolumePromote", summary: "Start replacing a volume with its standby copy", out: started},
+		"POST /volumes/{id}/clone":              {id: "VolumeClone", summary: "Start copying a volume into a new claim", in: volumespec.Clone{}, out: started},
+		"POST /volumes/{id}/snapshots":          {id: "SnapshotCreate", summary: "Start a snapshot", in: volumespec.CreateSnapshot{}, out: started},
+		"DELETE /volumes/{id}/snapshots/{name}": {id: "SnapshotDelete", summary: "Delete a snapshot"},
+		"POST /volumes/{id}/backup":             {id: "VolumeBackup", summary: "Start a backup of a volume", in: volumespec.Repository{}, out: started},
+		"POST /volume-backups":                  {id: "VolumeBackupList", summary: "List the backups in a repository, oldest first", in: volumespec.ListBackups{}, out: []volumespec.Backup{}},
+		"POST /nodes/{id}/drain":                {id: "NodeDrainWithData", summary: "Start moving a node's volumes, and drain it afterwards", out: []volumespec.Operation{}},
+		"GET /volume-operations":                {id: "VolumeOperationList", summary: "List current and recent volume operations, oldest first", out: []volumespec.Operation{}},
+		"GET /volume-operations/{id}":           {id: "VolumeOperationInspect", summary: "Inspect a volume operation", out: started},
+		"DELETE /volume-operations/{id}":        {id: "VolumeOperationCancel", summary: "Cancel a volume operation"},
+		"GET /volume-snapshots": {id: "SnapshotList", summary: "List snapshots, oldest first", out: []volumespec.Snapshot{}, params: params{
+			query("volume", openapi3.NewStringSchema(), "Defaults to all volumes."),
+		}},
+	}
+}
