@@ -121,6 +121,9 @@ func drawService(r *rand.Rand, n size) []string {
 	if r.IntN(4) == 0 && a[1] != imageJob {
 		a = append(a, "port="+strconv.Itoa(8000+r.IntN(4)))
 	}
+	if r.IntN(3) == 0 && a[1] != imageJob {
+		a = append(a, "volume")
+	}
 	return a
 }
 

@@ -47,6 +47,7 @@ func (w *world) calm() {
 	}
 	w.users.wait() // what they had asked for before comes first
 	w.referee.step()
+	w.abandonVolumes()
 	// Where an update was paused, tasks of the revision before it may still crash. Whoever
 	// changes the service again has it go on, also to what it is.
 	for s := range w.referee.view.Services() {

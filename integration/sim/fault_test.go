@@ -118,6 +118,9 @@ func (w *worker) lie(how string) {
 	}
 	up := assignment.Up{}
 	say := func(id string, s taskstate.State) {
+		if own := w.tasks[id]; own != nil && s.Terminal() {
+			own.misreported = true
+		}
 		up.Statuses = append(up.Statuses, assignment.StatusUpdate{TaskID: id, Status: taskstate.Status{State: s, At: time.Now(), Err: lieOf + w.name}})
 	}
 	switch how {

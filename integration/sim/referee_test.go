@@ -28,6 +28,7 @@ type referee struct {
 	terms  map[uint64]string // who led
 	newest uint64
 	tasks  map[string]string // where a task has run
+	disks  *disks
 
 	// Of who plays the script.
 	view    *state.View // the newest state that any manager has had
@@ -43,7 +44,7 @@ type page struct {
 }
 
 func newReferee(w *world) *referee {
-	return &referee{world: w, terms: map[uint64]string{}, tasks: map[string]string{}, books: newBooks(), seed: maphash.MakeSeed(), history: map[uint64]page{}}
+	return &referee{world: w, terms: map[uint64]string{}, tasks: map[string]string{}, disks: newDisks(), books: newBooks(), seed: maphash.MakeSeed(), history: map[uint64]page{}}
 }
 
 // leads hears that a manager leads. I1: nobody else does in that term.
@@ -72,6 +73,9 @@ func (r *referee) ran(w *worker, t *job) {
 		r.world.broken("I9: task %s is on %s and on %s", t.ID, other, w.name)
 	}
 	r.tasks[t.ID] = w.name
+	if err := r.disks.started(w.id, t, w.tasks); err != nil {
+		r.world.broken("%v", err)
+	}
 }
 
 // step holds the rules against what has changed since the last one.

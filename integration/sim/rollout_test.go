@@ -228,7 +228,8 @@ func seen(t *state.Task) time.Time {
 
 // order holds a change of a task against the others of its slot, of other revisions.
 func (b *books) order(r *rollout, before, t *state.Task, events []state.Event) error {
-	first := cmp.Or(update.Config(r.service).Order, swarm.UpdateOrderStopFirst) == swarm.UpdateOrderStartFirst
+	first := cmp.Or(update.Config(r.service).Order, swarm.UpdateOrderStopFirst) == swarm.UpdateOrderStartFirst &&
+		len(r.service.Spec.TaskTemplate.ContainerSpec.Mounts) == 0
 	for _, o := range b.slots[slotOf(t)] {
 		if o.Revision == t.Revision || o.Moves != "" || t.Moves != "" {
 			continue

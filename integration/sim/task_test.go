@@ -42,6 +42,8 @@ type job struct {
 	asked time.Time // when Desired became what it is
 	due   time.Time // of the next step; zero: there is none
 	lost  bool      // its container has ended without a word
+	// misreported tasks were falsely reported as ended, which only their node can guard against.
+	misreported bool
 }
 
 func (r *job) image() string {

@@ -235,6 +235,8 @@ func specOf(name, image, replicas string, options []string) swarm.ServiceSpec {
 		case "port":
 			port, _ := strconv.ParseUint(value, 10, 32) // likewise
 			spec.EndpointSpec = &swarm.EndpointSpec{Ports: []swarm.PortConfig{{Protocol: swarm.PortConfigProtocolTCP, TargetPort: 80, PublishedPort: uint32(port)}}}
+		case "volume":
+			spec.TaskTemplate.ContainerSpec.Mounts = volumeMounts(name)
 		case "network":
 			spec.TaskTemplate.Networks = []swarm.NetworkAttachmentConfig{{Target: value}}
 		}

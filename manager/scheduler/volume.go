@@ -185,7 +185,7 @@ func bindTask(draft *state.Draft, t *state.Task, now time.Time) ([]state.Change,
 	var changes []state.Change
 	if r := binding.Resolve(v, v.Task(t.ID)); r != nil {
 		node := v.Node(t.NodeID)
-		if r.Fits(node) != "" {
+		if binding.Down(node) || r.Fits(node) != "" { // on a down node, earlier tasks may still be running
 			return nil, false
 		}
 		t.Volumes, changes = r.Bind(node, now)
