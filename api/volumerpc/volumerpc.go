@@ -73,6 +73,9 @@ type Inventory struct {
 	Locations map[string]Observation `json:",omitempty"`
 	// Engine lists the engine's plain named volumes on local storage, tracked or not.
 	Engine []EngineVolume `json:",omitempty"`
+	// Unrecorded are active locations below the paths that the request did not name, such
+	// as those of an earlier cluster. They have no NodeID.
+	Unrecorded []volumespec.Location `json:",omitempty"`
 	// Remote names the engine's other named volumes, such as those of plugins, sorted.
 	Remote []string `json:",omitempty"`
 }

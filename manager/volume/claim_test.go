@@ -174,6 +174,7 @@ func TestDeletePoliciesUseTheTrash(t *testing.T) {
 	run(t, 2, func(c *cluster) {
 		c.claim(volumespec.Claim{Name: "data", Per: volumespec.PerReplica, OnScaleDown: volumespec.Delete, OnDelete: volumespec.Delete})
 		c.create("db", mounts("data"), scale(3))
+		c.update("db", scale(0))
 		c.update("db", force, scale(2))
 		if trash := c.trash(); len(trash) != 1 || trash[0].Replica != "3" {
 			c.t.Fatalf("trash after scaling down: %+v", trash)
@@ -318,6 +319,19 @@ func TestBadInput(t *testing.T) {
 		c.refused(c.post("volumes/nothing/rebind", volumespec.Rebind{}), "exactly one of")
 		if c.store.Updates() != before {
 			c.t.Error("a refused request changed the state")
+		}
+	})
+}
+
+func TestDataOfAnEarlierClusterIsAdopted(t *testing.T) {
+	run(t, 2, func(c *cluster) {
+		l := volumespec.Location{ID: "0123456789", EngineName: "my-data-23456789", Storage: volumespec.Storage{Driver: volumespec.Directory}}
+		c.locked(func() { c.put(active("h3", l)); c.unrecorded = map[string][]volumespec.Location{"h3": {l}} })
+		c.claim(volumespec.Claim{Name: "my-data"})
+		c.create("db", mounts("my-data"))
+		c.expect("db", "1:h3:1")
+		if list := get[[]volumespec.Volume](c, "volumes"); len(list) != 1 || !list[0].Claimed {
+			c.t.Errorf("volumes: %+v", list)
 		}
 	})
 }

@@ -48,7 +48,8 @@ type hosts struct {
 	created    int
 	free       map[string]int64 // by host; 100 GiB if absent
 	remote     []string
-	containers map[string]*container // by task ID
+	unrecorded map[string][]volumespec.Location // by host
+	containers map[string]*container            // by task ID
 	stopTime   time.Duration
 	broken     string // a host that rejects tasks
 	overlaps   int    // starts beside a task of the same slot on the same data
@@ -183,7 +184,7 @@ func (a agent) Inventory(_ context.Context, r volumerpc.InventoryRequest) (volum
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	out := volumerpc.Inventory{
-		Remote: a.remote, Locations: map[string]volumerpc.Observation{},
+		Remote: a.remote, Unrecorded: a.unrecorded[a.host()], Locations: map[string]volumerpc.Observation{},
 		Space: map[string]volumerpc.Space{"": {Capacity: 100 * gib, Free: cmp.Or(a.free[a.host()], 100*gib)}},
 	}
 	for _, l := range r.Locations {

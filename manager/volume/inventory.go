@@ -99,7 +99,7 @@ func (s *survey) plan(v *state.View) (changes []state.Change) {
 		}
 		changes = append(changes, putIfChanged(p, &next)...)
 	}
-	return slices.Concat(changes, s.rehomeSnapshots(v, rejoined), s.discover(v), s.planStorage(v))
+	return slices.Concat(changes, s.rehomeSnapshots(v, rejoined), s.discover(v), s.recoverProvisioned(v), s.planStorage(v))
 }
 
 func (s *survey) isSameData(v *state.View, p *state.PersistentVolume, seen volumerpc.Observation) bool {
@@ -188,49 +188,6 @@ func (s *survey) underPressure() (oldest *state.PersistentVolume) {
 		}
 	}
 	return oldest
-}
-
-func (s *survey) rehomeSnapshots(v *state.View, from map[string]bool) (changes []state.Change) {
-	if len(from) == 0 {
-		return nil
-	}
-	for snapshot := range v.VolumeSnapshots("") {
-		if from[snapshot.Location.NodeID] {
-			next := *snapshot
-			next.Location.NodeID = s.nodeID
-			changes = append(changes, state.Put(&next))
-		}
-	}
-	return changes
-}
-
-// discover records the engine's volumes that were unknown both before and after the request.
-func (s *survey) discover(v *state.View) (changes []state.Change) {
-	known := map[string]bool{}
-	note := func(p *state.PersistentVolume) {
-		if p.Location.Driver == volumespec.Docker && (p.Live() || !p.Inactive) {
-			known[p.Location.EngineName] = true
-		}
-	}
-	for p := range v.VolumesOfNode(s.nodeID) {
-		note(p)
-	}
-	for _, p := range s.volumes {
-		if p.Location.NodeID == s.nodeID || s.isSameData(v, p, s.inventory.Locations[p.Location.ID]) {
-			note(p)
-		}
-	}
-	for _, e := range s.inventory.Engine {
-		if known[e.Name] || len(changes) == maxDiscovered {
-			continue
-		}
-		p := binding.Discovered(v, s.seed, e.Name, s.nodeID)
-		if p.Location.External = e.External; !e.External {
-			p.Location.Identity = e.Identity
-		}
-		changes = append(changes, state.Put(p))
-	}
-	return changes
 }
 
 func (s *survey) planStorage(v *state.View) []state.Change {

@@ -126,14 +126,12 @@ func reclaim(v *state.View, p *state.PersistentVolume, now time.Time) []state.Ch
 	if claim == nil || len(p.Slots) == 0 || p.Operation != "" || hasTasks(v, p) {
 		return nil
 	}
-	services := func() (existing []*state.Service) {
-		for _, slot := range p.Slots {
-			if s := v.ServiceByName(slot[:strings.LastIndexByte(slot, '.')]); s != nil {
-				existing = append(existing, s)
-			}
+	var services []*state.Service
+	for _, slot := range p.Slots {
+		if s := v.ServiceByName(slot[:strings.LastIndexByte(slot, '.')]); s != nil {
+			services = append(services, s)
 		}
-		return existing
-	}()
+	}
 	// A claim that was created after the volume's last task has seen no removal.
 	if !p.IdleSince.IsZero() && claim.CreatedAt.After(p.IdleSince) {
 		return nil
@@ -145,7 +143,7 @@ func reclaim(v *state.View, p *state.PersistentVolume, now time.Time) []state.Ch
 	number, err := strconv.ParseUint(p.Replica, 10, 64)
 	needed := func(s *state.Service) bool {
 		r := s.Spec.Mode.Replicated
-		return r == nil || r.Replicas == nil || number <= *r.Replicas
+		return r == nil || r.Replicas == nil || *r.Replicas == 0 || number <= *r.Replicas
 	}
 	if claim.Spec.OnScaleDown == volumespec.Delete && err == nil && len(services) > 0 && !slices.ContainsFunc(services, needed) {
 		trashed := binding.Trash(p, "its replica was scaled away", binding.Expiry(p, now))

@@ -278,3 +278,16 @@ func TestDockerLinksAreNotFollowed(t *testing.T) {
 	}
 	n.want(outside, "find . -type f | xargs cat", "keep")
 }
+
+func TestDockerUnrecordedLocations(t *testing.T) {
+	n := newNode(t)
+	storage := volumespec.Storage{Driver: volumespec.Directory}
+	known, _ := n.active(storage)
+	unknown, _ := n.active(storage)
+	n.ok(n.Create(t.Context(), n.location(storage))) // inactive, like a snapshot
+	got, err := n.Inventory(t.Context(), volumerpc.InventoryRequest{Locations: []volumespec.Location{known}, Paths: []string{""}})
+	n.ok(err)
+	if list := got.Unrecorded; len(list) != 1 || list[0].ID != unknown.ID || list[0].EngineName != unknown.EngineName {
+		t.Errorf("unrecorded: %+v, want only %s", list, unknown.ID)
+	}
+}

@@ -51,6 +51,7 @@ func (a *Agent) Inventory(ctx context.Context, r volumerpc.InventoryRequest) (vo
 		group.Go(func() { s.addSpace(ctx, path) })
 	}
 	group.Go(func() { s.result.Remote = a.remoteVolumes(ctx) })
+	group.Go(func() { s.result.Unrecorded = a.unrecorded(ctx, r) })
 	list, err := s.plainVolumes(ctx)
 	group.Wait()
 	s.result.Engine = list

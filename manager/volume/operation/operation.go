@@ -147,6 +147,8 @@ func Snapshots(v *state.View, ref string) ([]volumespec.Snapshot, error) {
 			})
 		}
 	}
-	slices.SortFunc(list, func(a, b volumespec.Snapshot) int { return cmp.Or(a.TakenAt.Compare(b.TakenAt), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(list, func(a, b volumespec.Snapshot) int {
+		return cmp.Or(a.TakenAt.Compare(b.TakenAt), cmp.Compare(a.ID, b.ID))
+	})
 	return list, nil
 }

@@ -202,7 +202,9 @@ func (w *world) metric(name, kind string) float64 {
 
 func TestStandby(t *testing.T) {
 	inWorld(t, func(w *world) {
-		policy := func(_ *state.PersistentVolume, c *volumespec.Claim) { c.Standby = &volumespec.Standby{Every: time.Minute} }
+		policy := func(_ *state.PersistentVolume, c *volumespec.Claim) {
+			c.Standby = &volumespec.Standby{Every: time.Minute}
+		}
 		w.addVolume("db", policy)
 		w.addVolume("wal", policy)
 		w.addService("pg", mounts("db", "wal"))

@@ -27,7 +27,9 @@ func TestRefusals(t *testing.T) {
 	}
 	node := func(edit func(*state.Node)) func(*world) { return func(w *world) { w.editNode("b", edit) } }
 	storage := func(nodeID string, space int64, tools ...string) func(*world) {
-		return func(w *world) { w.Put(&state.NodeStorage{NodeID: nodeID, Tools: tools, Allocatable: map[string]int64{"": space}}) }
+		return func(w *world) {
+			w.Put(&state.NodeStorage{NodeID: nodeID, Tools: tools, Allocatable: map[string]int64{"": space}})
+		}
 	}
 	service := func(option func(*swarm.ServiceSpec)) func(*world) {
 		return func(w *world) { w.addService("pg", mounts("db"), option) }
