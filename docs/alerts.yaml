@@ -273,3 +273,27 @@ groups:
           summary: '{{ $labels.instance }} is running out of file descriptors'
           description: 'Check `shoal_limit_rejected_total`, and raise LimitNOFILE in the unit.'
           runbook: administration.md#configure-the-daemon
+      - alert: ShoalVolumeLost
+        expr: shoal_volumes{phase="lost"} > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: 'The data of a volume was deleted or replaced on its node'
+          description: 'Run `shoal volume ls` to find it, then restore it or rebind it.'
+          runbook: storage.md#when-a-task-waits
+      - alert: ShoalVolumeNearlyFull
+        expr: shoal_volume_used_bytes / shoal_volume_size_bytes > 0.8
+        for: 5m
+        labels: {severity: warn}
+        annotations:
+          summary: 'Volume {{ $labels.volume }} on {{ $labels.node }} uses over 80% of its size'
+          description: 'Delete data, or run `shoal volume resize {{ $labels.volume }} SIZE`.'
+          runbook: storage.md#claims
+      - alert: ShoalVolumeCopyIsOld
+        expr: shoal_volume_copy_age_seconds / shoal_volume_copy_interval_seconds > 3
+        for: 5m
+        labels: {severity: warn}
+        annotations:
+          summary: 'The {{ $labels.type }} of volume {{ $labels.volume }} is three intervals old'
+          description: 'Run `shoal volume operation ls` to see why it is not refreshed.'
+          runbook: volume-data.md#standbys

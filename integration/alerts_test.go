@@ -47,9 +47,13 @@ var (
 )
 
 // absent are metrics that a cluster in one process does not have, with their labels:
-// clocks are compared after a minute, and only real nodes have a data plane.
+// clocks are compared after a minute, and only real nodes have a data plane and volumes.
 func absent() map[string][]string {
-	return map[string][]string{"shoal_manager_clock_offset_seconds": {"manager"}, "shoal_overlay_repairs_total": {"instance"}}
+	return map[string][]string{
+		"shoal_manager_clock_offset_seconds": {"manager"}, "shoal_overlay_repairs_total": {"instance"},
+		"shoal_volume_used_bytes": {"volume", "node"}, "shoal_volume_size_bytes": {"volume", "node"},
+		"shoal_volume_copy_age_seconds": {"volume", "type"}, "shoal_volume_copy_interval_seconds": {"volume", "type"},
+	}
 }
 
 // Every alert is over metrics and labels that a manager really has. Whether
