@@ -84,7 +84,7 @@ type Config struct {
 	VolumeUsage query.Usage
 	// RefreshVolumes asks the nodes for these volumes, within a few seconds. Optional.
 	RefreshVolumes func(ctx context.Context, names []string)
-	// VolumeOperations plans operations on volumes and knows their progress. Their routes require it.
+	// VolumeOperations plans operations on volumes and knows their progress. nil: one that runs nothing.
 	VolumeOperations *operation.Controller
 
 	Log        *slog.Logger          // slog.Default()
@@ -132,6 +132,11 @@ func New(c Config) (*API, error) {
 	m, err := newMetrics(c.Registerer)
 	if err != nil {
 		return nil, err
+	}
+	if c.VolumeOperations == nil {
+		if c.VolumeOperations, err = operation.New(operation.Config{Store: c.Store, Used: c.VolumeUsage}); err != nil {
+			return nil, err
+		}
 	}
 	return &API{config: c, log: c.Log, metrics: m, feed: events.NewFeed(c.Store)}, nil
 }

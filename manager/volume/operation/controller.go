@@ -38,7 +38,7 @@ var errFinished = errors.New("the operation has finished")
 // Config configures a Controller.
 type Config struct {
 	Store controller.Store
-	Agent func(nodeID string) volumerpc.Agent
+	Agent func(nodeID string) volumerpc.Agent // required to run operations and to read repositories
 	// Used returns the latest sample of a volume's size.
 	Used func(volumeID string) (int64, bool)
 
