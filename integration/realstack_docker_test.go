@@ -69,7 +69,7 @@ func TestEngineUpgrade(t *testing.T) {
 }
 
 // available skips the test if err is a failed download, and fails it on any other error.
-func available(t *testing.T, err error) {
+func available(t testing.TB, err error) {
 	t.Helper()
 	if errors.Is(err, debian.ErrDownload) {
 		tiertest.Unavailable(t, err)

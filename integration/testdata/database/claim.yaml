@@ -1,0 +1,3 @@
+volumes:
+  data:
+    x-claim: {size: 1G, access: single-writer}
