@@ -74,7 +74,7 @@ func (w *world) editClaim(name string, edit func(*volumespec.Claim)) {
 
 func (w *world) enableStandby(name string, every time.Duration) {
 	w.editClaim(name, func(c *volumespec.Claim) { c.Standby = &volumespec.Standby{Every: every, Node: "b"} })
-	time.Sleep(5 * time.Second)
+	elapse(5 * time.Second)
 }
 
 // scenario prepares an operation from node a to node b. check is called after it has finished.
@@ -141,7 +141,7 @@ func scenarios() map[string]scenario {
 		},
 		"restore backup": func(w *world) (request, func(bool)) {
 			w.run(backUp("db", repository()))
-			time.Sleep(time.Second)
+			elapse(time.Second)
 			diverge(w)
 			return w.restore("db", volumespec.Restore{Repository: new(repository()), Node: "b"}), replaced(w, w.backups[0].data)
 		},
@@ -206,7 +206,7 @@ func (w *world) injectAt(n int32, f fault) *atomic.Value {
 
 func (w *world) recover() {
 	w.setHook(nil)
-	time.Sleep(30 * time.Second)
+	elapse(30 * time.Second)
 	w.power("a", true)
 	w.power("b", true)
 }
@@ -250,9 +250,9 @@ func TestFaultDuringStandbyRefresh(t *testing.T) {
 					w.addVolume("db")
 					w.addService("pg", mounts("db"))
 					w.enableStandby("db", time.Hour)
-					time.Sleep(time.Hour) // the next refresh reuses the spare copy
+					elapse(time.Hour) // the next refresh reuses the spare copy
 					reached := w.injectAt(n, f)
-					time.Sleep(time.Hour + 2*time.Minute)
+					elapse(time.Hour + 2*time.Minute)
 					w.setHook(nil)
 					more = reached.Load() != nil
 					w.power("a", false)

@@ -48,7 +48,7 @@ func TestMoveReportsProgressAndDowntime(t *testing.T) {
 			return backoff.Pause(ctx, map[string]time.Duration{"copy 1": 10 * time.Minute, "final 1": 7 * time.Second}[point])
 		})
 		op := w.start(move("db", "c"))
-		time.Sleep(time.Minute)
+		elapse(time.Minute)
 		got := w.controller().List(w.View())[0]
 		if got.Step != "copying to c" || got.Progress != (volumespec.Progress{Bytes: gib / 2, Total: gib}) {
 			t.Errorf("status is %+v", got)
@@ -74,7 +74,7 @@ func TestDrainBoundsAndSpreadsTransfers(t *testing.T) {
 		w.addService("agent", mounts("logs"), statetest.Global)
 		copying := w.stallAt("copy 1")
 		op := w.start(drain("a"))
-		time.Sleep(time.Minute)
+		elapse(time.Minute)
 		if n, availability := copying.Load(), w.View().Node("a").Spec.Availability; n != maxTransfers || availability != swarm.NodeAvailabilityPause {
 			t.Errorf("%d transfers with availability %s", n, availability)
 		}
@@ -117,6 +117,23 @@ func TestRestoreIntoAnEmptyCluster(t *testing.T) {
 	}
 }
 
+// A template such as data.{{.Task.Slot}} gives plain volumes names that look like replicas.
+func TestRestoreKeepsANameThatLooksLikeAReplica(t *testing.T) {
+	var backups []backup
+	inWorld(t, func(w *world) {
+		w.addVolume("data.1", func(p *state.PersistentVolume, _ *volumespec.Claim) { p.Claimed, p.Hostname = false, "a" })
+		w.run(backUp("data.1", repository()))
+		backups = w.backups
+	})
+	inWorld(t, func(w *world) {
+		w.backups = backups
+		w.run(w.restore("data.1", volumespec.Restore{Repository: new(repository())}))
+		if p := w.volume("data.1"); p == nil || p.Replica != "" || w.data(p.Location) != 100 {
+			t.Errorf("restored %+v", p)
+		}
+	})
+}
+
 func TestTasksNeverStartEmptyAroundARestore(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.backups = []backup{{volumespec.Backup{ID: "b1", Volume: "db"}, 7}}
@@ -153,10 +170,10 @@ func TestScheduleKeepsExactCounts(t *testing.T) {
 		w.addVolume("db", func(_ *state.PersistentVolume, c *volumespec.Claim) {
 			c.Snapshots = &volumespec.Schedule{Every: 6 * time.Hour, Keep: 8, KeepDaily: 7}
 		})
-		time.Sleep(time.Second)
+		elapse(time.Second)
 		w.run(snapshot("db", "manual"))
 		for range 30 {
-			time.Sleep(24 * time.Hour)
+			elapse(24 * time.Hour)
 			w.locked(func() { w.depose() })
 		}
 		w.checkClean()
@@ -208,10 +225,10 @@ func TestStandby(t *testing.T) {
 		w.addVolume("db", policy)
 		w.addVolume("wal", policy)
 		w.addService("pg", mounts("db", "wal"))
-		time.Sleep(3 * time.Minute)
+		elapse(3 * time.Minute)
 		var before int
 		w.locked(func() { before = w.full })
-		time.Sleep(time.Hour + 20*time.Second)
+		elapse(time.Hour + 20*time.Second)
 		w.locked(func() {
 			if w.full != before || len(w.disks) != 8 {
 				t.Errorf("%d more full transfers, and %d locations", w.full-before, len(w.disks))
@@ -222,7 +239,7 @@ func TestStandby(t *testing.T) {
 		}
 
 		w.power("a", false)
-		time.Sleep(time.Hour)
+		elapse(time.Hour)
 		op := w.run(promote("db"))
 		if len(op.Parts) != 2 || w.data(op.Parts[0].To) != w.data(op.Parts[1].To) {
 			t.Errorf("the volumes of one task were not promoted from the same instant: %+v", op.Parts)
@@ -249,7 +266,7 @@ func TestStandbyWithoutATargetIsReported(t *testing.T) {
 		w.addVolume("db")
 		w.power("b", false)
 		w.enableStandby("db", time.Minute)
-		time.Sleep(150 * time.Second)
+		elapse(150 * time.Second)
 		ops := w.controller().List(w.View())
 		if n := w.metric("shoal_volume_operation_failures_total", typeStandby); n != 3 || len(ops) != 1 {
 			t.Fatalf("%v failures and %d operations, want 3 and 1", n, len(ops))
@@ -266,7 +283,7 @@ func TestBackgroundOperationsDelayNobody(t *testing.T) {
 			w.enableStandby("db", time.Minute)
 			w.editClaim("db", func(c *volumespec.Claim) { c.Snapshots = &volumespec.Schedule{Every: time.Minute, Keep: 1} })
 			stalled := w.stallAt("snapshot 1")
-			time.Sleep(2 * time.Minute)
+			elapse(2 * time.Minute)
 			if n := stalled.Load(); n != 1 {
 				t.Errorf("%d snapshots of one volume at once", n)
 			}

@@ -64,10 +64,14 @@ func secretText(v *state.View, name string) (string, error) {
 }
 
 // backupName identifies a volume in a repository, independently of the cluster. The copies
-// of a plain volume are told apart by their slot or, without one, by their node.
+// of a plain volume are told apart by their slot or, without one, by their node. The node
+// also marks a name that only looks like that of a replica.
 func backupName(v *state.View, p *state.PersistentVolume) string {
 	if p.Replica != "" {
 		return p.Name + "." + p.Replica
+	}
+	if _, _, ok := cutReplica(p.Name); ok {
+		return p.Name + "@" + p.Hostname
 	}
 	for other := range v.VolumesNamed(p.Name) {
 		if other.ID == p.ID || !other.Live() || p.Claimed {
@@ -126,7 +130,7 @@ func (c *Controller) FindBackup(ctx context.Context, pl *Planner, ref string, r 
 	if err := checkRestore(r); err != nil || r.Repository == nil {
 		return Found{}, err
 	}
-	p, node, err := pl.restoreVolume(ref, r)
+	p, node, err := pl.restoreVolume(ref, r, Found{})
 	if err != nil {
 		return Found{}, err
 	}
@@ -139,7 +143,7 @@ func (c *Controller) FindBackup(ctx context.Context, pl *Planner, ref string, r 
 		from = backupName(pl.v, p)
 	}
 	matches := slices.DeleteFunc(slices.Clone(backups), func(b volumespec.Backup) bool {
-		return from != "" && b.Volume != from || !strings.HasPrefix(b.ID, r.Backup)
+		return from != "" && lookupName(b.Volume) != lookupName(from) || !strings.HasPrefix(b.ID, r.Backup)
 	})
 	switch {
 	case len(matches) == 0 && r.Backup != "":
@@ -150,6 +154,15 @@ func (c *Controller) FindBackup(ctx context.Context, pl *Planner, ref string, r 
 		return Found{}, apierr.Invalid("backup %s is ambiguous (%d matches found)", r.Backup, len(matches))
 	}
 	return Found{matches[len(matches)-1], nodeID}, nil
+}
+
+// lookupName removes the node from a backup's name if it is only a marker.
+func lookupName(backup string) string {
+	name, _, _ := strings.Cut(backup, "@")
+	if _, _, ok := cutReplica(name); ok {
+		return name
+	}
+	return backup
 }
 
 func volumesIn(backups []volumespec.Backup) (names []string) {

@@ -36,7 +36,7 @@ func (pl *Planner) Restore(ref string, r volumespec.Restore, backup Found) (*sta
 	if err := checkRestore(r); err != nil {
 		return nil, err
 	}
-	p, node, err := pl.restoreVolume(ref, r)
+	p, node, err := pl.restoreVolume(ref, r, backup)
 	if err != nil {
 		return nil, err
 	}
@@ -63,11 +63,11 @@ func (pl *Planner) Restore(ref string, r volumespec.Restore, backup Found) (*sta
 
 // restoreVolume returns the volume that a restore fills, which may be a new one, and the
 // node that must be used, if any.
-func (pl *Planner) restoreVolume(ref string, r volumespec.Restore) (p *state.PersistentVolume, node string, err error) {
+func (pl *Planner) restoreVolume(ref string, r volumespec.Restore, backup Found) (p *state.PersistentVolume, node string, err error) {
 	p, err = query.FindVolume(pl.v, ref)
 	if r.Repository != nil && (errdefs.IsNotFound(err) || errdefs.IsConflict(err)) { // the latter: a claim without a volume
 		name, node, _ := strings.Cut(ref, "@")
-		p, err = pl.newVolume(name, node != "")
+		p, err = pl.newVolume(name, strings.Contains(backup.Volume, "@"))
 		return p, cmp.Or(r.Node, node), err
 	}
 	if err != nil {

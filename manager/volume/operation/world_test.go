@@ -75,6 +75,9 @@ func inWorld(t *testing.T, test func(*world)) {
 	})
 }
 
+// elapse lets virtual time pass.
+func elapse(d time.Duration) { time.Sleep(d) }
+
 // elect runs one new controller after the other.
 func (w *world) elect(ctx context.Context) {
 	for ctx.Err() == nil {
@@ -256,7 +259,7 @@ func mounts(volumes ...string) func(*swarm.ServiceSpec) {
 
 func (w *world) addService(name string, options ...func(*swarm.ServiceSpec)) {
 	w.Put(statetest.Service(name, 1, options...))
-	time.Sleep(time.Second)
+	elapse(time.Second)
 }
 
 func (w *world) controller() (c *Controller) {
@@ -310,7 +313,7 @@ func (w *world) run(r request) *state.VolumeOperation {
 // that no volume is left marked.
 func (w *world) checkClean() {
 	w.t.Helper()
-	time.Sleep(10 * time.Second)
+	elapse(10 * time.Second)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var recorded, present []string
