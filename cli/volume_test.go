@@ -209,3 +209,20 @@ func TestClusterMountIsSent(t *testing.T) {
 		t.Errorf("mounts: %+v", m)
 	}
 }
+
+func TestDrainWarnsAboutVolumesThatStay(t *testing.T) {
+	volume := func(name, node, slot string) volumespec.Volume {
+		return volumespec.Volume{
+			Ref: name, Node: node, Slots: []string{slot}, Services: []string{"db"}, Tasks: []string{"task"},
+			Location: volumespec.Location{NodeID: "id-" + node, Storage: volumespec.Storage{Driver: volumespec.Docker}},
+		}
+	}
+	f := newCluster(t)
+	f.canned = map[string][]any{"GET /shoal/v1/volumes": {[]volumespec.Volume{
+		volume("data", "host2", "db.1"), volume("elsewhere", "host1", "db.2"), volume("global", "host2", "agent.id-host2"),
+	}}}
+	_, stderr, code := f.run(t, "node", "drain", "host2")
+	if code != 0 || strings.Count(stderr, "WARNING") != 1 || !strings.Contains(stderr, "shoal volume move data") {
+		t.Errorf("exit %d, stderr %q", code, stderr)
+	}
+}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/filters"
@@ -43,6 +45,7 @@ func nodeDrain(s *command.Shell) *command.Command {
 			case withData:
 				return drainWithData(ctx, s, args[0], progress.WaitFlags{Detach: detach, Timeout: timeout})
 			}
+			warnAboutVolumes(ctx, s, args)
 			return runNodeDrain(ctx, s, args, wait, timeout)
 		},
 	}
@@ -67,6 +70,26 @@ func runNodeDrain(ctx context.Context, s *command.Shell, refs []string, wait boo
 		}
 	}
 	return waitEmpty(ctx, s, api, refs, ids, timeout)
+}
+
+// warnAboutVolumes names the services whose data a drain leaves behind. The drain itself
+// reports errors, and managers of the first release have no volumes to list.
+func warnAboutVolumes(ctx context.Context, s *command.Shell, refs []string) {
+	api, err := s.Connect()
+	if err != nil {
+		return
+	}
+	volumes, _ := api.ListVolumes(ctx, false)
+	for _, v := range volumes {
+		onNode := func(ref string) bool {
+			return ref != "" && (strings.EqualFold(ref, v.Node) || strings.HasPrefix(v.Location.NodeID, ref))
+		}
+		movable := slices.ContainsFunc(v.Slots, func(slot string) bool { return !strings.HasSuffix(slot, "."+v.Location.NodeID) })
+		if v.Location.Driver.Local() && len(v.Tasks) > 0 && movable && slices.ContainsFunc(refs, onNode) {
+			fmt.Fprintf(s.Err, "WARNING: volume %s of service %s stays on node %s; its tasks wait for it unless it has on_node_loss: empty. To take it along, run 'shoal volume move %s'\n",
+				v.Ref, strings.Join(v.Services, ", "), v.Node, v.Ref)
+		}
+	}
 }
 
 func drainWithData(ctx context.Context, s *command.Shell, ref string, w progress.WaitFlags) error {
