@@ -34,6 +34,9 @@ func PlanClaimCreate(v *state.View, id string, spec volumespec.Claim) ([]state.C
 	if v.VolumeClaim(spec.Name) != nil {
 		return nil, apierr.Conflict(`claim %s already exists; change it with "shoal volume update"`, spec.Name)
 	}
+	if v.HasRemoteVolume(spec.Name) {
+		return nil, apierr.Conflict("a Docker volume named %s already exists on remote storage, and a claim would hide its data; choose another name", spec.Name)
+	}
 	if err := resolveClass(v, &spec); err != nil {
 		return nil, err
 	}

@@ -92,7 +92,7 @@ func (s *survey) plan(v *state.View) (changes []state.Change) {
 		case p == victim:
 			next.Phase = volumespec.Deleting
 		case !p.Live() || p.Inactive:
-		case isForgettable(v, p) && !seen.Exists && seen.Identity == "":
+		case isForgettable(v, p) && !seen.Exists && seen.Identity == "", s.isRemote(p):
 			changes = append(changes, state.Delete(state.KindPersistentVolume, p.ID))
 		default:
 			s.observe(v, &next, seen)
@@ -104,6 +104,13 @@ func (s *survey) plan(v *state.View) (changes []state.Change) {
 
 func (s *survey) isSameData(v *state.View, p *state.PersistentVolume, seen volumerpc.Observation) bool {
 	return seen.Exists && binding.Down(v.Node(p.Location.NodeID)) && (p.Inactive || !replaced(p, seen))
+}
+
+// isRemote reports whether a record was made for a volume that turns out to be on remote
+// storage: a task was placed or adopted before its node had reported.
+func (s *survey) isRemote(p *state.PersistentVolume) bool {
+	l := p.Location
+	return l.Driver == volumespec.Docker && l.Identity == "" && !p.Claimed && p.Operation == "" && slices.Contains(s.inventory.Remote, l.EngineName)
 }
 
 func replaced(p *state.PersistentVolume, seen volumerpc.Observation) bool {

@@ -290,3 +290,17 @@ func TestIdleClusterWritesNothing(t *testing.T) {
 		}
 	})
 }
+
+func TestFinalizationDoesNotPinRemoteVolumes(t *testing.T) {
+	run(t, 1, func(c *cluster) {
+		c.database()
+		c.locked(func() { delete(c.disk, address{"h2", "data"}); c.remote = []string{"data"} }) // a plugin's volume
+		c.store.Put(&state.Cluster{FeatureLevel: 2})
+		c.settle()
+		c.node("h2", statetest.Down)
+		if list := get[[]volumespec.Volume](c, "volumes"); c.count("db") != 1 || slices.ContainsFunc(list, func(v volumespec.Volume) bool { return v.Node == "h2" }) {
+			c.t.Errorf("volumes %+v: %s", list, c.why("db"))
+		}
+		c.refused(c.post("volume-claims", volumespec.Claim{Name: "data"}), "on remote storage")
+	})
+}
