@@ -27,7 +27,7 @@ func BenchmarkClaimPgbench(b *testing.B) {
 			"--mount", "src="+name+",dst=/data", dbImage, "sh", "-ec", "initdb -U postgres /data/pg; exec postgres -D /data/pg -k /tmp")
 		id := d.converged(b, d.Host(1), name, 1)[0].Status.ContainerStatus.ContainerID
 		pgbench := func(args ...string) (string, error) {
-			return h.Docker(b.Context(), append([]string{"exec", id, "pgbench", "-h", "/tmp", "-U", "postgres"}, args...)...)
+			return h.Docker(b.Context(), append([]string{"exec", "-e", "PGDATABASE=postgres", id, "pgbench", "-h", "/tmp", "-U", "postgres"}, args...)...)
 		}
 		waitFor(b, "pgbench's tables", func() (string, bool) {
 			_, err := pgbench("-i", "-q", "-s", "5")
