@@ -2,10 +2,15 @@ package manager
 
 import (
 	"context"
+	"fmt"
 	"net"
 
 	"shoal/api/volumerpc"
 	"shoal/internal/wire"
+	"shoal/manager/binding"
+	"shoal/manager/query"
+	"shoal/overlay/check"
+	"shoal/raftstore/state"
 )
 
 // newAgentTransport reaches nodes by their ID, which takes the place of the host in URLs.
@@ -22,4 +27,22 @@ func (m *Manager) newAgentTransport() *wire.Transport {
 
 func (m *Manager) volumeAgent(nodeID string) volumerpc.Agent {
 	return volumerpc.NewClient(m.agents, nodeID)
+}
+
+// volumeHealth returns a warning if a volume that is claimed or in use needs attention.
+func volumeHealth(v *state.View) []check.Finding {
+	var problems []string
+	for p := range v.PersistentVolumes("") {
+		if problem := query.VolumeProblem(v, p); problem != "" && (p.Claimed || len(binding.Services(v, p)) > 0) {
+			problems = append(problems, "volume "+query.VolumeRef(v, p)+": "+problem)
+		}
+	}
+	if len(problems) == 0 {
+		return nil
+	}
+	f := check.Finding{Check: "volumes", Level: check.Warn, Detail: problems[0], Remedy: "run `shoal volume ls`, and `shoal why` for services that wait"}
+	if len(problems) > 1 {
+		f.Detail += fmt.Sprintf("; and %d more", len(problems)-1)
+	}
+	return []check.Finding{f}
 }

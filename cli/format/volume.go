@@ -57,7 +57,7 @@ func VolumeRows(volumes []volumespec.Volume, trunc bool, now time.Time) []Volume
 		if v.Used != nil {
 			r.Used = units.BytesSize(float64(*v.Used))
 		}
-		if v.Available {
+		if v.Available && v.Phase == volumespec.Ready {
 			r.Phase = "available"
 		}
 		if trunc {

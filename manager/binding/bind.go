@@ -59,17 +59,27 @@ func (r *Request) canHold(n need, node *state.Node, reserved map[string]int64) e
 		reserved[class.Path] += n.claim.Spec.Size
 		return CanProvision(r.view, class, node, reserved[class.Path])
 	case n.fresh:
-		for p := range r.view.VolumesNamed(n.name) {
-			occupies := p.Location.NodeID == node.ID && p.Location.Driver == volumespec.Docker && (p.Live() || !p.Inactive)
-			if occupies && p.ID != n.volume.ID {
-				return refusal("previous data of volume %s still present", n.name)
-			}
-		}
+		return r.checkNameFree(n, node)
 	case !n.volume.Location.Driver.Local():
 		class, _ := r.view.VolumeClass(n.volume.Class)
 		return canMount(class, node)
 	case n.volume.Location.Driver != volumespec.Docker:
 		return canMount(volumespec.Class{}, node)
+	}
+	return nil
+}
+
+// checkNameFree keeps a new plain volume from becoming a second record of existing data.
+func (r *Request) checkNameFree(n need, node *state.Node) error {
+	unreported := HasAgent(node) && r.view.NodeStorage(node.ID) == nil
+	for p := range r.view.VolumesNamed(n.name) {
+		switch {
+		case p.ID == n.volume.ID || p.Location.Driver != volumespec.Docker || !p.Live() && p.Inactive:
+		case p.Location.NodeID == node.ID:
+			return refusal("previous data of volume %s still present", n.name)
+		case unreported && Down(r.view.Node(p.Location.NodeID)) && Hostname(r.view, p) == node.Description.Hostname:
+			return refusal("storage not reported yet") // the host may have joined again with its data
+		}
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ func (r *Request) resolveClaim(m Mount, claim *state.VolumeClaim) (need, *Confli
 		n.replica = r.slot.replica
 	}
 	if a := claim.Spec.Availability; a == volumespec.Pause || a == volumespec.Drain {
-		return n, conflict(NoClaim, nil, "volume %s has availability %s", name, a)
+		return n, &Conflict{Cause: Paused, Claim: name, Message: "volume " + name + " has availability " + a}
 	}
 	for _, p := range r.view.VolumesOfClaim(name) {
 		if p.Replica == n.replica {

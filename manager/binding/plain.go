@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/docker/docker/api/types/swarm"
+
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
@@ -100,4 +102,25 @@ func (r *Request) unboundSlots(name string) int {
 		}
 	}
 	return count
+}
+
+// Excluded returns the existing volumes that a service will not use although it has no
+// copy of its own, because its constraints exclude their nodes.
+func Excluded(v *state.View, spec *swarm.ServiceSpec) (excluded []*state.PersistentVolume) {
+	placement := spec.TaskTemplate.Placement
+	if placement == nil {
+		return nil
+	}
+	usable := func(p *state.PersistentVolume) bool {
+		n := v.Node(p.Location.NodeID)
+		own := slices.ContainsFunc(p.Slots, func(key string) bool { return parseSlot(key).service == spec.Name })
+		return own || n == nil || !p.Location.Driver.Local() || meets(n, placement.Constraints)
+	}
+	for _, m := range Mounts(&spec.TaskTemplate) {
+		copies := Copies(v, m.Source)
+		if len(copies) > 0 && !m.Remote && v.VolumeClaim(m.Source) == nil && !slices.ContainsFunc(copies, usable) {
+			excluded = append(excluded, copies[0])
+		}
+	}
+	return excluded
 }

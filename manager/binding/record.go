@@ -14,7 +14,7 @@ import (
 
 // The messages of a lost volume.
 const (
-	Missing  = "its data was deleted from the node"
+	Missing  = "its data is missing on the node"
 	Replaced = "the node has a different volume with this name"
 )
 

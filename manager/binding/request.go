@@ -20,7 +20,8 @@ const (
 	Lost                       // its data is gone
 	Ambiguous                  // several copies could be the slot's
 	Split                      // the task's volumes are on different nodes
-	NoClaim                    // the claim is missing, paused or drained
+	NoClaim                    // a cluster mount has no claim
+	Paused                     // the claim has availability pause or drain
 	InUse                      // the access mode allows no further task
 )
 
@@ -28,6 +29,7 @@ const (
 type Conflict struct {
 	Cause   Cause
 	Message string
+	Claim   string // for Paused
 	Volumes []*state.PersistentVolume
 }
 

@@ -20,8 +20,17 @@ func CheckVolumes(v *state.View, spec *swarm.ServiceSpec) error {
 	return nil
 }
 
-// VolumeWarnings returns the settings of a service that its volumes override.
+// VolumeWarnings returns what a user may not expect of a service's volumes.
 func VolumeWarnings(v *state.View, spec *swarm.ServiceSpec) []string {
+	warnings := orderWarning(v, spec)
+	for _, p := range binding.Excluded(v, spec) {
+		warnings = append(warnings, fmt.Sprintf("service %s gets a new, empty volume %s, because its constraints exclude node %s, which has the existing one",
+			spec.Name, p.Name, binding.Hostname(v, p)))
+	}
+	return warnings
+}
+
+func orderWarning(v *state.View, spec *swarm.ServiceSpec) []string {
 	startsFirst := func(c *swarm.UpdateConfig) bool { return c != nil && c.Order == swarm.UpdateOrderStartFirst }
 	if !startsFirst(spec.UpdateConfig) && !startsFirst(spec.RollbackConfig) {
 		return nil

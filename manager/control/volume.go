@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 	"time"
@@ -92,6 +93,9 @@ func PlanVolumeUndelete(v *state.View, ref, as, claimID string) ([]state.Change,
 		next.Name, next.Slots, next.Replica, next.Claimed = as, nil, "", false
 		next.Location.EngineName = binding.NewLocation(p.Location.ID, as, "", p.Location.Storage, 0).EngineName
 	}
+	if lost := lostVolumeFor(v, &next); lost != nil {
+		return replaceLost(lost, &next), nil
+	}
 	if err := checkNameFree(v, &next); err != nil {
 		return nil, err
 	}
@@ -105,6 +109,27 @@ func PlanVolumeUndelete(v *state.View, ref, as, claimID string) ([]state.Change,
 	spec := *p.Claim
 	spec.OnDelete = "" // or it would be removed again at once
 	return []state.Change{state.Put(&next), state.Put(&state.VolumeClaim{ID: claimID, Spec: spec})}, resolveClass(v, &spec)
+}
+
+// lostVolumeFor returns the volume without data whose place p can take, or nil.
+func lostVolumeFor(v *state.View, p *state.PersistentVolume) (found *state.PersistentVolume) {
+	for o := range v.VolumesNamed(p.Name) {
+		if !o.Live() || o.Replica != p.Replica {
+			continue
+		}
+		empty := o.Location.ID == "" || o.Phase == volumespec.Lost && o.Message == binding.Missing
+		if found != nil || !empty || o.Operation != "" {
+			return nil
+		}
+		found = o
+	}
+	return found
+}
+
+func replaceLost(lost, with *state.PersistentVolume) []state.Change {
+	next, _ := binding.Replace(lost, with.Location, with.Hostname, "", "", time.Time{})
+	next.Inactive = with.Inactive
+	return []state.Change{state.Put(next), state.Delete(state.KindPersistentVolume, with.ID)}
 }
 
 // checkNameFree refuses a volume that would compete with a live one for its tasks. Only the
@@ -138,6 +163,9 @@ func PlanVolumeResize(v *state.View, ref string, size int64) ([]state.Change, er
 			return nil, err
 		}
 		if c = v.ClaimOf(p); c == nil || p.Replica != "" {
+			if c == nil && p.Location.Driver == volumespec.Docker {
+				return nil, apierr.Invalid(`volume %s has no claim, and so no size; add one with "shoal volume create --size SIZE %s"`, ref, p.Name)
+			}
 			if size < p.Location.Size {
 				return nil, errShrink(ref, p.Location.Size, size)
 			}
@@ -152,12 +180,13 @@ func PlanVolumeResize(v *state.View, ref string, size int64) ([]state.Change, er
 	return PlanClaimUpdate(v, c, spec)
 }
 
-// PlanVolumeRegister returns the record of an existing directory.
+// PlanVolumeRegister returns the record of an existing directory. Without a class, it is
+// bound only by its name.
 func PlanVolumeRegister(v *state.View, id string, r volumespec.Register) (*state.PersistentVolume, error) {
 	if err := RequireVolumes(v, r.Name); err != nil {
 		return nil, err
 	}
-	class, ok := v.VolumeClass(r.Class)
+	class, ok := v.VolumeClass(cmp.Or(r.Class, volumespec.DefaultClass))
 	switch {
 	case !ok:
 		return nil, apierr.Invalid(`unknown class %q; "shoal volume class ls" lists the classes`, r.Class)
@@ -166,7 +195,7 @@ func PlanVolumeRegister(v *state.View, id string, r volumespec.Register) (*state
 	case class.Driver.Local() == (r.Node == ""):
 		return nil, apierr.Invalid("node is required for a directory class, and not allowed for a shared one")
 	}
-	p := &state.PersistentVolume{ID: id, Name: r.Name, Phase: volumespec.Ready, Class: class.Name, Available: true}
+	p := &state.PersistentVolume{ID: id, Name: r.Name, Phase: volumespec.Ready, Class: r.Class, Available: true}
 	p.Location = binding.NewLocation(binding.DeriveID(id), r.Name, "", volumespec.Storage{Driver: class.Driver, Path: r.Path}, r.Size)
 	p.Location.External = true
 	if r.Node != "" {

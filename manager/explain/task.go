@@ -79,6 +79,9 @@ func progress(t *state.Task, on string, now time.Time) string {
 	case taskstate.Assigned:
 		return "node " + on + " has not accepted the task yet"
 	case taskstate.Accepted, taskstate.Preparing:
+		if strings.Contains(t.Status.Err, "volume ") && len(t.Volumes) > 0 {
+			return "node " + on + " cannot mount a volume yet: " + t.Status.Err
+		}
 		return "node " + on + " has been pulling the image or creating the container" + since
 	case taskstate.Ready:
 		return "the container is about to start on node " + on
@@ -239,6 +242,7 @@ func remedy(v *state.View, t *state.Task, on string) string {
 			[]string{"No such image", "manifest unknown", "not found: manifest", "repository does not exist", "name unknown"},
 			"check the name and tag of image " + image + " and that node " + on + " can reach its registry",
 		},
+		{[]string{"cannot access path"}, "create the subpath in the volume, or remove it from the mount"},
 		{[]string{"bind source path does not exist"}, "create the directory on node " + on + ", or use a volume"},
 		{[]string{"port is already allocated", "address already in use"}, "free the port on node " + on + ", or publish another one"},
 		{[]string{"executable file not found", "no such file or directory", "permission denied: unknown"}, "check the command: image " + image + " has no such executable"},

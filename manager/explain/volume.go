@@ -56,7 +56,9 @@ func explainConflict(v *state.View, c *binding.Conflict, why *finding) {
 	case binding.Split:
 		why.fix("shoal volume move " + ref + " --to " + binding.Hostname(v, c.Volumes[1]))
 	case binding.NoClaim:
-		why.fix(`create the claim with "shoal volume create", or run "shoal volume update --availability active" on it`)
+		why.fix(`create it with "shoal volume create"`)
+	case binding.Paused:
+		why.fix("shoal volume update --availability active " + c.Claim)
 	case binding.InUse:
 		why.fix("run one task, or use a claim with per: replica or another access mode")
 	case binding.Busy:
@@ -81,6 +83,13 @@ func volumeText(v *state.View, p *state.PersistentVolume) string {
 func explainAnchor(v *state.View, t *state.Task, p *state.PersistentVolume, now time.Time, why *finding) {
 	why.Evidence = append(why.Evidence, volumeText(v, p))
 	node, host, ref := v.Node(p.Location.NodeID), binding.Hostname(v, p), query.VolumeRef(v, p)
+	if !p.Location.Driver.Local() && !binding.Down(node) && binding.AwaitsRelease(t) {
+		why.fix("wait until node " + host + " has stopped the tasks that use the volume")
+		return
+	}
+	if node == nil && p.Location.Driver.Local() {
+		why.fix("join host " + host + " again, if it still has its disk")
+	}
 	if node != nil {
 		there := *t
 		there.NodeID = node.ID
@@ -94,7 +103,7 @@ func explainAnchor(v *state.View, t *state.Task, p *state.PersistentVolume, now 
 	}
 	switch {
 	case !p.Location.Driver.Local() && binding.Down(node):
-		why.fix("shoal volume rebind " + ref + " --node-off # only after you have powered off node " + host)
+		why.fix("shoal volume rebind " + ref + " --node-off # only if node " + host + " is powered off, or has run shoal leave")
 	case !p.Location.Driver.Local():
 	case binding.Down(node):
 		waysWithoutData(v, p, why)
@@ -110,10 +119,35 @@ func waysWithoutData(v *state.View, p *state.PersistentVolume, why *finding) {
 	if status := query.PresentVolume(v, p, func(string) (int64, bool) { return 0, false }); !status.StandbyAt.IsZero() {
 		why.fix(fmt.Sprintf("shoal volume promote %s # the standby on node %s has the data of %s", ref, status.StandbyNode, status.StandbyAt.Format(time.RFC3339)))
 	}
+	if p.Phase == volumespec.Lost {
+		earlierCopies(v, p, why)
+	}
 	why.fix("shoal volume restore " + ref + " --repo URL --password-secret NAME # from a backup")
 	empty := "shoal volume rebind " + ref + " --empty # start without the data"
 	if p.Phase != volumespec.Lost {
 		empty += ", which goes to the trash"
 	}
 	why.fix(empty)
+}
+
+// earlierCopies offers the newest snapshot and the newest trashed copy of a lost volume.
+func earlierCopies(v *state.View, p *state.PersistentVolume, why *finding) {
+	var snapshot *state.VolumeSnapshot
+	for s := range v.VolumeSnapshots(p.ID) {
+		if !s.Standby && (snapshot == nil || s.TakenAt.After(snapshot.TakenAt)) {
+			snapshot = s
+		}
+	}
+	if snapshot != nil {
+		why.fix(fmt.Sprintf("shoal volume snapshot restore %s %s # the data of %s", query.VolumeRef(v, p), snapshot.Name, snapshot.TakenAt.Format(time.RFC3339)))
+	}
+	var trashed *state.PersistentVolume
+	for o := range v.VolumesNamed(p.Name) {
+		if o.Phase == volumespec.Trashed && o.Replica == p.Replica && (trashed == nil || o.CreatedAt.After(trashed.CreatedAt)) {
+			trashed = o
+		}
+	}
+	if trashed != nil && p.Message == binding.Missing {
+		why.fix(fmt.Sprintf("shoal volume undelete %s # the earlier copy on node %s", trashed.ID, binding.Hostname(v, trashed)))
+	}
 }

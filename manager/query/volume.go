@@ -1,6 +1,9 @@
 package query
 
 import (
+	"cmp"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -45,7 +48,11 @@ func findVolume(v *state.View, ref string, wanted func(*state.PersistentVolume) 
 	}
 	var refs []string
 	for _, p := range found[:min(len(found), 10)] {
-		refs = append(refs, VolumeRef(v, p))
+		if p.Live() {
+			refs = append(refs, VolumeRef(v, p))
+		} else {
+			refs = append(refs, p.ID)
+		}
 	}
 	slices.Sort(refs)
 	return nil, apierr.Invalid("volume %s is ambiguous (%d matches); use one of: %s", ref, len(found), strings.Join(refs, ", "))
@@ -121,7 +128,7 @@ type Usage func(volumeID string) (int64, bool)
 // PresentVolume returns a volume as the API reports it.
 func PresentVolume(v *state.View, p *state.PersistentVolume, usage Usage) volumespec.Volume {
 	out := volumespec.Volume{
-		ID: p.ID, Name: p.Name, Ref: VolumeRef(v, p), CreatedAt: p.CreatedAt, Phase: p.Phase, Message: p.Message,
+		ID: p.ID, Name: p.Name, Ref: VolumeRef(v, p), CreatedAt: p.CreatedAt, Phase: p.Phase, Message: cmp.Or(p.Message, VolumeProblem(v, p)),
 		Location: p.Location, Node: binding.Hostname(v, p), Class: p.Class, Claimed: p.Claimed, Available: p.Available,
 		Replica: p.Replica, Slots: p.Slots, Services: serviceNames(binding.Services(v, p)),
 		IdleSince: p.IdleSince, DeleteAt: p.DeleteAt, Operation: p.Operation, BackupAt: p.BackupAt,
@@ -140,6 +147,30 @@ func PresentVolume(v *state.View, p *state.PersistentVolume, usage Usage) volume
 		}
 	}
 	return out
+}
+
+// VolumeProblem returns what an operator should know about a live volume, or "".
+func VolumeProblem(v *state.View, p *state.PersistentVolume) string {
+	switch {
+	case !p.Live():
+		return ""
+	case p.Message != "":
+		return p.Message
+	case p.Alert > 0:
+		return fmt.Sprintf("over %d%% of its size is used", p.Alert)
+	}
+	latest := map[string]*state.VolumeOperation{} // by type
+	for op := range v.OperationsOfVolume(p.ID) {
+		if last := latest[op.Type]; op.Background && op.Done && (last == nil || op.UpdatedAt.After(last.UpdatedAt)) {
+			latest[op.Type] = op
+		}
+	}
+	for _, kind := range slices.Sorted(maps.Keys(latest)) {
+		if op := latest[kind]; op.Error != "" && op.Error != state.Superseded {
+			return "its scheduled " + kind + " failed: " + op.Error
+		}
+	}
+	return ""
 }
 
 // PresentClaim returns a claim as the API reports it.

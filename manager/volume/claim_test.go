@@ -121,7 +121,7 @@ func TestSharedStorageIsFenced(t *testing.T) {
 func TestSmallestRegisteredVolumeIsBoundOnce(t *testing.T) {
 	run(t, 2, func(c *cluster) {
 		for _, r := range []volumespec.Register{{Name: "small", Node: "h1", Size: gib}, {Name: "medium", Node: "h2", Size: 5 * gib}, {Name: "large", Node: "h3", Size: 9 * gib}} {
-			r.Path = "/srv/" + r.Name
+			r.Path, r.Class = "/srv/"+r.Name, volumespec.DefaultClass
 			c.locked(func() { c.put(address{r.Node, r.Path}) })
 			c.ok(c.post("volumes", r))
 		}
@@ -333,5 +333,17 @@ func TestDataOfAnEarlierClusterIsAdopted(t *testing.T) {
 		if list := get[[]volumespec.Volume](c, "volumes"); len(list) != 1 || !list[0].Claimed {
 			c.t.Errorf("volumes: %+v", list)
 		}
+	})
+}
+
+func TestRegisteredVolumeWithoutAClassIsBoundByName(t *testing.T) {
+	run(t, 2, func(c *cluster) {
+		c.locked(func() { c.put(address{"h3", "/srv/tax"}) })
+		c.ok(c.post("volumes", volumespec.Register{Name: "tax", Node: "h3", Path: "/srv/tax"}))
+		c.claim(volumespec.Claim{Name: "cache"})
+		c.create("cache", mounts("cache"), on("h3"))
+		c.expect("cache", "1:h3:2")
+		c.create("tax", mounts("tax"))
+		c.expect("tax", "1:h3:1")
 	})
 }

@@ -51,8 +51,9 @@ type hosts struct {
 	unrecorded map[string][]volumespec.Location // by host
 	containers map[string]*container            // by task ID
 	stopTime   time.Duration
-	broken     string // a host that rejects tasks
-	overlaps   int    // starts beside a task of the same slot on the same data
+	slow       time.Duration // delays each inventory
+	broken     string        // a host that rejects tasks
+	overlaps   int           // starts beside a task of the same slot on the same data
 }
 
 func newHosts(t *testing.T, store *statetest.Store) *hosts {
@@ -180,7 +181,12 @@ func (a agent) inUse(d *data) bool {
 	return false
 }
 
-func (a agent) Inventory(_ context.Context, r volumerpc.InventoryRequest) (volumerpc.Inventory, error) {
+func (a agent) Inventory(ctx context.Context, r volumerpc.InventoryRequest) (volumerpc.Inventory, error) {
+	var delay time.Duration
+	a.locked(func() { delay = a.slow })
+	if err := backoff.Pause(ctx, delay); err != nil || a.tasks.View().Node(a.nodeID) == nil {
+		return volumerpc.Inventory{}, errdefs.ErrUnavailable
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	out := volumerpc.Inventory{

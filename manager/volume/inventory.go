@@ -103,6 +103,11 @@ func (s *survey) plan(v *state.View) (changes []state.Change) {
 }
 
 func (s *survey) isSameData(v *state.View, p *state.PersistentVolume, seen volumerpc.Observation) bool {
+	for o := range v.VolumesOfNode(s.nodeID) {
+		if p.Location.Driver == volumespec.Docker && !p.Inactive && !o.Inactive && o.Location.EngineName == p.Location.EngineName {
+			return false // it has a record already, and deleting one of two would delete the data of both
+		}
+	}
 	return seen.Exists && binding.Down(v.Node(p.Location.NodeID)) && (p.Inactive || !replaced(p, seen))
 }
 

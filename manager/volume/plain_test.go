@@ -201,7 +201,9 @@ func TestExistingVolumesAreAdopted(t *testing.T) {
 		c.expect("a", "1:h3:1")
 		c.create("backup", mounts("one"))
 		c.expect("backup", "1:h3:1")
-		c.create("elsewhere", mounts("one"), on("h1"))
+		if warnings := c.create("elsewhere", mounts("one"), on("h1")); len(warnings) != 1 || !strings.Contains(warnings[0], "exclude node h3") {
+			c.t.Errorf("warnings about a new copy: %q", warnings)
+		}
 		c.expect("elsewhere", "1:h1:6")
 
 		c.create("b", mounts("two"))
@@ -302,5 +304,38 @@ func TestFinalizationDoesNotPinRemoteVolumes(t *testing.T) {
 			c.t.Errorf("volumes %+v: %s", list, c.why("db"))
 		}
 		c.refused(c.post("volume-claims", volumespec.Claim{Name: "data"}), "on remote storage")
+	})
+}
+
+func TestRejoinedHostHasOneRecordOfAGlobalVolume(t *testing.T) {
+	run(t, 2, func(c *cluster) {
+		c.create("agent", mounts("state"), statetest.Global)
+		c.node("h3", statetest.Down)
+		c.store.Apply(state.Delete(state.KindNode, "h3"))
+		c.locked(func() { c.slow = 5 * time.Second })
+		c.join("new", "h3")
+		c.settle()
+		if list := get[[]volumespec.Volume](c, "volumes"); len(list) != 3 || c.volume("state@h3").Location.NodeID != "new" || c.count("agent") != 3 {
+			c.t.Errorf("volumes %+v: %s", list, c.why("agent"))
+		}
+	})
+}
+
+func TestUndeleteReplacesALostVolume(t *testing.T) {
+	run(t, 2, func(c *cluster) {
+		c.database()
+		c.update("db", scale(0))
+		c.ok(c.post("volumes/data/rebind", volumespec.Rebind{Empty: true}))
+		c.update("db", scale(1), on("h1"))
+		c.update("db", scale(0), anywhere)
+		c.locked(func() { delete(c.disk, address{"h1", "data"}) })
+		c.update("db", scale(1))
+		old := c.trash()[0].ID
+		c.waits("db", "shoal volume undelete "+old)
+		c.ok(c.post("volumes/"+old+"/undelete", volumespec.Undelete{}))
+		c.expect("db", "1:h2:1")
+		if trash := c.trash(); len(trash) != 0 {
+			c.t.Errorf("trash: %+v", trash)
+		}
 	})
 }

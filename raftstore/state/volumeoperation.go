@@ -41,6 +41,9 @@ type VolumeOperation struct {
 	Garbage []volumespec.Location `json:",omitempty"`
 }
 
+// Superseded is the Error of a background operation that gave way to a user's.
+const Superseded = "superseded by another operation"
+
 // VolumePart is the share of one volume in an operation. Unused locations have no ID.
 type VolumePart struct {
 	VolumeID string

@@ -2,6 +2,7 @@ package volume
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -129,10 +130,13 @@ func (a *Agent) Copy(ctx context.Context, r volumerpc.CopyRequest, report volume
 	var size usage
 	err := a.fill(ctx, r.To, func(ctx context.Context, to place) (err error) {
 		t := pass{to: to, final: r.Final, report: report}
-		if r.Addr != "" {
-			size, err = a.copyRemote(ctx, r, t)
-		} else {
-			size, err = a.copyLocal(ctx, r.From, t)
+		size, err = a.copyOnce(ctx, r, t)
+		// A loop file cannot grow to hold two versions of a large file, but all data fits once.
+		if to.Driver == volumespec.XFS && errors.Is(err, errTargetFull) {
+			t.emptied = true
+			if err = cmp.Or(discard(to.data), makeData(to.data)); err == nil {
+				size, err = a.copyOnce(ctx, r, t)
+			}
 		}
 		if err != nil || !r.Final {
 			return err
@@ -140,6 +144,16 @@ func (a *Agent) Copy(ctx context.Context, r volumerpc.CopyRequest, report volume
 		return flush(to.data)
 	})
 	return volumerpc.Result{Bytes: []int64{size.Allocated}}, err
+}
+
+// errTargetFull marks a pass that ran out of space.
+var errTargetFull = errors.New("not enough space")
+
+func (a *Agent) copyOnce(ctx context.Context, r volumerpc.CopyRequest, t pass) (usage, error) {
+	if r.Addr != "" {
+		return a.copyRemote(ctx, r, t)
+	}
+	return a.copyLocal(ctx, r.From, t)
 }
 
 func (a *Agent) copyLocal(ctx context.Context, from volumespec.Location, t pass) (usage, error) {
@@ -172,23 +186,24 @@ func (a *Agent) offer(ctx context.Context, s source, final bool) (usage, error) 
 
 // pass is one run of rsync.
 type pass struct {
-	to     place
-	size   usage // of the source
-	final  bool
-	local  bool
-	live   bool             // containers can mount the source
-	report volumerpc.Report // may be nil
+	to      place
+	size    usage // of the source
+	final   bool
+	emptied bool // the target was just cleared, and XFS reports the freed space with a delay
+	local   bool
+	live    bool             // containers can mount the source
+	report  volumerpc.Report // may be nil
 }
 
 // reserve checks the free space. rsync writes a changed file beside the old one, so a
 // pass that precedes another fails early if there is no room for that.
 func (t pass) reserve(ctx context.Context) error {
 	have, err := measure(ctx, t.to.data)
-	if err != nil {
+	if err != nil || t.emptied {
 		return err
 	}
 	need := t.size.Allocated - have.Allocated
-	if !t.final {
+	if !t.final && t.to.Driver != volumespec.XFS {
 		need += t.size.Largest
 	}
 	return checkSpace(t.to.data, need)
@@ -276,7 +291,7 @@ func (t pass) classify(err error) error {
 	code, text := exitCode(err), err.Error()
 	switch {
 	case strings.Contains(text, "No space left on device"), strings.Contains(text, "quota exceeded"):
-		return apierr.Precondition("not enough space in %s; free some space or choose another node: %v", t.to.data, err)
+		return fmt.Errorf("%w %w", errTargetFull, apierr.Precondition("in %s; free some space or choose another node: %v", t.to.data, err))
 	case t.live && !t.final && (code == exitVanished || code == exitPartial && !strings.Contains(text, "[receiver]") && !strings.Contains(text, "[generator]")):
 		return nil // files of a live volume changed while they were read
 	case slices.Contains([]int{protocol, startup, socket, stream, signal, timeout, killed, exitVanished}, code) && !strings.Contains(text, "@ERROR"):

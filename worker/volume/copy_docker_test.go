@@ -234,3 +234,17 @@ func TestDockerBackupRemovesStaleLocks(t *testing.T) {
 		t.Errorf("locks remain: %s", locks)
 	}
 }
+
+func TestDockerCopyOfANearlyFullImage(t *testing.T) {
+	n := newNode(t)
+	from, data := n.active(volumespec.Storage{Driver: volumespec.Directory})
+	to := n.of(volumespec.XFS)
+	to.Size = 320 << 20
+	n.sh(data, "yes | head -c 150M > big")
+	_, err := n.Copy(t.Context(), volumerpc.CopyRequest{From: from, To: to}, nil)
+	n.ok(err)
+	n.sh(data, "echo changed | dd of=big conv=notrunc status=none")
+	_, err = n.Copy(t.Context(), volumerpc.CopyRequest{From: from, To: to, Final: true}, nil)
+	n.ok(err)
+	n.sh(data, "cmp big "+n.data(to)+"/big")
+}

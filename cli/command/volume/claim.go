@@ -23,8 +23,8 @@ func create(s *command.Shell) *command.Command {
 		source string
 		f      = newClaimFlags()
 	)
-	f.Text(&f.given.Class, "class", "Volume class").Def("the default class")
-	f.Choice(&f.given.Per, "per", `One volume for all tasks, or one for each replica ("service", "replica")`, volumespec.PerService, volumespec.PerReplica).Def(`"service"`)
+	f.Text(&f.given.Class, "class", "Volume class").Def("from 'shoal volume class ls'")
+	f.Choice(&f.given.Per, "per", "One volume for all tasks, or one for each replica", volumespec.PerService, volumespec.PerReplica).Def(`"service"`)
 	f.Add(funcValue(f.labels.add), "list", "label", "Label of the claim, repeatable (format: KEY=VALUE)")
 	f.Add(funcValue(func(from string) error {
 		var named bool

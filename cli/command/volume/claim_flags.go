@@ -30,21 +30,21 @@ func newClaimFlags() *claimFlags {
 	f.Add(funcValue(func(s string) (err error) {
 		c.Access, err = volumespec.ParseAccess(s)
 		return err
-	}), "string", "access", `Access mode: "single-writer" (rwop), "node" (rwo), "one-writer", "many" (rwx) or "read-only" (rox)`).
+	}), "string", "access", "Access mode; the aliases rwop, rwo, rwx and rox work too").
 		Words = []string{"single-writer", "node", "one-writer", "many", "read-only"}
-	f.Choice(&f.scope, "scope", `Docker's form of --access, with --sharing ("single", "multi")`, "single", "multi")
-	f.Choice(&f.sharing, "sharing", `Docker's form of --access, with --scope ("none", "readonly", "onewriter", "all")`, "none", "readonly", "onewriter", "all")
+	f.Choice(&f.scope, "scope", "Docker's form of --access, with --sharing", "single", "multi")
+	f.Choice(&f.sharing, "sharing", "Docker's form of --access, with --scope", "none", "readonly", "onewriter", "all")
 	f.Add(funcValue(func(s string) (err error) {
 		if s != "" { // an empty value removes the owner
 			c.Owner, err = option.Owner(s)
 		}
 		return err
 	}), "string", "owner", "Owner of a new volume's root directory (format: UID[:GID])")
-	f.Choice(&c.OnNodeLoss, "on-node-loss", `What a task does when the volume's node is unavailable ("wait", "empty", or the cluster's "default")`, volumespec.Wait, volumespec.Empty, "default")
-	f.Choice(&c.OnScaleDown, "on-scale-down", `What happens to the volume of a removed replica ("keep", "delete")`, volumespec.Keep, volumespec.Delete)
-	f.Choice(&c.OnDelete, "on-delete", `What happens to the claim when its last service is removed ("keep", "delete")`, volumespec.Keep, volumespec.Delete)
+	f.Choice(&c.OnNodeLoss, "on-node-loss", "What a task does when the volume's node is unavailable", volumespec.Wait, volumespec.Empty, "default")
+	f.Choice(&c.OnScaleDown, "on-scale-down", "What happens to the volume of a removed replica", volumespec.Keep, volumespec.Delete)
+	f.Choice(&c.OnDelete, "on-delete", "What happens to the claim when its last service is removed", volumespec.Keep, volumespec.Delete)
 	f.Text(&c.Group, "group", "Group, for mounts with type=cluster,source=group:NAME")
-	f.Choice(&c.Availability, "availability", `Whether tasks may use the volume ("active", "pause", "drain")`, volumespec.Active, volumespec.Pause, volumespec.Drain)
+	f.Choice(&c.Availability, "availability", "Whether tasks may use the volume", volumespec.Active, volumespec.Pause, volumespec.Drain)
 
 	const maxKeep = 1000
 	f.Add(durationValue{&f.snapshotEvery}, "duration", "snapshot-every", "Take a snapshot at this interval; 0 removes the schedule")

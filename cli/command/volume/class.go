@@ -43,12 +43,12 @@ type classFlags struct {
 func newClassFlags() *classFlags {
 	f := &classFlags{Flags: &command.Flags{}}
 	c := &f.given
-	f.Choice((*string)(&c.Driver), "driver,d", `Storage driver ("directory", "xfs", "shared", "nfs", "plugin")`,
+	f.Choice((*string)(&c.Driver), "driver,d", "Storage driver",
 		string(volumespec.Directory), string(volumespec.XFS), string(volumespec.Shared), string(volumespec.NFS), string(volumespec.Plugin))
 	f.Text(&c.Path, "path", "Parent directory of the volumes, or the export of an NFS server")
 	f.Text(&c.Server, "server", "Address of the NFS server")
 	f.Text(&c.Plugin, "plugin", "Name of the Docker volume plugin")
-	f.Choice((*string)(&c.Reclaim), "reclaim", `What happens to a volume when its claim is removed ("keep", "trash", "delete")`,
+	f.Choice((*string)(&c.Reclaim), "reclaim", "What happens to a volume when its claim is removed",
 		string(volumespec.ReclaimKeep), string(volumespec.ReclaimTrash), string(volumespec.ReclaimDelete))
 	f.Add(durationValue{&c.TrashTime}, "duration", "trash-time", "How long removed volumes can be undeleted").Def("72h")
 	f.Toggle(&c.Default, "default", "Use this class for claims that name none")

@@ -3,6 +3,7 @@ package volume
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -39,6 +40,12 @@ func list(s *command.Shell) *command.Command {
 		Run: connected(s, func(ctx context.Context, api *client.Client, _ []string) error {
 			if l.trash && (l.orphans || l.Changed("unused")) {
 				return errors.New("--trash cannot be combined with --orphans or --unused")
+			}
+			phases := []string{"pending", "ready", "lost", "available", "unbound", "trashed"}
+			for _, phase := range l.Filter.Value().Get("phase") {
+				if !slices.Contains(phases, phase) {
+					return fmt.Errorf("invalid filter phase=%s: use one of %s", phase, strings.Join(phases, ", "))
+				}
 			}
 			now := time.Now()
 			volumes, err := l.volumes(ctx, api, now)
@@ -86,7 +93,7 @@ func orphan(v volumespec.Volume) bool {
 
 func matches(f filters.Args, v volumespec.Volume) bool {
 	phase := string(v.Phase)
-	if v.Available {
+	if v.Available && v.Phase == volumespec.Ready {
 		phase = "available"
 	}
 	return hasPrefix(f, "id", v.ID) && hasPrefix(f, "name", v.Name, v.Ref) && equals(f, "class", v.Class) && equals(f, "driver", string(v.Location.Driver)) &&

@@ -79,11 +79,13 @@ func undelete(s *command.Shell) *command.Command {
 	f.Text(&u.As, "as", "New name, required if the old one is in use")
 	return &command.Command{
 		Name: "undelete", Operands: "[OPTIONS] VOLUME", Short: "Take a volume out of the trash",
-		Long:  "VOLUME is a name or an ID from 'shoal volume ls --trash'.",
+		Long:  "VOLUME is a name or an ID from 'shoal volume ls --trash'. It takes the place of a lost volume with its name.",
 		Flags: f, Min: 1, Max: 1,
-		Run: forEach(s, func(ctx context.Context, api *client.Client, ref string) error {
-			return api.UndeleteVolume(ctx, ref, u)
-		}),
+		Run: func(ctx context.Context, args []string) error {
+			return forEach(s, func(ctx context.Context, api *client.Client, _ string) error {
+				return api.UndeleteVolume(ctx, args[0], u)
+			})(ctx, []string{cmp.Or(u.As, args[0])}) // prints the name that it has now
+		},
 	}
 }
 
@@ -109,7 +111,7 @@ func rebind(s *command.Shell) *command.Command {
 		r volumespec.Rebind
 		f = &command.Flags{}
 	)
-	f.Toggle(&r.Empty, "empty", "Start again with an empty volume; the old data goes to the trash")
+	f.Toggle(&r.Empty, "empty", "Start again with an empty volume, if no task is running on it; the old data goes to the trash")
 	f.Toggle(&r.Keep, "keep", "Choose this copy for waiting tasks, or accept the data that a lost volume's node has now")
 	f.Toggle(&r.NodeOff, "node-off", "Declare that the node that last wrote to this shared volume is powered off")
 	f.Text(&r.To, "to", "Bind a volume that has no claim to this claim (format: CLAIM or CLAIM.REPLICA)")
@@ -136,7 +138,7 @@ func register(s *command.Shell) *command.Command {
 		f = &command.Flags{}
 	)
 	f.Text(&r.Node, "node", "Node that has the directory; required unless the class is shared")
-	f.Text(&r.Class, "class", "Class of the claims that may bind it").Def("the default class")
+	f.Text(&r.Class, "class", "Let any claim of this class bind it, not only the one with its name")
 	f.Add(sizeValue{&r.Size}, "bytes", "size", "Capacity to offer, such as 20G")
 	return &command.Command{
 		Name: "register", Operands: "[OPTIONS] NAME PATH", Short: "Add an existing directory as a volume",
@@ -161,7 +163,7 @@ func settings(s *command.Shell) *command.Command {
 		onNodeLoss string
 		f          = &command.Flags{}
 	)
-	f.Choice(&onNodeLoss, "on-node-loss", `What a task does when its volume's node is unavailable ("wait", "empty")`, volumespec.Wait, volumespec.Empty)
+	f.Choice(&onNodeLoss, "on-node-loss", "What a task does when its volume's node is unavailable", volumespec.Wait, volumespec.Empty)
 	return &command.Command{
 		Name: "settings", Operands: "[OPTIONS]", Short: "Show or change the cluster's defaults for volumes",
 		Flags: f, Max: 0,

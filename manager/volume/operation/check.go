@@ -16,7 +16,7 @@ import (
 )
 
 // errSuperseded ends a background operation that is in the way of a user's.
-var errSuperseded = errors.New("superseded by another operation")
+var errSuperseded = errors.New(state.Superseded)
 
 // obstacle returns why an operation's current step cannot continue or be recorded. The
 // error is ErrUnavailable if it may pass.

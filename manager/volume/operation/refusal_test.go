@@ -63,6 +63,7 @@ func TestRefusals(t *testing.T) {
 		`invalid snapshot name "../x"`:      {snapshot("db", "../x"), nil},
 		"reserved for scheduled":            {snapshot("db", "auto-1"), nil},
 		"snapshot s1 of volume db":          {restore(volumespec.Restore{Snapshot: "s1"}), nil},
+		"is the registered directory":       {restore(volumespec.Restore{Snapshot: "s1"}), volume(func(p *state.PersistentVolume) { p.Location.External = true })},
 		"exactly one of":                    {restore(volumespec.Restore{}), nil},
 		"no complete standby copy":          {promote("db"), nil},
 		"volume db already exists":          {clone("db", volumespec.Clone{Claim: volumespec.Claim{Name: "db"}}), nil},

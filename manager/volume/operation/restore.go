@@ -73,6 +73,9 @@ func (pl *Planner) restoreVolume(ref string, r volumespec.Restore, backup Found)
 	if err != nil {
 		return nil, "", err
 	}
+	if l := p.Location; l.External && l.Driver != volumespec.Docker && p.Phase != volumespec.Lost && (!l.Driver.Local() || !down(pl.v, l.NodeID)) {
+		return nil, "", apierr.Conflict(`volume %s is the registered directory %s, which shoal does not overwrite: restore to another name, or clone a snapshot with "shoal volume create --from"`, ref, l.Path)
+	}
 	if p.Location.Driver.Local() && !down(pl.v, p.Location.NodeID) {
 		node = p.Location.NodeID
 	}
