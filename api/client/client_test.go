@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -70,7 +71,7 @@ func requests(t *testing.T) map[string]error {
 		http.Error(w, r.Method+" "+r.RequestURI, http.StatusConflict)
 	})
 	ctx, v := t.Context(), swarm.Version{Index: 7}
-	return map[string]error{
+	all := map[string]error{
 		"POST /services/create":                                 errOf(c.CreateService(ctx, api.ServiceSpec{})),
 		"POST /services/web/update?rollback=previous&version=7": errOf(c.UpdateService(ctx, "web", v, api.ServiceSpec{}, client.UpdateServiceOptions{Rollback: "previous"})),
 		"POST /swarm/init":                                      errOf(c.InitSwarm(ctx, api.InitRequest{})),
@@ -123,6 +124,8 @@ func requests(t *testing.T) map[string]error {
 		"GET /shoal/v1/debug/profile?seconds=5":              c.Profile(ctx, "profile", 5, io.Discard),
 		"GET /shoal/v1/debug/trace?seconds=5":                c.Profile(ctx, "trace", 5, io.Discard),
 	}
+	maps.Copy(all, volumeRequests(ctx, c))
+	return all
 }
 
 func TestRequests(t *testing.T) {
