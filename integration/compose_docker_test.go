@@ -60,6 +60,7 @@ func elsewhere(t *testing.T, s *site) (remove func()) {
 	value := filepath.Join(t.TempDir(), "value")
 	ok(t, os.WriteFile(value, []byte("from elsewhere"), 0o600))
 	docker(t, h1, "network", "create", "--driver", "overlay", "shared")
+	docker(t, h1, "volume", "create", "compose-outside")
 	docker(t, h1, "secret", "create", "shared", value)
 	docker(t, h1, "config", "create", "shared", value)
 	return func() {

@@ -27,7 +27,7 @@ func TestRealStack(t *testing.T) {
 		hosts    []lab.HostConfig
 	}{
 		{"open", true, []lab.HostConfig{{}}},
-		{"installed", false, []lab.HostConfig{{Firewall: lab.UFW}}},
+		{"installed", true, []lab.HostConfig{{Firewall: lab.UFW}}},
 		{"newest", false, []lab.HostConfig{{Engine: "newest", Firewall: lab.UFW}}},
 		{"26", true, []lab.HostConfig{{Engine: "26", Firewall: lab.UFW}}},
 		{"containerd-store", true, []lab.HostConfig{{Engine: "newest", ContainerdStore: true, Firewall: lab.UFW}}},
