@@ -13,11 +13,13 @@ import (
 
 	"shoal/cli"
 	"shoal/integration/lab"
+	"shoal/internal/tiertest"
 )
 
 // TestExamples types the examples of --help, all of them, on hosts that have an
 // engine and nothing else, where everything is in its usual place.
 func TestExamples(t *testing.T) {
+	tiertest.FullOnly(t)
 	t.Parallel()
 	s := newSite(t, 3)
 	for _, h := range s.Hosts() {
