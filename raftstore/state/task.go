@@ -47,6 +47,10 @@ type Task struct {
 	Unmoved Unmoved `json:",omitzero"`
 	// Volumes are bound in the update that assigns the node. Each volume appears once.
 	Volumes []TaskVolume `json:",omitempty" level:"2"`
+
+	// In the allocator's 512-byte size class, the same field of all tasks falls into few
+	// cache sets, which slows down scans. Remove this once the struct is larger than that.
+	_ [16]byte
 }
 
 // Kind implements Object.
