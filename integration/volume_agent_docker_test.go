@@ -164,3 +164,23 @@ func TestVolumeAgents(t *testing.T) {
 	ok(errors.Join(err, source.Delete(ctx, l), source.Delete(ctx, l)))
 	expect("deleted", true, false)
 }
+
+func TestTaskMountsAPluginClaim(t *testing.T) {
+	tiertest.FullOnly(t)
+	t.Parallel()
+	s := formSite(t, 2, 1)
+	h1, h2 := s.Host(1), s.Host(2)
+	root := serveVolumePlugin(t, h2)
+	shoal(t, h1, "volume", "class", "create", "--driver", "plugin", "--plugin", "dirs", "--opt", "dir=a", "--constraint", "node.hostname==h2", "dirs")
+	shoal(t, h1, "volume", "create", "--class", "dirs", "--access", "single-writer", "data")
+	shoal(t, h1, "service", "create", "--no-resolve-image", "--name", "web", "--mount", "src=data,dst=/data", image)
+	ok(t, os.WriteFile(filepath.Join(root, "a", "f"), []byte("stored by the plugin"), 0o600))
+	shoal(t, h1, "service", "update", "--no-resolve-image", "--force", "web")
+	id := s.converged(t, h1, "web", 1)[0].Status.ContainerStatus.ContainerID
+	if out, err := h2.Docker(t.Context(), "cp", id+":/data/f", "-"); err != nil || !strings.Contains(out, "stored by the plugin") {
+		t.Errorf("the replacement task lacks the plugin's data: %v", err)
+	}
+	shoal(t, h1, "service", "rm", "web")
+	shoal(t, h1, "volume", "rm", "--purge", "data")
+	waitFor(t, "the plugin to delete the data", func() (string, bool) { return "it exists", !exists(filepath.Join(root, "a")) })
+}
