@@ -17,7 +17,7 @@ import (
 )
 
 // record is written before the data of a docker location moves into or out of the engine.
-// It tells recoverDocker which copy is valid after a crash.
+// recoverDocker uses it to find the valid copy after a crash.
 type record struct {
 	Name string
 	// Live is the identity of the engine's copy. While that exists, a staged copy is outdated.
