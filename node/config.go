@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"shoal/api/volumerpc"
 	"shoal/internal/apierr"
 	"shoal/node/statedir"
 	"shoal/raftstore"
@@ -35,8 +34,6 @@ type Config struct {
 	Log     *slog.Logger // slog.Default()
 	// WorkerEngine runs the tasks instead of Engine, in tests.
 	WorkerEngine worker.Engine
-	// VolumeAgent serves the leader's volume calls instead of the worker's agent, in tests.
-	VolumeAgent volumerpc.Agent
 	// TuneStore adjusts the configuration of the Raft store; nil keeps the defaults.
 	TuneStore func(*raftstore.Config)
 	// Helpers says that this program calls worker.RunHelper.

@@ -51,7 +51,7 @@ func (m *member) capabilities() []string {
 	if m.cfg.Level < state.LevelCapabilities {
 		return nil
 	}
-	if m.cfg.WorkerEngine != nil && m.cfg.VolumeAgent == nil {
+	if m.cfg.WorkerEngine != nil {
 		return assignment.Capabilities()
 	}
 	return append(assignment.Capabilities(), assignment.CapabilityVolumes)

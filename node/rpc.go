@@ -35,8 +35,8 @@ func (m *member) rpcs() authz.Handlers {
 }
 
 func (m *member) serveVolumes(w http.ResponseWriter, r *http.Request) {
-	agent := m.cfg.VolumeAgent
-	if own := m.worker.Volumes(); agent == nil && own != nil {
+	var agent volumerpc.Agent
+	if own := m.worker.Volumes(); own != nil {
 		agent = own
 	}
 	volumerpc.NewHandler(agent).ServeHTTP(w, r)

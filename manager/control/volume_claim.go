@@ -149,20 +149,13 @@ func PlanClaimUpdate(v *state.View, old *state.VolumeClaim, spec volumespec.Clai
 		return nil, apierr.Conflict(`class and per cannot change while claim %s has a volume; copy it to a new claim with "shoal volume create --from"`, spec.Name)
 	case spec.Size < old.Spec.Size:
 		return nil, errShrink(spec.Name, old.Spec.Size, spec.Size)
-	case spec.Access != old.Spec.Access && slices.ContainsFunc(volumes, func(p *state.PersistentVolume) bool { return mounted(v, p) }):
+	case spec.Access != old.Spec.Access && slices.ContainsFunc(volumes, v.VolumeHasTasks):
 		return nil, apierr.Conflict("access cannot change while claim %s is mounted; scale its services to 0 first", spec.Name)
 	}
 	changes, err := grow(v, volumes, spec.Size)
 	next := *old
 	next.Spec = spec
 	return append(changes, state.Put(&next)), err
-}
-
-func mounted(v *state.View, p *state.PersistentVolume) bool {
-	for range v.TasksOfVolume(p.ID) {
-		return true
-	}
-	return false
 }
 
 func errShrink(name string, from, to int64) error {

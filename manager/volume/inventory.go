@@ -127,7 +127,7 @@ func isForgettable(v *state.View, p *state.PersistentVolume) bool {
 	for range v.VolumeSnapshots(p.ID) {
 		return false
 	}
-	return p.Location.Driver == volumespec.Docker && !p.Claimed && len(p.Slots) == 0 && p.Operation == "" && !hasTasks(v, p)
+	return p.Location.Driver == volumespec.Docker && !p.Claimed && len(p.Slots) == 0 && p.Operation == "" && !v.VolumeHasTasks(p)
 }
 
 func (s *survey) observe(v *state.View, p *state.PersistentVolume, seen volumerpc.Observation) {
@@ -136,7 +136,7 @@ func (s *survey) observe(v *state.View, p *state.PersistentVolume, seen volumerp
 	}
 	switch {
 	case p.Phase == volumespec.Pending:
-		if !seen.Exists && !hasTasks(v, p) && p.Operation == "" {
+		if !seen.Exists && !v.VolumeHasTasks(p) && p.Operation == "" {
 			p.Location, p.Hostname = volumespec.Location{}, ""
 		} else if seen.InUse {
 			p.Phase = volumespec.Ready

@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -185,10 +186,5 @@ func (c *Controller) Refresh(ctx context.Context, names []string) {
 }
 
 func isBound(v *state.View, name string) bool {
-	for _, p := range binding.Copies(v, name) {
-		if hasTasks(v, p) {
-			return true
-		}
-	}
-	return v.VolumeClaim(name) != nil
+	return slices.ContainsFunc(binding.Copies(v, name), v.VolumeHasTasks) || v.VolumeClaim(name) != nil
 }

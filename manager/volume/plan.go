@@ -97,7 +97,7 @@ func followTasks(v *state.View, p *state.PersistentVolume, now time.Time) {
 			p.Location.NodeID = ""
 		}
 	}
-	if hasTasks(v, p) {
+	if v.VolumeHasTasks(p) {
 		p.IdleSince = time.Time{}
 	} else if p.IdleSince.IsZero() {
 		p.IdleSince = now.UTC().Round(0)
@@ -113,17 +113,10 @@ func hadContainer(v *state.View, p *state.PersistentVolume) bool {
 	return false
 }
 
-func hasTasks(v *state.View, p *state.PersistentVolume) bool {
-	for range v.TasksOfVolume(p.ID) {
-		return true
-	}
-	return false
-}
-
 // reclaim applies a claim's on_delete and on_scale_down. Both go through the trash.
 func reclaim(v *state.View, p *state.PersistentVolume, now time.Time) []state.Change {
 	claim := v.ClaimOf(p)
-	if claim == nil || len(p.Slots) == 0 || p.Operation != "" || hasTasks(v, p) {
+	if claim == nil || len(p.Slots) == 0 || p.Operation != "" || v.VolumeHasTasks(p) {
 		return nil
 	}
 	var services []*state.Service

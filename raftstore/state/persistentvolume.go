@@ -137,6 +137,9 @@ func (v *View) TasksOfVolume(id string) iter.Seq[*Task] {
 	return v.tables.tasks.indexes[byVolume].equal(id)
 }
 
+// VolumeHasTasks reports whether TasksOfVolume yields any task.
+func (v *View) VolumeHasTasks(p *PersistentVolume) bool { return first(v.TasksOfVolume(p.ID)) != nil }
+
 func taskVolumes(t *Task, yield func(string)) {
 	if t.Status.State.Terminal() {
 		return
