@@ -86,6 +86,11 @@ type Service struct {
 	DNSRR    bool             `json:"dnsrr,omitempty"` // its name means its tasks, not a VIP
 	Networks []ServiceNetwork `json:"networks,omitempty"`
 	Ports    []Port           `json:"ports,omitempty"` // published on all nodes
+	// Metered asks the node to count the connections that it balances for the service.
+	Metered bool `json:"metered,omitempty"`
+	// Wake asks the node to hold new connections while the service has no serving
+	// task, and to request one from the leader. It implies Metered.
+	Wake bool `json:"wake,omitempty"`
 }
 
 // ServiceNetwork is a service on one network.
