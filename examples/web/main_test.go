@@ -109,6 +109,9 @@ func TestHandlerTellsItsVersionAndHealth(t *testing.T) {
 		{"GET", "/healthz", 200, "ok"},
 		{"GET", "/sleep?d=1ms", 200, "slept 1ms"},
 		{"GET", "/sleep?d=never", 400, "invalid duration"},
+		{"GET", "/burn?ms=1", 200, "burned 1 ms on "},
+		{"GET", "/burn?ms=1001", 400, "from 0 to 1000"},
+		{"GET", "/burn", 400, "from 0 to 1000"},
 		{"GET", "/nothing", 404, ""},
 	} {
 		w := httptest.NewRecorder()

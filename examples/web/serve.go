@@ -49,7 +49,8 @@ func serve(ctx context.Context) error {
 }
 
 // handler is the site: / tells who answers, /healthz how it feels and PUT
-// /healthz?ok=false how it shall feel, /sleep?d=1s takes its time.
+// /healthz?ok=false how it shall feel, /sleep?d=1s takes its time, and
+// /burn?ms=10 uses CPU.
 func handler() http.Handler {
 	var sick atomic.Bool
 	mux := http.NewServeMux()
@@ -80,6 +81,7 @@ func handler() http.Handler {
 		case <-r.Context().Done():
 		}
 	})
+	mux.HandleFunc("GET /burn", burn)
 	return mux
 }
 
