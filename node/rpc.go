@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"shoal/api/route"
+	"shoal/api/usage"
 	"shoal/api/volumerpc"
 	"shoal/internal/httperr"
 	"shoal/manager"
@@ -28,6 +29,7 @@ func (m *member) rpcs() authz.Handlers {
 		"POST " + manager.PathRetire:      m.retire,
 		"GET " + manager.PathLevel:        m.tellLevel,
 		"GET " + manager.PathHostNetworks: m.listHostNetworks,
+		"GET " + usage.Path:               m.worker.ServeUsage,
 		"POST " + volumerpc.Path:          m.serveVolumes,
 		"POST " + volume.DataPath:         m.serveVolumeData,
 		relay.Path + "/":                  m.engineDoor().ServeHTTP,

@@ -32,6 +32,7 @@ import (
 	"shoal/worker/network"
 	"shoal/worker/pathcheck"
 	"shoal/worker/session"
+	"shoal/worker/usage"
 	"shoal/worker/volume"
 )
 
@@ -74,6 +75,7 @@ type Config struct {
 type Engine interface {
 	executor.Engine
 	network.Engine
+	usage.Engine
 }
 
 // Worker is the worker's side of a node.
@@ -91,6 +93,7 @@ type Worker struct {
 	volumes  *volume.Agent      // nil with Config.Engine
 	executor *executor.Executor
 	session  *session.Session
+	sampler  *usage.Sampler
 	presence *presence
 	close    func() error // of the engine
 }
@@ -135,6 +138,7 @@ func New(cfg Config) (*Worker, error) {
 		w.paths = pathcheck.New(pathcheck.Config{Engine: docker, Network: w.network, NodeID: cfg.NodeID, Args: []string{probeCommand}})
 	}
 	w.network.SetTasks(w.held.tasks())
+	w.sampler = w.newSampler()
 	if w.executor, err = executor.New(executor.Config{
 		Engine: w.engine, NodeID: cfg.NodeID, ClusterID: cfg.ClusterID, Network: w.network, Report: w.report, OnEngine: w.onEngine,
 		Values: w.values, Files: files, Volumes: volumes, Fetch: cfg.FetchImage, Configure: configure,
@@ -236,6 +240,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	group.Go(func() error { return w.executor.Run(ctx) })
 	group.Go(func() error { return w.presence.while(ctx, w.log, w.session.Run) })
 	group.Go(func() error { return w.remember(ctx) })
+	group.Go(func() error { return w.sampler.Run(ctx) })
 	if w.volumes != nil {
 		group.Go(func() error { return w.volumes.Run(ctx) })
 	}
@@ -254,6 +259,7 @@ func (w *Worker) apply(down assignment.Down) error {
 	if changesTasks(down) {
 		w.network.SetTasks(tasks)
 		w.executor.Set(tasks, complete)
+		w.sampler.Wake()
 	}
 	return nil
 }
@@ -287,6 +293,7 @@ func (w *Worker) AuditNetworks(ctx context.Context) (compared int, differences [
 func (w *Worker) report(taskID string, s taskstate.Status) {
 	w.held.setStatus(taskID, s)
 	w.session.Report(taskID, s)
+	w.sampler.Wake()
 }
 
 // Purge stops and removes all containers of a cluster, then its networks on the

@@ -175,6 +175,7 @@ func rpcRoutes() []Route {
 		{"POST /rpc/retire", NodeRPC, Update, Nodes, managers()},
 		{"GET /rpc/level", NodeRPC, Get, System, managers()},
 		{"GET /rpc/host-networks", NodeRPC, List, Networks, managers()},
+		{"GET /rpc/usage/", NodeRPC, Get, Tasks, managers()},
 		{"POST /rpc/volumes/", NodeRPC, Update, Volumes, managers()},
 		{"POST /rpc/volume-data", NodeRPC, Get, Volumes, nodes()}, // the handler checks the ticket
 		{"/rpc/engine/", NodeRPC, Impersonate, Containers, managers()},

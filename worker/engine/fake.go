@@ -54,6 +54,7 @@ type fakeContainer struct {
 	check  *time.Timer
 
 	commands []container.ExecOptions
+	usage    fakeUsage
 }
 
 type fakeWatch struct{ label, value string }

@@ -1,0 +1,32 @@
+package worker
+
+import (
+	"net/http"
+
+	"shoal/internal/taskstate"
+	"shoal/worker/usage"
+)
+
+func (w *Worker) newSampler() *usage.Sampler {
+	cfg := usage.Config{Engine: w.engine, Running: w.held.containers, Log: w.log}
+	if w.cfg.Engine == nil {
+		cfg.Root = "/"
+	}
+	return usage.New(cfg)
+}
+
+// ServeUsage serves the measurements of this node to a manager.
+func (w *Worker) ServeUsage(rw http.ResponseWriter, r *http.Request) { w.sampler.ServeHTTP(rw, r) }
+
+// containers lists the running containers, including those that are not healthy yet.
+func (h *held) containers() []usage.Container {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	var running []usage.Container
+	for _, t := range h.known {
+		if s := t.Status; s.ContainerID != "" && s.PID != 0 && s.State <= taskstate.Running {
+			running = append(running, usage.Container{TaskID: t.ID, ServiceID: t.ServiceID, Slot: t.Slot, ID: s.ContainerID, PID: s.PID})
+		}
+	}
+	return running
+}

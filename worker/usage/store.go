@@ -1,0 +1,131 @@
+package usage
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"shoal/api/usage"
+)
+
+// maxEnded bounds the history of a node whose tasks crash or finish in quick
+// succession. A series takes at most 7 KiB.
+const maxEnded = 1000
+
+// store holds the series of a node's tasks. It is safe for concurrent use.
+type store struct {
+	mu      sync.Mutex
+	series  map[string]*series // by task ID
+	running map[string]bool
+	ended   []string // oldest first
+}
+
+// setRunning starts the series of new tasks and closes those of tasks that ended.
+func (s *store) setRunning(containers []Container, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before := s.running
+	s.running = make(map[string]bool, len(containers))
+	for _, c := range containers {
+		s.running[c.TaskID] = true
+		if s.series[c.TaskID] == nil {
+			s.series[c.TaskID] = &series{serviceID: c.ServiceID, slot: c.Slot}
+		}
+	}
+	s.ended = slices.DeleteFunc(s.ended, func(id string) bool { return s.running[id] })
+	for id := range before {
+		switch {
+		case s.running[id]:
+		case len(s.series[id].points) == 0:
+			delete(s.series, id)
+		default:
+			s.series[id].recent = nil
+			s.ended = append(s.ended, id)
+		}
+	}
+	for len(s.ended) > 0 {
+		oldest := s.series[s.ended[0]]
+		if oldest.expire(now); len(oldest.points) > 0 && len(s.ended) <= maxEnded {
+			return
+		}
+		delete(s.series, s.ended[0])
+		s.ended = s.ended[1:]
+	}
+}
+
+func (s *store) add(taskID string, r reading) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.running[taskID] {
+		s.series[taskID].add(r)
+	}
+}
+
+func (s *store) current(now time.Time) []usage.Task {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var tasks []usage.Task
+	for _, id := range slices.Sorted(maps.Keys(s.running)) {
+		if cpu, memory, ok := s.series[id].current(now); ok {
+			tasks = append(tasks, usage.Task{ID: id, NanoCPUs: cpu, Memory: memory})
+		}
+	}
+	return tasks
+}
+
+// history returns the samples of one service, or of all if serviceID is empty.
+func (s *store) history(serviceID string, now time.Time) []usage.Series {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var all []usage.Series
+	for _, id := range slices.Sorted(maps.Keys(s.series)) {
+		t := s.series[id]
+		if t.expire(now); len(t.points) == 0 || serviceID != "" && t.serviceID != serviceID {
+			continue
+		}
+		samples := make([]usage.Sample, len(t.points))
+		for i, p := range t.points {
+			samples[i] = p.sample()
+		}
+		all = append(all, usage.Series{TaskID: id, ServiceID: t.serviceID, Slot: t.slot, Samples: samples})
+	}
+	return all
+}
+
+// profiles digests the samples by service.
+func (s *store) profiles(now time.Time) map[string]usage.Profile {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	profiles := map[string]usage.Profile{}
+	observed := map[string]*[maxPoints]bool{}
+	for _, t := range s.series {
+		if t.expire(now); len(t.points) == 0 {
+			continue
+		}
+		profile, ok := profiles[t.serviceID]
+		if !ok {
+			profile.MilliCPUs, observed[t.serviceID] = map[int64]int{}, new([maxPoints]bool)
+		}
+		for _, p := range t.points {
+			sample := p.sample()
+			profile.MilliCPUs[bucket(sample.NanoCPUs)]++
+			profile.PeakMemory = max(profile.PeakMemory, sample.Memory)
+			if seen := &observed[t.serviceID][int(p.interval)%maxPoints]; !*seen {
+				*seen = true
+				profile.Observed += usage.Resolution
+			}
+		}
+		profiles[t.serviceID] = profile
+	}
+	return profiles
+}
+
+// bucket returns thousandths of a CPU, rounded up to two significant digits.
+func bucket(nanoCPUs int64) int64 {
+	step := int64(1e6)
+	for nanoCPUs > 100*step {
+		step *= 10
+	}
+	return (nanoCPUs + step - 1) / step * step / 1e6
+}
