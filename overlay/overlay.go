@@ -28,6 +28,7 @@ import (
 	"shoal/api/assignment"
 	"shoal/internal/backoff"
 	"shoal/overlay/dns"
+	"shoal/overlay/hold"
 )
 
 // Config is what a Plane needs. Zero values take the default named.
@@ -40,6 +41,8 @@ type Config struct {
 	// OnHostChange is called when the underlay's MTU or PortConflicts has changed.
 	// It must not block. Optional.
 	OnHostChange func()
+	// Wake asks the leader to start a task of a sleeping service. Optional.
+	Wake func(ctx context.Context, serviceID string) error
 }
 
 const (
@@ -55,6 +58,7 @@ type Plane struct {
 	log     *slog.Logger
 	metrics *metrics
 	parts   *parts
+	meter   *meter
 
 	wake    chan struct{} // 1: something was set
 	damaged chan struct{} // 1: the kernel, or someone in it, has changed something
@@ -71,6 +75,7 @@ type Plane struct {
 
 	mtu       int
 	conflicts []string
+	starting  map[string]hold.Task // by task ID; see TaskStarted
 }
 
 // New returns a Plane that does nothing until Run.
@@ -90,7 +95,7 @@ func New(cfg Config) (*Plane, error) {
 		return nil, err
 	}
 	return &Plane{
-		cfg: cfg, log: cfg.Log, metrics: m, parts: parts,
+		cfg: cfg, log: cfg.Log, metrics: m, parts: parts, meter: newMeter(), starting: map[string]hold.Task{},
 		wake: make(chan struct{}, 1), damaged: make(chan struct{}, 1), settled: make(chan struct{}),
 	}, nil
 }
@@ -138,6 +143,7 @@ func (p *Plane) Run(ctx context.Context) error {
 	g.Go(func() error { return p.keepFirewall(ctx, rules) })
 	g.Go(func() error { return p.parts.filter.ResetFlows(ctx) })
 	g.Go(func() error { return p.parts.names.Run(ctx) })
+	g.Go(func() error { return p.parts.holder.Run(ctx) })
 	g.Go(func() error { return p.loop(ctx) })
 	return g.Wait()
 }
@@ -187,11 +193,11 @@ func (p *Plane) loop(ctx context.Context) error {
 // apply brings what was set last into effect.
 func (p *Plane) apply() error {
 	p.mu.Lock()
-	known, generation := p.known, p.set
+	known, generation, starting := p.known, p.set, p.startingLocked()
 	p.mu.Unlock()
 	started := time.Now()
 	p.working.Lock()
-	found, err := p.parts.apply(known)
+	found, err := p.parts.apply(known, starting)
 	p.working.Unlock()
 	p.metrics.applied(found, err, time.Since(started))
 	p.noteHost(found)

@@ -7,10 +7,12 @@ import (
 	"net/netip"
 	"reflect"
 	"slices"
+	"sync/atomic"
 
 	"shoal/api/assignment"
 	"shoal/overlay/dns"
 	"shoal/overlay/filter"
+	"shoal/overlay/hold"
 	"shoal/overlay/link"
 	"shoal/overlay/sandbox"
 	"shoal/overlay/tunnel"
@@ -26,12 +28,15 @@ type parts struct {
 	tunnel *tunnel.Tunnel
 	names  *dns.Server
 	namer  *namer
+	holder *hold.Holder
 
 	addr    netip.Addr  // of this node on the underlay
 	began   bool        // filter is what this process has made it
 	last    filter.Want // in effect
 	taken   []string    // as last found
 	waiting bool        // links had to leave something out
+
+	holdErr atomic.Pointer[error] // why connections cannot be held
 }
 
 // finding is what came of a round through all parts.
@@ -57,12 +62,17 @@ func newParts(cfg Config) (*parts, error) {
 	if err != nil {
 		return nil, fmt.Errorf("overlay resolver: %w", err)
 	}
-	return &parts{cfg: cfg, links: links, filter: rules, tunnel: tunnel.New(cfg.Log), names: names, namer: &namer{}}, nil
+	holder, err := hold.New(hold.Config{Wake: cfg.Wake, Log: cfg.Log, Registerer: cfg.Registerer})
+	if err != nil {
+		return nil, err
+	}
+	return &parts{cfg: cfg, links: links, filter: rules, tunnel: tunnel.New(cfg.Log), names: names, namer: &namer{}, holder: holder}, nil
 }
 
 // apply brings a fabric into effect.
-func (p *parts) apply(k assignment.Known) (f finding, err error) {
+func (p *parts) apply(k assignment.Known, starting []hold.Task) (f finding, err error) {
 	at := facts{nodeID: p.cfg.NodeID, key: p.cfg.TunnelKey, mtu: UnderlayMTU(k.Peers[p.cfg.NodeID].Addr), v6: HasIPv6(), routers: routerLinks()}
+	at.canHold, at.starting = p.prepareHolding(k), starting
 	w := plan(k, at)
 	names := p.namer.table(k, p.cfg.NodeID)
 	guard := guarding(p.last, w.filter)
@@ -88,7 +98,11 @@ func (p *parts) apply(k assignment.Known) (f finding, err error) {
 	}
 	p.names.Set(names)
 	p.addr, f.mtu = k.Peers[p.cfg.NodeID].Addr, at.mtu
-	return f, p.setFilter(w.filter, &f)
+	if err := p.setFilter(w.filter, &f); err != nil {
+		return f, err
+	}
+	p.holder.Set(w.hold)
+	return f, nil
 }
 
 // setTunnel also removes the device of an earlier process, which this one does

@@ -9,6 +9,7 @@ import (
 
 	"shoal/api/assignment"
 	"shoal/overlay/filter"
+	"shoal/overlay/hold"
 	"shoal/overlay/link"
 	"shoal/overlay/tunnel"
 )
@@ -23,6 +24,9 @@ type facts struct {
 	// routers are links that take IPv6 router advertisements as hosts do: they
 	// go on doing so when forwarding is switched on.
 	routers []string
+	// canHold says that connections can be queued; starting is only used then.
+	canHold  bool
+	starting []hold.Task
 }
 
 // wants is what each part has to do.
@@ -30,6 +34,7 @@ type wants struct {
 	link   link.Want
 	filter filter.Want
 	tunnel *tunnel.Want // nil: nothing is encrypted
+	hold   hold.Targets
 }
 
 // Policy routing: a table for each node that connections come from. Its number
@@ -88,6 +93,7 @@ func plan(k assignment.Known, f facts) wants {
 	for _, s := range sorted(k.Services) {
 		p.service(s)
 	}
+	p.startingTasks()
 	p.w.filter.Known, p.w.filter.Local = distinct(p.w.filter.Known), distinct(p.w.filter.Local)
 	return p.w
 }
@@ -308,6 +314,7 @@ func (p *planner) remote(n *joined, at assignment.EndpointNetwork, peer assignme
 // service answers at a service's addresses and published ports.
 func (p *planner) service(s assignment.Service) {
 	backends := p.backends[s.ID]
+	demand := p.demand(s)
 	for _, at := range s.Networks {
 		n, here := p.here[at.NetworkID]
 		if !here {
@@ -319,14 +326,14 @@ func (p *planner) service(s assignment.Service) {
 			}
 			p.addr(n.bridge, vip)
 			p.routeLocal(n.bridge, vip)
-			v := filter.VIP{Addr: vip, Bridge: n.bridge, Backends: make([]netip.Addr, 0, len(backends))}
+			v := filter.VIP{Addr: vip, Bridge: n.bridge, Backends: make([]netip.Addr, 0, len(backends)), Demand: demand}
 			for _, e := range backends {
 				v.Backends = appendAddrs(v.Backends, e, at.NetworkID, vip)
 			}
 			p.w.filter.VIPs = append(p.w.filter.VIPs, v)
 		}
 	}
-	p.published(s.Ports, backends)
+	p.published(s.Ports, backends, demand)
 }
 
 // appendAddrs adds the addresses of e on a network that are of like's family.

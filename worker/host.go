@@ -39,7 +39,7 @@ func RunHelper(args []string) (isHelper bool, err error) {
 }
 
 func (w *Worker) newPlane(tunnelKey []byte) (*overlay.Plane, error) {
-	cfg := overlay.Config{NodeID: w.cfg.NodeID, TunnelKey: tunnelKey, Log: w.log, Registerer: w.cfg.Registerer}
+	cfg := overlay.Config{NodeID: w.cfg.NodeID, TunnelKey: tunnelKey, Log: w.log, Registerer: w.cfg.Registerer, Wake: w.cfg.Wake}
 	cfg.OnHostChange = func() {
 		w.network.HostChanged()
 		w.session.RefreshDescription()
@@ -95,6 +95,7 @@ func (w *Worker) Findings(ctx context.Context) (found []check.Finding) {
 			Remedy: "stop that program (ss -tulpn shows it), or publish another port",
 		})
 	}
+	found = append(found, w.holdFindings()...)
 	// An unreachable engine is reported by its own check.
 	if names, _ := w.network.Outdated(ctx); len(names) > 0 {
 		found = append(found, check.Finding{

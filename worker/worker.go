@@ -56,6 +56,8 @@ type Config struct {
 	FetchImage func(ctx context.Context, imageID string) (io.ReadCloser, error)
 	// DialNode opens an HTTP/2 connection to another node, to copy a volume from it.
 	DialNode func(ctx context.Context, nodeID, addr string) (net.Conn, error)
+	// Wake asks the leader to start a task of a sleeping service.
+	Wake func(ctx context.Context, serviceID string) error
 	// Engine is used instead of the one at EngineHost, in tests.
 	Engine Engine
 	// TunnelKey is the private key, 32 bytes, of this node's end of encrypted
@@ -132,7 +134,7 @@ func New(cfg Config) (*Worker, error) {
 	}
 	var configure func(assignment.Task, *engine.Container) ([]netip.Addr, error)
 	if w.plane != nil {
-		configure = w.network.Configure
+		configure = w.configure
 	}
 	if docker, ok := w.engine.(*engine.Engine); ok && w.plane != nil && cfg.Helpers {
 		w.paths = pathcheck.New(pathcheck.Config{Engine: docker, Network: w.network, NodeID: cfg.NodeID, Args: []string{probeCommand}})

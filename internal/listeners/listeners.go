@@ -19,10 +19,15 @@ type Socket struct {
 }
 
 // List returns the sockets of a protocol, "tcp" or "udp", in both families.
-func List(protocol string) (sockets []Socket, err error) {
+func List(protocol string) ([]Socket, error) { return list("thread-self", protocol) }
+
+// ListOf is List for the network namespace of a process. It fails if the process has exited.
+func ListOf(pid int, protocol string) ([]Socket, error) { return list(strconv.Itoa(pid), protocol) }
+
+func list(process, protocol string) (sockets []Socket, err error) {
 	for _, name := range []string{protocol, protocol + "6"} {
-		table, readErr := os.ReadFile("/proc/thread-self/net/" + name)
-		if !errors.Is(readErr, os.ErrNotExist) { // the kernel may have no IPv6
+		table, readErr := os.ReadFile("/proc/" + process + "/net/" + name)
+		if name == protocol || !errors.Is(readErr, os.ErrNotExist) { // the kernel may have no IPv6
 			err = errors.Join(err, readErr)
 		}
 		sockets = append(sockets, Parse(protocol, string(table))...)

@@ -26,6 +26,7 @@ type Filter struct {
 	log   *slog.Logger
 	ports *ports
 	flows *flows
+	queue queueFunc // nil until ProbeQueues succeeds
 
 	want  Want
 	clean bool   // the kernel has what want says, as far as is known
@@ -87,15 +88,16 @@ func (f *Filter) Apply(w Want) (Result, error) {
 func narrow(before, after Want) (b, a Want) {
 	b, a = before, after
 	b.VIPs, a.VIPs = trim(b.VIPs, a.VIPs, func(x, y VIP) bool {
-		return x.Addr == y.Addr && x.Bridge == y.Bridge && slices.Equal(x.Backends, y.Backends)
+		return x.Addr == y.Addr && x.Bridge == y.Bridge && x.Demand == y.Demand && slices.Equal(x.Backends, y.Backends)
 	})
 	b.Ports, a.Ports = trim(b.Ports, a.Ports, func(x, y Port) bool {
-		return x.Port == y.Port && x.Last == y.Last && x.Protocol == y.Protocol && slices.Equal(x.Backends, y.Backends)
+		return x.Port == y.Port && x.Last == y.Last && x.Protocol == y.Protocol && x.Demand == y.Demand && slices.Equal(x.Backends, y.Backends)
 	})
 	equal := func(x, y netip.Addr) bool { return x == y }
 	if slices.EqualFunc(b.Groups, a.Groups, slices.Equal) { // groups overlap, so they cannot be trimmed
 		b.Groups, a.Groups = nil, nil
 	}
+	b.Counters, a.Counters = trim(b.Counters, a.Counters, func(x, y string) bool { return x == y })
 	b.Local, a.Local = trim(b.Local, a.Local, equal)
 	b.Known, a.Known = trim(b.Known, a.Known, equal)
 	return b, a
@@ -113,7 +115,7 @@ func trim[T any](a, b []T, equal func(x, y T) bool) (x, y []T) {
 
 // sameFrame reports whether two wants differ in elements and backends alone.
 func sameFrame(a, b Want) bool {
-	return a.MeshBridge == b.MeshBridge && a.MeshLink == b.MeshLink && a.TunnelLink == b.TunnelLink &&
+	return a.MeshBridge == b.MeshBridge && a.MeshLink == b.MeshLink && a.TunnelLink == b.TunnelLink && a.Queues == b.Queues &&
 		a.Port == b.Port && a.SealedPort == b.SealedPort && a.Resolver == b.Resolver && slices.Equal(a.MeshPools, b.MeshPools) && slices.Equal(a.Homes, b.Homes)
 }
 
@@ -128,8 +130,12 @@ func (f *Filter) replace() (changed int, err error) {
 		return 0, fmt.Errorf("nftables: %w", err)
 	}
 	b := newBatch(conn)
-	b.exempt = f.ports.exemptions()
-	b.build(f.want)
+	b.exempt, b.queue = f.ports.exemptions(), f.queue
+	var counts map[string]uint64
+	if len(f.want.Counters) > 0 {
+		counts, _ = ReadCounters() // unreadable counters restart at zero
+	}
+	b.build(f.want, counts)
 	if err := f.commit(b); err != nil {
 		return 0, err
 	}
@@ -144,6 +150,9 @@ func (f *Filter) change(before, after Want) (changed int, err error) {
 		return 0, fmt.Errorf("nftables: %w", err)
 	}
 	b := newBatch(conn)
+	b.queue = f.queue
+	added, removed := without(after.Counters, before.Counters), without(before.Counters, after.Counters)
+	b.addCounters(added, nil)
 	for name, t := range had { // first: a new range may include their ports
 		if _, still := have[name]; !still {
 			b.removeTarget(t)
@@ -162,7 +171,8 @@ func (f *Filter) change(before, after Want) (changed int, err error) {
 		}
 		changed++
 	}
-	changed += b.changeElements(before, after)
+	b.removeCounters(removed)
+	changed += b.changeElements(before, after) + len(added) + len(removed)
 	if changed == 0 {
 		return 0, nil
 	}

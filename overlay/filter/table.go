@@ -38,6 +38,7 @@ type batch struct {
 	err   error
 	// exempt matches traffic to published ports that belongs to host programs.
 	exempt [][]expr.Any
+	queue  queueFunc
 }
 
 func newBatch(conn *nftables.Conn) *batch {
@@ -125,6 +126,8 @@ func shapes() map[string]nftables.Set {
 		m[f.vipSet] = nftables.Set{KeyType: nftables.MustConcatSetType(nftables.TypeIFName, f.addr), Concatenation: true}
 		m[f.own] = nftables.Set{KeyType: nftables.MustConcatSetType(f.addr, f.addr), Concatenation: true}
 		m[f.pairs] = m[f.own]
+		m[f.starting] = nftables.Set{KeyType: f.addr}
+		m[f.startingOn] = m[f.vipSet]
 	}
 	return m
 }
@@ -137,7 +140,7 @@ func (b *batch) chain(name string, kind nftables.ChainType, hook *nftables.Chain
 }
 
 // build makes the whole table in place of the one that there is.
-func (b *batch) build(w Want) {
+func (b *batch) build(w Want, counts map[string]uint64) {
 	b.conn.AddTable(b.table) // so that there is one to delete
 	b.conn.DelTable(b.table)
 	b.conn.AddTable(b.table)
@@ -155,10 +158,12 @@ func (b *batch) build(w Want) {
 	}
 	b.guard(w)
 	b.mark(w)
+	b.addCounters(w.Counters, counts)
 	for _, t := range targetsOf(w) {
 		b.addTarget(t)
 	}
 	b.translate(w)
+	b.queueStarting(w)
 	b.refuseRest()
 	b.forward(w)
 	b.isolate(w)
@@ -320,6 +325,7 @@ func elementsOf(w Want) map[string][]nftables.SetElement {
 		}
 	}
 	addPairs(add, w.Groups)
+	addStarting(add, w.Starting)
 	for _, a := range w.Local {
 		add(familyOf(a).own, append(a.AsSlice(), a.AsSlice()...))
 	}

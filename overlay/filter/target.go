@@ -20,11 +20,12 @@ type target struct {
 	verdicts string // the map that has the element
 	keys     [][]byte
 	backends []netip.AddrPort // port 0: the one that was asked for
+	Demand
 }
 
 func vipTarget(v VIP) target {
 	f := familyOf(v.Addr)
-	t := target{chain: "vip-" + hex.EncodeToString(v.Addr.AsSlice()), verdicts: f.vips, keys: [][]byte{v.Addr.AsSlice()}}
+	t := target{chain: "vip-" + hex.EncodeToString(v.Addr.AsSlice()), verdicts: f.vips, keys: [][]byte{v.Addr.AsSlice()}, Demand: v.Demand}
 	for _, b := range v.Backends {
 		t.backends = append(t.backends, netip.AddrPortFrom(b, 0))
 	}
@@ -32,7 +33,7 @@ func vipTarget(v VIP) target {
 }
 
 func portTarget(p Port) target {
-	t := target{chain: fmt.Sprintf("port-%s-%d", p.Protocol, p.Port), verdicts: mapPort, backends: p.Backends}
+	t := target{chain: fmt.Sprintf("port-%s-%d", p.Protocol, p.Port), verdicts: mapPort, backends: p.Backends, Demand: p.Demand}
 	if p.Last != 0 {
 		t.chain += fmt.Sprintf("-%d", p.Last)
 	}
@@ -42,7 +43,9 @@ func portTarget(p Port) target {
 	return t
 }
 
-func (t target) equal(o target) bool { return slices.Equal(t.backends, o.backends) }
+func (t target) equal(o target) bool {
+	return t.Demand == o.Demand && slices.Equal(t.backends, o.backends)
+}
 
 // targetsOf are all targets by the name of their chain.
 func targetsOf(w Want) map[string]target {
@@ -87,6 +90,7 @@ func (b *batch) changeTarget(t target) {
 // of them by chance. What leads to the chain has looked at the protocol.
 func (b *batch) choose(t target) {
 	c := &nftables.Chain{Name: t.chain, Table: b.table}
+	b.observe(c, t)
 	for _, f := range families() {
 		var list []netip.AddrPort
 		for _, x := range t.backends {

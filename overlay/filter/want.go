@@ -46,6 +46,25 @@ type Want struct {
 	Peers []netip.Addr
 	// SealedPort is VXLAN that passes through TunnelLink and nowhere else.
 	SealedPort int
+
+	// Counters are the names that VIPs and Ports use in Demand, sorted, each once.
+	Counters []string
+	// Queues allows Demand.Hold and Starting. It requires a successful ProbeQueues.
+	Queues bool
+	// Starting are local addresses whose new connections go to a queue.
+	Starting []Starting
+}
+
+// Demand says how new connections to a VIP or Port are observed.
+type Demand struct {
+	Counter string // counts them; empty: none
+	Hold    bool   // sends them to a queue; there must be no backends
+}
+
+// Starting is an address of a task that may not listen yet.
+type Starting struct {
+	Addr netip.Addr
+	Link string // on which untranslated connections to it arrive
 }
 
 // VIP is an address of a service: any TCP or UDP port of it goes to the same
@@ -55,6 +74,7 @@ type VIP struct {
 	Addr     netip.Addr
 	Backends []netip.Addr
 	Bridge   string // the only interface on which it is reachable; empty: MeshBridge
+	Demand
 }
 
 // Port is a published one: at any address of this node it goes to a backend of
@@ -66,6 +86,7 @@ type Port struct {
 	// Last, if set, ends a range of ports that keep their numbers. The ports of
 	// its Backends are 0.
 	Last uint16
+	Demand
 }
 
 // Home is a node's address and its gateway network of the same family.
