@@ -5,6 +5,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/autoscale"
 	"shoal/api/runspec"
 )
 
@@ -29,6 +30,9 @@ type Settings struct {
 	Rebalance *string `json:",omitempty"`
 	// DependsOn is sorted by Service. A stack deploy that omits it clears it.
 	DependsOn []Dependency `json:",omitzero"`
+	// Autoscale must agree with the label [autoscale.Label], if there is one. A
+	// stack deploy that omits it clears it.
+	Autoscale *autoscale.Policy `json:",omitempty" level:"2"`
 }
 
 // Dependency is a service that must have come so far before another one starts.

@@ -101,6 +101,7 @@ func operations() map[string]operation {
 			openapi3.NewHeaderParameter("Upgrade").WithSchema(openapi3.NewStringSchema().WithEnum("tcp")).WithRequired(true),
 		}},
 	}
+	maps.Copy(all, autoscaleOperations())
 	maps.Copy(all, volumeOperations())
 	maps.Copy(all, volumeDataOperations())
 	return all

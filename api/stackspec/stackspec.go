@@ -59,6 +59,8 @@ type Deploy struct {
 	Atomic bool `json:",omitempty"`
 	// Timeout bounds that; 0: no limit.
 	Timeout time.Duration `json:",omitempty"` // nanoseconds
+	// ResetReplicas applies the replica counts of Spec to autoscaled services too.
+	ResetReplicas bool `json:",omitempty"`
 }
 
 // What a deploy does with an object.

@@ -327,6 +327,8 @@ components:
       type: object
     api.ServiceSpec:
       properties:
+        Autoscale:
+          $ref: '#/components/schemas/autoscale.Policy'
         DependsOn:
           items:
             $ref: '#/components/schemas/api.Dependency'
@@ -480,6 +482,234 @@ components:
           format: date-time
           type: string
         State:
+          type: string
+      type: object
+    autoscale.Behavior:
+      properties:
+        Percent:
+          format: int64
+          type: integer
+        Period:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Replicas:
+          format: int64
+          type: integer
+        Select:
+          type: string
+        Tolerance:
+          type: number
+        Window:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+      type: object
+    autoscale.Decision:
+      properties:
+        Action:
+          type: string
+        At:
+          format: date-time
+          type: string
+        From:
+          format: int64
+          type: integer
+        Limit:
+          type: string
+        Message:
+          type: string
+        Recommended:
+          format: int64
+          type: integer
+        Signals:
+          items:
+            $ref: '#/components/schemas/autoscale.Signal'
+          nullable: true
+          type: array
+        To:
+          format: int64
+          type: integer
+      type: object
+    autoscale.Endpoint:
+      properties:
+        Secret:
+          type: string
+        URL:
+          type: string
+      type: object
+    autoscale.External:
+      properties:
+        Field:
+          type: string
+        Kind:
+          type: string
+        PerReplica:
+          type: number
+        Query:
+          type: string
+        Secret:
+          type: string
+        Target:
+          type: number
+        URL:
+          type: string
+      type: object
+    autoscale.Policy:
+      properties:
+        CPU:
+          $ref: '#/components/schemas/autoscale.Target'
+        ConnectionRate:
+          type: number
+        Connections:
+          type: number
+        Down:
+          $ref: '#/components/schemas/autoscale.Behavior'
+        External:
+          items:
+            $ref: '#/components/schemas/autoscale.External'
+          nullable: true
+          type: array
+        Fallback:
+          format: int64
+          type: integer
+        FallbackAfter:
+          format: int64
+          type: integer
+        Idle:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Max:
+          format: int64
+          type: integer
+        Memory:
+          $ref: '#/components/schemas/autoscale.Target'
+        Min:
+          format: int64
+          type: integer
+        Mode:
+          type: string
+        Schedule:
+          items:
+            $ref: '#/components/schemas/autoscale.Window'
+          nullable: true
+          type: array
+        Up:
+          $ref: '#/components/schemas/autoscale.Behavior'
+        Warmup:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Webhook:
+          $ref: '#/components/schemas/autoscale.Endpoint'
+      type: object
+    autoscale.Shortfall:
+      properties:
+        Constraints:
+          items:
+            type: string
+          nullable: true
+          type: array
+        MemoryBytes:
+          format: int64
+          type: integer
+        NanoCPUs:
+          format: int64
+          type: integer
+        Reason:
+          type: string
+        Replicas:
+          format: int64
+          type: integer
+        Since:
+          format: date-time
+          type: string
+      type: object
+    autoscale.Signal:
+      properties:
+        Error:
+          type: string
+        Missing:
+          format: int64
+          type: integer
+        Name:
+          type: string
+        Proposed:
+          format: int64
+          type: integer
+        Source:
+          type: string
+        Starting:
+          format: int64
+          type: integer
+        Target:
+          type: number
+        Unit:
+          type: string
+        Value:
+          type: number
+      type: object
+    autoscale.Status:
+      properties:
+        FromLabel:
+          type: boolean
+        LastScaled:
+          format: date-time
+          type: string
+        Limit:
+          type: string
+        Message:
+          type: string
+        Policy:
+          $ref: '#/components/schemas/autoscale.Policy'
+        Recommended:
+          format: int64
+          type: integer
+        Replicas:
+          format: int64
+          type: integer
+        Running:
+          format: int64
+          type: integer
+        Service:
+          type: string
+        ServiceID:
+          type: string
+        Shortfall:
+          $ref: '#/components/schemas/autoscale.Shortfall'
+        Signals:
+          items:
+            $ref: '#/components/schemas/autoscale.Signal'
+          nullable: true
+          type: array
+        State:
+          type: string
+      type: object
+    autoscale.Target:
+      properties:
+        Percent:
+          format: int64
+          type: integer
+        Value:
+          format: int64
+          type: integer
+      type: object
+    autoscale.Window:
+      properties:
+        Days:
+          type: string
+        From:
+          type: string
+        Max:
+          format: int64
+          type: integer
+        Min:
+          format: int64
+          type: integer
+        To:
+          type: string
+        Zone:
           type: string
       type: object
     blkiodev.ThrottleDevice:
@@ -928,6 +1158,8 @@ components:
         Plan:
           type: boolean
         Prune:
+          type: boolean
+        ResetReplicas:
           type: boolean
         Spec:
           $ref: '#/components/schemas/stackspec.Spec'
@@ -2171,6 +2403,180 @@ paths:
         - client
         - manager
       x-verb: list
+  /shoal/v1/autoscalers:
+    get:
+      operationId: AutoscalerList
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/autoscale.Status'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List services with an autoscaling policy
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: list
+  /shoal/v1/autoscalers/{id}:
+    delete:
+      operationId: AutoscalerDelete
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Remove the policy of a service
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+    get:
+      operationId: AutoscalerInspect
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/autoscale.Status'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Inspect the autoscaler of a service
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+    post:
+      operationId: AutoscalerSet
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/autoscale.Policy'
+        required: true
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Replace the policy of a service
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/autoscalers/{id}/history:
+    get:
+      operationId: AutoscalerHistory
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/autoscale.Decision'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List scaling decisions, newest first
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+  /shoal/v1/autoscalers/{id}/pause:
+    post:
+      operationId: AutoscalerPause
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Pause autoscaling
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/autoscalers/{id}/resume:
+    post:
+      operationId: AutoscalerResume
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Resume autoscaling
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
   /shoal/v1/backup:
     get:
       operationId: Backup

@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/api"
+	"shoal/api/autoscale"
 	"shoal/manager/allocator"
 	"shoal/manager/control"
 	"shoal/manager/controller"
@@ -86,6 +87,8 @@ type Config struct {
 	RefreshVolumes func(ctx context.Context, names []string)
 	// VolumeOperations plans operations on volumes and knows their progress. nil: one that runs nothing.
 	VolumeOperations *operation.Controller
+	// Autoscaling returns the last evaluation of a service's policy. Optional.
+	Autoscaling func(serviceID string) autoscale.Observation
 
 	Log        *slog.Logger          // slog.Default()
 	Registerer prometheus.Registerer // no metrics
@@ -208,6 +211,7 @@ func (a *API) Routes() []Route {
 	}
 
 	a.addVolumeRoutes(add)
+	a.addAutoscaleRoutes(add)
 	a.addVolumeOperationRoutes(add)
 
 	add("GET", "/shoal/v1/join-token/{role}", a.lateToken)

@@ -2,6 +2,7 @@ package api
 
 import (
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -26,6 +27,7 @@ func (a *API) updateService(w http.ResponseWriter, r *http.Request) error {
 	if err := parseUpdate(r, &u); err != nil {
 		return err
 	}
+	u.FromScratch = u.Spec.TaskTemplate.Runtime == "" // the stored spec always has it
 	if err := validate.CheckSpecUpdate(&u.Spec); err != nil {
 		return err
 	}
@@ -33,12 +35,15 @@ func (a *API) updateService(w http.ResponseWriter, r *http.Request) error {
 	if !u.Rollback {
 		warnings = append(a.pin(r, &u.Spec.ServiceSpec, u.Spec.RegistryAuth), a.prepareVolumes(r.Context(), &u.Spec.ServiceSpec)...)
 	}
-	answer, err := encode(swarm.ServiceUpdateResponse{Warnings: append(warnings, fieldWarnings(w)...)})
-	if err != nil {
-		return err
-	}
+	warnings = slices.Concat(warnings, control.AutoscaleWarnings(a.config.Store.View(), &u.Spec), fieldWarnings(w))
 	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
+		response := swarm.ServiceUpdateResponse{Warnings: slices.Clone(warnings)}
+		u.Warn = func(text string) { response.Warnings = append(response.Warnings, text) }
 		changes, err := control.PlanServiceUpdate(v, u)
+		if err != nil {
+			return nil, outcome{}, err
+		}
+		answer, err := encode(response)
 		return changes, outcome{http.StatusOK, answer}, err
 	})
 }

@@ -19,6 +19,9 @@ import (
 // those of other services.
 func applySettings(v *state.View, s *state.Service, given api.Settings) error {
 	s.SetSettings(given)
+	if err := CheckAutoscale(v, s, v.Service(s.ID)); err != nil {
+		return err
+	}
 	if given.DependsOn == nil {
 		return nil
 	}
@@ -55,6 +58,7 @@ func PlanServiceCreate(v *state.View, serviceID string, spec api.ServiceSpec, na
 			if err := applySettings(v, &s, spec.Settings); err != nil {
 				return nil, err
 			}
+			StartInRange(v, &s)
 			return FirstRevision(s, spec.Run, now), nil
 		}
 	}

@@ -35,6 +35,7 @@ func (p *Proposal) toPrevious(v *state.View, ref, why string) error {
 	auth := previousAuth(v, &p.Service)
 	p.Run = v.PreviousRunOf(&p.Service)
 	p.To(*p.PreviousSpec, auth, p.PreviousRevision, why)
+	v.KeepReplicas(&p.Service, v.Service(p.ID))
 	return nil
 }
 
@@ -50,6 +51,7 @@ func (p *Proposal) toRevision(v *state.View, number uint64) error {
 	}
 	p.Run = r.Run
 	p.To(r.Spec, r.RegistryAuth, number, "manually requested rollback to revision "+strconv.FormatUint(number, 10))
+	v.KeepReplicas(&p.Service, v.Service(p.ID))
 	return nil
 }
 

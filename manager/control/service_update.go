@@ -22,6 +22,11 @@ type ServiceUpdate struct {
 	AuthFrom string          // the credentials to keep if the spec has none
 	Rollback bool
 	Now      time.Time
+	// FromScratch says that the client did not start from the stored spec, as with
+	// "docker stack deploy". Its replica count then does not override the autoscaler.
+	FromScratch bool
+	// Warn receives warnings that depend on the state. Optional.
+	Warn func(string)
 }
 
 // PlanServiceUpdate makes the new spec, or on a rollback the previous one,
@@ -57,6 +62,7 @@ func PlanServiceUpdate(v *state.View, u ServiceUpdate) ([]state.Change, error) {
 		if next.Run, err = u.run(v, old); err != nil {
 			return nil, err
 		}
+		return u.accept(v, &next, old)
 	}
 	return next.Accept(v, old)
 }

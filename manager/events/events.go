@@ -263,6 +263,8 @@ func message(c state.Event, wrote time.Time) (events.Message, bool) {
 		if !volumeChanges(attributes, c) {
 			return events.Message{}, false
 		}
+	case *state.ScalingDecision:
+		return scalingMessage(o), c.New != nil
 	default:
 		return events.Message{}, false
 	}

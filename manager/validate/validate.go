@@ -28,6 +28,11 @@ func checkSettings(s *api.Settings) (err error) {
 	if err := validateRebalance((*state.Rebalance)(s.Rebalance)); err != nil {
 		return err
 	}
+	if !s.Autoscale.IsZero() {
+		if err := Policy(s.Autoscale); err != nil {
+			return err
+		}
+	}
 	s.DependsOn, err = canonicalDependencies(s.DependsOn)
 	return err
 }

@@ -25,6 +25,9 @@ type tables struct {
 	nodeStorage       *table[*NodeStorage]
 	volumeOperations  *table[*VolumeOperation]
 
+	autoscalers      *table[*Autoscaler]
+	scalingDecisions *table[*ScalingDecision]
+
 	released releasedVIPs
 }
 
@@ -55,4 +58,6 @@ var kinds = []*kindInfo{
 	register(volumeSnapshotKind(), func(t *tables) **table[*VolumeSnapshot] { return &t.volumeSnapshots }),
 	register(nodeStorageKind(), func(t *tables) **table[*NodeStorage] { return &t.nodeStorage }),
 	register(volumeOperationKind(), func(t *tables) **table[*VolumeOperation] { return &t.volumeOperations }),
+	register(autoscalerKind(), func(t *tables) **table[*Autoscaler] { return &t.autoscalers }),
+	register(scalingDecisionKind(), func(t *tables) **table[*ScalingDecision] { return &t.scalingDecisions }),
 }

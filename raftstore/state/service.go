@@ -8,12 +8,14 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/autoscale"
 )
 
 // KindService is the kind of Service.
 const KindService Kind = "service"
 
-// Service is what the user asked for. Spec is that of Revision.
+// Service is what the user asked for. Spec is that of Revision, except for the
+// replica count under an autoscaling policy.
 type Service struct {
 	swarm.Service
 	Revision         uint64 `json:",omitempty"` // from 1
@@ -31,6 +33,9 @@ type Service struct {
 	// DependsOn are the services that must have come far enough before a task of
 	// this one starts, sorted by name; it stays in updates and rollbacks.
 	DependsOn []api.Dependency `json:",omitempty"`
+	// Autoscale is the setting only. AutoscalePolicy also reads the label.
+	Autoscale *autoscale.Policy `json:",omitempty" level:"2"`
+	Scaling   ScalingOverride   `json:",omitzero" level:"2"`
 }
 
 // Kind implements Object.
@@ -152,7 +157,7 @@ func (v *View) ServicesOfStack(name string) iter.Seq[*Service] {
 
 // Settings returns the settings of the service. Those that are not set are nil.
 func (s *Service) Settings() api.Settings {
-	out := api.Settings{DependsOn: s.DependsOn}
+	out := api.Settings{Autoscale: s.Autoscale, DependsOn: s.DependsOn}
 	if s.Rebalance != "" {
 		out.Rebalance = new(string(s.Rebalance))
 	}
@@ -165,6 +170,11 @@ func (s *Service) SetSettings(to api.Settings) {
 	if to.Rebalance != nil {
 		s.Rebalance = Rebalance(*to.Rebalance)
 	}
+	if to.Autoscale != nil {
+		if s.Autoscale = to.Autoscale; s.Autoscale.IsZero() {
+			s.Autoscale = nil
+		}
+	}
 	if to.DependsOn != nil {
 		s.DependsOn = append([]api.Dependency(nil), to.DependsOn...) // empty becomes nil
 	}
@@ -174,5 +184,6 @@ func (s *Service) SetSettings(to api.Settings) {
 // settings that its spec omits, except Rebalance.
 func (s *Service) ReplaceSettings(to api.Settings) {
 	s.DependsOn = nil
+	s.Autoscale = nil
 	s.SetSettings(to)
 }

@@ -55,6 +55,9 @@ func Next(v *state.View, s *state.Service, start Start, born, now time.Time) *Wa
 			}
 			return &Wait{Dependency: d, Missing: true}
 		}
+		if d.Condition != api.Completed && on.Replicas() == 0 && on.WakesOnConnection() {
+			continue // the dependent's first connection starts it
+		}
 		l := look{view: v, on: on, start: start, born: born, now: now, current: map[uint64]bool{}}
 		if d.Condition == api.Completed && (start == Again || l.completed()) ||
 			d.Condition != api.Completed && l.serves(d.Condition == api.Healthy) {

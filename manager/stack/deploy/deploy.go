@@ -18,7 +18,7 @@ import (
 
 // PlanDeploy makes a stack what d says, and has the deploy followed.
 func PlanDeploy(v *state.View, name string, d *stackspec.Deploy, hosts []allocator.HostNetwork, now time.Time, newID func() string) (*StackPlan, error) {
-	p := &StackPlan{stack: name, spec: d.Spec, now: now.Round(0).UTC(), newID: newID, hosts: hosts, prune: d.Prune}
+	p := &StackPlan{stack: name, spec: d.Spec, now: now.Round(0).UTC(), newID: newID, hosts: hosts, prune: d.Prune, reset: d.ResetReplicas}
 	next := &state.Stack{Name: name, Phase: stackspec.Deploying, Atomic: d.Atomic}
 	if d.Timeout > 0 {
 		next.Deadline = p.now.Add(d.Timeout)

@@ -32,6 +32,7 @@ type StackPlan struct {
 	newID func() string
 	hosts []allocator.HostNetwork
 	prune bool
+	reset bool                 // replica counts override the autoscaler
 	back  *state.StackRevision // that it brings back; nil: none
 	why   string               // it is brought back
 
@@ -196,11 +197,29 @@ func (p *StackPlan) compare(n *next) (err error) {
 	s.Spec, s.UpdateStatus = spec, nil
 	s.RegistryAuth = cmp.Or(n.wanted.RegistryAuth, s.RegistryAuth)
 	s.ReplaceSettings(n.wanted.Settings)
+	if err := p.autoscale(s, n); err != nil {
+		return err
+	}
 	n.action = stackspec.Create
 	if n.old != nil {
 		n.action = p.difference(n)
 	}
 	return nil
+}
+
+// autoscale checks the policy of s, and gives s the replica count that goes with it.
+func (p *StackPlan) autoscale(s *state.Service, n *next) error {
+	v := p.view()
+	p.Out.Warnings = append(p.Out.Warnings, control.AutoscaleWarnings(v, n.wanted)...)
+	if n.old == nil || p.reset {
+		control.StartInRange(v, s)
+	} else {
+		v.KeepReplicas(s, n.old)
+	}
+	if p.back != nil {
+		return nil // it was accepted before
+	}
+	return control.CheckAutoscale(v, s, n.old)
 }
 
 // difference names what the change of a service means to its tasks.

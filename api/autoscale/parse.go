@@ -1,0 +1,227 @@
+package autoscale
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Pair is one key of a policy with its value. Order matters: "query", "field", "secret",
+// "per-replica" and "target" belong to the "prometheus" or "http" before them, and the
+// "schedule-" keys to the "schedule" before them.
+type Pair struct{ Key, Value string }
+
+// Parse reads the text form, such as "cpu=70%,min=2,max=10". A value may contain commas
+// inside brackets or quotes, as PromQL does, or be quoted as a whole.
+func Parse(text string) (*Policy, error) {
+	fields, err := split(text)
+	if err != nil {
+		return nil, err
+	}
+	var pairs []Pair
+	for _, field := range fields {
+		key, value, ok := strings.Cut(field, "=")
+		if !ok {
+			return nil, invalid(field[:min(len(field), 20)], "expected KEY=VALUE, as in cpu=70%%,min=2,max=10; quote a value that contains a comma")
+		}
+		pairs = append(pairs, Pair{key, unquote(strings.TrimSpace(value))})
+	}
+	return FromPairs(pairs)
+}
+
+// FromPairs builds and validates a policy. Keys may use "_" for "-". Errors are [*Error].
+func FromPairs(pairs []Pair) (*Policy, error) {
+	p := &Policy{Min: 1}
+	seen := map[string]bool{}
+	var tolerance *float64
+	for _, pair := range pairs {
+		name := canonicalKey(pair.Key)
+		available := p.open(name)
+		if repeats(name) {
+			for _, k := range available {
+				delete(seen, k.name)
+			}
+		}
+		available = append(available, key{"tolerance", fraction(&tolerance)})
+		i := slices.IndexFunc(available, func(k key) bool { return k.name == name })
+		switch {
+		case i < 0:
+			return nil, unknownKey(name)
+		case seen[name]:
+			return nil, invalid(name, "is given twice: remove one")
+		}
+		seen[name] = true
+		if err := available[i].set(strings.TrimSpace(pair.Value)); err != nil {
+			return nil, err
+		}
+	}
+	p.Up.Tolerance, p.Down.Tolerance = cmp.Or(p.Up.Tolerance, tolerance), cmp.Or(p.Down.Tolerance, tolerance)
+	if !seen["max"] && !p.hasSignal() && (p.Min == 0 || len(p.Schedule) > 0) {
+		p.Max = max(1, p.Min)
+		for _, w := range p.Schedule {
+			p.Max = max(p.Max, w.Min, w.Max)
+		}
+	}
+	if err := p.Validate(); err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// repeats reports whether a key starts a new signal or time window.
+func repeats(name string) bool {
+	return name == string(Prometheus) || name == string(HTTP) || name == "schedule"
+}
+
+// open starts a signal or time window if name repeats. It returns the keys among which
+// name can be: those of the latest signal or window, or else those of the policy.
+func (p *Policy) open(name string) []key {
+	switch {
+	case name == "schedule":
+		p.Schedule = append(p.Schedule, Window{})
+	case repeats(name):
+		p.External = append(p.External, External{Kind: Source(name)})
+	}
+	var groups [][]key
+	if n := len(p.External); n > 0 {
+		groups = append(groups, p.External[n-1].keys())
+	}
+	if n := len(p.Schedule); n > 0 {
+		groups = append(groups, p.Schedule[n-1].keys())
+	}
+	for _, keys := range groups {
+		if hasKey(keys, name) {
+			return keys
+		}
+	}
+	return p.keys()
+}
+
+func hasKey(keys []key, name string) bool {
+	return slices.ContainsFunc(keys, func(k key) bool { return k.name == name })
+}
+
+func canonicalKey(name string) string {
+	name = strings.ReplaceAll(strings.ToLower(strings.TrimSpace(name)), "_", "-")
+	switch name {
+	case "up-add":
+		return "up-replicas"
+	case "down-remove":
+		return "down-replicas"
+	case "up-period", "down-period":
+		return strings.TrimSuffix(name, "period") + "every"
+	case "tz":
+		return "schedule-tz"
+	}
+	return name
+}
+
+func unknownKey(name string) error {
+	switch {
+	case hasKey(new(External).keys()[1:], name):
+		return invalid(name, "must follow prometheus=URL or http=URL")
+	case hasKey(new(Window).keys(), name):
+		return invalid(name, "must follow schedule=DAYS FROM-TO")
+	case name == "rps" || name == "inflight" || name == "p95":
+		return invalid(name, "the load balancer does not see HTTP requests: use connections, connection-rate or a prometheus query")
+	}
+	names := []string{"prometheus", "http", "schedule", "tolerance"}
+	for _, k := range new(Policy).keys() {
+		names = append(names, k.name)
+	}
+	slices.Sort(names)
+	return invalid(strconv.Quote(name[:min(len(name), 40)]), "unknown key: use one of %s", strings.Join(names, ", "))
+}
+
+// String returns the text form of a valid policy.
+func (p *Policy) String() string {
+	var fields []string
+	for _, pair := range p.Pairs() {
+		value := pair.Value
+		if parts, err := split(value); err != nil || len(parts) != 1 || parts[0] != value || unquote(value) != value {
+			value = strconv.Quote(value)
+		}
+		fields = append(fields, pair.Key+"="+value)
+	}
+	return strings.Join(fields, ",")
+}
+
+// Pairs returns the keys that are set. It is the inverse of [FromPairs].
+func (p *Policy) Pairs() (pairs []Pair) {
+	own := p.keys()
+	keys := slices.Clone(own[:signalKeys])
+	for i := range p.External {
+		keys = append(keys, p.External[i].keys()...)
+	}
+	for i := range p.Schedule {
+		keys = append(keys, p.Schedule[i].keys()...)
+	}
+	for _, k := range append(keys, own[signalKeys:]...) {
+		if text := k.value.format(); text != "" {
+			pairs = append(pairs, Pair{k.name, text})
+		}
+	}
+	return pairs
+}
+
+// split cuts text at the commas and line ends that are outside brackets and quotes.
+func split(text string) (fields []string, err error) {
+	var s scanner
+	start := 0
+	for i, c := range []byte(text + ",") {
+		if !s.separates(c) {
+			continue
+		}
+		if field := strings.TrimSpace(text[start:i]); field != "" {
+			fields = append(fields, field)
+		}
+		start = i + 1
+	}
+	if start <= len(text) {
+		key, _, _ := strings.Cut(text[start:], "=")
+		return nil, invalid(strings.TrimSpace(key[:min(len(key), 20)]), "has an unclosed quote or bracket")
+	}
+	return fields, nil
+}
+
+type scanner struct {
+	depth   int
+	quote   byte
+	escaped bool
+}
+
+func (s *scanner) separates(c byte) bool {
+	switch {
+	case s.escaped:
+		s.escaped = false
+	case s.quote != 0:
+		s.escaped = c == '\\' && s.quote == '"'
+		if c == s.quote {
+			s.quote = 0
+		}
+	case c == '"' || c == '\'':
+		s.quote = c
+	case c == '(' || c == '[' || c == '{':
+		s.depth++
+	case c == ')' || c == ']' || c == '}':
+		s.depth = max(0, s.depth-1)
+	default:
+		return s.depth == 0 && (c == ',' || c == '\n')
+	}
+	return false
+}
+
+func unquote(value string) string {
+	if len(value) < 2 || value[0] != value[len(value)-1] {
+		return value
+	}
+	inner := value[1 : len(value)-1]
+	if value[0] == '\'' && !strings.Contains(inner, "'") {
+		return inner
+	}
+	if text, err := strconv.Unquote(value); err == nil && value[0] == '"' {
+		return text
+	}
+	return value
+}
