@@ -8,7 +8,7 @@ import (
 )
 
 func (w *Worker) newSampler() *usage.Sampler {
-	cfg := usage.Config{Engine: w.engine, Running: w.held.containers, Log: w.log}
+	cfg := usage.Config{Engine: w.engine, Running: w.held.containers, Traffic: w.Traffic, Log: w.log}
 	if w.cfg.Engine == nil {
 		cfg.Root = "/"
 	}
