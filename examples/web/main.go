@@ -26,7 +26,8 @@ const usage = `usage: web [COMMAND]
   serve              answer HTTP on $ADDR (:8080) until SIGTERM; the default.
                      $UDP_ADDR: echo datagrams there too, $ECHO_ADDR: lines over
                      TCP; each after "HOSTNAME to CLIENT: ". $SINK_ADDR: count the
-                     bytes of a stream. The last two may be several addresses
+                     bytes of a stream. The last two may be several addresses.
+                     $LISTEN_DELAY: wait that long first, such as 3s
   sleep SECONDS      wait, or end at SIGTERM
   stubborn           wait, and ignore SIGTERM
   exit CODE          end at once with CODE

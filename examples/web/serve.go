@@ -21,6 +21,13 @@ func serve(ctx context.Context) error {
 	if addr == "" {
 		addr = ":8080"
 	}
+	if delay, err := time.ParseDuration(os.Getenv("LISTEN_DELAY")); err == nil {
+		select {
+		case <-time.After(delay):
+		case <-ctx.Done():
+			return nil
+		}
+	}
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return err
