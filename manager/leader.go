@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"shoal/manager/allocator"
+	"shoal/manager/autoscaler"
 	"shoal/manager/controller"
 	"shoal/manager/orchestrator"
 	"shoal/manager/reaper"
@@ -32,6 +33,7 @@ func (m *Manager) lead(ctx context.Context) error {
 		"volume-nodes":  m.volumes.Run,
 		"volume-ops":    m.operations.Run,
 		"volume-copies": m.operations.RunPolicies,
+		"autoscaler":    m.autoscaler.Run,
 		"dispatcher":    m.dispatcher.Run,
 		"membership":    m.membership,
 		"consistency":   m.compare,
@@ -63,6 +65,10 @@ func (m *Manager) newLoops() (err error) {
 		return err
 	}
 	m.reaper, err = reaper.New(reaper.Config{Store: m.store, Registerer: m.cfg.Registerer})
+	if err != nil {
+		return err
+	}
+	m.autoscaler, err = autoscaler.New(autoscaler.Config{Store: m.store, Usage: m.nodeUsage, Log: m.log, Registerer: m.cfg.Registerer})
 	if err != nil {
 		return err
 	}

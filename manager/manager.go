@@ -24,6 +24,7 @@ import (
 	"shoal/internal/wire"
 	"shoal/manager/allocator"
 	"shoal/manager/api"
+	"shoal/manager/autoscaler"
 	"shoal/manager/ca"
 	"shoal/manager/controller"
 	"shoal/manager/dispatcher"
@@ -111,6 +112,7 @@ type Manager struct {
 	reaper       *reaper.Reaper
 	stacks       *stack.Follower
 	volumes      *volume.Controller
+	autoscaler   *autoscaler.Controller
 	operations   *operation.Controller
 }
 
@@ -172,7 +174,7 @@ func (m *Manager) compose() (err error) {
 		return err
 	}
 	m.api, err = api.New(api.Config{
-		VolumeUsage: m.volumes.Used, RefreshVolumes: m.volumes.Refresh, VolumeOperations: m.operations,
+		VolumeUsage: m.volumes.Used, RefreshVolumes: m.volumes.Refresh, VolumeOperations: m.operations, Autoscaling: m.autoscaler.Observed,
 		Store: apiStore{m.store, m.log}, Linearizable: apiStore{m.store, m.log}.Linearizable, Peers: m.peers, RoleWaits: m.waitsFor, CheckLevel: m.checkLevel, Tokens: m.tokens, RotateTokens: rotateTokens, Reconfigure: m.ca.Reconfigure, LateToken: lateToken,
 		NewUnlockKey: ca.NewUnlockKey, UnlockKeyText: pki.UnlockKeyText, NodeRemoved: ca.NodeRemoved,
 		Distribution: m.cfg.Distribution, Witness: m.witness, Failures: m.controllerFailures, HostNetworks: m.hostNetworks,

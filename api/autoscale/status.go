@@ -52,6 +52,7 @@ type Signal struct {
 	Source Source
 	Name   string `json:",omitempty"` // the query or field of an external signal
 	// Value and Target are comparable, and per replica unless the policy says "target".
+	// Target is 0 for connections that only keep the service awake.
 	Value, Target float64
 	Unit          Unit `json:",omitempty"`
 	Proposed      int  // replicas
@@ -72,10 +73,14 @@ const (
 
 // String returns, for example, "cpu 93%/70%".
 func (s Signal) String() string {
+	text := s.Unit.format(s.Value)
 	if s.Error != "" {
-		return fmt.Sprintf("%s unknown/%s", s.Source, s.Unit.format(s.Target))
+		text = "unknown"
 	}
-	return fmt.Sprintf("%s %s/%s", s.Source, s.Unit.format(s.Value), s.Unit.format(s.Target))
+	if s.Target != 0 {
+		text += "/" + s.Unit.format(s.Target)
+	}
+	return string(s.Source) + " " + text
 }
 
 func (u Unit) format(x float64) string {
