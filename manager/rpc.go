@@ -43,6 +43,7 @@ func (m *Manager) rpcHandlers() authz.Handlers {
 		"POST " + PathAttach:      m.attach,
 		"POST " + PathDetach:      m.detach,
 		"POST " + PathAttachments: m.attachments,
+		"POST " + PathWake:        m.wake,
 		"GET " + PathImage + "/":  m.image,
 		"POST " + pathReport:      m.report,
 		"POST " + PathRefill:      m.refill,

@@ -32,6 +32,7 @@ func rpcMatrix() map[string][]pki.Role {
 		"POST " + PathAttach:      nodes,
 		"POST " + PathDetach:      nodes,
 		"POST " + PathAttachments: nodes,
+		"POST " + PathWake:        nodes,
 		"GET " + PathImage + "/":  nodes,
 		pathAPI + "/":             {pki.RoleManager},
 	}
