@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"shoal/manager/allocator"
-	"shoal/manager/autoscaler"
 	"shoal/manager/controller"
 	"shoal/manager/orchestrator"
 	"shoal/manager/reaper"
@@ -65,10 +64,6 @@ func (m *Manager) newLoops() (err error) {
 		return err
 	}
 	m.reaper, err = reaper.New(reaper.Config{Store: m.store, Registerer: m.cfg.Registerer})
-	if err != nil {
-		return err
-	}
-	m.autoscaler, err = autoscaler.New(autoscaler.Config{Store: m.store, Usage: m.nodeUsage, Log: m.log, Registerer: m.cfg.Registerer})
 	if err != nil {
 		return err
 	}

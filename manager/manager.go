@@ -173,6 +173,10 @@ func (m *Manager) compose() (err error) {
 	if err != nil {
 		return err
 	}
+	m.autoscaler, err = autoscaler.New(autoscaler.Config{Store: m.store, Usage: m.nodeUsage, Log: m.log, Registerer: m.cfg.Registerer})
+	if err != nil {
+		return err
+	}
 	m.api, err = api.New(api.Config{
 		VolumeUsage: m.volumes.Used, RefreshVolumes: m.volumes.Refresh, VolumeOperations: m.operations, Autoscaling: m.autoscaler.Observed,
 		Store: apiStore{m.store, m.log}, Linearizable: apiStore{m.store, m.log}.Linearizable, Peers: m.peers, RoleWaits: m.waitsFor, CheckLevel: m.checkLevel, Tokens: m.tokens, RotateTokens: rotateTokens, Reconfigure: m.ca.Reconfigure, LateToken: lateToken,
