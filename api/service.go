@@ -6,6 +6,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/autoscale"
+	"shoal/api/jobspec"
 	"shoal/api/runspec"
 )
 
@@ -33,6 +34,8 @@ type Settings struct {
 	// Autoscale must agree with the label [autoscale.Label], if there is one. A
 	// stack deploy that omits it clears it.
 	Autoscale *autoscale.Policy `json:",omitempty" level:"2"`
+	// Job is the schedule and the options of a job. A stack deploy that omits it clears it.
+	Job *jobspec.Policy `json:",omitempty" level:"2"`
 }
 
 // Dependency is a service that must have come so far before another one starts.

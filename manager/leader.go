@@ -5,6 +5,7 @@ import (
 
 	"shoal/manager/allocator"
 	"shoal/manager/controller"
+	"shoal/manager/cron"
 	"shoal/manager/orchestrator"
 	"shoal/manager/reaper"
 	"shoal/manager/scheduler"
@@ -27,6 +28,7 @@ func (m *Manager) lead(ctx context.Context) error {
 		"scheduler":     m.scheduler.Run,
 		"rebalancing":   m.scheduler.Rebalance,
 		"reaper":        m.reaper.Run,
+		"cron":          m.cron.Run,
 		"stacks":        m.stacks.Run,
 		"volumes":       m.volumes.Reconcile,
 		"volume-nodes":  m.volumes.Run,
@@ -64,6 +66,10 @@ func (m *Manager) newLoops() (err error) {
 		return err
 	}
 	m.reaper, err = reaper.New(reaper.Config{Store: m.store, Registerer: m.cfg.Registerer})
+	if err != nil {
+		return err
+	}
+	m.cron, err = cron.New(cron.Config{Store: m.store, Log: m.log, Registerer: m.cfg.Registerer})
 	if err != nil {
 		return err
 	}

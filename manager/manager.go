@@ -27,6 +27,7 @@ import (
 	"shoal/manager/autoscaler"
 	"shoal/manager/ca"
 	"shoal/manager/controller"
+	"shoal/manager/cron"
 	"shoal/manager/dispatcher"
 	"shoal/manager/orchestrator"
 	"shoal/manager/reaper"
@@ -110,6 +111,7 @@ type Manager struct {
 	allocator    *allocator.Allocator
 	scheduler    *scheduler.Scheduler
 	reaper       *reaper.Reaper
+	cron         *cron.Controller
 	stacks       *stack.Follower
 	volumes      *volume.Controller
 	autoscaler   *autoscaler.Controller

@@ -104,5 +104,6 @@ func operations() map[string]operation {
 	maps.Copy(all, autoscaleOperations())
 	maps.Copy(all, volumeOperations())
 	maps.Copy(all, volumeDataOperations())
+	maps.Copy(all, jobOperations())
 	return all
 }

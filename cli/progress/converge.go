@@ -44,6 +44,9 @@ type Outcome struct {
 
 // step takes the next sight. It is pure but for what c remembers.
 func (c *convergence) step(s sight, now time.Time) Outcome {
+	if o, final := jobResult(s.service); final {
+		return o
+	}
 	if err := c.status(s.service.UpdateStatus); err != nil {
 		return Outcome{Err: err}
 	}
@@ -87,6 +90,19 @@ func (c *convergence) step(s sight, now time.Time) Outcome {
 		o.Err = fmt.Errorf("service update rolled back: %s", c.reason)
 	}
 	return o
+}
+
+// jobResult reads the update status of a job, which managers set once it will get
+// no more tasks: it is scheduled, or its run has finished.
+func jobResult(s swarm.Service) (o Outcome, final bool) {
+	u := s.UpdateStatus
+	switch {
+	case u == nil || !converge.IsJob(&s.Spec):
+		return o, false
+	case u.State == swarm.UpdateStatePaused:
+		return Outcome{Err: fmt.Errorf("job %s: %s", s.Spec.Name, u.Message)}, true
+	}
+	return Outcome{Frame: format.Frame{Header: "job progress: " + u.Message}, Done: true}, u.State == swarm.UpdateStateCompleted
 }
 
 // observation is a task in one state.

@@ -336,6 +336,8 @@ components:
           type: array
         EndpointSpec:
           $ref: '#/components/schemas/swarm.EndpointSpec'
+        Job:
+          $ref: '#/components/schemas/jobspec.Policy'
         Labels:
           additionalProperties:
             type: string
@@ -777,6 +779,136 @@ components:
     httperr.Response:
       properties:
         message:
+          type: string
+      type: object
+    jobspec.Job:
+      properties:
+        Active:
+          format: int64
+          type: integer
+        ID:
+          type: string
+        Last:
+          $ref: '#/components/schemas/jobspec.Status'
+        Name:
+          type: string
+        NextRun:
+          format: date-time
+          type: string
+        Paused:
+          type: boolean
+        Policy:
+          $ref: '#/components/schemas/jobspec.Policy'
+      type: object
+    jobspec.Policy:
+      properties:
+        Backoff:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Cron:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Deadline:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Jitter:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        KeepFailed:
+          format: int64
+          type: integer
+        KeepOK:
+          format: int64
+          type: integer
+        MaxBackoff:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Missed:
+          type: string
+        Overlap:
+          type: string
+        Paused:
+          type: boolean
+        Retries:
+          format: int64
+          type: integer
+        StartWithin:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        TTL:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        TimeZone:
+          type: string
+      type: object
+    jobspec.Run:
+      properties:
+        CreatedAt:
+          format: date-time
+          type: string
+        ExitCode:
+          format: int64
+          type: integer
+        FinishedAt:
+          format: date-time
+          type: string
+        ID:
+          type: string
+        Message:
+          type: string
+        Number:
+          format: int64
+          type: integer
+        Revision:
+          format: int64
+          type: integer
+        ScheduledAt:
+          format: date-time
+          type: string
+        ServiceID:
+          type: string
+        StartedAt:
+          format: date-time
+          type: string
+        State:
+          type: string
+        Tasks:
+          items:
+            $ref: '#/components/schemas/jobspec.Task'
+          nullable: true
+          type: array
+        Trigger:
+          type: string
+      type: object
+    jobspec.Status:
+      properties:
+        ExitCode:
+          format: int64
+          type: integer
+        FinishedAt:
+          format: date-time
+          type: string
+        Message:
+          type: string
+        StartedAt:
+          format: date-time
+          type: string
+        State:
+          type: string
+      type: object
+    jobspec.Task:
+      properties:
+        ID:
+          type: string
+        State:
           type: string
       type: object
     mount.BindOptions:
@@ -2919,6 +3051,189 @@ paths:
         - client
         - manager
       x-verb: get
+  /shoal/v1/jobs:
+    get:
+      operationId: JobList
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/jobspec.Job'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List jobs with their schedules
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: list
+  /shoal/v1/jobs/{id}/pause:
+    post:
+      operationId: JobPause
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Pause the schedule of a job
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/jobs/{id}/resume:
+    post:
+      operationId: JobResume
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Resume the schedule of a job
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/jobs/{id}/runs:
+    get:
+      operationId: JobRunList
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/jobspec.Run'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List the runs of a job, newest first
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+    post:
+      operationId: JobRunCreate
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "201":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/jobspec.Run'
+          description: Created
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Run a job now
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/jobs/{id}/runs/{run}:
+    get:
+      operationId: JobRunInspect
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - in: path
+          name: run
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/jobspec.Run'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Inspect a run
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+  /shoal/v1/jobs/{id}/stop:
+    post:
+      operationId: JobStop
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - description: ID or ID prefix. Defaults to all active runs.
+          in: query
+          name: run
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Stop runs of a job
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
   /shoal/v1/join-token/{role}:
     get:
       operationId: JoinTokenCreate

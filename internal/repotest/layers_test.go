@@ -175,6 +175,7 @@ func homes() map[string][]string {
 		"github.com/docker/cli":               {"cli"},
 		"github.com/moby/term":                {"cli"},
 		"github.com/moby/patternmatcher":      {"cli/build"},
+		"github.com/robfig/cron":              {"api/jobspec"},
 		"github.com/urfave/cli":               {"cli/command"},
 		"github.com/compose-spec/compose-go":  {"cli/compose"},
 		"github.com/sirupsen/logrus":          {"cli/compose"}, // to silence compose-go; there is one logger: log/slog

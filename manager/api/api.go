@@ -213,6 +213,7 @@ func (a *API) Routes() []Route {
 	a.addVolumeRoutes(add)
 	a.addAutoscaleRoutes(add)
 	a.addVolumeOperationRoutes(add)
+	a.addJobRoutes(add)
 
 	add("GET", "/shoal/v1/join-token/{role}", a.lateToken)
 	add("GET", "/shoal/v1/audit", a.listAudits)

@@ -59,6 +59,9 @@ func PlanServiceCreate(v *state.View, serviceID string, spec api.ServiceSpec, na
 				return nil, err
 			}
 			StartInRange(v, &s)
+			if err := CheckJob(v, nil, &s); err != nil {
+				return nil, err
+			}
 			return FirstRevision(s, spec.Run, now), nil
 		}
 	}

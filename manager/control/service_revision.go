@@ -78,11 +78,11 @@ func (p *Proposal) Accept(v *state.View, old *state.Service) ([]state.Change, er
 	if err := Allocate(v, &s); err != nil {
 		return nil, err
 	}
-	if query.IsJob(s.Spec.Mode) { // every update runs it again
-		s.UpdateStatus, s.JobStatus = nil, &swarm.JobStatus{LastExecution: p.Now}
-		if old.JobStatus != nil {
-			s.JobStatus.JobIteration.Index = old.JobStatus.JobIteration.Index + 1
-		}
+	if err := CheckJob(v, old, &s); err != nil && p.back == 0 { // a rollback restores what was accepted before
+		return nil, err
+	}
+	if query.IsJob(s.Spec.Mode) {
+		s.UpdateStatus, s.JobStatus = nil, nextJobStatus(v, old, &s, p.Now)
 	}
 	return revise(v, old, &s, p.Run, p.back), nil
 }

@@ -38,7 +38,9 @@ func PlanValueSet(k query.ValueKind, v *state.View, ref, newID string, data []by
 	for _, s := range usersOfOlder(k, v, old.Spec.Name, set.ID) {
 		next := *s
 		next.UpdateStatus = nil
-		if !roll(k, v, &next.Spec, old.Spec.Name, set.ID) {
+		// A job without a schedule has already run with its version.
+		oneOff := query.IsJob(s.Spec.Mode) && !v.JobPolicy(s).Scheduled()
+		if oneOff || !roll(k, v, &next.Spec, old.Spec.Name, set.ID) {
 			set.Kept = append(set.Kept, s.Spec.Name)
 			continue
 		}
@@ -69,9 +71,6 @@ func usersOfOlder(k query.ValueKind, v *state.View, name, newest string) []*stat
 // roll makes the references of a spec that follow a name refer to its version
 // id. It reports false if none did.
 func roll(k query.ValueKind, v *state.View, spec *swarm.ServiceSpec, name, id string) (rolled bool) {
-	if spec.Mode.ReplicatedJob != nil || spec.Mode.GlobalJob != nil {
-		return false
-	}
 	k.MapReferences(spec, func(ref, refName string) string {
 		if x := k.Get(v, ref); x != nil && x.Spec.Name == name && refName == name && ref != id {
 			rolled = true
@@ -112,6 +111,9 @@ func PlanValueRemoval(k query.ValueKind, v *state.View, ref string) (changes []s
 	users := map[string]bool{}
 	for _, d := range doomed {
 		for s := range v.ServicesUsing(d.ID) {
+			users[s.Spec.Name] = true
+		}
+		for s := range query.JobsUsing(v, d.ID) {
 			users[s.Spec.Name] = true
 		}
 		changes = append(changes, state.Delete(state.Kind(k), d.ID))

@@ -86,7 +86,7 @@ func (f *Feed) publish(v *state.View, changes []state.Event, now time.Time) {
 	values := valueNews{view: v, changes: changes, told: map[string]bool{}}
 	for _, c := range changes {
 		f.wrote = cmp.Or(c.At(), f.wrote, now)
-		if m, ok := message(c, f.wrote); ok && !values.silent(c) {
+		if m, ok := message(v, c, f.wrote); ok && !values.silent(c) {
 			versioned(c, &m)
 			messages = append(messages, m)
 		}
@@ -225,7 +225,7 @@ func (q eventQuery) matches(m events.Message) bool {
 
 // message is the event that a change means to users, if it means any: tasks
 // and what only shoal knows have none.
-func message(c state.Event, wrote time.Time) (events.Message, bool) {
+func message(v *state.View, c state.Event, wrote time.Time) (events.Message, bool) {
 	var kind events.Type
 	var meta swarm.Meta
 	attributes := map[string]string{}
@@ -258,6 +258,11 @@ func message(c state.Event, wrote time.Time) (events.Message, bool) {
 			old = before
 		}
 		note(attributes, "phase", string(old.Phase), string(o.Phase))
+	case *state.JobRun:
+		kind, meta = "job", o.Meta
+		if !runChanges(attributes, v, c) {
+			return events.Message{}, false
+		}
 	case *state.PersistentVolume:
 		kind, meta, attributes["name"] = events.VolumeEventType, o.Meta, o.Name
 		if !volumeChanges(attributes, c) {

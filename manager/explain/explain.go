@@ -64,6 +64,9 @@ func (w *finding) fix(text string) {
 // explain takes a service, a task, or the name of a slot, such as web.3.
 func explain(v *state.View, ref string, now time.Time) (finding, error) {
 	s, err := query.FindService(v, ref)
+	if err == nil && v.IterationClaimed(s) {
+		return explainRuns(v, s, now), nil
+	}
 	if err == nil {
 		return explainService(v, s, now), nil
 	}

@@ -64,6 +64,8 @@ func dependents(v *state.View, e state.Event, ids map[string]bool) {
 	switch o := e.Object().(type) {
 	case *state.Service:
 		on(o)
+	case *state.Job:
+		on(v.Service(o.ServiceID))
 	case *state.Task:
 		if e.Old != nil && e.New != nil && further(e.Old.(*state.Task), o) {
 			on(v.Service(o.ServiceID))

@@ -62,7 +62,7 @@ func bySlot(slots []*slot) []*slot {
 // finished reports whether the restart policy lets an empty slot be.
 func (p *planner) finished(s *slot) bool {
 	t := s.newest()
-	return t != nil && !restart.Wanted(p.svc.Spec.TaskTemplate.RestartPolicy, t)
+	return t != nil && !p.restartWanted(t)
 }
 
 // global gives every node that takes the service a slot, empties the others,

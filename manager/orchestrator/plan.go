@@ -37,6 +37,7 @@ const (
 type planner struct {
 	view   *state.View
 	svc    *state.Service
+	run    *state.JobRun // the run that is being planned; nil: none
 	born   time.Time
 	now    time.Time
 	newID  func() string
@@ -80,6 +81,9 @@ func plan(v *state.View, serviceID string, born, now time.Time, newID func() str
 		slots = p.replicated(slots)
 	case p.svc.Spec.Mode.Global != nil:
 		slots = p.global(slots)
+	case v.Job(serviceID) != nil || v.JobPolicy(p.svc) != nil:
+		p.runs(slots)
+		return p.outcome()
 	case isJob(p.svc):
 		p.job(slots)
 		return p.outcome()

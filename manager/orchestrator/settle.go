@@ -126,7 +126,7 @@ func (p *planner) restart(s *slot, t *state.Task) {
 	}
 	p.desire(s, t, taskstate.Shutdown)
 	revision := p.successorRevision(t)
-	d := restart.Next(p.svc.Spec.TaskTemplate.RestartPolicy, t, revision, p.now)
+	d := p.nextRestart(t, revision)
 	if !d.Restart || s.closed {
 		return
 	}
@@ -159,7 +159,7 @@ func (p *planner) move(s *slot, t, keep *state.Task) {
 
 // anotherWanted reports whether the slot may have a successor of its newest task.
 func (p *planner) anotherWanted(s *slot) bool {
-	return !s.closed && restart.Wanted(p.svc.Spec.TaskTemplate.RestartPolicy, s.newest())
+	return !s.closed && p.restartWanted(s.newest())
 }
 
 // lingers reports whether t serves until its successor does: it is moved, or its

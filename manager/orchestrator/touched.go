@@ -20,6 +20,10 @@ func touched(v *state.View, events []state.Event, ids map[string]bool) {
 		switch o := e.Object().(type) {
 		case *state.Service:
 			ids[o.ID] = true
+		case *state.Job:
+			ids[o.ServiceID] = true
+		case *state.JobRun:
+			ids[o.ServiceID] = true
 		case *state.Task:
 			if taskMatters(v, e) {
 				ids[o.ServiceID] = true

@@ -27,7 +27,7 @@ func Judge(v *state.View, s *state.Service, now time.Time) (p stackspec.Progress
 	default:
 		p.Message = j.progress(r)
 	}
-	return p, r.Due
+	return withJobResult(v, s, p), r.Due
 }
 
 type judge struct {

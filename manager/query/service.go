@@ -40,6 +40,9 @@ func PresentService(s *state.Service) swarm.Service {
 
 // ServiceStatus counts the running, desired and completed tasks of a service.
 func ServiceStatus(v *state.View, s *state.Service) *swarm.ServiceStatus {
+	if v.JobPolicy(s).Scheduled() {
+		return scheduledStatus(v, s)
+	}
 	if IsJob(s.Spec.Mode) {
 		return jobStatus(v, s)
 	}

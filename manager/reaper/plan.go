@@ -31,6 +31,9 @@ func planTasks(v *state.View, at place) (changes []state.Change) {
 	slots := map[string][]*state.Task{}
 	var nodes []string
 	for t := range v.TasksOfSlot(at.service, at.slot) {
+		if keptByRun(v, t) {
+			continue
+		}
 		node := ""
 		if at.slot == 0 {
 			node = t.NodeID
@@ -46,6 +49,16 @@ func planTasks(v *state.View, at place) (changes []state.Change) {
 		}
 	}
 	return changes
+}
+
+// keptByRun reports whether t belongs to a run of a job. The history limits of the
+// job apply instead of the cluster's, and an active run needs all its tasks.
+func keptByRun(v *state.View, t *state.Task) bool {
+	if t.JobIteration == nil {
+		return false
+	}
+	r := v.JobRun(t.ServiceID, t.JobIteration.Index)
+	return r != nil && (r.Status.State.Active() || !finished(v, t))
 }
 
 // forget returns those of a slot's tasks that are done with.
@@ -197,6 +210,9 @@ func planRevisions(v *state.View, serviceID string) (changes []state.Change) {
 	}
 	for t := range v.TasksOfService(serviceID) {
 		used[t.Revision] = true
+	}
+	for r := range v.JobRuns(serviceID) {
+		used[r.Revision] = used[r.Revision] || r.Status.State.Active()
 	}
 	for _, n := range numbers[:len(numbers)-keep] {
 		if !used[n] {

@@ -114,6 +114,8 @@ func (t *term) noteEvent(v *state.View, e state.Event) {
 		if e.New == nil {
 			t.services[o.ServiceID] = true
 		}
+	case *state.JobRun:
+		t.noteRun(v, o)
 	case *state.Revision:
 		if e.New == nil {
 			for id := range state.ValuesOf(&o.Spec) {
@@ -141,6 +143,13 @@ func (t *term) noteService(v *state.View, e state.Event, s *state.Service) {
 		for task := range v.TasksOfService(s.ID) { // the update needs none of them any more
 			t.places[place{task.ServiceID, task.Slot}] = true
 		}
+	}
+}
+
+func (t *term) noteRun(v *state.View, r *state.JobRun) {
+	t.services[r.ServiceID] = true
+	for task := range v.TasksOfService(r.ServiceID) {
+		t.places[place{task.ServiceID, task.Slot}] = true
 	}
 }
 

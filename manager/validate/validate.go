@@ -16,6 +16,9 @@ func CheckSpec(s *api.ServiceSpec) error {
 	if err := validateService(&s.ServiceSpec); err != nil {
 		return err
 	}
+	if err := checkJobPolicy(s); err != nil {
+		return err
+	}
 	s.Run = CanonicalRun(s.Run)
 	if err := Run(s.Run, &s.ServiceSpec); err != nil {
 		return err
@@ -53,6 +56,9 @@ func CheckSpecUpdate(s *api.ServiceSpec) error {
 		return err
 	}
 	canonical(&s.ServiceSpec)
+	if err := checkJobPolicy(s); err != nil {
+		return err
+	}
 	// Swarm draws a new name for a nameless spec and then refuses the renaming.
 	if s.Name == "" {
 		return apierr.RPCUnimplemented("renaming services is not supported")

@@ -28,6 +28,9 @@ type tables struct {
 	autoscalers      *table[*Autoscaler]
 	scalingDecisions *table[*ScalingDecision]
 
+	jobs    *table[*Job]
+	jobRuns *table[*JobRun]
+
 	released releasedVIPs
 }
 
@@ -60,4 +63,6 @@ var kinds = []*kindInfo{
 	register(volumeOperationKind(), func(t *tables) **table[*VolumeOperation] { return &t.volumeOperations }),
 	register(autoscalerKind(), func(t *tables) **table[*Autoscaler] { return &t.autoscalers }),
 	register(scalingDecisionKind(), func(t *tables) **table[*ScalingDecision] { return &t.scalingDecisions }),
+	register(jobKind(), func(t *tables) **table[*Job] { return &t.jobs }),
+	register(jobRunKind(), func(t *tables) **table[*JobRun] { return &t.jobRuns }),
 }

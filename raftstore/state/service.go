@@ -9,6 +9,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/autoscale"
+	"shoal/api/jobspec"
 )
 
 // KindService is the kind of Service.
@@ -36,6 +37,8 @@ type Service struct {
 	// Autoscale is the setting only. AutoscalePolicy also reads the label.
 	Autoscale *autoscale.Policy `json:",omitempty" level:"2"`
 	Scaling   ScalingOverride   `json:",omitzero" level:"2"`
+	// Job is the setting; View.JobPolicy also reads the label.
+	Job *jobspec.Policy `json:",omitempty" level:"2"`
 }
 
 // Kind implements Object.
@@ -157,7 +160,7 @@ func (v *View) ServicesOfStack(name string) iter.Seq[*Service] {
 
 // Settings returns the settings of the service. Those that are not set are nil.
 func (s *Service) Settings() api.Settings {
-	out := api.Settings{Autoscale: s.Autoscale, DependsOn: s.DependsOn}
+	out := api.Settings{Autoscale: s.Autoscale, DependsOn: s.DependsOn, Job: s.Job}
 	if s.Rebalance != "" {
 		out.Rebalance = new(string(s.Rebalance))
 	}
@@ -175,6 +178,11 @@ func (s *Service) SetSettings(to api.Settings) {
 			s.Autoscale = nil
 		}
 	}
+	if !to.Job.IsZero() {
+		s.Job = to.Job
+	} else if to.Job != nil {
+		s.Job = nil
+	}
 	if to.DependsOn != nil {
 		s.DependsOn = append([]api.Dependency(nil), to.DependsOn...) // empty becomes nil
 	}
@@ -185,5 +193,6 @@ func (s *Service) SetSettings(to api.Settings) {
 func (s *Service) ReplaceSettings(to api.Settings) {
 	s.DependsOn = nil
 	s.Autoscale = nil
+	s.Job = nil
 	s.SetSettings(to)
 }

@@ -13,6 +13,7 @@ import (
 type settingFlags struct {
 	rebalance string
 	dependsOn pair
+	schedule  scheduleValue
 
 	flags []*command.Flag // all of the above
 }
@@ -22,12 +23,14 @@ func (s *serviceFlags) addSettings() {
 	s.AddRebalance(&s.settings.rebalance, "cluster setting")
 	s.pairFlag(&s.settings.dependsOn, "depends-on", "", "Startup dependencies", validateDependency).
 		Wants("SERVICE, SERVICE:healthy or SERVICE:completed")
+	s.Add(&s.settings.schedule, "schedule", "schedule", `Schedule and options of a job, such as "0 2 * * *; tz=Europe/Berlin; retries=3"; "none" removes them`)
 	s.settings.flags = s.List[first:]
 }
 
 // applySettings returns the settings that the flags change. The others are nil.
 func (s *serviceFlags) applySettings(old api.Settings) (changed api.Settings, err error) {
 	changed.Rebalance = command.RebalanceSetting(s.Flags, s.settings.rebalance)
+	changed.Job = s.settings.schedule.policy
 	changed.DependsOn, err = s.settings.dependencies(old.DependsOn)
 	return changed, err
 }

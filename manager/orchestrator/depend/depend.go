@@ -13,6 +13,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/jobspec"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
@@ -57,6 +58,9 @@ func Next(v *state.View, s *state.Service, start Start, born, now time.Time) *Wa
 		}
 		if d.Condition != api.Completed && on.Replicas() == 0 && on.WakesOnConnection() {
 			continue // the dependent's first connection starts it
+		}
+		if result, final := v.JobResult(on); final && result.State == jobspec.Succeeded {
+			continue
 		}
 		l := look{view: v, on: on, start: start, born: born, now: now, current: map[uint64]bool{}}
 		if d.Condition == api.Completed && (start == Again || l.completed()) ||

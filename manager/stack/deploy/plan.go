@@ -129,6 +129,7 @@ func (p *StackPlan) services() error {
 			continue
 		}
 		list = append(list, n)
+		p.Out.Warnings = append(p.Out.Warnings, control.JobWarnings(p.view(), n.wanted)...)
 	}
 	if len(p.faults) > 0 {
 		return nil
@@ -325,6 +326,9 @@ func (p *StackPlan) accept(n *next) ([]state.Change, error) {
 		s := n.to.Service
 		if p.back != nil {
 			s.RegistryAuth = cmp.Or(s.RegistryAuth, p.back.RegistryAuth[s.Spec.Name])
+		}
+		if err := control.CheckJob(v, nil, &s); err != nil && p.back == nil {
+			return nil, err
 		}
 		if err := control.Allocate(v, &s); err != nil {
 			return nil, err

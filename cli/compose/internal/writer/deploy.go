@@ -62,6 +62,7 @@ func (w *writer) deploy(s stackspec.Service) (t tree) {
 		placement.add("max_replicas_per_node", p.MaxReplicas)
 		t.add("placement", placement)
 	}
+	job(&t, s)
 	return t
 }
 

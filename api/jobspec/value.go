@@ -1,0 +1,155 @@
+package jobspec
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	_ "time/tzdata" // for hosts without zoneinfo files
+)
+
+// value is a field of a Policy. set checks the syntax; check also covers values
+// that arrive as JSON. String returns "" for a field that is not set.
+type value interface {
+	fmt.Stringer
+	set(text string) error
+	check() error
+}
+
+type zone struct{ name *string }
+
+func (z zone) String() string        { return *z.name }
+func (z zone) set(text string) error { *z.name = text; return nil }
+func (z zone) check() error          { _, err := z.load(); return err }
+
+func (z zone) load() (*time.Location, error) {
+	location, err := time.LoadLocation(*z.name)
+	if err != nil || *z.name == "Local" || *z.name == "localtime" { // these differ between managers
+		return nil, fmt.Errorf("unknown time zone %.60q: use an IANA name, such as Europe/Berlin or UTC", *z.name)
+	}
+	return location, nil
+}
+
+type choice[T ~string] struct {
+	word    *T
+	allowed []T
+}
+
+func (c choice[T]) String() string        { return string(*c.word) }
+func (c choice[T]) set(text string) error { *c.word = T(text); return nil }
+
+func (c choice[T]) check() error {
+	if !slices.Contains(c.allowed, *c.word) {
+		return fmt.Errorf("invalid value %.60q: use one of %q", *c.word, c.allowed)
+	}
+	return nil
+}
+
+type toggle struct{ on *bool }
+
+func (t toggle) check() error { return nil }
+
+func (t toggle) String() string {
+	if *t.on {
+		return "true"
+	}
+	return ""
+}
+
+func (t toggle) set(text string) (err error) {
+	if *t.on, err = strconv.ParseBool(text); err != nil {
+		return errors.New("use true or false")
+	}
+	return nil
+}
+
+type count struct {
+	n     **int
+	limit int
+}
+
+func (c count) String() string {
+	if *c.n == nil {
+		return ""
+	}
+	return strconv.Itoa(**c.n)
+}
+
+func (c count) set(text string) error {
+	n, err := strconv.Atoi(text)
+	if err != nil {
+		return fmt.Errorf("use an integer from 0 to %d", c.limit)
+	}
+	*c.n = &n
+	return nil
+}
+
+func (c count) check() error {
+	if n := **c.n; n < 0 || n > c.limit {
+		return fmt.Errorf("%d is out of range: use 0 to %d", n, c.limit)
+	}
+	return nil
+}
+
+type duration struct{ d *time.Duration }
+
+// String omits the zero units that time.Duration prints, as in 1h0m0s.
+func (d duration) String() string {
+	text := d.d.String()
+	switch {
+	case *d.d == 0:
+		return ""
+	case *d.d%time.Hour == 0:
+		return strings.TrimSuffix(text, "0m0s")
+	case *d.d%time.Minute == 0:
+		return strings.TrimSuffix(text, "0s")
+	}
+	return text
+}
+
+func (d duration) set(text string) (err error) {
+	if days, err := strconv.ParseUint(strings.TrimSuffix(text, "d"), 10, 16); err == nil && strings.HasSuffix(text, "d") {
+		text = fmt.Sprintf("%dh", 24*days)
+	}
+	if *d.d, err = time.ParseDuration(text); err != nil || *d.d <= 0 {
+		return errors.New("use a positive duration, such as 30s, 15m, 2h or 7d, or omit it for the default")
+	}
+	return nil
+}
+
+func (d duration) check() error {
+	if *d.d < time.Second || *d.d > maxDuration {
+		return fmt.Errorf("%v is out of range: use 1s to 10 years", *d.d)
+	}
+	return nil
+}
+
+// durationRange is written as FIRST or FIRST..LAST.
+type durationRange struct{ first, last duration }
+
+func (r durationRange) String() string {
+	if *r.last.d == 0 {
+		return r.first.String()
+	}
+	return r.first.String() + ".." + r.last.String()
+}
+
+func (r durationRange) set(text string) error {
+	first, last, found := strings.Cut(text, "..")
+	if err := r.first.set(first); err != nil || !found {
+		return err
+	}
+	return r.last.set(last)
+}
+
+func (r durationRange) check() error {
+	if err := r.first.check(); err != nil || *r.last.d == 0 {
+		return err
+	}
+	if *r.last.d < *r.first.d {
+		return fmt.Errorf("%v ends below its start: use a range such as 10s..6m", r)
+	}
+	return r.last.check()
+}

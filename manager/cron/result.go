@@ -1,0 +1,84 @@
+package cron
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"shoal/api/jobspec"
+	"shoal/internal/taskstate"
+	"shoal/raftstore/state"
+)
+
+// finishRuns records the results of running runs.
+func (p *planner) finishRuns() {
+	for _, r := range p.in(jobspec.Running) {
+		switch done, failed := p.progress(r); {
+		case failed != nil:
+			message := "a task lost its node, and the restart policy does not restart it"
+			if exited(failed) {
+				message = cmp.Or(failed.Status.Err, "a task failed")
+			}
+			if code := failed.Status.ExitCode; code != 0 {
+				r.Status.ExitCode = &code
+			}
+			p.finish(r, jobspec.Failed, message)
+		case done:
+			r.Status.ExitCode = new(0)
+			p.finish(r, jobspec.Succeeded, "")
+		case r.Deadline > 0 && p.reached(r.Status.StartedAt.Add(r.Deadline)):
+			p.finish(r, jobspec.Failed, fmt.Sprintf("deadline of %v exceeded", r.Deadline))
+		}
+	}
+}
+
+// progress reports whether all work of a run is done, or returns a task that was
+// not replaced. The orchestrator shuts a task down and creates its replacement in
+// one update, so a slot without a wanted task has no retries left.
+func (p *planner) progress(r *state.JobRun) (done bool, failed *state.Task) {
+	spec := &p.service.Spec
+	if revision := p.view.Revision(r.ServiceID, r.Revision); revision != nil {
+		spec = &revision.Spec
+	}
+	var complete, open uint64
+	for _, slot := range slots(p.tasks[r.Number], spec.Mode.GlobalJob != nil) {
+		switch last := slot[len(slot)-1]; {
+		case slices.ContainsFunc(slot, func(t *state.Task) bool { return t.Status.State == taskstate.Complete }):
+			complete++
+		case slices.ContainsFunc(slot, wanted):
+			open++
+		case exited(last) && last.Restarts.Count >= uint64(r.Retries) || r.AtMostOnce: //nolint:gosec // not negative
+			return false, last
+		} // otherwise the node has left a global job
+	}
+	if job := spec.Mode.ReplicatedJob; job != nil {
+		return complete >= *cmp.Or(job.TotalCompletions, job.MaxConcurrent, new(uint64(1))), nil
+	}
+	return complete > 0 && open == 0, nil
+}
+
+// slots groups tasks by slot or by node, and keeps their order.
+func slots(tasks []*state.Task, byNode bool) (groups [][]*state.Task) {
+	type key struct {
+		slot int
+		node string
+	}
+	index := map[key]int{}
+	for _, t := range tasks {
+		k := key{slot: t.Slot}
+		if byNode {
+			k.node = t.NodeID
+		}
+		if _, ok := index[k]; !ok {
+			index[k], groups = len(groups), append(groups, nil)
+		}
+		groups[index[k]] = append(groups[index[k]], t)
+	}
+	return groups
+}
+
+func wanted(t *state.Task) bool { return t.Desired <= taskstate.Complete }
+
+func exited(t *state.Task) bool {
+	return t.Status.State == taskstate.Failed || t.Status.State == taskstate.Rejected
+}
