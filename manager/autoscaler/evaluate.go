@@ -13,9 +13,13 @@ import (
 	"shoal/raftstore/state"
 )
 
-// failureDelay is how long a signal must be unavailable, or available again, before
-// that is reported.
-const failureDelay = 10 * time.Second
+const (
+	// failureDelay is how long a signal must be unavailable, or available again, before
+	// that is reported.
+	failureDelay = 10 * time.Second
+	// startGrace is how long, beyond the warm-up, starting tasks prevent a scale-down.
+	startGrace = time.Minute
+)
 
 // tracked is what the leader remembers of one service between evaluations.
 type tracked struct {
@@ -155,6 +159,10 @@ func (e *evaluation) wanted(from int) int {
 	}
 	if n > from && p.Up.Select == autoscale.SelectDisabled || n < from && p.Down.Select == autoscale.SelectDisabled {
 		n = e.limit(n, from, "this direction is disabled")
+	}
+	// Starting tasks already take load from the others, which would look like a surplus.
+	if e.tasks.cpu.starting > 0 && p.CPU != (autoscale.Target{}) && e.now.Sub(e.service.UpdatedAt) < *p.Warmup+startGrace {
+		n = e.limit(n, max(n, from), tasksStarting)
 	}
 	if update.Active(e.service) {
 		n = e.limit(n, max(n, from), "an update is in progress")

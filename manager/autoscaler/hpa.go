@@ -98,11 +98,13 @@ type change struct {
 	delta int
 }
 
-// rateLimit returns the furthest count that b allows in a direction, +1 or -1.
+// rateLimit returns the furthest count that b allows in a direction, +1 or -1. Unlike
+// in Kubernetes, replicas that were added within the period are not exempt from the limit
+// on removals, because a service could then drop back in one step.
 func rateLimit(current, direction int, b autoscale.Behavior, changes []change, now time.Time) int {
 	start := current // at the beginning of the period
 	for _, c := range changes {
-		if now.Sub(c.at) < b.Period {
+		if now.Sub(c.at) < b.Period && (direction > 0 || c.delta < 0) {
 			start -= c.delta
 		}
 	}

@@ -1,0 +1,176 @@
+package autoscaler_test
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api"
+	"shoal/api/autoscale"
+	"shoal/api/stackspec"
+	"shoal/raftstore/state"
+	"shoal/raftstore/state/statetest"
+)
+
+const steady = "cpu=50%,min=2,max=7,down-window=30s"
+
+func TestScalingByHand(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.create(steady, 2)
+		c.update(func(s *swarm.ServiceSpec) { s.TaskTemplate.ContainerSpec.Image = "web:2" })
+		c.contains(c.scale(5), "it keeps at least 5 replicas for 10 minutes, and may grow to 7")
+		c.after(9*minute, 5)
+		c.contains(c.status(), "scaled by hand: at least 5 for another 1m0s")
+		c.after(minute+3*second, 2)
+		c.contains(c.scale(8), "it will return to its maximum of 7")
+		c.after(3*second, 7)
+		c.contains(c.scale(1), "it will return to its minimum of 2")
+		c.after(3*second, 2)
+		c.contains(c.scale(0), "it stays at 0 replicas")
+		c.after(20*minute, 0)
+		c.contains(c.status(), "stopped")
+		c.post(autoscalerPath+"/resume", nil)
+		c.after(0, 2)
+		if s := c.web(); s.Revision != 2 || s.PreviousSpec.TaskTemplate.ContainerSpec.Image != "web:1" {
+			t.Errorf("scaling changed the history: revision %d, previous %d", s.Revision, s.PreviousRevision)
+		}
+	})
+}
+
+func TestStoppedServiceDoesNotWake(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.create("min=0,idle=1m", 1)
+		c.scale(0)
+		c.connect()
+		c.after(minute, 0)
+		c.post(autoscalerPath+"/resume", nil)
+		c.connect()
+		c.after(0, 1)
+	})
+}
+
+func TestRedeployAndRollbackKeepTheCount(t *testing.T) {
+	run(t, func(c *cluster) {
+		deploy := func(image string, reset bool) (plan stackspec.Plan) {
+			s := spec("", 2)
+			s.Autoscale, s.TaskTemplate.ContainerSpec.Image = c.policy(steady), image
+			d := stackspec.Deploy{Spec: stackspec.Spec{Services: []api.ServiceSpec{s}}, ResetReplicas: reset}
+			c.ok(c.request(http.MethodPost, "/shoal/v1/stacks/shop", d, &plan))
+			return plan
+		}
+		deploy("web:1", false)
+		c.load(2.5)
+		c.after(minute, 5)
+		if deploy("web:1", false).Changed {
+			t.Error("an unchanged file changed the stack")
+		}
+		deploy("web:2", false)
+		c.after(0, 5)
+		c.load(3)
+		c.after(minute, 6)
+		for _, path := range []string{"/shoal/v1/stacks/shop/rollback", "/shoal/v1/services/web/rollback", "/shoal/v1/services/web/rollback?to=1"} {
+			c.post(path, nil)
+			c.after(0, 6)
+		}
+		c.wait(minute)
+		deploy("web:1", true)
+		c.after(0, 2)
+	})
+}
+
+func TestDockerStackDeployKeepsTheCount(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.create(steady, 2)
+		c.load(2.5)
+		c.after(minute, 5)
+		warnings, err := c.send(spec(steady, 3))
+		c.ok(err)
+		c.contains(warnings, "keeps its 5 replicas")
+		c.after(0, 5)
+		_, err = c.send(spec("", 3))
+		c.ok(err)
+		c.after(minute, 3)
+	})
+}
+
+func TestAutomaticRollbackKeepsTheCount(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.serve("20")
+		c.create("http=http://queue,per-replica=10,max=8", 2)
+		c.wait(minute)
+		c.update(func(s *swarm.ServiceSpec) {
+			s.TaskTemplate.ContainerSpec.Image = "broken"
+			s.UpdateConfig.FailureAction, s.UpdateConfig.MaxFailureRatio, s.UpdateConfig.Delay = "rollback", 0.7, 20*second
+		})
+		c.serve("30")
+		c.after(10*second, 3)
+		c.contains(c.web().Spec.TaskTemplate.ContainerSpec.Image, "broken")
+		c.post(autoscalerPath+"/pause", nil)
+		c.after(5*minute, 3)
+		c.contains(c.web().Spec.TaskTemplate.ContainerSpec.Image, "web:1")
+	})
+}
+
+func TestSetKeepsTheSpelling(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.create("", 1)
+		c.post(autoscalerPath, c.policy("cpu=50%,min=3,max=4"))
+		c.after(5*second, 3)
+		if s := c.web(); s.Revision != 1 || s.PreviousSpec != nil || s.Autoscale.Max != 4 {
+			t.Errorf("got %+v", s)
+		}
+		c.ok(c.request(http.MethodDelete, autoscalerPath, nil, nil))
+		c.update(func(s *swarm.ServiceSpec) { s.Labels[autoscale.Label] = "max=5" })
+		c.post(autoscalerPath, c.policy("max=6,min=4"))
+		if s := c.web(); s.Autoscale != nil || s.Spec.Labels[autoscale.Label] != "min=4,max=6" {
+			t.Errorf("got %+v", s)
+		}
+	})
+}
+
+func TestRefusals(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.wait(minute)
+		for want, change := range map[string]func(*api.ServiceSpec){
+			"label shoal.autoscale: min: 3 is above max": func(s *api.ServiceSpec) { s.Labels[autoscale.Label] = "min=3,max=2" },
+			"mode: a global service":                     func(s *api.ServiceSpec) { statetest.Global(&s.ServiceSpec) },
+			"label shoal.autoscale conflicts":            func(s *api.ServiceSpec) { s.Autoscale = c.policy("max=3") },
+			"policy: max: is required":                   func(s *api.ServiceSpec) { s.Autoscale = &autoscale.Policy{Min: 1} },
+			"memory: a percentage needs":                 func(s *api.ServiceSpec) { s.Labels[autoscale.Label] = "memory=50%,max=2" },
+			`secret "s" does not exist`:                  func(s *api.ServiceSpec) { s.Labels[autoscale.Label] = "http=http://q,target=1,secret=s,max=2" },
+			"min: nothing could wake":                    func(s *api.ServiceSpec) { s.Labels[autoscale.Label], s.EndpointSpec = "min=0", nil },
+			"connections: no connection passes":          func(s *api.ServiceSpec) { s.Labels[autoscale.Label], s.EndpointSpec = "connections=5,max=2", nil },
+		} {
+			s := spec(steady, 1)
+			change(&s)
+			c.quiet(func() {
+				c.contains(fmt.Sprint(c.request(http.MethodPost, "/services/create", s, nil)), want)
+				d := stackspec.Deploy{Spec: stackspec.Spec{Services: []api.ServiceSpec{s}}}
+				c.contains(fmt.Sprint(c.request(http.MethodPost, "/shoal/v1/stacks/shop", d, nil)), want)
+			})
+		}
+	})
+}
+
+// The first release accepted any label.
+func TestLabelsFromBeforeTheUpgrade(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.store.Put(&state.Cluster{FeatureLevel: 1})
+		c.load(3)
+		c.create(steady, 1)
+		c.contains(c.scale(0), "not autoscaled until the upgrade of the cluster is finalized")
+		c.after(minute, 0)
+		c.store.Put(&state.Cluster{FeatureLevel: 2})
+		c.after(minute, 0)
+		c.contains(c.status(), "stopped")
+
+		old := *c.web()
+		old.Spec.Labels = map[string]string{autoscale.Label: "true"}
+		c.store.Put(&old)
+		c.scale(3)
+		c.after(minute, 3)
+		c.contains(c.status(), "inactive: the label is invalid")
+	})
+}
