@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"net/http"
 
 	"shoal/api/route"
@@ -27,6 +28,7 @@ func (m *Manager) apiHandlers() authz.Handlers {
 		"GET " + pathFeatures:   m.features,
 		"POST " + pathFeatures:  m.features,
 	}
+	maps.Copy(handlers, m.usageHandlers())
 	for _, r := range m.api.Routes() {
 		handlers[r.Method+" "+r.Pattern] = r.Handler.ServeHTTP
 	}

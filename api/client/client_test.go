@@ -124,6 +124,7 @@ func requests(t *testing.T) map[string]error {
 		"GET /shoal/v1/debug/profile?seconds=5":              c.Profile(ctx, "profile", 5, io.Discard),
 		"GET /shoal/v1/debug/trace?seconds=5":                c.Profile(ctx, "trace", 5, io.Discard),
 	}
+	maps.Copy(all, usageRequests(ctx, c))
 	maps.Copy(all, autoscaleRequests(ctx, c))
 	maps.Copy(all, volumeRequests(ctx, c))
 	return all

@@ -102,6 +102,7 @@ func operations() map[string]operation {
 		}},
 	}
 	maps.Copy(all, autoscaleOperations())
+	maps.Copy(all, usageOperations())
 	maps.Copy(all, volumeOperations())
 	maps.Copy(all, volumeDataOperations())
 	maps.Copy(all, jobOperations())

@@ -18,18 +18,25 @@ const (
 
 // Sample is a task's usage during one Resolution.
 type Sample struct {
-	Time     time.Time `json:"time"`     // start of the interval, by the node's clock
-	NanoCPUs int64     `json:"nanoCPUs"` // mean
-	Memory   int64     `json:"memory"`   // highest working set in bytes
+	Time        time.Time // start of the interval, by the node's clock
+	NanoCPUs    int64     // mean
+	MemoryBytes int64     // highest working set
 }
 
 // Series holds the samples of one task, oldest first. The task may have ended.
 type Series struct {
-	TaskID    string   `json:"taskID"`
-	ServiceID string   `json:"serviceID"`
-	NodeID    string   `json:"nodeID"`
-	Slot      int      `json:"slot,omitempty"`
-	Samples   []Sample `json:"samples"`
+	TaskID    string
+	ServiceID string
+	NodeID    string
+	Slot      int `json:",omitempty"`
+	Samples   []Sample
+}
+
+// History is the last hour of a service or node.
+type History struct {
+	Series []Series
+	// Missing lists the nodes whose samples are not included.
+	Missing []MissingNode `json:",omitempty"`
 }
 
 // Summary is a node's current usage and a digest of its history.

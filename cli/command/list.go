@@ -27,9 +27,14 @@ type ListFlags struct {
 // Add makes the flags; keys are the filters that the list knows.
 func (l *ListFlags) Add(f *Flags, what string, keys ...string) {
 	l.Filter = opts.NewFilterOpt()
-	f.Add((*TemplateValue)(&l.Format), "string", "format", "Print with \"table TEMPLATE\", TEMPLATE (Go template) or \"json\"")
+	f.AddFormat(&l.Format)
 	f.Toggle(&l.Quiet, "quiet,q", "Only display "+what)
 	f.Add(&FilterValue{&l.Filter, keys}, "filter", "filter,f", "Filter output by "+strings.Join(keys, ", ")+" (format: KEY=VALUE)")
+}
+
+// AddFormat adds the --format flag of a table.
+func (f *Flags) AddFormat(p *string) {
+	f.Add((*TemplateValue)(p), "string", "format", "Print with \"table TEMPLATE\", TEMPLATE (Go template) or \"json\"")
 }
 
 // TemplateValue is a --format that can be parsed.

@@ -1957,6 +1957,135 @@ components:
         State:
           type: string
       type: object
+    usage.Amount:
+      properties:
+        MemoryBytes:
+          format: int64
+          type: integer
+        NanoCPUs:
+          format: int64
+          type: integer
+      type: object
+    usage.History:
+      properties:
+        Missing:
+          items:
+            $ref: '#/components/schemas/usage.MissingNode'
+          nullable: true
+          type: array
+        Series:
+          items:
+            $ref: '#/components/schemas/usage.Series'
+          nullable: true
+          type: array
+      type: object
+    usage.MissingNode:
+      properties:
+        Error:
+          type: string
+        ID:
+          type: string
+        Name:
+          type: string
+      type: object
+    usage.NodeUsage:
+      properties:
+        Capacity:
+          $ref: '#/components/schemas/usage.Amount'
+        Error:
+          type: string
+        ID:
+          type: string
+        Limits:
+          $ref: '#/components/schemas/usage.Amount'
+        Name:
+          type: string
+        Reserved:
+          $ref: '#/components/schemas/usage.Amount'
+        Sampled:
+          format: int64
+          type: integer
+        Tasks:
+          format: int64
+          type: integer
+        Used:
+          $ref: '#/components/schemas/usage.Amount'
+      type: object
+    usage.Sample:
+      properties:
+        MemoryBytes:
+          format: int64
+          type: integer
+        NanoCPUs:
+          format: int64
+          type: integer
+        Time:
+          format: date-time
+          type: string
+      type: object
+    usage.Series:
+      properties:
+        NodeID:
+          type: string
+        Samples:
+          items:
+            $ref: '#/components/schemas/usage.Sample'
+          nullable: true
+          type: array
+        ServiceID:
+          type: string
+        Slot:
+          format: int64
+          type: integer
+        TaskID:
+          type: string
+      type: object
+    usage.ServiceUsage:
+      properties:
+        ID:
+          type: string
+        Limit:
+          $ref: '#/components/schemas/usage.Amount'
+        Mean:
+          $ref: '#/components/schemas/usage.Amount'
+        Missing:
+          items:
+            $ref: '#/components/schemas/usage.MissingNode'
+          nullable: true
+          type: array
+        Name:
+          type: string
+        Observed:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Reservation:
+          $ref: '#/components/schemas/usage.Amount'
+        Suggested:
+          $ref: '#/components/schemas/usage.Amount'
+        Tasks:
+          items:
+            $ref: '#/components/schemas/usage.TaskUsage'
+          nullable: true
+          type: array
+      type: object
+    usage.TaskUsage:
+      properties:
+        ID:
+          type: string
+        Limit:
+          $ref: '#/components/schemas/usage.Amount'
+        Name:
+          type: string
+        Node:
+          type: string
+        NodeID:
+          type: string
+        Reservation:
+          $ref: '#/components/schemas/usage.Amount'
+        Used:
+          $ref: '#/components/schemas/usage.Amount'
+      type: object
     v1.HealthcheckConfig:
       properties:
         Interval:
@@ -3897,6 +4026,120 @@ paths:
       summary: Show node and cluster health, without contacting the leader
       tags:
         - system
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+  /shoal/v1/usage/nodes:
+    get:
+      operationId: NodeUsage
+      parameters:
+        - description: Node names or IDs. Defaults to all nodes.
+          in: query
+          name: node
+          schema:
+            items:
+              type: string
+            type: array
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/usage.NodeUsage'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Show the CPU and memory usage of nodes
+      tags:
+        - nodes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: list
+  /shoal/v1/usage/nodes/{id}/history:
+    get:
+      operationId: NodeUsageHistory
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/usage.History'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Get the last hour of samples of a node's tasks
+      tags:
+        - nodes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+  /shoal/v1/usage/services:
+    get:
+      operationId: ServiceUsage
+      parameters:
+        - description: Service names or IDs. Defaults to all services.
+          in: query
+          name: service
+          schema:
+            items:
+              type: string
+            type: array
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/usage.ServiceUsage'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Show the CPU and memory usage of services and their tasks
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: list
+  /shoal/v1/usage/services/{id}/history:
+    get:
+      operationId: ServiceUsageHistory
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/usage.History'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Get the last hour of samples of a service's tasks
+      tags:
+        - services
       x-roles:
         - local
         - client

@@ -27,6 +27,10 @@ func (n Nodes) Report(ctx context.Context, nodeID string) (usage.Report, error) 
 	return get[usage.Report](ctx, n, nodeID, usage.ReportPath)
 }
 
+func (n Nodes) summary(ctx context.Context, nodeID string) (usage.Summary, error) {
+	return get[usage.Summary](ctx, n, nodeID, usage.SummaryPath)
+}
+
 func get[T any](ctx context.Context, n Nodes, nodeID, path string) (result T, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+nodeID+path, nil)
 	if err != nil {

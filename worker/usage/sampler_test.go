@@ -134,7 +134,7 @@ func TestHistoryKeepsAnHour(t *testing.T) {
 		if len(history) != 1 || len(history[0].Samples) != maxPoints/2 {
 			t.Fatalf("history of an ended task: %+v", history)
 		}
-		if got, want := history[0].Samples[maxPoints/2-1], (usage.Sample{Time: now.UTC(), NanoCPUs: 123_400_000, Memory: 1 << 20}); got != want {
+		if got, want := history[0].Samples[maxPoints/2-1], (usage.Sample{Time: now.UTC(), NanoCPUs: 123_400_000, MemoryBytes: 1 << 20}); got != want {
 			t.Errorf("last sample %+v, want %+v", got, want)
 		}
 		if got := n.store.history("other", time.Now()); got != nil {

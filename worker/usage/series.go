@@ -36,7 +36,7 @@ func intervalOf(t time.Time) uint32 {
 func (p point) sample() usage.Sample {
 	return usage.Sample{
 		Time:     time.Unix(int64(p.interval)*int64(usage.Resolution.Seconds()), 0).UTC(),
-		NanoCPUs: int64(math.Round(float64(p.cpus)*1e6)) * 1e3, Memory: int64(p.memoryKiB) << 10,
+		NanoCPUs: int64(math.Round(float64(p.cpus)*1e6)) * 1e3, MemoryBytes: int64(p.memoryKiB) << 10,
 	}
 }
 

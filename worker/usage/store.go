@@ -110,7 +110,7 @@ func (s *store) profiles(now time.Time) map[string]usage.Profile {
 		for _, p := range t.points {
 			sample := p.sample()
 			profile.MilliCPUs[bucket(sample.NanoCPUs)]++
-			profile.PeakMemory = max(profile.PeakMemory, sample.Memory)
+			profile.PeakMemory = max(profile.PeakMemory, sample.MemoryBytes)
 			if seen := &observed[t.serviceID][int(p.interval)%maxPoints]; !*seen {
 				*seen = true
 				profile.Observed += usage.Resolution

@@ -26,7 +26,7 @@ func Command(s *command.Shell) *command.Command {
 			nodeInspect(s), nodeList(s),
 			nodeAvailability(s, "pause", "Stop scheduling new tasks on nodes", swarm.NodeAvailabilityPause),
 			nodeRole(s, "promote", "Promote workers to managers", swarm.NodeRoleManager),
-			nodePs(s), nodeRemove(s), nodeUpdate(s),
+			nodePs(s), nodeRemove(s), nodeTop(s), nodeUpdate(s),
 		},
 	}
 }

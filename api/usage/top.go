@@ -1,0 +1,61 @@
+package usage
+
+import "time"
+
+// Amount is CPU and memory.
+type Amount struct {
+	NanoCPUs    int64
+	MemoryBytes int64
+}
+
+// Add adds other to a.
+func (a *Amount) Add(other Amount) {
+	a.NanoCPUs += other.NanoCPUs
+	a.MemoryBytes += other.MemoryBytes
+}
+
+// NodeUsage is the total of a node's tasks. Other processes and containers are not included.
+type NodeUsage struct {
+	ID, Name string
+	Tasks    int // that hold a reservation on the node
+	Sampled  int // tasks that are included in Used
+	// Used is nil if it is unknown. Error then says why, unless the tasks have just started.
+	Used  *Amount `json:",omitempty"`
+	Error string  `json:",omitempty"`
+	// Reserved and Limits are the sums over the tasks that have one.
+	Reserved, Limits Amount
+	Capacity         Amount
+}
+
+// ServiceUsage is the usage of a service's tasks.
+type ServiceUsage struct {
+	ID, Name string
+	// Reservation and Limit are per task. Zero means none.
+	Reservation, Limit Amount
+	// Mean is the usage per task, or nil if no task has a sample.
+	Mean  *Amount `json:",omitempty"`
+	Tasks []TaskUsage
+	// Suggested is a reservation that fits the last hour, or nil if Observed is less than
+	// MinObserved. A resource that an autoscaling percentage refers to is zero.
+	Suggested *Amount `json:",omitempty"`
+	Observed  time.Duration
+	// Missing lists the nodes that have tasks of the service and reported nothing.
+	Missing []MissingNode `json:",omitempty"`
+}
+
+// MinObserved is how long a service must have been sampled for a suggestion.
+const MinObserved = 5 * time.Minute
+
+// TaskUsage is the usage of one task.
+type TaskUsage struct {
+	ID, Name           string
+	NodeID, Node       string
+	Used               *Amount `json:",omitempty"` // nil: unknown
+	Reservation, Limit Amount
+}
+
+// MissingNode is a node that did not report its usage.
+type MissingNode struct {
+	ID, Name string
+	Error    string
+}

@@ -1,0 +1,46 @@
+package node
+
+import (
+	"context"
+	"fmt"
+
+	"shoal/cli/command"
+	"shoal/cli/format"
+)
+
+func nodeTop(s *command.Shell) *command.Command {
+	var (
+		template string
+		f        = &command.Flags{}
+	)
+	f.AddFormat(&template)
+	return &command.Command{
+		Name: "top", Operands: "[OPTIONS] [NODE...]", Short: "Show the CPU and memory usage of nodes",
+		Long: "Adds up the usage, reservations and limits of each node's tasks. Percentages refer to the node's capacity.\n" +
+			"Other processes and standalone containers are not included. 'shoal service top' suggests reservations.",
+		Flags: f, Max: -1, Completes: "node",
+		Run: func(ctx context.Context, args []string) error { return runNodeTop(ctx, s, template, args) },
+	}
+}
+
+func runNodeTop(ctx context.Context, s *command.Shell, template string, refs []string) error {
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	for i, ref := range refs {
+		if refs[i], err = command.NodeRef(ctx, api, ref); err != nil {
+			return err
+		}
+	}
+	nodes, err := api.NodeUsage(ctx, refs...)
+	if err != nil {
+		return err
+	}
+	for _, n := range nodes {
+		if n.Error != "" {
+			fmt.Fprintf(s.Err, "no usage from %s: %s\n", n.Name, n.Error)
+		}
+	}
+	return format.WriteNodeTop(s.Out, template, nodes)
+}

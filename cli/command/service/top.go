@@ -1,0 +1,56 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"shoal/cli/command"
+	"shoal/cli/format"
+)
+
+func serviceTop(s *command.Shell) *command.Command {
+	var (
+		template string
+		f        = &command.Flags{}
+	)
+	f.AddFormat(&template)
+	return &command.Command{
+		Name: "top", Operands: "[OPTIONS] [SERVICE...]", Short: "Show the CPU and memory usage of services, and suggest reservations",
+		Long: "Shows the mean usage per task. Percentages refer to the reservation. Naming services also lists their tasks.\n" +
+			"A suggestion is the last hour's 90th percentile of CPU and peak of memory, plus 15%.",
+		Flags: f, Max: -1, Completes: "service",
+		Run: func(ctx context.Context, args []string) error { return runServiceTop(ctx, s, template, args) },
+	}
+}
+
+func runServiceTop(ctx context.Context, s *command.Shell, template string, refs []string) error {
+	apiClient, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	services, err := apiClient.ServiceUsage(ctx, refs...)
+	if err != nil {
+		return err
+	}
+	var commands []string
+	named := map[string]bool{}
+	for _, service := range services {
+		for _, n := range service.Missing {
+			if !named[n.ID] {
+				named[n.ID] = true
+				fmt.Fprintf(s.Err, "no usage from %s: %s\n", n.Name, n.Error)
+			}
+		}
+		if c := format.ReservationCommand(service); c != "" {
+			commands = append(commands, c)
+		}
+	}
+	if err := format.WriteServiceTop(s.Out, template, services, len(refs) > 0); err != nil {
+		return err
+	}
+	if template == "" && len(commands) > 0 {
+		fmt.Fprintf(s.Err, "\nTo apply the suggestions, which replaces the tasks (in a stack, set deploy.resources.reservations):\n  %s\n", strings.Join(commands, "\n  "))
+	}
+	return nil
+}

@@ -1,0 +1,137 @@
+package top
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"slices"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/usage"
+	"shoal/internal/taskstate"
+	"shoal/manager/query"
+	"shoal/raftstore/state"
+)
+
+// OfNodes returns the usage of the referenced nodes, or of all, by name.
+func (n Nodes) OfNodes(ctx context.Context, v *state.View, refs []string) ([]usage.NodeUsage, error) {
+	nodes, err := find(v, refs, v.Nodes(), query.FindNode)
+	if err != nil {
+		return nil, err
+	}
+	replies := collect(ctx, nodes, n.summary)
+	list := make([]usage.NodeUsage, len(nodes))
+	for i, node := range nodes {
+		list[i] = nodeUsage(v, node, replies[node.ID])
+	}
+	slices.SortStableFunc(list, func(a, b usage.NodeUsage) int { return cmp.Compare(a.Name, b.Name) })
+	return list, nil
+}
+
+func nodeUsage(v *state.View, node *state.Node, r *reply[usage.Summary]) usage.NodeUsage {
+	capacity := node.Description.Resources
+	out := usage.NodeUsage{
+		ID: node.ID, Name: query.NodeName(v, node.ID), Sampled: len(r.value.Tasks),
+		Capacity: usage.Amount{NanoCPUs: capacity.NanoCPUs, MemoryBytes: capacity.MemoryBytes},
+	}
+	for t := range placed(v.TasksOfNode(node.ID)) {
+		reservation, limit := taskResources(v, t)
+		out.Tasks++
+		out.Reserved.Add(reservation)
+		out.Limits.Add(limit)
+	}
+	if r.err != nil {
+		out.Error = r.err.Error()
+	} else if out.Sampled > 0 || out.Tasks == 0 {
+		out.Used = &usage.Amount{}
+		for _, t := range r.value.Tasks {
+			out.Used.Add(usage.Amount{NanoCPUs: t.NanoCPUs, MemoryBytes: t.Memory})
+		}
+	}
+	return out
+}
+
+// OfServices returns the usage of the referenced services, or of all, by name. It asks
+// every node, because any of them may have samples of tasks that have ended.
+func (n Nodes) OfServices(ctx context.Context, v *state.View, refs []string) ([]usage.ServiceUsage, error) {
+	services, err := find(v, refs, v.Services(), query.FindService)
+	if err != nil {
+		return nil, err
+	}
+	c := clusterUsage{
+		replies: collect(ctx, slices.Collect(v.Nodes()), n.summary),
+		used:    map[string]*usage.Amount{}, profiles: map[string][]usage.Profile{},
+	}
+	for _, r := range c.replies {
+		for _, t := range r.value.Tasks {
+			c.used[t.ID] = &usage.Amount{NanoCPUs: t.NanoCPUs, MemoryBytes: t.Memory}
+		}
+		for id, p := range r.value.Services {
+			c.profiles[id] = append(c.profiles[id], p)
+		}
+	}
+	list := make([]usage.ServiceUsage, len(services))
+	for i, s := range services {
+		list[i] = c.service(v, s)
+	}
+	slices.SortFunc(list, func(a, b usage.ServiceUsage) int { return cmp.Compare(a.Name, b.Name) })
+	return list, nil
+}
+
+// clusterUsage indexes the summaries of all nodes.
+type clusterUsage struct {
+	replies  map[string]*reply[usage.Summary] // by node ID
+	used     map[string]*usage.Amount         // by task ID
+	profiles map[string][]usage.Profile       // by service ID
+}
+
+func (c clusterUsage) service(v *state.View, s *state.Service) usage.ServiceUsage {
+	out := usage.ServiceUsage{ID: s.ID, Name: s.Spec.Name, Tasks: []usage.TaskUsage{}}
+	out.Reservation, out.Limit = resources(&s.Spec)
+	var total usage.Amount
+	var sampled int64
+	missing := map[string]bool{}
+	for t := range placed(v.TasksOfService(s.ID)) {
+		task := usage.TaskUsage{ID: t.ID, Name: query.SlotName(s.Spec.Name, t), NodeID: t.NodeID, Node: query.NodeName(v, t.NodeID), Used: c.used[t.ID]}
+		task.Reservation, task.Limit = taskResources(v, t)
+		out.Tasks = append(out.Tasks, task)
+		if task.Used != nil {
+			total.Add(*task.Used)
+			sampled++
+		}
+		if r := c.replies[t.NodeID]; r != nil && r.err != nil && !missing[t.NodeID] {
+			missing[t.NodeID] = true
+			out.Missing = append(out.Missing, missingNode(v, t.NodeID, r.err))
+		}
+	}
+	if sampled > 0 {
+		out.Mean = &usage.Amount{NanoCPUs: total.NanoCPUs / sampled, MemoryBytes: total.MemoryBytes / sampled}
+	}
+	out.Suggested, out.Observed = suggest(c.profiles[s.ID], out.Limit, s.AutoscalePolicy())
+	return out
+}
+
+// placed yields the tasks whose reservations count against their node, as in the scheduler.
+func placed(tasks iter.Seq[*state.Task]) iter.Seq[*state.Task] {
+	return func(yield func(*state.Task) bool) {
+		for t := range tasks {
+			if t.NodeID != "" && t.Status.State >= taskstate.Assigned && !t.Status.State.Terminal() && !yield(t) {
+				return
+			}
+		}
+	}
+}
+
+func taskResources(v *state.View, t *state.Task) (reservation, limit usage.Amount) {
+	if r := v.Revision(t.ServiceID, t.Revision); r != nil {
+		return resources(&r.Spec)
+	}
+	return reservation, limit
+}
+
+func resources(spec *swarm.ServiceSpec) (reservation, limit usage.Amount) {
+	r := query.Deref(spec.TaskTemplate.Resources)
+	reserved, most := query.Deref(r.Reservations), query.Deref(r.Limits)
+	return usage.Amount{NanoCPUs: reserved.NanoCPUs, MemoryBytes: reserved.MemoryBytes}, usage.Amount{NanoCPUs: most.NanoCPUs, MemoryBytes: most.MemoryBytes}
+}

@@ -1,0 +1,108 @@
+package top
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/swarm"
+	"github.com/docker/go-units"
+	"github.com/google/go-cmp/cmp"
+
+	"shoal/api/autoscale"
+	"shoal/api/usage"
+	"shoal/raftstore/state"
+)
+
+// cannedNodes responds as the node that the host of the URL names.
+type cannedNodes struct{}
+
+func (cannedNodes) RoundTrip(r *http.Request) (*http.Response, error) {
+	respond := func(status int, body string) (*http.Response, error) {
+		return &http.Response{StatusCode: status, Body: io.NopCloser(strings.NewReader(body))}, nil
+	}
+	switch r.URL.Host {
+	case "old-worker":
+		return respond(http.StatusServiceUnavailable, `{"message":"this node is not a manager"}`)
+	case "old-manager":
+		return respond(http.StatusNotFound, "404 page not found")
+	case "busy":
+		return respond(http.StatusServiceUnavailable, `{"message":"too many requests"}`)
+	case "hung":
+		<-r.Context().Done()
+		return nil, r.Context().Err()
+	}
+	return respond(http.StatusOK, `{"tasks":[{"id":"a","nanoCPUs":1,"memory":2},{"id":"b","nanoCPUs":3,"memory":4}]}`)
+}
+
+func TestOlderNodesAreNotImplemented(t *testing.T) {
+	for id, want := range map[string]bool{"old-worker": true, "old-manager": true, "busy": false} {
+		if _, err := NewNodes(cannedNodes{}).Report(t.Context(), id); err == nil || errdefs.IsNotImplemented(err) != want {
+			t.Errorf("%s: %v", id, err)
+		}
+	}
+}
+
+func TestNodesWithoutAResponseAreNamed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var changes []state.Change
+		for _, id := range []string{"down", "hung", "ok", "old-worker"} {
+			n := &state.Node{}
+			if n.ID = id; id == "down" {
+				n.Status.State = swarm.NodeStateDown
+			}
+			changes = append(changes, state.Put(n))
+		}
+		db, err := state.New()
+		if err == nil {
+			err = db.Apply(state.Entry{Version: state.EntryVersion, First: 1, Updates: [][]state.Change{changes}})
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		start := time.Now()
+		got, err := NewNodes(cannedNodes{}).OfNodes(t.Context(), db.View(), nil)
+		want := []usage.NodeUsage{
+			{ID: "down", Name: "down", Error: "node is down"},
+			{ID: "hung", Name: "hung", Error: "node did not respond within 3s"},
+			{ID: "ok", Name: "ok", Sampled: 2, Used: &usage.Amount{NanoCPUs: 4, MemoryBytes: 6}},
+			{ID: "old-worker", Name: "old-worker", Error: "node does not report usage; upgrade shoal there"},
+		}
+		if diff := cmp.Diff(want, got); diff != "" || err != nil || time.Since(start) != timeout {
+			t.Errorf("after %s: %v (-want +got):\n%s", time.Since(start), err, diff)
+		}
+	})
+}
+
+func TestSuggest(t *testing.T) {
+	profile := func(peakMiB int64, counts map[int64]int) usage.Profile {
+		return usage.Profile{MilliCPUs: counts, PeakMemory: peakMiB * units.MiB, Observed: time.Hour}
+	}
+	amount := func(milliCPUs, mib int64) *usage.Amount {
+		return &usage.Amount{NanoCPUs: milliCPUs * 1e6, MemoryBytes: mib * units.MiB}
+	}
+	busy := []usage.Profile{profile(100, map[int64]int{100: 80, 200: 10}), profile(200, map[int64]int{2000: 10})}
+	for _, c := range []struct {
+		name     string
+		profiles []usage.Profile
+		limit    usage.Amount
+		policy   *autoscale.Policy
+		want     *usage.Amount
+	}{
+		{name: "no samples"},
+		{name: "too short", profiles: []usage.Profile{{Observed: 4 * time.Minute}, {Observed: 4 * time.Minute}}},
+		{name: "floors", profiles: []usage.Profile{profile(1, map[int64]int{0: 360})}, want: amount(10, 32)},
+		{name: "percentile over all nodes", profiles: busy, want: amount(230, 240)},
+		{name: "at most the limit", profiles: busy, limit: *amount(150, 210), want: amount(150, 210)},
+		{name: "CPU is an autoscaling percentage", profiles: busy, policy: &autoscale.Policy{Min: 1, Max: 2}, want: amount(0, 240)},
+		{name: "absolute target", profiles: busy, policy: &autoscale.Policy{Min: 1, Max: 2, CPU: autoscale.Target{Value: 1e8}}, want: amount(230, 240)},
+	} {
+		if got, _ := suggest(c.profiles, c.limit, c.policy); !cmp.Equal(got, c.want) {
+			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
+		}
+	}
+}
