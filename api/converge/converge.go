@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -32,6 +33,9 @@ type Service struct {
 	Spec      *swarm.ServiceSpec
 	JobStatus *swarm.JobStatus
 	UpdatedAt time.Time
+	// Baseline is set for an autoscaled service that is not being updated. Only that many
+	// replicas are waited for, so that scaling does not postpone convergence forever.
+	Baseline *uint64
 }
 
 // Result is the state of a service at one moment.
@@ -75,6 +79,9 @@ func Evaluate(s Service, tasks iter.Seq[*Task], now time.Time) Result {
 		e.Ready = e.Complete == e.Desired
 	} else {
 		e.Ready = e.Running == e.Desired || e.Complete > 0 && e.Running == e.wanted && e.Running+e.Complete >= e.Desired
+	}
+	if s.Baseline != nil {
+		e.applyBaseline(*s.Baseline)
 	}
 	e.Ready = e.Ready && !e.incomplete
 	e.Converged = e.Ready && e.Failure == "" && (job && e.Complete > 0 || e.passed(e.StableAt))
@@ -150,11 +157,31 @@ func (e *evaluation) count() {
 	default:
 		e.Desired = e.wanted + e.Complete
 	}
-	monitor := DefaultMonitor
-	if spec.UpdateConfig != nil {
-		monitor = cmp.Or(spec.UpdateConfig.Monitor, monitor)
+	e.StableAt = changed.Add(e.monitor())
+}
+
+func (e *evaluation) monitor() time.Duration {
+	if u := e.service.Spec.UpdateConfig; u != nil {
+		return cmp.Or(u.Monitor, DefaultMonitor)
 	}
-	e.StableAt = changed.Add(monitor)
+	return DefaultMonitor
+}
+
+// applyBaseline judges the service by the tasks that have been running longest.
+func (e *evaluation) applyBaseline(baseline uint64) {
+	var since []time.Time
+	for _, t := range e.Slots {
+		switch {
+		case t.Wanted() && t.Outdated:
+			return
+		case t.Wanted() && t.State == taskstate.Running && !t.Node.Down:
+			since = append(since, t.UpdatedAt)
+		}
+	}
+	if needed := min(e.Desired, max(baseline, 1)); needed > 0 && uint64(len(since)) >= needed {
+		slices.SortFunc(since, time.Time.Compare)
+		e.Ready, e.StableAt = true, since[needed-1].Add(e.monitor())
+	}
 }
 
 // complete reports whether t has finished the work of its slot.

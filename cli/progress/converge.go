@@ -20,6 +20,8 @@ type sight struct {
 	tasks    []swarm.Task // up to date with the spec
 	outdated []swarm.Task // still running an older spec; listed only when they matter
 	nodes    map[string]converge.Node
+	// autoscaled means that the replica count may change during the wait.
+	autoscaled bool
 }
 
 // convergence follows a service until it has converged.
@@ -31,6 +33,7 @@ type convergence struct {
 	seen    map[observation]time.Time // when each was first made
 	ready   bool                      // all tasks have been running at some point
 	rolling bool
+	fewest  *uint64     // the lowest replica count seen
 	slots   map[int]int // slot to place in the display
 	reason  string      // why it rolled back
 }
@@ -74,7 +77,7 @@ func (c *convergence) step(s sight, now time.Time) Outcome {
 	}
 	o.Frame.Header = c.header(r.Running+r.Complete, r.Desired)
 	if !r.Ready {
-		if c.ready {
+		if c.ready && !s.autoscaled {
 			o.Frame.Footer = "verify: Detected task failure"
 		}
 		return o
@@ -128,8 +131,23 @@ func (c *convergence) evaluate(s sight, now time.Time) converge.Result {
 		tasks = append(tasks, t)
 	}
 	c.seen = seen
-	service := converge.Service{Spec: &s.service.Spec, JobStatus: s.service.JobStatus, UpdatedAt: c.began}
+	service := converge.Service{Spec: &s.service.Spec, JobStatus: s.service.JobStatus, UpdatedAt: c.began, Baseline: c.baseline(s)}
 	return converge.Evaluate(service, slices.Values(tasks), now)
+}
+
+// baseline excludes the replicas that an autoscaler has added during the wait.
+func (c *convergence) baseline(s sight) *uint64 {
+	m := s.service.Spec.Mode.Replicated
+	if !s.autoscaled || m == nil || m.Replicas == nil {
+		return nil
+	}
+	if c.fewest == nil || *m.Replicas < *c.fewest {
+		c.fewest = m.Replicas
+	}
+	if s.updating() {
+		return nil
+	}
+	return c.fewest
 }
 
 // status reads what the server says of the update. "completed" says nothing

@@ -351,3 +351,28 @@ func TestStepAgreesWithTheManager(t *testing.T) {
 		}
 	}
 }
+
+func TestStepDoesNotWaitForReplicasThatTheAutoscalerAdds(t *testing.T) {
+	at := func(replicas uint64, running int, update swarm.UpdateState) sight {
+		s := sight{service: replicated(replicas), tasks: runningTasks(running), autoscaled: true}
+		s.service.UpdateStatus = &swarm.UpdateStatus{State: update}
+		return s
+	}
+	for name, c := range map[string]struct {
+		first, later sight
+		done         bool
+	}{
+		"growing":                  {at(2, 2, ""), at(8, 3, ""), true},
+		"shrinking":                {at(9, 4, ""), at(4, 4, ""), true},
+		"asleep":                   {at(0, 0, ""), at(0, 0, ""), true},
+		"waking":                   {at(0, 0, ""), at(1, 0, ""), false},
+		"scaled by hand":           {at(9, 2, ""), at(9, 8, ""), false},
+		"growing during an update": {at(2, 2, swarm.UpdateStateUpdating), at(4, 2, swarm.UpdateStateUpdating), false},
+	} {
+		wait, now := convergence{}, time.Now()
+		wait.step(c.first, now)
+		if o := wait.step(c.later, now.Add(converge.DefaultMonitor)); o.Done != c.done || o.Err != nil || strings.Contains(o.Frame.Footer, "failure") {
+			t.Errorf("%s: %+v, want done: %v", name, o, c.done)
+		}
+	}
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/moby/term"
 
+	"shoal/api/autoscale"
 	"shoal/api/client"
 	"shoal/api/converge"
 	"shoal/cli/command"
@@ -148,7 +149,7 @@ type apiSource struct {
 const nodesEvery = time.Second
 
 func (a *apiSource) look(ctx context.Context) (sight, error) {
-	service, _, err := a.api.ServiceInspectWithRaw(ctx, a.ref, swarm.ServiceInspectOptions{})
+	service, _, err := a.api.InspectService(ctx, a.ref, swarm.ServiceInspectOptions{})
 	if err != nil {
 		return sight{}, err
 	}
@@ -163,18 +164,23 @@ func (a *apiSource) look(ctx context.Context) (sight, error) {
 			return sight{}, err
 		}
 	}
-	s := sight{service: service, tasks: tasks, nodes: a.nodes}
+	_, labeled := service.Spec.Labels[autoscale.Label]
+	s := sight{service: service.Service, tasks: tasks, nodes: a.nodes, autoscaled: labeled || service.Spec.Autoscale != nil}
 	if s.needsOutdated() {
 		s.outdated, err = a.listOutdated(ctx, tasks)
 	}
 	return s, err
 }
 
+func (s sight) updating() bool {
+	u := s.service.UpdateStatus
+	return u != nil && (u.State == swarm.UpdateStateUpdating || u.State == swarm.UpdateStateRollbackStarted)
+}
+
 // needsOutdated reports whether slots that an update has not reached yet could be
 // mistaken for absent or abandoned ones. Otherwise the extra request is skipped.
 func (s sight) needsOutdated() bool {
-	u := s.service.UpdateStatus
-	if u == nil || u.State != swarm.UpdateStateUpdating && u.State != swarm.UpdateStateRollbackStarted {
+	if !s.updating() {
 		return false
 	}
 	return s.service.Spec.Mode.Global != nil || slices.ContainsFunc(s.tasks, func(t swarm.Task) bool { return converge.TaskOf(t).Exited() })

@@ -17,7 +17,7 @@ import (
 // judges alike.
 func Judge(v *state.View, s *state.Service, now time.Time) (p stackspec.Progress, due time.Time) {
 	j := judge{view: v, service: s, same: map[uint64]bool{}}
-	r := converge.Evaluate(converge.Service{Spec: &s.Spec, JobStatus: s.JobStatus, UpdatedAt: s.UpdatedAt}, j.tasks, now)
+	r := converge.Evaluate(converge.Service{Spec: &s.Spec, JobStatus: s.JobStatus, UpdatedAt: s.UpdatedAt, Baseline: j.baseline()}, j.tasks, now)
 	p = stackspec.Progress{ID: s.ID, Name: s.Spec.Name, Running: r.Running, Desired: r.Desired, Message: cmp.Or(UpdateFailed(s), r.Failure)}
 	switch {
 	case p.Message != "":
@@ -69,6 +69,16 @@ func (j *judge) fresh(t *state.Task) bool {
 		j.same[t.Revision] = same
 	}
 	return same
+}
+
+// baseline is the replica count that an autoscaled service was deployed with.
+func (j *judge) baseline() *uint64 {
+	p := j.service.AutoscalePolicy()
+	if !p.Applies() || j.updating() {
+		return nil
+	}
+	deployed := Deref(Deref(Deref(j.view.Revision(j.service.ID, j.service.Revision)).Spec.Mode.Replicated).Replicas)
+	return new(max(deployed, uint64(p.Min))) //nolint:gosec // not negative
 }
 
 func (j *judge) updating() bool {
