@@ -171,6 +171,7 @@ func (c *converter) service(key string, s types.ServiceConfig) stackspec.Service
 	out.Run = c.run(p, s, deploy)
 	out.Settings = c.settings(p, s)
 	c.job(p, s, deploy, &out)
+	c.autoscale(p, s, deploy, &out)
 	return out
 }
 

@@ -12,8 +12,8 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/client"
-	"shoal/api/runspec"
 	"shoal/cli/command"
 	"shoal/cli/format"
 )
@@ -151,21 +151,21 @@ func serviceInspect(s *command.Shell) *command.Command {
 			if err := i.Check(); err != nil {
 				return err
 			}
-			api, err := s.Connect()
+			apiClient, err := s.Connect()
 			if err != nil {
 				return err
 			}
-			var run *runspec.Spec // of the service that was got last
+			var spec api.ServiceSpec // of the service that was got last
 			get := func(ref string) (any, []byte, error) {
-				service, raw, err := api.InspectService(ctx, ref, swarm.ServiceInspectOptions{InsertDefaults: true})
+				service, raw, err := apiClient.InspectService(ctx, ref, swarm.ServiceInspectOptions{InsertDefaults: true})
 				if errdefs.IsNotFound(err) {
 					err = fmt.Errorf("Error: no such service: %s", ref)
 				}
-				run = service.Spec.Run
+				spec = service.Spec
 				return service.Service, raw, err
 			}
 			network := func(id string) string {
-				n, err := api.NetworkInspect(ctx, id, network.InspectOptions{Scope: "swarm"})
+				n, err := apiClient.NetworkInspect(ctx, id, network.InspectOptions{Scope: "swarm"})
 				if err != nil || n.Name == "" {
 					return id
 				}
@@ -174,7 +174,8 @@ func serviceInspect(s *command.Shell) *command.Command {
 			pretty := func(v any) {
 				if service, ok := v.(swarm.Service); ok {
 					format.PrettyService(s.Out, service, time.Now(), network)
-					format.PrettyRun(s.Out, run)
+					format.PrettyRun(s.Out, spec.Run)
+					format.PrettyAutoscale(s.Out, spec.Autoscale)
 				}
 			}
 			return s.Inspect(&i, args, get, pretty)

@@ -11,6 +11,7 @@ import (
 
 // settingFlags are the flags for api.Settings.
 type settingFlags struct {
+	autoscale policyValue
 	rebalance string
 	dependsOn pair
 	schedule  scheduleValue
@@ -20,6 +21,7 @@ type settingFlags struct {
 
 func (s *serviceFlags) addSettings() {
 	first := len(s.List)
+	s.Add(&s.settings.autoscale, "policy", "autoscale", `Autoscaling policy, such as "cpu=70%,min=2,max=10"; "none" removes it`)
 	s.AddRebalance(&s.settings.rebalance, "cluster setting")
 	s.pairFlag(&s.settings.dependsOn, "depends-on", "", "Startup dependencies", validateDependency).
 		Wants("SERVICE, SERVICE:healthy or SERVICE:completed")
@@ -29,6 +31,7 @@ func (s *serviceFlags) addSettings() {
 
 // applySettings returns the settings that the flags change. The others are nil.
 func (s *serviceFlags) applySettings(old api.Settings) (changed api.Settings, err error) {
+	changed.Autoscale = s.settings.autoscale.policy
 	changed.Rebalance = command.RebalanceSetting(s.Flags, s.settings.rebalance)
 	changed.Job = s.settings.schedule.policy
 	changed.DependsOn, err = s.settings.dependencies(old.DependsOn)

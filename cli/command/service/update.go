@@ -9,6 +9,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/autoscale"
 	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/progress"
@@ -141,6 +142,9 @@ func change(ctx context.Context, s *command.Shell, apiClient *client.Client, u *
 	}
 	if err := u.apply(&spec.ServiceSpec); err != nil {
 		return "", err
+	}
+	if u.settings.autoscale.removes() {
+		delete(spec.Labels, autoscale.Label)
 	}
 	c := spec.TaskTemplate.ContainerSpec
 	set(u.serviceFlags, "image", &c.Image, u.image)

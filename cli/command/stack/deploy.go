@@ -27,6 +27,7 @@ type deployFlags struct {
 	wait    progress.WaitFlags
 
 	prune, plan, atomic bool
+	resetReplicas       bool
 	format              string // of the plan
 }
 
@@ -35,6 +36,7 @@ func stackDeploy(s *command.Shell) *command.Command {
 	d.compose.add(d.Flags)
 	d.images.add(d.Flags)
 	d.Toggle(&d.prune, "prune", "Remove services that are no longer in the compose files")
+	d.Toggle(&d.resetReplicas, "reset-replicas", "Apply the replica counts of the compose files to autoscaled services too")
 	d.Toggle(&d.plan, "plan", "Preview the changes (same as 'shoal stack plan')")
 	d.Toggle(&d.atomic, "atomic", "Roll back the whole stack if a service does not converge")
 	d.Find("atomic").Def("true")
@@ -57,6 +59,7 @@ func stackPlan(s *command.Shell) *command.Command {
 	d.compose.add(d.Flags)
 	d.images.add(d.Flags)
 	d.Toggle(&d.prune, "prune", "Include the removal of services that are no longer in the compose files")
+	d.Toggle(&d.resetReplicas, "reset-replicas", "Include resetting the replica counts of autoscaled services")
 	d.Add((*command.TemplateValue)(&d.format), "string", "format", "Print with TEMPLATE (Go template) or \"json\"")
 	return &command.Command{
 		Name: "plan", Operands: "[OPTIONS] STACK", Short: "Preview the changes that a deployment would make",
@@ -104,7 +107,7 @@ func postDeploy(ctx context.Context, s *command.Shell, d *deployFlags, name stri
 	if err != nil {
 		return plan, err
 	}
-	request := stackspec.Deploy{Spec: spec, Plan: d.plan, Prune: d.prune, Atomic: d.atomic, Timeout: d.wait.Timeout}
+	request := stackspec.Deploy{Spec: spec, Plan: d.plan, Prune: d.prune, ResetReplicas: d.resetReplicas, Atomic: d.atomic, Timeout: d.wait.Timeout}
 	plan, err = api.DeployStack(ctx, name, request)
 	if unknownField(err, "ExternalVolumes") { // a manager that does not track volumes cannot check them
 		request.Spec.ExternalVolumes = nil
@@ -112,6 +115,9 @@ func postDeploy(ctx context.Context, s *command.Shell, d *deployFlags, name stri
 	}
 	if unknownField(err, "Claims") {
 		err = errors.New("the cluster does not support volume claims yet: upgrade all managers and run 'shoal cluster finalize', or remove x-claim")
+	}
+	if unknownField(err, "Autoscale") || unknownField(err, "ResetReplicas") {
+		err = errors.New("the cluster does not support autoscaling yet: upgrade all managers and run 'shoal cluster finalize', or remove x-autoscale and --reset-replicas")
 	}
 	if ctx.Err() != nil && !d.plan {
 		fmt.Fprintf(s.Err, "Interrupted before the manager responded. Run 'shoal stack history %s' to check whether the stack was deployed.\n", name)

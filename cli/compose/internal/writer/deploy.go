@@ -24,6 +24,9 @@ func (w *writer) deploy(s stackspec.Service) (t tree) {
 	case m.Replicated != nil && m.Replicated.Replicas != nil:
 		t.put("replicas", *m.Replicated.Replicas)
 	}
+	if !s.Autoscale.IsZero() {
+		t.put("x-autoscale", s.Autoscale.String())
+	}
 	if e := s.EndpointSpec; e != nil {
 		t.add("endpoint_mode", string(e.Mode))
 	}

@@ -1,0 +1,53 @@
+package compose
+
+import (
+	"github.com/compose-spec/compose-go/v2/types"
+
+	"shoal/api/autoscale"
+	"shoal/api/stackspec"
+	"shoal/cli/compose/internal/policy"
+)
+
+const autoscaleKey = "x-autoscale"
+
+// autoscale reads x-autoscale, which may be under deploy or on the service.
+func (c *converter) autoscale(p path, s types.ServiceConfig, deploy *types.DeployConfig, out *stackspec.Service) {
+	if _, ok := s.Labels[autoscale.Label]; ok {
+		c.note(p.next("labels", autoscale.Label), "has no effect on a container: move it to deploy.labels")
+	}
+	at, outer := p.next("deploy", autoscaleKey), p.next(autoscaleKey)
+	given, other := c.policy(p.next("deploy"), deploy.Extensions), c.policy(p, s.Extensions)
+	switch {
+	case given == nil && other == nil:
+		return
+	case given == nil:
+		given, at = other, outer
+	case other != nil && given.String() != other.String():
+		c.fail(outer, "conflicts with deploy.%s: remove one", autoscaleKey)
+	}
+	if text, ok := deploy.Labels[autoscale.Label]; ok {
+		if labeled, err := autoscale.Parse(text); err != nil || labeled.String() != given.String() {
+			c.fail(at, "conflicts with the label %s in deploy.labels: remove one", autoscale.Label)
+		}
+	}
+	if out.Mode.Replicated == nil {
+		c.fail(at, "only a replicated service can be autoscaled: remove the policy or change deploy.mode")
+	}
+	out.Autoscale = given
+}
+
+func (c *converter) policy(p path, extensions types.Extensions) *autoscale.Policy {
+	for key := range extensions {
+		if key != autoscaleKey && distance(key, autoscaleKey) <= 3 {
+			c.note(p.next(key), "ignored; did you mean %q?", autoscaleKey)
+		}
+	}
+	if extensions[autoscaleKey] == nil {
+		return nil
+	}
+	given, err := policy.Read(extensions[autoscaleKey])
+	if err != nil {
+		c.fail(p.next(append([]string{autoscaleKey}, err.Path...)...), "%s", err.Problem)
+	}
+	return given
+}

@@ -1,0 +1,148 @@
+// Package policy reads the compose key x-autoscale. It only flattens the YAML to the
+// keys of the short form; package autoscale parses and validates them.
+package policy
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"shoal/api/autoscale"
+)
+
+// Error is a fault at a path below x-autoscale. List items are written as "[0]".
+type Error struct {
+	Path    []string
+	Problem string
+}
+
+// Read converts the value of x-autoscale: the short form as a string, or a mapping.
+func Read(value any) (*autoscale.Policy, *Error) {
+	var f flattener
+	var p *autoscale.Policy
+	var err error
+	switch v := value.(type) {
+	case string:
+		p, err = autoscale.Parse(v)
+	case map[string]any:
+		if f.policy(nil, v); f.err != nil {
+			return nil, f.err
+		}
+		p, err = autoscale.FromPairs(f.pairs)
+	default:
+		err = errors.New(`must be a mapping such as {cpu: 70%, max: 10}, or a string such as "cpu=70%,max=10"`)
+	}
+	if err != nil {
+		return nil, f.locate(err)
+	}
+	return p, nil
+}
+
+type path []string
+
+func (p path) next(key string) path { return append(slices.Clip(p), key) }
+
+// flattener collects pairs, where each was written, and the first structural fault.
+type flattener struct {
+	pairs []autoscale.Pair
+	paths []path
+	err   *Error
+}
+
+func (f *flattener) fail(at path, format string, args ...any) {
+	if f.err == nil {
+		f.err = &Error{at, fmt.Sprintf(format, args...)}
+	}
+}
+
+// locate finds the pair that an error of the parser is about.
+func (f *flattener) locate(err error) *Error {
+	var fault *autoscale.Error
+	if !errors.As(err, &fault) {
+		return &Error{nil, err.Error()}
+	}
+	var named, quoted []path
+	for i, pair := range f.pairs {
+		if pair.Key == strings.Trim(fault.Key, `"`) {
+			named = append(named, f.paths[i])
+			if strings.Contains(fault.Problem, pair.Value) {
+				quoted = append(quoted, f.paths[i])
+			}
+		}
+	}
+	for _, found := range [][]path{named, quoted} {
+		if len(found) == 1 {
+			return &Error{found[0], fault.Problem}
+		}
+	}
+	return &Error{nil, err.Error()}
+}
+
+func normal(key string) string { return strings.ReplaceAll(strings.ToLower(key), "_", "-") }
+
+func (f *flattener) text(at path, value any) string {
+	switch value.(type) {
+	case nil:
+		return ""
+	case map[string]any, []any:
+		f.fail(at, "must be a single value, not a list or mapping")
+	}
+	return fmt.Sprint(value)
+}
+
+func (f *flattener) add(at path, key string, value any) {
+	f.pairs, f.paths = append(f.pairs, autoscale.Pair{Key: key, Value: f.text(at, value)}), append(f.paths, at)
+}
+
+// policy flattens the top-level mapping or an item of metrics. Mappings have no order,
+// so a key that starts a signal or window goes before the keys that belong to it.
+func (f *flattener) policy(at path, m map[string]any) {
+	var starts, plain, nested []string
+	for _, key := range slices.Sorted(maps.Keys(m)) {
+		_, isMapping := m[key].(map[string]any)
+		_, isList := m[key].([]any)
+		switch name := normal(key); {
+		case strings.HasPrefix(name, "x-"):
+		case isMapping || isList:
+			nested = append(nested, key)
+		case name == "metrics" || name == "up" || name == "down":
+			f.fail(at.next(key), "must be a list or mapping, such as metrics: [{cpu: 70%%}] or down: {window: 30s}")
+		case name == "prometheus" || name == "http" || name == "schedule":
+			starts = append(starts, key)
+		default:
+			plain = append(plain, key)
+		}
+	}
+	if slices.Contains(starts, "prometheus") && slices.Contains(starts, "http") {
+		f.fail(at.next("http"), "cannot stand beside prometheus in one flat mapping: list both under metrics")
+	}
+	for _, key := range append(starts, plain...) {
+		f.add(at.next(key), normal(key), m[key])
+	}
+	for _, key := range nested {
+		f.nested(at.next(key), normal(key), m[key])
+	}
+}
+
+func (f *flattener) nested(at path, name string, value any) {
+	items, isList := value.([]any)
+	m, isMapping := value.(map[string]any)
+	switch keys := sectionKeys(name); {
+	case isList && slices.Contains([]string{"metrics", "schedule", "prometheus", "http"}, name):
+		for i, item := range items {
+			f.nested(at.next(fmt.Sprintf("[%d]", i)), name, item)
+		}
+	case name == "metrics" && isMapping:
+		f.policy(at, m)
+	case name == "metrics":
+		f.fail(at, "must be a mapping, such as {cpu: 70%%}")
+	case keys != nil && isMapping:
+		f.section(at, name, m, keys)
+	case keys != nil:
+		f.fail(at, "must be a mapping with the keys %s", keyNames(keys))
+	default:
+		f.add(at, name, value)
+	}
+}
