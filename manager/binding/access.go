@@ -42,7 +42,7 @@ func (r *Request) excludes(n need, p *state.PersistentVolume, o *state.Task) *Co
 	}
 	other := slotOf(&revision.Spec, o)
 	sameSlot := other == r.slot
-	if sameSlot && o.ServiceID == r.task.ServiceID && r.task.Desired == taskstate.Ready {
+	if sameSlot && o.ServiceID == r.task.ServiceID && o.SameIteration(r.task) && r.task.Desired == taskstate.Ready {
 		return nil // the orchestrator starts a replacement only after o has ended
 	}
 	bothWrite := !n.ReadOnly && !theirs.ReadOnly

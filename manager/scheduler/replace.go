@@ -16,7 +16,7 @@ func (p *placement) replaced(t *state.Task) *state.Task {
 	}
 	for o := range p.nodes.view.TasksOfSlot(t.ServiceID, t.Slot) {
 		sameSlot := t.Slot != 0 || o.NodeID == t.NodeID
-		if o.ID != t.ID && sameSlot && takes(o) && o.Desired <= taskstate.Complete {
+		if o.ID != t.ID && sameSlot && t.SameIteration(o) && takes(o) && o.Desired <= taskstate.Complete {
 			return o
 		}
 	}

@@ -114,6 +114,12 @@ func (s *Service) Iteration() uint64 {
 	return s.JobStatus.JobIteration.Index
 }
 
+// SameIteration reports whether two tasks of a service can replace each other. Runs
+// of a job that overlap use the same slots.
+func (t *Task) SameIteration(o *Task) bool {
+	return t.JobIteration == nil || o.JobIteration == nil || *t.JobIteration == *o.JobIteration
+}
+
 // IterationClaimed reports whether the current iteration of a job belongs to a run,
 // or was passed over because of a schedule. Otherwise it runs as in Docker Swarm.
 func (v *View) IterationClaimed(s *Service) bool {
