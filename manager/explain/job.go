@@ -80,5 +80,7 @@ func explainActiveRuns(v *state.View, s *state.Service, now time.Time, why *find
 	why.Cause = fmt.Sprintf("task %s: %s", inner.Name, inner.Cause)
 	why.Evidence, why.Fixes = append(why.Evidence, inner.Evidence...), inner.Fixes
 	why.RetryAt, why.about = inner.RetryAt, inner.about
-	why.fix("a run keeps the spec that it started with; to apply a fix, stop it: shoal job stop " + s.Spec.Name)
+	if len(why.Fixes) > 0 {
+		why.fix("an update does not change an active run; stop it: shoal job stop " + s.Spec.Name)
+	}
 }
