@@ -127,6 +127,7 @@ func requests(t *testing.T) map[string]error {
 	maps.Copy(all, usageRequests(ctx, c))
 	maps.Copy(all, autoscaleRequests(ctx, c))
 	maps.Copy(all, volumeRequests(ctx, c))
+	maps.Copy(all, jobRequests(ctx, c))
 	return all
 }
 
