@@ -297,3 +297,11 @@ groups:
           summary: 'The {{ $labels.type }} of volume {{ $labels.volume }} is three intervals old'
           description: 'Run `shoal volume operation ls` to see why it is not refreshed.'
           runbook: volume-data.md#standbys
+      - alert: ShoalJobRunFailed
+        expr: increase(shoal_cron_runs_total{state=~"failed|missed"}[15m]) > 0
+        for: 1m
+        labels: {severity: warn}
+        annotations:
+          summary: 'A run of a job has the state {{ $labels.state }}'
+          description: 'Run `shoal job ls` to find the job, then `shoal job history JOB`.'
+          runbook: jobs.md#runs
