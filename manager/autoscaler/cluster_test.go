@@ -70,6 +70,7 @@ func run(t *testing.T, test func(c *cluster)) {
 		c.usedAt = time.Now()
 		c.elect()
 		defer func() { c.resign() }()
+		c.wait(500 * time.Millisecond) // so that tests act between evaluations
 		test(c)
 	})
 }

@@ -132,7 +132,6 @@ func TestSetKeepsTheSpelling(t *testing.T) {
 
 func TestRefusals(t *testing.T) {
 	run(t, func(c *cluster) {
-		c.wait(minute)
 		for want, change := range map[string]func(*api.ServiceSpec){
 			"label shoal.autoscale: min: 3 is above max": func(s *api.ServiceSpec) { s.Labels[autoscale.Label] = "min=3,max=2" },
 			"mode: a global service":                     func(s *api.ServiceSpec) { statetest.Global(&s.ServiceSpec) },
