@@ -1,8 +1,11 @@
 package sim
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -14,6 +17,7 @@ import (
 	"shoal/api/autoscale"
 	"shoal/api/usage"
 	"shoal/internal/taskstate"
+	"shoal/manager"
 	"shoal/raftstore/state"
 )
 
@@ -60,7 +64,15 @@ func (l *scalingLedger) enter(d autoscale.Decision) error {
 	return nil
 }
 
-// serveUsage has a worker report its running tasks, which share a load in CPUs.
+// dialPeer reaches the machines that report usage. The others serve no node RPCs.
+func (h *host) dialPeer(ctx context.Context, _, addr string) (net.Conn, error) {
+	if _, serves := h.world.reporting.Load(h.world.machineAt(addr)); !serves {
+		return nil, errors.New("the node serves no RPCs")
+	}
+	return h.ask(ctx, addr, manager.RPCProtocol)
+}
+
+// serveUsage has a worker report the same usage for each of its running tasks.
 func (w *world) serveUsage(t *testing.T, x *worker, perTask *atomic.Int64) (stop func() error) {
 	h, err := w.newHost(x.name, x.joined)
 	if err != nil {
@@ -80,6 +92,7 @@ func (w *world) serveUsage(t *testing.T, x *worker, perTask *atomic.Int64) (stop
 	})
 	server, listener := h.server(mux), w.net.listen(x.name, workerDoor)
 	go func() { _ = server.ServeTLS(listener, "", "") }() // it ends when the server is closed
+	w.reporting.Store(x.name, true)
 	return server.Close
 }
 
@@ -147,7 +160,9 @@ func TestAutoscalerUnderLeaderKills(t *testing.T) {
 				w.start(leader)
 			}
 			if got := r.apply(cpus, 30*time.Second); got != cpus {
-				t.Fatalf("I21: %d replicas after %s with a load of %d CPUs: %+v", got, d, cpus, r.decisions)
+				var status autoscale.Status
+				err := w.users.ask(http.MethodGet, "/shoal/v1/autoscalers/web", nil, &status)
+				t.Fatalf("I21: %d replicas after %s with a load of %d CPUs: %+v, %+v, %v", got, d, cpus, r.decisions, status, err)
 			}
 		}
 		for i := range rounds {

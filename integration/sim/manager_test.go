@@ -126,7 +126,7 @@ func (h *host) start() error {
 	n, values := h.world.net, prometheus.NewRegistry()
 	mgr, err := manager.New(manager.Config{
 		Addr: h.world.addr(h.name), Key: make([]byte, 32), Credential: h.credential,
-		Raft: n.listen(h.name, manager.RaftProtocol), Dial: h.dial, DialNode: h.ask, Founding: h.founding,
+		Raft: n.listen(h.name, manager.RaftProtocol), Dial: h.dial, DialNode: h.ask, DialPeer: h.dialPeer, Founding: h.founding,
 		Admission: func() (raftstore.Admission, error) { return h.admission, nil },
 		Tune:      h.tune, Registerer: values, Log: slog.New(&ear{world: h.world, machine: h.name}),
 	})

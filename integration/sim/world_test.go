@@ -40,6 +40,8 @@ type world struct {
 	notes []string         // the last things that were logged
 	all   *strings.Builder // everything that was logged; nil: nobody asks for it
 	began time.Time
+
+	reporting sync.Map // names of the machines that report usage
 }
 
 func newWorld(seed uint64) *world {

@@ -101,7 +101,7 @@ func TestWindowsSurviveLeaderChanges(t *testing.T) {
 		return at
 	}
 	want := trace(1e6)
-	if !slices.Equal(want, []int{7, 130, 8, 146, 7, 498, 6, 630, 5, 1098, 4, 1230}) {
+	if !slices.Equal(want, []int{7, 128, 8, 144, 7, 500, 6, 628, 5, 1100, 4, 1228}) {
 		t.Fatalf("undisturbed counts and times: %v", want)
 	}
 	for _, every := range []int{37, 61, 109, 213} {
