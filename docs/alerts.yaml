@@ -305,3 +305,19 @@ groups:
           summary: 'A run of a job has the state {{ $labels.state }}'
           description: 'Run `shoal job ls` to find the job, then `shoal job history JOB`.'
           runbook: jobs.md#runs
+      - alert: ShoalAutoscalerIsLimited
+        expr: shoal_autoscaler_shortfall_replicas > 0
+        for: 5m
+        labels: {severity: warn}
+        annotations:
+          summary: 'Service {{ $labels.service }} needs more replicas than the cluster can place'
+          description: 'Run `shoal autoscale ls` to see what is missing, and add a node.'
+          runbook: autoscaling.md#when-the-cluster-is-full
+      - alert: ShoalAutoscalerSignalFails
+        expr: shoal_autoscaler_signal_failing > 0
+        for: 10m
+        labels: {severity: warn}
+        annotations:
+          summary: 'An autoscaling signal of service {{ $labels.service }} is unavailable'
+          description: 'Run `shoal autoscale ls` to see the error. The service does not shrink meanwhile.'
+          runbook: autoscaling.md#prometheus-and-http

@@ -37,10 +37,15 @@ func volumeHealth(v *state.View) []check.Finding {
 			problems = append(problems, "volume "+query.VolumeRef(v, p)+": "+problem)
 		}
 	}
+	return warnFirst("volumes", problems, "run `shoal volume ls`, and `shoal why` for services that wait")
+}
+
+// warnFirst returns one warning that shows the first problem and counts the others.
+func warnFirst(name string, problems []string, remedy string) []check.Finding {
 	if len(problems) == 0 {
 		return nil
 	}
-	f := check.Finding{Check: "volumes", Level: check.Warn, Detail: problems[0], Remedy: "run `shoal volume ls`, and `shoal why` for services that wait"}
+	f := check.Finding{Check: name, Level: check.Warn, Detail: problems[0], Remedy: remedy}
 	if len(problems) > 1 {
 		f.Detail += fmt.Sprintf("; and %d more", len(problems)-1)
 	}

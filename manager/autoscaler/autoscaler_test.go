@@ -164,6 +164,7 @@ func TestCapacity(t *testing.T) {
 		c.create("http=http://queue,per-replica=10,max=20,webhook=http://hook", 1)
 		c.after(minute, 8)
 		c.contains(c.status(), "limited: needs 3 more CPUs for 3 replicas")
+		c.contains(c.why(), "cannot grow: it needs 3 more CPUs")
 		if slices.ContainsFunc(slices.Collect(c.store.View().Tasks()), func(t *state.Task) bool { return t.NodeID == "" }) {
 			t.Error("a task is pending")
 		}
@@ -235,6 +236,7 @@ func TestSleepsAndWakes(t *testing.T) {
 		c.after(25*second, 1)
 		c.after(10*second, 0)
 		c.contains(c.status(), "sleeping")
+		c.contains(c.why(), "the service is idle")
 		c.quiet(func() { c.after(10*minute, 0) })
 		c.connect()
 		c.connect()

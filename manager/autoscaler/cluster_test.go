@@ -285,6 +285,12 @@ func (c *cluster) status() string {
 	return fmt.Sprintf("%s: %s %v", s.State, s.Message, s.Signals)
 }
 
+func (c *cluster) why() string {
+	var why api.Why
+	c.ok(c.request(http.MethodGet, "/shoal/v1/why/web", nil, &why))
+	return why.Cause
+}
+
 func (c *cluster) history() string {
 	var lines []string
 	for o := range c.store.View().ScalingDecisions("") {

@@ -3,13 +3,18 @@ package autoscaler_test
 import (
 	"fmt"
 	"net/http"
+	"net/url"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
 	"shoal/api/autoscale"
 	"shoal/api/stackspec"
+	"shoal/manager/events"
+	"shoal/manager/query"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -171,5 +176,38 @@ func TestLabelsFromBeforeTheUpgrade(t *testing.T) {
 		c.scale(3)
 		c.after(minute, 3)
 		c.contains(c.status(), "inactive: the label is invalid")
+	})
+}
+
+func TestSleepingDependencyDoesNotBlock(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.create("min=0,idle=1m", 0)
+		app := spec("", 1)
+		app.Name, app.DependsOn = "app", []api.Dependency{{Service: "web", Condition: api.Healthy}}
+		c.post("/services/create", app)
+		c.after(minute, 0)
+		v := c.store.View()
+		if got := query.ServiceStatus(v, v.ServiceByName("app")).RunningTasks; got != 1 {
+			t.Errorf("%d tasks of the dependent run", got)
+		}
+	})
+}
+
+func TestDecisionsAreEvents(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.serve("110")
+		c.create("http=http://queue,per-replica=10,max=20,up-replicas=20", 1)
+		c.wait(minute)
+		feed := events.NewFeed(c.store)
+		go feed.Run(c.t.Context()) //nolint:errcheck // it ends with the test
+		c.wait(second)
+		var got []string
+		params := url.Values{"since": {"1"}, "until": {fmt.Sprint(time.Now().Unix())}, "filters": {`{"event":["autoscale"],"service":["web"]}`}}
+		c.ok(feed.Events(c.t.Context(), params, func(m any) error {
+			got = append(got, fmt.Sprint(m))
+			return nil
+		}))
+		c.contains(strings.Join(got, "\n"), "decision:scale limit:capacity name:web replicas.new:8 replicas.old:1")
+		c.contains(strings.Join(got, "\n"), "decision:limited limit:capacity message:needs 3 more CPUs")
 	})
 }

@@ -141,6 +141,7 @@ func explainService(v *state.View, s *state.Service, now time.Time) finding {
 		explainPortConflicts(v, s.ID, &why)
 		explainBalance(v, s, now, &why)
 	}
+	explainAutoscaler(v, s, worst == nil, now, &why)
 	explainUpdate(v, s, worst == nil, &why)
 	return why
 }
