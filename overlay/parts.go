@@ -205,7 +205,7 @@ func (p *parts) audit() (f finding, err error) {
 }
 
 func (p *parts) close(log *slog.Logger) {
-	if err := errors.Join(p.filter.Close(), p.tunnel.Close()); err != nil {
+	if err := errors.Join(p.filter.Close(), p.tunnel.Close(), p.holder.Close()); err != nil {
 		log.Warn("data plane did not close cleanly", "error", err)
 	}
 }

@@ -74,6 +74,7 @@ type Holder struct {
 
 	mu      sync.Mutex
 	queues  queues
+	closed  bool
 	targets Targets
 	held    map[connectionKey]*connection
 	counts  map[string]int     // of held, by service ID
@@ -96,7 +97,7 @@ func New(cfg Config) (*Holder, error) {
 	}, nil
 }
 
-// Open binds the queues unless they are bound. Run closes them.
+// Open binds the queues unless they are bound.
 func (h *Holder) Open() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -110,6 +111,18 @@ func (h *Holder) Open() error {
 	h.queues = q
 	close(h.opened)
 	return nil
+}
+
+// Close unbinds the queues for good. The kernel discards the held packets, and TCP
+// clients retransmit them.
+func (h *Holder) Close() error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.queues == nil || h.closed {
+		return nil
+	}
+	h.closed = true
+	return h.queues.close()
 }
 
 // Set replaces the targets. Call it after the filter has applied them.
@@ -135,8 +148,7 @@ func (h *Holder) Held() map[string]int {
 	return counts
 }
 
-// Run handles packets until ctx ends. The kernel then discards the held packets,
-// and TCP clients retransmit them.
+// Run handles packets until ctx ends.
 func (h *Holder) Run(ctx context.Context) error {
 	select {
 	case <-h.opened:
@@ -161,7 +173,7 @@ func (h *Holder) Run(ctx context.Context) error {
 			poll = time.After(pollPeriod)
 		}
 	}
-	_ = h.queues.close() // ends read; no data is buffered
+	_ = h.Close() // ends read; no data is buffered
 	return g.Wait()
 }
 
