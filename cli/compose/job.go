@@ -88,6 +88,7 @@ func (c *converter) schedule(p path, value any) *jobspec.Policy {
 	}
 	if len(expressions) == 0 || slices.Contains(expressions, nil) {
 		c.fail(p, `cron is required, such as cron: "0 2 * * *"`)
+		return policy
 	}
 	for _, expression := range expressions {
 		mapping{c, p, map[string]any{jobspec.CronKey: expression}}.setOption(policy, jobspec.CronKey, jobspec.CronKey)
@@ -106,6 +107,9 @@ func (c *converter) schedule(p path, value any) *jobspec.Policy {
 
 // setOption passes the value of a key to the parser of job policies.
 func (m mapping) setOption(policy *jobspec.Policy, key, option string) {
+	if value, given := m.values[key]; given && value == nil { // it must not select the default
+		m.c.fail(m.path.next(key), "must not be empty: give a value or remove the key")
+	}
 	text := m.text(key)
 	if text == "" {
 		return

@@ -58,6 +58,7 @@ func TestInvalidJobKeysAreNamed(t *testing.T) {
 		job + `x-schedule: {cron: "@daily", tz: Mars}`:               "x-schedule: tz: unknown time zone",
 		job + `x-schedule: {cron: "@daily", keep: {ok: many}}`:       "x-schedule.keep.ok: invalid value",
 		job + `x-schedule: "@daily; retries=1", x-job: {retries: 2}`: "x-job.retries: is also set",
+		job + `x-schedule: {cron: "@daily", tz: }`:                   "x-schedule.tz: must not be empty",
 		job + `x-job: {retries: 1000}`:                               "x-job.retries: 1000 is out of range",
 		job + `x-job: {completions: 2}`:                              "x-job.completions: requires",
 	} {
