@@ -55,7 +55,7 @@ func TestAutoscaleTables(t *testing.T) {
 		"/autoscalers/web/history": []autoscale.Decision{{At: time.Unix(0, 0), Action: autoscale.ActionScale, From: 8, To: 10, Observation: seen}},
 	})
 	expectTable(t, f, "autoscale ls", `SERVICE REPLICAS MIN MAX SIGNALS STATUS
-		api 9/10 2 10 cpu 93%/70%, http unknown/5 active: 14 recommended, held by max 10
+		api 9/10 2 10 cpu 93%/70%, http unknown/5 active: 14 recommended (limit: max 10)
 		web 4/4 2 10 - limited: needs 1.5 more CPUs`, "")
 	expectTable(t, f, "autoscale history web", `TIME ACTION REPLICAS SIGNALS RECOMMENDED LIMIT MESSAGE
 		1970-01-01T00:00:00Z scale 8 -> 10 cpu 93%/70% (proposes 14, 1 starting), http unknown/5 14 max 10`, "")

@@ -45,7 +45,7 @@ func AutoscalerStatus(s autoscale.Status) string {
 	case s.Message != "":
 		return string(s.State) + ": " + s.Message
 	case s.State == autoscale.Active && s.Limit != "":
-		return fmt.Sprintf("%s: %d recommended, held by %s", s.State, s.Recommended, s.Limit)
+		return fmt.Sprintf("%s: %d recommended (limit: %s)", s.State, s.Recommended, s.Limit)
 	}
 	return string(s.State)
 }

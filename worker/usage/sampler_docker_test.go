@@ -4,6 +4,7 @@ package usage
 
 import (
 	"context"
+	"log/slog"
 	"os"
 	"strconv"
 	"strings"
@@ -44,7 +45,7 @@ func startContainers(t testing.TB, n int) (*Sampler, []Container) {
 		check(err)
 		containers[i] = Container{TaskID: name, ID: created, PID: c.PID}
 	}
-	s := New(Config{Engine: e, Root: "/"})
+	s := New(Config{Engine: e, Root: "/", Log: slog.New(slog.DiscardHandler)})
 	s.store.setRunning(containers, time.Now())
 	return s, containers
 }
