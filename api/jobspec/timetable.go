@@ -113,35 +113,34 @@ func (t *Timetable) Next(after time.Time) (next time.Time) {
 // the change. A time that it repeats runs once, unless spec runs every hour.
 func (t *Timetable) first(spec *cron.SpecSchedule, from time.Time) time.Time {
 	const everyHour = 1<<24 - 1
-	// match is the first time at or after start, on a clock with this offset.
-	match := func(start time.Time, offset time.Duration) time.Time {
-		if wall := spec.Next(start.Add(offset - time.Second)); !wall.IsZero() {
-			return wall.Add(-offset)
-		}
-		return time.Time{}
-	}
 	for {
 		start, end := from.In(t.location).ZoneBounds()
 		start, offset := start.UTC(), t.offset(from)
-		if !start.IsZero() {
-			shift := offset - t.offset(start.Add(-time.Second))
-			if shift > 0 && from.Equal(start) {
-				if at := match(start, offset-shift); !at.IsZero() && at.Before(start.Add(shift)) {
-					return start
-				}
+		shift := offset - t.offset(start.Add(-time.Second))
+		if shift > 0 && from.Equal(start) {
+			if at := match(spec, start, offset-shift); !at.IsZero() && at.Before(start.Add(shift)) {
+				return start
 			}
-			if repeatEnd := start.Add(-shift); from.Before(repeatEnd) && spec.Hour&everyHour != everyHour {
-				from = repeatEnd
-			}
+		}
+		if repeatEnd := start.Add(-shift); from.Before(repeatEnd) && spec.Hour&everyHour != everyHour {
+			from = repeatEnd
 		}
 		if !end.IsZero() && !end.After(from) {
 			end = from.Truncate(24 * time.Hour).Add(24 * time.Hour) // ZoneBounds ends leap years a day early
 		}
-		if at := match(from, offset); at.IsZero() || end.IsZero() || at.Before(end) {
+		if at := match(spec, from, offset); at.IsZero() || end.IsZero() || at.Before(end) {
 			return at
 		}
 		from = end.UTC()
 	}
+}
+
+// match returns the first time of spec that is not before from, on a clock with this offset.
+func match(spec *cron.SpecSchedule, from time.Time, offset time.Duration) time.Time {
+	if wall := spec.Next(from.Add(offset - time.Second)); !wall.IsZero() {
+		return wall.Add(-offset)
+	}
+	return time.Time{}
 }
 
 func (t *Timetable) offset(at time.Time) time.Duration {
