@@ -127,7 +127,7 @@ bench-release: ## compare control plane benchmarks with the last release: make b
 	bash internal/tools/bench-release $(LINT_BASE) '$(or $(RUN),Benchmark($(COMPARED))$$)' $(N) \
 		./manager/api ./manager/orchestrator ./manager/allocator ./manager/scheduler ./manager/dispatcher ./raftstore ./raftstore/state
 
-demo: setup build ## form a one-node cluster here; deploy, open, update and roll back an application on it
+demo: image ## form a one-node cluster here; deploy, update and roll back an application, and autoscale a service
 	@DEMO=$(DEMO) bash examples/demo
 
 demo-down: ## remove what `make demo` left running
