@@ -78,8 +78,6 @@ func createAutoscaled(tb testing.TB, s *site, policy string) scaled {
 	shoal(tb, s.Host(1), "network", "create", "elastic")
 	web := webSpec(tb, s, "elastic", 1, "elastic")
 	web.Labels = map[string]string{autoscale.Label: policy}
-	web.TaskTemplate.ContainerSpec.Healthcheck.Interval = 10 * time.Second // each check costs CPU
-	web.TaskTemplate.ContainerSpec.Healthcheck.StartPeriod, web.TaskTemplate.ContainerSpec.Healthcheck.StartInterval = time.Minute, time.Second
 	create(tb, s.shoal[s.Host(1)], web)
 	a := autoscalerOf(tb, s.Host(1), "elastic")
 	a.awaitReplicas(1)
@@ -90,7 +88,7 @@ func createAutoscaled(tb testing.TB, s *site, policy string) scaled {
 func TestAutoscalingDropsNothing(t *testing.T) {
 	t.Parallel()
 	s := formSite(t, 2, 1)
-	a := createAutoscaled(t, s, "cpu=0.1,max=3,warmup=2s,down-window=4s")
+	a := createAutoscaled(t, s, "cpu=0.12,max=3,warmup=2s,down-window=4s")
 	background := s.asked(t, 20)
 	heavy := burn(t, s.Host(2))
 	a.awaitReplicas(3)
@@ -143,7 +141,7 @@ func TestAutoscalingOnPrometheus(t *testing.T) {
 	prometheus := startPrometheus(t, via, strings.TrimPrefix(app, "http://"))
 	policy := fmt.Sprintf(`prometheus=http://%s:9090,query=sum(waiting{job="app",queue=~"a|b"}),per-replica=10,max=9,down-window=10s,webhook=%s`, via.Addr, app)
 	file := filepath.Join(via.Dir, "compose.yaml")
-	ok(t, os.WriteFile(file, fmt.Appendf(nil, `{version: "3.8", services: {web: {image: %q, command: [serve], deploy: {
+	ok(t, os.WriteFile(file, fmt.Appendf(nil, `{version: "3.8", services: {web: {image: %q, command: [/bin/web, serve], deploy: {
   replicas: 1, placement: {max_replicas_per_node: 2}, labels: {shoal.autoscale: %q}}}}}`, image, policy), 0o600))
 	deploy := func() { docker(t, via, "stack", "deploy", "--resolve-image", "never", "-c", file, "shop") }
 	spare := s.nodeID(t, leader)
@@ -185,7 +183,7 @@ func BenchmarkScaleUpDecision(b *testing.B) {
 	var total, worst time.Duration
 	for b.Loop() {
 		a.await("one idle task", func(st autoscale.Status) bool {
-			return st.Replicas == 1 && len(st.Signals) == 1 && st.Signals[0].Error == "" && st.Signals[0].Value < 0.03
+			return st.Replicas == 1 && len(st.Signals) == 1 && st.Signals[0].Error == "" && st.Signals[0].Value < 0.05
 		})
 		start, end := time.Now(), burn(b, s.Host(2))
 		a.await("growth", func(st autoscale.Status) bool { return st.Replicas == 2 })

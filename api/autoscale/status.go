@@ -137,11 +137,13 @@ func (s *Shortfall) String() string {
 	switch cpus := float64(s.NanoCPUs) / 1e9; s.Reason {
 	case "insufficient CPU":
 		text = fmt.Sprintf("needs %s more %s for %d %s", formatNumber(cpus), plural(cpus, "CPU"), s.Replicas, replicas)
+	case "max replicas per node limit exceed": // Swarm's wording
+		text = fmt.Sprintf("needs more nodes for %d %s, because of the limit on replicas per node", s.Replicas, replicas)
 	case "insufficient memory":
 		text = fmt.Sprintf("needs %s more memory for %d %s", units.BytesSize(float64(s.MemoryBytes)), s.Replicas, replicas)
 	}
 	if len(s.Constraints) > 0 {
-		text += " on nodes with " + strings.Join(s.Constraints, ", ")
+		text += "; constraints: " + strings.Join(s.Constraints, ", ")
 	}
 	return text
 }

@@ -217,7 +217,7 @@ func TestShortfallNamesTheCause(t *testing.T) {
 		s.TaskTemplate.Placement = &swarm.Placement{MaxReplicas: 1, Constraints: []string{"node.hostname==h2"}}
 		c.post("/services/create", s)
 		c.after(minute, 1)
-		c.contains(c.status(), "needs room for 2 more replicas (max replicas per node limit exceed) on nodes with node.hostname==h2")
+		c.contains(c.status(), "needs more nodes for 2 replicas, because of the limit on replicas per node; constraints: node.hostname==h2")
 	})
 }
 
