@@ -18,6 +18,7 @@ import (
 
 	"shoal/api/autoscale"
 	"shoal/api/usage"
+	"shoal/internal/taskstate"
 	"shoal/manager/controller"
 	"shoal/manager/query"
 	"shoal/manager/scheduler"
@@ -100,6 +101,7 @@ type term struct {
 	*collector
 	seen     uint64
 	services map[string]*tracked // nil: not built yet
+	sorted   []*tracked          // the services by ID; nil: out of date
 	obsolete map[string]bool     // services whose records may have to be deleted
 	capacity scheduler.Capacity
 }
@@ -114,7 +116,7 @@ func (t *term) round(ctx context.Context) (due time.Time, err error) {
 		return due, nil
 	}
 	t.sync(v)
-	in := t.collect(ctx, v, t.services)
+	in := t.collect(ctx, v, t.sorted)
 	v, now := t.config.Store.View(), time.Now().Round(0).UTC()
 	t.sync(v)
 	var capacity *scheduler.Capacity
@@ -127,12 +129,12 @@ func (t *term) round(ctx context.Context) (due time.Time, err error) {
 	}
 	var plans []*plan
 	observed := make(map[string]autoscale.Observation, len(t.services))
-	for _, id := range slices.Sorted(maps.Keys(t.services)) {
-		e := evaluation{tracked: t.services[id], view: v, inputs: in, now: now, room: room}
+	for _, s := range t.sorted {
+		e := evaluation{tracked: s, view: v, inputs: in, now: now, room: room}
 		if p := e.run(); p != nil {
 			plans = append(plans, p)
 		}
-		observed[id] = e.Observation
+		observed[s.service.ID] = e.Observation
 	}
 	t.publish(observed)
 	if err := cmp.Or(t.commit(ctx, plans), t.deleteObsolete(ctx)); err != nil || len(t.services) == 0 {
@@ -141,18 +143,39 @@ func (t *term) round(ctx context.Context) (due time.Time, err error) {
 	return now, nil
 }
 
-// sync follows the services that have a policy.
+// sync follows the services that have a policy, and their tasks.
 func (t *term) sync(v *state.View) {
-	events, ok := v.Since(t.seen)
+	if events, ok := v.Since(t.seen); ok && t.services != nil {
+		t.follow(v, events)
+	} else {
+		t.trackAll(v)
+	}
 	t.seen = v.Index()
-	if ok && t.services != nil {
-		for _, e := range events {
-			if s, isService := e.Object().(*state.Service); isService {
-				t.track(v, s.ID)
+	if t.sorted == nil {
+		for _, id := range slices.Sorted(maps.Keys(t.services)) {
+			t.sorted = append(t.sorted, t.services[id])
+		}
+	}
+}
+
+func (t *term) follow(v *state.View, events []state.Event) {
+	changed := map[string]bool{}
+	for _, e := range events {
+		switch o := e.Object().(type) {
+		case *state.Service:
+			changed[o.ID] = true
+		case *state.Task:
+			if t.services[o.ServiceID] != nil {
+				changed[o.ServiceID] = true
 			}
 		}
-		return
 	}
+	for id := range changed {
+		t.track(v, id)
+	}
+}
+
+func (t *term) trackAll(v *state.View) {
 	if t.services == nil {
 		t.services = map[string]*tracked{}
 	}
@@ -176,16 +199,22 @@ func (t *term) track(v *state.View, id string) {
 	if s != nil {
 		p = s.AutoscalePolicy()
 	}
-	switch {
-	case p == nil || p.Mode == autoscale.Off:
+	if p == nil || p.Mode == autoscale.Off {
 		if known != nil || hasRecords(v, id) {
-			t.obsolete[id] = true
+			t.obsolete[id], t.sorted = true, nil
 		}
 		delete(t.services, id)
-	case known == nil:
-		t.services[id] = &tracked{service: s, policy: p.WithDefaults()}
-	default:
-		known.service, known.policy = s, p.WithDefaults()
+		return
+	}
+	if known == nil {
+		known = &tracked{}
+		t.services[id], t.sorted = known, nil
+	}
+	known.service, known.policy, known.live = s, p.WithDefaults(), nil
+	for task := range v.TasksOfService(id) {
+		if task.Desired <= taskstate.Running && !task.Status.State.Terminal() {
+			known.live = append(known.live, task)
+		}
 	}
 }
 

@@ -55,18 +55,19 @@ type signalKey struct {
 type collector struct {
 	controller *Controller
 	calls      sync.WaitGroup
+	tasks      map[string]usage.Task // reused by each round
 	nodes      *poller[string, usage.Report]
 	external   *poller[signalKey, float64]
 	webhooks   *poller[string, struct{}]
 }
 
 func newCollector(controller *Controller) *collector {
-	c := &collector{controller: controller}
+	c := &collector{controller: controller, tasks: map[string]usage.Task{}}
 	c.nodes, c.external, c.webhooks = newPoller[string, usage.Report](&c.calls), newPoller[signalKey, float64](&c.calls), newPoller[string, struct{}](&c.calls)
 	return c
 }
 
-func (c *collector) collect(ctx context.Context, v *state.View, services map[string]*tracked) *inputs {
+func (c *collector) collect(ctx context.Context, v *state.View, services []*tracked) *inputs {
 	var pending []<-chan struct{}
 	nodes := nodesToPoll(v, services)
 	every := max(interval/2, time.Duration(len(nodes))*nodeBudget)
@@ -85,7 +86,8 @@ func (c *collector) collect(ctx context.Context, v *state.View, services map[str
 		c.notify(ctx, v, t)
 	}
 	await(ctx, pending)
-	in := &inputs{tasks: map[string]usage.Task{}, traffic: map[string]traffic{}, external: c.external.results(), webhooks: c.webhooks.results()}
+	clear(c.tasks)
+	in := &inputs{tasks: c.tasks, traffic: map[string]traffic{}, external: c.external.results(), webhooks: c.webhooks.results()}
 	reports := c.nodes.results()
 	for _, id := range nodes {
 		in.add(v.Node(id), reports[id], every+maxSampleAge)
@@ -95,16 +97,16 @@ func (c *collector) collect(ctx context.Context, v *state.View, services map[str
 
 // nodesToPoll returns the ready nodes that run a sampled task, or all of them if
 // connections are counted.
-func nodesToPoll(v *state.View, services map[string]*tracked) []string {
+func nodesToPoll(v *state.View, services []*tracked) []string {
 	nodes, metered := map[string]bool{}, false
-	for id, t := range services {
+	for _, t := range services {
 		if metered = t.metered(); metered {
 			break
 		}
 		if t.policy.CPU == (autoscale.Target{}) && t.policy.Memory == (autoscale.Target{}) {
 			continue
 		}
-		for task := range v.TasksOfService(id) {
+		for _, task := range t.live {
 			if task.Status.State == taskstate.Running {
 				nodes[task.NodeID] = true
 			}

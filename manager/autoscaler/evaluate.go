@@ -25,6 +25,7 @@ const (
 type tracked struct {
 	service *state.Service
 	policy  *autoscale.Policy // with defaults
+	live    []*state.Task     // that are meant to run
 
 	recommended, activity window    // no steps: resume from the checkpoint
 	failedAt, workedAt    time.Time // the last evaluation with, and without, a failed signal
@@ -54,7 +55,7 @@ func (e *evaluation) run() *plan {
 	e.record, e.current, e.tasks = query.Deref(e.view.Autoscaler(e.service.ID)), e.service.Replicas(), e.countTasks()
 	e.observe()
 	if e.service.Scaling.Paused || query.ScaledToZeroByHand(e.service, e.policy) {
-		*e.tracked = tracked{service: e.service, policy: e.policy}
+		e.recommended, e.activity = window{}, window{}
 		if e.record.ServiceID == "" {
 			return nil
 		}

@@ -23,10 +23,7 @@ type taskCounts struct {
 }
 
 func (e *evaluation) countTasks() (c taskCounts) {
-	for t := range e.view.TasksOfService(e.service.ID) {
-		if t.Desired > taskstate.Running || t.Status.State.Terminal() {
-			continue
-		}
+	for _, t := range e.live {
 		if t.Status.State >= taskstate.Assigned {
 			c.assigned++
 		} else {
