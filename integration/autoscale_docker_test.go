@@ -78,6 +78,8 @@ func createAutoscaled(tb testing.TB, s *site, policy string) scaled {
 	shoal(tb, s.Host(1), "network", "create", "elastic")
 	web := webSpec(tb, s, "elastic", 1, "elastic")
 	web.Labels = map[string]string{autoscale.Label: policy}
+	// No health check keeps traffic from a new task that does not listen yet.
+	web.TaskTemplate.ContainerSpec.Healthcheck, web.TaskTemplate.ContainerSpec.Env = nil, []string{"LISTEN_DELAY=1s"}
 	create(tb, s.shoal[s.Host(1)], web)
 	a := autoscalerOf(tb, s.Host(1), "elastic")
 	a.awaitReplicas(1)

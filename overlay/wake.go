@@ -61,11 +61,12 @@ func (p *planner) linkTo(a netip.Addr) string {
 	return MeshLink
 }
 
-// prepareHolding reports whether a service can sleep and the kernel can hold its connections.
+// prepareHolding reports whether a service needs connections held and the kernel can do
+// that. Only a service that can sleep depends on it.
 func (p *parts) prepareHolding(k assignment.Known) bool {
-	needed := false
+	needed, required := false, false
 	for _, s := range k.Services {
-		needed = needed || s.Wake
+		needed, required = needed || s.Wake || s.AwaitListener, required || s.Wake
 	}
 	var err error
 	if needed {
@@ -73,7 +74,9 @@ func (p *parts) prepareHolding(k assignment.Known) bool {
 			err = p.holder.Open()
 		}
 	}
-	if before := p.holdErr.Swap(&err); err != nil && (before == nil || *before == nil) {
+	if !required {
+		p.holdErr.Store(nil)
+	} else if before := p.holdErr.Swap(&err); err != nil && (before == nil || *before == nil) {
 		p.cfg.Log.Error("cannot hold connections to sleeping services; they are refused", "error", err)
 	}
 	return needed && err == nil
@@ -87,11 +90,11 @@ func (p *Plane) HoldError() error {
 	return nil
 }
 
-// TaskStarted holds connections to a new task of a service that can sleep until its
+// TaskStarted holds connections to a new task of an autoscaled service until its
 // process listens on their port. It returns when that is in effect, and is idempotent.
 func (p *Plane) TaskStarted(ctx context.Context, t assignment.Task, pid int, addrs []netip.Addr) error {
 	p.mu.Lock()
-	if !p.known.Services[t.ServiceID].Wake || p.starting[t.ID].PID == pid {
+	if s := p.known.Services[t.ServiceID]; !s.Wake && !s.AwaitListener || p.starting[t.ID].PID == pid {
 		p.mu.Unlock()
 		return nil
 	}

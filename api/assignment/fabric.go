@@ -91,6 +91,9 @@ type Service struct {
 	// Wake asks the node to hold new connections while the service has no serving
 	// task, and to request one from the leader. It implies Metered.
 	Wake bool `json:"wake,omitempty"`
+	// AwaitListener asks a new task's node to hold connections until the task listens.
+	// Wake implies it.
+	AwaitListener bool `json:"awaitListener,omitempty"`
 }
 
 // ServiceNetwork is a service on one network.

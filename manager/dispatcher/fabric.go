@@ -137,7 +137,7 @@ func serviceOf(s *state.Service) (service assignment.Service, published, ok bool
 	}
 	service = assignment.Service{ID: s.ID, Name: s.Spec.Name, Stack: s.Spec.Labels[stackLabel]}
 	service.DNSRR = s.Spec.EndpointSpec != nil && s.Spec.EndpointSpec.Mode == swarm.ResolutionModeDNSRR
-	service.Metered, service.Wake = s.AutoscalePolicy().Metered(), s.WakesOnConnection()
+	setAutoscaling(&service, s)
 	for _, n := range s.Spec.TaskTemplate.Networks {
 		if !state.Predefined(n.Target) {
 			service.Networks = append(service.Networks, assignment.ServiceNetwork{
