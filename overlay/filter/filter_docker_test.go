@@ -17,6 +17,8 @@ import (
 
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
+
+	"shoal/overlay/check"
 )
 
 // yard is a host with a bridge, two backends and a client on it, and one
@@ -34,6 +36,9 @@ func newYard(t testing.TB) *yard {
 	y := &yard{t: t, namespaces: map[string]netns.NsHandle{}}
 	if err := unix.Unshare(unix.CLONE_NEWNS); err != nil {
 		t.Skipf("needs root: %v", err)
+	}
+	if err := check.LoadModules(t.Context()); err != nil { // as the daemon does
+		t.Fatal(err)
 	}
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
 		t.Fatal(err)
