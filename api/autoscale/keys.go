@@ -38,8 +38,8 @@ const signalKeys = 4
 
 func (p *Policy) keys() []key {
 	return slices.Concat([]key{
-		{"cpu", target(&p.CPU, "a percentage such as 70% or a number of CPUs such as 0.5", parseCPUs, formatCPUs)},
-		{"memory", target(&p.Memory, "a percentage such as 80% or a size such as 400M", parseBytes, formatBytes)},
+		{"cpu", target(&p.CPU, "a whole percentage such as 70% or a number of CPUs such as 0.5", parseCPUs, formatCPUs)},
+		{"memory", target(&p.Memory, "a whole percentage such as 80% or a size such as 400M", parseBytes, formatBytes)},
 		{"connections", number(&p.Connections)},
 		{"connection-rate", number(&p.ConnectionRate)},
 		{"min", replicas(&p.Min)},

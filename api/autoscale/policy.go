@@ -6,6 +6,7 @@ package autoscale
 import (
 	"cmp"
 	"reflect"
+	"slices"
 	"time"
 )
 
@@ -127,6 +128,18 @@ func (p *Policy) Sleeps() bool { return p.Applies() && p.Min == 0 }
 // Metered reports whether p, which may be nil, needs connection counts.
 func (p *Policy) Metered() bool {
 	return p != nil && p.Mode != Off && (p.Min == 0 || p.Connections > 0 || p.ConnectionRate > 0)
+}
+
+// Secrets returns the names of the secrets that p, which may be nil, uses.
+func (p *Policy) Secrets() []string {
+	if p == nil {
+		return nil
+	}
+	names := []string{p.Webhook.Secret}
+	for _, e := range p.External {
+		names = append(names, e.Secret)
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
 }
 
 func (p *Policy) hasSignal() bool {

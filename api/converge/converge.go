@@ -169,6 +169,9 @@ func (e *evaluation) monitor() time.Duration {
 
 // applyBaseline judges the service by the tasks that have been running longest.
 func (e *evaluation) applyBaseline(baseline uint64) {
+	if e.Desired == 0 {
+		e.StableAt = time.Time{} // there is nothing to monitor
+	}
 	var since []time.Time
 	for _, t := range e.Slots {
 		switch {

@@ -1,6 +1,8 @@
 package compose
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -53,5 +55,17 @@ func TestIneffectiveAutoscaleIsReported(t *testing.T) {
 		if p := loadText(t, "services: {web: {image: a, "+service+"}}"); len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0], want) {
 			t.Errorf("%s: warnings %q", service, p.Warnings)
 		}
+	}
+}
+
+func TestSecretOfAPolicyIsDeployed(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(file, []byte("t"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	spec := loadText(t, `{services: {web: {image: a, x-autoscale: "http=http://q,target=1,secret=token,max=2"}},
+  secrets: {token: {file: `+file+`}}}`).Spec
+	if len(spec.Secrets) != 1 || spec.Secrets[0].Name != "shop_token" {
+		t.Errorf("%d secrets", len(spec.Secrets))
 	}
 }

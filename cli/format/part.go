@@ -25,7 +25,7 @@ type part struct {
 func partsOf(from, to stackspec.Spec) []part {
 	before, after := values(from), values(to)
 	services := func(v map[string]string) func(stackspec.Service) (string, any) {
-		return func(s stackspec.Service) (string, any) { return s.Name, withoutIDs(plainService(s), v) }
+		return func(s stackspec.Service) (string, any) { return s.Name, withPolicyText(withoutIDs(plainService(s), v)) }
 	}
 	secrets := func(v map[string]string) func(swarm.SecretSpec) (string, any) {
 		return func(s swarm.SecretSpec) (string, any) {

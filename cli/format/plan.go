@@ -52,7 +52,7 @@ func writeAction(w io.Writer, a stackspec.Action) {
 	}
 	switch {
 	case a.Old != nil && a.New != nil:
-		lines := diff(plainService(*a.Old), plainService(*a.New))
+		lines := diff(withPolicyText(plainService(*a.Old)), withPolicyText(plainService(*a.New)))
 		if moved := movedDigest(a.Old, a.New); moved != "" {
 			fmt.Fprintf(w, "%s%s\n", planIndent, moved)
 			lines = slices.DeleteFunc(lines, func(l line) bool { return l.path == "TaskTemplate.ContainerSpec.Image" })

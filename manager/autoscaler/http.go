@@ -99,8 +99,8 @@ func requestError(host string, err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("%s did not respond within %s", host, callTimeout)
 	}
-	if dns, ok := errors.AsType[*net.DNSError](err); ok && dns.IsNotFound {
-		return fmt.Errorf("the leader cannot resolve %s; reach a service of the cluster through a published port", dns.Name)
+	if dns, ok := errors.AsType[*net.DNSError](err); ok {
+		return fmt.Errorf("the leader cannot resolve %s; for a service of the cluster, publish a port and use http://127.0.0.1:PORT", dns.Name)
 	}
 	if withURL, ok := errors.AsType[*url.Error](err); ok {
 		err = withURL.Err

@@ -211,3 +211,36 @@ func TestDecisionsAreEvents(t *testing.T) {
 		c.contains(strings.Join(got, "\n"), "decision:limited limit:capacity message:needs 3 more CPUs")
 	})
 }
+
+func TestUpdateWakesASleepingService(t *testing.T) {
+	run(t, func(c *cluster) {
+		deploy := func(image string) {
+			s := spec("min=0,idle=1m", 1)
+			s.TaskTemplate.ContainerSpec.Image = image
+			c.post("/shoal/v1/stacks/shop", stackspec.Deploy{Spec: stackspec.Spec{Services: []api.ServiceSpec{s}}})
+		}
+		deploy("web:1")
+		for c.wait(minute); c.web().Replicas() > 0; {
+			c.wait(second)
+		}
+		deploy("web:1")
+		if p, _ := query.Judge(c.store.View(), c.web(), time.Now()); !p.Converged || p.Desired != 0 {
+			t.Errorf("just after it fell asleep: %+v", p)
+		}
+		deploy("web:2")
+		c.after(0, 1)
+		c.after(2*minute, 0)
+		c.update(func(s *swarm.ServiceSpec) { s.TaskTemplate.ContainerSpec.Image = "web:3" })
+		c.after(0, 1)
+	})
+}
+
+func TestSecretOfAPolicyIsInUse(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.store.Put(statetest.Secret("s1", "token", 1))
+		c.create("http=http://queue,target=1,secret=token,max=2", 1)
+		c.contains(fmt.Sprint(c.request(http.MethodDelete, "/secrets/token", nil, nil)), "in use by the following service: web")
+		c.ok(c.request(http.MethodDelete, autoscalerPath, nil, nil))
+		c.ok(c.request(http.MethodDelete, "/secrets/token", nil, nil))
+	})
+}

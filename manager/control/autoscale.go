@@ -25,12 +25,8 @@ func CheckAutoscale(v *state.View, s, old *state.Service) error {
 	if err != nil || p == nil || old != nil && state.SameJSON(p, old.AutoscalePolicy()) {
 		return err
 	}
-	secrets := []string{p.Webhook.Secret}
-	for _, e := range p.External {
-		secrets = append(secrets, e.Secret)
-	}
-	for _, name := range secrets {
-		if name != "" && query.AutoscaleSecret(v, s, name) == nil {
+	for _, name := range p.Secrets() {
+		if query.AutoscaleSecret(v, s, name) == nil {
 			return apierr.Invalid(`invalid autoscale policy: secret %q does not exist: create it with "shoal secret create"`, name)
 		}
 	}

@@ -61,6 +61,11 @@ func StartInRange(v *state.View, s *state.Service) {
 
 // accept is Proposal.Accept for an update by a user, who may be scaling by hand.
 func (u *ServiceUpdate) accept(v *state.View, next *Proposal, old *state.Service) ([]state.Change, error) {
+	if next.AutoscalePolicy() != nil { // so that the specs can be compared
+		if err := ResolveNetworks(v, &next.Spec); err != nil {
+			return nil, err
+		}
+	}
 	decision, warning := u.scale(v, &next.Service, old)
 	if warning != "" && u.Warn != nil {
 		u.Warn(warning)

@@ -116,6 +116,9 @@ func PlanValueRemoval(k query.ValueKind, v *state.View, ref string) (changes []s
 		for s := range query.JobsUsing(v, d.ID) {
 			users[s.Spec.Name] = true
 		}
+		for s := range query.PoliciesUsing(v, d.ID) {
+			users[s.Spec.Name] = true
+		}
 		changes = append(changes, state.Delete(state.Kind(k), d.ID))
 	}
 	if len(users) > 0 {

@@ -3,6 +3,7 @@ package query
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
@@ -34,6 +35,23 @@ func AutoscaleSecret(v *state.View, s *state.Service, name string) *state.Secret
 		return cmp.Or(v.SecretByName(stack+"_"+name), v.SecretByName(name))
 	}
 	return v.SecretByName(name)
+}
+
+// PoliciesUsing yields the services whose autoscaling policy uses a secret.
+func PoliciesUsing(v *state.View, secretID string) iter.Seq[*state.Service] {
+	return func(yield func(*state.Service) bool) {
+		if v.Secret(secretID) == nil {
+			return
+		}
+		for s := range v.Services() {
+			uses := slices.ContainsFunc(s.AutoscalePolicy().Secrets(), func(name string) bool {
+				return Deref(AutoscaleSecret(v, s, name)).ID == secretID
+			})
+			if uses && !yield(s) {
+				return
+			}
+		}
+	}
 }
 
 // HasAutoscaler reports whether a service has a policy, or an invalid label.

@@ -132,8 +132,12 @@ func (v *View) KeepReplicas(next, old *Service) {
 		return
 	}
 	n := old.Replicas()
-	if !old.Scaling.Stopped && !SameJSON(p, old.AutoscalePolicy()) && n == 0 {
+	switch {
+	case n > 0 || old.Scaling.Stopped:
+	case !SameJSON(p, old.AutoscalePolicy()) && p.Min > 0:
 		n = p.Min
+	case p.Min == 0 && CompareSpecs(&old.Spec, &next.Spec) == Differs:
+		n = 1 // so that a broken spec fails the deploy, and not the next client
 	}
 	next.SetReplicas(n)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"shoal/cli/command"
 	"shoal/cli/format"
 	"shoal/cli/progress"
+	"shoal/internal/backoff"
 )
 
 // CodeChanges is what plan and deploy --plan return when something would be done.
@@ -156,6 +158,11 @@ func unchanged(ctx context.Context, s *command.Shell, w progress.WaitFlags, name
 		return err
 	}
 	now, err := api.InspectStack(ctx, name)
+	for end := time.Now().Add(scalingPatience); err == nil && scaling(now) && time.Now().Before(end); {
+		if err = backoff.Pause(ctx, 500*time.Millisecond); err == nil {
+			now, err = api.InspectStack(ctx, name)
+		}
+	}
 	if err != nil {
 		return err
 	}
@@ -163,6 +170,16 @@ func unchanged(ctx context.Context, s *command.Shell, w progress.WaitFlags, name
 		return unconverged(now)
 	}
 	return waitStack(ctx, s, w, name, now.Revision, time.Now())
+}
+
+// scalingPatience is how long a deploy without changes waits for tasks that are starting.
+const scalingPatience = 15 * time.Second
+
+// scaling reports whether a deployed stack has services that have not converged, and
+// none that has failed. They may just have been scaled or woken.
+func scaling(s stackspec.Stack) bool {
+	failed := slices.ContainsFunc(s.Services, func(p stackspec.Progress) bool { return p.Failed })
+	return s.Phase == stackspec.Deployed && !failed && unconverged(s) != nil
 }
 
 // unconverged is an error if a service of the stack is not as it should be.
