@@ -138,8 +138,6 @@ func TestCompletionsAndGlobalJobs(t *testing.T) {
 	c = newJob(t, "@hourly", func(s *swarm.ServiceSpec) { s.Mode = swarm.ServiceMode{GlobalJob: &swarm.GlobalJob{}} })
 	c.pass(time.Hour)
 	c.want("running", 2)
-	c.apply([]state.Change{state.Put(statetest.Node("n1", statetest.Drained))}, nil)
-	c.settle()
 	c.exit(0)
 	c.apply([]state.Change{state.Put(statetest.Node("n3"))}, nil)
 	c.settle()
@@ -153,6 +151,42 @@ func TestLostNode(t *testing.T) {
 		c.apply([]state.Change{state.Put(statetest.Node("n1", statetest.Down))}, nil)
 		c.settle()
 		c.want(want, strings.Count(want, "running"))
+		if message := History(c.view(), c.service(), c.now)[0].Message; want == "failed" && !strings.Contains(message, "node n1 ") {
+			t.Errorf("the message does not name the node: %s", message)
+		}
+	}
+}
+
+func TestGlobalRunFailsIfANodeIsLost(t *testing.T) {
+	drained, down := statetest.Node("n1", statetest.Drained), statetest.Node("n2", statetest.Down)
+	for _, tc := range []struct {
+		name           string
+		nodes          []*state.Node
+		before         string
+		tasks          int
+		after, message string
+	}{
+		{"drained", []*state.Node{drained}, "running", 1, "failed", "the task on node n1 did not"},
+		{"down", []*state.Node{down}, "running", 1, "failed", "the task on node n2 did not"},
+		{"all", []*state.Node{drained, down}, "failed", 0, "failed", "the tasks on nodes n1, n2 did not"},
+		{"back in time", []*state.Node{drained, statetest.Node("n1")}, "running", 2, "succeeded", ""},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			c := newJob(t, "@hourly", func(s *swarm.ServiceSpec) { s.Mode = swarm.ServiceMode{GlobalJob: &swarm.GlobalJob{}} })
+			c.pass(time.Hour)
+			for _, n := range tc.nodes {
+				c.apply([]state.Change{state.Put(new(*n))}, nil)
+				c.settle()
+				c.edit(func(t *state.Task) bool { return !wanted(t) }, taskstate.Shutdown, 0)
+			}
+			c.want(tc.before, tc.tasks)
+			c.exit(0)
+			c.want(tc.after, 0)
+			r := History(c.view(), c.service(), c.now)[0]
+			if !strings.HasPrefix(r.Message, tc.message) || (r.ExitCode == nil) != (tc.after == "failed") {
+				t.Errorf("status %+v", r.Status)
+			}
+		})
 	}
 }
 

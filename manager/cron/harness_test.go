@@ -1,11 +1,13 @@
 package cron
 
 import (
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/api"
 	"shoal/api/jobspec"
@@ -24,11 +26,19 @@ type cluster struct {
 	draft  *state.Draft
 	now    time.Time
 	writes int
+
+	controller *Controller
+	metrics    *prometheus.Registry
 }
 
 func newCluster(t *testing.T, level int) *cluster {
 	v := statetest.View(&state.Cluster{FeatureLevel: level}, statetest.Node("n1"), statetest.Node("n2"))
-	return &cluster{t: t, draft: state.NewDraft(v), now: time.Date(2025, 6, 1, 0, 0, 1, 0, time.UTC)}
+	metrics := prometheus.NewRegistry()
+	controller, err := New(Config{Store: statetest.New(), Log: slog.New(slog.DiscardHandler), Registerer: metrics})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &cluster{t: t, draft: state.NewDraft(v), now: time.Date(2025, 6, 1, 0, 0, 1, 0, time.UTC), controller: controller, metrics: metrics}
 }
 
 // newJob returns a cluster with a job that has this label, unless it is empty.
@@ -96,8 +106,11 @@ func (c *cluster) settle() {
 	c.t.Helper()
 	for range 50 {
 		before := c.writes
-		r, err := (&Controller{}).plan(c.view(), "job", c.now)
+		r, err := c.controller.plan(c.view(), "job", c.now)
 		c.apply(r.Changes, err)
+		if r.Committed != nil {
+			r.Committed()
+		}
 		changes, _ := orchestrator.Preview(c.view(), "job", c.now, id.New)
 		c.apply(changes, nil)
 		c.edit(func(t *state.Task) bool { return t.Desired == taskstate.Complete && t.Status.State < taskstate.Running }, taskstate.Running, 0)

@@ -4,18 +4,23 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"shoal/api/jobspec"
 	"shoal/internal/taskstate"
+	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
 // finishRuns records the results of running runs.
 func (p *planner) finishRuns() {
 	for _, r := range p.in(jobspec.Running) {
-		switch done, failed := p.progress(r); {
+		switch done, failed, lost := p.progress(r); {
 		case failed != nil:
 			message := "a task lost its node, and the restart policy does not restart it"
+			if failed.NodeID != "" {
+				message = p.incompleteOn(failed.NodeID) + ", and the restart policy does not restart it"
+			}
 			if exited(failed) {
 				message = cmp.Or(failed.Status.Err, "a task failed")
 			}
@@ -23,6 +28,8 @@ func (p *planner) finishRuns() {
 				r.Status.ExitCode = &code
 			}
 			p.finish(r, jobspec.Failed, message)
+		case done && len(lost) > 0:
+			p.finish(r, jobspec.Failed, p.incompleteOn(lost...))
 		case done:
 			r.Status.ExitCode = new(0)
 			p.finish(r, jobspec.Succeeded, "")
@@ -32,10 +39,29 @@ func (p *planner) finishRuns() {
 	}
 }
 
-// progress reports whether all work of a run is done, or returns a task that was
+// incompleteOn names the nodes that were lost while they had a task.
+func (p *planner) incompleteOn(nodeIDs ...string) string {
+	const maxNames = 10
+	names := make([]string, len(nodeIDs))
+	for i, id := range nodeIDs {
+		names[i] = query.HostnameOf(p.view, id)
+	}
+	slices.Sort(names)
+	if len(names) == 1 {
+		return "the task on node " + names[0] + " did not complete: the node went down, was drained or is no longer eligible"
+	}
+	list := strings.Join(names[:min(len(names), maxNames)], ", ")
+	if len(names) > maxNames {
+		list += fmt.Sprintf(" and %d more", len(names)-maxNames)
+	}
+	return "the tasks on nodes " + list + " did not complete: the nodes went down, were drained or are no longer eligible"
+}
+
+// progress reports whether a run has nothing left to do, or returns a task that was
 // not replaced. The orchestrator shuts a task down and creates its replacement in
-// one update, so a slot without a wanted task has no retries left.
-func (p *planner) progress(r *state.JobRun) (done bool, failed *state.Task) {
+// one update, so a slot without a wanted task has no retries left. lost are the
+// nodes that left a global job before their task completed.
+func (p *planner) progress(r *state.JobRun) (done bool, failed *state.Task, lost []string) {
 	spec := &p.service.Spec
 	if revision := p.view.Revision(r.ServiceID, r.Revision); revision != nil {
 		spec = &revision.Spec
@@ -48,13 +74,15 @@ func (p *planner) progress(r *state.JobRun) (done bool, failed *state.Task) {
 		case slices.ContainsFunc(slot, wanted):
 			open++
 		case exited(last) && last.Restarts.Count >= uint64(r.Retries) || r.AtMostOnce: //nolint:gosec // not negative
-			return false, last
-		} // otherwise the node has left a global job
+			return false, last, nil
+		default:
+			lost = append(lost, last.NodeID)
+		}
 	}
 	if job := spec.Mode.ReplicatedJob; job != nil {
-		return complete >= *cmp.Or(job.TotalCompletions, job.MaxConcurrent, new(uint64(1))), nil
+		return complete >= *cmp.Or(job.TotalCompletions, job.MaxConcurrent, new(uint64(1))), nil, nil
 	}
-	return complete > 0 && open == 0, nil
+	return (complete > 0 || len(lost) > 0) && open == 0, nil, lost
 }
 
 // slots groups tasks by slot or by node, and keeps their order.
