@@ -60,8 +60,7 @@ func (t *Timetable) add(expression string) error {
 		t.every = int64(d / time.Second)
 		return nil
 	}
-	parser := cron.NewParser(cron.SecondOptional | cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor)
-	schedule, err := parser.Parse(expression)
+	schedule, err := parseCrontab(expression)
 	if err != nil {
 		return fmt.Errorf("%w; %s", err, syntax)
 	}
