@@ -3,6 +3,7 @@ package explain
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"shoal/api"
@@ -40,16 +41,56 @@ func explainRuns(v *state.View, s *state.Service, now time.Time) finding {
 	case job.Active > 0:
 		why.State = fmt.Sprintf("active runs: %d", job.Active)
 		explainActiveRuns(v, s, now, &why)
+		explainSkips(job, runs, &why)
 	case i >= 0 && runs[i].State == jobspec.Failed:
 		why.Cause = fmt.Sprintf("the last run failed: %s; %s", runs[i].Message, why.Cause)
-		why.about = newest(v, s, func(t *state.Task) bool {
-			return t.Status.State == taskstate.Failed && t.JobIteration != nil && t.JobIteration.Index == runs[i].Number
-		})
-		why.fix(fmt.Sprintf("read its output: shoal job logs %s %.12s", s.Spec.Name, runs[i].ID))
+		explainFailedRun(v, s, runs[i], now, &why)
 	case job.Last != nil:
 		why.Cause = fmt.Sprintf("the last run %s; %s", job.Last.State, why.Cause)
 	}
 	return why
+}
+
+// explainFailedRun points to the logs of a run, or to what kept its containers from starting.
+func explainFailedRun(v *state.View, s *state.Service, r jobspec.Run, now time.Time, why *finding) {
+	last := func(match func(*state.Task) bool) *state.Task {
+		return newest(v, s, func(t *state.Task) bool { return t.JobIteration != nil && t.JobIteration.Index == r.Number && match(t) })
+	}
+	why.about = last(func(t *state.Task) bool { return t.Status.State == taskstate.Failed })
+	if last(started) != nil {
+		why.fix(fmt.Sprintf("read its output: shoal job logs %s %.12s", s.Spec.Name, r.ID))
+		return
+	}
+	why.Evidence = append(why.Evidence, "no container of the last run started")
+	if t := last(func(t *state.Task) bool {
+		return t.Status.State == taskstate.Rejected || t.Status.State == taskstate.Failed
+	}); t != nil {
+		unstarted := *t
+		unstarted.Status.ExitCode = 0 // the remedy for an exit code is to read the logs
+		why.fix(remedy(v, &unstarted, query.HostnameOf(v, t.NodeID)))
+	} else if last(func(t *state.Task) bool { return t.NodeID != "" }) == nil {
+		explainRefusals(v, &state.Task{ServiceID: s.ID, Revision: s.Revision}, now, why)
+	}
+}
+
+// started reports whether a task's container can have written output.
+func started(t *state.Task) bool {
+	return t.Status.ContainerID != "" && t.Status.State != taskstate.Rejected && !strings.HasPrefix(t.Status.Err, "starting container failed")
+}
+
+// explainSkips adds how to end a run that causes later ones to be skipped.
+func explainSkips(job jobspec.Job, runs []jobspec.Run, why *finding) {
+	i := slices.IndexFunc(runs, func(r jobspec.Run) bool { return r.State == jobspec.Running })
+	if i < 0 || runs[0].State != jobspec.Skipped || runs[0].CreatedAt.Before(runs[i].StartedAt) {
+		return
+	}
+	why.Cause += fmt.Sprintf("; runs are skipped until run %.12s ends, which started at %s", runs[i].ID, runs[i].StartedAt.Format(time.RFC3339))
+	if stop := "shoal job stop " + job.Name; !strings.Contains(strings.Join(why.Fixes, " "), stop) {
+		why.fix("if the run hangs, stop it: " + stop)
+	}
+	if job.Policy != nil && job.Policy.Deadline == 0 {
+		why.fix("limit the duration of later runs: add a deadline, such as deadline=1h, to the schedule or to x-job")
+	}
 }
 
 func describeRun(r jobspec.Run) string {
@@ -68,18 +109,27 @@ func explainActiveRuns(v *state.View, s *state.Service, now time.Time, why *find
 			worst = t
 		}
 	}
-	if worst == nil {
-		if query.ServiceStatus(v, s).RunningTasks == 0 {
-			why.Cause = "a run is active but has no tasks: no node is eligible, or max-concurrent is 0; " + why.Cause
-		} else {
-			why.Cause = "a run is in progress; " + why.Cause
+	switch {
+	case worst != nil:
+		inner := explainTask(v, worst, now)
+		why.Cause = fmt.Sprintf("task %s: %s", inner.Name, inner.Cause)
+		why.Evidence, why.Fixes = append(why.Evidence, inner.Evidence...), inner.Fixes
+		why.RetryAt, why.about = inner.RetryAt, inner.about
+	case query.ServiceStatus(v, s).RunningTasks > 0:
+		why.Cause = "a run is in progress; " + why.Cause
+		return
+	case s.Spec.Mode.GlobalJob != nil:
+		why.Cause = "a run is active but has no tasks: no node is ready, active and meets the constraints; " + why.Cause
+		for r := range v.JobRuns(s.ID) {
+			if r.Status.State == jobspec.Running {
+				explainRefusals(v, &state.Task{ServiceID: s.ID, Revision: r.Revision}, now, why)
+				break
+			}
 		}
+	default:
+		why.Cause = "a run is active but has no tasks: no node is eligible, or max-concurrent is 0; " + why.Cause
 		return
 	}
-	inner := explainTask(v, worst, now)
-	why.Cause = fmt.Sprintf("task %s: %s", inner.Name, inner.Cause)
-	why.Evidence, why.Fixes = append(why.Evidence, inner.Evidence...), inner.Fixes
-	why.RetryAt, why.about = inner.RetryAt, inner.about
 	if len(why.Fixes) > 0 {
 		why.fix("an update does not change an active run; stop it: shoal job stop " + s.Spec.Name)
 	}
