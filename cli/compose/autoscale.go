@@ -12,9 +12,7 @@ const autoscaleKey = "x-autoscale"
 
 // autoscale reads x-autoscale, which may be under deploy or on the service.
 func (c *converter) autoscale(p path, s types.ServiceConfig, deploy *types.DeployConfig, out *stackspec.Service) {
-	if _, ok := s.Labels[autoscale.Label]; ok {
-		c.note(p.next("labels", autoscale.Label), "has no effect on a container: move it to deploy.labels")
-	}
+	c.noteContainerLabel(p, s, autoscale.Label)
 	at, outer := p.next("deploy", autoscaleKey), p.next(autoscaleKey)
 	given, other := c.policy(p.next("deploy"), deploy.Extensions), c.policy(p, s.Extensions)
 	switch {
@@ -37,11 +35,7 @@ func (c *converter) autoscale(p path, s types.ServiceConfig, deploy *types.Deplo
 }
 
 func (c *converter) policy(p path, extensions types.Extensions) *autoscale.Policy {
-	for key := range extensions {
-		if key != autoscaleKey && distance(key, autoscaleKey) <= 3 {
-			c.note(p.next(key), "ignored; did you mean %q?", autoscaleKey)
-		}
-	}
+	c.noteMisspelled(p, extensions, autoscaleKey)
 	if extensions[autoscaleKey] == nil {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/compose-spec/compose-go/v2/types"
@@ -16,13 +17,16 @@ const (
 	jobKey      = "x-job"
 )
 
+func jobKeys() []string { return append(jobspec.JobKeys(), "completions", "parallelism") }
+
 // job converts x-schedule and x-job. The mode and the labels of out must be set.
 func (c *converter) job(p path, s types.ServiceConfig, deploy *types.DeployConfig, out *api.ServiceSpec) {
+	c.noteContainerLabel(p, s, jobspec.Label)
 	problems := len(c.report.problems)
 	schedulePath, schedule := c.jobExtension(p, s, deploy, scheduleKey, out)
 	optionsPath, options := c.jobExtension(p, s, deploy, jobKey, out)
 	policy := c.schedule(schedulePath, schedule)
-	m := c.mapping(optionsPath, options, append(jobspec.JobKeys(), "completions", "parallelism")...)
+	m := c.mapping(optionsPath, options, jobKeys()...)
 	for _, o := range policy.Options() {
 		if m.values[o.Key] != nil {
 			c.fail(optionsPath.next(o.Key), "is also set in %s: remove one", scheduleKey)
@@ -50,6 +54,8 @@ func (c *converter) job(p path, s types.ServiceConfig, deploy *types.DeployConfi
 
 // jobExtension returns the value of a key that may be on the service or under deploy.
 func (c *converter) jobExtension(p path, s types.ServiceConfig, deploy *types.DeployConfig, key string, out *api.ServiceSpec) (path, any) {
+	c.noteMisspelled(p, s.Extensions, key)
+	c.noteMisspelled(p.next("deploy"), deploy.Extensions, key)
 	at := p.next(key)
 	value, given := s.Extensions[key]
 	if inDeploy, ok := deploy.Extensions[key]; ok {
@@ -77,6 +83,16 @@ func (c *converter) schedule(p path, value any) *jobspec.Policy {
 			return policy
 		}
 		return parsed
+	}
+	if values, ok := value.(map[string]any); ok {
+		values = maps.Clone(values)
+		for _, key := range jobKeys() {
+			if _, ok := values[key]; ok {
+				c.fail(p.next(key), "is an option of the job: move it to %s", jobKey)
+				delete(values, key)
+			}
+		}
+		value = values
 	}
 	m := c.mapping(p, value, jobspec.CronKey, "tz", "overlap", "missed", "start_within", "jitter", "paused", "suspend", "keep")
 	if m.values == nil {

@@ -59,11 +59,29 @@ func TestInvalidJobKeysAreNamed(t *testing.T) {
 		job + `x-schedule: {cron: "@daily", keep: {ok: many}}`:       "x-schedule.keep.ok: invalid value",
 		job + `x-schedule: "@daily; retries=1", x-job: {retries: 2}`: "x-job.retries: is also set",
 		job + `x-schedule: {cron: "@daily", tz: }`:                   "x-schedule.tz: must not be empty",
+		job + `x-schedule: {retries: 2}`:                             "x-schedule.retries: is an option of the job: move it to x-job",
+		job + `x-schedule: {cron: "@daily", parallelism: 2}`:         "x-schedule.parallelism: is an option of the job",
 		job + `x-job: {retries: 1000}`:                               "x-job.retries: 1000 is out of range",
 		job + `x-job: {completions: 2}`:                              "x-job.completions: requires",
 	} {
 		if _, err := loadJob(t, keys); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v; want %q", keys, err, want)
+		}
+	}
+}
+
+func TestIneffectiveScheduleIsReported(t *testing.T) {
+	const job = "deploy: {mode: global-job}, "
+	for keys, want := range map[string]string{
+		job + `labels: {shoal.schedule: "@daily"}`:       "move it to deploy.labels",
+		job + `x-shedule: "@daily"`:                      `x-shedule: ignored; did you mean "x-schedule"?`,
+		`deploy: {mode: global-job, x-cron: "@daily"}`:   `deploy.x-cron: ignored; did you mean "x-schedule"?`,
+		job + `x-jobs: {retries: 1}`:                     `did you mean "x-job"?`,
+		job + `x-schedule: "@daily", x-log: a, x-env: b`: "",
+	} {
+		got := loadText(t, "services: {report: {image: a, "+keys+"}}").Warnings
+		if len(got) != min(len(want), 1) || !strings.Contains(strings.Join(got, ""), want) {
+			t.Errorf("%s: warnings %q; want %q", keys, got, want)
 		}
 	}
 }
