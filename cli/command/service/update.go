@@ -11,6 +11,7 @@ import (
 	"shoal/api"
 	"shoal/api/autoscale"
 	"shoal/api/client"
+	"shoal/api/jobspec"
 	"shoal/cli/command"
 	"shoal/cli/progress"
 )
@@ -139,6 +140,9 @@ func change(ctx context.Context, s *command.Shell, apiClient *client.Client, u *
 	}
 	if err := u.changeMode(&spec.Mode); err != nil {
 		return "", err
+	}
+	if u.settings.schedule.policy != nil {
+		delete(spec.Labels, jobspec.Label) // before apply, so that --label-add can set it
 	}
 	if err := u.apply(&spec.ServiceSpec); err != nil {
 		return "", err
