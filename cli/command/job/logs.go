@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/containerd/errdefs"
+
 	"shoal/api/client"
 	"shoal/api/jobspec"
 	"shoal/cli/command"
@@ -36,7 +38,7 @@ func logs(s *command.Shell) *command.Command {
 				return err
 			}
 			if l.Follow {
-				if _, err = follow(ctx, s, api, l, r, 0); errors.Is(err, errLeft) {
+				if _, err = follow(ctx, s, api, l, args[0], r, 0); errors.Is(err, errLeft) {
 					return ctx.Err()
 				}
 				return err
@@ -80,7 +82,7 @@ var errLeft = errors.New("stopped waiting")
 const stopWait = 15 * time.Second
 
 // follow streams the logs of a run's tasks, each from its start, and returns the finished run.
-func follow(ctx context.Context, s *command.Shell, api *client.Client, l container.LogsFlags, r jobspec.Run, timeout time.Duration) (jobspec.Run, error) {
+func follow(ctx context.Context, s *command.Shell, api *client.Client, l container.LogsFlags, job string, r jobspec.Run, timeout time.Duration) (jobspec.Run, error) {
 	var (
 		streams  sync.WaitGroup
 		mu       sync.Mutex
@@ -118,6 +120,9 @@ func follow(ctx context.Context, s *command.Shell, api *client.Client, l contain
 		finished = cmp.Or(finished, time.Now())
 		return progress.Outcome{Done: !slices.ContainsFunc(r.Tasks, stopping) || time.Since(finished) > stopWait}, nil
 	}, func(format.Frame) error { return errLeft })
+	if errdefs.IsNotFound(err) {
+		err = errdefs.ErrNotFound.WithMessage(fmt.Sprintf("job %s or its run %.12s was removed; 'shoal job ls' lists the jobs", job, r.ID))
+	}
 	if err != nil {
 		cancelAll()
 	}

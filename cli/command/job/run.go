@@ -68,7 +68,7 @@ func start(ctx context.Context, api *client.Client, job string) (jobspec.Run, er
 func await(ctx context.Context, s *command.Shell, api *client.Client, job string, r jobspec.Run, timeout time.Duration) error {
 	l := container.LogsFlags{Raw: true}
 	l.Follow = true
-	r, err := follow(ctx, s, api, l, r, timeout)
+	r, err := follow(ctx, s, api, l, job, r, timeout)
 	name := fmt.Sprintf("run %.12s of job %s", r.ID, job)
 	switch {
 	case errors.Is(err, errLeft) && ctx.Err() != nil:
