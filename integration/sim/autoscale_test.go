@@ -141,7 +141,7 @@ func TestAutoscalerUnderLeaderKills(t *testing.T) {
 		w.step()
 		r := &scalingRun{world: w, scalingLedger: scalingLedger{needed: map[int]time.Time{}}}
 		for _, name := range []string{"w1", "w2"} {
-			defer w.serveUsage(t, w.workers[name], &r.perTask)() //nolint:errcheck // nothing is buffered
+			defer w.serveUsage(t, w.workers[name], &r.perTask)()
 		}
 		spec := specOf("web", imageGood, "1", []string{"small"})
 		spec.Labels = map[string]string{autoscale.Label: scalePolicy}

@@ -76,8 +76,13 @@ func TestFetch(t *testing.T) {
 	client := newClient(nil)
 	defer client.CloseIdleConnections()
 	for _, c := range []struct{ path, secret, want string }{
-		{"/", "u:p\n", "7"}, {"/", "t", "7"}, {"/", "wrong", "401 Unauthorized"}, {"/", "hunter2\nX", "invalid header"},
-		{"/moved", "t", "302 Found"}, {"/large", "t", "larger than 1 MiB"}, {"/broken?token=hunter2", "t", "EOF"},
+		{"/", "u:p\n", "7"},
+		{"/", "t", "7"},
+		{"/", "wrong", "401 Unauthorized"},
+		{"/", "hunter2\nX", "invalid header"},
+		{"/moved", "t", "302 Found"},
+		{"/large", "t", "larger than 1 MiB"},
+		{"/broken?token=hunter2", "t", "EOF"},
 	} {
 		secret := &state.Secret{}
 		secret.Spec.Data = []byte(c.secret)

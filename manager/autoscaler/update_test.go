@@ -199,7 +199,7 @@ func TestDecisionsAreEvents(t *testing.T) {
 		c.create("http=http://queue,per-replica=10,max=20,up-replicas=20", 1)
 		c.wait(minute)
 		feed := events.NewFeed(c.store)
-		go feed.Run(c.t.Context()) //nolint:errcheck // it ends with the test
+		go feed.Run(c.t.Context()) // it ends with the test
 		c.wait(second)
 		var got []string
 		params := url.Values{"since": {"1"}, "until": {fmt.Sprint(time.Now().Unix())}, "filters": {`{"event":["autoscale"],"service":["web"]}`}}
