@@ -135,7 +135,8 @@ func TestDeathIsNoticed(t *testing.T) {
 			c.until(10*time.Second, func() bool { return sees(size, c.nodes...) })
 			c.nodes[0].stop() // silent: no goodbye
 			rest := c.nodes[1:]
-			took := c.until(15*time.Second, func() bool { return sees(size-1, rest...) })
+			// Nodes probe one member a second in random order, so the first probe can take a whole round.
+			took := c.until(time.Duration(15+size)*time.Second, func() bool { return sees(size-1, rest...) })
 			if took < 5*time.Second {
 				t.Errorf("called dead after %s, before it had its time to answer", took)
 			}
