@@ -8,7 +8,6 @@ import (
 
 	"shoal/api/jobspec"
 	"shoal/internal/taskstate"
-	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
@@ -44,7 +43,9 @@ func (p *planner) incompleteOn(nodeIDs ...string) string {
 	const maxNames = 10
 	names := make([]string, len(nodeIDs))
 	for i, id := range nodeIDs {
-		names[i] = query.HostnameOf(p.view, id)
+		if names[i] = id; p.view.Node(id) != nil {
+			names[i] = cmp.Or(p.view.Node(id).Description.Hostname, id)
+		}
 	}
 	slices.Sort(names)
 	if len(names) == 1 {
