@@ -38,7 +38,8 @@ func TestWhyOfRuns(t *testing.T) {
 		"no image": {[]state.Object{failed, task(taskstate.Status{State: taskstate.Rejected, Err: "No such image"})}, []string{"check the name and tag"}, "logs"},
 		"no command": {
 			[]state.Object{failed, task(taskstate.Status{State: taskstate.Failed, ContainerID: "c1", Err: "starting container failed: executable file not found"})},
-			[]string{"check the command"}, "logs",
+			[]string{"check the command"},
+			"logs",
 		},
 	} {
 		s, revision := statetest.Service("job", 0, func(s *swarm.ServiceSpec) {

@@ -120,9 +120,6 @@ func follow(ctx context.Context, s *command.Shell, api *client.Client, l contain
 		finished = cmp.Or(finished, time.Now())
 		return progress.Outcome{Done: !slices.ContainsFunc(r.Tasks, stopping) || time.Since(finished) > stopWait}, nil
 	}, func(format.Frame) error { return errLeft })
-	if errdefs.IsNotFound(err) {
-		err = errdefs.ErrNotFound.WithMessage(fmt.Sprintf("job %s or its run %.12s was removed; 'shoal job ls' lists the jobs", job, r.ID))
-	}
 	if err != nil {
 		cancelAll()
 	}
@@ -132,7 +129,15 @@ func follow(ctx context.Context, s *command.Shell, api *client.Client, l contain
 		}
 	}
 	streams.Wait()
-	return r, err
+	return r, explainRemoval(err, job, r.ID)
+}
+
+// explainRemoval names the job in an error that would only have its ID.
+func explainRemoval(err error, job, runID string) error {
+	if errdefs.IsNotFound(err) {
+		return errdefs.ErrNotFound.WithMessage(fmt.Sprintf("job %s or its run %.12s was removed; 'shoal job ls' lists the jobs", job, runID))
+	}
+	return err
 }
 
 type lockedWriter struct {
