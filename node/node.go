@@ -56,7 +56,7 @@ func Run(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	defer lock.Close()
+	defer statedir.Release(lock)
 	n, err := newNode(cfg)
 	if err != nil {
 		return err

@@ -37,6 +37,13 @@ func (d Dir) Prepare() (*os.File, error) {
 	return lock, nil
 }
 
+// Release gives up the lock that Prepare returned. Closing it is not enough, because a
+// child process shares the lock between fork and exec.
+func Release(lock *os.File) {
+	_ = unix.Flock(int(lock.Fd()), unix.LOCK_UN) // otherwise closing releases it
+	lock.Close()
+}
+
 // CertDir holds the node's certificate and private key.
 func (d Dir) CertDir() string { return filepath.Join(string(d), "certificates") }
 
