@@ -88,6 +88,7 @@ func createAutoscaled(tb testing.TB, s *site, policy string) scaled {
 
 // A service grows under CPU load and shrinks again, and no request fails.
 func TestAutoscalingDropsNothing(t *testing.T) {
+	tiertest.FullOnly(t) // its load competes with the in-process clusters
 	t.Parallel()
 	s := formSite(t, 2, 1)
 	a := createAutoscaled(t, s, "cpu=0.12,max=3,warmup=2s,down-window=4s")
