@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/docker/go-units"
+
+	"shoal/internal/timeutil"
 )
 
 // key binds a key of the text form to a field.
@@ -127,14 +129,14 @@ func duration(p *time.Duration) value {
 	return field(p, "a positive duration such as 30s or 5m", func(s string) (time.Duration, bool) {
 		d, err := time.ParseDuration(s)
 		return d, err == nil && d > 0
-	}, formatDuration)
+	}, timeutil.FormatDuration)
 }
 
 func optionalDuration(p **time.Duration) value {
 	return field(p, "a duration such as 30s or 5m", func(s string) (*time.Duration, bool) {
 		d, err := time.ParseDuration(s)
 		return &d, err == nil
-	}, func(d *time.Duration) string { return formatDuration(*d) })
+	}, func(d *time.Duration) string { return timeutil.FormatDuration(*d) })
 }
 
 func fraction(p **float64) value {
@@ -211,16 +213,4 @@ func formatBytes(n int64) string {
 		return strconv.FormatInt(n/units.MiB, 10) + "M"
 	}
 	return strconv.FormatInt(n, 10)
-}
-
-// formatDuration omits trailing zero units: "5m" instead of "5m0s".
-func formatDuration(d time.Duration) string {
-	text := d.String()
-	if strings.HasSuffix(text, "m0s") {
-		text = strings.TrimSuffix(text, "0s")
-	}
-	if strings.HasSuffix(text, "h0m") {
-		text = strings.TrimSuffix(text, "0m")
-	}
-	return text
 }

@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"slices"
 	"time"
+
+	"shoal/internal/timeutil"
 )
 
 // Limits of a policy.
@@ -69,7 +71,7 @@ func (p *Policy) validateRange() error {
 func (p *Policy) validateOptions() error {
 	switch {
 	case p.Idle < 0 || p.Idle > MaxIdle || p.Idle != 0 && p.Idle < time.Second:
-		return invalid("idle", "%s must be between 1s and %s", p.Idle, formatDuration(MaxIdle))
+		return invalid("idle", "%s must be between 1s and %s", p.Idle, timeutil.FormatDuration(MaxIdle))
 	case p.Fallback > 0 && len(p.External) == 0:
 		return invalid("fallback", "only applies to prometheus and http signals: add one, or remove fallback")
 	case p.FallbackAfter < 0 || p.FallbackAfter > 0 && p.Fallback == 0:
@@ -145,7 +147,7 @@ func positive(key string, x float64) error {
 
 func upTo(key string, d *time.Duration, most time.Duration) error {
 	if d != nil && (*d < 0 || *d > most) {
-		return invalid(key, "%s must be between 0s and %s", formatDuration(*d), formatDuration(most))
+		return invalid(key, "%s must be between 0s and %s", timeutil.FormatDuration(*d), timeutil.FormatDuration(most))
 	}
 	return nil
 }

@@ -2,11 +2,10 @@ package autoscale
 
 import (
 	"cmp"
-	"fmt"
 	"strings"
-	"sync"
 	"time"
-	_ "time/tzdata" // managers must agree, whatever their hosts have installed
+
+	"shoal/internal/timeutil"
 )
 
 // Window narrows the replica range at certain times of the week.
@@ -23,7 +22,7 @@ const minutesPerDay = 24 * 60
 
 // Contains reports whether a valid window is open at t.
 func (w Window) Contains(t time.Time) bool {
-	zone, err := loadZone(w.Zone)
+	zone, err := timeutil.LoadZone(w.Zone)
 	if err != nil {
 		return false
 	}
@@ -47,7 +46,7 @@ func (w Window) validate(p *Policy) error {
 	if _, ok := parseDays(w.Days); !ok {
 		return invalid("schedule", "unknown days %q: write them as Mon-Fri or Sat+Sun", w.Days)
 	}
-	if _, err := loadZone(w.Zone); err != nil {
+	if _, err := timeutil.LoadZone(w.Zone); err != nil {
 		return invalid("schedule-tz", "unknown time zone %q: use a name such as Europe/Berlin", w.Zone)
 	}
 	switch {
@@ -95,22 +94,4 @@ func weekday(name string) int {
 		}
 	}
 	return -1
-}
-
-// zones caches locations, because windows are checked at every evaluation.
-var zones sync.Map //nolint:gochecknoglobals // a cache of immutable values
-
-func loadZone(name string) (*time.Location, error) {
-	cached, _ := zones.Load(name)
-	if zone, ok := cached.(*time.Location); ok {
-		return zone, nil
-	}
-	if name == "Local" {
-		return nil, fmt.Errorf("time zone %s differs between managers", name)
-	}
-	zone, err := time.LoadLocation(name)
-	if err == nil {
-		zones.Store(name, zone)
-	}
-	return zone, err
 }

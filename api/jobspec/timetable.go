@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/robfig/cron/v3"
+
+	"shoal/internal/timeutil"
 )
 
 // Timetable computes the scheduled times of a policy. They are whole seconds, and
@@ -19,7 +21,7 @@ type Timetable struct {
 
 // Timetable parses the schedule. Without one, the timetable has no times.
 func (p *Policy) Timetable() (*Timetable, error) {
-	location, err := zone{&p.TimeZone}.load()
+	location, err := timeutil.LoadZone(p.TimeZone)
 	if err != nil {
 		return nil, &FieldError{"tz", err}
 	}

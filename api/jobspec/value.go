@@ -7,7 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	_ "time/tzdata" // for hosts without zoneinfo files
+
+	"shoal/internal/timeutil"
 )
 
 // value is a field of a Policy. set checks the syntax; check also covers values
@@ -22,15 +23,7 @@ type zone struct{ name *string }
 
 func (z zone) String() string        { return *z.name }
 func (z zone) set(text string) error { *z.name = text; return nil }
-func (z zone) check() error          { _, err := z.load(); return err }
-
-func (z zone) load() (*time.Location, error) {
-	location, err := time.LoadLocation(*z.name)
-	if err != nil || *z.name == "Local" || *z.name == "localtime" { // these differ between managers
-		return nil, fmt.Errorf("unknown time zone %.60q: use an IANA name, such as Europe/Berlin or UTC", *z.name)
-	}
-	return location, nil
-}
+func (z zone) check() error          { _, err := timeutil.LoadZone(*z.name); return err }
 
 type choice[T ~string] struct {
 	word    *T
@@ -95,18 +88,11 @@ func (c count) check() error {
 
 type duration struct{ d *time.Duration }
 
-// String omits the zero units that time.Duration prints, as in 1h0m0s.
 func (d duration) String() string {
-	text := d.d.String()
-	switch {
-	case *d.d == 0:
+	if *d.d == 0 {
 		return ""
-	case *d.d%time.Hour == 0:
-		return strings.TrimSuffix(text, "0m0s")
-	case *d.d%time.Minute == 0:
-		return strings.TrimSuffix(text, "0s")
 	}
-	return text
+	return timeutil.FormatDuration(*d.d)
 }
 
 func (d duration) set(text string) (err error) {
