@@ -17,7 +17,7 @@ import (
 // effect is only refused when it is added or changed.
 func CheckJob(v *state.View, old, s *state.Service) error {
 	text, labeled := s.Spec.Labels[jobspec.Label]
-	if !labeled || !jobsEnabled(v) {
+	if !labeled || !v.HasLevel(state.LevelJobs) {
 		return nil
 	}
 	unchanged := false
@@ -47,7 +47,7 @@ func JobWarnings(v *state.View, spec *api.ServiceSpec) []string {
 	}
 	prefix := "label " + jobspec.Label + " of service " + spec.Name
 	switch _, err := jobspec.OfLabels(spec.Labels); {
-	case !jobsEnabled(v):
+	case !v.HasLevel(state.LevelJobs):
 		return []string{prefix + " has no effect until all managers are upgraded and 'shoal cluster finalize' has run; until then, a job runs when it is deployed"}
 	case err != nil:
 		return []string{prefix + " is ignored: " + err.Error()}
@@ -57,11 +57,6 @@ func JobWarnings(v *state.View, spec *api.ServiceSpec) []string {
 		return []string{prefix + " still applies: remove it with --label-rm " + jobspec.Label}
 	}
 	return nil
-}
-
-func jobsEnabled(v *state.View) bool {
-	c := v.Cluster()
-	return c != nil && c.CurrentLevel() >= state.LevelJobs
 }
 
 // nextJobStatus runs a job again, unless the update keeps, adds or removes a schedule.

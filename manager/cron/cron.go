@@ -141,7 +141,7 @@ func touched(v *state.View, events []state.Event, dirty map[string]bool) {
 		case *state.Task:
 			markTask(o)
 		case *state.Node:
-			if nodeGone(v, o.ID) { // a queued run stops waiting for its tasks
+			if v.NodeGone(o.ID) { // a queued run stops waiting for its tasks
 				for t := range v.TasksOfNode(o.ID) {
 					markTask(t)
 				}

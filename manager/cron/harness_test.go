@@ -127,7 +127,7 @@ func (c *cluster) edit(match func(*state.Task) bool, to taskstate.State, code in
 			next := *t
 			next.Status = taskstate.Status{State: to, ExitCode: code}
 			if next.NodeID == "" {
-				next.NodeID = map[bool]string{false: "n1", true: "n2"}[nodeGone(c.view(), "n1")]
+				next.NodeID = map[bool]string{false: "n1", true: "n2"}[c.view().NodeGone("n1")]
 			}
 			c.apply([]state.Change{state.Put(&next)}, nil)
 		}

@@ -43,9 +43,7 @@ func (p *planner) incompleteOn(nodeIDs ...string) string {
 	const maxNames = 10
 	names := make([]string, len(nodeIDs))
 	for i, id := range nodeIDs {
-		if names[i] = id; p.view.Node(id) != nil {
-			names[i] = cmp.Or(p.view.Node(id).Description.Hostname, id)
-		}
+		names[i] = p.view.Hostname(id)
 	}
 	slices.Sort(names)
 	if len(names) == 1 {

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/docker/docker/api/types/swarm"
-
 	"shoal/api/jobspec"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
@@ -157,15 +155,10 @@ func (p *planner) startQueued() {
 func (p *planner) busy() bool {
 	for _, tasks := range p.tasks {
 		for _, t := range tasks {
-			if !t.Status.State.Terminal() && (wanted(t) || t.Status.State >= taskstate.Assigned && !nodeGone(p.view, t.NodeID)) {
+			if !t.Status.State.Terminal() && (wanted(t) || t.Status.State >= taskstate.Assigned && !p.view.NodeGone(t.NodeID)) {
 				return true
 			}
 		}
 	}
 	return len(p.in(jobspec.Running)) > 0
-}
-
-func nodeGone(v *state.View, nodeID string) bool {
-	n := v.Node(nodeID)
-	return n == nil || n.Status.State == swarm.NodeStateDown
 }

@@ -17,7 +17,7 @@ type Capabilities struct {
 }
 
 func storesCapabilities(v *state.View) bool {
-	return v.Cluster() != nil && v.Cluster().CurrentLevel() >= state.LevelCapabilities
+	return v.HasLevel(state.LevelCapabilities)
 }
 
 // unrecordedCapabilities returns the capabilities of sessions that differ from the

@@ -97,9 +97,4 @@ func FindNetwork(v *state.View, ref string) (*state.Network, error) {
 }
 
 // HostnameOf returns the hostname of a node, or its ID if that is unknown.
-func HostnameOf(v *state.View, nodeID string) string {
-	if n := v.Node(nodeID); n != nil && n.Description.Hostname != "" {
-		return n.Description.Hostname
-	}
-	return nodeID
-}
+func HostnameOf(v *state.View, nodeID string) string { return v.Hostname(nodeID) }

@@ -93,7 +93,7 @@ func (c clusterUsage) service(v *state.View, s *state.Service) usage.ServiceUsag
 	var sampled int64
 	missing := map[string]bool{}
 	for t := range placed(v.TasksOfService(s.ID)) {
-		if n := v.Node(t.NodeID); t.Desired > taskstate.Complete && (n == nil || n.Status.State == swarm.NodeStateDown) {
+		if t.Desired > taskstate.Complete && v.NodeGone(t.NodeID) {
 			continue // it was replaced, and its node cannot report that it has stopped
 		}
 		task := usage.TaskUsage{ID: t.ID, Name: query.SlotName(s.Spec.Name, t), NodeID: t.NodeID, Node: query.NodeName(v, t.NodeID), Used: c.used[t.ID]}

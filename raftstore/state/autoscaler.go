@@ -93,7 +93,7 @@ func (v *View) ScalingDecisions(serviceID string) iter.Seq[*ScalingDecision] {
 
 // Autoscales reports whether the cluster's feature level allows autoscaling.
 func (v *View) Autoscales() bool {
-	return v.Cluster() != nil && v.Cluster().CurrentLevel() >= LevelAutoscaling
+	return v.HasLevel(LevelAutoscaling)
 }
 
 // AutoscalePolicy returns the setting, or else the policy in the label. It is nil

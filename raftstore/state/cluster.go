@@ -123,6 +123,12 @@ func (v *View) Cluster() *Cluster { return v.tables.clusters.get("cluster") }
 // CurrentLevel is the feature level that the cluster uses.
 func (c *Cluster) CurrentLevel() int { return max(1, c.FeatureLevel) }
 
+// HasLevel reports whether the cluster has reached a feature level.
+func (v *View) HasLevel(level int) bool {
+	c := v.Cluster()
+	return c != nil && c.CurrentLevel() >= level
+}
+
 // Readable returns an ErrNewer if a replica of this level cannot hold the state
 // of the cluster, and names the version that can.
 func (c *Cluster) Readable(level int) error {

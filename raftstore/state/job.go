@@ -99,7 +99,7 @@ func (v *View) JobRun(serviceID string, number uint64) *JobRun {
 // JobPolicy returns the setting of a job, else its label, else nil. Older versions
 // accepted any label, so an invalid one is ignored, as are all below LevelJobs.
 func (v *View) JobPolicy(s *Service) *jobspec.Policy {
-	if c := v.Cluster(); s.Job != nil || !converge.IsJob(&s.Spec) || c == nil || c.CurrentLevel() < LevelJobs {
+	if s.Job != nil || !converge.IsJob(&s.Spec) || !v.HasLevel(LevelJobs) {
 		return s.Job
 	}
 	policy, _ := jobspec.OfLabels(s.Spec.Labels)

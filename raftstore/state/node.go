@@ -109,3 +109,17 @@ func (v *View) NodesByPrefix(prefix string) iter.Seq[*Node] {
 func (v *View) NodeByMesh(index int) *Node {
 	return first(v.tables.nodes.indexes[byMesh].equal(strconv.Itoa(index)))
 }
+
+// Hostname returns the hostname of a node, or else its ID.
+func (v *View) Hostname(nodeID string) string {
+	if n := v.Node(nodeID); n != nil && n.Description.Hostname != "" {
+		return n.Description.Hostname
+	}
+	return nodeID
+}
+
+// NodeGone reports whether a node is down or was removed, so that it cannot report on its tasks.
+func (v *View) NodeGone(nodeID string) bool {
+	n := v.Node(nodeID)
+	return n == nil || n.Status.State == swarm.NodeStateDown
+}

@@ -61,7 +61,7 @@ func (p *PersistentVolume) Reserves() bool {
 
 // TracksVolumes reports whether the cluster's feature level allows volume records.
 func (v *View) TracksVolumes() bool {
-	return v.Cluster() != nil && v.Cluster().CurrentLevel() >= LevelVolumes
+	return v.HasLevel(LevelVolumes)
 }
 
 // AllNodeStorage yields what all nodes last reported.
