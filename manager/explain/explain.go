@@ -61,6 +61,13 @@ func (w *finding) fix(text string) {
 	}
 }
 
+// causedBy makes the finding about a task the cause of w.
+func (w *finding) causedBy(task finding) {
+	w.Cause = fmt.Sprintf("task %s: %s", task.Name, task.Cause)
+	w.Evidence, w.Fixes = append(w.Evidence, task.Evidence...), task.Fixes
+	w.RetryAt, w.about = task.RetryAt, task.about
+}
+
 // explain takes a service, a task, or the name of a slot, such as web.3.
 func explain(v *state.View, ref string, now time.Time) (finding, error) {
 	s, err := query.FindService(v, ref)
@@ -117,10 +124,7 @@ func explainService(v *state.View, s *state.Service, now time.Time) finding {
 	wanted, worst := surveyTasks(v, s, &why)
 	switch {
 	case worst != nil:
-		inner := explainTask(v, worst, now)
-		why.Cause = fmt.Sprintf("task %s: %s", inner.Name, inner.Cause)
-		why.Evidence, why.Fixes = append(why.Evidence, inner.Evidence...), inner.Fixes
-		why.RetryAt, why.about = inner.RetryAt, inner.about
+		why.causedBy(explainTask(v, worst, now))
 	case blocked(s) && left > 0:
 		why.Cause = "no tasks can run because max-concurrent is 0"
 		why.fix("shoal service update --max-concurrent 1 " + s.Spec.Name)

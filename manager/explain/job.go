@@ -111,10 +111,7 @@ func explainActiveRuns(v *state.View, s *state.Service, now time.Time, why *find
 	}
 	switch {
 	case worst != nil:
-		inner := explainTask(v, worst, now)
-		why.Cause = fmt.Sprintf("task %s: %s", inner.Name, inner.Cause)
-		why.Evidence, why.Fixes = append(why.Evidence, inner.Evidence...), inner.Fixes
-		why.RetryAt, why.about = inner.RetryAt, inner.about
+		why.causedBy(explainTask(v, worst, now))
 	case query.ServiceStatus(v, s).RunningTasks > 0:
 		why.Cause = "a run is in progress; " + why.Cause
 		return

@@ -138,20 +138,6 @@ func history(s *command.Shell) *command.Command {
 func forEach(s *command.Shell, name, short, long string, call func(*client.Client, context.Context, string) error) *command.Command {
 	return &command.Command{
 		Name: name, Operands: "SERVICE [SERVICE...]", Short: short, Long: long, Min: 1, Max: -1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
-			var errs []error
-			for _, service := range args {
-				if err := call(api, ctx, service); err != nil {
-					errs = append(errs, err)
-				} else {
-					fmt.Fprintln(s.Out, service)
-				}
-			}
-			return errors.Join(errs...)
-		},
+		Run: s.ForEach(call),
 	}
 }

@@ -101,18 +101,6 @@ func stop(s *command.Shell) *command.Command {
 func forEach(s *command.Shell, name, short string, do func(*client.Client, context.Context, string) error) *command.Command {
 	return &command.Command{
 		Name: name, Operands: "JOB [JOB...]", Short: short, Min: 1, Max: -1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
-			errs := make([]error, len(args))
-			for i, job := range args {
-				if errs[i] = do(api, ctx, job); errs[i] == nil {
-					fmt.Fprintln(s.Out, job)
-				}
-			}
-			return errors.Join(errs...)
-		},
+		Run: s.ForEach(do),
 	}
 }
