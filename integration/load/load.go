@@ -30,6 +30,7 @@ type Config struct {
 	URLs     []string      // required; asked in turn
 	Rate     float64       // required: requests per second, to all URLs together
 	Duration time.Duration // until ctx ends
+	Requests int           // no limit: stop after sending this many
 	// KeepAlive is the share of requests on kept connections, 0 to 1; each of
 	// the others opens one of its own.
 	KeepAlive float64
@@ -125,6 +126,9 @@ func pace(ctx context.Context, cfg Config, start time.Time, jobs chan<- job) {
 			select {
 			case jobs <- j:
 			case <-ctx.Done():
+				return
+			}
+			if n+1 == cfg.Requests {
 				return
 			}
 		}

@@ -35,16 +35,16 @@ func site(t testing.TB, h http.HandlerFunc) (url string) {
 	return s.URL
 }
 
-// few runs about so many requests.
+// few runs so many requests.
 func few(t testing.TB, requests int, cfg Config) Report {
 	t.Helper()
-	cfg.Rate, cfg.Duration = 1000, time.Duration(requests)*time.Millisecond
+	cfg.Rate, cfg.Requests = 1000, requests
 	report, err := Run(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if report.Sent == 0 {
-		t.Fatal("no request was sent")
+	if report.Sent != requests {
+		t.Fatalf("%d of %d requests were sent", report.Sent, requests)
 	}
 	return report
 }
