@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"shoal/cli/command"
+	"shoal/cli/command/app"
 	"shoal/cli/command/autoscale"
 	"shoal/cli/command/cluster"
 	"shoal/cli/command/container"
@@ -27,7 +28,7 @@ func tree(s *command.Shell, daemon cluster.DaemonFunc) *command.Command {
 			withTopic("Cluster Commands",
 				cluster.InitCommand(s), cluster.JoinCommand(s), cluster.JoinTokenCommand(s), cluster.LeaveCommand(s), node.Command(s), cluster.UpdateCommand(s), cluster.Command(s)),
 			withTopic("Application Commands",
-				stack.Command(s), service.Command(s), autoscale.Command(s), job.Command(s), network.Command(s), volume.Command(s), secret.Command(s, secret.Secret), secret.Command(s, secret.Config), service.RebalanceCommand(s)),
+				stack.Command(s), app.Command(s), service.Command(s), autoscale.Command(s), job.Command(s), network.Command(s), volume.Command(s), secret.Command(s, secret.Secret), secret.Command(s, secret.Config), service.RebalanceCommand(s)),
 			withTopic("Task Commands",
 				container.LogsCommand(s), container.ExecCommand(s), container.AttachCommand(s), container.CopyCommand(s), container.TopCommand(s), container.StatsCommand(s), container.PortForwardCommand(s)),
 			withTopic("Troubleshooting Commands",

@@ -1,0 +1,131 @@
+// Package appspec holds the API types of application releases. A release is a stack
+// that was rendered from a chart, together with its values, hooks and history. Managers
+// store and deploy rendered content; only clients read charts.
+package appspec
+
+import (
+	"slices"
+	"time"
+
+	"shoal/api/stackspec"
+)
+
+// Chart identifies the chart that a revision was rendered from.
+type Chart struct {
+	Name, Version string
+	AppVersion    string `json:",omitempty"`
+	Digest        string `json:",omitempty"` // of the chart's files, as sha256:HEX
+}
+
+// Content is a rendered chart. Any part of it may contain secrets.
+type Content struct {
+	Chart Chart
+	// Values are those that the user supplied, and Computed adds the charts' defaults. Both are YAML.
+	Values   string `json:",omitempty"`
+	Computed string `json:",omitempty"`
+	// Manifest is the text that the templates produced.
+	Manifest string `json:",omitempty"`
+	Notes    string `json:",omitempty"`
+	// Spec has everything but the hooks' services, including the data of secrets.
+	Spec  stackspec.Spec
+	Hooks []Hook `json:",omitempty"`
+	// Sensitive are the strings to hide in plans, diffs, errors and hook logs. See [Mask].
+	Sensitive []string `json:",omitempty"`
+}
+
+// Hook is a job that runs at certain points of an operation. The hooks of an event run
+// one at a time, ordered by weight and then by name.
+type Hook struct {
+	Events  []Event
+	Weight  int `json:",omitempty"`
+	Service stackspec.Service
+}
+
+// Event is a point at which hooks run.
+type Event string
+
+// The events, with Helm's names.
+const (
+	PreInstall   Event = "pre-install"
+	PostInstall  Event = "post-install"
+	PreUpgrade   Event = "pre-upgrade"
+	PostUpgrade  Event = "post-upgrade"
+	PreRollback  Event = "pre-rollback"
+	PostRollback Event = "post-rollback"
+	PreDelete    Event = "pre-delete"
+	PostDelete   Event = "post-delete"
+	OnTest       Event = "test"
+)
+
+// Events returns all events.
+func Events() []Event {
+	return []Event{PreInstall, PostInstall, PreUpgrade, PostUpgrade, PreRollback, PostRollback, PreDelete, PostDelete, OnTest}
+}
+
+// Status is the state of a revision.
+type Status string
+
+// The statuses, with Helm's names.
+const (
+	PendingInstall  Status = "pending-install"
+	PendingUpgrade  Status = "pending-upgrade"
+	PendingRollback Status = "pending-rollback"
+	Deployed        Status = "deployed"
+	Superseded      Status = "superseded"
+	Failed          Status = "failed"
+	Uninstalling    Status = "uninstalling"
+	Uninstalled     Status = "uninstalled"
+)
+
+// Release is an installed chart. It contains no values.
+type Release struct {
+	Name string
+	// History lists the stored revisions, oldest first. It is never empty.
+	History []Revision
+	// Operation is the one in progress, or else the most recent.
+	Operation Operation
+	// NextRevision is the number that an install or upgrade would get.
+	NextRevision uint64
+	// Volumes are the names of the volumes that an uninstalled release left behind.
+	Volumes []string `json:",omitempty"`
+}
+
+// Latest returns the newest revision, whose status is that of the release.
+func (r *Release) Latest() Revision { return r.History[len(r.History)-1] }
+
+// Deployed returns the revision that was last deployed successfully, unless it was uninstalled.
+func (r *Release) Deployed() (Revision, bool) {
+	i := slices.IndexFunc(r.History, func(rev Revision) bool { return rev.Status == Deployed })
+	if i < 0 {
+		return Revision{}, false
+	}
+	return r.History[i], true
+}
+
+// Revision is one install, upgrade or rollback.
+type Revision struct {
+	Number      uint64
+	Chart       Chart
+	Status      Status
+	Description string
+	UpdatedAt   time.Time
+	RollbackTo  uint64 `json:",omitempty"` // the revision whose content it deploys again
+	// FailedHook is the hook that made the revision fail, with its logs.
+	FailedHook *Step `json:",omitempty"`
+	// Snapshot has the data as it was when an upgrade last replaced this revision.
+	Snapshot *Snapshot `json:",omitempty"`
+}
+
+// Snapshot names the volume snapshots of one upgrade.
+type Snapshot struct {
+	Name      string
+	VolumeIDs []string
+	TakenAt   time.Time
+}
+
+// Lookup is what templates can read of a release's earlier revisions: the data of its
+// secrets and configs, by their names in the cluster.
+type Lookup struct {
+	Secrets map[string][]byte `json:",omitempty"`
+	Configs map[string][]byte `json:",omitempty"`
+}

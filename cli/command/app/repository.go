@@ -1,0 +1,5 @@
+package app
+
+import "shoal/cli/command"
+
+func repositoryCommands(*command.Shell) []*command.Command { return nil }
