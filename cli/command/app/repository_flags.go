@@ -7,13 +7,21 @@ import (
 
 // addSourceFlags adds the flags of a command that takes a chart reference.
 func addSourceFlags(f *command.Flags, o *source.Options) {
-	f.Text(&o.Version, "version", "Chart version or range, such as 1.2.3 or ^1.2 (default: the newest)")
-	f.Toggle(&o.Devel, "devel", "Consider prerelease versions too")
+	addVersionFlags(f, o)
 	f.Text(&o.Repo, "repo", "URL of the repository that has the chart")
-	f.Toggle(&o.PassCredentials, "pass-credentials", "Send the credentials to every host that the repository refers to")
+	addPassCredentialsFlag(f, o)
 	addVerifyFlags(f, o)
 	addConnectionFlags(f, o)
 	addRepositoryFlags(f, o)
+}
+
+func addVersionFlags(f *command.Flags, o *source.Options) {
+	f.Text(&o.Version, "version", "Chart version or range, such as 1.2.3 or ^1.2 (default: the newest)")
+	f.Toggle(&o.Devel, "devel", "Consider prerelease versions too")
+}
+
+func addPassCredentialsFlag(f *command.Flags, o *source.Options) {
+	f.Toggle(&o.PassCredentials, "pass-credentials", "Send the credentials to every host that the repository refers to")
 }
 
 // addDependencyUpdateFlag adds --dependency-update to a command that renders a chart.
@@ -31,13 +39,17 @@ func addKeyringFlag(f *command.Flags, o *source.Options) {
 }
 
 func addConnectionFlags(f *command.Flags, o *source.Options) {
+	addLoginFlags(f, o)
+	f.Toggle(&o.PlainHTTP, "plain-http", "Connect to the registry without TLS")
+}
+
+func addLoginFlags(f *command.Flags, o *source.Options) {
 	f.Text(&o.Username, "username", "Username for the repository or registry")
 	f.Text(&o.Password, "password", "Password for the repository or registry")
 	f.Text(&o.CAFile, "ca-file", "Verify the server's certificate with this CA bundle")
 	f.Text(&o.CertFile, "cert-file", "Client certificate for the repository or registry")
 	f.Text(&o.KeyFile, "key-file", "Key of the client certificate")
 	f.Toggle(&o.InsecureSkipTLSVerify, "insecure-skip-tls-verify", "Do not verify the server's certificate")
-	f.Toggle(&o.PlainHTTP, "plain-http", "Connect to the registry without TLS")
 }
 
 func addRepositoryFlags(f *command.Flags, o *source.Options) {
