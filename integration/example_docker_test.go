@@ -28,6 +28,7 @@ func TestExamples(t *testing.T) {
 	dir := shopFiles(t)
 	old := "version: \"3.8\"\nservices:\n  web: {image: \"web:1\", ports: [\"8082:8080\"]}\n"
 	ok(t, os.WriteFile(filepath.Join(dir, "old.yaml"), []byte(old), 0o600))
+	ok(t, os.CopyFS(filepath.Join(dir, "hello"), os.DirFS(helloChart(t))))
 	token := ""
 	for _, e := range cli.Examples() {
 		h := hostNamed(t, s, e.Host)

@@ -133,7 +133,7 @@ func (c *Command) waiting(w string) *Flag {
 
 // operandNames asks the daemon for names; without one there are none.
 func (s *Shell) operandNames(ctx context.Context, c *Command) []string {
-	if !slices.Contains([]string{"service", "node", "network", "volume", "secret", "config", "stack"}, c.Completes) {
+	if !slices.Contains([]string{"service", "node", "network", "volume", "secret", "config", "stack", "release"}, c.Completes) {
 		return strings.Fields(c.Completes)
 	}
 	api, err := s.Connect()
@@ -151,6 +151,8 @@ func (s *Shell) operandNames(ctx context.Context, c *Command) []string {
 		return valueNames(ctx, api, c.Completes)
 	case "stack":
 		return stackNames(ctx, api)
+	case "release":
+		return releaseNames(ctx, api)
 	}
 	services, err := api.ServiceList(ctx, swarm.ServiceListOptions{})
 	if err != nil {
@@ -174,6 +176,14 @@ func stackNames(ctx context.Context, api *client.Client) (out []string) {
 		out = append(out, stack.Name)
 	}
 	sort.Strings(out)
+	return out
+}
+
+func releaseNames(ctx context.Context, api *client.Client) (out []string) {
+	releases, _ := api.ListReleases(ctx) // without a response there are no names
+	for _, r := range releases {
+		out = append(out, r.Name)
+	}
 	return out
 }
 

@@ -1,5 +1,133 @@
 package app
 
-import "shoal/cli/command"
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
 
-func releaseCommands(*command.Shell) []*command.Command { return nil }
+	"github.com/containerd/errdefs"
+
+	"shoal/api/appspec"
+	"shoal/api/client"
+	"shoal/cli/command"
+	"shoal/cli/format"
+)
+
+func releaseCommands(s *command.Shell) []*command.Command {
+	return []*command.Command{
+		installCommand(s), upgradeCommand(s), rollbackCommand(s), uninstallCommand(s), listReleasesCommand(s), statusCommand(s),
+		historyCommand(s), getCommand(s), diffCommand(s), testCommand(s), cancelCommand(s),
+	}
+}
+
+// release is a release as it was when a command started.
+type release struct {
+	appspec.Release
+	shell    *command.Shell
+	api      *client.Client
+	contents map[uint64]appspec.Content // cached, because each read is audited
+}
+
+// listReleases explains the missing route of an older manager.
+func listReleases(ctx context.Context, api *client.Client) ([]appspec.Release, error) {
+	releases, err := api.ListReleases(ctx)
+	if errdefs.IsNotFound(err) {
+		return nil, errors.New("the cluster does not support application releases yet: upgrade all managers and run 'shoal cluster finalize'")
+	}
+	return releases, err
+}
+
+// findRelease returns a release, which has no history if it does not exist.
+func findRelease(ctx context.Context, s *command.Shell, name string) (*release, error) {
+	api, err := s.Connect()
+	if err != nil {
+		return nil, err
+	}
+	r := &release{shell: s, api: api, contents: map[uint64]appspec.Content{}}
+	if r.Release, err = api.InspectRelease(ctx, name); errdefs.IsNotFound(err) {
+		r.Release = appspec.Release{Name: name, NextRevision: 1}
+		_, err = listReleases(ctx, api)
+	}
+	return r, err
+}
+
+// openRelease returns a release that must exist.
+func openRelease(ctx context.Context, s *command.Shell, name string) (*release, error) {
+	r, err := findRelease(ctx, s, name)
+	if err == nil && !r.exists() {
+		err = errdefs.ErrNotFound.WithMessage(fmt.Sprintf("release %s not found; see 'shoal app ls --all'", name))
+	}
+	return r, err
+}
+
+// withRelease returns a Command.Run for a command whose first operand is a release.
+func withRelease(s *command.Shell, run func(context.Context, *release) error) func(context.Context, []string) error {
+	return func(ctx context.Context, args []string) error {
+		r, err := openRelease(ctx, s, args[0])
+		if err != nil {
+			return err
+		}
+		return run(ctx, r)
+	}
+}
+
+func (r *release) exists() bool { return len(r.History) > 0 }
+
+func (r *release) installed() bool { return r.exists() && r.Latest().Status != appspec.Uninstalled }
+
+// current returns the deployed revision, or else the latest.
+func (r *release) current() appspec.Revision {
+	if deployed, ok := r.Deployed(); ok {
+		return deployed
+	}
+	return r.Latest()
+}
+
+// revision returns a stored revision. Number 0 means the latest.
+func (r *release) revision(number uint64) (appspec.Revision, error) {
+	if number == 0 {
+		return r.Latest(), nil
+	}
+	if i := slices.IndexFunc(r.History, func(rev appspec.Revision) bool { return rev.Number == number }); i >= 0 {
+		return r.History[i], nil
+	}
+	stored := make([]string, len(r.History))
+	for i, rev := range r.History {
+		stored[i] = strconv.FormatUint(rev.Number, 10)
+	}
+	return appspec.Revision{}, fmt.Errorf("revision %d of release %s not found; available revisions: %s", number, r.Name, strings.Join(stored, ", "))
+}
+
+// content returns the content of a stored revision. Number 0 means the latest.
+func (r *release) content(ctx context.Context, number uint64) (appspec.Content, error) {
+	rev, err := r.revision(number)
+	if err != nil {
+		return appspec.Content{}, err
+	}
+	c, cached := r.contents[rev.Number]
+	if !cached {
+		if c, err = r.api.ReleaseContent(ctx, r.Name, rev.Number); err != nil {
+			return c, err
+		}
+		r.contents[rev.Number] = c
+	}
+	return c, nil
+}
+
+// masker hides the sensitive values of the revisions that may be running, of those that
+// were read, and of more.
+func (r *release) masker(ctx context.Context, more ...appspec.Content) (format.Masker, error) {
+	for _, rev := range slices.Backward(r.History) {
+		if _, err := r.content(ctx, rev.Number); err != nil {
+			return format.Masker{}, err
+		}
+		if rev.Status == appspec.Deployed || rev.Status == appspec.Uninstalled {
+			break
+		}
+	}
+	return format.NewMasker(slices.AppendSeq(more, maps.Values(r.contents))...), nil
+}

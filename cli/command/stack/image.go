@@ -29,7 +29,7 @@ func (i *imageFlags) add(f *command.Flags) {
 // resolveImages fixes the images of spec to the digests that their tags have
 // now, and adds the user's credentials. Images that are built here stay as they
 // are.
-func resolveImages(ctx context.Context, s *command.Shell, i *imageFlags, name string, spec *stackspec.Spec, built map[string]bool) error {
+func resolveImages(ctx context.Context, s *command.Shell, i *imageFlags, name string, spec *stackspec.Spec, built map[string]bool, earlier ...stackspec.Service) error {
 	api, err := s.Connect()
 	if err != nil {
 		return err
@@ -39,6 +39,9 @@ func resolveImages(ctx context.Context, s *command.Shell, i *imageFlags, name st
 		return err
 	}
 	running := map[string]swarm.ServiceSpec{}
+	for _, service := range earlier {
+		running[service.Name] = service.ServiceSpec
+	}
 	for _, service := range listed {
 		running[service.Spec.Name] = service.Spec
 	}

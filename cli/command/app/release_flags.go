@@ -1,0 +1,128 @@
+package app
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"strconv"
+	"time"
+
+	"shoal/api/appspec"
+	"shoal/cli/command"
+	"shoal/cli/command/service"
+	"shoal/cli/format"
+)
+
+const operationExitCodes = "\n\nExit codes: 0 succeeded, 1 rejected, failed or rolled back, 124 timed out, 125 bad flag, 130 interrupted (the operation continues)."
+
+// operationFlags are common to the commands that start an operation.
+type operationFlags struct {
+	options       appspec.Options
+	historyMax    int64
+	detach, quiet bool
+	output        releaseOutput
+}
+
+func (o *operationFlags) add(f *command.Flags) {
+	o.historyMax = appspec.DefaultHistoryMax
+	f.Add(&command.Span{P: &o.options.Timeout, Least: time.Second}, "duration", "timeout", "Time limit for each hook, and for the services to converge").
+		Def(appspec.DefaultTimeout.String())
+	f.Toggle(&o.detach, "detach,d", "Exit immediately; the managers complete the operation")
+	f.Toggle(&o.quiet, "quiet,q", "Suppress progress output")
+}
+
+// addChange adds the flags of an operation that changes a release.
+func (o *operationFlags) addChange(f *command.Flags) {
+	o.add(f)
+	f.Add((*dryRunValue)(&o.options.Plan), "", "dry-run", "Print the plan and the steps without changing anything").Boolean = true
+	f.Toggle(&o.options.NoHooks, "no-hooks", "Do not run hooks")
+	f.Text(&o.options.Description, "description", "Description of the revision in the history")
+	wait := f.Choice(new(string), "wait", "Accepted for Helm compatibility; commands wait unless --detach is given", "true", "false", "watcher", "hookOnly", "legacy")
+	wait.Boolean, wait.Words = true, nil
+}
+
+func (o *operationFlags) addHistoryMax(f *command.Flags) {
+	f.Add(&command.Integer{P: &o.historyMax, Max: appspec.MaxHistory}, "int", "history-max", "Number of revisions to keep; 0 keeps the maximum of "+strconv.Itoa(appspec.MaxHistory)).
+		Def(strconv.Itoa(appspec.DefaultHistoryMax))
+}
+
+func (o *operationFlags) request() appspec.Options {
+	options := o.options
+	options.HistoryMax = cmp.Or(int(o.historyMax), appspec.MaxHistory)
+	return options
+}
+
+// dryRunValue accepts Helm's strategies. Every dry run is planned by the managers.
+type dryRunValue bool
+
+func (d *dryRunValue) Set(s string) error {
+	switch s {
+	case "true", "client", "server":
+		*d = true
+	case "false", "none":
+		*d = false
+	default:
+		return errors.New(`must be "client", "server" or "none"`)
+	}
+	return nil
+}
+
+func (d *dryRunValue) String() string { return strconv.FormatBool(bool(*d)) }
+
+// revisionsValue collects revision numbers.
+type revisionsValue []uint64
+
+func (r *revisionsValue) Set(s string) error {
+	numbers, err := service.RevisionNumbers([]string{s})
+	if err != nil {
+		return errors.New("must be a positive integer")
+	}
+	*r = append(*r, numbers...)
+	return nil
+}
+
+func (r *revisionsValue) String() string { return "" }
+
+// last returns the last number given, or 0.
+func (r *revisionsValue) last() uint64 {
+	if len(*r) == 0 {
+		return 0
+	}
+	return (*r)[len(*r)-1]
+}
+
+// releaseOutput is Helm's --output and shoal's --format, which takes precedence.
+type releaseOutput struct{ output, template string }
+
+func (o *releaseOutput) add(f *command.Flags) {
+	f.Choice(&o.output, "output,o", "Output format", "table", "json", "yaml")
+	f.AddFormat(&o.template)
+}
+
+// structured reports whether the output is for programs, so that nothing else may go to it.
+func (o *releaseOutput) structured() bool {
+	chosen := cmp.Or(o.template, o.output)
+	return chosen != "" && chosen != "table"
+}
+
+// printObject prints v in the chosen format, or calls text.
+func printObject[T any](s *command.Shell, o releaseOutput, v T, text func(io.Writer) error) error {
+	switch {
+	case !o.structured():
+		return text(s.Out)
+	case o.template != "":
+		return format.Write(s.Out, format.Table{}, o.template, false, []T{v})
+	case o.output == "yaml":
+		return format.WriteYAML(s.Out, v)
+	default:
+		return s.PrintJSON(v)
+	}
+}
+
+// printReleaseRows prints a table.
+func printReleaseRows(s *command.Shell, o releaseOutput, table format.Table, quiet bool, rows []format.ReleaseRow) error {
+	if o.template != "" || !o.structured() {
+		return format.Write(s.Out, table, o.template, quiet, rows)
+	}
+	return printObject(s, o, rows, nil)
+}

@@ -1,0 +1,89 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"shoal/api/appspec"
+	"shoal/cli/command"
+	"shoal/cli/format"
+)
+
+func getCommand(s *command.Shell) *command.Command {
+	text := func(part func(appspec.Content) string) func(appspec.Content) error {
+		return func(c appspec.Content) error { return writeLine(s.Out, part(c)) }
+	}
+	return &command.Command{
+		Name: "get", Short: "Print the values, manifest, notes or hooks of a release",
+		Long: "The output is not masked and may contain secrets. The managers record each read in the audit log.",
+		Commands: []*command.Command{
+			getValuesCommand(s),
+			getPartCommand(s, "manifest", "Print the compose files that the chart rendered", &command.Flags{}, text(func(c appspec.Content) string { return c.Manifest })),
+			getPartCommand(s, "notes", "Print the notes of a release", &command.Flags{}, text(func(c appspec.Content) string { return c.Notes })),
+			getHooksCommand(s),
+		},
+	}
+}
+
+func getPartCommand(s *command.Shell, name, short string, f *command.Flags, show func(appspec.Content) error) *command.Command {
+	var revision revisionsValue
+	f.Add(&revision, "uint", "revision", "Revision to read").Def("the latest")
+	return &command.Command{
+		Name: name, Operands: "[OPTIONS] NAME", Short: short, Flags: f, Min: 1, Max: 1, Completes: "release",
+		Run: withRelease(s, func(ctx context.Context, r *release) error {
+			content, err := r.content(ctx, revision.last())
+			if err != nil {
+				return err
+			}
+			return show(content)
+		}),
+	}
+}
+
+func getValuesCommand(s *command.Shell) *command.Command {
+	var (
+		output releaseOutput
+		all    bool
+		f      = &command.Flags{}
+	)
+	output.add(f)
+	f.Toggle(&all, "all,a", "Include the defaults of the chart and its dependencies")
+	return getPartCommand(s, "values", "Print the values that were given for a release", f, func(c appspec.Content) error {
+		text := c.Values
+		if all {
+			text = c.Computed
+		}
+		values, err := format.ParseValues(text)
+		if err != nil {
+			return err
+		}
+		return printObject(s, output, values, func(w io.Writer) error { return writeLine(w, cmp.Or(text, "{}")) })
+	})
+}
+
+func getHooksCommand(s *command.Shell) *command.Command {
+	var (
+		output releaseOutput
+		f      = &command.Flags{}
+	)
+	output.add(f)
+	return getPartCommand(s, "hooks", "Print the hooks of a release, with their events and service specs", f, func(c appspec.Content) error {
+		hooks := append([]appspec.Hook{}, c.Hooks...)
+		for i := range hooks {
+			hooks[i].Service.RegistryAuth = ""
+		}
+		return printObject(s, output, hooks, func(w io.Writer) error { return format.WriteYAML(w, hooks) })
+	})
+}
+
+// writeLine prints text that is not empty, and ends it with a newline.
+func writeLine(w io.Writer, text string) error {
+	if text == "" {
+		return nil
+	}
+	_, err := fmt.Fprintln(w, strings.TrimSuffix(text, "\n"))
+	return err
+}

@@ -1,0 +1,161 @@
+package app
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/api/appspec"
+	"shoal/cli/command"
+	"shoal/cli/format"
+)
+
+func listReleasesCommand(s *command.Shell) *command.Command {
+	var (
+		output     releaseOutput
+		all, quiet bool
+		f          = &command.Flags{}
+	)
+	output.add(f)
+	f.Toggle(&all, "all,a", "Include uninstalled releases")
+	f.Toggle(&quiet, "quiet,q", "Only display names")
+	f.Toggle(&quiet, "short", "Alias for --quiet")
+	return &command.Command{
+		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List releases", Flags: f,
+		Run: func(ctx context.Context, _ []string) error {
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			releases, err := listReleases(ctx, api)
+			if err != nil {
+				return err
+			}
+			rows, names := []format.ReleaseRow{}, []string{}
+			for _, r := range releases {
+				if all || r.Latest().Status != appspec.Uninstalled {
+					rows, names = append(rows, format.NewReleaseRow(r.Name, r.Latest(), time.Now())), append(names, r.Name)
+				}
+			}
+			if quiet && output.template == "" && output.structured() {
+				return printObject(s, output, names, nil)
+			}
+			return printReleaseRows(s, output, format.Releases(), quiet, rows)
+		},
+	}
+}
+
+func historyCommand(s *command.Shell) *command.Command {
+	var (
+		output releaseOutput
+		quiet  bool
+		limit  = int64(appspec.MaxHistory)
+		f      = &command.Flags{}
+	)
+	output.add(f)
+	f.Toggle(&quiet, "quiet,q", "Only display revision numbers")
+	f.Add(&command.Integer{P: &limit, Min: 1, Max: math.MaxInt64}, "int", "max", "List only this many of the newest revisions")
+	return &command.Command{
+		Name: "history", Aliases: []string{"hist"}, Operands: "[OPTIONS] NAME", Short: "List the revisions of a release",
+		Long:  "A revision with a snapshot can be restored with its data: shoal app rollback NAME REVISION --with-data.",
+		Flags: f, Min: 1, Max: 1, Completes: "release",
+		Run: withRelease(s, func(_ context.Context, r *release) error {
+			var rows []format.ReleaseRow
+			for _, rev := range r.History[max(int64(len(r.History))-limit, 0):] {
+				rows = append(rows, format.NewReleaseRow(r.Name, rev, time.Now()))
+			}
+			return printReleaseRows(s, output, format.ReleaseHistory(), quiet, rows)
+		}),
+	}
+}
+
+func statusCommand(s *command.Shell) *command.Command {
+	var (
+		output   releaseOutput
+		revision revisionsValue
+		f        = &command.Flags{}
+	)
+	output.add(f)
+	f.Add(&revision, "uint", "revision", "Revision to show").Def("the latest")
+	return &command.Command{
+		Name: "status", Operands: "[OPTIONS] NAME", Short: "Show the status of a release",
+		Long: "Shows the revision, the services, the operation in progress, the logs of a failed hook, and the chart's notes.\n" +
+			"Sensitive values are hidden; 'shoal app get notes' prints the notes unchanged.",
+		Flags: f, Min: 1, Max: 1, Completes: "release",
+		Run: withRelease(s, func(ctx context.Context, r *release) error {
+			status, err := r.status(ctx, revision.last())
+			if err != nil {
+				return err
+			}
+			if err := printStatus(s, output, status); err != nil {
+				return err
+			}
+			if hint := restoreHint(r.Release); hint != "" && r.Operation.Done() && r.Operation.Error != "" {
+				fmt.Fprintf(s.Err, "\n%s\n", hint)
+			}
+			return nil
+		}),
+	}
+}
+
+func printStatus(s *command.Shell, output releaseOutput, status format.ReleaseStatus) error {
+	return printObject(s, output, status, func(w io.Writer) error { return format.WriteReleaseStatus(w, status, time.Now()) })
+}
+
+// status describes a revision. Only the latest has services and an operation.
+func (r *release) status(ctx context.Context, number uint64) (status format.ReleaseStatus, err error) {
+	rev, err := r.revision(number)
+	if err != nil {
+		return status, err
+	}
+	content, err := r.content(ctx, rev.Number)
+	if err != nil {
+		return status, err
+	}
+	mask, err := r.masker(ctx)
+	if err != nil {
+		return status, err
+	}
+	status = format.ReleaseStatus{
+		Name: r.Name, Revision: rev.Number, Status: rev.Status, Chart: rev.Chart, UpdatedAt: rev.UpdatedAt,
+		Description: mask.Text(rev.Description), Notes: mask.Text(content.Notes),
+	}
+	if rev.FailedHook != nil {
+		status.FailedHooks = maskSteps(mask, *rev.FailedHook)
+	}
+	if rev.Number != r.Latest().Number {
+		return status, nil
+	}
+	op := r.Operation
+	op.Error, op.Steps = mask.Text(op.Error), maskSteps(mask, op.Steps...)
+	if failed := failedHooks(op); len(failed) > 0 {
+		status.FailedHooks = failed
+	}
+	status.Operation, status.KeptVolumes = &op, r.Volumes
+	if !r.installed() {
+		status.Notes = ""
+		return status, nil
+	}
+	stack, err := r.api.InspectStack(ctx, r.Name)
+	if err != nil && !errdefs.IsNotFound(err) {
+		return status, err
+	}
+	for _, p := range stack.Services {
+		p.Message = mask.Text(p.Message)
+		status.Services = append(status.Services, p)
+	}
+	return status, nil
+}
+
+func maskSteps(mask format.Masker, steps ...appspec.Step) []appspec.Step {
+	steps = slices.Clone(steps)
+	for i, step := range steps {
+		steps[i].Error, steps[i].Logs = mask.Text(step.Error), mask.Text(step.Logs)
+	}
+	return steps
+}

@@ -1,0 +1,228 @@
+package format
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/appspec"
+	"shoal/api/stackspec"
+	"shoal/api/volumespec"
+)
+
+// Change is a difference in one object of a release. Its values are masked.
+type Change struct {
+	Action string
+	Kind   string
+	Name   string  `json:",omitempty"`
+	Fields []Field `json:",omitempty"`
+	// Nodes and Pending are those of [stackspec.Action].
+	Nodes   []string `json:",omitempty"`
+	Pending string   `json:",omitempty"`
+}
+
+// Field is a value that was removed, added or replaced.
+type Field struct {
+	Path     string
+	Old, New *string `json:",omitempty"`
+}
+
+// The actions of a comparison. A plan has those of stackspec.
+const (
+	actionAdded   = "added"
+	actionRemoved = "removed"
+	actionChanged = "changed"
+	actionRotated = "rotated"
+)
+
+// Drift returns the changes made by hand, given the plan that would undo them.
+func (m Masker) Drift(undo stackspec.Plan) []Change {
+	changes := []Change{}
+	for _, a := range undo.Actions {
+		c := Change{Action: actionChanged, Kind: a.Kind, Name: a.Name, Fields: m.serviceFields(a.New, a.Old)}
+		switch {
+		case a.Action == stackspec.Keep:
+			continue
+		case a.Action == stackspec.Create:
+			c.Action = actionRemoved
+		case a.Action == stackspec.Remove:
+			c.Action = actionAdded
+		case a.Action == stackspec.Recreate && a.Kind == "secret":
+			c.Action = actionRotated
+		}
+		changes = append(changes, c)
+	}
+	return changes
+}
+
+// Planned returns what a plan changes in the stack, followed by the differences between
+// the contents that a plan does not cover.
+func (m Masker) Planned(p stackspec.Plan, from, to appspec.Content) []Change {
+	changes, compared := []Change{}, m.Compare(from, to)
+	for _, a := range p.Actions {
+		if a.Action == stackspec.Keep {
+			continue
+		}
+		c := Change{Action: a.Action, Kind: a.Kind, Name: a.Name, Fields: m.serviceFields(a.Old, a.New), Nodes: a.Nodes, Pending: m.Text(a.Pending)}
+		if i := slices.IndexFunc(compared, func(o Change) bool { return o.Kind == a.Kind && o.Name == a.Name }); i >= 0 && a.Kind != "service" {
+			c.Fields = compared[i].Fields
+		}
+		if a.Old == nil && a.New != nil && a.New.TaskTemplate.ContainerSpec != nil {
+			c.Fields = []Field{{Path: "Image", New: new(m.Text(Image(a.New.TaskTemplate.ContainerSpec.Image)))}}
+		}
+		changes = append(changes, c)
+	}
+	if from.Chart == (appspec.Chart{}) {
+		return changes // an install has nothing to compare with
+	}
+	return append(changes, m.compareRest(from, to)...)
+}
+
+// Compare returns the differences between two revisions.
+func (m Masker) Compare(from, to appspec.Content) []Change {
+	secret := func(s swarm.SecretSpec) (string, any) { return s.Name, s }
+	claim := func(c volumespec.Claim) (string, any) { return c.Name, c }
+	a, b := from.Spec, to.Spec
+	a.Secrets, b.Secrets = nil, nil // partsOf compares secrets by ID, which a content lacks
+	return append(m.changes(slices.Concat(
+		partsOf(a, b),
+		pair("secret", from.Spec.Secrets, to.Spec.Secrets, secret, secret),
+		pair("claim", a.Claims, b.Claims, claim, claim),
+	)), m.compareRest(from, to)...)
+}
+
+// compareRest compares what is not part of the stack: hooks, the chart and values.
+func (m Masker) compareRest(from, to appspec.Content) []Change {
+	hook := func(h appspec.Hook) (string, any) {
+		return h.Service.Name, struct {
+			policyText
+			Events []appspec.Event
+			Weight int
+		}{withPolicyText(plainService(h.Service)), h.Events, h.Weight}
+	}
+	from.Chart.Digest, to.Chart.Digest = "", "" // only its effects matter
+	return m.changes(append(pair("hook", from.Hooks, to.Hooks, hook, hook),
+		part{"chart", from.Chart, to.Chart},
+		part{"values", parseValues(from.Computed), parseValues(to.Computed)}))
+}
+
+func (m Masker) changes(parts []part) []Change {
+	changes := []Change{}
+	for _, p := range parts {
+		c := Change{Action: actionChanged}
+		c.Kind, c.Name, _ = strings.Cut(p.name, " ")
+		switch {
+		case p.from == nil:
+			c.Action = actionAdded
+		case p.to == nil:
+			c.Action = actionRemoved
+		case sameJSON(p.from, p.to):
+			continue
+		case c.Kind == "secret":
+			c.Fields = m.secretFields(p)
+		default:
+			c.Fields = m.fields(diff(p.from, p.to), c.Kind == "values")
+		}
+		changes = append(changes, c)
+	}
+	return changes
+}
+
+// secretFields reports that the data differs without including it.
+func (m Masker) secretFields(p part) []Field {
+	from, _ := p.from.(swarm.SecretSpec)
+	to, _ := p.to.(swarm.SecretSpec)
+	var fields []Field
+	if !bytes.Equal(from.Data, to.Data) {
+		fields = []Field{{Path: "Data", Old: new(hidden), New: new(hidden)}}
+	}
+	from.Data, to.Data = nil, nil
+	return append(fields, m.fields(diff(from, to), false)...)
+}
+
+func (m Masker) serviceFields(from, to *stackspec.Service) []Field {
+	if from == nil || to == nil {
+		return nil
+	}
+	return m.fields(diff(withPolicyText(plainService(*from)), withPolicyText(plainService(*to))), false)
+}
+
+// fields masks the lines of a diff, and joins an old value with the one that replaces it.
+// With byKey, it also hides values whose key suggests a secret.
+func (m Masker) fields(lines []line, byKey bool) []Field {
+	var fields []Field
+	removed := map[string]int{} // index in fields
+	for _, l := range lines {
+		value := veil(m.Text(l.value))
+		if byKey && tellsSecret(l.path[strings.LastIndexByte(l.path, '.')+1:]) {
+			value = hidden
+		}
+		key := l.path
+		if strings.HasSuffix(l.path, ".Env") {
+			name, _, _ := strings.Cut(l.value, "=")
+			key += "." + name
+		}
+		i, replaces := removed[key]
+		switch {
+		case l.sign == '-':
+			removed[key] = len(fields)
+			fields = append(fields, Field{Path: l.path, Old: &value})
+		case replaces && (key != l.path || countPath(lines, l.path) == 2):
+			fields[i].New = &value
+			delete(removed, key)
+		default:
+			fields = append(fields, Field{Path: l.path, New: &value})
+		}
+	}
+	for i := range fields {
+		fields[i].Path = m.Text(fields[i].Path)
+	}
+	return fields
+}
+
+// countPath returns how many of the sorted lines have this path.
+func countPath(lines []line, path string) int {
+	byPath := func(l line, path string) int { return cmp.Compare(l.path, path) }
+	first, _ := slices.BinarySearchFunc(lines, path, byPath)
+	end, _ := slices.BinarySearchFunc(lines, path+"\x00", byPath)
+	return end - first
+}
+
+// WriteChanges prints changes under a title.
+func WriteChanges(w io.Writer, title string, changes []Change) {
+	if len(changes) == 0 {
+		fmt.Fprintf(w, "%s: none\n", title)
+		return
+	}
+	fmt.Fprintf(w, "%s:\n", title)
+	const indent = "  " + planIndent
+	for _, c := range changes {
+		fmt.Fprintf(w, "  %-9s %s", c.Action, strings.TrimSpace(c.Kind+" "+c.Name))
+		if len(c.Nodes) > 0 {
+			fmt.Fprintf(w, " on %s", countedNodes(c.Nodes))
+		}
+		fmt.Fprintln(w)
+		if c.Pending != "" {
+			fmt.Fprintf(w, "%spending: %s\n", indent, c.Pending)
+		}
+		for _, f := range c.Fields {
+			fmt.Fprintf(w, "%s%s\n", indent, strings.ReplaceAll(f.String(), "\n", "\n"+indent+"    "))
+		}
+	}
+}
+
+func (f Field) String() string {
+	switch {
+	case f.Old == nil:
+		return fmt.Sprintf("+ %s: %s", f.Path, *f.New)
+	case f.New == nil:
+		return fmt.Sprintf("- %s: %s", f.Path, *f.Old)
+	default:
+		return fmt.Sprintf("~ %s: %s -> %s", f.Path, *f.Old, *f.New)
+	}
+}

@@ -1,0 +1,53 @@
+package format
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+
+	"go.yaml.in/yaml/v4"
+)
+
+// WriteYAML prints v as YAML, with the keys that its JSON has.
+func WriteYAML(w io.Writer, v any) error {
+	data, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	var tree any
+	if err := yaml.Unmarshal(data, &tree); err != nil {
+		return err
+	}
+	enc := yaml.NewEncoder(w)
+	enc.SetIndent(2)
+	return errors.Join(enc.Encode(tree), enc.Close())
+}
+
+// ParseValues decodes the values of a release.
+func ParseValues(text string) (map[string]any, error) {
+	var values map[string]any
+	if err := yaml.Unmarshal([]byte(text), &values); err != nil {
+		return nil, fmt.Errorf("parse stored values: %w", err)
+	}
+	if values == nil {
+		values = map[string]any{}
+	}
+	return values, nil
+}
+
+// parseValues is ParseValues for diffs, where an error could quote a secret.
+func parseValues(text string) map[string]any {
+	values, err := ParseValues(text)
+	if err != nil {
+		return map[string]any{"error": "the values are not valid YAML"}
+	}
+	return values
+}
+
+func sameJSON(a, b any) bool {
+	x, errX := json.Marshal(a)
+	y, errY := json.Marshal(b)
+	return errX == nil && errY == nil && bytes.Equal(x, y)
+}

@@ -1,0 +1,190 @@
+//go:build docker
+
+package integration
+
+import (
+	"errors"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/appspec"
+	"shoal/integration/lab"
+	"shoal/internal/tiertest"
+)
+
+func helloChart(t testing.TB) string {
+	t.Helper()
+	dir, err := filepath.Abs("testdata/app/hello")
+	ok(t, err)
+	return dir
+}
+
+// expectExit checks a command's exit code and that it printed each of want. It returns
+// standard output, followed by standard error if the command failed.
+func expectExit(t testing.TB, out string, err error, code int, want ...string) string {
+	t.Helper()
+	got := 0
+	if exit, failed := errors.AsType[*exec.ExitError](err); failed {
+		got, out = exit.ExitCode(), out+err.Error()
+	} else {
+		ok(t, err)
+	}
+	if got != code {
+		t.Fatalf("exit code %d, want %d:\n%s", got, code, out)
+	}
+	for _, text := range want {
+		if !strings.Contains(out, text) {
+			t.Errorf("no %q in:\n%s", text, out)
+		}
+	}
+	return out
+}
+
+// webVersion returns the VERSION in the spec of a service of the hello chart.
+func (s *site) webVersion(t testing.TB, via *lab.Host, service string) string {
+	t.Helper()
+	found, _, err := s.shoal[via].ServiceInspectWithRaw(t.Context(), service, swarm.ServiceInspectOptions{})
+	ok(t, err)
+	return strings.TrimPrefix(found.Spec.TaskTemplate.ContainerSpec.Env[0], "VERSION=")
+}
+
+// releases installs a chart, and has an upgrade rolled back because its hook fails.
+func releases(t *testing.T, s *site) {
+	h, chart := s.Host(1), helloChart(t)
+	run := func(code int, line string, want ...string) {
+		t.Helper()
+		out, err := h.Shoal(t.Context(), strings.Fields(line)...)
+		expectExit(t, out, err, code, want...)
+	}
+	run(0, "app install hello "+chart+" --resolve-image never --set store=false", "pre-install hook hello_migrate: succeeded", "Version 1 listens")
+	run(1, "app upgrade hello "+chart+" --resolve-image never --reuse-values --set version=2,hooks.migrate.command={cat,/missing}",
+		"open /missing: no such file", "rolled back to revision 1, which is now revision 3")
+	if version := s.webVersion(t, h, "hello_web"); version != "1" {
+		t.Errorf("version %s runs after the rollback", version)
+	}
+	run(0, "app diff hello --exit-code")
+	run(0, "app uninstall hello")
+	nothingLeft(t, s, "hello")
+}
+
+// interruptedUpgrade is an upgrade whose client and leader are killed once a step has started.
+type interruptedUpgrade struct {
+	name  string
+	flags string
+	step  int // -1: as soon as the request is stored
+	want  appspec.Status
+}
+
+// TestAppUpgradeSurvivesClientAndLeader kills both at ten points of good and failing upgrades.
+func TestAppUpgradeSurvivesClientAndLeader(t *testing.T) {
+	tiertest.FullOnly(t)
+	t.Parallel()
+	const (
+		badMigration = "--set hooks.migrate.command={exit,1}"
+		badService   = "--set command={exit,1}"
+		badCheck     = "--set hooks.check.command={exit,1}"
+	)
+	s := formSite(t, 3, 3)
+	shoal(t, s.Host(1), "app", "install", "hello", helloChart(t), "--resolve-image", "never")
+	version := "1"
+	for i, c := range []interruptedUpgrade{
+		{"request stored", "", -1, appspec.Deployed},
+		{"snapshot", "--snapshot", 0, appspec.Deployed},
+		{"pre-upgrade hook", "", 0, appspec.Deployed},
+		{"deploy", "", 1, appspec.Deployed},
+		{"post-upgrade hook", "", 2, appspec.Deployed},
+		{"failing pre-upgrade hook", badMigration, 0, appspec.Failed},
+		{"failing deploy", badService, 1, appspec.Failed},
+		{"failing post-upgrade hook", badCheck, 2, appspec.Failed},
+		{"pre-rollback hook", badService, 2, appspec.Failed},
+		{"deploy of the rollback", badCheck, 4, appspec.Failed},
+	} {
+		next := strconv.Itoa(i + 2)
+		if c.want == appspec.Deployed {
+			version = next
+		}
+		if !t.Run(c.name, func(t *testing.T) { c.run(t, s, next, version) }) {
+			return
+		}
+	}
+}
+
+func (c interruptedUpgrade) run(t *testing.T, s *site, version, wantVersion string) {
+	leader := s.leader(t, s.Host(1))
+	via := others(s.Hosts(), leader)[0]
+	starts := s.recordHookStarts(t)
+	before := awaitRelease(t, via, "the release", func(appspec.Release) bool { return true })
+	client, err := leader.Start(t.Context(), "upgrade", strings.Fields(program(t, "SHOAL_BIN", "shoal")+" -H unix://"+leader.ShoalSocket()+
+		" app upgrade hello "+helloChart(t)+" --resolve-image never --timeout 90s --set version="+version+
+		" --set hooks.migrate.command={sleep,2} --set hooks.check.events={post-upgrade},hooks.check.command={sleep,2}"+
+		" --set hooks.undo.events={pre-rollback},hooks.undo.command={sleep,2} "+c.flags)...)
+	ok(t, err)
+	awaitRelease(t, via, "the step", func(r appspec.Release) bool {
+		steps := r.Operation.Steps
+		return r.Operation.ID != before.Operation.ID && (c.step < 0 || c.step < len(steps) && steps[c.step].State != appspec.StepPending)
+	})
+	ok(t, client.Kill9())
+	ok(t, leader.Daemon().Kill9())
+	killed := time.Now()
+	waitFor(t, "another leader", func() (string, bool) { return "", s.leader(t, via) != leader })
+	restartDaemon(t, leader)
+	after := awaitRelease(t, via, "the operation to end", func(r appspec.Release) bool { return r.Operation.Done() })
+	op := after.Operation
+	t.Logf("ended %s after the kill; error %q", op.FinishedAt.Sub(killed).Round(100*time.Millisecond), op.Error)
+	if op.FinishedAt.Before(killed) {
+		t.Error("the operation had ended before the kill")
+	}
+	if after.Latest().Status != appspec.Deployed || op.RolledBack != (c.want == appspec.Failed) || op.TimedOut {
+		t.Fatalf("the release is %s after %+v", after.Latest().Status, op)
+	}
+	s.awaitReady(t, via, 3)
+	s.converged(t, via, "hello_web", 1)
+	if got := s.webVersion(t, via, "hello_web"); got != wantVersion {
+		t.Errorf("version %s runs, want %s", got, wantVersion)
+	}
+	want := map[string]int{}
+	for _, step := range op.Steps {
+		if step.Type == appspec.StepHook {
+			want[strings.TrimPrefix(step.Hook, "hello_")] = 1
+		}
+	}
+	if got := starts(); fmt.Sprint(got) != fmt.Sprint(want) {
+		t.Errorf("the engines started hooks %v times, want %v", got, want)
+	}
+}
+
+func awaitRelease(t testing.TB, via *lab.Host, what string, until func(appspec.Release) bool) (r appspec.Release) {
+	t.Helper()
+	api := apiOf(t, via)
+	waitFor(t, what, func() (string, bool) {
+		var err error
+		r, err = api.InspectRelease(t.Context(), "hello")
+		return fmt.Sprintf("%+v %v", r.Operation, err), err == nil && until(r)
+	})
+	return r
+}
+
+// recordHookStarts returns a function that counts the containers that the engines have
+// started since, by hook. An engine remembers its last 256 events.
+func (s *site) recordHookStarts(t *testing.T) func() map[string]int {
+	since := time.Now().Format(time.RFC3339Nano)
+	return func() map[string]int {
+		starts := map[string]int{}
+		for _, h := range s.Hosts() {
+			out, err := h.Docker(t.Context(), "events", "--since", since, "--until", time.Now().Format(time.RFC3339Nano),
+				"--filter", "event=start", "--filter", "label=hook", "--format", "{{.Actor.Attributes.hook}}")
+			ok(t, err)
+			for hook := range strings.FieldsSeq(out) {
+				starts[hook]++
+			}
+		}
+		return starts
+	}
+}

@@ -1,0 +1,29 @@
+services:
+  web:
+    image: {{ .Values.image }}
+    command: {{ toJson .Values.command }}
+    environment:
+      VERSION: {{ quote .Values.version }}
+    deploy:
+      replicas: {{ .Values.replicas }}
+      update_config: {parallelism: 0, monitor: 1s}
+{{- if .Values.store }}
+  store:
+    image: {{ .Values.image }}
+    volumes: ["data:/data"]
+    deploy:
+      update_config: {monitor: 1s}
+{{- end }}
+{{- range $name, $hook := .Values.hooks }}
+  {{ $name }}:
+    image: {{ $.Values.image }}
+    command: {{ toJson $hook.command }}
+    labels:
+      hook: {{ $name }}
+    x-hook:
+      events: {{ toJson $hook.events }}
+{{- end }}
+{{- if .Values.store }}
+volumes:
+  data: {}
+{{- end }}

@@ -1,0 +1,10 @@
+image: web:1
+version: 1
+replicas: 1
+command: [serve]
+# store adds a service with a volume.
+store: true
+# Hooks by name. Each has events and a command.
+hooks:
+  migrate: {events: [pre-install, pre-upgrade], command: [echo, migrated]}
+  smoke: {events: [test], command: [get, "http://web:8080"]}
