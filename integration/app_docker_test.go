@@ -26,22 +26,23 @@ func helloChart(t testing.TB) string {
 	return dir
 }
 
-// expectExit checks a command's exit code and that it printed each of want. It returns
-// standard output, followed by standard error if the command failed.
-func expectExit(t testing.TB, out string, err error, code int, want ...string) string {
+// expectApp runs "shoal app" with the words of line, and checks its exit code and that it
+// printed each of want. It returns standard output and standard error.
+func expectApp(t testing.TB, h *lab.Host, line string, code int, want ...string) string {
 	t.Helper()
+	argv := []string{"sh", "-c", `"$@" 2>&1`, "sh", program(t, "SHOAL_BIN", "shoal"), "-H", "unix://" + h.ShoalSocket(), "app"}
+	out, err := h.Run(t.Context(), append(argv, strings.Fields(line)...)...)
 	got := 0
 	if exit, failed := errors.AsType[*exec.ExitError](err); failed {
-		got, out = exit.ExitCode(), out+err.Error()
-	} else {
-		ok(t, err)
+		got, err = exit.ExitCode(), nil
 	}
-	if got != code {
-		t.Fatalf("exit code %d, want %d:\n%s", got, code, out)
+	t.Logf("shoal app %s\n%s", line, out)
+	if err != nil || got != code {
+		t.Fatalf("exit code %d, want %d: %v", got, code, err)
 	}
 	for _, text := range want {
 		if !strings.Contains(out, text) {
-			t.Errorf("no %q in:\n%s", text, out)
+			t.Errorf("the output lacks %q", text)
 		}
 	}
 	return out
@@ -58,19 +59,14 @@ func (s *site) webVersion(t testing.TB, via *lab.Host, service string) string {
 // releases installs a chart, and has an upgrade rolled back because its hook fails.
 func releases(t *testing.T, s *site) {
 	h, chart := s.Host(1), helloChart(t)
-	run := func(code int, line string, want ...string) {
-		t.Helper()
-		out, err := h.Shoal(t.Context(), strings.Fields(line)...)
-		expectExit(t, out, err, code, want...)
-	}
-	run(0, "app install hello "+chart+" --resolve-image never --set store=false", "pre-install hook hello_migrate: succeeded", "Version 1 listens")
-	run(1, "app upgrade hello "+chart+" --resolve-image never --reuse-values --set version=2,hooks.migrate.command={cat,/missing}",
+	expectApp(t, h, "install hello "+chart+" --resolve-image never --set store=false", 0, "pre-install hook hello_migrate: succeeded", "Version 1 listens")
+	expectApp(t, h, "upgrade hello "+chart+" --resolve-image never --reuse-values --set version=2,hooks.migrate.command={cat,/missing}", 1,
 		"open /missing: no such file", "rolled back to revision 1, which is now revision 3")
 	if version := s.webVersion(t, h, "hello_web"); version != "1" {
 		t.Errorf("version %s runs after the rollback", version)
 	}
-	run(0, "app diff hello --exit-code")
-	run(0, "app uninstall hello")
+	expectApp(t, h, "diff hello --exit-code", 0)
+	expectApp(t, h, "uninstall hello", 0)
 	nothingLeft(t, s, "hello")
 }
 

@@ -184,10 +184,10 @@ func (r *release) render(ctx context.Context, ref string, flags *revisionFlags, 
 	masked.Err = maskedWriter{r.shell.Err, next.mask}
 	masked.Warn(rendered.Warnings)
 	var bundled map[string]bool
-	if !preview {
-		if bundled, err = loadBundleImages(ctx, r.shell, located, content); err != nil {
-			return nil, next.mask.Error(err)
-		}
+	if preview {
+		bundled = pinBundleImages(r.shell, located, content)
+	} else if bundled, err = loadBundleImages(ctx, r.shell, located, content); err != nil {
+		return nil, next.mask.Error(err)
 	}
 	return next, next.mask.Error(flags.images.Resolve(ctx, &masked, r.Name, content, next.previous.Hooks, bundled))
 }

@@ -1,7 +1,7 @@
 services:
   web:
     image: {{ .Values.image }}
-    command: {{ toJson .Values.command }}
+    command: {{ toStrings .Values.command | toJson }}
     environment:
       VERSION: {{ quote .Values.version }}
     deploy:
@@ -17,7 +17,7 @@ services:
 {{- range $name, $hook := .Values.hooks }}
   {{ $name }}:
     image: {{ $.Values.image }}
-    command: {{ toJson $hook.command }}
+    command: {{ toStrings $hook.command | toJson }}
     labels:
       hook: {{ $name }}
     x-hook:
