@@ -61,7 +61,7 @@ func (s apiStore) signed(ctx context.Context, plan func(*state.View) ([]state.Ch
 func whatOf(v *state.View, changes []state.Change) (what []string) {
 	for _, c := range changes {
 		switch c.Kind() {
-		case state.KindRequest, state.KindAudit, state.KindRevision, state.KindStackRevision:
+		case state.KindRequest, state.KindAudit, state.KindRevision, state.KindStackRevision, state.KindReleaseContent:
 			continue // these come with others
 		default:
 		}

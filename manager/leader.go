@@ -8,6 +8,7 @@ import (
 	"shoal/manager/cron"
 	"shoal/manager/orchestrator"
 	"shoal/manager/reaper"
+	"shoal/manager/release"
 	"shoal/manager/scheduler"
 	"shoal/manager/stack"
 	"shoal/raftstore/state"
@@ -30,6 +31,8 @@ func (m *Manager) lead(ctx context.Context) error {
 		"reaper":        m.reaper.Run,
 		"cron":          m.cron.Run,
 		"stacks":        m.stacks.Run,
+		"releases":      m.apps.Run,
+		"hook-logs":     m.apps.CollectLogs,
 		"volumes":       m.volumes.Reconcile,
 		"volume-nodes":  m.volumes.Run,
 		"volume-ops":    m.operations.Run,
@@ -73,6 +76,7 @@ func (m *Manager) newLoops() (err error) {
 	if err != nil {
 		return err
 	}
+	m.apps = release.New(release.Config{Store: m.store, Volumes: m.operations.Planner, Tail: m.Logs().Tail, Log: m.log})
 	m.stacks, err = stack.New(stack.Config{Store: m.store, Log: m.log})
 	return err
 }

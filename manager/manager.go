@@ -32,6 +32,7 @@ import (
 	"shoal/manager/orchestrator"
 	"shoal/manager/reaper"
 	"shoal/manager/relay"
+	"shoal/manager/release"
 	"shoal/manager/scheduler"
 	"shoal/manager/stack"
 	"shoal/manager/volume"
@@ -113,6 +114,7 @@ type Manager struct {
 	reaper       *reaper.Reaper
 	cron         *cron.Controller
 	stacks       *stack.Follower
+	apps         *release.Controller
 	volumes      *volume.Controller
 	autoscaler   *autoscaler.Controller
 	operations   *operation.Controller
@@ -183,7 +185,7 @@ func (m *Manager) compose() (err error) {
 		VolumeUsage: m.volumes.Used, RefreshVolumes: m.volumes.Refresh, VolumeOperations: m.operations, Autoscaling: m.autoscaler.Observed,
 		Store: apiStore{m.store, m.log}, Linearizable: apiStore{m.store, m.log}.Linearizable, Peers: m.peers, RoleWaits: m.waitsFor, CheckLevel: m.checkLevel, Tokens: m.tokens, RotateTokens: rotateTokens, Reconfigure: m.ca.Reconfigure, LateToken: lateToken,
 		NewUnlockKey: ca.NewUnlockKey, UnlockKeyText: pki.UnlockKeyText, NodeRemoved: ca.NodeRemoved,
-		Distribution: m.cfg.Distribution, Witness: m.witness, Failures: m.controllerFailures, HostNetworks: m.hostNetworks,
+		Distribution: m.cfg.Distribution, Witness: m.witness, Failures: m.controllerFailures, HostNetworks: m.hostNetworks, Record: m.record,
 		Log: m.log, Registerer: m.cfg.Registerer,
 	})
 	if err != nil {

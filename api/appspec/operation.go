@@ -31,6 +31,9 @@ type Options struct {
 	HistoryMax int `json:",omitempty"`
 }
 
+// Common returns o. Every request has this method, because it embeds Options.
+func (o Options) Common() Options { return o }
+
 // Deploy requests an install or an upgrade.
 type Deploy struct {
 	Options

@@ -106,5 +106,6 @@ func operations() map[string]operation {
 	maps.Copy(all, volumeOperations())
 	maps.Copy(all, volumeDataOperations())
 	maps.Copy(all, jobOperations())
+	maps.Copy(all, releaseOperations())
 	return all
 }

@@ -93,6 +93,8 @@ const (
 	Networks      Resource = "networks"
 	Nodes         Resource = "nodes"
 	Profiles      Resource = "profiles"
+	Releases      Resource = "releases"
+	ReleaseValues Resource = "releasevalues" // values and rendered secrets
 	Secrets       Resource = "secrets"
 	Services      Resource = "services"
 	Sessions      Resource = "sessions"

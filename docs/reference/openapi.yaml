@@ -486,6 +486,288 @@ components:
         State:
           type: string
       type: object
+    appspec.Chart:
+      properties:
+        AppVersion:
+          type: string
+        Digest:
+          type: string
+        Name:
+          type: string
+        Version:
+          type: string
+      type: object
+    appspec.Content:
+      properties:
+        Chart:
+          $ref: '#/components/schemas/appspec.Chart'
+        Computed:
+          type: string
+        Hooks:
+          items:
+            $ref: '#/components/schemas/appspec.Hook'
+          nullable: true
+          type: array
+        Manifest:
+          type: string
+        Notes:
+          type: string
+        Sensitive:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Spec:
+          $ref: '#/components/schemas/stackspec.Spec'
+        Values:
+          type: string
+      type: object
+    appspec.Deploy:
+      properties:
+        Atomic:
+          type: boolean
+        Content:
+          $ref: '#/components/schemas/appspec.Content'
+        Description:
+          type: string
+        HistoryMax:
+          format: int64
+          type: integer
+        Install:
+          type: boolean
+        NoHooks:
+          type: boolean
+        Plan:
+          type: boolean
+        Revision:
+          format: int64
+          type: integer
+        Snapshot:
+          type: boolean
+        TakeOwnership:
+          type: boolean
+        Timeout:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+      type: object
+    appspec.Hook:
+      properties:
+        Events:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Service:
+          $ref: '#/components/schemas/api.ServiceSpec'
+        Weight:
+          format: int64
+          type: integer
+      type: object
+    appspec.Lookup:
+      properties:
+        Configs:
+          additionalProperties:
+            format: byte
+            nullable: true
+            type: string
+          nullable: true
+          type: object
+        Secrets:
+          additionalProperties:
+            format: byte
+            nullable: true
+            type: string
+          nullable: true
+          type: object
+      type: object
+    appspec.Operation:
+      properties:
+        Error:
+          type: string
+        FinishedAt:
+          format: date-time
+          type: string
+        ID:
+          type: string
+        Revision:
+          format: int64
+          type: integer
+        RolledBack:
+          type: boolean
+        StartedAt:
+          format: date-time
+          type: string
+        Steps:
+          items:
+            $ref: '#/components/schemas/appspec.Step'
+          nullable: true
+          type: array
+        TimedOut:
+          type: boolean
+        Timeout:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Type:
+          type: string
+      type: object
+    appspec.Release:
+      properties:
+        History:
+          items:
+            $ref: '#/components/schemas/appspec.Revision'
+          nullable: true
+          type: array
+        Name:
+          type: string
+        NextRevision:
+          format: int64
+          type: integer
+        Operation:
+          $ref: '#/components/schemas/appspec.Operation'
+        Volumes:
+          items:
+            type: string
+          nullable: true
+          type: array
+      type: object
+    appspec.Result:
+      properties:
+        Operation:
+          $ref: '#/components/schemas/appspec.Operation'
+        Plan:
+          $ref: '#/components/schemas/stackspec.Plan'
+        Volumes:
+          items:
+            type: string
+          nullable: true
+          type: array
+      type: object
+    appspec.Revision:
+      properties:
+        Chart:
+          $ref: '#/components/schemas/appspec.Chart'
+        Description:
+          type: string
+        FailedHook:
+          $ref: '#/components/schemas/appspec.Step'
+        Number:
+          format: int64
+          type: integer
+        RollbackTo:
+          format: int64
+          type: integer
+        Snapshot:
+          $ref: '#/components/schemas/appspec.Snapshot'
+        Status:
+          type: string
+        UpdatedAt:
+          format: date-time
+          type: string
+      type: object
+    appspec.Rollback:
+      properties:
+        Description:
+          type: string
+        HistoryMax:
+          format: int64
+          type: integer
+        NoHooks:
+          type: boolean
+        Plan:
+          type: boolean
+        Timeout:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        To:
+          format: int64
+          type: integer
+        WithData:
+          type: boolean
+      type: object
+    appspec.Snapshot:
+      properties:
+        Name:
+          type: string
+        TakenAt:
+          format: date-time
+          type: string
+        VolumeIDs:
+          items:
+            type: string
+          nullable: true
+          type: array
+      type: object
+    appspec.Step:
+      properties:
+        Error:
+          type: string
+        Event:
+          type: string
+        FinishedAt:
+          format: date-time
+          type: string
+        Hook:
+          type: string
+        IDs:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Logs:
+          type: string
+        Revision:
+          format: int64
+          type: integer
+        StartedAt:
+          format: date-time
+          type: string
+        State:
+          type: string
+        Type:
+          type: string
+      type: object
+    appspec.Test:
+      properties:
+        Description:
+          type: string
+        HistoryMax:
+          format: int64
+          type: integer
+        Names:
+          items:
+            type: string
+          nullable: true
+          type: array
+        NoHooks:
+          type: boolean
+        Plan:
+          type: boolean
+        Timeout:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+      type: object
+    appspec.Uninstall:
+      properties:
+        Description:
+          type: string
+        HistoryMax:
+          format: int64
+          type: integer
+        KeepHistory:
+          type: boolean
+        NoHooks:
+          type: boolean
+        Plan:
+          type: boolean
+        Timeout:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+      type: object
     autoscale.Behavior:
       properties:
         Percent:
@@ -3565,6 +3847,292 @@ paths:
         - client
         - manager
       x-verb: update
+  /shoal/v1/releases:
+    get:
+      operationId: ReleaseList
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/appspec.Release'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List releases
+      tags:
+        - releases
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: list
+  /shoal/v1/releases/{name}:
+    get:
+      operationId: ReleaseInspect
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/appspec.Release'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Inspect a release and its operation
+      tags:
+        - releases
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+    post:
+      operationId: ReleaseDeploy
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/appspec.Deploy'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/appspec.Result'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Install or upgrade a release
+      tags:
+        - releases
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/releases/{name}/cancel:
+    post:
+      operationId: ReleaseCancel
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Cancel the operation in progress
+      tags:
+        - releases
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/releases/{name}/drift:
+    get:
+      operationId: ReleaseDrift
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/stackspec.Plan'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Plan the reversal of changes made by hand
+      tags:
+        - releasevalues
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+  /shoal/v1/releases/{name}/lookup:
+    get:
+      operationId: ReleaseLookup
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/appspec.Lookup'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Read the secrets and configs that a release rendered
+      tags:
+        - releasevalues
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+  /shoal/v1/releases/{name}/revisions/{number}:
+    get:
+      operationId: ReleaseContent
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - in: path
+          name: number
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/appspec.Content'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Read the values and objects of a revision
+      tags:
+        - releasevalues
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+  /shoal/v1/releases/{name}/rollback:
+    post:
+      operationId: ReleaseRollback
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/appspec.Rollback'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/appspec.Result'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Roll back a release
+      tags:
+        - releases
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/releases/{name}/test:
+    post:
+      operationId: ReleaseTest
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/appspec.Test'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/appspec.Result'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Run the tests of a release
+      tags:
+        - releases
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/releases/{name}/uninstall:
+    post:
+      operationId: ReleaseUninstall
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/appspec.Uninstall'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/appspec.Result'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Uninstall a release
+      tags:
+        - releases
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: delete
   /shoal/v1/restore:
     post:
       operationId: Restore

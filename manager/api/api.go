@@ -89,6 +89,8 @@ type Config struct {
 	VolumeOperations *operation.Controller
 	// Autoscaling returns the last evaluation of a service's policy. Optional.
 	Autoscaling func(serviceID string) autoscale.Observation
+	// Record adds a read of secret data to the audit log. Optional.
+	Record func(ctx context.Context, what string) error
 
 	Log        *slog.Logger          // slog.Default()
 	Registerer prometheus.Registerer // no metrics
@@ -214,6 +216,7 @@ func (a *API) Routes() []Route {
 	a.addAutoscaleRoutes(add)
 	a.addVolumeOperationRoutes(add)
 	a.addJobRoutes(add)
+	a.addReleaseRoutes(add)
 
 	add("GET", "/shoal/v1/join-token/{role}", a.lateToken)
 	add("GET", "/shoal/v1/audit", a.listAudits)

@@ -23,7 +23,7 @@ import (
 
 // BodyLimit is how large the body of a request may be.
 func BodyLimit(r *http.Request) int64 {
-	if strings.HasPrefix(r.URL.Path, "/shoal/v1/stacks/") {
+	if strings.HasPrefix(r.URL.Path, "/shoal/v1/stacks/") || strings.HasPrefix(r.URL.Path, "/shoal/v1/releases/") {
 		return limit.StackBody
 	}
 	return limit.Body

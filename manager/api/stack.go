@@ -11,6 +11,7 @@ import (
 	"shoal/internal/id"
 	"shoal/manager/allocator"
 	"shoal/manager/query"
+	"shoal/manager/release"
 	"shoal/manager/stack/deploy"
 	"shoal/manager/validate"
 	"shoal/raftstore/state"
@@ -58,6 +59,9 @@ func (a *API) listStackRevisions(w http.ResponseWriter, r *http.Request) error {
 func (a *API) removeStack(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("name")
 	return a.commit(w, r, nil, func(v *state.View) ([]state.Change, outcome, error) {
+		if err := release.CheckIdle(v, name); err != nil {
+			return nil, outcome{}, err
+		}
 		changes, err := deploy.PlanStackRemoval(v, name, time.Now())
 		return changes, outcome{status: http.StatusAccepted}, err
 	})
@@ -120,10 +124,14 @@ func (a *API) writeStack(w http.ResponseWriter, r *http.Request, body []byte, on
 		return writeJSON(w, &p.Out)
 	}
 	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
+		if err := release.CheckIdle(v, r.PathValue("name")); err != nil {
+			return nil, outcome{}, err
+		}
 		p, err := plan(v)
 		if err != nil {
 			return nil, outcome{}, err
 		}
+		p.Out.Warnings = append(p.Out.Warnings, release.StackWarnings(v, r.PathValue("name"))...)
 		answer, err := encode(&p.Out)
 		return p.Changes, outcome{http.StatusOK, answer}, err
 	})

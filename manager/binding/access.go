@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/docker/docker/api/types/swarm"
+
 	"shoal/api/volumespec"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
@@ -107,7 +109,7 @@ func Services(v *state.View, p *state.PersistentVolume) []*state.Service {
 	}
 	for _, key := range p.Slots {
 		slot := parseSlot(key)
-		if s := v.ServiceByName(slot.service); s != nil && mayMount(s, p.Name) && !scaledAway(s, slot.replica) {
+		if s := v.ServiceByName(slot.service); s != nil && mayMount(&s.Spec, p.Name) && !scaledAway(s, slot.replica) {
 			services = append(services, s)
 		}
 	}
@@ -117,6 +119,12 @@ func Services(v *state.View, p *state.PersistentVolume) []*state.Service {
 		}
 	}
 	return distinct(services)
+}
+
+// UsedBy reports whether a service has been bound to a volume and spec still mounts it.
+// The service need not exist.
+func UsedBy(p *state.PersistentVolume, spec *swarm.ServiceSpec) bool {
+	return slices.ContainsFunc(p.Slots, func(key string) bool { return parseSlot(key).service == spec.Name }) && mayMount(spec, p.Name)
 }
 
 // ClaimServices returns the existing services that mount a claim.
@@ -133,8 +141,8 @@ func distinct(services []*state.Service) []*state.Service {
 	return slices.Compact(services)
 }
 
-func mayMount(s *state.Service, name string) bool {
-	return slices.ContainsFunc(Mounts(&s.Spec.TaskTemplate), func(m Mount) bool {
+func mayMount(spec *swarm.ServiceSpec, name string) bool {
+	return slices.ContainsFunc(Mounts(&spec.TaskTemplate), func(m Mount) bool {
 		return m.Source == name || strings.Contains(m.Source, "{{") || strings.HasPrefix(m.Source, groupPrefix)
 	})
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/docker/docker/api/types/swarm"
+
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/raftstore/state"
@@ -63,6 +65,18 @@ func StackRevisions(v *state.View, name string) ([]stackspec.Revision, error) {
 	}
 	slices.Reverse(list) // newest first, as those of a service
 	return list, nil
+}
+
+// MayRun reports whether a task of a removed service may still be running. Nodes that
+// are down do not count: they stop their tasks when they return.
+func MayRun(v *state.View, serviceID string) bool {
+	for t := range v.TasksOfService(serviceID) {
+		n := v.Node(t.NodeID)
+		if !t.Status.State.Terminal() && n != nil && n.Status.State != swarm.NodeStateDown {
+			return true
+		}
+	}
+	return false
 }
 
 // NamesOf returns the sorted, distinct names of objects.

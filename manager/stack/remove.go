@@ -10,6 +10,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/stackspec"
+	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
@@ -17,7 +18,7 @@ import (
 // other one depends on, once their tasks have ended the next, then what they used,
 // at last the stack itself. What others still use is waited for, and named.
 func takeApart(v *state.View, s *state.Stack) outcome {
-	if slices.ContainsFunc(s.Stopping, func(id string) bool { return runs(v, id) }) {
+	if slices.ContainsFunc(s.Stopping, func(id string) bool { return query.MayRun(v, id) }) {
 		return outcome{}
 	}
 	services := sorted(v, s.Name)
@@ -56,18 +57,6 @@ func neededBy(services []*state.Service, s *state.Service) bool {
 			return strings.EqualFold(d.Service, s.Spec.Name)
 		})
 	})
-}
-
-// runs reports whether a task of a service that has been removed may still be
-// running. Of a node that is down nobody can tell: it stops them when it is back.
-func runs(v *state.View, serviceID string) bool {
-	for t := range v.TasksOfService(serviceID) {
-		n := v.Node(t.NodeID)
-		if !t.Status.State.Terminal() && n != nil && n.Status.State != swarm.NodeStateDown {
-			return true
-		}
-	}
-	return false
 }
 
 // leftovers removes the networks, secrets and configs of a stack that nothing

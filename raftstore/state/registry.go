@@ -31,6 +31,9 @@ type tables struct {
 	jobs    *table[*Job]
 	jobRuns *table[*JobRun]
 
+	releases        *table[*Release]
+	releaseContents *table[*ReleaseContent]
+
 	released releasedVIPs
 }
 
@@ -65,4 +68,6 @@ var kinds = []*kindInfo{
 	register(scalingDecisionKind(), func(t *tables) **table[*ScalingDecision] { return &t.scalingDecisions }),
 	register(jobKind(), func(t *tables) **table[*Job] { return &t.jobs }),
 	register(jobRunKind(), func(t *tables) **table[*JobRun] { return &t.jobRuns }),
+	register(releaseKind(), func(t *tables) **table[*Release] { return &t.releases }),
+	register(releaseContentKind(), func(t *tables) **table[*ReleaseContent] { return &t.releaseContents }),
 }

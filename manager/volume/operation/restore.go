@@ -61,6 +61,11 @@ func (pl *Planner) Restore(ref string, r volumespec.Restore, backup Found) (*sta
 	return pl.start(op, p), nil
 }
 
+// RestoreSnapshot plans to replace the data of p with its snapshot.
+func (pl *Planner) RestoreSnapshot(p *state.PersistentVolume, name string) (*state.VolumeOperation, error) {
+	return pl.Restore(pl.ref(p), volumespec.Restore{Snapshot: name}, Found{})
+}
+
 // restoreVolume returns the volume that a restore fills, which may be a new one, and the
 // node that must be used, if any.
 func (pl *Planner) restoreVolume(ref string, r volumespec.Restore, backup Found) (p *state.PersistentVolume, node string, err error) {

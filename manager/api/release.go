@@ -1,0 +1,147 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+	"time"
+
+	"shoal/api/appspec"
+	"shoal/api/stackspec"
+	"shoal/internal/apierr"
+	"shoal/internal/id"
+	"shoal/manager/allocator"
+	"shoal/manager/release"
+	"shoal/raftstore/state"
+)
+
+func (a *API) addReleaseRoutes(add func(method, pattern string, h handler)) {
+	const path = "/shoal/v1/releases/{name}"
+	add("GET", "/shoal/v1/releases", a.listReleases)
+	add("GET", path, readRelease(a, func(_ *http.Request, _ *state.View, r *state.Release) (appspec.Release, error) {
+		return r.Release, nil
+	}))
+	add("GET", path+"/drift", readRelease(a, func(_ *http.Request, v *state.View, r *state.Release) (stackspec.Plan, error) {
+		return release.Drift(v, r, time.Now()), nil
+	}))
+	add("GET", path+"/lookup", readRelease(a, func(req *http.Request, v *state.View, r *state.Release) (appspec.Lookup, error) {
+		return release.Lookup(v, r), a.record(req.Context(), "read secrets of release "+r.Name)
+	}))
+	add("GET", path+"/revisions/{number}", readRelease(a, a.releaseContent))
+	add("POST", path, a.deployRelease)
+	add("POST", path+"/rollback", changeRelease(a, (*release.Planner).Rollback))
+	add("POST", path+"/test", changeRelease(a, (*release.Planner).Test))
+	add("POST", path+"/uninstall", changeRelease(a, (*release.Planner).Uninstall))
+	add("POST", path+"/cancel", func(w http.ResponseWriter, r *http.Request) error {
+		return a.commit(w, r, nil, func(v *state.View) ([]state.Change, outcome, error) {
+			changes, err := release.PlanCancel(v, r.PathValue("name"))
+			return changes, outcome{status: http.StatusOK}, err
+		})
+	})
+}
+
+func (a *API) record(ctx context.Context, what string) error {
+	if a.config.Record == nil {
+		return nil
+	}
+	return a.config.Record(ctx, what)
+}
+
+func (a *API) listReleases(w http.ResponseWriter, r *http.Request) error {
+	v, err := a.config.Linearizable(r.Context())
+	if err != nil {
+		return err
+	}
+	list := []appspec.Release{}
+	for stored := range v.Releases() {
+		list = append(list, stored.Release)
+	}
+	return writeJSON(w, list)
+}
+
+func readRelease[T any](a *API, read func(*http.Request, *state.View, *state.Release) (T, error)) handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		v, err := a.config.Linearizable(r.Context())
+		if err != nil {
+			return err
+		}
+		stored, err := release.Find(v, r.PathValue("name"))
+		if err != nil {
+			return err
+		}
+		response, err := read(r, v, stored)
+		if err != nil {
+			return err
+		}
+		return writeJSON(w, response)
+	}
+}
+
+func (a *API) releaseContent(req *http.Request, v *state.View, r *state.Release) (appspec.Content, error) {
+	number, err := strconv.ParseUint(req.PathValue("number"), 10, 64)
+	if err != nil {
+		return appspec.Content{}, apierr.Invalid(`invalid revision %q: use a number from "shoal app history %s"`, req.PathValue("number"), r.Name)
+	}
+	content, err := release.Content(v, r, number)
+	if err != nil {
+		return content, err
+	}
+	return content, a.record(req.Context(), "read values of release "+r.Name+", revision "+strconv.FormatUint(number, 10))
+}
+
+func (a *API) deployRelease(w http.ResponseWriter, r *http.Request) error {
+	var d appspec.Deploy
+	body, err := readJSON(w, r, &d)
+	if err != nil {
+		return err
+	}
+	if err := release.CheckContent(r.PathValue("name"), &d.Content); err != nil {
+		return err
+	}
+	a.refreshStackVolumes(r.Context(), &d.Content.Spec)
+	return a.writeRelease(w, r, body, d.Options, a.hostNetworksFor(r.Context(), &d.Content.Spec),
+		func(p *release.Planner) (appspec.Result, error) { return p.Deploy(d) })
+}
+
+// changeRelease returns the handler of an operation that uses stored content.
+func changeRelease[T interface{ Common() appspec.Options }](a *API, plan func(*release.Planner, T) (appspec.Result, error)) handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		var request T
+		body, err := readJSON(w, r, &request)
+		if err != nil {
+			return err
+		}
+		return a.writeRelease(w, r, body, request.Common(), nil, func(p *release.Planner) (appspec.Result, error) { return plan(p, request) })
+	}
+}
+
+// writeRelease starts an operation, or only returns its plan.
+func (a *API) writeRelease(w http.ResponseWriter, r *http.Request, body []byte, o appspec.Options, hosts []allocator.HostNetwork,
+	plan func(*release.Planner) (appspec.Result, error),
+) error {
+	if err := release.CheckOptions(o); err != nil {
+		return err
+	}
+	request := release.Request{Name: r.PathValue("name"), ID: id.New(), Volumes: a.config.VolumeOperations.Planner, Hosts: hosts}
+	run := func(v *state.View) ([]state.Change, outcome, error) {
+		p := release.NewPlanner(v, request, time.Now())
+		result, err := plan(p)
+		if err != nil {
+			return nil, outcome{}, err
+		}
+		response, err := encode(&result)
+		return p.Changes(), outcome{http.StatusOK, response}, err
+	}
+	if !o.Plan {
+		return a.commit(w, r, body, run)
+	}
+	v, err := a.config.Linearizable(r.Context())
+	if err != nil {
+		return err
+	}
+	_, out, err := run(v)
+	if err == nil {
+		writeBody(w, out.status, out.body)
+	}
+	return err
+}

@@ -1,0 +1,106 @@
+package release
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"shoal/api/appspec"
+	"shoal/internal/apierr"
+	"shoal/raftstore/state"
+)
+
+// startHistory begins a release. It replaces one that was only kept for its volumes.
+func (p *Planner) startHistory() {
+	if p.release != nil {
+		p.deleteContents(p.release.History)
+	}
+	p.release = &state.Release{Release: appspec.Release{Name: p.Name, NextRevision: 1}}
+}
+
+func (p *Planner) deleteContents(revisions []appspec.Revision) {
+	for _, r := range revisions {
+		p.add(state.Delete(state.KindReleaseContent, state.RevisionKey(p.Name, r.Number)))
+	}
+}
+
+// addRevision completes r, and stores it with its content as the next revision.
+func (p *Planner) addRevision(c *appspec.Content, r appspec.Revision) {
+	r.Number, r.Chart, r.UpdatedAt = p.release.NextRevision, c.Chart, p.now
+	if r.RollbackTo != 0 {
+		r.Description = cmp.Or(r.Description, "Rollback to "+strconv.FormatUint(r.RollbackTo, 10))
+	}
+	p.release.History = append(p.release.History, r)
+	p.release.NextRevision++
+	p.release.Volumes = nil
+	p.add(state.Put(&state.ReleaseContent{Release: p.Name, Number: r.Number, Content: *c}))
+}
+
+// revision returns an entry of the history, or nil.
+func (p *Planner) revision(number uint64) *appspec.Revision {
+	for i := range p.release.History {
+		if p.release.History[i].Number == number {
+			return &p.release.History[i]
+		}
+	}
+	return nil
+}
+
+func (p *Planner) latest() *appspec.Revision { return &p.release.History[len(p.release.History)-1] }
+
+// supersede ends the term of the deployed revision, and gives the latest one its final status.
+func (p *Planner) supersede(status appspec.Status, description string) {
+	for i := range p.release.History {
+		if r := &p.release.History[i]; r.Status == appspec.Deployed || r.Status == appspec.Uninstalled {
+			r.Status = appspec.Superseded
+		}
+	}
+	latest := p.latest()
+	latest.Status, latest.Description, latest.UpdatedAt = status, description, p.now
+}
+
+// pruneHistory drops old revisions and snapshots. It keeps the revisions that are in use
+// and the one with the newest snapshot, whatever the limit is.
+func (p *Planner) pruneHistory() {
+	limit := cmp.Or(p.release.HistoryMax, appspec.DefaultHistoryMax)
+	var kept []appspec.Revision
+	snapshots := 0
+	for age, r := range slices.Backward(p.release.History) {
+		age = len(p.release.History) - age
+		if r.Snapshot != nil {
+			snapshots++
+		}
+		keep := age <= limit || r.Status == appspec.Deployed || r.Number == p.release.Applied || r.Snapshot != nil && snapshots == 1
+		if r.Snapshot != nil && (!keep || snapshots > appspec.MaxSnapshots) {
+			p.removeSnapshots(r.Snapshot)
+			r.Snapshot = nil
+		}
+		if keep {
+			kept = append(kept, r)
+		} else {
+			p.deleteContents([]appspec.Revision{r})
+		}
+	}
+	slices.Reverse(kept)
+	p.release.History = kept
+}
+
+// forgetIfUnused deletes an uninstalled release when its last volume is gone. Until then,
+// a reinstall needs the passwords that the data was created with.
+func (p *Planner) forgetIfUnused() {
+	r := p.release
+	if r.Latest().Status != appspec.Uninstalled || r.KeepHistory {
+		return
+	}
+	for _, name := range r.Volumes {
+		for range p.v.VolumesNamed(name) { // also in the trash
+			return
+		}
+	}
+	p.deleteContents(r.History)
+	p.deleted = true
+}
+
+func revisionNotFound(release string, number uint64) error {
+	return apierr.NotFound("revision", strconv.FormatUint(number, 10)+" of release "+release)
+}

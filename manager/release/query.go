@@ -1,0 +1,90 @@
+package release
+
+import (
+	"slices"
+	"time"
+
+	"shoal/api/appspec"
+	"shoal/api/stackspec"
+	"shoal/internal/apierr"
+	"shoal/internal/id"
+	"shoal/manager/stack/deploy"
+	"shoal/raftstore/state"
+)
+
+// Find returns a release, including an uninstalled one that is still stored.
+func Find(v *state.View, name string) (*state.Release, error) {
+	if r := v.Release(name); r != nil {
+		return r, nil
+	}
+	return nil, apierr.NotFound("release", name)
+}
+
+// Content returns the content of a revision without its registry credentials.
+func Content(v *state.View, r *state.Release, number uint64) (appspec.Content, error) {
+	stored := v.ReleaseContent(r.Name, number)
+	if stored == nil {
+		return appspec.Content{}, revisionNotFound(r.Name, number)
+	}
+	c := stored.Content
+	c.Spec.Services, c.Hooks = slices.Clone(c.Spec.Services), slices.Clone(c.Hooks)
+	for i := range c.Spec.Services {
+		c.Spec.Services[i].RegistryAuth = ""
+	}
+	for i := range c.Hooks {
+		c.Hooks[i].Service.RegistryAuth = ""
+	}
+	return c, nil
+}
+
+// Lookup returns the secrets and configs of the revision that the stack was last given.
+// Names that it lacks come from the newest revision that has them, because a failed or
+// replaced revision may have initialized a volume with its password.
+func Lookup(v *state.View, r *state.Release) appspec.Lookup {
+	found := appspec.Lookup{Secrets: map[string][]byte{}, Configs: map[string][]byte{}}
+	include := func(number uint64) {
+		stored := v.ReleaseContent(r.Name, number)
+		if stored == nil {
+			return
+		}
+		for _, s := range stored.Content.Spec.Secrets {
+			found.Secrets[s.Name] = s.Data
+		}
+		for _, c := range stored.Content.Spec.Configs {
+			found.Configs[c.Name] = c.Data
+		}
+	}
+	for _, revision := range r.History {
+		include(revision.Number)
+	}
+	include(r.Applied)
+	return found
+}
+
+// Drift returns the plan that would make the stack match its revision again.
+func Drift(v *state.View, r *state.Release, now time.Time) stackspec.Plan {
+	none := stackspec.Plan{Stack: r.Name, Revision: r.Applied}
+	if r.Applied == 0 {
+		return none
+	}
+	if !r.Operation.Done() {
+		none.Warnings = []string{"changes made by hand are not shown while an operation is in progress"}
+		return none
+	}
+	p := NewPlanner(v, Request{Name: r.Name}, now)
+	d := stackspec.Deploy{Spec: p.keepClaimSizes(p.content(r.Applied).Spec), Prune: true}
+	plan, err := deploy.PlanDeploy(v, r.Name, &d, nil, now, id.New)
+	if err != nil {
+		none.Warnings = []string{"the deployed revision no longer applies to the cluster: " + p.mask(err.Error())}
+		return none
+	}
+	plan.Preview()
+	for i, a := range plan.Out.Actions {
+		if a.Old != nil && a.New != nil && state.SameJSON(a.Old, a.New) { // it would only retry a failed update
+			plan.Out.Actions[i] = stackspec.Action{Kind: a.Kind, Name: a.Name, Action: stackspec.Keep}
+		}
+	}
+	plan.Out.Revision, plan.Out.Warnings = r.Applied, nil
+	plan.Out.Changed = slices.ContainsFunc(plan.Out.Actions, func(a stackspec.Action) bool { return a.Action != stackspec.Keep })
+	return plan.Out
+}

@@ -1,0 +1,247 @@
+package release
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"shoal/api/appspec"
+	"shoal/api/stackspec"
+	"shoal/internal/apierr"
+	"shoal/internal/id"
+	"shoal/manager/query"
+	"shoal/manager/stack/deploy"
+	"shoal/raftstore/state"
+)
+
+// Deploy plans an install or upgrade. The content has passed [CheckContent].
+func (p *Planner) Deploy(d appspec.Deploy) (result appspec.Result, err error) {
+	if err := p.checkDeploy(d); err != nil {
+		return result, err
+	}
+	if p.release == nil || p.release.NextRevision == 1 {
+		p.startHistory()
+	}
+	if err := p.claimStack(d.TakeOwnership); err != nil {
+		return result, err
+	}
+	if result.Plan, err = p.preview(&d.Content, d.Content.Spec, d.Plan); err != nil {
+		return result, err
+	}
+	op, status, pre, post := appspec.OpUpgrade, appspec.PendingUpgrade, appspec.PreUpgrade, appspec.PostUpgrade
+	if d.Install {
+		op, status, pre, post = appspec.OpInstall, appspec.PendingInstall, appspec.PreInstall, appspec.PostInstall
+	}
+	p.begin(op, d.Revision, d.Options)
+	p.release.Atomic = d.Atomic
+	steps := p.withHooks(&d.Content, d.Revision, pre, post, newStep(appspec.StepDeploy, d.Revision))
+	if d.Snapshot && p.release.Applied != 0 {
+		snapshots, err := p.planSnapshots(p.release.Applied)
+		if err != nil {
+			return result, fmt.Errorf("cannot take snapshots: %w", err)
+		}
+		result.Volumes = snapshots.refs
+		steps = slices.Insert(steps, 0, newStep(appspec.StepSnapshot, p.release.Applied))
+	}
+	p.release.Operation.Steps = steps
+	p.addRevision(&d.Content, appspec.Revision{Status: status, Description: d.Description})
+	result.Operation = p.release.Operation
+	// Only a request knows the hosts' networks, which new subnets must avoid.
+	networks, err := deploy.PlanNetworks(p.v, p.Name, &d.Content.Spec, p.Hosts, p.now)
+	p.add(networks.Changes...)
+	return result, err
+}
+
+func (p *Planner) checkDeploy(d appspec.Deploy) error {
+	if !p.v.HasLevel(state.LevelReleases) {
+		return &state.LevelError{Kind: state.KindRelease, Name: p.Name, Required: state.LevelReleases, Current: p.v.Cluster().CurrentLevel()}
+	}
+	if err := CheckIdle(p.v, p.Name); err != nil {
+		return err
+	}
+	next, installed, deployed := uint64(1), false, false
+	if r := p.release; r != nil {
+		_, deployed = r.Deployed()
+		next, installed = r.NextRevision, r.Latest().Status != appspec.Uninstalled
+	}
+	switch {
+	case d.Install && deployed:
+		return apierr.Conflict(`release %s already exists: use "shoal app upgrade", or choose another name`, p.Name)
+	case !d.Install && !installed:
+		return apierr.NotFound("release", p.Name)
+	case d.Revision != next:
+		return apierr.Conflict("release %s has changed: the chart was rendered for revision %d, but the next one is %d; run the command again", p.Name, d.Revision, next)
+	}
+	return nil
+}
+
+// claimStack makes sure that the release may deploy to the stack of its name.
+func (p *Planner) claimStack(takeOwnership bool) error {
+	if s := p.v.Stack(p.Name); s != nil && s.Going() {
+		return apierr.Conflict(`stack %s is still being removed: try again when "shoal stack ls" no longer lists it`, p.Name)
+	}
+	switch s := query.PresentStack(p.v, p.Name, p.now); {
+	case s == nil || len(s.Services)+len(s.Networks)+len(s.Secrets)+len(s.Configs) == 0:
+		p.release.OwnsStack = true
+	case !p.release.OwnsStack && !takeOwnership:
+		return apierr.Conflict("stack %s already exists and does not belong to a release: choose another name, or adopt it with --take-ownership", p.Name)
+	}
+	return nil
+}
+
+// preview returns what deploying spec would do, and refuses hooks that could not be created.
+func (p *Planner) preview(c *appspec.Content, spec stackspec.Spec, detailed bool) (*stackspec.Plan, error) {
+	plan, err := deploy.PlanDeploy(p.v, p.Name, &stackspec.Deploy{Spec: spec, Prune: true}, p.Hosts, p.now, id.New)
+	if err != nil {
+		return nil, err
+	}
+	if len(c.Hooks) > 0 {
+		all := stackspec.Deploy{Spec: withHookServices(&appspec.Content{Spec: spec, Hooks: c.Hooks}), Prune: true}
+		if _, err := deploy.PlanDeploy(p.v, p.Name, &all, p.Hosts, p.now, id.New); err != nil {
+			return nil, err
+		}
+	}
+	if detailed {
+		plan.Preview()
+	}
+	plan.Out.Revision = p.release.NextRevision
+	return &plan.Out, nil
+}
+
+// begin replaces the finished operation with a new one that has no steps yet.
+func (p *Planner) begin(t appspec.OperationType, revision uint64, o appspec.Options) {
+	r := p.release
+	r.Operation = appspec.Operation{ID: p.ID, Type: t, Revision: revision, Timeout: cmp.Or(o.Timeout, appspec.DefaultTimeout), StartedAt: p.now}
+	r.Atomic, r.NoHooks, r.Cancelled = false, o.NoHooks, false
+	r.HistoryMax = cmp.Or(o.HistoryMax, r.HistoryMax)
+	p.dirty = true
+}
+
+// checkInstalled refuses a release that is unknown, busy, or uninstalled without its history.
+func (p *Planner) checkInstalled() error {
+	if p.release == nil || p.release.NextRevision == 1 {
+		return apierr.NotFound("release", p.Name)
+	}
+	return CheckIdle(p.v, p.Name)
+}
+
+// Rollback plans to deploy the content of an earlier revision as the next one.
+func (p *Planner) Rollback(r appspec.Rollback) (result appspec.Result, err error) {
+	if err := p.checkInstalled(); err != nil {
+		return result, err
+	}
+	target, err := p.rollbackTarget(r)
+	if err != nil {
+		return result, err
+	}
+	if err := p.claimStack(false); err != nil {
+		return result, err
+	}
+	c, number := p.content(target.Number), p.release.NextRevision
+	if result.Plan, err = p.preview(c, p.keepClaimSizes(c.Spec), r.Plan); err != nil {
+		return result, err
+	}
+	steps := []appspec.Step{newStep(appspec.StepDeploy, number)}
+	if r.WithData {
+		restores, err := p.planRestores(target.Number)
+		if err != nil {
+			return result, fmt.Errorf("cannot restore the data of revision %d: %w", target.Number, err)
+		}
+		result.Volumes = restores.refs
+		steps = slices.Insert(steps, 0, newStep(appspec.StepStop, number), newStep(appspec.StepRestore, target.Number))
+	}
+	p.begin(appspec.OpRollback, number, r.Options)
+	p.release.Operation.Steps = p.withHooks(c, number, appspec.PreRollback, appspec.PostRollback, steps...)
+	p.addRevision(c, appspec.Revision{Status: appspec.PendingRollback, RollbackTo: target.Number, Description: r.Description})
+	result.Operation = p.release.Operation
+	return result, nil
+}
+
+func (p *Planner) rollbackTarget(r appspec.Rollback) (*appspec.Revision, error) {
+	number := cmp.Or(r.To, p.defaultTarget(r.WithData))
+	switch target := p.revision(number); {
+	case number == 0 && r.WithData:
+		return nil, apierr.Precondition(`release %s has no snapshot: only "shoal app upgrade --snapshot" takes one`, p.Name)
+	case number == 0:
+		return nil, apierr.Precondition(`release %s has no earlier revision that succeeded: see "shoal app history %[1]s"`, p.Name)
+	case target == nil:
+		return nil, revisionNotFound(p.Name, number)
+	case r.WithData && target.Snapshot == nil:
+		return nil, apierr.Precondition(`revision %d of release %s has no snapshot: see "shoal app history %[2]s", or omit --with-data`, number, p.Name)
+	default:
+		return target, nil
+	}
+}
+
+// defaultTarget returns the revision that a rollback without a number goes to, or 0.
+func (p *Planner) defaultTarget(withData bool) uint64 {
+	latest := p.release.Latest().Number
+	for _, r := range slices.Backward(p.release.History) {
+		succeeded := r.Status == appspec.Deployed || r.Status == appspec.Superseded
+		if withData && r.Snapshot != nil || !withData && (succeeded && r.Number < latest || r.Status == appspec.Uninstalled) {
+			return r.Number
+		}
+	}
+	return 0
+}
+
+// Uninstall plans to remove the release's stack.
+func (p *Planner) Uninstall(u appspec.Uninstall) (result appspec.Result, err error) {
+	if err := p.checkInstalled(); err != nil {
+		return result, err
+	}
+	r := p.release
+	p.begin(appspec.OpUninstall, r.Latest().Number, u.Options)
+	r.KeepHistory = u.KeepHistory
+	if r.OwnsStack {
+		r.Operation.Steps = []appspec.Step{newStep(appspec.StepRemove, r.Latest().Number)}
+	}
+	if r.OwnsStack && r.Applied != 0 {
+		c := p.content(r.Applied)
+		r.Operation.Steps = p.withHooks(c, r.Applied, appspec.PreDelete, appspec.PostDelete, r.Operation.Steps...)
+		if len(p.hookSteps(c, r.Applied, appspec.PostDelete)) > 0 { // they recreate networks and secrets
+			r.Operation.Steps = append(r.Operation.Steps, newStep(appspec.StepRemove, r.Applied))
+		}
+	}
+	if u.Description != "" {
+		p.latest().Description = u.Description
+	}
+	return appspec.Result{Operation: r.Operation, Volumes: p.volumeNames()}, nil
+}
+
+// Test plans to run test hooks.
+func (p *Planner) Test(t appspec.Test) (result appspec.Result, err error) {
+	if err := p.checkInstalled(); err != nil {
+		return result, err
+	}
+	applied := p.release.Applied
+	if applied == 0 {
+		return result, apierr.Precondition(`release %s is not deployed: see "shoal app status %[1]s"`, p.Name)
+	}
+	p.begin(appspec.OpTest, applied, t.Options)
+	steps := p.hookSteps(p.content(applied), applied, appspec.OnTest)
+	for _, name := range t.Names {
+		if !slices.ContainsFunc(steps, func(s appspec.Step) bool { return s.Hook == name }) {
+			return result, apierr.Invalid(`release %s has no test %q: see "shoal app get hooks %[1]s"`, p.Name, name)
+		}
+	}
+	p.release.Operation.Steps = slices.DeleteFunc(steps, func(s appspec.Step) bool { return len(t.Names) > 0 && !slices.Contains(t.Names, s.Hook) })
+	return appspec.Result{Operation: p.release.Operation}, nil
+}
+
+// PlanCancel makes the operation in progress fail.
+func PlanCancel(v *state.View, name string) ([]state.Change, error) {
+	r, err := Find(v, name)
+	if err != nil {
+		return nil, err
+	}
+	if r.Operation.Done() {
+		return nil, apierr.Conflict("release %s has no operation in progress", name)
+	}
+	if s := currentStep(&r.Operation); s != nil && s.State != appspec.StepPending && (s.Type == appspec.StepRestore || s.Type == appspec.StepRemove) {
+		return nil, apierr.Conflict("release %s is at the step %q, which cannot be cancelled: wait for it", name, s)
+	}
+	next := *r
+	next.Cancelled = true
+	return []state.Change{state.Put(&next)}, nil
+}

@@ -1,0 +1,132 @@
+package release
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"shoal/api/appspec"
+	"shoal/api/stackspec"
+	"shoal/api/volumespec"
+	"shoal/internal/id"
+	"shoal/manager/controller"
+	"shoal/manager/query"
+	"shoal/manager/stack/deploy"
+	"shoal/raftstore/state"
+)
+
+// stackRollsBack reports whether the stack undoes a failure itself. An adopted stack has
+// no revision of the release to return to.
+func (p *Planner) stackRollsBack() bool { return p.release.Atomic && !p.release.OwnsStack }
+
+func (p *Planner) startDeploy(s *appspec.Step) error {
+	d := stackspec.Deploy{Spec: p.keepClaimSizes(p.content(s.Revision).Spec), Prune: true, Atomic: p.stackRollsBack(), Timeout: p.release.Operation.Timeout}
+	plan, err := deploy.PlanDeploy(p.v, p.Name, &d, nil, p.now, id.New)
+	if err != nil {
+		return err
+	}
+	p.add(plan.Changes...)
+	p.release.Applied, p.release.DataRestored = s.Revision, false
+	return nil
+}
+
+// keepClaimSizes lets an older spec apply to claims that have grown since.
+func (p *Planner) keepClaimSizes(spec stackspec.Spec) stackspec.Spec {
+	spec.Claims = slices.Clone(spec.Claims)
+	for i, c := range spec.Claims {
+		if old := p.v.VolumeClaim(c.Name); old != nil {
+			spec.Claims[i].Size = max(c.Size, old.Spec.Size)
+		}
+	}
+	return spec
+}
+
+func (p *Planner) checkDeployed(s *appspec.Step) (done bool, err error) {
+	services := p.content(s.Revision).Spec.Services
+	if len(services) == 0 {
+		return true, nil
+	}
+	stack := p.v.Stack(p.Name)
+	if stack == nil {
+		return false, errInterference
+	}
+	if p.stackRollsBack() && stack.Phase != stackspec.Deployed {
+		return p.checkAdopted(s, stack)
+	}
+	// The services are judged even if the stack is deployed, which an unchanged one remains.
+	waiting := ""
+	for _, want := range services {
+		service := p.v.ServiceByName(want.Name)
+		if service == nil {
+			return false, fmt.Errorf("service %s: %w", want.Name, errInterference)
+		}
+		progress, due := query.Judge(p.v, service, p.now)
+		p.due = controller.Earlier(p.due, due)
+		text := "service " + want.Name + ": " + cmp.Or(progress.Message, "not stable yet")
+		if progress.Failed {
+			return false, errors.New(text)
+		}
+		if !progress.Converged {
+			waiting = cmp.Or(waiting, text)
+		}
+	}
+	if waiting == "" && stack.Phase != stackspec.Deploying {
+		return true, nil
+	}
+	return false, p.interrupted(s, cmp.Or(waiting, "the stack has not converged"))
+}
+
+// checkAdopted waits while the stack controller deploys or rolls back.
+func (p *Planner) checkAdopted(s *appspec.Step, stack *state.Stack) (done bool, err error) {
+	switch {
+	case stack.Phase == stackspec.RolledBack:
+		p.release.Applied, p.release.Operation.RolledBack = 0, true
+		return false, errors.New(stack.Message)
+	case stack.Phase == stackspec.Failed:
+		return false, errors.New(stack.Message)
+	case p.release.Cancelled || p.reached(s.StartedAt.Add(2*p.release.Operation.Timeout)):
+		return false, p.interrupted(s, "the stack is "+string(stack.Phase))
+	}
+	return false, nil
+}
+
+// startStop removes all services, so that no version runs on the data of another.
+func (p *Planner) startStop(s *appspec.Step) {
+	for service := range p.v.ServicesOfStack(p.Name) {
+		s.IDs = append(s.IDs, service.ID)
+		p.add(state.Delete(state.KindService, service.ID))
+	}
+	// The claims must not follow their services into the trash. The deploy resets this.
+	for claim := range p.v.VolumeClaims() {
+		if claim.Spec.Labels[stackspec.Label] == p.Name && claim.Spec.OnDelete == volumespec.Delete {
+			next := *claim
+			next.Spec.OnDelete = volumespec.Keep
+			p.add(state.Put(&next))
+		}
+	}
+}
+
+func (p *Planner) checkStopped(s *appspec.Step) (done bool, err error) {
+	if !slices.ContainsFunc(s.IDs, func(id string) bool { return query.MayRun(p.v, id) }) {
+		return true, nil
+	}
+	return false, p.interrupted(s, "tasks are still running")
+}
+
+func (p *Planner) startRemove() {
+	changes, _ := deploy.PlanStackRemoval(p.v, p.Name, p.now) // fails only if there is no stack
+	p.add(changes...)
+	p.release.Applied, p.release.OwnsStack = 0, false
+	if p.release.Operation.Type == appspec.OpUninstall {
+		p.latest().Status = appspec.Uninstalling
+	}
+}
+
+func (p *Planner) checkRemoved(s *appspec.Step) (done bool, err error) {
+	stack := p.v.Stack(p.Name)
+	if stack == nil {
+		return true, nil
+	}
+	return false, p.interrupted(s, cmp.Or(stack.Waits, "tasks are still running"))
+}

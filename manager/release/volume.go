@@ -1,0 +1,203 @@
+package release
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"shoal/api/appspec"
+	"shoal/api/stackspec"
+	"shoal/api/volumespec"
+	"shoal/internal/apierr"
+	"shoal/manager/binding"
+	"shoal/manager/query"
+	"shoal/raftstore/state"
+)
+
+// volumesOf returns the volumes that the services of spec have used, except external ones.
+func volumesOf(v *state.View, spec *stackspec.Spec) (volumes []*state.PersistentVolume) {
+	for volume := range v.PersistentVolumes("") {
+		if !volume.Live() || volume.Location.ID == "" || slices.Contains(spec.ExternalVolumes, volume.Name) {
+			continue
+		}
+		claimed := volume.Claimed && slices.ContainsFunc(spec.Claims, func(c volumespec.Claim) bool { return c.Name == volume.Name })
+		if claimed || slices.ContainsFunc(spec.Services, func(s stackspec.Service) bool { return binding.UsedBy(volume, &s.ServiceSpec) }) {
+			volumes = append(volumes, volume)
+		}
+	}
+	return volumes
+}
+
+// volumeNames returns the names of the volumes of all stored revisions.
+func (p *Planner) volumeNames() (names []string) {
+	for _, r := range p.release.History {
+		for _, volume := range volumesOf(p.v, new(withHookServices(p.content(r.Number)))) {
+			names = append(names, volume.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// volumePlan is a set of volume operations that has not been committed.
+type volumePlan struct {
+	changes    []state.Change
+	operations []string
+	refs       []string
+}
+
+func (vp *volumePlan) include(op *state.VolumeOperation) {
+	vp.operations = append(vp.operations, op.ID)
+	for _, part := range op.Parts {
+		vp.refs = append(vp.refs, part.Ref)
+	}
+	slices.Sort(vp.refs)
+}
+
+func (p *Planner) snapshotName(revision uint64) string {
+	return fmt.Sprintf("release-%d-%.8s", revision, p.ID)
+}
+
+// planSnapshots captures the volumes of a revision. Those that share a task are captured
+// at the same instant.
+func (p *Planner) planSnapshots(revision uint64) (plan volumePlan, err error) {
+	spec := &p.content(revision).Spec
+	for _, s := range spec.Services {
+		for _, m := range binding.Mounts(&s.TaskTemplate) {
+			if m.Remote && !slices.Contains(spec.ExternalVolumes, m.Source) {
+				return plan, apierr.Invalid("volume %s has a driver or driver options, so shoal cannot copy it: make it external, or omit --snapshot", m.Source)
+			}
+		}
+	}
+	planner, err := p.Volumes(p.v, p.ID+"/snapshot", p.now)
+	if err != nil {
+		return plan, err
+	}
+	for _, group := range groupBySlot(volumesOf(p.v, spec)) {
+		request := volumespec.CreateSnapshot{Name: p.snapshotName(revision)}
+		for _, volume := range group[1:] {
+			request.With = append(request.With, volume.ID)
+		}
+		op, err := planner.Snapshot(group[0].ID, request)
+		if err != nil {
+			return plan, err
+		}
+		plan.include(op)
+	}
+	plan.changes = planner.Changes()
+	return plan, nil
+}
+
+// groupBySlot groups the volumes that share a slot, directly or through each other.
+func groupBySlot(volumes []*state.PersistentVolume) (groups [][]*state.PersistentVolume) {
+	for _, volume := range volumes {
+		shares := func(other *state.PersistentVolume) bool {
+			return slices.ContainsFunc(other.Slots, func(slot string) bool { return slices.Contains(volume.Slots, slot) })
+		}
+		var merged []*state.PersistentVolume
+		groups = slices.DeleteFunc(groups, func(group []*state.PersistentVolume) bool {
+			if !slices.ContainsFunc(group, shares) {
+				return false
+			}
+			merged = append(merged, group...)
+			return true
+		})
+		groups = append(groups, append(merged, volume))
+	}
+	return groups
+}
+
+func (p *Planner) planRestores(revision uint64) (plan volumePlan, err error) {
+	planner, err := p.Volumes(p.v, p.ID+"/restore", p.now)
+	if err != nil {
+		return plan, err
+	}
+	snapshot := p.revision(revision).Snapshot
+	for _, volumeID := range snapshot.VolumeIDs {
+		volume := p.v.PersistentVolume(volumeID)
+		if volume == nil || !volume.Live() {
+			return plan, apierr.Precondition(`volume %s has been removed: restore the others with "shoal volume snapshot restore VOLUME %s"`, volumeID, snapshot.Name)
+		}
+		op, err := planner.RestoreSnapshot(volume, snapshot.Name)
+		if err != nil {
+			return plan, err
+		}
+		plan.include(op)
+	}
+	plan.changes = planner.Changes()
+	return plan, nil
+}
+
+func (p *Planner) startVolumes(s *appspec.Step, planFor func(revision uint64) (volumePlan, error)) error {
+	plan, err := planFor(s.Revision)
+	if err != nil {
+		return err
+	}
+	p.add(plan.changes...)
+	s.IDs = plan.operations
+	return nil
+}
+
+// volumeResults returns the volumes whose operation succeeded, once all have ended. Volume
+// operations limit their own time.
+func (p *Planner) volumeResults(s *appspec.Step) (succeeded []string, done bool, err error) {
+	var failures []string
+	for _, id := range s.IDs {
+		switch op := p.v.VolumeOperation(id); {
+		case op == nil:
+			failures = append(failures, "the result of volume operation "+id+" is no longer stored")
+		case !op.Done:
+			return nil, false, nil
+		case op.Error != "":
+			failures = append(failures, "volume "+op.Parts[0].Ref+": "+op.Error)
+		default:
+			for _, part := range op.Parts {
+				succeeded = append(succeeded, part.VolumeID)
+			}
+		}
+	}
+	if len(failures) > 0 {
+		err = errors.New(strings.Join(failures, "; "))
+	}
+	return succeeded, true, err
+}
+
+func (p *Planner) checkSnapshots(s *appspec.Step) (done bool, err error) {
+	volumeIDs, done, err := p.volumeResults(s)
+	snapshot := &appspec.Snapshot{Name: p.snapshotName(s.Revision), VolumeIDs: volumeIDs, TakenAt: s.StartedAt}
+	switch {
+	case err != nil:
+		p.removeSnapshots(snapshot)
+	case done:
+		p.revision(s.Revision).Snapshot = snapshot
+	}
+	return done, err
+}
+
+func (p *Planner) checkRestores(s *appspec.Step) (done bool, err error) {
+	volumeIDs, done, err := p.volumeResults(s)
+	p.release.DataRestored = p.release.DataRestored || len(volumeIDs) > 0
+	if err != nil && len(volumeIDs) > 0 {
+		var refs []string
+		for _, id := range volumeIDs {
+			if volume := p.v.PersistentVolume(id); volume != nil {
+				refs = append(refs, query.VolumeRef(p.v, volume))
+			}
+		}
+		err = fmt.Errorf("%w; only %s could be restored", err, strings.Join(refs, ", "))
+	}
+	return done, err
+}
+
+// removeSnapshots leaves those that are in use or already gone.
+func (p *Planner) removeSnapshots(snapshot *appspec.Snapshot) {
+	planner, err := p.Volumes(p.v, p.ID, p.now)
+	if err != nil {
+		return
+	}
+	for _, volumeID := range snapshot.VolumeIDs {
+		_ = planner.RemoveSnapshot(volumeID, snapshot.Name)
+	}
+	p.add(planner.Changes()...)
+}
