@@ -1,9 +1,11 @@
 package source
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -12,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ProtonMail/go-crypto/openpgp/armor"
 	pgperrors "github.com/ProtonMail/go-crypto/openpgp/errors"
 	helmchart "helm.sh/helm/v4/pkg/chart/v2"
 	"helm.sh/helm/v4/pkg/provenance"
@@ -65,7 +68,25 @@ func (s *Signer) sign(a *archive, metadata *helmchart.Metadata) ([]byte, error) 
 	if err != nil {
 		return nil, fmt.Errorf("sign %s: %w", a.name, err)
 	}
-	return []byte(signed), nil
+	return withArmorChecksum(signed)
+}
+
+// withArmorChecksum encodes the signature of a signed message again, with the optional
+// checksum line. Without it, GnuPG 2.2 rejects signatures whose base64 has no padding.
+func withArmorChecksum(signed string) ([]byte, error) {
+	start := strings.LastIndex(signed, "\n-----BEGIN ") + 1
+	signature, err := armor.Decode(strings.NewReader(signed[start:]))
+	if err != nil {
+		return nil, err
+	}
+	out := bytes.NewBufferString(signed[:start])
+	w, err := armor.EncodeWithChecksumOption(out, signature.Type, signature.Header, true)
+	if err != nil {
+		return nil, err
+	}
+	_, err = io.Copy(w, signature.Body)
+	err = errors.Join(err, w.Close())
+	return append(out.Bytes(), '\n'), err
 }
 
 // defaultKeyring returns the file in which GnuPG keeps public keys.

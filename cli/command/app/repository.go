@@ -13,7 +13,7 @@ import (
 func repositoryCommands(s *command.Shell) []*command.Command {
 	return []*command.Command{
 		bundleCommand(s), dependencyCommand(s), packageCommand(s), pullCommand(s), pushCommand(s),
-		showCommand(s), verifyCommand(s),
+		repoCommand(s), searchCommand(s), showCommand(s), verifyCommand(s),
 	}
 }
 
