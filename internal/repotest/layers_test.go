@@ -175,6 +175,8 @@ func homes() map[string][]string {
 		"github.com/docker/cli":               {"cli"},
 		"github.com/moby/term":                {"cli"},
 		"github.com/moby/patternmatcher":      {"cli/build"},
+		"github.com/ProtonMail/go-crypto":     {"cli/chart/source"},
+		"oras.land/oras-go":                   {"cli/chart/source"},
 		"github.com/robfig/cron":              {"api/jobspec"},
 		"github.com/urfave/cli":               {"cli/command"},
 		"github.com/compose-spec/compose-go":  {"cli/compose"},
