@@ -3,29 +3,33 @@ package chart
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"maps"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"text/template"
+
+	"helm.sh/helm/v4/pkg/chart/common"
+	"helm.sh/helm/v4/pkg/chart/common/util"
+	helmchart "helm.sh/helm/v4/pkg/chart/v2"
+	chartutil "helm.sh/helm/v4/pkg/chart/v2/util"
+	"helm.sh/helm/v4/pkg/engine"
 
 	"shoal/api/appspec"
+	"shoal/cli/chart/internal/assemble"
 )
 
-// ValueFlags are the values given on the command line, in Helm's syntax.
-type ValueFlags struct{ Files, Set, SetString, SetFile, SetJSON, SetLiteral []string }
-
-// Reuse selects what an upgrade keeps of the previous revision's values.
-type Reuse int
-
-// The modes of Helm's upgrade command.
-const (
-	ReuseDefault         Reuse = iota // the previous values, unless new ones are given
-	ReuseValues                       // --reuse-values
-	ResetValues                       // --reset-values
-	ResetThenReuseValues              // --reset-then-reuse-values
-)
+// maxRenderedBytes limits the output of all templates.
+const maxRenderedBytes = 8 << 20
 
 // RenderOptions describe the revision to render.
 type RenderOptions struct {
 	Release  string
-	Revision uint64
+	Revision uint64 // the default is 1
 	Upgrade  bool
 
 	Values ValueFlags
@@ -43,9 +47,197 @@ type RenderOptions struct {
 type Rendered struct {
 	Content  appspec.Content
 	Warnings []string
+
+	templates []assemble.Template
 }
 
-// Render renders a chart.
-func Render(context.Context, *Chart, RenderOptions) (*Rendered, error) {
-	return nil, errors.ErrUnsupported
+// Render renders a chart. Its errors and warnings contain no sensitive values.
+func Render(ctx context.Context, c *Chart, o RenderOptions) (*Rendered, error) {
+	if c.helm.Metadata.Type == libraryType {
+		return nil, fmt.Errorf("%s is a library chart, which cannot be installed: add it to the dependencies of another chart", c.helm.Name())
+	}
+	r := &renderer{RenderOptions: o, source: c}
+	if err := r.run(ctx); err != nil {
+		return nil, err
+	}
+	return &r.out, nil
+}
+
+// renderer holds the state of one call to Render or Lint.
+type renderer struct {
+	RenderOptions
+	source *Chart
+	// missing, if set, receives the messages of "required" instead of failing.
+	missing *[]string
+
+	chart     *helmchart.Chart // a copy with only the enabled subcharts
+	root      *assemble.Chart
+	supplied  values
+	sensitive sensitive
+	out       Rendered
+}
+
+func (r *renderer) run(ctx context.Context) (err error) {
+	logged := captureWarnings(func() {
+		if err = r.prepare(); err == nil {
+			err = r.render(ctx)
+		}
+	})
+	r.out.Warnings = slices.Concat(r.source.warnings, logged, r.out.Warnings)
+	for i, warning := range r.out.Warnings {
+		r.out.Warnings[i] = r.sensitive.mask(warning)
+	}
+	if err != nil {
+		return errors.New(r.sensitive.mask(err.Error()))
+	}
+	metadata := r.source.helm.Metadata
+	r.out.Content.Chart = appspec.Chart{Name: metadata.Name, Version: metadata.Version, AppVersion: metadata.AppVersion, Digest: r.source.digest}
+	r.out.Content.Sensitive = r.sensitive.sorted()
+	return nil
+}
+
+// prepare computes the values and selects the subcharts.
+func (r *renderer) prepare() error {
+	if !regexp.MustCompile(`^[a-zA-Z0-9]([-_]*[a-zA-Z0-9])*$`).MatchString(r.Release) {
+		return fmt.Errorf("invalid release name %q: use letters, digits, '-' and '_', starting and ending with a letter or digit", r.Release)
+	}
+	given, err := r.Values.merge(r.Stdin)
+	if err != nil {
+		return err
+	}
+	if r.chart, err = clone(r.source.helm); err != nil {
+		return err
+	}
+	if err := checkDependencies(r.chart, nil); err != nil {
+		return err
+	}
+	if r.supplied, err = reuseValues(r.chart, given, r.RenderOptions); err != nil {
+		return err
+	}
+	if r.out.Content.Values, err = encodeValues(r.supplied); err != nil {
+		return err
+	}
+	if err := chartutil.ProcessDependencies(r.chart, r.supplied); err != nil {
+		return fmt.Errorf("invalid values for a subchart: %w", err)
+	}
+	if r.root, err = instances(r.chart, nil); err != nil {
+		return err
+	}
+	addMarkers(r.chart)
+	computed, err := util.CoalesceValues(r.chart, r.supplied)
+	if err != nil {
+		return fmt.Errorf("invalid values for a subchart: %w", err)
+	}
+	r.sensitive.addValues(computed.AsMap(), false)
+	if err := checkSchemas(r.chart, computed.AsMap(), "", &r.sensitive); err != nil && !r.SkipSchemaValidation {
+		return err
+	}
+	r.out.Content.Computed, err = encodeValues(computed)
+	return err
+}
+
+// render runs the templates, and runs them again if their output shows that a lookup
+// meant an object with another name.
+func (r *renderer) render(ctx context.Context) error {
+	l := &lookups{release: r.Release, stored: r.Lookup, charts: map[string]*assemble.Chart{}, current: r.root}
+	for _, c := range r.root.All() {
+		l.charts[c.Path] = c
+	}
+	for _, data := range r.Lookup.Secrets {
+		r.sensitive.add(string(data))
+	}
+	for {
+		if err := r.execute(ctx, l); err != nil {
+			return err
+		}
+		if r.chart.Metadata.Type == libraryType || r.missing != nil && len(*r.missing) > 0 {
+			return nil
+		}
+		result, err := assemble.Stack(ctx, r.Release, r.root)
+		r.sensitive.addRendered(result)
+		if l.names == nil && l.outdated(result.Names) {
+			l.names = result.Names
+			continue
+		}
+		r.out.Content.Spec, r.out.Content.Hooks, r.out.Warnings = result.Spec, result.Hooks, result.Warnings
+		return err
+	}
+}
+
+func (r *renderer) execute(ctx context.Context, l *lookups) error {
+	release := common.ReleaseOptions{
+		Name: r.Release, Namespace: r.Release, Revision: int(max(r.Revision, 1)), //nolint:gosec // a count of operations
+		IsInstall: !r.Upgrade, IsUpgrade: r.Upgrade,
+	}
+	top, err := util.ToRenderValuesWithSchemaValidation(r.chart, r.supplied, release, nil, true)
+	if err != nil {
+		return err
+	}
+	l.answered = map[assemble.Ref]string{}
+	funcs := template.FuncMap{"lookup": l.lookup, enterFunc: l.enter}
+	if r.missing != nil {
+		funcs["required"] = r.noteRequired
+	}
+	output, err := engine.Engine{CustomTemplateFuncs: funcs}.RenderWithContext(ctx, r.chart, top)
+	if err != nil {
+		return err
+	}
+	return r.collect(output)
+}
+
+// collect assigns the output of each template to its chart.
+func (r *renderer) collect(output map[string]string) error {
+	r.out.templates = nil
+	names, size := slices.Sorted(maps.Keys(output)), 0
+	for _, c := range r.root.All() {
+		c.Templates = nil
+		for _, name := range names {
+			text := output[name]
+			if !strings.HasPrefix(name, c.Path+"/templates/") || strings.TrimSpace(text) == "" {
+				continue
+			}
+			if size += len(text); size > maxRenderedBytes {
+				return fmt.Errorf("%s: the templates render more than %d MiB: put large files in an image", name, maxRenderedBytes>>20)
+			}
+			if !strings.HasSuffix(name, notesFile) {
+				c.Templates = append(c.Templates, assemble.Template{Name: name, Text: text})
+			}
+		}
+		r.out.templates = append(r.out.templates, c.Templates...)
+	}
+	r.out.Content.Notes = output[r.root.Path+"/templates/"+notesFile]
+	r.out.Content.Manifest = manifest(r.out.templates)
+	return nil
+}
+
+// manifest joins templates. It keeps their leading lines, so that the line numbers in
+// messages count from the line after the "# Source:" header.
+func manifest(templates []assemble.Template) string {
+	var out strings.Builder
+	for _, t := range templates {
+		fmt.Fprintf(&out, "---\n# Source: %s\n%s%s", t.Name, t.Text, finalNewline([]byte(t.Text)))
+	}
+	return out.String()
+}
+
+// Show returns the manifest of the templates that match the patterns, which are
+// relative to the chart, such as templates/*.yaml.
+func (r *Rendered) Show(patterns []string) (string, error) {
+	var selected []assemble.Template
+	for _, pattern := range patterns {
+		matched := false
+		for _, t := range r.templates {
+			_, name, _ := strings.Cut(t.Name, "/")
+			if ok, _ := path.Match(path.Clean(filepath.ToSlash(pattern)), name); !ok {
+				continue
+			}
+			if matched = true; !slices.Contains(selected, t) {
+				selected = append(selected, t)
+			}
+		}
+		if !matched {
+			return "", fmt.Errorf("no template with output matches %q: use a path such as templates/web.yaml or charts/db/templates/*", pattern)
+		}
+	}
+	return manifest(selected), nil
 }

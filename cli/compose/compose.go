@@ -64,13 +64,17 @@ func Load(ctx context.Context, o Options) (*Project, error) {
 	if err != nil {
 		return nil, err
 	}
+	return in.load(ctx, o.Stack)
+}
+
+func (in *input) load(ctx context.Context, stack string) (*Project, error) {
 	s := newScan(in)
 	s.main()
 	s.chains()
 	if err := s.report.err(); err != nil {
 		return nil, err
 	}
-	name := cmp.Or(o.Stack, s.name, in.env[projectName])
+	name := cmp.Or(stack, s.name, in.env[projectName])
 	if err := checkStackName(name); err != nil {
 		return nil, err
 	}

@@ -163,7 +163,7 @@ const maxRead = 64 << 20
 
 // variables adds those of a file to vars.
 func (c *converter) variables(name, format string, vars types.Mapping, look func(string) (string, bool)) error {
-	content, err := readFile(name, maxFile)
+	content, err := c.in.readFile(name, maxFile)
 	if err != nil {
 		return err
 	}
@@ -173,6 +173,9 @@ func (c *converter) variables(name, format string, vars types.Mapping, look func
 	if format != "raw" {
 		if format != "" {
 			return fmt.Errorf("unknown format %q: use raw or omit it", format)
+		}
+		if c.in.rendered != nil {
+			return literalVariables(content, name, vars)
 		}
 		return discreet(dotenv.ParseWithFormat(bytes.NewReader(content), filepath.Base(name), vars, look, ""))
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/cli"
 	"github.com/compose-spec/compose-go/v2/dotenv"
 	"github.com/compose-spec/compose-go/v2/types"
+	"go.yaml.in/yaml/v4"
 )
 
 // maxFile bounds each file that is read: large stacks have 100 KiB.
@@ -25,6 +26,8 @@ type input struct {
 	env      types.Mapping
 	profiles []string
 	raw      bool // variables are left as they are
+	// rendered is set when the documents come from a chart. It replaces the file system.
+	rendered *Rendered
 }
 
 // document is a compose file that has been read.
@@ -32,6 +35,7 @@ type document struct {
 	name    string // as the user calls it
 	path    string // absolute, or "-"
 	content []byte
+	node    *yaml.Node // of a rendered document: the content, with its original line numbers
 }
 
 func gather(o Options) (*input, error) {

@@ -38,7 +38,11 @@ func merge(ctx context.Context, in *input) (model map[string]any, p *types.Proje
 		o.SkipNormalization, o.SkipConsistencyCheck, o.SkipDefaultValues = true, true, true
 		o.SkipResolveEnvironment, o.SkipResolveLabels = true, true
 		o.Profiles, o.SkipInterpolation = in.profiles, in.raw
+		o.ResolvePaths = in.rendered == nil
 		o.Interpolate.Substitute = func(text string, look template.Mapping) (string, error) {
+			if in.rendered != nil { // interpolation still has to convert strings to numbers and booleans
+				return text, nil
+			}
 			return template.SubstituteWithOptions(text, func(name string) (string, bool) {
 				if name == projectName {
 					return stack, true

@@ -66,7 +66,7 @@ func strayOptions(v types.ServiceVolumeConfig) string {
 }
 
 func (c *converter) bind(p path, v types.ServiceVolumeConfig, m *mount.Mount) {
-	if strings.HasPrefix(m.Source, c.in.dir+string(filepath.Separator)) {
+	if c.in.rendered == nil && strings.HasPrefix(m.Source, c.in.dir+string(filepath.Separator)) {
 		at := c.origin.findText(p, v.Target)
 		c.report.notes = append(c.report.notes, finding{at, p, m.Source + " is a bind mount and must exist on every node that runs a task; use configs to distribute files"})
 	}

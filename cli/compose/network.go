@@ -103,7 +103,7 @@ func (c *converter) networks() (out []network.CreateRequest) {
 		}
 		p := at("networks", key)
 		name := c.networkName(key, n)
-		if other, ok := names[name]; ok {
+		if other, ok := names[name]; ok && !c.sharesExternal(key, other) {
 			c.fail(p, "network %s has the same name, %s: rename one", other, name)
 		}
 		names[name] = key

@@ -108,7 +108,7 @@ func (c *converter) content(o object) ([]byte, bool) {
 		}
 		return []byte(value), ok
 	case o.File != "":
-		data, err := readFile(o.File, o.most)
+		data, err := c.in.readFile(o.File, o.most)
 		if err != nil {
 			c.fail(o.path.next("file"), "%s: %v", c.in.short(o.File), err)
 		}

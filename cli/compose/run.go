@@ -109,7 +109,7 @@ func (c *converter) lists(p path, s types.ServiceConfig, r *runspec.Spec) {
 		r.ExposedPorts = append(r.ExposedPorts, ports...)
 	}
 	for _, text := range s.SecurityOpt {
-		opt, err := option.Security(text, func(name string) ([]byte, error) { return readFile(absolute(c.in.dir, name), maxFile) })
+		opt, err := option.Security(text, func(name string) ([]byte, error) { return c.in.readFile(absolute(c.in.dir, name), maxFile) })
 		if err != nil {
 			c.failAt(p.next("security_opt"), text, "%v", err)
 		}

@@ -80,6 +80,9 @@ func (s *scan) file(d document, dir string, env types.Mapping, extended bool) {
 			s.syntax(src, err)
 			return
 		}
+		if d.node != nil {
+			node = *d.node
+		}
 		r := &reader{scan: s, source: src, env: env}
 		value, ok := r.value(&node, "", 0).(map[string]any)
 		switch {

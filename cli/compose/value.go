@@ -170,7 +170,7 @@ func (r *reader) typed(n *yaml.Node, p path, v any) {
 
 // fill puts variables into a text.
 func (r *reader) fill(n *yaml.Node, p path, text string) string {
-	if !strings.Contains(text, "$") {
+	if r.in.rendered != nil || !strings.Contains(text, "$") {
 		return text
 	}
 	if strings.Count(text, "$") > maxDollars || strings.Count(text, "${") > maxVariables || nesting(text) > maxNested {

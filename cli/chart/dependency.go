@@ -1,0 +1,104 @@
+package chart
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	helmchart "helm.sh/helm/v4/pkg/chart/v2"
+	chartutil "helm.sh/helm/v4/pkg/chart/v2/util"
+	kubeyaml "k8s.io/apimachinery/pkg/util/yaml"
+
+	"shoal/cli/chart/internal/assemble"
+)
+
+const libraryType = "library"
+
+// clone copies what rendering changes, so that a chart can be rendered more than once.
+func clone(c *helmchart.Chart) (*helmchart.Chart, error) {
+	out, metadata := *c, *c.Metadata
+	out.Metadata, metadata.Dependencies = &metadata, nil
+	for _, d := range c.Metadata.Dependencies {
+		metadata.Dependencies = append(metadata.Dependencies, new(*d))
+	}
+	var err error
+	if out.Values, err = parseValues(valuesFile, rawFile(c, valuesFile)); err != nil {
+		return nil, err
+	}
+	out.SetDependencies()
+	for _, sub := range c.Dependencies() {
+		copied, err := clone(sub)
+		if err != nil {
+			return nil, err
+		}
+		out.AddDependency(copied)
+	}
+	return &out, nil
+}
+
+func satisfies(c *helmchart.Chart, d *helmchart.Dependency) bool {
+	return c.Name() == d.Name && chartutil.IsCompatibleRange(d.Version, c.Metadata.Version)
+}
+
+// checkDependencies verifies that charts/ has what Chart.yaml asks for. Named templates
+// are global, so a subchart may rely on a library that one of its parents contains.
+func checkDependencies(c *helmchart.Chart, libraries []*helmchart.Chart) error {
+	for _, sub := range c.Dependencies() {
+		if sub.Metadata.Type == libraryType {
+			libraries = append(slices.Clip(libraries), sub)
+		}
+	}
+	for _, d := range c.Metadata.Dependencies {
+		if d.Version == "" { // Helm would ignore the dependency's alias
+			d.Version = ">=0.0.0-0"
+		}
+		if !slices.ContainsFunc(slices.Concat(c.Dependencies(), libraries), func(sub *helmchart.Chart) bool { return satisfies(sub, d) }) {
+			return missingDependency(c, d)
+		}
+	}
+	for _, sub := range c.Dependencies() {
+		if err := checkDependencies(sub, libraries); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func missingDependency(c *helmchart.Chart, d *helmchart.Dependency) error {
+	problem := "is missing from charts/"
+	for _, sub := range c.Dependencies() {
+		if sub.Name() == d.Name {
+			problem = "does not match version " + sub.Metadata.Version + " in charts/"
+		}
+	}
+	return fmt.Errorf("%s/%s: dependency %s %s %s: run 'shoal app dependency build' for chart %s",
+		c.ChartFullPath(), chartFile, d.Name, d.Version, problem, c.Name())
+}
+
+// instances describes a chart whose dependencies have been processed.
+func instances(c *helmchart.Chart, parent *assemble.Chart) (*assemble.Chart, error) {
+	out := &assemble.Chart{Path: c.ChartFullPath(), Name: c.Name(), Parent: parent, Files: map[string][]byte{}}
+	var original helmchart.Metadata // Helm has replaced the name with the alias
+	if err := kubeyaml.Unmarshal(rawFile(c, chartFile), &original); err == nil && original.Validate() == nil && original.Name != c.Name() {
+		out.Name, out.Alias = original.Name, c.Name()
+	}
+	for _, f := range c.Files {
+		if strings.HasPrefix(f.Name, "crds/") && slices.Contains([]string{".yaml", ".yml", ".json"}, path.Ext(f.Name)) {
+			return nil, fmt.Errorf("%s/%s: Kubernetes manifests are not supported yet: remove crds/", out.Path, f.Name)
+		}
+		out.Files[f.Name] = f.Data
+	}
+	subcharts := slices.SortedFunc(slices.Values(c.Dependencies()), func(a, b *helmchart.Chart) int { return strings.Compare(a.Name(), b.Name()) })
+	for i, sub := range subcharts {
+		if i > 0 && subcharts[i-1].Name() == sub.Name() {
+			return nil, fmt.Errorf("%s/charts has more than one chart named %s: remove one, or run 'shoal app dependency build'", out.Path, sub.Name())
+		}
+		instance, err := instances(sub, out)
+		if err != nil {
+			return nil, err
+		}
+		out.Subcharts = append(out.Subcharts, instance)
+	}
+	return out, nil
+}

@@ -1,0 +1,163 @@
+package chart
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"shoal/api/appspec"
+	"shoal/cli/chart/internal/assemble"
+)
+
+// sensitive collects the strings to hide.
+type sensitive []string
+
+func (s *sensitive) add(value string) {
+	switch {
+	case value == "":
+	case !utf8.ValidString(value): // JSON cannot store it, and templates can only write it encoded
+		*s = append(*s, base64.StdEncoding.EncodeToString([]byte(value)))
+	default:
+		// The other forms are those in a service's environment and in the output of toJson.
+		encoded, _ := json.Marshal(value) //nolint:errchkjson // a string
+		*s = append(*s, value, assemble.Escape(value), string(encoded[1:len(encoded)-1]))
+	}
+}
+
+// addAll adds every string and number in a value.
+func (s *sensitive) addAll(v any) {
+	switch v := v.(type) {
+	case nil, bool:
+	case values:
+		for _, item := range v {
+			s.addAll(item)
+		}
+	case []any:
+		for _, item := range v {
+			s.addAll(item)
+		}
+	default:
+		s.add(fmt.Sprint(v))
+	}
+}
+
+// addValues adds the values whose key, or a key above it, looks secret.
+func (s *sensitive) addValues(v any, secret bool) {
+	switch v := v.(type) {
+	case values:
+		name, _ := v["name"].(string) // as in {name: DB_PASSWORD, value: ...}
+		for key, item := range v {
+			inherited := secret && !looksHarmless(words(key))
+			s.addValues(item, inherited || looksSecret(key) || key == "value" && looksSecret(name))
+		}
+	case []any:
+		for _, item := range v {
+			s.addValues(item, secret)
+		}
+	case string:
+		if secret {
+			s.add(v)
+		}
+		s.addText(v)
+	default:
+		if secret {
+			s.addAll(v)
+		}
+	}
+}
+
+// addText adds the secret part of NAME=VALUE or of a URL.
+func (s *sensitive) addText(text string) {
+	if name, value, ok := strings.Cut(text, "="); ok && !strings.ContainsAny(name, " \n:/") {
+		if looksSecret(name) {
+			s.add(value)
+		}
+		text = value
+	}
+	if u, err := url.Parse(text); err == nil {
+		password, _ := u.User.Password()
+		s.add(password)
+	}
+}
+
+// addRendered adds the secrets, and the variables that templates may have generated.
+func (s *sensitive) addRendered(r *assemble.Result) {
+	for _, secret := range r.Secrets {
+		s.add(secret)
+	}
+	for _, secret := range r.Spec.Secrets {
+		s.add(string(secret.Data))
+	}
+	services := slices.Clone(r.Spec.Services)
+	for _, hook := range r.Hooks {
+		services = append(services, hook.Service)
+	}
+	for _, service := range services {
+		for _, variable := range service.TaskTemplate.ContainerSpec.Env {
+			if _, value, _ := strings.Cut(variable, "="); !strings.HasPrefix(value, "/run/secrets/") && value != "true" && value != "false" {
+				s.addText(strings.ReplaceAll(variable, assemble.Escape("{{"), "{{"))
+			}
+		}
+	}
+}
+
+func (s *sensitive) sorted() []string { return slices.Compact(slices.Sorted(slices.Values(*s))) }
+
+func (s *sensitive) mask(text string) string { return appspec.Mask(*s...).Replace(text) }
+
+// words splits camelCase, snake_case and similar keys into lowercase words.
+func words(key string) []string {
+	var all []string
+	start := 0
+	flush := func(end int) {
+		if start < end {
+			all = append(all, strings.ToLower(key[start:end]))
+		}
+	}
+	previous := ' '
+	for i, r := range key {
+		if !unicode.IsLetter(r) {
+			flush(i)
+			start = i + utf8.RuneLen(r)
+		} else if unicode.IsUpper(r) && unicode.IsLower(previous) {
+			flush(i)
+			start = i
+		}
+		previous = r
+	}
+	flush(len(key))
+	return all
+}
+
+// looksSecret reports whether a key suggests that its value is a credential.
+func looksSecret(key string) bool {
+	all := words(key)
+	return !looksHarmless(all) && slices.ContainsFunc(all, func(word string) bool {
+		word = strings.TrimSuffix(word, "s")
+		return slices.Contains([]string{"pas", "pwd", "pw", "key", "salt", "dsn"}, word) || slices.ContainsFunc(
+			[]string{"password", "passwd", "passphrase", "requirepas", "secret", "token", "credential", "apikey", "accesskey", "secretkey", "privatekey"},
+			func(suffix string) bool { return strings.HasSuffix(word, suffix) })
+	})
+}
+
+// looksHarmless reports whether a key describes a credential instead of holding one.
+func looksHarmless(words []string) bool {
+	if len(words) == 0 {
+		return false
+	}
+	last := words[len(words)-1]
+	attributes := strings.Fields("name names file files path dir ref id type length size bits ttl timeout expiry lifetime " +
+		"enabled mode method algorithm prefix header url endpoint user username host port source target image")
+	switch phrase := strings.Join(words, " "); {
+	case slices.Contains(attributes, last), strings.Contains(phrase, "existing secret"), strings.Contains(phrase, "pull secret"):
+		return true
+	case last == "key" && len(words) > 1:
+		return slices.Contains(strings.Fields("public topology sort routing partition cache label"), words[len(words)-2])
+	}
+	return false
+}

@@ -1,0 +1,82 @@
+package compose
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"strings"
+
+	"github.com/compose-spec/compose-go/v2/dotenv"
+	"github.com/compose-spec/compose-go/v2/format"
+	"github.com/compose-spec/compose-go/v2/types"
+	"go.yaml.in/yaml/v4"
+)
+
+// Rendered are compose documents that exist only in memory, such as those of a chart.
+type Rendered struct {
+	Stack     string
+	Documents []Document
+	// Files holds every file that the documents may refer to, by slash-separated path.
+	Files map[string][]byte
+}
+
+// Document is one YAML document. Messages use its name and the lines of its nodes.
+type Document struct {
+	Name string
+	Root *yaml.Node
+}
+
+// LoadRendered is like [Load], but does not interpolate and reads neither the file system nor
+// the environment. The caller must have refused include, extends.file and build.
+func LoadRendered(ctx context.Context, r Rendered) (*Project, error) {
+	in := &input{env: types.Mapping{}, rendered: &r}
+	for _, d := range r.Documents {
+		content, err := yaml.Marshal(d.Root)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", d.Name, err)
+		}
+		in.files = append(in.files, document{name: d.Name, path: d.Name, content: content, node: d.Root})
+	}
+	return in.load(ctx, r.Stack)
+}
+
+// readFile returns a file that a document refers to.
+func (in *input) readFile(name string, maxBytes int64) ([]byte, error) {
+	if in.rendered == nil {
+		return readFile(name, maxBytes)
+	}
+	content, ok := in.rendered.Files[filepath.ToSlash(name)]
+	if !ok {
+		return nil, fmt.Errorf("%w in the chart", errMissing)
+	}
+	return content, nil
+}
+
+// literalVariables parses an env file without expanding variables. The parser has no
+// option for that, so a noncharacter stands in for the dollar sign.
+func literalVariables(content []byte, name string, vars types.Mapping) error {
+	const dollar = "\uFDD0"
+	found := types.Mapping{}
+	content = bytes.ReplaceAll(content, []byte("$"), []byte(dollar))
+	if err := dotenv.ParseWithFormat(bytes.NewReader(content), name, found, vars.Resolve, ""); err != nil {
+		return discreet(err)
+	}
+	for key, value := range found {
+		found[key] = strings.ReplaceAll(value, dollar, "$")
+	}
+	maps.Copy(vars, found)
+	return nil
+}
+
+// sharesExternal reports whether two charts refer to one external network, each by its own key.
+func (c *converter) sharesExternal(key, other string) bool {
+	return c.in.rendered != nil && bool(c.p.Networks[key].External) && bool(c.p.Networks[other].External)
+}
+
+// BindSource returns the host path of a mount in the short syntax, if it is a bind mount.
+func BindSource(mount string) (string, bool) {
+	v, err := format.ParseVolume(mount)
+	return v.Source, err == nil && v.Type == types.VolumeTypeBind
+}
