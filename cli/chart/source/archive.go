@@ -45,6 +45,9 @@ func load(path string) (*helmchart.Chart, error) {
 
 // readArchive reads a chart archive and the provenance file next to it.
 func readArchive(path string) (*archive, error) {
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		return nil, fmt.Errorf("%s is not a regular file", path)
+	}
 	data, err := readFile(os.DirFS(filepath.Dir(path)), filepath.Base(path), maxArchiveBytes)
 	if err != nil {
 		return nil, err
@@ -77,12 +80,12 @@ func (a *archive) load() (*helmchart.Chart, error) {
 	return c, nil
 }
 
-// checkVersion stops a server from substituting another validly signed version. An
-// expected version that is not a semantic version, such as a digest, matches any.
-func checkVersion(c *helmchart.Chart, expected string) error {
-	want, err := semver.NewVersion(expected)
-	if got, _ := semver.NewVersion(c.Metadata.Version); err == nil && !want.Equal(got) {
-		return fmt.Errorf("requested version %s of chart %s, but received %s", expected, c.Name(), c.Metadata.Version)
+// checkIdentity stops a server from substituting another validly signed chart. A version
+// that is not a semantic version, such as a digest, matches any.
+func checkIdentity(c *helmchart.Chart, name, version string) error {
+	want, err := semver.NewVersion(version)
+	if got, _ := semver.NewVersion(c.Metadata.Version); c.Name() != name || err == nil && !want.Equal(got) {
+		return fmt.Errorf("requested chart %s %s, but received %s %s", name, version, c.Name(), c.Metadata.Version)
 	}
 	return nil
 }
@@ -250,6 +253,9 @@ func Pull(ctx context.Context, ref string, o Options, to PullOptions) (string, e
 	}
 	if o.WithProvenance && a.provenance == nil {
 		o.printf("WARNING: %s has no provenance file", a.name)
+	}
+	if filepath.Ext(a.name) != ".tgz" { // a server must not choose arbitrary file names
+		a.name = archiveName(c)
 	}
 	if !to.Untar {
 		return a.save(to.Destination)

@@ -120,6 +120,9 @@ func addImage(w *zip.Writer, image Image, save func(Image) (io.ReadCloser, error
 }
 
 func isBundle(path string) bool {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return false // opening a pipe would block
+	}
 	file, err := os.Open(path)
 	if err != nil {
 		return false

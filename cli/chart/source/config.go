@@ -83,6 +83,9 @@ func editConfig(ctx context.Context, o Options, edit func(file *repo.File, path 
 	if err != nil {
 		return err
 	}
+	if target, err := filepath.EvalSymlinks(path); err == nil { // such as a link to Helm's file
+		path = target
+	}
 	return replaceFile(path, 0o600, func(w io.Writer) error {
 		_, err := w.Write(data)
 		return err

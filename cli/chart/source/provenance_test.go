@@ -54,5 +54,5 @@ func TestVerifyRefusesAnotherSignedVersion(t *testing.T) {
 	setup(t)
 	publish(t, "db", newSigner(t, "keys"), "1.0.0")
 	ok(t, writeFile("public/index.yaml", []byte("apiVersion: v1\nentries: {db: [{name: db, version: 2.0.0, urls: [db-1.0.0.tgz]}]}")))
-	refused(t, locateError(t, "db", Options{Repo: serve(t, publicFiles()), Verify: true, Keyring: "keys"}), "but received 1.0.0")
+	refused(t, locateError(t, "db", Options{Repo: serve(t, publicFiles()), Verify: true, Keyring: "keys"}), "but received db 1.0.0")
 }

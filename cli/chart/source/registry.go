@@ -84,9 +84,10 @@ func pullFromRegistry(ctx context.Context, ref string, o Options) (*archive, err
 		return nil, err
 	}
 	a.name = archiveName(c)
-	_, tag, _ := strings.Cut(filepath.Base(result.Ref), ":")
 	if o.Verify {
-		if err := checkVersion(c, strings.ReplaceAll(tag, "_", "+")); err != nil {
+		tagged, _, _ := strings.Cut(filepath.Base(result.Ref), "@")
+		name, tag, _ := strings.Cut(tagged, ":")
+		if err := checkIdentity(c, name, strings.ReplaceAll(tag, "_", "+")); err != nil {
 			return nil, err
 		}
 	}

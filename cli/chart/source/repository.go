@@ -151,10 +151,7 @@ func (r *repository) download(ctx context.Context, name, constraint string) (*ar
 	if err != nil {
 		return nil, err
 	}
-	if c.Name() != name {
-		return nil, fmt.Errorf("requested chart %s, but received %s", name, c.Name())
-	}
-	return a, checkVersion(c, found.Version)
+	return a, checkIdentity(c, name, found.Version)
 }
 
 func (r *repository) fetch(ctx context.Context, href string, entry *repo.ChartVersion) (*archive, error) {
