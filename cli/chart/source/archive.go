@@ -12,13 +12,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/Masterminds/semver/v3"
 	"github.com/docker/go-units"
 	"helm.sh/helm/v4/pkg/chart/common"
 	helmchart "helm.sh/helm/v4/pkg/chart/v2"
-	"helm.sh/helm/v4/pkg/chart/v2/loader"
 	chartutil "helm.sh/helm/v4/pkg/chart/v2/util"
 
 	"shoal/cli/chart"
@@ -72,10 +72,16 @@ func readFile(files fs.FS, name string, maxBytes int64) ([]byte, error) {
 	return data, err
 }
 
+// load goes through a file, so that the limits of chart.Load apply.
 func (a *archive) load() (*helmchart.Chart, error) {
-	c, err := loader.LoadArchive(bytes.NewReader(a.data))
+	l, err := (&archive{name: "chart.tgz", data: a.data}).locate()
 	if err != nil {
-		return nil, fmt.Errorf("load chart %s: %w", a.name, err)
+		return nil, err
+	}
+	defer l.Close()
+	c, err := load(l.Path)
+	if err != nil {
+		return nil, errors.New(strings.ReplaceAll(err.Error(), l.Path, a.name))
 	}
 	return c, nil
 }
