@@ -33,7 +33,7 @@ func Table() []Row {
 		{"requests per worker or client", second(Requests, RequestsBurst), "queued for up to " + short(Patience) + ", then " + answer(429, "retry after one second"), ReasonRate},
 		{"write requests per client", second(Writes, WritesBurst), "as above", ReasonRate},
 		{"concurrent requests with a body per client", fmt.Sprint(Bodies), "as above", ReasonBodies},
-		{"cluster API request body", size(Body) + "; a stack: " + size(StackBody), answer(413, "reports the limit"), ReasonSize},
+		{"cluster API request body", size(Body) + "; a stack or release: " + size(StackBody), answer(413, "reports the limit"), ReasonSize},
 		{"secret size, config size", size(Secret) + ", " + size(Config), answer(400, "reports the limit"), ""},
 		{"JSON", fmt.Sprintf("%d levels, %d values", JSONDepth, JSONValues), answer(400, "reports the position"), ReasonJSON},
 		{"join request", size(JoinBody), answer(413, "reports the limit"), ReasonSize},

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
@@ -267,6 +268,21 @@ func TestContentIsAuditedAndHasNoCredentials(t *testing.T) {
 		c.equal("audit", strings.Join(c.audit, "; "), "read values of release shop, revision 1; read secrets of release shop")
 		c.succeeds("/rollback", appspec.Rollback{})
 		c.equal("secret", string(c.store.View().SecretByName("shop_old").Spec.Data), "old-password")
+	})
+}
+
+func TestObjectsThatAHookUsesAreNotPruned(t *testing.T) {
+	run(t, func(c *cluster) {
+		first := chart("web:1", password("shop_pw", "hunter2"))
+		first.Spec.Networks = append(first.Spec.Networks, network.CreateRequest{Name: "shop_tests"}, network.CreateRequest{Name: "shop_unused"})
+		c.succeeds("", c.deploy(first))
+
+		external := chart("web:2", hook("check", "job", 0, appspec.OnTest), password("shop_pw", "hunter2"))
+		external.Spec.Secrets, external.Spec.Services[0].TaskTemplate.ContainerSpec.Secrets = nil, nil
+		external.Hooks[0].Service.TaskTemplate.Networks[0].Target = "shop_tests"
+		c.succeeds("", c.deploy(external))
+		c.equal("networks", fmt.Sprint(get[stackspec.Stack](c, "/shoal/v1/stacks/shop").Networks), "[shop_default shop_tests]")
+		c.succeeds("/test", appspec.Test{})
 	})
 }
 

@@ -153,7 +153,7 @@ func (p *Planner) succeed() {
 			complete = "Install complete"
 		}
 		p.supersede(appspec.Deployed, cmp.Or(latest.Description, complete))
-		p.add(deploy.PlanPrune(p.v, p.Name, &p.content(latest.Number).Spec)...)
+		p.add(deploy.PlanPrune(p.v, p.Name, new(withHookServices(p.content(latest.Number))))...)
 	}
 	p.finish()
 }

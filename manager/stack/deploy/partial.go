@@ -95,18 +95,24 @@ func mounts(services []stackspec.Service, volume string) bool {
 	})
 }
 
-// PlanPrune removes the stack's networks, secrets and configs that spec does not have
-// and that nothing uses.
+func attached(services []stackspec.Service, name string) bool {
+	return slices.ContainsFunc(services, func(s stackspec.Service) bool {
+		return slices.ContainsFunc(s.TaskTemplate.Networks, func(n swarm.NetworkAttachmentConfig) bool { return n.Target == name })
+	})
+}
+
+// PlanPrune removes the stack's networks, secrets and configs that spec neither has
+// nor refers to, and that nothing uses.
 func PlanPrune(v *state.View, stack string, spec *stackspec.Spec) (changes []state.Change) {
 	for n := range v.NetworksOfStack(stack) {
 		declared := slices.ContainsFunc(spec.Networks, func(r network.CreateRequest) bool { return r.Name == n.Spec.Name })
-		if !declared && len(query.Users(v, n, 1)) == 0 {
+		if !declared && !attached(spec.Services, n.Spec.Name) && len(query.Users(v, n, 1)) == 0 {
 			changes = append(changes, state.Delete(state.KindNetwork, n.ID))
 		}
 	}
 	prune := func(k query.ValueKind, id, name string) {
 		declared := slices.ContainsFunc(ownedValues(spec, k), func(s swarm.SecretSpec) bool { return s.Name == name })
-		if !declared && len(slices.Collect(v.ServicesUsing(id))) == 0 {
+		if !declared && !refers(spec.Services, k, name) && len(slices.Collect(v.ServicesUsing(id))) == 0 {
 			changes = append(changes, state.Delete(state.Kind(k), id))
 		}
 	}
