@@ -70,3 +70,19 @@ func TestBundleInstallsOffline(t *testing.T) {
 		t.Error("an upgrade from the same bundle replaced tasks")
 	}
 }
+
+func TestChartRegistryOffLoopbackNeedsPlainHTTP(t *testing.T) {
+	tiertest.FullOnly(t)
+	t.Parallel()
+	h, a := newSite(t, 1).Host(1), newChartAuthor(t)
+	a.succeeds("shoal app package db", "")
+	a.write("registry.yml", "version: 0.1\nstorage: {inmemory: {}}\nhttp: {addr: ':5000'}\n")
+	_, err := h.Start(t.Context(), "registry", "docker-registry", "serve", filepath.Join(a.home, "registry.yml"))
+	ok(t, err)
+	push := []string{"app", "push", filepath.Join(a.home, "db-1.0.0.tgz"), "oci://" + h.Addr + ":5000/charts"}
+	waitFor(t, "the hint", func() (string, bool) {
+		out, err := h.Shoal(t.Context(), push...)
+		return fmt.Sprint(out, err), err != nil && strings.Contains(err.Error(), "add --plain-http")
+	})
+	shoal(t, h, append(push, "--plain-http")...)
+}
