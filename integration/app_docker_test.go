@@ -26,12 +26,21 @@ func helloChart(t testing.TB) string {
 	return dir
 }
 
-// expectApp runs "shoal app" with the words of line, and checks its exit code and that it
-// printed each of want. It returns standard output and standard error.
-func expectApp(t testing.TB, h *lab.Host, line string, code int, want ...string) string {
+// appUser runs "shoal app" on a host, with a home directory that is also Docker's.
+type appUser struct {
+	host *lab.Host
+	home string
+}
+
+// expect runs the words of line in the home directory, and checks the exit code and that
+// each of want was printed. It returns standard output and standard error.
+func (u appUser) expect(t testing.TB, line string, code int, want ...string) string {
 	t.Helper()
-	argv := []string{"sh", "-c", `"$@" 2>&1`, "sh", program(t, "SHOAL_BIN", "shoal"), "-H", "unix://" + h.ShoalSocket(), "app"}
-	out, err := h.Run(t.Context(), append(argv, strings.Fields(line)...)...)
+	argv := []string{
+		"env", "-C", u.home, "HOME=" + u.home, "DOCKER_CONFIG=" + u.home, "sh", "-c", `"$@" 2>&1`, "sh",
+		program(t, "SHOAL_BIN", "shoal"), "-H", "unix://" + u.host.ShoalSocket(), "app",
+	}
+	out, err := u.host.Run(t.Context(), append(argv, strings.Fields(line)...)...)
 	got := 0
 	if exit, failed := errors.AsType[*exec.ExitError](err); failed {
 		got, err = exit.ExitCode(), nil
@@ -58,15 +67,15 @@ func (s *site) webVersion(t testing.TB, via *lab.Host, service string) string {
 
 // releases installs a chart, and has an upgrade rolled back because its hook fails.
 func releases(t *testing.T, s *site) {
-	h, chart := s.Host(1), helloChart(t)
-	expectApp(t, h, "install hello "+chart+" --resolve-image never --set store=false", 0, "pre-install hook hello_migrate: succeeded", "Version 1 listens")
-	expectApp(t, h, "upgrade hello "+chart+" --resolve-image never --reuse-values --set version=2,hooks.migrate.command={cat,/missing}", 1,
+	user, chart := appUser{s.Host(1), t.TempDir()}, helloChart(t)
+	user.expect(t, "install hello "+chart+" --resolve-image never --set store=false", 0, "pre-install hook hello_migrate: succeeded", "Version 1 listens")
+	user.expect(t, "upgrade hello "+chart+" --resolve-image never --reuse-values --set version=2,hooks.migrate.command={cat,/missing}", 1,
 		"open /missing: no such file", "rolled back to revision 1, which is now revision 3")
-	if version := s.webVersion(t, h, "hello_web"); version != "1" {
+	if version := s.webVersion(t, user.host, "hello_web"); version != "1" {
 		t.Errorf("version %s runs after the rollback", version)
 	}
-	expectApp(t, h, "diff hello --exit-code", 0)
-	expectApp(t, h, "uninstall hello", 0)
+	user.expect(t, "diff hello --exit-code", 0)
+	user.expect(t, "uninstall hello", 0)
 	nothingLeft(t, s, "hello")
 }
 

@@ -1,7 +1,7 @@
 image: web:1
 version: 1
 replicas: 1
-command: [serve]
+command: [web]
 # store adds a service with a volume.
 store: true
 # Hooks by name. Each has events and a command.
