@@ -86,8 +86,11 @@ func (o *operation) wait(ctx context.Context) error {
 func (o *operation) poll(ctx context.Context) (progress.Outcome, error) {
 	now, err := o.release.api.InspectRelease(ctx, o.release.Name)
 	switch {
-	case errdefs.IsNotFound(err) && o.Operation.Type == appspec.OpUninstall:
-		return progress.Outcome{Done: true}, nil
+	case errdefs.IsNotFound(err) && o.Operation.Type == appspec.OpUninstall: // only a successful one deletes the release
+		for i := range o.Operation.Steps {
+			o.Operation.Steps[i].State = appspec.StepSucceeded
+		}
+		return progress.Outcome{Frame: o.progressFrame(ctx), Done: true}, nil
 	case errdefs.IsNotFound(err):
 		return progress.Outcome{Err: fmt.Errorf("release %s was removed during the %s", o.release.Name, o.Operation.Type)}, nil
 	case err != nil && isOutage(err) && time.Since(o.lastResponse) < outagePatience:
