@@ -1,5 +1,123 @@
 package app
 
-import "shoal/cli/command"
+import (
+	"context"
+	"fmt"
+	"io"
 
-func chartCommands(*command.Shell) []*command.Command { return nil }
+	"shoal/cli/chart"
+	"shoal/cli/chart/source"
+	"shoal/cli/command"
+)
+
+// defaultRelease is the release name of commands that install nothing.
+const defaultRelease = "release-name"
+
+func chartCommands(s *command.Shell) []*command.Command {
+	return []*command.Command{chartTemplateCommand(s), chartLintCommand(s)}
+}
+
+func chartTemplateCommand(s *command.Shell) *command.Command {
+	var (
+		from     source.Options
+		showOnly []string
+		o        chart.RenderOptions
+		f        = &command.Flags{}
+	)
+	addValueFlags(f, &o.Values)
+	f.Add((*repeated)(&showOnly), "list", "show-only,s", "Print only these templates, such as templates/web.yaml")
+	f.Toggle(&o.Upgrade, "is-upgrade", "Set .Release.IsUpgrade instead of .Release.IsInstall")
+	f.Toggle(&o.SkipSchemaValidation, "skip-schema-validation", "Do not validate the values against values.schema.json")
+	addSourceFlags(f, &from)
+	addDependencyUpdateFlag(f, &from)
+	return &command.Command{
+		Name: "template", Operands: "[OPTIONS] [NAME] CHART", Short: "Render a chart and print the result",
+		Long:  "Does not connect to a daemon, so lookup finds nothing. The output includes hooks and the content of secrets.",
+		Flags: f, Min: 1, Max: 2,
+		Run: func(ctx context.Context, args []string) error {
+			o.Release, o.Stdin, from.Out = defaultRelease, s.In, s.Err
+			if len(args) == 2 {
+				o.Release = args[0]
+			}
+			rendered, err := renderTemplates(ctx, args[len(args)-1], from, o)
+			if err != nil {
+				return err
+			}
+			s.Warn(rendered.Warnings)
+			manifest := rendered.Content.Manifest
+			if len(showOnly) > 0 {
+				if manifest, err = rendered.Show(showOnly); err != nil {
+					return err
+				}
+			}
+			_, err = io.WriteString(s.Out, manifest)
+			return err
+		},
+	}
+}
+
+func renderTemplates(ctx context.Context, ref string, from source.Options, o chart.RenderOptions) (*chart.Rendered, error) {
+	located, err := source.Locate(ctx, ref, from)
+	if err != nil {
+		return nil, err
+	}
+	defer located.Close()
+	c, err := chart.Load(located.Path)
+	if err != nil {
+		return nil, err
+	}
+	return chart.Render(ctx, c, o)
+}
+
+func chartLintCommand(s *command.Shell) *command.Command {
+	var (
+		strict bool
+		o      = chart.RenderOptions{Release: defaultRelease}
+		f      = &command.Flags{}
+	)
+	addValueFlags(f, &o.Values)
+	f.Toggle(&strict, "strict", "Fail on warnings too")
+	f.Toggle(&o.SkipSchemaValidation, "skip-schema-validation", "Do not validate the values against values.schema.json")
+	return &command.Command{
+		Name: "lint", Operands: "[OPTIONS] [PATH...]", Short: "Check charts for problems",
+		Long:  "Checks Chart.yaml, the values, the schema, the templates and the compose files that they render.\nPATH is a directory or an archive, and defaults to the current directory.",
+		Flags: f, Max: -1,
+		Run: func(ctx context.Context, paths []string) error {
+			if len(paths) == 0 {
+				paths = []string{"."}
+			}
+			o.Stdin = s.In
+			failed := 0
+			for _, path := range paths {
+				if !lintChart(ctx, s.Out, path, o, strict) {
+					failed++
+				}
+			}
+			if failed > 0 {
+				return fmt.Errorf("%d of %d charts failed", failed, len(paths))
+			}
+			return nil
+		},
+	}
+}
+
+// lintChart prints the findings for one chart, and reports whether it passed.
+func lintChart(ctx context.Context, out io.Writer, path string, o chart.RenderOptions, strict bool) bool {
+	var warnings []string
+	c, err := chart.Load(path)
+	if err == nil {
+		warnings, err = chart.Lint(ctx, c, o)
+	}
+	for _, warning := range warnings {
+		fmt.Fprintln(out, "warning:", warning)
+	}
+	if err != nil {
+		fmt.Fprintln(out, "error:", err)
+	}
+	if err != nil || strict && len(warnings) > 0 {
+		fmt.Fprintf(out, "%s: failed\n", path)
+		return false
+	}
+	fmt.Fprintf(out, "%s: ok\n", path)
+	return true
+}
