@@ -193,3 +193,35 @@ func (s *site) recordHookStarts(t *testing.T) func() map[string]int {
 		return starts
 	}
 }
+
+// TestAppCommandOutlastsItsDaemon restarts the only manager under a waiting install, and
+// then has upgrades time out and cancelled.
+func TestAppCommandOutlastsItsDaemon(t *testing.T) {
+	tiertest.FullOnly(t)
+	t.Parallel()
+	s := formSite(t, 1, 1)
+	h, chart := s.Host(1), " hello "+helloChart(t)+" --resolve-image never --set hooks.migrate.command={sleep,"
+	client, err := h.Start(t.Context(), "install", strings.Fields(program(t, "SHOAL_BIN", "shoal")+" -H unix://"+h.ShoalSocket()+" app install"+chart+"3}")...)
+	ok(t, err)
+	waitFor(t, "the hook", func() (string, bool) {
+		return client.Log(2000), strings.Contains(client.Log(2000), "hello_migrate: running")
+	})
+	ok(t, h.Daemon().Kill9())
+	waitFor(t, "the client to notice", func() (string, bool) {
+		return client.Log(2000), strings.Contains(client.Log(2000), "waiting for a manager")
+	})
+	restartDaemon(t, h)
+	waitFor(t, "the client to exit", func() (string, bool) { return client.Log(2000), !client.Running() })
+	if out := client.Log(4000); !strings.Contains(out, "Install complete") {
+		t.Fatalf("the client printed:\n%s", out)
+	}
+
+	user := appUser{h, t.TempDir()}
+	user.expect(t, "upgrade"+chart+"600} --timeout 2s", 124, "timed out after 2s", "rolled back to revision 1")
+	user.expect(t, "upgrade"+chart+"600} --detach", 0, "has started")
+	user.expect(t, "status hello", 0, "pending-upgrade", "upgrade in progress")
+	user.expect(t, "rollback hello", 1, "in progress")
+	user.expect(t, "cancel hello", 0)
+	awaitRelease(t, h, "the rollback", func(r appspec.Release) bool { return r.Operation.Done() })
+	user.expect(t, "status hello", 0, "Rollback to 3", "cancelled")
+}
