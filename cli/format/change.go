@@ -3,8 +3,10 @@ package format
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
@@ -121,7 +123,7 @@ func (m Masker) changes(parts []part) []Change {
 			c.Action = actionAdded
 		case p.to == nil:
 			c.Action = actionRemoved
-		case sameJSON(p.from, p.to):
+		case maps.EqualFunc(valuesByPath(p.from), valuesByPath(p.to), slices.Equal):
 			continue
 		case c.Kind == "secret":
 			c.Fields = m.secretFields(p)
@@ -131,6 +133,18 @@ func (m Masker) changes(parts []part) []Change {
 		changes = append(changes, c)
 	}
 	return changes
+}
+
+// valuesByPath flattens an object. Unlike diff it keeps the order of lists, and like diff
+// it does not tell empty from absent.
+func valuesByPath(object any) map[string][]string {
+	var tree any
+	if data, err := json.Marshal(object); err != nil || json.Unmarshal(data, &tree) != nil {
+		return nil
+	}
+	values := map[string][]string{}
+	flatten("", tree, func(path, value string) { values[path] = append(values[path], value) })
+	return values
 }
 
 // secretFields reports that the data differs without including it.

@@ -78,7 +78,15 @@ func TestCompareHidesOldAndNewValues(t *testing.T) {
             ~ login: (hidden) -> (hidden)
             ~ size: 1 -> 2
 `)
-	expectChanges(t, NewMasker(from).Compare(from, from), " none\n")
+}
+
+func TestCompareNoticesOrderButNotEmptyFields(t *testing.T) {
+	from, to := contentWithPassword("1", "password"), contentWithPassword("1", "password")
+	to.Hooks[0].Service.Labels = map[string]string{}
+	expectChanges(t, Masker{}.Compare(from, to), " none\n")
+	from.Hooks[0].Service.TaskTemplate.ContainerSpec.Args = []string{"cp", "a", "b"}
+	to.Hooks[0].Service.TaskTemplate.ContainerSpec.Args = []string{"cp", "b", "a"}
+	expectChanges(t, Masker{}.Compare(from, to), "\n  changed   hook shop_migrate\n")
 }
 
 func TestDriftIsFromDeployedToLive(t *testing.T) {
