@@ -57,6 +57,10 @@ func load(name string) (*Chart, error) {
 	if err := r.read(name); err != nil {
 		return nil, err
 	}
+	return r.chart()
+}
+
+func (r *fileReader) chart() (*Chart, error) {
 	slices.SortStableFunc(r.files, func(a, b *archive.BufferedFile) int { return cmp.Compare(a.Name, b.Name) })
 	hash := sha256.New()
 	for _, f := range r.files {

@@ -80,3 +80,10 @@ func BindSource(mount string) (string, bool) {
 	v, err := format.ParseVolume(mount)
 	return v.Source, err == nil && v.Type == types.VolumeTypeBind
 }
+
+// DotEnv returns the variables in the .env file of a directory, which need not exist.
+func DotEnv(dir string) (map[string]string, error) {
+	in := &input{dir: dir, env: types.Mapping{}}
+	err := in.readEnv(nil)
+	return in.env, err
+}

@@ -14,7 +14,7 @@ import (
 const defaultRelease = "release-name"
 
 func chartCommands(s *command.Shell) []*command.Command {
-	return []*command.Command{chartTemplateCommand(s), chartLintCommand(s)}
+	return []*command.Command{chartTemplateCommand(s), chartLintCommand(s), chartCreateCommand(s)}
 }
 
 func chartTemplateCommand(s *command.Shell) *command.Command {
@@ -120,4 +120,28 @@ func lintChart(ctx context.Context, out io.Writer, path string, o chart.RenderOp
 	}
 	fmt.Fprintf(out, "%s: ok\n", path)
 	return true
+}
+
+func chartCreateCommand(s *command.Shell) *command.Command {
+	var composeFile string
+	f := &command.Flags{}
+	f.Text(&composeFile, "from-compose", "Convert this compose file instead of writing a starter chart")
+	return &command.Command{
+		Name: "create", Operands: "[OPTIONS] PATH", Short: "Create a chart in a new directory",
+		Long: "With --from-compose, images, replica counts and variables become values, and the files of configs are copied.\n" +
+			"Secrets and env files are not copied: they become required values.",
+		Flags: f, Min: 1, Max: 1,
+		Run: func(ctx context.Context, args []string) error {
+			if f.Changed("from-compose") && composeFile == "" {
+				return command.BadFlag("from-compose", "", "must be the path of a compose file")
+			}
+			notices, err := chart.Create(ctx, args[0], composeFile)
+			if err != nil {
+				return err
+			}
+			s.Warn(notices)
+			fmt.Fprintln(s.Out, "Created", args[0])
+			return nil
+		},
+	}
 }

@@ -106,6 +106,11 @@ func renameReferences(service *yaml.Node, renamed map[string]renames) {
 			renameFile(ref, renamed[section])
 		}
 	}
+	for _, policy := range []*yaml.Node{yamlnode.Get(service, "x-autoscale"), yamlnode.Get(service, "deploy", "x-autoscale")} {
+		if policy != nil {
+			yamlnode.Walk(policy, func(n *yaml.Node) { renamed[Secrets].apply(yamlnode.Get(n, "secret")) })
+		}
+	}
 }
 
 // renameFile renames a reference to a secret or config, but keeps its path in the container.

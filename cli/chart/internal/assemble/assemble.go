@@ -156,15 +156,21 @@ const (
 func (a *assembler) input(documents []*document) compose.Rendered {
 	in := compose.Rendered{Stack: a.release, Files: a.files}
 	for _, d := range documents {
-		// Quoted strings survive being encoded again, whatever white space they contain.
-		yamlnode.Walk(d.root, func(n *yaml.Node) {
-			if n.Kind == yaml.ScalarNode && n.ShortTag() == "!!str" {
-				n.Style = yaml.DoubleQuotedStyle
-			}
-		})
+		yamlnode.Walk(d.root, preserveScalar)
 		in.Documents = append(in.Documents, compose.Document{Name: d.file + renderedMark, Root: d.root})
 	}
 	return in
+}
+
+// preserveScalar selects a form in which a value survives being encoded again. The
+// encoder writes an empty null in a flow mapping as an empty string.
+func preserveScalar(n *yaml.Node) {
+	switch {
+	case yamlnode.IsNull(n):
+		n.Value = "null"
+	case n.Kind == yaml.ScalarNode && n.ShortTag() == "!!str":
+		n.Style = yaml.DoubleQuotedStyle
+	}
 }
 
 func (a *assembler) fail(file string, line int, format string, args ...any) {

@@ -1,6 +1,7 @@
 package assemble
 
 import (
+	"fmt"
 	"io/fs"
 	"path"
 	"strings"
@@ -41,6 +42,14 @@ func (a *assembler) confineService(d definition) {
 	}
 	for _, n := range FileReferences(d.value) {
 		a.resolve(d, n)
+	}
+	for _, entry := range yamlnode.Items(yamlnode.Get(d.value, "env_file")) {
+		if content := yamlnode.Delete(entry, "content"); content != nil {
+			if yamlnode.Get(entry, "path") != nil {
+				a.failAt(d, content, "content conflicts with path: remove one")
+			}
+			yamlnode.Set(entry, "path", a.inline(d, content))
+		}
 	}
 	for _, mount := range yamlnode.Items(yamlnode.Get(d.value, volumes)) {
 		if source, ok := RelativeBind(mount); ok {
@@ -108,22 +117,26 @@ func (a *assembler) confineObject(d definition) {
 		}
 		return
 	}
-	data := yamlnode.Text(content)
-	switch {
-	case file != nil:
+	if file != nil {
 		a.failAt(d, content, "content conflicts with file: remove one")
-	case content.Kind != yaml.ScalarNode, content.ShortTag() == "!!binary" && content.Decode(&data) != nil:
-		a.failAt(d, content, "content must be a string: pass it through quote")
-	case strings.HasPrefix(content.Tag, "!") && !strings.HasPrefix(content.Tag, "!!") && content.Tag != "!override":
-		a.failAt(d, content, "content starts with a YAML tag: pass it through quote")
 	}
+	file = a.inline(d, content)
+	yamlnode.Set(d.value, "file", file)
 	if d.section == Secrets {
-		a.result.Secrets = append(a.result.Secrets, data)
+		a.result.Secrets = append(a.result.Secrets, string(a.files[file.Value]))
 	}
-	// Compose has no inline secrets, so the content becomes a file that no chart can name.
-	name := path.Join("/", d.chart.Path, d.section, d.key.Value)
+}
+
+// inline returns the path of a file with the given content, because Compose has no
+// inline secrets or env files. No chart can name such a path, since it is absolute.
+func (a *assembler) inline(d definition, content *yaml.Node) *yaml.Node {
+	data := yamlnode.Text(content)
+	if tag := content.ShortTag(); content.Kind != yaml.ScalarNode || !strings.HasPrefix(tag, "!!") || tag == "!!binary" && content.Decode(&data) != nil {
+		a.failAt(d, content, "content must be a string: pass it through quote")
+	}
+	name := fmt.Sprintf("/inline-content-%d", len(a.files))
 	a.files[name] = []byte(data)
-	yamlnode.Set(d.value, "file", yamlnode.String(name, content.Line))
+	return yamlnode.String(name, content.Line)
 }
 
 // resolve makes a path relative to the top-level chart, and offers the file to the loader.

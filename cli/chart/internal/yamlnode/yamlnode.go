@@ -115,7 +115,9 @@ func String(value string, line int) *yaml.Node {
 }
 
 // Mapping returns an empty mapping.
-func Mapping(line int) *yaml.Node { return &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: line} }
+func Mapping(line int) *yaml.Node {
+	return &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: line}
+}
 
 // Sequence returns a sequence.
 func Sequence(line int, items ...*yaml.Node) *yaml.Node {

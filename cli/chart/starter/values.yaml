@@ -1,0 +1,6 @@
+image: nginx:1.28
+replicas: 1
+# The published port, or 0 for none.
+port: 8080
+# The text of the home page.
+message: Hello from shoal
