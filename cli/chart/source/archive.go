@@ -64,7 +64,7 @@ func readFile(files fs.FS, name string, maxBytes int64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close()
+	defer func() { _ = file.Close() }() // it is only read
 	data, err := io.ReadAll(io.LimitReader(file, maxBytes+1))
 	if int64(len(data)) > maxBytes {
 		return nil, fmt.Errorf("%s exceeds the limit of %s", name, units.BytesSize(float64(maxBytes)))
@@ -144,7 +144,7 @@ func replaceFile(path string, mode fs.FileMode, write func(io.Writer) error) err
 	if err != nil {
 		return err
 	}
-	defer os.Remove(file.Name())
+	defer func() { _ = os.Remove(file.Name()) }() // fails after the rename
 	if err := errors.Join(write(file), file.Chmod(mode), file.Close()); err != nil {
 		return err
 	}
@@ -170,7 +170,7 @@ func pack(c *helmchart.Chart) (*archive, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer os.RemoveAll(temp)
+	defer func() { _ = os.RemoveAll(temp) }() // the system cleans up what remains
 	path, err := chartutil.Save(c, temp)
 	if err != nil {
 		return nil, fmt.Errorf("package chart %s: %w", c.Name(), err)

@@ -71,7 +71,7 @@ func editConfig(ctx context.Context, o Options, edit func(file *repo.File, path 
 	if _, err := lock.TryLockContext(ctx, 50*time.Millisecond); err != nil {
 		return fmt.Errorf("lock %s: %w", path, err)
 	}
-	defer lock.Close()
+	defer func() { _ = lock.Close() }() // exiting releases it too
 	file, err := readConfig(o)
 	if err != nil {
 		return err

@@ -89,7 +89,7 @@ func (r *repository) refresh(ctx context.Context) error {
 	dir, err := cacheDir(r.options)
 	if r.name == "" {
 		dir, err = os.MkdirTemp("", "shoal-index-")
-		defer os.RemoveAll(dir)
+		defer func() { _ = os.RemoveAll(dir) }() // the system cleans up what remains
 	}
 	if err != nil {
 		return err
