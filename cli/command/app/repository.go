@@ -89,7 +89,6 @@ func showPartCommand(s *command.Shell, name, short string, parts func(source.Des
 	addSourceFlags(f, &o)
 	return &command.Command{
 		Name: name, Operands: "[OPTIONS] CHART", Short: short, Flags: f, Min: 1, Max: 1,
-		Examples: []string{"shoal app show " + name + " ./shop"},
 		Run: func(ctx context.Context, args []string) error {
 			located, err := source.Locate(ctx, args[0], o)
 			if err != nil {

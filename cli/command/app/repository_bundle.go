@@ -40,9 +40,8 @@ func bundleCommand(s *command.Shell) *command.Command {
 	addDependencyUpdateFlag(f, &o)
 	return &command.Command{
 		Name: "bundle", Operands: "[OPTIONS] CHART", Short: "Write a chart and its images to one file that installs offline",
-		Examples: []string{"shoal app bundle ./shop -f production.yaml -o shop.bundle"},
-		Long:     "The values select the images, but are not stored. Pass them again to 'shoal app install NAME FILE'.",
-		Flags:    f, Min: 1, Max: 1,
+		Long:  "The values select the images, but are not stored. Pass them again to 'shoal app install NAME FILE'.",
+		Flags: f, Min: 1, Max: 1,
 		Run: func(ctx context.Context, args []string) error {
 			if output == "" || output == "-" {
 				return errors.New("name the file to write with --output")

@@ -62,7 +62,6 @@ func repoListCommand(s *command.Shell) *command.Command {
 	addRepositoryFlags(f, &o)
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List chart repositories", Flags: f,
-		Examples: []string{"shoal app repo ls"},
 		Run: func(context.Context, []string) error {
 			rows, err := source.Repositories(o)
 			if err != nil {
@@ -119,8 +118,7 @@ func repoIndexCommand(s *command.Shell) *command.Command {
 	f.Toggle(&asJSON, "json", "Write the index as JSON")
 	return &command.Command{
 		Name: "index", Operands: "[OPTIONS] DIRECTORY", Short: "Write index.yaml for a directory of chart archives",
-		Examples: []string{"shoal app repo index ./public --url https://charts.example"},
-		Flags:    f, Min: 1, Max: 1,
+		Flags: f, Min: 1, Max: 1,
 		Run: func(_ context.Context, args []string) error {
 			err := source.WriteIndex(args[0], baseURL, merge, asJSON)
 			if err == nil {

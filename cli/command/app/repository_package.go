@@ -37,9 +37,8 @@ func packageCommand(s *command.Shell) *command.Command {
 	addRepositoryFlags(f, &p.dependencies)
 	return &command.Command{
 		Name: "package", Operands: "[OPTIONS] DIRECTORY [DIRECTORY...]", Short: "Create a chart archive from a directory",
-		Examples: []string{"shoal app package -u ./shop"},
-		Long:     "The archive is named NAME-VERSION.tgz. The same files always produce the same bytes.",
-		Flags:    f, Min: 1, Max: -1,
+		Long:  "The archive is named NAME-VERSION.tgz. The same files always produce the same bytes.",
+		Flags: f, Min: 1, Max: -1,
 		Run: func(ctx context.Context, dirs []string) error { return p.run(ctx, s, dirs) },
 	}
 }
@@ -150,7 +149,6 @@ func vendorCommand(s *command.Shell, vendor func(context.Context, string, source
 	addConnectionFlags(f, &o)
 	addRepositoryFlags(f, &o)
 	c.Operands, c.Flags, c.Max = "[OPTIONS] [DIRECTORY]", f, 1
-	c.Examples = []string{"shoal app dependency " + c.Name + " ./shop"}
 	c.Run = func(ctx context.Context, args []string) error { return vendor(ctx, chartOrCurrent(args), o) }
 	return &c
 }
@@ -168,8 +166,7 @@ func listDependenciesCommand(s *command.Shell) *command.Command {
 	f.AddFormat(&template)
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS] [CHART]", Short: "List a chart's dependencies and whether charts/ has them",
-		Examples: []string{"shoal app dependency ls ./shop"},
-		Flags:    f, Max: 1,
+		Flags: f, Max: 1,
 		Run: func(_ context.Context, args []string) error {
 			rows, err := source.Dependencies(chartOrCurrent(args))
 			if err != nil {
