@@ -77,7 +77,9 @@ func (a *chartAuthor) startRegistry(extraConfig string) string {
 // generateKey creates the key "Release key" with GnuPG, and exports it to secret.gpg.
 func (a *chartAuthor) generateKey(algorithm, usage string) {
 	a.t.Helper()
-	a.t.Cleanup(func() { _ = exec.Command("gpgconf", "--homedir", filepath.Join(a.home, ".gnupg"), "--kill", "gpg-agent").Run() })
+	a.t.Cleanup(func() {
+		_ = exec.Command("gpgconf", "--homedir", filepath.Join(a.home, ".gnupg"), "--kill", "gpg-agent").Run()
+	})
 	const gpg = "gpg --batch --pinentry-mode loopback --passphrase opensesame "
 	a.write("passphrase", "opensesame\n")
 	a.succeeds(gpg+"--quick-generate-key 'Release key' "+algorithm+" "+usage, "")
