@@ -62,8 +62,8 @@ configs: {conf: {content: x}}
 		equal(t, "networks of pg", networksOf(t, c, alias), []string{prefix + "-back[pg " + alias + "]"})
 		pool := alias + "-pool]"
 		equal(t, "networks of pool", networksOf(t, c, alias+"-pool"),
-			[]string{"proxy[" + pool, prefix + "-back[pool " + pool, prefix + "_private[pool " + pool, "r_default[" + pool})
-		equal(t, "networks of stats", networksOf(t, c, alias+"-stats"), []string{prefix + "_private[" + alias + "-stats]", "r_default[" + alias + "-stats]"})
+			[]string{"proxy[" + pool, "r_0-" + alias + "_private[pool " + pool, prefix + "-back[pool " + pool, "r_default[" + pool})
+		equal(t, "networks of stats", networksOf(t, c, alias+"-stats"), []string{"r_0-" + alias + "_private[" + alias + "-stats]", "r_default[" + alias + "-stats]"})
 	}
 }
 

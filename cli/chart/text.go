@@ -2,8 +2,9 @@ package chart
 
 import (
 	"bytes"
-	"log"
-	"regexp"
+	"context"
+	"log/slog"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -21,29 +22,33 @@ func toUTF8(data []byte) []byte {
 	return bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n"))
 }
 
-var logMutex sync.Mutex //nolint:gochecknoglobals // guards the standard logger, which is global
+var logMutex sync.Mutex //nolint:gochecknoglobals // guards the default logger, which is global
 
-// captureWarnings returns what Helm writes to the standard logger during a call. Helm
-// appends values in parentheses, which are removed because they may be secret.
+// captureWarnings returns what Helm writes to the default logger during a call. The
+// built-in logger cannot be restored, so later entries go to standard error as text.
 func captureWarnings(call func()) []string {
 	logMutex.Lock()
 	defer logMutex.Unlock()
-	var captured logEntries
-	func() {
-		defer log.SetOutput(log.Writer())
-		log.SetOutput(&captured)
-		call()
-	}()
-	return captured
+	handler := &warningHandler{Handler: slog.NewTextHandler(os.Stderr, nil)}
+	slog.SetDefault(slog.New(handler))
+	defer slog.SetDefault(slog.New(handler.Handler))
+	call()
+	return handler.warnings
 }
 
-type logEntries []string
+type warningHandler struct {
+	slog.Handler
+	warnings []string
+}
 
-func (l *logEntries) Write(entry []byte) (int, error) {
-	text := regexp.MustCompile(`^[\d/:. ]*(?i:warning:|WARN|INFO)? *`).ReplaceAllString(string(entry), "")
-	text, _, _ = strings.Cut(text, " (")
-	if text = strings.TrimSpace(text); !slices.Contains(*l, text) {
-		*l = append(*l, text)
+// Handle removes the values that Helm appends in parentheses, because they may be secret.
+func (h *warningHandler) Handle(_ context.Context, r slog.Record) error {
+	text, _, _ := strings.Cut(strings.TrimPrefix(r.Message, "warning: "), " (")
+	for attr := range r.Attrs {
+		text += ", " + attr.String()
 	}
-	return len(entry), nil
+	if !slices.Contains(h.warnings, text) {
+		h.warnings = append(h.warnings, text)
+	}
+	return nil
 }

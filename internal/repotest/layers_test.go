@@ -181,7 +181,10 @@ func homes() map[string][]string {
 		"github.com/urfave/cli":               {"cli/command"},
 		"github.com/compose-spec/compose-go":  {"cli/compose"},
 		"github.com/sirupsen/logrus":          {"cli/compose"}, // to silence compose-go; there is one logger: log/slog
-		"go.yaml.in/yaml":                     {"cli/compose", "cli/format"},
+		"go.yaml.in/yaml":                     {"cli/compose", "cli/format", "cli/chart"},
+		"helm.sh/helm":                        {"cli/chart"},
+		"k8s.io/apimachinery":                 {"cli/chart"},
+		"github.com/santhosh-tekuri":          {"cli/chart"},
 		"github.com/vishvananda/netlink":      {"overlay"},
 		"github.com/vishvananda/netns":        {"overlay"},
 		"github.com/google/nftables":          {"overlay"},

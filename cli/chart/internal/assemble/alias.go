@@ -68,7 +68,7 @@ func (a *assembler) applyAlias(c *Chart, documents []*document) []*document {
 	for _, service := range definitions(documents, services) {
 		renameReferences(service.value, renamed)
 	}
-	return keepServiceNames(c, documents, renamed[services])
+	return a.keepServiceNames(c, documents, renamed[services])
 }
 
 func (a *assembler) renameSection(c *Chart, all []definition) renames {
@@ -130,7 +130,7 @@ func renameFile(ref *yaml.Node, renamed renames) {
 // keepServiceNames lets the renamed services of a chart reach each other by their original
 // names. These become aliases on the chart's own networks. Other instances would use the
 // same aliases on a shared network, so services on one also join a private network.
-func keepServiceNames(c *Chart, documents []*document, renamed renames) []*document {
+func (a *assembler) keepServiceNames(c *Chart, documents []*document, renamed renames) []*document {
 	originals := map[string]string{}
 	for old, key := range renamed {
 		if old != key {
@@ -159,10 +159,18 @@ func keepServiceNames(c *Chart, documents []*document, renamed renames) []*docum
 			}
 		}
 	}
+	return append(documents, a.privateNetwork(c, private))
+}
+
+// privateNetwork declares the private network of a chart. DNS searches a task's networks in
+// the order of their names, so its name sorts before those of the stack and of parent charts.
+// It is internal, so that it gives no service a route to the outside.
+func (a *assembler) privateNetwork(c *Chart, key string) *document {
 	root := yamlnode.Mapping(1)
-	// It is internal so that it gives no service a route to the outside.
-	yamlnode.Set(yamlnode.Child(yamlnode.Child(root, networks), private), "internal", yamlnode.String("true", 1))
-	return append(documents, &document{c, c.Path + "/Chart.yaml", root})
+	network := yamlnode.Child(yamlnode.Child(root, networks), key)
+	yamlnode.Set(network, "name", yamlnode.String(a.release+"_0-"+c.Key(key), 1))
+	yamlnode.Set(network, "internal", yamlnode.String("true", 1))
+	return &document{c, c.Path + "/Chart.yaml", root}
 }
 
 func addAlias(attachment *yaml.Node, alias string) {
