@@ -184,14 +184,14 @@ func TestWindowsEncodings(t *testing.T) {
 
 func TestLint(t *testing.T) {
 	c := load(t, write(t, files{
-		"Chart.yaml":          "apiVersion: v2\nname: app\nversion: '1.0'\nappVersion: 1.10\ndependancies: []\n",
+		"Chart.yaml":          "apiVersion: v2\nname: app\nversion: '1.0'\nappVersion: 1.10\nrequires: []\n",
 		"templates/a.yaml":    `services: {web: {image: {{ required "set image" .Values.image | quote }}}}`,
 		"templates/a.yaml~":   "",
 		"charts/x/Chart.yaml": metadata("x", ""),
 	}))
 	warnings, err := chart.Lint(t.Context(), c, chart.RenderOptions{Release: "r"})
 	must(t, err)
-	contains(t, strings.Join(warnings, "\n"), `unknown field "dependancies"`, "appVersion is a number", "MAJOR.MINOR.PATCH", "contains x", "a.yaml~", "set image")
+	contains(t, strings.Join(warnings, "\n"), `unknown field "requires"`, "appVersion is a number", "MAJOR.MINOR.PATCH", "contains x", "a.yaml~", "set image")
 	_, err = chart.Lint(t.Context(), c, chart.RenderOptions{Release: "r", Values: chart.ValueFlags{Set: []string{"image=UPPER"}}})
 	fails(t, err, "invalid image name")
 }

@@ -83,6 +83,7 @@ func TestBadDependencies(t *testing.T) {
 	for want, all := range map[string]files{
 		"app/templates/b.yaml: rendered line 1: services.web: also defined in app/charts/pg/templates/a.yaml: give one of the charts an alias": withSubchart(
 			"", webService, files{"templates/b.yaml": webService}),
+		"pg: the values of a subchart must be a mapping": withSubchart("", "", files{"values.yaml": "pg: x"}),
 		"both become a":               withSubchart(twoAliases, "services: {pg: {image: a}, a: {image: a}}", nil),
 		"volume data is also defined": withSubchart(twoAliases, webService+"volumes: {v: {name: data}}", nil),
 		"redis ^1 is missing from charts/: run 'shoal app dependency build'": withSubchart("{name: redis, version: ^1}", "", nil),
@@ -146,7 +147,8 @@ secrets: {password: { ` + c.name + ` content: {{ if $old }}{{ b64dec $old.data.v
 }
 
 func TestLookupResults(t *testing.T) {
-	c := render(t, files{"templates/a.yaml": webService, "templates/NOTES.txt": `{{ lookup "v1" "Secret" "r" "s" }}
+	c := render(t, files{
+		"templates/a.yaml": webService, "templates/NOTES.txt": `{{ lookup "v1" "Secret" "r" "s" }}
 {{ lookup "v1" "ConfigMap" "r" "r_c" }}
 {{ lookup "v1" "Secret" "other" "s" }}{{ lookup "v1" "Pod" "r" "s" }}{{ lookup "v1" "Secret" "r" "c" }}`,
 	}, chart.RenderOptions{Lookup: appspec.Lookup{Secrets: map[string][]byte{"r_s": []byte("abc")}, Configs: map[string][]byte{"r_c": []byte("abc")}}})

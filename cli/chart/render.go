@@ -118,7 +118,7 @@ func (r *renderer) prepare() error {
 		return err
 	}
 	if err := chartutil.ProcessDependencies(r.chart, r.supplied); err != nil {
-		return fmt.Errorf("invalid values for a subchart: %w", err)
+		return subchartValuesError(err)
 	}
 	if r.root, err = instances(r.chart, nil); err != nil {
 		return err
@@ -126,13 +126,21 @@ func (r *renderer) prepare() error {
 	addMarkers(r.chart)
 	computed, err := util.CoalesceValues(r.chart, r.supplied)
 	if err != nil {
-		return fmt.Errorf("invalid values for a subchart: %w", err)
+		return subchartValuesError(err)
 	}
 	r.sensitive.addValues(computed.AsMap(), false)
 	if err := checkSchemas(r.chart, computed.AsMap(), "", &r.sensitive); err != nil && !r.SkipSchemaValidation {
 		return err
 	}
 	r.out.Content.Computed, err = encodeValues(computed)
+	return err
+}
+
+// subchartValuesError rewords an error of Helm that quotes the value.
+func subchartValuesError(err error) error {
+	if m := regexp.MustCompile(`type mismatch on ([^:]+):`).FindStringSubmatch(err.Error()); m != nil {
+		return fmt.Errorf("%[1]s: the values of a subchart must be a mapping: set %[1]s.KEY instead", m[1])
+	}
 	return err
 }
 

@@ -127,7 +127,8 @@ func (c *converter) action(pipeline string) *yaml.Node {
 // template returns the text of the template. A service with profiles gets its own document.
 func (c *converter) template(root *yaml.Node) string {
 	services := yamlnode.Get(root, "services")
-	optional, kept := "", yamlnode.Mapping(0)
+	var optional strings.Builder
+	kept := yamlnode.Mapping(0)
 	for key, service := range yamlnode.Pairs(services) {
 		var conditions []string
 		for _, profile := range yamlnode.Items(yamlnode.Delete(service, "profiles")) {
@@ -139,10 +140,10 @@ func (c *converter) template(root *yaml.Node) string {
 		}
 		document := yamlnode.Mapping(0)
 		yamlnode.Set(yamlnode.Child(document, "services"), key.Value, service)
-		optional += fmt.Sprintf("{{- if or %s }}\n---\n%s{{- end }}\n", strings.Join(conditions, " "), c.document(document))
+		fmt.Fprintf(&optional, "{{- if or %s }}\n---\n%s{{- end }}\n", strings.Join(conditions, " "), c.document(document))
 	}
 	services.Content = kept.Content
-	return c.document(root) + optional
+	return c.document(root) + optional.String()
 }
 
 // document encodes placeholders and then replaces them, because actions are not valid YAML.
