@@ -62,7 +62,7 @@ func TestAppPreviewsOnlyRequestPlans(t *testing.T) {
 			Warnings: []string{"weak: " + shopPassword},
 		}}}
 		f.expectApp(t, line+" shop "+helloChart+" --set password=new-sesame", code,
-			"recreate  secret shop_login", "removed   hook shop_ping", "- login: (hidden)", "+ password: (hidden)", "weak: (hidden)")
+			"recreate  secret shop_login", "- login: (hidden)", "+ password: (hidden)", "weak: (hidden)")
 		var sent appspec.Deploy
 		if f.body(t, "POST "+shopRelease, &sent); !sent.Plan {
 			t.Errorf("%s started an upgrade", line)

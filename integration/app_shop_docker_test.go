@@ -164,6 +164,7 @@ func (s *shopApp) upgrade(t *testing.T) {
 func (s *shopApp) rollBackData(t *testing.T) {
 	const restore = "rollback shop 2 --with-data"
 	failure := []string{`column "no_such_column" does not exist`, "connected with (hidden)", "shoal app " + restore}
+	s.run(t, "diff shop "+s.chart+" -f bad.yaml --set postgres.database=other", 0, "config shop_migration", "+ Data: DELETE FROM products;", "update    hook shop_migrate")
 	s.run(t, "upgrade shop "+s.chart+" -f bad.yaml --snapshot", 1, append(failure, "rolled back to revision 2")...)
 	s.run(t, "status shop", 0, failure...)
 	s.run(t, "history shop", 0, "release-2-")

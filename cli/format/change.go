@@ -62,8 +62,7 @@ func (m Masker) Drift(undo stackspec.Plan) []Change {
 	return changes
 }
 
-// Planned returns what a plan changes in the stack, followed by the differences between
-// the contents that a plan does not cover.
+// Planned returns what a plan changes, followed by the differences in the chart and the values.
 func (m Masker) Planned(p stackspec.Plan, from, to appspec.Content) []Change {
 	changes, compared := []Change{}, m.Compare(from, to)
 	for _, a := range p.Actions {
@@ -71,8 +70,8 @@ func (m Masker) Planned(p stackspec.Plan, from, to appspec.Content) []Change {
 			continue
 		}
 		c := Change{Action: a.Action, Kind: a.Kind, Name: a.Name, Fields: m.serviceFields(a.Old, a.New), Nodes: a.Nodes, Pending: m.Text(a.Pending)}
-		if i := slices.IndexFunc(compared, func(o Change) bool { return o.Kind == a.Kind && o.Name == a.Name }); i >= 0 && a.Kind != "service" {
-			c.Fields = compared[i].Fields
+		if i := slices.IndexFunc(compared, func(o Change) bool { return o.Kind == a.Kind && o.Name == a.Name }); i >= 0 {
+			c.Fields = append(c.Fields, unplannedFields(compared[i])...)
 		}
 		if a.Old == nil && a.New != nil && a.New.TaskTemplate.ContainerSpec != nil {
 			c.Fields = []Field{{Path: "Image", New: new(m.Text(Image(a.New.TaskTemplate.ContainerSpec.Image)))}}
@@ -85,21 +84,25 @@ func (m Masker) Planned(p stackspec.Plan, from, to appspec.Content) []Change {
 	return append(changes, m.compareRest(from, to)...)
 }
 
+// unplannedFields returns the fields that a plan lacks. It skips those that may differ only
+// because managers add defaults to the content that they store.
+func unplannedFields(c Change) []Field {
+	return slices.DeleteFunc(c.Fields, func(f Field) bool {
+		switch c.Kind {
+		case "service":
+			return true
+		case "hook":
+			return f.Path != "Events" && f.Path != "Weight"
+		default:
+			return f.Path != "Data" && (f.New == nil || *f.New == "")
+		}
+	})
+}
+
 // Compare returns the differences between two revisions.
 func (m Masker) Compare(from, to appspec.Content) []Change {
 	secret := func(s swarm.SecretSpec) (string, any) { return s.Name, s }
 	claim := func(c volumespec.Claim) (string, any) { return c.Name, c }
-	a, b := from.Spec, to.Spec
-	a.Secrets, b.Secrets = nil, nil // partsOf compares secrets by ID, which a content lacks
-	return append(m.changes(slices.Concat(
-		partsOf(a, b),
-		pair("secret", from.Spec.Secrets, to.Spec.Secrets, secret, secret),
-		pair("claim", a.Claims, b.Claims, claim, claim),
-	)), m.compareRest(from, to)...)
-}
-
-// compareRest compares what is not part of the stack: hooks, the chart and values.
-func (m Masker) compareRest(from, to appspec.Content) []Change {
 	hook := func(h appspec.Hook) (string, any) {
 		return h.Service.Name, struct {
 			policyText
@@ -107,10 +110,20 @@ func (m Masker) compareRest(from, to appspec.Content) []Change {
 			Weight int
 		}{withPolicyText(plainService(h.Service)), h.Events, h.Weight}
 	}
+	a, b := from.Spec, to.Spec
+	a.Secrets, b.Secrets = nil, nil // partsOf compares secrets by ID, which a content lacks
+	return append(m.changes(slices.Concat(
+		partsOf(a, b),
+		pair("secret", from.Spec.Secrets, to.Spec.Secrets, secret, secret),
+		pair("claim", a.Claims, b.Claims, claim, claim),
+		pair("hook", from.Hooks, to.Hooks, hook, hook),
+	)), m.compareRest(from, to)...)
+}
+
+// compareRest compares what a plan does not cover: the chart and the values.
+func (m Masker) compareRest(from, to appspec.Content) []Change {
 	from.Chart.Digest, to.Chart.Digest = "", "" // only its effects matter
-	return m.changes(append(pair("hook", from.Hooks, to.Hooks, hook, hook),
-		part{"chart", from.Chart, to.Chart},
-		part{"values", parseValues(from.Computed), parseValues(to.Computed)}))
+	return m.changes([]part{{"chart", from.Chart, to.Chart}, {"values", parseValues(from.Computed), parseValues(to.Computed)}})
 }
 
 func (m Masker) changes(parts []part) []Change {

@@ -103,6 +103,7 @@ func (p *Planner) preview(c *appspec.Content, spec stackspec.Spec, detailed bool
 	}
 	if detailed {
 		plan.Preview()
+		plan.Out.Actions = append(plan.Out.Actions, p.previewHooks(c.Hooks)...)
 	}
 	plan.Out.Revision = p.release.NextRevision
 	return &plan.Out, nil
