@@ -58,6 +58,7 @@ func TestAppShop(t *testing.T) {
 		{"roll back a failed migration with its data", s.rollBackData},
 		{"uninstall and reinstall", s.reinstall},
 		{"no password is printed or stored in plain", s.checkNoPasswords},
+		{"the release goes with its volumes", s.removeVolumes},
 	} {
 		if !t.Run(part.name, part.run) {
 			return
@@ -186,6 +187,15 @@ func (s *shopApp) reinstall(t *testing.T) {
 	s.run(t, "ls --all", 0, "uninstalled")
 	s.run(t, "install shop "+s.chart, 0)
 	s.checkData(t)
+}
+
+func (s *shopApp) removeVolumes(t *testing.T) {
+	s.run(t, "uninstall shop", 0)
+	shoal(t, s.Host(1), "volume", "rm", "--purge", "shop_postgres-data", "shop_redis-data")
+	waitFor(t, "the release to be forgotten", func() (string, bool) {
+		left := shoal(t, s.Host(1), "app", "ls", "--all", "--quiet")
+		return left, left == ""
+	})
 }
 
 func (s *shopApp) checkNoPasswords(t *testing.T) {

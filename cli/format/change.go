@@ -238,7 +238,7 @@ func WriteChanges(w io.Writer, title string, changes []Change) {
 			fmt.Fprintf(w, "%spending: %s\n", indent, c.Pending)
 		}
 		for _, f := range c.Fields {
-			fmt.Fprintf(w, "%s%s\n", indent, strings.ReplaceAll(f.String(), "\n", "\n"+indent+"    "))
+			fmt.Fprintf(w, "%s%s\n", indent, strings.ReplaceAll(strings.TrimRight(f.String(), "\n"), "\n", "\n"+indent+"    "))
 		}
 	}
 }
@@ -250,6 +250,6 @@ func (f Field) String() string {
 	case f.New == nil:
 		return fmt.Sprintf("- %s: %s", f.Path, *f.Old)
 	default:
-		return fmt.Sprintf("~ %s: %s -> %s", f.Path, *f.Old, *f.New)
+		return fmt.Sprintf("~ %s: %s -> %s", f.Path, cmp.Or(*f.Old, `""`), cmp.Or(*f.New, `""`))
 	}
 }
