@@ -191,7 +191,15 @@ func (s *shopApp) reinstall(t *testing.T) {
 
 func (s *shopApp) removeVolumes(t *testing.T) {
 	s.run(t, "uninstall shop", 0)
-	shoal(t, s.Host(1), "volume", "rm", "--purge", "shop_postgres-data", "shop_redis-data")
+	shoal(t, s.Host(1), "volume", "rm", "shop_postgres-data", "shop_redis-data")
+	s.run(t, "ls --all", 0, "uninstalled")
+	api := apiOf(t, s.Host(1))
+	trash, err := api.ListVolumes(t.Context(), true) // with the copies that the restore replaced
+	ok(t, err)
+	t.Logf("%d volumes are in the trash", len(trash))
+	for _, v := range trash {
+		ok(t, api.RemoveVolume(t.Context(), v.ID, true))
+	}
 	waitFor(t, "the release to be forgotten", func() (string, bool) {
 		left := shoal(t, s.Host(1), "app", "ls", "--all", "--quiet")
 		return left, left == ""
