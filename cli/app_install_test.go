@@ -15,13 +15,13 @@ func TestAppInstallResolvesServicesAndHooks(t *testing.T) {
 	f := newReleaseCluster(t)
 	f.canned["GET "+shopRelease] = []any{http.StatusNotFound, releaseAt(finished("new", appspec.OpInstall, 1), appspec.Deployed)}
 	f.startsOperation("", appspec.OpInstall, 1)
-	stdout := f.expectApp(t, "upgrade shop "+helloChart+" -i --snapshot --set version=7 -o json", 0, `"Notes": "Version 7 listens`)
+	stdout := f.expectApp(t, "upgrade shop "+helloChart+" -i --snapshot --set version=7 -o json", 0, `"Notes": "Log in with`)
 	if !strings.HasPrefix(stdout, "{") {
 		t.Errorf("progress is mixed with the JSON:\n%s", stdout)
 	}
 	var sent appspec.Deploy
 	f.body(t, "POST "+shopRelease, &sent)
-	if !sent.Install || !sent.Atomic || sent.Snapshot || sent.Revision != 1 || len(sent.Content.Hooks) != 2 {
+	if !sent.Install || !sent.Atomic || sent.Snapshot || sent.Revision != 1 || len(sent.Content.Hooks) != 2 || !strings.HasPrefix(sent.Content.Notes, "Version 7") {
 		t.Fatalf("sent %+v", sent)
 	}
 	for _, s := range append(sent.Content.Spec.Services, sent.Content.Hooks[0].Service, sent.Content.Hooks[1].Service) {
@@ -34,7 +34,7 @@ func TestAppInstallResolvesServicesAndHooks(t *testing.T) {
 func TestAppFailedUpgradeExplainsWhatRemains(t *testing.T) {
 	op := finished("new", appspec.OpUpgrade, 3,
 		appspec.Step{Type: appspec.StepSnapshot, State: appspec.StepSucceeded, Revision: 2},
-		appspec.Step{Type: appspec.StepHook, State: appspec.StepFailed, Hook: "shop_migrate", Event: appspec.PreUpgrade, Logs: "bad login " + shopPassword},
+		appspec.Step{Type: appspec.StepHook, State: appspec.StepFailed, Hook: "shop_migrate", Event: appspec.PreUpgrade, Logs: "bad login " + appspec.Hidden},
 		appspec.Step{Type: appspec.StepDeploy, State: appspec.StepSucceeded, Revision: 4})
 	op.Error, op.RolledBack = "the hook exited with 1", true
 	after := releaseAt(op, appspec.Superseded, appspec.Superseded, appspec.Failed, appspec.Deployed)

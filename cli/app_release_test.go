@@ -61,6 +61,7 @@ func newReleaseCluster(t *testing.T, later ...any) *fakeServer {
 	}
 	for _, n := range []string{"1", "2", "3", "4"} {
 		f.canned["GET "+shopRelease+"/revisions/"+n] = []any{content}
+		f.canned["GET "+shopRelease+"/revisions/"+n+"/details"] = []any{appspec.Details{Notes: "Log in with " + appspec.Hidden}}
 	}
 	return f
 }

@@ -123,6 +123,13 @@ type Snapshot struct {
 	TakenAt   time.Time
 }
 
+// Details is the part of a revision's status that comes from its content, without sensitive values.
+type Details struct {
+	Notes string `json:",omitempty"`
+	// Services are those of the stack now, and those that were removed by hand.
+	Services []stackspec.Progress `json:",omitempty"`
+}
+
 // Lookup is what templates can read of a release's earlier revisions: the data of its
 // secrets and configs, by their names in the cluster.
 type Lookup struct {

@@ -79,6 +79,8 @@ type Result struct {
 	Operation Operation
 	// Plan is what an install, upgrade or rollback changes in the stack.
 	Plan *stackspec.Plan `json:",omitempty"`
+	// RollbackTo is the revision that a rollback deploys again.
+	RollbackTo uint64 `json:",omitempty"`
 	// Volumes are those that an uninstall keeps, an upgrade snapshots, or a rollback restores.
 	Volumes []string `json:",omitempty"`
 }

@@ -21,7 +21,16 @@ func (c *Client) InspectRelease(ctx context.Context, name string) (appspec.Relea
 
 // ReleaseContent returns a revision's values and rendered objects. The call is audited.
 func (c *Client) ReleaseContent(ctx context.Context, name string, revision uint64) (appspec.Content, error) {
-	return get[appspec.Content](ctx, c, objectPath("releases", name)+"/revisions/"+strconv.FormatUint(revision, 10))
+	return get[appspec.Content](ctx, c, revisionPath(name, revision))
+}
+
+// ReleaseDetails returns a revision's notes and the state of the services, without sensitive values.
+func (c *Client) ReleaseDetails(ctx context.Context, name string, revision uint64) (appspec.Details, error) {
+	return get[appspec.Details](ctx, c, revisionPath(name, revision)+"/details")
+}
+
+func revisionPath(release string, revision uint64) string {
+	return objectPath("releases", release) + "/revisions/" + strconv.FormatUint(revision, 10)
 }
 
 // ReleaseLookup returns the secrets and configs that a release has rendered. The call is audited.

@@ -84,7 +84,7 @@ type Plan struct {
 
 // Action is what becomes of one object.
 type Action struct {
-	Kind   string // "service", "network", "secret", "config" or "claim"
+	Kind   string // "service", "network", "secret", "config", "claim" or, for a release, "hook"
 	Name   string
 	Action string // see the constants
 	// Old and New are the specs of a service that changes, when a plan is asked

@@ -551,6 +551,16 @@ components:
           format: int64
           type: integer
       type: object
+    appspec.Details:
+      properties:
+        Notes:
+          type: string
+        Services:
+          items:
+            $ref: '#/components/schemas/stackspec.Progress'
+          nullable: true
+          type: array
+      type: object
     appspec.Hook:
       properties:
         Events:
@@ -638,6 +648,9 @@ components:
           $ref: '#/components/schemas/appspec.Operation'
         Plan:
           $ref: '#/components/schemas/stackspec.Plan'
+        RollbackTo:
+          format: int64
+          type: integer
         Volumes:
           items:
             type: string
@@ -4029,6 +4042,37 @@ paths:
       summary: Read the values and objects of a revision
       tags:
         - releasevalues
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+  /shoal/v1/releases/{name}/revisions/{number}/details:
+    get:
+      operationId: ReleaseDetails
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - in: path
+          name: number
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/appspec.Details'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Show masked notes and the state of the services
+      tags:
+        - releases
       x-roles:
         - local
         - client

@@ -28,6 +28,13 @@ func (a *API) addReleaseRoutes(add func(method, pattern string, h handler)) {
 		return release.Lookup(v, r), a.record(req.Context(), "read secrets of release "+r.Name)
 	}))
 	add("GET", path+"/revisions/{number}", readRelease(a, a.releaseContent))
+	add("GET", path+"/revisions/{number}/details", readRelease(a, func(req *http.Request, v *state.View, r *state.Release) (appspec.Details, error) {
+		number, err := revisionNumber(req, r)
+		if err != nil {
+			return appspec.Details{}, err
+		}
+		return release.Details(v, r, number, time.Now())
+	}))
 	add("POST", path, a.deployRelease)
 	add("POST", path+"/rollback", changeRelease(a, (*release.Planner).Rollback))
 	add("POST", path+"/test", changeRelease(a, (*release.Planner).Test))
@@ -77,10 +84,18 @@ func readRelease[T any](a *API, read func(*http.Request, *state.View, *state.Rel
 	}
 }
 
-func (a *API) releaseContent(req *http.Request, v *state.View, r *state.Release) (appspec.Content, error) {
+func revisionNumber(req *http.Request, r *state.Release) (uint64, error) {
 	number, err := strconv.ParseUint(req.PathValue("number"), 10, 64)
 	if err != nil {
-		return appspec.Content{}, apierr.Invalid(`invalid revision %q: use a number from "shoal app history %s"`, req.PathValue("number"), r.Name)
+		return 0, apierr.Invalid(`invalid revision %q: use a number from "shoal app history %s"`, req.PathValue("number"), r.Name)
+	}
+	return number, nil
+}
+
+func (a *API) releaseContent(req *http.Request, v *state.View, r *state.Release) (appspec.Content, error) {
+	number, err := revisionNumber(req, r)
+	if err != nil {
+		return appspec.Content{}, err
 	}
 	content, err := release.Content(v, r, number)
 	if err != nil {

@@ -132,7 +132,7 @@ func (c *Controller) storeLogs(ctx context.Context, name, serviceID, logs string
 			return nil, nil
 		}
 		if s := currentStep(&p.release.Operation); s != nil && s.State == appspec.StepCollecting && s.IDs[0] == serviceID {
-			masked := p.mask(logs) // before cutting, which could split a value
+			masked := p.masker().Replace(logs) // before cutting, which could split a value
 			s.Logs = strings.ToValidUTF8(masked[max(0, len(masked)-appspec.MaxLogBytes):], "\uFFFD")
 			p.setState(s, appspec.StepStopping)
 		}

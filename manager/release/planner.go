@@ -71,16 +71,16 @@ func (p *Planner) content(number uint64) *appspec.Content {
 	return &p.v.ReleaseContent(p.Name, number).Content
 }
 
-// mask hides the sensitive values of all stored revisions, because a hook or an error
+// masker hides the sensitive values of all stored revisions, because a hook or an error
 // can show a password of an earlier one.
-func (p *Planner) mask(text string) string {
+func (p *Planner) masker() *strings.Replacer {
 	var sensitive []string
 	for _, r := range p.release.History {
 		if c := p.v.ReleaseContent(p.Name, r.Number); c != nil {
 			sensitive = append(sensitive, c.Content.Sensitive...)
 		}
 	}
-	return appspec.Mask(sensitive...).Replace(text)
+	return appspec.Mask(sensitive...)
 }
 
 // hookSteps returns the steps for the hooks of an event, in the order in which they run.

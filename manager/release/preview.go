@@ -1,12 +1,11 @@
 package release
 
 import (
-	"bytes"
-	"encoding/json"
 	"slices"
 
 	"shoal/api/appspec"
 	"shoal/api/stackspec"
+	"shoal/raftstore/state"
 )
 
 // previewHooks returns an action of kind "hook" for each hook that differs from those of
@@ -28,7 +27,7 @@ func hookActions(from, to []appspec.Hook) (actions []stackspec.Action) {
 		action := stackspec.Action{Kind: "hook", Name: h.Service.Name, Action: stackspec.Create, New: &h.Service}
 		if i := find(from, h.Service.Name); i >= 0 {
 			old := from[i]
-			if old.Service.RegistryAuth = ""; sameHook(old, h) {
+			if old.Service.RegistryAuth = ""; state.SameJSON(old, h) {
 				continue
 			}
 			action.Action, action.Old = stackspec.Update, &old.Service
@@ -41,11 +40,4 @@ func hookActions(from, to []appspec.Hook) (actions []stackspec.Action) {
 		}
 	}
 	return actions
-}
-
-// sameHook compares hooks as they are stored.
-func sameHook(a, b appspec.Hook) bool {
-	x, errX := json.Marshal(a)
-	y, errY := json.Marshal(b)
-	return errX == nil && errY == nil && bytes.Equal(x, y)
 }

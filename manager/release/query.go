@@ -8,6 +8,7 @@ import (
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/internal/id"
+	"shoal/manager/query"
 	"shoal/manager/stack/deploy"
 	"shoal/raftstore/state"
 )
@@ -35,6 +36,32 @@ func Content(v *state.View, r *state.Release, number uint64) (appspec.Content, e
 		c.Hooks[i].Service.RegistryAuth = ""
 	}
 	return c, nil
+}
+
+// Details returns the masked notes of a revision, and the state of the release's services.
+func Details(v *state.View, r *state.Release, number uint64, now time.Time) (appspec.Details, error) {
+	stored := v.ReleaseContent(r.Name, number)
+	if stored == nil {
+		return appspec.Details{}, revisionNotFound(r.Name, number)
+	}
+	p := NewPlanner(v, Request{Name: r.Name}, now)
+	mask := p.masker()
+	details := appspec.Details{Notes: mask.Replace(stored.Content.Notes)}
+	if stack := query.PresentStack(v, r.Name, now); stack != nil {
+		for _, s := range stack.Services {
+			s.Message = mask.Replace(s.Message)
+			details.Services = append(details.Services, s)
+		}
+	}
+	if r.Applied == 0 || !r.Operation.Done() {
+		return details, nil
+	}
+	for _, s := range p.content(r.Applied).Spec.Services {
+		if v.ServiceByName(s.Name) == nil {
+			details.Services = append(details.Services, stackspec.Progress{Name: s.Name, Failed: true, Message: "the service does not exist; an upgrade or rollback recreates it"})
+		}
+	}
+	return details, nil
 }
 
 // Lookup returns the secrets and configs of the revision that the stack was last given.
@@ -75,7 +102,7 @@ func Drift(v *state.View, r *state.Release, now time.Time) stackspec.Plan {
 	d := stackspec.Deploy{Spec: p.keepClaimSizes(p.content(r.Applied).Spec), Prune: true}
 	plan, err := deploy.PlanDeploy(v, r.Name, &d, nil, now, id.New)
 	if err != nil {
-		none.Warnings = []string{"the deployed revision no longer applies to the cluster: " + p.mask(err.Error())}
+		none.Warnings = []string{"the deployed revision no longer applies to the cluster: " + p.masker().Replace(err.Error())}
 		return none
 	}
 	plan.Preview()

@@ -29,7 +29,7 @@ func TestHooksRunInOrder(t *testing.T) {
 		c.equal("install", c.starts(), "db=db:1 migrate=job:m web=web:1 after=job")
 		c.succeeds("", c.deploy(chart("web:2", hooks...)))
 		c.equal("upgrade", c.starts(), "early=job migrate=job:m late=job web=web:2 after=job")
-		c.succeeds("/rollback", appspec.Rollback{})
+		c.equal("target", fmt.Sprint(c.succeeds("/rollback", appspec.Rollback{}).RollbackTo), "1")
 		c.equal("rollback", c.starts(), "undo=job web=web:1 after=job")
 		c.succeeds("", c.deploy(chart("web:3", hooks...), func(d *appspec.Deploy) { d.NoHooks = true }))
 		c.equal("upgrade without hooks", c.starts(), "web=web:3")
@@ -268,6 +268,19 @@ func TestContentIsAuditedAndHasNoCredentials(t *testing.T) {
 		c.equal("audit", strings.Join(c.audit, "; "), "read values of release shop, revision 1; read secrets of release shop")
 		c.succeeds("/rollback", appspec.Rollback{})
 		c.equal("secret", string(c.store.View().SecretByName("shop_old").Spec.Data), "old-password")
+	})
+}
+
+func TestDetailsAreMaskedAndNotAudited(t *testing.T) {
+	run(t, func(c *cluster) {
+		content := chart("web:1", password("shop_pw", "hunter2"))
+		content.Notes = "Log in with hunter2"
+		c.succeeds("", c.deploy(content))
+		c.ok(c.request(http.MethodDelete, "/services/shop_web", nil, nil))
+		details := get[appspec.Details](c, shop+"/revisions/1/details")
+		c.equal("notes", details.Notes, "Log in with (hidden)")
+		c.contains(fmt.Sprintf("%+v", details.Services), "Name:shop_db Converged:true", "Name:shop_web Converged:false Failed:true")
+		c.equal("audit", strings.Join(c.audit, "; "), "")
 	})
 }
 

@@ -154,7 +154,7 @@ func (p *Planner) Rollback(r appspec.Rollback) (result appspec.Result, err error
 	p.begin(appspec.OpRollback, number, r.Options)
 	p.release.Operation.Steps = p.withHooks(c, number, appspec.PreRollback, appspec.PostRollback, steps...)
 	p.addRevision(c, appspec.Revision{Status: appspec.PendingRollback, RollbackTo: target.Number, Description: r.Description})
-	result.Operation = p.release.Operation
+	result.Operation, result.RollbackTo = p.release.Operation, target.Number
 	return result, nil
 }
 

@@ -109,7 +109,7 @@ func (p *Planner) recordResult(s *appspec.Step, err error) {
 	if err == nil {
 		return
 	}
-	text := strings.Join(strings.Fields(p.mask(err.Error())), " ")
+	text := strings.Join(strings.Fields(p.masker().Replace(err.Error())), " ")
 	s.Error = strings.ToValidUTF8(text[:min(len(text), maxErrorBytes)], "")
 	if op := &p.release.Operation; op.Error == "" {
 		op.TimedOut = errors.Is(err, errTimedOut)

@@ -167,7 +167,6 @@ func (o *operation) serviceBars(ctx context.Context, step appspec.Step) []format
 func (o *operation) failure() error {
 	op, name := o.Operation, o.release.Name
 	for _, hook := range failedHooks(op) {
-		hook.Logs = o.mask.Text(hook.Logs)
 		format.WriteHookLogs(o.release.shell.Err, hook)
 	}
 	lines := []string{fmt.Sprintf("%s of release %s failed: %s", op.Type, name, o.mask.Text(op.Error)), recoveryHint(o.release.Release), restoreHint(o.release.Release)}
@@ -249,22 +248,26 @@ func (o *operation) printStarted() error {
 
 // dryRunReport is what --dry-run prints.
 type dryRunReport struct {
-	Name      string
-	Operation appspec.OperationType
-	Revision  uint64
-	Changes   []format.Change `json:",omitempty"`
-	Steps     []string
-	Volumes   []string `json:",omitempty"`
+	Name       string
+	Operation  appspec.OperationType
+	Revision   uint64
+	RollbackTo uint64          `json:",omitempty"`
+	Changes    []format.Change `json:",omitempty"`
+	Steps      []string
+	Volumes    []string `json:",omitempty"`
 }
 
 // printDryRun prints the plan of an operation that replaces one content with another.
 func (o *operation) printDryRun(from, to appspec.Content) error {
-	report := dryRunReport{Name: o.release.Name, Operation: o.Operation.Type, Revision: o.Operation.Revision, Changes: o.changes(from, to), Volumes: o.Volumes}
+	report := dryRunReport{Name: o.release.Name, Operation: o.Operation.Type, Revision: o.Operation.Revision, RollbackTo: o.RollbackTo, Changes: o.changes(from, to), Volumes: o.Volumes}
 	for i := range o.Operation.Steps {
 		report.Steps = append(report.Steps, format.StepTitle(o.Operation, i))
 	}
 	return printObject(o.release.shell, o.flags.output, report, func(w io.Writer) error {
 		fmt.Fprintf(w, "Dry run: %s of release %s (revision %d)\n", report.Operation, report.Name, report.Revision)
+		if report.RollbackTo != 0 {
+			fmt.Fprintf(w, "Deploys revision %d again.\n", report.RollbackTo)
+		}
 		if o.Plan != nil {
 			format.WriteChanges(w, "Changes", report.Changes)
 		}

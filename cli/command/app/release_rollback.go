@@ -41,9 +41,8 @@ func rollbackCommand(s *command.Shell) *command.Command {
 	}
 }
 
-func (r *release) rollback(ctx context.Context, flags *operationFlags, request appspec.Rollback) error {
-	from, to, err := r.rollbackContents(ctx, request)
-	if err != nil {
+func (r *release) rollback(ctx context.Context, flags *operationFlags, request appspec.Rollback) (err error) {
+	if _, err := r.content(ctx, request.To); err != nil { // an error may quote its values
 		return err
 	}
 	o := &operation{release: r, flags: flags}
@@ -54,27 +53,21 @@ func (r *release) rollback(ctx context.Context, flags *operationFlags, request a
 	if err := o.start(ctx, func(ctx context.Context) (appspec.Result, error) { return r.api.RollbackRelease(ctx, r.Name, request) }); err != nil {
 		return err
 	}
-	if request.Plan {
-		return o.printDryRun(from, to)
+	if !request.Plan {
+		return o.finish(ctx, true)
 	}
-	return o.finish(ctx, true)
-}
-
-// rollbackContents returns the contents before and after a rollback to a given revision.
-// If the managers choose it, a dry run reads every revision, so that the plan is masked.
-func (r *release) rollbackContents(ctx context.Context, request appspec.Rollback) (from, to appspec.Content, err error) {
-	if request.To != 0 {
-		if to, err = r.content(ctx, request.To); err == nil {
-			from, err = r.content(ctx, r.current().Number)
-		}
-		return from, to, err
+	from, err := r.content(ctx, r.current().Number)
+	if err != nil {
+		return err
 	}
-	for _, rev := range r.History {
-		if request.Plan && err == nil {
-			_, err = r.content(ctx, rev.Number)
-		}
+	to, err := r.content(ctx, o.RollbackTo)
+	if err != nil {
+		return err
 	}
-	return from, to, err
+	if o.mask, err = r.masker(ctx); err != nil {
+		return err
+	}
+	return o.printDryRun(from, to)
 }
 
 func uninstallCommand(s *command.Shell) *command.Command {

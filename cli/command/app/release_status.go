@@ -5,10 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"slices"
 	"time"
-
-	"github.com/containerd/errdefs"
 
 	"shoal/api/appspec"
 	"shoal/cli/command"
@@ -113,49 +110,28 @@ func (r *release) status(ctx context.Context, number uint64) (status format.Rele
 	if err != nil {
 		return status, err
 	}
-	content, err := r.content(ctx, rev.Number)
-	if err != nil {
-		return status, err
-	}
-	mask, err := r.masker(ctx)
+	details, err := r.api.ReleaseDetails(ctx, r.Name, rev.Number)
 	if err != nil {
 		return status, err
 	}
 	status = format.ReleaseStatus{
 		Name: r.Name, Revision: rev.Number, Status: rev.Status, Chart: rev.Chart, UpdatedAt: rev.UpdatedAt,
-		Description: mask.Text(rev.Description), Notes: mask.Text(content.Notes),
+		Description: rev.Description, Notes: details.Notes,
 	}
 	if rev.FailedHook != nil {
-		status.FailedHooks = maskSteps(mask, *rev.FailedHook)
+		status.FailedHooks = []appspec.Step{*rev.FailedHook}
 	}
 	if rev.Number != r.Latest().Number {
 		return status, nil
 	}
-	op := r.Operation
-	op.Error, op.Steps = mask.Text(op.Error), maskSteps(mask, op.Steps...)
-	if failed := failedHooks(op); len(failed) > 0 {
+	if failed := failedHooks(r.Operation); len(failed) > 0 {
 		status.FailedHooks = failed
 	}
-	status.Operation, status.KeptVolumes = &op, r.Volumes
-	if !r.installed() {
+	status.Operation, status.KeptVolumes = &r.Operation, r.Volumes
+	if r.installed() {
+		status.Services = details.Services
+	} else {
 		status.Notes = ""
-		return status, nil
-	}
-	stack, err := r.api.InspectStack(ctx, r.Name)
-	if err != nil && !errdefs.IsNotFound(err) {
-		return status, err
-	}
-	for _, p := range stack.Services {
-		p.Message = mask.Text(p.Message)
-		status.Services = append(status.Services, p)
 	}
 	return status, nil
-}
-
-func maskSteps(mask format.Masker, steps ...appspec.Step) []appspec.Step {
-	steps = slices.Clone(steps)
-	for i, step := range steps {
-		steps[i].Error, steps[i].Logs = mask.Text(step.Error), mask.Text(step.Logs)
-	}
-	return steps
 }
