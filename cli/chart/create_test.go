@@ -1,6 +1,7 @@
 package chart_test
 
 import (
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -103,4 +104,66 @@ func TestCreateWritesNothingForABadComposeFile(t *testing.T) {
 			t.Errorf("%q: the chart was written", text)
 		}
 	}
+}
+
+// converted returns a function that renders the chart of a compose file with a values file.
+func converted(t *testing.T, text string) func(values string) (*chart.Rendered, error) {
+	t.Helper()
+	dir := write(t, files{"compose.yaml": text})
+	_, err := chart.Create(t.Context(), filepath.Join(dir, "app"), filepath.Join(dir, "compose.yaml"))
+	must(t, err)
+	c := load(t, filepath.Join(dir, "app"))
+	return func(values string) (*chart.Rendered, error) {
+		return chart.Render(t.Context(), c, chart.RenderOptions{Release: "r", Values: chart.ValueFlags{Files: []string{"-"}}, Stdin: strings.NewReader(values)})
+	}
+}
+
+func TestConvertedVariablesAreUnsetWhenNullOrEmpty(t *testing.T) {
+	optional := converted(t, `services: {web: {image: web, env_file: [{path: a.env, required: false}],
+  environment: {A: "${A}", B: "${B:-b}", C: "${C:+c}", D: null}}}`)
+	for value, want := range map[string]string{
+		"": "A= B=b C= D", "null": "A= B=b C= D", `""`: "A= B=b C= D", "0": "A=0 B=0 C=c D=0", "false": "A=false B=false C=c D=false",
+	} {
+		out, err := optional(strings.ReplaceAll("secrets: {envFile1: null}\nvariables:\n A: @\n B: @\n C: @\n D: @\n", "@", value))
+		must(t, err)
+		got := strings.Join(service(t, &out.Content, "web").TaskTemplate.ContainerSpec.Env, " ")
+		equal(t, "environment for "+value, got, want)
+	}
+	required := converted(t, `services: {web: {image: web, environment: {A: "${DB_PASSWORD}"}}}`)
+	for _, value := range []string{"", "null", `""`} {
+		_, err := required("variables:\n DB_PASSWORD: " + value)
+		fails(t, err, "set variables.DB_PASSWORD")
+	}
+}
+
+func TestConvertedKeysAndValuesStayStrings(t *testing.T) {
+	out, err := converted(t, `services:
+  n: {image: "no", command: ["${N:-on}", "${Y:-010}", "${ON:-1e3}", "${Null:-null}", "${off:-1.10}"]}
+  "1_0": {image: "010"}`)("")
+	must(t, err)
+	n := service(t, &out.Content, "n").TaskTemplate.ContainerSpec
+	equal(t, "arguments", n.Args, []string{"on", "010", "1e3", "null", "1.10"})
+	equal(t, "images", []string{n.Image, service(t, &out.Content, "1_0").TaskTemplate.ContainerSpec.Image}, []string{"no", "010"})
+	contains(t, out.Content.Computed, "ON", "Null")
+}
+
+func TestConvertedServiceValuesOverrideVariables(t *testing.T) {
+	renderWith := converted(t, `services:
+  web: {image: "${IMAGE:?}", deploy: {replicas: "${N:-2}"}}
+  base: {image: base}
+  child: {extends: base}
+  agent: {image: agent, deploy: {mode: global}}`)
+	for values, want := range map[string]string{
+		`variables: {IMAGE: a}`:                                       "a 2 base",
+		`variables: {IMAGE: a, "N": 3}`:                               "a 3 base",
+		`services: {web: {image: b, replicas: 7}, child: {image: c}}`: "b 7 c",
+		`services: {web: {image: b, replicas: 0}}`:                    "b 0 base",
+	} {
+		out, err := renderWith(values)
+		must(t, err)
+		web, child := service(t, &out.Content, "web"), service(t, &out.Content, "child")
+		equal(t, values, fmt.Sprintf("%s %d %s", web.TaskTemplate.ContainerSpec.Image, *web.Mode.Replicated.Replicas, child.TaskTemplate.ContainerSpec.Image), want)
+	}
+	_, err := renderWith("services: {web: {image: b}, agent: {replicas: 2}}")
+	fails(t, err, "replicas")
 }

@@ -55,6 +55,7 @@ func Compose(file, text string, isSecret func(name, value string) bool) (files m
 	}
 	c.convert(roots[0])
 	c.files["templates/compose.yaml"] = []byte(c.template(roots[0]))
+	quoteKeys(c.values)
 	c.files["values.yaml"] = []byte(c.encode(c.values))
 	return c.files, c.notices, errors.Join(c.problems...)
 }
@@ -110,11 +111,26 @@ func (c *converter) value(def *yaml.Node, path ...string) string {
 	if regexp.MustCompile(`^([A-Za-z_]\w* ?)+$`).MatchString(strings.Join(path, " ")) {
 		return ".Values." + strings.Join(path, ".")
 	}
-	expression := "(index .Values"
-	for _, key := range path {
-		expression += " " + strconv.Quote(key)
+	keys := make([]string, len(path))
+	for i, key := range path {
+		keys[i] = strconv.Quote(key)
 	}
-	return expression + ")"
+	return "(index .Values " + strings.Join(keys, " ") + ")"
+}
+
+// asText returns an expression for the text of a value, which is empty for null. toString
+// would give "<nil>", and default would also replace 0 and false.
+func asText(value string) string { return `(join "" ` + value + ")" }
+
+// quoteKeys quotes the keys that Helm, which reads YAML 1.1, might not take for strings.
+func quoteKeys(n *yaml.Node) {
+	ambiguous := regexp.MustCompile(`^(?i:[^a-z_].*|y|n|yes|no|on|off|true|false|null)$`)
+	for key, value := range yamlnode.Pairs(n) {
+		if ambiguous.MatchString(key.Value) {
+			key.Style = yaml.DoubleQuotedStyle
+		}
+		quoteKeys(value)
+	}
 }
 
 // action returns a node that is written as a template action.

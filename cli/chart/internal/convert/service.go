@@ -37,7 +37,7 @@ func (c *converter) image(key string, service *yaml.Node) {
 	}
 	parts, _, valid := parse(yamlnode.Text(image), false)
 	text, literal := literalText(parts)
-	if !valid || text == "" && literal && !built {
+	if !valid {
 		return
 	}
 	if !literal {
@@ -46,18 +46,19 @@ func (c *converter) image(key string, service *yaml.Node) {
 	value := c.value(quoted(text), "services", key, "image")
 	switch {
 	case !literal:
-		value += " | default " + c.expression(parts)
-	case text == "":
+		value = "or " + value + " " + c.expression(parts)
+	case text == "" && !built: // the image comes from the service that this one extends
+		yamlnode.Set(service, "image", c.action(value+" | default nil | toJson"))
+		return
+	default:
 		value = fmt.Sprintf("required %q %s", "set services."+key+".image", value)
 	}
 	yamlnode.Set(service, "image", c.action(value+" | quote"))
 }
 
 // replicas keeps a count that is not given as null, which leaves a scaled service alone.
+// A global service has the value too, so that setting it is an error.
 func (c *converter) replicas(key string, service *yaml.Node) {
-	if strings.HasPrefix(yamlnode.Text(yamlnode.Get(service, "deploy", "mode")), "global") {
-		return
-	}
 	parent, name := service, "scale"
 	if yamlnode.Get(service, name) == nil {
 		parent, name = yamlnode.Child(service, "deploy"), "replicas"
@@ -66,9 +67,16 @@ func (c *converter) replicas(key string, service *yaml.Node) {
 	if count == nil {
 		count = null()
 	}
-	if !strings.Contains(count.Value, "$") {
-		yamlnode.Set(parent, name, c.action(c.value(count, "services", key, "replicas")+" | toJson"))
+	parts, _, valid := parse(count.Value, false)
+	if !valid {
+		return
 	}
+	if _, literal := literalText(parts); literal {
+		yamlnode.Set(parent, name, c.action(c.value(count, "services", key, "replicas")+" | toJson"))
+		return
+	}
+	value := asText(c.value(null(), "services", key, "replicas"))
+	yamlnode.Set(parent, name, c.action("or "+value+" "+c.expression(parts)+" | quote"))
 }
 
 func (c *converter) environment(key string, service *yaml.Node) {
@@ -138,11 +146,11 @@ func (c *converter) envFile(file string, required bool) *yaml.Node {
 }
 
 func (c *converter) secretValue(name string, required bool) *yaml.Node {
-	value := c.value(quoted(""), "secrets", name)
+	value := asText(c.value(quoted(""), "secrets", name))
 	if required {
 		value = fmt.Sprintf("required %q %s", "set secrets."+name, value)
 	}
-	return c.action(value + ` | toString | b64enc | printf "!!binary %q"`) // the data need not be text
+	return c.action(value + ` | b64enc | printf "!!binary %q"`) // the data need not be text
 }
 
 func (c *converter) secret(key string, secret *yaml.Node) {

@@ -134,12 +134,11 @@ func (c *converter) variable(p part) string {
 	if p.name == "COMPOSE_PROJECT_NAME" {
 		return ".Release.Name"
 	}
-	// A default that every use shares moves to values.yaml.
+	// A default that every use shares is also shown in values.yaml.
 	var def string
 	if all := slices.Compact(slices.Clone(c.defaults[p.name])); len(all) == 1 {
 		def = all[0]
 	}
-	moved := def != ""
 	local, inDotEnv := c.dotEnv[p.name]
 	withheld := local != "" && c.isSecret(p.name, local)
 	switch {
@@ -149,7 +148,7 @@ func (c *converter) variable(p part) string {
 		def = local
 		c.notify("copied %s from .env to values.yaml", p.name)
 	}
-	value := "(toString " + c.value(quoted(def), "variables", p.name) + ")"
+	value := asText(c.value(quoted(def), "variables", p.name))
 	unset := def == "" && !inDotEnv
 	switch {
 	case withheld, p.operator == "?", p.operator == "" && unset && c.isSecret(p.name, ""):
@@ -159,8 +158,8 @@ func (c *converter) variable(p part) string {
 		value = fmt.Sprintf("(required %q %s)", "set variables."+p.name, value)
 	case p.operator == "" && unset:
 		c.notify("variable %[1]s is empty: set variables.%[1]s", p.name)
-	case p.operator == "-" && !moved:
-		value = fmt.Sprintf("(default %s %s)", c.expression(p.argument), value)
+	case p.operator == "-" && len(p.argument) > 0:
+		value = fmt.Sprintf("(or %s %s)", value, c.expression(p.argument))
 	}
 	if p.operator == "+" {
 		return fmt.Sprintf("(and %s %s)", value, c.expression(p.argument))
