@@ -66,14 +66,35 @@ func checkDependencies(c *helmchart.Chart, libraries []*helmchart.Chart) error {
 }
 
 func missingDependency(c *helmchart.Chart, d *helmchart.Dependency) error {
-	problem := "is missing from charts/"
+	var found []string
 	for _, sub := range c.Dependencies() {
 		if sub.Name() == d.Name {
-			problem = "does not match version " + sub.Metadata.Version + " in charts/"
+			found = append(found, sub.Metadata.Version)
 		}
 	}
-	return fmt.Errorf("%s/%s: dependency %s %s %s: run 'shoal app dependency build' for chart %s",
-		c.ChartFullPath(), chartFile, d.Name, d.Version, problem, c.Name())
+	problem := "is missing from charts/"
+	if slices.Sort(found); found != nil {
+		problem = "does not match version " + strings.Join(found, " or ") + " in charts/"
+	}
+	return fmt.Errorf("%s/%s: dependency %s %s %s: %s", c.ChartFullPath(), chartFile, d.Name, d.Version, problem, fetchAdvice(c, d))
+}
+
+// fetchAdvice prefers build, which keeps the locked versions but refuses an outdated lock.
+func fetchAdvice(c *helmchart.Chart, d *helmchart.Dependency) string {
+	unlocked := func(d *helmchart.Dependency) bool {
+		return d.Repository != "" && !slices.ContainsFunc(c.Lock.Dependencies, func(locked *helmchart.Dependency) bool {
+			return locked != nil && locked.Name == d.Name && (d.Version == "" || chartutil.IsCompatibleRange(d.Version, locked.Version))
+		})
+	}
+	switch {
+	case d.Repository == "":
+		return "add a matching version to charts/, or give the dependency a repository"
+	case c.Lock == nil:
+		return "run 'shoal app dependency build' for chart " + c.Name()
+	case len(c.Lock.Dependencies) != len(c.Metadata.Dependencies) || slices.ContainsFunc(c.Metadata.Dependencies, unlocked):
+		return "run 'shoal app dependency update' for chart " + c.Name()
+	}
+	return "run 'shoal app dependency build' for chart " + c.Name() + ", or 'shoal app dependency update' if you changed its dependencies"
 }
 
 // instances describes a chart whose dependencies have been processed.
@@ -92,7 +113,7 @@ func instances(c *helmchart.Chart, parent *assemble.Chart) (*assemble.Chart, err
 	subcharts := slices.SortedFunc(slices.Values(c.Dependencies()), func(a, b *helmchart.Chart) int { return strings.Compare(a.Name(), b.Name()) })
 	for i, sub := range subcharts {
 		if i > 0 && subcharts[i-1].Name() == sub.Name() {
-			return nil, fmt.Errorf("%s/charts has more than one chart named %s: remove one, or run 'shoal app dependency build'", out.Path, sub.Name())
+			return nil, fmt.Errorf("%s/charts has more than one chart named %s: remove one, or run 'shoal app dependency update'", out.Path, sub.Name())
 		}
 		instance, err := instances(sub, out)
 		if err != nil {

@@ -86,10 +86,10 @@ func TestBadDependencies(t *testing.T) {
 		"pg: the values of a subchart must be a mapping": withSubchart("", "", files{"values.yaml": "pg: x"}),
 		"both become a":               withSubchart(twoAliases, "services: {pg: {image: a}, a: {image: a}}", nil),
 		"volume data is also defined": withSubchart(twoAliases, webService+"volumes: {v: {name: data}}", nil),
-		"redis ^1 is missing from charts/: run 'shoal app dependency build'": withSubchart("{name: redis, version: ^1}", "", nil),
-		"pg ^2 does not match version 1.0.0 in charts/":                      withSubchart("{name: pg, version: ^2}", "", nil),
-		"more than one chart named pg":                                       withSubchart("", "", files{"charts/old/Chart.yaml": metadata("pg", "")}),
-		"library chart, which cannot be installed":                           {"Chart.yaml": metadata("app", "") + "type: library"},
+		"redis ^1 is missing from charts/: add a matching version": withSubchart("{name: redis, version: ^1}", "", nil),
+		"pg ^2 does not match version 1.0.0 in charts/":            withSubchart("{name: pg, version: ^2}", "", nil),
+		"more than one chart named pg":                             withSubchart("", "", files{"charts/old/Chart.yaml": metadata("pg", "")}),
+		"library chart, which cannot be installed":                 {"Chart.yaml": metadata("app", "") + "type: library"},
 	} {
 		_, err := tryRender(t, all, set())
 		fails(t, err, want)
@@ -153,4 +153,15 @@ func TestLookupResults(t *testing.T) {
 {{ lookup "v1" "Secret" "other" "s" }}{{ lookup "v1" "Pod" "r" "s" }}{{ lookup "v1" "Secret" "r" "c" }}`,
 	}, chart.RenderOptions{Lookup: appspec.Lookup{Secrets: map[string][]byte{"r_s": []byte("abc")}, Configs: map[string][]byte{"r_c": []byte("abc")}}})
 	equal(t, "results", c.Notes, "map[data:map[value:YWJj] metadata:map[name:r_s]]\nmap[data:map[value:abc] metadata:map[name:r_c]]\nmap[]map[]map[]")
+}
+
+func TestAdviceForAMissingDependencyFollowsTheLock(t *testing.T) {
+	for lock, want := range map[string]string{"": "build", "2.1.0": "build", "1.0.0": "update"} {
+		more := files{"charts/old/Chart.yaml": "apiVersion: v2\nname: pg\nversion: 0.9.0\n"}
+		if lock != "" {
+			more["Chart.lock"] = "dependencies: [{name: pg, version: " + lock + "}]"
+		}
+		_, err := tryRender(t, withSubchart("{name: pg, version: ^2, repository: '@acme'}", "", more), set())
+		fails(t, err, "version 0.9.0 or 1.0.0 in charts/: run 'shoal app dependency "+want+"'")
+	}
 }
