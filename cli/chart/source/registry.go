@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,11 +64,7 @@ func Push(ctx context.Context, path, remote string, o Options) (Pushed, error) {
 func pullFromRegistry(ctx context.Context, ref string, o Options) (*archive, error) {
 	var result *registry.PullResult
 	err := withRegistry(ctx, "pull", ref, o, func(client *registry.Client, u *url.URL) error {
-		version := o.constraint()
-		if o.Version == "" && strings.ContainsAny(u.Path, ":@") {
-			version = "" // the reference has the version, whatever Devel says
-		}
-		_, resolved, err := client.ValidateReference(ref, version, u)
+		resolved, err := resolveReference(client, u, o)
 		if err != nil {
 			return err
 		}
@@ -93,6 +90,24 @@ func pullFromRegistry(ctx context.Context, ref string, o Options) (*archive, err
 	}
 	o.printf("Pulled: %s\nDigest: %s", result.Ref, result.Manifest.Digest)
 	return a, nil
+}
+
+// resolveReference selects the tag or digest to pull. A tag has "_" where its version has "+",
+// and Helm finds such a version only if it is given apart from the reference.
+func resolveReference(client *registry.Client, u *url.URL, o Options) (*url.URL, error) {
+	tagged, _, hasDigest := strings.Cut(u.Path, "@")
+	repository, tag, _ := strings.Cut(tagged, ":")
+	version := strings.ReplaceAll(cmp.Or(tag, o.Version), "_", "+")
+	switch {
+	case o.Version != "" && strings.ReplaceAll(o.Version, "_", "+") != version:
+		return nil, fmt.Errorf("the tag does not match version %s; give only one of them", o.Version)
+	case hasDigest:
+		version = strings.ReplaceAll(version, "+", "_")
+	default:
+		u.Path, version = repository, cmp.Or(version, o.constraint())
+	}
+	_, resolved, err := client.ValidateReference(ociPrefix+u.Host+u.Path, version, u)
+	return resolved, err
 }
 
 // withRegistry calls use with a client for the registry of ref. As in Docker, a registry
