@@ -2,6 +2,8 @@ package cli
 
 import (
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -67,5 +69,43 @@ func TestAppPreviewsOnlyRequestPlans(t *testing.T) {
 		if f.body(t, "POST "+shopRelease, &sent); !sent.Plan {
 			t.Errorf("%s started an upgrade", line)
 		}
+	}
+}
+
+func TestAppWarnsOnceForEachImage(t *testing.T) {
+	f := newReleaseCluster(t)
+	f.registry = func(w http.ResponseWriter, _ *http.Request) { refuse(w, http.StatusBadRequest, "no route to host") }
+	f.canned["POST "+shopRelease] = []any{appspec.Result{Plan: &stackspec.Plan{}}}
+	_, stderr, code := f.run(t, "app", "upgrade", "shop", helloChart, "--dry-run")
+	if code != 0 || strings.Count(stderr, "could not be accessed on a registry to record") != 1 {
+		t.Errorf("exit %d, stderr:\n%s", code, stderr)
+	}
+}
+
+func TestAppHelmHabits(t *testing.T) {
+	f := newReleaseCluster(t)
+	f.canned["POST "+shopRelease] = []any{appspec.Result{Plan: &stackspec.Plan{}}}
+	f.expectApp(t, "upgrade shop "+helloChart+" --dry-run --wait-for-jobs --cleanup-on-fail --create-namespace", 0)
+	for _, line := range []string{"install shop " + helloChart + " -n prod", "ls --namespace=prod", "get values shop -n prod", "template -n prod " + helloChart} {
+		f.expectApp(t, line, 125, "release names are cluster-wide")
+	}
+	if stdout, stderr, _ := f.run(t, "app", "get", "all", "shop"); !strings.Contains(stdout, shopPassword) || !strings.Contains(stdout, "\nMANIFEST:\n") {
+		t.Errorf("get all printed:\n%s%s", stdout, stderr)
+	}
+}
+
+func TestAppSplitsValuesFilesAtCommas(t *testing.T) {
+	dir := t.TempDir()
+	for name, text := range map[string]string{"a.yaml": "version: 6", "b,c.yaml": "version: 7"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	f := newReleaseCluster(t)
+	f.canned["POST "+shopRelease] = []any{appspec.Result{Plan: &stackspec.Plan{}}}
+	_, stderr, _ := f.run(t, "app", "upgrade", "shop", helloChart, "--dry-run", "-f", dir+`/a.yaml,"`+dir+`/b,c.yaml"`)
+	var sent appspec.Deploy
+	if f.body(t, "POST "+shopRelease, &sent); sent.Content.Values != "version: 7\n" {
+		t.Errorf("values %q, stderr %q", sent.Content.Values, stderr)
 	}
 }

@@ -11,6 +11,6 @@ import (
 func Command(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "app", Short: "Manage applications packaged as Helm charts",
-		Commands: slices.Concat(releaseCommands(s), chartCommands(s), repositoryCommands(s)),
+		Commands: slices.Concat(refuseNamespace(releaseCommands(s)), chartCommands(s), repositoryCommands(s)),
 	}
 }

@@ -14,7 +14,7 @@ import (
 const defaultRelease = "release-name"
 
 func chartCommands(s *command.Shell) []*command.Command {
-	return []*command.Command{chartTemplateCommand(s), chartLintCommand(s), chartCreateCommand(s)}
+	return append(refuseNamespace([]*command.Command{chartTemplateCommand(s), chartLintCommand(s)}), chartCreateCommand(s))
 }
 
 func chartTemplateCommand(s *command.Shell) *command.Command {
@@ -30,6 +30,8 @@ func chartTemplateCommand(s *command.Shell) *command.Command {
 	f.Toggle(&o.SkipSchemaValidation, "skip-schema-validation", "Do not validate the values against values.schema.json")
 	addSourceFlags(f, &from)
 	addDependencyUpdateFlag(f, &from)
+	addCreateNamespaceFlag(f)
+	addHelmFlag(f, "wait-for-jobs", "nothing is deployed")
 	return &command.Command{
 		Name: "template", Operands: "[OPTIONS] [NAME] CHART", Short: "Render a chart and print the result",
 		Long:  "Does not connect to a daemon, so lookup finds nothing. The output includes hooks and the content of secrets.",

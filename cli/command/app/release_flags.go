@@ -126,3 +126,34 @@ func printReleaseRows(s *command.Shell, o releaseOutput, table format.Table, qui
 	}
 	return printObject(s, o, rows, nil)
 }
+
+// addHelmFlag accepts a switch of Helm that changes nothing here.
+func addHelmFlag(f *command.Flags, name, reason string) {
+	f.Toggle(new(bool), name, "Accepted for Helm compatibility; "+reason)
+}
+
+func addWaitForJobsFlag(f *command.Flags) {
+	addHelmFlag(f, "wait-for-jobs", "waiting always includes jobs")
+}
+
+func addCreateNamespaceFlag(f *command.Flags) {
+	addHelmFlag(f, "create-namespace", "a release needs no namespace")
+}
+
+// refuseNamespace makes Helm's --namespace an error that explains itself, in the commands that take options.
+func refuseNamespace(commands []*command.Command) []*command.Command {
+	for _, c := range commands {
+		if refuseNamespace(c.Commands); c.Flags != nil {
+			c.Flags.Add(namespaceValue{}, "string", "namespace,n", "Not supported; release names are cluster-wide")
+		}
+	}
+	return commands
+}
+
+type namespaceValue struct{}
+
+func (namespaceValue) String() string { return "" }
+
+func (namespaceValue) Set(string) error {
+	return errors.New("release names are cluster-wide; remove the flag, and give each release its own name")
+}

@@ -20,12 +20,21 @@ func getCommand(s *command.Shell) *command.Command {
 		Name: "get", Short: "Print the values, manifest, notes or hooks of a release",
 		Long: "The output is not masked and may contain secrets. The managers record each read in the audit log.",
 		Commands: []*command.Command{
+			getPartCommand(s, "all", "Print the values, manifest and notes of a release", &command.Flags{}, text(allParts)),
 			getValuesCommand(s),
 			getPartCommand(s, "manifest", "Print the compose files that the chart rendered", &command.Flags{}, text(func(c appspec.Content) string { return c.Manifest })),
 			getPartCommand(s, "notes", "Print the notes of a release", &command.Flags{}, text(func(c appspec.Content) string { return c.Notes })),
 			getHooksCommand(s),
 		},
 	}
+}
+
+// allParts has no section for hooks, because the manifest includes them.
+func allParts(c appspec.Content) string {
+	section := func(title, text string) string { return strings.TrimSpace(title+":\n"+text) + "\n" }
+	return strings.Join([]string{
+		section("USER-SUPPLIED VALUES", c.Values), section("COMPUTED VALUES", c.Computed), section("MANIFEST", c.Manifest), section("NOTES", c.Notes),
+	}, "\n")
 }
 
 func getPartCommand(s *command.Shell, name, short string, f *command.Flags, show func(appspec.Content) error) *command.Command {

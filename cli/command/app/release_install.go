@@ -65,6 +65,8 @@ func (d *deployFlags) add(f *command.Flags) {
 	d.addHistoryMax(f)
 	d.output.add(f)
 	d.revision.add(f)
+	addWaitForJobsFlag(f)
+	addCreateNamespaceFlag(f)
 	d.atomic = true
 	f.Toggle(&d.atomic, "atomic", "Roll back if a hook fails or a service does not converge")
 	f.Find("atomic").Def("true")
@@ -89,6 +91,7 @@ func upgradeCommand(s *command.Shell) *command.Command {
 	d, f := &deployFlags{upgrade: true}, &command.Flags{}
 	d.add(f)
 	d.revision.addReuse(f)
+	addHelmFlag(f, "cleanup-on-fail", "the rollback of a failed upgrade removes what it added")
 	f.Toggle(&d.install, "install,i", "Install the release if it does not exist")
 	f.Toggle(&d.snapshot, "snapshot", "Take snapshots of the release's volumes first, for 'shoal app rollback --with-data'")
 	return &command.Command{

@@ -3,6 +3,7 @@ package stack
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/distribution/reference"
@@ -18,6 +19,7 @@ import (
 type imageFlags struct {
 	resolve      string
 	registryAuth bool
+	warnOnce     bool // for each image, instead of for each service
 }
 
 func (i *imageFlags) add(f *command.Flags) {
@@ -63,6 +65,11 @@ func resolveImages(ctx context.Context, s *command.Shell, i *imageFlags, name st
 		all.Go(func() { warnings[n] = resolveImage(ctx, api, i.resolve, service, running[service.Name]) })
 	}
 	all.Wait()
+	for n, warning := range warnings {
+		if i.warnOnce && slices.Contains(warnings[:n], warning) {
+			warnings[n] = ""
+		}
+	}
 	s.Warn(warnings)
 	return ctx.Err()
 }
