@@ -57,7 +57,7 @@ func newReleaseCluster(t *testing.T, later ...any) *fakeServer {
 	f.canned = map[string][]any{
 		"GET /shoal/v1/releases":        {[]appspec.Release{gone, current}},
 		"GET " + shopRelease:            append([]any{current}, later...),
-		"GET " + shopRelease + "/drift": {stackspec.Plan{Revision: 2}}, "GET " + shopRelease + "/lookup": {appspec.Lookup{}},
+		"GET " + shopRelease + "/drift": {stackspec.Plan{Revision: 2}}, "GET " + shopRelease + "/lookup": {appspec.Lookup{Sensitive: content.Sensitive}},
 	}
 	for _, n := range []string{"1", "2", "3", "4"} {
 		f.canned["GET "+shopRelease+"/revisions/"+n] = []any{content}
@@ -228,5 +228,14 @@ func TestAppCommandsOnOlderManagers(t *testing.T) {
 	f := newFakeServer(t)
 	for _, line := range []string{"ls", "status shop", "install shop ./chart", "cancel shop", "uninstall shop --ignore-not-found"} {
 		f.expectApp(t, line, 1, "upgrade all managers")
+	}
+}
+
+func TestStackDiffHidesTheValuesOfARelease(t *testing.T) {
+	f := shop(t)
+	f.canned = map[string][]any{"GET " + shopRelease + "/lookup": {appspec.Lookup{Sensitive: []string{"web:2"}}}}
+	stdout, stderr, _ := f.run(t, "stack", "diff", "shop")
+	if !strings.Contains(stdout, "- TaskTemplate.ContainerSpec.Image: web:1\n    + TaskTemplate.ContainerSpec.Image: (hidden)\n") {
+		t.Errorf("stack diff printed:\n%s%s", stdout, stderr)
 	}
 }

@@ -135,4 +135,6 @@ type Details struct {
 type Lookup struct {
 	Secrets map[string][]byte `json:",omitempty"`
 	Configs map[string][]byte `json:",omitempty"`
+	// Sensitive are the strings to hide, of all stored revisions.
+	Sensitive []string `json:",omitempty"`
 }

@@ -82,7 +82,8 @@ type Result struct {
 	// RollbackTo is the revision that a rollback deploys again.
 	RollbackTo uint64 `json:",omitempty"`
 	// Volumes are those that an uninstall keeps, an upgrade snapshots, or a rollback restores.
-	Volumes []string `json:",omitempty"`
+	Volumes  []string `json:",omitempty"`
+	Warnings []string `json:",omitempty"` // in addition to the plan's
 }
 
 // OperationType is what an operation does.
@@ -134,7 +135,7 @@ const (
 // StepState is the progress of a step.
 type StepState string
 
-// The states of a step. Only hooks pass through Collecting and Stopping.
+// The states of a step. Only hooks and failed deploys pass through Collecting and Stopping.
 const (
 	StepPending    StepState = "pending"
 	StepRunning    StepState = "running"
@@ -157,7 +158,7 @@ type Step struct {
 	StartedAt  time.Time `json:",omitzero"`
 	FinishedAt time.Time `json:",omitzero"`
 	Error      string    `json:",omitempty"`
-	// Logs are the last lines of a test or of a failed hook, without sensitive values.
+	// Logs are the last lines of a test, a failed hook or a failed service, without sensitive values.
 	Logs string `json:",omitempty"`
 }
 

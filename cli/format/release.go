@@ -138,7 +138,11 @@ func WriteHookLogs(w io.Writer, hook appspec.Step) {
 		fmt.Fprintf(w, "No logs of %s (%s).\n", hook, hook.State)
 		return
 	}
-	fmt.Fprintf(w, "Logs of %s (%s):\n", hook, hook.State)
+	if hook.Type == appspec.StepHook {
+		fmt.Fprintf(w, "Logs of %s (%s):\n", hook, hook.State)
+	} else {
+		fmt.Fprintln(w, "Logs of the service that failed:")
+	}
 	for line := range strings.Lines(hook.Logs) {
 		fmt.Fprintf(w, "  %s\n", strings.TrimRight(line, "\r\n"))
 	}

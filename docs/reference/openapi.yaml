@@ -590,6 +590,11 @@ components:
             type: string
           nullable: true
           type: object
+        Sensitive:
+          items:
+            type: string
+          nullable: true
+          type: array
       type: object
     appspec.Operation:
       properties:
@@ -652,6 +657,11 @@ components:
           format: int64
           type: integer
         Volumes:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Warnings:
           items:
             type: string
           nullable: true

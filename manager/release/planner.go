@@ -71,16 +71,18 @@ func (p *Planner) content(number uint64) *appspec.Content {
 	return &p.v.ReleaseContent(p.Name, number).Content
 }
 
-// masker hides the sensitive values of all stored revisions, because a hook or an error
-// can show a password of an earlier one.
-func (p *Planner) masker() *strings.Replacer {
-	var sensitive []string
-	for _, r := range p.release.History {
-		if c := p.v.ReleaseContent(p.Name, r.Number); c != nil {
-			sensitive = append(sensitive, c.Content.Sensitive...)
+func (p *Planner) masker() *strings.Replacer { return appspec.Mask(sensitive(p.v, p.release)...) }
+
+// sensitive returns the sensitive values of all stored revisions, because a hook, an error
+// or a service that was rolled back by hand can show those of an earlier one.
+func sensitive(v *state.View, r *state.Release) (values []string) {
+	for _, revision := range r.History {
+		if c := v.ReleaseContent(r.Name, revision.Number); c != nil {
+			values = append(values, c.Content.Sensitive...)
 		}
 	}
-	return appspec.Mask(sensitive...)
+	slices.Sort(values)
+	return slices.Compact(values)
 }
 
 // hookSteps returns the steps for the hooks of an event, in the order in which they run.

@@ -85,6 +85,7 @@ func Lookup(v *state.View, r *state.Release) appspec.Lookup {
 		include(revision.Number)
 	}
 	include(r.Applied)
+	found.Sensitive = sensitive(v, r)
 	return found
 }
 

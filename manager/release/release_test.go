@@ -89,6 +89,18 @@ func TestFailedUpgrades(t *testing.T) {
 	}
 }
 
+func TestLogsOfAFailedServiceOutlastTheRollback(t *testing.T) {
+	for _, timeout := range []time.Duration{0, 10 * time.Second} {
+		run(t, func(c *cluster) {
+			content := chart("web:1", database("zoo", "broken"))
+			content.Spec.Services[0].DependsOn[0] = api.Dependency{Service: "shop_zoo", Condition: api.Completed}
+			content.Spec.Services[2].TaskTemplate.ContainerSpec.Env = []string{"CAUSE=this"}
+			op := c.fails("", c.deploy(content, func(d *appspec.Deploy) { d.Timeout = timeout }), "service shop_zoo")
+			c.equal("logs", op.Steps[0].Logs, "CAUSE=this\n")
+		})
+	}
+}
+
 func TestFailedRollbackEnds(t *testing.T) {
 	run(t, func(c *cluster) {
 		c.succeeds("", c.deploy(chart("web:1", hook("undo", "broken", 0, appspec.PreRollback))))
@@ -212,6 +224,15 @@ func TestUninstall(t *testing.T) {
 	})
 }
 
+func TestUninstallRunsTheHooksOfTheDeployedRevision(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.succeeds("", c.deploy(chart("web:1", hook("dump", "job", 0, appspec.PreDelete))))
+		c.fails("", c.deploy(chart("broken"), notAtomic), "service shop_web")
+		c.succeeds("/uninstall", appspec.Uninstall{})
+		c.contains(c.starts(), "dump=job")
+	})
+}
+
 func TestFailedPostDeleteHookStillUninstalls(t *testing.T) {
 	run(t, func(c *cluster) {
 		c.succeeds("", c.deploy(chart("web:1", hook("notify", "broken", 0, appspec.PostDelete))))
@@ -228,7 +249,8 @@ func TestTakeOwnership(t *testing.T) {
 		adopt := func(d *appspec.Deploy) { d.TakeOwnership = true }
 		op := c.fails("", c.deploy(chart("broken"), adopt), "service shop_web")
 		c.equal("after a failure", fmt.Sprint(c.services(), " ", op.RolledBack), "db=db:1 web=web:1 true")
-		c.succeeds("/uninstall", appspec.Uninstall{})
+		result := c.succeeds("/uninstall", appspec.Uninstall{})
+		c.contains(fmt.Sprint(result.Volumes, result.Warnings), "[] [stack shop does not belong to the release")
 		c.equal("a stack that was never adopted", c.services(), "db=db:1 web=web:1")
 
 		c.starts()
@@ -266,6 +288,7 @@ func TestContentIsAuditedAndHasNoCredentials(t *testing.T) {
 		c.equal("content", content.Values+content.Spec.Services[1].RegistryAuth, "image: web:1")
 		c.equal("lookup", fmt.Sprintf("%s", get[appspec.Lookup](c, shop+"/lookup").Secrets), "map[shop_new:new-password shop_old:old-password]")
 		c.equal("audit", strings.Join(c.audit, "; "), "read values of release shop, revision 1; read secrets of release shop")
+		c.equal("sensitive", fmt.Sprint(get[appspec.Lookup](c, shop+"/lookup").Sensitive), "[new-password old-password]")
 		c.succeeds("/rollback", appspec.Rollback{})
 		c.equal("secret", string(c.store.View().SecretByName("shop_old").Spec.Data), "old-password")
 	})
@@ -324,6 +347,7 @@ func TestRefusals(t *testing.T) {
 		c.equal("plan", fmt.Sprint(planned.Operation.Steps, c.store.View().Index()-before), "[pre-install hook shop_migrate deploy services] 0")
 
 		c.succeeds("", c.deploy(chart("web:1")))
+		c.refused("/shoal/v1/releases/SHOP", appspec.Deploy{Install: true, Revision: 1}, "release shop already exists")
 		c.refused(shop+"/rollback", appspec.Rollback{}, "no earlier revision")
 		c.refused(shop+"/rollback", appspec.Rollback{To: 7}, "revision 7 of release shop not found")
 		c.refused(shop+"/rollback", appspec.Rollback{To: 1, WithData: true}, "has no snapshot")

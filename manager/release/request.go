@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"shoal/api/appspec"
 	"shoal/api/stackspec"
@@ -59,6 +60,11 @@ func (p *Planner) checkDeploy(d appspec.Deploy) error {
 	if err := CheckIdle(p.v, p.Name); err != nil {
 		return err
 	}
+	for r := range p.v.Releases() {
+		if r.Name != p.Name && strings.EqualFold(r.Name, p.Name) && r.OwnsStack {
+			return apierr.Conflict("release %s already exists, and the names of services ignore case: choose another name", r.Name)
+		}
+	}
 	next, installed, deployed := uint64(1), false, false
 	if r := p.release; r != nil {
 		_, deployed = r.Deployed()
@@ -80,13 +86,18 @@ func (p *Planner) claimStack(takeOwnership bool) error {
 	if s := p.v.Stack(p.Name); s != nil && s.Going() {
 		return apierr.Conflict(`stack %s is still being removed: try again when "shoal stack ls" no longer lists it`, p.Name)
 	}
-	switch s := query.PresentStack(p.v, p.Name, p.now); {
-	case s == nil || len(s.Services)+len(s.Networks)+len(s.Secrets)+len(s.Configs) == 0:
+	switch {
+	case !p.stackExists():
 		p.release.OwnsStack = true
 	case !p.release.OwnsStack && !takeOwnership:
 		return apierr.Conflict("stack %s already exists and does not belong to a release: choose another name, or adopt it with --take-ownership", p.Name)
 	}
 	return nil
+}
+
+func (p *Planner) stackExists() bool {
+	s := query.PresentStack(p.v, p.Name, p.now)
+	return s != nil && len(s.Services)+len(s.Networks)+len(s.Secrets)+len(s.Configs) > 0
 }
 
 // preview returns what deploying spec would do, and refuses hooks that could not be created.
@@ -198,16 +209,26 @@ func (p *Planner) Uninstall(u appspec.Uninstall) (result appspec.Result, err err
 		r.Operation.Steps = []appspec.Step{newStep(appspec.StepRemove, r.Latest().Number)}
 	}
 	if r.OwnsStack && r.Applied != 0 {
-		c := p.content(r.Applied)
-		r.Operation.Steps = p.withHooks(c, r.Applied, appspec.PreDelete, appspec.PostDelete, r.Operation.Steps...)
-		if len(p.hookSteps(c, r.Applied, appspec.PostDelete)) > 0 { // they recreate networks and secrets
-			r.Operation.Steps = append(r.Operation.Steps, newStep(appspec.StepRemove, r.Applied))
+		number := r.Applied
+		if deployed, ok := r.Deployed(); ok { // a failed revision may lack its hooks
+			number = deployed.Number
+		}
+		c := p.content(number)
+		r.Operation.Steps = p.withHooks(c, number, appspec.PreDelete, appspec.PostDelete, r.Operation.Steps...)
+		if len(p.hookSteps(c, number, appspec.PostDelete)) > 0 { // they recreate networks and secrets
+			r.Operation.Steps = append(r.Operation.Steps, newStep(appspec.StepRemove, number))
 		}
 	}
 	if u.Description != "" {
 		p.latest().Description = u.Description
 	}
-	return appspec.Result{Operation: r.Operation, Volumes: p.volumeNames()}, nil
+	result.Operation = r.Operation
+	if !r.OwnsStack && p.stackExists() {
+		result.Warnings = []string{fmt.Sprintf(`stack %s does not belong to the release and keeps running: remove it with "shoal stack rm %[1]s"`, p.Name)}
+		return result, nil
+	}
+	result.Volumes = p.listVolumes(func(volume *state.PersistentVolume) string { return query.VolumeRef(p.v, volume) })
+	return result, nil
 }
 
 // Test plans to run test hooks.
@@ -215,12 +236,12 @@ func (p *Planner) Test(t appspec.Test) (result appspec.Result, err error) {
 	if err := p.checkInstalled(); err != nil {
 		return result, err
 	}
-	applied := p.release.Applied
-	if applied == 0 {
+	deployed, ok := p.release.Deployed()
+	if !ok {
 		return result, apierr.Precondition(`release %s is not deployed: see "shoal app status %[1]s"`, p.Name)
 	}
-	p.begin(appspec.OpTest, applied, t.Options)
-	steps := p.hookSteps(p.content(applied), applied, appspec.OnTest)
+	p.begin(appspec.OpTest, deployed.Number, t.Options)
+	steps := p.hookSteps(p.content(deployed.Number), deployed.Number, appspec.OnTest)
 	for _, name := range t.Names {
 		if !slices.ContainsFunc(steps, func(s appspec.Step) bool { return s.Hook == name }) {
 			return result, apierr.Invalid(`release %s has no test %q: see "shoal app get hooks %[1]s"`, p.Name, name)

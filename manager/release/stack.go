@@ -55,7 +55,8 @@ func (p *Planner) checkDeployed(s *appspec.Step) (done bool, err error) {
 		return p.checkAdopted(s, stack)
 	}
 	// The services are judged even if the stack is deployed, which an unchanged one remains.
-	waiting := ""
+	var waiting, waitingID string
+	started := func(serviceID string) bool { return lastTask(p.v, serviceID, s.StartedAt) != nil }
 	for _, want := range services {
 		service := p.v.ServiceByName(want.Name)
 		if service == nil {
@@ -65,16 +66,21 @@ func (p *Planner) checkDeployed(s *appspec.Step) (done bool, err error) {
 		p.due = controller.Earlier(p.due, due)
 		text := "service " + want.Name + ": " + cmp.Or(progress.Message, "not stable yet")
 		if progress.Failed {
+			s.IDs = []string{service.ID}
 			return false, errors.New(text)
 		}
-		if !progress.Converged {
-			waiting = cmp.Or(waiting, text)
+		// A service that has not started may only be waiting for the one that is at fault.
+		if !progress.Converged && (waiting == "" || !started(waitingID) && started(service.ID)) {
+			waiting, waitingID = text, service.ID
 		}
 	}
 	if waiting == "" && stack.Phase != stackspec.Deploying {
 		return true, nil
 	}
-	return false, p.interrupted(s, cmp.Or(waiting, "the stack has not converged"))
+	if err = p.interrupted(s, cmp.Or(waiting, "the stack has not converged")); errors.Is(err, errTimedOut) && waitingID != "" {
+		s.IDs = []string{waitingID}
+	}
+	return false, err
 }
 
 // checkAdopted waits while the stack controller deploys or rolls back.

@@ -8,6 +8,7 @@ import (
 
 	"shoal/api/appspec"
 	"shoal/manager/stack/deploy"
+	"shoal/raftstore/state"
 )
 
 // maxErrorBytes limits the text of a stored error.
@@ -42,10 +43,19 @@ func (p *Planner) advance() {
 		if err := p.start(s); err != nil {
 			p.end(s, err)
 		}
+	case s.State == appspec.StepCollecting:
+		if p.reached(s.FinishedAt.Add(collectTimeout)) {
+			p.setState(s, appspec.StepStopping)
+		}
 	case s.Type == appspec.StepHook:
 		p.followHook(s)
+	case s.State == appspec.StepStopping:
+		p.close(s)
 	default:
-		if done, err := p.check(s); done || err != nil {
+		if done, err := p.check(s); err != nil && s.Type == appspec.StepDeploy && len(s.IDs) > 0 {
+			p.recordResult(s, err)
+			s.State = appspec.StepCollecting // before the rollback removes the tasks
+		} else if done || err != nil {
 			p.end(s, err)
 		}
 	}
@@ -160,7 +170,7 @@ func (p *Planner) succeed() {
 
 func (p *Planner) markUninstalled() {
 	r := p.release
-	r.Volumes = p.volumeNames()
+	r.Volumes = p.listVolumes(func(volume *state.PersistentVolume) string { return volume.Name })
 	p.supersede(appspec.Uninstalled, "Uninstallation complete")
 	if !r.KeepHistory {
 		r.NextRevision = 1

@@ -29,11 +29,11 @@ func volumesOf(v *state.View, spec *stackspec.Spec) (volumes []*state.Persistent
 	return volumes
 }
 
-// volumeNames returns the names of the volumes of all stored revisions.
-func (p *Planner) volumeNames() (names []string) {
+// listVolumes returns the distinct names that name gives the volumes of all stored revisions.
+func (p *Planner) listVolumes(name func(*state.PersistentVolume) string) (names []string) {
 	for _, r := range p.release.History {
 		for _, volume := range volumesOf(p.v, new(withHookServices(p.content(r.Number)))) {
-			names = append(names, volume.Name)
+			names = append(names, name(volume))
 		}
 	}
 	slices.Sort(names)

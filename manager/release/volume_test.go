@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/docker/docker/api/types/swarm"
+
 	"shoal/api/appspec"
 	"shoal/api/volumespec"
 )
@@ -85,6 +87,15 @@ func TestFailedRestore(t *testing.T) {
 		c.locked(func() { c.unwritable = "" })
 		c.succeeds("/rollback", appspec.Rollback{WithData: true})
 		c.equal("after a retry", c.services()+" "+c.volume("shop_db"), "cache=redis:r db=db:1 web=web:1 1;1;")
+	})
+}
+
+func TestUninstallNamesEachVolumeUnambiguously(t *testing.T) {
+	run(t, func(c *cluster) {
+		content := chart("web:1")
+		content.Spec.Claims[0].Per, content.Spec.Services[1].Mode.Replicated = volumespec.PerReplica, &swarm.ReplicatedService{Replicas: new(uint64(2))}
+		c.succeeds("", c.deploy(content))
+		c.equal("volumes", fmt.Sprint(c.succeeds("/uninstall", appspec.Uninstall{}).Volumes), "[shop_db.1 shop_db.2]")
 	})
 }
 

@@ -1,10 +1,10 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,9 +27,11 @@ func releaseCommands(s *command.Shell) []*command.Command {
 // release is a release as it was when a command started.
 type release struct {
 	appspec.Release
-	shell    *command.Shell
-	api      *client.Client
-	contents map[uint64]appspec.Content // cached, because each read is audited
+	shell *command.Shell
+	api   *client.Client
+	// Reads are cached, because each is audited.
+	contents map[uint64]appspec.Content
+	rendered *appspec.Lookup
 }
 
 // listReleases explains the missing route of an older manager.
@@ -118,16 +120,20 @@ func (r *release) content(ctx context.Context, number uint64) (appspec.Content, 
 	return c, nil
 }
 
-// masker hides the sensitive values of the revisions that may be running, of those that
-// were read, and of more.
-func (r *release) masker(ctx context.Context, more ...appspec.Content) (format.Masker, error) {
-	for _, rev := range slices.Backward(r.History) {
-		if _, err := r.content(ctx, rev.Number); err != nil {
-			return format.Masker{}, err
+// lookup returns what the stored revisions have rendered, which is nothing for a new release.
+func (r *release) lookup(ctx context.Context) (appspec.Lookup, error) {
+	if r.rendered == nil && r.exists() {
+		found, err := r.api.ReleaseLookup(ctx, r.Name)
+		if err != nil {
+			return found, err
 		}
-		if rev.Status == appspec.Deployed || rev.Status == appspec.Uninstalled {
-			break
-		}
+		r.rendered = &found
 	}
-	return format.NewMasker(slices.AppendSeq(more, maps.Values(r.contents))...), nil
+	return *cmp.Or(r.rendered, &appspec.Lookup{}), nil
+}
+
+// masker hides the sensitive values of all stored revisions, and of more.
+func (r *release) masker(ctx context.Context, more ...appspec.Content) (format.Masker, error) {
+	stored, err := r.lookup(ctx)
+	return format.NewMasker(append(more, appspec.Content{Sensitive: stored.Sensitive})...), err
 }

@@ -126,7 +126,6 @@ func (d *deployFlags) run(ctx context.Context, s *command.Shell, name, ref strin
 	if request.Plan {
 		return o.printDryRun(next.previous, request.Content)
 	}
-	r.contents[request.Revision] = request.Content
 	return o.finish(ctx, d.hideNotes)
 }
 
@@ -211,7 +210,7 @@ func (r *release) renderOptions(ctx context.Context, flags *revisionFlags, upgra
 		}
 		o.Previous = &previous
 	}
-	o.Lookup, err = r.api.ReleaseLookup(ctx, r.Name)
+	o.Lookup, err = r.lookup(ctx)
 	return o, err
 }
 

@@ -50,6 +50,7 @@ func (o *operation) start(ctx context.Context, send func(context.Context) (appsp
 		if o.Plan != nil {
 			o.warn(o.Plan.Warnings)
 		}
+		o.warn(o.Warnings)
 		return nil
 	case o.flags.options.Plan:
 	case ctx.Err() != nil || isOutage(err):
@@ -181,6 +182,10 @@ func (o *operation) failure() error {
 func recoveryHint(r appspec.Release) string {
 	op := r.Operation
 	deployed, isDeployed := r.Deployed()
+	var last appspec.Step
+	if len(op.Steps) > 0 {
+		last = op.Steps[len(op.Steps)-1]
+	}
 	switch {
 	case op.Type == appspec.OpTest:
 		return ""
@@ -190,8 +195,12 @@ func recoveryHint(r appspec.Release) string {
 		return fmt.Sprintf("The release is still installed. Run 'shoal app uninstall --no-hooks %s' to skip the hooks.", r.Name)
 	case op.RolledBack && isDeployed:
 		return fmt.Sprintf("The release was rolled back to revision %d, which is now revision %d.", deployed.RollbackTo, deployed.Number)
+	case op.RolledBack && last.Type != appspec.StepRemove:
+		return fmt.Sprintf("Stack %s was rolled back and has not been adopted.", r.Name)
 	case op.RolledBack:
 		return "The install was undone; volumes are kept. --atomic=false keeps the services for debugging."
+	case last.Event == appspec.PreRollback || last.Event == appspec.PostRollback:
+		return fmt.Sprintf("A rollback hook failed. Run 'shoal app rollback %s %d --no-hooks' to roll back without the hooks.", r.Name, r.Latest().RollbackTo)
 	case op.Type == appspec.OpRollback:
 		return fmt.Sprintf("See 'shoal app status %s' and 'shoal app history %[1]s'.", r.Name)
 	case isDeployed:
@@ -201,8 +210,11 @@ func recoveryHint(r appspec.Release) string {
 	}
 }
 
+// failedHooks returns the failed hooks, and the failed deploys that have logs.
 func failedHooks(op appspec.Operation) []appspec.Step {
-	return slices.DeleteFunc(slices.Clone(op.Steps), func(s appspec.Step) bool { return s.Type != appspec.StepHook || s.State != appspec.StepFailed })
+	return slices.DeleteFunc(slices.Clone(op.Steps), func(s appspec.Step) bool {
+		return s.State != appspec.StepFailed || s.Type != appspec.StepHook && s.Logs == ""
+	})
 }
 
 // restoreHint returns how to restore the snapshot that a failed upgrade took, if it took one.

@@ -44,7 +44,7 @@ func rollbackCommand(s *command.Shell) *command.Command {
 }
 
 func (r *release) rollback(ctx context.Context, flags *operationFlags, request appspec.Rollback) (err error) {
-	if _, err := r.content(ctx, request.To); err != nil { // an error may quote its values
+	if _, err := r.revision(request.To); err != nil {
 		return err
 	}
 	o := &operation{release: r, flags: flags}
@@ -64,9 +64,6 @@ func (r *release) rollback(ctx context.Context, flags *operationFlags, request a
 	}
 	to, err := r.content(ctx, o.RollbackTo)
 	if err != nil {
-		return err
-	}
-	if o.mask, err = r.masker(ctx); err != nil {
 		return err
 	}
 	return o.printDryRun(from, to)

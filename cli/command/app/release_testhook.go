@@ -39,8 +39,12 @@ func (r *release) test(ctx context.Context, flags *operationFlags, filter testFi
 	if o.mask, err = r.masker(ctx); err != nil {
 		return err
 	}
+	content, err := r.content(ctx, deployed.Number)
+	if err != nil {
+		return err
+	}
 	request := appspec.Test{Options: flags.options}
-	if request.Names, err = filter.apply(r.Name, r.contents[deployed.Number].Hooks); err != nil {
+	if request.Names, err = filter.apply(r.Name, content.Hooks); err != nil {
 		return err
 	}
 	if len(request.Names) == 0 {

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/client"
+	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/format"
 	"shoal/cli/progress"
@@ -65,7 +67,7 @@ func serviceDiff(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
-			return format.WriteDiff(s.Out, h.Name, from, to)
+			return PrintMasked(ctx, s, to.Spec.Labels[stackspec.Label], func(w io.Writer) error { return format.WriteDiff(w, h.Name, from, to) })
 		},
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 
 	"shoal/api/stackspec"
 	"shoal/cli/command"
+	"shoal/cli/command/service"
 	"shoal/cli/format"
 	"shoal/cli/progress"
 	"shoal/internal/backoff"
@@ -92,7 +94,7 @@ func deployStack(ctx context.Context, s *command.Shell, d *deployFlags, name str
 		return err
 	}
 	if d.plan {
-		return showPlan(s, plan, d.format)
+		return showPlan(ctx, s, plan, d.format)
 	}
 	if !plan.Changed {
 		return unchanged(ctx, s, d.wait, name)
@@ -133,13 +135,13 @@ func unknownField(err error, name string) bool {
 	return errdefs.IsInvalidArgument(err) && strings.Contains(err.Error(), `unknown field "`+name+`"`)
 }
 
-func showPlan(s *command.Shell, plan stackspec.Plan, form string) error {
-	var err error
-	if form == "" {
-		err = format.WritePlan(s.Out, plan)
-	} else {
-		err = format.Write(s.Out, format.Table{}, form, false, []stackspec.Plan{format.VeilPlan(plan)})
-	}
+func showPlan(ctx context.Context, s *command.Shell, plan stackspec.Plan, form string) error {
+	err := service.PrintMasked(ctx, s, plan.Stack, func(w io.Writer) error {
+		if form == "" {
+			return format.WritePlan(w, plan)
+		}
+		return format.Write(w, format.Table{}, form, false, []stackspec.Plan{format.VeilPlan(plan)})
+	})
 	if err == nil && format.Touches(plan) {
 		return &command.ExitError{Code: CodeChanges}
 	}

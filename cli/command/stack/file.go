@@ -15,6 +15,7 @@ import (
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
+	"shoal/cli/command/service"
 	"shoal/cli/compose"
 	"shoal/cli/format"
 )
@@ -127,7 +128,7 @@ func diffFiles(ctx context.Context, s *command.Shell, c *composeFlags, name stri
 	for i := range plan.Actions {
 		plan.Actions[i].Nodes, plan.Actions[i].Pending = nil, ""
 	}
-	return format.WritePlan(s.Out, plan)
+	return service.PrintMasked(ctx, s, name, func(w io.Writer) error { return format.WritePlan(w, plan) })
 }
 
 // writeCompose prints a compose file that deploys spec again.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
@@ -94,7 +95,9 @@ func stackDiff(s *command.Shell) *command.Command {
 					return err
 				}
 			}
-			return format.WriteStackDiff(s.Out, fmt.Sprintf("stack %s: revision %d to %d", args[0], from.Number, to.Number), from.Spec, to.Spec)
+			return service.PrintMasked(ctx, s, args[0], func(w io.Writer) error {
+				return format.WriteStackDiff(w, fmt.Sprintf("stack %s: revision %d to %d", args[0], from.Number, to.Number), from.Spec, to.Spec)
+			})
 		},
 	}
 }

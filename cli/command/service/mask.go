@@ -1,0 +1,38 @@
+package service
+
+import (
+	"context"
+	"io"
+	"strings"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/api/appspec"
+	"shoal/cli/command"
+	"shoal/cli/format"
+)
+
+// PrintMasked prints a diff or plan of a stack. If the stack belongs to a release, that
+// release's sensitive values are hidden.
+func PrintMasked(ctx context.Context, s *command.Shell, stack string, write func(io.Writer) error) error {
+	if stack == "" {
+		return write(s.Out)
+	}
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	stored, err := api.ReleaseLookup(ctx, stack)
+	if errdefs.IsNotFound(err) { // also from a manager that has no releases
+		return write(s.Out)
+	}
+	if err != nil {
+		return err
+	}
+	var text strings.Builder
+	if err := write(&text); err != nil {
+		return err
+	}
+	_, err = io.WriteString(s.Out, format.NewMasker(appspec.Content{Sensitive: stored.Sensitive}).Text(text.String()))
+	return err
+}
