@@ -54,6 +54,7 @@ func (n *Node) handleInit(w http.ResponseWriter, r *http.Request) {
 		httperr.Write(w, err)
 		return
 	}
+	managerapi.WarnIneffective(n.log, w, validate.SwarmWarnings(ca.DefaultSpec(), request.Spec))
 	wire.WriteJSON(w, nodeID)
 }
 

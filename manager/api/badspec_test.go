@@ -75,10 +75,6 @@ func placement(p swarm.Placement) func(*swarm.ServiceSpec) {
 	return func(s *swarm.ServiceSpec) { s.TaskTemplate.Placement = &p }
 }
 
-func spread(descriptor string) func(*swarm.ServiceSpec) {
-	return placement(swarm.Placement{Preferences: []swarm.PlacementPreference{{Spread: &swarm.SpreadOver{SpreadDescriptor: descriptor}}}})
-}
-
 func constraint(text string) func(*swarm.ServiceSpec) {
 	return placement(swarm.Placement{Constraints: []string{"node.role==worker", text}})
 }
@@ -130,7 +126,6 @@ func badSpecs() []badSpec {
 		{"image with a short digest", ctr(func(c *swarm.ContainerSpec) { c.Image = "web@sha256:12" }), 400, "is not a valid repository/tag"},
 		{"image with an empty tag", ctr(func(c *swarm.ContainerSpec) { c.Image = "web:" }), 400, "is not a valid repository/tag"},
 		{"env without name", env("=x"), 400, `invalid environment variable: "=x" (Env[0])`},
-		{"empty env", env(""), 400, "invalid environment variable"},
 		{"env with zero byte", env("A=\x00"), 400, "invalid environment variable"},
 		{"command with zero byte", ctr(func(c *swarm.ContainerSpec) { c.Command = []string{"a\x00"} }), 400, "cannot contain a NUL byte"},
 		{"relative dir", ctr(func(c *swarm.ContainerSpec) { c.Dir = "work" }), 400, "the working directory 'work' is invalid, it needs to be an absolute path"},
@@ -190,7 +185,6 @@ func badSpecs() []badSpec {
 
 		{"mount type", mnt(mount.Mount{Type: "nfs", Target: "/a"}), 400, `invalid MountType: "nfs"`},
 		{"image mount", mnt(mount.Mount{Type: mount.TypeImage, Source: "web:1", Target: "/a"}), 400, `invalid MountType: "image"`},
-		{"no mount type", mnt(mount.Mount{Target: "/a"}), 400, `invalid MountType: ""`},
 		{"cluster mount", mnt(mount.Mount{Type: mount.TypeCluster, Source: "v", Target: "/a"}), 400, "field Source must be the name of a volume"},
 		{"npipe mount", mnt(mount.Mount{Type: mount.TypeNamedPipe, Source: "v", Target: "/a"}), 501, "Mounts[0].Type npipe: not supported"},
 		{"mount without target", mnt(mount.Mount{Type: mount.TypeVolume, Source: "vv"}), 400, "field Target must not be empty"},
@@ -232,11 +226,6 @@ func badSpecs() []badSpec {
 		{"constraint without operator", constraint("ssd"), 500, "constraint expected one operator from ==, !="},
 		{"constraint key", constraint("no de==x"), 500, "rpc error: code = Unknown"},
 		{"preference without spread", placement(swarm.Placement{Preferences: []swarm.PlacementPreference{{}}}), 400, "Placement.Preferences[0].Spread: missing"},
-		{"preference", spread("node.role"), 400, `invalid descriptor "node.role"`},
-		{"preference without key", spread("node.labels."), 400, "invalid descriptor"},
-		{"log driver without name", func(s *swarm.ServiceSpec) {
-			s.TaskTemplate.LogDriver = &swarm.Driver{Options: map[string]string{"a": "b"}}
-		}, 400, "driver name: if driver is specified name is required"},
 
 		{"update action", update(swarm.UpdateConfig{FailureAction: "panic"}), 400, "unrecognized update failure action panic"},
 		{"update order", update(swarm.UpdateConfig{Order: "both"}), 400, "unrecognized update order both"},
@@ -268,7 +257,6 @@ func badSpecs() []badSpec {
 		{"ingress by name", networks(swarm.NetworkAttachmentConfig{Target: "ingress"}), 400, "Service cannot be explicitly attached to the ingress network"},
 		{"network twice", networks(swarm.NetworkAttachmentConfig{Target: "front"}, swarm.NetworkAttachmentConfig{Target: "frontid"}), 400, "network front is listed twice"},
 		{"alias that is no name", networks(swarm.NetworkAttachmentConfig{Target: "front", Aliases: []string{"a b"}}), 400, "TaskTemplate.Networks[0].Aliases"},
-		{"driver options", networks(swarm.NetworkAttachmentConfig{Target: "front", DriverOpts: map[string]string{"a": "b"}}), 501, "TaskTemplate.Networks[0].DriverOpts"},
 		{"full network", networks(swarm.NetworkAttachmentConfig{Target: "full"}), 400, "network full has no free IPv4 address"},
 		{"ambiguous network", networks(swarm.NetworkAttachmentConfig{Target: "f"}), 400, "network f is ambiguous (2 matches found)"},
 		{"predefined network and another", networks(swarm.NetworkAttachmentConfig{Target: "front"}, swarm.NetworkAttachmentConfig{Target: "host"}), 400, "TaskTemplate.Networks[1].Target: network host cannot be combined"},
@@ -276,7 +264,6 @@ func badSpecs() []badSpec {
 		{"network without target", networks(swarm.NetworkAttachmentConfig{}), 400, "TaskTemplate.Networks[0].Target: must not be empty"},
 		{"two networks", networks(swarm.NetworkAttachmentConfig{Target: "bridge"}, swarm.NetworkAttachmentConfig{Target: "host"}), 400, "network bridge cannot be combined"},
 		{"network alias", networks(swarm.NetworkAttachmentConfig{Target: "bridge", Aliases: []string{"x"}}), 501, "TaskTemplate.Networks[0].Aliases"},
-		{"network option", networks(swarm.NetworkAttachmentConfig{Target: "host", DriverOpts: map[string]string{"x": "y"}}), 501, "TaskTemplate.Networks[0].DriverOpts"},
 		{"unknown legacy network", func(s *swarm.ServiceSpec) {
 			s.Networks = []swarm.NetworkAttachmentConfig{{Target: "back"}} //nolint:staticcheck // deprecated, and honoured
 		}, 500, "network back not found"},

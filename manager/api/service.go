@@ -78,7 +78,7 @@ func (a *API) createService(w http.ResponseWriter, r *http.Request) error {
 	serviceID, now := id.New(), time.Now().UTC()
 	warnings := append(a.pin(r, &spec.ServiceSpec, auth), a.prepareVolumes(r.Context(), &spec.ServiceSpec)...)
 	warnings = append(warnings, control.AutoscaleWarnings(a.config.Store.View(), &spec)...)
-	warnings = append(warnings, control.JobWarnings(a.config.Store.View(), &spec)...)
+	warnings = append(warnings, control.SpecWarnings(a.config.Store.View(), &spec)...)
 	answer, err := encode(swarm.ServiceCreateResponse{ID: serviceID, Warnings: append(warnings, fieldWarnings(w)...)})
 	if err != nil {
 		return err

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"encoding/json"
+	"log/slog"
 	"net/http"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -47,8 +49,41 @@ func (a *API) updateSwarm(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
-		changes, err := control.PlanSwarmUpdate(v, version, sent, keys)
+	keepAutolock := omitsAutolock(body)
+	var warnings []string
+	out, err := a.write(r, body, func(v *state.View) ([]state.Change, outcome, error) {
+		spec := sent
+		if c := v.Cluster(); c != nil {
+			warnings = validate.SwarmWarnings(c.Spec, spec.Spec)
+			if keepAutolock {
+				spec.EncryptionConfig = c.Spec.EncryptionConfig
+			}
+		}
+		changes, err := control.PlanSwarmUpdate(v, version, spec, keys)
 		return changes, outcome{status: http.StatusOK}, err
 	})
+	if err != nil {
+		return err
+	}
+	WarnIneffective(a.log, w, warnings)
+	writeBody(w, out.status, out.body)
+	return nil
+}
+
+// omitsAutolock reports whether a cluster spec says nothing about autolock. Docker's type
+// cannot distinguish that from false.
+func omitsAutolock(body []byte) bool {
+	var spec struct {
+		EncryptionConfig struct{ AutoLockManagers *bool }
+	}
+	_ = json.Unmarshal(body, &spec) // it has been decoded before, or is empty
+	return spec.EncryptionConfig.AutoLockManagers == nil
+}
+
+// WarnIneffective reports cluster settings that have no effect, in response headers and in the log.
+func WarnIneffective(log *slog.Logger, w http.ResponseWriter, warnings []string) {
+	for _, warning := range warnings {
+		w.Header().Add(warningHeader, warning)
+		log.Warn("cluster setting has no effect", "warning", warning)
+	}
 }

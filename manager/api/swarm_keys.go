@@ -42,6 +42,9 @@ func (a *API) readRekeying(r *http.Request, version uint64, config swarm.CAConfi
 // reconfigure has the cluster's CA take what is asked of it. nil: all stays.
 func (a *API) reconfigure(r *http.Request, version uint64, config swarm.CAConfig) (begin func(*state.Cluster) (*state.Cluster, error), err error) {
 	c := a.config.Store.View().Cluster()
+	if c != nil && config.ForceRotate == 0 { // omitted, which must not replace the root
+		config.ForceRotate = c.Spec.CAConfig.ForceRotate
+	}
 	if c == nil || config.SigningCACert == "" && config.SigningCAKey == "" && config.ForceRotate == c.Spec.CAConfig.ForceRotate && len(config.ExternalCAs) == 0 {
 		return nil, nil
 	}

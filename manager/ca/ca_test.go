@@ -132,7 +132,6 @@ func TestNewClusterRefusesWhatItWouldNotHonour(t *testing.T) {
 		"NodeCertExpiry": {NodeCertExpiry: time.Minute},
 		"ExternalCAs":    {ExternalCAs: []*swarm.ExternalCA{{URL: "http://x"}}},
 		"SigningCACert":  {SigningCACert: "x"},
-		"ForceRotate":    {ForceRotate: 1},
 	} {
 		_, err := NewCluster(t.Context(), Founding{Spec: swarm.Spec{CAConfig: config}}, time.Now())
 		if !errdefs.IsInvalidArgument(err) || !strings.Contains(err.Error(), field) {

@@ -93,8 +93,6 @@ func ValidateSpec(c swarm.CAConfig) error {
 			pki.MinValidity, c.NodeCertExpiry, errdefs.ErrInvalidArgument)
 	case c.SigningCACert != "" || c.SigningCAKey != "":
 		return fmt.Errorf("CAConfig.SigningCACert: a new cluster generates its own root: replace it afterwards with 'shoal ca rotate --ca-cert FILE --ca-key FILE': %w", errdefs.ErrInvalidArgument)
-	case c.ForceRotate != 0:
-		return fmt.Errorf("CAConfig.ForceRotate: a new cluster has no root to replace: %w", errdefs.ErrInvalidArgument)
 	}
 	return checkExternal(c.ExternalCAs)
 }

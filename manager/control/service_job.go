@@ -9,6 +9,7 @@ import (
 	"shoal/api/jobspec"
 	"shoal/internal/apierr"
 	"shoal/manager/query"
+	"shoal/manager/validate"
 	"shoal/raftstore/state"
 )
 
@@ -40,8 +41,13 @@ func CheckJob(v *state.View, old, s *state.Service) error {
 	return nil
 }
 
-// JobWarnings returns what may surprise the user about the schedule label of a spec.
-func JobWarnings(v *state.View, spec *api.ServiceSpec) []string {
+// SpecWarnings names the settings of a valid spec that have no effect.
+func SpecWarnings(v *state.View, spec *api.ServiceSpec) []string {
+	return append(validate.ServiceWarnings(&spec.ServiceSpec), jobWarnings(v, spec)...)
+}
+
+// jobWarnings returns what may surprise the user about the schedule label of a spec.
+func jobWarnings(v *state.View, spec *api.ServiceSpec) []string {
 	if _, labeled := spec.Labels[jobspec.Label]; !labeled {
 		return nil
 	}

@@ -265,7 +265,7 @@ func TestLabelsOfOlderVersions(t *testing.T) {
 		c.apply(c.create(label))
 		c.pass(time.Hour)
 		c.want("", 1)
-		if warnings := control.JobWarnings(c.view(), &api.ServiceSpec{ServiceSpec: c.service().Spec}); len(warnings) != 1 {
+		if warnings := control.SpecWarnings(c.view(), &api.ServiceSpec{ServiceSpec: c.service().Spec}); len(warnings) != 1 {
 			t.Errorf("warnings: %q", warnings)
 		}
 		c.exit(0)

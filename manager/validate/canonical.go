@@ -3,9 +3,11 @@ package validate
 import (
 	"cmp"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/runspec"
@@ -26,6 +28,7 @@ func canonical(spec *swarm.ServiceSpec) {
 	if c := t.ContainerSpec; c != nil && c.Isolation == "" {
 		c.Isolation = container.IsolationDefault
 	}
+	canonicalContainer(t.ContainerSpec)
 	if p := t.RestartPolicy; p != nil {
 		p.Condition = cmp.Or(p.Condition, swarm.RestartPolicyConditionAny)
 		if p.MaxAttempts == nil { // programs follow the pointer: Swarm never leaves it out
@@ -42,6 +45,25 @@ func canonical(spec *swarm.ServiceSpec) {
 	}
 	spec.Networks = nil //nolint:staticcheck // deprecated, and honoured
 }
+
+// canonicalContainer accepts the spellings that Swarm accepts.
+func canonicalContainer(c *swarm.ContainerSpec) {
+	if c == nil {
+		return
+	}
+	if c.Env = slices.DeleteFunc(c.Env, func(variable string) bool { return variable == "" }); len(c.Env) == 0 {
+		c.Env = nil
+	}
+	for i := range c.Mounts {
+		m := &c.Mounts[i]
+		m.Type = cmp.Or(lower(m.Type), mount.TypeBind)
+		if m.BindOptions != nil {
+			m.BindOptions.Propagation = lower(m.BindOptions.Propagation)
+		}
+	}
+}
+
+func lower[T ~string](word T) T { return T(strings.ToLower(string(word))) }
 
 func canonicalMode(m *swarm.ServiceMode) {
 	if job := m.ReplicatedJob; job != nil {
@@ -79,11 +101,12 @@ func canonicalEndpoint(e *swarm.EndpointSpec) {
 	if e == nil {
 		return
 	}
-	if e.Mode == "" {
+	if e.Mode = lower(e.Mode); e.Mode == "" {
 		e.Mode = swarm.ResolutionModeVIP
 	}
 	for i := range e.Ports {
 		p := &e.Ports[i]
+		p.Protocol, p.PublishMode = lower(p.Protocol), lower(p.PublishMode)
 		if p.Protocol == "" {
 			p.Protocol = swarm.PortConfigProtocolTCP
 		}

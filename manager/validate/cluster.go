@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"cmp"
 	"reflect"
 	"time"
 
@@ -43,6 +44,9 @@ func MergeSwarmSpec(old, spec swarm.Spec) (swarm.Spec, error) {
 	if spec.Name != "default" {
 		return spec, apierr.RPCInvalid("modification of cluster name is not allowed")
 	}
+	if spec.Labels == nil {
+		spec.Labels = old.Labels
+	}
 	dropEmpty(reflect.ValueOf(&spec))
 	if spec.Labels == nil {
 		spec.Labels = map[string]string{}
@@ -50,9 +54,14 @@ func MergeSwarmSpec(old, spec swarm.Spec) (swarm.Spec, error) {
 	if spec.Orchestration.TaskHistoryRetentionLimit == nil {
 		spec.Orchestration = old.Orchestration
 	}
-	if err := mergeFixed(old, &spec); err != nil {
-		return spec, err
+	switch {
+	case spec.Dispatcher.HeartbeatPeriod < 0:
+		return spec, apierr.RPCInvalid("heartbeat time period cannot be a negative duration")
+	case spec.Raft.ElectionTick < 0 || spec.Raft.HeartbeatTick < 0:
+		return spec, apierr.RPCInvalid("Raft.ElectionTick and Raft.HeartbeatTick cannot be negative")
 	}
+	keepTuning(old, &spec)
+	spec.CAConfig.ForceRotate = cmp.Or(spec.CAConfig.ForceRotate, old.CAConfig.ForceRotate)
 	if spec.CAConfig.NodeCertExpiry == 0 {
 		spec.CAConfig.NodeCertExpiry = old.CAConfig.NodeCertExpiry
 	}
@@ -69,32 +78,17 @@ func MergeSwarmSpec(old, spec swarm.Spec) (swarm.Spec, error) {
 	return spec, nil
 }
 
-// mergeFixed refuses to change what the managers have built in.
-func mergeFixed(old swarm.Spec, spec *swarm.Spec) error {
-	if spec.Dispatcher.HeartbeatPeriod < 0 {
-		return apierr.RPCInvalid("heartbeat time period cannot be a negative duration")
+// keepTuning fills in the Raft and heartbeat settings that spec omits. They are stored so
+// that tools which compare them see no change; see [SwarmWarnings].
+func keepTuning(old swarm.Spec, spec *swarm.Spec) {
+	spec.Dispatcher = cmp.Or(spec.Dispatcher, old.Dispatcher)
+	spec.Raft = swarm.RaftConfig{
+		SnapshotInterval:           cmp.Or(spec.Raft.SnapshotInterval, old.Raft.SnapshotInterval),
+		KeepOldSnapshots:           cmp.Or(spec.Raft.KeepOldSnapshots, old.Raft.KeepOldSnapshots),
+		LogEntriesForSlowFollowers: cmp.Or(spec.Raft.LogEntriesForSlowFollowers, old.Raft.LogEntriesForSlowFollowers),
+		ElectionTick:               cmp.Or(spec.Raft.ElectionTick, old.Raft.ElectionTick),
+		HeartbeatTick:              cmp.Or(spec.Raft.HeartbeatTick, old.Raft.HeartbeatTick),
 	}
-	if d := spec.Dispatcher.HeartbeatPeriod; d != 0 && d != old.Dispatcher.HeartbeatPeriod {
-		return apierr.Unsupported("Dispatcher.HeartbeatPeriod", "the heartbeat timeout is fixed at 8 s; keep the value returned by GET /swarm")
-	}
-	spec.Dispatcher = old.Dispatcher
-	given, fixed := spec.Raft, old.Raft
-	for _, f := range []struct {
-		name    string
-		changed bool
-	}{
-		{"SnapshotInterval", given.SnapshotInterval != 0 && given.SnapshotInterval != fixed.SnapshotInterval},
-		{"KeepOldSnapshots", given.KeepOldSnapshots != nil && *given.KeepOldSnapshots != query.Deref(fixed.KeepOldSnapshots)},
-		{"LogEntriesForSlowFollowers", given.LogEntriesForSlowFollowers != 0 && given.LogEntriesForSlowFollowers != fixed.LogEntriesForSlowFollowers},
-		{"ElectionTick", given.ElectionTick != 0 && given.ElectionTick != fixed.ElectionTick},
-		{"HeartbeatTick", given.HeartbeatTick != 0 && given.HeartbeatTick != fixed.HeartbeatTick},
-	} {
-		if f.changed {
-			return apierr.Unsupported("Raft."+f.name, "keep the value returned by GET /swarm")
-		}
-	}
-	spec.Raft = fixed
-	return nil
 }
 
 // checkLaterSwarm refuses what a later version will do.

@@ -21,7 +21,7 @@ func IsPinned(image string) bool {
 // CheckRegistryAuth returns credentials that can be read, or an error that
 // names the field and not what is in it.
 func CheckRegistryAuth(field, auth string) (string, error) {
-	if auth == "" {
+	if auth == "" || auth == "null" { // JavaScript clients send the latter
 		return "", nil
 	}
 	raw, err := base64.URLEncoding.DecodeString(auth)

@@ -78,8 +78,6 @@ func validateNetworks(spec *swarm.ServiceSpec) error {
 		switch predefined := state.Predefined(n.Target); {
 		case n.Target == "":
 			return apierr.Invalid("invalid %s.Target: must not be empty", field)
-		case len(n.DriverOpts) > 0:
-			return apierr.Unsupported(field+".DriverOpts", "set driver options on the network instead")
 		case predefined && len(networks) > 1:
 			return apierr.Invalid("invalid %s.Target: network %s cannot be combined with other networks", field, n.Target)
 		case predefined && len(n.Aliases) > 0:

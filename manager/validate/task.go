@@ -2,7 +2,6 @@ package validate
 
 import (
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -25,7 +24,6 @@ func validateTask(spec *swarm.ServiceSpec) error {
 		validateResources(t.Resources),
 		validateRestart(t.RestartPolicy),
 		validatePlacement(t.Placement),
-		validateLogDriver(t.LogDriver),
 		validateContainer(spec),
 	} {
 		if err != nil {
@@ -112,17 +110,6 @@ func validatePlacement(p *swarm.Placement) error {
 		if preference.Spread == nil {
 			return apierr.RPCInvalid("%s: missing; spread is the only supported strategy", field)
 		}
-		d := strings.ToLower(preference.Spread.SpreadDescriptor)
-		if label := strings.TrimPrefix(strings.TrimPrefix(d, "node.labels."), "engine.labels."); label == d || label == "" {
-			return apierr.RPCInvalid("%s: invalid descriptor %q, allowed values are node.labels.KEY and engine.labels.KEY", field, preference.Spread.SpreadDescriptor)
-		}
-	}
-	return nil
-}
-
-func validateLogDriver(d *swarm.Driver) error {
-	if d != nil && d.Name == "" {
-		return apierr.RPCInvalid("driver name: if driver is specified name is required (TaskTemplate.LogDriver.Name)")
 	}
 	return nil
 }

@@ -59,11 +59,11 @@ func InitCommand(s *command.Shell) *command.Command {
 	f.Add(&command.Integer{P: &c.poolSize, Min: 1, Max: 29}, "bits", "default-addr-pool-mask-length", "Prefix length of subnets allocated from the address pools").Def("24")
 	f.Add(&c.mesh, "cidr", "mesh-pool", "Address pool for the routing mesh, one /24 per node (format: CIDR)").Def("10.252.0.0/14")
 	f.Add(&command.Integer{P: &c.history, Min: 0, Max: math.MaxInt32}, "int", "task-history-limit", "Task history retention limit per slot").Def("5")
-	f.Add(&command.Span{P: &c.heartbeat, Least: time.Second}, "duration", "dispatcher-heartbeat", "Accepted for Docker compatibility; only the default is supported").Def("chosen by the server")
+	f.Add(&command.Span{P: &c.heartbeat, Least: time.Second}, "duration", "dispatcher-heartbeat", "Stored for Docker compatibility; has no effect").Def("chosen by the server")
 	f.Add(&command.Span{P: &c.certExpiry, Least: time.Hour}, "duration", "cert-expiry", "Validity of node certificates").Def("2160h0m0s")
 	f.Add(&c.external, "external-ca", "external-ca", externalUsage)
-	f.Add(&command.Integer{P: &c.snapshotInterval, Min: 1, Max: math.MaxInt64}, "int", "snapshot-interval", "Accepted for Docker compatibility; only the default is supported").Def("10000")
-	f.Add(&command.Integer{P: &c.maxSnapshots, Min: 0, Max: math.MaxInt32}, "int", "max-snapshots", "Accepted for Docker compatibility; only the default is supported").Def("0")
+	f.Add(&command.Integer{P: &c.snapshotInterval, Min: 1, Max: math.MaxInt64}, "int", "snapshot-interval", "Stored for Docker compatibility; has no effect").Def("10000")
+	f.Add(&command.Integer{P: &c.maxSnapshots, Min: 0, Max: math.MaxInt32}, "int", "max-snapshots", "Stored for Docker compatibility; has no effect").Def("0")
 	return &command.Command{
 		Name: "init", Operands: "[OPTIONS]", Short: "Create a cluster with this node as its first manager",
 		Long:  "Starts the daemon if it is not running: as shoal.service under systemd, otherwise in the background.",
@@ -93,6 +93,11 @@ func runInit(ctx context.Context, s *command.Shell, m *memberFlags, c *clusterFl
 			return fmt.Errorf("%w - specify one with --advertise-addr", err)
 		}
 		return err
+	}
+	for _, name := range []string{"dispatcher-heartbeat", "snapshot-interval", "max-snapshots"} {
+		if m.f.Changed(name) {
+			fmt.Fprintf(s.Err, "WARNING: --%s is stored but has no effect\n", name)
+		}
 	}
 	reportPreflight(ctx, s, apiClient)
 	fmt.Fprintf(s.Out, "Swarm initialized: current node (%s) is now a manager.\n\n", id)

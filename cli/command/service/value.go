@@ -26,9 +26,6 @@ func (p *placementPrefs) Set(s string) error {
 	if strategy != "spread" {
 		return fmt.Errorf("unsupported placement preference %s (only spread is supported)", strategy)
 	}
-	if !strings.HasPrefix(arg, "node.labels.") && !strings.HasPrefix(arg, "engine.labels.") {
-		return errors.New(`spread must name "node.labels.KEY" or "engine.labels.KEY"`)
-	}
 	*p = append(*p, swarm.PlacementPreference{Spread: &swarm.SpreadOver{SpreadDescriptor: arg}})
 	return nil
 }

@@ -129,7 +129,7 @@ func (p *StackPlan) services() error {
 			continue
 		}
 		list = append(list, n)
-		p.Out.Warnings = append(p.Out.Warnings, control.JobWarnings(p.view(), n.wanted)...)
+		p.Out.Warnings = append(p.Out.Warnings, control.SpecWarnings(p.view(), n.wanted)...)
 	}
 	if len(p.faults) > 0 {
 		return nil

@@ -1,0 +1,55 @@
+package validate
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/manager/query"
+)
+
+// ServiceWarnings names the settings of a valid spec that have no effect.
+func ServiceWarnings(spec *swarm.ServiceSpec) (warnings []string) {
+	ignored := func(format string, args ...any) {
+		warnings = append(warnings, "service "+spec.Name+": "+fmt.Sprintf(format, args...))
+	}
+	for _, preference := range query.Deref(spec.TaskTemplate.Placement).Preferences {
+		if d := query.Deref(preference.Spread).SpreadDescriptor; !isLabelDescriptor(d) {
+			ignored("the preference spread=%q has no effect: use node.labels.KEY or engine.labels.KEY; tasks are spread across nodes by default", d)
+		}
+	}
+	for i, n := range spec.TaskTemplate.Networks {
+		if len(n.DriverOpts) > 0 {
+			ignored("TaskTemplate.Networks[%d].DriverOpts has no effect: set options on the network, or sysctls on the service", i)
+		}
+	}
+	return warnings
+}
+
+func isLabelDescriptor(descriptor string) bool {
+	d := strings.ToLower(descriptor)
+	label := strings.TrimPrefix(strings.TrimPrefix(d, "node.labels."), "engine.labels.")
+	return label != d && label != ""
+}
+
+// SwarmWarnings names the settings that spec changes and that are stored without effect.
+func SwarmWarnings(old, spec swarm.Spec) (warnings []string) {
+	keepTuning(old, &spec)
+	for _, f := range []struct {
+		changed      bool
+		name, reason string
+	}{
+		{spec.Dispatcher != old.Dispatcher, "Dispatcher.HeartbeatPeriod", "a node is down after 8 s without a heartbeat"},
+		{spec.Raft.SnapshotInterval != old.Raft.SnapshotInterval, "Raft.SnapshotInterval", "snapshots follow the size of the log"},
+		{query.Deref(spec.Raft.KeepOldSnapshots) != query.Deref(old.Raft.KeepOldSnapshots), "Raft.KeepOldSnapshots", "use backups to keep earlier states"},
+		{spec.Raft.LogEntriesForSlowFollowers != old.Raft.LogEntriesForSlowFollowers, "Raft.LogEntriesForSlowFollowers", "slow followers receive a snapshot"},
+		{spec.Raft.ElectionTick != old.Raft.ElectionTick, "Raft.ElectionTick", "use 'shoal daemon --election-timeout'"},
+		{spec.Raft.HeartbeatTick != old.Raft.HeartbeatTick, "Raft.HeartbeatTick", "use 'shoal daemon --election-timeout'"},
+	} {
+		if f.changed {
+			warnings = append(warnings, f.name+" is stored but has no effect: "+f.reason)
+		}
+	}
+	return warnings
+}
