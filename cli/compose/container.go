@@ -1,7 +1,6 @@
 package compose
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -11,12 +10,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/compose-spec/compose-go/v2/dotenv"
 	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/distribution/reference"
-	"github.com/docker/cli/pkg/kvfile"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/cli/compose/internal/localfile"
 )
 
 func duration(d *types.Duration) *time.Duration {
@@ -120,17 +119,12 @@ func (c *converter) environment(p path, s types.ServiceConfig) (out []string) {
 	given := maps.Clone(s.Environment).Resolve(c.in.env.Resolve)
 	found := given.ToMapping()
 	for _, f := range s.EnvFiles {
-		err := c.variables(f.Path, f.Format, found, func(name string) (string, bool) {
-			if v, ok := c.in.env[name]; ok {
-				return v, true
-			}
-			v, ok := found[name]
-			return v, ok
-		})
-		if err != nil && (bool(f.Required) || !errors.Is(err, errMissing)) {
+		differing, err := c.variables(f.Path, f.Format, found, firstOf(c.in.env, found))
+		if err != nil && (bool(f.Required) || !errors.Is(err, localfile.ErrMissing)) {
 			c.failAt(p.next("env_file"), filepath.Base(f.Path), "%s: %v", c.in.short(f.Path), err)
 			return nil
 		}
+		c.noteEnvFile(p.next("env_file"), f.Path, differing)
 	}
 	for name, value := range found.ToMappingWithEquals().OverrideBy(given) {
 		switch {
@@ -149,42 +143,13 @@ func (c *converter) environment(p path, s types.ServiceConfig) (out []string) {
 func (c *converter) labels(p path, s types.ServiceConfig) types.Labels {
 	found := types.Mapping{}
 	for _, name := range s.LabelFiles {
-		if err := c.variables(name, "", found, found.Resolve); err != nil {
+		if _, err := c.variables(name, "", found, found.Resolve); err != nil {
 			c.failAt(p.next("label_file"), filepath.Base(name), "%s: %v", c.in.short(name), err)
 			return nil
 		}
 	}
 	maps.Copy(found, s.Labels)
 	return types.Labels(found)
-}
-
-// maxRead bounds what all services together may read.
-const maxRead = 64 << 20
-
-// variables adds those of a file to vars.
-func (c *converter) variables(name, format string, vars types.Mapping, look func(string) (string, bool)) error {
-	content, err := c.in.readFile(name, maxFile)
-	if err != nil {
-		return err
-	}
-	if c.read += len(content); c.read > maxRead {
-		return errors.New("environment files exceed 64 MiB in total: use fewer or smaller files")
-	}
-	if format != "raw" {
-		if format != "" {
-			return fmt.Errorf("unknown format %q: use raw or omit it", format)
-		}
-		if c.in.rendered != nil {
-			return literalVariables(content, name, vars)
-		}
-		return discreet(dotenv.ParseWithFormat(bytes.NewReader(content), filepath.Base(name), vars, look, ""))
-	}
-	lines, err := kvfile.ParseFromReader(bytes.NewReader(content), look)
-	if err != nil {
-		return err
-	}
-	maps.Copy(vars, types.NewMapping(lines))
-	return nil
 }
 
 func ulimits(given map[string]*types.UlimitsConfig) []*container.Ulimit {

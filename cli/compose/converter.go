@@ -15,6 +15,7 @@ import (
 
 	"shoal/api/stackspec"
 	"shoal/cli/build"
+	"shoal/cli/compose/internal/shellcmd"
 )
 
 // converter makes a stack of a project. It goes on after a problem, so that all
@@ -45,6 +46,11 @@ func (c *converter) failAt(p path, text, format string, args ...any) {
 
 func (c *converter) note(p path, format string, args ...any) {
 	c.report.notes = append(c.report.notes, finding{c.origin.find(p), p, fmt.Sprintf(format, args...)})
+}
+
+// noteAt warns about the item below p that contains text.
+func (c *converter) noteAt(p path, text, format string, args ...any) {
+	c.report.notes = append(c.report.notes, finding{c.origin.findText(p, text), p, fmt.Sprintf(format, args...)})
 }
 
 func (c *converter) spec() (s stackspec.Spec) {
@@ -163,7 +169,7 @@ func (c *converter) service(key string, s types.ServiceConfig) stackspec.Service
 			Placement:     c.placement(p, deploy.Placement),
 			Networks:      c.attachments(p, key, s),
 		},
-		EndpointSpec:   c.endpoint(p, deploy.EndpointMode, s.Ports),
+		EndpointSpec:   c.endpoint(p, deploy.EndpointMode, c.ports(p, s)),
 		Mode:           c.mode(p, s, deploy),
 		UpdateConfig:   c.updates(p.next("deploy", "update_config"), deploy.UpdateConfig, "pause", "continue", "rollback"),
 		RollbackConfig: c.updates(p.next("deploy", "rollback_config"), deploy.RollbackConfig, "pause", "continue"),
@@ -212,6 +218,9 @@ func (c *converter) container(p path, image string, s types.ServiceConfig) *swar
 	for key, words := range map[string]types.ShellCommand{"entrypoint": s.Entrypoint, "command": s.Command} {
 		if words != nil && len(words) == 0 {
 			c.note(p.next(key), "an empty value does not override the image's default")
+		}
+		if text, _ := modelAt(c.model, p.next(key)).(string); shellcmd.ExpectsShell(text) {
+			c.note(p.next(key), "no shell runs this command, so its operators are passed as arguments: use sh -c '...'")
 		}
 	}
 	return out

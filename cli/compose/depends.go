@@ -32,7 +32,7 @@ func (c *converter) dependencies(p path, s types.ServiceConfig) (out []api.Depen
 			case off && d.Required:
 				c.fail(at, "service %s is disabled: enable one of its profiles with --profile, or set required: false", name)
 			case !off && d.Required:
-				c.fail(at, "undefined service %s", name)
+				c.undefinedService(at, "", name)
 			}
 			continue
 		}
@@ -45,6 +45,15 @@ func (c *converter) dependencies(p path, s types.ServiceConfig) (out []api.Depen
 	}
 	slices.SortFunc(out, func(a, b api.Dependency) int { return cmp.Compare(a.Service, b.Service) })
 	return out
+}
+
+// undefinedService warns in a stack, where Docker accepts a service of another stack.
+func (c *converter) undefinedService(p path, item, name string) {
+	if c.in.rendered != nil {
+		c.failAt(p, item, "undefined service %s", name)
+	} else {
+		c.noteAt(p, item, "ignored: service %s is not in this stack", name)
+	}
 }
 
 // loop returns the way from a dependency back to the service, if there is one.
@@ -87,7 +96,7 @@ func (c *converter) link(from, link string) {
 	name, alias, _ := strings.Cut(link, ":")
 	to, ok := c.p.Services[name]
 	if !ok {
-		c.failAt(p, link, "undefined service %s", name)
+		c.undefinedService(p, link, name)
 		return
 	}
 	shared := slices.DeleteFunc(keysOf(c.p.Services[from]), func(n string) bool { return !slices.Contains(keysOf(to), n) })

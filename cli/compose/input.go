@@ -7,17 +7,19 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/cli"
-	"github.com/compose-spec/compose-go/v2/dotenv"
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v4"
+
+	"shoal/cli/compose/internal/localfile"
 )
 
 // maxFile bounds each file that is read: large stacks have 100 KiB.
-const maxFile = 1 << 20
+const maxFile = localfile.MaxSize
 
 // input is all that a load starts from.
 type input struct {
@@ -43,6 +45,9 @@ func gather(o Options) (*input, error) {
 	if o.Stack != "" {
 		in.env[projectName] = o.Stack
 	}
+	if err := in.readComposeFileVariable(o); err != nil {
+		return nil, err
+	}
 	names, err := o.names(in.env)
 	if err != nil {
 		return nil, err
@@ -64,13 +69,32 @@ func gather(o Options) (*input, error) {
 	return in, nil
 }
 
+// readComposeFileVariable reads the variables of the working directory first if they choose the files.
+func (in *input) readComposeFileVariable(o Options) error {
+	if len(o.Files) > 0 || in.env["COMPOSE_FILE"] != "" {
+		return nil
+	}
+	early := input{dir: o.Dir, env: in.env.Clone()}
+	err := early.readEnv(o.EnvFiles)
+	if early.env["COMPOSE_FILE"] != "" {
+		in.env = early.env
+	}
+	return err
+}
+
 // names are the files that are meant.
 func (o Options) names(env types.Mapping) ([]string, error) {
 	if len(o.Files) > 0 {
 		return o.Files, nil
 	}
 	if list := env["COMPOSE_FILE"]; list != "" {
-		return strings.Split(list, cmp.Or(env["COMPOSE_PATH_SEPARATOR"], string(os.PathListSeparator))), nil
+		names := strings.Split(list, cmp.Or(env["COMPOSE_PATH_SEPARATOR"], string(os.PathListSeparator)))
+		for i, name := range names {
+			if o.Dir != "" && name != "-" {
+				names[i] = absolute(o.Dir, name)
+			}
+		}
+		return names, nil
 	}
 	start, err := filepath.Abs(o.Dir)
 	if err != nil {
@@ -99,124 +123,57 @@ func first(dir string, names []string) string {
 }
 
 func (o Options) directory(main string) (string, error) {
-	if main == "-" || o.Dir != "" && len(o.Files) > 0 {
+	if main == "-" || isPipe(main) || o.Dir != "" && len(o.Files) > 0 {
 		return filepath.Abs(o.Dir)
 	}
 	return filepath.Abs(filepath.Dir(main))
 }
 
 func (o Options) read(name string) (document, error) {
-	if name != "-" {
+	if isPipe(name) {
+		f, err := os.Open(name)
+		if err != nil {
+			return document{}, err
+		}
+		defer f.Close()
+		o.Stdin = f
+	} else if name != "-" {
 		return readDocument(name)
+	} else {
+		name = "standard input"
 	}
 	if o.Stdin == nil {
 		return document{}, errors.New("cannot read the compose file: standard input is not available")
 	}
 	content, err := io.ReadAll(io.LimitReader(o.Stdin, maxFile+1))
 	if err == nil && len(content) > maxFile {
-		err = errTooLarge
+		err = localfile.ErrTooLarge
 	}
 	if err != nil {
-		return document{}, fmt.Errorf("standard input: %w", err)
+		return document{}, fmt.Errorf("%s: %w", name, err)
 	}
-	return document{name: "standard input", path: "-", content: content}, nil
+	return document{name: name, path: "-", content: withoutEmptyEnd(content)}, nil
 }
 
-var (
-	errTooLarge = errors.New("more than 1 MiB")
-	errMissing  = errors.New("no such file")
-)
+// isPipe reports whether a file is a stream, such as <(command) or /dev/stdin.
+func isPipe(name string) bool {
+	info, err := os.Stat(name)
+	return name == "/dev/stdin" || err == nil && info.Mode()&os.ModeNamedPipe != 0
+}
+
+// withoutEmptyEnd removes a final "---" that only comments follow, which compose-go refuses.
+func withoutEmptyEnd(content []byte) []byte {
+	return regexp.MustCompile(`\n---(\s|\s#.*)*\z`).ReplaceAll(content, []byte("\n"))
+}
 
 func readDocument(name string) (document, error) {
 	abs, err := filepath.Abs(name)
 	if err != nil {
 		return document{}, err
 	}
-	content, err := readFile(abs, maxFile)
+	content, err := localfile.Read(abs, maxFile)
 	if err != nil {
 		return document{}, fmt.Errorf("%s: %w", name, err)
 	}
-	return document{name: name, path: abs, content: content}, nil
-}
-
-// readFile reads a regular file of at most so many bytes. Others may never end,
-// or never begin.
-func readFile(name string, most int64) ([]byte, error) {
-	if err := checkFile(name, most); err != nil {
-		return nil, err
-	}
-	f, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	content, err := io.ReadAll(io.LimitReader(f, most+1))
-	if err == nil && int64(len(content)) > most {
-		err = fmt.Errorf("more than %d bytes", most)
-	}
-	return content, err
-}
-
-func checkFile(name string, most int64) error {
-	info, err := os.Stat(name)
-	switch {
-	case errors.Is(err, os.ErrNotExist):
-		return errMissing
-	case err != nil:
-		return bare(err)
-	case info.IsDir():
-		return errors.New("is a directory, not a file")
-	case !info.Mode().IsRegular():
-		return errors.New("not a regular file")
-	case info.Size() > most && most == maxFile:
-		return errTooLarge
-	case info.Size() > most:
-		return fmt.Errorf("file is %d bytes; the maximum is %d", info.Size(), most)
-	}
-	return nil
-}
-
-// bare is an error of the file system without the path, which the message has.
-func bare(err error) error {
-	if p, ok := errors.AsType[*os.PathError](err); ok {
-		return p.Err
-	}
-	return err
-}
-
-// readEnv adds variables from files; those that are set already stay.
-func (in *input) readEnv(files []string) error {
-	if len(files) == 0 {
-		standard := filepath.Join(in.dir, ".env")
-		if _, err := os.Stat(standard); err != nil {
-			return nil //nolint:nilerr // it need not be there
-		}
-		files = []string{standard}
-	}
-	more, err := readVariables(in.env, files)
-	if err != nil {
-		return err
-	}
-	in.env = in.env.Merge(more)
-	return nil
-}
-
-func readVariables(env types.Mapping, files []string) (types.Mapping, error) {
-	for _, name := range files {
-		if err := checkFile(name, maxFile); err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-	}
-	found, err := dotenv.GetEnvFromFile(env, files)
-	return found, discreet(err)
-}
-
-// discreet takes the quoted part out of an error about variables: it may be a
-// password.
-func discreet(err error) error {
-	if err == nil {
-		return nil
-	}
-	text, _, _ := strings.Cut(err.Error(), `"`)
-	return errors.New(strings.TrimRight(text, " :"))
+	return document{name: name, path: abs, content: withoutEmptyEnd(content)}, nil
 }

@@ -97,7 +97,7 @@ func serviceRules() []rule {
 		{s, "networks", honoured, "defaults to the stack's `default` network"},
 		{s + ".networks.*", "aliases use_service_name_alias", honoured, "DNS aliases on that network"},
 		{s + ".networks.*", "priority", noted, "networks have no priority"},
-		{s + ".networks.*", "driver_opts", refused, "set the options on the top-level network instead"},
+		{s + ".networks.*", "driver_opts", noted, "set the options on the top-level network instead"},
 		{s + ".networks.*", "gw_priority", refused, "outbound traffic always uses the node's gateway; remove it"},
 		{s + ".networks.*", "interface_name", refused, "remove it and identify the interface by its address"},
 		{s + ".networks.*", "ipv4_address ipv6_address link_local_ips mac_address", refused, "the cluster assigns task addresses: connect by service name"},

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -13,6 +14,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/template"
 	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/sirupsen/logrus" // compose-go's, to silence it
+
+	"shoal/cli/compose/internal/shellcmd"
 )
 
 // merge has compose-go make one project of all files. model is the same as
@@ -56,8 +59,25 @@ func merge(ctx context.Context, in *input) (model map[string]any, p *types.Proje
 		return model, nil, err
 	}
 	details.Environment[projectName] = stack
-	p, err = loader.ModelToProject(clone(model).(map[string]any), loader.ToOptions(&details, []func(*loader.Options){options}), details)
+	p, err = loader.ModelToProject(escapeCommands(clone(model).(map[string]any)), loader.ToOptions(&details, []func(*loader.Options){options}), details)
 	return model, p, err
+}
+
+// escapeCommands keeps compose-go from cutting commands at a shell operator.
+func escapeCommands(model map[string]any) map[string]any {
+	services, _ := model["services"].(map[string]any)
+	for _, v := range services {
+		service, _ := v.(map[string]any)
+		for _, v := range slices.Concat([]any{service}, list(service["post_start"]), list(service["pre_stop"])) {
+			holder, _ := v.(map[string]any)
+			for _, key := range []string{"command", "entrypoint"} {
+				if text, ok := holder[key].(string); ok {
+					holder[key] = shellcmd.Escape(text)
+				}
+			}
+		}
+	}
+	return model
 }
 
 func clone(v any) any {

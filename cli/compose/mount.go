@@ -66,9 +66,8 @@ func strayOptions(v types.ServiceVolumeConfig) string {
 }
 
 func (c *converter) bind(p path, v types.ServiceVolumeConfig, m *mount.Mount) {
-	if c.in.rendered == nil && strings.HasPrefix(m.Source, c.in.dir+string(filepath.Separator)) {
-		at := c.origin.findText(p, v.Target)
-		c.report.notes = append(c.report.notes, finding{at, p, m.Source + " is a bind mount and must exist on every node that runs a task; use configs to distribute files"})
+	if c.in.rendered == nil && (strings.HasPrefix(m.Source, c.in.dir+string(filepath.Separator)) || !c.origin.writes(m.Source)) {
+		c.noteAt(p, v.Target, "%s is a bind mount and must exist on every node that runs a task; use configs to distribute files", m.Source)
 	}
 	if v.Bind == nil {
 		return

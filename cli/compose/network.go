@@ -153,6 +153,25 @@ func (c *converter) network(p path, n types.NetworkConfig) network.CreateOptions
 // for each of its ports, and finding the line of each searches the whole file.
 const maxPortProblems = 100
 
+// ports returns those that take effect. As in Docker's stacks, a later file replaces the
+// target of a published port.
+func (c *converter) ports(p path, s types.ServiceConfig) (out []types.ServicePortConfig) {
+	if len(s.Ports) > 0 && (s.NetworkMode == "host" || s.NetworkMode == "none") {
+		c.note(p.next("ports"), "ignored: ports cannot be published with network_mode: %s", s.NetworkMode)
+		return nil
+	}
+	earlier := map[string]int{}
+	for _, port := range s.Ports {
+		key := port.Published + "/" + port.Protocol
+		if i, ok := earlier[key]; ok && port.Published != "" && len(c.in.files) > 1 && c.in.rendered == nil {
+			out[i] = port
+			continue
+		}
+		earlier[key], out = len(out), append(out, port)
+	}
+	return out
+}
+
 func (c *converter) endpoint(p path, mode string, ports []types.ServicePortConfig) *swarm.EndpointSpec {
 	c.oneOf(p.next("deploy", "endpoint_mode"), strings.ToLower(mode), "vip", "dnsrr")
 	out := &swarm.EndpointSpec{Mode: swarm.ResolutionMode(strings.ToLower(mode)), Ports: []swarm.PortConfig{}}

@@ -148,3 +148,10 @@ func (o *origin) has(p path, id, value, key string) bool {
 	}
 	return false
 }
+
+// writes reports whether an absolute path appears in the files, instead of resulting from a relative one.
+func (o *origin) writes(abs string) bool {
+	return slices.ContainsFunc(o.sources, func(s *source) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Values(s.texts)), func(t string) bool { return strings.HasPrefix(t, abs) })
+	})
+}

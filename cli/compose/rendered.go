@@ -1,17 +1,15 @@
 package compose
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"maps"
 	"path/filepath"
-	"strings"
 
-	"github.com/compose-spec/compose-go/v2/dotenv"
 	"github.com/compose-spec/compose-go/v2/format"
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v4"
+
+	"shoal/cli/compose/internal/localfile"
 )
 
 // Rendered are compose documents that exist only in memory, such as those of a chart.
@@ -45,29 +43,13 @@ func LoadRendered(ctx context.Context, r Rendered) (*Project, error) {
 // readFile returns a file that a document refers to.
 func (in *input) readFile(name string, maxBytes int64) ([]byte, error) {
 	if in.rendered == nil {
-		return readFile(name, maxBytes)
+		return localfile.Read(name, maxBytes)
 	}
 	content, ok := in.rendered.Files[filepath.ToSlash(name)]
 	if !ok {
-		return nil, fmt.Errorf("%w in the chart", errMissing)
+		return nil, fmt.Errorf("%w in the chart", localfile.ErrMissing)
 	}
 	return content, nil
-}
-
-// literalVariables parses an env file without expanding variables. The parser has no
-// option for that, so a noncharacter stands in for the dollar sign.
-func literalVariables(content []byte, name string, vars types.Mapping) error {
-	const dollar = "\uFDD0"
-	found := types.Mapping{}
-	content = bytes.ReplaceAll(content, []byte("$"), []byte(dollar))
-	if err := dotenv.ParseWithFormat(bytes.NewReader(content), name, found, vars.Resolve, ""); err != nil {
-		return discreet(err)
-	}
-	for key, value := range found {
-		found[key] = strings.ReplaceAll(value, dollar, "$")
-	}
-	maps.Copy(vars, found)
-	return nil
 }
 
 // sharesExternal reports whether two charts refer to one external network, each by its own key.

@@ -16,6 +16,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/schema"
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v4"
+
+	"shoal/cli/compose/internal/localfile"
 )
 
 // Bounds of what a file may ask for, included ones counted in: far above what
@@ -197,7 +199,7 @@ func (s *scan) include(src *source, p path, v any, dir string, env types.Mapping
 			envFiles = append(envFiles, absolute(dir, f))
 		}
 	}
-	if standard := filepath.Join(project, ".env"); config["env_file"] == nil && checkFile(standard, maxFile) == nil {
+	if standard := filepath.Join(project, ".env"); config["env_file"] == nil && localfile.Check(standard, maxFile) == nil {
 		envFiles = []string{standard}
 	}
 	more, err := readVariables(env, envFiles)
@@ -221,7 +223,7 @@ func (s *scan) linked(src *source, p path, file, dir, project string, env types.
 	if slices.ContainsFunc(s.origin.sources, func(o *source) bool { return o.abs == abs }) {
 		return abs
 	}
-	content, err := readFile(abs, maxFile)
+	content, err := localfile.Read(abs, maxFile)
 	if err != nil {
 		if strings.Contains(file, ":") {
 			err = errors.New("only local files are supported: download it first")

@@ -73,6 +73,15 @@ func (r *reader) value(n *yaml.Node, p path, depth int) any {
 				out = append(out, r.value(item, p.item(len(out)), depth+1))
 			}
 		}
+		if strings.HasSuffix(string(p), separator+"environment") || strings.HasSuffix(string(p), separator+"labels") {
+			seen := map[string]bool{} // compose-go drops repeated items before it validates
+			out = slices.DeleteFunc(out, func(v any) bool {
+				text, ok := v.(string)
+				repeated := ok && seen[text]
+				seen[text] = true
+				return repeated
+			})
+		}
 		return out
 	default:
 		return r.scalar(n, p)

@@ -1,0 +1,115 @@
+// Package envfile parses files of variables. Its errors contain no values, which may be passwords.
+package envfile
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/compose-spec/compose-go/v2/dotenv"
+	"github.com/compose-spec/compose-go/v2/template"
+	"github.com/docker/cli/pkg/kvfile"
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+// Lookup returns a variable that a file refers to.
+type Lookup = func(name string) (string, bool)
+
+// File is the text of a file, in UTF-8 and with LF line endings.
+type File string
+
+// Decode accepts UTF-8, or UTF-16 with a byte order mark, and any line endings.
+func Decode(data []byte) (File, error) {
+	data = bytes.TrimPrefix(data, []byte("\uFEFF")) // its decoder would replace invalid bytes
+	data, _, err := transform.Bytes(unicode.BOMOverride(encoding.Nop.NewDecoder()), data)
+	if err != nil {
+		return "", err
+	}
+	text := strings.ReplaceAll(string(data), "\r\n", "\n")
+	if !strings.Contains(text, "\n") {
+		text = strings.ReplaceAll(text, "\r", "\n")
+	}
+	for i, line := range strings.Split(text, "\n") {
+		if (!utf8.ValidString(line) || strings.ContainsRune(line, 0)) && !strings.HasPrefix(strings.TrimSpace(line), "#") {
+			return "", fmt.Errorf("line %d is not UTF-8: save the file as UTF-8", i+1)
+		}
+	}
+	return File(strings.ToValidUTF8(text, "?")), nil // only comments are affected
+}
+
+// Parse adds the variables to vars by Compose's rules, which remove quotes and comments
+// and expand variables.
+func (f File) Parse(vars map[string]string, lookup Lookup) error {
+	err := dotenv.ParseWithFormat(strings.NewReader(string(f)), "", vars, lookup, "")
+	if missing, ok := errors.AsType[*template.MissingRequiredError](err); ok {
+		return fmt.Errorf("variable %s is required: export it or define it earlier", missing.Variable)
+	}
+	if err != nil {
+		return fmt.Errorf("line %d is not NAME=VALUE with balanced quotes: correct it, or read an env_file as written with format: raw", f.firstInvalidLine())
+	}
+	return nil
+}
+
+// firstInvalidLine returns where the first statement that cannot be parsed begins. The
+// parser's own errors quote values, and can have the wrong line.
+func (f File) firstInvalidLine() int {
+	const maxStatementLines = 200
+	lines, start := strings.SplitAfter(string(f), "\n"), 0
+	for end := 1; end <= len(lines) && end-start <= maxStatementLines; end++ {
+		statement := strings.NewReader(strings.Join(lines[start:end], ""))
+		if dotenv.ParseWithFormat(statement, "", map[string]string{}, func(string) (string, bool) { return "x", true }, "") == nil {
+			start = end
+		}
+	}
+	return start + 1
+}
+
+// ParseLiteral is Parse without the expansion of variables. The parser has no option for
+// that, so a noncharacter stands in for the dollar sign.
+func (f File) ParseLiteral(vars map[string]string) error {
+	const dollar = "\uFDD0"
+	found := map[string]string{}
+	err := File(strings.ReplaceAll(string(f), "$", dollar)).Parse(found, func(name string) (string, bool) {
+		value, ok := vars[name]
+		return value, ok
+	})
+	for name, value := range found {
+		vars[name] = strings.ReplaceAll(value, dollar, "$")
+	}
+	return err
+}
+
+// ParseRaw adds the variables as "docker stack deploy" does: a value is the rest of its line.
+func (f File) ParseRaw(vars map[string]string, lookup Lookup) error {
+	for i, line := range strings.Split(string(f), "\n") {
+		parsed, err := kvfile.ParseFromReader(strings.NewReader(line), lookup)
+		if err != nil {
+			return fmt.Errorf("line %d is not NAME=VALUE, or is longer than 64 KiB: correct it", i+1)
+		}
+		for _, variable := range parsed {
+			name, value, _ := strings.Cut(variable, "=")
+			vars[name] = value
+		}
+	}
+	return nil
+}
+
+// Differences returns the lines whose variable has another value in parsed than ParseRaw gives it.
+func (f File) Differences(parsed map[string]string) []int {
+	differing := map[string]int{}
+	for i, line := range strings.Split(string(f), "\n") {
+		name, raw, ok := strings.Cut(strings.TrimLeft(line, " \t"), "=")
+		if value, known := parsed[name]; ok && known && value != raw {
+			differing[name] = i + 1
+		} else if ok {
+			delete(differing, name) // the last assignment counts
+		}
+	}
+	return slices.Sorted(maps.Values(differing))
+}

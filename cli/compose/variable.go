@@ -1,0 +1,89 @@
+package compose
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/compose-spec/compose-go/v2/types"
+
+	"shoal/cli/compose/internal/envfile"
+	"shoal/cli/compose/internal/localfile"
+)
+
+// readEnv adds variables from files; those that are set already stay.
+func (in *input) readEnv(files []string) error {
+	if len(files) == 0 {
+		standard := filepath.Join(in.dir, ".env")
+		if info, err := os.Stat(standard); err != nil || info.IsDir() {
+			return nil //nolint:nilerr // it is optional, and can be a Python environment
+		}
+		files = []string{standard}
+	}
+	more, err := readVariables(in.env, files)
+	in.env = in.env.Merge(more)
+	return err
+}
+
+func readVariables(env types.Mapping, files []string) (types.Mapping, error) {
+	found := types.Mapping{}
+	for _, name := range files {
+		content, err := localfile.Read(name, maxFile)
+		var f envfile.File
+		if err == nil {
+			f, err = envfile.Decode(content)
+		}
+		if err == nil {
+			err = f.Parse(found, firstOf(env, found))
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return found, nil
+}
+
+func firstOf(a, b types.Mapping) envfile.Lookup {
+	return func(name string) (string, bool) {
+		if v, ok := a[name]; ok {
+			return v, true
+		}
+		return b.Resolve(name)
+	}
+}
+
+// maxRead bounds what all services together may read.
+const maxRead = 64 << 20
+
+// variables adds those of a file to vars. It returns the lines that Docker's stacks read differently.
+func (c *converter) variables(name, format string, vars types.Mapping, lookup envfile.Lookup) (differing []int, err error) {
+	content, err := c.in.readFile(name, maxFile)
+	if err != nil {
+		return nil, err
+	}
+	if c.read += len(content); c.read > maxRead {
+		return nil, errors.New("environment files exceed 64 MiB in total: use fewer or smaller files")
+	}
+	switch f, err := envfile.Decode(content); {
+	case err != nil:
+		return nil, err
+	case format == "raw":
+		return nil, f.ParseRaw(vars, lookup)
+	case format != "":
+		return nil, fmt.Errorf("unknown format %q: use raw or omit it", format)
+	case c.in.rendered != nil:
+		return nil, f.ParseLiteral(vars)
+	default:
+		err = f.Parse(vars, lookup)
+		return f.Differences(vars), err
+	}
+}
+
+func (c *converter) noteEnvFile(p path, file string, lines []int) {
+	if len(lines) > 0 {
+		c.noteAt(p, filepath.Base(file), "%s, line %s: quotes, comments or $ are interpreted as in Compose; set format: raw to keep the values as written, as docker stack deploy does",
+			c.in.short(file), shorten(strings.ReplaceAll(strings.Trim(fmt.Sprint(lines), "[]"), " ", ", ")))
+	}
+}
