@@ -54,7 +54,10 @@ func (n *Node) handleInit(w http.ResponseWriter, r *http.Request) {
 		httperr.Write(w, err)
 		return
 	}
-	managerapi.WarnIneffective(n.log, w, validate.SwarmWarnings(ca.DefaultSpec(), request.Spec))
+	if warnings := validate.SwarmWarnings(ca.DefaultSpec(), request.Spec); len(warnings) > 0 {
+		managerapi.WarnIneffective(w, warnings)
+		managerapi.LogUnknownFields(n.log, w, r)
+	}
 	wire.WriteJSON(w, nodeID)
 }
 

@@ -2,6 +2,7 @@ package compose
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -26,9 +27,7 @@ func checkSwarmCases(t *testing.T, show func(swarm.ServiceSpec) string, cases ma
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			files := map[string]string{"compose.yaml": appService + c.keys}
-			for name, text := range c.files {
-				files[name] = text
-			}
+			maps.Copy(files, c.files)
 			p, err := Load(t.Context(), Options{Dir: write(t, files), Stack: "s"})
 			if err != nil {
 				t.Fatal(err)

@@ -2,7 +2,6 @@ package api
 
 import (
 	"encoding/json"
-	"log/slog"
 	"net/http"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -65,7 +64,7 @@ func (a *API) updateSwarm(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	WarnIneffective(a.log, w, warnings)
+	WarnIneffective(w, warnings)
 	writeBody(w, out.status, out.body)
 	return nil
 }
@@ -80,10 +79,9 @@ func omitsAutolock(body []byte) bool {
 	return spec.EncryptionConfig.AutoLockManagers == nil
 }
 
-// WarnIneffective reports cluster settings that have no effect, in response headers and in the log.
-func WarnIneffective(log *slog.Logger, w http.ResponseWriter, warnings []string) {
+// WarnIneffective reports cluster settings that have no effect, as [WarnUnknownFields] does.
+func WarnIneffective(w http.ResponseWriter, warnings []string) {
 	for _, warning := range warnings {
 		w.Header().Add(warningHeader, warning)
-		log.Warn("cluster setting has no effect", "warning", warning)
 	}
 }

@@ -41,7 +41,7 @@ func WarnUnknownFields(w http.ResponseWriter, body []byte, v any) {
 // LogUnknownFields logs the warnings that WarnUnknownFields added to w.
 func LogUnknownFields(log *slog.Logger, w http.ResponseWriter, r *http.Request) {
 	if warnings := fieldWarnings(w); len(warnings) > 0 {
-		log.Warn("request contains unknown fields", "path", r.URL.Path, "warnings", warnings)
+		log.Warn("request contains fields that have no effect", "path", r.URL.Path, "warnings", warnings)
 	}
 }
 
