@@ -3,7 +3,7 @@
 //
 // It reads files and variables of the machine that it runs on, and asks no
 // daemon. compose-go parses, merges and interpolates; what becomes of each key
-// stands in keys.go, and in docs/reference/compose.md, which is made of it. A key that is
+// stands in internal/keytable, and in docs/reference/compose.md, which is made of it. A key that is
 // not honoured is refused, with file and line.
 package compose
 

@@ -15,6 +15,7 @@ import (
 
 	"shoal/api/stackspec"
 	"shoal/cli/build"
+	"shoal/cli/compose/internal/keytable"
 	"shoal/cli/compose/internal/shellcmd"
 )
 
@@ -54,7 +55,7 @@ func (c *converter) noteAt(p path, text, format string, args ...any) {
 }
 
 func (c *converter) spec() (s stackspec.Spec) {
-	c.fates(keys(), c.model, "")
+	c.fates(keytable.Root(), c.model, "")
 	c.links()
 	c.findAwaited()
 	s.Claims = c.volumeExtensions()
@@ -88,15 +89,15 @@ func disabled(p *types.Project) string {
 }
 
 // fates refuses and notes keys by the table.
-func (c *converter) fates(n *node, value any, p path) {
-	if n.rule != nil && n.rule.fate != honoured {
-		c.fate(n.rule, value, p)
+func (c *converter) fates(n *keytable.Node, value any, p path) {
+	if n.Rule != nil && (n.Rule.Ignored() || n.Rule.Rejected()) {
+		c.fate(n.Rule, value, p)
 		return
 	}
 	switch v := value.(type) {
 	case []any:
 		for i, e := range v {
-			if items := n.below["[]"]; items != nil {
+			if items := n.Below["[]"]; items != nil {
 				c.fates(items, e, p.item(i))
 			}
 		}
@@ -105,19 +106,19 @@ func (c *converter) fates(n *node, value any, p path) {
 			if _, off := c.p.DisabledServices[key]; off && p == "services" {
 				continue
 			}
-			if below := cmp.Or(n.below[key], n.below["*"]); below != nil {
+			if below := cmp.Or(n.Below[key], n.Below["*"]); below != nil {
 				c.fates(below, e, p.next(key))
 			}
 		}
 	}
 }
 
-func (c *converter) fate(r *rule, value any, p path) {
+func (c *converter) fate(r *keytable.Rule, value any, p path) {
 	switch {
-	case says(value) && r.fate == refused:
-		c.fail(p, "not supported: %s", plain(r.note))
+	case says(value) && r.Rejected():
+		c.fail(p, "not supported: %s", plain(r.Note))
 	case says(value):
-		c.note(p, "ignored: %s", plain(r.note))
+		c.note(p, "ignored: %s", plain(r.Note))
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v4"
+
+	"shoal/cli/compose/internal/keytable"
 )
 
 // unseen are honoured keys that leave no trace in what Load returns, and why.
@@ -79,29 +81,26 @@ func TestHonouredKeysMakeADifference(t *testing.T) {
 	if text, failed := whole.(string); failed {
 		t.Fatal(text)
 	}
-	for _, r := range rules() {
-		for name := range strings.FieldsSeq(r.names) {
-			key := strings.TrimPrefix(r.at+"."+name, ".")
-			if r.fate != honoured || unseen()[key] != "" {
-				continue
-			}
-			t.Run(key, func(t *testing.T) {
-				t.Parallel()
-				var root yaml.Node
-				if err := yaml.Unmarshal(raw, &root); err != nil {
-					t.Fatal(err)
-				}
-				if !take(root.Content[0], strings.Split(key, ".")) {
-					t.Fatalf("it is not in %s: add it", file)
-				}
-				without, err := yaml.Marshal(&root)
-				if err != nil {
-					t.Fatal(err)
-				}
-				if reflect.DeepEqual(load(without), whole) {
-					t.Error("it makes no difference, so it is not honoured")
-				}
-			})
+	for _, key := range keytable.Supported() {
+		if unseen()[key] != "" {
+			continue
 		}
+		t.Run(key, func(t *testing.T) {
+			t.Parallel()
+			var root yaml.Node
+			if err := yaml.Unmarshal(raw, &root); err != nil {
+				t.Fatal(err)
+			}
+			if !take(root.Content[0], strings.Split(key, ".")) {
+				t.Fatalf("it is not in %s: add it", file)
+			}
+			without, err := yaml.Marshal(&root)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if reflect.DeepEqual(load(without), whole) {
+				t.Error("it makes no difference, so it is not honoured")
+			}
+		})
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
+
+	"shoal/cli/compose/internal/keytable"
 )
 
 // noteContainerLabel warns about a service label that is set on the containers.
@@ -16,7 +18,7 @@ func (c *converter) noteContainerLabel(p path, s types.ServiceConfig, label stri
 // noteMisspelled warns about extensions that resemble want.
 func (c *converter) noteMisspelled(p path, extensions types.Extensions, want string) {
 	for key := range extensions {
-		if key != want && distance(key, want) <= len(want)/3 || want == scheduleKey && strings.HasPrefix(key, "x-cron") {
+		if key != want && keytable.Distance(key, want) <= len(want)/3 || want == scheduleKey && strings.HasPrefix(key, "x-cron") {
 			c.note(p.next(key), "ignored; did you mean %q?", want)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/sirupsen/logrus" // compose-go's, to silence it
 
+	"shoal/cli/compose/internal/keytable"
 	"shoal/cli/compose/internal/shellcmd"
 )
 
@@ -164,19 +165,19 @@ func explain(err error, value map[string]any) (path, string) {
 
 // allowed is what the table says of a key.
 func allowed(p path) string {
-	n := keys()
+	n := keytable.Root()
 	for _, part := range p.parts() {
 		if strings.HasPrefix(part, "[") {
 			part = "[]"
 		}
-		if n = cmp.Or(n.below[part], n.below["*"]); n == nil {
+		if n = cmp.Or(n.Below[part], n.Below["*"]); n == nil {
 			return ""
 		}
 	}
-	if n.rule == nil {
+	if n.Rule == nil {
 		return ""
 	}
-	return ": " + plain(n.rule.note)
+	return ": " + plain(n.Rule.Note)
 }
 
 // castFault: the causes are those of strconv.

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v4"
+
+	"shoal/cli/compose/internal/keytable"
 )
 
 // unrun are honoured keys that no file of integration/testdata/compose has, by
@@ -59,14 +61,7 @@ func TestHonouredKeysRunOnEngines(t *testing.T) {
 			excused[key] = why
 		}
 	}
-	var keys []string
-	for _, r := range rules() {
-		for name := range strings.FieldsSeq(r.names) {
-			if r.fate == honoured {
-				keys = append(keys, strings.TrimPrefix(r.at+"."+name, "."))
-			}
-		}
-	}
+	keys := keytable.Supported()
 	depth := func(key string) int { return strings.Count(key, ".") }
 	slices.SortStableFunc(keys, func(a, b string) int { return depth(b) - depth(a) }) // take removes what is below, too
 	for _, key := range keys {

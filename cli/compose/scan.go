@@ -2,6 +2,7 @@ package compose
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +18,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v4"
 
+	"shoal/cli/compose/internal/keytable"
 	"shoal/cli/compose/internal/localfile"
 )
 
@@ -120,7 +122,7 @@ func (s *scan) syntax(src *source, err error) {
 // check holds a document against the specification.
 func (s *scan) check(src *source, value map[string]any) bool {
 	known := len(s.report.problems)
-	s.unknown(src, keys(), value, "")
+	s.unknown(src, keytable.Root(), value, "")
 	if len(s.report.problems) > known {
 		return false
 	}
@@ -140,6 +142,34 @@ func (s *scan) check(src *source, value map[string]any) bool {
 		s.name = name
 	}
 	return len(s.report.problems) == known
+}
+
+// unknown finds keys that the specification does not have.
+func (s *scan) unknown(src *source, n *keytable.Node, value any, p path) {
+	switch v := value.(type) {
+	case []any:
+		if items := n.Below["[]"]; items != nil {
+			for i, e := range v {
+				s.unknown(src, items, e, p.item(i))
+			}
+		}
+	case map[string]any:
+		for name := range strings.FieldsSeq(n.Needs) {
+			if _, ok := v[name]; !ok {
+				s.fail(src, p, src.lines[p], "%s is required", name)
+			}
+		}
+		for key, e := range v {
+			below := cmp.Or(n.Below[key], n.Below["*"])
+			switch {
+			case below != nil:
+				s.unknown(src, below, e, p.next(key))
+			case len(n.Below) > 0 && !strings.HasPrefix(key, "x-"):
+				at := p.next(key)
+				s.fail(src, at, src.lines[at], "unknown key%s", n.Suggest(key))
+			}
+		}
+	}
 }
 
 func (s *scan) nearest(src *source, p path) int {

@@ -8,6 +8,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"shoal/api/volumespec"
+	"shoal/cli/compose/internal/keytable"
 	"shoal/cli/option"
 )
 
@@ -60,7 +61,7 @@ func hasClaim(v types.VolumeConfig) bool {
 func (c *converter) checkVolumeExtensions(p path, v types.VolumeConfig) {
 	known := []string{claimKey, quiesceKey, clusterKey, plainKey}
 	for name := range v.Extensions {
-		if i := slices.IndexFunc(known, func(k string) bool { return distance(name, k) == 1 }); i >= 0 {
+		if i := slices.IndexFunc(known, func(k string) bool { return keytable.Distance(name, k) == 1 }); i >= 0 {
 			c.note(p.next(name), "ignored; did you mean %q?", known[i])
 		}
 	}

@@ -1,7 +1,8 @@
-package compose
+// Package keytable lists every key of the compose specification, and whether it is
+// supported, ignored or rejected.
+package keytable
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -17,22 +18,40 @@ const (
 	refused  fate = "rejected"
 )
 
-// rule says what becomes of keys: names are below at. A rule for a key that is
+// Rule says what becomes of keys: names are below at. A rule for a key that is
 // not honoured holds for all that is below it.
-type rule struct {
+type Rule struct {
 	at, names string
 	fate      fate
-	note      string // what it does; or why not, and what to do instead
+	Note      string // what it does; or why not, and what to do instead
+}
+
+// Ignored reports whether the keys have no effect.
+func (r *Rule) Ignored() bool { return r.fate == noted }
+
+// Rejected reports whether the keys are an error.
+func (r *Rule) Rejected() bool { return r.fate == refused }
+
+// Supported returns the dotted paths of the keys that take effect.
+func Supported() (paths []string) {
+	for _, r := range rules() {
+		for name := range strings.FieldsSeq(r.names) {
+			if r.fate == honoured {
+				paths = append(paths, strings.TrimPrefix(r.at+"."+name, "."))
+			}
+		}
+	}
+	return paths
 }
 
 // rules are all keys of the compose specification. docs/reference/compose.md is made of
 // them, and a test holds them against the specification.
-func rules() []rule {
+func rules() []Rule {
 	return slices.Concat(fileRules(), serviceRules(), deployRules(), mountRules(), buildRules(), objectRules())
 }
 
-func fileRules() []rule {
-	return []rule{
+func fileRules() []Rule {
+	return []Rule{
 		{"", "name", honoured, "stack name, unless given on the command line"},
 		{"", "version", honoured, "obsolete; has no effect"},
 		{"", "include", honoured, "each file uses its own directory and `.env`"},
@@ -42,10 +61,10 @@ func fileRules() []rule {
 	}
 }
 
-func serviceRules() []rule {
+func serviceRules() []Rule {
 	const s = "services.*"
 	windows := "Windows-only; remove it"
-	return []rule{
+	return []Rule{
 		{s, "image", honoured, "defaults to the image from `build`"},
 		{s, "entrypoint command environment labels hostname user working_dir tty stdin_open read_only init stop_signal stop_grace_period sysctls cap_add cap_drop oom_score_adj group_add dns dns_search dns_opt extra_hosts", honoured, "sets the corresponding container option"},
 		{s, "env_file", honoured, "read on the client; `environment` takes precedence"},
@@ -112,9 +131,9 @@ func serviceRules() []rule {
 	}
 }
 
-func deployRules() []rule {
+func deployRules() []Rule {
 	const d = "services.*.deploy"
-	return []rule{
+	return []Rule{
 		{d, "mode", honoured, "`replicated`, `global`, `replicated-job`, `global-job`"},
 		{d, "replicas labels endpoint_mode", honoured, "as in Docker"},
 		{d + ".update_config", "parallelism delay failure_action monitor max_failure_ratio order", honoured, "as in Docker"},
@@ -129,9 +148,9 @@ func deployRules() []rule {
 	}
 }
 
-func mountRules() []rule {
+func mountRules() []Rule {
 	const v, f = "services.*.volumes.[]", "mounted as a file"
-	return []rule{
+	return []Rule{
 		{v, "type", honoured, "`bind`, `volume`, `cluster` and `tmpfs`"},
 		{v, "source target read_only consistency", honoured, "as in Docker"},
 		{v + ".bind", "propagation", honoured, "as in Docker"},
@@ -146,9 +165,9 @@ func mountRules() []rule {
 	}
 }
 
-func buildRules() []rule {
+func buildRules() []Rule {
 	const b = "services.*.build"
-	return []rule{
+	return []Rule{
 		{b, "context dockerfile dockerfile_inline args labels target network shm_size extra_hosts ulimits cache_from tags pull no_cache", honoured, "built before deployment by the engine of the node you connect to"},
 		{b + ".ulimits.*", "soft hard", honoured, "as in Compose"},
 		{b, "platforms", honoured, "one platform only"},
@@ -157,9 +176,9 @@ func buildRules() []rule {
 	}
 }
 
-func objectRules() []rule {
+func objectRules() []Rule {
 	const outside = "must already exist; not managed by the stack"
-	return []rule{
+	return []Rule{
 		{"networks.*", "name attachable internal labels enable_ipv6 enable_ipv4", honoured, "as in Docker"},
 		{"networks.*", "external", honoured, outside},
 		{"networks.*.external", "name", honoured, "legacy form of `name`"},
@@ -182,25 +201,25 @@ func objectRules() []rule {
 	}
 }
 
-// node is a key of the specification, with those below it: "*" is any name,
+// Node is a key of the specification, with those below it: "*" is any name,
 // "[]" any item of a list.
-type node struct {
-	below map[string]*node
-	rule  *rule
-	needs string // keys that must be there
+type Node struct {
+	Below map[string]*Node
+	Rule  *Rule
+	Needs string // keys that must be there
 }
 
-func (n *node) child(name string) *node {
-	if n.below == nil {
-		n.below = map[string]*node{}
+func (n *Node) child(name string) *Node {
+	if n.Below == nil {
+		n.Below = map[string]*Node{}
 	}
-	if n.below[name] == nil {
-		n.below[name] = &node{}
+	if n.Below[name] == nil {
+		n.Below[name] = &Node{}
 	}
-	return n.below[name]
+	return n.Below[name]
 }
 
-func (n *node) descend(path string) *node {
+func (n *Node) descend(path string) *Node {
 	for part := range strings.SplitSeq(path, ".") {
 		if part != "" {
 			n = n.child(part)
@@ -209,59 +228,31 @@ func (n *node) descend(path string) *node {
 	return n
 }
 
-// keys is the specification, with what becomes of each key.
-func keys() *node {
-	root := &node{}
+// Root is the specification, with what becomes of each key.
+func Root() *Node {
+	root := &Node{}
 	for _, p := range schema.AttributePaths() {
 		root.descend(string(p))
 	}
 	for _, r := range rules() {
 		for name := range strings.FieldsSeq(r.names) {
-			root.descend(r.at).child(name).rule = &r
+			root.descend(r.at).child(name).Rule = &r
 		}
 	}
 	for at, names := range map[string]string{
 		"volumes.[]": "type target", "ports.[]": "target", "devices.[]": "source", "env_file.[]": "path", "extends": "service",
 		"ulimits.*": "soft hard", "post_start.[]": "command", "pre_stop.[]": "command", "secrets.[]": "source", "configs.[]": "source",
 	} {
-		root.descend("services.*." + at).needs = names
+		root.descend("services.*." + at).Needs = names
 	}
 	return root
 }
 
-// unknown finds keys that the specification does not have.
-func (s *scan) unknown(src *source, n *node, value any, p path) {
-	switch v := value.(type) {
-	case []any:
-		if items := n.below["[]"]; items != nil {
-			for i, e := range v {
-				s.unknown(src, items, e, p.item(i))
-			}
-		}
-	case map[string]any:
-		for name := range strings.FieldsSeq(n.needs) {
-			if _, ok := v[name]; !ok {
-				s.fail(src, p, src.lines[p], "%s is required", name)
-			}
-		}
-		for key, e := range v {
-			below := cmp.Or(n.below[key], n.below["*"])
-			switch {
-			case below != nil:
-				s.unknown(src, below, e, p.next(key))
-			case len(n.below) > 0 && !strings.HasPrefix(key, "x-"):
-				at := p.next(key)
-				s.fail(src, at, src.lines[at], "unknown key%s", n.meant(key))
-			}
-		}
-	}
-}
-
-// meant guesses what a wrong key was to be.
-func (n *node) meant(key string) string {
+// Suggest guesses what a wrong key was to be.
+func (n *Node) Suggest(key string) string {
 	best, least := "", 3
-	for name := range n.below {
-		if d := distance(key, name); d < least || d == least && name < best {
+	for name := range n.Below {
+		if d := Distance(key, name); d < least || d == least && name < best {
 			best, least = name, d
 		}
 	}
@@ -269,25 +260,25 @@ func (n *node) meant(key string) string {
 		return `; did you mean "` + best + `"?`
 	}
 	for _, holder := range []string{"deploy", "build", "healthcheck", "deploy.resources.limits", "deploy.restart_policy", "deploy.placement", "deploy.update_config"} {
-		if in := n.has(holder); in != nil && in.below[key] != nil {
+		if in := n.has(holder); in != nil && in.Below[key] != nil {
 			return "; it belongs under " + holder
 		}
 	}
 	return "; remove it, or prefix it with x- if it is an extension"
 }
 
-func (n *node) has(path string) *node {
+func (n *Node) has(path string) *Node {
 	for part := range strings.SplitSeq(path, ".") {
-		if n = n.below[part]; n == nil {
+		if n = n.Below[part]; n == nil {
 			return nil
 		}
 	}
 	return n
 }
 
-// distance counts the letters to add, drop or change to get from a to b; two
+// Distance counts the letters to add, drop or change to get from a to b; two
 // that changed places count as one.
-func distance(a, b string) int {
+func Distance(a, b string) int {
 	const most = 40 // no key is longer
 	if len(a) > most || len(b) > most {
 		return most
