@@ -139,6 +139,18 @@ func (b *batch) chain(name string, kind nftables.ChainType, hook *nftables.Chain
 	}
 }
 
+// natChain is chain for NAT rules, which it installs twice in a row. A packet that
+// is inside a chain when a transaction commits runs the old rules against the new
+// sets, finds no backend and would be refused. The second chain then translates it
+// with the new rules. The kernel skips it for a packet that the first one translated.
+func (b *batch) natChain(name string, hook *nftables.ChainHook, priority int) func(...[]expr.Any) {
+	first, retry := b.chain(name, nftables.ChainTypeNAT, hook, priority), b.chain(name+"_retry", nftables.ChainTypeNAT, hook, priority+1)
+	return func(parts ...[]expr.Any) {
+		first(parts...)
+		retry(parts...)
+	}
+}
+
 // build makes the whole table in place of the one that there is.
 func (b *batch) build(w Want, counts map[string]uint64) {
 	b.conn.AddTable(b.table) // so that there is one to delete
@@ -222,7 +234,7 @@ func (b *batch) mark(w Want) {
 
 // translate leads to backends, and keeps replies on their way.
 func (b *batch) translate(w Want) {
-	pre := b.chain("backends", nftables.ChainTypeNAT, nftables.ChainHookPrerouting, prioDNAT)
+	pre := b.natChain("backends", nftables.ChainHookPrerouting, prioDNAT)
 	pre(notProto(unix.IPPROTO_TCP), notProto(unix.IPPROTO_UDP), verdict(expr.VerdictReturn)) // the rest is this host's
 	v4 := families()[0]
 	if w.Resolver.IsValid() {
@@ -240,7 +252,7 @@ func (b *batch) translate(w Want) {
 	b.exemptHostPorts(pre)
 	pre(iifOurs(), isFamily(v4), []expr.Any{daddr(v4, reg)}, in(b.sets[setGateways]), protoAndPort(), verdictOf(b.sets[mapPort]))
 	pre(toThisHost(), protoAndPort(), verdictOf(b.sets[mapPort]))
-	out := b.chain("backends_out", nftables.ChainTypeNAT, nftables.ChainHookOutput, prioDNAT)
+	out := b.natChain("backends_out", nftables.ChainHookOutput, prioDNAT)
 	// The kernel routes nothing from ::1 to another link, whatever it is turned
 	// into: such calls are refused at once, and clients turn to 127.0.0.1.
 	v6 := families()[1]
@@ -258,7 +270,7 @@ func (b *batch) exemptHostPorts(add func(...[]expr.Any)) {
 
 // source masquerades the connections whose replies could not return otherwise.
 func (b *batch) source(w Want) {
-	post := b.chain("sources", nftables.ChainTypeNAT, nftables.ChainHookPostrouting, prioSNAT)
+	post := b.natChain("sources", nftables.ChainHookPostrouting, prioSNAT)
 	masquerade := []expr.Any{&expr.Masq{}}
 	for _, f := range families() {
 		post(isFamily(f), []expr.Any{saddr(f), daddr(f, f.second)}, in(b.sets[f.own]), masquerade)
