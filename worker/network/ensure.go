@@ -87,7 +87,7 @@ func (n *Network) sweep(ctx context.Context) error {
 		if !n.needless(have.Labels[NetworkLabel]) {
 			continue
 		}
-		err := n.cfg.Engine.RemoveNetwork(ctx, have.ID)
+		err := n.removeNetwork(ctx, have.ID)
 		switch {
 		case errdefs.IsNotFound(err), errdefs.IsFailedPrecondition(err): // gone, or still in use
 		case err != nil:
@@ -185,7 +185,7 @@ func (n *Network) bring(ctx context.Context, s engine.NetworkSpec, list []engine
 		if n.usable(ctx, *have, s) {
 			return *have, nil
 		}
-		err := n.cfg.Engine.RemoveNetwork(ctx, have.ID)
+		err := n.removeNetwork(ctx, have.ID)
 		switch {
 		case errdefs.IsFailedPrecondition(err) && agrees(have.NetworkSpec, s, false):
 			return *have, nil // replaced when nobody is on it any more
@@ -206,16 +206,16 @@ func (n *Network) bring(ctx context.Context, s engine.NetworkSpec, list []engine
 // make creates a network. If something is in its way, what other clusters have
 // left behind goes, and a name that is taken is made unique.
 func (n *Network) make(ctx context.Context, s engine.NetworkSpec) (string, error) {
-	id, err := n.cfg.Engine.CreateNetwork(ctx, s)
+	id, err := n.createNetwork(ctx, s)
 	if errdefs.IsConflict(err) || errdefs.IsPermissionDenied(err) {
 		if evictErr := n.evict(ctx, s); evictErr != nil {
 			return "", evictErr
 		}
-		id, err = n.cfg.Engine.CreateNetwork(ctx, s)
+		id, err = n.createNetwork(ctx, s)
 	}
 	if errdefs.IsConflict(err) && s.Name != overlay.MeshBridge {
 		s.Name = unique(s.Name, s.Labels[NetworkLabel])
-		id, err = n.cfg.Engine.CreateNetwork(ctx, s)
+		id, err = n.createNetwork(ctx, s)
 	}
 	if errdefs.IsPermissionDenied(err) {
 		return "", fmt.Errorf("%w (it conflicts with a network of this host: see docker network ls and ip route)", err)
@@ -242,7 +242,7 @@ func (n *Network) evict(ctx context.Context, s engine.NetworkSpec) error {
 		}
 		var err error = errdefs.ErrFailedPrecondition
 		if !ours || n.needless(have.Labels[NetworkLabel]) {
-			err = n.cfg.Engine.RemoveNetwork(ctx, have.ID)
+			err = n.removeNetwork(ctx, have.ID)
 		}
 		// Networks of one cluster conflict only until the containers of a removed one have stopped.
 		if ours && errdefs.IsFailedPrecondition(err) {

@@ -79,6 +79,9 @@ type Network struct {
 	settle chan struct{} // 1: there may be something to acknowledge
 	tidy   chan struct{} // 1: the engine's networks may not be what is needed
 
+	running context.Context // cancelled when Run is told to stop
+	stop    context.CancelFunc
+
 	syncing   sync.Mutex // serializes syncContainers
 	syncedMTU int        // of the underlay when containers were last configured
 
@@ -118,6 +121,7 @@ func New(cfg Config) (*Network, error) {
 		cfg: cfg, log: cfg.Log, metrics: m, engine: semaphore.NewWeighted(parts),
 		settle: make(chan struct{}, 1), tidy: make(chan struct{}, 1), changed: make(chan struct{}),
 	}
+	n.running, n.stop = context.WithCancel(context.Background())
 	if cfg.Known != nil {
 		n.known, n.told = *cfg.Known, true
 		n.renewLocked() // so that whoever attaches waits for it
@@ -130,6 +134,7 @@ func New(cfg Config) (*Network, error) {
 func (n *Network) Run(ctx context.Context) error {
 	_ = n.syncGatewayGroups(ctx) // before the first rules; keep retries and logs failures
 	group, ctx := errgroup.WithContext(ctx)
+	context.AfterFunc(ctx, n.stop)
 	group.Go(func() error { return n.cfg.Plane.Run(ctx) })
 	group.Go(func() error { return n.acknowledge(ctx) })
 	group.Go(func() error { return n.keep(ctx) })
