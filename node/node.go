@@ -23,8 +23,10 @@ import (
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
 	"shoal/internal/limit"
+	"shoal/manager/authz"
 	"shoal/node/engineproxy"
 	"shoal/node/statedir"
+	"shoal/node/tasksocket"
 	"shoal/raftstore/state"
 )
 
@@ -37,6 +39,7 @@ type Node struct {
 	refusals *limit.Refusals
 	callers  *limit.Callers
 	api      http.Handler // requires an authz.Caller
+	sockets  *tasksocket.Server
 
 	joined chan *member // from Init and Join to the supervisor
 	change sync.Mutex   // one of init, join and leave at a time
@@ -62,6 +65,7 @@ func Run(ctx context.Context, cfg Config) error {
 		return err
 	}
 	defer n.engine.Close()
+	defer n.sockets.Close()
 	if err := n.resume(); err != nil {
 		return err
 	}
@@ -84,6 +88,10 @@ func newNode(cfg Config) (*Node, error) {
 		refusals: refusals, callers: limit.NewCallers(refusals), joined: make(chan *member, 1),
 	}
 	n.api = n.dockerAPI(n.endpoints())
+	n.sockets = tasksocket.New(tasksocket.Config{
+		Socket: cfg.Socket, EngineSocket: cfg.engineSocket(), API: authz.Authenticate(n.taskUser, n.api), Log: cfg.Log,
+		Configure: func(s *http.Server) { s.ConnContext = withPeer },
+	})
 	return n, err
 }
 

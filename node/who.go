@@ -2,9 +2,12 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"net/http"
+	"os"
 	"os/user"
+	"regexp"
 	"strconv"
 
 	"golang.org/x/sys/unix"
@@ -29,16 +32,16 @@ func withPeer(ctx context.Context, conn net.Conn) context.Context {
 	if raw.Control(func(fd uintptr) { peer, err = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED) }) != nil || err != nil {
 		return ctx
 	}
-	return context.WithValue(ctx, peerKey{}, peer.Uid)
+	return context.WithValue(ctx, peerKey{}, peer)
 }
 
 // socketUser identifies the user at the other end of the socket.
 func (n *Node) socketUser(r *http.Request) authz.Caller {
-	uid, ok := r.Context().Value(peerKey{}).(uint32)
+	peer, ok := r.Context().Value(peerKey{}).(*unix.Ucred)
 	if !ok {
 		return authz.Caller{}
 	}
-	id := strconv.FormatUint(uint64(uid), 10)
+	id := strconv.FormatUint(uint64(peer.Uid), 10)
 	name := "uid " + id
 	if found, err := user.LookupId(id); err == nil {
 		name += " (" + found.Username + ")"
@@ -47,4 +50,19 @@ func (n *Node) socketUser(r *http.Request) authz.Caller {
 		name += " on node " + m.record.Load().NodeID
 	}
 	return authz.Caller{Role: route.Local, Name: id, Description: name}
+}
+
+// containerID matches the ID in the cgroup path of a container's process.
+var containerID = regexp.MustCompile(`[0-9a-f]{64}`)
+
+// taskUser is socketUser for the sockets of tasks. It names the container.
+func (n *Node) taskUser(r *http.Request) authz.Caller {
+	caller := n.socketUser(r)
+	if peer, ok := r.Context().Value(peerKey{}).(*unix.Ucred); ok {
+		cgroups, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", peer.Pid)) // the process may have exited
+		if ids := containerID.FindAll(cgroups, -1); len(ids) > 0 {
+			caller.Description = fmt.Sprintf("container %.12s, %s", ids[len(ids)-1], caller.Description)
+		}
+	}
+	return caller
 }

@@ -58,6 +58,8 @@ type Config struct {
 	DialNode func(ctx context.Context, nodeID, addr string) (net.Conn, error)
 	// Wake asks the leader to start a task of a sleeping service.
 	Wake func(ctx context.Context, serviceID string) error
+	// Sockets serves tasks that mount the Docker socket; nil: they reach the engine.
+	Sockets executor.Sockets
 	// Engine is used instead of the one at EngineHost, in tests.
 	Engine Engine
 	// TunnelKey is the private key, 32 bytes, of this node's end of encrypted
@@ -143,7 +145,7 @@ func New(cfg Config) (*Worker, error) {
 	w.sampler = w.newSampler()
 	if w.executor, err = executor.New(executor.Config{
 		Engine: w.engine, NodeID: cfg.NodeID, ClusterID: cfg.ClusterID, Network: w.network, Report: w.report, OnEngine: w.onEngine,
-		Values: w.values, Files: files, Volumes: volumes, Fetch: cfg.FetchImage, Configure: configure,
+		Values: w.values, Files: files, Volumes: volumes, Fetch: cfg.FetchImage, Configure: configure, Sockets: cfg.Sockets,
 		Offline: os.Getenv("DOCKER_SERVICE_PREFER_OFFLINE_IMAGE") == "1",
 		Log:     cfg.Log, Registerer: cfg.Registerer,
 	}); err != nil {

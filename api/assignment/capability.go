@@ -16,7 +16,7 @@ const CapabilityCustomDNS = "custom-dns"
 // is a part of a task's spec that earlier workers silently ignore. Names are stored
 // and compared across versions, so they never change.
 func Capabilities() []string {
-	names := []string{CapabilityCustomDNS}
+	names := []string{CapabilityCustomDNS, CapabilityReadOnlySocket}
 	for _, f := range gatedRunFields() {
 		names = append(names, f.Path)
 	}

@@ -14,6 +14,9 @@ func requiredCapabilities(v *state.View, r *state.Revision) []string {
 	if usesCustomDNS(r) && !predatesCapabilities(v, r) {
 		names = append(names, assignment.CapabilityCustomDNS)
 	}
+	if assignment.SocketAccess(r.Spec.TaskTemplate.ContainerSpec) == assignment.SocketReadOnly {
+		names = append(names, assignment.CapabilityReadOnlySocket)
+	}
 	return names
 }
 

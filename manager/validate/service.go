@@ -34,6 +34,7 @@ func validateService(spec *swarm.ServiceSpec) error {
 		validateEndpoint,
 		validateNetworks,
 		validateValues,
+		validateSocketLabel,
 		checkLater,
 	}
 	for _, check := range checks {

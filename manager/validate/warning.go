@@ -6,6 +6,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/assignment"
 	"shoal/manager/query"
 )
 
@@ -23,6 +24,9 @@ func ServiceWarnings(spec *swarm.ServiceSpec) (warnings []string) {
 		if len(n.DriverOpts) > 0 {
 			ignored("TaskTemplate.Networks[%d].DriverOpts has no effect: set options on the network, or sysctls on the service", i)
 		}
+	}
+	if unusedSocketLabel(spec.TaskTemplate.ContainerSpec) {
+		ignored("the label %s has no effect: mount /var/run/docker.sock itself, not its directory", assignment.SocketLabel)
 	}
 	return warnings
 }

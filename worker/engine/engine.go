@@ -64,6 +64,8 @@ type Container struct {
 	// Partial says that its creation broke off before it was connected to all of
 	// its networks: Connect is to finish that.
 	Partial bool
+	// Sockets are the sources of its bind mounts that end in .sock, by target.
+	Sockets map[string]string
 }
 
 // Spec is a container to be.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/go-connections/nat"
@@ -34,6 +35,14 @@ func observe(got container.InspectResponse) (*Container, error) {
 		c.Ports = boundPorts(got.NetworkSettings.Ports)
 		c.Addrs = addrsOf(got.NetworkSettings.Networks)
 		c.Partial = partial(c.Labels, len(got.NetworkSettings.Networks))
+	}
+	for _, m := range got.Mounts {
+		if m.Type == mount.TypeBind && strings.HasSuffix(m.Source, ".sock") {
+			if c.Sockets == nil {
+				c.Sockets = map[string]string{}
+			}
+			c.Sockets[m.Destination] = m.Source
+		}
 	}
 	return c, nil
 }

@@ -75,6 +75,8 @@ type Config struct {
 	Files  Files
 	// Volumes: nil mounts tracked volumes by their engine names, without checks.
 	Volumes Volumes
+	// Sockets: nil mounts the Docker socket as it is.
+	Sockets Sockets
 	// Fetch opens an image that another node has, as docker save writes it; nil
 	// refuses tasks whose image is in no registry and not on this node.
 	Fetch func(ctx context.Context, imageID string) (io.ReadCloser, error)

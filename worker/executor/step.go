@@ -151,6 +151,9 @@ func (e *Executor) look(ctx context.Context, o order) (*engine.Container, error)
 	case o.id == "" && !e.owns(c, o.task.ID):
 		return nil, nil
 	}
+	if err := e.reconnectSockets(o, c); err != nil {
+		return nil, err
+	}
 	return e.configured(ctx, o, c)
 }
 
@@ -164,6 +167,9 @@ func (e *Executor) prepare(ctx context.Context, o order) (*engine.Container, err
 		return nil, err
 	}
 	if err := e.puller.provide(ctx, requestOf(o), spec.Config); err != nil {
+		return nil, err
+	}
+	if spec, err = e.withSockets(o.task, spec); err != nil {
 		return nil, err
 	}
 	if err := e.provideVolumes(ctx, o.task, spec.HostConfig.Mounts); err != nil {

@@ -1,0 +1,65 @@
+package executor
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/docker/docker/api/types/mount"
+
+	"shoal/api/assignment"
+	"shoal/internal/taskstate"
+	"shoal/worker/engine"
+)
+
+// Sockets serves the node's API to tasks that mount the Docker socket.
+type Sockets interface {
+	// Substitute returns the socket to mount in place of a bind mount's source, or
+	// "" if the source is not a Docker socket.
+	Substitute(source string, readOnly bool) (string, error)
+	// Reconnect replaces a mount in the container of a process if it refers to a
+	// substitute from before the daemon restarted. It ignores other mounts.
+	Reconnect(pid int, source, target string) error
+}
+
+// withSockets points the task's mounts of the Docker socket at the node's API.
+func (e *Executor) withSockets(t assignment.Task, s engine.Spec) (engine.Spec, error) {
+	access := assignment.SocketAccess(t.Spec.Task.ContainerSpec)
+	readOnly := access != assignment.SocketCluster // an unknown value may be a restriction
+	switch {
+	case access == assignment.SocketEngine:
+		return s, nil
+	case e.cfg.Sockets == nil && readOnly:
+		return s, refused("a read-only Docker socket is not available on this node")
+	case e.cfg.Sockets == nil:
+		return s, nil
+	}
+	host := *s.HostConfig
+	host.Mounts = slices.Clone(host.Mounts)
+	for i, m := range host.Mounts {
+		if m.Type != mount.TypeBind {
+			continue
+		}
+		source, err := e.cfg.Sockets.Substitute(m.Source, readOnly)
+		if err != nil {
+			return s, fmt.Errorf("mount %s: %w", m.Source, err)
+		}
+		if source != "" {
+			host.Mounts[i] = mount.Mount{Type: mount.TypeBind, Source: source, Target: m.Target, ReadOnly: m.ReadOnly || readOnly}
+		}
+	}
+	s.HostConfig = &host
+	return s, nil
+}
+
+// reconnectSockets gives a running task the sockets of this daemon process.
+func (e *Executor) reconnectSockets(o order, c *engine.Container) error {
+	if e.cfg.Sockets == nil || !running(c) || o.status.State.Terminal() || o.task.Desired >= taskstate.Shutdown {
+		return nil
+	}
+	for target, source := range c.Sockets {
+		if err := e.cfg.Sockets.Reconnect(c.PID, source, target); err != nil {
+			return fmt.Errorf("reconnect %s after the daemon restarted: %w", target, err)
+		}
+	}
+	return nil
+}
