@@ -12,7 +12,7 @@ import (
 // waiting for memory. So the indexes are filled at the end, each in its own order.
 
 // add stores o, and leaves the indexes to fills.
-func (t *table[T]) add(o Object) { t.rows.ReplaceOrInsert(row[T]{key: o.Key(), object: o.(T)}) }
+func (t *table[T]) add(o Object) { t.rows.ReplaceOrInsert(row{key: o.Key(), object: o.(T)}) }
 
 // fills yields what fills each index, which must be empty. They may run at once. It
 // reports false when yield does.
@@ -26,16 +26,16 @@ func (t *table[T]) fills(yield func(fill func()) bool) bool {
 }
 
 func (t *table[T]) fill(x index[T]) {
-	var rows []row[T]
-	t.rows.Ascend(func(r row[T]) bool {
-		x.keys(r.object, func(key string) { rows = append(rows, row[T]{key: key, object: r.object}) })
+	var rows []row
+	t.rows.Ascend(func(r row) bool {
+		x.keys(objectOf[T](r), func(key string) { rows = append(rows, row{key: key, object: r.object}) })
 		return true
 	})
-	slices.SortFunc(rows, func(a, b row[T]) int {
+	slices.SortFunc(rows, func(a, b row) int {
 		if order := strings.Compare(a.key, b.key); order != 0 {
 			return order
 		}
-		return x.tie(a.object, b.object)
+		return x.tie(objectOf[T](a), objectOf[T](b))
 	})
 	// Rows in order leave each node half full, and those between them fill it up.
 	for start := range 2 {

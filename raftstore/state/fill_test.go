@@ -55,8 +55,8 @@ func TestIndexesFilledAtTheEnd(t *testing.T) {
 }
 
 func rowsOf(x index[*Task]) (rows []string) {
-	x.tree.Ascend(func(r row[*Task]) bool {
-		rows = append(rows, r.key+" "+r.object.ID)
+	x.tree.Ascend(func(r row) bool {
+		rows = append(rows, r.key+" "+r.object.Key())
 		return true
 	})
 	return rows

@@ -24,15 +24,24 @@ type pointer interface {
 
 // row is an object under the key that a tree sorts it by. In an index, a row without an
 // object comes before all others with its key: it is where a scan starts.
-type row[T pointer] struct {
+//
+// It has no type parameter: the compiler would instantiate the B-tree for every kind,
+// and again in every package that imports this one.
+type row struct {
 	key    string
-	object T
+	object Object
+}
+
+// objectOf returns the object of a row, or nil.
+func objectOf[T pointer](r row) T {
+	o, _ := r.object.(T)
+	return o
 }
 
 // index is a tree of the objects that have a key, sorted by key, then by tie.
 // An object may have several keys, and must not yield one of them twice.
 type index[T pointer] struct {
-	tree *btree.BTreeG[row[T]]
+	tree *btree.BTreeG[row]
 	keys func(o T, yield func(key string))
 	tie  func(a, b T) int
 }
@@ -41,29 +50,28 @@ type index[T pointer] struct {
 // the view that it becomes part of.
 type table[T pointer] struct {
 	cloning sync.Mutex
-	rows    *btree.BTreeG[row[T]] // by Key
+	rows    *btree.BTreeG[row] // by Key
 	indexes []index[T]
 }
 
 func byKey[T pointer](a, b T) int { return strings.Compare(a.Key(), b.Key()) }
 
 // newTree sorts by key, then by tie.
-func newTree[T pointer](tie func(a, b T) int) *btree.BTreeG[row[T]] {
-	return btree.NewG(degree, func(a, b row[T]) bool {
-		var none T
+func newTree[T pointer](tie func(a, b T) int) *btree.BTreeG[row] {
+	return btree.NewG(degree, func(a, b row) bool {
 		order := strings.Compare(a.key, b.key)
 		switch {
 		case order != 0:
 			return order < 0
-		case a.object == none || b.object == none:
-			return a.object == none && b.object != none
+		case a.object == nil || b.object == nil:
+			return a.object == nil && b.object != nil
 		}
-		return tie(a.object, b.object) < 0
+		return tie(objectOf[T](a), objectOf[T](b)) < 0
 	})
 }
 
 func newTable[T pointer](indexes ...index[T]) *table[T] {
-	rows := btree.NewG(degree, func(a, b row[T]) bool { return a.key < b.key })
+	rows := btree.NewG(degree, func(a, b row) bool { return a.key < b.key })
 	indexes = slices.Clone(indexes)
 	for i := range indexes {
 		indexes[i].tree = newTree(indexes[i].tie)
@@ -103,36 +111,36 @@ func (t *table[T]) clone() *table[T] {
 }
 
 func (t *table[T]) get(key string) (found T) {
-	r, _ := t.rows.Get(row[T]{key: key})
-	return r.object
+	r, _ := t.rows.Get(row{key: key})
+	return objectOf[T](r)
 }
 
 // put stores o and returns the object that it replaces, if there is one.
 func (t *table[T]) put(o T) (old T, replaced bool) {
-	before, replaced := t.rows.ReplaceOrInsert(row[T]{key: o.Key(), object: o})
+	before, replaced := t.rows.ReplaceOrInsert(row{key: o.Key(), object: o})
 	for _, x := range t.indexes {
 		if replaced {
-			x.replace(before.object, o)
+			x.replace(objectOf[T](before), o)
 		} else {
 			x.insert(o)
 		}
 	}
-	return before.object, replaced
+	return objectOf[T](before), replaced
 }
 
 // delete removes the object with a key and returns it, if there is one.
 func (t *table[T]) delete(key string) (old T, found bool) {
-	before, found := t.rows.Delete(row[T]{key: key})
+	before, found := t.rows.Delete(row{key: key})
 	if found {
 		for _, x := range t.indexes {
-			x.remove(before.object)
+			x.remove(objectOf[T](before))
 		}
 	}
-	return before.object, found
+	return objectOf[T](before), found
 }
 
 func (x index[T]) insert(o T) {
-	x.keys(o, func(key string) { x.tree.ReplaceOrInsert(row[T]{key: key, object: o}) })
+	x.keys(o, func(key string) { x.tree.ReplaceOrInsert(row{key: key, object: o}) })
 }
 
 // replace puts o in place of before. Most changes leave an object where it stands, and
@@ -147,29 +155,29 @@ func (x index[T]) replace(before, o T) {
 	stay := few[:0]
 	x.keys(o, func(key string) {
 		stay = append(stay, key)
-		x.tree.ReplaceOrInsert(row[T]{key: key, object: o})
+		x.tree.ReplaceOrInsert(row{key: key, object: o})
 	})
 	x.keys(before, func(key string) {
 		if !slices.Contains(stay, key) {
-			x.tree.Delete(row[T]{key: key, object: before})
+			x.tree.Delete(row{key: key, object: before})
 		}
 	})
 }
 
 func (x index[T]) remove(o T) {
-	x.keys(o, func(key string) { x.tree.Delete(row[T]{key: key, object: o}) })
+	x.keys(o, func(key string) { x.tree.Delete(row{key: key, object: o}) })
 }
 
 // prefix yields the objects whose Key begins with prefix, in order.
-func (t *table[T]) prefix(prefix string) iter.Seq[T] { return under(t.rows, prefix) }
+func (t *table[T]) prefix(prefix string) iter.Seq[T] { return under[T](t.rows, prefix) }
 
 // prefix yields the objects whose key begins with prefix, in order.
-func (x index[T]) prefix(prefix string) iter.Seq[T] { return under(x.tree, prefix) }
+func (x index[T]) prefix(prefix string) iter.Seq[T] { return under[T](x.tree, prefix) }
 
-func under[T pointer](tree *btree.BTreeG[row[T]], prefix string) iter.Seq[T] {
+func under[T pointer](tree *btree.BTreeG[row], prefix string) iter.Seq[T] {
 	return func(yield func(T) bool) {
-		tree.AscendGreaterOrEqual(row[T]{key: prefix}, func(r row[T]) bool {
-			return strings.HasPrefix(r.key, prefix) && yield(r.object)
+		tree.AscendGreaterOrEqual(row{key: prefix}, func(r row) bool {
+			return strings.HasPrefix(r.key, prefix) && yield(objectOf[T](r))
 		})
 	}
 }
@@ -177,8 +185,8 @@ func under[T pointer](tree *btree.BTreeG[row[T]], prefix string) iter.Seq[T] {
 // equal yields the objects with this key in order.
 func (x index[T]) equal(key string) iter.Seq[T] {
 	return func(yield func(T) bool) {
-		x.tree.AscendGreaterOrEqual(row[T]{key: key}, func(r row[T]) bool {
-			return r.key == key && yield(r.object)
+		x.tree.AscendGreaterOrEqual(row{key: key}, func(r row) bool {
+			return r.key == key && yield(objectOf[T](r))
 		})
 	}
 }
@@ -187,8 +195,8 @@ func (x index[T]) equal(key string) iter.Seq[T] {
 // beside, in order.
 func (x index[T]) from(key string, start T) iter.Seq[T] {
 	return func(yield func(T) bool) {
-		x.tree.AscendGreaterOrEqual(row[T]{key: key, object: start}, func(r row[T]) bool {
-			return r.key == key && yield(r.object)
+		x.tree.AscendGreaterOrEqual(row{key: key, object: start}, func(r row) bool {
+			return r.key == key && yield(objectOf[T](r))
 		})
 	}
 }
@@ -199,7 +207,7 @@ func (x index[T]) distinct() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for next, found := "", true; found; next += "\x00" { // the least key after next
 			found = false
-			x.tree.AscendGreaterOrEqual(row[T]{key: next}, func(r row[T]) bool {
+			x.tree.AscendGreaterOrEqual(row{key: next}, func(r row) bool {
 				next, found = r.key, true
 				return false
 			})
@@ -227,7 +235,7 @@ func (t *table[T]) apply(c Change) (e Event) {
 }
 
 func (t *table[T]) lookup(key string) Object {
-	r, ok := t.rows.Get(row[T]{key: key})
+	r, ok := t.rows.Get(row{key: key})
 	if !ok {
 		return nil
 	}
@@ -235,7 +243,7 @@ func (t *table[T]) lookup(key string) Object {
 }
 
 func (t *table[T]) all(yield func(Object) bool) {
-	t.rows.Ascend(func(r row[T]) bool { return yield(r.object) })
+	t.rows.Ascend(func(r row) bool { return yield(r.object) })
 }
 
 // anyTable is a table whose kind does not matter.
