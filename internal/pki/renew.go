@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -31,18 +32,18 @@ const (
 
 // FetchRenew asks the manager at addr for a new certificate for key csrPEM. If
 // the present one has expired, that must be its own key.
-func FetchRenew(ctx context.Context, c *Credential, addr string, csrPEM []byte) (*RenewResponse, error) {
+func FetchRenew(ctx context.Context, c *Credential, addr string, csrPEM []byte, names ...string) (*RenewResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, renewTimeout)
 	defer cancel()
 	if c.Expired(time.Now()) {
-		return knock[RenewResponse](ctx, addr, RenewPath, c.verifyManager, RenewRequest{CSR: csrPEM, Certificate: c.CertPEM()})
+		return knock[RenewResponse](ctx, addr, RenewPath, c.verifyManager, RenewRequest{CSR: csrPEM, Certificate: c.CertPEM(), Names: names})
 	}
 	transport := &http.Transport{
 		TLSClientConfig:   ClientTLS(Client{Credential: c, Protocols: []string{"h2"}, Roles: []Role{RoleManager}}),
 		ForceAttemptHTTP2: true,
 	}
 	defer transport.CloseIdleConnections()
-	return post[RenewResponse](ctx, &http.Client{Transport: transport}, "https://"+addr+RenewPath, RenewRequest{CSR: csrPEM})
+	return post[RenewResponse](ctx, &http.Client{Transport: transport}, "https://"+addr+RenewPath, RenewRequest{CSR: csrPEM, Names: names})
 }
 
 // verifyManager accepts a manager behind the join door, be its certificate as
@@ -61,6 +62,8 @@ type RenewerConfig struct {
 	Managers   func() []Manager // required: whom to ask now, best first
 	Log        *slog.Logger     // slog.Default()
 	Registerer prometheus.Registerer
+	// Names are extra DNS names and IP addresses for a manager's certificate.
+	Names []string
 	// Fetch asks one manager; nil: FetchRenew.
 	Fetch func(ctx context.Context, c *Credential, addr string, csrPEM []byte) (*RenewResponse, error)
 }
@@ -81,6 +84,7 @@ type Renewer struct {
 type wish struct {
 	role   Role
 	issuer string // the public key of whoever signs, in DER
+	names  bool   // a manager's certificate must contain the configured names
 }
 
 // NewRenewer makes a Renewer.
@@ -92,9 +96,11 @@ func NewRenewer(config RenewerConfig) (*Renewer, error) {
 		config.Log = slog.Default()
 	}
 	if config.Fetch == nil {
-		config.Fetch = FetchRenew
+		config.Fetch = func(ctx context.Context, c *Credential, addr string, csrPEM []byte) (*RenewResponse, error) {
+			return FetchRenew(ctx, c, addr, csrPEM, config.Names...)
+		}
 	}
-	r := &Renewer{config: config, poke: make(chan struct{}, 1)}
+	r := &Renewer{config: config, wanted: wish{names: true}, poke: make(chan struct{}, 1)}
 	return r, r.register()
 }
 
@@ -145,7 +151,14 @@ func (r *Renewer) differs() bool {
 	defer r.mu.Unlock()
 	own := r.config.Credential
 	return r.wanted.role != "" && r.wanted.role != own.Identity().Role ||
-		r.wanted.issuer != "" && r.wanted.issuer != string(own.Issuer().RawSubjectPublicKeyInfo)
+		r.wanted.issuer != "" && r.wanted.issuer != string(own.Issuer().RawSubjectPublicKeyInfo) ||
+		r.wanted.names && r.lacksNames()
+}
+
+// lacksNames reports whether this is a manager whose certificate lacks a configured name.
+func (r *Renewer) lacksNames() bool {
+	own := r.config.Credential
+	return own.Identity().Role == RoleManager && slices.ContainsFunc(r.config.Names, func(name string) bool { return !hasName(own.Leaf(), name) })
 }
 
 // missed counts a renewal that did not bring what was wanted.
@@ -261,6 +274,9 @@ func (r *Renewer) take(keyPEM []byte, answer *RenewResponse) error {
 		return err
 	}
 	r.config.Log.Info("certificate renewed", "role", answer.Role, "expires", r.config.Credential.Leaf().NotAfter)
+	if r.lacksNames() {
+		r.config.Log.Warn("the certificate lacks names from tls-san; upgrade all managers or check the external CA, then restart this daemon", "names", r.config.Names)
+	}
 	if r.differs() {
 		r.missed()
 	}

@@ -78,6 +78,8 @@ type RenewRequest struct {
 	// Certificate is the caller's, expired, and CSR made with its key: behind the
 	// join door only, where TLS does not say who calls.
 	Certificate []byte `json:"certificate,omitempty"` // PEM, with cross certificates
+	// Names are extra DNS names and IP addresses. Only managers get them.
+	Names []string `json:"names,omitempty"`
 }
 
 // RenewResponse answers RenewRequest.

@@ -12,9 +12,12 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/swarm"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/limit"
@@ -95,8 +98,8 @@ func New(config Config) (*CA, error) {
 
 // Renew issues a certificate with the role that the node has in the cluster's
 // state now; if that is another one, only the leader does. A node that is not in
-// it gets nothing: removal cuts it off.
-func (c *CA) Renew(ctx context.Context, peer pki.Identity, csrPEM []byte) (*pki.RenewResponse, error) {
+// it gets nothing: removal cuts it off. Extra names are granted to managers only.
+func (c *CA) Renew(ctx context.Context, peer pki.Identity, csrPEM []byte, names ...string) (*pki.RenewResponse, error) {
 	view, err := c.viewFor(ctx, peer)
 	if err != nil {
 		return nil, err
@@ -111,12 +114,32 @@ func (c *CA) Renew(ctx context.Context, peer pki.Identity, csrPEM []byte) (*pki.
 	if node == nil {
 		return nil, fmt.Errorf("node %s has been removed from the cluster: %w", peer.NodeID, errdefs.ErrPermissionDenied)
 	}
-	certPEM, err := c.show.sign(ctx, cluster, node, csrPEM, time.Now())
+	if names, err = grantNames(view, node, names); err != nil {
+		return nil, err
+	}
+	certPEM, err := c.show.sign(ctx, cluster, node, csrPEM, time.Now(), names...)
 	if err != nil {
 		return nil, err
 	}
 	c.issued.WithLabelValues("renew").Inc()
 	return &pki.RenewResponse{Role: pki.Role(node.CurrentRole()), Certificate: certPEM}, nil
+}
+
+// grantNames selects the extra names for a node's certificate. Nodes identify each other by
+// subject, but API clients trust these names, so a worker gets none and nobody gets a node's ID.
+func grantNames(v *state.View, node *state.Node, names []string) ([]string, error) {
+	if node.CurrentRole() != swarm.NodeRoleManager {
+		return nil, nil
+	}
+	if len(names) > pki.MaxNames {
+		return nil, fmt.Errorf("names: at most %d are allowed: %w", pki.MaxNames, errdefs.ErrInvalidArgument)
+	}
+	for _, name := range names {
+		if err := pki.CheckName(name); err != nil {
+			return nil, fmt.Errorf("names: %q %w: %w", name, err, errdefs.ErrInvalidArgument)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return v.Node(strings.ToLower(name)) != nil }), nil
 }
 
 // viewFor is the state to renew a certificate by. A manager that becomes a worker
@@ -136,8 +159,8 @@ func (c *CA) viewFor(ctx context.Context, peer pki.Identity) (*state.View, error
 }
 
 // sign issues a certificate that says what state says of the node.
-func (show showCert) sign(ctx context.Context, cluster *state.Cluster, node *state.Node, csrPEM []byte, now time.Time) ([]byte, error) {
+func (show showCert) sign(ctx context.Context, cluster *state.Cluster, node *state.Node, csrPEM []byte, now time.Time, names ...string) ([]byte, error) {
 	identity := pki.Identity{NodeID: node.ID, Role: pki.Role(node.CurrentRole()), ClusterID: cluster.ID}
 	host, _, _ := net.SplitHostPort(node.Addr)
-	return show.issue(ctx, cluster, identity, csrPEM, now, host, node.Description.Hostname)
+	return show.issue(ctx, cluster, identity, csrPEM, now, append([]string{host, node.Description.Hostname}, names...)...)
 }

@@ -48,7 +48,7 @@ func (c *CA) RenewHandler() http.Handler {
 		if !c.read(w, r, &request) {
 			return
 		}
-		response, err := c.Renew(r.Context(), peer, request.CSR)
+		response, err := c.Renew(r.Context(), peer, request.CSR, request.Names...)
 		c.answer(w, response, err)
 	})
 }

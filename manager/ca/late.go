@@ -29,7 +29,7 @@ func (c *CA) RenewLate(ctx context.Context, request pki.RenewRequest) (*pki.Rene
 	if !key.Equal(earlier.PublicKey) {
 		return nil, fmt.Errorf("certificate: %s did not sign the csr: %w", peer, errdefs.ErrPermissionDenied)
 	}
-	response, err := c.Renew(ctx, peer, request.CSR)
+	response, err := c.Renew(ctx, peer, request.CSR, request.Names...)
 	if err == nil {
 		c.log.Info("expired certificate renewed", "node", peer.NodeID, "expired", earlier.NotAfter)
 	}
