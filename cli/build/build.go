@@ -22,7 +22,7 @@ import (
 )
 
 // Image is one image to build: a build section with its paths made absolute
-// and its variables filled in. It has what the engine's classic builder can do.
+// and its variables filled in.
 type Image struct {
 	// Service is the key of the service in the file, for messages.
 	Service string
@@ -47,6 +47,7 @@ type Image struct {
 	Isolation  string
 	Pull       bool // ask registries for newer base images
 	NoCache    bool
+	Secrets    map[string][]byte // by the ID in RUN --mount=type=secret
 }
 
 // Builder builds images on one engine, which must be that of a node of the
@@ -58,6 +59,8 @@ type Builder struct {
 	// PushAuth returns the X-Registry-Auth value for the registry of an image.
 	PushAuth func(image string) (string, error) // required
 	Progress io.Writer                          // required
+	// BuildKit forces or rules out BuildKit, except for builds with secrets. nil: use it where a Dockerfile needs it.
+	BuildKit *bool
 }
 
 // built is what has become of an image.

@@ -153,6 +153,16 @@ func (s *source) pack(w io.Writer) error {
 }
 
 func (s *source) packFiles(out *tar.Writer) error {
+	return s.walk(func(file, name string, entry fs.DirEntry) error {
+		if name == ignoreName && (s.ignore != nil || s.text != nil) {
+			return nil // it comes last
+		}
+		return packOne(out, file, name, entry)
+	})
+}
+
+// walk visits the files of the context that are not ignored.
+func (s *source) walk(visit func(file, name string, entry fs.DirEntry) error) error {
 	parents := map[string]patternmatcher.MatchInfo{}
 	return filepath.WalkDir(s.dir, func(file string, entry fs.DirEntry, err error) error {
 		if err != nil {
@@ -163,9 +173,6 @@ func (s *source) packFiles(out *tar.Writer) error {
 			return err
 		}
 		name = filepath.ToSlash(name)
-		if name == ignoreName && (s.ignore != nil || s.text != nil) {
-			return nil // it comes last
-		}
 		ignored, err := s.ignored(parents, file, name)
 		if err != nil {
 			return err
@@ -173,7 +180,7 @@ func (s *source) packFiles(out *tar.Writer) error {
 		if ignored {
 			return s.skip(entry, name)
 		}
-		return packOne(out, file, name, entry)
+		return visit(file, name, entry)
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/distribution/reference"
@@ -16,6 +17,8 @@ import (
 	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/pkg/jsonmessage"
 	"github.com/opencontainers/go-digest"
+
+	"shoal/cli/build/buildkit"
 )
 
 // lastLines is how much of what a build said stands beside its error. 20: a
@@ -36,11 +39,21 @@ func (b Builder) build(ctx context.Context, i Image) (id string, err error) {
 			return "", fmt.Errorf("dockerfile_inline requires a local build context, but %s is remote", i.Context)
 		}
 		options.RemoteContext, options.Dockerfile = i.Context, i.Dockerfile
+		if b.usesBuildKit(i, nil) {
+			return b.sendWithSession(ctx, i, nil, options)
+		}
 		return b.send(ctx, i.Service, nil, options)
 	}
 	s, err := open(i)
 	if err != nil {
 		return "", err
+	}
+	dockerfile, err := s.readDockerfile()
+	if err != nil {
+		return "", fmt.Errorf("dockerfile: %w", err)
+	}
+	if b.usesBuildKit(i, dockerfile) {
+		return b.buildWithBuildKit(ctx, i, *s, dockerfile, options)
 	}
 	options.Dockerfile = s.dockerfile
 	in, out := io.Pipe()
@@ -65,6 +78,7 @@ func (b Builder) send(ctx context.Context, service string, archive io.Reader, op
 	}
 	defer response.Body.Close()
 	var said []string // the last lines
+	var progress buildkit.Progress
 	err = read(response.Body, func(m jsonmessage.JSONMessage) {
 		if m.Aux != nil {
 			var result build.Result
@@ -72,13 +86,12 @@ func (b Builder) send(ctx context.Context, service string, archive io.Reader, op
 				id = result.ID
 			}
 		}
-		for _, line := range strings.FieldsFunc(m.Stream, func(r rune) bool { return r == '\n' || r == '\r' }) {
-			if strings.HasPrefix(line, "Step ") {
-				fmt.Fprintf(b.Progress, "%s: %s\n", service, line)
-			}
-			if said = append(said, line); len(said) > lastLines {
-				said = said[1:]
-			}
+		steps, output := progress.Read(m)
+		said = slices.Concat(said, steps, lines(output+m.Stream))
+		said = said[max(0, len(said)-lastLines):]
+		classicSteps := slices.DeleteFunc(lines(m.Stream), func(line string) bool { return !strings.HasPrefix(line, "Step ") })
+		for _, step := range append(steps, classicSteps...) {
+			fmt.Fprintf(b.Progress, "%s: %s\n", service, step)
 		}
 	})
 	switch {
@@ -90,6 +103,10 @@ func (b Builder) send(ctx context.Context, service string, archive io.Reader, op
 		return "", errors.New("the engine did not report the ID of the built image")
 	}
 	return id, nil
+}
+
+func lines(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' })
 }
 
 // push sends an image to its registry and returns its name with the digest.

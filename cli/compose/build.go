@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -15,6 +16,7 @@ func (c *converter) build(p path, key, name string, s types.ServiceConfig) {
 		Service: key, Name: name, Tags: b.Tags, Context: b.Context, Dockerfile: b.Dockerfile, Inline: b.DockerfileInline,
 		Args: map[string]*string{}, Target: b.Target, Labels: b.Labels, Network: b.Network, ShmSize: int64(b.ShmSize),
 		Ulimits: ulimits(b.Ulimits), CacheFrom: b.CacheFrom, Platform: s.Platform, Isolation: b.Isolation, Pull: b.Pull, NoCache: b.NoCache,
+		Secrets: c.buildSecrets(p.next("secrets"), b.Secrets),
 	}
 	if out.Context == "" {
 		out.Context = c.in.dir
@@ -41,4 +43,35 @@ func (c *converter) build(p path, key, name string, s types.ServiceConfig) {
 		out.Platform = b.Platforms[0]
 	}
 	c.builds = append(c.builds, out)
+}
+
+// buildSecrets reads the secrets of a build, by the ID that its Dockerfile uses.
+func (c *converter) buildSecrets(p path, refs []types.ServiceSecretConfig) map[string][]byte {
+	if len(refs) == 0 {
+		return nil
+	}
+	secrets := map[string][]byte{}
+	for _, ref := range refs {
+		switch declared, ok := c.p.Secrets[ref.Source]; {
+		case !ok:
+			c.fail(p, "secret %s is not declared: add it to the top-level secrets", ref.Source)
+		case bool(declared.External):
+			c.fail(p, "secret %s is external, but a build cannot read the cluster's secrets: set file or environment", ref.Source)
+		default:
+			secrets[cmp.Or(ref.Target, ref.Source)], _ = c.content(c.secret(ref.Source)) // it reports its own failures
+		}
+	}
+	return secrets
+}
+
+// onlyForBuilds reports whether builds use a secret and no task does, so that the cluster need not store it.
+func (c *converter) onlyForBuilds(key string) (only bool) {
+	isKey := func(ref types.ServiceSecretConfig) bool { return ref.Source == key }
+	for _, s := range c.p.Services {
+		if slices.ContainsFunc(s.Secrets, isKey) {
+			return false
+		}
+		only = only || s.Build != nil && slices.ContainsFunc(s.Build.Secrets, isKey)
+	}
+	return only
 }

@@ -44,6 +44,9 @@ func (c *converter) named(key string, o object) string {
 func (c *converter) secrets() (out []swarm.SecretSpec) {
 	names := map[string]string{}
 	for _, key := range slices.Sorted(maps.Keys(c.p.Secrets)) {
+		if c.onlyForBuilds(key) {
+			continue
+		}
 		if a, data, ok := c.object(key, c.secret(key), names); ok {
 			out = append(out, swarm.SecretSpec{Annotations: a, Data: data, Templating: templating(c.p.Secrets[key].TemplateDriver)})
 		}

@@ -3,6 +3,7 @@ package stack
 import (
 	"context"
 	"fmt"
+	"strconv"
 
 	"github.com/docker/cli/cli/config"
 	"github.com/docker/docker/api/types/registry"
@@ -38,5 +39,12 @@ func buildImages(ctx context.Context, s *command.Shell, images []build.Image, sp
 		}
 		return registry.EncodeAuthConfig(found)
 	}}
+	if value := s.Getenv("DOCKER_BUILDKIT"); value != "" {
+		enabled, err := strconv.ParseBool(value)
+		if err != nil {
+			return fmt.Errorf("DOCKER_BUILDKIT is %q: set it to 1 or 0", value)
+		}
+		b.BuildKit = &enabled
+	}
 	return b.Run(ctx, images, spec)
 }

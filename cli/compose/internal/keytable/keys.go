@@ -172,7 +172,10 @@ func buildRules() []Rule {
 		{b + ".ulimits.*", "soft hard", honoured, "as in Compose"},
 		{b, "platforms", honoured, "one platform only"},
 		{b, "isolation", honoured, "`default`"},
-		{b, "additional_contexts ssh secrets cache_to entitlements privileged provenance sbom no_cache_filter", refused, "requires BuildKit: build with `docker buildx build --push` and set `image`"},
+		{b, "secrets", honoured, "from `file` or `environment`; not stored in the cluster unless a service uses them too"},
+		{b + ".secrets.[]", "source target", honoured, "`target` is the ID in the Dockerfile"},
+		{b + ".secrets.[]", "uid gid mode", refused, "set it in the Dockerfile's `RUN --mount=type=secret`"},
+		{b, "additional_contexts ssh cache_to entitlements privileged provenance sbom no_cache_filter", refused, "requires buildx: build with `docker buildx build --push` and set `image`"},
 	}
 }
 
@@ -242,6 +245,7 @@ func Root() *Node {
 	for at, names := range map[string]string{
 		"volumes.[]": "type target", "ports.[]": "target", "devices.[]": "source", "env_file.[]": "path", "extends": "service",
 		"ulimits.*": "soft hard", "post_start.[]": "command", "pre_stop.[]": "command", "secrets.[]": "source", "configs.[]": "source",
+		"build.secrets.[]": "source",
 	} {
 		root.descend("services.*." + at).Needs = names
 	}
