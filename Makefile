@@ -4,7 +4,7 @@ SHELL := bash
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
 
-# Without this tag the metrics of raft and memberlist go to another library.
+# Selects the maintained metrics library of raft and memberlist. shoal works the same without it.
 GOTAGS  := hashicorpmetrics
 GO      := go
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
@@ -35,6 +35,9 @@ N       ?= 5
 ENGINE  ?= installed
 PARALLEL ?= 3
 PLATFORMS ?= darwin-arm64 windows-amd64
+DIST_PLATFORMS ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64 windows-amd64
+PREFIX  ?= /usr/local
+DESTDIR ?=
 FUZZTIME ?= 10s
 ARGS    ?=
 
@@ -47,7 +50,7 @@ INTEGRATION = $$($(GO) list -tags $(GOTAGS),docker ./integration/...)
 CONCURRENT := ./internal/limit ./internal/parallel ./gossip ./raftstore/state ./overlay/dns \
 	./manager/dispatcher ./manager/logs ./manager/relay ./manager/watch ./worker/session ./worker/executor
 
-.PHONY: help setup build cross image fmt lint vet test test-full unit race race-short integration docker swarm chaos sim bench bench-release demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
+.PHONY: help setup build install dist cross image fmt lint vet test test-full unit race race-short integration docker swarm chaos sim bench bench-release demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -58,6 +61,18 @@ setup: ## install what is missing on a bare Debian 12, and start Docker if it do
 build: ## build bin/shoal, bin/web (the sample program), bin/shoallab and the program of the example stack
 	$(BUILD) -o bin/ . ./examples/web ./integration/lab/shoallab
 	$(BUILD) -o examples/guestbook/rootfs/ ./examples/guestbook
+
+install: ## install shoal with its unit, configuration file, man pages and completions: make install PREFIX=/usr DESTDIR=
+	$(BUILD) -o bin/ .
+	PREFIX='$(PREFIX)' DESTDIR='$(DESTDIR)' bash packaging/install bin/shoal
+
+dist: bin/nfpm ## build packages, archives and checksums into bin/dist/: make dist DIST_PLATFORMS=linux-amd64
+	$(BUILD) -o bin/ .
+	$(MAKE) --no-print-directory cross PLATFORMS='$(DIST_PLATFORMS)'
+	BIN=bin bash packaging/dist bin/dist bin/nfpm '$(VERSION)' $(DIST_PLATFORMS)
+
+bin/nfpm: internal/tools/nfpm/go.mod
+	$(GO) build -modfile=$< -o $@ github.com/goreleaser/nfpm/v2/cmd/nfpm
 
 cross: ## build the client for macOS and Windows into bin/OS-ARCH/: make cross PLATFORMS=darwin-amd64
 	for p in $(PLATFORMS); do GOOS=$${p%-*} GOARCH=$${p#*-} $(BUILD) -o bin/$$p/ .; done

@@ -33,6 +33,9 @@ type Config struct {
 	Getenv func(string) string
 }
 
+// manCommand writes the man pages into a directory, for packaging.
+const manCommand = "__man"
+
 // Run executes one command line and returns the exit code of the process.
 func Run(ctx context.Context, c Config) int {
 	s := newShell(c)
@@ -49,7 +52,7 @@ func Run(ctx context.Context, c Config) int {
 		exit = &command.ExitError{Code: 1, Err: err}
 	}
 	if client.IsConnectionFailed(err) {
-		exit.Err = fmt.Errorf("cannot connect to the shoal daemon at %s: %s", s.Connected(), cluster.NoDaemonHint)
+		exit.Err = s.ConnectionError(err, cluster.NoDaemonHint)
 	}
 	if exit.Err != nil {
 		fmt.Fprintln(s.Err, withHint(strings.TrimRight(exit.Err.Error(), "\n")))
@@ -88,6 +91,9 @@ func newShell(c Config) *command.Shell {
 func execute(ctx context.Context, s *command.Shell, args []string) error {
 	if len(args) > 0 && args[0] == completeCommand {
 		return s.Complete(ctx, args[1:])
+	}
+	if len(args) == 2 && args[0] == manCommand {
+		return command.WriteManPages(args[1], s.Root, s.Version)
 	}
 	line, err := command.Normalise(s.Root, args)
 	if err != nil {

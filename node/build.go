@@ -45,7 +45,7 @@ func (m *member) build(l net.Listener) error {
 		Allow:      m.allow,
 	}), limit.NewConnections(m.node.refusals), m.log)
 	var err error
-	m.renewer, err = pki.NewRenewer(pki.RenewerConfig{Credential: m.credential.Load(), Managers: m.managers, Log: m.log, Registerer: registry})
+	m.renewer, err = pki.NewRenewer(pki.RenewerConfig{Credential: m.credential.Load(), Managers: m.managers, Names: m.cfg.TLSNames, Log: m.log, Registerer: registry})
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 type Config struct {
 	StateDir      string // /var/lib/shoal
 	Socket        string // /run/shoal/shoal.sock
+	SocketGroup   int    // ID of the group that may use Socket; that of the process
 	Engine        string // unix:///var/run/docker.sock
 	ListenAddr    string // 0.0.0.0:2377
 	AdvertiseAddr string // chosen from the interfaces
@@ -27,6 +28,8 @@ type Config struct {
 	// UnlockKeyFile is where the unlock key of a locked manager is, so that it
 	// starts without anybody's help; "": nowhere.
 	UnlockKeyFile string
+	// TLSNames are extra DNS names and IP addresses for this node's certificate while it is a manager.
+	TLSNames []string
 	// Machine tells machines apart; default: the name that the firmware has. Moved
 	// says that this one took the place of the one that StateDir was made on.
 	Machine string

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"strings"
 
 	"shoal/internal/apierr"
@@ -22,6 +23,11 @@ func (n *Node) serveSocket(ctx context.Context) error {
 	l, err := listener.ListenUnix(n.cfg.Socket)
 	if err != nil {
 		return err
+	}
+	if gid := n.cfg.SocketGroup; gid != 0 {
+		if err := os.Chown(n.cfg.Socket, -1, gid); err != nil {
+			n.log.Warn("failed to set the group of the socket", "gid", gid, "error", err)
+		}
 	}
 	return listener.Serve(ctx, l, authz.Authenticate(n.socketUser, n.api), func(s *http.Server) { s.ConnContext = withPeer })
 }

@@ -16,6 +16,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -44,20 +45,26 @@ type Config struct {
 	// writes. A tcp:// host requires all three.
 	CAFile, CertFile, KeyFile string
 	UserAgent                 string
+	// Dial, if set, opens every connection, for example through SSH. Host then
+	// only names the daemon in errors, and the TLS files are not used.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
 // Client calls one daemon. It is safe for concurrent use.
 type Client struct {
 	*docker.Client
-	baseURL, userAgent string
+	host, baseURL, userAgent string
 }
 
 // New returns a client without connecting. Close releases its idle connections.
 func New(c Config) (*Client, error) {
 	host := cmp.Or(c.Host, DefaultHost)
-	client := &Client{baseURL: "http://shoal", userAgent: cmp.Or(c.UserAgent, "shoal-client")}
+	client := &Client{host: host, baseURL: "http://shoal", userAgent: cmp.Or(c.UserAgent, "shoal-client")}
 	opts := []docker.Opt{docker.WithHost(host), docker.WithAPIVersionNegotiation(), docker.WithUserAgent(client.userAgent)}
 	switch scheme, addr, _ := strings.Cut(host, "://"); {
+	case c.Dial != nil:
+		opts[0] = docker.WithHost("tcp://shoal")
+		opts = append(opts, docker.WithHTTPClient(&http.Client{Transport: &http.Transport{DialContext: c.Dial}, CheckRedirect: docker.CheckRedirect}))
 	case scheme == "unix" && c.CAFile+c.CertFile+c.KeyFile == "":
 	case scheme == "tcp" && c.CAFile != "" && c.CertFile != "" && c.KeyFile != "":
 		opts = append(opts, docker.WithTLSClientConfig(c.CAFile, c.CertFile, c.KeyFile))
@@ -173,7 +180,7 @@ func (c *Client) connectionError(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return fmt.Errorf("request to %s: %w: %w", c.DaemonHost(), errNoResponse, err)
+	return fmt.Errorf("request to %s: %w: %w", c.host, errNoResponse, err)
 }
 
 func responseError(resp *http.Response) error {

@@ -4,20 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"sort"
+	"slices"
 	"strings"
 	"text/tabwriter"
 )
 
 // WriteHelp prints what c does, how it is called, and its flags or commands.
 func WriteHelp(w io.Writer, c *Command) {
-	usage := c.Path()
-	if len(c.Commands) > 0 {
-		usage += " COMMAND"
-	} else if c.Operands != "" {
-		usage += " " + c.Operands
-	}
-	fmt.Fprintf(w, "Usage:  %s\n\n%s\n", usage, c.Short)
+	fmt.Fprintf(w, "Usage:  %s\n\n%s\n", c.usage(), c.Short)
 	if c.Long != "" {
 		fmt.Fprintf(w, "\n%s\n", strings.TrimSpace(c.Long))
 	}
@@ -36,6 +30,17 @@ func WriteHelp(w io.Writer, c *Command) {
 	if len(c.Commands) > 0 {
 		fmt.Fprintf(w, "\nRun '%s COMMAND --help' for more information on a command.\n", c.Path())
 	}
+}
+
+func (c *Command) usage() string {
+	if len(c.Commands) > 0 {
+		return c.Path() + " COMMAND"
+	}
+	return strings.TrimSpace(c.Path() + " " + c.Operands)
+}
+
+func (f *Flags) sorted() []*Flag {
+	return slices.SortedFunc(slices.Values(f.List), func(a, b *Flag) int { return cmp.Compare(a.Name, b.Name) })
 }
 
 func writeCommands(w io.Writer, c *Command) {
@@ -62,10 +67,8 @@ func writeFlags(w io.Writer, c *Command) {
 		heading = "Global Options"
 	}
 	fmt.Fprintf(w, "\n%s:\n", heading)
-	list := append([]*Flag(nil), c.Flags.List...)
-	sort.SliceStable(list, func(i, j int) bool { return list[i].Name < list[j].Name })
 	tw := tabwriter.NewWriter(w, 0, 1, 3, ' ', 0)
-	for _, f := range list {
+	for _, f := range c.Flags.sorted() {
 		short := "    "
 		if f.Short != "" {
 			short = "-" + f.Short + ", "

@@ -1,11 +1,18 @@
 package command
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/url"
 	"os"
 	"strings"
+	"time"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/cli/cli/connhelper"
 
 	"shoal/api/client"
 )
@@ -13,16 +20,29 @@ import (
 // DefaultEngine is the socket of the Docker Engine on this machine.
 const DefaultEngine = "unix:///var/run/docker.sock"
 
+// Defaults of the daemon on this machine.
+const (
+	DefaultSocket   = "/run/shoal/shoal.sock"
+	DefaultStateDir = "/var/lib/shoal"
+)
+
+// probeTimeout limits the check that an address belongs to shoal. It includes ssh's prompts.
+const probeTimeout = time.Minute
+
 // Host says which daemon to speak to.
 type Host struct {
 	Addr          string
 	ca, cert, key string
+	context       string
+	// origin names the Docker setting that supplied Addr. Such an address may be a plain engine's.
+	origin string
 }
 
 // GlobalFlags returns the flags of the root command.
 func (s *Shell) GlobalFlags() *Flags {
 	f := &Flags{}
-	f.Text(&s.Host.Addr, "host,H", "Daemon to connect to: unix://PATH, or tcp://HOST:PORT with the TLS flags (env SHOAL_HOST)").Def(client.DefaultHost)
+	f.Text(&s.Host.Addr, "host,H", "Daemon to connect to: unix://PATH, ssh://[USER@]HOST, or tcp://HOST:PORT with the TLS flags (env SHOAL_HOST)").Def(client.DefaultHost)
+	f.Text(&s.Host.context, "context", "Docker context to connect to")
 	f.Text(&s.Host.ca, "tlscacert", "Trust certificates signed by the CA in this file")
 	f.Text(&s.Host.cert, "tlscert", "Client certificate file")
 	f.Text(&s.Host.key, "tlskey", "Client key file")
@@ -33,32 +53,78 @@ func (s *Shell) GlobalFlags() *Flags {
 // Resolve fills in the environment and the default, and refuses what cannot be
 // an address.
 func (h Host) Resolve(getenv func(string) string) (Host, error) {
-	name := "--host"
-	if h.Addr == "" {
-		h.Addr, name = getenv("SHOAL_HOST"), "SHOAL_HOST"
+	return h.resolve(getenv, hasLocalDaemon())
+}
+
+// ResolveNode resolves the host for a command that may start a daemon here. Docker's
+// environment is ignored, for later connections too.
+func (s *Shell) ResolveNode() (Host, error) {
+	if s.Host.context == "" {
+		s.Host.Addr = cmp.Or(s.Host.Addr, s.Getenv("SHOAL_HOST"), client.DefaultHost)
 	}
-	if h.Addr == "" {
-		h.Addr = client.DefaultHost
-	}
-	bad := &ExitError{Code: CodeFlag, Err: fmt.Errorf("invalid argument %q for %q flag: must be unix:///PATH or tcp://HOST:PORT", h.Addr, "-H, "+name)}
-	u, err := url.Parse(h.Addr)
-	if err != nil {
-		return h, bad
-	}
-	switch {
-	case u.Scheme == "unix" && strings.HasPrefix(h.Addr, "unix:///") && u.Path != "/":
-		if h.ca != "" || h.cert != "" || h.key != "" {
-			return h, errors.New("--tlscacert, --tlscert and --tlskey require a tcp:// host, not " + h.Addr)
+	return s.Host.Resolve(s.Getenv)
+}
+
+// hasLocalDaemon also counts a stopped daemon, so that a restart cannot redirect commands to another cluster.
+func hasLocalDaemon() bool {
+	for _, path := range []string{DefaultSocket, DefaultStateDir} {
+		if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+			return true
 		}
-		return h, nil
-	case u.Scheme == "tcp" && u.Hostname() != "" && u.Port() != "" && strings.Trim(u.Path, "/") == "":
-		return h, h.checkTLS()
 	}
-	return h, bad
+	return false
+}
+
+func (h Host) resolve(getenv func(string) string, local bool) (Host, error) {
+	var err error
+	name := "--host"
+	switch {
+	case h.Addr != "" && h.context != "":
+		return h, &ExitError{Code: CodeFlag, Err: errors.New("conflicting options: specify either --host or --context")}
+	case h.Addr != "":
+	case h.context != "":
+		h, err = h.fromContext(getenv, h.context)
+	case getenv("SHOAL_HOST") != "":
+		h.Addr, name = getenv("SHOAL_HOST"), "SHOAL_HOST"
+	case !local:
+		h, err = h.fromDocker(getenv)
+	}
+	if err != nil {
+		return h, err
+	}
+	h.Addr = cmp.Or(h.Addr, client.DefaultHost)
+	if dir := getenv("DOCKER_CERT_PATH"); dir != "" {
+		h = h.withCertificates(dir)
+	}
+	return h, h.check(name)
+}
+
+func (h Host) check(name string) error {
+	const forms = "must be unix:///PATH, ssh://[USER@]HOST or tcp://HOST:PORT"
+	u, err := url.Parse(h.Addr)
+	switch {
+	case err != nil:
+	case u.Scheme == "ssh" && u.User != nil && strings.Contains(u.User.String(), ":"):
+		return &ExitError{Code: CodeFlag, Err: fmt.Errorf("%s contains a password: use an SSH key instead", u.Redacted())}
+	case u.Scheme == "unix" && strings.HasPrefix(h.Addr, "unix:///") && u.Path != "/", u.Scheme == "ssh" && u.Hostname() != "":
+		if h.ca != "" || h.cert != "" || h.key != "" {
+			return errors.New("--tlscacert, --tlscert and --tlskey require a tcp:// host, not " + h.Addr)
+		}
+		return nil
+	case u.Scheme == "tcp" && u.Hostname() != "" && u.Port() != "" && strings.Trim(u.Path, "/") == "":
+		return h.checkTLS()
+	}
+	if h.origin != "" {
+		return fmt.Errorf("cannot use %s: %s; set --host or SHOAL_HOST to a shoal manager", h, forms)
+	}
+	return &ExitError{Code: CodeFlag, Err: fmt.Errorf("invalid argument %q for %q flag: %s", h.Addr, "-H, "+name, forms)}
 }
 
 func (h Host) checkTLS() error {
 	if h.ca == "" || h.cert == "" || h.key == "" {
+		if h.origin != "" {
+			return fmt.Errorf("cannot use %s: shoal requires ca.pem, cert.pem and key.pem from 'shoal certificate', in the context or in DOCKER_CERT_PATH", h)
+		}
 		return errors.New("a tcp:// host needs all of --tlscacert, --tlscert and --tlskey")
 	}
 	for _, f := range [][2]string{{"tlscacert", h.ca}, {"tlscert", h.cert}, {"tlskey", h.key}} {
@@ -67,6 +133,14 @@ func (h Host) checkTLS() error {
 		}
 	}
 	return nil
+}
+
+// String returns the address, and the Docker setting that it came from.
+func (h Host) String() string {
+	if h.origin == "" {
+		return h.Addr
+	}
+	return h.Addr + " (from " + h.origin + ")"
 }
 
 // Socket is the path of a unix host, "" for others.
@@ -78,7 +152,31 @@ func (h Host) Socket() string {
 	return path
 }
 
-// Connect makes the client on first use; it sends nothing yet.
+// PermissionError explains that this user may not open the socket.
+func (h Host) PermissionError() error {
+	return fmt.Errorf("permission denied while connecting to the shoal daemon at %s: use sudo, "+
+		"or join the socket's group (by default: sudo usermod -aG docker $USER) and log in again", h)
+}
+
+func (h Host) clientConfig() (client.Config, error) {
+	c := client.Config{Host: h.Addr, CAFile: h.ca, CertFile: h.cert, KeyFile: h.key}
+	u, err := url.Parse(h.Addr)
+	if err != nil || u.Scheme != "ssh" {
+		return c, err
+	}
+	if strings.Trim(u.Path, "/") == "" { // Docker's default would be the engine's socket
+		u.Path = DefaultSocket
+	}
+	helper, err := connhelper.GetConnectionHelper(u.String())
+	if err != nil {
+		return c, err
+	}
+	c.Dial = helper.Dialer
+	return c, nil
+}
+
+// Connect returns the client, and creates it on first use. It sends a request only to
+// check an address that came from Docker's settings.
 func (s *Shell) Connect() (*client.Client, error) {
 	if s.client != nil {
 		return s.client, nil
@@ -87,6 +185,36 @@ func (s *Shell) Connect() (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.client, err = client.New(client.Config{Host: h.Addr, CAFile: h.ca, CertFile: h.cert, KeyFile: h.key, UserAgent: "shoal/" + s.Version})
-	return s.client, err
+	config, err := h.clientConfig()
+	if err != nil {
+		return nil, err
+	}
+	config.UserAgent = "shoal/" + s.Version
+	c, err := client.New(config)
+	if err != nil {
+		return nil, err
+	}
+	s.connected = h
+	if h.origin != "" {
+		if err := h.requireShoal(c); err != nil {
+			_ = c.Close() // only idle connections are left
+			return nil, err
+		}
+	}
+	s.client = c
+	return c, nil
+}
+
+// requireShoal keeps commands away from a plain engine, where they would change its Swarm.
+func (h Host) requireShoal(c *client.Client) error {
+	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
+	defer cancel()
+	_, err := c.Version(ctx)
+	switch {
+	case errdefs.IsNotFound(err):
+		return fmt.Errorf("%s is a Docker Engine, not a shoal daemon: set --host or SHOAL_HOST to a manager, or run 'shoal init' to create a cluster", h)
+	case errors.Is(err, context.DeadlineExceeded):
+		return fmt.Errorf("%s did not respond within %s", h, probeTimeout)
+	}
+	return err
 }

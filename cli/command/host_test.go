@@ -17,7 +17,7 @@ func TestHostNeedsAllTLSFiles(t *testing.T) {
 	if _, err := (Host{Addr: "tcp://h:2377", ca: file, cert: file}).Resolve(none); err == nil {
 		t.Error("a missing key is accepted")
 	}
-	if h, err := (Host{}).Resolve(none); err != nil || h.Socket() != "/run/shoal/shoal.sock" {
+	if h, err := (Host{}).resolve(none, true); err != nil || h.Socket() != "/run/shoal/shoal.sock" {
 		t.Errorf("default: %+v, %v", h, err)
 	}
 }

@@ -1,9 +1,15 @@
 package command
 
 import (
+	"crypto/x509"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"net/url"
+
+	docker "github.com/docker/docker/client"
 
 	"shoal/api/client"
 )
@@ -21,14 +27,28 @@ type Shell struct {
 	showVersion bool           // value of --version, which is looked for before parsing
 	Root        *Command       // the tree, for help and completion
 	client      *client.Client // made by the first command that needs it
+	connected   Host           // the resolved host of client
 }
 
-// Connected is the address of the daemon that was spoken to.
-func (s *Shell) Connected() string {
-	if s.client == nil {
-		return s.Host.Addr
+// ConnectionError explains a request that got no response. hint is the advice for a socket without a daemon.
+func (s *Shell) ConnectionError(err error, hint string) error {
+	h := s.connected
+	switch {
+	case h.Socket() == "":
+		// The request's URL and Docker's advice about its own daemon would mislead.
+		if request, ok := errors.AsType[*url.Error](err); ok {
+			err = request.Err
+		} else if docker.IsErrConnectionFailed(err) {
+			err = errors.New("no response; check the address, the firewall and that the daemon is running")
+		}
+		if _, ok := errors.AsType[x509.HostnameError](err); ok {
+			err = fmt.Errorf("%w; add the name to the manager's tls-san setting", err)
+		}
+		return fmt.Errorf("cannot connect to the shoal daemon at %s: %w", h, err)
+	case errors.Is(err, fs.ErrPermission):
+		return h.PermissionError()
 	}
-	return s.client.DaemonHost()
+	return fmt.Errorf("cannot connect to the shoal daemon at %s: %s", h, hint)
 }
 
 // Close releases the connection to the daemon.

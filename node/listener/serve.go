@@ -73,8 +73,7 @@ func Serve(ctx context.Context, l net.Listener, h http.Handler, configure func(*
 	return err
 }
 
-// ListenUnix makes the socket: for root and the group docker, if there is one
-// to share it with, is up to the directory; others cannot open it.
+// ListenUnix creates a socket that only its owner and group can open.
 func ListenUnix(path string) (net.Listener, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil { //nolint:gosec // the socket has its own mode
 		return nil, fmt.Errorf("socket directory: %w", err)

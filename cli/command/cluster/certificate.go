@@ -7,11 +7,23 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"time"
 
 	"shoal/api"
 	"shoal/cli/command"
 	"shoal/internal/pki"
 )
+
+const certificateUsage = `Written to %[1]s. Use it with:
+
+    docker -H tcp://%[2]s --tlsverify --tlscacert %[1]s/ca.pem --tlscert %[1]s/cert.pem --tlskey %[1]s/key.pem node ls
+
+Or create a context for docker and shoal:
+
+    docker context create shoal --docker host=tcp://%[2]s,ca=%[1]s/ca.pem,cert=%[1]s/cert.pem,key=%[1]s/key.pem
+
+The certificate expires at %[3]s and is not renewed automatically.
+`
 
 // CertificateCommand returns `shoal certificate`.
 func CertificateCommand(s *command.Shell) *command.Command {
@@ -68,6 +80,10 @@ func runCertificate(ctx context.Context, s *command.Shell, name, dir string) err
 			addr = m.Addr
 		}
 	}
-	_, err = fmt.Fprintf(s.Out, "Written to %s. Use it with:\n\n    docker -H tcp://%s --tlsverify --tlscacert %[1]s/ca.pem --tlscert %[1]s/cert.pem --tlskey %[1]s/key.pem node ls\n", dir, addr)
+	cert, _, err := pki.ReadEarlier(answer.Certificate, answer.RootCert)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(s.Out, certificateUsage, dir, addr, cert.NotAfter.UTC().Format(time.RFC3339))
 	return err
 }

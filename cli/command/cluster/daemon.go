@@ -11,13 +11,16 @@ import (
 	"time"
 
 	"shoal/cli/command"
+	"shoal/internal/pki"
 )
 
 // Defaults of the daemon; the flags of init and join that start one share them.
 const (
-	defaultStateDir   = "/var/lib/shoal"
+	defaultStateDir   = command.DefaultStateDir
 	defaultListenAddr = "0.0.0.0:2377"
 	defaultGossipPort = 7946
+	defaultGroup      = "docker"
+	defaultConfigFile = "/etc/shoal/daemon.yaml"
 )
 
 // daemonFlags are the flags of `shoal daemon`.
@@ -28,19 +31,24 @@ type daemonFlags struct {
 	logFormat, logLevel        string
 	unlockKeyFile              string
 	moved                      bool
+	configFile, group          string
+	tlsNames                   tlsNames
 
 	electionTimeout, diskTimeout time.Duration
 }
 
-// DaemonCommand returns `shoal daemon`.
-func DaemonCommand(s *command.Shell, daemon DaemonFunc) *command.Command {
-	d := daemonFlags{
+// newDaemonFlags returns the daemon's default settings and the flags that change them.
+func newDaemonFlags() (*daemonFlags, *command.Flags) {
+	d := &daemonFlags{
 		stateDir: defaultStateDir, engine: command.DefaultEngine, listen: defaultListenAddr,
-		gossipPort: defaultGossipPort, logFormat: "text", logLevel: "info",
+		gossipPort: defaultGossipPort, logFormat: "text", logLevel: "info", configFile: defaultConfigFile, group: defaultGroup,
 	}
 	f := &command.Flags{}
 	d.local(f)
-	f.Text(&d.socket, "socket", "Path of the API socket").Def("/run/shoal/shoal.sock")
+	f.Text(&d.socket, "socket", "Path of the API socket").Def(command.DefaultSocket)
+	f.Text(&d.group, "group", `Group that may use the API socket, or "" for root only`).Def(defaultGroup)
+	f.Text(&d.configFile, "config-file", "YAML file whose keys are the names of these flags").Def(defaultConfigFile)
+	f.Add(&d.tlsNames, "list", "tls-san", "Extra DNS name or IP address in this manager's certificate, repeatable")
 	f.Add(&address{p: &d.listen, port: "2377"}, "address", "listen-addr", "Listen address (format: IP[:PORT])").Def(defaultListenAddr)
 	f.Add(&address{p: &d.advertise, port: "2377", asGiven: true}, "address", "advertise-addr", "Address advertised to other nodes (format: IP|INTERFACE[:PORT])")
 	f.Choice(&d.logFormat, "log-format", "Log format", "text", "json").Def("text")
@@ -50,9 +58,15 @@ func DaemonCommand(s *command.Shell, daemon DaemonFunc) *command.Command {
 	f.Add(&command.Span{P: &d.electionTimeout, Least: 500 * time.Millisecond}, "duration", "election-timeout", "Time without a leader heartbeat before an election, at most 2s").Def("500ms")
 	f.Add(&command.Span{P: &d.diskTimeout, Least: time.Second}, "duration", "disk-timeout", "Time a Raft log write may take before other managers take over").Def("5s")
 	f.Toggle(&d.moved, "moved", "Confirm that the state directory was moved to this machine (needed once)")
+	return d, f
+}
+
+// DaemonCommand returns `shoal daemon`.
+func DaemonCommand(s *command.Shell, daemon DaemonFunc) *command.Command {
+	d, f := newDaemonFlags()
 	return &command.Command{
 		Name: "daemon", Operands: "[OPTIONS]", Short: "Run the shoal daemon (started automatically by init and join)",
-		Long:  "Runs in the foreground until SIGTERM or SIGINT. Containers keep running after it exits.",
+		Long:  "Runs in the foreground until SIGTERM or SIGINT. Containers keep running after it exits.\nFlags override the configuration file.",
 		Flags: f, Max: 0,
 		Run: func(ctx context.Context, _ []string) error { return runDaemon(ctx, s, daemon, d, f) },
 	}
@@ -64,6 +78,23 @@ func (d *daemonFlags) local(f *command.Flags) {
 	f.Text(&d.engine, "engine", "Docker Engine that runs the containers (format: unix:///PATH)").Def(command.DefaultEngine)
 	f.Add(&command.Integer{P: &d.gossipPort, Min: 1, Max: math.MaxUint16}, "port", "gossip-port", "Gossip port (TCP and UDP)").Def(strconv.Itoa(defaultGossipPort))
 }
+
+// tlsNames are extra names for a certificate.
+type tlsNames []string
+
+// Set implements command.Value.
+func (n *tlsNames) Set(s string) error {
+	if len(*n) == pki.MaxNames {
+		return fmt.Errorf("at most %d names are allowed", pki.MaxNames)
+	}
+	if err := pki.CheckName(s); err != nil {
+		return err
+	}
+	*n = append(*n, s)
+	return nil
+}
+
+func (n *tlsNames) String() string { return strings.Join(*n, ", ") }
 
 // address is IP, INTERFACE, HOST or any of them with a port.
 type address struct {
@@ -122,11 +153,12 @@ func refuseLocal(f *command.Flags, h command.Host) error {
 	return nil
 }
 
-func answers(socket string) bool {
+func answers(socket string) bool { return dialSocket(socket) == nil }
+
+func dialSocket(socket string) error {
 	c, err := net.DialTimeout("unix", socket, time.Second)
 	if err != nil {
-		return false
+		return err
 	}
-	c.Close()
-	return true
+	return c.Close()
 }

@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os/user"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
-	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/node"
 	"shoal/raftstore"
@@ -44,9 +45,12 @@ func (d *daemonFlags) check() error {
 	return nil
 }
 
-func runDaemon(ctx context.Context, s *command.Shell, daemon DaemonFunc, d daemonFlags, f *command.Flags) error {
+func runDaemon(ctx context.Context, s *command.Shell, daemon DaemonFunc, d *daemonFlags, f *command.Flags) error {
+	if err := loadConfig(d.configFile, f); err != nil {
+		return err
+	}
 	if d.socket == "" {
-		d.socket = strings.TrimPrefix(client.DefaultHost, "unix://")
+		d.socket = command.DefaultSocket
 		if f.Changed("socket") {
 			return command.BadFlag("socket", "", "must be an absolute path")
 		}
@@ -57,12 +61,16 @@ func runDaemon(ctx context.Context, s *command.Shell, daemon DaemonFunc, d daemo
 	if daemon == nil {
 		return errors.New("this build of shoal has no daemon")
 	}
+	gid, err := groupID(d.group)
+	if err != nil {
+		return err
+	}
 	log, err := newLogger(s.Err, d.logFormat, d.logLevel)
 	if err != nil {
 		return err
 	}
 	err = daemon(ctx, node.Config{
-		StateDir: d.stateDir, Socket: d.socket, Engine: d.engine,
+		StateDir: d.stateDir, Socket: d.socket, SocketGroup: gid, TLSNames: d.tlsNames, Engine: d.engine,
 		ListenAddr: d.listen, AdvertiseAddr: d.advertise, GossipPort: int(d.gossipPort), Moved: d.moved,
 		MetricsAddr: d.metrics, UnlockKeyFile: d.unlockKeyFile, Version: s.Version, Log: log,
 		TuneStore: func(c *raftstore.Config) { // zero selects the default
@@ -73,6 +81,21 @@ func runDaemon(ctx context.Context, s *command.Shell, daemon DaemonFunc, d daemo
 		return nil // asked to stop, and did
 	}
 	return err
+}
+
+// groupID looks up the socket's group. It returns 0 for none, which includes a host without a docker group.
+func groupID(name string) (int, error) {
+	id := name
+	if group, err := user.LookupGroup(name); err == nil {
+		id = group.Gid
+	} else if name == "" || name == defaultGroup {
+		return 0, nil
+	}
+	gid, err := strconv.Atoi(id)
+	if err != nil || gid < 0 {
+		return 0, command.BadFlag("group", name, `must be an existing group, a group ID, or "" for none`)
+	}
+	return gid, nil
 }
 
 func newLogger(w io.Writer, format, level string) (*slog.Logger, error) {

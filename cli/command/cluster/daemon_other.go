@@ -16,7 +16,7 @@ const NoDaemonHint = "the daemon runs only on Linux; set --host or SHOAL_HOST to
 // DaemonFunc is never called on this platform.
 type DaemonFunc = func(context.Context) error
 
-func runDaemon(context.Context, *command.Shell, DaemonFunc, daemonFlags, *command.Flags) error {
+func runDaemon(context.Context, *command.Shell, DaemonFunc, *daemonFlags, *command.Flags) error {
 	return errors.New("'shoal daemon' requires Linux; this build contains only the client")
 }
 
@@ -26,7 +26,7 @@ func runPreflight(context.Context, *command.Shell, string, string, string) error
 
 // ensureDaemon accepts a remote daemon, including one behind a forwarded socket.
 func ensureDaemon(_ context.Context, s *command.Shell, _ daemonFlags, f *command.Flags) error {
-	h, err := s.Host.Resolve(s.Getenv)
+	h, err := s.ResolveNode()
 	if err != nil {
 		return err
 	}

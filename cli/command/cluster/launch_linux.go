@@ -1,18 +1,19 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
-	"shoal/api/client"
 	"shoal/cli/command"
 )
 
@@ -21,12 +22,11 @@ const (
 	launchTimeout = 60 * time.Second
 	// launchPoll: below what a user notices.
 	launchPoll = 50 * time.Millisecond
-	unitPath   = "/etc/systemd/system/shoal.service"
 )
 
 // ensureDaemon starts a daemon when none answers on a unix socket.
 func ensureDaemon(ctx context.Context, s *command.Shell, d daemonFlags, f *command.Flags) error {
-	h, err := s.Host.Resolve(s.Getenv)
+	h, err := s.ResolveNode()
 	if err != nil {
 		return err
 	}
@@ -36,10 +36,20 @@ func ensureDaemon(ctx context.Context, s *command.Shell, d daemonFlags, f *comma
 			return err
 		}
 	}
-	if d.socket == "" || answers(d.socket) {
+	if d.socket == "" {
 		return refuseLocal(f, h)
 	}
-	if d.socket != strings.TrimPrefix(client.DefaultHost, "unix://") && !f.Changed("state-dir") {
+	switch err := dialSocket(d.socket); {
+	case err == nil:
+		return refuseLocal(f, h)
+	case errors.Is(err, fs.ErrPermission):
+		return h.PermissionError()
+	}
+	configured, configFlags := newDaemonFlags()
+	if err := loadConfig(defaultConfigFile, configFlags); err != nil {
+		return err
+	}
+	if d.socket != cmp.Or(configured.socket, command.DefaultSocket) && !f.Changed("state-dir") {
 		return fmt.Errorf("no daemon is running at %s: start `shoal daemon`, or pass --state-dir to start one automatically", h.Addr)
 	}
 	exe, err := os.Executable()
@@ -47,25 +57,28 @@ func ensureDaemon(ctx context.Context, s *command.Shell, d daemonFlags, f *comma
 		return fmt.Errorf("locate the shoal executable: %w", err)
 	}
 	if _, err := os.Stat("/run/systemd/system"); err == nil {
-		return launchUnit(ctx, s, exe, d)
+		return launchUnit(ctx, s, exe, d.socket, d.settings(f, configFlags))
 	}
-	return launchDetached(ctx, s, exe, d)
+	if !f.Changed("state-dir") {
+		d.stateDir = configured.stateDir
+	}
+	return launchDetached(ctx, s, exe, d, f)
 }
 
-// args are the flags of the `shoal daemon` that d describes.
-func (d *daemonFlags) args() []string {
-	args := []string{"daemon", "--state-dir", d.stateDir, "--socket", d.socket, "--engine", d.engine, "--gossip-port", strconv.FormatInt(d.gossipPort, 10)}
-	if d.listen != "" {
-		args = append(args, "--listen-addr", d.listen)
-	}
-	if d.advertise != "" {
-		args = append(args, "--advertise-addr", d.advertise)
+// args returns the command line of the daemon. It omits flags that were not given, so that
+// the configuration file applies.
+func (d *daemonFlags) args(f *command.Flags) []string {
+	args := []string{"daemon", "--socket", d.socket}
+	for _, name := range []string{"state-dir", "engine", "gossip-port", "listen-addr", "advertise-addr"} {
+		if f.Changed(name) {
+			args = append(args, "--"+name, f.Find(name).String())
+		}
 	}
 	return args
 }
 
 // launchDetached starts the daemon in its own session, with a log file.
-func launchDetached(ctx context.Context, s *command.Shell, exe string, d daemonFlags) error {
+func launchDetached(ctx context.Context, s *command.Shell, exe string, d daemonFlags, f *command.Flags) error {
 	if err := os.MkdirAll(d.stateDir, 0o700); err != nil {
 		return fmt.Errorf("create the state directory: %w", err)
 	}
@@ -82,7 +95,7 @@ func launchDetached(ctx context.Context, s *command.Shell, exe string, d daemonF
 	if err != nil {
 		return fmt.Errorf("open the daemon's log: %w", err)
 	}
-	cmd := exec.Command(exe, d.args()...) //nolint:gosec // our own program
+	cmd := exec.Command(exe, d.args(f)...) //nolint:gosec // our own program
 	cmd.Dir = "/"
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
@@ -139,63 +152,4 @@ func logTail(path string, offset int64) string {
 		lines = lines[len(lines)-shown:]
 	}
 	return strings.Join(lines, "\n")
-}
-
-// unit is the systemd unit. KillMode=process: containers and their shims are
-// not the daemon's to kill.
-func unit(exe string, d daemonFlags) string {
-	quoted := []string{systemdQuote(exe)}
-	for _, arg := range d.args() {
-		quoted = append(quoted, systemdQuote(arg))
-	}
-	return `[Unit]
-Description=shoal, a container cluster that speaks Docker
-After=network-online.target docker.service
-Wants=network-online.target
-
-[Service]
-ExecStart=` + strings.Join(quoted, " ") + `
-Restart=always
-RestartSec=1
-KillMode=process
-LimitNOFILE=1048576
-TasksMax=infinity
-RuntimeDirectory=shoal
-RuntimeDirectoryPreserve=yes
-
-[Install]
-WantedBy=multi-user.target
-`
-}
-
-// systemdQuote: systemd expands % and $, and splits at blanks.
-func systemdQuote(s string) string {
-	s = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "%", "%%", "$", "$$").Replace(s)
-	if strings.ContainsAny(s, " \t'\"") || s == "" {
-		return `"` + s + `"`
-	}
-	return s
-}
-
-// launchUnit writes the unit when it is new or different, and starts it.
-func launchUnit(ctx context.Context, s *command.Shell, exe string, d daemonFlags) error {
-	want := unit(exe, d)
-	have, err := os.ReadFile(unitPath)
-	if err != nil && !os.IsNotExist(err) {
-		return fmt.Errorf("read the systemd unit: %w", err)
-	}
-	verb := "start"
-	if string(have) != want {
-		verb = "restart"
-		if err := os.WriteFile(unitPath, []byte(want), 0o644); err != nil { //nolint:gosec // units are readable
-			return fmt.Errorf("write the systemd unit: %w", err)
-		}
-	}
-	for _, args := range [][]string{{"daemon-reload"}, {"enable", "shoal.service"}, {verb, "shoal.service"}} {
-		if out, err := exec.CommandContext(ctx, "systemctl", args...).CombinedOutput(); err != nil { //nolint:gosec // constant arguments
-			return fmt.Errorf("systemctl %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(string(out)))
-		}
-	}
-	fmt.Fprintln(s.Err, "Started shoal.service (log: journalctl -u shoal)")
-	return awaitSocket(ctx, d.socket, func() error { return nil }, func() string { return "see journalctl -u shoal" })
 }

@@ -1,0 +1,27 @@
+# Settings of the shoal daemon. The keys are the flags of `shoal daemon`, and a flag overrides its key.
+# Apply changes with `systemctl restart shoal`; containers keep running.
+
+# Members of this group have root access to the cluster. "" allows only root.
+#group: docker
+
+# Extra names in this manager's certificate, for clients that connect through a tunnel or load balancer.
+#tls-san: [localhost, cluster.example.com]
+
+# Serve /metrics and the health checks. Off by default.
+#metrics-addr: 127.0.0.1:9323
+
+# Unlock this manager automatically. Off by default.
+#unlock-key-file: /etc/shoal/unlock.key
+
+#log-level: info
+#log-format: text
+#election-timeout: 500ms
+#disk-timeout: 5s
+
+# Set these before `shoal init` or `shoal join`.
+#state-dir: /var/lib/shoal
+#socket: /run/shoal/shoal.sock
+#engine: unix:///var/run/docker.sock
+#gossip-port: 7946
+#listen-addr: 0.0.0.0:2377
+#advertise-addr: eth0
