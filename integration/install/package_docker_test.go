@@ -1,0 +1,92 @@
+//go:build docker
+
+package install
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"shoal/internal/tiertest"
+)
+
+// packages builds the release files of the binary under test, in two versions.
+func packages(t *testing.T) (dir string) {
+	t.Helper()
+	const script = `make -s bin/nfpm
+		platform=linux-$(go env GOARCH)
+		mkdir "$BIN/$platform" && cp "$1" "$BIN/" && cp "$1" "$BIN/$platform/"
+		bash packaging/dist "$BIN/old" bin/nfpm v1.0.0-rc.1 $platform
+		bash packaging/dist "$BIN/new" bin/nfpm v1.0.0-2-gabc123 $platform`
+	dir = t.TempDir()
+	cmd := exec.CommandContext(t.Context(), "sh", "-euc", script, "sh", program(t, "SHOAL_BIN", "shoal"))
+	cmd.Dir, cmd.Env = filepath.Join("..", ".."), append(os.Environ(), "BIN="+dir)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	return dir
+}
+
+func TestDebianPackage(t *testing.T) {
+	tiertest.FullOnly(t)
+	t.Parallel()
+	const (
+		containers = `docker inspect --format '{{.Id}} {{.State.StartedAt}}' $(docker ps --quiet)`
+		daemonPID  = `systemctl show --property MainPID --value shoal`
+		healthy    = `shoal status && curl -fsS http://127.0.0.1:8080/`
+	)
+	dist := packages(t)
+	l, hosts := systems(t, 2)
+	manager, worker := hosts[0], hosts[1]
+	for _, h := range hosts {
+		h.succeeds("cd " + dist + "/old && sha256sum --check SHA256SUMS && dpkg --install *.deb")
+		h.fails("systemctl is-active shoal", "inactive")
+	}
+	manager.succeeds("dpkg --listfiles shoal | grep -e service-create -e compl", "man1/shoal-service-create.1.gz", "completions/shoal", "_shoal", "shoal.fish")
+	manager.succeeds("echo 'metrics-addr: 127.0.0.1:9323' >>/etc/shoal/daemon.yaml")
+	manager.succeeds("shoal init --state-dir /var/lib/cluster --advertise-addr "+l.Host(1).Addr, "docker context create shoal")
+	worker.succeeds("shoal join --token " + strings.TrimSpace(manager.succeeds("shoal join-token -q worker")) + " " + l.Host(1).Addr)
+	manager.succeeds(`echo 'services: {web: {image: "web:1", ports: ["8080:8080"], deploy: {mode: global}}}' >compose.yaml
+		shoal stack deploy --quiet --resolve-image never -c compose.yaml shop
+		test ! -e /etc/systemd/system/shoal.service && systemctl is-enabled shoal`)
+
+	for _, h := range hosts {
+		h.eventually("curl -fsS http://127.0.0.1:8080/ && docker ps | grep shop_web")
+		before, pid := h.succeeds(containers), h.succeeds(daemonPID)
+		if out := h.succeeds("dpkg --install " + dist + "/new/*.deb"); strings.Contains(out, "downgrading") {
+			t.Error("the later version sorts first")
+		}
+		h.eventually(healthy)
+		if h.succeeds(daemonPID) == pid || h.succeeds(containers) != before {
+			t.Error("an upgrade must restart the daemon and no container")
+		}
+	}
+	manager.succeeds("curl -fsS http://127.0.0.1:9323/livez")
+
+	before := manager.succeeds(containers)
+	manager.succeeds("dpkg --remove shoal && test ! -e /usr/bin/shoal && test ! -S /run/shoal/shoal.sock")
+	manager.succeeds("dpkg --install " + dist + "/new/*.deb && systemctl enable --now shoal")
+	manager.eventually(healthy + " && shoal stack ls | grep shop")
+	manager.succeeds("dpkg --purge shoal && test ! -e /etc/shoal/daemon.yaml && test -n \"$(ls /var/lib/cluster)\"")
+	if manager.succeeds(containers) != before {
+		t.Error("removing the package changed the containers")
+	}
+}
+
+func TestUnitWithoutPackage(t *testing.T) {
+	tiertest.FullOnly(t)
+	t.Parallel()
+	l, hosts := systems(t, 1)
+	h, create := hosts[0], "shoal init --advertise-addr "+l.Host(1).Addr
+	h.succeeds("install " + program(t, "SHOAL_BIN", "shoal") + " /usr/local/bin/shoal")
+	h.succeeds("DOCKER_HOST=unix:///run/docker.sock " + create + " --gossip-port 8000")
+	h.succeeds(`shoal leave --force && systemctl stop shoal
+		sed -i 's/shoal daemon$/& --metrics-addr 127.0.0.1:9323/' /etc/systemd/system/shoal.service`)
+	h.fails(create+" --gossip-port 8001", "sets gossip-port to 8000, not 8001")
+	h.succeeds(create + " && curl -fsS http://127.0.0.1:9323/livez")
+
+	h.succeeds("systemctl stop shoal && echo 'group: nobodies' >>/etc/shoal/daemon.yaml")
+	h.fails(create, "the daemon exited during startup", "must be an existing group")
+}
