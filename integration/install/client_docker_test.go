@@ -90,7 +90,7 @@ func overTLS(manager, laptop shell) {
 		laptop.eventually("shoal --context " + name + " node ls")
 		laptop.succeeds("docker --context "+name+" service ls", "shop_web")
 		if name == "first" {
-			manager.succeeds("shoal ca --rotate --quiet")
+			manager.succeeds("shoal ca rotate")
 		}
 	}
 	laptop.fails("DOCKER_CERT_PATH=renewed shoal -H tcp://127.0.0.1:12377 node ls", "not 127.0.0.1", "tls-san")

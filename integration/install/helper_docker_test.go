@@ -3,6 +3,7 @@
 package install
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -50,6 +51,12 @@ func systems(t *testing.T, n int) (*lab.Lab, []shell) {
 	for _, h := range l.Hosts() {
 		system, err := h.BootSystemd(t.Context())
 		ok(t, err)
+		t.Cleanup(func() {
+			if t.Failed() {
+				journal, err := system.Shell(context.WithoutCancel(t.Context()), "journalctl --lines 20 --output cat")
+				t.Logf("journal of %s: %v\n%s", h.Name, err, journal)
+			}
+		})
 		shells = append(shells, shell{t, func(script string) (string, error) { return system.Shell(t.Context(), script) }})
 	}
 	loadWeb(t, l)

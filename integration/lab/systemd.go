@@ -34,9 +34,9 @@ func (h *Host) BootSystemd(ctx context.Context) (System, error) {
 }
 
 // Shell runs a script as root in /home and returns its standard output and standard error.
-// The script ends at the first command that fails.
+// The script ends at the first command that fails, or after two minutes.
 func (s System) Shell(ctx context.Context, script string) (string, error) {
 	const enter = `exec nsenter --target "$(pgrep --exact --oldest systemd)" --mount --pid env -i -C /home HOME=/home \
-		PATH=/usr/local/bin:/usr/sbin:/usr/bin bash -euo pipefail -c "$1" 2>&1`
+		PATH=/usr/local/bin:/usr/sbin:/usr/bin timeout 120 bash -euo pipefail -c "$1" 2>&1`
 	return s.Run(ctx, "sh", "-c", enter, "sh", script)
 }

@@ -13,6 +13,8 @@ ExecStart=/usr/bin/env dockerd $engine
 Delegate=yes
 KillMode=process
 END
+hostname >/etc/hostname
+printf '[Journal]\nReadKMsg=no\n' >/etc/systemd/journald.conf
 mkdir /etc/systemd/system/multi-user.target.wants
 ln -s ../docker.service /etc/systemd/system/multi-user.target.wants/
 
@@ -34,12 +36,12 @@ mount -o remount,bind,ro /proc/sys
 touch /run/console
 [ ! -e /dev/console ] || mount --bind /run/console /dev/console
 exec unshare --cgroup sh -euc '
-umount -l /sys/fs/cgroup
+while mountpoint -q /sys; do umount -l /sys; done # runc also reads hidden cgroup mounts
+mount -t sysfs none /sys
 mount -t tmpfs -o mode=755 none /sys/fs/cgroup
 echo "$1" | while read -r dir type options; do
 	mkdir -p "$dir"
 	mount -t "$type" -o "$options" none "$dir"
 done
-mount -o remount,bind,ro /sys
 mount --make-rshared /
 exec env -i container=lab /usr/lib/systemd/systemd --unit=multi-user.target' sh "$mounts"
