@@ -29,6 +29,7 @@ func unrun() map[string][]string {
 		},
 		"its disks have no quotas":                    {"services.*.storage_opt"},
 		"their builder makes another image each time": {"services.*.build.cache_from"},
+		"integration/install tests them":              {"services.*.build.secrets", "services.*.build.secrets.[].source", "services.*.build.secrets.[].target"},
 		"no registry is there":                        {"services.*.build.pull"},
 	}
 }

@@ -58,12 +58,12 @@ func runDaemon(ctx context.Context, s *command.Shell, daemon DaemonFunc, d *daem
 	if err := d.check(); err != nil {
 		return err
 	}
-	if daemon == nil {
-		return errors.New("this build of shoal has no daemon")
-	}
 	gid, err := groupID(d.group)
 	if err != nil {
 		return err
+	}
+	if daemon == nil {
+		return errors.New("this build of shoal has no daemon")
 	}
 	log, err := newLogger(s.Err, d.logFormat, d.logLevel)
 	if err != nil {

@@ -126,6 +126,7 @@ services:
       ulimits: {nofile: {soft: 1, hard: 2}}
       cache_from: [web:1]
       tags: [web:2]
+      secrets: [{source: only_built, target: npm}]
       pull: true
       no_cache: true
       platforms: [linux/arm64]
@@ -151,6 +152,7 @@ volumes:
 secrets:
   token: {name: token, file: parts/web.env, labels: {a: b}, template_driver: golang}
   env: {environment: TOKEN}
+  only_built: {environment: TOKEN}
   old: {external: {name: older}}
 configs:
   site: {name: site, content: hello, labels: {a: b}, template_driver: golang}
