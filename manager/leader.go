@@ -77,7 +77,7 @@ func (m *Manager) newLoops() (err error) {
 		return err
 	}
 	m.apps = release.New(release.Config{Store: m.store, Volumes: m.operations.Planner, Tail: m.Logs().Tail, Log: m.log})
-	m.stacks, err = stack.New(stack.Config{Store: m.store, Log: m.log})
+	m.stacks, err = stack.New(stack.Config{Store: m.store, Tail: m.Logs().Tail, Log: m.log})
 	return err
 }
 

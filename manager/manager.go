@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
+	"shoal/api/stackspec"
 	"shoal/internal/limit"
 	"shoal/internal/pki"
 	"shoal/internal/wire"
@@ -185,6 +186,7 @@ func (m *Manager) compose() (err error) {
 		VolumeUsage: m.volumes.Used, RefreshVolumes: m.volumes.Refresh, VolumeOperations: m.operations, Autoscaling: m.autoscaler.Observed,
 		Store: apiStore{m.store, m.log}, Linearizable: apiStore{m.store, m.log}.Linearizable, Peers: m.peers, RoleWaits: m.waitsFor, CheckLevel: m.checkLevel, Tokens: m.tokens, RotateTokens: rotateTokens, Reconfigure: m.ca.Reconfigure, LateToken: lateToken,
 		NewUnlockKey: ca.NewUnlockKey, UnlockKeyText: pki.UnlockKeyText, NodeRemoved: ca.NodeRemoved,
+		FailureLogs:  func(s *stackspec.Stack) *stackspec.TaskLogs { return m.stacks.FailureLogs(s) },
 		Distribution: m.cfg.Distribution, Witness: m.witness, Failures: m.controllerFailures, HostNetworks: m.hostNetworks, Record: m.record,
 		Log: m.log, Registerer: m.cfg.Registerer,
 	})

@@ -26,6 +26,12 @@ const (
 	// MaxQuickRestarts consecutive failures soon after start are a crash loop. That
 	// takes 35 s with the default delays, enough for a dependency to start.
 	MaxQuickRestarts = 4
+	// maxAttempts allows one more attempt, after 75 s, on a node that has not been tried.
+	maxAttempts = 5
+	// peerMargin is how long before its failure a task may have looked for a peer.
+	peerMargin = 10 * time.Second
+	// periodicDelay is the shortest restart delay that is taken for a schedule.
+	periodicDelay = time.Minute
 )
 
 // Service is the desired state.
@@ -36,6 +42,9 @@ type Service struct {
 	// Baseline is set for an autoscaled service that is not being updated. Only that many
 	// replicas are waited for, so that scaling does not postpone convergence forever.
 	Baseline *uint64
+	// PeersUpSince reports whether the services that this one may need have been up
+	// since a time. Failures before then are not a crash loop. nil means always.
+	PeersUpSince func(time.Time) bool
 }
 
 // Result is the state of a service at one moment.
@@ -50,6 +59,8 @@ type Result struct {
 	StableAt         time.Time
 	// Failure says why the service will not converge without intervention.
 	Failure string
+	// Recurring means that a task has exited with 0 and waits to be restarted. It counts as Complete.
+	Recurring bool
 	// Blocked is the error of a task that has not started yet.
 	Blocked string
 	// Due is when the result may change with the same input; zero means never.
@@ -65,10 +76,16 @@ func RunsOnce(s *swarm.ServiceSpec) bool {
 	return p != nil && (p.Condition == swarm.RestartPolicyConditionNone || p.Condition == swarm.RestartPolicyConditionOnFailure)
 }
 
+// Periodic reports whether a service uses its restart delay to run at intervals.
+func Periodic(s *swarm.ServiceSpec) bool {
+	p := s.TaskTemplate.RestartPolicy
+	return p != nil && p.Delay != nil && *p.Delay >= periodicDelay && !RunsOnce(s)
+}
+
 // Evaluate compares the tasks with the service. now and all UpdatedAt fields must
 // come from the same clock.
 func Evaluate(s Service, tasks iter.Seq[*Task], now time.Time) Result {
-	e := evaluation{service: s, now: now, lastFailed: map[Slot]*Task{}}
+	e := evaluation{service: s, now: now, lastExited: map[Slot]*Task{}, failedOn: map[string]bool{}}
 	e.collect(tasks)
 	e.count()
 	for slot, t := range e.Slots {
@@ -92,12 +109,13 @@ type evaluation struct {
 	Result
 	service    Service
 	now        time.Time
-	lastFailed map[Slot]*Task
-	wanted     uint64 // slots whose task is meant to run
-	incomplete bool   // a required slot has an exited task and no replacement
+	lastExited map[Slot]*Task
+	failedOn   map[string]bool // nodes on which the current spec has failed
+	wanted     uint64          // slots whose task is meant to run
+	incomplete bool            // a required slot has an exited task and no replacement
 }
 
-// collect finds the current task and the last failed task of each slot.
+// collect finds the current task and the last exited task of each slot.
 func (e *evaluation) collect(tasks iter.Seq[*Task]) {
 	mode := e.service.Spec.Mode
 	var sizeHint uint64
@@ -116,8 +134,12 @@ func (e *evaluation) collect(tasks iter.Seq[*Task]) {
 		if t.Supersedes(e.Slots[slot]) {
 			e.Slots[slot] = t
 		}
-		if last := e.lastFailed[slot]; t.State.Terminal() && t.Err != "" && (last == nil || t.CreatedAt.After(last.CreatedAt)) {
-			e.lastFailed[slot] = t
+		failed := t.State.Terminal() && t.Err != ""
+		if last := e.lastExited[slot]; (failed || t.Exited()) && (last == nil || t.CreatedAt.After(last.CreatedAt)) {
+			e.lastExited[slot] = t
+		}
+		if failed && !t.Outdated {
+			e.failedOn[t.NodeID] = true
 		}
 	}
 }
@@ -133,8 +155,13 @@ func (e *evaluation) relevant(t *Task) bool {
 
 func (e *evaluation) count() {
 	spec, changed := e.service.Spec, e.service.UpdatedAt
-	for _, t := range e.Slots {
-		if t.UpdatedAt.After(changed) {
+	for slot, t := range e.Slots {
+		recurs := e.recurs(slot)
+		if recurs && t.State != taskstate.Running {
+			e.Complete, e.Recurring = e.Complete+1, true
+			continue
+		}
+		if t.UpdatedAt.After(changed) && !recurs {
 			changed = t.UpdatedAt
 		}
 		switch {
@@ -193,6 +220,16 @@ func (e *evaluation) complete(t *Task) bool {
 	return t.State == taskstate.Complete && (IsJob(spec) || RunsOnce(spec) && !t.Wanted() && !t.Outdated)
 }
 
+// recurs reports whether the last task of a slot did its work and is restarted to do it
+// again. Such a slot never has a task that runs for the monitor period.
+func (e *evaluation) recurs(slot Slot) bool {
+	spec, last := e.service.Spec, e.lastExited[slot]
+	if last == nil || last.State != taskstate.Complete || last.Outdated || IsJob(spec) || RunsOnce(spec) {
+		return false
+	}
+	return e.Slots[slot].Wanted() && (last.Brief || Periodic(spec))
+}
+
 // diagnose records why a slot is blocked or has failed.
 func (e *evaluation) diagnose(slot Slot, t *Task) {
 	if !t.Wanted() {
@@ -205,16 +242,26 @@ func (e *evaluation) diagnose(slot Slot, t *Task) {
 		}
 		return
 	}
-	err := t.Err
-	if last := e.lastFailed[slot]; err == "" && last != nil && (t.Restarts > 0 || t.QuickRestarts > 0) {
+	err, last := t.Err, e.lastExited[slot]
+	if err == "" && last != nil && (t.Restarts > 0 || t.QuickRestarts > 0) {
 		err = last.Err
 	}
-	if t.State < taskstate.Running {
-		keepFirst(&e.Blocked, err)
+	if t.State == taskstate.Running {
+		return
 	}
-	if !t.Outdated && t.QuickRestarts >= MaxQuickRestarts && t.State != taskstate.Running {
+	keepFirst(&e.Blocked, err)
+	if !t.Outdated && t.QuickRestarts >= MaxQuickRestarts && !e.mayRecover(t, cmp.Or(last, t)) {
 		keepFirst(&e.Failure, "its tasks keep failing: "+cmp.Or(err, t.Message))
 	}
+}
+
+// mayRecover reports whether t has a chance that the failed task before it did not have.
+func (e *evaluation) mayRecover(t, failed *Task) bool {
+	beingScheduled := t.NodeID == "" && t.Err == ""
+	if t.QuickRestarts < maxAttempts && (beingScheduled || t.NodeID != "" && !e.failedOn[t.NodeID]) {
+		return true
+	}
+	return e.service.PeersUpSince != nil && !e.service.PeersUpSince(failed.UpdatedAt.Add(-peerMargin))
 }
 
 // required reports whether the slot of t still needs a task: the service was not

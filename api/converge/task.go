@@ -42,6 +42,8 @@ type Task struct {
 	// The API does not report restart counts, so only managers detect crash loops.
 	Restarts      uint64
 	QuickRestarts int
+	// Brief means that it exited soon after it could start. Only managers know that.
+	Brief bool
 }
 
 // TaskOf converts a task from the API. The caller sets Node and Outdated.

@@ -120,6 +120,14 @@ type Stack struct {
 	Networks  []string `json:",omitempty"`
 	Secrets   []string `json:",omitempty"`
 	Configs   []string `json:",omitempty"`
+	// FailureLogs belong to the failure in Message. Lists omit them, and a new leader has none.
+	FailureLogs *TaskLogs `json:",omitempty"`
+}
+
+// TaskLogs are the last lines of a task's output, without the values of its secrets.
+type TaskLogs struct {
+	TaskID, Service string
+	Text            string
 }
 
 // Progress is how far a service has come.

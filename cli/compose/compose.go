@@ -51,6 +51,9 @@ type Project struct {
 	Warnings []string
 	// External are names that must exist in the cluster already.
 	External External
+
+	origin *origin
+	paths  map[string]path // by kind and name in the cluster
 }
 
 // External are objects that the files refer to, and that belong to no stack.
@@ -88,7 +91,7 @@ func (in *input) load(ctx context.Context, stack string) (*Project, error) {
 	if err := s.report.err(); err != nil {
 		return nil, err
 	}
-	return &Project{Name: name, Spec: spec, Builds: c.builds, Warnings: s.report.warnings(), External: c.external.sorted()}, nil
+	return &Project{Name: name, Spec: spec, Builds: c.builds, Warnings: s.report.warnings(), External: c.external.sorted(), origin: s.origin, paths: c.paths()}, nil
 }
 
 // projectName is the variable that files can ask the stack's name of.

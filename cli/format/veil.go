@@ -37,3 +37,13 @@ func tellsSecret(name string) bool {
 		return strings.Contains(name, word)
 	})
 }
+
+// Passwords returns the parts of variables and arguments that a plan would hide.
+func Passwords(values []string) (found []string) {
+	for _, value := range values {
+		if before, after, ok := strings.Cut(veil(value), hidden); ok {
+			found = append(found, strings.TrimSuffix(strings.TrimPrefix(value, before), after))
+		}
+	}
+	return found
+}

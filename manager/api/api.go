@@ -21,6 +21,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/autoscale"
+	"shoal/api/stackspec"
 	"shoal/manager/allocator"
 	"shoal/manager/control"
 	"shoal/manager/controller"
@@ -69,6 +70,8 @@ type Config struct {
 	// NodeRemoved returns what becomes of the cluster when a node is removed from
 	// it. It is pure: plans call it. nil: nothing.
 	NodeRemoved func(*state.Cluster) *state.Cluster
+	// FailureLogs returns the output of the task that failed a stack's deploy. Optional.
+	FailureLogs func(*stackspec.Stack) *stackspec.TaskLogs
 	// Witness asks the node that has a task's container for what that has said
 	// last. It answers within a few seconds, whatever the node does. nil: nobody
 	// is asked.

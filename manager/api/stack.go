@@ -38,6 +38,9 @@ func (a *API) inspectStack(w http.ResponseWriter, r *http.Request) error {
 	if s == nil {
 		return apierr.NotFound("stack", r.PathValue("name"))
 	}
+	if a.config.FailureLogs != nil {
+		s.FailureLogs = a.config.FailureLogs(s)
+	}
 	return writeJSON(w, s)
 }
 

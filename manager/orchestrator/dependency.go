@@ -83,5 +83,6 @@ func dependents(v *state.View, e state.Event, ids map[string]bool) {
 // further reports whether a task has come to a point that others may wait for.
 func further(before, after *state.Task) bool {
 	a, b := before.Status, after.Status
-	return a.State != b.State && (b.State == taskstate.Running || b.State == taskstate.Complete) || a.PID == 0 && b.PID != 0
+	return a.State != b.State && (b.State == taskstate.Running || b.State == taskstate.Complete) || a.PID == 0 && b.PID != 0 ||
+		before.Slot == 0 && wanted(before) && !wanted(after) // a global service may have no eligible node left
 }

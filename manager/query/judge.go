@@ -3,12 +3,17 @@ package query
 import (
 	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/converge"
 	"shoal/api/stackspec"
+	"shoal/internal/taskstate"
+	"shoal/manager/orchestrator/depend"
+	"shoal/manager/orchestrator/restart"
 	"shoal/raftstore/state"
 )
 
@@ -16,23 +21,31 @@ import (
 // zero: never. It is pure, and asks nothing but the view, so that any leader
 // judges alike.
 func Judge(v *state.View, s *state.Service, now time.Time) (p stackspec.Progress, due time.Time) {
-	j := judge{view: v, service: s, same: map[uint64]bool{}}
-	r := converge.Evaluate(converge.Service{Spec: &s.Spec, JobStatus: s.JobStatus, UpdatedAt: s.UpdatedAt, Baseline: j.baseline()}, j.tasks, now)
-	p = stackspec.Progress{ID: s.ID, Name: s.Spec.Name, Running: r.Running, Desired: r.Desired, Message: cmp.Or(UpdateFailed(s), r.Failure)}
+	j := judge{view: v, service: s, now: now, same: map[uint64]bool{}}
+	r := converge.Evaluate(converge.Service{
+		Spec: &s.Spec, JobStatus: s.JobStatus, UpdatedAt: s.UpdatedAt, Baseline: j.baseline(), PeersUpSince: j.peersUpSince,
+	}, j.tasks, now)
+	p = stackspec.Progress{ID: s.ID, Name: s.Spec.Name, Running: r.Running, Desired: r.Desired, Message: cmp.Or(j.updateFailure(), r.Failure)}
 	switch {
 	case p.Message != "":
 		p.Failed = true
 	case r.Converged && (converge.IsJob(&s.Spec) || !j.updating()):
 		p.Converged = true
+		if r.Recurring && !converge.Periodic(&s.Spec) {
+			p.Message = exitsWithZero
+		}
 	default:
 		p.Message = j.progress(r)
 	}
 	return withJobResult(v, s, p), r.Due
 }
 
+const exitsWithZero = `its task exits with 0 and is restarted; set restart: "no" to run it once`
+
 type judge struct {
 	view    *state.View
 	service *state.Service
+	now     time.Time
 	same    map[uint64]bool // revisions whose tasks serve for the service's
 }
 
@@ -43,7 +56,7 @@ func (j *judge) tasks(yield func(*converge.Task) bool) {
 			ID: t.ID, NodeID: t.NodeID, Slot: t.Slot, State: t.Status.State, Desired: t.Desired,
 			Err: t.Status.Err, Message: t.Status.Message, JobIteration: t.JobIteration,
 			CreatedAt: t.CreatedAt, UpdatedAt: t.UpdatedAt, Restarts: t.Restarts.Count, QuickRestarts: t.Restarts.Quick,
-			Node: converge.Node{Down: true, Unavailable: true},
+			Brief: restart.Brief(t), Node: converge.Node{Down: true, Unavailable: true},
 		}
 		if n := j.view.Node(t.NodeID); n != nil {
 			task.Node = converge.NodeOf(n.Status.State, n.Spec.Availability)
@@ -113,8 +126,124 @@ func (j *judge) progress(r converge.Result) string {
 	if j.service.JobStatus != nil {
 		text = fmt.Sprintf("%d of %d tasks are complete", r.Complete, r.Desired)
 	}
-	if r.Blocked != "" {
-		text += "; " + r.Blocked
+	for _, cause := range []string{j.dependency(), r.Blocked} {
+		if cause != "" {
+			text += "; " + cause
+		}
 	}
 	return text
+}
+
+// dependency names the service that the first prepared task waits for, if any.
+func (j *judge) dependency() string {
+	if len(j.service.DependsOn) == 0 {
+		return ""
+	}
+	for t := range j.view.TasksOfService(j.service.ID) {
+		if t.Desired != taskstate.Ready || t.Status.State != taskstate.Ready {
+			continue
+		}
+		if wait, _ := depend.Of(j.view, t, j.now); wait != nil {
+			return wait.String()
+		}
+		break
+	}
+	return ""
+}
+
+// updateFailure adds the error of the task that the update's status names.
+func (j *judge) updateFailure() string {
+	text := UpdateFailed(j.service)
+	switch t := j.view.Task(text[strings.LastIndexByte(text, ' ')+1:]); {
+	case t == nil:
+	case t.Status.State == taskstate.Complete:
+		text += ": " + exitsWithZero
+	case t.Status.Err != "":
+		text += ": " + t.Status.Err
+	}
+	return text
+}
+
+// peersUpSince covers the whole stack, because files written for Swarm rely on restarts
+// instead of depends_on.
+func (j *judge) peersUpSince(since time.Time) bool {
+	var peers []*state.Service
+	if stack := j.service.Spec.Labels[stackspec.Label]; stack != "" {
+		peers = slices.Collect(j.view.ServicesOfStack(stack))
+	}
+	for _, d := range j.service.DependsOn {
+		peers = append(peers, j.view.ServiceByName(d.Service))
+	}
+	return !slices.ContainsFunc(peers, func(s *state.Service) bool {
+		return s != nil && s.ID != j.service.ID && startsAfter(j.view, s, since)
+	})
+}
+
+// startsAfter reports whether a service had no running task at a time, and has one now or
+// is starting one. A service that keeps failing itself is not waited for.
+func startsAfter(v *state.View, s *state.Service, at time.Time) (starts bool) {
+	for t := range v.TasksOfService(s.ID) {
+		switch {
+		case t.Desired != taskstate.Running || t.Status.State < taskstate.Assigned || t.Status.State > taskstate.Running:
+		case t.Status.State == taskstate.Running && !t.UpdatedAt.After(at):
+			return false
+		case t.Restarts.Count < converge.MaxQuickRestarts-1:
+			starts = true
+		}
+	}
+	return starts
+}
+
+// Verdict is how far several services have come together.
+type Verdict struct {
+	// Pending is the service to report: one that has failed, or else one that has not
+	// converged. It is nil if all have converged.
+	Pending *state.Service
+	Failed  bool
+	Message string    // about Pending
+	Due     time.Time // when time alone may change the verdict; zero: never
+}
+
+// JudgeAll judges services in order. It prefers to report one that has started a task
+// since a time, because the others may only be waiting for it.
+func JudgeAll(v *state.View, services []*state.Service, since, now time.Time) (out Verdict) {
+	worst := 0
+	for _, s := range services {
+		p, due := Judge(v, s, now)
+		if !due.IsZero() && (out.Due.IsZero() || due.Before(out.Due)) {
+			out.Due = due
+		}
+		if p.Converged {
+			continue
+		}
+		blame := 2
+		switch j := (judge{view: v, service: s, now: now}); {
+		case p.Failed:
+			blame = 4
+		case j.dependency() != "" || p.Running == p.Desired:
+			blame = 1
+		case LastTask(v, s.ID, since) != nil:
+			blame = 3
+		}
+		if blame > worst {
+			worst, out.Pending, out.Failed = blame, s, p.Failed
+			out.Message = "service " + s.Spec.Name + ": " + cmp.Or(p.Message, "not stable yet")
+		}
+	}
+	return out
+}
+
+// LastTask returns a service's last failed task, or else the last one that has started.
+// Tasks that were created before since do not count.
+func LastTask(v *state.View, serviceID string, since time.Time) (last *state.Task) {
+	failed := func(t *state.Task) bool { return t.Status.State == taskstate.Failed }
+	for t := range v.TasksOfService(serviceID) {
+		if t.Status.ContainerID == "" || t.Status.State < taskstate.Starting || t.CreatedAt.Before(since) {
+			continue
+		}
+		if last == nil || failed(t) && !failed(last) || failed(t) == failed(last) && t.CreatedAt.After(last.CreatedAt) {
+			last = t
+		}
+	}
+	return last
 }

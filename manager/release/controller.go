@@ -30,9 +30,8 @@ type VolumePlanner func(v *state.View, seed string, now time.Time) (*operation.P
 type Config struct {
 	Store   controller.Store
 	Volumes VolumePlanner
-	// Tail returns the last lines of a task's output.
-	Tail func(ctx context.Context, t *state.Task, lines int) ([]string, error)
-	Log  *slog.Logger // default: slog.Default()
+	Tail    controller.Tail
+	Log     *slog.Logger // default: slog.Default()
 }
 
 // Controller runs the operations of releases on the leader.

@@ -2,24 +2,19 @@ package release
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"shoal/api/appspec"
-	"shoal/internal/taskstate"
 	"shoal/manager/controller"
+	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
-// readTimeout limits the reading of a task's logs. The operation continues without them
-// after collectTimeout, which allows for a change of leader.
-const (
-	readTimeout    = 5 * time.Second
-	collectTimeout = 30 * time.Second
-)
+// collectTimeout is when an operation continues without logs. It allows for a change of leader.
+const collectTimeout = 30 * time.Second
 
 // CollectLogs stores the output of tests, failed hooks and failed services, until ctx ends.
 func (c *Controller) CollectLogs(ctx context.Context) error {
@@ -29,44 +24,12 @@ func (c *Controller) CollectLogs(ctx context.Context) error {
 		for r := range v.Releases() {
 			if s := currentStep(&r.Operation); s != nil && s.State == appspec.StepCollecting {
 				group.Go(func() error {
-					return c.storeLogs(ctx, r.Name, s.IDs[0], c.readLogs(ctx, lastTask(v, s.IDs[0], s.StartedAt)))
+					return c.storeLogs(ctx, r.Name, s.IDs[0], c.config.Tail.Text(ctx, query.LastTask(v, s.IDs[0], s.StartedAt), appspec.MaxLogLines))
 				})
 			}
 		}
 		return time.Time{}, group.Wait()
 	})
-}
-
-// lastTask returns a service's last failed task, or else the last one that has started.
-// Tasks that were created before since do not count.
-func lastTask(v *state.View, serviceID string, since time.Time) (last *state.Task) {
-	failed := func(t *state.Task) bool { return t.Status.State == taskstate.Failed }
-	for t := range v.TasksOfService(serviceID) {
-		if t.Status.ContainerID == "" || t.Status.State < taskstate.Starting || t.CreatedAt.Before(since) {
-			continue
-		}
-		if last == nil || failed(t) && !failed(last) || failed(t) == failed(last) && t.CreatedAt.After(last.CreatedAt) {
-			last = t
-		}
-	}
-	return last
-}
-
-func (c *Controller) readLogs(ctx context.Context, last *state.Task) string {
-	if last == nil {
-		return ""
-	}
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	lines, err := c.config.Tail(ctx, last, appspec.MaxLogLines)
-	if err != nil {
-		lines = append(lines, fmt.Sprintf("(cannot read the logs: %v)", err))
-	}
-	var text strings.Builder
-	for _, line := range lines {
-		text.WriteString(strings.TrimRight(line, "\r\n") + "\n")
-	}
-	return text.String()
 }
 
 func (c *Controller) storeLogs(ctx context.Context, name, serviceID, logs string) error {

@@ -55,30 +55,23 @@ func (p *Planner) checkDeployed(s *appspec.Step) (done bool, err error) {
 		return p.checkAdopted(s, stack)
 	}
 	// The services are judged even if the stack is deployed, which an unchanged one remains.
-	var waiting, waitingID string
-	started := func(serviceID string) bool { return lastTask(p.v, serviceID, s.StartedAt) != nil }
-	for _, want := range services {
-		service := p.v.ServiceByName(want.Name)
-		if service == nil {
+	current := make([]*state.Service, len(services))
+	for i, want := range services {
+		if current[i] = p.v.ServiceByName(want.Name); current[i] == nil {
 			return false, fmt.Errorf("service %s: %w", want.Name, errInterference)
 		}
-		progress, due := query.Judge(p.v, service, p.now)
-		p.due = controller.Earlier(p.due, due)
-		text := "service " + want.Name + ": " + cmp.Or(progress.Message, "not stable yet")
-		if progress.Failed {
-			s.IDs = []string{service.ID}
-			return false, errors.New(text)
-		}
-		// A service that has not started may only be waiting for the one that is at fault.
-		if !progress.Converged && (waiting == "" || !started(waitingID) && started(service.ID)) {
-			waiting, waitingID = text, service.ID
-		}
 	}
-	if waiting == "" && stack.Phase != stackspec.Deploying {
+	all := query.JudgeAll(p.v, current, s.StartedAt, p.now)
+	p.due = controller.Earlier(p.due, all.Due)
+	if all.Failed {
+		s.IDs = []string{all.Pending.ID}
+		return false, errors.New(all.Message)
+	}
+	if all.Pending == nil && stack.Phase != stackspec.Deploying {
 		return true, nil
 	}
-	if err = p.interrupted(s, cmp.Or(waiting, "the stack has not converged")); errors.Is(err, errTimedOut) && waitingID != "" {
-		s.IDs = []string{waitingID}
+	if err = p.interrupted(s, cmp.Or(all.Message, "the stack has not converged")); errors.Is(err, errTimedOut) && all.Pending != nil {
+		s.IDs = []string{all.Pending.ID}
 	}
 	return false, err
 }

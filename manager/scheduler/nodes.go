@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"slices"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -238,7 +239,11 @@ func (s *nodeSet) noteFailure(before, after *state.Task, now time.Time) {
 	}
 	info, key := s.info(after.NodeID), revisionKey{after.ServiceID, after.Revision}
 	recent := recentFailures(info.failures[key], now)
-	info.failures[key] = append(recent, after.UpdatedAt)
+	count := 1
+	if after.Restarts.Quick > 0 && after.UpdatedAt.Sub(after.StartAfter) < time.Minute {
+		count = maxFailures // a crash loop tries other nodes before a deploy gives up on it
+	}
+	info.failures[key] = append(recent, slices.Repeat([]time.Time{after.UpdatedAt}, count)...)
 }
 
 func recentFailures(times []time.Time, now time.Time) []time.Time {

@@ -18,6 +18,9 @@ type outcome struct {
 	due     time.Time // zero: only a change calls for one
 	phase   stackspec.Phase
 	news    string // for the log
+	// why is set when a deploy fails, and failed if a task of the service at fault has started.
+	why    string
+	failed *state.Task
 }
 
 // plan takes one stack a step further.
@@ -37,33 +40,6 @@ func plan(v *state.View, name string, now time.Time, restore Restore) outcome {
 	return outcome{}
 }
 
-// verdict is how far all services of a stack have come together.
-type verdict struct {
-	converged bool
-	failed    string // the service that will not converge, and why
-	waiting   string // the first that has not converged, and what it waits for
-	due       time.Time
-}
-
-func judgeAll(v *state.View, stack string, now time.Time) verdict {
-	out := verdict{converged: true}
-	for _, s := range sorted(v, stack) {
-		p, due := query.Judge(v, s, now)
-		if !due.IsZero() && (out.due.IsZero() || due.Before(out.due)) {
-			out.due = due
-		}
-		text := fmt.Sprintf("service %s: %s", s.Spec.Name, p.Message)
-		switch {
-		case p.Failed:
-			out.failed = cmp.Or(out.failed, text)
-		case !p.Converged:
-			out.waiting = cmp.Or(out.waiting, text)
-		}
-		out.converged = out.converged && p.Converged
-	}
-	return out
-}
-
 // sorted are the services of a stack by name.
 func sorted(v *state.View, stack string) []*state.Service {
 	return slices.SortedFunc(v.ServicesOfStack(stack), func(a, b *state.Service) int { return strings.Compare(a.Spec.Name, b.Spec.Name) })
@@ -72,38 +48,40 @@ func sorted(v *state.View, stack string) []*state.Service {
 // follow says what has become of a deploy, as soon as that is known. One that has
 // failed and was left as it is may get over it.
 func follow(v *state.View, s *state.Stack, now time.Time, restore Restore) outcome {
-	all := judgeAll(v, s.Name, now)
+	all := query.JudgeAll(v, sorted(v, s.Name), s.Since, now)
 	late := !s.Deadline.IsZero() && !now.Before(s.Deadline)
 	switch {
-	case all.converged && s.Phase == stackspec.RollingBack:
+	case all.Pending == nil && s.Phase == stackspec.RollingBack:
 		changes, wait := surplus(v, s)
 		if wait {
-			return outcome{due: all.due}
+			return outcome{due: all.Due}
 		}
 		out := settle(v, s, stackspec.RolledBack, stackspec.Deployed, s.Message)
 		out.changes = append(out.changes, changes...)
 		return out
-	case all.converged:
+	case all.Pending == nil:
 		return settle(v, s, stackspec.Deployed, stackspec.Deployed, "")
 	case s.Phase == stackspec.Failed:
-		return outcome{due: all.due}
-	case all.failed == "" && !late:
-		if s.Phase == stackspec.Deploying && !s.Deadline.IsZero() && (all.due.IsZero() || s.Deadline.Before(all.due)) {
-			all.due = s.Deadline
+		return outcome{due: all.Due}
+	case !all.Failed && !late:
+		if s.Phase == stackspec.Deploying && !s.Deadline.IsZero() && (all.Due.IsZero() || s.Deadline.Before(all.Due)) {
+			all.Due = s.Deadline
 		}
-		return outcome{due: all.due}
+		return outcome{due: all.Due}
 	}
-	why := all.failed
-	if why == "" {
-		why = fmt.Sprintf("not all services have converged within %s; %s", s.Deadline.Sub(s.Since).Round(time.Second), all.waiting)
+	why := all.Message
+	if !all.Failed {
+		why = fmt.Sprintf("not all services have converged within %s; %s", s.Deadline.Sub(s.Since).Round(time.Second), all.Message)
 	}
 	if s.Phase == stackspec.RollingBack {
 		return settle(v, s, stackspec.Failed, stackspec.Failed, fmt.Sprintf("%s; then the rollback failed as well: %s", s.Message, why))
 	}
-	if !s.Atomic {
-		return settle(v, s, stackspec.Failed, stackspec.Failed, why)
+	out := settle(v, s, stackspec.Failed, stackspec.Failed, why)
+	if s.Atomic {
+		out = goBack(v, s, why, now, restore)
 	}
-	return goBack(v, s, why, now, restore)
+	out.why, out.failed = why, query.LastTask(v, all.Pending.ID, s.Since)
+	return out
 }
 
 // settle notes what has become of the stack and of its revision.

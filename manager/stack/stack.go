@@ -30,9 +30,10 @@ type Restore func(v *state.View, stack string, revision uint64, why string, now 
 
 // Config is what a Follower needs. Zero values take the default named.
 type Config struct {
-	Store   Store        // required
-	Restore Restore      // deploy.RestoreStack
-	Log     *slog.Logger // slog.Default()
+	Store   Store           // required
+	Restore Restore         // deploy.RestoreStack
+	Tail    controller.Tail // nil: failed deploys report no logs
+	Log     *slog.Logger    // slog.Default()
 }
 
 const (
@@ -43,9 +44,10 @@ const (
 
 // Follower is the loop. Only the leader runs it.
 type Follower struct {
-	store   Store
-	restore Restore
-	log     *slog.Logger
+	store    Store
+	restore  Restore
+	log      *slog.Logger
+	failures *failures
 }
 
 // New checks c and returns a Follower.
@@ -59,22 +61,29 @@ func New(c Config) (*Follower, error) {
 	if c.Log == nil {
 		c.Log = slog.Default()
 	}
-	return &Follower{store: c.Store, restore: c.Restore, log: c.Log}, nil
+	return &Follower{store: c.Store, restore: c.Restore, log: c.Log, failures: &failures{tail: c.Tail, byStack: map[string]*failure{}}}, nil
 }
 
 // Run follows stacks until ctx ends.
 func (f *Follower) Run(ctx context.Context) error {
-	q := controller.Queue{Store: f.store, Kind: state.KindStack, Pace: controller.Every(spacing), All: everything, Touched: touched, Plan: f.plan}
+	defer f.failures.readers.Wait()
+	plan := func(v *state.View, name string, now time.Time) (controller.Result, error) {
+		return f.plan(ctx, v, name, now), nil
+	}
+	q := controller.Queue{Store: f.store, Kind: state.KindStack, Pace: controller.Every(spacing), All: everything, Touched: touched, Plan: plan}
 	return q.Run(ctx)
 }
 
-func (f *Follower) plan(v *state.View, name string, now time.Time) (controller.Result, error) {
+func (f *Follower) plan(ctx context.Context, v *state.View, name string, now time.Time) controller.Result {
 	out := plan(v, name, now, f.restore)
+	if !f.failures.collect(ctx, v, name, out) { // a rollback removes the container and its logs
+		return controller.Result{Due: now.Add(spacing)}
+	}
 	result := controller.Result{Changes: out.changes, Due: out.due}
 	if len(out.changes) > 0 && out.news != "" {
 		result.Committed = func() { f.log.Info("stack", "stack", name, "phase", out.phase, "message", out.news) }
 	}
-	return result, nil
+	return result
 }
 
 func everything(v *state.View, dirty map[string]bool) {

@@ -15,6 +15,7 @@ import (
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/command/service"
+	"shoal/cli/compose"
 	"shoal/cli/format"
 	"shoal/cli/progress"
 	"shoal/internal/backoff"
@@ -33,6 +34,8 @@ type deployFlags struct {
 	prune, plan, atomic bool
 	resetReplicas       bool
 	format              string // of the plan
+
+	project *compose.Project // nil unless the spec was read from compose files
 }
 
 func stackDeploy(s *command.Shell) *command.Command {
@@ -126,9 +129,26 @@ func postDeploy(ctx context.Context, s *command.Shell, d *deployFlags, name stri
 	if ctx.Err() != nil && !d.plan {
 		fmt.Fprintf(s.Err, "Interrupted before the manager responded. Run 'shoal stack history %s' to check whether the stack was deployed.\n", name)
 	}
+	if d.project != nil {
+		for i, warning := range plan.Warnings {
+			plan.Warnings[i] = d.project.Locate(warning)
+		}
+		if err != nil {
+			err = locatedError{err, d.project}
+		}
+	}
 	s.Warn(plan.Warnings)
 	return plan, err
 }
+
+// locatedError is a manager's error with the files and lines that it is about.
+type locatedError struct {
+	error
+	project *compose.Project
+}
+
+func (e locatedError) Error() string { return e.project.Locate(e.error.Error()) }
+func (e locatedError) Unwrap() error { return e.error }
 
 // unknownField reports whether an older manager rejected a request because of this field.
 func unknownField(err error, name string) bool {
@@ -201,16 +221,23 @@ func because(message string) string {
 	return ": " + message
 }
 
+// restartable is a display that can be replaced while it is in use.
+type restartable struct{ format.Progress }
+
 // waitStack follows a deploy until it has come to its end.
 func waitStack(ctx context.Context, s *command.Shell, w progress.WaitFlags, name string, revision uint64, began time.Time) error {
 	if w.Detach {
 		return nil
 	}
-	p := stackProgress{name: name, revision: revision, timeout: w.Timeout, began: began, asked: w.Rollback}
-	err := progress.Watch(ctx, 0, progress.Display(s, w.Quiet), func(ctx context.Context) (progress.Outcome, error) {
+	p := stackProgress{name: name, revision: revision, timeout: w.Timeout, began: began, asked: w.Rollback, passwords: map[string]bool{}}
+	display := &restartable{progress.Display(s, w.Quiet)}
+	err := progress.Watch(ctx, 0, display, func(ctx context.Context) (progress.Outcome, error) {
 		got, err := lookAtStack(ctx, s, name)
 		if err != nil {
 			return progress.Outcome{}, err
+		}
+		if p.printLogs(s.Err, got) {
+			display.Progress = progress.Display(s, w.Quiet) // the old one would draw over the logs
 		}
 		return p.step(got, time.Now()), nil
 	}, func(format.Frame) error {

@@ -60,6 +60,7 @@ func readStack(ctx context.Context, s *command.Shell, d *deployFlags, name strin
 	if err != nil {
 		return nil, err
 	}
+	d.project = p
 	built := map[string]bool{}
 	for _, b := range p.Builds {
 		built[b.Name] = true

@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
+	"maps"
+	"slices"
 	"sort"
 	"strconv"
 	"time"
@@ -11,11 +14,13 @@ import (
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/appspec"
 	"shoal/api/converge"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/format"
 	"shoal/cli/progress"
+	"shoal/internal/plain"
 )
 
 // stackSight is what was seen of a stack at one moment.
@@ -45,8 +50,10 @@ type stackProgress struct {
 	began    time.Time // not later than the managers' deploy
 	asked    bool      // to go back, so that it ends well
 
-	message string    // the last one
-	settled time.Time // it has been seen to have failed, or to go back, since then; zero: it has not
+	message   string // the last one
+	passwords map[string]bool
+	logs      bool      // those of the failed task have been printed
+	settled   time.Time // it has been seen to have failed, or to go back, since then; zero: it has not
 }
 
 // step takes the next sight. The managers decide how it stands.
@@ -74,6 +81,30 @@ func (p *stackProgress) step(s stackSight, now time.Time) progress.Outcome {
 	return o
 }
 
+// printLogs prints the output of the failed task once, without passwords from the
+// environment of the stack's tasks.
+func (p *stackProgress) printLogs(w io.Writer, s stackSight) (printed bool) {
+	for _, t := range s.tasks {
+		if c := t.Spec.ContainerSpec; c != nil && !p.logs {
+			for _, value := range format.Passwords(slices.Concat(c.Env, c.Command, c.Args)) {
+				p.passwords[value] = true
+			}
+		}
+	}
+	logs := s.stack.FailureLogs
+	if logs == nil || logs.Text == "" || p.logs {
+		return false
+	}
+	p.logs = true
+	fmt.Fprintf(w, "Last log lines of task %s of service %s:\n", format.TruncateID(logs.TaskID), logs.Service)
+	for _, line := range plain.Lines(appspec.Mask(slices.Collect(maps.Keys(p.passwords))...).Replace(logs.Text), maxLogLine) {
+		fmt.Fprintln(w, "  "+line)
+	}
+	return true
+}
+
+const maxLogLine = 1000
+
 // patienceOfManagers is how long they have to notice that the time is up.
 const patienceOfManagers = 2 * time.Second
 
@@ -98,7 +129,7 @@ func waitsFor(s stackspec.Stack) string {
 
 func serviceText(p stackspec.Progress) string {
 	if p.Converged {
-		return "converged"
+		return "converged" + because(p.Message)
 	}
 	return fmt.Sprintf("%d out of %d tasks%s", p.Running, p.Desired, because(p.Message))
 }

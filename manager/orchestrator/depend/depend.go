@@ -8,13 +8,17 @@
 package depend
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/converge"
 	"shoal/api/jobspec"
+	"shoal/internal/constraint"
 	"shoal/internal/taskstate"
+	"shoal/manager/orchestrator/restart"
 	"shoal/raftstore/state"
 )
 
@@ -56,8 +60,8 @@ func Next(v *state.View, s *state.Service, start Start, born, now time.Time) *Wa
 			}
 			return &Wait{Dependency: d, Missing: true}
 		}
-		if d.Condition != api.Completed && on.Replicas() == 0 && on.WakesOnConnection() {
-			continue // the dependent's first connection starts it
+		if taskless(v, on) {
+			continue // as in Swarm; the dependent's first connection starts a sleeping one
 		}
 		if result, final := v.JobResult(on); final && result.State == jobspec.Succeeded {
 			continue
@@ -70,6 +74,52 @@ func Next(v *state.View, s *state.Service, start Start, born, now time.Time) *Wa
 		return &Wait{Dependency: d, Until: l.until}
 	}
 	return nil
+}
+
+// taskless reports whether a service is not meant to have any task: it has no replicas,
+// or it is global and no node is eligible. Nodes that are down count, as they may return.
+func taskless(v *state.View, s *state.Service) bool {
+	switch mode := s.Spec.Mode; {
+	case mode.Replicated != nil:
+		return first(mode.Replicated.Replicas) == 0
+	case mode.ReplicatedJob != nil:
+		return false
+	}
+	var constraints []constraint.Constraint
+	if p := s.Spec.TaskTemplate.Placement; p != nil {
+		constraints, _ = constraint.Parse(p.Constraints) // validated
+	}
+	for n := range v.Nodes() {
+		if n.Spec.Availability != swarm.NodeAvailabilityDrain && constraint.MatchAll(constraints, n.Facts()) {
+			return false
+		}
+	}
+	return true
+}
+
+// Of returns the dependency that a prepared task waits for, or nil, and why it starts.
+func Of(v *state.View, t *state.Task, now time.Time) (*Wait, Start) {
+	s, start := v.Service(t.ServiceID), Anew
+	if s == nil || len(s.DependsOn) == 0 || t.Desired != taskstate.Ready || t.Status.State != taskstate.Ready {
+		return nil, start
+	}
+	if t.Revision != s.Revision {
+		start = Again
+	}
+	for o := range v.TasksOfSlot(t.ServiceID, t.Slot) {
+		if o.Revision != t.Revision && o.Desired <= taskstate.Complete && o.Status.State == taskstate.Running && (t.Slot != 0 || o.NodeID == t.NodeID) {
+			start = Instead
+		}
+	}
+	return Next(v, s, start, time.Time{}, now), start
+}
+
+func (w *Wait) String() string {
+	if w.Missing {
+		return "waiting for service " + w.Service + ", which does not exist"
+	}
+	goals := map[string]string{api.Started: "to start", api.Healthy: "to be healthy", api.Completed: "to complete successfully"}
+	return "waiting for service " + w.Service + " " + cmp.Or(goals[w.Condition], "to be "+w.Condition)
 }
 
 // look is what is asked about one dependency.
@@ -94,14 +144,13 @@ func (l *look) serves(healthy bool) bool {
 	return false
 }
 
-// finished reports whether a task has done its work and is not to run again: it
-// has been there.
+// finished reports whether a task has done its work, which counts as having started.
+// A server that has exited with 0 does not count.
 func (l *look) finished(t *state.Task) bool {
 	if t.Status.State != taskstate.Complete || !l.thisRun(t) {
 		return false
 	}
-	p := l.on.Spec.TaskTemplate.RestartPolicy
-	return l.on.JobStatus != nil || p != nil && (p.Condition == swarm.RestartPolicyConditionNone || p.Condition == swarm.RestartPolicyConditionOnFailure)
+	return l.on.JobStatus != nil || converge.RunsOnce(&l.on.Spec) || converge.Periodic(&l.on.Spec) || restart.Brief(t)
 }
 
 // known reports whether what the state says of a task is certain to hold: its

@@ -145,6 +145,12 @@ func quick(t *state.Task, now time.Time) bool {
 	}
 }
 
+// Brief reports whether t exited with 0 within a minute after it could start, like a
+// one-shot task and unlike a server that was stopped.
+func Brief(t *state.Task) bool {
+	return t.Status.State == taskstate.Complete && min(t.UpdatedAt.Sub(t.CreatedAt), t.UpdatedAt.Sub(t.StartAfter)) < time.Minute
+}
+
 // ended is when the managers learnt that t has ended.
 func ended(t *state.Task, now time.Time) time.Time {
 	if t.UpdatedAt.IsZero() || now.Before(t.UpdatedAt) {

@@ -81,7 +81,7 @@ func paused(s *state.Service) bool {
 // Next returns the next step of the service's update. A paused update takes
 // none: it waits for a new spec.
 func Next(s *state.Service, slots []Slot, now time.Time) Step {
-	p := survey(slots, Config(s), state.RunsOnce(&s.Spec), s.UpdateResumed, now)
+	p := survey(slots, Config(s), state.RunsOnce(&s.Spec) || converge.Periodic(&s.Spec), s.UpdateResumed, now)
 	switch {
 	case paused(s):
 		return Step{}
