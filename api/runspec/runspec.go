@@ -46,7 +46,24 @@ type Spec struct {
 	PreStop   []Hook `json:",omitempty"`
 
 	Resources
+
+	// Binds say what a node does when it lacks the source of a bind mount. Without an
+	// entry, the task is rejected, as in Swarm.
+	Binds []Bind `json:",omitempty" level:"2"`
 }
+
+// Bind provides the missing source of the bind mount at Target. It has no effect if the
+// service has no such mount.
+type Bind struct {
+	Target string
+	// Archive is the target of one of the service's secrets: a tar archive whose entry
+	// [ArchiveRoot] is mounted in place of the source. The secret itself is not mounted.
+	// If Archive is empty, the source is created as a directory.
+	Archive string `json:",omitempty"`
+}
+
+// ArchiveRoot is the name of the file or directory in the archive of a [Bind].
+const ArchiveRoot = "source"
 
 // Hook is a command that is run in a container.
 type Hook struct {

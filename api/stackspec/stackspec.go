@@ -2,7 +2,7 @@
 // the command line makes of compose files, managers keep, and both speak of
 // under /shoal/v1/stacks.
 //
-// It is data only. Docker's types stand for what Docker has a type for.
+// Docker's types stand for what Docker has a type for.
 package stackspec
 
 import (

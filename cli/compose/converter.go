@@ -30,6 +30,7 @@ type converter struct {
 	report       *report
 	builds       []build.Image
 	external     External
+	shipped      []swarm.SecretSpec             // archives of bind mounts
 	volumeLabels map[string]map[string]string   // by volume key: the mount labels from x-volume
 	awaited      map[string]bool                // services that others wait for to complete
 	read         int                            // bytes of variables
@@ -56,6 +57,7 @@ func (c *converter) noteAt(p path, text, format string, args ...any) {
 
 func (c *converter) spec() (s stackspec.Spec) {
 	c.fates(keytable.Root(), c.model, "")
+	c.dropSharedNamespaces()
 	c.links()
 	c.findAwaited()
 	s.Claims = c.volumeExtensions()
@@ -68,7 +70,7 @@ func (c *converter) spec() (s stackspec.Spec) {
 	c.checkPorts(s.Services)
 	s.ExternalVolumes = c.externalVolumes()
 	s.Networks = c.networks()
-	s.Secrets, s.Configs = c.secrets(), c.configs()
+	s.Secrets, s.Configs = append(c.secrets(), c.shipped...), c.configs()
 	slices.SortFunc(s.Services, func(a, b stackspec.Service) int { return cmp.Compare(a.Name, b.Name) })
 	slices.SortFunc(s.Networks, func(a, b network.CreateRequest) int { return cmp.Compare(a.Name, b.Name) })
 	slices.SortFunc(s.Secrets, func(a, b swarm.SecretSpec) int { return cmp.Compare(a.Name, b.Name) })
@@ -167,15 +169,16 @@ func (c *converter) service(key string, s types.ServiceConfig) stackspec.Service
 			LogDriver:     logDriver(s.Logging),
 			Resources:     c.resources(p, s, deploy),
 			RestartPolicy: c.restart(p, s, deploy),
-			Placement:     c.placement(p, deploy.Placement),
+			Placement:     c.placement(p, deploy),
 			Networks:      c.attachments(p, key, s),
 		},
 		EndpointSpec:   c.endpoint(p, deploy.EndpointMode, c.ports(p, s)),
 		Mode:           c.mode(p, s, deploy),
 		UpdateConfig:   c.updates(p.next("deploy", "update_config"), deploy.UpdateConfig, "pause", "continue", "rollback"),
-		RollbackConfig: c.updates(p.next("deploy", "rollback_config"), deploy.RollbackConfig, "pause", "continue"),
+		RollbackConfig: c.updates(p.next("deploy", "rollback_config"), deploy.RollbackConfig, "pause", "continue", "rollback"),
 	}}
 	out.Run = c.run(p, s, deploy)
+	c.binds(p.next("volumes"), s, &out)
 	out.Settings = c.settings(p, s)
 	c.job(p, s, deploy, &out)
 	c.autoscale(p, s, deploy, &out)

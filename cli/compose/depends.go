@@ -11,19 +11,22 @@ import (
 	"shoal/api"
 )
 
-// dependencies are what the cluster waits for before it starts a task.
-func (c *converter) dependencies(p path, s types.ServiceConfig) (out []api.Dependency) {
-	on := maps.Clone(s.DependsOn)
-	if on == nil {
-		on = types.DependsOnConfig{}
-	}
+// dependsOn returns the dependencies of a service, including those of its links.
+func (c *converter) dependsOn(s types.ServiceConfig) types.DependsOnConfig {
+	on := types.DependsOnConfig{}
 	for _, link := range s.Links {
 		name, _, _ := strings.Cut(link, ":")
-		_, there := c.p.Services[name] // else links() has told
-		if _, said := on[name]; !said && there {
+		if _, there := c.p.Services[name]; there { // else links() has told
 			on[name] = types.ServiceDependency{Condition: api.Started, Required: true}
 		}
 	}
+	maps.Copy(on, s.DependsOn)
+	return on
+}
+
+// dependencies are what the cluster waits for before it starts a task.
+func (c *converter) dependencies(p path, s types.ServiceConfig) (out []api.Dependency) {
+	on := c.dependsOn(s)
 	for _, name := range slices.Sorted(maps.Keys(on)) {
 		d, at := on[name], p.next("depends_on", name)
 		if _, ok := c.p.Services[name]; !ok {
@@ -36,8 +39,8 @@ func (c *converter) dependencies(p path, s types.ServiceConfig) (out []api.Depen
 			}
 			continue
 		}
-		if loop := c.loop(s.Name, name); loop != "" && s.Name == slices.Min(strings.Split(loop, " → ")) {
-			c.fail(at, "dependency cycle: %s", loop)
+		if c.circular(at, s.Name, name, d) {
+			continue
 		}
 		out = append(out, api.Dependency{
 			Service: c.scope(name, ""), Condition: cmp.Or(d.Condition, api.Started), Restart: d.Restart, Optional: !d.Required,
@@ -45,6 +48,23 @@ func (c *converter) dependencies(p path, s types.ServiceConfig) (out []api.Depen
 	}
 	slices.SortFunc(out, func(a, b api.Dependency) int { return cmp.Compare(a.Service, b.Service) })
 	return out
+}
+
+// circular reports whether a dependency is part of a cycle. Swarm ignores the short syntax,
+// so such dependencies are dropped; a cycle of conditions is an error.
+func (c *converter) circular(p path, service, name string, d types.ServiceDependency) bool {
+	strict := func(d types.ServiceDependency) bool {
+		return c.in.rendered != nil || cmp.Or(d.Condition, api.Started) != api.Started
+	}
+	loop := c.loop(service, name, func(next types.ServiceDependency) bool { return !strict(d) || strict(next) })
+	switch {
+	case loop == "":
+	case !strict(d):
+		c.note(p, "ignored, as in Swarm: dependency cycle: %s", loop)
+	case service == slices.Min(strings.Split(loop, " → ")):
+		c.fail(p, "dependency cycle: %s", loop)
+	}
+	return loop != ""
 }
 
 // undefinedService warns in a stack, where Docker accepts a service of another stack.
@@ -57,7 +77,7 @@ func (c *converter) undefinedService(p path, item, name string) {
 }
 
 // loop returns the way from a dependency back to the service, if there is one.
-func (c *converter) loop(service, dependency string) string {
+func (c *converter) loop(service, dependency string, follows func(types.ServiceDependency) bool) string {
 	before := map[string]string{dependency: service}
 	for queue := []string{dependency}; len(queue) > 0; queue = queue[1:] {
 		if queue[0] == service {
@@ -69,8 +89,9 @@ func (c *converter) loop(service, dependency string) string {
 			slices.Reverse(way)
 			return strings.Join(way, " → ")
 		}
-		for _, next := range slices.Sorted(maps.Keys(c.p.Services[queue[0]].DependsOn)) {
-			if _, seen := before[next]; !seen {
+		on := c.dependsOn(c.p.Services[queue[0]])
+		for _, next := range sortedKeys(on) {
+			if _, seen := before[next]; !seen && follows(on[next]) {
 				before[next] = queue[0]
 				queue = append(queue, next)
 			}
@@ -103,10 +124,10 @@ func (c *converter) link(from, link string) {
 	_, other := c.p.Services[alias]
 	switch {
 	case len(shared) == 0:
-		c.failAt(p, link, "%s and %s do not share a network: attach both to the same network", from, name)
+		c.tolerate(p, link, "%s and %s do not share a network: attach both to the same network", from, name)
 	case alias == "" || alias == name:
 	case other:
-		c.failAt(p, link, "%s is the name of another service: use a different link alias", alias)
+		c.tolerate(p, link, "%s is the name of another service: use a different link alias", alias)
 	default:
 		if c.linked[name] == nil {
 			c.linked[name] = map[string][]string{}

@@ -130,28 +130,37 @@ func (c *converter) findAwaited() {
 	}
 }
 
-func (c *converter) placement(p path, given types.Placement) *swarm.Placement {
+func (c *converter) placement(p path, d *types.DeployConfig) *swarm.Placement {
+	given := d.Placement
 	out := &swarm.Placement{Constraints: given.Constraints, Preferences: []swarm.PlacementPreference{}, MaxReplicas: given.MaxReplicas}
 	for _, preference := range given.Preferences {
 		out.Preferences = append(out.Preferences, swarm.PlacementPreference{Spread: &swarm.SpreadOver{SpreadDescriptor: preference.Spread}})
 	}
 	p = p.next("deploy", "placement", "constraints")
+	// A task that no node can take would block the deploy, but these services need none.
+	unmet := c.failAt
+	if d.Mode == "global" || d.Replicas != nil && *d.Replicas == 0 {
+		unmet = c.noteAt
+	}
 	wanted := map[string]string{}
 	for _, text := range given.Constraints {
-		parsed, err := constraint.ParseStrict(text)
+		_, problem := constraint.ParseStrict(text)
+		parsed, err := constraint.Parse([]string{text})
 		if err != nil {
-			c.failAt(p, text, "%q: %v", text, err)
+			c.failAt(p, text, "%q: %v", text, cmp.Or(problem, err))
 			continue
 		}
-		key, value, negated := parsed.Parts()
-		if negated {
-			continue
+		switch key, value, negated := parsed[0].Parts(); {
+		case problem != nil && parsed[0].Match(constraint.Facts{}): // such as node.role != master
+			c.noteAt(p, text, "%q excludes no node: %v", text, problem)
+		case problem != nil:
+			unmet(p, text, "%q: %v", text, problem)
+		case negated || strings.EqualFold(key, "node.ip"): // subnets can overlap
+		case wanted[key] != "" && !strings.EqualFold(wanted[key], value):
+			unmet(p, text, "%s cannot be both %s and %s: remove one", key, wanted[key], value)
+		default:
+			wanted[key] = value
 		}
-		key = strings.ToLower(key)
-		if other, ok := wanted[key]; ok && !strings.EqualFold(other, value) {
-			c.failAt(p, text, "%s cannot be both %s and %s: remove one", key, other, value)
-		}
-		wanted[key] = value
 	}
 	return out
 }
@@ -191,7 +200,7 @@ func (c *converter) resources(p path, s types.ServiceConfig, d *types.DeployConf
 			}
 		}
 		if l := out.Limits; l != nil && (l.NanoCPUs > 0 && out.Reservations.NanoCPUs > l.NanoCPUs || l.MemoryBytes > 0 && out.Reservations.MemoryBytes > l.MemoryBytes) {
-			c.fail(p, "the reservation exceeds the limit: raise the limit or lower the reservation")
+			c.note(p, "the reservation exceeds the limit, so tasks reserve more than they can use")
 		}
 	}
 	return out

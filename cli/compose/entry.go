@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	posix "path"
@@ -43,7 +44,38 @@ func (s *scan) entries(src *source, value map[string]any) {
 				seen[where] = true
 			}
 		}
+		s.publishedTwice(src, at("services", name, "ports"), list(service["ports"]))
 	}
+}
+
+// publishedTwice refuses two targets for one port within a file. After the merge, they
+// could not be told from a later file that replaces the target.
+func (s *scan) publishedTwice(src *source, p path, entries []any) {
+	if len(s.in.files) == 1 || s.ports > maxPorts {
+		return // checkPorts and portOf report these
+	}
+	targets := map[string]uint32{}
+	for i, entry := range entries {
+		for _, port := range portsOf(src, p.item(i), entry) {
+			id := port.Published + "/" + cmp.Or(port.Protocol, "tcp")
+			if target, seen := targets[port.HostIP+" "+id]; seen && target != port.Target && port.Published != "" {
+				s.fail(src, p, src.lines[p.item(i)], "port %s is published twice: remove one", id)
+				return
+			}
+			targets[port.HostIP+" "+id] = port.Target
+		}
+	}
+}
+
+// portsOf returns the ports of an entry, or none if it is invalid.
+func portsOf(src *source, p path, entry any) []types.ServicePortConfig {
+	if short, ok := entry.(string); ok {
+		ports, _ := types.ParsePortConfig(short)
+		return ports
+	}
+	field := func(key string) string { return src.texts[p.next(key)] }
+	target, _ := strconv.ParseUint(field("target"), 10, 16)
+	return []types.ServicePortConfig{{HostIP: field("host_ip"), Published: field("published"), Protocol: field("protocol"), Target: uint32(target)}}
 }
 
 // maxPorts is for all services of all files: telephony publishes 10,001.

@@ -15,6 +15,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v4"
 
+	"shoal/cli/compose/internal/envfile"
 	"shoal/cli/compose/internal/localfile"
 )
 
@@ -45,7 +46,11 @@ func gather(o Options) (*input, error) {
 	if o.Stack != "" {
 		in.env[projectName] = o.Stack
 	}
-	if err := in.readComposeFileVariable(o); err != nil {
+	early, err := o.earlyEnvFiles(in.env)
+	if err == nil && len(early) > 0 {
+		err = in.readEnv(early)
+	}
+	if err != nil {
 		return nil, err
 	}
 	names, err := o.names(in.env)
@@ -55,8 +60,10 @@ func gather(o Options) (*input, error) {
 	if in.dir, err = o.directory(names[0]); err != nil {
 		return nil, err
 	}
-	if err := in.readEnv(o.EnvFiles); err != nil {
-		return nil, err
+	if len(o.EnvFiles) == 0 && !slices.Contains(early, filepath.Join(in.dir, ".env")) {
+		if err := in.readEnv(nil); err != nil {
+			return nil, err
+		}
 	}
 	for _, name := range names {
 		d, err := o.read(name)
@@ -69,17 +76,21 @@ func gather(o Options) (*input, error) {
 	return in, nil
 }
 
-// readComposeFileVariable reads the variables of the working directory first if they choose the files.
-func (in *input) readComposeFileVariable(o Options) error {
-	if len(o.Files) > 0 || in.env["COMPOSE_FILE"] != "" {
-		return nil
+// earlyEnvFiles returns the files of variables that are read before the compose files are
+// chosen: those that were named, or the working directory's .env if it sets COMPOSE_FILE.
+func (o Options) earlyEnvFiles(env types.Mapping) ([]string, error) {
+	if len(o.EnvFiles) > 0 || len(o.Files) > 0 || env["COMPOSE_FILE"] != "" {
+		return o.EnvFiles, nil
 	}
-	early := input{dir: o.Dir, env: in.env.Clone()}
-	err := early.readEnv(o.EnvFiles)
-	if early.env["COMPOSE_FILE"] != "" {
-		in.env = early.env
+	name, err := filepath.Abs(filepath.Join(o.Dir, ".env"))
+	content, _ := localfile.Read(name, maxFile) // reported later if it belongs to the project
+	if text, err := envfile.Decode(content); err == nil {
+		content = []byte(text)
 	}
-	return err
+	if regexp.MustCompile(`(?m)^\s*(export\s+)?COMPOSE_FILE\s*[=:]`).Match(content) {
+		return []string{name}, err
+	}
+	return nil, err
 }
 
 // names are the files that are meant.

@@ -19,12 +19,13 @@ import (
 	"shoal/cli/compose/internal/shellcmd"
 )
 
+// silenceLibrary discards compose-go's log, which can quote values. The scan reports
+// what matters, with file and line.
+func silenceLibrary() { logrus.SetOutput(io.Discard) }
+
 // merge has compose-go make one project of all files. model is the same as
 // plain values, with the keys that the files have.
 func merge(ctx context.Context, in *input) (model map[string]any, p *types.Project, err error) {
-	// compose-go warns through a logger that nothing else here uses: what is worth
-	// telling of that, the scan has told.
-	logrus.SetOutput(io.Discard)
 	defer func() {
 		// It follows values without asking for their type. The scan has checked
 		// them, but not what merging makes of them.

@@ -66,14 +66,10 @@ func strayOptions(v types.ServiceVolumeConfig) string {
 }
 
 func (c *converter) bind(p path, v types.ServiceVolumeConfig, m *mount.Mount) {
-	if c.in.rendered == nil && (strings.HasPrefix(m.Source, c.in.dir+string(filepath.Separator)) || !c.origin.writes(m.Source)) {
-		c.noteAt(p, v.Target, "%s is a bind mount and must exist on every node that runs a task; use configs to distribute files", m.Source)
-	}
 	if v.Bind == nil {
 		return
 	}
-	created := bool(v.Bind.CreateHostPath) && c.origin.has(p, "target", v.Target, "bind.create_host_path")
-	o := mount.BindOptions{Propagation: mount.Propagation(v.Bind.Propagation), CreateMountpoint: created}
+	o := mount.BindOptions{Propagation: mount.Propagation(v.Bind.Propagation), CreateMountpoint: c.createsExplicitly(p, v)}
 	if o.Propagation != "" && !slices.Contains(mount.Propagations, o.Propagation) {
 		c.failAt(p, v.Target, "propagation %q is not allowed: use private, rprivate, shared, rshared, slave or rslave", o.Propagation)
 	}

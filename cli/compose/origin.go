@@ -59,7 +59,10 @@ type source struct {
 type base struct{ file, service string } // file "": the same one
 
 // origin knows where values were written. Later files win, as in a merge.
-type origin struct{ sources []*source }
+type origin struct {
+	sources  []*source
+	relative map[string]bool // absolute sources of bind mounts that are written as ./ or ../
+}
 
 // find returns the line of a value, or of the nearest thing that holds it.
 func (o *origin) find(p path) place {

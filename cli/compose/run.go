@@ -45,6 +45,10 @@ func (c *converter) run(p path, s types.ServiceConfig, d *types.DeployConfig) *r
 		}
 		c.oneOf(p.next(ns.key), ns.given, ns.allowed...)
 	}
+	if s.MacAddress != "" && s.NetworkMode != "bridge" {
+		c.tolerate(p.next("mac_address"), "", "the cluster assigns MAC addresses unless network_mode is bridge")
+		r.MacAddress = ""
+	}
 	if s.MemSwappiness != 0 {
 		r.MemorySwappiness = new(int64(s.MemSwappiness))
 	}

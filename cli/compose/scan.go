@@ -44,8 +44,9 @@ type scan struct {
 }
 
 func newScan(in *input) *scan {
+	silenceLibrary()
 	return &scan{
-		in: in, origin: &origin{}, report: &report{},
+		in: in, origin: &origin{relative: map[string]bool{}}, report: &report{},
 		casts: *loader.ToOptions(&types.ConfigDetails{}, nil).Interpolate,
 	}
 }
@@ -187,6 +188,7 @@ func (s *scan) follow(src *source, value map[string]any, dir string, env types.M
 	services, _ := value["services"].(map[string]any)
 	for name, v := range services {
 		service, _ := v.(map[string]any)
+		s.origin.relativeBinds(service, dir)
 		var b base
 		switch e := service["extends"].(type) {
 		case string:

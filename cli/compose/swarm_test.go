@@ -113,14 +113,21 @@ func TestSettingsWithoutEffectAreAccepted(t *testing.T) {
 	}
 	override := map[string]string{"compose.override.yaml": "services: {app: {ports: ['80:9090']}}"}
 	checkSwarmCases(t, show, map[string]swarmCase{
-		"host network":      {"    network_mode: host\n    ports: ['80:80']", nil, "", "compose.yaml:5: services.app.ports: ignored"},
-		"overridden port":   {"    ports: ['80:8080', '81:81']", override, "80:9090 81:81 ", ""},
-		"absent dependency": {"    depends_on: [db]", nil, "", "services.app.depends_on.db: ignored"},
-		"absent link":       {"    links: ['db:database']", nil, "", "services.app.links: ignored"},
-		"driver options":    {"    networks: {default: {driver_opts: {a: b}}}", nil, "", "driver_opts: ignored"},
-		"this directory":    {"    volumes: ['.:/src']", nil, "", "must exist on every node"},
-		"parent directory":  {"    volumes: ['../x:/src']", nil, "", "must exist on every node"},
-		"absolute bind":     {"    volumes: ['/var/log/:/logs']", nil, "", ""},
+		"host network":        {"    network_mode: host\n    ports: ['80:80']", nil, "", "compose.yaml:5: services.app.ports: ignored"},
+		"overridden port":     {"    ports: ['80:8080', '81:81']", override, "80:9090 81:81 ", ""},
+		"absent dependency":   {"    depends_on: [db]", nil, "", "services.app.depends_on.db: ignored"},
+		"absent link":         {"    links: ['db:database']", nil, "", "services.app.links: ignored"},
+		"driver options":      {"    networks: {default: {driver_opts: {a: b}}}", nil, "", "driver_opts: ignored"},
+		"another container":   {"    network_mode: container:vpn", nil, "", "compose.yaml:4: services.app.network_mode: ignored"},
+		"cycle":               {"    links: [app]", nil, "", "ignored, as in Swarm: dependency cycle: app → app"},
+		"external link":       {"    external_links: [db]", nil, "", "external_links: ignored"},
+		"unshared link":       {"    links: [db]\n  db: {image: db, networks: [b]}\nnetworks: {b: }", nil, "", "links: ignored: app and db do not share"},
+		"MAC address":         {"    mac_address: 02:42:ac:11:00:02", nil, "", "mac_address: ignored"},
+		"large reservation":   {"    deploy: {resources: {limits: {memory: 64M}, reservations: {memory: 1G}}}", nil, "", "exceeds the limit"},
+		"unknown role":        {"    deploy: {placement: {constraints: [node.role != master]}}", nil, "", "excludes no node"},
+		"global without node": {"    deploy: {mode: global, placement: {constraints: [node.colour == red]}}", nil, "", `key "node.colour" is unknown`},
+		"nested subnets":      {"    deploy: {placement: {constraints: [node.ip == 10.0.0.0/8, node.ip == 10.1.0.0/16]}}", nil, "", ""},
+		"dollar in a default": {"    labels: {sum: '${SUM:-$2b$05$madeUp/x}'}", nil, "", `compose.yaml:4: services.app.labels.sum: variable madeUp is not set and defaults to an empty string: write "$$"`},
 	})
 }
 
@@ -143,5 +150,48 @@ func TestPipeAndUnrelatedDotEnv(t *testing.T) {
 	}
 	if got := p.Spec.Services[0].TaskTemplate.ContainerSpec.Mounts[0].Source; got != filepath.Join(dir, "data") {
 		t.Errorf("a relative path became %s", got)
+	}
+}
+
+func TestPortPublishedTwiceInOneOfSeveralFiles(t *testing.T) {
+	for _, second := range []string{"'80:9090'", "{published: 80, target: 9090}", "'79-80:9089-9090/tcp'"} {
+		dir := write(t, map[string]string{
+			"compose.yaml":          appService + "    ports:\n    - 80:8080\n    - " + second,
+			"compose.override.yaml": "services: {app: {user: nobody}}",
+		})
+		_, err := Load(t.Context(), Options{Dir: dir, Stack: "s"})
+		if want := "compose.yaml:6: services.app.ports: port 80/tcp is published twice"; !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %v, want %q", second, err, want)
+		}
+	}
+}
+
+func TestDotEnvBelowTheProjectIsNotRead(t *testing.T) {
+	dir := write(t, map[string]string{"compose.yaml": appService + "    user: $WHO", ".env": "WHO=app", "sub/.env": "WHO=sub\nif true; then"})
+	p, err := Load(t.Context(), Options{Dir: filepath.Join(dir, "sub"), Stack: "s"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := p.Spec.Services[0].TaskTemplate.ContainerSpec.User; got != "app" {
+		t.Errorf("user %q", got)
+	}
+}
+
+func TestLocateMessagesOfManagers(t *testing.T) {
+	file := appService + "    ports: ['80:80']\n    cap_add: [FLY]\n    secrets: [key]\nsecrets:\n  key: {external: true}\n"
+	p, err := Load(t.Context(), Options{Files: []string{"-"}, Stdin: strings.NewReader(file), Dir: t.TempDir(), Stack: "s"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for message, want := range map[string]string{
+		"Error response from daemon: service s_app: port '80' is already in use":  "4: services.app.ports: port '80' is already in use",
+		`service s_app: invalid CapabilityAdd: unknown capability: "port"`:        `5: services.app.cap_add: invalid CapabilityAdd`,
+		"service s_app: requires secret key, which does not exist":                "6: services.app.secrets: requires",
+		"service other: unknown\nservice s_app: already exists outside any stack": "service other: unknown\nstandard input:2: services.app: already",
+		"secret key: too large": "8: secrets.key: too large",
+	} {
+		if got := p.Locate(message); !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }

@@ -214,7 +214,11 @@ func (r *reader) unset(n *yaml.Node, p path, name string) {
 	}
 	at := r.source.place
 	at.line = n.Line
-	r.report.notes = append(r.report.notes, finding{at, p, "variable " + name + " is not set and defaults to an empty string: set it, or use ${" + name + ":-DEFAULT}"})
+	remedy := "set it, or use ${" + name + ":-DEFAULT}"
+	if regexp.MustCompile(`\$\{\w+:?-[^}]*\$` + name).MatchString(n.Value) {
+		remedy = `write "$$" for each "$" in a default value to keep it as written, as docker stack deploy does`
+	}
+	r.report.notes = append(r.report.notes, finding{at, p, "variable " + name + " is not set and defaults to an empty string: " + remedy})
 }
 
 func variableFault(err error) string {

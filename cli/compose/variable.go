@@ -28,6 +28,7 @@ func (in *input) readEnv(files []string) error {
 }
 
 func readVariables(env types.Mapping, files []string) (types.Mapping, error) {
+	silenceLibrary()
 	found := types.Mapping{}
 	for _, name := range files {
 		content, err := localfile.Read(name, maxFile)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/cli/compose/internal/writer"
 )
@@ -22,6 +23,13 @@ import (
 // the file names them, and the cluster has to have them. lost tells what a compose
 // file has no words for.
 func Write(ctx context.Context, to io.Writer, stack string, spec stackspec.Spec) (lost []string, err error) {
+	spec.Services = slices.Clone(spec.Services)
+	var shipped []string
+	for i, s := range spec.Services {
+		if spec.Services[i] = stackspec.WithoutBinds(s, func(b runspec.Bind) bool { return b.Archive != "" }); spec.Services[i].Run != s.Run {
+			shipped = append(shipped, "service "+s.Name+": the content of shipped bind mounts")
+		}
+	}
 	file, err := writer.Marshal(stack, spec)
 	if err != nil {
 		return nil, err
@@ -30,7 +38,7 @@ func Write(ctx context.Context, to io.Writer, stack string, spec stackspec.Spec)
 		return nil, err
 	}
 	_, err = to.Write(file)
-	return lost, err
+	return append(lost, shipped...), err
 }
 
 // compare reads the file again, and tells which services it does not bring back.

@@ -1373,6 +1373,13 @@ components:
         Subnet:
           type: string
       type: object
+    runspec.Bind:
+      properties:
+        Archive:
+          type: string
+        Target:
+          type: string
+      type: object
     runspec.Hook:
       properties:
         Cmd:
@@ -1399,6 +1406,11 @@ components:
             type: string
           nullable: true
           type: object
+        Binds:
+          items:
+            $ref: '#/components/schemas/runspec.Bind'
+          nullable: true
+          type: array
         BlkioDeviceReadBps:
           items:
             $ref: '#/components/schemas/blkiodev.ThrottleDevice'
@@ -1702,6 +1714,8 @@ components:
             type: string
           nullable: true
           type: array
+        FailureLogs:
+          $ref: '#/components/schemas/stackspec.TaskLogs'
         Message:
           type: string
         Name:
@@ -1728,6 +1742,15 @@ components:
           type: array
         UpdatedAt:
           format: date-time
+          type: string
+      type: object
+    stackspec.TaskLogs:
+      properties:
+        Service:
+          type: string
+        TaskID:
+          type: string
+        Text:
           type: string
       type: object
     swarm.AppArmorOpts:

@@ -166,7 +166,6 @@ func TestBadRequestsAreRefused(t *testing.T) {
 		{"external CA", "POST", cluster, swarmSpec(func(s *swarm.Spec) { s.CAConfig.ExternalCAs = []*swarm.ExternalCA{{}} }), nil, 501, "ExternalCAs: not supported"},
 		{"own CA", "POST", cluster, swarmSpec(func(s *swarm.Spec) { s.CAConfig.SigningCAKey = "x" }), nil, 501, "SigningCACert, ForceRotate, ExternalCAs: not supported"},
 		{"CA rotation", "POST", cluster, swarmSpec(func(s *swarm.Spec) { s.CAConfig.ForceRotate = 1 }), nil, 501, "ForceRotate, ExternalCAs: not supported"},
-		{"default log driver", "POST", cluster, swarmSpec(func(s *swarm.Spec) { s.TaskDefaults.LogDriver = &swarm.Driver{Name: "syslog"} }), nil, 501, "TaskDefaults.LogDriver: not supported"},
 		{"rotation", "POST", cluster + "&rotateWorkerToken=maybe", defaultSwarmSpec(), nil, 400, "invalid value for rotateWorkerToken: maybe"},
 		{"manager rotation", "POST", cluster + "&rotateManagerToken=2", defaultSwarmSpec(), nil, 400, "invalid value for rotateManagerToken: 2"},
 		{"late token", "GET", "/shoal/v1/join-token/worker?expires=soon", nil, nil, 400, "invalid value for expires"},

@@ -187,7 +187,11 @@ func readJSON(w http.ResponseWriter, r *http.Request, v any) ([]byte, error) {
 	if contentType == "" && r.ContentLength == 0 {
 		return nil, nil
 	}
-	if media, _, err := mime.ParseMediaType(contentType); err != nil || media != "application/json" {
+	// Engine 20.10 accepts the default type of curl -d. Browsers, which send Origin, may
+	// post that type to any site.
+	media, _, err := mime.ParseMediaType(contentType)
+	curl := media == "application/x-www-form-urlencoded" && r.Header.Get("Origin") == ""
+	if err != nil || media != "application/json" && !curl {
 		return nil, apierr.Invalid("unsupported Content-Type header (%s): must be 'application/json'", contentType)
 	}
 	most := BodyLimit(r)

@@ -68,3 +68,20 @@ func TestServiceThatSwarmAccepts(t *testing.T) {
 		t.Errorf("stored %s, want %s", got, want)
 	}
 }
+
+func TestSettingsWithoutEffectFromCurl(t *testing.T) {
+	h := newHarness(t, clusterObject())
+	const form = "Content-Type: application/x-www-form-urlencoded"
+	const body = `{"Name":"web","TaskTemplate":{"Resources":{"Limits":{"Pids":-2}},
+		"ContainerSpec":{"Image":"web:1","Hosts":["1.2.3.4"],"DNSConfig":{"Search":[""]},"Mounts":[{"Source":"/a","Target":"/a","Consistency":"maybe"}]}}}`
+	if status, text := h.call("POST", "/services/create", body, form, "Origin: http://example.com"); status != http.StatusBadRequest {
+		t.Errorf("from a browser: %d %s", status, text)
+	}
+	if status, text := h.call("POST", "/services/create", body, form); status != http.StatusCreated || !strings.Contains(text, "Hosts[0]") {
+		t.Errorf("%d %s", status, text)
+	}
+	old, spec := h.store.View().Cluster().Spec, swarm.Spec{TaskDefaults: swarm.TaskDefaults{LogDriver: &swarm.Driver{Name: "syslog"}}}
+	if _, err := validate.MergeSwarmSpec(old, spec); err != nil || len(validate.SwarmWarnings(old, spec)) != 1 {
+		t.Errorf("a default log driver: %v, %q", err, validate.SwarmWarnings(old, spec))
+	}
+}

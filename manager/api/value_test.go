@@ -215,7 +215,6 @@ func TestReferencesAreChecked(t *testing.T) {
 		}), 400, "Configs[0].File.Name: /conf is already used by mount /conf/"},
 		{"user", change(func(c *swarm.ContainerSpec) { c.Secrets[0].File.UID = "root" }), 400, `invalid Secrets[0].File.UID "root": a number is expected`},
 		{"group", change(func(c *swarm.ContainerSpec) { c.Configs[0].File.GID = "-1" }), 400, `invalid Configs[0].File.GID "-1"`},
-		{"mode", change(func(c *swarm.ContainerSpec) { c.Secrets[0].File.Mode = 0o4444 }), 400, "invalid Secrets[0].File.Mode 04444"},
 		{"directory", change(func(c *swarm.ContainerSpec) { c.Configs[0].File.Name = "/etc/" }), 400, `invalid Configs[0].File.Name "/etc/"`},
 		{"unknown", change(func(c *swarm.ContainerSpec) { c.Secrets[0].SecretID = "s2" }), 400, "rpc error: code = InvalidArgument desc = secret not found: db"},
 		{"other name", change(func(c *swarm.ContainerSpec) { c.Secrets[0].SecretName = "dc" }), 400, "secret not found: dc"},

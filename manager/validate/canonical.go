@@ -51,8 +51,9 @@ func canonicalContainer(c *swarm.ContainerSpec) {
 	if c == nil {
 		return
 	}
-	if c.Env = slices.DeleteFunc(c.Env, func(variable string) bool { return variable == "" }); len(c.Env) == 0 {
-		c.Env = nil
+	c.Env = withoutBlanks(c.Env)
+	if d := c.DNSConfig; d != nil {
+		d.Search, d.Options = withoutBlanks(d.Search), withoutBlanks(d.Options)
 	}
 	for i := range c.Mounts {
 		m := &c.Mounts[i]
@@ -61,6 +62,13 @@ func canonicalContainer(c *swarm.ContainerSpec) {
 			m.BindOptions.Propagation = lower(m.BindOptions.Propagation)
 		}
 	}
+}
+
+func withoutBlanks(list []string) []string {
+	if list = slices.DeleteFunc(list, func(s string) bool { return s == "" }); len(list) == 0 {
+		return nil
+	}
+	return list
 }
 
 func lower[T ~string](word T) T { return T(strings.ToLower(string(word))) }

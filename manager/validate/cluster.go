@@ -71,16 +71,14 @@ func MergeSwarmSpec(old, spec swarm.Spec) (swarm.Spec, error) {
 	if d := spec.CAConfig.NodeCertExpiry; d != 0 && d < time.Hour {
 		return spec, apierr.RPCInvalid("minimum certificate expiry time is: %s", time.Hour)
 	}
-	if err := checkLaterSwarm(old, spec); err != nil {
-		return spec, err
-	}
 	spec.CAConfig.SigningCACert, spec.CAConfig.SigningCAKey = "", "" // Reconfigure has taken them
 	return spec, nil
 }
 
-// keepTuning fills in the Raft and heartbeat settings that spec omits. They are stored so
+// keepTuning fills in the Raft, heartbeat and log settings that spec omits. They are stored so
 // that tools which compare them see no change; see [SwarmWarnings].
 func keepTuning(old swarm.Spec, spec *swarm.Spec) {
+	spec.TaskDefaults = cmp.Or(spec.TaskDefaults, old.TaskDefaults)
 	spec.Dispatcher = cmp.Or(spec.Dispatcher, old.Dispatcher)
 	spec.Raft = swarm.RaftConfig{
 		SnapshotInterval:           cmp.Or(spec.Raft.SnapshotInterval, old.Raft.SnapshotInterval),
@@ -89,14 +87,6 @@ func keepTuning(old swarm.Spec, spec *swarm.Spec) {
 		ElectionTick:               cmp.Or(spec.Raft.ElectionTick, old.Raft.ElectionTick),
 		HeartbeatTick:              cmp.Or(spec.Raft.HeartbeatTick, old.Raft.HeartbeatTick),
 	}
-}
-
-// checkLaterSwarm refuses what a later version will do.
-func checkLaterSwarm(old, spec swarm.Spec) error {
-	if !reflect.DeepEqual(spec.TaskDefaults.LogDriver, old.TaskDefaults.LogDriver) {
-		return apierr.Unsupported("TaskDefaults.LogDriver", "set TaskTemplate.LogDriver of each service")
-	}
-	return nil
 }
 
 // Node checks the spec of a node.

@@ -120,7 +120,7 @@ func validateNames(c *swarm.ContainerSpec) error {
 	for i, line := range c.Hosts {
 		words := strings.Fields(line)
 		if len(words) < 2 {
-			return apierr.RPCInvalid("ContainerSpec: invalid Hosts[%d] %q, expected \"IP NAME [ALIAS...]\"", i, line)
+			continue // see ServiceWarnings
 		}
 		if _, err := netip.ParseAddr(words[0]); err != nil && words[0] != "host-gateway" {
 			return apierr.RPCInvalid("ContainerSpec: invalid Hosts[%d] %q, %q is not an IP address", i, line, words[0])
@@ -132,11 +132,6 @@ func validateNames(c *swarm.ContainerSpec) error {
 	for i, server := range c.DNSConfig.Nameservers {
 		if _, err := netip.ParseAddr(server); err != nil {
 			return apierr.RPCInvalid("ContainerSpec: invalid DNSConfig.Nameservers[%d]: %s is not an ip address", i, server)
-		}
-	}
-	for field, values := range map[string][]string{"Search": c.DNSConfig.Search, "Options": c.DNSConfig.Options} {
-		if slices.Contains(values, "") {
-			return apierr.RPCInvalid("ContainerSpec: an entry of DNSConfig.%s is empty", field)
 		}
 	}
 	return nil

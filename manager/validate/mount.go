@@ -42,11 +42,6 @@ func checkMountEnums(field string, m mount.Mount) error {
 	if b := m.BindOptions; b != nil && b.Propagation != "" && !slices.Contains(mount.Propagations, b.Propagation) {
 		return apierr.Invalid("invalid MountPropagation: %q (%s)", b.Propagation, field)
 	}
-	switch m.Consistency {
-	case "", mount.ConsistencyDefault, mount.ConsistencyFull, mount.ConsistencyCached, mount.ConsistencyDelegated:
-	default:
-		return apierr.Invalid("invalid Consistency: %q (%s)", m.Consistency, field)
-	}
 	return nil
 }
 

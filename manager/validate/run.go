@@ -28,6 +28,7 @@ func Run(r *runspec.Spec, spec *swarm.ServiceSpec) error {
 		validateMacAddress(r.MacAddress, spec),
 		validateExposed(r.ExposedPorts),
 		validateSecurityOpts(r.SecurityOpt, spec.TaskTemplate.ContainerSpec.Privileges),
+		validateBinds(r.Binds),
 		validateHooks("PostStart", r.PostStart),
 		validateHooks("PreStop", r.PreStop),
 		validateRunMaps(r, spec.TaskTemplate.ContainerSpec),
@@ -35,6 +36,15 @@ func Run(r *runspec.Spec, spec *swarm.ServiceSpec) error {
 	} {
 		if err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+func validateBinds(binds []runspec.Bind) error {
+	for i, b := range binds {
+		if !path.IsAbs(b.Target) && !isTemplate(b.Target) {
+			return apierr.RPCInvalid("invalid Run.Binds[%d].Target %q, expected the target of a bind mount", i, b.Target)
 		}
 	}
 	return nil

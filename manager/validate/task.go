@@ -41,9 +41,6 @@ func validateResources(r *swarm.ResourceRequirements) error {
 		if err := validateAmounts("Resources.Limits", l.NanoCPUs, l.MemoryBytes); err != nil {
 			return err
 		}
-		if l.Pids < -1 { // -1 is how compose files say that there is no limit
-			return apierr.RPCInvalid("invalid pids value %d: must be at least 0, or -1 for no limit (Resources.Limits.Pids)", l.Pids)
-		}
 	}
 	if r.Reservations == nil {
 		return nil

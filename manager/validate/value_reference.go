@@ -73,11 +73,8 @@ func (t fileTarget) check() error {
 			return apierr.RPCInvalid("ContainerSpec: invalid %s.File.%s %q: a number is expected", t.field, field, text)
 		}
 	}
-	switch {
-	case strings.HasSuffix(t.name, "/") || t.path() == "/" || strings.ContainsRune(t.name, 0):
+	if strings.HasSuffix(t.name, "/") || t.path() == "/" || strings.ContainsRune(t.name, 0) {
 		return apierr.RPCInvalid("ContainerSpec: invalid %s.File.Name %q: a file name is expected", t.field, t.name)
-	case t.mode > 0o777:
-		return apierr.RPCInvalid("ContainerSpec: invalid %s.File.Mode %#o: permissions up to 0777 are allowed", t.field, uint32(t.mode))
 	}
 	return nil
 }

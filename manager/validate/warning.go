@@ -2,6 +2,7 @@ package validate
 
 import (
 	"fmt"
+	"reflect"
 	"strings"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -28,6 +29,18 @@ func ServiceWarnings(spec *swarm.ServiceSpec) (warnings []string) {
 	if unusedSocketLabel(spec.TaskTemplate.ContainerSpec) {
 		ignored("the label %s has no effect: mount /var/run/docker.sock itself, not its directory", assignment.SocketLabel)
 	}
+	c := query.Deref(spec.TaskTemplate.ContainerSpec)
+	for i, line := range c.Hosts {
+		if len(strings.Fields(line)) < 2 {
+			ignored(`Hosts[%d] %q has no effect: use "IP NAME [ALIAS...]"`, i, line)
+		}
+	}
+	targets, _ := fileTargets(&c) // the spec is valid
+	for _, t := range targets {
+		if t.mode != t.mode.Perm() {
+			ignored("%s.File.Mode %#o is applied as %#o: write modes in octal, such as 0440", t.field, uint32(t.mode), uint32(t.mode.Perm()))
+		}
+	}
 	return warnings
 }
 
@@ -45,6 +58,7 @@ func SwarmWarnings(old, spec swarm.Spec) (warnings []string) {
 		name, reason string
 	}{
 		{spec.Dispatcher != old.Dispatcher, "Dispatcher.HeartbeatPeriod", "a node is down after 8 s without a heartbeat"},
+		{!reflect.DeepEqual(spec.TaskDefaults, old.TaskDefaults), "TaskDefaults.LogDriver", "set the log driver of each service, or log-driver in daemon.json"},
 		{spec.Raft.SnapshotInterval != old.Raft.SnapshotInterval, "Raft.SnapshotInterval", "snapshots follow the size of the log"},
 		{query.Deref(spec.Raft.KeepOldSnapshots) != query.Deref(old.Raft.KeepOldSnapshots), "Raft.KeepOldSnapshots", "use backups to keep earlier states"},
 		{spec.Raft.LogEntriesForSlowFollowers != old.Raft.LogEntriesForSlowFollowers, "Raft.LogEntriesForSlowFollowers", "slow followers receive a snapshot"},

@@ -179,7 +179,6 @@ func TestWhatCannotBeDoneIsRefused(t *testing.T) {
 		{"Healthcheck.StartInterval needs engine API 1.44 or later, this node's engine has 1.41", func(c *swarm.ContainerSpec) {
 			c.Healthcheck = &container.HealthConfig{StartInterval: 1}
 		}, "1.44"},
-		{"CreateMountpoint needs engine API 1.42", amount(mount.Mount{Type: mount.TypeBind, Source: "/a", Target: "/b", BindOptions: &mount.BindOptions{CreateMountpoint: true}}), "1.42"},
 		{"ReadOnlyNonRecursive needs engine API 1.44", amount(mount.Mount{Type: mount.TypeBind, Source: "/a", Target: "/b", BindOptions: &mount.BindOptions{ReadOnlyNonRecursive: true}}), "1.44"},
 		{"ReadOnlyForceRecursive needs engine API 1.44", amount(mount.Mount{Type: mount.TypeBind, Source: "/a", Target: "/b", BindOptions: &mount.BindOptions{ReadOnlyForceRecursive: true}}), "1.44"},
 		{"Subpath needs engine API 1.45", amount(mount.Mount{Type: mount.TypeVolume, Source: "v", Target: "/b", VolumeOptions: &mount.VolumeOptions{Subpath: "s"}}), "1.45"},

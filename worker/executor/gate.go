@@ -27,7 +27,6 @@ func gates() []gate {
 		{"Healthcheck.StartInterval", "1.44", func(c *swarm.ContainerSpec) bool {
 			return c.Healthcheck != nil && c.Healthcheck.StartInterval != 0
 		}},
-		{"Mounts.BindOptions.CreateMountpoint", "1.42", bind(func(o *mount.BindOptions) bool { return o.CreateMountpoint })},
 		{"Mounts.BindOptions.ReadOnlyNonRecursive", "1.44", bind(func(o *mount.BindOptions) bool { return o.ReadOnlyNonRecursive })},
 		{"Mounts.BindOptions.ReadOnlyForceRecursive", "1.44", bind(func(o *mount.BindOptions) bool { return o.ReadOnlyForceRecursive })},
 		{"Mounts.VolumeOptions.Subpath", "1.45", anyMount(func(m mount.Mount) bool {

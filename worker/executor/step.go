@@ -175,6 +175,7 @@ func (e *Executor) prepare(ctx context.Context, o order) (*engine.Container, err
 	if err := e.provideVolumes(ctx, o.task, spec.HostConfig.Mounts); err != nil {
 		return nil, err
 	}
+	createSources(o.task, spec.HostConfig)
 	attachment, err := e.attach(ctx, o.task)
 	if err != nil {
 		return nil, err

@@ -42,6 +42,7 @@ const maxExpanded = 4 << 20
 // fileRef is a secret or config that a task receives as a file.
 type fileRef struct {
 	secret   bool
+	archive  bool // it replaces the source of a bind mount
 	id, name string
 	target   string // as the spec has it
 	uid, gid string
@@ -76,13 +77,13 @@ func references(t assignment.Task) (list []fileRef, err error) {
 		if ref.File == nil {
 			return nil, apierr.Invalid("invalid secret reference %s: it has no target", ref.SecretName)
 		}
-		list = append(list, fileRef{true, ref.SecretID, ref.SecretName, ref.File.Name, ref.File.UID, ref.File.GID, ref.File.Mode})
+		list = append(list, fileRef{true, false, ref.SecretID, ref.SecretName, ref.File.Name, ref.File.UID, ref.File.GID, ref.File.Mode})
 	}
 	for _, ref := range c.Configs {
 		if ref.File == nil {
 			return nil, refused("config reference %s: credential specs are not available on this node", ref.ConfigName)
 		}
-		list = append(list, fileRef{false, ref.ConfigID, ref.ConfigName, ref.File.Name, ref.File.UID, ref.File.GID, ref.File.Mode})
+		list = append(list, fileRef{false, false, ref.ConfigID, ref.ConfigName, ref.File.Name, ref.File.UID, ref.File.GID, ref.File.Mode})
 	}
 	return list, nil
 }
@@ -103,6 +104,8 @@ func (e *Executor) deliver(o order, s engine.Spec) (engine.Spec, error) {
 	if e.cfg.Files == nil || e.cfg.Values == nil {
 		return s, refused("Secrets and Configs are not available on this node")
 	}
+	host := *s.HostConfig
+	refs, host.Mounts = placeArchives(o.task, refs, host.Mounts)
 	files := make([]file.File, len(refs))
 	x := payload{scope: scopeOf(o.task, o.host.node), refs: refs, env: s.Config.Env, value: e.value}
 	for i, ref := range refs {
@@ -114,8 +117,6 @@ func (e *Executor) deliver(o order, s engine.Spec) (engine.Spec, error) {
 	if err != nil {
 		return s, fmt.Errorf("write secrets and configs: %w", err)
 	}
-	host := *s.HostConfig
-	host.Mounts = append([]mount.Mount(nil), host.Mounts...)
 	for i, ref := range refs {
 		host.Mounts = append(host.Mounts, mount.Mount{
 			Type: mount.TypeBind, Source: paths[i], Target: ref.path(), ReadOnly: true,
@@ -166,7 +167,7 @@ func (x payload) file(ref fileRef) (f file.File, err error) {
 			return f, apierr.Invalid("invalid owner of %s %s: %q is not a number", ref.kind(), ref.name, *field)
 		}
 	}
-	f.Mode = ref.mode
+	f.Mode, f.Archive = ref.mode, ref.archive
 	return f, nil
 }
 

@@ -9,6 +9,7 @@ package file
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -22,6 +23,9 @@ type File struct {
 	Data     []byte // secret
 	UID, GID int
 	Mode     os.FileMode // permissions
+	// Archive means that Data is a tar archive. Its entry runspec.ArchiveRoot is the file,
+	// or a directory, and has its own owner and permissions.
+	Archive bool
 }
 
 // Store keeps the files of the tasks of a node, each below the task's id. It is
@@ -56,7 +60,12 @@ func (s *Store) Put(taskID string, files []File) ([]string, error) {
 	}
 	paths, err := write(dir, files)
 	if err == nil && s.selinux {
-		err = labelForContainers(paths)
+		err = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+			if err != nil || path == dir {
+				return err
+			}
+			return labelForContainers([]string{path})
+		})
 	}
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
@@ -70,7 +79,12 @@ func write(dir string, files []File) (paths []string, err error) {
 	}
 	for i, f := range files {
 		path := filepath.Join(dir, strconv.Itoa(i))
-		if err := writeOne(path, f); err != nil {
+		if f.Archive {
+			path, err = extract(path, f.Data)
+		} else {
+			err = writeOne(path, f)
+		}
+		if err != nil {
 			return nil, err
 		}
 		paths = append(paths, path)

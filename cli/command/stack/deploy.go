@@ -116,6 +116,13 @@ func postDeploy(ctx context.Context, s *command.Shell, d *deployFlags, name stri
 	}
 	request := stackspec.Deploy{Spec: spec, Plan: d.plan, Prune: d.prune, ResetReplicas: d.resetReplicas, Atomic: d.atomic, Timeout: d.wait.Timeout}
 	plan, err = api.DeployStack(ctx, name, request)
+	// An older manager names one unknown field at a time; services come first.
+	if unknownField(err, "Binds") {
+		var warnings []string
+		request.Spec, warnings = request.Spec.PlainBinds()
+		s.Warn(warnings)
+		plan, err = api.DeployStack(ctx, name, request)
+	}
 	if unknownField(err, "ExternalVolumes") { // a manager that does not track volumes cannot check them
 		request.Spec.ExternalVolumes = nil
 		plan, err = api.DeployStack(ctx, name, request)

@@ -43,6 +43,10 @@ func once(s *swarm.ServiceSpec) {
 	s.TaskTemplate.RestartPolicy = &swarm.RestartPolicy{Condition: swarm.RestartPolicyConditionNone}
 }
 
+func nowhere(s *swarm.ServiceSpec) {
+	s.TaskTemplate.Placement = &swarm.Placement{Constraints: []string{"node.labels.gpu==true"}}
+}
+
 func task(id string, slot int, node string, s taskstate.State, options ...func(*state.Task)) *state.Task {
 	t := statetest.Task(id, "db", slot, node, append([]func(*state.Task){statetest.Observed(s)}, options...)...)
 	if t.Revision == 1 {
@@ -85,7 +89,10 @@ func TestNext(t *testing.T) {
 		"before its update":                  {h, Anew, db(1), objs(outdated), true},
 		"before its update, for another one": {h, Instead, db(1), objs(outdated), false},
 		"after it":                           {h, Instead, db(1), objs(outdated, task("b", 2, "n1", taskstate.Running)), true},
-		"ended well, and is to run again":    {s, Anew, db(1), objs(task("a", 1, "n1", taskstate.Complete, leaving)), false},
+		"a one-shot that is to run again":    {s, Anew, db(1), objs(task("a", 1, "n1", taskstate.Complete, leaving)), true},
+		"no replicas":                        {h, Anew, db(0), nil, true},
+		"global, with an eligible node":      {h, Anew, db(0, statetest.Global), nil, false},
+		"global, without one":                {h, Anew, db(0, statetest.Global, nowhere), nil, true},
 		"ended well, and is to stay so":      {s, Anew, db(1, once), objs(task("a", 1, "n1", taskstate.Complete, leaving)), true},
 
 		"a job that runs":                     {c, Anew, job(three2), objs(task("a", 0, "n1", taskstate.Running, run(3))), false},
@@ -105,6 +112,15 @@ func TestNext(t *testing.T) {
 		if got := Next(v, web(test.condition), test.start, time.Time{}, now()); (got == nil) != test.want {
 			t.Errorf("%s: %+v, want it to let go: %v", name, got, test.want)
 		}
+	}
+}
+
+func TestServerThatExitedWithZeroIsWaitedFor(t *testing.T) {
+	v := statetest.View(append(db(1), task("a", 1, "n1", taskstate.Complete, statetest.Desired(taskstate.Shutdown)))...)
+	stopped := *v.Task("a")
+	stopped.CreatedAt = stopped.UpdatedAt.Add(-time.Hour)
+	if l := (look{view: v, on: v.Service("db")}); l.finished(&stopped) {
+		t.Error("a task that ran for an hour counts as a one-shot")
 	}
 }
 

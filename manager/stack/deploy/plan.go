@@ -60,6 +60,7 @@ func (p *StackPlan) act(kind state.Kind, name, action string) {
 func (p *StackPlan) run(v *state.View) error {
 	p.base, p.draft = v, state.NewDraft(v)
 	p.Changes, p.faults, p.Out = nil, nil, stackspec.Plan{Stack: p.stack}
+	p.gateBinds()
 	if err := p.removeServices(); err != nil {
 		return err
 	}
@@ -124,7 +125,7 @@ func (p *StackPlan) services() error {
 	list := make([]*next, 0, len(p.spec.Services))
 	for i := range p.spec.Services {
 		n := &next{wanted: &p.spec.Services[i]}
-		if err := p.compare(n); err != nil {
+		if err := p.takeOver(n); err != nil {
 			p.faults.add("service", n.wanted.Name, err)
 			continue
 		}
@@ -249,6 +250,7 @@ func (p *StackPlan) inherit(spec, old *swarm.ServiceSpec) {
 		c.Image = was.Image
 		keepPlatforms(&spec.TaskTemplate, old.TaskTemplate.Placement)
 	}
+	c.Mounts = keepSpelling(c.Mounts, query.Deref(was).Mounts)
 	spec.TaskTemplate.ContainerSpec = &c
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/runspec"
 	"shoal/api/stackspec"
 )
 
@@ -151,8 +152,12 @@ func fileTree(key, target, uid, gid string, mode uint32) tree {
 	return t
 }
 
-func (w *writer) mounts(all []mount.Mount) (out []tree) {
+func (w *writer) mounts(all []mount.Mount, run *runspec.Spec) (out []any) {
 	for _, m := range all {
+		if run != nil && m.Type == mount.TypeBind && slices.Contains(run.Binds, runspec.Bind{Target: m.Target}) {
+			out = append(out, shortBind(m))
+			continue
+		}
 		t := tree{{"type", string(m.Type)}}
 		source := m.Source
 		if m.Type == mount.TypeVolume && m.Source != "" || m.Type == mount.TypeCluster && !strings.HasPrefix(m.Source, "group:") {
@@ -182,6 +187,18 @@ func (w *writer) mounts(all []mount.Mount) (out []tree) {
 		out = append(out, t)
 	}
 	return out
+}
+
+// shortBind returns the short syntax, which creates a missing directory.
+func shortBind(m mount.Mount) string {
+	options := []string{"rw"}
+	if m.ReadOnly {
+		options[0] = "ro"
+	}
+	if b := m.BindOptions; b != nil && b.Propagation != "" {
+		options = append(options, string(b.Propagation))
+	}
+	return m.Source + ":" + m.Target + ":" + strings.Join(options, ",")
 }
 
 func bindTree(b *mount.BindOptions) tree {

@@ -51,6 +51,8 @@ func nodeOf(value any) (*yaml.Node, error) {
 		return v.node()
 	case []tree:
 		return sequence(v)
+	case []any:
+		return sequence(v)
 	case []string:
 		return sequence(v)
 	case map[string]string:

@@ -1,0 +1,84 @@
+package deploy
+
+import (
+	"path"
+	"slices"
+
+	"github.com/docker/docker/api/types/mount"
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/assignment"
+	"shoal/api/runspec"
+	"shoal/api/stackspec"
+	"shoal/manager/query"
+	"shoal/manager/validate"
+	"shoal/raftstore/state"
+)
+
+// gateBinds leaves out Run.Binds while a node cannot honor them. Compose files ask for
+// them implicitly, so they must not fail a deploy or keep tasks off older nodes.
+func (p *StackPlan) gateBinds() {
+	for s := range p.base.ServicesOfStack(p.stack) {
+		if len(query.Deref(p.base.RunOf(s)).Binds) > 0 {
+			return // an older node that joins later replaces no task
+		}
+	}
+	needed := assignment.RunCapabilities(&runspec.Spec{Binds: []runspec.Bind{{}}})[0]
+	supported := p.base.HasLevel(state.LevelCapabilities)
+	for n := range p.base.Nodes() {
+		supported = supported && (slices.Contains(n.Capabilities, needed) || n.Status.State != swarm.NodeStateReady)
+	}
+	if !supported {
+		p.spec, p.Out.Warnings = p.spec.PlainBinds()
+	}
+}
+
+// takeOver compares a service like compare, but keeps the tasks of one that was deployed
+// by Docker or an earlier release if the files only add what running tasks do not need.
+// The additions take effect with the next change of its tasks, replicas or placement.
+func (p *StackPlan) takeOver(n *next) error {
+	if err := p.compare(n); err != nil || n.action != stackspec.Recreate || p.back != nil {
+		return err
+	}
+	plain, had := *n.wanted, query.Deref(p.base.RunOf(n.old))
+	if progress, _ := query.Judge(p.base, n.old, p.now); len(had.Binds) == 0 && !p.archiveChanged(n.wanted) &&
+		(progress.Converged || progress.Running == progress.Desired) {
+		plain = stackspec.WithoutBinds(plain, stackspec.AllBinds)
+	}
+	if stack := p.base.Stack(p.stack); plain.Run != nil && len(had.ExposedPorts) == 0 && (stack == nil || n.old.CreatedAt.Before(stack.CreatedAt)) {
+		run := *plain.Run
+		run.ExposedPorts = nil // Docker ignores expose
+		plain.Run = validate.CanonicalRun(&run)
+	}
+	if plain.Run == n.wanted.Run {
+		return nil
+	}
+	kept := next{wanted: &plain}
+	if err := p.compare(&kept); err != nil {
+		return err
+	}
+	if was, is := &n.old.Spec, &kept.to.Spec; kept.action != stackspec.Recreate && state.SameJSON(was.Mode, is.Mode) && state.CompareSpecs(was, is) == state.DiffersNot {
+		*n = kept
+	}
+	return nil
+}
+
+// archiveChanged reports whether this deploy changes a file that is shipped for a service.
+func (p *StackPlan) archiveChanged(s *stackspec.Service) bool {
+	return slices.ContainsFunc(s.TaskTemplate.ContainerSpec.Secrets, func(ref *swarm.SecretReference) bool {
+		old, now := p.base.SecretByName(ref.SecretName), p.view().SecretByName(ref.SecretName)
+		return old != nil && old.Spec.Labels[stackspec.BindLabel] != "" && old.ID != now.ID
+	})
+}
+
+// keepSpelling gives mounts the paths that they had if those mean the same: Docker keeps
+// a trailing slash, and Compose removes it.
+func keepSpelling(mounts, old []mount.Mount) []mount.Mount {
+	mounts = slices.Clone(mounts)
+	for i := range min(len(mounts), len(old)) {
+		if m, was := &mounts[i], old[i]; path.Clean(m.Target) == path.Clean(was.Target) && path.Clean(m.Source) == path.Clean(was.Source) {
+			m.Source, m.Target = was.Source, was.Target
+		}
+	}
+	return mounts
+}
