@@ -82,7 +82,7 @@ func (s *scan) file(d document, dir string, env types.Mapping, extended bool) {
 			return
 		}
 		if err != nil {
-			s.syntax(src, err)
+			s.syntax(src, err, d.content)
 			return
 		}
 		if d.node != nil {
@@ -110,14 +110,30 @@ func (s *scan) fail(src *source, p path, line int, format string, args ...any) {
 }
 
 // syntax words an error of the YAML library.
-func (s *scan) syntax(src *source, err error) {
+func (s *scan) syntax(src *source, err error, content []byte) {
 	text := strings.TrimPrefix(err.Error(), "yaml: ")
 	line := 0
 	if m := regexp.MustCompile(`line (\d+)(?:, column \d+)?:? ?`).FindStringSubmatchIndex(text); m != nil {
 		line, _ = strconv.Atoi(text[m[2]:m[3]])
 		text = text[m[1]:]
 	}
-	s.fail(src, "", line, "invalid YAML: %s", strings.TrimSpace(text))
+	s.fail(src, "", line, "invalid YAML: %s", strings.TrimSpace(text)+pasteHint(content, line))
+}
+
+// pasteHint names what editors and web pages leave on the line of a syntax error or the one before.
+func pasteHint(content []byte, line int) string {
+	lines := strings.Split(string(content), "\n")
+	for n := min(line, len(lines)); n > 0 && n >= line-1; n-- {
+		switch text := lines[n-1]; {
+		case strings.HasPrefix(text, "```"):
+			return fmt.Sprintf("; remove the Markdown fence on line %d", n)
+		case strings.HasPrefix(strings.TrimLeft(text, " "), "\t"):
+			return fmt.Sprintf("; indent line %d with spaces, not tabs", n)
+		case strings.Contains(text, "\u00a0"):
+			return fmt.Sprintf("; replace the no-break space on line %d with a space", n)
+		}
+	}
+	return ""
 }
 
 // check holds a document against the specification.

@@ -195,3 +195,15 @@ func TestLocateMessagesOfManagers(t *testing.T) {
 		}
 	}
 }
+
+func TestSyntaxErrorsNameInvisibleCauses(t *testing.T) {
+	for file, want := range map[string]string{
+		"```yaml\n" + appService + "```\n":                    "Markdown fence on line 1",
+		"services:\n\tapp: {image: a}\n":                      "indent line 2 with spaces",
+		"services:\n  app:\n    image:\u00a0a\n    user: b\n": "no-break space on line 3",
+	} {
+		if _, err := Load(t.Context(), Options{Dir: write(t, map[string]string{"compose.yaml": file}), Stack: "s"}); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}

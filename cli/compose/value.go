@@ -148,7 +148,7 @@ func (r *reader) scalar(n *yaml.Node, p path) any {
 	}
 	var v any
 	if err := plain.Decode(&v); err != nil {
-		r.syntax(r.source, err)
+		r.syntax(r.source, err, nil)
 		r.failed = true
 		return nil
 	}

@@ -66,9 +66,9 @@ func TestJudge(t *testing.T) {
 		}, after: time.Minute, want: "waits", message: "1 of 2 tasks running; no such device"},
 		{name: "the next one is on its way", tasks: []*state.Task{
 			task(1, "n1"), task(2, "dead", ended(taskstate.Failed, "no such device")),
-			task(2, "n1", quick(4, taskstate.Preparing), func(t *state.Task) { t.Status.Err = "" }),
+			task(2, "n1", quick(5, taskstate.Preparing), func(t *state.Task) { t.Status.Err = "" }),
 		}, want: "failed", message: "keep failing: no such device"},
-		{name: "one crashes all the time", tasks: []*state.Task{task(1, "n1"), task(2, "n1", quick(4, taskstate.Ready))}, want: "failed", message: "keep failing: no route to db"},
+		{name: "one crashes all the time", tasks: []*state.Task{task(1, "n1"), task(2, "n1", quick(5, taskstate.Ready))}, want: "failed", message: "keep failing: no route to db"},
 		{name: "one crashed, and runs", tasks: []*state.Task{task(1, "n1"), task(2, "n1", quick(4, taskstate.Running))}, after: time.Minute, want: "converged"},
 		{name: "one is let be", tasks: []*state.Task{task(1, "n1"), task(2, "n1", ended(taskstate.Failed, "exit 1"))}, after: 3 * time.Second, want: "failed", message: "exit 1"},
 		{name: "one was let be a moment ago", tasks: []*state.Task{task(1, "n1"), task(2, "n1", ended(taskstate.Failed, "exit 1"))}, after: time.Second, want: "waits"},

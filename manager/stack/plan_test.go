@@ -40,7 +40,7 @@ func app(s state.Stack, web func(*state.Task)) *statetest.Store {
 func healthy(*state.Task) {}
 
 func crashing(t *state.Task) {
-	t.Status.State, t.Status.Err, t.Restarts.Quick = taskstate.Ready, "exit 1", converge.MaxQuickRestarts
+	t.Status.State, t.Status.Err, t.Restarts.Quick = taskstate.Ready, "exit 1", converge.MaxQuickRestarts+1
 }
 
 func starting(t *state.Task) { t.Status.State, t.Status.Err = taskstate.Starting, "waits for its disk" }
