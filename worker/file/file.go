@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -57,6 +58,11 @@ func (s *Store) Put(taskID string, files []File) ([]string, error) {
 	}
 	if err := os.RemoveAll(dir); err != nil {
 		return nil, err
+	}
+	if slices.ContainsFunc(files, func(f File) bool { return f.Archive }) {
+		if err := s.allowExec(); err != nil {
+			return nil, err
+		}
 	}
 	paths, err := write(dir, files)
 	if err == nil && s.selinux {

@@ -57,6 +57,19 @@ func (s *Store) mount() error {
 	return fmt.Errorf("mount a tmpfs for secrets and configs on %s (the daemon must be root): %w", s.dir, err)
 }
 
+// allowExec clears noexec, which containers inherit: the copy of a bind mount can hold
+// an entrypoint script. Only root can enter the directory on the host.
+func (s *Store) allowExec() error {
+	mounted, err := isMount(s.dir)
+	if err != nil || !mounted {
+		return err
+	}
+	if err := unix.Mount("", s.dir, "", unix.MS_REMOUNT|unix.MS_BIND|unix.MS_NOSUID|unix.MS_NODEV, ""); err != nil {
+		return fmt.Errorf("remount %s: %w", s.dir, err)
+	}
+	return nil
+}
+
 // Close removes all files, and the tmpfs.
 func (s *Store) Close() error {
 	s.mu.Lock()
