@@ -31,6 +31,8 @@ func app(s state.Stack, web func(*state.Task)) *statetest.Store {
 		if name == "app_web" {
 			svc.DependsOn = []api.Dependency{{Service: "app_db", Condition: api.Started}}
 			web(task)
+		} else {
+			task.Restarts.Count = converge.MaxQuickRestarts // web is not excused by a db that has just started
 		}
 		store.Put(svc, r, task)
 	}
