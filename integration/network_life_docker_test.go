@@ -145,7 +145,7 @@ func networkRefusals(t *testing.T, s *site) {
 		{[]string{"network", "create", "-d", "overlay", "--subnet", "10.77.0.0/31", "tiny"}, "10.77.0.0/31"},
 		{[]string{"network", "create", "-d", "overlay", "--subnet", "10.252.9.0/24", "mesh"}, "mesh"},
 		{[]string{"network", "create", "-d", "overlay", "--ingress", "second"}, "ingress"},
-		{[]string{"network", "create", "-d", "overlay", "--opt", "colour=red", "opted"}, "colour"},
+		{[]string{"network", "create", "-d", "overlay", "--opt", "encrypted=red", "opted"}, "encrypted"},
 		{[]string{"network", "rm", "front"}, "in use by"},
 		{[]string{"network", "rm", "nobody"}, "not found"},
 		{[]string{"service", "create", "--name", "lost", "--network", "nobody", image}, "not found"},

@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/runspec"
@@ -81,6 +82,25 @@ type TaskNetwork struct {
 	NetworkID string         `json:"networkID"`
 	Ingress   bool           `json:"ingress,omitempty"`
 	Addrs     []netip.Prefix `json:"addrs,omitempty"` // with the length of their subnets
+	// Local is set for a network that is not an overlay. It is not part of the fabric,
+	// and Addrs has only static addresses.
+	Local *LocalNetwork `json:"local,omitempty"`
+}
+
+// LocalNetwork is a network that each node creates for itself, such as a macvlan.
+type LocalNetwork struct {
+	Name       string               `json:"name"`
+	Driver     string               `json:"driver"`
+	ConfigFrom string               `json:"configFrom,omitempty"` // a config-only network of the engine; it excludes the fields below
+	Internal   bool                 `json:"internal,omitempty"`
+	IPv6       bool                 `json:"ipv6,omitempty"`
+	Options    map[string]string    `json:"options,omitempty"`
+	Pools      []network.IPAMConfig `json:"pools,omitempty"`
+}
+
+// HasHostPorts reports whether the engine publishes ports of the task. s may be nil.
+func (s *Spec) HasHostPorts() bool {
+	return s != nil && len(s.HostPorts)+len(s.Run.BoundPorts()) > 0
 }
 
 // Spec is what all tasks of one revision of a service share. It is sent once

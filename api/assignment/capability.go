@@ -12,11 +12,15 @@ import (
 // through its own DNS servers. Workers without it use those of the host.
 const CapabilityCustomDNS = "custom-dns"
 
+// CapabilityLocalNetworks means that a task can join a LocalNetwork, and overlays
+// or the routing mesh while it is on the engine's default bridge.
+const CapabilityLocalNetworks = "local-networks"
+
 // Capabilities returns what a worker of this version reports in Hello. A capability
 // is a part of a task's spec that earlier workers silently ignore. Names are stored
 // and compared across versions, so they never change.
 func Capabilities() []string {
-	names := []string{CapabilityCustomDNS, CapabilityReadOnlySocket}
+	names := []string{CapabilityCustomDNS, CapabilityReadOnlySocket, CapabilityLocalNetworks}
 	for _, f := range gatedRunFields() {
 		names = append(names, f.Path)
 	}

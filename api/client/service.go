@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"github.com/distribution/reference"
+	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/registry"
 	"github.com/docker/docker/api/types/swarm"
 
@@ -26,6 +28,48 @@ func (c *Client) InspectService(ctx context.Context, ref string, o swarm.Service
 	}
 	service.Service = base // decoding skips the embedded specs, which the extended ones shadow
 	return service, raw, nil
+}
+
+// ListServices returns services with their extended specs.
+func (c *Client) ListServices(ctx context.Context, o swarm.ServiceListOptions) ([]api.Service, error) {
+	query := url.Values{}
+	if o.Status {
+		query.Set("status", "true")
+	}
+	services, err := list[api.Service](ctx, c, "/services", query, o.Filters)
+	for i, s := range services { // decoding skips the embedded specs, which the extended ones shadow
+		services[i].Service.Spec = s.Spec.ServiceSpec
+		if s.PreviousSpec != nil {
+			services[i].Service.PreviousSpec = &s.PreviousSpec.ServiceSpec
+		}
+	}
+	return services, err
+}
+
+// ListTasks returns tasks with their extended specs.
+func (c *Client) ListTasks(ctx context.Context, o swarm.TaskListOptions) ([]api.Task, error) {
+	tasks, err := list[api.Task](ctx, c, "/tasks", url.Values{}, o.Filters)
+	for i, t := range tasks {
+		tasks[i].Task.Spec = t.Spec.TaskSpec
+	}
+	return tasks, err
+}
+
+// list reads one of Docker's lists. As in Docker's client, its size is not limited.
+func list[T any](ctx context.Context, c *Client, path string, query url.Values, filter filters.Args) (items []T, err error) {
+	if filter.Len() > 0 {
+		text, _ := filters.ToJSON(filter) // maps of strings always encode
+		query.Set("filters", text)
+	}
+	resp, err := c.do(ctx, http.MethodGet, strings.TrimSuffix(path+"?"+query.Encode(), "?"), nil, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	if err := json.NewDecoder(resp.Body).Decode(&items); err != nil {
+		return nil, fmt.Errorf("decode response from %s: %w", path, err)
+	}
+	return items, nil
 }
 
 // CreateService creates a service. It adds :latest to an untagged image, but does

@@ -25,6 +25,13 @@ type Spec struct {
 	MacAddress   string   `json:",omitempty"`
 	ExposedPorts []string `json:",omitempty"` // "80/tcp"
 
+	// Ports are published on one address of the task's node. They are not in the
+	// EndpointSpec, where a client or node that knows no addresses would publish
+	// them on all of them.
+	Ports []Port `json:",omitempty" level:"2"`
+	// Addresses are the static addresses of the service's only task.
+	Addresses []Address `json:",omitempty" level:"2"`
+
 	Privileged      bool              `json:",omitempty"`
 	SecurityOpt     []string          `json:",omitempty"` // systempaths=unconfined too, as docker run takes it
 	PublishAllPorts bool              `json:",omitempty"`

@@ -3,12 +3,15 @@ package adopt
 import (
 	"cmp"
 	"maps"
+	"net/netip"
 	"slices"
 	"strconv"
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/runspec"
 )
 
 // networks are those of the container, by name.
@@ -35,7 +38,7 @@ func (a *adoption) networks() (out []swarm.NetworkAttachmentConfig) {
 			n.Aliases = append(n.Aliases, a.key) // the last one, as in Docker
 		}
 		if i := endpoint.IPAMConfig; i != nil && cmp.Or(i.IPv4Address, i.IPv6Address) != "" {
-			a.note("static address %s on network %s is omitted: the cluster assigns addresses, so connect by service name", cmp.Or(i.IPv4Address, i.IPv6Address), name)
+			a.note("static address %s on network %s is omitted: connect by service name, or add ipv4_address and the network's subnet to the file", cmp.Or(i.IPv4Address, i.IPv6Address), name)
 		}
 		out = append(out, n)
 	}
@@ -48,7 +51,7 @@ func (a *adoption) ownName(alias string) bool {
 	return "/"+alias == a.container.Name || alias == id || len(id) > 12 && alias == id[:12]
 }
 
-func (a *adoption) ports() (out []swarm.PortConfig) {
+func (a *adoption) ports() (out []swarm.PortConfig, bound []runspec.Port) {
 	for port, bindings := range a.container.HostConfig.PortBindings {
 		for _, b := range bindings {
 			published, err := strconv.ParseUint(cmp.Or(b.HostPort, "0"), 10, 16)
@@ -56,14 +59,13 @@ func (a *adoption) ports() (out []swarm.PortConfig) {
 				a.refuse("published port %q is not a number", b.HostPort)
 				continue
 			}
-			if b.HostIP != "" && b.HostIP != "0.0.0.0" && b.HostIP != "::" {
-				a.note("port %s was published on %s only and will be published on all addresses of all nodes; remove it if it must stay private", b.HostPort, b.HostIP)
-			}
 			p := swarm.PortConfig{
 				Protocol: swarm.PortConfigProtocol(port.Proto()), TargetPort: uint32(port.Int()), //nolint:gosec // a port
 				PublishedPort: uint32(published), PublishMode: swarm.PortConfigPublishModeIngress,
 			}
-			if !slices.Contains(out, p) { // one for each family
+			if ip, err := netip.ParseAddr(b.HostIP); err == nil && !ip.IsUnspecified() {
+				bound = append(bound, runspec.Port{HostIP: ip, PublishedPort: p.PublishedPort, TargetPort: p.TargetPort, Protocol: p.Protocol})
+			} else if !slices.Contains(out, p) { // one for each family
 				out = append(out, p)
 			}
 		}
@@ -71,7 +73,8 @@ func (a *adoption) ports() (out []swarm.PortConfig) {
 	slices.SortFunc(out, func(a, b swarm.PortConfig) int {
 		return cmp.Or(cmp.Compare(a.PublishedPort, b.PublishedPort), cmp.Compare(a.TargetPort, b.TargetPort), cmp.Compare(a.Protocol, b.Protocol))
 	})
-	return out
+	slices.SortFunc(bound, runspec.Port.Compare)
+	return out, bound
 }
 
 // mounts are those of the container. What an engine has of its own holds the

@@ -55,10 +55,12 @@ func (a *adoption) service(replicas int) stackspec.Service {
 		s.TaskTemplate.Placement = &swarm.Placement{Constraints: []string{"node.hostname==" + host}}
 		a.note("constrained to node %s, which holds its data", host)
 	}
-	if ports := a.ports(); len(ports) > 0 {
+	ports, bound := a.ports()
+	if len(ports) > 0 {
 		s.EndpointSpec = &swarm.EndpointSpec{Ports: ports}
 	}
-	if run := a.run(); !reflect.ValueOf(run).IsZero() {
+	run := a.run()
+	if run.Ports = bound; !reflect.ValueOf(run).IsZero() {
 		s.Run = &run
 	}
 	s.DependsOn = a.dependencies()

@@ -11,7 +11,9 @@ import (
 	"github.com/docker/cli/opts"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/client"
+	"shoal/api/runspec"
 	"shoal/cli/format"
 )
 
@@ -75,19 +77,24 @@ func (l *ListFlags) table() bool {
 }
 
 // PrintTasks prints tasks as service ps and node ps do.
-func (s *Shell) PrintTasks(ctx context.Context, api *client.Client, tasks []swarm.Task, l *ListFlags) error {
+func (s *Shell) PrintTasks(ctx context.Context, apiClient *client.Client, tasks []api.Task, l *ListFlags) error {
 	v := format.TaskView{
 		Trunc: !l.NoTrunc && !l.Quiet, Indent: l.table(), Now: time.Now(),
 		Service: func(id string) string { return id }, Node: func(id string) string { return id },
 	}
 	if !l.NoResolve && !l.Quiet {
-		services, nodes, err := names(ctx, api)
+		services, nodes, err := names(ctx, apiClient)
 		if err != nil {
 			return err
 		}
 		v.Service, v.Node = nameOr(services), nameOr(nodes)
 	}
-	return format.Write(s.Out, format.Tasks(), l.Format, l.Quiet, format.TaskRows(tasks, v))
+	plain := make([]swarm.Task, len(tasks))
+	v.Bound = map[string][]runspec.Port{}
+	for i, t := range tasks {
+		plain[i], v.Bound[t.ID] = t.Task, t.Spec.Run.BoundPorts()
+	}
+	return format.Write(s.Out, format.Tasks(), l.Format, l.Quiet, format.TaskRows(plain, v))
 }
 
 func nameOr(names map[string]string) func(string) string {

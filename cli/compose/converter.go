@@ -32,6 +32,7 @@ type converter struct {
 	external     External
 	volumeLabels map[string]map[string]string   // by volume key: the mount labels from x-volume
 	awaited      map[string]bool                // services that others wait for to complete
+	portCount    uint64                         // of all services so far, with ranges expanded
 	read         int                            // bytes of variables
 	linked       map[string]map[string][]string // service, network: names by which others link to it
 }
@@ -160,6 +161,7 @@ func (c *converter) service(key string, s types.ServiceConfig) stackspec.Service
 	if labels[stackspec.ImageLabel] == "" { // a file that was written has it, if the image is pinned
 		labels[stackspec.ImageLabel] = image
 	}
+	endpoint, bound := c.endpoint(p, deploy.EndpointMode, c.ports(p, s))
 	out := stackspec.Service{ServiceSpec: swarm.ServiceSpec{
 		Annotations: swarm.Annotations{Name: c.scope(key, ""), Labels: labels},
 		TaskTemplate: swarm.TaskSpec{
@@ -170,12 +172,12 @@ func (c *converter) service(key string, s types.ServiceConfig) stackspec.Service
 			Placement:     c.placement(p, deploy.Placement),
 			Networks:      c.attachments(p, key, s),
 		},
-		EndpointSpec:   c.endpoint(p, deploy.EndpointMode, c.ports(p, s)),
+		EndpointSpec:   endpoint,
 		Mode:           c.mode(p, s, deploy),
 		UpdateConfig:   c.updates(p.next("deploy", "update_config"), deploy.UpdateConfig, "pause", "continue", "rollback"),
 		RollbackConfig: c.updates(p.next("deploy", "rollback_config"), deploy.RollbackConfig, "pause", "continue"),
 	}}
-	out.Run = c.run(p, s, deploy)
+	out.Run = c.run(p, s, deploy, bound)
 	out.Settings = c.settings(p, s)
 	c.job(p, s, deploy, &out)
 	c.autoscale(p, s, deploy, &out)

@@ -18,8 +18,9 @@ import (
 
 // run is what Docker's service spec has no field for; nil: the file asks for
 // nothing of that.
-func (c *converter) run(p path, s types.ServiceConfig, d *types.DeployConfig) *runspec.Spec {
+func (c *converter) run(p path, s types.ServiceConfig, d *types.DeployConfig, bound []runspec.Port) *runspec.Spec {
 	r := &runspec.Spec{
+		Ports: bound, Addresses: c.addresses(p, s),
 		Pull: c.pull(p, s), Platform: s.Platform, Domainname: s.DomainName, MacAddress: s.MacAddress,
 		Privileged: s.Privileged, Runtime: s.Runtime, Annotations: s.Annotations, StorageOpt: s.StorageOpt, ShmSize: int64(s.ShmSize),
 		IpcMode: container.IpcMode(s.Ipc), PidMode: container.PidMode(s.Pid), UTSMode: container.UTSMode(s.Uts),

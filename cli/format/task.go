@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/runspec"
 )
 
 // TaskRow is a line of `service ps` and `node ps`.
@@ -32,6 +34,8 @@ type TaskView struct {
 	Now    time.Time
 	// Service and Node give names for IDs.
 	Service, Node func(id string) string
+	// Bound are the ports that are published on one address, by task ID.
+	Bound map[string][]runspec.Port
 }
 
 // TaskRows makes rows in natural order of their names, the newest task of a
@@ -85,7 +89,7 @@ func (v TaskView) row(t swarm.Task) TaskRow {
 	r.Error = Quote(text)
 	var published []string
 	for _, p := range t.Status.PortStatus.Ports {
-		published = append(published, fmt.Sprintf("*:%d->%d/%s", p.PublishedPort, p.TargetPort, p.Protocol))
+		published = append(published, hostPort(p, v.Bound[t.ID])...)
 	}
 	r.Ports = strings.Join(published, ",")
 	return r

@@ -122,10 +122,16 @@ type giver struct {
 	view  *state.View
 	addrs map[netip.Addr]bool
 	ports map[string][]owner // by state.PortKey
+	// reserved are static addresses that the view does not show yet.
+	reserved map[netip.Addr]bool
+	static   map[netip.Addr]string // the task that was given each static address
 }
 
 func newGiver(v *state.View) *giver {
-	return &giver{view: v, addrs: map[netip.Addr]bool{}, ports: map[string][]owner{}}
+	return &giver{
+		view: v, addrs: map[netip.Addr]bool{}, ports: map[string][]owner{},
+		reserved: map[netip.Addr]bool{}, static: map[netip.Addr]string{},
+	}
 }
 
 // How many free addresses to compare in search of the least recently released.
@@ -161,7 +167,7 @@ func (g *giver) free(family []space, start uint64) iter.Seq[netip.Prefix] {
 		for _, s := range family {
 			for i := range s.size {
 				a := s.at((start + i) & (s.size - 1))
-				if !s.special(a) && !g.addrs[a] && !g.view.AddrUsed(a) && !yield(netip.PrefixFrom(a, s.pool.Subnet.Bits())) {
+				if !s.special(a) && !g.addrs[a] && !g.reserved[a] && !g.view.AddrUsed(a) && !yield(netip.PrefixFrom(a, s.pool.Subnet.Bits())) {
 					return
 				}
 			}

@@ -2,7 +2,7 @@
 // published ports, and nodes their place in the mesh.
 //
 // It owns Task.Networks and the step from New to Pending, Service.Endpoint,
-// Node.MeshIndex and Node.Mesh. What is taken is read from the indexes of the
+// Service.StaticAddrs, Node.MeshIndex and Node.Mesh. What is taken is read from the indexes of the
 // state, so there is no second list that could differ from it: nothing leaks,
 // and any leader goes on where the last one was.
 //

@@ -3,10 +3,12 @@ package allocator
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/runspec"
 	"shoal/raftstore/state"
 )
 
@@ -15,19 +17,47 @@ import (
 // keeps what the spec still asks for. An error says what is taken, by whom, or
 // what is used up.
 func Endpoint(v *state.View, s *state.Service) (swarm.Endpoint, error) {
-	return newGiver(v).endpoint(s)
+	next := *s
+	if err := Assign(v, &next, v.RunOf(s), nil); err != nil {
+		return swarm.Endpoint{}, err
+	}
+	return next.Endpoint, nil
 }
 
-func (g *giver) endpoint(s *state.Service) (e swarm.Endpoint, err error) {
+// Assign sets the endpoint and the static addresses of s, a copy, for its spec and
+// run. No new virtual IP is one of avoid.
+func Assign(v *state.View, s *state.Service, run *runspec.Spec, avoid []netip.Addr) error {
+	g := newGiver(v)
+	for _, a := range avoid {
+		g.reserved[a] = true
+	}
+	return g.assign(s, run)
+}
+
+func (g *giver) assign(s *state.Service, run *runspec.Spec) (err error) {
+	if s.StaticAddrs, err = g.reserve(s, run.StaticAddresses()); err != nil {
+		return err
+	}
+	s.Endpoint, err = g.endpoint(s, run.BoundPorts())
+	return err
+}
+
+func (g *giver) endpoint(s *state.Service, bound []runspec.Port) (e swarm.Endpoint, err error) {
 	spec := swarm.EndpointSpec{Mode: swarm.ResolutionModeVIP}
 	if s.Spec.EndpointSpec != nil {
 		spec = *s.Spec.EndpointSpec
 	}
-	if len(spec.Ports) == 0 && len(state.OverlaysOf(&s.Spec)) == 0 {
+	ports := slices.Clone(spec.Ports)
+	for _, p := range bound { // so that no service gets their numbers on the routing mesh
+		if c := p.Config(); !slices.Contains(ports, c) {
+			ports = append(ports, c)
+		}
+	}
+	if len(ports) == 0 && len(state.OverlaysOf(&s.Spec)) == 0 {
 		return swarm.Endpoint{}, nil // as in Docker Swarm
 	}
 	e.Spec = spec
-	if e.Ports, err = g.published(s, spec.Ports); err != nil {
+	if e.Ports, err = g.published(s, ports); err != nil {
 		return swarm.Endpoint{}, err
 	}
 	if spec.Mode != swarm.ResolutionModeDNSRR {
@@ -117,7 +147,7 @@ func held(s *state.Service, networkID string, family []space) (netip.Prefix, boo
 		}
 		a, err := netip.ParsePrefix(vip.Addr)
 		for _, space := range family {
-			if err == nil && space.has(a.Addr()) {
+			if err == nil && space.has(a.Addr()) && !slices.Contains(s.StaticAddrs, a.Addr()) {
 				return a, true
 			}
 		}

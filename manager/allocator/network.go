@@ -3,6 +3,7 @@ package allocator
 import (
 	"cmp"
 	"maps"
+	"net/netip"
 	"slices"
 	"strconv"
 
@@ -14,8 +15,7 @@ import (
 	"shoal/raftstore/state"
 )
 
-// Options of the driver that a network may have. All others are refused by
-// name: nothing would come of them.
+// Options of the driver that a network may have. Others have no effect.
 const (
 	OptionEncrypted = "encrypted"
 	OptionMTU       = "com.docker.network.driver.mtu"
@@ -46,11 +46,57 @@ func CheckNetwork(r *network.CreateRequest) error {
 	if err := checkKind(r); err != nil {
 		return err
 	}
+	if isNodeLocal(r.Driver) {
+		return checkLocal(r)
+	}
 	if _, err := readOptions(r); err != nil {
 		return err
 	}
 	_, err := readPools(r)
 	return err
+}
+
+// NetworkWarnings names what has no effect in r, from which n was made, and what
+// may surprise its user.
+func NetworkWarnings(n *state.Network, r *network.CreateRequest, hosts []HostNetwork) (warnings []string) {
+	if n.NodeLocal {
+		warnings = localWarnings(r)
+	} else {
+		warnings = overlayWarnings(n, r)
+	}
+	if r.IPAM != nil {
+		for _, key := range slices.Sorted(maps.Keys(r.IPAM.Options)) {
+			if key != optionSerial {
+				warnings = append(warnings, "IPAM option "+key+" has no effect: the default IPAM driver has no options")
+			}
+		}
+	}
+	for i, w := range warnings {
+		warnings[i] = "network " + r.Name + ": " + w
+	}
+	if overlap := OverlapWarning(n, hosts); overlap != "" {
+		warnings = append(warnings, overlap)
+	}
+	return warnings
+}
+
+func overlayWarnings(n *state.Network, r *network.CreateRequest) (warnings []string) {
+	for _, key := range slices.Sorted(maps.Keys(r.Options)) {
+		if key != OptionEncrypted && key != OptionMTU && key != OptionVNI {
+			warnings = append(warnings, "option "+key+" has no effect: overlay networks use "+OptionEncrypted+", "+OptionMTU+" and "+OptionVNI)
+		}
+	}
+	for _, c := range requestedPools(r) {
+		subnet, _ := netip.ParsePrefix(c.Subnet) // checked by readPools
+		switch {
+		case slices.ContainsFunc(n.Pools, func(p state.Pool) bool { return p.Subnet == subnet }):
+		case subnet.Addr().Is6() && !n.Spec.IPv6Enabled:
+			warnings = append(warnings, "subnet "+c.Subnet+" has no effect without EnableIPv6 (--ipv6, enable_ipv6)")
+		default:
+			warnings = append(warnings, "subnet "+c.Subnet+" has no effect: a network uses only its first subnet of each family")
+		}
+	}
+	return warnings
 }
 
 // NewNetwork makes the network that r asks for: its number and its subnets are
@@ -59,6 +105,9 @@ func CheckNetwork(r *network.CreateRequest) error {
 func NewNetwork(v *state.View, id string, r *network.CreateRequest, hosts ...HostNetwork) (*state.Network, error) {
 	if err := checkKind(r); err != nil {
 		return nil, err
+	}
+	if isNodeLocal(r.Driver) {
+		return newLocalNetwork(id, r)
 	}
 	o, err := readOptions(r)
 	if err != nil {
@@ -86,7 +135,7 @@ func NewNetwork(v *state.View, id string, r *network.CreateRequest, hosts ...Hos
 func spec(r *network.CreateRequest) swarm.NetworkSpec {
 	s := swarm.NetworkSpec{
 		Annotations:         swarm.Annotations{Name: r.Name, Labels: maps.Clone(r.Labels)},
-		DriverConfiguration: &swarm.Driver{Name: "overlay", Options: maps.Clone(r.Options)},
+		DriverConfiguration: &swarm.Driver{Name: cmp.Or(r.Driver, "overlay"), Options: maps.Clone(r.Options)},
 		IPv6Enabled:         enabled(r.EnableIPv6, false), Internal: r.Internal, Attachable: r.Attachable, Ingress: r.Ingress,
 		Scope: "swarm",
 	}
@@ -124,15 +173,15 @@ func enabled(p *bool, otherwise bool) bool {
 func checkKind(r *network.CreateRequest) error {
 	switch {
 	case r.ConfigOnly:
-		return apierr.Unsupported("ConfigOnly (--config-only)", "set the options on the overlay network itself")
-	case r.ConfigFrom != nil && r.ConfigFrom.Network != "":
-		return apierr.Unsupported("ConfigFrom (--config-from)", "set the options on the overlay network itself")
+		return apierr.Unsupported("ConfigOnly (--config-only)", "create it on each node, through that node's socket")
+	case configFrom(r) != "" && !isNodeLocal(r.Driver):
+		return apierr.Unsupported("ConfigFrom (--config-from)", "set the options on the overlay network itself, or use the bridge, macvlan or ipvlan driver")
 	case r.Ingress && cmp.Or(r.Driver, "overlay") != "overlay":
 		return errdefs.ErrNotImplemented.WithMessage("rpc error: code = Unimplemented desc = only overlay driver is currently supported for ingress network")
-	case cmp.Or(r.Driver, "overlay") != "overlay":
-		return apierr.Unsupported("Driver "+r.Driver+" with scope swarm", "cluster networks use the overlay driver")
+	case cmp.Or(r.Driver, "overlay") != "overlay" && !isNodeLocal(r.Driver):
+		return apierr.Unsupported("Driver "+r.Driver+" with scope swarm", "use overlay, bridge, macvlan or ipvlan")
 	case r.Scope != "" && r.Scope != "swarm" && r.Scope != "global":
-		return apierr.Invalid("invalid Scope: %q, networks with driver overlay have scope swarm", r.Scope)
+		return apierr.Invalid("invalid Scope: %q, cluster networks have scope swarm", r.Scope)
 	case r.Ingress && r.Attachable:
 		return errdefs.ErrInvalidArgument.WithMessage("rpc error: code = InvalidArgument desc = ingress network cannot be attachable")
 	case !enabled(r.EnableIPv4, true):
@@ -141,11 +190,6 @@ func checkKind(r *network.CreateRequest) error {
 		return nil
 	case cmp.Or(r.IPAM.Driver, "default") != "default":
 		return apierr.Unsupported("IPAM.Driver "+r.IPAM.Driver, "managers allocate addresses, so omit it")
-	}
-	for _, key := range slices.Sorted(maps.Keys(r.IPAM.Options)) {
-		if key != optionSerial {
-			return apierr.Unsupported("IPAM.Options "+key, "the default IPAM driver has no options, so omit it")
-		}
 	}
 	return nil
 }
@@ -181,8 +225,6 @@ func readOptions(r *network.CreateRequest) (o options, err error) {
 				return o, apierr.Invalid("invalid option %s: %q, must be one number from 1 to %d; %d is reserved for the routing mesh", key, value, lastVNI, meshVNI)
 			}
 			o.vni = uint32(n)
-		default:
-			return o, apierr.Unsupported("Options "+key, "supported options are "+OptionEncrypted+", "+OptionMTU+" and "+OptionVNI)
 		}
 	}
 	if o.encrypted && r.Ingress {

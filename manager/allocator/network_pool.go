@@ -42,11 +42,8 @@ func readPools(r *network.CreateRequest) (pools []state.Pool, err error) {
 			return nil, err
 		}
 		family := p.Subnet.Addr().Is6()
-		if family && !enabled(r.EnableIPv6, false) {
-			return nil, apierr.Invalid("subnet %s: the network has no IPv6, set EnableIPv6 (--ipv6)", p.Subnet)
-		}
-		if slices.ContainsFunc(pools, func(o state.Pool) bool { return o.Subnet.Addr().Is6() == family }) {
-			return nil, apierr.Unsupported("a second subnet of one family, "+p.Subnet.String(), "a network has one IPv4 and one IPv6 subnet: use a larger subnet, or create two networks")
+		if family && !enabled(r.EnableIPv6, false) || slices.ContainsFunc(pools, func(o state.Pool) bool { return o.Subnet.Addr().Is6() == family }) {
+			continue // see overlayWarnings
 		}
 		pools = append(pools, p)
 	}

@@ -158,30 +158,23 @@ func TestNewNetworkRefuses(t *testing.T) {
 		"gateway of another kind": {ipam(network.IPAMConfig{Subnet: "10.4.0.0/24", Gateway: "fd00::1"}), "parent subnet is an IPv4 block"},
 		"auxiliary outside":       {ipam(network.IPAMConfig{Subnet: "10.4.0.0/24", AuxAddress: map[string]string{"r": "10.5.0.1"}}), "invalid auxiliary address r"},
 		"auxiliary is gateway":    {ipam(network.IPAMConfig{Subnet: "10.4.0.0/24", Gateway: "10.4.0.9", AuxAddress: map[string]string{"r": "10.4.0.9"}}), "it is the gateway of subnet"},
-		"two of a family":         {subnets("10.4.0.0/24", "10.5.0.0/24"), "a second subnet of one family, 10.5.0.0/24"},
-		"IPv6 not enabled": {
-			ipam(network.IPAMConfig{Subnet: "fd00::/64"}),
-			"subnet fd00::/64: the network has no IPv6, set EnableIPv6 (--ipv6)",
-		},
-		"no IPv4":             {func(r *network.CreateRequest) { r.EnableIPv4 = new(false) }, "IPv4 cannot be disabled in a Swarm scoped network"},
-		"unknown option":      {option("parent", "eth0"), "Options parent: not supported"},
-		"encrypted how":       {option("encrypted", "perhaps"), `invalid option encrypted: "perhaps"`},
-		"MTU":                 {option(allocator.OptionMTU, "100"), "must be from 576 to 65485"},
-		"MTU of words":        {option(allocator.OptionMTU, "big"), "must be from 576 to 65485"},
-		"MTU of IPv6":         {func(r *network.CreateRequest) { option(allocator.OptionMTU, "1000")(r); r.EnableIPv6 = new(true) }, "must be from 1280 to 65485"},
-		"VNI of the mesh":     {option(allocator.OptionVNI, "4095"), "4095 is reserved for the routing mesh"},
-		"VNI too large":       {option(allocator.OptionVNI, "16777216"), "must be one number from 1 to 16777215"},
-		"VNIs":                {option(allocator.OptionVNI, "4100,4101"), "must be one number"},
-		"VNI taken":           {func(r *network.CreateRequest) { subnets("10.4.0.0/24")(r); option(allocator.OptionVNI, "4097")(r) }, "VXLAN ID 4097 is in use by network web"},
-		"driver":              {func(r *network.CreateRequest) { r.Driver = "macvlan" }, "Driver macvlan with scope swarm: not supported"},
-		"scope":               {func(r *network.CreateRequest) { r.Scope = "local" }, `invalid Scope: "local"`},
-		"IPAM driver":         {func(r *network.CreateRequest) { r.IPAM = &network.IPAM{Driver: "dhcp"} }, "IPAM.Driver dhcp: not supported"},
-		"IPAM option":         {func(r *network.CreateRequest) { r.IPAM = &network.IPAM{Options: map[string]string{"a": "b"}} }, "IPAM.Options a: not supported"},
-		"config only":         {func(r *network.CreateRequest) { r.ConfigOnly = true }, "ConfigOnly (--config-only): not supported"},
-		"config from":         {func(r *network.CreateRequest) { r.ConfigFrom = &network.ConfigReference{Network: "x"} }, "ConfigFrom (--config-from): not supported"},
-		"attachable ingress":  {func(r *network.CreateRequest) { r.Ingress, r.Attachable = true, true }, "ingress network cannot be attachable"},
-		"ingress of a driver": {func(r *network.CreateRequest) { r.Ingress, r.Driver = true, "bridge" }, "only overlay driver is currently supported for ingress network"},
-		"encrypted ingress":   {func(r *network.CreateRequest) { option("encrypted", "")(r); r.Ingress = true }, "Options encrypted of an ingress network: not supported"},
+		"no IPv4":                 {func(r *network.CreateRequest) { r.EnableIPv4 = new(false) }, "IPv4 cannot be disabled in a Swarm scoped network"},
+		"encrypted how":           {option("encrypted", "perhaps"), `invalid option encrypted: "perhaps"`},
+		"MTU":                     {option(allocator.OptionMTU, "100"), "must be from 576 to 65485"},
+		"MTU of words":            {option(allocator.OptionMTU, "big"), "must be from 576 to 65485"},
+		"MTU of IPv6":             {func(r *network.CreateRequest) { option(allocator.OptionMTU, "1000")(r); r.EnableIPv6 = new(true) }, "must be from 1280 to 65485"},
+		"VNI of the mesh":         {option(allocator.OptionVNI, "4095"), "4095 is reserved for the routing mesh"},
+		"VNI too large":           {option(allocator.OptionVNI, "16777216"), "must be one number from 1 to 16777215"},
+		"VNIs":                    {option(allocator.OptionVNI, "4100,4101"), "must be one number"},
+		"VNI taken":               {func(r *network.CreateRequest) { subnets("10.4.0.0/24")(r); option(allocator.OptionVNI, "4097")(r) }, "VXLAN ID 4097 is in use by network web"},
+		"driver":                  {func(r *network.CreateRequest) { r.Driver = "weave" }, "Driver weave with scope swarm: not supported"},
+		"scope":                   {func(r *network.CreateRequest) { r.Scope = "local" }, `invalid Scope: "local"`},
+		"IPAM driver":             {func(r *network.CreateRequest) { r.IPAM = &network.IPAM{Driver: "dhcp"} }, "IPAM.Driver dhcp: not supported"},
+		"config only":             {func(r *network.CreateRequest) { r.ConfigOnly = true }, "ConfigOnly (--config-only): not supported"},
+		"config from":             {func(r *network.CreateRequest) { r.ConfigFrom = &network.ConfigReference{Network: "x"} }, "ConfigFrom (--config-from): not supported"},
+		"attachable ingress":      {func(r *network.CreateRequest) { r.Ingress, r.Attachable = true, true }, "ingress network cannot be attachable"},
+		"ingress of a driver":     {func(r *network.CreateRequest) { r.Ingress, r.Driver = true, "bridge" }, "only overlay driver is currently supported for ingress network"},
+		"encrypted ingress":       {func(r *network.CreateRequest) { option("encrypted", "")(r); r.Ingress = true }, "Options encrypted of an ingress network: not supported"},
 	} {
 		r := request("x")
 		c.change(r)
@@ -288,5 +281,27 @@ func BenchmarkNewNetwork(b *testing.B) {
 	v := store.View()
 	for b.Loop() {
 		made(b, v, "x", request("x"))
+	}
+}
+
+func TestSettingsWithoutEffectAreWarnings(t *testing.T) {
+	v := statetest.View(cluster())
+	r := request("x", "10.4.0.0/24", "10.5.0.0/24", "fd00::/64")
+	r.EnableIPv6, r.Options, r.IPAM.Options = nil, map[string]string{"parent": "eth0"}, map[string]string{"a": "b"}
+	n := made(t, v, "x", r)
+	if len(n.Pools) != 1 || n.Pools[0].Subnet.String() != "10.4.0.0/24" {
+		t.Errorf("pools: %v", n.Pools)
+	}
+	got := strings.Join(allocator.NetworkWarnings(n, r, nil), "\n")
+	for _, want := range []string{"option parent has", "subnet 10.5.0.0/24 has", "subnet fd00::/64 has", "IPAM option a has"} {
+		if !strings.Contains(got, want+" no effect") {
+			t.Errorf("no warning %q in %q", want, got)
+		}
+	}
+	r.Driver = "macvlan"
+	n = made(t, v, "x", r)
+	got = strings.Join(allocator.NetworkWarnings(n, r, nil), "\n")
+	if !n.NodeLocal || n.VNI != 0 || len(n.Pools) > 0 || !strings.Contains(got, "two nodes can get the same") {
+		t.Errorf("macvlan network %+v, warnings %q", n, got)
 	}
 }

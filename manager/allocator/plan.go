@@ -3,12 +3,15 @@ package allocator
 import (
 	"cmp"
 	"hash/fnv"
+	"net/netip"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/runspec"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
@@ -98,7 +101,7 @@ func (p *planner) put(o state.Object, what string) {
 // none left for the next: what it costs follows what there is to give. It
 // reports whether the plan had room for all.
 func (p *planner) queue(key string) bool {
-	service := strings.HasPrefix(key, serviceKey("")) // not all of its tasks need wait
+	service := strings.HasPrefix(key, serviceKey("")) || key == keyStatic // not all of its tasks need wait
 	for _, id := range p.work.waits.queue[key] {
 		if p.work.waits.of[id] == key {
 			if p.spent() {
@@ -139,7 +142,7 @@ func (p *planner) task(id string) {
 	if r == nil {
 		return // its service has gone, and so will it
 	}
-	networks, key := p.networks(t, &r.Spec)
+	networks, key := p.networks(t, &r.Spec, r.Run.StaticAddresses())
 	next := *t
 	if key != "" {
 		p.out.tasks[id] = key
@@ -165,10 +168,14 @@ func calledOff(t *state.Task) bool {
 
 // networks puts a task on all networks of its spec, or says what it waits for:
 // also for its service, should that have no endpoint yet.
-func (p *planner) networks(t *state.Task, spec *swarm.ServiceSpec) (on []state.TaskNetwork, key string) {
+func (p *planner) networks(t *state.Task, spec *swarm.ServiceSpec, static []runspec.Address) (on []state.TaskNetwork, key string) {
 	if s := p.view.Service(t.ServiceID); s != nil && s.Revision == t.Revision && p.service(s.ID) != "" {
 		p.short[serviceKey(s.ID)] = p.service(s.ID)
 		return nil, serviceKey(s.ID)
+	}
+	if lack := p.give.staticLack(t, static); lack != "" {
+		p.short[keyStatic] = lack
+		return nil, keyStatic
 	}
 	if state.Publishes(spec) {
 		n := p.view.Ingress()
@@ -179,7 +186,7 @@ func (p *planner) networks(t *state.Task, spec *swarm.ServiceSpec) (on []state.T
 		on = append(on, state.TaskNetwork{NetworkID: n.ID})
 	}
 	for _, id := range state.OverlaysOf(spec) {
-		at, ok := p.network(t, id)
+		at, ok := p.network(t, id, static)
 		if !ok {
 			for _, n := range on {
 				p.give.takeBack(n.Addrs)
@@ -188,22 +195,29 @@ func (p *planner) networks(t *state.Task, spec *swarm.ServiceSpec) (on []state.T
 		}
 		on = append(on, at)
 	}
+	for _, a := range static {
+		p.give.static[a.IP], p.give.reserved[a.IP] = t.ID, true
+	}
 	return on, ""
 }
 
 // network gives a task an address of each family of one network.
-func (p *planner) network(t *state.Task, id string) (at state.TaskNetwork, ok bool) {
+func (p *planner) network(t *state.Task, id string, static []runspec.Address) (at state.TaskNetwork, ok bool) {
 	at.NetworkID = id
 	n := p.view.Network(id)
 	if n == nil {
 		p.short[id] = noNetwork(id).Error()
 		return at, false
 	}
-	if text := cmp.Or(p.short[id], p.work.full[id]); text != "" {
-		p.short[id] = text
-		return at, false
-	}
+	at.Addrs, at.NodeLocal = staticOn(n, static), n.NodeLocal
 	for _, family := range families(n) {
+		if slices.ContainsFunc(at.Addrs, func(a netip.Prefix) bool { return a.Addr().Is4() == family[0].first.Is4() }) {
+			continue
+		}
+		if text := cmp.Or(p.short[id], p.work.full[id]); text != "" {
+			p.short[id] = text
+			return at, false
+		}
 		a, ok := p.give.address(family, start(t.ID, id), taskCandidates)
 		if !ok {
 			p.give.takeBack(at.Addrs)
@@ -213,6 +227,7 @@ func (p *planner) network(t *state.Task, id string) (at state.TaskNetwork, ok bo
 		}
 		at.Addrs = append(at.Addrs, a)
 	}
+	slices.SortFunc(at.Addrs, func(a, b netip.Prefix) int { return a.Addr().Compare(b.Addr()) }) // IPv4 first
 	return at, true
 }
 
@@ -237,15 +252,17 @@ func (p *planner) service(id string) (lack string) {
 	if s == nil {
 		return ""
 	}
-	e, err := p.give.endpoint(s)
-	if err != nil {
+	next := *s
+	if err := p.give.assign(&next, p.view.RunOf(s)); err != nil {
 		p.out.lacks[i] = "service " + s.Spec.Name + ": " + err.Error()
 		return p.out.lacks[i]
 	}
-	if !reflect.DeepEqual(e, s.Endpoint) {
-		next := *s
-		next.Endpoint = e
+	if !sameAllocation(s, &next) {
 		p.put(&next, "service")
 	}
 	return ""
+}
+
+func sameAllocation(a, b *state.Service) bool {
+	return reflect.DeepEqual(a.Endpoint, b.Endpoint) && slices.Equal(a.StaticAddrs, b.StaticAddrs)
 }

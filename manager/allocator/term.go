@@ -3,7 +3,6 @@ package allocator
 import (
 	"cmp"
 	"maps"
-	"reflect"
 	"slices"
 	"time"
 
@@ -75,6 +74,9 @@ func (t *term) everything(v *state.View) {
 // event notes what a change asks for, and what it may set free.
 func (t *term) event(v *state.View, e state.Event) {
 	t.usage.event(e)
+	if t.waits.alive[keyStatic] > 0 { // few tasks ever wait for this, and almost any change can end it
+		t.todo[item{kindQueue, keyStatic}] = true
+	}
 	switch o := e.Object().(type) {
 	case *state.Cluster:
 		if e.Old == nil {
@@ -111,10 +113,15 @@ func (t *term) service(e state.Event, id string) {
 	if old != nil && (now == nil || old.Revision != now.Revision) {
 		t.release(serviceKey(id)) // tasks of other revisions do not wait for it
 	}
-	if old == nil || now != nil && reflect.DeepEqual(old.Endpoint, now.Endpoint) {
+	if old == nil || now != nil && sameAllocation(old, now) {
 		return
 	}
 	t.unstick(state.KindService) // a port may be free
+	if len(old.StaticAddrs) > 0 {
+		for _, id := range state.OverlaysOf(&old.Spec) {
+			t.release(id)
+		}
+	}
 	for _, vip := range old.Endpoint.VirtualIPs {
 		t.release(vip.NetworkID)
 	}

@@ -256,24 +256,18 @@ func badSpecs() []badSpec {
 		{"unknown network", networks(swarm.NetworkAttachmentConfig{Target: "back"}), 500, "network back not found"},
 		{"ingress by name", networks(swarm.NetworkAttachmentConfig{Target: "ingress"}), 400, "Service cannot be explicitly attached to the ingress network"},
 		{"network twice", networks(swarm.NetworkAttachmentConfig{Target: "front"}, swarm.NetworkAttachmentConfig{Target: "frontid"}), 400, "network front is listed twice"},
-		{"alias that is no name", networks(swarm.NetworkAttachmentConfig{Target: "front", Aliases: []string{"a b"}}), 400, "TaskTemplate.Networks[0].Aliases"},
 		{"full network", networks(swarm.NetworkAttachmentConfig{Target: "full"}), 400, "network full has no free IPv4 address"},
 		{"ambiguous network", networks(swarm.NetworkAttachmentConfig{Target: "f"}), 400, "network f is ambiguous (2 matches found)"},
 		{"predefined network and another", networks(swarm.NetworkAttachmentConfig{Target: "front"}, swarm.NetworkAttachmentConfig{Target: "host"}), 400, "TaskTemplate.Networks[1].Target: network host cannot be combined"},
 		{"empty alias", networks(swarm.NetworkAttachmentConfig{Target: "front", Aliases: []string{"ok", ""}}), 400, "invalid TaskTemplate.Networks[0].Aliases"},
 		{"network without target", networks(swarm.NetworkAttachmentConfig{}), 400, "TaskTemplate.Networks[0].Target: must not be empty"},
-		{"two networks", networks(swarm.NetworkAttachmentConfig{Target: "bridge"}, swarm.NetworkAttachmentConfig{Target: "host"}), 400, "network bridge cannot be combined"},
-		{"network alias", networks(swarm.NetworkAttachmentConfig{Target: "bridge", Aliases: []string{"x"}}), 501, "TaskTemplate.Networks[0].Aliases"},
+		{"two networks", networks(swarm.NetworkAttachmentConfig{Target: "bridge"}, swarm.NetworkAttachmentConfig{Target: "host"}), 400, "network host cannot be combined"},
 		{"unknown legacy network", func(s *swarm.ServiceSpec) {
 			s.Networks = []swarm.NetworkAttachmentConfig{{Target: "back"}} //nolint:staticcheck // deprecated, and honoured
 		}, 500, "network back not found"},
-		{"port of all nodes on bridge", func(s *swarm.ServiceSpec) {
-			s.TaskTemplate.Networks = []swarm.NetworkAttachmentConfig{{Target: "bridge"}}
-			s.EndpointSpec = &swarm.EndpointSpec{Ports: []swarm.PortConfig{{TargetPort: 1}}}
-		}, 400, "tasks on network bridge can publish ports with mode=host only"},
 		{"port on host network", func(s *swarm.ServiceSpec) {
 			s.TaskTemplate.Networks = []swarm.NetworkAttachmentConfig{{Target: "host"}}
-			s.EndpointSpec = &swarm.EndpointSpec{Ports: []swarm.PortConfig{{TargetPort: 1, PublishMode: host}}}
+			s.EndpointSpec = &swarm.EndpointSpec{Ports: []swarm.PortConfig{{TargetPort: 1}}}
 		}, 400, "tasks on network host cannot publish ports"},
 	}
 }

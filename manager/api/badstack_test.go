@@ -29,7 +29,7 @@ func TestBadStacksAreRefused(t *testing.T) {
 	web := func(change func(*stackspec.Service)) stackspec.Deploy {
 		return with(func(s *stackspec.Spec) { change(&s.Services[0]) })
 	}
-	two := with(func(s *stackspec.Spec) { s.Networks[0].Driver, s.Secrets[0].Data = "bridge", nil })
+	two := with(func(s *stackspec.Spec) { s.Networks[0].Driver, s.Secrets[0].Data = "weave", nil })
 	const path = "/shoal/v1/stacks/app"
 	for _, c := range []struct {
 		name, method, path string
@@ -50,7 +50,7 @@ func TestBadStacksAreRefused(t *testing.T) {
 		{"cycle", "POST", path, with(func(s *stackspec.Spec) {
 			s.Services[1].DependsOn = []api.Dependency{{Service: "app_web", Condition: api.Started}}
 		}), 400, "service app_db: invalid DependsOn: dependency cycle: app_db -> app_web -> app_db"},
-		{"two faults, the first", "POST", path, two, 400, "network app_default: Driver bridge with scope swarm: not supported"},
+		{"two faults, the first", "POST", path, two, 400, "network app_default: Driver weave with scope swarm: not supported"},
 		{"two faults, the second", "POST", path, two, 400, "secret app_password: secret data must be larger than 0"},
 		{"another stack's label", "POST", path, web(func(s *stackspec.Service) { s.Labels = map[string]string{stackspec.Label: "b"} }), 400, `"b" does not match stack "app"`},
 		{"missing network", "POST", path, web(func(s *stackspec.Service) {

@@ -71,10 +71,7 @@ func (a *API) createNetwork(w http.ResponseWriter, r *http.Request) error {
 		if err != nil {
 			return nil, outcome{}, err
 		}
-		warnings := ignored
-		if overlap := allocator.OverlapWarning(n, hosts); overlap != "" {
-			warnings = append([]string{overlap}, ignored...)
-		}
+		warnings := append(allocator.NetworkWarnings(n, &request, hosts), ignored...)
 		answer, err := encode(network.CreateResponse{ID: networkID, Warning: strings.Join(warnings, "; ")})
 		return []state.Change{state.Put(n)}, outcome{http.StatusCreated, answer}, err
 	})

@@ -72,6 +72,9 @@ func PlanAttach(v *state.View, attachmentID string, r api.AttachRequest) (*state
 		return nil, nil, errdefs.ErrPermissionDenied.WithMessage(fmt.Sprintf(
 			"Could not attach to network %s: rpc error: code = PermissionDenied desc = network %s not manually attachable", r.Network, n.Spec.Name))
 	}
+	if n.NodeLocal {
+		return nil, nil, apierr.Unsupported("A standalone container on the swarm-scoped "+n.DriverState.Name+" network "+n.Spec.Name, "run it as a service, or use a network with local scope")
+	}
 	at := &state.Attachment{ID: attachmentID, NetworkID: n.ID, NodeID: r.NodeID, Name: r.Name, Aliases: r.Aliases}
 	for _, p := range n.Pools {
 		wish := netip.Addr{}

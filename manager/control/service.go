@@ -46,7 +46,7 @@ func PlanServiceCreate(v *state.View, serviceID string, spec api.ServiceSpec, na
 	if err := CheckVolumes(v, &s.Spec); err != nil {
 		return nil, err
 	}
-	if err := Allocate(v, &s); err != nil {
+	if err := Allocate(v, &s, spec.Run); err != nil {
 		return nil, err
 	}
 	if err := resolveValues(v, &s.Spec, nil); err != nil {

@@ -1,14 +1,18 @@
 package control
 
 import (
+	"fmt"
+	"net/netip"
 	"slices"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/runspec"
 	"shoal/internal/apierr"
 	"shoal/manager/allocator"
 	"shoal/manager/query"
+	"shoal/manager/validate"
 	"shoal/raftstore/state"
 )
 
@@ -41,17 +45,57 @@ func ResolveNetworks(v *state.View, spec *swarm.ServiceSpec) error {
 	return nil
 }
 
-// Allocate gives a service the endpoint that its spec asks for.
-func Allocate(v *state.View, s *state.Service) error {
-	e, err := allocator.Endpoint(v, s)
+// Allocate gives a service the endpoint that its spec and run ask for. No new virtual
+// IP is one of avoid.
+func Allocate(v *state.View, s *state.Service, run *runspec.Spec, avoid ...netip.Addr) error {
+	if err := checkOneTask(s, run); err != nil {
+		return err
+	}
+	err := allocator.Assign(v, s, run, avoid)
 	switch {
 	case errdefs.IsInvalidArgument(err):
 		return apierr.RPCInvalid("%v", err)
 	case errdefs.IsFailedPrecondition(err):
 		return apierr.RPCPrecondition("%v", err)
-	case err != nil:
-		return err
 	}
-	s.Endpoint = e
-	return nil
+	return err
+}
+
+// checkOneTask refuses static addresses for a service that can have two tasks at once.
+func checkOneTask(s *state.Service, run *runspec.Spec) error {
+	addresses := run.StaticAddresses()
+	if len(addresses) == 0 {
+		return nil
+	}
+	var reason string
+	switch mode, policy := s.Spec.Mode, s.AutoscalePolicy(); {
+	case mode.Global != nil, mode.GlobalJob != nil:
+		reason = "its mode is " + query.ModeName(mode)
+	case mode.ReplicatedJob != nil && query.Deref(mode.ReplicatedJob.MaxConcurrent) > 1:
+		reason = fmt.Sprintf("it runs %d tasks at once", *mode.ReplicatedJob.MaxConcurrent)
+	case s.Replicas() > 1:
+		reason = fmt.Sprintf("it asks for %d replicas", s.Replicas())
+	case policy.Applies() && policy.Max > 1:
+		reason = fmt.Sprintf("it autoscales to %d replicas", policy.Max)
+	default:
+		return nil
+	}
+	return apierr.Invalid("static address %s on network %s needs a service with one task, but %s: use one replica, or remove the address and connect by service name",
+		addresses[0].IP, addresses[0].Network, reason)
+}
+
+// withoutDetached drops from run the static addresses that a service had on networks
+// from which an update detaches it.
+func withoutDetached(v *state.View, run, old *runspec.Spec, spec *swarm.ServiceSpec) *runspec.Spec {
+	if len(run.StaticAddresses()) == 0 {
+		return run
+	}
+	next := *run
+	next.Addresses = slices.DeleteFunc(slices.Clone(run.Addresses), func(a runspec.Address) bool {
+		return slices.Contains(old.StaticAddresses(), a) && !slices.ContainsFunc(spec.TaskTemplate.Networks, func(at swarm.NetworkAttachmentConfig) bool {
+			n, err := query.FindNetwork(v, at.Target)
+			return err == nil && n.Spec.Name == a.Network
+		})
+	})
+	return validate.CanonicalRun(&next)
 }

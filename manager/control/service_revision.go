@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"net/netip"
 	"strconv"
 	"time"
 
@@ -25,6 +26,8 @@ type Proposal struct {
 	// that of the service; of a rollback, the one that it goes back to.
 	Known *swarm.ServiceSpec
 	Run   *runspec.Spec
+	// Avoid are the static addresses of other services in the same deploy.
+	Avoid []netip.Addr
 }
 
 // toPrevious makes it a rollback to the spec before the service's own.
@@ -75,7 +78,7 @@ func (p *Proposal) Accept(v *state.View, old *state.Service) ([]state.Change, er
 	if err := CheckVolumes(v, &s.Spec); err != nil {
 		return nil, err
 	}
-	if err := Allocate(v, &s); err != nil {
+	if err := Allocate(v, &s, p.Run, p.Avoid...); err != nil {
 		return nil, err
 	}
 	if err := CheckJob(v, old, &s); err != nil && p.back == 0 { // a rollback restores what was accepted before

@@ -62,6 +62,10 @@ func PlanServiceUpdate(v *state.View, u ServiceUpdate) ([]state.Change, error) {
 		if next.Run, err = u.run(v, old); err != nil {
 			return nil, err
 		}
+		next.Run = withoutDetached(v, next.Run, v.RunOf(old), &next.Spec)
+		if err := checkOneTask(&next.Service, next.Run); err != nil { // scaling alone allocates nothing
+			return nil, err
+		}
 		return u.accept(v, &next, old)
 	}
 	return next.Accept(v, old)

@@ -148,7 +148,7 @@ func (d delta) write(v *state.View, line *assignment.Down, sent map[specKey]bool
 			Hold: held.has(t.ID), Volumes: volumesOf(v, t),
 		}
 		for _, n := range t.Networks {
-			task.Networks = append(task.Networks, assignment.TaskNetwork{NetworkID: n.NetworkID, Ingress: n.NetworkID == ingress, Addrs: n.Addrs})
+			task.Networks = append(task.Networks, assignment.TaskNetwork{NetworkID: n.NetworkID, Ingress: n.NetworkID == ingress, Addrs: n.Addrs, Local: localOf(v, n)})
 		}
 		// A revision is kept as long as a task refers to it. If one is missing all
 		// the same, the worker can still stop and remove the task.
@@ -162,6 +162,25 @@ func (d delta) write(v *state.View, line *assignment.Down, sent map[specKey]bool
 		}
 		line.Tasks = append(line.Tasks, task)
 	}
+}
+
+// localOf describes a node-local network to a task's worker, and is nil for an overlay.
+func localOf(v *state.View, on state.TaskNetwork) *assignment.LocalNetwork {
+	if !on.NodeLocal {
+		return nil
+	}
+	n := v.Network(on.NetworkID)
+	if n == nil {
+		return &assignment.LocalNetwork{} // the task has ended
+	}
+	local := &assignment.LocalNetwork{
+		Name: n.Spec.Name, Driver: n.DriverState.Name, Options: n.DriverState.Options,
+		Internal: n.Spec.Internal, IPv6: n.Spec.IPv6Enabled, Pools: n.LocalPools,
+	}
+	if n.Spec.ConfigFrom != nil {
+		local.ConfigFrom = n.Spec.ConfigFrom.Network
+	}
+	return local
 }
 
 func specOf(r *state.Revision, withAuth bool) assignment.Spec {

@@ -61,7 +61,7 @@ func networksOfTask(v *state.View, t *state.Task) (on []string) {
 	}
 	ingress := ingressOf(v)
 	for _, n := range t.Networks {
-		if n.NetworkID != ingress {
+		if n.NetworkID != ingress && !n.NodeLocal {
 			on = append(on, n.NetworkID)
 		}
 	}
@@ -206,9 +206,27 @@ func describeTask(v *state.View, t *state.Task) (e assignment.Endpoint, publishe
 			published = true
 			continue
 		}
-		e.Networks = append(e.Networks, assignment.EndpointNetwork{NetworkID: n.NetworkID, Addrs: bare(n.Addrs)})
+		if !n.NodeLocal && !superseded(v, t, n.Addrs) {
+			e.Networks = append(e.Networks, assignment.EndpointNetwork{NetworkID: n.NetworkID, Addrs: bare(n.Addrs)})
+		}
 	}
 	return e, published
+}
+
+// superseded reports whether a static address of t went to its replacement while
+// its node was down. When the node returns, traffic must stay with the replacement.
+func superseded(v *state.View, t *state.Task, addrs []netip.Prefix) bool {
+	if t.Desired < taskstate.Shutdown || t.Status.State.Terminal() {
+		return false
+	}
+	for _, a := range addrs {
+		for o := range v.TasksOfAddr(a.Addr()) {
+			if o.ID != t.ID {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // up reports whether what runs on a node can be reached, as far as is known.

@@ -25,6 +25,9 @@ func explainNew(v *state.View, t *state.Task, why *finding) {
 			why.fix("shoal service update --network-rm " + id + " " + r.Spec.Name)
 			continue
 		}
+		if n.NodeLocal {
+			continue
+		}
 		all, free := allocator.Room(v, n)
 		why.Evidence = append(why.Evidence, fmt.Sprintf("network %s has %d addresses, %d of them free", n.Spec.Name, all, free))
 		if free == 0 && len(why.Fixes) == 0 {

@@ -79,6 +79,8 @@ func refusalText(v *state.View, r scheduler.Refusal) string {
 			does = append(does, fmt.Sprintf("has %d tasks of the service, at most %d are allowed", s.Amount-1, s.Was))
 		case scheduler.ChangePort:
 			does = append(does, fmt.Sprintf("has port %d/%s in use by %s", s.Amount, s.Key, holderText(v, s)))
+		case scheduler.ChangeAddress:
+			does = append(does, "does not have the address "+s.Value+", on which a port is published")
 		case scheduler.ChangeImage:
 			does = append(does, "is "+s.Value)
 		case scheduler.AddPlugin:

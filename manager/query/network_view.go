@@ -29,6 +29,10 @@ func PresentNetwork(n *state.Network) network.Inspect {
 	if len(n.Spec.Labels) > 0 { // else null, as with Swarm
 		out.Labels = n.Spec.Labels
 	}
+	if n.NodeLocal {
+		out.Driver, out.ConfigFrom = n.DriverState.Name, Deref(n.Spec.ConfigFrom)
+		out.IPAM.Config = append(out.IPAM.Config, n.LocalPools...)
+	}
 	for _, p := range n.Pools {
 		c := network.IPAMConfig{Subnet: p.Subnet.String(), Gateway: p.Gateway.String()}
 		if p.Range.IsValid() {

@@ -47,6 +47,7 @@ const (
 	ChangeImage                      // to one for the platform Value, of the form OS/ARCH
 	Revive                           // the node is not ready
 	UpgradeNode                      // to a version of shoal with Capabilities
+	ChangeAddress                    // Value, on which a port is published; the node does not have it
 )
 
 // Step is one change, of a node or of the service's spec.

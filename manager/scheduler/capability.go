@@ -3,6 +3,8 @@ package scheduler
 import (
 	"slices"
 
+	"github.com/docker/docker/api/types/swarm"
+
 	"shoal/api/assignment"
 	"shoal/raftstore/state"
 )
@@ -17,7 +19,17 @@ func requiredCapabilities(v *state.View, r *state.Revision) []string {
 	if assignment.SocketAccess(r.Spec.TaskTemplate.ContainerSpec) == assignment.SocketReadOnly {
 		names = append(names, assignment.CapabilityReadOnlySocket)
 	}
+	if usesLocalNetwork(v, &r.Spec) {
+		names = append(names, assignment.CapabilityLocalNetworks)
+	}
 	return names
+}
+
+func usesLocalNetwork(v *state.View, spec *swarm.ServiceSpec) bool {
+	return slices.ContainsFunc(spec.TaskTemplate.Networks, func(at swarm.NetworkAttachmentConfig) bool {
+		n := v.Network(at.Target)
+		return n != nil && n.NodeLocal || at.Target == "bridge" && state.NeedsAddresses(spec)
+	})
 }
 
 func usesCustomDNS(r *state.Revision) bool {

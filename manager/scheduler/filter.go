@@ -3,6 +3,7 @@ package scheduler
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -23,7 +24,8 @@ type demand struct {
 	constraints []constraint.Constraint
 	badSyntax   error // of the constraints: nothing can match
 	platforms   []swarm.Platform
-	hostPorts   []hostPort
+	hostPorts   []boundPort
+	nodeAddrs   []netip.Addr // of bound ports, where they identify a node
 	maxReplicas uint64
 	plugins     []swarm.PluginDescription // volume and log drivers
 	spread      []label                   // of the placement preferences
@@ -48,13 +50,7 @@ func newDemand(v *state.View, r *state.Revision) *demand {
 	if spec.Placement != nil {
 		d.place(spec.Placement)
 	}
-	if e := r.Spec.EndpointSpec; e != nil {
-		for _, p := range e.Ports {
-			if p.PublishMode == swarm.PortConfigPublishModeHost && p.PublishedPort != 0 {
-				d.hostPorts = append(d.hostPorts, hostPortOf(p))
-			}
-		}
-	}
+	d.publish(v, r)
 	d.capabilities = requiredCapabilities(v, r)
 	d.mounts = len(binding.Mounts(&spec)) > 0
 	d.plugins = neededPlugins(spec)
@@ -113,6 +109,7 @@ var filters = [...]filter{ //nolint:gochecknoglobals // a constant table
 	{refuseConstraints, mendConstraints},
 	{refusePlatform, mendPlatform},
 	{refuseCapabilities, fixCapabilities},
+	{refuseAddress, fixAddress},
 	{refusePorts, mendPorts},
 	{refuseReplicas, mendReplicas},
 }
@@ -193,10 +190,8 @@ func refusePlatform(n *nodeInfo, d *demand, _ string) string {
 }
 
 func refusePorts(n *nodeInfo, d *demand, _ string) string {
-	for _, p := range d.hostPorts {
-		if n.ports[p] > 0 {
-			return "host-mode port already in use"
-		}
+	if slices.ContainsFunc(d.hostPorts, n.portTaken) {
+		return "host-mode port already in use"
 	}
 	return ""
 }

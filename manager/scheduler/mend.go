@@ -84,7 +84,7 @@ func mendPlatform(_ *adviser, n *nodeInfo) []fault {
 
 func mendPorts(a *adviser, n *nodeInfo) (faults []fault) {
 	for _, p := range a.demand.hostPorts {
-		if n.ports[p] > 0 {
+		if n.portTaken(p) {
 			faults = append(faults, fault{{Kind: ChangePort, Key: string(p.protocol), Amount: int64(p.port), Holders: a.holders(p)}})
 		}
 	}
@@ -92,15 +92,15 @@ func mendPorts(a *adviser, n *nodeInfo) (faults []fault) {
 }
 
 // holders are the services whose tasks have a host port anywhere.
-func (a *adviser) holders(p hostPort) []string {
+func (a *adviser) holders(p boundPort) []string {
 	found := map[string]bool{}
 	for id, n := range a.nodes.nodes {
-		if n.ports[p] == 0 {
+		if !n.portTaken(p) {
 			continue
 		}
 		for t := range a.nodes.view.TasksOfNode(id) {
 			d := a.nodes.demand(revisionKey{t.ServiceID, t.Revision})
-			if takes(t) && d != nil && slices.Contains(d.hostPorts, p) {
+			if takes(t) && d != nil && slices.ContainsFunc(d.hostPorts, p.conflicts) {
 				found[t.ServiceID] = true
 			}
 		}

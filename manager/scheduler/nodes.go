@@ -33,7 +33,8 @@ type nodeInfo struct {
 	reserved resources
 	claimed  map[string]int64 // discrete and named resources in use, by name
 	named    map[swarm.NamedGenericResource]int
-	ports    map[hostPort]int
+	ports    map[hostPort]int  // on any address
+	bound    map[boundPort]int // the same, by address
 	failures map[revisionKey][]time.Time
 	volumes  map[string]map[string]int // tasks that use a local volume, by its name and their service's
 
@@ -53,7 +54,7 @@ type hostPort struct {
 func newNodeInfo() *nodeInfo {
 	return &nodeInfo{
 		byService: map[string]int{}, claimed: map[string]int64{}, named: map[swarm.NamedGenericResource]int{},
-		ports: map[hostPort]int{}, failures: map[revisionKey][]time.Time{}, volumes: map[string]map[string]int{},
+		ports: map[hostPort]int{}, bound: map[boundPort]int{}, failures: map[revisionKey][]time.Time{}, volumes: map[string]map[string]int{},
 	}
 }
 
@@ -220,9 +221,11 @@ func (n *nodeInfo) take(d *demand, sign int) {
 	n.reserved.nanoCPUs += int64(sign) * d.resources.nanoCPUs
 	n.reserved.memory += int64(sign) * d.resources.memory
 	for _, p := range d.hostPorts {
-		n.ports[p] += sign
-		if n.ports[p] == 0 {
-			delete(n.ports, p)
+		if n.ports[p.hostPort] += sign; n.ports[p.hostPort] == 0 {
+			delete(n.ports, p.hostPort)
+		}
+		if n.bound[p] += sign; n.bound[p] == 0 {
+			delete(n.bound, p)
 		}
 	}
 	n.useVolumes(d, sign)

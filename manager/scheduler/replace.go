@@ -11,7 +11,7 @@ import (
 // replaced returns the task in whose place t will start once that has stopped:
 // the one that still serves in the slot of a task that is held back. nil: none.
 func (p *placement) replaced(t *state.Task) *state.Task {
-	if s := p.nodes.view.Service(t.ServiceID); t.Desired != taskstate.Ready || s == nil || startsFirst(s) && binding.Exclusive(p.nodes.view, &s.Spec.TaskTemplate) == "" {
+	if s := p.nodes.view.Service(t.ServiceID); t.Desired != taskstate.Ready || s == nil || startsFirst(s) && !exclusive(p.nodes.view, s) {
 		return nil
 	}
 	for o := range p.nodes.view.TasksOfSlot(t.ServiceID, t.Slot) {
@@ -79,4 +79,9 @@ func startsFirst(s *state.Service) bool {
 		}
 	}
 	return false
+}
+
+// exclusive reports whether a volume or an address makes a service stop first.
+func exclusive(v *state.View, s *state.Service) bool {
+	return binding.Exclusive(v, &s.Spec.TaskTemplate) != "" || v.RunOf(s).Exclusive() != ""
 }

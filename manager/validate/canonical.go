@@ -160,6 +160,7 @@ func CanonicalRun(r *runspec.Spec) *runspec.Spec {
 			r.ExposedPorts[i] = port + "/tcp"
 		}
 	}
+	canonicalNetworking(r)
 	if reflect.ValueOf(*r).IsZero() {
 		return nil
 	}

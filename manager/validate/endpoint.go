@@ -19,7 +19,7 @@ func validateEndpoint(spec *swarm.ServiceSpec) error {
 	}
 	seen := map[published]bool{}
 	for i, p := range e.Ports {
-		if err := validatePort(i, p); err != nil {
+		if err := validatePort(portField(i), p); err != nil {
 			return err
 		}
 		if e.Mode == swarm.ResolutionModeDNSRR && p.PublishMode == swarm.PortConfigPublishModeIngress {
@@ -41,22 +41,22 @@ func validateEndpoint(spec *swarm.ServiceSpec) error {
 
 func portField(i int) string { return "EndpointSpec.Ports[" + itoa(i) + "]" }
 
-func validatePort(i int, p swarm.PortConfig) error {
+func validatePort(field string, p swarm.PortConfig) error {
 	switch p.Protocol {
 	case swarm.PortConfigProtocolTCP, swarm.PortConfigProtocolUDP, swarm.PortConfigProtocolSCTP:
 	default:
-		return apierr.Invalid("invalid %s.Protocol: %q, allowed values are tcp, udp and sctp", portField(i), p.Protocol)
+		return apierr.Invalid("invalid %s.Protocol: %q, allowed values are tcp, udp and sctp", field, p.Protocol)
 	}
 	switch p.PublishMode {
 	case swarm.PortConfigPublishModeHost, swarm.PortConfigPublishModeIngress:
 	default:
-		return apierr.Invalid("invalid %s.PublishMode: %q, allowed values are host and ingress", portField(i), p.PublishMode)
+		return apierr.Invalid("invalid %s.PublishMode: %q, allowed values are host and ingress", field, p.PublishMode)
 	}
 	if p.TargetPort == 0 || p.TargetPort > math.MaxUint16 {
-		return apierr.Invalid("invalid %s.TargetPort: %d, allowed values are 1 to 65535", portField(i), p.TargetPort)
+		return apierr.Invalid("invalid %s.TargetPort: %d, allowed values are 1 to 65535", field, p.TargetPort)
 	}
 	if p.PublishedPort > math.MaxUint16 {
-		return apierr.Invalid("invalid %s.PublishedPort: %d, allowed values are 0 (any) to 65535", portField(i), p.PublishedPort)
+		return apierr.Invalid("invalid %s.PublishedPort: %d, allowed values are 0 (any) to 65535", field, p.PublishedPort)
 	}
 	return nil
 }

@@ -75,23 +75,22 @@ func validateNetworks(spec *swarm.ServiceSpec) error {
 	networks := spec.TaskTemplate.Networks
 	for i, n := range networks {
 		field := fmt.Sprintf("TaskTemplate.Networks[%d]", i)
-		switch predefined := state.Predefined(n.Target); {
+		switch {
 		case n.Target == "":
 			return apierr.Invalid("invalid %s.Target: must not be empty", field)
-		case predefined && len(networks) > 1:
+		case slices.Contains(n.Aliases, ""):
+			return apierr.Invalid("invalid %s.Aliases: an alias must not be empty", field)
+		case isolated(n.Target) && len(networks) > 1:
 			return apierr.Invalid("invalid %s.Target: network %s cannot be combined with other networks", field, n.Target)
-		case predefined && len(n.Aliases) > 0:
-			return apierr.Unsupported(field+".Aliases", "network "+n.Target+" does not support aliases; remove them")
-		case predefined && n.Target != "bridge" && spec.EndpointSpec != nil && len(spec.EndpointSpec.Ports) > 0:
-			return apierr.Invalid("EndpointSpec.Ports: tasks on network %s cannot publish ports", n.Target)
-		case predefined && state.Publishes(spec):
-			return apierr.Invalid("EndpointSpec.Ports: tasks on network %s can publish ports with mode=host only", n.Target)
-		case slices.ContainsFunc(n.Aliases, func(a string) bool { return !isAlias(a) }):
-			return apierr.Invalid("invalid %s.Aliases: %q: use letters, digits, '-', '_' and '.'", field, n.Aliases)
+		case isolated(n.Target) && state.Publishes(spec):
+			return apierr.Invalid("EndpointSpec.Ports: tasks on network %s cannot publish ports on the routing mesh; remove the ports or the network", n.Target)
 		}
 	}
 	return nil
 }
+
+// isolated reports whether a container on a network can have no further interface.
+func isolated(network string) bool { return network == "host" || network == "none" }
 
 // isAlias: what containers may ask for.
 func isAlias(name string) bool {

@@ -27,6 +27,8 @@ func Run(r *runspec.Spec, spec *swarm.ServiceSpec) error {
 		validateNamespaces(r, spec.TaskTemplate.ContainerSpec),
 		validateMacAddress(r.MacAddress, spec),
 		validateExposed(r.ExposedPorts),
+		validateBoundPorts(r.Ports, spec),
+		validateAddresses(r.Addresses),
 		validateSecurityOpts(r.SecurityOpt, spec.TaskTemplate.ContainerSpec.Privileges),
 		validateHooks("PostStart", r.PostStart),
 		validateHooks("PreStop", r.PreStop),

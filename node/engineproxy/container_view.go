@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -73,9 +72,8 @@ func rewriteBody(response *http.Response, rewrite func([]byte) ([]byte, error)) 
 type bridges []network.Summary
 
 func (v containerView) bridges(ctx context.Context) (own bridges, err error) {
-	query := url.Values{"filters": {`{"label":["` + workernet.ClusterLabel + `"]}`}}
-	err = v.engine.Get(ctx, "/networks?"+query.Encode(), &own)
-	return own, err
+	err = v.engine.Get(ctx, "/networks", &own)
+	return slices.DeleteFunc(own, func(n network.Summary) bool { return halfOf(n) == "" && n.Labels[workernet.ClusterLabel] == "" }), err
 }
 
 // find looks a bridge up by its name or ID on the engine.

@@ -250,7 +250,7 @@ func (v networkView) createNetwork(w http.ResponseWriter, r *http.Request) error
 	var request network.CreateRequest
 	_ = json.Unmarshal(body, &request) // what is not JSON the engine refuses
 	taken := errdefs.ErrConflict.WithMessage(fmt.Sprintf("network with name %s already exists", request.Name))
-	if request.Driver != "overlay" && request.Scope != "swarm" && !request.Ingress {
+	if request.ConfigOnly || request.Driver != "overlay" && request.Scope != "swarm" && !request.Ingress {
 		if v.HasNetwork != nil && v.HasNetwork(request.Name) {
 			return taken
 		}

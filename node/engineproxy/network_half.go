@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
-	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/docker/docker/api/types/network"
@@ -28,15 +28,19 @@ const (
 )
 
 // halfOf is the id of the cluster network that n is a half of, empty for none.
-func halfOf(n network.Summary) string { return n.Labels[labelNetwork] }
+func halfOf(n network.Summary) string {
+	if _, id := workernet.ParseLocalName(n.Name); id != "" {
+		return id
+	}
+	return n.Labels[labelNetwork]
+}
 
 // halves are those that this node's engine has.
 func (v networkView) halves(ctx context.Context) (halves []network.Summary, err error) {
-	query := url.Values{"filters": {`{"label":["` + labelNetwork + `"]}`}}
-	if err := v.engine.Get(ctx, "/networks?"+query.Encode(), &halves); err != nil {
+	if err := v.engine.Get(ctx, "/networks", &halves); err != nil {
 		return nil, apierr.Unavailable("%v", err)
 	}
-	return halves, nil
+	return slices.DeleteFunc(halves, func(n network.Summary) bool { return halfOf(n) == "" }), nil
 }
 
 // half is the engine's id of the half of a cluster network, empty if there is
@@ -56,6 +60,10 @@ func (v networkView) half(ctx context.Context, networkID string) (string, error)
 
 // presentHalf shows a half as the network that it is a part of.
 func presentHalf(h network.Summary) network.Inspect {
+	if name, id := workernet.ParseLocalName(h.Name); id != "" {
+		h.Name, h.ID, h.Scope = name, id, "swarm"
+		return h
+	}
 	id := halfOf(h)
 	out := network.Inspect{
 		// Where the engine had a network of that name, the half has another.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 )
 
@@ -19,6 +20,11 @@ type Network struct {
 	Pools     []Pool `json:",omitempty"` // the same as IPAMOptions, IPv4 first
 	Encrypted bool   `json:",omitempty"`
 	MTU       int    `json:",omitempty"` // as the user asked; 0: each node's default
+	// NodeLocal means that each node has its own instance of the network, with a
+	// driver such as macvlan. It has no VNI and no Pools.
+	NodeLocal bool `json:",omitempty" level:"2"`
+	// LocalPools are the subnets of a NodeLocal network, which each engine manages.
+	LocalPools []network.IPAMConfig `json:",omitempty" level:"2"`
 }
 
 // Kind implements Object.
@@ -118,6 +124,22 @@ func (v *View) AddrUsed(a netip.Addr) bool {
 		first(v.tables.services.indexes[byVIP].equal(key)) != nil ||
 		first(v.tables.attachments.indexes[attachmentByAddr].equal(key)) != nil ||
 		first(v.tables.networks.indexes[byGateway].equal(key)) != nil
+}
+
+// TasksOfAddr yields the tasks that have an address and have not ended. There is
+// more than one only if a static address has moved away from a node that was down.
+func (v *View) TasksOfAddr(a netip.Addr) iter.Seq[*Task] {
+	return v.tables.tasks.indexes[byAddr].equal(a.String())
+}
+
+// ServiceOfAddr returns the service that has a as a virtual IP or static address, or nil.
+func (v *View) ServiceOfAddr(a netip.Addr) *Service {
+	return first(v.tables.services.indexes[byVIP].equal(a.String()))
+}
+
+// AttachmentOfAddr returns the attachment that has an address, or nil.
+func (v *View) AttachmentOfAddr(a netip.Addr) *Attachment {
+	return first(v.tables.attachments.indexes[attachmentByAddr].equal(a.String()))
 }
 
 // Networks yields all cluster networks by id.

@@ -2,6 +2,7 @@ package state
 
 import (
 	"iter"
+	"net/netip"
 	"strings"
 	"time"
 
@@ -39,6 +40,8 @@ type Service struct {
 	Scaling   ScalingOverride   `json:",omitzero" level:"2"`
 	// Job is the setting; View.JobPolicy also reads the label.
 	Job *jobspec.Policy `json:",omitempty" level:"2"`
+	// StaticAddrs are reserved for the service's task, also while it has none.
+	StaticAddrs []netip.Addr `json:",omitempty" level:"2"`
 }
 
 // Kind implements Object.
@@ -115,6 +118,9 @@ func serviceVIPs(s *Service, yield func(string)) {
 	for _, vip := range s.Endpoint.VirtualIPs {
 		addr, _, _ := strings.Cut(vip.Addr, "/")
 		yield(addr)
+	}
+	for _, addr := range s.StaticAddrs {
+		yield(addr.String())
 	}
 }
 

@@ -181,6 +181,8 @@ func (v *View) TasksPending() iter.Seq[*Task] {
 type TaskNetwork struct {
 	NetworkID string
 	Addrs     []netip.Prefix `json:",omitempty"` // with the length of their subnets
+	// NodeLocal is that of the network. Addrs then has only static addresses, at full length.
+	NodeLocal bool `json:",omitempty" level:"2"`
 }
 
 // TasksOfNetwork yields the tasks on a network that have not ended.

@@ -14,6 +14,8 @@ type NetworkSpec struct {
 	Internal bool
 	MTU      int // 0: the engine's default
 	Labels   map[string]string
+	// Options, if set, describe a network of any driver in place of all fields but Name.
+	Options *network.CreateOptions
 }
 
 // Subnet is where containers of a network get addresses.
@@ -41,6 +43,11 @@ type Network struct {
 type Endpoint struct {
 	NetworkID string
 	Addrs     []netip.Addr // one for each family; none: the engine's choice
+	// Foreign says that the network is not one of shoal's bridges, so the engine
+	// chooses the MAC address.
+	Foreign bool
+	// Priority decides which network gives the default route, from engine 28 on.
+	Priority int
 }
 
 // Attachment is what a container is connected to.
@@ -65,7 +72,7 @@ func (e Endpoint) mac() string {
 }
 
 func (e Endpoint) settings(withMAC bool) *network.EndpointSettings {
-	s := &network.EndpointSettings{}
+	s := &network.EndpointSettings{GwPriority: e.Priority}
 	if len(e.Addrs) > 0 {
 		s.IPAMConfig = &network.EndpointIPAMConfig{}
 	}
@@ -76,7 +83,7 @@ func (e Endpoint) settings(withMAC bool) *network.EndpointSettings {
 			s.IPAMConfig.IPv6Address = a.String()
 		}
 	}
-	if withMAC {
+	if withMAC && !e.Foreign {
 		s.MacAddress = e.mac()
 	}
 	return s

@@ -134,8 +134,10 @@ func (e *Engine) Disconnect(ctx context.Context, containerID, networkID string) 
 	return kind(e.client().NetworkDisconnect(ctx, networkID, containerID, true))
 }
 
-// CreateNetwork makes a bridge network and returns its id.
-func (e *Engine) CreateNetwork(ctx context.Context, s NetworkSpec) (string, error) {
+func (s NetworkSpec) createOptions() network.CreateOptions {
+	if s.Options != nil {
+		return *s.Options
+	}
 	v6 := slices.ContainsFunc(s.Subnets, func(n Subnet) bool { return n.Prefix.Addr().Is6() })
 	opts := network.CreateOptions{
 		Driver: bridgeDriver, Internal: s.Internal, EnableIPv6: &v6, Labels: s.Labels,
@@ -155,12 +157,17 @@ func (e *Engine) CreateNetwork(ctx context.Context, s NetworkSpec) (string, erro
 		}
 		opts.IPAM.Config = append(opts.IPAM.Config, c)
 	}
+	return opts
+}
+
+// CreateNetwork makes a network and returns its id.
+func (e *Engine) CreateNetwork(ctx context.Context, s NetworkSpec) (string, error) {
 	cli, err := e.networkClient()
 	if err != nil {
 		return "", err
 	}
 	defer cli.Close() //nolint:errcheck // only idle connections
-	got, err := cli.NetworkCreate(ctx, s.Name, opts)
+	got, err := cli.NetworkCreate(ctx, s.Name, s.createOptions())
 	if err != nil {
 		return "", kind(err)
 	}
@@ -180,9 +187,13 @@ func family(p netip.Prefix) string {
 }
 
 // Networks returns the networks that carry label with this value, or with any
-// if value is empty.
+// if value is empty. Without a label, it returns all.
 func (e *Engine) Networks(ctx context.Context, label, value string) ([]Network, error) {
-	got, err := e.client().NetworkList(ctx, network.ListOptions{Filters: byLabel(label, value)})
+	var o network.ListOptions
+	if label != "" {
+		o.Filters = byLabel(label, value)
+	}
+	got, err := e.client().NetworkList(ctx, o)
 	if err != nil {
 		return nil, kind(err)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/docker/go-connections/nat"
 
 	"shoal/api/assignment"
+	"shoal/api/runspec"
 	"shoal/internal/apierr"
 	"shoal/worker/engine"
 )
@@ -48,6 +49,7 @@ func containerSpec(t assignment.Task, clusterID string, n Node, apiVersion strin
 		return engine.Spec{}, err
 	}
 	ports := portBindings(t.Spec.HostPorts)
+	bindAddresses(ports, t.Spec.Run.BoundPorts())
 	config := &container.Config{
 		Labels: labels(t, c, clusterID, n.ID), StopSignal: c.StopSignal, StopTimeout: stopTimeout(c),
 		Tty: c.TTY, OpenStdin: c.OpenStdin, User: c.User, Hostname: c.Hostname, WorkingDir: c.Dir,
@@ -74,7 +76,7 @@ func checkTask(t assignment.Task) (*swarm.ContainerSpec, error) {
 		return nil, errdefs.ErrInvalidArgument.WithMessage("dockerexec: image required")
 	}
 	for _, network := range spec.Networks {
-		if predefined(network.Target) && len(spec.Networks)+len(t.Networks) > 1 {
+		if predefined(network.Target) && network.Target != "bridge" && len(spec.Networks)+len(t.Networks) > 1 {
 			return nil, refused("network %s cannot be combined with others", network.Target)
 		}
 		if !predefined(network.Target) && len(t.Networks) == 0 {
@@ -171,6 +173,15 @@ func portBindings(ports []swarm.PortConfig) nat.PortMap {
 		bindings[port] = append(bindings[port], b)
 	}
 	return bindings
+}
+
+// bindAddresses adds the ports that are published on one address.
+func bindAddresses(bindings nat.PortMap, ports []runspec.Port) {
+	for _, p := range ports {
+		for port, list := range portBindings([]swarm.PortConfig{p.Config()}) {
+			bindings[port] = append(bindings[port], nat.PortBinding{HostIP: p.HostIP.String(), HostPort: list[0].HostPort})
+		}
+	}
 }
 
 func exposed(bindings nat.PortMap) nat.PortSet {

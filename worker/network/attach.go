@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/network"
 
 	"shoal/api/assignment"
 	"shoal/overlay"
@@ -30,7 +31,7 @@ func (n *Network) Attach(ctx context.Context, t assignment.Task) (engine.Attachm
 	if err != nil {
 		return engine.Attachment{}, err
 	}
-	overlays := slices.DeleteFunc(slices.Clone(t.Networks), func(tn assignment.TaskNetwork) bool { return tn.Ingress })
+	overlays := slices.DeleteFunc(slices.Clone(t.Networks), func(tn assignment.TaskNetwork) bool { return tn.Ingress || tn.Local != nil })
 	specs := make([]engine.NetworkSpec, len(overlays))
 	for i, tn := range overlays {
 		specs[i] = n.spec(k.Networks[tn.NetworkID], k)
@@ -45,6 +46,14 @@ func (n *Network) Attach(ctx context.Context, t assignment.Task) (engine.Attachm
 		if len(a.DNS) == 0 && len(local.Subnets) > 0 {
 			a.DNS = []netip.Addr{local.Subnets[0].Gateway}
 		}
+	}
+	others, err := n.localEndpoints(ctx, t)
+	if err != nil {
+		return engine.Attachment{}, err
+	}
+	a.Endpoints = append(a.Endpoints, others...)
+	if onBridge(t) && len(a.Endpoints) > 0 { // alone, it is the container's network mode
+		a.Endpoints = append(a.Endpoints, engine.Endpoint{NetworkID: network.NetworkBridge, Foreign: true})
 	}
 	if needsGateway(t, k, locals) {
 		id, err := n.GatewayReady(ctx)

@@ -62,7 +62,7 @@ func publishes(t assignment.Task) bool {
 
 func (n *Network) ingress(k assignment.Known, t assignment.Task, c *engine.Container) sandbox.Ingress {
 	self := k.Peers[n.cfg.NodeID]
-	in := sandbox.Ingress{Subnets: self.Mesh, Egress: len(c.Addrs[overlay.MeshBridge]) == 0 && !onExternalNetwork(t, k)}
+	in := sandbox.Ingress{Subnets: self.Mesh, Egress: len(c.Addrs[overlay.MeshBridge]) == 0 && !onExternalNetwork(t, k) && !hasLocalRoute(t)}
 	if !overlay.HasIPv6() || n.gateway(k).MTU < overlay.MinIPv6MTU {
 		in.Subnets = self.Mesh[:1]
 	}
@@ -106,6 +106,7 @@ func (n *Network) inSandbox(k assignment.Known, c *engine.Container, f func(*san
 // SetTasks records the settings of this node's tasks that the data plane needs.
 func (n *Network) SetTasks(tasks []assignment.Task) {
 	n.setOptions(&n.taskOptions, optionsOf(tasks))
+	n.setLocals(tasks)
 }
 
 func optionsOf(tasks []assignment.Task) map[string]assignment.LocalOptions {
@@ -115,7 +116,7 @@ func optionsOf(tasks []assignment.Task) map[string]assignment.LocalOptions {
 			continue
 		}
 		c := t.Spec.Task.ContainerSpec
-		o := assignment.LocalOptions{HostPorts: len(t.Spec.HostPorts) > 0, CustomDNS: c != nil && c.DNSConfig != nil && len(c.DNSConfig.Nameservers) > 0}
+		o := assignment.LocalOptions{HostPorts: t.Spec.HasHostPorts(), CustomDNS: c != nil && c.DNSConfig != nil && len(c.DNSConfig.Nameservers) > 0}
 		if o != (assignment.LocalOptions{}) {
 			options[t.ID] = o
 		}

@@ -82,7 +82,7 @@ func (n *Network) sweep(ctx context.Context) error {
 		return fmt.Errorf("list networks of the engine: %w", err)
 	}
 	n.metrics.networks.Set(float64(len(list)))
-	var errs []error
+	errs := []error{sweepLocals(ctx, n.cfg.Engine, n.removeNetwork, n.localNeeded)}
 	for _, have := range list {
 		if !n.needless(have.Labels[NetworkLabel]) {
 			continue
@@ -270,7 +270,7 @@ func Purge(ctx context.Context, eng Engine, clusterID string) error {
 			return fmt.Errorf("remove network %s of the engine: %w", have.Name, err)
 		}
 	}
-	return nil
+	return sweepLocals(ctx, eng, eng.RemoveNetwork, func(string) bool { return false })
 }
 
 func purge(ctx context.Context, eng Engine, have engine.Network) error {

@@ -103,6 +103,8 @@ type Network struct {
 	gatewayGroups [][]netip.Addr // see syncGatewayGroups
 
 	taskOptions, attachmentOptions map[string]assignment.LocalOptions
+
+	locals map[string]bool // see setLocals
 }
 
 // New returns a Network that works once Run is called.

@@ -73,15 +73,23 @@ func gatewaySpec(self assignment.Peer, clusterID string, mtu int) engine.Network
 // needsGateway reports whether a task joins the gateway network besides locals,
 // the engine's networks of its overlays.
 func needsGateway(t assignment.Task, k assignment.Known, locals []engine.Network) bool {
-	if slices.ContainsFunc(locals, func(n engine.Network) bool { return !n.Internal }) {
+	if slices.ContainsFunc(locals, func(n engine.Network) bool { return !n.Internal }) || hasLocalRoute(t) {
 		return false
 	}
-	return len(locals) == 0 || t.Spec != nil && len(t.Spec.HostPorts) > 0 || onExternalNetwork(t, k)
+	onLocal := slices.ContainsFunc(t.Networks, func(n assignment.TaskNetwork) bool { return n.Local != nil })
+	return len(locals) == 0 && !onLocal || t.Spec.HasHostPorts() || onExternalNetwork(t, k)
 }
 
 // onExternalNetwork reports whether one of a task's overlays is not internal.
 func onExternalNetwork(t assignment.Task, k assignment.Known) bool {
-	return slices.ContainsFunc(t.Networks, func(n assignment.TaskNetwork) bool { return !n.Ingress && !k.Networks[n.NetworkID].Internal })
+	return slices.ContainsFunc(t.Networks, func(n assignment.TaskNetwork) bool {
+		return !n.Ingress && n.Local == nil && !k.Networks[n.NetworkID].Internal
+	})
+}
+
+// hasLocalRoute reports whether a task gets a default route from a network that is not an overlay.
+func hasLocalRoute(t assignment.Task) bool {
+	return onBridge(t) || slices.ContainsFunc(t.Networks, func(n assignment.TaskNetwork) bool { return n.Local != nil && !n.Local.Internal })
 }
 
 func hasIPv6(s engine.NetworkSpec) bool { return slices.ContainsFunc(s.Subnets, isIPv6) }
@@ -91,7 +99,7 @@ func isIPv6(s engine.Subnet) bool { return s.Prefix.Addr().Is6() }
 // missing is what must be known before a task can be attached, empty if it is.
 func missing(t assignment.Task, k assignment.Known, nodeID string) string {
 	for _, n := range t.Networks {
-		if _, known := k.Networks[n.NetworkID]; !known && !n.Ingress {
+		if _, known := k.Networks[n.NetworkID]; !known && !n.Ingress && n.Local == nil {
 			return "network " + n.NetworkID
 		}
 	}

@@ -16,12 +16,12 @@ import (
 
 // networkFlags are what a new network can be.
 type networkFlags struct {
-	driver, scope, ipamDriver           string
-	options, ipamOptions, aux           opts.MapOpts
-	labels                              []string
-	subnets, ranges                     prefixes
-	gateways                            addrs
-	attachable, internal, ingress, ipv6 bool
+	driver, scope, ipamDriver, configFrom           string
+	options, ipamOptions, aux                       opts.MapOpts
+	labels                                          []string
+	subnets, ranges                                 prefixes
+	gateways                                        addrs
+	attachable, internal, ingress, ipv6, configOnly bool
 }
 
 func networkCreate(s *command.Shell) *command.Command {
@@ -42,6 +42,8 @@ func networkCreate(s *command.Shell) *command.Command {
 	f.Toggle(&n.ingress, "ingress", "Create the routing mesh network")
 	f.Toggle(&n.ipv6, "ipv6", "Enable IPv6")
 	f.Choice(&n.scope, "scope", "Scope of the network", "swarm", "local")
+	f.Toggle(&n.configOnly, "config-only", "Create a configuration-only network on this node")
+	f.Text(&n.configFrom, "config-from", "Configuration-only network from which each node copies the configuration")
 	f.Text(&n.ipamDriver, "ipam-driver", "IP address management (IPAM) driver").Def(`"default"`)
 	f.Add(&n.ipamOptions, "map", "ipam-opt", "IPAM driver options")
 	return &command.Command{
@@ -63,7 +65,15 @@ func runNetworkCreate(ctx context.Context, s *command.Shell, n *networkFlags, na
 	if n.ipv6 {
 		ipv6 = &n.ipv6
 	}
+	var from *network.ConfigReference
+	if n.configFrom != "" {
+		from = &network.ConfigReference{Network: n.configFrom}
+	}
+	if n.configOnly && n.driver == "overlay" {
+		n.driver = "" // the default does not apply: the engine would require a Swarm
+	}
 	answer, err := api.NetworkCreate(ctx, name, network.CreateOptions{
+		ConfigOnly: n.configOnly, ConfigFrom: from,
 		Driver: n.driver, Options: n.options.GetAll(), IPAM: ipam, Internal: n.internal, EnableIPv6: ipv6,
 		Attachable: n.attachable, Ingress: n.ingress, Scope: n.scope, Labels: opts.ConvertKVStringsToMap(n.labels),
 	})

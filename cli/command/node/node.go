@@ -10,6 +10,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/api/types/system"
 
+	"shoal/api"
 	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
@@ -75,7 +76,7 @@ func nodePs(s *command.Shell) *command.Command {
 }
 
 func runNodePs(ctx context.Context, s *command.Shell, l *command.ListFlags, refs []string) error {
-	api, err := s.Connect()
+	apiClient, err := s.Connect()
 	if err != nil {
 		return err
 	}
@@ -83,9 +84,9 @@ func runNodePs(ctx context.Context, s *command.Shell, l *command.ListFlags, refs
 		refs = []string{"self"}
 	}
 	var errs []error
-	var tasks []swarm.Task
+	var tasks []api.Task
 	for _, ref := range refs {
-		found, err := nodeTasks(ctx, api, ref, l)
+		found, err := nodeTasks(ctx, apiClient, ref, l)
 		if err != nil {
 			errs = append(errs, err)
 			continue
@@ -93,23 +94,23 @@ func runNodePs(ctx context.Context, s *command.Shell, l *command.ListFlags, refs
 		tasks = append(tasks, found...)
 	}
 	if len(errs) == 0 || len(tasks) > 0 {
-		errs = append(errs, s.PrintTasks(ctx, api, tasks, l))
+		errs = append(errs, s.PrintTasks(ctx, apiClient, tasks, l))
 	}
 	return errors.Join(errs...)
 }
 
-func nodeTasks(ctx context.Context, api *client.Client, ref string, l *command.ListFlags) ([]swarm.Task, error) {
-	id, err := command.NodeRef(ctx, api, ref)
+func nodeTasks(ctx context.Context, apiClient *client.Client, ref string, l *command.ListFlags) ([]api.Task, error) {
+	id, err := command.NodeRef(ctx, apiClient, ref)
 	if err != nil {
 		return nil, err
 	}
-	node, _, err := api.NodeInspectWithRaw(ctx, id)
+	node, _, err := apiClient.NodeInspectWithRaw(ctx, id)
 	if err != nil {
 		return nil, err
 	}
 	filter := l.Filter.Value().Clone()
 	filter.Add("node", node.ID)
-	return api.TaskList(ctx, swarm.TaskListOptions{Filters: filter})
+	return apiClient.ListTasks(ctx, swarm.TaskListOptions{Filters: filter})
 }
 
 func nodeInspect(s *command.Shell) *command.Command {

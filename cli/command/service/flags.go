@@ -49,7 +49,7 @@ type serviceFlags struct {
 	dns, dnsOptions, dnsSearch, hosts, sysctls        pair
 	generic                                           pair
 	prefs, prefsRemoved                               placementPrefs
-	ports, portsRemoved                               swarmopts.PortOpt
+	ports, portsRemoved                               portsValue
 	mounts                                            opts.MountOpt
 	networks                                          opts.NetworkOpt
 	secrets                                           swarmopts.SecretOpt
@@ -183,9 +183,9 @@ func (s *serviceFlags) addLists() {
 	s.pairFlag(&s.sysctls, "sysctl", "", "Sysctl options", opts.ValidateSysctl).Wants("net.* fs.mqueue.* or a namespaced kernel.* as NAME=VALUE")
 	s.pairFlag(&s.generic, "generic-resource", "", "User defined resources", validateGeneric)
 	s.listFlag(&s.prefs, &s.prefsRemoved, "pref", "placement-pref", "", "Placement preferences")
-	s.listFlag(&s.ports, &s.portsRemoved, "port", "publish", "p", "Published ports").Wants("[PUBLISHED:]TARGET[/tcp|udp|sctp], or target=,published=,protocol=,mode=ingress|host")
+	s.listFlag(&s.ports, &s.portsRemoved, "port", "publish", "p", "Published ports").Wants("[[IP:]PUBLISHED:]TARGET[/tcp|udp|sctp], or target=,published=,protocol=,mode=ingress|host,host_ip=")
 	s.listFlag(&mountValue{&s.mounts}, opts.NewListOptsRef(&s.mountsRemoved, command.ValidateKey), "mount", "mount", "", "Filesystem mounts (by target)").Wants("type=bind|volume|cluster|tmpfs,source=,target=,...")
-	s.listFlag(&networkValue{&s.networks}, opts.NewListOptsRef(&s.networksRemoved, command.ValidateKey), "network", "network", "", "Network attachments").Wants("NETWORK, or name=,alias=,driver-opt=")
+	s.listFlag(&networkValue{&s.networks}, opts.NewListOptsRef(&s.networksRemoved, command.ValidateKey), "network", "network", "", "Network attachments").Wants("NETWORK, or name=,alias=,ip=,ip6=,driver-opt=")
 	s.listFlag(&s.secrets, opts.NewListOptsRef(&s.secretsRemoved, command.ValidateKey), "secret", "secret", "", "Secrets exposed to the service").Wants("SECRET, or source=,target=,uid=,gid=,mode=")
 	s.listFlag(&s.configs, opts.NewListOptsRef(&s.configsRemoved, command.ValidateKey), "config", "config", "", "Configurations exposed to the service").Wants("CONFIG, or source=,target=,uid=,gid=,mode=")
 	s.listFlag(s.ulimits, opts.NewListOptsRef(&s.ulimitsRemoved, command.ValidateKey), "ulimit", "ulimit", "", "Ulimit options").Wants("NAME=SOFT[:HARD]")

@@ -32,11 +32,11 @@ func serviceList(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
-			services, err := api.ServiceList(ctx, swarm.ServiceListOptions{Filters: l.Filter.Value(), Status: !l.Quiet})
+			services, err := api.ListServices(ctx, swarm.ServiceListOptions{Filters: l.Filter.Value(), Status: !l.Quiet})
 			if err != nil {
 				return err
 			}
-			return format.Write(s.Out, format.Services(), l.Format, l.Quiet, format.ServiceRows(services, !l.NoTrunc))
+			return format.Write(s.Out, format.Services(), l.Format, l.Quiet, format.ExtendedServiceRows(services, !l.NoTrunc))
 		},
 	}
 }
@@ -75,7 +75,7 @@ func runServicePs(ctx context.Context, s *command.Shell, l *command.ListFlags, r
 	if err := command.ResolveSelf(ctx, api, filter); err != nil {
 		return err
 	}
-	tasks, err := api.TaskList(ctx, swarm.TaskListOptions{Filters: filter})
+	tasks, err := api.ListTasks(ctx, swarm.TaskListOptions{Filters: filter})
 	if err != nil {
 		return err
 	}

@@ -60,6 +60,7 @@ func (s *serviceFlags) applyRun(old *runspec.Spec) (*runspec.Spec, error) {
 			}
 		}
 	}
+	s.applyBoundPorts(r)
 	return r, nil
 }
 

@@ -77,6 +77,9 @@ func runServiceCreate(ctx context.Context, s *command.Shell, f *serviceFlags, na
 	if err != nil {
 		return err
 	}
+	if err := f.applyAddresses(ctx, apiClient, run); err != nil {
+		return err
+	}
 	extended := api.ServiceSpec{ServiceSpec: spec, RegistryAuth: auth}
 	if !nothing(run) {
 		extended.Run = run

@@ -120,7 +120,7 @@ func updateService(ctx context.Context, s *command.Shell, apiClient *client.Clie
 // daemon keeps the others, including fields that this version does not know.
 func (u *updateFlags) applyExtensions(old api.ServiceSpec) (spec api.ServiceSpec, err error) {
 	spec.ServiceSpec = old.ServiceSpec
-	if u.runChanged() {
+	if u.runChanged() || u.changesBoundPorts(old.Run) || u.changesAddresses(old.Run) {
 		if spec.Run, err = u.applyRun(old.Run); err != nil {
 			return spec, err
 		}
@@ -157,6 +157,9 @@ func change(ctx context.Context, s *command.Shell, apiClient *client.Client, u *
 		spec.TaskTemplate.ForceUpdate++
 	}
 	if err := u.lookUp(ctx, apiClient, &spec.ServiceSpec); err != nil {
+		return "", err
+	}
+	if err := u.applyAddresses(ctx, apiClient, spec.Run); err != nil {
 		return "", err
 	}
 	if u.registryAuth {

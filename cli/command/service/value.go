@@ -3,6 +3,7 @@ package service
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 	"regexp"
 	"strconv"
 	"strings"
@@ -152,8 +153,14 @@ func (n *networkValue) Set(s string) error {
 	if strings.TrimSpace(last.Target) == "" {
 		return errors.New("network name/id is not specified")
 	}
-	if last.IPv4Address != "" || last.IPv6Address != "" || last.MacAddress != "" || len(last.LinkLocalIPs) > 0 || last.GwPriority != 0 {
-		return errors.New("ip, ip6, mac-address, link-local-ip and gw-priority are not for services")
+	if last.MacAddress != "" || len(last.LinkLocalIPs) > 0 || last.GwPriority != 0 {
+		return errors.New("mac-address, link-local-ip and gw-priority are not for services")
+	}
+	if a, _ := netip.ParseAddr(last.IPv4Address); last.IPv4Address != "" && !a.Is4() {
+		return errors.New("ip must be an IPv4 address")
+	}
+	if a, _ := netip.ParseAddr(last.IPv6Address); last.IPv6Address != "" && !a.Is6() {
+		return errors.New("ip6 must be an IPv6 address")
 	}
 	return nil
 }

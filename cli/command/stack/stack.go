@@ -82,7 +82,7 @@ func stackServices(s *command.Shell) *command.Command {
 			}
 			filter := l.Filter.Value()
 			filter.Add("label", inStack(args[0]))
-			services, err := api.ServiceList(ctx, swarm.ServiceListOptions{Filters: filter, Status: !l.Quiet})
+			services, err := api.ListServices(ctx, swarm.ServiceListOptions{Filters: filter, Status: !l.Quiet})
 			if err != nil {
 				return err
 			}
@@ -90,7 +90,7 @@ func stackServices(s *command.Shell) *command.Command {
 				fmt.Fprintln(s.Err, "Nothing found in stack:", args[0])
 				return nil
 			}
-			return format.Write(s.Out, format.Services(), l.Format, l.Quiet, format.ServiceRows(services, true))
+			return format.Write(s.Out, format.Services(), l.Format, l.Quiet, format.ExtendedServiceRows(services, true))
 		},
 	}
 }
@@ -118,7 +118,7 @@ func stackPs(s *command.Shell) *command.Command {
 				return err
 			}
 			filter.Add("label", inStack(args[0]))
-			tasks, err := api.TaskList(ctx, swarm.TaskListOptions{Filters: filter})
+			tasks, err := api.ListTasks(ctx, swarm.TaskListOptions{Filters: filter})
 			if err != nil {
 				return err
 			}

@@ -64,6 +64,9 @@ func networkRequest(n *state.Network) network.CreateRequest {
 	r := network.CreateRequest{Name: s.Name, CreateOptions: network.CreateOptions{
 		Driver: "overlay", Scope: "swarm", Internal: s.Internal, Attachable: s.Attachable, Ingress: s.Ingress, Labels: s.Labels,
 	}}
+	if n.NodeLocal {
+		r.Driver, r.ConfigFrom = n.DriverState.Name, s.ConfigFrom
+	}
 	if s.IPv6Enabled {
 		r.EnableIPv6 = &s.IPv6Enabled
 	}
@@ -74,6 +77,10 @@ func networkRequest(n *state.Network) network.CreateRequest {
 		return r
 	}
 	r.IPAM = &network.IPAM{Driver: s.IPAMOptions.Driver.Name}
+	if n.NodeLocal {
+		r.IPAM.Config = n.LocalPools
+		return r
+	}
 	for _, c := range s.IPAMOptions.Configs {
 		config := network.IPAMConfig{Subnet: c.Subnet, IPRange: c.Range, Gateway: c.Gateway}
 		for _, pool := range n.Pools {

@@ -67,9 +67,7 @@ func (p *StackPlan) createNetwork(r *network.CreateRequest) error {
 	if err != nil {
 		return err
 	}
-	if warning := allocator.OverlapWarning(n, p.hosts); warning != "" {
-		p.Out.Warnings = append(p.Out.Warnings, warning)
-	}
+	p.Out.Warnings = append(p.Out.Warnings, allocator.NetworkWarnings(n, r, p.hosts)...)
 	return p.put(state.Put(n))
 }
 
@@ -100,6 +98,8 @@ func changedSettings(a, b *network.CreateRequest) (names []string) {
 		name string
 		same bool
 	}{
+		{"Driver", cmp.Or(a.Driver, "overlay") == cmp.Or(b.Driver, "overlay")},
+		{"ConfigFrom", query.Deref(a.ConfigFrom) == query.Deref(b.ConfigFrom)},
 		{"Internal", a.Internal == b.Internal},
 		{"Attachable", a.Attachable == b.Attachable},
 		{"EnableIPv6", on(a.EnableIPv6) == on(b.EnableIPv6)},

@@ -3,6 +3,7 @@ package deploy
 import (
 	"cmp"
 	"errors"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/manager/allocator"
@@ -139,7 +141,9 @@ func (p *StackPlan) services() error {
 	if err := p.release(list); err != nil {
 		return err
 	}
+	static := staticAddrs(p.spec.Services...)
 	for _, n := range list {
+		n.to.Avoid = static
 		p.act(state.KindService, n.wanted.Name, n.action)
 		if n.action == stackspec.Keep {
 			continue
@@ -285,7 +289,7 @@ func (p *StackPlan) restart(list []*next) {
 	}
 }
 
-// release takes ports, in the draft, from services that no longer ask for them:
+// release takes ports and static addresses, in the draft, from services that no longer ask for them:
 // two services may exchange theirs.
 func (p *StackPlan) release(list []*next) error {
 	for _, n := range list {
@@ -293,12 +297,14 @@ func (p *StackPlan) release(list []*next) error {
 			continue
 		}
 		s := *n.old
-		before, after := requestedPorts(&n.old.Spec), requestedPorts(&n.to.Spec)
+		before, after := requestedPorts(&n.old.Spec, p.base.RunOf(n.old)), requestedPorts(&n.to.Spec, n.to.Run)
 		s.Endpoint.Ports = slices.DeleteFunc(slices.Clone(s.Endpoint.Ports), func(q swarm.PortConfig) bool {
 			key := state.PortKey(q.Protocol, q.PublishedPort)
 			return before[key] && !after[key]
 		})
-		if len(s.Endpoint.Ports) == len(n.old.Endpoint.Ports) {
+		wanted := staticAddrs(*n.wanted)
+		s.StaticAddrs = slices.DeleteFunc(slices.Clone(s.StaticAddrs), func(a netip.Addr) bool { return !slices.Contains(wanted, a) })
+		if len(s.Endpoint.Ports) == len(n.old.Endpoint.Ports) && len(s.StaticAddrs) == len(n.old.StaticAddrs) {
 			continue
 		}
 		if err := p.draft.Add([]state.Change{state.Put(&s)}); err != nil {
@@ -308,9 +314,21 @@ func (p *StackPlan) release(list []*next) error {
 	return nil
 }
 
+func staticAddrs(services ...stackspec.Service) (addrs []netip.Addr) {
+	for _, s := range services {
+		for _, a := range s.Run.StaticAddresses() {
+			addrs = append(addrs, a.IP)
+		}
+	}
+	return addrs
+}
+
 // requestedPorts returns the published ports of a spec by state.PortKey.
-func requestedPorts(spec *swarm.ServiceSpec) map[string]bool {
+func requestedPorts(spec *swarm.ServiceSpec, run *runspec.Spec) map[string]bool {
 	ports := map[string]bool{}
+	for _, p := range run.BoundPorts() {
+		ports[state.PortKey(p.Protocol, p.PublishedPort)] = true
+	}
 	if spec.EndpointSpec != nil {
 		for _, p := range spec.EndpointSpec.Ports {
 			ports[state.PortKey(p.Protocol, p.PublishedPort)] = true
@@ -330,7 +348,7 @@ func (p *StackPlan) accept(n *next) ([]state.Change, error) {
 		if err := control.CheckJob(v, nil, &s); err != nil && p.back == nil {
 			return nil, err
 		}
-		if err := control.Allocate(v, &s); err != nil {
+		if err := control.Allocate(v, &s, n.to.Run, n.to.Avoid...); err != nil {
 			return nil, err
 		}
 		return control.FirstRevision(s, n.to.Run, p.now), nil

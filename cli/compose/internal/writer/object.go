@@ -10,6 +10,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/runspec"
 	"shoal/api/stackspec"
 )
 
@@ -38,6 +39,9 @@ func (w *writer) networks(owned []network.CreateRequest) (t tree) {
 		if written {
 			on.put("name", n.Name)
 		}
+		if n.Driver != "overlay" {
+			on.add("driver", n.Driver)
+		}
 		on.add("driver_opts", n.Options)
 		on.add("internal", n.Internal)
 		on.add("attachable", n.Attachable)
@@ -57,6 +61,7 @@ func (w *writer) networks(owned []network.CreateRequest) (t tree) {
 				pool.add("subnet", p.Subnet)
 				pool.add("ip_range", p.IPRange)
 				pool.add("gateway", p.Gateway)
+				pool.add("aux_addresses", p.AuxAddress)
 				pools = append(pools, pool)
 			}
 			ipam.add("config", pools)
@@ -94,7 +99,7 @@ func (w *writer) attachments(t *tree, s stackspec.Service) {
 	service := strings.TrimPrefix(s.Name, w.stack+"_")
 	networks, plain := tree{}, true
 	for _, n := range s.TaskTemplate.Networks {
-		if slices.Contains([]string{"host", "bridge", "none"}, n.Target) {
+		if slices.Contains([]string{"host", "bridge", "none"}, n.Target) && len(s.TaskTemplate.Networks) == 1 {
 			t.put("network_mode", n.Target)
 			return
 		}
@@ -110,11 +115,24 @@ func (w *writer) attachments(t *tree, s stackspec.Service) {
 			on.put("use_service_name_alias", false)
 		}
 		on.add("aliases", aliases)
+		addAddresses(&on, n.Target, s.Run.StaticAddresses())
 		plain = plain && key == DefaultNetwork && len(on) == 0
 		networks.put(key, on)
 	}
 	if !plain {
 		t.add("networks", networks)
+	}
+}
+
+func addAddresses(on *tree, network string, addresses []runspec.Address) {
+	for _, a := range addresses {
+		switch {
+		case a.Network != network:
+		case a.IP.Is4():
+			on.put("ipv4_address", a.IP.String())
+		default:
+			on.put("ipv6_address", a.IP.String())
+		}
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"shoal/api"
+	"shoal/api/runspec"
 	"shoal/api/stackspec"
 )
 
@@ -126,7 +127,7 @@ func (w *writer) service(s stackspec.Service) (t tree) {
 	t.add("secrets", w.secretRefs(c.Secrets))
 	t.add("configs", w.configRefs(c.Configs))
 	w.attachments(&t, s)
-	t.add("ports", ports(s.EndpointSpec))
+	t.add("ports", append(ports(s.EndpointSpec), boundPorts(s.Run.BoundPorts())...))
 	w.run(&t, s.Run)
 	t.add("depends_on", w.dependencies(s.DependsOn))
 	t.add("deploy", w.deploy(s))
@@ -198,6 +199,15 @@ func ports(e *swarm.EndpointSpec) (out []tree) {
 		}
 		t.add("protocol", string(p.Protocol))
 		t.add("mode", string(p.PublishMode))
+		out = append(out, t)
+	}
+	return out
+}
+
+func boundPorts(bound []runspec.Port) (out []tree) {
+	for _, p := range bound {
+		t := ports(&swarm.EndpointSpec{Ports: []swarm.PortConfig{p.Config()}})[0]
+		t.put("host_ip", p.HostIP.String())
 		out = append(out, t)
 	}
 	return out
