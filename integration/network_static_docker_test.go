@@ -170,7 +170,7 @@ func staticAddress(t *testing.T, s *site) {
     networks: {lan: {ipv4_address: 10.77.0.2, ipv6_address: "fd77::53"}}
     deploy: {placement: {constraints: [node.hostname!=h1]}, update_config: {order: start-first}}
 networks:
-  lan: {enable_ipv6: true, ipam: {config: [{subnet: 10.77.0.0/24}, {subnet: "fd77::/64"}]}}
+  lan: {enable_ipv6: true, ipam: {config: [{subnet: 10.77.0.0/24, aux_addresses: {router: 10.77.0.3}}, {subnet: "fd77::/64"}]}}
 `)
 	var last string
 	replaced := func() {
@@ -194,6 +194,7 @@ networks:
 	wantText(t, shoal(t, h1, "stack", "export", "fixed"), "ipv4_address: 10.77.0.2")
 	wantShoalError(t, h1, "it asks for 2 replicas", "service", "scale", "fixed_dns=2")
 	wantShoalError(t, h1, "in use by service fixed_dns", "service", "create", "--network", "name=fixed_lan,ip=10.77.0.2", image)
+	wantShoalError(t, h1, "auxiliary address", "service", "create", "--network", "name=fixed_lan,ip=10.77.0.3", image)
 	wantShoalError(t, h1, "outside the subnet 10.77.0.0/24", "service", "create", "--network", "name=fixed_lan,ip=10.78.0.2", image)
 
 	docker(t, h1, "service", "update", "--force", "fixed_dns")

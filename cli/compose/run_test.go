@@ -27,6 +27,9 @@ func unrun() map[string][]string {
 			"services.*.blkio_config.weight", "services.*.blkio_config.weight_device", "services.*.blkio_config.weight_device.[].path",
 			"services.*.blkio_config.weight_device.[].weight", "services.*.cpu_rt_period", "services.*.cpu_rt_runtime",
 		},
+		"TestAddressesAndLocalNetworks deploys them": {
+			"services.*.networks.*.ipv4_address", "services.*.networks.*.ipv6_address", "networks.*.ipam.config.[].aux_addresses",
+		},
 		"its disks have no quotas":                    {"services.*.storage_opt"},
 		"their builder makes another image each time": {"services.*.build.cache_from"},
 		"integration/install tests them":              {"services.*.build.secrets", "services.*.build.secrets.[].source", "services.*.build.secrets.[].target"},

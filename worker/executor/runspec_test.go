@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"net/netip"
 	"reflect"
 	"strings"
 	"testing"
@@ -8,6 +9,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/blkiodev"
 	"github.com/docker/docker/api/types/container"
+	"github.com/docker/go-connections/nat"
 	"github.com/google/go-cmp/cmp"
 
 	"shoal/api/runspec"
@@ -23,6 +25,8 @@ func fullRun() *runspec.Spec {
 		Annotations: map[string]string{"a": "b"}, StorageOpt: map[string]string{"size": "1G"}, Tmpfs: map[string]string{"/run": "exec"}, ShmSize: 1,
 		IpcMode: "host", PidMode: "host", UTSMode: "host", UsernsMode: "host", CgroupnsMode: "private",
 		PostStart: []runspec.Hook{{Cmd: []string{"a"}}}, PreStop: []runspec.Hook{{Cmd: []string{"b"}}}, // no part of the container
+		Ports:     []runspec.Port{{HostIP: netip.IPv6Loopback(), PublishedPort: 82, TargetPort: 83}},
+		Addresses: []runspec.Address{{Network: "lan", IP: netip.MustParseAddr("10.0.0.2")}}, // the task's networks carry them
 		Resources: runspec.Resources{
 			CgroupParent: "/apps", CPUShares: 2, CPUPeriod: 3, CPUQuota: 4, CPURealtimePeriod: 5, CPURealtimeRuntime: 6, CpusetCpus: "0", CpusetMems: "1",
 			MemoryReservation: 7, MemorySwap: 8, KernelMemory: 9, MemorySwappiness: new(int64(0)), OomKillDisable: true,
@@ -73,7 +77,9 @@ func extended(s engine.Spec) engine.Spec {
 	s.Platform, s.MacAddress = "linux/arm64", "02:42:ac:11:00:02"
 	s.Config.Domainname, s.Config.Image = "example", "sha256:0a"
 	s.Config.ExposedPorts["81/tcp"] = struct{}{}
+	s.Config.ExposedPorts["83/tcp"] = struct{}{}
 	h := s.HostConfig
+	h.PortBindings["83/tcp"] = []nat.PortBinding{{HostIP: "::1", HostPort: "82"}}
 	h.Privileged, h.PublishAllPorts, h.Runtime, h.ShmSize = true, true, "runsc", 1
 	h.StorageOpt, h.Tmpfs = map[string]string{"size": "1G"}, map[string]string{"/run": "exec"}
 	h.IpcMode, h.PidMode, h.UTSMode, h.UsernsMode, h.CgroupnsMode = "host", "host", "host", "host", "private"

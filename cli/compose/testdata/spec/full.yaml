@@ -110,6 +110,10 @@ services:
     isolation: default
     networks: [front]
   linker: {image: "web:1", links: ["web:site"], networks: [front]}
+  fixed:
+    image: web:1
+    networks: {front: {ipv4_address: 10.99.0.53, ipv6_address: "fd99::53"}}
+    ports: ["127.0.0.1:5353:53/udp", "[::1]:5353:53/udp", "8000-8001:80"]
   off: {image: "web:1", profiles: [never]}
   local: {image: "web:1", network_mode: bridge, mac_address: "02:42:ac:11:00:07"}
   quiet: {image: "web:1", healthcheck: {disable: true}, deploy: {mode: global}, networks: [old, outside], configs: [old], secrets: [old], volumes: ["old:/old", "outside:/outside"]}
@@ -142,7 +146,7 @@ networks:
     labels: {a: b}
     enable_ipv4: true
     enable_ipv6: true
-    ipam: {driver: default, config: [{subnet: 10.99.0.0/24, ip_range: 10.99.0.128/25, gateway: 10.99.0.1}]}
+    ipam: {driver: default, config: [{subnet: 10.99.0.0/24, ip_range: 10.99.0.128/25, gateway: 10.99.0.1, aux_addresses: {router: 10.99.0.2}}, {subnet: "fd99::/64"}]}
   old: {external: {name: older}}
   outside: {external: true}
 volumes:
