@@ -1373,6 +1373,13 @@ components:
         Subnet:
           type: string
       type: object
+    runspec.Address:
+      properties:
+        IP:
+          type: string
+        Network:
+          type: string
+      type: object
     runspec.Hook:
       properties:
         Cmd:
@@ -1392,8 +1399,26 @@ components:
         WorkingDir:
           type: string
       type: object
+    runspec.Port:
+      properties:
+        HostIP:
+          type: string
+        Protocol:
+          type: string
+        PublishedPort:
+          format: int64
+          type: integer
+        TargetPort:
+          format: int64
+          type: integer
+      type: object
     runspec.Spec:
       properties:
+        Addresses:
+          items:
+            $ref: '#/components/schemas/runspec.Address'
+          nullable: true
+          type: array
         Annotations:
           additionalProperties:
             type: string
@@ -1496,6 +1521,11 @@ components:
           type: string
         Platform:
           type: string
+        Ports:
+          items:
+            $ref: '#/components/schemas/runspec.Port'
+          nullable: true
+          type: array
         PostStart:
           items:
             $ref: '#/components/schemas/runspec.Hook'

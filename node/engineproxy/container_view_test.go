@@ -13,11 +13,12 @@ import (
 
 	"shoal/internal/wire"
 	"shoal/manager/relay"
+	workernet "shoal/worker/network"
 )
 
 func testBridges() bridges {
 	return bridges{
-		{ID: "e0", Name: gatewayNetwork},
+		{ID: "e0", Name: gatewayNetwork, Labels: map[string]string{workernet.ClusterLabel: "c"}},
 		{ID: "e1", Name: "front", Labels: map[string]string{labelNetwork: "id1front"}},
 		{ID: "e2", Name: "back.id2back", Labels: map[string]string{labelNetwork: "id2back"}},
 	}

@@ -243,7 +243,8 @@ func TestNetworksAreMadeWhereTheyBelong(t *testing.T) {
 		{request("web", "overlay", ""), 409, "network with name web already exists"},
 		{request("mine", "overlay", ""), 409, "network with name mine already exists"},
 		{request("bridge", "overlay", ""), 403, "predefined bridge network"},
-		{request("x", "macvlan", "swarm"), 501, "Driver macvlan with scope swarm"},
+		{request("x", "macvlan", "swarm"), 201, `"Id":"`},
+		{request("y", "weave", "swarm"), 501, "Driver weave with scope swarm"},
 	} {
 		if status, text := h.do("POST", "/networks/create", c.request); status != c.status || !strings.Contains(text, c.want) {
 			t.Errorf("create %s %s: %d %s, want %d %s", c.request.Name, c.request.Driver, status, text, c.status, c.want)
