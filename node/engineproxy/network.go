@@ -230,7 +230,7 @@ func (v networkView) shared(r *http.Request, ref string) (*network.Inspect, erro
 	}
 	i := slices.IndexFunc(halves, func(h network.Summary) bool { return halfOf(h) == ref })
 	if i < 0 {
-		i = slices.IndexFunc(halves, func(h network.Summary) bool { return h.Name == ref })
+		i = slices.IndexFunc(halves, func(h network.Summary) bool { return h.Name == ref || presentHalf(h).Name == ref })
 	}
 	if i < 0 {
 		return nil, errdefs.ErrNotFound.WithMessage(fmt.Sprintf("network %s not found", ref))
