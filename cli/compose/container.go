@@ -13,7 +13,6 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/distribution/reference"
 	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/cli/compose/internal/localfile"
 )
@@ -72,13 +71,6 @@ func modelAt(v any, p path) any {
 		v = m[part]
 	}
 	return v
-}
-
-func dns(s types.ServiceConfig) *swarm.DNSConfig {
-	if s.DNS == nil && s.DNSSearch == nil && s.DNSOpts == nil {
-		return nil
-	}
-	return &swarm.DNSConfig{Nameservers: s.DNS, Search: s.DNSSearch, Options: s.DNSOpts}
 }
 
 func (c *converter) health(p path, h *types.HealthCheckConfig) *container.HealthConfig {
@@ -150,17 +142,4 @@ func (c *converter) labels(p path, s types.ServiceConfig) types.Labels {
 	}
 	maps.Copy(found, s.Labels)
 	return types.Labels(found)
-}
-
-func ulimits(given map[string]*types.UlimitsConfig) []*container.Ulimit {
-	out := make([]*container.Ulimit, 0, len(given))
-	for _, name := range slices.Sorted(maps.Keys(given)) {
-		u := given[name]
-		soft, hard := u.Soft, u.Hard
-		if u.Single != 0 {
-			soft, hard = u.Single, u.Single
-		}
-		out = append(out, &container.Ulimit{Name: name, Soft: int64(soft), Hard: int64(hard)})
-	}
-	return out
 }

@@ -15,6 +15,7 @@ import (
 
 	"shoal/api/stackspec"
 	"shoal/cli/build"
+	"shoal/cli/compose/internal/convert"
 	"shoal/cli/compose/internal/keytable"
 	"shoal/cli/compose/internal/shellcmd"
 )
@@ -168,7 +169,7 @@ func (c *converter) service(key string, s types.ServiceConfig) stackspec.Service
 		Annotations: swarm.Annotations{Name: c.scope(key, ""), Labels: labels},
 		TaskTemplate: swarm.TaskSpec{
 			ContainerSpec: c.container(p, image, s),
-			LogDriver:     logDriver(s.Logging),
+			LogDriver:     convert.LogDriver(s.Logging),
 			Resources:     c.resources(p, s, deploy),
 			RestartPolicy: c.restart(p, s, deploy),
 			Placement:     c.placement(p, deploy),
@@ -198,25 +199,18 @@ func (c *converter) checkServiceName(p path, key string) {
 	}
 }
 
-func logDriver(l *types.LoggingConfig) *swarm.Driver {
-	if l == nil {
-		return nil
-	}
-	return &swarm.Driver{Name: l.Driver, Options: l.Options}
-}
-
 // container makes what a task's container is made of, by Docker's spec.
 func (c *converter) container(p path, image string, s types.ServiceConfig) *swarm.ContainerSpec {
 	add, drop := opts.EffectiveCapAddCapDrop(s.CapAdd, s.CapDrop)
 	out := &swarm.ContainerSpec{
 		Image: image, Command: s.Entrypoint, Args: s.Command, Hostname: s.Hostname,
-		Hosts: c.hosts(p, s), DNSConfig: dns(s), Healthcheck: c.health(p.next("healthcheck"), s.HealthCheck),
+		Hosts: c.hosts(p, s), DNSConfig: convert.DNS(s), Healthcheck: c.health(p.next("healthcheck"), s.HealthCheck),
 		Env: c.environment(p, s), Labels: c.labelled(c.labels(p, s)), Dir: s.WorkingDir, User: s.User, Groups: s.GroupAdd,
 		Mounts: c.mounts(p.next("volumes"), s.Volumes), StopGracePeriod: duration(s.StopGracePeriod), StopSignal: s.StopSignal,
 		TTY: s.Tty, OpenStdin: s.StdinOpen, ReadOnly: s.ReadOnly, Init: s.Init, Sysctls: s.Sysctls,
 		Secrets: c.secretRefs(p.next("secrets"), s.Secrets), Configs: c.configRefs(p.next("configs"), s.Configs),
 		Privileges: &swarm.Privileges{}, CapabilityAdd: add, CapabilityDrop: drop,
-		Ulimits: ulimits(s.Ulimits), OomScoreAdj: s.OomScoreAdj, Isolation: container.Isolation(s.Isolation),
+		Ulimits: convert.Ulimits(s.Ulimits), OomScoreAdj: s.OomScoreAdj, Isolation: container.Isolation(s.Isolation),
 	}
 	if s.Isolation != "" && s.Isolation != "default" {
 		c.fail(p.next("isolation"), `%q is Windows-only: use "default" or omit it`, s.Isolation)

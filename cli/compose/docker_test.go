@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"shoal/cli/compose/internal/specdiff"
 )
 
 // onPurpose are the fields that differ because Docker ignores a key.
@@ -52,7 +54,7 @@ func TestSameAsDocker(t *testing.T) {
 			}
 			var got []string
 			tell := func(name string, docker, ours any) {
-				for _, field := range differing(generic(docker), generic(ours), "") {
+				for _, field := range specdiff.Fields(specdiff.Generic(docker), specdiff.Generic(ours), "") {
 					got = append(got, name+": "+field)
 				}
 			}

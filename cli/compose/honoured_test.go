@@ -11,6 +11,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"shoal/cli/compose/internal/keytable"
+	"shoal/cli/compose/internal/specdiff"
 )
 
 // unseen are honoured keys that leave no trace in what Load returns, and why.
@@ -75,7 +76,7 @@ func TestHonouredKeysMakeADifference(t *testing.T) {
 			return err.Error()
 		}
 		p.Warnings = nil
-		return generic(p)
+		return specdiff.Generic(p)
 	}
 	whole := load(raw)
 	if text, failed := whole.(string); failed {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -15,8 +14,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/sirupsen/logrus" // compose-go's, to silence it
 
+	"shoal/cli/compose/internal/convert"
 	"shoal/cli/compose/internal/keytable"
-	"shoal/cli/compose/internal/shellcmd"
 )
 
 // silenceLibrary discards compose-go's log, which can quote values. The scan reports
@@ -61,43 +60,8 @@ func merge(ctx context.Context, in *input) (model map[string]any, p *types.Proje
 		return model, nil, err
 	}
 	details.Environment[projectName] = stack
-	p, err = loader.ModelToProject(escapeCommands(clone(model).(map[string]any)), loader.ToOptions(&details, []func(*loader.Options){options}), details)
+	p, err = loader.ModelToProject(convert.EscapeCommands(convert.Clone(model).(map[string]any)), loader.ToOptions(&details, []func(*loader.Options){options}), details)
 	return model, p, err
-}
-
-// escapeCommands keeps compose-go from cutting commands at a shell operator.
-func escapeCommands(model map[string]any) map[string]any {
-	services, _ := model["services"].(map[string]any)
-	for _, v := range services {
-		service, _ := v.(map[string]any)
-		for _, v := range slices.Concat([]any{service}, list(service["post_start"]), list(service["pre_stop"])) {
-			holder, _ := v.(map[string]any)
-			for _, key := range []string{"command", "entrypoint"} {
-				if text, ok := holder[key].(string); ok {
-					holder[key] = shellcmd.Escape(text)
-				}
-			}
-		}
-	}
-	return model
-}
-
-func clone(v any) any {
-	switch v := v.(type) {
-	case map[string]any:
-		out := make(map[string]any, len(v))
-		for k, e := range v {
-			out[k] = clone(e)
-		}
-		return out
-	case []any:
-		out := make([]any, len(v))
-		for i, e := range v {
-			out[i] = clone(e)
-		}
-		return out
-	}
-	return v
 }
 
 // locate says where in the files an error of compose-go comes from.

@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
-	"github.com/docker/docker/api/types/blkiodev"
 	"github.com/docker/docker/api/types/container"
 
 	"shoal/api/runspec"
+	"shoal/cli/compose/internal/convert"
 	"shoal/cli/option"
 )
 
@@ -55,10 +55,10 @@ func (c *converter) run(p path, s types.ServiceConfig, d *types.DeployConfig, bo
 	}
 	r.PostStart, r.PreStop = c.hooks(p.next("post_start"), s.PostStart), c.hooks(p.next("pre_stop"), s.PreStop)
 	c.lists(p, s, r)
-	c.blkio(s.BlkioConfig, r)
-	r.DeviceRequests = append(r.DeviceRequests, requests(s.Gpus, "gpu")...)
+	convert.Blkio(s.BlkioConfig, r)
+	r.DeviceRequests = append(r.DeviceRequests, convert.DeviceRequests(s.Gpus, "gpu")...)
 	if reserved := d.Resources.Reservations; reserved != nil {
-		r.DeviceRequests = append(r.DeviceRequests, requests(reserved.Devices, "")...)
+		r.DeviceRequests = append(r.DeviceRequests, convert.DeviceRequests(reserved.Devices, "")...)
 	}
 	if reflect.ValueOf(*r).IsZero() {
 		return nil
@@ -160,43 +160,4 @@ func (c *converter) devices(p path, all []types.DeviceMapping, r *runspec.Spec) 
 	if len(cdi) > 0 {
 		r.DeviceRequests = append(r.DeviceRequests, container.DeviceRequest{Driver: "cdi", DeviceIDs: cdi})
 	}
-}
-
-func (c *converter) blkio(b *types.BlkioConfig, r *runspec.Spec) {
-	if b == nil {
-		return
-	}
-	r.BlkioWeight = b.Weight
-	for _, d := range b.WeightDevice {
-		r.BlkioWeightDevice = append(r.BlkioWeightDevice, blkiodev.WeightDevice{Path: d.Path, Weight: d.Weight})
-	}
-	r.BlkioDeviceReadBps, r.BlkioDeviceWriteBps = throttles(b.DeviceReadBps), throttles(b.DeviceWriteBps)
-	r.BlkioDeviceReadIOps, r.BlkioDeviceWriteIOps = throttles(b.DeviceReadIOps), throttles(b.DeviceWriteIOps)
-}
-
-func throttles(given []types.ThrottleDevice) (out []blkiodev.ThrottleDevice) {
-	for _, d := range given {
-		out = append(out, blkiodev.ThrottleDevice{Path: d.Path, Rate: uint64(max(d.Rate, 0))}) //nolint:gosec // not negative
-	}
-	return out
-}
-
-// requests are for devices that a driver of the engine gives; without a count
-// and without ids, all are meant, as in Compose.
-func requests(given []types.DeviceRequest, capability string) (out []container.DeviceRequest) {
-	for _, d := range given {
-		r := container.DeviceRequest{Driver: d.Driver, Count: int(d.Count), DeviceIDs: d.IDs, Options: d.Options}
-		if r.Count == 0 && len(r.DeviceIDs) == 0 {
-			r.Count = -1
-		}
-		capabilities := d.Capabilities
-		if capability != "" && !slices.Contains(capabilities, capability) {
-			capabilities = append([]string{capability}, capabilities...)
-		}
-		if len(capabilities) > 0 {
-			r.Capabilities = [][]string{capabilities}
-		}
-		out = append(out, r)
-	}
-	return out
 }
