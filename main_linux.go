@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 
+	"shoal/cli/migrate"
 	"shoal/node"
 	"shoal/worker"
 )
@@ -12,7 +13,12 @@ import (
 // versions: -ldflags "-X main.level=3". Empty: its own.
 var level = "" //nolint:gochecknoglobals // set by the build
 
-func runHelper(args []string) (isHelper bool, err error) { return worker.RunHelper(args) }
+func runHelper(args []string) (isHelper bool, err error) {
+	if isHelper, err := migrate.RunHelper(args); isHelper {
+		return true, err
+	}
+	return worker.RunHelper(args)
+}
 
 func runDaemon(ctx context.Context, c node.Config) error {
 	c.Level, _ = strconv.Atoi(level) // 0: its own

@@ -9,6 +9,7 @@ import (
 	"shoal/cli/command/cluster"
 	"shoal/cli/command/container"
 	"shoal/cli/command/job"
+	"shoal/cli/command/migrate"
 	"shoal/cli/command/network"
 	"shoal/cli/command/node"
 	"shoal/cli/command/secret"
@@ -26,7 +27,7 @@ func tree(s *command.Shell, daemon cluster.DaemonFunc) *command.Command {
 		Flags: s.GlobalFlags(),
 		Commands: slices.Concat(
 			withTopic("Cluster Commands",
-				cluster.InitCommand(s), cluster.JoinCommand(s), cluster.JoinTokenCommand(s), cluster.LeaveCommand(s), node.Command(s), cluster.UpdateCommand(s), cluster.Command(s)),
+				cluster.InitCommand(s), cluster.JoinCommand(s), cluster.JoinTokenCommand(s), cluster.LeaveCommand(s), node.Command(s), cluster.UpdateCommand(s), cluster.Command(s), migrate.Command(s)),
 			withTopic("Application Commands",
 				stack.Command(s), app.Command(s), service.Command(s), autoscale.Command(s), job.Command(s), network.Command(s), volume.Command(s), secret.Command(s, secret.Secret), secret.Command(s, secret.Config), service.RebalanceCommand(s)),
 			withTopic("Task Commands",

@@ -13,8 +13,8 @@ type Register struct {
 // name of such a claim grows all of its volumes.
 type Resize struct{ Size int64 }
 
-// Rebind changes which data a volume's tasks use. Exactly one of Empty, Keep, NodeOff
-// and To must be set.
+// Rebind changes which data a volume's tasks use. Exactly one of Empty, Keep, NodeOff,
+// To and Slot must be set.
 type Rebind struct {
 	// Empty replaces the data with an empty volume. The old data goes to the trash.
 	Empty bool `json:",omitempty"`
@@ -25,6 +25,9 @@ type Rebind struct {
 	NodeOff bool `json:",omitempty"`
 	// To binds a volume without a claim to this claim: NAME or NAME.REPLICA.
 	To string `json:",omitempty"`
+	// Slot assigns this copy of a volume without a claim to the replica SERVICE.SLOT,
+	// whose service need not exist yet.
+	Slot string `json:",omitempty"`
 }
 
 // Undelete takes a volume out of the trash.

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bufio"
 	"crypto/x509"
 	"encoding/json"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"net/url"
+	"strings"
 
 	docker "github.com/docker/docker/client"
 
@@ -73,4 +75,12 @@ func (s *Shell) Warn(warnings []string) {
 			fmt.Fprintln(s.Err, w)
 		}
 	}
+}
+
+// Confirm asks a question that is answered with y.
+func (s *Shell) Confirm(question string) bool {
+	fmt.Fprint(s.Out, question+" [y/N] ")
+	answer, _ := bufio.NewReader(s.In).ReadString('\n') // no answer is no
+	fmt.Fprintln(s.Out)
+	return strings.EqualFold(strings.TrimSpace(answer), "y")
 }

@@ -2737,6 +2737,8 @@ components:
           type: boolean
         NodeOff:
           type: boolean
+        Slot:
+          type: string
         To:
           type: string
       type: object

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -16,8 +17,8 @@ import (
 // PlanVolumeRebind changes which data the tasks of a volume use. id names the trashed
 // volume that it may create.
 func PlanVolumeRebind(v *state.View, ref string, r volumespec.Rebind, id string, now time.Time) ([]state.Change, error) {
-	if chosen := slices.DeleteFunc([]bool{r.Empty, r.Keep, r.NodeOff, r.To != ""}, func(set bool) bool { return !set }); len(chosen) != 1 {
-		return nil, apierr.Invalid("specify exactly one of --empty, --keep, --node-off and --to")
+	if chosen := slices.DeleteFunc([]bool{r.Empty, r.Keep, r.NodeOff, r.To != "", r.Slot != ""}, func(set bool) bool { return !set }); len(chosen) != 1 {
+		return nil, apierr.Invalid("specify exactly one of --empty, --keep, --node-off, --to and --slot")
 	}
 	p, err := query.FindVolume(v, ref)
 	switch {
@@ -31,6 +32,8 @@ func PlanVolumeRebind(v *state.View, ref string, r volumespec.Rebind, id string,
 		return startEmpty(v, p, id, now)
 	case r.Keep:
 		return keepCopy(v, p)
+	case r.Slot != "":
+		return bindToSlot(v, p, r.Slot)
 	}
 	return bindToClaim(v, p, r.To)
 }
@@ -70,6 +73,27 @@ func keepCopy(v *state.View, p *state.PersistentVolume) ([]state.Change, error) 
 		}
 	}
 	return nil, apierr.Conflict(`volume %s is not lost, and no task is waiting for a choice between its copies; see "shoal why SERVICE"`, query.VolumeRef(v, p))
+}
+
+// bindToSlot makes a replica use this copy instead of any other.
+func bindToSlot(v *state.View, p *state.PersistentVolume, slot string) ([]state.Change, error) {
+	if !regexp.MustCompile(`^[\w.-]{1,63}\.[1-9]\d{0,6}$`).MatchString(slot) {
+		return nil, apierr.Invalid("slot %q must be a service and a replica number, such as shop_db.1", slot)
+	}
+	if p.Claimed {
+		return nil, apierr.Conflict("volume %s is bound to a claim, which decides its replica", query.VolumeRef(v, p))
+	}
+	changes := []state.Change{state.Put(binding.WithSlot(p, slot))}
+	old := v.VolumeOfSlot(p.Name, slot)
+	if old == nil || old.ID == p.ID {
+		return changes, nil
+	}
+	for t := range v.TasksOfVolume(old.ID) {
+		if !t.Status.State.Terminal() {
+			return nil, apierr.Conflict("volume %s is in use by task %s; scale its service to 0 first", query.VolumeRef(v, old), query.TaskName(v, t))
+		}
+	}
+	return append(changes, state.Put(binding.WithoutSlot(old, slot))), nil
 }
 
 func declareOff(v *state.View, p *state.PersistentVolume) ([]state.Change, error) {

@@ -221,6 +221,22 @@ func TestExistingVolumesAreAdopted(t *testing.T) {
 	})
 }
 
+func TestCopyIsAssignedToAReplicaInAdvance(t *testing.T) {
+	run(t, 2, func(c *cluster) {
+		c.locked(func() {
+			c.put(address{"h1", "data"})
+			c.put(address{"h3", "data"})
+		})
+		c.create("other", mounts("data"), on("h1"))
+		c.expect("other", "1:h1:1")
+		c.refused(c.post("volumes/data@h3/rebind", volumespec.Rebind{Slot: "db"}), "such as shop_db.1")
+		c.refused(c.post("volumes/data@h3/rebind", volumespec.Rebind{Slot: "other.1"}), "scale its service to 0")
+		c.ok(c.post("volumes/data@h3/rebind", volumespec.Rebind{Slot: "db.1"}))
+		c.create("db", mounts("data"))
+		c.expect("db", "1:h3:2")
+	})
+}
+
 func TestFinalizationAdoptsRunningTasks(t *testing.T) {
 	run(t, 1, func(c *cluster) {
 		c.database()

@@ -51,15 +51,16 @@ func (e *Executor) withSockets(t assignment.Task, s engine.Spec) (engine.Spec, e
 	return s, nil
 }
 
-// reconnectSockets gives a running task the sockets of this daemon process.
-func (e *Executor) reconnectSockets(o order, c *engine.Container) error {
+// reconnectSockets gives a running task the sockets of this daemon process. If that
+// fails, the container counts as unhealthy, so that the task is replaced.
+func (e *Executor) reconnectSockets(o order, c *engine.Container) {
 	if e.cfg.Sockets == nil || !running(c) || o.status.State.Terminal() || o.task.Desired >= taskstate.Shutdown {
-		return nil
+		return
 	}
 	for target, source := range c.Sockets {
 		if err := e.cfg.Sockets.Reconnect(c.PID, source, target); err != nil {
-			return fmt.Errorf("reconnect %s after the daemon restarted: %w", target, err)
+			e.log.Warn("failed to reconnect a mounted socket; replacing the task", "task", o.task.ID, "target", target, "error", err)
+			c.Health = engine.Unhealthy
 		}
 	}
-	return nil
 }

@@ -151,9 +151,7 @@ func (e *Executor) look(ctx context.Context, o order) (*engine.Container, error)
 	case o.id == "" && !e.owns(c, o.task.ID):
 		return nil, nil
 	}
-	if err := e.reconnectSockets(o, c); err != nil {
-		return nil, err
-	}
+	e.reconnectSockets(o, c)
 	return e.configured(ctx, o, c)
 }
 

@@ -2,7 +2,6 @@
 package network
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -119,7 +118,7 @@ func networkPrune(s *command.Shell) *command.Command {
 		Name: "prune", Operands: "[OPTIONS]", Short: "Remove unused cluster and local networks",
 		Flags: f, Max: 0,
 		Run: func(ctx context.Context, _ []string) error {
-			if !force && !confirm(s, "WARNING! This will remove all networks not used by a service or container.\nAre you sure you want to continue?") {
+			if !force && !s.Confirm("WARNING! This will remove all networks not used by a service or container.\nAre you sure you want to continue?") {
 				return errors.New("network prune has been cancelled")
 			}
 			api, err := s.Connect()
@@ -136,14 +135,6 @@ func networkPrune(s *command.Shell) *command.Command {
 			return nil
 		},
 	}
-}
-
-// confirm asks a question that is answered with y.
-func confirm(s *command.Shell, question string) bool {
-	fmt.Fprint(s.Out, question+" [y/N] ")
-	answer, _ := bufio.NewReader(s.In).ReadString('\n') // no answer is no
-	fmt.Fprintln(s.Out)
-	return strings.EqualFold(strings.TrimSpace(answer), "y")
 }
 
 func networkConnect(s *command.Shell) *command.Command {

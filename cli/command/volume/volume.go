@@ -115,16 +115,17 @@ func rebind(s *command.Shell) *command.Command {
 	f.Toggle(&r.Keep, "keep", "Choose this copy for waiting tasks, or accept the data that a lost volume's node has now")
 	f.Toggle(&r.NodeOff, "node-off", "Declare that the node that last wrote to this shared volume is powered off")
 	f.Text(&r.To, "to", "Bind a volume that has no claim to this claim (format: CLAIM or CLAIM.REPLICA)")
+	f.Text(&r.Slot, "slot", "Assign this copy to a replica, also before its service exists (format: SERVICE.SLOT)")
 	return &command.Command{
-		Name: "rebind", Operands: "VOLUME --empty | --keep | --node-off | --to CLAIM", Short: "Change which data a volume's tasks use",
+		Name: "rebind", Operands: "VOLUME --empty | --keep | --node-off | --to CLAIM | --slot SLOT", Short: "Change which data a volume's tasks use",
 		Long:  "Use --node-off only after the node is really off: if it still runs, two tasks write to the same data.",
 		Flags: f, Min: 1, Max: 1, Completes: "volume",
 		Run: forEach(s, func(ctx context.Context, api *client.Client, ref string) error {
 			switch r {
 			case volumespec.Rebind{Empty: true}, volumespec.Rebind{Keep: true}, volumespec.Rebind{NodeOff: true}:
 			default:
-				if r.To == "" || r != (volumespec.Rebind{To: r.To}) {
-					return errors.New("specify exactly one of --empty, --keep, --node-off and --to")
+				if (r.To == "") == (r.Slot == "") || r != (volumespec.Rebind{To: r.To, Slot: r.Slot}) {
+					return errors.New("specify exactly one of --empty, --keep, --node-off, --to and --slot")
 				}
 			}
 			return api.RebindVolume(ctx, ref, r)
