@@ -40,6 +40,9 @@ func TestMigrateFromSwarm(t *testing.T) {
 	d.formBesideSwarm(t)
 	migrate := []string{"migrate", "from-swarm", "--engine", "unix://" + h1.DockerSocket()}
 
+	if out, err := tryDocker(t, h1, "network", "rm", "shop_back"); err == nil || strings.Contains(docker(t, h1, "network", "ls"), "shop_") {
+		t.Fatalf("shoal's socket shows Swarm's networks: %s", out)
+	}
 	plan := shoal(t, h1, append(migrate, "--dry-run")...)
 	t.Log(plan)
 	if _, err := h1.Shoal(t.Context(), migrate...); err == nil || !strings.Contains(plan, "Move together: shop_api, shop_db, shop_web") {

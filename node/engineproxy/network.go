@@ -87,13 +87,17 @@ func (v networkView) list(w http.ResponseWriter, r *http.Request) error {
 	}
 	for _, raw := range local {
 		var n network.Summary
-		if err := json.Unmarshal(raw, &n); err == nil && halfOf(n) == "" {
+		if err := json.Unmarshal(raw, &n); err == nil && halfOf(n) == "" && !ofSwarm(n) {
 			all = append(all, raw)
 		}
 	}
 	wire.WriteJSON(w, all)
 	return nil
 }
+
+// ofSwarm reports whether an engine's network belongs to a Docker Swarm that runs beside
+// the cluster. Such networks are hidden: clients would take them for the cluster's.
+func ofSwarm(n network.Summary) bool { return n.Scope == "swarm" }
 
 func (v networkView) clusterList(r *http.Request, filter query.NetworkFilter) (all []json.RawMessage, err error) {
 	all = []json.RawMessage{}
@@ -176,7 +180,7 @@ func (v networkView) find(r *http.Request, ref, scope string) (*network.Inspect,
 	shared, err := v.shared(r, ref)
 	exact := func(n *network.Inspect) bool { return n != nil && (n.Name == ref || n.ID == ref) }
 	switch {
-	case scope == "swarm":
+	case scope == "swarm", local != nil && ofSwarm(*local):
 		return shared, err
 	case exact(local) && !exact(shared):
 		return nil, nil // also when the cluster cannot answer
@@ -262,7 +266,7 @@ func (v networkView) createNetwork(w http.ResponseWriter, r *http.Request) error
 		if err != nil {
 			return apierr.Unavailable("%v", err)
 		}
-		if local != nil && local.Name == request.Name && halfOf(*local) == "" {
+		if local != nil && local.Name == request.Name && halfOf(*local) == "" && !ofSwarm(*local) {
 			return taken
 		}
 	}
@@ -324,7 +328,7 @@ func (v networkView) prune(w http.ResponseWriter, r *http.Request) error {
 		return apierr.Unavailable("%v", err)
 	}
 	for _, n := range unused {
-		if halfOf(n) != "" || n.Name == gatewayNetwork || !filter.Match(n.Created, n.Labels) {
+		if halfOf(n) != "" || ofSwarm(n) || n.Name == gatewayNetwork || !filter.Match(n.Created, n.Labels) {
 			continue
 		}
 		status, _, err := v.engine.call(r.Context(), http.MethodDelete, enginePath(r, "/networks/"+n.ID), nil)
