@@ -44,8 +44,10 @@ func TestMigrateFromSwarm(t *testing.T) {
 		t.Fatalf("shoal's socket shows Swarm's networks: %s", out)
 	}
 	plan := shoal(t, h1, append(migrate, "--dry-run")...)
-	t.Log(plan)
-	if _, err := h1.Shoal(t.Context(), migrate...); err == nil || !strings.Contains(plan, "Move together: shop_api, shop_db, shop_web") {
+	if !strings.HasSuffix(plan, "Move together: shop_api, shop_db, shop_web\n\nDifferences:\n  network shop_default: gets a new subnet") {
+		t.Errorf("plan: %s", plan)
+	}
+	if _, err := h1.Shoal(t.Context(), migrate...); err == nil {
 		t.Fatalf("without confirmation: %v", err)
 	}
 	if got := shoal(t, h1, "secret", "ls", "-q") + shoal(t, h1, "service", "ls", "-q"); got != "" {
@@ -139,8 +141,8 @@ func (d *database) checkMigrated(t *testing.T) {
 	d.converged(t, h1, "shop_web", 3)
 	waitFor(t, "the routing mesh", func() (string, bool) { return "no response", responds("http://" + net.JoinHostPort(h1.Addr, "8081")) })
 	for command, want := range map[string]string{
-		"shop_db cat /run/secrets/password":         "not-a-real-password",
-		"shop_db wget -qO- http://web:8080/healthz": "ok",
+		"shop_db.1 cat /run/secrets/password":         "not-a-real-password",
+		"shop_db.1 wget -qO- http://web:8080/healthz": "ok",
 	} {
 		if got := shoal(t, h1, append([]string{"exec"}, strings.Fields(command)...)...); got != want {
 			t.Errorf("%s: %q, want %q", command, got, want)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -96,6 +97,9 @@ func (p *Plan) asStack(g Group) (spec stackspec.Spec) {
 			service := s.spec
 			service.Labels = maps.Clone(service.Labels)
 			delete(service.Labels, stackspec.Label)
+			if len(p.Nodes) > 0 { // the nodes do not have their labels yet
+				unconstrain(&service.ServiceSpec, func(c string) bool { return strings.Contains(strings.ToLower(c), "node.labels.") })
+			}
 			spec.Services = append(spec.Services, service)
 			maps.Copy(used, resourcesOf(&service.ServiceSpec))
 		}

@@ -118,9 +118,14 @@ func (r record) restore(spec *swarm.ServiceSpec) {
 	if spec.Mode.Replicated != nil {
 		spec.Mode.Replicated = &swarm.ReplicatedService{Replicas: &r.Replicas}
 	}
+	unconstrain(spec, func(c string) bool { return c == nowhere })
+}
+
+// unconstrain gives a spec its own copy of the constraints, without those that match.
+func unconstrain(spec *swarm.ServiceSpec, match func(string) bool) {
 	if p := spec.TaskTemplate.Placement; p != nil {
 		placement := *p
-		placement.Constraints = slices.DeleteFunc(slices.Clone(p.Constraints), func(c string) bool { return c == nowhere })
+		placement.Constraints = slices.DeleteFunc(slices.Clone(p.Constraints), match)
 		spec.TaskTemplate.Placement = &placement
 	}
 }
