@@ -56,6 +56,9 @@ func run(ctx context.Context, s *command.Shell, o options, names []string) error
 	if !strings.HasPrefix(o.engine, "unix:///") {
 		return command.BadFlag("engine", o.engine, "must be unix:///PATH; run the command on a Swarm manager")
 	}
+	if _, err := s.ResolveNode(); err != nil { // DOCKER_HOST may still name the Swarm
+		return err
+	}
 	engine, err := docker.NewClientWithOpts(docker.WithHost(o.engine), docker.WithAPIVersionNegotiation())
 	if err != nil {
 		return err
