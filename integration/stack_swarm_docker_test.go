@@ -18,7 +18,7 @@ func TestStacksWrittenForSwarm(t *testing.T) {
 	s := formSite(t, 3, 1, lab.HostConfig{Engine: "28"}, lab.HostConfig{Engine: "installed"}, lab.HostConfig{Engine: "28"})
 	for name, run := range map[string]func(*testing.T, *site, project){
 		"binds": missingBinds, "takeover": takeover, "periodic": periodicAndAbsent,
-		"slow": slowDependency, "elsewhere": anotherNode, "broken": failureLogs, "refused": refusalHasLine,
+		"slow": slowDependency, "elsewhere": anotherNode, "broken": failureLogs, "refused": refusalHasLine, "data": dataIsNotReplaced,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -157,6 +157,31 @@ services:
   c: *app
 `)
 	p.expect("deploy", 0)
+}
+
+// dataIsNotReplaced sends a task with a data directory to nodes that lack it.
+func dataIsNotReplaced(t *testing.T, s *site, p project) {
+	const file = `
+services:
+  db:
+    image: web:1
+    volumes: ["./data:/data"]
+    deploy: {restart_policy: {delay: 500ms}, placement: {constraints: [node.hostname==h1]}}
+`
+	p.write("compose.yaml", file)
+	p.expect("deploy", 0)
+	p.write("data/table", "rows")
+	p.expect("plan", 0, "no changes")
+	shoal(t, p.host, "service", "update", "-d", "--constraint-rm", "node.hostname==h1", "--constraint-add", "node.hostname!=h1", "data_db")
+	waitFor(t, "the task to be rejected", func() (string, bool) {
+		out := shoal(t, p.host, "service", "ps", "--no-trunc", "data_db")
+		return out, strings.Contains(out, "an earlier task had data there")
+	})
+	for _, h := range others(s.Hosts(), p.host) {
+		if _, err := h.Run(t.Context(), "test", "-e", p.path("data")); err == nil {
+			t.Errorf("%s has an empty directory", h.Name)
+		}
+	}
 }
 
 func failureLogs(t *testing.T, _ *site, p project) {

@@ -63,6 +63,8 @@ type Task struct {
 	Hold bool `json:"hold,omitempty"`
 	// Volumes are the tracked volumes among the mounts. Others go to the engine unchanged.
 	Volumes []Volume `json:"volumes,omitempty"`
+	// UsedBinds are sources of bind mounts that hold the data of earlier tasks.
+	UsedBinds []string `json:"usedBinds,omitempty"`
 	// Status is what the managers last heard.
 	Status taskstate.Status `json:"status"`
 	// Spec is filled in by the receiver from Down.Specs; see Spec.

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	posix "path"
@@ -32,7 +33,7 @@ func (c *converter) binds(p path, s types.ServiceConfig, out *stackspec.Service)
 		}
 		b := runspec.Bind{Target: posix.Clean(v.Target)}
 		name, unshipped := c.ship(v)
-		switch created := c.created(p, v); {
+		switch created := c.created(p, v, out.Mode.Replicated == nil); {
 		case name != "":
 			b.Archive = fmt.Sprintf("shoal-bind-%.4x", sha256.Sum256([]byte(b.Target)))
 			spec := out.TaskTemplate.ContainerSpec
@@ -66,8 +67,8 @@ func (c *converter) createsExplicitly(p path, v types.ServiceVolumeConfig) bool 
 
 // created reports whether the short syntax asks for a missing source to be created.
 // Unlike Compose, it does not for what is probably a file, belongs to the host, or would
-// stay empty because nothing can write to it.
-func (c *converter) created(p path, v types.ServiceVolumeConfig) bool {
+// stay empty because nothing can write to it. A replica goes to the data that is already here.
+func (c *converter) created(p path, v types.ServiceVolumeConfig, global bool) bool {
 	if v.Bind == nil || !bool(v.Bind.CreateHostPath) || c.origin.has(p, "target", v.Target, "bind") {
 		return false
 	}
@@ -76,10 +77,20 @@ func (c *converter) created(p path, v types.ServiceVolumeConfig) bool {
 		return false
 	}
 	if info, err := os.Stat(v.Source); err == nil {
-		return info.IsDir()
+		return info.IsDir() && (global || isEmpty(v.Source))
 	}
 	hasExtension := regexp.MustCompile(`[^/]\.[a-zA-Z][a-zA-Z0-9]+$|/\.env$`).MatchString
 	return !hasExtension(v.Source) && !hasExtension(v.Target)
+}
+
+func isEmpty(dir string) bool {
+	f, err := os.Open(dir)
+	if err != nil {
+		return false // a database's directory is often private
+	}
+	defer f.Close()
+	_, err = f.Readdirnames(1)
+	return errors.Is(err, io.EOF)
 }
 
 // writable reports whether a service can write to a bind mount whose source matches.

@@ -145,7 +145,7 @@ func (d delta) write(v *state.View, line *assignment.Down, sent map[specKey]bool
 		task := assignment.Task{
 			ID: t.ID, ServiceID: t.ServiceID, Revision: t.Revision, Slot: t.Slot,
 			Desired: t.Desired, GenericResources: t.GenericResources, Status: t.Status, Withdrawn: t.Withdrawn,
-			Hold: held.has(t.ID), Volumes: volumesOf(v, t),
+			Hold: held.has(t.ID), Volumes: volumesOf(v, t), UsedBinds: t.UsedBinds,
 		}
 		for _, n := range t.Networks {
 			task.Networks = append(task.Networks, assignment.TaskNetwork{NetworkID: n.NetworkID, Ingress: n.NetworkID == ingress, Addrs: n.Addrs, Local: localOf(v, n)})

@@ -155,6 +155,7 @@ func (p *planner) create(s *slot, revision uint64, d taskstate.State, why cause)
 		ID: p.newID(), ServiceID: p.svc.ID, Revision: revision, Slot: s.number, NodeID: s.node, Desired: d,
 		Status: taskstate.Status{State: taskstate.Pending, At: p.now, Message: "pending task scheduling"},
 	}
+	t.UsedBinds = p.usedBinds(s, revision)
 	if isJob(p.svc) {
 		t.JobIteration = p.iteration()
 	}

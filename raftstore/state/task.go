@@ -47,10 +47,9 @@ type Task struct {
 	Unmoved Unmoved `json:",omitzero"`
 	// Volumes are bound in the update that assigns the node. Each volume appears once.
 	Volumes []TaskVolume `json:",omitempty" level:"2"`
-
-	// In the allocator's 512-byte size class, the same field of all tasks falls into few
-	// cache sets, which slows down scans. Remove this once the struct is larger than that.
-	_ [16]byte
+	// UsedBinds are the sources of bind mounts that earlier tasks of the slot have used,
+	// and that a node must therefore not create empty.
+	UsedBinds []string `json:",omitempty" level:"2"`
 }
 
 // Kind implements Object.

@@ -13,6 +13,7 @@ import (
 
 	"shoal/api/assignment"
 	"shoal/api/runspec"
+	"shoal/internal/apierr"
 )
 
 func bindsOf(t assignment.Task) []runspec.Bind {
@@ -33,7 +34,7 @@ func lacksSource(m mount.Mount) bool {
 
 // createSources has the engine create the missing directories that a task asks for.
 // Every engine does that for HostConfig.Binds, but only API 1.42 has CreateMountpoint.
-func createSources(t assignment.Task, h *container.HostConfig) {
+func createSources(t assignment.Task, h *container.HostConfig) error {
 	var mounts []mount.Mount
 	for _, m := range h.Mounts {
 		var o mount.BindOptions
@@ -43,6 +44,9 @@ func createSources(t assignment.Task, h *container.HostConfig) {
 		create := o.CreateMountpoint || slices.Contains(bindsOf(t), runspec.Bind{Target: path.Clean(m.Target)})
 		switch {
 		case !create || !lacksSource(m):
+		case !o.CreateMountpoint && slices.Contains(t.UsedBinds, m.Source):
+			return apierr.Precondition("bind source path does not exist: %s; it is not created because an earlier task had data there: "+
+				"copy or create it on this node, or set create_host_path: true", m.Source)
 		case o.NonRecursive || o.ReadOnlyNonRecursive || o.ReadOnlyForceRecursive || strings.Contains(m.Source+m.Target, ":"):
 			o.CreateMountpoint, m.BindOptions = true, &o // Binds cannot express these
 		default:
@@ -52,6 +56,7 @@ func createSources(t assignment.Task, h *container.HostConfig) {
 		mounts = append(mounts, m)
 	}
 	h.Mounts = mounts
+	return nil
 }
 
 func bindString(m mount.Mount, propagation mount.Propagation) string {

@@ -173,7 +173,9 @@ func (e *Executor) prepare(ctx context.Context, o order) (*engine.Container, err
 	if err := e.provideVolumes(ctx, o.task, spec.HostConfig.Mounts); err != nil {
 		return nil, err
 	}
-	createSources(o.task, spec.HostConfig)
+	if err := createSources(o.task, spec.HostConfig); err != nil {
+		return nil, err
+	}
 	attachment, err := e.attach(ctx, o.task)
 	if err != nil {
 		return nil, err

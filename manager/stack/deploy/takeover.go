@@ -41,9 +41,8 @@ func (p *StackPlan) takeOver(n *next) error {
 		return err
 	}
 	plain, had := *n.wanted, query.Deref(p.base.RunOf(n.old))
-	if progress, _ := query.Judge(p.base, n.old, p.now); len(had.Binds) == 0 && !p.archiveChanged(n.wanted) &&
-		(progress.Converged || progress.Running == progress.Desired) {
-		plain = stackspec.WithoutBinds(plain, stackspec.AllBinds)
+	if progress, _ := query.Judge(p.base, n.old, p.now); progress.Converged || progress.Running == progress.Desired {
+		plain = p.keepBinds(plain, had.Binds)
 	}
 	if stack := p.base.Stack(p.stack); plain.Run != nil && len(had.ExposedPorts) == 0 && (stack == nil || n.old.CreatedAt.Before(stack.CreatedAt)) {
 		run := *plain.Run
@@ -61,6 +60,22 @@ func (p *StackPlan) takeOver(n *next) error {
 		*n = kept
 	}
 	return nil
+}
+
+// keepBinds returns s with the binds of its running tasks, which have their sources. Whether
+// a directory is created depends on the client's files, so it can differ between deploys.
+func (p *StackPlan) keepBinds(s stackspec.Service, had []runspec.Bind) stackspec.Service {
+	archives := func(binds []runspec.Bind) []runspec.Bind {
+		return slices.DeleteFunc(slices.Clone(binds), func(b runspec.Bind) bool { return b.Archive == "" })
+	}
+	switch run := query.Deref(s.Run); {
+	case len(had) == 0 && !p.archiveChanged(&s):
+		return stackspec.WithoutBinds(s, stackspec.AllBinds)
+	case len(had) > 0 && slices.Equal(archives(had), archives(run.Binds)):
+		run.Binds = had
+		s.Run = &run
+	}
+	return s
 }
 
 // archiveChanged reports whether this deploy changes a file that is shipped for a service.
