@@ -1,6 +1,7 @@
 package dispatcher
 
 import (
+	"iter"
 	"maps"
 	"reflect"
 	"slices"
@@ -46,6 +47,7 @@ func (h *hub) fabricLocked(events []state.Event) {
 			older, _ := e.Old.(*state.Task)
 			newer, _ := e.New.(*state.Task)
 			h.taskLocked(older, newer, nodes)
+			h.supersededLocked(older, newer)
 		case *state.Attachment:
 			older, _ := e.Old.(*state.Attachment)
 			newer, _ := e.New.(*state.Attachment)
@@ -116,6 +118,35 @@ func (h *hub) taskLocked(older, newer *state.Task, nodes ids) {
 		return
 	}
 	h.each(everywhere, networks, func(s *session) { touch(&s.mail.fabric.endpoints, id) })
+}
+
+// supersededLocked resends the other tasks with an address that a task has just taken
+// or released, because their endpoints depend on that; see superseded.
+func (h *hub) supersededLocked(older, newer *state.Task) {
+	holds := func(t *state.Task) bool { return t != nil && len(t.Networks) > 0 && !t.Status.State.Terminal() }
+	for _, t := range []*state.Task{older, newer} {
+		if !holds(t) || holds(older) && holds(newer) && reflect.DeepEqual(older.Networks, newer.Networks) {
+			continue
+		}
+		for other := range sharingAddress(h.view, t) {
+			h.each(onIngress(h.view, other), networksOfTask(h.view, other), func(s *session) { touch(&s.mail.fabric.endpoints, other.ID) })
+		}
+	}
+}
+
+// sharingAddress yields the other tasks that have one of the addresses of t.
+func sharingAddress(v *state.View, t *state.Task) iter.Seq[*state.Task] {
+	return func(yield func(*state.Task) bool) {
+		for _, n := range t.Networks {
+			for _, a := range n.Addrs {
+				for other := range v.TasksOfAddr(a.Addr()) {
+					if other.ID != t.ID && !yield(other) {
+						return
+					}
+				}
+			}
+		}
+	}
 }
 
 func (h *hub) attachmentLocked(older, newer *state.Attachment, nodes ids) {
