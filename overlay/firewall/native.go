@@ -3,6 +3,7 @@ package firewall
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -70,6 +71,9 @@ func syncNative(rules [][]expr.Any) (added []string, err error) {
 	return added, nil
 }
 
+// dumpAttempts is how often a chain is read: any transaction interrupts a dump.
+const dumpAttempts = 10
+
 // readChain returns the rules that have a comment, and whether the chain denies
 // by default. The nftables library fails on some expressions that operators write.
 func readChain(c *nftables.Chain, comment []byte) (rules []*nftables.Rule, denies bool, err error) {
@@ -78,6 +82,9 @@ func readChain(c *nftables.Chain, comment []byte) (rules []*nftables.Rule, denie
 	request.AddData(nl.NewRtAttr(unix.NFTA_RULE_TABLE, nl.ZeroTerminated(c.Table.Name)))
 	request.AddData(nl.NewRtAttr(unix.NFTA_RULE_CHAIN, nl.ZeroTerminated(c.Name)))
 	messages, err := request.Execute(unix.NETLINK_NETFILTER, 0)
+	for try := 1; try < dumpAttempts && errors.Is(err, nl.ErrDumpInterrupted); try++ {
+		messages, err = request.Execute(unix.NETLINK_NETFILTER, 0)
+	}
 	for _, m := range messages {
 		attrs, err := nl.ParseRouteAttrAsMap(m[nl.SizeofNfgenmsg:])
 		if err != nil {
