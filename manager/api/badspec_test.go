@@ -135,7 +135,7 @@ func badSpecs() []badSpec {
 		{"negative grace period", ctr(func(c *swarm.ContainerSpec) { c.StopGracePeriod = new(-time.Second) }), 400, "StopGracePeriod cannot be negative"},
 		{"isolation", ctr(func(c *swarm.ContainerSpec) { c.Isolation = "hyperv" }), 400, `invalid Isolation: "hyperv"`},
 		{"empty group", ctr(func(c *swarm.ContainerSpec) { c.Groups = []string{""} }), 400, "a group in Groups is empty"},
-		{"hostname", ctr(func(c *swarm.ContainerSpec) { c.Hostname = "a b" }), 400, `invalid Hostname "a b"`},
+		{"hostname", ctr(func(c *swarm.ContainerSpec) { c.Hostname = "a\nb" }), 400, `invalid Hostname "a\nb"`},
 		{"long hostname", ctr(func(c *swarm.ContainerSpec) { c.Hostname = strings.Repeat("h", 65) }), 400, "invalid Hostname"},
 		{"host in docker order", ctr(func(c *swarm.ContainerSpec) { c.Hosts = []string{"1.1.1.1 a", "name 1.2.3.4"} }), 400, `invalid Hosts[1] "name 1.2.3.4"`},
 		{"name server", ctr(func(c *swarm.ContainerSpec) { c.DNSConfig = &swarm.DNSConfig{Nameservers: []string{"dns"}} }), 400, "DNSConfig.Nameservers[0]: dns is not an ip address"},

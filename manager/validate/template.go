@@ -2,6 +2,7 @@ package validate
 
 import (
 	"strings"
+	"unicode"
 
 	"github.com/docker/docker/api/types/swarm"
 
@@ -26,8 +27,8 @@ func validateTemplates(spec *swarm.ServiceSpec) error {
 	if err != nil {
 		return apierr.RPCInvalid("%v", err)
 	}
-	if !isHostname(c.Hostname) {
-		return apierr.RPCInvalid("ContainerSpec: invalid Hostname %q: at most 64 letters, digits, '-', '_' and '.' are allowed", c.Hostname)
+	if len(c.Hostname) > 64 || strings.ContainsFunc(c.Hostname, unicode.IsControl) { // the engine writes it to /etc/hosts
+		return apierr.RPCInvalid("ContainerSpec: invalid Hostname %q: use at most 64 bytes and no control characters", c.Hostname)
 	}
 	return nil
 }
