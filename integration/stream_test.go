@@ -260,6 +260,20 @@ func (l *lines) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// The client's Events returns only when it has the headers, and docker stats waits for that.
+func TestEventsRespondBeforeTheFirstEvent(t *testing.T) {
+	t.Parallel()
+	api := form(t, 1, 1).machines[0].api
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	_, failed := api.Events(ctx, eventtypes.ListOptions{Filters: filters.NewArgs(filters.Arg("type", "plugin"))})
+	select {
+	case err := <-failed:
+		t.Fatal(err)
+	default:
+	}
+}
+
 func TestEventsOfContainersOfAllNodes(t *testing.T) {
 	t.Parallel()
 	c := form(t, 2, 1)

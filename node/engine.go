@@ -123,11 +123,15 @@ func (n *Node) events(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	out := &eventWriter{w: w, control: http.NewResponseController(w)}
 	mgr := m.manager()
+	if err := checkEventQuery(ctx, mgr, r.URL.Query()); err != nil {
+		httperr.Write(w, err)
+		return
+	}
 	var all errgroup.Group
 	for _, tell := range []func() error{
 		func() error { return mgr.Events(ctx, r.URL.Query(), out.write) },
 		func() error { return mgr.ContainerEvents(ctx, r.URL.Query(), out.write) },
-		func() error { return n.engine.Events(ctx, r.URL.RawQuery, placed(m, mgr, out.write)) },
+		func() error { return n.engine.Events(ctx, r.URL.RawQuery, out.open, placed(m, mgr, out.write)) },
 	} {
 		all.Go(func() error {
 			err := tell()

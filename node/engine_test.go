@@ -67,7 +67,7 @@ func TestEventsKeepTheirLegacyFields(t *testing.T) {
 			}
 		})
 		merged := func(w http.ResponseWriter, r *http.Request) {
-			if err := n.engine.Events(r.Context(), "", json.NewEncoder(w).Encode); err != nil {
+			if err := n.engine.Events(r.Context(), "", func() {}, json.NewEncoder(w).Encode); err != nil {
 				t.Error(err)
 			}
 		}

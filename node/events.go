@@ -1,8 +1,11 @@
 package node
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
+	"net/url"
 	"sync"
 	"time"
 
@@ -21,13 +24,38 @@ type eventWriter struct {
 	started bool
 }
 
-func (e *eventWriter) write(event any) error {
+// checkEventQuery returns the error that the cluster's streams would end with at once,
+// while it can still be the response's status.
+func checkEventQuery(ctx context.Context, mgr *manager.Manager, query url.Values) error {
+	ctx, cancel := context.WithCancel(ctx)
+	cancel()
+	for _, stream := range []func(context.Context, url.Values, func(any) error) error{mgr.Events, mgr.ContainerEvents} {
+		if err := stream(ctx, query, func(any) error { return context.Canceled }); err != nil && !errors.Is(err, context.Canceled) {
+			return err
+		}
+	}
+	return nil
+}
+
+// open sends the response's headers. Clients such as docker stats wait for them.
+func (e *eventWriter) open() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	e.startLocked()
+	_ = e.control.Flush() // a lost connection cancels the request
+}
+
+func (e *eventWriter) startLocked() {
 	if !e.started {
 		e.started = true
 		e.w.Header().Set("Content-Type", "application/json")
 	}
+}
+
+func (e *eventWriter) write(event any) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.startLocked()
 	// These fail where there are no deadlines, as in tests. The connection may go on
 	// to other requests.
 	_ = e.control.SetWriteDeadline(time.Now().Add(limit.StalledTime))

@@ -130,7 +130,7 @@ func (a *Attachments) Watch(ctx context.Context) error {
 	wait := backoff.Backoff{Min: 200 * time.Millisecond, Max: 10 * time.Second}
 	for {
 		began := time.Now()
-		err := a.engine.Events(ctx, query, func(any) error { a.kick(); return nil })
+		err := a.engine.Events(ctx, query, func() {}, func(any) error { a.kick(); return nil })
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}

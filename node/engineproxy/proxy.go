@@ -151,8 +151,9 @@ func (e *Proxy) Introduce(ctx context.Context, h http.Header) {
 	}
 }
 
-// Events hands on the engine's events until its stream ends.
-func (e *Proxy) Events(ctx context.Context, query string, emit func(any) error) error {
+// Events hands on the engine's events until its stream ends. It calls opened
+// once the engine has accepted the query.
+func (e *Proxy) Events(ctx context.Context, query string, opened func(), emit func(any) error) error {
 	response, err := e.ask(ctx, relay.EventsPath(e.APIVersion(ctx))+"?"+query)
 	if err != nil {
 		return err
@@ -163,6 +164,7 @@ func (e *Proxy) Events(ctx context.Context, query string, emit func(any) error) 
 		_ = json.NewDecoder(response.Body).Decode(&refusal) // the status says enough
 		return fmt.Errorf("events of the Docker Engine: %s: %s", response.Status, refusal.Message)
 	}
+	opened()
 	dec := json.NewDecoder(response.Body)
 	for {
 		var event json.RawMessage
