@@ -128,10 +128,6 @@ func (d *database) formBesideSwarm(t *testing.T) {
 		shoal(t, h, "join", "--token", shoal(t, h1, "join-token", "-q", "worker"), "--advertise-addr", h.Addr, net.JoinHostPort(h1.Addr, "2378"))
 	}
 	d.awaitReady(t, h1, 3)
-	waitFor(t, "the volume inventory", func() (string, bool) {
-		out := shoal(t, h1, "volume", "ls")
-		return out, strings.Count(out, "shop_data") == 2
-	})
 }
 
 func (d *database) checkMigrated(t *testing.T) {
@@ -197,4 +193,42 @@ func longestOutage(ctx context.Context, url string) (longest time.Duration) {
 		}
 	}
 	return longest
+}
+
+// TestFailedMigrationReturnsReplicasToTheirVolumes has a service that fails on shoal
+// beside one with a volume per replica.
+func TestFailedMigrationReturnsReplicasToTheirVolumes(t *testing.T) {
+	tiertest.FullOnly(t)
+	t.Parallel()
+	d := &database{site: newSite(t, 3)}
+	h1 := d.Host(1)
+	ok(t, d.FormSwarm(t.Context(), 1))
+	create := []string{"service", "create", "-q", "--no-resolve-image", "--label", "com.docker.stack.namespace=s", "--update-monitor", "1s"}
+	engineDocker(t, h1, append(create, "--name", "slots", "--replicas", "3", "--mount", "src=slot{{.Task.Slot}},dst=/data", image)...)
+	file, err := filepath.Abs("testdata/migrate/password.txt")
+	ok(t, err)
+	engineDocker(t, h1, "secret", "create", "key", file)
+	engineDocker(t, h1, append(create, "--name", "once", "--constraint", "node.hostname==h1", "--secret", "key", image)...)
+	d.formBesideSwarm(t)
+	// Only shoal's copy of the secret cannot be delivered.
+	_, err = h1.RunInput(t.Context(), `{{ secret "absent" }}`, program(t, "SHOAL_BIN", "shoal"), "-H", "unix://"+h1.ShoalSocket(), "secret", "create", "--template-driver", "golang", "key", "-")
+	ok(t, err)
+	placement := func() string {
+		return engineDocker(t, h1, "service", "ps", "-f", "desired-state=running", "--format", "{{.Name}} {{.Node}}", "slots")
+	}
+	before := placement()
+	for range 3 {
+		out, code := exitCode(t, h1, "migrate", "from-swarm", "--engine", "unix://"+h1.DockerSocket(), "--yes", "--wait-timeout", "20s")
+		if code != 1 || !strings.Contains(out, "invalid template of secret key") || !strings.Contains(out, "returned to Swarm: once, slots") {
+			t.Fatalf("exit code %d: %s", code, out)
+		}
+		if running := engineDocker(t, h1, "service", "ls", "--format", "{{.Replicas}}"); running != "1/1\n3/3" || placement() != before {
+			t.Fatalf("Swarm runs %q on\n%s\ninstead of\n%s", running, placement(), before)
+		}
+	}
+	for _, h := range d.Hosts() {
+		if volumes := engineDocker(t, h, "volume", "ls", "-q"); len(strings.Fields(volumes)) != 1 {
+			t.Errorf("%s has the volumes %q", h.Name, volumes)
+		}
+	}
 }

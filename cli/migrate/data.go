@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"errors"
 	"path"
 	"slices"
 	"strconv"
@@ -52,12 +53,32 @@ func (p *planner) data(s *Service) {
 			untracked = append(untracked, m.Source)
 		}
 	}
+	if err := s.checkReturn(); err != nil {
+		p.differs(kindService, name, "cannot return to Swarm, also if its group fails, because %v", err)
+	}
 	if len(untracked) == 0 {
 		return
+	}
+	if s.record.spread() {
+		p.differs(kindService, name, "its replicas may exchange nodes, and with them the data in %s", strings.Join(untracked, ", "))
 	}
 	if added := constrain(&s.spec.ServiceSpec, s.record.pin(p.to.Nodes)...); len(added) > 0 {
 		p.differs(kindService, name, "gets the constraint %s to stay with the data in %s", strings.Join(added, ", "), strings.Join(untracked, ", "))
 	}
+}
+
+// keepsData reports whether the service has replicas with data on their nodes.
+func (s *Service) keepsData() bool {
+	return s.spec.Mode.Replicated != nil && slices.ContainsFunc(s.spec.TaskTemplate.ContainerSpec.Mounts, holdsData)
+}
+
+// checkReturn fails if Swarm could start a replica on a node without its own volume.
+func (s *Service) checkReturn() error {
+	perReplica := func(m mount.Mount) bool { return holdsData(m) && mentions(m.Source, ".Task.Slot") }
+	if s.keepsData() && slices.ContainsFunc(s.spec.TaskTemplate.ContainerSpec.Mounts, perReplica) && !s.record.reproducible(&s.spec.ServiceSpec) {
+		return errors.New("Swarm cannot be made to start each replica on the node with its volume") //nolint:staticcheck // a name
+	}
+	return nil
 }
 
 // bind assigns each replica the volume that it has on Swarm, and reports whether
@@ -65,6 +86,9 @@ func (p *planner) data(s *Service) {
 func (p *planner) bind(s *Service, source string) bool {
 	if mentions(source, ".Node") {
 		return false
+	}
+	if copies := slices.DeleteFunc(slices.Clone(p.to.Volumes), func(v volumespec.Volume) bool { return v.Name != source }); len(s.record.Tasks) == 0 && len(copies) > 1 {
+		p.differs(kindService, s.spec.Name, "has no task, and volume %s is on several nodes: choose a copy with 'shoal volume rebind %[1]s@NODE --slot %s.1'", source, s.spec.Name)
 	}
 	var scope tasktemplate.Scope
 	scope.Service.Name, scope.Service.Labels = s.spec.Name, s.spec.Labels

@@ -10,8 +10,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/swarm"
 	docker "github.com/docker/docker/client"
+	"github.com/docker/docker/pkg/stdcopy"
 
 	"shoal/api/client"
 	"shoal/api/stackspec"
@@ -246,13 +249,33 @@ func (m *Migration) awaitGroup(ctx context.Context, g Group) error {
 		if !s.record.Healthy {
 			continue
 		}
-		if err := m.Converge(wait, s.spec.Name); err != nil && wait.Err() != nil && ctx.Err() == nil {
-			return fmt.Errorf("service %s has not converged within --wait-timeout %s: %w", s.spec.Name, m.Timeout, err)
-		} else if err != nil {
+		if err := m.Converge(wait, s.spec.Name); err != nil {
+			if ctx.Err() == nil && wait.Err() != nil {
+				tasks, _ := m.Shoal.TaskList(ctx, swarm.TaskListOptions{Filters: filters.NewArgs(filters.Arg("service", s.spec.Name))})
+				err = fmt.Errorf("not converged within --wait-timeout %s%s", m.Timeout, lastError(tasks))
+			}
+			m.printLogs(ctx, s)
 			return fmt.Errorf("service %s: %w", s.spec.Name, err)
 		}
 	}
 	return nil
+}
+
+// printLogs shows the end of a failed service's logs, which its removal deletes.
+func (m *Migration) printLogs(ctx context.Context, s *Service) {
+	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
+	defer cancel()
+	logs, err := m.Shoal.ServiceLogs(ctx, s.spec.Name, container.LogsOptions{ShowStdout: true, ShowStderr: true, Tail: "10"})
+	if err != nil {
+		return // the failure itself is reported
+	}
+	defer logs.Close()
+	fmt.Fprintf(m.Out, "Last log lines of %s:\n", s.spec.Name)
+	if s.spec.TaskTemplate.ContainerSpec.TTY {
+		_, _ = io.Copy(m.Out, logs)
+	} else {
+		_, _ = stdcopy.StdCopy(m.Out, m.Out, logs)
+	}
 }
 
 // poll calls done until it returns true, fails or times out.

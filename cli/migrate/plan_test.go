@@ -211,3 +211,24 @@ func TestOnlyRequestedSubnetsAreKept(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestPlanSaysWhenReplicasCannotReturn(t *testing.T) {
+	for on, want := range map[string]bool{"h3 h1 h2": false, "h1 h1 h2": false, "h1 h1 h2 h2": false, "h1 h2 h1": true} {
+		from := hosts("swarm-")
+		mounts(from.run("db", strings.Fields(on)...), mount.TypeVolume, "data-{{.Task.Slot}}")
+		differences := strings.Join(mustPlan(t, from, hosts("shoal-")).Differences, "\n")
+		if strings.Contains(differences, "cannot return to Swarm") != want {
+			t.Errorf("replicas on %s: %s", on, differences)
+		}
+	}
+}
+
+func TestStopRemovesThePinsOfAnUnfinishedRollback(t *testing.T) {
+	spec := hosts("swarm-").run("db", "h1")
+	constrain(spec, "node.role==worker")
+	record{Pins: constrain(spec, "node.role==worker", "node.hostname==h1")}.store(spec)
+	record{}.stop(spec)
+	if got := constraintsOf(spec); got != "node.role==worker" {
+		t.Errorf("constraints: %s", got)
+	}
+}

@@ -25,6 +25,8 @@ type record struct {
 	Tasks    []replica `json:"tasks,omitempty"` // sorted by slot
 	Healthy  bool      `json:"healthy,omitempty"`
 	Moved    bool      `json:"moved,omitempty"` // it has converged on shoal
+	// Pins are constraints that an unfinished rollback has added.
+	Pins []string `json:"pins,omitempty"`
 }
 
 // replica is where a task has its data.
@@ -100,8 +102,7 @@ func (c *Cluster) currentTasks(s *swarm.Service) []swarm.Task {
 // stop changes a spec so that it has no tasks, and stores the record in it.
 func (r record) stop(spec *swarm.ServiceSpec) {
 	r.restore(spec)
-	text, _ := json.Marshal(r) // strings and numbers always encode
-	spec.Labels[recordLabel] = string(text)
+	r.store(spec)
 	if spec.Mode.Replicated != nil {
 		spec.Mode.Replicated.Replicas = new(uint64)
 	} else {
@@ -109,8 +110,15 @@ func (r record) stop(spec *swarm.ServiceSpec) {
 	}
 }
 
+func (r record) store(spec *swarm.ServiceSpec) {
+	text, _ := json.Marshal(r) // strings and numbers always encode
+	spec.Labels[recordLabel] = string(text)
+}
+
 // restore reverses stop. It does not modify what a copy of spec shares with it.
 func (r record) restore(spec *swarm.ServiceSpec) {
+	var stored record
+	_ = json.Unmarshal([]byte(spec.Labels[recordLabel]), &stored) // it may have none
 	labels := map[string]string{}
 	maps.Copy(labels, spec.Labels)
 	delete(labels, recordLabel)
@@ -118,7 +126,7 @@ func (r record) restore(spec *swarm.ServiceSpec) {
 	if spec.Mode.Replicated != nil {
 		spec.Mode.Replicated = &swarm.ReplicatedService{Replicas: &r.Replicas}
 	}
-	unconstrain(spec, func(c string) bool { return c == nowhere })
+	unconstrain(spec, func(c string) bool { return c == nowhere || slices.Contains(stored.Pins, c) })
 }
 
 // unconstrain gives a spec its own copy of the constraints, without those that match.
@@ -165,4 +173,27 @@ func (r record) pin(nodes []swarm.Node) (constraints []string) {
 	}
 	slices.Sort(constraints)
 	return constraints
+}
+
+// spread reports whether the tasks are on several nodes.
+func (r record) spread() bool {
+	return slices.ContainsFunc(r.Tasks, func(t replica) bool { return t.Node != r.Tasks[0].Node })
+}
+
+// reproducible reports whether Swarm puts every replica on its node when they are added
+// one by one, each with the nodes so far. It picks a node with the fewest replicas.
+func (r record) reproducible(spec *swarm.ServiceSpec) bool {
+	if p := spec.TaskTemplate.Placement; r.spread() && p != nil && len(p.Preferences) > 0 {
+		return false
+	}
+	counts := map[string]int{}
+	for _, t := range r.Tasks {
+		for node, count := range counts {
+			if node != t.Node && count <= counts[t.Node] {
+				return false
+			}
+		}
+		counts[t.Node]++
+	}
+	return true
 }

@@ -29,16 +29,12 @@ func (m *Migration) updateOnSwarm(ctx context.Context, id string, change func(*s
 // stopOnSwarm returns when no container of the group runs on Swarm. It fails if a task
 // has moved since the plan, because its data may have moved too.
 func (m *Migration) stopOnSwarm(ctx context.Context, g Group) error {
-	own := filters.NewArgs()
-	for _, s := range g {
-		own.Add("service", s.id)
-	}
 	now, err := readCluster(ctx, m.Swarm)
 	if err != nil {
 		return err
 	}
 	for _, s := range g {
-		if source := now.service(s.spec.Name); source != nil && slices.ContainsFunc(s.spec.TaskTemplate.ContainerSpec.Mounts, holdsData) {
+		if source := now.service(s.spec.Name); source != nil && s.keepsData() {
 			if r, _, _ := now.recordOf(source); !slices.Equal(r.Tasks, s.record.Tasks) {
 				return fmt.Errorf("the tasks of service %s have changed since the plan was made: run the command again", s.spec.Name)
 			}
@@ -49,6 +45,20 @@ func (m *Migration) stopOnSwarm(ctx context.Context, g Group) error {
 			return err
 		}
 	}
+	return m.awaitStopOnSwarm(ctx, g)
+}
+
+// awaitStopOnSwarm ignores nodes that are down, whose tasks Swarm has replaced.
+func (m *Migration) awaitStopOnSwarm(ctx context.Context, g Group) error {
+	own := filters.NewArgs()
+	for _, s := range g {
+		own.Add("service", s.id)
+	}
+	nodes, err := m.Swarm.NodeList(ctx, swarm.NodeListOptions{})
+	if err != nil {
+		return err
+	}
+	now := Cluster{Nodes: nodes}
 	return m.poll(ctx, "the tasks to stop on Swarm", func() (bool, error) {
 		tasks, err := m.Swarm.TaskList(ctx, swarm.TaskListOptions{Filters: own})
 		return !slices.ContainsFunc(tasks, func(t swarm.Task) bool { return mayRun(t) && isReady(now.node(t.NodeID)) }), err

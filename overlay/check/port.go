@@ -81,7 +81,7 @@ func held(p Port, err error, by process, links []string) Finding {
 	case by.pid == os.Getpid() || by.name == "shoal":
 		return ok(check, "held by shoal, for %s", p.For)
 	case by.name == "dockerd":
-		return Finding{Check: check, Level: Bad, Detail: fmt.Sprintf("for %s: held by dockerd (pid %d)", p.For, by.pid), Remedy: "if this host is in a Docker swarm, run docker swarm leave"}
+		return Finding{Check: check, Level: Bad, Detail: fmt.Sprintf("for %s: held by dockerd (pid %d)", p.For, by.pid), Remedy: "if this host is in a Docker Swarm, give shoal other ports and run shoal migrate from-swarm, or run docker swarm leave"}
 	case by.pid != 0:
 		return Finding{Check: check, Level: Bad, Detail: fmt.Sprintf("for %s: held by %s (pid %d)", p.For, by.name, by.pid), Remedy: free}
 	case len(links) > 0 && allOurs(links):

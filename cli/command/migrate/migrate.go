@@ -63,7 +63,7 @@ func run(ctx context.Context, s *command.Shell, o options, names []string) error
 	if err != nil {
 		return err
 	}
-	defer engine.Close()
+	defer func() { _ = engine.Close() }() // only idle connections are left
 	api, err := s.Connect()
 	if err != nil {
 		return err
