@@ -16,7 +16,8 @@ func readOnly(next http.Handler) http.Handler {
 	var patterns []string
 	for _, path := range []string{
 		"/_ping", "/version", "/info", "/events", "/system/df",
-		"/nodes", "/nodes/{id}", "/networks", "/networks/{id}", "/volumes", "/volumes/{id}", "/images/json",
+		"/nodes", "/nodes/{id}", "/networks", "/networks/{id}", "/volumes", "/volumes/{id}",
+		"/images/json", "/images/{name}/json", "/images/{user}/{name}/json", "/images/{registry}/{user}/{name}/json",
 		"/services", "/services/{id}", "/services/{id}/logs", "/tasks", "/tasks/{id}", "/tasks/{id}/logs",
 		"/containers/json", "/containers/{id}/json", "/containers/{id}/stats", "/containers/{id}/top", "/containers/{id}/logs",
 	} {

@@ -26,7 +26,7 @@ func remount(pid int, source, target string, readOnly bool) error {
 	defer namespace.Close()
 	tree, treeErr := unix.OpenTree(unix.AT_FDCWD, source, unix.OPEN_TREE_CLONE|unix.OPEN_TREE_CLOEXEC)
 	if treeErr == nil {
-		defer unix.Close(tree)
+		defer func() { _ = unix.Close(tree) }() // nothing was written
 	}
 	return inMountNamespace(namespace, func() error {
 		have, err := os.Lstat(target)

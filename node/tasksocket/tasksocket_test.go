@@ -91,6 +91,8 @@ func TestAccess(t *testing.T) {
 		{"HEAD", "/_ping", readOnlySocket},
 		{"GET", "/v1.24/services?filters=%7B%7D", readOnlySocket},
 		{"GET", "/v1.41/containers/web/logs", readOnlySocket},
+		{"GET", "/images/team/web:1/json", readOnlySocket},
+		{"GET", "/images/web:1/get", clusterSocket},
 		{"POST", "/v1.41/services/web/update", clusterSocket},
 		{"DELETE", "/services/web", clusterSocket},
 		{"GET", "/v1.41/swarm", clusterSocket},

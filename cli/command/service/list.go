@@ -159,7 +159,7 @@ func serviceInspect(s *command.Shell) *command.Command {
 			get := func(ref string) (any, []byte, error) {
 				service, raw, err := apiClient.InspectService(ctx, ref, swarm.ServiceInspectOptions{InsertDefaults: true})
 				if errdefs.IsNotFound(err) {
-					err = fmt.Errorf("Error: no such service: %s", ref)
+					err = fmt.Errorf("Error: no such service: %s", ref) //nolint:staticcheck // the message of the docker command
 				}
 				spec = service.Spec
 				return service.Service, raw, err
