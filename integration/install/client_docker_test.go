@@ -11,12 +11,12 @@ import (
 	"shoal/internal/tiertest"
 )
 
-// startSSH lets the owner of the key in $KEY log in as ann, who is in the docker group, and as bob.
-const startSSH = `for user in ann bob; do
+// startSSH lets the owner of the key in $KEY log in as deploy, who is in the docker group, and as guest.
+const startSSH = `for user in deploy guest; do
 	useradd --create-home --password '*' $user
 	mkdir /home/$user/.ssh && echo "$KEY" >/home/$user/.ssh/authorized_keys
 done
-usermod -aG docker ann
+usermod -aG docker deploy
 getent passwd sshd || useradd --system sshd
 mkdir -p /run/sshd && ssh-keygen -q -t ed25519 -N '' -f /home/host_key
 systemd-run --setenv LD_LIBRARY_PATH="$(echo $SSHD/usr/lib/*-gnu)" $SSHD/usr/sbin/sshd -D -r -f /dev/null -h /home/host_key`
@@ -45,7 +45,7 @@ func TestRemoteClients(t *testing.T) {
 	manager.succeeds("mkdir /etc/shoal && echo 'tls-san: [localhost]' >/etc/shoal/daemon.yaml && shoal init --advertise-addr " + addr)
 	key := strings.TrimSpace(laptop.succeeds("ADDR=" + addr + "\n" + configureSSH))
 	manager.succeeds("KEY='" + key + "' SSHD=" + sshd + "\n" + startSSH)
-	laptop.eventually("ssh ann@manager true")
+	laptop.eventually("ssh deploy@manager true")
 
 	overSSH(manager, laptop)
 	socketGroup(manager, laptop)
@@ -54,7 +54,7 @@ func TestRemoteClients(t *testing.T) {
 }
 
 func overSSH(manager, laptop shell) {
-	laptop.succeeds(`export SHOAL_HOST=ssh://ann@manager
+	laptop.succeeds(`export SHOAL_HOST=ssh://deploy@manager
 		printf 'FROM web:1\nCOPY --chmod=400 key.pub /\n' >Dockerfile
 		echo 'services: {web: {build: .}}' >compose.yaml
 		shoal stack deploy --quiet -c compose.yaml shop
@@ -62,20 +62,20 @@ func overSSH(manager, laptop shell) {
 		echo piped | shoal exec -i shop_web.1 web cat /dev/stdin`, "ssh-ed25519", "piped")
 	laptop.fails("shoal -H ssh://nobody@manager node ls", "cannot connect to the shoal daemon at ssh://nobody@manager", "Permission denied")
 	if newer := os.Getenv("DOCKER_BIN"); newer != "" {
-		laptop.succeeds(newer+" -H ssh://ann@manager/run/shoal/shoal.sock service ls", "shop_web")
+		laptop.succeeds(newer+" -H ssh://deploy@manager/run/shoal/shoal.sock service ls", "shop_web")
 	}
 	// Older docker commands accept no path, but follow the remote user's context.
-	manager.succeeds(`su ann -c 'docker context create shoal --docker host=unix:///run/shoal/shoal.sock && docker context use shoal'`)
-	laptop.succeeds("docker -H ssh://ann@manager service ls", "shop_web")
+	manager.succeeds(`su deploy -c 'docker context create shoal --docker host=unix:///run/shoal/shoal.sock && docker context use shoal'`)
+	laptop.succeeds("docker -H ssh://deploy@manager service ls", "shop_web")
 }
 
 func socketGroup(manager, laptop shell) {
-	manager.succeeds("su ann -c 'shoal node ls'", "Leader")
+	manager.succeeds("su deploy -c 'shoal node ls'", "Leader")
 	for _, command := range []string{"node ls", "cluster features", "init"} {
-		manager.fails("su bob -c 'shoal "+command+"'", "permission denied", "usermod -aG docker")
+		manager.fails("su guest -c 'shoal "+command+"'", "permission denied", "usermod -aG docker")
 	}
-	laptop.fails("shoal -H ssh://bob@manager node ls", "permission denied")
-	for _, c := range [][2]string{{"''", "root"}, {"bob", "bob"}, {"docker", "docker"}} {
+	laptop.fails("shoal -H ssh://guest@manager node ls", "permission denied")
+	for _, c := range [][2]string{{"''", "root"}, {"guest", "guest"}, {"docker", "docker"}} {
 		manager.succeeds(`sed -i /^group/d /etc/shoal/daemon.yaml && echo "group: ` + c[0] + `" >>/etc/shoal/daemon.yaml && systemctl restart shoal`)
 		manager.eventually("shoal node ls")
 		manager.succeeds("stat -c '%G %a' /run/shoal/shoal.sock", c[1]+" 660")
@@ -83,9 +83,9 @@ func socketGroup(manager, laptop shell) {
 }
 
 func overTLS(manager, laptop shell) {
-	laptop.succeeds("systemd-run ssh -N -L 12377:127.0.0.1:2377 ann@manager")
+	laptop.succeeds("systemd-run ssh -N -L 12377:127.0.0.1:2377 deploy@manager")
 	for _, name := range []string{"first", "renewed"} {
-		laptop.succeeds("shoal -H ssh://ann@manager certificate "+name, "The certificate expires at 20")
+		laptop.succeeds("shoal -H ssh://deploy@manager certificate "+name, "The certificate expires at 20")
 		laptop.succeeds("docker context create " + name + " --docker host=tcp://localhost:12377,ca=" + name + "/ca.pem,cert=" + name + "/cert.pem,key=" + name + "/key.pem")
 		laptop.eventually("shoal --context " + name + " node ls")
 		laptop.succeeds("docker --context "+name+" service ls", "shop_web")
@@ -98,7 +98,7 @@ func overTLS(manager, laptop shell) {
 
 func dockerSettings(laptop shell) {
 	for _, env := range []string{
-		"DOCKER_HOST=ssh://ann@manager", "DOCKER_CONTEXT=renewed",
+		"DOCKER_HOST=ssh://deploy@manager", "DOCKER_CONTEXT=renewed",
 		"DOCKER_HOST=tcp://localhost:12377 DOCKER_TLS_VERIFY=1 DOCKER_CERT_PATH=renewed",
 	} {
 		laptop.succeeds(env+" shoal service ls", "shop_web")
@@ -107,5 +107,5 @@ func dockerSettings(laptop shell) {
 	laptop.fails("DOCKER_HOST=tcp://localhost:12377 shoal service ls", "DOCKER_CERT_PATH")
 	laptop.succeeds("docker context use renewed && shoal service ls", "shop_web")
 	// A stopped local daemon still takes precedence.
-	laptop.fails("mkdir /var/lib/shoal && DOCKER_HOST=ssh://ann@manager shoal service ls", "unix:///run/shoal/shoal.sock: is it running?")
+	laptop.fails("mkdir /var/lib/shoal && DOCKER_HOST=ssh://deploy@manager shoal service ls", "unix:///run/shoal/shoal.sock: is it running?")
 }
