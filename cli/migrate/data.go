@@ -26,14 +26,10 @@ func holdsData(m mount.Mount) bool {
 		if o := m.VolumeOptions; o != nil && o.DriverConfig != nil && !volumespec.OnLocalDisk(o.DriverConfig.Name, o.DriverConfig.Options) {
 			return false
 		}
-		return m.Source != "" && !mentions(m.Source, ".Task.ID", ".Task.Name")
+		return m.Source != "" && !tasktemplate.RefersTo(m.Source, ".Task.ID", ".Task.Name")
 	default:
 		return false
 	}
-}
-
-func mentions(template string, fields ...string) bool {
-	return strings.Contains(template, "{{") && slices.ContainsFunc(fields, func(f string) bool { return strings.Contains(template, f) })
 }
 
 // data makes each replica start where its data is: by binding its volumes, or with
@@ -46,7 +42,7 @@ func (p *planner) data(s *Service) {
 		switch {
 		case m.Type == mount.TypeVolume && m.Source == "":
 			p.differs(kindService, name, "the anonymous volume at %s starts empty, as after any update", m.Target)
-		case mentions(m.Source, ".Service.ID", ".Node.ID") || renumbered && mentions(m.Source, ".Task.Slot"):
+		case tasktemplate.RefersTo(m.Source, ".Service.ID", ".Node.ID") || renumbered && tasktemplate.RefersTo(m.Source, ".Task.Slot"):
 			p.refuse(kindService, name, "mount %s would get another name, because IDs and slot numbers change: copy the data to a fixed name first", m.Source)
 		case !holdsData(m) || global:
 		case m.Type == mount.TypeBind || !p.bind(s, m.Source):
@@ -74,7 +70,7 @@ func (s *Service) keepsData() bool {
 
 // checkReturn fails if Swarm could start a replica on a node without its own volume.
 func (s *Service) checkReturn() error {
-	perReplica := func(m mount.Mount) bool { return holdsData(m) && mentions(m.Source, ".Task.Slot") }
+	perReplica := func(m mount.Mount) bool { return holdsData(m) && tasktemplate.RefersTo(m.Source, ".Task.Slot") }
 	if s.keepsData() && slices.ContainsFunc(s.spec.TaskTemplate.ContainerSpec.Mounts, perReplica) && !s.record.reproducible(&s.spec.ServiceSpec) {
 		return errors.New("Swarm cannot be made to start each replica on the node with its volume") //nolint:staticcheck // a name
 	}
@@ -84,7 +80,7 @@ func (s *Service) checkReturn() error {
 // bind assigns each replica the volume that it has on Swarm, and reports whether
 // shoal knows all of them.
 func (p *planner) bind(s *Service, source string) bool {
-	if mentions(source, ".Node") {
+	if tasktemplate.RefersTo(source, ".Node") {
 		return false
 	}
 	if copies := slices.DeleteFunc(slices.Clone(p.to.Volumes), func(v volumespec.Volume) bool { return v.Name != source }); len(s.record.Tasks) == 0 && len(copies) > 1 {

@@ -7,7 +7,6 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/container"
@@ -101,7 +100,10 @@ func (p *Plan) asStack(g Group) (spec stackspec.Spec) {
 			service.Labels = maps.Clone(service.Labels)
 			delete(service.Labels, stackspec.Label)
 			if len(p.Nodes) > 0 { // the nodes do not have their labels yet
-				unconstrain(&service.ServiceSpec, func(c string) bool { return strings.Contains(strings.ToLower(c), "node.labels.") })
+				unconstrain(&service.ServiceSpec, func(c string) bool {
+					_, _, _, isLabel := parseConstraint(c).NodeLabel()
+					return isLabel
+				})
 			}
 			spec.Services = append(spec.Services, service)
 			maps.Copy(used, resourcesOf(&service.ServiceSpec))

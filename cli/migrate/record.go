@@ -145,7 +145,7 @@ func constrain(spec *swarm.ServiceSpec, constraints ...string) (added []string) 
 		p = *old
 	}
 	for _, c := range constraints {
-		if !slices.ContainsFunc(p.Constraints, func(have string) bool { return withoutSpaces(have) == c }) {
+		if !slices.ContainsFunc(p.Constraints, func(have string) bool { return parseConstraint(have).String() == parseConstraint(c).String() }) {
 			added = append(added, c)
 		}
 	}

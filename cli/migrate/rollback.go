@@ -97,13 +97,14 @@ func (m *Migration) removeFromShoal(ctx context.Context, g Group) error {
 		return err
 	}
 	err := m.poll(ctx, "the tasks to stop on shoal; see 'shoal node ls'", func() (bool, error) {
-		now, err := readCluster(ctx, m.Shoal.Client)
+		services, err := m.Shoal.ServiceList(ctx, swarm.ServiceListOptions{})
 		if err != nil {
 			return false, err
 		}
-		return !slices.ContainsFunc(now.Tasks, func(t swarm.Task) bool {
-			return mayRun(t) && t.ServiceID != "" && !slices.ContainsFunc(now.Services, func(s swarm.Service) bool { return s.ID == t.ServiceID })
-		}), nil
+		tasks, err := m.Shoal.TaskList(ctx, swarm.TaskListOptions{})
+		return !slices.ContainsFunc(tasks, func(t swarm.Task) bool {
+			return mayRun(t) && t.ServiceID != "" && !slices.ContainsFunc(services, func(s swarm.Service) bool { return s.ID == t.ServiceID })
+		}), err
 	})
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/converge"
+	"shoal/internal/constraint"
 )
 
 // Service is a Swarm service and what it becomes.
@@ -89,7 +90,13 @@ func keepPorts(spec *swarm.ServiceSpec, allocated []swarm.PortConfig) {
 	}
 }
 
-func withoutSpaces(constraint string) string { return strings.Join(strings.Fields(constraint), "") }
+// parseConstraint returns the zero value for an expression that shoal will refuse.
+func parseConstraint(text string) (c constraint.Constraint) {
+	if parsed, err := constraint.Parse([]string{text}); err == nil {
+		return parsed[0]
+	}
+	return c
+}
 
 // translateNodeIDs points node.id constraints at the same hosts in shoal.
 func (p *planner) translateNodeIDs(spec *swarm.ServiceSpec) {
@@ -97,18 +104,18 @@ func (p *planner) translateNodeIDs(spec *swarm.ServiceSpec) {
 		return
 	}
 	constraints := spec.TaskTemplate.Placement.Constraints // a copy, from restore
-	for i, constraint := range constraints {
-		rest, ok := strings.CutPrefix(strings.ToLower(withoutSpaces(constraint)), "node.id")
-		if !ok || len(rest) < len("==") {
-			continue
-		}
-		operator, source := rest[:2], p.from.node(rest[2:])
-		if source == nil {
+	for i, text := range constraints {
+		key, id, negated := parseConstraint(text).Parts()
+		source := p.from.node(strings.ToLower(id))
+		if !strings.EqualFold(key, "node.id") || source == nil {
 			continue
 		}
 		if target := p.to.readyNode(source.Description.Hostname); target != nil {
-			constraints[i] = "node.id" + operator + target.ID
-			p.differs(kindService, spec.Name, "constraint %q becomes %q; change it in your compose file too", constraint, constraints[i])
+			constraints[i] = "node.id==" + target.ID
+			if negated {
+				constraints[i] = "node.id!=" + target.ID
+			}
+			p.differs(kindService, spec.Name, "constraint %q becomes %q; change it in your compose file too", text, constraints[i])
 		}
 	}
 }

@@ -56,7 +56,7 @@ func Mounts(spec *swarm.TaskSpec) (mounts []Mount) {
 
 func mountOf(m mount.Mount) (Mount, bool) {
 	named := (m.Type == mount.TypeVolume || m.Type == mount.TypeCluster) && m.Source != ""
-	if !named || refersTo(m.Source, ".Task.ID", ".Task.Name") {
+	if !named || tasktemplate.RefersTo(m.Source, ".Task.ID", ".Task.Name") {
 		return Mount{}, false
 	}
 	out := Mount{Source: m.Source, Cluster: m.Type == mount.TypeCluster, ReadOnly: m.ReadOnly}
@@ -71,10 +71,6 @@ func mountOf(m mount.Mount) (Mount, bool) {
 		return out, d.Options["type"] != "tmpfs"
 	}
 	return out, true
-}
-
-func refersTo(source string, fields ...string) bool {
-	return strings.Contains(source, "{{") && slices.ContainsFunc(fields, func(f string) bool { return strings.Contains(source, f) })
 }
 
 // Exclusive returns a volume that two tasks of one slot must not mount at once, or "".
@@ -143,7 +139,7 @@ func trackedMounts(v *state.View, spec *swarm.ServiceSpec, t *state.Task) (mount
 		scope.Task.Slot = "" // workers use their node's ID for slot 0
 	}
 	for _, m := range Mounts(&spec.TaskTemplate) {
-		if refersTo(m.Source, ".Node") || scope.Task.Slot == "" && refersTo(m.Source, ".Task.Slot") {
+		if tasktemplate.RefersTo(m.Source, ".Node") || scope.Task.Slot == "" && tasktemplate.RefersTo(m.Source, ".Task.Slot") {
 			continue
 		}
 		source, err := scope.Expand(m.Source) // the worker reports an error
