@@ -116,6 +116,12 @@ func labelOf(descriptor string) (label, bool) {
 	return nil, false
 }
 
+// SpreadsBy reports whether a spread descriptor affects placement.
+func SpreadsBy(descriptor string) bool {
+	_, ok := labelOf(descriptor)
+	return ok
+}
+
 func cutPrefixFold(s, prefix string) (string, bool) {
 	if len(s) <= len(prefix) || !strings.EqualFold(s[:len(prefix)], prefix) {
 		return "", false

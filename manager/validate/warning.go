@@ -9,6 +9,7 @@ import (
 
 	"shoal/api/assignment"
 	"shoal/manager/query"
+	"shoal/manager/scheduler"
 )
 
 // ServiceWarnings names the settings of a valid spec that have no effect.
@@ -17,7 +18,7 @@ func ServiceWarnings(spec *swarm.ServiceSpec) (warnings []string) {
 		warnings = append(warnings, "service "+spec.Name+": "+fmt.Sprintf(format, args...))
 	}
 	for _, preference := range query.Deref(spec.TaskTemplate.Placement).Preferences {
-		if d := query.Deref(preference.Spread).SpreadDescriptor; !isLabelDescriptor(d) {
+		if d := query.Deref(preference.Spread).SpreadDescriptor; !scheduler.SpreadsBy(d) {
 			ignored("the preference spread=%q has no effect: use node.labels.KEY or engine.labels.KEY; tasks are spread across nodes by default", d)
 		}
 	}
@@ -42,12 +43,6 @@ func ServiceWarnings(spec *swarm.ServiceSpec) (warnings []string) {
 		}
 	}
 	return warnings
-}
-
-func isLabelDescriptor(descriptor string) bool {
-	d := strings.ToLower(descriptor)
-	label := strings.TrimPrefix(strings.TrimPrefix(d, "node.labels."), "engine.labels.")
-	return label != d && label != ""
 }
 
 // SwarmWarnings names the settings that spec changes and that are stored without effect.
