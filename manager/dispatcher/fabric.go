@@ -2,6 +2,7 @@ package dispatcher
 
 import (
 	"cmp"
+	"iter"
 	"net"
 	"net/netip"
 	"strconv"
@@ -206,7 +207,7 @@ func describeTask(v *state.View, t *state.Task) (e assignment.Endpoint, publishe
 			published = true
 			continue
 		}
-		if !n.NodeLocal && !superseded(v, t, n.Addrs) {
+		if !n.NodeLocal && !superseded(v, t, n) {
 			e.Networks = append(e.Networks, assignment.EndpointNetwork{NetworkID: n.NetworkID, Addrs: bare(n.Addrs)})
 		}
 	}
@@ -215,18 +216,29 @@ func describeTask(v *state.View, t *state.Task) (e assignment.Endpoint, publishe
 
 // superseded reports whether a static address of t went to its replacement while
 // its node was down. When the node returns, traffic must stay with the replacement.
-func superseded(v *state.View, t *state.Task, addrs []netip.Prefix) bool {
+func superseded(v *state.View, t *state.Task, on state.TaskNetwork) bool {
 	if t.Desired < taskstate.Shutdown || t.Status.State.Terminal() {
 		return false
 	}
-	for _, a := range addrs {
-		for o := range v.TasksOfAddr(a.Addr()) {
-			if o.ID != t.ID {
-				return true
+	for range sharingAddress(v, t, on) {
+		return true
+	}
+	return false
+}
+
+// sharingAddress yields the other tasks that have an address of t on these networks.
+func sharingAddress(v *state.View, t *state.Task, networks ...state.TaskNetwork) iter.Seq[*state.Task] {
+	return func(yield func(*state.Task) bool) {
+		for _, n := range networks {
+			for _, a := range n.Addrs {
+				for other := range v.TasksOfAddr(a.Addr()) {
+					if other.ID != t.ID && !yield(other) {
+						return
+					}
+				}
 			}
 		}
 	}
-	return false
 }
 
 // up reports whether what runs on a node can be reached, as far as is known.

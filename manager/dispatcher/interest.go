@@ -1,7 +1,6 @@
 package dispatcher
 
 import (
-	"iter"
 	"maps"
 	"reflect"
 	"slices"
@@ -128,23 +127,8 @@ func (h *hub) supersededLocked(older, newer *state.Task) {
 		if !holds(t) || holds(older) && holds(newer) && reflect.DeepEqual(older.Networks, newer.Networks) {
 			continue
 		}
-		for other := range sharingAddress(h.view, t) {
+		for other := range sharingAddress(h.view, t, t.Networks...) {
 			h.each(onIngress(h.view, other), networksOfTask(h.view, other), func(s *session) { touch(&s.mail.fabric.endpoints, other.ID) })
-		}
-	}
-}
-
-// sharingAddress yields the other tasks that have one of the addresses of t.
-func sharingAddress(v *state.View, t *state.Task) iter.Seq[*state.Task] {
-	return func(yield func(*state.Task) bool) {
-		for _, n := range t.Networks {
-			for _, a := range n.Addrs {
-				for other := range v.TasksOfAddr(a.Addr()) {
-					if other.ID != t.ID && !yield(other) {
-						return
-					}
-				}
-			}
 		}
 	}
 }
