@@ -11,7 +11,7 @@ type DB struct {
 	level int // entries and snapshots of a later one are refused
 	mu    sync.RWMutex
 	view  *View
-	log   *changelog
+	log   *eventLog
 }
 
 // New returns the empty state, at index 0.
@@ -20,7 +20,7 @@ func New() (*DB, error) { return NewAt(Level) }
 // NewAt is New for a replica that understands another feature level than this
 // version does: tests have older and newer ones.
 func NewAt(level int) (*DB, error) {
-	log := &changelog{}
+	log := newEventLog(0)
 	return &DB{level: level, log: log, view: newView(newTables(), 0, log)}, nil
 }
 
@@ -48,7 +48,7 @@ func (d *DB) Apply(e Entry) error {
 		return err
 	}
 	next.log = d.log
-	d.log.append(events, next.index)
+	d.log.Append(events)
 	d.mu.Lock()
 	d.view = next
 	d.mu.Unlock()
@@ -63,7 +63,7 @@ func (d *DB) Resume(v *View, skip uint64) { d.replace(v.tables, v.index+skip) }
 func (d *DB) replace(t tables, index uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.log = &changelog{start: index}
+	d.log = newEventLog(index)
 	d.view = newView(t, index, d.log)
 }
 
@@ -83,7 +83,7 @@ func (v *View) apply(first uint64, updates [][]Change) (*View, []Event, error) {
 				continue
 			}
 			event.Index = first + uint64(i)
-			next.released = next.released.after(event)
+			next.released = withReleasedVIPs(next.released, event)
 			events = append(events, event)
 		}
 	}

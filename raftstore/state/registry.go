@@ -1,5 +1,7 @@
 package state
 
+import "shoal/raftstore/state/internal/released"
+
 // tables are all objects at one index.
 type tables struct {
 	clusters       *table[*Cluster]
@@ -34,7 +36,7 @@ type tables struct {
 	releases        *table[*Release]
 	releaseContents *table[*ReleaseContent]
 
-	released releasedVIPs
+	released released.History
 }
 
 // kinds is the registry of stored kinds. Decoding, snapshots, backups, feature levels

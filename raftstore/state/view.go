@@ -9,10 +9,10 @@ import (
 type View struct {
 	tables tables
 	index  uint64
-	log    *changelog // nil in drafts
+	log    *eventLog // nil in drafts
 }
 
-func newView(t tables, index uint64, log *changelog) *View {
+func newView(t tables, index uint64, log *eventLog) *View {
 	return &View{tables: t, index: index, log: log}
 }
 
