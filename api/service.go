@@ -8,6 +8,7 @@ import (
 	"shoal/api/autoscale"
 	"shoal/api/jobspec"
 	"shoal/api/runspec"
+	"shoal/api/schedspec"
 )
 
 // ServiceSpec is Docker's service spec with shoal's extensions. Flags, compose
@@ -36,6 +37,10 @@ type Settings struct {
 	Autoscale *autoscale.Policy `json:",omitempty" level:"2"`
 	// Job is the schedule and the options of a job. A stack deploy that omits it clears it.
 	Job *jobspec.Policy `json:",omitempty" level:"2"`
+	// Endpoints are further names and ports of the service on its networks. A stack deploy
+	// that omits them, or Scheduling, clears them.
+	Endpoints  []Endpoint        `json:",omitzero" level:"2"`
+	Scheduling *schedspec.Policy `json:",omitempty" level:"2"`
 }
 
 // Dependency is a service that must have come so far before another one starts.

@@ -57,6 +57,18 @@ type Spec struct {
 	// Binds say what a node does when it lacks the source of a bind mount. Without an
 	// entry, the task is rejected, as in Swarm.
 	Binds []Bind `json:",omitempty" level:"2"`
+
+	// Features are those of the main container.
+	Features
+	Volumes []Volume `json:",omitempty" level:"2"`
+	FSGroup *FSGroup `json:",omitempty" level:"2"`
+	// InitContainers run to completion, in order, before the other containers start.
+	InitContainers []Container `json:",omitempty" level:"2"`
+	// Sidecars run in the main container's network namespace. The task fails if one fails.
+	Sidecars []Container `json:",omitempty" level:"2"`
+	// Identity gives replicas stable identities: the task in slot N has the ordinal N-1
+	// and the hostname Identity-ORDINAL, and no ordinal has two tasks at once.
+	Identity string `json:",omitempty" level:"2"`
 }
 
 // Bind provides the missing source of the bind mount at Target. It has no effect if the

@@ -179,6 +179,35 @@ components:
           nullable: true
           type: array
       type: object
+    api.Endpoint:
+      properties:
+        Headless:
+          type: boolean
+        Name:
+          type: string
+        Namespace:
+          type: string
+        Ports:
+          items:
+            $ref: '#/components/schemas/api.EndpointPort'
+          nullable: true
+          type: array
+        PublishNotReady:
+          type: boolean
+      type: object
+    api.EndpointPort:
+      properties:
+        Name:
+          type: string
+        Port:
+          format: int64
+          type: integer
+        Protocol:
+          type: string
+        TargetPort:
+          format: int64
+          type: integer
+      type: object
     api.Features:
       properties:
         At:
@@ -336,6 +365,11 @@ components:
           type: array
         EndpointSpec:
           $ref: '#/components/schemas/swarm.EndpointSpec'
+        Endpoints:
+          items:
+            $ref: '#/components/schemas/api.Endpoint'
+          nullable: true
+          type: array
         Job:
           $ref: '#/components/schemas/jobspec.Policy'
         Labels:
@@ -360,6 +394,8 @@ components:
           $ref: '#/components/schemas/swarm.UpdateConfig'
         Run:
           $ref: '#/components/schemas/runspec.Spec'
+        Scheduling:
+          $ref: '#/components/schemas/schedspec.Policy'
         TaskTemplate:
           $ref: '#/components/schemas/swarm.TaskSpec'
         UpdateConfig:
@@ -1387,6 +1423,215 @@ components:
         Target:
           type: string
       type: object
+    runspec.Container:
+      properties:
+        BlkioDeviceReadBps:
+          items:
+            $ref: '#/components/schemas/blkiodev.ThrottleDevice'
+          nullable: true
+          type: array
+        BlkioDeviceReadIOps:
+          items:
+            $ref: '#/components/schemas/blkiodev.ThrottleDevice'
+          nullable: true
+          type: array
+        BlkioDeviceWriteBps:
+          items:
+            $ref: '#/components/schemas/blkiodev.ThrottleDevice'
+          nullable: true
+          type: array
+        BlkioDeviceWriteIOps:
+          items:
+            $ref: '#/components/schemas/blkiodev.ThrottleDevice'
+          nullable: true
+          type: array
+        BlkioWeight:
+          format: int64
+          type: integer
+        BlkioWeightDevice:
+          items:
+            $ref: '#/components/schemas/blkiodev.WeightDevice'
+          nullable: true
+          type: array
+        CgroupParent:
+          type: string
+        CpuPeriod:
+          format: int64
+          type: integer
+        CpuQuota:
+          format: int64
+          type: integer
+        CpuRealtimePeriod:
+          format: int64
+          type: integer
+        CpuRealtimeRuntime:
+          format: int64
+          type: integer
+        CpuShares:
+          format: int64
+          type: integer
+        CpusetCpus:
+          type: string
+        CpusetMems:
+          type: string
+        DeviceCgroupRules:
+          items:
+            type: string
+          nullable: true
+          type: array
+        DeviceRequests:
+          items:
+            $ref: '#/components/schemas/container.DeviceRequest'
+          nullable: true
+          type: array
+        Devices:
+          items:
+            $ref: '#/components/schemas/container.DeviceMapping'
+          nullable: true
+          type: array
+        Env:
+          items:
+            $ref: '#/components/schemas/runspec.EnvVar'
+          nullable: true
+          type: array
+        ExpandArgs:
+          type: boolean
+        KernelMemory:
+          format: int64
+          type: integer
+        Limits:
+          $ref: '#/components/schemas/swarm.Limit'
+        MemoryReservation:
+          format: int64
+          type: integer
+        MemorySwap:
+          format: int64
+          type: integer
+        MemorySwappiness:
+          format: int64
+          type: integer
+        Mounts:
+          items:
+            $ref: '#/components/schemas/runspec.VolumeMount'
+          nullable: true
+          type: array
+        Name:
+          type: string
+        NonRoot:
+          type: boolean
+        OomKillDisable:
+          type: boolean
+        Platform:
+          type: string
+        PostStart:
+          items:
+            $ref: '#/components/schemas/runspec.Hook'
+          nullable: true
+          type: array
+        PreStop:
+          items:
+            $ref: '#/components/schemas/runspec.Hook'
+          nullable: true
+          type: array
+        Privileged:
+          type: boolean
+        Probes:
+          $ref: '#/components/schemas/runspec.Probes'
+        Pull:
+          type: string
+        Runtime:
+          type: string
+        SecurityOpt:
+          items:
+            type: string
+          nullable: true
+          type: array
+        ShmSize:
+          format: int64
+          type: integer
+        Spec:
+          $ref: '#/components/schemas/swarm.ContainerSpec'
+        Tmpfs:
+          additionalProperties:
+            type: string
+          nullable: true
+          type: object
+      type: object
+    runspec.Directory:
+      properties:
+        Files:
+          items:
+            $ref: '#/components/schemas/runspec.File'
+          nullable: true
+          type: array
+      type: object
+    runspec.EnvVar:
+      properties:
+        Config:
+          type: string
+        Field:
+          type: string
+        Name:
+          type: string
+        Secret:
+          type: string
+        Value:
+          type: string
+      type: object
+    runspec.FSGroup:
+      properties:
+        GID:
+          format: int64
+          type: integer
+        OnRootMismatch:
+          type: boolean
+      type: object
+    runspec.File:
+      properties:
+        Config:
+          type: string
+        Content:
+          type: string
+        Field:
+          type: string
+        Mode:
+          format: int64
+          type: integer
+        Path:
+          type: string
+        Secret:
+          type: string
+      type: object
+    runspec.GRPCProbe:
+      properties:
+        Port:
+          format: int64
+          type: integer
+        Service:
+          type: string
+      type: object
+    runspec.HTTPProbe:
+      properties:
+        Headers:
+          items:
+            $ref: '#/components/schemas/runspec.Header'
+          nullable: true
+          type: array
+        Path:
+          type: string
+        Port:
+          format: int64
+          type: integer
+        TLS:
+          type: boolean
+      type: object
+    runspec.Header:
+      properties:
+        Name:
+          type: string
+        Value:
+          type: string
+      type: object
     runspec.Hook:
       properties:
         Cmd:
@@ -1416,6 +1661,55 @@ components:
           format: int64
           type: integer
         TargetPort:
+          format: int64
+          type: integer
+      type: object
+    runspec.Probe:
+      properties:
+        Exec:
+          items:
+            type: string
+          nullable: true
+          type: array
+        FailureThreshold:
+          format: int64
+          type: integer
+        GRPC:
+          $ref: '#/components/schemas/runspec.GRPCProbe'
+        HTTP:
+          $ref: '#/components/schemas/runspec.HTTPProbe'
+        InitialDelay:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Period:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        SuccessThreshold:
+          format: int64
+          type: integer
+        TCP:
+          $ref: '#/components/schemas/runspec.TCPProbe'
+        Timeout:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+      type: object
+    runspec.Probes:
+      properties:
+        Liveness:
+          $ref: '#/components/schemas/runspec.Probe'
+        Readiness:
+          $ref: '#/components/schemas/runspec.Probe'
+        Startup:
+          $ref: '#/components/schemas/runspec.Probe'
+      type: object
+    runspec.Scratch:
+      properties:
+        Memory:
+          type: boolean
+        Size:
           format: int64
           type: integer
       type: object
@@ -1504,13 +1798,29 @@ components:
           type: array
         Domainname:
           type: string
+        Env:
+          items:
+            $ref: '#/components/schemas/runspec.EnvVar'
+          nullable: true
+          type: array
+        ExpandArgs:
+          type: boolean
         ExposedPorts:
           items:
             type: string
           nullable: true
           type: array
+        FSGroup:
+          $ref: '#/components/schemas/runspec.FSGroup'
+        Identity:
+          type: string
         ImageID:
           type: string
+        InitContainers:
+          items:
+            $ref: '#/components/schemas/runspec.Container'
+          nullable: true
+          type: array
         IpcMode:
           type: string
         KernelMemory:
@@ -1527,6 +1837,13 @@ components:
         MemorySwappiness:
           format: int64
           type: integer
+        Mounts:
+          items:
+            $ref: '#/components/schemas/runspec.VolumeMount'
+          nullable: true
+          type: array
+        NonRoot:
+          type: boolean
         OomKillDisable:
           type: boolean
         PidMode:
@@ -1550,6 +1867,8 @@ components:
           type: array
         Privileged:
           type: boolean
+        Probes:
+          $ref: '#/components/schemas/runspec.Probes'
         PublishAllPorts:
           type: boolean
         Pull:
@@ -1564,6 +1883,11 @@ components:
         ShmSize:
           format: int64
           type: integer
+        Sidecars:
+          items:
+            $ref: '#/components/schemas/runspec.Container'
+          nullable: true
+          type: array
         StorageOpt:
           additionalProperties:
             type: string
@@ -1577,6 +1901,41 @@ components:
         UTSMode:
           type: string
         UsernsMode:
+          type: string
+        Volumes:
+          items:
+            $ref: '#/components/schemas/runspec.Volume'
+          nullable: true
+          type: array
+      type: object
+    runspec.TCPProbe:
+      properties:
+        Port:
+          format: int64
+          type: integer
+      type: object
+    runspec.Volume:
+      properties:
+        Directory:
+          $ref: '#/components/schemas/runspec.Directory'
+        Mount:
+          type: string
+        Name:
+          type: string
+        Scratch:
+          $ref: '#/components/schemas/runspec.Scratch'
+      type: object
+    runspec.VolumeMount:
+      properties:
+        ExpandSubpath:
+          type: boolean
+        ReadOnly:
+          type: boolean
+        Subpath:
+          type: string
+        Target:
+          type: string
+        Volume:
           type: string
       type: object
     runtime.PluginPrivilege:
@@ -1608,6 +1967,73 @@ components:
           nullable: true
           type: array
         remote:
+          type: string
+      type: object
+    schedspec.Affinity:
+      properties:
+        Apart:
+          type: boolean
+        Scope:
+          type: string
+        Services:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Weight:
+          format: int64
+          type: integer
+      type: object
+    schedspec.Budget:
+      properties:
+        MaxUnavailable:
+          type: string
+        MinAvailable:
+          type: string
+      type: object
+    schedspec.NodeTerm:
+      properties:
+        Constraints:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Weight:
+          format: int64
+          type: integer
+      type: object
+    schedspec.Policy:
+      properties:
+        Affinity:
+          items:
+            $ref: '#/components/schemas/schedspec.Affinity'
+          nullable: true
+          type: array
+        Disruption:
+          $ref: '#/components/schemas/schedspec.Budget'
+        NodeAffinity:
+          items:
+            $ref: '#/components/schemas/schedspec.NodeTerm'
+          nullable: true
+          type: array
+        Ordered:
+          type: boolean
+        Partition:
+          format: int64
+          type: integer
+        Tolerations:
+          items:
+            $ref: '#/components/schemas/schedspec.Toleration'
+          nullable: true
+          type: array
+      type: object
+    schedspec.Toleration:
+      properties:
+        Effect:
+          type: string
+        Key:
+          type: string
+        Value:
           type: string
       type: object
     stackspec.Action:

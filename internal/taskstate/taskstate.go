@@ -102,4 +102,9 @@ type Status struct {
 	ExitCode    int                `json:"exitCode,omitempty"`
 	Ports       []swarm.PortConfig `json:"ports,omitempty"` // host-mode ports as bound
 	Addrs       []netip.Addr       `json:"addrs,omitempty"` // on the node's gateway network
+	// NotReady is why a running task fails its readiness probe. It receives no new connections.
+	NotReady string `json:"notReady,omitempty" level:"2"`
 }
+
+// Available reports whether the task is running and ready.
+func (s *Status) Available() bool { return s.State == Running && s.NotReady == "" }

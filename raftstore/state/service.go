@@ -11,6 +11,7 @@ import (
 	"shoal/api"
 	"shoal/api/autoscale"
 	"shoal/api/jobspec"
+	"shoal/api/schedspec"
 )
 
 // KindService is the kind of Service.
@@ -42,6 +43,9 @@ type Service struct {
 	Job *jobspec.Policy `json:",omitempty" level:"2"`
 	// StaticAddrs are reserved for the service's task, also while it has none.
 	StaticAddrs []netip.Addr `json:",omitempty" level:"2"`
+	// Endpoints and Scheduling are settings.
+	Endpoints  []api.Endpoint    `json:",omitempty" level:"2"`
+	Scheduling *schedspec.Policy `json:",omitempty" level:"2"`
 }
 
 // Kind implements Object.
@@ -166,7 +170,7 @@ func (v *View) ServicesOfStack(name string) iter.Seq[*Service] {
 
 // Settings returns the settings of the service. Those that are not set are nil.
 func (s *Service) Settings() api.Settings {
-	out := api.Settings{Autoscale: s.Autoscale, DependsOn: s.DependsOn, Job: s.Job}
+	out := api.Settings{Autoscale: s.Autoscale, DependsOn: s.DependsOn, Job: s.Job, Endpoints: s.Endpoints, Scheduling: s.Scheduling}
 	if s.Rebalance != "" {
 		out.Rebalance = new(string(s.Rebalance))
 	}
@@ -189,6 +193,14 @@ func (s *Service) SetSettings(to api.Settings) {
 	} else if to.Job != nil {
 		s.Job = nil
 	}
+	if !to.Scheduling.IsZero() {
+		s.Scheduling = to.Scheduling
+	} else if to.Scheduling != nil {
+		s.Scheduling = nil
+	}
+	if to.Endpoints != nil {
+		s.Endpoints = append([]api.Endpoint(nil), to.Endpoints...)
+	}
 	if to.DependsOn != nil {
 		s.DependsOn = append([]api.Dependency(nil), to.DependsOn...) // empty becomes nil
 	}
@@ -200,5 +212,7 @@ func (s *Service) ReplaceSettings(to api.Settings) {
 	s.DependsOn = nil
 	s.Autoscale = nil
 	s.Job = nil
+	s.Endpoints = nil
+	s.Scheduling = nil
 	s.SetSettings(to)
 }

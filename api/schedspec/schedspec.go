@@ -1,0 +1,76 @@
+// Package schedspec declares where a service's tasks may run, in which order they start
+// and how many may be disrupted at once, beyond what Docker's service spec can express.
+package schedspec
+
+import "reflect"
+
+// Policy is a setting of a service: changing it replaces no task.
+type Policy struct {
+	// NodeAffinity adds to the placement constraints. A node must match one of the required
+	// terms, if there are any.
+	NodeAffinity []NodeTerm   `json:",omitempty"`
+	Affinity     []Affinity   `json:",omitempty"`
+	Tolerations  []Toleration `json:",omitempty"`
+	Disruption   *Budget      `json:",omitempty"`
+
+	// Ordered starts an ordinal only when the lower ones are ready, and removes the highest
+	// first. It requires stable identities, as does Partition.
+	Ordered bool `json:",omitempty"`
+	// Partition keeps the ordinals below it on their revision during an update.
+	Partition int `json:",omitempty"`
+}
+
+// IsZero reports whether p, which may be nil, sets nothing.
+func (p *Policy) IsZero() bool {
+	return p == nil || reflect.ValueOf(*p).IsZero()
+}
+
+// NodeTerm matches the nodes that meet all of its constraints. Besides == and !=, a
+// constraint may be "KEY in (A, B)", "KEY notin (A, B)", "KEY exists", "KEY !exists" or
+// a comparison of integers with >, >=, < or <=.
+type NodeTerm struct {
+	Constraints []string
+	Weight      int `json:",omitempty"` // 1 to 100 for a preference; 0: required
+}
+
+// Affinity places tasks near the tasks of other services, or apart from them.
+type Affinity struct {
+	// Services are names in the cluster, and may include the service itself.
+	Services []string
+	Apart    bool `json:",omitempty"`
+	// Scope is a constraint key such as node.labels.zone. Nodes with the same value are near
+	// each other. If it is empty, only the same node is near.
+	Scope  string `json:",omitempty"`
+	Weight int    `json:",omitempty"` // 1 to 100 for a preference; 0: required
+}
+
+// Effect is what a taint does to tasks that do not tolerate it.
+type Effect string
+
+// The effects.
+const (
+	NoSchedule       Effect = "no-schedule"
+	PreferNoSchedule Effect = "prefer-no-schedule"
+	NoExecute        Effect = "no-execute" // also evicts running tasks, within their budget
+)
+
+// Taint keeps tasks off a node.
+type Taint struct {
+	Key    string
+	Value  string `json:",omitempty"`
+	Effect Effect
+}
+
+// Toleration matches taints. An empty field matches anything.
+type Toleration struct {
+	Key    string `json:",omitempty"`
+	Value  string `json:",omitempty"`
+	Effect Effect `json:",omitempty"`
+}
+
+// Budget limits how many tasks drains, updates, rebalancing and taints may together make
+// unavailable. Exactly one field is set, to a number or a percentage such as "25%".
+type Budget struct {
+	MaxUnavailable string `json:",omitempty"`
+	MinAvailable   string `json:",omitempty"`
+}
