@@ -28,6 +28,9 @@ const Path = "/session"
 // commands run that follow on its start.
 const MessagePostStart = "running post_start commands"
 
+// MessageProbe begins the status message of a starting task that has not passed its probes.
+const MessageProbe = "waiting for "
+
 // Version is the version of the protocol that this code speaks.
 const Version = 1
 

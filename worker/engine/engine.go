@@ -56,6 +56,7 @@ type Container struct {
 	PID       int
 	ExitCode  int
 	OOMKilled bool
+	Paused    bool
 	Err       string // why the engine could not start it
 	// Ports are the host ports that it is bound to.
 	Ports []swarm.PortConfig

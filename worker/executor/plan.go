@@ -9,6 +9,7 @@ import (
 	"shoal/internal/taskstate"
 	"shoal/overlay"
 	"shoal/worker/engine"
+	"shoal/worker/probe"
 )
 
 // op is one thing that is done to a task's container.
@@ -36,6 +37,7 @@ type known struct {
 	unhealthy bool              // it was stopped because of its health
 	files     bool              // it may have files: secrets and configs
 	greeted   bool              // the commands that follow on its start have been run
+	probed    probe.Status      // combined status of its probes
 	// stopBy is when it is stopped even if not all nodes have withdrawn it, or, if
 	// they have, when nothing can be under way to it any more; zero until it is to
 	// stop.
@@ -148,6 +150,8 @@ func observeRunning(k known, now time.Time) step {
 	switch {
 	case k.container.Health == engine.Unhealthy:
 		return step{status: k.status, op: stop}
+	case k.probed.Failure != "":
+		return stopFailed(k)
 	case !k.greeted && k.status.State <= taskstate.Starting && len(hooksOf(k.task).PostStart) > 0:
 		s := enter(k, taskstate.Starting, "starting", now)
 		// Without a process id it does not count as started: see newTask.
@@ -158,12 +162,15 @@ func observeRunning(k known, now time.Time) step {
 		s.Message = "starting"
 		return step{status: s, op: none}
 	default:
-		return step{status: enter(k, taskstate.Running, "started", now), op: none}
+		return observeProbes(k, now)
 	}
 }
 
 // exited is the status of a task whose container has ended by itself.
 func exited(k known, now time.Time) taskstate.Status {
+	if k.probed.Failure != "" {
+		return probeFailed(k, now)
+	}
 	c := k.container
 	if c.ExitCode == 0 && !k.unhealthy {
 		return enter(k, taskstate.Complete, "finished", now)
@@ -197,7 +204,7 @@ func exited(k known, now time.Time) taskstate.Status {
 func enter(k known, state taskstate.State, message string, now time.Time) taskstate.Status {
 	s := k.status
 	if state > s.State {
-		s.State, s.At, s.Message, s.Err = state, now, message, ""
+		s.State, s.At, s.Message, s.Err, s.NotReady = state, now, message, "", ""
 	}
 	if c := k.container; c != nil {
 		s.ContainerID, s.PID, s.ExitCode, s.Ports = c.ID, c.PID, c.ExitCode, c.Ports
@@ -214,7 +221,7 @@ func broken(s taskstate.Status, err error, now time.Time) taskstate.Status {
 		state = taskstate.Failed
 	}
 	if state > s.State {
-		s.State, s.At = state, now
+		s.State, s.At, s.NotReady = state, now, ""
 	}
 	s.Err = err.Error()
 	return s
@@ -222,6 +229,6 @@ func broken(s taskstate.Status, err error, now time.Time) taskstate.Status {
 
 // same reports whether there is nothing new in b for those who know a.
 func same(a, b taskstate.Status) bool {
-	return a.State == b.State && a.Message == b.Message && a.Err == b.Err && a.ContainerID == b.ContainerID &&
+	return a.State == b.State && a.Message == b.Message && a.Err == b.Err && a.ContainerID == b.ContainerID && a.NotReady == b.NotReady &&
 		a.PID == b.PID && a.ExitCode == b.ExitCode && slices.Equal(a.Ports, b.Ports) && slices.Equal(a.Addrs, b.Addrs)
 }

@@ -22,6 +22,8 @@ type task struct {
 	released bool          // it is closed
 	parted   bool          // it has been told to stop, and what precedes that was run
 
+	probers map[string]*prober // by container name; "" is the main container
+
 	// While a step is being taken, by the only goroutine that a task has:
 	busy   op
 	cancel context.CancelFunc
@@ -78,7 +80,7 @@ func (e *Executor) takeTasks(ctx context.Context, n news, touched map[string]boo
 			t = newTask(a)
 			e.tasks[a.ID] = t
 		}
-		behind := t.assigned && a.Status.State < t.status.State
+		behind := t.assigned && (a.Status.State < t.status.State || a.Status.State == t.status.State && a.Status.NotReady != t.status.NotReady)
 		if t.update(a, time.Now()) {
 			touched[a.ID] = true
 		}
@@ -239,6 +241,7 @@ func (e *Executor) advance(ctx context.Context, t *task) {
 			e.launch(ctx, t, pause)
 			return
 		}
+		e.syncProbes(ctx, t)
 		s := next(t.known, time.Now())
 		changed := e.report(t, s.status)
 		switch s.op {
@@ -248,6 +251,7 @@ func (e *Executor) advance(ctx context.Context, t *task) {
 				return
 			}
 		case forget:
+			t.stopProbes()
 			if !t.assigned {
 				delete(e.tasks, t.task.ID)
 			}

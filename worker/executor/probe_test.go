@@ -1,0 +1,121 @@
+package executor
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/assignment"
+	"shoal/api/runspec"
+	"shoal/internal/taskstate"
+	"shoal/worker/engine"
+)
+
+func probedTask(probes runspec.Probes) assignment.Task {
+	return hooked(aTask("t1", taskstate.Running, "serve"), runspec.Spec{Features: runspec.Features{Probes: &probes}})
+}
+
+func execProbe(command ...string) *runspec.Probe {
+	return &runspec.Probe{Exec: command, Period: time.Second, Timeout: 500 * time.Millisecond}
+}
+
+func (h *harness) wantReadiness(notReady string) {
+	h.t.Helper()
+	if got := h.last("t1"); got.State != taskstate.Running || got.NotReady != notReady {
+		h.t.Errorf("task is %s with NotReady %q, want running with %q", got.State, got.NotReady, notReady)
+	}
+}
+
+func (h *harness) reports() int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return len(h.seen["t1"])
+}
+
+func TestReadinessSurvivesDaemonRestarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const timedOut = "readiness probe failed: timed out after 500ms"
+		fake := engine.NewFake("probe")
+		fake.Delay("Exec", time.Second)
+		h := newHarness(t, fake)
+		task := probedTask(runspec.Probes{Readiness: execProbe("ok")})
+		restart := func() {
+			before := h.reports()
+			h.halt()
+			h.boot()
+			task.Status = h.last("t1")
+			h.x.Set(set(task), true)
+			h.after(time.Minute)
+			if got := h.reports() - before; got != 0 {
+				t.Errorf("a daemon restart caused %d reports", got)
+			}
+		}
+		h.x.Set(set(task), true)
+		h.after(time.Minute)
+		if got := h.last("t1"); got.State != taskstate.Starting || got.Message != "waiting for readiness probe: timed out after 500ms" {
+			t.Errorf("before the first success: %+v", got)
+		}
+		fake.Fail("Exec", 0, nil)
+		h.after(2 * time.Second)
+		h.wantReadiness("")
+		restart()
+		fake.Delay("Exec", time.Second)
+		h.after(5 * time.Second)
+		h.wantReadiness(timedOut)
+		restart()
+		fake.Fail("Exec", 0, nil)
+		h.after(2 * time.Second)
+		h.wantReadiness("")
+
+		before := h.reports()
+		h.x.Set(set(task), true) // the managers still have the old status
+		h.after(time.Second)
+		if h.reports() != before+1 {
+			t.Error("a lost readiness change was not reported again")
+		}
+	})
+}
+
+func TestFailedProbeFailsTheTask(t *testing.T) {
+	failing := execProbe("say", "secret", "exit", "3")
+	for kind, probes := range map[string]runspec.Probes{"startup": {Startup: failing}, "liveness": {Liveness: failing}} {
+		synctest.Test(t, func(t *testing.T) {
+			h := newHarness(t, engine.NewFake("probe"))
+			h.x.Set(set(probedTask(probes)), true)
+			h.after(time.Minute)
+			h.want("t1", taskstate.Failed, kind+" probe failed: command exited with code 3")
+			if h.containers()[0].State != engine.Exited || h.last("t1").NotReady != "" {
+				t.Errorf("container is %s, status %+v", h.containers()[0].State, h.last("t1"))
+			}
+		})
+	}
+}
+
+func TestProbesAndHealthCheckMustBothPass(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHarness(t, engine.NewFake("probe"))
+		h.x.Set(set(with(probedTask(runspec.Probes{Readiness: execProbe("ok")}), func(c *swarm.ContainerSpec) {
+			c.Healthcheck = &container.HealthConfig{Test: []string{"CMD", "ok"}, Interval: 8 * time.Second}
+		})), true)
+		h.after(5 * time.Second)
+		h.want("t1", taskstate.Starting, "")
+		h.after(5 * time.Second)
+		h.wantReadiness("")
+	})
+}
+
+func TestEngineErrorIsNotAProbeFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fake := engine.NewFake("probe")
+		h := newHarness(t, fake)
+		h.x.Set(set(probedTask(runspec.Probes{Readiness: execProbe("ok"), Liveness: execProbe("ok")})), true)
+		h.after(time.Second)
+		fake.Fail("Exec", 100, errdefs.ErrUnavailable)
+		h.after(time.Minute)
+		h.wantReadiness("")
+	})
+}

@@ -1,0 +1,85 @@
+package probe
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"syscall"
+
+	"shoal/api/runspec"
+)
+
+// Network connects to the ports of one task. [Namespace] implements it.
+type Network interface {
+	// Dial returns a [Failure] if the task does not accept the connection.
+	Dial(ctx context.Context, port uint16) (net.Conn, error)
+	// Host returns the address that Dial connects to.
+	Host() (string, error)
+}
+
+// Container is the Checker of a running container.
+type Container struct {
+	Network Network
+	// Exec runs a command in the container and returns its exit code.
+	Exec func(ctx context.Context, command []string) (int, error)
+}
+
+// Check implements Checker.
+func (c Container) Check(ctx context.Context, p *runspec.Probe) error {
+	switch {
+	case p.HTTP != nil:
+		return describe("HTTP", p.HTTP.Port, checkHTTP(ctx, c.Network, p.HTTP))
+	case p.GRPC != nil:
+		return describe("gRPC", p.GRPC.Port, checkGRPC(ctx, c.Network, p.GRPC))
+	case p.TCP != nil:
+		conn, err := c.Network.Dial(ctx, p.TCP.Port)
+		if err == nil {
+			_ = conn.Close() // the port has accepted the connection
+		}
+		return describe("TCP", p.TCP.Port, err)
+	default:
+		return c.checkExec(ctx, p.Exec)
+	}
+}
+
+func (c Container) checkExec(ctx context.Context, command []string) error {
+	code, err := c.Exec(ctx, command)
+	switch {
+	case err != nil:
+		return err
+	case code == 0:
+		return nil
+	case code == 126 || code == 127:
+		return Failure(fmt.Sprintf("command not found or not executable (exit code %d)", code))
+	default:
+		return Failure(fmt.Sprintf("command exited with code %d", code))
+	}
+}
+
+func describe(protocol string, port uint16, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s port %d: %w", protocol, port, err)
+}
+
+// failure returns the reason for an error on a connection. It drops the error's text, which
+// can quote the response and contains the source port.
+func failure(err error) Failure {
+	if known, ok := errors.AsType[Failure](err); ok {
+		return known
+	}
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
+		return Failure(errno.Error())
+	}
+	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
+		return "the server does not use TLS"
+	}
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return "connection closed before the response was complete"
+	}
+	return "invalid response"
+}

@@ -1,0 +1,267 @@
+// Package probe runs the startup, readiness and liveness probes of one container,
+// with the semantics of the kubelet.
+//
+// Reasons never contain a response or the output of a command: they are stored in
+// task statuses, and the output could contain secrets.
+package probe
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"shoal/api/assignment"
+	"shoal/api/runspec"
+)
+
+const (
+	// maxReasons is how many different errors are reported before a container is first ready.
+	// Each one is a write to the Raft log.
+	maxReasons = 4
+	// firstRetry is the first interval between readiness checks of a container that has never
+	// been ready. It doubles up to the period, so that a fast start does not wait for a period.
+	firstRetry = 100 * time.Millisecond
+)
+
+// Status is the combined result of a container's probes. The zero value is a ready container.
+type Status struct {
+	// NotReady is why the container must not receive traffic.
+	NotReady string
+	// Failure is the error of the startup or liveness probe. The container must be stopped.
+	Failure string
+}
+
+// Checker runs a probe once. It returns a [Failure] if the container fails the check. Any other
+// error means that the check could not be run, and counts as neither success nor failure.
+type Checker interface {
+	Check(ctx context.Context, p *runspec.Probe) error
+}
+
+// Failure is the reason why a container fails a check.
+type Failure string
+
+func (f Failure) Error() string { return string(f) }
+
+// Config configures a Prober.
+type Config struct {
+	Probes  runspec.Probes
+	Checker Checker
+	// StartedAt is when the container started. Initial delays count from it.
+	StartedAt time.Time
+	// Resume is the last status of a container that was ready under an earlier daemon, or nil.
+	Resume *Status
+	// Paused reports whether the container is frozen, as during a volume snapshot. Timeouts do not
+	// count then. It may be nil.
+	Paused func(ctx context.Context) bool
+	// OnChange is called after the status has changed. It must not block.
+	OnChange func()
+}
+
+// Prober runs the probes of one container.
+type Prober struct {
+	cfg Config
+
+	mu       sync.Mutex
+	status   Status
+	wasReady bool
+	reasons  []string // reported before the container was first ready
+}
+
+// New returns a prober. Its status is valid before Run is called.
+func New(cfg Config) *Prober {
+	p := &Prober{cfg: cfg}
+	switch {
+	case cfg.Resume != nil:
+		p.status, p.wasReady = *cfg.Resume, true
+	case cfg.Probes.Startup != nil:
+		p.status.NotReady = assignment.MessageProbe + "startup probe"
+	case cfg.Probes.Readiness != nil:
+		p.status.NotReady = assignment.MessageProbe + "readiness probe"
+	}
+	return p
+}
+
+// Status returns the current status.
+func (p *Prober) Status() Status {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.status
+}
+
+// Run probes the container until ctx ends or the container has failed.
+func (p *Prober) Run(ctx context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	probes := p.cfg.Probes
+	if probes.Startup != nil && p.cfg.Resume == nil && !p.startup(ctx, probes.Startup.WithDefaults()) {
+		return
+	}
+	var group sync.WaitGroup
+	if probes.Readiness != nil {
+		group.Go(func() { p.readiness(ctx, probes.Readiness.WithDefaults()) })
+	} else {
+		p.setReady()
+	}
+	if probes.Liveness != nil {
+		p.liveness(ctx, probes.Liveness.WithDefaults())
+		cancel()
+	}
+	group.Wait()
+}
+
+// startup reports whether the probe succeeded.
+func (p *Prober) startup(ctx context.Context, spec runspec.Probe) (started bool) {
+	p.repeat(ctx, "startup", &spec, func(r result) time.Duration {
+		switch {
+		case r.err == nil:
+			started = true
+			return 0
+		case r.count >= spec.FailureThreshold:
+			p.fail("startup", r.err)
+			return 0
+		}
+		p.setWaiting("startup", r.err)
+		return spec.Period
+	})
+	return started
+}
+
+func (p *Prober) liveness(ctx context.Context, spec runspec.Probe) {
+	p.repeat(ctx, "liveness", &spec, func(r result) time.Duration {
+		if r.err != nil && r.count >= spec.FailureThreshold {
+			p.fail("liveness", r.err)
+			return 0
+		}
+		return spec.Period
+	})
+}
+
+func (p *Prober) readiness(ctx context.Context, spec runspec.Probe) {
+	wasReady, retry := p.cfg.Resume != nil, firstRetry
+	if wasReady {
+		spec.InitialDelay = 0
+	}
+	p.repeat(ctx, "readiness", &spec, func(r result) time.Duration {
+		switch {
+		case r.err == nil && r.count >= spec.SuccessThreshold:
+			wasReady = true
+			p.setReady()
+		case r.err != nil && !wasReady:
+			p.setWaiting("readiness", r.err)
+			wait := min(retry, spec.Period)
+			retry = 2 * wait
+			return wait
+		case r.err != nil && r.count >= spec.FailureThreshold:
+			p.setNotReady(r.err)
+		}
+		return spec.Period
+	})
+}
+
+// delay returns the time until the first check. After a daemon restart, the checks of all
+// containers are spread over one period.
+func (p *Prober) delay(spec *runspec.Probe) time.Duration {
+	delay := time.Until(p.cfg.StartedAt.Add(spec.InitialDelay))
+	if p.cfg.Resume != nil {
+		return max(delay, rand.N(spec.Period)) //nolint:gosec // jitter
+	}
+	return delay
+}
+
+// result is the outcome of a check, and how many consecutive checks had that outcome.
+type result struct {
+	err   error
+	count int
+}
+
+// repeat runs checks until ctx ends. handle returns the time from the start of a check to the
+// start of the next one, or 0 to stop.
+func (p *Prober) repeat(ctx context.Context, kind string, spec *runspec.Probe, handle func(result) time.Duration) {
+	timer := time.NewTimer(p.delay(spec))
+	defer timer.Stop()
+	var last result
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+		}
+		began, wait := time.Now(), spec.Period
+		err := p.check(ctx, spec)
+		if ctx.Err() != nil {
+			return
+		}
+		if _, failed := errors.AsType[Failure](err); err != nil && !failed {
+			p.setWaiting(kind, err)
+		} else {
+			if (err == nil) != (last.err == nil) {
+				last.count = 0
+			}
+			last = result{err, last.count + 1}
+			if wait = handle(last); wait == 0 {
+				return
+			}
+		}
+		timer.Reset(wait - time.Since(began))
+	}
+}
+
+func (p *Prober) check(ctx context.Context, spec *runspec.Probe) error {
+	deadline := time.Now().Add(spec.Timeout)
+	limited, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	err := p.cfg.Checker.Check(limited, spec)
+	switch {
+	case err == nil || time.Now().Before(deadline):
+		return err
+	case p.cfg.Paused != nil && p.cfg.Paused(ctx):
+		return errors.New("the container is paused")
+	default:
+		return Failure("timed out after " + spec.Timeout.String())
+	}
+}
+
+func (p *Prober) setReady() {
+	p.update(func(s *Status) { s.NotReady, p.wasReady = "", true })
+}
+
+// setWaiting records the error of a container that has never been ready, unless it was reported before.
+func (p *Prober) setWaiting(kind string, err error) {
+	reason := assignment.MessageProbe + kind + " probe: " + err.Error()
+	p.update(func(s *Status) {
+		if !p.wasReady && len(p.reasons) < maxReasons && !slices.Contains(p.reasons, reason) {
+			s.NotReady, p.reasons = reason, append(p.reasons, reason)
+		}
+	})
+}
+
+// setNotReady keeps the first error until the container is ready again.
+func (p *Prober) setNotReady(err error) {
+	p.update(func(s *Status) {
+		if s.NotReady == "" {
+			s.NotReady = "readiness probe failed: " + err.Error()
+		}
+	})
+}
+
+func (p *Prober) fail(kind string, err error) {
+	reason := kind + " probe failed: " + err.Error()
+	p.update(func(s *Status) { *s = Status{NotReady: reason, Failure: reason} })
+}
+
+// update changes the status. A failure is final.
+func (p *Prober) update(change func(*Status)) {
+	p.mu.Lock()
+	before := p.status
+	if before.Failure == "" {
+		change(&p.status)
+	}
+	changed := p.status != before
+	p.mu.Unlock()
+	if changed {
+		p.cfg.OnChange()
+	}
+}
