@@ -61,7 +61,7 @@ type Result struct {
 	Failure string
 	// Recurring means that a task has exited with 0 and waits to be restarted. It counts as Complete.
 	Recurring bool
-	// Blocked is the error of a task that has not started yet.
+	// Blocked is the error of a task that has not started yet, or is not ready.
 	Blocked string
 	// Due is when the result may change with the same input; zero means never.
 	Due time.Time
@@ -167,7 +167,7 @@ func (e *evaluation) count() {
 		switch {
 		case e.complete(t):
 			e.Complete++
-		case t.Wanted() && t.State == taskstate.Running && !t.Outdated && !t.Node.Down:
+		case t.available() && !t.Outdated:
 			e.Running++
 		}
 		if t.Wanted() {
@@ -204,7 +204,7 @@ func (e *evaluation) applyBaseline(baseline uint64) {
 		switch {
 		case t.Wanted() && t.Outdated:
 			return
-		case t.Wanted() && t.State == taskstate.Running && !t.Node.Down:
+		case t.available():
 			since = append(since, t.UpdatedAt)
 		}
 	}
@@ -247,6 +247,9 @@ func (e *evaluation) diagnose(slot Slot, t *Task) {
 		err = last.Err
 	}
 	if t.State == taskstate.Running {
+		if t.NotReady != "" {
+			keepFirst(&e.Blocked, NotReadyPrefix+t.NotReady)
+		}
 		return
 	}
 	keepFirst(&e.Blocked, err)

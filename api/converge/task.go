@@ -2,6 +2,7 @@ package converge
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -44,22 +45,36 @@ type Task struct {
 	QuickRestarts int
 	// Brief means that it exited soon after it could start. Only managers know that.
 	Brief bool
+	// NotReady is why a running task fails its readiness probe.
+	NotReady string
 }
+
+// NotReadyPrefix starts the Status.Err of a running task that fails its readiness probe.
+const NotReadyPrefix = "not ready: "
 
 // TaskOf converts a task from the API. The caller sets Node and Outdated.
 func TaskOf(t swarm.Task) *Task {
 	// A state that this version does not know counts as new.
 	state, _ := taskstate.Parse(string(t.Status.State))
 	desired, _ := taskstate.Parse(string(t.DesiredState))
+	notReady, found := strings.CutPrefix(t.Status.Err, NotReadyPrefix)
+	if !found {
+		notReady = ""
+	}
 	return &Task{
 		ID: t.ID, NodeID: t.NodeID, Slot: t.Slot, State: state, Desired: desired,
 		Err: t.Status.Err, Message: t.Status.Message, JobIteration: t.JobIteration,
-		CreatedAt: t.CreatedAt, UpdatedAt: t.UpdatedAt,
+		CreatedAt: t.CreatedAt, UpdatedAt: t.UpdatedAt, NotReady: notReady,
 	}
 }
 
 // Wanted reports whether t has not been told to stop.
 func (t *Task) Wanted() bool { return t.Desired <= taskstate.Complete }
+
+// available reports whether t is meant to run, and is running and ready.
+func (t *Task) available() bool {
+	return t.Wanted() && t.State == taskstate.Running && t.NotReady == "" && !t.Node.Down
+}
 
 // Exited reports whether t ended without being stopped.
 func (t *Task) Exited() bool {

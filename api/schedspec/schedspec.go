@@ -2,7 +2,11 @@
 // and how many may be disrupted at once, beyond what Docker's service spec can express.
 package schedspec
 
-import "reflect"
+import (
+	"reflect"
+
+	"shoal/internal/constraint"
+)
 
 // Policy is a setting of a service: changing it replaces no task.
 type Policy struct {
@@ -23,6 +27,20 @@ type Policy struct {
 // IsZero reports whether p, which may be nil, sets nothing.
 func (p *Policy) IsZero() bool {
 	return p == nil || reflect.ValueOf(*p).IsZero()
+}
+
+// RequiredNodes returns the required terms of the node affinity. p may be nil, and must be valid.
+func (p *Policy) RequiredNodes() (terms constraint.Terms) {
+	if p == nil {
+		return nil
+	}
+	for _, term := range p.NodeAffinity {
+		if term.Weight == 0 {
+			parsed, _ := constraint.Parse(term.Constraints)
+			terms = append(terms, parsed)
+		}
+	}
+	return terms
 }
 
 // NodeTerm matches the nodes that meet all of its constraints. Besides == and !=, a

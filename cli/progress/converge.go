@@ -113,7 +113,7 @@ type observation struct {
 	id             string
 	slot           int
 	state, desired taskstate.State
-	down           bool
+	down, ready    bool
 }
 
 // evaluate dates each change by when it was first seen, because the client's
@@ -125,7 +125,7 @@ func (c *convergence) evaluate(s sight, now time.Time) converge.Result {
 	for i, listed := range slices.Concat(s.tasks, s.outdated) {
 		t := converge.TaskOf(listed)
 		t.Node, t.Outdated = s.nodes[t.NodeID], i >= len(s.tasks)
-		key := observation{t.ID, t.Slot, t.State, t.Desired, t.Node.Down}
+		key := observation{t.ID, t.Slot, t.State, t.Desired, t.Node.Down, t.NotReady == ""}
 		t.UpdatedAt = cmp.Or(c.seen[key], now)
 		seen[key] = t.UpdatedAt
 		tasks = append(tasks, t)

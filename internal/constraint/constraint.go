@@ -1,5 +1,6 @@
 // Package constraint reads placement constraints and says which nodes meet
-// them. The grammar is Docker Swarm's: `node.labels.zone == a`.
+// them. The grammar is Docker Swarm's, `node.labels.zone == a`, with the operators in,
+// notin, exists, !exists, <, <=, > and >= added.
 package constraint
 
 import (
@@ -23,6 +24,8 @@ type Constraint struct {
 	key     string
 	value   string
 	negated bool
+	// operator is empty for == and !=.
+	operator string
 }
 
 var (
@@ -47,11 +50,16 @@ func Parse(expressions []string) ([]Constraint, error) {
 }
 
 func parse(expression string) (Constraint, error) {
+	if c, ok, err := parseSet(expression); err != nil {
+		return Constraint{}, fmt.Errorf("constraint %q: %w", expression, err)
+	} else if ok {
+		return c, nil
+	}
 	c, ok := split(expression)
 	switch {
 	case !ok:
 		return Constraint{}, fmt.Errorf("constraint expected one operator from ==, !=: got %q", expression)
-	case !keyPattern.MatchString(c.key):
+	case !validKey(c.key):
 		return Constraint{}, fmt.Errorf("constraint %q: key '%s' is invalid: expected a letter or _ and then letters, digits, '-', '_' and '.'", expression, c.key)
 	case !valuePattern.MatchString(c.value):
 		return Constraint{}, fmt.Errorf("constraint %q: value '%s' is invalid", expression, c.value)
@@ -62,13 +70,16 @@ func parse(expression string) (Constraint, error) {
 // ParseStrict parses user input. Unlike Parse, which must accept what Swarm
 // accepts, it also rejects keys and roles that no node can have.
 func ParseStrict(expression string) (Constraint, error) {
+	if c, ok, err := parseSet(expression); ok {
+		return c, err
+	}
 	c, ok := split(expression)
-	_, known := Facts{}.lookup(c.key)
+	unknown := CheckKey(c.key)
 	switch {
 	case !ok:
 		return Constraint{}, errors.New(`must be KEY==VALUE or KEY!=VALUE, for example "node.role==worker"`)
-	case !known || !keyPattern.MatchString(c.key):
-		return Constraint{}, fmt.Errorf("key %q is unknown; allowed values are node.id, node.hostname, node.ip, node.role, node.platform.os, node.platform.arch, node.labels.KEY and engine.labels.KEY", c.key)
+	case unknown != nil:
+		return Constraint{}, unknown
 	case c.value == "":
 		return Constraint{}, fmt.Errorf("no value for key %q", c.key)
 	case !valuePattern.MatchString(c.value):
@@ -88,11 +99,20 @@ func split(expression string) (c Constraint, ok bool) {
 	return Constraint{}, false
 }
 
-// Parts returns the key and value, and whether the operator is !=.
-func (c Constraint) Parts() (key, value string, negated bool) { return c.key, c.value, c.negated }
+// Parts returns the key and value, and whether the operator is !=. They are empty for
+// operators other than == and !=.
+func (c Constraint) Parts() (key, value string, negated bool) {
+	if c.operator != "" {
+		return "", "", false
+	}
+	return c.key, c.value, c.negated
+}
 
 // String is the constraint in its plain form.
 func (c Constraint) String() string {
+	if c.operator != "" {
+		return c.setString()
+	}
 	if c.negated {
 		return c.key + " != " + c.value
 	}
@@ -113,6 +133,9 @@ func MatchAll(constraints []Constraint, f Facts) bool {
 // regard to case; keys of labels do not. A label that the node lacks is the
 // empty string, and a key that nobody knows is met by no node.
 func (c Constraint) Match(f Facts) bool {
+	if c.operator != "" {
+		return c.matchSet(f)
+	}
 	if strings.EqualFold(c.key, "node.ip") {
 		return c.compareIP(f.IP)
 	}
@@ -160,13 +183,6 @@ func (c Constraint) compareIP(have string) bool {
 	}
 	want, err := netip.ParseAddr(c.value)
 	return err == nil && (want == ip) != c.negated
-}
-
-// NodeLabel returns the label of a node that the constraint asks about, and the
-// value that it must have, or must not have if negated.
-func (c Constraint) NodeLabel() (key, value string, negated, ok bool) {
-	key, ok = cutPrefixFold(c.key, "node.labels.")
-	return key, c.value, c.negated, ok
 }
 
 // cutPrefixFold returns s without a prefix that it has in whatever case.

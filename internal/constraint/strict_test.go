@@ -12,7 +12,7 @@ func TestParseStrictOnlyAddsChecksOfMeaning(t *testing.T) {
 		"node.labels.==a":       {true, false},
 		"node.role==leader":     {true, false},
 		"node.labels.a!=b==c":   {false, false},
-		"node.labels.a/b==c":    {false, false},
+		"node.labels.a/b==c":    {true, true},
 		"node.id==":             {false, false},
 		"node.id=a":             {false, false},
 	} {

@@ -140,5 +140,6 @@ func (r *Request) attach(n need, p *state.PersistentVolume, node *state.Node) *s
 	if isJob(r.spec) { // a job goes to the data, and has none of its own
 		return &next
 	}
+	next.Ordinal = next.Ordinal || n.ordinal && next.Replica == n.replica
 	return WithSlot(&next, r.Slot())
 }

@@ -3,7 +3,9 @@ package binding
 import (
 	"cmp"
 	"slices"
+	"strconv"
 
+	"shoal/api/schedspec"
 	"shoal/api/volumespec"
 	"shoal/raftstore/state"
 )
@@ -15,7 +17,10 @@ func (r *Request) resolveClaim(m Mount, claim *state.VolumeClaim) (need, *Confli
 	n := need{Mount: m, name: name, claim: claim, soft: m.startsEmpty(r.view, claim)}
 	n.ReadOnly = m.ReadOnly || claim.Spec.Access == volumespec.ReadOnly
 	if claim.Spec.Per == volumespec.PerReplica {
-		n.replica = r.slot.replica
+		n.replica, n.ordinal = r.slot.replica, r.numberedFromZero(name)
+		if n.ordinal {
+			n.replica = strconv.Itoa(r.task.Slot - 1)
+		}
 	}
 	if a := claim.Spec.Availability; a == volumespec.Pause || a == volumespec.Drain {
 		return n, &Conflict{Cause: Paused, Claim: name, Message: "volume " + name + " has availability " + a}
@@ -59,7 +64,7 @@ func (r *Request) smallestAvailable(claim *state.VolumeClaim) (best *state.Persi
 		if taken || p.Phase != volumespec.Ready || p.Location.Size < claim.Spec.Size {
 			continue
 		}
-		if node := r.view.Node(p.Location.NodeID); p.Location.Driver.Local() && (away(node) || !r.eligible(node) || r.pinnedElsewhere(node.ID)) {
+		if node := r.view.Node(p.Location.NodeID); p.Location.Driver.Local() && (away(node) || !r.eligible(node) || !r.admitted(node) || r.pinnedElsewhere(node.ID)) {
 			continue
 		}
 		if best == nil || p.Location.Size < best.Location.Size {
@@ -67,6 +72,16 @@ func (r *Request) smallestAvailable(claim *state.VolumeClaim) (best *state.Persi
 		}
 	}
 	return best
+}
+
+// admitted reports whether the service's node affinity and tolerations allow a node.
+func (r *Request) admitted(n *state.Node) bool {
+	s := r.view.Service(r.task.ServiceID)
+	if s == nil {
+		return true
+	}
+	_, tainted := s.Scheduling.Untolerated(n.Taints, schedspec.NoSchedule, schedspec.NoExecute)
+	return !tainted && s.Scheduling.RequiredNodes().Match(n.Facts())
 }
 
 func (r *Request) pinnedElsewhere(nodeID string) bool {

@@ -73,6 +73,7 @@ func (r *Request) candidates(name string) []*state.PersistentVolume {
 }
 
 // isSibling reports whether key is another slot of the service that is meant to run.
+// An ordinal keeps its data also while it is scaled away.
 func (r *Request) isSibling(key string) bool {
 	s := parseSlot(key)
 	if s.service != r.slot.service {
@@ -81,6 +82,9 @@ func (r *Request) isSibling(key string) bool {
 	number, err := strconv.Atoi(s.replica)
 	if err != nil {
 		return r.spec.Mode.Global != nil
+	}
+	if r.hasIdentity() {
+		return true
 	}
 	for t := range r.view.TasksOfSlot(r.task.ServiceID, number) {
 		if t.Desired <= taskstate.Complete {

@@ -44,6 +44,7 @@ func Claimed(v *state.View, p *state.PersistentVolume, claim *state.VolumeClaim,
 	class, _ := v.VolumeClass(claim.Spec.Class)
 	next := *p
 	next.Name, next.Claimed, next.Available, next.Replica = claim.Spec.Name, true, false, replica
+	next.Ordinal = p.Ordinal && p.Replica == replica
 	next.Class, next.Reclaim, next.TrashTime = class.Name, class.Reclaim, class.TrashTime
 	if next.Location.ID != "" && claim.Spec.Size > next.Location.Size {
 		next.Location.Size, next.Growing = claim.Spec.Size, next.Location.Driver == volumespec.XFS

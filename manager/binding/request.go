@@ -64,6 +64,7 @@ type need struct {
 	name    string // of the volume
 	claim   *state.VolumeClaim
 	replica string
+	ordinal bool // replica counts from 0
 	volume  *state.PersistentVolume
 	fresh   bool // the volume gets a new, empty location
 	soft    bool // see startsEmpty

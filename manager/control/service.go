@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -59,7 +60,7 @@ func PlanServiceCreate(v *state.View, serviceID string, spec api.ServiceSpec, na
 				return nil, err
 			}
 			StartInRange(v, &s)
-			if err := CheckJob(v, nil, &s); err != nil {
+			if err := cmp.Or(CheckJob(v, nil, &s), CheckScheduling(v, &s, spec.Run)); err != nil {
 				return nil, err
 			}
 			return FirstRevision(s, spec.Run, now), nil

@@ -81,7 +81,7 @@ func (p *Proposal) Accept(v *state.View, old *state.Service) ([]state.Change, er
 	if err := Allocate(v, &s, p.Run, p.Avoid...); err != nil {
 		return nil, err
 	}
-	if err := CheckJob(v, old, &s); err != nil && p.back == 0 { // a rollback restores what was accepted before
+	if err := cmp.Or(CheckJob(v, old, &s), CheckScheduling(v, &s, p.Run)); err != nil && p.back == 0 { // a rollback restores what was accepted before
 		return nil, err
 	}
 	if query.IsJob(s.Spec.Mode) {

@@ -5,7 +5,6 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/constraint"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
@@ -121,7 +120,7 @@ func (p *planner) globalJob(slots []*slot) (here []*slot) {
 	}
 	for n := range p.view.Nodes() {
 		s := byNode[n.ID]
-		if !usable(n) || !constraint.MatchAll(p.constraints, n.Facts()) {
+		if !p.admits(n, s) {
 			continue
 		}
 		delete(byNode, n.ID)

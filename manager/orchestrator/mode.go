@@ -5,6 +5,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/schedspec"
 	"shoal/internal/constraint"
 	"shoal/internal/taskstate"
 	"shoal/manager/orchestrator/restart"
@@ -14,10 +15,7 @@ import (
 // replicated brings the number of slots to that of the spec and returns those
 // that stay.
 func (p *planner) replicated(slots []*slot) []*slot {
-	want := 1
-	if n := p.svc.Spec.Mode.Replicated.Replicas; n != nil {
-		want = int(*n) //nolint:gosec // the API bounds it
-	}
+	want := p.replicas()
 	var present, rest []*slot
 	taken := map[int]*slot{}
 	for _, s := range slots {
@@ -54,6 +52,13 @@ func (p *planner) replicated(slots []*slot) []*slot {
 	return bySlot(present)
 }
 
+func (p *planner) replicas() int {
+	if m := p.svc.Spec.Mode.Replicated; m != nil && m.Replicas != nil {
+		return int(*m.Replicas) //nolint:gosec // the API bounds it
+	}
+	return 1
+}
+
 func bySlot(slots []*slot) []*slot {
 	slices.SortFunc(slots, func(a, b *slot) int { return a.number - b.number })
 	return slots
@@ -75,7 +80,7 @@ func (p *planner) global(slots []*slot) []*slot {
 	var here []*slot
 	for n := range p.view.Nodes() {
 		s := byNode[n.ID]
-		if !usable(n) || !constraint.MatchAll(p.constraints, n.Facts()) {
+		if !p.admits(n, s) {
 			continue
 		}
 		delete(byNode, n.ID)
@@ -98,6 +103,16 @@ func (p *planner) global(slots []*slot) []*slot {
 		}
 	}
 	return here
+}
+
+// admits reports whether a node is to have a task of a global service. A no-schedule taint
+// spares the slot s, which may be nil, if it already has one.
+func (p *planner) admits(n *state.Node, s *slot) bool {
+	if _, tainted := p.policy.Untolerated(n.Taints, schedspec.NoSchedule); tainted && (s == nil || !s.wanted()) {
+		return false
+	}
+	facts := n.Facts()
+	return p.usable(n) && constraint.MatchAll(p.constraints, facts) && p.nodeTerms.Match(facts)
 }
 
 // done is finished for a node's slot. A task that was stopped because its node

@@ -28,7 +28,7 @@ const (
 // today: of at most one, while every slot of the service has its one task
 // running and none is being updated.
 func (p *planner) startMove(slots []*slot) {
-	if p.svc.Spec.Mode.Replicated == nil || p.updating() || p.full() {
+	if p.svc.Spec.Mode.Replicated == nil || p.identity || p.updating() || p.full() {
 		return
 	}
 	var from *slot
@@ -71,7 +71,7 @@ func (p *planner) calm(s *slot) bool {
 		if !wanted(t) {
 			continue
 		}
-		if n++; n > 1 || t.Status.State != taskstate.Running || p.dirty(t) || p.lost(s, t) || p.gone(t.NodeID) {
+		if n++; n > 1 || !t.Status.Available() || p.dirty(t) || p.lost(s, t) || p.gone(t.NodeID) {
 			return false
 		}
 	}
@@ -90,7 +90,7 @@ func (p *planner) settleMoves(s *slot) {
 	}
 	for _, next := range slices.Clone(s.tasks) {
 		old := p.replaces(s, next)
-		if old == nil || next.Status.State == taskstate.Running {
+		if old == nil || next.Status.Available() {
 			continue
 		}
 		why := p.stranded(s, next)

@@ -6,9 +6,11 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/schedspec"
 	"shoal/internal/constraint"
 	"shoal/internal/taskstate"
 	"shoal/manager/orchestrator/depend"
+	"shoal/manager/orchestrator/disruption"
 	"shoal/manager/orchestrator/restart"
 	"shoal/manager/orchestrator/update"
 	"shoal/raftstore/state"
@@ -55,6 +57,12 @@ type planner struct {
 	made        map[cause]int
 	status      *swarm.UpdateStatus
 	constraints []constraint.Constraint // the service's
+
+	policy     schedspec.Policy
+	nodeTerms  constraint.Terms   // of the policy
+	identity   bool               // the service has stable identities
+	disruption *disruption.Status // nil: the service has no budget
+	svcChanged bool               // svc is to be stored
 }
 
 // slack is the most changes that one slot needs at once. Plans stop that far
@@ -76,7 +84,12 @@ func plan(v *state.View, serviceID string, born, now time.Time, newID func() str
 		return p.outcome()
 	}
 	p.constraints = parse(p.svc.Spec.TaskTemplate.Placement)
+	if p.identity = v.HasIdentity(serviceID, p.svc.Revision); p.svc.Scheduling != nil {
+		p.policy, p.nodeTerms = *p.svc.Scheduling, p.svc.Scheduling.RequiredNodes()
+	}
 	switch {
+	case p.identity:
+		slots = p.ordinals(slots)
 	case p.svc.Spec.Mode.Replicated != nil:
 		slots = p.replicated(slots)
 	case p.svc.Spec.Mode.Global != nil:
@@ -90,6 +103,7 @@ func plan(v *state.View, serviceID string, born, now time.Time, newID func() str
 	default:
 		return p.outcome()
 	}
+	p.measure(slots)
 	for _, s := range slots {
 		if p.full() {
 			return p.outcome()
@@ -105,6 +119,9 @@ func plan(v *state.View, serviceID string, born, now time.Time, newID func() str
 
 func (p *planner) outcome() outcome {
 	changes := p.other
+	if p.svcChanged && p.status == nil { // putStatus stores it too
+		changes = append(changes, state.Put(p.svc))
+	}
 	for _, id := range p.order {
 		changes = append(changes, state.Put(p.edited[id]))
 	}
@@ -144,6 +161,9 @@ func (p *planner) edit(s *slot, t *state.Task, change func(*state.Task)) {
 // desire sets what t should come to. Desired states only grow.
 func (p *planner) desire(s *slot, t *state.Task, d taskstate.State) {
 	if t.Desired < d {
+		if d > taskstate.Complete && p.disrupts(s, t) {
+			p.disruption.Available--
+		}
 		p.edit(s, t, func(t *state.Task) { t.Desired = d })
 	}
 }
@@ -190,11 +210,12 @@ func (p *planner) remove(slots []*slot) {
 // update replaces outdated slots as the service's update settings say.
 func (p *planner) update(slots []*slot) {
 	seen := make([]update.Slot, len(slots))
+	stalled := p.stalled(slots)
 	for i, s := range slots {
-		seen[i] = update.Slot{Made: p.madeByUpdate(s), Idle: s.idle()}
-		seen[i].Dirty = len(seen[i].Made) == 0 && !s.closed && p.slotDirty(s)
+		seen[i] = update.Slot{Made: p.madeByUpdate(s), Idle: s.idle(), Urgent: stalled && !p.available(s)}
+		seen[i].Dirty = len(seen[i].Made) == 0 && !s.closed && p.slotDirty(s) && !p.view.Partitioned(p.svc, s.number)
 		for j, t := range seen[i].Made {
-			if wanted(t) && t.Status.State == taskstate.Running && t.StartAfter.IsZero() && !p.full() {
+			if wanted(t) && t.Status.Available() && t.StartAfter.IsZero() && !p.full() {
 				p.edit(s, t, func(t *state.Task) { t.StartAfter = p.now }) // monitored from now
 				seen[i].Made[j] = p.edited[t.ID]
 			}
@@ -251,7 +272,7 @@ func (p *planner) madeByUpdate(s *slot) (made []*state.Task) {
 		switch {
 		case p.difference(t.Revision) != state.DiffersNot || p.asksInVain(t):
 			succeeds, made = true, slices.DeleteFunc(made, func(t *state.Task) bool { return !wanted(t) })
-		case succeeds && (p.sinceUpdate(t) || wanted(t) && t.Status.State < taskstate.Running):
+		case succeeds && (p.sinceUpdate(t) || wanted(t) && !t.Status.State.Terminal() && !t.Status.Available()):
 			made = append(made, t)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"shoal/internal/constraint"
 	"shoal/internal/taskstate"
 	"shoal/manager/binding"
+	"shoal/manager/orchestrator/disruption"
 	"shoal/manager/orchestrator/restart"
 	"shoal/manager/orchestrator/update"
 	"shoal/raftstore/state"
@@ -43,7 +44,9 @@ func (p *planner) settleTask(s *slot, t, keep *state.Task) {
 	case p.lingers(s, t):
 		p.giveWay(s, t)
 	case t.Status.State == taskstate.Orphaned || p.lost(s, t):
-		p.move(s, t, keep)
+		if p.mayEvict(s, t) {
+			p.move(s, t, keep)
+		}
 	case t.Desired == taskstate.Ready && p.mayStart(s, t):
 		p.desire(s, t, p.goal())
 	}
@@ -56,6 +59,9 @@ func (p *planner) keep(s *slot) (keep *state.Task) {
 	rank := func(t *state.Task) taskstate.State {
 		if t.Status.State.Terminal() {
 			return taskstate.New
+		}
+		if t.Status.NotReady != "" {
+			return taskstate.Starting
 		}
 		return t.Status.State
 	}
@@ -84,8 +90,10 @@ func (p *planner) keep(s *slot) (keep *state.Task) {
 // image is on its node and its container is made.
 func (p *planner) redundant(s *slot, t, keep *state.Task) bool {
 	switch {
+	case !p.mayReplace(s, t, keep):
+		return false
 	case p.dirty(t) == p.dirty(keep) && !p.lingers(s, t), t.Status.State.Terminal(), t.NodeID == "", p.gone(t.NodeID),
-		keep.Status.State == taskstate.Running:
+		keep.Status.Available():
 		return true
 	case p.startsFirst(t), p.yields(s, t):
 		return false
@@ -98,7 +106,7 @@ func (p *planner) redundant(s *slot, t, keep *state.Task) bool {
 // ready to start, or it cannot have an address while the other has one.
 func (p *planner) prepared(s *slot, t *state.Task) bool {
 	switch {
-	case !p.mayDepend(s, t):
+	case !p.mayDepend(s, t), p.ordinalStuck(s):
 		return false
 	case t.Status.State == taskstate.New:
 		return t.Status.Err != ""
@@ -168,7 +176,7 @@ func (p *planner) lingers(s *slot, t *state.Task) bool {
 	if p.yields(s, t) {
 		return true
 	}
-	if t.Status.State != taskstate.Running || !p.startsFirst(t) || !p.lost(s, t) {
+	if !t.Status.Available() || !p.startsFirst(t) || !p.lost(s, t) {
 		return false
 	}
 	n := p.view.Node(t.NodeID)
@@ -185,7 +193,9 @@ func (p *planner) giveWay(s *slot, t *state.Task) {
 	switch {
 	case heir:
 	case !p.anotherWanted(s):
-		p.desire(s, t, taskstate.Shutdown)
+		if p.mayEvict(s, t) {
+			p.desire(s, t, taskstate.Shutdown)
+		}
 	default:
 		next := p.follow(s, p.successorRevision(t), causeRestart)
 		if next.Revision == t.Revision {
@@ -209,7 +219,7 @@ func (p *planner) renew(s *slot) {
 		// One task serves until the new one does, and no more than one.
 		serving := p.keep(s)
 		for _, t := range slices.Clone(s.tasks) {
-			if wanted(t) && t.Status.State == taskstate.Running && serving.Status.State != taskstate.Running {
+			if wanted(t) && t.Status.State == taskstate.Running && (serving.Status.State != taskstate.Running || !serving.Status.Available() && t.Status.Available()) {
 				serving = t
 			}
 		}
@@ -223,7 +233,7 @@ func (p *planner) renew(s *slot) {
 	}
 	// What serves does so until its successor is prepared: see redundant.
 	for _, t := range slices.Clone(s.tasks) {
-		if t.Status.State != taskstate.Running || p.gone(t.NodeID) || p.lost(s, t) {
+		if t.Status.State != taskstate.Running || p.gone(t.NodeID) || p.lost(s, t) && p.mayEvict(s, t) {
 			p.desire(s, t, taskstate.Shutdown)
 		}
 	}
@@ -247,7 +257,7 @@ func (p *planner) mayStart(s *slot, t *state.Task) bool {
 		p.wake(t.StartAfter)
 		return false
 	}
-	free := !p.volumeBusy(s, t)
+	free := !p.volumeBusy(s, t) && !p.ordinalBusy(s, t)
 	for _, o := range s.tasks {
 		switch {
 		case o.ID == t.ID:
@@ -288,7 +298,7 @@ type stay struct {
 }
 
 // lost reports whether a task has to leave the node that it was given: the
-// node is gone or being drained, or no longer meets the constraints. A paused
+// node is gone, drained or tainted no-execute, or no longer meets the constraints. A paused
 // node keeps what it has, as in Swarm.
 func (p *planner) lost(s *slot, t *state.Task) bool {
 	if binding.Evicted(p.view, t) {
@@ -301,7 +311,7 @@ func (p *planner) lost(s *slot, t *state.Task) bool {
 	over, known := p.over[at]
 	if !known {
 		n := p.view.Node(t.NodeID)
-		over = n == nil || !usable(n) ||
+		over = n == nil || !p.usable(n) ||
 			n.Spec.Availability == swarm.NodeAvailabilityActive && !constraint.MatchAll(p.constraintsOf(t.Revision), n.Facts())
 		p.over[at] = over
 	}
@@ -309,6 +319,6 @@ func (p *planner) lost(s *slot, t *state.Task) bool {
 }
 
 // usable reports whether tasks may stay on a node.
-func usable(n *state.Node) bool {
-	return n.Status.State != swarm.NodeStateDown && n.Spec.Availability != swarm.NodeAvailabilityDrain
+func (p *planner) usable(n *state.Node) bool {
+	return n.Status.State != swarm.NodeStateDown && disruption.Eviction(n, p.svc) == ""
 }

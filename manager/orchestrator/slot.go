@@ -29,9 +29,13 @@ func (s *slot) running() bool {
 	})
 }
 
+func (s *slot) ready() bool {
+	return slices.ContainsFunc(s.tasks, func(t *state.Task) bool { return wanted(t) && t.Status.Available() })
+}
+
 // idle reports whether nothing serves in the slot, or what does has a successor on its way.
 func (s *slot) idle() bool {
-	return !s.running() || slices.ContainsFunc(s.tasks, func(t *state.Task) bool {
+	return !s.ready() || slices.ContainsFunc(s.tasks, func(t *state.Task) bool {
 		return wanted(t) && t.Status.State < taskstate.Running
 	})
 }
@@ -78,12 +82,12 @@ func slotsOf(v *state.View, serviceID string, perNode bool) []*slot {
 }
 
 // keepers sorts slots so that those to keep in a scale-down come first, as
-// Docker Swarm does: running ones before others, lower numbers before higher,
+// Docker Swarm does: ready ones before others, lower numbers before higher,
 // and then first tasks of their node before second ones. Slots that hold no
-// placed task, or several tasks, come last.
+// placed task, one that fails its readiness probe, or several tasks, come last.
 func keepers(slots []*slot) {
 	slices.SortStableFunc(slots, func(a, b *slot) int {
-		switch ra, rb := a.running(), b.running(); {
+		switch ra, rb := a.ready(), b.ready(); {
 		case ra && !rb:
 			return -1
 		case rb && !ra:
@@ -103,13 +107,15 @@ func keepers(slots []*slot) {
 	slices.SortStableFunc(slots, func(a, b *slot) int { return cmp.Compare(nth[a], nth[b]) })
 }
 
-// onlyNode is the node of the one task that fills the slot.
+// onlyNode is the node of the one task that fills the slot, unless that is not ready.
 func (s *slot) onlyNode() (node string, ok bool) {
 	n := 0
 	for _, t := range s.tasks {
 		if wanted(t) {
 			n++
-			node = t.NodeID
+			if node = t.NodeID; t.Status.NotReady != "" {
+				return "", false
+			}
 		}
 	}
 	return node, n == 1 && node != ""

@@ -2,6 +2,7 @@ package orchestrator
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/docker/docker/api/types/swarm"
 
@@ -73,6 +74,9 @@ func taskMatters(v *state.View, e state.Event) bool {
 		return true
 	}
 	if before.Status.State == after.Status.State {
+		if before.Status.Available() != after.Status.Available() {
+			return true
+		}
 		if after.Moves != "" && before.Status.Err != after.Status.Err {
 			return true // it may be that the better place is none
 		}
@@ -89,7 +93,7 @@ func taskMatters(v *state.View, e state.Event) bool {
 		return after.Status.State.Terminal()
 	}
 	s := v.Service(after.ServiceID)
-	return s != nil && (s.UpdateStatus != nil && s.UpdateStatus.CompletedAt == nil ||
+	return s != nil && (s.Scheduling != nil || s.UpdateStatus != nil && s.UpdateStatus.CompletedAt == nil ||
 		update.Config(s).Order == swarm.UpdateOrderStartFirst || after.Moves != "" || giving(v, after))
 }
 
@@ -112,6 +116,7 @@ func nodeMatters(e state.Event) bool {
 	a, b := e.Old.(*state.Node), e.New.(*state.Node)
 	fa, fb := a.Facts(), b.Facts()
 	return a.Status.State != b.Status.State || a.Spec.Availability != b.Spec.Availability || a.StartFirst != b.StartFirst ||
+		!slices.Equal(a.Taints, b.Taints) ||
 		fa.Hostname != fb.Hostname || fa.IP != fb.IP || fa.Role != fb.Role || fa.OS != fb.OS || fa.Arch != fb.Arch ||
 		!maps.Equal(fa.NodeLabels, fb.NodeLabels) || !maps.Equal(fa.EngineLabels, fb.EngineLabels)
 }

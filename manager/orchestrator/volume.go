@@ -22,10 +22,10 @@ func (p *planner) specOf(revision uint64) *swarm.ServiceSpec {
 	return &p.svc.Spec
 }
 
-// exclusive reports whether tasks of a revision have a volume or an address that the
+// exclusive reports whether tasks of a revision have a volume, an address or an identity that the
 // tasks of a slot must not use at once.
 func (p *planner) exclusive(revision uint64) bool {
-	if r := p.view.Revision(p.svc.ID, revision); r != nil && r.Run.Exclusive() != "" {
+	if r := p.view.Revision(p.svc.ID, revision); r != nil && r.Run != nil && (r.Run.Exclusive() != "" || r.Run.Identity != "") {
 		return true
 	}
 	return binding.Exclusive(p.view, &p.specOf(revision).TaskTemplate) != ""

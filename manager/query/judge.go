@@ -56,7 +56,7 @@ func (j *judge) tasks(yield func(*converge.Task) bool) {
 			ID: t.ID, NodeID: t.NodeID, Slot: t.Slot, State: t.Status.State, Desired: t.Desired,
 			Err: t.Status.Err, Message: t.Status.Message, JobIteration: t.JobIteration,
 			CreatedAt: t.CreatedAt, UpdatedAt: t.UpdatedAt, Restarts: t.Restarts.Count, QuickRestarts: t.Restarts.Quick,
-			Brief: restart.Brief(t), Node: converge.Node{Down: true, Unavailable: true},
+			NotReady: t.Status.NotReady, Brief: restart.Brief(t), Node: converge.Node{Down: true, Unavailable: true},
 		}
 		if n := j.view.Node(t.NodeID); n != nil {
 			task.Node = converge.NodeOf(n.Status.State, n.Spec.Availability)
@@ -72,7 +72,7 @@ func (j *judge) tasks(yield func(*converge.Task) bool) {
 // fresh reports whether t serves for the service's spec. Where only the
 // placement differs, the orchestrator moves what has to move at once.
 func (j *judge) fresh(t *state.Task) bool {
-	if t.Revision == j.service.Revision {
+	if t.Revision == j.service.Revision || j.view.Partitioned(j.service, t.Slot) {
 		return true
 	}
 	same, known := j.same[t.Revision]

@@ -8,6 +8,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/assignment"
+	"shoal/api/converge"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
@@ -47,6 +48,9 @@ func (c portConflicts) Describe(s *state.Service) string {
 // statusError returns the error of a task. For a running task without one, it
 // returns the port conflicts of its service, which service ps then shows.
 func (j *taskJoin) statusError(t *state.Task) string {
+	if t.Status.State == taskstate.Running && t.Status.NotReady != "" {
+		return converge.NotReadyPrefix + t.Status.NotReady
+	}
 	if t.Status.Err != "" || t.Status.State != taskstate.Running || len(t.Status.Addrs) == 0 {
 		return t.Status.Err
 	}

@@ -77,7 +77,7 @@ func (j *taskJoin) UpToDate(t *state.Task) bool {
 	if s == nil {
 		return false
 	}
-	if t.Revision == s.Revision {
+	if t.Revision == s.Revision || j.view.Partitioned(s, t.Slot) {
 		return true
 	}
 	switch j.compare(s, t.Revision) {

@@ -82,7 +82,7 @@ func forget(v *state.View, tasks []*state.Task) (gone []*state.Task) {
 	// The newest task stays whatever the limit: it may be what tells the
 	// orchestrator that the slot has finished.
 	for i := 0; i < len(kept)-1 && excess > 0; i++ {
-		if t := kept[i]; over(t) && !update.needs(kept, i) {
+		if t := kept[i]; over(t) && !holdsOrdinal(v, t) && !update.needs(kept, i) {
 			gone = append(gone, t)
 			excess--
 		}
@@ -98,13 +98,18 @@ func finished(v *state.View, t *state.Task) bool {
 	ended := t.Status.State.Terminal()
 	switch {
 	case t.Status.State == taskstate.Orphaned:
-		return true
+		return !holdsOrdinal(v, t)
 	case t.NodeID != "" && v.Node(t.NodeID) == nil && !ended:
 		return true // nobody will report its end
 	case t.Desired == taskstate.Remove:
 		return ended || t.Status.State < taskstate.Assigned
 	}
 	return false
+}
+
+// holdsOrdinal reports whether t is the only record that an ordinal may still be running.
+func holdsOrdinal(v *state.View, t *state.Task) bool {
+	return v.MayBeRunning(t) && v.Service(t.ServiceID) != nil && v.HasIdentity(t.ServiceID, t.Revision)
 }
 
 // over reports whether t is history: it has ended, or was called off before
@@ -185,7 +190,7 @@ func (w *witness) replaced(tasks []*state.Task, i int) bool {
 func precedes(tasks []*state.Task, i int) bool {
 	last := tasks[len(tasks)-1]
 	other := func(t *state.Task) bool { return t.Revision != last.Revision }
-	starts := last.Desired <= taskstate.Complete && last.Status.State < taskstate.Running
+	starts := last.Desired <= taskstate.Complete && !last.Status.State.Terminal() && !last.Status.Available()
 	return starts && other(tasks[i]) && !slices.ContainsFunc(tasks[i+1:], other)
 }
 
@@ -206,7 +211,7 @@ func planRevisions(v *state.View, serviceID string) (changes []state.Change) {
 	}
 	used := map[uint64]bool{}
 	if s != nil {
-		used[s.Revision], used[s.PreviousRevision] = true, true
+		used[s.Revision], used[s.PreviousRevision], used[s.PartitionRevision] = true, true, true
 	}
 	for t := range v.TasksOfService(serviceID) {
 		used[t.Revision] = true

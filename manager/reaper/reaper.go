@@ -102,7 +102,7 @@ func (t *term) note(v *state.View) {
 func (t *term) noteEvent(v *state.View, e state.Event) {
 	switch o := e.Object().(type) {
 	case *state.Node:
-		if e.New == nil {
+		if old, _ := e.Old.(*state.Node); e.New == nil || old != nil && !old.DownSince.IsZero() && o.DownSince.IsZero() {
 			for task := range v.TasksOfNode(o.ID) {
 				t.places[place{task.ServiceID, task.Slot}] = true
 			}

@@ -36,6 +36,9 @@ func calmOf(v *state.View, s *state.Service, now time.Time) calm {
 	case s.UpdateStatus != nil && s.UpdateStatus.CompletedAt == nil:
 		return calm{held: fmt.Sprintf("its update is %s", s.UpdateStatus.State)}
 	}
+	if v.HasIdentity(s.ID, s.Revision) {
+		return calm{held: "a move would start a second task with the same identity"}
+	}
 	if why := rooted(&s.Spec); why != "" {
 		return calm{held: why}
 	}
@@ -54,7 +57,7 @@ func calmTasks(v *state.View, s *state.Service, now time.Time) (c calm) {
 		case t.Moves != "" && serves(v.Task(t.Moves)):
 			return calm{under: true, held: fmt.Sprintf("task %s.%d is being moved", s.Spec.Name, t.Slot)}
 		}
-		if n := v.Node(t.NodeID); t.Status.State == taskstate.Running && n != nil && n.Status.State == swarm.NodeStateReady {
+		if n := v.Node(t.NodeID); t.Status.Available() && n != nil && n.Status.State == swarm.NodeStateReady {
 			running++
 		}
 		slots[t.Slot] = true

@@ -162,6 +162,7 @@ func stirs(e state.Event) bool {
 	before, _ := e.Old.(*state.Task)
 	after, _ := e.New.(*state.Task)
 	return before == nil || after == nil || before.Status.State != after.Status.State && settled(after) ||
+		before.Status.Available() != after.Status.Available() ||
 		before.Desired != after.Desired || before.MoveTo != after.MoveTo || before.Unmoved != after.Unmoved
 }
 

@@ -81,7 +81,7 @@ func startsFirst(s *state.Service) bool {
 	return false
 }
 
-// exclusive reports whether a volume or an address makes a service stop first.
+// exclusive reports whether a volume, an address or an identity makes a service stop first.
 func exclusive(v *state.View, s *state.Service) bool {
-	return binding.Exclusive(v, &s.Spec.TaskTemplate) != "" || v.RunOf(s).Exclusive() != ""
+	return binding.Exclusive(v, &s.Spec.TaskTemplate) != "" || v.RunOf(s).Exclusive() != "" || v.HasIdentity(s.ID, s.Revision)
 }

@@ -31,6 +31,7 @@ func Run(r *runspec.Spec, spec *swarm.ServiceSpec) error {
 		validateAddresses(r.Addresses),
 		validateSecurityOpts(r.SecurityOpt, spec.TaskTemplate.ContainerSpec.Privileges),
 		validateBinds(r.Binds),
+		validateIdentity(r, spec),
 		validateHooks("PostStart", r.PostStart),
 		validateHooks("PreStop", r.PreStop),
 		validateRunMaps(r, spec.TaskTemplate.ContainerSpec),

@@ -31,6 +31,9 @@ func checkSettings(s *api.Settings) (err error) {
 	if err := validateRebalance((*state.Rebalance)(s.Rebalance)); err != nil {
 		return err
 	}
+	if err := checkScheduling(s.Scheduling); err != nil {
+		return err
+	}
 	if !s.Autoscale.IsZero() {
 		if err := Policy(s.Autoscale); err != nil {
 			return err

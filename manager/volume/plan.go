@@ -3,7 +3,6 @@ package volume
 import (
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -133,12 +132,12 @@ func reclaim(v *state.View, p *state.PersistentVolume, now time.Time) []state.Ch
 		changes, _ := control.PlanClaimRemoval(v, claim, volumespec.ReclaimTrash, now) // refused while anything uses it
 		return changes
 	}
-	number, err := strconv.ParseUint(p.Replica, 10, 64)
+	number, numbered := binding.SlotNumber(p)
 	needed := func(s *state.Service) bool {
 		r := s.Spec.Mode.Replicated
 		return r == nil || r.Replicas == nil || *r.Replicas == 0 || number <= *r.Replicas
 	}
-	if claim.Spec.OnScaleDown == volumespec.Delete && err == nil && len(services) > 0 && !slices.ContainsFunc(services, needed) {
+	if claim.Spec.OnScaleDown == volumespec.Delete && numbered && len(services) > 0 && !slices.ContainsFunc(services, needed) {
 		trashed := binding.Trash(p, "its replica was scaled away", binding.Expiry(p, now))
 		trashed.Slots = nil // or it would be trashed again after undelete
 		return []state.Change{state.Put(trashed)}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/schedspec"
 	"shoal/internal/constraint"
 )
 
@@ -48,6 +49,8 @@ type Node struct {
 	Role swarm.NodeRole `json:",omitempty"`
 	// Capabilities are those that the worker last reported; see assignment.Capabilities.
 	Capabilities []string `json:",omitempty" level:"2"`
+	// Taints are not part of Spec, which Docker's clients replace as a whole.
+	Taints []schedspec.Taint `json:",omitempty" level:"2"`
 }
 
 // Kind implements Object.

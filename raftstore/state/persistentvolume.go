@@ -51,6 +51,8 @@ type PersistentVolume struct {
 	// are stopped and no new ones are placed.
 	Operation string `json:",omitempty"`
 	Held      bool   `json:",omitempty"`
+	// Ordinal means that Replica is the slot number minus one.
+	Ordinal bool `json:",omitempty" level:"2"`
 }
 
 // TaskVolume is a volume that the scheduler bound for a task.

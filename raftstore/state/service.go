@@ -46,6 +46,8 @@ type Service struct {
 	// Endpoints and Scheduling are settings.
 	Endpoints  []api.Endpoint    `json:",omitempty" level:"2"`
 	Scheduling *schedspec.Policy `json:",omitempty" level:"2"`
+	// PartitionRevision is the revision of new ordinals below the partition; 0: the current one.
+	PartitionRevision uint64 `json:",omitempty" level:"2"`
 }
 
 // Kind implements Object.

@@ -16,6 +16,7 @@ import (
 	"shoal/api"
 	"shoal/api/converge"
 	"shoal/api/jobspec"
+	"shoal/api/schedspec"
 	"shoal/internal/constraint"
 	"shoal/internal/taskstate"
 	"shoal/manager/orchestrator/restart"
@@ -89,8 +90,10 @@ func taskless(v *state.View, s *state.Service) bool {
 	if p := s.Spec.TaskTemplate.Placement; p != nil {
 		constraints, _ = constraint.Parse(p.Constraints) // validated
 	}
+	terms := s.Scheduling.RequiredNodes()
 	for n := range v.Nodes() {
-		if n.Spec.Availability != swarm.NodeAvailabilityDrain && constraint.MatchAll(constraints, n.Facts()) {
+		_, tainted := s.Scheduling.Untolerated(n.Taints, schedspec.NoSchedule, schedspec.NoExecute)
+		if !tainted && n.Spec.Availability != swarm.NodeAvailabilityDrain && constraint.MatchAll(constraints, n.Facts()) && terms.Match(n.Facts()) {
 			return false
 		}
 	}
@@ -136,7 +139,8 @@ type look struct {
 // there is a health check: until then a task is starting, but its container runs.
 func (l *look) serves(healthy bool) bool {
 	for t := range l.view.TasksOfService(l.on.ID) {
-		runs := t.Status.State == taskstate.Running || !healthy && t.Status.State == taskstate.Starting && t.Status.PID != 0
+		started := t.Status.State == taskstate.Running || t.Status.State == taskstate.Starting && t.Status.PID != 0
+		runs := t.Status.Available() || !healthy && started
 		if runs && t.Desired <= taskstate.Complete && (l.start != Instead || l.upToDate(t)) && l.known(t) || l.finished(t) {
 			return true
 		}
@@ -227,7 +231,7 @@ func (l *look) thisRun(t *state.Task) bool {
 }
 
 func (l *look) upToDate(t *state.Task) bool {
-	if t.Revision == l.on.Revision {
+	if t.Revision == l.on.Revision || l.view.Partitioned(l.on, t.Slot) {
 		return true
 	}
 	serves, seen := l.current[t.Revision]

@@ -27,6 +27,8 @@ type Slot struct {
 	// Idle: no task of the slot runs, or what runs is about to be replaced already, by
 	// the update before this one, say. So replacing it takes nothing more out of service.
 	Idle bool
+	// Urgent: the slot is replaced whatever the parallelism is.
+	Urgent bool
 	// Made are the tasks that this update put here, oldest first. They are of
 	// the service's revision and took the place of one that was outdated.
 	Made []*state.Task
@@ -152,14 +154,23 @@ func whenThrough(made []*state.Task) (at time.Time, ok bool) {
 		if calledOff && t.StartAfter.IsZero() && i < len(made)-1 {
 			continue
 		}
-		if t.Status.State >= taskstate.Running {
-			if seen := since(t); !ok || seen.After(at) {
+		if t.Status.State.Terminal() || t.Status.Available() {
+			if seen := readySince(t); !ok || seen.After(at) {
 				at = seen
 			}
 			ok = true
 		}
 	}
 	return at, ok
+}
+
+// readySince is since, or when a running task was first seen to be ready if that was
+// noticeably later, as it is with a readiness probe.
+func readySince(t *state.Task) time.Time {
+	if at := since(t); t.Status.State != taskstate.Running || t.StartAfter.Sub(at) < time.Second {
+		return at
+	}
+	return t.StartAfter
 }
 
 // firstFailure: to end well is no failure of what runs once.
@@ -212,10 +223,7 @@ func (p progress) advance(slots []Slot) Step {
 	}
 	for _, idle := range []bool{true, false} {
 		for i, s := range slots {
-			if len(step.Replace) == free {
-				break
-			}
-			if s.Dirty && s.Idle == idle {
+			if s.Dirty && s.Idle == idle && (s.Urgent || len(step.Replace) < free) {
 				step.Replace = append(step.Replace, i)
 			}
 		}

@@ -347,7 +347,7 @@ func (p *StackPlan) accept(n *next) ([]state.Change, error) {
 		if p.back != nil {
 			s.RegistryAuth = cmp.Or(s.RegistryAuth, p.back.RegistryAuth[s.Spec.Name])
 		}
-		if err := control.CheckJob(v, nil, &s); err != nil && p.back == nil {
+		if err := cmp.Or(control.CheckJob(v, nil, &s), control.CheckScheduling(v, &s, n.to.Run)); err != nil && p.back == nil {
 			return nil, err
 		}
 		if err := control.Allocate(v, &s, n.to.Run, n.to.Avoid...); err != nil {

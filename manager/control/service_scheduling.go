@@ -1,0 +1,97 @@
+package control
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api"
+	"shoal/api/runspec"
+	"shoal/api/schedspec"
+	"shoal/internal/apierr"
+	"shoal/internal/constraint"
+	"shoal/internal/taskstate"
+	"shoal/manager/binding"
+	"shoal/manager/query"
+	"shoal/raftstore/state"
+)
+
+// levelScheduling is the feature level from which all managers parse set-based constraints.
+const levelScheduling = 2
+
+// CheckScheduling checks the constraints, identity and scheduling policy of s against each
+// other and against the cluster.
+func CheckScheduling(v *state.View, s *state.Service, run *runspec.Spec) error {
+	constraints, _ := constraint.Parse(query.Deref(s.Spec.TaskTemplate.Placement).Constraints) // validated
+	if i := slices.IndexFunc(constraints, constraint.Constraint.Extended); i >= 0 && !v.HasLevel(levelScheduling) {
+		return &state.LevelError{
+			Kind: state.KindService, Name: s.Spec.Name, Field: "constraint " + strconv.Quote(constraints[i].String()), Required: levelScheduling, Current: 1,
+		}
+	}
+	policy, identity := query.Deref(s.Scheduling), query.Deref(run).Identity != ""
+	switch {
+	case policy.Ordered && !identity:
+		return apierr.Invalid("invalid Scheduling.Ordered: it requires stable identities; set --identity or deploy.x-identity, or remove the order")
+	case policy.Partition > 0 && !identity:
+		return apierr.Invalid("invalid Scheduling.Partition: it requires stable identities; set --identity or deploy.x-identity, or remove the partition")
+	case policy.Disruption != nil && query.IsJob(s.Spec.Mode):
+		return apierr.Invalid("invalid Scheduling.Disruption: jobs have no disruption budget; remove it")
+	case identity:
+		return checkNoGaps(v, s)
+	}
+	return nil
+}
+
+// checkNoGaps refuses to give identities to a service with volumes whose slots are not 1 to N.
+// A replica would be removed, and another one would start on an empty volume.
+func checkNoGaps(v *state.View, s *state.Service) error {
+	old := v.Service(s.ID)
+	if old == nil || v.HasIdentity(old.ID, old.Revision) || len(binding.Mounts(&old.Spec.TaskTemplate)) == 0 {
+		return nil
+	}
+	var slots []int
+	for t := range v.TasksOfService(s.ID) {
+		if t.Desired <= taskstate.Complete {
+			slots = append(slots, t.Slot)
+		}
+	}
+	slots = slices.Compact(slots)
+	replicas := query.Deref(query.Deref(s.Spec.Mode.Replicated).Replicas)
+	if n := len(slots); n > 0 && slots[n-1] > n && uint64(slots[n-1]) > replicas { //nolint:gosec // positive
+		return apierr.Conflict("service %s cannot have stable identities: it has volumes, and its slots %v have gaps, so the data of slot %d would be left behind; "+
+			"scale it to %[3]d replicas first", s.Spec.Name, slots, slots[n-1])
+	}
+	return nil
+}
+
+// schedulingWarnings returns what a user may not expect of identities and budgets.
+func schedulingWarnings(spec *api.ServiceSpec) (warnings []string) {
+	warn := func(format string, args ...any) {
+		warnings = append(warnings, "service "+spec.Name+": "+fmt.Sprintf(format, args...))
+	}
+	if query.Deref(spec.Run).Identity != "" && query.Deref(spec.UpdateConfig).Order == swarm.UpdateOrderStartFirst {
+		warn("uses stop-first instead of start-first, because an ordinal never has two tasks at once")
+	}
+	replicas := int(query.Deref(query.Deref(spec.Mode.Replicated).Replicas)) //nolint:gosec // the API bounds it
+	if b := query.Deref(spec.Scheduling).Disruption; b != nil && replicas > 0 && b.Required(replicas) >= replicas {
+		warn("the disruption budget %v allows none of its %d tasks to stop, so drains wait unless they start a replacement first; "+
+			"updates still replace one task at a time", b, replicas)
+	}
+	return warnings
+}
+
+// PlanNodeTaints replaces the taints of a node.
+func PlanNodeTaints(v *state.View, ref string, version uint64, taints []schedspec.Taint) ([]state.Change, error) {
+	old, err := query.FindNode(v, ref)
+	if err != nil {
+		return nil, err
+	}
+	if version != old.Version.Index {
+		return nil, apierr.OutOfSequence()
+	}
+	n := *old
+	n.Taints = append([]schedspec.Taint(nil), taints...) // empty becomes nil
+	return []state.Change{state.Put(&n)}, nil
+}

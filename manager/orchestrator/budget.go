@@ -1,0 +1,60 @@
+package orchestrator
+
+import (
+	"slices"
+
+	"shoal/manager/orchestrator/disruption"
+	"shoal/raftstore/state"
+)
+
+// measure counts the available slots of a service that has a disruption budget. Scaling,
+// and the removal of a global task from its node, come first and need no budget.
+func (p *planner) measure(slots []*slot) {
+	if p.policy.Disruption == nil {
+		return
+	}
+	p.disruption = &disruption.Status{Budget: *p.policy.Disruption, Expected: p.replicas()}
+	active := 0
+	for _, s := range slots {
+		if s.wanted() {
+			active++
+		}
+		if p.available(s) {
+			p.disruption.Available++
+		}
+	}
+	if isGlobal(p.svc) {
+		p.disruption.Expected = active
+	}
+}
+
+func (p *planner) available(s *slot) bool {
+	return slices.ContainsFunc(s.tasks, func(t *state.Task) bool { return disruption.Available(p.view, t) })
+}
+
+// disrupts reports whether stopping t would use some of the budget.
+func (p *planner) disrupts(s *slot, t *state.Task) bool {
+	return p.disruption != nil && disruption.Available(p.view, t) &&
+		!slices.ContainsFunc(s.tasks, func(o *state.Task) bool { return o.ID != t.ID && disruption.Available(p.view, o) })
+}
+
+// mayEvict reports whether the budget allows t to stop.
+func (p *planner) mayEvict(s *slot, t *state.Task) bool {
+	return !p.disrupts(s, t) || p.disruption.Allowed() > 0
+}
+
+// mayReplace reports whether the budget allows t to stop in favor of next.
+func (p *planner) mayReplace(s *slot, t, next *state.Task) bool {
+	return p.mayEvict(s, t) || p.dirty(t) && !p.dirty(next) && p.disruption.AllowsUpdate()
+}
+
+// stalled reports whether the replacements in progress may depend on unavailable slots, which
+// the update must then replace too: they have used up the budget, or they are the members of a
+// quorum that becomes ready only when most of them have the fix.
+func (p *planner) stalled(slots []*slot) bool {
+	if p.identity && !slices.ContainsFunc(slots, p.available) {
+		return true
+	}
+	return p.disruption != nil && !p.disruption.AllowsUpdate() &&
+		slices.ContainsFunc(slots, func(s *slot) bool { return s.idle() && p.available(s) })
+}

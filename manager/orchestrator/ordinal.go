@@ -1,0 +1,96 @@
+package orchestrator
+
+import (
+	"slices"
+
+	"shoal/internal/taskstate"
+	"shoal/raftstore/state"
+)
+
+// ordinals gives a service with stable identities the slots 1 to N, and returns those that
+// exist, the highest first, which is the order of updates.
+func (p *planner) ordinals(slots []*slot) (present []*slot) {
+	want := p.replicas()
+	p.notePartition(slots)
+	surplus := slices.IndexFunc(slots, func(s *slot) bool { return s.number > want })
+	if surplus >= 0 {
+		p.retire(slots[surplus:])
+		slots = slots[:surplus]
+	}
+	lowerAvailable := true
+	for number := 1; number <= want && (lowerAvailable || len(slots) > 0) && !p.full(); number++ {
+		s := &slot{number: number}
+		if len(slots) > 0 && slots[0].number == number {
+			s, slots = slots[0], slots[1:]
+		}
+		// Only a first start is ordered: the members of a quorum must be able to restart together.
+		if !s.wanted() && !p.finished(s) {
+			if !lowerAvailable && s.newest() == nil {
+				continue
+			}
+			p.succeed(s, p.firstRevision(number), causeNew)
+		}
+		present = append(present, s)
+		lowerAvailable = !p.policy.Ordered || lowerAvailable && (p.available(s) || s.complete() && p.finished(s))
+	}
+	slices.Reverse(present)
+	return present
+}
+
+// retire removes slots. In an ordered service, a slot that runs waits for the higher ones to stop.
+func (p *planner) retire(slots []*slot) {
+	wait := false
+	for _, s := range slices.Backward(slots) {
+		if !wait || !s.running() {
+			p.remove([]*slot{s})
+		}
+		wait = wait || p.policy.Ordered && slices.ContainsFunc(s.tasks, p.stopping)
+	}
+}
+
+// notePartition records the revision of ordinal 0 while the partition keeps it outdated.
+func (p *planner) notePartition(slots []*slot) {
+	revision := p.svc.PartitionRevision
+	var first *state.Task
+	if len(slots) > 0 && slots[0].number == 1 {
+		first = slots[0].newest()
+	}
+	switch {
+	case p.policy.Partition == 0 || first != nil && !p.dirty(first):
+		revision = 0
+	case first != nil:
+		revision = first.Revision
+	}
+	if revision != p.svc.PartitionRevision {
+		s := *p.svc
+		s.PartitionRevision = revision
+		p.svc, p.svcChanged = &s, true
+	}
+}
+
+// firstRevision is the revision of a new ordinal.
+func (p *planner) firstRevision(number int) uint64 {
+	if number <= p.policy.Partition && p.view.HasIdentity(p.svc.ID, p.svc.PartitionRevision) {
+		return p.svc.PartitionRevision
+	}
+	return p.svc.Revision
+}
+
+// hasIdentity reports whether the service, or one of its earlier revisions, has stable identities.
+func (p *planner) hasIdentity(revision uint64) bool {
+	return p.identity || revision != p.svc.Revision && p.view.HasIdentity(p.svc.ID, revision)
+}
+
+// ordinalBusy reports whether t must wait, however long that takes, because another task
+// may be running with its identity.
+func (p *planner) ordinalBusy(s *slot, t *state.Task) bool {
+	return slices.ContainsFunc(s.tasks, func(o *state.Task) bool { return o.ID != t.ID && p.view.MayBeRunning(o) }) &&
+		p.hasIdentity(t.Revision)
+}
+
+// ordinalStuck reports whether a node that is down keeps the slot from starting another task.
+func (p *planner) ordinalStuck(s *slot) bool {
+	return p.identity && slices.ContainsFunc(s.tasks, func(o *state.Task) bool {
+		return o.Status.State >= taskstate.Assigned && p.gone(o.NodeID) && p.view.MayBeRunning(o)
+	})
+}
