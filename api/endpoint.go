@@ -1,6 +1,10 @@
 package api
 
-import "github.com/docker/docker/api/types/swarm"
+import (
+	"cmp"
+
+	"github.com/docker/docker/api/types/swarm"
+)
 
 // Endpoint is a name under which clients on a service's networks reach it, like a
 // Kubernetes Service. Several services of a stack can have an endpoint of the same name,
@@ -28,3 +32,12 @@ type EndpointPort struct {
 	Port       uint16
 	TargetPort uint16 `json:",omitempty"` // 0: Port
 }
+
+// WithDefaults returns p with its protocol and target port set.
+func (p EndpointPort) WithDefaults() EndpointPort {
+	p.Protocol, p.TargetPort = cmp.Or(p.Protocol, swarm.PortConfigProtocolTCP), cmp.Or(p.TargetPort, p.Port)
+	return p
+}
+
+// Translated reports whether the target port differs from the port.
+func (p EndpointPort) Translated() bool { return p.TargetPort != 0 && p.TargetPort != p.Port }

@@ -183,7 +183,7 @@ func (m *members) add(e endpointOn) {
 func (m *members) zone(network assignment.Network) *dns.Zone {
 	z := &dns.Zone{
 		Network: strings.ToLower(network.Name),
-		Names:   make(map[string][]netip.Addr, 4*len(m.endpoints)+6*len(m.services)),
+		Names:   make(map[string][]netip.Addr, 4*len(m.endpoints)+8*len(m.services)),
 		Reverse: make(map[netip.Addr]string, len(m.endpoints)+len(m.services)),
 	}
 	for _, p := range network.Pools {
@@ -196,6 +196,8 @@ func (m *members) zone(network assignment.Network) *dns.Zone {
 	}
 	m.nameContainers(names)
 	m.nameSlots(names)
+	tasks := m.tasksByService()
+	m.nameIdentities(names, tasks)
 	m.nameAliases(names)
 	m.nameServices(names)
 	for _, serving := range []bool{false, true} { // who serves has an address more than who does not
@@ -208,6 +210,7 @@ func (m *members) zone(network assignment.Network) *dns.Zone {
 	for _, s := range m.services {
 		nameAddrs(z.Reverse, s.service.Name+"."+network.Name, s.on.VIPs)
 	}
+	m.nameEndpoints(z, network, tasks)
 	return z
 }
 
@@ -277,10 +280,10 @@ func (m *members) nameServices(names nameSet) {
 		if s.service.Stack == "" {
 			continue
 		}
-		short := strings.TrimPrefix(s.service.Name, s.service.Stack+"_")
-		inStack := short + "." + s.service.Stack
+		inStack := stackName(s.service)
 		names.put(inStack, m.addrs(s))
 		names.put(inStack+"."+Suffix, m.addrs(s))
+		names.put(inStack+"."+serviceDomain, m.addrs(s))
 	}
 	for _, s := range m.services {
 		names.put(s.service.Name, m.addrs(s))

@@ -86,7 +86,7 @@ func TestNamesOfServicesTasksAndAttachments(t *testing.T) {
 	want := map[string]map[string]string{"front": {
 		"shop_web": "[10.0.1.2 fd00:1::2]", "web": "[10.0.1.2 fd00:1::2]", "site": "[10.0.1.2 fd00:1::2]",
 		"web.shop": "[10.0.1.2 fd00:1::2]", "web.shop.svc.shoal": "[10.0.1.2 fd00:1::2]", "shop_web.svc.shoal": "[10.0.1.2 fd00:1::2]",
-		"svc.shoal": "[]", "shop.svc.shoal": "[]",
+		"svc.shoal": "[]", "shop.svc.shoal": "[]", "web.shop.svc.cluster.local": "[10.0.1.2 fd00:1::2]",
 		"tasks.shop_web": "[10.0.1.5 10.0.1.6]", "tasks.web": "[10.0.1.5 10.0.1.6]", "tasks.site": "[10.0.1.5 10.0.1.6]",
 		"shop_web.1": "[10.0.1.5]", "shop_web.2": "[10.0.1.6]", "shop_web.3": "[10.0.1.8]",
 		"shop_web.1.abc": "[10.0.1.5]", "0123456789ab": "[10.0.1.5]", "0123456789abcdef": "[10.0.1.5]",

@@ -314,7 +314,7 @@ func (p *planner) remote(n *joined, at assignment.EndpointNetwork, peer assignme
 // service answers at a service's addresses and published ports.
 func (p *planner) service(s assignment.Service) {
 	backends := p.backends[s.ID]
-	demand := p.demand(s)
+	demand, ports := p.demand(s), portMaps(s)
 	for _, at := range s.Networks {
 		n, here := p.here[at.NetworkID]
 		if !here {
@@ -326,7 +326,7 @@ func (p *planner) service(s assignment.Service) {
 			}
 			p.addr(n.bridge, vip)
 			p.routeLocal(n.bridge, vip)
-			v := filter.VIP{Addr: vip, Bridge: n.bridge, Backends: make([]netip.Addr, 0, len(backends)), Demand: demand}
+			v := filter.VIP{Addr: vip, Bridge: n.bridge, Backends: make([]netip.Addr, 0, len(backends)), Ports: ports, Demand: demand}
 			for _, e := range backends {
 				v.Backends = appendAddrs(v.Backends, e, at.NetworkID, vip)
 			}

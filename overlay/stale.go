@@ -54,12 +54,12 @@ func sameNetwork(a, b assignment.Network) bool {
 }
 
 func sameService(a, b assignment.Service) bool {
-	return a.Name == b.Name && a.Stack == b.Stack && a.DNSRR == b.DNSRR && shared(a.Networks, b.Networks)
+	return a.Name == b.Name && a.Stack == b.Stack && a.DNSRR == b.DNSRR && shared(a.Networks, b.Networks) && shared(a.Endpoints, b.Endpoints)
 }
 
 func sameEndpoint(a, b assignment.Endpoint) bool {
 	return a.Serving == b.Serving && a.ContainerID == b.ContainerID && a.Name == b.Name && a.Hostname == b.Hostname &&
-		a.Slot == b.Slot && a.ServiceID == b.ServiceID && shared(a.Networks, b.Networks)
+		a.Identity == b.Identity && a.Slot == b.Slot && a.ServiceID == b.ServiceID && shared(a.Networks, b.Networks)
 }
 
 // shared reports whether two slices are one.

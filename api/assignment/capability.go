@@ -16,11 +16,15 @@ const CapabilityCustomDNS = "custom-dns"
 // or the routing mesh while it is on the engine's default bridge.
 const CapabilityLocalNetworks = "local-networks"
 
+// CapabilityEndpoints means that containers on the node can use the names and ports of
+// Service.Endpoints.
+const CapabilityEndpoints = "endpoints"
+
 // Capabilities returns what a worker of this version reports in Hello. A capability
 // is a part of a task's spec that earlier workers silently ignore. Names are stored
 // and compared across versions, so they never change.
 func Capabilities() []string {
-	names := []string{CapabilityCustomDNS, CapabilityReadOnlySocket, CapabilityLocalNetworks}
+	names := []string{CapabilityCustomDNS, CapabilityReadOnlySocket, CapabilityLocalNetworks, CapabilityEndpoints}
 	for _, f := range gatedRunFields() {
 		names = append(names, f.Path)
 	}

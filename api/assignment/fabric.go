@@ -7,6 +7,8 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+
+	"shoal/api"
 )
 
 // Fabric is what a node must know of the cluster's networks, or a change of
@@ -94,6 +96,8 @@ type Service struct {
 	// AwaitListener asks a new task's node to hold connections until the task listens.
 	// Wake implies it.
 	AwaitListener bool `json:"awaitListener,omitempty"`
+	// Endpoints are its further names and ports. They require CapabilityEndpoints.
+	Endpoints []api.Endpoint `json:"endpoints,omitempty"`
 }
 
 // ServiceNetwork is a service on one network.
@@ -122,11 +126,13 @@ type Endpoint struct {
 	Networks    []EndpointNetwork `json:"networks,omitempty"`
 	// Mesh are its addresses on its node's gateway network, once they are known.
 	Mesh []netip.Addr `json:"mesh,omitempty"`
-	// Serving says that it is healthy and wanted: new connections may go to it.
+	// Serving says that it is healthy, ready and wanted: new connections may go to it.
 	// Others keep those they have.
 	Serving bool `json:"serving,omitempty"`
 	// Hostname is the container's, if the service sets one.
 	Hostname string `json:"hostname,omitempty"`
+	// Identity says that Hostname is a stable identity, which also resolves as HOSTNAME.SERVICE.
+	Identity bool `json:"identity,omitempty"`
 }
 
 // LocalOptions are the settings of an endpoint that only its own node needs.

@@ -136,7 +136,7 @@ func serviceOf(s *state.Service) (service assignment.Service, published, ok bool
 	if s == nil {
 		return assignment.Service{}, false, false
 	}
-	service = assignment.Service{ID: s.ID, Name: s.Spec.Name, Stack: s.Spec.Labels[stackLabel]}
+	service = assignment.Service{ID: s.ID, Name: s.Spec.Name, Stack: s.Spec.Labels[stackLabel], Endpoints: s.Endpoints}
 	service.DNSRR = s.Spec.EndpointSpec != nil && s.Spec.EndpointSpec.Mode == swarm.ResolutionModeDNSRR
 	setAutoscaling(&service, s)
 	for _, n := range s.Spec.TaskTemplate.Networks {
@@ -197,10 +197,11 @@ func taskEndpoint(v *state.View, t *state.Task) (e assignment.Endpoint, publishe
 func describeTask(v *state.View, t *state.Task) (e assignment.Endpoint, published bool) {
 	e = assignment.Endpoint{
 		ID: t.ID, ServiceID: t.ServiceID, Slot: t.Slot, Name: containerName(v, t), NodeID: t.NodeID,
-		ContainerID: t.Status.ContainerID, Mesh: t.Status.Addrs, Hostname: hostnameOf(v, t),
+		ContainerID: t.Status.ContainerID, Mesh: t.Status.Addrs,
 		// A task of a job runs with Complete as its desired state.
-		Serving: t.Status.State == taskstate.Running && t.Desired < taskstate.Shutdown,
+		Serving: t.Status.Available() && t.Desired < taskstate.Shutdown,
 	}
+	e.Hostname, e.Identity = hostnameOf(v, t)
 	ingress := ingressOf(v)
 	for _, n := range t.Networks {
 		if n.NetworkID == ingress {

@@ -223,8 +223,7 @@ func (q eventQuery) matches(m events.Message) bool {
 	return true
 }
 
-// message is the event that a change means to users, if it means any: tasks
-// and what only shoal knows have none.
+// message is the event that a change means to users, if it means any.
 func message(v *state.View, c state.Event, wrote time.Time) (events.Message, bool) {
 	var kind events.Type
 	var meta swarm.Meta
@@ -268,6 +267,8 @@ func message(v *state.View, c state.Event, wrote time.Time) (events.Message, boo
 		if !volumeChanges(attributes, c) {
 			return events.Message{}, false
 		}
+	case *state.Task:
+		return readinessMessage(v, c)
 	case *state.ScalingDecision:
 		return scalingMessage(o), c.New != nil
 	default:

@@ -147,6 +147,7 @@ func explainService(v *state.View, s *state.Service, now time.Time) finding {
 	}
 	explainAutoscaler(v, s, worst == nil, now, &why)
 	explainUpdate(v, s, worst == nil, &why)
+	explainEndpoints(v, s, &why)
 	return why
 }
 
@@ -160,7 +161,7 @@ func surveyTasks(v *state.View, s *state.Service, why *finding) (wanted int, wor
 		}
 		wanted++
 		counts[t.Status.State]++
-		if t.Status.State != taskstate.Running && (worst == nil || trouble(t) > trouble(worst)) {
+		if !t.Status.Available() && (worst == nil || trouble(t) > trouble(worst)) {
 			worst = t
 		}
 	}

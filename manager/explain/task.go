@@ -38,6 +38,7 @@ func explainTask(v *state.View, t *state.Task, now time.Time) finding {
 	case t.Status.State == taskstate.New:
 		explainNew(v, t, &why)
 	case explainWait(v, t, now, &why):
+	case explainProbe(v, t, &why):
 	case t.Desired == taskstate.Ready && t.Status.State == taskstate.Ready:
 		why.Cause = "ready, waiting for the previous task to stop"
 	default:
@@ -176,6 +177,9 @@ func ending(v *state.View, t *state.Task) (cause, fix string) {
 	}
 	if text != "" {
 		cause += ": " + text
+	}
+	if failedProbe(t) { // the exit code only shows how it was stopped
+		return cause, probeRemedy(t, text)
 	}
 	if t.Status.ExitCode != 0 && !strings.Contains(text, "exit") {
 		cause += fmt.Sprintf(" (exit code %d)", t.Status.ExitCode)

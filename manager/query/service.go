@@ -38,7 +38,8 @@ func PresentService(s *state.Service) swarm.Service {
 	return out
 }
 
-// ServiceStatus counts the running, desired and completed tasks of a service.
+// ServiceStatus counts the running, desired and completed tasks of a service. A replica
+// that is not ready does not count as running, like one that is not healthy yet.
 func ServiceStatus(v *state.View, s *state.Service) *swarm.ServiceStatus {
 	if v.JobPolicy(s).Scheduled() {
 		return scheduledStatus(v, s)
@@ -48,7 +49,7 @@ func ServiceStatus(v *state.View, s *state.Service) *swarm.ServiceStatus {
 	}
 	status := &swarm.ServiceStatus{}
 	for t := range v.TasksOfService(s.ID) {
-		if t.Status.State == taskstate.Running && !isDown(v, t.NodeID) {
+		if t.Status.Available() && !isDown(v, t.NodeID) {
 			status.RunningTasks++
 		}
 		if t.Desired == taskstate.Running {

@@ -34,6 +34,7 @@ func Run(r *runspec.Spec, spec *swarm.ServiceSpec) error {
 		validateIdentity(r, spec),
 		validateHooks("PostStart", r.PostStart),
 		validateHooks("PreStop", r.PreStop),
+		validateProbes(r),
 		validateRunMaps(r, spec.TaskTemplate.ContainerSpec),
 		validateRunResources(&r.Resources, spec.TaskTemplate.Resources),
 	} {

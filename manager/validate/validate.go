@@ -34,6 +34,9 @@ func checkSettings(s *api.Settings) (err error) {
 	if err := checkScheduling(s.Scheduling); err != nil {
 		return err
 	}
+	if err := validateNamedEndpoints(s.Endpoints); err != nil {
+		return err
+	}
 	if !s.Autoscale.IsZero() {
 		if err := Policy(s.Autoscale); err != nil {
 			return err

@@ -101,6 +101,9 @@ func (s *Server) local(q *query, f found) []byte {
 	}
 	m.Answer = q.records(f)
 	if len(m.Answer) > 0 {
+		if q.question().Qtype == miekg.TypeSRV {
+			q.addTargets(m, f.zone)
+		}
 		s.metrics.answered.Inc()
 		return q.pack(m)
 	}
@@ -119,6 +122,9 @@ func (q *query) records(f found) []miekg.RR {
 			return nil
 		}
 		return []miekg.RR{&miekg.PTR{Hdr: header(question.Name, miekg.TypePTR), Ptr: miekg.Fqdn(f.ptr)}}
+	}
+	if want == miekg.TypeSRV || want == miekg.TypeANY && len(f.addrs) == 0 {
+		return q.services(f.srv)
 	}
 	if want == miekg.TypeANY {
 		want = miekg.TypeAAAA
@@ -156,12 +162,7 @@ func (q *query) addresses(addrs []netip.Addr, want uint16) []miekg.RR {
 	for i := range n {
 		j := i + rand.IntN(len(picked)-i)
 		picked[i], picked[j] = picked[j], picked[i]
-		hdr := header(q.question().Name, want)
-		if want == miekg.TypeA {
-			rrs = append(rrs, &miekg.A{Hdr: hdr, A: picked[i].AsSlice()})
-		} else {
-			rrs = append(rrs, &miekg.AAAA{Hdr: hdr, AAAA: picked[i].AsSlice()})
-		}
+		rrs = append(rrs, addressRecord(q.question().Name, picked[i]))
 	}
 	return rrs
 }

@@ -42,6 +42,12 @@ type Zone struct {
 	Subnets []netip.Prefix
 	// Hostnames are those of containers. Names of any zone take precedence.
 	Hostnames map[string][]netip.Addr
+	// SRV are the service records of some of Names.
+	SRV map[string][]SRV
+	// Absent names do not exist unless another zone has them, and are not forwarded.
+	Absent map[string]bool
+	// Domains are like Table.Suffixes, for the clients of this zone.
+	Domains []string
 }
 
 type verdict int
@@ -56,6 +62,8 @@ const (
 type found struct {
 	verdict verdict
 	addrs   []netip.Addr
+	srv     []SRV
+	zone    *Zone // of srv
 	ptr     string
 	apex    string // of missing: the domain of ours that it would be in; "": the root
 }
@@ -64,7 +72,7 @@ type found struct {
 func (t *Table) find(c *Client, name string) found {
 	for _, z := range c.Zones {
 		if addrs, ok := z.lookup(z.Names, name); ok {
-			return found{verdict: exists, addrs: addrs}
+			return found{verdict: exists, addrs: addrs, srv: z.SRV[name], zone: z}
 		}
 	}
 	for _, z := range c.Zones {
@@ -80,8 +88,26 @@ func (t *Table) find(c *Client, name string) found {
 			return found{verdict: missing, apex: suffix}
 		}
 	}
+	for _, z := range c.Zones {
+		if f := z.deny(name); f.verdict != foreign {
+			return f
+		}
+	}
 	if numeric(name[strings.LastIndexByte(name, '.')+1:]) {
 		return found{verdict: missing} // web.9, a slot that is empty: no top-level domain is a number
+	}
+	return found{}
+}
+
+// deny reports a name that no zone has as missing, if z is responsible for it.
+func (z *Zone) deny(name string) found {
+	for _, domain := range z.Domains {
+		if below(name, domain) {
+			return found{verdict: missing, apex: domain}
+		}
+	}
+	if z.Absent[name] {
+		return found{verdict: missing}
 	}
 	return found{}
 }

@@ -88,7 +88,7 @@ func (f *Filter) Apply(w Want) (Result, error) {
 func narrow(before, after Want) (b, a Want) {
 	b, a = before, after
 	b.VIPs, a.VIPs = trim(b.VIPs, a.VIPs, func(x, y VIP) bool {
-		return x.Addr == y.Addr && x.Bridge == y.Bridge && x.Demand == y.Demand && slices.Equal(x.Backends, y.Backends)
+		return x.Addr == y.Addr && x.Bridge == y.Bridge && x.Demand == y.Demand && slices.Equal(x.Backends, y.Backends) && slices.Equal(x.Ports, y.Ports)
 	})
 	b.Ports, a.Ports = trim(b.Ports, a.Ports, func(x, y Port) bool {
 		return x.Port == y.Port && x.Last == y.Last && x.Protocol == y.Protocol && x.Demand == y.Demand && slices.Equal(x.Backends, y.Backends)

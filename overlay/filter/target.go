@@ -20,12 +20,13 @@ type target struct {
 	verdicts string // the map that has the element
 	keys     [][]byte
 	backends []netip.AddrPort // port 0: the one that was asked for
+	ports    []PortMap
 	Demand
 }
 
 func vipTarget(v VIP) target {
 	f := familyOf(v.Addr)
-	t := target{chain: "vip-" + hex.EncodeToString(v.Addr.AsSlice()), verdicts: f.vips, keys: [][]byte{v.Addr.AsSlice()}, Demand: v.Demand}
+	t := target{chain: "vip-" + hex.EncodeToString(v.Addr.AsSlice()), verdicts: f.vips, keys: [][]byte{v.Addr.AsSlice()}, ports: v.Ports, Demand: v.Demand}
 	for _, b := range v.Backends {
 		t.backends = append(t.backends, netip.AddrPortFrom(b, 0))
 	}
@@ -44,7 +45,7 @@ func portTarget(p Port) target {
 }
 
 func (t target) equal(o target) bool {
-	return t.Demand == o.Demand && slices.Equal(t.backends, o.backends)
+	return t.Demand == o.Demand && slices.Equal(t.backends, o.backends) && slices.Equal(t.ports, o.ports)
 }
 
 // targetsOf are all targets by the name of their chain.
@@ -108,8 +109,23 @@ func (b *batch) choose(t target) {
 		if list[0].Port() != 0 {
 			second = f.second
 		}
+		if len(t.ports) > 0 {
+			b.conn.AddRule(&nftables.Rule{Table: b.table, Chain: c, Exprs: rule(b.mapPorts(t.ports, f.second), b.pick(f, list, 0), dnat(f, f.second))})
+		}
 		b.conn.AddRule(&nftables.Rule{Table: b.table, Chain: c, Exprs: rule(match, b.pick(f, list, second), dnat(f, second))})
 	}
+}
+
+// mapPorts matches the ports that are mapped, and puts the target port into second.
+func (b *batch) mapPorts(ports []PortMap, second uint32) []expr.Any {
+	key := nftables.MustConcatSetType(nftables.TypeInetProto, nftables.TypeInetService)
+	m := &nftables.Set{Table: b.table, Anonymous: true, Constant: true, IsMap: true, KeyType: key, DataType: nftables.TypeInetService}
+	elements := make([]nftables.SetElement, len(ports))
+	for i, p := range ports {
+		elements[i] = nftables.SetElement{Key: portKey(protocolOf(p.Protocol), p.Port), Val: binary.BigEndian.AppendUint16(nil, p.Target)}
+	}
+	b.note(b.conn.AddSet(m, unique(elements)))
+	return append(protoAndPort(), &expr.Lookup{SourceRegister: reg, DestRegister: second, IsDestRegSet: true, SetName: m.Name, SetID: m.ID})
 }
 
 // pick puts the address of a backend into reg, and its port into second.

@@ -68,13 +68,20 @@ type Starting struct {
 }
 
 // VIP is an address of a service: any TCP or UDP port of it goes to the same
-// port of one of the backends, which are of the same family; without one it is
-// refused (reset, port unreachable).
+// port of one of the backends, unless Ports maps it to another. The backends are of
+// the same family; without one it is refused (reset, port unreachable).
 type VIP struct {
 	Addr     netip.Addr
 	Backends []netip.Addr
 	Bridge   string // the only interface on which it is reachable; empty: MeshBridge
+	Ports    []PortMap
 	Demand
+}
+
+// PortMap forwards a port of a VIP to another port of its backends.
+type PortMap struct {
+	Protocol     string // tcp or udp
+	Port, Target uint16
 }
 
 // Port is a published one: at any address of this node it goes to a backend of

@@ -174,6 +174,7 @@ func serviceInspect(s *command.Shell) *command.Command {
 			pretty := func(v any) {
 				if service, ok := v.(swarm.Service); ok {
 					format.PrettyService(s.Out, service, time.Now(), network)
+					format.PrettyEndpoints(s.Out, spec.Endpoints)
 					format.PrettyRun(s.Out, spec.Run)
 					format.PrettyAutoscale(s.Out, spec.Autoscale)
 				}
