@@ -48,9 +48,6 @@ func (c portConflicts) Describe(s *state.Service) string {
 // statusError returns the error of a task. For a running task without one, it
 // returns why it is not ready or the port conflicts of its service, which service ps then shows.
 func (j *taskJoin) statusError(t *state.Task) string {
-	if t.Status.Err == "" && t.Status.State == taskstate.Running && t.Status.NotReady != "" {
-		return t.Status.NotReady
-	}
 	if t.Status.State == taskstate.Running && t.Status.NotReady != "" {
 		return converge.NotReadyPrefix + t.Status.NotReady
 	}
