@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/schedspec"
 )
 
 // SwarmSpec is the cluster's spec as it is sent: Docker's, and beside it what
@@ -26,8 +28,15 @@ type Swarm struct {
 // shoal knows.
 type Node struct {
 	swarm.Node
-	ManagerStatus *ManagerStatus `json:",omitempty"`
+	ManagerStatus *ManagerStatus    `json:",omitempty"`
+	Taints        []schedspec.Taint `json:",omitempty"`
+	// BlockedEvictions describe the disruption budgets that keep tasks on the node despite a
+	// drain or a taint. Lists omit them.
+	BlockedEvictions []string `json:",omitempty"`
 }
+
+// NodeTaints is the request of POST /shoal/v1/nodes/{id}/taints.
+type NodeTaints struct{ Taints []schedspec.Taint }
 
 // ManagerStatus is Docker's manager status with the voting state.
 type ManagerStatus struct {

@@ -75,6 +75,9 @@ func operations() map[string]operation {
 		"POST /services/{id}/resume":    {id: "ServiceResume", summary: "Resume a paused update", out: api.UpdateResponse{}},
 		"POST /services/{id}/abort":     {id: "ServiceAbort", summary: "Abort an update", out: api.UpdateResponse{}},
 		"POST /services/{id}/rebalance": {id: "ServiceRebalance", summary: "Start rebalancing a service", out: api.Balance{}},
+		"POST /nodes/{id}/taints": {id: "NodeSetTaints", summary: "Replace the taints of a node", in: api.NodeTaints{}, params: params{
+			query("version", positive, "Version of the node that was inspected.").WithRequired(true),
+		}},
 		"GET /rebalance": {id: "RebalancePreview", summary: "Preview rebalancing", out: []api.Balance{}, params: params{
 			query("service", openapi3.NewArraySchema().WithItems(str), "Service names or IDs. Defaults to all replicated services."),
 		}},

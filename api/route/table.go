@@ -59,6 +59,7 @@ func clusterRoutes() []Route {
 		{"GET /nodes", Leader, List, Nodes, admins()},
 		{"GET /nodes/{id}", Leader, Get, Nodes, admins()},
 		{"POST /nodes/{id}/update", Leader, Update, Nodes, admins()},
+		{"POST /shoal/v1/nodes/{id}/taints", Leader, Update, Nodes, admins()},
 		{"DELETE /nodes/{id}", Leader, Delete, Nodes, admins()},
 	}
 }

@@ -4,6 +4,8 @@ package schedspec
 
 import (
 	"reflect"
+	"strconv"
+	"strings"
 
 	"shoal/internal/constraint"
 )
@@ -51,6 +53,15 @@ type NodeTerm struct {
 	Weight      int `json:",omitempty"` // 1 to 100 for a preference; 0: required
 }
 
+// String returns the term in the form of the flag --node-affinity.
+func (t NodeTerm) String() string {
+	text := strings.Join(t.Constraints, ";")
+	if t.Weight > 0 {
+		text += ";weight=" + strconv.Itoa(t.Weight)
+	}
+	return text
+}
+
 // Affinity places tasks near the tasks of other services, or apart from them.
 type Affinity struct {
 	// Services are names in the cluster, and may include the service itself.
@@ -60,6 +71,22 @@ type Affinity struct {
 	// each other. If it is empty, only the same node is near.
 	Scope  string `json:",omitempty"`
 	Weight int    `json:",omitempty"` // 1 to 100 for a preference; 0: required
+}
+
+// String returns the term in the form of the flag --affinity.
+func (a Affinity) String() string {
+	key := "near="
+	if a.Apart {
+		key = "apart="
+	}
+	text := key + strings.Join(a.Services, ","+key)
+	if a.Scope != "" {
+		text += ",scope=" + a.Scope
+	}
+	if a.Weight > 0 {
+		text += ",weight=" + strconv.Itoa(a.Weight)
+	}
+	return text
 }
 
 // Effect is what a taint does to tasks that do not tolerate it.

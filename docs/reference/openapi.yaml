@@ -294,6 +294,14 @@ components:
         Version:
           type: string
       type: object
+    api.NodeTaints:
+      properties:
+        Taints:
+          items:
+            $ref: '#/components/schemas/schedspec.Taint'
+          nullable: true
+          type: array
+      type: object
     api.Pair:
       properties:
         error:
@@ -2026,6 +2034,15 @@ components:
             $ref: '#/components/schemas/schedspec.Toleration'
           nullable: true
           type: array
+      type: object
+    schedspec.Taint:
+      properties:
+        Effect:
+          type: string
+        Key:
+          type: string
+        Value:
+          type: string
       type: object
     schedspec.Toleration:
       properties:
@@ -4244,6 +4261,42 @@ paths:
         default:
           $ref: '#/components/responses/Error'
       summary: Start moving a node's volumes, and drain it afterwards
+      tags:
+        - nodes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/nodes/{id}/taints:
+    post:
+      operationId: NodeSetTaints
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - description: Version of the node that was inspected.
+          in: query
+          name: version
+          required: true
+          schema:
+            minimum: 1
+            type: integer
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/api.NodeTaints'
+        required: true
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Replace the taints of a node
       tags:
         - nodes
       x-roles:

@@ -184,6 +184,7 @@ func (a *API) Routes() []Route {
 	add("GET", "/nodes/{id}", a.inspectNode)
 	add("DELETE", "/nodes/{id}", a.removeNode)
 	add("POST", "/nodes/{id}/update", a.updateNode)
+	add("POST", "/shoal/v1/nodes/{id}/taints", a.taintNode)
 
 	add("GET", "/services", a.listServices)
 	add("POST", "/services/create", a.createService)

@@ -64,7 +64,7 @@ func (r *Request) smallestAvailable(claim *state.VolumeClaim) (best *state.Persi
 		if taken || p.Phase != volumespec.Ready || p.Location.Size < claim.Spec.Size {
 			continue
 		}
-		if node := r.view.Node(p.Location.NodeID); p.Location.Driver.Local() && (away(node) || !r.eligible(node) || !r.admitted(node) || r.pinnedElsewhere(node.ID)) {
+		if node := r.view.Node(p.Location.NodeID); p.Location.Driver.Local() && (Away(node) || !r.eligible(node) || !r.admitted(node) || r.pinnedElsewhere(node.ID)) {
 			continue
 		}
 		if best == nil || p.Location.Size < best.Location.Size {

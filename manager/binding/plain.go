@@ -50,7 +50,7 @@ func (r *Request) usePlain(n need, own *state.PersistentVolume) (need, *Conflict
 		return r.use(n, own)
 	}
 	// Other slots may share this copy, so the slot leaves it instead of replacing it.
-	if away(r.view.Node(own.Location.NodeID)) {
+	if Away(r.view.Node(own.Location.NodeID)) {
 		return n, nil
 	}
 	r.Prefer = cmp.Or(r.Prefer, own.Location.NodeID)

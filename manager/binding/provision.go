@@ -58,8 +58,8 @@ func meets(n *state.Node, constraints []string) bool {
 	return err == nil && constraint.MatchAll(parsed, n.Facts())
 }
 
-// away reports whether tasks cannot stay on a node.
-func away(n *state.Node) bool {
+// Away reports whether tasks cannot stay on a node.
+func Away(n *state.Node) bool {
 	return Down(n) || n.Spec.Availability == swarm.NodeAvailabilityDrain
 }
 

@@ -177,7 +177,7 @@ func (n need) access() volumespec.Access {
 // use makes p the volume of a need.
 func (r *Request) use(n need, p *state.PersistentVolume) (need, *Conflict) {
 	n.volume = p
-	gone := p.Phase == volumespec.Lost || p.Location.Driver.Local() && away(r.view.Node(p.Location.NodeID))
+	gone := p.Phase == volumespec.Lost || p.Location.Driver.Local() && Away(r.view.Node(p.Location.NodeID))
 	if p.Operation == "" && !p.Held && (p.Location.ID == "" && !gone || n.soft && gone || neverCreated(r.view, p)) {
 		n.fresh = true
 		return n, nil

@@ -35,6 +35,7 @@ func (e Explainer) Why(ctx context.Context, v *state.View, ref string, now time.
 	if errdefs.IsNotFound(err) {
 		if n, _ := query.FindNode(v, ref); n != nil {
 			out, err = explainNode(v, n, e.Peers, e.roleText(n)), nil
+			explainEvictions(v, n, &out)
 		}
 	}
 	if err != nil {
@@ -145,6 +146,7 @@ func explainService(v *state.View, s *state.Service, now time.Time) finding {
 		explainPortConflicts(v, s.ID, &why)
 		explainBalance(v, s, now, &why)
 	}
+	explainPolicy(v, s, worst == nil, &why)
 	explainAutoscaler(v, s, worst == nil, now, &why)
 	explainUpdate(v, s, worst == nil, &why)
 	explainEndpoints(v, s, &why)

@@ -27,6 +27,9 @@ func (e Explainer) NodeDetail(v *state.View, n *state.Node) api.Node {
 	vote, _ := voteText(v, n, e.Peers)
 	addMessage(&out.Node, vote)
 	addMessage(&out.Node, shortageText(scheduler.Shortages(v, n)))
+	for _, b := range blockedOn(v, n, nil) {
+		out.BlockedEvictions = append(out.BlockedEvictions, b.text(v))
+	}
 	return out
 }
 

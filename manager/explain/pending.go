@@ -47,7 +47,8 @@ func explainRefusals(v *state.View, t *state.Task, now time.Time, why *finding) 
 		why.Fixes = append(why.Fixes, adviceText(v, t, a))
 	}
 	another := len(refusals) == 0 || slices.ContainsFunc(refusals, func(r scheduler.Refusal) bool {
-		return r.Lacks(scheduler.LowerMemory, scheduler.LowerCPU, scheduler.LowerGeneric, scheduler.RaiseMaxReplicas, scheduler.ChangePort, scheduler.Revive)
+		return r.Lacks(scheduler.LowerMemory, scheduler.LowerCPU, scheduler.LowerGeneric, scheduler.RaiseMaxReplicas, scheduler.ChangePort, scheduler.Revive) ||
+			slices.ContainsFunc(r.Steps, func(s scheduler.Step) bool { return s.Kind == scheduler.RelaxAffinity && s.Key == "" })
 	})
 	if another && t.NodeID == "" && len(why.Fixes) < mostFixes {
 		why.Fixes = append(why.Fixes, "add a node: shoal join-token worker")
@@ -63,7 +64,7 @@ func refusalText(v *state.View, r scheduler.Refusal) string {
 	n := v.Node(r.NodeID)
 	for _, s := range r.Steps {
 		switch s.Kind {
-		case scheduler.DropConstraint:
+		case scheduler.DropConstraint, scheduler.RelaxNodeAffinity:
 			unmet = append(unmet, s.Value)
 		case scheduler.Revive:
 			does = append(does, "is "+string(n.Status.State))
@@ -87,7 +88,11 @@ func refusalText(v *state.View, r scheduler.Refusal) string {
 			does = append(does, "lacks the "+strings.ToLower(s.Key)+" plugin "+s.Value)
 		case scheduler.UpgradeNode:
 			does = append(does, "runs a shoal version that does not support "+strings.Join(s.Capabilities, " or "))
-		case scheduler.AddLabel, scheduler.RemoveLabel: // there is a DropConstraint for each
+		case scheduler.RemoveTaint:
+			does = append(does, "has the taint "+s.Value)
+		case scheduler.RelaxAffinity:
+			unmet = append(unmet, "the "+s.Value)
+		case scheduler.AddLabel, scheduler.RemoveLabel, scheduler.Tolerate: // alternatives to the steps above
 		}
 	}
 	if len(unmet) > 0 {
@@ -149,7 +154,7 @@ func serviceName(v *state.View, id string) string {
 
 // wording is advice as it comes to be put: flags of two commands, and words.
 type wording struct {
-	node, service, other, notes []string
+	commands, node, service, other, notes []string
 }
 
 // adviceText is the command, or the words if there is none.
@@ -161,7 +166,7 @@ func adviceText(v *state.View, t *state.Task, a scheduler.Advice) string {
 	if a.Nodes > 1 {
 		w.notes = append(w.notes, fmt.Sprintf("makes %d nodes eligible", a.Nodes))
 	}
-	var all []string
+	all := w.commands
 	if len(w.node) > 0 {
 		all = append(all, "shoal node update "+strings.Join(w.node, " ")+" "+query.HostnameOf(v, a.NodeID))
 	}
@@ -199,6 +204,8 @@ func (w *wording) add(v *state.View, t *state.Task, s scheduler.Step, where stri
 		w.other = append(w.other, fmt.Sprintf("install %s plugin %s on node %s", strings.ToLower(s.Key), s.Value, where))
 	case scheduler.ChangeImage:
 		w.other = append(w.other, fmt.Sprintf("use an image built for %s, the platform of node %s", s.Value, where))
+	case scheduler.Tolerate, scheduler.RemoveTaint, scheduler.RelaxNodeAffinity, scheduler.RelaxAffinity:
+		w.addPolicy(v, t, s, where)
 	case scheduler.UpgradeNode:
 		w.other = append(w.other, "upgrade shoal on node "+where)
 	case scheduler.Revive:

@@ -37,6 +37,7 @@ func explainTask(v *state.View, t *state.Task, now time.Time) finding {
 		explainPending(v, t, now, &why)
 	case t.Status.State == taskstate.New:
 		explainNew(v, t, &why)
+	case explainHeld(v, t, &why):
 	case explainWait(v, t, now, &why):
 	case explainProbe(v, t, &why):
 	case t.Desired == taskstate.Ready && t.Status.State == taskstate.Ready:

@@ -12,3 +12,13 @@ func Preview(v *state.View, serviceID string, now time.Time, newID func() string
 	out := plan(v, serviceID, time.Time{}, now, newID, chunk)
 	return out.changes, out.due
 }
+
+// StopsFirst reports whether a volume, an address or an identity rules out start-first for s.
+func StopsFirst(v *state.View, s *state.Service) bool {
+	return (&planner{view: v, svc: s}).exclusive(s.Revision)
+}
+
+// StartsFirstOn reports whether the tasks of s that leave a node run until their replacements do.
+func StartsFirstOn(v *state.View, s *state.Service, n *state.Node) bool {
+	return (&planner{view: v, svc: s}).startsFirst(&state.Task{NodeID: n.ID, Revision: s.Revision})
+}

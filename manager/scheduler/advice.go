@@ -10,6 +10,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/schedspec"
 	"shoal/raftstore/state"
 )
 
@@ -34,20 +35,24 @@ type Kind int
 
 // The kinds of steps.
 const (
-	AddLabel         Kind = iota + 1 // Key, Value; of the node, as all with NodeID
-	RemoveLabel                      // Key
-	Activate                         // the node's availability
-	RaiseMaxReplicas                 // to Amount
-	LowerMemory                      // the reservation, from Was to Amount
-	LowerCPU                         // the reservation, from Was to Amount
-	LowerGeneric                     // the reservation of Key, from Was to Amount
-	DropConstraint                   // Value
-	ChangePort                       // Key is the protocol, Amount the port, Holders have it
-	AddPlugin                        // Key is its type, Value its name
-	ChangeImage                      // to one for the platform Value, of the form OS/ARCH
-	Revive                           // the node is not ready
-	UpgradeNode                      // to a version of shoal with Capabilities
-	ChangeAddress                    // Value, on which a port is published; the node does not have it
+	AddLabel          Kind = iota + 1 // Key, Value; of the node, as all with NodeID
+	RemoveLabel                       // Key
+	Activate                          // the node's availability
+	RaiseMaxReplicas                  // to Amount
+	LowerMemory                       // the reservation, from Was to Amount
+	LowerCPU                          // the reservation, from Was to Amount
+	LowerGeneric                      // the reservation of Key, from Was to Amount
+	DropConstraint                    // Value
+	ChangePort                        // Key is the protocol, Amount the port, Holders have it
+	AddPlugin                         // Key is its type, Value its name
+	ChangeImage                       // to one for the platform Value, of the form OS/ARCH
+	Revive                            // the node is not ready
+	UpgradeNode                       // to a version of shoal with Capabilities
+	ChangeAddress                     // Value, on which a port is published; the node does not have it
+	Tolerate                          // the taint Value
+	RemoveTaint                       // Value
+	RelaxNodeAffinity                 // Value is a constraint that the node does not meet
+	RelaxAffinity                     // Value describes it; Key is a service to be near, and Holders has the term if another service does
 )
 
 // Step is one change, of a node or of the service's spec.
@@ -88,6 +93,8 @@ func Examine(v *state.View, t *state.Task, now time.Time) ([]Refusal, []Advice) 
 	}
 	a := &adviser{nodes: newNodeSet(), task: t, revision: revision, demand: newDemand(v, revision), best: map[string]proposal{}, least: maxFaults}
 	a.nodes.sync(v, now)
+	a.demand.rules, a.demand.global = a.nodes.rulesOf(t.ServiceID), a.demand.global && t.NodeID != ""
+	a.demand.rules.ignore(predecessor(v, t))
 	var refusals []Refusal
 	for n := range v.Nodes() {
 		if t.NodeID != "" && n.ID != t.NodeID {
@@ -192,7 +199,9 @@ func (a *adviser) helps(n *nodeInfo, steps []Step) bool {
 	for _, s := range steps {
 		s.Apply(&node, &revision.Spec)
 	}
-	return after.reject(newDemand(a.nodes.view, &revision), a.task.ServiceID) == ""
+	d := newDemand(a.nodes.view, &revision)
+	d.rules, d.global = a.demand.rules.after(a.nodes, steps), a.demand.global
+	return after.reject(d, a.task.ServiceID) == ""
 }
 
 // choose takes the best ways of different kinds.
@@ -277,6 +286,9 @@ func (s Step) Apply(n *state.Node, spec *swarm.ServiceSpec) {
 		n.Spec.Availability = swarm.NodeAvailabilityActive
 	case Revive:
 		n.Status.State = swarm.NodeStateReady
+	case RemoveTaint:
+		n.Taints = slices.DeleteFunc(slices.Clone(n.Taints), func(t schedspec.Taint) bool { return t.String() == s.Value })
+	case Tolerate, RelaxNodeAffinity, RelaxAffinity: // they change the policy, which is not part of the spec
 	case UpgradeNode:
 		n.Capabilities = slices.Concat(n.Capabilities, s.Capabilities)
 	case AddPlugin:

@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -84,8 +85,12 @@ func (b *balance) best(s *state.Service, d *demand, tasks []*state.Task) *move {
 func (b *balance) spots(s *state.Service, d *demand, tasks []*state.Task) (from, to []*spot, counts map[string]int) {
 	key, counts := revisionKey{s.ID, s.Revision}, map[string]int{}
 	held := map[string][]*state.Task{}
+	least := math.MinInt // no task moves to a node that is less preferred
 	for _, t := range tasks {
 		held[t.NodeID] = append(held[t.NodeID], t)
+		if info := b.nodes.nodes[t.NodeID]; info != nil && info.node != nil {
+			least = max(least, info.score(d))
+		}
 	}
 	var full, empty []*spot
 	for id, info := range b.nodes.nodes {
@@ -93,7 +98,7 @@ func (b *balance) spots(s *state.Service, d *demand, tasks []*state.Task) (from,
 			continue
 		}
 		n := info.byService[s.ID]
-		takes := b.takes(info, d, key)
+		takes := info.score(d) >= least && b.takes(info, d, key)
 		if n == 0 && len(held[id]) == 0 && !takes {
 			continue
 		}

@@ -48,6 +48,15 @@ func calmOf(v *state.View, s *state.Service, now time.Time) calm {
 	return calmTasks(v, s, now)
 }
 
+// calmOf also keeps a service in place if others must be near it.
+func (s *nodeSet) calmOf(svc *state.Service, now time.Time) calm {
+	c := calmOf(s.view, svc, now)
+	if name := s.anchorOf(svc); name != "" && !c.under {
+		return calm{held: "service " + name + " must be near its tasks"}
+	}
+	return c
+}
+
 func calmTasks(v *state.View, s *state.Service, now time.Time) (c calm) {
 	slots, running, steady := map[int]bool{}, 0, time.Time{}
 	for t := range v.TasksOfService(s.ID) {

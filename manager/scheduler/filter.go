@@ -34,6 +34,8 @@ type demand struct {
 
 	capabilities []string
 	mounts       bool // its tasks have named volumes
+	global       bool
+	rules        *rules // only in the result of nodeSet.current
 }
 
 func newDemand(v *state.View, r *state.Revision) *demand {
@@ -51,6 +53,7 @@ func newDemand(v *state.View, r *state.Revision) *demand {
 		d.place(spec.Placement)
 	}
 	d.publish(v, r)
+	d.global = r.Spec.Mode.Global != nil || r.Spec.Mode.GlobalJob != nil
 	d.capabilities = requiredCapabilities(v, r)
 	d.mounts = len(binding.Mounts(&spec)) > 0
 	d.plugins = neededPlugins(spec)
@@ -112,6 +115,7 @@ var filters = [...]filter{ //nolint:gochecknoglobals // a constant table
 	{refuseAddress, fixAddress},
 	{refusePorts, mendPorts},
 	{refuseReplicas, mendReplicas},
+	{refusePolicy, fixPolicy},
 }
 
 // reject returns why the node cannot take one more task with this demand; empty

@@ -63,18 +63,22 @@ func mendPlugins(a *adviser, n *nodeInfo) (faults []fault) {
 // mendConstraints gives the node the label that is asked for, or asks no more.
 func mendConstraints(a *adviser, n *nodeInfo) (faults []fault) {
 	for _, text := range Unmet(n.node, a.revision.Spec.TaskTemplate.Placement) {
-		var f fault
-		if parsed, err := constraint.Parse([]string{text}); err == nil {
-			switch key, value, negated, ok := parsed[0].NodeLabel(); {
-			case ok && negated:
-				f = append(f, Step{Kind: RemoveLabel, NodeID: n.node.ID, Key: key})
-			case ok:
-				f = append(f, Step{Kind: AddLabel, NodeID: n.node.ID, Key: key, Value: value})
-			}
-		}
-		faults = append(faults, append(f, Step{Kind: DropConstraint, Value: text}))
+		faults = append(faults, append(labelSteps(n, text), Step{Kind: DropConstraint, Value: text}))
 	}
 	return faults
+}
+
+// labelSteps returns the change of a label with which a node meets a constraint, if there is one.
+func labelSteps(n *nodeInfo, text string) fault {
+	if parsed, err := constraint.Parse([]string{text}); err == nil {
+		switch key, value, remove, ok := parsed[0].NodeLabel(); {
+		case ok && remove:
+			return fault{{Kind: RemoveLabel, NodeID: n.node.ID, Key: key}}
+		case ok:
+			return fault{{Kind: AddLabel, NodeID: n.node.ID, Key: key, Value: value}}
+		}
+	}
+	return nil
 }
 
 func mendPlatform(_ *adviser, n *nodeInfo) []fault {

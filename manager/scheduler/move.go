@@ -34,7 +34,7 @@ func planMoves(nodes *nodeSet, services []string, now time.Time) *moves {
 		if s == nil {
 			continue
 		}
-		c := calmOf(nodes.view, s, now)
+		c := nodes.calmOf(s, now)
 		if c.under {
 			continue // its end calls for another look
 		}
@@ -54,7 +54,7 @@ func (m *moves) look(nodes *nodeSet, s *state.Service, c calm, inward map[string
 	if !auto && s.RebalanceAsked.IsZero() {
 		return nil
 	}
-	d := nodes.demand(revisionKey{s.ID, s.Revision})
+	d := nodes.current(revisionKey{s.ID, s.Revision})
 	if c.held != "" || d == nil {
 		if !c.until.IsZero() && (auto || c.soon) {
 			m.due[s.ID] = c.until

@@ -38,7 +38,7 @@ func AdviseMoves(v *state.View, services []*state.Service, byHand bool, now time
 }
 
 func (s *nodeSet) advise(svc *state.Service, ahead *ahead, byHand bool, now time.Time) (a MoveAdvice) {
-	c, d := calmOf(s.view, svc, now), s.demand(revisionKey{svc.ID, svc.Revision})
+	c, d := s.calmOf(svc, now), s.current(revisionKey{svc.ID, svc.Revision})
 	if c.held != "" || d == nil {
 		return MoveAdvice{Held: c.held, Soon: c.soon}
 	}

@@ -30,6 +30,8 @@ type nodeInfo struct {
 	// Tasks count while they are not meant to stop.
 	tasks     int
 	byService map[string]int
+	// discounted tasks are left out of these counts while their replacements are placed.
+	discounted int
 	// Resources count until a task has really ended.
 	reserved resources
 	claimed  map[string]int64 // discrete and named resources in use, by name
@@ -66,6 +68,7 @@ type nodeSet struct {
 	demands map[revisionKey]*demand
 	moving  map[string]*state.Task // tasks that are to be moved, by id
 	rank    *rank
+	affine  map[string]*state.Service // that have affinities, by id
 }
 
 func newNodeSet() *nodeSet { return &nodeSet{} }
@@ -95,12 +98,16 @@ func (s *nodeSet) sync(view *state.View, now time.Time) bool {
 // clear forgets all but the view.
 func (s *nodeSet) clear() {
 	s.nodes, s.demands, s.moving, s.rank = map[string]*nodeInfo{}, map[revisionKey]*demand{}, map[string]*state.Task{}, newRank()
+	s.affine = map[string]*state.Service{}
 }
 
 func (s *nodeSet) reset(now time.Time) {
 	s.clear()
 	for n := range s.view.Nodes() {
 		s.info(n.ID).node = n
+	}
+	for svc := range s.view.Services() {
+		s.noteAffinity(svc)
 	}
 	for t := range s.view.Tasks() {
 		s.count(t, +1)
@@ -112,6 +119,8 @@ func (s *nodeSet) apply(e state.Event, now time.Time) (relevant bool) {
 	switch e.Object().(type) {
 	case *state.Node:
 		return s.applyNode(e)
+	case *state.Service:
+		return s.applyService(e)
 	case *state.Task:
 		before, _ := e.Old.(*state.Task)
 		after, _ := e.New.(*state.Task)
@@ -122,7 +131,8 @@ func (s *nodeSet) apply(e state.Event, now time.Time) (relevant bool) {
 			s.count(after, +1)
 			s.noteFailure(before, after, now)
 		}
-		return waiting(after) && (!waiting(before) || before.Desired != after.Desired) || takes(before) && !takes(after)
+		return waiting(after) && (!waiting(before) || before.Desired != after.Desired) || takes(before) && !takes(after) ||
+			len(s.affine) > 0 && meantToRun(before) != meantToRun(after)
 	case *state.PersistentVolume, *state.VolumeClaim, *state.VolumeClass, *state.NodeStorage, *state.Cluster:
 		return true
 	case *state.Revision:

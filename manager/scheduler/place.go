@@ -15,11 +15,15 @@ type candidate struct {
 	*nodeInfo
 	failing bool
 	shares  bool   // a volume there with another service
+	score   int    // by preferences and taints
 	tie     uint64 // how far it is on the ring from the service: see rank
 }
 
 // less says which of two nodes a task of the service should rather go to.
 func (c *candidate) less(o *candidate, serviceID string) bool {
+	if c.score != o.score {
+		return c.score > o.score
+	}
 	if c.failing != o.failing {
 		return o.failing
 	}

@@ -34,7 +34,11 @@ func plan(nodes *nodeSet, now time.Time) []decision {
 	var decisions []decision
 	p := placement{nodes: nodes, now: now}
 	for _, key := range keys {
-		if d := nodes.demand(key); d != nil { // else the service is gone, its tasks go soon
+		switch d := nodes.current(key); {
+		case d == nil: // the service is gone, its tasks go soon
+		case d.rules != nil && len(d.rules.affinity) > 0:
+			decisions = append(decisions, p.oneByOne(d, key, groups[key])...)
+		default:
 			decisions = append(decisions, p.group(d, key, groups[key])...)
 		}
 	}
@@ -121,8 +125,8 @@ func (p *placement) squeeze(t *state.Task, d *demand, reasons map[string]int) (d
 func (p *placement) candidates(d *demand, key revisionKey) (queue, map[string]int) {
 	reasons := map[string]int{}
 	look := func(info *nodeInfo) *candidate { return p.look(info, d, key, reasons) }
-	if len(d.spread) > 0 || len(d.volumes) > 0 {
-		return newTree(p.all(look), key.serviceID, d.spread), reasons
+	if len(d.spread) > 0 || len(d.volumes) > 0 || d.rules.prefers() {
+		return newQueue(p.all(look), key.serviceID, d.spread), reasons
 	}
 	p.nodes.rank.settle()
 	return &line{ahead: true, walk: p.nodes.rank.walk(d.point), look: look, rest: leaf{serviceID: key.serviceID}}, reasons
@@ -134,7 +138,7 @@ func (p *placement) look(info *nodeInfo, d *demand, key revisionKey, reasons map
 		reasons[reason]++
 		return nil
 	}
-	return &candidate{nodeInfo: info, failing: info.failing(key, p.now), shares: info.shares(d), tie: info.point - d.point}
+	return &candidate{nodeInfo: info, failing: info.failing(key, p.now), shares: info.shares(d), score: info.score(d), tie: info.point - d.point}
 }
 
 // all looks at all nodes.

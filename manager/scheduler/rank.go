@@ -16,6 +16,8 @@ import (
 type rank struct {
 	seats *btree.BTreeG[seat]
 	moved []*nodeInfo // whose seat may be another one
+	// changes grows with every change of a node or its tasks.
+	changes uint64
 }
 
 // seat is the place of a node in the order.
@@ -45,7 +47,10 @@ func pointOf(name string) uint64 {
 
 // move notes that a node may have another seat.
 func (r *rank) move(n *nodeInfo) {
-	if r != nil && !n.moved {
+	if r == nil {
+		return
+	}
+	if r.changes++; !n.moved {
 		n.moved = true
 		r.moved = append(r.moved, n)
 	}
@@ -113,7 +118,7 @@ type queue interface {
 
 // line is a queue that looks at no more nodes than it has to. In the order of
 // rank, the first that can take a task is the best one, unless it has a task of the
-// service or fails it: such nodes come after all others.
+// service, fails it or has a taint: such nodes come after all others.
 type line struct {
 	ahead bool // there may be a node that has not been looked at
 	walk  walk
@@ -132,7 +137,7 @@ func (l *line) take() *candidate {
 		c := l.look(info)
 		switch {
 		case c == nil:
-		case c.failing || c.byService[l.rest.serviceID] > 0:
+		case c.failing || c.score < 0 || c.byService[l.rest.serviceID] > 0:
 			l.rest.Push(c)
 		default:
 			return c

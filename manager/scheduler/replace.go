@@ -14,13 +14,7 @@ func (p *placement) replaced(t *state.Task) *state.Task {
 	if s := p.nodes.view.Service(t.ServiceID); t.Desired != taskstate.Ready || s == nil || startsFirst(s) && !exclusive(p.nodes.view, s) {
 		return nil
 	}
-	for o := range p.nodes.view.TasksOfSlot(t.ServiceID, t.Slot) {
-		sameSlot := t.Slot != 0 || o.NodeID == t.NodeID
-		if o.ID != t.ID && sameSlot && t.SameIteration(o) && takes(o) && o.Desired <= taskstate.Complete {
-			return o
-		}
-	}
-	return nil
+	return predecessor(p.nodes.view, t)
 }
 
 // discount takes the tasks that others are about to replace out of the counts
@@ -30,7 +24,7 @@ func (p *placement) discount(tasks []*state.Task) (restore func()) {
 	var gone []*state.Task
 	count := func(sign int) {
 		for _, o := range gone {
-			p.nodes.nodes[o.NodeID].countTask(o.ServiceID, o.Desired, sign)
+			p.nodes.nodes[o.NodeID].discount(o, sign)
 		}
 	}
 	for _, t := range tasks {
@@ -40,6 +34,12 @@ func (p *placement) discount(tasks []*state.Task) (restore func()) {
 	}
 	count(-1)
 	return func() { count(+1) }
+}
+
+// discount takes a task that is being replaced out of the counts, or puts it back.
+func (n *nodeInfo) discount(t *state.Task, sign int) {
+	n.countTask(t.ServiceID, t.Desired, sign)
+	n.discounted -= sign
 }
 
 // takeOver puts t on the node of the task that it replaces, into the room that
@@ -54,7 +54,7 @@ func (p *placement) takeOver(t *state.Task, d *demand) (decision, bool) {
 		return decision{}, false
 	}
 	leave := func(sign int) {
-		info.countTask(o.ServiceID, o.Desired, sign)
+		info.discount(o, sign)
 		info.take(old, sign)
 		info.claim(o.GenericResources, sign)
 	}

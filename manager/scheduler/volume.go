@@ -99,7 +99,7 @@ func (g *volumeGroup) onNode(t *state.Task, r *binding.Request) (decision, bool)
 func (g *volumeGroup) onBestNode(t *state.Task, r *binding.Request) (decision, bool) {
 	if !r.Unconditional() {
 		g.free, g.reasons = nil, map[string]int{}
-		c := newTree(g.fitting(r), t.ServiceID, g.demand.spread).take()
+		c := newQueue(g.fitting(r), t.ServiceID, g.demand.spread).take()
 		if c == nil {
 			return decision{}, false
 		}

@@ -52,16 +52,19 @@ func nodeDrain(s *command.Shell) *command.Command {
 }
 
 func runNodeDrain(ctx context.Context, s *command.Shell, refs []string, wait bool, timeout time.Duration) error {
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
 	if !wait {
 		change := func(n *swarm.Node) error {
 			n.Spec.Availability = swarm.NodeAvailabilityDrain
 			return nil
 		}
-		return updateNodes(ctx, s, refs, change, func(ref string) { fmt.Fprintln(s.Out, ref) })
-	}
-	api, err := s.Connect()
-	if err != nil {
-		return err
+		return updateNodes(ctx, s, refs, change, func(ref string) {
+			fmt.Fprintln(s.Out, ref)
+			warnAboutBudgets(ctx, s, api, ref, map[string]bool{})
+		})
 	}
 	ids := make([]string, len(refs))
 	for i, ref := range refs {
@@ -162,6 +165,7 @@ func untilEmpty(ctx context.Context, s *command.Shell, api *client.Client, ref, 
 	tick := time.NewTicker(progress.PollEvery)
 	defer tick.Stop()
 	shown, seen := -1, time.Now()
+	warned, asked := map[string]bool{}, time.Time{}
 	for {
 		tasks, err := api.TaskList(ctx, swarm.TaskListOptions{Filters: filters.NewArgs(filters.Arg("node", id))})
 		switch {
@@ -176,6 +180,10 @@ func untilEmpty(ctx context.Context, s *command.Shell, api *client.Client, ref, 
 		if left != shown {
 			fmt.Fprintf(s.Err, "%s: %d tasks left\n", ref, left)
 			shown = left
+		}
+		if time.Since(asked) >= time.Second {
+			asked = time.Now()
+			warnAboutBudgets(ctx, s, api, id, warned)
 		}
 		select {
 		case <-ctx.Done():

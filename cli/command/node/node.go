@@ -27,7 +27,7 @@ func Command(s *command.Shell) *command.Command {
 			nodeInspect(s), nodeList(s),
 			nodeAvailability(s, "pause", "Stop scheduling new tasks on nodes", swarm.NodeAvailabilityPause),
 			nodeRole(s, "promote", "Promote workers to managers", swarm.NodeRoleManager),
-			nodePs(s), nodeRemove(s), nodeTop(s), nodeUpdate(s),
+			nodePs(s), nodeRemove(s), nodeTaint(s), nodeTop(s), nodeUpdate(s),
 		},
 	}
 }
@@ -130,6 +130,7 @@ func nodeInspect(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
+			var last []byte // the response for the node that is printed next
 			get := func(ref string) (any, []byte, error) {
 				id, err := command.NodeRef(ctx, api, ref)
 				if err != nil {
@@ -139,11 +140,13 @@ func nodeInspect(s *command.Shell) *command.Command {
 				if errdefs.IsNotFound(err) {
 					err = fmt.Errorf("Error: no such node: %s", ref) //nolint:staticcheck // Docker's wording
 				}
+				last = raw
 				return node, raw, err
 			}
 			return s.Inspect(&i, args, get, func(v any) {
 				if node, ok := v.(swarm.Node); ok {
 					format.PrettyNode(s.Out, node)
+					format.PrettyTaints(s.Out, taintsOf(last))
 				}
 			})
 		},

@@ -177,6 +177,7 @@ func serviceInspect(s *command.Shell) *command.Command {
 					format.PrettyEndpoints(s.Out, spec.Endpoints)
 					format.PrettyRun(s.Out, spec.Run)
 					format.PrettyAutoscale(s.Out, spec.Autoscale)
+					format.PrettyScheduling(s.Out, spec.Scheduling)
 				}
 			}
 			return s.Inspect(&i, args, get, pretty)

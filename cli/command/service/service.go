@@ -84,7 +84,7 @@ func runServiceCreate(ctx context.Context, s *command.Shell, f *serviceFlags, na
 	if !nothing(run) {
 		extended.Run = run
 	}
-	if extended.Settings, err = f.applySettings(api.Settings{}); err != nil {
+	if extended.Settings, err = f.applySettings(api.Settings{}, spec.Name); err != nil {
 		return err
 	}
 	created, err := apiClient.CreateService(ctx, extended)

@@ -11,10 +11,11 @@ import (
 
 // settingFlags are the flags for api.Settings.
 type settingFlags struct {
-	autoscale policyValue
-	rebalance string
-	dependsOn pair
-	schedule  scheduleValue
+	autoscale  policyValue
+	rebalance  string
+	dependsOn  pair
+	schedule   scheduleValue
+	scheduling schedulingFlags
 
 	flags []*command.Flag // all of the above
 }
@@ -26,14 +27,19 @@ func (s *serviceFlags) addSettings() {
 	s.pairFlag(&s.settings.dependsOn, "depends-on", "", "Startup dependencies", validateDependency).
 		Wants("SERVICE, SERVICE:healthy or SERVICE:completed")
 	s.Add(&s.settings.schedule, "schedule", "schedule", `Schedule and options of a job, such as "0 2 * * *; tz=Europe/Berlin; retries=3"; "none" removes them`)
+	s.addScheduling()
 	s.settings.flags = s.List[first:]
+	s.addIdentity()
 }
 
 // applySettings returns the settings that the flags change. The others are nil.
-func (s *serviceFlags) applySettings(old api.Settings) (changed api.Settings, err error) {
+func (s *serviceFlags) applySettings(old api.Settings, name string) (changed api.Settings, err error) {
 	changed.Autoscale = s.settings.autoscale.policy
 	changed.Rebalance = command.RebalanceSetting(s.Flags, s.settings.rebalance)
 	changed.Job = s.settings.schedule.policy
+	if changed.Scheduling, err = s.settings.scheduling.apply(old.Scheduling, name); err != nil {
+		return changed, err
+	}
 	changed.DependsOn, err = s.settings.dependencies(old.DependsOn)
 	return changed, err
 }

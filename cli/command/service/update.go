@@ -128,7 +128,7 @@ func (u *updateFlags) applyExtensions(old api.ServiceSpec) (spec api.ServiceSpec
 			spec.Run.ImageID = ""
 		}
 	}
-	spec.Settings, err = u.applySettings(old.Settings)
+	spec.Settings, err = u.applySettings(old.Settings, old.Name)
 	return spec, err
 }
 

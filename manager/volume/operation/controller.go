@@ -156,6 +156,9 @@ func (c *Controller) attempt(ctx context.Context, op *state.VolumeOperation) (er
 		if err := obstacle(v, op); err != nil {
 			return nil, err
 		}
+		if !withinBudget(v, op) {
+			return nil, nil // it was used up during the copy, which is repeated
+		}
 		return planAdvance(v, op, result, time.Now().UTC()), nil
 	})
 }

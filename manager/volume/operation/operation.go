@@ -114,6 +114,9 @@ func describeStep(v *state.View, op *state.VolumeOperation) string {
 	case op.Drain != nil:
 		return "moving the volumes of " + query.HostnameOf(v, op.Drain.NodeID)
 	}
+	if wait := budgetWait(v, op); wait != "" {
+		return wait
+	}
 	target := query.HostnameOf(v, op.Parts[0].To.NodeID)
 	return map[string]string{
 		stepSnapshot: "taking a snapshot",

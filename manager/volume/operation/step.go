@@ -46,6 +46,9 @@ func (c *Controller) step(ctx context.Context, op *state.VolumeOperation) (r vol
 	case stepFinal: // the tasks are down, so it waits for no slot
 		return c.copy(ctx, op)
 	default:
+		if !until(time.Time{}, withinBudget) {
+			return r, ctx.Err()
+		}
 		return c.transfer(ctx, op)
 	}
 	return r, err

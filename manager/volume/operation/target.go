@@ -258,7 +258,12 @@ func (pl *Planner) checkTasks(n *state.Node, copies []newCopy) error {
 	if n.Spec.Availability != swarm.NodeAvailabilityActive {
 		return fmt.Errorf("its availability is %s", n.Spec.Availability)
 	}
-	if s, reason := scheduler.LacksRoom(pl.v, n.ID, pl.tasksOf(append(pl.arriving(n.ID), volumes...))); s != nil {
+	volumes = append(pl.arriving(n.ID), volumes...)
+	var moving []*state.Task
+	for _, p := range volumes {
+		moving = slices.AppendSeq(moving, pl.v.TasksOfVolume(p.ID))
+	}
+	if s, reason := scheduler.LacksRoom(pl.v, n.ID, pl.tasksOf(volumes), moving...); s != nil {
 		return fmt.Errorf("service %s could not run there: %s", s.Spec.Name, reason)
 	}
 	return nil
