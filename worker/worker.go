@@ -28,6 +28,7 @@ import (
 	"shoal/overlay/tunnel"
 	"shoal/worker/engine"
 	"shoal/worker/executor"
+	"shoal/worker/executor/taskvolume"
 	"shoal/worker/file"
 	"shoal/worker/network"
 	"shoal/worker/pathcheck"
@@ -130,7 +131,8 @@ func New(cfg Config) (*Worker, error) {
 	if err := w.join(last.Fabric); err != nil {
 		return nil, err
 	}
-	files, err := file.New(cmp.Or(cfg.FileDir, filepath.Join(cfg.Dir, "files")))
+	fileDir := cmp.Or(cfg.FileDir, filepath.Join(cfg.Dir, "files"))
+	files, err := file.New(fileDir)
 	if err != nil {
 		return nil, err
 	}
@@ -146,6 +148,7 @@ func New(cfg Config) (*Worker, error) {
 	if w.executor, err = executor.New(executor.Config{
 		Engine: w.engine, NodeID: cfg.NodeID, ClusterID: cfg.ClusterID, Network: w.network, Report: w.report, OnEngine: w.onEngine,
 		Values: w.values, Files: files, Volumes: volumes, Fetch: cfg.FetchImage, Configure: configure, Sockets: cfg.Sockets,
+		TaskVolumes: w.newTaskVolumes(fileDir), NodeAddr: w.nodeAddr,
 		Offline: os.Getenv("DOCKER_SERVICE_PREFER_OFFLINE_IMAGE") == "1",
 		Log:     cfg.Log, Registerer: cfg.Registerer,
 	}); err != nil {
@@ -310,16 +313,18 @@ func Purge(ctx context.Context, engineHost string, eng Engine, clusterID, fileDi
 	if err != nil {
 		return err
 	}
+	// Scratch volumes on disk are removed with the worker's directory.
+	volumes := taskvolume.New(taskvolume.Config{RunDir: taskVolumeDir(fileDir)})
 	if eng != nil {
-		return errors.Join(purgeEngine(ctx, eng, clusterID), files.Close())
+		return errors.Join(purgeEngine(ctx, eng, clusterID), files.Close(), volumes.Close())
 	}
 	docker, err := engine.New(engine.Config{Host: engineHost})
 	if err != nil {
-		return errors.Join(err, files.Close())
+		return errors.Join(err, files.Close(), volumes.Close())
 	}
 	defer docker.Close() //nolint:errcheck // nothing is written to its connections then
 	// What is in the kernel and in memory goes even if the engine does not answer.
-	return errors.Join(purgeEngine(ctx, docker, clusterID), overlay.Purge(), files.Close())
+	return errors.Join(purgeEngine(ctx, docker, clusterID), overlay.Purge(), files.Close(), volumes.Close())
 }
 
 func purgeEngine(ctx context.Context, eng Engine, clusterID string) error {

@@ -37,6 +37,15 @@ type Container struct {
 	Resources
 }
 
+// ContainerName returns the engine's name for the init container or sidecar called name,
+// given that of the task's main container. An empty name stands for the main container.
+func ContainerName(main, name string) string {
+	if name == "" {
+		return main
+	}
+	return main + "-" + name
+}
+
 // NewContainer returns a container with those options of run that a container can have.
 // run may be nil.
 func NewContainer(name string, spec swarm.ContainerSpec, limits *swarm.Limit, run *Spec) Container {

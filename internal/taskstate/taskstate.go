@@ -104,6 +104,8 @@ type Status struct {
 	Addrs       []netip.Addr       `json:"addrs,omitempty"` // on the node's gateway network
 	// NotReady is why a running task fails its readiness probe. It receives no new connections.
 	NotReady string `json:"notReady,omitempty" level:"2"`
+	// Container names the init container or sidecar that the task waits for, or that has ended it.
+	Container string `json:"container,omitempty" level:"2"`
 }
 
 // Available reports whether the task is running and ready.

@@ -35,6 +35,7 @@ func Run(r *runspec.Spec, spec *swarm.ServiceSpec) error {
 		validateHooks("PostStart", r.PostStart),
 		validateHooks("PreStop", r.PreStop),
 		validateProbes(r),
+		validateTaskParts(r, spec),
 		validateRunMaps(r, spec.TaskTemplate.ContainerSpec),
 		validateRunResources(&r.Resources, spec.TaskTemplate.Resources),
 	} {

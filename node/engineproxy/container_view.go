@@ -16,12 +16,14 @@ import (
 	"github.com/docker/docker/api/types/network"
 
 	managerapi "shoal/manager/api"
+	"shoal/worker/executor/taskenv"
 	workernet "shoal/worker/network"
 )
 
 // containerView is the transport for requests that clients make to the engine,
 // directly or through a manager. In container lists and inspections it replaces
-// shoal's bridges with the cluster networks that they implement.
+// shoal's bridges with the cluster networks that they implement, and hides the
+// secrets in variables.
 type containerView struct{ engine *Proxy }
 
 // rawObject preserves the fields that shoal does not know.
@@ -37,9 +39,6 @@ func (v containerView) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(own) == 0 {
-		return v.engine.transport.RoundTrip(r)
-	}
 	present := own.presentContainer
 	if path == "/containers/json" {
 		r, present = own.translateFilter(r), own.presentList
@@ -48,7 +47,14 @@ func (v containerView) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil || response.StatusCode != http.StatusOK {
 		return response, err
 	}
-	if err := rewriteBody(response, present); err != nil {
+	err = rewriteBody(response, func(body []byte) ([]byte, error) {
+		body, err := taskenv.Redact(body)
+		if err != nil || len(own) == 0 {
+			return body, err
+		}
+		return present(body)
+	})
+	if err != nil {
 		return nil, fmt.Errorf("read the response to %s: %w", path, err)
 	}
 	return response, nil

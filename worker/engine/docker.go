@@ -93,7 +93,11 @@ func (e *Engine) Image(ctx context.Context, ref string) (Image, error) {
 	if err != nil {
 		return Image{}, kind(err)
 	}
-	return Image{ID: got.ID, Digests: got.RepoDigests, Platform: path.Join(got.Os, got.Architecture, got.Variant)}, nil
+	img := Image{ID: got.ID, Digests: got.RepoDigests, Platform: path.Join(got.Os, got.Architecture, got.Variant)}
+	if got.Config != nil {
+		img.User, img.HasEntrypoint = got.Config.User, len(got.Config.Entrypoint) > 0
+	}
+	return img, nil
 }
 
 // Pull fetches ref from its registry. auth is an X-Registry-Auth value, or

@@ -91,6 +91,9 @@ type Image struct {
 	// image store; the containerd store lists one for every name.
 	Digests  []string
 	Platform string // OS/ARCH[/VARIANT]
+
+	User          string // USER[:GROUP]; empty: root
+	HasEntrypoint bool
 }
 
 // Event says that something has happened. It carries no state: look again.

@@ -47,6 +47,10 @@ func createSources(t assignment.Task, h *container.HostConfig) error {
 		case !o.CreateMountpoint && slices.Contains(t.UsedBinds, m.Source):
 			return apierr.Precondition("bind source path does not exist: %s; it is not created because an earlier task had data there: "+
 				"copy or create it on this node, or set create_host_path: true", m.Source)
+		case isVolumeSource(t, m): // the engine would create it too late, or never
+			if err := os.MkdirAll(m.Source, 0o755); err != nil { //nolint:gosec // the engine's mode
+				return apierr.Precondition("create the bind source: %v", err)
+			}
 		case o.NonRecursive || o.ReadOnlyNonRecursive || o.ReadOnlyForceRecursive || strings.Contains(m.Source+m.Target, ":"):
 			o.CreateMountpoint, m.BindOptions = true, &o // Binds cannot express these
 		default:
@@ -57,6 +61,12 @@ func createSources(t assignment.Task, h *container.HostConfig) error {
 	}
 	h.Mounts = mounts
 	return nil
+}
+
+// isVolumeSource reports whether m supplies a runspec.Volume, or only could.
+func isVolumeSource(t assignment.Task, m mount.Mount) bool {
+	return runspec.Unmounted(m.Target) ||
+		slices.ContainsFunc(hooksOf(t).Volumes, func(v runspec.Volume) bool { return path.Clean(v.Mount) == path.Clean(m.Target) })
 }
 
 func bindString(m mount.Mount, propagation mount.Propagation) string {

@@ -36,7 +36,9 @@ func containerSpec(t assignment.Task, clusterID string, n Node, apiVersion strin
 	if err != nil {
 		return engine.Spec{}, err
 	}
-	if c, err = scopeOf(t, n).ExpandSpec(c); err != nil {
+	named := *c
+	named.Hostname = hostnameOf(t)
+	if c, err = scopeOf(t, n).ExpandSpec(&named); err != nil {
 		return engine.Spec{}, apierr.Invalid("invalid %v", err)
 	}
 	if c.Mounts, err = volumeMounts(t, c.Mounts); err != nil {
@@ -121,6 +123,7 @@ func labels(t assignment.Task, c *swarm.ContainerSpec, clusterID, nodeID string)
 	if l == nil {
 		l = map[string]string{}
 	}
+	delete(l, ContainerLabel)
 	maps.Copy(l, map[string]string{
 		swarmLabels + "task": "", swarmLabels + "task.id": t.ID, swarmLabels + "task.name": containerName(t, nodeID),
 		swarmLabels + "node.id": nodeID, swarmLabels + "service.id": t.ServiceID, swarmLabels + "service.name": t.ServiceName,

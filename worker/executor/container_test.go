@@ -181,7 +181,6 @@ func TestWhatCannotBeDoneIsRefused(t *testing.T) {
 		}, "1.44"},
 		{"ReadOnlyNonRecursive needs engine API 1.44", amount(mount.Mount{Type: mount.TypeBind, Source: "/a", Target: "/b", BindOptions: &mount.BindOptions{ReadOnlyNonRecursive: true}}), "1.44"},
 		{"ReadOnlyForceRecursive needs engine API 1.44", amount(mount.Mount{Type: mount.TypeBind, Source: "/a", Target: "/b", BindOptions: &mount.BindOptions{ReadOnlyForceRecursive: true}}), "1.44"},
-		{"Subpath needs engine API 1.45", amount(mount.Mount{Type: mount.TypeVolume, Source: "v", Target: "/b", VolumeOptions: &mount.VolumeOptions{Subpath: "s"}}), "1.45"},
 		{"TmpfsOptions.Options needs engine API 1.46", amount(mount.Mount{Type: mount.TypeTmpfs, Target: "/b", TmpfsOptions: &mount.TmpfsOptions{Options: [][]string{{"exec"}}}}), "1.46"},
 		{"image needs engine API 1.48", amount(mount.Mount{Type: mount.TypeImage, Source: "i", Target: "/b"}), "1.48"},
 		{"must be an absolute path: data", amount(mount.Mount{Type: mount.TypeBind, Source: "data", Target: "/b"}), ""},

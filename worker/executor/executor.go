@@ -31,6 +31,7 @@ import (
 	"shoal/internal/backoff"
 	"shoal/internal/taskstate"
 	"shoal/worker/engine"
+	"shoal/worker/executor/taskvolume"
 )
 
 // Engine is what an executor needs of a Docker Engine: engine.Engine and
@@ -75,6 +76,10 @@ type Config struct {
 	Files  Files
 	// Volumes: nil mounts tracked volumes by their engine names, without checks.
 	Volumes Volumes
+	// TaskVolumes: nil refuses tasks that have runspec volumes, or subpaths that the engine lacks.
+	TaskVolumes *taskvolume.Store
+	// NodeAddr returns the node's advertised address, or the zero value while it is unknown.
+	NodeAddr func() netip.Addr
 	// Sockets: nil mounts the Docker socket as it is.
 	Sockets Sockets
 	// Fetch opens an image that another node has, as docker save writes it; nil
@@ -201,7 +206,7 @@ func (e *Executor) watch(ctx context.Context) error {
 				e.inbox.connect()
 				return
 			}
-			e.inbox.touch(ev.Labels[TaskLabel])
+			e.inbox.touch(keyOf(ev.Labels))
 		})
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -233,7 +238,9 @@ func (e *Executor) loop(ctx context.Context) error {
 			continue
 		}
 		for id := range touched {
-			if t := e.tasks[id]; t != nil {
+			if t := e.tasks[id]; t != nil && t.pod != nil {
+				e.advancePod(ctx, t.pod)
+			} else if t != nil {
 				e.advance(ctx, t)
 			}
 		}

@@ -29,9 +29,6 @@ func gates() []gate {
 		}},
 		{"Mounts.BindOptions.ReadOnlyNonRecursive", "1.44", bind(func(o *mount.BindOptions) bool { return o.ReadOnlyNonRecursive })},
 		{"Mounts.BindOptions.ReadOnlyForceRecursive", "1.44", bind(func(o *mount.BindOptions) bool { return o.ReadOnlyForceRecursive })},
-		{"Mounts.VolumeOptions.Subpath", "1.45", anyMount(func(m mount.Mount) bool {
-			return m.VolumeOptions != nil && m.VolumeOptions.Subpath != ""
-		})},
 		{"Mounts.TmpfsOptions.Options", "1.46", anyMount(func(m mount.Mount) bool {
 			return m.TmpfsOptions != nil && len(m.TmpfsOptions.Options) > 0
 		})},

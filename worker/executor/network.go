@@ -17,7 +17,8 @@ import (
 // configured completes the networking of a running container, and replaces its
 // addresses on the gateway network with those in the routing mesh.
 func (e *Executor) configured(ctx context.Context, o order, c *engine.Container) (*engine.Container, error) {
-	if e.cfg.Configure == nil || len(o.task.Networks) == 0 || !running(c) || o.status.State.Terminal() || o.task.Desired >= taskstate.Shutdown {
+	if e.cfg.Configure == nil || len(o.task.Networks) == 0 || o.role == roleSidecar || !running(c) ||
+		o.status.State.Terminal() || o.task.Desired >= taskstate.Shutdown {
 		return c, nil
 	}
 	o.task.Status = o.status
@@ -51,7 +52,7 @@ func (e *Executor) awaitExit(ctx context.Context, id string) *engine.Container {
 // startOrRecreate starts a container, and creates it again if it or its network
 // is gone: docker system prune removes both while a task waits to start.
 func (e *Executor) startOrRecreate(ctx context.Context, o order) (*engine.Container, error) {
-	c, err := e.slotted(ctx, o, makeTime, e.start)
+	c, err := e.startWithGroup(ctx, o)
 	if !errdefs.IsNotFound(err) {
 		return c, err
 	}
@@ -62,5 +63,12 @@ func (e *Executor) startOrRecreate(ctx context.Context, o order) (*engine.Contai
 		return nil, err
 	}
 	o.id = c.ID
+	return e.startWithGroup(ctx, o)
+}
+
+func (e *Executor) startWithGroup(ctx context.Context, o order) (*engine.Container, error) {
+	if err := e.setGroup(ctx, o); err != nil {
+		return nil, err
+	}
 	return e.slotted(ctx, o, makeTime, e.start)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -84,6 +85,13 @@ func (e *Executor) survey(ctx context.Context, greet bool) *listing {
 		if l.files, l.err = e.cfg.Files.Tasks(); l.err != nil {
 			return &l
 		}
+	}
+	if e.cfg.TaskVolumes != nil {
+		ids, err := e.cfg.TaskVolumes.Tasks()
+		if err != nil {
+			return &listing{err: err}
+		}
+		l.files = slices.Compact(slices.Sorted(slices.Values(append(l.files, ids...))))
 	}
 	l.containers, l.err = e.cfg.Engine.List(ctx, ClusterLabel, e.cfg.ClusterID)
 	return &l

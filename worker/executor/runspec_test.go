@@ -3,6 +3,7 @@ package executor
 import (
 	"net/netip"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -51,7 +52,8 @@ func TestExtendCarriesEveryField(t *testing.T) {
 	run := fullRun()
 	for _, v := range []reflect.Value{reflect.ValueOf(*run), reflect.ValueOf(run.Resources)} {
 		for field, value := range v.Fields() {
-			if value.IsZero() {
+			own := slices.Contains([]string{"Features", "Volumes", "FSGroup", "InitContainers", "Sidecars", "Identity"}, field.Name)
+			if value.IsZero() && !own { // the worker implements those itself
 				t.Errorf("fullRun sets no %s", field.Name)
 			}
 		}

@@ -42,11 +42,19 @@ type order struct {
 	wait   time.Duration
 	turn   <-chan struct{} // see task
 	first  bool            // it is told to stop for the first time
+
+	member
+	// For init containers and sidecars:
+	parent assignment.Task
+	mainID string
 }
 
 // launch takes one step of a task, in the goroutine of that task.
 func (e *Executor) launch(ctx context.Context, t *task, what op) {
 	o := order{op: what, task: t.task, id: t.id, pid: t.status.PID, status: t.status, host: e.host, turn: t.turn}
+	if t.role != roleMain {
+		o.member, o.parent, o.mainID = t.member, t.pod.main.task, t.pod.main.id
+	}
 	if what == pause {
 		o.wait = t.wait.Next()
 	}
@@ -156,31 +164,45 @@ func (e *Executor) look(ctx context.Context, o order) (*engine.Container, error)
 }
 
 func (e *Executor) owns(c *engine.Container, taskID string) bool {
-	return c.Labels[ClusterLabel] == e.cfg.ClusterID && c.Labels[TaskLabel] == taskID
+	return c.Labels[ClusterLabel] == e.cfg.ClusterID && keyOf(c.Labels) == taskID
+}
+
+// build provides what a container needs, and returns its spec.
+func (e *Executor) build(ctx context.Context, o order) (engine.Spec, error) {
+	o.task.ID = o.owner().ID // templates, labels and networks refer to the whole task
+	spec, err := containerSpec(o.task, e.cfg.ClusterID, o.host.node, o.host.apiVersion)
+	if err != nil {
+		return spec, err
+	}
+	o.join(&spec)
+	if err := e.puller.provide(ctx, requestOf(o), spec.Config); err != nil {
+		return spec, err
+	}
+	if spec, err = e.withSockets(o.task, spec); err != nil {
+		return spec, err
+	}
+	if err := e.provideVolumes(ctx, o.task, spec.HostConfig.Mounts); err != nil {
+		return spec, err
+	}
+	if err := createSources(o.task, spec.HostConfig); err != nil {
+		return spec, err
+	}
+	if o.role != roleSidecar {
+		attachment, err := e.attach(ctx, o.task)
+		if err != nil {
+			return spec, err
+		}
+		spec = attached(spec, attachment)
+	}
+	if spec, err = e.deliver(o, spec); err != nil {
+		return spec, err
+	}
+	return e.withFeatures(ctx, o, spec)
 }
 
 func (e *Executor) prepare(ctx context.Context, o order) (*engine.Container, error) {
-	spec, err := containerSpec(o.task, e.cfg.ClusterID, o.host.node, o.host.apiVersion)
+	spec, err := e.build(ctx, o)
 	if err != nil {
-		return nil, err
-	}
-	if err := e.puller.provide(ctx, requestOf(o), spec.Config); err != nil {
-		return nil, err
-	}
-	if spec, err = e.withSockets(o.task, spec); err != nil {
-		return nil, err
-	}
-	if err := e.provideVolumes(ctx, o.task, spec.HostConfig.Mounts); err != nil {
-		return nil, err
-	}
-	if err := createSources(o.task, spec.HostConfig); err != nil {
-		return nil, err
-	}
-	attachment, err := e.attach(ctx, o.task)
-	if err != nil {
-		return nil, err
-	}
-	if spec, err = e.deliver(o, attached(spec, attachment)); err != nil {
 		return nil, err
 	}
 	return e.slotted(ctx, o, makeTime, func(ctx context.Context, o order) (*engine.Container, error) {
@@ -230,11 +252,14 @@ func (e *Executor) adopt(ctx context.Context, o order, endpoints []engine.Endpoi
 }
 
 func (e *Executor) start(ctx context.Context, o order) (*engine.Container, error) {
-	release, err := e.admit(ctx, o.task)
+	release, err := e.admit(ctx, o.owner())
 	if err != nil {
 		return nil, err
 	}
 	defer release()
+	if err := e.bindSubpaths(ctx, o); err != nil {
+		return nil, err
+	}
 	if err := e.cfg.Engine.Start(ctx, o.id); err != nil {
 		return nil, fmt.Errorf("starting container failed: %w", err)
 	}
@@ -279,6 +304,11 @@ func (e *Executor) remove(ctx context.Context, o order) (*engine.Container, erro
 
 // clean removes the files of a task.
 func (e *Executor) clean(taskID string) error {
+	if e.cfg.TaskVolumes != nil {
+		if err := e.cfg.TaskVolumes.Remove(taskID); err != nil {
+			return fmt.Errorf("removing the volumes of the task failed: %w", err)
+		}
+	}
 	if e.cfg.Files == nil {
 		return nil
 	}

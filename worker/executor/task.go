@@ -13,6 +13,9 @@ import (
 // task is a task, or a container without one, that is being worked on.
 type task struct {
 	known
+	member
+	pod *pod // nil if the task has only one container
+
 	assigned bool   // false: forget it when its container is gone
 	id       string // container id, once it is known
 	wait     backoff.Backoff
@@ -79,13 +82,18 @@ func (e *Executor) takeTasks(ctx context.Context, n news, touched map[string]boo
 		if t == nil {
 			t = newTask(a)
 			e.tasks[a.ID] = t
+			e.addMembers(t, a)
 		}
-		behind := t.assigned && (a.Status.State < t.status.State || a.Status.State == t.status.State && a.Status.NotReady != t.status.NotReady)
+		reported := t.reported()
+		behind := t.assigned && (a.Status.State < reported.State || a.Status.State == reported.State && a.Status.NotReady != reported.NotReady)
 		if t.update(a, time.Now()) {
 			touched[a.ID] = true
 		}
+		if t.pod != nil && t.pod.update(time.Now()) {
+			touched[a.ID] = true
+		}
 		if behind { // what was reported has been lost on the way
-			e.cfg.Report(a.ID, t.status)
+			e.cfg.Report(a.ID, t.reported())
 		}
 	}
 	if n.complete {
@@ -96,7 +104,7 @@ func (e *Executor) takeTasks(ctx context.Context, n news, touched map[string]boo
 // withdraw gives up the tasks that are assigned no longer.
 func (e *Executor) withdraw(listed, touched map[string]bool) {
 	for id, t := range e.tasks {
-		if t.assigned && !listed[id] {
+		if t.assigned && !listed[id] && (t.pod == nil || !listed[t.pod.main.task.ID]) {
 			gone := t.task
 			gone.Desired = taskstate.Remove
 			gone.Withdrawn = true // no manager has anything more to say of it
@@ -181,7 +189,7 @@ func (e *Executor) takeListing(ctx context.Context, l *listing, touched map[stri
 func (e *Executor) match(containers []engine.Summary, touched map[string]bool) {
 	found := map[string]bool{}
 	for _, c := range containers {
-		id := c.Labels[TaskLabel]
+		id := keyOf(c.Labels)
 		t := e.tasks[id]
 		switch {
 		case t == nil || t.container != nil && t.container.ID != c.ID || t.container == nil && found[id]:
@@ -243,6 +251,9 @@ func (e *Executor) advance(ctx context.Context, t *task) {
 		}
 		e.syncProbes(ctx, t)
 		s := next(t.known, time.Now())
+		if t.pod != nil {
+			s = t.pod.restrict(t, s)
+		}
 		changed := e.report(t, s.status)
 		switch s.op {
 		case none:
@@ -279,7 +290,10 @@ func (e *Executor) report(t *task, s taskstate.Status) bool {
 	if s.State != t.status.State {
 		e.log.Debug("task moves", "task", t.task.ID, "from", t.status.State, "to", s.State, "error", s.Err)
 	}
-	t.status = s
-	e.cfg.Report(t.task.ID, s)
+	if t.status = s; t.pod != nil {
+		t.pod.changed = true
+	} else {
+		e.cfg.Report(t.task.ID, s)
+	}
 	return true
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/docker/docker/api/types/mount"
 
 	"shoal/api/assignment"
+	"shoal/api/runspec"
 	"shoal/internal/apierr"
 	"shoal/internal/tasktemplate"
 	"shoal/worker/engine"
@@ -91,7 +93,7 @@ func references(t assignment.Task) (list []fileRef, err error) {
 // hasFiles reports whether a task receives files.
 func hasFiles(t assignment.Task) bool {
 	list, err := references(t)
-	return len(list) > 0 || err != nil
+	return len(list) > 0 || err != nil || hasVolumes(t)
 }
 
 // deliver writes the files of a task and mounts them into its container, each
@@ -106,8 +108,9 @@ func (e *Executor) deliver(o order, s engine.Spec) (engine.Spec, error) {
 	}
 	host := *s.HostConfig
 	refs, host.Mounts = placeArchives(o.task, refs, host.Mounts)
-	files := make([]file.File, len(refs))
 	x := payload{scope: scopeOf(o.task, o.host.node), refs: refs, env: s.Config.Env, value: e.value}
+	refs = slices.DeleteFunc(slices.Clone(refs), func(r fileRef) bool { return runspec.Unmounted(r.target) && !r.archive })
+	files := make([]file.File, len(refs))
 	for i, ref := range refs {
 		if files[i], err = x.file(ref); err != nil {
 			return s, err

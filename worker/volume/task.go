@@ -227,7 +227,8 @@ func (a *Agent) checkWriters(ctx context.Context, p place, v assignment.Volume, 
 	users, err := a.running(ctx, p.EngineName)
 	for _, u := range users {
 		sameSlot := u.Labels[a.cfg.TaskLabel] != "" && slotOf(u.Name) == slotOf(containerName)
-		if u.Name != containerName && (sameSlot || v.Sole && u.Writable[p.EngineName]) {
+		sameTask := u.Name == containerName || u.Labels[a.cfg.TaskLabel] != "" && strings.HasPrefix(u.Name, containerName+"-")
+		if !sameTask && (sameSlot || v.Sole && u.Writable[p.EngineName]) {
 			return apierr.Unavailable("waiting for container %s to stop", u.Name)
 		}
 	}

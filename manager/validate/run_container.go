@@ -1,0 +1,110 @@
+package validate
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/docker/docker/api/types/mount"
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/runspec"
+	"shoal/internal/apierr"
+)
+
+const (
+	maxTaskContainers = 32 // init containers and sidecars together
+	maxEnvVars        = 2000
+	maxEnvBytes       = 128<<10 - 1 // of NAME=VALUE; the kernel's limit
+)
+
+// isPartName reports whether name can identify a container or a volume within a task.
+func isPartName(name string) bool {
+	return regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_-]{0,62}$`).MatchString(name)
+}
+
+// validateTaskParts checks the volumes, variables and further containers of a task.
+func validateTaskParts(r *runspec.Spec, spec *swarm.ServiceSpec) error {
+	main := spec.TaskTemplate.ContainerSpec
+	if len(r.InitContainers)+len(r.Sidecars) > maxTaskContainers {
+		return apierr.RPCInvalid("invalid Run.InitContainers and Run.Sidecars: use at most %d containers", maxTaskContainers)
+	}
+	p, err := newTaskParts(r, main)
+	if err != nil {
+		return err
+	}
+	if err := cmp.Or(p.checkVolumes(), p.checkFeatures("Run", &r.Features, main, r.Tmpfs)); err != nil {
+		return err
+	}
+	names := map[string]bool{}
+	for i, c := range slices.Concat(r.InitContainers, r.Sidecars) {
+		field, init := fmt.Sprintf("Run.InitContainers[%d]", i), i < len(r.InitContainers)
+		if !init {
+			field = fmt.Sprintf("Run.Sidecars[%d]", i-len(r.InitContainers))
+		}
+		if !isPartName(c.Name) || names[c.Name] {
+			return apierr.RPCInvalid("invalid %s.Name %q: use a unique name of up to 63 letters, digits, '-' and '_'", field, shortened(c.Name))
+		}
+		names[c.Name] = true
+		if err := validateFurtherContainer(spec, &c, init); err != nil {
+			return fmt.Errorf("%w (in %s, container %s)", err, field, c.Name)
+		}
+		if err := p.checkFeatures(field, &c.Features, &c.Spec, c.Tmpfs); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// validateFurtherContainer checks an init container or a sidecar like a main container.
+func validateFurtherContainer(service *swarm.ServiceSpec, c *runspec.Container, init bool) error {
+	own, run := c.Spec, c.Options()
+	own.Isolation = cmp.Or(own.Isolation, "default")
+	switch {
+	case len(own.Secrets)+len(own.Configs) > 0:
+		return apierr.RPCInvalid("Spec cannot have Secrets or Configs: add them to the service, and refer to them in Env or in a volume")
+	case slices.ContainsFunc(own.Mounts, func(m mount.Mount) bool { return m.Type != mount.TypeTmpfs || runspec.Unmounted(m.Target) }):
+		return apierr.RPCInvalid("Spec.Mounts can have only tmpfs mounts: add others to the service and to Run.Volumes, and use Mounts")
+	case own.Hostname != "" || len(own.Hosts) > 0 || own.DNSConfig != nil:
+		return apierr.RPCInvalid("Spec cannot have Hostname, Hosts or DNSConfig: set them on the service, whose network identity it shares")
+	case init && len(c.PostStart)+len(c.PreStop) > 0:
+		return apierr.RPCInvalid("an init container cannot have PostStart or PreStop: add the commands to its own")
+	}
+	for key := range own.Sysctls {
+		if !init && strings.HasPrefix(key, "net.") {
+			return apierr.RPCInvalid("a sidecar cannot set the sysctl %s: set it on the service, whose network namespace it shares", key)
+		}
+	}
+	spec := &swarm.ServiceSpec{Annotations: service.Annotations, TaskTemplate: swarm.TaskSpec{ContainerSpec: &own}}
+	resources := &swarm.ResourceRequirements{Limits: c.Limits}
+	return cmp.Or(
+		validateContainer(spec), validateResources(resources), validateImageRun(run), validateNamespaces(run, &own),
+		validateSecurityOpts(run.SecurityOpt, own.Privileges), validateHooks("PostStart", run.PostStart), validateHooks("PreStop", run.PreStop),
+		validateRunMaps(run, &own), validateRunResources(&run.Resources, resources),
+	)
+}
+
+func (p taskParts) checkFeatures(field string, f *runspec.Features, c *swarm.ContainerSpec, tmpfs map[string]string) error {
+	if len(f.Env) > maxEnvVars {
+		return apierr.RPCInvalid("invalid %s.Env: use at most %d variables", field, maxEnvVars)
+	}
+	for i, v := range f.Env {
+		field := fmt.Sprintf("%s.Env[%d]", field, i)
+		switch {
+		case v.Name == "" || strings.Contains(v.Name, "=") || strings.ContainsFunc(v.Name, unicode.IsControl):
+			return apierr.RPCInvalid("invalid %s.Name: use a name without '=' and control characters", field)
+		case strings.ContainsRune(v.Value, 0) || len(v.Name)+len(v.Value) >= maxEnvBytes:
+			return apierr.RPCInvalid("invalid %s.Value of %s: use less than 128 KiB and no NUL byte, or pass it as a file", field, shortened(v.Name))
+		}
+		if err := p.checkSource(field, "Value", runspec.File{Content: v.Value, Secret: v.Secret, Config: v.Config, Field: v.Field}); err != nil {
+			return err
+		}
+	}
+	if user, _, _ := strings.Cut(c.User, ":"); f.NonRoot && (user == "0" || user == "root") {
+		return apierr.RPCInvalid("conflicting options: %s.NonRoot and the user %q; set a numeric user other than 0", field, c.User)
+	}
+	return p.checkMounts(field, f.Mounts, c, tmpfs)
+}
