@@ -62,7 +62,11 @@ func (e *Executor) probeContainer(ctx context.Context, t *task, name string, c *
 		p.stop()
 		p.pid = 0
 	}
-	return p.Status()
+	status := p.Status()
+	if !running(c) && !t.parted { // it exited first, which its exit code explains better
+		status.Failure = ""
+	}
+	return status
 }
 
 // stopProbes stops the probes of all containers of the task.
@@ -75,8 +79,8 @@ func (t *task) stopProbes() {
 func (e *Executor) startProber(ctx context.Context, t *task, c *engine.Container, probes *runspec.Probes) *prober {
 	taskID, containerID := t.task.ID, c.ID
 	namespace := probe.NewNamespace(c.PID, probeAddr(t.task, t.container))
-	exec := func(ctx context.Context, command []string) (int, error) {
-		out, err := e.cfg.Engine.Exec(ctx, containerID, container.ExecOptions{Cmd: command})
+	exec := func(ctx context.Context, command, env []string) (int, error) {
+		out, err := e.cfg.Engine.Exec(ctx, containerID, container.ExecOptions{Cmd: command, Env: env})
 		return out.ExitCode, err
 	}
 	paused := func(ctx context.Context) bool {
@@ -86,7 +90,7 @@ func (e *Executor) startProber(ctx context.Context, t *task, c *engine.Container
 		return err == nil && c.Paused
 	}
 	cfg := probe.Config{
-		Probes: *probes, Checker: probe.Container{Network: namespace, Exec: exec},
+		Probes: *probes, Checker: probe.Container{Network: namespace, PID: c.PID, Exec: exec},
 		StartedAt: time.Now(), Paused: paused, OnChange: func() { e.inbox.touch(taskID) },
 	}
 	if t.status.State == taskstate.Running {

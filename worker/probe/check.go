@@ -2,6 +2,7 @@ package probe
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -23,8 +24,9 @@ type Network interface {
 // Container is the Checker of a running container.
 type Container struct {
 	Network Network
-	// Exec runs a command in the container and returns its exit code.
-	Exec func(ctx context.Context, command []string) (int, error)
+	PID     int // of its main process
+	// Exec runs a command in the container, with further variables, and returns its exit code.
+	Exec func(ctx context.Context, command, env []string) (int, error)
 }
 
 // Check implements Checker.
@@ -46,9 +48,13 @@ func (c Container) Check(ctx context.Context, p *runspec.Probe) error {
 }
 
 func (c Container) checkExec(ctx context.Context, command []string) error {
-	code, err := c.Exec(ctx, command)
+	marker := "SHOAL_PROBE=" + rand.Text()
+	code, err := c.Exec(ctx, command, []string{marker})
 	switch {
 	case err != nil:
+		if ctx.Err() != nil {
+			killMarked(c.PID, marker)
+		}
 		return err
 	case code == 0:
 		return nil

@@ -101,6 +101,7 @@ func (s *serviceFlags) addRun() {
 	s.addRunMemory()
 	s.addRunBlkio()
 	s.addRunDevices()
+	s.addProbes()
 }
 
 func (s *serviceFlags) addRunImage() {

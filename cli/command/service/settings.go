@@ -16,6 +16,7 @@ type settingFlags struct {
 	dependsOn  pair
 	schedule   scheduleValue
 	scheduling schedulingFlags
+	endpoints  pair
 
 	flags []*command.Flag // all of the above
 }
@@ -26,6 +27,8 @@ func (s *serviceFlags) addSettings() {
 	s.AddRebalance(&s.settings.rebalance, "cluster setting")
 	s.pairFlag(&s.settings.dependsOn, "depends-on", "", "Startup dependencies", validateDependency).
 		Wants("SERVICE, SERVICE:healthy or SERVICE:completed")
+	s.pairFlag(&s.settings.endpoints, "endpoint", "", `Named endpoints, such as "web,port=80:8080"`, validateEndpoint).
+		Wants("NAME, then port=[NAME:]PORT[:TARGET][/udp],namespace=,headless,publish-not-ready")
 	s.Add(&s.settings.schedule, "schedule", "schedule", `Schedule and options of a job, such as "0 2 * * *; tz=Europe/Berlin; retries=3"; "none" removes them`)
 	s.addScheduling()
 	s.settings.flags = s.List[first:]
@@ -38,6 +41,9 @@ func (s *serviceFlags) applySettings(old api.Settings, name string) (changed api
 	changed.Rebalance = command.RebalanceSetting(s.Flags, s.settings.rebalance)
 	changed.Job = s.settings.schedule.policy
 	if changed.Scheduling, err = s.settings.scheduling.apply(old.Scheduling, name); err != nil {
+		return changed, err
+	}
+	if changed.Endpoints, err = s.settings.changedEndpoints(old.Endpoints); err != nil {
 		return changed, err
 	}
 	changed.DependsOn, err = s.settings.dependencies(old.DependsOn)

@@ -1,0 +1,29 @@
+package dispatcher
+
+import (
+	"testing"
+
+	"shoal/api/runspec"
+	"shoal/internal/taskstate"
+	"shoal/raftstore/state"
+	"shoal/raftstore/state/statetest"
+)
+
+func TestEndpointHasIdentityFromAssignmentAndServesWhileReady(t *testing.T) {
+	s, r := statetest.Service("db", 2)
+	r.Run = &runspec.Spec{Identity: "db"}
+	v := statetest.View(s, r, statetest.Node("n1"))
+	for _, tc := range []struct {
+		status  taskstate.Status
+		serving bool
+	}{
+		{taskstate.Status{State: taskstate.Assigned}, false},
+		{taskstate.Status{State: taskstate.Running}, true},
+		{taskstate.Status{State: taskstate.Running, NotReady: "status 503"}, false},
+	} {
+		e, _, ok := taskEndpoint(v, statetest.Task("t1", "db", 2, "n1", func(t *state.Task) { t.Status = tc.status }))
+		if !ok || e.Hostname != "db-1" || !e.Identity || e.Serving != tc.serving {
+			t.Errorf("%+v: endpoint %+v (%v), want db-1 with serving %v", tc.status, e, ok, tc.serving)
+		}
+	}
+}

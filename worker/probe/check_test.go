@@ -1,0 +1,153 @@
+package probe
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"os"
+	"os/exec"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"shoal/api/runspec"
+)
+
+// loopback returns a container whose address is 127.0.0.1 in the namespace of the test.
+func loopback(t *testing.T) Container {
+	namespace := NewNamespace(os.Getpid(), netip.MustParseAddr("127.0.0.1"))
+	t.Cleanup(namespace.Close)
+	return Container{Network: namespace, PID: os.Getpid()}
+}
+
+func portOfListener(l net.Listener) uint16 { return l.Addr().(*net.TCPAddr).AddrPort().Port() }
+
+func wantResult(t *testing.T, c Container, p runspec.Probe, want string) {
+	t.Helper()
+	err := c.Check(t.Context(), &p)
+	failure, _ := errors.AsType[Failure](err)
+	if string(failure) != want || (err == nil) != (want == "") {
+		t.Errorf("%+v %+v: error %v, want failure %q", p.HTTP, p.GRPC, err, want)
+	}
+}
+
+func TestHTTP(t *testing.T) {
+	var foreignRequests atomic.Int32
+	foreign := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { foreignRequests.Add(1) }))
+	defer foreign.Close()
+	mux := http.NewServeMux()
+	mux.HandleFunc("/{$}", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusEarlyHints) })
+	mux.HandleFunc("/sick", func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "password", http.StatusServiceUnavailable) })
+	mux.HandleFunc("/headers", func(w http.ResponseWriter, r *http.Request) {
+		if r.Host != "shop" || r.Header.Get("X-Probe") != "1" || r.FormValue("q") != "2" || r.UserAgent() != userAgent {
+			w.WriteHeader(http.StatusBadRequest)
+		}
+	})
+	mux.HandleFunc("/endless", func(w http.ResponseWriter, _ *http.Request) {
+		for err := error(nil); err == nil; {
+			_, err = w.Write(make([]byte, 4096))
+		}
+	})
+	mux.HandleFunc("/garbage", func(w http.ResponseWriter, _ *http.Request) {
+		conn, _, _ := http.NewResponseController(w).Hijack()
+		defer conn.Close()
+		fmt.Fprint(conn, "password\r\n\r\n")
+	})
+	mux.Handle("/local", http.RedirectHandler("/sick", http.StatusFound))
+	mux.Handle("/loop", http.RedirectHandler("/loop", http.StatusFound))
+	mux.Handle("/away", http.RedirectHandler(fmt.Sprintf("http://localhost:%d/", portOfListener(foreign.Listener)), http.StatusFound))
+	plain, secure := httptest.NewServer(mux), httptest.NewTLSServer(mux)
+	defer plain.Close()
+	defer secure.Close()
+	c := loopback(t)
+	headers := []runspec.Header{{Name: "host", Value: "shop"}, {Name: "X-Probe", Value: "1"}}
+	for path, want := range map[string]string{
+		"": "", "headers?q=2": "", "/endless": "", "/away": "",
+		"/sick": "status 503", "/local": "status 503", "/loop": "too many redirects", "/garbage": "invalid response",
+	} {
+		for _, server := range []*httptest.Server{plain, secure} {
+			wantResult(t, c, runspec.Probe{HTTP: &runspec.HTTPProbe{Port: portOfListener(server.Listener), Path: path, TLS: server == secure, Headers: headers}}, want)
+		}
+	}
+	wantResult(t, c, runspec.Probe{HTTP: &runspec.HTTPProbe{Port: portOfListener(plain.Listener), TLS: true}}, "the server does not use TLS")
+	if foreignRequests.Load() > 0 {
+		t.Error("a redirect to another host was followed")
+	}
+}
+
+func TestTCPAndTimeouts(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0") // never responds
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, port := loopback(t), portOfListener(l)
+	wantResult(t, c, runspec.Probe{TCP: &runspec.TCPProbe{Port: port}}, "")
+	for _, p := range []runspec.Probe{{HTTP: &runspec.HTTPProbe{Port: port}}, {HTTP: &runspec.HTTPProbe{Port: port, TLS: true}}, {GRPC: &runspec.GRPCProbe{Port: port}}} {
+		p.Timeout = 20 * time.Millisecond
+		if err := New(Config{Checker: c}).check(t.Context(), &p); !errors.Is(err, Failure("timed out after 20ms")) {
+			t.Errorf("%+v: %v, want a timeout", p, err)
+		}
+	}
+	l.Close()
+	wantResult(t, c, runspec.Probe{TCP: &runspec.TCPProbe{Port: port}}, "connection refused")
+}
+
+func TestGRPC(t *testing.T) {
+	// Requests and responses are written out, so that they do not depend on the encoder under test.
+	responses := map[string]struct{ message, status string }{
+		"\x00\x00\x00\x00\x02\x0a\x00":   {"\x00\x00\x00\x00\x02\x08\x01", "0"},
+		"\x00\x00\x00\x00\x04\x0a\x02db": {"\x00\x00\x00\x00\x02\x08\x02", "0"},
+		"\x00\x00\x00\x00\x03\x0a\x01u":  {"\x00\x00\x00\x00\x00", "0"},
+		"\x00\x00\x00\x00\x03\x0a\x01x":  {"", "5"},
+	}
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		request, _ := io.ReadAll(r.Body)
+		switch response, ok := responses[string(request)]; {
+		case !ok || r.URL.Path != "/grpc.health.v1.Health/Check" || r.ProtoMajor != 2:
+			http.NotFound(w, r)
+		case response.message == "":
+			w.Header().Set("Grpc-Status", response.status)
+		default:
+			w.Header().Set("Trailer", "Grpc-Status")
+			io.WriteString(w, response.message)
+			w.Header().Set("Grpc-Status", response.status)
+		}
+	}))
+	server.Config.Protocols = new(http.Protocols)
+	server.Config.Protocols.SetUnencryptedHTTP2(true)
+	server.Start()
+	defer server.Close()
+	for service, want := range map[string]string{"": "", "db": "NOT_SERVING", "u": "UNKNOWN", "x": "unknown service", "web": "not a gRPC response (HTTP status 404)"} {
+		wantResult(t, loopback(t), runspec.Probe{GRPC: &runspec.GRPCProbe{Port: portOfListener(server.Listener), Service: service}}, want)
+	}
+}
+
+func TestCommandIsKilledAfterTimeout(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var cmd *exec.Cmd
+	c := loopback(t)
+	c.Exec = func(ctx context.Context, command, env []string) (int, error) {
+		cmd = exec.Command(command[0], command[1:]...)
+		cmd.Env, cmd.Stderr = env, new(bytes.Buffer) // Wait also waits for children that hold the pipe
+		out, _ := cmd.StdoutPipe()
+		if err := cmd.Start(); err != nil {
+			t.Fatal(err)
+		}
+		out.Read(make([]byte, 1))
+		cancel()
+		return 0, ctx.Err()
+	}
+	if err := c.Check(ctx, &runspec.Probe{Exec: []string{"/bin/sh", "-c", "(echo; exec /bin/sleep 30) & wait"}}); err == nil {
+		t.Error("the check succeeded")
+	}
+	if err := cmd.Wait(); err == nil || err.Error() != "signal: killed" {
+		t.Errorf("the command ended with %v, want it killed", err)
+	}
+}
