@@ -10,6 +10,7 @@ import (
 	"shoal/internal/taskstate"
 	"shoal/manager/orchestrator"
 	"shoal/manager/orchestrator/disruption"
+	"shoal/manager/orchestrator/update"
 	"shoal/manager/query"
 	"shoal/manager/scheduler"
 	"shoal/raftstore/state"
@@ -134,6 +135,9 @@ func explainPolicy(v *state.View, s *state.Service, calm bool, why *finding) {
 		return
 	}
 	why.Evidence = append(why.Evidence, fmt.Sprintf("disruption budget: %v; %d more may stop", status, status.Allowed()))
+	if update.Active(s) && !status.AllowsUpdate() {
+		why.Evidence = append(why.Evidence, "the update stops no available task until the disruption budget allows it")
+	}
 	for n := range v.Nodes() {
 		for _, b := range blockedOn(v, n, s) {
 			if !calm {

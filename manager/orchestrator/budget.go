@@ -3,6 +3,7 @@ package orchestrator
 import (
 	"slices"
 
+	"shoal/internal/taskstate"
 	"shoal/manager/orchestrator/disruption"
 	"shoal/raftstore/state"
 )
@@ -55,6 +56,31 @@ func (p *planner) stalled(slots []*slot) bool {
 	if p.identity && !slices.ContainsFunc(slots, p.available) {
 		return true
 	}
-	return p.disruption != nil && !p.disruption.AllowsUpdate() &&
-		slices.ContainsFunc(slots, func(s *slot) bool { return s.idle() && p.available(s) })
+	return p.exhausted() && slices.ContainsFunc(slots, func(s *slot) bool { return s.idle() && p.available(s) })
+}
+
+// exhausted reports whether the budget keeps the update from stopping available tasks.
+func (p *planner) exhausted() bool { return p.disruption != nil && !p.disruption.AllowsUpdate() }
+
+// mustWait reports whether a replacement for the slot would only wait for the budget.
+func (p *planner) mustWait(s *slot) bool {
+	return p.exhausted() && !p.updatesStartFirst() && p.available(s)
+}
+
+// releaseRoom removes the replacements that wait for the budget while an unavailable slot
+// finds no node, because they may hold the very room that it needs. The update creates them again.
+func (p *planner) releaseRoom(slots []*slot) {
+	unplaced := func(t *state.Task) bool {
+		return wanted(t) && t.Status.State == taskstate.Pending && t.Status.Err != ""
+	}
+	if !p.exhausted() || !slices.ContainsFunc(slots, func(s *slot) bool { return !p.available(s) && slices.ContainsFunc(s.tasks, unplaced) }) {
+		return
+	}
+	for _, s := range slots {
+		for _, t := range slices.Clone(s.tasks) {
+			if t.Desired == taskstate.Ready && t.Status.State >= taskstate.Assigned && p.mustWait(s) && !p.full() {
+				p.desire(s, t, taskstate.Remove)
+			}
+		}
+	}
 }

@@ -211,6 +211,7 @@ func (p *planner) remove(slots []*slot) {
 func (p *planner) update(slots []*slot) {
 	seen := make([]update.Slot, len(slots))
 	stalled := p.stalled(slots)
+	p.releaseRoom(slots)
 	for i, s := range slots {
 		seen[i] = update.Slot{Made: p.madeByUpdate(s), Idle: s.idle(), Urgent: stalled && !p.available(s)}
 		seen[i].Dirty = len(seen[i].Made) == 0 && !s.closed && p.slotDirty(s) && !p.view.Partitioned(p.svc, s.number)
@@ -226,7 +227,9 @@ func (p *planner) update(slots []*slot) {
 		if p.full() {
 			break
 		}
-		p.renew(slots[i])
+		if !p.mustWait(slots[i]) {
+			p.renew(slots[i])
+		}
 	}
 	if !step.Due.IsZero() {
 		p.wake(step.Due)

@@ -80,7 +80,7 @@ func taskMatters(v *state.View, e state.Event) bool {
 		if after.Moves != "" && before.Status.Err != after.Status.Err {
 			return true // it may be that the better place is none
 		}
-		if binding.AwaitsRelease(after) {
+		if binding.AwaitsRelease(after) || after.Status.State == taskstate.Pending && hasBudget(v.Service(after.ServiceID)) {
 			return true
 		}
 		// Without an address, it may be that its predecessor has to give its up.
@@ -95,6 +95,10 @@ func taskMatters(v *state.View, e state.Event) bool {
 	s := v.Service(after.ServiceID)
 	return s != nil && (s.Scheduling != nil || s.UpdateStatus != nil && s.UpdateStatus.CompletedAt == nil ||
 		update.Config(s).Order == swarm.UpdateOrderStartFirst || after.Moves != "" || giving(v, after))
+}
+
+func hasBudget(s *state.Service) bool {
+	return s != nil && s.Scheduling != nil && s.Scheduling.Disruption != nil
 }
 
 // giving reports whether another task of the slot is on a node that is drained

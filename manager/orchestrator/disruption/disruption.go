@@ -33,7 +33,7 @@ func (s Status) AllowsUpdate() bool { return s.Allowed() > 0 || s.Available >= s
 func (s Status) Zero() bool { return s.Budget.Required(s.Expected) >= s.Expected }
 
 func (s Status) String() string {
-	return fmt.Sprintf("%v requires %d available tasks, and %d of %d are available", s.Budget, s.Budget.Required(s.Expected), s.Available, s.Expected)
+	return fmt.Sprintf("%d of %d tasks are available, and %v requires %d", s.Available, s.Expected, s.Budget, s.Budget.Required(s.Expected))
 }
 
 // Available reports whether t is ready, and nothing has decided to stop it.

@@ -1,0 +1,97 @@
+//go:build docker
+
+package integration
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/internal/tiertest"
+)
+
+// An ordered service with a volume for each replica goes through a partitioned update, a
+// blocked drain and a drain with its data, all from the command line.
+func TestStatefulServiceOnRealHosts(t *testing.T) {
+	tiertest.FullOnly(t)
+	s := formSite(t, 3, 1)
+	via := s.Host(1)
+	run := func(line string) string { return shoal(t, via, strings.Fields(line)...) }
+	bySlot := func() map[int]swarm.Task {
+		tasks := map[int]swarm.Task{}
+		for _, task := range s.converged(t, via, "db", 2) {
+			tasks[task.Slot] = task
+		}
+		return tasks
+	}
+	run("volume create --per replica data")
+	s.createService(t, "db", "--replicas 2 --identity db --order ordered --affinity apart=self --disruption min_available=2 "+
+		"--update-monitor 1s --mount source=data,target=/data")
+	before := bySlot()
+	if before[1].NodeID == before[2].NodeID || before[2].CreatedAt.Before(before[1].UpdatedAt) {
+		t.Errorf("the replicas share a node or started together: %+v", before)
+	}
+	mentions(t, run("volume inspect data.0"), `"db.1"`)
+
+	run("service update --quiet --no-resolve-image --wait-timeout 1m --env-add VERSION=2 --update-partition 1 db")
+	if after := bySlot(); after[1].ID != before[1].ID || after[2].ID == before[2].ID {
+		t.Errorf("partition 1 did not update only ordinal 1: %+v", after)
+	}
+	mentions(t, run("service inspect --pretty db"), "Partition:\t1", "apart=db", "min_available=2")
+
+	node := before[1].NodeID
+	drained := onHost(t, via, "%s -H unix://%s node drain %s 2>&1", program(t, "SHOAL_BIN", "shoal"), via.ShoalSocket(), node)
+	mentions(t, drained, "the disruption budget of service db keeps tasks")
+	mentions(t, run("why db"), "--disruption max_unavailable=1 db")
+	if bySlot()[1].ID != before[1].ID {
+		t.Error("the drain stopped a task in spite of the budget")
+	}
+	run("node activate " + node)
+	run("service update --detach --no-resolve-image --disruption max_unavailable=1 db")
+	run("node drain --with-data --wait-timeout 1m " + node)
+	after := bySlot()
+	if after[1].NodeID == node || after[1].NodeID == after[2].NodeID || len(after[1].Spec.ContainerSpec.Env) > 0 {
+		t.Errorf("ordinal 0 should be on the third node at its old revision: %+v", after)
+	}
+}
+
+func TestTaintsAndAffinityOnRealHosts(t *testing.T) {
+	tiertest.FullOnly(t)
+	s := formSite(t, 2, 1)
+	via, other := s.Host(1), s.Host(2)
+	runsOn := func(service string, here, there int) {
+		t.Helper()
+		waitFor(t, "the placement of "+service, func() (string, bool) {
+			a, errA := s.running(t, service, via)
+			b, errB := s.running(t, service, other)
+			return fmt.Sprint(a, b, errA, errB), errA == nil && errB == nil && len(a) == here && len(b) == there
+		})
+	}
+	s.createService(t, "web", "--replicas 2")
+	runsOn("web", 1, 1)
+	shoal(t, via, "node", "taint", other.Name, "gpu=a100:NoExecute")
+	docker(t, via, "node", "update", "--label-add", "gpus=2", other.Name)
+	mentions(t, shoal(t, via, "node", "taint", other.Name), "gpu=a100:no-execute")
+	mentions(t, shoal(t, via, "node", "inspect", "--pretty", other.Name), "Taints:\n  gpu=a100:no-execute")
+	runsOn("web", 2, 0)
+
+	s.createService(t, "helper", "--tolerate gpu --affinity near=train")
+	s.createService(t, "train", "--tolerate gpu --constraint node.labels.gpus>=1")
+	s.createService(t, "agent", "--mode global")
+	runsOn("train", 0, 1)
+	runsOn("helper", 0, 1)
+	runsOn("agent", 1, 0)
+	shoal(t, via, "node", "taint", other.Name, "gpu-")
+	runsOn("agent", 1, 1)
+}
+
+func mentions(t *testing.T, output string, want ...string) {
+	t.Helper()
+	for _, text := range want {
+		if !strings.Contains(output, text) {
+			t.Errorf("missing %q in:\n%s", text, output)
+		}
+	}
+}
