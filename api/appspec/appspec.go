@@ -135,6 +135,8 @@ type Details struct {
 type Lookup struct {
 	Secrets map[string][]byte `json:",omitempty"`
 	Configs map[string][]byte `json:",omitempty"`
+	// Manifests are those that may define a Kubernetes Secret or ConfigMap. Later ones take precedence.
+	Manifests []string `json:",omitempty"`
 	// Sensitive are the strings to hide, of all stored revisions.
 	Sensitive []string `json:",omitempty"`
 }

@@ -23,6 +23,8 @@ import (
 	helmchart "helm.sh/helm/v4/pkg/chart/v2"
 	"helm.sh/helm/v4/pkg/chart/v2/loader"
 	"helm.sh/helm/v4/pkg/ignore"
+
+	"shoal/cli/internal/localfile"
 )
 
 // Limits on a chart, including the subcharts in it.
@@ -145,7 +147,7 @@ func (r *fileReader) readDirectory(dir string) error {
 	if info, err := root.Stat(ignore.HelmIgnore); err == nil && info.Mode().IsRegular() {
 		data, err := root.ReadFile(ignore.HelmIgnore)
 		if err == nil {
-			rules, err = ignore.Parse(bytes.NewReader(toUTF8(data)))
+			rules, err = ignore.Parse(bytes.NewReader(localfile.ToUTF8(data)))
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", ignore.HelmIgnore, err)
@@ -212,12 +214,12 @@ func (r *fileReader) add(f *archive.BufferedFile) error {
 		}
 		return nil
 	case name == valuesFile:
-		f.Data = toUTF8(f.Data)
+		f.Data = localfile.ToUTF8(f.Data)
 		if _, err := parseValues(f.Name, f.Data); err != nil {
 			return err
 		}
 	case name == chartFile, name == schemaFile, strings.HasPrefix(name, "templates/"):
-		f.Data = toUTF8(f.Data)
+		f.Data = localfile.ToUTF8(f.Data)
 	}
 	r.files = append(r.files, f)
 	return nil

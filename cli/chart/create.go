@@ -16,6 +16,7 @@ import (
 	"helm.sh/helm/v4/pkg/chart/loader/archive"
 
 	"shoal/cli/chart/internal/convert"
+	"shoal/cli/internal/localfile"
 )
 
 //go:embed starter
@@ -84,7 +85,7 @@ func convertCompose(name string) (map[string][]byte, []string, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	return convert.Compose(name, string(toUTF8(text)), func(name, value string) bool {
+	return convert.Compose(name, string(localfile.ToUTF8(text)), func(name, value string) bool {
 		var found sensitive
 		found.addText(name + "=" + value)
 		return looksSecret(name) || len(found) > 0

@@ -22,6 +22,7 @@ type lookups struct {
 	current *assemble.Chart
 	// names are the cluster names from an earlier pass, and answered are those that this pass used.
 	names, answered map[assemble.Ref]string
+	manifests       map[string]map[string]map[string][]byte // the keys of stored objects, by kind and name
 }
 
 // The engine does not tell a function which template calls it. It runs templates in
@@ -54,7 +55,14 @@ func (l *lookups) enter(basePath string) string {
 
 func (l *lookups) lookup(apiVersion, kind, namespace, name string) values {
 	section := map[string]string{"Secret": assemble.Secrets, "ConfigMap": assemble.Configs}[kind]
-	if apiVersion != "v1" || section == "" || namespace != l.release || name == "" {
+	if apiVersion != "v1" || section == "" || name == "" {
+		return values{}
+	}
+	// A release is one namespace, whatever its objects say.
+	if object := l.object(kind, name); object != nil {
+		return object
+	}
+	if namespace != l.release {
 		return values{}
 	}
 	ref := assemble.Ref{Chart: l.current, Section: section, Name: name}

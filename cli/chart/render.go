@@ -21,6 +21,7 @@ import (
 
 	"shoal/api/appspec"
 	"shoal/cli/chart/internal/assemble"
+	"shoal/cli/kube"
 )
 
 // maxRenderedBytes limits the output of all templates.
@@ -41,12 +42,18 @@ type RenderOptions struct {
 	Lookup   appspec.Lookup
 
 	SkipSchemaValidation bool
+
+	// IgnoreKinds and Cluster apply to Kubernetes manifests; see [kube.Options].
+	IgnoreKinds []string
+	Cluster     func() (*kube.Cluster, error)
 }
 
 // Rendered is a rendered chart.
 type Rendered struct {
 	Content  appspec.Content
 	Warnings []string
+	// Locate, unless it is nil, adds templates and objects to a manager's message.
+	Locate func(message string) string
 
 	templates []assemble.Template
 }
@@ -108,9 +115,7 @@ func (r *renderer) prepare() error {
 	if r.chart, err = clone(r.source.helm); err != nil {
 		return err
 	}
-	if err := checkDependencies(r.chart, nil); err != nil {
-		return err
-	}
+	missing := checkDependencies(r.chart, nil)
 	if r.supplied, err = reuseValues(r.chart, given, r.RenderOptions); err != nil {
 		return err
 	}
@@ -119,6 +124,9 @@ func (r *renderer) prepare() error {
 	}
 	if err := chartutil.ProcessDependencies(r.chart, r.supplied); err != nil {
 		return subchartValuesError(err)
+	}
+	if missing != nil && checkDependencies(r.chart, nil) != nil { // a disabled dependency is not needed
+		return missing
 	}
 	if r.root, err = instances(r.chart, nil); err != nil {
 		return err
@@ -147,7 +155,7 @@ func subchartValuesError(err error) error {
 // render runs the templates, and runs them again if their output shows that a lookup
 // meant an object with another name.
 func (r *renderer) render(ctx context.Context) error {
-	l := &lookups{release: r.Release, stored: r.Lookup, charts: map[string]*assemble.Chart{}, current: r.root}
+	l := &lookups{release: r.Release, stored: r.Lookup, charts: map[string]*assemble.Chart{}, current: r.root, manifests: map[string]map[string]map[string][]byte{}}
 	for _, c := range r.root.All() {
 		l.charts[c.Path] = c
 	}
@@ -160,6 +168,9 @@ func (r *renderer) render(ctx context.Context) error {
 		}
 		if r.chart.Metadata.Type == libraryType || r.missing != nil && len(*r.missing) > 0 {
 			return nil
+		}
+		if r.rendersManifests() {
+			return r.translate()
 		}
 		result, err := assemble.Stack(ctx, r.Release, r.root)
 		r.sensitive.addRendered(result)

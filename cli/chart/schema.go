@@ -17,6 +17,8 @@ import (
 	"golang.org/x/text/language"
 	"golang.org/x/text/message"
 	helmchart "helm.sh/helm/v4/pkg/chart/v2"
+
+	"shoal/cli/internal/localfile"
 )
 
 // checkSchemas validates the values of a chart and its subcharts, and adds those that a schema
@@ -80,7 +82,7 @@ type schemaLoader struct{ chart *helmchart.Chart }
 func (l schemaLoader) Load(location string) (any, error) {
 	var data []byte
 	if u, err := url.Parse(location); err == nil && u.Scheme == "chart" {
-		data = toUTF8(rawFile(l.chart, strings.TrimPrefix(u.Path, "/")))
+		data = localfile.ToUTF8(rawFile(l.chart, strings.TrimPrefix(u.Path, "/")))
 	}
 	if len(data) == 0 {
 		return nil, errors.New("not a file of the chart: copy the schema into the chart, or pass --skip-schema-validation")

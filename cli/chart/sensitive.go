@@ -1,6 +1,7 @@
 package chart
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -11,6 +12,8 @@ import (
 	"unicode/utf8"
 
 	"shoal/api/appspec"
+	"shoal/api/runspec"
+	"shoal/api/stackspec"
 	"shoal/cli/chart/internal/assemble"
 )
 
@@ -98,12 +101,26 @@ func (s *sensitive) addRendered(r *assemble.Result) {
 		services = append(services, hook.Service)
 	}
 	for _, service := range services {
-		for _, variable := range service.TaskTemplate.ContainerSpec.Env {
+		for _, variable := range variables(service) {
 			if _, value, _ := strings.Cut(variable, "="); !strings.HasPrefix(value, "/run/secrets/") && value != "true" && value != "false" {
 				s.addText(strings.ReplaceAll(variable, assemble.Escape("{{"), "{{"))
 			}
 		}
 	}
+}
+
+// variables returns the NAME=VALUE entries of all containers of a service.
+func variables(s stackspec.Service) []string {
+	run := cmp.Or(s.Run, &runspec.Spec{})
+	main := runspec.NewContainer("", *s.TaskTemplate.ContainerSpec, nil, run)
+	var all []string
+	for _, c := range slices.Concat([]runspec.Container{main}, run.InitContainers, run.Sidecars) {
+		all = append(all, c.Spec.Env...)
+		for _, v := range c.Env {
+			all = append(all, v.Name+"="+v.Value)
+		}
+	}
+	return all
 }
 
 func (s *sensitive) sorted() []string { return slices.Compact(slices.Sorted(slices.Values(*s))) }

@@ -1,26 +1,13 @@
 package chart
 
 import (
-	"bytes"
 	"context"
 	"log/slog"
 	"os"
 	"slices"
 	"strings"
 	"sync"
-
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 )
-
-// toUTF8 converts text from a Windows editor: UTF-16, a byte order mark, and CRLF.
-func toUTF8(data []byte) []byte {
-	if decoded, _, err := transform.Bytes(unicode.BOMOverride(encoding.Nop.NewDecoder()), data); err == nil {
-		data = decoded
-	}
-	return bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n"))
-}
 
 var logMutex sync.Mutex //nolint:gochecknoglobals // guards the default logger, which is global
 

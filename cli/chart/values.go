@@ -21,6 +21,7 @@ import (
 	kubeyaml "k8s.io/apimachinery/pkg/util/yaml"
 
 	"shoal/cli/chart/internal/yamlnode"
+	"shoal/cli/internal/localfile"
 )
 
 // maxValuesBytes limits a values file and a file of --set-file.
@@ -51,7 +52,7 @@ func (f ValueFlags) merge(stdin io.Reader) (values, error) {
 		if err != nil {
 			return nil, fmt.Errorf("--values: %w", err)
 		}
-		parsed, err := parseValues(name, toUTF8(data))
+		parsed, err := parseValues(name, localfile.ToUTF8(data))
 		if err != nil {
 			return nil, err
 		}

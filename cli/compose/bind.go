@@ -19,7 +19,7 @@ import (
 
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
-	"shoal/cli/compose/internal/localfile"
+	"shoal/cli/internal/localfile"
 )
 
 // maxShipped bounds the archives of a stack, which share one request with the rest of it.

@@ -28,6 +28,8 @@ type Options struct {
 	// None: COMPOSE_FILE, else compose.yaml and its kin in Dir or above it.
 	Files []string
 	Stdin io.Reader
+	// Streams is the content of pipes and of "-", if the caller has already read them.
+	Streams map[string][]byte
 	// Stack is the name of the stack; "": what the files call it.
 	Stack string
 	// Dir is where relative paths start, and where files are looked for if none is

@@ -2,9 +2,7 @@ package compose
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -16,7 +14,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"shoal/cli/compose/internal/envfile"
-	"shoal/cli/compose/internal/localfile"
+	"shoal/cli/internal/localfile"
 )
 
 // maxFile bounds each file that is read: large stacks have 100 KiB.
@@ -134,42 +132,26 @@ func first(dir string, names []string) string {
 }
 
 func (o Options) directory(main string) (string, error) {
-	if main == "-" || isPipe(main) || o.Dir != "" && len(o.Files) > 0 {
+	if localfile.IsStream(main) || o.Dir != "" && len(o.Files) > 0 {
 		return filepath.Abs(o.Dir)
 	}
 	return filepath.Abs(filepath.Dir(main))
 }
 
-func (o Options) read(name string) (document, error) {
-	if isPipe(name) {
-		f, err := os.Open(name)
-		if err != nil {
-			return document{}, err
-		}
-		defer f.Close()
-		o.Stdin = f
-	} else if name != "-" {
+func (o Options) read(name string) (_ document, err error) {
+	if !localfile.IsStream(name) {
 		return readDocument(name)
-	} else {
-		name = "standard input"
 	}
-	if o.Stdin == nil {
-		return document{}, errors.New("cannot read the compose file: standard input is not available")
-	}
-	content, err := io.ReadAll(io.LimitReader(o.Stdin, maxFile+1))
-	if err == nil && len(content) > maxFile {
+	content, read := o.Streams[name]
+	if !read {
+		content, err = localfile.ReadStream(name, o.Stdin, maxFile)
+	} else if len(content) > maxFile {
 		err = localfile.ErrTooLarge
 	}
-	if err != nil {
+	if name = localfile.DisplayName(name); err != nil {
 		return document{}, fmt.Errorf("%s: %w", name, err)
 	}
 	return document{name: name, path: "-", content: withoutEmptyEnd(content)}, nil
-}
-
-// isPipe reports whether a file is a stream, such as <(command) or /dev/stdin.
-func isPipe(name string) bool {
-	info, err := os.Stat(name)
-	return name == "/dev/stdin" || err == nil && info.Mode()&os.ModeNamedPipe != 0
 }
 
 // withoutEmptyEnd removes a final "---" that only comments follow, which compose-go refuses.

@@ -9,7 +9,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v4"
 
-	"shoal/cli/compose/internal/localfile"
+	"shoal/cli/internal/localfile"
 )
 
 // Rendered are compose documents that exist only in memory, such as those of a chart.

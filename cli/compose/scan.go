@@ -19,7 +19,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"shoal/cli/compose/internal/keytable"
-	"shoal/cli/compose/internal/localfile"
+	"shoal/cli/internal/localfile"
 )
 
 // Bounds of what a file may ask for, included ones counted in: far above what

@@ -10,7 +10,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"shoal/cli/compose/internal/envfile"
-	"shoal/cli/compose/internal/localfile"
+	"shoal/cli/internal/localfile"
 )
 
 // readEnv adds variables from files; those that are set already stay.

@@ -183,7 +183,9 @@ func homes() map[string][]string {
 		"github.com/sirupsen/logrus":          {"cli/compose"}, // to silence compose-go; there is one logger: log/slog
 		"go.yaml.in/yaml":                     {"cli/compose", "cli/format", "cli/chart", "cli/command/cluster"},
 		"helm.sh/helm":                        {"cli/chart"},
-		"k8s.io/apimachinery":                 {"cli/chart"},
+		"k8s.io/apimachinery":                 {"cli/chart", "cli/kube"},
+		"k8s.io/api":                          {"cli/kube"},
+		"sigs.k8s.io/json":                    {"cli/kube"},
 		"github.com/santhosh-tekuri":          {"cli/chart"},
 		"github.com/vishvananda/netlink":      {"overlay"},
 		"github.com/vishvananda/netns":        {"overlay"},

@@ -2,6 +2,7 @@ package release
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"shoal/api/appspec"
@@ -79,6 +80,9 @@ func Lookup(v *state.View, r *state.Release) appspec.Lookup {
 		}
 		for _, c := range stored.Content.Spec.Configs {
 			found.Configs[c.Name] = c.Data
+		}
+		if text := stored.Content.Manifest; strings.Contains(text, "apiVersion") {
+			found.Manifests = append(slices.DeleteFunc(found.Manifests, func(m string) bool { return m == text }), text)
 		}
 	}
 	for _, revision := range r.History {

@@ -8,6 +8,7 @@ import (
 	"shoal/cli/chart"
 	"shoal/cli/chart/source"
 	"shoal/cli/command"
+	"shoal/cli/command/stack"
 )
 
 // defaultRelease is the release name of commands that install nothing.
@@ -25,6 +26,7 @@ func chartTemplateCommand(s *command.Shell) *command.Command {
 		f        = &command.Flags{}
 	)
 	addValueFlags(f, &o.Values)
+	stack.AddIgnoreKindFlag(f, &o.IgnoreKinds)
 	f.Add((*repeated)(&showOnly), "list", "show-only,s", "Print only these templates, such as templates/web.yaml")
 	f.Toggle(&o.Upgrade, "is-upgrade", "Set .Release.IsUpgrade instead of .Release.IsInstall")
 	f.Toggle(&o.SkipSchemaValidation, "skip-schema-validation", "Do not validate the values against values.schema.json")
@@ -78,11 +80,12 @@ func chartLintCommand(s *command.Shell) *command.Command {
 		f      = &command.Flags{}
 	)
 	addValueFlags(f, &o.Values)
+	stack.AddIgnoreKindFlag(f, &o.IgnoreKinds)
 	f.Toggle(&strict, "strict", "Fail on warnings too")
 	f.Toggle(&o.SkipSchemaValidation, "skip-schema-validation", "Do not validate the values against values.schema.json")
 	return &command.Command{
 		Name: "lint", Operands: "[OPTIONS] [PATH...]", Short: "Check charts for problems",
-		Long:  "Checks Chart.yaml, the values, the schema, the templates and the compose files that they render.\nPATH is a directory or an archive, and defaults to the current directory.",
+		Long:  "Checks Chart.yaml, the values, the schema, the templates and the compose files or manifests that they render.\nPATH is a directory or an archive, and defaults to the current directory.",
 		Flags: f, Max: -1,
 		Run: func(ctx context.Context, paths []string) error {
 			if len(paths) == 0 {

@@ -11,14 +11,16 @@ import (
 	"shoal/cli/command"
 	"shoal/cli/command/stack"
 	"shoal/cli/format"
+	"shoal/cli/kube"
 )
 
 // revisionFlags say how a chart becomes the content of a release's next revision.
 type revisionFlags struct {
-	values     chart.ValueFlags
-	source     source.Options
-	images     stack.ImageFlags
-	skipSchema bool
+	values      chart.ValueFlags
+	source      source.Options
+	images      stack.ImageFlags
+	skipSchema  bool
+	ignoreKinds []string
 
 	reuse, reset, resetThenReuse bool
 }
@@ -28,6 +30,7 @@ func (r *revisionFlags) add(f *command.Flags) {
 	addSourceFlags(f, &r.source)
 	addDependencyUpdateFlag(f, &r.source)
 	r.images.Add(f)
+	stack.AddIgnoreKindFlag(f, &r.ignoreKinds)
 	f.Toggle(&r.skipSchema, "skip-schema-validation", "Do not check the values against values.schema.json")
 }
 
@@ -120,7 +123,10 @@ func (d *deployFlags) run(ctx context.Context, s *command.Shell, name, ref strin
 	request.Snapshot = d.snapshot && !request.Install
 	r.warnOfDrift(ctx, next.mask)
 	o := &operation{release: r, flags: &d.operationFlags, mask: next.mask}
-	if err := o.start(ctx, func(ctx context.Context) (appspec.Result, error) { return r.api.DeployRelease(ctx, name, request) }); err != nil {
+	if err := o.start(ctx, func(ctx context.Context) (appspec.Result, error) {
+		result, err := r.api.DeployRelease(ctx, name, request)
+		return result, stack.Located(err, next.locate)
+	}); err != nil {
 		return err
 	}
 	if request.Plan {
@@ -148,6 +154,7 @@ type nextRevision struct {
 	request  appspec.Deploy
 	previous appspec.Content // empty unless the release is upgraded
 	mask     format.Masker
+	locate   func(message string) string // may be nil
 }
 
 // render returns the request that deploys a chart. A preview changes nothing in the cluster.
@@ -178,7 +185,7 @@ func (r *release) render(ctx context.Context, ref string, flags *revisionFlags, 
 		return nil, next.mask.Error(err)
 	}
 	content := &next.request.Content
-	*content = rendered.Content
+	*content, next.locate = rendered.Content, rendered.Locate
 	if next.mask, err = r.masker(ctx, *content); err != nil {
 		return nil, err
 	}
@@ -197,7 +204,8 @@ func (r *release) render(ctx context.Context, ref string, flags *revisionFlags, 
 func (r *release) renderOptions(ctx context.Context, flags *revisionFlags, upgrade bool) (o chart.RenderOptions, err error) {
 	o = chart.RenderOptions{
 		Release: r.Name, Revision: r.NextRevision, Values: flags.values, Stdin: r.shell.In,
-		Reuse: flags.reuseMode(), SkipSchemaValidation: flags.skipSchema,
+		Reuse: flags.reuseMode(), SkipSchemaValidation: flags.skipSchema, IgnoreKinds: flags.ignoreKinds,
+		Cluster: func() (*kube.Cluster, error) { return stack.ClusterValues(ctx, r.api) },
 	}
 	if !r.exists() {
 		return o, nil

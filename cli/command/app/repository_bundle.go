@@ -21,6 +21,7 @@ import (
 	"shoal/cli/chart"
 	"shoal/cli/chart/source"
 	"shoal/cli/command"
+	"shoal/cli/command/stack"
 )
 
 // bundleRepository names loaded images, so that "docker image prune" keeps those of hooks.
@@ -31,11 +32,12 @@ func bundleCommand(s *command.Shell) *command.Command {
 	var (
 		f      = &command.Flags{}
 		o      = source.Options{Out: s.Err}
-		values chart.ValueFlags
+		render chart.RenderOptions
 		output string
 	)
 	f.Text(&output, "output,o", "File to write (required)")
-	addValueFlags(f, &values)
+	addValueFlags(f, &render.Values)
+	stack.AddIgnoreKindFlag(f, &render.IgnoreKinds)
 	addSourceFlags(f, &o)
 	addDependencyUpdateFlag(f, &o)
 	return &command.Command{
@@ -52,7 +54,7 @@ func bundleCommand(s *command.Shell) *command.Command {
 				return err
 			}
 			defer located.Close()
-			images, err := renderImages(ctx, s, located.Path, values)
+			images, err := renderImages(ctx, s, located.Path, render)
 			if err != nil {
 				return err
 			}
@@ -62,14 +64,14 @@ func bundleCommand(s *command.Shell) *command.Command {
 }
 
 // renderImages returns the images that an install or an upgrade with these values would run.
-func renderImages(ctx context.Context, s *command.Shell, path string, values chart.ValueFlags) (images []source.Image, err error) {
+func renderImages(ctx context.Context, s *command.Shell, path string, given chart.RenderOptions) (images []source.Image, err error) {
 	var stdin bytes.Buffer
 	for _, o := range []chart.RenderOptions{{Revision: 1, Stdin: io.TeeReader(s.In, &stdin)}, {Revision: 2, Upgrade: true, Stdin: &stdin}} {
 		c, err := chart.Load(path)
 		if err != nil {
 			return nil, err
 		}
-		o.Release, o.Values = "release-name", values
+		o.Release, o.Values, o.IgnoreKinds = defaultRelease, given.Values, given.IgnoreKinds
 		rendered, err := chart.Render(ctx, c, o)
 		if err != nil && o.Upgrade {
 			break // a chart may refuse to upgrade without the secrets of a release

@@ -15,7 +15,6 @@ import (
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/command/service"
-	"shoal/cli/compose"
 	"shoal/cli/format"
 	"shoal/cli/progress"
 	"shoal/internal/backoff"
@@ -35,7 +34,7 @@ type deployFlags struct {
 	resetReplicas       bool
 	format              string // of the plan
 
-	project *compose.Project // nil unless the spec was read from compose files
+	locate func(message string) string // nil unless the spec was read from files
 }
 
 func stackDeploy(s *command.Shell) *command.Command {
@@ -52,7 +51,7 @@ func stackDeploy(s *command.Shell) *command.Command {
 	d.Add(&command.Span{P: &d.wait.Timeout}, "duration", "wait-timeout", "Fail with exit code 124 if the services have not converged after this duration").Def("0 = no timeout")
 	return &command.Command{
 		Name: "deploy", Aliases: []string{"up"}, Operands: "[OPTIONS] STACK", Short: "Deploy a new stack or update an existing stack",
-		Long: "Applies the compose files as one change and waits until all services have converged. Unchanged services are not restarted.\n" +
+		Long: "Applies compose files, or Kubernetes manifests and directories of them, as one change and waits until all services have converged. Unchanged services are not restarted.\n" +
 			"If a service fails, the whole stack is rolled back, unless --atomic=false is given.\n\n" +
 			"Exit codes: 0 converged or no changes, 1 rejected or failed, 124 timed out, 125 bad flag, 130 interrupted (the deployment continues).\n" +
 			"With --plan: 0 no changes, 2 changes, 1 rejected.",
@@ -130,31 +129,40 @@ func postDeploy(ctx context.Context, s *command.Shell, d *deployFlags, name stri
 	if unknownField(err, "Claims") {
 		err = errors.New("the cluster does not support volume claims yet: upgrade all managers and run 'shoal cluster finalize', or remove x-claim")
 	}
+	if slices.ContainsFunc(strings.Fields("Probes Env ExpandArgs Mounts NonRoot Volumes FSGroup InitContainers Sidecars Identity Endpoints Scheduling"),
+		func(field string) bool { return unknownField(err, field) }) {
+		err = fmt.Errorf("the stack uses a feature that the cluster lacks: upgrade all managers and run 'shoal cluster finalize': %w", err)
+	}
 	if unknownField(err, "Autoscale") || unknownField(err, "ResetReplicas") {
 		err = errors.New("the cluster does not support autoscaling yet: upgrade all managers and run 'shoal cluster finalize', or remove x-autoscale and --reset-replicas")
 	}
 	if ctx.Err() != nil && !d.plan {
 		fmt.Fprintf(s.Err, "Interrupted before the manager responded. Run 'shoal stack history %s' to check whether the stack was deployed.\n", name)
 	}
-	if d.project != nil {
+	if d.locate != nil {
 		for i, warning := range plan.Warnings {
-			plan.Warnings[i] = d.project.Locate(warning)
-		}
-		if err != nil {
-			err = locatedError{err, d.project}
+			plan.Warnings[i] = d.locate(warning)
 		}
 	}
 	s.Warn(plan.Warnings)
-	return plan, err
+	return plan, Located(err, d.locate)
+}
+
+// Located adds the places in the user's files to a manager's error. Both may be nil.
+func Located(err error, locate func(message string) string) error {
+	if err == nil || locate == nil {
+		return err
+	}
+	return locatedError{err, locate}
 }
 
 // locatedError is a manager's error with the files and lines that it is about.
 type locatedError struct {
 	error
-	project *compose.Project
+	locate func(message string) string
 }
 
-func (e locatedError) Error() string { return e.project.Locate(e.error.Error()) }
+func (e locatedError) Error() string { return e.locate(e.error.Error()) }
 func (e locatedError) Unwrap() error { return e.error }
 
 // unknownField reports whether an older manager rejected a request because of this field.

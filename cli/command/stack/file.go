@@ -2,6 +2,7 @@ package stack
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -18,20 +19,22 @@ import (
 	"shoal/cli/command/service"
 	"shoal/cli/compose"
 	"shoal/cli/format"
+	"shoal/cli/kube"
 )
 
 // composeFlags say which compose files are meant, and how they are read.
 type composeFlags struct {
-	files, envFiles, profiles []string
+	files, envFiles, profiles, ignoreKinds []string
 }
 
 func (c *composeFlags) add(f *command.Flags) {
 	files := opts.NewListOptsRef(&c.files, nil)
-	f.Add(files, "list", "compose-file,c", `Path to a compose file, or "-" for standard input; later files override earlier ones`).
+	f.Add(files, "list", "compose-file,c", `Path to a compose file or Kubernetes manifests, or "-" for standard input; later compose files override earlier ones`).
 		Def("COMPOSE_FILE, or compose.yaml in this or a parent directory")
 	f.Add(files, "list", "file,f", "Alias for --compose-file")
 	f.Add(opts.NewListOptsRef(&c.envFiles, nil), "list", "env-file", "File of variables for interpolation").Def(".env next to the first compose file")
 	f.Add(opts.NewListOptsRef(&c.profiles, nil), "list", "profile", "Enable a profile")
+	AddIgnoreKindFlag(f, &c.ignoreKinds)
 }
 
 func (c *composeFlags) options(stdin io.Reader, stack string) compose.Options {
@@ -42,25 +45,24 @@ func (c *composeFlags) options(stdin io.Reader, stack string) compose.Options {
 	return compose.Options{Files: files, Stdin: stdin, Stack: stack, Env: os.Environ(), EnvFiles: c.envFiles, Profiles: c.profiles}
 }
 
-// load reads the files of a stack, and tells what is not as they may lead to
-// expect.
-func load(ctx context.Context, s *command.Shell, c *composeFlags, name string) (*compose.Project, error) {
-	p, err := compose.Load(ctx, c.options(s.In, name))
+// readStack is what the files describe. Images are built on the way, unless it
+// is for a plan only: then services keep those that they run.
+func readStack(ctx context.Context, s *command.Shell, d *deployFlags, name string) (*stackspec.Spec, error) {
+	options := d.compose.options(s.In, name)
+	in, err := kube.Read(options.Files, s.In)
+	if err != nil {
+		return nil, err
+	}
+	if in.Manifests != nil {
+		return readManifests(ctx, s, d, name, in.Manifests)
+	}
+	options.Streams = in.Streams
+	p, err := compose.Load(ctx, options)
 	if err != nil {
 		return nil, err
 	}
 	s.Warn(p.Warnings)
-	return p, nil
-}
-
-// readStack is what the files describe. Images are built on the way, unless it
-// is for a plan only: then services keep those that they run.
-func readStack(ctx context.Context, s *command.Shell, d *deployFlags, name string) (*stackspec.Spec, error) {
-	p, err := load(ctx, s, &d.compose, name)
-	if err != nil {
-		return nil, err
-	}
-	d.project = p
+	d.locate = p.Locate
 	built := map[string]bool{}
 	for _, b := range p.Builds {
 		built[b.Name] = true
@@ -186,7 +188,16 @@ func stackConfig(s *command.Shell) *command.Command {
 		Long:  "Validates the files locally, without connecting to a daemon.",
 		Flags: f, Max: 0,
 		Run: func(ctx context.Context, _ []string) error {
-			return compose.Merged(ctx, s.Out, c.options(s.In, ""), raw)
+			options := c.options(s.In, "")
+			in, err := kube.Read(options.Files, s.In)
+			if err != nil {
+				return err
+			}
+			if in.Manifests != nil {
+				return errors.New("the files are Kubernetes manifests, which are not merged: check them with 'shoal stack plan'")
+			}
+			options.Streams = in.Streams
+			return compose.Merged(ctx, s.Out, options, raw)
 		},
 	}
 }

@@ -219,18 +219,12 @@ func (a *assembler) parse(c *Chart, t Template) []*document {
 	}
 	var documents []*document
 	for _, root := range roots {
-		switch kind := yamlnode.Get(root, "kind"); {
-		case !yamlnode.IsMapping(root):
+		if !yamlnode.IsMapping(root) {
 			a.fail(t.Name, root.Line, `expected a compose file with keys such as "services:"; start the name of a helper file with _`)
-		case kind != nil && yamlnode.Get(root, "apiVersion") != nil:
-			a.fail(t.Name, 0, "Kubernetes manifests are not supported yet (kind %s): templates must render compose files", yamlnode.Text(kind))
-			return nil
-		default:
-			if dropEmpty(root); len(root.Content) > 0 {
-				d := &document{c, t.Name, root}
-				a.confine(d)
-				documents = append(documents, d)
-			}
+		} else if dropEmpty(root); len(root.Content) > 0 {
+			d := &document{c, t.Name, root}
+			a.confine(d)
+			documents = append(documents, d)
 		}
 	}
 	return documents

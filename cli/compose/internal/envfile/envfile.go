@@ -2,7 +2,6 @@
 package envfile
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,9 +12,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/dotenv"
 	"github.com/compose-spec/compose-go/v2/template"
 	"github.com/docker/cli/pkg/kvfile"
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+
+	"shoal/cli/internal/localfile"
 )
 
 // Lookup returns a variable that a file refers to.
@@ -26,12 +24,7 @@ type File string
 
 // Decode accepts UTF-8, or UTF-16 with a byte order mark, and any line endings.
 func Decode(data []byte) (File, error) {
-	data = bytes.TrimPrefix(data, []byte("\uFEFF")) // its decoder would replace invalid bytes
-	data, _, err := transform.Bytes(unicode.BOMOverride(encoding.Nop.NewDecoder()), data)
-	if err != nil {
-		return "", err
-	}
-	text := strings.ReplaceAll(string(data), "\r\n", "\n")
+	text := string(localfile.ToUTF8(data))
 	if !strings.Contains(text, "\n") {
 		text = strings.ReplaceAll(text, "\r", "\n")
 	}

@@ -1,4 +1,4 @@
-// Package localfile reads the files that a compose file names, within a size limit.
+// Package localfile reads the files that users name, within a size limit.
 package localfile
 
 import (

@@ -1,0 +1,177 @@
+package kube
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/docker/cli/opts"
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/swarm"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"shoal/api/runspec"
+)
+
+const gpuResource = "nvidia.com/gpu"
+
+func (p *podBuilder) container(f field, c *corev1.Container) runspec.Container {
+	out := runspec.Container{Name: c.Name, Runtime: valueOf(p.spec.RuntimeClassName), Spec: swarm.ContainerSpec{
+		Image: c.Image, Command: c.Command, Args: c.Args, Dir: c.WorkingDir, TTY: c.TTY, OpenStdin: c.Stdin,
+		StopGracePeriod: new(seconds(*cmp.Or(p.spec.TerminationGracePeriodSeconds, new(int64(defaultGracePeriodSeconds))))),
+	}}
+	if c.Image == "" {
+		f.at("image").refuse("an image is required")
+	}
+	out.Pull = pullPolicy(f, c)
+	out.ExpandArgs = slices.ContainsFunc(slices.Concat(c.Command, c.Args), expands)
+	out.Spec.Env, out.Env = p.environment(f, c)
+	out.Mounts = p.mounts(f, c)
+	if probes := (runspec.Probes{
+		Startup:   probe(f.at("startupProbe"), c, c.StartupProbe),
+		Readiness: probe(f.at("readinessProbe"), c, c.ReadinessProbe),
+		Liveness:  probe(f.at("livenessProbe"), c, c.LivenessProbe),
+	}); probes != (runspec.Probes{}) {
+		out.Probes = &probes
+	}
+	if l := c.Lifecycle; l != nil {
+		out.PostStart, out.PreStop, out.Spec.StopSignal = hooks(l.PostStart), hooks(l.PreStop), string(valueOf(l.StopSignal))
+	}
+	p.user(f.at("securityContext"), valueOf(c.SecurityContext), &out)
+	p.confinement(f.at("securityContext"), valueOf(c.SecurityContext), &out)
+	limits(f.at("resources"), c.Resources, &out)
+	return out
+}
+
+// pullPolicy maps Always to the default, which asks the registry but tolerates its absence.
+func pullPolicy(f field, c *corev1.Container) string {
+	oneOf(f.at("imagePullPolicy"), c.ImagePullPolicy, corev1.PullAlways, corev1.PullIfNotPresent, corev1.PullNever)
+	name := c.Image[strings.LastIndex(c.Image, "/")+1:]
+	switch fixed := strings.Contains(name, ":") && !strings.HasSuffix(name, ":latest"); {
+	case c.ImagePullPolicy == corev1.PullNever:
+		return runspec.PullNever
+	case c.ImagePullPolicy == corev1.PullIfNotPresent, c.ImagePullPolicy == "" && fixed:
+		return runspec.PullMissing
+	}
+	return ""
+}
+
+func hooks(h *corev1.LifecycleHandler) []runspec.Hook {
+	if h == nil || h.Exec == nil || len(h.Exec.Command) == 0 {
+		return nil
+	}
+	return []runspec.Hook{{Cmd: h.Exec.Command}}
+}
+
+func (p *podBuilder) user(f field, s corev1.SecurityContext, out *runspec.Container) {
+	pod := valueOf(p.spec.SecurityContext)
+	switch uid, gid := cmp.Or(s.RunAsUser, pod.RunAsUser), cmp.Or(s.RunAsGroup, pod.RunAsGroup); {
+	case uid != nil && gid != nil:
+		out.Spec.User = fmt.Sprintf("%d:%d", *uid, *gid)
+	case uid != nil:
+		out.Spec.User = strconv.FormatInt(*uid, 10)
+	case gid != nil: // the engine would take ":GID" to mean root
+		out.Spec.Groups = []string{strconv.FormatInt(*gid, 10)}
+		f.at("runAsGroup").warn("without runAsUser, this is a supplementary group of the image's user")
+	}
+	for _, gid := range pod.SupplementalGroups {
+		out.Spec.Groups = appendNew(out.Spec.Groups, strconv.FormatInt(gid, 10))
+	}
+	out.NonRoot = valueOf(cmp.Or(s.RunAsNonRoot, pod.RunAsNonRoot))
+}
+
+func (p *podBuilder) confinement(f field, s corev1.SecurityContext, out *runspec.Container) {
+	pod := valueOf(p.spec.SecurityContext)
+	out.Privileged, out.Spec.ReadOnly = valueOf(s.Privileged), valueOf(s.ReadOnlyRootFilesystem)
+	if c := s.Capabilities; c != nil {
+		out.Spec.CapabilityAdd, out.Spec.CapabilityDrop = opts.EffectiveCapAddCapDrop(stringsOf(c.Add), stringsOf(c.Drop))
+	}
+	add := func(set bool, option string) {
+		if set {
+			out.SecurityOpt = append(out.SecurityOpt, option)
+		}
+	}
+	add(s.AllowPrivilegeEscalation != nil && !*s.AllowPrivilegeEscalation, "no-new-privileges")
+	add(valueOf(s.ProcMount) == corev1.UnmaskedProcMount, "systempaths=unconfined")
+	seccomp := valueOf(cmp.Or(s.SeccompProfile, pod.SeccompProfile)).Type
+	oneOf(f.at("seccompProfile.type"), seccomp, corev1.SeccompProfileTypeRuntimeDefault, corev1.SeccompProfileTypeUnconfined)
+	add(seccomp == corev1.SeccompProfileTypeUnconfined, "seccomp=unconfined")
+	appArmor := valueOf(cmp.Or(s.AppArmorProfile, pod.AppArmorProfile))
+	add(appArmor.Type == corev1.AppArmorProfileTypeUnconfined, "apparmor=unconfined")
+	add(appArmor.LocalhostProfile != nil, "apparmor="+valueOf(appArmor.LocalhostProfile))
+	label := valueOf(cmp.Or(s.SELinuxOptions, pod.SELinuxOptions))
+	add(label.User != "", "label=user:"+label.User)
+	add(label.Role != "", "label=role:"+label.Role)
+	add(label.Type != "", "label=type:"+label.Type)
+	add(label.Level != "", "label=level:"+label.Level)
+}
+
+func stringsOf[T ~string](list []T) (out []string) {
+	for _, item := range list {
+		out = append(out, string(item))
+	}
+	return out
+}
+
+func limits(f field, r corev1.ResourceRequirements, out *runspec.Container) {
+	for key, list := range map[string]corev1.ResourceList{"limits": r.Limits, "requests": r.Requests} {
+		for _, name := range slices.Sorted(maps.Keys(list)) {
+			switch amount, at := list[name], f.at(key+"."+string(name)); {
+			case amount.Sign() < 0:
+				at.refuse("must not be negative")
+			case amount.IsZero(), name == corev1.ResourceCPU, name == corev1.ResourceMemory, name == gpuResource:
+			case name == corev1.ResourceEphemeralStorage:
+				f.warn("no effect: ephemeral-storage is neither reserved nor limited")
+			default:
+				at.refuse("not supported: use cpu, memory or %s", gpuResource)
+			}
+		}
+	}
+	if limit := (swarm.Limit{NanoCPUs: r.Limits.Cpu().ScaledValue(resource.Nano), MemoryBytes: r.Limits.Memory().Value()}); limit != (swarm.Limit{}) {
+		out.Limits = &limit
+	}
+	if gpus := request(r, gpuResource); gpus.Sign() > 0 {
+		out.DeviceRequests = []container.DeviceRequest{{Driver: "nvidia", Count: int(gpus.Value()), Capabilities: [][]string{{"gpu"}}}}
+		f.warn("the scheduler does not count GPUs: select the nodes with nodeSelector")
+	}
+}
+
+// request returns the requested amount of a resource, which defaults to its limit.
+func request(r corev1.ResourceRequirements, name corev1.ResourceName) *resource.Quantity {
+	amount, ok := r.Requests[name]
+	if !ok {
+		amount = r.Limits[name]
+	}
+	return &amount
+}
+
+// reservations returns the larger of what the containers need together, and what an init container needs.
+func (p *podBuilder) reservations() *swarm.Resources {
+	total := func(name corev1.ResourceName, scale resource.Scale) int64 {
+		var running, initializing int64
+		for _, c := range p.spec.Containers {
+			running += request(c.Resources, name).ScaledValue(scale)
+		}
+		for _, c := range p.spec.InitContainers {
+			if n := request(c.Resources, name).ScaledValue(scale); isSidecar(&c) {
+				running += n
+			} else {
+				initializing = max(initializing, n)
+			}
+		}
+		return max(running, initializing)
+	}
+	r := swarm.Resources{NanoCPUs: total(corev1.ResourceCPU, resource.Nano), MemoryBytes: total(corev1.ResourceMemory, 0)}
+	if r.NanoCPUs == 0 && r.MemoryBytes == 0 {
+		return nil
+	}
+	if r.MemoryBytes > 0 {
+		const minMemory = 4 << 20 // the least that managers accept
+		r.MemoryBytes = max(r.MemoryBytes, minMemory)
+	}
+	return &r
+}

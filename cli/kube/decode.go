@@ -1,0 +1,210 @@
+package kube
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	strictjson "sigs.k8s.io/json"
+	"sigs.k8s.io/yaml"
+)
+
+// object is one decoded document, with what was found to be wrong with it.
+type object struct {
+	location         string // FILE:LINE
+	apiVersion, kind string
+	meta             metav1.ObjectMeta
+	value            any // a pointer to a k8s.io/api type; nil for other kinds and after an error
+	raw              []byte
+	unknown          []string // paths of fields that the type does not have
+	test             bool     // it is a hook that only "app test" runs
+	used             bool     // a workload refers to it
+
+	problems, warnings []string
+}
+
+// optional reports whether the stack can do without the object if it is refused.
+func (o *object) optional() bool { return o.test }
+
+// header is what all objects have.
+type header struct {
+	metav1.TypeMeta
+	Metadata metav1.ObjectMeta `json:"metadata"`
+	Items    []json.RawMessage `json:"items"` // of a List
+}
+
+// IsManifest reports whether a YAML or JSON text has a Kubernetes object at its top level.
+// It also recognizes one that has syntax errors.
+func IsManifest(text string) bool {
+	if strings.HasPrefix(strings.TrimSpace(text), "{") {
+		var h metav1.TypeMeta
+		if yaml.Unmarshal([]byte(text), &h) == nil {
+			return h.Kind != "" && h.APIVersion != ""
+		}
+	}
+	firstKey := regexp.MustCompile(`(?m)^( *)["']?\w[\w-]*["']?:`)
+	for _, document := range documents(text) {
+		m := firstKey.FindStringSubmatch(document)
+		has := func(key string) bool {
+			return regexp.MustCompile(`(?m)^` + m[1] + `["']?` + key + `["']?:`).MatchString(document)
+		}
+		if m != nil && (has("apiVersion") || has("kind")) && !has("services") {
+			return true
+		}
+	}
+	return false
+}
+
+// documents splits a YAML stream. It yields the number of lines before each document.
+func documents(text string) iter.Seq2[int, string] {
+	return func(yield func(int, string) bool) {
+		line, start := 0, 0
+		// As in Helm, a template may have trimmed the line break after the separator.
+		for _, m := range append(regexp.MustCompile(`(?m)^---`).FindAllStringIndex(text, -1), []int{len(text), len(text)}) {
+			document := text[start:m[0]]
+			if !yield(line, document) {
+				return
+			}
+			line, start = line+strings.Count(document, "\n"), m[1]
+		}
+	}
+}
+
+func decode(f File) (objects []*object) {
+	content := regexp.MustCompile(`(?m)^[ \t]*[^#\s]`)
+	for before, document := range documents(f.Text) {
+		first := content.FindStringIndex(document)
+		if first == nil {
+			continue
+		}
+		raw, err := yaml.YAMLToJSON([]byte(document))
+		if err != nil {
+			line, problem := syntaxError(err)
+			o := &object{location: fmt.Sprintf("%s:%d", f.Name, before+line)}
+			o.at("").refuse("invalid YAML: %s", problem)
+			objects = append(objects, o)
+		} else if string(raw) != "null" && string(raw) != "{}" {
+			line := before + 1 + strings.Count(document[:first[0]], "\n")
+			objects = append(objects, decodeObject(fmt.Sprintf("%s:%d", f.Name, line), raw)...)
+		}
+	}
+	return objects
+}
+
+// syntaxError returns the line and the problem, without quoting the file, which may hold secrets.
+func syntaxError(err error) (line int, problem string) {
+	m := regexp.MustCompile(`^yaml: line (\d+): ([^\x60]*)$`).FindStringSubmatch(err.Error())
+	if m == nil {
+		return 1, "check anchors and tags, and put values that start with {, * or ! in quotes"
+	}
+	line, _ = strconv.Atoi(m[1]) // the pattern matched digits
+	return line, m[2]
+}
+
+func decodeObject(location string, raw []byte) []*object {
+	var h header
+	err := strictjson.UnmarshalCaseSensitivePreserveInts(raw, &h)
+	o := &object{location: location, apiVersion: h.APIVersion, kind: h.Kind, meta: h.Metadata, raw: raw}
+	k, known := kinds()[h.Kind]
+	switch {
+	case raw[0] != '{' || err == nil && (h.Kind == "" || h.APIVersion == ""):
+		o.at("").refuse("not a Kubernetes object: it needs apiVersion and kind; compose files and manifests cannot be combined")
+	case err != nil:
+		o.decodeError(err)
+	case strings.HasSuffix(h.Kind, "List") && h.Metadata.Name == "":
+		var items []*object
+		for _, item := range h.Items {
+			items = append(items, decodeObject(location, item)...)
+		}
+		return items
+	case !known:
+	case slices.Contains(k.versions, h.APIVersion):
+		o.decodeAs(k.new())
+	case h.Kind == "HorizontalPodAutoscaler" && h.APIVersion == "autoscaling/v1":
+		o.decodeAs(&autoscalerV1{})
+	case group(h.APIVersion) == group(k.versions[0]) || group(h.APIVersion) == "extensions":
+		o.at("apiVersion").refuse("%s is not supported: use %s", h.APIVersion, k.versions[0])
+	}
+	return []*object{o}
+}
+
+func group(apiVersion string) string {
+	name, _, found := strings.Cut(apiVersion, "/")
+	if !found {
+		return ""
+	}
+	return name
+}
+
+func (o *object) decodeAs(value any) {
+	unknown, err := strictjson.UnmarshalStrict(o.raw, value, strictjson.DisallowUnknownFields)
+	if err != nil {
+		o.decodeError(err)
+		return
+	}
+	o.value = value
+	for _, err := range unknown {
+		if f, ok := errors.AsType[strictjson.FieldError](err); ok {
+			o.unknown = append(o.unknown, f.FieldPath())
+		}
+	}
+}
+
+// decodeError reports a value of the wrong type without quoting it.
+func (o *object) decodeError(err error) {
+	mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err)
+	switch {
+	case ok:
+		o.at(mismatch.Field).refuse("must be %s", describe(mismatch.Type))
+	case o.kind == "Secret":
+		o.at("data").refuse("a value is not base64: encode it, or move it to stringData")
+	default:
+		o.at("").refuse("%v", err)
+	}
+}
+
+func describe(t reflect.Type) string {
+	switch t.Kind() {
+	case reflect.String:
+		return "a string: put it in quotes"
+	case reflect.Bool:
+		return "true or false"
+	case reflect.Slice:
+		if t.Elem().Kind() == reflect.Uint8 {
+			return "a base64 string"
+		}
+		return "a list"
+	case reflect.Struct, reflect.Map:
+		return "a mapping"
+	default:
+		return "an integer of type " + t.Kind().String()
+	}
+}
+
+// each yields the objects of one type.
+func each[T any](t *translator) iter.Seq2[*object, *T] {
+	return func(yield func(*object, *T) bool) {
+		for _, o := range t.objects {
+			if value, ok := o.value.(*T); ok && !yield(o, value) {
+				return
+			}
+		}
+	}
+}
+
+// find returns the object of a type with this name, or nil.
+func find[T any](t *translator, name string) (*object, *T) {
+	for o, value := range each[T](t) {
+		if o.meta.Name == name {
+			return o, value
+		}
+	}
+	return nil, nil
+}

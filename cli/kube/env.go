@@ -1,0 +1,159 @@
+package kube
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"shoal/api/runspec"
+)
+
+// expands reports whether $(NAME) expansion can change a text.
+func expands(text string) bool { return strings.Contains(text, "$(") || strings.Contains(text, "$$") }
+
+// literal returns a variable whose value is not expanded.
+func literal(name, value string) runspec.EnvVar {
+	if expands(value) {
+		value = strings.ReplaceAll(value, "$", "$$")
+	}
+	return runspec.EnvVar{Name: name, Value: value}
+}
+
+// environment returns the plain variables, which Docker's clients can show, and those that
+// the worker resolves after them.
+func (p *podBuilder) environment(f field, c *corev1.Container) (plain []string, resolved []runspec.EnvVar) {
+	if p.indexed {
+		plain = []string{"JOB_COMPLETION_INDEX={{.Task.Slot}}"}
+	}
+	for _, v := range p.variables(f, c) {
+		// A variable may be evaluated first only if no earlier one would notice.
+		late := slices.ContainsFunc(resolved, func(o runspec.EnvVar) bool { return o.Name == v.Name || strings.Contains(o.Value, "$("+v.Name+")") })
+		if late || v != (runspec.EnvVar{Name: v.Name, Value: v.Value}) || expands(v.Value) || strings.Contains(v.Value, "{{") {
+			resolved = append(resolved, v)
+			continue
+		}
+		plain = slices.DeleteFunc(plain, func(entry string) bool { return strings.HasPrefix(entry, v.Name+"=") })
+		plain = append(plain, v.Name+"="+v.Value)
+	}
+	return plain, resolved
+}
+
+func (p *podBuilder) variables(f field, c *corev1.Container) (all []runspec.EnvVar) {
+	for i, from := range c.EnvFrom {
+		var v values
+		if ref := from.SecretRef; ref != nil {
+			v = p.findValues(secretKind, ref.Name)
+			v.require(f.item("envFrom", i).at("secretRef"), "", ref.Optional)
+		} else if ref := from.ConfigMapRef; ref != nil {
+			v = p.findValues(configMapKind, ref.Name)
+			v.require(f.item("envFrom", i).at("configMapRef"), "", ref.Optional)
+		}
+		for _, key := range v.keys() {
+			all = append(all, p.keyVariable(from.Prefix+key, v, key))
+		}
+	}
+	for i, e := range c.Env {
+		at := f.item("env", i)
+		if e.Name == "" || strings.Contains(e.Name, "=") {
+			at.at("name").refuse(`must not be empty or contain "="`)
+		} else if v, ok := p.variable(at.at("valueFrom"), c, e); ok {
+			all = append(all, v)
+		}
+	}
+	return all
+}
+
+func (p *podBuilder) variable(f field, c *corev1.Container, e corev1.EnvVar) (runspec.EnvVar, bool) {
+	key := func(f field, kind, name, key string, optional *bool) (runspec.EnvVar, bool) {
+		v := p.findValues(kind, name)
+		if key == "" {
+			f.at("key").refuse("a key is required")
+		} else if v.require(f, key, optional) {
+			return p.keyVariable(e.Name, v, key), true
+		}
+		return runspec.EnvVar{}, false
+	}
+	switch from := valueOf(e.ValueFrom); {
+	case from.SecretKeyRef != nil:
+		return key(f.at("secretKeyRef"), secretKind, from.SecretKeyRef.Name, from.SecretKeyRef.Key, from.SecretKeyRef.Optional)
+	case from.ConfigMapKeyRef != nil:
+		return key(f.at("configMapKeyRef"), configMapKind, from.ConfigMapKeyRef.Name, from.ConfigMapKeyRef.Key, from.ConfigMapKeyRef.Optional)
+	case from.FieldRef != nil:
+		text, dynamic := p.podField(f.at("fieldRef.fieldPath"), from.FieldRef.FieldPath)
+		v := literal(e.Name, text)
+		v.Field = dynamic
+		return v, true
+	case from.ResourceFieldRef != nil:
+		text := p.resourceField(f.at("resourceFieldRef"), c, from.ResourceFieldRef)
+		return literal(e.Name, text), text != ""
+	}
+	return runspec.EnvVar{Name: e.Name, Value: e.Value}, true
+}
+
+func (p *podBuilder) keyVariable(name string, v values, key string) runspec.EnvVar {
+	if v.kind == configMapKind && v.object != nil {
+		return literal(name, string(v.data[key]))
+	}
+	s := p.use(v, key)
+	return runspec.EnvVar{Name: name, Secret: s.secret, Config: s.config}
+}
+
+// podField returns the text of a downward API field, or the field that the worker fills in.
+func (p *podBuilder) podField(f field, path string) (string, runspec.Field) {
+	dynamic := map[string]runspec.Field{
+		"metadata.name": runspec.FieldTaskHostname, "metadata.uid": runspec.FieldTaskID, "spec.nodeName": runspec.FieldNodeHostname,
+		"status.podIP": runspec.FieldTaskIP, "status.podIPs": runspec.FieldTaskIPs, "status.hostIP": runspec.FieldNodeIP, "status.hostIPs": runspec.FieldNodeIP,
+	}
+	if p.service.Run.Identity != "" {
+		dynamic["metadata.labels['statefulset.kubernetes.io/pod-name']"] = runspec.FieldTaskHostname
+		dynamic["metadata.labels['apps.kubernetes.io/pod-index']"] = runspec.FieldTaskOrdinal
+	}
+	pod := &p.workload.pod
+	sets := map[string]map[string]string{"labels": pod.Labels, "annotations": pod.Annotations}
+	switch m := regexp.MustCompile(`^metadata\.(labels|annotations)(?:\['(.+)'\])?$`).FindStringSubmatch(path); {
+	case dynamic[path] != "":
+		return "", dynamic[path]
+	case path == "metadata.namespace":
+		return p.namespace(), ""
+	case path == "spec.serviceAccountName":
+		return cmp.Or(p.spec.ServiceAccountName, "default"), ""
+	case m == nil:
+		f.refuse("%q is not supported: use metadata.name, metadata.namespace, metadata.uid, a label or annotation, spec.nodeName, status.podIP or status.hostIP", path)
+		return "", ""
+	case m[2] != "":
+		return sets[m[1]][m[2]], ""
+	default:
+		var lines []string
+		for _, key := range slices.Sorted(maps.Keys(sets[m[1]])) {
+			lines = append(lines, fmt.Sprintf("%s=%q", key, sets[m[1]][key]))
+		}
+		return strings.Join(lines, "\n"), ""
+	}
+}
+
+// resourceField returns a request or limit in units of the divisor, or "" for a limit that is not set.
+func (p *podBuilder) resourceField(f field, c *corev1.Container, ref *corev1.ResourceFieldSelector) string {
+	for _, other := range slices.Concat(p.spec.Containers, p.spec.InitContainers) {
+		if other.Name == ref.ContainerName {
+			c = &other
+		}
+	}
+	list, name, _ := strings.Cut(ref.Resource, ".")
+	oneOf(f.at("resource"), list, "limits", "requests")
+	amount := request(c.Resources, corev1.ResourceName(name))
+	if list == "limits" {
+		if amount = c.Resources.Limits.Name(corev1.ResourceName(name), resource.DecimalSI); amount.IsZero() {
+			f.warn("no effect: the container has no %s limit", name)
+			return ""
+		}
+	}
+	divisor := cmp.Or(max(ref.Divisor.MilliValue(), 0), 1000)
+	return strconv.FormatInt((amount.MilliValue()+divisor-1)/divisor, 10)
+}

@@ -1,0 +1,55 @@
+package kube
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"shoal/api/appspec"
+)
+
+const (
+	hookAnnotation   = "helm.sh/hook"
+	weightAnnotation = "helm.sh/hook-weight"
+)
+
+func hookEvents(o *object) (events []appspec.Event) {
+	for name := range strings.SplitSeq(o.meta.Annotations[hookAnnotation], ",") {
+		if name = strings.ToLower(strings.TrimSpace(name)); name == "test-success" { // Helm 2's name
+			name = string(appspec.OnTest)
+		}
+		if name != "" {
+			events = appendNew(events, appspec.Event(name))
+		}
+	}
+	return events
+}
+
+func isTest(o *object) bool {
+	events := hookEvents(o)
+	return len(events) > 0 && !slices.ContainsFunc(events, func(e appspec.Event) bool { return e != appspec.OnTest && e != "test-failure" })
+}
+
+// readHook makes a workload a hook if its annotations say so. Other kinds of objects with
+// these annotations are ordinary parts of the stack, which exist before any hook runs.
+func (t *translator) readHook(w *workload) {
+	events, f := hookEvents(w.object), w.at("metadata.annotations."+hookAnnotation)
+	switch {
+	case len(events) == 0:
+		return
+	case !t.Chart && isTest(w.object):
+		w.test = true
+		f.refuse("only 'shoal app test' runs tests")
+		return
+	case !t.Chart:
+		f.warn("no effect outside a chart: the workload starts with the others")
+		return
+	case w.kind != "Job" && w.kind != "Pod":
+		f.refuse("only a Job or a Pod can be a hook")
+	}
+	for _, event := range events {
+		oneOf(f, event, appspec.Events()...)
+	}
+	weight, _ := strconv.Atoi(strings.TrimSpace(w.meta.Annotations[weightAnnotation])) // as in Helm, an invalid weight is 0
+	w.hook = &appspec.Hook{Events: events, Weight: weight}
+}

@@ -1,0 +1,127 @@
+// Package fieldtable records which fields of Kubernetes objects have no effect or are
+// refused, finds them in an object, and writes the reference page.
+package fieldtable
+
+import (
+	_ "embed"
+	"fmt"
+	"iter"
+	"reflect"
+	"strings"
+)
+
+//go:embed fields.txt
+var source string
+
+// Status is what the translator does with a field.
+type Status string
+
+// The statuses.
+const (
+	Honored Status = "honored"
+	Ignored Status = "ignored"
+	Refused Status = "refused"
+)
+
+// Rule is the status of one field.
+type Rule struct {
+	Status Status
+	Note   string
+	Except string // a value that is honored
+}
+
+// Table holds the rules by TYPE.FIELD. The type * stands for every type.
+type Table map[string]Rule
+
+// New returns the table.
+func New() Table {
+	t := Table{}
+	for line := range strings.Lines(source) {
+		columns := strings.Split(strings.TrimSpace(line), " | ")
+		if len(columns) != 4 || strings.HasPrefix(line, "#") {
+			continue
+		}
+		for field := range strings.FieldsSeq(columns[2]) {
+			name, except, _ := strings.Cut(field, "=")
+			t[columns[0]+"."+name] = Rule{Status(columns[1]), columns[3], except}
+		}
+	}
+	return t
+}
+
+func (t Table) rule(owner reflect.Type, field string) Rule {
+	for _, name := range []string{owner.Name(), "*"} {
+		if r, ok := t[name+"."+field]; ok {
+			return r
+		}
+	}
+	return Rule{Status: Honored}
+}
+
+// Check calls report with the path of each field of object that is set and not honored.
+func (t Table) Check(object any, report func(path string, r Rule)) {
+	t.check(reflect.ValueOf(object), "", report)
+}
+
+func (t Table) check(v reflect.Value, path string, report func(string, Rule)) {
+	switch v = reflect.Indirect(v); {
+	case !v.IsValid() || structOf(v.Type()) == nil:
+	case v.Kind() == reflect.Slice:
+		for i := range v.Len() {
+			t.check(v.Index(i), fmt.Sprintf("%s[%d]", path, i), report)
+		}
+	default:
+		for name, f := range fields(v.Type()) {
+			value, below := v.FieldByIndex(f.Index), strings.TrimPrefix(path+"."+name, ".")
+			if r := t.rule(v.Type(), name); r.Status == Honored {
+				t.check(value, below, report)
+			} else if isSet(value, r.Except) {
+				report(below, r)
+			}
+		}
+	}
+}
+
+func isSet(v reflect.Value, except string) bool {
+	switch v = reflect.Indirect(v); {
+	case !v.IsValid() || v.IsZero():
+		return false
+	case v.Kind() == reflect.Slice || v.Kind() == reflect.Map:
+		return v.Len() > 0
+	}
+	return except == "" || fmt.Sprint(v.Interface()) != except
+}
+
+// fields yields the fields of a struct by their JSON keys, including inlined ones.
+func fields(t reflect.Type) iter.Seq2[string, reflect.StructField] {
+	return func(yield func(string, reflect.StructField) bool) {
+		for f := range t.Fields() {
+			name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+			if name != "" && !yield(name, f) {
+				return
+			}
+			if name != "" || !f.Anonymous {
+				continue
+			}
+			for name, inner := range fields(f.Type) {
+				if inner.Index = append(f.Index[:1:1], inner.Index...); !yield(name, inner) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// structOf returns the struct that t is or holds, or nil if there is none with JSON fields.
+func structOf(t reflect.Type) reflect.Type {
+	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
+		t = t.Elem()
+	}
+	if t.Kind() != reflect.Struct {
+		return nil
+	}
+	for range fields(t) {
+		return t
+	}
+	return nil
+}

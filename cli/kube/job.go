@@ -1,0 +1,53 @@
+package kube
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/docker/docker/api/types/swarm"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"shoal/api/jobspec"
+)
+
+const defaultBackoffLimit = 6
+
+func (w *workload) job(f field, s *batchv1.JobSpec) {
+	w.pod, w.podSpec = s.Template, f.at("template.spec")
+	oneOf(w.podSpec.at("restartPolicy"), s.Template.Spec.RestartPolicy, corev1.RestartPolicyNever, corev1.RestartPolicyOnFailure)
+	parallelism := *cmp.Or(s.Parallelism, new(int32(1)))
+	w.service.Mode.ReplicatedJob = &swarm.ReplicatedJob{
+		MaxConcurrent:    new(count(f.at("parallelism"), parallelism)),
+		TotalCompletions: new(count(f.at("completions"), *cmp.Or(s.Completions, &parallelism))),
+	}
+	retries := int(*cmp.Or(s.BackoffLimit, new(int32(defaultBackoffLimit))))
+	if retries > jobspec.MaxRetries {
+		retries = jobspec.MaxRetries
+		f.at("backoffLimit").warn("reduced to the limit of %d", retries)
+	}
+	w.service.Job = &jobspec.Policy{Retries: &retries, Deadline: seconds(valueOf(s.ActiveDeadlineSeconds))}
+	if ttl := s.TTLSecondsAfterFinished; ttl != nil {
+		w.service.Job.TTL = seconds(max(*ttl, 1))
+	}
+	oneOf(f.at("completionMode"), valueOf(s.CompletionMode), batchv1.NonIndexedCompletion, batchv1.IndexedCompletion)
+	w.indexed = valueOf(s.CompletionMode) == batchv1.IndexedCompletion
+}
+
+func (w *workload) cronJob(s *batchv1.CronJobSpec) {
+	f := w.at("spec")
+	w.job(f.at("jobTemplate.spec"), &s.JobTemplate.Spec)
+	policy := w.service.Job
+	if err := policy.Set(jobspec.CronKey, s.Schedule); err != nil {
+		_, cause := jobspec.KeyOf(err)
+		f.at("schedule").refuse("%v", cause)
+	}
+	oneOf(f.at("concurrencyPolicy"), s.ConcurrencyPolicy, batchv1.AllowConcurrent, batchv1.ForbidConcurrent, batchv1.ReplaceConcurrent)
+	policy.Overlap = jobspec.Overlap(strings.ToLower(string(cmp.Or(s.ConcurrencyPolicy, batchv1.AllowConcurrent))))
+	policy.TimeZone, policy.Paused = cmp.Or(valueOf(s.TimeZone), policy.TimeZone), valueOf(s.Suspend)
+	policy.StartWithin = seconds(valueOf(s.StartingDeadlineSeconds))
+	keep := func(limit *int32, fallback int32) *int {
+		return new(min(int(*cmp.Or(limit, &fallback)), jobspec.MaxKeep))
+	}
+	policy.KeepOK, policy.KeepFailed = keep(s.SuccessfulJobsHistoryLimit, 3), keep(s.FailedJobsHistoryLimit, 1)
+}

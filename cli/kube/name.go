@@ -1,0 +1,50 @@
+package kube
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+// The longest names in a cluster.
+const (
+	maxServiceName = 63
+	maxValueName   = 64
+	maxHostname    = 63
+)
+
+// serviceName returns the name of a workload's service.
+func (t *translator) serviceName(workload string) string {
+	return fit(t.stack+"_"+workload, `^[a-zA-Z0-9]([-_]*[a-zA-Z0-9])*$`, maxServiceName)
+}
+
+// valueName returns the name of the secret or config for one key of an object. The name of
+// the object may contain dots too, which then need a hash to keep names distinct.
+func valueName(prefix, object, key string) string {
+	name := prefix + object + "." + key
+	if strings.Contains(object, ".") {
+		return hashed(name, object+"/"+key, maxValueName)
+	}
+	return fit(name, `^[a-zA-Z0-9][\w.-]*[a-zA-Z0-9]$`, maxValueName)
+}
+
+// fit returns name if it is valid, and otherwise a similar name that is.
+func fit(name, pattern string, limit int) string {
+	if len(name) <= limit && regexp.MustCompile(pattern).MatchString(name) {
+		return name
+	}
+	return hashed(name, name, limit)
+}
+
+// hashed returns name with only safe characters, shortened, and with a hash of identity.
+func hashed(name, identity string, limit int) string {
+	suffix := fmt.Sprintf("-%.4x", sha256.Sum256([]byte(identity)))
+	name = regexp.MustCompile(`[^\w-]`).ReplaceAllString(name, "-")
+	return name[:min(len(name), limit-len(suffix))] + suffix
+}
+
+// hostname returns a DNS label for the name of a workload that leaves room for a suffix.
+func hostname(name string, suffix int) string {
+	return fit(strings.ToLower(strings.ReplaceAll(name, "_", "-")), `^[a-z0-9-]+$`, maxHostname-suffix)
+}

@@ -1,0 +1,105 @@
+package kube
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+)
+
+// reportOthers handles the kinds that are only inspected, and objects that nothing uses.
+func (t *translator) reportOthers() {
+	for _, o := range t.objects {
+		switch v := o.value.(type) {
+		case *rbacv1.RoleBinding:
+			t.checkBinding(o, v.RoleRef)
+		case *rbacv1.ClusterRoleBinding:
+			t.checkBinding(o, v.RoleRef)
+		case *rbacv1.Role, *rbacv1.ClusterRole:
+			o.at("").warn("no effect: there is no Kubernetes API")
+		case *networkingv1.NetworkPolicy:
+			checkNetworkPolicy(o, &v.Spec)
+		case *networkingv1.Ingress:
+			t.noteIngress(o, &v.Spec)
+		case *corev1.PersistentVolume:
+			if !t.bound[o] {
+				o.at("").warn("no effect: no PersistentVolumeClaim in these files matches it")
+			}
+		case *corev1.Secret, *corev1.ConfigMap:
+			if !o.used {
+				o.at("").warn("no effect: no workload uses it")
+			}
+		}
+	}
+}
+
+// checkBinding refuses a binding, unless its role is known to grant nothing.
+func (t *translator) checkBinding(o *object, ref rbacv1.RoleRef) {
+	var harmless bool
+	if _, role := find[rbacv1.Role](t, ref.Name); role != nil && ref.Kind == "Role" {
+		harmless = grantsNothing(role.Rules)
+	}
+	if _, role := find[rbacv1.ClusterRole](t, ref.Name); role != nil && ref.Kind == "ClusterRole" {
+		harmless = grantsNothing(role.Rules) && role.AggregationRule == nil
+	}
+	if harmless {
+		o.at("").warn("no effect: there is no Kubernetes API")
+		return
+	}
+	o.at("roleRef").refuse("the workload may need the Kubernetes API, which shoal does not serve; if it works without, add --ignore-kind %s", o.kind)
+}
+
+// grantsNothing reports whether rules allow no requests. The verb "use" is for admission policies.
+func grantsNothing(rules []rbacv1.PolicyRule) bool {
+	return !slices.ContainsFunc(rules, func(r rbacv1.PolicyRule) bool { return !slices.Equal(r.Verbs, []string{"use"}) })
+}
+
+func checkNetworkPolicy(o *object, spec *networkingv1.NetworkPolicySpec) {
+	const advice = "shoal would not enforce that: every task of the stack, and anyone at a published port, could connect; to accept this, add --ignore-kind NetworkPolicy"
+	ingress := len(spec.PolicyTypes) == 0 || slices.Contains(spec.PolicyTypes, networkingv1.PolicyTypeIngress)
+	switch i := slices.IndexFunc(spec.Ingress, func(r networkingv1.NetworkPolicyIngressRule) bool { return len(r.From) > 0 }); {
+	case ingress && len(spec.Ingress) == 0:
+		o.at("spec.ingress").refuse("denies all sources, and %s", advice)
+	case ingress && i >= 0:
+		o.at("spec").item("ingress", i).at("from").refuse("restricts sources, and %s", advice)
+	default:
+		o.at("").warn("no effect: the tasks of the stack can connect to each other on all ports, and to the outside")
+	}
+}
+
+// noteIngress says how to reach each backend without the Ingress.
+func (t *translator) noteIngress(o *object, spec *networkingv1.IngressSpec) {
+	backends := []*networkingv1.IngressBackend{spec.DefaultBackend}
+	for _, rule := range spec.Rules {
+		if rule.HTTP == nil {
+			continue
+		}
+		for _, path := range rule.HTTP.Paths {
+			backends = append(backends, &path.Backend)
+		}
+	}
+	backends = slices.DeleteFunc(backends, func(b *networkingv1.IngressBackend) bool { return b == nil || b.Service == nil })
+	if len(backends) == 0 {
+		o.at("").warn("no effect: there is no HTTP router")
+	}
+	for _, b := range backends {
+		o.at("").warn("no effect: there is no HTTP router; %s", t.reach(b.Service))
+	}
+}
+
+func (t *translator) reach(backend *networkingv1.IngressServiceBackend) string {
+	port := backend.Port.Number
+	if _, s := find[corev1.Service](t, backend.Name); s != nil {
+		for _, p := range s.Spec.Ports {
+			if p.Port != backend.Port.Number && (p.Name == "" || p.Name != backend.Port.Name) {
+				continue
+			}
+			if port = p.Port; publishedPort(s, p) != 0 {
+				return fmt.Sprintf("use port %d of any node", publishedPort(s, p))
+			}
+		}
+	}
+	return fmt.Sprintf("point a proxy on network %s to %s:%d, or give that Service the type NodePort or LoadBalancer", t.network(), backend.Name, port)
+}

@@ -1,0 +1,105 @@
+package kube
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/cli/kube/internal/fieldtable"
+)
+
+// maxProblems limits the length of an error.
+const maxProblems = 20
+
+// field is a place in an object, such as spec.template.spec.containers[0].
+type field struct {
+	object *object
+	path   string
+}
+
+func (o *object) at(path string) field { return field{o, path} }
+
+func (f field) at(key string) field { return field{f.object, strings.TrimPrefix(f.path+"."+key, ".")} }
+
+func (f field) item(key string, i int) field { return f.at(fmt.Sprintf("%s[%d]", key, i)) }
+
+func (f field) refuse(format string, args ...any) {
+	f.object.problems = append(f.object.problems, f.object.message(f.path, fmt.Sprintf(format, args...)))
+}
+
+func (f field) warn(format string, args ...any) {
+	f.object.warnings = append(f.object.warnings, f.object.message(f.path, fmt.Sprintf(format, args...)))
+}
+
+// oneOf refuses a value that is neither empty nor allowed.
+func oneOf[T ~string](f field, value T, allowed ...T) {
+	if value != "" && !slices.Contains(allowed, value) {
+		f.refuse("%q is not allowed: use one of %q", value, allowed)
+	}
+}
+
+func (o *object) message(path, text string) string {
+	parts := []string{o.location, strings.TrimSpace(o.kind + " " + o.meta.Name), path, text}
+	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), ": ")
+}
+
+// checkFields reports the fields of an object that are not honored. Fields that have no
+// effect for the same reason share a warning.
+func (t *translator) checkFields(o *object) {
+	var notes []string
+	ignored := map[string][]string{}
+	t.table.Check(o.value, func(path string, r fieldtable.Rule) {
+		if r.Status == fieldtable.Refused {
+			o.at(path).refuse("not supported: %s", r.Note)
+			return
+		}
+		if ignored[r.Note] == nil {
+			notes = append(notes, r.Note)
+		}
+		ignored[r.Note] = append(ignored[r.Note], path)
+	})
+	for _, note := range notes {
+		o.at(strings.Join(ignored[note], ", ")).warn("no effect: %s", note)
+	}
+	for _, path := range o.unknown {
+		if t.Chart {
+			o.at(path).warn("no effect: unknown field")
+		} else {
+			o.at(path).refuse("unknown field: check its spelling and indentation")
+		}
+	}
+}
+
+// report stores the warnings, and returns the problems as an error.
+func (t *translator) report() error {
+	var problems []string
+	for _, o := range t.objects {
+		t.out.Warnings = appendNew(t.out.Warnings, o.warnings...)
+		if !o.optional() {
+			problems = appendNew(problems, o.problems...)
+		} else if len(o.problems) > 0 {
+			t.out.Warnings = append(t.out.Warnings, o.problems[0]+" (skipped, because only tests use it)")
+		}
+	}
+	if extra := len(problems) - maxProblems; extra > 0 {
+		problems = append(problems[:maxProblems], fmt.Sprintf("and %d more", extra))
+	}
+	switch {
+	case len(problems) > 0:
+		return errdefs.ErrInvalidArgument.WithMessage(strings.Join(problems, "\n"))
+	case len(t.out.Spec.Services) == 0:
+		return ErrNoWorkloads
+	}
+	return nil
+}
+
+func appendNew[T comparable](list []T, items ...T) []T {
+	for _, item := range items {
+		if !slices.Contains(list, item) {
+			list = append(list, item)
+		}
+	}
+	return list
+}

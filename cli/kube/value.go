@@ -1,0 +1,149 @@
+package kube
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/docker/docker/api/types/swarm"
+	corev1 "k8s.io/api/core/v1"
+
+	"shoal/api/runspec"
+)
+
+// The kinds that hold values.
+const (
+	secretKind    = "Secret"
+	configMapKind = "ConfigMap"
+)
+
+// values are the keys of a Secret or ConfigMap.
+type values struct {
+	kind, name string
+	object     *object           // nil if the keys are secrets or configs that exist in the cluster
+	data       map[string][]byte // the content is unknown without an object
+	unknown    bool              // neither the files nor a cluster say which keys there are
+}
+
+// Data returns the keys of the Secrets or ConfigMaps in files, by their names.
+func Data(kind string, files ...File) map[string]map[string][]byte {
+	found := map[string]map[string][]byte{}
+	for _, f := range files {
+		for _, o := range decode(f) {
+			if o.kind == kind && o.value != nil {
+				found[o.meta.Name] = dataOf(o)
+			}
+		}
+	}
+	return found
+}
+
+func dataOf(o *object) map[string][]byte {
+	data := map[string][]byte{}
+	var text map[string]string
+	switch v := o.value.(type) {
+	case *corev1.Secret:
+		maps.Copy(data, v.Data)
+		text = v.StringData
+	case *corev1.ConfigMap:
+		maps.Copy(data, v.BinaryData)
+		text = v.Data
+	}
+	for key, value := range text {
+		data[key] = []byte(value)
+	}
+	return data
+}
+
+func (t *translator) noteSecret(o *object) {
+	if o.kind != secretKind {
+		return
+	}
+	data := dataOf(o)
+	for _, key := range slices.Sorted(maps.Keys(data)) {
+		t.out.Secrets = append(t.out.Secrets, string(data[key]))
+	}
+}
+
+// findValues returns a Secret or ConfigMap. One that does not exist has no keys.
+func (t *translator) findValues(kind, name string) values {
+	v := values{kind: kind, name: name, data: map[string][]byte{}}
+	for _, o := range t.objects {
+		if o.kind == kind && o.meta.Name == name && (o.value != nil || len(o.problems) > 0) {
+			o.used, v.object, v.data, v.unknown = true, o, dataOf(o), o.value == nil
+			return v
+		}
+	}
+	if v.unknown = t.Cluster == nil; v.unknown {
+		return v
+	}
+	var cluster *Cluster
+	cluster, t.clusterErr = t.Cluster()
+	existing := valueOf(cluster).Configs
+	if kind == secretKind {
+		existing = valueOf(cluster).Secrets
+	}
+	for _, full := range existing {
+		if key, ok := strings.CutPrefix(full, name+"."); ok {
+			v.data[key] = nil
+		}
+	}
+	return v
+}
+
+func (v values) keys() []string { return slices.Sorted(maps.Keys(v.data)) }
+
+// require reports whether the key exists, or the object if key is empty. A missing one is
+// refused unless it is optional.
+func (v values) require(f field, key string, optional *bool) bool {
+	_, found := v.data[key]
+	if key == "" {
+		found = v.object != nil || len(v.data) > 0
+	}
+	command, shown := map[string]string{secretKind: "secret", configMapKind: "config"}[v.kind], key
+	if key == "" {
+		shown = "KEY"
+	}
+	switch {
+	case found || valueOf(optional):
+	case v.object != nil && v.unknown: // already refused
+	case v.object != nil:
+		f.refuse("%s %s has no key %q", v.kind, v.name, key)
+	case v.unknown:
+		f.warn("%s %s is not in these files, so the %s %[2]s.%[4]s must exist in the cluster", v.kind, v.name, command, shown)
+	default:
+		f.refuse("%s %s is not in these files: add it, or run 'shoal %s create %[2]s.%[4]s FILE'", v.kind, v.name, command, shown)
+	}
+	return found
+}
+
+// source is where a variable or a file gets its content.
+type source struct{ secret, config string }
+
+// use makes a key available to the task. An empty value needs no source, and a cluster cannot store it.
+func (p *podBuilder) use(v values, key string) source {
+	name, data := v.name+"."+key, v.data[key]
+	owned, kind := p.configs, "config"
+	if v.kind == secretKind {
+		owned, kind = p.secrets, "secret"
+	}
+	if v.object != nil {
+		if len(data) == 0 {
+			return source{}
+		}
+		name = valueName(p.stack+"_", v.name, key)
+		owned[name], p.out.sources[kind+" "+name] = data, v.object
+	}
+	const mode = 0o444
+	target := runspec.UnmountedPrefix + kind + "s/" + name
+	if v.kind == secretKind {
+		if !slices.ContainsFunc(p.shared.Secrets, func(r *swarm.SecretReference) bool { return r.SecretName == name }) {
+			p.shared.Secrets = append(p.shared.Secrets, &swarm.SecretReference{SecretName: name, File: &swarm.SecretReferenceFileTarget{Name: target, UID: "0", GID: "0", Mode: mode}})
+		}
+		return source{secret: target}
+	}
+	if !slices.ContainsFunc(p.shared.Configs, func(r *swarm.ConfigReference) bool { return r.ConfigName == name }) {
+		p.shared.Configs = append(p.shared.Configs, &swarm.ConfigReference{ConfigName: name, File: &swarm.ConfigReferenceFileTarget{Name: target, UID: "0", GID: "0", Mode: mode}})
+	}
+	return source{config: target}
+}
