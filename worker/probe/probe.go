@@ -24,6 +24,8 @@ const (
 	// firstRetry is the first interval between readiness checks of a container that has never
 	// been ready. It doubles up to the period, so that a fast start does not wait for a period.
 	firstRetry = 100 * time.Millisecond
+	// tick aligns the checks of all containers. Waking the daemon costs as much CPU time as a check.
+	tick = 100 * time.Millisecond
 )
 
 // Status is the combined result of a container's probes. The zero value is a ready container.
@@ -180,7 +182,8 @@ type result struct {
 // repeat runs checks until ctx ends. handle returns the time from the start of a check to the
 // start of the next one, or 0 to stop.
 func (p *Prober) repeat(ctx context.Context, kind string, spec *runspec.Probe, handle func(result) time.Duration) {
-	timer := time.NewTimer(p.delay(spec))
+	due := time.Now().Add(max(p.delay(spec), 0))
+	timer := time.NewTimer(untilTick(due))
 	defer timer.Stop()
 	var last result
 	for {
@@ -189,7 +192,7 @@ func (p *Prober) repeat(ctx context.Context, kind string, spec *runspec.Probe, h
 			return
 		case <-timer.C:
 		}
-		began, wait := time.Now(), spec.Period
+		wait := spec.Period
 		err := p.check(ctx, spec)
 		if ctx.Err() != nil {
 			return
@@ -205,8 +208,14 @@ func (p *Prober) repeat(ctx context.Context, kind string, spec *runspec.Probe, h
 				return
 			}
 		}
-		timer.Reset(wait - time.Since(began))
+		due = due.Add(max(wait, time.Since(due)-tick)) // slow checks are not made up for
+		timer.Reset(untilTick(due))
 	}
+}
+
+// untilTick returns the time until the first tick at or after due.
+func untilTick(due time.Time) time.Duration {
+	return time.Until(due) + (tick-time.Duration(due.UnixNano())%tick)%tick
 }
 
 func (p *Prober) check(ctx context.Context, spec *runspec.Probe) error {
