@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/manager/api"
+	"shoal/manager/query"
 	"shoal/manager/relay"
 	"shoal/raftstore/state"
 )
@@ -38,7 +39,8 @@ type witness struct {
 func (m *Manager) witness(ctx context.Context, t *state.Task) api.Testimony {
 	return witness{
 		tail: m.Logs().Tail, name: m.NodeName,
-		inspect: func(ctx context.Context, nodeID, containerID string) (io.ReadCloser, error) {
+		inspect: func(ctx context.Context, nodeID, _ string) (io.ReadCloser, error) {
+			containerID := query.StatusContainer(m.store.View(), t).Ref
 			return m.relay.Open(ctx, relay.Target{NodeID: nodeID, Name: m.NodeName(nodeID), Path: "/containers/" + containerID + "/json"})
 		},
 	}.ask(ctx, t)

@@ -8,7 +8,7 @@ import (
 )
 
 func (w *Worker) newSampler() *usage.Sampler {
-	cfg := usage.Config{Engine: w.engine, Running: w.held.containers, Traffic: w.Traffic, Log: w.log}
+	cfg := usage.Config{Engine: w.engine, Running: w.containers, Traffic: w.Traffic, Log: w.log}
 	if w.cfg.Engine == nil {
 		cfg.Root = "/"
 	}
@@ -18,7 +18,19 @@ func (w *Worker) newSampler() *usage.Sampler {
 // ServeUsage serves the measurements of this node to a manager.
 func (w *Worker) ServeUsage(rw http.ResponseWriter, r *http.Request) { w.sampler.ServeHTTP(rw, r) }
 
-// containers lists the running containers, including those that are not healthy yet.
+// containers lists the containers to sample.
+func (w *Worker) containers() []usage.Container {
+	all := w.held.containers()
+	for _, c := range all {
+		for _, sidecar := range w.executor.Sidecars(c.TaskID) {
+			c.ID, c.PID, c.Sidecar = sidecar.ID, sidecar.PID, true
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// containers lists the running main containers, including those that are not healthy yet.
 func (h *held) containers() []usage.Container {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -37,6 +37,10 @@ type Container struct {
 	Resources
 }
 
+// ContainerLabel is the label, and the log attribute, that holds the name of an init
+// container or a sidecar.
+const ContainerLabel = "shoal.task.container"
+
 // ContainerName returns the engine's name for the init container or sidecar called name,
 // given that of the task's main container. An empty name stands for the main container.
 func ContainerName(main, name string) string {

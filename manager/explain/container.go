@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"shoal/api/runspec"
 	"shoal/internal/plain"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
@@ -21,7 +22,7 @@ func (e Explainer) hear(ctx context.Context, v *state.View, out *finding) {
 		return
 	}
 	said := e.Witness(ctx, t)
-	said.Task = query.TaskName(v, t)
+	said.Task = runspec.ContainerName(query.TaskName(v, t), t.Status.Container)
 	for i, line := range said.Output {
 		said.Output[i] = plain.Line(line, maxLine)
 	}

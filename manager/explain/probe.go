@@ -33,7 +33,7 @@ func explainProbe(v *state.View, t *state.Task, why *finding) bool {
 func failedProbe(t *state.Task) bool { return strings.Contains(t.Status.Err, " probe failed: ") }
 
 func probeRemedy(t *state.Task, reason string) string {
-	logs := "check the logs: shoal logs " + t.ID
+	logs := "check the logs: " + logsCommand(t)
 	switch {
 	case strings.Contains(reason, "connection refused"):
 		return "check the probe's port, and that the program listens on all addresses and not only on 127.0.0.1; " +

@@ -39,6 +39,7 @@ func explainTask(v *state.View, t *state.Task, now time.Time) finding {
 		explainNew(v, t, &why)
 	case explainHeld(v, t, &why):
 	case explainWait(v, t, now, &why):
+	case explainMember(v, t, now, &why):
 	case explainProbe(v, t, &why):
 	case t.Desired == taskstate.Ready && t.Status.State == taskstate.Ready:
 		why.Cause = "ready, waiting for the previous task to stop"
@@ -233,7 +234,7 @@ func remedy(v *state.View, t *state.Task, on string) string {
 		service = s.Spec.Name
 	}
 	if r := v.Revision(t.ServiceID, t.Revision); r != nil && r.Spec.TaskTemplate.ContainerSpec != nil {
-		image = r.Spec.TaskTemplate.ContainerSpec.Image
+		image = statusImage(r, t)
 	}
 	known := []struct {
 		words []string
@@ -247,7 +248,8 @@ func remedy(v *state.View, t *state.Task, on string) string {
 			[]string{"No such image", "manifest unknown", "not found: manifest", "repository does not exist", "name unknown"},
 			"check the name and tag of image " + image + " and that node " + on + " can reach its registry",
 		},
-		{[]string{"cannot access path"}, "create the subpath in the volume, or remove it from the mount"},
+		{[]string{"must not run as root"}, "set a numeric user other than 0, or remove x-non-root (runAsNonRoot)"},
+		{[]string{"cannot access path", ": subpath "}, "create the subpath in the volume, or remove it from the mount"},
 		{[]string{"bind source path does not exist"}, "create the directory on node " + on + ", or use a volume"},
 		{[]string{"port is already allocated", "address already in use"}, "free the port on node " + on + ", or publish another one"},
 		{[]string{"executable file not found", "no such file or directory", "permission denied: unknown"}, "check the command: image " + image + " has no such executable"},
@@ -283,7 +285,7 @@ func remedyByCode(t *state.Task, service string) string {
 	case 137:
 		return "check dmesg on the node for an out-of-memory kill, and docker events for a manual kill; to see the memory limit: shoal service inspect --pretty " + service
 	}
-	return "check the logs: shoal logs " + t.ID
+	return "check the logs: " + logsCommand(t)
 }
 
 // memoryRemedy is about the limit that the kernel has enforced.

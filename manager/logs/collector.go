@@ -9,13 +9,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/containerd/errdefs"
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
 	"shoal/internal/backoff"
 	"shoal/internal/taskstate"
-	"shoal/manager/api"
 	"shoal/raftstore/state"
 )
 
@@ -121,26 +119,6 @@ func (c *collector) ready(v *state.View, t *state.Task) bool {
 		return false
 	}
 	return v.Node(t.NodeID) != nil // else the container is gone
-}
-
-// read reads the log of a task's container, to the end of the task if logs are
-// followed. It fails only if the client has gone.
-func (c *collector) read(ctx context.Context, slots *semaphore.Weighted, t *state.Task, fresh bool) error {
-	v := c.Store.View()
-	s := &source{collector: c, task: t, name: api.TaskName(v, t), node: api.NodeName(v, t.NodeID), tty: api.TaskTTY(v, t), fresh: fresh}
-	s.form = form{framed: c.out.framed, timestamps: c.timestamps, details: c.details, own: attributesOf(t)}
-	if !c.follow {
-		if err := slots.Acquire(ctx, 1); err != nil {
-			return err
-		}
-		defer slots.Release(1)
-		err := s.copy(ctx)
-		if err != nil && !errdefs.IsNotFound(err) && s.broke == nil {
-			c.note(err.Error())
-		}
-		return s.broke
-	}
-	return s.follow(ctx)
 }
 
 // note remembers why something is missing.

@@ -7,6 +7,7 @@
 package logs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -85,7 +86,7 @@ func (l *Logs) answer(w http.ResponseWriter, r *http.Request, find func(*state.V
 	}
 	chosen, err := l.find(r.Context(), find)
 	if err == nil {
-		err = opt.checkTail() // Swarm looks for the service first
+		err = cmp.Or(opt.checkTail(), chosen.checkContainer(l.Store.View(), opt.only)) // Swarm looks for the service first
 	}
 	if err != nil {
 		httperr.Write(w, err)

@@ -18,12 +18,13 @@ type options struct {
 	since, until string    // as given
 	end          time.Time // until; zero: none
 	tail         string    // "all" or a number of lines of each container
+	only         string    // the name of one container of each task; empty: all
 }
 
 func parseOptions(q url.Values) (o options, err error) {
 	o = options{
 		stdout: truth(q, "stdout"), stderr: truth(q, "stderr"), follow: truth(q, "follow"), timestamps: truth(q, "timestamps"),
-		details: truth(q, "details"), since: q.Get("since"), until: q.Get("until"), tail: q.Get("tail"),
+		details: truth(q, "details"), since: q.Get("since"), until: q.Get("until"), tail: q.Get("tail"), only: q.Get("container"),
 	}
 	if !o.stdout && !o.stderr {
 		return o, errdefs.ErrInvalidArgument.WithMessage("Bad parameters: you must choose at least one stream")

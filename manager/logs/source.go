@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/containerd/errdefs"
 
 	"shoal/internal/backoff"
+	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
@@ -18,8 +20,9 @@ type source struct {
 	*collector
 	task       *state.Task
 	name, node string
-	tty        bool
-	fresh      bool // it came while logs were followed
+	container  query.Container
+	siblings   []query.Container // all containers of the task
+	fresh      bool              // it came while logs were followed
 	form       form
 
 	last  string // time of the last line that was written
@@ -32,7 +35,7 @@ func (s *source) follow(ctx context.Context) error {
 	wait := backoff.Backoff{Min: 200 * time.Millisecond, Max: 5 * time.Second}
 	said := false
 	for {
-		before := s.last
+		before, ended := s.last, s.ended()
 		err := s.copy(ctx)
 		if s.broke != nil || ctx.Err() != nil {
 			return s.broke
@@ -47,7 +50,8 @@ func (s *source) follow(ctx context.Context) error {
 				return err
 			}
 		}
-		if s.ended() {
+		// One of several containers may have run entirely since it was found empty.
+		if ended || len(s.siblings) == 1 && s.ended() {
 			return nil
 		}
 		if wait.Wait(ctx) != nil {
@@ -56,10 +60,10 @@ func (s *source) follow(ctx context.Context) error {
 	}
 }
 
-// ended reports whether the task will say nothing more.
+// ended reports whether the container will say nothing more.
 func (s *source) ended() bool {
 	t := s.Store.View().Task(s.task.ID)
-	return t == nil || t.Status.State.Terminal()
+	return t == nil || t.Status.State.Terminal() || s.container.Init && slices.Index(s.siblings, s.container) < initializing(t, s.siblings)
 }
 
 // idleTime is how long an engine has for the next piece of a log that is not
@@ -71,12 +75,12 @@ const idleTime = 10 * time.Second
 func (s *source) copy(ctx context.Context) error {
 	ctx, idle := newIdle(ctx, s.options.follow)
 	defer idle.end()
-	stream, err := s.Open(ctx, s.task.NodeID, s.task.Status.ContainerID, s.query(s.last, s.fresh))
+	stream, err := s.Open(ctx, s.task.NodeID, s.container.Ref, s.query(s.last, s.fresh))
 	if err != nil {
 		return idle.reason(ctx, s.node, err)
 	}
 	defer stream.Close()
-	r := newReader(idle.reader(stream), !s.tty, s.details)
+	r := newReader(idle.reader(stream), !s.container.TTY, s.details)
 	var batch []byte
 	var stamp [stampSize]byte
 	for {

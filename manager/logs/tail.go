@@ -11,17 +11,19 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/manager/api"
+	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
 // maxTail bounds what is kept of one line.
 const maxTail = 4 << 10
 
-// Tail returns the last lines of a task's container, both streams together. It
-// takes as long as ctx lets it.
+// Tail returns the last lines of the container that a task's status is about, both
+// streams together. It takes as long as ctx lets it.
 func (l *Logs) Tail(ctx context.Context, t *state.Task, lines int) ([]string, error) {
 	v := l.Store.View()
-	stream, err := l.Open(ctx, t.NodeID, t.Status.ContainerID, url.Values{
+	c := query.StatusContainer(v, t)
+	stream, err := l.Open(ctx, t.NodeID, c.Ref, url.Values{
 		"stdout": {"1"}, "stderr": {"1"}, "timestamps": {"1"}, "tail": {strconv.Itoa(lines)},
 	})
 	if err != nil {
@@ -29,7 +31,7 @@ func (l *Logs) Tail(ctx context.Context, t *state.Task, lines int) ([]string, er
 	}
 	defer stream.Close()
 	var got []string
-	r := newReader(stream, !api.TaskTTY(v, t), false)
+	r := newReader(stream, !c.TTY, false)
 	for {
 		m, err := r.next()
 		switch {

@@ -22,6 +22,9 @@ type Place struct {
 // container of a task by id, or one on a cluster network by name.
 func Locate(v *state.View, ref string) (Place, error) {
 	ref = strings.TrimPrefix(ref, "/")
+	if p, found, err := placeOfFurtherContainer(v, ref); found {
+		return p, err
+	}
 	t, err := FindTask(v, ref)
 	if t == nil {
 		t = taskOfSlot(v, ref)

@@ -123,7 +123,7 @@ func labels(t assignment.Task, c *swarm.ContainerSpec, clusterID, nodeID string)
 	if l == nil {
 		l = map[string]string{}
 	}
-	delete(l, ContainerLabel)
+	delete(l, runspec.ContainerLabel)
 	maps.Copy(l, map[string]string{
 		swarmLabels + "task": "", swarmLabels + "task.id": t.ID, swarmLabels + "task.name": containerName(t, nodeID),
 		swarmLabels + "node.id": nodeID, swarmLabels + "service.id": t.ServiceID, swarmLabels + "service.name": t.ServiceName,

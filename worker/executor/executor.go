@@ -18,6 +18,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"runtime"
+	"sync"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -122,6 +123,8 @@ type Executor struct {
 	slots   map[op]*semaphore.Weighted
 	inbox   inbox
 	metrics *metrics
+
+	sidecars sync.Map // task ID to its running sidecars, a []engine.Container
 
 	// Below: Run's alone.
 	tasks    map[string]*task

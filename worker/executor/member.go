@@ -15,9 +15,6 @@ import (
 	"shoal/worker/engine"
 )
 
-// ContainerLabel holds the name of an init container or a sidecar within its task.
-const ContainerLabel = "shoal.task.container"
-
 // role is the function of a container within its task.
 type role string
 
@@ -37,7 +34,7 @@ func (m member) String() string { return string(m.role) + " " + m.name }
 
 // keyOf returns the key of a container in Executor.tasks.
 func keyOf(labels map[string]string) string {
-	return runspec.ContainerName(labels[TaskLabel], labels[ContainerLabel])
+	return runspec.ContainerName(labels[TaskLabel], labels[runspec.ContainerLabel])
 }
 
 // owner returns the task that the container belongs to.
@@ -107,7 +104,7 @@ func (o order) join(s *engine.Spec) {
 		}
 		return
 	}
-	s.Name, s.Config.Labels[ContainerLabel] = runspec.ContainerName(s.Name, o.name), o.name
+	s.Name, s.Config.Labels[runspec.ContainerLabel] = runspec.ContainerName(s.Name, o.name), o.name
 	if o.role == roleSidecar {
 		if h.NetworkMode = container.NetworkMode("container:" + o.mainID); private {
 			h.IpcMode = container.IpcMode("container:" + o.mainID)

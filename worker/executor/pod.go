@@ -118,6 +118,7 @@ func (e *Executor) advancePod(ctx context.Context, p *pod) {
 		}
 		p.conclude(time.Now())
 	}
+	e.publishSidecars(p)
 	if p.status.State.Terminal() || slices.ContainsFunc(p.members, func(t *task) bool { return t.busy == look }) {
 		return
 	}

@@ -38,6 +38,7 @@ type Container struct {
 	Slot              int
 	ID                string
 	PID               int
+	Sidecar           bool // its usage is added to that of the task's main container
 }
 
 // Config configures a Sampler.
@@ -143,7 +144,7 @@ func (s *Sampler) readCgroup(c Container, g *cgroup) (err error) {
 		return err
 	}
 	s.cgroups[c] = g
-	s.store.add(c.TaskID, reading{stats, time.Now()})
+	s.store.record(c, reading{stats, time.Now()})
 	return nil
 }
 
@@ -158,7 +159,7 @@ func (s *Sampler) readEngine(ctx context.Context, containers []Container) {
 			if err != nil {
 				return err
 			}
-			s.store.add(c.TaskID, reading{stats, time.Now()})
+			s.store.record(c, reading{stats, time.Now()})
 			if s.cfg.Root != "" {
 				s.fallbackOnce.Do(func() {
 					s.cfg.Log.Info("cannot read the cgroup of a container; sampling its usage through the engine", "container", c.ID, "interval", enginePeriod)

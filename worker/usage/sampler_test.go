@@ -153,8 +153,8 @@ func TestMemoryIsBounded(t *testing.T) {
 		s.setRunning([]Container{{TaskID: "steady"}, {TaskID: id}}, now)
 		for range 2 {
 			now = now.Add(time.Second)
-			s.add(id, reading{at: now})
-			s.add("steady", reading{at: now})
+			s.record(Container{TaskID: id}, reading{at: now})
+			s.record(Container{TaskID: "steady"}, reading{at: now})
 		}
 	}
 	if len(s.series) != maxEnded+2 || s.series["0"] != nil {

@@ -47,6 +47,32 @@ type series struct {
 	recent    []reading // spans meanWindow
 	base      reading   // the last reading before the newest point
 	points    []point
+	sidecars  sidecars
+}
+
+// sidecars sums the usage of a task's sidecars.
+type sidecars struct {
+	last map[string]reading // by container ID
+	cpu  time.Duration      // since the first reading of each, so that a new one causes no spike
+}
+
+func (s *sidecars) add(id string, r reading) {
+	if previous, ok := s.last[id]; ok {
+		s.cpu += max(r.CPU-previous.CPU, 0)
+	} else if s.last == nil {
+		s.last = map[string]reading{}
+	}
+	s.last[id] = r
+}
+
+func (s *sidecars) addTo(main reading) reading {
+	main.CPU += s.cpu
+	for _, r := range s.last {
+		if main.at.Sub(r.at) <= maxAge {
+			main.Memory += r.Memory
+		}
+	}
+	return main
 }
 
 func cpusBetween(from, to reading) float64 {

@@ -54,11 +54,15 @@ func (s *store) setRunning(containers []Container, now time.Time) {
 	}
 }
 
-func (s *store) add(taskID string, r reading) {
+func (s *store) record(c Container, r reading) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.running[taskID] {
-		s.series[taskID].add(r)
+	switch t := s.series[c.TaskID]; {
+	case !s.running[c.TaskID]:
+	case c.Sidecar:
+		t.sidecars.add(c.ID, r)
+	default:
+		t.add(t.sidecars.addTo(r))
 	}
 }
 

@@ -147,6 +147,13 @@ func complete(ctx context.Context, captures []capture) (sizes []int64, _ error) 
 type journal struct {
 	Containers []string
 	Quiesce    volumespec.Quiesce
+	// Sidecars are paused with their main container, but lack its programs.
+	Sidecars []string `json:",omitempty"`
+}
+
+// hooked returns the containers in which the pre and post commands run.
+func (j journal) hooked() []string {
+	return slices.DeleteFunc(slices.Clone(j.Containers), func(id string) bool { return slices.Contains(j.Sidecars, id) })
 }
 
 func (a *Agent) journalPath() string { return filepath.Join(a.cfg.StateDir, "paused.json") }
@@ -173,13 +180,16 @@ func (a *Agent) quiesced(ctx context.Context, captures []capture, q volumespec.Q
 		if !w.Paused {
 			j.Containers = append(j.Containers, w.ID)
 		}
+		if slices.ContainsFunc(writers, func(main engine.VolumeUser) bool { return a.isSidecarOf(w, main.Name) }) {
+			j.Sidecars = append(j.Sidecars, w.ID)
+		}
 	}
 	data, err := json.Marshal(j)
 	if err = cmp.Or(err, durable.Write(a.journalPath(), data)); err != nil {
 		return at, 0, err
 	}
 	defer func() { err = errors.Join(err, a.resume(context.WithoutCancel(ctx))) }()
-	for _, id := range j.Containers {
+	for _, id := range j.hooked() {
 		if err := a.hook(ctx, id, "pre", q.Pre, q.Timeout); err != nil {
 			return at, 0, err
 		}
@@ -292,7 +302,7 @@ func (a *Agent) resume(ctx context.Context) error {
 	if err := a.unpause(ctx, j); err != nil {
 		return err
 	}
-	for _, id := range j.Containers {
+	for _, id := range j.hooked() {
 		err = errors.Join(err, a.hook(ctx, id, "post", j.Quiesce.Post, j.Quiesce.Timeout))
 	}
 	if ctx.Err() != nil || errdefs.IsUnavailable(err) {

@@ -14,9 +14,11 @@ import (
 	"github.com/docker/docker/api/types/mount"
 
 	"shoal/api/assignment"
+	"shoal/api/runspec"
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
 	"shoal/internal/durable"
+	"shoal/worker/engine"
 )
 
 // Prepare implements executor.Volumes.
@@ -227,12 +229,17 @@ func (a *Agent) checkWriters(ctx context.Context, p place, v assignment.Volume, 
 	users, err := a.running(ctx, p.EngineName)
 	for _, u := range users {
 		sameSlot := u.Labels[a.cfg.TaskLabel] != "" && slotOf(u.Name) == slotOf(containerName)
-		sameTask := u.Name == containerName || u.Labels[a.cfg.TaskLabel] != "" && strings.HasPrefix(u.Name, containerName+"-")
-		if !sameTask && (sameSlot || v.Sole && u.Writable[p.EngineName]) {
+		if u.Name != containerName && !a.isSidecarOf(u, containerName) && (sameSlot || v.Sole && u.Writable[p.EngineName]) {
 			return apierr.Unavailable("waiting for container %s to stop", u.Name)
 		}
 	}
 	return err
+}
+
+// isSidecarOf reports whether u is a sidecar or an init container of the task with that main container.
+func (a *Agent) isSidecarOf(u engine.VolumeUser, main string) bool {
+	name := u.Labels[runspec.ContainerLabel]
+	return name != "" && u.Labels[a.cfg.TaskLabel] != "" && u.Name == runspec.ContainerName(main, name)
 }
 
 // rejection words an error for the status of a task. It is never ErrNotFound, which the

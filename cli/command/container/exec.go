@@ -10,6 +10,8 @@ import (
 	"github.com/docker/cli/opts"
 	"github.com/docker/docker/api/types/container"
 
+	"shoal/api/client"
+	"shoal/api/runspec"
 	"shoal/cli/command"
 )
 
@@ -19,8 +21,10 @@ func ExecCommand(s *command.Shell) *command.Command {
 		o      container.ExecOptions
 		detach bool
 		env    []string
+		name   string
 		f      = &command.Flags{}
 	)
+	f.Text(&name, "container,c", "Run in this init container or sidecar of the task")
 	f.Toggle(&detach, "detach,d", "Run the command in the background")
 	f.Text(&o.DetachKeys, "detach-keys", "Key sequence for detaching (format: ctrl-p,ctrl-q)")
 	f.Add(opts.NewListOptsRef(&env, opts.ValidateEnv), "list", "env,e", "Environment variable, repeatable (format: NAME=VALUE)")
@@ -36,18 +40,21 @@ func ExecCommand(s *command.Shell) *command.Command {
 		Run: func(ctx context.Context, args []string) error {
 			o.Cmd, o.Env = args[1:], env
 			o.AttachStdout, o.AttachStderr = !detach, !detach
-			return exec(ctx, s, args[0], o, detach)
+			return exec(ctx, s, args[0], name, o, detach)
 		},
 	}
 }
 
-func exec(ctx context.Context, s *command.Shell, ref string, o container.ExecOptions, detach bool) error {
+func exec(ctx context.Context, s *command.Shell, ref, name string, o container.ExecOptions, detach bool) error {
 	api, err := s.Connect()
 	if err != nil {
 		return err
 	}
 	if o.Tty && o.AttachStdin && !detach && !s.Terminal().Is {
 		return errors.New("the input device is not a TTY")
+	}
+	if ref, err = containerOfTask(ctx, api, ref, name); err != nil {
+		return err
 	}
 	created, err := api.ContainerExecCreate(ctx, ref, o)
 	if err != nil {
@@ -72,6 +79,23 @@ func exec(ctx context.Context, s *command.Shell, ref string, o container.ExecOpt
 		return fmt.Errorf("cannot get the command's exit code: %w", err)
 	}
 	return endedWith(after.ExitCode)
+}
+
+// containerOfTask returns a reference to the named container of the task that ref refers to.
+// Without a name, that is ref.
+func containerOfTask(ctx context.Context, api *client.Client, ref, name string) (string, error) {
+	if name == "" {
+		return ref, nil
+	}
+	c, err := api.ContainerInspect(ctx, ref)
+	if err != nil {
+		return "", err
+	}
+	const taskName = attributePrefix + "task.name"
+	if c.Config == nil || c.Config.Labels[taskName] == "" {
+		return "", fmt.Errorf("--container requires a task, but %s is a standalone container", ref)
+	}
+	return runspec.ContainerName(c.Config.Labels[taskName], name), nil
 }
 
 // endedWith makes a program's exit code ours.

@@ -19,6 +19,8 @@ import (
 type LogsFlags struct {
 	container.LogsOptions
 	Raw, noTrunc, noIDs, noResolve bool
+
+	container string
 }
 
 // Flags returns the flags that set these options.
@@ -38,11 +40,17 @@ func (l *LogsFlags) Flags() *command.Flags {
 	return f
 }
 
+func (l *LogsFlags) flagsWithContainer() *command.Flags {
+	f := l.Flags()
+	f.Text(&l.container, "container,c", "Show only this init container or sidecar, or 'main'")
+	return f
+}
+
 // ServiceLogs returns `shoal service logs`.
 func ServiceLogs(s *command.Shell) *command.Command {
 	var l LogsFlags
 	return &command.Command{
-		Name: "logs", Operands: "[OPTIONS] SERVICE|TASK", Short: "Show the logs of a service or task", Flags: l.Flags(), Min: 1, Max: 1, Completes: "service",
+		Name: "logs", Operands: "[OPTIONS] SERVICE|TASK", Short: "Show the logs of a service or task", Flags: l.flagsWithContainer(), Min: 1, Max: 1, Completes: "service",
 		Run: func(ctx context.Context, args []string) error { return logs(ctx, s, &l, args[0], false) },
 	}
 }
@@ -53,7 +61,7 @@ func LogsCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "logs", Operands: "[OPTIONS] SERVICE|TASK|CONTAINER", Short: "Show the logs of a service, task or container",
 		Long:  "Specify a task by name, ID or slot (web.1).",
-		Flags: l.Flags(), Min: 1, Max: 1, Completes: "service",
+		Flags: l.flagsWithContainer(), Min: 1, Max: 1, Completes: "service",
 		Run: func(ctx context.Context, args []string) error { return logs(ctx, s, &l, args[0], true) },
 	}
 }
@@ -68,7 +76,7 @@ func logs(ctx context.Context, s *command.Shell, l *LogsFlags, ref string, conta
 	service, _, err := api.ServiceInspectWithRaw(ctx, ref, swarm.ServiceInspectOptions{})
 	if err == nil {
 		return swarmLogs(ctx, s, api, l, HasTTY(service.Spec.TaskTemplate), func(o container.LogsOptions) (io.ReadCloser, error) {
-			return api.ServiceLogs(ctx, service.ID, o)
+			return api.ServiceContainerLogs(ctx, service.ID, l.container, o)
 		})
 	}
 	if !errdefs.IsNotFound(err) {
@@ -76,7 +84,9 @@ func logs(ctx context.Context, s *command.Shell, l *LogsFlags, ref string, conta
 	}
 	task, _, err := api.TaskInspectWithRaw(ctx, ref)
 	if err == nil {
-		return swarmLogs(ctx, s, api, l, HasTTY(task.Spec), func(o container.LogsOptions) (io.ReadCloser, error) { return api.TaskLogs(ctx, task.ID, o) })
+		return swarmLogs(ctx, s, api, l, HasTTY(task.Spec), func(o container.LogsOptions) (io.ReadCloser, error) {
+			return api.TaskContainerLogs(ctx, task.ID, l.container, o)
+		})
 	}
 	if !errdefs.IsNotFound(err) {
 		return err
@@ -114,6 +124,10 @@ func swarmLogs(ctx context.Context, s *command.Shell, api *client.Client, l *Log
 }
 
 func containerLogs(ctx context.Context, s *command.Shell, api *client.Client, l *LogsFlags, ref string) error {
+	ref, err := containerOfTask(ctx, api, ref, l.container)
+	if err != nil {
+		return err
+	}
 	c, err := api.ContainerInspect(ctx, ref)
 	if err != nil {
 		return err

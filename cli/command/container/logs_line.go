@@ -15,6 +15,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/client"
+	"shoal/api/runspec"
 )
 
 // NamedLines puts before each line whose it is: what is written to it is one
@@ -40,6 +41,9 @@ func (n *NamedLines) Write(p []byte) (int, error) {
 		return 0, fmt.Errorf("log line has no task details: %q", p)
 	}
 	name := n.Names.of(details.Get(attributePrefix+"task.id"), details.Get(attributePrefix+"service.id"), details.Get(attributePrefix+"node.id"))
+	if container := details.Get(runspec.ContainerLabel); container != "" {
+		name += " [" + container + "]"
+	}
 	extra := ""
 	if n.Flags.Details {
 		extra = shownDetails(details)
@@ -52,7 +56,7 @@ func (n *NamedLines) Write(p []byte) (int, error) {
 func shownDetails(details url.Values) string {
 	var shown []string
 	for _, k := range slices.Sorted(maps.Keys(details)) {
-		if k != "" && !strings.HasPrefix(k, attributePrefix) {
+		if k != "" && k != runspec.ContainerLabel && !strings.HasPrefix(k, attributePrefix) {
 			shown = append(shown, k+"="+details.Get(k))
 		}
 	}

@@ -176,6 +176,7 @@ func serviceInspect(s *command.Shell) *command.Command {
 					format.PrettyService(s.Out, service, time.Now(), network)
 					format.PrettyEndpoints(s.Out, spec.Endpoints)
 					format.PrettyRun(s.Out, spec.Run)
+					format.PrettyContainers(s.Out, spec.Run)
 					format.PrettyAutoscale(s.Out, spec.Autoscale)
 					format.PrettyScheduling(s.Out, spec.Scheduling)
 				}

@@ -1,0 +1,53 @@
+package explain
+
+import (
+	"slices"
+	"time"
+
+	"shoal/internal/taskstate"
+	"shoal/manager/query"
+	"shoal/raftstore/state"
+)
+
+// explainMember reports whether a starting task waits for an init container or a sidecar,
+// and explains that.
+func explainMember(v *state.View, t *state.Task, now time.Time, why *finding) bool {
+	s := t.Status
+	if s.Container == "" || s.State != taskstate.Starting {
+		return false
+	}
+	on := "node " + query.HostnameOf(v, t.NodeID)
+	why.Cause, why.about = "the main container is running on "+on+" but the task waits for "+s.Message, t
+	if query.StatusContainer(v, t).Init {
+		why.Cause = "init container " + s.Container + " has not finished on " + on
+		if !s.At.IsZero() {
+			why.Cause += "; the task has been starting for " + now.Sub(s.At).Round(time.Second).String()
+		}
+	}
+	if s.Err != "" {
+		why.Evidence = append(why.Evidence, "error: "+s.Err)
+	}
+	why.fix("check its logs: " + logsCommand(t))
+	lateNode(v, t, why)
+	return true
+}
+
+// logsCommand shows the logs of the container that a task's status is about.
+func logsCommand(t *state.Task) string {
+	if t.Status.Container == "" {
+		return "shoal logs " + t.ID
+	}
+	return "shoal logs --container " + t.Status.Container + " " + t.ID
+}
+
+// statusImage returns the image of the container that a task's status is about.
+func statusImage(r *state.Revision, t *state.Task) string {
+	if r.Run != nil {
+		for _, c := range slices.Concat(r.Run.InitContainers, r.Run.Sidecars) {
+			if c.Name == t.Status.Container {
+				return c.Spec.Image
+			}
+		}
+	}
+	return r.Spec.TaskTemplate.ContainerSpec.Image
+}
