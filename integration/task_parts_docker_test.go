@@ -120,9 +120,11 @@ func TestTaskParts(t *testing.T) {
 	ok(t, err)
 	create(partsDatabase(secret.ID))
 	awaitOutput(t, h1, "why db", "init container wait", "waiting")
+	ok(t, h2.Daemon().Kill9())
 	restartDaemon(t, h2)
 	create(partsService("peer", swarm.ContainerSpec{Image: image}, nil))
 	awaitOutput(t, h1, "service ps db --format {{.CurrentState}}{{.Error}}", "Running")
+	ok(t, h2.Daemon().Kill9())
 	restartDaemon(t, h2)
 	s.awaitReady(t, h1, 2)
 
@@ -160,12 +162,16 @@ func TestTaskParts(t *testing.T) {
 	escape.Run.InitContainers[0].Mounts = []runspec.VolumeMount{{Volume: "work", Target: "/work"}}
 	create(escape)
 	create(partsService("broken", shellSpec("sleep 1d"), &runspec.Spec{InitContainers: []runspec.Container{{Name: "check", Spec: shellSpec("echo no schema; exit 3")}}}))
+	shm := partsService("shm", shellSpec("sleep 1d"), &runspec.Spec{Tmpfs: map[string]string{"/dev/shm": ""}})
+	shm.Run.Sidecars = []runspec.Container{{Name: "side", Spec: shellSpec("echo side runs; sleep 1d")}}
+	create(shm)
+	awaitOutput(t, h1, "logs shm", "[side]", "side runs")
 	awaitOutput(t, h1, "why escape", "escapes")
 	awaitOutput(t, h1, "why broken", "init container check: non-zero exit (3)", "no schema")
 
 	engineDocker(t, h2, "kill", engineDocker(t, h2, "ps", "-q", "--filter", "label=shoal.task.container=proxy"))
 	awaitOutput(t, h1, "why db", "sidecar proxy: non-zero exit (137)")
-	shoal(t, h1, "service", "rm", "db", "peer", "escape", "broken")
+	shoal(t, h1, "service", "rm", "db", "peer", "escape", "broken", "shm")
 	waitFor(t, "the removal of containers, mounts and scratch volumes", func() (string, bool) {
 		left, err := h2.Run(t.Context(), "sh", "-c", "grep -F .volumes/ /proc/mounts; ls "+h2.StateDir()+"/worker/scratch")
 		left += engineDocker(t, h2, "ps", "-aq")

@@ -14,7 +14,13 @@ import (
 // field, as the API names them.
 func PrettyRun(w io.Writer, run *runspec.Spec) {
 	fields := map[string]json.RawMessage{}
-	if raw, err := json.Marshal(run); err != nil || json.Unmarshal(raw, &fields) != nil || len(fields) == 0 {
+	if raw, err := json.Marshal(run); err != nil || json.Unmarshal(raw, &fields) != nil {
+		return
+	}
+	for _, name := range []string{"Env", "Mounts", "NonRoot", "Volumes", "FSGroup", "InitContainers", "Sidecars"} {
+		delete(fields, name) // see PrettyContainers
+	}
+	if len(fields) == 0 {
 		return
 	}
 	fmt.Fprintln(w, "Run:")

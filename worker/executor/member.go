@@ -3,6 +3,7 @@ package executor
 import (
 	"cmp"
 	"maps"
+	"path"
 	"slices"
 
 	"github.com/distribution/reference"
@@ -97,17 +98,33 @@ func memberTask(t assignment.Task, c *runspec.Container, r role) assignment.Task
 // join names a container after its role, and connects sidecars to the main container.
 func (o order) join(s *engine.Spec) {
 	h := s.HostConfig
-	private := h.IpcMode.IsEmpty() || h.IpcMode.IsPrivate() || h.IpcMode.IsShareable()
 	if o.role == roleMain {
-		if private && len(hooksOf(o.task).Sidecars) > 0 {
+		if sharesIPC(o.task) {
 			h.IpcMode = container.IPCModeShareable
 		}
 		return
 	}
 	s.Name, s.Config.Labels[runspec.ContainerLabel] = runspec.ContainerName(s.Name, o.name), o.name
 	if o.role == roleSidecar {
-		if h.NetworkMode = container.NetworkMode("container:" + o.mainID); private {
+		if h.NetworkMode = container.NetworkMode("container:" + o.mainID); sharesIPC(o.parent) {
 			h.IpcMode = container.IpcMode("container:" + o.mainID)
 		}
 	}
+}
+
+// sharesIPC reports whether sidecars join the main container's IPC namespace. The engine
+// refuses that if the main container has a mount at /dev/shm.
+func sharesIPC(t assignment.Task) bool {
+	run := t.Spec.Run
+	if run == nil || len(run.Sidecars) == 0 || run.IpcMode.IsHost() || run.IpcMode.IsNone() {
+		return false
+	}
+	targets := slices.Collect(maps.Keys(run.Tmpfs))
+	for _, m := range t.Spec.Task.ContainerSpec.Mounts {
+		targets = append(targets, m.Target)
+	}
+	for _, m := range run.Mounts {
+		targets = append(targets, m.Target)
+	}
+	return !slices.ContainsFunc(targets, func(target string) bool { return path.Clean(target) == "/dev/shm" })
 }

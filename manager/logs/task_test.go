@@ -1,0 +1,41 @@
+package logs
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/docker/docker/pkg/stdcopy"
+
+	"shoal/api/runspec"
+	"shoal/internal/taskstate"
+	"shoal/manager/query"
+	"shoal/raftstore/state/statetest"
+)
+
+func TestLogsOfInitContainersAndSidecars(t *testing.T) {
+	service, revision := statetest.Service("web", 1)
+	revision.Run = &runspec.Spec{InitContainers: []runspec.Container{{Name: "setup"}}, Sidecars: []runspec.Container{{Name: "proxy"}}}
+	task := statetest.Task("t1", "web", 1, "n1", withContainer, statetest.Observed(taskstate.Failed))
+	task.Status.Container = "setup"
+	store := statetest.New(service, revision, statetest.Node("n1"), task)
+	_, n := world()
+	for container, text := range map[string]string{"web.1.t1-setup": "a", "c-t1": "b", "web.1.t1-proxy": "c"} {
+		n.set(container, fixed(line(stdcopy.Stdout, 1, "-", text)))
+	}
+	for options, want := range map[string][]string{"": {"a", "b", "c"}, "follow=1": {"a", "b", "c"}, "container=main": {"b"}, "container=proxy": {"c"}} {
+		if out, _, err := demux(t, get(server(store, n), "/tasks/t1/logs?stdout=1&"+options).Body); !slices.Equal(out, want) || err != nil {
+			t.Errorf("%s: %q, %v", options, out, err)
+		}
+	}
+	if w := get(server(store, n), "/services/web/logs?stdout=1&container=x"); w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "main, setup, proxy") {
+		t.Errorf("unknown container: %d %s", w.Code, w.Body)
+	}
+	if lines, err := New(Config{Store: store, Open: n.open}).Tail(t.Context(), task, 5); !slices.Equal(lines, []string{"a\n"}) || err != nil {
+		t.Errorf("tail of the failed init container: %q, %v", lines, err)
+	}
+	if place, err := query.Locate(store.View(), "web.1.t1-proxy"); place.ID != "web.1.t1-proxy" || place.NodeID != "n1" || err != nil {
+		t.Errorf("place of the sidecar: %+v, %v", place, err)
+	}
+}
