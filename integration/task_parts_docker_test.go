@@ -38,10 +38,10 @@ func partsService(name string, c swarm.ContainerSpec, run *runspec.Spec) api.Ser
 	return spec
 }
 
-// awaitOutput runs shoal until its output contains all of want.
-func awaitOutput(t *testing.T, h *lab.Host, command string, want ...string) {
+// awaitTexts runs shoal until its output contains all of want.
+func awaitTexts(t *testing.T, h *lab.Host, command string, want ...string) {
 	t.Helper()
-	waitFor(t, fmt.Sprintf("%q from shoal %s", want, command), func() (string, bool) {
+	ok(t, lab.WaitFor(t.Context(), 40*time.Second, fmt.Sprintf("%q from shoal %s", want, command), func() (string, bool) {
 		out, err := h.Shoal(t.Context(), strings.Fields(command)...)
 		out = fmt.Sprint(out, err)
 		for _, text := range want {
@@ -50,7 +50,7 @@ func awaitOutput(t *testing.T, h *lab.Host, command string, want ...string) {
 			}
 		}
 		return out, true
-	})
+	}))
 }
 
 // partsDatabase uses its volumes like a database chart does.
@@ -65,7 +65,7 @@ func partsDatabase(secretID string) api.ServiceSpec {
 	main.Secrets = []*swarm.SecretReference{{SecretID: secretID, SecretName: "password", File: &swarm.SecretReferenceFileTarget{Name: "/.shoal/password"}}}
 	setup := runspec.Container{Name: "setup", Spec: shellSpec("/scripts/setup.sh")}
 	setup.Mounts = []runspec.VolumeMount{{Volume: "scripts", Target: "/scripts"}, {Volume: "work", Target: "/work"}, {Volume: "data", Target: "/data"}}
-	wait := runspec.Container{Name: "wait", Spec: shellSpec("echo waiting; until wget -qO- -T1 http://peer:8080 >/dev/null; do sleep 0.2; done")}
+	wait := runspec.Container{Name: "wait", Spec: shellSpec("echo waiting; until timeout 1 wget -qO- http://peer:8080 >/dev/null; do sleep 0.2; done")}
 	proxy := runspec.Container{Name: "proxy", Spec: shellSpec("echo proxy runs; echo shared >/dev/shm/x; exec httpd -f -p 8081 -h /memory")}
 	proxy.Mounts = []runspec.VolumeMount{{Volume: "memory", Target: "/memory"}, {Volume: "data", Target: "/logs", Subpath: "logs"}}
 	proxy.Probes = &runspec.Probes{Readiness: &runspec.Probe{TCP: &runspec.TCPProbe{Port: 8081}, Period: 200 * time.Millisecond}}
@@ -119,11 +119,11 @@ func TestTaskParts(t *testing.T) {
 	_, err = h2.Run(t.Context(), "mkdir", "-p", engineDocker(t, h2, "volume", "inspect", "-f", "{{.Mountpoint}}", engineDocker(t, h2, "volume", "create", "plain"))+"/a/b")
 	ok(t, err)
 	create(partsDatabase(secret.ID))
-	awaitOutput(t, h1, "why db", "init container wait", "waiting")
+	awaitTexts(t, h1, "why db", "init container wait", "waiting")
 	ok(t, h2.Daemon().Kill9())
 	restartDaemon(t, h2)
 	create(partsService("peer", swarm.ContainerSpec{Image: image}, nil))
-	awaitOutput(t, h1, "service ps db --format {{.CurrentState}}{{.Error}}", "Running")
+	awaitTexts(t, h1, "service ps db --format {{.CurrentState}}{{.Error}}", "Running")
 	ok(t, h2.Daemon().Kill9())
 	restartDaemon(t, h2)
 	s.awaitReady(t, h1, 2)
@@ -140,8 +140,8 @@ func TestTaskParts(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", script, got, want)
 		}
 	}
-	awaitOutput(t, h1, "exec --container proxy db.1 stat -c %a:%g /logs", "2775:2000")
-	awaitOutput(t, h1, "service logs db", "setup runs", "main runs", "proxy runs")
+	awaitTexts(t, h1, "exec --container proxy db.1 stat -c %a:%g /logs", "2775:2000")
+	awaitTexts(t, h1, "service logs db", "setup runs", "main runs", "proxy runs")
 	if got := shoal(t, h1, "logs", "--raw", "--container", "setup", "db"); strings.TrimSpace(got) != "setup runs" {
 		t.Errorf("log of the init container: %q", got)
 	}
@@ -165,12 +165,12 @@ func TestTaskParts(t *testing.T) {
 	shm := partsService("shm", shellSpec("sleep 1d"), &runspec.Spec{Tmpfs: map[string]string{"/dev/shm": ""}})
 	shm.Run.Sidecars = []runspec.Container{{Name: "side", Spec: shellSpec("echo side runs; sleep 1d")}}
 	create(shm)
-	awaitOutput(t, h1, "logs shm", "[side]", "side runs")
-	awaitOutput(t, h1, "why escape", "escapes")
-	awaitOutput(t, h1, "why broken", "init container check: non-zero exit (3)", "no schema")
+	awaitTexts(t, h1, "logs shm", "[side]", "side runs")
+	awaitTexts(t, h1, "why escape", "escapes")
+	awaitTexts(t, h1, "why broken", "init container check: non-zero exit (3)", "no schema")
 
 	engineDocker(t, h2, "kill", engineDocker(t, h2, "ps", "-q", "--filter", "label=shoal.task.container=proxy"))
-	awaitOutput(t, h1, "why db", "sidecar proxy: non-zero exit (137)")
+	awaitTexts(t, h1, "why db", "sidecar proxy: non-zero exit (137)")
 	shoal(t, h1, "service", "rm", "db", "peer", "escape", "broken", "shm")
 	waitFor(t, "the removal of containers, mounts and scratch volumes", func() (string, bool) {
 		left, err := h2.Run(t.Context(), "sh", "-c", "grep -F .volumes/ /proc/mounts; ls "+h2.StateDir()+"/worker/scratch")
