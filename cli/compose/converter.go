@@ -16,6 +16,7 @@ import (
 	"shoal/api/stackspec"
 	"shoal/cli/build"
 	"shoal/cli/compose/internal/convert"
+	"shoal/cli/compose/internal/extension"
 	"shoal/cli/compose/internal/keytable"
 	"shoal/cli/compose/internal/shellcmd"
 )
@@ -34,6 +35,7 @@ type converter struct {
 	shipped      []swarm.SecretSpec             // archives of bind mounts
 	volumeLabels map[string]map[string]string   // by volume key: the mount labels from x-volume
 	awaited      map[string]bool                // services that others wait for to complete
+	sidecars     map[string][]string            // by the service whose tasks they run in
 	portCount    uint64                         // of all services so far, with ranges expanded
 	read         int                            // bytes of variables
 	linked       map[string]map[string][]string // service, network: names by which others link to it
@@ -60,6 +62,7 @@ func (c *converter) noteAt(p path, text, format string, args ...any) {
 func (c *converter) spec() (s stackspec.Spec) {
 	c.fates(keytable.Root(), c.model, "")
 	c.dropSharedNamespaces()
+	c.findSidecars()
 	c.links()
 	c.findAwaited()
 	s.Claims = c.volumeExtensions()
@@ -67,7 +70,9 @@ func (c *converter) spec() (s stackspec.Spec) {
 		c.fail("services", "no services to deploy%s", disabled(c.p))
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.p.Services)) {
-		s.Services = append(s.Services, c.service(name, c.p.Services[name]))
+		if c.mainOf(name) == name {
+			s.Services = append(s.Services, c.task(name)...)
+		}
 	}
 	c.checkPorts(s.Services)
 	s.ExternalVolumes = c.externalVolumes()
@@ -119,30 +124,11 @@ func (c *converter) fates(n *keytable.Node, value any, p path) {
 
 func (c *converter) fate(r *keytable.Rule, value any, p path) {
 	switch {
-	case says(value) && r.Rejected():
+	case extension.Says(value) && r.Rejected():
 		c.fail(p, "not supported: %s", plain(r.Note))
-	case says(value):
+	case extension.Says(value):
 		c.note(p, "ignored: %s", plain(r.Note))
 	}
-}
-
-// says reports whether a value asks for anything.
-func says(v any) bool {
-	switch v := v.(type) {
-	case nil:
-		return false
-	case bool:
-		return v
-	case string:
-		return v != ""
-	case int:
-		return v != 0
-	case []any:
-		return len(v) > 0
-	case map[string]any:
-		return len(v) > 0
-	}
-	return true
 }
 
 // plain takes the marks of Markdown out of a note.

@@ -24,9 +24,25 @@ func (c *converter) dependsOn(s types.ServiceConfig) types.DependsOnConfig {
 	return on
 }
 
+// taskDependencies returns the dependencies of a service and of its sidecars. One on a sidecar
+// is one on its main service, and the containers of a task do not wait for each other.
+func (c *converter) taskDependencies(key string) types.DependsOnConfig {
+	on := types.DependsOnConfig{}
+	for _, member := range append([]string{key}, c.sidecars[key]...) {
+		own := c.dependsOn(c.p.Services[member])
+		for _, name := range sortedKeys(own) {
+			main := c.mainOf(name)
+			if (main != key || name == member) && cmp.Or(on[main].Condition, api.Started) == api.Started {
+				on[main] = own[name]
+			}
+		}
+	}
+	return on
+}
+
 // dependencies are what the cluster waits for before it starts a task.
 func (c *converter) dependencies(p path, s types.ServiceConfig) (out []api.Dependency) {
-	on := c.dependsOn(s)
+	on := c.taskDependencies(s.Name)
 	for _, name := range slices.Sorted(maps.Keys(on)) {
 		d, at := on[name], p.next("depends_on", name)
 		if _, ok := c.p.Services[name]; !ok {
@@ -89,7 +105,7 @@ func (c *converter) loop(service, dependency string, follows func(types.ServiceD
 			slices.Reverse(way)
 			return strings.Join(way, " → ")
 		}
-		on := c.dependsOn(c.p.Services[queue[0]])
+		on := c.taskDependencies(queue[0])
 		for _, next := range sortedKeys(on) {
 			if _, seen := before[next]; !seen && follows(on[next]) {
 				before[next] = queue[0]
@@ -115,6 +131,7 @@ func (c *converter) links() {
 func (c *converter) link(from, link string) {
 	p := at("services", from, "links")
 	name, alias, _ := strings.Cut(link, ":")
+	from, name = c.mainOf(from), c.mainOf(name)
 	to, ok := c.p.Services[name]
 	if !ok {
 		c.undefinedService(p, link, name)

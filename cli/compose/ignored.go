@@ -5,6 +5,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"shoal/cli/compose/internal/extension"
 	"shoal/cli/compose/internal/keytable"
 )
 
@@ -18,7 +19,7 @@ func (c *converter) noteContainerLabel(p path, s types.ServiceConfig, label stri
 // noteMisspelled warns about extensions that resemble want.
 func (c *converter) noteMisspelled(p path, extensions types.Extensions, want string) {
 	for key := range extensions {
-		if key != want && keytable.Distance(key, want) <= len(want)/3 || want == scheduleKey && strings.HasPrefix(key, "x-cron") {
+		if key != want && keytable.Distance(key, want) <= len(want)/3 || want == extension.ScheduleKey && strings.HasPrefix(key, "x-cron") {
 			c.note(p.next(key), "ignored; did you mean %q?", want)
 		}
 	}

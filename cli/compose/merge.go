@@ -60,7 +60,11 @@ func merge(ctx context.Context, in *input) (model map[string]any, p *types.Proje
 		return model, nil, err
 	}
 	details.Environment[projectName] = stack
-	p, err = loader.ModelToProject(convert.EscapeCommands(convert.Clone(model).(map[string]any)), loader.ToOptions(&details, []func(*loader.Options){options}), details)
+	resolved := convert.Clone(model).(map[string]any)
+	if err := convert.InheritPreStart(resolved); err != nil {
+		return nil, nil, err
+	}
+	p, err = loader.ModelToProject(convert.EscapeCommands(resolved), loader.ToOptions(&details, []func(*loader.Options){options}), details)
 	return model, p, err
 }
 

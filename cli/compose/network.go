@@ -90,8 +90,10 @@ func (c *converter) networkMode(p path, s types.ServiceConfig) []swarm.NetworkAt
 	switch {
 	case len(s.Networks) > 0:
 		c.fail(p, "conflicts with networks: remove one")
-	case strings.HasPrefix(s.NetworkMode, types.ServicePrefix), strings.HasPrefix(s.NetworkMode, types.ContainerPrefix):
-		c.fail(p, "%q: tasks cannot share a network namespace: attach both services to the same network", s.NetworkMode)
+	case strings.HasPrefix(s.NetworkMode, types.ServicePrefix):
+		c.fail(p, "%q: that service is undefined or disabled, or refers back to this one", s.NetworkMode)
+	case strings.HasPrefix(s.NetworkMode, types.ContainerPrefix):
+		c.fail(p, "%q: tasks cannot join another container: use service:NAME", s.NetworkMode)
 	case !slices.Contains([]string{"host", "bridge", "none"}, s.NetworkMode):
 		c.fail(p, `%q is not allowed: use "host", "bridge" or "none"; list other networks under networks`, s.NetworkMode)
 	}

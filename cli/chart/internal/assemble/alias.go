@@ -106,10 +106,37 @@ func renameReferences(service *yaml.Node, renamed map[string]renames) {
 			renameFile(ref, renamed[section])
 		}
 	}
+	renameExtensions(service, renamed)
+	for _, hook := range yamlnode.Items(yamlnode.Get(service, "pre_start")) {
+		renameReferences(hook, renamed)
+	}
 	for _, policy := range []*yaml.Node{yamlnode.Get(service, "x-autoscale"), yamlnode.Get(service, "deploy", "x-autoscale")} {
 		if policy != nil {
 			yamlnode.Walk(policy, func(n *yaml.Node) { renamed[Secrets].apply(yamlnode.Get(n, "secret")) })
 		}
+	}
+}
+
+// renameExtensions renames the references of sidecars, variables, task volumes and affinities.
+func renameExtensions(service *yaml.Node, renamed map[string]renames) {
+	mode := yamlnode.Get(service, "network_mode")
+	if old, ok := strings.CutPrefix(yamlnode.Text(mode), "service:"); ok && renamed[services][old] != "" {
+		mode.Value = "service:" + renamed[services][old]
+	}
+	renameSources := func(entries *yaml.Node) {
+		for _, source := range yamlnode.Pairs(entries) {
+			renamed[Secrets].apply(yamlnode.Get(source, "secret"))
+			renamed[Configs].apply(yamlnode.Get(source, "config"))
+		}
+	}
+	renameSources(yamlnode.Get(service, "x-environment"))
+	for _, mount := range yamlnode.Items(yamlnode.Get(service, "x-mounts")) {
+		renamed[volumes].apply(yamlnode.Get(mount, "volume"))
+		renameSources(yamlnode.Get(mount, "files"))
+	}
+	for _, rule := range yamlnode.Items(yamlnode.Get(service, "deploy", "placement", "x-affinity")) {
+		renamed[services].applyAll(yamlnode.Get(rule, "near"))
+		renamed[services].applyAll(yamlnode.Get(rule, "apart"))
 	}
 }
 

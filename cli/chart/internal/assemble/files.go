@@ -40,10 +40,17 @@ func (a *assembler) confineService(d definition) {
 			a.failAt(d, n, "%s is not supported in a chart: %s", refused.key, refused.advice)
 		}
 	}
-	for _, n := range FileReferences(d.value) {
+	a.confineContainer(d, d.value)
+	for _, hook := range yamlnode.Items(yamlnode.Get(d.value, "pre_start")) {
+		a.confineContainer(d, hook)
+	}
+}
+
+func (a *assembler) confineContainer(d definition, container *yaml.Node) {
+	for _, n := range FileReferences(container) {
 		a.resolve(d, n)
 	}
-	for _, entry := range yamlnode.Items(yamlnode.Get(d.value, "env_file")) {
+	for _, entry := range yamlnode.Items(yamlnode.Get(container, "env_file")) {
 		if content := yamlnode.Delete(entry, "content"); content != nil {
 			if yamlnode.Get(entry, "path") != nil {
 				a.failAt(d, content, "content conflicts with path: remove one")
@@ -51,7 +58,7 @@ func (a *assembler) confineService(d definition) {
 			yamlnode.Set(entry, "path", a.inline(d, content))
 		}
 	}
-	for _, mount := range yamlnode.Items(yamlnode.Get(d.value, volumes)) {
+	for _, mount := range yamlnode.Items(yamlnode.Get(container, volumes)) {
 		if source, ok := RelativeBind(mount); ok {
 			a.failAt(d, mount, "bind mount %s is relative to the client: use a config, a volume or an absolute path on the nodes", source)
 		}

@@ -1,12 +1,15 @@
 package assemble
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/docker/docker/api/types/mount"
+	"github.com/docker/docker/api/types/swarm"
 	"go.yaml.in/yaml/v4"
 
+	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/cli/chart/internal/yamlnode"
 	"shoal/internal/tasktemplate"
@@ -122,25 +125,50 @@ func (a *assembler) escapeTaskTemplates(all []*service) {
 		if n != nil && !yamlnode.IsTrue(n) && yamlnode.Text(n) != "false" {
 			a.failAt(d, n, "%s must be true or false", TaskTemplatesKey)
 		}
-		spec := a.spec(s)
-		if spec == nil || yamlnode.IsTrue(n) {
+		if yamlnode.IsTrue(n) {
 			continue
 		}
-		container := spec.TaskTemplate.ContainerSpec
-		for i, variable := range container.Env {
-			name, value, ok := strings.Cut(variable, "=")
-			if !ok {
-				continue
-			}
-			value = Escape(value)
-			container.Env[i] = name + "=" + value
-			if _, err := (tasktemplate.Scope{}).Expand(value); err != nil {
-				a.failAt(d, d.key, `variable %s contains "{{" and is too long (%v): put it in a config`, name, err)
+		for _, container := range a.containers(s) {
+			a.escapeContainer(d, container)
+		}
+	}
+}
+
+// containers returns what a service became: a main container or a sidecar, and its pre_start hooks.
+func (a *assembler) containers(s *service) (found []*swarm.ContainerSpec) {
+	own := regexp.MustCompile(`^` + regexp.QuoteMeta(s.key) + `(-pre-start-\d+)?$`)
+	for _, spec := range a.result.Spec.Services {
+		if own.MatchString(strings.TrimPrefix(spec.Name, a.release+"_")) {
+			found = append(found, spec.TaskTemplate.ContainerSpec)
+		}
+		if spec.Run == nil {
+			continue
+		}
+		for _, list := range [][]runspec.Container{spec.Run.InitContainers, spec.Run.Sidecars} {
+			for i := range list {
+				if own.MatchString(list[i].Name) {
+					found = append(found, &list[i].Spec)
+				}
 			}
 		}
-		for i := range container.Mounts {
-			escapeMount(&container.Mounts[i])
+	}
+	return found
+}
+
+func (a *assembler) escapeContainer(d definition, container *swarm.ContainerSpec) {
+	for i, variable := range container.Env {
+		name, value, ok := strings.Cut(variable, "=")
+		if !ok {
+			continue
 		}
+		value = Escape(value)
+		container.Env[i] = name + "=" + value
+		if _, err := (tasktemplate.Scope{}).Expand(value); err != nil {
+			a.failAt(d, d.key, `variable %s contains "{{" and is too long (%v): put it in a config`, name, err)
+		}
+	}
+	for i := range container.Mounts {
+		escapeMount(&container.Mounts[i])
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/compose-spec/compose-go/v2/loader"
 	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/docker/docker/api/types/blkiodev"
 	"github.com/docker/docker/api/types/container"
@@ -91,7 +92,8 @@ func EscapeCommands(model map[string]any) map[string]any {
 		service, _ := v.(map[string]any)
 		postStart, _ := service["post_start"].([]any)
 		preStop, _ := service["pre_stop"].([]any)
-		for _, v := range slices.Concat([]any{service}, postStart, preStop) {
+		preStart, _ := service["pre_start"].([]any)
+		for _, v := range slices.Concat([]any{service}, preStart, postStart, preStop) {
 			holder, _ := v.(map[string]any)
 			for _, key := range []string{"command", "entrypoint"} {
 				if text, ok := holder[key].(string); ok {
@@ -101,6 +103,30 @@ func EscapeCommands(model map[string]any) map[string]any {
 		}
 	}
 	return model
+}
+
+// InheritPreStart completes each pre_start hook with the keys of its service, except for volumes.
+func InheritPreStart(model map[string]any) error {
+	services, _ := model["services"].(map[string]any)
+	for _, v := range services {
+		service, _ := v.(map[string]any)
+		if service["pre_start"] == nil {
+			continue
+		}
+		copied, _ := Clone(service).(map[string]any) // normalization changes other keys too
+		if _, err := loader.Normalize(map[string]any{"services": map[string]any{"service": copied}}, nil); err != nil {
+			return err
+		}
+		service["pre_start"] = copied["pre_start"]
+	}
+	return nil
+}
+
+// InheritVolumes returns the mounts of a hook, and those of its service at other targets.
+func InheritVolumes(service, hook []types.ServiceVolumeConfig) []types.ServiceVolumeConfig {
+	return append(slices.DeleteFunc(slices.Clone(service), func(v types.ServiceVolumeConfig) bool {
+		return slices.ContainsFunc(hook, func(o types.ServiceVolumeConfig) bool { return o.Target == v.Target })
+	}), hook...)
 }
 
 // Clone returns a deep copy of a model.

@@ -107,12 +107,13 @@ func serviceRules() []Rule {
 		{s, "external_links", noted, "attach both services to an external network and connect by service name"},
 		{s, "models", refused, "models need Docker Model Runner: run the model as a service, and pass its address in `environment`"},
 		{s, "provider", refused, "providers require Docker Compose: run the dependency as a service or provision it separately"},
-		{s, "pre_start", refused, "use a separate service and `depends_on` with `condition: service_completed_successfully`"},
+		{s, "pre_start", honoured, "see [Init containers](../containers.md#init-containers); a hook takes the container keys of a service"},
+		{s + ".pre_start.[]", "per_replica", honoured, "runs in each task, instead of once as a job"},
 		{s, "pull_refresh_after", refused, "use `pull_policy: always`"},
 		{s, "umask", refused, "Docker Engine has no such option: call umask in the container's command"},
 		{s, "use_api_socket", refused, "mount `/var/run/docker.sock` as a volume, and pass credentials as a secret"},
 		{s, "volumes_from", refused, "list the same volume under `volumes` in both services"},
-		{s, "network_mode", honoured, "`host`, `bridge` or `none`"},
+		{s, "network_mode", honoured, "`host`, `bridge`, `none`, or `service:NAME` for a [sidecar](../containers.md#sidecars)"},
 		{s, "networks", honoured, "defaults to the stack's `default` network"},
 		{s + ".networks.*", "aliases use_service_name_alias", honoured, "DNS aliases on that network"},
 		{s + ".networks.*", "priority", noted, "networks have no priority"},
@@ -249,7 +250,20 @@ func Root() *Node {
 	} {
 		root.descend("services.*." + at).Needs = names
 	}
+	root.descend("services.*.pre_start.[]").inherit(root.descend("services.*"))
 	return root
+}
+
+// inherit gives the keys of a hook the rules of the same keys of a service.
+func (n *Node) inherit(service *Node) {
+	for name := range n.Below {
+		if shared := service.Below[name]; shared != nil {
+			n.Below[name] = shared
+		}
+	}
+	for _, name := range []string{"networks", "network_mode"} {
+		n.Below[name] = &Node{Rule: &Rule{fate: refused, Note: "a hook is on the networks of its service; remove it"}}
+	}
 }
 
 // Suggest guesses what a wrong key was to be.

@@ -138,7 +138,7 @@ func addAddresses(on *tree, network string, addresses []runspec.Address) {
 
 func (w *writer) secretRefs(refs []*swarm.SecretReference) (out []tree) {
 	for _, r := range refs {
-		if r.File != nil {
+		if r.File != nil && !runspec.Unmounted(r.File.Name) {
 			key, _ := w.key(r.SecretName)
 			w.outside.secrets[key] = r.SecretName
 			out = append(out, fileTree(key, r.File.Name, r.File.UID, r.File.GID, uint32(r.File.Mode)))
@@ -149,7 +149,7 @@ func (w *writer) secretRefs(refs []*swarm.SecretReference) (out []tree) {
 
 func (w *writer) configRefs(refs []*swarm.ConfigReference) (out []tree) {
 	for _, r := range refs {
-		if r.File != nil {
+		if r.File != nil && !runspec.Unmounted(r.File.Name) {
 			key, _ := w.key(r.ConfigName)
 			if !w.owned.configs[r.ConfigName] {
 				w.outside.configs[key] = r.ConfigName
@@ -171,6 +171,9 @@ func fileTree(key, target, uid, gid string, mode uint32) tree {
 
 func (w *writer) mounts(all []mount.Mount, run *runspec.Spec) (out []any) {
 	for _, m := range all {
+		if runspec.Unmounted(m.Target) {
+			continue
+		}
 		if run != nil && m.Type == mount.TypeBind && slices.Contains(run.Binds, runspec.Bind{Target: m.Target}) {
 			out = append(out, shortBind(m))
 			continue

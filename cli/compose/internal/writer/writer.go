@@ -129,6 +129,8 @@ func (w *writer) service(s stackspec.Service) (t tree) {
 	w.attachments(&t, s)
 	t.add("ports", append(ports(s.EndpointSpec), boundPorts(s.Run.BoundPorts())...))
 	w.run(&t, s.Run)
+	w.features(&t, s)
+	t.add("x-endpoints", endpoints(s.Endpoints))
 	t.add("depends_on", w.dependencies(s.DependsOn))
 	t.add("deploy", w.deploy(s))
 	if s.Rebalance != nil {

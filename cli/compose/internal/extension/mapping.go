@@ -1,0 +1,229 @@
+// Package extension parses shoal's x- keys, which compose-go does not check.
+package extension
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"shoal/cli/option"
+)
+
+// Reporter receives findings. keys lead to a value; an item of a list is "[N]".
+type Reporter interface {
+	Fail(keys []string, message string)
+	Note(keys []string, message string)
+}
+
+// Value is a value of a compose file. Its methods report what is invalid and return the
+// zero value for it.
+type Value struct {
+	report Reporter
+	keys   []string
+	raw    any // nil if absent
+}
+
+// New returns the value at keys.
+func New(report Reporter, keys []string, raw any) Value { return Value{report, keys, raw} }
+
+func (v Value) below(key string, raw any) Value {
+	return Value{v.report, append(slices.Clip(v.keys), key), raw}
+}
+
+// Fail reports a problem with the value.
+func (v Value) Fail(format string, args ...any) { v.report.Fail(v.keys, fmt.Sprintf(format, args...)) }
+
+// Keys returns where the value is.
+func (v Value) Keys() []string { return v.keys }
+
+// IsSet reports whether the value is present and not null.
+func (v Value) IsSet() bool { return v.raw != nil }
+
+// Get returns an entry of a mapping.
+func (v Value) Get(key string) Value {
+	values, _ := v.raw.(map[string]any)
+	return v.below(key, values[key])
+}
+
+func (v Value) has(key string) bool {
+	values, _ := v.raw.(map[string]any)
+	_, ok := values[key]
+	return ok
+}
+
+// Mapping refuses a value that is not a mapping with only these keys.
+func (v Value) Mapping(keys ...string) Value {
+	values, ok := v.raw.(map[string]any)
+	if !ok && v.raw != nil {
+		v.Fail("must be a mapping with the keys %s", strings.Join(keys, ", "))
+		v.raw = nil
+	}
+	for key := range values {
+		if !slices.Contains(keys, key) && !strings.HasPrefix(key, "x-") {
+			v.Get(key).Fail("unknown key; use %s", strings.Join(keys, ", "))
+		}
+	}
+	return v
+}
+
+// names returns the sorted keys of a mapping whose keys the user chooses.
+func (v Value) names(example string) []string {
+	values, ok := v.raw.(map[string]any)
+	if !ok && v.raw != nil {
+		v.Fail("must be a mapping, such as %s", example)
+	}
+	return slices.Sorted(maps.Keys(values))
+}
+
+func (v Value) items() (items []Value) {
+	list, ok := v.raw.([]any)
+	if !ok && v.raw != nil {
+		v.Fail("must be a list")
+	}
+	for i, raw := range list {
+		items = append(items, v.below("["+strconv.Itoa(i)+"]", raw))
+	}
+	return items
+}
+
+// oneOf returns the only one of these keys that a mapping has, or "".
+func (v Value) oneOf(keys ...string) string {
+	set := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !v.Get(key).IsSet() })
+	if len(set) != 1 {
+		v.Fail("needs exactly one of the keys %s", strings.Join(keys, ", "))
+		return ""
+	}
+	return set[0]
+}
+
+// Text returns a scalar as text, since interpolation turns numbers into strings.
+func (v Value) Text() string {
+	switch raw := v.raw.(type) {
+	case nil:
+	case map[string]any, []any:
+		v.Fail("must be a single value, not a list or mapping")
+	case string:
+		if raw == "" { // usually an unset variable, which must not select the default
+			v.Fail("must not be empty: give a value or remove the key")
+		}
+		return raw
+	default:
+		return fmt.Sprint(raw)
+	}
+	return ""
+}
+
+func (v Value) required() Value {
+	if !v.IsSet() {
+		v.Fail("is required")
+	}
+	return v
+}
+
+func parsed[T any](v Value, parse func(string) (T, error)) (value T) {
+	const maxQuoted = 60
+	text := v.Text()
+	if text == "" {
+		return value
+	}
+	value, err := parse(text)
+	if err != nil {
+		if len(text) > maxQuoted {
+			text = strings.ToValidUTF8(text[:maxQuoted], "") + "…"
+		}
+		v.Fail("invalid value %q: %v", text, err)
+	}
+	return value
+}
+
+// Choice returns one of the words, or "".
+func (v Value) Choice(words ...string) string {
+	return parsed(v, func(word string) (string, error) {
+		if !slices.Contains(words, word) {
+			return "", errors.New("use " + strings.Join(words, " or "))
+		}
+		return word, nil
+	})
+}
+
+// Bool returns a value that is true or false.
+func (v Value) Bool() bool { return v.Choice("true", "false") == "true" }
+
+// interval returns a required, positive duration.
+func (v Value) interval(key string) time.Duration {
+	if !v.Get(key).IsSet() {
+		v.Fail("%s is required, such as %[1]s: 1h", key)
+	}
+	return parsed(v.Get(key), func(text string) (time.Duration, error) {
+		d, err := option.LongDuration(text)
+		if err == nil && d == 0 {
+			err = errors.New("must be positive")
+		}
+		return d, err
+	})
+}
+
+func (v Value) duration() time.Duration { return parsed(v, option.LongDuration) }
+
+// command returns a list as it is, and runs a string with sh -c.
+func (v Value) command() (args []string) {
+	switch v.raw.(type) {
+	case nil:
+	case string:
+		return option.ShellCommand(v.Text())
+	case []any:
+		for _, item := range v.items() {
+			arg, ok := item.raw.(string)
+			if !ok {
+				item.Fail("must be a string: put it in quotes")
+			}
+			args = append(args, arg)
+		}
+	default:
+		v.Fail("must be a string or a list of strings")
+	}
+	return args
+}
+
+func (v Value) count() int {
+	return parsed(v, func(text string) (int, error) {
+		n, err := strconv.Atoi(text)
+		if err != nil || n < 0 {
+			return 0, errors.New("must be an integer of 0 or more")
+		}
+		return n, nil
+	})
+}
+
+func (v Value) port() uint16 {
+	return parsed(v, func(text string) (uint16, error) {
+		n, err := strconv.ParseUint(text, 10, 16)
+		if err != nil || n == 0 {
+			return 0, errors.New("must be a port from 1 to 65535")
+		}
+		return uint16(n), nil
+	})
+}
+
+// Says reports whether a value asks for anything.
+func Says(v any) bool {
+	switch v := v.(type) {
+	case nil:
+		return false
+	case bool:
+		return v
+	case string:
+		return v != ""
+	case int:
+		return v != 0
+	case []any:
+		return len(v) > 0
+	case map[string]any:
+		return len(v) > 0
+	}
+	return true
+}
