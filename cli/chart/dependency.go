@@ -106,7 +106,7 @@ func instances(c *helmchart.Chart, parent *assemble.Chart) (*assemble.Chart, err
 	}
 	for _, f := range c.Files {
 		if strings.HasPrefix(f.Name, "crds/") && slices.Contains([]string{".yaml", ".yml", ".json"}, path.Ext(f.Name)) {
-			return nil, fmt.Errorf("%s/%s: Kubernetes manifests are not supported yet: remove crds/", out.Path, f.Name)
+			return nil, fmt.Errorf("%s/%s: CustomResourceDefinitions need the Kubernetes API, which shoal does not serve: disable this chart, or remove crds/", out.Path, f.Name)
 		}
 		out.Files[f.Name] = f.Data
 	}

@@ -2,7 +2,6 @@ package chart
 
 import (
 	"encoding/base64"
-	"fmt"
 	"slices"
 
 	"shoal/cli/chart/internal/assemble"
@@ -16,9 +15,6 @@ func (r *renderer) rendersManifests() bool {
 
 // translate makes a stack of rendered Kubernetes manifests.
 func (r *renderer) translate() error {
-	if crds := r.chart.CRDObjects(); len(crds) > 0 {
-		return fmt.Errorf("%s: CustomResourceDefinitions need the Kubernetes API, which shoal does not serve: disable or remove them", crds[0].Filename)
-	}
 	var files []kube.File
 	for _, t := range r.out.templates {
 		files = append(files, kube.File{Name: t.Name, Text: t.Text})

@@ -30,6 +30,7 @@ func unrun() map[string][]string {
 		"TestAddressesAndLocalNetworks deploys them": {
 			"services.*.networks.*.ipv4_address", "services.*.networks.*.ipv6_address", "networks.*.ipam.config.[].aux_addresses",
 		},
+		"TestComposeTask deploys them":                {"services.*.pre_start", "services.*.pre_start.[].per_replica"},
 		"its disks have no quotas":                    {"services.*.storage_opt"},
 		"their builder makes another image each time": {"services.*.build.cache_from"},
 		"integration/install tests them":              {"services.*.build.secrets", "services.*.build.secrets.[].source", "services.*.build.secrets.[].target"},

@@ -88,7 +88,7 @@ func (c *converter) sidecar(key string, t task.Task) runspec.Features {
 	}
 	t.AddSidecar(t.Container(key, part, features), part)
 	for i, n := range t.TaskTemplate.Networks {
-		if !slices.Contains([]string{"host", "bridge", "none"}, n.Target) {
+		if !slices.Contains([]string{"host", "bridge", "none"}, n.Target) && !slices.Contains(n.Aliases, key) {
 			t.TaskTemplate.Networks[i].Aliases = append([]string{key}, n.Aliases...)
 		}
 	}
@@ -147,10 +147,8 @@ func (c *converter) preStart(key string, parent runspec.Features, t task.Task) (
 		}
 		part := c.part(p, c.image(p, name, own), own)
 		if hook.PerReplica {
-			container := t.Container(name, part, c.features(p, hook.Extensions, t))
-			container.Env = slices.Concat(parent.Env, container.Env)
-			task.InheritMounts(&container, parent.Mounts)
-			t.Run.InitContainers = append(t.Run.InitContainers, container)
+			name = fmt.Sprintf("%s-pre-start-%d", c.mainOf(key), len(t.Run.InitContainers)+1)
+			t.AddInit(t.Container(name, part, c.features(p, hook.Extensions, t)), parent)
 			continue
 		}
 		if len(t.Run.InitContainers) > 0 {

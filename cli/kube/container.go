@@ -118,7 +118,8 @@ func stringsOf[T ~string](list []T) (out []string) {
 }
 
 func limits(f field, r corev1.ResourceRequirements, out *runspec.Container) {
-	for key, list := range map[string]corev1.ResourceList{"limits": r.Limits, "requests": r.Requests} {
+	for i, list := range []corev1.ResourceList{r.Limits, r.Requests} {
+		key := []string{"limits", "requests"}[i]
 		for _, name := range slices.Sorted(maps.Keys(list)) {
 			switch amount, at := list[name], f.at(key+"."+string(name)); {
 			case amount.Sign() < 0:

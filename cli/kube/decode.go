@@ -24,14 +24,11 @@ type object struct {
 	value            any // a pointer to a k8s.io/api type; nil for other kinds and after an error
 	raw              []byte
 	unknown          []string // paths of fields that the type does not have
-	test             bool     // it is a hook that only "app test" runs
+	test             bool     // it is a hook that only "app test" runs, which is skipped if it is refused
 	used             bool     // a workload refers to it
 
 	problems, warnings []string
 }
-
-// optional reports whether the stack can do without the object if it is refused.
-func (o *object) optional() bool { return o.test }
 
 // header is what all objects have.
 type header struct {

@@ -38,7 +38,7 @@ func (w *workload) cronJob(s *batchv1.CronJobSpec) {
 	f := w.at("spec")
 	w.job(f.at("jobTemplate.spec"), &s.JobTemplate.Spec)
 	policy := w.service.Job
-	if err := policy.Set(jobspec.CronKey, s.Schedule); err != nil {
+	if err := cmp.Or(policy.Set(jobspec.CronKey, s.Schedule), (&jobspec.Policy{Cron: policy.Cron}).Validate()); err != nil {
 		_, cause := jobspec.KeyOf(err)
 		f.at("schedule").refuse("%v", cause)
 	}

@@ -103,7 +103,7 @@ func (t *translator) finish() {
 			w.service.Scheduling = nil
 		}
 		switch {
-		case w.optional() && len(w.problems) > 0:
+		case w.test && len(w.problems) > 0:
 		case w.hook != nil:
 			w.hook.Service = w.service
 			t.out.Hooks = append(t.out.Hooks, *w.hook)

@@ -20,7 +20,7 @@ func (t *translator) reportOthers() {
 		case *rbacv1.Role, *rbacv1.ClusterRole:
 			o.at("").warn("no effect: there is no Kubernetes API")
 		case *networkingv1.NetworkPolicy:
-			checkNetworkPolicy(o, &v.Spec)
+			t.checkNetworkPolicy(o, &v.Spec)
 		case *networkingv1.Ingress:
 			t.noteIngress(o, &v.Spec)
 		case *corev1.PersistentVolume:
@@ -56,9 +56,12 @@ func grantsNothing(rules []rbacv1.PolicyRule) bool {
 	return !slices.ContainsFunc(rules, func(r rbacv1.PolicyRule) bool { return !slices.Equal(r.Verbs, []string{"use"}) })
 }
 
-func checkNetworkPolicy(o *object, spec *networkingv1.NetworkPolicySpec) {
+func (t *translator) checkNetworkPolicy(o *object, spec *networkingv1.NetworkPolicySpec) {
 	const advice = "shoal would not enforce that: every task of the stack, and anyone at a published port, could connect; to accept this, add --ignore-kind NetworkPolicy"
 	ingress := len(spec.PolicyTypes) == 0 || slices.Contains(spec.PolicyTypes, networkingv1.PolicyTypeIngress)
+	selector := parseSelector(o.at("spec.podSelector"), &spec.PodSelector)
+	// A job without ports is a client, so there is nothing to protect.
+	ingress = ingress && slices.ContainsFunc(t.workloads, func(w *workload) bool { return w.matches(selector) && (!w.isJob() || len(w.containerPorts()) > 0) })
 	switch i := slices.IndexFunc(spec.Ingress, func(r networkingv1.NetworkPolicyIngressRule) bool { return len(r.From) > 0 }); {
 	case ingress && len(spec.Ingress) == 0:
 		o.at("spec.ingress").refuse("denies all sources, and %s", advice)

@@ -77,7 +77,7 @@ func (t *translator) report() error {
 	var problems []string
 	for _, o := range t.objects {
 		t.out.Warnings = appendNew(t.out.Warnings, o.warnings...)
-		if !o.optional() {
+		if !o.test {
 			problems = appendNew(problems, o.problems...)
 		} else if len(o.problems) > 0 {
 			t.out.Warnings = append(t.out.Warnings, o.problems[0]+" (skipped, because only tests use it)")

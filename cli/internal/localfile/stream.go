@@ -38,7 +38,7 @@ func ReadStream(name string, stdin io.Reader, maxBytes int64) ([]byte, error) {
 		stdin = f
 	}
 	if stdin == nil {
-		return nil, errors.New("not available")
+		return nil, errors.New("standard input is not available")
 	}
 	content, err := io.ReadAll(io.LimitReader(stdin, maxBytes+1))
 	if err == nil && int64(len(content)) > maxBytes {

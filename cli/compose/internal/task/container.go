@@ -33,7 +33,14 @@ func (t Task) Container(name string, s stackspec.Service, features runspec.Featu
 		file := swarm.SecretReferenceFileTarget(*ref.File)
 		t.mountFile(&c, "/", file, runspec.File{Config: t.addConfig(ref.ConfigName, file)})
 	}
+	c.Mounts = byTarget(c.Mounts)
 	return c
+}
+
+// byTarget sorts mounts, and keeps the first of those with the same target.
+func byTarget(mounts []runspec.VolumeMount) []runspec.VolumeMount {
+	slices.SortStableFunc(mounts, func(a, b runspec.VolumeMount) int { return cmp.Compare(a.Target, b.Target) })
+	return slices.CompactFunc(mounts, func(a, b runspec.VolumeMount) bool { return a.Target == b.Target })
 }
 
 // mountInto gives a container one of its own mounts.
@@ -85,11 +92,11 @@ func (t Task) AddSidecar(c runspec.Container, s stackspec.Service) {
 	}
 }
 
-// InheritMounts adds the task volumes of parent to c, where c has no mount of its own.
-func InheritMounts(c *runspec.Container, parent []runspec.VolumeMount) {
-	for _, m := range parent {
-		if !slices.ContainsFunc(c.Mounts, func(o runspec.VolumeMount) bool { return o.Target == m.Target }) {
-			c.Mounts = append(c.Mounts, m)
-		}
-	}
+// AddInit adds an init container, which inherits the variables and mounts that it does not define.
+func (t Task) AddInit(c runspec.Container, parent runspec.Features) {
+	inherited := slices.DeleteFunc(slices.Clone(parent.Env), func(v runspec.EnvVar) bool {
+		return slices.ContainsFunc(c.Env, func(own runspec.EnvVar) bool { return own.Name == v.Name })
+	})
+	c.Env, c.Mounts = slices.Concat(inherited, c.Env), byTarget(slices.Concat(c.Mounts, parent.Mounts))
+	t.Run.InitContainers = append(t.Run.InitContainers, c)
 }

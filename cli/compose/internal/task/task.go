@@ -112,11 +112,27 @@ func subpath(m mount.Mount) string {
 	return m.VolumeOptions.Subpath
 }
 
-// Finish removes a Run that has no options.
+// Finish orders what the containers added, and removes a Run that has no options.
 func (t Task) Finish() {
+	c := t.main()
+	slices.SortStableFunc(c.Mounts, func(a, b mount.Mount) int { return compareAdded(a.Target, b.Target) })
+	slices.SortStableFunc(c.Secrets, func(a, b *swarm.SecretReference) int { return compareAdded(a.File.Name, b.File.Name) })
+	slices.SortStableFunc(c.Configs, func(a, b *swarm.ConfigReference) int { return compareAdded(a.File.Name, b.File.Name) })
+	slices.SortFunc(t.Run.Volumes, func(a, b runspec.Volume) int { return cmp.Compare(a.Name, b.Name) })
 	if reflect.ValueOf(*t.Run).IsZero() {
 		t.Run = nil
 	}
+}
+
+// compareAdded sorts unmounted targets last, and leaves the order of the others.
+func compareAdded(a, b string) int {
+	key := func(target string) string {
+		if runspec.Unmounted(target) {
+			return target
+		}
+		return ""
+	}
+	return cmp.Compare(key(a), key(b))
 }
 
 // reserve adds the reservations of a further container to those of the task.

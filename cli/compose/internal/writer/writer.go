@@ -41,7 +41,9 @@ func Marshal(stack string, spec stackspec.Spec) ([]byte, error) {
 	file := tree{{"name", stack}}
 	services := tree{}
 	for _, s := range spec.Services {
-		services.put(strings.TrimPrefix(s.Name, stack+"_"), w.service(s))
+		key := strings.TrimPrefix(s.Name, stack+"_")
+		services.put(key, w.service(s))
+		services = append(services, w.sidecars(key, s, spec.Services)...)
 	}
 	file.add("services", services)
 	file.add("networks", w.networks(spec.Networks))
@@ -130,6 +132,7 @@ func (w *writer) service(s stackspec.Service) (t tree) {
 	t.add("ports", append(ports(s.EndpointSpec), boundPorts(s.Run.BoundPorts())...))
 	w.run(&t, s.Run)
 	w.features(&t, s)
+	t.add("pre_start", w.initContainers(s))
 	t.add("x-endpoints", endpoints(s.Endpoints))
 	t.add("depends_on", w.dependencies(s.DependsOn))
 	t.add("deploy", w.deploy(s))

@@ -116,6 +116,9 @@ services:
     ports: ["127.0.0.1:5353:53/udp", "[::1]:5353:53/udp", "8000-8001:80"]
   off: {image: "web:1", profiles: [never]}
   local: {image: "web:1", network_mode: bridge, mac_address: "02:42:ac:11:00:07"}
+  prepared:
+    image: web:1
+    pre_start: [{command: [/bin/echo, first], per_replica: true}]
   quiet: {image: "web:1", healthcheck: {disable: true}, deploy: {mode: global}, networks: [old, outside], configs: [old], secrets: [old], volumes: ["old:/old", "outside:/outside"]}
   built:
     build:

@@ -100,7 +100,7 @@ func fields(t reflect.Type) iter.Seq2[string, reflect.StructField] {
 			if name != "" && !yield(name, f) {
 				return
 			}
-			if name != "" || !f.Anonymous {
+			if name != "" || !f.Anonymous || f.Type.Kind() != reflect.Struct {
 				continue
 			}
 			for name, inner := range fields(f.Type) {
