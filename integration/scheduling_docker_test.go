@@ -4,11 +4,15 @@ package integration
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
+	"shoal/api/runspec"
 	"shoal/internal/tiertest"
 )
 
@@ -85,6 +89,31 @@ func TestTaintsAndAffinityOnRealHosts(t *testing.T) {
 	runsOn("agent", 1, 0)
 	shoal(t, via, "node", "taint", other.Name, "gpu-")
 	runsOn("agent", 1, 1)
+}
+
+// The new task never listens on the port of its probe, so the old one must keep serving.
+func TestUpdateWaitsForReadinessOnARealHost(t *testing.T) {
+	tiertest.FullOnly(t)
+	s := formSite(t, 1, 1)
+	via := s.Host(1)
+	update := func(flags string) (string, error) {
+		return via.Shoal(t.Context(), strings.Fields("service update --no-resolve-image --update-order start-first --update-monitor 1s "+flags+" web")...)
+	}
+	web := api.ServiceSpec{ServiceSpec: spec("web", 1), Run: &runspec.Spec{}}
+	web.Run.Probes = &runspec.Probes{Readiness: &runspec.Probe{TCP: &runspec.TCPProbe{Port: 8080}, Period: time.Second}}
+	post(t, s.shoal[via], "/services/create", web)
+	_, err := update("--wait-timeout 1m")
+	ok(t, err)
+	old := s.containerOf(t, via, "web")
+	if out, err := update("--wait-timeout 6s --env-add ADDR=:9090"); err == nil || !strings.Contains(err.Error(), "has not converged") {
+		t.Errorf("the update did not wait: %s %v", out, err)
+	}
+	if ids, err := s.running(t, "web", via); err != nil || !slices.Contains(ids, old) {
+		t.Errorf("the old container has stopped: %v %v", ids, err)
+	}
+	_, err = update("--wait-timeout 1m --env-add ADDR=:8080")
+	ok(t, err)
+	s.converged(t, via, "web", 1)
 }
 
 func mentions(t *testing.T, output string, want ...string) {

@@ -11,6 +11,7 @@ import (
 	"shoal/api"
 	"shoal/api/runspec"
 	"shoal/api/schedspec"
+	"shoal/api/stackspec"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -156,5 +157,31 @@ func TestInvalidScheduling(t *testing.T) {
 		f.Put(&state.Cluster{FeatureLevel: 1})
 		_, err := f.tryCreate("web", placed("node.labels.zone in (a)"))
 		f.contains(fmt.Sprint(err), "requires feature level 2")
+	})
+}
+
+func TestStackPlanFollowsThePolicy(t *testing.T) {
+	inFleet(t, func(f *fleet) {
+		f.taint("n1", "gpu:no-schedule")
+		var d stackspec.Deploy
+		for name, edits := range map[string][]edit{
+			"app_db":    {identity, policy(schedspec.Policy{Ordered: true, Affinity: []schedspec.Affinity{{Services: []string{"app_db"}, Apart: true}}})},
+			"app_agent": {everywhere, nodeAffinity(term(0, "node.hostname notin (n3)"))},
+		} {
+			s, _ := statetest.Service(name, 3)
+			spec := api.ServiceSpec{ServiceSpec: s.Spec}
+			for _, e := range edits {
+				e(&spec)
+			}
+			d.Spec.Services = append(d.Spec.Services, spec)
+		}
+		d.Plan = true
+		var plan stackspec.Plan
+		f.ok(f.request(http.MethodPost, "/shoal/v1/stacks/app", d, &plan))
+		var text string
+		for _, a := range plan.Actions {
+			text += fmt.Sprintln(a.Name, a.Nodes, a.Pending)
+		}
+		f.contains(text, "app_agent [n2]", "app_db [n2 n3] 1 unschedulable", "untolerated taint gpu:no-schedule on 1 node")
 	})
 }

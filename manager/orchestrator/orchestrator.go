@@ -4,8 +4,8 @@
 // It owns Task.Desired, Task.Restarts, Task.StartAfter, Task.Moves and
 // Task.Unmoved, the status of tasks that it makes, the node of tasks of global
 // services and of those that take another's place, and
-// Service.UpdateStatus. On a rollback it puts the service's previous spec in
-// place, as a new revision.
+// Service.UpdateStatus and Service.PartitionRevision. On a rollback it puts the
+// service's previous spec in place, as a new revision.
 //
 // plan looks at one service and is pure; everything it needs to know of the
 // past is in the state, so that any leader goes on where the last one was.

@@ -37,7 +37,7 @@ func (c *Capacity) Fit(s *state.Service, n int) (fit int, reason string) {
 
 // Reserve is Fit, but keeps the room until the next Sync.
 func (c *Capacity) Reserve(s *state.Service, n int) (fit int, reason string) {
-	d := c.nodes.demand(revisionKey{s.ID, s.Revision})
+	d := c.nodes.current(revisionKey{s.ID, s.Revision})
 	if d == nil {
 		return 0, unavailable
 	}
@@ -70,7 +70,8 @@ func (c *Capacity) Reserve(s *state.Service, n int) (fit int, reason string) {
 
 // eligible reports whether an empty node of this kind would be considered.
 func eligible(n *nodeInfo, d *demand) bool {
-	return refuseAvailability(n, d, "") == "" && refuseConstraints(n, d, "") == "" && refusePlatform(n, d, "") == ""
+	_, tainted := d.barredBy(n.node)
+	return !tainted && refuseAvailability(n, d, "") == "" && refuseConstraints(n, d, "") == "" && refusePlatform(n, d, "") == ""
 }
 
 func (c *Capacity) release(keep int) {
