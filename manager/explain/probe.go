@@ -17,9 +17,9 @@ func explainProbe(v *state.View, t *state.Task, why *finding) bool {
 	case s.State == taskstate.Running && s.NotReady != "":
 		reason = s.NotReady
 		why.State, why.Cause = "running, not ready", running+" but gets no new connections: "+reason
-	case s.State == taskstate.Starting && strings.HasPrefix(s.Message, assignment.MessageProbe) && strings.Contains(s.Message, " probe"):
+	case s.State == taskstate.Starting && strings.Contains(s.Message, assignment.MessageProbe) && strings.Contains(s.Message, " probe"):
 		reason = s.Message
-		why.Cause = running + " and is " + reason
+		why.Cause = running + " but is not ready yet: " + reason
 	default:
 		return false
 	}

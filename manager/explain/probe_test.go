@@ -15,7 +15,7 @@ func TestWhyShowsProbes(t *testing.T) {
 		status     taskstate.Status
 		cause, fix string
 	}{
-		{taskstate.Status{State: taskstate.Starting, Message: "waiting for readiness probe: TCP port 80: connection refused"}, "is waiting for readiness probe: TCP port 80: connection refused", "127.0.0.1"},
+		{taskstate.Status{State: taskstate.Starting, Message: "waiting for readiness probe: TCP port 80: connection refused"}, "not ready yet: waiting for readiness probe: TCP port 80: connection refused", "127.0.0.1"},
 		{taskstate.Status{State: taskstate.Running, NotReady: "readiness probe failed: timed out after 1s"}, "gets no new connections: readiness probe failed: timed out after 1s", "timeout"},
 		{taskstate.Status{State: taskstate.Failed, ExitCode: 137, Err: "liveness probe failed: HTTP port 80: status 500"}, "liveness probe failed: HTTP port 80: status 500", "shoal logs t1"},
 	} {

@@ -24,61 +24,40 @@ type prober struct {
 	stop context.CancelFunc
 }
 
-// syncProbes starts and stops the probes of a task, and copies their status to t.probed.
+// syncProbes runs the probes of a container while it is running and should be, and copies
+// their status to t.probed.
 func (e *Executor) syncProbes(ctx context.Context, t *task) {
-	if t.task.Spec == nil || t.task.Spec.Run == nil {
+	if t.task.Spec == nil || t.task.Spec.Run == nil || t.task.Spec.Run.Probes == nil {
 		return
 	}
-	run := t.task.Spec.Run
-	c := t.container
-	if !t.greeted && len(run.PostStart) > 0 {
-		c = nil
+	run, c := t.task.Spec.Run, t.container
+	switch {
+	case !running(c), t.task.Desired >= taskstate.Shutdown, t.status.State.Terminal(), !t.greeted && len(run.PostStart) > 0:
+		t.stopProbes()
+	case t.prober == nil, t.prober.pid != c.PID && t.prober.Status().Failure == "": // docker restart creates a new namespace
+		t.stopProbes()
+		t.prober = e.startProber(ctx, t, run.Probes)
 	}
-	t.probed = e.probeContainer(ctx, t, "", c, run.Probes)
-}
-
-// probeContainer returns the status of the probes of the container that has this name within
-// the task. It runs them while c, which may be nil, is running and the task should be.
-func (e *Executor) probeContainer(ctx context.Context, t *task, name string, c *engine.Container, probes *runspec.Probes) probe.Status {
-	if probes == nil {
-		return probe.Status{}
+	if t.prober == nil {
+		return
 	}
-	wanted := running(c) && t.task.Desired < taskstate.Shutdown && !t.status.State.Terminal()
-	p := t.probers[name]
-	if wanted && (p == nil || p.pid != c.PID && p.Status().Failure == "") { // docker restart creates a new namespace
-		if p != nil {
-			p.stop()
-		}
-		if t.probers == nil {
-			t.probers = map[string]*prober{}
-		}
-		p = e.startProber(ctx, t, c, probes)
-		t.probers[name] = p
-	}
-	if p == nil {
-		return probe.Status{}
-	}
-	if !wanted {
-		p.stop()
-		p.pid = 0
-	}
-	status := p.Status()
+	t.probed = t.prober.Status()
 	if !running(c) && !t.parted { // it exited first, which its exit code explains better
-		status.Failure = ""
+		t.probed.Failure = ""
 	}
-	return status
 }
 
-// stopProbes stops the probes of all containers of the task.
 func (t *task) stopProbes() {
-	for _, p := range t.probers {
-		p.stop()
+	if t.prober != nil {
+		t.prober.stop()
+		t.prober.pid = 0
 	}
 }
 
-func (e *Executor) startProber(ctx context.Context, t *task, c *engine.Container, probes *runspec.Probes) *prober {
+func (e *Executor) startProber(ctx context.Context, t *task, probes *runspec.Probes) *prober {
+	c := t.container
 	taskID, containerID := t.task.ID, c.ID
-	namespace := probe.NewNamespace(c.PID, probeAddr(t.task, t.container))
+	namespace := probe.NewNamespace(c.PID, probeAddr(t.task, c))
 	exec := func(ctx context.Context, command, env []string) (int, error) {
 		out, err := e.cfg.Engine.Exec(ctx, containerID, container.ExecOptions{Cmd: command, Env: env})
 		return out.ExitCode, err
@@ -107,18 +86,18 @@ func (e *Executor) startProber(ctx context.Context, t *task, c *engine.Container
 }
 
 // probeAddr returns the task's address on its first network. It returns the zero address if
-// neither the managers nor the engine have assigned one, as on the host network.
-func probeAddr(t assignment.Task, main *engine.Container) netip.Addr {
+// only the namespace has it, as on the host network.
+func probeAddr(t assignment.Task, c *engine.Container) netip.Addr {
 	for _, n := range t.Networks {
 		if len(n.Addrs) > 0 && !n.Ingress {
 			return n.Addrs[0].Addr()
 		}
 	}
-	if main == nil || len(t.Networks) > 0 { // Addrs are those of the routing mesh
+	if len(t.Networks) > 0 { // Addrs are those of the routing mesh
 		return netip.Addr{}
 	}
-	for _, name := range slices.Sorted(maps.Keys(main.Addrs)) {
-		if addrs := main.Addrs[name]; len(addrs) > 0 {
+	for _, name := range slices.Sorted(maps.Keys(c.Addrs)) {
+		if addrs := c.Addrs[name]; len(addrs) > 0 {
 			return addrs[0]
 		}
 	}

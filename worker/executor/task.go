@@ -25,7 +25,7 @@ type task struct {
 	released bool          // it is closed
 	parted   bool          // it has been told to stop, and what precedes that was run
 
-	probers map[string]*prober // by container name; "" is the main container
+	prober *prober // nil until its probes have started
 
 	// While a step is being taken, by the only goroutine that a task has:
 	busy   op
