@@ -132,7 +132,7 @@ func TestTaskParts(t *testing.T) {
 		"echo $URL $NODE; hostname -f; id -G":                             "db://hunter2@db-0 " + h2.Addr + "\ndb-0.peers.default.svc.cluster.local\n999 2000",
 		`[ "$(cat /usr/share/db.conf)" = "$(hostname -f) $IP" ]; echo $?`: "0",
 		"ls /usr/share; cat /usr/share/tls/key; ls /.shoal/volumes":       "db.conf\ntls\nhunter2",
-		"stat -c '%a %u:%g' /var/lib/db /usr/share/tls/key /memory":       "2700 999:2000\n440 0:2000\n2777 0:2000",
+		"stat -c '%a %u:%g' /var/lib/db /usr/share/tls/key /memory":       "700 999:2000\n440 0:2000\n2777 0:2000",
 		"touch /var/lib/db/x /plain/x; touch /usr/share/x || echo ro":     "ro",
 		"cp /dev/shm/x /memory/x; wget -qO- http://127.0.0.1:8081/x":      "shared",
 	} {
@@ -154,7 +154,7 @@ func TestTaskParts(t *testing.T) {
 	if _, err := h2.Docker(t.Context(), "volume", "rm", volume.Location.EngineName); err == nil || !strings.Contains(err.Error(), "in use") {
 		t.Errorf("removing a volume of which only subpaths are mounted: %v", err)
 	}
-	shoal(t, h1, "volume", "snapshot", "create", "data")
+	shoal(t, h1, "volume", "snapshot", "create", "data", "first")
 
 	escape := partsService("escape", shellSpec("sleep 1d"), &runspec.Spec{Volumes: []runspec.Volume{{Name: "work", Scratch: &runspec.Scratch{}}}})
 	escape.Run.Mounts = []runspec.VolumeMount{{Volume: "work", Target: "/work", Subpath: "link"}}

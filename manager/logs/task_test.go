@@ -1,10 +1,12 @@
 package logs
 
 import (
+	"io"
 	"net/http"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/docker/docker/pkg/stdcopy"
 
@@ -38,4 +40,31 @@ func TestLogsOfInitContainersAndSidecars(t *testing.T) {
 	if place, err := query.Locate(store.View(), "web.1.t1-proxy"); place.ID != "web.1.t1-proxy" || place.NodeID != "n1" || err != nil {
 		t.Errorf("place of the sidecar: %+v, %v", place, err)
 	}
+}
+
+func TestFollowMovesOnFromAnInitContainer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		service, revision := statetest.Service("web", 1)
+		revision.Run = &runspec.Spec{InitContainers: []runspec.Container{{Name: "setup"}}}
+		task := statetest.Task("t1", "web", 1, "n1", withContainer, statetest.Observed(taskstate.Starting))
+		task.Status.Container = "setup"
+		store := statetest.New(service, revision, statetest.Node("n1"), task)
+		_, n := world()
+		r, w := io.Pipe()
+		n.set("web.1.t1-setup", live(r))
+		f := follow(server(store, n), "/services/web/logs?stdout=1&follow=1&tail=0")
+		_, _ = w.Write(line(stdcopy.Stdout, 1, "-", "one"))
+		n.set("web.1.t1-setup", fixed())
+		w.Close()
+		r, w = io.Pipe()
+		n.set("c-t1", live(r))
+		store.Put(statetest.Task("t1", "web", 1, "n1", withContainer))
+		_, _ = w.Write(line(stdcopy.Stdout, 2, "-", "two"))
+		got, last := f.text(), n.asked[len(n.asked)-1]
+		if !strings.Contains(got, "one\n") || !strings.Contains(got, "two\n") || !strings.Contains(last, "tail=all") {
+			t.Errorf("got %q after asking for %q", got, n.asked)
+		}
+		f.cancel()
+		synctest.Wait()
+	})
 }
