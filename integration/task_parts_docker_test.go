@@ -64,12 +64,12 @@ func partsDatabase(secretID string) api.ServiceSpec {
 	}
 	main.Secrets = []*swarm.SecretReference{{SecretID: secretID, SecretName: "password", File: &swarm.SecretReferenceFileTarget{Name: "/.shoal/password"}}}
 	setup := runspec.Container{Name: "setup", Spec: shellSpec("/scripts/setup.sh")}
-	setup.Mounts = []runspec.VolumeMount{{Volume: "scripts", Target: "/scripts"}, {Volume: "work", Target: "/work"}, {Volume: "data", Target: "/data"}}
+	setup.Mounts = []runspec.VolumeMount{{Volume: "scripts", Target: "/scripts"}, {Volume: "work", Target: "/scratch"}, {Volume: "data", Target: "/data"}}
 	wait := runspec.Container{Name: "wait", Spec: shellSpec("echo waiting; until timeout 1 wget -qO- http://peer:8080 >/dev/null; do sleep 0.2; done")}
 	proxy := runspec.Container{Name: "proxy", Spec: shellSpec("echo proxy runs; echo shared >/dev/shm/x; exec httpd -f -p 8081 -h /memory")}
 	proxy.Mounts = []runspec.VolumeMount{{Volume: "memory", Target: "/memory"}, {Volume: "data", Target: "/logs", Subpath: "logs"}}
 	proxy.Probes = &runspec.Probes{Readiness: &runspec.Probe{TCP: &runspec.TCPProbe{Port: 8081}, Period: 200 * time.Millisecond}}
-	const script = "#!/bin/sh\nset -e\necho setup runs\necho $(hostname -f) $(hostname -i) >>/work/db.conf\nmkdir -m 700 /data/db-0\n"
+	const script = "#!/bin/sh\nset -e\necho setup runs\necho $(hostname -f) $(hostname -i) >>/scratch/db.conf\nmkdir -m 700 /data/db-0\n"
 	return partsService("db", main, &runspec.Spec{
 		Identity: "db", Domainname: "peers.default.svc.cluster.local", FSGroup: &runspec.FSGroup{GID: 2000},
 		InitContainers: []runspec.Container{setup, wait}, Sidecars: []runspec.Container{proxy},
@@ -157,9 +157,9 @@ func TestTaskParts(t *testing.T) {
 	shoal(t, h1, "volume", "snapshot", "create", "data", "first")
 
 	escape := partsService("escape", shellSpec("sleep 1d"), &runspec.Spec{Volumes: []runspec.Volume{{Name: "work", Scratch: &runspec.Scratch{}}}})
-	escape.Run.Mounts = []runspec.VolumeMount{{Volume: "work", Target: "/work", Subpath: "link"}}
-	escape.Run.InitContainers = []runspec.Container{{Name: "link", Spec: shellSpec("ln -s .. /work/link")}}
-	escape.Run.InitContainers[0].Mounts = []runspec.VolumeMount{{Volume: "work", Target: "/work"}}
+	escape.Run.Mounts = []runspec.VolumeMount{{Volume: "work", Target: "/scratch", Subpath: "link"}}
+	escape.Run.InitContainers = []runspec.Container{{Name: "link", Spec: shellSpec("ln -s .. /scratch/link")}}
+	escape.Run.InitContainers[0].Mounts = []runspec.VolumeMount{{Volume: "work", Target: "/scratch"}}
 	create(escape)
 	create(partsService("broken", shellSpec("sleep 1d"), &runspec.Spec{InitContainers: []runspec.Container{{Name: "check", Spec: shellSpec("echo no schema; exit 3")}}}))
 	shm := partsService("shm", shellSpec("sleep 1d"), &runspec.Spec{Tmpfs: map[string]string{"/dev/shm": ""}})

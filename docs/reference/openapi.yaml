@@ -627,6 +627,11 @@ components:
             type: string
           nullable: true
           type: object
+        Manifests:
+          items:
+            type: string
+          nullable: true
+          type: array
         Secrets:
           additionalProperties:
             format: byte
