@@ -70,9 +70,10 @@ func partsDatabase(secretID string) api.ServiceSpec {
 	proxy.Mounts = []runspec.VolumeMount{{Volume: "memory", Target: "/memory"}, {Volume: "data", Target: "/logs", Subpath: "logs"}}
 	proxy.Probes = &runspec.Probes{Readiness: &runspec.Probe{TCP: &runspec.TCPProbe{Port: 8081}, Period: 200 * time.Millisecond}}
 	const script = "#!/bin/sh\nset -e\necho setup runs\necho $(hostname -f) $(hostname -i) >>/scratch/db.conf\nmkdir -m 700 /data/db-0\n"
-	return partsService("db", main, &runspec.Spec{
+	lookup := runspec.Container{Name: "lookup", Spec: swarm.ContainerSpec{Image: image, Command: []string{"/bin/web", "lookup", "db-0.peers"}}}
+	spec := partsService("db", main, &runspec.Spec{
 		Identity: "db", Domainname: "peers.default.svc.cluster.local", FSGroup: &runspec.FSGroup{GID: 2000},
-		InitContainers: []runspec.Container{setup, wait}, Sidecars: []runspec.Container{proxy},
+		InitContainers: []runspec.Container{lookup, setup, wait}, Sidecars: []runspec.Container{proxy},
 		Volumes: []runspec.Volume{
 			{Name: "data", Mount: "/.shoal/data"},
 			{Name: "work", Scratch: &runspec.Scratch{}},
@@ -97,6 +98,9 @@ func partsDatabase(secretID string) api.ServiceSpec {
 			},
 		},
 	})
+	spec.Endpoints = []api.Endpoint{{Name: "peers", Headless: true, PublishNotReady: true}}
+	spec.EndpointSpec = &swarm.EndpointSpec{Ports: []swarm.PortConfig{{TargetPort: 8081, PublishedPort: 8081}}}
+	return spec
 }
 
 // TestTaskParts runs a task with init containers, a sidecar and each kind of volume, across
@@ -141,6 +145,7 @@ func TestTaskParts(t *testing.T) {
 		}
 	}
 	awaitTexts(t, h1, "exec --container proxy db.1 stat -c %a:%g /logs", "2775:2000")
+	awaitTexts(t, h1, "exec peer.1 /bin/web get http://"+h1.Addr+":8081/x", "shared") // the sidecar, through the routing mesh
 	awaitTexts(t, h1, "service logs db", "setup runs", "main runs", "proxy runs")
 	if got := shoal(t, h1, "logs", "--raw", "--container", "setup", "db"); strings.TrimSpace(got) != "setup runs" {
 		t.Errorf("log of the init container: %q", got)

@@ -1,12 +1,16 @@
 package executor
 
 import (
+	"context"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/assignment"
@@ -214,4 +218,43 @@ func TestCredentialsStayWithTheirRegistry(t *testing.T) {
 			t.Errorf("%s gets %q, want %q", image, got, want)
 		}
 	}
+}
+
+// busyVolumes admits no container while busy is set.
+type busyVolumes struct{ busy atomic.Bool }
+
+func (*busyVolumes) Prepare(_ context.Context, _ assignment.Volume, m mount.Mount) (mount.Mount, error) {
+	return m, nil
+}
+
+func (v *busyVolumes) Admit(_ context.Context, _ []assignment.Volume, name string) (func(), error) {
+	if v.busy.Load() || name != "web.1.t1" {
+		return nil, errdefs.ErrUnavailable.WithMessage("waiting for container old to stop")
+	}
+	return func() {}, nil
+}
+
+func TestInitContainersWaitForOtherWriters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, volumes := newHarness(t, engine.NewFake("probe")), &busyVolumes{}
+		h.after(time.Second)
+		volumes.busy.Store(true)
+		h.x.cfg.Volumes = volumes
+		proxy := further("proxy", "serve")
+		proxy.PostStart, proxy.PreStop = []runspec.Hook{{Cmd: []string{"hello"}}}, []runspec.Hook{{Cmd: []string{"goodbye"}}}
+		task := podTask(taskstate.Running, []runspec.Container{further("a", "exit", "0")}, []runspec.Container{proxy})
+		task.Volumes = []assignment.Volume{{Source: "data", Sole: true}}
+		h.x.Set(set(task), true)
+		h.after(time.Minute)
+		h.want("t1", taskstate.Starting, "init container a: waiting for container old to stop")
+		h.wantStates(map[string]engine.State{"a": engine.Created})
+		volumes.busy.Store(false)
+		h.after(time.Minute)
+		h.want("t1", taskstate.Running, "")
+		h.x.Set(set(desired(task, taskstate.Shutdown)), true)
+		h.after(time.Minute)
+		if hooks := h.fake.Commands(h.container("proxy").ID); len(hooks) != 2 || hooks[1].Cmd[0] != "goodbye" {
+			t.Errorf("hooks of the sidecar: %+v", hooks)
+		}
+	})
 }
