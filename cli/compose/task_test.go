@@ -47,7 +47,7 @@ func TestTaskExtensions(t *testing.T) {
 		Env: []runspec.EnvVar{
 			{Name: "IP", Field: runspec.FieldTaskIP}, {Name: "PASSWORD", Secret: "/.shoal/secrets/s_password"}, {Name: "DSN", Value: "app:$(PASSWORD)@$(IP)"},
 		},
-		FSGroup: &runspec.FSGroup{GID: 999}, Identity: "db",
+		FSGroup: &runspec.FSGroup{GID: 999, OnRootMismatch: true}, Identity: "db",
 		Endpoints: []api.Endpoint{
 			{Name: "peers", Headless: true, PublishNotReady: true},
 			{Name: "sql", Ports: []api.EndpointPort{{Name: "sql", Port: 80, TargetPort: 8080}}},

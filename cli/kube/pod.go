@@ -92,7 +92,7 @@ func (p *podBuilder) security(c *swarm.ContainerSpec) {
 	if s.FSGroup != nil {
 		run.FSGroup = &runspec.FSGroup{
 			GID:            uint32(count(p.podSpec.at("securityContext.fsGroup"), *s.FSGroup)), //nolint:gosec // managers check the range
-			OnRootMismatch: valueOf(s.FSGroupChangePolicy) == corev1.FSGroupChangeOnRootMismatch,
+			OnRootMismatch: valueOf(s.FSGroupChangePolicy) != corev1.FSGroupChangeAlways,
 		}
 	}
 	if len(s.Sysctls) > 0 {

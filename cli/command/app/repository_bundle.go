@@ -195,6 +195,9 @@ func pinBundleImages(s *command.Shell, l *source.Located, c *appspec.Content) ma
 		return pinned
 	}
 	for _, service := range servicesAndHooks(c) {
+		if r := service.Run; r != nil && len(r.InitContainers)+len(r.Sidecars) > 0 {
+			fmt.Fprintf(s.Err, "WARNING: a bundle has no images of init containers and sidecars, so nodes must pull those of %s\n", service.Name)
+		}
 		i := slices.IndexFunc(l.Bundle.Images, func(image source.Image) bool { return runsImage(service, image) })
 		if i < 0 {
 			fmt.Fprintf(s.Err, "WARNING: the image of %s is not in the bundle, so nodes must pull it; create the bundle with the same values to include it\n", service.Name)

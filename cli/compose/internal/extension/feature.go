@@ -47,9 +47,9 @@ func FSGroup(v Value) *runspec.FSGroup {
 	if !v.IsSet() {
 		return nil
 	}
-	g := &runspec.FSGroup{}
+	g := &runspec.FSGroup{OnRootMismatch: true}
 	if _, long := v.raw.(map[string]any); long {
-		g.OnRootMismatch = v.Mapping("gid", "on_root_mismatch").Get("on_root_mismatch").Bool()
+		g.OnRootMismatch = !v.Mapping("gid", "always").Get("always").Bool()
 		v = v.Get("gid").required()
 	}
 	g.GID = parsed(v, func(text string) (uint32, error) {

@@ -38,8 +38,8 @@ func (w *writer) features(t *tree, s stackspec.Service) {
 	t.add("x-expand-args", r.ExpandArgs)
 	t.add("x-mounts", w.taskMounts(c, r))
 	t.add("x-non-root", r.NonRoot)
-	if g := r.FSGroup; g != nil && g.OnRootMismatch {
-		t.put("x-fs-group", tree{{"gid", g.GID}, {"on_root_mismatch", true}})
+	if g := r.FSGroup; g != nil && !g.OnRootMismatch {
+		t.put("x-fs-group", tree{{"gid", g.GID}, {"always", true}})
 	} else if g != nil {
 		t.put("x-fs-group", g.GID)
 	}

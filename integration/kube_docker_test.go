@@ -1,0 +1,62 @@
+//go:build docker
+
+package integration
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"shoal/integration/lab/debian"
+	"shoal/internal/tiertest"
+)
+
+func kubeUser(t *testing.T, hosts int) appUser {
+	t.Helper()
+	s := formSite(t, hosts, 1)
+	available(t, s.LoadDebianImages(t.Context(), debian.Redis()))
+	user := appUser{s.Host(1), t.TempDir()}
+	ok(t, os.CopyFS(user.home, os.DirFS("testdata/kube")))
+	return user
+}
+
+// TestKubernetesChart upgrades a replicated StatefulSet, which must keep its data and its generated password.
+func TestKubernetesChart(t *testing.T) {
+	tiertest.FullOnly(t)
+	t.Parallel()
+	user := kubeUser(t, 3)
+	printed := user.expect(t, "shoal app install --resolve-image never kv ./store", 0, "3/3")
+	password := strings.TrimSpace(user.expect(t, "shoal exec kv_redis.1 sh -c 'echo $REDISCLI_AUTH'", 0))
+	user.expect(t, "shoal exec kv_redis.1 redis-cli set fruit pear", 0, "OK")
+	printed += user.expect(t, "shoal app test kv", 0)
+
+	printed += user.expect(t, "shoal app upgrade --resolve-image never --set revision=two kv ./store", 0, "3/3")
+	for ordinal := range 3 {
+		user.expect(t, fmt.Sprintf("shoal exec kv_redis.%d sh -c 'hostname; echo $REDISCLI_AUTH; redis-cli get fruit'", ordinal+1), 0,
+			fmt.Sprintf("redis-%d\n%s\npear", ordinal, password))
+	}
+	printed += user.expect(t, "shoal service inspect kv_redis; shoal service history kv_redis; shoal app status kv", 0)
+	if len(password) != 24 || strings.Contains(printed, password) {
+		t.Errorf("the password has %d characters, and the commands printed:\n%s", len(password), printed)
+	}
+
+	const refused = `{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: reader}, roleRef: {kind: Role, name: reader}}`
+	user.expect(t, "echo '"+refused+"' >store/templates/role.yaml; shoal app upgrade kv ./store", 1, "store/templates/role.yaml:1: RoleBinding reader: roleRef")
+	user.expect(t, "shoal app template kv ./store --ignore-kind RoleBinding 2>/dev/null | shoal stack plan --resolve-image never --ignore-kind RoleBinding -c - copy", 2, "copy_redis")
+	if history := user.expect(t, "shoal app history kv", 0); strings.Count(history, "store-1.0.0") != 2 {
+		t.Errorf("a refused upgrade left a revision:\n%s", history)
+	}
+}
+
+// TestComposeTask deploys both kinds of pre_start hooks, and a service that shares a network namespace.
+func TestComposeTask(t *testing.T) {
+	tiertest.FullOnly(t)
+	t.Parallel()
+	user := kubeUser(t, 2)
+	const deploy = "shoal stack deploy --resolve-image never -c task.yaml s"
+	user.expect(t, deploy, 0)
+	user.expect(t, "shoal exec --container client s_app.1 sh -c 'wget -qO- 127.0.0.1:8000; cat /values.yaml /run/secrets/token'", 0,
+		"once apiVersion: v2 name: store", "revision: one\napiVersion: v2\n")
+	user.expect(t, deploy, 0, "no changes")
+}
