@@ -8,16 +8,39 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/integration/lab"
 	"shoal/integration/lab/debian"
 	"shoal/internal/tiertest"
 )
 
-func kubeUser(t *testing.T, hosts int) appUser {
+// kubeUser runs shell commands in a copy of testdata/kube.
+type kubeUser struct {
+	host *lab.Host
+	dir  string
+}
+
+// expect checks the exit code of a script, and that it prints each of want.
+func (u kubeUser) expect(t *testing.T, script string, code int, want ...string) string {
+	t.Helper()
+	prelude := fmt.Sprintf(`cd %q; shoal() { %q -H unix://%s "$@"; }; exec 2>&1; `, u.dir, program(t, "SHOAL_BIN", "shoal"), u.host.ShoalSocket())
+	out, err := u.host.Run(t.Context(), "sh", "-c", prelude+script+fmt.Sprintf("; [ $? = %d ]", code))
+	if err != nil {
+		t.Fatalf("%s: the exit code is not %d: %v\n%s", script, code, err, out)
+	}
+	for _, text := range want {
+		if !strings.Contains(out, text) {
+			t.Errorf("%s: the output lacks %q:\n%s", script, text, out)
+		}
+	}
+	return out
+}
+
+func newKubeUser(t *testing.T, hosts int) kubeUser {
 	t.Helper()
 	s := formSite(t, hosts, 1)
 	available(t, s.LoadDebianImages(t.Context(), debian.Redis()))
-	user := appUser{s.Host(1), t.TempDir()}
-	ok(t, os.CopyFS(user.home, os.DirFS("testdata/kube")))
+	user := kubeUser{s.Host(1), t.TempDir()}
+	ok(t, os.CopyFS(user.dir, os.DirFS("testdata/kube")))
 	return user
 }
 
@@ -25,7 +48,7 @@ func kubeUser(t *testing.T, hosts int) appUser {
 func TestKubernetesChart(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
-	user := kubeUser(t, 3)
+	user := newKubeUser(t, 3)
 	printed := user.expect(t, "shoal app install --resolve-image never kv ./store", 0, "3/3")
 	password := strings.TrimSpace(user.expect(t, "shoal exec kv_redis.1 sh -c 'echo $REDISCLI_AUTH'", 0))
 	user.expect(t, "shoal exec kv_redis.1 redis-cli set fruit pear", 0, "OK")
@@ -53,7 +76,7 @@ func TestKubernetesChart(t *testing.T) {
 func TestComposeTask(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
-	user := kubeUser(t, 2)
+	user := newKubeUser(t, 2)
 	const deploy = "shoal stack deploy --resolve-image never -c task.yaml s"
 	user.expect(t, deploy, 0)
 	user.expect(t, "shoal exec --container client s_app.1 sh -c 'wget -qO- 127.0.0.1:8000; cat /values.yaml /run/secrets/token'", 0,

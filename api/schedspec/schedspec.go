@@ -24,6 +24,9 @@ type Policy struct {
 	Ordered bool `json:",omitempty"`
 	// Partition keeps the ordinals below it on their revision during an update.
 	Partition int `json:",omitempty"`
+	// UpdateRetries is how often an update or a rollback lets a new task be restarted before
+	// it counts as a failure. The update waits for the replacement.
+	UpdateRetries int `json:",omitempty"`
 }
 
 // IsZero reports whether p, which may be nil, sets nothing.

@@ -76,7 +76,7 @@ func (c *converter) checkExtensionPlaces(p path) {
 		p:                                 append(extension.FeatureKeys(), "x-fs-group", "x-endpoints"),
 		p.next("deploy"):                  {"x-identity", "x-order", "x-disruption"},
 		p.next("deploy", "placement"):     {"x-affinity", "x-node-affinity", "x-tolerate"},
-		p.next("deploy", "update_config"): {"x-partition"},
+		p.next("deploy", "update_config"): {"x-partition", "x-retries"},
 	}
 	for place, allowed := range places {
 		given, _ := modelAt(c.model, place).(map[string]any)

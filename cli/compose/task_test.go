@@ -53,7 +53,7 @@ func TestTaskExtensions(t *testing.T) {
 			{Name: "sql", Ports: []api.EndpointPort{{Name: "sql", Port: 80, TargetPort: 8080}}},
 		},
 		Scheduling: &schedspec.Policy{
-			Ordered: true, Partition: 1, Disruption: &schedspec.Budget{MaxUnavailable: "1"},
+			Ordered: true, Partition: 1, UpdateRetries: 2, Disruption: &schedspec.Budget{MaxUnavailable: "1"},
 			NodeAffinity: []schedspec.NodeTerm{{Constraints: []string{"node.labels.disk in (ssd, nvme)"}, Weight: 50}},
 			Affinity:     []schedspec.Affinity{{Services: []string{"s_db"}, Apart: true, Scope: "node.labels.zone"}, {Services: []string{"s_cache"}, Weight: 10}},
 			Tolerations:  []schedspec.Toleration{{Key: "dedicated", Value: "db", Effect: schedspec.NoSchedule}},

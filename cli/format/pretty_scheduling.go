@@ -16,6 +16,9 @@ func PrettyScheduling(w io.Writer, p *schedspec.Policy) {
 	if p.Ordered {
 		fmt.Fprintln(w, " Order:\t\tordered")
 	}
+	if p.UpdateRetries > 0 {
+		fmt.Fprintf(w, " Update retries:\t%d\n", p.UpdateRetries)
+	}
 	if p.Partition > 0 {
 		fmt.Fprintf(w, " Partition:\t%d\n", p.Partition)
 	}

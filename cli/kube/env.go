@@ -121,7 +121,7 @@ func (p *podBuilder) podField(f field, path string) (string, runspec.Field) {
 	case dynamic[path] != "":
 		return "", dynamic[path]
 	case path == "metadata.namespace":
-		return p.namespace(), ""
+		return p.namespace(p.workload.object), ""
 	case path == "spec.serviceAccountName":
 		return cmp.Or(p.spec.ServiceAccountName, "default"), ""
 	case m == nil:

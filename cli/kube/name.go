@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"regexp"
@@ -17,6 +18,14 @@ const (
 // serviceName returns the name of a workload's service.
 func (t *translator) serviceName(workload string) string {
 	return fit(t.stack+"_"+workload, `^[a-zA-Z0-9]([-_]*[a-zA-Z0-9])*$`, maxServiceName)
+}
+
+// namespace returns the namespace in which Helm or kubectl would put an object.
+func (t *translator) namespace(o *object) string {
+	if t.Chart {
+		return cmp.Or(o.meta.Namespace, t.stack)
+	}
+	return cmp.Or(o.meta.Namespace, "default")
 }
 
 // valueName returns the name of the secret or config for one key of an object. The name of

@@ -124,7 +124,7 @@ func (p *podBuilder) names(c *swarm.ContainerSpec) {
 		c.Hostname = cmp.Or(p.spec.Hostname, hostname(p.meta.Name, len("-0123456789"))+hostnameSuffix)
 	}
 	if p.spec.Subdomain != "" && !p.spec.HostNetwork {
-		run.Domainname = p.spec.Subdomain + "." + p.namespace() + ".svc.cluster.local"
+		run.Domainname = p.spec.Subdomain + "." + p.namespace(p.workload.object) + ".svc.cluster.local"
 	}
 	for _, alias := range p.spec.HostAliases {
 		c.Hosts = append(c.Hosts, alias.IP+" "+strings.Join(alias.Hostnames, " "))
@@ -139,8 +139,6 @@ func (p *podBuilder) names(c *swarm.ContainerSpec) {
 		}
 	}
 }
-
-func (p *podBuilder) namespace() string { return cmp.Or(p.meta.Namespace, p.stack) }
 
 // ports publishes the host ports of all containers.
 func (p *podBuilder) ports() {

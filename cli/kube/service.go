@@ -62,7 +62,7 @@ func clusterIP(s *corev1.Service) string {
 
 func (t *translator) endpoint(f field, s *corev1.Service, w *workload) api.Endpoint {
 	e := api.Endpoint{Name: s.Name, Headless: clusterIP(s) == corev1.ClusterIPNone}
-	if namespace := cmp.Or(s.Namespace, "default"); namespace != t.stack {
+	if namespace := t.namespace(f.object); namespace != t.stack {
 		e.Namespace = namespace
 	}
 	unready := s.Spec.PublishNotReadyAddresses || s.Annotations[tolerateUnreadyAnnotation] == "true"

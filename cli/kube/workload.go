@@ -18,6 +18,10 @@ import (
 	"shoal/api/stackspec"
 )
 
+// updateRetries allows for containers that exit in order to be restarted, as charts do while
+// they wait for a failover.
+const updateRetries = 3
+
 // workload is an object that becomes a service.
 type workload struct {
 	*object
@@ -84,6 +88,7 @@ func (w *workload) replicated(pod corev1.PodTemplateSpec, replicas *int32, selec
 		w.service.Mode.Replicated.Replicas = new(count(w.at("spec.replicas"), *replicas))
 	}
 	w.service.UpdateConfig = &swarm.UpdateConfig{Parallelism: 1, Delay: seconds(minReadySeconds), Order: swarm.UpdateOrderStopFirst}
+	w.service.Scheduling.UpdateRetries = updateRetries
 	oneOf(w.podSpec.at("restartPolicy"), pod.Spec.RestartPolicy, corev1.RestartPolicyAlways)
 	if selector != nil && !w.matches(parseSelector(w.at("spec.selector"), selector)) {
 		w.at("spec.selector").refuse("does not match spec.template.metadata.labels: give both the same labels")

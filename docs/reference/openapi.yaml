@@ -2039,6 +2039,9 @@ components:
             $ref: '#/components/schemas/schedspec.Toleration'
           nullable: true
           type: array
+        UpdateRetries:
+          format: int64
+          type: integer
       type: object
     schedspec.Taint:
       properties:

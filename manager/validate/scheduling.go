@@ -18,6 +18,7 @@ const (
 	maxRules            = 64 // of each list
 	maxConstraintLength = 4096
 	maxWeight           = 100
+	maxUpdateRetries    = 100
 	maxPartition        = 1_000_000
 	maxHostname         = 63
 )
@@ -49,6 +50,8 @@ func checkScheduling(p *schedspec.Policy) error {
 		return nil
 	case max(len(p.NodeAffinity), len(p.Affinity), len(p.Tolerations)) > maxRules:
 		return apierr.Invalid("invalid Scheduling: NodeAffinity, Affinity and Tolerations have at most %d entries each", maxRules)
+	case p.UpdateRetries < 0 || p.UpdateRetries > maxUpdateRetries:
+		return apierr.Invalid("invalid Scheduling.UpdateRetries %d: use 0 to %d", p.UpdateRetries, maxUpdateRetries)
 	case p.Partition < 0 || p.Partition > maxPartition:
 		return apierr.Invalid("invalid Scheduling.Partition %d: use the lowest ordinal to update, from 0 to %d", p.Partition, maxPartition)
 	}

@@ -83,7 +83,7 @@ func paused(s *state.Service) bool {
 // Next returns the next step of the service's update. A paused update takes
 // none: it waits for a new spec.
 func Next(s *state.Service, slots []Slot, now time.Time) Step {
-	p := survey(slots, Config(s), state.RunsOnce(&s.Spec) || converge.Periodic(&s.Spec), s.UpdateResumed, now)
+	p := survey(slots, Config(s), retriesOf(s), state.RunsOnce(&s.Spec) || converge.Periodic(&s.Spec), s.UpdateResumed, now)
 	switch {
 	case paused(s):
 		return Step{}
@@ -111,7 +111,7 @@ type progress struct {
 	rested                         time.Time // when the next delay ends
 }
 
-func survey(slots []Slot, c swarm.UpdateConfig, once bool, resumed, now time.Time) progress {
+func survey(slots []Slot, c swarm.UpdateConfig, retries uint64, once bool, resumed, now time.Time) progress {
 	p := progress{config: c}
 	for _, s := range slots {
 		if s.Dirty {
@@ -121,14 +121,18 @@ func survey(slots []Slot, c swarm.UpdateConfig, once bool, resumed, now time.Tim
 			continue
 		}
 		p.made++
-		if t := firstFailure(s.Made, c.Monitor, once); t != nil && !since(t).Before(resumed) {
+		made := withoutRetried(s.Made, retries)
+		if t := firstFailure(made, c.Monitor, once); t != nil && !since(t).Before(resumed) {
 			p.failures++
 			p.failed = t.ID
 		}
-		through, ok := whenThrough(s.Made)
+		through, ok := whenThrough(made)
 		if !ok {
 			p.inFlight++
 			continue
+		}
+		if retries > 0 && made[len(made)-1].Restarts.Count > 0 {
+			through = through.Add(c.Monitor) // it has failed before, so it must prove stable first
 		}
 		if through.After(p.last) {
 			p.last = through

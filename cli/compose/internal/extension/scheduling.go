@@ -16,9 +16,10 @@ const Self = "self"
 func Scheduling(deploy Value, service func(Value) string) *schedspec.Policy {
 	placement := deploy.Get("placement")
 	p := &schedspec.Policy{
-		Ordered:    deploy.Get("x-order").Choice("ordered", "parallel") == "ordered",
-		Partition:  deploy.Get("update_config").Get("x-partition").count(),
-		Disruption: budget(deploy.Get("x-disruption")),
+		Ordered:       deploy.Get("x-order").Choice("ordered", "parallel") == "ordered",
+		Partition:     deploy.Get("update_config").Get("x-partition").count(),
+		UpdateRetries: deploy.Get("update_config").Get("x-retries").count(),
+		Disruption:    budget(deploy.Get("x-disruption")),
 	}
 	for _, item := range placement.Get("x-node-affinity").items() {
 		p.NodeAffinity = append(p.NodeAffinity, nodeTerm(item.Mapping("constraints", "weight")))

@@ -39,6 +39,7 @@ func (w *writer) deploy(s stackspec.Service) (t tree) {
 		update := updates(u)
 		if s.Scheduling != nil {
 			update.add("x-partition", s.Scheduling.Partition)
+			update.add("x-retries", s.Scheduling.UpdateRetries)
 		}
 		t.put("update_config", update)
 	}

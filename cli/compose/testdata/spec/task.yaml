@@ -28,7 +28,7 @@ services:
       x-identity: stable
       x-order: ordered
       x-disruption: {max_unavailable: 1}
-      update_config: {x-partition: 1}
+      update_config: {x-partition: 1, x-retries: 2}
       placement:
         x-node-affinity: [{constraints: ["node.labels.disk in (ssd, nvme)"], weight: 50}]
         x-affinity: [{apart: self, scope: node.labels.zone}, {near: cache, weight: 10}]
