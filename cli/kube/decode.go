@@ -40,14 +40,16 @@ type header struct {
 // IsManifest reports whether a YAML or JSON text has a Kubernetes object at its top level.
 // It also recognizes one that has syntax errors.
 func IsManifest(text string) bool {
-	if strings.HasPrefix(strings.TrimSpace(text), "{") {
-		var h metav1.TypeMeta
-		if yaml.Unmarshal([]byte(text), &h) == nil {
-			return h.Kind != "" && h.APIVersion != ""
-		}
+	var h struct {
+		metav1.TypeMeta
+		Services json.RawMessage `json:"services"`
 	}
+	flow := regexp.MustCompile(`\A(\s*#.*\n)*\s*\{`)
 	firstKey := regexp.MustCompile(`(?m)^( *)["']?\w[\w-]*["']?:`)
 	for _, document := range documents(text) {
+		if flow.MatchString(document) && yaml.Unmarshal([]byte(document), &h) == nil && h.Kind+h.APIVersion != "" && h.Services == nil {
+			return true
+		}
 		m := firstKey.FindStringSubmatch(document)
 		has := func(key string) bool {
 			return regexp.MustCompile(`(?m)^` + m[1] + `["']?` + key + `["']?:`).MatchString(document)
@@ -59,12 +61,12 @@ func IsManifest(text string) bool {
 	return false
 }
 
-// documents splits a YAML stream. It yields the number of lines before each document.
+// documents splits a stream of YAML documents or JSON objects. It yields the number of
+// lines before each one.
 func documents(text string) iter.Seq2[int, string] {
 	return func(yield func(int, string) bool) {
 		line, start := 0, 0
-		// As in Helm, a template may have trimmed the line break after the separator.
-		for _, m := range append(regexp.MustCompile(`(?m)^---`).FindAllStringIndex(text, -1), []int{len(text), len(text)}) {
+		for _, m := range append(separators(text), []int{len(text), len(text)}) {
 			document := text[start:m[0]]
 			if !yield(line, document) {
 				return
@@ -72,6 +74,18 @@ func documents(text string) iter.Seq2[int, string] {
 			line, start = line+strings.Count(document, "\n"), m[1]
 		}
 	}
+}
+
+// separators returns where each document but the last ends, and where the next one starts.
+// The YAML parser would silently stop after the first.
+func separators(text string) (found [][]int) {
+	decoder := json.NewDecoder(strings.NewReader(text))
+	for object := (map[string]json.RawMessage{}); decoder.Decode(&object) == nil; {
+		end := int(decoder.InputOffset())
+		found = append(found, []int{end, end})
+	}
+	// As in Helm, a template may have trimmed the line break after the separator.
+	return append(found, regexp.MustCompile(`(?m)^(---|\.\.\.\s*?$)`).FindAllStringIndex(text, -1)...)
 }
 
 func decode(f File) (objects []*object) {
@@ -85,6 +99,11 @@ func decode(f File) (objects []*object) {
 		if err != nil {
 			line, problem := syntaxError(err)
 			o := &object{location: fmt.Sprintf("%s:%d", f.Name, before+line)}
+			if strings.Contains("\n"+document, "\n```") {
+				problem = "remove the Markdown fences"
+			} else if strings.Contains(document, "\n\t") {
+				problem += "; indent with spaces, not tabs"
+			}
 			o.at("").refuse("invalid YAML: %s", problem)
 			objects = append(objects, o)
 		} else if string(raw) != "null" && string(raw) != "{}" {
@@ -181,7 +200,7 @@ func describe(t reflect.Type) string {
 	case reflect.Struct, reflect.Map:
 		return "a mapping"
 	default:
-		return "an integer of type " + t.Kind().String()
+		return fmt.Sprintf("a %d-bit integer, without quotes", 8*t.Size())
 	}
 }
 

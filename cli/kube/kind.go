@@ -118,6 +118,12 @@ func (t *translator) checkObjects() {
 }
 
 func (o *object) checkOtherKind() {
+	for name := range kinds() {
+		if name != o.kind && strings.EqualFold(name, strings.TrimSpace(o.kind)) {
+			o.at("kind").refuse("did you mean %s?", name)
+			return
+		}
+	}
 	switch reason := withoutEffect(o.kind); {
 	case reason != "":
 		o.at("").warn("no effect: %s", reason)

@@ -84,6 +84,10 @@ func Translate(stack string, files []File, o Options) (*Result, error) {
 		t.objects = append(t.objects, decode(f)...)
 	}
 	t.checkObjects()
+	// References to an object that could not be read would only add misleading errors.
+	if slices.ContainsFunc(t.objects, func(o *object) bool { return o.kind == "" && len(o.problems) > 0 }) {
+		return &t.out, t.report()
+	}
 	t.readClaims()
 	t.findWorkloads()
 	for _, w := range t.workloads {

@@ -175,6 +175,28 @@ func TestVariablesKeepTheirOrderAndText(t *testing.T) {
 	}
 }
 
+func TestProbeCommandsExpandLiteralVariables(t *testing.T) {
+	s := mustTranslate(t, pod("", `env: [{name: U, value: app}], livenessProbe: {exec: {command: [check, "$(U) $$(U) $(date)"]}}`), Options{}).Spec.Services[0]
+	if got := s.Run.Probes.Liveness.Exec[1]; got != "app $(U) $(date)" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestNoDocumentIsDropped(t *testing.T) {
+	object := func(name string) string {
+		return `{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "` + name + `"}, "spec": {"containers": [{"name": "c", "image": "i"}]}}`
+	}
+	for _, separator := range []string{"\n", "", "\n...\n", "\n--- # next\n", "\r---\r", "\r\n---\r\n"} {
+		in, err := Read([]string{"-"}, strings.NewReader(object("a")+separator+object("b")))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r, err := Translate("s", in.Manifests, Options{}); err != nil || len(r.Spec.Services) != 2 {
+			t.Errorf("separator %q: %d services, %v", separator, len(r.Spec.Services), err)
+		}
+	}
+}
+
 func TestSecretsOfTheCluster(t *testing.T) {
 	r := mustTranslate(t, pod("", "envFrom: [{prefix: DB_, secretRef: {name: db}}, {secretRef: {name: absent, optional: true}}]"),
 		Options{Cluster: func() (*Cluster, error) { return &Cluster{Secrets: []string{"db.USER", "dbx.USER"}}, nil }})

@@ -2,6 +2,7 @@ package kube
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -41,11 +42,23 @@ func probe(f field, c *corev1.Container, p *corev1.Probe) *runspec.Probe {
 	if p.GRPC != nil {
 		out.GRPC = &runspec.GRPCProbe{Port: portNumber(f.at("grpc.port"), p.GRPC.Port), Service: valueOf(p.GRPC.Service)}
 	}
-	out.Exec = valueOf(p.Exec).Command
+	for _, arg := range valueOf(p.Exec).Command {
+		out.Exec = append(out.Exec, expandLiterals(arg, c.Env))
+	}
 	if p.ProbeHandler == (corev1.ProbeHandler{}) {
 		f.refuse("needs one of httpGet, tcpSocket, grpc and exec")
 	}
 	return out
+}
+
+// expandLiterals replaces references to variables that have a literal value, as the kubelet
+// does in the command of a probe.
+func expandLiterals(text string, env []corev1.EnvVar) string {
+	pairs := []string{"$$", "$"}
+	for _, e := range slices.Backward(env) {
+		pairs = append(pairs, "$("+e.Name+")", e.Value)
+	}
+	return strings.NewReplacer(pairs...).Replace(text)
 }
 
 // resolvePort returns a port that is given by its number or by its name in ports.

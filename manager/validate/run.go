@@ -97,8 +97,8 @@ func validateNamespaces(r *runspec.Spec, c *swarm.ContainerSpec) error {
 		return apierr.RPCInvalid("conflicting options: hostname and the UTS mode (ContainerSpec.Hostname, Run.UTSMode)")
 	case r.UTSMode == "host" && r.Domainname != "":
 		return apierr.RPCInvalid("conflicting options: domainname and the UTS mode (Run.Domainname, Run.UTSMode)")
-	case !isHostname(r.Domainname):
-		return apierr.RPCInvalid("invalid Run.Domainname %q: at most 64 letters, digits, '-', '_' and '.' are allowed", r.Domainname)
+	case !isDomainname(r.Domainname):
+		return apierr.RPCInvalid("invalid Run.Domainname %q: at most 253 letters, digits, '-', '_' and '.' are allowed", r.Domainname)
 	case r.ShmSize < 0:
 		return apierr.RPCInvalid("SHM size can not be less than 0 (Run.ShmSize is %d)", r.ShmSize)
 	}
@@ -229,4 +229,11 @@ func validateRunMaps(r *runspec.Spec, c *swarm.ContainerSpec) error {
 		}
 	}
 	return nil
+}
+
+// isDomainname allows more than the kernel's 64 bytes, because the engine also writes the
+// whole name to /etc/hosts.
+func isDomainname(name string) bool {
+	const maxDomainname = 253
+	return len(name) <= maxDomainname && !slices.ContainsFunc(strings.Split(name, "."), func(label string) bool { return !isHostname(label) })
 }

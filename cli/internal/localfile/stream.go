@@ -47,11 +47,14 @@ func ReadStream(name string, stdin io.Reader, maxBytes int64) ([]byte, error) {
 	return content, err
 }
 
-// ToUTF8 converts text from a Windows editor: UTF-16, a byte order mark, and CRLF.
+// ToUTF8 converts text as editors save it: UTF-16, a byte order mark, and CRLF or CR.
 func ToUTF8(data []byte) []byte {
 	data = bytes.TrimPrefix(data, []byte("\uFEFF")) // its decoder would replace invalid bytes
 	if decoded, _, err := transform.Bytes(unicode.BOMOverride(encoding.Nop.NewDecoder()), data); err == nil {
 		data = decoded
+	}
+	if !bytes.Contains(data, []byte("\n")) {
+		return bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
 	}
 	return bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n"))
 }

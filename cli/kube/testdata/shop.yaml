@@ -13,7 +13,7 @@ data:
 ---
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: {name: db}
+metadata: {name: db, namespace: a-namespace-that-makes-the-domain-longer-than-64-bytes}
 spec:
   replicas: 3
   serviceName: db-peers

@@ -25,9 +25,6 @@ type File string
 // Decode accepts UTF-8, or UTF-16 with a byte order mark, and any line endings.
 func Decode(data []byte) (File, error) {
 	text := string(localfile.ToUTF8(data))
-	if !strings.Contains(text, "\n") {
-		text = strings.ReplaceAll(text, "\r", "\n")
-	}
 	for i, line := range strings.Split(text, "\n") {
 		if (!utf8.ValidString(line) || strings.ContainsRune(line, 0)) && !strings.HasPrefix(strings.TrimSpace(line), "#") {
 			return "", fmt.Errorf("line %d is not UTF-8: save the file as UTF-8", i+1)
