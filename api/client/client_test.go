@@ -79,6 +79,8 @@ func requests(t *testing.T) map[string]error {
 		"POST /swarm/update?version=7":                          c.UpdateSwarm(ctx, v, api.SwarmSpec{}),
 		"GET /nodes":                                            errOf(c.ListNodes(ctx, swarm.NodeListOptions{})),
 		"POST /nodes/n1/update?startFirst=true&version=7":       c.DrainNode(ctx, swarm.Node{ID: "n1", Meta: swarm.Meta{Version: v}}),
+		"GET /nodes/n1":                                         errOf(c.InspectNode(ctx, "n1")),
+		"POST /shoal/v1/nodes/n1/taints?version=7":              c.SetNodeTaints(ctx, swarm.Node{ID: "n1", Meta: swarm.Meta{Version: v}}, nil),
 
 		"GET /shoal/v1/services/web/revisions":               errOf(c.ServiceRevisions(ctx, "web")),
 		"POST /shoal/v1/services/web/rollback":               errOf(c.RollbackService(ctx, "web", 0)),
