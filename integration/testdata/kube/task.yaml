@@ -1,15 +1,15 @@
 services:
   app:
     image: lab/redis:debian
-    command: [httpd, -f, -p, "8000", -h, /work]
+    command: [httpd, -f, -p, "8000", -h, /site]
     stop_grace_period: 1s
     volumes: ["data:/data"]
-    x-mounts: [{scratch: work, target: /work}]
+    x-mounts: [{scratch: site, target: /site}]
     x-environment: {TOKEN: {secret: token}}
     x-probes: {readiness: {tcp: {port: 8000}, period: 200ms}}
     pre_start:
       - command: [sh, -c, "echo once >>/data/log"]
-      - {command: [sh, -c, "echo $$(cat /data/log) $$TOKEN >/work/index.html"], per_replica: true}
+      - {command: [sh, -c, "echo $$(cat /data/log) $$TOKEN >/site/index.html"], per_replica: true}
   client:
     image: lab/redis:debian
     command: [sleep, 1d]
