@@ -79,7 +79,7 @@ func TestComposeTask(t *testing.T) {
 	user := newKubeUser(t, 2)
 	const deploy = "shoal stack deploy --resolve-image never -c task.yaml s"
 	user.expect(t, deploy, 0)
-	user.expect(t, "shoal exec --container client s_app.1 sh -c 'wget -qO- 127.0.0.1:8000; cat /values.yaml /run/secrets/token'", 0,
-		"once apiVersion: v2 name: store", "revision: one\napiVersion: v2\n")
+	user.expect(t, "shoal exec --container client s_app.1 sh -c 'wget -qO- 127.0.0.1:8000; cat /values.yaml /run/secrets/token /seed/file'", 0,
+		"once apiVersion: v2 name: store", "revision: one\napiVersion: v2\n", "seeded")
 	user.expect(t, deploy, 0, "no changes")
 }

@@ -56,6 +56,8 @@ type VolumeMount struct {
 	Subpath       string `json:",omitempty"`
 	ExpandSubpath bool   `json:",omitempty"`
 	ReadOnly      bool   `json:",omitempty"`
+	// Populate fills an empty named volume from the image, as Docker does. It has no effect with a Subpath.
+	Populate bool `json:",omitempty"`
 }
 
 // FSGroup gives a group access to a task's volumes, except for bind mounts, and adds

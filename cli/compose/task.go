@@ -122,7 +122,7 @@ func (c *converter) checkSidecar(p path, s types.ServiceConfig, t task.Task) {
 		c.fail(at, "a sidecar runs once in each task of %s: remove this key", main)
 	}
 	if s.Build != nil {
-		c.fail(p.next("build"), "the image of a sidecar cannot be built: push it to a registry, or swap the two services' roles")
+		c.fail(p.next("build"), "the image of a sidecar cannot be built: push it to a registry and set image")
 	}
 	if c.awaited[s.Name] {
 		c.fail(p.next("network_mode"), "another service waits for this one to complete, but a sidecar runs as long as %s: use pre_start there", main)
@@ -138,10 +138,7 @@ func (c *converter) preStart(key string, parent runspec.Features, t task.Task) (
 		own := types.ServiceConfig{Name: name, ContainerSpec: hook.ContainerSpec}
 		own.Volumes = convert.InheritVolumes(s.Volumes, hook.Volumes)
 		own.NetworkMode, own.Networks, own.MacAddress = "", nil, ""
-		if own.Image == "" {
-			c.fail(p, "image is required, because the image of the service is built")
-			continue
-		}
+		own.Image = cmp.Or(own.Image, t.TaskTemplate.ContainerSpec.Image) // that of a built service
 		if i := slices.IndexFunc(s.Volumes, func(v types.ServiceVolumeConfig) bool { return v.Source == "" }); i >= 0 {
 			c.note(p, "does not share %s with the service: use a named volume, or scratch in x-mounts", s.Volumes[i].Target)
 		}

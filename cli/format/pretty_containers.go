@@ -27,7 +27,7 @@ func PrettyContainers(w io.Writer, run *runspec.Spec) {
 	if run.FSGroup != nil {
 		fmt.Fprintf(w, "FS Group:\t%d\n", run.FSGroup.GID)
 	}
-	if len(run.Env)+len(run.Mounts) > 0 || run.NonRoot {
+	if len(run.Env)+len(run.Mounts) > 0 || run.NonRoot || run.Probes != nil {
 		fmt.Fprintln(w, "Main Container:")
 		prettyFeatures(w, run.Features)
 	}
@@ -66,6 +66,11 @@ func prettyFeatures(w io.Writer, f runspec.Features) {
 	if f.NonRoot {
 		fmt.Fprintln(w, " Non-root:\ttrue")
 	}
+	if p := f.Probes; p != nil {
+		prettyProbe(w, "Startup", p.Startup)
+		prettyProbe(w, "Readiness", p.Readiness)
+		prettyProbe(w, "Liveness", p.Liveness)
+	}
 	for _, v := range f.Env {
 		switch {
 		case v.Secret != "":
@@ -85,4 +90,24 @@ func prettyFeatures(w io.Writer, f runspec.Features) {
 		}
 		fmt.Fprintf(w, " Mount:\t\t%s at %s%s\n", strings.TrimSuffix(m.Volume+"/"+m.Subpath, "/"), m.Target, mode)
 	}
+}
+
+func prettyProbe(w io.Writer, kind string, given *runspec.Probe) {
+	if given == nil {
+		return
+	}
+	p := given.WithDefaults()
+	check := fmt.Sprintf("exec %q", p.Exec)
+	switch {
+	case p.HTTP != nil && p.HTTP.TLS:
+		check = fmt.Sprintf("https :%d%s", p.HTTP.Port, p.HTTP.Path)
+	case p.HTTP != nil:
+		check = fmt.Sprintf("http :%d%s", p.HTTP.Port, p.HTTP.Path)
+	case p.TCP != nil:
+		check = fmt.Sprintf("tcp :%d", p.TCP.Port)
+	case p.GRPC != nil:
+		check = strings.TrimSpace(fmt.Sprintf("grpc :%d %s", p.GRPC.Port, p.GRPC.Service))
+	}
+	fmt.Fprintf(w, " %s:\t%s delay=%s period=%s timeout=%s successes=%d failures=%d\n",
+		kind, check, p.InitialDelay, p.Period, p.Timeout, p.SuccessThreshold, p.FailureThreshold)
 }

@@ -1942,6 +1942,8 @@ components:
       properties:
         ExpandSubpath:
           type: boolean
+        Populate:
+          type: boolean
         ReadOnly:
           type: boolean
         Subpath:

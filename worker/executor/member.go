@@ -5,6 +5,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/distribution/reference"
 	"github.com/docker/docker/api/types/container"
@@ -57,8 +58,9 @@ func memberSpec(t assignment.Task, c *runspec.Container, r role) *assignment.Spe
 	if registryOf(own.Image) == registryOf(main.Image) { // the engine would send the credentials to any registry
 		s.RegistryAuth = t.Spec.RegistryAuth
 	}
-	if own.Image == main.Image {
-		s.Run.ImageID = run.ImageID
+	// Only the main image is built or resolved to a digest, and both must run the same version.
+	if tagged, _, _ := strings.Cut(main.Image, "@"); own.Image == main.Image || imageName(own.Image) == imageName(tagged) {
+		own.Image, s.Run.ImageID = main.Image, run.ImageID
 	}
 	own.StopGracePeriod = cmp.Or(own.StopGracePeriod, main.StopGracePeriod)
 	s.Run.IpcMode, s.Run.PidMode, s.Run.UTSMode, s.Run.UsernsMode = run.IpcMode, run.PidMode, run.UTSMode, run.UsernsMode

@@ -258,3 +258,14 @@ func TestInitContainersWaitForOtherWriters(t *testing.T) {
 		}
 	})
 }
+
+func TestFurtherContainersRunTheVersionOfTheMainImage(t *testing.T) {
+	pinned := "docker.io/library/db:latest@sha256:" + strings.Repeat("a", 64)
+	for image, want := range map[string]string{"db": pinned, "db:2": "db:2"} {
+		task := podTask(taskstate.Running, nil, nil)
+		task.Spec.Task.ContainerSpec.Image = pinned
+		if got := memberSpec(task, &runspec.Container{Spec: swarm.ContainerSpec{Image: image}}, roleInit).Task.ContainerSpec.Image; got != want {
+			t.Errorf("%s runs %s, want %s", image, got, want)
+		}
+	}
+}

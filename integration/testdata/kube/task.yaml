@@ -1,6 +1,6 @@
 services:
   app:
-    image: lab/redis:debian
+    build: {dockerfile_inline: "FROM lab/redis:debian\nRUN mkdir /seed && echo seeded >/seed/file"}
     command: [httpd, -f, -p, "8000", -h, /site]
     stop_grace_period: 1s
     volumes: ["data:/data"]
@@ -11,13 +11,14 @@ services:
       - command: [sh, -c, "echo once >>/data/log"]
       - {command: [sh, -c, "echo $$(cat /data/log) $$TOKEN >/site/index.html"], per_replica: true}
   client:
-    image: lab/redis:debian
+    image: s-app
     command: [sleep, 1d]
     stop_grace_period: 1s
     network_mode: service:app
     secrets: [token]
-    volumes: ["./store/values.yaml:/values.yaml:ro"]
+    volumes: ["./store/values.yaml:/values.yaml:ro", "seed:/seed"]
 volumes:
   data:
+  seed:
 secrets:
   token: {file: ./store/Chart.yaml}

@@ -134,6 +134,8 @@ func (b *builder) add(ctx context.Context, src source, given runspec.VolumeMount
 		if m, err = b.narrow(ctx, src, m, sub); err != nil {
 			return err
 		}
+	} else if given.Populate && m.Type == mount.TypeVolume {
+		m.VolumeOptions.NoCopy = false
 	}
 	if src.Private && m.ReadOnly {
 		b.readOnly[m.Target] = m.Source

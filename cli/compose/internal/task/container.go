@@ -53,7 +53,7 @@ func (t Task) mountInto(c *runspec.Container, m mount.Mount, binds []runspec.Bin
 	if m.Source == "" { // an anonymous volume
 		out.Volume = t.add(runspec.Volume{Name: "anonymous-" + digest(c.Name+m.Target), Scratch: &runspec.Scratch{}}).Name
 	} else {
-		out.Volume = t.UseMount(m)
+		out.Volume, out.Populate = t.UseMount(m), m.VolumeOptions != nil && !m.VolumeOptions.NoCopy
 	}
 	c.Mounts = append(c.Mounts, out)
 	i := slices.IndexFunc(binds, func(b runspec.Bind) bool { return b.Target == path.Clean(m.Target) })

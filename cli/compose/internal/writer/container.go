@@ -73,7 +73,10 @@ func plainMount(s stackspec.Service, m runspec.VolumeMount) (mount.Mount, bool) 
 	i := slices.IndexFunc(s.Run.Volumes, func(v runspec.Volume) bool { return v.Name == m.Volume })
 	for _, own := range s.TaskTemplate.ContainerSpec.Mounts {
 		if i >= 0 && own.Target == s.Run.Volumes[i].Mount && m.Subpath == "" {
-			own.ReadOnly = m.ReadOnly
+			if own.ReadOnly = m.ReadOnly; own.VolumeOptions != nil {
+				options := *own.VolumeOptions
+				options.NoCopy, own.VolumeOptions = !m.Populate, &options
+			}
 			return own, true
 		}
 	}
