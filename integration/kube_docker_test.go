@@ -72,6 +72,19 @@ func TestKubernetesChart(t *testing.T) {
 	}
 }
 
+// TestKubernetesJob checks the indexes of a job's tasks, and that secrets in arguments stay hidden.
+func TestKubernetesJob(t *testing.T) {
+	tiertest.FullOnly(t)
+	t.Parallel()
+	user := newKubeUser(t, 2)
+	user.expect(t, "shoal stack deploy --resolve-image never -c job.yaml s", 0)
+	user.expect(t, "shoal service logs --raw s_shards | sort | tr -d '\\n'", 0, "shard 0shard 1")
+	user.expect(t, "shoal exec --container app s_app.1 hostname", 0, "app")
+	if processes := user.expect(t, "shoal top s_app.1", 0, "httpd"); strings.Contains(processes, "hunter2") {
+		t.Errorf("top shows a secret:\n%s", processes)
+	}
+}
+
 // TestComposeTask deploys both kinds of pre_start hooks, and a service that shares a network namespace.
 func TestComposeTask(t *testing.T) {
 	tiertest.FullOnly(t)

@@ -51,6 +51,8 @@ type Task struct {
 	ServiceName string `json:"serviceName"`
 	Revision    uint64 `json:"revision"`
 	Slot        int    `json:"slot,omitempty"` // 0 for global services
+	// Job means that the task belongs to a job, whose slots count from 0.
+	Job bool `json:"job,omitempty"`
 	// Desired is Ready (prepare, do not start), Running, Complete, Shutdown or
 	// Remove. A task that is no longer assigned at all counts as Remove.
 	Desired taskstate.State `json:"desired"`

@@ -62,6 +62,8 @@ type Spec struct {
 	Features
 	Volumes []Volume `json:",omitempty" level:"2"`
 	FSGroup *FSGroup `json:",omitempty" level:"2"`
+	// MainName selects the main container in logs and exec, besides "main".
+	MainName string `json:",omitempty" level:"2"`
 	// InitContainers run to completion, in order, before the other containers start.
 	InitContainers []Container `json:",omitempty" level:"2"`
 	// Sidecars run in the main container's network namespace. The task fails if one fails.

@@ -1,6 +1,7 @@
 package chart_test
 
 import (
+	"slices"
 	"testing"
 
 	"shoal/api/appspec"
@@ -18,7 +19,7 @@ apiVersion: v1
 kind: Pod
 metadata: {name: db}
 spec:
-  containers: [{name: db, image: db, typo: 1, envFrom: [{secretRef: {name: db}}]}]
+  containers: [{name: db, image: db, typo: 1, env: [{name: ALLOW_EMPTY_PASSWORD, value: "no"}], envFrom: [{secretRef: {name: db}}]}]
 `
 
 func TestManifestsKeepGeneratedPasswords(t *testing.T) {
@@ -26,6 +27,7 @@ func TestManifestsKeepGeneratedPasswords(t *testing.T) {
 	first, err := tryRender(t, all, set())
 	must(t, err)
 	contains(t, first.Warnings[0], "app/templates/db.yaml:", "Pod db: spec.containers[0].typo: no effect")
+	equal(t, "a switch is sensitive", slices.Contains(first.Content.Sensitive, "no"), false)
 	password := string(first.Content.Spec.Secrets[0].Data)
 	equal(t, "masked password", appspec.Mask(first.Content.Sensitive...).Replace(password), appspec.Hidden)
 

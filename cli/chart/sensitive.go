@@ -63,7 +63,7 @@ func (s *sensitive) addValues(v any, secret bool) {
 			s.addValues(item, secret)
 		}
 	case string:
-		if secret {
+		if secret && !isSwitch(v) {
 			s.add(v)
 		}
 		s.addText(v)
@@ -77,7 +77,7 @@ func (s *sensitive) addValues(v any, secret bool) {
 // addText adds the secret part of NAME=VALUE or of a URL.
 func (s *sensitive) addText(text string) {
 	if name, value, ok := strings.Cut(text, "="); ok && !strings.ContainsAny(name, " \n:/") {
-		if looksSecret(name) {
+		if looksSecret(name) && !isSwitch(value) {
 			s.add(value)
 		}
 		text = value
@@ -86,6 +86,11 @@ func (s *sensitive) addText(text string) {
 		password, _ := u.User.Password()
 		s.add(password)
 	}
+}
+
+// isSwitch reports whether a value turns something on or off, as in ALLOW_EMPTY_PASSWORD=no.
+func isSwitch(value string) bool {
+	return slices.Contains([]string{"true", "false", "yes", "no", "on", "off", "0", "1"}, strings.ToLower(value))
 }
 
 // addRendered adds the secrets, and the variables that templates may have generated.
@@ -102,7 +107,7 @@ func (s *sensitive) addRendered(r *assemble.Result) {
 	}
 	for _, service := range services {
 		for _, variable := range variables(service) {
-			if _, value, _ := strings.Cut(variable, "="); !strings.HasPrefix(value, "/run/secrets/") && value != "true" && value != "false" {
+			if _, value, _ := strings.Cut(variable, "="); !strings.HasPrefix(value, "/run/secrets/") {
 				s.addText(strings.ReplaceAll(variable, assemble.Escape("{{"), "{{"))
 			}
 		}

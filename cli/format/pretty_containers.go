@@ -28,7 +28,7 @@ func PrettyContainers(w io.Writer, run *runspec.Spec) {
 		fmt.Fprintf(w, "FS Group:\t%d\n", run.FSGroup.GID)
 	}
 	if len(run.Env)+len(run.Mounts) > 0 || run.NonRoot || run.Probes != nil {
-		fmt.Fprintln(w, "Main Container:")
+		fmt.Fprintln(w, strings.TrimSpace("Main Container "+run.MainName)+":")
 		prettyFeatures(w, run.Features)
 	}
 	for i, c := range slices.Concat(run.InitContainers, run.Sidecars) {

@@ -17,7 +17,7 @@ func PrettyRun(w io.Writer, run *runspec.Spec) {
 	if raw, err := json.Marshal(run); err != nil || json.Unmarshal(raw, &fields) != nil {
 		return
 	}
-	for _, name := range []string{"Probes", "Env", "Mounts", "NonRoot", "Volumes", "FSGroup", "InitContainers", "Sidecars"} {
+	for _, name := range []string{"Probes", "MainName", "Env", "Mounts", "NonRoot", "Volumes", "FSGroup", "InitContainers", "Sidecars"} {
 		delete(fields, name) // see PrettyContainers
 	}
 	if len(fields) == 0 {

@@ -40,11 +40,12 @@ func (t *translator) readClaims() {
 }
 
 // claimNamed returns a PersistentVolumeClaim, or else the volume with that name in the cluster.
-func (t *translator) claimNamed(name string) *claim {
+func (t *translator) claimNamed(user *object, name string) *claim {
 	if c := t.claims[name]; c != nil {
 		return c
 	}
 	t.out.Spec.ExternalVolumes = append(t.out.Spec.ExternalVolumes, name)
+	t.out.sources["volume "+name] = cmp.Or(t.out.sources["volume "+name], user)
 	return volumeNamed(name)
 }
 
@@ -66,11 +67,14 @@ func (t *translator) claimTemplate(w *workload, f field, pvc *corev1.PersistentV
 	}
 	c := t.claimSpec(f.at("spec"), pvc.Name+"-"+w.meta.Name, pvc)
 	c.Per = volumespec.PerReplica
+	policy := w.at("spec.persistentVolumeClaimRetentionPolicy")
 	if retention.WhenScaled == appsv1.DeletePersistentVolumeClaimRetentionPolicyType {
 		c.OnScaleDown = volumespec.Delete
+		policy.at("whenScaled").warn("scaling down moves the volumes of the removed replicas to the trash")
 	}
 	if retention.WhenDeleted == appsv1.DeletePersistentVolumeClaimRetentionPolicyType {
 		c.OnDelete = volumespec.Delete
+		policy.at("whenDeleted").warn("removing the service moves its volumes to the trash")
 	}
 	return t.addClaim(w.object, c)
 }

@@ -17,7 +17,10 @@ import (
 	"shoal/api/runspec"
 )
 
-const gpuResource = "nvidia.com/gpu"
+const (
+	gpuResource = "nvidia.com/gpu"
+	minMemory   = 4 << 20 // the least that managers accept
+)
 
 func (p *podBuilder) container(f field, c *corev1.Container) runspec.Container {
 	out := runspec.Container{Name: c.Name, Runtime: valueOf(p.spec.RuntimeClassName), Spec: swarm.ContainerSpec{
@@ -132,12 +135,24 @@ func limits(f field, r corev1.ResourceRequirements, out *runspec.Container) {
 			}
 		}
 	}
+	checkAmounts(f, r)
 	if limit := (swarm.Limit{NanoCPUs: r.Limits.Cpu().ScaledValue(resource.Nano), MemoryBytes: r.Limits.Memory().Value()}); limit != (swarm.Limit{}) {
 		out.Limits = &limit
 	}
 	if gpus := request(r, gpuResource); gpus.Sign() > 0 {
 		out.DeviceRequests = []container.DeviceRequest{{Driver: "nvidia", Count: int(gpus.Value()), Capabilities: [][]string{{"gpu"}}}}
 		f.warn("the scheduler does not count GPUs: select the nodes with nodeSelector")
+	}
+}
+
+func checkAmounts(f field, r corev1.ResourceRequirements) {
+	if limit := r.Limits.Memory(); limit.Sign() > 0 && limit.Value() < minMemory {
+		f.at("limits.memory").refuse("%s is less than 4Mi: use a unit such as Mi or Gi; m means thousandths of a byte", limit)
+	}
+	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
+		if limit := r.Limits[name]; limit.Sign() > 0 && request(r, name).Cmp(limit) > 0 {
+			f.at("requests."+string(name)).refuse("must not exceed the limit of %s", &limit)
+		}
 	}
 }
 
@@ -171,7 +186,6 @@ func (p *podBuilder) reservations() *swarm.Resources {
 		return nil
 	}
 	if r.MemoryBytes > 0 {
-		const minMemory = 4 << 20 // the least that managers accept
 		r.MemoryBytes = max(r.MemoryBytes, minMemory)
 	}
 	return &r

@@ -133,7 +133,7 @@ func decodeObject(location string, raw []byte) []*object {
 	case raw[0] != '{' || err == nil && (h.Kind == "" || h.APIVersion == ""):
 		o.at("").refuse("not a Kubernetes object: it needs apiVersion and kind; compose files and manifests cannot be combined")
 	case err != nil:
-		o.decodeError(err)
+		o.at("").findInvalid(raw, reflect.TypeFor[header]())
 	case strings.HasSuffix(h.Kind, "List") && h.Metadata.Name == "":
 		var items []*object
 		for _, item := range h.Items {
@@ -162,7 +162,7 @@ func group(apiVersion string) string {
 func (o *object) decodeAs(value any) {
 	unknown, err := strictjson.UnmarshalStrict(o.raw, value, strictjson.DisallowUnknownFields)
 	if err != nil {
-		o.decodeError(err)
+		o.at("").findInvalid(o.raw, reflect.TypeOf(value))
 		return
 	}
 	o.value = value
@@ -170,37 +170,6 @@ func (o *object) decodeAs(value any) {
 		if f, ok := errors.AsType[strictjson.FieldError](err); ok {
 			o.unknown = append(o.unknown, f.FieldPath())
 		}
-	}
-}
-
-// decodeError reports a value of the wrong type without quoting it.
-func (o *object) decodeError(err error) {
-	mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err)
-	switch {
-	case ok:
-		o.at(mismatch.Field).refuse("must be %s", describe(mismatch.Type))
-	case o.kind == "Secret":
-		o.at("data").refuse("a value is not base64: encode it, or move it to stringData")
-	default:
-		o.at("").refuse("%v", err)
-	}
-}
-
-func describe(t reflect.Type) string {
-	switch t.Kind() {
-	case reflect.String:
-		return "a string: put it in quotes"
-	case reflect.Bool:
-		return "true or false"
-	case reflect.Slice:
-		if t.Elem().Kind() == reflect.Uint8 {
-			return "a base64 string"
-		}
-		return "a list"
-	case reflect.Struct, reflect.Map:
-		return "a mapping"
-	default:
-		return fmt.Sprintf("a %d-bit integer, without quotes", 8*t.Size())
 	}
 }
 

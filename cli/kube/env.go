@@ -29,9 +29,6 @@ func literal(name, value string) runspec.EnvVar {
 // environment returns the plain variables, which Docker's clients can show, and those that
 // the worker resolves after them.
 func (p *podBuilder) environment(f field, c *corev1.Container) (plain []string, resolved []runspec.EnvVar) {
-	if p.indexed {
-		plain = []string{"JOB_COMPLETION_INDEX={{.Task.Slot}}"}
-	}
 	for _, v := range p.variables(f, c) {
 		// A variable may be evaluated first only if no earlier one would notice.
 		late := slices.ContainsFunc(resolved, func(o runspec.EnvVar) bool { return o.Name == v.Name || strings.Contains(o.Value, "$("+v.Name+")") })
@@ -46,6 +43,9 @@ func (p *podBuilder) environment(f field, c *corev1.Container) (plain []string, 
 }
 
 func (p *podBuilder) variables(f field, c *corev1.Container) (all []runspec.EnvVar) {
+	if p.indexed {
+		all = append(all, runspec.EnvVar{Name: "JOB_COMPLETION_INDEX", Field: runspec.FieldTaskOrdinal})
+	}
 	for i, from := range c.EnvFrom {
 		var v values
 		if ref := from.SecretRef; ref != nil {
@@ -114,6 +114,10 @@ func (p *podBuilder) podField(f field, path string) (string, runspec.Field) {
 	if p.service.Run.Identity != "" {
 		dynamic["metadata.labels['statefulset.kubernetes.io/pod-name']"] = runspec.FieldTaskHostname
 		dynamic["metadata.labels['apps.kubernetes.io/pod-index']"] = runspec.FieldTaskOrdinal
+	}
+	if p.indexed {
+		dynamic["metadata.labels['batch.kubernetes.io/job-completion-index']"] = runspec.FieldTaskOrdinal
+		dynamic["metadata.annotations['batch.kubernetes.io/job-completion-index']"] = runspec.FieldTaskOrdinal
 	}
 	pod := &p.workload.pod
 	sets := map[string]map[string]string{"labels": pod.Labels, "annotations": pod.Annotations}

@@ -15,6 +15,7 @@ import (
 
 	"shoal/api/appspec"
 	"shoal/api/runspec"
+	"shoal/cli/compose"
 	"shoal/cli/kube/internal/fieldtable"
 	"shoal/manager/stack/deploy"
 )
@@ -97,8 +98,13 @@ func TestRefusals(t *testing.T) {
 	const rbac, networking = "rbac.authorization.k8s.io/v1", "networking.k8s.io/v1"
 	web := pod("", "")
 	for text, want := range map[string]string{
+		pod("", "resources: {limits: {memory: 128MB}}"):                         "spec.containers[0].resources.limits.memory: must be a quantity",
+		pod("", "resources: {limits: {memory: 128m}}"):                          "limits.memory: 128m is less than 4Mi",
+		pod("", "resources: {limits: {cpu: 1}, requests: {cpu: 2}}"):            "requests.cpu: must not exceed the limit of 1",
+		web + manifest("v1", "Secret", "data: {key: a!}"):                       "Secret x: data.key: must be base64",
+		manifest("apps/v1", "deployment", ""):                                   "did you mean Deployment?",
 		pod("", "imagePullPolcy: Never"):                                        "a.yaml:1: Pod p: spec.containers[0].imagePullPolcy: unknown field",
-		pod("", "env: [{name: A, value: 1}]"):                                   "Pod p: spec.containers.env.value: must be a string: put it in quotes",
+		pod("", "env: [{name: A, value: 1}]"):                                   "Pod p: spec.containers[0].env[0].value: must be a string: put it in quotes",
 		pod("volumes: [{name: v, csi: {driver: d}}]", ""):                       "spec.volumes[0].csi: not supported: use a PersistentVolumeClaim",
 		pod("", "volumeMounts: [{name: v, mountPath: /v}]"):                     `volumeMounts[0].name: volume "v" is not defined`,
 		pod("", "livenessProbe: {httpGet: {port: web}}"):                        `livenessProbe.httpGet.port: the container has no port named "web"`,
@@ -251,8 +257,8 @@ func TestRead(t *testing.T) {
 	if _, err := Read([]string{dir, "missing.yaml"}, nil); err == nil {
 		t.Error("a missing file was skipped")
 	}
-	const compose = "x-template:\n  kind: a\nservices:\n  web:\n    labels:\n      apiVersion: v1\n"
-	if in, err = Read([]string{"-", "missing.yaml"}, strings.NewReader(compose)); err != nil || in.Manifests != nil || string(in.Streams["-"]) != compose {
+	const stack = "x-template:\n  kind: a\nservices:\n  web:\n    labels:\n      apiVersion: v1\n"
+	if in, err = Read([]string{"-", "missing.yaml"}, strings.NewReader(stack)); err != nil || in.Manifests != nil || string(in.Streams["-"]) != stack {
 		t.Errorf("a compose file: got %+v, %v", in, err)
 	}
 }
@@ -268,4 +274,17 @@ func FuzzTranslate(f *testing.F) {
 			t.Errorf("two runs differ: %v, %v", err, again)
 		}
 	})
+}
+
+func TestExportKeepsHostPaths(t *testing.T) {
+	r := mustTranslate(t, read(t, "testdata/shop.yaml"), Options{})
+	var file strings.Builder
+	if _, err := compose.Write(t.Context(), &file, "s", r.Spec); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"/var/log/agent:/logs:rw", "source: /srv/media", "network_mode: service:db"} {
+		if !strings.Contains(file.String(), want) {
+			t.Errorf("the compose file lacks %q:\n%s", want, &file)
+		}
+	}
 }

@@ -42,9 +42,10 @@ func (t *translator) pod(w *workload) {
 	options := main.Options()
 	options.Volumes, options.InitContainers, options.Sidecars, options.Identity = run.Volumes, run.InitContainers, run.Sidecars, run.Identity
 	*run = *options
-	run.Binds = p.binds
+	run.Binds, run.MainName = p.binds, main.Name
 	c := &main.Spec
 	c.Mounts, c.Secrets, c.Configs = p.shared.Mounts, p.shared.Secrets, p.shared.Configs
+	c.Privileges = &swarm.Privileges{} // as from a compose file
 	c.Labels = t.labels(w.pod.Annotations, w.pod.Labels)
 	task.ContainerSpec, task.Resources = c, &swarm.ResourceRequirements{Limits: main.Limits, Reservations: p.reservations()}
 	w.service.Labels[stackspec.ImageLabel] = c.Image
@@ -161,8 +162,8 @@ func (p *podBuilder) ports() {
 			p.service.Run.Ports = append(p.service.Run.Ports, bound)
 		}
 	}
-	// A replacement on the same node could not bind the ports of a running task.
-	if update := p.service.UpdateConfig; update != nil && (p.spec.HostNetwork || len(endpoint.Ports)+len(p.service.Run.Ports) > 0) {
+	// A replacement could not bind the ports of a running task, or write to its volume.
+	if update := p.service.UpdateConfig; update != nil && (p.writesClaim() || p.spec.HostNetwork || len(endpoint.Ports)+len(p.service.Run.Ports) > 0) {
 		update.Order = swarm.UpdateOrderStopFirst
 	}
 }

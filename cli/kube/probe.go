@@ -45,6 +45,9 @@ func probe(f field, c *corev1.Container, p *corev1.Probe) *runspec.Probe {
 	for _, arg := range valueOf(p.Exec).Command {
 		out.Exec = append(out.Exec, expandLiterals(arg, c.Env))
 	}
+	if p.SuccessThreshold > 1 && p != c.ReadinessProbe {
+		f.at("successThreshold").refuse("must be 1, except in a readiness probe")
+	}
 	if p.ProbeHandler == (corev1.ProbeHandler{}) {
 		f.refuse("needs one of httpGet, tcpSocket, grpc and exec")
 	}

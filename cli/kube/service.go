@@ -28,6 +28,9 @@ func (t *translator) applyServices() {
 			slices.SortFunc(w.service.Endpoints, func(a, b api.Endpoint) int { return cmp.Compare(a.Name, b.Name) })
 		}
 		if s.Spec.Type != corev1.ServiceTypeNodePort && s.Spec.Type != corev1.ServiceTypeLoadBalancer {
+			if i := slices.IndexFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort != 0 }); i >= 0 {
+				f.item("ports", i).at("nodePort").warn("no effect: set type to NodePort to publish it")
+			}
 			continue
 		}
 		for i, port := range s.Spec.Ports {

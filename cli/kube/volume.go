@@ -2,6 +2,7 @@ package kube
 
 import (
 	"cmp"
+	"io/fs"
 	"os"
 	"path"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"shoal/api/runspec"
+	"shoal/api/volumespec"
 )
 
 // mounts converts the volume mounts of a container, and adds their volumes to the task.
@@ -24,6 +26,8 @@ func (p *podBuilder) mounts(f field, c *corev1.Container) (out []runspec.VolumeM
 		subpath := path.Clean(cmp.Or(m.SubPathExpr, m.SubPath))
 		if subpath == "." {
 			subpath = ""
+		} else if !fs.ValidPath(subpath) {
+			at.at("subPath").refuse("must be a relative path inside the volume")
 		}
 		out = append(out, runspec.VolumeMount{
 			Volume: volume.Name, Target: path.Join("/", m.MountPath), Subpath: subpath, ExpandSubpath: m.SubPathExpr != "", ReadOnly: m.ReadOnly || readOnly,
@@ -82,7 +86,7 @@ func (p *podBuilder) volume(f field, c *corev1.Container, name string) (_ *runsp
 func (p *podBuilder) storage(f field, name string, s *corev1.VolumeSource) *claim {
 	switch {
 	case s.PersistentVolumeClaim != nil:
-		return p.claimNamed(s.PersistentVolumeClaim.ClaimName)
+		return p.claimNamed(f.object, s.PersistentVolumeClaim.ClaimName)
 	case s.HostPath != nil:
 		return hostPath(f.at("hostPath"), s.HostPath)
 	case s.NFS != nil:
@@ -108,6 +112,13 @@ func (p *podBuilder) attach(name string, c *claim) string {
 		p.nodes = append(p.nodes, c.nodes)
 	}
 	return m.Target
+}
+
+// writesClaim reports whether the task writes to a claim that is not meant to be shared.
+func (p *podBuilder) writesClaim() bool {
+	return slices.ContainsFunc(p.shared.Mounts, func(m mount.Mount) bool {
+		return !m.ReadOnly && slices.ContainsFunc(p.out.Spec.Claims, func(c volumespec.Claim) bool { return c.Name == m.Source && c.Access != volumespec.Many })
+	})
 }
 
 func scratch(f field, s corev1.EmptyDirVolumeSource) *runspec.Scratch {

@@ -1841,6 +1841,8 @@ components:
           type: integer
         MacAddress:
           type: string
+        MainName:
+          type: string
         MemoryReservation:
           format: int64
           type: integer

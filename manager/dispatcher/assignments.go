@@ -143,7 +143,7 @@ func (d delta) write(v *state.View, line *assignment.Down, sent map[specKey]bool
 			continue
 		}
 		task := assignment.Task{
-			ID: t.ID, ServiceID: t.ServiceID, Revision: t.Revision, Slot: t.Slot,
+			ID: t.ID, ServiceID: t.ServiceID, Revision: t.Revision, Slot: t.Slot, Job: t.JobIteration != nil,
 			Desired: t.Desired, GenericResources: t.GenericResources, Status: t.Status, Withdrawn: t.Withdrawn,
 			Hold: held.has(t.ID), Volumes: volumesOf(v, t), UsedBinds: t.UsedBinds,
 		}

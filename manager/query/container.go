@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -38,13 +39,14 @@ func Containers(v *state.View, t *state.Task) []Container {
 func FindContainer(v *state.View, t *state.Task, name string) (Container, error) {
 	all := Containers(v, t)
 	i := slices.IndexFunc(all, func(c Container) bool { return c.Name == name })
-	if i < 0 && name == MainContainer {
+	mainName := Deref(Deref(v.Revision(t.ServiceID, t.Revision)).Run).MainName
+	if i < 0 && (name == MainContainer || name == mainName) {
 		i = slices.IndexFunc(all, func(c Container) bool { return c.Name == "" })
 	}
 	if i >= 0 {
 		return all[i], nil
 	}
-	names := []string{MainContainer}
+	names := []string{cmp.Or(mainName, MainContainer)}
 	for _, c := range all {
 		if c.Name != "" {
 			names = append(names, c.Name)

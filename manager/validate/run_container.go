@@ -32,6 +32,9 @@ func validateTaskParts(r *runspec.Spec, spec *swarm.ServiceSpec) error {
 	if len(r.InitContainers)+len(r.Sidecars) > maxTaskContainers {
 		return apierr.RPCInvalid("invalid Run.InitContainers and Run.Sidecars: use at most %d containers", maxTaskContainers)
 	}
+	if r.MainName != "" && !isPartName(r.MainName) {
+		return apierr.RPCInvalid("invalid Run.MainName %q: use up to 63 letters, digits, '-' and '_'", shortened(r.MainName))
+	}
 	p, err := newTaskParts(r, main)
 	if err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/network"
 
@@ -32,6 +33,9 @@ type rawObject = map[string]json.RawMessage
 // RoundTrip implements http.RoundTripper.
 func (v containerView) RoundTrip(r *http.Request) (*http.Response, error) {
 	_, path, _ := managerapi.SplitVersion(r.URL.Path) // the version was checked on arrival
+	if prefix, top := strings.CutSuffix(path, "/top"); top && strings.HasPrefix(path, "/containers/") {
+		return v.top(r, prefix+"/json")
+	}
 	if r.Method != http.MethodGet || !strings.HasPrefix(path, "/containers/") || !strings.HasSuffix(path, "/json") {
 		return v.engine.transport.RoundTrip(r)
 	}
@@ -56,6 +60,25 @@ func (v containerView) RoundTrip(r *http.Request) (*http.Response, error) {
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read the response to %s: %w", path, err)
+	}
+	return response, nil
+}
+
+// top hides a container's secrets in the list of its processes.
+func (v containerView) top(r *http.Request, inspectPath string) (*http.Response, error) {
+	response, err := v.engine.transport.RoundTrip(r)
+	if err != nil || response.StatusCode != http.StatusOK {
+		return response, err
+	}
+	err = rewriteBody(response, func(body []byte) ([]byte, error) {
+		var inspected struct{ Config *container.Config }
+		if err := v.engine.Get(r.Context(), inspectPath, &inspected); err != nil {
+			return nil, err
+		}
+		return taskenv.RedactProcesses(body, inspected.Config)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list the processes: %w", err)
 	}
 	return response, nil
 }
@@ -135,14 +158,14 @@ func (b bridges) presentList(body []byte) ([]byte, error) {
 
 func (b bridges) presentContainer(body []byte) ([]byte, error) {
 	var (
-		container, host, settings rawObject
+		inspected, host, settings rawObject
 		endpoints                 map[string]rawObject
 		mode                      string
 	)
-	if err := json.Unmarshal(body, &container); err != nil {
+	if err := json.Unmarshal(body, &inspected); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(unmarshalField(container, "HostConfig", &host), unmarshalField(container, "NetworkSettings", &settings)); err != nil {
+	if err := errors.Join(unmarshalField(inspected, "HostConfig", &host), unmarshalField(inspected, "NetworkSettings", &settings)); err != nil {
 		return nil, err
 	}
 	if err := errors.Join(unmarshalField(host, "NetworkMode", &mode), unmarshalField(settings, "Networks", &endpoints)); err != nil {
@@ -161,10 +184,10 @@ func (b bridges) presentContainer(body []byte) ([]byte, error) {
 	if err := setField(&settings, "Networks", shown); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(setField(&container, "HostConfig", host), setField(&container, "NetworkSettings", settings)); err != nil {
+	if err := errors.Join(setField(&inspected, "HostConfig", host), setField(&inspected, "NetworkSettings", settings)); err != nil {
 		return nil, err
 	}
-	return json.Marshal(container)
+	return json.Marshal(inspected)
 }
 
 func (b bridges) presentEndpoints(endpoints map[string]rawObject) (shown map[string]rawObject, changed bool) {

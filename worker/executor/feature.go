@@ -145,6 +145,9 @@ func (r resolver) field(f runspec.Field) (string, error) {
 		name, err := scopeOf(r.task, r.node).Expand(hostnameOf(r.task))
 		return cmp.Or(name, r.node.Hostname), err
 	case runspec.FieldTaskOrdinal:
+		if r.task.Job {
+			return strconv.Itoa(r.task.Slot), nil
+		}
 		return strconv.Itoa(max(r.task.Slot-1, 0)), nil
 	case runspec.FieldTaskIP, runspec.FieldTaskIPs:
 		return r.addresses(f == runspec.FieldTaskIPs)

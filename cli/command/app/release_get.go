@@ -22,7 +22,7 @@ func getCommand(s *command.Shell) *command.Command {
 		Commands: []*command.Command{
 			getPartCommand(s, "all", "Print the values, manifest and notes of a release", &command.Flags{}, text(allParts)),
 			getValuesCommand(s),
-			getPartCommand(s, "manifest", "Print the compose files that the chart rendered", &command.Flags{}, text(func(c appspec.Content) string { return c.Manifest })),
+			getPartCommand(s, "manifest", "Print the compose files or manifests that the chart rendered", &command.Flags{}, text(func(c appspec.Content) string { return c.Manifest })),
 			getPartCommand(s, "notes", "Print the notes of a release", &command.Flags{}, text(func(c appspec.Content) string { return c.Notes })),
 			getHooksCommand(s),
 		},

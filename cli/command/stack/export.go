@@ -52,7 +52,7 @@ func stackExport(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "export", Operands: "STACK", Short: "Generate a compose file from a running stack",
 		Long: "Uses the current services, networks, secrets and configs, including manual changes and stacks created by 'docker stack deploy'.\n" +
-			"Secret contents are omitted: each secret refers to a file that you must provide.",
+			"Secret contents are omitted: each secret is external, and must exist where you deploy the file.",
 		Min: 1, Max: 1, Completes: "stack",
 		Run: func(ctx context.Context, args []string) error {
 			if err := checkStack(args[0]); err != nil {

@@ -139,7 +139,7 @@ func writeCompose(ctx context.Context, s *command.Shell, name string, spec stack
 	portable(&spec)
 	lost, err := compose.Write(ctx, s.Out, name, spec)
 	for _, what := range lost {
-		fmt.Fprintf(s.Err, "%s: omitted because it has no compose equivalent\n", what)
+		fmt.Fprintf(s.Err, "%s: the compose file does not reproduce this exactly; compare with 'shoal stack plan'\n", what)
 	}
 	return err
 }

@@ -18,7 +18,7 @@ import (
 // Command returns `shoal stack`.
 func Command(s *command.Shell) *command.Command {
 	return &command.Command{
-		Name: "stack", Short: "Manage stacks deployed from compose files",
+		Name: "stack", Short: "Manage stacks deployed from compose files or Kubernetes manifests",
 		Commands: []*command.Command{
 			stackDeploy(s), stackPlan(s), stackList(s), stackPs(s), stackServices(s), stackConfig(s), stackRemove(s), stackLogs(s),
 			stackHistory(s), stackDiff(s), stackRollback(s), stackGet(s), stackImport(s), stackExport(s),

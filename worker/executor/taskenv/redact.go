@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/docker/docker/api/types/container"
+
+	"shoal/api/appspec"
 )
 
 // Label marks a container that has secrets in its variables. Its value says where they are.
@@ -75,6 +77,31 @@ func Redact(body []byte) ([]byte, error) {
 		}
 	}
 	return json.Marshal(list)
+}
+
+// RedactProcesses removes the secrets of a container from the engine's list of its processes.
+func RedactProcesses(body []byte, config *container.Config) ([]byte, error) {
+	var r redaction
+	if config == nil || !json.Valid([]byte(config.Labels[Label])) {
+		return body, nil
+	}
+	var top container.TopResponse
+	if err := errors.Join(json.Unmarshal([]byte(config.Labels[Label]), &r), json.Unmarshal(body, &top)); err != nil {
+		return nil, err
+	}
+	var secrets []string
+	for _, entry := range config.Env {
+		if name, value, _ := strings.Cut(entry, "="); slices.Contains(r.Env, name) {
+			secrets = append(secrets, value)
+		}
+	}
+	mask := appspec.Mask(secrets...)
+	for _, process := range top.Processes {
+		for i, column := range process {
+			process[i] = mask.Replace(column)
+		}
+	}
+	return json.Marshal(top)
 }
 
 // redactionOf ignores an invalid label, which anyone can put on a standalone container.

@@ -87,3 +87,11 @@ func TestRedact(t *testing.T) {
 		}
 	}
 }
+
+func TestRedactProcesses(t *testing.T) {
+	config := &container.Config{Env: []string{"P=hunter2", "MODE=serve"}, Labels: map[string]string{Label: `{"env":["P"]}`}}
+	got, err := RedactProcesses([]byte(`{"Processes":[["1","db serve -p hunter2"]],"Titles":["PID","CMD"]}`), config)
+	if err != nil || !strings.Contains(string(got), `"db serve -p (hidden)"`) {
+		t.Errorf("got %s, %v", got, err)
+	}
+}

@@ -20,7 +20,7 @@ func (t Task) Container(name string, s stackspec.Service, features runspec.Featu
 	c.Features = features
 	c.Mounts = slices.Clone(c.Mounts)
 	c.Spec.Mounts, c.Spec.Secrets, c.Spec.Configs = nil, nil, nil
-	c.Spec.Hostname, c.Spec.Hosts, c.Spec.DNSConfig = "", nil, nil
+	c.Spec.Hostname, c.Spec.Hosts, c.Spec.DNSConfig, c.Spec.Isolation = "", nil, nil, ""
 	for _, m := range own.Mounts {
 		t.mountInto(&c, m, run.Binds, own.Secrets)
 	}

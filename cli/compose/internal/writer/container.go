@@ -1,6 +1,8 @@
 package writer
 
 import (
+	"cmp"
+	"path"
 	"slices"
 
 	"github.com/docker/docker/api/types/mount"
@@ -66,6 +68,24 @@ func (w *writer) container(s stackspec.Service, c runspec.Container) tree {
 	t = slices.DeleteFunc(t, func(e entry) bool { return e.key == "network_mode" || e.key == "networks" })
 	w.features(&t, stackspec.Service{ServiceSpec: swarm.ServiceSpec{TaskTemplate: swarm.TaskSpec{ContainerSpec: main}}, Run: features})
 	return t
+}
+
+// taskBinds returns the bind mounts among the task volumes of the main container, which
+// x-mounts cannot express.
+func (w *writer) taskBinds(s stackspec.Service) (out []any) {
+	for _, m := range cmp.Or(s.Run, &runspec.Spec{}).Mounts {
+		own, ok := plainMount(s, runspec.VolumeMount{Volume: m.Volume, ReadOnly: m.ReadOnly})
+		if !ok || own.Type != mount.TypeBind || m.ExpandSubpath {
+			continue
+		}
+		run := &runspec.Spec{}
+		if slices.Contains(s.Run.Binds, runspec.Bind{Target: own.Target}) {
+			run.Binds = []runspec.Bind{{Target: m.Target}}
+		}
+		own.Source, own.Target = path.Join(own.Source, m.Subpath), m.Target
+		out = append(out, w.mounts([]mount.Mount{own}, run)...)
+	}
+	return out
 }
 
 // plainMount returns the service's mount behind m, if m is all of it.

@@ -125,7 +125,7 @@ func (w *writer) service(s stackspec.Service) (t tree) {
 		logging.add("options", l.Options)
 		t.put("logging", logging)
 	}
-	t.add("volumes", w.mounts(c.Mounts, s.Run))
+	t.add("volumes", slices.Concat(w.mounts(c.Mounts, s.Run), w.taskBinds(s)))
 	t.add("secrets", w.secretRefs(c.Secrets))
 	t.add("configs", w.configRefs(c.Configs))
 	w.attachments(&t, s)

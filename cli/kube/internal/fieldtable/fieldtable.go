@@ -71,7 +71,7 @@ func (t Table) check(v reflect.Value, path string, report func(string, Rule)) {
 			t.check(v.Index(i), fmt.Sprintf("%s[%d]", path, i), report)
 		}
 	default:
-		for name, f := range fields(v.Type()) {
+		for name, f := range Fields(v.Type()) {
 			value, below := v.FieldByIndex(f.Index), strings.TrimPrefix(path+"."+name, ".")
 			if r := t.rule(v.Type(), name); r.Status == Honored {
 				t.check(value, below, report)
@@ -92,8 +92,8 @@ func isSet(v reflect.Value, except string) bool {
 	return except == "" || fmt.Sprint(v.Interface()) != except
 }
 
-// fields yields the fields of a struct by their JSON keys, including inlined ones.
-func fields(t reflect.Type) iter.Seq2[string, reflect.StructField] {
+// Fields yields the fields of a struct by their JSON keys, including inlined ones.
+func Fields(t reflect.Type) iter.Seq2[string, reflect.StructField] {
 	return func(yield func(string, reflect.StructField) bool) {
 		for f := range t.Fields() {
 			name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
@@ -103,7 +103,7 @@ func fields(t reflect.Type) iter.Seq2[string, reflect.StructField] {
 			if name != "" || !f.Anonymous || f.Type.Kind() != reflect.Struct {
 				continue
 			}
-			for name, inner := range fields(f.Type) {
+			for name, inner := range Fields(f.Type) {
 				if inner.Index = append(f.Index[:1:1], inner.Index...); !yield(name, inner) {
 					return
 				}
@@ -120,7 +120,7 @@ func structOf(t reflect.Type) reflect.Type {
 	if t.Kind() != reflect.Struct {
 		return nil
 	}
-	for range fields(t) {
+	for range Fields(t) {
 		return t
 	}
 	return nil

@@ -22,7 +22,7 @@ func (t Table) Page(objects []any) (page string, unused []string) {
 			continue
 		}
 		rows[owner.Name()] = t.rows(owner)
-		for name, f := range fields(owner) {
+		for name, f := range Fields(owner) {
 			used[owner.Name()+"."+name], used["*."+name] = true, true
 			if below := structOf(f.Type); below != nil && t.rule(owner, name).Status == Honored {
 				queue = append(queue, below)
@@ -45,7 +45,7 @@ func (t Table) Page(objects []any) (page string, unused []string) {
 // rows returns the columns after the first, with one row for the fields that share a rule.
 func (t Table) rows(owner reflect.Type) (rows []string) {
 	rules, names := []Rule{{Status: Honored}}, map[Rule][]string{}
-	for name := range fields(owner) {
+	for name := range Fields(owner) {
 		r := t.rule(owner, name)
 		if name = "`" + name + "`"; r.Except != "" {
 			name += " (unless " + r.Except + ")"
