@@ -134,17 +134,22 @@ func survey(slots []Slot, c swarm.UpdateConfig, retries uint64, once bool, resum
 		if retries > 0 && made[len(made)-1].Restarts.Count > 0 {
 			through = through.Add(c.Monitor) // it has failed before, so it must prove stable first
 		}
-		if through.After(p.last) {
-			p.last = through
-		}
-		if rested := through.Add(c.Delay); rested.After(now) {
-			p.resting++
-			if p.rested.IsZero() || rested.Before(p.rested) {
-				p.rested = rested
-			}
-		}
+		p.recordUpdated(through, now)
 	}
 	return p
+}
+
+// recordUpdated records a slot whose update finished at the given time, and the delay that follows it.
+func (p *progress) recordUpdated(at, now time.Time) {
+	if at.After(p.last) {
+		p.last = at
+	}
+	if rested := at.Add(p.config.Delay); rested.After(now) {
+		p.resting++
+		if p.rested.IsZero() || rested.Before(p.rested) {
+			p.rested = rested
+		}
+	}
 }
 
 // whenThrough is when a task of the update last came to run, or ended. The
