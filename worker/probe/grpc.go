@@ -32,7 +32,7 @@ func checkGRPC(ctx context.Context, network Network, p *runspec.GRPCProbe) error
 	if err != nil {
 		return err
 	}
-	defer conn.Close() //nolint:errcheck // the result is known
+	defer conn.Close()
 	transport := &http.Transport{
 		Protocols:   new(http.Protocols),
 		DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil },
@@ -48,7 +48,7 @@ func checkGRPC(ctx context.Context, network Network, p *runspec.GRPCProbe) error
 	if err != nil {
 		return failure(err)
 	}
-	defer resp.Body.Close() //nolint:errcheck // read-only
+	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxBody))
 	if err != nil {
 		return failure(err)

@@ -31,7 +31,7 @@ func checkHTTP(ctx context.Context, network Network, p *runspec.HTTPProbe) error
 	}
 	req := newRequest(host, p)
 	for range maxRedirects {
-		resp, err := roundTrip(ctx, network, req)
+		resp, err := roundTrip(ctx, network, req) //nolint:bodyclose // roundTrip has closed the connection
 		if err != nil {
 			return err
 		}
@@ -88,7 +88,7 @@ func roundTrip(ctx context.Context, network Network, req *http.Request) (*http.R
 	if err != nil {
 		return nil, err
 	}
-	defer raw.Close()                                          //nolint:errcheck // the result is known
+	defer raw.Close()
 	defer context.AfterFunc(ctx, func() { _ = raw.Close() })() // interrupts reads and writes
 	conn := raw
 	if req.URL.Scheme == "https" {
@@ -99,7 +99,7 @@ func roundTrip(ctx context.Context, network Network, req *http.Request) (*http.R
 	}
 	reader := bufio.NewReaderSize(io.LimitReader(conn, maxResponse), 1024)
 	for {
-		resp, err := http.ReadResponse(reader, req) //nolint:bodyclose // the connection is closed
+		resp, err := http.ReadResponse(reader, req)
 		if err != nil {
 			return nil, failure(err)
 		}
