@@ -125,7 +125,7 @@ func (p *podBuilder) podField(f field, path string) (string, runspec.Field) {
 	case dynamic[path] != "":
 		return "", dynamic[path]
 	case path == "metadata.namespace":
-		return p.namespace(p.workload.object), ""
+		return p.namespace(p.object), ""
 	case path == "spec.serviceAccountName":
 		return cmp.Or(p.spec.ServiceAccountName, "default"), ""
 	case m == nil:

@@ -125,7 +125,7 @@ func (p *podBuilder) names(c *swarm.ContainerSpec) {
 		c.Hostname = cmp.Or(p.spec.Hostname, hostname(p.meta.Name, len("-0123456789"))+hostnameSuffix)
 	}
 	if p.spec.Subdomain != "" && !p.spec.HostNetwork {
-		run.Domainname = p.spec.Subdomain + "." + p.namespace(p.workload.object) + ".svc.cluster.local"
+		run.Domainname = p.spec.Subdomain + "." + p.namespace(p.object) + ".svc.cluster.local"
 	}
 	for _, alias := range p.spec.HostAliases {
 		c.Hosts = append(c.Hosts, alias.IP+" "+strings.Join(alias.Hostnames, " "))
