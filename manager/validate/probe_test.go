@@ -51,7 +51,9 @@ func TestNamedEndpointValidation(t *testing.T) {
 	web := api.Endpoint{Name: "web", Ports: ports{{Name: "http", Port: 80, TargetPort: 8080}}}
 	for want, endpoints := range map[string][]api.Endpoint{
 		"": {
-			web, {Name: "same", Ports: web.Ports}, {Name: "udp", Ports: ports{{Protocol: "udp", Port: 80}}},
+			web,
+			{Name: "same", Ports: web.Ports},
+			{Name: "udp", Ports: ports{{Protocol: "udp", Port: 80}}},
 			{Name: "peers", Headless: true, Ports: ports{{Port: 80}}},
 		},
 		"Endpoints[0].Name":        {{Name: "Web_1"}},
