@@ -23,8 +23,8 @@ LINT    := $(GO) tool -modfile=internal/tools/lint/go.mod golangci-lint
 # Code up to this commit is exempt from golangci-lint.
 LINT_BASE := 14f17c6105bac6139b96ec7c0ade69cf21778d9b
 PREPARE := setup build bin/docker
-CHECKS  := lint
-SUITES  := unit race-short docker
+CHECKS  := race-build lint
+SUITES  := unit docker race-short
 REPORTS := $(CURDIR)/bin
 DEMO    := /tmp/shoal-demo
 # The programs that tests run on the lab, so that no test builds its own.
@@ -48,9 +48,9 @@ DOCKER_PKGS = $$(grep -rl --include='*_docker_test.go' '^//go:build docker' . | 
 INTEGRATION = $$($(GO) list -tags $(GOTAGS),docker ./integration/...)
 # Packages whose goroutines share state and whose tests are quick under the race detector.
 CONCURRENT := ./internal/limit ./internal/parallel ./gossip ./raftstore/state ./overlay/dns \
-	./manager/dispatcher ./manager/logs ./manager/relay ./manager/watch ./worker/session ./worker/executor
+	./manager/dispatcher ./manager/logs ./manager/relay ./manager/watch ./worker/session ./worker/executor ./worker/probe
 
-.PHONY: help setup build install dist cross image fmt lint vet test test-full unit race race-short integration docker swarm chaos sim bench bench-release demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
+.PHONY: help setup build install dist cross image fmt lint vet test test-full unit race race-short race-build integration docker swarm chaos sim bench bench-release demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -95,7 +95,7 @@ lint: vet ## run go vet on all code and golangci-lint on new code
 vet: ## run go vet, also over the files that need an engine
 	$(GO) vet -tags $(GOTAGS),docker ./...
 
-# Tests on real engines mostly wait, so the linters run beside them at low priority.
+# Tests on real engines mostly wait, so the race build and the linters run beside them at low priority.
 test: $(PREPARE) ## run lint, unit tests, a short race run and one scenario per capability on real engines
 	@nice -n 19 $(MAKE) --no-print-directory $(CHECKS) >$(REPORTS)/lint.log 2>&1 & failed=; \
 	for suite in $(SUITES); do \
@@ -115,6 +115,9 @@ race: ## run the unit tests under the race detector
 
 race-short: ## run the concurrent packages under the race detector
 	SHOAL_FULL= CGO_ENABLED=1 $(TEST) -race -short -timeout 20m $(ARGS) $(CONCURRENT)
+
+race-build: # fills the build cache for race-short
+	@CGO_ENABLED=1 $(TEST) -race -run '^$$' $(CONCURRENT) >/dev/null
 
 integration: ## run whole clusters in one process
 	$(TEST) -timeout 10m $(ARGS) ./integration

@@ -35,20 +35,36 @@ func (u kubeUser) expect(t *testing.T, script string, code int, want ...string) 
 	return out
 }
 
-func newKubeUser(t *testing.T, hosts int) kubeUser {
+func newKubeUser(t *testing.T, s *site) kubeUser {
 	t.Helper()
-	s := formSite(t, hosts, 1)
-	available(t, s.LoadDebianImages(t.Context(), debian.Redis()))
 	user := kubeUser{s.Host(1), t.TempDir()}
 	ok(t, os.CopyFS(user.dir, os.DirFS("testdata/kube")))
 	return user
+}
+
+// siteWithShell returns a cluster that has an image with BusyBox and Redis.
+func siteWithShell(t *testing.T, hosts int) *site {
+	t.Helper()
+	s := formSite(t, hosts, 1)
+	available(t, s.LoadDebianImages(t.Context(), debian.Redis()))
+	return s
+}
+
+// manifests deploys a StatefulSet with an init container, a sidecar and a probe, behind a Service.
+func manifests(t *testing.T, s *site) {
+	user := newKubeUser(t, s)
+	user.expect(t, "shoal stack deploy --resolve-image never -c web.yaml kube", 0)
+	user.expect(t, "shoal logs --container greet kube_web", 0, "welcome")
+	user.expect(t, "shoal exec --container client kube_web.1 /bin/web get http://site.kube.svc.cluster.local/", 0, "web-0")
+	user.expect(t, "shoal stack rm kube", 0)
+	nothingLeft(t, s, "kube")
 }
 
 // TestKubernetesChart upgrades a replicated StatefulSet, which must keep its data and its generated password.
 func TestKubernetesChart(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
-	user := newKubeUser(t, 3)
+	user := newKubeUser(t, siteWithShell(t, 3))
 	printed := user.expect(t, "shoal app install --resolve-image never kv ./store", 0, "3/3")
 	password := strings.TrimSpace(user.expect(t, "shoal exec kv_redis.1 sh -c 'echo $REDISCLI_AUTH'", 0))
 	user.expect(t, "shoal exec kv_redis.1 redis-cli set fruit pear", 0, "OK")
@@ -76,7 +92,7 @@ func TestKubernetesChart(t *testing.T) {
 func TestKubernetesJob(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
-	user := newKubeUser(t, 2)
+	user := newKubeUser(t, siteWithShell(t, 2))
 	user.expect(t, "shoal stack deploy --resolve-image never -c job.yaml s", 0)
 	user.expect(t, "shoal service logs --raw s_shards | sort | tr -d '\\n'", 0, "shard 0shard 1")
 	user.expect(t, "shoal exec --container app s_app.1 hostname", 0, "app")
@@ -89,7 +105,7 @@ func TestKubernetesJob(t *testing.T) {
 func TestComposeTask(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
-	user := newKubeUser(t, 2)
+	user := newKubeUser(t, siteWithShell(t, 2))
 	const deploy = "shoal stack deploy --resolve-image never -c task.yaml s"
 	user.expect(t, deploy, 0)
 	user.expect(t, "shoal exec --container client s_app.1 sh -c 'wget -qO- 127.0.0.1:8000; cat /values.yaml /run/secrets/token /seed/file'", 0,

@@ -17,6 +17,7 @@ func TestSharedCluster(t *testing.T) {
 		{"ComposeFiles", composeFiles},
 		{"Stacks", stacks},
 		{"Releases", releases},
+		{"Manifests", manifests},
 		{"PrivateRegistry", privateRegistry}, // last: it leaves its registry and services running
 	} {
 		t.Run(scenario.name, func(t *testing.T) { scenario.run(t, s) })
