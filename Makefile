@@ -116,7 +116,7 @@ race: ## run the unit tests under the race detector
 race-short: ## run the concurrent packages under the race detector
 	SHOAL_FULL= CGO_ENABLED=1 $(TEST) -race -short -timeout 20m $(ARGS) $(CONCURRENT)
 
-race-build: # fills the build cache for race-short
+race-build: ## compile the packages of race-short into the build cache
 	@CGO_ENABLED=1 $(TEST) -race -run '^$$' $(CONCURRENT) >/dev/null
 
 integration: ## run whole clusters in one process
