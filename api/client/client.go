@@ -44,7 +44,9 @@ type Config struct {
 	// CAFile, CertFile and KeyFile are the PEM files that `shoal certificate`
 	// writes. A tcp:// host requires all three.
 	CAFile, CertFile, KeyFile string
-	UserAgent                 string
+	// Token is a token from `shoal token create`. It replaces the TLS files.
+	Token     string
+	UserAgent string
 	// Dial, if set, opens every connection, for example through SSH. Host then
 	// only names the daemon in errors, and the TLS files are not used.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)

@@ -1,0 +1,55 @@
+// Package access defines roles, grants and the credentials that carry them.
+package access
+
+import (
+	"path"
+	"slices"
+	"time"
+)
+
+// Role is a set of operations that a user may perform.
+type Role string
+
+// The roles.
+const (
+	Viewer   Role = "viewer"   // reads everything except credentials and environment values
+	Deployer Role = "deployer" // also manages workloads, but cannot gain access to hosts
+	Admin    Role = "admin"
+)
+
+// Rights is what a credential allows.
+type Rights struct {
+	Role Role
+	// Stacks are name patterns with * and ?. Without any, all objects are in scope.
+	Stacks []string `json:",omitempty"`
+	// Grants lift restrictions of a deployer.
+	Grants []Grant `json:",omitempty"`
+}
+
+// Covers reports whether a stack is in scope. Objects outside stacks have the empty name.
+func (r Rights) Covers(stack string) bool {
+	return len(r.Stacks) == 0 || stack != "" && slices.ContainsFunc(r.Stacks, func(pattern string) bool { return matches(pattern, stack) })
+}
+
+// CanDeploy reports whether the holder may change the workloads of a stack.
+func (r Rights) CanDeploy(stack string) bool {
+	return (r.Role == Deployer || r.Role == Admin) && r.Covers(stack)
+}
+
+// Unrestricted reports whether the holder may do everything, including operations on nodes.
+func (r Rights) Unrestricted() bool { return r.Role == Admin && len(r.Stacks) == 0 }
+
+func matches(pattern, name string) bool {
+	ok, _ := path.Match(pattern, name) // an invalid pattern matches nothing
+	return ok
+}
+
+// Grant is an exception for a deployer, such as "privileged" or "network:proxy".
+type Grant string
+
+// Identity is the caller of a request.
+type Identity struct {
+	Name string
+	Rights
+	ExpiresAt time.Time `json:",omitzero"`
+}
