@@ -112,10 +112,13 @@ type ban struct {
 func bans() []ban {
 	pure := "the domain decides the same on every node, so it has no clock, chance, I/O or log"
 	noHTTP := "controllers call this logic too; HTTP belongs in manager/api"
+	dashboard := "node/dashboard is low in the diagram only to limit what it imports"
 	return []ban{
 		{"worker", "shoal/manager", nil, "a worker runs where no manager does"},
 		{"worker", "shoal/raftstore", nil, "a worker knows assignments, not the cluster's state"},
 		{"manager", "shoal/worker", nil, "manager and worker share the wire types and nothing else"},
+		{"manager", "shoal/node", nil, dashboard},
+		{"worker", "shoal/node", nil, dashboard},
 		{"manager/control", "net/http", nil, noHTTP},
 		{"manager/explain", "net/http", nil, noHTTP},
 		{"manager/query", "net/http", nil, noHTTP},
@@ -173,6 +176,7 @@ func homes() map[string][]string {
 		"github.com/docker/docker/client":     {"worker/engine", "api/client", "cli"},
 		"github.com/docker/docker/pkg":        {"worker/engine", "cli", "manager/api", "manager/control", "node"},
 		"github.com/docker/cli":               {"cli"},
+		"github.com/coder/websocket":          {"node/dashboard"},
 		"github.com/moby/term":                {"cli"},
 		"github.com/moby/patternmatcher":      {"cli/build"},
 		"github.com/ProtonMail/go-crypto":     {"cli/chart/source"},

@@ -20,7 +20,8 @@ func TestClientImportsNoDaemonCode(t *testing.T) {
 				t.Fatalf("%s: %v", goos, err)
 			}
 			for _, imported := range pkg.Imports {
-				if slices.ContainsFunc(linuxOnly, func(dir string) bool { return within(imported, dir) }) {
+				portable := within(imported, "shoal/node/dashboard")
+				if !portable && slices.ContainsFunc(linuxOnly, func(dir string) bool { return within(imported, dir) }) {
 					t.Errorf("%s imports %s on %s: move that code to a _linux.go file", pkg.ImportPos[imported][0], imported, goos)
 				} else if dir, ok := ours(imported); ok && !slices.Contains(dirs, dir) {
 					dirs = append(dirs, dir)

@@ -1,0 +1,69 @@
+// Package ui implements `shoal ui`, which serves the dashboard on this machine.
+package ui
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/netip"
+	"strings"
+
+	"shoal/cli/command"
+	"shoal/node/dashboard"
+)
+
+// Command returns `shoal ui`.
+func Command(s *command.Shell) *command.Command {
+	listen := "127.0.0.1:0"
+	f := &command.Flags{}
+	f.Text(&listen, "listen", "Loopback address to listen on; port 0 selects a free port (format: IP:PORT)").Def(listen)
+	return &command.Command{
+		Name: "ui", Operands: "[OPTIONS]", Short: "Serve the web dashboard on this machine",
+		Long:  "Prints a login link and runs until interrupted. Anyone on this machine who has the link has your rights.",
+		Flags: f, Max: 0,
+		Run: func(ctx context.Context, _ []string) error {
+			addr, err := loopbackAddress(listen)
+			if err != nil {
+				return err
+			}
+			return serve(ctx, s, addr)
+		},
+	}
+}
+
+func loopbackAddress(listen string) (netip.AddrPort, error) {
+	text := listen
+	if port, ok := strings.CutPrefix(listen, "localhost:"); ok {
+		text = "127.0.0.1:" + port
+	}
+	addr, err := netip.ParseAddrPort(text)
+	if err != nil {
+		return addr, command.BadFlag("listen", listen, `must be IP:PORT, for example "127.0.0.1:8080"`)
+	}
+	if !addr.Addr().IsLoopback() {
+		return addr, command.BadFlag("listen", listen, "must be a loopback address, because the connection is not encrypted; "+
+			"for other machines, use an SSH tunnel or 'shoal daemon --ui-addr'")
+	}
+	return addr, nil
+}
+
+func serve(ctx context.Context, s *command.Shell, addr netip.AddrPort) error {
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	l, err := net.Listen("tcp", addr.String())
+	if err != nil {
+		return fmt.Errorf("%w; choose another port with --listen", err)
+	}
+	login := dashboard.NewLinkLogin(api)
+	fmt.Fprintln(s.Err, "Open this link to log in to the dashboard. Press Ctrl-C to stop.")
+	fmt.Fprintln(s.Out, login.Link(l.Addr()))
+	log := slog.New(slog.NewTextHandler(s.Err, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	if err := dashboard.New(dashboard.Config{Login: login, Log: log}).Serve(ctx, l); !errors.Is(err, context.Canceled) {
+		return err
+	}
+	return nil
+}

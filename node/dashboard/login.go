@@ -1,0 +1,158 @@
+package dashboard
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/node/dashboard/pages"
+)
+
+const loginTimeout = 5 * time.Second
+
+// usesLink reports whether this is the server of `shoal ui`.
+func (s *Server) usesLink() bool {
+	_, ok := s.cfg.Login.(*LinkLogin)
+	return ok
+}
+
+// showLogin also handles login links. Access tokens are not accepted in URLs, which
+// browsers and proxies record.
+func (s *Server) showLogin(w http.ResponseWriter, r *http.Request) {
+	if query := r.URL.Query(); s.usesLink() && query.Has("token") {
+		s.login(w, r, query.Get("token"))
+		return
+	}
+	s.loginPage(w, http.StatusOK, "")
+}
+
+func (s *Server) submitLogin(w http.ResponseWriter, r *http.Request) {
+	if parseForm(w, r) {
+		s.login(w, r, strings.TrimSpace(r.PostForm.Get("token")))
+	}
+}
+
+func (s *Server) loginPage(w http.ResponseWriter, status int, message string) {
+	s.pages.Login(w, status, pages.LoginForm{Error: message, Local: s.usesLink()})
+}
+
+func (s *Server) login(w http.ResponseWriter, r *http.Request, secret string) {
+	refund, ok := s.attempts.take(r.RemoteAddr)
+	if !ok {
+		w.Header().Set("Retry-After", "60")
+		s.loginPage(w, http.StatusTooManyRequests, "Too many failed logins. Try again in a minute.")
+		return
+	}
+	user, err := s.startSession(r.Context(), secret)
+	if err != nil {
+		s.refuseLogin(w, r, err)
+		return
+	}
+	refund()
+	if previous := s.sessionOf(r); previous != nil {
+		previous.end()
+	}
+	s.cfg.Log.Info("dashboard login", "user", user.name, "address", r.RemoteAddr)
+	http.SetCookie(w, sessionCookie(r, user.id))
+	http.Redirect(w, r, "/", http.StatusSeeOther)
+}
+
+func (s *Server) startSession(ctx context.Context, secret string) (*session, error) {
+	api, release, err := s.cfg.Login.connect(secret)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
+	defer cancel()
+	identity, err := s.cfg.Login.identify(ctx, api)
+	if err != nil {
+		release()
+		return nil, err
+	}
+	return s.sessions.start(api, release, identity)
+}
+
+func (s *Server) refuseLogin(w http.ResponseWriter, r *http.Request, err error) {
+	status, message := http.StatusUnauthorized, "This token is invalid, expired or revoked."
+	switch {
+	case !errdefs.IsUnauthorized(err):
+		status, message = http.StatusServiceUnavailable, "Cannot log in: "+errorText(err)
+	case s.usesLink():
+		message = "This link is not valid. Each run of shoal ui prints a new one."
+	}
+	s.cfg.Log.Warn("dashboard login failed", "address", r.RemoteAddr, "status", status)
+	s.loginPage(w, status, message)
+}
+
+func (s *Server) logout(w http.ResponseWriter, r *http.Request, user *session) {
+	user.end()
+	cookie := sessionCookie(r, "")
+	cookie.MaxAge = -1
+	http.SetCookie(w, cookie)
+	redirectToLogin(w, r, http.StatusOK)
+}
+
+// authenticated requires a session, and cancels the request when the session ends.
+func (s *Server) authenticated(next func(http.ResponseWriter, *http.Request, *session)) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		user := s.sessionOf(r)
+		if user == nil || !user.verify(r.Context(), s.cfg.Login) {
+			redirectToLogin(w, r, http.StatusUnauthorized)
+			return
+		}
+		ctx, done, ok := user.beginRequest(r.Context())
+		if !ok {
+			http.Error(w, "too many concurrent requests in this session; close some tabs", http.StatusTooManyRequests)
+			return
+		}
+		defer done()
+		if r = r.WithContext(ctx); checkCSRF(w, r, user) {
+			next(w, r, user)
+		}
+	})
+}
+
+// redirectToLogin responds to scripts with scriptStatus, because they would follow a
+// redirect and treat the login page as their result.
+func redirectToLogin(w http.ResponseWriter, r *http.Request, scriptStatus int) {
+	mode := r.Header.Get("Sec-Fetch-Mode")
+	if r.Header.Get("HX-Request") != "" || strings.HasPrefix(r.URL.Path, "/stream/") || mode != "" && mode != "navigate" {
+		w.Header().Set("HX-Redirect", "/login")
+		w.WriteHeader(scriptStatus)
+		return
+	}
+	http.Redirect(w, r, "/login", http.StatusSeeOther)
+}
+
+// sessionOf tries every cookie with the right name: a service on another port can add one.
+func (s *Server) sessionOf(r *http.Request) *session {
+	for _, cookie := range r.CookiesNamed(cookieName(r)) {
+		if user := s.sessions.find(cookie.Value); user != nil {
+			return user
+		}
+	}
+	return nil
+}
+
+// cookieName includes the port, because browsers share cookies between the ports of a
+// host and two dashboards would overwrite each other's.
+func cookieName(r *http.Request) string {
+	name := "shoal-session" + strings.TrimSuffix("-"+(&url.URL{Host: r.Host}).Port(), "-")
+	if r.TLS != nil {
+		return "__Host-" + name
+	}
+	return name
+}
+
+func sessionCookie(r *http.Request, id string) *http.Cookie {
+	return &http.Cookie{Name: cookieName(r), Value: id, Path: "/", HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteStrictMode} //nolint:gosec // plain HTTP is loopback only
+}
+
+// errorText is an API error without the prefix that Docker's client adds.
+func errorText(err error) string {
+	return strings.TrimSpace(strings.TrimPrefix(err.Error(), "Error response from daemon: "))
+}
