@@ -135,6 +135,9 @@ type Executor struct {
 	relist   bool // and another one must follow it
 	host     host
 	steps    *errgroup.Group
+	// unclaimed holds the containers of the last listing that had no task, as container
+	// IDs by task ID. It is empty once complete is set and they are removed as orphans.
+	unclaimed map[string]string
 }
 
 // host is what containers are made from besides their task.

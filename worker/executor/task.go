@@ -83,6 +83,7 @@ func (e *Executor) takeTasks(ctx context.Context, n news, touched map[string]boo
 			t = newTask(a)
 			e.tasks[a.ID] = t
 			e.addMembers(t, a)
+			e.claimContainers(t)
 		}
 		reported := t.reported()
 		behind := t.assigned && (a.Status.State < reported.State || a.Status.State == reported.State && a.Status.NotReady != reported.NotReady)
@@ -98,6 +99,20 @@ func (e *Executor) takeTasks(ctx context.Context, n news, touched map[string]boo
 	}
 	if n.complete {
 		e.withdraw(listed, touched)
+	}
+}
+
+// claimContainers has a new task inspect the containers that were listed before it was
+// assigned. Its assigned status can predate them, and would have it prepared again.
+func (e *Executor) claimContainers(t *task) {
+	members := []*task{t}
+	if t.pod != nil {
+		members = t.pod.members
+	}
+	for _, m := range members {
+		if id, ok := e.unclaimed[m.task.ID]; ok {
+			m.id, m.stale = id, true
+		}
 	}
 }
 
@@ -188,6 +203,7 @@ func (e *Executor) takeListing(ctx context.Context, l *listing, touched map[stri
 // match has those tasks looked at whose containers are not as they are known.
 func (e *Executor) match(containers []engine.Summary, touched map[string]bool) {
 	found := map[string]bool{}
+	e.unclaimed = map[string]string{}
 	for _, c := range containers {
 		id := keyOf(c.Labels)
 		t := e.tasks[id]
@@ -195,6 +211,8 @@ func (e *Executor) match(containers []engine.Summary, touched map[string]bool) {
 		case t == nil || t.container != nil && t.container.ID != c.ID || t.container == nil && found[id]:
 			if e.complete {
 				e.adoptOrphan(c, touched)
+			} else if t == nil && e.unclaimed[id] == "" {
+				e.unclaimed[id] = c.ID
 			}
 			continue
 		case t.container == nil:
