@@ -1,21 +1,55 @@
 package executor
 
 import (
+	"errors"
 	"net"
 	"os"
+	"runtime"
 	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"shoal/internal/taskstate"
 )
 
-func TestBacklogCountsWhatWaitsToBeAccepted(t *testing.T) {
-	before, err := backlog(os.Getpid())
-	if err != nil {
-		t.Skip(err)
+// enterNewNetwork moves the test's goroutine into an empty network namespace until the test
+// ends, and returns the ID of its thread. It skips the test without the privilege to do so.
+func enterNewNetwork(t *testing.T) int {
+	t.Helper()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
 	}
+	runtime.LockOSThread() // a thread that cannot return ends with the test's goroutine
+	host, err := os.Open("/proc/thread-self/ns/net")
+	must(err)
+	t.Cleanup(func() { _ = host.Close() })
+	if err = unix.Unshare(unix.CLONE_NEWNET); errors.Is(err, unix.EPERM) {
+		t.Skip("creating a network namespace needs root")
+	}
+	must(err)
+	t.Cleanup(func() {
+		must(unix.Setns(int(host.Fd()), unix.CLONE_NEWNET))
+		runtime.UnlockOSThread()
+	})
+	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
+	must(err)
+	defer unix.Close(fd)
+	loopback, err := unix.NewIfreq("lo")
+	must(err)
+	loopback.SetUint16(unix.IFF_UP)
+	must(unix.IoctlIfreq(fd, unix.SIOCSIFFLAGS, loopback))
+	return unix.Gettid()
+}
+
+// backlog sums all listeners of a network namespace, so this test needs its own.
+func TestBacklogCountsWhatWaitsToBeAccepted(t *testing.T) {
+	thread := enterNewNetwork(t)
 	l, err := net.Listen("tcp4", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -28,11 +62,26 @@ func TestBacklogCountsWhatWaitsToBeAccepted(t *testing.T) {
 		}
 		defer conn.Close()
 	}
-	if n, err := backlog(os.Getpid()); n < before+3 || err != nil {
-		t.Errorf("%d wait, err %v, want 3 more than %d", n, err, before)
+	for want := 3; want >= 0; want-- {
+		if n, err := backlog(thread); n != want || err != nil {
+			t.Fatalf("%d wait, err %v, want %d", n, err, want)
+		}
+		if want > 0 {
+			conn, err := l.Accept()
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer conn.Close()
+		}
 	}
+}
+
+func TestBacklogReadsTheSocketTables(t *testing.T) {
 	if n := waiting("  sl  local_address rem_address   st tx_queue rx_queue\n   0: 00000000:1F90 00000000:0000 0A 00000080:0000000B 00:00000000\n   1: 0100007F:1F90 0100007F:0001 01 00000000:00000007 00:00000000\n   2: broken\n"); n != 11 {
 		t.Errorf("%d wait, want 11: connections that are open count their bytes", n)
+	}
+	if _, err := backlog(os.Getpid()); err != nil {
+		t.Errorf("backlog of this process: %v", err)
 	}
 	if _, err := backlog(1 << 30); err == nil {
 		t.Error("a process that is not there has a backlog")
