@@ -161,6 +161,8 @@ func TestInitContainerEndsTheTask(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			h := newHarness(t, engine.NewFake("probe"))
+			// Containers are prepared in parallel. The failing pull must end after b is created, or it cancels that.
+			h.fake.Delay("Pull", 100*time.Millisecond)
 			task := podTask(taskstate.Running, []runspec.Container{c.init, further("b", "exit", "0")}, nil)
 			h.x.Set(set(task), true)
 			h.after(time.Second)
