@@ -89,6 +89,9 @@ func Open(dir string) (*Lab, error) {
 			t.hold()
 		}
 	}
+	if l.sw.alive() { // otherwise a link of that name is another lab's
+		l.link = linkIndex(l.num)
+	}
 	for _, c := range s.Cuts {
 		l.cuts[cut{c[0], c[1]}] = true
 	}

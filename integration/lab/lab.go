@@ -57,11 +57,12 @@ const MaxHosts = 200
 type Lab struct {
 	cfg   Config
 	num   int // names the link, the subnet and the cgroup
+	link  int // interface index of the link that reserves num; 0 if there is none
 	sw    *tree
 	hosts []*Host
 	log   *slog.Logger
 	reap  sync.WaitGroup // one goroutine per child process
-	left  []string       // processes that Close did not end
+	left  []string       // what Close did not remove
 
 	mu   sync.Mutex
 	cuts map[cut]bool
@@ -154,29 +155,42 @@ func (l *Lab) GatewayAddr6() string { return l.addr6(gatewayHost) }
 
 // Close ends every process of the lab and removes all its traces; the link
 // last, since whoever makes one may have the lab's number. It may be called
-// more than once.
+// more than once. If the link is already gone, whatever is named after the
+// number may belong to another lab, and is left to Sweep.
 func (l *Lab) Close() error {
 	var g errgroup.Group
 	for _, h := range l.hosts {
 		g.Go(h.tree.kill)
 	}
 	errs := []error{g.Wait()}
-	if l.sw != nil {
+	reserved := l.holdsNumber()
+	if reserved {
 		errs = append(errs, removeCgroups(l.num))
+		l.left = append(l.left, leakedCgroups(l.num)...)
 	}
-	if l.cfg.Dir != "" {
+	if l.cfg.Dir != "" && (reserved || l.cfg.Dir != defaultDir(l.num)) {
 		errs = append(errs, os.RemoveAll(l.cfg.Dir))
+		l.left = append(l.left, leakedFiles(l.cfg.Dir)...)
 	}
-	if l.sw != nil {
-		errs = append(errs, l.sw.kill(), removeLink(l.num))
+	if reserved {
+		// Before the switch ends: its end may remove the link and free the number.
+		errs = append(errs, removeLink(l.num))
 	}
+	if l.holdsNumber() {
+		l.left = append(l.left, "link "+linkName(l.num))
+	}
+	errs = append(errs, l.sw.kill())
 	l.reap.Wait()
-	l.left = l.leakedProcesses()
+	l.left = append(l.left, l.leakedProcesses()...)
 	for _, t := range l.trees() {
 		t.release()
 	}
 	return errors.Join(errs...)
 }
+
+// holdsNumber reports whether the lab's own link exists. The next lab reuses the
+// name of the link, but not its interface index.
+func (l *Lab) holdsNumber() bool { return l.link != 0 && linkIndex(l.num) == l.link }
 
 func defaultDir(num int) string {
 	return filepath.Join(os.TempDir(), labName(num))

@@ -235,7 +235,7 @@ func TestLabDiesWithItsMaker(t *testing.T) {
 	if _, err := Sweep(); err != nil {
 		t.Error(err)
 	}
-	if leaks := (&Lab{cfg: Config{Dir: defaultDir(num)}, num: num}).Leaks(); len(leaks) > 0 {
+	if leaks := append(leakedCgroups(num), leakedFiles(defaultDir(num))...); len(leaks) > 0 {
 		t.Errorf("left behind: %q", leaks)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -39,6 +40,7 @@ func (l *Lab) startSwitch(ctx context.Context) error {
 		_, err = command(ctx, "", "ip", "link", "add", linkName(l.num), "type", "veth",
 			"peer", "name", gatewayPort, "netns", fmt.Sprint(sw.Pid))
 		if err == nil {
+			l.link = linkIndex(l.num)
 			return l.joinSwitch(ctx)
 		}
 		if !strings.Contains(err.Error(), "File exists") {
@@ -205,6 +207,16 @@ func linkName(num int) string { return fmt.Sprintf("slab%d", num) }
 func linkExists(num int) bool {
 	_, err := os.Stat("/sys/class/net/" + linkName(num))
 	return err == nil
+}
+
+// linkIndex returns the interface index of the link of lab num, or 0 if there is none.
+func linkIndex(num int) int {
+	text, err := os.ReadFile("/sys/class/net/" + linkName(num) + "/ifindex")
+	if err != nil {
+		return 0
+	}
+	index, _ := strconv.Atoi(strings.TrimSpace(string(text))) // the kernel writes a number
+	return index
 }
 
 // removeLink takes the lab's link out of this machine. It also goes when the

@@ -4,6 +4,7 @@ package lab
 
 import (
 	"net"
+	"os"
 	"strconv"
 	"strings"
 	"testing"
@@ -128,6 +129,24 @@ func TestTwoLabsDoNotMeet(t *testing.T) {
 	}
 	if _, err := a.Host(1).Run(t.Context(), "bash", "-c", "echo x >/dev/tcp/"+b.Host(1).Addr+"/9"); err == nil || !strings.Contains(err.Error(), "unreachable") {
 		t.Errorf("from one lab to the other: %v, want unreachable", err)
+	}
+}
+
+func TestClosedLabIgnoresTheNextLabWithItsNumber(t *testing.T) {
+	closed := ForTest(t, Config{Hosts: 1, NoEngines: true})
+	if err := closed.Close(); err != nil {
+		t.Fatal(err)
+	}
+	next := ForTest(t, Config{Hosts: 1, NoEngines: true})
+	closed.num, closed.cfg.Dir = next.num, next.Dir() // already so, unless other labs run in parallel
+	if leaks := closed.Leaks(); len(leaks) > 0 {
+		t.Errorf("the next lab is reported as a leak: %q", leaks)
+	}
+	if err := closed.Close(); err != nil {
+		t.Errorf("second Close: %v", err)
+	}
+	if _, err := os.Stat(next.Dir()); err != nil || !linkExists(next.num) {
+		t.Errorf("a second Close damaged the next lab: link exists: %v, directory: %v", linkExists(next.num), err)
 	}
 }
 

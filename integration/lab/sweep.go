@@ -100,27 +100,33 @@ func retryBusy(remove func() error) error {
 	return remove()
 }
 
-// Leaks lists what is left of the lab after Close: processes, links, cgroups,
-// mounts and files. An empty list is what a test wants to see.
-func (l *Lab) Leaks() []string {
+// Leaks lists what Close left of the lab: processes, links, cgroups, mounts and
+// files. An empty list is what a test wants to see. Close does the checks, because
+// another lab can take the number, and with it all names, as soon as it is free.
+func (l *Lab) Leaks() []string { return l.left }
+
+func leakedCgroups(num int) []string {
 	var leaks []string
-	if linkExists(l.num) {
-		leaks = append(leaks, "link "+linkName(l.num))
-	}
-	dirs, _ := cgroupDirs(labName(l.num))
+	dirs, _ := cgroupDirs(labName(num))
 	for _, dir := range dirs {
 		leaks = append(leaks, "cgroup "+dir)
 	}
-	if _, err := os.Stat(l.Dir()); err == nil {
-		leaks = append(leaks, "directory "+l.Dir())
+	return leaks
+}
+
+// leakedFiles lists dir, if it exists, and the mounts below it.
+func leakedFiles(dir string) []string {
+	var leaks []string
+	if _, err := os.Stat(dir); err == nil {
+		leaks = append(leaks, "directory "+dir)
 	}
 	mounts, _ := os.ReadFile("/proc/self/mountinfo")
 	for line := range strings.Lines(string(mounts)) {
-		if strings.Contains(line, l.Dir()+"/") {
+		if strings.Contains(line, dir+"/") {
 			leaks = append(leaks, "mount "+strings.TrimSpace(line))
 		}
 	}
-	return append(leaks, l.left...)
+	return leaks
 }
 
 // leakedProcesses are those in a namespace that the lab holds.
