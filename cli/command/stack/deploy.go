@@ -126,16 +126,7 @@ func postDeploy(ctx context.Context, s *command.Shell, d *deployFlags, name stri
 		request.Spec.ExternalVolumes = nil
 		plan, err = api.DeployStack(ctx, name, request)
 	}
-	if unknownField(err, "Claims") {
-		err = errors.New("the cluster does not support volume claims yet: upgrade all managers and run 'shoal cluster finalize', or remove x-claim")
-	}
-	if slices.ContainsFunc(strings.Fields("Probes Env ExpandArgs Mounts NonRoot Volumes FSGroup InitContainers Sidecars Identity Endpoints Scheduling"),
-		func(field string) bool { return unknownField(err, field) }) {
-		err = fmt.Errorf("the stack uses a feature that the cluster lacks: upgrade all managers and run 'shoal cluster finalize': %w", err)
-	}
-	if unknownField(err, "Autoscale") || unknownField(err, "ResetReplicas") {
-		err = errors.New("the cluster does not support autoscaling yet: upgrade all managers and run 'shoal cluster finalize', or remove x-autoscale and --reset-replicas")
-	}
+	err = withUpgradeAdvice(err)
 	if ctx.Err() != nil && !d.plan {
 		fmt.Fprintf(s.Err, "Interrupted before the manager responded. Run 'shoal stack history %s' to check whether the stack was deployed.\n", name)
 	}
@@ -164,6 +155,21 @@ type locatedError struct {
 
 func (e locatedError) Error() string { return e.locate(e.error.Error()) }
 func (e locatedError) Unwrap() error { return e.error }
+
+// withUpgradeAdvice explains an older manager's rejection of an unknown field. The request
+// is encoded from typed values, so such a field is never a spelling mistake.
+func withUpgradeAdvice(err error) error {
+	const advice = "upgrade all managers and run 'shoal cluster finalize'"
+	switch {
+	case unknownField(err, "Claims"):
+		return errors.New("the cluster does not support volume claims yet: " + advice + ", or remove x-claim")
+	case unknownField(err, "Autoscale"), unknownField(err, "ResetReplicas"):
+		return errors.New("the cluster does not support autoscaling yet: " + advice + ", or remove x-autoscale and --reset-replicas")
+	case errdefs.IsInvalidArgument(err) && strings.Contains(err.Error(), `json: unknown field "`):
+		return fmt.Errorf("the stack uses a feature that the cluster lacks: %s: %w", advice, err)
+	}
+	return err
+}
 
 // unknownField reports whether an older manager rejected a request because of this field.
 func unknownField(err error, name string) bool {

@@ -1,9 +1,12 @@
 package stack
 
 import (
+	"errors"
+	"strings"
 	"testing"
 
 	"shoal/api/stackspec"
+	"shoal/internal/apierr"
 )
 
 func TestUnchangedDeployWaitsOnlyForScaling(t *testing.T) {
@@ -20,6 +23,26 @@ func TestUnchangedDeployWaitsOnlyForScaling(t *testing.T) {
 	} {
 		if got := scaling(stackspec.Stack{Phase: c.phase, Services: c.services}); got != c.wait {
 			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
+
+func TestUnknownFieldsGetUpgradeAdvice(t *testing.T) {
+	for field, want := range map[string]string{
+		"MainName":      `unknown field "MainName"`,
+		"AddedLater":    `unknown field "AddedLater"`,
+		"Claims":        "remove x-claim",
+		"Autoscale":     "remove x-autoscale",
+		"ResetReplicas": "--reset-replicas",
+	} {
+		got := withUpgradeAdvice(apierr.Invalid("invalid JSON: json: unknown field %q", field)).Error()
+		if !strings.Contains(got, "shoal cluster finalize") || !strings.Contains(got, want) {
+			t.Errorf("%s: error %q, want the upgrade advice and %q", field, got, want)
+		}
+	}
+	for _, err := range []error{nil, apierr.Invalid("invalid port"), errors.New(`json: unknown field "Local"`)} {
+		if got := withUpgradeAdvice(err); !errors.Is(got, err) || got != nil && got.Error() != err.Error() {
+			t.Errorf("error %v became %v", err, got)
 		}
 	}
 }
