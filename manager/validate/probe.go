@@ -79,14 +79,8 @@ func validateProbeTiming(field string, p runspec.Probe) error {
 }
 
 func validateProbeCheck(field string, p *runspec.Probe) error {
-	checks := 0
-	for _, set := range []bool{p.HTTP != nil, p.TCP != nil, p.GRPC != nil, len(p.Exec) > 0} {
-		if set {
-			checks++
-		}
-	}
 	switch {
-	case checks != 1:
+	case countSet(p.HTTP != nil, p.TCP != nil, p.GRPC != nil, len(p.Exec) > 0) != 1:
 		return apierr.RPCInvalid("invalid %s: set exactly one of HTTP, TCP, GRPC and Exec", field)
 	case p.HTTP != nil:
 		return validateHTTPProbe(field+".HTTP", p.HTTP)
