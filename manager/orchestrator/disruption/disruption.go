@@ -29,9 +29,6 @@ func (s Status) Allowed() int {
 // whatever the budget is, or a service with a budget of zero could never be updated.
 func (s Status) AllowsUpdate() bool { return s.Allowed() > 0 || s.Available >= s.Expected }
 
-// Zero reports whether the budget allows no disruption even when all tasks are available.
-func (s Status) Zero() bool { return s.Budget.Required(s.Expected) >= s.Expected }
-
 func (s Status) String() string {
 	return fmt.Sprintf("%d of %d tasks are available, and %v requires %d", s.Available, s.Expected, s.Budget, s.Budget.Required(s.Expected))
 }
