@@ -44,7 +44,8 @@ func CheckJob(v *state.View, old, s *state.Service) error {
 
 // SpecWarnings names the settings of a valid spec that have no effect.
 func SpecWarnings(v *state.View, spec *api.ServiceSpec) []string {
-	return slices.Concat(validate.ServiceWarnings(&spec.ServiceSpec), validate.NetworkWarnings(spec), validate.EndpointWarnings(v, spec), jobWarnings(v, spec), schedulingWarnings(spec))
+	return slices.Concat(validate.ServiceWarnings(&spec.ServiceSpec), validate.NetworkWarnings(spec), validate.ClusterPortWarnings(v, spec),
+		validate.EndpointWarnings(v, spec), jobWarnings(v, spec), schedulingWarnings(spec))
 }
 
 // jobWarnings returns what may surprise the user about the schedule label of a spec.
