@@ -70,6 +70,8 @@ func Parse(status int, body []byte) error {
 	switch status {
 	case http.StatusBadRequest:
 		return errdefs.ErrInvalidArgument.WithMessage(text.Message)
+	case http.StatusUnauthorized:
+		return errdefs.ErrUnauthenticated.WithMessage(text.Message)
 	case http.StatusForbidden:
 		return errdefs.ErrPermissionDenied.WithMessage(text.Message)
 	case http.StatusNotFound:
