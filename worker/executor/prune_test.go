@@ -23,3 +23,17 @@ func TestPrunedTaskIsCreatedAgainOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestRecreatedContainerIsNotAnOrphan(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, _ := onNetworks(t)
+		h.fake.Fail("Start", 1, errdefs.ErrNotFound)
+		h.fake.Delay("Start", auditPeriod*2/3) // the audit lists the new container during the second start
+		h.x.Set(set(networked("t1", taskstate.Running)), true)
+		h.after(time.Minute)
+		h.want("t1", taskstate.Running, "")
+		if got := h.fake.Calls("Remove"); got != 1 {
+			t.Errorf("%d containers were removed, want only the first", got)
+		}
+	})
+}

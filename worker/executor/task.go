@@ -208,6 +208,8 @@ func (e *Executor) match(containers []engine.Summary, touched map[string]bool) {
 		id := keyOf(c.Labels)
 		t := e.tasks[id]
 		switch {
+		case t != nil && t.container != nil && t.container.ID != c.ID && t.mayHaveNewContainer():
+			continue // the next listing decides
 		case t == nil || t.container != nil && t.container.ID != c.ID || t.container == nil && found[id]:
 			if e.complete {
 				e.adoptOrphan(c, touched)
@@ -229,6 +231,10 @@ func (e *Executor) match(containers []engine.Summary, touched map[string]bool) {
 		}
 	}
 }
+
+// mayHaveNewContainer reports whether a start may have replaced the known container:
+// it is in progress, or the container has not been inspected since. See startOrRecreate.
+func (t *task) mayHaveNewContainer() bool { return t.busy == start || t.busy == look || t.stale }
 
 // dropOrphanFiles removes the files of tasks that are no more.
 func (e *Executor) dropOrphanFiles(ids []string) {
