@@ -36,9 +36,10 @@ type kindInfo struct {
 	cloneObject func(Object) Object // shallow
 	objectName  func(Object) string
 
-	table      func(*tables) anyTable
-	initTable  func(*tables)
-	cloneTable func(*tables)
+	table       func(*tables) anyTable
+	initTable   func(*tables)
+	cloneTable  func(*tables)
+	filterTable func(*tables, Filter)
 }
 
 // register binds a kind to its field in tables.
@@ -62,6 +63,7 @@ func register[S any, T interface {
 		table:       func(t *tables) anyTable { return *field(t) },
 		initTable:   func(t *tables) { *field(t) = newTable(spec.indexes...) },
 		cloneTable:  func(t *tables) { *field(t) = (*field(t)).clone() },
+		filterTable: func(t *tables, f Filter) { *field(t) = (*field(t)).filtered(f) },
 	}
 }
 

@@ -36,6 +36,8 @@ type tables struct {
 	releases        *table[*Release]
 	releaseContents *table[*ReleaseContent]
 
+	credentials *table[*Credential]
+
 	released released.History
 }
 
@@ -72,4 +74,5 @@ var kinds = []*kindInfo{
 	register(jobRunKind(), func(t *tables) **table[*JobRun] { return &t.jobRuns }),
 	register(releaseKind(), func(t *tables) **table[*Release] { return &t.releases }),
 	register(releaseContentKind(), func(t *tables) **table[*ReleaseContent] { return &t.releaseContents }),
+	register(credentialKind(), func(t *tables) **table[*Credential] { return &t.credentials }),
 }

@@ -82,6 +82,11 @@ func (v *View) StackNames() []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
+// HasStack reports whether a stack has been deployed, or has services.
+func (v *View) HasStack(name string) bool {
+	return v.Stack(name) != nil || first(v.ServicesOfStack(name)) != nil
+}
+
 // stackOf is the stack that something with these labels belongs to.
 func stackOf(a *swarm.Annotations) (string, bool) {
 	name := a.Labels[stackspec.Label]

@@ -44,6 +44,7 @@ type index[T pointer] struct {
 	tree *btree.BTreeG[row]
 	keys func(o T, yield func(key string))
 	tie  func(a, b T) int
+	show Filter
 }
 
 // table holds the objects of one kind. It is changed only between clone and
@@ -52,6 +53,7 @@ type table[T pointer] struct {
 	cloning sync.Mutex
 	rows    *btree.BTreeG[row] // by Key
 	indexes []index[T]
+	show    Filter
 }
 
 func byKey[T pointer](a, b T) int { return strings.Compare(a.Key(), b.Key()) }
@@ -103,16 +105,16 @@ func newMultiIndex[T pointer](keys func(T, func(string))) index[T] {
 func (t *table[T]) clone() *table[T] {
 	t.cloning.Lock()
 	defer t.cloning.Unlock()
-	c := &table[T]{rows: t.rows.Clone(), indexes: make([]index[T], len(t.indexes))}
+	c := &table[T]{rows: t.rows.Clone(), indexes: make([]index[T], len(t.indexes)), show: t.show}
 	for i, x := range t.indexes {
-		c.indexes[i] = index[T]{tree: x.tree.Clone(), keys: x.keys, tie: x.tie}
+		c.indexes[i] = index[T]{tree: x.tree.Clone(), keys: x.keys, tie: x.tie, show: x.show}
 	}
 	return c
 }
 
 func (t *table[T]) get(key string) (found T) {
-	r, _ := t.rows.Get(row{key: key})
-	return objectOf[T](r)
+	found, _ = t.lookup(key).(T)
+	return found
 }
 
 // put stores o and returns the object that it replaces, if there is one.
@@ -169,15 +171,15 @@ func (x index[T]) remove(o T) {
 }
 
 // prefix yields the objects whose Key begins with prefix, in order.
-func (t *table[T]) prefix(prefix string) iter.Seq[T] { return under[T](t.rows, prefix) }
+func (t *table[T]) prefix(prefix string) iter.Seq[T] { return under[T](t.rows, t.show, prefix) }
 
 // prefix yields the objects whose key begins with prefix, in order.
-func (x index[T]) prefix(prefix string) iter.Seq[T] { return under[T](x.tree, prefix) }
+func (x index[T]) prefix(prefix string) iter.Seq[T] { return under[T](x.tree, x.show, prefix) }
 
-func under[T pointer](tree *btree.BTreeG[row], prefix string) iter.Seq[T] {
+func under[T pointer](tree *btree.BTreeG[row], show Filter, prefix string) iter.Seq[T] {
 	return func(yield func(T) bool) {
 		tree.AscendGreaterOrEqual(row{key: prefix}, func(r row) bool {
-			return strings.HasPrefix(r.key, prefix) && yield(objectOf[T](r))
+			return strings.HasPrefix(r.key, prefix) && offer(show, r, yield)
 		})
 	}
 }
@@ -186,7 +188,7 @@ func under[T pointer](tree *btree.BTreeG[row], prefix string) iter.Seq[T] {
 func (x index[T]) equal(key string) iter.Seq[T] {
 	return func(yield func(T) bool) {
 		x.tree.AscendGreaterOrEqual(row{key: key}, func(r row) bool {
-			return r.key == key && yield(objectOf[T](r))
+			return r.key == key && offer(x.show, r, yield)
 		})
 	}
 }
@@ -196,7 +198,7 @@ func (x index[T]) equal(key string) iter.Seq[T] {
 func (x index[T]) from(key string, start T) iter.Seq[T] {
 	return func(yield func(T) bool) {
 		x.tree.AscendGreaterOrEqual(row{key: key, object: start}, func(r row) bool {
-			return r.key == key && yield(objectOf[T](r))
+			return r.key == key && offer(x.show, r, yield)
 		})
 	}
 }
@@ -211,7 +213,7 @@ func (x index[T]) distinct() iter.Seq[string] {
 				next, found = r.key, true
 				return false
 			})
-			if found && !yield(next) {
+			if found && (x.show == nil || x.has(next)) && !yield(next) {
 				return
 			}
 		}
@@ -239,11 +241,11 @@ func (t *table[T]) lookup(key string) Object {
 	if !ok {
 		return nil
 	}
-	return r.object
+	return t.show.apply(r.object)
 }
 
 func (t *table[T]) all(yield func(Object) bool) {
-	t.rows.Ascend(func(r row) bool { return yield(r.object) })
+	t.rows.Ascend(func(r row) bool { return offer(t.show, r, yield) })
 }
 
 // anyTable is a table whose kind does not matter.

@@ -10,6 +10,7 @@ type View struct {
 	tables tables
 	index  uint64
 	log    *eventLog // nil in drafts
+	whole  *View     // nil unless the view is filtered
 }
 
 func newView(t tables, index uint64, log *eventLog) *View {

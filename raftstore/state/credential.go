@@ -1,0 +1,73 @@
+package state
+
+import (
+	"iter"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/access"
+)
+
+// KindCredential is the kind of Credential, and LevelCredentials its feature level.
+const (
+	KindCredential   Kind = "credential"
+	LevelCredentials      = 2
+)
+
+// Credential holds the rights of a token or certificate. It never changes, and
+// deleting it revokes the token or certificate.
+type Credential struct {
+	ID string
+	swarm.Meta
+	Identity  access.Identity
+	CreatedBy string
+	// Hash is the SHA-256 of a token's secret, in hexadecimal. A certificate has none.
+	Hash string `json:",omitempty"`
+}
+
+// Kind implements Object.
+func (*Credential) Kind() Kind { return KindCredential }
+
+// Key implements Object.
+func (c *Credential) Key() string { return c.ID }
+
+func (c *Credential) meta() *swarm.Meta { return &c.Meta }
+
+// Type returns access.TypeToken or access.TypeCertificate.
+func (c *Credential) Type() string {
+	if c.Hash == "" {
+		return access.TypeCertificate
+	}
+	return access.TypeToken
+}
+
+const credentialByHash = 1
+
+func credentialKind() kindSpec[*Credential] {
+	return kindSpec[*Credential]{
+		level: LevelCredentials, lowDisk: refuseCreate,
+		name: func(c *Credential) string { return c.Identity.Name },
+		indexes: []index[*Credential]{
+			newIndex(func(c *Credential) (string, bool) { return c.Identity.Name, true }, nil),
+			newIndex(func(c *Credential) (string, bool) { return c.Hash, c.Hash != "" }, nil),
+		},
+	}
+}
+
+// Credential returns the credential with this ID, or nil.
+func (v *View) Credential(id string) *Credential { return v.tables.credentials.get(id) }
+
+// CredentialByName returns the credential with this name, or nil.
+func (v *View) CredentialByName(name string) *Credential {
+	return first(v.tables.credentials.indexes[byName].equal(name))
+}
+
+// CredentialByHash returns the credential of the token with this hash, or nil.
+func (v *View) CredentialByHash(hash string) *Credential {
+	return first(v.tables.credentials.indexes[credentialByHash].equal(hash))
+}
+
+// Credentials yields all credentials by name.
+func (v *View) Credentials() iter.Seq[*Credential] {
+	return v.tables.credentials.indexes[byName].prefix("")
+}
