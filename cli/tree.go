@@ -16,6 +16,7 @@ import (
 	"shoal/cli/command/service"
 	"shoal/cli/command/stack"
 	"shoal/cli/command/system"
+	"shoal/cli/command/token"
 	"shoal/cli/command/volume"
 )
 
@@ -35,7 +36,7 @@ func tree(s *command.Shell, daemon cluster.DaemonFunc) *command.Command {
 			withTopic("Troubleshooting Commands",
 				system.StatusCommand(s), system.WhyCommand(s), system.DoctorCommand(s), cluster.PreflightCommand(s)),
 			withTopic("Security Commands",
-				cluster.CertificateCommand(s), cluster.CACommand(s), cluster.UnlockCommand(s), cluster.UnlockKeyCommand(s), cluster.AuditCommand(s)),
+				token.Command(s), cluster.CertificateCommand(s), token.WhoamiCommand(s), cluster.CACommand(s), cluster.UnlockCommand(s), cluster.UnlockKeyCommand(s), cluster.AuditCommand(s)),
 			withTopic("Backup and Recovery Commands",
 				cluster.BackupCommand(s), cluster.RestoreCommand(s), cluster.RecoverCommand(s)),
 			withTopic("Other Commands",

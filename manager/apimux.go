@@ -6,12 +6,14 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"time"
 
 	"shoal/api/route"
 	"shoal/internal/httperr"
 	"shoal/manager/api"
 	"shoal/manager/authz"
 	"shoal/manager/ca"
+	"shoal/manager/rbac"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
 )
@@ -113,7 +115,7 @@ type apiStore struct {
 }
 
 func (s apiStore) Update(ctx context.Context, plan func(*state.View) ([]state.Change, error)) error {
-	signed, said := s.signed(ctx, s.RequireSpace(plan))
+	signed, said := s.signed(ctx, s.RequireSpace(admitted(authz.CallerOf(ctx), plan)))
 	err := s.LinearizableUpdate(ctx, signed)
 	note(ctx, err, err == nil || errors.Is(err, raftstore.ErrOutcomeUnknown))
 	if err == nil {
@@ -125,7 +127,32 @@ func (s apiStore) Update(ctx context.Context, plan func(*state.View) ([]state.Ch
 func (s apiStore) Linearizable(ctx context.Context) (*state.View, error) {
 	view, err := s.Store.Linearizable(ctx)
 	note(ctx, err, false)
-	return view, err
+	caller := authz.CallerOf(ctx)
+	if err == nil {
+		err = caller.CheckCredential(view, time.Now())
+	}
+	if err != nil {
+		return nil, err
+	}
+	return rbac.View(view, caller.Rights), nil
+}
+
+// admitted returns a plan that fails unless the caller may make its changes.
+func admitted(caller authz.Caller, plan func(*state.View) ([]state.Change, error)) func(*state.View) ([]state.Change, error) {
+	now := time.Now()
+	return func(v *state.View) ([]state.Change, error) {
+		if err := caller.CheckCredential(v, now); err != nil {
+			return nil, err
+		}
+		changes, err := plan(v)
+		if err == nil {
+			err = rbac.Admit(v, caller.Rights, changes)
+		}
+		if err != nil {
+			return nil, err
+		}
+		return changes, nil
+	}
 }
 
 func note(ctx context.Context, err error, changed bool) {

@@ -187,7 +187,7 @@ func (m *Manager) compose() (err error) {
 		Store: apiStore{m.store, m.log}, Linearizable: apiStore{m.store, m.log}.Linearizable, Peers: m.peers, RoleWaits: m.waitsFor, CheckLevel: m.checkLevel, Tokens: m.tokens, RotateTokens: rotateTokens, Reconfigure: m.ca.Reconfigure, LateToken: lateToken,
 		NewUnlockKey: ca.NewUnlockKey, UnlockKeyText: pki.UnlockKeyText, NodeRemoved: ca.NodeRemoved,
 		FailureLogs:  func(s *stackspec.Stack) *stackspec.TaskLogs { return m.stacks.FailureLogs(s) },
-		Distribution: m.cfg.Distribution, Witness: m.witness, Failures: m.controllerFailures, HostNetworks: m.hostNetworks, Record: m.record,
+		Distribution: m.cfg.Distribution, Witness: m.witness, Failures: m.controllerFailures, HostNetworks: m.hostNetworks, Record: m.record, SignUser: m.ca.SignUser,
 		Log: m.log, Registerer: m.cfg.Registerer,
 	})
 	if err != nil {

@@ -41,6 +41,7 @@ func (m *member) build(l net.Listener) error {
 		Credential: m.credential.Load(),
 		Protocols:  []string{m.raftName, listener.ProtocolSession, listener.ProtocolRPC, listener.ProtocolJoin, listener.ProtocolHTTP},
 		Anonymous:  []string{listener.ProtocolJoin},
+		Optional:   []string{listener.ProtocolHTTP, ""}, // for clients with a token
 		Late:       []string{m.raftName},
 		Allow:      m.allow,
 	}), limit.NewConnections(m.node.refusals), m.log)
@@ -107,13 +108,13 @@ func (m *member) allow(peer pki.Identity, protocol string) error {
 	switch protocol = listener.DoorOf(protocol); {
 	case protocol == listener.ProtocolRaft && peer.Role != pki.RoleManager:
 		return deny("Raft connections require a manager certificate")
-	case (protocol == listener.ProtocolRPC || protocol == listener.ProtocolSession) && peer.Role == pki.RoleClient:
+	case (protocol == listener.ProtocolRPC || protocol == listener.ProtocolSession) && peer.Role.IsClient():
 		return deny("clients must use HTTP/1.1")
 	case protocol == listener.ProtocolHTTP && peer.Role == pki.RoleWorker:
 		return deny("the TCP API requires a client or manager certificate")
 	}
 	mgr := m.manager()
-	if mgr == nil || peer.Role == pki.RoleClient {
+	if mgr == nil || peer.Role.IsClient() {
 		return nil
 	}
 	// A manager that was away does not know who has joined since, and one of those
@@ -155,9 +156,9 @@ func (m *member) serveJoin(ctx context.Context) error {
 	})
 }
 
-// serveTCP answers the Docker API to clients with a certificate.
+// serveTCP answers the Docker API to clients with a certificate or a token.
 func (m *member) serveTCP(ctx context.Context) error {
-	return listener.Serve(ctx, m.doors.Door(listener.ProtocolHTTP), authz.Authenticate(authz.ByCertificate, m.node.api), nil)
+	return listener.Serve(ctx, m.doors.Door(listener.ProtocolHTTP), listener.RequireIdentity(authz.Authenticate(authz.ByCertificate, m.node.api)), listener.TrackConnections)
 }
 
 // gossipSeeds are the managers' gossip listeners, on the port that all use.

@@ -7,10 +7,14 @@ import (
 	"net/http/pprof"
 
 	"shoal/api"
+	"shoal/api/access"
 	"shoal/api/route"
+	"shoal/manager"
 	"shoal/manager/authz"
 	"shoal/manager/logs"
+	"shoal/node/authn"
 	"shoal/node/engineproxy"
+	"shoal/node/scoped"
 	"shoal/node/volumeapi"
 )
 
@@ -19,6 +23,7 @@ func (n *Node) endpoints() authz.Handlers {
 	handlers := authz.Handlers{
 		"GET /_ping":              n.ping,
 		"GET /version":            n.engine.Version,
+		"GET " + authn.WhoamiPath: n.authenticator().Whoami,
 		"GET /info":               n.info,
 		"GET /events":             n.events,
 		"GET /services/{id}/logs": n.logs((*logs.Logs).Service),
@@ -65,7 +70,29 @@ func (n *Node) bindAPI(own authz.Handlers) http.Handler {
 			handlers[rt.Pattern] = n.container
 		}
 	}
+	for _, rt := range routes {
+		if h := handlers[rt.Pattern]; h != nil && rt.Servers != route.Leader {
+			handlers[rt.Pattern] = n.authenticator().Confirmed(rt, n.restricted(rt, h))
+		}
+	}
 	return authz.Bind(routes, handlers)
+}
+
+// restricted keeps callers without the engine grant away from the engine's own objects.
+func (n *Node) restricted(rt route.Route, unrestricted http.HandlerFunc) http.HandlerFunc {
+	if !scoped.Serves(rt) {
+		return unrestricted
+	}
+	return func(w http.ResponseWriter, r *http.Request) {
+		rights := authz.CallerOf(r.Context()).Rights
+		if rights == nil || rights.Has(access.Engine) {
+			unrestricted(w, r)
+			return
+		}
+		n.withManager(func(mgr *manager.Manager, w http.ResponseWriter, r *http.Request) {
+			scoped.Server{Manager: mgr, Engine: n.engine, Rights: *rights}.Serve(rt, w, r)
+		})(w, r)
+	}
 }
 
 // passThrough serves paths that have no route of their own. Cluster paths go to

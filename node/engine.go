@@ -22,6 +22,7 @@ import (
 	"shoal/manager/logs"
 	"shoal/manager/relay"
 	"shoal/node/engineproxy"
+	"shoal/node/scoped"
 )
 
 // ping answers with the headers by which clients choose a version and know
@@ -113,6 +114,11 @@ func (n *Node) swarmInfo() swarm.Info {
 // cluster's, and those of its containers on other nodes.
 func (n *Node) events(w http.ResponseWriter, r *http.Request) {
 	m, _ := n.current()
+	rights := authz.CallerOf(r.Context()).Rights
+	if (m == nil || m.manager() == nil) && rights != nil { // demoted during the request
+		n.cluster(w, r)
+		return
+	}
 	if m == nil || m.manager() == nil {
 		r = r.Clone(r.Context())
 		r.URL.Path = relay.EventsPath(n.engine.APIVersion(r.Context()))
@@ -127,11 +133,12 @@ func (n *Node) events(w http.ResponseWriter, r *http.Request) {
 		httperr.Write(w, err)
 		return
 	}
+	fromEngines := scoped.Events(mgr, rights, out.write)
 	var all errgroup.Group
 	for _, tell := range []func() error{
 		func() error { return mgr.Events(ctx, r.URL.Query(), out.write) },
-		func() error { return mgr.ContainerEvents(ctx, r.URL.Query(), out.write) },
-		func() error { return n.engine.Events(ctx, r.URL.RawQuery, out.open, placed(m, mgr, out.write)) },
+		func() error { return mgr.ContainerEvents(ctx, r.URL.Query(), fromEngines) },
+		func() error { return n.engine.Events(ctx, r.URL.RawQuery, out.open, placed(m, mgr, fromEngines)) },
 	} {
 		all.Go(func() error {
 			err := tell()

@@ -136,7 +136,7 @@ func requestFor(ctx context.Context, prefix string, rt route.Route) *http.Reques
 }
 
 // allowed reports whether a request matched a route and passed authorization.
-func allowed(client *http.Transport, r *http.Request) (bool, error) {
+func allowed(client http.RoundTripper, r *http.Request) (bool, error) {
 	response, err := client.RoundTrip(r)
 	if err != nil {
 		return false, err
@@ -154,7 +154,7 @@ func allowed(client *http.Transport, r *http.Request) (bool, error) {
 
 // check sends every request of the table to one listener, and expects access
 // exactly where the listener has a matching route that lists the role.
-func (s *site) check(name string, client *http.Transport, servers route.Server, role route.Role) {
+func (s *site) check(name string, client http.RoundTripper, servers route.Server, role route.Role) {
 	mux, roles := http.NewServeMux(), map[string][]route.Role{}
 	for _, rt := range route.For(servers) {
 		mux.Handle(rt.Pattern, http.NotFoundHandler())
@@ -222,7 +222,7 @@ func TestEveryRouteWithEveryRole(t *testing.T) {
 // expectDenied calls a handler without an identity, and with each role that the route does not list.
 func expectDenied(t *testing.T, h http.Handler, prefix string, rt route.Route) {
 	t.Helper()
-	for _, role := range []route.Role{"", "unknown", route.Anonymous, route.Worker, route.Client, route.Manager, route.Local} {
+	for _, role := range []route.Role{"", "unknown", route.Anonymous, route.Worker, route.Client, route.Manager, route.Local, route.Viewer, route.Deployer, route.EngineUser} {
 		if slices.Contains(rt.Roles, role) {
 			continue
 		}

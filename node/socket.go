@@ -50,7 +50,7 @@ func (n *Node) dockerAPI(own authz.Handlers) http.Handler {
 		defer done()
 		routes.ServeHTTP(w, engineproxy.WithOriginal(bare, r.URL.Path))
 	})
-	return mux
+	return n.authenticator().Wrap(mux)
 }
 
 // isCluster reports whether a path is about the cluster, so that only a

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,11 +14,16 @@ import (
 	"shoal/api"
 	"shoal/internal/pki"
 	"shoal/internal/wire"
+	"shoal/manager/authz"
 	"shoal/node/statedir"
 )
 
 func (n *Node) status(w http.ResponseWriter, r *http.Request) {
-	wire.WriteJSON(w, append(n.health(), n.engineHealth(r.Context())))
+	findings := append(n.health(), n.engineHealth(r.Context()))
+	if rights := authz.CallerOf(r.Context()).Rights; rights != nil && !rights.Covers("") {
+		findings = slices.DeleteFunc(findings, func(f api.Finding) bool { return f.Check == "controllers" }) // it names objects
+	}
+	wire.WriteJSON(w, findings)
 }
 
 func (n *Node) engineHealth(ctx context.Context) api.Finding {

@@ -13,7 +13,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"shoal/api/route"
+	"shoal/manager"
 	"shoal/manager/authz"
+	"shoal/node/authn"
 )
 
 type peerKey struct{}
@@ -65,4 +67,18 @@ func (n *Node) taskUser(r *http.Request) authz.Caller {
 		}
 	}
 	return caller
+}
+
+func (n *Node) authenticator() authn.Authenticator {
+	return authn.Authenticator{Cluster: n.cluster, Manager: func() *manager.Manager {
+		if m, _ := n.current(); m != nil {
+			return m.manager()
+		}
+		return nil
+	}}
+}
+
+// tokenAPI is the API for callers who have nothing but a token.
+func (n *Node) tokenAPI() http.Handler {
+	return authz.Authenticate(func(*http.Request) authz.Caller { return authz.Caller{} }, n.api)
 }

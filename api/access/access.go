@@ -44,9 +44,6 @@ func matches(pattern, name string) bool {
 	return ok
 }
 
-// Grant is an exception for a deployer, such as "privileged" or "network:proxy".
-type Grant string
-
 // Identity is the caller of a request.
 type Identity struct {
 	Name string

@@ -2,11 +2,55 @@ package client
 
 import (
 	"context"
+	"crypto/x509"
+	"fmt"
+	"net/http"
+	"os"
+
+	docker "github.com/docker/docker/client"
 
 	"shoal/api/access"
+	"shoal/internal/pki"
 )
 
 // Whoami returns the name and rights of this client's credential.
 func (c *Client) Whoami(ctx context.Context) (access.Identity, error) {
 	return get[access.Identity](ctx, c, prefix+"/whoami")
+}
+
+// CreateToken creates a token or, if the request has a CSR, a certificate with a role.
+func (c *Client) CreateToken(ctx context.Context, r access.CreateRequest) (access.CreateResponse, error) {
+	return post[access.CreateResponse](ctx, c, prefix+"/tokens", r)
+}
+
+// ListTokens returns the tokens and the certificates that have a role, by name.
+func (c *Client) ListTokens(ctx context.Context) ([]access.Credential, error) {
+	return get[[]access.Credential](ctx, c, prefix+"/tokens")
+}
+
+// RemoveToken revokes a token or certificate by name or ID, and ends its open streams.
+func (c *Client) RemoveToken(ctx context.Context, ref string) error {
+	return c.call(ctx, http.MethodDelete, objectPath("tokens", ref), nil, nil, nil)
+}
+
+// withTokenTLS connects to a manager without a client certificate. caFile is optional.
+func withTokenTLS(token pki.UserToken, caFile string) docker.Opt {
+	return func(c *docker.Client) error {
+		var root *x509.Certificate
+		if caFile != "" {
+			data, err := os.ReadFile(caFile) //nolint:gosec // the user names the file
+			if err != nil {
+				return err
+			}
+			if root, err = pki.ParseCert(data); err != nil {
+				return fmt.Errorf("%s: %w", caFile, err)
+			}
+		}
+		transport, ok := c.HTTPClient().Transport.(*http.Transport)
+		if !ok {
+			return fmt.Errorf("cannot configure TLS on a %T", c.HTTPClient().Transport)
+		}
+		transport.TLSClientConfig = token.ClientTLS(root)
+		return nil
+	}
 }

@@ -26,6 +26,7 @@ import (
 
 	"shoal/api"
 	"shoal/internal/httperr"
+	"shoal/internal/pki"
 )
 
 // DefaultHost is the socket of the daemon on this machine.
@@ -42,9 +43,10 @@ type Config struct {
 	// Host is unix:///PATH or tcp://HOST:PORT.
 	Host string
 	// CAFile, CertFile and KeyFile are the PEM files that `shoal certificate`
-	// writes. A tcp:// host requires all three.
+	// writes. A tcp:// host requires all three, or a token.
 	CAFile, CertFile, KeyFile string
-	// Token is a token from `shoal token create`. It replaces the TLS files.
+	// Token is a token from `shoal token create`. Requests have its rights, on any
+	// kind of host. It pins the root CA, so CAFile is needed only after a rotation.
 	Token     string
 	UserAgent string
 	// Dial, if set, opens every connection, for example through SSH. Host then
@@ -56,6 +58,7 @@ type Config struct {
 type Client struct {
 	*docker.Client
 	host, baseURL, userAgent string
+	authorization            string // a header value; secret
 }
 
 // New returns a client without connecting. Close releases its idle connections.
@@ -63,18 +66,28 @@ func New(c Config) (*Client, error) {
 	host := cmp.Or(c.Host, DefaultHost)
 	client := &Client{host: host, baseURL: "http://shoal", userAgent: cmp.Or(c.UserAgent, "shoal-client")}
 	opts := []docker.Opt{docker.WithHost(host), docker.WithAPIVersionNegotiation(), docker.WithUserAgent(client.userAgent)}
+	token, err := pki.ParseUserToken(c.Token)
+	if c.Token != "" {
+		if err != nil {
+			return nil, err
+		}
+		client.authorization = "Bearer " + c.Token
+		opts = append(opts, docker.WithHTTPHeaders(map[string]string{"Authorization": client.authorization}))
+	}
 	switch scheme, addr, _ := strings.Cut(host, "://"); {
 	case c.Dial != nil:
 		opts[0] = docker.WithHost("tcp://shoal")
 		opts = append(opts, docker.WithHTTPClient(&http.Client{Transport: &http.Transport{DialContext: c.Dial}, CheckRedirect: docker.CheckRedirect}))
 	case scheme == "unix" && c.CAFile+c.CertFile+c.KeyFile == "":
+	case scheme == "tcp" && c.Token != "":
+		opts = append(opts, withTokenTLS(token, c.CAFile))
+		client.baseURL = "https://" + strings.TrimRight(addr, "/")
 	case scheme == "tcp" && c.CAFile != "" && c.CertFile != "" && c.KeyFile != "":
 		opts = append(opts, docker.WithTLSClientConfig(c.CAFile, c.CertFile, c.KeyFile))
 		client.baseURL = "https://" + strings.TrimRight(addr, "/")
 	default:
-		return nil, errdefs.ErrInvalidArgument.WithMessage("connect to " + host + ": use unix:///PATH without TLS files, or tcp://HOST:PORT with all three")
+		return nil, errdefs.ErrInvalidArgument.WithMessage("connect to " + host + ": use unix:///PATH without TLS files, or tcp://HOST:PORT with all three or a token")
 	}
-	var err error
 	if client.Client, err = docker.NewClientWithOpts(opts...); err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", host, err)
 	}
@@ -167,6 +180,9 @@ func (c *Client) newRequest(ctx context.Context, method, path string, header map
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("User-Agent", c.userAgent)
+	if c.authorization != "" {
+		req.Header.Set("Authorization", c.authorization)
+	}
 	if id, _ := ctx.Value(requestIDKey{}).(string); id != "" {
 		req.Header.Set(api.RequestHeader, id)
 	}

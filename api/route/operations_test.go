@@ -109,6 +109,7 @@ func operations() map[string]operation {
 	maps.Copy(all, volumeOperations())
 	maps.Copy(all, volumeDataOperations())
 	maps.Copy(all, jobOperations())
+	maps.Copy(all, accessOperations())
 	maps.Copy(all, releaseOperations())
 	return all
 }

@@ -54,6 +54,12 @@ const (
 	Manager   Role = "manager"
 	Worker    Role = "worker"
 	Anonymous Role = "anonymous" // a caller on a listener that requests no certificate
+
+	// The roles of tokens and of certificates with stored rights. An admin of the
+	// whole cluster is a Client, and an admin of some stacks a Deployer.
+	Viewer     Role = "viewer"
+	Deployer   Role = "deployer"
+	EngineUser Role = "engine-user" // a deployer with the engine grant
 )
 
 // Verb is what a route does to its resource.

@@ -7,7 +7,7 @@ import (
 )
 
 func TestTableInvariants(t *testing.T) {
-	servers := map[Role]Server{Local: API, Client: API, Manager: API | RPC, Worker: ManagerRPC, Anonymous: Join | Metrics}
+	servers := map[Role]Server{Local: API, Client: API, Viewer: API, Deployer: API, EngineUser: API, Manager: API | RPC, Worker: ManagerRPC, Anonymous: Join | Metrics}
 	for _, r := range All() {
 		if r.Servers == 0 || r.Verb == "" || r.Resource == "" || len(r.Roles) == 0 {
 			t.Errorf("incomplete route %+v", r)
@@ -19,6 +19,12 @@ func TestTableInvariants(t *testing.T) {
 			if r.Servers&^servers[role] != 0 || r.Verb == Impersonate && role != Manager || r.Resource == Profiles && role != Local {
 				t.Errorf("%s must not allow role %s", r.Pattern, role)
 			}
+		}
+		if slices.Contains(r.Roles, Viewer) && !slices.Contains([]Verb{Get, List, Watch}, r.Verb) {
+			t.Errorf("%s lets viewers %s", r.Pattern, r.Verb)
+		}
+		if slices.Contains(r.Roles, Deployer) && slices.Contains([]Resource{Credentials, Backups, Audit, DockerEngine}, r.Resource) {
+			t.Errorf("%s gives deployers access to %s", r.Pattern, r.Resource)
 		}
 		if method, _ := r.Split(); r.Servers&API != 0 && method != http.MethodGet && slices.Contains([]Verb{Get, List, Watch}, r.Verb) && r.Pattern != "POST /containers/{id}/wait" {
 			t.Errorf("%s has the read-only verb %s", r.Pattern, r.Verb)

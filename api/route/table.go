@@ -4,26 +4,29 @@ import "slices"
 
 // All returns the route table.
 func All() []Route {
-	return slices.Concat(daemonRoutes(), clusterRoutes(), serviceRoutes(), jobRoutes(), releaseRoutes(), valueRoutes(), networkRoutes(), volumeRoutes(), volumeOperationRoutes(), autoscaleRoutes(), usageRoutes(), engineRoutes(), rpcRoutes())
+	return slices.Concat(daemonRoutes(), clusterRoutes(), serviceRoutes(), jobRoutes(), releaseRoutes(), valueRoutes(), networkRoutes(), volumeRoutes(), volumeOperationRoutes(), autoscaleRoutes(), usageRoutes(), accessRoutes(), engineRoutes(), rpcRoutes())
 }
 
-func admins() []Role    { return []Role{Local, Client, Manager} }
-func local() []Role     { return []Role{Local} }
-func managers() []Role  { return []Role{Manager} }
-func nodes() []Role     { return []Role{Manager, Worker} }
-func anonymous() []Role { return []Role{Anonymous} }
+func admins() []Role      { return []Role{Local, Client, Manager} }
+func engineUsers() []Role { return append(admins(), EngineUser) }
+func deployers() []Role   { return append(engineUsers(), Deployer) }
+func readers() []Role     { return append(deployers(), Viewer) }
+func local() []Role       { return []Role{Local} }
+func managers() []Role    { return []Role{Manager} }
+func nodes() []Role       { return []Role{Manager, Worker} }
+func anonymous() []Role   { return []Role{Anonymous} }
 
 func daemonRoutes() []Route {
 	return []Route{
-		{"GET /_ping", Node, Get, System, admins()},
-		{"GET /version", Node, Get, System, admins()},
-		{"GET /info", Node, Get, System, admins()},
-		{"GET /shoal/v1/version", Node, Get, System, admins()},
-		{"GET /shoal/v1/healthz", Node, Get, System, admins()},
-		{"GET /shoal/v1/readyz", Node, Get, System, admins()},
-		{"GET /shoal/v1/livez", Node, Get, System, admins()},
+		{"GET /_ping", Node, Get, System, readers()},
+		{"GET /version", Node, Get, System, readers()},
+		{"GET /info", Node, Get, System, readers()},
+		{"GET /shoal/v1/version", Node, Get, System, readers()},
+		{"GET /shoal/v1/healthz", Node, Get, System, readers()},
+		{"GET /shoal/v1/readyz", Node, Get, System, readers()},
+		{"GET /shoal/v1/livez", Node, Get, System, readers()},
 		{"GET /shoal/v1/metrics", Node, Get, System, admins()},
-		{"GET /shoal/v1/status", Node, Get, System, admins()},
+		{"GET /shoal/v1/status", Node, Get, System, readers()},
 		{"GET /shoal/v1/preflight", Node, Get, Diagnostics, admins()},
 		{"GET /shoal/v1/debug/profile", Node, Get, Profiles, local()},
 		{"GET /shoal/v1/debug/trace", Node, Get, Profiles, local()},
@@ -44,7 +47,7 @@ func clusterRoutes() []Route {
 		{"POST /swarm/update", Leader, Update, Cluster, admins()},
 		{"POST /shoal/v1/recover", Node, Update, Cluster, admins()},
 		{"POST /shoal/v1/restore", Node, Update, Cluster, admins()},
-		{"GET /shoal/v1/features", Leader, Get, Cluster, admins()},
+		{"GET /shoal/v1/features", Leader, Get, Cluster, readers()},
 		{"POST /shoal/v1/features", Leader, Update, Cluster, admins()},
 		{"GET /swarm", Leader, Get, Credentials, admins()}, // includes the join tokens
 		{"GET /swarm/unlockkey", Leader, Get, Credentials, admins()},
@@ -54,10 +57,10 @@ func clusterRoutes() []Route {
 		{"GET /shoal/v1/backup", Node, Create, Backups, admins()},
 		{"GET /shoal/v1/audit", Leader, List, Audit, admins()},
 		{"GET /shoal/v1/doctor", Leader, Create, Diagnostics, admins()}, // runs probe containers
-		{"GET /shoal/v1/why/{id}", Leader, Get, Diagnostics, admins()},
-		{"GET /events", Node, Watch, Events, admins()},
-		{"GET /nodes", Leader, List, Nodes, admins()},
-		{"GET /nodes/{id}", Leader, Get, Nodes, admins()},
+		{"GET /shoal/v1/why/{id}", Leader, Get, Diagnostics, readers()},
+		{"GET /events", Node, Watch, Events, readers()},
+		{"GET /nodes", Leader, List, Nodes, readers()},
+		{"GET /nodes/{id}", Leader, Get, Nodes, readers()},
 		{"POST /nodes/{id}/update", Leader, Update, Nodes, admins()},
 		{"POST /shoal/v1/nodes/{id}/taints", Leader, Update, Nodes, admins()},
 		{"DELETE /nodes/{id}", Leader, Delete, Nodes, admins()},
@@ -66,59 +69,59 @@ func clusterRoutes() []Route {
 
 func serviceRoutes() []Route {
 	return []Route{
-		{"GET /services", Leader, List, Services, admins()},
-		{"POST /services/create", Leader, Create, Services, admins()},
-		{"GET /services/{id}", Leader, Get, Services, admins()},
-		{"POST /services/{id}/update", Leader, Update, Services, admins()},
-		{"DELETE /services/{id}", Leader, Delete, Services, admins()},
-		{"GET /shoal/v1/services/{id}/revisions", Leader, Get, Services, admins()},
-		{"POST /shoal/v1/services/{id}/rollback", Leader, Update, Services, admins()},
-		{"POST /shoal/v1/services/{id}/pause", Leader, Update, Services, admins()},
-		{"POST /shoal/v1/services/{id}/resume", Leader, Update, Services, admins()},
-		{"POST /shoal/v1/services/{id}/abort", Leader, Update, Services, admins()},
-		{"POST /shoal/v1/services/{id}/rebalance", Leader, Update, Services, admins()},
-		{"GET /shoal/v1/rebalance", Leader, List, Services, admins()},
-		{"GET /tasks", Leader, List, Tasks, admins()},
-		{"GET /tasks/{id}", Leader, Get, Tasks, admins()},
-		{"GET /services/{id}/logs", Node, Get, Logs, admins()},
-		{"GET /tasks/{id}/logs", Node, Get, Logs, admins()},
-		{"GET /shoal/v1/stacks", Leader, List, Stacks, admins()},
-		{"GET /shoal/v1/stacks/{name}", Leader, Get, Stacks, admins()},
-		{"POST /shoal/v1/stacks/{name}", Leader, Update, Stacks, admins()},
-		{"DELETE /shoal/v1/stacks/{name}", Leader, Delete, Stacks, admins()},
-		{"GET /shoal/v1/stacks/{name}/revisions", Leader, Get, Stacks, admins()},
-		{"POST /shoal/v1/stacks/{name}/rollback", Leader, Update, Stacks, admins()},
+		{"GET /services", Leader, List, Services, readers()},
+		{"POST /services/create", Leader, Create, Services, deployers()},
+		{"GET /services/{id}", Leader, Get, Services, readers()},
+		{"POST /services/{id}/update", Leader, Update, Services, deployers()},
+		{"DELETE /services/{id}", Leader, Delete, Services, deployers()},
+		{"GET /shoal/v1/services/{id}/revisions", Leader, Get, Services, readers()},
+		{"POST /shoal/v1/services/{id}/rollback", Leader, Update, Services, deployers()},
+		{"POST /shoal/v1/services/{id}/pause", Leader, Update, Services, deployers()},
+		{"POST /shoal/v1/services/{id}/resume", Leader, Update, Services, deployers()},
+		{"POST /shoal/v1/services/{id}/abort", Leader, Update, Services, deployers()},
+		{"POST /shoal/v1/services/{id}/rebalance", Leader, Update, Services, deployers()},
+		{"GET /shoal/v1/rebalance", Leader, List, Services, readers()},
+		{"GET /tasks", Leader, List, Tasks, readers()},
+		{"GET /tasks/{id}", Leader, Get, Tasks, readers()},
+		{"GET /services/{id}/logs", Node, Get, Logs, readers()},
+		{"GET /tasks/{id}/logs", Node, Get, Logs, readers()},
+		{"GET /shoal/v1/stacks", Leader, List, Stacks, readers()},
+		{"GET /shoal/v1/stacks/{name}", Leader, Get, Stacks, readers()},
+		{"POST /shoal/v1/stacks/{name}", Leader, Update, Stacks, deployers()},
+		{"DELETE /shoal/v1/stacks/{name}", Leader, Delete, Stacks, deployers()},
+		{"GET /shoal/v1/stacks/{name}/revisions", Leader, Get, Stacks, readers()},
+		{"POST /shoal/v1/stacks/{name}/rollback", Leader, Update, Stacks, deployers()},
 	}
 }
 
 func valueRoutes() []Route {
 	return []Route{
-		{"GET /secrets", Leader, List, Secrets, admins()},
-		{"POST /secrets/create", Leader, Create, Secrets, admins()},
-		{"GET /secrets/{id}", Leader, Get, Secrets, admins()},
-		{"POST /secrets/{id}/update", Leader, Update, Secrets, admins()},
-		{"DELETE /secrets/{id}", Leader, Delete, Secrets, admins()},
-		{"GET /shoal/v1/secrets/{id}/versions", Leader, Get, Secrets, admins()},
-		{"POST /shoal/v1/secrets/{id}/set", Leader, Update, Secrets, admins()},
-		{"GET /configs", Leader, List, Configs, admins()},
-		{"POST /configs/create", Leader, Create, Configs, admins()},
-		{"GET /configs/{id}", Leader, Get, Configs, admins()},
-		{"POST /configs/{id}/update", Leader, Update, Configs, admins()},
-		{"DELETE /configs/{id}", Leader, Delete, Configs, admins()},
-		{"GET /shoal/v1/configs/{id}/versions", Leader, Get, Configs, admins()},
-		{"POST /shoal/v1/configs/{id}/set", Leader, Update, Configs, admins()},
+		{"GET /secrets", Leader, List, Secrets, readers()},
+		{"POST /secrets/create", Leader, Create, Secrets, deployers()},
+		{"GET /secrets/{id}", Leader, Get, Secrets, readers()},
+		{"POST /secrets/{id}/update", Leader, Update, Secrets, deployers()},
+		{"DELETE /secrets/{id}", Leader, Delete, Secrets, deployers()},
+		{"GET /shoal/v1/secrets/{id}/versions", Leader, Get, Secrets, readers()},
+		{"POST /shoal/v1/secrets/{id}/set", Leader, Update, Secrets, deployers()},
+		{"GET /configs", Leader, List, Configs, readers()},
+		{"POST /configs/create", Leader, Create, Configs, deployers()},
+		{"GET /configs/{id}", Leader, Get, Configs, readers()},
+		{"POST /configs/{id}/update", Leader, Update, Configs, deployers()},
+		{"DELETE /configs/{id}", Leader, Delete, Configs, deployers()},
+		{"GET /shoal/v1/configs/{id}/versions", Leader, Get, Configs, readers()},
+		{"POST /shoal/v1/configs/{id}/set", Leader, Update, Configs, deployers()},
 	}
 }
 
 func networkRoutes() []Route {
 	return []Route{
-		{"GET /networks", Node | Leader, List, Networks, admins()},
-		{"POST /networks/create", Node | Leader, Create, Networks, admins()},
+		{"GET /networks", Node | Leader, List, Networks, readers()},
+		{"POST /networks/create", Node | Leader, Create, Networks, deployers()},
 		{"POST /networks/prune", Node | Leader, Delete, Networks, admins()},
-		{"GET /networks/{id}", Node | Leader, Get, Networks, admins()},
-		{"DELETE /networks/{id}", Node | Leader, Delete, Networks, admins()},
-		{"POST /networks/{id}/connect", Node, Create, Attachments, admins()},
-		{"POST /networks/{id}/disconnect", Node, Delete, Attachments, admins()},
+		{"GET /networks/{id}", Node | Leader, Get, Networks, readers()},
+		{"DELETE /networks/{id}", Node | Leader, Delete, Networks, deployers()},
+		{"POST /networks/{id}/connect", Node, Create, Attachments, engineUsers()},
+		{"POST /networks/{id}/disconnect", Node, Delete, Attachments, engineUsers()},
 		{"GET /shoal/v1/attachments", Leader, List, Attachments, admins()},
 		{"POST /shoal/v1/attachments", Leader, Create, Attachments, admins()},
 		{"DELETE /shoal/v1/attachments/{id}", Leader, Delete, Attachments, admins()},
@@ -127,31 +130,31 @@ func networkRoutes() []Route {
 
 func engineRoutes() []Route {
 	return []Route{
-		{"POST /containers/create", Node, Create, Containers, admins()},
-		{"GET /containers/json", Engine, List, Containers, admins()},
-		{"GET /containers/{id}/json", Engine, Get, Containers, admins()},
-		{"GET /containers/{id}/top", Engine, Get, Containers, admins()},
-		{"GET /containers/{id}/stats", Engine, Get, Containers, admins()},
-		{"GET /containers/{id}/changes", Engine, Get, Containers, admins()},
-		{"POST /containers/{id}/wait", Engine, Watch, Containers, admins()},
-		{"POST /containers/{id}/kill", Engine, Update, Containers, admins()},
-		{"GET /containers/{id}/archive", Engine, Exec, Containers, admins()},
-		{"PUT /containers/{id}/archive", Engine, Exec, Containers, admins()},
-		{"POST /containers/{id}/attach", Engine, Exec, Containers, admins()},
-		{"POST /containers/{id}/resize", Engine, Exec, Containers, admins()},
-		{"POST /containers/{id}/exec", Engine, Exec, Containers, admins()},
-		{"GET /exec/{id}/json", Engine, Exec, Containers, admins()},
-		{"POST /exec/{id}/start", Engine, Exec, Containers, admins()},
-		{"POST /exec/{id}/resize", Engine, Exec, Containers, admins()},
-		{"POST /shoal/v1/forward/{container}", Node, Exec, Containers, admins()},
-		{"GET /containers/{id}/logs", Engine, Get, Logs, admins()},
-		{"GET /volumes", Node, List, Volumes, admins()},
-		{"POST /volumes/create", Node, Create, Volumes, admins()},
-		{"GET /volumes/{name}", Node, Get, Volumes, admins()},
-		{"PUT /volumes/{name}", Node, Update, Volumes, admins()},
-		{"DELETE /volumes/{name}", Node, Delete, Volumes, admins()},
-		{"GET /distribution/", Node, Get, Images, admins()},
-		{"/", Node, Proxy, DockerEngine, admins()}, // the rest of the Engine API
+		{"POST /containers/create", Node, Create, Containers, engineUsers()},
+		{"GET /containers/json", Engine, List, Containers, readers()},
+		{"GET /containers/{id}/json", Engine, Get, Containers, readers()},
+		{"GET /containers/{id}/top", Engine, Get, Containers, deployers()},
+		{"GET /containers/{id}/stats", Engine, Get, Containers, readers()},
+		{"GET /containers/{id}/changes", Engine, Get, Containers, readers()},
+		{"POST /containers/{id}/wait", Engine, Watch, Containers, readers()},
+		{"POST /containers/{id}/kill", Engine, Update, Containers, deployers()},
+		{"GET /containers/{id}/archive", Engine, Exec, Containers, deployers()},
+		{"PUT /containers/{id}/archive", Engine, Exec, Containers, deployers()},
+		{"POST /containers/{id}/attach", Engine, Exec, Containers, deployers()},
+		{"POST /containers/{id}/resize", Engine, Exec, Containers, deployers()},
+		{"POST /containers/{id}/exec", Engine, Exec, Containers, deployers()},
+		{"GET /exec/{id}/json", Engine, Exec, Containers, deployers()},
+		{"POST /exec/{id}/start", Engine, Exec, Containers, deployers()},
+		{"POST /exec/{id}/resize", Engine, Exec, Containers, deployers()},
+		{"POST /shoal/v1/forward/{container}", Node, Exec, Containers, deployers()},
+		{"GET /containers/{id}/logs", Engine, Get, Logs, readers()},
+		{"GET /volumes", Node, List, Volumes, readers()},
+		{"POST /volumes/create", Node, Create, Volumes, deployers()},
+		{"GET /volumes/{name}", Node, Get, Volumes, readers()},
+		{"PUT /volumes/{name}", Node, Update, Volumes, deployers()},
+		{"DELETE /volumes/{name}", Node, Delete, Volumes, deployers()},
+		{"GET /distribution/", Node, Get, Images, deployers()},
+		{"/", Node, Proxy, DockerEngine, engineUsers()}, // the rest of the Engine API
 	}
 }
 

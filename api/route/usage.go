@@ -2,9 +2,9 @@ package route
 
 func usageRoutes() []Route {
 	return []Route{
-		{"GET /shoal/v1/usage/nodes", Leader, List, Nodes, admins()},
-		{"GET /shoal/v1/usage/nodes/{id}/history", Leader, Get, Nodes, admins()},
-		{"GET /shoal/v1/usage/services", Leader, List, Services, admins()},
-		{"GET /shoal/v1/usage/services/{id}/history", Leader, Get, Services, admins()},
+		{"GET /shoal/v1/usage/nodes", Leader, List, Nodes, readers()},
+		{"GET /shoal/v1/usage/nodes/{id}/history", Leader, Get, Nodes, readers()},
+		{"GET /shoal/v1/usage/services", Leader, List, Services, readers()},
+		{"GET /shoal/v1/usage/services/{id}/history", Leader, Get, Services, readers()},
 	}
 }

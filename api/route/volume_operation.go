@@ -2,18 +2,18 @@ package route
 
 func volumeOperationRoutes() []Route {
 	return []Route{
-		{"POST /shoal/v1/volumes/{id}/move", Leader, Update, Volumes, admins()},
-		{"POST /shoal/v1/volumes/{id}/restore", Leader, Update, Volumes, admins()},
-		{"POST /shoal/v1/volumes/{id}/promote", Leader, Update, Volumes, admins()},
-		{"POST /shoal/v1/volumes/{id}/clone", Leader, Create, Volumes, admins()},
-		{"POST /shoal/v1/volumes/{id}/snapshots", Leader, Create, Volumes, admins()},
-		{"DELETE /shoal/v1/volumes/{id}/snapshots/{name}", Leader, Delete, Volumes, admins()},
-		{"GET /shoal/v1/volume-snapshots", Leader, List, Volumes, admins()},
+		{"POST /shoal/v1/volumes/{id}/move", Leader, Update, Volumes, deployers()},
+		{"POST /shoal/v1/volumes/{id}/restore", Leader, Update, Volumes, deployers()},
+		{"POST /shoal/v1/volumes/{id}/promote", Leader, Update, Volumes, deployers()},
+		{"POST /shoal/v1/volumes/{id}/clone", Leader, Create, Volumes, deployers()},
+		{"POST /shoal/v1/volumes/{id}/snapshots", Leader, Create, Volumes, deployers()},
+		{"DELETE /shoal/v1/volumes/{id}/snapshots/{name}", Leader, Delete, Volumes, deployers()},
+		{"GET /shoal/v1/volume-snapshots", Leader, List, Volumes, readers()},
 		{"POST /shoal/v1/volumes/{id}/backup", Leader, Create, Backups, admins()},
 		{"POST /shoal/v1/volume-backups", Leader, Create, Backups, admins()}, // runs restic on a node
 		{"POST /shoal/v1/nodes/{id}/drain", Leader, Update, Nodes, admins()},
-		{"GET /shoal/v1/volume-operations", Leader, List, Volumes, admins()},
-		{"GET /shoal/v1/volume-operations/{id}", Leader, Get, Volumes, admins()},
-		{"DELETE /shoal/v1/volume-operations/{id}", Leader, Update, Volumes, admins()},
+		{"GET /shoal/v1/volume-operations", Leader, List, Volumes, readers()},
+		{"GET /shoal/v1/volume-operations/{id}", Leader, Get, Volumes, readers()},
+		{"DELETE /shoal/v1/volume-operations/{id}", Leader, Update, Volumes, deployers()},
 	}
 }

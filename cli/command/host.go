@@ -33,6 +33,7 @@ const probeTimeout = time.Minute
 type Host struct {
 	Addr          string
 	ca, cert, key string
+	token         string // secret
 	context       string
 	// origin names the Docker setting that supplied Addr. Such an address may be a plain engine's.
 	origin string
@@ -41,7 +42,7 @@ type Host struct {
 // GlobalFlags returns the flags of the root command.
 func (s *Shell) GlobalFlags() *Flags {
 	f := &Flags{}
-	f.Text(&s.Host.Addr, "host,H", "Daemon to connect to: unix://PATH, ssh://[USER@]HOST, or tcp://HOST:PORT with the TLS flags (env SHOAL_HOST)").Def(client.DefaultHost)
+	f.Text(&s.Host.Addr, "host,H", "Daemon to connect to: unix://PATH, ssh://[USER@]HOST, or tcp://HOST:PORT with the TLS flags or SHOAL_TOKEN (env SHOAL_HOST)").Def(client.DefaultHost)
 	f.Text(&s.Host.context, "context", "Docker context to connect to")
 	f.Text(&s.Host.ca, "tlscacert", "Trust certificates signed by the CA in this file")
 	f.Text(&s.Host.cert, "tlscert", "Client certificate file")
@@ -93,6 +94,7 @@ func (h Host) resolve(getenv func(string) string, local bool) (Host, error) {
 		return h, err
 	}
 	h.Addr = cmp.Or(h.Addr, client.DefaultHost)
+	h.token = strings.TrimSpace(getenv("SHOAL_TOKEN"))
 	if dir := getenv("DOCKER_CERT_PATH"); dir != "" {
 		h = h.withCertificates(dir)
 	}
@@ -121,11 +123,14 @@ func (h Host) check(name string) error {
 }
 
 func (h Host) checkTLS() error {
+	if h.token != "" {
+		return nil
+	}
 	if h.ca == "" || h.cert == "" || h.key == "" {
 		if h.origin != "" {
 			return fmt.Errorf("cannot use %s: shoal requires ca.pem, cert.pem and key.pem from 'shoal certificate', in the context or in DOCKER_CERT_PATH", h)
 		}
-		return errors.New("a tcp:// host needs all of --tlscacert, --tlscert and --tlskey")
+		return errors.New("a tcp:// host needs all of --tlscacert, --tlscert and --tlskey, or a token in SHOAL_TOKEN")
 	}
 	for _, f := range [][2]string{{"tlscacert", h.ca}, {"tlscert", h.cert}, {"tlskey", h.key}} {
 		if _, err := os.Stat(f[1]); err != nil {
@@ -159,7 +164,7 @@ func (h Host) PermissionError() error {
 }
 
 func (h Host) clientConfig() (client.Config, error) {
-	c := client.Config{Host: h.Addr, CAFile: h.ca, CertFile: h.cert, KeyFile: h.key}
+	c := client.Config{Host: h.Addr, CAFile: h.ca, CertFile: h.cert, KeyFile: h.key, Token: h.token}
 	u, err := url.Parse(h.Addr)
 	if err != nil || u.Scheme != "ssh" {
 		return c, err

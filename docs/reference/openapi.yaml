@@ -26,6 +26,119 @@ components:
         - 503: the node is not a manager, is locked or is not ready
         - 504: the leader was lost, and the write may have been applied
   schemas:
+    access.CreateRequest:
+      properties:
+        CSR:
+          format: byte
+          nullable: true
+          type: string
+        Grants:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Name:
+          type: string
+        Role:
+          type: string
+        Stacks:
+          items:
+            type: string
+          nullable: true
+          type: array
+        TTL:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+      type: object
+    access.CreateResponse:
+      properties:
+        Certificate:
+          format: byte
+          nullable: true
+          type: string
+        CreatedAt:
+          format: date-time
+          type: string
+        CreatedBy:
+          type: string
+        ExpiresAt:
+          format: date-time
+          type: string
+        Grants:
+          items:
+            type: string
+          nullable: true
+          type: array
+        ID:
+          type: string
+        Name:
+          type: string
+        Role:
+          type: string
+        RootCert:
+          format: byte
+          nullable: true
+          type: string
+        Stacks:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Token:
+          type: string
+        Type:
+          type: string
+      type: object
+    access.Credential:
+      properties:
+        CreatedAt:
+          format: date-time
+          type: string
+        CreatedBy:
+          type: string
+        ExpiresAt:
+          format: date-time
+          type: string
+        Grants:
+          items:
+            type: string
+          nullable: true
+          type: array
+        ID:
+          type: string
+        Name:
+          type: string
+        Role:
+          type: string
+        Stacks:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Type:
+          type: string
+      type: object
+    access.Identity:
+      properties:
+        ExpiresAt:
+          format: date-time
+          type: string
+        Grants:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Name:
+          type: string
+        Role:
+          type: string
+        Stacks:
+          items:
+            type: string
+          nullable: true
+          type: array
+      type: object
     api.AttachRequest:
       properties:
         Addr:
@@ -3501,6 +3614,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: list
   /shoal/v1/autoscalers/{id}:
     delete:
@@ -3524,6 +3640,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
     get:
       operationId: AutoscalerInspect
@@ -3549,6 +3667,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
     post:
       operationId: AutoscalerSet
@@ -3577,6 +3698,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/autoscalers/{id}/history:
     get:
@@ -3606,6 +3729,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
   /shoal/v1/autoscalers/{id}/pause:
     post:
@@ -3629,6 +3755,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/autoscalers/{id}/resume:
     post:
@@ -3652,6 +3780,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/backup:
     get:
@@ -3758,6 +3888,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/configs/{id}/versions:
     get:
@@ -3787,6 +3919,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
   /shoal/v1/debug/{profile}:
     get:
@@ -3916,6 +4051,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
     post:
       operationId: FeaturesFinalize
@@ -3974,6 +4112,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: exec
   /shoal/v1/healthz:
     get:
@@ -3994,6 +4134,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
   /shoal/v1/jobs:
     get:
@@ -4017,6 +4160,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: list
   /shoal/v1/jobs/{id}/pause:
     post:
@@ -4040,6 +4186,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/jobs/{id}/resume:
     post:
@@ -4063,6 +4211,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/jobs/{id}/runs:
     get:
@@ -4092,6 +4242,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
     post:
       operationId: JobRunCreate
@@ -4118,6 +4271,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/jobs/{id}/runs/{run}:
     get:
@@ -4149,6 +4304,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
   /shoal/v1/jobs/{id}/stop:
     post:
@@ -4177,6 +4335,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/join-token/{role}:
     get:
@@ -4229,6 +4389,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
   /shoal/v1/metrics:
     get:
@@ -4364,6 +4527,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
   /shoal/v1/rebalance:
     get:
@@ -4395,6 +4561,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: list
   /shoal/v1/recover:
     post:
@@ -4438,6 +4607,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: list
   /shoal/v1/releases/{name}:
     get:
@@ -4464,6 +4636,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
     post:
       operationId: ReleaseDeploy
@@ -4496,6 +4671,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/releases/{name}/cancel:
     post:
@@ -4519,6 +4696,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/releases/{name}/drift:
     get:
@@ -4545,6 +4724,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: get
   /shoal/v1/releases/{name}/lookup:
     get:
@@ -4571,6 +4752,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: get
   /shoal/v1/releases/{name}/revisions/{number}:
     get:
@@ -4602,6 +4785,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: get
   /shoal/v1/releases/{name}/revisions/{number}/details:
     get:
@@ -4633,6 +4818,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
   /shoal/v1/releases/{name}/rollback:
     post:
@@ -4666,6 +4854,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/releases/{name}/test:
     post:
@@ -4699,6 +4889,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/releases/{name}/uninstall:
     post:
@@ -4732,6 +4924,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: delete
   /shoal/v1/restore:
     post:
@@ -4809,6 +5003,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/secrets/{id}/versions:
     get:
@@ -4838,6 +5034,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
   /shoal/v1/services/{id}/abort:
     post:
@@ -4865,6 +5064,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/services/{id}/pause:
     post:
@@ -4892,6 +5093,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/services/{id}/rebalance:
     post:
@@ -4919,6 +5122,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/services/{id}/resume:
     post:
@@ -4946,6 +5151,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/services/{id}/revisions:
     get:
@@ -4972,6 +5179,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
   /shoal/v1/services/{id}/rollback:
     post:
@@ -5005,6 +5215,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/stacks:
     get:
@@ -5028,6 +5240,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: list
   /shoal/v1/stacks/{name}:
     delete:
@@ -5051,6 +5266,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: delete
     get:
       operationId: StackInspect
@@ -5076,6 +5293,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
     post:
       operationId: StackDeploy
@@ -5108,6 +5328,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/stacks/{name}/revisions:
     get:
@@ -5137,6 +5359,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
   /shoal/v1/stacks/{name}/rollback:
     post:
@@ -5175,6 +5400,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/status:
     get:
@@ -5198,7 +5425,80 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
+  /shoal/v1/tokens:
+    get:
+      operationId: TokenList
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/access.Credential'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List tokens and certificates that have a role
+      tags:
+        - credentials
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: list
+    post:
+      operationId: TokenCreate
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/access.CreateRequest'
+        required: true
+      responses:
+        "201":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/access.CreateResponse'
+          description: Created
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Create a token, or a certificate with a role
+      tags:
+        - credentials
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: create
+  /shoal/v1/tokens/{name}:
+    delete:
+      operationId: TokenDelete
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Revoke a token or certificate
+      tags:
+        - credentials
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: delete
   /shoal/v1/usage/nodes:
     get:
       operationId: NodeUsage
@@ -5229,6 +5529,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: list
   /shoal/v1/usage/nodes/{id}/history:
     get:
@@ -5255,6 +5558,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
   /shoal/v1/usage/services:
     get:
@@ -5286,6 +5592,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: list
   /shoal/v1/usage/services/{id}/history:
     get:
@@ -5312,6 +5621,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
   /shoal/v1/version:
     get:
@@ -5332,6 +5644,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
   /shoal/v1/volume-backups:
     post:
@@ -5386,6 +5701,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: list
     post:
       operationId: ClaimCreate
@@ -5409,6 +5727,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: create
   /shoal/v1/volume-claims/{id}:
     delete:
@@ -5432,6 +5752,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: delete
     get:
       operationId: ClaimInspect
@@ -5457,6 +5779,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
     post:
       operationId: ClaimUpdate
@@ -5491,6 +5816,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/volume-classes:
     get:
@@ -5514,6 +5841,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: list
     post:
       operationId: ClassCreate
@@ -5611,6 +5941,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: list
   /shoal/v1/volume-operations/{id}:
     delete:
@@ -5634,6 +5967,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
     get:
       operationId: VolumeOperationInspect
@@ -5659,6 +5994,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
   /shoal/v1/volume-settings:
     get:
@@ -5679,6 +6017,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
     post:
       operationId: VolumeSettingsUpdate
@@ -5731,6 +6072,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: list
   /shoal/v1/volumes:
     get:
@@ -5760,6 +6104,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: list
     post:
       operationId: VolumeRegister
@@ -5815,6 +6162,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: delete
     get:
       operationId: VolumeInspect
@@ -5840,6 +6189,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get
   /shoal/v1/volumes/{id}/backup:
     post:
@@ -5906,6 +6258,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: create
   /shoal/v1/volumes/{id}/move:
     post:
@@ -5939,6 +6293,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/volumes/{id}/promote:
     post:
@@ -5966,6 +6322,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/volumes/{id}/rebind:
     post:
@@ -6024,6 +6382,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/volumes/{id}/restore:
     post:
@@ -6057,6 +6417,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
   /shoal/v1/volumes/{id}/snapshots:
     post:
@@ -6090,6 +6452,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: create
   /shoal/v1/volumes/{id}/snapshots/{name}:
     delete:
@@ -6118,6 +6482,8 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: delete
   /shoal/v1/volumes/{id}/undelete:
     post:
@@ -6147,7 +6513,32 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
       x-verb: update
+  /shoal/v1/whoami:
+    get:
+      operationId: Whoami
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/access.Identity'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Show the caller's name and rights
+      tags:
+        - system
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+        - viewer
+      x-verb: get
   /shoal/v1/why/{id}:
     get:
       operationId: Why
@@ -6173,4 +6564,7 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: get

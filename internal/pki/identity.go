@@ -24,7 +24,13 @@ const (
 	RoleManager Role = "manager"
 	RoleWorker  Role = "worker"
 	RoleClient  Role = "client"
+	// RoleUser is a client whose rights are stored in the cluster under the ID in its
+	// certificate. The first release does not know the role, and so grants it nothing.
+	RoleUser Role = "user"
 )
+
+// IsClient reports whether the role is one of API clients rather than of nodes.
+func (r Role) IsClient() bool { return r == RoleClient || r == RoleUser }
 
 // rolePrefix keeps the names in certificates apart from those of other
 // systems, Docker Swarm's "swarm-manager" first of all.
@@ -44,7 +50,7 @@ func (i Identity) String() string { return string(i.Role) + " " + i.NodeID }
 func (i Identity) Unit() string { return rolePrefix + string(i.Role) }
 
 func (r Role) valid() bool {
-	return r == RoleManager || r == RoleWorker || r == RoleClient
+	return r == RoleManager || r == RoleWorker || r.IsClient()
 }
 
 func (i Identity) validate() error {

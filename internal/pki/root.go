@@ -146,7 +146,7 @@ func (r *Root) Sign(csrPEM []byte, identity Identity, validity time.Duration, no
 
 // extUsages lets nodes serve and call; a client only calls.
 func extUsages(role Role) []x509.ExtKeyUsage {
-	if role == RoleClient {
+	if role.IsClient() {
 		return []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
 	}
 	return []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}

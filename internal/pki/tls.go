@@ -20,6 +20,8 @@ type Server struct {
 	// Anonymous are the protocols on which a peer without a certificate is let
 	// in; its certificate, if any, is not looked at there.
 	Anonymous []string
+	// Optional are the protocols on which a peer may omit its certificate.
+	Optional []string
 	// Allow, if set, may refuse a peer whose certificate is good: a removed
 	// node, a worker that wants to speak Raft.
 	Allow func(peer Identity, protocol string) error
@@ -40,7 +42,7 @@ func ServerTLS(s Server) *tls.Config {
 		// the protocol and the root of this moment.
 		ClientAuth: tls.RequestClientCert,
 		VerifyConnection: func(cs tls.ConnectionState) error {
-			if slices.Contains(s.Anonymous, cs.NegotiatedProtocol) {
+			if slices.Contains(s.Anonymous, cs.NegotiatedProtocol) || len(cs.PeerCertificates) == 0 && slices.Contains(s.Optional, cs.NegotiatedProtocol) {
 				return nil
 			}
 			peer, err := s.Credential.verify(cs, x509.ExtKeyUsageClientAuth, slices.Contains(s.Late, cs.NegotiatedProtocol))

@@ -21,6 +21,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/autoscale"
+	"shoal/api/route"
 	"shoal/api/stackspec"
 	"shoal/manager/allocator"
 	"shoal/manager/control"
@@ -94,6 +95,8 @@ type Config struct {
 	Autoscaling func(serviceID string) autoscale.Observation
 	// Record adds a read of secret data to the audit log. Optional.
 	Record func(ctx context.Context, what string) error
+	// SignUser issues the certificate of a credential, and returns its expiry. Optional.
+	SignUser func(ctx context.Context, credentialID string, csr []byte) ([]byte, time.Time, error)
 
 	Log        *slog.Logger          // slog.Default()
 	Registerer prometheus.Registerer // no metrics
@@ -170,7 +173,12 @@ type Route struct {
 // Routes lists every call that the API answers.
 func (a *API) Routes() []Route {
 	var routes []Route
+	resources := map[string]route.Resource{}
+	for _, rt := range route.For(route.Leader) {
+		resources[rt.Pattern] = rt.Resource
+	}
 	add := func(method, pattern string, h handler) {
+		h = a.withinScope(resources[method+" "+pattern], h)
 		routes = append(routes, Route{
 			Method: method, Pattern: pattern, Handler: a.handle(method+" "+pattern, h),
 			Write: method != http.MethodGet, Roles: Remote(),
@@ -221,6 +229,7 @@ func (a *API) Routes() []Route {
 	a.addVolumeOperationRoutes(add)
 	a.addJobRoutes(add)
 	a.addReleaseRoutes(add)
+	a.addTokenRoutes(add)
 
 	add("GET", "/shoal/v1/join-token/{role}", a.lateToken)
 	add("GET", "/shoal/v1/audit", a.listAudits)

@@ -39,6 +39,9 @@ func (c *cache) service(v *state.View, s *state.Service) ([]byte, error) {
 		return nil, err
 	}
 	raw = bytes.TrimSuffix(raw, []byte("\n"))
+	if v != v.Whole() { // s may be a redacted copy
+		return raw, nil
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.encoded == nil {
@@ -76,7 +79,7 @@ func (c *cache) items(buf *bytes.Buffer, v *state.View, services iter.Seq[*state
 				return
 			}
 		}
-		c.sweep(v)
+		c.sweep(v.Whole())
 	}
 }
 

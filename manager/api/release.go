@@ -22,7 +22,7 @@ func (a *API) addReleaseRoutes(add func(method, pattern string, h handler)) {
 		return r.Release, nil
 	}))
 	add("GET", path+"/drift", readRelease(a, func(_ *http.Request, v *state.View, r *state.Release) (stackspec.Plan, error) {
-		return release.Drift(v, r, time.Now()), nil
+		return release.Drift(v.Whole(), r, time.Now()), nil
 	}))
 	add("GET", path+"/lookup", readRelease(a, func(req *http.Request, v *state.View, r *state.Release) (appspec.Lookup, error) {
 		return release.Lookup(v, r), a.record(req.Context(), "read secrets of release "+r.Name)
@@ -150,11 +150,11 @@ func (a *API) writeRelease(w http.ResponseWriter, r *http.Request, body []byte, 
 	if !o.Plan {
 		return a.commit(w, r, body, run)
 	}
-	v, err := a.config.Linearizable(r.Context())
-	if err != nil {
-		return err
-	}
-	_, out, err := run(v)
+	var out outcome
+	err := a.preview(r.Context(), func(v *state.View) (changes []state.Change, err error) {
+		changes, out, err = run(v)
+		return changes, err
+	})
 	if err == nil {
 		writeBody(w, out.status, out.body)
 	}

@@ -115,11 +115,13 @@ func (a *API) rollBackStack(w http.ResponseWriter, r *http.Request) error {
 // writeStack carries a plan out, or only tells it.
 func (a *API) writeStack(w http.ResponseWriter, r *http.Request, body []byte, only bool, plan func(*state.View) (*deploy.StackPlan, error)) error {
 	if only {
-		v, err := a.config.Linearizable(r.Context())
-		if err != nil {
-			return err
-		}
-		p, err := plan(v)
+		var p *deploy.StackPlan
+		err := a.preview(r.Context(), func(v *state.View) (changes []state.Change, err error) {
+			if p, err = plan(v); err != nil {
+				return nil, err
+			}
+			return p.Changes, nil
+		})
 		if err != nil {
 			return err
 		}

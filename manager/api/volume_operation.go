@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"shoal/api/volumespec"
+	"shoal/internal/apierr"
 	"shoal/internal/id"
+	"shoal/manager/authz"
 	"shoal/manager/volume/operation"
 	"shoal/raftstore/state"
 )
@@ -77,6 +79,9 @@ func (a *API) restoreVolume(w http.ResponseWriter, r *http.Request) error {
 	body, err := readJSON(w, r, &request)
 	if err != nil {
 		return err
+	}
+	if request.Repository != nil && authz.CallerOf(r.Context()).Rights != nil { // before a node reads it
+		return apierr.Denied("permission denied: only an admin of the whole cluster may use backup repositories")
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), repositoryTimeout)
 	defer cancel()

@@ -2,7 +2,6 @@ package api
 
 import (
 	"net/http"
-	"time"
 
 	"shoal/manager/explain"
 )
@@ -12,7 +11,7 @@ func (a *API) why(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	out, err := a.explainer().Why(r.Context(), v, r.PathValue("id"), time.Now())
+	out, err := whyFiltered(r.Context(), a.explainer(), v, r.PathValue("id"))
 	if err != nil {
 		return err
 	}

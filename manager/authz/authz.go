@@ -21,13 +21,25 @@ import (
 func Authorize(c Caller, rt route.Route, path string) error {
 	switch {
 	case c.Role == "":
-		return errdefs.ErrUnauthenticated.WithMessage("no certificate")
+		return errdefs.ErrUnauthenticated.WithMessage("no certificate or token")
 	case slices.Contains(rt.Roles, c.Role):
 		return nil
 	case slices.Equal(rt.Roles, []route.Role{route.Local}):
 		return apierr.Denied("%s: %s is only available on the local socket", c, path)
+	case c.Rights != nil:
+		return apierr.Denied("permission denied: %s may not call %s: it requires %s", c, path, requirement(rt))
 	}
 	return apierr.Denied("%s may not call %s", c, path)
+}
+
+func requirement(rt route.Route) string {
+	switch {
+	case slices.Contains(rt.Roles, route.Deployer):
+		return "the role deployer"
+	case slices.Contains(rt.Roles, route.EngineUser):
+		return "the role deployer with the grant engine"
+	}
+	return "the role admin for the whole cluster"
 }
 
 // Handlers maps route patterns to their handlers.

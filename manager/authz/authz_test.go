@@ -43,7 +43,7 @@ func TestForwardedCaller(t *testing.T) {
 		"without an identity":    {Caller{}, route.Impersonate, sent[Header], Caller{}},
 		"on another route":       {manager, route.Get, sent[Header], manager},
 		"the manager's own":      {manager, route.Impersonate, nil, manager},
-		"from a level 1 manager": {manager, route.Impersonate, []string{"client alice"}, Caller{route.Manager, "m1", "client alice"}},
+		"from a level 1 manager": {manager, route.Impersonate, []string{"client alice"}, Caller{Role: route.Manager, Name: "m1", Description: "client alice"}},
 		"malformed":              {manager, route.Impersonate, []string{"x", "{"}, Caller{}},
 		"unknown field":          {manager, route.Impersonate, []string{"x", `{"Role":"client","Unknown":1}`}, Caller{}},
 	} {

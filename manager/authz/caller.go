@@ -10,6 +10,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api/access"
 	"shoal/api/route"
 	"shoal/internal/pki"
 )
@@ -27,6 +28,9 @@ type Caller struct {
 	Name string // the node ID, the name in a client certificate, or the UID on the socket
 	// Description replaces role and name in the audit log.
 	Description string `json:"-"`
+	// Credential is the ID of a stored credential, and Rights are nil unless it is restricted.
+	Credential string         `json:",omitempty"`
+	Rights     *access.Rights `json:",omitempty"`
 }
 
 // String returns the text for the audit log.

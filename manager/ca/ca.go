@@ -108,7 +108,7 @@ func (c *CA) Renew(ctx context.Context, peer pki.Identity, csrPEM []byte, names 
 	if cluster == nil {
 		return nil, fmt.Errorf("no cluster: %w", errdefs.ErrUnavailable)
 	}
-	if peer.Role == pki.RoleClient || peer.ClusterID != cluster.ID {
+	if peer.Role.IsClient() || peer.ClusterID != cluster.ID {
 		return nil, fmt.Errorf("%s of cluster %s is not a member of this cluster: %w", peer, peer.ClusterID, errdefs.ErrPermissionDenied)
 	}
 	if node == nil {
@@ -148,7 +148,7 @@ func grantNames(v *state.View, node *state.Node, names []string) ([]string, erro
 func (c *CA) viewFor(ctx context.Context, peer pki.Identity) (*state.View, error) {
 	view := c.store.View()
 	node := view.Node(peer.NodeID)
-	if node == nil || peer.Role == pki.RoleClient || pki.Role(node.CurrentRole()) == peer.Role {
+	if node == nil || peer.Role.IsClient() || pki.Role(node.CurrentRole()) == peer.Role {
 		return view, nil
 	}
 	view, err := c.linearizable(ctx)

@@ -228,7 +228,7 @@ func (a *application) keepID(cluster *state.Cluster, r pki.JoinRequest) error {
 	if err != nil {
 		return err
 	}
-	if identity.Role == pki.RoleClient || identity.ClusterID != cluster.ID || !a.key.Equal(cert.PublicKey) {
+	if identity.Role.IsClient() || identity.ClusterID != cluster.ID || !a.key.Equal(cert.PublicKey) {
 		return fmt.Errorf("certificate: %s of cluster %s did not sign the csr: %w", identity, identity.ClusterID, errdefs.ErrPermissionDenied)
 	}
 	a.nodeID, a.returns = identity.NodeID, true

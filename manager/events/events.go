@@ -18,7 +18,9 @@ import (
 
 	"shoal/internal/apierr"
 	"shoal/internal/limit"
+	"shoal/manager/authz"
 	"shoal/manager/query"
+	"shoal/manager/rbac"
 	"shoal/raftstore/state"
 )
 
@@ -37,10 +39,17 @@ type Feed struct {
 	store Source
 
 	mu     sync.Mutex
-	recent []events.Message // of the cluster, the newest limit.Events
-	wrote  time.Time        // of Run: when the last update was made
-	total  uint64           // events so far, recent included
-	more   chan struct{}    // closed when total grows
+	recent []entry       // of the cluster, the newest limit.Events
+	wrote  time.Time     // of Run: when the last update was made
+	total  uint64        // events so far, recent included
+	more   chan struct{} // closed when total grows
+}
+
+// entry is an event with the stack that it is about.
+type entry struct {
+	events.Message
+	stack  string
+	public bool // it is about the cluster
 }
 
 // NewFeed returns a feed of the changes of store. Run fills it.
@@ -82,13 +91,14 @@ func (f *Feed) skip() {
 // on at any of them where another one has ended. A deletion of which no time was noted
 // has that of the change before it.
 func (f *Feed) publish(v *state.View, changes []state.Event, now time.Time) {
-	var messages []events.Message
+	var messages []entry
 	values := valueNews{view: v, changes: changes, told: map[string]bool{}}
 	for _, c := range changes {
 		f.wrote = cmp.Or(c.At(), f.wrote, now)
 		if m, ok := message(v, c, f.wrote); ok && !values.silent(c) {
 			versioned(c, &m)
-			messages = append(messages, m)
+			stack, owned := rbac.StackOf(v, c.Object())
+			messages = append(messages, entry{m, stack, !owned})
 		}
 	}
 	if len(messages) == 0 {
@@ -98,7 +108,7 @@ func (f *Feed) publish(v *state.View, changes []state.Event, now time.Time) {
 	defer f.mu.Unlock()
 	f.recent = append(f.recent, messages...)
 	if extra := len(f.recent) - limit.Events; extra > 0 {
-		f.recent = append([]events.Message(nil), f.recent[extra:]...)
+		f.recent = append([]entry(nil), f.recent[extra:]...)
 	}
 	f.total += uint64(len(messages))
 	close(f.more)
@@ -126,6 +136,7 @@ func (f *Feed) Events(ctx context.Context, params url.Values, emit func(any) err
 		defer timer.Stop()
 		end = timer.C
 	}
+	rights := authz.CallerOf(ctx).Rights
 	next := f.firstEvent(q.since.IsZero() && q.until.IsZero())
 	for begun := false; ; begun = true {
 		messages, after, more := f.eventsFrom(next)
@@ -134,10 +145,10 @@ func (f *Feed) Events(ctx context.Context, params url.Values, emit func(any) err
 		}
 		next = after
 		for _, m := range messages {
-			if !q.matches(m) {
+			if !q.matches(m.Message) || rights != nil && !m.public && !rights.Covers(m.stack) {
 				continue
 			}
-			if err := emit(m); err != nil {
+			if err := emit(m.Message); err != nil {
 				return err
 			}
 		}
@@ -194,7 +205,7 @@ func (f *Feed) firstEvent(newOnly bool) uint64 {
 
 // eventsFrom returns the events from number next on, the number after them,
 // and what is closed when there are more.
-func (f *Feed) eventsFrom(next uint64) ([]events.Message, uint64, <-chan struct{}) {
+func (f *Feed) eventsFrom(next uint64) ([]entry, uint64, <-chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	first := f.total - uint64(len(f.recent))

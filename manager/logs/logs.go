@@ -20,6 +20,8 @@ import (
 
 	"shoal/internal/httperr"
 	"shoal/manager/api"
+	"shoal/manager/authz"
+	"shoal/manager/rbac"
 	"shoal/raftstore/state"
 )
 
@@ -118,7 +120,7 @@ func (l *Logs) find(ctx context.Context, find func(*state.View) (selection, erro
 	defer cancel()
 	for {
 		changed := l.Store.Changed()
-		chosen, err := find(l.Store.View())
+		chosen, err := find(rbac.View(l.Store.View(), authz.CallerOf(ctx).Rights))
 		if !errdefs.IsNotFound(err) || l.Current(ctx) {
 			return chosen, err
 		}

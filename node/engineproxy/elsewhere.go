@@ -45,8 +45,19 @@ func (e *Proxy) Elsewhere(mgr *manager.Manager, nodeID string, w http.ResponseWr
 		e.Original(w, r)
 		return true
 	}
-	mgr.Relay().Serve(w, r, target(r, place, path), tellExec(r, place.NodeID)) //nolint:bodyclose // nothing is opened here
+	RelayTo(mgr, place, path, w, r)
 	return true
+}
+
+// RelayTo has the node of a container serve r at path.
+func RelayTo(mgr *manager.Manager, place query.Place, path string, w http.ResponseWriter, r *http.Request) {
+	mgr.Relay().Serve(w, r, target(r, place, path), tellExec(r, place.NodeID)) //nolint:bodyclose // nothing is opened here
+}
+
+// SplitExecID splits the ID of a relayed exec into those of its node and of the engine's exec.
+func SplitExecID(ref string) (nodeID, execID string, ok bool) {
+	nodeID, execID, ok = strings.Cut(ref, execSeparator)
+	return nodeID, execID, ok && id.Valid(nodeID)
 }
 
 func target(r *http.Request, p query.Place, path string) relay.Target {
@@ -83,8 +94,8 @@ func tellExec(r *http.Request, nodeID string) func(*http.Response) error {
 
 // execElsewhere answers a call about an exec whose id names its node.
 func execElsewhere(mgr *manager.Manager, w http.ResponseWriter, r *http.Request, ref string) bool {
-	nodeID, execID, found := strings.Cut(ref, execSeparator)
-	if !found || !id.Valid(nodeID) {
+	nodeID, execID, ok := SplitExecID(ref)
+	if !ok {
 		return false
 	}
 	place := query.Place{NodeID: nodeID, Node: mgr.NodeName(nodeID)}
@@ -101,6 +112,11 @@ func ForwardPort(mgr *manager.Manager, w http.ResponseWriter, r *http.Request) {
 		httperr.Write(w, err)
 		return
 	}
+	ForwardTo(mgr, place, w, r)
+}
+
+// ForwardTo connects the client to the port that r names.
+func ForwardTo(mgr *manager.Manager, place query.Place, w http.ResponseWriter, r *http.Request) {
 	mgr.Relay().Serve(w, r, relay.Target{
 		NodeID: place.NodeID, Name: place.Node, TTY: true, // what is not framed
 		Path: "/containers/" + place.ID + "/forward", Query: url.Values{"port": {r.URL.Query().Get("port")}}.Encode(),

@@ -133,7 +133,7 @@ func (v networkView) inspect(w http.ResponseWriter, r *http.Request) error {
 	ref, scope := r.PathValue("id"), r.URL.Query().Get("scope")
 	if state.Predefined(ref) {
 		if scope == "swarm" {
-			wire.WriteJSON(w, predefined(ref))
+			wire.WriteJSON(w, PredefinedNetwork(ref))
 		} else {
 			v.engine.Original(w, r)
 		}
@@ -154,7 +154,8 @@ func (v networkView) inspect(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func predefined(name string) network.Inspect {
+// PredefinedNetwork describes bridge, host or none as a network of the cluster.
+func PredefinedNetwork(name string) network.Inspect {
 	return network.Inspect{
 		Name: name, ID: name, Scope: "swarm", Driver: name, Created: time.Time{}, EnableIPv4: true,
 		IPAM:       network.IPAM{Driver: "default", Config: []network.IPAMConfig{}},

@@ -101,7 +101,8 @@ func (d *Doors) handshake(ctx context.Context, raw *limit.Connection) {
 		return
 	}
 	protocol := DoorOf(conn.ConnectionState().NegotiatedProtocol)
-	if protocol != ProtocolJoin { // there certificates are not looked at
+	withToken := protocol == ProtocolHTTP && len(conn.ConnectionState().PeerCertificates) == 0 // see Identified
+	if protocol != ProtocolJoin && !withToken {                                                // there certificates are not looked at
 		peer, err := pki.PeerIdentity(conn.ConnectionState())
 		if err != nil || !raw.Known(bounded(peer)) {
 			conn.Close()

@@ -1,16 +1,19 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"time"
 
 	"shoal/api"
+	"shoal/api/access"
+	"shoal/api/client"
 	"shoal/cli/command"
+	"shoal/cli/command/token"
 	"shoal/internal/pki"
 )
 
@@ -27,22 +30,41 @@ The certificate expires at %[3]s and is not renewed automatically.
 
 // CertificateCommand returns `shoal certificate`.
 func CertificateCommand(s *command.Shell) *command.Command {
+	f := &command.Flags{}
+	rights := token.AddRightsFlags(f)
 	return &command.Command{
-		Name: "certificate", Operands: "NAME [DIRECTORY]", Short: "Issue a client certificate for remote API access",
+		Name: "certificate", Operands: "[OPTIONS] NAME [DIRECTORY]", Short: "Issue a client certificate for remote API access",
 		Long: "Writes ca.pem, cert.pem and key.pem to DIRECTORY (default ./NAME).\n" +
-			"The certificate grants administrator access to the cluster. The private key is generated locally and is never sent.",
-		Flags: &command.Flags{}, Min: 1, Max: 2,
+			"With --role, 'shoal token ls' lists the certificate and 'shoal token rm' revokes it. Without it, the certificate\n" +
+			"grants administrator access and cannot be revoked. The private key is generated locally and is never sent.",
+		Flags: f, Min: 1, Max: 2,
 		Run: func(ctx context.Context, args []string) error {
 			dir := args[0]
 			if len(args) == 2 {
 				dir = args[1]
 			}
-			return runCertificate(ctx, s, args[0], dir)
+			if len(f.Given()) == 0 {
+				return runCertificate(ctx, s, access.CreateRequest{Name: args[0]}, dir)
+			}
+			request, err := rights.Request(args[0])
+			if err != nil {
+				return err
+			}
+			return runCertificate(ctx, s, request, dir)
 		},
 	}
 }
 
-func runCertificate(ctx context.Context, s *command.Shell, name, dir string) error {
+// signCertificate uses the route of the first release unless the request has a role.
+func signCertificate(ctx context.Context, c *client.Client, request access.CreateRequest) (access.CreateResponse, error) {
+	if request.Role != "" {
+		return token.Create(ctx, c, request)
+	}
+	signed, err := c.SignCertificate(ctx, api.ClientRequest{Name: request.Name, CSR: request.CSR})
+	return access.CreateResponse{Certificate: signed.Certificate, RootCert: signed.RootCert}, err
+}
+
+func runCertificate(ctx context.Context, s *command.Shell, request access.CreateRequest, dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, "key.pem")); !errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("%s already exists: remove it or specify another directory", filepath.Join(dir, "key.pem"))
 	}
@@ -54,7 +76,8 @@ func runCertificate(ctx context.Context, s *command.Shell, name, dir string) err
 	if err != nil {
 		return err
 	}
-	answer, err := apiClient.SignCertificate(ctx, api.ClientRequest{Name: name, CSR: csrPEM})
+	request.CSR = csrPEM
+	answer, err := signCertificate(ctx, apiClient, request)
 	if err != nil {
 		return err
 	}
@@ -66,24 +89,14 @@ func runCertificate(ctx context.Context, s *command.Shell, name, dir string) err
 			return err
 		}
 	}
-	apiClient, err = s.Connect()
+	addr, err := token.ManagerAddress(ctx, apiClient)
 	if err != nil {
 		return err
-	}
-	info, err := apiClient.Info(ctx)
-	if err != nil {
-		return err
-	}
-	addr := net.JoinHostPort(info.Swarm.NodeAddr, "2377")
-	for _, m := range info.Swarm.RemoteManagers {
-		if m.NodeID == info.Swarm.NodeID {
-			addr = m.Addr
-		}
 	}
 	cert, _, err := pki.ReadEarlier(answer.Certificate, answer.RootCert)
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(s.Out, certificateUsage, dir, addr, cert.NotAfter.UTC().Format(time.RFC3339))
+	_, err = fmt.Fprintf(s.Out, certificateUsage, dir, addr, cmp.Or(answer.ExpiresAt, cert.NotAfter).UTC().Format(time.RFC3339))
 	return err
 }

@@ -1,0 +1,83 @@
+package access
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Grant is an exception for a deployer: one of the constants, or KIND:PATTERN for
+// objects of other stacks, such as "network:proxy".
+type Grant string
+
+// The grants for access to hosts. Most of them allow their holder to become root.
+const (
+	HostBinds      Grant = "host-binds"
+	Privileged     Grant = "privileged"
+	Capabilities   Grant = "capabilities"
+	Devices        Grant = "devices"
+	HostNamespaces Grant = "host-namespaces"
+	HostPorts      Grant = "host-ports"
+	LogDrivers     Grant = "log-drivers"
+	ExternalURLs   Grant = "external-urls"
+	Engine         Grant = "engine"
+)
+
+// HostGrants returns the grants that are not about objects.
+func HostGrants() []Grant {
+	return []Grant{HostBinds, Privileged, Capabilities, Devices, HostNamespaces, HostPorts, LogDrivers, ExternalURLs, Engine}
+}
+
+// Kind is a kind of object that stacks can share.
+type Kind string
+
+// The kinds.
+const (
+	Secret  Kind = "secret"
+	Config  Kind = "config"
+	Volume  Kind = "volume"
+	Network Kind = "network"
+)
+
+// Has reports whether the holder has a host grant. An admin of some stacks has all but Engine.
+func (r Rights) Has(g Grant) bool {
+	return r.Unrestricted() || r.Role == Admin && g != Engine || slices.Contains(r.Grants, g)
+}
+
+// Shares reports whether a grant lets the holder's services use the named object.
+func (r Rights) Shares(k Kind, name string) bool {
+	return slices.ContainsFunc(r.Grants, func(g Grant) bool {
+		pattern, ok := strings.CutPrefix(string(g), string(k)+":")
+		return ok && matches(pattern, name)
+	})
+}
+
+// MaxEntries limits the stack patterns and the grants of one credential.
+const MaxEntries = 32
+
+// Validate reports the first invalid field.
+func (r Rights) Validate() error {
+	switch {
+	case !slices.Contains([]Role{Viewer, Deployer, Admin}, r.Role):
+		return fmt.Errorf("invalid role %.60q: use viewer, deployer or admin", r.Role)
+	case len(r.Stacks) > MaxEntries || len(r.Grants) > MaxEntries:
+		return fmt.Errorf("too many stack patterns or grants: use at most %d of each", MaxEntries)
+	case len(r.Grants) > 0 && (r.Role == Viewer || r.Unrestricted()):
+		return fmt.Errorf("grants have no effect on the role %s: remove them, or use the role deployer", r.Role)
+	}
+	pattern := regexp.MustCompile(`^[a-zA-Z0-9_.:*?-]{1,128}$`)
+	for _, p := range r.Stacks {
+		if !pattern.MatchString(p) || strings.Contains(p, ":") {
+			return fmt.Errorf("invalid stack pattern %.60q: use letters, digits, '_', '.', '-' and the wildcards '*' and '?', one pattern at a time", p)
+		}
+	}
+	for _, g := range r.Grants {
+		kind, p, _ := strings.Cut(string(g), ":")
+		shared := slices.Contains([]Kind{Secret, Config, Volume, Network}, Kind(kind)) && pattern.MatchString(p)
+		if !shared && !slices.Contains(HostGrants(), g) {
+			return fmt.Errorf("invalid grant %.60q: use one of %s, or secret:, config:, volume: or network: followed by a name pattern", g, HostGrants())
+		}
+	}
+	return nil
+}

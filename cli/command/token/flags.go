@@ -1,0 +1,73 @@
+package token
+
+import (
+	"errors"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"shoal/api/access"
+	"shoal/cli/command"
+)
+
+// RightsFlags are the flags that tokens and certificates share.
+type RightsFlags struct {
+	role   string
+	stacks repeated[string]
+	grants repeated[access.Grant]
+	ttl    lifetime
+}
+
+// AddRightsFlags registers --role, --stack, --grant and --ttl.
+func AddRightsFlags(f *command.Flags) *RightsFlags {
+	r := &RightsFlags{}
+	f.Choice(&r.role, "role", "Role: viewer, deployer or admin", string(access.Viewer), string(access.Deployer), string(access.Admin))
+	f.Add(&r.stacks, "list", "stack", "Limit access to stacks whose name matches a pattern with * and ?")
+	f.Add(&r.grants, "list", "grant", "Allow a deployer more, such as host-binds, privileged or network:NAME")
+	f.Add(&r.ttl, "duration", "ttl", "Expire after this time, such as 12h or 30d")
+	return r
+}
+
+// Request returns the request that the flags describe.
+func (r *RightsFlags) Request(name string) (access.CreateRequest, error) {
+	request := access.CreateRequest{Name: name, Rights: access.Rights{Role: access.Role(r.role), Stacks: r.stacks, Grants: r.grants}, TTL: time.Duration(r.ttl)}
+	err := request.Validate()
+	if r.role == "" {
+		err = errors.New("--role is required: use viewer, deployer or admin")
+	}
+	if err != nil {
+		return request, &command.ExitError{Code: command.CodeFlag, Err: err}
+	}
+	return request, nil
+}
+
+// repeated is a flag that may be given several times, or with commas.
+type repeated[T ~string] []T
+
+func (r *repeated[T]) Set(text string) error {
+	for item := range strings.SplitSeq(text, ",") {
+		*r = append(*r, T(strings.TrimSpace(item)))
+	}
+	return nil
+}
+
+func (r *repeated[T]) String() string { return "" }
+
+// lifetime is a positive duration that may also be given in days.
+type lifetime time.Duration
+
+func (l *lifetime) Set(text string) error {
+	if days := regexp.MustCompile(`^(\d{1,5})d$`).FindStringSubmatch(text); days != nil {
+		n, _ := strconv.Atoi(days[1]) // the pattern has checked it
+		text = strconv.Itoa(24*n) + "h"
+	}
+	d, err := time.ParseDuration(text)
+	if err != nil || d <= 0 {
+		return errors.New(`must be a positive duration such as "90m", "12h" or "30d"`)
+	}
+	*l = lifetime(d)
+	return nil
+}
+
+func (l *lifetime) String() string { return "" }

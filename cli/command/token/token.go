@@ -1,0 +1,138 @@
+// Package token implements `shoal token` and `shoal whoami`.
+package token
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/api/access"
+	"shoal/api/client"
+	"shoal/cli/command"
+	"shoal/cli/format"
+)
+
+// Command returns `shoal token`.
+func Command(s *command.Shell) *command.Command {
+	return &command.Command{
+		Name: "token", Short: "Manage access tokens and their roles",
+		Commands: []*command.Command{create(s), list(s), {
+			Name: "rm", Aliases: []string{"remove"}, Operands: "NAME [NAME...]", Short: "Revoke tokens or certificates, and end their open streams", Min: 1, Max: -1,
+			Run: s.ForEach((*client.Client).RemoveToken),
+		}},
+	}
+}
+
+const createdMessage = `Created token %s (%s). It is shown only once:
+
+    %s
+
+Use it with:
+
+    export SHOAL_HOST=tcp://%s SHOAL_TOKEN=<token>
+    shoal whoami
+`
+
+func create(s *command.Shell) *command.Command {
+	var quiet bool
+	f := &command.Flags{}
+	rights := AddRightsFlags(f)
+	f.Toggle(&quiet, "quiet,q", "Only display the token")
+	return &command.Command{
+		Name: "create", Operands: "[OPTIONS] NAME", Short: "Create a token for a user or a pipeline", Flags: f, Min: 1, Max: 1,
+		Run: func(ctx context.Context, args []string) error {
+			request, err := rights.Request(args[0])
+			if err != nil {
+				return err
+			}
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			created, err := Create(ctx, api, request)
+			if err != nil {
+				return err
+			}
+			if quiet {
+				_, err = fmt.Fprintln(s.Out, created.Token)
+				return err
+			}
+			addr, err := ManagerAddress(ctx, api)
+			if err != nil { // the token must still be shown
+				addr = "MANAGER:2377"
+			}
+			_, err = fmt.Fprintf(s.Out, createdMessage, created.Name, created.Role, created.Token, addr)
+			return err
+		},
+	}
+}
+
+// Create creates a token or certificate, and explains the response of an older cluster.
+func Create(ctx context.Context, api *client.Client, request access.CreateRequest) (access.CreateResponse, error) {
+	created, err := api.CreateToken(ctx, request)
+	if errdefs.IsNotFound(err) {
+		err = errors.New(`this cluster does not support roles: upgrade all managers, then run "shoal cluster finalize"`)
+	}
+	return created, err
+}
+
+// ManagerAddress returns the cluster address of the manager that a client is connected to.
+func ManagerAddress(ctx context.Context, api *client.Client) (string, error) {
+	info, err := api.Info(ctx)
+	if err != nil {
+		return "", err
+	}
+	for _, m := range info.Swarm.RemoteManagers {
+		if m.NodeID == info.Swarm.NodeID {
+			return m.Addr, nil
+		}
+	}
+	return net.JoinHostPort(info.Swarm.NodeAddr, "2377"), nil
+}
+
+func list(s *command.Shell) *command.Command {
+	var l command.ListFlags
+	f := &command.Flags{}
+	l.Add(f, "names", "name", "role")
+	return &command.Command{
+		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List tokens, and certificates that have a role", Flags: f,
+		Run: func(ctx context.Context, _ []string) error {
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			all, err := api.ListTokens(ctx)
+			if err != nil {
+				return err
+			}
+			filter := l.Filter.Value()
+			all = slices.DeleteFunc(all, func(c access.Credential) bool {
+				return !filter.FuzzyMatch("name", c.Name) || !filter.ExactMatch("role", string(c.Role))
+			})
+			return format.Write(s.Out, format.Tokens(), l.Format, l.Quiet, format.TokenRows(all, time.Now()))
+		},
+	}
+}
+
+// WhoamiCommand returns `shoal whoami`.
+func WhoamiCommand(s *command.Shell) *command.Command {
+	return &command.Command{
+		Name: "whoami", Short: "Show your name, role and scope",
+		Run: func(ctx context.Context, _ []string) error {
+			api, err := s.Connect()
+			if err != nil {
+				return err
+			}
+			identity, err := api.Whoami(ctx)
+			if err != nil {
+				return err
+			}
+			return format.WriteIdentity(s.Out, identity, time.Now())
+		},
+	}
+}

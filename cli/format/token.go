@@ -1,0 +1,67 @@
+package format
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"shoal/api/access"
+)
+
+// TokenRow is a row of `token ls`.
+type TokenRow struct {
+	ID, Name, Type, Role, Stacks, Grants, Expires, CreatedAt, CreatedBy string
+}
+
+// Tokens is the table of `token ls`.
+func Tokens() Table {
+	return Table{
+		Default: "{{.Name}}\t{{.Type}}\t{{.Role}}\t{{.Stacks}}\t{{.Grants}}\t{{.Expires}}",
+		Quiet:   "{{.Name}}",
+		Headers: map[string]string{
+			"ID": "ID", "Name": "NAME", "Type": "TYPE", "Role": "ROLE", "Stacks": "STACKS", "Grants": "GRANTS",
+			"Expires": "EXPIRES", "CreatedAt": "CREATED", "CreatedBy": "CREATED BY",
+		},
+	}
+}
+
+// TokenRows returns a row for each credential.
+func TokenRows(credentials []access.Credential, now time.Time) []TokenRow {
+	rows := make([]TokenRow, len(credentials))
+	for i, c := range credentials {
+		rows[i] = identityRow(c.Identity, now)
+		rows[i].ID, rows[i].Type, rows[i].CreatedAt, rows[i].CreatedBy = c.ID, c.Type, timestamp(c.CreatedAt), c.CreatedBy
+	}
+	return rows
+}
+
+func identityRow(i access.Identity, now time.Time) TokenRow {
+	grants := make([]string, len(i.Grants))
+	for n, g := range i.Grants {
+		grants[n] = string(g)
+	}
+	row := TokenRow{
+		Name: i.Name, Role: string(i.Role), Stacks: cmp.Or(strings.Join(i.Stacks, ","), "(all)"),
+		Grants: strings.Join(grants, ","), Expires: cmp.Or(timestamp(i.ExpiresAt), "never"),
+	}
+	if i.Expired(now) {
+		row.Expires = "expired " + Ago(i.ExpiresAt, now)
+	}
+	return row
+}
+
+// WriteIdentity prints the output of `whoami`.
+func WriteIdentity(w io.Writer, i access.Identity, now time.Time) error {
+	row := identityRow(i, now)
+	text := fmt.Sprintf("Name:     %s\nRole:     %s\nStacks:   %s\n", row.Name, row.Role, row.Stacks)
+	if row.Grants != "" {
+		text += "Grants:   " + row.Grants + "\n"
+	}
+	if !i.ExpiresAt.IsZero() {
+		text += "Expires:  " + row.Expires + "\n"
+	}
+	_, err := io.WriteString(w, text)
+	return err
+}

@@ -1,0 +1,117 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"regexp"
+	"time"
+
+	"shoal/api/access"
+	"shoal/internal/apierr"
+	"shoal/internal/id"
+	"shoal/internal/pki"
+	"shoal/manager/authz"
+	"shoal/manager/control"
+	"shoal/raftstore/state"
+)
+
+func (a *API) addTokenRoutes(add func(method, pattern string, h handler)) {
+	add("GET", "/shoal/v1/whoami", reader(a, func(_ *state.View, r *http.Request) (access.Identity, error) {
+		return authz.CallerOf(r.Context()).Identity(a.config.Store.View()), nil
+	}))
+	add("GET", "/shoal/v1/tokens", reader(a, listTokens))
+	add("POST", "/shoal/v1/tokens", a.createToken)
+	add("DELETE", "/shoal/v1/tokens/{name}", func(w http.ResponseWriter, r *http.Request) error {
+		return a.commit(w, r, nil, func(v *state.View) ([]state.Change, outcome, error) {
+			changes, err := control.PlanCredentialRemoval(v, r.PathValue("name"))
+			return changes, outcome{status: http.StatusOK}, err
+		})
+	})
+}
+
+func listTokens(v *state.View, _ *http.Request) ([]access.Credential, error) {
+	list := []access.Credential{}
+	for c := range v.Credentials() {
+		list = append(list, presentCredential(c))
+	}
+	return list, nil
+}
+
+func presentCredential(c *state.Credential) access.Credential {
+	return access.Credential{ID: c.ID, Type: c.Type(), Identity: c.Identity, CreatedAt: c.CreatedAt, CreatedBy: c.CreatedBy}
+}
+
+// createToken does not use commit, which would store the response and with it the token.
+func (a *API) createToken(w http.ResponseWriter, r *http.Request) error {
+	var in access.CreateRequest
+	if _, err := readJSON(w, r, &in); err != nil {
+		return err
+	}
+	if err := checkTokenRequest(in); err != nil {
+		return err
+	}
+	now := time.Now().UTC()
+	c := &state.Credential{ID: id.New(), Identity: access.Identity{Name: in.Name, Rights: in.Rights}, CreatedBy: authz.CallerOf(r.Context()).String()}
+	c.CreatedAt = now
+	if in.TTL > 0 {
+		c.Identity.ExpiresAt = now.Add(in.TTL)
+	}
+	plan := func(v *state.View) ([]state.Change, error) { return control.PlanCredential(v, c, now) }
+	if err := a.preview(r.Context(), plan); err != nil { // before a CA signs anything
+		return err
+	}
+	out, err := a.issue(r.Context(), c, in.CSR)
+	if err != nil {
+		return err
+	}
+	if err := a.config.Store.Update(r.Context(), plan); err != nil {
+		return err
+	}
+	out.Credential = presentCredential(c)
+	body, err := encode(out)
+	if err == nil {
+		writeBody(w, http.StatusCreated, body)
+	}
+	return err
+}
+
+func checkTokenRequest(in access.CreateRequest) error {
+	switch {
+	case !regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.@-]{0,63}$`).MatchString(in.Name):
+		return apierr.Invalid("invalid name %.80q: use 1 to 64 letters, digits, '_', '.', '@' or '-', starting with a letter or digit", in.Name)
+	case in.TTL < 0:
+		return apierr.Invalid("invalid TTL %s: use a positive duration, or omit it", in.TTL)
+	}
+	if err := in.Validate(); err != nil {
+		return apierr.Invalid("%v", err)
+	}
+	return nil
+}
+
+// issue creates the token or certificate of c, and completes c with its hash or expiry.
+func (a *API) issue(ctx context.Context, c *state.Credential, csr []byte) (out access.CreateResponse, err error) {
+	out.RootCert = a.config.Store.View().Cluster().RootCert
+	if len(csr) == 0 {
+		root, err := pki.ParseCert(out.RootCert)
+		if err != nil {
+			return out, err
+		}
+		token := pki.NewUserToken(root)
+		c.Hash, out.Token = token.Hash(), token.Text()
+		return out, nil
+	}
+	if a.config.SignUser == nil {
+		return out, apierr.NotImplemented("this manager has no certificate authority")
+	}
+	var notAfter time.Time
+	if out.Certificate, notAfter, err = a.config.SignUser(ctx, c.ID, csr); err != nil {
+		return out, err
+	}
+	if c.Identity.ExpiresAt.After(notAfter) {
+		return out, apierr.Invalid("invalid TTL: certificates of this cluster expire by %s; use a shorter one, or a token", notAfter.Format(time.RFC3339))
+	}
+	if c.Identity.ExpiresAt.IsZero() {
+		c.Identity.ExpiresAt = notAfter
+	}
+	return out, nil
+}

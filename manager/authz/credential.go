@@ -1,0 +1,58 @@
+package authz
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/api/access"
+	"shoal/api/route"
+	"shoal/raftstore/state"
+)
+
+// ErrRevoked is the error for a token or certificate that the cluster does not know.
+var ErrRevoked = errdefs.ErrUnauthenticated.WithMessage("the token or certificate is unknown or has been revoked: ask an admin for a new one")
+
+// Holder returns the caller who presents a stored credential.
+func Holder(c *state.Credential) Caller {
+	rights := c.Identity.Rights
+	caller := Caller{
+		Role: route.Deployer, Name: c.Identity.Name, Credential: c.ID, Rights: &rights,
+		Description: fmt.Sprintf("%s %s (%s)", c.Type(), c.Identity.Name, rights.Role),
+	}
+	switch {
+	case rights.Unrestricted():
+		caller.Role, caller.Rights = route.Client, nil
+	case rights.Role != access.Deployer && rights.Role != access.Admin:
+		caller.Role = route.Viewer
+	case rights.Has(access.Engine):
+		caller.Role = route.EngineUser
+	}
+	return caller
+}
+
+// CheckCredential fails if the caller's stored credential is revoked or expired in v.
+func (c Caller) CheckCredential(v *state.View, now time.Time) error {
+	if c.Credential == "" {
+		return nil
+	}
+	switch stored := v.Credential(c.Credential); {
+	case stored == nil:
+		return ErrRevoked
+	case stored.Identity.Expired(now):
+		return errdefs.ErrUnauthenticated.WithMessage(fmt.Sprintf("%s expired at %s: ask an admin for a new one", c, stored.Identity.ExpiresAt.Format(time.RFC3339)))
+	}
+	return nil
+}
+
+// Identity describes the caller to itself. v is only needed for a stored credential.
+func (c Caller) Identity(v *state.View) access.Identity {
+	if c.Credential == "" {
+		return access.Identity{Name: c.String(), Rights: access.Rights{Role: access.Admin}}
+	}
+	if stored := v.Credential(c.Credential); stored != nil {
+		return stored.Identity
+	}
+	return access.Identity{Name: c.Name} // revoked during the request
+}

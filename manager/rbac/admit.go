@@ -1,0 +1,251 @@
+package rbac
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/access"
+	"shoal/api/appspec"
+	"shoal/api/runspec"
+	"shoal/api/stackspec"
+	"shoal/api/volumespec"
+	"shoal/internal/apierr"
+	"shoal/raftstore/state"
+)
+
+// Admit refuses changes to v that the holder of rights may not make, and lists all
+// reasons. nil rights are unrestricted.
+func Admit(v *state.View, rights *access.Rights, changes []state.Change) error {
+	if rights == nil || len(changes) == 0 {
+		return nil
+	}
+	draft := state.NewDraft(v)
+	if err := draft.Add(changes); err != nil {
+		return err
+	}
+	a := &admission{rights: *rights, before: v, after: draft.View()}
+	for _, c := range changes {
+		if c.Kind() != state.KindRequest {
+			a.change(c)
+		}
+	}
+	return a.err()
+}
+
+// CheckExec refuses access to the processes and files of a task that the holder of
+// rights could not have deployed.
+func CheckExec(v *state.View, rights access.Rights, t *state.Task) error {
+	r := v.Revision(t.ServiceID, t.Revision)
+	if r == nil {
+		return apierr.Denied("the spec of task %s is no longer stored, so only an admin may access it", t.ID)
+	}
+	a := &admission{rights: rights, before: v, after: v, subject: "service " + r.Spec.Name}
+	a.containers(&r.Spec, r.Run)
+	return a.err()
+}
+
+// CheckStack refuses a stack or release that is out of scope.
+func CheckStack(rights access.Rights, name string) error {
+	if !rights.Covers(name) {
+		return apierr.Denied("stack %s is out of scope: this credential is limited to %s", name, strings.Join(rights.Stacks, ", "))
+	}
+	return nil
+}
+
+// admission collects the reasons to refuse one request.
+type admission struct {
+	rights        access.Rights
+	before, after *state.View
+	subject       string // the object being checked
+	reasons       []string
+	defined       *stackspec.Spec // objects that a release creates later
+}
+
+func (a *admission) refuse(format string, args ...any) {
+	if reason := a.subject + ": " + fmt.Sprintf(format, args...); !slices.Contains(a.reasons, reason) {
+		a.reasons = append(a.reasons, reason)
+	}
+}
+
+// require refuses something that is in use unless the caller has the grant for it.
+func (a *admission) require(g access.Grant, inUse bool, what string) {
+	if inUse && !a.rights.Has(g) {
+		a.refuse("%s requires the grant %s", what, g)
+	}
+}
+
+func (a *admission) err() error {
+	if len(a.reasons) == 0 {
+		return nil
+	}
+	return apierr.Denied("permission denied: %s; change the request, or ask an admin for a credential that allows it", strings.Join(a.reasons, "; "))
+}
+
+func (a *admission) change(c state.Change) {
+	a.subject = string(c.Kind()) + " " + c.Name(a.before)
+	old, next := a.before.Object(c.Kind(), c.Key()), c.Object()
+	if old != nil && !a.owns(a.before, old) || next != nil && !a.owns(a.after, next) {
+		return
+	}
+	switch o := next.(type) {
+	case *state.Service:
+		a.service(o)
+	case *state.Network:
+		a.network(o.Spec.Name, o.NodeLocal)
+	case *state.Secret:
+		a.name(o.Spec.Name)
+		a.require(access.Privileged, o.Spec.Driver != nil, "a secret driver")
+	case *state.Config:
+		a.name(o.Spec.Name)
+	case *state.VolumeClaim:
+		a.claim(&o.Spec)
+	case *state.VolumeOperation:
+		a.volumeOperation(o)
+	case *state.Release:
+		a.release(o)
+	}
+}
+
+func (a *admission) owns(v *state.View, o state.Object) bool {
+	stack, ok := StackOf(v, o)
+	if _, _, dependent := serviceOf(o); dependent && len(a.reasons) > 0 {
+		return false // the reason that names its service is enough
+	}
+	switch {
+	case !ok:
+		a.refuse("only an admin of the whole cluster may change it")
+	case a.rights.CanDeploy(stack):
+		return true
+	case stack == "":
+		a.refuse("it belongs to no stack, but this credential is limited to %s (label %s)", strings.Join(a.rights.Stacks, ", "), stackspec.Label)
+	default:
+		a.refuse("it is out of scope, because this credential is limited to %s", strings.Join(a.rights.Stacks, ", "))
+	}
+	return false
+}
+
+// name keeps callers from taking names that another stack would give its objects.
+func (a *admission) name(name string) {
+	if stack := stackOfName(a.after, name); a.after.HasStack(stack) && !a.rights.Covers(stack) {
+		a.refuse("names that start with %s_ are reserved for another stack", stack)
+	}
+}
+
+// service lets a deployer scale and restart a service that they could not have deployed.
+func (a *admission) service(s *state.Service) {
+	old := a.before.Service(s.ID)
+	if old == nil {
+		a.name(s.Spec.Name)
+	}
+	if old == nil || !sameWorkload(old.Spec, s.Spec, a.before.RunOf(old), a.after.RunOf(s)) {
+		a.containers(&s.Spec, a.after.RunOf(s))
+	}
+	if old == nil || !state.SameJSON(old.AutoscalePolicy(), s.AutoscalePolicy()) {
+		a.autoscaler(s.AutoscalePolicy())
+	}
+}
+
+// sameWorkload includes the labels, because templates can refer to them.
+func sameWorkload(a, b swarm.ServiceSpec, runA, runB *runspec.Spec) bool {
+	a.Mode, a.TaskTemplate.ForceUpdate = b.Mode, b.TaskTemplate.ForceUpdate
+	return state.SameJSON(&a, &b) && state.SameJSON(runA, runB)
+}
+
+func (a *admission) network(name string, nodeLocal bool) {
+	a.name(name)
+	a.require(access.HostNamespaces, nodeLocal, "a driver other than overlay")
+}
+
+func (a *admission) claim(c *volumespec.Claim) {
+	old := a.before.VolumeClaim(c.Name)
+	if old == nil {
+		// The claim adopts plain volumes of its name, and receives their mounts.
+		if stack := stackOfName(a.after, c.Name); !a.rights.Covers(stack) {
+			a.refuse("the name must start with the name of a stack in scope and an underscore")
+		}
+		a.hostVolume(c.Name)
+		old = &state.VolumeClaim{}
+	}
+	if c.Group != old.Spec.Group && c.Group != "" {
+		a.use(access.Volume, "group:"+c.Group, "")
+	}
+	if c.Quiesce != nil && !state.SameJSON(c.Quiesce, old.Spec.Quiesce) { // its commands run in these services
+		for s := range a.after.ServicesMounting(c.Name) {
+			a.subject = fmt.Sprintf("snapshot commands of volume %s run in service %s", c.Name, s.Spec.Name)
+			if a.owns(a.after, s) {
+				a.containers(&s.Spec, a.after.RunOf(s))
+			}
+		}
+	}
+}
+
+func (a *admission) volumeOperation(op *state.VolumeOperation) {
+	if op.Repository != nil && a.before.VolumeOperation(op.ID) == nil {
+		a.refuse("only an admin of the whole cluster may use backup repositories")
+	}
+	for _, part := range op.Parts {
+		if p := cmp.Or(a.after.PersistentVolume(part.VolumeID), a.before.PersistentVolume(part.VolumeID)); p != nil {
+			a.subject = "volume " + p.Name
+			a.owns(a.after, p)
+		}
+	}
+}
+
+// release checks everything that a new operation may deploy, because the release
+// controller does that later with its own rights.
+func (a *admission) release(r *state.Release) {
+	if old := a.before.Release(r.Name); old != nil && old.Operation.ID == r.Operation.ID {
+		return
+	}
+	var revisions []uint64
+	for _, step := range r.Operation.Steps {
+		if step.Type == appspec.StepDeploy || step.Type == appspec.StepHook {
+			revisions = append(revisions, step.Revision)
+		}
+	}
+	if deployed, ok := r.Deployed(); ok && r.Atomic {
+		revisions = append(revisions, deployed.Number)
+	}
+	for _, number := range slices.Compact(revisions) {
+		if stored := a.after.ReleaseContent(r.Name, number); stored != nil {
+			a.content(&stored.Content)
+		}
+	}
+}
+
+func (a *admission) content(c *appspec.Content) {
+	a.defined = &c.Spec
+	defer func() { a.defined = nil }()
+	services := slices.Clone(c.Spec.Services)
+	for _, h := range c.Hooks {
+		services = append(services, h.Service)
+	}
+	for _, s := range services {
+		a.subject = "service " + s.Name
+		a.name(s.Name)
+		a.containers(&s.ServiceSpec, s.Run)
+		stored := state.Service{Service: swarm.Service{Spec: s.ServiceSpec}, Autoscale: s.Autoscale}
+		a.autoscaler(stored.AutoscalePolicy())
+	}
+	for _, n := range c.Spec.Networks {
+		a.subject = "network " + n.Name
+		a.network(n.Name, n.Driver != "" && n.Driver != "overlay" || n.ConfigFrom != nil && n.ConfigFrom.Network != "")
+	}
+	for _, s := range c.Spec.Secrets {
+		a.subject = "secret " + s.Name
+		a.name(s.Name)
+		a.require(access.Privileged, s.Driver != nil, "a secret driver")
+	}
+	for _, config := range c.Spec.Configs {
+		a.subject = "config " + config.Name
+		a.name(config.Name)
+	}
+	for i := range c.Spec.Claims {
+		a.subject = "volume " + c.Spec.Claims[i].Name
+		a.claim(&c.Spec.Claims[i])
+	}
+}

@@ -1,0 +1,189 @@
+package node
+
+import (
+	"encoding/json"
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/access"
+	"shoal/api/client"
+	"shoal/api/route"
+	"shoal/internal/pki"
+	"shoal/manager/authz"
+	"shoal/node/listener"
+)
+
+func (s *site) connect(c client.Config) *client.Client {
+	s.t.Helper()
+	api, err := client.New(c)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.t.Cleanup(func() { api.Close() })
+	return api
+}
+
+func (s *site) admin() *client.Client {
+	return s.connect(client.Config{Host: "unix://" + s.leader.cfg.Socket})
+}
+
+func (s *site) issue(r access.CreateRequest) access.CreateResponse {
+	s.t.Helper()
+	created, err := s.admin().CreateToken(s.t.Context(), r)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return created
+}
+
+// user returns a client with a new token that connects to the follower.
+func (s *site) user(name string, rights access.Rights) *client.Client {
+	return s.connect(client.Config{Host: "tcp://" + s.follower.cfg.ListenAddr, Token: s.issue(access.CreateRequest{Name: name, Rights: rights}).Token})
+}
+
+func (s *site) userCertificate(name string, rights access.Rights) *pki.Credential {
+	s.t.Helper()
+	key, csr, err := pki.NewKeyAndCSR()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	created := s.issue(access.CreateRequest{Name: name, Rights: rights, CSR: csr})
+	c, err := pki.NewCredential("", nil, key, created.Certificate, created.RootCert)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return c
+}
+
+type bearer struct {
+	http.RoundTripper
+	token string
+}
+
+func (b bearer) RoundTrip(r *http.Request) (*http.Response, error) {
+	r.Header.Set("Authorization", "Bearer "+b.token)
+	return b.RoundTripper.RoundTrip(r)
+}
+
+func TestEveryRouteWithEveryUserRole(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	var all sync.WaitGroup
+	defer all.Wait()
+	anyStack := []string{"*"} // matches the names in the test's paths
+	for name, user := range map[string]struct {
+		rights access.Rights
+		role   route.Role
+	}{
+		"viewer":          {access.Rights{Role: access.Viewer}, route.Viewer},
+		"scoped-viewer":   {access.Rights{Role: access.Viewer, Stacks: anyStack}, route.Viewer},
+		"deployer":        {access.Rights{Role: access.Deployer}, route.Deployer},
+		"scoped-deployer": {access.Rights{Role: access.Deployer, Stacks: anyStack}, route.Deployer},
+		"builder":         {access.Rights{Role: access.Deployer, Grants: []access.Grant{access.Engine}}, route.EngineUser},
+		"scoped-admin":    {access.Rights{Role: access.Admin, Stacks: anyStack}, route.Deployer},
+		"admin":           {access.Rights{Role: access.Admin}, route.Client},
+	} {
+		for via, n := range map[string]*Node{"leader": s.leader, "follower": s.follower} {
+			name, addr := name+"-"+via, n.cfg.ListenAddr
+			token, cert := s.issue(access.CreateRequest{Name: name, Rights: user.rights}).Token, s.userCertificate(name+"-cert", user.rights)
+			all.Go(func() {
+				s.check(name+", token", bearer{s.client("tcp", addr, listener.ProtocolHTTP, nil), token}, route.API, user.role)
+			})
+			all.Go(func() {
+				s.check(name+", certificate", s.client("tcp", addr, listener.ProtocolHTTP, cert), route.API, user.role)
+			})
+			s.check(name+", token, RPC", bearer{s.client("tcp", addr, listener.ProtocolRPC, nil), token}, route.RPC, "")
+			s.check(name+", certificate, RPC", s.client("tcp", addr, listener.ProtocolRPC, cert), route.RPC, "")
+		}
+	}
+}
+
+func TestTokenLifecycle(t *testing.T) {
+	t.Parallel()
+	s, ctx := newSite(t), t.Context()
+	admin, viewer := s.admin(), access.Rights{Role: access.Viewer}
+	created := s.issue(access.CreateRequest{Name: "ci", Rights: viewer})
+	for c := range s.leader.member.manager().View().Credentials() {
+		if stored, _ := json.Marshal(c); strings.Contains(string(stored), created.Token[len(created.Token)-25:]) {
+			t.Errorf("the secret is stored: %s", stored)
+		}
+	}
+	if _, err := admin.CreateToken(ctx, access.CreateRequest{Name: "ci", Rights: viewer}); !errdefs.IsConflict(err) {
+		t.Errorf("second token of one name: %v", err)
+	}
+	hosts := []string{"tcp://" + s.leader.cfg.ListenAddr, "tcp://" + s.follower.cfg.ListenAddr, "unix://" + s.follower.cfg.Socket}
+	for _, host := range hosts {
+		api := s.connect(client.Config{Host: host, Token: created.Token})
+		if _, err := api.ListServices(ctx, swarm.ServiceListOptions{}); err != nil {
+			t.Errorf("%s: %v", host, err)
+		}
+		if _, err := api.ListTokens(ctx); !errdefs.IsPermissionDenied(err) {
+			t.Errorf("%s: a viewer lists tokens: %v", host, err)
+		}
+	}
+	if err := admin.RemoveToken(ctx, "ci"); err != nil {
+		t.Fatal(err)
+	}
+	expired := s.issue(access.CreateRequest{Name: "ci", Rights: viewer, TTL: time.Nanosecond})
+	for _, host := range hosts {
+		for _, token := range []string{created.Token, expired.Token} {
+			api := s.connect(client.Config{Host: host, Token: token})
+			_, listErr := api.ListServices(ctx, swarm.ServiceListOptions{})
+			if localErr := api.Livez(ctx); !errdefs.IsUnauthorized(listErr) || !errdefs.IsUnauthorized(localErr) {
+				t.Errorf("%s accepts a revoked or expired token: %v, %v", host, listErr, localErr)
+			}
+		}
+	}
+	s.issue(access.CreateRequest{Name: "ci", Rights: viewer}) // replaces the expired one
+	root := s.user("root", access.Rights{Role: access.Admin})
+	if err := root.RemoveToken(ctx, "root"); err != nil {
+		t.Errorf("revoking one's own token: %v", err)
+	}
+	audit, err := admin.Audit(ctx, 1)
+	if err != nil || audit[0].Who != "token root (admin)" {
+		t.Errorf("audit log: %+v, %v", audit, err)
+	}
+}
+
+func TestRevocationEndsStreams(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	token := s.issue(access.CreateRequest{Name: "ci", Rights: access.Rights{Role: access.Viewer}}).Token
+	stream := s.follower.authenticator().Wrap(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Authorization") != "" {
+			t.Error("the token reached the handler")
+		}
+		if err := s.admin().RemoveToken(t.Context(), "ci"); err != nil {
+			t.Error(err)
+			return
+		}
+		<-r.Context().Done()
+	}))
+	defer func() {
+		if err, _ := recover().(error); !errors.Is(err, http.ErrAbortHandler) {
+			t.Errorf("the stream ended with %v", err)
+		}
+	}()
+	r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/events", nil)
+	r.Header.Set("Authorization", "Bearer "+token)
+	stream.ServeHTTP(httptest.NewRecorder(), r)
+}
+
+func TestBearerTokensOnTheSocket(t *testing.T) {
+	n := testNode(t)
+	for header, want := range map[string]int{"Bearer of-a-proxy": http.StatusOK, "bearer " + pki.UserTokenPrefix + "truncated": http.StatusUnauthorized} {
+		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(authz.WithCaller(t.Context(), authz.Caller{Role: route.Local}), http.MethodGet, "/shoal/v1/whoami", nil)
+		r.Header.Set("Authorization", header)
+		if n.api.ServeHTTP(w, r); w.Code != want {
+			t.Errorf("%s: status %d, want %d", header, w.Code, want)
+		}
+	}
+}
