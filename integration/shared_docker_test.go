@@ -18,6 +18,7 @@ func TestSharedCluster(t *testing.T) {
 		{"Stacks", stacks},
 		{"Releases", releases},
 		{"Manifests", manifests},
+		{"Teams", teams},
 		{"PrivateRegistry", privateRegistry}, // last: it leaves its registry and services running
 	} {
 		t.Run(scenario.name, func(t *testing.T) { scenario.run(t, s) })
