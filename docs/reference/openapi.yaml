@@ -354,6 +354,17 @@ components:
         Token:
           type: string
       type: object
+    api.ManagerStatus:
+      properties:
+        Addr:
+          type: string
+        Leader:
+          type: boolean
+        Reachability:
+          type: string
+        Standby:
+          type: boolean
+      type: object
     api.NodeFinding:
       properties:
         check:
@@ -1533,6 +1544,113 @@ components:
         IPRange:
           type: string
         Subnet:
+          type: string
+      type: object
+    overview.Node:
+      properties:
+        Addr:
+          type: string
+        Availability:
+          type: string
+        Capacity:
+          $ref: '#/components/schemas/usage.Amount'
+        ID:
+          type: string
+        ManagerStatus:
+          $ref: '#/components/schemas/api.ManagerStatus'
+        Name:
+          type: string
+        Reserved:
+          $ref: '#/components/schemas/usage.Amount'
+        Role:
+          type: string
+        Running:
+          format: int64
+          type: integer
+        State:
+          type: string
+        Tasks:
+          format: int64
+          type: integer
+      type: object
+    overview.Overview:
+      properties:
+        Nodes:
+          items:
+            $ref: '#/components/schemas/overview.Node'
+          nullable: true
+          type: array
+        Services:
+          items:
+            $ref: '#/components/schemas/overview.Service'
+          nullable: true
+          type: array
+        Tasks:
+          items:
+            $ref: '#/components/schemas/overview.Task'
+          nullable: true
+          type: array
+        TotalTasks:
+          format: int64
+          type: integer
+      type: object
+    overview.Service:
+      properties:
+        Available:
+          format: int64
+          type: integer
+        Converged:
+          type: boolean
+        Desired:
+          format: int64
+          type: integer
+        Failed:
+          type: boolean
+        ID:
+          type: string
+        Image:
+          type: string
+        Message:
+          type: string
+        Mode:
+          type: string
+        Name:
+          type: string
+        Running:
+          format: int64
+          type: integer
+        Stack:
+          type: string
+        UpdateState:
+          type: string
+        UpdatedAt:
+          format: date-time
+          type: string
+      type: object
+    overview.Task:
+      properties:
+        DesiredState:
+          type: string
+        Err:
+          type: string
+        ID:
+          type: string
+        Node:
+          type: string
+        NodeID:
+          type: string
+        Revision:
+          format: int64
+          type: integer
+        Service:
+          type: string
+        Slot:
+          format: int64
+          type: integer
+        State:
+          type: string
+        UpdatedAt:
+          format: date-time
           type: string
       type: object
     runspec.Address:
@@ -4479,6 +4597,52 @@ paths:
         - client
         - manager
       x-verb: update
+  /shoal/v1/overview:
+    get:
+      operationId: Overview
+      parameters:
+        - description: Only this service and its tasks.
+          in: query
+          name: service
+          schema:
+            type: string
+        - description: Only the services of this stack and their tasks.
+          in: query
+          name: stack
+          schema:
+            type: string
+        - description: Only this node and its tasks.
+          in: query
+          name: node
+          schema:
+            type: string
+        - description: Number of tasks to skip.
+          in: query
+          name: offset
+          schema:
+            type: integer
+        - description: Number of tasks to list, at most 1000. Defaults to none.
+          in: query
+          name: limit
+          schema:
+            type: integer
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/overview.Overview'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Summarize nodes and services, with one page of tasks
+      tags:
+        - tasks
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: list
   /shoal/v1/preflight:
     get:
       operationId: Preflight

@@ -202,6 +202,7 @@ func (a *API) Routes() []Route {
 
 	add("GET", "/tasks", a.listTasks)
 	add("GET", "/tasks/{id}", a.inspectTask)
+	add("GET", "/shoal/v1/overview", reader(a, a.overview))
 
 	add("GET", "/networks", a.listNetworks)
 	add("POST", "/networks/create", a.createNetwork)
