@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"shoal/api/autoscale"
-	"shoal/api/stackspec"
 )
 
 // AutoscalerRow is a line of `autoscale ls`.
@@ -110,21 +109,4 @@ func PrettyAutoscale(w io.Writer, p *autoscale.Policy) {
 	for _, pair := range p.Pairs() {
 		fmt.Fprintf(w, " %s:\t%s\n", pair.Key, pair.Value)
 	}
-}
-
-// policyText is a service whose policies are compared in the form that users write.
-type policyText struct {
-	stackspec.Service
-	Autoscale, Job string `json:",omitempty"`
-}
-
-func withPolicyText(s stackspec.Service) policyText {
-	out := policyText{Service: s}
-	if !s.Autoscale.IsZero() {
-		out.Autoscale = s.Autoscale.String()
-	}
-	if !s.Job.IsZero() {
-		out.Job = s.Job.String()
-	}
-	return out
 }

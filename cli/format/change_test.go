@@ -7,11 +7,12 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/appspec"
+	"shoal/api/specdiff"
 	"shoal/api/stackspec"
 )
 
 func TestMaskerText(t *testing.T) {
-	mask := NewMasker(appspec.Content{
+	mask := specdiff.NewMasker(appspec.Content{
 		Sensitive: []string{"a<b>&c d", "x9", ""},
 		Spec:      stackspec.Spec{Secrets: []swarm.SecretSpec{{Data: []byte("from-a-secret\n")}}},
 	})
@@ -49,7 +50,7 @@ func contentWithPassword(version, password string) appspec.Content {
 	}
 }
 
-func expectChanges(t *testing.T, changes []Change, want string) {
+func expectChanges(t *testing.T, changes []specdiff.Change, want string) {
 	t.Helper()
 	var got strings.Builder
 	WriteChanges(&got, "Changes", changes)
@@ -61,7 +62,7 @@ func expectChanges(t *testing.T, changes []Change, want string) {
 // The old password would survive the veil, which stops at its @, and the new one is too short for appspec.Mask.
 func TestCompareHidesOldAndNewValues(t *testing.T) {
 	from, to := contentWithPassword("1", "old@pa/ssword"), contentWithPassword("2", "zq")
-	changes := NewMasker(from, to).Compare(from, to)
+	changes := specdiff.NewMasker(from, to).Compare(from, to)
 	expectChanges(t, changes, `
   changed   service shop_web
             ~ TaskTemplate.ContainerSpec.Env: DB=db://u:(hidden)@db/shop -> DB=db://u:(hidden)@db/shop
@@ -83,15 +84,15 @@ func TestCompareHidesOldAndNewValues(t *testing.T) {
 func TestCompareNoticesOrderButNotEmptyFields(t *testing.T) {
 	from, to := contentWithPassword("1", "password"), contentWithPassword("1", "password")
 	to.Hooks[0].Service.Labels = map[string]string{}
-	expectChanges(t, Masker{}.Compare(from, to), " none\n")
+	expectChanges(t, specdiff.Masker{}.Compare(from, to), " none\n")
 	from.Hooks[0].Service.TaskTemplate.ContainerSpec.Args = []string{"cp", "a", "b"}
 	to.Hooks[0].Service.TaskTemplate.ContainerSpec.Args = []string{"cp", "b", "a"}
-	expectChanges(t, Masker{}.Compare(from, to), "\n  changed   hook shop_migrate\n")
+	expectChanges(t, specdiff.Masker{}.Compare(from, to), "\n  changed   hook shop_migrate\n")
 }
 
 func TestDriftIsFromDeployedToLive(t *testing.T) {
 	deployed, live := serviceWithEnv("shop_web", 2, "A=1", "B=1"), serviceWithEnv("shop_web", 5, "B=2", "C=3")
-	expectChanges(t, Masker{}.Drift(stackspec.Plan{Actions: []stackspec.Action{
+	expectChanges(t, specdiff.Masker{}.Drift(stackspec.Plan{Actions: []stackspec.Action{
 		{Kind: "service", Name: "shop_cache", Action: stackspec.Keep},
 		{Kind: "service", Name: "shop_db", Action: stackspec.Create, New: &deployed},
 		{Kind: "service", Name: "shop_debug", Action: stackspec.Remove, Old: &live},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/distribution/reference"
 
+	"shoal/api/specdiff"
 	"shoal/api/stackspec"
 )
 
@@ -52,10 +53,10 @@ func writeAction(w io.Writer, a stackspec.Action) {
 	}
 	switch {
 	case a.Old != nil && a.New != nil:
-		lines := diff(withPolicyText(plainService(*a.Old)), withPolicyText(plainService(*a.New)))
+		lines := specdiff.ServiceLines(*a.Old, *a.New)
 		if moved := movedDigest(a.Old, a.New); moved != "" {
 			fmt.Fprintf(w, "%s%s\n", planIndent, moved)
-			lines = slices.DeleteFunc(lines, func(l line) bool { return l.path == "TaskTemplate.ContainerSpec.Image" })
+			lines = slices.DeleteFunc(lines, func(l specdiff.Line) bool { return l.Path == "TaskTemplate.ContainerSpec.Image" })
 		}
 		writeLines(w, planIndent, lines)
 	case a.New != nil && a.New.TaskTemplate.ContainerSpec != nil:
@@ -139,7 +140,7 @@ func veilService(s *stackspec.Service) *stackspec.Service {
 	if s == nil {
 		return nil
 	}
-	out := plainService(*s)
+	out := specdiff.PlainService(*s)
 	if c := out.TaskTemplate.ContainerSpec; c != nil {
 		veiled := *c
 		veiled.Env, veiled.Args, veiled.Command = veilAll(c.Env), veilAll(c.Args), veilAll(c.Command)
@@ -151,7 +152,7 @@ func veilService(s *stackspec.Service) *stackspec.Service {
 func veilAll(values []string) []string {
 	out := slices.Clone(values)
 	for i := range out {
-		out[i] = veil(out[i])
+		out[i] = specdiff.Veil(out[i])
 	}
 	return out
 }

@@ -1,7 +1,6 @@
 package format
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -12,6 +11,8 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/specdiff"
+	"shoal/api/stackspec"
 )
 
 // RevisionRow is a line of `service history`.
@@ -66,8 +67,8 @@ func note(r api.Revision) string {
 func changed(from, to swarm.ServiceSpec) string {
 	const most = 3
 	var names []string
-	for _, l := range diff(from, to) {
-		path, _, _ := strings.Cut(l.path, "[")
+	for _, l := range specdiff.Lines(from, to) {
+		path, _, _ := strings.Cut(l.Path, "[")
 		name := path[strings.LastIndexByte(path, '.')+1:]
 		if !slices.Contains(names, name) {
 			names = append(names, name)
@@ -85,85 +86,39 @@ func WriteDiff(w io.Writer, service string, from, to api.Revision) error {
 	if _, err := fmt.Fprintf(w, "service %s: revision %d to %d\n", service, from.Number, to.Number); err != nil {
 		return err
 	}
-	for _, l := range diff(from.Spec, to.Spec) {
-		if _, err := fmt.Fprintf(w, "%c %s: %s\n", l.sign, l.path, veil(l.value)); err != nil {
+	for _, l := range specdiff.Lines(from.Spec, to.Spec) {
+		if _, err := fmt.Fprintf(w, "%c %s: %s\n", l.Sign, l.Path, specdiff.Veil(l.Value)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// line is one value of a spec, that only one of two has.
-type line struct {
-	path  string
-	sign  byte // '-' or '+'
-	value string
-}
-
-// diff compares two specs value by value: fields by their paths, the words of
-// a list as a set, its objects by their place.
-func diff(from, to any) (lines []line) {
-	count := map[line]int{}
-	for _, side := range []struct {
-		spec any
-		sign int
-	}{{from, -1}, {to, +1}} {
-		raw, err := json.Marshal(side.spec)
-		if err != nil {
-			continue // a spec that came as JSON is JSON
-		}
-		var v any
-		if json.Unmarshal(raw, &v) != nil {
-			continue
-		}
-		flatten("", v, func(path, value string) { count[line{path: path, value: value}] += side.sign })
-	}
-	for l, n := range count {
-		if l.sign = '+'; n < 0 {
-			l.sign = '-'
-		}
-		if n != 0 {
-			lines = append(lines, l)
+// WriteStackDiff prints what differs between two specs of a stack: objects that
+// are new or gone, and the values in which the others differ.
+func WriteStackDiff(w io.Writer, title string, from, to stackspec.Spec) error {
+	var out strings.Builder
+	fmt.Fprintln(&out, title)
+	for _, p := range specdiff.Parts(from, to) {
+		switch {
+		case p.From == nil:
+			fmt.Fprintf(&out, "+ %s\n", p.Name)
+		case p.To == nil:
+			fmt.Fprintf(&out, "- %s\n", p.Name)
+		default:
+			lines := specdiff.Lines(p.From, p.To)
+			if len(lines) > 0 {
+				fmt.Fprintf(&out, "  %s\n", p.Name)
+			}
+			writeLines(&out, "    ", lines)
 		}
 	}
-	slices.SortFunc(lines, func(a, b line) int {
-		if c := strings.Compare(a.path, b.path); c != 0 {
-			return c
-		}
-		if a.sign != b.sign {
-			return int(b.sign) - int(a.sign) // '-' is the larger
-		}
-		return strings.Compare(a.value, b.value)
-	})
-	return lines
+	_, err := io.WriteString(w, out.String())
+	return err
 }
 
-// flatten yields the plain values inside v, with their paths.
-func flatten(path string, v any, yield func(path, value string)) {
-	switch v := v.(type) {
-	case map[string]any:
-		for k, inner := range v {
-			at := k
-			if path != "" {
-				at = path + "." + k
-			}
-			flatten(at, inner, yield)
-		}
-	case []any:
-		for i, inner := range v {
-			at := path
-			switch inner.(type) {
-			case map[string]any, []any:
-				at = fmt.Sprintf("%s[%d]", path, i)
-			}
-			flatten(at, inner, yield)
-		}
-	case nil:
-	case string:
-		yield(path, v)
-	case float64:
-		yield(path, strconv.FormatFloat(v, 'f', -1, 64))
-	default:
-		yield(path, fmt.Sprint(v))
+func writeLines(w io.Writer, indent string, lines []specdiff.Line) {
+	for _, l := range lines {
+		fmt.Fprintf(w, "%s%c %s: %s\n", indent, l.Sign, l.Path, specdiff.Veil(l.Value))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"shoal/api/specdiff"
 	"shoal/api/stackspec"
 )
 
@@ -87,9 +88,9 @@ func StackRevisionRows(revisions []stackspec.Revision, now time.Time) []StackRev
 func changedParts(from, to stackspec.Spec) string {
 	const most = 3
 	var names []string
-	for _, p := range partsOf(from, to) {
-		if p.from == nil || p.to == nil || len(diff(p.from, p.to)) > 0 {
-			_, name, _ := strings.Cut(p.name, " ")
+	for _, p := range specdiff.Parts(from, to) {
+		if p.From == nil || p.To == nil || len(specdiff.Lines(p.From, p.To)) > 0 {
+			_, name, _ := strings.Cut(p.Name, " ")
 			names = append(names, name)
 		}
 	}

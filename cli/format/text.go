@@ -5,8 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distribution/reference"
 	"github.com/docker/go-units"
+
+	"shoal/api/specdiff"
 )
 
 // TruncateID is the first 12 characters.
@@ -41,21 +42,7 @@ func Ago(t, now time.Time) string {
 }
 
 // Image is an image reference without its digest, where it has a tag too.
-func Image(image string) string {
-	ref, err := reference.ParseNormalizedNamed(image)
-	if err != nil {
-		return image
-	}
-	tagged, ok := ref.(reference.NamedTagged)
-	if !ok {
-		return image
-	}
-	short, err := reference.WithTag(reference.TrimNamed(tagged), tagged.Tag())
-	if err != nil {
-		return image
-	}
-	return reference.FamiliarString(short)
-}
+func Image(image string) string { return specdiff.Image(image) }
 
 // NaturalLess orders web2 before web10.
 func NaturalLess(a, b string) bool {

@@ -13,8 +13,8 @@ import (
 
 	"shoal/api/appspec"
 	"shoal/api/client"
+	"shoal/api/specdiff"
 	"shoal/cli/command"
-	"shoal/cli/format"
 )
 
 func releaseCommands(s *command.Shell) []*command.Command {
@@ -133,7 +133,7 @@ func (r *release) lookup(ctx context.Context) (appspec.Lookup, error) {
 }
 
 // masker hides the sensitive values of all stored revisions, and of more.
-func (r *release) masker(ctx context.Context, more ...appspec.Content) (format.Masker, error) {
+func (r *release) masker(ctx context.Context, more ...appspec.Content) (specdiff.Masker, error) {
 	stored, err := r.lookup(ctx)
-	return format.NewMasker(append(more, appspec.Content{Sensitive: stored.Sensitive})...), err
+	return specdiff.NewMasker(append(more, appspec.Content{Sensitive: stored.Sensitive})...), err
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"shoal/api/appspec"
+	"shoal/api/specdiff"
 	"shoal/cli/command"
 	"shoal/cli/command/stack"
 	"shoal/cli/format"
@@ -22,8 +23,8 @@ type releaseDiff struct {
 	From uint64
 	To   uint64 `json:",omitempty"`
 	// Drift are the changes made by hand, from revision From to the running stack.
-	Drift   []format.Change `json:",omitzero"`
-	Changes []format.Change `json:",omitzero"`
+	Drift   []specdiff.Change `json:",omitzero"`
+	Changes []specdiff.Change `json:",omitzero"`
 
 	changesTitle string
 }
@@ -109,7 +110,7 @@ func (r *release) diffRevisions(ctx context.Context, from, to uint64) (releaseDi
 	if err != nil {
 		return diff, err
 	}
-	diff.Changes = format.NewMasker(a, b).Compare(a, b)
+	diff.Changes = specdiff.NewMasker(a, b).Compare(a, b)
 	return diff, nil
 }
 
@@ -148,7 +149,7 @@ func (r *release) diffUpgrade(ctx context.Context, ref string, flags *revisionFl
 }
 
 // drift returns the changes made by hand, and the revision that they are relative to.
-func (r *release) drift(ctx context.Context, mask format.Masker) (changes []format.Change, revision uint64, err error) {
+func (r *release) drift(ctx context.Context, mask specdiff.Masker) (changes []specdiff.Change, revision uint64, err error) {
 	undo, err := r.api.ReleaseDrift(ctx, r.Name)
 	if err == nil && len(undo.Warnings) > 0 { // an empty plan would claim that nothing differs
 		err = errors.New(strings.Join(undo.Warnings, "; "))
@@ -160,7 +161,7 @@ func (r *release) drift(ctx context.Context, mask format.Masker) (changes []form
 }
 
 // warnOfDrift lists the changes made by hand that a new revision overwrites.
-func (r *release) warnOfDrift(ctx context.Context, mask format.Masker) {
+func (r *release) warnOfDrift(ctx context.Context, mask specdiff.Masker) {
 	if !r.installed() || !r.Operation.Done() {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"shoal/api/appspec"
+	"shoal/api/specdiff"
 	"shoal/cli/command"
 	"shoal/cli/format"
 )
@@ -65,7 +66,7 @@ func getValuesCommand(s *command.Shell) *command.Command {
 		if all {
 			text = c.Computed
 		}
-		values, err := format.ParseValues(text)
+		values, err := specdiff.ParseValues(text)
 		if err != nil {
 			return err
 		}

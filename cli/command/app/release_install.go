@@ -6,11 +6,11 @@ import (
 	"io"
 
 	"shoal/api/appspec"
+	"shoal/api/specdiff"
 	"shoal/cli/chart"
 	"shoal/cli/chart/source"
 	"shoal/cli/command"
 	"shoal/cli/command/stack"
-	"shoal/cli/format"
 	"shoal/cli/kube"
 )
 
@@ -153,7 +153,7 @@ func (d *deployFlags) check(r *release) error {
 type nextRevision struct {
 	request  appspec.Deploy
 	previous appspec.Content // empty unless the release is upgraded
-	mask     format.Masker
+	mask     specdiff.Masker
 	locate   func(message string) string // may be nil
 }
 
@@ -225,7 +225,7 @@ func (r *release) renderOptions(ctx context.Context, flags *revisionFlags, upgra
 // maskedWriter masks each write, which must be a whole message.
 type maskedWriter struct {
 	out  io.Writer
-	mask format.Masker
+	mask specdiff.Masker
 }
 
 func (w maskedWriter) Write(p []byte) (int, error) {

@@ -13,6 +13,7 @@ import (
 
 	"shoal/api/appspec"
 	"shoal/api/client"
+	"shoal/api/specdiff"
 	"shoal/cli/command"
 	"shoal/cli/command/stack"
 	"shoal/cli/format"
@@ -29,7 +30,7 @@ type operation struct {
 	appspec.Result
 	release *release
 	flags   *operationFlags
-	mask    format.Masker
+	mask    specdiff.Masker
 
 	lastResponse time.Time
 	frame        format.Frame
@@ -263,8 +264,8 @@ type dryRunReport struct {
 	Name       string
 	Operation  appspec.OperationType
 	Revision   uint64
-	RollbackTo uint64          `json:",omitempty"`
-	Changes    []format.Change `json:",omitempty"`
+	RollbackTo uint64            `json:",omitempty"`
+	Changes    []specdiff.Change `json:",omitempty"`
 	Steps      []string
 	Volumes    []string `json:",omitempty"`
 }
@@ -292,7 +293,7 @@ func (o *operation) printDryRun(from, to appspec.Content) error {
 	})
 }
 
-func (o *operation) changes(from, to appspec.Content) []format.Change {
+func (o *operation) changes(from, to appspec.Content) []specdiff.Change {
 	if o.Plan == nil {
 		return nil
 	}

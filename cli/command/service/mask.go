@@ -8,8 +8,8 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/api/appspec"
+	"shoal/api/specdiff"
 	"shoal/cli/command"
-	"shoal/cli/format"
 )
 
 // PrintMasked prints a diff or plan of a stack. If the stack belongs to a release, that
@@ -33,6 +33,6 @@ func PrintMasked(ctx context.Context, s *command.Shell, stack string, write func
 	if err := write(&text); err != nil {
 		return err
 	}
-	_, err = io.WriteString(s.Out, format.NewMasker(appspec.Content{Sensitive: stored.Sensitive}).Text(text.String()))
+	_, err = io.WriteString(s.Out, specdiff.NewMasker(appspec.Content{Sensitive: stored.Sensitive}).Text(text.String()))
 	return err
 }

@@ -16,6 +16,7 @@ import (
 
 	"shoal/api/appspec"
 	"shoal/api/converge"
+	"shoal/api/specdiff"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/format"
@@ -86,7 +87,7 @@ func (p *stackProgress) step(s stackSight, now time.Time) progress.Outcome {
 func (p *stackProgress) printLogs(w io.Writer, s stackSight) (printed bool) {
 	for _, t := range s.tasks {
 		if c := t.Spec.ContainerSpec; c != nil && !p.logs {
-			for _, value := range format.Passwords(slices.Concat(c.Env, c.Command, c.Args)) {
+			for _, value := range specdiff.Passwords(slices.Concat(c.Env, c.Command, c.Args)) {
 				p.passwords[value] = true
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"shoal/api/appspec"
+	"shoal/api/specdiff"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/format"
@@ -42,7 +43,7 @@ func hookServices(hooks []appspec.Hook) []stackspec.Service {
 }
 
 // Bars returns the progress of a stack's services and tasks, as stack deploy displays it.
-func Bars(ctx context.Context, s *command.Shell, name string, mask format.Masker) ([]format.Bar, error) {
+func Bars(ctx context.Context, s *command.Shell, name string, mask specdiff.Masker) ([]format.Bar, error) {
 	sight, err := lookAtStack(ctx, s, name)
 	if err != nil {
 		return nil, err

@@ -1,9 +1,8 @@
-package format
+package specdiff
 
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -15,27 +14,27 @@ import (
 	"shoal/api/stackspec"
 )
 
-// part is one object of a stack, as two specs of the stack have it.
-type part struct {
-	name     string // with its kind: "service shop_web"
-	from, to any    // nil: there is none
+// Part is one object of a stack, as two specs of the stack have it.
+type Part struct {
+	Name     string // with its kind: "service shop_web"
+	From, To any    // nil: there is none
 }
 
-// partsOf are the objects of either spec.
-func partsOf(from, to stackspec.Spec) []part {
+// Parts returns the objects of either spec.
+func Parts(from, to stackspec.Spec) []Part {
 	before, after := values(from), values(to)
 	services := func(v map[string]string) func(stackspec.Service) (string, any) {
-		return func(s stackspec.Service) (string, any) { return s.Name, withPolicyText(withoutIDs(plainService(s), v)) }
+		return func(s stackspec.Service) (string, any) { return s.Name, withPolicyText(withoutIDs(PlainService(s), v)) }
 	}
 	secrets := func(v map[string]string) func(swarm.SecretSpec) (string, any) {
 		return func(s swarm.SecretSpec) (string, any) {
-			return s.Name, plainValue{s.Labels, s.Templating, TruncateID(v["secret "+s.Name]), nil}
+			return s.Name, plainValue{s.Labels, s.Templating, shortID(v["secret "+s.Name]), nil}
 		}
 	}
 	configs := func(v map[string]string) func(swarm.ConfigSpec) (string, any) {
 		return func(c swarm.ConfigSpec) (string, any) {
 			if c.Data == nil {
-				return c.Name, plainValue{c.Labels, c.Templating, TruncateID(v["config "+c.Name]), nil}
+				return c.Name, plainValue{c.Labels, c.Templating, shortID(v["config "+c.Name]), nil}
 			}
 			return c.Name, plainValue{c.Labels, c.Templating, "", contentLines(c.Data)}
 		}
@@ -117,59 +116,54 @@ func withoutIDs(s stackspec.Service, own map[string]string) stackspec.Service {
 	return s
 }
 
-func pair[T any](kind string, from, to []T, before, after func(T) (name string, value any)) (parts []part) {
+func pair[T any](kind string, from, to []T, before, after func(T) (name string, value any)) (parts []Part) {
 	at := map[string]int{}
 	for _, o := range from {
 		name, value := before(o)
 		at[name] = len(parts)
-		parts = append(parts, part{name: kind + " " + name, from: value})
+		parts = append(parts, Part{Name: kind + " " + name, From: value})
 	}
 	for _, o := range to {
 		name, value := after(o)
 		if i, ok := at[name]; ok {
-			parts[i].to = value
+			parts[i].To = value
 		} else {
-			parts = append(parts, part{name: kind + " " + name, to: value})
+			parts = append(parts, Part{Name: kind + " " + name, To: value})
 		}
 	}
-	slices.SortFunc(parts, func(a, b part) int { return cmp.Compare(a.name, b.name) })
+	slices.SortFunc(parts, func(a, b Part) int { return cmp.Compare(a.Name, b.Name) })
 	return parts
 }
 
-// plainService is a service without what only managers read, and without the
+// PlainService is a service without what only managers read, and without the
 // label that says its image a second time.
-func plainService(s stackspec.Service) stackspec.Service {
+func PlainService(s stackspec.Service) stackspec.Service {
 	s.RegistryAuth = ""
 	s.Labels = maps.Clone(s.Labels)
 	delete(s.Labels, stackspec.ImageLabel)
 	return s
 }
 
-// WriteStackDiff prints what differs between two specs of a stack: objects that
-// are new or gone, and the values in which the others differ.
-func WriteStackDiff(w io.Writer, title string, from, to stackspec.Spec) error {
-	var out strings.Builder
-	fmt.Fprintln(&out, title)
-	for _, p := range partsOf(from, to) {
-		switch {
-		case p.from == nil:
-			fmt.Fprintf(&out, "+ %s\n", p.name)
-		case p.to == nil:
-			fmt.Fprintf(&out, "- %s\n", p.name)
-		default:
-			lines := diff(p.from, p.to)
-			if len(lines) > 0 {
-				fmt.Fprintf(&out, "  %s\n", p.name)
-			}
-			writeLines(&out, "    ", lines)
-		}
-	}
-	_, err := io.WriteString(w, out.String())
-	return err
+// policyText is a service whose policies are compared in the form that users write.
+type policyText struct {
+	stackspec.Service
+	Autoscale, Job string `json:",omitempty"`
 }
 
-func writeLines(w io.Writer, indent string, lines []line) {
-	for _, l := range lines {
-		fmt.Fprintf(w, "%s%c %s: %s\n", indent, l.sign, l.path, veil(l.value))
+func withPolicyText(s stackspec.Service) policyText {
+	out := policyText{Service: s}
+	if !s.Autoscale.IsZero() {
+		out.Autoscale = s.Autoscale.String()
 	}
+	if !s.Job.IsZero() {
+		out.Job = s.Job.String()
+	}
+	return out
 }
+
+// ServiceLines compares two specs of a service, with their policies in the form that users write.
+func ServiceLines(from, to stackspec.Service) []Line {
+	return Lines(withPolicyText(PlainService(from)), withPolicyText(PlainService(to)))
+}
+
+func shortID(id string) string { return id[:min(len(id), 12)] }

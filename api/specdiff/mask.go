@@ -1,4 +1,4 @@
-package format
+package specdiff
 
 import (
 	"encoding/json"

@@ -1,4 +1,4 @@
-package format
+package specdiff
 
 import (
 	"slices"
@@ -8,9 +8,9 @@ import (
 // hidden stands for what is not shown.
 const hidden = "(hidden)"
 
-// veil hides what looks like a secret in a value that is to be printed: what
+// Veil hides what looks like a secret in a value that is to be printed: what
 // follows NAME= where the name says so, and the password in a URL.
-func veil(value string) string {
+func Veil(value string) string {
 	if name, _, found := strings.Cut(value, "="); found && tellsSecret(name) {
 		return name + "=" + hidden
 	}
@@ -41,7 +41,7 @@ func tellsSecret(name string) bool {
 // Passwords returns the parts of variables and arguments that a plan would hide.
 func Passwords(values []string) (found []string) {
 	for _, value := range values {
-		if before, after, ok := strings.Cut(veil(value), hidden); ok {
+		if before, after, ok := strings.Cut(Veil(value), hidden); ok {
 			found = append(found, strings.TrimSuffix(strings.TrimPrefix(value, before), after))
 		}
 	}
