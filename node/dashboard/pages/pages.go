@@ -1,14 +1,21 @@
 // Package pages renders the dashboard's pages and performs their actions. It reaches the
 // cluster only through the client of the request's [Session]. Its caller authenticates
 // requests, checks CSRF tokens and serves the streams under /stream/.
+//
+// A browser polls the URL of its page and merges the response into the document. Polling
+// needs no state here, and continues unchanged when the leader does. Parts that make the
+// leader call other nodes are fragments, which are polled less often.
 package pages
 
 import (
 	"cmp"
+	"context"
 	"embed"
 	"html/template"
 	"log/slog"
 	"net/http"
+
+	"github.com/containerd/errdefs"
 )
 
 //go:embed templates
@@ -24,24 +31,84 @@ type Config struct {
 type Pages struct {
 	log       *slog.Logger
 	templates *template.Template
+	mux       *http.ServeMux
 }
 
 // New parses the embedded templates.
 func New(c Config) *Pages {
-	return &Pages{
+	p := &Pages{
 		log:       cmp.Or(c.Log, slog.New(slog.DiscardHandler)),
-		templates: template.Must(template.ParseFS(templateFiles, "templates/*.html")),
+		templates: template.Must(template.New("").Funcs(templateFuncs()).ParseFS(templateFiles, "templates/*.html")),
+		mux:       http.NewServeMux(),
+	}
+	p.addPages()
+	p.addFragments()
+	p.addActions()
+	return p
+}
+
+func (p *Pages) addPages() {
+	for pattern, load := range map[string]loader{
+		"/{$}":                     overviewPage,
+		"/stacks":                  stacksPage,
+		"/stacks/{name}":           stackPage,
+		"/stacks/{name}/history":   stackHistoryPage,
+		"/releases":                releasesPage,
+		"/releases/{name}":         releasePage,
+		"/releases/{name}/history": releaseHistoryPage,
+		"/services":                servicesPage,
+		"/services/{name}":         servicePage,
+		"/services/{name}/history": serviceHistoryPage,
+		"/services/{name}/logs":    logsPage,
+		"/tasks/{name}/terminal":   terminalPage,
+		"/nodes":                   nodesPage,
+		"/nodes/{name}":            nodePage,
+		"/volumes":                 volumesPage,
+		"/volumes/{name}":          volumePage,
+		"/jobs":                    jobsPage,
+		"/networks":                networksPage,
+		"/events":                  eventsPage,
+		"/audit":                   auditPage,
+		"/":                        unknownPage,
+	} {
+		p.mux.Handle("GET "+pattern, p.page(load))
+	}
+}
+
+func (p *Pages) addFragments() {
+	p.mux.Handle("GET /why/{name}", fragment(p, "why", loadWhy))
+	p.mux.Handle("GET /health", fragment(p, "findings", loadFindings))
+	p.mux.Handle("GET /usage", fragment(p, "usage", loadUsage))
+	p.mux.Handle("GET /stacks/{name}/diff", fragment(p, "diff", loadStackDiff))
+	p.mux.Handle("GET /releases/{name}/diff", fragment(p, "diff", loadReleaseDiff))
+	p.mux.Handle("GET /services/{name}/diff", fragment(p, "diff", loadServiceDiff))
+	p.mux.Handle("GET /services/{name}/chart", p.chart(loadServiceChart))
+	p.mux.Handle("GET /nodes/{name}/chart", p.chart(loadNodeChart))
+}
+
+func (p *Pages) addActions() {
+	for pattern, perform := range map[string]performer{
+		"/stacks/{name}/rollback":   rollBackStack,
+		"/releases/{name}/rollback": rollBackRelease,
+		"/services/{name}/scale":    scaleService,
+		"/services/{name}/restart":  restartService,
+		"/services/{name}/rollback": rollBackService,
+		"/services/{name}/run":      runJob,
+		"/nodes/{name}/drain":       drainNode,
+		"/nodes/{name}/activate":    activateNode,
+		"/volumes/{name}/snapshot":  snapshotVolume,
+	} {
+		p.mux.Handle("POST "+pattern, p.action(perform))
 	}
 }
 
 // ServeHTTP serves a request whose context has a [Session].
 func (p *Pages) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	session, ok := sessionOf(r.Context())
-	if !ok {
+	if _, ok := sessionOf(r.Context()); !ok {
 		http.Error(w, "not logged in", http.StatusUnauthorized)
 		return
 	}
-	p.render(w, http.StatusOK, "layout.html", session)
+	p.mux.ServeHTTP(w, r)
 }
 
 // LoginForm is the state of the login page.
@@ -53,13 +120,9 @@ type LoginForm struct {
 
 // Login renders the login page, whose form posts the field "token" to /login.
 func (p *Pages) Login(w http.ResponseWriter, status int, form LoginForm) {
-	p.render(w, status, "login.html", form)
+	p.render(w, status, "login", form)
 }
 
-func (p *Pages) render(w http.ResponseWriter, status int, name string, data any) {
-	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.WriteHeader(status)
-	if err := p.templates.ExecuteTemplate(w, name, data); err != nil {
-		p.log.Error("cannot render page", "template", name, "err", err)
-	}
+func unknownPage(_ context.Context, r request) (page, error) {
+	return page{}, errdefs.ErrNotFound.WithMessage("there is no page at " + r.URL.Path)
 }

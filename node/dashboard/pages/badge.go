@@ -1,0 +1,134 @@
+package pages
+
+import (
+	"strings"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/overview"
+	"shoal/api/stackspec"
+	"shoal/api/volumespec"
+)
+
+// tone is the CSS class that colors a state.
+type tone string
+
+const (
+	good    tone = "good"
+	busy    tone = "busy"
+	warning tone = "warn"
+	bad     tone = "bad"
+	neutral tone = "neutral"
+)
+
+// badge is a state in a word or two.
+type badge struct {
+	Text string
+	Tone tone
+}
+
+// NeedsAttention reports whether the state is a failure or a warning.
+func (b badge) NeedsAttention() bool { return b.Tone == bad || b.Tone == warning }
+
+// badgeOf colors the states of stacks, releases, steps, runs, volumes, autoscalers and
+// findings, which use the same words for the same things.
+func badgeOf(state string) badge {
+	switch state {
+	case "deployed", "succeeded", "ready", "active", "ok":
+		return badge{state, good}
+	case "deploying", "removing", "running", "queued", "collecting", "stopping", "deleting", "uninstalling",
+		"pending-install", "pending-upgrade", "pending-rollback":
+		return badge{state, busy}
+	case "rolling back", "rolled back", "missed", "limited", "warn":
+		return badge{state, warning}
+	case "failed", "failing", "lost", "bad":
+		return badge{state, bad}
+	}
+	return badge{state, neutral}
+}
+
+func isJob(s overview.Service) bool { return strings.HasSuffix(s.Mode, "-job") }
+
+func serviceBadge(s overview.Service) badge {
+	switch {
+	case s.UpdateState == swarm.UpdateStateRollbackStarted:
+		return badge{"rolling back", busy}
+	case s.Failed:
+		return badge{"failed", bad}
+	case isJob(s) && s.Converged:
+		return badge{"idle", neutral}
+	case isJob(s):
+		return badge{"running", busy}
+	case s.UpdateState == swarm.UpdateStateUpdating:
+		return badge{"updating", busy}
+	}
+	return progressBadge(s.Progress)
+}
+
+func progressBadge(p stackspec.Progress) badge {
+	switch {
+	case p.Failed:
+		return badge{"failed", bad}
+	case p.Converged && p.Desired == 0:
+		return badge{"stopped", neutral}
+	case p.Converged && p.Running == 0:
+		return badge{"complete", neutral}
+	case p.Converged:
+		return badge{"running", good}
+	case p.Running < p.Desired:
+		return badge{"converging", warning}
+	}
+	return badge{"verifying", busy}
+}
+
+// wanted reports whether a task is meant to run, now or after its restart delay.
+func wanted(t overview.Task) bool {
+	return t.DesiredState != swarm.TaskStateShutdown && t.DesiredState != swarm.TaskStateRemove
+}
+
+func taskBadge(t overview.Task) badge {
+	state := string(t.State)
+	switch t.State { //nolint:exhaustive // the remaining states precede running
+	case swarm.TaskStateFailed, swarm.TaskStateRejected:
+		return badge{state, bad}
+	case swarm.TaskStateComplete, swarm.TaskStateShutdown, swarm.TaskStateOrphaned, swarm.TaskStateRemove:
+		return badge{state, neutral}
+	}
+	switch {
+	case !wanted(t):
+		return badge{"stopping", neutral}
+	case t.State == swarm.TaskStateRunning && t.Err != "":
+		return badge{"not ready", warning}
+	case t.State == swarm.TaskStateRunning:
+		return badge{state, good}
+	case t.Err != "":
+		return badge{state, warning}
+	}
+	return badge{state, busy}
+}
+
+func nodeBadge(n overview.Node) badge {
+	switch {
+	case n.State == swarm.NodeStateDown:
+		return badge{"down", bad}
+	case n.ManagerStatus != nil && n.ManagerStatus.Reachability == swarm.ReachabilityUnreachable:
+		return badge{"unreachable", warning}
+	case n.State != swarm.NodeStateReady:
+		return badge{string(n.State), warning}
+	case n.Availability == swarm.NodeAvailabilityDrain && n.Tasks > 0:
+		return badge{"draining", busy}
+	case n.Availability == swarm.NodeAvailabilityDrain:
+		return badge{"drained", neutral}
+	case n.Availability == swarm.NodeAvailabilityPause:
+		return badge{"paused", neutral}
+	}
+	return badge{"ready", good}
+}
+
+func volumeBadge(v volumespec.Volume) badge {
+	b := badgeOf(string(v.Phase))
+	if v.Message != "" && b.Tone != bad {
+		b.Tone = warning
+	}
+	return b
+}

@@ -1,0 +1,89 @@
+package pages
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/api"
+	"shoal/api/appspec"
+	"shoal/api/specdiff"
+	"shoal/api/stackspec"
+)
+
+// A diff is a fragment that is loaded once, because reading a release's values is audited.
+
+func loadServiceDiff(ctx context.Context, r request) ([]specdiff.Change, error) {
+	stored, err := r.Client.ServiceRevisions(ctx, r.name())
+	if err != nil {
+		return nil, err
+	}
+	specs, stack := map[uint64]stackspec.Spec{}, ""
+	for _, rev := range stored.Revisions {
+		specs[rev.Number] = stackspec.Spec{Services: []api.ServiceSpec{{ServiceSpec: rev.Spec, Run: rev.Run}}}
+		if rev.Current {
+			stack = rev.Spec.Labels[stackspec.Label]
+		}
+	}
+	return compareSpecs(ctx, r, stack, specs)
+}
+
+func loadStackDiff(ctx context.Context, r request) ([]specdiff.Change, error) {
+	stored, err := r.Client.StackRevisions(ctx, r.name())
+	if err != nil {
+		return nil, err
+	}
+	specs := map[uint64]stackspec.Spec{}
+	for _, rev := range stored {
+		specs[rev.Number] = rev.Spec
+	}
+	return compareSpecs(ctx, r, r.name(), specs)
+}
+
+func compareSpecs(ctx context.Context, r request, stack string, specs map[uint64]stackspec.Spec) ([]specdiff.Change, error) {
+	from, to, err := requestedRevisions(r, func(number uint64) (stackspec.Spec, error) {
+		spec, ok := specs[number]
+		if !ok {
+			return spec, errdefs.ErrNotFound.WithMessage(fmt.Sprintf("revision %d of %s is not stored", number, r.name()))
+		}
+		return spec, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	var release appspec.Lookup
+	if stack != "" {
+		// A caller who may not read the release gets only what the managers show that caller anyway.
+		release, err = r.Client.ReleaseLookup(ctx, stack)
+		if err != nil && !errdefs.IsNotFound(err) && !errdefs.IsPermissionDenied(err) {
+			return nil, err
+		}
+	}
+	return specdiff.NewMasker(appspec.Content{Sensitive: release.Sensitive}).CompareStacks(from, to), nil
+}
+
+func loadReleaseDiff(ctx context.Context, r request) ([]specdiff.Change, error) {
+	from, to, err := requestedRevisions(r, func(number uint64) (appspec.Content, error) {
+		return r.Client.ReleaseContent(ctx, r.name(), number)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return specdiff.NewMasker(from, to).Compare(from, to), nil
+}
+
+// requestedRevisions loads the revisions in the parameters "from" and "to".
+func requestedRevisions[T any](r request, load func(uint64) (T, error)) (from, to T, err error) {
+	param := func(name string) (none T, _ error) {
+		number, err := r.number(name)
+		if err != nil {
+			return none, err
+		}
+		return load(number)
+	}
+	if from, err = param("from"); err == nil {
+		to, err = param("to")
+	}
+	return from, to, err
+}

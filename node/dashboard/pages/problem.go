@@ -1,0 +1,74 @@
+package pages
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/api"
+	"shoal/api/client"
+	"shoal/internal/httperr"
+)
+
+// statusTimeout limits the call that explains an outage.
+const statusTimeout = 2 * time.Second
+
+// problem is an error as users see it.
+type problem struct {
+	Status                int
+	Title, Detail, Advice string
+}
+
+func (p problem) page() page {
+	return page{Title: p.Title, Template: "problem", Data: p, Fixed: p.Status == http.StatusForbidden}
+}
+
+func problemOf(err error) problem {
+	detail := strings.TrimPrefix(err.Error(), "Error response from daemon: ")
+	switch {
+	case errdefs.IsPermissionDenied(err):
+		return problem{http.StatusForbidden, "Permission denied", detail, "Ask an administrator for a token with more rights."}
+	case errdefs.IsUnauthorized(err):
+		return problem{http.StatusForbidden, "Your credential is no longer valid", detail, "Log out, and log in with a new token."}
+	case errdefs.IsNotFound(err):
+		return problem{http.StatusNotFound, "Not found", detail, "It may have been removed, or be outside your stacks."}
+	case strings.Contains(detail, "does not have a leader"): // Swarm's error has no kind
+		return noLeader("More than half of the managers must be online. Run `shoal status` to see which are unreachable.")
+	case errors.Is(err, context.DeadlineExceeded):
+		return problem{http.StatusGatewayTimeout, "The cluster is not responding", "The request timed out.", ""}
+	case client.IsConnectionFailed(err):
+		return problem{http.StatusBadGateway, "The daemon is unreachable", detail, "Check that `shoal daemon` is running."}
+	case errdefs.IsUnavailable(err):
+		return problem{http.StatusServiceUnavailable, "The cluster is unavailable", detail, ""}
+	}
+	return problem{httperr.Status(err), "The request failed", detail, ""}
+}
+
+func noLeader(advice string) problem {
+	return problem{
+		http.StatusServiceUnavailable, "The cluster has no leader",
+		"Containers keep running, but changes are rejected and failed tasks are not replaced.", advice,
+	}
+}
+
+// diagnose also asks the daemon whether it has a leader, because a request that waits for
+// one only times out.
+func diagnose(r request, err error) problem {
+	p := problemOf(err)
+	if p.Status != http.StatusServiceUnavailable && p.Status != http.StatusGatewayTimeout {
+		return p
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
+	defer cancel()
+	findings, _ := r.Client.Status(ctx) // without it, the original error is reported
+	for _, f := range findings {
+		if f.Check == "leader" && f.Level == api.Bad {
+			return noLeader(sentence(f.Remedy))
+		}
+	}
+	return p
+}

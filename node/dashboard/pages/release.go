@@ -1,0 +1,58 @@
+package pages
+
+import (
+	"context"
+
+	"shoal/api/appspec"
+	"shoal/api/overview"
+)
+
+type releaseRow struct {
+	Name string
+	appspec.Revision
+}
+
+func releasesPage(ctx context.Context, r request) (page, error) {
+	releases, err := r.Client.ListReleases(ctx)
+	rows := mapped(releases, func(release appspec.Release) releaseRow { return releaseRow{release.Name, release.Latest()} })
+	return page{Title: "Releases", Template: "releases", Data: newList(r, rows, func(row releaseRow) []string {
+		return []string{row.Name, row.Chart.Name, string(row.Status)}
+	})}, err
+}
+
+type releaseData struct {
+	Operation appspec.Operation
+	Notes     string
+	Services  list[overview.Service]
+	Facts     []fact
+}
+
+func releasePage(ctx context.Context, r request) (page, error) {
+	release, err := r.Client.InspectRelease(ctx, r.name())
+	if err != nil {
+		return page{}, err
+	}
+	latest := release.Latest()
+	details, err := r.Client.ReleaseDetails(ctx, release.Name, latest.Number)
+	if err != nil {
+		return page{}, err
+	}
+	o, err := r.Client.Overview(ctx, overview.Query{Stack: release.Name})
+	var facts factList
+	facts.add("Chart", latest.Chart.Name+" "+latest.Chart.Version)
+	facts.add("App version", latest.Chart.AppVersion)
+	facts.add("Description", latest.Description)
+	facts.add("Kept volumes", release.Volumes...)
+	pg := releaseHeading(r, release, "release", releaseData{release.Operation, details.Notes, serviceList(r, o.Services), facts})
+	if len(release.History) > 1 {
+		pg.Actions = []action{rollbackAction("releases", release.Name, 0, r.Identity.CanDeploy(release.Name))}
+	}
+	return pg, err
+}
+
+func releaseHeading(r request, release appspec.Release, template string, data any) page {
+	return page{
+		Title: release.Name, Parents: []link{{Text: "Releases", URL: "/releases"}}, Badge: badgeOf(string(release.Latest().Status)),
+		Tabs: tabs(r, objectPath("releases", release.Name), "History"), Template: template, Data: data,
+	}
+}

@@ -1,0 +1,97 @@
+package pages
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api"
+	"shoal/api/client"
+	"shoal/api/overview"
+)
+
+func serviceActions(r request, s overview.Service, service api.Service) []action {
+	var actions []action
+	if mode := service.Spec.Mode.Replicated; mode != nil && mode.Replicas != nil {
+		actions = append(actions, action{
+			ID: "scale", Label: "Scale", Title: "Scale " + s.Name, Text: "Scaling down stops tasks. Zero replicas stop the service.",
+			Command: command("service", "scale", s.Name+"="),
+			Field:   field{Name: "replicas", Label: "Replicas", Type: "number", Value: strconv.FormatUint(*mode.Replicas, 10)},
+		})
+	}
+	if isJob(s) {
+		actions = append(actions, action{
+			ID: "run", Label: "Run now", Title: "Run " + s.Name + " now?", Text: "Starts a run with the job's current spec.",
+			Command: command("job", "run", s.Name),
+		})
+	} else {
+		actions = append(actions, action{
+			ID: "restart", Label: "Restart", Title: "Restart " + s.Name + "?", Text: "Replaces every task, following the service's update settings.",
+			Command: command("service", "update", "--force", s.Name), Destructive: true,
+		})
+	}
+	for i := range actions {
+		actions[i].URL, actions[i].Allowed = objectPath("services", s.Name, actions[i].ID), r.Identity.CanDeploy(s.Stack)
+	}
+	if service.PreviousSpec != nil {
+		actions = append(actions, rollbackAction("services", s.Name, 0, r.Identity.CanDeploy(s.Stack)))
+	}
+	return actions
+}
+
+func scaleService(ctx context.Context, r request) (string, error) {
+	replicas, err := r.number("replicas")
+	if err != nil {
+		return "", err
+	}
+	return updateService(ctx, r, fmt.Sprintf("Scaling %s to %d.", r.name(), replicas), func(spec *swarm.ServiceSpec) error {
+		if spec.Mode.Replicated == nil {
+			return errdefs.ErrInvalidArgument.WithMessage("service " + spec.Name + " cannot be scaled because it is not replicated")
+		}
+		spec.Mode.Replicated.Replicas = &replicas
+		return nil
+	})
+}
+
+func restartService(ctx context.Context, r request) (string, error) {
+	return updateService(ctx, r, "Restarting "+r.name()+".", func(spec *swarm.ServiceSpec) error {
+		spec.TaskTemplate.ForceUpdate++
+		return nil
+	})
+}
+
+// updateService changes the Docker part of a spec, which keeps shoal's extensions. It returns
+// the message followed by the manager's warnings.
+func updateService(ctx context.Context, r request, message string, change func(*swarm.ServiceSpec) error) (string, error) {
+	var response swarm.ServiceUpdateResponse
+	err := retryStale(func() error {
+		service, _, err := r.Client.InspectService(ctx, url.PathEscape(r.name()), swarm.ServiceInspectOptions{}) // Docker's client does not escape it
+		if err != nil {
+			return err
+		}
+		spec := api.ServiceSpec{ServiceSpec: service.Spec.ServiceSpec}
+		if err := change(&spec.ServiceSpec); err != nil {
+			return err
+		}
+		response, err = r.Client.UpdateService(ctx, service.ID, service.Version, spec, client.UpdateServiceOptions{})
+		return err
+	})
+	return withWarnings(message, response.Warnings), err
+}
+
+func withWarnings(message string, warnings []string) string {
+	if len(warnings) == 0 {
+		return message
+	}
+	return message + " Warning: " + strings.Join(warnings, "; ")
+}
+
+func runJob(ctx context.Context, r request) (string, error) {
+	run, err := r.Client.RunJob(ctx, r.name())
+	return fmt.Sprintf("Run %d of %s is %s.", run.Number, r.name(), run.State), err
+}

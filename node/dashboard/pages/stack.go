@@ -1,0 +1,63 @@
+package pages
+
+import (
+	"context"
+
+	"shoal/api/overview"
+	"shoal/api/stackspec"
+)
+
+// stackRow is a stack with the totals of its services.
+type stackRow struct {
+	stackspec.Stack
+	Converged        int
+	Running, Desired uint64
+}
+
+func newStackRow(s stackspec.Stack) stackRow {
+	row := stackRow{Stack: s}
+	for _, p := range s.Services {
+		row.Running += p.Running
+		row.Desired += p.Desired
+		if p.Converged {
+			row.Converged++
+		}
+	}
+	return row
+}
+
+func stacksPage(ctx context.Context, r request) (page, error) {
+	stacks, err := r.Client.ListStacks(ctx)
+	rows := newList(r, mapped(stacks, newStackRow), func(s stackRow) []string { return []string{s.Name, string(s.Phase)} })
+	return page{Title: "Stacks", Template: "stacks", Data: rows}, err
+}
+
+type stackData struct {
+	Stack    stackRow
+	Services list[overview.Service]
+	Facts    []fact
+}
+
+func stackPage(ctx context.Context, r request) (page, error) {
+	stack, err := r.Client.InspectStack(ctx, r.name())
+	if err != nil {
+		return page{}, err
+	}
+	o, err := r.Client.Overview(ctx, overview.Query{Stack: stack.Name})
+	var facts factList
+	facts.add("Networks", stack.Networks...)
+	facts.add("Secrets", stack.Secrets...)
+	facts.add("Configs", stack.Configs...)
+	pg := stackHeading(r, stack, "stack", stackData{newStackRow(stack), serviceList(r, o.Services), facts})
+	if stack.Revision > 1 {
+		pg.Actions = []action{rollbackAction("stacks", stack.Name, 0, r.Identity.CanDeploy(stack.Name))}
+	}
+	return pg, err
+}
+
+func stackHeading(r request, s stackspec.Stack, template string, data any) page {
+	return page{
+		Title: s.Name, Parents: []link{{Text: "Stacks", URL: "/stacks"}}, Badge: badgeOf(string(s.Phase)),
+		Tabs: tabs(r, objectPath("stacks", s.Name), "History"), Template: template, Data: data,
+	}
+}

@@ -1,0 +1,124 @@
+// Dialogs, actions, the list filter, the theme switch and keyboard shortcuts. Listeners are
+// on the document because live updates replace elements.
+
+import { refresh } from "./live.js";
+
+const TOAST_MS = 10_000;
+const FILTER_DELAY_MS = 150;
+
+const result = document.getElementById("result");
+const csrf = document.querySelector('meta[name="csrf"]').content;
+
+function openDialog(id) {
+  const dialog = document.getElementById(id);
+  const form = dialog.querySelector("form");
+  const input = form?.querySelector("input");
+  form?.reset();
+  if (input) mirror(input);
+  dialog.showModal();
+  input?.select();
+}
+
+// mirror completes the equivalent command with the value of a field.
+function mirror(input) {
+  const quoted = /^[\w@%+=:,./-]*$/.test(input.value) ? input.value : `'${input.value.replaceAll("'", "'\\''")}'`;
+  input.form.querySelector("[data-mirror]").textContent = quoted;
+}
+
+function switchTheme() {
+  const root = document.documentElement;
+  const system = matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light";
+  const current = root.dataset.theme === "system" ? system : root.dataset.theme;
+  const next = current === "dark" ? "light" : "dark";
+  root.dataset.theme = next === system ? "system" : next;
+  localStorage.setItem("theme", root.dataset.theme);
+}
+
+document.addEventListener("click", (event) => {
+  const button = event.target.closest("button");
+  if (!button) return;
+  if (button.dataset.dialog) openDialog(button.dataset.dialog);
+  if ("close" in button.dataset) button.closest("dialog").close();
+  if ("dismiss" in button.dataset) result.replaceChildren();
+  if (button.id === "theme") switchTheme();
+});
+
+let filterTimer;
+
+function applyFilter(text) {
+  history.replaceState(null, "", location.pathname + (text ? `?${new URLSearchParams({ q: text })}` : ""));
+  clearTimeout(filterTimer);
+  filterTimer = setTimeout(refresh, FILTER_DELAY_MS);
+}
+
+document.addEventListener("input", ({ target }) => {
+  if (target.id === "q") applyFilter(target.value);
+  if (target.closest("dialog")) mirror(target);
+});
+
+document.addEventListener("submit", (event) => {
+  if (event.target.id === "filter") event.preventDefault();
+});
+
+function isAction(event) {
+  return event.detail.ctx?.request.method === "POST";
+}
+
+function showFailure(text) {
+  const toast = Object.assign(document.createElement("div"), { className: "toast bad" });
+  toast.append(Object.assign(document.createElement("p"), { role: "alert", textContent: text }));
+  result.replaceChildren(toast);
+}
+
+let toastTimer;
+
+document.addEventListener("htmx:config:request", (event) => {
+  if (!isAction(event)) return;
+  event.detail.ctx.request.headers["X-CSRF-Token"] = csrf;
+  event.target.ariaBusy = "true";
+  clearTimeout(toastTimer);
+  result.replaceChildren();
+});
+
+document.addEventListener("htmx:after:request", (event) => {
+  const { response, text } = event.detail.ctx;
+  if (!isAction(event) || response.headers.has("HX-Redirect")) return;
+  if (!response.headers.get("Content-Type")?.startsWith("text/html")) {
+    event.preventDefault();
+    showFailure(text);
+  } else if (response.status === 200) {
+    toastTimer = setTimeout(() => result.replaceChildren(), TOAST_MS);
+  }
+});
+
+document.addEventListener("htmx:error", (event) => {
+  if (isAction(event)) showFailure("The dashboard server did not respond. The change may still have been applied.");
+});
+
+document.addEventListener("htmx:finally:request", (event) => {
+  if (!isAction(event)) return;
+  const form = event.detail.ctx.sourceElement;
+  form.ariaBusy = null;
+  form.closest("dialog")?.close();
+  refresh();
+});
+
+let previousKey = "";
+
+document.addEventListener("keydown", (event) => {
+  if (event.ctrlKey || event.metaKey || event.altKey || event.target.closest("input, select, textarea, dialog")) return;
+  const afterG = previousKey === "g";
+  previousKey = event.key;
+  if (afterG) {
+    document.querySelector(`.sidebar a[data-key="${CSS.escape(event.key)}"]`)?.click();
+  } else if (event.key === "?") {
+    openDialog("shortcuts");
+  } else if (event.key === "/") {
+    const search = document.querySelector('input[type="search"]');
+    if (search) event.preventDefault();
+    search?.focus();
+  }
+});
+
+// On a narrow screen, the navigation scrolls sideways.
+document.querySelector(".sidebar [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" });

@@ -1,0 +1,85 @@
+// Follows a service's logs. Lines are only ever inserted as text.
+
+const MAX_LINES = 5000;
+const RETRY_MS = 2000;
+const BATCH_MS = 50;
+const ESCAPE_SEQUENCE = /\x1b\[[0-?]*[ -/]*[@-~]/g;
+
+const lines = document.getElementById("log-lines");
+const filter = document.getElementById("log-filter");
+const tail = document.getElementById("log-tail");
+const state = document.getElementById("log-state");
+const failure = document.getElementById("log-error");
+
+let source;
+let retryTimer;
+let pending = [];
+
+function setState(text, tone) {
+  state.textContent = text;
+  state.className = `badge ${tone}`;
+}
+
+function span(className, textContent) {
+  return Object.assign(document.createElement("span"), { className, textContent });
+}
+
+function applyFilter(row) {
+  row.hidden = !row.textContent.toLowerCase().includes(filter.value.toLowerCase());
+}
+
+function createRow(entry) {
+  const row = Object.assign(document.createElement("div"), { className: entry.stream === "stderr" ? "stderr" : "" });
+  const time = new Date(entry.time);
+  row.append(
+    span("log-time", isNaN(time) ? "" : time.toLocaleTimeString([], { hourCycle: "h23" })),
+    span("log-task", entry.task),
+    span("log-text", entry.text.replace(ESCAPE_SEQUENCE, "")),
+  );
+  applyFilter(row);
+  return row;
+}
+
+// flush appends the pending lines, and follows them unless the user has scrolled up.
+function flush() {
+  const following = lines.scrollHeight - lines.scrollTop - lines.clientHeight < 40;
+  lines.append(...pending.slice(-MAX_LINES).map(createRow));
+  pending = [];
+  for (let extra = lines.childElementCount - MAX_LINES; extra > 0; extra--) lines.firstElementChild.remove();
+  if (following) lines.scrollTop = lines.scrollHeight;
+}
+
+function retry() {
+  source.close();
+  setState("reconnecting", "warn");
+  clearTimeout(retryTimer);
+  retryTimer = setTimeout(connect, RETRY_MS);
+}
+
+function connect() {
+  source?.close();
+  clearTimeout(retryTimer);
+  if (!lines.isConnected) return;
+  source = new EventSource(`${document.getElementById("logs").dataset.src}?tail=${tail.value}`);
+  // Each stream starts with the history again. The old lines stay until it delivers.
+  let fresh = true;
+  source.onopen = () => setState("following", "good");
+  source.onmessage = (event) => {
+    if (fresh) {
+      fresh = false;
+      failure.hidden = true;
+      pending = [];
+      lines.replaceChildren();
+    }
+    if (pending.push(JSON.parse(event.data)) === 1) setTimeout(flush, BATCH_MS);
+  };
+  source.addEventListener("failure", (event) => {
+    Object.assign(failure, { textContent: event.data, role: "alert", hidden: false });
+    retry();
+  });
+  source.onerror = retry;
+}
+
+filter.addEventListener("input", () => [...lines.children].forEach(applyFilter));
+tail.addEventListener("change", connect);
+connect();
