@@ -49,35 +49,28 @@ function flush() {
   if (following) lines.scrollTop = lines.scrollHeight;
 }
 
-function retry() {
-  source.close();
+// The browser resumes an interrupted stream itself, unless the server has refused it.
+function interrupted() {
   setState("reconnecting", "warn");
-  clearTimeout(retryTimer);
-  retryTimer = setTimeout(connect, RETRY_MS);
+  if (source.readyState === EventSource.CLOSED) retryTimer = setTimeout(connect, RETRY_MS);
 }
 
 function connect() {
   source?.close();
   clearTimeout(retryTimer);
   if (!lines.isConnected) return;
+  pending = [];
+  lines.replaceChildren();
   source = new EventSource(`${document.getElementById("logs").dataset.src}?tail=${tail.value}`);
-  // Each stream starts with the history again. The old lines stay until it delivers.
-  let fresh = true;
-  source.onopen = () => setState("following", "good");
+  source.onopen = () => {
+    setState("following", "good");
+    failure.hidden = true;
+  };
   source.onmessage = (event) => {
-    if (fresh) {
-      fresh = false;
-      failure.hidden = true;
-      pending = [];
-      lines.replaceChildren();
-    }
     if (pending.push(JSON.parse(event.data)) === 1) setTimeout(flush, BATCH_MS);
   };
-  source.addEventListener("failure", (event) => {
-    Object.assign(failure, { textContent: event.data, role: "alert", hidden: false });
-    retry();
-  });
-  source.onerror = retry;
+  source.addEventListener("failure", (event) => Object.assign(failure, { textContent: event.data, role: "alert", hidden: false }));
+  source.onerror = interrupted;
 }
 
 filter.addEventListener("input", () => [...lines.children].forEach(applyFilter));
