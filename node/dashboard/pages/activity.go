@@ -60,16 +60,30 @@ func replayEvents(ctx context.Context, r request) (all []events.Message, err err
 }
 
 func newEventRow(m events.Message) eventRow {
-	details := maps.Clone(m.Actor.Attributes)
-	delete(details, "name")
 	row := eventRow{
 		At: time.Unix(0, m.TimeNano), Type: string(m.Type), Action: string(m.Action),
-		Name: cmp.Or(m.Actor.Attributes["name"], shortID(m.Actor.ID)), Details: strings.Join(pairs(details), ", "),
+		Name: cmp.Or(m.Actor.Attributes["name"], shortID(m.Actor.ID)), Details: eventDetails(m.Actor.Attributes),
 	}
 	if m.Action != events.ActionRemove && (m.Type == events.ServiceEventType || m.Type == events.NodeEventType) {
 		row.URL = objectPath(row.Type+"s", m.Actor.ID)
 	}
 	return row
+}
+
+// eventDetails lists attributes, and joins KEY.old and KEY.new as "KEY: old → new".
+func eventDetails(attributes map[string]string) string {
+	var details []string
+	for _, key := range slices.Sorted(maps.Keys(attributes)) {
+		name, value := strings.TrimSuffix(key, ".new"), attributes[key]
+		if old := attributes[name+".old"]; old != "" {
+			value = old + " → " + value
+		}
+		changed, isOld := strings.CutSuffix(key, ".old")
+		if _, hasNew := attributes[changed+".new"]; key != "name" && (!isOld || !hasNew) {
+			details = append(details, name+": "+value)
+		}
+	}
+	return strings.Join(details, ", ")
 }
 
 func auditPage(ctx context.Context, r request) (page, error) {

@@ -26,10 +26,10 @@ type chart struct {
 
 // point is the total of the tasks that have a sample in one interval.
 type point struct {
-	Time   int64   `json:"time"` // Unix seconds
-	CPUs   float64 `json:"cpus"`
-	Memory int64   `json:"memory"`
-	Tasks  int     `json:"tasks"`
+	Time     int64   `json:"time"` // Unix seconds
+	CPUs     float64 `json:"cpus"`
+	Memory   int64   `json:"memory"`
+	Replicas int     `json:"replicas"`
 }
 
 // mark is a decision of the autoscaler.
@@ -72,18 +72,34 @@ func loadServiceChart(ctx context.Context, r request) (chart, error) {
 	return c, nil
 }
 
+// replicaAt is a slot in one interval, in which a task and its replacement count once.
+type replicaAt struct {
+	serviceID, nodeID string
+	slot              int
+	time              int64
+}
+
 func newChart(h usage.History) chart {
-	totals := map[int64]point{}
+	totals, counted := map[int64]point{}, map[replicaAt]bool{}
 	for _, series := range h.Series {
+		replica := replicaAt{serviceID: series.ServiceID, slot: series.Slot}
+		if series.Slot == 0 {
+			replica.nodeID = series.NodeID
+		}
 		for _, s := range series.Samples {
-			at := s.Time.Truncate(usage.Resolution).Unix()
-			p := totals[at]
-			totals[at] = point{at, p.CPUs + float64(s.NanoCPUs)/1e9, p.Memory + s.MemoryBytes, p.Tasks + 1}
+			replica.time = s.Time.Truncate(usage.Resolution).Unix()
+			p := totals[replica.time]
+			p.Time, p.CPUs, p.Memory = replica.time, p.CPUs+float64(s.NanoCPUs)/1e9, p.Memory+s.MemoryBytes
+			if !counted[replica] {
+				counted[replica] = true
+				p.Replicas++
+			}
+			totals[replica.time] = p
 		}
 	}
 	c := chart{Points: mapped(slices.Sorted(maps.Keys(totals)), func(at int64) point { return totals[at] })}
 	// Some nodes may not have finished the newest interval, which would look like a drop.
-	if n := len(c.Points); n > 1 && c.Points[n-1].Tasks < c.Points[n-2].Tasks {
+	if n := len(c.Points); n > 1 && c.Points[n-1].Replicas < c.Points[n-2].Replicas {
 		c.Points = c.Points[:n-1]
 	}
 	if len(h.Missing) > 0 {

@@ -11,6 +11,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/specdiff"
+	"shoal/api/stackspec"
 )
 
 // fact is an entry of a description list.
@@ -55,7 +56,10 @@ func serviceFacts(s api.Service) []fact {
 	facts.add("Variables", strings.Join(mapped(container.Env, variableName), ", "))
 	facts.add("Secrets", mapped(container.Secrets, func(r *swarm.SecretReference) string { return r.SecretName })...)
 	facts.add("Configs", mapped(container.Configs, func(r *swarm.ConfigReference) string { return r.ConfigName })...)
-	facts.add("Labels", mapped(pairs(s.Spec.Labels), specdiff.Veil)...)
+	labels := maps.Clone(s.Spec.Labels)
+	delete(labels, stackspec.Label)
+	delete(labels, stackspec.ImageLabel)
+	facts.add("Labels", mapped(pairs(labels), specdiff.Veil)...)
 	return facts
 }
 

@@ -23,7 +23,7 @@ const maxMessageBytes = 400
 func templateFuncs() template.FuncMap {
 	return template.FuncMap{
 		"path": objectPath, "relative": relative, "elapsed": elapsed, "bytes": byteSize, "cpus": cpus, "percent": percent,
-		"count": count, "sentence": sentence, "spans": spans, "short": shortID, "join": strings.Join, "image": specdiff.Image,
+		"count": count, "sentence": sentence, "spans": spans, "quoteCommand": quoteCommand, "short": shortID, "join": strings.Join, "image": specdiff.Image,
 		"brief":     func(text string) string { return plain.Line(text, maxMessageBytes) },
 		"timestamp": func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") },
 		"badge":     badgeOf, "serviceBadge": serviceBadge, "progressBadge": progressBadge, "taskBadge": taskBadge, "nodeBadge": nodeBadge,
@@ -121,6 +121,20 @@ func spans(text string) []span {
 		out[i] = span{part, i%2 == 1}
 	}
 	return out
+}
+
+// quoteCommand marks the command in a fix from `why`, such as "check the logs: shoal logs web"
+// or "shoal service scale web=2 # a comment".
+func quoteCommand(fix string) string {
+	advice, rest, found := strings.Cut(fix, "shoal ")
+	if !found || strings.Contains(fix, "`") || advice != "" && !strings.HasSuffix(advice, ": ") {
+		return fix
+	}
+	arguments, comment, _ := strings.Cut(rest, " # ")
+	if comment != "" {
+		comment = " (" + comment + ")"
+	}
+	return advice + "`shoal " + arguments + "`" + comment
 }
 
 func shortID(id string) string { return id[:min(len(id), 12)] }

@@ -4,6 +4,7 @@ const INTERVAL_S = 10; // the resolution of the samples
 const MIN_RANGE_S = 300;
 const HEIGHT = 140;
 const LABEL_GAP = 44;
+const FONT = getComputedStyle(document.body).fontFamily;
 
 const section = document.getElementById("charts");
 const note = section.querySelector(".note");
@@ -20,9 +21,9 @@ function formatTime(seconds, precise) {
 }
 
 const SERIES = {
-  cpus: { format: (n) => String(Number(n.toPrecision(3))), unit: " cores", least: 0.01 },
+  cpus: { format: (n) => String(Number(n.toFixed(n < 1 ? 3 : 2))), unit: " cores", least: 0.01 },
   memory: { format: formatBytes, unit: "", least: 1 << 20, steps: Array.from({ length: 32 }, (_, i) => 2 ** (i + 16)) },
-  tasks: { format: String, unit: "", least: 1, steps: [1, 2, 5, 10, 20, 50, 100, 200, 500, 1e3, 2e3, 5e3, 1e4], stepped: true },
+  replicas: { format: String, unit: "", least: 1, steps: [1, 2, 5, 10, 20, 50, 100, 200, 500, 1e3, 2e3, 5e3, 1e4], stepped: true },
 };
 
 let marks = [];
@@ -40,7 +41,7 @@ function drawMarks(plot, labelled) {
   ctx.strokeStyle = ctx.fillStyle = color("mark");
   ctx.lineWidth = scale;
   ctx.setLineDash([4 * scale, 3 * scale]);
-  ctx.font = `${11 * scale}px system-ui, sans-serif`;
+  ctx.font = `${11 * scale}px ${FONT}`;
   ctx.textAlign = "right";
   ctx.textBaseline = "bottom";
   let lastLabel = Infinity;
@@ -76,7 +77,7 @@ function timeRange(_, min, max) {
 function createPlot(figure) {
   const series = SERIES[figure.dataset.series];
   const container = figure.querySelector(".plot");
-  const axis = { stroke: () => color("muted"), font: "11px system-ui, sans-serif", ticks: { show: false } };
+  const axis = { stroke: () => color("muted"), font: `11px ${FONT}`, ticks: { show: false } };
   const caption = (plot) => showValue(plot, figure, series);
   const options = {
     width: container.clientWidth,

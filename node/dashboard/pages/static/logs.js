@@ -36,14 +36,25 @@ function createRow(entry) {
     span("log-task", entry.task),
     span("log-text", entry.text.replace(ESCAPE_SEQUENCE, "")),
   );
+  row.dataset.time = time.getTime();
   applyFilter(row);
   return row;
 }
 
-// flush appends the pending lines, and follows them unless the user has scrolled up.
+// insert merges rows by time, because the history of each task arrives separately.
+function insert(rows) {
+  const timeOf = (row) => Number(row.dataset.time);
+  let previous = lines.lastElementChild;
+  for (const row of rows.sort((a, b) => timeOf(a) - timeOf(b)).reverse()) {
+    while (previous && timeOf(previous) > timeOf(row)) previous = previous.previousElementSibling;
+    lines.insertBefore(row, previous ? previous.nextSibling : lines.firstChild);
+  }
+}
+
+// flush shows the pending lines, and follows them unless the user has scrolled up.
 function flush() {
   const following = lines.scrollHeight - lines.scrollTop - lines.clientHeight < 40;
-  lines.append(...pending.slice(-MAX_LINES).map(createRow));
+  insert(pending.slice(-MAX_LINES).map(createRow));
   pending = [];
   for (let extra = lines.childElementCount - MAX_LINES; extra > 0; extra--) lines.firstElementChild.remove();
   if (following) lines.scrollTop = lines.scrollHeight;
