@@ -4642,6 +4642,9 @@ paths:
         - local
         - client
         - manager
+        - engine-user
+        - deployer
+        - viewer
       x-verb: list
   /shoal/v1/preflight:
     get:

@@ -25,7 +25,7 @@ func navigation(r request) []navigationItem {
 		item("", "Networks", "/networks", "w", "M9 3h6v5H9zM3 16h6v5H3zM15 16h6v5h-6zM12 8v4M6 16v-4h12v4"),
 		item("Activity", "Events", "/events", "e", "M3 12h4l3-8 4 16 3-8h4"),
 	}
-	if len(r.Identity.Stacks) == 0 {
+	if r.Identity.Unrestricted() {
 		items = append(items, item("", "Audit log", "/audit", "a", "M6 3h9l4 4v14H6zM10 12h5M10 16h5"))
 	}
 	return items
