@@ -17,6 +17,7 @@ import (
 	"shoal/cli/command/stack"
 	"shoal/cli/command/system"
 	"shoal/cli/command/token"
+	"shoal/cli/command/ui"
 	"shoal/cli/command/volume"
 )
 
@@ -34,7 +35,7 @@ func tree(s *command.Shell, daemon cluster.DaemonFunc) *command.Command {
 			withTopic("Task Commands",
 				container.LogsCommand(s), container.ExecCommand(s), container.AttachCommand(s), container.CopyCommand(s), container.TopCommand(s), container.StatsCommand(s), container.PortForwardCommand(s)),
 			withTopic("Troubleshooting Commands",
-				system.StatusCommand(s), system.WhyCommand(s), system.DoctorCommand(s), cluster.PreflightCommand(s)),
+				system.StatusCommand(s), ui.Command(s), system.WhyCommand(s), system.DoctorCommand(s), cluster.PreflightCommand(s)),
 			withTopic("Security Commands",
 				token.Command(s), cluster.CertificateCommand(s), token.WhoamiCommand(s), cluster.CACommand(s), cluster.UnlockCommand(s), cluster.UnlockKeyCommand(s), cluster.AuditCommand(s)),
 			withTopic("Backup and Recovery Commands",
