@@ -32,16 +32,21 @@ type field struct {
 	Name, Label, Type, Value string
 }
 
-// performer carries out an action and returns a message about its result.
-type performer func(context.Context, request) (string, error)
+// outcome reports an action that the managers have accepted.
+type outcome struct {
+	Message  string
+	Warnings []string
+}
+
+type performer func(context.Context, request) (outcome, error)
 
 func (p *Pages) action(perform performer) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), actionTimeout)
 		defer cancel()
-		message, err := perform(ctx, newRequest(r))
+		done, err := perform(ctx, newRequest(r))
 		if err == nil {
-			p.render(w, http.StatusOK, "action-done", message)
+			p.render(w, http.StatusOK, "action-done", done)
 			return
 		}
 		problem := problemOf(err)

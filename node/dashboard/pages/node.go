@@ -77,17 +77,17 @@ func nodeActions(r request, n overview.Node) []action {
 	return offered
 }
 
-func drainNode(ctx context.Context, r request) (string, error) {
+func drainNode(ctx context.Context, r request) (outcome, error) {
 	name, err := updateNode(ctx, r, func(n swarm.Node) error { return r.Client.DrainNode(ctx, n) })
-	return "Draining " + name + ".", err
+	return outcome{Message: "Draining " + name + "."}, err
 }
 
-func activateNode(ctx context.Context, r request) (string, error) {
+func activateNode(ctx context.Context, r request) (outcome, error) {
 	name, err := updateNode(ctx, r, func(n swarm.Node) error {
 		n.Spec.Availability = swarm.NodeAvailabilityActive
 		return r.Client.NodeUpdate(ctx, n.ID, n.Version, n.Spec)
 	})
-	return "Node " + name + " is active.", err
+	return outcome{Message: "Node " + name + " is active."}, err
 }
 
 func updateNode(ctx context.Context, r request, update func(swarm.Node) error) (hostname string, err error) {

@@ -30,32 +30,32 @@ func rollbackAction(collection, name string, to uint64, allowed bool) action {
 	return a
 }
 
-func rollBackService(ctx context.Context, r request) (string, error) {
+func rollBackService(ctx context.Context, r request) (outcome, error) {
 	to, err := r.number("to")
 	if err != nil {
-		return "", err
+		return outcome{}, err
 	}
 	_, err = r.Client.RollbackService(ctx, r.name(), to)
-	return "Rolling back " + r.name() + ".", err
+	return outcome{Message: "Rolling back " + r.name() + "."}, err
 }
 
-func rollBackStack(ctx context.Context, r request) (string, error) {
+func rollBackStack(ctx context.Context, r request) (outcome, error) {
 	to, err := r.number("to")
 	if err != nil {
-		return "", err
+		return outcome{}, err
 	}
 	plan, err := r.Client.RollbackStack(ctx, r.name(), client.RollbackStackOptions{To: to})
 	if !plan.Changed {
-		return withWarnings("Stack "+r.name()+" already matches that revision.", plan.Warnings), err
+		return outcome{"Stack "+r.name()+" already matches that revision.", plan.Warnings}, err
 	}
-	return withWarnings("Rolling back "+r.name()+".", plan.Warnings), err
+	return outcome{"Rolling back "+r.name()+".", plan.Warnings}, err
 }
 
-func rollBackRelease(ctx context.Context, r request) (string, error) {
+func rollBackRelease(ctx context.Context, r request) (outcome, error) {
 	to, err := r.number("to")
 	if err != nil {
-		return "", err
+		return outcome{}, err
 	}
 	result, err := r.Client.RollbackRelease(ctx, r.name(), appspec.Rollback{To: to})
-	return withWarnings("Rolling back "+r.name()+" to revision "+strconv.FormatUint(result.RollbackTo, 10)+".", result.Warnings), err
+	return outcome{"Rolling back "+r.name()+" to revision "+strconv.FormatUint(result.RollbackTo, 10)+".", result.Warnings}, err
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/url"
 	"strconv"
-	"strings"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
@@ -44,10 +43,10 @@ func serviceActions(r request, s overview.Service, service api.Service) []action
 	return actions
 }
 
-func scaleService(ctx context.Context, r request) (string, error) {
+func scaleService(ctx context.Context, r request) (outcome, error) {
 	replicas, err := r.number("replicas")
 	if err != nil {
-		return "", err
+		return outcome{}, err
 	}
 	return updateService(ctx, r, fmt.Sprintf("Scaling %s to %d.", r.name(), replicas), func(spec *swarm.ServiceSpec) error {
 		if spec.Mode.Replicated == nil {
@@ -58,16 +57,15 @@ func scaleService(ctx context.Context, r request) (string, error) {
 	})
 }
 
-func restartService(ctx context.Context, r request) (string, error) {
+func restartService(ctx context.Context, r request) (outcome, error) {
 	return updateService(ctx, r, "Restarting "+r.name()+".", func(spec *swarm.ServiceSpec) error {
 		spec.TaskTemplate.ForceUpdate++
 		return nil
 	})
 }
 
-// updateService changes the Docker part of a spec, which keeps shoal's extensions. It returns
-// the message followed by the manager's warnings.
-func updateService(ctx context.Context, r request, message string, change func(*swarm.ServiceSpec) error) (string, error) {
+// updateService changes the Docker part of a spec, which keeps shoal's extensions.
+func updateService(ctx context.Context, r request, message string, change func(*swarm.ServiceSpec) error) (outcome, error) {
 	var response swarm.ServiceUpdateResponse
 	err := retryStale(func() error {
 		service, _, err := r.Client.InspectService(ctx, url.PathEscape(r.name()), swarm.ServiceInspectOptions{}) // Docker's client does not escape it
@@ -81,17 +79,10 @@ func updateService(ctx context.Context, r request, message string, change func(*
 		response, err = r.Client.UpdateService(ctx, service.ID, service.Version, spec, client.UpdateServiceOptions{})
 		return err
 	})
-	return withWarnings(message, response.Warnings), err
+	return outcome{message, response.Warnings}, err
 }
 
-func withWarnings(message string, warnings []string) string {
-	if len(warnings) == 0 {
-		return message
-	}
-	return message + " Warning: " + strings.Join(warnings, "; ")
-}
-
-func runJob(ctx context.Context, r request) (string, error) {
+func runJob(ctx context.Context, r request) (outcome, error) {
 	run, err := r.Client.RunJob(ctx, r.name())
-	return fmt.Sprintf("Run %d of %s is %s.", run.Number, r.name(), run.State), err
+	return outcome{Message: fmt.Sprintf("Run %d of %s is %s.", run.Number, r.name(), run.State)}, err
 }

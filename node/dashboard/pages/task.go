@@ -62,6 +62,6 @@ func terminalPage(ctx context.Context, r request) (page, error) {
 	return page{
 		Title: name, Parents: []link{{Text: "Services", URL: "/services"}, {Text: service.Spec.Name, URL: objectPath("services", service.Spec.Name)}},
 		Template: "terminal", Script: "terminal", Fixed: true,
-		Data: terminalData{Stream: objectPath("stream/terminal", task.ID), Command: command("exec", "-it", name, "sh")},
+		Data: terminalData{Stream: objectPath("stream/terminal", task.ID), Command: command("exec", "-it", shortID(task.ID), "sh")},
 	}, nil
 }

@@ -69,8 +69,8 @@ func snapshotAction(r request, v volumespec.Volume) action {
 	}
 }
 
-func snapshotVolume(ctx context.Context, r request) (string, error) {
+func snapshotVolume(ctx context.Context, r request) (outcome, error) {
 	name := r.FormValue("snapshot")
 	_, err := r.Client.CreateSnapshot(ctx, r.name(), volumespec.CreateSnapshot{Name: name})
-	return "Taking snapshot " + name + ".", err
+	return outcome{Message: "Taking snapshot " + name + "."}, err
 }

@@ -86,8 +86,9 @@ document.addEventListener("htmx:after:request", (event) => {
   if (!response.headers.get("Content-Type")?.startsWith("text/html")) {
     event.preventDefault();
     showFailure(text);
-  } else if (response.status === 200) {
-    toastTimer = setTimeout(() => result.replaceChildren(), TOAST_MS);
+  } else {
+    // Warnings and errors stay until they are dismissed.
+    toastTimer = setTimeout(() => result.querySelector(".good")?.remove(), TOAST_MS);
   }
 });
 
@@ -100,8 +101,10 @@ document.addEventListener("htmx:finally:request", (event) => {
   const form = event.detail.ctx.sourceElement;
   form.ariaBusy = null;
   form.closest("dialog")?.close();
-  refresh();
 });
+
+// An open dialog is not updated, so it may be out of date even if the rest of the page is not.
+document.addEventListener("close", () => refresh({ force: true }), { capture: true });
 
 let previousKey = "";
 

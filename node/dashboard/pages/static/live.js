@@ -13,13 +13,13 @@ let digest = live.dataset.digest;
 let stopped = "fixed" in live.dataset;
 let failing = false;
 
-export async function refresh() {
+export async function refresh({ force = false } = {}) {
   if (stopped) return;
   await htmx.ajax("GET", location.pathname + location.search, {
     source: live,
     target: live,
     swap: "innerMorph",
-    headers: { [DIGEST_HEADER]: digest },
+    headers: { [DIGEST_HEADER]: force && digest ? "outdated" : digest },
   });
 }
 
