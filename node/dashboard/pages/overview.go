@@ -14,8 +14,10 @@ import (
 )
 
 const (
-	// maxAttention limits the items that need attention, because each calls `why` on the leader.
-	maxAttention = 6
+	maxAttention = 8
+	// maxExplained limits the calls of `why`, which may wait for a node. A browser has six
+	// connections to a server, and the page and its other fragments need three.
+	maxExplained = 3
 	// The map shows single tasks up to these sizes, and otherwise one cell for each node.
 	maxDetailedNodes, maxDetailedTasks = 24, 300
 	maxMapCells                        = 1000
@@ -40,7 +42,7 @@ type attention struct {
 	Kind, Name, URL string
 	Badge           badge
 	Message         string
-	// WhyID is the ID to explain, if `why` supports the kind.
+	// WhyID is the ID to explain with `why`, or empty to show Message.
 	WhyID string
 }
 
@@ -61,6 +63,9 @@ func overviewPage(ctx context.Context, r request) (page, error) {
 	data := totals(o)
 	items := needingAttention(o, volumes)
 	data.Attention, data.AttentionTotal = first(items, maxAttention), len(items)
+	for i := maxExplained; i < len(data.Attention); i++ {
+		data.Attention[i].WhyID = ""
+	}
 	if data.Nodes <= maxDetailedNodes && data.Tasks <= maxDetailedTasks {
 		data.Cards, err = nodeCards(ctx, r)
 	} else {

@@ -46,9 +46,9 @@ func rollBackStack(ctx context.Context, r request) (outcome, error) {
 	}
 	plan, err := r.Client.RollbackStack(ctx, r.name(), client.RollbackStackOptions{To: to})
 	if !plan.Changed {
-		return outcome{"Stack "+r.name()+" already matches that revision.", plan.Warnings}, err
+		return outcome{"Stack " + r.name() + " already matches that revision.", plan.Warnings}, err
 	}
-	return outcome{"Rolling back "+r.name()+".", plan.Warnings}, err
+	return outcome{"Rolling back " + r.name() + ".", plan.Warnings}, err
 }
 
 func rollBackRelease(ctx context.Context, r request) (outcome, error) {
@@ -57,5 +57,5 @@ func rollBackRelease(ctx context.Context, r request) (outcome, error) {
 		return outcome{}, err
 	}
 	result, err := r.Client.RollbackRelease(ctx, r.name(), appspec.Rollback{To: to})
-	return outcome{"Rolling back "+r.name()+" to revision "+strconv.FormatUint(result.RollbackTo, 10)+".", result.Warnings}, err
+	return outcome{"Rolling back " + r.name() + " to revision " + strconv.FormatUint(result.RollbackTo, 10) + ".", result.Warnings}, err
 }

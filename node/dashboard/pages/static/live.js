@@ -56,10 +56,10 @@ live.addEventListener("htmx:error", (event) => {
   if (event.target === live) showOffline();
 });
 
-// A hidden tab causes no load on the cluster, except for loading each fragment once.
+// A hidden tab does not poll. During an outage, fragments keep their content like the page.
 document.addEventListener("htmx:before:request", (event) => {
-  const polled = event.target === live || event.detail.ctx.sourceEvent?.type === "every";
-  if (polled && document.hidden) event.preventDefault();
+  const fragment = event.detail.ctx.sourceEvent?.type === "every";
+  if (fragment ? document.hidden || failing : document.hidden && event.target === live) event.preventDefault();
 });
 
 setTimeout(poll, INTERVAL_MS);
