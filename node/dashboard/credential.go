@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"net"
-	"strings"
 
 	"github.com/containerd/errdefs"
 
@@ -12,10 +11,7 @@ import (
 	"shoal/api/client"
 )
 
-const (
-	userAgent      = "shoal-dashboard"
-	maxTokenLength = 512
-)
+const userAgent = "shoal-dashboard"
 
 // Login is a way to log in. Its methods return an Unauthorized error for a secret that
 // is wrong or no longer valid.
@@ -33,12 +29,14 @@ type TokenLogin struct {
 }
 
 func (t TokenLogin) connect(token string) (*client.Client, func(), error) {
-	invalidInHeader := func(r rune) bool { return r <= ' ' || r > '~' }
-	if token == "" || len(token) > maxTokenLength || strings.ContainsFunc(token, invalidInHeader) {
+	if token == "" {
 		return nil, nil, errdefs.ErrUnauthenticated
 	}
 	api, err := client.New(client.Config{Dial: t.Dial, Token: token, UserAgent: userAgent})
-	return api, func() { _ = api.Close() }, err // closing idle connections cannot fail
+	if err != nil { // the token is malformed
+		return nil, nil, errdefs.ErrUnauthenticated
+	}
+	return api, func() { _ = api.Close() }, nil // closing idle connections cannot fail
 }
 
 func (TokenLogin) identify(ctx context.Context, api *client.Client) (access.Identity, error) {

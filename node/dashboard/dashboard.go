@@ -83,11 +83,6 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *Server) page(w http.ResponseWriter, r *http.Request, user *session) {
-	ctx := pages.WithSession(r.Context(), pages.Session{Client: user.client, Identity: user.currentIdentity(), CSRF: user.csrf})
-	s.pages.ServeHTTP(w, r.WithContext(ctx))
-}
-
 // Serve serves the dashboard on l until ctx ends, then ends all sessions. Cookies are
 // marked Secure if l is a TLS listener.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {

@@ -100,7 +100,7 @@ func (s *Server) logout(w http.ResponseWriter, r *http.Request, user *session) {
 func (s *Server) authenticated(next func(http.ResponseWriter, *http.Request, *session)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		user := s.sessionOf(r)
-		if user == nil || !user.verify(r.Context(), s.cfg.Login) {
+		if user == nil || user.verificationDue() && !user.verify(r.Context(), s.cfg.Login) {
 			redirectToLogin(w, r, http.StatusUnauthorized)
 			return
 		}

@@ -37,7 +37,7 @@ type logLine struct {
 
 // followLogs sends the lines of a service. It always returns the reason why they ended.
 func followLogs(ctx context.Context, api *client.Client, ref string, o container.LogsOptions, lines chan<- logLine) error {
-	service, _, err := api.ServiceInspectWithRaw(ctx, ref, swarm.ServiceInspectOptions{})
+	service, _, err := api.ServiceInspectWithRaw(ctx, url.PathEscape(ref), swarm.ServiceInspectOptions{}) // Docker's client does not escape it
 	if err != nil {
 		return err
 	}

@@ -20,8 +20,8 @@ const (
 	maxSessions        = 1000
 	maxSessionsPerUser = 20
 	maxRequests        = 64 // concurrent ones of a session, including streams
-	// verifyInterval is how long a session outlives its revoked token. The API refuses
-	// the token meanwhile.
+	// verifyInterval limits routine checks of a session's credential. The API checks it
+	// on every call anyway.
 	verifyInterval = time.Second
 	verifyTimeout  = 2 * time.Second
 )
@@ -50,9 +50,6 @@ func (s *session) currentIdentity() access.Identity {
 // verify refreshes the identity, and ends the session if its credential is no longer
 // valid. Other errors keep it, so that users can watch an outage.
 func (s *session) verify(ctx context.Context, login Login) bool {
-	if !s.verificationDue() {
-		return true
-	}
 	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()
 	identity, err := login.identify(ctx, s.client)

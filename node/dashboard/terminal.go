@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync"
 	"time"
@@ -16,15 +17,16 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"shoal/api/client"
+	"shoal/internal/backoff"
 )
 
 const (
 	defaultShell = "command -v bash >/dev/null && exec bash; exec sh"
 	// detachKeys replaces Docker's default, which would hold back Ctrl-P.
-	detachKeys = "ctrl-^,ctrl-_,ctrl-^"
-	// hangUp is Ctrl-C and Ctrl-D. The engine cannot stop an exec, and leaves it running
-	// when its client disconnects.
-	hangUp         = "\x03\x04"
+	detachKeys   = "ctrl-^,ctrl-_,ctrl-^"
+	ctrlC, ctrlD = "\x03", "\x04"
+	// promptDelay lets a shell return to its prompt after Ctrl-C. An earlier Ctrl-D is lost.
+	promptDelay    = 300 * time.Millisecond
 	maxFrameBytes  = 1 << 20
 	maxReasonBytes = 123 // RFC 6455
 )
@@ -68,7 +70,7 @@ func (t *terminal) start(ctx context.Context, task, command string) error {
 	if len(args) == 0 {
 		args = []string{"sh", "-c", defaultShell}
 	}
-	created, err := t.api.ContainerExecCreate(ctx, task, container.ExecOptions{
+	created, err := t.api.ContainerExecCreate(ctx, url.PathEscape(task), container.ExecOptions{
 		Cmd: args, Env: []string{"TERM=xterm-256color"}, DetachKeys: detachKeys,
 		Tty: true, AttachStdin: true, AttachStdout: true, AttachStderr: true,
 	})
@@ -89,22 +91,32 @@ func (t *terminal) run(session context.Context) {
 	running.Go(func() { output <- t.copyOutput(ctx) })
 	running.Go(func() { browser <- t.copyInput(ctx) })
 	running.Go(func() { browser <- t.ping(ctx) })
-	var status websocket.StatusCode
-	var reason string
 	select {
-	case <-output:
-		status, reason = t.exitStatus(ctx)
+	case err := <-output:
+		if err != nil {
+			t.hangUp(ctx)
+		}
+		t.stream.Close()
+		t.close(t.exitStatus(ctx))
 	case err := <-browser:
-		status, reason = websocket.StatusPolicyViolation, err.Error()
+		t.hangUp(ctx)
+		t.close(websocket.StatusPolicyViolation, err.Error())
 	case <-session.Done():
-		status, reason = websocket.StatusGoingAway, "the dashboard session has ended"
+		t.hangUp(ctx)
+		t.close(websocket.StatusGoingAway, "the dashboard session has ended")
 	}
-	_ = t.stream.Conn.SetWriteDeadline(time.Now().Add(time.Second)) // also ends a blocked write of input
-	_, _ = io.WriteString(t.stream.Conn, hangUp)                    // fails if the command has ended
-	t.stream.Close()
-	t.close(status, reason)
 	cancel()
 	running.Wait()
+}
+
+// hangUp asks the command to exit, and disconnects. The engine cannot stop an exec, and
+// leaves it running when its client disconnects.
+func (t *terminal) hangUp(ctx context.Context) {
+	defer t.stream.Close()
+	_ = t.stream.Conn.SetWriteDeadline(time.Now().Add(time.Second)) // also ends a blocked write of input
+	if _, err := io.WriteString(t.stream.Conn, ctrlC); err == nil && backoff.Pause(ctx, promptDelay) == nil {
+		_, _ = io.WriteString(t.stream.Conn, ctrlD) // fails if the command has ended
+	}
 }
 
 func (t *terminal) copyOutput(ctx context.Context) error {
