@@ -61,6 +61,7 @@ type machine struct {
 	unlockKeyFile string
 	level         int // the feature level of its version of shoal; 0: the present one
 	tuneStore     func(*raftstore.Config)
+	dashboard     node.DashboardConfig
 
 	cancel context.CancelFunc // nil: stopped
 	done   chan error
@@ -185,7 +186,7 @@ func (m *machine) start() {
 		m.done <- node.Run(ctx, node.Config{
 			StateDir: filepath.Join(m.dir, "state"), Socket: m.socket(), Engine: "unix://" + filepath.Join(m.dir, "engine.sock"),
 			ListenAddr: m.addr + ":2377", AdvertiseAddr: m.addr, WorkerEngine: m.engine, Version: "test", Level: m.level, UnlockKeyFile: m.unlockKeyFile,
-			Log: slog.New(slog.NewTextHandler(out, nil)), TuneStore: m.tuneStore,
+			Log: slog.New(slog.NewTextHandler(out, nil)), TuneStore: m.tuneStore, Dashboard: m.dashboard,
 		})
 	}()
 	waitFor(m.t, m.name+" to answer", func() (string, bool) {

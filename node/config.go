@@ -29,7 +29,8 @@ type Config struct {
 	// starts without anybody's help; "": nowhere.
 	UnlockKeyFile string
 	// TLSNames are extra DNS names and IP addresses for this node's certificate while it is a manager.
-	TLSNames []string
+	TLSNames  []string
+	Dashboard DashboardConfig
 	// Machine tells machines apart; default: the name that the firmware has. Moved
 	// says that this one took the place of the one that StateDir was made on.
 	Machine string

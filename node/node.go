@@ -72,6 +72,7 @@ func Run(ctx context.Context, cfg Config) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return n.serveSocket(ctx) })
 	g.Go(func() error { return n.serveMetrics(ctx) })
+	g.Go(func() error { return n.serveDashboard(ctx) })
 	g.Go(func() error { return n.supervise(ctx) })
 	n.log.Info("shoal is up", "version", cfg.Version, "socket", cfg.Socket, "state", cfg.StateDir)
 	if err := g.Wait(); !errors.Is(err, context.Canceled) {

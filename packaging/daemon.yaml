@@ -10,6 +10,12 @@
 # Serve /metrics and the health checks. Off by default.
 #metrics-addr: 127.0.0.1:9323
 
+# Serve the web dashboard over HTTPS. Off by default. Without ui-cert and ui-key, the certificate is self-signed.
+#ui-addr: 0.0.0.0:9443
+#ui-host: [shoal.example.com]
+#ui-cert: /etc/shoal/ui.crt
+#ui-key: /etc/shoal/ui.key
+
 # Unlock this manager automatically. Off by default.
 #unlock-key-file: /etc/shoal/unlock.key
 

@@ -62,6 +62,9 @@ func (d Dir) BackupDir() string { return filepath.Join(string(d), "backups") }
 // WorkerDir holds the worker's assignments.
 func (d Dir) WorkerDir() string { return filepath.Join(string(d), "worker") }
 
+// DashboardCert is the path of the dashboard's self-signed certificate and its key.
+func (d Dir) DashboardCert() string { return filepath.Join(string(d), "dashboard.pem") }
+
 // Record is the path of the node record.
 func (d Dir) Record() string { return filepath.Join(string(d), "node.json") }
 

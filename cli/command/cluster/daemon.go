@@ -32,7 +32,8 @@ type daemonFlags struct {
 	unlockKeyFile              string
 	moved                      bool
 	configFile, group          string
-	tlsNames                   tlsNames
+	tlsNames, uiHosts          tlsNames
+	uiAddr, uiCert, uiKey      string
 
 	electionTimeout, diskTimeout time.Duration
 }
@@ -54,6 +55,10 @@ func newDaemonFlags() (*daemonFlags, *command.Flags) {
 	f.Choice(&d.logFormat, "log-format", "Log format", "text", "json").Def("text")
 	f.Choice(&d.logLevel, "log-level", "Minimum log level", "debug", "info", "warn", "error").Def("info")
 	f.Add(&address{p: &d.metrics}, "address", "metrics-addr", "Serve /metrics, /healthz, /livez and /readyz over HTTP at this address (format: IP:PORT)")
+	f.Add(&address{p: &d.uiAddr}, "address", "ui-addr", "Serve the web dashboard over HTTPS at this address (format: IP:PORT)")
+	f.Text(&d.uiCert, "ui-cert", "Certificate file of the dashboard, instead of a self-signed one")
+	f.Text(&d.uiKey, "ui-key", "Key file for --ui-cert")
+	f.Add(&d.uiHosts, "list", "ui-host", "Extra DNS name or IP address of the dashboard, repeatable")
 	f.Text(&d.unlockKeyFile, "unlock-key-file", "Unlock a locked manager with the key in this file")
 	f.Add(&command.Span{P: &d.electionTimeout, Least: 500 * time.Millisecond}, "duration", "election-timeout", "Time without a leader heartbeat before an election, at most 2s").Def("500ms")
 	f.Add(&command.Span{P: &d.diskTimeout, Least: time.Second}, "duration", "disk-timeout", "Time a Raft log write may take before other managers take over").Def("5s")

@@ -42,6 +42,16 @@ func (d *daemonFlags) check() error {
 	if d.electionTimeout > 2*time.Second {
 		return command.BadFlag("election-timeout", d.electionTimeout.String(), "must be at most 2s")
 	}
+	return d.checkDashboard()
+}
+
+func (d *daemonFlags) checkDashboard() error {
+	switch {
+	case d.uiAddr == "" && (d.uiCert != "" || d.uiKey != "" || len(d.uiHosts) > 0):
+		return &command.ExitError{Code: command.CodeFlag, Err: errors.New("--ui-cert, --ui-key and --ui-host require --ui-addr")}
+	case (d.uiCert == "") != (d.uiKey == ""):
+		return &command.ExitError{Code: command.CodeFlag, Err: errors.New("--ui-cert and --ui-key must be set together")}
+	}
 	return nil
 }
 
@@ -73,6 +83,7 @@ func runDaemon(ctx context.Context, s *command.Shell, daemon DaemonFunc, d *daem
 		StateDir: d.stateDir, Socket: d.socket, SocketGroup: gid, TLSNames: d.tlsNames, Engine: d.engine,
 		ListenAddr: d.listen, AdvertiseAddr: d.advertise, GossipPort: int(d.gossipPort), Moved: d.moved,
 		MetricsAddr: d.metrics, UnlockKeyFile: d.unlockKeyFile, Version: s.Version, Log: log,
+		Dashboard: node.DashboardConfig{Addr: d.uiAddr, CertFile: d.uiCert, KeyFile: d.uiKey, Hosts: d.uiHosts},
 		TuneStore: func(c *raftstore.Config) { // zero selects the default
 			c.Heartbeat, c.Election, c.Lease, c.MaxAppend = d.electionTimeout, d.electionTimeout, d.electionTimeout, d.diskTimeout
 		},
