@@ -1,0 +1,166 @@
+//go:build docker
+
+package dashboard
+
+import (
+	"fmt"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/go-rod/rod"
+	"github.com/go-rod/rod/lib/proto"
+
+	"shoal/integration/lab"
+)
+
+// patience is far above any expected wait, because the machine may be busy.
+const patience = time.Minute
+
+// browser is one tab. It fails the test for console errors, which include CSP
+// violations, and for requests to another origin than the page's.
+type browser struct {
+	t    *testing.T
+	page *rod.Page
+
+	mu       sync.Mutex
+	origins  []string // those that the test has opened
+	expected []string // patterns of console errors that the test provokes
+	problems []string
+}
+
+func newBrowser(t *testing.T, host *lab.Host) *browser {
+	t.Helper()
+	b := &browser{t: t, page: startChromium(t, host)}
+	// Leaving a page aborts its polls. Chromium reports real network errors separately.
+	b.expectErrors("htmx:error: Failed to fetch")
+	var watching sync.WaitGroup
+	watching.Go(b.page.EachEvent(
+		func(e *proto.LogEntryAdded) {
+			if e.Entry.Level == proto.LogLogEntryLevelError || e.Entry.Source == proto.LogLogEntrySourceSecurity {
+				b.report(e.Entry.Text + " " + e.Entry.URL)
+			}
+		},
+		func(e *proto.RuntimeConsoleAPICalled) {
+			if e.Type == proto.RuntimeConsoleAPICalledTypeError && len(e.Args) > 0 {
+				b.report("console.error: " + e.Args[0].Value.String() + " " + e.Args[0].Description)
+			}
+		},
+		func(e *proto.RuntimeExceptionThrown) {
+			b.report(e.ExceptionDetails.Text + fmt.Sprint(e.ExceptionDetails.Exception))
+		},
+		func(e *proto.NetworkRequestWillBeSent) { b.checkRequest(e.Request.URL) },
+		func(e *proto.NetworkWebSocketCreated) { b.checkRequest("http" + strings.TrimPrefix(e.URL, "ws")) },
+	))
+	t.Cleanup(func() {
+		watching.Wait()
+		for _, problem := range b.problems {
+			t.Errorf("browser: %s", problem)
+		}
+	})
+	return b
+}
+
+func (b *browser) report(problem string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !slices.ContainsFunc(b.expected, func(pattern string) bool { return regexp.MustCompile(pattern).MatchString(problem) }) {
+		b.problems = append(b.problems, problem)
+	}
+}
+
+// expectErrors allows console errors that match one of the patterns, from now on.
+func (b *browser) expectErrors(patterns ...string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.expected = append(b.expected, patterns...)
+}
+
+func (b *browser) checkRequest(target string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !strings.HasPrefix(target, "data:") && !slices.Contains(b.origins, originOf(target)) {
+		b.problems = append(b.problems, "request to another origin: "+target)
+	}
+}
+
+func originOf(target string) string {
+	u, err := url.Parse(target)
+	if err != nil {
+		return target
+	}
+	return u.Scheme + "://" + u.Host
+}
+
+// open loads a URL, or a path of the current origin.
+func (b *browser) open(target string) {
+	b.t.Helper()
+	b.mu.Lock()
+	if strings.HasPrefix(target, "/") {
+		target = b.origins[len(b.origins)-1] + target
+	} else {
+		b.origins = append(b.origins, originOf(target))
+	}
+	b.mu.Unlock()
+	ok(b.t, b.page.Timeout(patience).Navigate(target))
+	b.awaitLoad()
+}
+
+func (b *browser) awaitLoad() {
+	b.t.Helper()
+	b.await("^complete$", `() => document.readyState`)
+}
+
+// await waits until the result of a script matches a pattern. Scripts fail during
+// navigation, so errors are retried too.
+func (b *browser) await(pattern, script string, args ...any) string {
+	b.t.Helper()
+	want := regexp.MustCompile(pattern)
+	var text string
+	ok(b.t, lab.WaitFor(b.t.Context(), patience, fmt.Sprintf("%q from %s %q", pattern, script, args), func() (string, bool) {
+		result, err := b.page.Timeout(patience).Eval(script, args...)
+		if err != nil {
+			return err.Error(), false
+		}
+		text = result.Value.String()
+		return text, want.MatchString(text)
+	}))
+	return text
+}
+
+// awaitText waits until the visible text of the selected elements matches a pattern.
+func (b *browser) awaitText(selector, pattern string) string {
+	b.t.Helper()
+	return b.await(pattern, `s => [...document.querySelectorAll(s)].map(e => e.innerText).join("\n")`, selector)
+}
+
+func (b *browser) awaitCount(selector string, n int) {
+	b.t.Helper()
+	b.await(fmt.Sprintf("^%d$", n), `s => document.querySelectorAll(s).length`, selector)
+}
+
+func (b *browser) awaitPath(path string) {
+	b.t.Helper()
+	b.await("^"+path+" complete$", `() => location.pathname + location.search + " " + document.readyState`)
+}
+
+// focus finds and focuses an element in one step, because live updates replace elements.
+func (b *browser) focus(selector string) {
+	b.t.Helper()
+	b.await("^true$", `s => { const e = document.querySelector(s); e.focus(); e.select?.(); return document.activeElement === e }`, selector)
+}
+
+// enter types text into the focused element and presses Enter.
+func (b *browser) enter(text string) {
+	b.t.Helper()
+	if text != "" {
+		ok(b.t, proto.InputInsertText{Text: text}.Call(b.page))
+	}
+	for _, kind := range []proto.InputDispatchKeyEventType{proto.InputDispatchKeyEventTypeKeyDown, proto.InputDispatchKeyEventTypeKeyUp} {
+		ok(b.t, proto.InputDispatchKeyEvent{Type: kind, Key: "Enter", Code: "Enter", Text: "\r", WindowsVirtualKeyCode: 13}.Call(b.page))
+	}
+}
