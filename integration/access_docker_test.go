@@ -18,7 +18,7 @@ func teams(t *testing.T, s *site) {
 	admin.expect(t, deploy+"-c stack.yaml bank", 0)
 	token := strings.TrimSpace(admin.expect(t, "shoal token create -q --role deployer --stack shop ci", 0))
 	admin.expect(t, "shoal certificate --role viewer --stack shop support", 0)
-	prelude := fmt.Sprintf(`ci() { SHOAL_TOKEN=%s %q -H tcp://127.0.0.1:2377 "$@"; }; `, token, program(t, "SHOAL_BIN", "shoal")) +
+	prelude := fmt.Sprintf(`ci() { SHOAL_TOKEN=%s %q -H tcp://%s:2377 "$@"; }; `, token, program(t, "SHOAL_BIN", "shoal"), s.Host(1).Addr) +
 		fmt.Sprintf(`support() { DOCKER_CERT_PATH=support docker --tlsverify -H tcp://%s:2377 "$@"; }; `, s.Host(1).Addr)
 	// user also checks that nothing about the other stack is printed.
 	user := func(script string, code int, want ...string) string {
@@ -52,7 +52,7 @@ func teams(t *testing.T, s *site) {
 	user("support exec shop_web.1 /bin/web echo", 1, "requires the role deployer")
 	user("support image ls", 1, "grant engine")
 
-	user("ci exec shop_web.1 /bin/web talk 10 1 >terminal & until [ -s terminal ]; do sleep 0.1; done; shoal token rm ci; ! wait $!", 0)
+	user("ci exec shop_web.1 /bin/web talk 20 1 >terminal & until [ -s terminal ] || ! kill -0 $!; do sleep 0.1; done; shoal token rm ci; ! wait $! && cat terminal", 0, "xxx")
 	user("ci service ls", 1, "revoked")
 	admin.expect(t, "shoal audit", 0, "token ci (deployer)")
 	admin.expect(t, "shoal token rm support && shoal stack rm shop bank && shoal volume rm $(shoal volume ls -q | grep -E '^(shop|bank)_')", 0)
