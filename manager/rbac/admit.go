@@ -140,6 +140,7 @@ func (a *admission) service(s *state.Service) {
 	old := a.before.Service(s.ID)
 	if old == nil {
 		a.name(s.Spec.Name)
+		a.name(strings.ToLower(s.Spec.Name)) // service names ignore case
 	}
 	if old == nil || !sameWorkload(old.Spec, s.Spec, a.before.RunOf(old), a.after.RunOf(s)) {
 		a.containers(&s.Spec, a.after.RunOf(s))

@@ -9,7 +9,11 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/access"
+	"shoal/api/assignment"
+	"shoal/api/autoscale"
+	"shoal/api/jobspec"
 	"shoal/api/runspec"
+	"shoal/api/volumespec"
 	"shoal/manager/query"
 )
 
@@ -46,11 +50,18 @@ func (a *admission) reservedPort(port uint32) bool {
 	if c := a.after.Cluster(); c != nil && port != 0 && port == c.DataPathPort {
 		return true
 	}
+	suffix := ":" + strconv.Itoa(int(port))
+	for n := range a.after.Nodes() {
+		if strings.HasSuffix(n.Addr, suffix) {
+			return true
+		}
+	}
 	return slices.Contains([]uint32{22, 2375, 2376, 2377, 4789, 7946, 7947, 14789}, port)
 }
 
 func (a *admission) container(service string, c *swarm.ContainerSpec, run *runspec.Spec) {
 	a.privileges(c, run)
+	a.labels(c.Labels)
 	for _, name := range c.CapabilityAdd {
 		a.require(access.Capabilities, !defaultCapability(name), "the capability "+name)
 	}
@@ -92,6 +103,14 @@ func (a *admission) privileges(c *swarm.ContainerSpec, run *runspec.Spec) {
 	a.require(g, run.CPURealtimeRuntime != 0, "real-time scheduling")
 }
 
+// labels checks for those by which nodes recognize their own containers and volumes.
+func (a *admission) labels(labels map[string]string) {
+	forUsers := []string{assignment.SocketLabel, autoscale.Label, jobspec.Label, volumespec.LabelOnNodeLoss, volumespec.LabelShareable}
+	for key := range labels {
+		a.require(access.Privileged, strings.HasPrefix(key, "shoal.") && !slices.Contains(forUsers, key), "the internal label "+key)
+	}
+}
+
 // defaultCapability reports whether Docker gives every container a capability, so that
 // dropping all and adding some back needs no grant.
 func defaultCapability(name string) bool {
@@ -107,6 +126,7 @@ func (a *admission) mount(service string, m mount.Mount) {
 	case mount.TypeVolume, mount.TypeCluster:
 		driver := query.Deref(query.Deref(m.VolumeOptions).DriverConfig)
 		a.require(access.HostBinds, !plainDriver(driver), "the driver or driver options of the volume at "+m.Target)
+		a.labels(query.Deref(m.VolumeOptions).Labels)
 		if m.Source != "" {
 			a.useVolume(service, m.Source)
 		}

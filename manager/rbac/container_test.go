@@ -38,6 +38,7 @@ func fixture(t *testing.T) *state.View {
 	t.Helper()
 	changes := []state.Change{
 		state.Put(&state.Cluster{FeatureLevel: state.Level}),
+		state.Put(&state.Node{Node: swarm.Node{ID: "manager"}, Addr: "192.0.2.1:12377"}),
 		state.Put(&state.Network{Network: swarm.Network{ID: "lan", Spec: swarm.NetworkSpec{Annotations: annotations("shop_lan", "shop")}}, NodeLocal: true}),
 		state.Put(&state.PersistentVolume{ID: "etc", Name: "shop_etc", Location: volumespec.Location{Storage: volumespec.Storage{Driver: volumespec.Docker}, External: true}}),
 		state.Put(&state.VolumeClaim{Spec: volumespec.Claim{Name: "shop_ledger", Labels: annotations("", "bank").Labels}}),
@@ -125,6 +126,7 @@ func TestGrants(t *testing.T) {
 			run(`"Runtime":"other"`), run(`"Annotations":{"org.systemd.property.X":"1"}`), run(`"CgroupParent":"/"`), run(`"OomKillDisable":true`), run(`"CpuRealtimeRuntime":1`),
 			container(`"Privileges":{"SELinuxContext":{"Disable":true}}`), container(`"Privileges":{"Seccomp":{"Mode":"unconfined"}}`),
 			container(`"Privileges":{"AppArmor":{"Mode":"disabled"}}`), container(`"OomScoreAdj":-1000`),
+			container(`"Labels":{"shoal.attachment":"x"}`), container(`"Mounts":[{"Type":"volume","VolumeOptions":{"Labels":{"shoal.volume.location":"x"}}}]`),
 		},
 		access.Capabilities: {container(`"CapabilityAdd":["CAP_SYS_ADMIN"]`), container(`"CapabilityAdd":["all"]`), run(`"Sidecars":[{"Spec":{"CapabilityAdd":["NET_ADMIN"]}}]`)},
 		access.Devices:      {run(`"Devices":[{"PathOnHost":"/dev/sda"}]`), run(`"DeviceCgroupRules":["a *:* rwm"]`), run(`"InitContainers":[{"DeviceRequests":[{}]}]`)},
@@ -132,7 +134,7 @@ func TestGrants(t *testing.T) {
 			run(`"PidMode":"host"`), run(`"IpcMode":"container:other"`), run(`"UTSMode":"host"`), run(`"UsernsMode":"host"`), run(`"CgroupnsMode":"host"`),
 			task(`"Networks":[{"Target":"host"}]`), `{"Networks":[{"Target":"host"}]}`, task(`"Networks":[{"Target":"lan"}]`),
 		},
-		access.HostPorts:    {`{"EndpointSpec":{"Ports":[{"PublishedPort":22}]}}`, run(`"Ports":[{"HostIP":"127.0.0.1","PublishedPort":2375}]`)},
+		access.HostPorts:    {`{"EndpointSpec":{"Ports":[{"PublishedPort":22}]}}`, `{"EndpointSpec":{"Ports":[{"PublishedPort":12377}]}}`, run(`"Ports":[{"HostIP":"127.0.0.1","PublishedPort":2375}]`)},
 		access.LogDrivers:   {task(`"LogDriver":{"Name":"syslog"}`), task(`"LogDriver":{"Options":{"syslog-address":"unix:///run/docker.sock"}}`)},
 		access.ExternalURLs: {`{"Autoscale":{"Max":2,"Webhook":{"URL":"http://127.0.0.1:1"}}}`, `{"Autoscale":{"Max":2,"External":[{"URL":"http://127.0.0.1:1"}]}}`},
 		"secret:bank_*": {

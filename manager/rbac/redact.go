@@ -20,6 +20,17 @@ const Hidden = "(hidden)"
 // one. It keeps those revisions different, which rollout progress depends on.
 const hiddenChanged = "(hidden, since changed)"
 
+// withoutStorageOptions hides the options of volume classes, which may hold an admin's passwords.
+func withoutStorageOptions(object state.Object) state.Object {
+	switch o := object.(type) {
+	case *state.VolumeClass:
+		return editedOne(o, func(c *state.VolumeClass) { c.Spec.Options = mask(hideAll).options(c.Spec.Options) })
+	case *state.PersistentVolume:
+		return editedOne(o, func(p *state.PersistentVolume) { p.Location.Options = mask(hideAll).options(p.Location.Options) })
+	}
+	return object
+}
+
 // redactor hides environment values, configs and driver options from viewers.
 type redactor struct {
 	v         *state.View

@@ -21,7 +21,7 @@ func View(v *state.View, rights *access.Rights) *state.View {
 		if !scope.visible(o) {
 			return nil
 		}
-		return hide(o)
+		return hide(withoutStorageOptions(o))
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"shoal/api/access"
 	"shoal/api/stackspec"
+	"shoal/api/volumespec"
 	"shoal/raftstore/state"
 )
 
@@ -22,12 +23,15 @@ func dump(t *testing.T, v *state.View) string {
 }
 
 func TestViewHidesOtherStacks(t *testing.T) {
+	password := volumespec.Storage{Options: map[string]string{"password": "bank"}}
 	bank := spec(t, `{"Name":"bank_web","Labels":{"`+stackspec.Label+`":"bank"}}`)
 	v := with(t, fixture(t), slices.Concat(putService(bank, 1), putService(spec(t, "{}"), 1), []state.Change{
 		state.Put(&state.Task{ID: "t1", ServiceID: "bank_web", Revision: 1}),
 		state.Put(&state.Task{ID: "t2", ServiceID: "shop_web", Revision: 1}),
 		state.Put(&state.JobRun{ID: "r1", ServiceID: "bank_web"}),
 		state.Put(&state.PersistentVolume{ID: "p1", Name: "bank_data"}),
+		state.Put(&state.VolumeClass{Spec: volumespec.Class{Name: "nas", Storage: password}}),
+		state.Put(&state.PersistentVolume{ID: "p2", Name: "shop_data", Location: volumespec.Location{Storage: password}}),
 		state.Put(&state.Audit{ID: "a1", Who: "bank"}),
 		state.Put(&state.Credential{ID: "bank"}),
 	})...)
