@@ -359,7 +359,11 @@ func (u *upgrade) finalize() {
 	if err := u.shoal[u.worker].SwarmJoin(t.Context(), join); !errdefs.IsInvalidArgument(err) || !strings.Contains(err.Error(), "shoal cluster finalize") {
 		t.Fatalf("join before finalization: got %v, want status 400 and the command", err)
 	}
+	if _, err := h.Shoal(t.Context(), "token", "create", "--role", "viewer", "ada"); err == nil || !strings.Contains(err.Error(), "shoal cluster finalize") {
+		t.Errorf("token before finalization: %v", err)
+	}
 	shoal(t, h, "cluster", "finalize")
+	shoal(t, h, "token", "create", "--role", "viewer", "ada")
 	ok(t, u.shoal[u.worker].SwarmJoin(t.Context(), join))
 	u.checkSecret(u.worker)
 	if after := u.startTimes(u.managers); !slices.Equal(before, after) {

@@ -24,7 +24,7 @@ func annotations(name, stack string) swarm.Annotations {
 	return swarm.Annotations{Name: name, Labels: map[string]string{stackspec.Label: stack}}
 }
 
-func with(t *testing.T, v *state.View, changes ...state.Change) *state.View {
+func with(t testing.TB, v *state.View, changes ...state.Change) *state.View {
 	t.Helper()
 	draft := state.NewDraft(v)
 	if err := draft.Add(changes); err != nil {
@@ -34,7 +34,7 @@ func with(t *testing.T, v *state.View, changes ...state.Change) *state.View {
 }
 
 // fixture has the stacks shop, shop_admin and bank, each with a network, secret and config.
-func fixture(t *testing.T) *state.View {
+func fixture(t testing.TB) *state.View {
 	t.Helper()
 	changes := []state.Change{
 		state.Put(&state.Cluster{FeatureLevel: state.Level}),
