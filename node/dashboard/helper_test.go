@@ -27,8 +27,12 @@ const origin = "https://localhost:9443"
 type fakePages struct{}
 
 func (fakePages) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if r.URL.Path == "/refused" {
+	switch r.URL.Path {
+	case "/refused":
 		w.WriteHeader(http.StatusForbidden)
+	case "/slow":
+		<-r.Context().Done()
+		w.WriteHeader(http.StatusInternalServerError)
 	}
 	fmt.Fprint(w, "page ", r.PostFormValue("replicas"))
 }

@@ -6,12 +6,12 @@ import (
 	"shoal/node/dashboard/pages"
 )
 
-// page serves a page or an action. A refusal may be the first sign of a revoked token,
-// and then leads to the login page instead.
+// page serves a page or an action. An error that is caused by a revoked token, or by
+// the end of the session during the request, leads to the login page instead.
 func (s *Server) page(w http.ResponseWriter, r *http.Request, user *session) {
 	ctx := pages.WithSession(r.Context(), pages.Session{Client: user.client, Identity: user.currentIdentity(), CSRF: user.csrf})
-	s.pages.ServeHTTP(&refusalWriter{ResponseWriter: w, replace: func() bool {
-		if user.verify(ctx, s.cfg.Login) {
+	s.pages.ServeHTTP(&errorWriter{ResponseWriter: w, replace: func() bool {
+		if user.alive.Err() == nil && user.verify(ctx, s.cfg.Login) {
 			return false
 		}
 		redirectToLogin(w, r, http.StatusUnauthorized)
@@ -19,20 +19,20 @@ func (s *Server) page(w http.ResponseWriter, r *http.Request, user *session) {
 	}}, r.WithContext(ctx))
 }
 
-// refusalWriter lets replace respond instead of a status 401 or 403.
-type refusalWriter struct {
+// errorWriter lets replace respond instead of an error.
+type errorWriter struct {
 	http.ResponseWriter
 	replace  func() bool
 	replaced bool
 }
 
-func (w *refusalWriter) WriteHeader(status int) {
-	if w.replaced = (status == http.StatusUnauthorized || status == http.StatusForbidden) && w.replace(); !w.replaced {
+func (w *errorWriter) WriteHeader(status int) {
+	if w.replaced = status >= http.StatusBadRequest && w.replace(); !w.replaced {
 		w.ResponseWriter.WriteHeader(status)
 	}
 }
 
-func (w *refusalWriter) Write(p []byte) (int, error) {
+func (w *errorWriter) Write(p []byte) (int, error) {
 	if w.replaced {
 		return len(p), nil
 	}

@@ -70,6 +70,15 @@ func TestRefusedPageRevealsRevocationAtOnce(t *testing.T) {
 	}
 }
 
+func TestPageThatOutlastsItsSessionLeadsToLogin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		if w := f.send(f.newUser("ada"), request(http.MethodGet, "/slow", nil)); w.Header().Get("Location") != "/login" {
+			t.Errorf("got %d %q, want a redirect", w.Code, w.Body)
+		}
+	})
+}
+
 func TestLogout(t *testing.T) {
 	f := newFixture(t)
 	user, other := f.newUser("ada"), f.newUser("ada")
