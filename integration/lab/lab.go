@@ -81,9 +81,6 @@ func New(ctx context.Context, cfg Config) (*Lab, error) {
 	if l.log == nil {
 		l.log = slog.Default()
 	}
-	if _, err := Sweep(); err != nil {
-		return nil, err
-	}
 	if err := l.build(ctx); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
@@ -91,7 +88,7 @@ func New(ctx context.Context, cfg Config) (*Lab, error) {
 }
 
 func (l *Lab) build(ctx context.Context) error {
-	if err := l.startSwitch(ctx); err != nil {
+	if err := l.takeNumber(ctx); err != nil {
 		return err
 	}
 	if l.cfg.Dir == "" {

@@ -224,6 +224,11 @@ func TestLabDiesWithItsMaker(t *testing.T) {
 	if err != nil {
 		t.Fatalf("the victim said %q", line[:n])
 	}
+	lock, err := lockNumbers() // other labs must not take the victim's number yet
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lock.Close()
 	if err := cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
@@ -232,7 +237,7 @@ func TestLabDiesWithItsMaker(t *testing.T) {
 	if err != nil {
 		t.Error(err)
 	}
-	if _, err := Sweep(); err != nil {
+	if _, err := sweepLocked(); err != nil {
 		t.Error(err)
 	}
 	if leaks := append(leakedCgroups(num), leakedFiles(defaultDir(num))...); len(leaks) > 0 {

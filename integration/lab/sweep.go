@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -20,6 +21,41 @@ const cgroupRoot = "/sys/fs/cgroup"
 // system, and returns the names of what it removed. A lab that lives has its
 // link, and is left alone.
 func Sweep() ([]string, error) {
+	lock, err := lockNumbers()
+	if err != nil {
+		return nil, err
+	}
+	defer lock.Close()
+	return sweepLocked()
+}
+
+// lockNumbers keeps all processes from taking a lab number until the file is closed, so
+// that a sweep cannot remove the files of a lab that has just taken a dead one's number.
+func lockNumbers() (*os.File, error) {
+	lock, err := os.OpenFile(filepath.Join(filepath.Dir(defaultDir(0)), "shoal-lab.lock"), os.O_CREATE|os.O_RDONLY, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX); err != nil {
+		return nil, errors.Join(err, lock.Close())
+	}
+	return lock, nil
+}
+
+// takeNumber removes what dead labs have left, and starts the switch under a free number.
+func (l *Lab) takeNumber(ctx context.Context) error {
+	lock, err := lockNumbers()
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	if _, err := sweepLocked(); err != nil {
+		return err
+	}
+	return l.startSwitch(ctx)
+}
+
+func sweepLocked() ([]string, error) {
 	dirs, err := filepath.Glob(defaultDir(0)[:len(defaultDir(0))-1] + "*")
 	if err != nil {
 		return nil, err
