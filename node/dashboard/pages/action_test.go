@@ -94,16 +94,16 @@ func TestControlsFollowTheRole(t *testing.T) {
 		{access.Rights{Role: access.Deployer}, 6},
 		{access.Rights{Role: access.Admin}, 7},
 	} {
-		c.session.Identity.Rights = role.rights
+		c.setRights(role.rights)
 		for i, control := range controls {
-			if got := c.get(control.path).expect(http.StatusOK); i < role.allowed {
+			if got := c.get(control.path); i < role.allowed {
 				got.expect(http.StatusOK, control.text)
 			} else {
 				got.without(control.text)
 			}
 		}
 	}
-	c.session.Identity.Rights = access.Rights{Role: access.Viewer, Stacks: []string{"shop"}}
+	c.setRights(access.Rights{Role: access.Viewer, Stacks: []string{"shop"}})
 	c.get("/tasks/t1/terminal").expect(http.StatusForbidden, "Permission denied").without(`href="/audit"`)
 }
 

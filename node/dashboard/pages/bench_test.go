@@ -9,6 +9,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/access"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -30,7 +31,7 @@ func newLargeCluster(tb testing.TB, services int) *cluster {
 		}
 	}
 	for i := range 1000 {
-		v := volume(fmt.Sprint("volume", i), fmt.Sprint("data", i))
+		v := volume(fmt.Sprint("volume", i), fmt.Sprint("stack0_data", i))
 		v.Location.NodeID = statetest.ID(state.KindNode, i)
 		store.Put(v, &state.Audit{ID: fmt.Sprintf("%04d", i), Who: "alice", Call: "POST /services/create", What: []string{"put service web"}})
 	}
@@ -58,28 +59,46 @@ func TestPagesOfALargeClusterAreSmall(t *testing.T) {
 // BenchmarkPage includes the leader's handlers and the HTTP requests to them. The baseline is
 // what a page would need without the overview route.
 func BenchmarkPage(b *testing.B) {
-	for _, services := range []int{500, 1} {
-		c := newLargeCluster(b, services)
-		for _, path := range largePages() {
-			b.Run(fmt.Sprintf("services=%d/%s", services, strings.ReplaceAll(path, "/", "_")), func(b *testing.B) {
-				c.TB = b
-				var size int
-				var slowest time.Duration
-				for b.Loop() {
-					start := time.Now()
-					size = c.get(path).expect(http.StatusOK).Body.Len()
-					slowest = max(slowest, time.Since(start))
-				}
-				b.ReportMetric(float64(size)/1000, "kB")
-				b.ReportMetric(slowest.Seconds()*1000, "max-ms")
-			})
-		}
-		b.Run(fmt.Sprintf("services=%d/baseline_list_tasks", services), func(b *testing.B) {
-			for b.Loop() {
-				if tasks, err := c.session.Client.ListTasks(b.Context(), swarm.TaskListOptions{}); err != nil || len(tasks) != 20_000 {
-					b.Fatal(len(tasks), err)
-				}
+	for _, variant := range []struct {
+		name     string
+		services int
+		rights   access.Rights
+	}{
+		{"admin", 500, access.Rights{Role: access.Admin}},
+		{"scoped_viewer", 500, access.Rights{Role: access.Viewer, Stacks: []string{"stack*"}}},
+		{"one_service", 1, access.Rights{Role: access.Admin}},
+	} {
+		b.Run(variant.name, func(b *testing.B) {
+			c := newLargeCluster(b, variant.services)
+			c.setRights(variant.rights)
+			for _, path := range largePages() {
+				b.Run(strings.ReplaceAll(path, "/", "_"), func(b *testing.B) { benchmarkPage(b, c, path) })
 			}
+			b.Run("baseline", func(b *testing.B) {
+				for b.Loop() {
+					if tasks, err := c.session.Client.ListTasks(b.Context(), swarm.TaskListOptions{}); err != nil || len(tasks) != 20_000 {
+						b.Fatal(len(tasks), err)
+					}
+				}
+			})
 		})
 	}
+}
+
+func benchmarkPage(b *testing.B, c *cluster, path string) {
+	var size int
+	var slowest time.Duration
+	for b.Loop() {
+		start := time.Now()
+		got := c.get(path)
+		if got.Code == http.StatusForbidden {
+			b.Skip("the role does not allow this page")
+		}
+		if got.Code != http.StatusOK {
+			b.Fatal(got.Code, got.Body)
+		}
+		size, slowest = got.Body.Len(), max(slowest, time.Since(start))
+	}
+	b.ReportMetric(float64(size)/1000, "kB")
+	b.ReportMetric(slowest.Seconds()*1000, "max-ms")
 }

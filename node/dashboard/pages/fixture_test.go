@@ -29,7 +29,7 @@ func newShop(t *testing.T, text string) *cluster {
 		&state.Audit{ID: "a1", Who: text, Call: text, What: []string{text}})
 	store.Put(webService(text)...)
 	store.Put(release(text, text)...)
-	store.Put(volume("v1", text))
+	store.Put(volume("v1", text+"_data"))
 	return newCluster(t, store)
 }
 

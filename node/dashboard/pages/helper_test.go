@@ -17,6 +17,8 @@ import (
 	"shoal/api/client"
 	"shoal/internal/httperr"
 	managerapi "shoal/manager/api"
+	"shoal/manager/rbac"
+	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
 
@@ -36,7 +38,7 @@ type cluster struct {
 
 func newCluster(tb testing.TB, store *statetest.Store) *cluster {
 	c := &cluster{TB: tb, store: store, pages: New(Config{Log: slog.New(slog.NewTextHandler(tb.Output(), nil))}), routes: http.NewServeMux()}
-	leader, err := managerapi.New(managerapi.Config{Store: store, Log: slog.New(slog.DiscardHandler)})
+	leader, err := managerapi.New(managerapi.Config{Store: store, Linearizable: c.view, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -58,6 +60,22 @@ func newCluster(tb testing.TB, store *statetest.Store) *cluster {
 	tb.Cleanup(func() { apiClient.Close() })
 	c.session = Session{Client: apiClient, CSRF: "csrf-token", Identity: access.Identity{Name: "alice", Rights: access.Rights{Role: access.Admin}}}
 	return c
+}
+
+// view is the state as a leader shows it to the session's user.
+func (c *cluster) view(context.Context) (*state.View, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if rights := c.session.Identity.Rights; !rights.Unrestricted() {
+		return rbac.View(c.store.View(), &rights), nil
+	}
+	return c.store.View(), nil
+}
+
+func (c *cluster) setRights(r access.Rights) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.session.Identity.Rights = r
 }
 
 // addNodeRoutes stands in for the routes that a daemon serves itself.

@@ -31,6 +31,8 @@ type overviewData struct {
 	Services, ConvergedServices                    int
 	Tasks, RunningTasks                            int
 	Reserved, Capacity                             usage.Amount
+	// Scoped means that only the tasks of some stacks are counted.
+	Scoped bool
 
 	// The map has either Cards or Cells.
 	Cards []nodeCard
@@ -61,6 +63,7 @@ func overviewPage(ctx context.Context, r request) (page, error) {
 		return page{}, err
 	}
 	data := totals(o)
+	data.Scoped = len(r.Identity.Stacks) > 0
 	items := needingAttention(o, volumes)
 	data.Attention, data.AttentionTotal = first(items, maxAttention), len(items)
 	for i := maxExplained; i < len(data.Attention); i++ {

@@ -14,6 +14,7 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/api"
+	"shoal/api/access"
 	"shoal/raftstore/state/statetest"
 )
 
@@ -154,6 +155,15 @@ func TestSecretsAreHidden(t *testing.T) {
 	c.get("/services/web/diff?from=1&to=2").expect(http.StatusOK, "<del>web:1</del><ins>web:2</ins>", "DSN=(hidden)").without(secrets...)
 	c.get("/releases/shop/diff?from=1&to=2").expect(http.StatusOK, "<del>11</del><ins>12</ins>", "(hidden)").without(secrets...)
 	c.get("/services/web/diff?from=7&to=2").expect(http.StatusNotFound, "Revision 7 of web is not stored")
+}
+
+func TestPagesShowOnlyTheUsersStacks(t *testing.T) {
+	c := newShop(t, "shop")
+	c.setRights(access.Rights{Role: access.Viewer, Stacks: []string{"blog"}})
+	for _, path := range []string{"/", "/services", "/nodes/n1", "/jobs"} {
+		c.get(path).expect(http.StatusOK).without("/services/web", "/services/report")
+	}
+	c.get("/services/web").expect(http.StatusNotFound, "outside your stacks")
 }
 
 func TestLoginPage(t *testing.T) {

@@ -31,6 +31,7 @@ func problemOf(err error) problem {
 	detail := strings.TrimPrefix(err.Error(), "Error response from daemon: ")
 	switch {
 	case errdefs.IsPermissionDenied(err):
+		detail = strings.TrimPrefix(detail, "permission denied: ")
 		return problem{http.StatusForbidden, "Permission denied", detail, "Ask an administrator for a token with more rights."}
 	case errdefs.IsUnauthorized(err):
 		return problem{http.StatusForbidden, "Your credential is no longer valid", detail, "Log out, and log in with a new token."}
