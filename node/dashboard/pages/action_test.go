@@ -82,8 +82,13 @@ func TestLostResponseIsReportedAsUncertain(t *testing.T) {
 func TestControlsFollowTheRole(t *testing.T) {
 	c := newShop(t, "shop")
 	controls := []struct{ path, text string }{
-		{"/services/web", `id="scale"`}, {"/services/web", "/tasks/t1/terminal"}, {"/services/web/history?revision=1", `id="rollback"`},
-		{"/releases/shop", `id="rollback"`}, {"/volumes/v1", `id="snapshot"`}, {"/services/report", `id="run"`}, {"/nodes/n1", `id="drain"`},
+		{"/services/web", `id="scale"`},
+		{"/services/web", "/tasks/t1/terminal"},
+		{"/services/web/history?revision=1", `id="rollback"`},
+		{"/releases/shop", `id="rollback"`},
+		{"/volumes/v1", `id="snapshot"`},
+		{"/services/report", `id="run"`},
+		{"/nodes/n1", `id="drain"`},
 	}
 	for _, role := range []struct {
 		rights  access.Rights
