@@ -91,21 +91,25 @@ func (a Authenticator) serveHolder(mgr *manager.Manager, find func(*state.View) 
 	}
 	ctx, cancel := context.WithCancel(authz.WithCaller(r.Context(), caller))
 	revoked := make(chan bool)
+	// Unlike ctx, it does not end when the client of a hijacked connection stops sending.
+	valid, disconnect := context.WithCancel(context.WithoutCancel(ctx))
 	go func() {
-		end := a.awaitRevocation(ctx, mgr, caller) && !removesItself(r)
+		end := a.awaitRevocation(valid, mgr, caller) && !removesItself(r)
 		if end {
 			cancel()
+			disconnect()
 		}
 		revoked <- end
 	}()
 	defer func() {
-		if cancel(); <-revoked {
+		cancel()
+		if disconnect(); <-revoked {
 			panic(http.ErrAbortHandler) // the client must not take a cut stream for a complete one
 		}
 	}()
 	inner := r.Clone(ctx)
 	inner.Header.Del("Authorization") // neither engines nor other nodes get the token
-	next.ServeHTTP(w, inner)
+	next.ServeHTTP(revocable{w, valid}, inner)
 }
 
 // removesItself reports whether a request may be the revocation of its own credential.
