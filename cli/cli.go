@@ -54,6 +54,9 @@ func Run(ctx context.Context, c Config) int {
 	if client.IsConnectionFailed(err) {
 		exit.Err = s.ConnectionError(err, cluster.NoDaemonHint)
 	}
+	if errors.Is(exit.Err, io.ErrUnexpectedEOF) {
+		exit.Err = s.InterruptedError(ctx, exit.Err)
+	}
 	if exit.Err != nil {
 		fmt.Fprintln(s.Err, withHint(strings.TrimRight(exit.Err.Error(), "\n")))
 	}

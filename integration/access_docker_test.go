@@ -52,7 +52,14 @@ func teams(t *testing.T, s *site) {
 	user("support exec shop_web.1 /bin/web echo", 1, "requires the role deployer")
 	user("support image ls", 1, "grant engine")
 
-	user("ci exec shop_web.1 /bin/web talk 20 1 >terminal & until [ -s terminal ] || ! kill -0 $!; do sleep 0.1; done; shoal token rm ci; ! wait $! && cat terminal", 0, "xxx")
+	user(fmt.Sprintf(`ci ca show >ca.pem && curl -sS --cacert ca.pem -H "Authorization: Bearer %s" https://%s:2377/services`, token, s.Host(1).Addr), 0, "shop_web")
+	user("ci network rm ingress", 1, "only an admin")
+	user("(export SHOAL_TOKEN=$(shoal token create -q --role viewer ada); shoal service diff shop_web); shoal token rm ada", 0, "Replicas")
+
+	user(`await() { for i in $(seq 600); do grep -q "$1" "$2" && return; sleep 0.1; done; exit 1; }
+		(ci exec shop_web.1 /bin/web talk 20 1; echo "exec ended $?") >terminal 2>&1 &
+		ci logs -f --tail 0 shop_web >log 2>&1 & logs=$!
+		await xxx terminal; shoal token rm ci; await "exec ended" terminal; wait $logs; cat terminal log`, 0, "exec ended 1", "revoked")
 	user("ci service ls", 1, "revoked")
 	admin.expect(t, "shoal audit", 0, "token ci (deployer)")
 	admin.expect(t, "shoal token rm support && shoal stack rm shop bank && shoal volume rm $(shoal volume ls -q | grep -E '^(shop|bank)_')", 0)

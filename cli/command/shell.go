@@ -2,6 +2,7 @@ package command
 
 import (
 	"bufio"
+	"context"
 	"crypto/x509"
 	"encoding/json"
 	"errors"
@@ -10,7 +11,9 @@ import (
 	"io/fs"
 	"net/url"
 	"strings"
+	"time"
 
+	"github.com/containerd/errdefs"
 	docker "github.com/docker/docker/client"
 
 	"shoal/api/client"
@@ -46,11 +49,27 @@ func (s *Shell) ConnectionError(err error, hint string) error {
 		if _, ok := errors.AsType[x509.HostnameError](err); ok {
 			err = fmt.Errorf("%w; add the name to the manager's tls-san setting", err)
 		}
+		if strings.Contains(err.Error(), "tls: bad certificate") {
+			err = fmt.Errorf(`%w; the certificate has expired, or the root CA was rotated: ask an admin for a new one from "shoal certificate"`, err)
+		}
 		return fmt.Errorf("cannot connect to the shoal daemon at %s: %w", h, err)
 	case errors.Is(err, fs.ErrPermission):
 		return h.PermissionError()
 	}
 	return fmt.Errorf("cannot connect to the shoal daemon at %s: %s", h, hint)
+}
+
+// InterruptedError adds the reason to the error of a stream that a revocation has cut.
+func (s *Shell) InterruptedError(ctx context.Context, err error) error {
+	if s.client == nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	if _, reason := s.client.Whoami(ctx); errdefs.IsUnauthorized(reason) {
+		return fmt.Errorf("%w: %w", err, reason)
+	}
+	return err
 }
 
 // Close releases the connection to the daemon.

@@ -24,7 +24,7 @@ func (a *API) withinScope(resource route.Resource, next handler) handler {
 	}
 }
 
-// checkTarget refuses a request for an object that a restricted caller cannot see,
+// checkTarget refuses a request for an object that a restricted caller may not change,
 // before its plan could reveal anything about that object.
 func (a *API) checkTarget(r *http.Request, resource route.Resource) error {
 	rights := authz.CallerOf(r.Context()).Rights
@@ -39,29 +39,36 @@ func (a *API) checkTarget(r *http.Request, resource route.Resource) error {
 		return nil
 	}
 	whole := a.config.Store.View()
-	// An object that does not exist is left to the plan, which knows repeated requests.
-	if find(whole, resource, r.URL.Path, ref) != nil {
-		return nil
+	target, err := find(rbac.View(whole, rights), resource, r.URL.Path, ref)
+	if _, missing := find(whole, resource, r.URL.Path, ref); missing != nil {
+		return nil //nolint:nilerr // the plan reports it, unless it recognizes a repeated request
 	}
-	return find(rbac.View(whole, rights), resource, r.URL.Path, ref)
+	if target == nil || err != nil {
+		return err
+	}
+	return rbac.CheckOwner(whole, *rights, target)
 }
 
-func find(v *state.View, resource route.Resource, path, ref string) (err error) {
+// find returns the object in a request's path, or nil if the route has none.
+func find(v *state.View, resource route.Resource, path, ref string) (state.Object, error) {
 	switch {
 	case resource == route.Services:
-		_, err = query.FindService(v, ref)
+		return query.FindService(v, ref)
 	case resource == route.Networks:
-		_, err = query.FindNetwork(v, ref)
-	case resource == route.Secrets:
-		_, err = query.SecretValue.Find(v, ref)
-	case resource == route.Configs:
-		_, err = query.ConfigValue.Find(v, ref)
+		return query.FindNetwork(v, ref)
+	case resource == route.Secrets, resource == route.Configs:
+		kind := query.ValueKind(strings.TrimSuffix(string(resource), "s"))
+		value, err := kind.Find(v, ref)
+		if err != nil {
+			return nil, err
+		}
+		return kind.Object(value), nil
 	case strings.HasPrefix(path, "/shoal/v1/volume-claims/"):
-		_, err = query.FindClaim(v, ref)
+		return query.FindClaim(v, ref)
 	case strings.HasPrefix(path, "/shoal/v1/volumes/"):
-		_, err = query.FindVolume(v, ref)
+		return query.FindVolume(v, ref)
 	}
-	return err
+	return nil, nil
 }
 
 // preview runs a plan as a write would, on the whole state and with the caller's

@@ -48,6 +48,24 @@ func CheckExec(v *state.View, rights access.Rights, t *state.Task) error {
 	return a.err()
 }
 
+// CheckOwner refuses any change to an object that is out of scope, or only shared.
+func CheckOwner(v *state.View, rights access.Rights, o state.Object) error {
+	a := &admission{rights: rights, before: v, after: v, subject: describe(v, state.Put(o))}
+	a.owns(v, o)
+	return a.err()
+}
+
+// describe names the object of a change in the terms of the command line.
+func describe(v *state.View, c state.Change) string {
+	switch c.Kind() { //nolint:exhaustive // the others have these names already
+	case state.KindVolumeClaim, state.KindPersistentVolume:
+		return "volume " + c.Name(v)
+	case state.KindVolumeOperation:
+		return "volume operation"
+	}
+	return string(c.Kind()) + " " + c.Name(v)
+}
+
 // CheckStack refuses a stack or release that is out of scope.
 func CheckStack(rights access.Rights, name string) error {
 	if !rights.Covers(name) {
@@ -86,7 +104,7 @@ func (a *admission) err() error {
 }
 
 func (a *admission) change(c state.Change) {
-	a.subject = string(c.Kind()) + " " + c.Name(a.before)
+	a.subject = describe(a.before, c)
 	old, next := a.before.Object(c.Kind(), c.Key()), c.Object()
 	if old != nil && !a.owns(a.before, old) || next != nil && !a.owns(a.after, next) {
 		return
@@ -120,10 +138,10 @@ func (a *admission) owns(v *state.View, o state.Object) bool {
 		a.refuse("only an admin of the whole cluster may change it")
 	case a.rights.CanDeploy(stack):
 		return true
-	case stack == "":
-		a.refuse("it belongs to no stack, but this credential is limited to %s (label %s)", strings.Join(a.rights.Stacks, ", "), stackspec.Label)
+	case stack == "" && a.before.Object(o.Kind(), o.Key()) == nil:
+		a.refuse("it must belong to a stack in scope (%s): add --label %s=STACK", strings.Join(a.rights.Stacks, ", "), stackspec.Label)
 	default:
-		a.refuse("it is out of scope, because this credential is limited to %s", strings.Join(a.rights.Stacks, ", "))
+		a.refuse("this credential may change only objects of %s", strings.Join(a.rights.Stacks, ", "))
 	}
 	return false
 }

@@ -20,24 +20,30 @@ const Hidden = "(hidden)"
 // one. It keeps those revisions different, which rollout progress depends on.
 const hiddenChanged = "(hidden, since changed)"
 
-// withoutStorageOptions hides the options of volume classes, which may hold an admin's passwords.
-func withoutStorageOptions(object state.Object) state.Object {
-	switch o := object.(type) {
-	case *state.VolumeClass:
-		return editedOne(o, func(c *state.VolumeClass) { c.Spec.Options = mask(hideAll).options(c.Spec.Options) })
-	case *state.PersistentVolume:
-		return editedOne(o, func(p *state.PersistentVolume) { p.Location.Options = mask(hideAll).options(p.Location.Options) })
-	}
-	return object
-}
-
-// redactor hides environment values, configs and driver options from viewers.
+// redactor returns copies of objects without the values that a caller may not see.
 type redactor struct {
-	v         *state.View
-	revisions sync.Map // *state.Revision to its redacted copy; each is read once per task
+	v      *state.View
+	viewer bool
+	// copies maps each object to its copy, because queries compare objects by address.
+	copies sync.Map
 }
 
-func newRedactor(v *state.View) *redactor { return &redactor{v: v} }
+func (r *redactor) show(object state.Object) state.Object {
+	switch object.(type) {
+	case *state.VolumeClass, *state.PersistentVolume: // their options may hold an admin's passwords
+	case *state.Service, *state.Revision, *state.StackRevision, *state.Config, *state.ReleaseContent:
+		if !r.viewer {
+			return object
+		}
+	default:
+		return object
+	}
+	known, ok := r.copies.Load(object)
+	if !ok {
+		known, _ = r.copies.LoadOrStore(object, r.redact(object))
+	}
+	return known.(state.Object) //nolint:forcetypeassert // nothing else is stored
+}
 
 func (r *redactor) redact(object state.Object) state.Object {
 	switch o := object.(type) {
@@ -63,20 +69,22 @@ func (r *redactor) redact(object state.Object) state.Object {
 		c := *o
 		c.Spec.Data = []byte(Hidden)
 		return &c
+	case *state.ReleaseContent: // viewers can read no other part of it
+		return editedOne(o, func(c *state.ReleaseContent) { c.Content.Notes = "" })
+	case *state.VolumeClass:
+		return editedOne(o, func(c *state.VolumeClass) { c.Spec.Options = mask(hideAll).options(c.Spec.Options) })
+	case *state.PersistentVolume:
+		return editedOne(o, func(p *state.PersistentVolume) { p.Location.Options = mask(hideAll).options(p.Location.Options) })
 	}
 	return object
 }
 
 func (r *redactor) revision(o *state.Revision) *state.Revision {
-	if known, ok := r.revisions.Load(o); ok {
-		return known.(*state.Revision) //nolint:forcetypeassert // the only type stored
-	}
 	c, m := *o, mask(hideAll)
 	if s := r.v.Service(o.ServiceID); s != nil && s.Revision != o.Number {
 		m = r.comparedWith(s)
 	}
 	c.Spec, c.Run = m.service(o.Spec), m.run(o.Run)
-	r.revisions.Store(o, &c)
 	return &c
 }
 

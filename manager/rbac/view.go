@@ -13,15 +13,12 @@ func View(v *state.View, rights *access.Rights) *state.View {
 	if rights == nil {
 		return v
 	}
-	scope, hide := scope{v, *rights}, func(o state.Object) state.Object { return o }
-	if rights.Role == access.Viewer {
-		hide = newRedactor(v).redact
-	}
+	scope, redactor := scope{v, *rights}, &redactor{v: v, viewer: rights.Role == access.Viewer}
 	return v.Filtered(func(o state.Object) state.Object {
 		if !scope.visible(o) {
 			return nil
 		}
-		return hide(withoutStorageOptions(o))
+		return redactor.show(o)
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"shoal/api/access"
+	"shoal/api/appspec"
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
 	"shoal/raftstore/state"
@@ -61,6 +62,7 @@ func TestViewersSeeNoValues(t *testing.T) {
 	service, _ := changes[0].Object().(*state.Service)
 	service.PreviousSpec = &first.ServiceSpec
 	v := with(t, with(t, fixture(t), putService(first, 1)...), append(changes,
+		state.Put(&state.ReleaseContent{Release: "shop", Content: appspec.Content{Notes: "hunter2"}}),
 		state.Put(&state.StackRevision{Stack: "shop", Number: 1, Spec: stackspec.Spec{Services: []stackspec.Service{first}}}))...)
 	before := dump(t, v)
 
@@ -71,6 +73,9 @@ func TestViewersSeeNoValues(t *testing.T) {
 	current := &filtered.Service("shop_web").Spec
 	if state.CompareSpecs(&filtered.Revision("shop_web", 1).Spec, current) != state.Differs || !state.SameJSON(&filtered.Revision("shop_web", 2).Spec, current) {
 		t.Error("redaction changes which tasks are up to date")
+	}
+	if filtered.Service("shop_web") != filtered.ServiceByName("shop_web") {
+		t.Error("one service has two copies")
 	}
 	if dump(t, v) != before {
 		t.Error("redaction changed stored objects")

@@ -13,6 +13,7 @@ import (
 
 	"shoal/api/access"
 	"shoal/api/route"
+	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/internal/httperr"
 	"shoal/internal/wire"
@@ -69,7 +70,12 @@ func (s Server) network(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 		if request.ConfigOnly || request.Driver != "overlay" && request.Scope != "swarm" {
-			return needsEngine("a network of one node", `use "--driver overlay"`)
+			return needsEngine("a network of one node", `use "--driver overlay" or "--scope swarm"`)
+		}
+		if stack := request.Labels[stackspec.Label]; stack != "" { // the first write of docker stack deploy
+			if err := rbac.CheckStack(s.Rights, stack); err != nil {
+				return err
+			}
 		}
 	}
 	s.Manager.API().ServeHTTP(w, r)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/client"
@@ -41,6 +42,11 @@ func caShowCommand(s *command.Shell) *command.Command {
 
 func printRoot(ctx context.Context, s *command.Shell, api *client.Client) error {
 	cluster, err := api.SwarmInspect(ctx)
+	if errdefs.IsPermissionDenied(err) { // that response includes the join tokens
+		if info, infoErr := api.Info(ctx); infoErr == nil && info.Swarm.Cluster != nil {
+			cluster.ClusterInfo, err = *info.Swarm.Cluster, nil
+		}
+	}
 	if err == nil {
 		fmt.Fprintln(s.Out, strings.TrimSpace(cluster.TLSInfo.TrustRoot))
 	}

@@ -3,7 +3,9 @@ package container
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"sync"
 	"time"
@@ -104,7 +106,7 @@ func sample(ctx context.Context, api *client.Client, ref string, stream bool, ta
 	for {
 		var v container.StatsResponse
 		if err := in.Decode(&v); err != nil {
-			if ctx.Err() != nil || stream { // it has ended, or we have
+			if ctx.Err() != nil || stream && errors.Is(err, io.EOF) { // it has ended, or we have
 				return ctx.Err()
 			}
 			return fmt.Errorf("statistics of %s: %w", ref, err)

@@ -23,7 +23,7 @@ func PrintMasked(ctx context.Context, s *command.Shell, stack string, write func
 		return err
 	}
 	stored, err := api.ReleaseLookup(ctx, stack)
-	if errdefs.IsNotFound(err) { // also from a manager that has no releases
+	if errdefs.IsNotFound(err) || errdefs.IsPermissionDenied(err) { // managers without releases, and viewers, whose specs are redacted
 		return write(s.Out)
 	}
 	if err != nil {
