@@ -56,7 +56,7 @@ func newTerminalFixture(t *testing.T, inspect string) *terminalFixture {
 func (f *terminalFixture) dial(query, origin string) (*websocket.Conn, int) {
 	f.t.Helper()
 	options := &websocket.DialOptions{HTTPClient: f.browser, HTTPHeader: http.Header{"Origin": {origin}}}
-	socket, resp, err := websocket.Dial(f.t.Context(), "ws://localhost/stream/terminal/"+query, options) //nolint:bodyclose // Dial does
+	socket, resp, err := websocket.Dial(f.t.Context(), "ws://localhost/stream/terminal/"+query, options)
 	if resp == nil {
 		f.t.Fatal(err)
 	}
@@ -105,8 +105,11 @@ func TestTerminalRelaysBytesAndSizes(t *testing.T) {
 func TestTerminalRefusesForgedRequests(t *testing.T) {
 	f := newTerminalFixture(t, "")
 	for _, test := range [][2]string{
-		{"", "http://localhost"}, {f.newUser("bob").csrf, "http://localhost"},
-		{f.user.csrf, "http://localhost:8080"}, {f.user.csrf, "http://other.example"}, {f.user.csrf, "null"},
+		{"", "http://localhost"},
+		{f.newUser("bob").csrf, "http://localhost"},
+		{f.user.csrf, "http://localhost:8080"},
+		{f.user.csrf, "http://other.example"},
+		{f.user.csrf, "null"},
 	} {
 		if _, status := f.dial("t?csrf="+test[0], test[1]); status != http.StatusForbidden || len(f.commands) > 0 {
 			t.Errorf("token and origin %q: status %d, %d commands", test, status, len(f.commands))

@@ -39,6 +39,7 @@ func (p *Pipe) Accept() (net.Conn, error) {
 	}
 }
 
+// Close implements net.Listener.
 func (p *Pipe) Close() error {
 	p.once.Do(func() { close(p.closed) })
 	return nil
