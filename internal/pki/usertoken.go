@@ -23,7 +23,7 @@ type UserToken struct{ digest, secret string }
 // NewUserToken returns a random token for the cluster with this root.
 func NewUserToken(root *x509.Certificate) UserToken {
 	raw := make([]byte, 16)
-	rand.Read(raw) //nolint:errcheck,gosec // it never fails
+	rand.Read(raw) // it never fails
 	return UserToken{Digest(root), id.Base36(raw, secretLength)}
 }
 

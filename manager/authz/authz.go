@@ -33,7 +33,7 @@ func Authorize(c Caller, rt route.Route, path string) error {
 }
 
 func action(verb route.Verb) string {
-	switch verb { //nolint:exhaustive // the others read well
+	switch verb {
 	case route.Exec:
 		return "access"
 	case route.Proxy:

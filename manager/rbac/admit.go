@@ -57,7 +57,7 @@ func CheckOwner(v *state.View, rights access.Rights, o state.Object) error {
 
 // describe names the object of a change in the terms of the command line.
 func describe(v *state.View, c state.Change) string {
-	switch c.Kind() { //nolint:exhaustive // the others have these names already
+	switch c.Kind() {
 	case state.KindVolumeClaim, state.KindPersistentVolume:
 		return "volume " + c.Name(v)
 	case state.KindVolumeOperation:

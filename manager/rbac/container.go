@@ -121,7 +121,7 @@ func defaultCapability(name string) bool {
 }
 
 func (a *admission) mount(service string, m mount.Mount) {
-	switch m.Type { //nolint:exhaustive // all others refer to the host
+	switch m.Type {
 	case mount.TypeTmpfs:
 	case mount.TypeVolume, mount.TypeCluster:
 		driver := query.Deref(query.Deref(m.VolumeOptions).DriverConfig)

@@ -8,11 +8,11 @@ import (
 	"shoal/api/access"
 )
 
-// KindCredential is the kind of Credential, and LevelCredentials its feature level.
-const (
-	KindCredential   Kind = "credential"
-	LevelCredentials      = 2
-)
+// KindCredential is the kind of Credential.
+const KindCredential Kind = "credential"
+
+// LevelCredentials is the feature level from which credentials are stored.
+const LevelCredentials = 2
 
 // Credential holds the rights of a token or certificate. It never changes, and
 // deleting it revokes the token or certificate.
