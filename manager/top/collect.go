@@ -65,6 +65,9 @@ func (n Nodes) History(ctx context.Context, v *state.View, nodes []*state.Node, 
 	var samples atomic.Int64
 	replies := collect(ctx, nodes, func(ctx context.Context, nodeID string) ([]usage.Series, error) {
 		all, err := get[[]usage.Series](ctx, n, nodeID, usage.HistoryPath+"?service="+url.QueryEscape(serviceID))
+		if v != v.Whole() { // nodes also report services that the caller may not see
+			all = slices.DeleteFunc(all, func(s usage.Series) bool { return v.Service(s.ServiceID) == nil })
+		}
 		for i := range all {
 			all[i].NodeID = nodeID
 			if samples.Add(int64(len(all[i].Samples))) > maxSamples {

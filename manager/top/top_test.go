@@ -32,6 +32,8 @@ func (cannedNodes) RoundTrip(r *http.Request) (*http.Response, error) {
 		return respond(http.StatusNotFound, "404 page not found")
 	case "busy":
 		return respond(http.StatusServiceUnavailable, `{"message":"too many requests"}`)
+	case "history":
+		return respond(http.StatusOK, `[{"ServiceID":"own"},{"ServiceID":"other"}]`)
 	case "hung":
 		<-r.Context().Done()
 		return nil, r.Context().Err()
@@ -43,6 +45,23 @@ func TestOlderNodesAreNotImplemented(t *testing.T) {
 	for id, want := range map[string]bool{"old-worker": true, "old-manager": true, "busy": false} {
 		if _, err := NewNodes(cannedNodes{}).Report(t.Context(), id); err == nil || errdefs.IsNotImplemented(err) != want {
 			t.Errorf("%s: %v", id, err)
+		}
+	}
+}
+
+func TestHistoryOmitsHiddenServices(t *testing.T) {
+	db, err := state.New()
+	if err != nil {
+		t.Fatal(err)
+	}
+	draft := state.NewDraft(db.View())
+	if err := draft.Add([]state.Change{state.Put(&state.Service{Service: swarm.Service{ID: "own"}})}); err != nil {
+		t.Fatal(err)
+	}
+	nodes := []*state.Node{{Node: swarm.Node{ID: "history"}}}
+	for v, want := range map[*state.View]int{draft.View(): 2, draft.View().Filtered(func(o state.Object) state.Object { return o }): 1} {
+		if got := NewNodes(cannedNodes{}).History(t.Context(), v, nodes, "").Series; len(got) != want || got[0].ServiceID != "own" {
+			t.Errorf("got %+v, want %d series", got, want)
 		}
 	}
 }
