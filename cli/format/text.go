@@ -8,6 +8,7 @@ import (
 	"github.com/docker/go-units"
 
 	"shoal/api/specdiff"
+	"shoal/internal/natural"
 )
 
 // TruncateID is the first 12 characters.
@@ -45,38 +46,7 @@ func Ago(t, now time.Time) string {
 func Image(image string) string { return specdiff.Image(image) }
 
 // NaturalLess orders web2 before web10.
-func NaturalLess(a, b string) bool {
-	for a != "" && b != "" {
-		da, db := digits(a), digits(b)
-		if da == "" || db == "" {
-			if a[0] != b[0] {
-				return a[0] < b[0]
-			}
-			a, b = a[1:], b[1:]
-			continue
-		}
-		na, nb := strings.TrimLeft(da, "0"), strings.TrimLeft(db, "0")
-		if len(na) != len(nb) {
-			return len(na) < len(nb)
-		}
-		if na != nb {
-			return na < nb
-		}
-		if len(da) != len(db) { // equal numbers: fewer zeros first
-			return len(da) < len(db)
-		}
-		a, b = a[len(da):], b[len(db):]
-	}
-	return len(a) < len(b)
-}
-
-func digits(s string) string {
-	i := 0
-	for i < len(s) && s[i] >= '0' && s[i] <= '9' {
-		i++
-	}
-	return s[:i]
-}
+func NaturalLess(a, b string) bool { return natural.Compare(a, b) < 0 }
 
 // Quote is `"text"`, or nothing for nothing.
 func Quote(s string) string {

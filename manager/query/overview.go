@@ -9,6 +9,7 @@ import (
 	"shoal/api/overview"
 	"shoal/api/stackspec"
 	"shoal/api/usage"
+	"shoal/internal/natural"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
@@ -26,8 +27,8 @@ func Overview(v *state.View, q overview.Query, peers []Peer, now time.Time) (out
 	for _, s := range selected.services {
 		out.Services = append(out.Services, serviceSummary(v, s, now))
 	}
-	slices.SortStableFunc(out.Nodes, func(a, b overview.Node) int { return cmp.Compare(a.Name, b.Name) })
-	slices.SortFunc(out.Services, func(a, b overview.Service) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortStableFunc(out.Nodes, func(a, b overview.Node) int { return natural.Compare(a.Name, b.Name) })
+	slices.SortFunc(out.Services, func(a, b overview.Service) int { return natural.Compare(a.Name, b.Name) })
 	if q.Limit > 0 {
 		out.Tasks, out.TotalTasks = join.taskPage(selected.tasks, q.Offset, q.Limit)
 	}

@@ -1,7 +1,6 @@
 package pages
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 
 	"shoal/api/stackspec"
+	"shoal/internal/natural"
 )
 
 type networkRow struct {
@@ -21,7 +21,7 @@ type networkRow struct {
 func networksPage(ctx context.Context, r request) (page, error) {
 	networks, err := r.Client.NetworkList(ctx, network.ListOptions{Filters: filters.NewArgs(filters.Arg("scope", "swarm"))})
 	rows := mapped(networks, newNetworkRow)
-	slices.SortFunc(rows, func(a, b networkRow) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(rows, func(a, b networkRow) int { return natural.Compare(a.Name, b.Name) })
 	return page{Title: "Networks", Template: "networks", Data: newList(r, rows, func(n networkRow) []string {
 		return slices.Concat([]string{n.Name, n.Stack}, n.Subnets, n.Options)
 	})}, err
