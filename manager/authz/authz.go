@@ -38,8 +38,9 @@ func action(verb route.Verb) string {
 		return "access"
 	case route.Proxy:
 		return "use the"
+	default:
+		return string(verb)
 	}
-	return string(verb)
 }
 
 func requirement(rt route.Route) string {

@@ -62,8 +62,9 @@ func describe(v *state.View, c state.Change) string {
 		return "volume " + c.Name(v)
 	case state.KindVolumeOperation:
 		return "volume operation"
+	default:
+		return string(c.Kind()) + " " + c.Name(v)
 	}
-	return string(c.Kind()) + " " + c.Name(v)
 }
 
 // CheckStack refuses a stack or release that is out of scope.
