@@ -35,7 +35,11 @@ func (a *API) adviseRebalance(w http.ResponseWriter, r *http.Request) error {
 			}
 		}
 	}
-	return writeJSON(w, query.Balances(v, services, true, time.Now()))
+	whole := v.Whole() // tasks that the caller cannot see also occupy nodes
+	for i, s := range services {
+		services[i] = whole.Service(s.ID)
+	}
+	return writeJSON(w, query.Balances(whole, services, true, time.Now()))
 }
 
 // rebalanceService has a service's tasks moved once, whatever its setting is.
@@ -50,7 +54,7 @@ func (a *API) rebalanceService(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	b, needed, err := control.BeginRebalance(v, s, now) // not in the plan: it counts all tasks of the cluster
+	b, needed, err := control.BeginRebalance(v.Whole(), s, now) // not in the plan: it counts all tasks of the cluster
 	if err != nil {
 		return err
 	}
