@@ -130,6 +130,7 @@ func requests(t *testing.T) map[string]error {
 	maps.Copy(all, autoscaleRequests(ctx, c))
 	maps.Copy(all, volumeRequests(ctx, c))
 	maps.Copy(all, jobRequests(ctx, c))
+	maps.Copy(all, accessRequests(ctx, c))
 	maps.Copy(all, releaseRequests(ctx, c))
 	return all
 }
