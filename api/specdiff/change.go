@@ -160,7 +160,7 @@ func valuesByPath(object any) map[string][]string {
 		return nil
 	}
 	values := map[string][]string{}
-	flatten("", tree, func(path, value string) { values[path] = append(values[path], value) })
+	flatten("", tree, func(l Line) { values[l.Path] = append(values[l.Path], l.Value) })
 	return values
 }
 
@@ -195,7 +195,7 @@ func (m Masker) fields(lines []Line, byKey bool) []Field {
 	var fields []Field
 	removed := map[string]int{} // index in fields
 	for _, l := range lines {
-		value := Veil(m.Text(l.Value))
+		value := m.value(l)
 		if byKey && tellsSecret(l.Path[strings.LastIndexByte(l.Path, '.')+1:]) {
 			value = hidden
 		}

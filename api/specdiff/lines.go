@@ -3,24 +3,34 @@
 package specdiff
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+
+	"shoal/internal/shellword"
 )
 
 // Line is a value that only one of two specs has.
 type Line struct {
-	Path  string
-	Sign  byte // '-' or '+'
+	Path string
+	Sign byte // '-' or '+'
+	// Value may contain secrets. Print [Line.Veiled] instead.
 	Value string
+	// words are the parts of Value if it is an ordered list.
+	words []string
 }
 
-// Lines compares two specs value by value: fields by their paths, the words of
-// a list as a set, its objects by their place.
+// Veiled returns the value without what looks like a secret.
+func (l Line) Veiled() string { return Masker{}.value(l) }
+
+// Lines compares two specs value by value: fields by their paths, command lines and other
+// ordered lists as a whole, other lists of words as sets, and objects by their place in a list.
 func Lines(from, to any) (lines []Line) {
-	count := map[Line]int{}
+	type key struct{ path, value string }
+	count, words := map[key]int{}, map[key][]string{}
 	for _, side := range []struct {
 		spec any
 		sign int
@@ -33,30 +43,31 @@ func Lines(from, to any) (lines []Line) {
 		if json.Unmarshal(raw, &v) != nil {
 			continue
 		}
-		flatten("", v, func(path, value string) { count[Line{Path: path, Value: value}] += side.sign })
+		flatten("", v, func(l Line) {
+			k := key{l.Path, l.Value}
+			count[k] += side.sign
+			words[k] = l.words
+		})
 	}
-	for l, n := range count {
-		if l.Sign = '+'; n < 0 {
+	for k, n := range count {
+		l := Line{Path: k.path, Sign: '+', Value: k.value, words: words[k]}
+		if n < 0 {
 			l.Sign = '-'
 		}
 		if n != 0 {
 			lines = append(lines, l)
 		}
 	}
-	slices.SortFunc(lines, func(a, b Line) int {
-		if c := strings.Compare(a.Path, b.Path); c != 0 {
-			return c
-		}
-		if a.Sign != b.Sign {
-			return int(b.Sign) - int(a.Sign) // '-' is the larger
-		}
-		return strings.Compare(a.Value, b.Value)
-	})
+	slices.SortFunc(lines, compareLines)
 	return lines
 }
 
+func compareLines(a, b Line) int {
+	return cmp.Or(strings.Compare(a.Path, b.Path), cmp.Compare(b.Sign, a.Sign), strings.Compare(a.Value, b.Value)) // '-' is the larger sign
+}
+
 // flatten yields the plain values inside v, with their paths.
-func flatten(path string, v any, yield func(path, value string)) {
+func flatten(path string, v any, yield func(Line)) {
 	switch v := v.(type) {
 	case map[string]any:
 		for k, inner := range v {
@@ -67,6 +78,10 @@ func flatten(path string, v any, yield func(path, value string)) {
 			flatten(at, inner, yield)
 		}
 	case []any:
+		if words := orderedWords(path, v); len(words) > 0 {
+			yield(Line{Path: path, Value: shellword.Join(words), words: words})
+			return
+		}
 		for i, inner := range v {
 			at := path
 			switch inner.(type) {
@@ -77,10 +92,27 @@ func flatten(path string, v any, yield func(path, value string)) {
 		}
 	case nil:
 	case string:
-		yield(path, v)
+		yield(Line{Path: path, Value: v})
 	case float64:
-		yield(path, strconv.FormatFloat(v, 'f', -1, 64))
+		yield(Line{Path: path, Value: strconv.FormatFloat(v, 'f', -1, 64)})
 	default:
-		yield(path, fmt.Sprint(v))
+		yield(Line{Path: path, Value: fmt.Sprint(v)})
 	}
+}
+
+// orderedWords returns a list of plain values whose order matters, and nil for any other list.
+// It ignores the case of the field's name, so that it also covers the values of charts.
+func orderedWords(path string, list []any) (words []string) {
+	name := strings.ToLower(path[strings.LastIndexByte(path, '.')+1:])
+	if !slices.Contains([]string{"command", "args", "entrypoint", "test", "exec", "cmd", "nameservers", "search"}, name) {
+		return nil
+	}
+	for _, item := range list {
+		switch item.(type) {
+		case map[string]any, []any:
+			return nil
+		}
+		flatten(path, item, func(l Line) { words = append(words, l.Value) })
+	}
+	return words
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"shoal/api/appspec"
+	"shoal/internal/shellword"
 )
 
 // Masker hides the sensitive values of a release. Text must be masked before it is
@@ -53,6 +54,30 @@ func (m Masker) Text(text string) string {
 		}
 	}
 	return text
+}
+
+// CommandLine joins arguments with shell quoting. It masks and veils each one first, and hides
+// the argument after a flag such as --password.
+func (m Masker) CommandLine(words []string) string {
+	shown := make([]string, len(words))
+	for i, word := range words {
+		if i > 0 && isSecretFlag(words[i-1]) && !strings.HasPrefix(word, "--") {
+			word = hidden
+		}
+		shown[i] = Veil(m.Text(word))
+		// The parentheses of the placeholder are no reason to quote.
+		if rest := strings.ReplaceAll(shown[i], hidden, "_"); shellword.Quote(rest) != rest {
+			shown[i] = shellword.Quote(shown[i])
+		}
+	}
+	return m.Text(strings.Join(shown, " ")) // a sensitive value may span arguments
+}
+
+func (m Masker) value(l Line) string {
+	if l.words != nil {
+		return m.CommandLine(l.words)
+	}
+	return Veil(m.Text(l.Value))
 }
 
 // Error hides the sensitive values in an error's message and keeps its kind.

@@ -38,6 +38,11 @@ func tellsSecret(name string) bool {
 	})
 }
 
+// isSecretFlag reports whether word is a flag whose value, the next argument, may be a secret.
+func isSecretFlag(word string) bool {
+	return strings.HasPrefix(word, "-") && !strings.Contains(word, "=") && tellsSecret(word)
+}
+
 // Passwords returns the parts of variables and arguments that a plan would hide.
 func Passwords(values []string) (found []string) {
 	for _, value := range values {

@@ -87,7 +87,7 @@ func WriteDiff(w io.Writer, service string, from, to api.Revision) error {
 		return err
 	}
 	for _, l := range specdiff.Lines(from.Spec, to.Spec) {
-		if _, err := fmt.Fprintf(w, "%c %s: %s\n", l.Sign, l.Path, specdiff.Veil(l.Value)); err != nil {
+		if _, err := fmt.Fprintf(w, "%c %s: %s\n", l.Sign, l.Path, l.Veiled()); err != nil {
 			return err
 		}
 	}
@@ -119,6 +119,6 @@ func WriteStackDiff(w io.Writer, title string, from, to stackspec.Spec) error {
 
 func writeLines(w io.Writer, indent string, lines []specdiff.Line) {
 	for _, l := range lines {
-		fmt.Fprintf(w, "%s%c %s: %s\n", indent, l.Sign, l.Path, specdiff.Veil(l.Value))
+		fmt.Fprintf(w, "%s%c %s: %s\n", indent, l.Sign, l.Path, l.Veiled())
 	}
 }

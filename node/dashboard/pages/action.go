@@ -3,12 +3,13 @@ package pages
 import (
 	"context"
 	"net/http"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/containerd/errdefs"
+
+	"shoal/internal/shellword"
 )
 
 const (
@@ -76,16 +77,5 @@ func retryStale(update func() error) (err error) {
 	return err
 }
 
-var shellSafe = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-
 // command returns a shoal command line that is safe to paste into a POSIX shell.
-func command(words ...string) string {
-	line := []string{"shoal"}
-	for _, word := range words {
-		if !shellSafe.MatchString(word) {
-			word = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
-		line = append(line, word)
-	}
-	return strings.Join(line, " ")
-}
+func command(words ...string) string { return "shoal " + shellword.Join(words) }
