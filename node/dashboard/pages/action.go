@@ -27,6 +27,8 @@ type action struct {
 	Field       field
 	Destructive bool
 	Allowed     bool
+	// Link replaces the button and its dialog with a link to URL.
+	Link bool
 }
 
 type field struct {

@@ -21,7 +21,7 @@ func TestServiceActions(t *testing.T) {
 	if s := spec(); *s.Mode.Replicated.Replicas != 5 || s.TaskTemplate.ForceUpdate != 1 || len(s.TaskTemplate.ContainerSpec.Env) != 3 {
 		t.Errorf("after scaling and restarting: %+v", s)
 	}
-	c.post("/services/web/rollback?to=1", nil).expect(http.StatusOK)
+	c.post("/services/web/rollback?from=4&to=1", nil).expect(http.StatusOK)
 	if image := spec().TaskTemplate.ContainerSpec.Image; image != "web:1" {
 		t.Errorf("image after the rollback: %s", image)
 	}
@@ -34,7 +34,9 @@ func TestBadInputChangesNothing(t *testing.T) {
 		c.post("/services/web/scale", url.Values{"replicas": {replicas}}).expect(http.StatusBadRequest, `role="alert"`)
 	}
 	c.post("/services/report/scale", url.Values{"replicas": {"2"}}).expect(http.StatusBadRequest, "not replicated")
-	c.post("/services/web/rollback", nil).expect(http.StatusBadRequest)
+	for _, query := range []string{"", "to=1", "from=2", "from=2&to=0"} {
+		c.post("/services/web/rollback?"+query, nil).expect(http.StatusBadRequest)
+	}
 	c.post("/services/..%2Fservices%2Fweb/restart", nil).expect(http.StatusNotFound)
 	c.get("/services/web/restart").expect(http.StatusNotFound)
 	if c.store.Updates() != before {
@@ -114,9 +116,9 @@ func TestControlsFollowTheRole(t *testing.T) {
 
 func TestEquivalentCommands(t *testing.T) {
 	for want, got := range map[string]string{
-		"shoal service rollback web":        rollbackAction("services", "web", 0, true).Command,
-		"shoal stack rollback shop --to 3":  rollbackAction("stacks", "shop", 3, true).Command,
-		"shoal app rollback shop 3":         rollbackAction("releases", "shop", 3, true).Command,
+		"shoal service rollback web --to 1": rollbackAction("services", "web", rollback{2, 1}, true).Command,
+		"shoal stack rollback shop --to 3":  rollbackAction("stacks", "shop", rollback{4, 3}, true).Command,
+		"shoal app rollback shop 3":         rollbackAction("releases", "shop", rollback{4, 3}, true).Command,
 		`shoal why 'a b' '$(id)' 'it'\''s'`: command("why", "a b", "$(id)", "it's"),
 	} {
 		if got != want {

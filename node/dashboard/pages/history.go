@@ -31,8 +31,8 @@ type history struct {
 	DiffURL string
 }
 
-// withHistory completes the page with the history, and a rollback to the selected revision.
-func withHistory(r request, pg page, collection string, revisions []revision, allowed bool) page {
+// withHistory completes the page with the history, and a rollback from current to the selected revision.
+func withHistory(r request, pg page, collection string, revisions []revision, current uint64, allowed bool) page {
 	h := history{Revisions: revisions}
 	selected := max(0, slices.IndexFunc(revisions, func(rev revision) bool {
 		return strconv.FormatUint(rev.Number, 10) == r.FormValue("revision")
@@ -40,7 +40,7 @@ func withHistory(r request, pg page, collection string, revisions []revision, al
 	if len(revisions) > 0 {
 		h.Selected = revisions[selected]
 		if !h.Selected.Current {
-			pg.Actions = []action{rollbackAction(collection, pg.Title, h.Selected.Number, allowed)}
+			pg.Actions = []action{rollbackAction(collection, pg.Title, rollback{current, h.Selected.Number}, allowed)}
 		}
 	}
 	if selected+1 < len(revisions) {
@@ -67,7 +67,8 @@ func serviceHistoryPage(ctx context.Context, r request) (page, error) {
 		}
 		return out
 	})
-	return withHistory(r, serviceHeading(r, s, "history", nil), "services", revisions, r.Identity.CanDeploy(s.Stack)), err
+	current := serviceRollback(stored.Revisions).From
+	return withHistory(r, serviceHeading(r, s, "history", nil), "services", revisions, current, r.Identity.CanDeploy(s.Stack)), err
 }
 
 func stackHistoryPage(ctx context.Context, r request) (page, error) {
@@ -79,7 +80,7 @@ func stackHistoryPage(ctx context.Context, r request) (page, error) {
 	revisions := mapped(stored, func(rev stackspec.Revision) revision {
 		return revision{rev.Number, rev.RollbackTo, rev.CreatedAt, rev.Current, badgeOf(string(rev.Outcome)), count(len(rev.Spec.Services), "service")}
 	})
-	return withHistory(r, stackHeading(r, stack, "history", nil), "stacks", revisions, r.Identity.CanDeploy(stack.Name)), err
+	return withHistory(r, stackHeading(r, stack, "history", nil), "stacks", revisions, stack.Revision, r.Identity.CanDeploy(stack.Name)), err
 }
 
 func releaseHistoryPage(ctx context.Context, r request) (page, error) {
@@ -91,5 +92,6 @@ func releaseHistoryPage(ctx context.Context, r request) (page, error) {
 		return revision{rev.Number, rev.RollbackTo, rev.UpdatedAt, rev.Status == appspec.Deployed, badgeOf(string(rev.Status)), rev.Chart.Name + " " + rev.Chart.Version}
 	})
 	slices.Reverse(revisions)
-	return withHistory(r, releaseHeading(r, release, "history", nil), "releases", revisions, r.Identity.CanDeploy(release.Name)), nil
+	pg := releaseHeading(r, release, "history", nil)
+	return withHistory(r, pg, "releases", revisions, release.Latest().Number, r.Identity.CanDeploy(release.Name)), nil
 }

@@ -44,9 +44,7 @@ func releasePage(ctx context.Context, r request) (page, error) {
 	facts.add("Description", latest.Description)
 	facts.add("Kept volumes", release.Volumes...)
 	pg := releaseHeading(r, release, "release", releaseData{release.Operation, details.Notes, serviceList(r, o.Services), facts})
-	if len(release.History) > 1 {
-		pg.Actions = []action{rollbackAction("releases", release.Name, 0, r.Identity.CanDeploy(release.Name))}
-	}
+	pg.Actions = defaultRollback("releases", release.Name, releaseRollback(release), len(release.History), r.Identity.CanDeploy(release.Name))
 	return pg, err
 }
 

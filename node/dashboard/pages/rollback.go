@@ -1,46 +1,129 @@
 package pages
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"slices"
 	"strconv"
 
+	"github.com/containerd/errdefs"
+
+	"shoal/api"
 	"shoal/api/appspec"
 	"shoal/api/client"
+	"shoal/api/stackspec"
 )
 
-// rollbackAction restores a revision of a service, stack or release, or the previous one if
-// to is 0.
-func rollbackAction(collection, name string, to uint64, allowed bool) action {
-	number := strconv.FormatUint(to, 10)
-	a := action{
-		ID: "rollback", Label: "Roll back", Title: "Roll back " + name + "?", URL: objectPath(collection, name, "rollback") + "?to=" + number,
-		Text:        "Deploys the previous revision again and replaces the tasks that differ. Data in volumes is not restored.",
-		Destructive: true, Allowed: allowed,
-	}
+// rollback is a change between two revisions. From is the current one, as the user saw it.
+type rollback struct{ From, To uint64 }
+
+// rollbackAction restores a revision of a service, stack or release.
+func rollbackAction(collection, name string, b rollback, allowed bool) action {
+	to := strconv.FormatUint(b.To, 10)
 	words := []string{map[string]string{"services": "service", "stacks": "stack", "releases": "app"}[collection], "rollback", name}
-	if to != 0 {
-		a.Label += " to " + number
-		a.Text = "Deploys revision " + number + " again and replaces the tasks that differ. Data in volumes is not restored."
-		if collection != "releases" {
-			words = append(words, "--to")
-		}
-		words = append(words, number)
+	if collection != "releases" {
+		words = append(words, "--to")
 	}
-	a.Command = command(words...)
-	return a
+	return action{
+		ID: "rollback", Label: "Roll back to revision " + to, Title: "Roll back " + name + " to revision " + to + "?",
+		Text:    fmt.Sprintf("Replaces revision %d with revision %d, and the tasks that differ. Data in volumes is not restored.", b.From, b.To),
+		URL:     fmt.Sprintf("%s?from=%d&to=%d", objectPath(collection, name, "rollback"), b.From, b.To),
+		Command: command(append(words, to)...), Destructive: true, Allowed: allowed,
+	}
+}
+
+// serviceRollback returns the default rollback of a service. To is 0 if there is none.
+func serviceRollback(revisions []api.Revision) (b rollback) {
+	for _, rev := range revisions {
+		if rev.Current {
+			b.From = rev.Number
+		} else if rev.Previous {
+			b.To = rev.Number
+		}
+	}
+	return b
+}
+
+// stackRollback selects the target as `shoal stack rollback` does: the newest revision before
+// the current content that was deployed, or else the newest. To is 0 if there is none.
+func stackRollback(newestFirst []stackspec.Revision) (b rollback) {
+	var content uint64
+	for _, rev := range newestFirst {
+		switch {
+		case rev.Current:
+			b.From, content = rev.Number, cmp.Or(rev.RollbackTo, rev.Number)
+		case rev.Number < content && rev.Outcome == stackspec.Deployed:
+			return rollback{b.From, rev.Number}
+		case rev.Number < content:
+			b.To = cmp.Or(b.To, rev.Number)
+		}
+	}
+	return b
+}
+
+// releaseRollback selects the target as `shoal app rollback` does. To is 0 if there is none.
+func releaseRollback(release appspec.Release) rollback {
+	latest := release.Latest().Number
+	for _, rev := range slices.Backward(release.History) {
+		succeeded := rev.Status == appspec.Deployed || rev.Status == appspec.Superseded
+		if succeeded && rev.Number < latest || rev.Status == appspec.Uninstalled {
+			return rollback{latest, rev.Number}
+		}
+	}
+	return rollback{From: latest}
+}
+
+// defaultRollback offers a rollback, or links to the history if there are other revisions
+// but none of them is the previous one.
+func defaultRollback(collection, name string, b rollback, revisions int, allowed bool) []action {
+	switch {
+	case b.To != 0:
+		return []action{rollbackAction(collection, name, b, allowed)}
+	case revisions > 1:
+		return []action{{ID: "history", Label: "Choose a revision in History", URL: objectPath(collection, name, "history"), Link: true}}
+	}
+	return nil
+}
+
+// rollbackTarget returns the requested revision, unless the user saw another one than current.
+func (r request) rollbackTarget(kind string, current uint64) (uint64, error) {
+	from, to, err := requestedRevisions(r, func(number uint64) (uint64, error) { return number, nil })
+	switch {
+	case err != nil:
+		return 0, err
+	case to == 0:
+		return 0, errdefs.ErrInvalidArgument.WithMessage("the target of a rollback must be a revision number")
+	case from != current:
+		return 0, errdefs.ErrConflict.WithMessage(fmt.Sprintf(
+			"%s %s has changed from revision %d to %d and was not rolled back; check its history and try again", kind, r.name(), from, current))
+	}
+	return to, nil
+}
+
+func rollingBack(r request, to uint64) string {
+	return fmt.Sprintf("Rolling back %s to revision %d.", r.name(), to)
 }
 
 func rollBackService(ctx context.Context, r request) (outcome, error) {
-	to, err := r.number("to")
+	stored, err := r.Client.ServiceRevisions(ctx, r.name())
 	if err != nil {
 		return outcome{}, err
 	}
-	_, err = r.Client.RollbackService(ctx, r.name(), to)
-	return outcome{Message: "Rolling back " + r.name() + "."}, err
+	to, err := r.rollbackTarget("service", serviceRollback(stored.Revisions).From)
+	if err != nil {
+		return outcome{}, err
+	}
+	_, err = r.Client.RollbackService(ctx, stored.ServiceID, to)
+	return outcome{Message: rollingBack(r, to)}, err
 }
 
 func rollBackStack(ctx context.Context, r request) (outcome, error) {
-	to, err := r.number("to")
+	stack, err := r.Client.InspectStack(ctx, r.name())
+	if err != nil {
+		return outcome{}, err
+	}
+	to, err := r.rollbackTarget("stack", stack.Revision)
 	if err != nil {
 		return outcome{}, err
 	}
@@ -48,14 +131,18 @@ func rollBackStack(ctx context.Context, r request) (outcome, error) {
 	if !plan.Changed {
 		return outcome{"Stack " + r.name() + " already matches that revision.", plan.Warnings}, err
 	}
-	return outcome{"Rolling back " + r.name() + ".", plan.Warnings}, err
+	return outcome{rollingBack(r, to), plan.Warnings}, err
 }
 
 func rollBackRelease(ctx context.Context, r request) (outcome, error) {
-	to, err := r.number("to")
+	release, err := r.Client.InspectRelease(ctx, r.name())
+	if err != nil {
+		return outcome{}, err
+	}
+	to, err := r.rollbackTarget("release", release.Latest().Number)
 	if err != nil {
 		return outcome{}, err
 	}
 	result, err := r.Client.RollbackRelease(ctx, r.name(), appspec.Rollback{To: to})
-	return outcome{"Rolling back " + r.name() + " to revision " + strconv.FormatUint(result.RollbackTo, 10) + ".", result.Warnings}, err
+	return outcome{rollingBack(r, to), result.Warnings}, err
 }

@@ -47,6 +47,11 @@ func servicePage(ctx context.Context, r request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
+	stored, err := r.Client.ServiceRevisions(ctx, summary.ID)
+	if err != nil {
+		return page{}, err
+	}
+	back := serviceRollback(stored.Revisions)
 	tasks.Terminals = r.Identity.CanDeploy(summary.Stack)
 	data := serviceData{Service: summary, Job: isJob(summary), Update: service.UpdateStatus, Facts: serviceFacts(service), Tasks: tasks}
 	if data.Job {
@@ -57,6 +62,7 @@ func servicePage(ctx context.Context, r request) (page, error) {
 	}
 	pg := serviceHeading(r, summary, "service", data)
 	pg.Script, pg.Actions = "charts", serviceActions(r, summary, service)
+	pg.Actions = append(pg.Actions, defaultRollback("services", summary.Name, back, len(stored.Revisions), r.Identity.CanDeploy(summary.Stack))...)
 	return pg, err
 }
 

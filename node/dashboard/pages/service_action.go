@@ -37,9 +37,6 @@ func serviceActions(r request, s overview.Service, service api.Service) []action
 	for i := range actions {
 		actions[i].URL, actions[i].Allowed = objectPath("services", s.Name, actions[i].ID), r.Identity.CanDeploy(s.Stack)
 	}
-	if service.PreviousSpec != nil {
-		actions = append(actions, rollbackAction("services", s.Name, 0, r.Identity.CanDeploy(s.Stack)))
-	}
 	return actions
 }
 

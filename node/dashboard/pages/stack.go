@@ -49,9 +49,11 @@ func stackPage(ctx context.Context, r request) (page, error) {
 	facts.add("Secrets", stack.Secrets...)
 	facts.add("Configs", stack.Configs...)
 	pg := stackHeading(r, stack, "stack", stackData{newStackRow(stack), serviceList(r, o.Services), facts})
-	if stack.Revision > 1 {
-		pg.Actions = []action{rollbackAction("stacks", stack.Name, 0, r.Identity.CanDeploy(stack.Name))}
+	if err != nil || stack.Revision <= 1 {
+		return pg, err
 	}
+	revisions, err := r.Client.StackRevisions(ctx, stack.Name)
+	pg.Actions = defaultRollback("stacks", stack.Name, stackRollback(revisions), len(revisions), r.Identity.CanDeploy(stack.Name))
 	return pg, err
 }
 
