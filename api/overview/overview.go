@@ -8,6 +8,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/jobspec"
 	"shoal/api/stackspec"
 	"shoal/api/usage"
 )
@@ -59,6 +60,8 @@ type Service struct {
 	Available   uint64
 	UpdateState swarm.UpdateState `json:",omitempty"`
 	UpdatedAt   time.Time
+	// LastRun is the most recent run of a job that started and has finished.
+	LastRun jobspec.Status `json:",omitzero"`
 }
 
 // Task is a task with the names of its service and node.

@@ -1610,6 +1610,8 @@ components:
           type: string
         Image:
           type: string
+        LastRun:
+          $ref: '#/components/schemas/jobspec.Status'
         Message:
           type: string
         Mode:

@@ -93,11 +93,15 @@ func (j *taskJoin) nodeSummary(n *state.Node, peers []Peer) overview.Node {
 
 func serviceSummary(v *state.View, s *state.Service, now time.Time) overview.Service {
 	progress, _ := Judge(v, s, now)
-	return overview.Service{
+	out := overview.Service{
 		Progress: progress, Stack: s.Spec.Labels[stackspec.Label], Image: Deref(s.Spec.TaskTemplate.ContainerSpec).Image,
 		Mode: ModeName(s.Spec.Mode), Available: ServiceStatus(v, s).RunningTasks,
 		UpdateState: Deref(s.UpdateStatus).State, UpdatedAt: s.UpdatedAt,
 	}
+	if job := v.Job(s.ID); job != nil {
+		out.LastRun = job.Last
+	}
+	return out
 }
 
 // taskRow is a task with the keys by which an overview sorts it.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/jobspec"
 	"shoal/api/overview"
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
@@ -49,12 +50,17 @@ func badgeOf(state string) badge {
 
 func isJob(s overview.Service) bool { return strings.HasSuffix(s.Mode, "-job") }
 
+// lastRunFailed reports whether a job is idle after a run that failed.
+func lastRunFailed(s overview.Service) bool { return s.Converged && s.LastRun.State == jobspec.Failed }
+
 func serviceBadge(s overview.Service) badge {
 	switch {
 	case s.UpdateState == swarm.UpdateStateRollbackStarted:
 		return badge{"rolling back", busy}
 	case s.Failed:
 		return badge{"failed", bad}
+	case lastRunFailed(s):
+		return badge{"last run failed", bad}
 	case isJob(s) && s.Converged:
 		return badge{"idle", neutral}
 	case isJob(s):

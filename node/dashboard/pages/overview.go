@@ -113,7 +113,11 @@ func needingAttention(o overview.Overview, volumes []volumespec.Volume) []attent
 	}
 	for _, s := range o.Services {
 		if b := serviceBadge(s); b.NeedsAttention() {
-			items = append(items, attention{"Service", s.Name, objectPath("services", s.Name), b, s.Message, s.ID})
+			item := attention{"Service", s.Name, objectPath("services", s.Name), b, s.Message, s.ID}
+			if lastRunFailed(s) {
+				item.Kind, item.Message = "Job", s.LastRun.Message
+			}
+			items = append(items, item)
 		}
 	}
 	for _, v := range volumes {
