@@ -73,4 +73,6 @@ type Task struct {
 	State, DesiredState swarm.TaskState
 	Err                 string `json:",omitempty"`
 	UpdatedAt           time.Time
+	// NodeDown means that State is only what the node last reported.
+	NodeDown bool `json:",omitempty"`
 }

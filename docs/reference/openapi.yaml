@@ -1639,6 +1639,8 @@ components:
           type: string
         Node:
           type: string
+        NodeDown:
+          type: boolean
         NodeID:
           type: string
         Revision:

@@ -129,6 +129,7 @@ func (j *taskJoin) taskPage(tasks iter.Seq[*state.Task], offset, limit int) (pag
 		page = append(page, overview.Task{
 			ID: t.ID, Service: t.service, Slot: t.Slot, NodeID: t.NodeID, Node: NodeName(j.view, t.NodeID), Revision: t.Revision,
 			State: t.Status.State.Docker(), DesiredState: t.Desired.Docker(), Err: j.statusError(t.Task), UpdatedAt: t.UpdatedAt,
+			NodeDown: isDown(j.view, t.NodeID),
 		})
 	}
 	return page, len(rows)

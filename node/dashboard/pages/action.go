@@ -27,6 +27,8 @@ type action struct {
 	Field       field
 	Destructive bool
 	Allowed     bool
+	// Unavailable disables the button and says why.
+	Unavailable string
 	// Link replaces the button and its dialog with a link to URL.
 	Link bool
 }

@@ -101,6 +101,8 @@ func taskBadge(t overview.Task) badge {
 		return badge{state, neutral}
 	}
 	switch {
+	case t.NodeDown:
+		return nodeIsDown(t.Node)
 	case !wanted(t):
 		return badge{"stopping", neutral}
 	case t.State == swarm.TaskStateRunning && t.Err != "":
@@ -131,7 +133,13 @@ func nodeBadge(n overview.Node) badge {
 	return badge{"ready", good}
 }
 
-func volumeBadge(v volumespec.Volume) badge {
+// nodeIsDown is the state of a task or volume whose node is down.
+func nodeIsDown(node string) badge { return badge{"unavailable: " + node + " is down", warning} }
+
+func volumeBadge(v volumeRow) badge {
+	if v.NodeDown && v.Phase == volumespec.Ready {
+		return nodeIsDown(v.Node)
+	}
 	b := badgeOf(string(v.Phase))
 	if v.Message != "" && b.Tone != bad {
 		b.Tone = warning

@@ -120,7 +120,7 @@ func needingAttention(o overview.Overview, volumes []volumespec.Volume) []attent
 			items = append(items, item)
 		}
 	}
-	for _, v := range volumes {
+	for _, v := range volumeRows(volumes, o.Nodes) {
 		if b := volumeBadge(v); b.NeedsAttention() {
 			items = append(items, attention{"Volume", v.Ref, objectPath("volumes", v.ID), b, v.Message, ""})
 		}

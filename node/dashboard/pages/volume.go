@@ -5,14 +5,48 @@ import (
 	"slices"
 	"time"
 
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/swarm"
+
 	"shoal/api/access"
+	"shoal/api/overview"
 	"shoal/api/volumespec"
 )
 
+// volumeRow is a volume with the state of its node.
+type volumeRow struct {
+	volumespec.Volume
+	NodeDown bool
+}
+
+func volumeRows(volumes []volumespec.Volume, nodes []overview.Node) []volumeRow {
+	down := map[string]bool{}
+	for _, n := range nodes {
+		down[n.ID] = n.State == swarm.NodeStateDown
+	}
+	return mapped(volumes, func(v volumespec.Volume) volumeRow { return volumeRow{v, down[v.Location.NodeID]} })
+}
+
+func loadVolume(ctx context.Context, r request) (volumeRow, error) {
+	v, err := r.Client.InspectVolume(ctx, r.name())
+	if err != nil || v.Location.NodeID == "" {
+		return volumeRow{Volume: v}, err
+	}
+	o, err := r.Client.Overview(ctx, overview.Query{Node: v.Location.NodeID})
+	if errdefs.IsNotFound(err) {
+		err = nil // the node was removed
+	}
+	return volumeRows([]volumespec.Volume{v}, o.Nodes)[0], err
+}
+
 func volumesPage(ctx context.Context, r request) (page, error) {
 	volumes, err := r.Client.ListVolumes(ctx, false)
-	return page{Title: "Volumes", Template: "volumes", Data: newList(r, volumes, func(v volumespec.Volume) []string {
-		return append([]string{v.Ref, v.Node, v.Class, string(v.Phase)}, v.Services...)
+	if err != nil {
+		return page{}, err
+	}
+	o, err := r.Client.Overview(ctx, overview.Query{})
+	return page{Title: "Volumes", Template: "volumes", Data: newList(r, volumeRows(volumes, o.Nodes), func(v volumeRow) []string {
+		return append([]string{v.Ref, v.Node, v.Class, volumeBadge(v).Text}, v.Services...)
 	})}, err
 }
 
@@ -24,7 +58,7 @@ type volumeData struct {
 }
 
 func volumePage(ctx context.Context, r request) (page, error) {
-	v, err := r.Client.InspectVolume(ctx, r.name())
+	v, err := loadVolume(ctx, r)
 	if err != nil {
 		return page{}, err
 	}
@@ -39,7 +73,7 @@ func volumePage(ctx context.Context, r request) (page, error) {
 	return page{
 		Title: v.Ref, Parents: []link{{Text: "Volumes", URL: "/volumes"}}, Badge: volumeBadge(v), Actions: []action{snapshotAction(r, v)},
 		Template: "volume", Data: volumeData{
-			Volume: v, Facts: volumeFacts(v), Operations: first(operations, maxRecent),
+			Volume: v.Volume, Facts: volumeFacts(v.Volume), Operations: first(operations, maxRecent),
 			Snapshots: newList(r, snapshots, func(s volumespec.Snapshot) []string { return []string{s.Name} }),
 		},
 	}, err
@@ -58,8 +92,8 @@ func volumeFacts(v volumespec.Volume) []fact {
 	return facts
 }
 
-func snapshotAction(r request, v volumespec.Volume) action {
-	return action{
+func snapshotAction(r request, v volumeRow) action {
+	a := action{
 		ID: "snapshot", Label: "Take snapshot", Title: "Take a snapshot of " + v.Ref, URL: objectPath("volumes", v.ID, "snapshot"),
 		Text:    "Containers that write to the volume are paused briefly. The snapshot stays on the volume's node.",
 		Command: command("volume", "snapshot", "create", v.Ref) + " ",
@@ -67,6 +101,10 @@ func snapshotAction(r request, v volumespec.Volume) action {
 		// A volume does not name its stack, but callers see only the volumes in their scope.
 		Allowed: r.Identity.Role == access.Deployer || r.Identity.Role == access.Admin,
 	}
+	if v.NodeDown {
+		a.Unavailable = "Node " + v.Node + " is down"
+	}
+	return a
 }
 
 func snapshotVolume(ctx context.Context, r request) (outcome, error) {
