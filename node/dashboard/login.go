@@ -152,7 +152,4 @@ func sessionCookie(r *http.Request, id string) *http.Cookie {
 	return &http.Cookie{Name: cookieName(r), Value: id, Path: "/", HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteStrictMode} //nolint:gosec // plain HTTP is loopback only
 }
 
-// errorText is an API error without the prefix that Docker's client adds.
-func errorText(err error) string {
-	return strings.TrimSpace(strings.TrimPrefix(err.Error(), "Error response from daemon: "))
-}
+func errorText(err error) string { return pages.PlainMessage(err.Error()) }

@@ -35,6 +35,9 @@ type action struct {
 
 type field struct {
 	Name, Label, Type, Value string
+	// Max is the upper limit of a number.
+	Max  uint64
+	Hint string
 }
 
 // outcome reports an action that the managers have accepted.

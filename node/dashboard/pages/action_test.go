@@ -10,6 +10,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/access"
+	"shoal/api/autoscale"
 	"shoal/internal/httperr"
 )
 
@@ -125,4 +126,14 @@ func TestEquivalentCommands(t *testing.T) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
+}
+
+func TestScaleDialogShowsLimits(t *testing.T) {
+	c := newShop(t, "shop")
+	c.get("/services/web").expect(http.StatusOK, `min="0" max="1000000"`).without("autoscaling policy")
+	c.post("/services/web/scale", url.Values{"replicas": {"1000001"}}).expect(http.StatusBadRequest, "1000000").without("error: code")
+	web := *c.store.View().Service("web")
+	web.Autoscale = &autoscale.Policy{Min: 2, Max: 7, Connections: 10}
+	c.store.Put(&web)
+	c.get("/services/web").expect(http.StatusOK, "The autoscaling policy allows 2 to 7 replicas")
 }

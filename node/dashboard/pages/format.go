@@ -24,7 +24,7 @@ func templateFuncs() template.FuncMap {
 	return template.FuncMap{
 		"path": objectPath, "relative": relative, "elapsed": elapsed, "bytes": byteSize, "cpus": cpus, "percent": percent,
 		"count": count, "sentence": sentence, "spans": spans, "quoteCommand": quoteCommand, "short": shortID, "join": strings.Join, "image": specdiff.Image,
-		"brief":     func(text string) string { return plain.Line(text, maxMessageBytes) },
+		"brief":     func(text string) string { return plain.Line(PlainMessage(text), maxMessageBytes) },
 		"timestamp": func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") },
 		"badge":     badgeOf, "serviceBadge": serviceBadge, "progressBadge": progressBadge, "taskBadge": taskBadge, "nodeBadge": nodeBadge,
 		"volumeBadge": volumeBadge, "taskName": taskName, "nodeRole": nodeRole, "signals": signals,
@@ -98,7 +98,7 @@ func count(n int, noun string) string {
 
 // sentence capitalizes a message and ends it with a full stop.
 func sentence(text string) string {
-	if text == "" {
+	if text = PlainMessage(text); text == "" {
 		return ""
 	}
 	first, size := utf8.DecodeRuneInString(text)
@@ -112,6 +112,7 @@ type span struct {
 
 // spans splits a message at its backquotes, which enclose commands.
 func spans(text string) []span {
+	text = PlainMessage(text)
 	parts := strings.Split(text, "`")
 	if len(parts)%2 == 0 {
 		return []span{{Text: text}}

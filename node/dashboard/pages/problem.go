@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"regexp"
 	"strings"
 	"time"
 
@@ -27,8 +28,15 @@ func (p problem) page() page {
 	return page{Title: p.Title, Template: "problem", Data: p, Fixed: p.Status == http.StatusForbidden}
 }
 
+var errorPrefixes = regexp.MustCompile(`^Error response from daemon: |rpc error: code = \w+ desc = `)
+
+// PlainMessage removes the prefixes that Docker's client and Swarm's API add to errors.
+func PlainMessage(text string) string {
+	return strings.TrimSpace(errorPrefixes.ReplaceAllString(text, ""))
+}
+
 func problemOf(err error) problem {
-	detail := strings.TrimPrefix(err.Error(), "Error response from daemon: ")
+	detail := PlainMessage(err.Error())
 	switch {
 	case errdefs.IsPermissionDenied(err):
 		detail = strings.TrimPrefix(detail, "permission denied: ")

@@ -61,7 +61,7 @@ func servicePage(ctx context.Context, r request) (page, error) {
 		err = data.loadAutoscaler(ctx, r)
 	}
 	pg := serviceHeading(r, summary, "service", data)
-	pg.Script, pg.Actions = "charts", serviceActions(r, summary, service)
+	pg.Script, pg.Actions = "charts", serviceActions(r, summary, service, data.Autoscaler)
 	pg.Actions = append(pg.Actions, defaultRollback("services", summary.Name, back, len(stored.Revisions), r.Identity.CanDeploy(summary.Stack))...)
 	return pg, err
 }

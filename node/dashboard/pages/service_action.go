@@ -10,17 +10,30 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/autoscale"
 	"shoal/api/client"
 	"shoal/api/overview"
 )
 
-func serviceActions(r request, s overview.Service, service api.Service) []action {
+// maxReplicas is the most that the managers accept.
+const maxReplicas = 1_000_000
+
+// replicasField mentions the limits of an autoscaler without enforcing them, as the managers do.
+func replicasField(replicas uint64, autoscaler *autoscale.Status) field {
+	f := field{Name: "replicas", Label: "Replicas", Type: "number", Value: strconv.FormatUint(replicas, 10), Max: maxReplicas}
+	if autoscaler != nil {
+		f.Hint = fmt.Sprintf("The autoscaling policy allows %d to %d replicas, and may change this number again.", autoscaler.Policy.Min, autoscaler.Policy.Max)
+	}
+	return f
+}
+
+func serviceActions(r request, s overview.Service, service api.Service, autoscaler *autoscale.Status) []action {
 	var actions []action
 	if mode := service.Spec.Mode.Replicated; mode != nil && mode.Replicas != nil {
 		actions = append(actions, action{
 			ID: "scale", Label: "Scale", Title: "Scale " + s.Name, Text: "Scaling down stops tasks. Zero replicas stop the service.",
 			Command: command("service", "scale", s.Name+"="),
-			Field:   field{Name: "replicas", Label: "Replicas", Type: "number", Value: strconv.FormatUint(*mode.Replicas, 10)},
+			Field:   replicasField(*mode.Replicas, autoscaler),
 		})
 	}
 	if isJob(s) {
