@@ -18,10 +18,11 @@ import (
 
 	"shoal/api/client"
 	"shoal/internal/backoff"
+	"shoal/internal/shellword"
+	"shoal/node/dashboard/pages"
 )
 
 const (
-	defaultShell = "command -v bash >/dev/null && exec bash; exec sh"
 	// detachKeys replaces Docker's default, which would hold back Ctrl-P.
 	detachKeys   = "ctrl-^,ctrl-_,ctrl-^"
 	ctrlC, ctrlD = "\x03", "\x04"
@@ -64,11 +65,14 @@ type terminal struct {
 	stream types.HijackedResponse
 }
 
-// start splits command at spaces instead of passing it to a shell, which the image may not have.
+// start splits command into arguments instead of passing it to a shell, which the image may not have.
 func (t *terminal) start(ctx context.Context, task, command string) error {
-	args := strings.Fields(command)
+	args, err := shellword.Split(command)
+	if err != nil {
+		return err
+	}
 	if len(args) == 0 {
-		args = []string{"sh", "-c", defaultShell}
+		args = pages.DefaultShell()
 	}
 	created, err := t.api.ContainerExecCreate(ctx, url.PathEscape(task), container.ExecOptions{
 		Cmd: args, Env: []string{"TERM=xterm-256color"}, DetachKeys: detachKeys,

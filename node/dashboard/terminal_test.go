@@ -83,8 +83,8 @@ func expectClose(t *testing.T, socket *websocket.Conn, status websocket.StatusCo
 
 func TestTerminalRelaysBytesAndSizes(t *testing.T) {
 	f := newTerminalFixture(t, `{"Pid":7,"ExitCode":3}`)
-	socket := f.open("t?command=psql+-U++app")
-	if got := <-f.commands; !slices.Equal(got, []string{"psql", "-U", "app"}) {
+	socket := f.open("t?command=psql+-U++app+-c+'a++b'")
+	if got := <-f.commands; !slices.Equal(got, []string{"psql", "-U", "app", "-c", "a  b"}) {
 		t.Errorf("command %q", got)
 	}
 	process := <-f.streams
@@ -128,6 +128,7 @@ func TestTerminalExplainsFailures(t *testing.T) {
 	f.daemon.HandleFunc("POST /v1.47/containers/other/exec", func(w http.ResponseWriter, _ *http.Request) {
 		httperr.Write(w, errdefs.ErrPermissionDenied.WithMessage("not allowed: "+strings.Repeat("é", maxReasonBytes)))
 	})
+	expectClose(t, f.open("t?command=echo+'a"), websocket.StatusInternalError, "unclosed quote")
 	expectClose(t, f.open("other?"), websocket.StatusInternalError, "not allowed: éé")
 }
 

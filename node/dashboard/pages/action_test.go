@@ -137,3 +137,7 @@ func TestScaleDialogShowsLimits(t *testing.T) {
 	c.store.Put(&web)
 	c.get("/services/web").expect(http.StatusOK, "The autoscaling policy allows 2 to 7 replicas")
 }
+
+func TestTerminalShowsItsDefaultCommand(t *testing.T) {
+	newShop(t, "shop").get("/tasks/t1/terminal").expect(http.StatusOK, `shoal exec -it t1 <span id="terminal-arguments">sh -c &#39;command -v bash`)
+}

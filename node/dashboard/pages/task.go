@@ -11,6 +11,7 @@ import (
 
 	"shoal/api/overview"
 	"shoal/api/stackspec"
+	"shoal/internal/shellword"
 )
 
 // taskTable is one page of tasks.
@@ -41,8 +42,15 @@ func taskName(t overview.Task) string {
 	return t.Service + "." + strconv.Itoa(t.Slot)
 }
 
+// DefaultShell returns the command of a terminal for which the user has entered none.
+func DefaultShell() []string {
+	return []string{"sh", "-c", "command -v bash >/dev/null && exec bash; exec sh"}
+}
+
 type terminalData struct {
-	Stream, Command string
+	Stream string
+	// Command is completed by Shell, or by what the user enters.
+	Command, Shell string
 }
 
 func terminalPage(ctx context.Context, r request) (page, error) {
@@ -62,6 +70,8 @@ func terminalPage(ctx context.Context, r request) (page, error) {
 	return page{
 		Title: name, Parents: []link{{Text: "Services", URL: "/services"}, {Text: service.Spec.Name, URL: objectPath("services", service.Spec.Name)}},
 		Template: "terminal", Script: "terminal", Fixed: true,
-		Data: terminalData{Stream: objectPath("stream/terminal", task.ID), Command: command("exec", "-it", shortID(task.ID), "sh")},
+		Data: terminalData{
+			Stream: objectPath("stream/terminal", task.ID), Command: command("exec", "-it", shortID(task.ID)), Shell: shellword.Join(DefaultShell()),
+		},
 	}, nil
 }

@@ -6,6 +6,8 @@ const container = document.getElementById("terminal");
 const command = document.getElementById("terminal-command");
 const state = document.getElementById("terminal-state");
 const failure = document.getElementById("terminal-error");
+const equivalent = document.getElementById("terminal-arguments");
+const defaultShell = equivalent.textContent;
 const csrf = document.querySelector('meta[name="csrf"]').content;
 
 const terminal = new Terminal({
@@ -44,12 +46,21 @@ function closed({ code, reason }) {
   Object.assign(failure, { textContent: reason || "The connection was lost or refused.", role: "alert", hidden: false });
 }
 
+// literal escapes what a shell would interpret but the server does not, such as $ and |.
+function literal(line) {
+  return line.replace(/'[^']*'|\\.|("(?:\\.|[^"\\])*")|([!#$&()*;<>?[\]^`{|}~])/g, (text, doubleQuoted, special) => {
+    if (doubleQuoted) return text.replace(/(\\.)|[$`]/g, (part, escaped) => escaped ?? `\\${part}`);
+    return special ? `\\${text}` : text;
+  });
+}
+
 function connect() {
   if (socket) {
     socket.onclose = socket.onmessage = null;
     socket.close();
   }
   failure.hidden = true;
+  equivalent.textContent = literal(command.value.trim()) || defaultShell;
   terminal.reset();
   setState("connecting", "busy");
   const url = new URL(container.dataset.src, location.href);
