@@ -35,3 +35,9 @@ func TestAssetsAreCompressed(t *testing.T) {
 		t.Errorf("all assets take %d bytes, which leaves too little of 300 kB for a page: %v", total, err)
 	}
 }
+
+func TestLigaturesAreOff(t *testing.T) {
+	w := httptest.NewRecorder()
+	new(Pages).Static().ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/static/base.css", nil))
+	response{t, "base.css", w}.expect(http.StatusOK, "* { font-variant-ligatures: none !important; }")
+}
