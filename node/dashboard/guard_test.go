@@ -103,16 +103,18 @@ func TestRequestsWithoutSession(t *testing.T) {
 		request *http.Request
 		status  int
 		header  string
+		want    string
 	}{
-		{request("GET", "/services", nil), 303, "Location"},
-		{request("POST", "/services/web/scale", nil), 303, "Location"},
-		{request("GET", "/", nil, "Cookie", "__Host-shoal-session-9443=guess"), 303, "Location"},
-		{request("GET", "/services", nil, "HX-Request", "true"), 401, "HX-Redirect"},
-		{request("GET", "/services", nil, "Sec-Fetch-Mode", "cors"), 401, "HX-Redirect"},
-		{request("GET", "/stream/logs/web", nil), 401, "HX-Redirect"},
-		{request("GET", "/stream/terminal/1", nil), 401, "HX-Redirect"},
+		{request("GET", "/services", nil), 303, "Location", "/login#/services"},
+		{request("POST", "/services/web/scale", nil), 303, "Location", "/login"},
+		{request("GET", "/", nil, "Cookie", "__Host-shoal-session-9443=guess"), 303, "Location", "/login"},
+		{request("GET", "/services", nil, "HX-Request", "true"), 401, "HX-Redirect", "/login"},
+		{request("GET", "/health", nil, "HX-Request", "true", "Referer", origin+"/nodes?q=a"), 401, "HX-Redirect", "/login#/nodes?q=a"},
+		{request("GET", "/services", nil, "Sec-Fetch-Mode", "cors"), 401, "HX-Redirect", "/login"},
+		{request("GET", "/stream/logs/web", nil), 401, "HX-Redirect", "/login"},
+		{request("GET", "/stream/terminal/1", nil), 401, "HX-Redirect", "/login"},
 	} {
-		if w := f.send(nil, test.request); w.Code != test.status || w.Header().Get(test.header) != "/login" {
+		if w := f.send(nil, test.request); w.Code != test.status || w.Header().Get(test.header) != test.want {
 			t.Errorf("%s %s: got %d %v, want %d with %s", test.request.Method, test.request.URL, w.Code, w.Header(), test.status, test.header)
 		}
 	}

@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/url"
@@ -27,7 +28,8 @@ func (s *Server) showLogin(w http.ResponseWriter, r *http.Request) {
 		s.login(w, r, query.Get("token"))
 		return
 	}
-	s.loginPage(w, http.StatusOK, "")
+	ended := len(r.CookiesNamed(cookieName(r))) > 0 && s.sessionOf(r) == nil // a logout deletes the cookie
+	s.pages.Login(w, http.StatusOK, pages.LoginForm{Local: s.usesLink(), Ended: ended})
 }
 
 func (s *Server) submitLogin(w http.ResponseWriter, r *http.Request) {
@@ -36,15 +38,15 @@ func (s *Server) submitLogin(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *Server) loginPage(w http.ResponseWriter, status int, message string) {
-	s.pages.Login(w, status, pages.LoginForm{Error: message, Local: s.usesLink()})
+func (s *Server) loginPage(w http.ResponseWriter, r *http.Request, status int, message string) {
+	s.pages.Login(w, status, pages.LoginForm{Error: message, Local: s.usesLink(), Next: localPage(r.PostForm.Get("next"))})
 }
 
 func (s *Server) login(w http.ResponseWriter, r *http.Request, secret string) {
 	refund, ok := s.attempts.take(r.RemoteAddr)
 	if !ok {
 		w.Header().Set("Retry-After", "60")
-		s.loginPage(w, http.StatusTooManyRequests, "Too many failed logins. Try again in a minute.")
+		s.loginPage(w, r, http.StatusTooManyRequests, "Too many failed logins. Try again in a minute.")
 		return
 	}
 	user, err := s.startSession(r.Context(), secret)
@@ -58,7 +60,7 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request, secret string) {
 	}
 	s.cfg.Log.Info("dashboard login", "user", user.name, "address", r.RemoteAddr)
 	http.SetCookie(w, sessionCookie(r, user.id))
-	http.Redirect(w, r, "/", http.StatusSeeOther)
+	http.Redirect(w, r, cmp.Or(localPage(r.PostForm.Get("next")), "/"), http.StatusSeeOther)
 }
 
 func (s *Server) startSession(ctx context.Context, secret string) (*session, error) {
@@ -85,7 +87,7 @@ func (s *Server) refuseLogin(w http.ResponseWriter, r *http.Request, err error) 
 		message = "This link is not valid. Each run of shoal ui prints a new one."
 	}
 	s.cfg.Log.Warn("dashboard login failed", "address", r.RemoteAddr, "status", status)
-	s.loginPage(w, status, message)
+	s.loginPage(w, r, status, message)
 }
 
 func (s *Server) logout(w http.ResponseWriter, r *http.Request, user *session) {
@@ -120,12 +122,39 @@ func (s *Server) authenticated(next func(http.ResponseWriter, *http.Request, *se
 // redirect and treat the login page as their result.
 func redirectToLogin(w http.ResponseWriter, r *http.Request, scriptStatus int) {
 	mode := r.Header.Get("Sec-Fetch-Mode")
-	if r.Header.Get("HX-Request") != "" || strings.HasPrefix(r.URL.Path, "/stream/") || mode != "" && mode != "navigate" {
-		w.Header().Set("HX-Redirect", "/login")
+	script := r.Header.Get("HX-Request") != "" || strings.HasPrefix(r.URL.Path, "/stream/") || mode != "" && mode != "navigate"
+	login := "/login"
+	if next := localPage(shownPage(r, script)); next != "" && next != "/" {
+		login += "#" + next
+	}
+	if script {
+		w.Header().Set("HX-Redirect", login)
 		w.WriteHeader(scriptStatus)
 		return
 	}
-	http.Redirect(w, r, "/login", http.StatusSeeOther)
+	http.Redirect(w, r, login, http.StatusSeeOther)
+}
+
+// shownPage returns the page that the user has requested, or that has sent the request.
+func shownPage(r *http.Request, script bool) string {
+	if !script && r.Method == http.MethodGet {
+		return r.URL.RequestURI()
+	}
+	referrer, err := url.Parse(r.Referer())
+	if err != nil || referrer.Host != r.Host || r.URL.Path == "/logout" {
+		return ""
+	}
+	return referrer.RequestURI()
+}
+
+// localPage returns target if it is a path on this server, and otherwise "". Browsers read
+// "//host" and "/\host" as other sites, and ignore control characters, which Parse refuses
+// except in a fragment.
+func localPage(target string) string {
+	if _, err := url.Parse(target); err != nil || !strings.HasPrefix(target, "/") || strings.HasPrefix(target, "//") || strings.ContainsAny(target, `\#`) {
+		return ""
+	}
+	return target
 }
 
 // sessionOf tries every cookie with the right name: a service on another port can add one.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -41,7 +42,7 @@ func TestRefusedLogins(t *testing.T) {
 		expect(t, f.send(nil, loginRequest(token)), http.StatusUnauthorized, "invalid, expired or revoked")
 	}
 	token := f.createToken(access.Identity{Name: "ada"})
-	expect(t, f.send(nil, request(http.MethodGet, "/login?token="+token, nil)), http.StatusOK, "login {Error: Local:false}")
+	expect(t, f.send(nil, request(http.MethodGet, "/login?token="+token, nil)), http.StatusOK, "login {Error: Local:false Ended:false Next:}")
 	expect(t, f.send(nil, request(http.MethodPost, "/login?token="+token, nil)), http.StatusUnauthorized, "invalid")
 	for _, outage := range []error{errdefs.ErrUnavailable.WithMessage("not a manager"), errdefs.ErrNotFound.WithMessage("no route")} {
 		f.setOutage(outage)
@@ -50,6 +51,32 @@ func TestRefusedLogins(t *testing.T) {
 	if n := len(f.sessions.byID); n != 0 {
 		t.Errorf("%d sessions were created", n)
 	}
+}
+
+func TestLoginReturnsOnlyToLocalPages(t *testing.T) {
+	f := newFixture(t)
+	token := f.createToken(access.Identity{Name: "ada"})
+	submit := func(token, next string) *http.Request {
+		return request(http.MethodPost, "/login", url.Values{"token": {token}, "next": {next}})
+	}
+	for next, want := range map[string]string{
+		"/stacks/a%2Fb/history?revision=2": "/stacks/a%2Fb/history?revision=2",
+		"":                                 "/", "nodes": "/", "https://other.example/": "/", "//other.example": "/",
+		`/\other.example`: "/", "/\t/other.example": "/", "/#/../\t/other.example": "/",
+	} {
+		if got := f.send(nil, submit(token, next)).Header().Get("Location"); got != want {
+			t.Errorf("%q leads to %q, want %q", next, got, want)
+		}
+	}
+	expect(t, f.send(nil, submit("typo", "/nodes")), http.StatusUnauthorized, "Next:/nodes")
+}
+
+func TestLoginPageReportsAnEndedSession(t *testing.T) {
+	f := newFixture(t)
+	user := f.newUser("ada")
+	expect(t, f.send(user, request(http.MethodGet, "/login", nil)), http.StatusOK, "Ended:false")
+	user.end()
+	expect(t, f.send(user, request(http.MethodGet, "/login", nil)), http.StatusOK, "Ended:true")
 }
 
 // useLink switches the fixture to a login link, and returns that.

@@ -73,7 +73,7 @@ func TestRefusedPageRevealsRevocationAtOnce(t *testing.T) {
 func TestPageThatOutlastsItsSessionLeadsToLogin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
-		if w := f.send(f.newUser("ada"), request(http.MethodGet, "/slow", nil)); w.Header().Get("Location") != "/login" {
+		if w := f.send(f.newUser("ada"), request(http.MethodGet, "/slow", nil)); w.Header().Get("Location") != "/login#/slow" {
 			t.Errorf("got %d %q, want a redirect", w.Code, w.Body)
 		}
 	})

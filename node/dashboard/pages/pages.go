@@ -116,9 +116,13 @@ type LoginForm struct {
 	Error string
 	// Local replaces the token field with advice to open the link that `shoal ui` printed.
 	Local bool
+	// Ended says that the browser's session is no longer valid.
+	Ended bool
+	// Next is the page to open after the login. If it is empty, the URL's fragment is used.
+	Next string
 }
 
-// Login renders the login page, whose form posts the field "token" to /login.
+// Login renders the login page, whose form posts the fields "token" and "next" to /login.
 func (p *Pages) Login(w http.ResponseWriter, status int, form LoginForm) {
 	p.render(w, status, "login", form)
 }

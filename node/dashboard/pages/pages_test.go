@@ -173,6 +173,7 @@ func TestLoginPage(t *testing.T) {
 		return response{t, "login", w}
 	}
 	login(LoginForm{Error: hostile}).expect(http.StatusUnauthorized, `name="token"`, `role="alert"`).without("<xss")
+	login(LoginForm{Ended: true, Next: "/nodes"}).expect(http.StatusUnauthorized, "Your session has ended", `value="/nodes"`)
 	login(LoginForm{Local: true}).expect(http.StatusUnauthorized, "shoal ui").without("<form", `role="alert"`)
 }
 
