@@ -52,15 +52,28 @@ func compareSpecs(ctx context.Context, r request, stack string, specs map[uint64
 	if err != nil {
 		return nil, err
 	}
-	var release appspec.Lookup
-	if stack != "" {
-		// A caller who may not read the release gets only what the managers show that caller anyway.
-		release, err = r.Client.ReleaseLookup(ctx, stack)
-		if err != nil && !errdefs.IsNotFound(err) && !errdefs.IsPermissionDenied(err) {
-			return nil, err
-		}
+	masker, err := stackMasker(ctx, r, stack)
+	if err != nil {
+		return nil, err
 	}
-	return specdiff.NewMasker(appspec.Content{Sensitive: release.Sensitive}).CompareStacks(from, to), nil
+	return masker.CompareStacks(from, to), nil
+}
+
+// stackMasker hides the sensitive values of the release that has deployed a stack, if any.
+func stackMasker(ctx context.Context, r request, stack string) (specdiff.Masker, error) {
+	if stack == "" {
+		return specdiff.Masker{}, nil
+	}
+	var values appspec.Lookup
+	_, err := r.Client.InspectRelease(ctx, stack) // unlike the lookup, this is not audited
+	if err == nil {
+		values, err = r.Client.ReleaseLookup(ctx, stack)
+	}
+	// A caller who may not read the release gets only what the managers show that caller anyway.
+	if errdefs.IsNotFound(err) || errdefs.IsPermissionDenied(err) {
+		err = nil
+	}
+	return specdiff.NewMasker(appspec.Content{Sensitive: values.Sensitive}), err
 }
 
 func loadReleaseDiff(ctx context.Context, r request) ([]specdiff.Change, error) {

@@ -30,7 +30,8 @@ func (l *factList) add(name string, values ...string) {
 	}
 }
 
-// serviceFacts leaves out arguments and the values of variables, which may contain secrets.
+// serviceFacts leaves out the values of variables, which may contain secrets. For arguments,
+// see [loadContainers].
 func serviceFacts(s api.Service) []fact {
 	var facts factList
 	task := s.Spec.TaskTemplate

@@ -82,6 +82,7 @@ func (p *Pages) addFragments() {
 	p.mux.Handle("GET /stacks/{name}/diff", fragment(p, "diff", loadStackDiff))
 	p.mux.Handle("GET /releases/{name}/diff", fragment(p, "diff", loadReleaseDiff))
 	p.mux.Handle("GET /services/{name}/diff", fragment(p, "diff", loadServiceDiff))
+	p.mux.Handle("GET /services/{name}/containers", fragment(p, "fact-list", loadContainers))
 	p.mux.Handle("GET /services/{name}/chart", p.chart(loadServiceChart))
 	p.mux.Handle("GET /nodes/{name}/chart", p.chart(loadNodeChart))
 }

@@ -10,6 +10,7 @@ import (
 	"shoal/api/autoscale"
 	"shoal/api/jobspec"
 	"shoal/api/overview"
+	"shoal/api/specdiff"
 )
 
 // maxRecent limits the runs and scaling decisions on a service's page.
@@ -35,6 +36,9 @@ type serviceData struct {
 	Runs       []jobspec.Run
 	Autoscaler *autoscale.Status
 	Decisions  []autoscale.Decision
+	Revision   uint64
+	// HasContainerFacts means that [loadContainers] has something to show.
+	HasContainerFacts bool
 }
 
 func servicePage(ctx context.Context, r request) (page, error) {
@@ -54,6 +58,7 @@ func servicePage(ctx context.Context, r request) (page, error) {
 	back := serviceRollback(stored.Revisions)
 	tasks.Terminals = r.Identity.CanDeploy(summary.Stack)
 	data := serviceData{Service: summary, Job: isJob(summary), Update: service.UpdateStatus, Facts: serviceFacts(service), Tasks: tasks}
+	data.Revision, data.HasContainerFacts = back.From, len(containerFacts(service.Spec, specdiff.Masker{})) > 0
 	if data.Job {
 		data.Runs, err = r.Client.ListJobRuns(ctx, summary.ID)
 		data.Runs = first(data.Runs, maxRecent)

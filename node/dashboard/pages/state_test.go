@@ -4,7 +4,10 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/docker/docker/api/types/swarm"
+
 	"shoal/api/jobspec"
+	"shoal/api/runspec"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -42,4 +45,20 @@ func TestObjectsOnADownNodeAreUnavailable(t *testing.T) {
 	orphan.Location.NodeID = "removed"
 	c.store.Put(orphan)
 	c.get("/volumes/v2").expect(http.StatusOK)
+}
+
+func TestServiceShowsItsContainers(t *testing.T) {
+	c := newShop(t, "shop")
+	c.get("/services/web").expect(http.StatusOK).without("/containers")
+	service, revision := statetest.Service("api", 1, statetest.InStack("shop"), func(s *swarm.ServiceSpec) {
+		s.TaskTemplate.ContainerSpec.Command = []string{"web"}
+		s.TaskTemplate.ContainerSpec.Args = []string{"talk", "20", "3", "--token=abc", "sensitive-value-web:2"}
+	})
+	revision.Run = &runspec.Spec{
+		InitContainers: []runspec.Container{{Name: "migrate", Spec: swarm.ContainerSpec{Image: "db:1", Args: []string{"up", "--all"}}}},
+		Sidecars:       []runspec.Container{{Name: "proxy", Spec: swarm.ContainerSpec{Image: "envoy:1"}}},
+	}
+	c.store.Put(service, revision)
+	c.get("/services/api").expect(http.StatusOK, `hx-get="/services/api/containers"`).without("sensitive-value")
+	c.get("/services/api/containers").expect(http.StatusOK, ">web<", ">talk 20 3 --token=(hidden) (hidden)<", "migrate (db:1)", ">up --all<", "proxy (envoy:1)")
 }
