@@ -59,7 +59,7 @@ func (p *Pages) action(perform performer) http.HandlerFunc {
 		}
 		problem := problemOf(err)
 		if problem.Status == http.StatusBadGateway || problem.Status == http.StatusGatewayTimeout {
-			problem.Advice = "The change may still have been applied. Check before you try again."
+			problem.Advice = "The change may still have been applied. Check before you try again. " + problem.Advice
 		}
 		p.render(w, problem.Status, "action-failed", problem)
 	}

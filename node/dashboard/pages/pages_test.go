@@ -106,9 +106,10 @@ func TestErrorStates(t *testing.T) {
 func TestOutageKeepsTheLastContent(t *testing.T) {
 	c := newShop(t, "shop")
 	respond(c, api.StatusPath, []api.Finding{{Check: "leader", Level: api.Bad, Remedy: "run `shoal recover`"}})
+	c.get("/nodes/n1").expect(http.StatusOK, "Waiting for the cluster")
 	digest := c.get("/nodes").digest()
 	c.failWith(errdefs.ErrUnavailable)
-	got := c.poll("/nodes", digest).expect(http.StatusServiceUnavailable, "The cluster has no leader", "<code>shoal recover</code>")
+	got := c.poll("/nodes", digest).expect(http.StatusServiceUnavailable, "The cluster has no leader", "<code>shoal recover</code>", "<code>shoal status</code>")
 	if target := got.Header().Get("HX-Retarget"); target != "#connection" {
 		t.Errorf("the outage replaces %q", target)
 	}

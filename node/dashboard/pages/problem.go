@@ -18,6 +18,8 @@ import (
 // statusTimeout limits the call that explains an outage.
 const statusTimeout = 2 * time.Second
 
+const statusAdvice = "Run `shoal status` to see which managers are unreachable."
+
 // problem is an error as users see it.
 type problem struct {
 	Status                int
@@ -46,9 +48,9 @@ func problemOf(err error) problem {
 	case errdefs.IsNotFound(err):
 		return problem{http.StatusNotFound, "Not found", detail, "It may have been removed, or be outside your stacks."}
 	case strings.Contains(detail, "does not have a leader"): // Swarm's error has no kind
-		return noLeader("More than half of the managers must be online. Run `shoal status` to see which are unreachable.")
+		return noLeader("More than half of the managers must be online.")
 	case errors.Is(err, context.DeadlineExceeded):
-		return problem{http.StatusGatewayTimeout, "The cluster is not responding", "The request timed out.", ""}
+		return problem{http.StatusGatewayTimeout, "The cluster is not responding", "The request timed out.", statusAdvice}
 	case client.IsConnectionFailed(err):
 		return problem{http.StatusBadGateway, "The daemon is unreachable", detail, "Check that `shoal daemon` is running."}
 	case errdefs.IsUnavailable(err):
@@ -58,6 +60,9 @@ func problemOf(err error) problem {
 }
 
 func noLeader(advice string) problem {
+	if !strings.Contains(advice, "shoal status") {
+		advice = strings.TrimSpace(advice + " " + statusAdvice)
+	}
 	return problem{
 		http.StatusServiceUnavailable, "The cluster has no leader",
 		"Containers keep running, but changes are rejected and failed tasks are not replaced.", advice,

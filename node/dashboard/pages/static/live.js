@@ -62,4 +62,10 @@ document.addEventListener("htmx:before:request", (event) => {
   if (fragment ? document.hidden || failing : document.hidden && event.target === live) event.preventDefault();
 });
 
+// Actions cannot succeed while the outage banner is shown. Buttons that the server has
+// disabled have no dialog, and stay disabled.
+new MutationObserver(() => {
+  for (const button of live.querySelectorAll(".actions [data-dialog]")) button.disabled = connection.childElementCount > 0;
+}).observe(connection, { childList: true });
+
 setTimeout(poll, INTERVAL_MS);
