@@ -17,6 +17,15 @@ import (
 	"shoal/internal/httperr"
 )
 
+// chartSection is the place of the charts on a page.
+type chartSection struct {
+	Source string
+	// CountTitle is the title of the chart that counts tasks.
+	CountTitle string
+}
+
+func newChartSection(source, countTitle string) chartSection { return chartSection{source, countTitle} }
+
 // chart is the data that charts.js draws.
 type chart struct {
 	Points []point `json:"points"`

@@ -27,7 +27,7 @@ func templateFuncs() template.FuncMap {
 		"brief":     func(text string) string { return plain.Line(PlainMessage(text), maxMessageBytes) },
 		"timestamp": func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") },
 		"badge":     badgeOf, "serviceBadge": serviceBadge, "progressBadge": progressBadge, "taskBadge": taskBadge, "nodeBadge": nodeBadge,
-		"volumeBadge": volumeBadge, "taskName": taskName, "nodeRole": nodeRole, "signals": signals,
+		"volumeBadge": volumeBadge, "taskName": taskName, "nodeRole": nodeRole, "signals": signals, "charts": newChartSection,
 	}
 }
 

@@ -42,7 +42,11 @@ func problemOf(err error) problem {
 	switch {
 	case errdefs.IsPermissionDenied(err):
 		detail = strings.TrimPrefix(detail, "permission denied: ")
-		return problem{http.StatusForbidden, "Permission denied", detail, "Ask an administrator for a token with more rights."}
+		advice := "Ask an administrator for a token with more rights."
+		if strings.Contains(detail, "ask an admin") {
+			advice = ""
+		}
+		return problem{http.StatusForbidden, "Permission denied", detail, advice}
 	case errdefs.IsUnauthorized(err):
 		return problem{http.StatusForbidden, "Your credential is no longer valid", detail, "Log out, and log in with a new token."}
 	case errdefs.IsNotFound(err):

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/jobspec"
@@ -61,4 +62,17 @@ func TestServiceShowsItsContainers(t *testing.T) {
 	c.store.Put(service, revision)
 	c.get("/services/api").expect(http.StatusOK, `hx-get="/services/api/containers"`).without("sensitive-value")
 	c.get("/services/api/containers").expect(http.StatusOK, ">web<", ">talk 20 3 --token=(hidden) (hidden)<", "migrate (db:1)", ">up --all<", "proxy (envoy:1)")
+}
+
+func TestLabelsFitTheirObject(t *testing.T) {
+	c := newShop(t, "shop")
+	c.get("/nodes/n1").expect(http.StatusOK, "<figcaption><h2>Tasks</h2>").without("Replicas")
+	c.get("/services/web").expect(http.StatusOK, "<figcaption><h2>Replicas</h2>")
+	c.get("/volumes/v1").expect(http.StatusOK, `Standby copy</h2><p><strong><span class="muted">none`)
+}
+
+func TestRefusalGivesItsAdviceOnce(t *testing.T) {
+	c := newShop(t, "shop")
+	c.failWith(errdefs.ErrPermissionDenied.WithMessage("it requires the admin role; ask an admin for access"))
+	c.get("/audit").expect(http.StatusForbidden, "ask an admin for access").without("Ask an administrator")
 }

@@ -82,7 +82,7 @@ function createPlot(figure) {
   const options = {
     width: container.clientWidth,
     height: HEIGHT,
-    padding: [16, 12, 0, 0],
+    padding: [16, 22, 0, 0], // the right side fits half of a time label
     legend: { show: false },
     cursor: { y: false, drag: { x: false }, sync: { key: "usage" } },
     scales: { x: { range: timeRange }, y: { range: (_, min, max) => [0, Math.max(max ?? 0, series.least) * 1.15] } },

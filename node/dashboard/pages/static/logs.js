@@ -3,7 +3,8 @@
 const MAX_LINES = 5000;
 const RETRY_MS = 2000;
 const BATCH_MS = 50;
-const ESCAPE_SEQUENCE = /\x1b\[[0-?]*[ -/]*[@-~]/g;
+// CSI sequences such as colors, and OSC sequences such as window titles, which end with BEL or ST.
+const ESCAPE_SEQUENCE = /\x1b\[[0-?]*[ -/]*[@-~]|\x1b\][^\x07\x1b]*(?:\x07|\x1b\\)/g;
 
 const lines = document.getElementById("log-lines");
 const filter = document.getElementById("log-filter");
