@@ -25,6 +25,8 @@ func TestBadConfiguration(t *testing.T) {
 		"\nlog_level: debug":      "f:2: log_level: unknown setting",
 		"gossip-port: 0":          `f:1: gossip-port: invalid value "0"`,
 		"group: a\ngroup: b":      "f:2: group: set twice",
+		"ui-addr: 9443":           "192.0.2.7:9443",
+		"metrics-addr: 9323":      "192.0.2.7:9323",
 		"group:":                  "f:1: group: expected a single value",
 		"engine: [a, b]":          "f:1: engine: expected a single value",
 		"tls-san: ['*.example']":  "must be a DNS name",

@@ -54,8 +54,8 @@ func newDaemonFlags() (*daemonFlags, *command.Flags) {
 	f.Add(&address{p: &d.advertise, port: "2377", asGiven: true}, "address", "advertise-addr", "Address advertised to other nodes (format: IP|INTERFACE[:PORT])")
 	f.Choice(&d.logFormat, "log-format", "Log format", "text", "json").Def("text")
 	f.Choice(&d.logLevel, "log-level", "Minimum log level", "debug", "info", "warn", "error").Def("info")
-	f.Add(&address{p: &d.metrics}, "address", "metrics-addr", "Serve /metrics, /healthz, /livez and /readyz over HTTP at this address (format: IP:PORT)")
-	f.Add(&address{p: &d.uiAddr}, "address", "ui-addr", "Serve the web dashboard over HTTPS at this address (format: IP:PORT)")
+	f.Add(&address{p: &d.metrics, examplePort: "9323"}, "address", "metrics-addr", "Serve /metrics, /healthz, /livez and /readyz over HTTP at this address (format: IP:PORT)")
+	f.Add(&address{p: &d.uiAddr, examplePort: "9443"}, "address", "ui-addr", "Serve the web dashboard over HTTPS at this address (format: IP:PORT)")
 	f.Text(&d.uiCert, "ui-cert", "Certificate file of the dashboard, instead of a self-signed one")
 	f.Text(&d.uiKey, "ui-key", "Key file for --ui-cert")
 	f.Add(&d.uiHosts, "list", "ui-host", "Extra DNS name or IP address of the dashboard, repeatable")
@@ -106,13 +106,15 @@ type address struct {
 	p       *string
 	port    string // added where none is given; "" makes the port mandatory
 	asGiven bool   // but do not add it: the daemon knows its port better
+	// examplePort is shown in the error for a missing mandatory port.
+	examplePort string
 }
 
 // Set implements value.
 func (a *address) Set(s string) error {
 	bad := errors.New(`must be ADDRESS or ADDRESS:PORT, for example "192.0.2.7:2377"`)
 	if a.port == "" {
-		bad = errors.New(`must be ADDRESS:PORT, for example "192.0.2.7:9323"`)
+		bad = fmt.Errorf(`must be ADDRESS:PORT, for example "192.0.2.7:%s"`, a.examplePort)
 	}
 	h, port, err := net.SplitHostPort(s)
 	if err != nil {
