@@ -87,7 +87,7 @@ func TestCompareNoticesOrderButNotEmptyFields(t *testing.T) {
 	expectChanges(t, specdiff.Masker{}.Compare(from, to), " none\n")
 	from.Hooks[0].Service.TaskTemplate.ContainerSpec.Args = []string{"cp", "a", "b"}
 	to.Hooks[0].Service.TaskTemplate.ContainerSpec.Args = []string{"cp", "b", "a"}
-	expectChanges(t, specdiff.Masker{}.Compare(from, to), "\n  changed   hook shop_migrate\n")
+	expectChanges(t, specdiff.Masker{}.Compare(from, to), "\n  changed   hook shop_migrate\n            ~ TaskTemplate.ContainerSpec.Args: cp a b -> cp b a\n")
 }
 
 func TestDriftIsFromDeployedToLive(t *testing.T) {
