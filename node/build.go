@@ -39,7 +39,7 @@ func (m *member) build(l net.Listener) error {
 	m.raftName = m.raftProtocol()
 	m.doors = listener.NewDoors(l, pki.ServerTLS(pki.Server{
 		Credential: m.credential.Load(),
-		Protocols:  []string{m.raftName, listener.ProtocolSession, listener.ProtocolHTTP, listener.ProtocolRPC, listener.ProtocolJoin}, // API clients may also offer h2
+		Protocols:  []string{m.raftName, listener.ProtocolSession, listener.ProtocolRPC, listener.ProtocolJoin, listener.ProtocolHTTP},
 		Anonymous:  []string{listener.ProtocolJoin},
 		Optional:   []string{listener.ProtocolHTTP, ""}, // for clients with a token
 		Late:       []string{m.raftName},

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -150,6 +151,26 @@ func TestTokenLifecycle(t *testing.T) {
 	audit, err := admin.Audit(ctx, 1)
 	if err != nil || audit[0].Who != "token root (admin)" {
 		t.Errorf("audit log: %+v, %v", audit, err)
+	}
+}
+
+func TestPeersThatOfferBothHTTPVersions(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	node := s.follower.member.credential.Load()
+	for want, config := range map[string]*tls.Config{
+		listener.ProtocolHTTP: {InsecureSkipVerify: true}, //nolint:gosec // only the server's choice is tested
+		listener.ProtocolRPC:  pki.ClientTLS(pki.Client{Credential: node}),
+	} {
+		config.NextProtos = []string{listener.ProtocolRPC, listener.ProtocolHTTP}
+		conn, err := (&tls.Dialer{Config: config}).DialContext(t.Context(), "tcp", s.leader.cfg.ListenAddr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if secure, ok := conn.(*tls.Conn); !ok || secure.ConnectionState().NegotiatedProtocol != want {
+			t.Errorf("the listener did not select %s", want)
+		}
+		conn.Close()
 	}
 }
 

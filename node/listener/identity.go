@@ -5,9 +5,25 @@ import (
 	"crypto/tls"
 	"net"
 	"net/http"
+	"slices"
 
 	"shoal/internal/limit"
 )
+
+// withHTTP1ForClients selects HTTP/1.1 for API clients that also offer h2, such as curl,
+// because h2 carries the calls between nodes. Nodes offer both too when they renew a
+// certificate. Before any certificate is sent, they differ only in requiring TLS 1.3.
+func withHTTP1ForClients(c *tls.Config) *tls.Config {
+	both, http1 := c.Clone(), c.Clone()
+	http1.NextProtos = []string{ProtocolHTTP}
+	both.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		if slices.Contains(hello.SupportedProtos, ProtocolHTTP) && slices.Contains(hello.SupportedVersions, tls.VersionTLS12) {
+			return http1, nil
+		}
+		return nil, nil
+	}
+	return both
+}
 
 type connectionKey struct{}
 

@@ -40,7 +40,7 @@ type Doors struct {
 
 // NewDoors returns Doors that accept on l once they run.
 func NewDoors(l net.Listener, c *tls.Config, limits *limit.Connections, log *slog.Logger) *Doors {
-	d := &Doors{listener: l, tls: c, log: log, byProtocol: map[string]*door{}, limits: limits}
+	d := &Doors{listener: l, tls: withHTTP1ForClients(c), log: log, byProtocol: map[string]*door{}, limits: limits}
 	for _, p := range []string{ProtocolRaft, ProtocolSession, ProtocolRPC, ProtocolJoin, ProtocolHTTP} {
 		d.byProtocol[p] = &door{addr: l.Addr(), conns: make(chan net.Conn), closed: make(chan struct{})}
 	}
