@@ -77,7 +77,12 @@ func hostNetworking(t *testing.T, first, second lab.HostConfig) {
 		{"DNS without daemon", dnsAcrossRestart},
 		{"MTU", changingMTU},
 	} {
-		t.Run(part.name, func(t *testing.T) { part.run(t, s) })
+		t.Run(part.name, func(t *testing.T) {
+			if part.name == "prune" || part.name == "doctor finds causes" {
+				tiertest.FullOnly(t)
+			}
+			part.run(t, s)
+		})
 	}
 }
 

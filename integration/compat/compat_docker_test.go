@@ -23,6 +23,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/integration/lab"
+	"shoal/internal/tiertest"
 )
 
 // hosts is how many each lab has.
@@ -72,12 +73,18 @@ func TestDockerCommandsAnswerAsWithSwarm(t *testing.T) {
 		var all sync.WaitGroup
 		faults := map[string]*[]string{}
 		for version, path := range clients(t) {
-			p := newPair(t, live, path)
 			of := &[]string{}
 			faults[version] = of
+			if version != "28" && !tiertest.Full() { // each client needs its own cluster
+				continue
+			}
+			p := newPair(t, live, path)
 			all.Go(func() { *of = p.compare(t, "docker-"+version, known, table(steps)) })
 		}
 		all.Wait()
+		if !tiertest.Full() { // some known differences occur only with the older client
+			return *faults["28"]
+		}
 		return append(slices.Concat(*faults["20.10"], *faults["28"]), unseen(known)...)
 	})
 }
