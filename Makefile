@@ -174,8 +174,8 @@ cover: ## test coverage by package, and bin/cover.html
 	$(TEST) -coverprofile bin/cover.out $(UNIT)
 	$(GO) tool cover -html bin/cover.out -o bin/cover.html
 
-sizes: ## the longest files and functions, against the budget
-	$(TEST) -count 1 -run 'TestFilesAndFunctionsAreShort' -v ./internal/repotest
+sizes: ## the longest files and functions, against the budget, and the largest packages
+	$(TEST) -count 1 -run 'TestFilesAndFunctionsAreShort|TestPackageSizes' -v ./internal/repotest
 
 deps: ## direct dependencies, how much they bring along, and what is not used
 	@$(GO) list -m -f '{{if not (or .Indirect .Main)}}{{.Path}} {{.Version}}{{end}}' all
