@@ -19,9 +19,11 @@ import (
 )
 
 // releasedSchemas has the SHA-256 of testdata/schema/levelN.txt for each released
-// level. Those files are never regenerated. Level 1 was listed from commit 14f17c6.
+// level. Those files are never regenerated. Level 1 was listed from commit 14f17c6,
+// and level 2 from da7a03c.
 var releasedSchemas = map[int]string{
 	1: "838e18abd7b09b72722dfeaa3d4d23ab77e47b037827d66fac090adb6c6c36b7",
+	2: "6d30f52dd7e3b2984bca579bf4a6cb5dc5135a4e685768cd3b7e066ed7309ea1",
 }
 
 func fieldsOf(k *kindInfo) []jsonfield.Field { return jsonfield.List(reflect.TypeOf(k.newObject())) }
@@ -68,7 +70,7 @@ func TestSchema(t *testing.T) {
 		sum, released := releasedSchemas[level]
 		advice := "run make golden"
 		if released {
-			advice = `this level is released; give new fields a tag such as level:"2" with an unreleased level, and keep the old ones unchanged`
+			advice = `this level is released; give new fields a tag such as level:"3" with an unreleased level, and keep the old ones unchanged`
 		} else if os.Getenv("UPDATE_GOLDEN") != "" {
 			if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
 				t.Fatal(err)
