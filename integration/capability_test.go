@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -41,7 +42,7 @@ func TestTasksAvoidWorkersWithoutTheCapability(t *testing.T) {
 			return out, strings.Contains(out, "node h2 runs a shoal version that does not support custom-dns") && strings.Contains(out, "upgrade shoal on node h2")
 		})
 	}
-	if out, _ := leader.shoal("node", "promote", "h2"); !strings.Contains(out, "the cluster uses feature level 2") {
+	if out, _ := leader.shoal("node", "promote", "h2"); !strings.Contains(out, fmt.Sprint("the cluster uses feature level ", state.Level)) {
 		t.Errorf("promoting the old worker: %s", out)
 	}
 	old.restart(state.Level)
