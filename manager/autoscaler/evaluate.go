@@ -77,6 +77,7 @@ func (e *evaluation) run() *plan {
 		return e.plan(action, from, 0, nil)
 	}
 	to, shortfall := e.fit(e.paced(wanted), wanted)
+	to = e.limit(to, query.SafeReplicas(e.view, e.service, to), "a lower ordinal is not running")
 	return e.plan(action, from, to, shortfall)
 }
 

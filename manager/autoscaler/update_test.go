@@ -11,7 +11,9 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/assignment"
 	"shoal/api/autoscale"
+	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/manager/events"
 	"shoal/manager/query"
@@ -243,4 +245,50 @@ func TestSecretOfAPolicyIsInUse(t *testing.T) {
 		c.ok(c.request(http.MethodDelete, autoscalerPath, nil, nil))
 		c.ok(c.request(http.MethodDelete, "/secrets/token", nil, nil))
 	})
+}
+
+func TestScaleDownKeepsRunningOrdinals(t *testing.T) {
+	run(t, func(c *cluster) {
+		s := spec("cpu=50%,min=3,max=3", 3)
+		s.Run = &runspec.Spec{Identity: "web"}
+		var nodes []state.Object
+		for _, id := range []string{"h1", "h2", "h3"} {
+			nodes = append(nodes, statetest.Node(id, func(n *state.Node) { n.Capabilities = assignment.Capabilities() }))
+		}
+		c.store.Put(nodes...)
+		c.post("/services/create", s)
+		c.after(minute, 3)
+		var home state.Node
+		for task := range c.store.View().Tasks() {
+			if task.Slot == 1 {
+				home = *c.store.View().Node(task.NodeID)
+			}
+		}
+		c.pauseNodes()
+		down := home
+		statetest.Down(&down)
+		c.store.Put(&down)
+		c.update(func(s *swarm.ServiceSpec) { s.Labels[autoscale.Label] = "cpu=50%,min=1,max=1" })
+		c.after(10*minute, 2)
+		c.contains(c.history(), "a lower ordinal is not running")
+		c.store.Put(&home)
+		c.after(minute, 1)
+
+		c.update(func(s *swarm.ServiceSpec) { delete(s.Labels, autoscale.Label) })
+		c.store.Put(nodes...)
+		c.scale(2)
+		c.wait(minute)
+		c.pauseNodes()
+		c.store.Put(&down)
+		c.contains(c.scale(1), `stops running ones; to keep them, run "shoal service scale web=2"`)
+	})
+}
+
+// pauseNodes keeps the task of a failed node from starting elsewhere.
+func (c *cluster) pauseNodes() {
+	for n := range c.store.View().Nodes() {
+		paused := *n
+		statetest.Paused(&paused)
+		c.store.Put(&paused)
+	}
 }

@@ -67,8 +67,10 @@ func (u *ServiceUpdate) accept(v *state.View, next *Proposal, old *state.Service
 		}
 	}
 	decision, warning := u.scale(v, &next.Service, old)
-	if warning != "" && u.Warn != nil {
-		u.Warn(warning)
+	for _, text := range []string{warning, scaleDownWarning(v, old, next.Replicas())} {
+		if text != "" && u.Warn != nil {
+			u.Warn(text)
+		}
 	}
 	var history []state.Change
 	if decision != nil {
@@ -79,6 +81,16 @@ func (u *ServiceUpdate) accept(v *state.View, next *Proposal, old *state.Service
 	}
 	changes, err := next.Accept(v, old)
 	return append(changes, history...), err
+}
+
+// scaleDownWarning reports that scaling s by hand stops running replicas and keeps others.
+func scaleDownWarning(v *state.View, s *state.Service, replicas int) string {
+	safe := query.SafeReplicas(v, s, replicas)
+	if safe == replicas {
+		return ""
+	}
+	return fmt.Sprintf("service %[1]s keeps its lowest ordinals, which are not all running, and stops running ones; "+
+		`to keep them, run "shoal service scale %[1]s=%[2]d"`, s.Spec.Name, safe)
 }
 
 // scale decides the replica count of an update that involves a policy. It returns the

@@ -30,6 +30,7 @@ func (p *planner) replicated(slots []*slot) []*slot {
 		if !p.keepLowest(present) {
 			keepers(present)
 		}
+		slices.SortStableFunc(present, func(a, b *slot) int { return p.health(b) - p.health(a) })
 		p.remove(present[want:])
 		p.remove(rest)
 		return bySlot(present[:want])
@@ -50,6 +51,21 @@ func (p *planner) replicated(slots []*slot) []*slot {
 		present = append(present, s)
 	}
 	return bySlot(present)
+}
+
+// health ranks a slot for a scale-down, which must not remove a running task to keep one
+// that may never start: 2 if a task is ready, 1 if one is only running, and otherwise 0.
+func (p *planner) health(s *slot) (rank int) {
+	for _, t := range s.tasks {
+		switch {
+		case !wanted(t) || t.Status.State != taskstate.Running || p.gone(t.NodeID):
+		case t.Status.Available():
+			return 2
+		default:
+			rank = 1
+		}
+	}
+	return rank
 }
 
 func (p *planner) replicas() int {

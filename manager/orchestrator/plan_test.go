@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/google/go-cmp/cmp"
 
@@ -293,6 +294,39 @@ func TestScaleDownKeepsRunningAndSpreadSlots(t *testing.T) {
 	}
 	if s := store.View().Service("web"); s.UpdateStatus != nil {
 		t.Errorf("scaling set the update status %+v", s.UpdateStatus)
+	}
+}
+
+func TestScaleDownKeepsRunningReplicas(t *testing.T) {
+	volume := func(s *swarm.ServiceSpec) {
+		s.TaskTemplate.ContainerSpec.Mounts = []mount.Mount{{Type: mount.TypeVolume, Source: "data", Target: "/data"}}
+	}
+	notReady := func(t *state.Task) { t.Status.NotReady = "connection refused" }
+	for name, c := range map[string]struct {
+		first *state.Task
+		kept  []int
+	}{
+		"running":   {task("a", 1, "n1"), []int{1, 2}},
+		"pending":   {task("a", 1, "", statetest.Observed(taskstate.Pending)), []int{2, 3}},
+		"preparing": {task("a", 1, "n1", statetest.Observed(taskstate.Preparing)), []int{2, 3}},
+		"not ready": {task("a", 1, "n1", notReady), []int{2, 3}},
+		"node down": {task("a", 1, "down"), []int{2, 3}},
+	} {
+		for kind, option := range map[string]func(*swarm.ServiceSpec){"stateless": both(), "volume": volume} {
+			s, revision := statetest.Service("web", 2, option)
+			store := statetest.New(s, revision, statetest.Node("n1"), statetest.Node("n2"), statetest.Node("down", statetest.Down),
+				c.first, task("b", 2, "n2"), task("c", 3, "n2"))
+			settle(t, store, "web")
+			var kept []int
+			for task := range store.View().TasksOfService("web") {
+				if wanted(task) {
+					kept = append(kept, task.Slot)
+				}
+			}
+			if !slices.Equal(kept, c.kept) {
+				t.Errorf("%s, slot 1 %s: kept slots %v, want %v", kind, name, kept, c.kept)
+			}
+		}
 	}
 }
 

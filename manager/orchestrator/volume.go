@@ -52,8 +52,8 @@ func (p *planner) stopLimit(t *state.Task) time.Duration {
 	return stopWait
 }
 
-// keepLowest sorts the slots of a service with volumes so that a scale-down keeps those
-// that a later scale-up would create first, with their data. It reports whether it did.
+// keepLowest sorts the slots of a service with volumes so that, among equally healthy ones, a
+// scale-down keeps those that a later scale-up would create first. It reports whether it did.
 func (p *planner) keepLowest(slots []*slot) bool {
 	if !slices.ContainsFunc(binding.Mounts(&p.svc.Spec.TaskTemplate), func(m binding.Mount) bool { return !m.ReadOnly && !m.Remote }) {
 		return false
