@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"strings"
 
@@ -31,6 +32,8 @@ type Config struct {
 	Daemon cluster.DaemonFunc
 	// Getenv is os.Getenv.
 	Getenv func(string) string
+	// Dial opens the connections to the daemon, in tests.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
 // manCommand writes the man pages into a directory, for packaging.
@@ -69,7 +72,7 @@ func Run(ctx context.Context, c Config) int {
 func newShell(c Config) *command.Shell {
 	s := &command.Shell{
 		In: c.Stdin, Out: c.Stdout, Err: c.Stderr,
-		Version: c.Version, Getenv: c.Getenv,
+		Version: c.Version, Getenv: c.Getenv, Dial: c.Dial,
 	}
 	if s.In == nil {
 		s.In = os.Stdin

@@ -59,7 +59,7 @@ func (m *member) build(l net.Listener) error {
 	}
 	listen, _, _ := net.SplitHostPort(m.record.Load().Listen)
 	advertise, _, _ := net.SplitHostPort(m.record.Load().Advertise)
-	g, err := gossip.New(gossip.Config{
+	g, err := m.cfg.newGossip(gossip.Config{
 		NodeID: m.record.Load().NodeID, Label: m.record.Load().ClusterID, Keys: keys,
 		BindAddr: listen, BindPort: m.cfg.GossipPort, AdvertiseAddr: advertise, AdvertisePort: m.cfg.GossipPort,
 		Meta: []byte("1 " + m.cfg.Version), Log: m.log, Registerer: registry,
@@ -87,6 +87,7 @@ func (m *member) newWorker(registry prometheus.Registerer) (*worker.Worker, erro
 		Session: session.Config{
 			Boot: id.New(), Addr: m.record.Load().Advertise, DataPathAddr: m.record.Load().DataPath.Addr, Era: m.era, OnEra: m.enter,
 			Capabilities: m.capabilities(),
+			Dial:         m.cfg.sessionDialer(),
 			Managers:     func() []assignment.Manager { return toAssignment(m.managers()) },
 			TLS: func() (*tls.Config, error) {
 				return pki.ClientTLS(pki.Client{Credential: m.credential.Load(), Protocols: []string{listener.ProtocolSession, listener.ProtocolRPC}, Roles: []pki.Role{pki.RoleManager}}), nil
@@ -137,13 +138,13 @@ func (m *member) dial(ctx context.Context, addr, protocol string) (net.Conn, err
 		protocol = m.raftName
 	}
 	dialer := tlsDialer(pki.Client{Credential: m.credential.Load(), Protocols: []string{protocol}, Roles: []pki.Role{pki.RoleManager}, Late: late})
-	return dialer.DialContext(ctx, "tcp", addr)
+	return m.cfg.dialTLS(ctx, dialer, addr)
 }
 
 // dialNode connects to any node's cluster listener.
 func (m *member) dialNode(ctx context.Context, addr, protocol string) (net.Conn, error) {
 	dialer := tlsDialer(pki.Client{Credential: m.credential.Load(), Protocols: []string{protocol}, Roles: []pki.Role{pki.RoleManager, pki.RoleWorker}})
-	return dialer.DialContext(ctx, "tcp", addr)
+	return m.cfg.dialTLS(ctx, dialer, addr)
 }
 
 func tlsDialer(c pki.Client) *tls.Dialer { return &tls.Dialer{Config: pki.ClientTLS(c)} }

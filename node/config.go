@@ -38,6 +38,8 @@ type Config struct {
 	Log     *slog.Logger // slog.Default()
 	// WorkerEngine runs the tasks instead of Engine, in tests.
 	WorkerEngine worker.Engine
+	// Network replaces the host's sockets, in tests.
+	Network Network
 	// TuneStore adjusts the configuration of the Raft store; nil keeps the defaults.
 	TuneStore func(*raftstore.Config)
 	// Helpers says that this program calls worker.RunHelper.

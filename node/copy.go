@@ -75,7 +75,7 @@ func (m *member) answers(ctx context.Context, r *statedir.Record) bool {
 	defer cancel()
 	dialer := tlsDialer(pki.Client{Credential: m.credential.Load(), Protocols: []string{listener.ProtocolRPC}, NodeID: r.NodeID})
 	dialer.NetDialer = &net.Dialer{Timeout: connectTime}
-	conn, err := dialer.DialContext(ctx, "tcp", r.Advertise)
+	conn, err := m.cfg.dialTLS(ctx, dialer, r.Advertise)
 	if err != nil {
 		return false
 	}

@@ -87,7 +87,7 @@ func (m *member) dialPeer(ctx context.Context, p check.Peer) (net.Conn, error) {
 
 func (m *member) dialNodeID(ctx context.Context, nodeID, addr string) (net.Conn, error) {
 	dialer := tlsDialer(pki.Client{Credential: m.credential.Load(), Protocols: []string{listener.ProtocolRPC}, NodeID: nodeID})
-	return dialer.DialContext(ctx, "tcp", addr)
+	return m.cfg.dialTLS(ctx, dialer, addr)
 }
 
 // engineVersion asks the local engine.

@@ -321,6 +321,9 @@ func (n *Node) addresses(listen, advertise string) (addresses, error) {
 
 // tryListen finds out before anything is written that a port is taken.
 func (n *Node) tryListen(a addresses) error {
+	if n.cfg.Network != nil {
+		return nil
+	}
 	if err := tryPort("tcp", a.listen, "choose another port with --listen-addr; beside a Docker Swarm, use --listen-addr 0.0.0.0:2378 --gossip-port 7948"); err != nil {
 		return err
 	}

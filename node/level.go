@@ -11,6 +11,7 @@ import (
 	"shoal/manager"
 	"shoal/node/statedir"
 	"shoal/raftstore/state"
+	"shoal/worker/volume"
 )
 
 // tellLevel answers a manager's question which version of shoal runs here.
@@ -51,7 +52,7 @@ func (m *member) capabilities() []string {
 	if m.cfg.Level < state.LevelCapabilities {
 		return nil
 	}
-	if m.cfg.WorkerEngine != nil {
+	if _, hasVolumes := m.cfg.WorkerEngine.(volume.Host); m.cfg.WorkerEngine != nil && !hasVolumes {
 		return assignment.Capabilities()
 	}
 	return append(assignment.Capabilities(), assignment.CapabilityVolumes)

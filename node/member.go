@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -118,7 +117,7 @@ func (m *member) run(ctx context.Context) error {
 		return err
 	}
 	m.readdress()
-	l, err := net.Listen("tcp", m.record.Load().Listen)
+	l, err := m.cfg.listenTCP(m.record.Load().Listen)
 	if err != nil {
 		return fmt.Errorf("cluster listener: %w", err)
 	}

@@ -23,6 +23,7 @@ import (
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
 	"shoal/internal/limit"
+	"shoal/internal/pki"
 	"shoal/manager/authz"
 	"shoal/node/engineproxy"
 	"shoal/node/statedir"
@@ -69,7 +70,7 @@ func Run(ctx context.Context, cfg Config) error {
 	if err := n.resume(); err != nil {
 		return err
 	}
-	g, ctx := errgroup.WithContext(ctx)
+	g, ctx := errgroup.WithContext(pki.WithDialer(ctx, cfg.Network))
 	g.Go(func() error { return n.serveSocket(ctx) })
 	g.Go(func() error { return n.serveMetrics(ctx) })
 	g.Go(func() error { return n.serveDashboard(ctx) })

@@ -49,6 +49,9 @@ const addressQuiet = 500 * time.Millisecond
 // watchAddress ends the run when the machine's addresses have changed so that
 // this node has another one.
 func (m *member) watchAddress(ctx context.Context) error {
+	if m.cfg.Network != nil { // the addresses of the host do not matter
+		return nil
+	}
 	g, ctx := errgroup.WithContext(ctx)
 	events := make(chan struct{}, 1)
 	g.Go(func() error {

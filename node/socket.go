@@ -20,6 +20,9 @@ import (
 
 // serveSocket answers the Docker API on the unix socket until ctx ends.
 func (n *Node) serveSocket(ctx context.Context) error {
+	if n.cfg.Network != nil {
+		return n.serveTestSocket(ctx)
+	}
 	l, err := listener.ListenUnix(n.cfg.Socket)
 	if err != nil {
 		return err

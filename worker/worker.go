@@ -95,7 +95,7 @@ type Worker struct {
 	network  *network.Network
 	plane    *overlay.Plane     // nil: the kernel is left alone
 	paths    *pathcheck.Checker // nil without Helpers
-	volumes  *volume.Agent      // nil with Config.Engine
+	volumes  *volume.Agent      // nil with a Config.Engine that is no volume.Host
 	executor *executor.Executor
 	session  *session.Session
 	sampler  *usage.Sampler
@@ -116,15 +116,9 @@ func New(cfg Config) (*Worker, error) {
 	if w.vault, err = openVault(cfg.Dir, cfg.Key, cfg.ClusterID, cfg.NodeID); err != nil {
 		return nil, err
 	}
-	var volumes executor.Volumes
-	if w.engine == nil {
-		docker, err := engine.New(engine.Config{Host: cfg.EngineHost})
-		if err != nil {
-			return nil, err
-		}
-		w.engine, w.close = docker, docker.Close
-		w.volumes = volume.New(volume.Config{Engine: docker, StateDir: cfg.Dir, TaskLabel: executor.TaskLabel, Dial: cfg.DialNode, Log: cfg.Log})
-		volumes = w.volumes
+	volumes, err := w.openEngine()
+	if err != nil {
+		return nil, err
 	}
 	last := w.remembered()
 	w.held = newHeld(last)
@@ -156,6 +150,25 @@ func New(cfg Config) (*Worker, error) {
 	}
 	w.session, err = session.New(w.sessionConfig())
 	return w, err
+}
+
+// openEngine sets the engine and the volume agent. It returns nil for a test's engine that has no volumes.
+func (w *Worker) openEngine() (executor.Volumes, error) {
+	agent := volume.Config{StateDir: w.cfg.Dir, TaskLabel: executor.TaskLabel, Dial: w.cfg.DialNode, Log: w.log}
+	switch given := w.engine.(type) {
+	case nil:
+		docker, err := engine.New(engine.Config{Host: w.cfg.EngineHost})
+		if err != nil {
+			return nil, err
+		}
+		w.engine, w.close, agent.Engine = docker, docker.Close, docker
+	case volume.Host:
+		agent.Host = given
+	default:
+		return nil, nil
+	}
+	w.volumes = volume.New(agent)
+	return w.volumes, nil
 }
 
 // join makes the worker's part in the networks of the cluster, from what it knew
@@ -254,7 +267,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	return group.Wait()
 }
 
-// Volumes returns the volume agent, or nil if the worker was given Config.Engine.
+// Volumes returns the volume agent, or nil if Config.Engine is set and is no volume.Host.
 func (w *Worker) Volumes() *volume.Agent { return w.volumes }
 
 // apply takes in what a manager assigns. Networks and values come first: tasks

@@ -195,6 +195,9 @@ func (s *Shell) Connect() (*client.Client, error) {
 		return nil, err
 	}
 	config.UserAgent = "shoal/" + s.Version
+	if s.Dial != nil {
+		config.Dial = s.Dial
+	}
 	c, err := client.New(config)
 	if err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"net/url"
 	"strings"
 	"time"
@@ -27,6 +28,7 @@ type Shell struct {
 	Err     io.Writer
 	Version string
 	Getenv  func(string) string
+	Dial    func(ctx context.Context, network, addr string) (net.Conn, error) // replaces the host's, in tests
 
 	Host        Host           // values of the global flags
 	showVersion bool           // value of --version, which is looked for before parsing

@@ -75,7 +75,7 @@ func knock[T any](ctx context.Context, addr, path string, verify func(tls.Connec
 		InsecureSkipVerify: true, // host names mean nothing here: verify decides
 		VerifyConnection:   verify,
 	}}
-	conn, err := dialer.DialContext(ctx, "tcp", addr)
+	conn, err := DialTLS(ctx, &dialer, addr)
 	if err != nil {
 		return nil, err
 	}

@@ -42,6 +42,9 @@ func FetchRenew(ctx context.Context, c *Credential, addr string, csrPEM []byte, 
 		TLSClientConfig:   ClientTLS(Client{Credential: c, Protocols: []string{"h2"}, Roles: []Role{RoleManager}}),
 		ForceAttemptHTTP2: true,
 	}
+	if via, ok := ctx.Value(dialerKey{}).(Dialer); ok {
+		transport.DialContext = via.DialContext
+	}
 	defer transport.CloseIdleConnections()
 	return post[RenewResponse](ctx, &http.Client{Transport: transport}, "https://"+addr+RenewPath, RenewRequest{CSR: csrPEM, Names: names})
 }

@@ -27,6 +27,8 @@ import (
 // Config is what an Agent needs.
 type Config struct {
 	Engine *engine.Engine
+	// Host is used instead of Engine, in tests.
+	Host Host
 	// StateDir holds the pause journal and rsync's configuration.
 	StateDir string
 	// TaskLabel marks the containers that may be removed once they have stopped.
@@ -41,7 +43,7 @@ type Config struct {
 // Agent manages the volumes of a node. It is safe for concurrent use.
 type Agent struct {
 	cfg     Config
-	engine  *engine.Engine
+	engine  volumeEngine
 	locks   locks
 	probes  probes
 	tickets tickets
@@ -60,6 +62,9 @@ var _ volumerpc.Agent = (*Agent)(nil)
 // New returns an agent. It does not contact the engine.
 func New(cfg Config) *Agent {
 	a := &Agent{cfg: cfg, engine: cfg.Engine, samples: map[string]sample{}, known: map[string]cachedVolume{}}
+	if cfg.Host != nil {
+		a.engine = cfg.Host
+	}
 	a.stopped, a.stop = context.WithCancel(context.Background())
 	return a
 }

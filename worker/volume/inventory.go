@@ -98,7 +98,7 @@ type survey struct {
 }
 
 func (s *survey) addSpace(ctx context.Context, path string) {
-	dir := cmp.Or(path, s.parent)
+	dir := cmp.Or(s.agent.hostPath(path), s.parent)
 	got, err := probe(ctx, &s.agent.probes, dir, func() (volumerpc.Space, error) {
 		if path == "" && !exists(dir) {
 			return space(filepath.Dir(dir))

@@ -67,7 +67,7 @@ func (a *Agent) placeOf(ctx context.Context, l volumespec.Location) (place, erro
 	if err != nil {
 		return place{}, err
 	}
-	p, path := place{Location: l, parent: parent}, l.Path
+	p, path := place{Location: l, parent: parent}, a.hostPath(l.Path)
 	switch l.Driver {
 	case volumespec.NFS:
 		path = nfsMountPoint(parent, l.Storage)
