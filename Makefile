@@ -50,7 +50,7 @@ INTEGRATION = $$($(GO) list -tags $(GOTAGS),docker ./integration/...)
 CONCURRENT := ./internal/limit ./internal/parallel ./gossip ./raftstore/state ./overlay/dns \
 	./manager/dispatcher ./manager/logs ./manager/relay ./manager/watch ./worker/session ./worker/executor ./worker/probe
 
-.PHONY: help setup build install dist cross image fmt lint vet test test-full unit race race-short race-build integration docker swarm chaos sim bench bench-release demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
+.PHONY: help setup build install dist cross image fmt lint vet test test-full unit race race-short race-build integration docker swarm chaos sim model bench bench-release demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -136,6 +136,10 @@ chaos: setup build bin/docker ## run fault injection and soak tests: make chaos 
 
 sim: ## run simulated clusters in virtual time: make sim SEED=7 SEEDS=10 EVENTS=1000, or RUN=TestX for a soak test
 	SHOAL_CHAOS=1 SIM_SEED=$(SEED) SIM_SEEDS=$(SEEDS) SIM_EVENTS=$(EVENTS) $(TEST) -count 1 -timeout 24h -v -run '$(or $(RUN),TestSeeds)' $(ARGS) ./integration/sim
+
+model: ## look for data loss in random sequences of operations: make model SEED=1 SEEDS=200 STEPS=40, or SCRIPT=FILE
+	MODEL_SEED=$(SEED) MODEL_SEEDS=$(or $(SEEDS),100) MODEL_STEPS=$(STEPS) MODEL_SCRIPT=$(abspath $(SCRIPT)) \
+	$(TEST) -count 1 -timeout 24h -parallel $(PARALLEL) -v -run $(if $(SCRIPT),TestScripts,TestSeeds) $(ARGS) ./integration/model
 
 bench: build ## run the benchmarks, each beside its baseline
 	$(TEST) -run '^$$' -bench . -benchmem -timeout 30m $(ARGS) $(UNIT)

@@ -1,0 +1,228 @@
+package model
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api"
+	"shoal/api/client"
+	"shoal/node"
+	"shoal/node/statedir"
+)
+
+const (
+	image = "web:1"
+	// classPath and registeredPath are mount points on every host.
+	classPath      = "/mnt/disk"
+	registeredPath = "/mnt/photos"
+	// trashTime is longer than any command waits, so every entry of the trash is observed.
+	trashTime = 3 * time.Minute
+)
+
+// cluster is one run of a script: a manager, three workers, and the user who operates them.
+type cluster struct {
+	*report
+	ctx     context.Context //nolint:containedctx // lasts for the run
+	dir     string
+	network *network
+	manager *host
+	workers []*host
+	api     *client.Client
+	ledger  *ledger
+
+	file   stackFile // as the user last edited it
+	backup []byte    // of the cluster
+	seen   *view     // the last observation
+	// unlisted is since when the API has not listed a branch's copy, although it could have.
+	unlisted map[record]time.Time
+}
+
+// host is a machine. Its engine and its files outlive its daemon.
+type host struct {
+	name, addr, root string
+	engine           *dockerd
+	off              bool
+	unmounted        []string
+	stopDaemon       func() // nil while none runs
+	// healthySince is since when the host has been ready with all its mounts; zero while it is not.
+	healthySince time.Time
+}
+
+func (h *host) path(elem ...string) string { return filepath.Join(h.root, filepath.Join(elem...)) }
+
+func (h *host) nodeID() string {
+	r, err := statedir.LoadRecord(statedir.Dir(h.path("state")).Record())
+	if err != nil {
+		return ""
+	}
+	return r.NodeID
+}
+
+// runCluster forms a cluster below dir, calls use, and stops everything.
+func runCluster(ctx context.Context, dir string, r *report, use func(*cluster)) {
+	c := &cluster{
+		report: r, ctx: ctx, dir: dir, network: &network{listeners: map[string]*listener{}},
+		ledger: newLedger(r), file: stackFile{}, unlisted: map[record]time.Time{}, seen: &view{},
+	}
+	c.manager = c.newHost("m1", 1)
+	for i := 1; i <= 3; i++ {
+		c.workers = append(c.workers, c.newHost(fmt.Sprint("w", i), 1+i))
+	}
+	c.api = c.client(c.manager)
+	defer c.api.Close()
+	defer c.runTasks()()
+	c.form()
+	use(c)
+	for _, h := range c.hosts() {
+		c.powerOff(h)
+	}
+	time.Sleep(time.Minute) // timeouts of libraries expire, so that no goroutine is left
+}
+
+func (c *cluster) hosts() []*host { return append([]*host{c.manager}, c.workers...) }
+
+func (c *cluster) newHost(name string, number int) *host {
+	h := &host{name: name, addr: fmt.Sprint("127.0.0.", number, ":2377"), root: filepath.Join(c.dir, name)}
+	h.engine = newDockerd(name, h.root, c.ledger)
+	c.install(h)
+	c.start(h)
+	return h
+}
+
+// install gives a host empty disks.
+func (c *cluster) install(h *host) {
+	c.must(os.RemoveAll(h.root))
+	for _, dir := range []string{dataRoot + "/volumes", classPath, registeredPath} {
+		c.must(os.MkdirAll(h.path(dir), 0o755))
+	}
+	h.unmounted = nil
+}
+
+// runTasks lets the containers write, until the returned function is called.
+func (c *cluster) runTasks() (stop func()) {
+	ctx, cancel := context.WithCancel(c.ctx)
+	var running sync.WaitGroup
+	running.Go(func() {
+		for ctx.Err() == nil {
+			time.Sleep(time.Second)
+			for _, h := range c.workers {
+				h.engine.tick()
+			}
+		}
+	})
+	return func() { cancel(); running.Wait() }
+}
+
+func (c *cluster) form() {
+	_, err := c.api.InitSwarm(c.ctx, api.InitRequest{InitRequest: swarm.InitRequest{Availability: swarm.NodeAvailabilityDrain}})
+	c.must(err)
+	for _, h := range c.workers {
+		c.join(h)
+	}
+	password := filepath.Join(c.dir, "password")
+	c.must(os.WriteFile(password, []byte("correct horse"), 0o600))
+	for _, command := range []string{
+		"secret create password " + password,
+		fmt.Sprint("volume class create --default --trash-time ", trashTime, " standard"),
+		fmt.Sprint("volume class create --path ", classPath, " --trash-time ", trashTime, " disk"),
+	} {
+		if out, code := c.shoal(command); code != 0 {
+			c.failf(harness, "%s: %s", command, out)
+		}
+	}
+}
+
+func (c *cluster) dialer(h *host) func(context.Context, string, string) (net.Conn, error) {
+	return func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return link{c.network, c.ctx}.DialContext(ctx, "unix", h.path("shoal.sock"))
+	}
+}
+
+func (c *cluster) client(h *host) *client.Client {
+	cl, err := client.New(client.Config{Dial: c.dialer(h)})
+	c.must(err)
+	return cl
+}
+
+// start powers a host on and starts its daemon, as far as they are not running.
+func (c *cluster) start(h *host) {
+	if h.off {
+		h.off = false
+		h.engine.Down(false)
+	}
+	if h.stopDaemon != nil {
+		return
+	}
+	up, disconnect := context.WithCancel(c.ctx)
+	ctx, cancel := context.WithCancel(c.ctx)
+	var daemon sync.WaitGroup
+	daemon.Go(func() {
+		c.must(node.Run(ctx, node.Config{
+			StateDir: h.path("state"), Socket: h.path("shoal.sock"), Engine: "unix://" + h.path("no-engine.sock"), Machine: h.name,
+			ListenAddr: h.addr, AdvertiseAddr: h.addr, WorkerEngine: h.engine, Network: link{c.network, up},
+			Log: slog.New(slog.NewTextHandler(c.daemonLog(h.name), nil)),
+		}))
+	})
+	h.stopDaemon = func() { disconnect(); cancel(); daemon.Wait() }
+	time.Sleep(time.Second)
+}
+
+// kill ends a daemon without a word to its peers. The containers keep running.
+func (c *cluster) kill(h *host) {
+	if h.stopDaemon != nil {
+		h.stopDaemon()
+	}
+	h.stopDaemon, h.healthySince = nil, time.Time{}
+}
+
+func (c *cluster) powerOff(h *host) {
+	c.kill(h)
+	if !h.off {
+		h.off = true
+		h.engine.Down(true)
+	}
+}
+
+// join makes a host leave the cluster, if it is in one, and join it.
+func (c *cluster) join(h *host) {
+	info, err := c.api.SwarmInspect(c.ctx)
+	c.must(err)
+	c.start(h)
+	h.healthySince = time.Time{}
+	own := c.client(h)
+	defer own.Close()
+	if h.nodeID() != "" {
+		c.must(own.SwarmLeave(c.ctx, true))
+	}
+	c.must(own.SwarmJoin(c.ctx, swarm.JoinRequest{JoinToken: info.JoinTokens.Worker, RemoteAddrs: []string{c.manager.addr}}))
+}
+
+// unmount reboots a host with an empty directory in the place of a disk. A disk that has
+// never held data stays, since nothing could tell it from its mount point.
+func (c *cluster) unmount(h *host, path string) {
+	if len(h.copies(path)) == 0 || len(h.unmounted) > 0 {
+		return
+	}
+	c.powerOff(h)
+	c.must(os.Rename(h.path(path), h.path("detached")))
+	c.must(os.Mkdir(h.path(path), 0o755))
+	h.unmounted = append(h.unmounted, path)
+	c.start(h)
+}
+
+// mount puts the disks back. They hide what was written to their mount points.
+func (c *cluster) mount(h *host) {
+	for _, path := range h.unmounted {
+		c.must(os.Rename(h.path(path), h.path(fmt.Sprint("hidden-", time.Now().UnixNano()))))
+		c.must(os.Rename(h.path("detached"), h.path(path)))
+	}
+	h.unmounted = nil
+}

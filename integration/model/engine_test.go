@@ -1,0 +1,216 @@
+package model
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/mount"
+
+	"shoal/worker/engine"
+	"shoal/worker/volume"
+)
+
+const (
+	dataRoot = "/var/lib/docker"
+	// jobTime is how long the task of a job runs.
+	jobTime = 3 * time.Second
+)
+
+// dockerd adds volumes to the fake engine, and runs the program of the tasks: a container
+// appends records to its volume until it has exited, except while it is paused.
+type dockerd struct {
+	*engine.Fake
+	host, root string
+	ledger     *ledger
+
+	mu      sync.Mutex
+	writers map[string]*writer // by container ID
+	paused  map[string]bool
+}
+
+var _ volume.Host = (*dockerd)(nil)
+
+func newDockerd(host, root string, l *ledger) *dockerd {
+	d := &dockerd{Fake: engine.NewFake(image), host: host, root: root, ledger: l}
+	d.writers, d.paused, d.Description.Hostname = map[string]*writer{}, map[string]bool{}, host
+	return d
+}
+
+func (d *dockerd) Root() string { return d.root }
+
+func (d *dockerd) DataRoot(context.Context) (string, error) {
+	return filepath.Join(d.root, dataRoot), nil
+}
+
+func (d *dockerd) CheckVolumePlugin(context.Context, string) error { return errdefs.ErrUnavailable }
+
+func (d *dockerd) volumeDir(name string) string {
+	return filepath.Join(d.root, dataRoot, "volumes", name)
+}
+
+func (d *dockerd) Volume(_ context.Context, name string) (v engine.Volume, _ error) {
+	data, err := os.ReadFile(filepath.Join(d.volumeDir(name), "opts.json"))
+	if errors.Is(err, fs.ErrNotExist) {
+		return v, errdefs.ErrNotFound
+	}
+	err = cmp.Or(err, json.Unmarshal(data, &v))
+	return v, err
+}
+
+func (d *dockerd) Volumes(ctx context.Context) (list []engine.Volume, complete bool, _ error) {
+	entries, err := os.ReadDir(d.volumeDir(""))
+	for _, entry := range entries {
+		if v, err := d.Volume(ctx, entry.Name()); err == nil {
+			list = append(list, v)
+		}
+	}
+	return list, true, err
+}
+
+func (d *dockerd) CreateVolume(ctx context.Context, v engine.Volume) (engine.Volume, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if existing, err := d.Volume(ctx, v.Name); err == nil {
+		return existing, nil
+	}
+	dir := d.volumeDir(v.Name)
+	v.Driver, v.Mountpoint = "local", filepath.Join(dir, "_data")
+	data, err := json.Marshal(v)
+	// The rename keeps readers from seeing half a file.
+	return v, cmp.Or(err, os.MkdirAll(v.Mountpoint, 0o755), os.WriteFile(filepath.Join(dir, "new"), data, 0o600),
+		os.Rename(filepath.Join(dir, "new"), filepath.Join(dir, "opts.json")))
+}
+
+func (d *dockerd) RemoveVolume(ctx context.Context, name string) error {
+	if users, _ := d.VolumeUsers(ctx, name); len(users) > 0 {
+		return errdefs.ErrConflict
+	}
+	return os.RemoveAll(d.volumeDir(name))
+}
+
+func (d *dockerd) VolumeUsers(_ context.Context, name string) (users []engine.VolumeUser, _ error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, c := range d.Containers() {
+		u := engine.VolumeUser{Summary: c.Summary, Paused: d.paused[c.ID], Writable: map[string]bool{}}
+		spec, _ := d.Spec(c.ID)
+		for _, m := range volumeMounts(spec) {
+			u.Writable[m.Source] = true
+		}
+		if u.Writable[name] || name == "" && c.State == engine.Running {
+			users = append(users, u)
+		}
+	}
+	return users, nil
+}
+
+func volumeMounts(s engine.Spec) []mount.Mount {
+	if s.HostConfig == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(s.HostConfig.Mounts), func(m mount.Mount) bool { return m.Type != mount.TypeVolume })
+}
+
+func (d *dockerd) RemoveStopped(ctx context.Context, id string) error {
+	if d.isRunning(id) {
+		return errdefs.ErrConflict
+	}
+	return d.Remove(ctx, id)
+}
+
+func (d *dockerd) isRunning(id string) bool {
+	c, err := d.Inspect(context.Background(), id)
+	return err == nil && c.State == engine.Running
+}
+
+func (d *dockerd) Pause(_ context.Context, id string) error   { return d.setPaused(id, true) }
+func (d *dockerd) Unpause(_ context.Context, id string) error { return d.setPaused(id, false) }
+
+func (d *dockerd) setPaused(id string, paused bool) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.paused[id] = paused
+	return nil
+}
+
+// Create also creates missing volumes, as Docker does.
+func (d *dockerd) Create(ctx context.Context, s engine.Spec) (string, error) {
+	for _, m := range volumeMounts(s) {
+		v := engine.Volume{Name: m.Source}
+		if o := m.VolumeOptions; o != nil {
+			v.Labels, v.Options = o.Labels, cmp.Or(o.DriverConfig, &mount.Driver{}).Options
+		}
+		if _, err := d.CreateVolume(ctx, v); err != nil {
+			return "", err
+		}
+	}
+	return d.Fake.Create(ctx, s)
+}
+
+// Start opens the records of the container's volume. Like a mount, the open file follows a rename.
+func (d *dockerd) Start(ctx context.Context, id string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	spec, _ := d.Spec(id)
+	mounts := volumeMounts(spec)
+	if len(mounts) == 0 || d.isRunning(id) {
+		return d.Fake.Start(ctx, id)
+	}
+	v, err := d.Volume(ctx, mounts[0].Source)
+	if err != nil {
+		return errdefs.ErrInvalidArgument.WithMessage("no such volume")
+	}
+	path := filepath.Join(cmp.Or(v.Options["device"], v.Mountpoint), recordsFile)
+	file, err := os.OpenFile(path, os.O_RDWR|os.O_APPEND|os.O_CREATE, 0o644)
+	if err != nil {
+		return errdefs.ErrInvalidArgument.WithMessage(err.Error())
+	}
+	if err := d.Fake.Start(ctx, id); err != nil {
+		return errors.Join(err, file.Close())
+	}
+	w := &writer{name: spec.Name, host: d.host, dataset: env(spec, "DATASET"), file: file}
+	w.running = func() bool { return d.isRunning(id) }
+	if env(spec, "JOB") != "" {
+		w.exitAt = time.Now().Add(jobTime)
+	}
+	d.writers[id] = w
+	d.ledger.start(w)
+	return nil
+}
+
+func env(s engine.Spec, name string) string {
+	for _, pair := range s.Config.Env {
+		if value, ok := strings.CutPrefix(pair, name+"="); ok {
+			return value
+		}
+	}
+	return ""
+}
+
+// tick lets each running container write one record.
+func (d *dockerd) tick() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for id, w := range d.writers {
+		switch {
+		case !w.running():
+			d.ledger.stop(w)
+			delete(d.writers, id)
+		case d.paused[id]:
+		case !w.exitAt.IsZero() && time.Now().After(w.exitAt):
+			d.Kill(id, 0, false)
+		default:
+			d.ledger.write(w)
+		}
+	}
+}

@@ -1,0 +1,116 @@
+package model
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"shoal/api/volumespec"
+)
+
+// A workload is a service with one volume. Scripts refer to both by the workload's name.
+type workload struct {
+	volume   string // the volume's compose definition
+	deploy   string // more keys of the service's deploy section
+	replicas int    // more than one requires a volume per replica
+	job      bool
+	mount    string // the disk that holds the volume
+	// onScaleDown and onDelete repeat the claim's policies that discard data.
+	onScaleDown, onDelete bool
+}
+
+func workloads() map[string]workload {
+	return map[string]workload{
+		"db":     {volume: "x-claim: {standby: {every: 1m}}", replicas: 1},
+		"plain":  {replicas: 1},
+		"kv":     {volume: "x-claim: {per: replica, on_scale_down: delete}", replicas: 2, onScaleDown: true},
+		"web":    {volume: "x-claim: {per: replica}", replicas: 3},
+		"tmp":    {volume: "x-claim: {on_delete: delete, access: single-writer}", replicas: 1, onDelete: true},
+		"job":    {deploy: `mode: replicated-job, x-schedule: "@yearly",`, replicas: 1, job: true},
+		"disk":   {volume: "x-claim: {class: disk, per: replica}", replicas: 2, mount: classPath},
+		"photos": {volume: "x-claim: {}", replicas: 1, mount: registeredPath},
+	}
+}
+
+func (w workload) hasStandby() bool { return strings.Contains(w.volume, "standby") }
+
+// workloadOf returns the workload of a service, volume or dataset, such as kv for app_kv-1.2.
+func workloadOf(name string) string {
+	name = strings.TrimPrefix(name, "app_")
+	return name[:strings.IndexAny(name+".", "-.")]
+}
+
+func datasetOf(v volumespec.Volume) string { return strings.TrimSuffix(v.Name+"."+v.Replica, ".") }
+
+// entry is a workload in the compose file. Each edit but that of replicas counts up.
+type entry struct{ replicas, serviceName, volumeName, version int }
+
+// stackFile is the compose file of the stack app, by workload.
+type stackFile map[string]entry
+
+// edits are the changes that a deploy can make to a workload. Each adds it if it is absent.
+func edits() []string {
+	return []string{"add", "update", "rename", "rename-volume", "shrink", "grow", "drop"}
+}
+
+func (f stackFile) with(edit, name string) stackFile {
+	w := workloads()[name]
+	e, ok := f[name]
+	if !ok {
+		e.replicas = w.replicas
+	}
+	switch {
+	case edit == "update":
+		e.version++
+	case edit == "rename":
+		e.serviceName++
+	case edit == "rename-volume":
+		e.volumeName++
+	case edit == "shrink":
+		e.replicas = max(e.replicas-1, 1)
+	case edit == "grow" && w.replicas > 1:
+		e.replicas++
+	}
+	next := maps.Clone(f)
+	next[name] = e
+	if edit == "drop" {
+		delete(next, name)
+	}
+	return next
+}
+
+func numbered(name string, n int) string { return strings.TrimSuffix(fmt.Sprint(name, "-", n), "-0") }
+
+// render returns the file. Its service "check" has no volume, and fails the deploy unless it is healthy.
+// The other containers ignore SIGTERM, so they write until their grace period is over.
+func (f stackFile) render(healthy bool) string {
+	health := `{test: [CMD, ok], interval: 1s}`
+	if !healthy {
+		health = `{test: [CMD, fail], interval: 12s}`
+	}
+	services := fmt.Sprintf("services:\n  check: {image: %s, network_mode: none, healthcheck: %s}\n", image, health)
+	volumes := "volumes:\n  unused: {}\n"
+	for _, name := range slices.Sorted(maps.Keys(f)) {
+		w, e := workloads()[name], f[name]
+		volume := numbered(name, e.volumeName)
+		variables := fmt.Sprintf("VERSION=%d, DATASET=app_%s", e.version, volume)
+		if w.replicas > 1 {
+			variables = fmt.Sprintf(`VERSION=%d, "DATASET=app_%s.{{.Task.Slot}}"`, e.version, volume)
+		}
+		if w.job {
+			variables += ", JOB=1"
+		}
+		services += fmt.Sprintf(`  %s:
+    image: %s
+    command: ignore
+    network_mode: none
+    stop_grace_period: 4s
+    environment: [%s]
+    volumes: ["%s:/data"]
+    deploy: {%s replicas: %d}
+`, numbered(name, e.serviceName), image, variables, volume, w.deploy, e.replicas)
+		volumes += fmt.Sprintf("  %s: {%s}\n", volume, w.volume)
+	}
+	return services + volumes
+}
