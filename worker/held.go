@@ -119,6 +119,14 @@ func (h *held) tasks() []assignment.Task {
 	return h.tasksLocked()
 }
 
+// wanted reports whether a task is assigned to this node and has not been told to stop.
+func (h *held) wanted(taskID string) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	t, ok := h.known[taskID]
+	return ok && t.Desired <= taskstate.Complete
+}
+
 func (h *held) tasksLocked() []assignment.Task {
 	tasks := make([]assignment.Task, 0, len(h.known))
 	for _, id := range slices.Sorted(maps.Keys(h.known)) {

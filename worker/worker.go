@@ -155,6 +155,7 @@ func New(cfg Config) (*Worker, error) {
 // openEngine sets the engine and the volume agent. It returns nil for a test's engine that has no volumes.
 func (w *Worker) openEngine() (executor.Volumes, error) {
 	agent := volume.Config{StateDir: w.cfg.Dir, TaskLabel: executor.TaskLabel, Dial: w.cfg.DialNode, Log: w.log}
+	agent.Wanted = func(taskID string) bool { return w.held.wanted(taskID) }
 	switch given := w.engine.(type) {
 	case nil:
 		docker, err := engine.New(engine.Config{Host: w.cfg.EngineHost})

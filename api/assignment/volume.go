@@ -15,7 +15,7 @@ type Volume struct {
 	Owner    string `json:"owner,omitempty"`    // UID[:GID], for Create
 	ReadOnly bool   `json:"readOnly,omitempty"` // whatever the mount says
 	// Exclusive delays the start while another container of the same service name and
-	// slot is running on the volume, such as one that the managers have given up.
+	// slot is running on the volume, or a writer that is no longer meant to run.
 	Exclusive bool `json:"exclusive,omitempty"`
 	// Sole extends Exclusive to every container that can write to the volume.
 	Sole bool `json:"sole,omitempty"`

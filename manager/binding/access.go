@@ -49,10 +49,12 @@ func (r *Request) excludes(n need, p *state.PersistentVolume, o *state.Task) *Co
 	}
 	bothWrite := !n.ReadOnly && !theirs.ReadOnly
 	limited := n.access() == volumespec.SingleWriter || n.access() == volumespec.OneWriter && bothWrite
+	// Services may share a copy, but one that is being removed may be this one under its old name.
+	replaces := sameSlot || o.Desired > taskstate.Complete || r.view.Service(o.ServiceID) == nil
 	switch {
-	case !limited && (!sameSlot || !bothWrite || !n.exclusive(n.claim)):
+	case !limited && (!replaces || !bothWrite || !n.exclusive(n.claim)):
 		return nil
-	case sameSlot || o.Desired > taskstate.Complete:
+	case replaces:
 		return conflict(Busy, p, "volume %s is in use until task %s has stopped", p.Name, other)
 	}
 	return conflict(InUse, p, "volume %s has access mode %s and is in use by task %s", p.Name, n.access(), other)
@@ -152,4 +154,41 @@ func scaledAway(s *state.Service, replica string) bool {
 	number, err := strconv.Atoi(replica)
 	count := replicas(&s.Spec)
 	return err == nil && count > 0 && number > count
+}
+
+// OtherWriter returns a volume that a service begins to write to although a task of
+// another service is writing to it, and that service. Shareable volumes do not count.
+func OtherWriter(v *state.View, spec *swarm.ServiceSpec) (*state.PersistentVolume, *state.Service) {
+	var before []Mount
+	if old := v.ServiceByName(spec.Name); old != nil {
+		before = Mounts(&old.Spec.TaskTemplate)
+	}
+	for _, m := range Mounts(&spec.TaskTemplate) {
+		wrote := slices.ContainsFunc(before, func(o Mount) bool { return o.Source == m.Source && !o.ReadOnly })
+		if wrote || !m.exclusive(v.VolumeClaim(m.Source)) {
+			continue
+		}
+		for p := range v.VolumesNamed(m.Source) {
+			if s := writerOf(v, p, spec.Name); s != nil && (p.Claimed || allows(spec, v.Node(p.Location.NodeID))) {
+				return p, s
+			}
+		}
+	}
+	return nil, nil
+}
+
+// writerOf returns a service, other than the named one, that has a task writing to p.
+func writerOf(v *state.View, p *state.PersistentVolume, except string) *state.Service {
+	for t := range v.TasksOfVolume(p.ID) {
+		s := v.Service(t.ServiceID)
+		if s != nil && s.Spec.Name != except && t.Desired <= taskstate.Complete && Writes(t, p) {
+			return s
+		}
+	}
+	return nil
+}
+
+// Writes reports whether a task mounts the current location of p for writing.
+func Writes(t *state.Task, p *state.PersistentVolume) bool {
+	return slices.ContainsFunc(t.Volumes, func(tv state.TaskVolume) bool { return tv.LocationID == p.Location.ID && !tv.ReadOnly })
 }

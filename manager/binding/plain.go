@@ -7,6 +7,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/volumespec"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
@@ -31,9 +32,15 @@ func (r *Request) resolvePlain(m Mount) (need, *Conflict) {
 	if len(used) > 0 {
 		copies = used
 	}
+	if len(used) == 0 {
+		copies = r.ofSameReplica(copies)
+	}
 	switch {
 	case n.soft:
 		r.Prefer = cmp.Or(r.Prefer, copies[0].Location.NodeID)
+		if copies[0].Phase != volumespec.Lost && !Away(r.view.Node(copies[0].Location.NodeID)) {
+			return n, r.blocked(n, copies[0]) // the node is not lost, so the task waits for its turn
+		}
 	case len(copies) == 1:
 		n.choices = copies
 		return n, r.blocked(n, copies[0])
@@ -43,6 +50,18 @@ func (r *Request) resolvePlain(m Mount) (need, *Conflict) {
 		n.choices = copies
 	}
 	return n, nil
+}
+
+// ofSameReplica narrows unused copies to the one that a replica with the task's number has
+// used, if there is exactly one. The replicas of a renamed service then keep their data.
+func (r *Request) ofSameReplica(copies []*state.PersistentVolume) []*state.PersistentVolume {
+	same := slices.DeleteFunc(slices.Clone(copies), func(p *state.PersistentVolume) bool {
+		return !slices.ContainsFunc(p.Slots, func(key string) bool { return parseSlot(key).replica == r.slot.replica })
+	})
+	if len(same) != 1 {
+		return copies
+	}
+	return same
 }
 
 func (r *Request) usePlain(n need, own *state.PersistentVolume) (need, *Conflict) {

@@ -58,6 +58,12 @@ func meets(n *state.Node, constraints []string) bool {
 	return err == nil && constraint.MatchAll(parsed, n.Facts())
 }
 
+// allows reports whether a node, which may be nil, meets the constraints of a service.
+func allows(spec *swarm.ServiceSpec, n *state.Node) bool {
+	placement := spec.TaskTemplate.Placement
+	return n != nil && (placement == nil || meets(n, placement.Constraints))
+}
+
 // Away reports whether tasks cannot stay on a node.
 func Away(n *state.Node) bool {
 	return Down(n) || n.Spec.Availability == swarm.NodeAvailabilityDrain

@@ -187,8 +187,7 @@ func (r *Request) use(n need, p *state.PersistentVolume) (need, *Conflict) {
 
 // eligible reports whether the service's constraints allow a node.
 func (r *Request) eligible(n *state.Node) bool {
-	placement := r.spec.TaskTemplate.Placement
-	return (r.task.NodeID == "" || r.task.NodeID == n.ID) && (placement == nil || meets(n, placement.Constraints))
+	return (r.task.NodeID == "" || r.task.NodeID == n.ID) && allows(r.spec, n)
 }
 
 func (r *Request) replicas() int {

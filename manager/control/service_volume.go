@@ -22,12 +22,26 @@ func CheckVolumes(v *state.View, spec *swarm.ServiceSpec) error {
 
 // VolumeWarnings returns what a user may not expect of a service's volumes.
 func VolumeWarnings(v *state.View, spec *swarm.ServiceSpec) []string {
-	warnings := orderWarning(v, spec)
+	warnings := append(orderWarning(v, spec), writerWarning(v, spec)...)
 	for _, p := range binding.Excluded(v, spec) {
 		warnings = append(warnings, fmt.Sprintf("service %s gets a new, empty volume %s, because its constraints exclude node %s, which has the existing one",
 			spec.Name, p.Name, binding.Hostname(v, p)))
 	}
 	return warnings
+}
+
+func writerWarning(v *state.View, spec *swarm.ServiceSpec) []string {
+	p, other := binding.OtherWriter(v, spec)
+	if p == nil {
+		return nil
+	}
+	if c := v.ClaimOf(p); c != nil && c.Spec.Access != volumespec.SingleNode {
+		return []string{fmt.Sprintf("service %s cannot start while service %s writes to volume %s, which has access mode %s",
+			spec.Name, other.Spec.Name, p.Name, c.Spec.Access)}
+	}
+	return []string{fmt.Sprintf("services %s and %s will write to volume %s at once; if one replaces the other, remove the old one "+
+		"first or deploy with --prune; if that is safe, set x-volume: {shareable: true} or the volume label %s=true",
+		spec.Name, other.Spec.Name, p.Name, volumespec.LabelShareable)}
 }
 
 func orderWarning(v *state.View, spec *swarm.ServiceSpec) []string {

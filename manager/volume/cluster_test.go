@@ -29,6 +29,7 @@ import (
 	managerapi "shoal/manager/api"
 	"shoal/manager/orchestrator"
 	"shoal/manager/scheduler"
+	"shoal/manager/stack"
 	"shoal/manager/volume"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
@@ -61,6 +62,8 @@ func run(t *testing.T, level int, test func(c *cluster)) {
 		c.ok(err)
 		placement, err := scheduler.New(scheduler.Config{Store: c.store, Log: log})
 		c.ok(err)
+		stacks, err := stack.New(stack.Config{Store: c.store, Log: log})
+		c.ok(err)
 		handlers, err := managerapi.New(managerapi.Config{Store: c.store, Log: log, VolumeUsage: volumes.Used, RefreshVolumes: volumes.Refresh})
 		c.ok(err)
 		for _, r := range handlers.Routes() {
@@ -70,7 +73,7 @@ func run(t *testing.T, level int, test func(c *cluster)) {
 		var group sync.WaitGroup
 		defer group.Wait()
 		defer cancel()
-		for _, loop := range []func(context.Context) error{volumes.Run, volumes.Reconcile, tasks.Run, placement.Run, placement.Rebalance, c.work} {
+		for _, loop := range []func(context.Context) error{volumes.Run, volumes.Reconcile, tasks.Run, placement.Run, placement.Rebalance, stacks.Run, c.work} {
 			group.Go(func() {
 				if err := loop(ctx); ctx.Err() == nil {
 					t.Errorf("a controller stopped: %v", err)

@@ -53,7 +53,7 @@ type hosts struct {
 	stopTime   time.Duration
 	slow       time.Duration // delays each inventory
 	broken     string        // a host that rejects tasks
-	overlaps   int           // starts beside a task of the same slot on the same data
+	overlaps   int           // starts on the data of a task that has the same slot or is stopping
 }
 
 func newHosts(t *testing.T, store *statetest.Store) *hosts {
@@ -134,7 +134,7 @@ func (h *hosts) step(v *state.View, t *state.Task) taskstate.Status {
 		}
 	case t.Desired > taskstate.Ready && !c.running:
 		for _, o := range h.containers {
-			if o.running && o.slot == c.slot && o.data[0] == c.data[0] {
+			if o.running && (o.slot == c.slot || !o.stopAt.IsZero()) && o.data[0] == c.data[0] {
 				h.overlaps++
 			}
 		}

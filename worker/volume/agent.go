@@ -33,6 +33,9 @@ type Config struct {
 	StateDir string
 	// TaskLabel marks the containers that may be removed once they have stopped.
 	TaskLabel string
+	// Wanted reports whether a task is meant to run on this node. A writer waits for the
+	// containers of other tasks to stop. Optional.
+	Wanted func(taskID string) bool
 	// Dial opens an HTTP/2 connection with mutual TLS to the node with that ID.
 	Dial func(ctx context.Context, nodeID, addr string) (net.Conn, error)
 	// Parent replaces the default parent directory, <engine data root>/shoal-volumes.

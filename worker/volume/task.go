@@ -228,8 +228,13 @@ func (a *Agent) checkWriters(ctx context.Context, p place, v assignment.Volume, 
 	}
 	users, err := a.running(ctx, p.EngineName)
 	for _, u := range users {
-		sameSlot := u.Labels[a.cfg.TaskLabel] != "" && slotOf(u.Name) == slotOf(containerName)
-		if u.Name != containerName && !a.isSidecarOf(u, containerName) && (sameSlot || v.Sole && u.Writable[p.EngineName]) {
+		if u.Name == containerName || a.isSidecarOf(u, containerName) {
+			continue
+		}
+		taskID := u.Labels[a.cfg.TaskLabel]
+		sameSlot := taskID != "" && slotOf(u.Name) == slotOf(containerName)
+		stopping := taskID != "" && a.cfg.Wanted != nil && !a.cfg.Wanted(taskID)
+		if sameSlot || u.Writable[p.EngineName] && (v.Sole || stopping) {
 			return apierr.Unavailable("waiting for container %s to stop", u.Name)
 		}
 	}
