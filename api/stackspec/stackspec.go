@@ -61,6 +61,9 @@ type Deploy struct {
 	Timeout time.Duration `json:",omitempty"` // nanoseconds
 	// ResetReplicas applies the replica counts of Spec to autoscaled services too.
 	ResetReplicas bool `json:",omitempty"`
+	// Rollback says that Spec has run before. Its volumes are taken out of the trash, and
+	// the deploy is refused if one of them no longer exists.
+	Rollback bool `json:",omitempty"`
 }
 
 // What a deploy does with an object.
@@ -80,6 +83,9 @@ type Plan struct {
 	Changed  bool     // else nothing differs, and nothing is touched
 	Actions  []Action // services first, each kind sorted by name
 	Warnings []string `json:",omitempty"`
+	// EmptyVolumes are the volumes that will start without data, as NAME, NAME.REPLICA or
+	// NAME@NODE. They are listed when a plan is asked for.
+	EmptyVolumes []string `json:",omitempty"`
 }
 
 // Action is what becomes of one object.

@@ -34,6 +34,9 @@ func WritePlan(w io.Writer, p stackspec.Plan) error {
 			writeAction(&out, a)
 		}
 	}
+	for _, ref := range p.EmptyVolumes {
+		fmt.Fprintf(&out, "volume %s starts empty\n", ref)
+	}
 	fmt.Fprintf(&out, "%d to create, %d to update in place, %d to recreate, %d to remove; %d unchanged\n",
 		count[stackspec.Create], count[stackspec.Update], count[stackspec.Recreate], count[stackspec.Remove], count[stackspec.Keep])
 	_, err := io.WriteString(w, out.String())

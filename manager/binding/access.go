@@ -2,7 +2,6 @@ package binding
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -111,7 +110,7 @@ func Services(v *state.View, p *state.PersistentVolume) []*state.Service {
 	}
 	for _, key := range p.Slots {
 		slot := parseSlot(key)
-		if s := v.ServiceByName(slot.service); s != nil && mayMount(&s.Spec, p.Name) && !scaledAway(s, slot.replica) {
+		if s := v.ServiceByName(slot.service); s != nil && mayMount(&s.Spec, p.Name) && !ScaledAway(v, s, slot.number()) {
 			services = append(services, s)
 		}
 	}
@@ -144,16 +143,23 @@ func distinct(services []*state.Service) []*state.Service {
 }
 
 func mayMount(spec *swarm.ServiceSpec, name string) bool {
-	return slices.ContainsFunc(Mounts(&spec.TaskTemplate), func(m Mount) bool {
-		return m.Source == name || strings.Contains(m.Source, "{{") || strings.HasPrefix(m.Source, groupPrefix)
-	})
+	return slices.ContainsFunc(Mounts(&spec.TaskTemplate), func(m Mount) bool { return m.Source == name || !m.literal() })
 }
 
-// scaledAway reports whether a service runs without a replica. One at zero is only stopped.
-func scaledAway(s *state.Service, replica string) bool {
-	number, err := strconv.Atoi(replica)
+// ScaledAway reports whether a service runs without a slot. One at zero is only stopped.
+// A scale-down can keep a slot above the number of replicas.
+func ScaledAway(v *state.View, s *state.Service, number int) bool {
 	count := replicas(&s.Spec)
-	return err == nil && count > 0 && number > count
+	return s.Spec.Mode.Replicated != nil && count > 0 && number > count && !wantsSlot(v, s.ID, number)
+}
+
+func wantsSlot(v *state.View, serviceID string, number int) bool {
+	for t := range v.TasksOfSlot(serviceID, number) {
+		if t.Desired <= taskstate.Complete {
+			return true
+		}
+	}
+	return false
 }
 
 // OtherWriter returns a volume that a service begins to write to although a task of

@@ -106,6 +106,12 @@ type slot struct {
 
 func (s slot) String() string { return s.service + "." + s.replica }
 
+// number is 0 for a slot that has none.
+func (s slot) number() int {
+	number, _ := strconv.Atoi(s.replica)
+	return number
+}
+
 func parseSlot(key string) slot {
 	i := strings.LastIndexByte(key, '.')
 	return slot{key[:max(i, 0)], key[i+1:]}

@@ -8,7 +8,6 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/volumespec"
-	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
 
@@ -102,15 +101,7 @@ func (r *Request) isSibling(key string) bool {
 	if err != nil {
 		return r.spec.Mode.Global != nil
 	}
-	if r.hasIdentity() {
-		return true
-	}
-	for t := range r.view.TasksOfSlot(r.task.ServiceID, number) {
-		if t.Desired <= taskstate.Complete {
-			return true
-		}
-	}
-	return false
+	return r.hasIdentity() || wantsSlot(r.view, r.task.ServiceID, number)
 }
 
 // unboundSlots counts the replicas that still need a copy. If there are enough of them,

@@ -70,7 +70,7 @@ func Abort(v *state.View, s *state.Service, now time.Time) ([]state.Change, erro
 	if err := next.toPrevious(v, s.Spec.Name, "update aborted by the user"); err != nil {
 		return nil, err
 	}
-	return next.Accept(v, s)
+	return next.acceptRollback(v, s)
 }
 
 // RollBack goes back to the revision that the request names, or to the previous
@@ -87,7 +87,7 @@ func RollBack(to uint64) Steering {
 		if err != nil {
 			return nil, err
 		}
-		return next.Accept(v, s)
+		return next.acceptRollback(v, s)
 	}
 }
 

@@ -68,7 +68,7 @@ func PlanServiceUpdate(v *state.View, u ServiceUpdate) ([]state.Change, error) {
 		}
 		return u.accept(v, &next, old)
 	}
-	return next.Accept(v, old)
+	return next.acceptRollback(v, old)
 }
 
 func (u *ServiceUpdate) registryAuth(v *state.View, old *state.Service) (string, error) {

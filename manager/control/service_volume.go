@@ -2,7 +2,9 @@ package control
 
 import (
 	"fmt"
+	"slices"
 
+	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/volumespec"
@@ -22,12 +24,43 @@ func CheckVolumes(v *state.View, spec *swarm.ServiceSpec) error {
 
 // VolumeWarnings returns what a user may not expect of a service's volumes.
 func VolumeWarnings(v *state.View, spec *swarm.ServiceSpec) []string {
-	warnings := append(orderWarning(v, spec), writerWarning(v, spec)...)
+	warnings := slices.Concat(orderWarning(v, spec), writerWarning(v, spec), emptyWarnings(v, spec))
 	for _, p := range binding.Excluded(v, spec) {
 		warnings = append(warnings, fmt.Sprintf("service %s gets a new, empty volume %s, because its constraints exclude node %s, which has the existing one",
 			spec.Name, p.Name, binding.Hostname(v, p)))
 	}
 	return warnings
+}
+
+// emptyWarnings names the volumes that start empty although the service had data there.
+func emptyWarnings(v *state.View, spec *swarm.ServiceSpec) (warnings []string) {
+	removed := binding.Removed(v, spec)
+	for _, m := range binding.WithoutData(v, spec) {
+		text := fmt.Sprintf("service %s gets a new, empty volume %s", spec.Name, m.Source)
+		i := slices.IndexFunc(removed, func(p *state.PersistentVolume) bool { return p.Name == m.Source })
+		switch previous := previousSource(v, spec, m.Source); {
+		case i >= 0:
+			warnings = append(warnings, text+"; the trash has an earlier one with the ID "+removed[i].ID)
+		case previous != "":
+			warnings = append(warnings, text+"; its data stays in volume "+previous)
+		}
+	}
+	return warnings
+}
+
+// previousSource returns the other volume that the existing service has where spec mounts source, or "".
+func previousSource(v *state.View, spec *swarm.ServiceSpec, source string) string {
+	old := v.ServiceByName(spec.Name)
+	if old == nil || old.Spec.TaskTemplate.ContainerSpec == nil {
+		return ""
+	}
+	for _, was := range old.Spec.TaskTemplate.ContainerSpec.Mounts {
+		replaces := func(m mount.Mount) bool { return m.Source == source && m.Target == was.Target }
+		if was.Source != source && binding.HasVolume(v, was.Source) && slices.ContainsFunc(spec.TaskTemplate.ContainerSpec.Mounts, replaces) {
+			return was.Source
+		}
+	}
+	return ""
 }
 
 func writerWarning(v *state.View, spec *swarm.ServiceSpec) []string {

@@ -86,6 +86,9 @@ func PlanVolumeUndelete(v *state.View, ref, as, claimID string) ([]state.Change,
 	}
 	next := *p
 	next.Phase, next.Message, next.DeleteAt, next.Claim = volumespec.Ready, "", time.Time{}, nil
+	if p.Replica != "" && p.Claim == nil && v.VolumeClaim(p.Name) != nil {
+		next.Slots = nil // the claim identifies the replica, and on_scale_down would trash it again
+	}
 	if as != "" && as != p.Name {
 		if !p.Inactive || p.Location.External && p.Location.Driver == volumespec.Docker {
 			return nil, apierr.Conflict("volume %s cannot be renamed until node %s has set it aside", p.Name, binding.Hostname(v, p))

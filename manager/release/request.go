@@ -26,7 +26,7 @@ func (p *Planner) Deploy(d appspec.Deploy) (result appspec.Result, err error) {
 	if err := p.claimStack(d.TakeOwnership); err != nil {
 		return result, err
 	}
-	if result.Plan, err = p.preview(&d.Content, d.Content.Spec, d.Plan); err != nil {
+	if result.Plan, err = p.preview(&d.Content, stackspec.Deploy{Spec: d.Content.Spec, Plan: d.Plan}); err != nil {
 		return result, err
 	}
 	op, status, pre, post := appspec.OpUpgrade, appspec.PendingUpgrade, appspec.PreUpgrade, appspec.PostUpgrade
@@ -100,19 +100,20 @@ func (p *Planner) stackExists() bool {
 	return s != nil && len(s.Services)+len(s.Networks)+len(s.Secrets)+len(s.Configs) > 0
 }
 
-// preview returns what deploying spec would do, and refuses hooks that could not be created.
-func (p *Planner) preview(c *appspec.Content, spec stackspec.Spec, detailed bool) (*stackspec.Plan, error) {
-	plan, err := deploy.PlanDeploy(p.v, p.Name, &stackspec.Deploy{Spec: spec, Prune: true}, p.Hosts, p.now, id.New)
+// preview returns what a deploy would do, and refuses hooks that could not be created.
+func (p *Planner) preview(c *appspec.Content, d stackspec.Deploy) (*stackspec.Plan, error) {
+	d.Prune = true
+	plan, err := deploy.PlanDeploy(p.v, p.Name, &d, p.Hosts, p.now, id.New)
 	if err != nil {
 		return nil, err
 	}
 	if len(c.Hooks) > 0 {
-		all := stackspec.Deploy{Spec: withHookServices(&appspec.Content{Spec: spec, Hooks: c.Hooks}), Prune: true}
+		all := stackspec.Deploy{Spec: withHookServices(&appspec.Content{Spec: d.Spec, Hooks: c.Hooks}), Prune: true}
 		if _, err := deploy.PlanDeploy(p.v, p.Name, &all, p.Hosts, p.now, id.New); err != nil {
 			return nil, err
 		}
 	}
-	if detailed {
+	if d.Plan {
 		plan.Preview()
 		plan.Out.Actions = append(plan.Out.Actions, p.previewHooks(c.Hooks)...)
 	}
@@ -150,7 +151,7 @@ func (p *Planner) Rollback(r appspec.Rollback) (result appspec.Result, err error
 		return result, err
 	}
 	c, number := p.content(target.Number), p.release.NextRevision
-	if result.Plan, err = p.preview(c, p.keepClaimSizes(c.Spec), r.Plan); err != nil {
+	if result.Plan, err = p.preview(c, stackspec.Deploy{Spec: p.keepClaimSizes(c.Spec), Plan: r.Plan, Rollback: true}); err != nil {
 		return result, err
 	}
 	steps := []appspec.Step{newStep(appspec.StepDeploy, number)}

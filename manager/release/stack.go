@@ -22,6 +22,7 @@ func (p *Planner) stackRollsBack() bool { return p.release.Atomic && !p.release.
 
 func (p *Planner) startDeploy(s *appspec.Step) error {
 	d := stackspec.Deploy{Spec: p.keepClaimSizes(p.content(s.Revision).Spec), Prune: true, Atomic: p.stackRollsBack(), Timeout: p.release.Operation.Timeout}
+	d.Rollback = p.latest().RollbackTo != 0
 	plan, err := deploy.PlanDeploy(p.v, p.Name, &d, nil, p.now, id.New)
 	if err != nil {
 		return err

@@ -22,6 +22,9 @@ import (
 
 const gib = 1 << 30
 
+// brokenImage is rejected by every host.
+const brokenImage = "broken:1"
+
 // address is where data is. Shared storage has no host.
 type address struct{ host, name string }
 
@@ -146,7 +149,7 @@ func (h *hosts) step(v *state.View, t *state.Task) taskstate.Status {
 func (h *hosts) prepare(v *state.View, t *state.Task) *container {
 	spec := &v.Revision(t.ServiceID, t.Revision).Spec
 	c := &container{host: v.Node(t.NodeID).Description.Hostname, slot: spec.Name + strconv.Itoa(t.Slot)}
-	if c.host == h.broken {
+	if c.host == h.broken || spec.TaskTemplate.ContainerSpec.Image == brokenImage {
 		return nil
 	}
 	for _, tv := range t.Volumes {

@@ -73,7 +73,7 @@ func TestReplicasKeepTheirOwnCopies(t *testing.T) {
 		c.node(strings.Split(first, ":")[1], statetest.Down)
 		c.update("db", scale(1))
 		c.node(strings.Split(first, ":")[1], up)
-		c.expect("db", first)
+		c.expect("db", strings.Fields(before)[1])
 		c.update("db", scale(3))
 		c.expect("db", before)
 	})

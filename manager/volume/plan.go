@@ -3,12 +3,10 @@ package volume
 import (
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"shoal/api/volumespec"
 	"shoal/manager/binding"
-	"shoal/manager/control"
 	"shoal/raftstore/state"
 )
 
@@ -33,6 +31,8 @@ func touchedVolumes(v *state.View, events []state.Event, dirty map[string]bool) 
 			}
 		case *state.Service:
 			touchMounts(v, o, dirty)
+		case *state.Stack, *state.Release:
+			touchReclaimable(v, dirty)
 		case *state.Node:
 			if e.New == nil {
 				for p := range v.VolumesOfNode(o.ID) {
@@ -112,35 +112,3 @@ func hadContainer(v *state.View, p *state.PersistentVolume) bool {
 	return false
 }
 
-// reclaim applies a claim's on_delete and on_scale_down. Both go through the trash.
-func reclaim(v *state.View, p *state.PersistentVolume, now time.Time) []state.Change {
-	claim := v.ClaimOf(p)
-	if claim == nil || len(p.Slots) == 0 || p.Operation != "" || v.VolumeHasTasks(p) {
-		return nil
-	}
-	var services []*state.Service
-	for _, slot := range p.Slots {
-		if s := v.ServiceByName(slot[:strings.LastIndexByte(slot, '.')]); s != nil {
-			services = append(services, s)
-		}
-	}
-	// A claim that was created after the volume's last task has seen no removal.
-	if !p.IdleSince.IsZero() && claim.CreatedAt.After(p.IdleSince) {
-		return nil
-	}
-	if claim.Spec.OnDelete == volumespec.Delete && len(services) == 0 {
-		changes, _ := control.PlanClaimRemoval(v, claim, volumespec.ReclaimTrash, now) // refused while anything uses it
-		return changes
-	}
-	number, numbered := binding.SlotNumber(p)
-	needed := func(s *state.Service) bool {
-		r := s.Spec.Mode.Replicated
-		return r == nil || r.Replicas == nil || *r.Replicas == 0 || number <= *r.Replicas
-	}
-	if claim.Spec.OnScaleDown == volumespec.Delete && numbered && len(services) > 0 && !slices.ContainsFunc(services, needed) {
-		trashed := binding.Trash(p, "its replica was scaled away", binding.Expiry(p, now))
-		trashed.Slots = nil // or it would be trashed again after undelete
-		return []state.Change{state.Put(trashed)}
-	}
-	return nil
-}

@@ -19,6 +19,7 @@ import (
 // PlanDeploy makes a stack what d says, and has the deploy followed.
 func PlanDeploy(v *state.View, name string, d *stackspec.Deploy, hosts []allocator.HostNetwork, now time.Time, newID func() string) (*StackPlan, error) {
 	p := &StackPlan{stack: name, spec: d.Spec, now: now.Round(0).UTC(), newID: newID, hosts: hosts, prune: d.Prune, reset: d.ResetReplicas}
+	p.ranBefore = d.Rollback
 	next := &state.Stack{Name: name, Phase: stackspec.Deploying, Atomic: d.Atomic}
 	if d.Timeout > 0 {
 		next.Deadline = p.now.Add(d.Timeout)
@@ -153,6 +154,7 @@ func restoreStack(v *state.View, name string, to uint64, why string, hosts []all
 	}
 	p := &StackPlan{stack: name, spec: r.Spec, now: now.Round(0).UTC(), newID: newID, hosts: hosts, prune: true, back: r, why: why}
 	p.spec.Secrets, p.spec.Configs = slices.Clone(r.Spec.Secrets), slices.Clone(r.Spec.Configs)
+	p.ranBefore = r.Outcome == stackspec.Deployed
 	var f faults
 	data := func(k query.ValueKind, id, name string) []byte {
 		if x := k.Get(v, id); x != nil {

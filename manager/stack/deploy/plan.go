@@ -38,6 +38,8 @@ type StackPlan struct {
 	back  *state.StackRevision // that it brings back; nil: none
 	why   string               // it is brought back
 
+	ranBefore bool // the volumes of spec have had data
+
 	base    *state.View // as it was
 	draft   *state.Draft
 	Changes []state.Change
@@ -66,7 +68,7 @@ func (p *StackPlan) run(v *state.View) error {
 	if err := p.removeServices(); err != nil {
 		return err
 	}
-	for _, step := range []func() error{p.networks, p.values, p.volumes, p.services} {
+	for _, step := range []func() error{p.networks, p.values, p.undelete, p.volumes, p.services} {
 		if err := step(); err != nil {
 			return err
 		}

@@ -57,6 +57,7 @@ func (p *StackPlan) Preview() {
 			a.Nodes, a.Pending = f.nodes(s)
 		}
 	}
+	p.Out.EmptyVolumes = p.emptyVolumes(f.draft.View())
 }
 
 // told is what may be told of a service: all but its credentials.

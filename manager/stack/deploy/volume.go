@@ -2,16 +2,52 @@ package deploy
 
 import (
 	"fmt"
+	"slices"
 
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
 	"shoal/manager/binding"
 	"shoal/manager/control"
+	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
 const kindClaim = "claim"
+
+// undelete takes the volumes that a rollback needs out of the trash.
+func (p *StackPlan) undelete() error {
+	if p.back == nil && !p.ranBefore {
+		return nil
+	}
+	for i := range p.spec.Services {
+		spec := p.spec.Services[i].ServiceSpec
+		spec.Labels = map[string]string{stackspec.Label: p.stack}
+		changes, err := control.PlanVolumeRollback(p.view(), &spec, p.ranBefore)
+		p.faults.add("service", spec.Name, err)
+		if err := p.put(changes...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// emptyVolumes lists the volumes that are new in after, a preview of the deploy's result,
+// and those that tasks will create later, such as the runs of a scheduled job.
+func (p *StackPlan) emptyVolumes(after *state.View) (refs []string) {
+	for volume := range after.PersistentVolumes("") {
+		old := p.base.PersistentVolume(volume.ID)
+		if volume.Phase == volumespec.Pending && !volume.Location.External && (old == nil || old.Location.ID != volume.Location.ID) {
+			refs = append(refs, query.VolumeRef(after, volume))
+		}
+	}
+	for i := range p.spec.Services {
+		for _, m := range binding.WithoutData(after, &p.spec.Services[i].ServiceSpec) {
+			refs = append(refs, m.Source)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(refs)))
+}
 
 // volumes creates and updates the stack's claims, and checks its external volumes.
 func (p *StackPlan) volumes() error {
