@@ -101,6 +101,21 @@ func Evicted(v *state.View, t *state.Task) bool {
 
 // Services returns the existing services that use a volume or would return to it.
 func Services(v *state.View, p *state.PersistentVolume) []*state.Service {
+	services := boundServices(v, p)
+	if len(services) > 0 || !p.Live() {
+		return services
+	}
+	// A job without a copy of its own has no tasks between runs, but its next run may take this one.
+	for s := range v.ServicesMounting(p.Name) {
+		if isJob(&s.Spec) && v.VolumeOfSlot(p.Name, slot{s.Spec.Name, jobReplica}.String()) == nil {
+			services = append(services, s)
+		}
+	}
+	return distinct(services)
+}
+
+// boundServices returns the existing services that a claim, a slot or a task ties to a volume.
+func boundServices(v *state.View, p *state.PersistentVolume) []*state.Service {
 	if !p.Live() {
 		return nil
 	}

@@ -137,8 +137,8 @@ func (r *Request) attach(n need, p *state.PersistentVolume, node *state.Node) *s
 	if !p.Location.Driver.Local() && (n.attaches() || p.Phase == volumespec.Pending) {
 		next.Location.NodeID, next.Hostname = node.ID, node.Description.Hostname
 	}
-	if isJob(r.spec) { // a job goes to the data, and has none of its own
-		return &next
+	if isJob(r.spec) && (n.claim != nil || r.usedByService(p)) { // the claim or the service leads it back
+		return WithoutSlot(&next, r.Slot())
 	}
 	next.Ordinal = next.Ordinal || n.ordinal && next.Replica == n.replica
 	return WithSlot(&next, r.Slot())

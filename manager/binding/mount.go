@@ -104,6 +104,19 @@ type slot struct {
 	replica string // the slot number, or the node ID of a global service
 }
 
+// jobReplica takes the place of the slot number for a replicated job, whose tasks all use one copy.
+const jobReplica = "job"
+
+// ReplicaOf returns the slot number or node ID of a replica that is bound to p, or "".
+func ReplicaOf(p *state.PersistentVolume) string {
+	for _, key := range p.Slots {
+		if replica := parseSlot(key).replica; replica != jobReplica {
+			return replica
+		}
+	}
+	return ""
+}
+
 func (s slot) String() string { return s.service + "." + s.replica }
 
 // number is 0 for a slot that has none.

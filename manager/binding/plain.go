@@ -15,10 +15,16 @@ import (
 // its own copy of.
 func (r *Request) resolvePlain(m Mount) (need, *Conflict) {
 	n := need{Mount: m, name: m.Source, soft: m.startsEmpty(r.view, nil)}
-	if own := r.view.VolumeOfSlot(n.name, r.Slot()); own != nil {
+	own := r.view.VolumeOfSlot(n.name, r.Slot())
+	if own != nil && !isJob(r.spec) {
 		return r.usePlain(n, own)
 	}
 	copies := r.candidates(n.name)
+	// A job, such as a backup, goes to the data of a service before its own.
+	used := slices.DeleteFunc(slices.Clone(copies), func(p *state.PersistentVolume) bool { return !r.usedByService(p) })
+	if own != nil && len(used) == 0 {
+		return r.usePlain(n, own)
+	}
 	for _, p := range copies {
 		if !p.Location.Driver.Local() || neverCreated(r.view, p) { // any node can have it
 			return r.use(n, p)
@@ -27,11 +33,12 @@ func (r *Request) resolvePlain(m Mount) (need, *Conflict) {
 	if len(copies) == 0 {
 		return n, nil
 	}
-	used := slices.DeleteFunc(slices.Clone(copies), func(p *state.PersistentVolume) bool { return len(Services(r.view, p)) == 0 })
+	if len(used) == 0 {
+		used = slices.DeleteFunc(slices.Clone(copies), func(p *state.PersistentVolume) bool { return len(boundServices(r.view, p)) == 0 })
+	}
 	if len(used) > 0 {
 		copies = used
-	}
-	if len(used) == 0 {
+	} else {
 		copies = r.ofSameReplica(copies)
 	}
 	switch {
@@ -51,11 +58,17 @@ func (r *Request) resolvePlain(m Mount) (need, *Conflict) {
 	return n, nil
 }
 
+// usedByService reports whether a service that is not a job uses p.
+func (r *Request) usedByService(p *state.PersistentVolume) bool {
+	return slices.ContainsFunc(boundServices(r.view, p), func(s *state.Service) bool { return !isJob(&s.Spec) })
+}
+
 // ofSameReplica narrows unused copies to the one that a replica with the task's number has
 // used, if there is exactly one. The replicas of a renamed service then keep their data.
 func (r *Request) ofSameReplica(copies []*state.PersistentVolume) []*state.PersistentVolume {
+	replica := parseSlot(r.Slot()).replica
 	same := slices.DeleteFunc(slices.Clone(copies), func(p *state.PersistentVolume) bool {
-		return !slices.ContainsFunc(p.Slots, func(key string) bool { return parseSlot(key).replica == r.slot.replica })
+		return !slices.ContainsFunc(p.Slots, func(key string) bool { return parseSlot(key).replica == replica })
 	})
 	if len(same) != 1 {
 		return copies

@@ -95,8 +95,13 @@ func Resolve(v *state.View, t *state.Task) *Request {
 	return r
 }
 
-// Slot returns the task's SERVICE.SLOT.
-func (r *Request) Slot() string { return r.slot.String() }
+// Slot returns the SERVICE.SLOT under which the task's volumes are bound.
+func (r *Request) Slot() string {
+	if r.spec.Mode.ReplicatedJob != nil {
+		return slot{r.slot.service, jobReplica}.String()
+	}
+	return r.slot.String()
+}
 
 func (r *Request) resolve(m Mount) (need, *Conflict) {
 	if group, ok := strings.CutPrefix(m.Source, groupPrefix); ok && m.Cluster {

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -93,10 +94,7 @@ func adoptCopies(v *state.View, claim *state.VolumeClaim) (changes []state.Chang
 func adoptReplicas(v *state.View, claim *state.VolumeClaim, copies []*state.PersistentVolume) (changes []state.Change, err error) {
 	taken := map[string]bool{}
 	for _, p := range copies {
-		replica := p.Replica
-		if replica == "" && len(p.Slots) > 0 {
-			replica = p.Slots[0][strings.LastIndexByte(p.Slots[0], '.')+1:]
-		}
+		replica := cmp.Or(p.Replica, binding.ReplicaOf(p))
 		if err := checkAdoption(v, claim, p); err != nil {
 			return nil, err
 		}

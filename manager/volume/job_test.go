@@ -35,3 +35,34 @@ func TestOverlappingRunsTakeTurnsOnAVolume(t *testing.T) {
 		}
 	})
 }
+
+func TestJobReturnsToItsVolume(t *testing.T) {
+	run(t, state.Level, func(c *cluster) {
+		job := func(s *swarm.ServiceSpec) { s.Mode = swarm.ServiceMode{ReplicatedJob: &swarm.ReplicatedJob{}} }
+		complete := func() (node string) {
+			for task := range c.store.View().Tasks() {
+				if next := *task; task.Status.State == taskstate.Running {
+					c.locked(func() { c.containers[task.ID].running = false })
+					node, next.Status.State = task.NodeID, taskstate.Complete
+					c.store.Put(&next)
+				}
+			}
+			c.settle()
+			return node
+		}
+		c.create("ledger", job, mounts("data"), on("h3"))
+		complete()
+		if got := c.volume("data").Services; len(got) != 1 {
+			t.Errorf("between runs, the volume is used by %q", got)
+		}
+		c.refused(c.delete("volumes/data"), "in use by service ledger")
+
+		c.locked(func() { c.put(address{"h1", "data"}); c.put(address{"h2", "data"}) })
+		c.settle()
+		c.update("ledger", anywhere, force)
+		if node := complete(); node != "h3" {
+			t.Errorf("the second run was on %q, want h3", node)
+		}
+		c.ok(c.delete("volumes/data@h1"))
+	})
+}
