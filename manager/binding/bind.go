@@ -94,6 +94,7 @@ func (r *Request) Bind(node *state.Node, now time.Time) (volumes []state.TaskVol
 			if p, old = r.provision(n, node, now); old != nil {
 				changes = append(changes, state.Put(old))
 			}
+			changes = append(changes, TrashStandby(r.view, n.volume, now)...)
 		}
 		if previous := r.view.VolumeOfSlot(n.name, r.Slot()); previous != nil && previous.ID != p.ID {
 			changes = append(changes, state.Put(WithoutSlot(previous, r.Slot())))

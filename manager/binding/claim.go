@@ -74,14 +74,16 @@ func (r *Request) smallestAvailable(claim *state.VolumeClaim) (best *state.Persi
 	return best
 }
 
-// admitted reports whether the service's node affinity and tolerations allow a node.
+// admitted reports whether the task's service allows a node.
 func (r *Request) admitted(n *state.Node) bool {
 	s := r.view.Service(r.task.ServiceID)
-	if s == nil {
-		return true
-	}
+	return s == nil || Admits(s, n)
+}
+
+// Admits reports whether the constraints, node affinity and tolerations of a service allow a node.
+func Admits(s *state.Service, n *state.Node) bool {
 	_, tainted := s.Scheduling.Untolerated(n.Taints, schedspec.NoSchedule, schedspec.NoExecute)
-	return !tainted && s.Scheduling.RequiredNodes().Match(n.Facts())
+	return !tainted && allows(&s.Spec, n) && s.Scheduling.RequiredNodes().Match(n.Facts())
 }
 
 func (r *Request) pinnedElsewhere(nodeID string) bool {

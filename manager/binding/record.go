@@ -57,6 +57,41 @@ func Expiry(p *state.PersistentVolume, now time.Time) time.Time {
 	return now.Add(cmp.Or(p.TrashTime, volumespec.TrashTime)).UTC().Round(0)
 }
 
+// ReplacedExpiry is Expiry for data that is replaced. It is zero if the node is down: its
+// copy may have the only recent writes, and may come back much later.
+func ReplacedExpiry(v *state.View, p *state.PersistentVolume, now time.Time) time.Time {
+	if p.Location.Driver.Local() && Down(v.Node(p.Location.NodeID)) {
+		return time.Time{}
+	}
+	return Expiry(p, now)
+}
+
+// TrashStandby moves the complete standby copy of a volume to the trash, so that no refresh
+// overwrites it with other data. It stays there if it may be the only copy.
+func TrashStandby(v *state.View, p *state.PersistentVolume, now time.Time) []state.Change {
+	for s := range v.VolumeSnapshots(p.ID) {
+		if !s.Standby || s.TakenAt.IsZero() {
+			continue
+		}
+		deleteAt := ReplacedExpiry(v, p, now)
+		if p.Phase == volumespec.Lost {
+			deleteAt = time.Time{}
+		}
+		return []state.Change{state.Delete(state.KindVolumeSnapshot, s.Key()), state.Put(TrashedStandby(v, p, s, deleteAt))}
+	}
+	return nil
+}
+
+// TrashedStandby returns the record of a standby copy of p in the trash.
+func TrashedStandby(v *state.View, p *state.PersistentVolume, s *state.VolumeSnapshot, deleteAt time.Time) *state.PersistentVolume {
+	trashed := Trash(p, "the standby copy of "+s.TakenAt.UTC().Format(time.RFC3339), deleteAt)
+	trashed.ID, trashed.Location, trashed.Inactive, trashed.Slots = DeriveID("standby", s.Location.ID), s.Location, true, nil
+	if n := v.Node(s.Location.NodeID); n != nil {
+		trashed.Hostname = n.Description.Hostname
+	}
+	return trashed
+}
+
 // Trash returns a copy of p in the trash. It keeps its slots for undelete.
 func Trash(p *state.PersistentVolume, reason string, deleteAt time.Time) *state.PersistentVolume {
 	next := *p

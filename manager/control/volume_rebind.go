@@ -31,7 +31,7 @@ func PlanVolumeRebind(v *state.View, ref string, r volumespec.Rebind, id string,
 	case r.Empty:
 		return startEmpty(v, p, id, now)
 	case r.Keep:
-		return keepCopy(v, p)
+		return keepCopy(v, p, now)
 	case r.Slot != "":
 		return bindToSlot(v, p, r.Slot)
 	}
@@ -44,27 +44,24 @@ func startEmpty(v *state.View, p *state.PersistentVolume, trashID string, now ti
 			return nil, apierr.Conflict("volume %s is in use by running task %s; scale its service to 0 first", query.VolumeRef(v, p), query.TaskName(v, t))
 		}
 	}
-	deleteAt := binding.Expiry(p, now)
-	if binding.Down(v.Node(p.Location.NodeID)) && p.Location.Driver.Local() {
-		deleteAt = time.Time{} // the only copy of the data may come back much later
+	next, trashed := binding.Emptied(p, trashID, "replaced by an empty volume", binding.ReplacedExpiry(v, p, now))
+	changes := append(binding.TrashStandby(v, p, now), state.Put(next))
+	if trashed != nil {
+		changes = append(changes, state.Put(trashed))
 	}
-	next, trashed := binding.Emptied(p, trashID, "replaced by an empty volume", deleteAt)
-	if trashed == nil {
-		return []state.Change{state.Put(next)}, nil
-	}
-	return []state.Change{state.Put(next), state.Put(trashed)}, nil
+	return changes, nil
 }
 
 // keepCopy accepts what a lost volume's node has now, and gives the copy to a task that
 // could not choose between several.
-func keepCopy(v *state.View, p *state.PersistentVolume) ([]state.Change, error) {
+func keepCopy(v *state.View, p *state.PersistentVolume, now time.Time) ([]state.Change, error) {
 	if p.Phase == volumespec.Lost {
 		if p.Message != binding.Replaced {
 			return nil, apierr.Conflict(`node %s has no data for volume %s; put it back, or use "shoal volume restore" or --empty`, binding.Hostname(v, p), p.Name)
 		}
 		next := *p
 		next.Phase, next.Message, next.Location.Identity = volumespec.Ready, "", ""
-		return []state.Change{state.Put(&next)}, nil
+		return append(binding.TrashStandby(v, p, now), state.Put(&next)), nil
 	}
 	for t := range v.TasksPending() {
 		r := binding.Resolve(v, t)

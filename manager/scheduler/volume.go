@@ -198,9 +198,11 @@ func bindTask(draft *state.Draft, t *state.Task, now time.Time) ([]state.Change,
 func lastPuts(changes []state.Change) []state.Change {
 	last := map[string]state.Object{}
 	for _, c := range changes {
-		last[c.Object().Key()] = c.Object()
+		if o := c.Object(); o != nil {
+			last[o.Key()] = o
+		}
 	}
-	return slices.DeleteFunc(changes, func(c state.Change) bool { return last[c.Object().Key()] != c.Object() })
+	return slices.DeleteFunc(changes, func(c state.Change) bool { return c.Object() != nil && last[c.Object().Key()] != c.Object() })
 }
 
 // adopt binds the tasks that were placed before the cluster tracked volumes. It runs

@@ -1,6 +1,7 @@
 package volume_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -345,5 +346,19 @@ func TestRegisteredVolumeWithoutAClassIsBoundByName(t *testing.T) {
 		c.expect("cache", "1:h3:2")
 		c.create("tax", mounts("tax"))
 		c.expect("tax", "1:h3:1")
+	})
+}
+
+func TestStartingEmptyKeepsTheStandbyCopy(t *testing.T) {
+	run(t, state.Level, func(c *cluster) {
+		c.ok(c.post("volume-claims", volumespec.Claim{Name: "data", OnNodeLoss: volumespec.Empty}))
+		c.create("db", mounts("data"))
+		p := c.volume("data")
+		standby := volumespec.Location{ID: "standby", NodeID: "h3", Storage: p.Location.Storage}
+		c.store.Put(&state.VolumeSnapshot{ID: "s", VolumeID: p.ID, Location: standby, Standby: true, TakenAt: time.Now()})
+		c.node(p.Location.NodeID, statetest.Down)
+		if !slices.ContainsFunc(c.trash(), func(v volumespec.Volume) bool { return v.Location.ID == standby.ID && v.DeleteAt.IsZero() }) {
+			t.Errorf("the trash lacks the standby copy: %+v", c.trash())
+		}
 	})
 }

@@ -98,7 +98,7 @@ func sourceObstacle(v *state.View, from volumespec.Location) error {
 		return errors.New("the source volume was removed or replaced")
 	case p.Phase == volumespec.Lost:
 		return fmt.Errorf("volume %s is lost", query.VolumeRef(v, p))
-	case slices.ContainsFunc(writerNodes(v, p.ID), func(nodeID string) bool { return nodeID != from.NodeID }):
+	case slices.ContainsFunc(writerNodes(v, p), func(nodeID string) bool { return nodeID != from.NodeID }):
 		return fmt.Errorf("volume %s got a writer on another node, so the copy would not be consistent", query.VolumeRef(v, p))
 	}
 	return nil
@@ -111,6 +111,13 @@ func targetObstacle(v *state.View, op *state.VolumeOperation, p *state.Persisten
 	}
 	if to.Driver.Local() && nameTaken(v, p, to.NodeID) {
 		return fmt.Errorf("node %s now has another volume named %s", host, p.Name)
+	}
+	if n != nil && to.Driver.Local() && to.NodeID != p.Location.NodeID {
+		for _, s := range users(v, p) {
+			if !global(s) && !binding.Admits(s, n) {
+				return fmt.Errorf("the placement of service %s no longer allows node %s", s.Spec.Name, host)
+			}
+		}
 	}
 	if op.Type != typeMove {
 		return nil
@@ -157,11 +164,11 @@ func moved(v *state.View, drain *state.VolumeOperation) bool {
 }
 
 // stopped reports whether no task uses the volumes. Only a move needs the last writes of
-// a task on a node that is down.
+// a task on a node that is down, and only if that is its source.
 func stopped(v *state.View, op *state.VolumeOperation) bool {
 	for _, part := range op.Parts {
 		for t := range v.TasksOfVolume(part.VolumeID) {
-			if op.Type == typeMove || !down(v, t.NodeID) {
+			if op.Type == typeMove && t.NodeID == part.From.NodeID || !down(v, t.NodeID) {
 				return false
 			}
 		}

@@ -82,7 +82,7 @@ func runningTasks(v *state.View, op *state.VolumeOperation) int {
 // planSwitch gives a volume its new location and puts the old one in the trash.
 func planSwitch(v *state.View, op *state.VolumeOperation, part state.VolumePart, now time.Time) (changes []state.Change) {
 	p, to := v.PersistentVolume(part.VolumeID), part.To
-	hostname, deleteAt := query.HostnameOf(v, to.NodeID), binding.Expiry(p, now)
+	hostname, deleteAt := query.HostnameOf(v, to.NodeID), binding.ReplacedExpiry(v, p, now)
 	reason := "replaced by a " + op.Type
 	switch op.Type {
 	case typeMove:
@@ -90,6 +90,10 @@ func planSwitch(v *state.View, op *state.VolumeOperation, part state.VolumePart,
 	case typePromote: // it has writes that the standby copy lacks
 		reason, deleteAt = "replaced by the standby copy on "+hostname, time.Time{}
 		changes = append(changes, state.Delete(state.KindVolumeSnapshot, standbyCopy(v, p.ID, standbyComplete).Key()))
+	case typeRestore:
+		if deleteAt.IsZero() || p.Phase == volumespec.Lost { // the standby copy may be newer than what is restored
+			changes = binding.TrashStandby(v, p, now)
+		}
 	}
 	if !to.Driver.Local() {
 		to.NodeID, hostname = "", "" // no node writes to it yet
@@ -119,7 +123,7 @@ func planSuccess(v *state.View, op *state.VolumeOperation, now time.Time) []stat
 				TakenAt: op.TakenAt, Bytes: part.Bytes, Scheduled: op.Background,
 			}))
 		case op.Type == typeStandby:
-			changes = append(changes, recordStandby(v, op, part)...)
+			changes = append(changes, recordStandby(v, op, part, now)...)
 		case part.Snapshot.ID != "":
 			op.Garbage = append(op.Garbage, part.Snapshot)
 		}

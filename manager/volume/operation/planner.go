@@ -101,7 +101,7 @@ func (pl *Planner) readable(p *state.PersistentVolume) (volumespec.Location, err
 		return l, apierr.Conflict("volume %s is not ready yet: try again when its task has started", pl.ref(p))
 	}
 	if !l.Driver.Local() {
-		switch writers := writerNodes(pl.v, p.ID); len(writers) {
+		switch writers := writerNodes(pl.v, p); len(writers) {
 		case 0:
 			return pl.reachShared(l, p.Class)
 		case 1:
@@ -113,11 +113,12 @@ func (pl *Planner) readable(p *state.PersistentVolume) (volumespec.Location, err
 	return l, pl.checkSource(l.NodeID)
 }
 
-// writerNodes returns the nodes with a task that may write to a volume.
-func writerNodes(v *state.View, volumeID string) (nodes []string) {
-	for t := range v.TasksOfVolume(volumeID) {
-		writes := slices.ContainsFunc(t.Volumes, func(tv state.TaskVolume) bool { return tv.VolumeID == volumeID && !tv.ReadOnly })
-		if writes && !slices.Contains(nodes, t.NodeID) {
+// writerNodes returns the nodes with a task that may write to a volume's current location.
+// A node that is down counts only while the volume is on it or attached to it.
+func writerNodes(v *state.View, p *state.PersistentVolume) (nodes []string) {
+	for t := range v.TasksOfVolume(p.ID) {
+		givenUp := t.NodeID != p.Location.NodeID && down(v, t.NodeID)
+		if binding.Writes(t, p) && !givenUp && !slices.Contains(nodes, t.NodeID) {
 			nodes = append(nodes, t.NodeID)
 		}
 	}

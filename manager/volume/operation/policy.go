@@ -120,8 +120,10 @@ func (pl *Planner) nextRun(p *state.PersistentVolume, kind string, every time.Du
 	if s := newestCopy(pl.v, p.ID, kind); s != nil && (kind != typeStandby || s.Location.NodeID != p.Location.NodeID) {
 		next = s.CreatedAt.Truncate(every).Add(every)
 	}
+	// Runs on earlier data do not count, so a promoted volume gets a new standby copy at once.
+	current := func(part state.VolumePart) bool { return part.LocationID == p.Location.ID }
 	for op := range pl.v.OperationsOfVolume(p.ID) {
-		if !op.Background || op.Type != kind || !op.Done {
+		if !op.Background || op.Type != kind || !op.Done || !slices.ContainsFunc(op.Parts, current) {
 			continue
 		}
 		after := op.CreatedAt.Truncate(every).Add(every) // even if its snapshot was removed

@@ -104,8 +104,9 @@ func TestRefusals(t *testing.T) {
 		}},
 		"has writers on 2 nodes": {snapshot("db", "s1"), func(w *world) {
 			driver(volumespec.Shared)(w)
+			p := w.volume("db")
 			for _, nodeID := range []string{"a", "b"} {
-				w.Put(statetest.Task(nodeID, "web", 1, nodeID, func(t *state.Task) { t.Volumes = []state.TaskVolume{{VolumeID: w.volume("db").ID}} }))
+				w.Put(statetest.Task(nodeID, "web", 1, nodeID, func(t *state.Task) { t.Volumes = []state.TaskVolume{{VolumeID: p.ID, LocationID: p.Location.ID}} }))
 			}
 		}},
 	} {

@@ -60,7 +60,7 @@ func (pl *Planner) snapshotParts(volumes ...*state.PersistentVolume) (parts []st
 			return nil, err
 		}
 		if len(parts) > 0 && part.From.NodeID != parts[0].From.NodeID {
-			if part.From.Driver.Local() || len(writerNodes(pl.v, p.ID)) > 0 {
+			if part.From.Driver.Local() || len(writerNodes(pl.v, p)) > 0 {
 				return nil, apierr.Invalid("volumes %s and %s are on different nodes and cannot be captured at the same instant", parts[0].Ref, part.Ref)
 			}
 			part.From.NodeID = parts[0].From.NodeID

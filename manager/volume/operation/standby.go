@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
@@ -90,12 +91,19 @@ func (pl *Planner) reuse(p *state.PersistentVolume, name string, fresh volumespe
 }
 
 // recordStandby makes the copy that a refresh has written the complete one.
-func recordStandby(v *state.View, op *state.VolumeOperation, part state.VolumePart) (changes []state.Change) {
+func recordStandby(v *state.View, op *state.VolumeOperation, part state.VolumePart, now time.Time) (changes []state.Change) {
 	record := func(name string, l volumespec.Location) *state.VolumeSnapshot {
 		return &state.VolumeSnapshot{ID: binding.DeriveID(op.ID, l.ID), VolumeID: part.VolumeID, Name: name, Location: l, Bytes: part.Bytes, Standby: true}
 	}
 	if old := standbyCopy(v, part.VolumeID, standbyComplete); old != nil {
-		changes = append(changes, state.Delete(state.KindVolumeSnapshot, old.Key()), state.Put(record(standbySpare, old.Location)))
+		var previous state.Object = record(standbySpare, old.Location)
+		p := v.PersistentVolume(part.VolumeID)
+		// The data may have been wiped by accident. One such copy is kept, because a queue is often empty.
+		if emptied := binding.DeriveID("emptied", p.ID); part.Bytes == 0 && old.Bytes > 0 && v.PersistentVolume(emptied) == nil {
+			trashed := binding.TrashedStandby(v, p, old, binding.Expiry(p, now))
+			trashed.ID, previous = emptied, trashed
+		}
+		changes = append(changes, state.Delete(state.KindVolumeSnapshot, old.Key()), state.Put(previous))
 	}
 	complete := record(standbyComplete, part.To)
 	complete.TakenAt = op.TakenAt
