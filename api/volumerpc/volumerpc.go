@@ -49,6 +49,7 @@ type Result struct {
 	TakenAt  time.Time     `json:",omitzero"`  // the instant that a snapshot shows
 	Paused   time.Duration `json:",omitempty"`
 	BackupID string        `json:",omitempty"`
+	Note     string        `json:",omitempty"` // what the user should know besides
 }
 
 // The programs that Inventory.Tools may list.
@@ -131,12 +132,14 @@ type Repository struct {
 	Env      []string `json:",omitempty"` // NAME=VALUE
 }
 
-// BackupRequest stores a snapshot, and initializes the repository if necessary.
+// BackupRequest stores a snapshot and reads it back. It initializes a missing repository,
+// but is ErrDataLoss if the node has seen backups in it and Init is not set.
 type BackupRequest struct {
 	From       volumespec.Location
 	Repository Repository
 	Volume     string
 	TakenAt    time.Time
+	Init       bool `json:",omitempty"`
 }
 
 // RestoreRequest fills To, an inactive location, from a backup.

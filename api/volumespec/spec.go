@@ -156,4 +156,6 @@ type Repository struct {
 	PasswordSecret string
 	// CredentialsSecret holds lines such as AWS_ACCESS_KEY_ID=VALUE.
 	CredentialsSecret string `json:",omitempty"`
+	// Init lets a backup initialize a missing repository although its URL has had backups.
+	Init bool `json:",omitempty" level:"3"`
 }

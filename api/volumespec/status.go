@@ -69,7 +69,12 @@ type Backup struct {
 	ID      string
 	Volume  string // NAME or NAME.REPLICA
 	TakenAt time.Time
-	Bytes   int64 `json:",omitempty"`
+	Bytes   int64 `json:",omitempty"` // with the holes of sparse files
+	// Allocated is the size after a restore that keeps those holes, or 0 if it was not
+	// recorded. It is nil if the node that read the repository cannot restore holes.
+	Allocated *int64 `json:",omitempty"`
+	// Unreadable means that only the ID is known, because the snapshot's file is damaged.
+	Unreadable bool `json:",omitempty"`
 }
 
 // Operation is a long operation. It continues without its client, on any leader.

@@ -3163,6 +3163,9 @@ components:
       type: object
     volumespec.Backup:
       properties:
+        Allocated:
+          format: int64
+          type: integer
         Bytes:
           format: int64
           type: integer
@@ -3171,6 +3174,8 @@ components:
         TakenAt:
           format: date-time
           type: string
+        Unreadable:
+          type: boolean
         Volume:
           type: string
       type: object
@@ -3450,6 +3455,8 @@ components:
       properties:
         CredentialsSecret:
           type: string
+        Init:
+          type: boolean
         PasswordSecret:
           type: string
         URL:

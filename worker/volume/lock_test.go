@@ -92,6 +92,7 @@ func TestBadInput(t *testing.T) {
 		{URL: "/repo"},
 		{URL: "/repo", Password: "hunter2", Env: []string{"RESTIC_PASSWORD_COMMAND=hunter2"}},
 		{URL: "/repo", Password: "hunter2", Env: []string{"hunter2"}},
+		{URL: "/repo", Password: "hunter2", Env: []string{"AWS_SHARED_CREDENTIALS_FILE=/hunter2"}},
 	} {
 		if err := r.check(); !errdefs.IsInvalidArgument(err) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("repository %s: %v", r.URL, err)

@@ -35,9 +35,11 @@ func checkRepository(r *volumespec.Repository) error {
 func backup(s *command.Shell) *command.Command {
 	f := &command.Flags{}
 	repository := repositoryFlags(f)
+	f.Toggle(&repository.Init, "init", "Initialize a missing repository even if its URL has had backups")
 	return &command.Command{
 		Name: "backup", Operands: "[OPTIONS] VOLUME" + repositoryOperands, Short: "Back up a volume to a directory or S3",
-		Long: "Takes a snapshot and stores it with restic, which the volume's node needs. A new repository is initialized.\n" +
+		Long: "Takes a snapshot, stores it with restic, which the volume's node needs, and reads it back.\n" +
+			"A missing repository is initialized, unless its URL has had backups.\n" +
 			"Keep a copy of the password outside the cluster: the backup cannot be read without it." + exitCodes,
 		Flags: f, Min: 1, Max: 1, Completes: "volume",
 		Run: operation(s, f, func(ctx context.Context, api *client.Client, args []string) (o volumespec.Operation, err error) {
@@ -94,9 +96,14 @@ func listBackups(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
+			for _, b := range backups {
+				if b.Unreadable {
+					s.Warn([]string{"backup " + b.ID + ` is unreadable; examine the repository with "restic check"`})
+				}
+			}
 			filter := l.Filter.Value()
 			backups = slices.DeleteFunc(backups, func(b volumespec.Backup) bool {
-				return !hasPrefix(filter, "id", b.ID) || !equals(filter, "volume", b.Volume)
+				return b.Unreadable || !hasPrefix(filter, "id", b.ID) || !equals(filter, "volume", b.Volume)
 			})
 			return format.Write(s.Out, format.Backups(), l.Format, l.Quiet, format.BackupRows(backups, !l.NoTrunc && !l.Quiet, time.Now()))
 		}),

@@ -29,6 +29,7 @@ func planAdvance(v *state.View, old *state.VolumeOperation, r volumerpc.Result, 
 			op.Parts[i].Bytes = bytes
 		}
 	}
+	op.Result = r.Note // of the last step
 	if op.Step == stepSnapshot {
 		op.TakenAt, op.Downtime = cmp.Or(r.TakenAt, now), r.Paused
 	}
@@ -134,7 +135,7 @@ func planSuccess(v *state.View, op *state.VolumeOperation, now time.Time) []stat
 	if op.Running > 0 {
 		op.Downtime = now.Sub(op.HeldAt)
 	}
-	op.Done, op.Result = true, result(v, op)
+	op.Done, op.Result = true, joinNotes(result(v, op), op.Result)
 	return slices.Concat(changes, pruneHistory(v), []state.Change{state.Put(op)})
 }
 
@@ -224,6 +225,7 @@ func planCleanup(old *state.VolumeOperation) (changes []state.Change) {
 // pruneHistory makes room for one more finished operation.
 func pruneHistory(v *state.View) (changes []state.Change) {
 	past := slices.SortedFunc(v.PastVolumeOperations(), func(a, b *state.VolumeOperation) int { return cmp.Compare(b.Version.Index, a.Version.Index) })
+	past = withoutLastUses(past)
 	for _, op := range past[min(len(past), maxHistory-1):] {
 		changes = append(changes, state.Delete(state.KindVolumeOperation, op.ID))
 	}

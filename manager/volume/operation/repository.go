@@ -145,7 +145,11 @@ func (c *Controller) FindBackup(ctx context.Context, pl *Planner, ref string, r 
 	matches := slices.DeleteFunc(slices.Clone(backups), func(b volumespec.Backup) bool {
 		return from != "" && lookupName(b.Volume) != lookupName(from) || !strings.HasPrefix(b.ID, r.Backup)
 	})
+	damaged := slices.IndexFunc(backups, func(b volumespec.Backup) bool { return b.Unreadable && strings.HasPrefix(b.ID, r.Backup) })
 	switch {
+	case damaged >= 0:
+		return Found{}, apierr.Conflict(`backup %s is unreadable, and may be the newest; choose another from "shoal volume backups" `+
+			`with --backup, and examine the repository with "restic check"`, backups[damaged].ID)
 	case len(matches) == 0 && r.Backup != "":
 		return Found{}, apierr.NotFound("backup", r.Backup)
 	case len(matches) == 0:

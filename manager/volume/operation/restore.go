@@ -53,6 +53,10 @@ func (pl *Planner) Restore(ref string, r volumespec.Restore, backup Found) (*sta
 	}
 	d.copies = []newCopy{{volume: p, bytes: part.Bytes}}
 	n, err := pl.target(node, d)
+	if err != nil && backup.Allocated != nil { // the data may fit without its holes
+		part.Bytes, d.copies[0].bytes = *backup.Allocated, *backup.Allocated
+		n, err = pl.target(node, d)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot restore volume %s: %w", ref, err)
 	}

@@ -13,12 +13,13 @@ import (
 // own slots, so users never wait for them.
 const maxTransfers = 2
 
-// slot is either one of a node's transfers, or the right to snapshot a location. Two
-// snapshots of one volume would unpause each other's containers.
+// slot is one of a node's transfers, the right to snapshot a location, or the right to
+// initialize a repository. Two snapshots of one volume would unpause each other's containers.
 type slot struct {
 	nodeID     string
 	background bool
 	locationID string
+	repository string
 }
 
 type slots struct {
@@ -31,7 +32,7 @@ func newSlots() *slots { return &slots{taken: map[slot]int{}, freed: make(chan s
 
 // acquire takes all wanted slots at once.
 func (s *slots) acquire(ctx context.Context, wanted []slot) error {
-	full := func(w slot) bool { return s.taken[w] >= maxTransfers || w.locationID != "" && s.taken[w] > 0 }
+	full := func(w slot) bool { return s.taken[w] >= maxTransfers || w.nodeID == "" && s.taken[w] > 0 }
 	s.mu.Lock()
 	for slices.ContainsFunc(wanted, full) {
 		freed := s.freed

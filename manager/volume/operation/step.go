@@ -112,7 +112,7 @@ func (c *Controller) transfer(ctx context.Context, op *state.VolumeOperation) (r
 	if op.Step == stepDownload {
 		r, err = agent.RestoreBackup(ctx, volumerpc.RestoreRequest{To: part.To, Repository: repository, BackupID: op.BackupID}, c.report(op, 0))
 	} else if p := v.PersistentVolume(part.VolumeID); p != nil {
-		r, err = agent.Backup(ctx, volumerpc.BackupRequest{From: part.Snapshot, Repository: repository, Volume: backupName(v, p), TakenAt: op.TakenAt}, c.report(op, 0))
+		r, err = c.upload(ctx, op, repository, backupName(v, p))
 	}
 	return r, c.onNode(nodeID, err)
 }

@@ -1,0 +1,100 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"shoal/api/volumerpc"
+	"shoal/internal/apierr"
+	"shoal/internal/backoff"
+	"shoal/internal/durable"
+)
+
+// RestoreBackup implements volumerpc.Agent. The target changes only if it succeeds.
+func (a *Agent) RestoreBackup(ctx context.Context, r volumerpc.RestoreRequest, report volumerpc.Report) (volumerpc.Result, error) {
+	repo := repository(r.Repository)
+	list, err := repo.list(ctx)
+	if err != nil {
+		return volumerpc.Result{}, err
+	}
+	list = slices.DeleteFunc(list, func(s stored) bool { return r.BackupID == "" || !strings.HasPrefix(s.ID, r.BackupID) })
+	switch {
+	case len(list) == 0:
+		return volumerpc.Result{}, notFound("the repository has no backup %q", r.BackupID)
+	case len(list) > 1:
+		return volumerpc.Result{}, apierr.Invalid("backup ID %q is ambiguous; give more characters", r.BackupID)
+	case list[0].unreadable:
+		return volumerpc.Result{}, apierr.Precondition(`backup %s is unreadable; examine the repository with "restic check"`, r.BackupID)
+	}
+	b := list[0].backup()
+	err = a.fill(ctx, r.To, func(ctx context.Context, to place) error {
+		if done, _ := os.ReadFile(to.file(restoredFile)); string(done) == list[0].ID { // missing: not restored yet
+			return nil
+		}
+		if err := os.RemoveAll(to.partial()); err != nil {
+			return err
+		}
+		err := repo.restore(ctx, list[0].ID, pass{to: to, size: usage{Apparent: b.Bytes, Allocated: *b.Allocated}, report: report})
+		return errors.Join(err, os.RemoveAll(to.partial()))
+	})
+	return volumerpc.Result{Bytes: []int64{b.Bytes}, TakenAt: b.TakenAt, BackupID: b.ID}, err
+}
+
+func (r repository) restore(ctx context.Context, id string, t pass) error {
+	if err := checkSpace(t.to.data, t.size.Allocated); err != nil {
+		return err
+	}
+	partial := t.to.partial()
+	watching, stop := context.WithCancel(ctx)
+	var watcher sync.WaitGroup
+	watcher.Go(func() { // restic before 0.16 reports no progress
+		for backoff.Pause(watching, 2*time.Second) == nil {
+			if u, err := measure(watching, partial); err == nil {
+				t.reportBytes(min(u.Allocated, t.size.Apparent))
+			}
+		}
+	})
+	err := r.extract(ctx, id, partial, t.size)
+	stop()
+	watcher.Wait()
+	if err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(partial)
+	if err != nil || len(entries) != 1 || !entries[0].IsDir() {
+		return errors.Join(apierr.Precondition("backup %.8s does not hold exactly one directory", id), err)
+	}
+	if err := flush(partial); err != nil {
+		return err
+	}
+	if err := replace(t.to.data, filepath.Join(partial, entries[0].Name())); err != nil {
+		return err
+	}
+	t.reportBytes(t.size.Apparent)
+	return durable.Write(t.to.file(restoredFile), []byte(id))
+}
+
+// extract writes a backup to dir. size.Allocated is 0 if the backup does not record it.
+func (r repository) extract(ctx context.Context, id, dir string, size usage) error {
+	s, err := space(filepath.Dir(dir))
+	if err != nil {
+		return err
+	}
+	args := []string{"restore", "--no-lock", "--target", dir, id}
+	// Keeping the holes takes a second download, so a few percent of them are filled if there is room.
+	tight := size.Apparent > s.Free/2 && size.Allocated < size.Apparent
+	if tight || size.Allocated > 0 && size.Apparent-size.Allocated > size.Apparent/20 {
+		excludes, err := r.restoreSparse(ctx, id, dir, size.Apparent, s.Free)
+		if err != nil {
+			return err
+		}
+		args = append(args, excludes...)
+	}
+	return r.run(ctx, nil, args...)
+}
