@@ -1,15 +1,14 @@
 package model
 
 import (
-	"bytes"
 	"fmt"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	"shoal/api/client"
 	"shoal/api/volumespec"
 )
 
@@ -55,12 +54,13 @@ func actions() []action {
 		{name: "remove-node", params: "VOLUME", weight: 2, run: onHost((*cluster).removeNode)},
 		{name: "rejoin", params: "VOLUME", weight: 2, run: onHost((*cluster).join)},
 		{name: "reinstall", params: "VOLUME", weight: 1, run: onHost((*cluster).reinstall)},
-		{name: "kill-daemon", params: "VOLUME", weight: 3, run: onHost((*cluster).kill)},
-		{name: "power-off", params: "VOLUME", weight: 6, run: onHost((*cluster).powerOff)},
+		{name: "kill-daemon", params: "VOLUME DURATION", weight: 3, run: outage((*cluster).kill)},
+		{name: "power-off", params: "VOLUME DURATION", weight: 6, run: outage((*cluster).powerOff)},
 		{name: "unmount", params: "VOLUME", weight: 8, fits: func(w workload) bool { return w.mount != "" }, run: (*cluster).unmountDisk},
 		{name: "repair-hosts", weight: 4, run: func(c *cluster, _ []string) { c.repairHosts() }},
 
-		{name: "kill-leader", params: "DURATION", weight: 3, run: (*cluster).killLeader},
+		{name: "add-managers", weight: 1, run: func(c *cluster, _ []string) { c.addManagers() }},
+		{name: "kill-leader", params: "DURATION", weight: 4, run: (*cluster).killLeader},
 		{name: "backup-cluster", weight: 1, run: (*cluster).backupCluster},
 		{name: "restore-cluster", weight: 6, after: "backup-cluster", run: (*cluster).restoreCluster},
 	}
@@ -95,9 +95,9 @@ func (c *cluster) host(name string) *host {
 
 // volume returns the volume that a script calls WORKLOAD or WORKLOAD.REPLICA, preferring one that is in use.
 func (c *cluster) volume(arg string) (found volumespec.Volume, ok bool) {
-	name, replica, _ := strings.Cut(arg, ".")
 	for _, v := range c.seen.volumes {
-		if workloadOf(v.Name) == name && v.Replica == replica && v.Node != "" && (!ok || len(v.Services) > len(found.Services)) {
+		matches := workloadOf(v.Name)+path.Ext(datasetOf(v)) == arg
+		if matches && v.Node != "" && (!ok || len(v.Services) > len(found.Services)) {
 			found, ok = v, true
 		}
 	}
@@ -120,6 +120,14 @@ func onHost(do func(*cluster, *host)) func(*cluster, []string) {
 			c.logf("the host is %s", v.Node)
 			do(c, c.host(v.Node))
 		}
+	}
+}
+
+// outage waits after a failure. The host stays down until repair-hosts.
+func outage(fail func(*cluster, *host)) func(*cluster, []string) {
+	return func(c *cluster, args []string) {
+		onHost(fail)(c, args)
+		c.wait(duration(args[1]))
 	}
 }
 
@@ -149,9 +157,9 @@ func (c *cluster) failedDeploy(args []string) {
 }
 
 func (c *cluster) deployFile(text string, args []string) {
-	path := filepath.Join(c.dir, "compose.yaml")
-	c.must(os.WriteFile(path, []byte(text), 0o600))
-	c.shoal("stack deploy --quiet --prune --resolve-image never --compose-file " + path + detach(args) + " app")
+	file := filepath.Join(c.dir, "compose.yaml")
+	c.must(os.WriteFile(file, []byte(text), 0o600))
+	c.shoal("stack deploy --quiet --prune --resolve-image never --compose-file " + file + detach(args) + " app")
 }
 
 // rollback must bring back the data that its revision used, as long as the trash has it.
@@ -233,9 +241,6 @@ func (c *cluster) reinstall(h *host) {
 	c.powerOff(h)
 	c.removeNode(h)
 	lost := h.copies("/")
-	for _, container := range h.engine.Containers() {
-		h.engine.LoseSilently(container.ID)
-	}
 	c.install(h)
 	c.ledger.forget(lost)
 	c.join(h)
@@ -243,32 +248,4 @@ func (c *cluster) reinstall(h *host) {
 
 func (c *cluster) unmountDisk(args []string) {
 	onHost(func(c *cluster, h *host) { c.unmount(h, workloads()[workloadOf(args[0])].mount) })(c, args)
-}
-
-func (c *cluster) killLeader(args []string) {
-	c.kill(c.manager)
-	c.wait(min(duration(args[0]), 20*time.Second))
-	c.start(c.manager)
-	c.wait(2 * time.Second)
-}
-
-func (c *cluster) backupCluster([]string) {
-	var backup bytes.Buffer
-	_, err := c.api.Backup(c.ctx, &backup)
-	c.must(err)
-	c.backup = backup.Bytes()
-}
-
-func (c *cluster) restoreCluster([]string) {
-	if c.backup == nil {
-		return
-	}
-	key, err := c.api.BackupKey(c.ctx)
-	c.must(err)
-	_, err = c.api.Restore(c.ctx, bytes.NewReader(c.backup), client.RestoreOptions{Key: key})
-	c.must(err)
-	c.seen = &view{}
-	for _, h := range c.workers {
-		h.healthySince = time.Time{}
-	}
 }

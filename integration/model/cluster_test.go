@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -27,13 +28,14 @@ const (
 	trashTime = 3 * time.Minute
 )
 
-// cluster is one run of a script: a manager, three workers, and the user who operates them.
+// cluster is one run of a script: managers, three workers, and the user who operates them.
 type cluster struct {
 	*report
 	ctx     context.Context //nolint:containedctx // lasts for the run
 	dir     string
 	network *network
-	manager *host
+	manager *host   // the one that the user calls
+	peers   []*host // the other managers
 	workers []*host
 	api     *client.Client
 	ledger  *ledger
@@ -50,7 +52,7 @@ type host struct {
 	name, addr, root string
 	engine           *dockerd
 	off              bool
-	unmounted        []string
+	unmounted        string // the mount point of a missing disk
 	stopDaemon       func() // nil while none runs
 	// healthySince is since when the host has been ready with all its mounts; zero while it is not.
 	healthySince time.Time
@@ -87,7 +89,7 @@ func runCluster(ctx context.Context, dir string, r *report, use func(*cluster)) 
 	time.Sleep(time.Minute) // timeouts of libraries expire, so that no goroutine is left
 }
 
-func (c *cluster) hosts() []*host { return append([]*host{c.manager}, c.workers...) }
+func (c *cluster) hosts() []*host { return slices.Concat([]*host{c.manager}, c.peers, c.workers) }
 
 func (c *cluster) newHost(name string, number int) *host {
 	h := &host{name: name, addr: fmt.Sprint("127.0.0.", number, ":2377"), root: filepath.Join(c.dir, name)}
@@ -99,11 +101,12 @@ func (c *cluster) newHost(name string, number int) *host {
 
 // install gives a host empty disks.
 func (c *cluster) install(h *host) {
+	h.engine.loseContainers()
 	c.must(os.RemoveAll(h.root))
 	for _, dir := range []string{dataRoot + "/volumes", classPath, registeredPath} {
 		c.must(os.MkdirAll(h.path(dir), 0o755))
 	}
-	h.unmounted = nil
+	h.unmounted = ""
 }
 
 // runTasks lets the containers write, until the returned function is called.
@@ -191,8 +194,10 @@ func (c *cluster) powerOff(h *host) {
 	}
 }
 
-// join makes a host leave the cluster, if it is in one, and join it.
-func (c *cluster) join(h *host) {
+func (c *cluster) join(h *host) { c.joinAs(h, swarm.NodeRoleWorker, swarm.NodeAvailabilityActive) }
+
+// joinAs makes a host leave the cluster, if it is in one, and join it.
+func (c *cluster) joinAs(h *host, role swarm.NodeRole, availability swarm.NodeAvailability) {
 	info, err := c.api.SwarmInspect(c.ctx)
 	c.must(err)
 	c.start(h)
@@ -202,27 +207,42 @@ func (c *cluster) join(h *host) {
 	if h.nodeID() != "" {
 		c.must(own.SwarmLeave(c.ctx, true))
 	}
-	c.must(own.SwarmJoin(c.ctx, swarm.JoinRequest{JoinToken: info.JoinTokens.Worker, RemoteAddrs: []string{c.manager.addr}}))
+	request := swarm.JoinRequest{JoinToken: info.JoinTokens.Worker, RemoteAddrs: []string{c.manager.addr}, Availability: availability}
+	if role == swarm.NodeRoleManager {
+		request.JoinToken = info.JoinTokens.Manager
+	}
+	c.must(own.SwarmJoin(c.ctx, request))
 }
 
 // unmount reboots a host with an empty directory in the place of a disk. A disk that has
 // never held data stays, since nothing could tell it from its mount point.
 func (c *cluster) unmount(h *host, path string) {
-	if len(h.copies(path)) == 0 || len(h.unmounted) > 0 {
+	if len(h.copies(path)) == 0 || h.unmounted != "" {
 		return
 	}
 	c.powerOff(h)
 	c.must(os.Rename(h.path(path), h.path("detached")))
 	c.must(os.Mkdir(h.path(path), 0o755))
-	h.unmounted = append(h.unmounted, path)
+	if path == dataRoot {
+		h.engine.loseContainers()
+		c.must(os.Mkdir(h.engine.volumeDir(""), 0o755))
+	}
+	h.unmounted = path
 	c.start(h)
 }
 
-// mount puts the disks back. They hide what was written to their mount points.
+// mount puts a disk back, which hides what was written to its mount point. An engine on an
+// empty data root is like a new one, so new volumes are allowed there, and are lost with it.
 func (c *cluster) mount(h *host) {
-	for _, path := range h.unmounted {
-		c.must(os.Rename(h.path(path), h.path(fmt.Sprint("hidden-", time.Now().UnixNano()))))
-		c.must(os.Rename(h.path("detached"), h.path(path)))
+	if h.unmounted == "" {
+		return
 	}
-	h.unmounted = nil
+	if h.unmounted == dataRoot {
+		c.powerOff(h)
+		h.engine.loseContainers()
+		c.ledger.forget(h.copies(dataRoot))
+	}
+	c.must(os.Rename(h.path(h.unmounted), h.path(fmt.Sprint("hidden-", time.Now().UnixNano()))))
+	c.must(os.Rename(h.path("detached"), h.path(h.unmounted)))
+	h.unmounted = ""
 }

@@ -116,7 +116,7 @@ func (c *cluster) backupTime(ref string) time.Time {
 	v, _ := c.api.InspectVolume(c.ctx, ref) // if these fail, so does the restore
 	backups, _ := c.api.ListVolumeBackups(c.ctx, volumespec.ListBackups{Repository: c.repository()})
 	for _, b := range slices.Backward(backups) {
-		if b.Volume == datasetOf(v) {
+		if b.Volume == fullName(v) {
 			return b.TakenAt
 		}
 	}

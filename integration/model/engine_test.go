@@ -188,6 +188,12 @@ func (d *dockerd) Start(ctx context.Context, id string) error {
 	return nil
 }
 
+func (d *dockerd) loseContainers() {
+	for _, c := range d.Containers() {
+		d.LoseSilently(c.ID)
+	}
+}
+
 func env(s engine.Spec, name string) string {
 	for _, pair := range s.Config.Env {
 		if value, ok := strings.CutPrefix(pair, name+"="); ok {

@@ -72,7 +72,7 @@ func (c *cluster) observe() {
 	synctest.Wait()
 	for _, h := range c.workers {
 		switch {
-		case v == nil || h.stopDaemon == nil || len(h.unmounted) > 0 || !v.isReady(h.nodeID()):
+		case v == nil || h.stopDaemon == nil || h.unmounted != "" || !v.isReady(h.nodeID()):
 			h.healthySince = time.Time{}
 		case h.healthySince.IsZero():
 			h.healthySince = time.Now()
@@ -163,6 +163,7 @@ func (c *cluster) checkAnnounced(h *host, output string) {
 	}
 }
 
+// checkScaleDown exempts stable identities, which always keep their lowest ordinals.
 func (c *cluster) checkScaleDown(before, after *view) {
 	for _, s := range after.services {
 		was, is := before.slots(s.ID), after.slots(s.ID)
@@ -176,7 +177,7 @@ func (c *cluster) checkScaleDown(before, after *view) {
 				stuck = slot
 			}
 		}
-		if removed > 0 && stuck > 0 && len(is) < len(was) {
+		if removed > 0 && stuck > 0 && len(is) < len(was) && !workloads()[workloadOf(s.Spec.Name)].ordinals {
 			c.failf(scaleDown, "%s removed the running replica %d and kept the pending replica %d", s.Spec.Name, removed, stuck)
 		}
 	}

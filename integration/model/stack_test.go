@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"shoal/api/volumespec"
@@ -12,9 +13,9 @@ import (
 // A workload is a service with one volume. Scripts refer to both by the workload's name.
 type workload struct {
 	volume   string // the volume's compose definition
-	deploy   string // more keys of the service's deploy section
 	replicas int    // more than one requires a volume per replica
 	job      bool
+	ordinals bool   // the replicas have stable identities
 	mount    string // the disk that holds the volume
 	// onScaleDown and onDelete repeat the claim's policies that discard data.
 	onScaleDown, onDelete bool
@@ -23,11 +24,12 @@ type workload struct {
 func workloads() map[string]workload {
 	return map[string]workload{
 		"db":     {volume: "x-claim: {standby: {every: 1m}}", replicas: 1},
-		"plain":  {replicas: 1},
+		"plain":  {replicas: 1, mount: dataRoot},
 		"kv":     {volume: "x-claim: {per: replica, on_scale_down: delete}", replicas: 2, onScaleDown: true},
+		"pg":     {volume: "x-claim: {per: replica, on_scale_down: delete}", replicas: 2, onScaleDown: true, ordinals: true},
 		"web":    {volume: "x-claim: {per: replica}", replicas: 3},
 		"tmp":    {volume: "x-claim: {on_delete: delete, access: single-writer}", replicas: 1, onDelete: true},
-		"job":    {deploy: `mode: replicated-job, x-schedule: "@yearly",`, replicas: 1, job: true},
+		"job":    {replicas: 1, job: true},
 		"disk":   {volume: "x-claim: {class: disk, per: replica}", replicas: 2, mount: classPath},
 		"photos": {volume: "x-claim: {}", replicas: 1, mount: registeredPath},
 	}
@@ -41,7 +43,21 @@ func workloadOf(name string) string {
 	return name[:strings.IndexAny(name+".", "-.")]
 }
 
-func datasetOf(v volumespec.Volume) string { return strings.TrimSuffix(v.Name+"."+v.Replica, ".") }
+// datasetOf returns NAME, or NAME.SLOT for the volume of a replica.
+func datasetOf(v volumespec.Volume) string {
+	name, replica, _ := strings.Cut(fullName(v), ".")
+	slot, err := strconv.Atoi(replica)
+	if err != nil {
+		return name
+	}
+	if workloads()[workloadOf(name)].ordinals {
+		slot++
+	}
+	return fmt.Sprint(name, ".", slot)
+}
+
+// fullName returns NAME or NAME.REPLICA. A volume that has lost its claim has the replica in its name.
+func fullName(v volumespec.Volume) string { return strings.TrimSuffix(v.Name+"."+v.Replica, ".") }
 
 // entry is a workload in the compose file. Each edit but that of replicas counts up.
 type entry struct{ replicas, serviceName, volumeName, version int }
@@ -98,8 +114,12 @@ func (f stackFile) render(healthy bool) string {
 		if w.replicas > 1 {
 			variables = fmt.Sprintf(`VERSION=%d, "DATASET=app_%s.{{.Task.Slot}}"`, e.version, volume)
 		}
+		deploy := fmt.Sprint("replicas: ", e.replicas)
+		if w.ordinals {
+			deploy += ", x-identity: stable"
+		}
 		if w.job {
-			variables += ", JOB=1"
+			variables, deploy = variables+", JOB=1", `mode: replicated-job, x-schedule: "@yearly"`
 		}
 		services += fmt.Sprintf(`  %s:
     image: %s
@@ -108,8 +128,8 @@ func (f stackFile) render(healthy bool) string {
     stop_grace_period: 4s
     environment: [%s]
     volumes: ["%s:/data"]
-    deploy: {%s replicas: %d}
-`, numbered(name, e.serviceName), image, variables, volume, w.deploy, e.replicas)
+    deploy: {%s}
+`, numbered(name, e.serviceName), image, variables, volume, deploy)
 		volumes += fmt.Sprintf("  %s: {%s}\n", volume, w.volume)
 	}
 	return services + volumes
