@@ -49,7 +49,7 @@ func pick[T any](g *generator, choices ...T) T { return choices[g.IntN(len(choic
 
 func generate(seed uint64, steps int) script {
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0))}
-	names := slices.Sorted(maps.Keys(workloads()))
+	names := append(slices.Sorted(maps.Keys(workloads())), "db", "db") // a standby takes part in the most operations
 	names = slices.Compact([]string{pick(g, names...), pick(g, names...)})
 	type choice struct {
 		action
@@ -75,6 +75,7 @@ func generate(seed uint64, steps int) script {
 		next := pick(g, choices...)
 		prepared := slices.ContainsFunc(g.script, func(step string) bool { return strings.HasPrefix(step+" ", next.after+" ") })
 		if next.after != "" && !prepared {
+			choices = append(choices, slices.Repeat([]choice{next}, len(choices)/10)...)
 			next.action = findAction(next.after)
 		}
 		g.add(next.action, next.workload)
