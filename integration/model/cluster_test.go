@@ -43,8 +43,6 @@ type cluster struct {
 	file   stackFile // as the user last edited it
 	backup []byte    // of the cluster
 	seen   *view     // the last observation
-	// unlisted is since when the API has not listed a branch's copy, although it could have.
-	unlisted map[record]time.Time
 }
 
 // host is a machine. Its engine and its files outlive its daemon.
@@ -72,7 +70,7 @@ func (h *host) nodeID() string {
 func runCluster(ctx context.Context, dir string, r *report, use func(*cluster)) {
 	c := &cluster{
 		report: r, ctx: ctx, dir: dir, network: &network{listeners: map[string]*listener{}},
-		ledger: newLedger(r), file: stackFile{}, unlisted: map[record]time.Time{}, seen: &view{},
+		ledger: newLedger(r), file: stackFile{}, seen: &view{},
 	}
 	c.manager = c.newHost("m1", 1)
 	for i := 1; i <= 3; i++ {

@@ -119,6 +119,7 @@ func (c *cluster) checkBranches(v *view) {
 		discarded := r != d.writer.last || d.released || len(d.allowed) > 0
 		switch {
 		case discarded && !b.deleteAt.IsZero() && !time.Now().Before(b.deleteAt):
+			b.expired = true
 			delete(l.branches, r)
 		case len(copies) == 0:
 			c.failf(durable, "record %d of %s is on no disk any more", r, b.dataset)
@@ -140,13 +141,12 @@ func (c *cluster) checkListed(v *view, r record, b *branch, copies []dataCopy) {
 	if live {
 		b.deleteAt = time.Time{}
 	}
-	since, wasUnlisted := c.unlisted[r]
 	switch {
 	case live || b.inTrash || slices.ContainsFunc(copies, func(d dataCopy) bool { return !d.host.settled() }):
-		delete(c.unlisted, r)
-	case !wasUnlisted:
-		c.unlisted[r] = time.Now()
-	case time.Since(since) >= settleTime/3:
+		b.unlisted = time.Time{}
+	case b.unlisted.IsZero():
+		b.unlisted = time.Now()
+	case time.Since(b.unlisted) >= settleTime/3:
 		c.failf(listed, "record %d of %s is in %s on %s, which is neither a listed volume nor in the trash",
 			r, b.dataset, copies[0].dir, copies[0].host.name)
 	}

@@ -38,6 +38,7 @@ type writer struct {
 	running             func() bool
 	started, exitAt     time.Time // exitAt is for jobs
 	last                record
+	branch              *branch
 }
 
 // dataset is what a user takes for one volume, NAME or NAME.REPLICA, whichever copies it has.
@@ -86,6 +87,10 @@ type branch struct {
 	// inTrash and deleteAt are what the API last said of its copies.
 	inTrash  bool
 	deleteAt time.Time
+	// expired means that the trash has given it up. A container on an unreachable host may still extend it.
+	expired bool
+	// unlisted is since when the API has not listed its copy, although it could have.
+	unlisted time.Time
 }
 
 // ledger is the model: what tasks have written, and what commands have given up.
@@ -117,7 +122,7 @@ func lastRecord(content []byte) record {
 func (l *ledger) start(w *writer) {
 	l.mu.Lock()
 	content := w.content()
-	w.last, w.started = lastRecord(content), time.Now()
+	w.last, w.started, w.branch = lastRecord(content), time.Now(), &branch{dataset: w.dataset}
 	l.logf("%s starts on %s, after record %d of %s", w.name, w.host, w.last, w.dataset)
 	l.checkOneWriter(w)
 	l.checkIntact(w, content)
@@ -149,7 +154,10 @@ func (l *ledger) write(w *writer) {
 	}
 	l.parents = append(l.parents, w.last)
 	delete(l.branches, w.last)
-	l.branches[r], w.last = &branch{dataset: w.dataset}, r
+	if !w.branch.expired {
+		l.branches[r] = w.branch
+	}
+	w.last = r
 	d := l.datasets[w.dataset]
 	d.history = append(d.history, state{time.Now(), d.acceptable()})
 }
