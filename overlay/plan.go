@@ -94,6 +94,7 @@ func plan(k assignment.Known, f facts) wants {
 		p.service(s)
 	}
 	p.startingTasks()
+	p.stalePeers(endpoints)
 	p.w.filter.Known, p.w.filter.Local = distinct(p.w.filter.Known), distinct(p.w.filter.Local)
 	return p.w
 }
@@ -193,7 +194,7 @@ func (p *planner) mesh() {
 // meshPeer makes another node's containers reachable, and leads replies to its
 // clients back through it.
 func (p *planner) meshPeer(peer assignment.Peer) {
-	mac, table, mark := meshMAC(peer.Index), tableBase+peer.Index, uint32(markBase|peer.Index) //nolint:gosec // indexes are small
+	mac, table, mark := meshMAC(peer.Index), tableBase+peer.Index, markOf(peer)
 	p.w.link.Forwards = append(p.w.link.Forwards, link.Forward{Link: MeshLink, MAC: [6]byte(mac), Dst: peer.Addr})
 	p.w.filter.Marks = append(p.w.filter.Marks, filter.Mark{MAC: mac, Mark: mark})
 	for _, subnet := range peer.Mesh {

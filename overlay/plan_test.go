@@ -3,6 +3,7 @@ package overlay
 import (
 	"fmt"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -265,5 +266,24 @@ func BenchmarkPlan(b *testing.B) {
 	k := large()
 	for b.Loop() {
 		plan(k, here())
+	}
+}
+
+func TestPlanLimitsStalePeersToWhatTheyKnow(t *testing.T) {
+	k := webFabric()
+	old, fresh, starting := k.Endpoints["t1"], k.Endpoints["t1"], k.Endpoints["t1"]
+	old.Since = 40
+	fresh.ID, fresh.Since, fresh.Mesh, fresh.Networks = "t3", 41, []netip.Addr{addr("10.252.1.3")}, nil
+	starting.ID, starting.Serving, starting.Mesh, starting.Networks = "t4", false, []netip.Addr{addr("10.252.1.4")}, nil
+	away, left := peer(2), peer(4)
+	away.StaleAfter = 40
+	left.StaleAfter, left.Addr = 30, peer(3).Addr // its host has joined again as n3
+	k = k.With(assignment.Fabric{Peers: []assignment.Peer{away, left}, Endpoints: []assignment.Endpoint{old, fresh, starting}})
+	want := []filter.StalePeer{{
+		Mark: 0x5a000002, Sources: []netip.Addr{addr("192.0.2.2"), addr("10.252.2.253")},
+		Allowed: []netip.Addr{addr("10.252.1.2"), addr("fd00:1:2:1::4"), addr("10.0.1.10"), addr("fd00:9::10")},
+	}}
+	if got := plan(k, here()).filter.Stale; !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

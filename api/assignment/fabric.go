@@ -58,6 +58,9 @@ type Peer struct {
 	Mesh []netip.Prefix `json:"mesh,omitempty"`
 	// TunnelKey is its WireGuard public key; none: it cannot encrypt.
 	TunnelKey []byte `json:"tunnelKey,omitempty"`
+	// StaleAfter is set while the node is unreachable for the managers. It is the last state
+	// index that the node confirmed: endpoints with a higher Since are unknown to it.
+	StaleAfter uint64 `json:"staleAfter,omitempty"`
 }
 
 // Network is a cluster network that this node is on.
@@ -133,6 +136,8 @@ type Endpoint struct {
 	Hostname string `json:"hostname,omitempty"`
 	// Identity says that Hostname is a stable identity, which also resolves as HOSTNAME.SERVICE.
 	Identity bool `json:"identity,omitempty"`
+	// Since is the state index from which it runs with these addresses; 0 if that is not recorded.
+	Since uint64 `json:"since,omitempty"`
 }
 
 // LocalOptions are the settings of an endpoint that only its own node needs.

@@ -112,7 +112,7 @@ func peerOf(n *state.Node) (assignment.Peer, bool) {
 	}
 	return assignment.Peer{
 		NodeID: n.ID, Name: n.Description.Hostname, Addr: addr.Unmap(), AdvertiseAddr: advertised,
-		Index: n.MeshIndex, Mesh: n.Mesh, TunnelKey: n.TunnelKey,
+		Index: n.MeshIndex, Mesh: n.Mesh, TunnelKey: n.TunnelKey, StaleAfter: n.StaleAfter,
 	}, true
 }
 
@@ -178,7 +178,7 @@ func endpointOf(v *state.View, id string) (e assignment.Endpoint, published, ok 
 	if a == nil || !up(v.Node(a.NodeID)) {
 		return assignment.Endpoint{}, false, false
 	}
-	e = assignment.Endpoint{ID: a.ID, Name: a.Name, NodeID: a.NodeID, Serving: true}
+	e = assignment.Endpoint{ID: a.ID, Name: a.Name, NodeID: a.NodeID, Serving: true, Since: a.Version.Index}
 	e.Networks = []assignment.EndpointNetwork{{NetworkID: a.NetworkID, Addrs: bare(a.Addrs), Aliases: a.Aliases}}
 	return e, false, true
 }
@@ -197,7 +197,7 @@ func taskEndpoint(v *state.View, t *state.Task) (e assignment.Endpoint, publishe
 func describeTask(v *state.View, t *state.Task) (e assignment.Endpoint, published bool) {
 	e = assignment.Endpoint{
 		ID: t.ID, ServiceID: t.ServiceID, Slot: t.Slot, Name: containerName(v, t), NodeID: t.NodeID,
-		ContainerID: t.Status.ContainerID, Mesh: t.Status.Addrs,
+		ContainerID: t.Status.ContainerID, Mesh: t.Status.Addrs, Since: t.RunningSince,
 		// A task of a job runs with Complete as its desired state.
 		Serving: t.Status.Available() && t.Desired < taskstate.Shutdown,
 	}

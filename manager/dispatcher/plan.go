@@ -78,10 +78,11 @@ func markReady(n *state.Node, now time.Time) {
 	n.Status.State = swarm.NodeStateReady
 	n.Status.Message = ""
 	n.DownSince = time.Time{}
+	n.StaleAfter = 0
 }
 
 // planDown declares nodes down.
-func planDown(v *state.View, ids []string, now time.Time) []state.Change {
+func planDown(v *state.View, ids []string, now time.Time, confirmed confirmedFunc) []state.Change {
 	d := nodeDrafts(v)
 	for _, id := range ids {
 		d.edit(id, func(n *state.Node) {
@@ -91,16 +92,20 @@ func planDown(v *state.View, ids []string, now time.Time) []state.Change {
 			n.Status.State = swarm.NodeStateDown
 			n.Status.Message = messageDown
 			n.DownSince = now.UTC().Round(0)
+			markStale(v, n, confirmed)
 		})
 	}
 	return d.changes()
 }
 
 // planBraked says of silent nodes why they are not declared down.
-func planBraked(v *state.View, ids []string) []state.Change {
+func planBraked(v *state.View, ids []string, confirmed confirmedFunc) []state.Change {
 	d := nodeDrafts(v)
 	for _, id := range ids {
-		d.edit(id, func(n *state.Node) { n.Status.Message = messageBraked })
+		d.edit(id, func(n *state.Node) {
+			n.Status.Message = messageBraked
+			markStale(v, n, confirmed)
+		})
 	}
 	return d.changes()
 }
@@ -113,6 +118,7 @@ func planStatuses(v *state.View, statuses []Status) []state.Change {
 	for _, s := range statuses {
 		d.edit(s.TaskID, func(t *state.Task) {
 			if t.NodeID == s.NodeID && v.Node(s.NodeID) != nil && follows(t.Status.State, s.Status.State) {
+				noteRunning(v, t, s.Status)
 				t.Status = s.Status
 				t.Status.At = s.Status.At.UTC().Round(0)
 			}

@@ -133,11 +133,11 @@ func TestPlanDownAndOrphans(t *testing.T) {
 	store := statetest.New(statetest.Node("n1"), statetest.Node("n2"),
 		statetest.Task("a", "web", 1, "n1"), statetest.Task("b", "web", 2, "n1", statetest.Observed(taskstate.Failed)),
 		statetest.Task("c", "web", 3, "n2"), statetest.Task("d", "web", 4, "n9"))
-	v := apply(t, store, planDown(store.View(), []string{"n1", "n9"}, epoch))
+	v := apply(t, store, planDown(store.View(), []string{"n1", "n9"}, epoch, nil))
 	if n := v.Node("n1"); n.Status.State != swarm.NodeStateDown || !n.DownSince.Equal(epoch) {
 		t.Errorf("n1: %+v", n)
 	}
-	if again := planDown(v, []string{"n1"}, epoch.Add(time.Hour)); len(again) > 0 {
+	if again := planDown(v, []string{"n1"}, epoch.Add(time.Hour), nil); len(again) > 0 {
 		t.Error("down again")
 	}
 	if early := planOrphans(v, epoch.Add(OrphanAfter-time.Second), 10); len(early) > 0 {

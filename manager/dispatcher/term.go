@@ -33,7 +33,7 @@ var errNotLeading = fmt.Errorf("this manager is not the leader: %w", errdefs.Err
 // Run keeps the cluster's nodes until ctx ends. Only the leader runs it, in
 // each of its terms.
 func (d *Dispatcher) Run(ctx context.Context) error {
-	t := &term{d: d, name: id.New(), ledger: newLedger(time.Now())}
+	t := &term{d: d, name: id.New(), ledger: newLedger(time.Now()), firstIndex: d.cfg.Store.View().Index()}
 	d.setTerm(t)
 	defer d.setTerm(nil)
 	defer d.metrics.brake.Set(0)
@@ -102,13 +102,13 @@ func (d *Dispatcher) Report(ctx context.Context, b Batch) (Answer, error) {
 // manager leads.
 func (d *Dispatcher) Left(ctx context.Context, nodeID string) error {
 	d.mu.Lock()
-	leading := d.term != nil
+	t := d.term
 	d.mu.Unlock()
-	if !leading {
+	if t == nil {
 		return errNotLeading
 	}
 	err := d.cfg.Store.Update(ctx, func(v *state.View) ([]state.Change, error) {
-		return planDown(v, []string{nodeID}, time.Now()), nil
+		return planDown(v, []string{nodeID}, time.Now(), t.confirmed), nil
 	})
 	if err != nil {
 		return fmt.Errorf("process leave of node %s: %w", nodeID, err)
@@ -122,6 +122,7 @@ type term struct {
 	d          *Dispatcher
 	name       string
 	ledger     *ledger
+	firstIndex uint64    // of the state when the term began
 	last       time.Time // of the last round
 	judgeDue   time.Time
 	braked     bool
@@ -160,10 +161,12 @@ func (t *term) judge(ctx context.Context, now time.Time) error {
 		t.judgeDue = now.Add(calmFor)
 	}
 	t.brake(j)
-	if _, err := t.updateEach(ctx, state.KindNode, j.braked, planBraked); err != nil {
+	suspend := func(v *state.View, ids []string) []state.Change { return planBraked(v, ids, t.confirmed) }
+	if _, err := t.updateEach(ctx, state.KindNode, j.braked, suspend); err != nil {
 		return err
 	}
-	down, err := t.updateEach(ctx, state.KindNode, slices.Concat(j.down, j.absent), func(v *state.View, ids []string) []state.Change { return planDown(v, ids, now) })
+	declare := func(v *state.View, ids []string) []state.Change { return planDown(v, ids, now, t.confirmed) }
+	down, err := t.updateEach(ctx, state.KindNode, slices.Concat(j.down, j.absent), declare)
 	if err != nil {
 		return err
 	}

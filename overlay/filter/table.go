@@ -129,6 +129,7 @@ func shapes() map[string]nftables.Set {
 		m[f.starting] = nftables.Set{KeyType: f.addr}
 		m[f.startingOn] = m[f.vipSet]
 	}
+	addStaleShapes(m)
 	return m
 }
 
@@ -194,6 +195,7 @@ func (b *batch) guard(w Want) {
 		peers := []*nftables.Set{in4, in6}[i]
 		pre(isFamily(f), proto(unix.IPPROTO_UDP), dport(uint16(w.Port)), vni, in(b.sets[setVNIs]), []expr.Any{saddr(f)}, notIn(peers), drop()) //nolint:gosec // a port
 	}
+	b.markStale(pre, w, vni)
 	// Masquerading would give a container's VXLAN frames the address of a peer.
 	pre(proto(unix.IPPROTO_UDP), dport(uint16(w.Port)), iifOurs(), vni, in(b.sets[setVNIs]), drop())
 	v4, v6 := families()[0], families()[1]
@@ -338,6 +340,7 @@ func elementsOf(w Want) map[string][]nftables.SetElement {
 	}
 	addPairs(add, w.Groups)
 	addStarting(add, w.Starting)
+	addStaleElements(m, w.Stale)
 	for _, a := range w.Local {
 		add(familyOf(a).own, append(a.AsSlice(), a.AsSlice()...))
 	}

@@ -34,6 +34,9 @@ type Want struct {
 	// the mark, and replies from MeshBridge take it for policy routing.
 	Marks []Mark
 
+	// Stale are the nodes that may reach only some local endpoints.
+	Stale []StalePeer
+
 	// Homes are the other nodes' addresses and gateway networks. A connection from
 	// a node, or from a container behind it, that a published port would lead back
 	// to a container of the same node is masqueraded: there, its source is an

@@ -36,6 +36,8 @@ type Ingress struct {
 	Subnets []netip.Prefix
 	// Reserved addresses are not assigned.
 	Reserved []netip.Addr
+	// Avoid are addresses that are assigned only if no other is free.
+	Avoid []netip.Addr
 	// Egress makes the interface the container's default route.
 	Egress bool
 }
@@ -86,16 +88,28 @@ func addrsOf(host netlink.Link) (addrs []netip.Addr) {
 	return addrs
 }
 
-// createPair takes the highest free slot. An engine network that still uses the
-// mesh subnet assigns addresses from the lowest.
+// slots returns the slots to try, the highest first, and those to avoid last. An engine
+// network that still uses the mesh subnet assigns addresses from the lowest.
+func (in Ingress) slots() []byte {
+	var preferred, avoided []byte
+	for slot := byte(lastSlot); slot >= firstSlot; slot-- {
+		switch addr := slotAddrs(in.Subnets, slot)[0]; {
+		case slices.Contains(in.Reserved, addr):
+		case slices.Contains(in.Avoid, addr):
+			avoided = append(avoided, slot)
+		default:
+			preferred = append(preferred, slot)
+		}
+	}
+	return append(preferred, avoided...)
+}
+
+// createPair takes the first free slot.
 func (s *Sandbox) createPair(in Ingress) (netlink.Link, []netip.Addr, error) {
 	// Without ARP, frames go to the sender's own MAC address, so both ends share one.
 	mac := net.HardwareAddr{0x02, 0x5a, 0xff, 0, 0, 1}
-	for slot := byte(lastSlot); slot >= firstSlot; slot-- {
+	for _, slot := range in.slots() {
 		addrs := slotAddrs(in.Subnets, slot)
-		if slices.Contains(in.Reserved, addrs[0]) {
-			continue
-		}
 		attrs := netlink.NewLinkAttrs()
 		attrs.Name, attrs.MTU, attrs.HardwareAddr = HostPrefix+strconv.Itoa(int(slot)), ingressMTU, mac
 		pair := netlink.NewVeth(attrs)

@@ -50,6 +50,8 @@ type Task struct {
 	// UsedBinds are the sources of bind mounts that earlier tasks of the slot have used,
 	// and that a node must therefore not create empty.
 	UsedBinds []string `json:",omitempty" level:"2"`
+	// RunningSince is the index from which a task with Networks runs with its current addresses.
+	RunningSince uint64 `json:",omitempty" level:"3"`
 }
 
 // Kind implements Object.

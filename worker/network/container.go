@@ -66,6 +66,7 @@ func (n *Network) ingress(k assignment.Known, t assignment.Task, c *engine.Conta
 	if !overlay.HasIPv6() || n.gateway(k).MTU < overlay.MinIPv6MTU {
 		in.Subnets = self.Mesh[:1]
 	}
+	in.Avoid = n.recentlyReleased()
 	// Other nodes may still send to the address of a task that has just exited.
 	for _, e := range k.Endpoints {
 		if e.NodeID == self.NodeID && e.ID != t.ID {

@@ -12,6 +12,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"sync"
+	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/prometheus/client_golang/prometheus"
@@ -105,6 +106,8 @@ type Network struct {
 	taskOptions, attachmentOptions map[string]assignment.LocalOptions
 
 	locals map[string]bool // see setLocals
+
+	released map[netip.Addr]time.Time // mesh addresses of tasks that have ended, and when
 }
 
 // New returns a Network that works once Run is called.
@@ -122,6 +125,7 @@ func New(cfg Config) (*Network, error) {
 	n := &Network{
 		cfg: cfg, log: cfg.Log, metrics: m, engine: semaphore.NewWeighted(parts),
 		settle: make(chan struct{}, 1), tidy: make(chan struct{}, 1), changed: make(chan struct{}),
+		released: map[netip.Addr]time.Time{},
 	}
 	n.running, n.stop = context.WithCancel(context.Background())
 	if cfg.Known != nil {
@@ -150,6 +154,7 @@ func (n *Network) Apply(f *assignment.Fabric, index uint64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if f != nil {
+		n.noteReleasedLocked(f)
 		n.known = n.known.With(*f)
 		n.told, n.complete = true, n.complete || f.Full
 		close(n.changed)

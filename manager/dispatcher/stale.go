@@ -1,0 +1,42 @@
+package dispatcher
+
+import (
+	"cmp"
+	"slices"
+
+	"shoal/internal/taskstate"
+	"shoal/raftstore/state"
+)
+
+// An unreachable node keeps forwarding to the addresses that it last heard of, while the
+// cluster reuses them. Node.StaleAfter and Task.RunningSince let the receiving node tell
+// which of its tasks such a node cannot mean.
+
+// levelStale is the feature level of those two fields.
+const levelStale = 3
+
+// confirmedFunc returns the last index whose network state a node has applied.
+type confirmedFunc func(nodeID string) uint64
+
+// confirmed is a confirmedFunc. A node that has not reported in this term knows at most
+// the state in which the term began.
+func (t *term) confirmed(nodeID string) uint64 {
+	t.ledger.mu.Lock()
+	defer t.ledger.mu.Unlock()
+	return cmp.Or(t.ledger.words[nodeID].applied, t.firstIndex)
+}
+
+// markStale records what an unreachable node knows, unless that is recorded already.
+func markStale(v *state.View, n *state.Node, confirmed confirmedFunc) {
+	if n.StaleAfter == 0 && v.HasLevel(levelStale) {
+		n.StaleAfter = confirmed(n.ID)
+	}
+}
+
+// noteRunning sets RunningSince if status starts t or changes its mesh addresses.
+func noteRunning(v *state.View, t *state.Task, status taskstate.Status) {
+	changed := t.Status.State != taskstate.Running || !slices.Equal(t.Status.Addrs, status.Addrs)
+	if status.State == taskstate.Running && changed && len(t.Networks) > 0 && v.HasLevel(levelStale) {
+		t.RunningSince = v.Index() + 1
+	}
+}

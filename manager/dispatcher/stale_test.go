@@ -1,0 +1,49 @@
+package dispatcher_test
+
+import (
+	"testing"
+	"time"
+
+	"shoal/api/assignment"
+	"shoal/internal/taskstate"
+	"shoal/manager/dispatcher"
+	"shoal/raftstore/state/statetest"
+)
+
+func (w *worker) fabric() assignment.Known {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.known
+}
+
+func TestNodesLearnWhichTasksAnUnreachableNodeKnows(t *testing.T) {
+	for _, level := range []int{2, 3} {
+		fabricScenario(t, func(t *testing.T, l *lab, ws []*worker) {
+			cluster := *l.store.View().Cluster()
+			cluster.FeatureLevel = level
+			l.store.Put(&cluster)
+			start := func(id string) {
+				l.store.Put(task(id, "n1", onNetwork("ingress"), statetest.Observed(taskstate.Starting)))
+				running := dispatcher.Status{NodeID: "n1", TaskID: id, Status: taskstate.Status{State: taskstate.Running}}
+				if _, err := l.leading().d.Report(t.Context(), dispatcher.Batch{Statuses: []dispatcher.Status{running}}); err != nil {
+					t.Fatal(err)
+				}
+				settle(2 * time.Second)
+			}
+			start("before")
+			ws[2].stop()
+			start("after") // while n3 still counts as ready
+			settle(dispatcher.DownAfter)
+			k := ws[0].fabric()
+			stale, before, after := l.store.View().Node("n3").StaleAfter, k.Endpoints["before"].Since, k.Endpoints["after"].Since
+			if level == 2 && stale+before+after != 0 || level == 3 && (before == 0 || stale < before || stale >= after) {
+				t.Errorf("level %d: n3 is stale after %d; the tasks run since %d and %d", level, stale, before, after)
+			}
+			l.start("n3", "b", ws[2])
+			settle(2 * time.Second)
+			if got := l.store.View().Node("n3").StaleAfter; got != 0 {
+				t.Errorf("level %d: n3 has returned, but is stale after %d", level, got)
+			}
+		})
+	}
+}
