@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/manager/allocator"
+	"shoal/manager/controller"
 	"shoal/raftstore/state"
 )
 
@@ -60,6 +61,15 @@ func (m *Manager) hostNetworks(ctx context.Context) []allocator.HostNetwork {
 		m.log.Warn("choosing subnets without the routes of some nodes", "err", err)
 	}
 	return slices.Concat(found...)
+}
+
+// withHostNetworks starts a controller that creates networks once this manager knows which
+// subnets to avoid. It may have to continue an operation that another leader accepted.
+func (m *Manager) withHostNetworks(run controller.Controller) controller.Controller {
+	return func(ctx context.Context) error {
+		m.store.View().NoteHostNetworks(m.hostNetworks(ctx))
+		return run(ctx)
+	}
 }
 
 func (m *Manager) hostNetworksOf(ctx context.Context, n *state.Node) (prefixes []netip.Prefix, err error) {

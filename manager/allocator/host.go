@@ -11,10 +11,7 @@ import (
 
 // HostNetwork is a network outside the cluster in which a node has an address or
 // to which it has a route. Tasks on an overlapping subnet cannot reach it.
-type HostNetwork struct {
-	Node   string // hostname
-	Prefix netip.Prefix
-}
+type HostNetwork = state.HostNetwork
 
 // avoidHosts calls find with the host networks to avoid. While find fails, the
 // widest ones are dropped: a route to all of 10.0.0.0/8 must neither exhaust the

@@ -101,7 +101,7 @@ func overlayWarnings(n *state.Network, r *network.CreateRequest) (warnings []str
 
 // NewNetwork makes the network that r asks for: its number and its subnets are
 // those asked for, else the lowest that no other network of the view has and that
-// avoid the host networks.
+// avoid the host networks, by default those that the nodes last reported.
 func NewNetwork(v *state.View, id string, r *network.CreateRequest, hosts ...HostNetwork) (*state.Network, error) {
 	if err := checkKind(r); err != nil {
 		return nil, err
@@ -112,6 +112,9 @@ func NewNetwork(v *state.View, id string, r *network.CreateRequest, hosts ...Hos
 	o, err := readOptions(r)
 	if err != nil {
 		return nil, err
+	}
+	if len(hosts) == 0 {
+		hosts = v.HostNetworks()
 	}
 	pools, err := allocatePools(v, r, hosts)
 	if err != nil {

@@ -65,7 +65,7 @@ func (a *API) createNetwork(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	networkID := id.New()
-	hosts, ignored := a.config.HostNetworks(r.Context()), fieldWarnings(w)
+	hosts, ignored := a.hostNetworks(r.Context()), fieldWarnings(w)
 	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
 		n, err := control.PlanNetwork(v, networkID, &request, hosts)
 		if err != nil {

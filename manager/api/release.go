@@ -114,7 +114,7 @@ func (a *API) deployRelease(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	a.refreshStackVolumes(r.Context(), &d.Content.Spec)
-	return a.writeRelease(w, r, body, d.Options, a.hostNetworksFor(r.Context(), &d.Content.Spec),
+	return a.writeRelease(w, r, body, d.Options, a.hostNetworksFor(r.Context(), r.PathValue("name"), &d.Content.Spec),
 		func(p *release.Planner) (appspec.Result, error) { return p.Deploy(d) })
 }
 
@@ -126,7 +126,8 @@ func changeRelease[T interface{ Common() appspec.Options }](a *API, plan func(*r
 		if err != nil {
 			return err
 		}
-		return a.writeRelease(w, r, body, request.Common(), nil, func(p *release.Planner) (appspec.Result, error) { return plan(p, request) })
+		return a.writeRelease(w, r, body, request.Common(), a.hostNetworks(r.Context()), // rollbacks and hooks create networks
+			func(p *release.Planner) (appspec.Result, error) { return plan(p, request) })
 	}
 }
 

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"net/http"
 	"strconv"
 	"time"
@@ -9,7 +8,6 @@ import (
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/internal/id"
-	"shoal/manager/allocator"
 	"shoal/manager/query"
 	"shoal/manager/release"
 	"shoal/manager/stack/deploy"
@@ -87,7 +85,7 @@ func (a *API) deployStack(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	a.refreshStackVolumes(r.Context(), &d.Spec)
-	hosts := a.hostNetworksFor(r.Context(), &d.Spec)
+	hosts := a.hostNetworksFor(r.Context(), name, &d.Spec)
 	return a.writeStack(w, r, body, d.Plan, func(v *state.View) (*deploy.StackPlan, error) {
 		return deploy.PlanDeploy(v, name, &d, hosts, time.Now(), id.New)
 	})
@@ -106,7 +104,7 @@ func (a *API) rollBackStack(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	hosts := a.config.HostNetworks(r.Context())
+	hosts := a.hostNetworks(r.Context())
 	return a.writeStack(w, r, nil, plan, func(v *state.View) (*deploy.StackPlan, error) {
 		return deploy.PlanStackRollback(v, name, to, hosts, time.Now(), id.New)
 	})
@@ -142,10 +140,3 @@ func (a *API) writeStack(w http.ResponseWriter, r *http.Request, body []byte, on
 	})
 }
 
-// hostNetworksFor queries the nodes only if deploying spec creates a network.
-func (a *API) hostNetworksFor(ctx context.Context, spec *stackspec.Spec) []allocator.HostNetwork {
-	if !deploy.CreatesNetwork(a.config.Store.View(), spec) {
-		return nil
-	}
-	return a.config.HostNetworks(ctx)
-}

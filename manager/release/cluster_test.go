@@ -44,6 +44,8 @@ type cluster struct {
 	mux    *http.ServeMux
 	resign func()
 	audit  []string
+
+	hostNetworks []allocator.HostNetwork // what the nodes report
 }
 
 func run(t *testing.T, test func(c *cluster)) {
@@ -76,10 +78,14 @@ func (c *cluster) elect() {
 	stacks, errE := stack.New(stack.Config{Store: c.store, Log: log})
 	volumes, errF := volume.New(volume.Config{Store: c.store, Agent: agent, Log: log})
 	operations, errG := operation.New(operation.Config{Store: c.store, Agent: agent, Used: volumes.Used, Log: log})
-	handlers, errH := managerapi.New(managerapi.Config{Store: c.store, Log: log, VolumeOperations: operations, Record: func(_ context.Context, what string) error {
-		c.audit = append(c.audit, what)
-		return nil
-	}})
+	handlers, errH := managerapi.New(managerapi.Config{
+		Store: c.store, Log: log, VolumeOperations: operations,
+		HostNetworks: func(context.Context) []allocator.HostNetwork { return c.hostNetworks },
+		Record: func(_ context.Context, what string) error {
+			c.audit = append(c.audit, what)
+			return nil
+		},
+	})
 	c.ok(errors.Join(errA, errB, errC, errD, errE, errF, errG, errH))
 	releases := release.New(release.Config{Store: c.store, Volumes: operations.Planner, Tail: c.tail, Log: log})
 	c.mux = http.NewServeMux()

@@ -47,7 +47,7 @@ func (p *Planner) Deploy(d appspec.Deploy) (result appspec.Result, err error) {
 	p.release.Operation.Steps = steps
 	p.addRevision(&d.Content, appspec.Revision{Status: status, Description: d.Description})
 	result.Operation = p.release.Operation
-	// Only a request knows the hosts' networks, which new subnets must avoid.
+	// The request has the newest list of the hosts' networks, which new subnets must avoid.
 	networks, err := deploy.PlanNetworks(p.v, p.Name, &d.Content.Spec, p.Hosts, p.now)
 	p.add(networks.Changes...)
 	return result, err

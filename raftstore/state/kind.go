@@ -88,6 +88,7 @@ func newTables() (t tables) {
 	for _, k := range kinds {
 		k.initTable(&t)
 	}
+	t.hostNetworks = new(hostNetworks)
 	return t
 }
 

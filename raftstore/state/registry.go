@@ -38,7 +38,8 @@ type tables struct {
 
 	credentials *table[*Credential]
 
-	released released.History
+	released     released.History
+	hostNetworks *hostNetworks
 }
 
 // kinds is the registry of stored kinds. Decoding, snapshots, backups, feature levels
