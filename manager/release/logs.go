@@ -24,7 +24,9 @@ func (c *Controller) CollectLogs(ctx context.Context) error {
 		for r := range v.Releases() {
 			if s := currentStep(&r.Operation); s != nil && s.State == appspec.StepCollecting {
 				group.Go(func() error {
-					return c.storeLogs(ctx, r.Name, s.IDs[0], c.config.Tail.Text(ctx, query.LastTask(v, s.IDs[0], s.StartedAt), appspec.MaxLogLines))
+					logs := c.config.Tail.Text(ctx, query.LastTask(v, s.IDs[0], s.StartedAt), appspec.MaxLogLines)
+					// Masked with the view that has the task: its service and secrets may be gone by now.
+					return c.storeLogs(ctx, r.Name, s.IDs[0], NewPlanner(v, Request{Name: r.Name}, time.Now()).masker().Replace(logs))
 				})
 			}
 		}
@@ -32,6 +34,7 @@ func (c *Controller) CollectLogs(ctx context.Context) error {
 	})
 }
 
+// storeLogs stores the end of logs. They are masked before, because cutting could split a value.
 func (c *Controller) storeLogs(ctx context.Context, name, serviceID, logs string) error {
 	return c.config.Store.Update(ctx, func(v *state.View) ([]state.Change, error) {
 		p := NewPlanner(v, Request{Name: name}, time.Now())
@@ -39,8 +42,7 @@ func (c *Controller) storeLogs(ctx context.Context, name, serviceID, logs string
 			return nil, nil
 		}
 		if s := currentStep(&p.release.Operation); s != nil && s.State == appspec.StepCollecting && s.IDs[0] == serviceID {
-			masked := p.masker().Replace(logs) // before cutting, which could split a value
-			s.Logs = strings.ToValidUTF8(masked[max(0, len(masked)-appspec.MaxLogBytes):], "\uFFFD")
+			s.Logs = strings.ToValidUTF8(logs[max(0, len(logs)-appspec.MaxLogBytes):], "\uFFFD")
 			p.setState(s, appspec.StepStopping)
 		}
 		return p.Changes(), nil

@@ -9,6 +9,7 @@ import (
 	"shoal/api/appspec"
 	"shoal/manager/allocator"
 	"shoal/manager/controller"
+	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
@@ -71,7 +72,18 @@ func (p *Planner) content(number uint64) *appspec.Content {
 	return &p.v.ReleaseContent(p.Name, number).Content
 }
 
-func (p *Planner) masker() *strings.Replacer { return appspec.Mask(sensitive(p.v, p.release)...) }
+// masker hides the chart's sensitive values and every secret that a service or hook of the
+// release was given, also one that was created outside the chart.
+func (p *Planner) masker() *strings.Replacer {
+	values := sensitive(p.v, p.release)
+	for s := range p.v.ServicesOfStack(p.Name) {
+		for r := range p.v.Revisions(s.ID) {
+			values = append(values, query.SecretValues(p.v, r)...)
+		}
+	}
+	slices.Sort(values)
+	return appspec.Mask(slices.Compact(values)...)
+}
 
 // sensitive returns the sensitive values of all stored revisions, because a hook, an error
 // or a service that was rolled back by hand can show those of an earlier one.

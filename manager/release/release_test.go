@@ -56,6 +56,17 @@ func TestFailedHookRollsBackAndKeepsItsLogs(t *testing.T) {
 	})
 }
 
+func TestStoredLogsHideSecretsFromOutsideTheChart(t *testing.T) {
+	run(t, func(c *cluster) {
+		external := func(content *appspec.Content) { content.Spec.Secrets, content.Sensitive = nil, nil }
+		secret := swarm.SecretSpec{Annotations: swarm.Annotations{Name: "db_pw"}, Data: []byte("external-password")}
+		c.ok(c.request(http.MethodPost, "/secrets/create", secret, nil))
+		c.succeeds("", c.deploy(chart("web:1")))
+		c.fails("", c.deploy(chart("web:2", migration("broken"), password("db_pw", "external-password"), external)), "pre-upgrade hook")
+		c.equal("logs", get[appspec.Release](c, shop).History[1].FailedHook.Logs, "DSN=db://shop:(hidden)@db\n")
+	})
+}
+
 func TestFailedUpgrades(t *testing.T) {
 	const rolledBack, restored = "1:superseded 2:failed 3:deployed", "db=db:1 web=web:1"
 	timeout := func(d *appspec.Deploy) { d.Timeout = time.Minute }

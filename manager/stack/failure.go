@@ -51,23 +51,13 @@ func (f *failures) collect(ctx context.Context, v *state.View, name string, out 
 	known = &failure{since: s.Since}
 	f.byStack[name] = known
 	f.readers.Go(func() {
-		text := appspec.Mask(secretsOf(v, out.failed)...).Replace(f.tail.Text(ctx, out.failed, failureLines))
+		secrets := query.SecretValues(v, v.Revision(out.failed.ServiceID, out.failed.Revision))
+		text := appspec.Mask(secrets...).Replace(f.tail.Text(ctx, out.failed, failureLines))
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		known.logs = &stackspec.TaskLogs{TaskID: out.failed.ID, Service: v.Service(out.failed.ServiceID).Spec.Name, Text: text}
 	})
 	return false
-}
-
-// secretsOf returns the values of the secrets that a task was given.
-func secretsOf(v *state.View, t *state.Task) (values []string) {
-	spec := query.Deref(v.Revision(t.ServiceID, t.Revision)).Spec
-	for _, ref := range query.Deref(spec.TaskTemplate.ContainerSpec).Secrets {
-		if s := v.Secret(ref.SecretID); s != nil {
-			values = append(values, string(s.Spec.Data))
-		}
-	}
-	return values
 }
 
 // FailureLogs returns the output that belongs to the failure in a stack's message, or nil.
