@@ -14,6 +14,7 @@ import (
 	"shoal/api/assignment"
 	"shoal/api/autoscale"
 	"shoal/api/runspec"
+	"shoal/api/schedspec"
 	"shoal/api/stackspec"
 	"shoal/manager/events"
 	"shoal/manager/query"
@@ -157,6 +158,18 @@ func TestRefusals(t *testing.T) {
 				c.contains(fmt.Sprint(c.request(http.MethodPost, "/shoal/v1/stacks/shop", d, nil)), want)
 			})
 		}
+	})
+}
+
+func TestUpdateOfSettingsAloneIsChecked(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.create(steady, 2)
+		s := api.ServiceSpec{ServiceSpec: c.web().Spec}
+		s.Scheduling = &schedspec.Policy{Partition: 2}
+		c.quiet(func() {
+			_, err := c.send(s)
+			c.contains(fmt.Sprint(err), "invalid Scheduling.Partition")
+		})
 	})
 }
 

@@ -84,6 +84,9 @@ func (p *Proposal) Accept(v *state.View, old *state.Service) ([]state.Change, er
 	if err := cmp.Or(CheckJob(v, old, &s), CheckScheduling(v, &s, p.Run)); err != nil && p.back == 0 { // a rollback restores what was accepted before
 		return nil, err
 	}
+	if p.back != 0 {
+		s.DropOrdinalSettings(p.Run)
+	}
 	if query.IsJob(s.Spec.Mode) {
 		s.UpdateStatus, s.JobStatus = nil, nextJobStatus(v, old, &s, p.Now)
 	}

@@ -76,11 +76,15 @@ func (u *ServiceUpdate) accept(v *state.View, next *Proposal, old *state.Service
 	if decision != nil {
 		history = Record(v, old, *decision)
 	}
-	if s := next.onlyScaled(v, old); s != nil && !u.FromScratch {
-		return append(history, state.Put(s)), nil
+	scaled := next.onlyScaled(v, old)
+	changes, err := next.Accept(v, old) // also for its checks, if it is no revision
+	if err != nil {
+		return nil, err
 	}
-	changes, err := next.Accept(v, old)
-	return append(changes, history...), err
+	if scaled != nil && !u.FromScratch {
+		return append(history, state.Put(scaled)), nil
+	}
+	return append(changes, history...), nil
 }
 
 // scaleDownWarning reports that scaling s by hand stops running replicas and keeps others.

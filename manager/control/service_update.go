@@ -63,9 +63,6 @@ func PlanServiceUpdate(v *state.View, u ServiceUpdate) ([]state.Change, error) {
 			return nil, err
 		}
 		next.Run = withoutDetached(v, next.Run, v.RunOf(old), &next.Spec)
-		if err := checkOneTask(&next.Service, next.Run); err != nil { // scaling alone allocates nothing
-			return nil, err
-		}
 		return u.accept(v, &next, old)
 	}
 	return next.acceptRollback(v, old)

@@ -150,3 +150,29 @@ func TestTaskThatIsNotReady(t *testing.T) {
 		f.equal(len(f.tasks("app")), 1)
 	})
 }
+
+func TestRollbackToNoIdentityDropsTheOrder(t *testing.T) {
+	rollBack := func(s *api.ServiceSpec) {
+		s.UpdateConfig = &swarm.UpdateConfig{Parallelism: 1, FailureAction: swarm.UpdateFailureActionRollback, Monitor: time.Minute}
+	}
+	for _, manual := range []bool{true, false} {
+		inFleet(t, func(f *fleet) {
+			f.create("db", runs("v1"), rollBack)
+			if manual {
+				f.update("db", identity, ordered, runs("v2"))
+				s := f.View().ServiceByName("db")
+				f.ok(f.request(http.MethodPost, fmt.Sprintf("/services/db/update?rollback=previous&version=%d", s.Version.Index), s.Spec, nil))
+			} else {
+				f.change("db", identity, ordered, runs("v2"))
+				for !strings.Contains(f.images("db"), "v2") {
+					f.pass(time.Second)
+				}
+				f.crash(f.tasks("db")...)
+			}
+			f.settle()
+			f.equal(f.images("db"), "v1 v1 v1")
+			f.update("db", runs("v3"))
+			f.equal(f.images("db"), "v3 v3 v3")
+		})
+	}
+}

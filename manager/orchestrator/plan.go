@@ -253,6 +253,7 @@ func (p *planner) putStatus(step update.Step) {
 		to := s.PreviousRevision
 		s.Spec, s.PreviousSpec, s.PreviousRevision, s.UpdateResumed = *s.PreviousSpec, nil, 0, time.Time{}
 		p.view.KeepReplicas(&s, p.svc)
+		s.DropOrdinalSettings(run)
 		for r := range p.view.Revisions(s.ID) {
 			s.Revision = max(s.Revision, r.Number)
 		}

@@ -1,6 +1,10 @@
 package state
 
-import "shoal/internal/taskstate"
+import (
+	"shoal/api/runspec"
+	"shoal/api/schedspec"
+	"shoal/internal/taskstate"
+)
 
 // HasIdentity reports whether the tasks of a revision have stable identities.
 func (v *View) HasIdentity(serviceID string, revision uint64) bool {
@@ -20,4 +24,18 @@ func (v *View) MayBeRunning(t *Task) bool {
 		return v.Node(t.NodeID) != nil && v.NodeGone(t.NodeID)
 	}
 	return t.Status.State >= taskstate.Assigned && !t.Status.State.Terminal() && v.Node(t.NodeID) != nil
+}
+
+// DropOrdinalSettings removes the order and the partition from s, a copy, unless run has stable
+// identities. A rollback keeps the settings, and would otherwise store a combination that is refused.
+func (s *Service) DropOrdinalSettings(run *runspec.Spec) {
+	if s.Scheduling == nil || run != nil && run.Identity != "" {
+		return
+	}
+	policy := *s.Scheduling
+	policy.Ordered, policy.Partition = false, 0
+	s.Scheduling = &policy
+	if SameJSON(policy, schedspec.Policy{}) {
+		s.Scheduling = nil
+	}
 }
