@@ -157,6 +157,18 @@ func TestLostNode(t *testing.T) {
 	}
 }
 
+// A worker reports a task that died with its host as shut down.
+func TestRebootUsesNoRetry(t *testing.T) {
+	for _, mode := range []swarm.ServiceMode{{ReplicatedJob: &swarm.ReplicatedJob{}}, {GlobalJob: &swarm.GlobalJob{}}} {
+		c := newJob(t, "@hourly", func(s *swarm.ServiceSpec) { s.Mode = mode })
+		c.pass(time.Hour)
+		c.edit(func(t *state.Task) bool { return t.NodeID == "n1" }, taskstate.Shutdown, 255)
+		c.settle()
+		c.exit(0)
+		c.want("succeeded", 0)
+	}
+}
+
 func TestGlobalRunFailsIfANodeIsLost(t *testing.T) {
 	drained, down := statetest.Node("n1", statetest.Drained), statetest.Node("n2", statetest.Down)
 	for _, tc := range []struct {

@@ -35,6 +35,7 @@ type known struct {
 	container *engine.Container // as last seen; nil: there is none
 	stale     bool              // the container may have changed since
 	unhealthy bool              // it was stopped because of its health
+	watched   bool              // it was seen running since the daemon last connected to the engine
 	files     bool              // it may have files: secrets and configs
 	greeted   bool              // the commands that follow on its start have been run
 	probed    probe.Status      // combined status of its probes
@@ -175,6 +176,11 @@ func exited(k known, now time.Time) taskstate.Status {
 	if c.ExitCode == 0 && !k.unhealthy {
 		return enter(k, taskstate.Complete, "finished", now)
 	}
+	if interrupted(k) {
+		s := enter(k, taskstate.Shutdown, "shutdown", now)
+		s.Err = fmt.Sprintf("interrupted by a restart of the host or its Docker Engine (exit code %d)", c.ExitCode)
+		return s
+	}
 	message := "started"
 	if k.unhealthy && k.status.State == taskstate.Starting {
 		message = "starting" // it never became healthy
@@ -197,6 +203,15 @@ func exited(k known, now time.Time) taskstate.Status {
 	}
 	s.Err += why
 	return s
+}
+
+// interrupted reports whether the container of a job died with its host or engine, which is not
+// a failure of the job. An engine ends containers with SIGTERM or SIGKILL when it stops, and
+// records 255 for those that it finds dead when it starts.
+func interrupted(k known) bool {
+	const killed, terminated, unknown = 137, 143, 255
+	code := k.container.ExitCode
+	return k.task.Job && !k.watched && !k.unhealthy && !k.container.OOMKilled && (code == killed || code == terminated || code == unknown)
 }
 
 // enter is the status of a task that has come to state, with what is seen of

@@ -196,7 +196,9 @@ func (p *pod) conclude(now time.Time) {
 	s := cause.status
 	if cause != p.main {
 		s.Container, s.Err = cause.name, cause.String()+": "+cmp.Or(strings.TrimPrefix(s.Err, "task: "), "exited with code 0")
-		s.State = max(s.State, taskstate.Failed)
+		if s.State != taskstate.Shutdown { // see interrupted
+			s.State = max(s.State, taskstate.Failed)
+		}
 	}
 	p.outcome, p.changed = &s, true
 	p.update(now)

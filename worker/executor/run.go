@@ -20,6 +20,7 @@ import (
 // stopping and removing are tried until they succeed.
 func (e *Executor) takeError(t *task, r result) {
 	t.stale = true
+	t.watched = t.watched && r.op != look // the engine may be restarting
 	fatal := !temporary(r.err) && (r.op == prepare || r.op == start || r.op == greet)
 	if fatal && t.task.Desired < taskstate.Shutdown {
 		e.log.Info("task ends", "task", t.task.ID, "op", r.op, "error", r.err)

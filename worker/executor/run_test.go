@@ -248,6 +248,45 @@ func TestEngineRestartKeepsLastState(t *testing.T) {
 	})
 }
 
+func TestJobThatDiesWithItsHostHasNotFailed(t *testing.T) {
+	for name, c := range map[string]struct {
+		event func(h *harness, containerID string)
+		state taskstate.State
+		err   string
+	}{
+		"engine restart": {func(h *harness, _ string) {
+			h.fake.Down(true)
+			h.after(time.Second)
+			h.fake.Down(false)
+		}, taskstate.Shutdown, "interrupted by a restart of the host or its Docker Engine (exit code 137)"},
+		"power cut": {func(h *harness, id string) {
+			h.halt()
+			h.fake.Kill(id, 255, false)
+			h.boot()
+		}, taskstate.Shutdown, "interrupted by a restart of the host or its Docker Engine (exit code 255)"},
+		"failure while the daemon is stopped": {func(h *harness, id string) {
+			h.halt()
+			h.fake.Kill(id, 1, false)
+			h.boot()
+		}, taskstate.Failed, "task: non-zero exit (1)"},
+		"exit code 255": {func(h *harness, id string) { h.fake.Kill(id, 255, false) }, taskstate.Failed, "task: non-zero exit (255)"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				h, job := newHarness(t, engine.NewFake("probe")), aTask("t1", taskstate.Complete)
+				job.Job = true
+				h.x.Set(set(job), true)
+				h.after(0)
+				job.Status = h.last("t1")
+				c.event(h, job.Status.ContainerID)
+				h.x.Set(set(job), true)
+				h.after(10 * time.Second)
+				h.want("t1", c.state, c.err)
+			})
+		})
+	}
+}
+
 func TestLostEventsAreMadeUpFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, engine.NewFake("probe"))

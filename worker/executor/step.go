@@ -338,6 +338,7 @@ func (e *Executor) takeResult(r result, touched map[string]bool) {
 		t.wait.Reset()
 	case r.err == nil:
 		t.container = r.container
+		t.watched = t.watched || r.op == start || running(r.container)
 		t.id = ""
 		if r.container != nil {
 			t.id = r.container.ID

@@ -57,6 +57,9 @@ func (e *Executor) take(ctx context.Context, n news) map[string]bool {
 		e.takeListing(ctx, n.listing, touched)
 	}
 	if n.connect {
+		for _, t := range e.tasks {
+			t.watched = false
+		}
 		e.list(ctx, true)
 	}
 	e.metrics.tasks.Set(float64(len(e.tasks)))
@@ -224,6 +227,7 @@ func (e *Executor) match(containers []engine.Summary, touched map[string]bool) {
 			t.stale, touched[id] = true, true
 		}
 		found[id] = true
+		t.watched = t.watched || c.State == engine.Running
 	}
 	for id, t := range e.tasks {
 		if t.container != nil && !found[id] {
