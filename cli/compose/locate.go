@@ -61,7 +61,7 @@ func (p *Project) keyOf(object path, message string) path {
 // apiTerms maps the words in managers' messages to compose keys. The first match wins.
 const apiTerms = `
 	service.mode=deploy.mode requires.secret=secrets requires.config=configs requires.network=networks
-	secrets\[=secrets configs\[=configs secret.ref=secrets config.ref=configs mount=volumes
+	invalid.endpoints\b=x-endpoints secrets\[=secrets configs\[=configs secret.ref=secrets config.ref=configs mount=volumes
 	healthconfig=healthcheck dependson=depends_on hostname=hostname working.directory=working_dir stopsignal=stop_signal
 	stopgraceperiod=stop_grace_period capabilityadd=cap_add capabilitydrop=cap_drop ulimits=ulimits sysctls=sysctls
 	oomscoreadj=oom_score_adj dnsconfig.search=dns_search dnsconfig.options=dns_opt dnsconfig=dns hosts\[=extra_hosts groups=group_add

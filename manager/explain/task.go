@@ -250,6 +250,7 @@ func remedy(v *state.View, t *state.Task, on string) string {
 		},
 		{[]string{"must not run as root"}, "set a numeric user other than 0, or remove x-non-root (runAsNonRoot)"},
 		{[]string{"cannot access path", ": subpath "}, "create the subpath in the volume, or remove it from the mount"},
+		{[]string{"failed to mount local volume", "error while mounting volume"}, "check the volume's device and driver options on node " + on},
 		{[]string{"bind source path does not exist"}, "create the directory on node " + on + ", or use a volume"},
 		{[]string{"port is already allocated", "address already in use"}, "free the port on node " + on + ", or publish another one"},
 		{[]string{"executable file not found", "no such file or directory", "permission denied: unknown"}, "check the command: image " + image + " has no such executable"},
@@ -291,6 +292,9 @@ func remedyByCode(t *state.Task, service string) string {
 // memoryRemedy is about the limit that the kernel has enforced.
 func memoryRemedy(v *state.View, t *state.Task, service string) string {
 	r := v.Revision(t.ServiceID, t.Revision)
+	if r != nil && r.Run != nil && t.Status.Container != "" {
+		return containerMemoryRemedy(r.Run, t.Status.Container)
+	}
 	if r == nil || r.Spec.TaskTemplate.Resources == nil || r.Spec.TaskTemplate.Resources.Limits == nil || r.Spec.TaskTemplate.Resources.Limits.MemoryBytes == 0 {
 		return "the node ran out of memory and the task has no limit; reserve what it needs, for example: shoal service update --reserve-memory 512MiB " + service
 	}

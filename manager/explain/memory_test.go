@@ -1,0 +1,34 @@
+package explain
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/runspec"
+	"shoal/internal/taskstate"
+	"shoal/raftstore/state"
+	"shoal/raftstore/state/statetest"
+)
+
+func TestRemedyNamesWhatFailed(t *testing.T) {
+	const oom = "non-zero exit (137): out of memory"
+	service, revision := statetest.Service("web", 1)
+	revision.Run = &runspec.Spec{
+		InitContainers: []runspec.Container{{Name: "seed", Limits: &swarm.Limit{MemoryBytes: 8 << 20}}},
+		Sidecars:       []runspec.Container{{Name: "side", Limits: &swarm.Limit{MemoryBytes: 20 << 20}}, {Name: "free"}},
+	}
+	for want, status := range map[string]taskstate.Status{
+		"sidecar side exceeded its memory limit of 20":       {Container: "side", Err: "sidecar side: " + oom},
+		"init container seed exceeded its memory limit of 8": {Container: "seed", Err: "init container seed: " + oom},
+		"sidecar free has no limit":                          {Container: "free", Err: "sidecar free: " + oom},
+		"the task has no limit":                              {Err: "task: " + oom},
+		"check the volume's device":                          {Err: "failed to mount local volume: mount /srv/data: no such file or directory"},
+	} {
+		task := statetest.Task("t1", "web", 1, "n1", func(t *state.Task) { t.Status = status })
+		if got := remedy(statetest.View(service, revision), task, "n1"); !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
