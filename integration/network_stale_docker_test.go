@@ -3,9 +3,12 @@
 package integration
 
 import (
+	"errors"
+	"net"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // A node whose daemon is stopped keeps forwarding to addresses that are released meanwhile.
@@ -16,7 +19,7 @@ func TestStaleNodeReachesNoOtherService(t *testing.T) {
 	shoal(t, h1, "network", "create", "--subnet", "10.77.0.0/24", "--attachable", "net")
 	docker(t, stale, "run", "-d", "--name", "client", "--network", "net", image)
 	client, host := s.containerNamespace(t, stale, "client"), hostNamespace(stale)
-	s.runService(t, h1, "kept", "--hostname kept --network net -p 8081:8080")
+	kept := s.runService(t, h1, "kept", "--hostname kept --network net -p 8081:8080")
 	old := s.runService(t, h1, "old", "--hostname old --network net -p 8082:8080")
 	oldAddrs, oldVIP, keptVIP := old.addrs(t, "eth0"), at(s.vip(t, "old", "net"), 8080), at(s.vip(t, "kept", "net"), 8080)
 	oldMesh := old.addrs(t, "ingress0")
@@ -44,10 +47,11 @@ func TestStaleNodeReachesNoOtherService(t *testing.T) {
 	}
 	hostNamespace(h1).reaches(t, at(h1.Addr, 8083), "hello from new")
 	for range 2 {
-		client.reaches(t, keptVIP, "hello from kept")
+		// Nodes send no replies to the containers of a node that is down, but datagrams need none.
+		waitFor(t, "a datagram to reach the task that was kept", func() (string, bool) { return "", delivers(t, client, keptVIP, kept) })
 		host.reaches(t, at(stale.Addr, 8081), "hello from kept")
-		if page, _ := client.get(oldVIP); page != "" {
-			t.Errorf("the virtual IP of the removed service responds with %q", page)
+		if delivers(t, client, oldVIP, next) {
+			t.Error("the virtual IP of the removed service leads to the new task")
 		}
 		if page, _ := host.get(at(stale.Addr, 8082)); page != "" {
 			t.Errorf("the port of the removed service responds with %q", page)
@@ -58,4 +62,22 @@ func TestStaleNodeReachesNoOtherService(t *testing.T) {
 	restartDaemon(t, stale)
 	client.reaches(t, at(s.vip(t, "new", "net"), 8080), "hello from new")
 	host.reaches(t, at(stale.Addr, 8083), "hello from new")
+}
+
+// delivers reports whether a datagram that is sent to addr arrives at port 8080 of a namespace.
+func delivers(t *testing.T, from namespace, addr string, to namespace) bool {
+	t.Helper()
+	var listener net.PacketConn
+	ok(t, to.do(func() (err error) {
+		listener, err = net.ListenPacket("udp4", ":8080")
+		return err
+	}))
+	defer listener.Close()
+	conn, err := from.dial("udp", addr)
+	ok(t, err)
+	defer conn.Close()
+	_, err = conn.Write([]byte("hello"))
+	ok(t, errors.Join(err, listener.SetDeadline(time.Now().Add(attemptTime))))
+	_, _, err = listener.ReadFrom(make([]byte, 16))
+	return err == nil
 }

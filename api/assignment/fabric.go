@@ -58,7 +58,7 @@ type Peer struct {
 	Mesh []netip.Prefix `json:"mesh,omitempty"`
 	// TunnelKey is its WireGuard public key; none: it cannot encrypt.
 	TunnelKey []byte `json:"tunnelKey,omitempty"`
-	// StaleAfter is set while the node is unreachable for the managers. It is the last state
+	// StaleAfter is set while the node is unreachable or catching up. It is the last state
 	// index that the node confirmed: endpoints with a higher Since are unknown to it.
 	StaleAfter uint64 `json:"staleAfter,omitempty"`
 }

@@ -78,7 +78,6 @@ func markReady(n *state.Node, now time.Time) {
 	n.Status.State = swarm.NodeStateReady
 	n.Status.Message = ""
 	n.DownSince = time.Time{}
-	n.StaleAfter = 0
 }
 
 // planDown declares nodes down.

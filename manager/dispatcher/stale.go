@@ -2,6 +2,7 @@ package dispatcher
 
 import (
 	"cmp"
+	"context"
 	"slices"
 
 	"shoal/internal/taskstate"
@@ -21,9 +22,37 @@ type confirmedFunc func(nodeID string) uint64
 // confirmed is a confirmedFunc. A node that has not reported in this term knows at most
 // the state in which the term began.
 func (t *term) confirmed(nodeID string) uint64 {
-	t.ledger.mu.Lock()
-	defer t.ledger.mu.Unlock()
-	return cmp.Or(t.ledger.words[nodeID].applied, t.firstIndex)
+	return cmp.Or(t.ledger.appliedBy(nodeID), t.firstIndex)
+}
+
+// appliedBy returns the index that a node has reported as applied in this term, or 0.
+func (l *ledger) appliedBy(nodeID string) uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.words[nodeID].applied
+}
+
+// clearStale lifts the restriction of the nodes in b that have returned and applied newer state.
+func (t *term) clearStale(ctx context.Context, b Batch) error {
+	plan := func(v *state.View) []state.Change {
+		d := nodeDrafts(v)
+		check := func(id string) {
+			if n := v.Node(id); up(n) && n.StaleAfter != 0 && t.ledger.appliedBy(id) > n.StaleAfter {
+				d.edit(id, func(n *state.Node) { n.StaleAfter = 0 })
+			}
+		}
+		for _, a := range b.Applied {
+			check(a.NodeID)
+		}
+		for _, a := range b.Alive {
+			check(a.NodeID)
+		}
+		return d.changes()
+	}
+	if len(plan(t.d.cfg.Store.View())) == 0 {
+		return nil
+	}
+	return t.update(ctx, plan)
 }
 
 // markStale records what an unreachable node knows, unless that is recorded already.

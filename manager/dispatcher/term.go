@@ -85,6 +85,9 @@ func (d *Dispatcher) Report(ctx context.Context, b Batch) (Answer, error) {
 		}
 		return Answer{}, fmt.Errorf("store node status: %w", err)
 	}
+	if err := t.clearStale(ctx, b); err != nil {
+		return Answer{}, fmt.Errorf("store node status: %w", err)
+	}
 	if len(b.Capabilities) > 0 {
 		if err := t.update(ctx, func(v *state.View) []state.Change { return planCapabilities(v, b.Capabilities) }); err != nil {
 			return Answer{}, fmt.Errorf("store node capabilities: %w", err)

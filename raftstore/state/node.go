@@ -51,8 +51,8 @@ type Node struct {
 	Capabilities []string `json:",omitempty" level:"2"`
 	// Taints are not part of Spec, which Docker's clients replace as a whole.
 	Taints []schedspec.Taint `json:",omitempty" level:"2"`
-	// StaleAfter is set while the node is unreachable. It is the last index whose network
-	// state the node is known to have applied.
+	// StaleAfter is the last index whose network state an unreachable node is known to
+	// have applied. It is cleared when the node has returned and applied a later one.
 	StaleAfter uint64 `json:",omitempty" level:"3"`
 }
 
