@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/docker/docker/api/types/container"
@@ -131,6 +132,30 @@ func TestExecHandsOnInputAndExitCode(t *testing.T) {
 	code = Run(t.Context(), Config{Args: []string{"-H", f.host, "exec", "-it", "web.1", "sh"}, Stdin: strings.NewReader(""), Stdout: &out, Stderr: &errs})
 	if code != 1 || errs.String() != "the input device is not a TTY\n" {
 		t.Errorf("%d %q", code, errs.String())
+	}
+}
+
+func TestExecWaitsForASnapshot(t *testing.T) {
+	for label, want := range map[string]int{"com.docker.swarm.task.name": 3, "standalone": 1} {
+		f := newFakeServer(t)
+		var attempts atomic.Int32
+		f.streams = func(w http.ResponseWriter, r *http.Request, path string) bool {
+			switch {
+			case path == "/containers/web.1/exec" && attempts.Add(1) <= 2:
+				refuse(w, http.StatusConflict, "container web.1 is paused")
+			case path == "/containers/web.1/json": // the pause ends just after the second attempt
+				write(w, container.InspectResponse{
+					ContainerJSONBase: &container.ContainerJSONBase{State: &container.State{Running: true, Paused: attempts.Load() < 2}},
+					Config:            &container.Config{Labels: map[string]string{label: "web.1.x"}},
+				})
+			default:
+				return serveContainer(w, r, path)
+			}
+			return true
+		}
+		if _, errs, code := f.run(t, "exec", "-i", "web.1", "true"); code != want {
+			t.Errorf("%s: exit code %d, want %d: %s", label, code, want, errs)
+		}
 	}
 }
 

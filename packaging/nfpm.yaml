@@ -26,4 +26,6 @@ scripts:
 overrides:
   deb:
     # Not a recommendation: a host may have another engine package, or need only the client.
-    suggests: [docker-ce | docker.io]
+    suggests: [docker-ce | docker.io, rsync (>= 3.1.3), restic (>= 0.14), xfsprogs]
+  rpm:
+    suggests: [rsync, restic, xfsprogs]

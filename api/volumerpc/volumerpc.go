@@ -84,6 +84,14 @@ type Inventory struct {
 // Space is that of a file system.
 type Space struct{ Capacity, Free int64 }
 
+// Margin is what snapshots and standby copies leave free for the writes of live volumes.
+func (s Space) Margin() int64 { return min(s.Capacity/5, 2<<30) }
+
+// Headroom has a copy leave the margin free, and what other volumes have reserved.
+type Headroom struct {
+	Reservations []volumespec.Location `json:",omitempty"` // the node's volumes that have a Size
+}
+
 // Observation is the state of a location.
 type Observation struct {
 	Exists   bool   `json:",omitempty"`
@@ -113,13 +121,16 @@ type CopyRequest struct {
 	// Final compares contents and flushes To. It is ErrUnavailable while a container is
 	// running on From.
 	Final bool `json:",omitempty"`
+	// Headroom is set for a standby copy.
+	Headroom *Headroom `json:",omitempty"`
 }
 
 // SnapshotRequest copies active locations at one instant. It creates each target, or
 // updates it if it exists.
 type SnapshotRequest struct {
-	Pairs   []Pair
-	Quiesce volumespec.Quiesce `json:",omitzero"`
+	Pairs    []Pair
+	Quiesce  volumespec.Quiesce `json:",omitzero"`
+	Headroom Headroom           `json:",omitzero"`
 }
 
 // Pair is a volume and the location of its snapshot.

@@ -41,6 +41,7 @@ func (e Explainer) Why(ctx context.Context, v *state.View, ref string, now time.
 	if err != nil {
 		return api.Why{}, err
 	}
+	explainSpace(v, &out)
 	e.addFailures(v, &out)
 	e.hear(ctx, v, &out)
 	out.Evidence = query.Bounded(out.Evidence)

@@ -159,6 +159,9 @@ func VolumeProblem(v *state.View, p *state.PersistentVolume) string {
 	case p.Alert > 0:
 		return fmt.Sprintf("over %d%% of its size is used", p.Alert)
 	}
+	if full := FullFileSystem(v, p); full != "" && v.VolumeHasTasks(p) {
+		return full
+	}
 	latest := map[string]*state.VolumeOperation{} // by type
 	for op := range v.OperationsOfVolume(p.ID) {
 		if last := latest[op.Type]; op.Background && op.Done && (last == nil || op.UpdatedAt.After(last.UpdatedAt)) {

@@ -99,7 +99,7 @@ func (s *survey) plan(v *state.View) (changes []state.Change) {
 		}
 		changes = append(changes, putIfChanged(p, &next)...)
 	}
-	return slices.Concat(changes, s.rehomeSnapshots(v, rejoined), s.discover(v), s.recoverProvisioned(v), s.planStorage(v))
+	return slices.Concat(changes, s.rehomeSnapshots(v, rejoined), s.discover(v), s.recoverProvisioned(v), s.planStorage(v), s.relieve(v))
 }
 
 func (s *survey) isSameData(v *state.View, p *state.PersistentVolume, seen volumerpc.Observation) bool {
@@ -218,9 +218,11 @@ func (s *survey) planStorage(v *state.View) []state.Change {
 			next.Allocatable[p.Location.Path] += min(*seen.Used, p.Location.Size)
 		}
 	}
+	s.recordSpace(v, next)
 	similar := func(a, b int64) bool { return max(a-b, b-a) <= max(a, b)/50 }
 	old := v.NodeStorage(s.nodeID)
-	if old != nil && slices.Equal(old.Tools, next.Tools) && slices.Equal(old.Remote, next.Remote) && maps.EqualFunc(old.Allocatable, next.Allocatable, similar) {
+	if old != nil && slices.Equal(old.Tools, next.Tools) && slices.Equal(old.Remote, next.Remote) && maps.EqualFunc(old.Allocatable, next.Allocatable, similar) &&
+		maps.EqualFunc(old.Capacity, next.Capacity, similar) && slices.Equal(old.Full, next.Full) {
 		return nil
 	}
 	return []state.Change{state.Put(next)}

@@ -111,4 +111,3 @@ func hadContainer(v *state.View, p *state.PersistentVolume) bool {
 	}
 	return false
 }
-

@@ -19,7 +19,9 @@ func reclaimed() []volumespec.Claim {
 	return []volumespec.Claim{{Name: "shop_data", Per: volumespec.PerReplica, OnScaleDown: volumespec.Delete, OnDelete: volumespec.Delete}}
 }
 
-func kv(replicas uint64) swarm.ServiceSpec { return spec("shop_kv", mounts("shop_data"), scale(replicas)) }
+func kv(replicas uint64) swarm.ServiceSpec {
+	return spec("shop_kv", mounts("shop_data"), scale(replicas))
+}
 
 func frontend(options ...option) swarm.ServiceSpec {
 	return spec("shop_api", append(options, mounts("shop_api"))...)

@@ -21,7 +21,14 @@ type NodeStorage struct {
 	// Allocatable is the free space plus what sized volumes already use of their size, by
 	// class path. It is rewritten only when it changes substantially.
 	Allocatable map[string]int64 `json:",omitempty"`
+	// Capacity is the size of the file system, by class path.
+	Capacity map[string]int64 `json:",omitempty" level:"3"`
+	// Full lists the class paths with less than half of their margin free, sorted.
+	Full []string `json:",omitempty" level:"3"`
 }
+
+// LevelCapacity is the feature level from which NodeStorage has Capacity and Full.
+const LevelCapacity = 3
 
 // Kind implements Object.
 func (*NodeStorage) Kind() Kind { return KindNodeStorage }

@@ -45,13 +45,15 @@ type Config struct {
 
 // Agent manages the volumes of a node. It is safe for concurrent use.
 type Agent struct {
-	cfg     Config
-	engine  volumeEngine
-	locks   locks
-	probes  probes
-	tickets tickets
-	stopped context.Context // ends with Run, and cancels measurements
-	stop    context.CancelFunc
+	cfg      Config
+	engine   volumeEngine
+	locks    locks
+	probes   probes
+	tickets  tickets
+	exports  exports
+	promises promises
+	stopped  context.Context // ends with Run, and cancels measurements
+	stop     context.CancelFunc
 
 	mu       sync.Mutex
 	dataRoot string
@@ -72,8 +74,12 @@ func New(cfg Config) *Agent {
 	return a
 }
 
-// Run resumes containers that an interrupted snapshot left paused, until ctx ends.
+// Run resumes containers that an interrupted snapshot left paused, and unmounts unused NFS
+// exports, until ctx ends.
 func (a *Agent) Run(ctx context.Context) error {
+	var expiry sync.WaitGroup
+	defer expiry.Wait()
+	expiry.Go(func() { a.expireExports(ctx) })
 	defer a.stop()
 	for {
 		if err := a.recoverPause(ctx); err != nil && ctx.Err() == nil {

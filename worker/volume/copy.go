@@ -129,7 +129,8 @@ func (a *Agent) Copy(ctx context.Context, r volumerpc.CopyRequest, report volume
 	}
 	var size usage
 	err := a.fill(ctx, r.To, func(ctx context.Context, to place) (err error) {
-		t := pass{to: to, final: r.Final, report: report}
+		t := pass{to: to, final: r.Final, report: report, headroom: a.newHeadroom(r.Headroom)}
+		defer t.headroom.release()
 		size, err = a.copyOnce(ctx, r, t)
 		// A loop file cannot grow to hold two versions of a large file, but all data fits once.
 		if to.Driver == volumespec.XFS && errors.Is(err, errTargetFull) {
@@ -186,13 +187,14 @@ func (a *Agent) offer(ctx context.Context, s source, final bool) (usage, error) 
 
 // pass is one run of rsync.
 type pass struct {
-	to      place
-	size    usage // of the source
-	final   bool
-	emptied bool // the target was just cleared, and XFS reports the freed space with a delay
-	local   bool
-	live    bool             // containers can mount the source
-	report  volumerpc.Report // may be nil
+	to       place
+	size     usage // of the source
+	final    bool
+	emptied  bool // the target was just cleared, and XFS reports the freed space with a delay
+	local    bool
+	live     bool             // containers can mount the source
+	report   volumerpc.Report // may be nil
+	headroom *headroom        // nil if the copy may use all free space
 }
 
 // reserve checks the free space. rsync writes a changed file beside the old one, so a
@@ -202,11 +204,17 @@ func (t pass) reserve(ctx context.Context) error {
 	if err != nil || t.emptied {
 		return err
 	}
-	need := t.size.Allocated - have.Allocated
-	if !t.final && t.to.Driver != volumespec.XFS {
-		need += t.size.Largest
+	growth, temporary := t.size.Allocated-have.Allocated, int64(0)
+	if t.to.Driver == volumespec.XFS { // its space is its own
+		return checkSpace(t.to.data, growth)
 	}
-	return checkSpace(t.to.data, need)
+	if !t.final {
+		temporary = t.size.Largest
+	}
+	if t.headroom != nil && growth > 0 {
+		return t.headroom.admit(ctx, t.to.data, growth, temporary)
+	}
+	return checkSpace(t.to.data, growth+temporary)
 }
 
 // pullLocal uses a chrooted sender too: a container could otherwise swap a directory for
@@ -244,6 +252,11 @@ func (t pass) args() []string {
 func (t pass) pull(ctx context.Context, sender func(ctx context.Context, requests, data *os.File) error) error {
 	if err := durable.Remove(t.to.file(restoredFile)); err != nil {
 		return err
+	}
+	if t.final {
+		if err := unlinkAliases(ctx, t.to.data); err != nil {
+			return err
+		}
 	}
 	c, err := newCommand(ctx, volumerpc.Rsync, t.args()...)
 	if err != nil {
@@ -313,38 +326,4 @@ func (t pass) reportBytes(n int64) {
 	if t.report != nil {
 		t.report(volumespec.Progress{Bytes: n, Total: max(n, t.size.Apparent)})
 	}
-}
-
-// senderConfig takes the path from the environment, so that no path can add a setting.
-const senderConfig = `log file = /dev/null
-reverse lookup = no
-[data]
-path = %SHOAL_VOLUME%
-read only = yes
-use chroot = yes
-uid = 0
-gid = 0
-numeric ids = yes
-munge symlinks = no
-`
-
-// send serves dir, read-only, to one rsync client. It closes both files.
-func (a *Agent) send(ctx context.Context, dir string, requests, data *os.File) error {
-	defer requests.Close()
-	defer data.Close()
-	config := filepath.Join(a.cfg.StateDir, "rsyncd.conf")
-	if have, _ := os.ReadFile(config); string(have) != senderConfig { // a missing file is written too
-		if err := durable.Write(config, []byte(senderConfig)); err != nil {
-			return fmt.Errorf("configure rsync: %w", err)
-		}
-	}
-	c, err := newCommand(ctx, volumerpc.Rsync, "--server", "--daemon", "--config="+config, ".")
-	if err != nil {
-		return err
-	}
-	c.Env, c.Stdin, c.Stdout = append(c.Env, "SHOAL_VOLUME="+dir), requests, data
-	if err := c.run(requests, data); exitCode(err) == 0 {
-		return err
-	}
-	return nil // the client has received the error, and decides whether it matters
 }

@@ -32,9 +32,10 @@ const testTaskLabel = "shoal.volume-test.task"
 // node is an agent on a real engine, with a parent directory of its own.
 type node struct {
 	*Agent
-	t     *testing.T
-	ctx   context.Context // outlives the test, for cleanups
-	image string
+	engine *engine.Engine // has more methods than the agent's
+	t      *testing.T
+	ctx    context.Context // outlives the test, for cleanups
+	image  string
 }
 
 // newNode has its parent on the file system of the engine's volumes.
@@ -48,6 +49,7 @@ func newNodeAt(t *testing.T, host string) *node {
 	n.ok(err)
 	parent, err := os.MkdirTemp(root, "shoal-volume-test") //nolint:usetesting // must be on the engine's file system
 	n.ok(err)
+	n.engine = e
 	n.Agent = New(Config{
 		Engine: e, StateDir: t.TempDir(), TaskLabel: testTaskLabel, Parent: parent, Log: slog.New(slog.DiscardHandler),
 		Dial: func(ctx context.Context, _, addr string) (net.Conn, error) {

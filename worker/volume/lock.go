@@ -78,6 +78,13 @@ func (l *locks) try(h *holder) (blocker *holder) {
 	return blocker
 }
 
+// busy reports whether a transfer is running.
+func (l *locks) busy() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(l.held, func(h *holder) bool { return h.mode != using })
+}
+
 func (l *locks) release(h *holder) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

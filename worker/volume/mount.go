@@ -1,24 +1,17 @@
 package volume
 
 import (
-	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
-	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
-	"time"
 
 	"github.com/docker/go-units"
 	"golang.org/x/sys/unix"
 
-	"shoal/api/volumespec"
 	"shoal/internal/apierr"
 )
 
@@ -105,8 +98,12 @@ func (a *Agent) mountImage(ctx context.Context, p place) error {
 	}
 	defer release()
 	dir := p.file(mountDir)
-	if device, err := mountSource(dir); device != "" || err != nil {
+	switch device, err := mountSource(dir); {
+	case err != nil:
 		return err
+	case device != "":
+		a.keepAllocated(p)
+		return nil
 	}
 	if err := makeOne(dir, 0o700); err != nil {
 		return err
@@ -117,7 +114,25 @@ func (a *Agent) mountImage(ctx context.Context, p place) error {
 	if err := controlLoop(dir, unix.LOOP_SET_DIRECT_IO, 1); err != nil {
 		a.cfg.Log.Info("volume image does not support direct I/O; its data is cached twice", "location", p.ID, "error", err)
 	}
+	a.keepAllocated(p)
 	return nil
+}
+
+// keepAllocated turns off discard on the loop device of a mounted image, with which fstrim
+// would punch holes into it, and fills the holes that it has. The data is usable regardless.
+func (a *Agent) keepAllocated(p place) {
+	device, err := mountSource(p.file(mountDir))
+	limit := filepath.Join("/sys/block", filepath.Base(device), "queue/discard_max_bytes")
+	if value, _ := os.ReadFile(limit); err == nil && string(value) != "0\n" { // WriteFile reports a missing file
+		err = os.WriteFile(limit, []byte("0"), 0o600)
+	}
+	var s unix.Stat_t
+	if unix.Stat(p.file(imageFile), &s) == nil && s.Blocks*512 < s.Size {
+		err = errors.Join(err, allocate(p.file(imageFile), s.Size))
+	}
+	if err != nil {
+		a.cfg.Log.Debug("cannot keep a volume image preallocated", "location", p.ID, "error", err)
+	}
 }
 
 // controlLoop sends a request to the loop device that is mounted at dir.
@@ -154,43 +169,6 @@ func unmountImage(p place) error {
 	}
 	if err := unix.Unmount(dir, unix.UMOUNT_NOFOLLOW); err != nil {
 		return apierr.Unavailable("unmount %s: %v", dir, err)
-	}
-	return nil
-}
-
-// nfsMountPoint is shared by the locations with the same export and options.
-func nfsMountPoint(parent string, s volumespec.Storage) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", s.Server, s.Path, nfsOptions(s)))
-	return filepath.Join(parent, ".nfs", fmt.Sprintf("%x", sum[:8]))
-}
-
-func nfsOptions(s volumespec.Storage) (options []string) {
-	for _, name := range slices.Sorted(maps.Keys(s.Options)) {
-		if value := s.Options[name]; value != "" {
-			name += "=" + value
-		}
-		options = append(options, name)
-	}
-	return options
-}
-
-// mountNFS mounts an export at dir unless it is mounted. It may outlast its caller's probe.
-func mountNFS(ctx context.Context, s volumespec.Storage, dir string) error {
-	if source, err := mountSource(dir); source != "" || err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
-	defer cancel()
-	host := strings.Trim(s.Server, "[]")
-	export := strings.TrimSuffix(net.JoinHostPort(host, "0"), "0") + s.Path
-	// The kernel resolves no names, and the mount.nfs helper may not be installed.
-	addrs, err := net.DefaultResolver.LookupHost(ctx, host)
-	if err == nil {
-		options := append(nfsOptions(s), "addr="+addrs[0])
-		err = cmp.Or(os.MkdirAll(dir, 0o700), run(ctx, "mount", "-t", "nfs", "-o", strings.Join(options, ","), "--", export, dir))
-	}
-	if err != nil {
-		return apierr.Unavailable("mount NFS export %s: %v", export, err)
 	}
 	return nil
 }

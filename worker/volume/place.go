@@ -136,7 +136,7 @@ func plainName(s, punctuation string) bool {
 // reach mounts and contacts the storage of a place. It blocks if a file server hangs.
 func (a *Agent) reach(ctx context.Context, p place) error {
 	if p.Driver == volumespec.NFS {
-		if err := mountNFS(ctx, p.Storage, p.storage()); err != nil {
+		if err := a.mountNFS(ctx, p.Storage, p.storage()); err != nil {
 			return err
 		}
 	}

@@ -51,7 +51,7 @@ func (a *Agent) Snapshot(ctx context.Context, r volumerpc.SnapshotRequest, repor
 		return result, apierr.Invalid("a snapshot needs at least one pair of locations, and each location only once")
 	}
 	err = a.openPairs(ctx, r.Pairs, nil, func(ctx context.Context, captures []capture) error {
-		if err := a.precopy(ctx, captures, report); err != nil {
+		if err := a.precopy(ctx, captures, a.newHeadroom(&r.Headroom), report); err != nil {
 			return err
 		}
 		if result.TakenAt, result.Paused, err = a.quiesced(ctx, captures, r.Quiesce); err != nil {
@@ -99,7 +99,8 @@ func canReflink(from, to string) bool {
 func (p place) partial() string { return filepath.Join(filepath.Dir(p.data), partialDir) }
 
 // precopy copies the live volumes, so that little remains for the pause.
-func (a *Agent) precopy(ctx context.Context, captures []capture, report volumerpc.Report) (err error) {
+func (a *Agent) precopy(ctx context.Context, captures []capture, room *headroom, report volumerpc.Report) (err error) {
+	defer room.release()
 	var done, total int64
 	for i, c := range captures {
 		if captures[i].size, err = measure(ctx, c.from.data); err != nil {
@@ -113,8 +114,9 @@ func (a *Agent) precopy(ctx context.Context, captures []capture, report volumerp
 				report(volumespec.Progress{Bytes: min(done+p.Bytes, total), Total: total})
 			}
 		}
-		if c.reflink {
-			err = os.RemoveAll(c.to.partial())
+		c.headroom = room
+		if c.reflink { // it takes space later, as the volume changes
+			err = cmp.Or(os.RemoveAll(c.to.partial()), room.admit(ctx, c.to.data, 0, 0))
 		} else if err = c.reserve(ctx); err == nil {
 			err = a.pullLocal(ctx, c.from, c.pass)
 		}

@@ -6,13 +6,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
+	"github.com/containerd/errdefs"
 	"github.com/docker/cli/opts"
+	"github.com/docker/docker/api/types"
 	"github.com/docker/docker/api/types/container"
 
 	"shoal/api/client"
 	"shoal/api/runspec"
 	"shoal/cli/command"
+	"shoal/internal/backoff"
 )
 
 // ExecCommand returns `shoal exec`.
@@ -56,15 +60,21 @@ func exec(ctx context.Context, s *command.Shell, ref, name string, o container.E
 	if ref, err = containerOfTask(ctx, api, ref, name); err != nil {
 		return err
 	}
-	created, err := api.ContainerExecCreate(ctx, ref, o)
-	if err != nil {
+	var (
+		created container.ExecCreateResponse
+		stream  types.HijackedResponse
+	)
+	err = whenUnpaused(ctx, api, ref, func() (err error) {
+		if created, err = api.ContainerExecCreate(ctx, ref, o); err != nil {
+			return err
+		}
+		if detach {
+			return api.ContainerExecStart(ctx, created.ID, container.ExecStartOptions{Detach: true, Tty: o.Tty})
+		}
+		stream, err = api.ContainerExecAttach(ctx, created.ID, container.ExecAttachOptions{Tty: o.Tty})
 		return err
-	}
-	if detach {
-		return api.ContainerExecStart(ctx, created.ID, container.ExecStartOptions{Detach: true, Tty: o.Tty})
-	}
-	stream, err := api.ContainerExecAttach(ctx, created.ID, container.ExecAttachOptions{Tty: o.Tty})
-	if err != nil {
+	})
+	if err != nil || detach {
 		return err
 	}
 	defer stream.Close()
@@ -81,6 +91,35 @@ func exec(ctx context.Context, s *command.Shell, ref, name string, o container.E
 	return endedWith(after.ExitCode)
 }
 
+// maxPauseWait is twice the default limit on the pause of a snapshot.
+const maxPauseWait = 2 * time.Minute
+
+// whenUnpaused repeats start while it fails because a snapshot has paused a task's container.
+// The engine's conflict has other causes too, and the pause may have ended when it is
+// inspected, so a running container gets one more attempt.
+func whenUnpaused(ctx context.Context, api *client.Client, ref string, start func() error) error {
+	deadline := time.Now().Add(maxPauseWait)
+	for retried := false; ; {
+		err := start()
+		if err == nil || time.Now().After(deadline) {
+			return err
+		}
+		c, inspectErr := api.ContainerInspect(ctx, ref)
+		if inspectErr != nil || c.Config == nil || c.Config.Labels[taskNameLabel] == "" || !c.State.Running {
+			return err
+		}
+		if !c.State.Paused && (retried || !errdefs.IsConflict(err)) {
+			return err
+		}
+		retried = !c.State.Paused
+		if backoff.Pause(ctx, 200*time.Millisecond) != nil {
+			return err
+		}
+	}
+}
+
+const taskNameLabel = attributePrefix + "task.name"
+
 // containerOfTask returns a reference to the named container of the task that ref refers to.
 // Without a name, that is ref.
 func containerOfTask(ctx context.Context, api *client.Client, ref, name string) (string, error) {
@@ -91,11 +130,10 @@ func containerOfTask(ctx context.Context, api *client.Client, ref, name string) 
 	if err != nil {
 		return "", err
 	}
-	const taskName = attributePrefix + "task.name"
-	if c.Config == nil || c.Config.Labels[taskName] == "" {
+	if c.Config == nil || c.Config.Labels[taskNameLabel] == "" {
 		return "", fmt.Errorf("--container requires a task, but %s is a standalone container", ref)
 	}
-	return runspec.ContainerName(c.Config.Labels[taskName], name), nil
+	return runspec.ContainerName(c.Config.Labels[taskNameLabel], name), nil
 }
 
 // endedWith makes a program's exit code ours.

@@ -52,7 +52,12 @@ func checkSnapshotName(name string) error {
 }
 
 // snapshotParts plans a snapshot of each volume, next to its data.
-func (pl *Planner) snapshotParts(volumes ...*state.PersistentVolume) (parts []state.VolumePart, err error) {
+func (pl *Planner) snapshotParts(volumes ...*state.PersistentVolume) ([]state.VolumePart, error) {
+	return pl.captureParts(volumes, false)
+}
+
+// captureParts is snapshotParts. A standby updates its previous snapshot, and needs only the difference.
+func (pl *Planner) captureParts(volumes []*state.PersistentVolume, standby bool) (parts []state.VolumePart, err error) {
 	total := map[string]int64{}
 	for _, p := range volumes {
 		part := pl.part(p)
@@ -69,7 +74,10 @@ func (pl *Planner) snapshotParts(volumes ...*state.PersistentVolume) (parts []st
 		if storage.Driver.Local() {
 			storage = volumespec.Storage{Driver: volumespec.Directory, Path: storage.Path}
 			total[storage.Path] += part.Bytes
-			if err := pl.checkSpace(part.From.NodeID, storage.Path, total[storage.Path]); err != nil {
+			if s := standbyCopy(pl.v, p.ID, standbySource); standby && s != nil && s.Location.NodeID == part.From.NodeID {
+				total[storage.Path] -= s.Bytes
+			}
+			if err := pl.checkHeadroom(part.From.NodeID, storage.Path, total[storage.Path]); err != nil {
 				return nil, apierr.Conflict("node %s cannot hold a snapshot of volume %s: %v", query.HostnameOf(pl.v, part.From.NodeID), part.Ref, err)
 			}
 		}

@@ -46,11 +46,11 @@ func (pl *Planner) refresh(p *state.PersistentVolume) error {
 		return err
 	}
 	members := slices.DeleteFunc(group(pl.v, p), func(m *state.PersistentVolume) bool { return standbyPolicy(pl.v, m) == nil })
-	parts, err := pl.snapshotParts(members...)
+	parts, err := pl.captureParts(members, true)
 	if err != nil {
 		return err
 	}
-	d, node := need{tool: volumerpc.Rsync, avoid: p.Location.NodeID}, ""
+	d, node := need{tool: volumerpc.Rsync, avoid: p.Location.NodeID, headroom: true}, ""
 	for i, m := range members {
 		c := newCopy{volume: m, bytes: parts[i].Bytes}
 		if spare := standbyCopy(pl.v, m.ID, standbySpare); spare != nil {

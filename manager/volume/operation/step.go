@@ -119,6 +119,7 @@ func (c *Controller) transfer(ctx context.Context, op *state.VolumeOperation) (r
 
 // snapshotRequest uses the hooks of the first volume that has any.
 func snapshotRequest(v *state.View, op *state.VolumeOperation) (r volumerpc.SnapshotRequest) {
+	r.Headroom = headroom(v, op.Parts[0].From.NodeID)
 	var quiesce *volumespec.Quiesce
 	for _, part := range op.Parts {
 		r.Pairs = append(r.Pairs, volumerpc.Pair{From: part.From, To: part.Snapshot})
@@ -138,6 +139,9 @@ func (c *Controller) copy(ctx context.Context, op *state.VolumeOperation) (total
 	var done int64
 	for _, part := range op.Parts {
 		request := volumerpc.CopyRequest{From: source(part), To: part.To, Final: op.Type != typeMove || op.Step == stepFinal}
+		if op.Type == typeStandby {
+			request.Headroom = new(headroom(c.config.Store.View(), part.To.NodeID))
+		}
 		if from := c.config.Store.View().Node(request.From.NodeID); from != nil && from.ID != part.To.NodeID {
 			request.Addr = from.Addr
 			request.Ticket, err = c.config.Agent(from.ID).Export(ctx, volumerpc.ExportRequest{Location: request.From, NodeID: part.To.NodeID})

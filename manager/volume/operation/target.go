@@ -29,6 +29,8 @@ type need struct {
 	copies []newCopy
 	avoid  string // a node ID
 	prefer string // a node ID
+	// headroom is set if the copies only protect data, and so must leave a margin.
+	headroom bool
 }
 
 // newCopy is data that may become a volume's location.
@@ -114,7 +116,7 @@ func (pl *Planner) target(ref string, d need) (*state.Node, error) {
 		if err := pl.checkAgent(n, d.tool); err != nil {
 			return err
 		}
-		return cmp.Or(pl.checkStorage(n, d.copies), pl.checkTasks(n, d.copies))
+		return cmp.Or(pl.checkStorage(n, d), pl.checkTasks(n, d.copies))
 	})
 }
 
@@ -165,9 +167,12 @@ func (pl *Planner) candidates(d need) (nodes []*state.Node) {
 	return nodes
 }
 
-func (pl *Planner) checkStorage(n *state.Node, copies []newCopy) error {
-	total := map[string]int64{}
-	for _, c := range copies {
+func (pl *Planner) checkStorage(n *state.Node, d need) error {
+	total, checkSpace := map[string]int64{}, pl.checkSpace
+	if d.headroom {
+		checkSpace = pl.checkHeadroom
+	}
+	for _, c := range d.copies {
 		p, class, size := c.volume, pl.classOf(c.volume), pl.sizeOf(c.volume)
 		if err := binding.CanProvision(pl.v, class, n, 0); err != nil {
 			return err
@@ -187,7 +192,7 @@ func (pl *Planner) checkStorage(n *state.Node, copies []newCopy) error {
 		if c.onNode != n.ID {
 			total[class.Path] += max(c.bytes, size)
 		}
-		if err := pl.checkSpace(n.ID, class.Path, total[class.Path]); err != nil {
+		if err := checkSpace(n.ID, class.Path, total[class.Path]); err != nil {
 			return err
 		}
 	}
@@ -235,6 +240,9 @@ func (pl *Planner) checkSpace(nodeID, path string, bytes int64) error {
 		for _, part := range op.Parts {
 			if part.To.NodeID == nodeID && part.To.Path == path && !op.Background && op.Type != typePromote {
 				free -= max(part.Bytes, part.To.Size)
+			}
+			if part.Snapshot.NodeID == nodeID && part.Snapshot.Path == path && op.Step == stepSnapshot && op.Type != typeStandby {
+				free -= part.Bytes
 			}
 		}
 	}
