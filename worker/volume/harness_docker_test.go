@@ -167,11 +167,11 @@ func (n *node) prepare(slot string, v assignment.Volume) (name string, err error
 		return "", err
 	}
 	name = slot + "." + id.New()
-	_, err = n.engine.Create(n.ctx, engine.Spec{
+	_, err = n.cfg.Engine.Create(n.ctx, engine.Spec{
 		Name: name, Config: &container.Config{Image: n.image, Labels: map[string]string{testTaskLabel: name}},
 		HostConfig: &container.HostConfig{Mounts: []mount.Mount{m}, NetworkMode: "none"},
 	})
-	n.t.Cleanup(func() { n.engine.Remove(n.ctx, name) })
+	n.t.Cleanup(func() { n.cfg.Engine.Remove(n.ctx, name) })
 	return name, err
 }
 
@@ -181,7 +181,7 @@ func (n *node) start(name string, v assignment.Volume) error {
 		return err
 	}
 	defer release()
-	return n.engine.Start(n.ctx, name)
+	return n.cfg.Engine.Start(n.ctx, name)
 }
 
 func (n *node) task(slot string, v assignment.Volume) string {
@@ -194,7 +194,7 @@ func (n *node) task(slot string, v assignment.Volume) string {
 
 func (n *node) kill(name string) {
 	n.t.Helper()
-	n.ok(n.engine.Stop(n.ctx, name, engine.StopOptions{Grace: new(time.Duration)}))
+	n.ok(n.cfg.Engine.Stop(n.ctx, name, engine.StopOptions{Grace: new(time.Duration)}))
 }
 
 // inside returns the path at which a running container sees its volume.
