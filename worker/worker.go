@@ -290,6 +290,9 @@ func (w *Worker) applied(index uint64) { w.session.Applied(index) }
 func (w *Worker) onEngine(up bool) {
 	w.presence.set(up)
 	w.network.SetEngine(up)
+	if w.volumes != nil {
+		w.volumes.EngineChanged()
+	}
 }
 
 // NetworkReady makes a cluster network ready on this node, for a container that

@@ -72,6 +72,8 @@ type Inventory struct {
 	Space map[string]Space `json:",omitempty"`
 	// Locations are by ID. One that could not be examined is absent.
 	Locations map[string]Observation `json:",omitempty"`
+	// Problems say why the storage of a location could not be examined, by its ID.
+	Problems map[string]string `json:",omitempty"`
 	// Engine lists the engine's plain named volumes on local storage, tracked or not.
 	Engine []EngineVolume `json:",omitempty"`
 	// Unrecorded are active locations below the paths that the request did not name, such

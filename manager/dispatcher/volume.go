@@ -25,6 +25,7 @@ func volumesOf(v *state.View, t *state.Task) (volumes []assignment.Volume) {
 			continue
 		}
 		out.Location, out.Create = p.Location, p.Phase == volumespec.Pending || recreatable(v, t, p)
+		out.Established = out.Create && established(v, p.Location)
 		if claim := v.ClaimOf(p); claim != nil {
 			access := claim.Spec.Access
 			out.Owner, out.Sole = claim.Spec.Owner, access == volumespec.SingleWriter || access == volumespec.OneWriter && !tv.ReadOnly
@@ -32,6 +33,19 @@ func volumesOf(v *state.View, t *state.Task) (volumes []assignment.Volume) {
 		volumes = append(volumes, out)
 	}
 	return volumes
+}
+
+// established reports whether the shared storage of a location has a volume with data.
+func established(v *state.View, l volumespec.Location) bool {
+	if l.Driver != volumespec.Shared {
+		return false
+	}
+	for p := range v.PersistentVolumes("") {
+		if o := p.Location; p.Phase == volumespec.Ready && o.Driver == l.Driver && o.Path == l.Path && !o.External {
+			return true
+		}
+	}
+	return false
 }
 
 // recreatable reports whether the engine's volume only points to a device that the mount

@@ -80,11 +80,15 @@ func (s *survey) plan(v *state.View) (changes []state.Change) {
 	rejoined, victim := map[string]bool{}, s.underPressure()
 	for _, p := range s.volumes {
 		seen, ok := s.inventory.Locations[p.Location.ID]
-		if now := v.PersistentVolume(p.ID); !ok || now == nil || now.Version != p.Version {
+		if now := v.PersistentVolume(p.ID); now == nil || now.Version != p.Version {
 			continue
 		}
 		next := *p
 		switch {
+		case !ok:
+			if problem := s.inventory.Problems[p.Location.ID]; problem != "" && s.describes(p) {
+				next.Message = problem
+			}
 		case p.Location.Driver.Local() && p.Location.NodeID != s.nodeID:
 			if s.isSameData(v, p, seen) {
 				rejoined[p.Location.NodeID], next.Location.NodeID = true, s.nodeID
@@ -130,9 +134,17 @@ func isForgettable(v *state.View, p *state.PersistentVolume) bool {
 	return p.Location.Driver == volumespec.Docker && !p.Claimed && len(p.Slots) == 0 && p.Operation == "" && !v.VolumeHasTasks(p)
 }
 
+// describes reports whether the message of a volume comes from this node's inventory.
+func (s *survey) describes(p *state.PersistentVolume) bool {
+	return p.Phase == volumespec.Ready && nextAction(p) == "" && p.Location.NodeID == s.nodeID
+}
+
 func (s *survey) observe(v *state.View, p *state.PersistentVolume, seen volumerpc.Observation) {
 	if seen.Used != nil {
 		p.Alert = alertLevel(p.Alert, *seen.Used, p.Location.Size)
+	}
+	if s.describes(p) {
+		p.Message = ""
 	}
 	switch {
 	case p.Phase == volumespec.Pending:

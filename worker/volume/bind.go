@@ -51,16 +51,23 @@ func (a *Agent) findVolume(ctx context.Context, name string) (*engine.Volume, er
 	}
 }
 
-// bind creates the engine volume of a managed location, which a prune may have removed.
+// bind creates the engine volume of a managed location, which a prune may have removed,
+// or replaces one that leads to an earlier data root.
 func (a *Agent) bind(ctx context.Context, p place) error {
 	v, err := a.findVolume(ctx, p.EngineName)
-	if err != nil || v != nil && v.Labels[locationLabel] == p.ID {
+	switch {
+	case err != nil:
 		return err
+	case p.misdirected(v):
+		if err := a.checkOldCopy(ctx, p); err != nil {
+			return err
+		}
+	case v != nil && v.Labels[locationLabel] == p.ID:
+		return nil
+	case v != nil && !a.stale(ctx, v):
+		return nameTaken(p.EngineName)
 	}
 	if v != nil {
-		if !a.stale(ctx, v) {
-			return nameTaken(p.EngineName)
-		}
 		if err := a.removeVolume(ctx, v.Name); err != nil {
 			return err
 		}

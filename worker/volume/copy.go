@@ -53,7 +53,9 @@ func (a *Agent) sourceOf(ctx context.Context, p place) (s source, err error) {
 		if s = (source{p.data, p.activeName()}); p.External {
 			s.engineName = p.EngineName
 		}
-		err = a.open(ctx, p)
+		if err = a.open(ctx, p); err == nil {
+			err = a.checkOldCopy(ctx, p)
+		}
 	}
 	if err == nil {
 		s.data, err = filepath.EvalSymlinks(s.data)
@@ -76,8 +78,8 @@ func (a *Agent) dockerSource(ctx context.Context, p place) (source, error) {
 		return source{}, notFound("volume %s no longer exists on this node, or was replaced", p.EngineName)
 	case v.Options["device"] == "" && isDir(v.Mountpoint):
 		return source{v.Mountpoint, v.Name}, nil
-	case strings.Contains(v.Options["o"], "bind") && filepath.IsAbs(v.Options["device"]):
-		return source{v.Options["device"], v.Name}, nil
+	case boundDirectory(v.Options) != "":
+		return source{v.Options["device"], v.Name}, a.checkBound(ctx, v.Options)
 	}
 	return source{}, apierr.Precondition("volume %s is a device or a link, which shoal cannot copy", v.Name)
 }

@@ -2,17 +2,13 @@ package volume
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
 
-	"shoal/internal/durable"
 	"shoal/worker/engine"
 )
 
@@ -30,28 +26,15 @@ type record struct {
 }
 
 func (p place) save(r record) error {
-	data, err := json.Marshal(r)
-	if err != nil {
-		return err
-	}
 	if err := p.makeDir(); err != nil {
 		return err
 	}
-	return durable.Write(p.file(recordFile), data)
+	return writeJSON(p.file(recordFile), r)
 }
 
 func (p place) load() (r record, err error) {
-	data, err := os.ReadFile(p.file(recordFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return r, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(data, &r)
-	}
-	if err != nil {
-		return r, fmt.Errorf("read the record of location %s: %w", p.ID, err)
-	}
-	return r, nil
+	err = readJSON(p.file(recordFile), &r)
+	return r, err
 }
 
 // plainVolume is an engine volume with its identity, which is empty unless it is a plain

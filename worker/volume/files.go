@@ -2,12 +2,14 @@ package volume
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/docker/go-units"
 	"golang.org/x/sys/unix"
@@ -197,4 +199,44 @@ func (u *usage) add(ctx context.Context, dir int, name string) error {
 		return err
 	}
 	return u.addDir(ctx, os.NewFile(uintptr(fd), name))
+}
+
+// lastWrite returns the latest modification time in a directory tree, or zero if it cannot be read.
+func lastWrite(ctx context.Context, dir string) (last time.Time) {
+	err := filepath.WalkDir(dir+"/", func(_ string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return ctx.Err() // a live volume changes during the walk
+		}
+		if info, err := entry.Info(); err == nil && info.ModTime().After(last) {
+			last = info.ModTime()
+		}
+		return ctx.Err()
+	})
+	if err != nil {
+		return time.Time{}
+	}
+	return last
+}
+
+// readJSON leaves value unchanged if the file does not exist.
+func readJSON[T any](path string, value *T) error {
+	data, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR) {
+		return nil
+	}
+	if err == nil {
+		err = json.Unmarshal(data, value)
+	}
+	if err != nil {
+		return fmt.Errorf("read %s: %w", path, err)
+	}
+	return nil
+}
+
+func writeJSON[T any](path string, value T) error {
+	data, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	return durable.Write(path, data)
 }

@@ -38,6 +38,7 @@ func (a *Agent) Inventory(ctx context.Context, r volumerpc.InventoryRequest) (vo
 	}
 	s := &survey{agent: a, engineDir: engineDir, parent: parent, inUse: map[string]bool{}}
 	s.result = volumerpc.Inventory{Tools: tools(), Space: map[string]volumerpc.Space{}, Locations: map[string]volumerpc.Observation{}}
+	s.result.Problems = map[string]string{}
 	for _, u := range users {
 		for name := range u.Writable {
 			s.inUse[name] = true
@@ -103,6 +104,11 @@ func (s *survey) addSpace(ctx context.Context, path string) {
 		if path == "" && !exists(dir) {
 			return space(filepath.Dir(dir))
 		}
+		if path != "" {
+			if err := s.agent.checkDisk(ctx, filepath.Clean(dir), false); err != nil {
+				return volumerpc.Space{}, err
+			}
+		}
 		return space(dir)
 	})
 	if err == nil {
@@ -133,6 +139,11 @@ func (s *survey) examineAll(ctx context.Context, key string, places []place) {
 	})
 	if err != nil {
 		s.agent.cfg.Log.Debug("cannot examine volumes", "storage", key, "error", err)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		for _, p := range places {
+			s.result.Problems[p.ID] = err.Error()
+		}
 		return
 	}
 	s.agent.addUsage(key, found)

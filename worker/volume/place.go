@@ -140,6 +140,11 @@ func (a *Agent) reach(ctx context.Context, p place) error {
 			return err
 		}
 	}
+	if p.Driver != volumespec.NFS && (p.custom || p.storage() != p.parent) {
+		if err := a.checkDisk(ctx, p.storage(), p.External); err != nil {
+			return err
+		}
+	}
 	_, err := space(p.storage())
 	// A missing local directory is left to the operation, which may not need it.
 	if err == nil || errors.Is(err, fs.ErrNotExist) && (p.Driver.Local() || p.External || !p.custom) {

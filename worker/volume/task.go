@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -18,6 +19,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
 	"shoal/internal/durable"
+	"shoal/internal/shellword"
 	"shoal/worker/engine"
 )
 
@@ -27,7 +29,16 @@ func (a *Agent) Prepare(ctx context.Context, v assignment.Volume, m mount.Mount)
 		return m, fmt.Errorf("volume %s: %w", v.Source, err)
 	}
 	err := a.change(ctx, v.Location, using, func(p place) error {
+		if o := m.VolumeOptions; o != nil && o.DriverConfig != nil && p.Driver == volumespec.Docker {
+			if err := a.checkBound(ctx, o.DriverConfig.Options); err != nil { // the engine may have no volume yet
+				return err
+			}
+		}
 		if v.Create {
+			if marker := filepath.Join(p.parent, parentMarker); v.Established && !exists(marker) {
+				return apierr.Unavailable("%s lacks the other volumes of its class; mount it on this node, or accept it as it is with: touch %s",
+					p.parent, shellword.Quote(marker))
+			}
 			if err := a.provision(ctx, p); err != nil {
 				return err
 			}
@@ -95,7 +106,7 @@ func (a *Agent) verifyDocker(ctx context.Context, p place, create bool) (string,
 	case !create && !v.matches(p.Identity):
 		return "", notFound("Docker volume %s was removed and created again", p.EngineName)
 	case v.Options["device"] != "":
-		return "", nil
+		return "", a.checkBound(ctx, v.Options)
 	}
 	return v.Mountpoint, nil
 }
