@@ -161,7 +161,7 @@ func TestVolumeAgents(t *testing.T) {
 	}
 	ok(source.SetAside(ctx, l))
 	_, err = os.Stat(filepath.Join(root, "a"))
-	ok(errors.Join(err, source.Delete(ctx, l), source.Delete(ctx, l)))
+	ok(errors.Join(err, source.SetAside(ctx, l), source.Delete(ctx, l), source.Delete(ctx, l)))
 	expect("deleted", true, false)
 }
 

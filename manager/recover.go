@@ -10,6 +10,8 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/manager/volume"
+	"shoal/manager/volume/operation"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
 )
@@ -66,11 +68,18 @@ func Restore(r Replica, backup *state.View, first *state.Node) (era uint64, err 
 	if first == nil && backup.Node(r.NodeID) == nil {
 		return 0, fmt.Errorf("this node joined after the backup was created: run `shoal leave --force`, then restore again: %w", errdefs.ErrFailedPrecondition)
 	}
-	draft := state.NewDraft(backup) // two steps, since both may put a node
+	draft := state.NewDraft(backup) // several steps, since each may put a node
 	if err := draft.Add(unheard(backup, r.NodeID)); err != nil {
 		return 0, err
 	}
-	next := nextEra(backup.Cluster(), time.Now())
+	now := time.Now().UTC()
+	if err := operation.CancelAll(draft, now); err != nil {
+		return 0, err
+	}
+	if err := draft.Add(volume.PlanRestore(draft.View(), now)); err != nil {
+		return 0, err
+	}
+	next := nextEra(backup.Cluster(), now)
 	err = raftstore.Restore(r.config(), draft.View(), func(v *state.View) (changes []state.Change, _ error) {
 		if first != nil {
 			changes = append(changes, state.Put(first))

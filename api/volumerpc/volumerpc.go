@@ -26,7 +26,8 @@ type Agent interface {
 	// SetAside frees the EngineName and keeps the data. It waits for no container: while
 	// one is running on the volume, the call is ErrUnavailable.
 	SetAside(context.Context, volumespec.Location) error
-	// Delete sets a location aside and deletes its data. A missing location is no error.
+	// Delete deletes a location. It fails with ErrConflict if that is active and has data, because
+	// the caller may not know that it was activated. A missing location is no error.
 	Delete(context.Context, volumespec.Location) error
 	// Resize grows a location to its Size.
 	Resize(context.Context, volumespec.Location) error
@@ -63,6 +64,32 @@ const (
 type InventoryRequest struct {
 	Locations []volumespec.Location `json:",omitempty"`
 	Paths     []string              `json:",omitempty"` // of local classes; "" is the default
+	// Shared is storage to search for Found locations, besides Paths.
+	Shared []volumespec.Storage `json:",omitempty"`
+	// Labels are by location ID. The node stores those that agree with the state of their location.
+	Labels map[string]Label `json:",omitempty"`
+	// Dated are the IDs of the locations whose last write is wanted.
+	Dated []string `json:",omitempty"`
+}
+
+// Label says whose data a location holds. It is kept with the data, for managers that have
+// lost their record of it.
+type Label struct {
+	ClusterID string
+	Epoch     uint64 `json:",omitempty"` // the cluster's recovery epoch
+	VolumeID  string
+	Name      string
+	Replica   string   `json:",omitempty"`
+	Ordinal   bool     `json:",omitempty"`
+	Slots     []string `json:",omitempty"`
+	Trashed   bool     `json:",omitempty"`
+}
+
+// Found is a location that is or was active. It has no NodeID.
+type Found struct {
+	Location volumespec.Location
+	Active   bool   `json:",omitempty"`
+	Label    *Label `json:",omitempty"`
 }
 
 // Inventory is what a node has.
@@ -79,6 +106,11 @@ type Inventory struct {
 	// Unrecorded are active locations below the paths that the request did not name, such
 	// as those of an earlier cluster. They have no NodeID.
 	Unrecorded []volumespec.Location `json:",omitempty"`
+	// Found extends Unrecorded to plain volumes, shared storage and locations that were set
+	// aside. It also has the active locations that the request labels as trashed.
+	Found []Found `json:",omitempty"`
+	// Partial means that some storage did not respond, so Found may be incomplete.
+	Partial bool `json:",omitempty"`
 	// Remote names the engine's other named volumes, such as those of plugins, sorted.
 	Remote []string `json:",omitempty"`
 }
@@ -100,6 +132,11 @@ type Observation struct {
 	Identity string `json:",omitempty"` // of the Docker volume that has its name now
 	InUse    bool   `json:",omitempty"` // by a running or paused container
 	Used     *int64 `json:",omitempty"` // nil until measured
+	// SetAside means that the data exists, but is not active under the location's EngineName.
+	SetAside bool `json:",omitempty"`
+	// Label is the stored one, if the node did not accept that of the request.
+	Label     *Label    `json:",omitempty"`
+	WrittenAt time.Time `json:",omitzero"` // if it was asked for, and has been determined
 }
 
 // EngineVolume is a plain named volume.

@@ -95,7 +95,8 @@ func Evicted(v *state.View, t *state.Task) bool {
 			return false
 		}
 		claim := v.ClaimOf(p)
-		return p.Held || p.Location.ID != tv.LocationID || claim != nil && claim.Spec.Availability == volumespec.Drain
+		drained := claim != nil && claim.Spec.Availability == volumespec.Drain
+		return p.Held || p.Location.ID != tv.LocationID || drained || len(Competitors(v, p)) > 0
 	})
 }
 

@@ -71,7 +71,7 @@ func (r *Request) canHold(n need, node *state.Node, reserved map[string]int64) e
 
 // checkNameFree keeps a new plain volume from becoming a second record of existing data.
 func (r *Request) checkNameFree(n need, node *state.Node) error {
-	unreported := HasAgent(node) && r.view.NodeStorage(node.ID) == nil
+	unreported := HasAgent(node) && !r.view.HasReported(node.ID)
 	for p := range r.view.VolumesNamed(n.name) {
 		switch {
 		case p.ID == n.volume.ID || p.Location.Driver != volumespec.Docker || !p.Live() && p.Inactive:
@@ -123,7 +123,7 @@ func (r *Request) provision(n need, node *state.Node, now time.Time) (p, old *st
 	case old == nil:
 	case was.Location.Driver == volumespec.Docker && (was.Phase == volumespec.Pending || was.Location.NodeID == node.ID):
 		old = nil // whatever the engine has under that name is used or listed again
-	case was.Phase == volumespec.Pending:
+	case was.Phase == volumespec.Pending: // its node keeps it if it has data after all
 		old = Discard(old.ID, old.Name, old.Location)
 	}
 	return p, old

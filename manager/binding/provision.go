@@ -22,7 +22,7 @@ func CanProvision(v *state.View, class volumespec.Class, node *state.Node, size 
 	}
 	space, known := v.UnreservedSpace(node.ID, class.Path)
 	switch {
-	case v.NodeStorage(node.ID) == nil:
+	case !v.HasReported(node.ID):
 		return refusal("storage not reported yet")
 	case !known:
 		return refusal("missing directory %s of volume class %s", class.Path, class.Name)

@@ -16,6 +16,7 @@ import (
 const (
 	Missing  = "its data is missing on the node"
 	Replaced = "the node has a different volume with this name"
+	SetAside = "its data was set aside after the cluster's backup was made"
 )
 
 // DeriveID returns an ID that depends only on its arguments, which keeps plans pure.

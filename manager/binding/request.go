@@ -1,6 +1,7 @@
 package binding
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,13 +17,15 @@ type Cause int
 
 // The causes.
 const (
-	Busy      Cause = iota + 1 // an operation or another task has the volume for now
-	Lost                       // its data is gone
-	Ambiguous                  // several copies could be the slot's
-	Split                      // the task's volumes are on different nodes
-	NoClaim                    // a cluster mount has no claim
-	Paused                     // the claim has availability pause or drain
-	InUse                      // the access mode allows no further task
+	Busy       Cause = iota + 1 // an operation or another task has the volume for now
+	Lost                        // its data is gone
+	Ambiguous                   // several copies could be the slot's
+	Split                       // the task's volumes are on different nodes
+	NoClaim                     // a cluster mount has no claim
+	Paused                      // the claim has availability pause or drain
+	InUse                       // the access mode allows no further task
+	Competing                   // several copies have been the slot's
+	Unreported                  // after a restore, a node may have newer data
 )
 
 // Conflict is why a task cannot have its volumes.
@@ -85,6 +88,9 @@ func Resolve(v *state.View, t *state.Task) *Request {
 	r := &Request{view: v, task: t, spec: &revision.Spec, slot: slotOf(&revision.Spec, t)}
 	for _, m := range mounts {
 		n, c := r.resolve(m)
+		if c == nil || c.Cause == Lost || c.Cause == Busy {
+			c = cmp.Or(r.unverified(n), c)
+		}
 		if c != nil {
 			r.Conflict = c
 			return r
@@ -182,6 +188,9 @@ func (n need) access() volumespec.Access {
 // use makes p the volume of a need.
 func (r *Request) use(n need, p *state.PersistentVolume) (need, *Conflict) {
 	n.volume = p
+	if c := competing(r.view, p); c != nil {
+		return n, c
+	}
 	gone := p.Phase == volumespec.Lost || p.Location.Driver.Local() && Away(r.view.Node(p.Location.NodeID))
 	if p.Operation == "" && !p.Held && (p.Location.ID == "" && !gone || n.soft && gone || neverCreated(r.view, p)) {
 		n.fresh = true

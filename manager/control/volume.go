@@ -34,6 +34,12 @@ func errOperation(v *state.View, p *state.PersistentVolume) error {
 	return apierr.Conflict(`volume %s has an operation in progress; wait for it, or run "shoal volume operation cancel %s"`, query.VolumeRef(v, p), p.Operation)
 }
 
+// ErrCompeting refuses to use a volume that has competing copies.
+func ErrCompeting(v *state.View, p *state.PersistentVolume) error {
+	return apierr.Conflict(`volume %s has competing copies (%s); choose one first, such as with "shoal volume rebind %s --keep"`,
+		p.Name, volumeRefs(v, append(binding.Competitors(v, p), p)), query.VolumeRef(v, p))
+}
+
 // checkIdle refuses to take away a volume that an operation or a reachable task still has.
 func checkIdle(v *state.View, p *state.PersistentVolume) error {
 	if p.Operation != "" {

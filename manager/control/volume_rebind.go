@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -28,6 +29,8 @@ func PlanVolumeRebind(v *state.View, ref string, r volumespec.Rebind, id string,
 		return declareOff(v, p)
 	case p.Operation != "":
 		return nil, errOperation(v, p)
+	case !r.Keep && len(binding.Competitors(v, p)) > 0:
+		return nil, ErrCompeting(v, p)
 	case r.Empty:
 		return startEmpty(v, p, id, now)
 	case r.Keep:
@@ -53,15 +56,27 @@ func startEmpty(v *state.View, p *state.PersistentVolume, trashID string, now ti
 }
 
 // keepCopy accepts what a lost volume's node has now, and gives the copy to a task that
-// could not choose between several.
+// could not choose between several, or that waits for other nodes.
 func keepCopy(v *state.View, p *state.PersistentVolume, now time.Time) ([]state.Change, error) {
-	if p.Phase == volumespec.Lost {
-		if p.Message != binding.Replaced {
-			return nil, apierr.Conflict(`node %s has no data for volume %s; put it back, or use "shoal volume restore" or --empty`, binding.Hostname(v, p), p.Name)
-		}
-		next := *p
+	next := *p
+	if v.HasLevel(state.LevelChosenEpoch) {
+		next.ChosenEpoch = v.Cluster().Era
+	}
+	competes, lost := len(binding.Competitors(v, p)) > 0, p.Phase == volumespec.Lost
+	switch {
+	case p.Location.ID == "" && competes, lost && !p.Inactive && (competes || p.Message != binding.Replaced):
+		return nil, apierr.Conflict(`node %s has no data for volume %s; put it back, or use "shoal volume restore" or --empty`, binding.Hostname(v, p), p.Name)
+	case competes:
+		return PlanCopyChoice(v, &next, now)
+	case lost && p.Inactive:
+		next.Phase, next.Message = volumespec.Ready, ""
+		return append(binding.TrashStandby(v, p, now), state.Put(&next)), nil
+	case lost:
 		next.Phase, next.Message, next.Location.Identity = volumespec.Ready, "", ""
 		return append(binding.TrashStandby(v, p, now), state.Put(&next)), nil
+	case binding.Unverified(v, p):
+		next.ChosenEpoch = v.Cluster().Era // the store refuses it below its level
+		return []state.Change{state.Put(&next)}, nil
 	}
 	for t := range v.TasksPending() {
 		r := binding.Resolve(v, t)
@@ -70,6 +85,35 @@ func keepCopy(v *state.View, p *state.PersistentVolume, now time.Time) ([]state.
 		}
 	}
 	return nil, apierr.Conflict(`volume %s is not lost, and no task is waiting for a choice between its copies; see "shoal why SERVICE"`, query.VolumeRef(v, p))
+}
+
+// PlanCopyChoice makes the data of keep that of the volume for which it competes. The other
+// copies stay in the trash until a user deletes them, because they may have other writes.
+func PlanCopyChoice(v *state.View, keep *state.PersistentVolume, now time.Time) (changes []state.Change, _ error) {
+	copies := append(binding.Competitors(v, keep), keep)
+	// The oldest record is the one that tasks, snapshots and releases refer to.
+	original := slices.MinFunc(copies, func(a, b *state.PersistentVolume) int { return a.CreatedAt.Compare(b.CreatedAt) })
+	for _, p := range copies {
+		if p.Operation != "" {
+			return nil, errOperation(v, p)
+		}
+		if p != original {
+			changes = append(changes, state.Delete(state.KindPersistentVolume, p.ID))
+		}
+		switch missing := p.Location.ID == "" || p.Phase == volumespec.Lost && !p.Inactive; {
+		case p == keep:
+		case missing:
+			changes = append(changes, binding.TrashStandby(v, p, now)...)
+		default:
+			trashed := binding.Trash(p, "replaced by the copy on "+cmp.Or(binding.Hostname(v, keep), "shared storage"), time.Time{})
+			trashed.ID, trashed.Slots = binding.DeriveID("replaced", p.ID, p.Location.ID), nil
+			changes = append(changes, state.Put(trashed))
+		}
+	}
+	next := *original
+	next.Location, next.Hostname, next.Inactive, next.ChosenEpoch = keep.Location, keep.Hostname, keep.Inactive, keep.ChosenEpoch
+	next.Phase, next.Message, next.Growing = volumespec.Ready, "", keep.Growing
+	return append(changes, state.Put(&next)), nil
 }
 
 // bindToSlot makes a replica use this copy instead of any other.

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -45,7 +46,7 @@ func explainConflict(v *state.View, c *binding.Conflict, why *finding) {
 	}
 	switch c.Cause {
 	case binding.Lost:
-		if c.Volumes[0].Message == binding.Replaced {
+		if p := c.Volumes[0]; p.Message == binding.Replaced || p.Inactive {
 			why.fix("shoal volume rebind " + ref + " --keep # use the data that the node has now")
 		}
 		waysWithoutData(v, c.Volumes[0], why)
@@ -53,6 +54,12 @@ func explainConflict(v *state.View, c *binding.Conflict, why *finding) {
 		for _, p := range c.Volumes[:min(len(c.Volumes), mostFixes)] {
 			why.fix("shoal volume rebind " + query.VolumeRef(v, p) + " --keep # use this copy")
 		}
+	case binding.Competing:
+		for _, p := range newestFirst(c.Volumes) {
+			why.fix("shoal volume rebind " + query.VolumeRef(v, p) + " --keep # use this copy; the other goes to the trash")
+		}
+	case binding.Unreported:
+		explainUnreported(v, ref, why)
 	case binding.Split:
 		why.fix("shoal volume move " + ref + " --to " + binding.Hostname(v, c.Volumes[1]))
 	case binding.NoClaim:
@@ -73,10 +80,29 @@ func volumeText(v *state.View, p *state.PersistentVolume) string {
 	if p.Location.NodeID != "" {
 		text += " on node " + binding.Hostname(v, p)
 	}
-	if p.Message != "" {
-		text += ": " + p.Message
+	if message := cmp.Or(p.Message, query.VolumeProblem(v, p)); message != "" {
+		text += ": " + message
 	}
 	return text
+}
+
+// newestFirst orders competing copies. Those that were found after a restore were activated later.
+func newestFirst(copies []*state.PersistentVolume) []*state.PersistentVolume {
+	return slices.SortedFunc(slices.Values(copies), func(a, b *state.PersistentVolume) int { return b.CreatedAt.Compare(a.CreatedAt) })
+}
+
+// explainUnreported explains the wait after a restore. ref is "" for a volume without data.
+func explainUnreported(v *state.View, ref string, why *finding) {
+	why.fix("start " + binding.AwaitedText(v) + ", which may have newer data")
+	for n := range v.AwaitedNodes() {
+		if binding.Down(n) {
+			why.fix("shoal node rm " + n.ID + " # if node " + n.Description.Hostname + " is lost for good")
+			break
+		}
+	}
+	if ref != "" && v.HasLevel(state.LevelChosenEpoch) {
+		why.fix("shoal volume rebind " + ref + " --keep # use this copy without waiting")
+	}
 }
 
 // explainAnchor explains a task that waits for the node of its volume.

@@ -67,6 +67,7 @@ func volumeUsers(v *state.View, e state.Event, ids map[string]bool) {
 	var volumes []*state.PersistentVolume
 	switch o := e.New.(type) {
 	case *state.PersistentVolume:
+		volumes = binding.Competitors(v, o)
 		if old, _ := e.Old.(*state.PersistentVolume); old != nil && (old.Held != o.Held || old.Location.ID != o.Location.ID) {
 			volumes = append(volumes, o)
 		}

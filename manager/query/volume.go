@@ -128,7 +128,7 @@ type Usage func(volumeID string) (int64, bool)
 // PresentVolume returns a volume as the API reports it.
 func PresentVolume(v *state.View, p *state.PersistentVolume, usage Usage) volumespec.Volume {
 	out := volumespec.Volume{
-		ID: p.ID, Name: p.Name, Ref: VolumeRef(v, p), CreatedAt: p.CreatedAt, Phase: p.Phase, Message: cmp.Or(p.Message, VolumeProblem(v, p)),
+		ID: p.ID, Name: p.Name, Ref: VolumeRef(v, p), CreatedAt: p.CreatedAt, Phase: p.Phase, Message: cmp.Or(VolumeProblem(v, p), p.Message),
 		Location: p.Location, Node: binding.Hostname(v, p), Class: p.Class, Claimed: p.Claimed, Available: p.Available,
 		Replica: p.Replica, Slots: p.Slots, Services: serviceNames(binding.Services(v, p)),
 		IdleSince: p.IdleSince, DeleteAt: p.DeleteAt, Operation: p.Operation, BackupAt: p.BackupAt,
@@ -154,6 +154,10 @@ func VolumeProblem(v *state.View, p *state.PersistentVolume) string {
 	switch {
 	case !p.Live():
 		return ""
+	case len(binding.Competitors(v, p)) > 0:
+		return "competes with another copy; " + cmp.Or(p.Message, "its last write is not known yet")
+	case p.Message == "" && binding.Unverified(v, p):
+		return "waits for " + binding.AwaitedText(v) + " to report after the restore"
 	case p.Message != "":
 		return p.Message
 	case p.Alert > 0:

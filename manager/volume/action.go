@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
@@ -25,11 +26,11 @@ func nextAction(p *state.PersistentVolume) action {
 	switch {
 	case p == nil || p.Location.ID == "":
 		return ""
+	case !p.Live() && !p.Inactive:
+		return setAside
 	case p.Phase == volumespec.Deleting:
 		return remove
-	case p.Phase == volumespec.Trashed && !p.Inactive:
-		return setAside
-	case p.Live() && p.Inactive:
+	case p.Live() && p.Inactive && p.Phase != volumespec.Lost:
 		return activate
 	case p.Phase == volumespec.Ready && p.Growing:
 		return grow
@@ -69,6 +70,17 @@ func nameTaken(v *state.View, p *state.PersistentVolume) bool {
 	return false
 }
 
+// mustWait reports whether an action could still harm a task, or data that the records lack.
+func mustWait(v *state.View, p *state.PersistentVolume, what action) bool {
+	switch {
+	case v.Awaits(p.Location.NodeID), v.AwaitsNodes() && (what == remove || !p.Location.Driver.Local()):
+		return true
+	case what == activate:
+		return nameTaken(v, p)
+	}
+	return what != grow && hasLiveTasks(v, p)
+}
+
 // act has a node perform the next action of a volume, and records the outcome.
 func (c *Controller) act(ctx context.Context, id string) error {
 	v := c.Store.View()
@@ -78,7 +90,7 @@ func (c *Controller) act(ctx context.Context, id string) error {
 		return nil
 	}
 	nodeID := actor(v, p)
-	if nodeID == "" || what == activate && nameTaken(v, p) || (what == setAside || what == remove) && hasLiveTasks(v, p) {
+	if nodeID == "" || mustWait(v, p, what) {
 		return errdefs.ErrUnavailable
 	}
 	agent, identity := c.Agent(nodeID), ""
@@ -128,6 +140,8 @@ func planOutcome(v *state.View, was *state.PersistentVolume, what action, identi
 		return []state.Change{state.Delete(state.KindPersistentVolume, p.ID)}
 	case missing && p.Location.Driver.Local():
 		next.Phase, next.Message, next.Inactive = volumespec.Lost, binding.Missing, false
+	case what == remove && errdefs.IsConflict(failure) && p.Location.Driver != volumespec.Plugin:
+		next.Phase, next.Message, next.Inactive, next.DeleteAt = volumespec.Trashed, "its node refused to delete live data", false, time.Time{}
 	case failure != nil:
 		next.Message = "cannot " + string(what) + " the volume: " + failure.Error()
 	case what == setAside:

@@ -26,12 +26,14 @@ type survey struct {
 	volumes   []*state.PersistentVolume
 	inventory volumerpc.Inventory
 	seed      string // for new IDs
+	now       time.Time
+	restored  bool // it is the node's first report since a restore
 }
 
 // newSurvey returns the request for a node. It includes the volumes of an earlier node with
 // the same hostname, because a host that leaves and joins again gets a new ID.
 func newSurvey(v *state.View, n *state.Node, seed string) (*survey, volumerpc.InventoryRequest) {
-	s := &survey{nodeID: n.ID, seed: seed, volumes: slices.Collect(v.VolumesOfNode(n.ID))}
+	s := &survey{nodeID: n.ID, seed: seed, volumes: slices.Collect(v.VolumesOfNode(n.ID)), now: time.Now(), restored: v.Awaits(n.ID)}
 	for id := range v.VolumeNodeIDs() {
 		if id == "" || !binding.Down(v.Node(id)) {
 			continue
@@ -47,9 +49,18 @@ func newSurvey(v *state.View, n *state.Node, seed string) (*survey, volumerpc.In
 			s.volumes = append(s.volumes, p)
 		}
 	}
-	request := volumerpc.InventoryRequest{Paths: []string{""}}
+	request := volumerpc.InventoryRequest{Paths: []string{""}, Labels: map[string]volumerpc.Label{}}
+	if s.restored {
+		request.Shared = s.addShared(v, n)
+	}
 	for _, p := range s.volumes {
 		request.Locations = append(request.Locations, p.Location)
+		if p.Phase != volumespec.Pending || s.restored {
+			request.Labels[p.Location.ID] = labelOf(v, p)
+		}
+		if len(binding.Competitors(v, p)) > 0 {
+			request.Dated = append(request.Dated, p.Location.ID)
+		}
 		if p.Reserves() {
 			request.Paths = append(request.Paths, p.Location.Path)
 		}
@@ -77,11 +88,15 @@ func (s *survey) plan(v *state.View) (changes []state.Change) {
 	if v.Node(s.nodeID) == nil {
 		return nil
 	}
-	rejoined, victim := map[string]bool{}, s.underPressure()
+	rejoined, victim, complete := map[string]bool{}, s.underPressure(), !s.inventory.Partial
 	for _, p := range s.volumes {
 		seen, ok := s.inventory.Locations[p.Location.ID]
 		if now := v.PersistentVolume(p.ID); now == nil || now.Version != p.Version {
+			complete = false
 			continue
+		}
+		if seen.InUse && !p.Location.Driver.Local() && !usedOn(v, p, s.nodeID, func(state.TaskVolume) bool { return true }) {
+			complete = false // a task that the records lack is still writing to shared storage
 		}
 		next := *p
 		switch {
@@ -93,9 +108,11 @@ func (s *survey) plan(v *state.View) (changes []state.Change) {
 			if s.isSameData(v, p, seen) {
 				rejoined[p.Location.NodeID], next.Location.NodeID = true, s.nodeID
 			}
-		case p == victim:
+		case p == victim && !v.AwaitsNodes():
 			next.Phase = volumespec.Deleting
 		case !p.Live() || p.Inactive:
+		case seen.SetAside:
+			s.observeSetAside(v, &next, seen.Label)
 		case isForgettable(v, p) && !seen.Exists && seen.Identity == "", s.isRemote(p):
 			changes = append(changes, state.Delete(state.KindPersistentVolume, p.ID))
 		default:
@@ -103,7 +120,12 @@ func (s *survey) plan(v *state.View) (changes []state.Change) {
 		}
 		changes = append(changes, putIfChanged(p, &next)...)
 	}
-	return slices.Concat(changes, s.rehomeSnapshots(v, rejoined), s.discover(v), s.recoverProvisioned(v), s.planStorage(v), s.relieve(v))
+	found := s.recordFound(v)
+	changes = slices.Concat(changes, s.rehomeSnapshots(v, rejoined), s.discover(v, found), found)
+	if v.Awaits(s.nodeID) && (!s.restored || !complete || len(found) > 0) {
+		return changes
+	}
+	return slices.Concat(changes, s.planStorage(v), s.relieve(v))
 }
 
 func (s *survey) isSameData(v *state.View, p *state.PersistentVolume, seen volumerpc.Observation) bool {
@@ -146,11 +168,14 @@ func (s *survey) observe(v *state.View, p *state.PersistentVolume, seen volumerp
 	if s.describes(p) {
 		p.Message = ""
 	}
+	if !seen.WrittenAt.IsZero() && p.Phase == volumespec.Ready {
+		p.Message = "last written at " + seen.WrittenAt.UTC().Format(time.RFC3339)
+	}
 	switch {
 	case p.Phase == volumespec.Pending:
 		if !seen.Exists && !v.VolumeHasTasks(p) && p.Operation == "" {
 			p.Location, p.Hostname = volumespec.Location{}, ""
-		} else if seen.InUse {
+		} else if seen.InUse || seen.Exists && s.restored {
 			p.Phase = volumespec.Ready
 		}
 	case !p.Location.Driver.Local():
@@ -215,7 +240,7 @@ func (s *survey) underPressure() (oldest *state.PersistentVolume) {
 }
 
 func (s *survey) planStorage(v *state.View) []state.Change {
-	next := &state.NodeStorage{NodeID: s.nodeID, Tools: s.inventory.Tools, Remote: s.inventory.Remote, Allocatable: map[string]int64{}}
+	next := &state.NodeStorage{NodeID: s.nodeID, Tools: s.inventory.Tools, Remote: s.inventory.Remote, Allocatable: map[string]int64{"": 0}}
 	for path, space := range s.inventory.Space {
 		next.Allocatable[path] = space.Free
 	}

@@ -76,6 +76,10 @@ func (c *Controller) wakeFor(v *state.View, e state.Event, polls, actions *worke
 	switch o := e.Object().(type) {
 	case *state.VolumeClass:
 		wakeAll(v, polls, actions)
+	case *state.NodeStorage:
+		if lastReport(v, e) {
+			wakeAll(v, polls, actions)
+		}
 	case *state.Node:
 		if old, _ := e.Old.(*state.Node); e.New == nil || reachable(o) && !reachable(old) {
 			wakeNode(v, o.ID, polls, actions)
@@ -94,6 +98,11 @@ func (c *Controller) wakeFor(v *state.View, e state.Event, polls, actions *worke
 		if e.New == nil || nextAction(old) != nextAction(o) || old == nil || old.Location.NodeID != o.Location.NodeID {
 			actions.wake(o.ID)
 			wakeActions(v, o.Name, actions)
+		}
+		if e.New != nil && (old == nil || needsLabel(v, old, o)) {
+			for _, p := range append(binding.Competitors(v, o), o) {
+				polls.wake(p.Location.NodeID)
+			}
 		}
 	}
 }
@@ -139,6 +148,9 @@ func (c *Controller) pollAgain(ctx context.Context, nodeID string) (time.Duratio
 	err := c.poll(ctx, v, n)
 	if err != nil {
 		c.Log.Debug("volume inventory failed; retrying", "node", nodeID, "error", err)
+	}
+	if v.Awaits(nodeID) {
+		return time.Second, err
 	}
 	return pollPeriod(v), err
 }

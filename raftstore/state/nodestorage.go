@@ -19,7 +19,8 @@ type NodeStorage struct {
 	// Remote names the engine's volumes on remote storage, which are not tracked.
 	Remote []string `json:",omitempty"`
 	// Allocatable is the free space plus what sized volumes already use of their size, by
-	// class path. It is rewritten only when it changes substantially.
+	// class path. It is rewritten only when it changes substantially. A restore empties it,
+	// and a report always has the default path; see AwaitedNodes.
 	Allocatable map[string]int64 `json:",omitempty"`
 	// Capacity is the size of the file system, by class path.
 	Capacity map[string]int64 `json:",omitempty" level:"3"`
@@ -39,7 +40,36 @@ func (s *NodeStorage) Key() string { return s.NodeID }
 func (s *NodeStorage) meta() *swarm.Meta { return &s.Meta }
 
 func nodeStorageKind() kindSpec[*NodeStorage] {
-	return kindSpec[*NodeStorage]{level: LevelVolumes, lowDisk: allowCreate}
+	return kindSpec[*NodeStorage]{
+		level: LevelVolumes, lowDisk: allowCreate,
+		indexes: []index[*NodeStorage]{newIndex(func(s *NodeStorage) (string, bool) { return "", len(s.Allocatable) == 0 }, nil)},
+	}
+}
+
+// AwaitedNodes yields the nodes that have not reported their volumes since the cluster was
+// restored. They may have data that is newer than the cluster's records.
+func (v *View) AwaitedNodes() iter.Seq[*Node] {
+	return func(yield func(*Node) bool) {
+		for s := range v.tables.nodeStorage.indexes[0].equal("") {
+			if v.Awaits(s.NodeID) && !yield(v.Node(s.NodeID)) {
+				return
+			}
+		}
+	}
+}
+
+// Awaits reports whether a node is one of AwaitedNodes.
+func (v *View) Awaits(nodeID string) bool {
+	s, c := v.NodeStorage(nodeID), v.Cluster()
+	return s != nil && len(s.Allocatable) == 0 && c != nil && c.Era > 0 && v.Node(nodeID) != nil
+}
+
+// AwaitsNodes reports whether there are AwaitedNodes.
+func (v *View) AwaitsNodes() bool { return first(v.AwaitedNodes()) != nil }
+
+// HasReported reports whether the cluster has a current report of a node's storage.
+func (v *View) HasReported(nodeID string) bool {
+	return v.NodeStorage(nodeID) != nil && !v.Awaits(nodeID)
 }
 
 // NodeStorage returns what a node last reported, or nil.

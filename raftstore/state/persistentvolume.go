@@ -17,6 +17,9 @@ const KindPersistentVolume Kind = "persistentvolume"
 // LevelVolumes is the feature level from which volumes are tracked.
 const LevelVolumes = 2
 
+// LevelChosenEpoch is the feature level from which PersistentVolume.ChosenEpoch is stored.
+const LevelChosenEpoch = 3
+
 // PersistentVolume records where data is. It outlives tasks, services and stacks. Plain
 // volumes with one name may exist on several nodes, and each has its own record.
 type PersistentVolume struct {
@@ -53,6 +56,9 @@ type PersistentVolume struct {
 	Held      bool   `json:",omitempty"`
 	// Ordinal means that Replica is the slot number minus one.
 	Ordinal bool `json:",omitempty" level:"2"`
+	// ChosenEpoch is the recovery epoch in which a user chose this data. In that epoch, the
+	// volume does not wait for View.AwaitedNodes.
+	ChosenEpoch uint64 `json:",omitempty" level:"3"`
 }
 
 // TaskVolume is a volume that the scheduler bound for a task.
@@ -126,7 +132,13 @@ func (v *View) VolumesOfNode(nodeID string) iter.Seq[*PersistentVolume] {
 
 // VolumeOfSlot returns the live volume with this name that SERVICE.SLOT is bound to, or nil.
 func (v *View) VolumeOfSlot(name, slot string) *PersistentVolume {
-	return first(v.tables.persistentVolumes.indexes[volumeBySlot].equal(name + "/" + slot))
+	return first(v.VolumesOfSlot(name, slot))
+}
+
+// VolumesOfSlot yields the live volumes with this name that SERVICE.SLOT is bound to. There
+// are several only while copies compete.
+func (v *View) VolumesOfSlot(name, slot string) iter.Seq[*PersistentVolume] {
+	return v.tables.persistentVolumes.indexes[volumeBySlot].equal(name + "/" + slot)
 }
 
 // AvailableVolumes yields the pre-registered volumes of a class that no claim has bound.

@@ -34,6 +34,7 @@ func TestDockerTasksWithVolumes(t *testing.T) {
 		d.halt()
 		ctx := context.WithoutCancel(t.Context())
 		Purge(ctx, d.engine, d.cluster)
+		agent.SetAside(ctx, l)
 		agent.Delete(ctx, l)
 	})
 	task := func(create bool) assignment.Task {

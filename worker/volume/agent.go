@@ -59,6 +59,7 @@ type Agent struct {
 	dataRoot string
 	remote   []string                // the last Inventory.Remote
 	samples  map[string]sample       // by location ID
+	written  map[string]time.Time    // the last writes that were asked for, by location ID
 	known    map[string]cachedVolume // by name
 }
 
@@ -70,6 +71,7 @@ func New(cfg Config) *Agent {
 	if cfg.Host != nil {
 		a.engine = cfg.Host
 	}
+	a.written = map[string]time.Time{}
 	a.stopped, a.stop = context.WithCancel(context.Background())
 	return a
 }
@@ -197,13 +199,19 @@ func (a *Agent) deactivate(ctx context.Context, p place) error {
 			return err
 		}
 	}
-	return durable.Remove(p.file(activeFile))
+	if !exists(p.file(activeFile)) {
+		return nil
+	}
+	return rename(p.file(activeFile), p.file(asideFile))
 }
 
 // Delete implements volumerpc.Agent.
 func (a *Agent) Delete(ctx context.Context, l volumespec.Location) error {
 	err := a.change(ctx, l, changing, func(p place) error {
-		var err error
+		err := a.checkDeletable(ctx, p)
+		if err != nil {
+			return err
+		}
 		switch p.Driver {
 		case volumespec.Docker:
 			err = a.deleteDocker(ctx, p)
@@ -225,6 +233,19 @@ func (a *Agent) Delete(ctx context.Context, l volumespec.Location) error {
 		return nil
 	}
 	return err
+}
+
+// checkDeletable refuses live data, whatever the manager believes it to be.
+func (a *Agent) checkDeletable(ctx context.Context, p place) error {
+	l, active, err := p.activeAs(ctx, a.findPlain)
+	if err != nil || !active {
+		return err
+	}
+	p.Location = l
+	if s, err := a.sourceOf(ctx, p); errdefs.IsNotFound(err) || err == nil && isEmpty(s.data) {
+		return nil
+	}
+	return apierr.Conflict("location %s holds the live data of volume %s, which is deleted only from the trash", p.ID, l.EngineName)
 }
 
 // Resize implements volumerpc.Agent. Only the xfs driver enforces a size.

@@ -42,8 +42,8 @@ func TestDockerLifeOfALocation(t *testing.T) {
 				t.Fatalf("observed %+v", o)
 			}
 			n.fails(n.SetAside(n.ctx, l), errdefs.IsUnavailable, first)
-			n.fails(n.Delete(n.ctx, l), errdefs.IsUnavailable, first)
 			n.kill(first)
+			n.fails(n.Delete(n.ctx, l), errdefs.IsConflict, "deleted only from the trash")
 			n.ok(n.SetAside(n.ctx, l))
 			n.ok(n.SetAside(n.ctx, l))
 			if _, err := n.prepare("db.1", assignment.Volume{Location: l}); !errdefs.IsFailedPrecondition(err) {
@@ -60,6 +60,12 @@ func TestDockerLifeOfALocation(t *testing.T) {
 			second := n.task("db.1", assignment.Volume{Location: l})
 			n.want(n.inside(second), "cat f", "rows")
 			n.kill(second)
+			stale := l // as a standby copy or in the trash, where it had no identity
+			stale.Identity, stale.EngineName = "", "earlier"
+			n.fails(n.Delete(n.ctx, stale), errdefs.IsConflict, "deleted only from the trash")
+			n.ok(n.SetAside(n.ctx, l))
+			_, err = n.Copy(n.ctx, volumerpc.CopyRequest{From: n.of(volumespec.Directory), To: l}, nil)
+			n.fails(err, errdefs.IsConflict, "cannot be overwritten")
 			n.ok(n.Delete(n.ctx, l))
 			n.ok(n.Delete(n.ctx, l))
 			if o, ok := n.observe(l); !ok || o.Exists {

@@ -115,8 +115,8 @@ func (a *Agent) openTarget(ctx context.Context, p place) error {
 	if err := a.create(ctx, p); err != nil {
 		return err
 	}
-	if exists(p.file(activeFile)) || !p.present() {
-		return apierr.Conflict("location %s is active and cannot be overwritten", p.ID)
+	if p.lastName() != "" || !p.present() {
+		return apierr.Conflict("location %s is active or in the trash, and cannot be overwritten", p.ID)
 	}
 	return nil
 }

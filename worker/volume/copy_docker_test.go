@@ -78,6 +78,7 @@ func TestDockerCopyIsRefused(t *testing.T) {
 	r, _ = source.export(from, to, "target")
 	n.fails(try(r), errdefs.IsFailedPrecondition, "not enough space")
 	n.want(n.data(to), "ls -A", "")
+	n.ok(source.SetAside(n.ctx, from))
 	n.ok(source.Delete(n.ctx, from))
 	n.fails(try(r), errdefs.IsNotFound, "does not exist")
 	r.Ticket = "unknown"

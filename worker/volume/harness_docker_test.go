@@ -124,6 +124,7 @@ func (n *node) location(s volumespec.Storage) volumespec.Location {
 		if l.Driver == volumespec.Docker {
 			n.engine.RemoveVolume(n.ctx, l.EngineName)
 		}
+		n.SetAside(n.ctx, l)
 		n.Delete(n.ctx, l)
 	})
 	return l

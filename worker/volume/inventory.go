@@ -3,6 +3,7 @@ package volume
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -36,7 +37,7 @@ func (a *Agent) Inventory(ctx context.Context, r volumerpc.InventoryRequest) (vo
 	if err != nil {
 		return volumerpc.Inventory{}, fmt.Errorf("list containers: %w", err)
 	}
-	s := &survey{agent: a, engineDir: engineDir, parent: parent, inUse: map[string]bool{}}
+	s := &survey{agent: a, request: r, engineDir: engineDir, parent: parent, inUse: map[string]bool{}}
 	s.result = volumerpc.Inventory{Tools: tools(), Space: map[string]volumerpc.Space{}, Locations: map[string]volumerpc.Observation{}}
 	s.result.Problems = map[string]string{}
 	for _, u := range users {
@@ -52,13 +53,14 @@ func (a *Agent) Inventory(ctx context.Context, r volumerpc.InventoryRequest) (vo
 		group.Go(func() { s.addSpace(ctx, path) })
 	}
 	group.Go(func() { s.result.Remote = a.remoteVolumes(ctx) })
-	group.Go(func() { s.result.Unrecorded = a.unrecorded(ctx, r) })
+	group.Go(func() { s.addUnrecorded(ctx) })
 	list, err := s.plainVolumes(ctx)
 	group.Wait()
 	s.result.Engine = list
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	maps.DeleteFunc(a.samples, func(_ string, s sample) bool { return time.Since(s.at) > 10*measureInterval })
+	maps.DeleteFunc(a.written, func(id string, _ time.Time) bool { return !slices.Contains(r.Dated, id) })
 	return s.result, err
 }
 
@@ -91,6 +93,7 @@ func (a *Agent) byStorage(ctx context.Context, locations []volumespec.Location) 
 // survey is one call of Inventory.
 type survey struct {
 	agent             *Agent
+	request           volumerpc.InventoryRequest
 	engineDir, parent string
 	inUse             map[string]bool // by engine name
 
@@ -123,6 +126,7 @@ type finding struct {
 	volumerpc.Observation
 	place place
 	data  string
+	found *volumerpc.Found
 }
 
 func (s *survey) examineAll(ctx context.Context, key string, places []place) {
@@ -131,7 +135,11 @@ func (s *survey) examineAll(ctx context.Context, key string, places []place) {
 			return nil, err
 		}
 		for _, p := range places {
-			if f, err := s.examine(ctx, p); err == nil {
+			f, err := s.examine(ctx, p)
+			if err == nil {
+				err = s.compare(ctx, &f)
+			}
+			if err == nil {
 				found = append(found, f)
 			}
 		}
@@ -141,16 +149,21 @@ func (s *survey) examineAll(ctx context.Context, key string, places []place) {
 		s.agent.cfg.Log.Debug("cannot examine volumes", "storage", key, "error", err)
 		s.mu.Lock()
 		defer s.mu.Unlock()
+		s.result.Partial = s.result.Partial || places[0].Driver.Local() && !errors.Is(err, errUnmounted)
 		for _, p := range places {
 			s.result.Problems[p.ID] = err.Error()
 		}
 		return
 	}
 	s.agent.addUsage(key, found)
+	s.addLastWrites(ctx, found)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, f := range found {
 		s.result.Locations[f.place.ID] = f.Observation
+		if f.found != nil {
+			s.result.Found = append(s.result.Found, *f.found)
+		}
 	}
 }
 

@@ -19,8 +19,10 @@ import (
 // The entries of a location's directory.
 const (
 	dataDir      = "data"
-	partialDir   = "partial"  // replaces data when it is complete
-	activeFile   = "active"   // holds the engine name while tasks may mount the data
+	partialDir   = "partial" // replaces data when it is complete
+	activeFile   = "active"  // holds the engine name while tasks may mount the data
+	asideFile    = "aside"   // the active file of a location that was set aside
+	labelFile    = "label.json"
 	ownerFile    = "owner"    // holds the owner to set before the next start
 	restoredFile = "restored" // holds the ID of the backup that data equals
 	recordFile   = "docker.json"

@@ -2,6 +2,8 @@ package volume
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"os"
 	"slices"
 
@@ -9,26 +11,46 @@ import (
 	"shoal/api/volumespec"
 )
 
-// unrecorded returns the active locations below the request's paths that it does not name.
-// Paths that hang or cannot be read are left out.
-func (a *Agent) unrecorded(ctx context.Context, r volumerpc.InventoryRequest) (found []volumespec.Location) {
+// addUnrecorded searches the request's storage for locations that it does not name.
+func (s *survey) addUnrecorded(ctx context.Context) {
 	known := map[string]bool{}
-	for _, l := range r.Locations {
+	for _, l := range s.request.Locations {
 		known[l.ID] = true
 	}
-	for _, path := range r.Paths {
-		list, _ := probe(ctx, &a.probes, "scan "+path, func() ([]volumespec.Location, error) { return a.scan(ctx, path, known) })
-		found = slices.Concat(found, list)
+	storages := slices.Clone(s.request.Shared)
+	for _, path := range s.request.Paths {
+		storages = append(storages, volumespec.Storage{Driver: volumespec.Directory, Path: path})
 	}
-	return found[:min(len(found), maxEngineVolumes)]
+	var found []volumerpc.Found
+	partial := false
+	for _, storage := range storages {
+		key := "scan " + storage.Server + storage.Path
+		list, err := probe(ctx, &s.agent.probes, key, func() ([]volumerpc.Found, error) { return s.scan(ctx, storage, known) })
+		// Other nodes can search shared storage, and a local disk may be gone for good.
+		partial = partial || err != nil && storage.Driver.Local() && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, errUnmounted)
+		found = append(found, list...)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.result.Partial = s.result.Partial || partial
+	for _, f := range found[:min(len(found), maxEngineVolumes)] {
+		s.result.Found = append(s.result.Found, f)
+		if l := f.Location; f.Active && l.Driver.Local() && l.Driver != volumespec.Docker {
+			s.result.Unrecorded = append(s.result.Unrecorded, l)
+		}
+	}
 }
 
-func (a *Agent) scan(ctx context.Context, path string, known map[string]bool) (found []volumespec.Location, _ error) {
+// scan returns the unknown locations of a storage that are or were active.
+func (s *survey) scan(ctx context.Context, storage volumespec.Storage, known map[string]bool) (found []volumerpc.Found, _ error) {
 	at := func(id string) (place, error) {
-		return a.placeOf(ctx, volumespec.Location{ID: id, Storage: volumespec.Storage{Driver: volumespec.Directory, Path: path}})
+		return s.agent.placeOf(ctx, volumespec.Location{ID: id, Storage: storage})
 	}
 	sample, err := at("any")
 	if err != nil {
+		return nil, err
+	}
+	if err := s.agent.reach(ctx, sample); err != nil {
 		return nil, err
 	}
 	entries, err := os.ReadDir(sample.parent)
@@ -37,12 +59,33 @@ func (a *Agent) scan(ctx context.Context, path string, known map[string]bool) (f
 		if err != nil || known[p.ID] {
 			continue
 		}
-		if image, err := os.Stat(p.file(imageFile)); err == nil {
-			p.Driver, p.Size = volumespec.XFS, image.Size()
+		label := p.label()
+		p = p.identify(label)
+		l, active, err := p.activeAs(ctx, s.lookUp)
+		if err != nil {
+			continue
 		}
-		if p.EngineName = p.activeName(); p.EngineName != "" {
-			found = append(found, p.Location)
+		if !active {
+			l = p.Location
+		}
+		if active || p.present() && p.lastName() != "" {
+			found = append(found, volumerpc.Found{Location: l, Active: active, Label: label.reported()})
 		}
 	}
 	return found, err
+}
+
+// identify completes a place, of which only the directory is known, from its files.
+func (p place) identify(label *storedLabel) place {
+	p.EngineName = p.lastName()
+	image, err := os.Stat(p.file(imageFile))
+	switch {
+	case err == nil:
+		p.Driver, p.Size = volumespec.XFS, image.Size()
+	case label != nil && label.Identity != "" && p.EngineName == "":
+		p.Driver, p.EngineName, p.Identity = volumespec.Docker, label.Name, label.Identity
+	case exists(p.file(recordFile)):
+		p.Driver = volumespec.Docker
+	}
+	return p
 }

@@ -146,7 +146,10 @@ func (c *Controller) attempt(ctx context.Context, op *state.VolumeOperation) (er
 		}
 	}()
 	if op.Done {
-		return c.commit(ctx, op, func(*state.View) ([]state.Change, error) { return planCleanup(op), nil })
+		if !c.await(ctx, time.Time{}, func(v *state.View) bool { return !v.AwaitsNodes() }) { // the garbage may be live
+			return ctx.Err()
+		}
+		return c.commit(ctx, op, func(v *state.View) ([]state.Change, error) { return planCleanup(v, op), nil })
 	}
 	result, err := c.watched(ctx, op)
 	if err != nil {

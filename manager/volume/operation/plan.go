@@ -213,13 +213,43 @@ func planUnfilled(v *state.View, op *state.VolumeOperation) []state.Change {
 }
 
 // planCleanup hands the garbage of a finished operation to the lifecycle controller.
-func planCleanup(old *state.VolumeOperation) (changes []state.Change) {
+func planCleanup(v *state.View, old *state.VolumeOperation) (changes []state.Change) {
 	op := *old
 	for _, l := range op.Garbage {
-		changes = append(changes, discard(op.Parts[0].Ref, l))
+		if !isRecorded(v, l) {
+			changes = append(changes, discard(op.Parts[0].Ref, l))
+		}
 	}
 	op.Garbage = nil
 	return append(changes, state.Put(&op))
+}
+
+// isRecorded reports whether a location belongs to a volume, as the target of an operation
+// does that finished after the backup that the cluster was restored from.
+func isRecorded(v *state.View, l volumespec.Location) bool {
+	volumes := v.PersistentVolumes("")
+	if l.Driver.Local() {
+		volumes = v.VolumesOfNode(l.NodeID)
+	}
+	return slices.ContainsFunc(slices.Collect(volumes), func(p *state.PersistentVolume) bool { return p.Location.ID == l.ID })
+}
+
+// CancelAll adds to a restored state the cancellation of the operations that had not switched.
+// They may have finished or been cancelled since the backup.
+func CancelAll(draft *state.Draft, now time.Time) error {
+	for _, op := range slices.Collect(draft.View().ActiveVolumeOperations()) {
+		if op.Done || op.Step == stepStart {
+			continue
+		}
+		cause := "interrupted by a restore of the cluster"
+		if op.Background {
+			cause = state.Superseded
+		}
+		if err := draft.Add(planFailure(draft.View(), op, cause, now)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // pruneHistory makes room for one more finished operation.

@@ -11,6 +11,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
 	"shoal/manager/binding"
+	"shoal/manager/control"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -72,6 +73,8 @@ func (pl *Planner) part(p *state.PersistentVolume) state.VolumePart {
 // checkManaged refuses a volume whose data shoal cannot or must not touch.
 func (pl *Planner) checkManaged(p *state.PersistentVolume) error {
 	switch l := p.Location; {
+	case len(binding.Competitors(pl.v, p)) > 0:
+		return control.ErrCompeting(pl.v, p)
 	case l.Driver == volumespec.Plugin:
 		return apierr.Invalid("volume %s is stored by plugin %s: use the plugin's tools to copy its data", pl.ref(p), l.Plugin)
 	case l.Driver == volumespec.Docker && l.External:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"shoal/api/volumespec"
+	"shoal/manager/binding"
 	"shoal/manager/controller"
 	"shoal/raftstore/state"
 )
@@ -74,6 +75,9 @@ func markParts(op *state.VolumeOperation, dirty map[string]bool) {
 // when to plan again without one, and the record of an operation that could not start.
 func (pl *Planner) applyPolicies(volumeID string) (due time.Time, refused *state.VolumeOperation) {
 	p := pl.v.PersistentVolume(volumeID)
+	if binding.Unverified(pl.v, p) || len(binding.Competitors(pl.v, p)) > 0 {
+		return pl.now.Add(recheckEvery), nil
+	}
 	if due = pl.collect(volumeID, p); len(pl.changes) > 0 || p == nil || pl.v.ClaimOf(p) == nil {
 		return due, nil
 	}

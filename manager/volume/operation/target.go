@@ -47,7 +47,7 @@ func (pl *Planner) checkAgent(n *state.Node, tool string) error {
 		return fmt.Errorf("it is %s", n.Status.State)
 	case !binding.HasAgent(n):
 		return errors.New("its version of shoal does not support volumes; upgrade it")
-	case storage == nil:
+	case !pl.v.HasReported(n.ID):
 		return errors.New("it has not reported its storage yet; try again shortly")
 	case !slices.Contains(storage.Tools, tool):
 		return fmt.Errorf("%s is not installed; install it on that node", tool)

@@ -1,0 +1,80 @@
+package binding
+
+import (
+	"slices"
+	"strings"
+
+	"shoal/raftstore/state"
+)
+
+// Competitors returns the other live volumes that are for the same tasks as p. They appear
+// when a node has a copy that was activated after the backup that the cluster was restored from.
+func Competitors(v *state.View, p *state.PersistentVolume) (others []*state.PersistentVolume) {
+	if p == nil || !p.Live() {
+		return nil
+	}
+	add := func(o *state.PersistentVolume) {
+		if o.ID != p.ID && !slices.Contains(others, o) {
+			others = append(others, o)
+		}
+	}
+	for _, slot := range p.Slots {
+		for o := range v.VolumesOfSlot(p.Name, slot) {
+			if o.Replica == p.Replica || o.Replica == "" || p.Replica == "" {
+				add(o)
+			}
+		}
+	}
+	if len(p.Slots) == 0 && p.Claimed { // only jobs have used it, and a competitor has the same slots
+		for _, o := range v.VolumesOfClaim(p.Name) {
+			if o.Replica == p.Replica {
+				add(o)
+			}
+		}
+	}
+	return others
+}
+
+// Unverified reports whether a volume, which may be nil, waits for nodes to report after a restore.
+func Unverified(v *state.View, p *state.PersistentVolume) bool {
+	return v.AwaitsNodes() && (p == nil || p.ChosenEpoch != v.Cluster().Era)
+}
+
+func competing(v *state.View, p *state.PersistentVolume) *Conflict {
+	others := Competitors(v, p)
+	if len(others) == 0 {
+		return nil
+	}
+	c := ambiguous(v, p.Name, append(others, p))
+	c.Cause = Competing
+	return c
+}
+
+// unverified keeps a task off data that may be stale, and off a new volume, which may
+// exist on a node that has not reported.
+func (r *Request) unverified(n need) *Conflict {
+	p := n.volume
+	if p == nil && len(n.choices) == 1 {
+		p = n.choices[0]
+	}
+	if n.soft || !Unverified(r.view, p) {
+		return nil
+	}
+	if p != nil && p.Location.ID == "" {
+		p = nil
+	}
+	return conflict(Unreported, p, "volume %s waits for %s to report after the restore", n.name, AwaitedText(r.view))
+}
+
+// AwaitedText names the nodes that have not reported since a restore, as "node h2, node h3".
+func AwaitedText(v *state.View) string {
+	var names []string
+	for n := range v.AwaitedNodes() {
+		names = append(names, "node "+n.Description.Hostname)
+	}
+	slices.Sort(names)
+	if len(names) > 5 {
+		names = append(names[:5], "others")
+	}
+	return strings.Join(names, ", ")
+}

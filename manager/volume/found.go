@@ -1,0 +1,131 @@
+package volume
+
+import (
+	"slices"
+	"strings"
+
+	"shoal/api/volumerpc"
+	"shoal/api/volumespec"
+	"shoal/manager/binding"
+	"shoal/raftstore/state"
+)
+
+// recordFound records the data on the node that is or was live, and that the cluster does not
+// know as such: it was created again, or restored from an older backup.
+func (s *survey) recordFound(v *state.View) (changes []state.Change) {
+	found := slices.Clone(s.inventory.Found)
+	for _, l := range s.inventory.Unrecorded { // older nodes report only these
+		found = append(found, volumerpc.Found{Location: l, Active: true})
+	}
+	if len(found) == 0 {
+		return nil
+	}
+	records := map[string]*state.PersistentVolume{}
+	for p := range v.PersistentVolumes("") {
+		records[p.Location.ID] = p
+	}
+	done := map[string]bool{}
+	for _, f := range found {
+		old, l := records[f.Location.ID], f.Location
+		undeleted := old != nil && !old.Live() && old.Inactive && f.Active && s.isNewer(v, f.Label)
+		foreign := !l.Driver.Local() && (f.Label == nil || f.Label.ClusterID != v.Cluster().ID)
+		if done[l.ID] || old != nil && !undeleted || foreign || s.hasRecord(v, f) || len(changes) >= maxDiscovered {
+			continue
+		}
+		done[l.ID] = true
+		p := s.describe(v, f)
+		if p.Name == "" {
+			continue
+		}
+		if undeleted {
+			p.ID = old.ID // with its snapshots
+		}
+		changes = append(changes, state.Put(p))
+		for snapshot := range v.VolumeSnapshots("") {
+			if snapshot.Location.ID == l.ID { // a standby copy that was promoted
+				changes = append(changes, state.Delete(state.KindVolumeSnapshot, snapshot.Key()))
+			}
+		}
+	}
+	return changes
+}
+
+// hasRecord reports whether an active plain volume is recorded under another location.
+func (s *survey) hasRecord(v *state.View, f volumerpc.Found) bool {
+	if f.Location.Driver != volumespec.Docker || !f.Active {
+		return false
+	}
+	same := func(p *state.PersistentVolume) bool {
+		l := p.Location
+		return l.Driver == volumespec.Docker && l.EngineName == f.Location.EngineName && !p.Inactive &&
+			!s.inventory.Locations[l.ID].SetAside && (l.Identity == "" || l.Identity == f.Location.Identity)
+	}
+	return slices.ContainsFunc(s.volumes, same) || slices.ContainsFunc(slices.Collect(v.VolumesOfNode(s.nodeID)), same)
+}
+
+// describe returns the record of a found location. A claim with its name adopts it. If it is
+// newer than the data that its volume has in the records, the two compete.
+func (s *survey) describe(v *state.View, f volumerpc.Found) *state.PersistentVolume {
+	l := f.Location
+	p := &state.PersistentVolume{ID: binding.DeriveID(s.seed, l.ID), Name: l.EngineName, Phase: volumespec.Ready, Location: l}
+	if l.Driver != volumespec.Docker {
+		p.Name = l.EngineName[:max(strings.LastIndexByte(l.EngineName, '-'), 0)]
+	}
+	if l.Driver.Local() {
+		p.Location.NodeID, p.Hostname = s.nodeID, v.Node(s.nodeID).Description.Hostname
+	}
+	if f.Label != nil {
+		p.Name, p.Replica, p.Ordinal, p.Slots = f.Label.Name, f.Label.Replica, f.Label.Ordinal, f.Label.Slots
+	}
+	owner := ownerOf(v, p, f.Label)
+	switch {
+	case !f.Active:
+		p.Phase, p.Inactive, p.Message = volumespec.Trashed, true, "found on its node"
+		if owner != nil || f.Label == nil || !f.Label.Trashed {
+			p.Slots = nil // it was replaced, and no rollback returns to it
+		}
+	case owner == nil:
+	case s.isNewer(v, f.Label):
+		p.Claimed, p.Replica, p.Ordinal, p.Slots = owner.Claimed, owner.Replica, owner.Ordinal, owner.Slots
+		p.Class, p.Reclaim, p.TrashTime = owner.Class, owner.Reclaim, owner.TrashTime
+		p.Location.Size = max(l.Size, owner.Location.Size)
+		p.Growing = l.Driver == volumespec.XFS && p.Location.Size > l.Size
+	default:
+		p.Replica, p.Ordinal, p.Slots = "", false, nil // the cluster has given it up, or it is another cluster's
+	}
+	return p
+}
+
+// ownerOf returns the live volume that a found location has been the data of, or nil.
+func ownerOf(v *state.View, found *state.PersistentVolume, label *volumerpc.Label) *state.PersistentVolume {
+	var owners []*state.PersistentVolume
+	for p := range v.VolumesNamed(found.Name) {
+		switch {
+		case !p.Live():
+		case label != nil && label.VolumeID == p.ID, isCopyOf(v, p, found.Location.ID):
+			return p
+		case p.Claimed && p.Replica == found.Replica:
+			owners = append(owners, p)
+		}
+	}
+	owners = append(owners, binding.Competitors(v, found)...)
+	if len(owners) == 0 {
+		return nil
+	}
+	return owners[0]
+}
+
+// isCopyOf reports whether the records have a location as a standby copy of p, or as the target of its operation.
+func isCopyOf(v *state.View, p *state.PersistentVolume, locationID string) bool {
+	for s := range v.VolumeSnapshots(p.ID) {
+		if s.Location.ID == locationID {
+			return true
+		}
+	}
+	for op := range v.OperationsOfVolume(p.ID) {
+		if slices.ContainsFunc(op.Parts, func(part state.VolumePart) bool { return part.VolumeID == p.ID && part.To.ID == locationID }) {
+			return true
+		}
+	}
+	return false
+}
