@@ -189,9 +189,9 @@ func (c *cluster) scale(args []string) {
 	}
 }
 
-// autoscale sets the minimum. The tasks are idle, so the autoscaler goes there.
+// autoscale sets the maximum. The tasks are idle, so the autoscaler also removes replicas by load.
 func (c *cluster) autoscale(args []string) {
-	c.onServices(args[0], "autoscale set %s cpu=50%%,max=3,down-window=10s,min="+strings.Replace(args[1], "0", "1", 1))
+	c.onServices(args[0], "autoscale set %s cpu=50%%,down-window=10s,min=1,max="+strings.Replace(args[1], "0", "1", 1))
 }
 
 func (c *cluster) runJob(args []string) { c.onServices(args[0], "job run %s") }
