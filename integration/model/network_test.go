@@ -33,7 +33,7 @@ const connectTime = 100 * time.Millisecond
 
 func (l link) DialContext(ctx context.Context, kind, addr string) (net.Conn, error) {
 	if kind == "tcp" {
-		time.Sleep(connectTime)
+		sleep(connectTime)
 	}
 	l.network.mu.Lock()
 	server := l.network.listeners[addr]
