@@ -106,9 +106,42 @@ func Services(v *state.View, p *state.PersistentVolume) []*state.Service {
 	if len(services) > 0 || !p.Live() {
 		return services
 	}
-	// A job without a copy of its own has no tasks between runs, but its next run may take this one.
 	for s := range v.ServicesMounting(p.Name) {
-		if isJob(&s.Spec) && v.VolumeOfSlot(p.Name, slot{s.Spec.Name, jobReplica}.String()) == nil {
+		if mayTake(v, s, p) {
+			services = append(services, s)
+		}
+	}
+	return distinct(services)
+}
+
+// mayTake reports whether a service that mounts the name of p would take it with its next task.
+// A job has no tasks between runs, and a renamed service none that is bound until it is placed.
+func mayTake(v *state.View, s *state.Service, p *state.PersistentVolume) bool {
+	if isJob(&s.Spec) {
+		return v.VolumeOfSlot(p.Name, slot{s.Spec.Name, jobReplica}.String()) == nil
+	}
+	if number, numbered := SlotNumber(p); numbered && p.Claimed {
+		return !ScaledAway(v, s, int(number)) //nolint:gosec // the API bounds it
+	}
+	return slices.ContainsFunc(p.Slots, func(key string) bool {
+		theirs := parseSlot(key)
+		ours := slot{s.Spec.Name, theirs.replica}
+		return v.ServiceByName(theirs.service) == nil && v.VolumeOfSlot(p.Name, ours.String()) == nil && !ScaledAway(v, s, ours.number())
+	})
+}
+
+// ActiveSlots returns the slots of p whose services still mount it, or may when they are created again.
+func ActiveSlots(v *state.View, p *state.PersistentVolume) []string {
+	return slices.DeleteFunc(slices.Clone(p.Slots), func(key string) bool {
+		s := v.ServiceByName(parseSlot(key).service)
+		return s != nil && !mayMount(&s.Spec, p.Name) || s == nil && len(boundServices(v, p)) > 0
+	})
+}
+
+// Owners returns the existing services that have a slot on p and mount it, also if that slot is scaled away.
+func Owners(v *state.View, p *state.PersistentVolume) (services []*state.Service) {
+	for _, key := range p.Slots {
+		if s := v.ServiceByName(parseSlot(key).service); s != nil && mayMount(&s.Spec, p.Name) {
 			services = append(services, s)
 		}
 	}

@@ -49,7 +49,7 @@ func reclaim(v *state.View, p *state.PersistentVolume, now time.Time) []state.Ch
 	switch {
 	case claim.Spec.OnDelete == volumespec.Delete && len(services) == 0:
 		changes, _ = control.PlanClaimRemoval(v, claim, volumespec.ReclaimTrash, now) // refused while anything uses it
-	case claim.Spec.OnScaleDown == volumespec.Delete && scaledAway(v, p, services):
+	case claim.Spec.OnScaleDown == volumespec.Delete && scaledAway(v, p):
 		changes = []state.Change{state.Put(binding.Trash(p, "its replica was scaled away", binding.Expiry(p, now)))}
 	}
 	if len(changes) == 0 || slices.ContainsFunc(services, updating) {
@@ -65,12 +65,13 @@ func reclaim(v *state.View, p *state.PersistentVolume, now time.Time) []state.Ch
 
 // scaledAway reports whether all services of a replica's volume run without that replica.
 // A service that mounts the claim but has no slot yet, because it was renamed, counts too.
-func scaledAway(v *state.View, p *state.PersistentVolume, services []*state.Service) bool {
+func scaledAway(v *state.View, p *state.PersistentVolume) bool {
+	services := binding.Owners(v, p)
 	number, numbered := binding.SlotNumber(p)
 	if !numbered || len(services) == 0 {
 		return false
 	}
-	for _, s := range slices.AppendSeq(slices.Clone(services), v.ServicesMounting(p.Name)) {
+	for _, s := range slices.AppendSeq(services, v.ServicesMounting(p.Name)) {
 		if !binding.ScaledAway(v, s, int(number)) { //nolint:gosec // the API bounds it
 			return false
 		}

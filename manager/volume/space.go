@@ -25,7 +25,7 @@ func (s *survey) recordSpace(v *state.View, storage *state.NodeStorage) {
 // relieve discards scheduled snapshots if the node is short of space. It waits for the next
 // poll if the node may have measured its space before a deletion that has finished since.
 func (s *survey) relieve(v *state.View) []state.Change {
-	if slices.ContainsFunc(s.volumes, func(p *state.PersistentVolume) bool { return v.PersistentVolume(p.ID) == nil }) {
+	if v.AwaitsNodes() || slices.ContainsFunc(s.volumes, func(p *state.PersistentVolume) bool { return v.PersistentVolume(p.ID) == nil }) {
 		return nil
 	}
 	return operation.PlanRelief(v, s.nodeID, s.inventory)

@@ -143,8 +143,10 @@ func group(v *state.View, p *state.PersistentVolume) []*state.PersistentVolume {
 }
 
 func related(v *state.View, a, b *state.PersistentVolume) bool {
-	if slices.ContainsFunc(a.Slots, func(slot string) bool { return slices.Contains(b.Slots, slot) }) {
-		return true
+	for _, slot := range a.Slots {
+		if slices.Contains(b.Slots, slot) && slices.Contains(binding.ActiveSlots(v, a), slot) && slices.Contains(binding.ActiveSlots(v, b), slot) {
+			return true
+		}
 	}
 	for t := range v.TasksOfVolume(a.ID) {
 		if slices.ContainsFunc(t.Volumes, func(tv state.TaskVolume) bool { return tv.VolumeID == b.ID }) {
