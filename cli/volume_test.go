@@ -198,6 +198,27 @@ func TestDrainWithData(t *testing.T) {
 	}
 }
 
+func TestNodeRemovalListsItsData(t *testing.T) {
+	on := volumespec.Location{NodeID: "node2xxxxxxxxxxxxxxxxxxxxx", Storage: volumespec.Storage{Driver: volumespec.Docker}}
+	f := newCluster(t)
+	f.canned = map[string][]any{
+		"GET /shoal/v1/volumes": {
+			[]volumespec.Volume{{Ref: "ledger", Location: on, Services: []string{"job"}}, {Ref: "db", StandbyNode: "host2"}, {Ref: "elsewhere"}},
+			[]volumespec.Volume{{Ref: "old", Location: on, Phase: volumespec.Trashed, Message: "removed"}},
+		},
+		"GET /shoal/v1/volume-snapshots": {[]volumespec.Snapshot{{Name: "monday", Volume: "db", Node: "host2"}, {Name: "other", Node: "host1"}}},
+	}
+	want := `WARNING: only node host2 has this data, which is unavailable once the node is removed:
+  volume ledger of service job
+  the standby copy of volume db
+  volume old in the trash (removed)
+  snapshot monday of volume db
+`
+	if stdout, stderr, code := f.run(t, "node", "rm", "--force", "host2"); code != 0 || stdout != "host2\n" || stderr != want {
+		t.Errorf("exit %d, stdout %q, stderr:\n%s", code, stdout, stderr)
+	}
+}
+
 func TestClusterMountIsSent(t *testing.T) {
 	f := newCluster(t)
 	if _, stderr, code := f.run(t, strings.Fields("service create -d --no-resolve-image --mount type=cluster,src=group:db,dst=/data nginx")...); code != 0 {
@@ -213,7 +234,7 @@ func TestClusterMountIsSent(t *testing.T) {
 func TestDrainWarnsAboutVolumesThatStay(t *testing.T) {
 	volume := func(name, node, slot string) volumespec.Volume {
 		return volumespec.Volume{
-			Ref: name, Node: node, Slots: []string{slot}, Services: []string{"db"}, Tasks: []string{"task"},
+			Ref: name, Node: node, Slots: []string{slot}, Services: []string{"db"},
 			Location: volumespec.Location{NodeID: "id-" + node, Storage: volumespec.Storage{Driver: volumespec.Docker}},
 		}
 	}

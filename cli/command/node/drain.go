@@ -33,7 +33,7 @@ func nodeDrain(s *command.Shell) *command.Command {
 			"With --wait, each replicated task keeps serving until its replacement is running, regardless of update order,\n" +
 			"and the command returns when the nodes are empty.\n" +
 			"A task whose volume is on the node waits for the node to return. With --with-data, the node is paused,\n" +
-			"its volumes and their tasks are moved, and it is drained when all moves have succeeded.\n\n" +
+			"its volumes and their tasks are moved, and it is drained when all moves have succeeded. What stays is listed.\n\n" +
 			"Exit codes: 0 drained, 1 rejected or failed, 124 timed out, 130 interrupted (the drain continues).",
 		Flags: f, Min: 1, Max: -1, Completes: "node",
 		Run: func(ctx context.Context, args []string) error {
@@ -87,8 +87,8 @@ func warnAboutVolumes(ctx context.Context, s *command.Shell, refs []string) {
 		onNode := func(ref string) bool {
 			return ref != "" && (strings.EqualFold(ref, v.Node) || strings.HasPrefix(v.Location.NodeID, ref))
 		}
-		movable := slices.ContainsFunc(v.Slots, func(slot string) bool { return !strings.HasSuffix(slot, "."+v.Location.NodeID) })
-		if v.Location.Driver.Local() && len(v.Tasks) > 0 && movable && slices.ContainsFunc(refs, onNode) {
+		movable := len(v.Slots) == 0 || slices.ContainsFunc(v.Slots, func(slot string) bool { return !strings.HasSuffix(slot, "."+v.Location.NodeID) })
+		if v.Location.Driver.Local() && len(v.Services) > 0 && movable && slices.ContainsFunc(refs, onNode) {
 			fmt.Fprintf(s.Err, "WARNING: volume %s of service %s stays on node %s; its tasks wait for it unless it has on_node_loss: empty. To take it along, run 'shoal volume move %s'\n",
 				v.Ref, strings.Join(v.Services, ", "), v.Node, v.Ref)
 		}
@@ -114,6 +114,9 @@ func drainWithData(ctx context.Context, s *command.Shell, ref string, w progress
 		return err
 	}
 	if err := progress.WaitOperations(ctx, s, api, w, operations...); err != nil || w.Detach {
+		return err
+	}
+	if _, err := warnAboutData(ctx, s, api, node); err != nil {
 		return err
 	}
 	if w.Timeout > 0 {

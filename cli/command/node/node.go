@@ -155,10 +155,11 @@ func nodeInspect(s *command.Shell) *command.Command {
 
 func nodeRemove(s *command.Shell) *command.Command {
 	var (
-		force bool
-		f     = &command.Flags{}
+		force, yes bool
+		f          = &command.Flags{}
 	)
 	f.Toggle(&force, "force,f", "Force removal of nodes that are not down")
+	f.Toggle(&yes, "yes,y", "Do not ask before removing a node that has volumes or snapshots")
 	return &command.Command{
 		Name: "rm", Aliases: []string{"remove"}, Operands: "[OPTIONS] NODE [NODE...]", Short: "Remove one or more nodes from the cluster",
 		Flags: f, Min: 1, Max: -1, Completes: "node",
@@ -169,7 +170,11 @@ func nodeRemove(s *command.Shell) *command.Command {
 			}
 			var errs []error
 			for _, arg := range args {
-				if err := api.NodeRemove(ctx, arg, swarm.NodeRemoveOptions{Force: force}); err != nil {
+				err := confirmRemoval(ctx, s, api, arg, force, yes)
+				if err == nil {
+					err = api.NodeRemove(ctx, arg, swarm.NodeRemoveOptions{Force: force})
+				}
+				if err != nil {
 					errs = append(errs, err)
 					continue
 				}

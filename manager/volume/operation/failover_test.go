@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/manager/control"
 	"shoal/raftstore/state"
+	"shoal/raftstore/state/statetest"
 )
 
 func TestVolumeIsProtectedRightAfterAFailover(t *testing.T) {
@@ -81,5 +83,22 @@ func TestMoveFailsWhenADeployExcludesItsTarget(t *testing.T) {
 		})
 		wantError(t, w.wait(op).Error, "the placement of service pg no longer allows node b")
 		w.checkServing("db", "a")
+	})
+}
+
+func TestDrainMovesTheVolumeOfAReplicaThatIsScaledAway(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.addVolume("cache", func(p *state.PersistentVolume, _ *volumespec.Claim) { p.Claimed, p.Slots = false, []string{"web.2"} })
+		w.Put(statetest.Service("web", 1, mounts("cache")))
+		w.run(func(pl *Planner) (*state.VolumeOperation, error) {
+			ops, err := pl.Drain("a")
+			if len(ops) != 2 {
+				return nil, fmt.Errorf("got %d operations, want a move and the drain: %w", len(ops), err)
+			}
+			return ops[1], err
+		})
+		if nodeID := w.volume("cache").Location.NodeID; nodeID == "a" {
+			t.Errorf("the volume is still on node %s", nodeID)
+		}
 	})
 }

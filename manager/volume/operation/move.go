@@ -82,13 +82,18 @@ func (pl *Planner) Drain(ref string) ([]*state.VolumeOperation, error) {
 	drain := &state.VolumeDrain{NodeID: n.ID, Before: n.Spec.Availability}
 	var ops []*state.VolumeOperation
 	moving := map[string]bool{}
-	for _, p := range toEvacuate(pl.v, n.ID) {
+	required := toEvacuate(pl.v, n.ID)
+	for _, p := range slices.Concat(required, scaledAway(pl.v, n.ID)) {
 		if moving[p.ID] {
 			continue
 		}
 		op := pl.v.VolumeOperation(p.Operation)
 		if op == nil || op.Type != typeMove {
-			if op, err = pl.move(p, ""); err != nil {
+			op, err = pl.move(p, "")
+			if err != nil && !slices.Contains(required, p) {
+				continue // every other node may have its own copy of that name; the client lists what stays
+			}
+			if err != nil {
 				return nil, fmt.Errorf("cannot drain node %s with its data: %w", query.HostnameOf(pl.v, n.ID), err)
 			}
 		}
@@ -111,6 +116,16 @@ func toEvacuate(v *state.View, nodeID string) (volumes []*state.PersistentVolume
 		}
 		services := binding.Services(v, p)
 		if len(services) == 0 && p.Claimed || slices.ContainsFunc(services, func(s *state.Service) bool { return !global(s) }) {
+			volumes = append(volumes, p)
+		}
+	}
+	return volumes
+}
+
+// scaledAway returns the plain volumes on a node that replicas return to when their service grows again.
+func scaledAway(v *state.View, nodeID string) (volumes []*state.PersistentVolume) {
+	for p := range v.VolumesOfNode(nodeID) {
+		if p.Live() && !p.Claimed && len(binding.Owners(v, p)) > 0 && len(binding.Services(v, p)) == 0 {
 			volumes = append(volumes, p)
 		}
 	}
