@@ -22,7 +22,7 @@ func explainSpace(v *state.View, why *finding) {
 				`"shoal volume ls --orphans" list data that can be removed`)
 		case p.Alert == fullPercent && p.Location.Driver == volumespec.XFS:
 			why.Evidence = append(why.Evidence, fmt.Sprintf("volume %s: its file system is over %d%% full", ref, p.Alert))
-			fixes = append(fixes, fmt.Sprintf("shoal volume resize %s %dM", p.Name, 2*max(p.Location.Size>>20, minImageMiB)))
+			fixes = append(fixes, fmt.Sprintf("shoal volume resize %s %dM", p.Name, 2*p.Location.Size>>20))
 		}
 	}
 	if storage := v.NodeStorage(why.ID); storage != nil {
@@ -37,10 +37,8 @@ func explainSpace(v *state.View, why *finding) {
 	}
 }
 
-const (
-	fullPercent = 95 // the highest PersistentVolume.Alert
-	minImageMiB = 320
-)
+// fullPercent is the highest PersistentVolume.Alert.
+const fullPercent = 95
 
 // volumesOf returns the live volumes that the tasks of a finding have or had.
 func volumesOf(v *state.View, why *finding) (volumes []*state.PersistentVolume) {

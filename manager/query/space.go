@@ -24,7 +24,8 @@ func FullFileSystem(v *state.View, p *state.PersistentVolume) string {
 
 // FullPath describes an element of NodeStorage.Full.
 func FullPath(v *state.View, nodeID, path string) string {
-	text := fmt.Sprintf("the file system of %s on node %s is full or nearly full", cmp.Or(path, "Docker's data root"), HostnameOf(v, nodeID))
+	text := fmt.Sprintf("the file system of %s on node %s is full or nearly full",
+		cmp.Or(path, "Docker's data root"), HostnameOf(v, nodeID))
 	var bytes int64
 	for s := range v.VolumeSnapshots("") {
 		if s.Location.NodeID == nodeID && s.Location.Path == path {

@@ -185,8 +185,9 @@ func enterAs(c *command, dir, name string) (cleanup func(), _ error) {
 // backups have stored, so a backup succeeds even if that is damaged or missing.
 func (u *upload) readBack(ctx context.Context, id string) error {
 	// The count is needed because restic dump ends without an error at an unreadable directory.
+	// The lock keeps restic prune from moving the data meanwhile.
 	var got fileCount
-	err := u.repo.eachFile(ctx, id, func(_ string, size int64, content io.Reader) error {
+	err := u.repo.eachFile(ctx, id, true, func(_ string, size int64, content io.Reader) error {
 		got = fileCount{got.files + 1, got.bytes + size}
 		_, err := io.Copy(io.Discard, content)
 		return err

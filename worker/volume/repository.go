@@ -97,7 +97,8 @@ func (r repository) initDirectory(ctx context.Context) error {
 	}
 	for _, name := range []string{"keys", "snapshots"} {
 		if dir := filepath.Join(r.URL, name); isDir(dir) && !isEmpty(dir) {
-			return apierr.Precondition("repository %s has %s but no file config; restore that file, or choose another directory", r.URL, name)
+			return apierr.Precondition("repository %s has %s but no file config; restore that file, or choose another directory",
+				r.URL, name)
 		}
 	}
 	return r.run(ctx, nil, "init")

@@ -22,10 +22,14 @@ import (
 const (
 	// openTime limits restic's retries on a repository that does not respond.
 	openTime = 2 * time.Minute
+	// retryTime limits its retries after an error, which last 15 minutes since restic 0.17, also
+	// for a wrong key. It is shorter than the API's limit, so that the user gets restic's error.
+	retryTime = 30 * time.Second
 	// shortID is the length of the IDs that restic displays.
 	shortID = 8
 	// exitNoRepository is returned by restic 0.17 and later.
 	exitNoRepository = 10
+	noBucket         = "specified bucket does not exist"
 )
 
 // repository runs restic. Credentials reach it only through its environment.
@@ -74,6 +78,31 @@ func (r repository) run(ctx context.Context, stdout io.Writer, args ...string) e
 	return r.classify(c.run())
 }
 
+// runImpatiently ends restic retryTime after its first warning, and reports whether there was one.
+func (r repository) runImpatiently(ctx context.Context, stdout io.Writer, args ...string) (warned bool, _ error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	c, err := r.command(ctx, stdout, args...)
+	if err != nil {
+		return false, err
+	}
+	var timer *time.Timer
+	c.Stderr = io.MultiWriter(c.Stderr, &lines{each: func(line []byte) {
+		if timer == nil {
+			wait, cause := retryTime, apierr.Precondition("restic: %s", r.redact(string(line)))
+			if bytes.Contains(line, []byte(noBucket)) { // restic init creates it
+				wait, cause = 0, r.missing()
+			}
+			timer = time.AfterFunc(wait, func() { cancel(cause) })
+		}
+	}})
+	err = c.run()
+	if timer != nil {
+		timer.Stop()
+	}
+	return timer != nil, r.classify(err)
+}
+
 // stream passes the output of restic to read, and ends restic if that fails.
 func (r repository) stream(ctx context.Context, read func(io.Reader) error, args ...string) error {
 	ctx, cancel := context.WithCancel(ctx)
@@ -109,11 +138,13 @@ func (r repository) classify(err error) error {
 	case has("already locked"), exitCode(err) < 0:
 		return apierr.Unavailable("%s", text)
 	case exitCode(err) == exitNoRepository,
-		has("unable to open config file") && has("no such file", "specified key does not exist", "specified bucket does not exist"):
-		return notFound("no repository exists at %s", r.redact(r.URL))
+		has("unable to open config file") && has("no such file", "specified key does not exist", noBucket):
+		return r.missing()
 	}
 	return apierr.Precondition("%s", text)
 }
+
+func (r repository) missing() error { return notFound("no repository exists at %s", r.redact(r.URL)) }
 
 func (r repository) redact(text string) string {
 	secrets := []string{r.Password}
@@ -173,18 +204,15 @@ func (r repository) list(ctx context.Context) (list []stored, _ error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, openTime, timeout)
 	defer cancel()
 	var out, ids bytes.Buffer
-	c, err := r.command(ctx, &out, "snapshots", "--no-lock", "--json")
+	warned, err := r.runImpatiently(ctx, &out, "snapshots", "--no-lock", "--json")
 	if err != nil {
-		return nil, err
-	}
-	if err := r.classify(c.run()); err != nil {
 		return nil, err
 	}
 	if err := json.Unmarshal(out.Bytes(), &list); err != nil {
 		return nil, fmt.Errorf("parse the output of restic snapshots: %w", err)
 	}
 	// restic only warns of a snapshot that it cannot load, and of a listing that fails.
-	if len(c.stderr) > 0 {
+	if warned {
 		if err := r.run(ctx, &ids, "list", "--no-lock", "snapshots"); err != nil {
 			return nil, err
 		}

@@ -48,7 +48,7 @@ func (s *sparseFiles) add(name string) {
 }
 
 // eachFile downloads a backup and passes its regular files to fn, once for each name.
-func (r repository) eachFile(ctx context.Context, id string, fn func(name string, size int64, content io.Reader) error) error {
+func (r repository) eachFile(ctx context.Context, id string, lock bool, fn func(name string, size int64, content io.Reader) error) error {
 	return r.stream(ctx, func(out io.Reader) error {
 		for archive := tar.NewReader(out); ; {
 			header, err := archive.Next()
@@ -62,7 +62,7 @@ func (r repository) eachFile(ctx context.Context, id string, fn func(name string
 				return err
 			}
 		}
-	}, "dump", "--no-lock", id, "/")
+	}, "dump", "--no-lock="+strconv.FormatBool(!lock), id, "/")
 }
 
 // sparseRestore writes the sparse files of one backup.
@@ -111,7 +111,7 @@ func (r repository) restoreSparse(ctx context.Context, id, dir string, apparent,
 		repo: r, id: id, root: root, room: room, buf: make([]byte, 1<<20),
 		trees: map[string]map[string]treeNode{}, linked: map[int64]map[inode]string{},
 	}
-	err = r.eachFile(ctx, id, func(name string, size int64, content io.Reader) error {
+	err = r.eachFile(ctx, id, false, func(name string, size int64, content io.Reader) error {
 		if !s.admits(name, size) && len(s.linked[size]) == 0 {
 			return nil
 		}
@@ -178,7 +178,7 @@ func (s *sparseRestore) write(f *os.File, size int64, content io.Reader) (holes 
 			case zero:
 				holes += int64(length)
 			case offset+int64(length)-holes > s.room: // the size of an old backup is not known in advance
-				return 0, apierr.Precondition("not enough space in %s for the backup; free some space or choose another node", s.root.Name())
+				return 0, apierr.Precondition("not enough space in %s; free some space or choose another node", s.root.Name())
 			default:
 				if _, err := f.WriteAt(rest[:length], offset); err != nil {
 					return 0, err

@@ -104,8 +104,9 @@ func expendable(v *state.View, nodeID, path string) (list []*state.VolumeSnapsho
 
 // copying reports whether a snapshot that is in progress or temporary takes space on a node.
 func copying(v *state.View, nodeID string) bool {
+	onNode := func(part state.VolumePart) bool { return part.Snapshot.NodeID == nodeID }
 	for op := range v.ActiveVolumeOperations() {
-		if op.Type != typeStandby && slices.ContainsFunc(op.Parts, func(part state.VolumePart) bool { return part.Snapshot.NodeID == nodeID }) {
+		if op.Type != typeStandby && slices.ContainsFunc(op.Parts, onNode) {
 			return true
 		}
 	}

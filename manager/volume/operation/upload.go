@@ -19,10 +19,15 @@ import (
 // levelRepositoryInit is the feature level of volumespec.Repository.Init.
 const levelRepositoryInit = 3
 
+// xfsLogBytes is the least that an XFS file system takes of its image.
+const xfsLogBytes = 64 << 20
+
 // upload stores the snapshot of a backup. restic has no lock for initialization, and two
 // runs at once leave two master keys. So only one backup at a time looks for a repository,
 // and if it is missing, the others wait until that backup has begun to send data.
-func (c *Controller) upload(ctx context.Context, op *state.VolumeOperation, r volumerpc.Repository, name string) (volumerpc.Result, error) {
+func (c *Controller) upload(ctx context.Context, op *state.VolumeOperation, r volumerpc.Repository,
+	name string,
+) (volumerpc.Result, error) {
 	wanted := []slot{{repository: repositoryKey(r.URL)}}
 	if err := c.slots.acquire(ctx, wanted); err != nil {
 		return volumerpc.Result{}, err
@@ -52,6 +57,10 @@ func (c *Controller) upload(ctx context.Context, op *state.VolumeOperation, r vo
 	}
 	if initialized {
 		result.Note = joinNotes("initialized a new repository at "+r.URL, result.Note)
+	}
+	if part := op.Parts[0]; part.From.Driver == volumespec.XFS && part.Bytes > part.From.Size-xfsLogBytes {
+		// Files that share blocks through reflinks are restored as separate copies.
+		result.Note = joinNotes(result.Note, "warning: a restore needs "+bytesText(part.Bytes)+", and may require a resize")
 	}
 	return result, err
 }
@@ -104,4 +113,4 @@ func withoutLastUses(past []*state.VolumeOperation) []*state.VolumeOperation {
 	})
 }
 
-func joinNotes(first, second string) string { return strings.TrimSuffix(first+"; "+second, "; ") }
+func joinNotes(first, second string) string { return strings.Trim(first+"; "+second, "; ") }

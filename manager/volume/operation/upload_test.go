@@ -117,3 +117,16 @@ func TestRestoreNeedsNoSpaceForHoles(t *testing.T) {
 		w.run(w.restore("db", volumespec.Restore{Repository: new(repository()), Backup: "sparse"}))
 	})
 }
+
+func TestBackupWarnsIfItExceedsItsVolume(t *testing.T) {
+	for size, want := range map[int64]bool{gib / 2: true, 2 * gib: false} {
+		inWorld(t, func(w *world) {
+			w.addVolume("db", func(p *state.PersistentVolume, _ *volumespec.Claim) {
+				p.Location.Driver, p.Location.Size = volumespec.XFS, size
+			})
+			if got := w.run(backUp("db", repository())).Result; strings.Contains(got, "(1GiB); warning: a restore needs 1GiB") != want {
+				t.Errorf("size %d: %s", size, got)
+			}
+		})
+	}
+}
