@@ -27,9 +27,8 @@ func TestBackupsOnAShare(t *testing.T) {
 	}
 	inVolume := func(h *lab.Host, script string) string {
 		t.Helper()
-		dir, err := h.Docker(t.Context(), "volume", "inspect", "-f", "{{.Options.device}}", h.Name)
-		ok(t, err)
-		return sh(h, "cd "+strings.TrimSpace(dir)+"; "+script)
+		docker := "docker -H unix://" + h.DockerSocket()
+		return sh(h, fmt.Sprintf("cd /proc/$(%s inspect -f {{.State.Pid}} $(%[1]s ps -q -f name=on-))/root/data; %s", docker, script))
 	}
 	volume := func(args ...string) (string, error) {
 		args = append(args, "--repo", mountPoint+"/repo", "--password-secret", "restic")

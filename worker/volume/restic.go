@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"shoal/api/volumerpc"
@@ -107,21 +108,32 @@ func (r repository) runImpatiently(ctx context.Context, stdout io.Writer, args .
 func (r repository) stream(ctx context.Context, read func(io.Reader) error, args ...string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	out, in := io.Pipe()
+	c, err := r.command(ctx, nil, args...)
+	if err != nil {
+		return err
+	}
+	// With another kind of writer, the command would fail if read lagged behind its exit.
+	out, in, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	c.Stdout = in
 	ended := make(chan error, 1)
-	go func() {
-		err := r.run(ctx, in, args...)
-		in.CloseWithError(err)
-		ended <- err
-	}()
-	err := read(out)
-	if err == nil {
-		_, err = io.Copy(io.Discard, out)
+	go func() { ended <- r.classify(c.run(in)) }()
+	wait := exitReader(sync.OnceValue(func() error { return <-ended }))
+	output := io.MultiReader(out, wait)
+	if err = read(output); err == nil {
+		_, err = io.Copy(io.Discard, output)
 	}
 	cancel()
 	out.Close()
-	return cmp.Or(err, <-ended)
+	return cmp.Or(err, wait())
 }
+
+// exitReader ends the output of a program with its error.
+type exitReader func() error
+
+func (wait exitReader) Read([]byte) (int, error) { return 0, cmp.Or(wait(), io.EOF) }
 
 // classify reads restic's messages, because version 0.14 has one exit code for all errors.
 func (r repository) classify(err error) error {
