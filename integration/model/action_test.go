@@ -81,7 +81,7 @@ func detach(args []string) string {
 // wait lets time pass, and checks the invariants meanwhile.
 func (c *cluster) wait(d time.Duration) {
 	for end := time.Now().Add(d); time.Now().Before(end) && c.failed() == nil; c.observe() {
-		sleep(min(time.Until(end), 5*time.Second))
+		time.Sleep(min(time.Until(end), 5*time.Second)) // virtual
 	}
 }
 
@@ -183,7 +183,7 @@ func (c *cluster) rollback([]string) {
 // scale applies the claim's policy at once, even if a deploy is in progress.
 func (c *cluster) scale(args []string) {
 	c.onServices(args[0], "service scale --detach %s="+args[1])
-	sleep(time.Second)
+	time.Sleep(time.Second) // virtual
 	if v := c.look(); v != nil {
 		c.applyPolicies(v)
 	}

@@ -84,7 +84,7 @@ func runCluster(ctx context.Context, dir string, r *report, use func(*cluster)) 
 	for _, h := range c.hosts() {
 		c.powerOff(h)
 	}
-	sleep(time.Minute) // timeouts of libraries expire, so that no goroutine is left
+	time.Sleep(time.Minute) // virtual: timeouts of libraries expire, so that no goroutine is left
 }
 
 func (c *cluster) hosts() []*host { return slices.Concat([]*host{c.manager}, c.peers, c.workers) }
@@ -113,7 +113,7 @@ func (c *cluster) runTasks() (stop func()) {
 	var running sync.WaitGroup
 	running.Go(func() {
 		for ctx.Err() == nil {
-			sleep(time.Second)
+			time.Sleep(time.Second) // virtual
 			for _, h := range c.workers {
 				h.engine.tick()
 			}
@@ -173,7 +173,7 @@ func (c *cluster) start(h *host) {
 		}))
 	})
 	h.stopDaemon = func() { disconnect(); cancel(); daemon.Wait() }
-	sleep(time.Second)
+	time.Sleep(time.Second) // virtual
 }
 
 // kill ends a daemon without a word to its peers. The containers keep running.

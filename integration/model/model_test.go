@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"shoal/internal/tiertest"
 )
@@ -131,6 +130,3 @@ func workDir(t *testing.T) string {
 	}
 	return dir
 }
-
-// sleep lets virtual time pass. Everything but the tests in this file runs in a synctest bubble.
-func sleep(d time.Duration) { time.Sleep(d) }

@@ -33,7 +33,7 @@ const connectTime = 100 * time.Millisecond
 
 func (l link) DialContext(ctx context.Context, kind, addr string) (net.Conn, error) {
 	if kind == "tcp" {
-		sleep(connectTime)
+		time.Sleep(connectTime) // virtual
 	}
 	l.network.mu.Lock()
 	server := l.network.listeners[addr]
