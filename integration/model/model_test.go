@@ -17,7 +17,7 @@ import (
 // TestSeeds runs MODEL_SEEDS generated scripts of MODEL_STEPS steps, from the seed MODEL_SEED.
 func TestSeeds(t *testing.T) {
 	first := setting(t, "MODEL_SEED", 1)
-	for seed := first; seed < first+setting(t, "MODEL_SEEDS", 0); seed++ {
+	for seed := first; seed < first+setting(t, "MODEL_SEEDS", 8); seed++ {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {
 			t.Parallel()
 			s := generate(uint64(seed), setting(t, "MODEL_STEPS", 24)) //nolint:gosec // any number will do
