@@ -16,14 +16,23 @@ import (
 	"shoal/internal/tiertest"
 )
 
-// level1Release is the commit of the release with feature level 1.
-const level1Release = "14f17c6105bac6139b96ec7c0ade69cf21778d9b"
+// The commits of the releases, by their feature level.
+const (
+	level1Release = "14f17c6105bac6139b96ec7c0ade69cf21778d9b"
+	level2Release = "da7a03ca87cf612d93f7207bdbb93940dc116a4c"
+)
 
-// releasedProgram builds that release from the repository's history.
+// releasedProgram builds the first release.
 func releasedProgram(t testing.TB) string {
 	t.Helper()
+	return buildRelease(t, level1Release)
+}
+
+// buildRelease builds a release from the repository's history.
+func buildRelease(t testing.TB, commit string) string {
+	t.Helper()
 	dir := t.TempDir()
-	if out, err := exec.Command("git", "-C", "..", "archive", "-o", filepath.Join(dir, "source.tar"), level1Release).CombinedOutput(); err != nil {
+	if out, err := exec.Command("git", "-C", "..", "archive", "-o", filepath.Join(dir, "source.tar"), commit).CombinedOutput(); err != nil {
 		tiertest.Unavailable(t, fmt.Errorf("the release is not in this clone: %w: %s", err, out))
 	}
 	build := exec.Command("sh", "-c", "tar xf source.tar && CGO_ENABLED=0 go build -trimpath -tags hashicorpmetrics -o shoal .")
