@@ -58,6 +58,41 @@ func TestScheduledJobs(t *testing.T) {
 	}
 }
 
+// The only node returns before anything can mark it down.
+func TestRunSurvivesARestartOfItsHost(t *testing.T) {
+	tiertest.FullOnly(t)
+	t.Parallel()
+	h := formSite(t, 1, 1).Host(1)
+	shoal(t, h, "service", "create", "--name", "slow", "--mode", "replicated-job", "--no-healthcheck", "--schedule", "@yearly",
+		"--stop-grace-period", "1s", image, "stubborn")
+	shoal(t, h, "job", "run", "slow")
+	var last string
+	awaitAnotherTask := func() {
+		waitFor(t, "a new container of the run", func() (string, bool) {
+			id, _ := h.Docker(t.Context(), "ps", "-q")
+			if id == "" || id == last {
+				return fmt.Sprint(jobRuns(t, h, "slow")), false
+			}
+			last = id
+			return id, true
+		})
+		waitFor(t, "its task to run", func() (string, bool) {
+			out, _ := h.Shoal(t.Context(), "service", "ps", "slow")
+			return out, strings.Contains(out, "Running")
+		})
+	}
+	awaitAnotherTask()
+	ok(t, h.PowerOff())
+	boot(t, h)
+	awaitAnotherTask()
+	ok(t, h.StopEngine(t.Context()))
+	ok(t, h.StartEngine(t.Context()))
+	awaitAnotherTask()
+	if runs := jobRuns(t, h, "slow"); len(runs) != 1 || runs[0].State != string(jobspec.Running) {
+		t.Errorf("got the runs %v, want one that is running", runs)
+	}
+}
+
 // jobRuns returns the history of a job, or nothing while there is no leader.
 func jobRuns(t *testing.T, via *lab.Host, job string) (runs []format.RunRow) {
 	t.Helper()

@@ -153,7 +153,11 @@ func (e *Engine) Inspect(ctx context.Context, id string) (*Container, error) {
 	if err != nil {
 		return nil, kind(err)
 	}
-	return observe(got)
+	c, err := observe(got)
+	if err == nil && c.Signaled() {
+		c.EngineStopping = e.stopping(ctx)
+	}
+	return c, err
 }
 
 // List returns the containers that carry label with this value, running or not.

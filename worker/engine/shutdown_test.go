@@ -26,3 +26,21 @@ func TestNetworksDoNotChangeDuringEngineShutdown(t *testing.T) {
 		t.Errorf("create: %v; remove: %v; want both unavailable", createErr, removeErr)
 	}
 }
+
+func TestInspectReportsEngineShutdown(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		io.WriteString(w, `{"Id":"c1","Config":{},"State":{"Status":"exited","ExitCode":143}}`)
+	}))
+	defer server.Close()
+	e, err := New(Config{Host: "tcp://" + server.Listener.Addr().String()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer e.Close()
+	for _, want := range []bool{false, true} {
+		if c, err := e.Inspect(t.Context(), "c1"); err != nil || c.EngineStopping != want {
+			t.Errorf("got %+v, %v; want EngineStopping %t", c, err, want)
+		}
+		server.Listener.Close() // the open connection is still served
+	}
+}

@@ -206,12 +206,9 @@ func exited(k known, now time.Time) taskstate.Status {
 }
 
 // interrupted reports whether the container of a job died with its host or engine, which is not
-// a failure of the job. An engine ends containers with SIGTERM or SIGKILL when it stops, and
-// records 255 for those that it finds dead when it starts.
+// a failure of the job.
 func interrupted(k known) bool {
-	const killed, terminated, unknown = 137, 143, 255
-	code := k.container.ExitCode
-	return k.task.Job && !k.watched && !k.unhealthy && !k.container.OOMKilled && (code == killed || code == terminated || code == unknown)
+	return k.task.Job && !k.unhealthy && k.container.Signaled() && (!k.watched || k.container.EngineStopping)
 }
 
 // enter is the status of a task that has come to state, with what is seen of
