@@ -128,7 +128,7 @@ func (e *Engine) Pull(ctx context.Context, ref, auth, platform string, answered 
 
 // Start starts a container; one that runs is left alone.
 func (e *Engine) Start(ctx context.Context, id string) error {
-	return kind(e.client().ContainerStart(ctx, id, container.StartOptions{}))
+	return e.blameShutdown(ctx, e.client().ContainerStart(ctx, id, container.StartOptions{}))
 }
 
 // Stop sends the container its stop signal, kills it after the grace period

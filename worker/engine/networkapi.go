@@ -66,7 +66,7 @@ func (e *Engine) Create(ctx context.Context, s Spec) (string, error) {
 	}
 	got, err := e.client().ContainerCreate(ctx, s.Config, s.HostConfig, config, platformOf(s.Platform), s.Name)
 	if err != nil {
-		return "", kind(err)
+		return "", e.blameShutdown(ctx, err)
 	}
 	for _, ep := range later {
 		if err := e.Connect(ctx, got.ID, ep); err != nil {

@@ -2,7 +2,10 @@ package engine
 
 import (
 	"context"
+	"fmt"
 	"time"
+
+	"github.com/containerd/errdefs"
 )
 
 // pingTimeout ends the wait on a socket that systemd keeps open for a stopped engine.
@@ -28,4 +31,14 @@ func (e *Engine) stopping(ctx context.Context) bool {
 	defer cancel()
 	_, err = cli.Ping(ctx)
 	return err != nil
+}
+
+// blameShutdown is kind for a request that can fail because the engine is shutting down. Such a
+// request may be repeated when the engine is back.
+func (e *Engine) blameShutdown(ctx context.Context, err error) error {
+	err = kind(err)
+	if err == nil || ctx.Err() != nil || errdefs.IsUnavailable(err) || !e.stopping(ctx) {
+		return err
+	}
+	return fmt.Errorf("%w: the engine is shutting down: %s", errdefs.ErrUnavailable, err.Error())
 }

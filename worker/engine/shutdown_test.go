@@ -44,3 +44,23 @@ func TestInspectReportsEngineShutdown(t *testing.T) {
 		server.Listener.Close() // the open connection is still served
 	}
 }
+
+func TestStartDuringEngineShutdownCanBeRepeated(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost {
+			http.Error(w, "failed to update store", http.StatusInternalServerError)
+		}
+	}))
+	defer server.Close()
+	e, err := New(Config{Host: "tcp://" + server.Listener.Addr().String()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer e.Close()
+	for _, want := range []bool{false, true} {
+		if err := e.Start(t.Context(), "c1"); err == nil || errdefs.IsUnavailable(err) != want {
+			t.Errorf("got %v; want an error, unavailable: %t", err, want)
+		}
+		server.Listener.Close() // the open connection is still served
+	}
+}
