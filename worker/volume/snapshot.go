@@ -281,10 +281,8 @@ func (a *Agent) hook(ctx context.Context, id, name string, command []string, lim
 }
 
 func (a *Agent) unpause(ctx context.Context, j journal) (failed error) {
-	ctx, cancel := context.WithTimeout(ctx, defaultHookTime)
-	defer cancel()
 	for _, id := range j.Containers {
-		if err := a.engine.Unpause(ctx, id); err != nil && !errdefs.IsNotFound(err) {
+		if err := a.unpauseContainer(ctx, id); err != nil {
 			failed = apierr.Unavailable("unpause container %.12s: %v", id, err)
 		}
 	}
