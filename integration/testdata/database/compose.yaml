@@ -13,7 +13,7 @@ services:
           echo 'host all all all trust' >>/data/pg/pg_hba.conf
         fi
         exec postgres -h '*' -k /tmp
-    stop_signal: SIGINT
+    stop_signal: "${SIGNAL:-SIGINT}"
     healthcheck: {test: [CMD, pg_isready, -h, 127.0.0.1, -U, postgres], interval: 1s, start_period: 2m}
     ports: ["5432:5432"]
     volumes: ["data:/data"]
