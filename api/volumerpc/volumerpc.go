@@ -66,6 +66,8 @@ type InventoryRequest struct {
 	Paths     []string              `json:",omitempty"` // of local classes; "" is the default
 	// Shared is storage to search for Found locations, besides Paths.
 	Shared []volumespec.Storage `json:",omitempty"`
+	// Copies asks for Inventory.Copies.
+	Copies bool `json:",omitempty"`
 	// Labels are by location ID. The node stores those that agree with the state of their location.
 	Labels map[string]Label `json:",omitempty"`
 	// Dated are the IDs of the locations whose last write is wanted.
@@ -83,6 +85,12 @@ type Label struct {
 	Ordinal   bool     `json:",omitempty"`
 	Slots     []string `json:",omitempty"`
 	Trashed   bool     `json:",omitempty"`
+}
+
+// Copy is a location that has never been active, such as a snapshot. It has no NodeID.
+type Copy struct {
+	Location   volumespec.Location
+	Incomplete bool `json:",omitempty"` // a transfer to it has begun and not finished
 }
 
 // Found is a location that is or was active. It has no NodeID.
@@ -109,6 +117,8 @@ type Inventory struct {
 	// Found extends Unrecorded to plain volumes, shared storage and locations that were set
 	// aside. It also has the active locations that the request labels as trashed.
 	Found []Found `json:",omitempty"`
+	// Copies are below the paths, and not named by the request.
+	Copies []Copy `json:",omitempty"`
 	// Partial means that some storage did not respond, so Found may be incomplete.
 	Partial bool `json:",omitempty"`
 	// Remote names the engine's other named volumes, such as those of plugins, sorted.

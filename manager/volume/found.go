@@ -27,7 +27,8 @@ func (s *survey) recordFound(v *state.View) (changes []state.Change) {
 	done := map[string]bool{}
 	for _, f := range found {
 		old, l := records[f.Location.ID], f.Location
-		undeleted := old != nil && !old.Live() && old.Inactive && f.Active && s.isNewer(v, f.Label)
+		unchanged := slices.Contains(s.volumes, old) // or it may have been set aside since the node looked
+		undeleted := unchanged && !old.Live() && old.Inactive && f.Active && s.isNewer(v, f.Label)
 		foreign := !l.Driver.Local() && (f.Label == nil || f.Label.ClusterID != v.Cluster().ID)
 		if done[l.ID] || old != nil && !undeleted || foreign || s.hasRecord(v, f) || len(changes) >= maxDiscovered {
 			continue

@@ -52,6 +52,9 @@ type hosts struct {
 	free       map[string]int64 // by host; 100 GiB if absent
 	remote     []string
 	unrecorded map[string][]volumespec.Location // by host
+	found      map[string][]volumerpc.Found     // by host
+	copies     []volumerpc.Copy                 // on h3
+	setAside   map[string]*volumerpc.Label      // of the locations that are reported as such, by ID
 	containers map[string]*container            // by task ID
 	stopTime   time.Duration
 	slow       time.Duration // delays each inventory
@@ -193,8 +196,12 @@ func (a agent) Inventory(ctx context.Context, r volumerpc.InventoryRequest) (vol
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	out := volumerpc.Inventory{
+		Found:  a.found[a.host()],
 		Remote: a.remote, Unrecorded: a.unrecorded[a.host()], Locations: map[string]volumerpc.Observation{},
 		Space: map[string]volumerpc.Space{"": {Capacity: 100 * gib, Free: cmp.Or(a.free[a.host()], 100*gib)}},
+	}
+	if r.Copies && a.host() == "h3" {
+		out.Copies = a.copies
 	}
 	for _, l := range r.Locations {
 		seen := volumerpc.Observation{Exists: a.disk[aside(a.host(), l)] != nil}
@@ -203,6 +210,11 @@ func (a agent) Inventory(ctx context.Context, r volumerpc.InventoryRequest) (vol
 			if l.Driver == volumespec.Docker {
 				seen.Identity = strconv.Itoa(d.number)
 			}
+		}
+		seen.Label = a.setAside[l.ID]
+		seen.SetAside = seen.Label != nil
+		if slices.Contains(r.Dated, l.ID) {
+			seen.WrittenAt = time.Unix(1, 0)
 		}
 		out.Locations[l.ID] = seen
 	}
@@ -232,6 +244,7 @@ func (a agent) rename(from, to address) (*data, error) {
 }
 
 func (a agent) Activate(_ context.Context, l volumespec.Location) (string, error) {
+	a.locked(func() { delete(a.setAside, l.ID) })
 	d, err := a.rename(aside(a.host(), l), active(a.host(), l))
 	if err != nil || l.Driver != volumespec.Docker {
 		return "", err
@@ -240,6 +253,7 @@ func (a agent) Activate(_ context.Context, l volumespec.Location) (string, error
 }
 
 func (a agent) SetAside(_ context.Context, l volumespec.Location) error {
+	a.locked(func() { delete(a.found, a.host()) })
 	_, err := a.rename(active(a.host(), l), aside(a.host(), l))
 	return err
 }

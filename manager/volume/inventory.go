@@ -51,7 +51,7 @@ func newSurvey(v *state.View, n *state.Node, seed string) (*survey, volumerpc.In
 	}
 	request := volumerpc.InventoryRequest{Paths: []string{""}, Labels: map[string]volumerpc.Label{}}
 	if s.restored {
-		request.Shared = s.addShared(v, n)
+		request.Shared, request.Copies = s.addShared(v, n), true
 	}
 	for _, p := range s.volumes {
 		request.Locations = append(request.Locations, p.Location)
@@ -120,7 +120,7 @@ func (s *survey) plan(v *state.View) (changes []state.Change) {
 		}
 		changes = append(changes, putIfChanged(p, &next)...)
 	}
-	found := s.recordFound(v)
+	found := append(s.recordFound(v), s.recordCopies(v)...)
 	changes = slices.Concat(changes, s.rehomeSnapshots(v, rejoined), s.discover(v, found), found)
 	if v.Awaits(s.nodeID) && (!s.restored || !complete || len(found) > 0) {
 		return changes

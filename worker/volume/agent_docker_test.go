@@ -5,6 +5,7 @@ package volume
 import (
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -296,4 +297,54 @@ func TestDockerUnrecordedLocations(t *testing.T) {
 	if list := got.Unrecorded; len(list) != 1 || list[0].ID != unknown.ID || list[0].EngineName != unknown.EngineName {
 		t.Errorf("unrecorded: %+v, want only %s", list, unknown.ID)
 	}
+}
+
+func TestDockerLabelsOutliveTheRecords(t *testing.T) {
+	for _, storage := range []volumespec.Storage{directory, plain} {
+		n := newNode(t)
+		l, data := n.active(storage)
+		n.sh(data, "touch -d 2030-01-02 f")
+		inventory := func(label *volumerpc.Label) volumerpc.Inventory {
+			r := volumerpc.InventoryRequest{Paths: []string{""}, Dated: []string{l.ID}}
+			if label != nil {
+				r.Locations, r.Labels = []volumespec.Location{l}, map[string]volumerpc.Label{l.ID: *label}
+			}
+			got, err := n.Inventory(n.ctx, r)
+			n.ok(err)
+			return got
+		}
+		wantFound := func(what string, got volumerpc.Inventory, active bool, label *volumerpc.Label) {
+			if len(got.Found) != 1 || got.Found[0].Active != active || got.Found[0].Location.Driver != l.Driver || !reflect.DeepEqual(got.Found[0].Label, label) {
+				t.Errorf("%s, %s: found %+v, want active=%v with %+v", l.Driver, what, got.Found, active, label)
+			}
+		}
+		live, trashed := &volumerpc.Label{Epoch: 1, Name: l.EngineName, Slots: []string{"db.1"}}, &volumerpc.Label{Epoch: 2, Trashed: true}
+		if o := inventory(live).Locations[l.ID]; o.SetAside || o.WrittenAt.Year() != 2030 {
+			t.Errorf("%s: observed %+v", l.Driver, o)
+		}
+		wantFound("without a record", inventory(nil), true, live)
+		wantFound("recorded as trash", inventory(trashed), true, live)
+
+		n.ok(n.SetAside(n.ctx, l))
+		inventory(trashed)
+		wantFound("set aside", inventory(nil), false, trashed)
+		if o := inventory(live).Locations[l.ID]; !o.SetAside || !reflect.DeepEqual(o.Label, trashed) {
+			t.Errorf("%s, recorded as live: observed %+v", l.Driver, o)
+		}
+	}
+}
+
+func TestDockerWriterWaitsForATaskThatIsStopping(t *testing.T) {
+	n := newNode(t)
+	n.image = enginetest.Image(t)
+	v := assignment.Volume{Location: n.of(volumespec.Directory), Create: true, Exclusive: true}
+	n.cfg.Wanted = func(string) bool { return true }
+	old := n.task("db.1", v)
+	n.kill(n.task("sharer.1", v))
+	n.cfg.Wanted = func(taskID string) bool { return taskID != old }
+	renamed, err := n.prepare("store.1", v)
+	n.ok(err)
+	n.fails(n.start(renamed, v), errdefs.IsUnavailable, "waiting for container "+old)
+	n.kill(old)
+	n.ok(n.start(renamed, v))
 }

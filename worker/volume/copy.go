@@ -133,6 +133,9 @@ func (a *Agent) Copy(ctx context.Context, r volumerpc.CopyRequest, report volume
 	err := a.fill(ctx, r.To, func(ctx context.Context, to place) (err error) {
 		t := pass{to: to, final: r.Final, report: report, headroom: a.newHeadroom(r.Headroom)}
 		defer t.headroom.release()
+		if err := durable.Write(to.file(copyingFile), nil); err != nil {
+			return err
+		}
 		size, err = a.copyOnce(ctx, r, t)
 		// A loop file cannot grow to hold two versions of a large file, but all data fits once.
 		if to.Driver == volumespec.XFS && errors.Is(err, errTargetFull) {
@@ -144,7 +147,10 @@ func (a *Agent) Copy(ctx context.Context, r volumerpc.CopyRequest, report volume
 		if err != nil || !r.Final {
 			return err
 		}
-		return flush(to.data)
+		if err := flush(to.data); err != nil {
+			return err
+		}
+		return durable.Remove(to.file(copyingFile))
 	})
 	return volumerpc.Result{Bytes: []int64{size.Allocated}}, err
 }

@@ -23,6 +23,7 @@ const (
 	activeFile   = "active"  // holds the engine name while tasks may mount the data
 	asideFile    = "aside"   // the active file of a location that was set aside
 	labelFile    = "label.json"
+	copyingFile  = "copying"  // exists until the final pass of a copy has finished
 	ownerFile    = "owner"    // holds the owner to set before the next start
 	restoredFile = "restored" // holds the ID of the backup that data equals
 	recordFile   = "docker.json"

@@ -21,19 +21,18 @@ func (s *survey) addUnrecorded(ctx context.Context) {
 	for _, path := range s.request.Paths {
 		storages = append(storages, volumespec.Storage{Driver: volumespec.Directory, Path: path})
 	}
-	var found []volumerpc.Found
-	partial := false
+	var all volumerpc.Inventory
 	for _, storage := range storages {
 		key := "scan " + storage.Server + storage.Path
-		list, err := probe(ctx, &s.agent.probes, key, func() ([]volumerpc.Found, error) { return s.scan(ctx, storage, known) })
+		got, err := probe(ctx, &s.agent.probes, key, func() (volumerpc.Inventory, error) { return s.scan(ctx, storage, known) })
 		// Other nodes can search shared storage, and a local disk may be gone for good.
-		partial = partial || err != nil && storage.Driver.Local() && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, errUnmounted)
-		found = append(found, list...)
+		failed := err != nil && storage.Driver.Local() && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, errUnmounted)
+		all.Partial, all.Found, all.Copies = all.Partial || failed, append(all.Found, got.Found...), append(all.Copies, got.Copies...)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.result.Partial = s.result.Partial || partial
-	for _, f := range found[:min(len(found), maxEngineVolumes)] {
+	s.result.Partial, s.result.Copies = s.result.Partial || all.Partial, all.Copies
+	for _, f := range all.Found[:min(len(all.Found), maxEngineVolumes)] {
 		s.result.Found = append(s.result.Found, f)
 		if l := f.Location; f.Active && l.Driver.Local() && l.Driver != volumespec.Docker {
 			s.result.Unrecorded = append(s.result.Unrecorded, l)
@@ -41,17 +40,17 @@ func (s *survey) addUnrecorded(ctx context.Context) {
 	}
 }
 
-// scan returns the unknown locations of a storage that are or were active.
-func (s *survey) scan(ctx context.Context, storage volumespec.Storage, known map[string]bool) (found []volumerpc.Found, _ error) {
+// scan returns the unknown locations of a storage as Found and Copies.
+func (s *survey) scan(ctx context.Context, storage volumespec.Storage, known map[string]bool) (got volumerpc.Inventory, _ error) {
 	at := func(id string) (place, error) {
 		return s.agent.placeOf(ctx, volumespec.Location{ID: id, Storage: storage})
 	}
 	sample, err := at("any")
 	if err != nil {
-		return nil, err
+		return got, err
 	}
 	if err := s.agent.reach(ctx, sample); err != nil {
-		return nil, err
+		return got, err
 	}
 	entries, err := os.ReadDir(sample.parent)
 	for _, entry := range entries {
@@ -61,18 +60,18 @@ func (s *survey) scan(ctx context.Context, storage volumespec.Storage, known map
 		}
 		label := p.label()
 		p = p.identify(label)
-		l, active, err := p.activeAs(ctx, s.lookUp)
-		if err != nil {
-			continue
-		}
-		if !active {
-			l = p.Location
-		}
-		if active || p.present() && p.lastName() != "" {
-			found = append(found, volumerpc.Found{Location: l, Active: active, Label: label.reported()})
+		switch l, active, err := p.activeAs(ctx, s.lookUp); {
+		case err != nil:
+		case active:
+			got.Found = append(got.Found, volumerpc.Found{Location: l, Active: true, Label: label.reported()})
+		case !p.present():
+		case p.lastName() != "":
+			got.Found = append(got.Found, volumerpc.Found{Location: p.Location, Label: label.reported()})
+		case s.request.Copies && p.Driver.Local():
+			got.Copies = append(got.Copies, volumerpc.Copy{Location: p.Location, Incomplete: exists(p.file(copyingFile))})
 		}
 	}
-	return found, err
+	return got, err
 }
 
 // identify completes a place, of which only the directory is known, from its files.

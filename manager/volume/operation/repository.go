@@ -13,6 +13,7 @@ import (
 	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
+	"shoal/manager/binding"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -77,10 +78,10 @@ func backupName(v *state.View, p *state.PersistentVolume) string {
 		if other.ID == p.ID || !other.Live() || p.Claimed {
 			continue
 		}
-		if len(p.Slots) == 0 {
-			return p.Name + "@" + p.Hostname
+		if replica := binding.ReplicaOf(p); replica != "" {
+			return p.Name + "." + replica
 		}
-		return p.Name + path.Ext(p.Slots[0])
+		return p.Name + "@" + p.Hostname
 	}
 	return p.Name
 }

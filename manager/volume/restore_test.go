@@ -1,0 +1,187 @@
+package volume_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"shoal/api/volumerpc"
+	"shoal/api/volumespec"
+	"shoal/manager/volume"
+	"shoal/raftstore/state"
+	"shoal/raftstore/state/statetest"
+)
+
+// restore makes the current state that of a restored cluster, whose task has been replaced since the backup.
+func (c *cluster) restore(service string) {
+	c.t.Helper()
+	c.ok(c.store.Update(c.t.Context(), func(v *state.View) ([]state.Change, error) {
+		next := *v.Cluster()
+		next.Era++
+		changes := append(volume.PlanRestore(v, time.Now()), state.Put(&next))
+		for t := range v.TasksOfService(v.ServiceByName(service).ID) {
+			c.locked(func() { delete(c.containers, t.ID) })
+			changes = append(changes, state.Delete(state.KindTask, t.ID))
+		}
+		return changes, nil
+	}))
+}
+
+// claimedDatabase runs a service on a claim, and returns its volume.
+func (c *cluster) claimedDatabase() volumespec.Volume {
+	c.ok(c.post("volume-claims", volumespec.Claim{Name: "data"}))
+	c.create("db", mounts("data"), on("h2"))
+	c.update("db", anywhere)
+	return c.volume("data")
+}
+
+// plant gives h3 an active copy of a volume that the records lack.
+func (c *cluster) plant(label volumerpc.Label) {
+	l := volumespec.Location{ID: "planted", EngineName: "data-planted", Storage: volumespec.Storage{Driver: volumespec.Directory}}
+	c.locked(func() {
+		c.put(active("h3", l))
+		c.found = map[string][]volumerpc.Found{"h3": {{Location: l, Active: true, Label: &label}}}
+	})
+}
+
+func TestRestoredClusterWaitsForItsNodes(t *testing.T) {
+	for name, release := range map[string]func(*cluster){
+		"the node returns":    func(c *cluster) { c.node("h3", up) },
+		"the node is removed": func(c *cluster) { c.ok(c.request("DELETE", "/nodes/h3", nil, nil)); c.settle() },
+		"the user chooses":    func(c *cluster) { c.ok(c.post("volumes/data/rebind", volumespec.Rebind{Keep: true})) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, state.Level, func(c *cluster) {
+				c.claimedDatabase()
+				c.node("h3", statetest.Down)
+				c.restore("db")
+				c.settle()
+				c.waits("db", "volume data waits for node h3 to report", "shoal node rm h3", "shoal volume rebind data --keep")
+				release(c)
+				c.expect("db", "1:h2:1")
+			})
+		})
+	}
+}
+
+func TestRestoredClusterDeletesNothingUntilItsNodesHaveReported(t *testing.T) {
+	run(t, state.LevelVolumes, func(c *cluster) {
+		c.claimedDatabase()
+		c.create("old", mounts("old"), on("h1"))
+		c.remove("old")
+		c.settle()
+		c.ok(c.delete("volumes/old"))
+		c.node("h3", statetest.Down)
+		c.restore("db")
+		c.wait(volumespec.TrashTime + time.Hour)
+		if len(c.trash()) != 1 {
+			t.Fatal("the trash expired while a node had not reported")
+		}
+		if c.node("h3", up); len(c.trash()) != 0 {
+			t.Error("the trash did not expire afterwards")
+		}
+	})
+}
+
+func TestCopiesCompeteAfterARestore(t *testing.T) {
+	for _, level := range []int{state.LevelVolumes, state.Level} {
+		for keep, want := range map[string]string{"data@h2": "1:h2:1", "data@h3": "1:h3:2"} {
+			run(t, level, func(c *cluster) {
+				before := c.claimedDatabase()
+				c.node("h3", statetest.Down)
+				c.plant(volumerpc.Label{VolumeID: before.ID, Name: "data"})
+				c.restore("db")
+				c.node("h3", up)
+				c.waits("db", "data@h2 is ready on node h2: last written at", "data@h3 is ready on node h3: last written at", "rebind "+keep+" --keep")
+				c.refused(c.post("volumes/"+keep+"/rebind", volumespec.Rebind{Empty: true}), "has competing copies")
+
+				c.ok(c.post("volumes/"+keep+"/rebind", volumespec.Rebind{Keep: true}))
+				c.expect("db", want)
+				if trash := c.trash(); len(trash) != 1 || !trash[0].DeleteAt.IsZero() || c.volume("data").ID != before.ID {
+					t.Errorf("the trash has %+v, and the volume is %+v", trash, c.volume("data"))
+				}
+			})
+		}
+	}
+}
+
+func TestCopyThatWasSetAsideSinceTheBackup(t *testing.T) {
+	for name, test := range map[string]struct {
+		removed, moved bool
+		want           string
+	}{
+		"was removed":                      {removed: true, want: "1:h2:1"},
+		"was moved":                        {moved: true, want: "1:h3:2"},
+		"was moved to a node that is lost": {},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, state.Level, func(c *cluster) {
+				before := c.claimedDatabase()
+				c.node("h2", statetest.Down)
+				c.restore("db")
+				label := volumerpc.Label{VolumeID: "trash", Name: "data", Trashed: true}
+				if test.removed {
+					label.VolumeID = before.ID
+				}
+				c.locked(func() { c.setAside = map[string]*volumerpc.Label{before.Location.ID: &label} })
+				if test.moved {
+					c.plant(volumerpc.Label{VolumeID: before.ID, Name: "data"})
+				}
+				c.node("h2", up)
+				c.expect("db", test.want)
+				if test.want == "" {
+					c.waits("db", "was set aside after the cluster's backup", "rebind data --keep")
+					c.ok(c.post("volumes/data/rebind", volumespec.Rebind{Keep: true}))
+					c.expect("db", "1:h2:1")
+				}
+				if got := len(c.trash()) == 1; got != test.moved {
+					t.Errorf("the trash has %+v", c.trash())
+				}
+			})
+		})
+	}
+}
+
+func TestCopiesThatTheClusterHasGivenUpStopNoTask(t *testing.T) {
+	for name, label := range map[string]volumerpc.Label{
+		"same epoch":    {Name: "data", Slots: []string{"db.1"}},
+		"other cluster": {ClusterID: "other", Epoch: 7, Name: "data", Slots: []string{"db.1"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, state.Level, func(c *cluster) {
+				c.claimedDatabase()
+				c.plant(label)
+				c.settle()
+				c.expect("db", "1:h2:1")
+				if p := c.volume("data@h3"); p.Claimed || slices.Contains(p.Slots, "db.1") {
+					t.Errorf("the copy is %+v, want it listed as unused", p)
+				}
+			})
+		})
+	}
+}
+
+func TestRestoreReconcilesSnapshotsAndStandbyCopies(t *testing.T) {
+	run(t, state.Level, func(c *cluster) {
+		p := c.claimedDatabase()
+		at := func(id string) volumespec.Location {
+			return volumespec.Location{ID: id, NodeID: "h3", EngineName: "data-" + id, Storage: p.Location.Storage}
+		}
+		c.store.Put(
+			&state.VolumeSnapshot{ID: "complete", VolumeID: p.ID, Location: at("torn"), Standby: true, TakenAt: time.Now()},
+			&state.VolumeSnapshot{ID: "spare", VolumeID: p.ID, Location: at("newer"), Standby: true},
+		)
+		c.locked(func() {
+			c.copies = []volumerpc.Copy{{Location: at("torn"), Incomplete: true}, {Location: at("newer")}, {Location: at("unknown")}}
+		})
+		c.restore("db")
+		c.settle()
+		if s := slices.Collect(c.store.View().VolumeSnapshots(p.ID))[0]; s.ID != "complete" || s.Location.ID != "newer" {
+			t.Errorf("the standby copy to promote is %+v", s)
+		}
+		if trash := c.trash(); len(trash) != 1 || trash[0].Location.ID != "unknown" || !trash[0].DeleteAt.IsZero() {
+			t.Errorf("the trash has %+v", trash)
+		}
+		c.expect("db", "1:h2:1")
+	})
+}
