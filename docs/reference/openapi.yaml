@@ -2330,6 +2330,8 @@ components:
           type: boolean
         ResetReplicas:
           type: boolean
+        Rollback:
+          type: boolean
         Spec:
           $ref: '#/components/schemas/stackspec.Spec'
         Timeout:
@@ -2346,6 +2348,11 @@ components:
           type: array
         Changed:
           type: boolean
+        EmptyVolumes:
+          items:
+            type: string
+          nullable: true
+          type: array
         Revision:
           format: int64
           type: integer
