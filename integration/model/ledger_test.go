@@ -142,6 +142,8 @@ func (l *ledger) takeOver(d *dataset, w *writer, content []byte) {
 	if !d.writer.last.in(content) {
 		d.allowed = nil
 	}
+	// A detached restore may still be under way, but an undelete or a rebind has had its effect.
+	d.allowed = slices.DeleteFunc(slices.Clone(d.allowed), func(r record) bool { return r == anyData })
 	d.writer, d.released = w, false
 }
 
