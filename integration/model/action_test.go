@@ -28,6 +28,7 @@ type action struct {
 
 func actions() []action {
 	scalable := func(w workload) bool { return w.replicas > 1 }
+	onDisk := func(w workload) bool { return w.mount != "" }
 	return []action{
 		{name: "wait", params: "DURATION", run: func(c *cluster, a []string) { c.wait(duration(a[0])) }},
 
@@ -56,7 +57,7 @@ func actions() []action {
 		{name: "reinstall", params: "VOLUME", weight: 1, run: onHost((*cluster).reinstall)},
 		{name: "kill-daemon", params: "VOLUME DURATION", weight: 3, run: outage((*cluster).kill)},
 		{name: "power-off", params: "VOLUME DURATION", weight: 6, run: outage((*cluster).powerOff)},
-		{name: "unmount", params: "VOLUME", weight: 8, fits: func(w workload) bool { return w.mount != "" }, run: (*cluster).unmountDisk},
+		{name: "unmount", params: "VOLUME", weight: 8, fits: onDisk, run: (*cluster).unmountDisk},
 		{name: "repair-hosts", weight: 4, run: func(c *cluster, _ []string) { c.repairHosts() }},
 
 		{name: "add-managers", weight: 1, run: func(c *cluster, _ []string) { c.addManagers() }},

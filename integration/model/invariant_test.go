@@ -102,7 +102,8 @@ func (c *cluster) checkReplacedWriters() {
 		case !d.writer.running():
 			l.takeOver(d, w, w.content())
 		case c.host(d.writer.host).settled() && time.Since(d.writer.started) > settleTime:
-			l.failf(currentData, "%s on %s and %s on %s write to two copies of %s", w.name, w.host, d.writer.name, d.writer.host, w.dataset)
+			l.failf(currentData, "%s on %s and %s on %s write to two copies of %s",
+				w.name, w.host, d.writer.name, d.writer.host, w.dataset)
 		}
 	}
 }
