@@ -56,14 +56,16 @@ func (d *database) restoreAfterPromotion(t *testing.T) {
 	shoal(t, h1, "restore", "--key-file", key, backup)
 	boot(t, old)
 	choice := "volume rebind " + dbVolume + "@" + promoted.Name + " --keep"
-	var why string
 	waitFor(t, "the task to wait for a choice", func() (string, bool) {
-		var err error
-		why, err = h1.Shoal(t.Context(), "why", "pg_store")
+		why, err := h1.Shoal(t.Context(), "why", "pg_store")
 		return fmt.Sprint(why, err), strings.Count(why, "last written at") == 2 && strings.Contains(why, choice)
 	})
-	t.Log(why)
-	shoal(t, h1, strings.Fields(choice)...)
+	follow := func(heading string, names *strings.Replacer) {
+		for _, command := range runbook(t, heading) {
+			t.Log(shoal(t, h1, strings.Fields(names.Replace(command))[1:]...))
+		}
+	}
+	follow("Volumes after a restore", strings.NewReplacer("shop_db", "pg_store", "shop_data@h3", dbVolume+"@"+promoted.Name))
 	d.checkComplete(t, "a restore after a promotion")
 	if trash := shoal(t, h1, "volume", "ls", "--trash"); !strings.Contains(trash, old.Name) {
 		t.Errorf("the trash lacks the copy on %s:\n%s", old.Name, trash)

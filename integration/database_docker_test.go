@@ -70,7 +70,8 @@ func newDatabase(t testing.TB, managers int, files ...string) *database {
 
 func (d *database) deploy(t testing.TB, env ...string) {
 	t.Helper()
-	args := append(append([]string{"env"}, env...), program(t, "SHOAL_BIN", "shoal"), "stack", "deploy", "--prune", "--resolve-image", "never", "--wait-timeout", "3m")
+	args := append(append([]string{"env"}, env...), program(t, "SHOAL_BIN", "shoal"))
+	args = append(args, "stack", "deploy", "--prune", "--resolve-image", "never", "--wait-timeout", "3m")
 	for _, name := range d.files {
 		file, err := filepath.Abs(filepath.Join("testdata/database", name))
 		ok(t, err)

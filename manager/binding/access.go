@@ -132,9 +132,10 @@ func mayTake(v *state.View, s *state.Service, p *state.PersistentVolume) bool {
 
 // ActiveSlots returns the slots of p whose services still mount it, or may when they are created again.
 func ActiveSlots(v *state.View, p *state.PersistentVolume) []string {
+	used := len(boundServices(v, p)) > 0
 	return slices.DeleteFunc(slices.Clone(p.Slots), func(key string) bool {
 		s := v.ServiceByName(parseSlot(key).service)
-		return s != nil && !mayMount(&s.Spec, p.Name) || s == nil && len(boundServices(v, p)) > 0
+		return s != nil && !mayMount(&s.Spec, p.Name) || s == nil && used
 	})
 }
 

@@ -9,30 +9,20 @@ import (
 
 // Competitors returns the other live volumes that are for the same tasks as p. They appear
 // when a node has a copy that was activated after the backup that the cluster was restored from.
-func Competitors(v *state.View, p *state.PersistentVolume) (others []*state.PersistentVolume) {
+func Competitors(v *state.View, p *state.PersistentVolume) []*state.PersistentVolume {
 	if p == nil || !p.Live() {
 		return nil
 	}
-	add := func(o *state.PersistentVolume) {
-		if o.ID != p.ID && !slices.Contains(others, o) {
-			others = append(others, o)
-		}
+	// A competitor is recorded with the same slots, so one of them finds it.
+	var candidates []*state.PersistentVolume
+	if len(p.Slots) > 0 {
+		candidates = slices.Collect(v.VolumesOfSlot(p.Name, p.Slots[0]))
+	} else if p.Claimed {
+		candidates = v.VolumesOfClaim(p.Name)
 	}
-	for _, slot := range p.Slots {
-		for o := range v.VolumesOfSlot(p.Name, slot) {
-			if o.Replica == p.Replica || o.Replica == "" || p.Replica == "" {
-				add(o)
-			}
-		}
-	}
-	if len(p.Slots) == 0 && p.Claimed { // only jobs have used it, and a competitor has the same slots
-		for _, o := range v.VolumesOfClaim(p.Name) {
-			if o.Replica == p.Replica {
-				add(o)
-			}
-		}
-	}
-	return others
+	return slices.DeleteFunc(candidates, func(o *state.PersistentVolume) bool {
+		return o.ID == p.ID || o.Replica != p.Replica && o.Replica != "" && p.Replica != ""
+	})
 }
 
 // Unverified reports whether a volume, which may be nil, waits for nodes to report after a restore.
@@ -52,7 +42,7 @@ func competing(v *state.View, p *state.PersistentVolume) *Conflict {
 
 // unverified keeps a task off data that may be stale, and off a new volume, which may
 // exist on a node that has not reported.
-func (r *Request) unverified(n need) *Conflict {
+func (r *Request) unverified(m Mount, n need) *Conflict {
 	p := n.volume
 	if p == nil && len(n.choices) == 1 {
 		p = n.choices[0]
@@ -63,7 +53,7 @@ func (r *Request) unverified(n need) *Conflict {
 	if p != nil && p.Location.ID == "" {
 		p = nil
 	}
-	return conflict(Unreported, p, "volume %s waits for %s to report after the restore", n.name, AwaitedText(r.view))
+	return conflict(Unreported, p, "volume %s waits for %s to report after the restore", m.Source, AwaitedText(r.view))
 }
 
 // AwaitedText names the nodes that have not reported since a restore, as "node h2, node h3".

@@ -56,6 +56,20 @@ func Requires(v *state.View, spec *swarm.ServiceSpec) string {
 	return ""
 }
 
+// LacksReplicas returns a claim that has volumes for fewer replicas than a service grows to, or "".
+func LacksReplicas(v *state.View, spec *swarm.ServiceSpec) string {
+	if old := v.ServiceByName(spec.Name); old != nil && replicas(&old.Spec) >= replicas(spec) {
+		return ""
+	}
+	for _, m := range Mounts(&spec.TaskTemplate) {
+		claim := v.VolumeClaim(m.Source)
+		if claim != nil && claim.Spec.Per == volumespec.PerReplica && len(v.VolumesOfClaim(m.Source)) < replicas(spec) {
+			return m.Source
+		}
+	}
+	return ""
+}
+
 // literal reports whether the source is the name of a volume, and not a template or a group.
 func (m Mount) literal() bool {
 	return !strings.Contains(m.Source, "{{") && !strings.HasPrefix(m.Source, groupPrefix)

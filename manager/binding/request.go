@@ -89,7 +89,7 @@ func Resolve(v *state.View, t *state.Task) *Request {
 	for _, m := range mounts {
 		n, c := r.resolve(m)
 		if c == nil || c.Cause == Lost || c.Cause == Busy {
-			c = cmp.Or(r.unverified(n), c)
+			c = cmp.Or(r.unverified(m, n), c)
 		}
 		if c != nil {
 			r.Conflict = c

@@ -34,8 +34,8 @@ func VolumeWarnings(v *state.View, spec *swarm.ServiceSpec) []string {
 
 // emptyWarnings names the volumes that start empty although the service had data there.
 func emptyWarnings(v *state.View, spec *swarm.ServiceSpec) (warnings []string) {
-	removed := binding.Removed(v, spec)
 	for _, m := range binding.WithoutData(v, spec) {
+		removed := binding.Removed(v, spec)
 		text := fmt.Sprintf("service %s gets a new, empty volume %s", spec.Name, m.Source)
 		i := slices.IndexFunc(removed, func(p *state.PersistentVolume) bool { return p.Name == m.Source })
 		switch previous := previousSource(v, spec, m.Source); {

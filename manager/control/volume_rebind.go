@@ -65,7 +65,8 @@ func keepCopy(v *state.View, p *state.PersistentVolume, now time.Time) ([]state.
 	competes, lost := len(binding.Competitors(v, p)) > 0, p.Phase == volumespec.Lost
 	switch {
 	case p.Location.ID == "" && competes, lost && !p.Inactive && (competes || p.Message != binding.Replaced):
-		return nil, apierr.Conflict(`node %s has no data for volume %s; put it back, or use "shoal volume restore" or --empty`, binding.Hostname(v, p), p.Name)
+		return nil, apierr.Conflict(`node %s has no data for volume %s; put it back, or use "shoal volume restore" or --empty`,
+			binding.Hostname(v, p), p.Name)
 	case competes:
 		return PlanCopyChoice(v, &next, now)
 	case lost && p.Inactive:

@@ -73,7 +73,9 @@ func run(t *testing.T, level int, test func(c *cluster)) {
 		var group sync.WaitGroup
 		defer group.Wait()
 		defer cancel()
-		for _, loop := range []func(context.Context) error{volumes.Run, volumes.Reconcile, tasks.Run, placement.Run, placement.Rebalance, stacks.Run, c.work} {
+		for _, loop := range []func(context.Context) error{
+			volumes.Run, volumes.Reconcile, tasks.Run, placement.Run, placement.Rebalance, stacks.Run, c.work,
+		} {
 			group.Go(func() {
 				if err := loop(ctx); ctx.Err() == nil {
 					t.Errorf("a controller stopped: %v", err)

@@ -26,29 +26,39 @@ func (s *survey) recordFound(v *state.View) (changes []state.Change) {
 	}
 	done := map[string]bool{}
 	for _, f := range found {
-		old, l := records[f.Location.ID], f.Location
-		unchanged := slices.Contains(s.volumes, old) // or it may have been set aside since the node looked
-		undeleted := unchanged && !old.Live() && old.Inactive && f.Active && s.isNewer(v, f.Label)
-		foreign := !l.Driver.Local() && (f.Label == nil || f.Label.ClusterID != v.Cluster().ID)
-		if done[l.ID] || old != nil && !undeleted || foreign || s.hasRecord(v, f) || len(changes) >= maxDiscovered {
+		old := records[f.Location.ID]
+		if done[f.Location.ID] || len(changes) >= maxDiscovered || !s.needsRecord(v, f, old) {
 			continue
 		}
-		done[l.ID] = true
+		done[f.Location.ID] = true
 		p := s.describe(v, f)
 		if p.Name == "" {
 			continue
 		}
-		if undeleted {
+		if old != nil {
 			p.ID = old.ID // with its snapshots
 		}
 		changes = append(changes, state.Put(p))
 		for snapshot := range v.VolumeSnapshots("") {
-			if snapshot.Location.ID == l.ID { // a standby copy that was promoted
+			if snapshot.Location.ID == f.Location.ID { // a standby copy that was promoted
 				changes = append(changes, state.Delete(state.KindVolumeSnapshot, snapshot.Key()))
 			}
 		}
 	}
 	return changes
+}
+
+// needsRecord reports whether a found location has no record, or was undeleted since old was written.
+func (s *survey) needsRecord(v *state.View, f volumerpc.Found, old *state.PersistentVolume) bool {
+	foreign := !f.Location.Driver.Local() && (f.Label == nil || f.Label.ClusterID != v.Cluster().ID)
+	if foreign || s.hasRecord(v, f) {
+		return false
+	}
+	if old == nil {
+		return true
+	}
+	unchanged := slices.Contains(s.volumes, old) // or it may have been set aside since the node looked
+	return unchanged && !old.Live() && old.Inactive && f.Active && s.isNewer(v, f.Label)
 }
 
 // hasRecord reports whether an active plain volume is recorded under another location.
@@ -101,15 +111,15 @@ func (s *survey) describe(v *state.View, f volumerpc.Found) *state.PersistentVol
 func ownerOf(v *state.View, found *state.PersistentVolume, label *volumerpc.Label) *state.PersistentVolume {
 	var owners []*state.PersistentVolume
 	for p := range v.VolumesNamed(found.Name) {
+		hasSlot := func(slot string) bool { return slices.Contains(p.Slots, slot) }
 		switch {
 		case !p.Live():
 		case label != nil && label.VolumeID == p.ID, isCopyOf(v, p, found.Location.ID):
 			return p
-		case p.Claimed && p.Replica == found.Replica:
+		case p.Claimed && p.Replica == found.Replica, slices.ContainsFunc(found.Slots, hasSlot):
 			owners = append(owners, p)
 		}
 	}
-	owners = append(owners, binding.Competitors(v, found)...)
 	if len(owners) == 0 {
 		return nil
 	}

@@ -258,8 +258,8 @@ func (s *survey) planStorage(v *state.View) []state.Change {
 	s.recordSpace(v, next)
 	similar := func(a, b int64) bool { return max(a-b, b-a) <= max(a, b)/50 }
 	old := v.NodeStorage(s.nodeID)
-	if old != nil && slices.Equal(old.Tools, next.Tools) && slices.Equal(old.Remote, next.Remote) && maps.EqualFunc(old.Allocatable, next.Allocatable, similar) &&
-		maps.EqualFunc(old.Capacity, next.Capacity, similar) && slices.Equal(old.Full, next.Full) {
+	if old != nil && slices.Equal(old.Tools, next.Tools) && slices.Equal(old.Remote, next.Remote) && slices.Equal(old.Full, next.Full) &&
+		maps.EqualFunc(old.Allocatable, next.Allocatable, similar) && maps.EqualFunc(old.Capacity, next.Capacity, similar) {
 		return nil
 	}
 	return []state.Change{state.Put(next)}

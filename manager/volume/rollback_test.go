@@ -111,8 +111,22 @@ func TestPlanNamesEmptyVolumes(t *testing.T) {
 		if want := []string{"shop_data.2", "shop_renamed"}; !slices.Equal(plan.EmptyVolumes, want) {
 			t.Errorf("got %q, want %q", plan.EmptyVolumes, want)
 		}
-		if got := strings.Join(plan.Warnings, "\n"); got != "service shop_api gets a new, empty volume shop_renamed; its data stays in volume shop_api" {
+		const want = "service shop_api gets a new, empty volume shop_renamed; its data stays in volume shop_api"
+		if got := strings.Join(plan.Warnings, "\n"); got != want {
 			t.Errorf("warnings: %s", got)
+		}
+	})
+}
+
+func TestRollbackWarnsOfAReplicaWhoseVolumeHasExpired(t *testing.T) {
+	run(t, state.Level, func(c *cluster) {
+		c.deploy(shop(reclaimed(), kv(2)))
+		c.deploy(shop(reclaimed(), kv(1)))
+		c.ok(c.delete("volumes/shop_data.2?purge=true"))
+		var plan stackspec.Plan
+		c.ok(c.request("POST", "/shoal/v1/stacks/shop/rollback", struct{}{}, &plan))
+		if len(plan.Warnings) != 1 || !strings.Contains(plan.Warnings[0], "some replicas of service shop_kv start empty") {
+			t.Errorf("warnings: %q", plan.Warnings)
 		}
 	})
 }

@@ -314,7 +314,8 @@ func TestDockerLabelsOutliveTheRecords(t *testing.T) {
 			return got
 		}
 		wantFound := func(what string, got volumerpc.Inventory, active bool, label *volumerpc.Label) {
-			if len(got.Found) != 1 || got.Found[0].Active != active || got.Found[0].Location.Driver != l.Driver || !reflect.DeepEqual(got.Found[0].Label, label) {
+			if len(got.Found) != 1 || got.Found[0].Active != active || got.Found[0].Location.Driver != l.Driver ||
+				!reflect.DeepEqual(got.Found[0].Label, label) {
 				t.Errorf("%s, %s: found %+v, want active=%v with %+v", l.Driver, what, got.Found, active, label)
 			}
 		}

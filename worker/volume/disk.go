@@ -144,7 +144,8 @@ func (a *Agent) checkOldCopy(ctx context.Context, p place) error {
 		return fmt.Errorf("the engine's data root has moved, but %s is still mounted; restart the task: %w", old, err)
 	}
 	if lastWrite(ctx, old).After(lastWrite(ctx, p.data)) {
-		return apierr.Unavailable("the engine's data root has moved, and the old copy has later writes; take them over with: rsync -aHAX --delete %s %s",
+		return apierr.Unavailable("the engine's data root has moved, and the old copy has later writes; "+
+			"take them over with: rsync -aHAX --delete %s %s",
 			shellword.Quote(old+"/"), shellword.Quote(p.data+"/"))
 	}
 	return ctx.Err()

@@ -28,6 +28,10 @@ func (p *StackPlan) undelete() error {
 		if err := p.put(changes...); err != nil {
 			return err
 		}
+		if claim := binding.LacksReplicas(p.view(), &spec); claim != "" && p.ranBefore {
+			warning := fmt.Sprintf("some replicas of service %s start empty, because their volumes of claim %s no longer exist", spec.Name, claim)
+			p.Out.Warnings = append(p.Out.Warnings, warning)
+		}
 	}
 	return nil
 }

@@ -143,10 +143,8 @@ func group(v *state.View, p *state.PersistentVolume) []*state.PersistentVolume {
 }
 
 func related(v *state.View, a, b *state.PersistentVolume) bool {
-	for _, slot := range a.Slots {
-		if slices.Contains(b.Slots, slot) && slices.Contains(binding.ActiveSlots(v, a), slot) && slices.Contains(binding.ActiveSlots(v, b), slot) {
-			return true
-		}
+	if overlap(a.Slots, b.Slots) && overlap(binding.ActiveSlots(v, a), binding.ActiveSlots(v, b)) {
+		return true
 	}
 	for t := range v.TasksOfVolume(a.ID) {
 		if slices.ContainsFunc(t.Volumes, func(tv state.TaskVolume) bool { return tv.VolumeID == b.ID }) {
@@ -154,6 +152,10 @@ func related(v *state.View, a, b *state.PersistentVolume) bool {
 		}
 	}
 	return false
+}
+
+func overlap(a, b []string) bool {
+	return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(b, s) })
 }
 
 func ready(n *state.Node) bool { return n != nil && n.Status.State == swarm.NodeStateReady }

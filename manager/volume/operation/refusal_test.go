@@ -106,7 +106,8 @@ func TestRefusals(t *testing.T) {
 			driver(volumespec.Shared)(w)
 			p := w.volume("db")
 			for _, nodeID := range []string{"a", "b"} {
-				w.Put(statetest.Task(nodeID, "web", 1, nodeID, func(t *state.Task) { t.Volumes = []state.TaskVolume{{VolumeID: p.ID, LocationID: p.Location.ID}} }))
+				volumes := []state.TaskVolume{{VolumeID: p.ID, LocationID: p.Location.ID}}
+				w.Put(statetest.Task(nodeID, "web", 1, nodeID, func(t *state.Task) { t.Volumes = volumes }))
 			}
 		}},
 	} {
