@@ -35,9 +35,7 @@ func competing(v *state.View, p *state.PersistentVolume) *Conflict {
 	if len(others) == 0 {
 		return nil
 	}
-	c := ambiguous(v, p.Name, append(others, p))
-	c.Cause = Competing
-	return c
+	return &Conflict{Cause: Competing, Volumes: append(others, p), Message: "volume " + p.Name + " has competing copies"}
 }
 
 // unverified keeps a task off data that may be stale, and off a new volume, which may

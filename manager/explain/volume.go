@@ -56,7 +56,9 @@ func explainConflict(v *state.View, c *binding.Conflict, why *finding) {
 		}
 	case binding.Competing:
 		for _, p := range newestFirst(c.Volumes) {
-			why.fix("shoal volume rebind " + query.VolumeRef(v, p) + " --keep # use this copy; the other goes to the trash")
+			if p.Phase == volumespec.Ready {
+				why.fix("shoal volume rebind " + query.VolumeRef(v, p) + " --keep # use this copy; the other goes to the trash")
+			}
 		}
 	case binding.Unreported:
 		explainUnreported(v, ref, why)

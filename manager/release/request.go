@@ -228,7 +228,12 @@ func (p *Planner) Uninstall(u appspec.Uninstall) (result appspec.Result, err err
 		result.Warnings = []string{fmt.Sprintf(`stack %s does not belong to the release and keeps running: remove it with "shoal stack rm %[1]s"`, p.Name)}
 		return result, nil
 	}
-	result.Volumes = p.listVolumes(func(volume *state.PersistentVolume) string { return query.VolumeRef(p.v, volume) })
+	var trashed []string
+	result.Volumes, trashed = p.volumesAfterUninstall()
+	if len(trashed) > 0 {
+		result.Warnings = []string{fmt.Sprintf(`volumes with on_delete: delete go to the trash: %s; to keep one, run "shoal volume undelete %s" afterwards`,
+			strings.Join(trashed, ", "), trashed[0])}
+	}
 	return result, nil
 }
 

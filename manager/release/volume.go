@@ -40,6 +40,21 @@ func (p *Planner) listVolumes(name func(*state.PersistentVolume) string) (names 
 	return slices.Compact(names)
 }
 
+// volumesAfterUninstall returns the references of the volumes that stay, and of those that their claims trash.
+func (p *Planner) volumesAfterUninstall() (kept, trashed []string) {
+	for _, id := range p.listVolumes(func(volume *state.PersistentVolume) string { return volume.ID }) {
+		volume := p.v.PersistentVolume(id)
+		if claim := p.v.ClaimOf(volume); claim != nil && claim.Spec.OnDelete == volumespec.Delete && len(volume.Slots) > 0 {
+			trashed = append(trashed, query.VolumeRef(p.v, volume))
+		} else {
+			kept = append(kept, query.VolumeRef(p.v, volume))
+		}
+	}
+	slices.Sort(kept)
+	slices.Sort(trashed)
+	return kept, trashed
+}
+
 // volumePlan is a set of volume operations that has not been committed.
 type volumePlan struct {
 	changes    []state.Change

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
@@ -107,5 +108,19 @@ func TestOldSnapshotsAreRemoved(t *testing.T) {
 		c.equal("snapshots", c.snapshots(), fmt.Sprint(appspec.MaxSnapshots))
 		c.succeeds("", c.deploy(chart("web:9"), func(d *appspec.Deploy) { d.HistoryMax = 1 }))
 		c.equal("with the shortest history", c.snapshots()+" "+c.history(), "1 4:superseded 6:deployed")
+	})
+}
+
+func TestRollbackAfterAnUninstallUndeletesItsVolumes(t *testing.T) {
+	run(t, func(c *cluster) {
+		content := chart("web:1")
+		content.Spec.Claims[0].OnDelete = volumespec.Delete
+		c.succeeds("", c.deploy(content))
+		result := c.succeeds("/uninstall", appspec.Uninstall{KeepHistory: true})
+		c.contains(fmt.Sprint(result.Volumes, result.Warnings), "[] [volumes with on_delete: delete go to the trash: shop_db;")
+		c.wait(time.Minute)
+		c.equal("volumes in the trash", fmt.Sprint(len(get[[]volumespec.Volume](c, "/shoal/v1/volumes?trash=true"))), "1")
+		c.succeeds("/rollback", appspec.Rollback{})
+		c.equal("data", c.volume("shop_db"), "1;1;")
 	})
 }

@@ -63,12 +63,12 @@ func plan(v *state.View, id string, now time.Time) (changes []state.Change, due 
 	}
 	next := *p
 	switch {
+	case len(binding.Competitors(v, p)) > 0:
+		return chooseOnlyCopy(v, p, now), due
 	case v.AwaitsNodes():
 		if p.Live() {
 			followTasks(v, &next, now)
 		}
-	case len(binding.Competitors(v, p)) > 0:
-		return chooseOnlyCopy(v, p, now), due
 	case p.Phase == volumespec.Deleting && p.Location.Driver.Local() && v.Node(p.Location.NodeID) == nil, isPlaceholder(v, p):
 		return []state.Change{state.Delete(state.KindPersistentVolume, id)}, due
 	case p.Phase == volumespec.Trashed && !p.DeleteAt.IsZero() && now.Before(p.DeleteAt):

@@ -52,11 +52,12 @@ func reclaim(v *state.View, p *state.PersistentVolume, now time.Time) []state.Ch
 	case claim.Spec.OnScaleDown == volumespec.Delete && scaledAway(v, p):
 		changes = []state.Change{state.Put(binding.Trash(p, "its replica was scaled away", binding.Expiry(p, now)))}
 	}
-	if len(changes) == 0 || slices.ContainsFunc(services, updating) {
+	stack := claim.Spec.Labels[stackspec.Label]
+	if len(changes) == 0 || slices.ContainsFunc(services, updating) || unfinished(v.Release(stack)) {
 		return nil
 	}
 	for s := range v.Stacks() {
-		if !succeeded(v, s, p) && (claim.Spec.Labels[stackspec.Label] == s.Name || hadService(v, s, names)) {
+		if !succeeded(v, s, p) && (s.Name == stack || hadService(v, s, names)) {
 			return nil
 		}
 	}
@@ -85,9 +86,14 @@ func updating(s *state.Service) bool {
 	return u != nil && u.State != swarm.UpdateStateCompleted && u.State != swarm.UpdateStateRollbackCompleted
 }
 
+// unfinished reports whether the last operation of a release, which may be nil, is in progress or has failed.
+func unfinished(r *state.Release) bool {
+	return r != nil && (!r.Operation.Done() || r.Latest().Status == appspec.Failed)
+}
+
 // succeeded reports whether the last deploy of a stack allows reclaiming a volume.
 func succeeded(v *state.View, s *state.Stack, p *state.PersistentVolume) bool {
-	if r := v.Release(s.Name); r != nil && (!r.Operation.Done() || r.Latest().Status == appspec.Failed) {
+	if unfinished(v.Release(s.Name)) {
 		return false
 	}
 	if s.Phase == stackspec.RolledBack {

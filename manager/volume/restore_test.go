@@ -117,6 +117,7 @@ func TestCopyThatWasSetAsideSinceTheBackup(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			run(t, state.Level, func(c *cluster) {
 				before := c.claimedDatabase()
+				c.node("h1", statetest.Down)
 				c.node("h2", statetest.Down)
 				c.restore("db")
 				label := volumerpc.Label{VolumeID: "trash", Name: "data", Trashed: true}
@@ -128,6 +129,8 @@ func TestCopyThatWasSetAsideSinceTheBackup(t *testing.T) {
 					c.plant(volumerpc.Label{VolumeID: before.ID, Name: "data"})
 				}
 				c.node("h2", up)
+				c.waits("db", "volume data waits for node h1")
+				c.node("h1", up)
 				c.expect("db", test.want)
 				if test.want == "" {
 					c.waits("db", "was set aside after the cluster's backup", "rebind data --keep")

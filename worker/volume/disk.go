@@ -18,7 +18,8 @@ import (
 // disksDir, in the default parent, has a diskRecord for each directory outside of it that has held data.
 const disksDir = ".disks"
 
-// errUnmounted marks a directory that is no longer the one that held the data.
+// errUnmounted marks a directory that is no longer the one that held the data. Operations
+// fail with it, and tasks wait.
 var errUnmounted = errors.New("its disk is not mounted")
 
 // diskRecord tells a directory from the mount point that appears in its place.
@@ -28,7 +29,7 @@ type diskRecord struct {
 	MountPoint string // of its file system
 }
 
-// checkDisk fails with ErrUnavailable if dir has held data, and is now empty or on the file
+// checkDisk fails with errUnmounted if dir has held data, and is now empty or on the file
 // system below its mount point. It remembers dir if that has entries or is inUse.
 func (a *Agent) checkDisk(ctx context.Context, dir string, inUse bool) error {
 	_, parent, err := a.roots(ctx)
@@ -49,7 +50,7 @@ func (a *Agent) checkDisk(ctx context.Context, dir string, inUse bool) error {
 	emptied := was.Identity != "" && now.MountPoint == was.MountPoint && now.Identity != "" && isEmpty(dir)
 	switch {
 	case unmounted || emptied:
-		return fmt.Errorf("%w: %w", errUnmounted, apierr.Unavailable(
+		return fmt.Errorf("%w: %w", errUnmounted, apierr.Precondition(
 			"%s is not the directory that held the data; mount its disk, or accept it as it is with: rm %s", dir, shellword.Quote(file)))
 	case now.Identity == "" || !inUse && isEmpty(dir):
 		return nil

@@ -41,7 +41,10 @@ func TestDockerUnmountedDisk(t *testing.T) {
 			_, err := n.Prepare(n.ctx, assignment.Volume{Location: bound, Create: true}, m)
 			return err
 		},
-		"new volume of a class": func() error { return n.Create(n.ctx, n.location(class)) },
+		"new volume of a class": func() error {
+			_, err := n.Prepare(n.ctx, assignment.Volume{Location: n.location(class), Create: true}, mount.Mount{})
+			return err
+		},
 	}
 	request := volumerpc.InventoryRequest{Locations: []volumespec.Location{registered}, Paths: []string{class.Path}}
 	for _, use := range uses {
@@ -56,6 +59,8 @@ func TestDockerUnmountedDisk(t *testing.T) {
 			t.Errorf("%s without its disk: %v", name, err)
 		}
 	}
+	_, _, _, err = n.read(n.ctx, registered)
+	n.fails(err, errdefs.IsFailedPrecondition, "not mounted")
 	got, err := n.Inventory(n.ctx, request)
 	if err != nil || len(got.Space)+len(got.Locations) > 0 || !strings.Contains(got.Problems[registered.ID], "not mounted") {
 		t.Errorf("inventory without the disk: %+v, %v", got, err)

@@ -264,6 +264,8 @@ func rejection(v assignment.Volume, err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case errors.Is(err, errUnmounted):
+		return apierr.Unavailable("volume %s: %v", v.Source, err)
 	case errdefs.IsNotFound(err):
 		return apierr.Precondition("volume %s is lost on this node: %v; restore it, or start empty with 'shoal volume rebind --empty'", v.Source, err)
 	}

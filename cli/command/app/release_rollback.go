@@ -81,7 +81,8 @@ func uninstallCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "uninstall", Aliases: []string{"delete", "del", "un"}, Operands: "[OPTIONS] NAME [NAME...]", Short: "Uninstall one or more releases",
 		Long: "Removes the release's services, networks, secrets and configs. Its volumes are kept, and so are its generated passwords\n" +
-			"while the volumes exist, so that a new install of the same name can use the data." + operationExitCodes,
+			"while the volumes exist, so that a new install of the same name can use the data.\n" +
+			"Claims with on_delete: delete go to the trash." + operationExitCodes,
 		Flags: f, Min: 1, Max: -1, Completes: "release",
 		Run: func(ctx context.Context, args []string) error {
 			for _, name := range args {
