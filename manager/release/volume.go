@@ -11,6 +11,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
 	"shoal/manager/binding"
+	"shoal/manager/control"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -124,13 +125,17 @@ func groupBySlot(volumes []*state.PersistentVolume) (groups [][]*state.Persisten
 }
 
 func (p *Planner) planRestores(revision uint64) (plan volumePlan, err error) {
-	planner, err := p.Volumes(p.v, p.ID+"/restore", p.now)
+	snapshot := p.revision(revision).Snapshot
+	v, undeleted, err := p.undelete(snapshot.VolumeIDs)
 	if err != nil {
 		return plan, err
 	}
-	snapshot := p.revision(revision).Snapshot
+	planner, err := p.Volumes(v, p.ID+"/restore", p.now)
+	if err != nil {
+		return plan, err
+	}
 	for _, volumeID := range snapshot.VolumeIDs {
-		volume := p.v.PersistentVolume(volumeID)
+		volume := v.PersistentVolume(volumeID)
 		if volume == nil || !volume.Live() {
 			return plan, apierr.Precondition(`volume %s has been removed: restore the others with "shoal volume snapshot restore VOLUME %s"`, volumeID, snapshot.Name)
 		}
@@ -140,8 +145,28 @@ func (p *Planner) planRestores(revision uint64) (plan volumePlan, err error) {
 		}
 		plan.include(op)
 	}
-	plan.changes = planner.Changes()
+	plan.changes = append(undeleted, planner.Changes()...)
 	return plan, nil
+}
+
+// undelete returns the changes that take volumes out of the trash, and the state after them.
+func (p *Planner) undelete(volumeIDs []string) (_ *state.View, changes []state.Change, _ error) {
+	draft := state.NewDraft(p.v)
+	for _, id := range volumeIDs {
+		volume := p.v.PersistentVolume(id)
+		if volume == nil || volume.Phase != volumespec.Trashed {
+			continue
+		}
+		step, err := control.PlanVolumeUndelete(draft.View(), id, "", binding.DeriveID(id, fmt.Sprint(p.v.Index())))
+		if err == nil {
+			err = draft.Add(step)
+		}
+		if err != nil {
+			return nil, nil, fmt.Errorf("undelete volume %s: %w", volume.Name, err)
+		}
+		changes = append(changes, step...)
+	}
+	return draft.View(), changes, nil
 }
 
 func (p *Planner) startVolumes(s *appspec.Step, planFor func(revision uint64) (volumePlan, error)) error {

@@ -124,3 +124,19 @@ func TestRollbackAfterAnUninstallUndeletesItsVolumes(t *testing.T) {
 		c.equal("data", c.volume("shop_db"), "1;1;")
 	})
 }
+
+func TestRollbackWithDataUndeletesItsVolumes(t *testing.T) {
+	run(t, func(c *cluster) {
+		content := chart("web:1")
+		content.Spec.Claims[0].OnDelete = volumespec.Delete
+		c.succeeds("", c.deploy(content))
+		without := chart("web:2")
+		without.Spec.Claims, without.Spec.Services = nil, without.Spec.Services[:1]
+		without.Spec.Services[0].DependsOn = nil
+		c.succeeds("", c.deploy(without, snapshot))
+		c.wait(time.Minute)
+		c.equal("volumes in the trash", fmt.Sprint(len(get[[]volumespec.Volume](c, "/shoal/v1/volumes?trash=true"))), "1")
+		c.succeeds("/rollback", appspec.Rollback{To: 1, WithData: true})
+		c.equal("data", c.volume("shop_db"), "1;1;")
+	})
+}
