@@ -203,17 +203,22 @@ func TestNodeRemovalListsItsData(t *testing.T) {
 	f := newCluster(t)
 	f.canned = map[string][]any{
 		"GET /shoal/v1/volumes": {
-			[]volumespec.Volume{{Ref: "ledger", Location: on, Services: []string{"job"}}, {Ref: "db", StandbyNode: "host2"}, {Ref: "elsewhere"}},
-			[]volumespec.Volume{{Ref: "old", Location: on, Phase: volumespec.Trashed, Message: "removed"}},
+			[]volumespec.Volume{
+				{Ref: "ledger", Location: on, Services: []string{"job"}},
+				{Ref: "db", StandbyNode: "host2", AwaitedNodes: []string{on.NodeID}},
+				{Ref: "elsewhere"},
+			},
+			[]volumespec.Volume{{ID: "abcd", Name: "old", Replica: "2", Location: on, Phase: volumespec.Trashed, Message: "removed"}},
 		},
 		"GET /shoal/v1/volume-snapshots": {[]volumespec.Snapshot{{Name: "monday", Volume: "db", Node: "host2"}, {Name: "other", Node: "host1"}}},
 	}
 	want := `WARNING: only node host2 has this data, which is unavailable once the node is removed:
   volume ledger of service job
   the standby copy of volume db
-  volume old in the trash (removed)
   snapshot monday of volume db
-`
+  volume old.2 in the trash, ID abcd (removed)
+WARNING: node host2 has not reported since the restore. It may have newer data of these volumes, or be writing ` +
+		"to them on shared storage, so make sure that it is powered off: db\n"
 	if stdout, stderr, code := f.run(t, "node", "rm", "--force", "host2"); code != 0 || stdout != "host2\n" || stderr != want {
 		t.Errorf("exit %d, stdout %q, stderr:\n%s", code, stdout, stderr)
 	}

@@ -142,6 +142,8 @@ type Observation struct {
 	Identity string `json:",omitempty"` // of the Docker volume that has its name now
 	InUse    bool   `json:",omitempty"` // by a running or paused container
 	Used     *int64 `json:",omitempty"` // nil until measured
+	// Empty is set for a registered directory without entries.
+	Empty bool `json:",omitempty"`
 	// SetAside means that the data exists, but is not active under the location's EngineName.
 	SetAside bool `json:",omitempty"`
 	// Label is the stored one, if the node did not accept that of the request.

@@ -35,6 +35,9 @@ type Volume struct {
 	IdleSince time.Time `json:",omitzero"`  // zero while in use
 	DeleteAt  time.Time `json:",omitzero"`  // of a trashed volume; zero: never
 	Operation string    `json:",omitempty"` // ID of the one in progress
+	// AwaitedNodes are the IDs of the nodes that may have newer data, because they have not
+	// reported since the cluster was restored.
+	AwaitedNodes []string `json:",omitempty"`
 
 	SnapshotAt  time.Time `json:",omitzero"` // of the newest snapshot
 	BackupAt    time.Time `json:",omitzero"`

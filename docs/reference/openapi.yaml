@@ -3545,6 +3545,11 @@ components:
       properties:
         Available:
           type: boolean
+        AwaitedNodes:
+          items:
+            type: string
+          nullable: true
+          type: array
         BackupAt:
           format: date-time
           type: string

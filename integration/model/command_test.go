@@ -55,6 +55,15 @@ func (c *cluster) consent(args []string) (undo func()) {
 		allow(args[2], func(volumespec.Volume, *dataset) []record { return []record{anything} })
 	case is("rebind"), is("undelete"):
 		allow(args[2], func(volumespec.Volume, *dataset) []record { return []record{anyData} })
+	case args[0] == "node" && args[1] == "rm":
+		// It warns that a node which has not reported since a restore may have newer data.
+		volumes, _ := c.api.ListVolumes(c.ctx, false) // if this fails, so does the command
+		for _, v := range volumes {
+			if slices.Contains(v.AwaitedNodes, args[len(args)-1]) {
+				names = append(names, c.datasetsOf(v)...)
+			}
+		}
+		change = func(d *dataset) { d.allowed = slices.Concat(d.allowed, []record{anyData}) }
 	case is("rm"):
 		// Removing a volume that a service mounts gives up nothing: it must be refused.
 		v, _ := c.api.InspectVolume(c.ctx, args[2])

@@ -40,7 +40,8 @@ func emptyWarnings(v *state.View, spec *swarm.ServiceSpec) (warnings []string) {
 		i := slices.IndexFunc(removed, func(p *state.PersistentVolume) bool { return p.Name == m.Source })
 		switch previous := previousSource(v, spec, m.Source); {
 		case i >= 0:
-			warnings = append(warnings, text+"; the trash has an earlier one with the ID "+removed[i].ID)
+			warnings = append(warnings, fmt.Sprintf(`%s; its earlier data is in the trash, and "shoal volume undelete %s --as %s-old" keeps it`,
+				text, removed[i].ID, m.Source))
 		case previous != "":
 			warnings = append(warnings, text+"; its data stays in volume "+previous)
 		}

@@ -98,12 +98,12 @@ func explainUnreported(v *state.View, ref string, why *finding) {
 	why.fix("start " + binding.AwaitedText(v) + ", which may have newer data")
 	for n := range v.AwaitedNodes() {
 		if binding.Down(n) {
-			why.fix("shoal node rm " + n.ID + " # if node " + n.Description.Hostname + " is lost for good")
+			why.fix("shoal node rm " + n.ID + " # only if node " + n.Description.Hostname + " is lost for good and powered off")
 			break
 		}
 	}
 	if ref != "" && v.HasLevel(state.LevelChosenEpoch) {
-		why.fix("shoal volume rebind " + ref + " --keep # use this copy without waiting")
+		why.fix("shoal volume rebind " + ref + " --keep # use this copy without waiting; only if those nodes are powered off")
 	}
 }
 
@@ -144,8 +144,11 @@ func explainAnchor(v *state.View, t *state.Task, p *state.PersistentVolume, now 
 // waysWithoutData lists how to continue without the volume's current data.
 func waysWithoutData(v *state.View, p *state.PersistentVolume, why *finding) {
 	ref := query.VolumeRef(v, p)
-	if status := query.PresentVolume(v, p, func(string) (int64, bool) { return 0, false }); !status.StandbyAt.IsZero() {
-		why.fix(fmt.Sprintf("shoal volume promote %s # the standby on node %s has the data of %s", ref, status.StandbyNode, status.StandbyAt.Format(time.RFC3339)))
+	for s := range v.VolumeSnapshots(p.ID) {
+		if n := v.Node(s.Location.NodeID); s.Standby && !s.TakenAt.IsZero() && n != nil {
+			why.fix(fmt.Sprintf("shoal volume promote %s # the standby on node %s has the data of %s",
+				ref, query.HostnameOf(v, n.ID), s.TakenAt.Format(time.RFC3339)))
+		}
 	}
 	if p.Phase == volumespec.Lost {
 		earlierCopies(v, p, why)

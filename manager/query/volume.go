@@ -136,6 +136,11 @@ func PresentVolume(v *state.View, p *state.PersistentVolume, usage Usage) volume
 	if used, ok := usage(p.ID); ok {
 		out.Used = &used
 	}
+	if p.Live() && binding.Unverified(v, p) {
+		for n := range v.AwaitedNodes() {
+			out.AwaitedNodes = append(out.AwaitedNodes, n.ID)
+		}
+	}
 	for t := range v.TasksOfVolume(p.ID) {
 		out.Tasks = append(out.Tasks, t.ID)
 	}

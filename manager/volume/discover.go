@@ -6,12 +6,15 @@ import (
 	"shoal/raftstore/state"
 )
 
+// rehomeSnapshots gives the node the snapshots that it had under an earlier ID: those of the
+// nodes that its volumes came from, and those that it reports.
 func (s *survey) rehomeSnapshots(v *state.View, from map[string]bool) (changes []state.Change) {
-	if len(from) == 0 {
+	if len(from) == 0 && len(s.inventory.Copies) == 0 {
 		return nil
 	}
 	for snapshot := range v.VolumeSnapshots("") {
-		if from[snapshot.Location.NodeID] {
+		l := snapshot.Location
+		if from[l.NodeID] || l.NodeID != s.nodeID && binding.Down(v.Node(l.NodeID)) && s.hasCopy(l, false) {
 			next := *snapshot
 			next.Location.NodeID = s.nodeID
 			changes = append(changes, state.Put(&next))

@@ -50,8 +50,9 @@ func newSurvey(v *state.View, n *state.Node, seed string) (*survey, volumerpc.In
 		}
 	}
 	request := volumerpc.InventoryRequest{Paths: []string{""}, Labels: map[string]volumerpc.Label{}}
+	request.Copies = !v.HasReported(n.ID)
 	if s.restored {
-		request.Shared, request.Copies = s.addShared(v, n), true
+		request.Shared = s.addShared(v, n)
 	}
 	for _, p := range s.volumes {
 		request.Locations = append(request.Locations, p.Location)
@@ -134,7 +135,8 @@ func (s *survey) isSameData(v *state.View, p *state.PersistentVolume, seen volum
 			return false // it has a record already, and deleting one of two would delete the data of both
 		}
 	}
-	return seen.Exists && binding.Down(v.Node(p.Location.NodeID)) && (p.Inactive || !replaced(p, seen))
+	// A reinstalled host has the path of a registered directory, but not its data.
+	return seen.Exists && !seen.Empty && binding.Down(v.Node(p.Location.NodeID)) && (p.Inactive || !replaced(p, seen))
 }
 
 // isRemote reports whether a record was made for a volume that turns out to be on remote

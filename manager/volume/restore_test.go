@@ -2,6 +2,7 @@ package volume_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -186,5 +187,22 @@ func TestRestoreReconcilesSnapshotsAndStandbyCopies(t *testing.T) {
 			t.Errorf("the trash has %+v", trash)
 		}
 		c.expect("db", "1:h2:1")
+	})
+}
+
+func TestHostThatJoinsAgainBringsItsSnapshots(t *testing.T) {
+	run(t, state.Level, func(c *cluster) {
+		p := c.claimedDatabase()
+		l := volumespec.Location{ID: "standby", NodeID: "h3", Storage: p.Location.Storage}
+		c.store.Put(&state.VolumeSnapshot{ID: "s", VolumeID: p.ID, Location: l, Standby: true, TakenAt: time.Now()})
+		c.locked(func() { c.copies = []volumerpc.Copy{{Location: l}} })
+		c.ok(c.request("DELETE", "/nodes/h3?force=true", nil, nil))
+		c.node("h2", statetest.Down)
+		if why := c.why("db"); strings.Contains(why, "promote") {
+			t.Errorf("why offers a standby copy on a removed node:\n%s", why)
+		}
+		c.join("again", "h3")
+		c.settle()
+		c.waits("db", "shoal volume promote data # the standby on node h3")
 	})
 }

@@ -55,7 +55,7 @@ func (a *Agent) Backup(ctx context.Context, r volumerpc.BackupRequest, report vo
 	if err != nil {
 		return volumerpc.Result{}, err
 	}
-	a.rememberRepository(repo.URL)
+	a.rememberRepository(ctx, repo.URL)
 	return volumerpc.Result{Bytes: []int64{u.size.Apparent}, TakenAt: u.taken, BackupID: id, Note: u.warnings(list)}, nil
 }
 

@@ -177,7 +177,7 @@ func (s *survey) examine(ctx context.Context, p place) (finding, error) {
 		err = s.agent.findPlugin(ctx, p)
 		f.InUse = s.inUse[p.EngineName]
 	case p.present():
-		f.data = p.data
+		f.data, f.Empty = p.data, p.External && isEmpty(p.data)
 		f.InUse = s.inUse[p.EngineName] && (p.External || p.activeName() == p.EngineName)
 	default:
 		err = p.missing()

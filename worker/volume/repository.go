@@ -31,24 +31,26 @@ func (a *Agent) ListBackups(ctx context.Context, r volumerpc.Repository) (backup
 		backups = append(backups, s.backup())
 	}
 	if len(list) > 0 {
-		a.rememberRepository(r.URL)
+		a.rememberRepository(ctx, r.URL)
 	}
 	slices.SortStableFunc(backups, func(a, b volumespec.Backup) int { return a.TakenAt.Compare(b.TakenAt) })
 	return backups, err
 }
 
 // repositoryMarker exists if this node has seen backups at the URL. The leader's record of
-// that is lost when the cluster is restored from an earlier state.
-func (a *Agent) repositoryMarker(url string) string {
-	return filepath.Join(a.cfg.StateDir, "repositories", fmt.Sprintf("%x", sha256.Sum256([]byte(filepath.Clean(url)))))
+// that is lost when the cluster is restored from an earlier state. It is kept with the
+// volumes, so it survives leaving the cluster.
+func (a *Agent) repositoryMarker(ctx context.Context, url string) (string, error) {
+	_, parent, err := a.roots(ctx)
+	return filepath.Join(parent, ".repositories", fmt.Sprintf("%x", sha256.Sum256([]byte(filepath.Clean(url))))), err
 }
 
-func (a *Agent) rememberRepository(url string) {
-	marker := a.repositoryMarker(url)
-	if exists(marker) {
-		return
+func (a *Agent) rememberRepository(ctx context.Context, url string) {
+	marker, err := a.repositoryMarker(ctx, url)
+	if err == nil && !exists(marker) {
+		err = cmp.Or(os.MkdirAll(filepath.Dir(marker), 0o700), durable.Write(marker, nil))
 	}
-	if err := cmp.Or(makeOne(filepath.Dir(marker), 0o700), durable.Write(marker, nil)); err != nil {
+	if err != nil {
 		a.cfg.Log.Warn("failed to record that a repository has backups", "error", err)
 	}
 }
@@ -61,13 +63,17 @@ func (a *Agent) prepareRepository(ctx context.Context, r repository, startOver b
 		return nil, err
 	}
 	defer unlock()
+	marker, err := a.repositoryMarker(ctx, r.URL)
+	if err != nil {
+		return nil, err
+	}
 	list, err := r.list(ctx)
 	switch {
 	case err == nil:
 		return list, r.run(ctx, nil, "unlock")
 	case !errdefs.IsNotFound(err):
 		return nil, err
-	case !startOver && exists(a.repositoryMarker(r.URL)):
+	case !startOver && exists(marker):
 		return nil, errdefs.ErrDataLoss.WithMessage(fmt.Sprintf("%v, but it has had backups; check that it is mounted", err))
 	case filepath.IsAbs(r.URL):
 		return nil, r.initDirectory(ctx)

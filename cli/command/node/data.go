@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/containerd/errdefs"
@@ -13,51 +14,84 @@ import (
 	"shoal/cli/command"
 )
 
-// warnAboutData lists the data that only a node has, and reports whether there is any.
+// clusterData is what the managers know of the data on all nodes.
+type clusterData struct {
+	volumes, trash []volumespec.Volume
+	snapshots      []volumespec.Snapshot
+}
+
+func listData(ctx context.Context, api *client.Client) (d clusterData, err error) {
+	d.volumes, err = api.ListVolumes(ctx, false)
+	if err != nil {
+		return d, err
+	}
+	d.trash, err = api.ListVolumes(ctx, true)
+	if err != nil {
+		return d, err
+	}
+	d.snapshots, err = api.ListSnapshots(ctx, "")
+	return d, err
+}
+
+// warnAboutData lists the data that only a node has or may have, and reports whether there is any.
 func warnAboutData(ctx context.Context, s *command.Shell, api *client.Client, node swarm.Node) (bool, error) {
-	lines, err := dataOnNode(ctx, api, node)
+	host := node.Description.Hostname
+	data, err := listData(ctx, api)
 	if errdefs.IsNotFound(err) || errdefs.IsNotImplemented(err) {
 		return false, nil // the managers do not track volumes
 	}
 	if err != nil {
-		return false, fmt.Errorf("list the data on node %s: %w", node.Description.Hostname, err)
+		return false, fmt.Errorf("list the data on node %s: %w", host, err)
 	}
+	lines := data.onNode(node)
 	if len(lines) > 0 {
 		fmt.Fprintf(s.Err, "WARNING: only node %s has this data, which is unavailable once the node is removed:\n  %s\n",
-			node.Description.Hostname, strings.Join(lines, "\n  "))
+			host, strings.Join(lines, "\n  "))
 	}
-	return len(lines) > 0, nil
+	var waiting []string
+	for _, v := range data.volumes {
+		if slices.Contains(v.AwaitedNodes, node.ID) {
+			waiting = append(waiting, v.Ref)
+		}
+	}
+	if len(waiting) > 0 {
+		fmt.Fprintf(s.Err, "WARNING: node %s has not reported since the restore. It may have newer data of these volumes, or be writing "+
+			"to them on shared storage, so make sure that it is powered off: %s\n", host, strings.Join(waiting, ", "))
+	}
+	return len(lines)+len(waiting) > 0, nil
 }
 
-func dataOnNode(ctx context.Context, api *client.Client, node swarm.Node) (lines []string, _ error) {
+// onNode describes the data of a node, with the trash last.
+func (d clusterData) onNode(node swarm.Node) (lines []string) {
 	named := func(name string) bool { return name == node.ID || name != "" && name == node.Description.Hostname }
-	for _, trash := range []bool{false, true} {
-		volumes, err := api.ListVolumes(ctx, trash)
-		if err != nil {
-			return nil, err
+	holds := func(v volumespec.Volume) bool { return v.Location.NodeID == node.ID && v.Location.Driver.Local() }
+	for _, v := range d.volumes {
+		if holds(v) {
+			lines = append(lines, describeVolume(v))
 		}
-		for _, v := range volumes {
-			if v.Location.NodeID == node.ID && v.Location.Driver.Local() && v.Phase != volumespec.Lost {
-				lines = append(lines, describeVolume(v))
-			}
-			if named(v.StandbyNode) {
-				lines = append(lines, "the standby copy of volume "+v.Ref)
-			}
+		if named(v.StandbyNode) {
+			lines = append(lines, "the standby copy of volume "+v.Ref)
 		}
 	}
-	snapshots, err := api.ListSnapshots(ctx, "")
-	for _, snapshot := range snapshots {
-		if named(snapshot.Node) {
+	for _, snapshot := range d.snapshots {
+		shared := func(v volumespec.Volume) bool { return v.ID == snapshot.VolumeID && v.Location.ID != "" && !v.Location.Driver.Local() }
+		if named(snapshot.Node) && !slices.ContainsFunc(d.volumes, shared) {
 			lines = append(lines, "snapshot "+snapshot.Name+" of volume "+snapshot.Volume)
 		}
 	}
-	return lines, err
+	for _, v := range d.trash {
+		if holds(v) {
+			name := strings.TrimSuffix(v.Name+"."+v.Replica, ".")
+			lines = append(lines, fmt.Sprintf("volume %s in the trash, ID %.12s (%s)", name, v.ID, v.Message))
+		}
+	}
+	return lines
 }
 
 func describeVolume(v volumespec.Volume) string {
 	switch {
-	case v.Phase == volumespec.Trashed:
-		return "volume " + v.Ref + " in the trash (" + v.Message + ")"
+	case v.Phase == volumespec.Lost:
+		return "volume " + v.Ref + ", which is lost: " + v.Message
 	case len(v.Services) > 0:
 		return "volume " + v.Ref + " of service " + strings.Join(v.Services, ", ")
 	case len(v.Slots) > 0:
@@ -77,7 +111,8 @@ func confirmRemoval(ctx context.Context, s *command.Shell, api *client.Client, r
 		return err
 	}
 	if !s.Confirm("Remove node " + node.Description.Hostname + "?") {
-		return fmt.Errorf("node %s was not removed; to move its volumes, run 'shoal node drain --with-data %[1]s' while it is running", ref)
+		return fmt.Errorf("node %s was not removed; while it is in the cluster and running, 'shoal volume move' takes a volume to "+
+			"another node, and 'shoal volume create --from' a snapshot", ref)
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
+	"shoal/internal/shellword"
 	"shoal/raftstore/state"
 )
 
@@ -71,7 +72,7 @@ func missingRepository(v *state.View, url string) error {
 		check = "check that it is mounted on this node"
 	}
 	if !v.HasLevel(levelRepositoryInit) {
-		start = fmt.Sprintf(`run "restic init --repo '%s'" on this node`, url)
+		start = fmt.Sprintf(`run "restic init --repo %s" on this node`, shellword.Quote(url))
 	}
 	return apierr.Precondition("repository %s has had backups, but does not exist now; %s, or %s to start a new one", url, check, start)
 }

@@ -79,7 +79,7 @@ func TestRepositoryWithBackupsIsNotInitializedAgain(t *testing.T) {
 			w.run(snapshot("db", fmt.Sprint("s", i)))
 		}
 		w.locked(func() { s.exists = false })
-		wantError(t, w.wait(w.start(backUp("db", r))).Error, `mounted on this node, or run "restic init --repo '/backup'"`)
+		wantError(t, w.wait(w.start(backUp("db", r))).Error, `mounted on this node, or run "restic init --repo /backup"`)
 		cluster := *w.View().Cluster()
 		cluster.FeatureLevel = levelRepositoryInit
 		w.Put(&cluster)
