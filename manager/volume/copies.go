@@ -12,10 +12,10 @@ import (
 // unknownCopy is the name of a copy that no record explains.
 const unknownCopy = "unknown-copy"
 
-// recordCopies reconciles the snapshots and standby copies of a node after a restore. Those made
-// since the backup go to the trash, where they stay: a standby copy may be all that is left of a volume.
+// recordCopies reconciles the snapshots and standby copies of a node after a restore or a join.
+// Unknown ones go to the trash, where they stay: a standby copy may be all that is left of a volume.
 func (s *survey) recordCopies(v *state.View) (changes []state.Change) {
-	if len(s.inventory.Copies) == 0 || !v.Awaits(s.nodeID) {
+	if len(s.inventory.Copies) == 0 || v.HasReported(s.nodeID) {
 		return nil
 	}
 	known := recordedLocations(v)
@@ -27,10 +27,10 @@ func (s *survey) recordCopies(v *state.View) (changes []state.Change) {
 		p := &state.PersistentVolume{
 			ID: binding.DeriveID(s.seed, c.Location.ID), Name: unknownCopy, Phase: volumespec.Trashed, Inactive: true,
 			Location: binding.NewLocation(c.Location.ID, unknownCopy, s.nodeID, c.Location.Storage, c.Location.Size),
-			Hostname: v.Node(s.nodeID).Description.Hostname, Message: "a snapshot or standby copy that the cluster's backup lacks",
+			Hostname: v.Node(s.nodeID).Description.Hostname, Message: "a snapshot or standby copy that the cluster has no record of",
 		}
 		if c.Incomplete {
-			p.Message = "an incomplete copy that the cluster's backup lacks"
+			p.Message = "an incomplete copy that the cluster has no record of"
 		}
 		changes = append(changes, state.Put(p))
 	}

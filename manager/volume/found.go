@@ -88,6 +88,9 @@ func (s *survey) describe(v *state.View, f volumerpc.Found) *state.PersistentVol
 	if f.Label != nil {
 		p.Name, p.Replica, p.Ordinal, p.Slots = f.Label.Name, f.Label.Replica, f.Label.Ordinal, f.Label.Slots
 	}
+	if l.EngineName == "" { // it has never been active
+		p.Location.EngineName = binding.NewLocation(l.ID, p.Name, "", l.Storage, 0).EngineName
+	}
 	owner := ownerOf(v, p, f.Label)
 	switch {
 	case !f.Active:

@@ -195,7 +195,8 @@ func TestHostThatJoinsAgainBringsItsSnapshots(t *testing.T) {
 		p := c.claimedDatabase()
 		l := volumespec.Location{ID: "standby", NodeID: "h3", Storage: p.Location.Storage}
 		c.store.Put(&state.VolumeSnapshot{ID: "s", VolumeID: p.ID, Location: l, Standby: true, TakenAt: time.Now()})
-		c.locked(func() { c.copies = []volumerpc.Copy{{Location: l}} })
+		unknown := volumespec.Location{ID: "unknown", Storage: l.Storage}
+		c.locked(func() { c.copies = []volumerpc.Copy{{Location: l}, {Location: unknown}} })
 		c.ok(c.request("DELETE", "/nodes/h3?force=true", nil, nil))
 		c.node("h2", statetest.Down)
 		if why := c.why("db"); strings.Contains(why, "promote") {
@@ -204,5 +205,8 @@ func TestHostThatJoinsAgainBringsItsSnapshots(t *testing.T) {
 		c.join("again", "h3")
 		c.settle()
 		c.waits("db", "shoal volume promote data # the standby on node h3")
+		if trash := c.trash(); len(trash) != 1 || trash[0].Location.ID != unknown.ID {
+			t.Errorf("the trash has %+v", trash)
+		}
 	})
 }

@@ -335,6 +335,31 @@ func TestDockerLabelsOutliveTheRecords(t *testing.T) {
 	}
 }
 
+func TestDockerCopiesThatWereNeverActive(t *testing.T) {
+	n := newNode(t)
+	from, _ := n.active(directory)
+	complete, torn, trashed := n.of(volumespec.Directory), n.of(volumespec.Directory), n.of(volumespec.Directory)
+	for _, r := range []volumerpc.CopyRequest{{To: complete, Final: true}, {To: torn}, {To: trashed, Final: true}} {
+		r.From = from
+		_, err := n.Copy(n.ctx, r, nil)
+		n.ok(err)
+	}
+	_, err := n.Inventory(n.ctx, volumerpc.InventoryRequest{
+		Locations: []volumespec.Location{trashed}, Labels: map[string]volumerpc.Label{trashed.ID: {Name: "db", Trashed: true}},
+	})
+	n.ok(err)
+	got, err := n.Inventory(n.ctx, volumerpc.InventoryRequest{Locations: []volumespec.Location{from}, Paths: []string{""}, Copies: true})
+	n.ok(err)
+	if len(got.Found) != 1 || got.Found[0].Location.ID != trashed.ID || len(got.Copies) != 2 {
+		t.Fatalf("found %+v, and the copies %+v", got.Found, got.Copies)
+	}
+	for _, c := range got.Copies {
+		if c.Incomplete != (c.Location.ID == torn.ID) {
+			t.Errorf("copy %+v", c)
+		}
+	}
+}
+
 func TestDockerWriterWaitsForATaskThatIsStopping(t *testing.T) {
 	n := newNode(t)
 	n.image = enginetest.Image(t)

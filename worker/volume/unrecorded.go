@@ -65,7 +65,7 @@ func (s *survey) scan(ctx context.Context, storage volumespec.Storage, known map
 		case active:
 			got.Found = append(got.Found, volumerpc.Found{Location: l, Active: true, Label: label.reported()})
 		case !p.present():
-		case p.lastName() != "":
+		case p.lastName() != "" || label != nil && label.Trashed: // also a standby copy in the trash
 			got.Found = append(got.Found, volumerpc.Found{Location: p.Location, Label: label.reported()})
 		case s.request.Copies && p.Driver.Local():
 			got.Copies = append(got.Copies, volumerpc.Copy{Location: p.Location, Incomplete: exists(p.file(copyingFile))})

@@ -102,3 +102,16 @@ func TestDrainMovesTheVolumeOfAReplicaThatIsScaledAway(t *testing.T) {
 		}
 	})
 }
+
+func TestCopiesOfAPlainVolumeHaveDifferentBackupNames(t *testing.T) {
+	copyOn := func(host, slot string) *state.PersistentVolume {
+		return &state.PersistentVolume{ID: host, Name: "data", Phase: volumespec.Ready, Hostname: host, Slots: []string{slot}}
+	}
+	first, second, other := copyOn("h1", "db.1"), copyOn("h2", "db.2"), copyOn("h3", "cache.1")
+	v := statetest.View(&state.Cluster{FeatureLevel: state.Level}, first, second, other)
+	for p, want := range map[*state.PersistentVolume]string{first: "data@h1", second: "data.2", other: "data@h3"} {
+		if got := backupName(v, p); got != want {
+			t.Errorf("the copy of %s is called %s, want %s", p.Slots, got, want)
+		}
+	}
+}

@@ -65,7 +65,7 @@ func secretText(v *state.View, name string) (string, error) {
 }
 
 // backupName identifies a volume in a repository, independently of the cluster. The copies
-// of a plain volume are told apart by their slot or, without one, by their node. The node
+// of a plain volume are told apart by their slot or, if that is not enough, by their node. The node
 // also marks a name that only looks like that of a replica.
 func backupName(v *state.View, p *state.PersistentVolume) string {
 	if p.Replica != "" {
@@ -74,16 +74,17 @@ func backupName(v *state.View, p *state.PersistentVolume) string {
 	if _, _, ok := cutReplica(p.Name); ok {
 		return p.Name + "@" + p.Hostname
 	}
+	replica, name := binding.ReplicaOf(p), p.Name
 	for other := range v.VolumesNamed(p.Name) {
-		if other.ID == p.ID || !other.Live() || p.Claimed {
-			continue
+		switch {
+		case other.ID == p.ID || !other.Live() || p.Claimed:
+		case replica == "" || replica == binding.ReplicaOf(other): // each service has a replica with that number
+			return p.Name + "@" + p.Hostname
+		default:
+			name = p.Name + "." + replica
 		}
-		if replica := binding.ReplicaOf(p); replica != "" {
-			return p.Name + "." + replica
-		}
-		return p.Name + "@" + p.Hostname
 	}
-	return p.Name
+	return name
 }
 
 // ListBackups reads a repository from the named node, or from any node that has restic.
