@@ -27,7 +27,7 @@ func TestChosenSubnetsAvoidHostNetworks(t *testing.T) {
 	} {
 		var hosts []HostNetwork
 		for route := range strings.FieldsSeq(c.routes) {
-			hosts = append(hosts, HostNetwork{"h1", netip.MustParsePrefix(route)})
+			hosts = append(hosts, HostNetwork{Node: "h1", Prefix: netip.MustParsePrefix(route)})
 		}
 		cluster := &state.Cluster{}
 		cluster.DefaultAddrPool = strings.Fields(c.addrPools)
