@@ -139,4 +139,3 @@ func (a *API) writeStack(w http.ResponseWriter, r *http.Request, body []byte, on
 		return p.Changes, outcome{http.StatusOK, answer}, err
 	})
 }
-

@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -26,14 +27,13 @@ type survey struct {
 	volumes   []*state.PersistentVolume
 	inventory volumerpc.Inventory
 	seed      string // for new IDs
-	now       time.Time
-	restored  bool // it is the node's first report since a restore
+	restored  bool   // it is the node's first report since a restore
 }
 
 // newSurvey returns the request for a node. It includes the volumes of an earlier node with
 // the same hostname, because a host that leaves and joins again gets a new ID.
 func newSurvey(v *state.View, n *state.Node, seed string) (*survey, volumerpc.InventoryRequest) {
-	s := &survey{nodeID: n.ID, seed: seed, volumes: slices.Collect(v.VolumesOfNode(n.ID)), now: time.Now(), restored: v.Awaits(n.ID)}
+	s := &survey{nodeID: n.ID, seed: seed, volumes: slices.Collect(v.VolumesOfNode(n.ID)), restored: v.Awaits(n.ID)}
 	for id := range v.VolumeNodeIDs() {
 		if id == "" || !binding.Down(v.Node(id)) {
 			continue
@@ -49,10 +49,16 @@ func newSurvey(v *state.View, n *state.Node, seed string) (*survey, volumerpc.In
 			s.volumes = append(s.volumes, p)
 		}
 	}
-	request := volumerpc.InventoryRequest{Paths: []string{""}, Labels: map[string]volumerpc.Label{}}
-	request.Copies = !v.HasReported(n.ID)
+	var shared []volumespec.Storage
 	if s.restored {
-		request.Shared = s.addShared(v, n)
+		shared = s.addShared(v, n)
+	}
+	return s, s.request(v, shared)
+}
+
+func (s *survey) request(v *state.View, shared []volumespec.Storage) volumerpc.InventoryRequest {
+	request := volumerpc.InventoryRequest{
+		Paths: []string{""}, Shared: shared, Copies: !v.HasReported(s.nodeID), Labels: map[string]volumerpc.Label{},
 	}
 	for _, p := range s.volumes {
 		request.Locations = append(request.Locations, p.Location)
@@ -72,7 +78,7 @@ func newSurvey(v *state.View, n *state.Node, seed string) (*survey, volumerpc.In
 		}
 	}
 	request.Paths = slices.Compact(slices.Sorted(slices.Values(request.Paths)))
-	return s, request
+	return request
 }
 
 func usedOn(v *state.View, p *state.PersistentVolume, nodeID string, match func(state.TaskVolume) bool) bool {
@@ -89,22 +95,17 @@ func (s *survey) plan(v *state.View) (changes []state.Change) {
 	if v.Node(s.nodeID) == nil {
 		return nil
 	}
-	rejoined, victim, complete := map[string]bool{}, s.underPressure(), !s.inventory.Partial
+	rejoined, victim := map[string]bool{}, s.underPressure()
 	for _, p := range s.volumes {
 		seen, ok := s.inventory.Locations[p.Location.ID]
 		if now := v.PersistentVolume(p.ID); now == nil || now.Version != p.Version {
-			complete = false
 			continue
-		}
-		if seen.InUse && !p.Location.Driver.Local() && !usedOn(v, p, s.nodeID, func(state.TaskVolume) bool { return true }) {
-			complete = false // a task that the records lack is still writing to shared storage
 		}
 		next := *p
 		switch {
+		case !ok && s.describes(p):
+			next.Message = cmp.Or(s.inventory.Problems[p.Location.ID], p.Message)
 		case !ok:
-			if problem := s.inventory.Problems[p.Location.ID]; problem != "" && s.describes(p) {
-				next.Message = problem
-			}
 		case p.Location.Driver.Local() && p.Location.NodeID != s.nodeID:
 			if s.isSameData(v, p, seen) {
 				rejoined[p.Location.NodeID], next.Location.NodeID = true, s.nodeID
@@ -123,7 +124,7 @@ func (s *survey) plan(v *state.View) (changes []state.Change) {
 	}
 	found := append(s.recordFound(v), s.recordCopies(v)...)
 	changes = slices.Concat(changes, s.rehomeSnapshots(v, rejoined), s.discover(v, found), found)
-	if v.Awaits(s.nodeID) && (!s.restored || !complete || len(found) > 0) {
+	if v.Awaits(s.nodeID) && (len(found) > 0 || !s.completesRestore(v)) {
 		return changes
 	}
 	return slices.Concat(changes, s.planStorage(v), s.relieve(v))

@@ -99,11 +99,19 @@ func (c *Controller) wakeFor(v *state.View, e state.Event, polls, actions *worke
 			actions.wake(o.ID)
 			wakeActions(v, o.Name, actions)
 		}
-		if e.New != nil && (old == nil || needsLabel(v, old, o)) {
-			for _, p := range append(binding.Competitors(v, o), o) {
-				polls.wake(p.Location.NodeID)
-			}
+		if e.New != nil {
+			wakeForLabel(v, old, o, polls)
 		}
+	}
+}
+
+// wakeForLabel polls the nodes of a new or changed volume, so that they label and date their copies.
+func wakeForLabel(v *state.View, old, p *state.PersistentVolume, polls *workers) {
+	if old != nil && !needsLabel(v, old, p) {
+		return
+	}
+	for _, o := range append(binding.Competitors(v, p), p) {
+		polls.wake(o.Location.NodeID)
 	}
 }
 

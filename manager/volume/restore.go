@@ -71,6 +71,19 @@ func (s *survey) isNewer(v *state.View, label *volumerpc.Label) bool {
 	return label.ClusterID == v.Cluster().ID && label.Epoch != v.Cluster().Era
 }
 
+// completesRestore reports whether a survey tells all that the cluster waits for from its node.
+func (s *survey) completesRestore(v *state.View) bool {
+	unsettled := func(p *state.PersistentVolume) bool {
+		if now := v.PersistentVolume(p.ID); now == nil || now.Version != p.Version {
+			return true // it is left to the next poll
+		}
+		// A task that the records lack may still be writing to shared storage.
+		sharedUse := s.inventory.Locations[p.Location.ID].InUse && !p.Location.Driver.Local()
+		return sharedUse && !usedOn(v, p, s.nodeID, func(state.TaskVolume) bool { return true })
+	}
+	return s.restored && !s.inventory.Partial && !slices.ContainsFunc(s.volumes, unsettled)
+}
+
 // addShared extends a survey to the shared storage that a node can have mounted, and returns that storage.
 func (s *survey) addShared(v *state.View, n *state.Node) (storages []volumespec.Storage) {
 	for _, class := range v.VolumeClasses() {

@@ -29,16 +29,10 @@ func (a *Agent) Prepare(ctx context.Context, v assignment.Volume, m mount.Mount)
 		return m, fmt.Errorf("volume %s: %w", v.Source, err)
 	}
 	err := a.change(ctx, v.Location, using, func(p place) error {
-		if o := m.VolumeOptions; o != nil && o.DriverConfig != nil && p.Driver == volumespec.Docker {
-			if err := a.checkBound(ctx, o.DriverConfig.Options); err != nil { // the engine may have no volume yet
-				return err
-			}
+		if err := a.checkMounted(ctx, p, v, m); err != nil {
+			return err
 		}
 		if v.Create {
-			if marker := filepath.Join(p.parent, parentMarker); v.Established && !exists(marker) {
-				return apierr.Unavailable("%s lacks the other volumes of its class; mount it on this node, or accept it as it is with: touch %s",
-					p.parent, shellword.Quote(marker))
-			}
 			if err := a.provision(ctx, p); err != nil {
 				return err
 			}
@@ -56,6 +50,19 @@ func (a *Agent) Prepare(ctx context.Context, v assignment.Volume, m mount.Mount)
 		return makeSubpath(data, m.VolumeOptions, v.Owner)
 	})
 	return m, rejection(v, err)
+}
+
+// checkMounted has the checks for a missing disk that depend on the task.
+func (a *Agent) checkMounted(ctx context.Context, p place, v assignment.Volume, m mount.Mount) error {
+	if o := m.VolumeOptions; o != nil && o.DriverConfig != nil && p.Driver == volumespec.Docker {
+		return a.checkBound(ctx, o.DriverConfig.Options) // the engine may have no volume yet
+	}
+	marker := filepath.Join(p.parent, parentMarker)
+	if v.Established && !exists(marker) {
+		return apierr.Unavailable("%s lacks the other volumes of its class; mount it on this node, or accept it as it is with: touch %s",
+			p.parent, shellword.Quote(marker))
+	}
+	return nil
 }
 
 // provision creates and activates a location for its first task.

@@ -74,7 +74,9 @@ func (d clusterData) onNode(node swarm.Node) (lines []string) {
 		}
 	}
 	for _, snapshot := range d.snapshots {
-		shared := func(v volumespec.Volume) bool { return v.ID == snapshot.VolumeID && v.Location.ID != "" && !v.Location.Driver.Local() }
+		shared := func(v volumespec.Volume) bool {
+			return v.ID == snapshot.VolumeID && v.Location.ID != "" && !v.Location.Driver.Local()
+		}
 		if named(snapshot.Node) && !slices.ContainsFunc(d.volumes, shared) {
 			lines = append(lines, "snapshot "+snapshot.Name+" of volume "+snapshot.Volume)
 		}

@@ -79,33 +79,44 @@ func (pl *Planner) Drain(ref string) ([]*state.VolumeOperation, error) {
 			return append(movesOf(pl.v, op), op), nil
 		}
 	}
+	ops, err := pl.evacuate(n.ID)
+	if err != nil {
+		return nil, fmt.Errorf("cannot drain node %s with its data: %w", query.HostnameOf(pl.v, n.ID), err)
+	}
 	drain := &state.VolumeDrain{NodeID: n.ID, Before: n.Spec.Availability}
-	var ops []*state.VolumeOperation
-	moving := map[string]bool{}
-	required := toEvacuate(pl.v, n.ID)
-	for _, p := range slices.Concat(required, scaledAway(pl.v, n.ID)) {
-		if moving[p.ID] {
-			continue
-		}
-		op := pl.v.VolumeOperation(p.Operation)
-		if op == nil || op.Type != typeMove {
-			op, err = pl.move(p, "")
-			if err != nil && !slices.Contains(required, p) {
-				continue // every other node may have its own copy of that name; the client lists what stays
-			}
-			if err != nil {
-				return nil, fmt.Errorf("cannot drain node %s with its data: %w", query.HostnameOf(pl.v, n.ID), err)
-			}
-		}
-		for _, part := range op.Parts {
-			moving[part.VolumeID] = true
-		}
-		ops, drain.Moves = append(ops, op), append(drain.Moves, op.ID)
+	for _, op := range ops {
+		drain.Moves = append(drain.Moves, op.ID)
 	}
 	if n.Spec.Availability == swarm.NodeAvailabilityActive {
 		pl.changes = append(pl.changes, setAvailability(n, swarm.NodeAvailabilityPause))
 	}
 	return append(ops, pl.start(&state.VolumeOperation{Type: typeDrain, Drain: drain}, nil)), nil
+}
+
+// evacuate returns the moves that take the volumes off a node, and plans those that are not in progress.
+func (pl *Planner) evacuate(nodeID string) (ops []*state.VolumeOperation, _ error) {
+	moving, required := map[string]bool{}, toEvacuate(pl.v, nodeID)
+	for _, p := range slices.Concat(required, scaledAway(pl.v, nodeID)) {
+		if moving[p.ID] {
+			continue
+		}
+		var err error
+		op := pl.v.VolumeOperation(p.Operation)
+		if op == nil || op.Type != typeMove {
+			op, err = pl.move(p, "")
+		}
+		if err != nil && slices.Contains(required, p) {
+			return nil, err
+		}
+		if err != nil {
+			continue // every other node may have its own copy of that name; the client lists what stays
+		}
+		for _, part := range op.Parts {
+			moving[part.VolumeID] = true
+		}
+		ops = append(ops, op)
+	}
+	return ops, nil
 }
 
 // toEvacuate returns the volumes that a drain must move. Those of global services stay.
