@@ -1,6 +1,9 @@
 package assignment
 
-import "shoal/api/volumespec"
+import (
+	"shoal/api/volumerpc"
+	"shoal/api/volumespec"
+)
 
 // CapabilityVolumes means that the node serves volumerpc.Agent and honors Task.Volumes.
 const CapabilityVolumes = "volumes"
@@ -22,4 +25,7 @@ type Volume struct {
 	// Established says, for Create, that the shared storage has other volumes already. A node
 	// that does not see them has not mounted it.
 	Established bool `json:"established,omitempty"`
+	// Label is stored before the task starts if the location has none, so that no write precedes it.
+	// It has only the first slot; the next inventory completes it.
+	Label *volumerpc.Label `json:"label,omitempty"`
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
 	"shoal/internal/id"
 	"shoal/raftstore/state"
@@ -153,4 +154,12 @@ func WithoutSlot(p *state.PersistentVolume, slot string) *state.PersistentVolume
 	next := *p
 	next.Slots = slices.DeleteFunc(slices.Clone(p.Slots), func(s string) bool { return s == slot })
 	return &next
+}
+
+// Label returns what a node stores with the data of p.
+func Label(v *state.View, p *state.PersistentVolume) volumerpc.Label {
+	c := v.Cluster()
+	return volumerpc.Label{
+		ClusterID: c.ID, Epoch: c.Era, VolumeID: p.ID, Name: p.Name, Replica: p.Replica, Ordinal: p.Ordinal, Slots: p.Slots, Trashed: !p.Live(),
+	}
 }

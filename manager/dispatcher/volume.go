@@ -25,6 +25,8 @@ func volumesOf(v *state.View, t *state.Task) (volumes []assignment.Volume) {
 			continue
 		}
 		out.Location, out.Create = p.Location, p.Phase == volumespec.Pending || recreatable(v, t, p)
+		label := binding.Label(v, p)
+		label.Slots, out.Label = p.Slots[:min(len(p.Slots), 1)], &label
 		out.Established = out.Create && established(v, p.Location)
 		if claim := v.ClaimOf(p); claim != nil {
 			access := claim.Spec.Access

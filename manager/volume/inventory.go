@@ -63,7 +63,7 @@ func (s *survey) request(v *state.View, shared []volumespec.Storage) volumerpc.I
 	for _, p := range s.volumes {
 		request.Locations = append(request.Locations, p.Location)
 		if p.Phase != volumespec.Pending || s.restored {
-			request.Labels[p.Location.ID] = labelOf(v, p)
+			request.Labels[p.Location.ID] = binding.Label(v, p)
 		}
 		if len(binding.Competitors(v, p)) > 0 {
 			request.Dated = append(request.Dated, p.Location.ID)

@@ -49,17 +49,10 @@ func lastReport(v *state.View, e state.Event) bool {
 	return old != nil && len(old.Allocatable) == 0 && !v.AwaitsNodes()
 }
 
-func labelOf(v *state.View, p *state.PersistentVolume) volumerpc.Label {
-	c := v.Cluster()
-	return volumerpc.Label{
-		ClusterID: c.ID, Epoch: c.Era, VolumeID: p.ID, Name: p.Name, Replica: p.Replica, Ordinal: p.Ordinal, Slots: p.Slots, Trashed: !p.Live(),
-	}
-}
-
 // needsLabel reports whether a change of a volume lets its node store a new label.
 func needsLabel(v *state.View, old, p *state.PersistentVolume) bool {
 	same := old.Phase == p.Phase && old.Inactive == p.Inactive && old.Location.Identity == p.Location.Identity
-	return !same || !reflect.DeepEqual(labelOf(v, old), labelOf(v, p))
+	return !same || !reflect.DeepEqual(binding.Label(v, old), binding.Label(v, p))
 }
 
 // isNewer reports whether a location with this label may have changed after the backup that

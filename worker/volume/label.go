@@ -95,6 +95,24 @@ func (s *survey) compare(ctx context.Context, f *finding) error {
 	return nil
 }
 
+// addFirstLabel labels an active location that no inventory has labelled yet. A failure does not stop the task.
+func (a *Agent) addFirstLabel(ctx context.Context, p place, label *volumerpc.Label) {
+	if label == nil || p.External || p.Driver == volumespec.Plugin || exists(p.file(labelFile)) {
+		return
+	}
+	stored := &storedLabel{Label: *label}
+	if p.Driver == volumespec.Docker {
+		v, err := a.findPlain(ctx, p.EngineName)
+		if err != nil || !v.matches(p.Identity) {
+			return
+		}
+		stored.Identity = v.identity
+	}
+	if err := p.saveLabel(stored); err != nil {
+		a.cfg.Log.Debug("cannot label a volume", "location", p.ID, "error", err)
+	}
+}
+
 func (p place) saveLabel(l *storedLabel) error {
 	if p.Driver == volumespec.Docker && !l.Trashed {
 		if err := p.makeDir(); err != nil {

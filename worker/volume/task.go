@@ -226,6 +226,7 @@ func (a *Agent) Admit(ctx context.Context, volumes []assignment.Volume, containe
 			if err := a.checkWriters(ctx, p, v, containerName); err != nil {
 				return err
 			}
+			a.addFirstLabel(ctx, p, v.Label)
 			return a.applyOwner(ctx, p, data)
 		})
 		if err != nil {
