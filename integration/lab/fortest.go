@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"path/filepath"
@@ -12,13 +13,15 @@ import (
 
 // ForTest builds a lab for one test. When the test ends the lab is closed and
 // must have left nothing; when it failed, the ends of the daemons' logs are
-// printed first. Without cfg.PerHost, hosts run the engine that
-// $SHOAL_LAB_ENGINE names. The test is skipped if a download fails.
+// printed first, and all logs are kept (see KeepLogs). Without cfg.PerHost,
+// hosts run the engine that $SHOAL_LAB_ENGINE names.
+// The test is skipped if a download fails.
 func ForTest(t testing.TB, cfg Config) *Lab {
 	t.Helper()
 	if cfg.PerHost == nil {
 		cfg.PerHost = []HostConfig{{Engine: os.Getenv("SHOAL_LAB_ENGINE")}}
 	}
+	cfg.Name = cmp.Or(cfg.Name, t.Name())
 	l, err := New(t.Context(), cfg)
 	if errors.Is(err, debian.ErrDownload) {
 		tiertest.Unavailable(t, err)
@@ -48,5 +51,12 @@ func (l *Lab) dump(t testing.TB) {
 	}
 	for _, log := range logs {
 		t.Logf("--- end of %s\n%s", log, tail(log, 3000))
+	}
+	dir, err := l.KeepLogs()
+	if err != nil {
+		t.Log(err)
+	}
+	if dir != "" {
+		t.Logf("the hosts' logs are in %s", dir)
 	}
 }

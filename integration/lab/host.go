@@ -86,7 +86,7 @@ func (h *Host) PowerOn(ctx context.Context) error {
 // PowerOff pulls the plug: every process of the host is gone at once, the
 // disk stays.
 func (h *Host) PowerOff() error {
-	if err := h.tree.kill(); err != nil {
+	if err := h.kill(); err != nil {
 		return err
 	}
 	// the kernel removes the link with the host, but not before we go on

@@ -33,6 +33,8 @@ type Config struct {
 	// Dir holds the hosts' disks, sockets and logs, and is removed by Close.
 	// Keep it short: socket paths end at 107 bytes. Default /tmp/shoal-lab-N.
 	Dir string
+	// Name names the directory of KeepLogs. Default: the program or the package under test.
+	Name string
 	// Hosts is how many hosts the lab has: 1 to MaxHosts.
 	Hosts int
 	// Shoal is the absolute path of the shoal binary that StartDaemon runs.
@@ -69,7 +71,7 @@ type Lab struct {
 }
 
 // New builds a lab and waits until every engine answers. After an error
-// nothing is left of it.
+// nothing is left of it but its logs.
 func New(ctx context.Context, cfg Config) (*Lab, error) {
 	if cfg.Hosts < 1 || cfg.Hosts > MaxHosts {
 		return nil, fmt.Errorf("lab of %d hosts: want 1 to %d", cfg.Hosts, MaxHosts)
@@ -82,7 +84,7 @@ func New(ctx context.Context, cfg Config) (*Lab, error) {
 		l.log = slog.Default()
 	}
 	if err := l.build(ctx); err != nil {
-		return nil, errors.Join(err, l.Close())
+		return nil, l.Abort(err)
 	}
 	return l, nil
 }
@@ -157,7 +159,7 @@ func (l *Lab) GatewayAddr6() string { return l.addr6(gatewayHost) }
 func (l *Lab) Close() error {
 	var g errgroup.Group
 	for _, h := range l.hosts {
-		g.Go(h.tree.kill)
+		g.Go(h.kill)
 	}
 	errs := []error{g.Wait()}
 	reserved := l.holdsNumber()

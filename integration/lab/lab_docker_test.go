@@ -178,10 +178,15 @@ func TestEngineCanBeKilledPausedAndRestarted(t *testing.T) {
 }
 
 func TestEngineThatDoesNotStartSaysWhyAndLeavesNothing(t *testing.T) {
-	dir := filepath.Join(os.TempDir(), "shoal-bad-engine")
+	root := t.TempDir()
+	t.Setenv("SHOAL_TEST_LOGS", root)
+	dir, kept := filepath.Join(os.TempDir(), "shoal-bad-engine"), filepath.Join(root, "lab")
 	_, err := New(t.Context(), Config{Dir: dir, Hosts: 1, EngineArgs: []string{"--no-such-flag"}})
-	if err == nil || !strings.Contains(err.Error(), "no-such-flag") {
-		t.Errorf("error %v, want the engine's own words", err)
+	if err == nil || !strings.Contains(err.Error(), "no-such-flag") || !strings.Contains(err.Error(), kept) {
+		t.Errorf("error %v, want the engine's own words and the directory %s", err, kept)
+	}
+	if log := tail(filepath.Join(kept, "h1", "engine.log"), 2000); !strings.Contains(log, "no-such-flag") {
+		t.Errorf("the engine's log was not kept: %s", log)
 	}
 	if _, err := os.Stat(dir); err == nil {
 		t.Errorf("%s is left behind", dir)
@@ -250,6 +255,7 @@ func victim(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	freeze(t, l.Host(1))
 	os.Stdout.WriteString(strconv.Itoa(l.num) + "\n")
 	<-t.Context().Done() // killed here
 }

@@ -64,19 +64,22 @@ func sweepLocked() ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	var removed []string
-	var errs []error
-	for _, path := range append(dirs, cgroups...) {
+	inUse := func(path string) bool {
 		num, err := strconv.Atoi(strings.TrimPrefix(filepath.Base(path), "shoal-lab-"))
-		if err != nil || linkExists(num) {
-			continue
-		}
+		return err != nil || linkExists(num)
+	}
+	dirs, cgroups = slices.DeleteFunc(dirs, inUse), slices.DeleteFunc(cgroups, inUse)
+	var errs []error
+	for _, path := range cgroups { // first: a frozen process keeps its cgroups busy in every hierarchy
+		errs = append(errs, killFrozen(path))
+	}
+	removed := slices.Concat(dirs, cgroups)
+	for _, path := range removed {
 		if strings.HasPrefix(path, cgroupRoot) {
 			err = removeCgroup(path)
 		} else {
 			err = os.RemoveAll(path)
 		}
-		removed = append(removed, path)
 		errs = append(errs, err)
 	}
 	return removed, errors.Join(errs...)

@@ -100,7 +100,7 @@ func up(ctx context.Context, dir string, args []string, w io.Writer) error {
 		return err
 	}
 	if err := furnish(ctx, l, *form, *web); err != nil {
-		return errors.Join(err, logs(l), l.Close())
+		return l.Abort(errors.Join(err, logs(l)))
 	}
 	fmt.Fprintf(w, "%d hosts are up after %.1f s\n\n", *n, time.Since(start).Seconds())
 	return printStatus(l, w)
