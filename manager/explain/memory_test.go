@@ -14,6 +14,7 @@ import (
 
 func TestRemedyNamesWhatFailed(t *testing.T) {
 	const oom = "non-zero exit (137): out of memory"
+	const data, denied = "/var/lib/docker/volumes/files/_data", ": operation not permitted"
 	service, revision := statetest.Service("web", 1)
 	revision.Run = &runspec.Spec{
 		InitContainers: []runspec.Container{{Name: "seed", Limits: &swarm.Limit{MemoryBytes: 8 << 20}}},
@@ -24,7 +25,12 @@ func TestRemedyNamesWhatFailed(t *testing.T) {
 		"init container seed exceeded its memory limit of 8": {Container: "seed", Err: "init container seed: " + oom},
 		"sidecar free has no limit":                          {Container: "free", Err: "sidecar free: " + oom},
 		"the task has no limit":                              {Err: "task: " + oom},
-		"check the volume's device":                          {Err: "failed to mount local volume: mount /srv/data: no such file or directory"},
+		"if dmesg on node n1 shows the kill, sidecar side exceeded": {
+			Container: "side", Err: "sidecar side: non-zero exit (137): probably out of memory",
+		},
+		"no_root_squash":            {Err: "failed to copy file info for " + data + ": failed to chown " + data + ": lchown " + data + denied},
+		"nocopy":                    {Err: "failed to populate volume: chmod " + data + denied},
+		"check the volume's device": {Err: "failed to mount local volume: mount /srv/data: no such file or directory"},
 	} {
 		task := statetest.Task("t1", "web", 1, "n1", func(t *state.Task) { t.Status = status })
 		if got := remedy(statetest.View(service, revision), task, "n1"); !strings.Contains(got, want) {

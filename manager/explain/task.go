@@ -251,10 +251,16 @@ func remedy(v *state.View, t *state.Task, on string) string {
 		{[]string{"must not run as root"}, "set a numeric user other than 0, or remove x-non-root (runAsNonRoot)"},
 		{[]string{"cannot access path", ": subpath "}, "create the subpath in the volume, or remove it from the mount"},
 		{[]string{"failed to mount local volume", "error while mounting volume"}, "check the volume's device and driver options on node " + on},
+		{
+			[]string{"failed to chown", "/_data: operation not permitted", "/_data: permission denied"},
+			"if the volume is on NFS, export it with no_root_squash, or mount it with nocopy (--mount volume-nocopy) " +
+				"so that the engine does not copy the image's files and owner into it",
+		},
 		{[]string{"bind source path does not exist"}, "create the directory on node " + on + ", or use a volume"},
 		{[]string{"port is already allocated", "address already in use"}, "free the port on node " + on + ", or publish another one"},
 		{[]string{"executable file not found", "no such file or directory", "permission denied: unknown"}, "check the command: image " + image + " has no such executable"},
 		{[]string{"unhealthy"}, "check the health check output; if the task needs longer to start: shoal service update --health-start-period " + longerStartPeriod(v, t).String() + " " + service},
+		{[]string{"probably out of memory"}, "if dmesg on node " + on + " shows the kill, " + memoryRemedy(v, t, service)},
 		{[]string{"out of memory"}, memoryRemedy(v, t, service)},
 		{[]string{"no longer meets constraints"}, "the task is rescheduled when a node satisfies the constraints"},
 	}

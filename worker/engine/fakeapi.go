@@ -95,6 +95,7 @@ func (f *Fake) create(s Spec) (*fakeContainer, error) {
 		return nil, fmt.Errorf("the container name %q is already in use by container %q: %w", s.Name, c.ID, errdefs.ErrConflict)
 	}
 	c := &fakeContainer{spec: s}
+	c.MemoryLimited = s.HostConfig != nil && s.HostConfig.Memory > 0
 	c.Summary = Summary{ID: randomHex(), Name: s.Name, Labels: s.labelled().Config.Labels, State: Created}
 	f.containers[c.ID] = c
 	return c, nil

@@ -197,12 +197,21 @@ func exited(k known, now time.Time) taskstate.Status {
 		why = "out of memory"
 	case c.Err != "":
 		why = c.Err
+	case probablyOutOfMemory(k):
+		why = "probably out of memory"
 	}
 	if s.Err != "" && why != "" {
 		s.Err += ": "
 	}
 	s.Err += why
 	return s
+}
+
+// probablyOutOfMemory covers the kills that the engine does not flag: with cgroup v2 it can
+// miss the kernel's event. A docker kill looks the same, but a restart of the engine does not.
+func probablyOutOfMemory(k known) bool {
+	const killed = 128 + 9
+	return k.container.ExitCode == killed && k.container.MemoryLimited && k.watched && !k.container.EngineStopping
 }
 
 // interrupted reports whether the container of a job died with its host or engine, which is not
