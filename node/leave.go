@@ -69,8 +69,19 @@ func (n *Node) leave(ctx context.Context, force bool) error {
 		if err := worker.Purge(ctx, n.cfg.Engine, n.cfg.WorkerEngine, clusterID, n.cfg.fileDir(m.record.Load().NodeID)); err != nil {
 			purge = fmt.Errorf("the node has left, but some of its containers or networks could not be removed: %w", err)
 		}
+		n.unmountVolumes(ctx)
 	}
 	return errors.Join(purge, n.cfg.dir().Wipe())
+}
+
+// unmountVolumes only warns: a container that is not a task may keep using a volume.
+func (n *Node) unmountVolumes(ctx context.Context) {
+	if n.cfg.WorkerEngine != nil {
+		return // a test's engine
+	}
+	if err := worker.UnmountVolumes(ctx, n.cfg.Engine, n.log); err != nil {
+		n.log.Warn("failed to unmount some volumes after leaving", "error", err)
+	}
 }
 
 // tellLeft tells the leader that this node has left, so that its tasks move at

@@ -344,6 +344,16 @@ func Purge(ctx context.Context, engineHost string, eng Engine, clusterID, fileDi
 	return errors.Join(purgeEngine(ctx, docker, clusterID), overlay.Purge(), files.Close(), volumes.Close())
 }
 
+// UnmountVolumes unmounts the storage of a node that has left, as far as it is unused. Call it after Purge.
+func UnmountVolumes(ctx context.Context, engineHost string, log *slog.Logger) error {
+	docker, err := engine.New(engine.Config{Host: engineHost})
+	if err != nil {
+		return err
+	}
+	defer docker.Close() //nolint:errcheck // nothing is written to its connections then
+	return volume.New(volume.Config{Engine: docker, Log: log}).UnmountAll(ctx)
+}
+
 func purgeEngine(ctx context.Context, eng Engine, clusterID string) error {
 	if err := executor.Purge(ctx, eng, clusterID); err != nil {
 		return err

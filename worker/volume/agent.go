@@ -111,7 +111,7 @@ func (a *Agent) change(ctx context.Context, l volumespec.Location, m mode, fn fu
 		}
 		defer release()
 	}
-	return fn(p)
+	return p.explainDenied(fn(p))
 }
 
 // Create implements volumerpc.Agent.

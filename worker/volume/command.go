@@ -81,7 +81,7 @@ func (c *command) run(inherited ...*os.File) error {
 		}
 		return context.Cause(c.ctx)
 	}
-	return fmt.Errorf("%s: %w: %s", filepath.Base(c.Path), err, strings.Join(strings.Fields(string(c.stderr)), " "))
+	return fmt.Errorf("%s: %w: %s%s", filepath.Base(c.Path), err, strings.Join(strings.Fields(string(c.stderr)), " "), c.versionHint())
 }
 
 func run(ctx context.Context, program string, args ...string) error {

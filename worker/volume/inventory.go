@@ -130,7 +130,7 @@ type finding struct {
 }
 
 func (s *survey) examineAll(ctx context.Context, key string, places []place) {
-	found, err := probe(ctx, &s.agent.probes, key, func() (found []finding, _ error) {
+	found, err := probeNamed(ctx, &s.agent.probes, key, places[0].storageName(), func() (found []finding, _ error) {
 		if err := s.agent.reach(ctx, places[0]); err != nil {
 			return nil, err
 		}

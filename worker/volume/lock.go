@@ -131,7 +131,12 @@ func (p *probes) start(key string, fn func()) (f *flight, started bool) {
 }
 
 // probe returns the result of fn, or ErrUnavailable if it or an earlier call hangs.
-func probe[T any](ctx context.Context, p *probes, key string, fn func() (T, error)) (zero T, _ error) {
+func probe[T any](ctx context.Context, p *probes, key string, fn func() (T, error)) (T, error) {
+	return probeNamed(ctx, p, key, "storage "+key, fn)
+}
+
+// probeNamed is probe for storage that users know by another name than its key.
+func probeNamed[T any](ctx context.Context, p *probes, key, name string, fn func() (T, error)) (zero T, _ error) {
 	var result T
 	var err error
 	for {
@@ -142,7 +147,7 @@ func probe[T any](ctx context.Context, p *probes, key string, fn func() (T, erro
 				return result, err
 			}
 		case <-time.After(time.Until(f.deadline)):
-			return zero, apierr.Unavailable("storage %s does not respond", key)
+			return zero, apierr.Unavailable("%s does not respond", name)
 		case <-ctx.Done():
 			return zero, context.Cause(ctx)
 		}

@@ -44,6 +44,11 @@ func nfsMountPoint(parent string, s volumespec.Storage) string {
 	return filepath.Join(parent, ".nfs", fmt.Sprintf("%x", sum[:8]))
 }
 
+// exportName returns SERVER:PATH.
+func exportName(s volumespec.Storage) string {
+	return net.JoinHostPort(strings.Trim(s.Server, "[]"), s.Path)
+}
+
 func nfsOptions(s volumespec.Storage) (options []string) {
 	for _, name := range slices.Sorted(maps.Keys(s.Options)) {
 		if value := s.Options[name]; value != "" {
@@ -104,16 +109,18 @@ func (a *Agent) mountNFS(ctx context.Context, s volumespec.Storage, dir string) 
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
 	defer cancel()
-	host := strings.Trim(s.Server, "[]")
-	export := strings.TrimSuffix(net.JoinHostPort(host, "0"), "0") + s.Path
+	export, hint := exportName(s), ""
 	// The kernel resolves no names, and the mount.nfs helper may not be installed.
-	addrs, err := net.DefaultResolver.LookupHost(ctx, host)
+	addrs, err := net.DefaultResolver.LookupHost(ctx, strings.Trim(s.Server, "[]"))
 	if err == nil {
 		options := append(nfsOptions(s), "addr="+addrs[0])
 		err = cmp.Or(os.MkdirAll(dir, 0o700), run(ctx, "mount", "-t", "nfs", "-o", strings.Join(options, ","), "--", export, dir))
+		if _, err := findTool("mount.nfs"); err != nil {
+			hint = "; mount.nfs is not installed on this node: install the package nfs-common or nfs-utils"
+		}
 	}
 	if err != nil {
-		return apierr.Unavailable("mount NFS export %s: %v", export, err)
+		return apierr.Unavailable("mount NFS export %s: %v%s", export, err, hint)
 	}
 	return nil
 }

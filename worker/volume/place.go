@@ -51,13 +51,35 @@ func (p place) storage() string {
 	return p.parent
 }
 
+// storageName names the storage in messages. The mount point of an export means nothing to users.
+func (p place) storageName() string {
+	switch p.Driver {
+	case volumespec.NFS:
+		return "NFS export " + exportName(p.Storage)
+	case volumespec.Plugin:
+		return "volume plugin " + p.Plugin
+	default:
+		return "storage " + p.storage()
+	}
+}
+
+// explainDenied adds the usual reason why a file server refuses root.
+func (p place) explainDenied(err error) error {
+	if !errors.Is(err, fs.ErrPermission) || p.Driver != volumespec.NFS && p.Driver != volumespec.Shared {
+		return err
+	}
+	return fmt.Errorf("%w; %s must allow access by root: export it with no_root_squash", err, p.storageName())
+}
+
 // locate returns the place of a location whose storage responds.
 func (a *Agent) locate(ctx context.Context, l volumespec.Location) (place, error) {
 	p, err := a.placeOf(ctx, l)
 	if err != nil || p.storage() == p.parent && !p.custom {
 		return p, err
 	}
-	_, err = probe(ctx, &a.probes, p.storage(), func() (struct{}, error) { return struct{}{}, a.reach(ctx, p) })
+	_, err = probeNamed(ctx, &a.probes, p.storage(), p.storageName(), func() (struct{}, error) {
+		return struct{}{}, a.reach(ctx, p)
+	})
 	return p, err
 }
 
@@ -153,7 +175,7 @@ func (a *Agent) reach(ctx context.Context, p place) error {
 	if err == nil || errors.Is(err, fs.ErrNotExist) && (p.Driver.Local() || p.External || !p.custom) {
 		return nil
 	}
-	return apierr.Unavailable("storage %s cannot be examined: %v; check that it is mounted on this node", p.storage(), err)
+	return apierr.Unavailable("%s cannot be examined: %v; check that it is mounted on this node", p.storageName(), err)
 }
 
 // present reports whether the data exists, without mounting an image.
@@ -173,9 +195,9 @@ func (p place) missing() error {
 	_, err := os.Lstat(p.data)
 	switch {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
-		return apierr.Unavailable("location %s cannot be examined: %v", p.ID, err)
+		return apierr.Unavailable("location %s cannot be examined: %v", p.ID, p.explainDenied(err))
 	case p.custom && !exists(filepath.Join(p.parent, parentMarker)), p.External && !p.Driver.Local():
-		return apierr.Unavailable("%s does not exist; check that %s is mounted on this node", p.data, p.storage())
+		return apierr.Unavailable("%s does not exist; check that %s is mounted on this node", p.data, p.storageName())
 	case err == nil && !p.present():
 		return notFound("%s is not a directory, or is reached through a symbolic link", p.data)
 	}

@@ -1,0 +1,48 @@
+package volume
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"time"
+
+	"github.com/docker/docker/api/types/versions"
+
+	"shoal/api/volumerpc"
+)
+
+// minimumVersion returns the oldest supported version of a package, or "", and the argument
+// with which its programs print their version. packaging/nfpm.yaml and the manual repeat it.
+func minimumVersion(pkg string) (version, argument string) {
+	switch pkg {
+	case volumerpc.Rsync:
+		return "3.1.3", "--version" // compares nanoseconds with --modify-window=-1
+	case volumerpc.Restic:
+		return "0.14", "version" // reads the repository format that later versions create
+	case volumerpc.XFSProgs:
+		return "3.2.3", "-V" // creates the V5 format by default; Linux has deprecated V4
+	}
+	return "", ""
+}
+
+var versionNumber = regexp.MustCompile(`\d+\.\d+\.\d+`)
+
+// versionHint returns a suffix for the error of a program that is too old, or "". An old
+// program is not refused beforehand, because it does much of its work correctly.
+func (c *command) versionHint() string {
+	pkg := packageOf(filepath.Base(c.Path))
+	minimum, argument := minimumVersion(pkg)
+	if minimum == "" {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, 10*time.Second)
+	defer cancel()
+	out, _ := exec.CommandContext(ctx, c.Path, argument).Output() //nolint:gosec // it has just run; no output means no hint
+	have := string(versionNumber.Find(out))
+	if have == "" || !versions.LessThan(have, minimum) {
+		return ""
+	}
+	return fmt.Sprintf("; this node has %s %s, upgrade it to %s or later", pkg, have, minimum)
+}
