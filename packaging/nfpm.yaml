@@ -13,6 +13,8 @@ description: |-
 contents:
   - {src: root/usr/bin/shoal, dst: /usr/bin/shoal}
   - {src: root/usr/lib/systemd/system/shoal.service, dst: /usr/lib/systemd/system/shoal.service}
+  - {src: root/usr/lib/systemd/system/docker.service.d/shoal.conf, dst: /usr/lib/systemd/system/docker.service.d/shoal.conf}
+  - {src: root/usr/lib/systemd/system/docker-.scope.d/shoal.conf, dst: /usr/lib/systemd/system/docker-.scope.d/shoal.conf}
   - {src: root/usr/share/bash-completion/completions/shoal, dst: /usr/share/bash-completion/completions/shoal}
   - {src: root/usr/share/fish/vendor_completions.d/shoal.fish, dst: /usr/share/fish/vendor_completions.d/shoal.fish}
   - {src: root/usr/share/zsh/site-functions/_shoal, dst: /usr/share/zsh/site-functions/_shoal, packager: rpm}
@@ -26,6 +28,6 @@ scripts:
 overrides:
   deb:
     # Not a recommendation: a host may have another engine package, or need only the client.
-    suggests: [docker-ce | docker.io, rsync (>= 3.1.3), restic (>= 0.14), xfsprogs]
+    suggests: [docker-ce | docker.io, rsync (>= 3.1.3), restic (>= 0.14), xfsprogs (>= 3.2.3), nfs-common]
   rpm:
-    suggests: [rsync, restic, xfsprogs]
+    suggests: [rsync >= 3.1.3, restic >= 0.14, xfsprogs >= 3.2.3, nfs-utils]

@@ -34,7 +34,7 @@ func launchUnit(ctx context.Context, s *command.Shell, exe, socket string, setti
 		return err
 	}
 	if state == "not-found" {
-		if err := os.WriteFile(unitPath, []byte(packaging.Unit(systemdQuote(exe))), 0o644); err != nil { //nolint:gosec // units are readable
+		if err := writeUnit(filepath.Dir(unitPath), exe); err != nil {
 			return fmt.Errorf("write the systemd unit: %w", err)
 		}
 	}
@@ -46,6 +46,20 @@ func launchUnit(ctx context.Context, s *command.Shell, exe, socket string, setti
 	}
 	fmt.Fprintln(s.Err, "Started shoal.service (log: journalctl -u shoal)")
 	return awaitSocket(ctx, socket, func() error { return unitFailure(ctx) }, func() string { return journalTail(ctx) })
+}
+
+// writeUnit writes what a package installs in a unit directory. The unit is last, so that a failure is retried.
+func writeUnit(dir, exe string) error {
+	for name, content := range packaging.DropIns() {
+		path := filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			return err
+		}
+		if err := os.WriteFile(path, []byte(content), 0o644); err != nil { //nolint:gosec // units are readable
+			return err
+		}
+	}
+	return os.WriteFile(filepath.Join(dir, unitName), []byte(packaging.Unit(systemdQuote(exe))), 0o644) //nolint:gosec // as above
 }
 
 // storeSettings adds settings to the configuration file.
