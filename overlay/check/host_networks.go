@@ -11,6 +11,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	overlaylink "shoal/overlay/link"
 )
 
 const (
@@ -33,7 +35,7 @@ func HostNetworks() ([]netip.Prefix, error) {
 	}
 	found := map[netip.Prefix]bool{}
 	err = netlink.RouteListFilteredIter(netlink.FAMILY_ALL, &netlink.Route{Table: unix.RT_TABLE_UNSPEC}, netlink.RT_FILTER_TABLE, func(r netlink.Route) bool {
-		if r.Dst == nil || r.Protocol == ownProtocol || own[r.LinkIndex] || r.Type != unix.RTN_UNICAST && r.Type != unix.RTN_LOCAL {
+		if r.Dst == nil || overlaylink.OwnsRoute(r) || own[r.LinkIndex] || r.Type != unix.RTN_UNICAST && r.Type != unix.RTN_LOCAL {
 			return true
 		}
 		if p, err := netip.ParsePrefix(r.Dst.String()); err == nil && p.Bits() >= minNetworkBits && p.Addr().IsGlobalUnicast() {

@@ -8,10 +8,9 @@ import (
 	"strings"
 
 	"github.com/vishvananda/netlink"
-)
 
-// ownProtocol marks the routes that shoal makes.
-const ownProtocol = 0x5a
+	overlaylink "shoal/overlay/link"
+)
 
 // vxlanOverhead is what VXLAN over IPv4 takes of the MTU below it.
 const vxlanOverhead = 50
@@ -51,7 +50,7 @@ func hostRoutes() (routes []route, err error) {
 			return nil, fmt.Errorf("list routes: %w", err)
 		}
 		for _, r := range list {
-			if r.Protocol == ownProtocol || strings.HasPrefix(names[r.LinkIndex], "shoal") {
+			if overlaylink.OwnsRoute(r) || strings.HasPrefix(names[r.LinkIndex], "shoal") {
 				continue
 			}
 			dst := netip.PrefixFrom(netip.IPv4Unspecified(), 0)

@@ -295,11 +295,8 @@ func diff(have, want state) changes {
 	all = diffSets(all, have.routes, want.routes, orderRoute, func(r Route) routeKey { return routeKey{r.Dst, r.Table, r.Blackhole} })
 	all = diffSets(all, have.rules, want.rules, orderRule, func(r Rule) Rule { return r })
 	slices.SortStableFunc(all, func(a, b change) int {
-		if a.add != b.add { // removals first
-			if a.add {
-				return 1
-			}
-			return -1
+		if a.phase() != b.phase() {
+			return a.phase() - b.phase()
 		}
 		if a.add {
 			return b.order - a.order

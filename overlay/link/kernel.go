@@ -184,7 +184,15 @@ const lastResort = 0x0fffffff
 func (kernel) readRoutes(s state, _ links, names map[int]string) error {
 	for _, family := range []int{netlink.FAMILY_V4, netlink.FAMILY_V6} {
 		list, err := dumped(func() ([]netlink.Route, error) {
-			return netlink.RouteListFiltered(family, &netlink.Route{Protocol: Protocol, Table: unix.RT_TABLE_UNSPEC}, netlink.RT_FILTER_PROTOCOL|netlink.RT_FILTER_TABLE)
+			var own []netlink.Route
+			allTables := &netlink.Route{Table: unix.RT_TABLE_UNSPEC}
+			err := netlink.RouteListFilteredIter(family, allTables, netlink.RT_FILTER_TABLE, func(r netlink.Route) bool {
+				if OwnsRoute(r) {
+					own = append(own, r)
+				}
+				return true
+			})
+			return own, err
 		})
 		if err != nil {
 			return fmt.Errorf("list routes: %w", err)
@@ -210,7 +218,7 @@ func routeOf(r netlink.Route, family int, names map[int]string) Route {
 		out.Table = r.Table
 	}
 	if r.Type == unix.RTN_BLACKHOLE {
-		out.Blackhole = true
+		out.Blackhole, out.legacy = true, r.Protocol == Protocol
 		return out
 	}
 	out.Link, out.Local = names[r.LinkIndex], r.Type == unix.RTN_LOCAL
@@ -227,10 +235,10 @@ func (kernel) readRules(s state, _ links, _ map[int]string) error {
 			return fmt.Errorf("list rules: %w", err)
 		}
 		for _, r := range list {
-			if r.Protocol != Protocol {
+			if !ownsRule(r) {
 				continue
 			}
-			rule := Rule{Priority: r.Priority, IIF: r.IifName, Mark: r.Mark, V6: family == netlink.FAMILY_V6}
+			rule := Rule{Priority: r.Priority, IIF: r.IifName, Mark: r.Mark, V6: family == netlink.FAMILY_V6, legacy: r.Protocol == Protocol}
 			if r.Dst != nil {
 				rule.Dst, _ = netip.ParsePrefix(r.Dst.String()) // the kernel has checked it
 			}

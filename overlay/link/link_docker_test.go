@@ -183,6 +183,7 @@ func TestEveryDamageIsFoundAndRepaired(t *testing.T) {
 		"ip neigh add 10.0.1.12 lladdr 02:00:00:00:00:01 nud permanent dev shoalb1001", "ip -6 neigh del fd00:9::11 dev shoalb1001",
 		"ip route del 10.252.2.0/24", "ip route flush table 9002", "ip route add 10.99.0.0/24 dev shoal0 proto 90", "ip route del blackhole 10.252.3.253",
 		"ip rule del priority 9002", "ip rule del priority 9000", "ip -6 rule del priority 26000", "ip rule add priority 9005 fwmark 7 table 77 proto 90",
+		"ip rule add priority 9005 fwmark 7 table 9005 proto kernel",
 		"sh -c echo${IFS}0>/sys/class/net/shoalb1001/bridge/nf_call_iptables",
 	} {
 		ctx, cancel := context.WithCancel(t.Context())

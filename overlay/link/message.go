@@ -90,7 +90,7 @@ func routeMessage(all links, add bool, r Route) (*nl.NetlinkRequest, error) {
 	}
 	m.AddData(nl.NewRtAttr(unix.RTA_TABLE, nl.Uint32Attr(table)))
 	if r.Blackhole {
-		head.Type = unix.RTN_BLACKHOLE
+		head.Type, head.Protocol = unix.RTN_BLACKHOLE, protocolOf(r.legacy)
 		m.AddData(nl.NewRtAttr(unix.RTA_PRIORITY, nl.Uint32Attr(lastResort)))
 		return m, nil
 	}
@@ -146,6 +146,6 @@ func ruleMessage(add bool, r Rule) *nl.NetlinkRequest {
 	if r.IIF != "" {
 		m.AddData(nl.NewRtAttr(nl.FRA_IIFNAME, nl.ZeroTerminated(r.IIF)))
 	}
-	m.AddData(nl.NewRtAttr(nl.FRA_PROTOCOL, nl.Uint8Attr(Protocol)))
+	m.AddData(nl.NewRtAttr(nl.FRA_PROTOCOL, nl.Uint8Attr(protocolOf(r.legacy))))
 	return m
 }

@@ -11,7 +11,7 @@ import (
 // Owned are: VXLAN devices with such a name; every forwarding entry and
 // permanent neighbour on wanted VXLANs and bridges; on bridges the /32 and /128
 // addresses (the engine's own has the length of its subnet), on other links of
-// ours all; routes and rules with Protocol.
+// ours all; routes with Protocol; the rules and blackhole routes of protocol.go.
 type Want struct {
 	VXLANs     []VXLAN
 	Bridges    []Bridge
@@ -26,7 +26,7 @@ type Want struct {
 	Private []string
 }
 
-// Protocol marks routes and rules as ours: unused in rtnetlink's list.
+// Protocol marks routes as ours: unused in rtnetlink's list.
 const Protocol = 0x5a
 
 // VXLAN is a device without learning. With Master it is a port of that bridge:
@@ -77,6 +77,8 @@ type Route struct {
 	Table     int
 	Blackhole bool // of last resort: Link and Via are not used
 	Local     bool // delivers to this host
+
+	legacy bool // a blackhole in the kernel that has Protocol
 }
 
 // Rule is one of policy routing, for both families if V6.
@@ -89,6 +91,8 @@ type Rule struct {
 	Goto     int
 	V6       bool
 	Dst      netip.Prefix // zero: any
+
+	legacy bool // a rule in the kernel that has Protocol
 }
 
 // Sysctl is a file below /proc/sys or /sys and what it should hold. One whose

@@ -113,7 +113,7 @@ func (l *Links) knows(ip net.IP) bool {
 // attribute, so they are all looked at.
 func ofProtocol(data []byte) bool {
 	m := nl.DeserializeRtMsg(data)
-	return m.Protocol == Protocol || m.Protocol == unix.RTPROT_UNSPEC
+	return m.Protocol == Protocol || m.Protocol == unix.RTPROT_UNSPEC || m.Type == unix.RTN_BLACKHOLE && m.Protocol == unix.RTPROT_KERNEL
 }
 
 // reflect lets a container that has just been put on a bridge of ours reach
