@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/docker/docker/api/types/swarm"
+
 	"shoal/overlay/check"
 	"shoal/overlay/firewall"
 	"shoal/overlay/sandbox"
@@ -73,6 +75,16 @@ func (p *Plane) PortConflicts() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.conflicts
+}
+
+// HostPortsBound tells the plane that the engine publishes these ports for a task, so
+// that UDP clients that were already sending reach it. It does not block.
+func (p *Plane) HostPortsBound(ports []swarm.PortConfig) {
+	for _, port := range ports {
+		if port.Protocol == swarm.PortConfigProtocolUDP {
+			p.parts.filter.HandOver(uint16(port.PublishedPort)) //nolint:gosec // a port
+		}
+	}
 }
 
 // noteHost records the port conflicts and the MTU, and reacts if they changed.

@@ -142,6 +142,7 @@ func (p *Plane) Run(ctx context.Context) error {
 	p.prepareHost(ctx)
 	g.Go(func() error { return p.keepFirewall(ctx, rules) })
 	g.Go(func() error { return p.parts.filter.ResetFlows(ctx) })
+	g.Go(func() error { return p.parts.filter.ResetUDPFlows(ctx) })
 	g.Go(func() error { return p.parts.names.Run(ctx) })
 	g.Go(func() error { return p.parts.holder.Run(ctx) })
 	g.Go(func() error { return p.loop(ctx) })

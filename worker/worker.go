@@ -316,6 +316,9 @@ func (w *Worker) AuditNetworks(ctx context.Context) (compared int, differences [
 // report passes on what the executor saw.
 func (w *Worker) report(taskID string, s taskstate.Status) {
 	w.held.setStatus(taskID, s)
+	if w.plane != nil {
+		w.plane.HostPortsBound(s.Ports)
+	}
 	w.session.Report(taskID, s)
 	w.sampler.Wake()
 }

@@ -53,6 +53,7 @@ type query struct {
 	family    byte
 	direction int        // nl.CTA_TUPLE_ORIG or CTA_TUPLE_REPLY; 0: all
 	source    netip.Addr // of that direction
+	protocol  byte       // if not 0, it is compared instead of source
 }
 
 // fewAddrs are cheaper to ask for one by one: each question has the kernel walk
@@ -64,15 +65,16 @@ func (d doomed) queries() (list []query) {
 		var some []query
 		for a := range d.gone {
 			if a.Is4() == (f.nfproto == unix.NFPROTO_IPV4) {
-				some = append(some, query{f.nfproto, nl.CTA_TUPLE_ORIG, a}, query{f.nfproto, nl.CTA_TUPLE_REPLY, a})
+				some = append(some, query{f.nfproto, nl.CTA_TUPLE_ORIG, a, 0}, query{f.nfproto, nl.CTA_TUPLE_REPLY, a, 0})
 			}
 		}
 		for a := range d.stopped {
 			if a.Is4() == (f.nfproto == unix.NFPROTO_IPV4) && !d.gone[a] {
-				some = append(some, query{f.nfproto, nl.CTA_TUPLE_REPLY, a})
+				some = append(some, query{f.nfproto, nl.CTA_TUPLE_REPLY, a, 0})
 			}
 		}
-		if len(some) > fewAddrs {
+		// Many kernels invert a filter on an IPv6 address, and return all other flows.
+		if len(some) > fewAddrs || len(some) > 0 && f.nfproto == unix.NFPROTO_IPV6 {
 			some = []query{{family: f.nfproto}}
 		}
 		list = append(list, some...)
@@ -81,12 +83,13 @@ func (d doomed) queries() (list []query) {
 }
 
 // Attributes of <linux/netfilter/nfnetlink_conntrack.h> that the library lacks,
-// and the kernel's bit for a filter that compares sources (nf_conntrack_netlink.c).
+// and the kernel's bits for what a filter compares (nf_conntrack_netlink.c).
 const (
 	ctaFilter           = 25
 	ctaFilterOrigFlags  = 1
 	ctaFilterReplyFlags = 2
 	filterSource        = 1 << 0
+	filterProtocol      = 1 << 3
 )
 
 // list returns the flows as the kernel tells them, some of them with an error.
@@ -105,18 +108,19 @@ func (q query) list() ([][]byte, error) {
 }
 
 func (q query) filter() []*nl.RtAttr {
-	kind := nl.CTA_IP_V4_SRC
-	if q.source.Is6() {
-		kind = nl.CTA_IP_V6_SRC
+	tuple, flags := nl.NewRtAttr(unix.NLA_F_NESTED|q.direction, nil), uint32(filterSource)
+	if q.protocol != 0 {
+		flags = filterProtocol
+		tuple.AddRtAttr(unix.NLA_F_NESTED|nl.CTA_TUPLE_PROTO, nil).AddRtAttr(nl.CTA_PROTO_NUM, []byte{q.protocol})
+	} else {
+		tuple.AddRtAttr(unix.NLA_F_NESTED|nl.CTA_TUPLE_IP, nil).AddRtAttr(nl.CTA_IP_V4_SRC, q.source.AsSlice())
 	}
-	tuple := nl.NewRtAttr(unix.NLA_F_NESTED|q.direction, nil)
-	tuple.AddRtAttr(unix.NLA_F_NESTED|nl.CTA_TUPLE_IP, nil).AddRtAttr(kind, q.source.AsSlice())
 	which := ctaFilterOrigFlags
 	if q.direction == nl.CTA_TUPLE_REPLY {
 		which = ctaFilterReplyFlags
 	}
 	compare := nl.NewRtAttr(unix.NLA_F_NESTED|ctaFilter, nil)
-	compare.AddRtAttr(which, binary.NativeEndian.AppendUint32(nil, filterSource))
+	compare.AddRtAttr(which, binary.NativeEndian.AppendUint32(nil, flags))
 	return []*nl.RtAttr{tuple, compare}
 }
 

@@ -14,6 +14,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/google/nftables"
@@ -21,13 +22,18 @@ import (
 )
 
 // Filter changes the kernel's tables. Its methods must not be called at the
-// same time as each other, but for Watch and ResetFlows.
+// same time as each other, but for Watch, ResetFlows, ResetUDPFlows and HandOver.
 type Filter struct {
 	log   *slog.Logger
 	ports *ports
 	flows *flows
 	queue queueFunc // nil until ProbeQueues succeeds
 
+	udpChanged chan struct{} // 1: UDP flows may lead to the wrong place
+	handovers  *handovers
+
+	// mu is held while the rules change. It guards ports, want and clean for ResetUDPFlows.
+	mu    sync.Mutex
 	want  Want
 	clean bool   // the kernel has what want says, as far as is known
 	made  uint32 // generation of the ruleset after our last transaction; 0: unknown
@@ -39,11 +45,13 @@ func New(log *slog.Logger) (*Filter, error) {
 	if log == nil {
 		log = slog.Default()
 	}
-	return &Filter{log: log, ports: newPorts(), flows: newFlows()}, nil
+	return &Filter{log: log, ports: newPorts(), flows: newFlows(), udpChanged: make(chan struct{}, 1), handovers: newHandovers()}, nil
 }
 
 // Close gives the held ports back and leaves the tables as they are.
 func (f *Filter) Close() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	f.ports.hold(nil, time.Now())
 	return nil
 }
@@ -64,8 +72,11 @@ func dial() (*nftables.Conn, error) {
 // Apply brings w into effect in one transaction. The first call, and one after
 // an error, replaces the whole table; others change what differs.
 func (f *Filter) Apply(w Want) (Result, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	old := f.want
 	before, after := narrow(old, w)
+	f.handovers.add(withdrawnUDP(before, after), time.Now())
 	same := !f.ports.hold(w.Ports, time.Now()) && sameFrame(old, w)
 	f.want = w
 	var changed int
@@ -79,6 +90,9 @@ func (f *Filter) Apply(w Want) (Result, error) {
 		return Result{}, err
 	}
 	f.flows.doom(ended(old, w), ended(w, old))
+	if redirectsUDP(before, after) {
+		signal(f.udpChanged)
+	}
 	return Result{Compared: changed, Taken: f.ports.taken()}, nil
 }
 
@@ -139,6 +153,7 @@ func (f *Filter) replace() (changed int, err error) {
 	if err := f.commit(b); err != nil {
 		return 0, err
 	}
+	signal(f.udpChanged) // the rules may have been missing
 	return len(f.want.VIPs) + len(f.want.Ports), nil
 }
 
@@ -227,6 +242,8 @@ func (f *Filter) commit(b *batch) error {
 
 // Audit compares the kernel with what was last applied, and repairs it.
 func (f *Filter) Audit() (Result, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	if f.ports.hold(f.want.Ports, time.Now()) {
 		if _, err := f.replace(); err != nil {
 			return Result{}, err

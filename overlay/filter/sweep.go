@@ -1,0 +1,123 @@
+package filter
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"net/netip"
+	"time"
+
+	"github.com/vishvananda/netlink"
+	"github.com/vishvananda/netlink/nl"
+	"golang.org/x/sys/unix"
+
+	"shoal/internal/backoff"
+)
+
+// ResetUDPFlows deletes the conntrack entries of UDP flows that began under other
+// rules, until ctx ends. It reads the table only after a change that can leave some.
+func (f *Filter) ResetUDPFlows(ctx context.Context) error {
+	retry := backoff.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
+	handedOver := map[uint16]bool{}
+	var poll <-chan time.Time
+	for {
+		select {
+		case <-f.handovers.added:
+			if poll == nil {
+				poll = time.After(handoverPoll)
+			}
+		case <-poll:
+			poll = f.pollHandovers(handedOver)
+		case <-f.udpChanged:
+			err := f.sweepUDP(handedOver)
+			if err == nil {
+				clear(handedOver)
+				retry.Reset()
+				continue
+			}
+			f.log.Warn("failed to reset stale UDP flows; retrying", "error", err)
+			signal(f.udpChanged)
+			_ = retry.Wait(ctx) // the next iteration checks ctx
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// pollHandovers adds the ports that are due to handedOver, and returns the next poll, if any.
+func (f *Filter) pollHandovers(handedOver map[uint16]bool) <-chan time.Time {
+	due, more := f.handovers.poll(time.Now(), listening("udp"))
+	for _, port := range due {
+		handedOver[port] = true
+		signal(f.udpChanged)
+	}
+	if !more {
+		return nil
+	}
+	return time.After(handoverPoll)
+}
+
+func (f *Filter) sweepUDP(handedOver map[uint16]bool) (err error) {
+	var flows []flow
+	for _, fam := range families() {
+		entries, failure := query{family: fam.nfproto, direction: nl.CTA_TUPLE_ORIG, protocol: unix.IPPROTO_UDP}.list()
+		err = errors.Join(err, failure)
+		for _, entry := range entries {
+			flows = append(flows, flow{fam.nfproto, entry})
+		}
+	}
+	// The rules are read after the flows, so that no flow is newer than they are.
+	f.mu.Lock()
+	rules, clean := newUDPRules(f.want, f.ports, handedOver, hostAddrs()), f.clean
+	f.mu.Unlock()
+	if !clean {
+		return errors.Join(err, errors.New("table "+TableName+" is incomplete"))
+	}
+	for _, c := range flows {
+		parsed, isUDP := parseUDPFlow(c.told)
+		if isUDP && rules.stale(parsed) {
+			f.log.Debug("resetting stale UDP flow", "client", parsed.client, "target", parsed.target)
+			err = errors.Join(err, remove(c.family, c.told))
+		}
+	}
+	return err
+}
+
+// parseUDPFlow checks the protocol, because kernels before 5.8 ignore a query's filter.
+func parseUDPFlow(entry []byte) (f udpFlow, isUDP bool) {
+	f.client, f.target, isUDP = udpTuple(attrBytes(entry, nl.CTA_TUPLE_ORIG))
+	f.backend, f.masked, _ = udpTuple(attrBytes(entry, nl.CTA_TUPLE_REPLY))
+	f.answered = answered(entry)
+	return f, isUDP
+}
+
+func udpTuple(tuple []byte) (source, target netip.AddrPort, isUDP bool) {
+	from, to, protocol := tupleOf(tuple)
+	ports := attrOf(tuple, nl.CTA_TUPLE_PROTO)
+	fromPort, toPort := attrOf(ports, nl.CTA_PROTO_SRC_PORT), attrOf(ports, nl.CTA_PROTO_DST_PORT)
+	if protocol != unix.IPPROTO_UDP || len(fromPort) != 2 || len(toPort) != 2 {
+		return source, target, false
+	}
+	return netip.AddrPortFrom(from, binary.BigEndian.Uint16(fromPort)), netip.AddrPortFrom(to, binary.BigEndian.Uint16(toPort)), true
+}
+
+// hostAddrs returns a cached test of whether an address is this host's, as toThisHost is for packets.
+func hostAddrs() func(netip.Addr) bool {
+	seen := map[netip.Addr]bool{}
+	return func(a netip.Addr) bool {
+		local, cached := seen[a]
+		if !cached {
+			routes, _ := netlink.RouteGet(a.AsSlice()) // fails for an unreachable address
+			local = len(routes) > 0 && routes[0].Type == unix.RTN_LOCAL
+			seen[a] = local
+		}
+		return local
+	}
+}
+
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
