@@ -106,7 +106,7 @@ linters:
       - {path-except: '(raftstore/state/[^/]+\.go|/plan\.go)$', linters: [forbidigo], text: pure code}
       - {path: '_test\.go$', linters: [forbidigo], text: (pure code|wait for a condition|only cli prints)}
       - {path: '(^main\.go|^cli/|^examples/|^integration/lab/shoallab/)', linters: [forbidigo], text: (only cli prints|only main exits)}
-      - {path: '_test\.go$', linters: [funlen, gocognit, errcheck, gochecknoglobals, unparam, bodyclose, durationcheck, dupword]}
+      - {path: '(_test\.go$|^integration/harness/)', linters: [funlen, gocognit, errcheck, gochecknoglobals, unparam, bodyclose, durationcheck, dupword]}
       # a law of internal/repotest wants a reason for each
       - {path: '_test\.go$', linters: [nolintlint], text: unused for linter "forbidigo"}
       - {path: ^examples/, linters: [staticcheck], text: error strings should not end} # a usage is several lines

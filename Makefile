@@ -120,7 +120,7 @@ race-build: ## compile the packages of race-short into the build cache
 	@CGO_ENABLED=1 $(TEST) -race -run '^$$' $(CONCURRENT) >/dev/null
 
 integration: ## run whole clusters in one process
-	$(TEST) -timeout 10m $(ARGS) ./integration
+	$(TEST) -timeout 10m $(ARGS) ./integration/inprocess
 
 # These tests mostly wait, so several run at once. Results are not cached: go test cannot see changes to engines or to bin/.
 docker: $(PREPARE) ## run the tests that need a real engine or the lab: make docker RUN=TestNetworks ENGINE=28
@@ -132,7 +132,7 @@ swarm: setup build bin/docker ## record the Docker Swarm responses that make tes
 	SHOAL_FULL=1 UPDATE_GOLDEN=1 $(BINARIES) $(TEST) -tags $(GOTAGS),docker -count 1 -timeout 60m -v $(ARGS) ./integration/compat
 
 chaos: setup build bin/docker ## run fault injection and soak tests: make chaos RUN=TestCrashes SHOAL_ROUNDS=200
-	SHOAL_CHAOS=1 $(BINARIES) $(TEST) -tags $(GOTAGS),docker -p 1 -parallel 1 -count 1 -timeout 4h -v -run $(or $(RUN),'$(CAMPAIGNS)') $(ARGS) ./integration ./integration/chaos ./integration/compat ./raftstore
+	SHOAL_CHAOS=1 $(BINARIES) $(TEST) -tags $(GOTAGS),docker -p 1 -parallel 1 -count 1 -timeout 4h -v -run $(or $(RUN),'$(CAMPAIGNS)') $(ARGS) $(INTEGRATION) ./raftstore
 
 sim: ## run simulated clusters in virtual time: make sim SEED=7 SEEDS=10 EVENTS=1000, or RUN=TestX for a soak test
 	SHOAL_CHAOS=1 SIM_SEED=$(SEED) SIM_SEEDS=$(SEEDS) SIM_EVENTS=$(EVENTS) $(TEST) -count 1 -timeout 24h -v -run '$(or $(RUN),TestSeeds)' $(ARGS) ./integration/sim

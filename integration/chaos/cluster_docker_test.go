@@ -14,20 +14,16 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/internal/pki"
 	"shoal/internal/tiertest"
 )
-
-// patience is how long a condition may take on a machine that is busy with
-// other things.
-const patience = 2 * time.Minute
 
 // cluster is three managers on hosts without engines.
 type cluster struct {
@@ -40,23 +36,10 @@ type cluster struct {
 func rounds(t *testing.T, otherwise int) int {
 	t.Helper()
 	tiertest.FullOnly(t)
-	text := os.Getenv("SHOAL_ROUNDS")
-	if text == "" {
-		return otherwise
-	}
-	n, err := strconv.Atoi(text)
-	ok(t, err)
-	return n
+	return harness.Setting(t, "SHOAL_ROUNDS", otherwise)
 }
 
-func ok(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func form(t *testing.T) *cluster { return formOf(t, os.Getenv("SHOAL_BIN")) }
+func form(t *testing.T) *cluster { return formOf(t, harness.ShoalBin(t)) }
 
 // formOf is form with the program at a path, which may be another one later.
 func formOf(t *testing.T, program string) *cluster {
@@ -70,10 +53,10 @@ func formOf(t *testing.T, program string) *cluster {
 		t.Cleanup(transport.CloseIdleConnections)
 	}
 	for _, h := range c.Hosts() {
-		ok(t, mountDisk(t.Context(), h))
+		harness.Must(t, mountDisk(t.Context(), h))
 		serveEngine(t, h)
 	}
-	ok(t, c.FormShoal(t.Context(), 3))
+	harness.Must(t, c.FormShoal(t.Context(), 3))
 	c.await()
 	return c
 }
@@ -102,7 +85,7 @@ func (c *cluster) get(h *lab.Host, path string, answer any) error {
 // and returns the leader.
 func (c *cluster) await() (leader *lab.Host) {
 	c.t.Helper()
-	ok(c.t, lab.WaitFor(c.t.Context(), patience, "three managers", func() (string, bool) {
+	harness.Must(c.t, lab.WaitFor(c.t.Context(), harness.Patience, "three managers", func() (string, bool) {
 		for _, via := range c.Hosts() {
 			var nodes []swarm.Node
 			if err := c.get(via, "/nodes", &nodes); err != nil {
@@ -155,7 +138,7 @@ func (c *cluster) start(h *lab.Host) error { return h.StartDaemon(c.t.Context())
 // equal compares the states of all managers, at the index of one more write.
 func (c *cluster) equal() {
 	c.t.Helper()
-	ok(c.t, lab.WaitFor(c.t.Context(), patience, "equal states", func() (string, bool) {
+	harness.Must(c.t, lab.WaitFor(c.t.Context(), harness.Patience, "equal states", func() (string, bool) {
 		w := &writers{acked: map[string]string{}}
 		w.write(c.t.Context(), []*http.Client{c.apis[c.Host(1)]}, fmt.Sprint("end-", time.Now().UnixNano()))
 		var config swarm.Config

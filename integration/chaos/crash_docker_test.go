@@ -7,6 +7,8 @@ import (
 	"maps"
 	"testing"
 	"time"
+
+	"shoal/integration/harness"
 )
 
 // TestCrashes kills the leader again and again while clients write. Whatever was
@@ -21,9 +23,9 @@ func TestCrashes(t *testing.T) {
 		leader := c.await()
 		w := c.startWriters(fmt.Sprint("kill", round), c.Hosts()...)
 		w.awaitMore(t, 20)
-		ok(t, leader.Daemon().Kill9())
+		harness.Must(t, leader.Daemon().Kill9())
 		w.awaitMore(t, 20)
-		ok(t, c.start(leader))
+		harness.Must(t, c.start(leader))
 		gaps = append(gaps, w.stop())
 		maps.Copy(acked, w.acked)
 		tries += len(w.failed)
@@ -46,14 +48,14 @@ func TestTransfers(t *testing.T) {
 		others := c.others(leader)
 		w := c.startWriters(fmt.Sprint("transfer", round), append(others, others...)...)
 		w.awaitMore(t, 20)
-		ok(t, leader.Daemon().Stop(t.Context()))
+		harness.Must(t, leader.Daemon().Stop(t.Context()))
 		w.awaitMore(t, 20)
 		gaps = append(gaps, w.stop())
 		for _, err := range w.failed {
 			t.Errorf("round %d: %v", round, err)
 		}
 		maps.Copy(acked, w.acked)
-		ok(t, c.start(leader))
+		harness.Must(t, c.start(leader))
 	}
 	c.await()
 	c.kept(acked)

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"testing"
 
+	"shoal/integration/harness"
 	"shoal/integration/lab"
 )
 
@@ -17,9 +18,9 @@ import (
 func serveEngine(t *testing.T, h *lab.Host) {
 	t.Helper()
 	l, err := net.Listen("unix", h.DockerSocket())
-	ok(t, err)
+	harness.Must(t, err)
 	version := regexp.MustCompile(`^/v[0-9.]+/`)
-	server := &http.Server{ReadHeaderTimeout: patience, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := &http.Server{ReadHeaderTimeout: harness.Patience, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Api-Version", "1.41")
 		w.Header().Set("Content-Type", "application/json")
 		switch version.ReplaceAllString(r.URL.Path, "/") {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/internal/historytest"
 )
@@ -172,7 +173,7 @@ func (c *cluster) history(t *testing.T, name string, f fault) historytest.Verdic
 	spend(outage / 2) // of peace before
 	err := f.do(c, leader, c.others(leader)[0])
 	if err == nil {
-		err = lab.WaitFor(t.Context(), patience, "2000 answers", func() (string, bool) { return fmt.Sprint(h.Answered()), h.Answered() >= 2000 })
+		err = lab.WaitFor(t.Context(), harness.Patience, "2000 answers", func() (string, bool) { return fmt.Sprint(h.Answered()), h.Answered() >= 2000 })
 	}
 	stop()
 	clients.Wait()

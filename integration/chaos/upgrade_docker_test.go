@@ -12,6 +12,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/raftstore/state"
 )
@@ -23,16 +24,16 @@ func TestUpgrades(t *testing.T) {
 	rounds(t, 1)
 	dir := t.TempDir()
 	old, next, installed := os.Getenv("SHOAL_BIN"), filepath.Join(dir, "next"), filepath.Join(dir, "shoal")
-	ok(t, lab.Build(t.Context(), "shoal", next, "-ldflags", fmt.Sprint("-X main.version=next -X main.level=", state.Level+1)))
+	harness.Must(t, lab.Build(t.Context(), "shoal", next, "-ldflags", fmt.Sprint("-X main.version=next -X main.level=", state.Level+1)))
 	install(t, old, installed)
 	c := formOf(t, installed)
 	acked := map[string]string{}
 	replace := func(h *lab.Host, program string, await func()) {
 		w := c.startWriters(fmt.Sprint("upgrade", len(acked)), c.others(h)...)
 		w.awaitMore(t, 20)
-		ok(t, h.Daemon().Stop(t.Context()))
+		harness.Must(t, h.Daemon().Stop(t.Context()))
 		install(t, program, installed)
-		ok(t, c.start(h))
+		harness.Must(t, c.start(h))
 		await()
 		w.awaitMore(t, 20)
 		gap := w.stop()
@@ -58,7 +59,7 @@ func TestUpgrades(t *testing.T) {
 	c.equal()
 
 	replace(leader, old, func() {
-		ok(t, lab.WaitFor(t.Context(), patience, "the old version to say that it is too old", func() (string, bool) {
+		harness.Must(t, lab.WaitFor(t.Context(), harness.Patience, "the old version to say that it is too old", func() (string, bool) {
 			var info struct{ Swarm swarm.Info }
 			err := c.get(leader, "/info", &info)
 			return fmt.Sprint(info.Swarm.Error, err), strings.Contains(info.Swarm.Error, "start shoal next or later")
@@ -70,7 +71,7 @@ func TestUpgrades(t *testing.T) {
 func install(t *testing.T, program, at string) {
 	t.Helper()
 	content, err := os.ReadFile(program)
-	ok(t, err)
-	ok(t, os.WriteFile(at+".new", content, 0o755)) //nolint:gosec // a program
-	ok(t, os.Rename(at+".new", at))
+	harness.Must(t, err)
+	harness.Must(t, os.WriteFile(at+".new", content, 0o755)) //nolint:gosec // a program
+	harness.Must(t, os.Rename(at+".new", at))
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/manager/api"
 )
@@ -118,7 +119,7 @@ func (w *writers) awaitMore(t *testing.T, n int) {
 	t.Helper()
 	count := func() int { w.mu.Lock(); defer w.mu.Unlock(); return len(w.acked) }
 	want := count() + n
-	ok(t, lab.WaitFor(t.Context(), patience, "writes", func() (string, bool) { return fmt.Sprint(count(), " of ", want), count() >= want }))
+	harness.Must(t, lab.WaitFor(t.Context(), harness.Patience, "writes", func() (string, bool) { return fmt.Sprint(count(), " of ", want), count() >= want }))
 }
 
 // kept checks every id that was acknowledged, and that nothing else is there.
@@ -126,7 +127,7 @@ func (c *cluster) kept(acked map[string]string) {
 	c.t.Helper()
 	for _, h := range c.Hosts() {
 		var configs []swarm.Config
-		ok(c.t, c.get(h, "/configs", &configs))
+		harness.Must(c.t, c.get(h, "/configs", &configs))
 		there := map[string]string{}
 		for _, config := range configs {
 			there[config.Spec.Name] = config.ID

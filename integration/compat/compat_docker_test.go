@@ -22,15 +22,13 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/internal/tiertest"
 )
 
 // hosts is how many each lab has.
 const hosts = 3
-
-// patience is how long a step may take to come to its condition.
-const patience = 2 * time.Minute
 
 // side is one of the two clusters.
 type side struct {
@@ -109,7 +107,7 @@ func (d *side) run(ctx context.Context, s step) (a answer) {
 	if s.program == "" {
 		once = d.request
 	}
-	failure := lab.WaitFor(ctx, patience, d.name+" to answer", func() (string, bool) {
+	failure := lab.WaitFor(ctx, harness.Patience, d.name+" to answer", func() (string, bool) {
 		a = once(ctx, s)
 		return fmt.Sprint(a.out, a.err, a.failure), a.failure == nil && (s.until == nil || s.until.MatchString(a.out+a.err))
 	})
@@ -172,17 +170,7 @@ func (d *side) request(ctx context.Context, s step) answer {
 // be asked itself there is none.
 func newPair(t *testing.T, live bool, docker string) *pair {
 	t.Helper()
-	dir := t.TempDir()
-	web, bin := filepath.Join(dir, "web"), os.Getenv("SHOAL_BIN")
-	var programs errgroup.Group
-	programs.Go(func() error { return lab.Build(t.Context(), "shoal/examples/web", web) })
-	if bin == "" {
-		bin = filepath.Join(dir, "shoal")
-		programs.Go(func() error { return lab.Build(t.Context(), "shoal", bin) })
-	}
-	if err := programs.Wait(); err != nil {
-		t.Fatal(err)
-	}
+	web, bin := harness.WebBin(t), harness.ShoalBin(t)
 	p := &pair{}
 	if live {
 		p.swarm = newSide(t, "swarm", build(t, bin, web), docker, (*lab.Host).DockerSocket)

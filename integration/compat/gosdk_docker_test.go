@@ -22,6 +22,7 @@ import (
 	"github.com/docker/docker/client"
 	"github.com/docker/docker/pkg/stdcopy"
 
+	"shoal/integration/harness"
 	"shoal/integration/lab"
 )
 
@@ -73,7 +74,7 @@ func (k *sdk) note(name string, result any, err error, how ...string) {
 
 // await waits for a condition that both clusters come to.
 func (k *sdk) await(what string, cond func() (string, bool)) error {
-	return lab.WaitFor(k.ctx, patience, k.d.name+": "+what, cond)
+	return lab.WaitFor(k.ctx, harness.Patience, k.d.name+": "+what, cond)
 }
 
 // kindOf is what programs ask of an error.
@@ -198,7 +199,7 @@ func (k *sdk) containers() error {
 }
 
 func (k *sdk) events(begin time.Time) error {
-	ctx, cancel := context.WithTimeout(k.ctx, patience)
+	ctx, cancel := context.WithTimeout(k.ctx, harness.Patience)
 	defer cancel()
 	messages, failed := k.api.Events(ctx, events.ListOptions{
 		Since: seconds(begin), Until: seconds(time.Now()), Filters: by("type", "service", "type", "secret", "type", "config"),

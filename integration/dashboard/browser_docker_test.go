@@ -15,6 +15,7 @@ import (
 	"github.com/go-rod/rod"
 	"github.com/go-rod/rod/lib/proto"
 
+	"shoal/integration/harness"
 	"shoal/integration/lab"
 )
 
@@ -106,7 +107,7 @@ func (b *browser) open(target string) {
 		b.origins = append(b.origins, originOf(target))
 	}
 	b.mu.Unlock()
-	ok(b.t, b.page.Timeout(patience).Navigate(target))
+	harness.Must(b.t, b.page.Timeout(patience).Navigate(target))
 	b.awaitLoad()
 }
 
@@ -121,7 +122,7 @@ func (b *browser) await(pattern, script string, args ...any) string {
 	b.t.Helper()
 	want := regexp.MustCompile(pattern)
 	var text string
-	ok(b.t, lab.WaitFor(b.t.Context(), patience, fmt.Sprintf("%q from %s %q", pattern, script, args), func() (string, bool) {
+	harness.Must(b.t, lab.WaitFor(b.t.Context(), patience, fmt.Sprintf("%q from %s %q", pattern, script, args), func() (string, bool) {
 		result, err := b.page.Timeout(patience).Eval(script, args...)
 		if err != nil {
 			return err.Error(), false
@@ -158,9 +159,9 @@ func (b *browser) focus(selector string) {
 func (b *browser) enter(text string) {
 	b.t.Helper()
 	if text != "" {
-		ok(b.t, proto.InputInsertText{Text: text}.Call(b.page))
+		harness.Must(b.t, proto.InputInsertText{Text: text}.Call(b.page))
 	}
 	for _, kind := range []proto.InputDispatchKeyEventType{proto.InputDispatchKeyEventTypeKeyDown, proto.InputDispatchKeyEventTypeKeyUp} {
-		ok(b.t, proto.InputDispatchKeyEvent{Type: kind, Key: "Enter", Code: "Enter", Text: "\r", WindowsVirtualKeyCode: 13}.Call(b.page))
+		harness.Must(b.t, proto.InputDispatchKeyEvent{Type: kind, Key: "Enter", Code: "Enter", Text: "\r", WindowsVirtualKeyCode: 13}.Call(b.page))
 	}
 }

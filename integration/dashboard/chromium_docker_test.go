@@ -16,6 +16,7 @@ import (
 	"github.com/go-rod/rod/lib/cdp"
 	"github.com/go-rod/rod/lib/proto"
 
+	"shoal/integration/harness"
 	"shoal/integration/lab"
 )
 
@@ -25,9 +26,9 @@ import (
 func startChromium(t *testing.T, host *lab.Host) *rod.Page {
 	t.Helper()
 	commandsIn, commands, err := os.Pipe()
-	ok(t, err)
+	harness.Must(t, err)
 	responses, responsesOut, err := os.Pipe()
-	ok(t, err)
+	harness.Must(t, err)
 	var output bytes.Buffer
 	dir := t.TempDir()
 	cmd := exec.Command("nsenter", fmt.Sprintf("--net=/proc/%d/ns/net", host.Engine().PID()),
@@ -37,7 +38,7 @@ func startChromium(t *testing.T, host *lab.Host) *rod.Page {
 		"--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE "+subnetPattern(host.Addr), "about:blank")
 	cmd.Env = append(os.Environ(), "HOME="+dir, "TMPDIR="+dir)
 	cmd.Stderr, cmd.ExtraFiles, cmd.SysProcAttr = &output, []*os.File{commandsIn, responsesOut}, &syscall.SysProcAttr{Setpgid: true}
-	ok(t, cmd.Start())
+	harness.Must(t, cmd.Start())
 	commandsIn.Close()
 	responsesOut.Close()
 	t.Cleanup(func() {
@@ -50,9 +51,9 @@ func startChromium(t *testing.T, host *lab.Host) *rod.Page {
 		}
 	})
 	chromium := rod.New().Context(t.Context()).NoDefaultDevice().Client(cdp.New().Start(devToolsPipe{commands, bufio.NewReader(responses)}))
-	ok(t, chromium.Connect())
+	harness.Must(t, chromium.Connect())
 	page, err := chromium.Page(proto.TargetCreateTarget{})
-	ok(t, err)
+	harness.Must(t, err)
 	return page
 }
 

@@ -3,29 +3,19 @@
 package dashboard
 
 import (
-	"errors"
 	"net"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
+	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/integration/lab/debian"
-	"shoal/internal/tiertest"
 )
 
 const (
 	image  = "lab/busybox:debian"
 	uiPort = "9443"
 )
-
-func ok(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // cluster is three managers that serve the dashboard, and a user's machine beside them.
 type cluster struct {
@@ -37,21 +27,13 @@ type cluster struct {
 
 func newCluster(t *testing.T) *cluster {
 	t.Helper()
-	ctx, binary := t.Context(), os.Getenv("SHOAL_BIN")
-	if binary == "" {
-		binary = filepath.Join(t.TempDir(), "shoal")
-		ok(t, lab.Build(ctx, "shoal", binary))
-	}
+	ctx, binary := t.Context(), harness.ShoalBin(t)
 	l := lab.ForTest(t, lab.Config{Hosts: 4, Shoal: binary})
-	err := l.LoadDebianImages(ctx, debian.RootFS{Name: "busybox"})
-	if errors.Is(err, debian.ErrDownload) {
-		tiertest.Unavailable(t, err)
-	}
-	ok(t, err)
+	harness.Available(t, l.LoadDebianImages(ctx, debian.RootFS{Name: "busybox"}))
 	c := &cluster{t: t, managers: l.Hosts()[:3], laptop: l.Host(4), binary: binary}
 	first := c.managers[0]
 	for _, h := range c.managers {
-		ok(t, h.StartDaemon(ctx, "--ui-addr", net.JoinHostPort(h.Addr, uiPort)))
+		harness.Must(t, h.StartDaemon(ctx, "--ui-addr", net.JoinHostPort(h.Addr, uiPort)))
 		if h == first {
 			c.shoal(h, "init", "--advertise-addr", h.Addr)
 			continue
@@ -65,14 +47,14 @@ func newCluster(t *testing.T) *cluster {
 func (c *cluster) shoal(h *lab.Host, args ...string) string {
 	c.t.Helper()
 	out, err := h.Shoal(c.t.Context(), args...)
-	ok(c.t, err)
+	harness.Must(c.t, err)
 	return strings.TrimSpace(out)
 }
 
 // roles returns the current leader and one other manager.
 func (c *cluster) roles() (leader, follower *lab.Host) {
 	c.t.Helper()
-	ok(c.t, lab.WaitFor(c.t.Context(), patience, "a leader", func() (string, bool) {
+	harness.Must(c.t, lab.WaitFor(c.t.Context(), patience, "a leader", func() (string, bool) {
 		nodes, _ := c.managers[1].Shoal(c.t.Context(), "node", "ls", "--format", "{{.Hostname}} {{.ManagerStatus}}") // fails during an election
 		for _, h := range c.managers {
 			if strings.Contains(nodes, h.Name+" Leader") {
@@ -91,8 +73,8 @@ func (c *cluster) startUI(manager *lab.Host, token string) (link string) {
 	c.t.Helper()
 	host := "tcp://" + net.JoinHostPort(manager.Addr, lab.ClusterPort)
 	ui, err := c.laptop.Start(c.t.Context(), "ui", "env", "SHOAL_TOKEN="+token, c.binary, "-H", host, "ui")
-	ok(c.t, err)
-	ok(c.t, lab.WaitFor(c.t.Context(), patience, "the login link", func() (string, bool) {
+	harness.Must(c.t, err)
+	harness.Must(c.t, lab.WaitFor(c.t.Context(), patience, "the login link", func() (string, bool) {
 		out := ui.Log(1000)
 		_, rest, _ := strings.Cut(out, "http://")
 		address, _, complete := strings.Cut(rest, "\n")

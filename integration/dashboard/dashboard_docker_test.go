@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/integration/harness"
 	"shoal/integration/lab"
 )
 
@@ -109,7 +110,7 @@ func (s *scenario) watchRollout() {
 	for updated := range 2 {
 		s.awaitText("#rollout", fmt.Sprintf("%d of 2", updated))
 		starting := s.await(".", `() => [...document.querySelectorAll("#tasks tr")].find(r => /starting/i.test(r.innerText))?.id ?? ""`)
-		ok(s.t, lab.WaitFor(s.t.Context(), patience, "the new container", func() (string, bool) {
+		harness.Must(s.t, lab.WaitFor(s.t.Context(), patience, "the new container", func() (string, bool) {
 			_, err := s.manager.Shoal(s.t.Context(), "exec", strings.TrimPrefix(starting, "task-"), "touch", readyFile)
 			return fmt.Sprint(err), err == nil
 		}))
@@ -182,7 +183,7 @@ func (s *scenario) useTerminal() {
 
 func (s *scenario) awaitProcess(task, command string, running bool) {
 	s.t.Helper()
-	ok(s.t, lab.WaitFor(s.t.Context(), patience, fmt.Sprintf("%s running=%v", command, running), func() (string, bool) {
+	harness.Must(s.t, lab.WaitFor(s.t.Context(), patience, fmt.Sprintf("%s running=%v", command, running), func() (string, bool) {
 		processes := s.shoal("exec", task, "ps")
 		return processes, strings.Contains(processes, command) == running
 	}))
@@ -229,9 +230,9 @@ func (s *scenario) surviveLeaderKill() {
 	s.open(servicePath)
 	s.await("^true$", `() => window.notReloaded = true`)
 	s.expectErrors(`status of 50\d `)
-	ok(s.t, leader.Daemon().Kill9())
+	harness.Must(s.t, leader.Daemon().Kill9())
 	killed := time.Now()
-	ok(s.t, lab.WaitFor(s.t.Context(), patience, "a new leader", func() (string, bool) {
+	harness.Must(s.t, lab.WaitFor(s.t.Context(), patience, "a new leader", func() (string, bool) {
 		_, err := s.manager.Shoal(s.t.Context(), "service", "update", "--detach", "--no-resolve-image", "--label-add", "last=failover", "web")
 		return fmt.Sprint(err), err == nil
 	}))

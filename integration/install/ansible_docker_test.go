@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/integration/lab/debian"
 	"shoal/internal/tiertest"
@@ -28,11 +29,11 @@ func TestAnsibleIsIdempotent(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
 	ansible, err := debian.Bundle{Name: "ansible", Packages: []string{"ansible", "ansible-core"}, Dependencies: debian.MissingDependencies}.Unpack(t.Context())
-	ok(t, err)
+	harness.Must(t, err)
 	home := t.TempDir()
-	ok(t, os.WriteFile(filepath.Join(home, "swarm.yaml"), []byte(playbook), 0o600))
-	host := lab.ForTest(t, lab.Config{Hosts: 1, Shoal: program(t, "SHOAL_BIN", "shoal")}).Host(1)
-	ok(t, host.StartDaemon(t.Context()))
+	harness.Must(t, os.WriteFile(filepath.Join(home, "swarm.yaml"), []byte(playbook), 0o600))
+	host := lab.ForTest(t, lab.Config{Hosts: 1, Shoal: harness.ShoalBin(t)}).Host(1)
+	harness.Must(t, host.StartDaemon(t.Context()))
 	h := shell{t, func(round string) (string, error) {
 		return host.Run(t.Context(), "env", "-C", home, "HOME="+home, "LC_ALL=C.UTF-8", "PYTHONPATH="+ansible+"/usr/lib/python3/dist-packages",
 			"/usr/bin/python3", ansible+"/usr/bin/ansible-playbook", "--extra-vars", "round="+round, "swarm.yaml")

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/internal/tiertest"
 )
@@ -46,12 +47,12 @@ func TestBuildKit(t *testing.T) {
 
 func buildWithBuildKit(t *testing.T, config lab.HostConfig) {
 	const deploy = "shoal stack deploy --quiet -c compose.yaml shop"
-	binary, home := program(t, "SHOAL_BIN", "shoal"), t.TempDir()
+	binary, home := harness.ShoalBin(t), t.TempDir()
 	l := lab.ForTest(t, lab.Config{Hosts: 1, Shoal: binary, PerHost: []lab.HostConfig{config}})
 	loadWeb(t, l)
-	ok(t, l.FormShoal(t.Context(), 1))
+	harness.Must(t, l.FormShoal(t.Context(), 1))
 	registry, err := l.Host(1).StartRegistry(t.Context(), "ann", registryHash)
-	ok(t, err)
+	harness.Must(t, err)
 	h := shell{t, func(script string) (string, error) {
 		return l.Host(1).Run(t.Context(), "env", "-C", home, "DOCKER_CONFIG="+home, "BASE="+registry.Addr+"/base:1",
 			"bash", "-euc", "exec 2>&1; shoal() { "+binary+` "$@"; }`+"\n"+script)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/integration/harness"
 	"shoal/integration/lab/debian"
 	"shoal/internal/tiertest"
 )
@@ -36,11 +37,11 @@ func TestRemoteClients(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
 	sshd, err := debian.Bundle{Name: "sshd", Packages: []string{"openssh-server", "libwrap0"}}.Unpack(t.Context())
-	ok(t, err)
+	harness.Must(t, err)
 	l, hosts := systems(t, 2)
 	manager, laptop, addr := hosts[0], hosts[1], l.Host(1).Addr
 	for _, h := range hosts {
-		h.succeeds("install " + program(t, "SHOAL_BIN", "shoal") + " /usr/local/bin/shoal")
+		h.succeeds("install " + harness.ShoalBin(t) + " /usr/local/bin/shoal")
 	}
 	manager.succeeds("mkdir /etc/shoal && echo 'tls-san: [localhost]' >/etc/shoal/daemon.yaml && shoal init --advertise-addr " + addr)
 	key := strings.TrimSpace(laptop.succeeds("ADDR=" + addr + "\n" + configureSSH))

@@ -5,36 +5,17 @@ package install
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"shoal/integration/harness"
 	"shoal/integration/lab"
 )
 
-func ok(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// program returns the binary that the environment names, or builds it.
-func program(t *testing.T, env, pkg string) string {
-	t.Helper()
-	if path := os.Getenv(env); path != "" {
-		return path
-	}
-	path := filepath.Join(t.TempDir(), filepath.Base(pkg))
-	ok(t, lab.Build(t.Context(), pkg, path))
-	return path
-}
-
 func loadWeb(t *testing.T, l *lab.Lab) {
 	t.Helper()
-	ok(t, l.LoadImage(t.Context(), lab.WebImage("web:1", program(t, "WEB_BIN", "shoal/examples/web"))))
+	harness.Must(t, l.LoadImage(t.Context(), lab.WebImage("web:1", harness.WebBin(t))))
 }
 
 // shell runs scripts on one host, and returns their standard output and standard error.
@@ -50,7 +31,7 @@ func systems(t *testing.T, n int) (*lab.Lab, []shell) {
 	var shells []shell
 	for _, h := range l.Hosts() {
 		system, err := h.BootSystemd(t.Context())
-		ok(t, err)
+		harness.Must(t, err)
 		t.Cleanup(func() {
 			if t.Failed() {
 				journal, err := system.Shell(context.WithoutCancel(t.Context()), "journalctl --lines 20 --output cat")
@@ -90,7 +71,7 @@ func (s shell) expect(success bool, script string, want []string) string {
 
 func (s shell) eventually(script string) {
 	s.t.Helper()
-	ok(s.t, lab.WaitFor(s.t.Context(), 2*time.Minute, script, func() (string, bool) {
+	harness.Must(s.t, lab.WaitFor(s.t.Context(), 2*time.Minute, script, func() (string, bool) {
 		out, err := s.run(script)
 		return fmt.Sprint(out, err), err == nil
 	}))

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/integration/harness"
 	"shoal/internal/tiertest"
 )
 
@@ -21,7 +22,7 @@ func packages(t *testing.T) (dir string) {
 		bash packaging/dist "$BIN/old" bin/nfpm v1.0.0-rc.1 $platform
 		bash packaging/dist "$BIN/new" bin/nfpm v1.0.0-2-gabc123 $platform`
 	dir = t.TempDir()
-	cmd := exec.CommandContext(t.Context(), "sh", "-euc", script, "sh", program(t, "SHOAL_BIN", "shoal"))
+	cmd := exec.CommandContext(t.Context(), "sh", "-euc", script, "sh", harness.ShoalBin(t))
 	cmd.Dir, cmd.Env = filepath.Join("..", ".."), append(os.Environ(), "BIN="+dir)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -80,7 +81,7 @@ func TestUnitWithoutPackage(t *testing.T) {
 	t.Parallel()
 	l, hosts := systems(t, 1)
 	h, create := hosts[0], "shoal init --advertise-addr "+l.Host(1).Addr
-	h.succeeds("install " + program(t, "SHOAL_BIN", "shoal") + " /usr/local/bin/shoal")
+	h.succeeds("install " + harness.ShoalBin(t) + " /usr/local/bin/shoal")
 	h.succeeds("DOCKER_HOST=unix:///run/docker.sock " + create + " --gossip-port 8000")
 	h.succeeds(`shoal leave --force && systemctl stop shoal
 		sed -i 's/shoal daemon$/& --metrics-addr 127.0.0.1:9323/' /etc/systemd/system/shoal.service`)

@@ -12,6 +12,10 @@ import (
 // `make chaos` and `make sim`, which also raise the number of rounds.
 func Full() bool { return os.Getenv("SHOAL_FULL")+os.Getenv("SHOAL_CHAOS") != "" }
 
+// Soak reports whether this is `make chaos` or `make sim`. They have the machine to
+// themselves, so their tests may check timing.
+func Soak() bool { return os.Getenv("SHOAL_CHAOS") != "" }
+
 // FullOnly leaves a test or subtest out of `make test`.
 func FullOnly(t testing.TB) {
 	t.Helper()

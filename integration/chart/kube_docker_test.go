@@ -1,0 +1,92 @@
+//go:build docker
+
+package chart
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"shoal/integration/harness"
+	"shoal/integration/lab/debian"
+	"shoal/internal/tiertest"
+)
+
+func newKubeUser(t *testing.T, s *harness.Site) harness.User {
+	t.Helper()
+	user := harness.User{s.Host(1), t.TempDir()}
+	harness.Must(t, os.CopyFS(user.Dir, os.DirFS("testdata/kube")))
+	return user
+}
+
+// siteWithShell returns a cluster that has an image with BusyBox and Redis.
+func siteWithShell(t *testing.T, hosts int) *harness.Site {
+	t.Helper()
+	s := harness.FormSite(t, hosts, 1)
+	harness.Available(t, s.LoadDebianImages(t.Context(), debian.Redis()))
+	return s
+}
+
+// manifests deploys a StatefulSet with an init container, a sidecar and a probe, behind a Service.
+func manifests(t *testing.T, s *harness.Site) {
+	user := newKubeUser(t, s)
+	user.Expect(t, "shoal stack deploy --resolve-image never -c web.yaml kube", 0)
+	user.Expect(t, "shoal logs --container greet kube_web", 0, "welcome")
+	user.Expect(t, "shoal exec --container client kube_web.1 /bin/web get http://site.kube.svc.cluster.local/", 0, "web-0")
+	user.Expect(t, "shoal stack rm kube", 0)
+	harness.NothingLeft(t, s, "kube")
+}
+
+// TestKubernetesChart upgrades a replicated StatefulSet, which must keep its data and its generated password.
+func TestKubernetesChart(t *testing.T) {
+	tiertest.FullOnly(t)
+	t.Parallel()
+	user := newKubeUser(t, siteWithShell(t, 3))
+	printed := user.Expect(t, "shoal app install --resolve-image never kv ./store", 0, "3/3")
+	password := strings.TrimSpace(user.Expect(t, "shoal exec kv_redis.1 sh -c 'echo $REDISCLI_AUTH'", 0))
+	user.Expect(t, "shoal exec kv_redis.1 redis-cli set fruit pear", 0, "OK")
+	printed += user.Expect(t, "shoal app test kv", 0)
+
+	printed += user.Expect(t, "shoal app upgrade --resolve-image never --set revision=two kv ./store", 0, "3/3")
+	for ordinal := range 3 {
+		user.Expect(t, fmt.Sprintf("shoal exec kv_redis.%d sh -c 'hostname; echo $REDISCLI_AUTH; redis-cli get fruit'", ordinal+1), 0,
+			fmt.Sprintf("redis-%d\n%s\npear", ordinal, password))
+	}
+	printed += user.Expect(t, "shoal service inspect kv_redis; shoal service history kv_redis; shoal app status kv", 0)
+	if len(password) != 24 || strings.Contains(printed, password) {
+		t.Errorf("the password has %d characters, and the commands printed:\n%s", len(password), printed)
+	}
+
+	const refused = `{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: reader}, roleRef: {kind: Role, name: reader}}`
+	user.Expect(t, "echo '"+refused+"' >store/templates/role.yaml; shoal app upgrade kv ./store", 1, "store/templates/role.yaml:1: RoleBinding reader: roleRef")
+	user.Expect(t, "shoal app template kv ./store --ignore-kind RoleBinding 2>/dev/null | shoal stack plan --resolve-image never --ignore-kind RoleBinding -c - copy", 2, "copy_redis")
+	if history := user.Expect(t, "shoal app history kv", 0); strings.Count(history, "store-1.0.0") != 2 {
+		t.Errorf("a refused upgrade left a revision:\n%s", history)
+	}
+}
+
+// TestKubernetesJob checks the indexes of a job's tasks, and that secrets in arguments stay hidden.
+func TestKubernetesJob(t *testing.T) {
+	tiertest.FullOnly(t)
+	t.Parallel()
+	user := newKubeUser(t, siteWithShell(t, 2))
+	user.Expect(t, "shoal stack deploy --resolve-image never -c job.yaml s", 0)
+	user.Expect(t, "shoal service logs --raw s_shards | sort | tr -d '\\n'", 0, "shard 0shard 1")
+	user.Expect(t, "shoal exec --container app s_app.1 hostname", 0, "app")
+	if processes := user.Expect(t, "shoal top s_app.1", 0, "httpd"); strings.Contains(processes, "hunter2") {
+		t.Errorf("top shows a secret:\n%s", processes)
+	}
+}
+
+// TestComposeTask deploys both kinds of pre_start hooks, and a service that shares a network namespace.
+func TestComposeTask(t *testing.T) {
+	tiertest.FullOnly(t)
+	t.Parallel()
+	user := newKubeUser(t, siteWithShell(t, 2))
+	const deploy = "shoal stack deploy --resolve-image never -c task.yaml s"
+	user.Expect(t, deploy, 0)
+	user.Expect(t, "shoal exec --container client s_app.1 sh -c 'wget -qO- 127.0.0.1:8000; cat /values.yaml /run/secrets/token /seed/file'", 0,
+		"once apiVersion: v2 name: store", "revision: one\napiVersion: v2\n", "seeded")
+	user.Expect(t, deploy, 0, "no changes")
+}

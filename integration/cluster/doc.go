@@ -1,0 +1,2 @@
+// Package cluster tests how a cluster on real engines survives the loss of daemons, engines and hosts.
+package cluster

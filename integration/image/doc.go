@@ -1,0 +1,2 @@
+// Package image tests builds, registries and image transfers on real engines.
+package image

@@ -1,0 +1,121 @@
+package inprocess
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/cli"
+	"shoal/integration/harness"
+	"shoal/worker/engine"
+)
+
+// shoal runs the command line against m.
+func (m *machine) shoal(args ...string) (string, int) {
+	m.t.Helper()
+	var out, errs bytes.Buffer
+	code := cli.Run(m.t.Context(), cli.Config{Stdout: &out, Stderr: &errs, Getenv: func(string) string { return "" }, Args: append([]string{"--host", "unix://" + m.socket()}, args...)})
+	return out.String() + errs.String(), code
+}
+
+// The only manager is lost with its disk. Another host takes over from a
+// backup, at another address; the worker follows, and its containers run on.
+func TestABackupIsRestoredOnANewHost(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	lost, worker, fresh := c.machines[0], c.machines[1], c.machines[2]
+	lost.init()
+	worker.join(lost, swarm.NodeRoleWorker)
+	c.awaitNodes(lost, 1, 1)
+	id := harness.Create(t, lost.api, harness.Spec("web", 4))
+	c.converged(lost, "web", 4)
+	before := worker.running()
+	file, keyFile := c.backup(lost)
+	harness.Create(t, lost.api, harness.Spec("late", 1)) // of which the backup knows nothing
+	c.converged(lost, "late", 1)
+	if out, code := worker.shoal("restore", "--key-file", keyFile, file); code == 0 || !strings.Contains(out, "manager") {
+		t.Errorf("restored on a worker: %d, %s", code, out)
+	}
+	lost.stop()
+	fresh.follow("Restore after losing all managers", "", "backup.key", keyFile, "cluster.backup", file)
+	c.awaitReady(fresh, 2)
+	if s, _, err := fresh.api.ServiceInspectWithRaw(t.Context(), "web", swarm.ServiceInspectOptions{}); err != nil || s.ID != id {
+		t.Errorf("the service was %s and is %s, err %v", id, s.ID, err)
+	}
+	c.awaitRunning(fresh, "web", 4)
+	worker.stillRuns(before)
+	c.awaitGone(fresh, "late")
+}
+
+// A manager goes back to a backup in place: it stays the node that it is.
+func TestABackupIsRestoredInPlace(t *testing.T) {
+	t.Parallel()
+	c := form(t, 1, 1)
+	manager, worker := c.machines[0], c.machines[1]
+	harness.Create(t, manager.api, harness.Spec("web", 4))
+	c.converged(manager, "web", 4)
+	here, there, id := manager.running(), worker.running(), manager.id()
+	file, keyFile := c.backup(manager)
+	harness.Create(t, manager.api, harness.Spec("late", 2))
+	c.converged(manager, "late", 2)
+	manager.follow("Restore a running cluster", "", "backup.key", keyFile, "cluster.backup", file)
+	c.awaitNodes(manager, 1, 1)
+	if again := manager.id(); again != id {
+		t.Errorf("the manager was %s and is %s", id, again)
+	}
+	c.awaitGone(manager, "late")
+	c.converged(manager, "web", 4)
+	manager.stillRuns(here)
+	worker.stillRuns(there)
+}
+
+// backup saves the state and its key.
+func (c *cluster) backup(via *machine) (file, keyFile string) {
+	c.t.Helper()
+	file, keyFile = filepath.Join(c.dir, "shoal.backup"), filepath.Join(c.dir, "key")
+	if out, code := via.shoal("backup", file); code != 0 || !strings.Contains(out, "verified") {
+		c.t.Fatalf("backup: %d, %s", code, out)
+	}
+	key, code := via.shoal("backup", "--show-key")
+	if code != 0 {
+		c.t.Fatalf("backup --show-key: %d, %s", code, key)
+	}
+	if err := os.WriteFile(keyFile, []byte(key), 0o600); err != nil {
+		c.t.Fatal(err)
+	}
+	return file, keyFile
+}
+
+// stillRuns checks that m's containers of before run on.
+func (m *machine) stillRuns(before []engine.Container) {
+	m.t.Helper()
+	for _, old := range before {
+		if !slices.ContainsFunc(m.running(), func(c engine.Container) bool { return c.ID == old.ID }) {
+			m.t.Errorf("container %s of %s does not run any more", old.Name, m.name)
+		}
+	}
+}
+
+// awaitGone waits until a service is unknown and none of its containers runs.
+func (c *cluster) awaitGone(via *machine, service string) {
+	c.t.Helper()
+	harness.WaitFor(c.t, service+" to go", func() (string, bool) {
+		_, _, err := via.api.ServiceInspectWithRaw(c.t.Context(), service, swarm.ServiceInspectOptions{})
+		var late []string
+		for _, m := range c.machines {
+			for _, ctr := range m.running() {
+				if m.cancel != nil && ctr.Labels["com.docker.swarm.service.name"] == service {
+					late = append(late, ctr.Name)
+				}
+			}
+		}
+		return fmt.Sprint(err, late), errdefs.IsNotFound(err) && len(late) == 0
+	})
+}

@@ -1,0 +1,2 @@
+// Package stack tests compose files, stacks and access control on real engines.
+package stack

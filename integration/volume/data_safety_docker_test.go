@@ -1,0 +1,92 @@
+//go:build docker
+
+package volume
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"shoal/api/volumespec"
+	"shoal/integration/harness"
+)
+
+// TestDatabaseSurvivesCombinedOperations keeps every acknowledged row where two features meet.
+func TestDatabaseSurvivesCombinedOperations(t *testing.T) {
+	t.Parallel()
+	d := newDatabase(t, 1)
+	d.rename(t)
+	d.restoreAfterPromotion(t)
+	d.removeNode(t)
+}
+
+// rename prunes a server that keeps serving its open connections after SIGTERM.
+func (d *database) rename(t *testing.T) {
+	d.deploy(t, "SIGNAL=SIGTERM")
+	d.AwaitWrites(t)
+	d.files = []string{"renamed.yaml"}
+	d.deploy(t)
+	d.checkComplete(t, "a rename")
+}
+
+func (d *database) restoreAfterPromotion(t *testing.T) {
+	h1 := d.Host(1)
+	old, promoted := d.hosts(t)
+	kept := d.Acked(t)
+	harness.Must(t, d.api.CreateClaim(t.Context(), volumespec.Claim{Name: dbVolume, Standby: &volumespec.Standby{Every: time.Hour}}))
+	harness.WaitFor(t, "the standby copy", func() (string, bool) {
+		v := d.volume(t)
+		return fmt.Sprintf("%+v", v), v.StandbyNode == promoted.Name
+	})
+	backup, key := filepath.Join(t.TempDir(), "cluster.backup"), filepath.Join(t.TempDir(), "key")
+	harness.Must(t, os.WriteFile(key, []byte(harness.Shoal(t, h1, "backup", "--show-key")), 0o600))
+	harness.Shoal(t, h1, "backup", backup)
+
+	d.AwaitWrites(t)
+	written := d.Acked(t)
+	harness.Must(t, old.PowerOff())
+	d.AwaitDown(t, h1, old)
+	harness.Shoal(t, h1, "volume", "promote", dbVolume)
+	d.checkRewound(t, kept, written)
+	d.AwaitWrites(t)
+	harness.Shoal(t, h1, "volume", "snapshot", "create", dbVolume, "after-promotion")
+
+	harness.Shoal(t, h1, "restore", "--key-file", key, backup)
+	harness.Boot(t, old)
+	choice := "volume rebind " + dbVolume + "@" + promoted.Name + " --keep"
+	harness.WaitFor(t, "the task to wait for a choice", func() (string, bool) {
+		why, err := h1.Shoal(t.Context(), "why", "pg_store")
+		return fmt.Sprint(why, err), strings.Count(why, "last written at") == 2 && strings.Contains(why, choice)
+	})
+	follow := func(heading string, names *strings.Replacer) {
+		for _, command := range harness.Runbook(t, heading) {
+			t.Log(harness.Shoal(t, h1, strings.Fields(names.Replace(command))[1:]...))
+		}
+	}
+	follow("Volumes after a restore", strings.NewReplacer("shop_db", "pg_store", "shop_data@h3", dbVolume+"@"+promoted.Name))
+	d.checkComplete(t, "a restore after a promotion")
+	if trash := harness.Shoal(t, h1, "volume", "ls", "--trash"); !strings.Contains(trash, old.Name) {
+		t.Errorf("the trash lacks the copy on %s:\n%s", old.Name, trash)
+	}
+}
+
+// removeNode follows docs/administration.md.
+func (d *database) removeNode(t *testing.T) {
+	h1 := d.Host(1)
+	source, _ := d.hosts(t)
+	harness.Shoal(t, h1, "volume", "snapshot", "create", dbVolume, "left-behind")
+	withWarnings := func(command string) {
+		out, err := h1.Run(t.Context(), "sh", "-c", harness.ShoalBin(t)+" "+command+" "+source.Name+" 2>&1")
+		if err != nil || !strings.Contains(out, "snapshot left-behind of volume "+dbVolume) {
+			t.Fatalf("%s does not list the snapshot: %v\n%s", command, err, out)
+		}
+	}
+	withWarnings("node drain --with-data")
+	harness.Shoal(t, source, "leave")
+	d.AwaitDown(t, h1, source)
+	withWarnings("node rm")
+	d.checkComplete(t, "the removal of its node")
+}

@@ -1,0 +1,2 @@
+// Package volume tests claims, moves, snapshots, backups and standbys on real engines.
+package volume
