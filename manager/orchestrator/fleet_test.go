@@ -105,6 +105,12 @@ func (f *fleet) violate(text string) {
 	}
 }
 
+func (f *fleet) firstViolation() string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.violation
+}
+
 // exceedsBudget counts independently of package disruption.
 func exceedsBudget(before, after *state.View, s *state.Service) string {
 	if s.Scheduling == nil || s.Scheduling.Disruption == nil || s.Spec.Mode.Replicated == nil {
@@ -146,8 +152,8 @@ func (f *fleet) pass(d time.Duration) {
 		synctest.Wait()
 		f.Apply(f.work(f.View())...)
 		synctest.Wait()
-		if f.violation != "" {
-			f.Fatalf("%s\n%s", f.violation, f.dump())
+		if violation := f.firstViolation(); violation != "" {
+			f.Fatalf("%s\n%s", violation, f.dump())
 		}
 	}
 }
