@@ -69,7 +69,7 @@ func (e *Executor) startProber(ctx context.Context, t *task, probes *runspec.Pro
 		return err == nil && c.Paused
 	}
 	cfg := probe.Config{
-		Probes: *probes, Checker: probe.Container{Network: namespace, PID: c.PID, Exec: exec},
+		Probes: *probes, Checker: probe.Container{Network: namespace, PID: c.PID, Exec: exec, Overdue: &probe.Overdue{}},
 		StartedAt: time.Now(), Paused: paused, OnChange: func() { e.inbox.touch(taskID) },
 	}
 	if t.status.State == taskstate.Running {

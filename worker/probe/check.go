@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -27,6 +28,8 @@ type Container struct {
 	PID     int // of its main process
 	// Exec runs a command in the container, with further variables, and returns its exit code.
 	Exec func(ctx context.Context, command, env []string) (int, error)
+	// Overdue remembers the commands that have timed out. If it is nil, each is looked for only once.
+	Overdue *Overdue
 }
 
 // Check implements Checker.
@@ -50,11 +53,13 @@ func (c Container) Check(ctx context.Context, p *runspec.Probe) error {
 func (c Container) checkExec(ctx context.Context, command []string) error {
 	marker := "SHOAL_PROBE=" + rand.Text()
 	code, err := c.Exec(ctx, command, []string{marker})
+	overdue := cmp.Or(c.Overdue, &Overdue{})
+	if err != nil && ctx.Err() != nil {
+		overdue.add(marker)
+	}
+	overdue.kill(c.PID)
 	switch {
 	case err != nil:
-		if ctx.Err() != nil {
-			killMarked(c.PID, marker)
-		}
 		return err
 	case code == 0:
 		return nil

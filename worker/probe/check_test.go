@@ -151,3 +151,39 @@ func TestCommandIsKilledAfterTimeout(t *testing.T) {
 		t.Errorf("the command ended with %v, want it killed", err)
 	}
 }
+
+func TestCommandThatStartsAfterItsTimeoutIsKilled(t *testing.T) {
+	expired, cancel := context.WithCancel(t.Context())
+	cancel()
+	var commands []*exec.Cmd
+	c := loopback(t)
+	c.Overdue = &Overdue{}
+	c.Exec = func(ctx context.Context, _, env []string) (int, error) {
+		cmd := exec.CommandContext(t.Context(), "/bin/sh", "-c", "echo; read line")
+		cmd.Env = env
+		commands = append(commands, cmd)
+		return 0, ctx.Err()
+	}
+	p := runspec.Probe{Exec: []string{"check"}}
+	if err := c.Check(expired, &p); err == nil {
+		t.Error("the check succeeded")
+	}
+	wantResult(t, c, p, "")
+	var inputs []io.Closer
+	for _, cmd := range commands { // the late command, and a process that a successful one has left
+		in, _ := cmd.StdinPipe()
+		out, _ := cmd.StdoutPipe()
+		if err := cmd.Start(); err != nil {
+			t.Fatal(err)
+		}
+		out.Read(make([]byte, 1))
+		inputs = append(inputs, in)
+	}
+	wantResult(t, c, p, "")
+	for i, want := range []string{"signal: killed", "exit status 1"} {
+		inputs[i].Close()
+		if err := commands[i].Wait(); err == nil || err.Error() != want {
+			t.Errorf("command %d ended with %v, want %s", i, err, want)
+		}
+	}
+}
