@@ -14,6 +14,7 @@ type attempt struct {
 
 	again   bool
 	unknown bool // with again: this try may have been carried out, or may still be
+	refused bool // the leader does not accept this node as a manager, and nothing was written
 
 	mu      sync.Mutex
 	started bool

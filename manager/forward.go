@@ -14,6 +14,7 @@ import (
 	"shoal/internal/httperr"
 	"shoal/internal/id"
 	"shoal/internal/limit"
+	"shoal/internal/wire"
 	"shoal/manager/api"
 	"shoal/manager/authz"
 )
@@ -85,6 +86,9 @@ func (f *forwarder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if leader != "" {
 			out := &attempt{w: w, header: http.Header{}}
 			f.try(out, r, body, leader, addr, changed)
+			if out.refused {
+				giveUp(w, r, unknown, http.StatusServiceUnavailable, wire.ErrNotManager)
+			}
 			if !out.again {
 				return
 			}
@@ -193,6 +197,10 @@ func (f *forwarder) relay(out *attempt, r *http.Request, addr string) {
 		return
 	}
 	defer response.Body.Close()
+	if wire.Refused(response) {
+		out.refused = true
+		return
+	}
 	// An answer that breaks off, because its leader dies, is asked for again
 	// while none of it has been passed on. Only long lists are longer than this.
 	head, err := io.ReadAll(io.LimitReader(response.Body, maxHead))

@@ -154,10 +154,10 @@ func New(c Config) (*Manager, error) {
 }
 
 func (m *Manager) compose() (err error) {
-	m.transport = NewTransport(m.cfg.Dial)
+	m.transport = newForwardingTransport(m.cfg.Dial)
 	m.client = &http.Client{Transport: m.transport}
 	if m.cfg.DialNode != nil {
-		m.nodes = NewTransport(m.cfg.DialNode)
+		m.nodes = newForwardingTransport(m.cfg.DialNode)
 	}
 	m.relay = relay.New(relay.Config{Dial: m.dialNodeID, Log: m.log})
 	if m.ca, err = ca.New(ca.Config{Store: apiStore{m.store, m.log}, Linearizable: m.store.Linearizable, Record: m.record, Leader: m.leaderAddr, Credential: m.cfg.Credential, Log: m.log, Registerer: m.cfg.Registerer, Refusals: m.cfg.Refusals}); err != nil {

@@ -139,6 +139,13 @@ func (m *Manager) forwardBatch(ctx context.Context, batch dispatcher.Batch) (ans
 	return answer, json.NewDecoder(response.Body).Decode(&answer)
 }
 
+// newForwardingTransport is NewTransport for the calls of a manager.
+func newForwardingTransport(dial func(ctx context.Context, addr, protocol string) (net.Conn, error)) *wire.Transport {
+	t := NewTransport(dial)
+	t.Forwards = true
+	return t
+}
+
 // NewTransport reaches managers over one HTTP/2 connection each, which
 // is given up when it stays silent.
 func NewTransport(dial func(ctx context.Context, addr, protocol string) (net.Conn, error)) *wire.Transport {

@@ -16,7 +16,7 @@ import (
 // newAgentTransport reaches nodes by their ID, which takes the place of the host in URLs.
 // The handshake verifies the ID, so a node that took over an address gets no calls.
 func (m *Manager) newAgentTransport() *wire.Transport {
-	return NewTransport(func(ctx context.Context, addr, _ string) (net.Conn, error) {
+	return newForwardingTransport(func(ctx context.Context, addr, _ string) (net.Conn, error) {
 		nodeID, _, err := net.SplitHostPort(addr)
 		if err != nil {
 			return nil, err

@@ -70,11 +70,15 @@ func Bind(routes []route.Route, handlers Handlers, checks ...Check) *http.ServeM
 		}
 		delete(unbound, rt.Pattern)
 		mux.HandleFunc(rt.Pattern, func(w http.ResponseWriter, r *http.Request) {
-			if r, err := admit(r, rt, checks); err != nil {
-				httperr.Write(w, err)
-			} else {
+			r, err := admit(r, rt, checks)
+			if err == nil {
 				next(w, r)
+				return
 			}
+			if rt.Servers&route.RPC != 0 && errdefs.IsPermissionDenied(err) {
+				w.Header().Set(wire.RefusedHeader, "1")
+			}
+			httperr.Write(w, err)
 		})
 	}
 	if len(unbound) > 0 {

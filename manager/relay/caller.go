@@ -54,7 +54,7 @@ func New(c Config) *Caller {
 	if c.Log == nil {
 		c.Log = slog.Default()
 	}
-	return &Caller{log: c.Log, transport: transport{&wire.Transport{Transport: &http.Transport{
+	return &Caller{log: c.Log, transport: transport{&wire.Transport{Forwards: true, Transport: &http.Transport{
 		DialTLSContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
 			ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // as between managers
 			defer cancel()

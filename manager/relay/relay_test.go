@@ -128,6 +128,8 @@ type pair struct {
 	front  *httptest.Server // what clients talk to
 	target Target
 	seen   atomic.Value // authz.Caller of the last request on the node
+	// demoted makes the node see a worker's certificate.
+	demoted atomic.Bool
 }
 
 func newPair(t *testing.T) *pair {
@@ -159,7 +161,12 @@ func newPair(t *testing.T) *pair {
 		p.seen.Store(authz.CallerOf(r.Context()))
 		door.ServeHTTP(w, r)
 	}})
-	p.node = httptest.NewUnstartedServer(authz.Authenticate(func(*http.Request) authz.Caller { return authz.Caller{Role: route.Manager, Name: "m1"} }, mux))
+	p.node = httptest.NewUnstartedServer(authz.Authenticate(func(*http.Request) authz.Caller {
+		if p.demoted.Load() {
+			return authz.Caller{Role: route.Worker, Name: "m1"}
+		}
+		return authz.Caller{Role: route.Manager, Name: "m1"}
+	}, mux))
 	p.node.EnableHTTP2 = true
 	p.node.StartTLS()
 	p.caller = New(Config{Log: log, Dial: func(ctx context.Context, nodeID string) (net.Conn, error) {
