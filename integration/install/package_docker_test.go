@@ -30,6 +30,10 @@ func packages(t *testing.T) (dir string) {
 	return dir
 }
 
+// afterNFSServer checks that systemd stops shoal, the engine and a container's scope before a local NFS server.
+const afterNFSServer = `for unit in shoal.service docker.service; do systemctl show --property After $unit | grep nfs-server.service; done
+	systemd-run --scope --unit docker-1234 systemctl show --property After docker-1234.scope | grep nfs-server.service`
+
 func TestDebianPackage(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
@@ -52,6 +56,7 @@ func TestDebianPackage(t *testing.T) {
 	manager.succeeds(`echo 'services: {web: {image: "web:1", ports: ["8080:8080"], deploy: {mode: global}}}' >compose.yaml
 		shoal stack deploy --quiet --resolve-image never -c compose.yaml shop
 		test ! -e /etc/systemd/system/shoal.service && systemctl is-enabled shoal`)
+	manager.succeeds(afterNFSServer)
 
 	for _, h := range hosts {
 		h.eventually("curl -fsS http://127.0.0.1:8080/ && docker ps | grep shop_web")
@@ -83,6 +88,7 @@ func TestUnitWithoutPackage(t *testing.T) {
 	h, create := hosts[0], "shoal init --advertise-addr "+l.Host(1).Addr
 	h.succeeds("install " + harness.ShoalBin(t) + " /usr/local/bin/shoal")
 	h.succeeds("DOCKER_HOST=unix:///run/docker.sock " + create + " --gossip-port 8000")
+	h.succeeds(afterNFSServer)
 	h.succeeds(`shoal leave --force && systemctl stop shoal
 		sed -i 's/shoal daemon$/& --metrics-addr 127.0.0.1:9323/' /etc/systemd/system/shoal.service`)
 	h.fails(create+" --gossip-port 8001", "sets gossip-port to 8000, not 8001")

@@ -49,10 +49,24 @@ func TestProbes(t *testing.T) {
 		harness.Shoal(t, h, "service", "create", "-d", "--name", "hanging", "--constraint", "node.hostname==h1", "--network", "front",
 			"--startup-probe", "exec=/bin/web exit 0", "--readiness-probe", "exec=/bin/web sleep 1000,period=500ms,timeout=500ms", harness.Image)
 		harness.AwaitOutput(t, h, "why hanging", "waiting for readiness probe: timed out after 500ms")
-		harness.Hold(t, 4*time.Second)
-		if top := harness.Docker(t, h, "top", s.ContainerOf(t, h, "hanging")); strings.Count(top, "sleep 1000") > 3 {
-			t.Errorf("commands that timed out keep running:\n%s", top)
+		awaitEndOfCommands(t, h, s.ContainerOf(t, h, "hanging"), "sleep 1000")
+	})
+}
+
+// awaitEndOfCommands waits until it has seen five runs of a command in a container, and all five have ended.
+func awaitEndOfCommands(t *testing.T, h *lab.Host, container, command string) {
+	const runs = 5
+	var seen []string
+	harness.WaitFor(t, "the end of the commands that timed out", func() (string, bool) {
+		top, running := harness.Docker(t, h, "top", container, "-o", "pid,args"), false
+		for line := range strings.Lines(top) {
+			pid, _, _ := strings.Cut(line, " ")
+			if len(seen) < runs && strings.Contains(line, command) && !slices.Contains(seen, pid) {
+				seen = append(seen, pid)
+			}
+			running = running || slices.Contains(seen, pid)
 		}
+		return top, len(seen) == runs && !running
 	})
 }
 
