@@ -1,5 +1,6 @@
 // Package debian unpacks Debian packages for the lab without installing them:
-// no maintainer script runs and no service starts on this machine.
+// no service starts on this machine, and maintainer scripts run only in the
+// chroot of a System.
 //
 // Packages come from the mirror that apt is configured with. They are cached in
 // $SHOAL_LAB_CACHE (default ~/.cache/shoal-lab), which all checkouts share.
@@ -52,7 +53,10 @@ rm -rf .apt
 
 // Unpack returns the directory with the bundle's files, and downloads them on
 // first use. Several processes may call it at once.
-func (b Bundle) Unpack(ctx context.Context) (string, error) {
+func (b Bundle) Unpack(ctx context.Context) (string, error) { return b.build(ctx, unpackScript) }
+
+// build downloads the packages into the bundle's directory, and runs script and Setup there.
+func (b Bundle) build(ctx context.Context, script string) (string, error) {
 	dir, err := b.dir()
 	if err != nil {
 		return "", err
@@ -76,7 +80,7 @@ func (b Bundle) Unpack(ctx context.Context) (string, error) {
 	if err := shell(ctx, dir, downloadScript, append([]string{b.Suite, string(b.Dependencies)}, b.Packages...)...); err != nil {
 		return "", fmt.Errorf("%s %w: %w", b.Name, ErrDownload, err)
 	}
-	if err := shell(ctx, dir, unpackScript+b.Setup); err != nil {
+	if err := shell(ctx, dir, script+b.Setup); err != nil {
 		return "", fmt.Errorf("unpack %s: %w", b.Name, err)
 	}
 	return dir, os.WriteFile(complete, nil, 0o644)
