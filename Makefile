@@ -50,7 +50,7 @@ INTEGRATION = $$($(GO) list -tags $(GOTAGS),docker ./integration/...)
 CONCURRENT := ./internal/limit ./internal/parallel ./gossip ./raftstore/state ./overlay/dns \
 	./manager/dispatcher ./manager/logs ./manager/relay ./manager/watch ./worker/session ./worker/executor ./worker/probe
 
-.PHONY: help setup build install dist cross image fmt lint vet test test-full unit race race-short race-build integration docker swarm chaos sim model bench bench-release demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
+.PHONY: help setup build install dist cross image fmt lint vet test test-full test-vm unit race race-short race-build integration docker swarm chaos sim model bench bench-release demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -106,6 +106,12 @@ test: $(PREPARE) ## run lint, unit tests, a short race run and one scenario per 
 
 test-full: ## run every test: make test plus slow scenarios, more engines and firewalls, the whole race run and cross builds
 	@SHOAL_FULL=1 $(MAKE) --no-print-directory test SUITES='unit race docker cross'
+
+test-vm: build ## install the package on Debian 13 under QEMU, reboot it and cut its power: make test-vm RUN=reboot
+	@bash internal/tools/setup vm
+	$(MAKE) --no-print-directory dist DIST_PLATFORMS=linux-amd64
+	SHOAL_FULL=1 SHOAL_DEB=$$(echo $(CURDIR)/bin/dist/shoal_*_amd64.deb) $(BINARIES) \
+	$(TEST) -tags $(GOTAGS),docker -count 1 -timeout 60m -v $(if $(RUN),-run '/($(RUN))') $(ARGS) ./integration/vm
 
 unit: ## run the tests that need neither Docker nor root
 	$(TEST) -timeout 20m $(ARGS) $(UNIT)
