@@ -41,7 +41,8 @@ type udpRules struct {
 func newUDPRules(w Want, held *ports, handedOver map[uint16]bool, isHost func(netip.Addr) bool) udpRules {
 	r := udpRules{
 		vips: make(map[netip.Addr][]netip.Addr, len(w.VIPs)), ports: map[uint16]udpPort{}, resolver: w.Resolver,
-		gateways: minus(w.Gateways, nil), local: minus(w.Local, nil), known: minus(w.Known, nil), handedOver: handedOver, isHost: isHost,
+		gateways: minus(w.Gateways, nil), local: minus(w.Local, nil), known: minus(w.Known, nil),
+		handedOver: handedOver, isHost: isHost,
 	}
 	for _, v := range w.VIPs {
 		r.vips[v.Addr] = v.Backends

@@ -112,7 +112,8 @@ func TestOnlySomeChangesReadTheUDPFlows(t *testing.T) {
 		changed := udpWant()
 		c.change(&changed)
 		before, after := narrow(udpWant(), changed)
-		if reads, withdrawn := redirectsUDP(before, after), withdrawnUDP(before, after); reads != c.reads || !slices.Equal(withdrawn, c.withdrawn) {
+		reads, withdrawn := redirectsUDP(before, after), withdrawnUDP(before, after)
+		if reads != c.reads || !slices.Equal(withdrawn, c.withdrawn) {
 			t.Errorf("%s: reads is %v, withdrawn are %v", c.name, reads, withdrawn)
 		}
 	}

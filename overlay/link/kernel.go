@@ -238,7 +238,8 @@ func (kernel) readRules(s state, _ links, _ map[int]string) error {
 			if !ownsRule(r) {
 				continue
 			}
-			rule := Rule{Priority: r.Priority, IIF: r.IifName, Mark: r.Mark, V6: family == netlink.FAMILY_V6, legacy: r.Protocol == Protocol}
+			rule := Rule{Priority: r.Priority, IIF: r.IifName, Mark: r.Mark, V6: family == netlink.FAMILY_V6}
+			rule.legacy = r.Protocol == Protocol
 			if r.Dst != nil {
 				rule.Dst, _ = netip.ParsePrefix(r.Dst.String()) // the kernel has checked it
 			}

@@ -113,7 +113,8 @@ func (l *Links) knows(ip net.IP) bool {
 // attribute, so they are all looked at.
 func ofProtocol(data []byte) bool {
 	m := nl.DeserializeRtMsg(data)
-	return m.Protocol == Protocol || m.Protocol == unix.RTPROT_UNSPEC || m.Type == unix.RTN_BLACKHOLE && m.Protocol == unix.RTPROT_KERNEL
+	blackhole := m.Type == unix.RTN_BLACKHOLE && m.Protocol == unix.RTPROT_KERNEL
+	return m.Protocol == Protocol || m.Protocol == unix.RTPROT_UNSPEC || blackhole
 }
 
 // reflect lets a container that has just been put on a bridge of ours reach
