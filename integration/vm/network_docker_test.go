@@ -70,21 +70,21 @@ func networkd(t *testing.T, c *cluster) {
 		c.shell(t, "%s; %s", command, configured)
 		c.awaitTraffic(t)
 	}
+
+	// The manager stops first, or it would mark the guest down and withdraw its task.
+	harness.Must(t, c.peer.Daemon().Stop(t.Context()))
 	c.shell(t, "systemctl stop shoal")
-	defer c.awaitTraffic(t)
-	defer c.shell(t, "systemctl start shoal")
+	defer func() {
+		c.shell(t, "systemctl start shoal")
+		harness.Must(t, c.peer.StartDaemon(t.Context()))
+		c.awaitShoal(t, "node inspect --format {{.Status.State}} "+c.guest.Name, "ready")
+	}()
 	rules := c.shell(t, listRules)
 	for _, command := range commands {
-		c.shell(t, "%s; %s", command, configured)
-		// Not the paths from the peer: the manager takes a node without a daemon out of them.
-		for _, name := range []string{"guest", "peer"} {
-			harness.Must(t, contains("on-"+name)(exec(t, c.guest, "shop_guest", "/bin/get", "http://"+name+":8080")))
-		}
-		_, _, err := harness.Ask(t.Context(), "http://"+net.JoinHostPort(c.guest.Addr, "8081"))
-		harness.Must(t, err)
-		if after := c.shell(t, listRules); after != rules {
+		if after := c.shell(t, "%s; %s; %s", command, configured, listRules); after != rules {
 			t.Fatalf("%s changed the rules from\n%s\nto\n%s", command, rules, after)
 		}
+		c.awaitTraffic(t)
 	}
 }
 

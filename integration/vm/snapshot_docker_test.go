@@ -54,7 +54,7 @@ func (c *cluster) freeze(t *testing.T, name, claimFlags string) (id, operation s
 	c.shoal(t, "volume create %s %s", claimFlags, name)
 	c.startWriter(t, name, "")
 	id = c.awaitContainer(t, name)
-	release := c.interceptRsync(t, `case " $* " in *" -c "*) touch /run/held; exec sleep 1d;; esac`)
+	release := c.interceptRsync(t, `for arg; do test "$arg" = -c && touch /run/held && exec sleep 1d; done`) // only that pass has -c
 	operation = c.startSnapshot(t, name, "held")
 	c.awaitShell(t, "rm /run/held")
 	release()

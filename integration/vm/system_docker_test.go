@@ -22,8 +22,8 @@ func stopEngine(t *testing.T, c *cluster) {
 
 // reboot has a task on an export of the same host, and UDP clients that send throughout.
 func reboot(t *testing.T, c *cluster) {
-	c.export(t, "local", "no_root_squash")
-	c.startWriter(t, "local", "")
+	c.export(t, "own", "no_root_squash")
+	c.startWriter(t, "own", "")
 	clients := c.udpClients(t)
 	for _, client := range clients {
 		client.awaitResponse(t)
@@ -42,7 +42,7 @@ func reboot(t *testing.T, c *cluster) {
 	}
 	harness.Must(t, c.machine.Boot(t.Context()))
 	c.awaitTraffic(t)
-	c.awaitFile(t, "local", "/data/starts", "started\nstarted")
+	c.awaitFile(t, "own", "/data/starts", "started\nstarted")
 	for _, client := range clients {
 		client.awaitResponse(t)
 	}
