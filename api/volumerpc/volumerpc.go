@@ -119,7 +119,7 @@ type Inventory struct {
 	Found []Found `json:",omitempty"`
 	// Copies are below the paths, and not named by the request.
 	Copies []Copy `json:",omitempty"`
-	// Partial means that some storage did not respond, so Found may be incomplete.
+	// Partial means that some storage or location could not be examined, so Found may be incomplete.
 	Partial bool `json:",omitempty"`
 	// Remote names the engine's other named volumes, such as those of plugins, sorted.
 	Remote []string `json:",omitempty"`

@@ -38,14 +38,32 @@ func (s *survey) recordFound(v *state.View) (changes []state.Change) {
 		if old != nil {
 			p.ID = old.ID // with its snapshots
 		}
-		changes = append(changes, state.Put(p))
-		for snapshot := range v.VolumeSnapshots("") {
-			if snapshot.Location.ID == f.Location.ID { // a standby copy that was promoted
-				changes = append(changes, state.Delete(state.KindVolumeSnapshot, snapshot.Key()))
-			}
+		changes = append(append(changes, state.Put(p)), s.superseded(v, f)...)
+	}
+	return changes
+}
+
+// superseded deletes the other records of a found location.
+func (s *survey) superseded(v *state.View, f volumerpc.Found) (changes []state.Change) {
+	for snapshot := range v.VolumeSnapshots("") {
+		if snapshot.Location.ID == f.Location.ID { // a standby copy that was promoted
+			changes = append(changes, state.Delete(state.KindVolumeSnapshot, snapshot.Key()))
+		}
+	}
+	for p := range v.VolumesOfNode(s.nodeID) {
+		if s.isPlaceholder(v, p, f) {
+			changes = append(changes, state.Delete(state.KindPersistentVolume, p.ID))
 		}
 	}
 	return changes
+}
+
+// isPlaceholder reports whether p only mirrors the engine's entry for a location that is newer than
+// the records. An inventory that failed to examine the location leaves such a record, which must
+// not hide that the data belongs to a volume.
+func (s *survey) isPlaceholder(v *state.View, p *state.PersistentVolume, f volumerpc.Found) bool {
+	same := f.Active && f.Location.Driver == volumespec.Docker && p.Location.EngineName == f.Location.EngineName
+	return same && p.Live() && !p.Inactive && isForgettable(v, p) && s.isNewer(v, f.Label)
 }
 
 // needsRecord reports whether a found location has no record, or was undeleted since old was written.
@@ -69,7 +87,8 @@ func (s *survey) hasRecord(v *state.View, f volumerpc.Found) bool {
 	same := func(p *state.PersistentVolume) bool {
 		l := p.Location
 		return l.Driver == volumespec.Docker && l.EngineName == f.Location.EngineName && !p.Inactive &&
-			!s.inventory.Locations[l.ID].SetAside && (l.Identity == "" || l.Identity == f.Location.Identity)
+			!s.inventory.Locations[l.ID].SetAside && (l.Identity == "" || l.Identity == f.Location.Identity) &&
+			!s.isPlaceholder(v, p, f)
 	}
 	return slices.ContainsFunc(s.volumes, same) || slices.ContainsFunc(slices.Collect(v.VolumesOfNode(s.nodeID)), same)
 }

@@ -106,6 +106,30 @@ func TestCopiesCompeteAfterARestore(t *testing.T) {
 	}
 }
 
+// The engine lists the copy in a first inventory that fails to examine it.
+func TestCopyThatIsFoundLateStillCompetes(t *testing.T) {
+	run(t, state.Level, func(c *cluster) {
+		c.create("db", mounts("data"), on("h2"))
+		c.update("db", anywhere)
+		before := c.volume("data")
+		c.node("h2", statetest.Down)
+		c.node("h3", statetest.Down)
+		c.restore("db")
+		l := volumespec.Location{ID: "planted", EngineName: "data", Identity: "2", Storage: volumespec.Storage{Driver: volumespec.Docker}}
+		c.locked(func() { c.put(active("h3", l)) })
+		c.node("h3", up)
+		c.settle()
+		label := volumerpc.Label{ClusterID: c.store.View().Cluster().ID, VolumeID: before.ID, Name: "data"}
+		c.locked(func() { c.found = map[string][]volumerpc.Found{"h3": {{Location: l, Active: true, Label: &label}}} })
+		c.settle()
+		c.node("h2", up)
+		c.waits("db", "has competing copies", "rebind data@h3 --keep")
+		if list := get[[]volumespec.Volume](c, "volumes"); len(list) != 2 {
+			t.Errorf("the volumes are %+v, want one record of each copy", list)
+		}
+	})
+}
+
 func TestCopyThatWasSetAsideSinceTheBackup(t *testing.T) {
 	for name, test := range map[string]struct {
 		removed, moved bool

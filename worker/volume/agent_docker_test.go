@@ -299,6 +299,24 @@ func TestDockerUnrecordedLocations(t *testing.T) {
 	}
 }
 
+func TestDockerUnreadableLocationMakesTheInventoryPartial(t *testing.T) {
+	n := newNode(t)
+	l, _ := n.active(plain)
+	labels := map[string]volumerpc.Label{l.ID: {Name: l.EngineName}}
+	partial := func(known ...volumespec.Location) bool {
+		got, err := n.Inventory(n.ctx, volumerpc.InventoryRequest{Paths: []string{""}, Locations: known, Labels: labels})
+		n.ok(err)
+		return got.Partial
+	}
+	if partial() || partial(l) {
+		t.Error("the inventory of a healthy node is partial")
+	}
+	n.sh(n.cfg.Parent, "echo damaged >"+l.ID+"/"+recordFile)
+	if !partial() || !partial(l) {
+		t.Error("the inventory is complete without the location")
+	}
+}
+
 func TestDockerLabelsOutliveTheRecords(t *testing.T) {
 	for _, storage := range []volumespec.Storage{directory, plain} {
 		n := newNode(t)

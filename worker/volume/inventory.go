@@ -56,6 +56,8 @@ func (a *Agent) Inventory(ctx context.Context, r volumerpc.InventoryRequest) (vo
 	group.Go(func() { s.addUnrecorded(ctx) })
 	list, err := s.plainVolumes(ctx)
 	group.Wait()
+	s.mu.Lock() // a probe that timed out is still running
+	defer s.mu.Unlock()
 	s.result.Engine = list
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -141,6 +143,8 @@ func (s *survey) examineAll(ctx context.Context, key string, places []place) {
 			}
 			if err == nil {
 				found = append(found, f)
+			} else if p.Driver == volumespec.Docker { // the engine did not respond, or the record is unreadable
+				s.markPartial()
 			}
 		}
 		return found, nil
@@ -165,6 +169,12 @@ func (s *survey) examineAll(ctx context.Context, key string, places []place) {
 			s.result.Found = append(s.result.Found, *f.found)
 		}
 	}
+}
+
+func (s *survey) markPartial() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.result.Partial = true
 }
 
 func (s *survey) examine(ctx context.Context, p place) (finding, error) {

@@ -27,7 +27,8 @@ func (s *survey) addUnrecorded(ctx context.Context) {
 		got, err := probe(ctx, &s.agent.probes, key, func() (volumerpc.Inventory, error) { return s.scan(ctx, storage, known) })
 		// Other nodes can search shared storage, and a local disk may be gone for good.
 		failed := err != nil && storage.Driver.Local() && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, errUnmounted)
-		all.Partial, all.Found, all.Copies = all.Partial || failed, append(all.Found, got.Found...), append(all.Copies, got.Copies...)
+		all.Partial = all.Partial || failed || got.Partial
+		all.Found, all.Copies = append(all.Found, got.Found...), append(all.Copies, got.Copies...)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -62,6 +63,7 @@ func (s *survey) scan(ctx context.Context, storage volumespec.Storage, known map
 		p = p.identify(label)
 		switch l, active, err := p.activeAs(ctx, s.lookUp); {
 		case err != nil:
+			got.Partial = true // it may be the newest copy of a volume
 		case active:
 			got.Found = append(got.Found, volumerpc.Found{Location: l, Active: true, Label: label.reported()})
 		case !p.present():
