@@ -16,7 +16,7 @@ import (
 func (h *Host) kill() error {
 	ended := make(chan error, 1)
 	go func() { ended <- h.tree.kill() }()
-	tick := time.NewTicker(pollEvery)
+	tick := time.NewTicker(minPause)
 	defer tick.Stop()
 	for {
 		select {

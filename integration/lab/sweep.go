@@ -124,7 +124,7 @@ func removeCgroup(dir string) error {
 }
 
 func retryBusy(remove func() error) error {
-	tick := time.NewTicker(pollEvery)
+	tick := time.NewTicker(minPause)
 	defer tick.Stop()
 	for range 6000 { // 2 minutes
 		err := remove()

@@ -6,22 +6,24 @@ import (
 	"time"
 )
 
-// pollEvery is how often a condition outside this process is looked at: a
-// tenth of what a test would notice.
-const pollEvery = 20 * time.Millisecond
+// The pause between two checks of a condition outside this process grows with the time
+// waited, because many checks start a program. It adds at most a twentieth to a long wait.
+const (
+	minPause = 20 * time.Millisecond
+	maxPause = 500 * time.Millisecond
+)
 
 // poll looks until cond is true, fails, or ctx ends; then its error holds
 // what cond saw last.
 func poll(ctx context.Context, cond func() (saw string, ok bool, err error)) error {
-	tick := time.NewTicker(pollEvery)
-	defer tick.Stop()
+	began := time.Now()
 	for {
 		saw, ok, err := cond()
 		if ok || err != nil {
 			return err
 		}
 		select {
-		case <-tick.C:
+		case <-time.After(min(max(time.Since(began)/20, minPause), maxPause)):
 		case <-ctx.Done():
 			return fmt.Errorf("%w; last seen: %s", ctx.Err(), saw)
 		}
