@@ -27,7 +27,7 @@ func unrun() map[string][]string {
 			"services.*.blkio_config.weight", "services.*.blkio_config.weight_device", "services.*.blkio_config.weight_device.[].path",
 			"services.*.blkio_config.weight_device.[].weight", "services.*.cpu_rt_period", "services.*.cpu_rt_runtime",
 		},
-		"TestAddressesAndLocalNetworks deploys them": {
+		"TestAddresses deploys them": {
 			"services.*.networks.*.ipv4_address", "services.*.networks.*.ipv6_address", "networks.*.ipam.config.[].aux_addresses",
 		},
 		"TestComposeTask deploys them":                {"services.*.pre_start", "services.*.pre_start.[].per_replica"},
@@ -38,8 +38,8 @@ func unrun() map[string][]string {
 	}
 }
 
-// What is honoured is tried on real engines: TestSharedCluster of package
-// integration deploys all of these files.
+// What is honoured is tried on real engines: TestStacks of package
+// integration/stack deploys all of these files.
 func TestHonouredKeysRunOnEngines(t *testing.T) {
 	const dir = "../../integration/testdata/compose/"
 	var roots []*yaml.Node

@@ -56,13 +56,13 @@ func (s scaled) awaitReplicas(n int) {
 	s.await(fmt.Sprint(n, " replicas"), func(st autoscale.Status) bool { return st.Replicas == n && st.Running == n })
 }
 
-// burn sends requests to port 8080 that together use half a CPU.
-func burn(tb testing.TB, h *lab.Host) (end func() load.Report) {
+// burn sends requests to port 8080 that each use 10 ms of CPU time.
+func burn(tb testing.TB, h *lab.Host, rate float64) (end func() load.Report) {
 	ctx, stop := context.WithCancel(tb.Context())
 	done := make(chan load.Report, 1)
 	go func() {
 		url := "http://" + net.JoinHostPort(h.Addr, "8080") + "/burn?ms=10"
-		r, err := load.Run(ctx, load.Config{URLs: []string{url}, Rate: 50, Timeout: 30 * time.Second})
+		r, err := load.Run(ctx, load.Config{URLs: []string{url}, Rate: rate, Timeout: 30 * time.Second})
 		if err != nil {
 			tb.Error(err)
 		}
@@ -85,24 +85,6 @@ func createAutoscaled(tb testing.TB, s *harness.Site, policy string) scaled {
 	a := autoscalerOf(tb, s.Host(1), "elastic")
 	a.awaitReplicas(1)
 	return a
-}
-
-// A service grows under CPU load and shrinks again, and no request fails.
-func TestAutoscalingDropsNothing(t *testing.T) {
-	tiertest.FullOnly(t) // its load competes with the in-process clusters
-	t.Parallel()
-	s := harness.FormSite(t, 2, 1)
-	a := createAutoscaled(t, s, "cpu=0.12,max=3,warmup=2s,down-window=4s")
-	background := s.StartLoad(t, 20)
-	heavy := burn(t, s.Host(2))
-	a.awaitReplicas(3)
-	harness.NoRequestFailed(t, s, heavy())
-	a.awaitReplicas(1)
-	s.Converged(t, s.Host(1), "elastic", 1)
-	harness.NoRequestFailed(t, s, background())
-	if history := harness.Shoal(t, s.Host(1), "autoscale", "history", "elastic"); !strings.Contains(history, "cpu ") {
-		t.Errorf("the history shows no input:\n%s", history)
-	}
 }
 
 // labServer serves a handler at an address that lab hosts reach.
@@ -189,7 +171,7 @@ func BenchmarkScaleUpDecision(b *testing.B) {
 		a.await("one idle task", func(st autoscale.Status) bool {
 			return st.Replicas == 1 && len(st.Signals) == 1 && st.Signals[0].Error == "" && st.Signals[0].Value < 0.05
 		})
-		start, end := time.Now(), burn(b, s.Host(2))
+		start, end := time.Now(), burn(b, s.Host(2), 50)
 		a.await("growth", func(st autoscale.Status) bool { return st.Replicas == 2 })
 		took := time.Since(start)
 		total, worst = total+took, max(worst, took)

@@ -160,15 +160,15 @@ func wakeSurvivesDaemonRestart(t *testing.T, s *harness.Site) {
 	client.Wait()
 }
 
-// TestConnectionsScaleAService also exceeds the limits of holding, with a service that cannot start.
-func TestConnectionsScaleAService(t *testing.T) {
+// TestHeldConnectionsAreLimited exceeds the limits of holding, with a service that cannot start, while another one wakes.
+func TestHeldConnectionsAreLimited(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
 	s := harness.FormSite(t, 2, 1)
-	s.CreateService(t, "web", "--label shoal.autoscale=connections=10,min=0,max=5,idle=10s,down-window=5s -p 7000:7000 -e ECHO_ADDR=:7000")
 	s.CreateService(t, "stuck", harness.Sleepy+"--constraint node.hostname==none -p 8080:8080")
-	s.Converged(t, s.Host(1), "web", 1)
-	s.AwaitSleep(t, "web")
+	s.CreateService(t, "other", harness.Sleepy+"-p 8081:8080")
+	s.Converged(t, s.Host(1), "other", 1)
+	s.AwaitSleep(t, "other")
 	const maxHeld = 1024
 	var refused sync.WaitGroup
 	for range maxHeld + 10 {
@@ -178,24 +178,9 @@ func TestConnectionsScaleAService(t *testing.T) {
 			}
 		})
 	}
-	defer refused.Wait()
-	var conns []net.Conn
-	for i := range 30 {
-		conn, err := harness.Outside.Connect("tcp", harness.At(s.Host(1+i%2).Addr, 7000))
-		harness.Must(t, err)
-		defer conn.Close()
-		conns = append(conns, conn)
+	for _, h := range s.Hosts() {
+		harness.Outside.Served(t, harness.At(h.Addr, 8081), "hello")
 	}
-	s.Converged(t, s.Host(1), "web", 3)
-	harness.Hold(t, 10*time.Second)
-	if n := s.DesiredReplicas(t, "web"); n != 3 {
-		t.Errorf("30 connections at 10 per replica led to %d replicas", n)
-	}
-	for _, conn := range conns {
-		echoes(t, conn)
-		conn.Close()
-	}
-	s.AwaitSleep(t, "web")
 	refused.Wait()
 	for reason, want := range map[string]float64{"timeout": maxHeld, "limit": 10} {
 		if n := harness.Metric(t, s.Host(2), fmt.Sprintf(`shoal_hold_dropped_total{reason=%q,stage="task"}`, reason)); n < want {

@@ -62,6 +62,21 @@ func releases(t *testing.T, s *harness.Site) {
 	harness.NothingLeft(t, s, "hello")
 }
 
+// rollbackWithData returns a release, and its volume, to the snapshot that an upgrade took.
+func rollbackWithData(t *testing.T, s *harness.Site) {
+	user, chart := harness.User{Host: s.Host(1), Dir: t.TempDir()}, " "+harness.HelloChart(t)+" --resolve-image never"
+	const write = " >record && shoal cp record ledger_store.1:/data/record"
+	user.Expect(t, "shoal app install ledger"+chart, 0)
+	user.Expect(t, "echo before"+write, 0)
+	user.Expect(t, "shoal app upgrade ledger"+chart+" --set version=2 --snapshot", 0)
+	user.Expect(t, "echo after"+write, 0)
+	user.Expect(t, "shoal app rollback ledger 1 --with-data", 0)
+	user.Expect(t, "shoal exec ledger_store.1 /bin/web cat /data/record", 0, "before")
+	if version := s.WebVersion(t, user.Host, "ledger_web"); version != "1" {
+		t.Errorf("version %s runs after the rollback", version)
+	}
+}
+
 // interruptedUpgrade is an upgrade whose client and leader are killed once a step has started.
 type interruptedUpgrade struct {
 	name  string

@@ -9,23 +9,13 @@ import (
 	"testing"
 
 	"shoal/integration/harness"
-	"shoal/integration/lab/debian"
-	"shoal/internal/tiertest"
 )
 
 func newKubeUser(t *testing.T, s *harness.Site) harness.User {
 	t.Helper()
-	user := harness.User{s.Host(1), t.TempDir()}
+	user := harness.User{Host: s.Host(1), Dir: t.TempDir()}
 	harness.Must(t, os.CopyFS(user.Dir, os.DirFS("testdata/kube")))
 	return user
-}
-
-// siteWithShell returns a cluster that has an image with BusyBox and Redis.
-func siteWithShell(t *testing.T, hosts int) *harness.Site {
-	t.Helper()
-	s := harness.FormSite(t, hosts, 1)
-	harness.Available(t, s.LoadDebianImages(t.Context(), debian.Redis()))
-	return s
 }
 
 // manifests deploys a StatefulSet with an init container, a sidecar and a probe, behind a Service.
@@ -38,11 +28,9 @@ func manifests(t *testing.T, s *harness.Site) {
 	harness.NothingLeft(t, s, "kube")
 }
 
-// TestKubernetesChart upgrades a replicated StatefulSet, which must keep its data and its generated password.
-func TestKubernetesChart(t *testing.T) {
-	tiertest.FullOnly(t)
-	t.Parallel()
-	user := newKubeUser(t, siteWithShell(t, 3))
+// kubernetesChart upgrades a replicated StatefulSet, which must keep its data and its generated password.
+func kubernetesChart(t *testing.T, s *harness.Site) {
+	user := newKubeUser(t, s)
 	printed := user.Expect(t, "shoal app install --resolve-image never kv ./store", 0, "3/3")
 	password := strings.TrimSpace(user.Expect(t, "shoal exec kv_redis.1 sh -c 'echo $REDISCLI_AUTH'", 0))
 	user.Expect(t, "shoal exec kv_redis.1 redis-cli set fruit pear", 0, "OK")
@@ -66,27 +54,23 @@ func TestKubernetesChart(t *testing.T) {
 	}
 }
 
-// TestKubernetesJob checks the indexes of a job's tasks, and that secrets in arguments stay hidden.
-func TestKubernetesJob(t *testing.T) {
-	tiertest.FullOnly(t)
-	t.Parallel()
-	user := newKubeUser(t, siteWithShell(t, 2))
-	user.Expect(t, "shoal stack deploy --resolve-image never -c job.yaml s", 0)
-	user.Expect(t, "shoal service logs --raw s_shards | sort | tr -d '\\n'", 0, "shard 0shard 1")
-	user.Expect(t, "shoal exec --container app s_app.1 hostname", 0, "app")
-	if processes := user.Expect(t, "shoal top s_app.1", 0, "httpd"); strings.Contains(processes, "hunter2") {
+// kubernetesJob checks the indexes of a job's tasks, and that secrets in arguments stay hidden.
+func kubernetesJob(t *testing.T, s *harness.Site) {
+	user := newKubeUser(t, s)
+	user.Expect(t, "shoal stack deploy --resolve-image never -c job.yaml batch", 0)
+	user.Expect(t, "shoal service logs --raw batch_shards | sort | tr -d '\\n'", 0, "shard 0shard 1")
+	user.Expect(t, "shoal exec --container app batch_app.1 hostname", 0, "app")
+	if processes := user.Expect(t, "shoal top batch_app.1", 0, "httpd"); strings.Contains(processes, "hunter2") {
 		t.Errorf("top shows a secret:\n%s", processes)
 	}
 }
 
-// TestComposeTask deploys both kinds of pre_start hooks, and a service that shares a network namespace.
-func TestComposeTask(t *testing.T) {
-	tiertest.FullOnly(t)
-	t.Parallel()
-	user := newKubeUser(t, siteWithShell(t, 2))
-	const deploy = "shoal stack deploy --resolve-image never -c task.yaml s"
+// composeTask deploys both kinds of pre_start hooks, and a service that shares a network namespace.
+func composeTask(t *testing.T, s *harness.Site) {
+	user := newKubeUser(t, s)
+	const deploy = "shoal stack deploy --resolve-image never -c task.yaml hooks"
 	user.Expect(t, deploy, 0)
-	user.Expect(t, "shoal exec --container client s_app.1 sh -c 'wget -qO- 127.0.0.1:8000; cat /values.yaml /run/secrets/token /seed/file'", 0,
+	user.Expect(t, "shoal exec --container client hooks_app.1 sh -c 'wget -qO- 127.0.0.1:8000; cat /values.yaml /run/secrets/token /seed/file'", 0,
 		"once apiVersion: v2 name: store", "revision: one\napiVersion: v2\n", "seeded")
 	user.Expect(t, deploy, 0, "no changes")
 }

@@ -93,7 +93,6 @@ func (a *chartAuthor) generateKey(algorithm, usage string) {
 const signChart = "shoal app package db --sign --key Release --keyring secret.gpg --passphrase-file passphrase"
 
 func TestChartsInARegistry(t *testing.T) {
-	tiertest.FullOnly(t)
 	t.Parallel()
 	a := newChartAuthor(t)
 	addr := a.startRegistry("")

@@ -21,6 +21,7 @@ import (
 // tells that none of them runs.
 func TestRealHostsStartInOrderAfterAPowerCut(t *testing.T) {
 	tiertest.FullOnly(t)
+	t.Parallel()
 	s := harness.FormSite(t, 3, 3)
 	via := s.Host(2)
 	db := harness.Pinned("db", s.Host(3).Name)

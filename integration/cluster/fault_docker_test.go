@@ -69,60 +69,57 @@ func undisturbed(t *testing.T, s *harness.Site, via *lab.Host) func() {
 	}
 }
 
-// short says whether an absence that began then was over before the node could go
-// down: on a machine that is busy nothing is, and then tasks may have moved.
-func short(t *testing.T, s *harness.Site, began time.Time) bool {
+// movesNothing checks that a short absence of nodes replaces no task. On a busy machine the absence
+// can last long enough for a node to go down, and then it is repeated.
+func movesNothing(t *testing.T, s *harness.Site, via *lab.Host, absence func()) {
 	t.Helper()
-	took := time.Since(began)
-	if took < 6*time.Second || tiertest.Soak() {
-		return true
+	const attempts, short = 5, 6 * time.Second
+	for range attempts {
+		check, began := undisturbed(t, s, via), time.Now()
+		absence()
+		s.AwaitReady(t, via, 5)
+		took := time.Since(began)
+		if took < short || tiertest.Soak() {
+			check()
+			return
+		}
+		t.Logf("the absence took %v", took)
 	}
-	t.Logf("not short: %v", took)
-	s.Converged(t, s.Host(1), "web", replicas)
-	return false
+	t.Errorf("none of %d absences took less than %v", attempts, short)
 }
 
 func killedDaemon(t *testing.T, s *harness.Site) {
-	check, quick := undisturbed(t, s, s.Host(1)), true
 	for _, h := range []*lab.Host{s.Host(5), s.Host(3)} {
 		id := s.NodeID(t, h)
-		began := time.Now()
-		harness.Must(t, h.Daemon().Kill9())
-		harness.StartDaemon(t, h)
-		s.AwaitReady(t, s.Host(1), 5)
-		quick = short(t, s, began) && quick
+		movesNothing(t, s, s.Host(1), func() {
+			harness.Must(t, h.Daemon().Kill9())
+			harness.StartDaemon(t, h)
+		})
 		if again := s.NodeID(t, h); again != id {
 			t.Errorf("%s was %s and is %s", h.Name, id, again)
 		}
-	}
-	if quick {
-		check()
 	}
 }
 
 func shortAbsence(t *testing.T, s *harness.Site) {
 	tiertest.FullOnly(t)
 	via := s.Host(1)
-	check := undisturbed(t, s, via)
 	paused, cut := s.Host(4), s.Host(5)
-	began := time.Now()
-	harness.Must(t, paused.Daemon().Pause())
-	harness.Must(t, cut.Cut())
-	if tiertest.Soak() {
-		harness.Hold(t, 3*time.Second)
-	}
-	harness.Hold(t, 2*time.Second)
-	harness.Must(t, paused.Daemon().Resume())
-	harness.Must(t, cut.Heal())
-	// Both must have been heard of again for this to work.
-	for _, h := range []*lab.Host{paused, cut} {
-		harness.Shoal(t, via, "node", "update", "--label-add", "back=yes", h.Name)
-	}
-	s.AwaitReady(t, via, 5)
-	if !short(t, s, began) {
-		return
-	}
-	check()
+	movesNothing(t, s, via, func() {
+		harness.Must(t, paused.Daemon().Pause())
+		harness.Must(t, cut.Cut())
+		if tiertest.Soak() {
+			harness.Hold(t, 3*time.Second)
+		}
+		harness.Hold(t, 2*time.Second)
+		harness.Must(t, paused.Daemon().Resume())
+		harness.Must(t, cut.Heal())
+		// Both must have been heard of again for this to work.
+		for _, h := range []*lab.Host{paused, cut} {
+			harness.Shoal(t, via, "node", "update", "--label-add", "back=yes", h.Name)
+		}
+	})
+	check := undisturbed(t, s, via)
 	harness.Hold(t, 7*time.Second) // longer than what was left of the patience with them
 	s.AwaitReady(t, via, 5)
 	check()
@@ -268,23 +265,19 @@ func removedNode(t *testing.T, s *harness.Site) {
 
 func allDaemons(t *testing.T, s *harness.Site) {
 	via := s.Host(2)
-	check := undisturbed(t, s, via)
 	before, err := s.API[via].ServiceList(t.Context(), swarm.ServiceListOptions{})
 	harness.Must(t, err)
-	began := time.Now()
-	for _, h := range s.Hosts() {
-		harness.Must(t, h.Daemon().Kill9())
-	}
-	for _, h := range slices.Backward(s.Hosts()) {
-		harness.StartDaemon(t, h)
-	}
-	s.AwaitReady(t, via, 5)
+	movesNothing(t, s, via, func() {
+		for _, h := range s.Hosts() {
+			harness.Must(t, h.Daemon().Kill9())
+		}
+		for _, h := range slices.Backward(s.Hosts()) {
+			harness.StartDaemon(t, h)
+		}
+	})
 	after, err := s.API[via].ServiceList(t.Context(), swarm.ServiceListOptions{})
 	if diff := cmp.Diff(before, after); diff != "" || err != nil {
 		t.Errorf("err %v, services (-before +after):\n%s", err, diff)
-	}
-	if short(t, s, began) {
-		check()
 	}
 }
 

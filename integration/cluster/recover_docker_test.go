@@ -14,14 +14,13 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
 )
 
 // TestRecoveryDrill loses managers for good on hosts with real engines: first two
 // of three, then the last one, too, with its disk. The worker's containers run on.
 // SHOAL_ROUNDS says how often.
 func TestRecoveryDrill(t *testing.T) {
-	tiertest.FullOnly(t)
+	t.Parallel()
 	for round := range harness.Setting(t, "SHOAL_ROUNDS", 1) {
 		t.Run(fmt.Sprint("round ", round), recoveryDrill)
 	}

@@ -191,15 +191,14 @@ func newPair(t *testing.T, live bool, docker string) *pair {
 // WRONG are what docker login would leave of the right one and of another.
 func (d *side) addRegistry(t *testing.T, l *lab.Lab) {
 	t.Helper()
-	const hash = "$2a$05$H5PDK1tqoV3KxsqIAfN.pOxJmt3JOMx3Gs/FSdfPMZlCSiFKWGW3S"
-	reg, err := l.Host(1).StartRegistry(t.Context(), "ann", hash)
+	reg, err := l.Host(1).StartRegistry(t.Context(), harness.RegUser, harness.RegHash)
 	if err != nil {
 		t.Fatal(err)
 	}
 	d.env["REG"] = reg.Addr
-	for name, password := range map[string]string{"LOGIN": "correct-horse-1", "WRONG": "wrong-guess-3"} {
+	for name, password := range map[string]string{"LOGIN": harness.RegPassword, "WRONG": harness.RegWrongPassword} {
 		d.env[name] = t.TempDir()
-		auth := base64.StdEncoding.EncodeToString([]byte("ann:" + password))
+		auth := base64.StdEncoding.EncodeToString([]byte(harness.RegUser + ":" + password))
 		config := fmt.Sprintf(`{"auths":{%q:{"auth":%q}}}`, reg.Addr, auth)
 		if err := os.WriteFile(filepath.Join(d.env[name], "config.json"), []byte(config), 0o600); err != nil {
 			t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/netip"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -69,15 +70,14 @@ func (s *Site) StartLoad(t testing.TB, rate float64) (end func() load.Report) {
 
 // DescribeLoad summarizes a report and its first failures.
 func DescribeLoad(r load.Report) string {
-	text := fmt.Sprintf("%d sent, %d failed, %d resets, %d retried, %d new and %d kept connections, p50 %v p99 %v max %v, clients %v, versions %v",
-		r.Sent, r.Failed, r.Resets, r.Retried, r.Opened, r.Reused, r.Latency.P50, r.Latency.P99, r.Latency.Max, r.Clients, r.Versions)
-	for i, f := range r.Failures {
-		if i == 20 {
-			break
-		}
-		text += fmt.Sprintf("\n%s %s from %s after %v, kept %v: %s", f.At.Format("15:04:05.000"), f.URL, f.From, f.Took, f.Kept, f.Err)
+	var text strings.Builder
+	fmt.Fprintf(&text, "%d sent, %d failed, %d resets, %d retried, %d new and %d kept connections, ",
+		r.Sent, r.Failed, r.Resets, r.Retried, r.Opened, r.Reused)
+	fmt.Fprintf(&text, "p50 %v p99 %v max %v, clients %v, versions %v", r.Latency.P50, r.Latency.P99, r.Latency.Max, r.Clients, r.Versions)
+	for _, f := range r.Failures[:min(len(r.Failures), 20)] {
+		fmt.Fprintf(&text, "\n%s %s from %s after %v, kept %v: %s", f.At.Format("15:04:05.000"), f.URL, f.From, f.Took, f.Kept, f.Err)
 	}
-	return text
+	return text.String()
 }
 
 // NoRequestFailed checks that every request succeeded and was seen to come from the test's address.

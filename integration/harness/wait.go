@@ -50,3 +50,13 @@ func Contains(t testing.TB, got string, want ...string) {
 		}
 	}
 }
+
+// LongInterval returns an interval for a standby that is not refreshed during the test.
+// Refreshes are aligned to the clock, so any fixed interval sometimes ends within minutes.
+func LongInterval() time.Duration {
+	now, every := time.Now(), 20*time.Hour
+	for now.Truncate(every).Add(every).Sub(now) < time.Hour {
+		every += time.Hour
+	}
+	return every
+}

@@ -3,7 +3,6 @@
 package image
 
 import (
-	"cmp"
 	"fmt"
 	"net"
 	"os"
@@ -22,12 +21,12 @@ import (
 const hubMirror = "127.0.0.1:5001"
 
 // TestEngineDifferences runs what depends on the engine's version or image store
-// on three managers that differ in both. SHOAL_LAB_ENGINE selects the first engine.
+// on three managers that differ in both.
 func TestEngineDifferences(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
 	s := harness.FormSite(t, 3, 3, lab.HostConfig{
-		Engine: cmp.Or(os.Getenv("SHOAL_LAB_ENGINE"), "newest"), ContainerdStore: true,
+		Engine: "newest", ContainerdStore: true,
 		// The proxy also catches the engine's fallback from the mirror to the real Hub.
 		EngineArgs: []string{"--registry-mirror=http://" + hubMirror, "--https-proxy=http://" + hubMirror, "--no-proxy=0.0.0.0/0"},
 	}, lab.HostConfig{Engine: "installed"}, lab.HostConfig{Engine: "28"})
@@ -35,9 +34,7 @@ func TestEngineDifferences(t *testing.T) {
 	t.Run("Events", func(t *testing.T) { eventsKeepLegacyFields(t, s) })
 	t.Run("Transfer", func(t *testing.T) {
 		for _, h := range s.Hosts() {
-			name := "built-on-" + h.Name
-			harness.Post(t, s.API[h], "/services/create", buildOn(t, s, h, name, 1<<10))
-			s.Converged(t, h, name, 3)
+			transferFrom(t, s, h)
 		}
 	})
 	t.Run("Push", func(t *testing.T) { buildAndPush(t, s) })

@@ -67,6 +67,7 @@ const shopOfOneImage = `services:
 // comes when the host where it was built is gone.
 func TestBuiltImageReachesRealEngines(t *testing.T) {
 	tiertest.FullOnly(t)
+	t.Parallel()
 	s := harness.NewSite(t, 4)
 	first, second, late := s.Host(1), s.Host(2), s.Host(4)
 	for _, h := range s.Hosts() {

@@ -65,9 +65,9 @@ func push(t *testing.T, s *harness.RegistrySite, tag, version string) {
 // pinnedImage is what a service runs, and that of each of its tasks that should run.
 func pinnedImage(t *testing.T, s *harness.RegistrySite, service string) (pinned string, tasks []string) {
 	t.Helper()
-	got, _, err := s.Site.API[s.Host(1)].ServiceInspectWithRaw(t.Context(), service, swarm.ServiceInspectOptions{})
+	got, _, err := s.API[s.Host(1)].ServiceInspectWithRaw(t.Context(), service, swarm.ServiceInspectOptions{})
 	harness.Must(t, err)
-	list, err := harness.TasksOf(t, s.Site.API[s.Host(1)], service)
+	list, err := harness.TasksOf(t, s.API[s.Host(1)], service)
 	harness.Must(t, err)
 	for _, task := range list {
 		if task.DesiredState == swarm.TaskStateRunning {
@@ -236,7 +236,7 @@ func restartedPull(t *testing.T, s *harness.RegistrySite) {
 	_, err := s.ShoalAs(t, "service", "create", "-d", "--with-registry-auth", "--no-resolve-image", "--name", "slow", "--constraint", "node.hostname==h3", pinned)
 	harness.Must(t, err)
 	harness.WaitFor(t, "a task that pulls", func() (string, bool) {
-		tasks, err := harness.TasksOf(t, s.Site.API[s.Host(1)], "slow")
+		tasks, err := harness.TasksOf(t, s.API[s.Host(1)], "slow")
 		return fmt.Sprint(harness.TaskIDs(tasks), err), err == nil && len(tasks) == 1 && tasks[0].Status.State == swarm.TaskStatePreparing
 	})
 	harness.Must(t, h3.Daemon().Kill9())

@@ -11,10 +11,7 @@ import (
 	"shoal/internal/tiertest"
 )
 
-const (
-	registryLogin = "--username ann --password correct-horse-1"
-	registryHash  = "$2a$05$H5PDK1tqoV3KxsqIAfN.pOxJmt3JOMx3Gs/FSdfPMZlCSiFKWGW3S"
-)
+const registryLogin = "--username " + harness.RegUser + " --password " + harness.RegPassword
 
 const project = `mkdir -p app/docs app/many
 echo kept >app/docs/keep.md; echo dropped >app/docs/drop.md; ln -s docs/keep.md app/link; touch app/empty
@@ -36,12 +33,16 @@ secrets: {token: {file: token}}
 END`
 
 func TestBuildKit(t *testing.T) {
-	tiertest.FullOnly(t)
 	t.Parallel()
 	for name, config := range map[string]lab.HostConfig{
 		"installed": {}, "28": {Engine: "28"}, "containerd": {Engine: "28", ContainerdStore: true},
 	} {
-		t.Run(name, func(t *testing.T) { buildWithBuildKit(t, config) })
+		t.Run(name, func(t *testing.T) {
+			if name != "28" {
+				tiertest.FullOnly(t)
+			}
+			buildWithBuildKit(t, config)
+		})
 	}
 }
 
@@ -51,7 +52,7 @@ func buildWithBuildKit(t *testing.T, config lab.HostConfig) {
 	l := lab.ForTest(t, lab.Config{Hosts: 1, Shoal: binary, PerHost: []lab.HostConfig{config}})
 	loadWeb(t, l)
 	harness.Must(t, l.FormShoal(t.Context(), 1))
-	registry, err := l.Host(1).StartRegistry(t.Context(), "ann", registryHash)
+	registry, err := l.Host(1).StartRegistry(t.Context(), harness.RegUser, harness.RegHash)
 	harness.Must(t, err)
 	h := shell{t, func(script string) (string, error) {
 		return l.Host(1).Run(t.Context(), "env", "-C", home, "DOCKER_CONFIG="+home, "BASE="+registry.Addr+"/base:1",

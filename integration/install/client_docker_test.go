@@ -9,7 +9,6 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab/debian"
-	"shoal/internal/tiertest"
 )
 
 // startSSH lets the owner of the key in $KEY log in as deploy, who is in the docker group, and as guest.
@@ -34,7 +33,6 @@ END
 cat /home/key.pub`
 
 func TestRemoteClients(t *testing.T) {
-	tiertest.FullOnly(t)
 	t.Parallel()
 	sshd, err := debian.Bundle{Name: "sshd", Packages: []string{"openssh-server", "libwrap0"}}.Unpack(t.Context())
 	harness.Must(t, err)

@@ -35,7 +35,6 @@ const afterNFSServer = `for unit in shoal.service docker.service; do systemctl s
 	systemd-run --scope --unit docker-1234 systemctl show --property After docker-1234.scope | grep nfs-server.service`
 
 func TestDebianPackage(t *testing.T) {
-	tiertest.FullOnly(t)
 	t.Parallel()
 	const (
 		containers = `docker inspect --format '{{.Id}} {{.State.StartedAt}}' $(docker ps --quiet)`

@@ -91,7 +91,7 @@ func answers(b *testing.B, s *harness.Site, addr string) {
 // streamWay is a way from the client on h1 to a sink, measured in bytes a second.
 func streamWay(b *testing.B, s *harness.Site, name, addr string) harness.Way {
 	b.Helper()
-	return harness.Way{name, func(seconds string) float64 {
+	return harness.Way{Name: name, Measure: func(seconds string) float64 {
 		out, err := s.Exec(b, s.Host(1), "client", "send", harness.At(addr, sinkPort), seconds)
 		harness.Must(b, err)
 		rate, err := strconv.ParseFloat(out, 64)
@@ -188,7 +188,7 @@ type knocked struct{ ok, failed, slow int }
 // knocking is a way of connections, measured in those answered a second.
 func knocking(b *testing.B, name string, sum *knocked, knock func(seconds string) (string, error)) harness.Way {
 	b.Helper()
-	return harness.Way{name, func(seconds string) float64 {
+	return harness.Way{Name: name, Measure: func(seconds string) float64 {
 		out, err := knock(seconds)
 		harness.Must(b, err)
 		var k knocked

@@ -12,13 +12,11 @@ import (
 	"github.com/miekg/dns"
 
 	"shoal/integration/harness"
-	"shoal/internal/tiertest"
 )
 
 const inDefault = ".default.svc.cluster.local"
 
 func TestEndpoints(t *testing.T) {
-	tiertest.FullOnly(t)
 	t.Parallel()
 	s := harness.FormSite(t, 2, 1)
 	h := s.Host(1)

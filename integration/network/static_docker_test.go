@@ -9,18 +9,15 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
 )
 
-// TestAddressesAndLocalNetworks covers ports on one address, static addresses and
-// swarm-scoped networks of node-local drivers.
-func TestAddressesAndLocalNetworks(t *testing.T) {
-	tiertest.FullOnly(t)
+// TestAddresses covers ports on one address, static addresses and swarm-scoped
+// networks of node-local drivers.
+func TestAddresses(t *testing.T) {
 	t.Parallel()
 	s := harness.FormSite(t, 3, 1)
-	t.Run("BoundPorts", func(t *testing.T) { boundPorts(t, s) })
-	t.Run("LocalNetworks", func(t *testing.T) { localNetworks(t, s) })
-	t.Run("StaticAddress", func(t *testing.T) { staticAddress(t, s) }) // last: it cuts a host off
+	s.Parallel(t, harness.Scenarios{"BoundPorts": boundPorts, "LocalNetworks": localNetworks})
+	s.Alone(t, "StaticAddress", staticAddress)
 }
 
 func fetchFrom(t *testing.T, h *lab.Host, address string) (string, error) {

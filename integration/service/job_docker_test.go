@@ -21,10 +21,7 @@ import (
 	"shoal/internal/tiertest"
 )
 
-func TestScheduledJobs(t *testing.T) {
-	tiertest.FullOnly(t)
-	t.Parallel()
-	s := harness.FormSite(t, 3, 3)
+func scheduledJobs(t *testing.T, s *harness.Site) {
 	leader := s.Leader(t, s.Host(1))
 	via := harness.Others(s.Hosts(), leader)[0]
 	// Both commands would hang if they waited for a run.

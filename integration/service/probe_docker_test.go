@@ -14,31 +14,26 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
 )
 
-const fastProbe = ",period=200ms,failure-threshold=2"
+const (
+	fastProbe = ",period=200ms,failure-threshold=2"
+	ready     = " --readiness-probe http=8080,path=/healthz" + fastProbe
+)
 
-func TestProbes(t *testing.T) {
-	tiertest.FullOnly(t)
-	t.Parallel()
-	s := harness.FormSite(t, 2, 1)
+func probes(t *testing.T, s *harness.Site) {
 	h := s.Host(1)
 	harness.Shoal(t, h, "network", "create", "front")
 	harness.Shoal(t, h, "network", "create", "--internal", "inside")
-	const ready = " --readiness-probe http=8080,path=/healthz" + fastProbe
-	s.CreateService(t, "web", "--mode global --network front -p 8080:8080 -e ECHO_ADDR=:7000 --hostname web-{{.Node.Hostname}} --liveness-probe tcp=8080"+fastProbe+ready)
 	s.CreateService(t, "local", "--network front -e ADDR=127.0.0.1:8080"+ready)
 	s.CreateService(t, "internal", "--network inside -e LISTEN_DELAY=1s --startup-probe tcp=8080,period=200ms,failure-threshold=100"+ready)
 	s.CreateService(t, "bridged", ready)
 	s.CreateService(t, "published", "-p 8081:8080"+ready)
 	s.CreateService(t, "hosted", "--network host -e ADDR=:8090 --readiness-probe tcp=8090")
-	s.Converged(t, h, "web", 2)
 	for _, service := range []string{"internal", "bridged", "published", "hosted"} {
 		s.Converged(t, h, service, 1)
 	}
 	harness.AwaitOutput(t, h, "why local", "waiting for readiness probe: HTTP port 8080: connection refused")
-	t.Run("readiness", func(t *testing.T) { readinessRemovesTraffic(t, s) })
 	t.Run("liveness", func(t *testing.T) {
 		task := s.RunService(t, h, "fragile", "--network front --liveness-probe http=8080,path=/healthz,initial-delay=1s"+fastProbe)
 		setHealthy(t, task, false)
@@ -84,9 +79,14 @@ func setHealthy(t testing.TB, ns harness.Namespace, healthy bool) {
 
 func readinessRemovesTraffic(t *testing.T, s *harness.Site) {
 	h1, h2 := s.Host(1), s.Host(2)
+	began := time.Now()
+	harness.Shoal(t, h1, "network", "create", "serving")
+	s.CreateService(t, "web", "--mode global --network serving -p 8080:8080 -e ECHO_ADDR=:7000 --hostname web-{{.Node.Hostname}} "+
+		"--liveness-probe tcp=8080"+fastProbe+ready)
+	s.Converged(t, h1, "web", 2)
 	first, second := s.TaskNamespace(t, h1, "web"), s.TaskNamespace(t, h2, "web")
 	containers := func() string { return s.ContainerOf(t, h1, "web") + s.ContainerOf(t, h2, "web") }
-	before, vip := containers(), s.VIP(t, "web", "front")
+	before, vip := containers(), s.VIP(t, "web", "serving")
 	echo := echoFrom(t, first, harness.At(vip, 7000), "web-h2")
 
 	setHealthy(t, second, false)
@@ -119,7 +119,8 @@ func readinessRemovesTraffic(t *testing.T, s *harness.Site) {
 	setHealthy(t, second, true)
 	first.Reaches(t, harness.At(vip, 8080), "web-h2")
 	harness.Outside.Reaches(t, harness.At(h1.Addr, 8080), "web-h2")
-	events := harness.Docker(t, h1, "events", "--since", "10m", "--until=-2s", "--filter", "event=readiness") // in the future: whole seconds
+	events := harness.Docker(t, h1, "events", "--since", began.Format(time.RFC3339Nano),
+		"--until=-2s", "--filter", "event=readiness") // in the future: whole seconds
 	if strings.Count(events, "ready=false") > 1 || strings.Count(events, "ready=true") != 1 || containers() != before {
 		t.Errorf("readiness flapped or a task was replaced:\n%s", events)
 	}

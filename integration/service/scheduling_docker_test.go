@@ -14,14 +14,11 @@ import (
 	"shoal/api"
 	"shoal/api/runspec"
 	"shoal/integration/harness"
-	"shoal/internal/tiertest"
 )
 
 // An ordered service with a volume for each replica goes through a partitioned update, a
 // blocked drain and a drain with its data, all from the command line.
-func TestStatefulServiceOnRealHosts(t *testing.T) {
-	tiertest.FullOnly(t)
-	s := harness.FormSite(t, 3, 1)
+func statefulService(t *testing.T, s *harness.Site) {
 	via := s.Host(1)
 	run := func(line string) string { return harness.Shoal(t, via, strings.Fields(line)...) }
 	bySlot := func() map[int]swarm.Task {
@@ -60,11 +57,10 @@ func TestStatefulServiceOnRealHosts(t *testing.T) {
 	if after[1].NodeID == node || after[1].NodeID == after[2].NodeID || len(after[1].Spec.ContainerSpec.Env) > 0 {
 		t.Errorf("ordinal 0 should be on the third node at its old revision: %+v", after)
 	}
+	run("node activate " + node)
 }
 
-func TestTaintsAndAffinityOnRealHosts(t *testing.T) {
-	tiertest.FullOnly(t)
-	s := harness.FormSite(t, 2, 1)
+func taintsAndAffinity(t *testing.T, s *harness.Site) {
 	via, other := s.Host(1), s.Host(2)
 	runsOn := func(service string, here, there int) {
 		t.Helper()
@@ -93,14 +89,13 @@ func TestTaintsAndAffinityOnRealHosts(t *testing.T) {
 }
 
 // The new task never listens on the port of its probe, so the old one must keep serving.
-func TestUpdateWaitsForReadinessOnARealHost(t *testing.T) {
-	tiertest.FullOnly(t)
-	s := harness.FormSite(t, 1, 1)
+func updateWaitsForReadiness(t *testing.T, s *harness.Site) {
 	via := s.Host(1)
 	update := func(flags string) (string, error) {
 		return via.Shoal(t.Context(), strings.Fields("service update --no-resolve-image --update-order start-first --update-monitor 1s "+flags+" web")...)
 	}
 	web := api.ServiceSpec{ServiceSpec: harness.Spec("web", 1), Run: &runspec.Spec{}}
+	web.TaskTemplate.Placement = &swarm.Placement{Constraints: []string{"node.hostname==" + via.Name}}
 	web.Run.Probes = &runspec.Probes{Readiness: &runspec.Probe{TCP: &runspec.TCPProbe{Port: 8080}, Period: time.Second}}
 	harness.Post(t, s.API[via], "/services/create", web)
 	_, err := update("--wait-timeout 1m")

@@ -11,15 +11,11 @@ import (
 	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/integration/lab/debian"
-	"shoal/internal/tiertest"
 )
 
-// TestDockerSocketInTasks runs Prometheus with the usual mount, and curl with each
+// dockerSocketInTasks runs Prometheus with the usual mount, and curl with each
 // kind of access, across a clean and a forced restart of the daemons.
-func TestDockerSocketInTasks(t *testing.T) {
-	tiertest.FullOnly(t)
-	t.Parallel()
-	s := harness.FormSite(t, 2, 1)
+func dockerSocketInTasks(t *testing.T, s *harness.Site) {
 	h1, h2 := s.Host(1), s.Host(2)
 	harness.Available(t, s.LoadDebianImages(t.Context(), debian.RootFS{
 		Name: "prometheus", Packages: []string{"prometheus", "curl"}, Programs: []string{"usr/bin/prometheus", "usr/bin/curl"},

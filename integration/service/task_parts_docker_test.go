@@ -16,7 +16,6 @@ import (
 	"shoal/api/volumespec"
 	"shoal/integration/harness"
 	"shoal/integration/lab/debian"
-	"shoal/internal/tiertest"
 )
 
 const shellImage = "lab/redis:debian" // it has busybox
@@ -88,12 +87,9 @@ func partsDatabase(secretID string) api.ServiceSpec {
 	return spec
 }
 
-// TestTaskParts runs a task with init containers, a sidecar and each kind of volume, across
+// taskParts runs a task with init containers, a sidecar and each kind of volume, across
 // restarts of its daemon.
-func TestTaskParts(t *testing.T) {
-	tiertest.FullOnly(t)
-	t.Parallel()
-	s := harness.FormSite(t, 2, 1)
+func taskParts(t *testing.T, s *harness.Site) {
 	h1, h2 := s.Host(1), s.Host(2)
 	harness.Available(t, s.LoadDebianImages(t.Context(), debian.Redis()))
 	client := harness.Client(t, h1)

@@ -11,13 +11,11 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
 )
 
 // TestTutorial runs the console blocks of the tutorial on three fresh hosts. A
 // line "h1# command" runs on h1, and the lines below it must be in its output.
 func TestTutorial(t *testing.T) {
-	tiertest.FullOnly(t)
 	t.Parallel()
 	steps := tutorialSteps(t)
 	s := harness.NewSite(t, 3)

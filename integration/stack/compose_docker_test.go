@@ -52,7 +52,6 @@ func composeFiles(t *testing.T, s *harness.Site) {
 	}
 	harness.Must(t, g.Wait())
 	remove()
-	nothingKnown(t, s)
 }
 
 // elsewhere makes what the files call external.

@@ -16,7 +16,6 @@ import (
 	"shoal/api/volumespec"
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
 	"shoal/raftstore/state"
 )
 
@@ -47,7 +46,7 @@ type statefulUpgrade struct {
 
 // TestUpgradeKeepsDataAndPolicies upgrades node by node, and uses what the release has stored.
 func TestUpgradeKeepsDataAndPolicies(t *testing.T) {
-	tiertest.FullOnly(t)
+	t.Parallel()
 	u := newStatefulUpgrade(t)
 	u.create()
 	leader := u.Leader(t, u.via)
@@ -102,7 +101,7 @@ func (u *statefulUpgrade) create() {
 	u.write("shop_db", "after the snapshot")
 	// Only the release refreshes this standby.
 	u.write("shop_archive", "in the standby")
-	u.run("volume update --standby-every 24h shop_archive")
+	u.run(fmt.Sprintf("volume update --standby-every %s shop_archive", harness.LongInterval()))
 	u.awaitStandby("shop_archive", time.Time{})
 	u.write("shop_archive", "after the standby")
 	u.awaitStandby("shop_db", time.Now())

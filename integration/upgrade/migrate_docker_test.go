@@ -34,9 +34,8 @@ type migration struct{ harness.Ledger }
 // TestMigrateFromSwarm follows docs/migrating.md on a Swarm under load: a rollback, an
 // interrupted run, and then leaving Swarm.
 func TestMigrateFromSwarm(t *testing.T) {
-	tiertest.FullOnly(t)
 	t.Parallel()
-	d := &migration{harness.Ledger{harness.NewSite(t, 3)}}
+	d := &migration{harness.Ledger{Site: harness.NewSite(t, 3)}}
 	h1 := d.Host(1)
 	file, err := filepath.Abs("testdata/migrate/compose.yaml")
 	harness.Must(t, err)
@@ -64,7 +63,12 @@ func TestMigrateFromSwarm(t *testing.T) {
 	if got := harness.Shoal(t, h1, "service", "ls", "-q"); got != "" {
 		t.Fatalf("services are left in shoal: %s", got)
 	}
+	t.Run("ResumeAndLeaveSwarm", func(t *testing.T) { d.resumeAndLeaveSwarm(t, migrate, file) })
+}
 
+func (d *migration) resumeAndLeaveSwarm(t *testing.T, migrate []string, file string) {
+	tiertest.FullOnly(t)
+	h1 := d.Host(1)
 	d.awaitSwarm(t, "shop_api 2/2\nshop_db 1/1\nshop_web 3/3")
 	client, err := h1.Start(t.Context(), "migrate", append([]string{harness.ShoalBin(t), "-H", "unix://" + h1.ShoalSocket()}, append(migrate, "--yes")...)...)
 	harness.Must(t, err)
@@ -199,7 +203,7 @@ func longestOutage(ctx context.Context, url string) (longest time.Duration) {
 func TestFailedMigrationReturnsReplicasToTheirVolumes(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
-	d := &migration{harness.Ledger{harness.NewSite(t, 3)}}
+	d := &migration{harness.Ledger{Site: harness.NewSite(t, 3)}}
 	h1 := d.Host(1)
 	harness.Must(t, d.FormSwarm(t.Context(), 1))
 	create := []string{"service", "create", "-q", "--no-resolve-image", "--label", "com.docker.stack.namespace=s", "--update-monitor", "1s"}

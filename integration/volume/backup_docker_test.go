@@ -11,12 +11,10 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
 )
 
 // TestBackupsOnAShare backs up sparse claims from two hosts to a share that goes missing.
 func TestBackupsOnAShare(t *testing.T) {
-	tiertest.FullOnly(t)
 	t.Parallel()
 	s, share, mountPoint := harness.FormSite(t, 2, 1), t.TempDir(), t.TempDir()
 	h1, h2 := s.Host(1), s.Host(2)

@@ -34,7 +34,7 @@ func BenchmarkClaimPgbench(b *testing.B) {
 			_, err := pgbench("-i", "-q", "-s", "5")
 			return fmt.Sprint(err), err == nil
 		})
-		ways = append(ways, harness.Way{name, func(seconds string) float64 {
+		ways = append(ways, harness.Way{Name: name, Measure: func(seconds string) float64 {
 			duration, err := strconv.ParseFloat(seconds, 64)
 			harness.Must(b, err)
 			out, err := pgbench("-c", "4", "-T", strconv.Itoa(max(int(duration), 1)))
@@ -93,7 +93,7 @@ func BenchmarkVolumeMove(b *testing.B) {
 	small := peakMemory(b, s)
 	fill(64)
 	downtimes = nil
-	f := harness.Interleave(b, 0, harness.Way{"shoal", move}, harness.Way{"rsync", func(string) float64 {
+	f := harness.Interleave(b, 0, harness.Way{"shoal", move}, harness.Way{Name: "rsync", Measure: func(string) float64 {
 		source, target, dir := place()
 		return harness.Milliseconds(rsyncDirectly(b, source, target, dir))
 	}})

@@ -8,19 +8,27 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"shoal/api/volumespec"
 	"shoal/integration/harness"
 )
 
-// TestDatabaseSurvivesCombinedOperations keeps every acknowledged row where two features meet.
+// TestDatabaseSurvivesCombinedOperations keeps every acknowledged row of one database
+// through each operation on its data, also where two features meet.
 func TestDatabaseSurvivesCombinedOperations(t *testing.T) {
 	t.Parallel()
 	d := newDatabase(t, 1)
-	d.rename(t)
-	d.restoreAfterPromotion(t)
-	d.removeNode(t)
+	_ = t.Run("Move", d.updateAndMove) && // each step continues from the one before
+		t.Run("Snapshot", d.restoreSnapshot) &&
+		t.Run("Rename", d.rename) &&
+		t.Run("StandbyAndClusterRestore", d.restoreAfterPromotion) &&
+		t.Run("NodeRemoval", d.removeNode)
+}
+
+func (d *database) updateAndMove(t *testing.T) {
+	d.deploy(t, "VERSION=2", "ORDER=start-first")
+	d.drainWithData(t)
+	d.checkComplete(t, "a start-first update and a drain with data")
 }
 
 // rename prunes a server that keeps serving its open connections after SIGTERM.
@@ -36,7 +44,8 @@ func (d *database) restoreAfterPromotion(t *testing.T) {
 	h1 := d.Host(1)
 	old, promoted := d.hosts(t)
 	kept := d.Acked(t)
-	harness.Must(t, d.api.CreateClaim(t.Context(), volumespec.Claim{Name: dbVolume, Standby: &volumespec.Standby{Every: time.Hour}}))
+	standby := &volumespec.Standby{Every: harness.LongInterval()}
+	harness.Must(t, d.api.CreateClaim(t.Context(), volumespec.Claim{Name: dbVolume, Standby: standby}))
 	harness.WaitFor(t, "the standby copy", func() (string, bool) {
 		v := d.volume(t)
 		return fmt.Sprintf("%+v", v), v.StandbyNode == promoted.Name
@@ -59,7 +68,8 @@ func (d *database) restoreAfterPromotion(t *testing.T) {
 	choice := "volume rebind " + dbVolume + "@" + promoted.Name + " --keep"
 	harness.WaitFor(t, "the task to wait for a choice", func() (string, bool) {
 		why, err := h1.Shoal(t.Context(), "why", "pg_store")
-		return fmt.Sprint(why, err), strings.Count(why, "last written at") == 2 && strings.Contains(why, choice)
+		volumes, _ := h1.Shoal(t.Context(), "volume", "ls") // only for the report of a failure
+		return fmt.Sprint(why, err, volumes), strings.Count(why, "last written at") == 2 && strings.Contains(why, choice)
 	})
 	follow := func(heading string, names *strings.Replacer) {
 		for _, command := range harness.Runbook(t, heading) {

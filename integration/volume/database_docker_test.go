@@ -39,7 +39,7 @@ wait`
 
 func newDatabaseSite(t testing.TB, managers int, files ...string) *database {
 	t.Helper()
-	d := &database{Ledger: harness.Ledger{harness.FormSite(t, 3, managers)}, files: append([]string{"compose.yaml"}, files...)}
+	d := &database{Ledger: harness.Ledger{Site: harness.FormSite(t, 3, managers)}, files: append([]string{"compose.yaml"}, files...)}
 	image := debian.PostgreSQL()
 	image.Name, image.Programs = "pgbench", append(image.Programs, "usr/lib/postgresql/*/bin/pgbench")
 	harness.Available(t, d.LoadDebianImages(t.Context(), image))

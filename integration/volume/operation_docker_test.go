@@ -16,15 +16,6 @@ import (
 	"shoal/internal/tiertest"
 )
 
-// TestDatabaseFollowsItsData is the short form of TestDatabaseLifecycle.
-func TestDatabaseFollowsItsData(t *testing.T) {
-	t.Parallel()
-	d := newDatabase(t, 1)
-	d.deploy(t, "VERSION=2", "ORDER=start-first")
-	d.drainWithData(t)
-	d.checkComplete(t, "a start-first update and a drain with data")
-}
-
 func (d *database) drainWithData(t *testing.T) {
 	t.Helper()
 	source, target := d.hosts(t)
@@ -77,21 +68,25 @@ func TestDatabaseLifecycle(t *testing.T) {
 	})
 }
 
+func (d *database) restoreSnapshot(t *testing.T) {
+	kept := d.Acked(t)
+	harness.Shoal(t, d.Host(1), "volume", "snapshot", "create", dbVolume, "before")
+	d.checkComplete(t, "a snapshot")
+	written := d.Acked(t)
+	succeeds(t, d.api)(d.api.RestoreVolume(t.Context(), dbVolume, volumespec.Restore{Snapshot: "before"}))
+	d.checkRewound(t, kept, written)
+	d.checkComplete(t, "a restore")
+}
+
 // TestDatabaseRestore restores copies that were taken under load.
 func TestDatabaseRestore(t *testing.T) {
 	forEachVolumeKind(t, func(t *testing.T, files ...string) {
 		d := newDatabase(t, 1, files...)
-		kept := d.Acked(t)
-		harness.Shoal(t, d.Host(1), "volume", "snapshot", "create", dbVolume, "before")
-		d.checkComplete(t, "a snapshot")
-		written := d.Acked(t)
-		succeeds(t, d.api)(d.api.RestoreVolume(t.Context(), dbVolume, volumespec.Restore{Snapshot: "before"}))
-		d.checkRewound(t, kept, written)
-		d.checkComplete(t, "a restore")
+		d.restoreSnapshot(t)
 
 		repository := volumespec.Repository{URL: filepath.Join(t.TempDir(), "backups"), PasswordSecret: "restic"}
 		createPassword(t, d.Host(1))
-		kept = d.Acked(t)
+		kept := d.Acked(t)
 		succeeds(t, d.api)(d.api.BackupVolume(t.Context(), dbVolume, repository))
 		d.checkComplete(t, "a backup")
 		acked := d.Eventually(t, "cat /tmp/acked")

@@ -11,7 +11,7 @@ services:
 networks: {db: {driver_opts: {com.docker.network.driver.mtu: "1400"}}}
 volumes: {roach-0: , roach-1: , roach-2: }
 x-expect:
-  roach-0: {inspect: {Config.Hostname: roach-0}, reaches: [roach, roach-1, roach-2], prints: {cat /sys/class/net/eth1/mtu: "1400"}}
+  roach-0: {inspect: {Config.Hostname: roach-0}, reaches: [roach, roach-1, roach-2], prints: {cat /sys/class/net/eth0/mtu: "1400"}}
   roach-1: {}
   roach-2: {}
   init: {logs: Cluster successfully initialized}

@@ -11,7 +11,7 @@ services:
       - command: [sh, -c, "echo once >>/data/log"]
       - {command: [sh, -c, "echo $$(cat /data/log) $$TOKEN >/site/index.html"], per_replica: true}
   client:
-    image: s-app
+    image: hooks-app
     command: [sleep, 1d]
     stop_grace_period: 1s
     network_mode: service:app

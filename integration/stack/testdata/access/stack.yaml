@@ -5,9 +5,11 @@ services:
     secrets: [key]
     deploy:
       replicas: 2
+      update_config: {monitor: 1s}
   db:
     image: web:1
     volumes: ["data:/data"]
+    deploy: {update_config: {monitor: 1s}}
 volumes:
   data:
 secrets:
