@@ -14,26 +14,30 @@ LDFLAGS := -s -w -X main.version=$(VERSION)
 export CGO_ENABLED := 0
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath -buildvcs=false
 BUILD   := $(GO) build -tags $(GOTAGS) -ldflags '$(LDFLAGS)'
-# make test sets ALL: it runs vet separately, and each package only once.
-ALL     :=
 GOTEST  := $(GO) test
-TEST    := $(GOTEST) -tags $(GOTAGS) $(if $(ALL),-vet=off)
+# make lint runs vet.
+TEST    := $(GOTEST) -tags $(GOTAGS) -vet=off
 TOOL    := $(GO) tool -modfile=internal/tools/go.mod
 LINT    := $(GO) tool -modfile=internal/tools/lint/go.mod golangci-lint
 # Code up to this commit is exempt from golangci-lint.
 LINT_BASE := 14f17c6105bac6139b96ec7c0ade69cf21778d9b
-PREPARE := setup build bin/docker
+BUILT   := setup build
+PREPARE := $(BUILT) bin/docker
+PREPARE_VM := setup-vm build dist
 CHECKS  := race-build lint
-SUITES  := unit docker race-short
 REPORTS := $(CURDIR)/bin
+REPORT  := docker
+GOTESTSUM := $(TOOL) gotestsum
 DEMO    := /tmp/shoal-demo
-# The programs that tests run on the lab, so that no test builds its own.
-BINARIES = SHOAL_LAB_ENGINE=$(ENGINE) SHOAL_BIN=$(CURDIR)/bin/shoal WEB_BIN=$(CURDIR)/bin/web DOCKER_BIN=$(CURDIR)/bin/docker
-CAMPAIGNS := TestNetworks$$|TestNetworkFaults|TestNetworkChaos|TestDisks|TestNothingIsDropped|TestSharedCluster|TestFloods|TestHistories|TestCrashes|TestTransfers|TestUpgrades|TestRebalancingDropsNothing|TestRealHosts|TestDaemonsDoNotGrow|TestBuiltImage|TestRecoveryDrill|TestCanaries|AnswerAsWithSwarm
+# The programs that tests run on the lab, so that no test builds its own, and where a failure keeps its logs.
+BINARIES = SHOAL_TEST_LOGS=$(REPORTS)/test-logs SHOAL_LAB_ENGINE=$(ENGINE) SHOAL_BIN=$(CURDIR)/bin/shoal WEB_BIN=$(CURDIR)/bin/web DOCKER_BIN=$(CURDIR)/bin/docker
+CAMPAIGNS := TestNetworks$$|TestNetworkFaults|TestNetworkChaos|TestDisks|TestNothingIsDropped|TestStacks$$|TestFloods|TestHistories|TestCrashes|TestTransfers|TestUpgrades|TestRebalancingDropsNothing|TestRealHosts|TestDaemonsDoNotGrow|TestBuiltImage|TestRecoveryDrill|TestCanaries|AnswerAsWithSwarm
 COMPARED := ServiceCreate|ServiceList|TaskList|DeployStack|OneOf5000|TenThousandTasksInAHundredNetworks|Schedule100kTasks1kNodes|Statuses2000|Update|ApplyTasks
 N       ?= 5
 ENGINE  ?= installed
-PARALLEL ?= 3
+# How many packages run at once on real engines, and how many tests in each.
+JOBS    ?= 3
+PARALLEL ?= 2
 PLATFORMS ?= darwin-arm64 windows-amd64
 DIST_PLATFORMS ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64 windows-amd64
 PREFIX  ?= /usr/local
@@ -41,22 +45,50 @@ DESTDIR ?=
 FUZZTIME ?= 10s
 ARGS    ?=
 
+PACKAGES = $(shell $(GO) list -tags $(GOTAGS) ./...)
 # Packages whose tests need no Docker Engine and no root.
-UNIT = $$($(GO) list -tags $(GOTAGS) ./... | grep -v '^shoal/integration' | grep -vxF "$(if $(ALL),$(DOCKER_PKGS))")
-# Packages that have tests for an engine, too: `make docker` runs all of theirs.
-DOCKER_PKGS = $$(grep -rl --include='*_docker_test.go' '^//go:build docker' . | xargs -r -n1 dirname | sed 's/^\./shoal/' | sort -u | grep -v '^shoal/integration')
-INTEGRATION = $$($(GO) list -tags $(GOTAGS),docker ./integration/...)
+UNIT = $(filter-out shoal/integration/%,$(PACKAGES))
+# Tests that need an engine or the lab are in these files.
+DOCKER_FILES = $(shell grep -rl --include='*_docker_test.go' '^//go:build docker' .)
+DOCKER_PKGS = $(sort $(patsubst ./%/,%,$(dir $(DOCKER_FILES))))
+DOCKER_TESTS = ^($(shell sed -n 's/^func \(Test[A-Za-z0-9_]*\).t .*/\1/p' $(DOCKER_FILES) | paste -sd '|'))$$
+# make docker runs the packages of make e2e by default, the longest first. make test runs smoke.
+LONGEST := $(addprefix integration/,compat network service volume upgrade)
+PKGS ?= $(LONGEST) $(filter-out $(LONGEST) integration/smoke integration/vm,$(DOCKER_PKGS))
+
+# The parts of make test-full. Each is a list of targets, or of packages for make docker.
+PARTS := unit race engine cluster network service stack volume upgrade clients vm
+TARGETS_unit := unit integration
+TARGETS_race := race cross
+TARGETS_vm   := test-vm
+PKGS_engine   = $(filter-out integration/%,$(DOCKER_PKGS)) $(addprefix integration/,inprocess lab lab/shoallab)
+PKGS_cluster := $(addprefix integration/,cluster chaos commandline smoke)
+PKGS_network := integration/network
+PKGS_service := $(addprefix integration/,service autoscaling)
+PKGS_stack   := $(addprefix integration/,stack chart image)
+PKGS_volume  := integration/volume
+PKGS_upgrade := $(addprefix integration/,upgrade install)
+PKGS_clients := $(addprefix integration/,compat dashboard)
+
+# each runs the given targets, also after a failure, and prints their times. verdict then reports the failures.
+each = failed=; for target in $(1); do began=$$SECONDS; \
+	$(MAKE) --no-print-directory BUILT= PREPARE= $$target || failed+=" $$target"; echo "== $$target took $$((SECONDS - began)) s"; done
+verdict = echo "== $@ took $$SECONDS s"; [ -z "$$failed" ] || { echo "FAILED:$$failed"; exit 1; }
+
 # Packages whose goroutines share state and whose tests are quick under the race detector.
 CONCURRENT := ./internal/limit ./internal/parallel ./gossip ./raftstore/state ./overlay/dns \
 	./manager/dispatcher ./manager/logs ./manager/relay ./manager/watch ./worker/session ./worker/executor ./worker/probe
 
-.PHONY: help setup build install dist cross image fmt lint vet test test-full test-vm unit race race-short race-build integration docker swarm chaos sim model bench bench-release demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
+.PHONY: help setup setup-vm build install dist cross image fmt lint vet test e2e test-full test-vm smoke unit race race-short race-build integration docker swarm chaos sim model bench bench-release demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 setup: ## install what is missing on a bare Debian 12, and start Docker if it does not run
 	@bash internal/tools/setup
+
+setup-vm: ## the same, with QEMU and mmdebstrap
+	@bash internal/tools/setup vm
 
 build: ## build bin/shoal, bin/web (the sample program), bin/shoallab and the program of the example stack
 	$(BUILD) -o bin/ . ./examples/web ./integration/lab/shoallab
@@ -95,21 +127,27 @@ lint: vet ## run go vet on all code and golangci-lint on new code
 vet: ## run go vet, also over the files that need an engine
 	$(GO) vet -tags $(GOTAGS),docker ./...
 
-# Tests on real engines mostly wait, so the race build and the linters run beside them at low priority.
-test: $(PREPARE) ## run lint, unit tests, a short race run and one scenario per capability on real engines
-	@nice -n 19 $(MAKE) --no-print-directory $(CHECKS) >$(REPORTS)/lint.log 2>&1 & failed=; \
-	for suite in $(SUITES); do \
-		$(MAKE) --no-print-directory ALL=1 PREPARE= $$suite || failed+=" $$suite"; echo "== $$suite finished at $$SECONDS s"; \
-	done; \
-	wait $$! || failed+=" lint"; cat $(REPORTS)/lint.log; echo "== lint finished by $$SECONDS s"; \
-	[ -z "$$failed" ] || { echo "FAILED:$$failed"; exit 1; }
+# The tests often wait, so the race build and the linters run beside them at low priority.
+test: $(BUILT) ## run lint, unit tests, in-process clusters, the model test, one scenario on real engines and a short race run
+	@nice -n 19 $(MAKE) --no-print-directory $(CHECKS) >$(REPORTS)/lint.log 2>&1 & \
+	$(call each,unit integration smoke race-short); \
+	wait $$! || failed+=" lint"; cat $(REPORTS)/lint.log; $(verdict)
 
-test-full: ## run every test: make test plus slow scenarios, more engines and firewalls, the whole race run and cross builds
-	@SHOAL_FULL=1 $(MAKE) --no-print-directory test SUITES='unit race docker cross'
+e2e: $(PREPARE) ## run a scenario for every capability on real engines, and print the time of each
+	@$(call each,docker); $(verdict)
 
-test-vm: build ## install the package on Debian 13 under QEMU, reboot it and cut its power: make test-vm RUN=reboot
-	@bash internal/tools/setup vm
-	$(MAKE) --no-print-directory dist DIST_PLATFORMS=linux-amd64
+test-full: $(PREPARE) ## run the slow tests, more engines and the whole race run, or some parts: make test-full PART='network vm'
+	$(if $(filter-out $(PARTS),$(PART)),$(error PART must be among: $(PARTS)))
+	@export SHOAL_FULL=1; $(call each,$(addprefix part-,$(or $(PART),$(PARTS)))); $(verdict)
+
+part-%:
+	@$(MAKE) --no-print-directory -k $(or $(TARGETS_$*),docker PKGS='$(PKGS_$*)' REPORT=$*)
+
+smoke: $(BUILT) ## run the tutorial on three fresh hosts
+	$(BINARIES) $(TEST) -tags $(GOTAGS),docker -count 1 $(ARGS) ./integration/smoke
+
+test-vm: DIST_PLATFORMS = linux-amd64
+test-vm: $(PREPARE_VM) ## install the package on Debian 13 under QEMU, reboot it and cut its power: make test-vm RUN=reboot
 	SHOAL_FULL=1 SHOAL_DEB=$$(echo $(CURDIR)/bin/dist/shoal_*_amd64.deb) $(BINARIES) \
 	$(TEST) -tags $(GOTAGS),docker -count 1 -timeout 60m -v $(if $(RUN),-run '/($(RUN))') $(ARGS) ./integration/vm
 
@@ -117,7 +155,7 @@ unit: ## run the tests that need neither Docker nor root
 	$(TEST) -timeout 20m $(ARGS) $(UNIT)
 
 race: ## run the unit tests under the race detector
-	SHOAL_FULL= CGO_ENABLED=1 $(TEST) -race -short -timeout 60m $(ARGS) $$($(GO) list -tags $(GOTAGS) ./... | grep -v '^shoal/integration')
+	SHOAL_FULL= CGO_ENABLED=1 $(TEST) -race -short -timeout 60m $(ARGS) $(UNIT)
 
 race-short: ## run the concurrent packages under the race detector
 	SHOAL_FULL= CGO_ENABLED=1 $(TEST) -race -short -timeout 20m $(ARGS) $(CONCURRENT)
@@ -125,27 +163,32 @@ race-short: ## run the concurrent packages under the race detector
 race-build: ## compile the packages of race-short into the build cache
 	@CGO_ENABLED=1 $(TEST) -race -run '^$$' $(CONCURRENT) >/dev/null
 
-integration: ## run whole clusters in one process
-	$(TEST) -timeout 10m $(ARGS) ./integration/inprocess
+integration: ## run whole clusters in one process, the simulator and the model test; needs root
+	$(TEST) -timeout 30m $(ARGS) $(filter shoal/integration/%,$(PACKAGES))
 
 # These tests mostly wait, so several run at once. Results are not cached: go test cannot see changes to engines or to bin/.
-docker: $(PREPARE) ## run the tests that need a real engine or the lab: make docker RUN=TestNetworks ENGINE=28
-	@: >$(REPORTS)/not-tested.log
-	trap 'cat $(REPORTS)/not-tested.log' EXIT; SHOAL_NOT_TESTED=$(REPORTS)/not-tested.log $(BINARIES) \
-	$(TEST) -tags $(GOTAGS),docker -count 1 -p 2 -parallel $(PARALLEL) -timeout $(if $(SHOAL_FULL),4h,40m) $(if $(RUN),-run '$(RUN)') $(ARGS) $(INTEGRATION) $(DOCKER_PKGS)
+docker: $(PREPARE) ## run tests that need a real engine or the lab: make docker PKGS=integration/network RUN=TestNetworks ENGINE=28
+	@: >$(REPORTS)/not-tested.log; status=0; \
+	SHOAL_NOT_TESTED=$(REPORTS)/not-tested.log $(BINARIES) \
+	$(GOTESTSUM) --format $(if $(filter -v,$(ARGS)),standard-verbose,pkgname) --hide-summary skipped \
+		--jsonfile $(REPORTS)/$(REPORT).json --raw-command -- \
+		$(TEST) -json -tags $(GOTAGS),docker -count 1 -p $(JOBS) -parallel $(PARALLEL) -timeout 40m \
+		-run '$(or $(value RUN),$(DOCKER_TESTS))' $(ARGS) $(addprefix shoal/,$(PKGS)) || status=$$?; \
+	$(GOTESTSUM) tool slowest --threshold 1s --jsonfile $(REPORTS)/$(REPORT).json; \
+	cat $(REPORTS)/not-tested.log; exit $$status
 
-swarm: setup build bin/docker ## record the Docker Swarm responses that make test compares with
+swarm: setup build bin/docker ## record the Docker Swarm responses that make e2e compares with
 	SHOAL_FULL=1 UPDATE_GOLDEN=1 $(BINARIES) $(TEST) -tags $(GOTAGS),docker -count 1 -timeout 60m -v $(ARGS) ./integration/compat
 
 chaos: setup build bin/docker ## run fault injection and soak tests: make chaos RUN=TestCrashes SHOAL_ROUNDS=200
-	SHOAL_CHAOS=1 $(BINARIES) $(TEST) -tags $(GOTAGS),docker -p 1 -parallel 1 -count 1 -timeout 4h -v -run $(or $(RUN),'$(CAMPAIGNS)') $(ARGS) $(INTEGRATION) ./raftstore
+	SHOAL_CHAOS=1 $(BINARIES) $(TEST) -tags $(GOTAGS),docker -p 1 -parallel 1 -count 1 -timeout 4h -v -run $(or $(RUN),'$(CAMPAIGNS)') $(ARGS) ./integration/... ./raftstore
 
 sim: ## run simulated clusters in virtual time: make sim SEED=7 SEEDS=10 EVENTS=1000, or RUN=TestX for a soak test
 	SHOAL_CHAOS=1 SIM_SEED=$(SEED) SIM_SEEDS=$(SEEDS) SIM_EVENTS=$(EVENTS) $(TEST) -count 1 -timeout 24h -v -run '$(or $(RUN),TestSeeds)' $(ARGS) ./integration/sim
 
 model: ## look for data loss in random sequences of operations: make model SEED=1 SEEDS=200 STEPS=40, or SCRIPT=FILE
 	MODEL_SEED=$(SEED) MODEL_SEEDS=$(or $(SEEDS),100) MODEL_STEPS=$(STEPS) MODEL_SCRIPT=$(abspath $(SCRIPT)) \
-	$(TEST) -count 1 -timeout 24h -parallel $(PARALLEL) -v -run $(if $(SCRIPT),TestScripts,TestSeeds) $(ARGS) ./integration/model
+	$(TEST) -count 1 -timeout 24h -parallel 3 -v -run $(if $(SCRIPT),TestScripts,TestSeeds) $(ARGS) ./integration/model
 
 bench: build ## run the benchmarks, each beside its baseline
 	$(TEST) -run '^$$' -bench . -benchmem -timeout 30m $(ARGS) $(UNIT)

@@ -135,7 +135,7 @@ func TestEveryDirectDependencyIsExplained(t *testing.T) {
 
 func TestEveryTargetOfTheMakefileHasHelp(t *testing.T) {
 	makefile := read(t, "Makefile")
-	target := regexp.MustCompile(`(?m)^([a-z][a-z-]*):(.*)$`)
+	target := regexp.MustCompile(`(?m)^([a-z][a-z0-9-]*):([^=\n]*|.*## .*)$`)
 	var names []string
 	for _, m := range target.FindAllStringSubmatch(makefile, -1) {
 		names = append(names, m[1])

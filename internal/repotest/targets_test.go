@@ -8,25 +8,30 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// fullCommands returns the arguments of each go test command of make test-full.
-func fullCommands(t *testing.T) (commands [][]string) {
+// commandsOf returns the arguments of each go test command that make runs for the targets,
+// with SHOAL_FULL set as given.
+func commandsOf(t *testing.T, full string, targets ...string) (commands [][]string) {
 	t.Helper()
 	read(t, "Makefile") // invalidates the cached result when the Makefile changes
-	cmd := exec.CommandContext(t.Context(), "make", "-s", "test-full", "PREPARE=", "CHECKS=help", "PLATFORMS=", "REPORTS="+t.TempDir(),
-		`GOTEST=sh -c 'echo "test full=$$SHOAL_FULL" "$$@"' sh`)
+	cmd := exec.CommandContext(t.Context(), "make", append([]string{
+		"-s", "PREPARE=", "PREPARE_VM=", "BUILT=", "CHECKS=help", "PLATFORMS=", "REPORTS=" + t.TempDir(),
+		`GOTEST=sh -c 'echo "test full=$$SHOAL_FULL" "$$@"' sh`,
+		`GOTESTSUM=sh -c 'while [ $$# -gt 0 ]; do [ "$$1" != -- ] || { shift; exec "$$@"; }; shift; done' sh`,
+	}, targets...)...)
 	cmd.Dir = root
-	cmd.Env = append(os.Environ(), "MAKEFLAGS=", "SHOAL_FULL=", "RUN=", "ARGS=")
+	cmd.Env = append(os.Environ(), "MAKEFLAGS=", "SHOAL_FULL=", "RUN=", "ARGS=", "PART=")
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		t.Fatalf("make test-full: %v\n%s", err, out)
+		t.Fatalf("make %s: %v\n%s", targets, err, out)
 	}
 	for line := range strings.Lines(string(out)) {
-		if args, ok := strings.CutPrefix(line, "test full=1 "); ok {
+		if args, ok := strings.CutPrefix(line, "test full="+full+" "); ok {
 			commands = append(commands, strings.Fields(args))
 		}
 	}
@@ -35,27 +40,45 @@ func fullCommands(t *testing.T) (commands [][]string) {
 
 // runsWholeFile reports whether go test with args runs every test in f.
 func runsWholeFile(args []string, f file) bool {
+	if !slices.Contains(args, path.Join("shoal", f.pkg)) && !slices.Contains(args, "./"+f.pkg) {
+		return false
+	}
 	ctx := build.Default
 	for i, arg := range args {
 		switch arg {
-		case "-run", "-skip", "-short":
+		case "-skip", "-short":
 			return false
+		case "-run":
+			if !selectsAll(regexp.MustCompile(args[i+1]), f) {
+				return false
+			}
 		case "-tags":
 			ctx.BuildTags = strings.Split(args[i+1], ",")
 		}
-	}
-	if !slices.Contains(args, path.Join("shoal", f.pkg)) {
-		return false
 	}
 	built, err := ctx.MatchFile(filepath.Join(root, f.pkg), path.Base(f.path))
 	return err == nil && built
 }
 
-func TestFullTargetRunsEveryTestFile(t *testing.T) {
-	commands := fullCommands(t)
+func selectsAll(pattern *regexp.Regexp, f file) bool {
+	return !slices.ContainsFunc(f.ast.Decls, func(decl ast.Decl) bool {
+		function, ok := decl.(*ast.FuncDecl)
+		if !ok || function.Recv != nil || function.Name.Name == "TestMain" {
+			return false
+		}
+		return strings.HasPrefix(function.Name.Name, "Test") && !pattern.MatchString(function.Name.Name)
+	})
+}
+
+func TestTargetsRunEveryTestFile(t *testing.T) {
+	ci, full := commandsOf(t, "", "test", "e2e"), commandsOf(t, "1", "test-full")
 	for _, f := range goFiles(t) {
-		if f.test && !slices.ContainsFunc(commands, func(args []string) bool { return runsWholeFile(args, f) }) {
+		runs := func(args []string) bool { return runsWholeFile(args, f) }
+		if f.test && !slices.ContainsFunc(full, runs) {
 			t.Errorf("make test-full does not run %s: check its build tags and the package lists in the Makefile", f.path)
+		}
+		if f.test && f.pkg != "integration/vm" && !slices.ContainsFunc(ci, runs) {
+			t.Errorf("neither make test nor make e2e runs %s", f.path)
 		}
 	}
 }

@@ -1,5 +1,5 @@
-// Package tiertest assigns tests to make targets. A test runs in both `make test`
-// and `make test-full` unless it calls FullOnly.
+// Package tiertest assigns tests to make targets. A test runs in `make test`, or in
+// `make e2e` if it needs an engine, unless it calls FullOnly. `make test-full` runs all.
 package tiertest
 
 import (
@@ -10,13 +10,13 @@ import (
 
 // Full reports whether slow tests are enabled: by `make test-full`, or by
 // `make chaos` and `make sim`, which also raise the number of rounds.
-func Full() bool { return os.Getenv("SHOAL_FULL")+os.Getenv("SHOAL_CHAOS") != "" }
+func Full() bool { return os.Getenv("SHOAL_FULL") != "" || Soak() }
 
 // Soak reports whether this is `make chaos` or `make sim`. They have the machine to
 // themselves, so their tests may check timing.
 func Soak() bool { return os.Getenv("SHOAL_CHAOS") != "" }
 
-// FullOnly leaves a test or subtest out of `make test`.
+// FullOnly leaves a test or subtest out of `make test` and `make e2e`.
 func FullOnly(t testing.TB) {
 	t.Helper()
 	if !Full() {
