@@ -18,7 +18,7 @@ import (
 // rules, until ctx ends. It reads the table only after a change that can leave some.
 func (f *Filter) ResetUDPFlows(ctx context.Context) error {
 	retry := backoff.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
-	handedOver := map[uint16]bool{}
+	handedOver, swarm := map[uint16]bool{}, swarmPorts{}
 	var poll <-chan time.Time
 	for {
 		select {
@@ -27,7 +27,7 @@ func (f *Filter) ResetUDPFlows(ctx context.Context) error {
 				poll = time.After(handoverPoll)
 			}
 		case <-poll:
-			poll = f.pollHandovers(handedOver)
+			poll = f.pollHandovers(handedOver, swarm)
 		case <-f.udpChanged:
 			err := f.sweepUDP(handedOver)
 			if err == nil {
@@ -45,13 +45,17 @@ func (f *Filter) ResetUDPFlows(ctx context.Context) error {
 }
 
 // pollHandovers adds the ports that are due to handedOver, and returns the next poll, if any.
-func (f *Filter) pollHandovers(handedOver map[uint16]bool) <-chan time.Time {
-	due, more := f.handovers.poll(time.Now(), listening("udp"))
+func (f *Filter) pollHandovers(handedOver map[uint16]bool, swarm swarmPorts) <-chan time.Time {
+	now := time.Now()
+	due, more := f.handovers.poll(now, listening("udp"))
 	for _, port := range due {
-		handedOver[port] = true
+		handedOver[port], swarm[port] = true, now.Add(swarmSetupTime)
 		signal(f.udpChanged)
 	}
-	if !more {
+	if err := swarm.sweep(swarmSandbox, now); err != nil {
+		f.log.Warn("failed to reset UDP flows in Swarm's load balancer", "error", err)
+	}
+	if !more && len(swarm) == 0 {
 		return nil
 	}
 	return time.After(handoverPoll)

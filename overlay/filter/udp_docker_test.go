@@ -224,3 +224,22 @@ func TestStoppedIPv6BackendsLoseTheirFlows(t *testing.T) {
 		t.Errorf("%d flows were deleted: %v", n, err)
 	}
 }
+
+func TestSwarmsSandboxLosesOnlyUnservedFlows(t *testing.T) {
+	y, _ := udpYard(t) // its host stands for the sandbox
+	early, otherPort := y.startUDP("out", "192.0.2.1:7000"), y.startUDP("out", "192.0.2.1:7001")
+	y.run("nft add rule inet engine pre udp dport 7000 dnat ip to 10.252.1.3:81")
+	y.run("nft add chain inet engine post { type nat hook postrouting priority 100 ; masquerade ; }")
+	served := y.startUDP("out", "192.0.2.1:7000")
+	ports, now := swarmPorts{7000: time.Now().Add(time.Hour)}, time.Now()
+	if err := ports.sweep(y.fd("host"), now); err != nil {
+		t.Fatal(err)
+	}
+	if served.entry() == nil || otherPort.entry() == nil {
+		t.Error("a served flow, or one to another port, was deleted")
+	}
+	early.awaitAnswer("b2")
+	if err := ports.sweep(y.fd("host"), now.Add(2*time.Hour)); err != nil || len(ports) > 0 {
+		t.Errorf("ports %v are still watched: %v", ports, err)
+	}
+}

@@ -1,0 +1,61 @@
+package filter
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"runtime"
+	"time"
+
+	"github.com/vishvananda/netlink/nl"
+	"github.com/vishvananda/netns"
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
+)
+
+const (
+	// swarmSandbox is the network namespace of the load balancer of Swarm's routing mesh.
+	swarmSandbox = "/var/run/docker/netns/ingress_sbox"
+	// swarmSetupTime is how long Swarm may take to set it up after it has bound a port.
+	swarmSetupTime = time.Minute
+)
+
+// swarmPorts are ports that Swarm may have just taken over, with the time until which
+// they are watched. Its load balancer has its own conntrack entries, and a flow that
+// arrives there before the rules, or is left from before the migration, is never answered.
+type swarmPorts map[uint16]time.Time
+
+// sweep deletes the flows to the ports that are not masqueraded in the sandbox, as all served ones are.
+func (s swarmPorts) sweep(sandbox string, now time.Time) error {
+	maps.DeleteFunc(s, func(_ uint16, until time.Time) bool { return now.After(until) })
+	if len(s) == 0 {
+		return nil
+	}
+	ns, err := netns.GetFromPath(sandbox)
+	if err != nil {
+		clear(s) // this host is not in a Swarm
+		return nil
+	}
+	defer ns.Close()
+	var g errgroup.Group
+	g.Go(func() error {
+		runtime.LockOSThread() // never unlocked: the thread ends with the goroutine
+		if err := netns.Set(ns); err != nil {
+			return fmt.Errorf("enter %s: %w", sandbox, err)
+		}
+		return s.sweepHere()
+	})
+	return g.Wait()
+}
+
+func (s swarmPorts) sweepHere() error {
+	entries, err := query{family: unix.NFPROTO_IPV4, direction: nl.CTA_TUPLE_ORIG, protocol: unix.IPPROTO_UDP}.list()
+	for _, entry := range entries {
+		f, isUDP := parseUDPFlow(entry)
+		_, watched := s[f.target.Port()]
+		if isUDP && watched && f.masked == f.client {
+			err = errors.Join(err, remove(unix.NFPROTO_IPV4, entry))
+		}
+	}
+	return err
+}
