@@ -36,7 +36,7 @@ func (s swarmPorts) sweep(sandbox string, now time.Time) error {
 		clear(s) // this host is not in a Swarm
 		return nil
 	}
-	defer ns.Close()
+	defer ns.Close() //nolint:errcheck // nothing was written to it
 	var g errgroup.Group
 	g.Go(func() error {
 		runtime.LockOSThread() // never unlocked: the thread ends with the goroutine
