@@ -68,5 +68,6 @@ func autoscaling(t *testing.T, c *cluster) {
 	c.shoal(t, "autoscale set elastic connections=100,min=0,max=1,idle=10s")
 	c.awaitShoal(t, replicas, "0/0")
 	// One connection, which is held until a task serves it.
-	harness.Contains(t, harness.OnHost(t, c.peer, "curl --silent --show-error --noproxy '*' --max-time %.0f %s", patience.Seconds(), url), "hello")
+	response := harness.OnHost(t, c.peer, "curl --silent --show-error --noproxy '*' --max-time %.0f %s", patience.Seconds(), url)
+	harness.Contains(t, response, "hello")
 }

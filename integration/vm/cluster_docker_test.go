@@ -31,7 +31,7 @@ type cluster struct {
 	*lab.Lab
 	machine     *labvm.Machine
 	peer, guest *lab.Host
-	manager     *lab.Host // the only one
+	manager     *lab.Host // the only one; nil once the guest has left
 }
 
 func newCluster(t *testing.T) *cluster {
@@ -150,12 +150,6 @@ func exec(t *testing.T, h *lab.Host, service string, command ...string) (string,
 	defer cancel()
 	out, err := h.Docker(ctx, append([]string{"exec", id}, command...)...)
 	return strings.TrimSpace(out), err
-}
-
-func (c *cluster) responds(t *testing.T) bool {
-	t.Helper()
-	_, err := c.tryShell("true")
-	return err == nil
 }
 
 // await retries check until it succeeds. Unlike harness.WaitFor, it leaves most of the CPU to the emulator.

@@ -13,9 +13,10 @@ func (c *cluster) export(t *testing.T, name, options string) {
 	t.Helper()
 	c.shell(t, `mkdir -m 777 /srv/%[1]s
 		echo '/srv/%[1]s %[2]s(rw,no_subtree_check,%[3]s)' >>/etc/exports
-		systemctl start nfs-server
-		exportfs -ra`, name, c.guest.Addr, options)
-	c.shoal(t, "volume class create --driver nfs --server %s --path /srv/%s --opt nfsvers=4.1 %[2]s", c.guest.Addr, name)
+		systemctl reload nfs-server`, name, c.guest.Addr, options)
+	// Without the constraint, the manager may ask the peer to activate a volume, and the peer cannot mount it.
+	c.shoal(t, "volume class create --driver nfs --server %s --path /srv/%s --opt nfsvers=4.1 --constraint node.hostname==%s %[2]s",
+		c.guest.Addr, name, c.guest.Name)
 	c.shoal(t, "volume create --class %s %[1]s", name)
 }
 
@@ -54,7 +55,7 @@ func nfsRootSquash(t *testing.T, c *cluster) {
 	})
 	t.Run("nocopy", func(t *testing.T) { c.startWriter(t, "squashed", ",volume-nocopy") })
 	t.Run("no_root_squash", func(t *testing.T) {
-		c.shell(t, "sed -i s/,root_squash/,no_root_squash/ /etc/exports; exportfs -ra")
+		c.shell(t, "sed -i s/,root_squash/,no_root_squash/ /etc/exports; systemctl reload nfs-server")
 		c.shoal(t, "volume create --class squashed unsquashed")
 		c.startWriter(t, "unsquashed", "")
 	})

@@ -22,9 +22,10 @@ func powerCut(t *testing.T, c *cluster) {
 	c.shoal(t, "volume create --class sized --size 320M db")
 	c.create(t, "db", "-p 6379:6379 --mount source=db,target=/data "+redisImage+
 		" redis-server --dir /data --appendonly yes --appendfsync always --protected-mode no")
-	// The large file makes a partial copy easy to catch, and to tell from a whole one.
 	c.awaitContainer(t, "db")
-	sum, err := exec(t, c.guest, "db", "sh", "-ec", "head -c 8000000 /dev/urandom >/data/large; sync /data/large /data; md5sum /data/large")
+	// The large file makes a partial copy easy to catch, and to tell from a whole one.
+	sum, err := exec(t, c.guest, "db", "sh", "-ec",
+		"head -c 8000000 /dev/urandom >/data/large; sync /data/large /data; md5sum /data/large")
 	harness.Must(t, err)
 	writes := startCounter(t, net.JoinHostPort(c.guest.Addr, "6379"))
 

@@ -64,13 +64,18 @@ func (c *cluster) freeze(t *testing.T, name, claimFlags string) (id, operation s
 
 func daemonKilledDuringSnapshot(t *testing.T, c *cluster) {
 	id, operation := c.freeze(t, "killed", "--quiesce-pause-timeout 10m")
-	c.shell(t, "systemctl kill --kill-whom main --signal KILL shoal")
-	c.awaitShell(t, "grep 'frozen 0' %s/cgroup.events", cgroup(id))
+	func() {
+		// Without a manager, only the daemon's journal can lead to the thaw, and the task is not replaced meanwhile.
+		harness.Must(t, c.peer.Daemon().Pause())
+		defer func() { harness.Must(t, c.peer.Daemon().Resume()) }()
+		c.shell(t, "grep 'frozen 1' %s/cgroup.events; systemctl kill --kill-whom main --signal KILL shoal", cgroup(id))
+		c.awaitShell(t, "grep 'frozen 0' %s/cgroup.events", cgroup(id))
+		c.awaitShell(t, "docker inspect --format {{.State.Status}} %s | grep running", id)
+	}()
 	if op := c.awaitOperation(t, operation, "the snapshot to end", done); op.Error != "" {
 		t.Errorf("the snapshot did not continue: %s", op.Error)
 	}
 	c.awaitTraffic(t)
-	harness.Contains(t, c.shell(t, "docker inspect --format {{.State.Status}} %s", id), "running")
 }
 
 // engineHangsDuringSnapshot makes the daemon thaw the cgroup itself, once the pause has timed out.

@@ -3,6 +3,7 @@
 package vm
 
 import (
+	"context"
 	"strings"
 	"testing"
 
@@ -30,7 +31,9 @@ func reboot(t *testing.T, c *cluster) {
 	}
 	before, err := c.machine.Console()
 	harness.Must(t, err)
-	if err := c.machine.Shutdown(t.Context()); err != nil {
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	if err := c.machine.Shutdown(ctx); err != nil {
 		t.Error(err)
 		harness.Must(t, c.machine.CutPower())
 	}

@@ -31,9 +31,8 @@ func TestStockHost(t *testing.T) {
 		{"power cut", powerCut},
 		{"leave", leave}, // ends the cluster
 	} {
-		t.Run(scenario.name, func(t *testing.T) { scenario.run(t, c) })
-		if t.Failed() && !c.responds(t) {
-			t.Fatalf("the machine does not respond after %q", scenario.name)
+		if !t.Run(scenario.name, func(t *testing.T) { scenario.run(t, c) }) {
+			c.shell(t, "true") // ends the test if the machine no longer responds
 		}
 	}
 }

@@ -39,9 +39,9 @@ const networkFile = `[Match]
 Name=en*
 
 [Network]
-Address=%s/24
-Address=%s/64
-Address=%s/64
+Address=%[1]s/24
+Address=%[2]s/64
+Address=%[3]s/64
 IPv6AcceptRA=no
 `
 
