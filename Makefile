@@ -53,7 +53,7 @@ DOCKER_FILES = $(shell grep -rl --include='*_docker_test.go' '^//go:build docker
 DOCKER_PKGS = $(sort $(patsubst ./%/,%,$(dir $(DOCKER_FILES))))
 DOCKER_TESTS = ^($(shell sed -n 's/^func \(Test[A-Za-z0-9_]*\).t .*/\1/p' $(DOCKER_FILES) | paste -sd '|'))$$
 # make docker runs the packages of make e2e by default, the longest first. make test runs smoke.
-LONGEST := $(addprefix integration/,compat network service volume upgrade)
+LONGEST := $(addprefix integration/,network compat service volume upgrade install stack)
 PKGS ?= $(LONGEST) $(filter-out $(LONGEST) integration/smoke integration/vm,$(DOCKER_PKGS))
 
 # The parts of make test-full. Each is a list of targets, or of packages for make docker.
@@ -112,6 +112,11 @@ cross: ## build the client for macOS and Windows into bin/OS-ARCH/: make cross P
 # Debian has the docker command 20.10; the one of later engines is built.
 bin/docker: internal/tools/docker/go.mod
 	$(GO) build -modfile=$< -ldflags '-s -w -X github.com/docker/cli/cli/version.Version=28.5.2' -o $@ github.com/docker/cli/cmd/docker
+
+# Debian has no Engine 29.
+bin/dockerd: internal/tools/engine/go.mod
+	$(GO) build -modfile=$< -tags exclude_graphdriver_btrfs -o $@ \
+		-ldflags '-s -w -X github.com/moby/moby/v2/dockerversion.Version=29.0.0-dev' github.com/moby/moby/v2/cmd/dockerd
 
 image: build setup ## build the sample image web:1 on the local engine
 	rm -rf bin/image && mkdir -p bin/image/rootfs/bin

@@ -3,15 +3,17 @@
 package network
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
+	"shoal/integration/lab/debian"
 	"shoal/internal/tiertest"
 )
 
@@ -29,14 +31,24 @@ func TestHostNetworkingWithIptablesLegacy(t *testing.T) {
 	hostNetworking(t, lab.HostConfig{Engine: "26", IptablesLegacy: true, Firewall: lab.UFW}, lab.HostConfig{Engine: "newest", IptablesLegacy: true, Firewall: lab.UFW})
 }
 
-// Debian does not package Engine 29, so this test needs a directory of binaries.
+// Debian does not package Engine 29, so make builds its daemon. The runtime is that of the newest package.
 func TestHostNetworkingOnEngine29(t *testing.T) {
 	tiertest.FullOnly(t)
-	dir := os.Getenv("SHOAL_ENGINE_29")
-	if dir == "" {
-		tiertest.Unavailable(t, errors.New("engine 29: set SHOAL_ENGINE_29 to the directory of its binaries"))
-	}
 	t.Parallel()
+	dir := t.TempDir()
+	build := exec.CommandContext(t.Context(), "make", "-s", "-C", "../..", "bin/dockerd")
+	out, err := build.CombinedOutput()
+	if err != nil {
+		t.Fatalf("make bin/dockerd: %v\n%s", err, out)
+	}
+	packaged, err := debian.Engine(t.Context(), "newest")
+	harness.Available(t, err)
+	daemon, err := filepath.Abs("../../bin/dockerd")
+	harness.Must(t, err)
+	harness.Must(t, os.Symlink(daemon, filepath.Join(dir, "dockerd")))
+	for _, name := range []string{"docker", "docker-proxy", "containerd", "containerd-shim-runc-v2", "runc"} {
+		harness.Must(t, os.Symlink(filepath.Join(packaged, name), filepath.Join(dir, name)))
+	}
 	hostNetworking(t, lab.HostConfig{Engine: dir, Firewall: lab.UFW}, lab.HostConfig{Engine: dir, EngineArgs: []string{"--firewall-backend=nftables", "--ip-forward=false"}})
 }
 
