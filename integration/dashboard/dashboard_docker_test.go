@@ -41,7 +41,7 @@ func TestDashboard(t *testing.T) {
 	s.admin = s.shoal("token", "create", "-q", "--role", "admin", "ada")
 	s.viewer = s.shoal("token", "create", "-q", "--role", "viewer", "vic")
 	s.shoal("service", "create", "--quiet", "--no-resolve-image", "--name", "web", "--replicas", "2", "--label", "note="+markup,
-		"--env", "READY="+readyFile, "--health-cmd", "test -e "+readyFile, "--health-interval", "300ms", "--health-start-period", "10m",
+		"--env", "READY="+readyFile, "--health-cmd", "test -e "+readyFile, "--health-interval", "1s", "--health-start-period", "10m",
 		"--update-monitor", "100ms", image, "sh", "-c", program)
 	for _, step := range []struct {
 		name string

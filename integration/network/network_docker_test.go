@@ -27,6 +27,7 @@ func TestNetworks(t *testing.T) {
 	harness.Shoal(t, via, "network", "create", "--internal", "inside")
 	web := harness.WebSpec(t, s, "web", 5, "front")
 	web.EndpointSpec.Ports = append(web.EndpointSpec.Ports, swarm.PortConfig{Protocol: "udp", TargetPort: 9000, PublishedPort: 9000})
+	web.TaskTemplate.ContainerSpec.Healthcheck.Interval = 4 * time.Second // each check starts a process
 	harness.Create(t, s.API[via], web)
 	harness.Shoal(t, via, "service", "create", "--name", "client", "--mode", "global", "--network", "name=front,alias=asker", "--network", "back", harness.Image, "sleep", "1000000")
 	harness.Shoal(t, via, "service", "create", "--name", "apart", "--replicas", "2", "--network", "inside", harness.Image)

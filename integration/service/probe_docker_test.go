@@ -42,15 +42,15 @@ func probes(t *testing.T, s *harness.Site) {
 	})
 	t.Run("exec", func(t *testing.T) {
 		harness.Shoal(t, h, "service", "create", "-d", "--name", "hanging", "--constraint", "node.hostname==h1", "--network", "front",
-			"--startup-probe", "exec=/bin/web exit 0", "--readiness-probe", "exec=/bin/web sleep 1000,period=500ms,timeout=500ms", harness.Image)
-		harness.AwaitOutput(t, h, "why hanging", "waiting for readiness probe: timed out after 500ms")
+			"--startup-probe", "exec=/bin/web exit 0", "--readiness-probe", "exec=/bin/web sleep 1000,period=2s,timeout=2s", harness.Image)
+		harness.AwaitOutput(t, h, "why hanging", "waiting for readiness probe: timed out after 2s")
 		awaitEndOfCommands(t, h, s.ContainerOf(t, h, "hanging"), "sleep 1000")
 	})
 }
 
-// awaitEndOfCommands waits until it has seen five runs of a command in a container, and all five have ended.
+// awaitEndOfCommands waits until it has seen three runs of a command in a container, and all three have ended.
 func awaitEndOfCommands(t *testing.T, h *lab.Host, container, command string) {
-	const runs = 5
+	const runs = 3
 	var seen []string
 	harness.WaitFor(t, "the end of the commands that timed out", func() (string, bool) {
 		top, running := harness.Docker(t, h, "top", container, "-o", "pid,args"), false

@@ -16,7 +16,7 @@ services:
         fi
         exec postgres -h '*' -k /tmp
     stop_signal: SIGINT
-    healthcheck: {test: [CMD, pg_isready, -h, 127.0.0.1, -U, postgres], interval: 1s, start_period: 2m}
+    healthcheck: {test: [CMD, pg_isready, -h, 127.0.0.1, -U, postgres], interval: 2s, start_period: 2m}
     ports: [{target: 5432, published: 5432, mode: host}]
     secrets: [password]
     volumes: ["data:/data"]

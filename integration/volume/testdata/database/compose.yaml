@@ -14,7 +14,7 @@ services:
         fi
         exec postgres -h '*' -k /tmp
     stop_signal: "${SIGNAL:-SIGINT}"
-    healthcheck: {test: [CMD, pg_isready, -h, 127.0.0.1, -U, postgres], interval: 1s, start_period: 2m}
+    healthcheck: {test: [CMD, pg_isready, -h, 127.0.0.1, -U, postgres], interval: 2s, start_period: 2m}
     ports: ["5432:5432"]
     volumes: ["data:/data"]
     deploy:
