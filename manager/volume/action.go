@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -105,8 +106,13 @@ func (c *Controller) act(ctx context.Context, id string) error {
 	case remove:
 		failure = agent.Delete(ctx, p.Location)
 	}
-	if errdefs.IsUnavailable(failure) || ctx.Err() != nil {
+	// Shared storage may be unavailable to this node for good, and the tasks wait elsewhere.
+	unreachable := errdefs.IsUnavailable(failure) && what == activate && !p.Location.Driver.Local()
+	if errdefs.IsUnavailable(failure) && !unreachable || ctx.Err() != nil {
 		return failure
+	}
+	if unreachable {
+		failure = fmt.Errorf("node %s: %w", v.Node(nodeID).Description.Hostname, failure)
 	}
 	err := c.Store.Update(ctx, func(v *state.View) ([]state.Change, error) { return planOutcome(v, p, what, identity, failure), nil })
 	if err != nil || errdefs.IsNotFound(failure) {

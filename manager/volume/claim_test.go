@@ -119,6 +119,26 @@ func TestSharedStorageIsFenced(t *testing.T) {
 	})
 }
 
+func TestNodeThatCannotActivateSharedStorageIsNamed(t *testing.T) {
+	run(t, 2, func(c *cluster) {
+		c.sharedClaim(volumespec.SingleWriter)
+		c.create("db", mounts("data"), on("h2"))
+		c.update("db", scale(0))
+		c.locked(func() { c.noShare = true })
+		restored := *c.store.View().PersistentVolume(c.volume("data").ID)
+		restored.Inactive = true
+		c.store.Put(&restored)
+		c.update("db", scale(1))
+		c.waits("db", "is being activated", "cannot activate the volume: node h1: unavailable")
+		c.locked(func() { c.noShare = false })
+		c.wait(2 * time.Minute)
+		c.expect("db", "1:h2:1")
+		if message := c.volume("data").Message; message != "" {
+			c.t.Errorf("the message %q remains", message)
+		}
+	})
+}
+
 func TestSmallestRegisteredVolumeIsBoundOnce(t *testing.T) {
 	run(t, 2, func(c *cluster) {
 		for _, r := range []volumespec.Register{{Name: "small", Node: "h1", Size: gib}, {Name: "medium", Node: "h2", Size: 5 * gib}, {Name: "large", Node: "h3", Size: 9 * gib}} {

@@ -59,6 +59,7 @@ type hosts struct {
 	stopTime   time.Duration
 	slow       time.Duration // delays each inventory
 	broken     string        // a host that rejects tasks
+	noShare    bool          // shared storage cannot be activated
 	overlaps   int           // starts on the data of a task that has the same slot or is stopping
 }
 
@@ -244,6 +245,11 @@ func (a agent) rename(from, to address) (*data, error) {
 }
 
 func (a agent) Activate(_ context.Context, l volumespec.Location) (string, error) {
+	var noShare bool
+	a.locked(func() { noShare = a.noShare })
+	if noShare && !l.Driver.Local() {
+		return "", errdefs.ErrUnavailable
+	}
 	a.locked(func() { delete(a.setAside, l.ID) })
 	d, err := a.rename(aside(a.host(), l), active(a.host(), l))
 	if err != nil || l.Driver != volumespec.Docker {
