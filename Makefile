@@ -146,7 +146,7 @@ test-full: $(PREPARE) ## run the slow tests, more engines and the whole race run
 	@export SHOAL_FULL=1; $(call each,$(addprefix part-,$(or $(PART),$(PARTS)))); $(verdict)
 
 part-%:
-	@$(MAKE) --no-print-directory -k $(or $(TARGETS_$*),docker PKGS='$(PKGS_$*)' REPORT=$*)
+	@$(MAKE) --no-print-directory -k $(or $(TARGETS_$*),docker PKGS='$(PKGS_$*)' REPORT=$* JOBS=1)
 
 smoke: $(BUILT) ## run the tutorial on three fresh hosts
 	$(BINARIES) $(TEST) -tags $(GOTAGS),docker -count 1 $(ARGS) ./integration/smoke

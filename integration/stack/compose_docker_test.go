@@ -17,8 +17,8 @@ import (
 	"shoal/internal/tiertest"
 )
 
-// atOnce is how many stacks are deployed together: most of a deploy is waiting.
-const atOnce = 12
+// atOnce is how many stacks are deployed together. More would starve the other tests with their health checks.
+const atOnce = 4
 
 // composeFiles deploys the files of ../testdata/compose as they stand, many at
 // once, and looks whether the containers are as the file says. Of the applications

@@ -54,7 +54,7 @@ spec:
           ports: [{name: redis, containerPort: 6379}]
           env: [{name: REDISCLI_AUTH, valueFrom: {secretKeyRef: {name: redis, key: password}}}]
           securityContext: {readOnlyRootFilesystem: true}
-          readinessProbe: {exec: {command: [sh, -c, "redis-cli info | grep -E 'role:master|master_link_status:up'"]}, periodSeconds: 1}
+          readinessProbe: {exec: {command: [sh, -c, "redis-cli info | grep -E 'role:master|master_link_status:up'"]}, periodSeconds: 2, timeoutSeconds: 60}
           volumeMounts: [{name: conf, mountPath: /conf}, {name: data, mountPath: /data, subPath: redis}]
         - name: status
           image: web:1
