@@ -93,7 +93,7 @@ func BenchmarkVolumeMove(b *testing.B) {
 	small := peakMemory(b, s)
 	fill(64)
 	downtimes = nil
-	f := harness.Interleave(b, 0, harness.Way{"shoal", move}, harness.Way{Name: "rsync", Measure: func(string) float64 {
+	f := harness.Interleave(b, 0, harness.Way{Name: "shoal", Measure: move}, harness.Way{Name: "rsync", Measure: func(string) float64 {
 		source, target, dir := place()
 		return harness.Milliseconds(rsyncDirectly(b, source, target, dir))
 	}})
