@@ -219,6 +219,7 @@ func (c *cluster) request(method, path string, in, out any) error {
 	r, w := httptest.NewRequestWithContext(c.t.Context(), method, path, bytes.NewReader(body)), httptest.NewRecorder()
 	r.Header.Set("Content-Type", "application/json")
 	c.mux.ServeHTTP(w, r)
+	synctest.Wait() // so that the controllers do not race with the next step of the test
 	switch {
 	case w.Code >= http.StatusBadRequest:
 		return httperr.Parse(w.Code, w.Body.Bytes())
