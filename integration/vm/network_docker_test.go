@@ -57,7 +57,14 @@ func stack(t *testing.T, c *cluster) {
 	for _, client := range c.udpClients(t) {
 		client.awaitResponse(t)
 	}
-	c.shoal(t, "doctor")
+	// Nodes get two seconds to probe each other, which the emulator can miss.
+	await(t, "doctor to find no problem", func() error {
+		out, err := c.tryShoal("doctor")
+		if err != nil {
+			return fmt.Errorf("%w\n%s", err, out)
+		}
+		return nil
+	})
 }
 
 // networkd checks that traffic survives what makes systemd-networkd remove other programs' routes and rules.

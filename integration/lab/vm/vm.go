@@ -16,6 +16,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"shoal/integration/lab"
@@ -70,7 +71,7 @@ func (m *Machine) Boot(ctx context.Context) (err error) {
 		_, err = m.Shell(ctx, "systemctl is-system-running --wait || { systemctl --failed; exit 1; }")
 	}
 	if err != nil {
-		return fmt.Errorf("boot %s: %w", m.Host.Name, err)
+		return fmt.Errorf("boot %s: %w", m.Host.Name, errors.Join(err, m.kernelPanic()))
 	}
 	return nil
 }
@@ -82,7 +83,16 @@ func (m *Machine) Shutdown(ctx context.Context) error {
 	if err != nil {
 		return errors.Join(err, requested)
 	}
-	return m.disconnect()
+	return errors.Join(m.kernelPanic(), m.disconnect())
+}
+
+// kernelPanic returns an error if the kernel has panicked. That ends QEMU, as a reboot does.
+func (m *Machine) kernelPanic() error {
+	console, err := m.Console()
+	if strings.Contains(console, "Kernel panic") {
+		return errors.New("the kernel has panicked; see console.log")
+	}
+	return err
 }
 
 // CutPower kills the machine. Its page cache is lost, so a missing fsync shows.
@@ -100,9 +110,11 @@ func (m *Machine) qemuCommand() []string {
 	return []string{
 		"qemu-system-x86_64", "-machine", "q35", "-nodefaults", "-display", "none", "-no-reboot",
 		// Later models have vector instructions, which are slower to emulate than the code they replace.
-		"-accel", "tcg,tb-size=1024", "-cpu", "Westmere", "-smp", "2", "-m", "3072",
+		"-accel", "tcg,tb-size=1024", "-cpu", "Westmere", "-m", "3072",
+		// A second CPU can run a stale translation of code that the kernel is patching, which ends in "Oops: int3".
+		"-smp", "1",
 		"-kernel", filepath.Join(m.stock, "vmlinuz"), "-initrd", filepath.Join(m.stock, "initrd.img"),
-		"-append", "root=/dev/vda ro console=ttyS0 quiet loglevel=5 mitigations=off no_timer_check init_on_alloc=0 audit=0",
+		"-append", "root=/dev/vda ro console=ttyS0 quiet loglevel=5 panic=-1 mitigations=off no_timer_check init_on_alloc=0 audit=0",
 		// This machine's page cache outlives QEMU, so flushing it would change nothing.
 		"-drive", "file=" + filepath.Join(m.dir(), "disk.img") + ",format=raw,if=virtio,cache=unsafe",
 		"-netdev", "tap,id=lab,ifname=tap0,script=no,downscript=no",
