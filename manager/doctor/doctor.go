@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -107,7 +108,8 @@ func request(v *state.View, asked []check.Asked, self int) check.Request {
 // ask puts a node's report, or why there is none, into a.
 func ask(ctx context.Context, client *http.Client, r check.Request, a *check.Asked) {
 	timeout := patience
-	if a.Probe.IsValid() {
+	// A node that was too slow to start its probe container is slow to report, too.
+	if a.Probe.IsValid() || errors.Is(a.ProbeErr, context.DeadlineExceeded) {
 		timeout = probeTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
