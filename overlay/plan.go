@@ -175,6 +175,7 @@ func (p *planner) mesh() {
 		_, _, self := MeshAddrs(subnet)
 		p.addr(MeshLink, self)
 		p.w.filter.MeshPools = append(p.w.filter.MeshPools, subnet.Masked())
+		p.w.filter.Subnets = append(p.w.filter.Subnets, p.wholeMesh(subnet))
 	}
 	p.meshSysctls()
 	// Requests from the mesh, and the VXLAN packets around replies, have the mark
@@ -189,6 +190,15 @@ func (p *planner) mesh() {
 			p.meshPeer(peer)
 		}
 	}
+}
+
+// wholeMesh returns the prefix that a node's mesh subnet shares with those of all other nodes.
+func (p *planner) wholeMesh(subnet netip.Prefix) netip.Prefix {
+	if subnet.Addr().Is4() {
+		return p.known.Config.Pool
+	}
+	const clusterBits = 48 // the next 16 are the node's index
+	return netip.PrefixFrom(subnet.Addr(), clusterBits).Masked()
 }
 
 // meshPeer makes another node's containers reachable, and leads replies to its
@@ -285,6 +295,7 @@ func (p *planner) network(n assignment.Network) {
 	}
 	for _, pool := range n.Pools {
 		p.w.filter.Gateways = append(p.w.filter.Gateways, pool.Gateway)
+		p.w.filter.Subnets = append(p.w.filter.Subnets, pool.Subnet)
 	}
 	if n.Internal {
 		p.w.filter.Internal = append(p.w.filter.Internal, bridge)

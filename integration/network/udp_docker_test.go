@@ -5,6 +5,8 @@ package network
 import (
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -80,6 +82,8 @@ func TestUDPClientsAcrossChanges(t *testing.T) {
 		{"a sleeping service wakes", udpWakes},
 		{"readiness and updates", udpFollowsTasks},
 		{"hosts reboot", udpSurvivesReboots},
+		{"a restore removes a port", udpPortLostInRestore},
+		{"a node leaves", udpNodeLeaves}, // removes h2
 	} {
 		t.Run(part.name, func(t *testing.T) { part.run(t, s) })
 	}
@@ -176,4 +180,41 @@ func udpSurvivesReboots(t *testing.T, s *harness.Site) {
 		harness.StartDaemon(t, h)
 		allAnswered(t, clients, "stays to ")
 	}
+}
+
+// hostProgramTakesOver checks that the clients reach a program that binds their port on h.
+func hostProgramTakesOver(t *testing.T, h *lab.Host, port int, clients []*harness.UDPClient) {
+	t.Helper()
+	server, err := h.Start(t.Context(), "server", "env", fmt.Sprint("UDP_ADDR=:", port), harness.WebBin(t))
+	harness.Must(t, err)
+	allAnswered(t, clients, h.Name+" to ")
+	harness.Must(t, server.Kill9())
+}
+
+// udpPortLostInRestore has a data plane that does not see the port go. That happens when a worker
+// stores the restored state just before it restarts; here it starts without a stored state.
+func udpPortLostInRestore(t *testing.T, s *harness.Site) {
+	h1, h2 := s.Host(1), s.Host(2)
+	backup, key := filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "key")
+	harness.Shoal(t, h1, "backup", backup)
+	harness.Must(t, os.WriteFile(key, []byte(harness.Shoal(t, h1, "backup", "--show-key")), 0o600))
+	s.RunService(t, h1, "later", echoFlags+"-p 7009:7000/udp")
+	clients := udpClients(t, 7009, h2)
+	allAnswered(t, clients, "later to ")
+	harness.Must(t, h2.Daemon().Kill9())
+	harness.Must(t, os.Remove(filepath.Join(h2.StateDir(), "worker", "assignments")))
+	harness.Shoal(t, h1, "restore", "--key-file", key, backup)
+	s.AwaitEmpty(t, "later")
+	harness.StartDaemon(t, h2)
+	hostProgramTakesOver(t, h2, 7009, clients)
+	s.AwaitReady(t, h1, 2)
+}
+
+func udpNodeLeaves(t *testing.T, s *harness.Site) {
+	h2 := s.Host(2)
+	s.RunService(t, s.Host(1), "remains", echoFlags+"-p 7010:7000/udp")
+	clients := udpClients(t, 7010, h2)
+	allAnswered(t, clients, "remains to ")
+	harness.Shoal(t, h2, "leave")
+	hostProgramTakesOver(t, h2, 7010, clients)
 }

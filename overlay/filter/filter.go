@@ -359,6 +359,7 @@ func Purge() error {
 	if err != nil {
 		return fmt.Errorf("nftables: %w", err)
 	}
+	published, _ := conn.GetSetElements(newBatch(conn).known(setPorts)) // fails if there is no table
 	for _, t := range []*nftables.Table{{Name: TableName, Family: nftables.TableFamilyINet}, zonesTable()} {
 		conn.AddTable(t) // so that there is one to delete
 		conn.DelTable(t)
@@ -366,5 +367,5 @@ func Purge() error {
 	if err := conn.Flush(); err != nil {
 		return fmt.Errorf("nftables: remove table %s: %w", TableName, err)
 	}
-	return nil
+	return purgeUDP(published)
 }

@@ -7,10 +7,8 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/vishvananda/netlink/nl"
 	"github.com/vishvananda/netns"
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/sys/unix"
 )
 
 const (
@@ -49,13 +47,9 @@ func (s swarmPorts) sweep(sandbox string, now time.Time) error {
 }
 
 func (s swarmPorts) sweepHere() error {
-	entries, err := query{family: unix.NFPROTO_IPV4, direction: nl.CTA_TUPLE_ORIG, protocol: unix.IPPROTO_UDP}.list()
-	for _, entry := range entries {
-		f, isUDP := parseUDPFlow(entry)
+	flows, err := listUDP()
+	return errors.Join(err, removeUDP(flows, func(f udpFlow) bool {
 		_, watched := s[f.target.Port()]
-		if isUDP && watched && f.masked == f.client {
-			err = errors.Join(err, remove(unix.NFPROTO_IPV4, entry))
-		}
-	}
-	return err
+		return watched && f.masked == f.client
+	}))
 }

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/google/nftables"
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
@@ -61,8 +62,37 @@ func (f *Filter) pollHandovers(handedOver map[uint16]bool, swarm swarmPorts) <-c
 	return time.After(handoverPoll)
 }
 
-func (f *Filter) sweepUDP(handedOver map[uint16]bool) (err error) {
-	var flows []flow
+func (f *Filter) sweepUDP(handedOver map[uint16]bool) error {
+	flows, err := listUDP()
+	host := udpHost{handedOver: handedOver, isHost: hostAddrs(), sockets: listening("udp")}
+	// The rules are read after the flows, so that no flow is newer than they are.
+	f.mu.Lock()
+	rules, clean := newUDPRules(f.want, f.ports, host), f.clean
+	f.mu.Unlock()
+	if !clean {
+		return errors.Join(err, errors.New("table "+TableName+" is incomplete"))
+	}
+	return errors.Join(err, removeUDP(flows, rules.stale))
+}
+
+// purgeUDP deletes the translations of the given elements of setPorts, whose rules are gone.
+// They would keep clients from the program that has the port next.
+func purgeUDP(published []nftables.SetElement) error {
+	if len(published) == 0 {
+		return nil
+	}
+	keys := map[string]bool{}
+	for _, element := range published {
+		keys[string(element.Key)] = true
+	}
+	flows, err := listUDP()
+	return errors.Join(err, removeUDP(flows, func(f udpFlow) bool {
+		return f.backend != f.target && keys[string(portKey(unix.IPPROTO_UDP, f.target.Port()))]
+	}))
+}
+
+// listUDP returns the flows that it could read, also with an error.
+func listUDP() (flows []flow, err error) {
 	for _, fam := range families() {
 		entries, failure := query{family: fam.nfproto, direction: nl.CTA_TUPLE_ORIG, protocol: unix.IPPROTO_UDP}.list()
 		err = errors.Join(err, failure)
@@ -70,17 +100,13 @@ func (f *Filter) sweepUDP(handedOver map[uint16]bool) (err error) {
 			flows = append(flows, flow{fam.nfproto, entry})
 		}
 	}
-	// The rules are read after the flows, so that no flow is newer than they are.
-	f.mu.Lock()
-	rules, clean := newUDPRules(f.want, f.ports, handedOver, hostAddrs()), f.clean
-	f.mu.Unlock()
-	if !clean {
-		return errors.Join(err, errors.New("table "+TableName+" is incomplete"))
-	}
+	return flows, err
+}
+
+func removeUDP(flows []flow, stale func(udpFlow) bool) (err error) {
 	for _, c := range flows {
 		parsed, isUDP := parseUDPFlow(c.told)
-		if isUDP && rules.stale(parsed) {
-			f.log.Debug("resetting stale UDP flow", "client", parsed.client, "target", parsed.target)
+		if isUDP && stale(parsed) {
 			err = errors.Join(err, remove(c.family, c.told))
 		}
 	}

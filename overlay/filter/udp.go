@@ -1,6 +1,7 @@
 package filter
 
 import (
+	"maps"
 	"net/netip"
 	"slices"
 )
@@ -34,15 +35,22 @@ type udpRules struct {
 	resolver     netip.AddrPort
 	gateways     map[netip.Addr]bool
 	local, known map[netip.Addr]bool // endpoints
-	handedOver   map[uint16]bool     // see handovers
-	isHost       func(netip.Addr) bool
+	subnets      []netip.Prefix
+	udpHost
 }
 
-func newUDPRules(w Want, held *ports, handedOver map[uint16]bool, isHost func(netip.Addr) bool) udpRules {
+// udpHost is what the rest of the host does with UDP ports.
+type udpHost struct {
+	handedOver map[uint16]bool // see handovers
+	isHost     func(netip.Addr) bool
+	sockets    func() map[uint16][]netip.Addr
+}
+
+func newUDPRules(w Want, held *ports, host udpHost) udpRules {
 	r := udpRules{
 		vips: make(map[netip.Addr][]netip.Addr, len(w.VIPs)), ports: map[uint16]udpPort{}, resolver: w.Resolver,
 		gateways: minus(w.Gateways, nil), local: minus(w.Local, nil), known: minus(w.Known, nil),
-		handedOver: handedOver, isHost: isHost,
+		subnets: w.Subnets, udpHost: host,
 	}
 	for _, v := range w.VIPs {
 		r.vips[v.Addr] = v.Backends
@@ -73,8 +81,21 @@ func (r udpRules) stale(f udpFlow) bool {
 		return false
 	case published && !port.exempts(f.target.Addr()) && (toGateway || r.isHost(f.target.Addr())):
 		return true
+	case f.backend != f.target:
+		return !isVIP && f.backend != r.resolver && r.orphaned(f)
 	}
 	return !f.translated() && r.staleUntranslated(f)
+}
+
+// orphaned reports whether a translation that matches no rule is left from a removed port
+// or VIP. It would lead to whichever task gets the backend's address next.
+func (r udpRules) orphaned(f udpFlow) bool {
+	backend := f.backend.Addr()
+	if !slices.ContainsFunc(r.subnets, func(p netip.Prefix) bool { return p.Contains(backend) }) {
+		return false
+	}
+	// The engine translates host-mode ports to local tasks, and binds those ports.
+	return !r.local[backend] || len(r.sockets()[f.target.Port()]) == 0
 }
 
 func (r udpRules) staleUntranslated(f udpFlow) bool {
@@ -118,12 +139,9 @@ func redirectsUDP(before, after Want) bool {
 		}
 		return list
 	}
-	had := targetsOf(Want{Ports: udpPorts(before)})
-	for name, t := range targetsOf(Want{Ports: udpPorts(after)}) {
-		old, there := had[name]
-		if !there || !t.equal(old) {
-			return true
-		}
+	had, have := targetsOf(Want{Ports: udpPorts(before)}), targetsOf(Want{Ports: udpPorts(after)})
+	if !maps.EqualFunc(had, have, target.equal) {
+		return true
 	}
 	return len(minus(vips(after), vips(before))) > 0 || len(minus(after.Gateways, before.Gateways)) > 0
 }

@@ -115,6 +115,7 @@ func (c udpClient) entry() []byte {
 // servedBy has a VIP, the resolver and UDP port 7000 on backend 2 (b1) or 3 (b2).
 func servedBy(n string) Want {
 	w := both()
+	w.Subnets = w.MeshPools
 	w.VIPs[0].Backends = addrs("10.252.1." + n)
 	w.Gateways, w.Resolver = addrs("10.252.1.1"), netip.MustParseAddrPort("10.252.1.2:81")
 	w.Ports = []Port{{Protocol: "udp", Port: 7000, Backends: []netip.AddrPort{
@@ -199,6 +200,41 @@ func TestARestartKeepsServedAndForeignUDPFlows(t *testing.T) {
 		if client.entry() == nil {
 			t.Errorf("the flow to %s was deleted", client.to)
 		}
+	}
+}
+
+func TestUDPFlowsEndWithTheirPort(t *testing.T) {
+	withdrawn := servedBy("3") // b1 is also the resolver
+	withdrawn.Ports = nil
+	for name, withdraw := range map[string]func(*testing.T, *Filter){
+		"while the daemon was stopped": func(t *testing.T, restarted *Filter) { apply(t, restarted, withdrawn) },
+		"when the node leaves": func(t *testing.T, _ *Filter) {
+			if err := Purge(); err != nil {
+				t.Fatal(err)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			y, restarted := udpYard(t)
+			first := newFilter(t)
+			apply(t, first, servedBy("3"))
+			clients := []udpClient{y.startUDP("out", "192.0.2.1:7000"), y.startUDP("out", "[fd00:2::1]:7000")}
+			for _, client := range clients {
+				client.awaitAnswer("b2")
+			}
+			first.Close()
+			withdraw(t, restarted)
+			for _, client := range clients {
+				client.await("a flow that reaches the host", func(string) bool {
+					entry := client.entry()
+					if entry == nil {
+						return false
+					}
+					f, _ := parseUDPFlow(entry)
+					return !f.translated()
+				})
+			}
+		})
 	}
 }
 

@@ -23,6 +23,7 @@ func udpWant() Want {
 		},
 		Local:    []netip.Addr{addr("10.0.1.10"), addr("10.252.1.9")},
 		Known:    []netip.Addr{addr("10.0.1.10"), addr("10.0.1.11"), addr("10.252.1.9")},
+		Subnets:  []netip.Prefix{netip.MustParsePrefix("10.0.1.0/24"), netip.MustParsePrefix("10.252.0.0/14")},
 		Gateways: []netip.Addr{addr("10.0.1.1")}, Resolver: addrPort("10.252.1.254:4053"),
 	}
 }
@@ -34,7 +35,8 @@ func TestStaleUDPFlows(t *testing.T) {
 		{"udp", 7002}: {addrs: []netip.Addr{addr("::")}},
 	}}
 	isHost := func(a netip.Addr) bool { return a.IsLoopback() || a == addr("192.0.2.1") || a == addr("fd00:2::1") }
-	rules := newUDPRules(udpWant(), held, map[uint16]bool{7500: true}, isHost)
+	sockets := func() map[uint16][]netip.Addr { return map[uint16][]netip.Addr{7600: {addr("::")}} }
+	rules := newUDPRules(udpWant(), held, udpHost{handedOver: map[uint16]bool{7500: true}, isHost: isHost, sockets: sockets})
 	const outside, outside6, task, host = "192.0.2.9:5000", "[fd00:2::9]:5000", "10.0.1.10:5000", "192.0.2.1:5000"
 	for _, c := range []struct {
 		name, client, target, backend, masked string
@@ -52,6 +54,12 @@ func TestStaleUDPFlows(t *testing.T) {
 		{name: "port, translated by another node", client: outside, target: "10.252.1.9:7000"},
 		{name: "port, of another host", client: host, target: "192.0.2.2:7000"},
 		{name: "port, published for TCP", client: outside, target: "192.0.2.1:8080"},
+		{name: "removed port", client: outside, target: "192.0.2.1:7700", backend: "10.252.2.9:7000", stale: true},
+		{name: "removed port, address reused", client: outside, target: "192.0.2.1:7700", backend: "10.252.1.9:7000", stale: true},
+		{name: "removed port, now a program's", client: outside, target: "192.0.2.1:7600", backend: "10.252.2.9:7000", stale: true},
+		{name: "removed VIP", client: task, target: "10.0.1.4:514", backend: "10.0.1.11:514", stale: true},
+		{name: "host-mode port", client: outside, target: "192.0.2.1:7600", backend: "10.0.1.10:7000"},
+		{name: "another program's translation", client: outside, target: "192.0.2.1:7700", backend: "172.17.0.2:7000"},
 		{name: "range, before its rule", client: outside, target: "192.0.2.1:7109", stale: true},
 		{name: "range, served", client: outside, target: "192.0.2.1:7105", backend: "10.252.1.9:7105"},
 		{name: "conflict", client: outside, target: "192.0.2.1:7002", backend: "172.17.0.2:7000"},
@@ -101,7 +109,7 @@ func TestOnlySomeChangesReadTheUDPFlows(t *testing.T) {
 		{"a new task", func(w *Want) { w.Known, w.VIPs[1].Backends = append(w.Known, addr), []netip.Addr{addr} }, false, nil},
 		{"a TCP backend", func(w *Want) { w.Ports[5].Backends = backend }, false, nil},
 		{"a removed TCP port and VIP", func(w *Want) { w.Ports, w.VIPs = w.Ports[:5], w.VIPs[:1] }, false, nil},
-		{"a removed UDP port", func(w *Want) { w.Ports = w.Ports[1:] }, false, []uint16{53}},
+		{"a removed UDP port", func(w *Want) { w.Ports = w.Ports[1:] }, true, []uint16{53}},
 		{"a shorter range", func(w *Want) { w.Ports[4].Last = 7107 }, true, []uint16{7108, 7109}},
 		{"a new UDP port", func(w *Want) { w.Ports = append(w.Ports, Port{Protocol: "udp", Port: 9000}) }, true, nil},
 		{"a first UDP backend", func(w *Want) { w.Ports[2].Backends = backend }, true, nil},

@@ -13,6 +13,8 @@ type Want struct {
 	Bridges                          []string
 	MeshPools                        []netip.Prefix // the mesh subnets of this node
 	Internal                         []string       // the Bridges of internal networks
+	// Subnets contain every address that a backend can have: the whole mesh, and this node's networks.
+	Subnets []netip.Prefix
 	// Groups are addresses on MeshBridge that may reach each other.
 	Groups [][]netip.Addr
 
