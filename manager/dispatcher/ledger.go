@@ -61,7 +61,9 @@ func newLedger(now time.Time) *ledger {
 func (l *ledger) excuse(now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.since = now
+	if now.After(l.since) {
+		l.since = now
+	}
 }
 
 // heard is what a batch means for the nodes.

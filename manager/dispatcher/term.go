@@ -24,6 +24,9 @@ const (
 	// stallAfter is the gap between two rounds after which the leader must
 	// assume that it was not running.
 	stallAfter = time.Second
+	// reconnectGrace extends the grace period after the leader has failed to open sessions. A refused
+	// worker tries the managers in random order: with two unreachable, it returns after up to 12 s.
+	reconnectGrace = 8 * time.Second
 	// orphansEvery is how often nodes that are gone for good are looked for.
 	orphansEvery = time.Minute
 )
@@ -81,7 +84,7 @@ func (d *Dispatcher) Report(ctx context.Context, b Batch) (Answer, error) {
 	if err := d.storeNodes(ctx, h.opened, b.Descriptions, h.revived); err != nil {
 		if time.Since(began) > stallAfter {
 			// No session can open while commits time out, so missing heartbeats prove nothing.
-			t.ledger.excuse(time.Now())
+			t.ledger.excuse(time.Now().Add(reconnectGrace))
 		}
 		return Answer{}, fmt.Errorf("store node status: %w", err)
 	}
