@@ -245,15 +245,19 @@ def clean(secret, config, network):
     await_true("network removed", gone)
 
 
-def events(begin):
+def events(stream):
     seen = set()
-    for e in client.events(since=begin, until=time.time(), decode=True, filters={"type": ["service", "secret", "config"]}):
+    for e in stream:
         seen.add("%s %s %s" % (e["Type"], e["Action"], e["Actor"]["Attributes"].get("name")))
+        if "config remove c" in seen:  # the last change
+            break
     note("events", lambda: "\n".join(sorted(seen)))
 
 
 def main():
     begin = time.time()
+    # Subscribe first: Swarm keeps only 256 events, and each health check adds three.
+    stream = client.events(since=begin, until=begin + 600, decode=True, filters={"type": ["service", "secret", "config"]})
     system()
     containers()
     secret, config = secrets_and_configs()
@@ -261,7 +265,7 @@ def main():
     nodes()
     services(secret, config)
     clean(secret, config, network)
-    events(begin)
+    events(stream)
 
 
 main()
