@@ -12,6 +12,10 @@ import (
 	"shoal/internal/tiertest"
 )
 
+// listFlows prints the UDP flows of the host and of Swarm's load balancer.
+const listFlows = `conntrack -L -p udp
+nsenter --net=/run/docker/netns/ingress_sbox sh -c 'conntrack -L -p udp; cat /proc/net/ip_vs /proc/net/ip_vs_conn'`
+
 // TestMigrationKeepsUDPClientsWithIPVS has a client that keeps its socket through a migration and
 // its rollback. It runs in a virtual machine, because Swarm's routing mesh needs IPVS.
 func TestMigrationKeepsUDPClientsWithIPVS(t *testing.T) {
@@ -30,7 +34,13 @@ func TestMigrationKeepsUDPClientsWithIPVS(t *testing.T) {
 	harness.EngineDocker(t, h, strings.Fields("service create -q --no-resolve-image --name echo --hostname echo "+
 		"-e UDP_ADDR=:7000 -p 7000:7000/udp "+harness.Image)...)
 	harness.Shoal(t, h, "init", "--advertise-addr", h.Addr, "--data-path-port", "4790", "--default-addr-pool", "10.224.0.0/12")
+	await(t, "the node to be ready", func() error { return contains("Ready")(h.Shoal(ctx, "node", "ls")) })
 	client := harness.Outside.StartUDP(t, harness.At(h.Addr, 7000))
+	defer func() {
+		if t.Failed() {
+			t.Log(machine.Shell(ctx, listFlows))
+		}
+	}()
 	const throughSwarm = "echo to 10.0.0." // Swarm's mesh hides the client behind an address of its ingress network
 	client.Answered(t, throughSwarm)
 
