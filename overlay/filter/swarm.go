@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"runtime"
 	"time"
 
@@ -41,9 +42,19 @@ func (s swarmPorts) sweep(sandbox string, now time.Time) error {
 		if err := netns.Set(ns); err != nil {
 			return fmt.Errorf("enter %s: %w", sandbox, err)
 		}
-		return s.sweepHere()
+		return errors.Join(expireRemovedBackends(), s.sweepHere())
 	})
 	return g.Wait()
+}
+
+// expireRemovedBackends makes IPVS balance a flow again when its backend is gone. By default, it drops
+// the datagrams for five minutes. The engine has the same setting, but applies it outside the sandbox.
+func expireRemovedBackends() error {
+	err := os.WriteFile("/proc/sys/net/ipv4/vs/expire_nodest_conn", []byte("1"), 0o644)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil // IPVS is not loaded
+	}
+	return err
 }
 
 func (s swarmPorts) sweepHere() error {
