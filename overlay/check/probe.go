@@ -3,12 +3,10 @@ package check
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
 	"syscall"
 	"time"
 
@@ -18,7 +16,7 @@ import (
 const (
 	// echoPort, UDP, is answered on a node's mesh address while doctor looks.
 	echoPort = 7948
-	// pingEvery is far above the way through any mesh that one would want.
+	// pingEvery is the interval between attempts.
 	pingEvery = 100 * time.Millisecond
 	tries     = 3 // of one size: a lost packet is not a small MTU
 )
@@ -118,8 +116,8 @@ func linkMTU(addr netip.Addr) int {
 	return link.MTU
 }
 
-// Ping sends packets from one mesh address to the echo at another, until ctx
-// ends or one comes back; then larger ones, to see what gets through.
+// Ping measures the round trip and the largest packet that passes between a mesh
+// address and the echo at another. Without a reply it tries until ctx ends.
 func Ping(ctx context.Context, from netip.Addr, to netip.AddrPort, largest int) (l MeshLink) {
 	d := net.Dialer{
 		LocalAddr: &net.UDPAddr{IP: from.AsSlice()},
@@ -131,70 +129,7 @@ func Ping(ctx context.Context, from netip.Addr, to netip.AddrPort, largest int) 
 		return l
 	}
 	defer conn.Close()
-	p := pinger{conn: conn, headers: headers(from)}
-	const small = 100
-	for l.RTT == 0 && ctx.Err() == nil {
-		l.RTT = p.ping(small)
-	}
-	if l.RTT == 0 {
-		return l
-	}
-	l.MTU = small
-	for _, size := range []int{largest, 1450, 1400, 1350, 1280, 1000, 576} {
-		if size > largest {
-			continue
-		}
-		for range tries {
-			if ctx.Err() == nil && p.ping(size) > 0 {
-				l.MTU = size
-				return l
-			}
-		}
-	}
-	return l
-}
-
-type pinger struct {
-	conn    net.Conn
-	headers int
-	count   uint64
-}
-
-// ping sends a packet of a size and returns when it is back; 0: it is not.
-func (p *pinger) ping(size int) time.Duration {
-	p.count++
-	out := make([]byte, max(size-p.headers, 8))
-	binary.BigEndian.PutUint64(out, p.count)
-	began := time.Now()
-	if err := p.conn.SetDeadline(began.Add(pingEvery)); err != nil {
-		return 0
-	}
-	if _, err := p.conn.Write(out); err != nil {
-		p.rest()
-		return 0
-	}
-	in := make([]byte, len(out)+1)
-	for {
-		n, err := p.conn.Read(in)
-		switch {
-		case errors.Is(err, os.ErrDeadlineExceeded):
-			return 0
-		case err != nil: // nobody answers there yet
-			p.rest()
-			return 0
-		case n == len(out) && binary.BigEndian.Uint64(in) == p.count: // else a late one
-			return time.Since(began)
-		}
-	}
-}
-
-// rest waits for the deadline: what is refused would be asked again at once.
-func (p *pinger) rest() {
-	for {
-		if _, err := p.conn.Read(make([]byte, 1)); errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, net.ErrClosed) {
-			return
-		}
-	}
+	return ping(ctx, conn, headers(from), largest)
 }
 
 // Echo sends back what comes to an address of this node from inside of pool,
