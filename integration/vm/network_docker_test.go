@@ -61,9 +61,9 @@ func stack(t *testing.T, c *cluster) {
 	await(t, "doctor to find no problem", func() error {
 		out, err := c.tryShoal("doctor")
 		if err != nil {
-			return fmt.Errorf("%w\n%s", err, out)
+			t.Logf("doctor: %v\n%s", err, out)
 		}
-		return nil
+		return err
 	})
 }
 

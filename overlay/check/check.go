@@ -10,6 +10,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"slices"
 )
 
 // Engine answers for the Docker Engine of the host.
@@ -36,17 +37,13 @@ func DefaultPools() []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix
 
 // Host looks at this host. Every check gives at least one finding.
 func Host(ctx context.Context, o Options) []Finding {
-	var found []Finding
-	found = append(found, features()...)
-	found = append(found, sysctls(afterLoading(ctx, procValue))...)
-	found = append(found, forwarding()...)
-	found = append(found, ports(o.Ports)...)
-	found = append(found, addresses(o)...)
-	found = append(found, clock()...)
+	// The checks that need ctx run first: on a slow host, the kernel's can outlast it.
+	var docker []Finding
 	if o.Engine != nil {
-		found = append(found, engine(ctx, o.Engine))
+		docker = append(docker, engine(ctx, o.Engine))
 	}
-	return found
+	settings := sysctls(afterLoading(ctx, procValue))
+	return slices.Concat(features(), settings, forwarding(), ports(o.Ports), addresses(o), clock(), docker)
 }
 
 func ok(check, format string, args ...any) Finding {
