@@ -50,12 +50,8 @@ func (f *flows) doom(d, back doomed) {
 }
 
 func (f *flows) wakeLocked() {
-	if len(f.doomed.gone)+len(f.doomed.stopped) == 0 {
-		return
-	}
-	select {
-	case f.wake <- struct{}{}:
-	default:
+	if len(f.doomed.gone)+len(f.doomed.stopped) > 0 {
+		signal(f.wake)
 	}
 }
 
