@@ -36,7 +36,7 @@ func buildRelease(t testing.TB, commit string) string {
 	if out, err := exec.Command("git", "-C", "../..", "archive", "-o", filepath.Join(dir, "source.tar"), commit).CombinedOutput(); err != nil {
 		tiertest.Unavailable(t, fmt.Errorf("the release is not in this clone: %w: %s", err, out))
 	}
-	build := exec.Command("sh", "-c", "tar xf source.tar && CGO_ENABLED=0 go build -trimpath -tags hashicorpmetrics -o shoal .")
+	build := exec.Command("sh", "-c", "tar xf source.tar && CGO_ENABLED=0 go build -trimpath -tags hashicorpmetrics -ldflags=-s -o shoal .")
 	build.Dir = dir
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build the release: %v: %s", err, out)
