@@ -104,6 +104,8 @@ func (c *cluster) refused(err error, want string) {
 func (c *cluster) settle() { c.wait(40 * time.Second) }
 
 func (c *cluster) wait(d time.Duration) {
+	// Tests read the hosts while the bubble is idle. Only the lock orders that before a write that a timer starts.
+	c.locked(func() {})
 	time.Sleep(d)
 	synctest.Wait()
 }
