@@ -76,11 +76,11 @@ type Config struct {
 	Helpers bool
 }
 
-// Engine is all that a worker needs of a Docker Engine.
+// Engine is all that a worker needs of a Docker Engine. If it is a usage.Engine too,
+// the worker samples the usage of tasks through it.
 type Engine interface {
 	executor.Engine
 	network.Engine
-	usage.Engine
 }
 
 // Worker is the worker's side of a node.

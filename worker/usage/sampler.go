@@ -43,7 +43,7 @@ type Container struct {
 
 // Config configures a Sampler.
 type Config struct {
-	Engine Engine // required
+	Engine Engine // reads the containers whose cgroup is not accessible; optional
 	// Running lists the containers to sample. Required.
 	Running func() []Container
 	// Traffic returns the connection counts for reports. Optional.
@@ -149,6 +149,9 @@ func (s *Sampler) readCgroup(c Container, g *cgroup) (err error) {
 }
 
 func (s *Sampler) readEngine(ctx context.Context, containers []Container) {
+	if s.cfg.Engine == nil {
+		return
+	}
 	var calls errgroup.Group
 	calls.SetLimit(engineCalls)
 	for _, c := range containers {
