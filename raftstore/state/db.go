@@ -20,7 +20,7 @@ func New() (*DB, error) { return NewAt(Level) }
 // NewAt is New for a replica that understands another feature level than this
 // version does: tests have older and newer ones.
 func NewAt(level int) (*DB, error) {
-	log := newEventLog(0)
+	log := &eventLog{}
 	return &DB{level: level, log: log, view: newView(newTables(), 0, log)}, nil
 }
 
@@ -63,7 +63,7 @@ func (d *DB) Resume(v *View, skip uint64) { d.replace(v.tables, v.index+skip) }
 func (d *DB) replace(t tables, index uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.log = newEventLog(index)
+	d.log = &eventLog{start: index}
 	d.view = newView(t, index, d.log)
 }
 

@@ -1,9 +1,10 @@
 package state
 
 import (
+	"slices"
+	"sort"
+	"sync"
 	"time"
-
-	"shoal/raftstore/state/internal/changelog"
 )
 
 // Event is one object that an update changed. Old is nil for an object that
@@ -31,10 +32,50 @@ func (e Event) At() time.Time {
 	return e.New.meta().UpdatedAt
 }
 
-type eventLog = changelog.Log[Event]
+// keepEvents is the least number of events that a full log has: some minutes of a busy
+// cluster. A reader that is further behind reads the whole state once.
+const keepEvents = 1 << 16
 
-func newEventLog(start uint64) *eventLog {
-	return changelog.New(start, func(e Event) uint64 { return e.Index })
+// eventLog has the most recent events, and is complete for the indexes above start.
+// It is safe for concurrent use.
+type eventLog struct {
+	mu     sync.RWMutex
+	events []Event
+	start  uint64
+}
+
+// Append adds events, whose indexes must not be lower than those in the log.
+func (l *eventLog) Append(events []Event) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.events = append(l.events, events...)
+	// Trimming at twice the size spreads the cost of copying.
+	if len(l.events) > 2*keepEvents {
+		l.start = l.events[len(l.events)-keepEvents-1].Index
+		l.events = slices.Clone(l.events[l.after(l.start):])
+	}
+}
+
+// Between returns the events with an index in (from, to], unless some were trimmed.
+func (l *eventLog) Between(from, to uint64) ([]Event, bool) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	if from < l.start || from > to {
+		return nil, false
+	}
+	return slices.Clone(l.events[l.after(from):l.after(to)]), true
+}
+
+// Start returns the highest index whose events were trimmed.
+func (l *eventLog) Start() uint64 {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.start
+}
+
+// after returns the position of the first event above index.
+func (l *eventLog) after(index uint64) int {
+	return sort.Search(len(l.events), func(i int) bool { return l.events[i].Index > index })
 }
 
 // Oldest is the index from which on Since still tells what changed.

@@ -1,7 +1,5 @@
 package state
 
-import "shoal/raftstore/state/internal/released"
-
 // tables are all objects at one index.
 type tables struct {
 	clusters       *table[*Cluster]
@@ -38,7 +36,7 @@ type tables struct {
 
 	credentials *table[*Credential]
 
-	released     released.History
+	released     releasedVIPs
 	hostNetworks *hostNetworks
 }
 

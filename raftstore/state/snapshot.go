@@ -1,22 +1,37 @@
 package state
 
 import (
+	"bufio"
 	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"hash"
 	"io"
 	"runtime"
 
 	"shoal/internal/parallel"
-	"shoal/raftstore/state/internal/framing"
 )
 
 // SnapshotVersion is the format of the snapshots that this code writes.
 const SnapshotVersion = 1
 
-// A snapshot has one change for each object, in the order of kinds and keys.
+// A snapshot is lines of JSON: a header, one change for each object in the
+// order of kinds and keys, and a trailer with the SHA-256 of all before it.
+type (
+	snapshotHeader struct {
+		Format  string `json:"format"` // "shoal state"
+		Version int    `json:"v"`
+		Index   uint64 `json:"index"`
+	}
+	snapshotTrailer struct {
+		Objects int    `json:"objects"`
+		SHA256  string `json:"sha256"`
+	}
+)
+
 const snapshotFormat = "shoal state"
 
 // Objects yields every object of the view, by kind and key.
@@ -31,13 +46,45 @@ func (v *View) objects(yield func(Object) error) error {
 	return nil
 }
 
+// yieldingWriter and yieldingReader let other goroutines run before each buffer. Otherwise a
+// client's write, which passes through several goroutines, would wait up to 10 ms in each.
+type (
+	yieldingWriter struct{ io.Writer }
+	yieldingReader struct{ io.Reader }
+)
+
+func (y yieldingWriter) Write(p []byte) (int, error) {
+	runtime.Gosched()
+	return y.Writer.Write(p)
+}
+
+func (y yieldingReader) Read(p []byte) (int, error) {
+	runtime.Gosched()
+	return y.Reader.Read(p)
+}
+
 // WriteSnapshot writes the whole view. The same state gives the same bytes. It takes
 // one core, and others that want it go first.
 func (v *View) WriteSnapshot(w io.Writer) error {
-	err := framing.Write(w, framing.Header{Format: snapshotFormat, Version: SnapshotVersion, Index: v.index}, func(write func(putJSON) error) error {
-		return v.objects(func(o Object) error { return write(putJSON{o.Kind(), o}) }) // as Put(o), without a copy
+	buf := bufio.NewWriterSize(yieldingWriter{w}, 1<<16)
+	sum := sha256.New()
+	enc := json.NewEncoder(io.MultiWriter(buf, sum))
+	if err := enc.Encode(snapshotHeader{snapshotFormat, SnapshotVersion, v.index}); err != nil {
+		return fmt.Errorf("write snapshot: %w", err)
+	}
+	trailer := snapshotTrailer{}
+	err := v.objects(func(o Object) error {
+		trailer.Objects++
+		return enc.Encode(putJSON{o.Kind(), o}) // as Put(o), without a copy
 	})
 	if err != nil {
+		return fmt.Errorf("write snapshot: %w", err)
+	}
+	trailer.SHA256 = hex.EncodeToString(sum.Sum(nil))
+	if err := json.NewEncoder(buf).Encode(trailer); err != nil {
+		return fmt.Errorf("write snapshot: %w", err)
+	}
+	if err := buf.Flush(); err != nil {
 		return fmt.Errorf("write snapshot: %w", err)
 	}
 	return nil
@@ -77,14 +124,19 @@ func readSnapshot(r io.Reader, level int) (tables, uint64, error) {
 
 // openSnapshot reads the header. The lines that follow are the objects.
 func openSnapshot(r io.Reader) (*lineReader, uint64, error) {
-	lines, head, err := framing.Open(r)
+	lines := &lineReader{r: bufio.NewReaderSize(yieldingReader{r}, 1<<16), sum: sha256.New()}
+	first, err := lines.next()
 	if err != nil {
 		return nil, 0, err
+	}
+	var head snapshotHeader
+	if err := json.Unmarshal(first, &head); err != nil {
+		return nil, 0, fmt.Errorf("header: %w", err)
 	}
 	if head.Format != snapshotFormat || head.Version != SnapshotVersion {
 		return nil, 0, fmt.Errorf("format %q version %d is unknown, this version of shoal supports %d: %w: upgrade this manager", head.Format, head.Version, SnapshotVersion, ErrNewer)
 	}
-	return &lineReader{lines}, head.Index, nil
+	return lines, head.Index, nil
 }
 
 // CheckSnapshot reads a snapshot as Restore does, and returns its cluster, nil if it
@@ -145,11 +197,15 @@ func (l *lineReader) parts(yield func(part) bool) {
 	for count, more := 0, true; more; {
 		p := part{first: count}
 		for more && len(p.lines) < partLines {
-			var line []byte
-			line, p.err = l.Next()
-			if more = line != nil; more {
+			line, err := l.next()
+			if err == nil && bytes.HasPrefix(line, []byte(`{"objects":`)) {
+				more, err = false, l.check(line, count)
+			} else if err == nil {
 				p.lines = append(p.lines, line)
 				count++
+			}
+			if err != nil {
+				more, p.err = false, err
 			}
 		}
 		if !yield(p) {
@@ -158,12 +214,24 @@ func (l *lineReader) parts(yield func(part) bool) {
 	}
 }
 
+// check compares what was read with the trailer.
+func (l *lineReader) check(line []byte, count int) error {
+	var trailer snapshotTrailer
+	if err := json.Unmarshal(line, &trailer); err != nil {
+		return fmt.Errorf("trailer: %w", err)
+	}
+	if trailer.Objects != count || trailer.SHA256 != hex.EncodeToString(l.sum.Sum(nil)) {
+		return errors.New("checksum does not match: the snapshot is damaged")
+	}
+	return nil
+}
+
 func (p part) decode() part {
 	p.changes = make([]Change, len(p.lines))
 	d := &decoder{}
 	for i, line := range p.lines {
 		if i%yieldLines == 0 {
-			runtime.Gosched() // as package framing does
+			runtime.Gosched() // see yieldingReader
 		}
 		err := p.changes[i].read(d, bytes.TrimSuffix(line, []byte("\n")))
 		if err == nil && p.changes[i].put == nil {
@@ -177,5 +245,19 @@ func (p part) decode() part {
 	return p
 }
 
-// lineReader groups the lines of a snapshot into parts.
-type lineReader struct{ *framing.Reader }
+// lineReader reads lines. sum is that of the lines before the last one.
+type lineReader struct {
+	r    *bufio.Reader
+	sum  hash.Hash
+	last []byte
+}
+
+func (l *lineReader) next() ([]byte, error) {
+	l.sum.Write(l.last)
+	line, err := l.r.ReadBytes('\n')
+	if errors.Is(err, io.EOF) {
+		return nil, io.ErrUnexpectedEOF // the trailer is missing
+	}
+	l.last = line
+	return line, err
+}
