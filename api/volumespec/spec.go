@@ -4,22 +4,6 @@ package volumespec
 
 import "time"
 
-// Driver selects how a volume is stored.
-type Driver string
-
-// The drivers.
-const (
-	Docker    Driver = "docker"    // a plain named volume of the engine; not for classes
-	Directory Driver = "directory" // a directory on one node
-	XFS       Driver = "xfs"       // a loop file on one node, which enforces the size
-	Shared    Driver = "shared"    // a directory that all eligible nodes have mounted
-	NFS       Driver = "nfs"       // a directory of an export that shoal mounts
-	Plugin    Driver = "plugin"    // a Docker volume plugin
-)
-
-// Local reports whether the data is on the disk of one node.
-func (d Driver) Local() bool { return d == Docker || d == Directory || d == XFS }
-
 // Storage is a driver with its parameters.
 type Storage struct {
 	Driver Driver

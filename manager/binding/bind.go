@@ -63,7 +63,7 @@ func (r *Request) canHold(n need, node *state.Node, reserved map[string]int64) e
 	case !n.volume.Location.Driver.Local():
 		class, _ := r.view.VolumeClass(n.volume.Class)
 		return canMount(class, node)
-	case n.volume.Location.Driver != volumespec.Docker:
+	case !n.volume.Location.Traits().Plain:
 		return canMount(volumespec.Class{}, node)
 	}
 	return nil
@@ -74,7 +74,7 @@ func (r *Request) checkNameFree(n need, node *state.Node) error {
 	unreported := HasAgent(node) && !r.view.HasReported(node.ID)
 	for p := range r.view.VolumesNamed(n.name) {
 		switch {
-		case p.ID == n.volume.ID || p.Location.Driver != volumespec.Docker || !p.Live() && p.Inactive:
+		case p.ID == n.volume.ID || !p.Location.Traits().Plain || !p.Live() && p.Inactive:
 		case p.Location.NodeID == node.ID:
 			return refusal("previous data of volume %s still present", n.name)
 		case unreported && Down(r.view.Node(p.Location.NodeID)) && Hostname(r.view, p) == node.Description.Hostname:
@@ -121,7 +121,7 @@ func (r *Request) provision(n need, node *state.Node, now time.Time) (p, old *st
 	p.Location.External, p.Hostname = n.claim == nil && n.HasOptions, node.Description.Hostname
 	switch {
 	case old == nil:
-	case was.Location.Driver == volumespec.Docker && (was.Phase == volumespec.Pending || was.Location.NodeID == node.ID):
+	case was.Location.Traits().Plain && (was.Phase == volumespec.Pending || was.Location.NodeID == node.ID):
 		old = nil // whatever the engine has under that name is used or listed again
 	case was.Phase == volumespec.Pending: // its node keeps it if it has data after all
 		old = Discard(old.ID, old.Name, old.Location)

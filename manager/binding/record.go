@@ -13,13 +13,6 @@ import (
 	"shoal/raftstore/state"
 )
 
-// The messages of a lost volume.
-const (
-	Missing  = "its data is missing on the node"
-	Replaced = "the node has a different volume with this name"
-	SetAside = "its data was set aside after the cluster's backup was made"
-)
-
 // DeriveID returns an ID that depends only on its arguments, which keeps plans pure.
 func DeriveID(parts ...string) string {
 	sum := sha256.Sum256([]byte(strings.Join(parts, "\x00")))
@@ -30,7 +23,7 @@ func DeriveID(parts ...string) string {
 // name in the engine. Others get a unique one, so that no plain volume can shadow them.
 func NewLocation(id, name, nodeID string, s volumespec.Storage, size int64) volumespec.Location {
 	l := volumespec.Location{ID: id, NodeID: nodeID, Storage: s, EngineName: name, Size: size}
-	if s.Driver != volumespec.Docker {
+	if !s.Traits().Plain {
 		l.EngineName += "-" + id[max(len(id)-8, 0):]
 	}
 	return l
@@ -49,7 +42,7 @@ func Claimed(v *state.View, p *state.PersistentVolume, claim *state.VolumeClaim,
 	next.Ordinal = p.Ordinal && p.Replica == replica
 	next.Class, next.Reclaim, next.TrashTime = class.Name, class.Reclaim, class.TrashTime
 	if next.Location.ID != "" && claim.Spec.Size > next.Location.Size {
-		next.Location.Size, next.Growing = claim.Spec.Size, next.Location.Driver == volumespec.XFS
+		next.Location.Size, next.Growing = claim.Spec.Size, next.Location.Traits().Preallocated
 	}
 	return &next
 }
@@ -97,7 +90,8 @@ func TrashedStandby(v *state.View, p *state.PersistentVolume, s *state.VolumeSna
 // Trash returns a copy of p in the trash. It keeps its slots for undelete.
 func Trash(p *state.PersistentVolume, reason string, deleteAt time.Time) *state.PersistentVolume {
 	next := *p
-	next.Phase, next.Message, next.DeleteAt = volumespec.Trashed, reason, deleteAt
+	next.SetPhase(volumespec.Trashed, reason)
+	next.DeleteAt = deleteAt
 	next.Operation, next.Held, next.Alert, next.Growing = "", false, 0, false
 	if p.Phase == volumespec.Lost {
 		next.Location.Identity = "" // whatever has taken its name is set aside instead
@@ -113,8 +107,9 @@ func Replace(p *state.PersistentVolume, to volumespec.Location, hostname, trashI
 		trashed.ID, trashed.Slots = trashID, nil
 	}
 	replaced := *p
-	replaced.Location, replaced.Hostname, replaced.Phase, replaced.Inactive = to, hostname, volumespec.Ready, true
-	replaced.Message, replaced.Alert, replaced.Growing = "", 0, false
+	replaced.SetPhase(volumespec.Ready, "")
+	replaced.Location, replaced.Hostname, replaced.Inactive = to, hostname, true
+	replaced.Alert, replaced.Growing = 0, false
 	return &replaced, trashed
 }
 

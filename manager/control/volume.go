@@ -91,12 +91,13 @@ func PlanVolumeUndelete(v *state.View, ref, as, claimID string) ([]state.Change,
 		return nil, err
 	}
 	next := *p
-	next.Phase, next.Message, next.DeleteAt, next.Claim = volumespec.Ready, "", time.Time{}, nil
+	next.SetPhase(volumespec.Ready, "")
+	next.DeleteAt, next.Claim = time.Time{}, nil
 	if p.Replica != "" && p.Claim == nil && v.VolumeClaim(p.Name) != nil {
 		next.Slots = nil // the claim identifies the replica, and on_scale_down would trash it again
 	}
 	if as != "" && as != p.Name {
-		if !p.Inactive || p.Location.External && p.Location.Driver == volumespec.Docker {
+		if !p.Inactive || p.Location.External && p.Location.Traits().Plain {
 			return nil, apierr.Conflict("volume %s cannot be renamed until node %s has set it aside", p.Name, binding.Hostname(v, p))
 		}
 		next.Name, next.Slots, next.Replica, next.Claimed = as, nil, "", false
@@ -126,7 +127,7 @@ func lostVolumeFor(v *state.View, p *state.PersistentVolume) (found *state.Persi
 		if !o.Live() || o.Replica != p.Replica {
 			continue
 		}
-		empty := o.Location.ID == "" || o.Phase == volumespec.Lost && o.Message == binding.Missing
+		empty := o.Location.ID == "" || o.Phase == volumespec.Lost && binding.ReasonOf(o) == state.VolumeMissing
 		if found != nil || !empty || o.Operation != "" {
 			return nil
 		}
@@ -172,7 +173,7 @@ func PlanVolumeResize(v *state.View, ref string, size int64) ([]state.Change, er
 			return nil, err
 		}
 		if c = v.ClaimOf(p); c == nil || p.Replica != "" {
-			if c == nil && p.Location.Driver == volumespec.Docker {
+			if c == nil && p.Location.Traits().Plain {
 				return nil, apierr.Invalid(`volume %s has no claim, and so no size; add one with "shoal volume create --size SIZE %s"`, ref, p.Name)
 			}
 			if size < p.Location.Size {
@@ -199,7 +200,7 @@ func PlanVolumeRegister(v *state.View, id string, r volumespec.Register) (*state
 	switch {
 	case !ok:
 		return nil, apierr.Invalid(`unknown class %q; "shoal volume class ls" lists the classes`, r.Class)
-	case class.Driver != volumespec.Directory && class.Driver != volumespec.Shared:
+	case !class.Traits().Registrable:
 		return nil, apierr.Invalid("class %s has driver %s; only directory and shared classes can register a path", class.Name, class.Driver)
 	case class.Driver.Local() == (r.Node == ""):
 		return nil, apierr.Invalid("node is required for a directory class, and not allowed for a shared one")

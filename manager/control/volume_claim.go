@@ -59,7 +59,7 @@ func resolveClass(v *state.View, spec *volumespec.Claim) error {
 		return apierr.Invalid("access %s requires a class with shared storage, but class %s keeps data on one node; use access node or single-writer", spec.Access, class.Name)
 	case !class.Driver.Local() && spec.Standby != nil:
 		return apierr.Invalid("standby requires a class that keeps data on one node, but class %s uses shared storage", class.Name)
-	case class.Driver == volumespec.Plugin && (spec.Snapshots != nil || spec.Owner != ""):
+	case class.Traits().Opaque && (spec.Snapshots != nil || spec.Owner != ""):
 		return apierr.Invalid("snapshots and owner are not available for class %s, whose plugin manages the data", class.Name)
 	}
 	return nil
@@ -168,7 +168,7 @@ func grow(v *state.View, volumes []*state.PersistentVolume, size int64) (changes
 		if l.ID == "" || l.Size >= size {
 			continue
 		}
-		if p.Operation != "" && l.Driver == volumespec.XFS {
+		if p.Operation != "" && l.Traits().Preallocated {
 			return nil, errOperation(v, p)
 		}
 		added[l.NodeID] += size - l.Size
@@ -177,7 +177,7 @@ func grow(v *state.View, volumes []*state.PersistentVolume, size int64) (changes
 				binding.Hostname(v, p), units.BytesSize(float64(space)), query.VolumeRef(v, p))
 		}
 		next := *p
-		next.Location.Size, next.Growing = size, l.Driver == volumespec.XFS
+		next.Location.Size, next.Growing = size, l.Traits().Preallocated
 		changes = append(changes, state.Put(&next))
 	}
 	return changes, nil

@@ -64,16 +64,16 @@ func keepCopy(v *state.View, p *state.PersistentVolume, now time.Time) ([]state.
 	}
 	competes, lost := len(binding.Competitors(v, p)) > 0, p.Phase == volumespec.Lost
 	switch {
-	case p.Location.ID == "" && competes, lost && !p.Inactive && (competes || p.Message != binding.Replaced):
+	case p.Location.ID == "" && competes, lost && !p.Inactive && (competes || binding.ReasonOf(p) != state.VolumeReplaced):
 		return nil, apierr.Conflict(`node %s has no data for volume %s; put it back, or use "shoal volume restore" or --empty`,
 			binding.Hostname(v, p), p.Name)
 	case competes:
 		return PlanCopyChoice(v, &next, now)
-	case lost && p.Inactive:
-		next.Phase, next.Message = volumespec.Ready, ""
-		return append(binding.TrashStandby(v, p, now), state.Put(&next)), nil
 	case lost:
-		next.Phase, next.Message, next.Location.Identity = volumespec.Ready, "", ""
+		next.SetPhase(volumespec.Ready, "")
+		if !p.Inactive {
+			next.Location.Identity = ""
+		}
 		return append(binding.TrashStandby(v, p, now), state.Put(&next)), nil
 	case binding.Unverified(v, p):
 		next.ChosenEpoch = v.Cluster().Era // the store refuses it below its level
@@ -113,7 +113,8 @@ func PlanCopyChoice(v *state.View, keep *state.PersistentVolume, now time.Time) 
 	}
 	next := *original
 	next.Location, next.Hostname, next.Inactive, next.ChosenEpoch = keep.Location, keep.Hostname, keep.Inactive, keep.ChosenEpoch
-	next.Phase, next.Message, next.Growing = volumespec.Ready, "", keep.Growing
+	next.SetPhase(volumespec.Ready, "")
+	next.Growing = keep.Growing
 	return append(changes, state.Put(&next)), nil
 }
 

@@ -128,7 +128,7 @@ func checkStorage(s *volumespec.Storage) (err error) {
 		return apierr.Invalid("options are allowed only for the drivers nfs and plugin")
 	case plugin && s.Path != "":
 		return apierr.Invalid("path is not allowed for driver plugin")
-	case s.Path == "" && (nfs || s.Driver == volumespec.Shared):
+	case s.Path == "" && (nfs || s.Traits().HostMounted):
 		return apierr.Invalid("path is required for driver %s", s.Driver)
 	case s.Path != "" && (!nfs || s.Path != "/"):
 		s.Path, err = VolumePath(s.Path)

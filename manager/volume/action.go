@@ -145,11 +145,13 @@ func planOutcome(v *state.View, was *state.PersistentVolume, what action, identi
 	case what == remove && failure == nil, missing && !p.Live():
 		return []state.Change{state.Delete(state.KindPersistentVolume, p.ID)}
 	case missing && p.Location.Driver.Local():
-		next.Phase, next.Message, next.Inactive = volumespec.Lost, binding.Missing, false
-	case what == remove && errdefs.IsConflict(failure) && p.Location.Driver != volumespec.Plugin:
-		next.Phase, next.Message, next.Inactive, next.DeleteAt = volumespec.Trashed, "its node refused to delete live data", false, time.Time{}
+		binding.MarkLost(v, &next, state.VolumeMissing)
+		next.Inactive = false
+	case what == remove && errdefs.IsConflict(failure) && !p.Location.Traits().Opaque:
+		next.SetPhase(volumespec.Trashed, "its node refused to delete live data")
+		next.Inactive, next.DeleteAt = false, time.Time{}
 	case failure != nil:
-		next.Message = "cannot " + string(what) + " the volume: " + failure.Error()
+		next.SetPhase(p.Phase, "cannot "+string(what)+" the volume: "+failure.Error())
 	case what == setAside:
 		next.Inactive = true
 	case what == activate:

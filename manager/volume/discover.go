@@ -1,7 +1,6 @@
 package volume
 
 import (
-	"shoal/api/volumespec"
 	"shoal/manager/binding"
 	"shoal/raftstore/state"
 )
@@ -28,7 +27,7 @@ func (s *survey) rehomeSnapshots(v *state.View, from map[string]bool) (changes [
 func (s *survey) discover(v *state.View, found []state.Change) (changes []state.Change) {
 	known := map[string]bool{}
 	note := func(p *state.PersistentVolume) {
-		if p.Location.Driver == volumespec.Docker && (p.Live() || !p.Inactive) {
+		if p.Location.Traits().Plain && (p.Live() || !p.Inactive) {
 			known[p.Location.EngineName] = true
 		}
 	}

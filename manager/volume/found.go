@@ -62,7 +62,7 @@ func (s *survey) superseded(v *state.View, f volumerpc.Found) (changes []state.C
 // the records. An inventory that failed to examine the location leaves such a record, which must
 // not hide that the data belongs to a volume.
 func (s *survey) isPlaceholder(v *state.View, p *state.PersistentVolume, f volumerpc.Found) bool {
-	same := f.Active && f.Location.Driver == volumespec.Docker && p.Location.EngineName == f.Location.EngineName
+	same := f.Active && f.Location.Traits().Plain && p.Location.EngineName == f.Location.EngineName
 	return same && p.Live() && !p.Inactive && isForgettable(v, p) && s.isNewer(v, f.Label)
 }
 
@@ -81,12 +81,12 @@ func (s *survey) needsRecord(v *state.View, f volumerpc.Found, old *state.Persis
 
 // hasRecord reports whether an active plain volume is recorded under another location.
 func (s *survey) hasRecord(v *state.View, f volumerpc.Found) bool {
-	if f.Location.Driver != volumespec.Docker || !f.Active {
+	if !f.Location.Traits().Plain || !f.Active {
 		return false
 	}
 	same := func(p *state.PersistentVolume) bool {
 		l := p.Location
-		return l.Driver == volumespec.Docker && l.EngineName == f.Location.EngineName && !p.Inactive &&
+		return l.Traits().Plain && l.EngineName == f.Location.EngineName && !p.Inactive &&
 			!s.inventory.Locations[l.ID].SetAside && (l.Identity == "" || l.Identity == f.Location.Identity) &&
 			!s.isPlaceholder(v, p, f)
 	}
@@ -98,7 +98,7 @@ func (s *survey) hasRecord(v *state.View, f volumerpc.Found) bool {
 func (s *survey) describe(v *state.View, f volumerpc.Found) *state.PersistentVolume {
 	l := f.Location
 	p := &state.PersistentVolume{ID: binding.DeriveID(s.seed, l.ID), Name: l.EngineName, Phase: volumespec.Ready, Location: l}
-	if l.Driver != volumespec.Docker {
+	if !l.Traits().Plain {
 		p.Name = l.EngineName[:max(strings.LastIndexByte(l.EngineName, '-'), 0)]
 	}
 	if l.Driver.Local() {
@@ -122,7 +122,7 @@ func (s *survey) describe(v *state.View, f volumerpc.Found) *state.PersistentVol
 		p.Claimed, p.Replica, p.Ordinal, p.Slots = owner.Claimed, owner.Replica, owner.Ordinal, owner.Slots
 		p.Class, p.Reclaim, p.TrashTime = owner.Class, owner.Reclaim, owner.TrashTime
 		p.Location.Size = max(l.Size, owner.Location.Size)
-		p.Growing = l.Driver == volumespec.XFS && p.Location.Size > l.Size
+		p.Growing = l.Traits().Preallocated && p.Location.Size > l.Size
 	default:
 		p.Replica, p.Ordinal, p.Slots = "", false, nil // the cluster has given it up, or it is another cluster's
 	}

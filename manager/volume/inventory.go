@@ -132,7 +132,7 @@ func (s *survey) plan(v *state.View) (changes []state.Change) {
 
 func (s *survey) isSameData(v *state.View, p *state.PersistentVolume, seen volumerpc.Observation) bool {
 	for o := range v.VolumesOfNode(s.nodeID) {
-		if p.Location.Driver == volumespec.Docker && !p.Inactive && !o.Inactive && o.Location.EngineName == p.Location.EngineName {
+		if p.Location.Traits().Plain && !p.Inactive && !o.Inactive && o.Location.EngineName == p.Location.EngineName {
 			return false // it has a record already, and deleting one of two would delete the data of both
 		}
 	}
@@ -144,11 +144,11 @@ func (s *survey) isSameData(v *state.View, p *state.PersistentVolume, seen volum
 // storage: a task was placed or adopted before its node had reported.
 func (s *survey) isRemote(p *state.PersistentVolume) bool {
 	l := p.Location
-	return l.Driver == volumespec.Docker && l.Identity == "" && !p.Claimed && p.Operation == "" && slices.Contains(s.inventory.Remote, l.EngineName)
+	return l.Traits().Plain && l.Identity == "" && !p.Claimed && p.Operation == "" && slices.Contains(s.inventory.Remote, l.EngineName)
 }
 
 func replaced(p *state.PersistentVolume, seen volumerpc.Observation) bool {
-	return p.Location.Driver == volumespec.Docker && p.Location.Identity != "" && seen.Identity != "" && seen.Identity != p.Location.Identity
+	return p.Location.Traits().Plain && p.Location.Identity != "" && seen.Identity != "" && seen.Identity != p.Location.Identity
 }
 
 // isForgettable reports whether a record only mirrors the engine's list.
@@ -156,7 +156,7 @@ func isForgettable(v *state.View, p *state.PersistentVolume) bool {
 	for range v.VolumeSnapshots(p.ID) {
 		return false
 	}
-	return p.Location.Driver == volumespec.Docker && !p.Claimed && len(p.Slots) == 0 && p.Operation == "" && !v.VolumeHasTasks(p)
+	return p.Location.Traits().Plain && !p.Claimed && len(p.Slots) == 0 && p.Operation == "" && !v.VolumeHasTasks(p)
 }
 
 // describes reports whether the message of a volume comes from this node's inventory.
@@ -186,16 +186,16 @@ func (s *survey) observe(v *state.View, p *state.PersistentVolume, seen volumerp
 		if p.Location.NodeID == s.nodeID && p.Operation == "" && s.released(v, p, seen) {
 			p.Location.NodeID, p.Hostname = "", ""
 		}
-	case p.Location.Driver == volumespec.Docker && p.Location.External: // its data is elsewhere
+	case p.Location.Traits().Plain && p.Location.External: // its data is elsewhere
 	case replaced(p, seen) && !isForgettable(v, p):
-		p.Phase, p.Message = volumespec.Lost, binding.Replaced
+		binding.MarkLost(v, p, state.VolumeReplaced)
 	case !seen.Exists && seen.Identity == "":
-		p.Phase, p.Message = volumespec.Lost, binding.Missing
-	case p.Phase == volumespec.Lost && p.Location.Driver == volumespec.Docker && p.Location.Identity == "":
-		p.Message = binding.Replaced // it vanished before its identity was recorded
+		binding.MarkLost(v, p, state.VolumeMissing)
+	case p.Phase == volumespec.Lost && p.Location.Traits().Plain && p.Location.Identity == "":
+		binding.MarkLost(v, p, state.VolumeReplaced) // it vanished before its identity was recorded
 	default:
 		if p.Phase == volumespec.Lost {
-			p.Phase, p.Message = volumespec.Ready, ""
+			p.SetPhase(volumespec.Ready, "")
 		}
 		p.Location.Identity = seen.Identity
 	}
@@ -252,7 +252,7 @@ func (s *survey) planStorage(v *state.View) []state.Change {
 		if _, known := next.Allocatable[p.Location.Path]; !known || !p.Reserves() || !seen.Exists {
 			continue
 		}
-		if p.Location.Driver == volumespec.XFS && !p.Growing {
+		if p.Location.Traits().Preallocated && !p.Growing {
 			next.Allocatable[p.Location.Path] += p.Location.Size // preallocated
 		} else if seen.Used != nil {
 			next.Allocatable[p.Location.Path] += min(*seen.Used, p.Location.Size)

@@ -28,7 +28,7 @@ func PlanRestore(v *state.View, now time.Time) (changes []state.Change) {
 		}
 		next := *p
 		next.DeleteAt = binding.Expiry(p, now)
-		if !p.Inactive || p.Location.Driver == volumespec.Plugin { // no node can tell whether it was undeleted
+		if !p.Inactive || p.Location.Traits().Opaque { // no node can tell whether it was undeleted
 			next.DeleteAt = time.Time{}
 		}
 		changes = append(changes, state.Put(&next))
@@ -80,7 +80,7 @@ func (s *survey) completesRestore(v *state.View) bool {
 // addShared extends a survey to the shared storage that a node can have mounted, and returns that storage.
 func (s *survey) addShared(v *state.View, n *state.Node) (storages []volumespec.Storage) {
 	for _, class := range v.VolumeClasses() {
-		if class.Driver.Local() || class.Driver == volumespec.Plugin || binding.CanProvision(v, class, n, 0) != nil {
+		if class.Driver.Local() || class.Traits().Opaque || binding.CanProvision(v, class, n, 0) != nil {
 			continue
 		}
 		storages = append(storages, class.Storage)
@@ -97,9 +97,10 @@ func (s *survey) addShared(v *state.View, n *state.Node) (storages []volumespec.
 // it is activated again. Otherwise other data has replaced it, and no task may start on it.
 func (s *survey) observeSetAside(v *state.View, p *state.PersistentVolume, label *volumerpc.Label) {
 	removed := label != nil && label.Trashed && label.VolumeID == p.ID
-	p.Phase, p.Message, p.Inactive = volumespec.Ready, "", true
+	p.SetPhase(volumespec.Ready, "")
+	p.Inactive = true
 	if s.isNewer(v, label) && !removed {
-		p.Phase, p.Message = volumespec.Lost, binding.SetAside
+		binding.MarkLost(v, p, state.VolumeSetAside)
 	}
 }
 

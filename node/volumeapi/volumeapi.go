@@ -225,7 +225,7 @@ func (s server) remove(w http.ResponseWriter, r *http.Request) (err error) {
 // volume with this name, also one in the trash, has data outside the engine's and stays.
 func (s server) forget(r *http.Request, name string) {
 	p, err := query.FindVolume(s.View(), name+"@"+s.NodeID)
-	if err != nil || p.Claimed || p.Location.Driver != volumespec.Docker || p.Location.EngineName != name {
+	if err != nil || p.Claimed || !p.Location.Traits().Plain || p.Location.EngineName != name {
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), 2*leaderWait)

@@ -20,6 +20,9 @@ const LevelVolumes = 2
 // LevelChosenEpoch is the feature level from which PersistentVolume.ChosenEpoch is stored.
 const LevelChosenEpoch = 3
 
+// LevelVolumeReason is the feature level from which PersistentVolume.Reason is stored.
+const LevelVolumeReason = 3
+
 // PersistentVolume records where data is. It outlives tasks, services and stacks. Plain
 // volumes with one name may exist on several nodes, and each has its own record.
 type PersistentVolume struct {
@@ -59,6 +62,24 @@ type PersistentVolume struct {
 	// ChosenEpoch is the recovery epoch in which a user chose this data. In that epoch, the
 	// volume does not wait for View.AwaitedNodes.
 	ChosenEpoch uint64 `json:",omitempty" level:"3"`
+	// Reason classifies Message. Read it with binding.ReasonOf, because older records lack it.
+	Reason VolumeReason `json:",omitempty" level:"3"`
+}
+
+// VolumeReason classifies the message of a volume, so that no decision depends on its wording.
+type VolumeReason string
+
+// The reasons. A volume without a message has none.
+const (
+	VolumeMissing  VolumeReason = "missing"   // its node has no data
+	VolumeReplaced VolumeReason = "replaced"  // its node has other data under its name
+	VolumeSetAside VolumeReason = "set-aside" // its data was set aside after the cluster's backup
+	VolumeOther    VolumeReason = "other"     // any other message; not stored
+)
+
+// SetPhase changes the phase and the message, and clears the reason of the previous message.
+func (p *PersistentVolume) SetPhase(phase volumespec.Phase, message string) {
+	p.Phase, p.Message, p.Reason = phase, message, ""
 }
 
 // TaskVolume is a volume that the scheduler bound for a task.

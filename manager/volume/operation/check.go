@@ -77,24 +77,24 @@ func volumeObstacle(v *state.View, op *state.VolumeOperation, part state.VolumeP
 	return targetObstacle(v, op, p, part.To)
 }
 
-// volumeAt returns the live volume that has a location, or nil.
-func volumeAt(v *state.View, l volumespec.Location) *state.PersistentVolume {
+// volumeAt returns the volume that has a location, or nil. It prefers a live one.
+func volumeAt(v *state.View, l volumespec.Location) (found *state.PersistentVolume) {
 	volumes := v.PersistentVolumes("")
 	if l.Driver.Local() {
 		volumes = v.VolumesOfNode(l.NodeID)
 	}
 	for p := range volumes {
-		if p.Location.ID == l.ID && p.Live() {
-			return p
+		if p.Location.ID == l.ID && (found == nil || !found.Live()) {
+			found = p
 		}
 	}
-	return nil
+	return found
 }
 
 func sourceObstacle(v *state.View, from volumespec.Location) error {
 	p := volumeAt(v, from)
 	switch {
-	case p == nil:
+	case p == nil || !p.Live():
 		return errors.New("the source volume was removed or replaced")
 	case p.Phase == volumespec.Lost:
 		return fmt.Errorf("volume %s is lost", query.VolumeRef(v, p))

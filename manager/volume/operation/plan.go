@@ -101,7 +101,7 @@ func planSwitch(v *state.View, op *state.VolumeOperation, part state.VolumePart,
 	}
 	to.Size = max(to.Size, p.Location.Size)
 	next, trashed := binding.Replace(p, to, hostname, binding.DeriveID("trash", op.ID, p.ID), reason, deleteAt)
-	next.Growing = to.Driver == volumespec.XFS && to.Size > part.To.Size
+	next.Growing = to.Traits().Preallocated && to.Size > part.To.Size
 	release(next)
 	if changes = append(changes, state.Put(next)); trashed != nil {
 		changes = append(changes, state.Put(trashed))
@@ -200,8 +200,9 @@ func planUnfilled(v *state.View, op *state.VolumeOperation) []state.Change {
 	p := v.PersistentVolume(op.Parts[0].VolumeID)
 	if p == nil || p.Location.ID != "" || len(users(v, p)) > 0 {
 		return updateVolumes(v, op, func(p *state.PersistentVolume) {
-			if release(p); p.Location.ID == "" {
-				p.Phase, p.Message = volumespec.Lost, "its "+op.Type+" did not finish: "+op.Error
+			release(p)
+			if p.Location.ID == "" {
+				p.SetPhase(volumespec.Lost, "its "+op.Type+" did not finish: "+op.Error)
 			}
 		})
 	}
@@ -216,22 +217,13 @@ func planUnfilled(v *state.View, op *state.VolumeOperation) []state.Change {
 func planCleanup(v *state.View, old *state.VolumeOperation) (changes []state.Change) {
 	op := *old
 	for _, l := range op.Garbage {
-		if !isRecorded(v, l) {
+		// A volume has the target of an operation that finished after the backup that the cluster was restored from.
+		if volumeAt(v, l) == nil {
 			changes = append(changes, discard(op.Parts[0].Ref, l))
 		}
 	}
 	op.Garbage = nil
 	return append(changes, state.Put(&op))
-}
-
-// isRecorded reports whether a location belongs to a volume, as the target of an operation
-// does that finished after the backup that the cluster was restored from.
-func isRecorded(v *state.View, l volumespec.Location) bool {
-	volumes := v.PersistentVolumes("")
-	if l.Driver.Local() {
-		volumes = v.VolumesOfNode(l.NodeID)
-	}
-	return slices.ContainsFunc(slices.Collect(volumes), func(p *state.PersistentVolume) bool { return p.Location.ID == l.ID })
 }
 
 // CancelAll adds to a restored state the cancellation of the operations that had not switched.

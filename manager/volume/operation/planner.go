@@ -75,9 +75,9 @@ func (pl *Planner) checkManaged(p *state.PersistentVolume) error {
 	switch l := p.Location; {
 	case len(binding.Competitors(pl.v, p)) > 0:
 		return control.ErrCompeting(pl.v, p)
-	case l.Driver == volumespec.Plugin:
+	case l.Traits().Opaque:
 		return apierr.Invalid("volume %s is stored by plugin %s: use the plugin's tools to copy its data", pl.ref(p), l.Plugin)
-	case l.Driver == volumespec.Docker && l.External:
+	case l.Traits().Plain && l.External:
 		return apierr.Invalid("volume %s has driver options, so its data is outside the engine's storage: copy it with other tools", pl.ref(p))
 	}
 	return nil

@@ -82,7 +82,7 @@ func (pl *Planner) restoreVolume(ref string, r volumespec.Restore, backup Found)
 	if err != nil {
 		return nil, "", err
 	}
-	if l := p.Location; l.External && l.Driver != volumespec.Docker && p.Phase != volumespec.Lost && (!l.Driver.Local() || !down(pl.v, l.NodeID)) {
+	if l := p.Location; l.External && !l.Traits().Plain && p.Phase != volumespec.Lost && (!l.Driver.Local() || !down(pl.v, l.NodeID)) {
 		return nil, "", apierr.Conflict(`volume %s is the registered directory %s, which shoal does not overwrite: restore to another name, or clone a snapshot with "shoal volume create --from"`, ref, l.Path)
 	}
 	if p.Location.Driver.Local() && !down(pl.v, p.Location.NodeID) {
@@ -115,7 +115,7 @@ func cutReplica(ref string) (name, replica string, ok bool) {
 }
 
 func (pl *Planner) volumeOfClaim(claim *state.VolumeClaim, replica string) (*state.PersistentVolume, error) {
-	if class, _ := pl.v.VolumeClass(claim.Spec.Class); class.Driver == volumespec.Plugin {
+	if class, _ := pl.v.VolumeClass(claim.Spec.Class); class.Traits().Opaque {
 		return nil, apierr.Invalid("class %s stores volumes with plugin %s, which shoal cannot fill: choose another class", class.Name, class.Plugin)
 	}
 	return binding.NewVolume(pl.v, pl.newID(), claim, replica), nil

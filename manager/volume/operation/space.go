@@ -6,6 +6,7 @@ import (
 
 	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
+	"shoal/manager/binding"
 	"shoal/raftstore/state"
 )
 
@@ -67,14 +68,14 @@ func demand(v *state.View, nodeID, path string, inventory volumerpc.Inventory) (
 		if p.Location.Path != path {
 			continue
 		}
-		if p.Phase == volumespec.Deleting && p.Message == "" {
+		if p.Phase == volumespec.Deleting && binding.ReasonOf(p) == "" {
 			return 0, 0, false
 		}
 		used := inventory.Locations[p.Location.ID].Used
 		if !p.Reserves() || used == nil {
 			continue
 		}
-		if p.Location.Driver != volumespec.XFS { // an image is preallocated
+		if !p.Location.Traits().Preallocated { // an image is preallocated
 			reserved += max(p.Location.Size-*used, 0)
 		}
 		if claim := v.ClaimOf(p); claim != nil && claim.Spec.Snapshots != nil {

@@ -123,7 +123,7 @@ func snapshotRequest(v *state.View, op *state.VolumeOperation) (r volumerpc.Snap
 	var quiesce *volumespec.Quiesce
 	for _, part := range op.Parts {
 		r.Pairs = append(r.Pairs, volumerpc.Pair{From: part.From, To: part.Snapshot})
-		if p := volumeAt(v, part.From); p != nil && v.ClaimOf(p) != nil {
+		if p := volumeAt(v, part.From); p != nil && p.Live() && v.ClaimOf(p) != nil {
 			quiesce = cmp.Or(quiesce, v.ClaimOf(p).Spec.Quiesce)
 		}
 	}

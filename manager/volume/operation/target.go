@@ -183,10 +183,10 @@ func (pl *Planner) checkStorage(n *state.Node, d need) error {
 		if nameTaken(pl.v, p, n.ID) || pl.nameArriving(p, n.ID) {
 			return fmt.Errorf("it has another volume named %s; remove or move that one first", p.Name)
 		}
-		if class.Driver == volumespec.XFS && c.bytes > size {
+		if class.Traits().Preallocated && c.bytes > size {
 			return fmt.Errorf("the data needs %s and volume %s is limited to %s; resize it first", bytesText(c.bytes), p.Name, bytesText(size))
 		}
-		if class.Driver != volumespec.XFS && p.Location.NodeID == n.ID {
+		if !class.Traits().Preallocated && p.Location.NodeID == n.ID {
 			size = 0 // the old location's reservation passes to the new one
 		}
 		if c.onNode != n.ID {
@@ -211,7 +211,7 @@ func nameTaken(v *state.View, p *state.PersistentVolume, nodeID string) bool {
 
 // namesake reports whether two volumes cannot be on one node. The replicas of a claim can.
 func namesake(a, b *state.PersistentVolume) bool {
-	own := func(p *state.PersistentVolume) bool { return p.Replica != "" && p.Location.Driver != volumespec.Docker }
+	own := func(p *state.PersistentVolume) bool { return p.Replica != "" && !p.Location.Traits().Plain }
 	return a.ID != b.ID && a.Name == b.Name && !own(a) && !own(b)
 }
 
