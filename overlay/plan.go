@@ -197,8 +197,7 @@ func (p *planner) wholeMesh(subnet netip.Prefix) netip.Prefix {
 	if subnet.Addr().Is4() {
 		return p.known.Config.Pool
 	}
-	const clusterBits = 48 // the next 16 are the node's index
-	return netip.PrefixFrom(subnet.Addr(), clusterBits).Masked()
+	return netip.PrefixFrom(subnet.Addr(), assignment.MeshClusterBits).Masked()
 }
 
 // meshPeer makes another node's containers reachable, and leads replies to its

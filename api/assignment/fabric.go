@@ -36,6 +36,10 @@ type Gone struct {
 	Endpoints []string `json:"endpoints,omitempty"`
 }
 
+// MeshClusterBits is the length of the prefix that the IPv6 mesh subnets of all nodes share.
+// The node's index follows it.
+const MeshClusterBits = 48
+
 // FabricConfig is what holds for the whole cluster.
 type FabricConfig struct {
 	Port int          `json:"port"` // of VXLAN, UDP

@@ -6,12 +6,13 @@ import (
 	"net/netip"
 	"strconv"
 
+	"shoal/api/assignment"
 	"shoal/raftstore/state"
 )
 
 const (
-	sliceBits  = 24        // of a node's IPv4 subnet
-	mostSlices = 1<<16 - 1 // of the IPv6 subnets in a /48
+	sliceBits  = 24                                     // of a node's IPv4 subnet
+	mostSlices = 1<<(64-assignment.MeshClusterBits) - 1 // of the IPv6 subnets
 )
 
 // DefaultMeshPool is where nodes get the subnets of their gateway networks from
@@ -44,7 +45,7 @@ func mesh(c *state.Cluster, place int) []netip.Prefix {
 	v4 := space{first: MeshPool(c).Addr()}.at(uint64(place) * size) //nolint:gosec // from 1
 	hash := sha256.Sum256([]byte(c.ID))
 	b := [16]byte{0: 0xfd, 6: byte(place >> 8), 7: byte(place)}
-	copy(b[1:6], hash[:5])
+	copy(b[1:assignment.MeshClusterBits/8], hash[:])
 	return []netip.Prefix{netip.PrefixFrom(v4, sliceBits), netip.PrefixFrom(netip.AddrFrom16(b), 64)}
 }
 
