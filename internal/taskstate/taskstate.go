@@ -93,7 +93,13 @@ func (s *State) UnmarshalText(text []byte) error {
 // Status is what was last seen of a task. Up to Assigned the managers write
 // it, from Accepted on the worker that has the task.
 type Status struct {
-	State       State              `json:"state"`
+	State State `json:"state"`
+	// Reason classifies Message, Err and NotReady. Read it through Cause.
+	Reason Reason `json:"reason,omitempty" level:"3"`
+	// Stopping means that the task has ended except for some of its containers. The status
+	// then carries the outcome, which survives a restart of the daemon. Read it through Classified.
+	Stopping bool `json:"stopping,omitempty" level:"3"`
+
 	At          time.Time          `json:"at,omitzero"`           // when State was entered, by the writer's clock
 	Message     string             `json:"message,omitempty"`     // what is being done, Swarm's wording
 	Err         string             `json:"err,omitempty"`         // why it is stuck or ended badly

@@ -143,19 +143,20 @@ func (p *planner) task(id string) {
 		return // its service has gone, and so will it
 	}
 	networks, key := p.networks(t, &r.Spec, r.Run.StaticAddresses())
-	next := *t
+	next, waited := *t, t.Status.Cause() == taskstate.ReasonNoAddress
 	if key != "" {
 		p.out.tasks[id] = key
 		text := p.short[key]
-		if t.Status.Message != MessageWaiting || t.Status.Err != text {
-			next.Status.Err, next.Status.Message = text, MessageWaiting
+		if !waited || t.Status.Err != text {
+			next.Status.Reason, next.Status.Err, next.Status.Message = taskstate.ReasonNoAddress, text, MessageWaiting
+			next.Status = p.view.StorableStatus(next.Status)
 			p.put(&next, "waiting")
 		}
 		return
 	}
 	next.Networks = networks
-	if t.Status.Message == MessageWaiting {
-		next.Status.Err = "" // else it says why the one before was restarted
+	if waited {
+		next.Status.Reason, next.Status.Err = taskstate.NoReason, "" // else it says why the one before was restarted
 	}
 	next.Status.State, next.Status.At, next.Status.Message = taskstate.Pending, p.now, messagePending
 	p.put(&next, "task")

@@ -6,6 +6,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/converge"
 	"shoal/api/volumespec"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
@@ -84,7 +85,7 @@ const AttachedTo = " is attached to node "
 
 // AwaitsRelease reports whether a task can be placed only after its predecessor has stopped.
 func AwaitsRelease(t *state.Task) bool {
-	return t.Status.State == taskstate.Pending && strings.Contains(t.Status.Err, AttachedTo)
+	return t.Status.State == taskstate.Pending && t.Status.Cause() == taskstate.ReasonVolumeAttached
 }
 
 // Evicted reports whether a task must stop because of one of its volumes.
@@ -117,7 +118,7 @@ func Services(v *state.View, p *state.PersistentVolume) []*state.Service {
 // mayTake reports whether a service that mounts the name of p would take it with its next task.
 // A job has no tasks between runs, and a renamed service none that is bound until it is placed.
 func mayTake(v *state.View, s *state.Service, p *state.PersistentVolume) bool {
-	if isJob(&s.Spec) {
+	if converge.IsJob(&s.Spec) {
 		return v.VolumeOfSlot(p.Name, slot{s.Spec.Name, jobReplica}.String()) == nil
 	}
 	if number, numbered := SlotNumber(p); numbered && p.Claimed {

@@ -3,6 +3,7 @@ package binding
 import (
 	"slices"
 
+	"shoal/api/converge"
 	"shoal/api/volumespec"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
@@ -57,7 +58,7 @@ func adoptTask(v *state.View, t *state.Task) (changes []state.Change) {
 			continue
 		}
 		p := existingCopy(v, m, t)
-		if own == nil && !isJob(&revision.Spec) {
+		if own == nil && !converge.IsJob(&revision.Spec) {
 			p = WithSlot(p, slot)
 		}
 		changes = append(changes, state.Put(p))

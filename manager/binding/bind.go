@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"shoal/api/converge"
 	"shoal/api/volumespec"
 	"shoal/raftstore/state"
 )
@@ -138,7 +139,7 @@ func (r *Request) attach(n need, p *state.PersistentVolume, node *state.Node) *s
 	if !p.Location.Driver.Local() && (n.attaches() || p.Phase == volumespec.Pending) {
 		next.Location.NodeID, next.Hostname = node.ID, node.Description.Hostname
 	}
-	if isJob(r.spec) && (n.claim != nil || r.usedByService(p)) { // the claim or the service leads it back
+	if converge.IsJob(r.spec) && (n.claim != nil || r.usedByService(p)) { // the claim or the service leads it back
 		return WithoutSlot(&next, r.Slot())
 	}
 	next.Ordinal = next.Ordinal || n.ordinal && next.Replica == n.replica

@@ -6,6 +6,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/converge"
 	"shoal/api/volumespec"
 	"shoal/raftstore/state"
 )
@@ -44,7 +45,7 @@ func WithoutData(v *state.View, spec *swarm.ServiceSpec) []Mount {
 // Requires returns a volume that a service needs and that has neither data nor a claim, or "".
 // Volumes that the existing service mounts too are not lost by the change, and do not count.
 func Requires(v *state.View, spec *swarm.ServiceSpec) string {
-	if isJob(spec) || replicas(spec) == 0 {
+	if converge.IsJob(spec) || replicas(spec) == 0 {
 		return ""
 	}
 	old := v.ServiceByName(spec.Name)

@@ -137,10 +137,6 @@ func slotOf(spec *swarm.ServiceSpec, t *state.Task) slot {
 	return slot{spec.Name, strconv.Itoa(t.Slot)}
 }
 
-func isJob(spec *swarm.ServiceSpec) bool {
-	return spec.Mode.ReplicatedJob != nil || spec.Mode.GlobalJob != nil
-}
-
 func replicas(spec *swarm.ServiceSpec) int {
 	if r := spec.Mode.Replicated; r != nil && r.Replicas != nil {
 		return int(*r.Replicas) //nolint:gosec // the API bounds it

@@ -7,6 +7,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/converge"
 	"shoal/api/volumespec"
 	"shoal/raftstore/state"
 )
@@ -16,7 +17,7 @@ import (
 func (r *Request) resolvePlain(m Mount) (need, *Conflict) {
 	n := need{Mount: m, name: m.Source, soft: m.startsEmpty(r.view, nil)}
 	own := r.view.VolumeOfSlot(n.name, r.Slot())
-	if own != nil && !isJob(r.spec) {
+	if own != nil && !converge.IsJob(r.spec) {
 		return r.usePlain(n, own)
 	}
 	copies := r.candidates(n.name)
@@ -50,7 +51,7 @@ func (r *Request) resolvePlain(m Mount) (need, *Conflict) {
 	case len(copies) == 1:
 		n.choices = copies
 		return n, r.blocked(n, copies[0])
-	case len(used) == 0 && !isJob(r.spec) && len(copies) > r.unboundSlots(n.name):
+	case len(used) == 0 && !converge.IsJob(r.spec) && len(copies) > r.unboundSlots(n.name):
 		return n, ambiguous(r.view, n.name, copies)
 	default:
 		n.choices = copies
@@ -60,7 +61,7 @@ func (r *Request) resolvePlain(m Mount) (need, *Conflict) {
 
 // usedByService reports whether a service that is not a job uses p.
 func (r *Request) usedByService(p *state.PersistentVolume) bool {
-	return slices.ContainsFunc(boundServices(r.view, p), func(s *state.Service) bool { return !isJob(&s.Spec) })
+	return slices.ContainsFunc(boundServices(r.view, p), func(s *state.Service) bool { return !converge.IsJob(&s.Spec) })
 }
 
 // ofSameReplica narrows unused copies to the one that a replica with the task's number has

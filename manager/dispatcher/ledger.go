@@ -97,7 +97,8 @@ func (l *ledger) hear(v *state.View, b Batch, now time.Time) (h heard) {
 		}
 		l.aliveLocked(a, b.ManagerID, now.Add(-a.Age))
 		// An old word of a node that has been declared down is no return.
-		if status := node.Status; a.Age < suspectAfter+a.Grace && (status.State != swarm.NodeStateReady || status.Message == messageBraked) {
+		// A ready node has a message only while it is unreachable: see planBraked.
+		if status := node.Status; a.Age < suspectAfter+a.Grace && (status.State != swarm.NodeStateReady || status.Message != "") {
 			h.revived = append(h.revived, a.NodeID)
 		}
 	}

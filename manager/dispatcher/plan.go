@@ -118,7 +118,7 @@ func planStatuses(v *state.View, statuses []Status) []state.Change {
 		d.edit(s.TaskID, func(t *state.Task) {
 			if t.NodeID == s.NodeID && v.Node(s.NodeID) != nil && follows(t.Status.State, s.Status.State) {
 				noteRunning(v, t, s.Status)
-				t.Status = s.Status
+				t.Status = v.StorableStatus(s.Status)
 				t.Status.At = s.Status.At.UTC().Round(0)
 			}
 		})

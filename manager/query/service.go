@@ -8,6 +8,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/converge"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
@@ -129,7 +130,7 @@ func RevisionsOf(v *state.View, s *state.Service) *api.Revisions {
 }
 
 // IsJob reports whether tasks of the mode run to their end.
-func IsJob(m swarm.ServiceMode) bool { return m.ReplicatedJob != nil || m.GlobalJob != nil }
+func IsJob(m swarm.ServiceMode) bool { return converge.IsJob(&swarm.ServiceSpec{Mode: m}) }
 
 // ModeName is how filters and messages name a service's mode.
 func ModeName(m swarm.ServiceMode) string {

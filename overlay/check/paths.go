@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"shoal/internal/enginerr"
 )
 
 // ProbePath is where a node answers a ProbeRequest, to managers only.
@@ -63,7 +65,7 @@ func (r *Report) checkPaths(ctx context.Context, request Request, l Local) {
 
 func notProbed(err error) Finding {
 	remedy := "check that the node runs a current, statically linked shoal and that its engine can start containers"
-	if strings.Contains(err.Error(), "iptables") {
+	if enginerr.Firewall.Matches(err.Error()) {
 		remedy = "restart Docker on the node to restore its firewall rules"
 	}
 	return Finding{Check: "containers", Level: Warn, Detail: "container networking was not tested: " + err.Error(), Remedy: remedy}

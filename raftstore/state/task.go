@@ -219,3 +219,12 @@ func taskNetworks(t *Task, yield func(string)) {
 func (t *Task) Leaving() bool {
 	return t.Desired >= taskstate.Shutdown && t.Status.State == taskstate.Running && !t.Withdrawn && len(t.Networks) > 0
 }
+
+// StorableStatus returns s without the fields that the cluster's feature level does not allow yet.
+func (v *View) StorableStatus(s taskstate.Status) taskstate.Status {
+	const levelReasons = 3
+	if (s.Reason != taskstate.NoReason || s.Stopping) && !v.HasLevel(levelReasons) {
+		s.Reason, s.Stopping = taskstate.NoReason, false
+	}
+	return s
+}

@@ -17,6 +17,8 @@ import (
 	"github.com/docker/docker/api/types/versions"
 	"github.com/docker/docker/client"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"shoal/internal/enginerr"
 )
 
 const (
@@ -232,7 +234,7 @@ func (e *Engine) RemoveNetwork(ctx context.Context, id string) error {
 	}
 	defer cli.Close() //nolint:errcheck // only idle connections
 	err = kind(cli.NetworkRemove(ctx, id))
-	if errdefs.IsPermissionDenied(err) && strings.Contains(err.Error(), "active endpoints") {
+	if errdefs.IsPermissionDenied(err) && enginerr.NetworkInUse.Matches(err.Error()) {
 		return fmt.Errorf("%w: %w", errdefs.ErrFailedPrecondition, err)
 	}
 	return err
