@@ -21,6 +21,8 @@ TOOL    := $(GO) tool -modfile=internal/tools/go.mod
 LINT    := $(GO) tool -modfile=internal/tools/lint/go.mod golangci-lint
 # Code up to this commit is exempt from golangci-lint.
 LINT_BASE := 14f17c6105bac6139b96ec7c0ade69cf21778d9b
+# The last release, whose exported Go API must stay.
+RELEASE := da7a03ca87cf612d93f7207bdbb93940dc116a4c
 BUILT   := setup build
 PREPARE := $(BUILT) bin/docker
 PREPARE_VM := setup-vm build dist
@@ -126,8 +128,9 @@ image: build setup ## build the sample image web:1 on the local engine
 fmt: ## format all Go files (gofumpt, goimports)
 	$(LINT) fmt ./...
 
-lint: vet ## run go vet on all code and golangci-lint on new code
+lint: vet ## run go vet on all code, golangci-lint on new code, and apidiff against the last release
 	bash internal/tools/lint-new $(LINT_BASE) $(LINT)
+	bash internal/tools/api-check $(RELEASE)
 
 vet: ## run go vet, also over the files that need an engine
 	$(GO) vet -tags $(GOTAGS),docker ./...
