@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"shoal/api/appspec"
+	"shoal/internal/apierr"
 	"shoal/internal/shellword"
 )
 
@@ -85,13 +86,5 @@ func (m Masker) Error(err error) error {
 	if err == nil {
 		return nil
 	}
-	return maskedError{err, m.Text(err.Error())}
+	return apierr.Reword(err, m.Text(err.Error()))
 }
-
-type maskedError struct {
-	cause   error
-	message string
-}
-
-func (e maskedError) Error() string { return e.message }
-func (e maskedError) Unwrap() error { return e.cause }

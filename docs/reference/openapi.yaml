@@ -654,6 +654,17 @@ components:
         State:
           type: string
       type: object
+    apierr.Cause:
+      properties:
+        field:
+          type: string
+        kind:
+          type: string
+        message:
+          type: string
+        name:
+          type: string
+      type: object
     appspec.Chart:
       properties:
         AppVersion:
@@ -1256,6 +1267,11 @@ components:
       type: object
     httperr.Response:
       properties:
+        causes:
+          items:
+            $ref: '#/components/schemas/apierr.Cause'
+          nullable: true
+          type: array
         message:
           type: string
       type: object

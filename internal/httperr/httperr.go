@@ -7,12 +7,16 @@ import (
 	"encoding/json"
 	"net/http"
 
+	"shoal/internal/apierr"
+
 	"github.com/containerd/errdefs"
 )
 
 // Response is the body of an error response.
 type Response struct {
 	Message string `json:"message"`
+	// Causes are the lines of Message, if a stack or release was refused.
+	Causes []apierr.Cause `json:"causes,omitempty"`
 }
 
 // Status maps kinds of errors as Swarm does. FailedPrecondition and
@@ -57,7 +61,7 @@ func Body(err error) []byte {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
-	_ = enc.Encode(Response{err.Error()}) // a string can always be encoded
+	_ = enc.Encode(Response{err.Error(), apierr.Causes(err)}) // strings can always be encoded
 	return b.Bytes()
 }
 
@@ -67,21 +71,25 @@ func Parse(status int, body []byte) error {
 	if json.Unmarshal(body, &text) != nil || text.Message == "" {
 		text.Message = cmp.Or(string(bytes.TrimSpace(body)), http.StatusText(status))
 	}
+	return apierr.Reword(kindOf(status), text.Message, text.Causes...)
+}
+
+func kindOf(status int) error {
 	switch status {
 	case http.StatusBadRequest:
-		return errdefs.ErrInvalidArgument.WithMessage(text.Message)
+		return errdefs.ErrInvalidArgument
 	case http.StatusUnauthorized:
-		return errdefs.ErrUnauthenticated.WithMessage(text.Message)
+		return errdefs.ErrUnauthenticated
 	case http.StatusForbidden:
-		return errdefs.ErrPermissionDenied.WithMessage(text.Message)
+		return errdefs.ErrPermissionDenied
 	case http.StatusNotFound:
-		return errdefs.ErrNotFound.WithMessage(text.Message)
+		return errdefs.ErrNotFound
 	case http.StatusConflict:
-		return errdefs.ErrConflict.WithMessage(text.Message)
+		return errdefs.ErrConflict
 	case http.StatusNotImplemented:
-		return errdefs.ErrNotImplemented.WithMessage(text.Message)
+		return errdefs.ErrNotImplemented
 	case http.StatusServiceUnavailable:
-		return errdefs.ErrUnavailable.WithMessage(text.Message)
+		return errdefs.ErrUnavailable
 	}
-	return errdefs.ErrUnknown.WithMessage(text.Message)
+	return errdefs.ErrUnknown
 }

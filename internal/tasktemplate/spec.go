@@ -5,6 +5,8 @@ import (
 	"strings"
 	"text/template"
 
+	"shoal/internal/apierr"
+
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 )
@@ -15,11 +17,11 @@ import (
 func (s Scope) ExpandSpec(spec *swarm.ContainerSpec) (*swarm.ContainerSpec, error) {
 	c := *spec
 	e := expander{Scope: s}
-	c.Hostname = e.text("hostname", spec.Hostname)
+	c.Hostname = e.text("Hostname", spec.Hostname)
 	c.Env = make([]string, len(spec.Env))
 	for i, kv := range spec.Env {
 		if k, v, ok := strings.Cut(kv, "="); ok {
-			kv = k + "=" + e.text("env", v)
+			kv = k + "=" + e.text("Env", v)
 		}
 		c.Env[i] = kv
 	}
@@ -39,14 +41,14 @@ type expander struct {
 func (e *expander) text(field, text string) string {
 	out, err := e.Expand(text)
 	if err != nil && e.err == nil {
-		e.err = fmt.Errorf("expanding %s failed: %w", field, err) // Swarm's wording
+		e.err = apierr.At(field, fmt.Errorf("expanding %s failed: %w", strings.ToLower(field), err)) // Swarm's wording
 	}
 	return out
 }
 
 func (e *expander) mount(m mount.Mount) mount.Mount {
-	m.Source = e.text("mounts", m.Source)
-	m.Target = e.text("mounts", m.Target)
+	m.Source = e.text("Mounts", m.Source)
+	m.Target = e.text("Mounts", m.Target)
 	if m.VolumeOptions == nil {
 		return m
 	}
@@ -67,7 +69,7 @@ func (e *expander) values(in map[string]string) map[string]string {
 	}
 	out := make(map[string]string, len(in))
 	for k, v := range in {
-		out[k] = e.text("mounts", v)
+		out[k] = e.text("Mounts", v)
 	}
 	return out
 }
