@@ -14,6 +14,7 @@ import (
 	"shoal/api/appspec"
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
+	"shoal/internal/redact"
 )
 
 // Change is a difference in one object of a release. Its values are masked.
@@ -196,7 +197,7 @@ func (m Masker) fields(lines []Line, byKey bool) []Field {
 	removed := map[string]int{} // index in fields
 	for _, l := range lines {
 		value := m.value(l)
-		if byKey && tellsSecret(l.Path[strings.LastIndexByte(l.Path, '.')+1:]) {
+		if byKey && redact.MayBeSecret(l.Path[strings.LastIndexByte(l.Path, '.')+1:]) {
 			value = hidden
 		}
 		key := l.Path

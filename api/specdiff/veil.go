@@ -1,17 +1,19 @@
 package specdiff
 
 import (
-	"slices"
 	"strings"
+
+	"shoal/api/appspec"
+	"shoal/internal/redact"
 )
 
 // hidden stands for what is not shown.
-const hidden = "(hidden)"
+const hidden = appspec.Hidden
 
 // Veil hides what looks like a secret in a value that is to be printed: what
 // follows NAME= where the name says so, and the password in a URL.
 func Veil(value string) string {
-	if name, _, found := strings.Cut(value, "="); found && tellsSecret(name) {
+	if name, _, found := strings.Cut(value, "="); found && redact.MayBeSecret(name) {
 		return name + "=" + hidden
 	}
 	before, after, found := strings.Cut(value, "://")
@@ -30,17 +32,9 @@ func Veil(value string) string {
 	return before + "://" + user + ":" + hidden + host[at:] + path
 }
 
-// tellsSecret: better one too many than one too few.
-func tellsSecret(name string) bool {
-	name = strings.ToUpper(name)
-	return slices.ContainsFunc([]string{"PASS", "PWD", "SECRET", "TOKEN", "KEY", "CREDENTIAL", "AUTH"}, func(word string) bool {
-		return strings.Contains(name, word)
-	})
-}
-
 // isSecretFlag reports whether word is a flag whose value, the next argument, may be a secret.
 func isSecretFlag(word string) bool {
-	return strings.HasPrefix(word, "-") && !strings.Contains(word, "=") && tellsSecret(word)
+	return strings.HasPrefix(word, "-") && !strings.Contains(word, "=") && redact.MayBeSecret(word)
 }
 
 // Passwords returns the parts of variables and arguments that a plan would hide.

@@ -17,6 +17,7 @@ import (
 
 	"shoal/cli/chart/internal/convert"
 	"shoal/cli/internal/localfile"
+	"shoal/internal/redact"
 )
 
 //go:embed starter
@@ -88,7 +89,7 @@ func convertCompose(name string) (map[string][]byte, []string, error) {
 	return convert.Compose(name, string(localfile.ToUTF8(text)), func(name, value string) bool {
 		var found sensitive
 		found.addText(name + "=" + value)
-		return looksSecret(name) || len(found) > 0
+		return redact.LooksSecret(name) || len(found) > 0
 	})
 }
 

@@ -8,13 +8,13 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"shoal/api/appspec"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/cli/chart/internal/assemble"
+	"shoal/internal/redact"
 )
 
 // sensitive collects the strings to hide.
@@ -55,8 +55,8 @@ func (s *sensitive) addValues(v any, secret bool) {
 	case values:
 		name, _ := v["name"].(string) // as in {name: DB_PASSWORD, value: ...}
 		for key, item := range v {
-			inherited := secret && !looksHarmless(words(key))
-			s.addValues(item, inherited || looksSecret(key) || key == "value" && looksSecret(name))
+			inherited := secret && !redact.LooksHarmless(key)
+			s.addValues(item, inherited || redact.LooksSecret(key) || key == "value" && redact.LooksSecret(name))
 		}
 	case []any:
 		for _, item := range v {
@@ -77,7 +77,7 @@ func (s *sensitive) addValues(v any, secret bool) {
 // addText adds the secret part of NAME=VALUE or of a URL.
 func (s *sensitive) addText(text string) {
 	if name, value, ok := strings.Cut(text, "="); ok && !strings.ContainsAny(name, " \n:/") {
-		if looksSecret(name) && !isSwitch(value) {
+		if redact.LooksSecret(name) && !isSwitch(value) {
 			s.add(value)
 		}
 		text = value
@@ -131,55 +131,3 @@ func variables(s stackspec.Service) []string {
 func (s *sensitive) sorted() []string { return slices.Compact(slices.Sorted(slices.Values(*s))) }
 
 func (s *sensitive) mask(text string) string { return appspec.Mask(*s...).Replace(text) }
-
-// words splits camelCase, snake_case and similar keys into lowercase words.
-func words(key string) []string {
-	var all []string
-	start := 0
-	flush := func(end int) {
-		if start < end {
-			all = append(all, strings.ToLower(key[start:end]))
-		}
-	}
-	previous := ' '
-	for i, r := range key {
-		if !unicode.IsLetter(r) {
-			flush(i)
-			start = i + utf8.RuneLen(r)
-		} else if unicode.IsUpper(r) && unicode.IsLower(previous) {
-			flush(i)
-			start = i
-		}
-		previous = r
-	}
-	flush(len(key))
-	return all
-}
-
-// looksSecret reports whether a key suggests that its value is a credential.
-func looksSecret(key string) bool {
-	all := words(key)
-	return !looksHarmless(all) && slices.ContainsFunc(all, func(word string) bool {
-		word = strings.TrimSuffix(word, "s")
-		return slices.Contains([]string{"pas", "pwd", "pw", "key", "salt", "dsn"}, word) || slices.ContainsFunc(
-			[]string{"password", "passwd", "passphrase", "requirepas", "secret", "token", "credential", "apikey", "accesskey", "secretkey", "privatekey"},
-			func(suffix string) bool { return strings.HasSuffix(word, suffix) })
-	})
-}
-
-// looksHarmless reports whether a key describes a credential instead of holding one.
-func looksHarmless(words []string) bool {
-	if len(words) == 0 {
-		return false
-	}
-	last := words[len(words)-1]
-	attributes := strings.Fields("name names file files path dir ref id type length size bits ttl timeout expiry lifetime " +
-		"enabled mode method algorithm prefix header url endpoint user username host port source target image")
-	switch phrase := strings.Join(words, " "); {
-	case slices.Contains(attributes, last), strings.Contains(phrase, "existing secret"), strings.Contains(phrase, "pull secret"):
-		return true
-	case last == "key" && len(words) > 1:
-		return slices.Contains(strings.Fields("public topology sort routing partition cache label"), words[len(words)-2])
-	}
-	return false
-}
