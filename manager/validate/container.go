@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/netip"
 	"path"
@@ -20,21 +21,17 @@ import (
 
 func validateContainer(spec *swarm.ServiceSpec) error {
 	c := spec.TaskTemplate.ContainerSpec
-	for _, err := range []error{
-		validateImage(c.Image),
+	return cmp.Or(
+		apierr.At("Image", validateImage(c.Image)),
 		Labels("ContainerSpec.Labels", c.Labels),
 		validateProcess(c),
-		validateHealth(c.Healthcheck),
+		apierr.At("Healthcheck", validateHealth(c.Healthcheck)),
 		validateNames(c),
 		validateKernel(c),
-		validatePrivileges(c.Privileges),
-		validateMounts(c.Mounts),
-	} {
-		if err != nil {
-			return err
-		}
-	}
-	return validateTemplates(spec)
+		apierr.At("Privileges", validatePrivileges(c.Privileges)),
+		apierr.At("Mounts", validateMounts(c.Mounts)),
+		validateTemplates(spec),
+	)
 }
 
 func validateImage(image string) error {
@@ -51,25 +48,26 @@ func validateImage(image string) error {
 func validateProcess(c *swarm.ContainerSpec) error {
 	for i, kv := range c.Env {
 		if kv == "" || kv[0] == '=' || strings.ContainsRune(kv, 0) {
-			return apierr.RPCInvalid("ContainerSpec: invalid environment variable: %q (Env[%d])", kv, i)
+			return invalid("Env", "ContainerSpec: invalid environment variable: %q (Env[%d])", kv, i)
 		}
 	}
 	for _, words := range [][]string{c.Command, c.Args} {
 		if slices.ContainsFunc(words, func(w string) bool { return strings.ContainsRune(w, 0) }) {
-			return apierr.RPCInvalid("ContainerSpec: Command and Args cannot contain a NUL byte")
+			return invalid("Args", "ContainerSpec: Command and Args cannot contain a NUL byte")
 		}
 	}
 	switch {
 	case c.Dir != "" && !path.IsAbs(c.Dir):
-		return apierr.RPCInvalid("ContainerSpec: the working directory '%s' is invalid, it needs to be an absolute path", c.Dir)
+		return invalid("Dir", "ContainerSpec: the working directory '%s' is invalid, it needs to be an absolute path", c.Dir)
 	case c.StopSignal != "" && !isSignal(c.StopSignal):
-		return apierr.RPCInvalid("ContainerSpec: invalid signal: %s (StopSignal)", c.StopSignal)
+		return invalid("StopSignal", "ContainerSpec: invalid signal: %s (StopSignal)", c.StopSignal)
 	case query.Deref(c.StopGracePeriod) < 0:
-		return apierr.RPCInvalid("ContainerSpec: StopGracePeriod cannot be negative")
+		return invalid("StopGracePeriod", "ContainerSpec: StopGracePeriod cannot be negative")
 	case c.Isolation != container.IsolationDefault:
-		return apierr.Invalid("invalid Isolation: %q, nodes run Linux and allow only %q", c.Isolation, container.IsolationDefault)
+		return apierr.At("Isolation",
+			apierr.Invalid("invalid Isolation: %q, nodes run Linux and allow only %q", c.Isolation, container.IsolationDefault))
 	case slices.Contains(c.Groups, ""):
-		return apierr.RPCInvalid("ContainerSpec: a group in Groups is empty")
+		return invalid("Groups", "ContainerSpec: a group in Groups is empty")
 	}
 	return nil
 }
@@ -123,7 +121,7 @@ func validateNames(c *swarm.ContainerSpec) error {
 			continue // see ServiceWarnings
 		}
 		if _, err := netip.ParseAddr(words[0]); err != nil && words[0] != "host-gateway" {
-			return apierr.RPCInvalid("ContainerSpec: invalid Hosts[%d] %q, %q is not an IP address", i, line, words[0])
+			return invalid("Hosts", "ContainerSpec: invalid Hosts[%d] %q, %q is not an IP address", i, line, words[0])
 		}
 	}
 	if c.DNSConfig == nil {
@@ -131,7 +129,7 @@ func validateNames(c *swarm.ContainerSpec) error {
 	}
 	for i, server := range c.DNSConfig.Nameservers {
 		if _, err := netip.ParseAddr(server); err != nil {
-			return apierr.RPCInvalid("ContainerSpec: invalid DNSConfig.Nameservers[%d]: %s is not an ip address", i, server)
+			return invalid("DNSConfig", "ContainerSpec: invalid DNSConfig.Nameservers[%d]: %s is not an ip address", i, server)
 		}
 	}
 	return nil
@@ -140,32 +138,32 @@ func validateNames(c *swarm.ContainerSpec) error {
 func validateKernel(c *swarm.ContainerSpec) error {
 	for k := range c.Sysctls {
 		if strings.TrimSpace(k) == "" || strings.ContainsAny(k, " =") {
-			return apierr.RPCInvalid("ContainerSpec: invalid Sysctls key %q", k)
+			return invalid("Sysctls", "ContainerSpec: invalid Sysctls key %q", k)
 		}
 	}
 	for field, caps := range map[string][]string{"CapabilityAdd": c.CapabilityAdd, "CapabilityDrop": c.CapabilityDrop} {
 		for _, name := range caps {
 			if !isCapability(name) {
-				return apierr.RPCInvalid("ContainerSpec: invalid %s: unknown capability: %q", field, name)
+				return invalid(field, "ContainerSpec: invalid %s: unknown capability: %q", field, name)
 			}
 		}
 	}
 	seen := map[string]bool{}
 	for i, u := range c.Ulimits {
 		if u == nil {
-			return apierr.RPCInvalid("ContainerSpec: Ulimits[%d] is null", i)
+			return invalid("Ulimits", "ContainerSpec: Ulimits[%d] is null", i)
 		}
 		text := u.Name + "=" + strconv.FormatInt(u.Soft, 10) + ":" + strconv.FormatInt(u.Hard, 10)
 		if _, err := units.ParseUlimit(text); err != nil {
-			return apierr.RPCInvalid("ContainerSpec: invalid Ulimits[%d]: %v", i, err)
+			return invalid("Ulimits", "ContainerSpec: invalid Ulimits[%d]: %v", i, err)
 		}
 		if seen[u.Name] {
-			return apierr.RPCInvalid("ContainerSpec: invalid Ulimits[%d]: %s is given twice", i, u.Name)
+			return invalid("Ulimits", "ContainerSpec: invalid Ulimits[%d]: %s is given twice", i, u.Name)
 		}
 		seen[u.Name] = true
 	}
 	if c.OomScoreAdj < -1000 || c.OomScoreAdj > 1000 {
-		return apierr.RPCInvalid("ContainerSpec: invalid OomScoreAdj %d, allowed values are -1000 to 1000", c.OomScoreAdj)
+		return invalid("OomScoreAdj", "ContainerSpec: invalid OomScoreAdj %d, allowed values are -1000 to 1000", c.OomScoreAdj)
 	}
 	return nil
 }

@@ -60,7 +60,8 @@ func CheckCycle(name string, of func(name string) []api.Dependency) error {
 		return nil
 	}
 	if cycle := visit([]string{name}); cycle != nil {
-		return apierr.Invalid("invalid DependsOn: dependency cycle: %s; remove one of these dependencies", strings.Join(cycle, " -> "))
+		return apierr.At("DependsOn",
+			apierr.Invalid("invalid DependsOn: dependency cycle: %s; remove one of these dependencies", strings.Join(cycle, " -> ")))
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"regexp"
@@ -24,12 +25,13 @@ const (
 func validateProbes(r *runspec.Spec) error {
 	for i, c := range r.InitContainers {
 		if c.Probes != nil {
-			return apierr.RPCInvalid("invalid Run.InitContainers[%d].Probes: an init container runs to completion; remove its probes or make it a sidecar", i)
+			return invalid("InitContainers["+c.Name+"].Probes",
+				"invalid Run.InitContainers[%d].Probes: an init container runs to completion; remove its probes or make it a sidecar", i)
 		}
 	}
 	for i, c := range r.Sidecars {
 		if err := validateContainerProbes(fmt.Sprintf("Run.Sidecars[%d].Probes", i), c.Probes); err != nil {
-			return err
+			return apierr.At("Sidecars["+c.Name+"]", err)
 		}
 	}
 	return validateContainerProbes("Run.Probes", r.Probes)
@@ -48,13 +50,11 @@ func validateContainerProbes(field string, probes *runspec.Probes) error {
 		}
 		field := field + "." + p.kind
 		if p.kind != "Readiness" && p.probe.SuccessThreshold > 1 {
-			return apierr.RPCInvalid("invalid %s.SuccessThreshold %d: only a readiness probe can require more than 1", field, p.probe.SuccessThreshold)
+			return invalid("Probes."+p.kind,
+				"invalid %s.SuccessThreshold %d: only a readiness probe can require more than 1", field, p.probe.SuccessThreshold)
 		}
-		if err := validateProbeTiming(field, p.probe.WithDefaults()); err != nil {
-			return err
-		}
-		if err := validateProbeCheck(field, p.probe); err != nil {
-			return err
+		if err := cmp.Or(validateProbeTiming(field, p.probe.WithDefaults()), validateProbeCheck(field, p.probe)); err != nil {
+			return apierr.At("Probes."+p.kind, err)
 		}
 	}
 	return nil

@@ -67,7 +67,7 @@ func TestNamedEndpointValidation(t *testing.T) {
 		"at most 64":               make([]api.Endpoint, 65),
 		"at most 512 ports":        {{Name: "web", Ports: make(ports, 513)}},
 	} {
-		wantRefusal(t, checkSettings(&api.Settings{Endpoints: endpoints}), want)
+		wantRefusal(t, validateNamedEndpoints(endpoints), want)
 	}
 }
 

@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"cmp"
 	"encoding/json"
 	"net"
 	"path"
@@ -22,28 +23,23 @@ func Run(r *runspec.Spec, spec *swarm.ServiceSpec) error {
 	if r == nil {
 		return nil
 	}
-	for _, err := range []error{
+	return apierr.At("Run", cmp.Or(
 		validateImageRun(r),
 		validateNamespaces(r, spec.TaskTemplate.ContainerSpec),
-		validateMacAddress(r.MacAddress, spec),
-		validateExposed(r.ExposedPorts),
-		validateBoundPorts(r.Ports, spec),
-		validateAddresses(r.Addresses),
-		validateSecurityOpts(r.SecurityOpt, spec.TaskTemplate.ContainerSpec.Privileges),
-		validateBinds(r.Binds),
-		validateIdentity(r, spec),
-		validateHooks("PostStart", r.PostStart),
-		validateHooks("PreStop", r.PreStop),
+		apierr.At("MacAddress", validateMacAddress(r.MacAddress, spec)),
+		apierr.At("ExposedPorts", validateExposed(r.ExposedPorts)),
+		apierr.At("Ports", validateBoundPorts(r.Ports, spec)),
+		apierr.At("Addresses", validateAddresses(r.Addresses)),
+		apierr.At("SecurityOpt", validateSecurityOpts(r.SecurityOpt, spec.TaskTemplate.ContainerSpec.Privileges)),
+		apierr.At("Binds", validateBinds(r.Binds)),
+		apierr.At("Identity", validateIdentity(r, spec)),
+		apierr.At("PostStart", validateHooks("PostStart", r.PostStart)),
+		apierr.At("PreStop", validateHooks("PreStop", r.PreStop)),
 		validateProbes(r),
 		validateTaskParts(r, spec),
 		validateRunMaps(r, spec.TaskTemplate.ContainerSpec),
 		validateRunResources(&r.Resources, spec.TaskTemplate.Resources),
-	} {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	))
 }
 
 func validateBinds(binds []runspec.Bind) error {
@@ -59,17 +55,17 @@ func validateImageRun(r *runspec.Spec) error {
 	switch r.Pull {
 	case "", runspec.PullAlways, runspec.PullMissing, runspec.PullNever:
 	default:
-		return apierr.RPCInvalid("invalid Run.Pull %q, allowed values are always, missing and never", r.Pull)
+		return invalid("Pull", "invalid Run.Pull %q, allowed values are always, missing and never", r.Pull)
 	}
 	if r.Platform != "" && !regexp.MustCompile(`^[a-z0-9_.-]+(/[a-z0-9_.-]+){0,2}$`).MatchString(r.Platform) {
-		return apierr.RPCInvalid("invalid Run.Platform %q, expected OS[/ARCH[/VARIANT]] in lower case, such as linux/arm64", r.Platform)
+		return invalid("Platform", "invalid Run.Platform %q, expected OS[/ARCH[/VARIANT]] in lower case, such as linux/arm64", r.Platform)
 	}
 	switch _, err := digest.Parse(r.ImageID); {
 	case r.ImageID == "":
 	case err != nil || !strings.HasPrefix(r.ImageID, "sha256:"):
 		return apierr.RPCInvalid("invalid Run.ImageID %q, expected sha256: and 64 hexadecimal digits", r.ImageID)
 	case r.Pull == runspec.PullAlways:
-		return apierr.RPCInvalid("conflicting options: Run.ImageID refers to a local image, but Run.Pull is always")
+		return invalid("Pull", "conflicting options: Run.ImageID refers to a local image, but Run.Pull is always")
 	}
 	return nil
 }
@@ -86,21 +82,22 @@ func validateNamespaces(r *runspec.Spec, c *swarm.ContainerSpec) error {
 		{"CgroupnsMode", string(r.CgroupnsMode), []string{"private", "host"}},
 	} {
 		if strings.HasPrefix(mode.given, "container:") {
-			return apierr.RPCInvalid("invalid Run.%s %q: a task cannot share a namespace with another container, allowed values are %s", mode.field, mode.given, strings.Join(mode.allowed, ", "))
+			return invalid(mode.field,
+				"invalid Run.%s %q: a task cannot share a namespace with another container, allowed values are %s", mode.field, mode.given, strings.Join(mode.allowed, ", "))
 		}
 		if mode.given != "" && !slices.Contains(mode.allowed, mode.given) {
-			return apierr.RPCInvalid("invalid Run.%s %q, allowed values are %s", mode.field, mode.given, strings.Join(mode.allowed, ", "))
+			return invalid(mode.field, "invalid Run.%s %q, allowed values are %s", mode.field, mode.given, strings.Join(mode.allowed, ", "))
 		}
 	}
 	switch {
 	case r.UTSMode == "host" && c.Hostname != "":
-		return apierr.RPCInvalid("conflicting options: hostname and the UTS mode (ContainerSpec.Hostname, Run.UTSMode)")
+		return invalid("UTSMode", "conflicting options: hostname and the UTS mode (ContainerSpec.Hostname, Run.UTSMode)")
 	case r.UTSMode == "host" && r.Domainname != "":
-		return apierr.RPCInvalid("conflicting options: domainname and the UTS mode (Run.Domainname, Run.UTSMode)")
+		return invalid("UTSMode", "conflicting options: domainname and the UTS mode (Run.Domainname, Run.UTSMode)")
 	case !isDomainname(r.Domainname):
-		return apierr.RPCInvalid("invalid Run.Domainname %q: at most 253 letters, digits, '-', '_' and '.' are allowed", r.Domainname)
+		return invalid("Domainname", "invalid Run.Domainname %q: at most 253 letters, digits, '-', '_' and '.' are allowed", r.Domainname)
 	case r.ShmSize < 0:
-		return apierr.RPCInvalid("SHM size can not be less than 0 (Run.ShmSize is %d)", r.ShmSize)
+		return invalid("ShmSize", "SHM size can not be less than 0 (Run.ShmSize is %d)", r.ShmSize)
 	}
 	return nil
 }
@@ -214,17 +211,17 @@ func validateRunMaps(r *runspec.Spec, c *swarm.ContainerSpec) error {
 	for field, m := range map[string]map[string]string{"Annotations": r.Annotations, "StorageOpt": r.StorageOpt} {
 		for k := range m {
 			if strings.TrimSpace(k) == "" {
-				return apierr.RPCInvalid("invalid Run.%s: a key is empty", field)
+				return invalid(field, "invalid Run.%s: a key is empty", field)
 			}
 		}
 	}
 	for target := range r.Tmpfs {
 		if !path.IsAbs(target) || path.Clean(target) == "/" {
-			return apierr.RPCInvalid("invalid Run.Tmpfs: mount path %q must be absolute, and not /", target)
+			return invalid("Tmpfs", "invalid Run.Tmpfs: mount path %q must be absolute, and not /", target)
 		}
 		for _, m := range c.Mounts {
 			if path.Clean(m.Target) == path.Clean(target) {
-				return apierr.RPCInvalid("duplicate mount point: %s (Run.Tmpfs and ContainerSpec.Mounts)", target)
+				return invalid("Tmpfs", "duplicate mount point: %s (Run.Tmpfs and ContainerSpec.Mounts)", target)
 			}
 		}
 	}

@@ -39,24 +39,25 @@ func validateTaskParts(r *runspec.Spec, spec *swarm.ServiceSpec) error {
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(p.checkVolumes(), p.checkFeatures("Run", &r.Features, main, r.Tmpfs)); err != nil {
+	if err := cmp.Or(apierr.At("Volumes", p.checkVolumes()), p.checkFeatures("Run", &r.Features, main, r.Tmpfs)); err != nil {
 		return err
 	}
 	names := map[string]bool{}
 	for i, c := range slices.Concat(r.InitContainers, r.Sidecars) {
-		field, init := fmt.Sprintf("Run.InitContainers[%d]", i), i < len(r.InitContainers)
+		list, init := "InitContainers", i < len(r.InitContainers)
 		if !init {
-			field = fmt.Sprintf("Run.Sidecars[%d]", i-len(r.InitContainers))
+			list, i = "Sidecars", i-len(r.InitContainers)
 		}
+		field, byName := fmt.Sprintf("Run.%s[%d]", list, i), list+"["+c.Name+"]"
 		if !isPartName(c.Name) || names[c.Name] {
-			return apierr.RPCInvalid("invalid %s.Name %q: use a unique name of up to 63 letters, digits, '-' and '_'", field, shortened(c.Name))
+			return invalid(byName, "invalid %s.Name %q: use a unique name of up to 63 letters, digits, '-' and '_'", field, shortened(c.Name))
 		}
 		names[c.Name] = true
 		if err := validateFurtherContainer(spec, &c, init); err != nil {
-			return fmt.Errorf("%w (in %s, container %s)", err, field, c.Name)
+			return apierr.At(byName, fmt.Errorf("%w (in %s, container %s)", err, field, c.Name))
 		}
 		if err := p.checkFeatures(field, &c.Features, &c.Spec, c.Tmpfs); err != nil {
-			return err
+			return apierr.At(byName, err)
 		}
 	}
 	return nil
@@ -84,7 +85,7 @@ func validateFurtherContainer(service *swarm.ServiceSpec, c *runspec.Container, 
 	spec := &swarm.ServiceSpec{Annotations: service.Annotations, TaskTemplate: swarm.TaskSpec{ContainerSpec: &own}}
 	resources := &swarm.ResourceRequirements{Limits: c.Limits}
 	return cmp.Or(
-		validateContainer(spec), validateResources(resources), validateImageRun(run), validateNamespaces(run, &own),
+		apierr.At("Spec", validateContainer(spec)), validateResources(resources), validateImageRun(run), validateNamespaces(run, &own),
 		validateSecurityOpts(run.SecurityOpt, own.Privileges), validateHooks("PostStart", run.PostStart), validateHooks("PreStop", run.PreStop),
 		validateRunMaps(run, &own), validateRunResources(&run.Resources, resources),
 	)
@@ -92,22 +93,22 @@ func validateFurtherContainer(service *swarm.ServiceSpec, c *runspec.Container, 
 
 func (p taskParts) checkFeatures(field string, f *runspec.Features, c *swarm.ContainerSpec, tmpfs map[string]string) error {
 	if len(f.Env) > maxEnvVars {
-		return apierr.RPCInvalid("invalid %s.Env: use at most %d variables", field, maxEnvVars)
+		return invalid("Env", "invalid %s.Env: use at most %d variables", field, maxEnvVars)
 	}
 	for i, v := range f.Env {
 		field := fmt.Sprintf("%s.Env[%d]", field, i)
 		switch {
 		case v.Name == "" || strings.Contains(v.Name, "=") || strings.ContainsFunc(v.Name, unicode.IsControl):
-			return apierr.RPCInvalid("invalid %s.Name: use a name without '=' and control characters", field)
+			return invalid("Env", "invalid %s.Name: use a name without '=' and control characters", field)
 		case strings.ContainsRune(v.Value, 0) || len(v.Name)+len(v.Value) >= maxEnvBytes:
-			return apierr.RPCInvalid("invalid %s.Value of %s: use less than 128 KiB and no NUL byte, or pass it as a file", field, shortened(v.Name))
+			return invalid("Env", "invalid %s.Value of %s: use less than 128 KiB and no NUL byte, or pass it as a file", field, shortened(v.Name))
 		}
 		if err := p.checkSource(field, "Value", runspec.File{Content: v.Value, Secret: v.Secret, Config: v.Config, Field: v.Field}); err != nil {
-			return err
+			return apierr.At("Env", err)
 		}
 	}
 	if user, _, _ := strings.Cut(c.User, ":"); f.NonRoot && (user == "0" || user == "root") {
-		return apierr.RPCInvalid("conflicting options: %s.NonRoot and the user %q; set a numeric user other than 0", field, c.User)
+		return invalid("NonRoot", "conflicting options: %s.NonRoot and the user %q; set a numeric user other than 0", field, c.User)
 	}
-	return p.checkMounts(field, f.Mounts, c, tmpfs)
+	return apierr.At("Mounts", p.checkMounts(field, f.Mounts, c, tmpfs))
 }

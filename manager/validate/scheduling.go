@@ -51,23 +51,24 @@ func checkScheduling(p *schedspec.Policy) error {
 	case max(len(p.NodeAffinity), len(p.Affinity), len(p.Tolerations)) > maxRules:
 		return apierr.Invalid("invalid Scheduling: NodeAffinity, Affinity and Tolerations have at most %d entries each", maxRules)
 	case p.UpdateRetries < 0 || p.UpdateRetries > maxUpdateRetries:
-		return apierr.Invalid("invalid Scheduling.UpdateRetries %d: use 0 to %d", p.UpdateRetries, maxUpdateRetries)
+		return apierr.At("UpdateRetries", apierr.Invalid("invalid Scheduling.UpdateRetries %d: use 0 to %d", p.UpdateRetries, maxUpdateRetries))
 	case p.Partition < 0 || p.Partition > maxPartition:
-		return apierr.Invalid("invalid Scheduling.Partition %d: use the lowest ordinal to update, from 0 to %d", p.Partition, maxPartition)
+		return apierr.At("Partition",
+			apierr.Invalid("invalid Scheduling.Partition %d: use the lowest ordinal to update, from 0 to %d", p.Partition, maxPartition))
 	}
 	if b := p.Disruption; b != nil {
 		if err := b.Validate(); err != nil {
-			return apierr.Invalid("invalid Scheduling.Disruption: %v", err)
+			return apierr.At("Disruption", apierr.Invalid("invalid Scheduling.Disruption: %v", err))
 		}
 	}
 	for i := range p.Tolerations {
 		t := &p.Tolerations[i]
 		t.Effect = canonicalEffect(t.Effect)
 		if err := t.Validate(); err != nil {
-			return apierr.Invalid("invalid Scheduling.Tolerations[%d]: %v", i, err)
+			return apierr.At("Tolerations", apierr.Invalid("invalid Scheduling.Tolerations[%d]: %v", i, err))
 		}
 	}
-	return cmp.Or(checkNodeAffinity(p.NodeAffinity), checkAffinity(p.Affinity))
+	return cmp.Or(apierr.At("NodeAffinity", checkNodeAffinity(p.NodeAffinity)), apierr.At("Affinity", checkAffinity(p.Affinity)))
 }
 
 // canonicalEffect returns an unknown effect unchanged, so that validation can name it.

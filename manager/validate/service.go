@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"cmp"
 	"math"
 	"strings"
 
@@ -23,26 +24,20 @@ func validateService(spec *swarm.ServiceSpec) error {
 	if err := checkEnums(spec); err != nil {
 		return err
 	}
-	checks := []func(*swarm.ServiceSpec) error{
-		validateName,
-		func(s *swarm.ServiceSpec) error { return Labels("Labels", s.Labels) },
-		validateMode,
-		validateTask,
-		validateJob,
-		func(s *swarm.ServiceSpec) error { return validateUpdate("UpdateConfig", s.UpdateConfig) },
-		func(s *swarm.ServiceSpec) error { return validateUpdate("RollbackConfig", s.RollbackConfig) },
-		validateEndpoint,
-		validateNetworks,
-		validateValues,
-		validateSocketLabel,
-		checkLater,
-	}
-	for _, check := range checks {
-		if err := check(spec); err != nil {
-			return err
-		}
-	}
-	return nil
+	return cmp.Or(
+		apierr.At("Name", validateName(spec)),
+		Labels("Labels", spec.Labels),
+		apierr.At("Mode.Replicated.Replicas", validateMode(spec)),
+		apierr.At("TaskTemplate", validateTask(spec)),
+		validateJob(spec),
+		validateUpdate("UpdateConfig", spec.UpdateConfig),
+		validateUpdate("RollbackConfig", spec.RollbackConfig),
+		apierr.At("EndpointSpec.Ports", validateEndpoint(spec)),
+		apierr.At("TaskTemplate.Networks", validateNetworks(spec)),
+		apierr.At("TaskTemplate.ContainerSpec", validateValues(spec)),
+		validateSocketLabel(spec),
+		checkLater(spec),
+	)
 }
 
 // checkEnums refuses words that mean nothing. Swarm takes unknown protocols
@@ -77,11 +72,11 @@ func checkEnums(spec *swarm.ServiceSpec) error {
 		switch p.Condition {
 		case swarm.RestartPolicyConditionNone, swarm.RestartPolicyConditionOnFailure, swarm.RestartPolicyConditionAny:
 		default:
-			return apierr.Invalid("invalid RestartCondition: %q", p.Condition)
+			return apierr.At("TaskTemplate.RestartPolicy.Condition", apierr.Invalid("invalid RestartCondition: %q", p.Condition))
 		}
 	}
 	if e := spec.EndpointSpec; e != nil && e.Mode != swarm.ResolutionModeVIP && e.Mode != swarm.ResolutionModeDNSRR {
-		return apierr.Invalid("invalid resolution mode: %q", e.Mode)
+		return apierr.At("EndpointSpec.Mode", apierr.Invalid("invalid resolution mode: %q", e.Mode))
 	}
 	return nil
 }
@@ -120,7 +115,7 @@ func isServiceName(name string) bool {
 func Labels(field string, labels map[string]string) error {
 	for k := range labels {
 		if strings.TrimSpace(k) == "" {
-			return apierr.RPCInvalid("%s: a label needs a key", field)
+			return invalid("Labels", "%s: a label needs a key", field)
 		}
 	}
 	return nil
@@ -129,17 +124,17 @@ func Labels(field string, labels map[string]string) error {
 // validateJob: a job is not updated, it runs again.
 func validateJob(spec *swarm.ServiceSpec) error {
 	if query.IsJob(spec.Mode) && spec.UpdateConfig != nil {
-		return apierr.RPCInvalid("Jobs may not have an update config: remove UpdateConfig")
+		return invalid("UpdateConfig", "Jobs may not have an update config: remove UpdateConfig")
 	}
 	job := spec.Mode.ReplicatedJob
 	if job == nil {
 		return nil
 	}
 	if n := *job.MaxConcurrent; n > maxReplicas {
-		return apierr.RPCInvalid("Mode.ReplicatedJob.MaxConcurrent: %d exceeds the limit of %d tasks per service", n, maxReplicas)
+		return invalid("Mode", "Mode.ReplicatedJob.MaxConcurrent: %d exceeds the limit of %d tasks per service", n, maxReplicas)
 	}
 	if n := *job.TotalCompletions; n > maxReplicas {
-		return apierr.RPCInvalid("Mode.ReplicatedJob.TotalCompletions: %d exceeds the limit of %d tasks per service", n, maxReplicas)
+		return invalid("Mode", "Mode.ReplicatedJob.TotalCompletions: %d exceeds the limit of %d tasks per service", n, maxReplicas)
 	}
 	return nil
 }
@@ -161,11 +156,11 @@ func validateUpdate(field string, u *swarm.UpdateConfig) error {
 	case u == nil:
 		return nil
 	case u.Delay < 0:
-		return apierr.RPCInvalid("TaskSpec: update-delay cannot be negative (%s.Delay)", field)
+		return invalid(field+".Delay", "TaskSpec: update-delay cannot be negative (%s.Delay)", field)
 	case u.Monitor < 0:
-		return apierr.RPCInvalid("TaskSpec: update-monitor cannot be negative (%s.Monitor)", field)
+		return invalid(field+".Monitor", "TaskSpec: update-monitor cannot be negative (%s.Monitor)", field)
 	case !(u.MaxFailureRatio >= 0 && u.MaxFailureRatio <= 1):
-		return apierr.RPCInvalid("TaskSpec: update-maxfailureratio cannot be less than 0 or bigger than 1 (%s.MaxFailureRatio)", field)
+		return invalid(field, "TaskSpec: update-maxfailureratio cannot be less than 0 or bigger than 1 (%s.MaxFailureRatio)", field)
 	}
 	return nil
 }

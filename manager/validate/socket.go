@@ -15,11 +15,12 @@ import (
 func validateSocketLabel(spec *swarm.ServiceSpec) error {
 	access := assignment.SocketAccess(spec.TaskTemplate.ContainerSpec)
 	if value, set := spec.Labels[assignment.SocketLabel]; set && value != access {
-		return apierr.Invalid("Labels: %s is a container label: set it with --container-label, or under labels instead of deploy.labels",
-			assignment.SocketLabel)
+		return apierr.At("Labels", apierr.Invalid(
+			"Labels: %s is a container label: set it with --container-label, or under labels instead of deploy.labels", assignment.SocketLabel))
 	}
 	if !slices.Contains([]string{assignment.SocketCluster, assignment.SocketReadOnly, assignment.SocketEngine}, access) {
-		return apierr.Invalid("ContainerSpec.Labels: %s is %q: use cluster, read-only or engine", assignment.SocketLabel, access)
+		return apierr.At("TaskTemplate.ContainerSpec.Labels",
+			apierr.Invalid("ContainerSpec.Labels: %s is %q: use cluster, read-only or engine", assignment.SocketLabel, access))
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"cmp"
 	"strconv"
 	"time"
 
@@ -20,17 +21,12 @@ func itoa(i int) string { return strconv.Itoa(i) }
 
 func validateTask(spec *swarm.ServiceSpec) error {
 	t := spec.TaskTemplate
-	for _, err := range []error{
-		validateResources(t.Resources),
-		validateRestart(t.RestartPolicy),
-		validatePlacement(t.Placement),
-		validateContainer(spec),
-	} {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return cmp.Or(
+		apierr.At("Resources", validateResources(t.Resources)),
+		apierr.At("RestartPolicy", validateRestart(t.RestartPolicy)),
+		apierr.At("Placement", validatePlacement(t.Placement)),
+		apierr.At("ContainerSpec", validateContainer(spec)),
+	)
 }
 
 func validateResources(r *swarm.ResourceRequirements) error {
@@ -39,16 +35,16 @@ func validateResources(r *swarm.ResourceRequirements) error {
 	}
 	if l := r.Limits; l != nil {
 		if err := validateAmounts("Resources.Limits", l.NanoCPUs, l.MemoryBytes); err != nil {
-			return err
+			return apierr.At("Limits", err)
 		}
 	}
 	if r.Reservations == nil {
 		return nil
 	}
-	if err := validateAmounts("Resources.Reservations", r.Reservations.NanoCPUs, r.Reservations.MemoryBytes); err != nil {
-		return err
-	}
-	return validateGeneric(r.Reservations.GenericResources)
+	return apierr.At("Reservations", cmp.Or(
+		validateAmounts("Resources.Reservations", r.Reservations.NanoCPUs, r.Reservations.MemoryBytes),
+		validateGeneric(r.Reservations.GenericResources),
+	))
 }
 
 func validateAmounts(field string, nanoCPUs, memory int64) error {
@@ -100,12 +96,12 @@ func validatePlacement(p *swarm.Placement) error {
 		return nil
 	}
 	if _, err := constraint.Parse(p.Constraints); err != nil {
-		return apierr.RpcUnknown("%s", err)
+		return apierr.At("Constraints", apierr.RpcUnknown("%s", err))
 	}
 	for i, preference := range p.Preferences {
 		field := "Placement.Preferences[" + itoa(i) + "].Spread"
 		if preference.Spread == nil {
-			return apierr.RPCInvalid("%s: missing; spread is the only supported strategy", field)
+			return invalid("Preferences", "%s: missing; spread is the only supported strategy", field)
 		}
 	}
 	return nil

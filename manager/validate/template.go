@@ -25,10 +25,10 @@ func isTemplate(s string) bool { return strings.Contains(s, "{{") }
 func validateTemplates(spec *swarm.ServiceSpec) error {
 	c, err := dummyScope(spec).ExpandSpec(spec.TaskTemplate.ContainerSpec)
 	if err != nil {
-		return apierr.RPCInvalid("%v", err)
+		return invalid(apierr.Field(err), "%v", err)
 	}
 	if len(c.Hostname) > 64 || strings.ContainsFunc(c.Hostname, unicode.IsControl) { // the engine writes it to /etc/hosts
-		return apierr.RPCInvalid("ContainerSpec: invalid Hostname %q: use at most 64 bytes and no control characters", c.Hostname)
+		return invalid("Hostname", "ContainerSpec: invalid Hostname %q: use at most 64 bytes and no control characters", c.Hostname)
 	}
 	return nil
 }

@@ -3,6 +3,7 @@
 package validate
 
 import (
+	"cmp"
 	"slices"
 
 	"shoal/api"
@@ -12,38 +13,35 @@ import (
 
 // CheckSpec checks the spec of a new service and makes it canonical.
 func CheckSpec(s *api.ServiceSpec) error {
-	canonical(&s.ServiceSpec)
-	if err := validateService(&s.ServiceSpec); err != nil {
-		return err
-	}
-	if err := checkJobPolicy(s); err != nil {
+	if err := checkWithoutRun(s); err != nil {
 		return err
 	}
 	s.Run = CanonicalRun(s.Run)
-	if err := Run(s.Run, &s.ServiceSpec); err != nil {
-		return err
-	}
-	return checkSettings(&s.Settings)
+	return Run(s.Run, &s.ServiceSpec)
 }
 
-// checkSettings checks the settings of a service and makes them canonical.
-func checkSettings(s *api.Settings) (err error) {
-	if err := validateRebalance((*state.Rebalance)(s.Rebalance)); err != nil {
-		return err
-	}
-	if err := checkScheduling(s.Scheduling); err != nil {
-		return err
-	}
-	if err := validateNamedEndpoints(s.Endpoints); err != nil {
-		return err
-	}
+// checkWithoutRun checks Docker's part of a spec and the settings, and makes them canonical.
+func checkWithoutRun(s *api.ServiceSpec) error {
+	canonical(&s.ServiceSpec)
+	var autoscaleErr, dependencyErr error
 	if !s.Autoscale.IsZero() {
-		if err := Policy(s.Autoscale); err != nil {
-			return err
-		}
+		autoscaleErr = Policy(s.Autoscale)
 	}
-	s.DependsOn, err = canonicalDependencies(s.DependsOn)
-	return err
+	s.DependsOn, dependencyErr = canonicalDependencies(s.DependsOn)
+	return cmp.Or(
+		validateService(&s.ServiceSpec),
+		apierr.At("Job", checkJobPolicy(s)),
+		apierr.At("Rebalance", validateRebalance((*state.Rebalance)(s.Rebalance))),
+		apierr.At("Scheduling", checkScheduling(s.Scheduling)),
+		apierr.At("Endpoints", validateNamedEndpoints(s.Endpoints)),
+		apierr.At("Autoscale", autoscaleErr),
+		apierr.At("DependsOn", dependencyErr),
+	)
+}
+
+// invalid returns Swarm's InvalidArgument error about a field of the value being checked.
+func invalid(field, format string, args ...any) error {
+	return apierr.At(field, apierr.RPCInvalid(format, args...))
 }
 
 // validateRebalance checks a setting of a service or the cluster. Empty takes it
@@ -58,18 +56,11 @@ func validateRebalance(given *state.Rebalance) error {
 // CheckSpecUpdate checks the spec of a service update and makes it canonical. Run
 // is checked by the plan, because an update without it keeps the stored one.
 func CheckSpecUpdate(s *api.ServiceSpec) error {
-	if err := checkSettings(&s.Settings); err != nil {
-		return err
-	}
-	canonical(&s.ServiceSpec)
-	if err := checkJobPolicy(s); err != nil {
-		return err
-	}
 	// Swarm draws a new name for a nameless spec and then refuses the renaming.
 	if s.Name == "" {
 		return apierr.RPCUnimplemented("renaming services is not supported")
 	}
-	return validateService(&s.ServiceSpec)
+	return checkWithoutRun(s)
 }
 
 // CheckStackName checks the name of a stack: services and networks begin with it.

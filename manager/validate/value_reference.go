@@ -50,11 +50,11 @@ func validateValues(spec *swarm.ServiceSpec) error {
 	for _, t := range targets {
 		switch key := string(t.kind) + " " + t.name; {
 		case t.name == "":
-			return apierr.RPCInvalid("malformed file %s reference, invalid target file name provided (%s)", t.kind, t.field)
+			return invalid(t.field, "malformed file %s reference, invalid target file name provided (%s)", t.kind, t.field)
 		case names[key] != "":
-			return apierr.RPCInvalid("%s references '%s' and '%s' have a conflicting target: '%s'", t.kind, names[key], t.source, t.name)
+			return invalid(t.field, "%s references '%s' and '%s' have a conflicting target: '%s'", t.kind, names[key], t.source, t.name)
 		case taken[t.path()] != "":
-			return apierr.RPCInvalid("ContainerSpec: %s.File.Name: %s is already used by %s", t.field, t.path(), taken[t.path()])
+			return invalid(t.field, "ContainerSpec: %s.File.Name: %s is already used by %s", t.field, t.path(), taken[t.path()])
 		default:
 			names[key] = t.source
 		}
@@ -70,11 +70,11 @@ func validateValues(spec *swarm.ServiceSpec) error {
 func (t fileTarget) check() error {
 	for field, text := range map[string]string{"UID": t.uid, "GID": t.gid} {
 		if n, err := strconv.ParseUint(text, 10, 32); text != "" && (err != nil || n > 1<<31-1) {
-			return apierr.RPCInvalid("ContainerSpec: invalid %s.File.%s %q: a number is expected", t.field, field, text)
+			return invalid(t.field, "ContainerSpec: invalid %s.File.%s %q: a number is expected", t.field, field, text)
 		}
 	}
 	if strings.HasSuffix(t.name, "/") || t.path() == "/" || strings.ContainsRune(t.name, 0) {
-		return apierr.RPCInvalid("ContainerSpec: invalid %s.File.Name %q: a file name is expected", t.field, t.name)
+		return invalid(t.field, "ContainerSpec: invalid %s.File.Name %q: a file name is expected", t.field, t.name)
 	}
 	return nil
 }
