@@ -76,9 +76,7 @@ func (a *API) createService(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	serviceID, now := id.New(), time.Now().UTC()
-	warnings := append(a.pin(r, &spec.ServiceSpec, auth), a.prepareVolumes(r.Context(), &spec.ServiceSpec)...)
-	warnings = append(warnings, control.AutoscaleWarnings(a.config.Store.View(), &spec)...)
-	warnings = append(warnings, control.SpecWarnings(a.config.Store.View(), &spec)...)
+	warnings := a.prepareService(r, &spec)
 	answer, err := encode(swarm.ServiceCreateResponse{ID: serviceID, Warnings: append(warnings, fieldWarnings(w)...)})
 	if err != nil {
 		return err
@@ -87,6 +85,13 @@ func (a *API) createService(w http.ResponseWriter, r *http.Request) error {
 		changes, err := control.PlanServiceCreate(v, serviceID, spec, names, now)
 		return changes, outcome{http.StatusCreated, answer}, err
 	})
+}
+
+// prepareService does the I/O that admission depends on, and returns the spec's warnings.
+func (a *API) prepareService(r *http.Request, spec *api.ServiceSpec) []string {
+	warnings := a.pin(r, &spec.ServiceSpec, spec.RegistryAuth)
+	a.config.RefreshVolumes(r.Context(), volumeNames(&spec.ServiceSpec))
+	return append(warnings, control.Warnings(a.config.Store.View(), spec)...)
 }
 
 func (a *API) removeService(w http.ResponseWriter, r *http.Request) error {

@@ -33,10 +33,9 @@ func (a *API) updateService(w http.ResponseWriter, r *http.Request) error {
 	}
 	var warnings []string
 	if !u.Rollback {
-		warnings = append(a.pin(r, &u.Spec.ServiceSpec, u.Spec.RegistryAuth), a.prepareVolumes(r.Context(), &u.Spec.ServiceSpec)...)
-		warnings = append(warnings, control.SpecWarnings(a.config.Store.View(), &u.Spec)...)
+		warnings = a.prepareService(r, &u.Spec)
 	}
-	warnings = slices.Concat(warnings, control.AutoscaleWarnings(a.config.Store.View(), &u.Spec), fieldWarnings(w))
+	warnings = append(warnings, fieldWarnings(w)...)
 	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
 		response := swarm.ServiceUpdateResponse{Warnings: slices.Clone(warnings)}
 		u.Warn = func(text string) { response.Warnings = append(response.Warnings, text) }

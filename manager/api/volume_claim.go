@@ -101,12 +101,6 @@ func setVolumeSettings(v *state.View, _ *http.Request, in volumespec.Settings) (
 	return control.PlanVolumeSettings(v, in)
 }
 
-// prepareVolumes updates the inventory for the volumes of a service, and returns warnings.
-func (a *API) prepareVolumes(ctx context.Context, spec *swarm.ServiceSpec) []string {
-	a.config.RefreshVolumes(ctx, volumeNames(spec))
-	return control.VolumeWarnings(a.config.Store.View(), spec)
-}
-
 func (a *API) refreshStackVolumes(ctx context.Context, spec *stackspec.Spec) {
 	var names []string
 	for i := range spec.Services {

@@ -15,6 +15,10 @@ import (
 
 // CheckAutoscale checks that the policy of s suits the service. old is nil for a new service.
 func CheckAutoscale(v *state.View, s, old *state.Service) error {
+	field := "Autoscale"
+	if s.Autoscale == nil {
+		field = "Labels"
+	}
 	text, labeled := s.Spec.Labels[autoscale.Label]
 	err := validate.Autoscale(s.Autoscale, &s.Spec)
 	if err != nil && labeled && s.Autoscale == nil && old != nil && old.Spec.Labels[autoscale.Label] == text &&
@@ -23,11 +27,12 @@ func CheckAutoscale(v *state.View, s, old *state.Service) error {
 	}
 	p := s.AutoscalePolicy()
 	if err != nil || p == nil || old != nil && state.SameJSON(p, old.AutoscalePolicy()) {
-		return err
+		return apierr.At(field, err)
 	}
 	for _, name := range p.Secrets() {
 		if query.AutoscaleSecret(v, s, name) == nil {
-			return apierr.Invalid(`invalid autoscale policy: secret %q does not exist: create it with "shoal secret create"`, name)
+			err := apierr.Invalid(`invalid autoscale policy: secret %q does not exist: create it with "shoal secret create"`, name)
+			return apierr.At(field, err)
 		}
 	}
 	return nil

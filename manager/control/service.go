@@ -1,8 +1,7 @@
 package control
 
 import (
-	"cmp"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -10,63 +9,19 @@ import (
 
 	"shoal/api"
 	"shoal/api/runspec"
-	"shoal/internal/apierr"
 	"shoal/manager/query"
-	"shoal/manager/validate"
 	"shoal/raftstore/state"
 )
 
-// applySettings gives s the settings that are not nil, unless they conflict with
-// those of other services.
-func applySettings(v *state.View, s *state.Service, given api.Settings) error {
-	s.SetSettings(given)
-	if err := CheckAutoscale(v, s, v.Service(s.ID)); err != nil {
-		return err
-	}
-	if given.DependsOn == nil {
-		return nil
-	}
-	return validate.CheckCycle(s.Spec.Name, func(name string) []api.Dependency {
-		if strings.EqualFold(name, s.Spec.Name) {
-			return s.DependsOn
-		}
-		if o := v.ServiceByName(name); o != nil {
-			return o.DependsOn
-		}
-		return nil
-	})
-}
-
-// PlanServiceCreate puts the service under the first of the names that is free. What
-// is wrong is told in Swarm's order: networks, ports, values, the name.
+// PlanServiceCreate creates a service under the first of the names that is free.
 func PlanServiceCreate(v *state.View, serviceID string, spec api.ServiceSpec, names []string, now time.Time) ([]state.Change, error) {
-	s := state.Service{Service: swarm.Service{ID: serviceID, Spec: spec.ServiceSpec}, RegistryAuth: spec.RegistryAuth}
-	if err := ResolveNetworks(v, &s.Spec); err != nil {
-		return nil, err
-	}
-	if err := CheckVolumes(v, &s.Spec); err != nil {
-		return nil, err
-	}
-	if err := Allocate(v, &s, spec.Run); err != nil {
-		return nil, err
-	}
-	if err := resolveValues(v, &s.Spec, nil); err != nil {
-		return nil, err
-	}
-	for _, name := range names {
-		if v.ServiceByName(name) == nil {
-			s.Spec.Name = name
-			if err := applySettings(v, &s, spec.Settings); err != nil {
-				return nil, err
-			}
-			StartInRange(v, &s)
-			if err := cmp.Or(CheckJob(v, nil, &s), CheckScheduling(v, &s, spec.Run)); err != nil {
-				return nil, err
-			}
-			return FirstRevision(s, spec.Run, now), nil
-		}
-	}
-	return nil, apierr.RPCExists("name conflicts with an existing object: service %s already exists", names[0])
+	p := Proposal{Now: now, Run: spec.Run}
+	p.ID, p.Spec, p.RegistryAuth = serviceID, spec.ServiceSpec, spec.RegistryAuth
+	free := slices.IndexFunc(names, func(name string) bool { return v.ServiceByName(name) == nil })
+	p.Spec.Name = names[max(free, 0)]
+	p.SetSettings(spec.Settings)
+	StartInRange(v, &p.Service)
+	return p.Accept(v, nil)
 }
 
 // FirstRevision stores a new service with its revision 1.

@@ -1,7 +1,6 @@
 package control
 
 import (
-	"slices"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -10,7 +9,6 @@ import (
 	"shoal/api/jobspec"
 	"shoal/internal/apierr"
 	"shoal/manager/query"
-	"shoal/manager/validate"
 	"shoal/raftstore/state"
 )
 
@@ -40,12 +38,6 @@ func CheckJob(v *state.View, old, s *state.Service) error {
 			"remove one with --label-rm %[1]s or 'shoal service update --schedule none'", jobspec.Label, policy, s.Job)
 	}
 	return nil
-}
-
-// SpecWarnings names the settings of a valid spec that have no effect.
-func SpecWarnings(v *state.View, spec *api.ServiceSpec) []string {
-	return slices.Concat(validate.ServiceWarnings(&spec.ServiceSpec), validate.NetworkWarnings(spec), validate.ClusterPortWarnings(v, spec),
-		validate.EndpointWarnings(v, spec), jobWarnings(v, spec), schedulingWarnings(spec))
 }
 
 // jobWarnings returns what may surprise the user about the schedule label of a spec.

@@ -49,14 +49,14 @@ func ResolveNetworks(v *state.View, spec *swarm.ServiceSpec) error {
 // IP is one of avoid.
 func Allocate(v *state.View, s *state.Service, run *runspec.Spec, avoid ...netip.Addr) error {
 	if err := checkOneTask(s, run); err != nil {
-		return err
+		return apierr.At("Run.Addresses", err)
 	}
 	err := allocator.Assign(v, s, run, avoid)
 	switch {
 	case errdefs.IsInvalidArgument(err):
-		return apierr.RPCInvalid("%v", err)
+		return apierr.At(apierr.Field(err), apierr.RPCInvalid("%v", err))
 	case errdefs.IsFailedPrecondition(err):
-		return apierr.RPCPrecondition("%v", err)
+		return apierr.At(apierr.Field(err), apierr.RPCPrecondition("%v", err))
 	}
 	return err
 }

@@ -2,7 +2,6 @@ package control
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"net/netip"
 	"strconv"
@@ -13,7 +12,6 @@ import (
 
 	"shoal/api/runspec"
 	"shoal/internal/apierr"
-	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
@@ -28,6 +26,8 @@ type Proposal struct {
 	Run   *runspec.Spec
 	// Avoid are the static addresses of other services in the same deploy.
 	Avoid []netip.Addr
+	// Restored means that a rollback returns to a spec that was admitted before.
+	Restored bool
 }
 
 // toPrevious makes it a rollback to the spec before the service's own.
@@ -35,10 +35,7 @@ func (p *Proposal) toPrevious(v *state.View, ref, why string) error {
 	if p.PreviousSpec == nil {
 		return apierr.RPCPrecondition("service %s does not have a previous spec", ref)
 	}
-	auth := previousAuth(v, &p.Service)
-	p.Run = v.PreviousRunOf(&p.Service)
-	p.To(*p.PreviousSpec, auth, p.PreviousRevision, why)
-	v.KeepReplicas(&p.Service, v.Service(p.ID))
+	p.restore(v, v.PreviousRevision(&p.Service), why)
 	return nil
 }
 
@@ -52,45 +49,23 @@ func (p *Proposal) toRevision(v *state.View, number uint64) error {
 		return errdefs.ErrNotFound.WithMessage(
 			"revision " + strconv.FormatUint(number, 10) + " of service " + p.Spec.Name + ` not found; "shoal service history" lists the available revisions`)
 	}
-	p.Run = r.Run
-	p.To(r.Spec, r.RegistryAuth, number, "manually requested rollback to revision "+strconv.FormatUint(number, 10))
-	v.KeepReplicas(&p.Service, v.Service(p.ID))
+	p.restore(v, r, "manually requested rollback to revision "+strconv.FormatUint(number, 10))
 	return nil
+}
+
+func (p *Proposal) restore(v *state.View, r *state.Revision, why string) {
+	old := v.Service(p.ID)
+	p.Run = r.Run
+	p.To(r.Spec, r.RegistryAuth, r.Number, why)
+	p.Restored = state.SameJSON(p.Settings(), old.Settings()) // a rollback request can also change settings
+	v.KeepReplicas(&p.Service, old)
 }
 
 // To makes the proposal a rollback to the given revision.
 func (p *Proposal) To(spec swarm.ServiceSpec, auth string, number uint64, why string) {
 	p.Spec, p.RegistryAuth, p.back, p.Known = spec, auth, number, &spec
+	p.Restored = true
 	p.UpdateStatus = &swarm.UpdateStatus{State: swarm.UpdateStateRollbackStarted, StartedAt: &p.Now, Message: why}
-}
-
-// Accept makes the proposal the successor of old. A spec that is the same to the
-// letter is the same revision, so that posting it over and over leaves the
-// history as it is.
-func (p *Proposal) Accept(v *state.View, old *state.Service) ([]state.Change, error) {
-	s := p.Service
-	if err := ResolveNetworks(v, &s.Spec); err != nil {
-		return nil, err
-	}
-	if err := resolveValues(v, &s.Spec, cmp.Or(p.Known, &old.Spec)); err != nil {
-		return nil, err
-	}
-	if err := CheckVolumes(v, &s.Spec); err != nil {
-		return nil, err
-	}
-	if err := Allocate(v, &s, p.Run, p.Avoid...); err != nil {
-		return nil, err
-	}
-	if err := cmp.Or(CheckJob(v, old, &s), CheckScheduling(v, &s, p.Run)); err != nil && p.back == 0 { // a rollback restores what was accepted before
-		return nil, err
-	}
-	if p.back != 0 {
-		s.DropOrdinalSettings(p.Run)
-	}
-	if query.IsJob(s.Spec.Mode) {
-		s.UpdateStatus, s.JobStatus = nil, nextJobStatus(v, old, &s, p.Now)
-	}
-	return revise(v, old, &s, p.Run, p.back), nil
 }
 
 // revise makes the specs of s, run among them, the next revision of the service that old is; back
@@ -107,8 +82,7 @@ func revise(v *state.View, old, s *state.Service, run *runspec.Spec, back uint64
 	if same {
 		return []state.Change{state.Put(s)}
 	}
-	s.Revision = nextRevision(v, old)
-	revision := &state.Revision{ServiceID: s.ID, Number: s.Revision, Spec: s.Spec, RegistryAuth: s.RegistryAuth, Run: run, RollbackTo: back}
+	revision := v.Revise(s, run, back)
 	return []state.Change{state.Put(s), state.Put(revision)}
 }
 
@@ -116,14 +90,4 @@ func identical(a, b *state.Service) bool {
 	x, errA := json.Marshal(&a.Spec)
 	y, errB := json.Marshal(&b.Spec)
 	return errA == nil && errB == nil && a.RegistryAuth == b.RegistryAuth && bytes.Equal(x, y)
-}
-
-// nextRevision is above all that are stored: an automatic rollback may have
-// left the service at an earlier one.
-func nextRevision(v *state.View, s *state.Service) uint64 {
-	last := s.Revision
-	for r := range v.Revisions(s.ID) {
-		last = max(last, r.Number)
-	}
-	return last + 1
 }

@@ -31,15 +31,16 @@ func CheckScheduling(v *state.View, s *state.Service, run *runspec.Spec) error {
 		}
 	}
 	policy, identity := query.Deref(s.Scheduling), query.Deref(run).Identity != ""
+	invalid := func(field, text string) error { return apierr.At(field, apierr.Invalid("invalid %s: %s", field, text)) }
 	switch {
 	case policy.Ordered && !identity:
-		return apierr.Invalid("invalid Scheduling.Ordered: it requires stable identities; set --identity or deploy.x-identity, or remove the order")
+		return invalid("Scheduling.Ordered", "it requires stable identities; set --identity or deploy.x-identity, or remove the order")
 	case policy.Partition > 0 && !identity:
-		return apierr.Invalid("invalid Scheduling.Partition: it requires stable identities; set --identity or deploy.x-identity, or remove the partition")
+		return invalid("Scheduling.Partition", "it requires stable identities; set --identity or deploy.x-identity, or remove the partition")
 	case policy.Disruption != nil && query.IsJob(s.Spec.Mode):
-		return apierr.Invalid("invalid Scheduling.Disruption: jobs have no disruption budget; remove it")
+		return invalid("Scheduling.Disruption", "jobs have no disruption budget; remove it")
 	case identity:
-		return checkNoGaps(v, s)
+		return apierr.At("Run.Identity", checkNoGaps(v, s))
 	}
 	return nil
 }

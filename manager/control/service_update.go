@@ -44,9 +44,7 @@ func PlanServiceUpdate(v *state.View, u ServiceUpdate) ([]state.Change, error) {
 	}
 	next := Proposal{Service: *old, Now: u.Now}
 	next.Spec, next.UpdateStatus = u.Spec.ServiceSpec, nil
-	if err := applySettings(v, &next.Service, u.Spec.Settings); err != nil {
-		return nil, err
-	}
+	next.SetSettings(u.Spec.Settings)
 	if next.RegistryAuth, err = u.registryAuth(v, old); err != nil {
 		return nil, err
 	}
@@ -77,14 +75,7 @@ func (u *ServiceUpdate) registryAuth(v *state.View, old *state.Service) (string,
 	case old.PreviousSpec == nil:
 		return "", apierr.Failed("service does not have a previous spec")
 	}
-	return previousAuth(v, old), nil
-}
-
-func previousAuth(v *state.View, s *state.Service) string {
-	if r := v.Revision(s.ID, s.PreviousRevision); r != nil {
-		return r.RegistryAuth
-	}
-	return ""
+	return v.PreviousRevision(old).RegistryAuth, nil
 }
 
 // run is the run spec that an update leaves the service with. One that the

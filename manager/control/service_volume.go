@@ -8,6 +8,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/volumespec"
+	"shoal/internal/apierr"
 	"shoal/manager/binding"
 	"shoal/raftstore/state"
 )
@@ -16,7 +17,7 @@ import (
 func CheckVolumes(v *state.View, spec *swarm.ServiceSpec) error {
 	for _, m := range binding.Mounts(&spec.TaskTemplate) {
 		if m.Cluster {
-			return RequireVolumes(v, m.Source)
+			return apierr.At("TaskTemplate.ContainerSpec.Mounts", RequireVolumes(v, m.Source))
 		}
 	}
 	return nil

@@ -10,7 +10,6 @@ import (
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/internal/id"
-	"shoal/manager/query"
 	"shoal/manager/stack/deploy"
 	"shoal/raftstore/state"
 )
@@ -87,17 +86,12 @@ func (p *Planner) claimStack(takeOwnership bool) error {
 		return apierr.Conflict(`stack %s is still being removed: try again when "shoal stack ls" no longer lists it`, p.Name)
 	}
 	switch {
-	case !p.stackExists():
+	case deploy.Empty(p.v, p.Name):
 		p.release.OwnsStack = true
 	case !p.release.OwnsStack && !takeOwnership:
 		return apierr.Conflict("stack %s already exists and does not belong to a release: choose another name, or adopt it with --take-ownership", p.Name)
 	}
 	return nil
-}
-
-func (p *Planner) stackExists() bool {
-	s := query.PresentStack(p.v, p.Name, p.now)
-	return s != nil && len(s.Services)+len(s.Networks)+len(s.Secrets)+len(s.Configs) > 0
 }
 
 // preview returns what a deploy would do, and refuses hooks that could not be created.
@@ -224,7 +218,7 @@ func (p *Planner) Uninstall(u appspec.Uninstall) (result appspec.Result, err err
 		p.latest().Description = u.Description
 	}
 	result.Operation = r.Operation
-	if !r.OwnsStack && p.stackExists() {
+	if !r.OwnsStack && !deploy.Empty(p.v, p.Name) {
 		result.Warnings = []string{fmt.Sprintf(`stack %s does not belong to the release and keeps running: remove it with "shoal stack rm %[1]s"`, p.Name)}
 		return result, nil
 	}

@@ -9,6 +9,7 @@ import (
 
 	"shoal/api/stackspec"
 	"shoal/manager/query"
+	"shoal/manager/stack/deploy"
 	"shoal/raftstore/state"
 )
 
@@ -31,7 +32,7 @@ func plan(v *state.View, name string, now time.Time, restore Restore) outcome {
 		return outcome{}
 	case s.Going():
 		return takeApart(v, s)
-	case s.Revision != 0 && empty(v, name):
+	case s.Revision != 0 && deploy.Empty(v, name):
 		// Other clients have taken it apart: they do not know of this object.
 		return outcome{changes: forget(v, s), phase: stackspec.Removing, news: "all resources removed"}
 	case s.Phase == stackspec.Deploying, s.Phase == stackspec.RollingBack, s.Phase == stackspec.Failed:

@@ -1,7 +1,7 @@
 package stack
 
 import (
-	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -11,6 +11,7 @@ import (
 	"shoal/api"
 	"shoal/api/stackspec"
 	"shoal/manager/query"
+	"shoal/manager/stack/deploy"
 	"shoal/raftstore/state"
 )
 
@@ -59,24 +60,16 @@ func neededBy(services []*state.Service, s *state.Service) bool {
 	})
 }
 
-// leftovers removes the networks, secrets and configs of a stack that nothing
-// uses, and names one that something does.
+// leftovers removes the resources of a stack that nothing uses, and names one that
+// something does.
 func leftovers(v *state.View, stack string) (changes []state.Change, used string) {
-	add := func(kind state.Kind, id, name, user string) {
-		if user == "" {
-			changes = append(changes, state.Delete(kind, id))
-			return
+	for _, r := range deploy.Resources(v, stack) {
+		kind, name := userOf(v, r.ID)
+		if kind == "" {
+			changes = append(changes, state.Delete(r.Kind, r.ID))
+		} else if used == "" {
+			used = fmt.Sprintf("%s %s is still used by %s %s: it will be removed when no longer in use", r.Kind, r.Name, kind, name)
 		}
-		used = cmp.Or(used, string(kind)+" "+name+" is still used by "+user+": it will be removed when no longer in use")
-	}
-	for n := range v.NetworksOfStack(stack) {
-		add(state.KindNetwork, n.ID, n.Spec.Name, userOfNetwork(v, n.ID))
-	}
-	for s := range v.SecretsOfStack(stack) {
-		add(state.KindSecret, s.ID, s.Spec.Name, userOfValue(v, s.ID))
-	}
-	for c := range v.ConfigsOfStack(stack) {
-		add(state.KindConfig, c.ID, c.Spec.Name, userOfValue(v, c.ID))
 	}
 	return changes, used
 }
@@ -92,53 +85,32 @@ func surplus(v *state.View, s *state.Stack) (changes []state.Change, wait bool) 
 		if slices.ContainsFunc(r.Spec.Networks, func(has network.CreateRequest) bool { return has.Name == n.Spec.Name }) {
 			continue
 		}
-		switch user := userOfNetwork(v, n.ID); {
-		case user == "":
+		kind, _ := userOf(v, n.ID)
+		if kind == "" {
 			changes = append(changes, state.Delete(state.KindNetwork, n.ID))
-		case strings.HasPrefix(user, "task "):
-			wait = true
 		}
+		wait = wait || kind == state.KindTask
 	}
 	return changes, wait
 }
 
-func userOfNetwork(v *state.View, id string) string {
+// userOf returns an object that uses the resource with this ID. kind is empty if there is none.
+func userOf(v *state.View, id string) (kind state.Kind, name string) {
+	for s := range v.ServicesUsing(id) {
+		return state.KindService, s.Spec.Name
+	}
 	for s := range v.ServicesOfNetwork(id) {
-		return "service " + s.Spec.Name
+		return state.KindService, s.Spec.Name
 	}
 	for t := range v.TasksOfNetwork(id) {
 		if n := v.Node(t.NodeID); n != nil && n.Status.State != swarm.NodeStateDown {
-			return "task " + t.ID
+			return state.KindTask, t.ID
 		}
 	}
 	for a := range v.AttachmentsOfNetwork(id) {
-		return "container " + a.Name
+		return "container", a.Name
 	}
-	return ""
-}
-
-func userOfValue(v *state.View, id string) string {
-	for s := range v.ServicesUsing(id) {
-		return "service " + s.Spec.Name
-	}
-	return ""
-}
-
-// empty reports whether nothing belongs to a stack.
-func empty(v *state.View, stack string) bool {
-	for range v.ServicesOfStack(stack) {
-		return false
-	}
-	for range v.NetworksOfStack(stack) {
-		return false
-	}
-	for range v.SecretsOfStack(stack) {
-		return false
-	}
-	for range v.ConfigsOfStack(stack) {
-		return false
-	}
-	return true
+	return "", ""
 }
 
 // forget removes the stack itself and its history.

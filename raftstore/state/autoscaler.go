@@ -116,7 +116,11 @@ func (s *Service) Replicas() int {
 }
 
 // SetReplicas changes the replica count without a new revision. s must be a copy.
+// It does not change a global service or a job.
 func (s *Service) SetReplicas(n int) {
+	if m := s.Spec.Mode; m.Global != nil || m.GlobalJob != nil || m.ReplicatedJob != nil {
+		return
+	}
 	s.Spec.Mode.Replicated = &swarm.ReplicatedService{Replicas: new(uint64(n))} //nolint:gosec // not negative
 }
 

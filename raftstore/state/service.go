@@ -11,6 +11,7 @@ import (
 	"shoal/api"
 	"shoal/api/autoscale"
 	"shoal/api/jobspec"
+	"shoal/api/runspec"
 	"shoal/api/schedspec"
 )
 
@@ -217,4 +218,23 @@ func (s *Service) ReplaceSettings(to api.Settings) {
 	s.Endpoints = nil
 	s.Scheduling = nil
 	s.SetSettings(to)
+}
+
+// Revise gives s, a copy, its next revision number, and returns that revision. The number
+// is above all stored ones, because a rollback may have left s at an earlier one.
+func (v *View) Revise(s *Service, run *runspec.Spec, rollbackTo uint64) *Revision {
+	for r := range v.Revisions(s.ID) {
+		s.Revision = max(s.Revision, r.Number)
+	}
+	s.Revision++
+	return &Revision{ServiceID: s.ID, Number: s.Revision, Spec: s.Spec, RegistryAuth: s.RegistryAuth, Run: run, RollbackTo: rollbackTo}
+}
+
+// PreviousRevision returns what a rollback of s restores. s must have a PreviousSpec.
+func (v *View) PreviousRevision(s *Service) *Revision {
+	previous := &Revision{Number: s.PreviousRevision, Spec: *s.PreviousSpec}
+	if r := v.Revision(s.ID, s.PreviousRevision); r != nil {
+		previous.RegistryAuth, previous.Run = r.RegistryAuth, r.Run
+	}
+	return previous
 }

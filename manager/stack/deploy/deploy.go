@@ -113,7 +113,7 @@ func PlanStackRollback(v *state.View, name string, to uint64, hosts []allocator.
 	}
 	if to == 0 {
 		if to = before(v, s); to == 0 {
-			return nil, plainError{apierr.RPCPrecondition("stack %s has no previous revision", name)}
+			return nil, apierr.Precondition("stack %s has no previous revision", name)
 		}
 	}
 	return restoreStack(v, name, to, "manually requested rollback to revision "+strconv.FormatUint(to, 10)+" of the stack", hosts, now, newID)
@@ -155,12 +155,12 @@ func restoreStack(v *state.View, name string, to uint64, why string, hosts []all
 	p := &StackPlan{stack: name, spec: r.Spec, now: now.Round(0).UTC(), newID: newID, hosts: hosts, prune: true, back: r, why: why}
 	p.spec.Secrets, p.spec.Configs = slices.Clone(r.Spec.Secrets), slices.Clone(r.Spec.Configs)
 	p.ranBefore = r.Outcome == stackspec.Deployed
-	var f faults
+	var f apierr.List
 	data := func(k query.ValueKind, id, name string) []byte {
 		if x := k.Get(v, id); x != nil {
 			return x.Spec.Data
 		}
-		f.add(string(k), name, apierr.RPCPrecondition("the version used by revision %d has been removed: redeploy from the original files", to))
+		f.Add(string(k), name, apierr.RPCPrecondition("the version used by revision %d has been removed: redeploy from the original files", to))
 		return nil
 	}
 	for i, id := range r.Secrets {
@@ -169,7 +169,7 @@ func restoreStack(v *state.View, name string, to uint64, why string, hosts []all
 	for i, id := range r.Configs {
 		p.spec.Configs[i].Data = data(query.ConfigValue, id, r.Spec.Configs[i].Name)
 	}
-	if err := f.err(); err != nil {
+	if err := f.Err(); err != nil {
 		return nil, err
 	}
 	return p.deploy(v, &state.Stack{Name: name, Phase: stackspec.RollingBack, Message: why})

@@ -20,21 +20,7 @@ import (
 	"shoal/raftstore/state"
 )
 
-// networks makes those that there are not. A network never changes under who is
-// on it, so one with other settings gives way only if nobody is.
-func (p *StackPlan) networks() error {
-	for i := range p.spec.Networks {
-		r := &p.spec.Networks[i]
-		action, err := p.network(r)
-		if err != nil {
-			p.faults.add("network", r.Name, err)
-			continue
-		}
-		p.act(state.KindNetwork, r.Name, action)
-	}
-	return nil
-}
-
+// network creates or updates a network. One with other settings is replaced only while it is unused.
 func (p *StackPlan) network(r *network.CreateRequest) (action string, err error) {
 	old := p.view().NetworkByName(r.Name)
 	if old == nil {
@@ -142,56 +128,36 @@ func plainPools(r *network.CreateRequest) (pools []network.IPAMConfig) {
 	return pools
 }
 
-// values makes the stack's secrets and configs. Other data under a name is
-// another version of it, which the stack's services follow.
-func (p *StackPlan) values() error {
-	for _, k := range []query.ValueKind{query.SecretValue, query.ConfigValue} {
-		for _, spec := range ownedValues(&p.spec, k) {
-			x, action, err := p.value(k, spec)
-			if err != nil {
-				p.faults.add(string(k), spec.Name, err)
-				continue
-			}
-			p.act(state.Kind(k), spec.Name, action)
-			if action == stackspec.Keep {
-				continue
-			}
-			if err := p.put(state.Put(k.Object(x))); err != nil {
-				return err
-			}
-		}
+// value creates or updates a secret or config. Other data under a name is a new version,
+// which the stack's services follow.
+func (p *StackPlan) value(k query.ValueKind, spec swarm.SecretSpec) (action string, err error) {
+	put := func(id string, number uint64) error {
+		return p.put(state.Put(k.Object(&query.Value{ID: id, Number: number, Spec: spec})))
 	}
-	return nil
-}
-
-// value is the version of a name that is to be its newest.
-func (p *StackPlan) value(k query.ValueKind, spec swarm.SecretSpec) (*query.Value, string, error) {
 	newest := k.Newest(p.view(), spec.Name)
 	if newest == nil {
-		return &query.Value{ID: p.newID(), Number: 1, Spec: spec}, stackspec.Create, nil
+		return stackspec.Create, put(p.newID(), 1)
 	}
 	if err := p.foreign(newest.Spec.Labels); err != nil {
-		return nil, "", err
+		return "", err
 	}
 	same := func(x *query.Value) bool {
 		return k.Same(x.Spec.Data, spec.Data) && state.SameJSON(x.Spec.Templating, spec.Templating)
 	}
 	if same(newest) {
 		if maps.Equal(newest.Spec.Labels, spec.Labels) {
-			return newest, stackspec.Keep, nil
+			return stackspec.Keep, nil
 		}
-		return &query.Value{ID: newest.ID, Number: newest.Number, Spec: spec}, stackspec.Update, nil
+		return stackspec.Update, put(newest.ID, newest.Number)
 	}
 	p.warnOthers(k, newest)
-	next := &query.Value{ID: p.newID(), Number: newest.Number + 1, Spec: spec}
 	for _, x := range k.Versions(p.view(), spec.Name) {
 		// What was there before comes back as what it was: tasks that have it serve.
 		if same(x) && !pinnedTo(p.view(), k, x) {
-			next.ID = x.ID
-			break
+			return stackspec.Recreate, put(x.ID, newest.Number+1)
 		}
 	}
-	return next, stackspec.Recreate, nil
+	return stackspec.Recreate, put(p.newID(), newest.Number+1)
 }
 
 // pinnedTo reports whether a service refers to a version by its number, which

@@ -40,12 +40,12 @@ func PlanJob(v *state.View, stack string, spec *stackspec.Spec, job stackspec.Se
 	}
 	part := stackspec.Spec{Services: withMissingDependencies(v, spec, job), Networks: missingNetworks(v, spec)}
 	for _, s := range spec.Secrets {
-		if refers(part.Services, query.SecretValue, s.Name) {
+		if usesSecret(part.Services, s.Name) {
 			part.Secrets = append(part.Secrets, s)
 		}
 	}
 	for _, c := range spec.Configs {
-		if refers(part.Services, query.ConfigValue, c.Name) {
+		if usesConfig(part.Services, c.Name) {
 			part.Configs = append(part.Configs, c)
 		}
 	}
@@ -79,14 +79,16 @@ func withMissingDependencies(v *state.View, spec *stackspec.Spec, s stackspec.Se
 	return services
 }
 
-func refers(services []stackspec.Service, k query.ValueKind, name string) (found bool) {
-	for _, s := range services {
-		k.MapReferences(&s.ServiceSpec, func(id, ref string) string {
-			found = found || ref == name
-			return id
-		})
-	}
-	return found
+func usesSecret(services []stackspec.Service, name string) bool {
+	return slices.ContainsFunc(services, func(s stackspec.Service) bool {
+		return slices.ContainsFunc(s.TaskTemplate.ContainerSpec.Secrets, func(r *swarm.SecretReference) bool { return r.SecretName == name })
+	})
+}
+
+func usesConfig(services []stackspec.Service, name string) bool {
+	return slices.ContainsFunc(services, func(s stackspec.Service) bool {
+		return slices.ContainsFunc(s.TaskTemplate.ContainerSpec.Configs, func(r *swarm.ConfigReference) bool { return r.ConfigName == name })
+	})
 }
 
 func mounts(services []stackspec.Service, volume string) bool {
@@ -104,23 +106,14 @@ func attached(services []stackspec.Service, name string) bool {
 // PlanPrune removes the stack's networks, secrets and configs that spec neither has
 // nor refers to, and that nothing uses.
 func PlanPrune(v *state.View, stack string, spec *stackspec.Spec) (changes []state.Change) {
-	for n := range v.NetworksOfStack(stack) {
-		declared := slices.ContainsFunc(spec.Networks, func(r network.CreateRequest) bool { return r.Name == n.Spec.Name })
-		if !declared && !attached(spec.Services, n.Spec.Name) && len(query.Users(v, n, 1)) == 0 {
-			changes = append(changes, state.Delete(state.KindNetwork, n.ID))
+	for _, r := range obsolete(v, stack, spec) {
+		used := len(slices.Collect(v.ServicesUsing(r.ID))) > 0
+		if r.Kind == state.KindNetwork {
+			used = len(query.Users(v, v.Network(r.ID), 1)) > 0
 		}
-	}
-	prune := func(k query.ValueKind, id, name string) {
-		declared := slices.ContainsFunc(ownedValues(spec, k), func(s swarm.SecretSpec) bool { return s.Name == name })
-		if !declared && !refers(spec.Services, k, name) && len(slices.Collect(v.ServicesUsing(id))) == 0 {
-			changes = append(changes, state.Delete(state.Kind(k), id))
+		if !used {
+			changes = append(changes, state.Delete(r.Kind, r.ID))
 		}
-	}
-	for s := range v.SecretsOfStack(stack) {
-		prune(query.SecretValue, s.ID, s.Spec.Name)
-	}
-	for c := range v.ConfigsOfStack(stack) {
-		prune(query.ConfigValue, c.ID, c.Spec.Name)
 	}
 	return changes
 }

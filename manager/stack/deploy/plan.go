@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"cmp"
-	"errors"
 	"net/netip"
 	"slices"
 	"strings"
@@ -43,7 +42,7 @@ type StackPlan struct {
 	base    *state.View // as it was
 	draft   *state.Draft
 	Changes []state.Change
-	faults  faults
+	faults  apierr.List
 	Out     stackspec.Plan
 }
 
@@ -63,21 +62,21 @@ func (p *StackPlan) act(kind state.Kind, name, action string) {
 // already.
 func (p *StackPlan) run(v *state.View) error {
 	p.base, p.draft = v, state.NewDraft(v)
-	p.Changes, p.faults, p.Out = nil, nil, stackspec.Plan{Stack: p.stack}
+	p.Changes, p.faults, p.Out = nil, apierr.List{}, stackspec.Plan{Stack: p.stack}
 	p.gateBinds()
-	if err := p.removeServices(); err != nil {
-		return err
-	}
-	for _, step := range []func() error{p.networks, p.values, p.undelete, p.volumes, p.services} {
+	for _, step := range []func() error{p.removeServices, p.undelete, p.resources, p.services} {
 		if err := step(); err != nil {
 			return err
 		}
 	}
-	if err := p.faults.err(); err != nil {
+	if err := p.faults.Err(); err != nil {
 		return err
 	}
+	order := []string{string(state.KindService)}
+	for _, k := range resourceKinds() {
+		order = append(order, string(k.kind))
+	}
 	slices.SortStableFunc(p.Out.Actions, func(a, b stackspec.Action) int {
-		order := []string{"service", "network", "secret", "config", kindClaim}
 		return cmp.Or(cmp.Compare(slices.Index(order, a.Kind), slices.Index(order, b.Kind)), strings.Compare(a.Name, b.Name))
 	})
 	return nil
@@ -129,14 +128,18 @@ func (p *StackPlan) services() error {
 	list := make([]*next, 0, len(p.spec.Services))
 	for i := range p.spec.Services {
 		n := &next{wanted: &p.spec.Services[i]}
+		if missing := p.missing(n.wanted.ServiceSpec); len(missing) > 0 {
+			p.faults.Add("service", n.wanted.Name, missing...)
+			continue
+		}
 		if err := p.takeOver(n); err != nil {
-			p.faults.add("service", n.wanted.Name, err)
+			p.faults.Add("service", n.wanted.Name, err)
 			continue
 		}
 		list = append(list, n)
-		p.Out.Warnings = append(p.Out.Warnings, control.SpecWarnings(p.view(), n.wanted)...)
+		p.Out.Warnings = append(p.Out.Warnings, control.Warnings(p.view(), n.wanted)...)
 	}
-	if len(p.faults) > 0 {
+	if p.faults.Err() != nil {
 		return nil
 	}
 	p.restart(list)
@@ -154,9 +157,12 @@ func (p *StackPlan) services() error {
 		if n.old == nil {
 			n.to.ID, ids = ids[0], ids[1:]
 		}
-		changes, err := p.accept(n)
+		if p.back != nil {
+			p.markRollback(n)
+		}
+		changes, err := n.to.Accept(p.view(), n.old)
 		if err != nil {
-			p.faults.add("service", n.wanted.Name, err)
+			p.faults.Add("service", n.wanted.Name, err)
 			continue
 		}
 		if err := p.put(changes...); err != nil {
@@ -188,8 +194,9 @@ func (p *StackPlan) compare(n *next) (err error) {
 			return err
 		}
 		if query.ModeName(spec.Mode) != query.ModeName(n.old.Spec.Mode) {
-			return apierr.RPCPrecondition(`service mode cannot change from %s to %s: remove the service with "shoal service rm %s", or rename it`,
+			err := apierr.RPCPrecondition(`service mode cannot change from %s to %s: remove the service with "shoal service rm %s", or rename it`,
 				query.ModeName(n.old.Spec.Mode), query.ModeName(spec.Mode), n.old.Spec.Name)
+			return apierr.At("Mode", err)
 		}
 		spec.Name = n.old.Spec.Name // which may differ in case
 		p.inherit(&spec, &n.old.Spec)
@@ -205,29 +212,16 @@ func (p *StackPlan) compare(n *next) (err error) {
 	s.Spec, s.UpdateStatus = spec, nil
 	s.RegistryAuth = cmp.Or(n.wanted.RegistryAuth, s.RegistryAuth)
 	s.ReplaceSettings(n.wanted.Settings)
-	if err := p.autoscale(s, n); err != nil {
-		return err
+	if n.old == nil || p.reset {
+		control.StartInRange(p.view(), s)
+	} else {
+		p.view().KeepReplicas(s, n.old)
 	}
 	n.action = stackspec.Create
 	if n.old != nil {
 		n.action = p.difference(n)
 	}
 	return nil
-}
-
-// autoscale checks the policy of s, and gives s the replica count that goes with it.
-func (p *StackPlan) autoscale(s *state.Service, n *next) error {
-	v := p.view()
-	p.Out.Warnings = append(p.Out.Warnings, control.AutoscaleWarnings(v, n.wanted)...)
-	if n.old == nil || p.reset {
-		control.StartInRange(v, s)
-	} else {
-		v.KeepReplicas(s, n.old)
-	}
-	if p.back != nil {
-		return nil // it was accepted before
-	}
-	return control.CheckAutoscale(v, s, n.old)
 }
 
 // difference names what the change of a service means to its tasks.
@@ -293,7 +287,7 @@ func (p *StackPlan) restart(list []*next) {
 	}
 }
 
-// release takes ports and static addresses, in the draft, from services that no longer ask for them:
+// release takes ports, static addresses and dependencies, in the draft, from services that no longer ask for them:
 // two services may exchange theirs.
 func (p *StackPlan) release(list []*next) error {
 	for _, n := range list {
@@ -308,7 +302,9 @@ func (p *StackPlan) release(list []*next) error {
 		})
 		wanted := staticAddrs(*n.wanted)
 		s.StaticAddrs = slices.DeleteFunc(slices.Clone(s.StaticAddrs), func(a netip.Addr) bool { return !slices.Contains(wanted, a) })
-		if len(s.Endpoint.Ports) == len(n.old.Endpoint.Ports) && len(s.StaticAddrs) == len(n.old.StaticAddrs) {
+		s.DependsOn = slices.DeleteFunc(slices.Clone(s.DependsOn), func(d api.Dependency) bool { return !slices.Contains(n.to.DependsOn, d) })
+		if len(s.Endpoint.Ports) == len(n.old.Endpoint.Ports) && len(s.StaticAddrs) == len(n.old.StaticAddrs) &&
+			len(s.DependsOn) == len(n.old.DependsOn) {
 			continue
 		}
 		if err := p.draft.Add([]state.Change{state.Put(&s)}); err != nil {
@@ -341,65 +337,61 @@ func requestedPorts(spec *swarm.ServiceSpec, run *runspec.Spec) map[string]bool 
 	return ports
 }
 
-// accept are the changes that create or update a service.
-func (p *StackPlan) accept(n *next) ([]state.Change, error) {
-	v := p.view()
-	if n.old == nil {
-		s := n.to.Service
-		if p.back != nil {
-			s.RegistryAuth = cmp.Or(s.RegistryAuth, p.back.RegistryAuth[s.Spec.Name])
-		}
-		if err := cmp.Or(control.CheckJob(v, nil, &s), control.CheckScheduling(v, &s, n.to.Run)); err != nil && p.back == nil {
-			return nil, err
-		}
-		if err := control.Allocate(v, &s, n.to.Run, n.to.Avoid...); err != nil {
-			return nil, err
-		}
-		return control.FirstRevision(s, n.to.Run, p.now), nil
-	}
-	if p.back != nil && n.action == stackspec.Recreate {
+// markRollback makes the proposal of a service part of the stack's rollback.
+func (p *StackPlan) markRollback(n *next) {
+	n.to.Restored = true
+	switch n.action {
+	case stackspec.Create:
+		n.to.RegistryAuth = cmp.Or(n.to.RegistryAuth, p.back.RegistryAuth[n.to.Spec.Name])
+	case stackspec.Recreate:
 		number := uint64(0)
-		for r := range v.Revisions(n.old.ID) {
+		for r := range p.view().Revisions(n.old.ID) {
 			if state.SameJSON(&r.Spec, &n.to.Spec) {
 				number = r.Number
 			}
 		}
 		n.to.To(n.to.Spec, n.to.RegistryAuth, number, p.why)
 	}
-	return n.to.Accept(v, n.old)
 }
 
-// resolve replaces the names in a spec by what they mean in the draft, and says
-// by name what there is not.
-func (p *StackPlan) resolve(spec *swarm.ServiceSpec) error {
+// missing returns an error for each network, secret and config of a spec that the draft lacks.
+func (p *StackPlan) missing(spec swarm.ServiceSpec) (errs []error) {
 	v := p.view()
-	var missing []error
+	add := func(field, kind, name, operand string) {
+		create := "shoal " + kind + " create " + name + operand
+		err := apierr.Invalid("requires %s %s, which does not exist: create it with %q, or define it in the stack", kind, name, create)
+		errs = append(errs, apierr.At("TaskTemplate."+field, err))
+	}
 	for _, n := range spec.TaskTemplate.Networks {
 		if !state.Predefined(n.Target) && v.NetworkByName(n.Target) == nil && v.Network(n.Target) == nil {
-			missing = append(missing, notThere("network", n.Target, "shoal network create "+n.Target))
+			add("Networks", "network", n.Target, "")
 		}
 	}
+	for _, ref := range spec.TaskTemplate.ContainerSpec.Secrets {
+		if query.SecretValue.Named(v, ref.SecretName) == nil {
+			add("ContainerSpec.Secrets", "secret", ref.SecretName, " FILE")
+		}
+	}
+	for _, ref := range spec.TaskTemplate.ContainerSpec.Configs {
+		if query.ConfigValue.Named(v, ref.ConfigName) == nil {
+			add("ContainerSpec.Configs", "config", ref.ConfigName, " FILE")
+		}
+	}
+	return errs
+}
+
+// resolve replaces the names in a spec by their IDs in the draft. None may be missing.
+func (p *StackPlan) resolve(spec *swarm.ServiceSpec) error {
+	v := p.view()
 	for _, k := range []query.ValueKind{query.SecretValue, query.ConfigValue} {
 		k.MapReferences(spec, func(id, name string) string {
 			if x := k.Get(v, id); x != nil && x.AnswersTo(name) && p.back != nil {
 				return id
 			}
-			x := k.Named(v, name)
-			if x == nil {
-				missing = append(missing, notThere(string(k), name, "shoal "+string(k)+" create "+name+" FILE"))
-				return id
-			}
-			return x.ID
+			return k.Named(v, name).ID
 		})
 	}
-	if len(missing) > 0 {
-		return errors.Join(missing...)
-	}
-	return control.ResolveNetworks(v, spec)
-}
-
-func notThere(kind, name, create string) error {
-	return apierr.Invalid("requires %s %s, which does not exist: create it with %q, or define it in the stack", kind, name, create)
+	return apierr.At("TaskTemplate.Networks", control.ResolveNetworks(v, spec))
 }
 
 // sameImage reports whether an image that a service has is what name means, but

@@ -13,8 +13,6 @@ import (
 	"shoal/raftstore/state"
 )
 
-const kindClaim = "claim"
-
 // undelete takes the volumes that a rollback needs out of the trash.
 func (p *StackPlan) undelete() error {
 	if p.back == nil && !p.ranBefore {
@@ -24,7 +22,7 @@ func (p *StackPlan) undelete() error {
 		spec := p.spec.Services[i].ServiceSpec
 		spec.Labels = map[string]string{stackspec.Label: p.stack}
 		changes, err := control.PlanVolumeRollback(p.view(), &spec, p.ranBefore)
-		p.faults.add("service", spec.Name, err)
+		p.faults.Add("service", spec.Name, err)
 		if err := p.put(changes...); err != nil {
 			return err
 		}
@@ -53,44 +51,25 @@ func (p *StackPlan) emptyVolumes(after *state.View) (refs []string) {
 	return slices.Compact(slices.Sorted(slices.Values(refs)))
 }
 
-// volumes creates and updates the stack's claims, and checks its external volumes.
-func (p *StackPlan) volumes() error {
-	for _, spec := range p.spec.Claims {
-		action, changes, err := p.claim(spec)
-		if err != nil {
-			p.faults.add("volume", spec.Name, err)
-			continue
-		}
-		p.act(kindClaim, spec.Name, action)
-		if err := p.put(changes...); err != nil {
-			return err
-		}
-	}
-	for _, name := range p.spec.ExternalVolumes {
-		p.faults.add("volume", name, p.checkExternal(name))
-	}
-	for i := range p.spec.Services {
-		spec := &p.spec.Services[i].ServiceSpec
-		p.faults.add("service", spec.Name, control.CheckVolumes(p.view(), spec))
-		p.Out.Warnings = append(p.Out.Warnings, control.VolumeWarnings(p.view(), spec)...)
-	}
-	return nil
-}
-
-func (p *StackPlan) claim(spec volumespec.Claim) (action string, changes []state.Change, err error) {
+// claim creates or updates a claim.
+func (p *StackPlan) claim(spec volumespec.Claim) (action string, err error) {
 	old := p.view().VolumeClaim(spec.Name)
 	if old == nil {
-		changes, err = control.PlanClaimCreate(p.view(), p.newID(), spec)
-		return stackspec.Create, changes, err
+		changes, err := control.PlanClaimCreate(p.view(), p.newID(), spec)
+		if err != nil {
+			return "", err
+		}
+		return stackspec.Create, p.put(changes...)
 	}
 	if err := p.foreign(old.Spec.Labels); err != nil {
-		return "", nil, err
+		return "", err
 	}
 	spec.Availability = old.Spec.Availability // set by operators, not by files
-	if changes, err = control.PlanClaimUpdate(p.view(), old, spec); len(changes) == 0 {
-		return stackspec.Keep, nil, err
+	changes, err := control.PlanClaimUpdate(p.view(), old, spec)
+	if err != nil || len(changes) == 0 {
+		return stackspec.Keep, err
 	}
-	return stackspec.Update, changes, err
+	return stackspec.Update, p.put(changes...)
 }
 
 // checkExternal refuses a volume that no node has. Nodes that do not report their volumes
