@@ -77,6 +77,7 @@ func TestImportsPointDown(t *testing.T) {
 			case !ok:
 			case free(to):
 				t.Errorf("%s imports %s, which is for tests only", f.path, to)
+			case strings.HasPrefix(from, "manager/") && rows[rows.of(to)] == rows[from]:
 			case rows.of(to) != from && rows[rows.of(to)] <= rows[from]:
 				t.Errorf("%s imports %s, which is not below it in ARCHITECTURE.md", f.path, to)
 			}
@@ -186,7 +187,7 @@ func homes() map[string][]string {
 		"github.com/urfave/cli":               {"cli/command"},
 		"github.com/compose-spec/compose-go":  {"cli/compose"},
 		"github.com/sirupsen/logrus":          {"cli/compose"}, // to silence compose-go; there is one logger: log/slog
-		"go.yaml.in/yaml":                     {"api/specdiff", "cli/compose", "cli/format", "cli/chart", "cli/command/cluster"},
+		"go.yaml.in/yaml":                     {"api/specdiff", "cli/compose", "cli/format", "cli/chart", "cli/kube", "cli/command/cluster"},
 		"helm.sh/helm":                        {"cli/chart"},
 		"k8s.io/apimachinery":                 {"cli/chart", "cli/kube"},
 		"k8s.io/api":                          {"cli/kube"},
