@@ -22,7 +22,7 @@ func (r *renderer) translate() error {
 	result, err := kube.Translate(r.Release, files, kube.Options{IgnoreKinds: r.IgnoreKinds, Cluster: r.Cluster, Chart: true})
 	r.sensitive.addRendered(&assemble.Result{Spec: result.Spec, Hooks: result.Hooks, Secrets: result.Secrets})
 	r.out.Content.Spec, r.out.Content.Hooks, r.out.Warnings = result.Spec, result.Hooks, result.Warnings
-	r.out.Locate = result.Locate
+	r.out.Locate, r.out.LocateError = result.Locate, result.LocateError
 	return err
 }
 

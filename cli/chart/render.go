@@ -52,8 +52,9 @@ type RenderOptions struct {
 type Rendered struct {
 	Content  appspec.Content
 	Warnings []string
-	// Locate, unless it is nil, adds templates and objects to a manager's message.
-	Locate func(message string) string
+	// Locate and LocateError add templates and lines to what a manager reports.
+	Locate      func(message string) string
+	LocateError func(error) error
 
 	templates []assemble.Template
 }
@@ -179,6 +180,7 @@ func (r *renderer) render(ctx context.Context) error {
 			continue
 		}
 		r.out.Content.Spec, r.out.Content.Hooks, r.out.Warnings = result.Spec, result.Hooks, result.Warnings
+		r.out.Locate, r.out.LocateError = result.Locate, result.LocateError
 		return err
 	}
 }

@@ -1,15 +1,24 @@
 package compose
 
 import (
+	"cmp"
+	"fmt"
 	"regexp"
 	"strings"
+
+	"shoal/cli/internal/problem"
+	"shoal/internal/apierr"
 )
 
 // paths returns where each object is defined, by its kind and name in the cluster.
 func (c *converter) paths() map[string]path {
 	paths := map[string]path{}
-	for key := range c.p.Services {
+	for key, s := range c.p.Services {
 		paths["service "+c.scope(key, "")] = at("services", key)
+		paths["Sidecars["+key+"]"] = at("services", key)
+		for i := range s.PreStart {
+			paths["service "+c.scope(fmt.Sprintf("%s-pre-start-%d", key, i+1), "")] = at("services", key, "pre_start").item(i)
+		}
 	}
 	for key, n := range c.p.Networks {
 		paths["network "+c.networkName(key, n)] = at("networks", key)
@@ -29,25 +38,71 @@ func (c *converter) paths() map[string]path {
 	return paths
 }
 
-// Locate adds the file and line to each line of a manager's error or warning that is
-// about an object of the project. Managers begin such lines with "KIND NAME: ".
-func (p *Project) Locate(message string) string {
-	subject := regexp.MustCompile(`^(?:Error response from daemon: )?((?:service|network|volume|secret|config) \S+): (.*)`)
-	lines := strings.Split(message, "\n")
-	for i, line := range lines {
-		m := subject.FindStringSubmatch(line)
-		if m == nil || p.paths[m[1]] == "" {
-			continue
-		}
-		key := p.keyOf(p.paths[m[1]], m[2])
-		lines[i] = finding{p.origin.find(key), key, m[2]}.String()
-	}
-	return strings.Join(lines, "\n")
+// LocateError adds the file, line and key to each problem in a manager's error, which may be nil.
+func (p *Project) LocateError(err error) error {
+	return problem.Locate(err, p.locator(p.keyOfField), p.Locate)
 }
 
-// keyOf returns the key below an object that a message is about, or else the object.
-func (p *Project) keyOf(object path, message string) path {
-	message = strings.ToLower(regexp.MustCompile(`"[^"]*"`).ReplaceAllString(message, ""))
+// Locate is LocateError for a message without fields: a warning, or an error of an older manager.
+func (p *Project) Locate(message string) string {
+	return problem.LocateText(message, p.locator(p.keyOfText))
+}
+
+func (p *Project) locator(keyOf func(object path, c apierr.Cause) path) problem.Locator {
+	return func(c apierr.Cause) string {
+		object := p.paths[c.Kind+" "+c.Name]
+		if object == "" {
+			return ""
+		}
+		key := keyOf(object, c)
+		return finding{p.origin.find(key), key, c.Message}.String()
+	}
+}
+
+// keyOfField follows a field from the key of its object, as far as the files have keys for it.
+func (p *Project) keyOfField(key path, c apierr.Cause) path {
+	parent := c.Kind
+	for _, name := range problem.Segments(c.Field) {
+		snakeCase := strings.ToLower(regexp.MustCompile(`([a-z])([A-Z])`).ReplaceAllString(name, "${1}_$2"))
+		names := cmp.Or(fieldKeys()[parent+"."+name], fieldKeys()[name], snakeCase+" x-"+strings.ReplaceAll(snakeCase, "_", "-"))
+		key, parent = cmp.Or(p.paths[parent+name], p.firstWritten(key, names), key), name
+	}
+	return key
+}
+
+// firstWritten returns the first of some keys that the files have in a section below parent, or "".
+func (p *Project) firstWritten(parent path, names string) path {
+	for name := range strings.FieldsSeq(names) {
+		for _, section := range []string{"", "deploy.", "deploy.placement.", "deploy.update_config.", "x-shoal.", "x-claim."} {
+			key := parent.next(strings.Split(section+name, ".")...)
+			if _, written := p.origin.exactly(key.parts()); written {
+				return key
+			}
+		}
+	}
+	return ""
+}
+
+// fieldKeys lists the keys of fields that are not spelled like ShmSize: shm_size or x-shm-size.
+func fieldKeys() map[string]string {
+	return map[string]string{
+		"service.Labels": "deploy.labels", "Args": "command", "Dir": "working_dir", "Groups": "group_add", "Hosts": "extra_hosts",
+		"ContainerSpec.Env": "environment", "Spec.Env": "environment", "Env": "x-environment",
+		"ContainerSpec.Mounts": "volumes", "Mounts": "x-mounts volumes", "Volumes": "x-mounts volumes", "Binds": "volumes",
+		"DNSConfig": "dns", "CapabilityAdd": "cap_add", "CapabilityDrop": "cap_drop", "Privileges": "security_opt",
+		"Networks": "networks network_mode", "Addresses": "networks", "ExposedPorts": "expose", "EndpointSpec.Mode": "endpoint_mode",
+		"Replicas": "replicas scale", "Job": "x-schedule x-job", "InitContainers": "pre_start", "Pull": "pull_policy",
+		"IpcMode": "ipc", "PidMode": "pid", "UTSMode": "uts", "CgroupnsMode": "cgroup", "CpusetCpus": "cpuset",
+		"CpuRealtimeRuntime": "cpu_rt_runtime", "MemorySwap": "memswap_limit", "MemorySwappiness": "mem_swappiness",
+		"MemoryReservation": "mem_reservation", "Limits": "limits mem_limit cpus", "BlkioWeight": "blkio_config",
+		"Ordered": "x-order", "UpdateRetries": "x-retries", "Tolerations": "x-tolerate",
+		"Options": "driver_opts", "Templating": "template_driver",
+	}
+}
+
+// keyOfText returns the key below an object that a message is about, or else the object.
+func (p *Project) keyOfText(object path, c apierr.Cause) path {
+	message := strings.ToLower(regexp.MustCompile(`"[^"]*"`).ReplaceAllString(c.Message, ""))
 	for entry := range strings.FieldsSeq(apiTerms) {
 		term, keys, _ := strings.Cut(entry, "=")
 		key := object.next(strings.Split(keys, ".")...)

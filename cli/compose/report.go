@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/containerd/errdefs"
+	"shoal/cli/internal/problem"
 )
 
 // finding is what is to be said of one place in the files.
@@ -36,25 +36,7 @@ func (f finding) String() string {
 // report gathers what is wrong, and what is only to be told.
 type report struct{ problems, notes []finding }
 
-// maxProblems are shown: more are not read.
-const maxProblems = 20
-
-type problems []string
-
-func (p problems) Error() string {
-	if len(p) > maxProblems {
-		return strings.Join(p[:maxProblems], "\n") + fmt.Sprintf("\nand %d more", len(p)-maxProblems)
-	}
-	return strings.Join(p, "\n")
-}
-
-// Unwrap gives the kind of the error.
-func (p problems) Unwrap() error { return errdefs.ErrInvalidArgument }
-
 func (r *report) err() error {
-	if len(r.problems) == 0 {
-		return nil
-	}
 	for i, f := range r.problems { // an unset variable is often why
 		for _, n := range r.notes {
 			if n.path == f.path && strings.HasPrefix(n.text, "variable ") {
@@ -62,7 +44,7 @@ func (r *report) err() error {
 			}
 		}
 	}
-	return problems(texts(r.problems))
+	return problem.Join(texts(r.problems))
 }
 
 func (r *report) warnings() []string { return texts(r.notes) }

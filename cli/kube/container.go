@@ -23,6 +23,7 @@ const (
 )
 
 func (p *podBuilder) container(f field, c *corev1.Container) runspec.Container {
+	p.origins["["+c.Name+"]"] = f
 	out := runspec.Container{Name: c.Name, Runtime: valueOf(p.spec.RuntimeClassName), Spec: swarm.ContainerSpec{
 		Image: c.Image, Command: c.Command, Args: c.Args, Dir: c.WorkingDir, TTY: c.TTY, OpenStdin: c.Stdin,
 		StopGracePeriod: new(seconds(*cmp.Or(p.spec.TerminationGracePeriodSeconds, new(int64(defaultGracePeriodSeconds))))),

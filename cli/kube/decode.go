@@ -28,6 +28,11 @@ type object struct {
 	used             bool     // a workload refers to it
 
 	problems, warnings []string
+
+	file        File // only the object's document
+	linesBefore int
+	// origins has the sources of a workload's service, by a segment of the field's path.
+	origins map[string]field
 }
 
 // header is what all objects have.
@@ -108,7 +113,10 @@ func decode(f File) (objects []*object) {
 			objects = append(objects, o)
 		} else if string(raw) != "null" && string(raw) != "{}" {
 			line := before + 1 + strings.Count(document[:first[0]], "\n")
-			objects = append(objects, decodeObject(fmt.Sprintf("%s:%d", f.Name, line), raw)...)
+			for _, o := range decodeObject(fmt.Sprintf("%s:%d", f.Name, line), raw) {
+				o.file, o.linesBefore, o.origins = File{f.Name, document}, before, map[string]field{}
+				objects = append(objects, o)
+			}
 		}
 	}
 	return objects

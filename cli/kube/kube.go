@@ -7,9 +7,7 @@ import (
 	"cmp"
 	"errors"
 	"maps"
-	"regexp"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/docker/docker/api/types/network"
@@ -145,22 +143,3 @@ func (t *translator) labels(sets ...map[string]string) map[string]string {
 
 // ErrNoWorkloads means that the files define nothing to run.
 var ErrNoWorkloads = errors.New("no workloads to deploy: add a Deployment, StatefulSet, DaemonSet, Pod, Job or CronJob")
-
-// Locate adds the file and object to each line of a manager's error or warning that is about
-// an object of the stack. Managers begin such lines with "KIND NAME: ".
-func (r *Result) Locate(message string) string {
-	subject := regexp.MustCompile(`^(?:Error response from daemon: )?((?:service|volume|secret|config) \S+): (.*)`)
-	terms := strings.NewReplacer(
-		"is external, but no node has it: create", "mounts a PersistentVolumeClaim that is not in these files: create",
-		"or remove external: true", "or add it",
-		"use access node or single-writer", "use ReadWriteOnce, or set storageClassName to a shared or nfs class",
-		"as an ingress port", "as an ingress port; set another nodePort on the Service",
-	)
-	lines := strings.Split(message, "\n")
-	for i, line := range lines {
-		if m := subject.FindStringSubmatch(line); m != nil && r.sources[m[1]] != nil {
-			lines[i] = r.sources[m[1]].message("", terms.Replace(m[2]))
-		}
-	}
-	return strings.Join(lines, "\n")
-}

@@ -76,6 +76,7 @@ func (p *podBuilder) containers() (main runspec.Container) {
 		}
 		if i == first {
 			main = p.container(f, c)
+			p.recordOrigins(f)
 		} else {
 			run.Sidecars = append(run.Sidecars, p.container(f, c))
 		}

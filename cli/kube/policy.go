@@ -46,6 +46,7 @@ func (t *translator) autoscale(f field, kind, name string, minReplicas *int32, m
 		f.at("maxReplicas").refuse("must be at least 1, and not less than minReplicas")
 	default:
 		t.workloads[i].service.Autoscale = policy
+		t.workloads[i].origins["Autoscale"] = f
 	}
 }
 
@@ -122,6 +123,7 @@ func (t *translator) budget(f field, s *policyv1.PodDisruptionBudgetSpec) {
 			f.at("selector").warn("no effect on %s %s, which has another budget", w.kind, w.meta.Name)
 		} else {
 			w.service.Scheduling.Disruption = budget
+			w.origins["Disruption"] = f
 		}
 	}
 }

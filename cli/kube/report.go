@@ -5,13 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/containerd/errdefs"
-
+	"shoal/cli/internal/problem"
 	"shoal/cli/kube/internal/fieldtable"
 )
-
-// maxProblems limits the length of an error.
-const maxProblems = 20
 
 // field is a place in an object, such as spec.template.spec.containers[0].
 type field struct {
@@ -83,16 +79,10 @@ func (t *translator) report() error {
 			t.out.Warnings = append(t.out.Warnings, o.problems[0]+" (skipped, because only tests use it)")
 		}
 	}
-	if extra := len(problems) - maxProblems; extra > 0 {
-		problems = append(problems[:maxProblems], fmt.Sprintf("and %d more", extra))
-	}
-	switch {
-	case len(problems) > 0:
-		return errdefs.ErrInvalidArgument.WithMessage(strings.Join(problems, "\n"))
-	case len(t.out.Spec.Services) == 0:
+	if len(problems) == 0 && len(t.out.Spec.Services) == 0 {
 		return ErrNoWorkloads
 	}
-	return nil
+	return problem.Join(problems)
 }
 
 func appendNew[T comparable](list []T, items ...T) []T {

@@ -25,6 +25,7 @@ func (t *translator) applyServices() {
 		backends := t.backends(f, s)
 		for _, w := range backends {
 			w.service.Endpoints = append(w.service.Endpoints, t.endpoint(f, s, w))
+			w.origins["Endpoints"] = f.at("ports")
 			slices.SortFunc(w.service.Endpoints, func(a, b api.Endpoint) int { return cmp.Compare(a.Name, b.Name) })
 		}
 		if s.Spec.Type != corev1.ServiceTypeNodePort && s.Spec.Type != corev1.ServiceTypeLoadBalancer {
@@ -129,4 +130,5 @@ func publish(f field, s *corev1.Service, port corev1.ServicePort, backends []*wo
 		f.warn("published on port %s of every node", key)
 	}
 	serving.service.EndpointSpec.Ports = append(serving.service.EndpointSpec.Ports, config)
+	serving.origins[fmt.Sprintf("[%d/%s]", config.PublishedPort, config.Protocol)] = f
 }

@@ -125,7 +125,7 @@ func (d *deployFlags) run(ctx context.Context, s *command.Shell, name, ref strin
 	o := &operation{release: r, flags: &d.operationFlags, mask: next.mask}
 	if err := o.start(ctx, func(ctx context.Context) (appspec.Result, error) {
 		result, err := r.api.DeployRelease(ctx, name, request)
-		return result, stack.Located(err, next.locate)
+		return result, next.locate(err)
 	}); err != nil {
 		return err
 	}
@@ -154,7 +154,7 @@ type nextRevision struct {
 	request  appspec.Deploy
 	previous appspec.Content // empty unless the release is upgraded
 	mask     specdiff.Masker
-	locate   func(message string) string // may be nil
+	locate   func(error) error
 }
 
 // render returns the request that deploys a chart. A preview changes nothing in the cluster.
@@ -185,7 +185,7 @@ func (r *release) render(ctx context.Context, ref string, flags *revisionFlags, 
 		return nil, next.mask.Error(err)
 	}
 	content := &next.request.Content
-	*content, next.locate = rendered.Content, rendered.Locate
+	*content, next.locate = rendered.Content, rendered.LocateError
 	if next.mask, err = r.masker(ctx, *content); err != nil {
 		return nil, err
 	}

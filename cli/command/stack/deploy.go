@@ -17,6 +17,7 @@ import (
 	"shoal/cli/command/service"
 	"shoal/cli/format"
 	"shoal/cli/progress"
+	"shoal/internal/apierr"
 	"shoal/internal/backoff"
 )
 
@@ -34,7 +35,13 @@ type deployFlags struct {
 	resetReplicas       bool
 	format              string // of the plan
 
-	locate func(message string) string // nil unless the spec was read from files
+	source locator // nil unless the spec was read from files
+}
+
+// locator adds files and lines to a manager's warnings and errors.
+type locator interface {
+	Locate(message string) string
+	LocateError(error) error
 }
 
 func stackDeploy(s *command.Shell) *command.Command {
@@ -130,31 +137,25 @@ func postDeploy(ctx context.Context, s *command.Shell, d *deployFlags, name stri
 	if ctx.Err() != nil && !d.plan {
 		fmt.Fprintf(s.Err, "Interrupted before the manager responded. Run 'shoal stack history %s' to check whether the stack was deployed.\n", name)
 	}
-	if d.locate != nil {
+	if d.source != nil {
+		err = d.source.LocateError(err)
 		for i, warning := range plan.Warnings {
-			plan.Warnings[i] = d.locate(warning)
+			plan.Warnings[i] = d.source.Locate(warning)
 		}
 	}
 	s.Warn(plan.Warnings)
-	return plan, Located(err, d.locate)
+	return plan, err
 }
 
 // Located adds the places in the user's files to a manager's error. Both may be nil.
+//
+// Deprecated: use the LocateError method of the loaded files.
 func Located(err error, locate func(message string) string) error {
 	if err == nil || locate == nil {
 		return err
 	}
-	return locatedError{err, locate}
+	return apierr.Reword(err, locate(err.Error()))
 }
-
-// locatedError is a manager's error with the files and lines that it is about.
-type locatedError struct {
-	error
-	locate func(message string) string
-}
-
-func (e locatedError) Error() string { return e.locate(e.error.Error()) }
-func (e locatedError) Unwrap() error { return e.error }
 
 // withUpgradeAdvice explains an older manager's rejection of an unknown field. The request
 // is encoded from typed values, so such a field is never a spelling mistake.

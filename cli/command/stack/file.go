@@ -62,7 +62,7 @@ func readStack(ctx context.Context, s *command.Shell, d *deployFlags, name strin
 		return nil, err
 	}
 	s.Warn(p.Warnings)
-	d.locate = p.Locate
+	d.source = p
 	built := map[string]bool{}
 	for _, b := range p.Builds {
 		built[b.Name] = true

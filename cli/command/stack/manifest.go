@@ -59,6 +59,6 @@ func readManifests(ctx context.Context, s *command.Shell, d *deployFlags, name s
 		return nil, err
 	}
 	s.Warn(result.Warnings)
-	d.locate = result.Locate
+	d.source = result
 	return &result.Spec, resolveImages(ctx, s, &d.images, name, &result.Spec, nil)
 }

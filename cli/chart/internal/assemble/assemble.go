@@ -4,7 +4,6 @@ package assemble
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -16,6 +15,8 @@ import (
 	"shoal/api/stackspec"
 	"shoal/cli/chart/internal/yamlnode"
 	"shoal/cli/compose"
+	"shoal/cli/internal/problem"
+	"shoal/internal/apierr"
 )
 
 // The sections of a compose file.
@@ -71,6 +72,9 @@ type Result struct {
 	Names map[Ref]string
 	// Secrets is the inline content of secrets, which is known even if Stack fails.
 	Secrets []string
+	// Locate and LocateError add templates and lines to what a manager reports.
+	Locate      func(message string) string
+	LocateError func(error) error
 }
 
 // document is one YAML document of a template.
@@ -128,22 +132,24 @@ func Stack(ctx context.Context, release string, root *Chart) (*Result, error) {
 	all := groupServices(documents)
 	hooks := a.prepareHooks(all)
 	if len(a.problems) > 0 {
-		return &a.result, a.err()
+		return &a.result, problem.Join(a.problems)
 	}
 	if len(all) == 0 {
 		return &a.result, fmt.Errorf("chart %s renders no services: add one in templates/, or check the values that enable them", root.Name)
 	}
 	project, err := compose.LoadRendered(ctx, a.input(documents))
 	if err != nil {
-		return &a.result, errors.New(strings.ReplaceAll(err.Error(), renderedMark+":", renderedLine))
+		return &a.result, unmarkError(err)
 	}
 	for _, warning := range project.Warnings {
-		a.result.Warnings = append(a.result.Warnings, strings.ReplaceAll(warning, renderedMark+":", renderedLine))
+		a.result.Warnings = append(a.result.Warnings, unmark(warning))
 	}
 	a.result.Spec = project.Spec
+	a.result.Locate = func(message string) string { return unmark(project.Locate(message)) }
+	a.result.LocateError = func(err error) error { return unmarkError(project.LocateError(err)) }
 	a.escapeTaskTemplates(all)
 	a.extractHooks(all, hooks)
-	return &a.result, a.err()
+	return &a.result, problem.Join(a.problems)
 }
 
 // The compose loader writes FILE:LINE. The mark ends the file name, so that messages can
@@ -152,6 +158,17 @@ const (
 	renderedMark = "\x00"
 	renderedLine = ": rendered line "
 )
+
+func unmark(message string) string {
+	return strings.ReplaceAll(message, renderedMark+":", renderedLine)
+}
+
+func unmarkError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return apierr.Reword(err, unmark(err.Error()))
+}
 
 func (a *assembler) input(documents []*document) compose.Rendered {
 	in := compose.Rendered{Stack: a.release, Files: a.files}
@@ -183,17 +200,6 @@ func (a *assembler) fail(file string, line int, format string, args ...any) {
 // failAt reports a problem with a node of a definition.
 func (a *assembler) failAt(d definition, n *yaml.Node, format string, args ...any) {
 	a.fail(d.file, n.Line, "%s.%s: %s", d.section, d.key.Value, fmt.Sprintf(format, args...))
-}
-
-func (a *assembler) err() error {
-	const maxProblems = 20
-	if extra := len(a.problems) - maxProblems; extra > 0 {
-		a.problems = append(a.problems[:maxProblems], fmt.Sprintf("and %d more", extra))
-	}
-	if len(a.problems) == 0 {
-		return nil
-	}
-	return errors.New(strings.Join(a.problems, "\n"))
 }
 
 // read parses the templates of a chart and its subcharts, and applies their aliases.

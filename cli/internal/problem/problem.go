@@ -1,0 +1,63 @@
+// Package problem reports errors in the files that a stack is made from.
+package problem
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/internal/apierr"
+)
+
+// maxShown limits the length of an error.
+const maxShown = 20
+
+// Join returns an error with a line for each problem, or nil.
+func Join(problems []string) error {
+	if len(problems) == 0 {
+		return nil
+	}
+	if extra := len(problems) - maxShown; extra > 0 {
+		problems = append(problems[:maxShown:maxShown], fmt.Sprintf("and %d more", extra))
+	}
+	return errdefs.ErrInvalidArgument.WithMessage(strings.Join(problems, "\n"))
+}
+
+// Locator formats a cause with its file and line. It returns "" for an object that the files do not define.
+type Locator func(apierr.Cause) string
+
+// Locate adds files and lines to a manager's error, which may be nil. An error of an older
+// manager has no causes, so its message goes through byText.
+func Locate(err error, locate Locator, byText func(message string) string) error {
+	if err == nil {
+		return nil
+	}
+	var lines []string
+	for _, c := range apierr.Causes(err) {
+		lines = append(lines, cmp.Or(locate(c), c.String()))
+	}
+	if len(lines) == 0 {
+		return apierr.Reword(err, byText(err.Error()))
+	}
+	return apierr.Reword(err, strings.Join(lines, "\n"))
+}
+
+// LocateText locates the lines of a message that begin with "KIND NAME: ".
+func LocateText(message string, locate Locator) string {
+	subject := regexp.MustCompile(`^(?:Error response from daemon: )?(\w+) (\S+): (.*)`)
+	lines := strings.Split(message, "\n")
+	for i, line := range lines {
+		if m := subject.FindStringSubmatch(line); m != nil {
+			lines[i] = cmp.Or(locate(apierr.Cause{Kind: m[1], Name: m[2], Message: m[3]}), line)
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+// Segments splits a path such as Run.Sidecars[proxy].Env. Subscripts keep their brackets.
+func Segments(path string) []string {
+	return regexp.MustCompile(`\[[^]]*]|[^.[]+`).FindAllString(path, -1)
+}
