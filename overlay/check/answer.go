@@ -37,7 +37,10 @@ func Answer(ctx context.Context, r Request, l Local) Report {
 	g.Go(func() error {
 		o := l.Options
 		o.Subnets, o.Pools = append(o.Subnets, r.Subnets...), append(o.Pools, r.Pools...)
-		report.Findings = Host(window, o)
+		const hostTimeout = 4 * time.Second // the leader waits 5 s for a report
+		ctx, cancel := context.WithTimeout(ctx, hostTimeout)
+		defer cancel()
+		report.Findings = Host(ctx, o)
 		return nil
 	})
 	g.Go(func() error {

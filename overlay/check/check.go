@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"sync"
 )
 
 // Engine answers for the Docker Engine of the host.
@@ -37,12 +38,14 @@ func DefaultPools() []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix
 
 // Host looks at this host. Every check gives at least one finding.
 func Host(ctx context.Context, o Options) []Finding {
-	// The checks that need ctx run first: on a slow host, the kernel's can outlast it.
+	// The checks that need ctx run first and together, so that a slow one cannot fail another.
 	var docker []Finding
+	var query sync.WaitGroup
 	if o.Engine != nil {
-		docker = append(docker, engine(ctx, o.Engine))
+		query.Go(func() { docker = append(docker, engine(ctx, o.Engine)) })
 	}
 	settings := sysctls(afterLoading(ctx, procValue))
+	query.Wait()
 	return slices.Concat(features(), settings, forwarding(), ports(o.Ports), addresses(o), clock(), docker)
 }
 

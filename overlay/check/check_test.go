@@ -282,3 +282,14 @@ func TestAnswerProbesAllPeers(t *testing.T) {
 		t.Errorf("without anything: %+v", got)
 	}
 }
+
+type contextEngine struct{}
+
+func (contextEngine) Version(ctx context.Context) (string, error) { return "28.5.2", ctx.Err() }
+
+func TestEngineCheckOutlastsTheProbeWindow(t *testing.T) {
+	report := Answer(t.Context(), Request{Window: 0}, Local{Options: Options{Engine: contextEngine{}}})
+	if found := levels(report.Findings); !slices.Contains(found, "engine ok") {
+		t.Errorf("findings: %q", found)
+	}
+}
