@@ -18,11 +18,7 @@ import (
 // would call it, but known before it is made.
 func RandomName() string { return namesgenerator.GetRandomName(1) }
 
-func (a *API) listAttachments(w http.ResponseWriter, r *http.Request) error {
-	v, err := a.config.Linearizable(r.Context())
-	if err != nil {
-		return err
-	}
+func (a *API) listAttachments(w http.ResponseWriter, r *http.Request, v *state.View) error {
 	nodeID := r.URL.Query().Get("node")
 	all := v.Attachments()
 	if nodeID != "" {
@@ -37,12 +33,7 @@ func (a *API) listAttachments(w http.ResponseWriter, r *http.Request) error {
 	})
 }
 
-func (a *API) attach(w http.ResponseWriter, r *http.Request) error {
-	var request api.AttachRequest
-	body, err := readJSON(w, r, &request)
-	if err != nil {
-		return err
-	}
+func (a *API) attach(w http.ResponseWriter, r *http.Request, request api.AttachRequest, body []byte) error {
 	if err := validate.CheckAttach(request); err != nil {
 		return err
 	}

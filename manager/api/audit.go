@@ -11,7 +11,7 @@ import (
 )
 
 // listAudits answers with the newest changes, oldest first.
-func (a *API) listAudits(w http.ResponseWriter, r *http.Request) error {
+func (a *API) listAudits(w http.ResponseWriter, r *http.Request, v *state.View) error {
 	last := 100
 	if text := r.FormValue("last"); text != "" {
 		n, err := strconv.Atoi(text)
@@ -19,10 +19,6 @@ func (a *API) listAudits(w http.ResponseWriter, r *http.Request) error {
 			return apierr.Invalid("invalid value for last: %q: must be a positive integer", text)
 		}
 		last = n
-	}
-	v, err := a.config.Linearizable(r.Context())
-	if err != nil {
-		return err
 	}
 	all := slices.Collect(v.Audits())
 	all = all[max(0, len(all)-last):]

@@ -12,11 +12,11 @@ import (
 )
 
 func (a *API) addJobRoutes(add func(method, pattern string, h handler)) {
-	add("GET", "/shoal/v1/jobs", a.listJobs)
-	add("GET", "/shoal/v1/jobs/{id}/runs", a.readJob(func(v *state.View, s *state.Service, _ *http.Request) (any, error) {
-		return cron.History(v, s, time.Now()), nil
+	add("GET", "/shoal/v1/jobs", a.withView(a.listJobs))
+	add("GET", "/shoal/v1/jobs/{id}/runs", inspector(a, query.FindJob, func(v *state.View, s *state.Service) []jobspec.Run {
+		return cron.History(v, s, time.Now())
 	}))
-	add("GET", "/shoal/v1/jobs/{id}/runs/{run}", a.readJob(func(v *state.View, s *state.Service, r *http.Request) (any, error) {
+	add("GET", "/shoal/v1/jobs/{id}/runs/{run}", objectReader(a, query.FindJob, func(r *http.Request, v *state.View, s *state.Service) (jobspec.Run, error) {
 		return cron.FindRun(v, s, r.PathValue("run"), time.Now())
 	}))
 	add("POST", "/shoal/v1/jobs/{id}/runs", a.runJob)
@@ -31,11 +31,7 @@ func (a *API) addJobRoutes(add func(method, pattern string, h handler)) {
 	}))
 }
 
-func (a *API) listJobs(w http.ResponseWriter, r *http.Request) error {
-	v, err := a.config.Linearizable(r.Context())
-	if err != nil {
-		return err
-	}
+func (a *API) listJobs(w http.ResponseWriter, _ *http.Request, v *state.View) error {
 	jobs := []jobspec.Job{}
 	for s := range v.Services() {
 		if query.IsJob(s.Spec.Mode) {
@@ -43,24 +39,6 @@ func (a *API) listJobs(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	return writeJSON(w, jobs)
-}
-
-func (a *API) readJob(read func(*state.View, *state.Service, *http.Request) (any, error)) handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		v, err := a.config.Linearizable(r.Context())
-		if err != nil {
-			return err
-		}
-		s, err := query.FindJob(v, r.PathValue("id"))
-		if err != nil {
-			return err
-		}
-		response, err := read(v, s, r)
-		if err != nil {
-			return err
-		}
-		return writeJSON(w, response)
-	}
 }
 
 func (a *API) changeJob(plan func(*state.View, *state.Service, *http.Request) ([]state.Change, error)) handler {

@@ -15,12 +15,8 @@ import (
 	"shoal/raftstore/state"
 )
 
-func (a *API) listNetworks(w http.ResponseWriter, r *http.Request) error {
+func (a *API) listNetworks(w http.ResponseWriter, r *http.Request, v *state.View) error {
 	f, err := query.ParseNetworkFilter(r.URL.Query())
-	if err != nil {
-		return err
-	}
-	v, err := a.config.Linearizable(r.Context())
 	if err != nil {
 		return err
 	}
@@ -34,12 +30,8 @@ func (a *API) listNetworks(w http.ResponseWriter, r *http.Request) error {
 	})
 }
 
-func (a *API) inspectNetwork(w http.ResponseWriter, r *http.Request) error {
+func (a *API) inspectNetwork(w http.ResponseWriter, r *http.Request, v *state.View) error {
 	verbose, err := boolParam(r, "verbose")
-	if err != nil {
-		return err
-	}
-	v, err := a.config.Linearizable(r.Context())
 	if err != nil {
 		return err
 	}
@@ -55,12 +47,7 @@ func (a *API) inspectNetwork(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, &out)
 }
 
-func (a *API) createNetwork(w http.ResponseWriter, r *http.Request) error {
-	var request network.CreateRequest
-	body, err := readJSON(w, r, &request)
-	if err != nil {
-		return err
-	}
+func (a *API) createNetwork(w http.ResponseWriter, r *http.Request, request network.CreateRequest, body []byte) error {
 	if err := validate.CheckNetwork(&request); err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ import (
 	"shoal/raftstore/state"
 )
 
-func (a *API) listNodes(w http.ResponseWriter, r *http.Request) error {
+func (a *API) listNodes(w http.ResponseWriter, r *http.Request, v *state.View) error {
 	f, err := parseFilters(r, "id", "label", "membership", "name", "node.label", "role")
 	if err != nil {
 		return err
@@ -26,10 +26,6 @@ func (a *API) listNodes(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	memberships, err := query.EnumFilter(f, "membership", "accepted", "pending")
-	if err != nil {
-		return err
-	}
-	v, err := a.config.Linearizable(r.Context())
 	if err != nil {
 		return err
 	}
@@ -44,24 +40,11 @@ func (a *API) listNodes(w http.ResponseWriter, r *http.Request) error {
 	})
 }
 
-func (a *API) inspectNode(w http.ResponseWriter, r *http.Request) error {
-	v, err := a.config.Linearizable(r.Context())
-	if err != nil {
-		return err
-	}
-	n, err := query.FindNode(v, r.PathValue("id"))
-	if err != nil {
-		return err
-	}
-	return writeJSON(w, a.explainer().NodeDetail(v, n))
+func (a *API) nodeDetail(v *state.View, n *state.Node) api.Node {
+	return a.explainer().NodeDetail(v, n)
 }
 
-func (a *API) updateNode(w http.ResponseWriter, r *http.Request) error {
-	var spec swarm.NodeSpec
-	body, err := readJSON(w, r, &spec)
-	if err != nil {
-		return err
-	}
+func (a *API) updateNode(w http.ResponseWriter, r *http.Request, spec swarm.NodeSpec, body []byte) error {
 	version, err := versionParam(r, "node")
 	if err != nil {
 		return err

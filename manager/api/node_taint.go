@@ -9,12 +9,7 @@ import (
 	"shoal/raftstore/state"
 )
 
-func (a *API) taintNode(w http.ResponseWriter, r *http.Request) error {
-	var request api.NodeTaints
-	body, err := readJSON(w, r, &request)
-	if err != nil {
-		return err
-	}
+func (a *API) taintNode(w http.ResponseWriter, r *http.Request, request api.NodeTaints, body []byte) error {
 	version, err := versionParam(r, "node")
 	if err != nil {
 		return err

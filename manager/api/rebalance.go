@@ -12,11 +12,7 @@ import (
 
 // adviseRebalance tells of the services that the parameters name, else of all
 // that have several places for their tasks.
-func (a *API) adviseRebalance(w http.ResponseWriter, r *http.Request) error {
-	v, err := a.config.Linearizable(r.Context())
-	if err != nil {
-		return err
-	}
+func (a *API) adviseRebalance(w http.ResponseWriter, r *http.Request, v *state.View) error {
 	var services []*state.Service
 	if err := r.ParseForm(); err != nil {
 		return apierr.Invalid("invalid query: %v", err)
@@ -44,12 +40,8 @@ func (a *API) adviseRebalance(w http.ResponseWriter, r *http.Request) error {
 
 // rebalanceService has a service's tasks moved once, whatever its setting is.
 // What stands against it now is said at once, as nobody may be there later.
-func (a *API) rebalanceService(w http.ResponseWriter, r *http.Request) error {
+func (a *API) rebalanceService(w http.ResponseWriter, r *http.Request, v *state.View) error {
 	now := time.Now().UTC()
-	v, err := a.config.Linearizable(r.Context())
-	if err != nil {
-		return err
-	}
 	s, err := query.FindService(v, r.PathValue("id"))
 	if err != nil {
 		return err

@@ -17,34 +17,21 @@ import (
 
 func (a *API) addReleaseRoutes(add func(method, pattern string, h handler)) {
 	const path = "/shoal/v1/releases/{name}"
-	add("GET", "/shoal/v1/releases", a.listReleases)
-	add("GET", path, readRelease(a, func(_ *http.Request, _ *state.View, r *state.Release) (appspec.Release, error) {
-		return r.Release, nil
+	add("GET", "/shoal/v1/releases", a.withView(a.listReleases))
+	add("GET", path, inspector(a, release.Find, func(_ *state.View, r *state.Release) appspec.Release { return r.Release }))
+	add("GET", path+"/drift", inspector(a, release.Find, func(v *state.View, r *state.Release) stackspec.Plan {
+		return release.Drift(v.Whole(), r, time.Now())
 	}))
-	add("GET", path+"/drift", readRelease(a, func(_ *http.Request, v *state.View, r *state.Release) (stackspec.Plan, error) {
-		return release.Drift(v.Whole(), r, time.Now()), nil
-	}))
-	add("GET", path+"/lookup", readRelease(a, func(req *http.Request, v *state.View, r *state.Release) (appspec.Lookup, error) {
+	add("GET", path+"/lookup", objectReader(a, release.Find, func(req *http.Request, v *state.View, r *state.Release) (appspec.Lookup, error) {
 		return release.Lookup(v, r), a.record(req.Context(), "read secrets of release "+r.Name)
 	}))
-	add("GET", path+"/revisions/{number}", readRelease(a, a.releaseContent))
-	add("GET", path+"/revisions/{number}/details", readRelease(a, func(req *http.Request, v *state.View, r *state.Release) (appspec.Details, error) {
-		number, err := revisionNumber(req, r)
-		if err != nil {
-			return appspec.Details{}, err
-		}
-		return release.Details(v, r, number, time.Now())
-	}))
-	add("POST", path, a.deployRelease)
+	add("GET", path+"/revisions/{number}", objectReader(a, release.Find, a.releaseContent))
+	add("GET", path+"/revisions/{number}/details", objectReader(a, release.Find, releaseDetails))
+	add("POST", path, withBody(a.deployRelease))
 	add("POST", path+"/rollback", changeRelease(a, (*release.Planner).Rollback))
 	add("POST", path+"/test", changeRelease(a, (*release.Planner).Test))
 	add("POST", path+"/uninstall", changeRelease(a, (*release.Planner).Uninstall))
-	add("POST", path+"/cancel", func(w http.ResponseWriter, r *http.Request) error {
-		return a.commit(w, r, nil, func(v *state.View) ([]state.Change, outcome, error) {
-			changes, err := release.PlanCancel(v, r.PathValue("name"))
-			return changes, outcome{status: http.StatusOK}, err
-		})
-	})
+	add("POST", path+"/cancel", a.changer(release.PlanCancel))
 }
 
 func (a *API) record(ctx context.Context, what string) error {
@@ -54,11 +41,7 @@ func (a *API) record(ctx context.Context, what string) error {
 	return a.config.Record(ctx, what)
 }
 
-func (a *API) listReleases(w http.ResponseWriter, r *http.Request) error {
-	v, err := a.config.Linearizable(r.Context())
-	if err != nil {
-		return err
-	}
+func (a *API) listReleases(w http.ResponseWriter, _ *http.Request, v *state.View) error {
 	list := []appspec.Release{}
 	for stored := range v.Releases() {
 		list = append(list, stored.Release)
@@ -66,22 +49,12 @@ func (a *API) listReleases(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, list)
 }
 
-func readRelease[T any](a *API, read func(*http.Request, *state.View, *state.Release) (T, error)) handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		v, err := a.config.Linearizable(r.Context())
-		if err != nil {
-			return err
-		}
-		stored, err := release.Find(v, r.PathValue("name"))
-		if err != nil {
-			return err
-		}
-		response, err := read(r, v, stored)
-		if err != nil {
-			return err
-		}
-		return writeJSON(w, response)
+func releaseDetails(req *http.Request, v *state.View, r *state.Release) (appspec.Details, error) {
+	number, err := revisionNumber(req, r)
+	if err != nil {
+		return appspec.Details{}, err
 	}
+	return release.Details(v, r, number, time.Now())
 }
 
 func revisionNumber(req *http.Request, r *state.Release) (uint64, error) {
@@ -104,12 +77,7 @@ func (a *API) releaseContent(req *http.Request, v *state.View, r *state.Release)
 	return content, a.record(req.Context(), "read values of release "+r.Name+", revision "+strconv.FormatUint(number, 10))
 }
 
-func (a *API) deployRelease(w http.ResponseWriter, r *http.Request) error {
-	var d appspec.Deploy
-	body, err := readJSON(w, r, &d)
-	if err != nil {
-		return err
-	}
+func (a *API) deployRelease(w http.ResponseWriter, r *http.Request, d appspec.Deploy, body []byte) error {
 	if err := release.CheckContent(r.PathValue("name"), &d.Content); err != nil {
 		return err
 	}
@@ -120,15 +88,10 @@ func (a *API) deployRelease(w http.ResponseWriter, r *http.Request) error {
 
 // changeRelease returns the handler of an operation that uses stored content.
 func changeRelease[T interface{ Common() appspec.Options }](a *API, plan func(*release.Planner, T) (appspec.Result, error)) handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		var request T
-		body, err := readJSON(w, r, &request)
-		if err != nil {
-			return err
-		}
+	return withBody(func(w http.ResponseWriter, r *http.Request, request T, body []byte) error {
 		return a.writeRelease(w, r, body, request.Common(), a.hostNetworks(r.Context()), // rollbacks and hooks create networks
 			func(p *release.Planner) (appspec.Result, error) { return plan(p, request) })
-	}
+	})
 }
 
 // writeRelease starts an operation, or only returns its plan.

@@ -16,7 +16,7 @@ import (
 	"shoal/raftstore/state"
 )
 
-func (a *API) listServices(w http.ResponseWriter, r *http.Request) error {
+func (a *API) listServices(w http.ResponseWriter, r *http.Request, v *state.View) error {
 	f, err := parseFilters(r, "id", "label", "mode", "name", "runtime")
 	if err != nil {
 		return err
@@ -25,21 +25,13 @@ func (a *API) listServices(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	v, err := a.config.Linearizable(r.Context())
-	if err != nil {
-		return err
-	}
 	return writeArray(w, func(buf *bytes.Buffer) iter.Seq[error] {
 		return a.cache.items(buf, v, query.ServicesFiltered(v, f), withStatus)
 	})
 }
 
-func (a *API) inspectService(w http.ResponseWriter, r *http.Request) error {
+func (a *API) inspectService(w http.ResponseWriter, r *http.Request, v *state.View) error {
 	defaults, err := boolParam(r, "insertDefaults")
-	if err != nil {
-		return err
-	}
-	v, err := a.config.Linearizable(r.Context())
 	if err != nil {
 		return err
 	}
@@ -55,12 +47,7 @@ func (a *API) inspectService(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, query.WithRun(v, s, out))
 }
 
-func (a *API) createService(w http.ResponseWriter, r *http.Request) error {
-	var sent wireSpec
-	body, err := readJSON(w, r, &sent)
-	if err != nil {
-		return err
-	}
+func (a *API) createService(w http.ResponseWriter, r *http.Request, sent wireSpec, body []byte) error {
 	auth, err := registryAuth(r)
 	if err != nil {
 		return err
@@ -92,12 +79,4 @@ func (a *API) prepareService(r *http.Request, spec *api.ServiceSpec) []string {
 	warnings := a.pin(r, &spec.ServiceSpec, spec.RegistryAuth)
 	a.config.RefreshVolumes(r.Context(), volumeNames(&spec.ServiceSpec))
 	return append(warnings, control.Warnings(a.config.Store.View(), spec)...)
-}
-
-func (a *API) removeService(w http.ResponseWriter, r *http.Request) error {
-	ref := r.PathValue("id")
-	return a.commit(w, r, nil, func(v *state.View) ([]state.Change, outcome, error) {
-		changes, err := control.PlanServiceRemoval(v, ref)
-		return changes, outcome{status: http.StatusOK}, err
-	})
 }

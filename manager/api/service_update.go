@@ -16,13 +16,8 @@ import (
 	"shoal/raftstore/state"
 )
 
-func (a *API) updateService(w http.ResponseWriter, r *http.Request) error {
+func (a *API) updateService(w http.ResponseWriter, r *http.Request, sent wireSpec, body []byte) error {
 	u := control.ServiceUpdate{Ref: r.PathValue("id"), Now: time.Now().UTC()}
-	var sent wireSpec
-	body, err := readJSON(w, r, &sent)
-	if err != nil {
-		return err
-	}
 	u.Spec = api.ServiceSpec(sent)
 	if err := parseUpdate(r, &u); err != nil {
 		return err
@@ -69,18 +64,6 @@ func parseUpdate(r *http.Request, u *control.ServiceUpdate) (err error) {
 		return apierr.Failed("unrecognized rollback option %s", rollback)
 	}
 	return nil
-}
-
-func (a *API) listRevisions(w http.ResponseWriter, r *http.Request) error {
-	v, err := a.config.Linearizable(r.Context())
-	if err != nil {
-		return err
-	}
-	s, err := query.FindService(v, r.PathValue("id"))
-	if err != nil {
-		return err
-	}
-	return writeJSON(w, query.RevisionsOf(v, s))
 }
 
 // steer answers with the service's update status, as the request leaves it.

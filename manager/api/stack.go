@@ -15,11 +15,7 @@ import (
 	"shoal/raftstore/state"
 )
 
-func (a *API) listStacks(w http.ResponseWriter, r *http.Request) error {
-	v, err := a.config.Linearizable(r.Context())
-	if err != nil {
-		return err
-	}
+func (a *API) listStacks(w http.ResponseWriter, _ *http.Request, v *state.View) error {
 	list, now := []*stackspec.Stack{}, time.Now()
 	for _, name := range v.StackNames() {
 		list = append(list, query.PresentStack(v, name, now))
@@ -27,11 +23,7 @@ func (a *API) listStacks(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, list)
 }
 
-func (a *API) inspectStack(w http.ResponseWriter, r *http.Request) error {
-	v, err := a.config.Linearizable(r.Context())
-	if err != nil {
-		return err
-	}
+func (a *API) inspectStack(w http.ResponseWriter, r *http.Request, v *state.View) error {
 	s := query.PresentStack(v, r.PathValue("name"), time.Now())
 	if s == nil {
 		return apierr.NotFound("stack", r.PathValue("name"))
@@ -42,17 +34,8 @@ func (a *API) inspectStack(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, s)
 }
 
-func (a *API) listStackRevisions(w http.ResponseWriter, r *http.Request) error {
-	v, err := a.config.Linearizable(r.Context())
-	if err != nil {
-		return err
-	}
-	name := r.PathValue("name")
-	list, err := query.StackRevisions(v, name)
-	if err != nil {
-		return err
-	}
-	return writeJSON(w, list)
+func stackRevisions(v *state.View, r *http.Request) ([]stackspec.Revision, error) {
+	return query.StackRevisions(v, r.PathValue("name"))
 }
 
 // removeStack has a stack taken apart and answers at once: GET finds it until

@@ -14,11 +14,7 @@ import (
 	"shoal/raftstore/state"
 )
 
-func (a *API) inspectSwarm(w http.ResponseWriter, r *http.Request) error {
-	v, err := a.config.Linearizable(r.Context())
-	if err != nil {
-		return err
-	}
+func (a *API) inspectSwarm(w http.ResponseWriter, _ *http.Request, v *state.View) error {
 	c := v.Cluster()
 	if c == nil {
 		return apierr.NoCluster()
@@ -31,12 +27,7 @@ func (a *API) inspectSwarm(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, out)
 }
 
-func (a *API) updateSwarm(w http.ResponseWriter, r *http.Request) error {
-	var sent api.SwarmSpec
-	body, err := readJSON(w, r, &sent)
-	if err != nil {
-		return err
-	}
+func (a *API) updateSwarm(w http.ResponseWriter, r *http.Request, sent api.SwarmSpec, body []byte) error {
 	if err := validate.Swarm(sent); err != nil {
 		return err
 	}

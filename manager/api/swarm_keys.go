@@ -58,17 +58,13 @@ func (a *API) reconfigure(r *http.Request, version uint64, config swarm.CAConfig
 }
 
 // lateToken makes a join token that expires, which changes nothing.
-func (a *API) lateToken(w http.ResponseWriter, r *http.Request) error {
+func (a *API) lateToken(w http.ResponseWriter, r *http.Request, v *state.View) error {
 	if a.config.LateToken == nil {
 		return apierr.Unsupported("join-token", "use the join tokens of GET /swarm")
 	}
 	life, err := time.ParseDuration(r.FormValue("expires"))
 	if err != nil {
 		return apierr.Invalid("invalid value for expires: %q: expected a duration such as 24h", r.FormValue("expires"))
-	}
-	v, err := a.config.Linearizable(r.Context())
-	if err != nil {
-		return err
 	}
 	if v.Cluster() == nil {
 		return apierr.NoCluster()
@@ -81,11 +77,7 @@ func (a *API) lateToken(w http.ResponseWriter, r *http.Request) error {
 }
 
 // unlockKey tells the key that managers are locked with, if they are.
-func (a *API) unlockKey(w http.ResponseWriter, r *http.Request) error {
-	v, err := a.config.Linearizable(r.Context())
-	if err != nil {
-		return err
-	}
+func (a *API) unlockKey(w http.ResponseWriter, _ *http.Request, v *state.View) error {
 	c := v.Cluster()
 	if c == nil {
 		return apierr.NoCluster()

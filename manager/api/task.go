@@ -4,14 +4,11 @@ import (
 	"net/http"
 
 	"shoal/manager/query"
+	"shoal/raftstore/state"
 )
 
-func (a *API) listTasks(w http.ResponseWriter, r *http.Request) error {
+func (a *API) listTasks(w http.ResponseWriter, r *http.Request, v *state.View) error {
 	f, err := parseFilters(r, "id", "name", "label", "service", "node", "desired-state", "runtime", "_up-to-date")
-	if err != nil {
-		return err
-	}
-	v, err := a.config.Linearizable(r.Context())
 	if err != nil {
 		return err
 	}
@@ -22,14 +19,4 @@ func (a *API) listTasks(w http.ResponseWriter, r *http.Request) error {
 	return writeList(w, tasks)
 }
 
-func (a *API) inspectTask(w http.ResponseWriter, r *http.Request) error {
-	v, err := a.config.Linearizable(r.Context())
-	if err != nil {
-		return err
-	}
-	t, err := query.FindTask(v, r.PathValue("id"))
-	if err != nil {
-		return err
-	}
-	return writeJSON(w, query.NewTaskJoin(v).Show(t))
-}
+func showTask(v *state.View, t *state.Task) any { return query.NewTaskJoin(v).Show(t) }

@@ -21,12 +21,7 @@ func (a *API) addTokenRoutes(add func(method, pattern string, h handler)) {
 	}))
 	add("GET", "/shoal/v1/tokens", reader(a, listTokens))
 	add("POST", "/shoal/v1/tokens", a.createToken)
-	add("DELETE", "/shoal/v1/tokens/{name}", func(w http.ResponseWriter, r *http.Request) error {
-		return a.commit(w, r, nil, func(v *state.View) ([]state.Change, outcome, error) {
-			changes, err := control.PlanCredentialRemoval(v, r.PathValue("name"))
-			return changes, outcome{status: http.StatusOK}, err
-		})
-	})
+	add("DELETE", "/shoal/v1/tokens/{name}", a.changer(control.PlanCredentialRemoval))
 }
 
 func listTokens(v *state.View, _ *http.Request) ([]access.Credential, error) {

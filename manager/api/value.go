@@ -16,18 +16,14 @@ import (
 )
 
 func (a *API) inspectValue(k query.ValueKind) handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		v, err := a.config.Linearizable(r.Context())
-		if err != nil {
-			return err
-		}
+	return a.withView(func(w http.ResponseWriter, r *http.Request, v *state.View) error {
 		ref := r.PathValue("id")
 		x, err := k.Find(v, ref)
 		if err != nil {
 			return err
 		}
 		return writeJSON(w, k.Present(x, k.ShownName(v, x, ref)))
-	}
+	})
 }
 
 func (a *API) listValues(k query.ValueKind) handler {
@@ -35,40 +31,17 @@ func (a *API) listValues(k query.ValueKind) handler {
 	if k == query.SecretValue {
 		accepted = append(accepted, "names")
 	}
-	return func(w http.ResponseWriter, r *http.Request) error {
+	return a.withView(func(w http.ResponseWriter, r *http.Request, v *state.View) error {
 		f, err := parseFilters(r, accepted...)
 		if err != nil {
 			return err
 		}
-		v, err := a.config.Linearizable(r.Context())
-		if err != nil {
-			return err
-		}
 		return writeList(w, k.Filtered(v, f))
-	}
-}
-
-func (a *API) listVersions(k query.ValueKind) handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		v, err := a.config.Linearizable(r.Context())
-		if err != nil {
-			return err
-		}
-		x, err := k.Find(v, r.PathValue("id"))
-		if err != nil {
-			return err
-		}
-		return writeJSON(w, k.History(v, x.Spec.Name))
-	}
+	})
 }
 
 func (a *API) setValue(k query.ValueKind) handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		var request api.ValueSetRequest
-		body, err := readJSON(w, r, &request)
-		if err != nil {
-			return err
-		}
+	return withBody(func(w http.ResponseWriter, r *http.Request, request api.ValueSetRequest, body []byte) error {
 		if err := validate.CheckValueData(k, swarm.SecretSpec{Data: request.Data}); err != nil {
 			return err
 		}
@@ -81,7 +54,7 @@ func (a *API) setValue(k query.ValueKind) handler {
 			answer, err := encode(set)
 			return changes, outcome{http.StatusOK, answer}, err
 		})
-	}
+	})
 }
 
 // readValue decodes the spec of a secret, or of a config in the form of a secret's.

@@ -20,8 +20,8 @@ const volumeReleaseWait = 20 * time.Second
 
 func (a *API) addVolumeRoutes(add func(method, pattern string, h handler)) {
 	const volumes, claims, classes = "/shoal/v1/volumes", "/shoal/v1/volume-claims", "/shoal/v1/volume-classes"
-	add("GET", volumes, a.listVolumes)
-	add("POST", volumes, a.registerVolume)
+	add("GET", volumes, a.withView(a.listVolumes))
+	add("POST", volumes, withBody(a.registerVolume))
 	add("GET", volumes+"/{id}", reader(a, a.inspectVolume))
 	add("DELETE", volumes+"/{id}", a.removeVolume)
 	add("POST", volumes+"/{id}/resize", writer(a, func(s *volumespec.Resize) error { return validate.VolumeSize(s.Size) }, resizeVolume))
@@ -29,48 +29,15 @@ func (a *API) addVolumeRoutes(add func(method, pattern string, h handler)) {
 	add("POST", volumes+"/{id}/undelete", writer(a, checkUndelete, undeleteVolume))
 	add("GET", claims, reader(a, a.listClaims))
 	add("POST", claims, a.createClaim)
-	add("GET", claims+"/{id}", reader(a, a.inspectClaim))
+	add("GET", claims+"/{id}", inspector(a, query.FindClaim, a.presentClaim))
 	add("POST", claims+"/{id}", writer(a, validate.Claim, updateClaim))
 	add("DELETE", claims+"/{id}", a.removeClaim)
 	add("GET", classes, reader(a, func(v *state.View, _ *http.Request) ([]volumespec.Class, error) { return v.VolumeClasses(), nil }))
 	add("POST", classes, writer(a, validate.VolumeClass, putClass))
 	add("POST", classes+"/{id}", writer(a, validate.VolumeClass, putClass))
-	add("DELETE", classes+"/{id}", a.removeClass)
+	add("DELETE", classes+"/{id}", a.changer(control.PlanClassRemoval))
 	add("GET", "/shoal/v1/volume-settings", reader(a, volumeSettings))
 	add("POST", "/shoal/v1/volume-settings", writer(a, func(s *volumespec.Settings) error { return validate.OnNodeLoss(s.OnNodeLoss) }, setVolumeSettings))
-}
-
-// reader serves the result of a query.
-func reader[T any](a *API, read func(*state.View, *http.Request) (T, error)) handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		v, err := a.config.Linearizable(r.Context())
-		if err != nil {
-			return err
-		}
-		out, err := read(v, r)
-		if err != nil {
-			return err
-		}
-		return writeJSON(w, out)
-	}
-}
-
-// writer decodes and checks a body, commits its plan, and responds without a body.
-func writer[T any](a *API, check func(*T) error, plan func(*state.View, *http.Request, T) ([]state.Change, error)) handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		var in T
-		body, err := readJSON(w, r, &in)
-		if err != nil {
-			return err
-		}
-		if err := check(&in); err != nil {
-			return err
-		}
-		return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
-			changes, err := plan(v, r, in)
-			return changes, outcome{status: http.StatusOK}, err
-		})
-	}
 }
 
 // removeWhenStopped commits a removal, and waits for tasks that are stopping.
@@ -81,21 +48,19 @@ func (a *API) removeWhenStopped(w http.ResponseWriter, r *http.Request, plan fun
 	})
 }
 
-func (a *API) listVolumes(w http.ResponseWriter, r *http.Request) error {
+func (a *API) listVolumes(w http.ResponseWriter, r *http.Request, v *state.View) error {
 	trash, err := boolParam(r, "trash")
 	if err != nil {
 		return err
 	}
-	return reader(a, func(v *state.View, _ *http.Request) ([]volumespec.Volume, error) {
-		list := []volumespec.Volume{}
-		for p := range v.PersistentVolumes("") {
-			if trash && p.Phase == volumespec.Trashed || !trash && p.Live() {
-				list = append(list, query.PresentVolume(v, p, a.config.VolumeUsage))
-			}
+	list := []volumespec.Volume{}
+	for p := range v.PersistentVolumes("") {
+		if trash && p.Phase == volumespec.Trashed || !trash && p.Live() {
+			list = append(list, query.PresentVolume(v, p, a.config.VolumeUsage))
 		}
-		slices.SortStableFunc(list, func(x, y volumespec.Volume) int { return strings.Compare(x.Name+" "+x.Ref, y.Name+" "+y.Ref) })
-		return list, nil
-	})(w, r)
+	}
+	slices.SortStableFunc(list, func(x, y volumespec.Volume) int { return strings.Compare(x.Name+" "+x.Ref, y.Name+" "+y.Ref) })
+	return writeJSON(w, list)
 }
 
 func (a *API) inspectVolume(v *state.View, r *http.Request) (volumespec.Volume, error) {
@@ -109,12 +74,8 @@ func (a *API) inspectVolume(v *state.View, r *http.Request) (volumespec.Volume, 
 	return query.PresentVolume(v, p, a.config.VolumeUsage), nil
 }
 
-func (a *API) registerVolume(w http.ResponseWriter, r *http.Request) error {
-	var in volumespec.Register
-	body, err := readJSON(w, r, &in)
-	if err != nil {
-		return err
-	}
+func (a *API) registerVolume(w http.ResponseWriter, r *http.Request, in volumespec.Register, body []byte) error {
+	var err error
 	in.Path, err = validate.VolumePath(in.Path)
 	if err := errors.Join(err, validate.VolumeName("volume name", in.Name), validate.VolumeSize(in.Size)); err != nil {
 		return err

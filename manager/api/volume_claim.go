@@ -27,12 +27,8 @@ func (a *API) listClaims(v *state.View, _ *http.Request) ([]volumespec.ClaimStat
 	return list, nil
 }
 
-func (a *API) inspectClaim(v *state.View, r *http.Request) (volumespec.ClaimStatus, error) {
-	c, err := query.FindClaim(v, r.PathValue("id"))
-	if err != nil {
-		return volumespec.ClaimStatus{}, err
-	}
-	return query.PresentClaim(v, c, a.config.VolumeUsage), nil
+func (a *API) presentClaim(v *state.View, c *state.VolumeClaim) volumespec.ClaimStatus {
+	return query.PresentClaim(v, c, a.config.VolumeUsage)
 }
 
 func (a *API) createClaim(w http.ResponseWriter, r *http.Request) error {
@@ -81,13 +77,6 @@ func putClass(v *state.View, r *http.Request, in volumespec.Class) ([]state.Chan
 		return nil, apierr.Invalid("invalid Name %q: class %s cannot be renamed", in.Name, name)
 	}
 	return control.PlanClassPut(v, in, name != "")
-}
-
-func (a *API) removeClass(w http.ResponseWriter, r *http.Request) error {
-	return a.commit(w, r, nil, func(v *state.View) ([]state.Change, outcome, error) {
-		changes, err := control.PlanClassRemoval(v, r.PathValue("id"))
-		return changes, outcome{status: http.StatusOK}, err
-	})
 }
 
 func volumeSettings(v *state.View, _ *http.Request) (volumespec.Settings, error) {

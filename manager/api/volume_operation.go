@@ -24,13 +24,13 @@ func (a *API) addVolumeOperationRoutes(add func(method, pattern string, h handle
 	add("POST", "/shoal/v1/volumes/{id}/promote", startOperation(a, func(pl *operation.Planner, ref string, _ struct{}) (*state.VolumeOperation, error) {
 		return pl.Promote(ref)
 	}))
-	add("POST", "/shoal/v1/volumes/{id}/restore", a.restoreVolume)
+	add("POST", "/shoal/v1/volumes/{id}/restore", withBody(a.restoreVolume))
 	add("DELETE", "/shoal/v1/volumes/{id}/snapshots/{name}", a.removeSnapshot)
 	add("POST", "/shoal/v1/nodes/{id}/drain", a.drainWithData)
-	add("GET", "/shoal/v1/volume-snapshots", a.listSnapshots)
+	add("GET", "/shoal/v1/volume-snapshots", reader(a, listSnapshots))
 	add("POST", "/shoal/v1/volume-backups", a.listVolumeBackups)
-	add("GET", "/shoal/v1/volume-operations", a.listVolumeOperations)
-	add("GET", "/shoal/v1/volume-operations/{id}", a.inspectVolumeOperation)
+	add("GET", "/shoal/v1/volume-operations", a.withView(a.listVolumeOperations))
+	add("GET", "/shoal/v1/volume-operations/{id}", inspector(a, operation.Find, a.config.VolumeOperations.Status))
 	add("DELETE", "/shoal/v1/volume-operations/{id}", a.cancelVolumeOperation)
 }
 
@@ -49,12 +49,7 @@ func (a *API) commitOperation(w http.ResponseWriter, r *http.Request, body []byt
 
 // startOperation returns the handler of a request that starts one operation on a volume.
 func startOperation[T any](a *API, start func(*operation.Planner, string, T) (*state.VolumeOperation, error)) handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		var request T
-		body, err := readJSON(w, r, &request)
-		if err != nil {
-			return err
-		}
+	return withBody(func(w http.ResponseWriter, r *http.Request, request T, body []byte) error {
 		return a.commitOperation(w, r, body, func(v *state.View, pl *operation.Planner) ([]byte, error) {
 			op, err := start(pl, r.PathValue("id"), request)
 			if err != nil {
@@ -62,7 +57,7 @@ func startOperation[T any](a *API, start func(*operation.Planner, string, T) (*s
 			}
 			return encode(operation.Describe(v, op))
 		})
-	}
+	})
 }
 
 // readingPlanner returns a planner whose changes are not committed.
@@ -74,12 +69,7 @@ func (a *API) readingPlanner(ctx context.Context) (*operation.Planner, error) {
 	return a.config.VolumeOperations.Planner(v, id.New(), time.Now())
 }
 
-func (a *API) restoreVolume(w http.ResponseWriter, r *http.Request) error {
-	var request volumespec.Restore
-	body, err := readJSON(w, r, &request)
-	if err != nil {
-		return err
-	}
+func (a *API) restoreVolume(w http.ResponseWriter, r *http.Request, request volumespec.Restore, body []byte) error {
 	if request.Repository != nil && authz.CallerOf(r.Context()).Rights != nil { // before a node reads it
 		return apierr.Denied("permission denied: only an admin of the whole cluster may use backup repositories")
 	}
@@ -133,16 +123,8 @@ func (a *API) cancelVolumeOperation(w http.ResponseWriter, r *http.Request) erro
 	})
 }
 
-func (a *API) listSnapshots(w http.ResponseWriter, r *http.Request) error {
-	v, err := a.config.Linearizable(r.Context())
-	if err != nil {
-		return err
-	}
-	list, err := operation.Snapshots(v, r.URL.Query().Get("volume"))
-	if err != nil {
-		return err
-	}
-	return writeJSON(w, list)
+func listSnapshots(v *state.View, r *http.Request) ([]volumespec.Snapshot, error) {
+	return operation.Snapshots(v, r.URL.Query().Get("volume"))
 }
 
 func (a *API) listVolumeBackups(w http.ResponseWriter, r *http.Request) error {
@@ -163,22 +145,6 @@ func (a *API) listVolumeBackups(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, append([]volumespec.Backup{}, backups...))
 }
 
-func (a *API) listVolumeOperations(w http.ResponseWriter, r *http.Request) error {
-	v, err := a.config.Linearizable(r.Context())
-	if err != nil {
-		return err
-	}
+func (a *API) listVolumeOperations(w http.ResponseWriter, _ *http.Request, v *state.View) error {
 	return writeJSON(w, a.config.VolumeOperations.List(v))
-}
-
-func (a *API) inspectVolumeOperation(w http.ResponseWriter, r *http.Request) error {
-	v, err := a.config.Linearizable(r.Context())
-	if err != nil {
-		return err
-	}
-	op, err := operation.Find(v, r.PathValue("id"))
-	if err != nil {
-		return err
-	}
-	return writeJSON(w, a.config.VolumeOperations.Status(v, op))
 }

@@ -3,19 +3,14 @@ package api
 import (
 	"net/http"
 
+	"shoal/api"
+	"shoal/raftstore/state"
+
 	"shoal/manager/explain"
 )
 
-func (a *API) why(w http.ResponseWriter, r *http.Request) error {
-	v, err := a.config.Linearizable(r.Context())
-	if err != nil {
-		return err
-	}
-	out, err := whyFiltered(r.Context(), a.explainer(), v, r.PathValue("id"))
-	if err != nil {
-		return err
-	}
-	return writeJSON(w, out)
+func (a *API) why(v *state.View, r *http.Request) (api.Why, error) {
+	return whyFiltered(r.Context(), a.explainer(), v, r.PathValue("id"))
 }
 
 func (a *API) explainer() explain.Explainer {
