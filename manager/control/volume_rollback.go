@@ -18,14 +18,11 @@ import (
 func PlanVolumeRollback(v *state.View, spec *swarm.ServiceSpec, hasRun bool) (changes []state.Change, err error) {
 	draft := state.NewDraft(v)
 	for _, p := range binding.Removed(v, spec) {
-		step, err := PlanVolumeUndelete(draft.View(), p.ID, "", binding.DeriveID(p.ID, fmt.Sprint(v.Index())))
+		step, err := DraftUndelete(v, draft, p)
 		if errdefs.IsConflict(err) || errdefs.IsNotFound(err) {
 			continue // a newer volume has its place, or it was listed twice
 		}
 		if err != nil {
-			return nil, fmt.Errorf("undelete volume %s: %w", p.Name, err)
-		}
-		if err := draft.Add(step); err != nil {
 			return nil, err
 		}
 		changes = append(changes, step...)
@@ -40,6 +37,15 @@ func PlanVolumeRollback(v *state.View, spec *swarm.ServiceSpec, hasRun bool) (ch
 	}
 	return nil, apierr.Precondition(`volume %s no longer exists, so the rollback would start without its data: restore it with `+
 		`"shoal volume restore %[1]s --repo URL --password-secret NAME", or accept an empty one with "%s%[1]s"`, name, create)
+}
+
+// DraftUndelete takes a volume out of the trash in a draft of v, and returns the changes.
+func DraftUndelete(v *state.View, draft *state.Draft, p *state.PersistentVolume) ([]state.Change, error) {
+	changes, err := PlanVolumeUndelete(draft.View(), p.ID, "", binding.DeriveID(p.ID, fmt.Sprint(v.Index())))
+	if err != nil {
+		return nil, fmt.Errorf("undelete volume %s: %w", p.Name, err)
+	}
+	return changes, draft.Add(changes)
 }
 
 // acceptRollback is Accept for the rollback of a single service.

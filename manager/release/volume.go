@@ -157,12 +157,9 @@ func (p *Planner) undelete(volumeIDs []string) (_ *state.View, changes []state.C
 		if volume == nil || volume.Phase != volumespec.Trashed {
 			continue
 		}
-		step, err := control.PlanVolumeUndelete(draft.View(), id, "", binding.DeriveID(id, fmt.Sprint(p.v.Index())))
-		if err == nil {
-			err = draft.Add(step)
-		}
+		step, err := control.DraftUndelete(p.v, draft, volume)
 		if err != nil {
-			return nil, nil, fmt.Errorf("undelete volume %s: %w", volume.Name, err)
+			return nil, nil, err
 		}
 		changes = append(changes, step...)
 	}
