@@ -111,11 +111,7 @@ func (u *statefulUpgrade) replace(h *lab.Host) { u.install(h, u.current) }
 
 // install restarts the daemon of h from a program.
 func (u *statefulUpgrade) install(h *lab.Host, program string) {
-	harness.Must(u.t, h.Daemon().Stop(u.t.Context()))
-	harness.Must(u.t, os.Remove(u.installed))
-	harness.Must(u.t, os.Symlink(program, u.installed))
-	harness.StartDaemon(u.t, h)
-	u.upgraded[h] = program == u.current
+	u.swapDaemon(h, program)
 	for _, via := range u.Hosts() {
 		u.AwaitReady(u.t, via, 3)
 	}

@@ -263,13 +263,17 @@ func (u *upgrade) overlayTraffic() (stop func() load.Report) {
 	}
 }
 
-// restart replaces a host's daemon and checks the resulting cluster.
-func (u *upgrade) restart(h *lab.Host, program string) {
+func (u *upgrade) swapDaemon(h *lab.Host, program string) {
 	harness.Must(u.t, h.Daemon().Stop(u.t.Context()))
 	harness.Must(u.t, os.Remove(u.installed))
 	harness.Must(u.t, os.Symlink(program, u.installed))
 	harness.StartDaemon(u.t, h)
 	u.upgraded[h] = program == u.current
+}
+
+// restart replaces a host's daemon and checks the resulting cluster.
+func (u *upgrade) restart(h *lab.Host, program string) {
+	u.swapDaemon(h, program)
 	for _, h := range u.Hosts() {
 		harness.WaitFor(u.t, h.Name+" to be healthy", func() (string, bool) {
 			out, err := h.Shoal(u.t.Context(), "status")
