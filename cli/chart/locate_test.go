@@ -1,0 +1,20 @@
+package chart_test
+
+import (
+	"testing"
+
+	"shoal/cli/chart"
+	"shoal/manager/stack/deploy"
+)
+
+func TestErrorsOfManagersAreLocatedInTemplates(t *testing.T) {
+	for template, want := range map[string]string{
+		"services:\n  web:\n    image: web:1\n    working_dir: x":                                                              "app/templates/web.yaml: rendered line 4: services.web.working_dir: ",
+		"apiVersion: v1\nkind: Pod\nmetadata: {name: web}\nspec:\n  containers:\n    - {name: web, image: web, workingDir: x}": "web.yaml:6: Pod web: ",
+	} {
+		rendered, err := tryRender(t, files{"templates/web.yaml": template}, chart.RenderOptions{})
+		must(t, err)
+		fails(t, rendered.LocateError(deploy.CheckStack("r", &rendered.Content.Spec)), want, "absolute path")
+		must(t, rendered.LocateError(nil))
+	}
+}
