@@ -39,14 +39,12 @@ func (p *planner) disrupts(s *slot, t *state.Task) bool {
 		!slices.ContainsFunc(s.tasks, func(o *state.Task) bool { return o.ID != t.ID && disruption.Available(p.view, o) })
 }
 
-// mayEvict reports whether the budget allows t to stop.
-func (p *planner) mayEvict(s *slot, t *state.Task) bool {
-	return !p.disrupts(s, t) || p.disruption.Allowed() > 0
-}
-
-// mayReplace reports whether the budget allows t to stop in favor of next.
-func (p *planner) mayReplace(s *slot, t, next *state.Task) bool {
-	return p.mayEvict(s, t) || p.dirty(t) && !p.dirty(next) && p.disruption.AllowsUpdate()
+// awaitBudget waits until the budget allows t to stop in favor of next, which may be nil.
+func (p *planner) awaitBudget(s *slot, t, next *state.Task) Wait {
+	if !p.disrupts(s, t) || p.disruption.Allowed() > 0 || next != nil && p.dirty(t) && !p.dirty(next) && p.disruption.AllowsUpdate() {
+		return Wait{}
+	}
+	return Wait{Reason: WaitBudget, Budget: p.disruption}
 }
 
 // stalled reports whether the replacements in progress may depend on unavailable slots, which

@@ -10,42 +10,48 @@ import (
 	"shoal/raftstore/state"
 )
 
-// mayDepend reports whether what the service depends on has come far enough for
-// t to start.
-func (p *planner) mayDepend(s *slot, t *state.Task) bool {
+// awaitDependency waits for the services that t depends on.
+func (p *planner) awaitDependency(s *slot, t *state.Task) Wait {
 	if len(p.svc.DependsOn) == 0 {
-		return true
+		return Wait{}
 	}
 	start := depend.Anew
 	switch {
 	case p.dirty(t):
 		start = depend.Again
 	case slices.ContainsFunc(s.tasks, func(o *state.Task) bool {
-		return wanted(o) && o.Status.State == taskstate.Running && p.dirty(o) && !p.gone(o.NodeID)
+		return wanted(o) && o.Status.State == taskstate.Running && p.dirty(o) && !p.view.NodeGone(o.NodeID)
 	}):
 		start = depend.Instead
 	}
-	return p.mayStartFor(start)
+	if missing := p.dependency(start); missing != nil {
+		return Wait{Reason: WaitDependency, Dependency: missing}
+	}
+	return Wait{}
 }
 
-func (p *planner) mayStartFor(start depend.Start) bool {
-	free, known := p.free[start]
-	if !known {
-		wait := depend.Next(p.view, p.svc, start, p.born, p.now)
-		free = wait == nil
-		p.free[start] = free
-		if wait != nil && !wait.Until.IsZero() {
-			p.wake(wait.Until)
-		}
+// dependency returns the first dependency that is not ready for this kind of start, or nil.
+func (p *planner) dependency(start depend.Start) *depend.Wait {
+	cached := &p.dependencies[start]
+	if !cached.known {
+		cached.wait, cached.known = depend.Next(p.view, p.svc, start, p.born, p.now), true
 	}
-	return free
+	if cached.wait != nil {
+		p.wake(cached.wait.Until)
+	}
+	return cached.wait
+}
+
+type cachedDependency struct {
+	wait  *depend.Wait
+	known bool
 }
 
 // follow makes a task that starts before the one whose place it takes has
 // stopped: at once, unless the service has to wait for another one.
 func (p *planner) follow(s *slot, revision uint64, why cause) *state.Task {
 	next := p.create(s, revision, taskstate.Ready, why)
-	if p.mayDepend(s, next) {
+	if p.awaitDependency(s, next).Reason == NoWait {
 		next.Desired = taskstate.Running
 	}
 	return next

@@ -25,7 +25,7 @@ func (p *planner) job(slots []*slot) {
 		return
 	}
 	if p.svc.Spec.Mode.GlobalJob != nil {
-		p.settleRuns(p.globalJob(current))
+		p.settleRuns(p.global(current))
 		return
 	}
 	p.settleRuns(current) // what it gives up makes room for others
@@ -106,55 +106,7 @@ func (p *planner) replicatedJob(slots []*slot) {
 		if p.full() {
 			return
 		}
-		p.succeed(&slot{number: number}, p.svc.Revision, causeNew)
+		p.fill(&slot{number: number})
 		active++
 	}
-}
-
-// globalJob starts a task on every node that takes the job and has none, and
-// stops those on nodes that may not have it any more.
-func (p *planner) globalJob(slots []*slot) (here []*slot) {
-	byNode := map[string]*slot{}
-	for _, s := range slots {
-		byNode[s.node] = s
-	}
-	for n := range p.view.Nodes() {
-		s := byNode[n.ID]
-		if !p.admits(n, s) {
-			continue
-		}
-		delete(byNode, n.ID)
-		if s == nil {
-			s = &slot{node: n.ID}
-		}
-		s.closed = n.Spec.Availability != swarm.NodeAvailabilityActive || n.Status.State != swarm.NodeStateReady
-		if !s.wanted() && !s.closed && !p.done(s) {
-			if p.full() {
-				return here
-			}
-			p.succeed(s, p.svc.Revision, causeNew)
-		}
-		if len(s.tasks) > 0 {
-			here = append(here, s)
-		}
-	}
-	for _, s := range slots {
-		if byNode[s.node] == s && !s.complete() {
-			p.leave(s)
-		}
-	}
-	return here
-}
-
-// isJob reports whether the service's tasks run to their end.
-func isJob(s *state.Service) bool {
-	return s.Spec.Mode.ReplicatedJob != nil || s.Spec.Mode.GlobalJob != nil
-}
-
-// goal is what a task is to become once nothing holds it back.
-func (p *planner) goal() taskstate.State {
-	if isJob(p.svc) {
-		return taskstate.Complete
-	}
-	return taskstate.Running
 }

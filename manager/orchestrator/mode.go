@@ -47,7 +47,7 @@ func (p *planner) replicated(slots []*slot) []*slot {
 		if s == nil {
 			s = &slot{number: number}
 		}
-		p.succeed(s, p.svc.Revision, causeNew)
+		p.fill(s)
 		present = append(present, s)
 	}
 	return bySlot(present)
@@ -58,7 +58,7 @@ func (p *planner) replicated(slots []*slot) []*slot {
 func (p *planner) health(s *slot) (rank int) {
 	for _, t := range s.tasks {
 		switch {
-		case !wanted(t) || t.Status.State != taskstate.Running || p.gone(t.NodeID):
+		case !wanted(t) || t.Status.State != taskstate.Running || p.view.NodeGone(t.NodeID):
 		case t.Status.Available():
 			return 2
 		default:
@@ -87,13 +87,14 @@ func (p *planner) finished(s *slot) bool {
 }
 
 // global gives every node that takes the service a slot, empties the others,
-// and returns the former.
+// and returns the former. A job keeps the slots that are complete.
 func (p *planner) global(slots []*slot) []*slot {
 	byNode := map[string]*slot{}
 	for _, s := range slots {
 		byNode[s.node] = s
 	}
 	var here []*slot
+	job := p.svc.Spec.Mode.GlobalJob != nil
 	for n := range p.view.Nodes() {
 		s := byNode[n.ID]
 		if !p.admits(n, s) {
@@ -104,17 +105,17 @@ func (p *planner) global(slots []*slot) []*slot {
 			s = &slot{node: n.ID}
 		}
 		// A paused node keeps what it has and takes nothing new.
-		s.closed = n.Spec.Availability == swarm.NodeAvailabilityPause
+		s.closed = n.Spec.Availability == swarm.NodeAvailabilityPause || job && !takesTasks(n)
 		if !s.wanted() && !s.closed && !p.done(s) {
 			if p.full() {
 				return here
 			}
-			p.succeed(s, p.svc.Revision, causeNew)
+			p.fill(s)
 		}
 		here = append(here, s)
 	}
 	for _, s := range slots {
-		if byNode[s.node] == s {
+		if byNode[s.node] == s && (!job || !s.complete()) {
 			p.leave(s)
 		}
 	}

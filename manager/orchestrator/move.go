@@ -46,7 +46,8 @@ func (p *planner) startMove(slots []*slot) {
 		}
 	}
 	old := p.keep(from)
-	if n := p.view.Node(old.MoveTo); n == nil || old.MoveTo == old.NodeID || !takesTasks(n) || !p.anotherWanted(from) || !p.mayStartFor(depend.Anew) {
+	if n := p.view.Node(old.MoveTo); n == nil || old.MoveTo == old.NodeID || !takesTasks(n) || !p.anotherWanted(from) ||
+		p.dependency(depend.Anew) != nil {
 		return
 	}
 	if p.now.Before(old.Unmoved.Until) {
@@ -71,7 +72,7 @@ func (p *planner) calm(s *slot) bool {
 		if !wanted(t) {
 			continue
 		}
-		if n++; n > 1 || !t.Status.Available() || p.dirty(t) || p.lost(s, t) || p.gone(t.NodeID) {
+		if n++; n > 1 || !t.Status.Available() || p.dirty(t) || p.lost(s, t) || p.view.NodeGone(t.NodeID) {
 			return false
 		}
 	}

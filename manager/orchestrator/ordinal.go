@@ -3,7 +3,6 @@ package orchestrator
 import (
 	"slices"
 
-	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
 
@@ -28,7 +27,7 @@ func (p *planner) ordinals(slots []*slot) (present []*slot) {
 			if !lowerAvailable && s.newest() == nil {
 				continue
 			}
-			p.succeed(s, p.firstRevision(number), causeNew)
+			p.fill(s)
 		}
 		present = append(present, s)
 		lowerAvailable = !p.policy.Ordered || lowerAvailable && (p.available(s) || s.complete() && p.finished(s))
@@ -68,9 +67,16 @@ func (p *planner) notePartition(slots []*slot) {
 	}
 }
 
-// firstRevision is the revision of a new ordinal.
-func (p *planner) firstRevision(number int) uint64 {
-	if number <= p.policy.Partition && p.view.HasIdentity(p.svc.ID, p.svc.PartitionRevision) {
+// targetRevision is the revision that a slot should run. A partition keeps its slots at the
+// revisions that they have, and starts empty ones at that of ordinal 0.
+func (p *planner) targetRevision(s *slot) uint64 {
+	switch {
+	case !p.view.Partitioned(p.svc, s.number):
+	case s.wanted():
+		return p.keep(s).Revision
+	case p.finished(s):
+		return s.newest().Revision
+	case p.view.HasIdentity(p.svc.ID, p.svc.PartitionRevision):
 		return p.svc.PartitionRevision
 	}
 	return p.svc.Revision
@@ -81,16 +87,15 @@ func (p *planner) hasIdentity(revision uint64) bool {
 	return p.identity || revision != p.svc.Revision && p.view.HasIdentity(p.svc.ID, revision)
 }
 
-// ordinalBusy reports whether t must wait, however long that takes, because another task
-// may be running with its identity.
-func (p *planner) ordinalBusy(s *slot, t *state.Task) bool {
-	return slices.ContainsFunc(s.tasks, func(o *state.Task) bool { return o.ID != t.ID && p.view.MayBeRunning(o) }) &&
-		p.hasIdentity(t.Revision)
+// awaitOrdinal waits, however long that takes, while another task may be running with the identity of t.
+func (p *planner) awaitOrdinal(s *slot, t *state.Task) Wait {
+	if !p.hasIdentity(t.Revision) {
+		return Wait{}
+	}
+	return s.awaitTask(WaitOrdinal, t, p.view.MayBeRunning)
 }
 
-// ordinalStuck reports whether a node that is down keeps the slot from starting another task.
-func (p *planner) ordinalStuck(s *slot) bool {
-	return p.identity && slices.ContainsFunc(s.tasks, func(o *state.Task) bool {
-		return o.Status.State >= taskstate.Assigned && p.gone(o.NodeID) && p.view.MayBeRunning(o)
-	})
+// awaitDownOrdinal waits while such a task is on a node that is down.
+func (p *planner) awaitDownOrdinal(s *slot, t *state.Task) Wait {
+	return s.awaitTask(WaitOrdinal, t, func(o *state.Task) bool { return p.identity && p.view.NodeGone(o.NodeID) && p.view.MayBeRunning(o) })
 }

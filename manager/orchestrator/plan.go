@@ -6,6 +6,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/converge"
 	"shoal/api/schedspec"
 	"shoal/internal/constraint"
 	"shoal/internal/taskstate"
@@ -48,7 +49,6 @@ type planner struct {
 	specs       map[uint64]state.Difference // of other revisions from the service's
 	parsed      map[uint64][]constraint.Constraint
 	over        map[stay]bool
-	free        map[depend.Start]bool // whether tasks may start, as far as dependencies go
 	edited      map[string]*state.Task
 	order       []string // ids of edited, in the order of their first edit
 	other       []state.Change
@@ -63,6 +63,24 @@ type planner struct {
 	identity   bool               // the service has stable identities
 	disruption *disruption.Status // nil: the service has no budget
 	svcChanged bool               // svc is to be stored
+
+	dependencies [depend.Instead + 1]cachedDependency
+}
+
+func newPlanner(v *state.View, serviceID string, now time.Time) *planner {
+	p := &planner{
+		view: v, svc: v.Service(serviceID), now: now.Round(0).UTC(),
+		specs: map[uint64]state.Difference{}, parsed: map[uint64][]constraint.Constraint{},
+		over: map[stay]bool{}, edited: map[string]*state.Task{}, made: map[cause]int{},
+	}
+	if p.svc == nil {
+		return p
+	}
+	p.constraints, p.identity = parse(p.svc.Spec.TaskTemplate.Placement), v.HasIdentity(serviceID, p.svc.Revision)
+	if p.svc.Scheduling != nil {
+		p.policy, p.nodeTerms = *p.svc.Scheduling, p.svc.Scheduling.RequiredNodes()
+	}
+	return p
 }
 
 // slack is the most changes that one slot needs at once. Plans stop that far
@@ -73,19 +91,12 @@ const slack = 8
 // most budget changes. Ids of new tasks come from newID; born is when the
 // leader's daemon started.
 func plan(v *state.View, serviceID string, born, now time.Time, newID func() string, budget int) outcome {
-	p := &planner{
-		view: v, svc: v.Service(serviceID), born: born, now: now.Round(0).UTC(), newID: newID, budget: budget - slack,
-		specs: map[uint64]state.Difference{}, parsed: map[uint64][]constraint.Constraint{},
-		over: map[stay]bool{}, free: map[depend.Start]bool{}, edited: map[string]*state.Task{}, made: map[cause]int{},
-	}
+	p := newPlanner(v, serviceID, now)
+	p.born, p.newID, p.budget = born, newID, budget-slack
 	slots := slotsOf(v, serviceID, p.svc == nil || p.svc.Spec.Mode.ReplicatedJob == nil)
 	if p.svc == nil {
 		p.remove(slots)
 		return p.outcome()
-	}
-	p.constraints = parse(p.svc.Spec.TaskTemplate.Placement)
-	if p.identity = v.HasIdentity(serviceID, p.svc.Revision); p.svc.Scheduling != nil {
-		p.policy, p.nodeTerms = *p.svc.Scheduling, p.svc.Scheduling.RequiredNodes()
 	}
 	switch {
 	case p.identity:
@@ -97,7 +108,7 @@ func plan(v *state.View, serviceID string, born, now time.Time, newID func() str
 	case v.Job(serviceID) != nil || v.JobPolicy(p.svc) != nil:
 		p.runs(slots)
 		return p.outcome()
-	case isJob(p.svc):
+	case converge.IsJob(&p.svc.Spec):
 		p.job(slots)
 		return p.outcome()
 	default:
@@ -137,9 +148,9 @@ func (p *planner) full() bool {
 	return true
 }
 
-// wake asks for another look at a time.
+// wake asks for another look at a time, unless that is zero.
 func (p *planner) wake(at time.Time) {
-	if p.due.IsZero() || at.Before(p.due) {
+	if p.due.IsZero() || !at.IsZero() && at.Before(p.due) {
 		p.due = at
 	}
 }
@@ -176,7 +187,7 @@ func (p *planner) create(s *slot, revision uint64, d taskstate.State, why cause)
 		Status: taskstate.Status{State: taskstate.Pending, At: p.now, Message: "pending task scheduling"},
 	}
 	t.UsedBinds = p.usedBinds(s, revision)
-	if isJob(p.svc) {
+	if converge.IsJob(&p.svc.Spec) {
 		t.JobIteration = p.iteration()
 	}
 	if p.allocated(revision) {
@@ -214,7 +225,7 @@ func (p *planner) update(slots []*slot) {
 	p.releaseRoom(slots)
 	for i, s := range slots {
 		seen[i] = update.Slot{Made: p.madeByUpdate(s), Idle: s.idle(), Urgent: stalled && !p.available(s)}
-		seen[i].Dirty = len(seen[i].Made) == 0 && !s.closed && p.slotDirty(s) && !p.view.Partitioned(p.svc, s.number)
+		seen[i].Dirty = len(seen[i].Made) == 0 && !s.closed && p.slotDirty(s) && p.targetRevision(s) == p.svc.Revision
 		for j, t := range seen[i].Made {
 			if wanted(t) && t.Status.Available() && t.StartAfter.IsZero() && !p.full() {
 				p.edit(s, t, func(t *state.Task) { t.StartAfter = p.now }) // monitored from now
@@ -231,9 +242,7 @@ func (p *planner) update(slots []*slot) {
 			p.renew(slots[i])
 		}
 	}
-	if !step.Due.IsZero() {
-		p.wake(step.Due)
-	}
+	p.wake(step.Due)
 	if step.Status != nil {
 		p.putStatus(step)
 	}

@@ -114,6 +114,10 @@ func because(text string) func(*state.Task) {
 	return func(t *state.Task) { t.Status.Err = text }
 }
 
+func lacksAddress(t *state.Task) {
+	t.Status.Message, t.Status.Err = "waiting for a network address", "no address"
+}
+
 func restarted(n uint64) func(*state.Task) {
 	return func(t *state.Task) { t.Restarts.Count = n }
 }
@@ -214,7 +218,8 @@ func TestPlan(t *testing.T) {
 		"nor does one that may not be tried again":         {append(append(svc(1, both(image("web:2"), condition("none"))), nodes()...), task("a", 1, "n1"), task("b", 1, "n2", rev(2), desired(taskstate.Shutdown), observed(taskstate.Rejected))), "1 n1 r1 running/running; 1 n2 r2 shutdown/rejected"},
 		"what does not serve is not waited for":            {append(append(svc(1, image("web:2")), nodes()...), task("a", 1, "n1", observed(taskstate.Starting)), task("b", 1, "n2", rev(2), desired(taskstate.Ready), observed(taskstate.Preparing)), updating()), "1 n1 r1 shutdown/starting; 1 n2 r2 ready/preparing"},
 		"an old one that dies is not waited for":           {append(append(svc(1, image("web:2")), nodes()...), task("a", 1, "n1", observed(taskstate.Failed)), task("b", 1, "n2", rev(2), desired(taskstate.Ready), observed(taskstate.Preparing)), updating()), "1 n1 r1 shutdown/failed; 1 n2 r2 running/preparing"},
-		"an address that is missing is given up":           {append(append(svc(1, both(image("web:2"), networks("net"))), nodes()...), task("a", 1, "n1"), task("b", 1, "", rev(2), desired(taskstate.Ready), observed(taskstate.New), because("no address")), updating()), "1 - r2 ready/new; 1 n1 r1 shutdown/running"},
+		"an address that is missing is given up":           {append(append(svc(1, both(image("web:2"), networks("net"))), nodes()...), task("a", 1, "n1"), task("b", 1, "", rev(2), desired(taskstate.Ready), observed(taskstate.New), lacksAddress), updating()), "1 - r2 ready/new; 1 n1 r1 shutdown/running"},
+		"a restart is no missing address":                  {append(append(svc(1, both(image("web:2"), networks("net"))), nodes()...), task("a", 1, "n1"), task("b", 1, "", rev(2), desired(taskstate.Ready), observed(taskstate.New), because("restart 1 in 0s: no such image")), updating()), "1 - r2 ready/new; 1 n1 r1 running/running"},
 		"the new one is lost":                              {append(append(svc(1, image("web:2")), statetest.Node("n1"), statetest.Node("n2", statetest.Drained)), task("a", 1, "n1"), task("b", 1, "n2", rev(2), desired(taskstate.Ready), observed(taskstate.Ready)), updating()), "1 - r2 ready/pending; 1 n1 r1 running/running; 1 n2 r2 shutdown/ready"},
 		"a second update waits for the first":              {append(append(svc(2, image("web:2"), func(s *swarm.ServiceSpec) { s.Labels = map[string]string{"a": "b"} }), nodes()...), task("a", 1, "n1"), task("b", 1, "n2", rev(2), desired(taskstate.Ready), observed(taskstate.Preparing)), task("c", 2, "n2")), "1 n1 r1 running/running; 1 n2 r2 ready/preparing; 2 n2 r1 running/running"},
 		"start-first keeps the old one":                    {append(append(svc(1, both(image("web:2"), startFirst)), nodes()...), task("a", 1, "n1")), "1 - r2 running/pending; 1 n1 r1 running/running"},

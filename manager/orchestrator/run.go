@@ -53,16 +53,23 @@ func (p *planner) runs(slots []*slot) {
 
 // advance plans a run as if the service were still at the run's revision.
 func (p *planner) advance(r *state.JobRun, slots []*slot) {
+	defer p.use(p.svc, nil)
+	if p.pin(r) {
+		p.job(slots)
+	}
+}
+
+// pin sets the planner to the revision of a run, and reports whether that exists.
+func (p *planner) pin(r *state.JobRun) bool {
 	revision := p.view.Revision(r.ServiceID, r.Revision)
 	if revision == nil {
-		return // the reaper keeps it while the run is active
+		return false // the reaper keeps it while the run is active
 	}
 	pinned := *p.svc
 	pinned.Spec, pinned.Revision, pinned.RegistryAuth = revision.Spec, revision.Number, revision.RegistryAuth
 	pinned.JobStatus = &swarm.JobStatus{JobIteration: swarm.Version{Index: r.Number}}
-	defer p.use(p.svc, nil)
 	p.use(&pinned, r)
-	p.job(slots)
+	return true
 }
 
 func (p *planner) use(s *state.Service, r *state.JobRun) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/converge"
 	"shoal/internal/constraint"
 	"shoal/internal/taskstate"
 	"shoal/manager/binding"
@@ -44,11 +45,11 @@ func (p *planner) settleTask(s *slot, t, keep *state.Task) {
 	case p.lingers(s, t):
 		p.giveWay(s, t)
 	case t.Status.State == taskstate.Orphaned || p.lost(s, t):
-		if p.mayEvict(s, t) {
+		if p.mayStop(s, t, nil) {
 			p.move(s, t, keep)
 		}
-	case t.Desired == taskstate.Ready && p.mayStart(s, t):
-		p.desire(s, t, p.goal())
+	case t.Desired == taskstate.Ready:
+		p.start(s, t)
 	}
 }
 
@@ -90,26 +91,25 @@ func (p *planner) keep(s *slot) (keep *state.Task) {
 // image is on its node and its container is made.
 func (p *planner) redundant(s *slot, t, keep *state.Task) bool {
 	switch {
-	case !p.mayReplace(s, t, keep):
+	case !p.mayStop(s, t, keep):
 		return false
-	case p.dirty(t) == p.dirty(keep) && !p.lingers(s, t), t.Status.State.Terminal(), t.NodeID == "", p.gone(t.NodeID),
+	case p.dirty(t) == p.dirty(keep) && !p.lingers(s, t), t.Status.State.Terminal(), t.NodeID == "", p.view.NodeGone(t.NodeID),
 		keep.Status.Available():
 		return true
 	case p.startsFirst(t), p.yields(s, t):
 		return false
 	}
 	// The order was another when one that may run already was made.
-	return t.Status.State < taskstate.Running || keep.Desired > taskstate.Ready || p.prepared(s, keep)
+	return t.Status.State < taskstate.Running || keep.Desired > taskstate.Ready ||
+		p.checkStop(s, t, keep, true).Reason == NoWait && p.prepared(s, keep)
 }
 
 // prepared reports whether t only waits for its predecessor to stop: it is
 // ready to start, or it cannot have an address while the other has one.
 func (p *planner) prepared(s *slot, t *state.Task) bool {
 	switch {
-	case !p.mayDepend(s, t), p.ordinalStuck(s):
-		return false
 	case t.Status.State == taskstate.New:
-		return t.Status.Err != ""
+		return t.Status.Cause() == taskstate.ReasonNoAddress
 	case binding.AwaitsRelease(t):
 		return true
 	case p.now.Before(t.StartAfter) || p.lost(s, t):
@@ -140,9 +140,7 @@ func (p *planner) restart(s *slot, t *state.Task) {
 	}
 	next := p.create(s, revision, taskstate.Ready, causeRestart)
 	next.StartAfter, next.Restarts, next.Status.Err = d.StartAfter, d.Restarts, d.Reason
-	if p.mayStart(s, next) {
-		next.Desired = p.goal()
-	}
+	p.start(s, next)
 }
 
 // move gives a task whose node is lost to it a successor elsewhere, unless the
@@ -193,7 +191,7 @@ func (p *planner) giveWay(s *slot, t *state.Task) {
 	switch {
 	case heir:
 	case !p.anotherWanted(s):
-		if p.mayEvict(s, t) {
+		if p.mayStop(s, t, nil) {
 			p.desire(s, t, taskstate.Shutdown)
 		}
 	default:
@@ -233,7 +231,7 @@ func (p *planner) renew(s *slot) {
 	}
 	// What serves does so until its successor is prepared: see redundant.
 	for _, t := range slices.Clone(s.tasks) {
-		if t.Status.State != taskstate.Running || p.gone(t.NodeID) || p.lost(s, t) && p.mayEvict(s, t) {
+		if t.Status.State != taskstate.Running || p.view.NodeGone(t.NodeID) || p.lost(s, t) && p.mayStop(s, t, nil) {
 			p.desire(s, t, taskstate.Shutdown)
 		}
 	}
@@ -243,52 +241,30 @@ func (p *planner) renew(s *slot) {
 // succeed makes a task that starts once those before it have stopped.
 func (p *planner) succeed(s *slot, revision uint64, why cause) *state.Task {
 	next := p.create(s, revision, taskstate.Ready, why)
-	if p.mayStart(s, next) {
-		next.Desired = p.goal()
-	}
+	p.start(s, next)
 	return next
 }
 
-// mayStart reports whether t, which is prepared but held back, may run: its
-// delay is over, nothing serves in its place, its predecessors have stopped and
-// what the service depends on is there.
-func (p *planner) mayStart(s *slot, t *state.Task) bool {
-	if p.now.Before(t.StartAfter) {
-		p.wake(t.StartAfter)
-		return false
+// fill creates a task for an empty slot.
+func (p *planner) fill(s *slot) { p.succeed(s, p.targetRevision(s), causeNew) }
+
+// start lets t run if all gates are open. Tasks of jobs run to completion.
+func (p *planner) start(s *slot, t *state.Task) {
+	switch {
+	case p.checkStart(s, t).Reason != NoWait:
+	case converge.IsJob(&p.svc.Spec):
+		p.desire(s, t, taskstate.Complete)
+	default:
+		p.desire(s, t, taskstate.Running)
 	}
-	free := !p.volumeBusy(s, t) && !p.ordinalBusy(s, t)
-	for _, o := range s.tasks {
-		switch {
-		case o.ID == t.ID:
-		case wanted(o) && p.dirty(o) && !p.dirty(t) && !p.redundant(s, o, t):
-			if !p.updatesStartFirst() {
-				return false
-			}
-		case p.stopping(o):
-			asked := t.CreatedAt
-			if o.UpdatedAt.After(asked) {
-				asked = o.UpdatedAt
-			}
-			if limit := asked.Add(p.stopLimit(o)); p.now.Before(limit) {
-				p.wake(limit)
-				free = false
-			}
-		}
-	}
-	return free && p.mayDepend(s, t)
 }
 
 // stopping reports whether t was asked to stop and may still be running.
-func (p *planner) stopping(t *state.Task) bool {
-	return !wanted(t) && !t.Status.State.Terminal() && t.NodeID != "" &&
-		t.Status.State >= taskstate.Assigned && !p.gone(t.NodeID)
-}
+func (p *planner) stopping(t *state.Task) bool { return !wanted(t) && p.live(t) }
 
-// gone reports whether a node is down or was removed.
-func (p *planner) gone(nodeID string) bool {
-	n := p.view.Node(nodeID)
-	return n == nil || n.Status.State == swarm.NodeStateDown
+// live reports whether t is on a node that is up, and has not ended.
+func (p *planner) live(t *state.Task) bool {
+	return t.Status.State >= taskstate.Assigned && !t.Status.State.Terminal() && !p.view.NodeGone(t.NodeID)
 }
 
 // stay is what decides whether a task may stay where it is.

@@ -6,7 +6,6 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/internal/taskstate"
 	"shoal/manager/binding"
 	"shoal/manager/orchestrator/update"
 	"shoal/raftstore/state"
@@ -36,12 +35,9 @@ func (p *planner) updatesStartFirst() bool {
 	return update.Config(p.svc).Order == swarm.UpdateOrderStartFirst && !p.exclusive(p.svc.Revision)
 }
 
-// volumeBusy reports whether t must wait, however long that takes, because another task of
-// its slot may be writing to its volume.
-func (p *planner) volumeBusy(s *slot, t *state.Task) bool {
-	return slices.ContainsFunc(s.tasks, func(o *state.Task) bool {
-		return o.ID != t.ID && o.Status.State >= taskstate.Assigned && !o.Status.State.Terminal() && !p.gone(o.NodeID)
-	}) && p.exclusive(t.Revision)
+// awaitVolume waits, however long that takes, while another task of the slot may be writing to a volume of t.
+func (p *planner) awaitVolume(s *slot, t *state.Task) Wait {
+	return s.awaitTask(WaitVolume, t, func(o *state.Task) bool { return p.live(o) && p.exclusive(t.Revision) })
 }
 
 // stopLimit is how long a replacement waits for t to stop.

@@ -48,6 +48,7 @@ type Wait struct {
 	api.Dependency
 	Missing bool      // there is no such service
 	Until   time.Time // when time alone may end the wait; zero: never
+	Start   Start
 }
 
 // Next returns the first of the service's dependencies that has not come far
@@ -59,7 +60,7 @@ func Next(v *state.View, s *state.Service, start Start, born, now time.Time) *Wa
 			if d.Optional {
 				continue
 			}
-			return &Wait{Dependency: d, Missing: true}
+			return &Wait{Dependency: d, Start: start, Missing: true}
 		}
 		if taskless(v, on) {
 			continue // as in Swarm; the dependent's first connection starts a sleeping one
@@ -72,7 +73,7 @@ func Next(v *state.View, s *state.Service, start Start, born, now time.Time) *Wa
 			d.Condition != api.Completed && l.serves(d.Condition == api.Healthy) {
 			continue
 		}
-		return &Wait{Dependency: d, Until: l.until}
+		return &Wait{Dependency: d, Start: start, Until: l.until}
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ package disruption
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/docker/docker/api/types/swarm"
 
@@ -80,6 +81,19 @@ func Eviction(n *state.Node, s *state.Service) string {
 		return "has the taint " + taint.String()
 	}
 	return ""
+}
+
+// BlockingMove is Blocking for the tasks that use the volumes of an operation.
+func BlockingMove(v *state.View, op *state.VolumeOperation) (*state.Service, Status) {
+	var tasks []*state.Task
+	for _, part := range op.Parts {
+		for t := range v.TasksOfVolume(part.VolumeID) {
+			if !slices.Contains(tasks, t) {
+				tasks = append(tasks, t)
+			}
+		}
+	}
+	return Blocking(v, tasks)
 }
 
 // Blocking returns a service whose budget does not allow the tasks to stop together, or nil.

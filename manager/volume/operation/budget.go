@@ -14,15 +14,7 @@ func budgetWait(v *state.View, op *state.VolumeOperation) string {
 	if op.Type != typeMove || op.Step != stepCopy {
 		return ""
 	}
-	var tasks []*state.Task
-	for _, part := range op.Parts {
-		for t := range v.TasksOfVolume(part.VolumeID) {
-			if !slices.Contains(tasks, t) {
-				tasks = append(tasks, t)
-			}
-		}
-	}
-	s, status := disruption.Blocking(v, tasks)
+	s, status := disruption.BlockingMove(v, op)
 	if s == nil {
 		return ""
 	}
