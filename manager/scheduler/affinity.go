@@ -181,7 +181,7 @@ func (p *placement) oneByOne(d *demand, key revisionKey, tasks []*state.Task) (d
 		replaced := predecessor(v, t)
 		alike := replaced == nil && t.NodeID == "" && !d.mounts && !d.rooted
 		if alike && refusal != "" {
-			if dec, ok := p.stuck(t, refusal); ok {
+			if dec, ok := p.stuck(t, taskstate.ReasonNoNode, refusal); ok {
 				decisions = append(decisions, dec)
 			}
 			continue

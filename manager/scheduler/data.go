@@ -8,13 +8,17 @@ import (
 	"shoal/raftstore/state"
 )
 
-// home puts t on the node where the task before it in its slot has left data:
-// after an update, a crash or a restart a volume has in it what it had. Only a
-// node that cannot take t loses it, not one where the service keeps failing: an
-// empty volume elsewhere is no cure.
-func (p *placement) home(t *state.Task, d *demand) (decision, bool) {
-	if !d.rooted || t.Slot == 0 {
-		return decision{}, false
+// home returns the node to try before all others, or "": the one that the orchestrator chose, or
+// where the previous task of the slot has left data. Only a node that cannot take t loses
+// it, not one where the service keeps failing: an empty volume elsewhere is no cure.
+func (p *placement) home(t *state.Task, d *demand) string {
+	switch {
+	case t.NodeID != "":
+		return t.NodeID
+	case d.request != nil:
+		return d.request.Prefer
+	case !d.rooted || t.Slot == 0:
+		return ""
 	}
 	var last *state.Task
 	for o := range p.nodes.view.TasksOfSlot(t.ServiceID, t.Slot) {
@@ -24,16 +28,9 @@ func (p *placement) home(t *state.Task, d *demand) (decision, bool) {
 		}
 	}
 	if last == nil {
-		return decision{}, false
+		return ""
 	}
-	info := p.nodes.nodes[last.NodeID]
-	if info == nil {
-		return decision{}, false
-	}
-	if info.reject(d, t.ServiceID) == "" {
-		return p.assign(t, info, d, messageAssigned), true
-	}
-	return p.takeOver(t, d)
+	return last.NodeID
 }
 
 // localVolumes are the names of the volumes that are on the disk of each node.

@@ -35,7 +35,8 @@ type demand struct {
 	capabilities []string
 	mounts       bool // its tasks have named volumes
 	global       bool
-	rules        *rules // only in the result of nodeSet.current
+	rules        *rules           // only in the result of nodeSet.current
+	request      *binding.Request // of one task with tracked volumes; only in the result of group.demandOf
 }
 
 func newDemand(v *state.View, r *state.Revision) *demand {
@@ -116,12 +117,13 @@ var filters = [...]filter{ //nolint:gochecknoglobals // a constant table
 	{refusePorts, mendPorts},
 	{refuseReplicas, mendReplicas},
 	{refusePolicy, fixPolicy},
+	{refuseVolumes, nil}, // the demand of an adviser has no request
 }
 
 // reject returns why the node cannot take one more task with this demand; empty
 // if it can.
 func (n *nodeInfo) reject(d *demand, serviceID string) string {
-	if n.node == nil {
+	if n == nil || n.node == nil {
 		return unavailable
 	}
 	for i := range filters {
@@ -180,7 +182,7 @@ func refusePlugins(n *nodeInfo, d *demand, _ string) string {
 }
 
 func refuseConstraints(n *nodeInfo, d *demand, _ string) string {
-	if d.badSyntax != nil || !constraint.MatchAll(d.constraints, Facts(n.node)) {
+	if d.badSyntax != nil || len(d.constraints) > 0 && !constraint.MatchAll(d.constraints, Facts(n.node)) {
 		return "scheduling constraints not satisfied"
 	}
 	return ""
@@ -264,7 +266,7 @@ func normalArch(arch string) string {
 // gave each, the most common first.
 func explain(reasons map[string]int) string {
 	if len(reasons) == 0 {
-		return "no suitable node (the cluster has no nodes)"
+		return noSuitableNode("the cluster has no nodes")
 	}
 	names := make([]string, 0, len(reasons))
 	for r := range reasons {
@@ -280,5 +282,7 @@ func explain(reasons map[string]int) string {
 		}
 		names[i] = fmt.Sprintf("%s on %d %s", r, reasons[r], unit)
 	}
-	return "no suitable node (" + strings.Join(names, "; ") + ")"
+	return noSuitableNode(strings.Join(names, "; "))
 }
+
+func noSuitableNode(reason string) string { return "no suitable node (" + reason + ")" }

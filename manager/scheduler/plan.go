@@ -71,55 +71,6 @@ func (p *placement) undo() {
 	}
 }
 
-func (p *placement) group(d *demand, key revisionKey, tasks []*state.Task) []decision {
-	decisions := make([]decision, 0, len(tasks))
-	if d.mounts {
-		decisions, tasks = p.groupWithVolumes(d, key, tasks)
-	}
-	var free []*state.Task
-	for _, t := range tasks {
-		place := p.home
-		if t.NodeID != "" {
-			place = p.preassigned
-		}
-		if dec, ok := place(t, d); ok {
-			decisions = append(decisions, dec)
-		} else if t.NodeID == "" {
-			free = append(free, t)
-		}
-	}
-	if len(free) == 0 {
-		return decisions
-	}
-	defer p.discount(free)()
-	tree, reasons := p.candidates(d, key)
-	for _, t := range free {
-		c := tree.take()
-		if c == nil {
-			if dec, ok := p.squeeze(t, d, reasons); ok {
-				decisions = append(decisions, dec)
-			}
-			continue
-		}
-		decisions = append(decisions, p.assign(t, c.nodeInfo, d, messageAssigned))
-		reason := c.reject(d, key.serviceID)
-		if reason != "" {
-			reasons[reason]++
-		}
-		tree.placed(c, reason == "")
-	}
-	return decisions
-}
-
-// squeeze places a task for which no node has room: where what it replaces is,
-// or nowhere.
-func (p *placement) squeeze(t *state.Task, d *demand, reasons map[string]int) (decision, bool) {
-	if dec, ok := p.takeOver(t, d); ok {
-		return dec, true
-	}
-	return p.stuck(t, explain(reasons))
-}
-
 // candidates returns the nodes that can take a task, and why others cannot: all
 // that were looked at, which are all by the time that none is left.
 func (p *placement) candidates(d *demand, key revisionKey) (queue, map[string]int) {
@@ -138,7 +89,8 @@ func (p *placement) look(info *nodeInfo, d *demand, key revisionKey, reasons map
 		reasons[reason]++
 		return nil
 	}
-	return &candidate{nodeInfo: info, failing: info.failing(key, p.now), shares: info.shares(d), score: info.score(d), tie: info.point - d.point}
+	shares := d.request == nil && info.shares(d) // a request says where the data is
+	return &candidate{nodeInfo: info, failing: info.failing(key, p.now), shares: shares, score: info.score(d), tie: info.point - d.point}
 }
 
 // all looks at all nodes.
@@ -167,25 +119,12 @@ func (p *placement) assign(t *state.Task, info *nodeInfo, d *demand, message str
 	return decision{taskID: t.ID, version: t.Version.Index, nodeID: info.node.ID, claimed: done.claimed, status: status}
 }
 
-// preassigned confirms the node that the orchestrator chose, or says what is
-// wrong with it.
-func (p *placement) preassigned(t *state.Task, d *demand) (decision, bool) {
-	info := p.nodes.nodes[t.NodeID]
-	if info == nil || info.node == nil {
-		return decision{}, false // the node is gone; the task goes soon
-	}
-	if reason := info.reject(d, t.ServiceID); reason != "" {
-		return p.squeeze(t, d, map[string]int{reason: 1})
-	}
-	return p.assign(t, info, d, messagePreassigned), true
-}
-
 // stuck records why a task stays pending, if that is news.
-func (p *placement) stuck(t *state.Task, explanation string) (decision, bool) {
+func (p *placement) stuck(t *state.Task, reason taskstate.Reason, explanation string) (decision, bool) {
 	if t.Status.Err == explanation {
 		return decision{}, false
 	}
 	status := t.Status
-	status.Err, status.At = explanation, p.now
-	return decision{taskID: t.ID, version: t.Version.Index, explanation: explanation, status: status}, true
+	status.Reason, status.Err, status.At = reason, explanation, p.now
+	return decision{taskID: t.ID, version: t.Version.Index, explanation: explanation, status: p.nodes.view.StorableStatus(status)}, true
 }

@@ -44,14 +44,14 @@ func (n *nodeInfo) discount(t *state.Task, sign int) {
 
 // takeOver puts t on the node of the task that it replaces, into the room that
 // it leaves: resources, ports and its count.
-func (p *placement) takeOver(t *state.Task, d *demand) (decision, bool) {
-	o := p.replaced(t)
+func (g *group) takeOver(t *state.Task, d *demand) bool {
+	o := g.replaced(t)
 	if o == nil || t.NodeID != "" && t.NodeID != o.NodeID {
-		return decision{}, false
+		return false
 	}
-	info, old := p.nodes.nodes[o.NodeID], p.nodes.demand(revisionKey{o.ServiceID, o.Revision})
+	info, old := g.nodes.nodes[o.NodeID], g.nodes.demand(revisionKey{o.ServiceID, o.Revision})
 	if old == nil {
-		return decision{}, false
+		return false
 	}
 	leave := func(sign int) {
 		info.discount(o, sign)
@@ -60,14 +60,7 @@ func (p *placement) takeOver(t *state.Task, d *demand) (decision, bool) {
 	}
 	leave(-1)
 	defer leave(+1)
-	if info.reject(d, t.ServiceID) != "" {
-		return decision{}, false
-	}
-	message := messageAssigned
-	if t.NodeID != "" {
-		message = messagePreassigned
-	}
-	return p.assign(t, info, d, message), true
+	return g.try(t, d, info)
 }
 
 // startsFirst reports whether a task of the service may start while the one

@@ -3,7 +3,7 @@
 // It owns Task.NodeID (of tasks that the orchestrator has not bound to a node
 // already), Task.GenericResources, Task.Volumes with the bindings of those volumes,
 // and the step from Pending to Assigned. For a task that fits nowhere it writes why
-// into Status.Err.
+// into Status.Err and Status.Reason.
 //
 // A round works on what is pending: tasks of one service revision form a group,
 // every node is filtered once for a group, and a heap hands out the nodes that
