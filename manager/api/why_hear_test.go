@@ -138,7 +138,7 @@ func TestWhyTellsOfAnUpdateThatDidNotGoThrough(t *testing.T) {
 	h.witness = func(*state.Task) api.Testimony { return api.Testimony{Output: []string{"no such flag"}} }
 	got := h.why("web")
 	want := "all tasks are running, but the last update failed: task web.1.bad: failed on node n1: task: non-zero exit (2)"
-	if got.Cause != want || got.Container == nil || got.Container.Task != "web.1.bad" || !strings.Contains(strings.Join(got.Evidence, "\n"), "the update is rollback completed: rollback completed") {
+	if got.Cause != want || got.Container == nil || got.Container.Task != "web.1.bad" || !strings.Contains(strings.Join(got.Evidence, "\n"), "the update was rolled back") {
 		t.Errorf("%+v\nwant %q", got, want)
 	}
 	for _, u := range []*swarm.UpdateStatus{nil, {State: swarm.UpdateStateCompleted, StartedAt: &began}, {State: swarm.UpdateStateUpdating, StartedAt: &began}} {

@@ -3,9 +3,9 @@
 package explain
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -33,7 +33,8 @@ type Explainer struct {
 func (e Explainer) Why(ctx context.Context, v *state.View, ref string, now time.Time) (api.Why, error) {
 	out, err := explain(v, ref, now)
 	if errdefs.IsNotFound(err) {
-		if n, _ := query.FindNode(v, ref); n != nil {
+		named, _ := query.FindNode(v, ref)
+		if n := cmp.Or(named, readyNode(v, ref)); n != nil {
 			out, err = explainNode(v, n, e.Peers, e.roleText(n)), nil
 			explainEvictions(v, n, &out)
 		}
@@ -188,11 +189,14 @@ func explainUpdate(v *state.View, s *state.Service, calm bool, why *finding) {
 	if u == nil || u.State == swarm.UpdateStateUpdating || u.State == swarm.UpdateStateCompleted {
 		return
 	}
-	why.Evidence = append(why.Evidence, fmt.Sprintf("the update is %s: %s", strings.ReplaceAll(string(u.State), "_", " "), u.Message))
+	why.Evidence = append(why.Evidence, "the update "+updateText(u))
 	if !calm || u.StartedAt == nil {
 		return
 	}
 	failed := newest(v, s, func(t *state.Task) bool {
+		if u.CompletedAt != nil && (t.CreatedAt.After(*u.CompletedAt) || t.Revision == s.Revision) {
+			return false // it ran the spec that the rollback restored
+		}
 		return (t.Status.State == taskstate.Failed || t.Status.State == taskstate.Rejected) && !t.CreatedAt.Before(*u.StartedAt)
 	})
 	if failed == nil {
@@ -202,6 +206,20 @@ func explainUpdate(v *state.View, s *state.Service, calm bool, why *finding) {
 	why.Cause += fmt.Sprintf(", but the last update failed: task %s: %s", query.TaskName(v, failed), cause)
 	why.about = failed
 	why.fix(fix)
+}
+
+// updateText completes a sentence about an update.
+func updateText(u *swarm.UpdateStatus) string {
+	switch u.State {
+	case swarm.UpdateStateRollbackCompleted:
+		return "was rolled back"
+	case swarm.UpdateStateRollbackStarted:
+		return "is being rolled back: " + u.Message
+	case swarm.UpdateStateRollbackPaused:
+		return "is partly rolled back: " + u.Message
+	default:
+		return fmt.Sprintf("is %s: %s", u.State, u.Message)
+	}
 }
 
 // explainJob tells how far a job has come, and returns how many of its tasks

@@ -3,7 +3,6 @@ package explain
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"shoal/api"
@@ -13,6 +12,8 @@ import (
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
+
+const fixStopRun = "an update does not change an active run; stop it: shoal job stop "
 
 // explainRuns explains a job whose tasks belong to runs.
 func explainRuns(v *state.View, s *state.Service, now time.Time) finding {
@@ -75,7 +76,7 @@ func explainFailedRun(v *state.View, s *state.Service, r jobspec.Run, now time.T
 
 // started reports whether a task's container can have written output.
 func started(t *state.Task) bool {
-	return t.Status.ContainerID != "" && t.Status.State != taskstate.Rejected && !strings.HasPrefix(t.Status.Err, "starting container failed")
+	return t.Status.ContainerID != "" && t.Status.State != taskstate.Rejected && t.Status.Cause() != taskstate.ReasonStartFailed
 }
 
 // explainSkips adds how to end a run that causes later ones to be skipped.
@@ -85,8 +86,8 @@ func explainSkips(job jobspec.Job, runs []jobspec.Run, why *finding) {
 		return
 	}
 	why.Cause += fmt.Sprintf("; runs are skipped until run %.12s ends, which started at %s", runs[i].ID, runs[i].StartedAt.Format(time.RFC3339))
-	if stop := "shoal job stop " + job.Name; !strings.Contains(strings.Join(why.Fixes, " "), stop) {
-		why.fix("if the run hangs, stop it: " + stop)
+	if !slices.Contains(why.Fixes, fixStopRun+job.Name) {
+		why.fix("if the run hangs, stop it: shoal job stop " + job.Name)
 	}
 	if job.Policy != nil && job.Policy.Deadline == 0 {
 		why.fix("limit the duration of later runs: add a deadline, such as deadline=1h, to the schedule or to x-job")
@@ -128,6 +129,6 @@ func explainActiveRuns(v *state.View, s *state.Service, now time.Time, why *find
 		return
 	}
 	if len(why.Fixes) > 0 {
-		why.fix("an update does not change an active run; stop it: shoal job stop " + s.Spec.Name)
+		why.fix(fixStopRun + s.Spec.Name)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"shoal/api/runspec"
 	"shoal/internal/taskstate"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
@@ -40,14 +41,16 @@ func logsCommand(t *state.Task) string {
 	return "shoal logs --container " + t.Status.Container + " " + t.ID
 }
 
-// statusImage returns the image of the container that a task's status is about.
-func statusImage(r *state.Revision, t *state.Task) string {
-	if r.Run != nil {
-		for _, c := range slices.Concat(r.Run.InitContainers, r.Run.Sidecars) {
-			if c.Name == t.Status.Container {
-				return c.Spec.Image
-			}
-		}
+// statusContainer returns the container that a task's status is about. The main container has no role.
+func statusContainer(v *state.View, t *state.Task) (_ runspec.Container, role string) {
+	r := query.Deref(v.Revision(t.ServiceID, t.Revision))
+	run, main := query.Deref(r.Run), r.Spec.TaskTemplate
+	named := func(c runspec.Container) bool { return c.Name == t.Status.Container }
+	if i := slices.IndexFunc(run.InitContainers, named); i >= 0 {
+		return run.InitContainers[i], "init container"
 	}
-	return r.Spec.TaskTemplate.ContainerSpec.Image
+	if i := slices.IndexFunc(run.Sidecars, named); i >= 0 {
+		return run.Sidecars[i], "sidecar"
+	}
+	return runspec.Container{Spec: query.Deref(main.ContainerSpec), Limits: query.Deref(main.Resources).Limits}, ""
 }

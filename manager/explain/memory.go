@@ -2,26 +2,26 @@ package explain
 
 import (
 	"fmt"
-	"slices"
 
-	"shoal/api/runspec"
 	"shoal/manager/query"
+	"shoal/raftstore/state"
 )
 
-// containerMemoryRemedy is memoryRemedy for an init container or a sidecar, which has its own limit.
-func containerMemoryRemedy(run *runspec.Spec, name string) string {
-	named := func(c runspec.Container) bool { return c.Name == name }
-	role, containers := "sidecar", run.Sidecars
-	if slices.ContainsFunc(run.InitContainers, named) {
-		role, containers = "init container", run.InitContainers
+// memoryRemedy is about the limit that the kernel has enforced. Each container of a task has its own.
+func memoryRemedy(v *state.View, t *state.Task, service string) string {
+	c, role := statusContainer(v, t)
+	switch limit := query.Deref(c.Limits).MemoryBytes; {
+	case role == "" && limit == 0:
+		return "the node ran out of memory and the task has no limit; reserve what it needs, for example: " +
+			"shoal service update --reserve-memory 512MiB " + service
+	case role == "":
+		return fmt.Sprintf("the task exceeded its memory limit of %s: shoal service update --limit-memory %s %s",
+			memoryText(limit), exactMemory(2*limit), service)
+	case limit == 0:
+		return fmt.Sprintf("the node ran out of memory and %s %s has no limit; add what it needs to the service's memory reservation",
+			role, c.Name)
+	default:
+		return fmt.Sprintf("%s %s exceeded its memory limit of %s: raise that container's limit, for example to %s, and deploy again",
+			role, c.Name, memoryText(limit), exactMemory(2*limit))
 	}
-	var limit int64
-	if i := slices.IndexFunc(containers, named); i >= 0 {
-		limit = query.Deref(containers[i].Limits).MemoryBytes
-	}
-	if limit == 0 {
-		return fmt.Sprintf("the node ran out of memory and %s %s has no limit; add what it needs to the service's memory reservation", role, name)
-	}
-	return fmt.Sprintf("%s %s exceeded its memory limit of %s: raise that container's limit, for example to %s, and deploy again",
-		role, name, memoryText(limit), exactMemory(2*limit))
 }

@@ -32,6 +32,7 @@ func TestRemedyNamesWhatFailed(t *testing.T) {
 		"nocopy":                    {Err: "failed to populate volume: chmod " + data + denied},
 		"check the volume's device": {Err: "failed to mount local volume: mount /srv/data: no such file or directory"},
 	} {
+		status.State = taskstate.Failed
 		task := statetest.Task("t1", "web", 1, "n1", func(t *state.Task) { t.Status = status })
 		if got := remedy(statetest.View(service, revision), task, "n1"); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)

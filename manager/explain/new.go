@@ -3,13 +3,14 @@ package explain
 import (
 	"fmt"
 
+	"shoal/internal/taskstate"
 	"shoal/manager/allocator"
 	"shoal/raftstore/state"
 )
 
 // explainNew says what a task waits for that has no addresses yet.
 func explainNew(v *state.View, t *state.Task, why *finding) {
-	if t.Status.Message != allocator.MessageWaiting {
+	if t.Status.Cause() != taskstate.ReasonNoAddress {
 		why.Cause = "just created and waiting to be scheduled"
 		return
 	}

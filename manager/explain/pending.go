@@ -31,7 +31,7 @@ func explainPending(v *state.View, t *state.Task, now time.Time, why *finding) {
 // unplaceable reports whether the scheduler has found no node for a task. What
 // it has not looked at yet may say why its predecessor ended.
 func unplaceable(t *state.Task) bool {
-	return t.Status.State == taskstate.Pending && strings.HasPrefix(t.Status.Err, "no suitable node")
+	return t.Status.State == taskstate.Pending && t.Status.Cause() != taskstate.NoReason
 }
 
 // explainRefusals adds what the scheduler finds amiss, and its advice.
@@ -161,14 +161,14 @@ type wording struct {
 func adviceText(v *state.View, t *state.Task, a scheduler.Advice) string {
 	var w wording
 	for _, s := range a.Steps {
-		w.add(v, t, s, query.HostnameOf(v, a.NodeID))
+		w.add(v, t, s, nodeRef(v, a.NodeID))
 	}
 	if a.Nodes > 1 {
 		w.notes = append(w.notes, fmt.Sprintf("makes %d nodes eligible", a.Nodes))
 	}
 	all := w.commands
 	if len(w.node) > 0 {
-		all = append(all, "shoal node update "+strings.Join(w.node, " ")+" "+query.HostnameOf(v, a.NodeID))
+		all = append(all, "shoal node update "+strings.Join(w.node, " ")+" "+nodeRef(v, a.NodeID))
 	}
 	if len(w.service) > 0 {
 		all = append(all, "shoal service update "+strings.Join(w.service, " ")+" "+serviceName(v, t.ServiceID))
@@ -209,7 +209,7 @@ func (w *wording) add(v *state.View, t *state.Task, s scheduler.Step, where stri
 	case scheduler.UpgradeNode:
 		w.other = append(w.other, "upgrade shoal on node "+where)
 	case scheduler.Revive:
-		w.other = append(w.other, "bring node "+where+" back online: check its shoal daemon, Docker Engine and network")
+		w.other = append(w.other, reviveText(v, v.Node(s.NodeID)))
 	}
 }
 

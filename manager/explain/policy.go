@@ -16,50 +16,6 @@ import (
 	"shoal/raftstore/state"
 )
 
-// explainHeld says why a prepared task does not start, if that is its ordinal or the budget.
-func explainHeld(v *state.View, t *state.Task, why *finding) bool {
-	s := v.Service(t.ServiceID)
-	if s == nil || t.Desired != taskstate.Ready {
-		return false
-	}
-	if old := unconfirmed(v, t); old != nil {
-		node := query.HostnameOf(v, old.NodeID)
-		why.Cause = fmt.Sprintf("ordinal %d waits because its previous task may still be running on node %s, which is down", t.Slot-1, node)
-		why.fix("bring node " + node + " back online: check its shoal daemon, Docker Engine and network")
-		remove := "shoal node rm " + node
-		if v.Node(old.NodeID).Spec.Role == swarm.NodeRoleManager {
-			remove = "shoal node demote " + node + " && " + remove
-		}
-		why.fix(remove + " # only after making sure that the host is switched off")
-		return true
-	}
-	status, ok := disruption.Of(v, s)
-	if !ok || status.AllowsUpdate() || t.Status.State != taskstate.Ready {
-		return false
-	}
-	for o := range v.TasksOfSlot(s.ID, t.Slot) {
-		if disruption.Available(v, o) && (t.Slot != 0 || o.NodeID == t.NodeID) {
-			why.Cause = "the disruption budget keeps the previous task running: " + status.String()
-			budgetFixes(s, status, why)
-			return true
-		}
-	}
-	return false
-}
-
-// unconfirmed returns the task on a down node that keeps t from taking its ordinal, or nil.
-func unconfirmed(v *state.View, t *state.Task) *state.Task {
-	if !v.HasIdentity(t.ServiceID, t.Revision) {
-		return nil
-	}
-	for o := range v.TasksOfSlot(t.ServiceID, t.Slot) {
-		if o.ID != t.ID && v.MayBeRunning(o) && v.NodeGone(o.NodeID) {
-			return o
-		}
-	}
-	return nil
-}
-
 func budgetFixes(s *state.Service, status disruption.Status, why *finding) {
 	if status.Available < status.Expected {
 		why.fix("wait for the unavailable tasks, or repair them: shoal service ps " + s.Spec.Name)
@@ -70,14 +26,15 @@ func budgetFixes(s *state.Service, status disruption.Status, why *finding) {
 
 // blockedEviction is a service whose budget keeps tasks on a node that they are to leave.
 type blockedEviction struct {
-	service *state.Service
-	status  disruption.Status
-	node    *state.Node
+	service  *state.Service
+	status   disruption.Status
+	node     *state.Node
+	eviction string // why they are to leave
 }
 
 func (b blockedEviction) text(v *state.View) string {
 	return fmt.Sprintf("node %s %s, but the disruption budget of service %s keeps tasks on it: %v",
-		query.HostnameOf(v, b.node.ID), disruption.Eviction(b.node, b.service), b.service.Spec.Name, b.status)
+		query.HostnameOf(v, b.node.ID), b.eviction, b.service.Spec.Name, b.status)
 }
 
 func (b blockedEviction) fixes(v *state.View, why *finding) {
@@ -88,9 +45,10 @@ func (b blockedEviction) fixes(v *state.View, why *finding) {
 }
 
 // blockedOn returns the services, or just the given one, whose budgets keep tasks on a node.
-func blockedOn(v *state.View, n *state.Node, only *state.Service) (blocked []blockedEviction) {
+func blockedOn(v *state.View, n *state.Node, only *state.Service) []blockedEviction {
+	blocked := blockedMoves(v, n, only)
 	if n.Spec.Availability != swarm.NodeAvailabilityDrain && len(n.Taints) == 0 {
-		return nil
+		return blocked
 	}
 	leaving := map[*state.Service][]*state.Task{}
 	for t := range v.TasksOfNode(n.ID) {
@@ -101,11 +59,30 @@ func blockedOn(v *state.View, n *state.Node, only *state.Service) (blocked []blo
 	}
 	for _, tasks := range leaving {
 		if s, status := disruption.Blocking(v, tasks); s != nil {
-			blocked = append(blocked, blockedEviction{s, status, n})
+			blocked = append(blocked, blockedEviction{s, status, n, disruption.Eviction(n, s)})
 		}
 	}
 	slices.SortFunc(blocked, func(a, b blockedEviction) int { return strings.Compare(a.service.Spec.Name, b.service.Spec.Name) })
 	return blocked
+}
+
+// blockedMoves is blockedOn for a drain that takes the node's volumes along.
+func blockedMoves(v *state.View, n *state.Node, only *state.Service) (blocked []blockedEviction) {
+	for op := range v.ActiveVolumeOperations() {
+		if op.Done || op.Drain == nil || op.Drain.NodeID != n.ID {
+			continue
+		}
+		for _, id := range op.Drain.Moves {
+			move := v.VolumeOperation(id)
+			if move == nil || move.Done || !move.HeldAt.IsZero() {
+				continue
+			}
+			if s, status := disruption.BlockingMove(v, move); s != nil && (only == nil || s == only) {
+				blocked = append(blocked, blockedEviction{s, status, n, "is being drained with its data"})
+			}
+		}
+	}
+	return slices.Compact(blocked)
 }
 
 // explainEvictions adds the taints of a node, and the budgets that keep tasks on it.

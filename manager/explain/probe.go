@@ -3,7 +3,6 @@ package explain
 import (
 	"strings"
 
-	"shoal/api/assignment"
 	"shoal/internal/taskstate"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
@@ -12,38 +11,33 @@ import (
 // explainProbe reports whether a probe keeps traffic away from a task, and explains that.
 func explainProbe(v *state.View, t *state.Task, why *finding) bool {
 	running := "the container is running on node " + query.HostnameOf(v, t.NodeID)
-	var reason string
 	switch s := t.Status; {
 	case s.State == taskstate.Running && s.NotReady != "":
-		reason = s.NotReady
-		why.State, why.Cause = "running, not ready", running+" but gets no new connections: "+reason
-	case s.State == taskstate.Starting && strings.Contains(s.Message, assignment.MessageProbe) && strings.Contains(s.Message, " probe"):
-		reason = s.Message
-		why.Cause = running + " but is not ready yet: " + reason
+		why.State, why.Cause = "running, not ready", running+" but gets no new connections: "+s.NotReady
+	case s.State == taskstate.Starting && s.Cause().Probe() && !s.Classified().Stopping:
+		why.Cause = running + " but is not ready yet: " + s.Message
 	default:
 		return false
 	}
 	why.about = t
-	why.fix(probeRemedy(t, reason))
+	why.fix(probeRemedy(t))
 	lateNode(v, t, why)
 	return true
 }
 
-// failedProbe reports whether a task was stopped because of a probe.
-func failedProbe(t *state.Task) bool { return strings.Contains(t.Status.Err, " probe failed: ") }
-
-func probeRemedy(t *state.Task, reason string) string {
+func probeRemedy(t *state.Task) string {
 	logs := "check the logs: " + logsCommand(t)
-	switch {
-	case strings.Contains(reason, "connection refused"):
+	switch t.Status.Cause() {
+	case taskstate.ReasonProbeRefused:
 		return "check the probe's port, and that the program listens on all addresses and not only on 127.0.0.1; " +
 			"if it needs longer to start, add a startup probe or raise its failure_threshold"
-	case strings.Contains(reason, "timed out"):
+	case taskstate.ReasonProbeTimeout:
 		return "raise the probe's timeout, or " + logs
-	case strings.Contains(reason, "command not found"):
+	case taskstate.ReasonProbeCommand:
 		return "check the probe's command; an http, tcp or grpc probe needs no program in the image"
+	default:
+		return logs
 	}
-	return logs
 }
 
 // explainEndpoints adds the nodes whose containers cannot use the endpoints of a service.

@@ -9,7 +9,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
-	"shoal/api/assignment"
+	"shoal/internal/enginerr"
 	"shoal/internal/taskstate"
 	"shoal/manager/orchestrator/restart"
 	"shoal/manager/query"
@@ -37,12 +37,9 @@ func explainTask(v *state.View, t *state.Task, now time.Time) finding {
 		explainPending(v, t, now, &why)
 	case t.Status.State == taskstate.New:
 		explainNew(v, t, &why)
-	case explainHeld(v, t, &why):
-	case explainWait(v, t, now, &why):
+	case explainGate(v, t, now, &why):
 	case explainMember(v, t, now, &why):
 	case explainProbe(v, t, &why):
-	case t.Desired == taskstate.Ready && t.Status.State == taskstate.Ready:
-		why.Cause = "ready, waiting for the previous task to stop"
 	default:
 		why.Cause = progress(t, on, now)
 		if t.Status.Err != "" {
@@ -82,15 +79,18 @@ func progress(t *state.Task, on string, now time.Time) string {
 	case taskstate.Assigned:
 		return "node " + on + " has not accepted the task yet"
 	case taskstate.Accepted, taskstate.Preparing:
-		if strings.Contains(t.Status.Err, "volume ") && len(t.Volumes) > 0 {
+		if t.Status.Cause() == taskstate.ReasonVolume && len(t.Volumes) > 0 {
 			return "node " + on + " cannot mount a volume yet: " + t.Status.Err
 		}
 		return "node " + on + " has been pulling the image or creating the container" + since
 	case taskstate.Ready:
 		return "the container is about to start on node " + on
 	case taskstate.Starting:
-		if t.Status.Message == assignment.MessagePostStart {
+		if t.Status.Cause() == taskstate.ReasonPostStart {
 			return "the container has been running on node " + on + since + " but its post_start commands have not finished"
+		}
+		if t.Status.PID == 0 {
+			return "node " + on + " has been starting the container" + since
 		}
 		return "the container has been running on node " + on + since + " but its health check has not passed yet"
 	default:
@@ -107,7 +107,7 @@ func lateNode(v *state.View, t *state.Task, why *finding) {
 		why.Evidence = append(why.Evidence, "node "+t.NodeID+" has been removed")
 	case n.Status.State != swarm.NodeStateReady:
 		why.Evidence = append(why.Evidence, fmt.Sprintf("node %s is %s: %s", query.HostnameOf(v, n.ID), n.Status.State, n.Status.Message))
-		why.fix("bring node " + query.HostnameOf(v, n.ID) + " back online: check its shoal daemon, Docker Engine and network")
+		why.fix(reviveText(v, n))
 	}
 }
 
@@ -180,13 +180,16 @@ func ending(v *state.View, t *state.Task) (cause, fix string) {
 	if text != "" {
 		cause += ": " + text
 	}
-	if failedProbe(t) { // the exit code only shows how it was stopped
-		return cause, probeRemedy(t, text)
-	}
-	if t.Status.ExitCode != 0 && !strings.Contains(text, "exit") {
+	// After a probe, a health check or a memory kill, the exit code only shows how the task was stopped.
+	switch reason := t.Status.Cause(); {
+	case reason.Probe():
+		return cause, probeRemedy(t)
+	case reason == taskstate.ReasonUnhealthy, reason == taskstate.ReasonOOM, reason == taskstate.ReasonProbablyOOM:
+		return cause, remedy(v, t, on)
+	case reason != taskstate.ReasonExited && t.Status.ExitCode != 0:
 		cause += fmt.Sprintf(" (exit code %d)", t.Status.ExitCode)
 	}
-	if means := meaning(t.Status.ExitCode); means != "" && !strings.Contains(text, "unhealthy") && !strings.Contains(text, "out of memory") {
+	if means := meaning(t.Status.ExitCode); means != "" {
 		cause += ": " + means
 	}
 	return cause, remedy(v, t, on)
@@ -227,60 +230,40 @@ func meaning(code int) string {
 	return ""
 }
 
-// remedy knows the usual reasons by the engine's words for them.
+// remedy returns the fix for a task's reason, or for the engine's error.
 func remedy(v *state.View, t *state.Task, on string) string {
-	service, image := t.ServiceID, ""
-	if s := v.Service(t.ServiceID); s != nil {
-		service = s.Spec.Name
-	}
-	if r := v.Revision(t.ServiceID, t.Revision); r != nil && r.Spec.TaskTemplate.ContainerSpec != nil {
-		image = statusImage(r, t)
-	}
-	known := []struct {
-		words []string
-		fix   string
-	}{
-		{
-			[]string{"pull access denied", "unauthorized", "authentication required", "no basic auth"},
-			"run docker login for the registry of " + image + ", then shoal service update --with-registry-auth " + service,
-		},
-		{
-			[]string{"No such image", "manifest unknown", "not found: manifest", "repository does not exist", "name unknown"},
-			"check the name and tag of image " + image + " and that node " + on + " can reach its registry",
-		},
-		{[]string{"must not run as root"}, "set a numeric user other than 0, or remove x-non-root (runAsNonRoot)"},
-		{[]string{"cannot access path", ": subpath "}, "create the subpath in the volume, or remove it from the mount"},
-		{[]string{"failed to mount local volume", "error while mounting volume"}, "check the volume's device and driver options on node " + on},
-		{
-			[]string{"failed to chown", "/_data: operation not permitted", "/_data: permission denied"},
-			"if the volume is on NFS, export it with no_root_squash, or mount it with nocopy (--mount volume-nocopy) " +
-				"so that the engine does not copy the image's files and owner into it",
-		},
-		{[]string{"bind source path does not exist"}, "create the directory on node " + on + ", or use a volume"},
-		{[]string{"port is already allocated", "address already in use"}, "free the port on node " + on + ", or publish another one"},
-		{[]string{"executable file not found", "no such file or directory", "permission denied: unknown"}, "check the command: image " + image + " has no such executable"},
-		{[]string{"unhealthy"}, "check the health check output; if the task needs longer to start: shoal service update --health-start-period " + longerStartPeriod(v, t).String() + " " + service},
-		{[]string{"probably out of memory"}, "if dmesg on node " + on + " shows the kill, " + memoryRemedy(v, t, service)},
-		{[]string{"out of memory"}, memoryRemedy(v, t, service)},
-		{[]string{"no longer meets constraints"}, "the task is rescheduled when a node satisfies the constraints"},
-	}
-	for _, k := range known {
-		for _, words := range k.words {
-			if strings.Contains(t.Status.Err, words) {
-				return k.fix
-			}
-		}
+	c, _ := statusContainer(v, t)
+	service, image := serviceName(v, t.ServiceID), c.Spec.Image
+	switch reason, err := t.Status.Cause(), t.Status.Err; {
+	case reason == taskstate.ReasonUnhealthy:
+		longer := max(time.Minute, 2*query.Deref(c.Spec.Healthcheck).StartPeriod)
+		return "check the health check output; if the task needs longer to start: " +
+			"shoal service update --health-start-period " + longer.String() + " " + service
+	case reason == taskstate.ReasonProbablyOOM:
+		return "if dmesg on node " + on + " shows the kill, " + memoryRemedy(v, t, service)
+	case reason == taskstate.ReasonOOM:
+		return memoryRemedy(v, t, service)
+	case reason == taskstate.ReasonRunsAsRoot:
+		return "set a numeric user other than 0, or remove x-non-root (runAsNonRoot)"
+	case reason == taskstate.ReasonSubpath, enginerr.NoSubpath.Matches(err):
+		return "create the subpath in the volume, or remove it from the mount"
+	case enginerr.LoginRequired.Matches(err):
+		return "run docker login for the registry of " + image + ", then shoal service update --with-registry-auth " + service
+	case enginerr.NoImage.Matches(err):
+		return "check the name and tag of image " + image + " and that node " + on + " can reach its registry"
+	case enginerr.VolumeMount.Matches(err):
+		return "check the volume's device and driver options on node " + on
+	case enginerr.VolumeOwner.Matches(err):
+		return "if the volume is on NFS, export it with no_root_squash, or mount it with nocopy (--mount volume-nocopy) " +
+			"so that the engine does not copy the image's files and owner into it"
+	case enginerr.NoBindSource.Matches(err):
+		return "create the directory on node " + on + ", or use a volume"
+	case enginerr.PortInUse.Matches(err):
+		return "free the port on node " + on + ", or publish another one"
+	case enginerr.NoExecutable.Matches(err):
+		return "check the command: image " + image + " has no such executable"
 	}
 	return remedyByCode(t, service)
-}
-
-// longerStartPeriod doubles the task's health check start period, to at least a minute.
-func longerStartPeriod(v *state.View, t *state.Task) time.Duration {
-	r := v.Revision(t.ServiceID, t.Revision)
-	if r == nil || r.Spec.TaskTemplate.ContainerSpec == nil || r.Spec.TaskTemplate.ContainerSpec.Healthcheck == nil {
-		return time.Minute
-	}
-	return max(time.Minute, 2*r.Spec.TaskTemplate.ContainerSpec.Healthcheck.StartPeriod)
 }
 
 func remedyByCode(t *state.Task, service string) string {
@@ -293,17 +276,4 @@ func remedyByCode(t *state.Task, service string) string {
 		return "check dmesg on the node for an out-of-memory kill, and docker events for a manual kill; to see the memory limit: shoal service inspect --pretty " + service
 	}
 	return "check the logs: " + logsCommand(t)
-}
-
-// memoryRemedy is about the limit that the kernel has enforced.
-func memoryRemedy(v *state.View, t *state.Task, service string) string {
-	r := v.Revision(t.ServiceID, t.Revision)
-	if r != nil && r.Run != nil && t.Status.Container != "" {
-		return containerMemoryRemedy(r.Run, t.Status.Container)
-	}
-	if r == nil || r.Spec.TaskTemplate.Resources == nil || r.Spec.TaskTemplate.Resources.Limits == nil || r.Spec.TaskTemplate.Resources.Limits.MemoryBytes == 0 {
-		return "the node ran out of memory and the task has no limit; reserve what it needs, for example: shoal service update --reserve-memory 512MiB " + service
-	}
-	limit := r.Spec.TaskTemplate.Resources.Limits.MemoryBytes
-	return fmt.Sprintf("the task exceeded its memory limit of %s: shoal service update --limit-memory %s %s", memoryText(limit), exactMemory(2*limit), service)
 }

@@ -27,12 +27,13 @@ func explainVolumes(v *state.View, t *state.Task, now time.Time, why *finding) b
 		explainAnchor(v, t, r.Anchors[0], now, why)
 		return true
 	}
+	before := len(why.Evidence)
 	for n := range v.Nodes() {
 		if reason := r.Fits(n); reason != "" && (t.NodeID == "" || t.NodeID == n.ID) {
 			why.Evidence = append(why.Evidence, "node "+query.HostnameOf(v, n.ID)+": "+reason)
 		}
 	}
-	if len(why.Evidence) > 0 {
+	if len(why.Evidence) > before {
 		why.fix(`free space or change the claim's size or class; "shoal volume ls --orphans" lists unused data`)
 	}
 	return false
@@ -63,7 +64,7 @@ func explainConflict(v *state.View, c *binding.Conflict, why *finding) {
 	case binding.Unreported:
 		explainUnreported(v, ref, why)
 	case binding.Split:
-		why.fix("shoal volume move " + ref + " --to " + binding.Hostname(v, c.Volumes[1]))
+		explainSplit(v, c.Volumes, why)
 	case binding.NoClaim:
 		why.fix(`create it with "shoal volume create"`)
 	case binding.Paused:
@@ -75,6 +76,34 @@ func explainConflict(v *state.View, c *binding.Conflict, why *finding) {
 			why.fix("shoal volume operation ls # shows its progress")
 		}
 	}
+}
+
+// explainSplit says how to bring two volumes together. A move needs both of their nodes.
+func explainSplit(v *state.View, pair []*state.PersistentVolume, why *finding) {
+	i := slices.IndexFunc(pair, func(p *state.PersistentVolume) bool { return v.NodeGone(p.Location.NodeID) })
+	if i < 0 {
+		why.fix("shoal volume move " + query.VolumeRef(v, pair[0]) + " --to " + nodeRef(v, pair[1].Location.NodeID))
+		return
+	}
+	if n := v.Node(pair[i].Location.NodeID); n != nil {
+		why.fix(reviveText(v, n))
+	}
+	waysWithoutNode(v, pair[i], why)
+}
+
+// waysWithoutNode lists how to continue if the node of a volume does not return.
+func waysWithoutNode(v *state.View, p *state.PersistentVolume, why *finding) {
+	host := binding.Hostname(v, p)
+	if !p.Location.Driver.Local() {
+		why.fix("shoal volume rebind " + query.VolumeRef(v, p) + " --node-off # only if node " + host + " is powered off, or has run shoal leave")
+		return
+	}
+	if n := readyNode(v, host); n != nil && v.HasReported(n.ID) {
+		why.Evidence = append(why.Evidence, fmt.Sprintf("host %s has joined again as node %s, without the data of volume %s", host, n.ID, p.Name))
+	} else if n == nil && v.Node(p.Location.NodeID) == nil {
+		why.fix("join host " + host + " again, if it still has its disk")
+	}
+	waysWithoutData(v, p, why)
 }
 
 func volumeText(v *state.View, p *state.PersistentVolume) string {
@@ -115,9 +144,6 @@ func explainAnchor(v *state.View, t *state.Task, p *state.PersistentVolume, now 
 		why.fix("wait until node " + host + " has stopped the tasks that use the volume")
 		return
 	}
-	if node == nil && p.Location.Driver.Local() {
-		why.fix("join host " + host + " again, if it still has its disk")
-	}
 	if node != nil {
 		there := *t
 		there.NodeID = node.ID
@@ -130,12 +156,9 @@ func explainAnchor(v *state.View, t *state.Task, p *state.PersistentVolume, now 
 		}
 	}
 	switch {
-	case !p.Location.Driver.Local() && binding.Down(node):
-		why.fix("shoal volume rebind " + ref + " --node-off # only if node " + host + " is powered off, or has run shoal leave")
-	case !p.Location.Driver.Local():
 	case binding.Down(node):
-		waysWithoutData(v, p, why)
-	default:
+		waysWithoutNode(v, p, why)
+	case p.Location.Driver.Local():
 		why.fix("shoal volume move " + ref + " --to NODE")
 		waysWithoutData(v, p, why)
 	}

@@ -1,0 +1,61 @@
+package explain
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/manager/query"
+	"shoal/raftstore/state"
+)
+
+// readyNode returns the only ready node with a hostname, or nil. A reinstalled host joins as a
+// new node, so its name is ambiguous until the old one is removed.
+func readyNode(v *state.View, hostname string) (found *state.Node) {
+	for n := range v.Nodes() {
+		if n.Status.State != swarm.NodeStateReady || !strings.EqualFold(n.Description.Hostname, hostname) {
+			continue
+		}
+		if found != nil {
+			return nil
+		}
+		found = n
+	}
+	return found
+}
+
+// rejoined returns the newer, ready node with the hostname of a node that is down, or nil.
+func rejoined(v *state.View, n *state.Node) *state.Node {
+	if again := readyNode(v, n.Description.Hostname); again != nil && again.CreatedAt.After(n.CreatedAt) && v.NodeGone(n.ID) {
+		return again
+	}
+	return nil
+}
+
+// reviveText says what to do about a node that is not ready.
+func reviveText(v *state.View, n *state.Node) string {
+	host := query.HostnameOf(v, n.ID)
+	if again := rejoined(v, n); again != nil {
+		return fmt.Sprintf("host %s has joined again as node %s; if it is the same machine, remove the old node: %s",
+			host, again.ID, removeCommand(v, n))
+	}
+	return "bring node " + host + " back online: check its shoal daemon, Docker Engine and network"
+}
+
+func removeCommand(v *state.View, n *state.Node) string {
+	ref := nodeRef(v, n.ID)
+	if n.Spec.Role == swarm.NodeRoleManager {
+		return "shoal node demote " + ref + " && shoal node rm " + ref
+	}
+	return "shoal node rm " + ref
+}
+
+// nodeRef names a node in a command: by its hostname, or by its ID if that is ambiguous.
+func nodeRef(v *state.View, id string) string {
+	host := query.HostnameOf(v, id)
+	if _, err := query.FindNode(v, host); err != nil {
+		return id
+	}
+	return host
+}
