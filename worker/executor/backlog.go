@@ -39,7 +39,7 @@ func (e *Executor) awaitAccepted(ctx context.Context, o order) {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			e.log.Warn("stopping a task that accepts no connections", "task", o.task.ID, "waiting", n)
+			e.log.Warn("stopping a task that accepts no connections", "task", o.qualified(), "waiting", n)
 			return
 		}
 	}

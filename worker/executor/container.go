@@ -67,11 +67,11 @@ func containerSpec(t assignment.Task, clusterID string, n Node, apiVersion strin
 // checkTask returns the container spec of a task that this worker can run.
 func checkTask(t assignment.Task) (*swarm.ContainerSpec, error) {
 	if t.Spec == nil {
-		return nil, refused("task %s is missing the spec of revision %d", t.ID, t.Revision)
+		return nil, apierr.Precondition("task %s is missing the spec of revision %d", t.ID, t.Revision)
 	}
 	spec := t.Spec.Task
 	if spec.Runtime != "" && spec.Runtime != swarm.RuntimeContainer || spec.ContainerSpec == nil {
-		return nil, refused("runtime %q: this node runs containers only", spec.Runtime)
+		return nil, apierr.Precondition("runtime %q: this node runs containers only", spec.Runtime)
 	}
 	c := spec.ContainerSpec
 	if c.Image == "" {
@@ -79,10 +79,10 @@ func checkTask(t assignment.Task) (*swarm.ContainerSpec, error) {
 	}
 	for _, network := range spec.Networks {
 		if predefined(network.Target) && network.Target != "bridge" && len(spec.Networks)+len(t.Networks) > 1 {
-			return nil, refused("network %s cannot be combined with others", network.Target)
+			return nil, apierr.Precondition("network %s cannot be combined with others", network.Target)
 		}
 		if !predefined(network.Target) && len(t.Networks) == 0 {
-			return nil, refused("network %s is not available on this node", network.Target)
+			return nil, apierr.Precondition("network %s is not available on this node", network.Target)
 		}
 	}
 	return c, nil

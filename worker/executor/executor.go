@@ -1,7 +1,7 @@
-// Package executor carries out one node's assignments: it makes a container
-// for each task, watches it, and reports what it sees.
+// Package executor carries out one node's assignments: it makes the containers
+// of each task, watches them, and reports what it sees.
 //
-// next, in plan.go, decides what a task needs and is pure; the rest takes that
+// next, in plan.go, decides what a container needs and is pure; the rest takes that
 // step and looks again. A container is found by its labels, so a daemon that
 // comes back goes on with what runs. The executor never trusts what it
 // remembers: events and a list every few seconds tell it where to look, and
@@ -12,7 +12,6 @@ package executor
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -32,6 +31,7 @@ import (
 	"shoal/internal/backoff"
 	"shoal/internal/taskstate"
 	"shoal/worker/engine"
+	"shoal/worker/executor/internal/pull"
 	"shoal/worker/executor/taskvolume"
 )
 
@@ -119,7 +119,7 @@ const (
 type Executor struct {
 	cfg     Config
 	log     *slog.Logger
-	puller  *puller
+	puller  *pull.Puller
 	slots   map[op]*semaphore.Weighted
 	inbox   inbox
 	metrics *metrics
@@ -136,8 +136,8 @@ type Executor struct {
 	host     host
 	steps    *errgroup.Group
 	// unclaimed holds the containers of the last listing that had no task, as container
-	// IDs by task ID. It is empty once complete is set and they are removed as orphans.
-	unclaimed map[string]string
+	// IDs. It is empty once complete is set and they are removed as orphans.
+	unclaimed map[memberKey]string
 }
 
 // host is what containers are made from besides their task.
@@ -166,7 +166,7 @@ func New(cfg Config) (*Executor, error) {
 	}
 	return &Executor{
 		cfg: cfg, log: cfg.Log, metrics: m, tasks: map[string]*task{}, inbox: newInbox(),
-		puller: newPuller(cfg.Engine, cfg.Fetch, cfg.Log, cfg.Offline, parallelPulls),
+		puller: pull.New(cfg.Engine, cfg.Fetch, cfg.Log, cfg.Offline, parallelPulls),
 		slots:  newSlots(),
 	}, nil
 }
@@ -196,7 +196,7 @@ func (e *Executor) Run(ctx context.Context) error {
 	group.Go(func() error { return e.watch(ctx) })
 	group.Go(func() error { return e.loop(ctx) })
 	err := group.Wait()
-	e.puller.flying.Wait()
+	e.puller.Wait()
 	return err
 }
 
@@ -244,16 +244,9 @@ func (e *Executor) loop(ctx context.Context) error {
 			continue
 		}
 		for id := range touched {
-			if t := e.tasks[id]; t != nil && t.pod != nil {
-				e.advancePod(ctx, t.pod)
-			} else if t != nil {
+			if t := e.tasks[id]; t != nil {
 				e.advance(ctx, t)
 			}
 		}
 	}
-}
-
-// temporary reports whether a step that ended with err may succeed later.
-func temporary(err error) bool {
-	return errdefs.IsUnavailable(err) || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 }

@@ -14,6 +14,7 @@ import (
 	"shoal/api/assignment"
 	"shoal/api/runspec"
 	"shoal/internal/apierr"
+	"shoal/internal/taskstate"
 	"shoal/worker/engine"
 	"shoal/worker/executor/taskenv"
 	"shoal/worker/file"
@@ -23,10 +24,10 @@ import (
 // image is present.
 func (e *Executor) withFeatures(ctx context.Context, o order, s engine.Spec) (engine.Spec, error) {
 	features := hooksOf(o.task).Features
-	if group := hooksOf(o.owner()).FSGroup; group != nil {
+	if group := hooksOf(o.owner).FSGroup; group != nil {
 		s.HostConfig.GroupAdd = append(slices.Clone(s.HostConfig.GroupAdd), strconv.FormatUint(uint64(group.GID), 10))
 	}
-	if len(features.Env) == 0 && !features.ExpandArgs && !features.NonRoot && !hasVolumes(o.owner()) {
+	if len(features.Env) == 0 && !features.ExpandArgs && !features.NonRoot && !hasVolumes(o.owner) {
 		return s, nil
 	}
 	image, err := e.cfg.Engine.Image(ctx, s.Config.Image)
@@ -35,10 +36,10 @@ func (e *Executor) withFeatures(ctx context.Context, o order, s engine.Spec) (en
 	}
 	if features.NonRoot {
 		if err := requireNonRoot(s.Config, image.User); err != nil {
-			return s, err
+			return s, taskstate.ReasonRunsAsRoot.Wrap(err)
 		}
 	}
-	r := resolver{e: e, task: o.owner(), node: o.host.node, env: s.Config.Env}
+	r := resolver{e: e, task: o.owner, node: o.host.node, env: s.Config.Env}
 	env, err := taskenv.Resolve(s.Config.Env, features.Env, r.variable)
 	if err != nil {
 		return s, err
@@ -60,9 +61,9 @@ func requireNonRoot(config *container.Config, imageUser string) error {
 	}
 	switch uid, err := strconv.ParseUint(user, 10, 32); {
 	case user == "" || user == "root" || err == nil && uid == 0:
-		return refused("the container must not run as root, but it would; set a numeric user other than 0")
+		return apierr.Precondition("the container must not run as root, but it would; set a numeric user other than 0")
 	case err != nil:
-		return refused("the container must not run as root, and user %q cannot be verified; set a numeric user", user)
+		return apierr.Precondition("the container must not run as root, and user %q cannot be verified; set a numeric user", user)
 	}
 	return nil
 }
@@ -118,7 +119,7 @@ func (r resolver) file(f runspec.File) (_ file.File, secret bool, _ error) {
 	case f.Secret == "" && f.Config == "":
 		return file.File{Data: []byte(f.Content)}, false, nil
 	case r.e.cfg.Values == nil:
-		return file.File{}, false, refused("Secrets and Configs are not available on this node")
+		return file.File{}, false, apierr.Precondition("Secrets and Configs are not available on this node")
 	}
 	refs, err := references(r.task)
 	if err != nil {
@@ -156,7 +157,7 @@ func (r resolver) field(f runspec.Field) (string, error) {
 	case runspec.FieldNodeIP:
 		return r.nodeAddress()
 	}
-	return "", refused("field %q is not supported on this node", f)
+	return "", apierr.Precondition("field %q is not supported on this node", f)
 }
 
 func (r resolver) addresses(all bool) (string, error) {
@@ -165,7 +166,7 @@ func (r resolver) addresses(all bool) (string, error) {
 	}
 	i := slices.IndexFunc(r.task.Networks, func(n assignment.TaskNetwork) bool { return !n.Ingress && len(n.Addrs) > 0 })
 	if i < 0 {
-		return "", refused("the task has no address before it starts; attach the service to an overlay network")
+		return "", apierr.Precondition("the task has no address before it starts; attach the service to an overlay network")
 	}
 	var list []string
 	for _, p := range slices.SortedFunc(slices.Values(r.task.Networks[i].Addrs), netip.Prefix.Compare) { // IPv4 first
@@ -179,7 +180,7 @@ func (r resolver) addresses(all bool) (string, error) {
 
 func (r resolver) nodeAddress() (string, error) {
 	if r.e.cfg.NodeAddr == nil {
-		return "", refused("this node has no address")
+		return "", apierr.Precondition("this node has no address")
 	}
 	addr := r.e.cfg.NodeAddr()
 	if !addr.IsValid() {

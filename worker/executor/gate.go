@@ -1,11 +1,9 @@
 package executor
 
 import (
-	"fmt"
 	"path"
 	"slices"
 
-	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/api/types/versions"
@@ -50,7 +48,7 @@ func bind(asks func(*mount.BindOptions) bool) func(*swarm.ContainerSpec) bool {
 func checkVersion(c *swarm.ContainerSpec, version string) error {
 	for _, g := range gates() {
 		if g.asks(c) && versions.LessThan(version, g.version) {
-			return refused("%s needs engine API %s or later, this node's engine has %s", g.field, g.version, version)
+			return apierr.Precondition("%s needs engine API %s or later, this node's engine has %s", g.field, g.version, version)
 		}
 	}
 	return nil
@@ -80,14 +78,10 @@ func checkMounts(mounts []mount.Mount) error {
 				return apierr.Invalid("invalid %s source, source must not be empty", m.Type)
 			}
 		case mount.TypeCluster:
-			return refused("mount %s: cluster volumes are not available on this node", m.Target)
+			return apierr.Precondition("mount %s: cluster volumes are not available on this node", m.Target)
 		default:
 			return apierr.Invalid("invalid mount type: %s", m.Type)
 		}
 	}
 	return nil
-}
-
-func refused(format string, args ...any) error {
-	return errdefs.ErrFailedPrecondition.WithMessage(fmt.Sprintf(format, args...))
 }

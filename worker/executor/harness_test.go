@@ -86,6 +86,13 @@ func (h *harness) report(id string, s taskstate.Status) {
 	if past := h.seen[id]; len(past) > 0 && s.State < past[len(past)-1].State {
 		h.t.Errorf("task %s went back from %s to %s", id, past[len(past)-1].State, s.State)
 	}
+	// Below feature level 3, managers store only the text, which must mean the same.
+	text := s
+	text.Reason, text.Stopping = taskstate.NoReason, false
+	text = text.Classified()
+	if max(text.Reason, taskstate.ReasonError) != max(s.Reason, taskstate.ReasonError) || text.Stopping != s.Stopping {
+		h.t.Errorf("task %s: status %+v is read from its text as %+v", id, s, text)
+	}
 	h.seen[id] = append(h.seen[id], s)
 }
 

@@ -65,7 +65,7 @@ func (e *Executor) farewell(ctx context.Context, o order) (grace *time.Duration)
 	defer cancel()
 	for i, h := range hooks {
 		if err := e.hook(ctx, o.id, h); err != nil {
-			e.log.Warn("pre_stop command failed; stopping the task anyway", "task", o.task.ID, "command", i+1, "error", err)
+			e.log.Warn("pre_stop command failed; stopping the task anyway", "task", o.qualified(), "command", i+1, "error", err)
 			break
 		}
 	}

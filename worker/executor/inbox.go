@@ -20,7 +20,7 @@ type news struct {
 	tasks    []assignment.Task
 	isSet    bool // tasks holds something
 	complete bool
-	touched  map[string]bool // task ids
+	touched  map[memberKey]bool
 	results  []result
 	listing  *listing
 	connect  bool  // the engine is there, again
@@ -65,12 +65,12 @@ func (b *inbox) set(tasks []assignment.Task, complete bool) {
 	})
 }
 
-func (b *inbox) touch(taskID string) {
+func (b *inbox) touch(key memberKey) {
 	b.add(func(n *news) {
 		if n.touched == nil {
-			n.touched = map[string]bool{}
+			n.touched = map[memberKey]bool{}
 		}
-		n.touched[taskID] = true
+		n.touched[key] = true
 	})
 }
 

@@ -2,10 +2,12 @@ package executor
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/distribution/reference"
 	"github.com/docker/docker/api/types/container"
@@ -13,6 +15,7 @@ import (
 
 	"shoal/api/assignment"
 	"shoal/api/runspec"
+	"shoal/internal/backoff"
 	"shoal/internal/taskstate"
 	"shoal/worker/engine"
 )
@@ -26,28 +29,82 @@ const (
 	roleSidecar role = "sidecar"
 )
 
-// member identifies a container within its task. The zero value is the main container.
+// memberKey identifies a container. The main container of a task has no name.
+type memberKey struct{ taskID, name string }
+
+func keyOf(labels map[string]string) memberKey {
+	return memberKey{labels[TaskLabel], labels[runspec.ContainerLabel]}
+}
+
+func (k memberKey) qualified() string { return runspec.ContainerName(k.taskID, k.name) }
+
+// member is one container of a task.
 type member struct {
-	role role
-	name string
+	known
+	memberKey
+	owner *task
+	role  role
+	spec  *runspec.Container // nil for the main container
+
+	id     string // container id, once it is known
+	wait   backoff.Backoff
+	failed bool        // the last step failed: pause before the next one
+	alarm  *time.Timer // set while the task waits to be withdrawn
+	parted bool        // it has been told to stop, and what precedes that was run
+	prober *prober     // nil until its probes have started
+
+	// While a step is being taken, by the only goroutine that a container has:
+	busy   op
+	cancel context.CancelFunc
 }
 
-func (m member) String() string { return string(m.role) + " " + m.name }
+func (m *member) String() string { return string(m.role) + " " + m.name }
 
-// keyOf returns the key of a container in Executor.tasks.
-func keyOf(labels map[string]string) string {
-	return runspec.ContainerName(labels[TaskLabel], labels[runspec.ContainerLabel])
-}
-
-// owner returns the task that the container belongs to.
-func (o order) owner() assignment.Task {
-	if o.role == roleMain {
-		return o.task
+// member returns the container with a key, or nil.
+func (e *Executor) member(key memberKey) *member {
+	if t := e.tasks[key.taskID]; t != nil {
+		for _, m := range t.members {
+			if m.name == key.name {
+				return m
+			}
+		}
 	}
-	return o.parent
+	return nil
 }
 
-// memberSpec returns the spec with which c runs as a task of its own.
+// members yields the containers of all tasks.
+func (e *Executor) members(yield func(*member) bool) {
+	for _, t := range e.tasks {
+		if slices.ContainsFunc(t.members, func(m *member) bool { return !yield(m) }) {
+			return
+		}
+	}
+}
+
+// update takes the container's share of a newer assignment, and reports whether it changes anything.
+func (m *member) update(a assignment.Task, now time.Time) bool {
+	withdrawn := a.Withdrawn && !m.task.Withdrawn
+	changed := a.Desired > m.task.Desired || withdrawn
+	if a.Desired >= taskstate.Shutdown && m.stopBy.IsZero() {
+		m.stopBy = now.Add(withdrawTime)
+	}
+	if settled := now.Add(settleTime); withdrawn && settled.Before(m.stopBy) {
+		m.stopBy = settled
+		if m.alarm != nil {
+			m.alarm.Reset(settleTime)
+		}
+	}
+	if a.Status.State.Terminal() && a.Status.State > m.status.State {
+		m.status, changed = a.Status, true
+	}
+	m.task = a
+	if changed && (m.busy == pause || (m.busy == prepare || m.busy == greet) && a.Desired >= taskstate.Shutdown) {
+		m.cancel()
+	}
+	return changed
+}
+
+// memberSpec returns the spec of an init container or a sidecar, in the form of a main container.
 func memberSpec(t assignment.Task, c *runspec.Container, r role) *assignment.Spec {
 	main, run := t.Spec.Task.ContainerSpec, t.Spec.Run
 	own := c.Spec
@@ -83,18 +140,15 @@ func registryOf(image string) string {
 	return reference.Domain(named)
 }
 
-// memberTask returns the assignment of an init container or a sidecar. Its status is that
-// of t only if t has ended.
-func memberTask(t assignment.Task, c *runspec.Container, r role) assignment.Task {
-	m := t
-	m.ID, m.Spec, m.GenericResources = runspec.ContainerName(t.ID, c.Name), memberSpec(t, c, r), nil
-	if m.Status = (taskstate.Status{}); t.Status.State.Terminal() {
-		m.Status.State = t.Status.State
+// share returns the part of an assignment that applies to the container.
+func (m *member) share(a assignment.Task) assignment.Task {
+	if m.role != roleMain {
+		a.Spec, a.GenericResources, a.Status = memberSpec(a, m.spec, m.role), nil, taskstate.Status{State: a.Status.State}
 	}
-	if r == roleInit { // it publishes no ports
-		m.Networks = slices.DeleteFunc(slices.Clone(t.Networks), func(n assignment.TaskNetwork) bool { return n.Ingress })
+	if m.role == roleInit { // it publishes no ports
+		a.Networks = slices.DeleteFunc(slices.Clone(a.Networks), func(n assignment.TaskNetwork) bool { return n.Ingress })
 	}
-	return m
+	return a
 }
 
 // join names a container after its role, and connects sidecars to the main container.
@@ -108,7 +162,7 @@ func (o order) join(s *engine.Spec) {
 	}
 	s.Name, s.Config.Labels[runspec.ContainerLabel] = runspec.ContainerName(s.Name, o.name), o.name
 	if o.role == roleSidecar {
-		if h.NetworkMode = container.NetworkMode("container:" + o.mainID); sharesIPC(o.parent) {
+		if h.NetworkMode = container.NetworkMode("container:" + o.mainID); sharesIPC(o.owner) {
 			h.IpcMode = container.IpcMode("container:" + o.mainID)
 		}
 	}

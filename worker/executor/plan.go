@@ -28,7 +28,7 @@ const (
 	pause   op = "wait"   // a while, before the next try
 )
 
-// known is what is known of one task.
+// known is what is known of one container of a task.
 type known struct {
 	task      assignment.Task
 	status    taskstate.Status  // as last reported
@@ -124,7 +124,7 @@ func withheld(k known, now time.Time) bool {
 func without(k known, now time.Time) step {
 	if k.status.State >= taskstate.Starting {
 		s := enter(k, taskstate.Failed, k.status.Message, now)
-		s.Err = "dockerexec: container destroyed"
+		s.Reason, s.Err = taskstate.ReasonError, "dockerexec: container destroyed"
 		return step{status: s, op: none}
 	}
 	if k.status.State < taskstate.Accepted {
@@ -155,12 +155,12 @@ func observeRunning(k known, now time.Time) step {
 		return stopFailed(k)
 	case !k.greeted && k.status.State <= taskstate.Starting && len(hooksOf(k.task).PostStart) > 0:
 		s := enter(k, taskstate.Starting, "starting", now)
-		// Without a process id it does not count as started: see newTask.
-		s.Message, s.PID = assignment.MessagePostStart, 0
+		// Without a process id it does not count as started: see task.add.
+		s.Reason, s.Message, s.PID = taskstate.ReasonPostStart, assignment.MessagePostStart, 0
 		return step{status: s, op: greet}
 	case k.container.Health == engine.Starting, k.container.Health == engine.Suspended && k.status.State < taskstate.Running:
 		s := enter(k, taskstate.Starting, "starting", now)
-		s.Message = "starting"
+		s.Reason, s.Message = taskstate.NoReason, "starting"
 		return step{status: s, op: none}
 	default:
 		return observeProbes(k, now)
@@ -169,42 +169,44 @@ func observeRunning(k known, now time.Time) step {
 
 // exited is the status of a task whose container has ended by itself.
 func exited(k known, now time.Time) taskstate.Status {
-	if k.probed.Failure != "" {
-		return probeFailed(k, now)
-	}
-	c := k.container
-	if c.ExitCode == 0 && !k.unhealthy {
+	c, stopped := k.container, k.unhealthy || k.probed.Failure != ""
+	if c.ExitCode == 0 && !stopped {
 		return enter(k, taskstate.Complete, "finished", now)
 	}
-	if interrupted(k) {
+	if !stopped && interrupted(k) {
 		s := enter(k, taskstate.Shutdown, "shutdown", now)
 		s.Err = fmt.Sprintf("interrupted by a restart of the host or its Docker Engine (exit code %d)", c.ExitCode)
 		return s
 	}
 	message := "started"
-	if k.unhealthy && k.status.State == taskstate.Starting {
+	if stopped && k.status.State == taskstate.Starting {
 		message = "starting" // it never became healthy
 	}
 	s := enter(k, taskstate.Failed, message, now)
-	if c.ExitCode != 0 {
-		s.Err = fmt.Sprintf("task: non-zero exit (%d)", c.ExitCode)
-	}
-	why := ""
-	switch {
-	case k.unhealthy:
-		why = "dockerexec: unhealthy container"
-	case c.OOMKilled:
-		why = "out of memory"
-	case c.Err != "":
-		why = c.Err
-	case probablyOutOfMemory(k):
-		why = "probably out of memory"
-	}
-	if s.Err != "" && why != "" {
-		s.Err += ": "
-	}
-	s.Err += why
+	s.Reason, s.Err = failure(k)
 	return s
+}
+
+// failure returns why a container that has exited counts as failed.
+func failure(k known) (taskstate.Reason, string) {
+	const unhealthy = "dockerexec: unhealthy container"
+	c := k.container
+	exit := fmt.Sprintf("task: non-zero exit (%d)", c.ExitCode)
+	switch {
+	case k.probed.Failure != "":
+		return k.probed.Reason, k.probed.Failure
+	case k.unhealthy && c.ExitCode == 0:
+		return taskstate.ReasonUnhealthy, unhealthy
+	case k.unhealthy:
+		return taskstate.ReasonUnhealthy, exit + ": " + unhealthy
+	case c.OOMKilled:
+		return taskstate.ReasonOOM, exit + ": out of memory"
+	case c.Err != "":
+		return taskstate.ReasonExited, exit + ": " + c.Err
+	case probablyOutOfMemory(k):
+		return taskstate.ReasonProbablyOOM, exit + ": probably out of memory"
+	}
+	return taskstate.ReasonExited, exit
 }
 
 // probablyOutOfMemory covers the kills that the engine does not flag: with cgroup v2 it can
@@ -217,7 +219,7 @@ func probablyOutOfMemory(k known) bool {
 // interrupted reports whether the container of a job died with its host or engine, which is not
 // a failure of the job.
 func interrupted(k known) bool {
-	return k.task.Job && !k.unhealthy && k.container.Signaled() && (!k.watched || k.container.EngineStopping)
+	return k.task.Job && k.container.Signaled() && (!k.watched || k.container.EngineStopping)
 }
 
 // enter is the status of a task that has come to state, with what is seen of
@@ -225,7 +227,8 @@ func interrupted(k known) bool {
 func enter(k known, state taskstate.State, message string, now time.Time) taskstate.Status {
 	s := k.status
 	if state > s.State {
-		s.State, s.At, s.Message, s.Err, s.NotReady = state, now, message, "", ""
+		s.State, s.At, s.Message = state, now, message
+		s.Reason, s.Err, s.NotReady = taskstate.NoReason, "", ""
 	}
 	if c := k.container; c != nil {
 		s.ContainerID, s.PID, s.ExitCode, s.Ports = c.ID, c.PID, c.ExitCode, c.Ports
@@ -244,11 +247,12 @@ func broken(s taskstate.Status, err error, now time.Time) taskstate.Status {
 	if state > s.State {
 		s.State, s.At, s.NotReady = state, now, ""
 	}
-	s.Err = err.Error()
+	s.Reason, s.Err = taskstate.ReasonOf(err, taskstate.ReasonError), err.Error()
 	return s
 }
 
-// same reports whether there is nothing new in b for those who know a.
+// same reports whether there is nothing new in b for those who know a. A reason changes only
+// with its text, and managers below feature level 3 return a status without it.
 func same(a, b taskstate.Status) bool {
 	return a.State == b.State && a.Message == b.Message && a.Err == b.Err && a.ContainerID == b.ContainerID && a.NotReady == b.NotReady &&
 		a.Container == b.Container && a.PID == b.PID && a.ExitCode == b.ExitCode && slices.Equal(a.Ports, b.Ports) && slices.Equal(a.Addrs, b.Addrs)

@@ -25,6 +25,9 @@ func TestNext(t *testing.T) {
 	is := func(s taskstate.State) taskstate.Status { return taskstate.Status{State: s, At: old} }
 	to := func(s taskstate.State, message, err string, c *engine.Container) taskstate.Status {
 		st := taskstate.Status{State: s, At: now, Message: message, Err: err}
+		if err != "" {
+			st.Reason = max(st.Cause(), taskstate.ReasonError)
+		}
 		if c != nil {
 			st.ContainerID, st.PID, st.ExitCode = c.ID, c.PID, c.ExitCode
 		}

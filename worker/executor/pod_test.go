@@ -271,3 +271,34 @@ func TestFurtherContainersRunTheVersionOfTheMainImage(t *testing.T) {
 		}
 	}
 }
+
+func TestOutcomeIsRecoveredFromTheReasonOrFromAnOlderStatus(t *testing.T) {
+	for name, change := range map[string]func(*taskstate.Status){
+		"reworded":     func(s *taskstate.Status) { s.Message = "other words" },
+		"older worker": func(s *taskstate.Status) { s.Reason, s.Stopping = taskstate.NoReason, false },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			h := newHarness(t, engine.NewFake("probe"))
+			task := podTask(taskstate.Running, nil, []runspec.Container{further("proxy", "serve"), further("slow", "ignore")})
+			h.x.Set(set(task), true)
+			h.after(time.Second)
+			h.fake.Kill(h.container("proxy").ID, 137, true)
+			h.after(time.Second)
+			task.Status = h.last("t1")
+			change(&task.Status)
+			h.halt()
+			h.boot()
+			h.x.Set(set(task), true)
+			h.after(time.Minute)
+			if s := h.last("t1"); s.State != taskstate.Failed || s.Reason != taskstate.ReasonOOM || s.Container != "proxy" || s.Stopping {
+				t.Errorf("%s: %+v", name, s)
+			}
+			h.x.Set(nil, true)
+			h.after(time.Minute)
+			h.halt()
+			if len(h.x.tasks)+len(h.containers()) > 0 {
+				t.Errorf("%s: %d tasks and %d containers are left", name, len(h.x.tasks), len(h.containers()))
+			}
+		})
+	}
+}

@@ -1,7 +1,6 @@
 package executor
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"net/netip"
@@ -25,39 +24,39 @@ type prober struct {
 }
 
 // syncProbes runs the probes of a container while it is running and should be, and copies
-// their status to t.probed.
-func (e *Executor) syncProbes(ctx context.Context, t *task) {
-	if t.task.Spec == nil || t.task.Spec.Run == nil || t.task.Spec.Run.Probes == nil {
+// their status to m.probed.
+func (e *Executor) syncProbes(ctx context.Context, m *member) {
+	if m.task.Spec == nil || m.task.Spec.Run == nil || m.task.Spec.Run.Probes == nil {
 		return
 	}
-	run, c := t.task.Spec.Run, t.container
+	run, c := m.task.Spec.Run, m.container
 	switch {
-	case !running(c), t.task.Desired >= taskstate.Shutdown, t.status.State.Terminal(), !t.greeted && len(run.PostStart) > 0:
-		t.stopProbes()
-	case t.prober == nil, t.prober.pid != c.PID && t.prober.Status().Failure == "": // docker restart creates a new namespace
-		t.stopProbes()
-		t.prober = e.startProber(ctx, t, run.Probes)
+	case !running(c), m.task.Desired >= taskstate.Shutdown, m.status.State.Terminal(), !m.greeted && len(run.PostStart) > 0:
+		m.stopProbes()
+	case m.prober == nil, m.prober.pid != c.PID && m.prober.Status().Failure == "": // docker restart creates a new namespace
+		m.stopProbes()
+		m.prober = e.startProber(ctx, m, run.Probes)
 	}
-	if t.prober == nil {
+	if m.prober == nil {
 		return
 	}
-	t.probed = t.prober.Status()
-	if !running(c) && !t.parted { // it exited first, which its exit code explains better
-		t.probed.Failure = ""
+	m.probed = m.prober.Status()
+	if !running(c) && !m.parted { // it exited first, which its exit code explains better
+		m.probed.Failure = ""
 	}
 }
 
-func (t *task) stopProbes() {
-	if t.prober != nil {
-		t.prober.stop()
-		t.prober.pid = 0
+func (m *member) stopProbes() {
+	if m.prober != nil {
+		m.prober.stop()
+		m.prober.pid = 0
 	}
 }
 
-func (e *Executor) startProber(ctx context.Context, t *task, probes *runspec.Probes) *prober {
-	c := t.container
-	taskID, containerID := t.task.ID, c.ID
-	namespace := probe.NewNamespace(c.PID, probeAddr(t.task, c))
+func (e *Executor) startProber(ctx context.Context, m *member, probes *runspec.Probes) *prober {
+	c := m.container
+	containerID := c.ID
+	namespace := probe.NewNamespace(c.PID, probeAddr(m.task, c))
 	exec := func(ctx context.Context, command, env []string) (int, error) {
 		out, err := e.cfg.Engine.Exec(ctx, containerID, container.ExecOptions{Cmd: command, Env: env})
 		return out.ExitCode, err
@@ -70,10 +69,10 @@ func (e *Executor) startProber(ctx context.Context, t *task, probes *runspec.Pro
 	}
 	cfg := probe.Config{
 		Probes: *probes, Checker: probe.Container{Network: namespace, PID: c.PID, Exec: exec, Overdue: &probe.Overdue{}},
-		StartedAt: time.Now(), Paused: paused, OnChange: func() { e.inbox.touch(taskID) },
+		StartedAt: time.Now(), Paused: paused, OnChange: func() { e.inbox.touch(m.memberKey) },
 	}
-	if t.status.State == taskstate.Running {
-		cfg.StartedAt, cfg.Resume = t.status.At, &probe.Status{NotReady: t.status.NotReady}
+	if m.status.State == taskstate.Running {
+		cfg.StartedAt, cfg.Resume = m.status.At, &probe.Status{NotReady: m.status.NotReady, Reason: m.status.Cause()}
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	p := &prober{Prober: probe.New(cfg), pid: c.PID, stop: cancel}
@@ -108,11 +107,11 @@ func probeAddr(t assignment.Task, c *engine.Container) netip.Addr {
 func observeProbes(k known, now time.Time) step {
 	if k.status.State < taskstate.Running && k.probed.NotReady != "" {
 		s := enter(k, taskstate.Starting, "starting", now)
-		s.Message = k.probed.NotReady
+		s.Reason, s.Message = k.probed.Reason, k.probed.NotReady
 		return step{status: s}
 	}
 	s := enter(k, taskstate.Running, "started", now)
-	s.NotReady = k.probed.NotReady
+	s.Reason, s.NotReady = k.probed.Reason, k.probed.NotReady
 	return step{status: s}
 }
 
@@ -120,19 +119,8 @@ func observeProbes(k known, now time.Time) step {
 // load balancing at once, because stopping can take the whole grace period.
 func stopFailed(k known) step {
 	s := k.status
-	if s.State == taskstate.Running {
-		s.NotReady = cmp.Or(s.NotReady, k.probed.Failure)
+	if s.State == taskstate.Running && s.NotReady == "" {
+		s.Reason, s.NotReady = k.probed.Reason, k.probed.Failure
 	}
 	return step{status: s, op: stop}
-}
-
-// probeFailed is the status of a task that was stopped because it failed a probe.
-func probeFailed(k known, now time.Time) taskstate.Status {
-	message := "started"
-	if k.status.State == taskstate.Starting {
-		message = "starting"
-	}
-	s := enter(k, taskstate.Failed, message, now)
-	s.Err = k.probed.Failure
-	return s
 }

@@ -13,6 +13,7 @@ import (
 	"shoal/api/runspec"
 	"shoal/internal/taskstate"
 	"shoal/worker/engine"
+	"shoal/worker/executor/internal/pull"
 )
 
 func imageTask(id, image, auth string) assignment.Task {
@@ -126,12 +127,12 @@ func TestDeafRegistryIsLeftAlone(t *testing.T) {
 		fake.Delay("Pull", time.Hour)
 		h := newHarness(t, fake)
 		h.x.Set(set(imageTask("t1", "reg.example/app", "")), false)
-		h.after(answerTime + time.Millisecond)
+		h.after(pull.AnswerTime + time.Millisecond)
 		h.want("t1", taskstate.Running, "")
 		h.x.Set(set(imageTask("t2", "reg.example/tool", "")), false)
 		h.after(0)
 		h.want("t2", taskstate.Running, "")
-		h.after(deafTime)
+		h.after(pull.DeafTime)
 		h.x.Set(set(imageTask("t3", "reg.example/tool", "")), false)
 		h.after(0)
 		h.want("t3", taskstate.Preparing, "") // asked again
@@ -155,17 +156,6 @@ func TestManyTasksPullOnce(t *testing.T) {
 		}
 		if got := fake.Calls("Pull"); got != 2 {
 			t.Errorf("%d pulls, want one for each of 2 credentials", got)
-		}
-	})
-}
-
-func TestOfflineNeverPulls(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		fake := engine.NewFake()
-		fake.Publish("reg.example/app")
-		p := newPuller(fake, nil, discard(), true, 1)
-		if err := p.ensure(t.Context(), request{image: "reg.example/app"}); err != nil || fake.Calls("Pull") != 0 {
-			t.Errorf("ensure: %v after %d pulls", err, fake.Calls("Pull"))
 		}
 	})
 }

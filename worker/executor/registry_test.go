@@ -2,16 +2,14 @@ package executor
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/containerd/errdefs"
-
 	"shoal/internal/taskstate"
 	"shoal/worker/engine"
+	"shoal/worker/executor/internal/pull"
 )
 
 // Words of Docker Engines and registries.
@@ -48,11 +46,11 @@ func TestBusyRegistryIsLeftAloneMoreAndMore(t *testing.T) {
 		fake.Fail("Pull", -1, errors.New("received unexpected HTTP status: 503 Service Unavailable"))
 		h := newHarness(t, fake)
 		h.x.Set(set(imageTask("t1", "reg.example/app", "")), true)
-		h.after(patience - time.Second)
+		h.after(pull.Patience - time.Second)
 		if got := h.last("t1"); got.State != taskstate.Preparing || fake.Calls("Pull") < 4 || fake.Calls("Pull") > 12 {
-			t.Errorf("after %s: %s after %d pulls", patience-time.Second, got.State, fake.Calls("Pull"))
+			t.Errorf("after %s: %s after %d pulls", pull.Patience-time.Second, got.State, fake.Calls("Pull"))
 		}
-		h.after(restMax + 10*time.Second)
+		h.after(pull.RestMax + 10*time.Second)
 		if got := h.last("t1"); got.State != taskstate.Rejected || !strings.Contains(got.Err, "registry reg.example has been overloaded or rate limiting for 2m0s") {
 			t.Errorf("in the end: %s %q", got.State, got.Err)
 		}
@@ -109,7 +107,7 @@ func TestANodeWaitsForItsTurnToPull(t *testing.T) {
 		here := imageTask("t2", "reg.example/here", "")
 		here.Hold = true
 		h.x.Set(set(held, here), true)
-		h.after(turnTime - time.Second)
+		h.after(pull.TurnTime - time.Second)
 		h.want("t1", taskstate.Preparing, "")
 		h.want("t2", taskstate.Running, "")
 		held.Hold = false
@@ -131,9 +129,9 @@ func TestWithoutAWordANodePullsInTheEnd(t *testing.T) {
 		held := imageTask("t1", "reg.example/app", "")
 		held.Hold = true
 		h.x.Set(set(held), true)
-		h.after(turnTime - time.Second)
+		h.after(pull.TurnTime - time.Second)
 		h.want("t1", taskstate.Preparing, "")
-		h.after(turnTime/5 + 2*time.Second)
+		h.after(pull.TurnTime/5 + 2*time.Second)
 		h.want("t1", taskstate.Running, "")
 	})
 }
@@ -149,33 +147,4 @@ func TestATaskThatWaitsForItsTurnCanBeStopped(t *testing.T) {
 		h.after(0)
 		h.want("t1", taskstate.Shutdown, "")
 	})
-}
-
-func TestWhatRegistriesSayIsUnderstood(t *testing.T) {
-	for text, want := range map[string]string{
-		// by Docker Engine 20.10 of a registry that answers so, or hangs up
-		tooMany: "busy", "error parsing HTTP 429 response body: invalid character 'b' looking for beginning of value: \"busy\"": "busy",
-		"Head \"http://127.0.0.1:5999/v2/a/b/manifests/1\": EOF": "busy", "received unexpected HTTP status: 500 Internal Server Error": "busy",
-		"unexpected status code https://reg.example/v2/app/manifests/1: 429 Too Many Requests": "busy", // by later ones
-		"received unexpected HTTP status: 502 Bad Gateway":                                     "busy", "read tcp 10.0.0.1:1->10.0.0.2:443: read: connection reset by peer": "busy",
-		"Get \"https://reg.example/v2/\": dial tcp 10.0.0.1:443: connect: connection refused": "unreachable", "lookup reg.example: no such host": "unreachable",
-		noLogin: "auth", badLogin: "auth", "manifest for reg.example/app:1 not found: manifest unknown": "",
-	} {
-		err := fmt.Errorf("%w: %s", errdefs.ErrUnknown, text)
-		got := ""
-		switch {
-		case unreachable(err):
-			got = "unreachable"
-		case busy(err):
-			got = "busy"
-		case refusesAuth(err):
-			got = "auth"
-		}
-		if got != want {
-			t.Errorf("%q is %q, want %q", text, got, want)
-		}
-	}
-	if gone := fmt.Errorf("%w: %s", errdefs.ErrUnavailable, "unexpected EOF"); busy(gone) || unreachable(gone) {
-		t.Error("an engine that is gone is taken for its registry")
-	}
 }

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/internal/backoff"
+	"shoal/internal/enginerr"
 	"shoal/internal/taskstate"
 	"shoal/worker/engine"
 )
@@ -18,13 +19,13 @@ import (
 // takeError decides what an error means for a task. What the engine may do
 // later is tried again; starting it is never tried twice for any other error;
 // stopping and removing are tried until they succeed.
-func (e *Executor) takeError(t *task, r result) {
-	t.stale = true
-	t.watched = t.watched && r.op != look // the engine may be restarting
-	fatal := !temporary(r.err) && (r.op == prepare || r.op == start || r.op == greet)
-	if fatal && t.task.Desired < taskstate.Shutdown {
-		e.log.Info("task ends", "task", t.task.ID, "op", r.op, "error", r.err)
-		e.report(t, broken(t.status, r.err, time.Now()))
+func (e *Executor) takeError(m *member, r result) {
+	m.stale = true
+	m.watched = m.watched && r.op != look // the engine may be restarting
+	fatal := !enginerr.Temporary(r.err) && (r.op == prepare || r.op == start || r.op == greet)
+	if fatal && m.task.Desired < taskstate.Shutdown {
+		e.log.Info("task ends", "task", m.qualified(), "op", r.op, "error", r.err)
+		e.setStatus(m, broken(m.status, r.err, time.Now()))
 		return
 	}
 	if errors.Is(r.err, context.Canceled) {
@@ -33,16 +34,19 @@ func (e *Executor) takeError(t *task, r result) {
 	if !e.synced {
 		return // the engine is gone; when it is back everything is looked at
 	}
-	t.failed = true
+	m.failed = true
 	if r.op == look { // as often as not the engine has just gone
-		e.log.Debug("failed to inspect container; retrying", "task", t.task.ID, "error", r.err)
+		e.log.Debug("failed to inspect container; retrying", "task", m.qualified(), "error", r.err)
 		return
 	}
-	e.log.Warn("task step failed; retrying", "task", t.task.ID, "op", r.op, "error", r.err)
-	if !t.status.State.Terminal() {
-		s := t.status
+	e.log.Warn("task step failed; retrying", "task", m.qualified(), "op", r.op, "error", r.err)
+	if !m.status.State.Terminal() {
+		s := m.status
 		s.Err = r.err.Error()
-		e.report(t, s)
+		if r.op == prepare { // later, the reason is about probes and hooks
+			s.Reason = taskstate.ReasonOf(r.err, taskstate.ReasonError)
+		}
+		e.setStatus(m, s)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/docker/go-connections/nat"
 
 	"shoal/api/runspec"
+	"shoal/internal/apierr"
 	"shoal/worker/engine"
 )
 
@@ -76,9 +77,9 @@ func checkRun(r *runspec.Spec, version string) error {
 	case r == nil:
 		return nil
 	case len(r.Annotations) > 0 && versions.LessThan(version, "1.43"):
-		return refused("Annotations needs engine API 1.43 or later, this node's engine has %s", version)
+		return apierr.Precondition("Annotations needs engine API 1.43 or later, this node's engine has %s", version)
 	case r.KernelMemory != 0 && versions.GreaterThanOrEqualTo(version, "1.42"):
-		return refused("KernelMemory is not supported by engine API 1.42 and later, and this node's engine has %s; remove the setting", version)
+		return apierr.Precondition("KernelMemory is not supported by engine API 1.42 and later, and this node's engine has %s; remove the setting", version)
 	}
 	return nil
 }

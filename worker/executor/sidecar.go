@@ -9,16 +9,16 @@ func (e *Executor) Sidecars(taskID string) []engine.Container {
 	return containers
 }
 
-func (e *Executor) publishSidecars(p *pod) {
+func (e *Executor) publishSidecars(t *task) {
 	var list []engine.Container
-	for _, t := range p.members {
-		if t.role == roleSidecar && running(t.container) {
-			list = append(list, *t.container)
+	for _, m := range t.members {
+		if m.role == roleSidecar && running(m.container) {
+			list = append(list, *m.container)
 		}
 	}
 	if len(list) == 0 {
-		e.sidecars.Delete(p.main.task.ID)
+		e.sidecars.Delete(t.main.task.ID)
 	} else {
-		e.sidecars.Store(p.main.task.ID, list)
+		e.sidecars.Store(t.main.task.ID, list)
 	}
 }

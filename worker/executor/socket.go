@@ -7,6 +7,7 @@ import (
 	"github.com/docker/docker/api/types/mount"
 
 	"shoal/api/assignment"
+	"shoal/internal/apierr"
 	"shoal/internal/taskstate"
 	"shoal/worker/engine"
 )
@@ -29,7 +30,7 @@ func (e *Executor) withSockets(t assignment.Task, s engine.Spec) (engine.Spec, e
 	case access == assignment.SocketEngine:
 		return s, nil
 	case e.cfg.Sockets == nil && readOnly:
-		return s, refused("a read-only Docker socket is not available on this node")
+		return s, apierr.Precondition("a read-only Docker socket is not available on this node")
 	case e.cfg.Sockets == nil:
 		return s, nil
 	}
@@ -59,7 +60,7 @@ func (e *Executor) reconnectSockets(o order, c *engine.Container) {
 	}
 	for target, source := range c.Sockets {
 		if err := e.cfg.Sockets.Reconnect(c.PID, source, target); err != nil {
-			e.log.Warn("failed to reconnect a mounted socket; replacing the task", "task", o.task.ID, "target", target, "error", err)
+			e.log.Warn("failed to reconnect a mounted socket; replacing the task", "task", o.qualified(), "target", target, "error", err)
 			c.Health = engine.Unhealthy
 		}
 	}

@@ -9,9 +9,12 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/api/assignment"
+	"shoal/api/runspec"
+	"shoal/internal/apierr"
 	"shoal/internal/backoff"
 	"shoal/internal/taskstate"
 	"shoal/worker/engine"
+	"shoal/worker/executor/internal/pull"
 )
 
 // A step that takes longer than this is given up and tried again.
@@ -23,7 +26,7 @@ const (
 
 // result is what came of a step.
 type result struct {
-	taskID    string
+	memberKey
 	op        op
 	container *engine.Container // nil: there is none
 	err       error
@@ -43,39 +46,40 @@ type order struct {
 	turn   <-chan struct{} // see task
 	first  bool            // it is told to stop for the first time
 
-	member
-	// For init containers and sidecars:
-	parent assignment.Task
+	memberKey
+	role   role
+	owner  assignment.Task // the whole assignment, of which task is this container's share
 	mainID string
 }
 
-// launch takes one step of a task, in the goroutine of that task.
-func (e *Executor) launch(ctx context.Context, t *task, what op) {
-	o := order{op: what, task: t.task, id: t.id, pid: t.status.PID, status: t.status, host: e.host, turn: t.turn}
-	if t.role != roleMain {
-		o.member, o.parent, o.mainID = t.member, t.pod.main.task, t.pod.main.id
+// launch takes one step of a container, in the goroutine of that container.
+func (e *Executor) launch(ctx context.Context, m *member, what op) {
+	t := m.owner
+	o := order{
+		op: what, task: m.task, id: m.id, pid: m.status.PID, status: m.status, host: e.host,
+		memberKey: m.memberKey, role: m.role, turn: t.turn, owner: t.main.task, mainID: t.main.id,
 	}
 	if what == pause {
-		o.wait = t.wait.Next()
+		o.wait = m.wait.Next()
 	}
-	if what == stop && t.container.Health == engine.Unhealthy && t.task.Desired < taskstate.Shutdown {
-		t.unhealthy = true
+	if what == stop && m.container.Health == engine.Unhealthy && m.task.Desired < taskstate.Shutdown {
+		m.unhealthy = true
 	}
 	if what == stop {
-		e.noteStop(t)
-		o.first, t.parted = !t.parted, true
+		e.noteStop(m)
+		o.first, m.parted = !m.parted, true
 	}
-	if what == prepare {
-		t.files = hasFiles(t.task)
+	if what == prepare && m == t.main {
+		m.files = hasFiles(m.task)
 	}
 	if what == look {
-		t.stale = false // whatever happens from here on makes it stale again
+		m.stale = false // whatever happens from here on makes it stale again
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	t.busy, t.cancel = what, cancel
+	m.busy, m.cancel = what, cancel
 	e.steps.Go(func() error {
 		defer cancel()
-		r := result{taskID: o.task.ID, op: o.op, began: time.Now()}
+		r := result{memberKey: o.memberKey, op: o.op, began: time.Now()}
 		r.container, r.err = e.carefully(ctx, o)
 		e.inbox.done(r)
 		return nil
@@ -83,15 +87,15 @@ func (e *Executor) launch(ctx context.Context, t *task, what op) {
 }
 
 // noteStop counts a task that is stopped although nodes may still send to it.
-func (e *Executor) noteStop(t *task) {
-	if t.alarm == nil {
+func (e *Executor) noteStop(m *member) {
+	if m.alarm == nil {
 		return
 	}
-	t.alarm.Stop()
-	t.alarm = nil
-	if !t.task.Withdrawn {
+	m.alarm.Stop()
+	m.alarm = nil
+	if !m.task.Withdrawn {
 		e.metrics.withdrawTimeouts.Inc()
-		e.log.Warn("stopping a task before all nodes have removed it from load balancing", "task", t.task.ID, "after", withdrawTime)
+		e.log.Warn("stopping a task before all nodes have removed it from load balancing", "task", m.qualified(), "after", withdrawTime)
 	}
 }
 
@@ -100,7 +104,7 @@ func (e *Executor) noteStop(t *task) {
 func (e *Executor) carefully(ctx context.Context, o order) (c *engine.Container, err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			e.log.Error("step of a task panicked", "task", o.task.ID, "op", o.op, "panic", p, "stack", string(debug.Stack()))
+			e.log.Error("step of a task panicked", "task", o.qualified(), "op", o.op, "panic", p, "stack", string(debug.Stack()))
 			err = fmt.Errorf("%s: %v: %w", o.op, p, errdefs.ErrInternal)
 		}
 	}()
@@ -148,7 +152,7 @@ func (e *Executor) slotted(ctx context.Context, o order, limit time.Duration, do
 func (e *Executor) look(ctx context.Context, o order) (*engine.Container, error) {
 	id := o.id
 	if id == "" {
-		id = containerName(o.task, e.cfg.NodeID)
+		id = runspec.ContainerName(containerName(o.task, e.cfg.NodeID), o.name)
 	}
 	c, err := e.cfg.Engine.Inspect(ctx, id)
 	switch {
@@ -156,33 +160,32 @@ func (e *Executor) look(ctx context.Context, o order) (*engine.Container, error)
 		return nil, nil
 	case err != nil:
 		return nil, err
-	case o.id == "" && !e.owns(c, o.task.ID):
+	case o.id == "" && !e.owns(c, o.memberKey):
 		return nil, nil
 	}
 	e.reconnectSockets(o, c)
 	return e.configured(ctx, o, c)
 }
 
-func (e *Executor) owns(c *engine.Container, taskID string) bool {
-	return c.Labels[ClusterLabel] == e.cfg.ClusterID && keyOf(c.Labels) == taskID
+func (e *Executor) owns(c *engine.Container, key memberKey) bool {
+	return c.Labels[ClusterLabel] == e.cfg.ClusterID && keyOf(c.Labels) == key
 }
 
 // build provides what a container needs, and returns its spec.
 func (e *Executor) build(ctx context.Context, o order) (engine.Spec, error) {
-	o.task.ID = o.owner().ID // templates, labels and networks refer to the whole task
 	spec, err := containerSpec(o.task, e.cfg.ClusterID, o.host.node, o.host.apiVersion)
 	if err != nil {
 		return spec, err
 	}
 	o.join(&spec)
-	if err := e.puller.provide(ctx, requestOf(o), spec.Config); err != nil {
+	if err := e.puller.Provide(ctx, requestOf(o), spec.Config); err != nil {
 		return spec, err
 	}
 	if spec, err = e.withSockets(o.task, spec); err != nil {
 		return spec, err
 	}
 	if err := e.provideVolumes(ctx, o.task, spec.HostConfig.Mounts); err != nil {
-		return spec, err
+		return spec, taskstate.ReasonVolume.Wrap(err)
 	}
 	if err := createSources(o.task, spec.HostConfig); err != nil {
 		return spec, err
@@ -198,6 +201,14 @@ func (e *Executor) build(ctx context.Context, o order) (engine.Spec, error) {
 		return spec, err
 	}
 	return e.withFeatures(ctx, o, spec)
+}
+
+func requestOf(o order) pull.Request {
+	t, run := o.task, hooksOf(o.task)
+	return pull.Request{
+		Image: t.Spec.Task.ContainerSpec.Image, Auth: t.Spec.RegistryAuth, Service: t.ServiceName, Turn: o.turn,
+		Platform: run.Platform, Policy: run.Pull, ID: run.ImageID,
+	}
 }
 
 func (e *Executor) prepare(ctx context.Context, o order) (*engine.Container, error) {
@@ -223,7 +234,7 @@ func (e *Executor) attach(ctx context.Context, t assignment.Task) (engine.Attach
 		return engine.Attachment{}, nil
 	}
 	if e.cfg.Network == nil {
-		return engine.Attachment{}, refused("network %s is not available on this node", t.Networks[0].NetworkID)
+		return engine.Attachment{}, apierr.Precondition("network %s is not available on this node", t.Networks[0].NetworkID)
 	}
 	return e.cfg.Network.Attach(ctx, t)
 }
@@ -232,13 +243,13 @@ func (e *Executor) attach(ctx context.Context, t assignment.Task) (engine.Attach
 // task's: an earlier try, or an earlier daemon, has made it. One that has never
 // started and was not connected to all its networks is connected now.
 func (e *Executor) adopt(ctx context.Context, o order, endpoints []engine.Endpoint, conflict error) (*engine.Container, error) {
-	c, err := e.cfg.Engine.Inspect(ctx, containerName(o.task, e.cfg.NodeID))
+	c, err := e.cfg.Engine.Inspect(ctx, runspec.ContainerName(containerName(o.task, e.cfg.NodeID), o.name))
 	switch {
 	case errdefs.IsNotFound(err) || err == nil && c.State == engine.Removing:
 		return nil, fmt.Errorf("%w: %w", errdefs.ErrUnavailable, conflict) // on its way out
 	case err != nil:
 		return nil, err
-	case !e.owns(c, o.task.ID):
+	case !e.owns(c, o.memberKey):
 		return nil, conflict
 	case c.State != engine.Created || !c.Partial:
 		return e.configured(ctx, o, c)
@@ -252,7 +263,7 @@ func (e *Executor) adopt(ctx context.Context, o order, endpoints []engine.Endpoi
 }
 
 func (e *Executor) start(ctx context.Context, o order) (*engine.Container, error) {
-	release, err := e.admit(ctx, o.owner())
+	release, err := e.admit(ctx, o.owner)
 	if err != nil {
 		return nil, err
 	}
@@ -261,7 +272,7 @@ func (e *Executor) start(ctx context.Context, o order) (*engine.Container, error
 		return nil, err
 	}
 	if err := e.cfg.Engine.Start(ctx, o.id); err != nil {
-		return nil, fmt.Errorf("starting container failed: %w", err)
+		return nil, taskstate.ReasonStartFailed.Wrap(fmt.Errorf("starting container failed: %w", err))
 	}
 	return e.look(ctx, o)
 }
@@ -320,33 +331,33 @@ func (e *Executor) clean(taskID string) error {
 
 // takeResult takes in what came of a step.
 func (e *Executor) takeResult(r result, touched map[string]bool) {
-	t := e.tasks[r.taskID]
-	if t == nil || t.busy != r.op {
+	m := e.member(r.memberKey)
+	if m == nil || m.busy != r.op {
 		return
 	}
-	t.busy, t.cancel = none, nil
+	m.busy, m.cancel = none, nil
 	touched[r.taskID] = true
 	e.metrics.observe(r)
 	switch {
 	case r.op == pause:
-		t.stale = true // time has passed: look first
+		m.stale = true // time has passed: look first
 	case r.op == clean && r.err == nil:
-		t.files = false
-		t.wait.Reset()
+		m.files = false
+		m.wait.Reset()
 	case r.op == greet && r.err == nil:
-		t.greeted, t.stale = true, true
-		t.wait.Reset()
+		m.greeted, m.stale = true, true
+		m.wait.Reset()
 	case r.err == nil:
-		t.container = r.container
-		t.watched = t.watched || r.op == start || running(r.container)
-		t.id = ""
+		m.container = r.container
+		m.watched = m.watched || r.op == start || running(r.container)
+		m.id = ""
 		if r.container != nil {
-			t.id = r.container.ID
+			m.id = r.container.ID
 		}
 		if r.op != look { // looking comes before each try
-			t.wait.Reset()
+			m.wait.Reset()
 		}
 	default:
-		e.takeError(t, r)
+		e.takeError(m, r)
 	}
 }

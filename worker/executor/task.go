@@ -1,327 +1,210 @@
 package executor
 
 import (
+	"cmp"
 	"context"
+	"slices"
+	"strings"
 	"time"
 
 	"shoal/api/assignment"
+	"shoal/api/runspec"
 	"shoal/internal/backoff"
 	"shoal/internal/taskstate"
-	"shoal/worker/engine"
 )
 
-// task is a task, or a container without one, that is being worked on.
+// task is a task with its containers, or a container without a task that is being removed.
+// It orders the steps of its containers, ends them together, and has one status for all.
 type task struct {
-	known
-	member
-	pod *pod // nil if the task has only one container
+	members []*member // in the order in which they start: init containers, main, sidecars
+	main    *member
 
-	assigned bool   // false: forget it when its container is gone
-	id       string // container id, once it is known
-	wait     backoff.Backoff
-	failed   bool          // the last step failed: pause before the next one
-	alarm    *time.Timer   // set while the task waits to be withdrawn
-	turn     chan struct{} // closed once this node may pull the image
+	assigned bool          // false: forget it when its containers are gone
+	turn     chan struct{} // closed once this node may pull the images
 	released bool          // it is closed
-	parted   bool          // it has been told to stop, and what precedes that was run
 
-	prober *prober // nil until its probes have started
-
-	// While a step is being taken, by the only goroutine that a task has:
-	busy   op
-	cancel context.CancelFunc
+	status  taskstate.Status  // as last reported
+	outcome *taskstate.Status // set once one of several containers has ended the task
+	suspect bool              // a sidecar has ended, perhaps because the main container has
+	changed bool              // the members must be advanced again
 }
 
-// take takes in what happened and returns the tasks that it is about.
-func (e *Executor) take(ctx context.Context, n news) map[string]bool {
-	touched := map[string]bool{}
-	if n.lost != nil && !e.lost {
-		e.log.Warn("engine is unreachable; tasks keep their last state", "error", n.lost)
-		e.lost = true
-		e.synced = false
-		e.metrics.up.Set(0)
-	}
-	if n.isSet {
-		e.takeTasks(ctx, n, touched)
-	}
-	for _, r := range n.results {
-		e.takeResult(r, touched)
-	}
-	for id := range n.touched {
-		if t := e.tasks[id]; t != nil {
-			t.stale = true
-			touched[id] = true
-		}
-	}
-	if n.listing != nil {
-		e.takeListing(ctx, n.listing, touched)
-	}
-	if n.connect {
-		for _, t := range e.tasks {
-			t.watched = false
-		}
-		e.list(ctx, true)
-	}
-	e.metrics.tasks.Set(float64(len(e.tasks)))
-	return touched
-}
-
-func (e *Executor) takeTasks(ctx context.Context, n news, touched map[string]bool) {
-	if n.complete && !e.complete {
-		e.complete = true
-		if e.synced {
-			e.list(ctx, false) // now it can tell which containers nobody wants
-		}
-		for _, t := range e.tasks { // what some have waited for may have come
-			if t.busy == pause {
-				t.cancel()
-			}
-		}
-	}
-	listed := map[string]bool{}
-	for _, a := range n.tasks {
-		listed[a.ID] = true
-		t := e.tasks[a.ID]
-		if t == nil {
-			t = newTask(a)
-			e.tasks[a.ID] = t
-			e.addMembers(t, a)
-			e.claimContainers(t)
-		}
-		reported := t.reported()
-		behind := t.assigned && (a.Status.State < reported.State || a.Status.State == reported.State && a.Status.NotReady != reported.NotReady)
-		if t.update(a, time.Now()) {
-			touched[a.ID] = true
-		}
-		if t.pod != nil && t.pod.update(time.Now()) {
-			touched[a.ID] = true
-		}
-		if behind { // what was reported has been lost on the way
-			e.cfg.Report(a.ID, t.reported())
-		}
-	}
-	if n.complete {
-		e.withdraw(listed, touched)
-	}
-}
-
-// claimContainers has a new task inspect the containers that were listed before it was
-// assigned. Its assigned status can predate them, and would have it prepared again.
-func (e *Executor) claimContainers(t *task) {
-	members := []*task{t}
-	if t.pod != nil {
-		members = t.pod.members
-	}
-	for _, m := range members {
-		if id, ok := e.unclaimed[m.task.ID]; ok {
-			m.id, m.stale = id, true
-		}
-	}
-}
-
-// withdraw gives up the tasks that are assigned no longer.
-func (e *Executor) withdraw(listed, touched map[string]bool) {
-	for id, t := range e.tasks {
-		if t.assigned && !listed[id] && (t.pod == nil || !listed[t.pod.main.task.ID]) {
-			gone := t.task
-			gone.Desired = taskstate.Remove
-			gone.Withdrawn = true // no manager has anything more to say of it
-			t.update(gone, time.Now())
-			t.stopBy = time.Now()
-			t.assigned = false
-			touched[id] = true
-		}
-	}
-}
-
+// newTask continues from the assigned status, which may be that of an earlier daemon.
 func newTask(a assignment.Task) *task {
-	t := &task{wait: backoff.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}, turn: make(chan struct{})}
-	t.task.ID, t.status, t.id = a.ID, a.Status, a.Status.ContainerID
+	t := &task{status: a.Status, turn: make(chan struct{})}
+	var run runspec.Spec
+	if a.Spec != nil && a.Spec.Task.ContainerSpec != nil {
+		run = hooksOf(a)
+	}
+	for _, c := range run.InitContainers {
+		t.add(a, roleInit, &c)
+	}
+	t.main = t.add(a, roleMain, nil)
+	t.main.files = hasFiles(a) // of an earlier life
+	for _, c := range run.Sidecars {
+		t.add(a, roleSidecar, &c)
+	}
+	if t.single() {
+		return t
+	}
+	for _, m := range t.members {
+		m.stale = m.stale || a.Status.State == taskstate.Preparing
+	}
+	if s := a.Status.Classified(); s.Stopping && !s.State.Terminal() {
+		s.State, s.Message = taskstate.Complete, "finished"
+		if s.Err != "" {
+			s.State, s.Message = taskstate.Failed, "started"
+		}
+		t.outcome = &s
+	}
+	return t
+}
+
+// single reports whether the task has only its main container, whose status is then the task's.
+func (t *task) single() bool { return len(t.members) == 1 }
+
+// add appends a container, and derives its first status from that of the task.
+func (t *task) add(a assignment.Task, r role, spec *runspec.Container) *member {
+	m := &member{owner: t, role: r, spec: spec, wait: backoff.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}}
+	s := a.Status
+	s.Stopping = false
+	switch {
+	case r != roleMain:
+		m.name, s = spec.Name, taskstate.Status{State: s.State, At: s.At}
+		if a.Status.Container == m.name && a.Status.NotReady != "" {
+			s.Reason, s.NotReady = a.Status.Reason, strings.TrimPrefix(a.Status.NotReady, m.String()+": ")
+		}
+	case s.Container != "" && !s.State.Terminal():
+		s.Reason, s.Message, s.Err, s.NotReady, s.Container = taskstate.NoReason, "starting", "", "", ""
+		if s.State == taskstate.Running {
+			s.Message = "started"
+		}
+	}
+	m.taskID, m.task.ID, m.status, m.id = a.ID, a.ID, s, s.ContainerID
 	// A task that is new here too has no container: if it has one after all,
 	// creating it finds that out.
-	t.stale = a.Status.State > taskstate.Preparing || a.Desired >= taskstate.Shutdown
-	t.files = hasFiles(a) // of an earlier life
+	m.stale = s.State > taskstate.Preparing || a.Desired >= taskstate.Shutdown
 	// What an earlier daemon did not live to see the end of is run again.
-	t.greeted = a.Status.State >= taskstate.Running || a.Status.PID != 0
-	return t
+	m.greeted = s.State >= taskstate.Running || s.PID != 0
+	t.members = append(t.members, m)
+	return m
 }
 
 // update takes a newer assignment and reports whether it changes anything.
 // What is desired never goes back, whatever an outdated manager says.
 func (t *task) update(a assignment.Task, now time.Time) bool {
-	changed := !t.assigned || a.Desired > t.task.Desired || a.Withdrawn && !t.task.Withdrawn
-	a.Desired, a.Withdrawn = max(a.Desired, t.task.Desired), a.Withdrawn || t.task.Withdrawn
-	if a.Desired >= taskstate.Shutdown && t.stopBy.IsZero() {
-		t.stopBy = now.Add(withdrawTime)
-	}
-	if settled := now.Add(settleTime); a.Withdrawn && !t.task.Withdrawn && settled.Before(t.stopBy) {
-		t.stopBy = settled
-		if t.alarm != nil {
-			t.alarm.Reset(settleTime)
-		}
+	old := t.main.task
+	a.Desired, a.Withdrawn, a.Spec = max(a.Desired, old.Desired), a.Withdrawn || old.Withdrawn, cmp.Or(a.Spec, old.Spec)
+	if t.outcome != nil {
+		a.Desired = max(a.Desired, taskstate.Shutdown)
 	}
 	if !a.Hold && !t.released { // never taken back: a pull that goes on is not broken off
 		close(t.turn)
 		t.released = true
 	}
-	if a.Spec == nil {
-		a.Spec = t.task.Spec
-	}
 	if a.Status.State.Terminal() && a.Status.State > t.status.State {
 		t.status = a.Status // the managers have given it up
-		changed = true
 	}
-	t.task, t.assigned = a, true
-	if changed && t.cancel != nil && (t.busy == pause || (t.busy == prepare || t.busy == greet) && a.Desired >= taskstate.Shutdown) {
-		t.cancel()
+	changed := !t.assigned
+	t.assigned = true
+	for _, m := range t.members {
+		changed = m.update(m.share(a), now) || changed
+	}
+	if a.Desired >= taskstate.Shutdown && (t.outcome != nil || t.status.State != taskstate.Running) {
+		t.stopNow(now)
 	}
 	return changed
 }
 
-// takeListing compares the containers that there are with what is known. It
-// concludes nothing, as a list may be older than the last step: what differs
-// is looked at.
-func (e *Executor) takeListing(ctx context.Context, l *listing, touched map[string]bool) {
-	e.listing = false
-	if e.relist {
-		e.relist = false
-		e.list(ctx, true)
-	}
-	if l.err != nil {
-		return // the next one is due soon
-	}
-	if l.host != nil {
-		e.host, e.synced, e.lost = *l.host, true, false
-		e.metrics.up.Set(1)
-		for id := range e.tasks {
-			touched[id] = true
-		}
-	}
-	e.match(l.containers, touched)
-	if e.complete {
-		e.dropOrphanFiles(l.files)
+// stopNow lets the containers stop without waiting for traffic to end.
+func (t *task) stopNow(now time.Time) {
+	for _, m := range t.members {
+		m.stopBy = now
 	}
 }
 
-// match has those tasks looked at whose containers are not as they are known.
-func (e *Executor) match(containers []engine.Summary, touched map[string]bool) {
-	found := map[string]bool{}
-	e.unclaimed = map[string]string{}
-	for _, c := range containers {
-		id := keyOf(c.Labels)
-		t := e.tasks[id]
-		switch {
-		case t != nil && t.container != nil && t.container.ID != c.ID && t.mayHaveNewContainer():
-			continue // the next listing decides
-		case t == nil || t.container != nil && t.container.ID != c.ID || t.container == nil && found[id]:
-			if e.complete {
-				e.adoptOrphan(c, touched)
-			} else if t == nil && e.unclaimed[id] == "" {
-				e.unclaimed[id] = c.ID
-			}
-			continue
-		case t.container == nil:
-			t.id = c.ID
-			t.stale, touched[id] = true, true
-		case t.container.State != c.State || t.container.Health != c.Health:
-			t.stale, touched[id] = true, true
-		}
-		found[id] = true
-		t.watched = t.watched || c.State == engine.Running
-	}
-	for id, t := range e.tasks {
-		if t.container != nil && !found[id] {
-			t.stale, touched[id] = true, true
-		}
-	}
-}
-
-// mayHaveNewContainer reports whether a start may have replaced the known container:
-// it is in progress, or the container has not been inspected since. See startOrRecreate.
-func (t *task) mayHaveNewContainer() bool { return t.busy == start || t.busy == look || t.stale }
-
-// dropOrphanFiles removes the files of tasks that are no more.
-func (e *Executor) dropOrphanFiles(ids []string) {
-	for _, id := range ids {
-		if e.tasks[id] != nil {
-			continue
-		}
-		e.steps.Go(func() error {
-			if err := e.clean(id); err != nil {
-				e.log.Warn("failed to remove the files of a deleted task; retrying", "task", id, "error", err)
-			}
-			return nil
-		})
-	}
-}
-
-// adoptOrphan makes a task of a container that no assignment accounts for, to
-// the one end that it be removed.
-func (e *Executor) adoptOrphan(c engine.Summary, touched map[string]bool) {
-	if e.tasks[c.ID] != nil {
-		return
-	}
-	e.log.Info("removing orphaned container", "container", c.ID, "name", c.Name)
-	e.metrics.orphans.Inc()
-	t := newTask(assignment.Task{ID: c.ID, Desired: taskstate.Remove, Status: taskstate.Status{State: taskstate.Shutdown}})
-	t.task.Desired, t.id = taskstate.Remove, c.ID
-	e.tasks[c.ID] = t
-	touched[c.ID] = true
-}
-
-// advance takes the steps that t needs, up to one that has to be waited for.
+// advance takes the steps that the containers of t need, up to those that have to be waited for.
 func (e *Executor) advance(ctx context.Context, t *task) {
-	for t.busy == none {
-		if t.failed {
-			t.failed = false
-			e.launch(ctx, t, pause)
-			return
+	gone := false
+	for t.changed = true; t.changed; {
+		t.changed, gone = false, true
+		for _, m := range t.members {
+			gone = e.advanceMember(ctx, m) && gone
 		}
-		e.syncProbes(ctx, t)
-		s := next(t.known, time.Now())
-		if t.pod != nil {
-			s = t.pod.restrict(t, s)
+		t.conclude(time.Now())
+	}
+	if gone && !t.assigned {
+		delete(e.tasks, t.main.taskID)
+	}
+	e.publishSidecars(t)
+	if t.single() || t.status.State.Terminal() || t.looking() {
+		return
+	}
+	s := t.combine()
+	if s.State > t.status.State {
+		s.At = time.Now()
+	} else {
+		s.State, s.At = t.status.State, t.status.At
+	}
+	e.report(t, s)
+}
+
+// looking reports whether a container is being inspected, so that its status may be out of date.
+func (t *task) looking() bool {
+	return slices.ContainsFunc(t.members, func(m *member) bool { return m.busy == look })
+}
+
+// advanceMember advances one container, and reports whether nothing is left of it.
+func (e *Executor) advanceMember(ctx context.Context, m *member) (gone bool) {
+	for m.busy == none {
+		if m.failed {
+			m.failed = false
+			e.launch(ctx, m, pause)
+			return false
 		}
-		changed := e.report(t, s.status)
-		switch s.op {
-		case none:
-			if !changed {
-				e.wakeAt(t, s.again)
-				return
-			}
-		case forget:
-			t.stopProbes()
-			if !t.assigned {
-				delete(e.tasks, t.task.ID)
-			}
-			return
-		default:
-			e.launch(ctx, t, s.op)
+		e.syncProbes(ctx, m)
+		s := m.owner.restrict(m, next(m.known, time.Now()))
+		changed := e.setStatus(m, s.status)
+		switch {
+		case s.op == forget:
+			m.stopProbes()
+			return true
+		case s.op != none:
+			e.launch(ctx, m, s.op)
+		case !changed:
+			e.wakeAt(m, s.again)
+			return false
 		}
+	}
+	return false
+}
+
+// wakeAt has a container looked at again by then, whatever happens before.
+func (e *Executor) wakeAt(m *member, then time.Time) {
+	if !then.IsZero() && m.alarm == nil {
+		m.alarm = time.AfterFunc(time.Until(then), func() { e.inbox.touch(m.memberKey) })
 	}
 }
 
-// wakeAt has a task looked at again by then, whatever happens before.
-func (e *Executor) wakeAt(t *task, then time.Time) {
-	if then.IsZero() || t.alarm != nil {
-		return
+// setStatus records the status of a container, and reports whether it says anything new.
+func (e *Executor) setStatus(m *member, s taskstate.Status) bool {
+	if same(m.status, s) {
+		return false
 	}
-	id := t.task.ID
-	t.alarm = time.AfterFunc(time.Until(then), func() { e.inbox.touch(id) })
+	if s.State != m.status.State {
+		e.log.Debug("task moves", "task", m.qualified(), "from", m.status.State, "to", s.State, "error", s.Err)
+	}
+	m.status, m.owner.changed = s, true
+	if m.owner.single() {
+		e.report(m.owner, s)
+	}
+	return true
 }
 
 // report tells of a status, if it says anything new.
-func (e *Executor) report(t *task, s taskstate.Status) bool {
-	if same(t.status, s) {
-		return false
+func (e *Executor) report(t *task, s taskstate.Status) {
+	if !same(t.status, s) {
+		t.status = s
+		e.cfg.Report(t.main.taskID, s)
 	}
-	if s.State != t.status.State {
-		e.log.Debug("task moves", "task", t.task.ID, "from", t.status.State, "to", s.State, "error", s.Err)
-	}
-	if t.status = s; t.pod != nil {
-		t.pod.changed = true
-	} else {
-		e.cfg.Report(t.task.ID, s)
-	}
-	return true
 }

@@ -39,7 +39,7 @@ func hasMount(t assignment.Task, match func(mount.Mount) bool) bool {
 
 // needsVolumes reports whether the task needs Config.TaskVolumes with this node's engine.
 func (o order) needsVolumes() bool {
-	return hasTaskVolumes(o.owner()) || hasVolumes(o.owner()) && versions.LessThan(o.host.apiVersion, subpathVersion)
+	return hasTaskVolumes(o.owner) || hasVolumes(o.owner) && versions.LessThan(o.host.apiVersion, subpathVersion)
 }
 
 // mountVolumes adds a container's volumes to its mounts. The main container, which is
@@ -49,7 +49,7 @@ func (e *Executor) mountVolumes(ctx context.Context, o order, r resolver, env *t
 		return nil
 	}
 	if e.cfg.TaskVolumes == nil {
-		return refused("task volumes and subpaths are not available on this node")
+		return apierr.Precondition("task volumes and subpaths are not available on this node")
 	}
 	run := hooksOf(o.task)
 	if o.role == roleMain {
@@ -102,20 +102,20 @@ func (r resolver) volume(v runspec.Volume, mounts []mount.Mount) (taskvolume.Vol
 // setGroup applies FSGroup while competing writers are kept out. It takes no slot and has no
 // deadline, because it visits every file.
 func (e *Executor) setGroup(ctx context.Context, o order) error {
-	if hooksOf(o.owner()).FSGroup == nil || e.cfg.TaskVolumes == nil || o.role == roleSidecar {
+	if hooksOf(o.owner).FSGroup == nil || e.cfg.TaskVolumes == nil || o.role == roleSidecar {
 		return nil
 	}
-	release, err := e.admit(ctx, o.owner())
+	release, err := e.admit(ctx, o.owner)
 	if err != nil {
 		return err
 	}
 	defer release()
-	return e.cfg.TaskVolumes.SetGroup(ctx, o.owner().ID)
+	return e.cfg.TaskVolumes.SetGroup(ctx, o.taskID)
 }
 
 func (e *Executor) bindSubpaths(ctx context.Context, o order) error {
 	if !o.needsVolumes() || e.cfg.TaskVolumes == nil {
 		return nil
 	}
-	return e.cfg.TaskVolumes.Bind(ctx, o.owner().ID, o.name)
+	return e.cfg.TaskVolumes.Bind(ctx, o.taskID, o.name)
 }

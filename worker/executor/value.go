@@ -83,7 +83,7 @@ func references(t assignment.Task) (list []fileRef, err error) {
 	}
 	for _, ref := range c.Configs {
 		if ref.File == nil {
-			return nil, refused("config reference %s: credential specs are not available on this node", ref.ConfigName)
+			return nil, apierr.Precondition("config reference %s: credential specs are not available on this node", ref.ConfigName)
 		}
 		list = append(list, fileRef{false, false, ref.ConfigID, ref.ConfigName, ref.File.Name, ref.File.UID, ref.File.GID, ref.File.Mode})
 	}
@@ -104,7 +104,7 @@ func (e *Executor) deliver(o order, s engine.Spec) (engine.Spec, error) {
 		return s, err
 	}
 	if e.cfg.Files == nil || e.cfg.Values == nil {
-		return s, refused("Secrets and Configs are not available on this node")
+		return s, apierr.Precondition("Secrets and Configs are not available on this node")
 	}
 	host := *s.HostConfig
 	refs, host.Mounts = placeArchives(o.task, refs, host.Mounts)
@@ -140,7 +140,7 @@ func (e *Executor) value(ref fileRef) (assignment.Value, error) {
 	case !all:
 		return value, errdefs.ErrUnavailable.WithMessage(fmt.Sprintf("waiting for a manager to send %s %s", ref.kind(), ref.name))
 	}
-	return value, refused("%s not found: %s", ref.kind(), ref.name)
+	return value, apierr.Precondition("%s not found: %s", ref.kind(), ref.name)
 }
 
 // payload is what templates in secrets and configs see: what those of the spec

@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"shoal/api/runspec"
+	"shoal/internal/taskstate"
 )
 
 // Network connects to the ports of one task. [Namespace] implements it.
@@ -64,7 +65,7 @@ func (c Container) checkExec(ctx context.Context, command []string) error {
 	case code == 0:
 		return nil
 	case code == 126 || code == 127:
-		return Failure(fmt.Sprintf("command not found or not executable (exit code %d)", code))
+		return taskstate.ReasonProbeCommand.Wrap(Failure(fmt.Sprintf("command not found or not executable (exit code %d)", code)))
 	default:
 		return Failure(fmt.Sprintf("command exited with code %d", code))
 	}
@@ -79,18 +80,21 @@ func describe(protocol string, port uint16, err error) error {
 
 // failure returns the reason for an error on a connection. It drops the error's text, which
 // can quote the response and contains the source port.
-func failure(err error) Failure {
+func failure(err error) error {
 	if known, ok := errors.AsType[Failure](err); ok {
-		return known
+		return classify(err).Wrap(known)
 	}
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
-		return Failure(errno.Error())
+		reasons := map[syscall.Errno]taskstate.Reason{
+			syscall.ECONNREFUSED: taskstate.ReasonProbeRefused, syscall.ETIMEDOUT: taskstate.ReasonProbeTimeout,
+		}
+		return reasons[errno].Wrap(Failure(errno.Error()))
 	}
 	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
-		return "the server does not use TLS"
+		return Failure("the server does not use TLS")
 	}
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return "connection closed before the response was complete"
+		return Failure("connection closed before the response was complete")
 	}
-	return "invalid response"
+	return Failure("invalid response")
 }

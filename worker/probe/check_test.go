@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"shoal/api/runspec"
+	"shoal/internal/taskstate"
 )
 
 // loopback returns a container whose address is 127.0.0.1 in the namespace of the test.
@@ -34,6 +35,10 @@ func wantResult(t *testing.T, c Container, p runspec.Probe, want string) {
 	failure, _ := errors.AsType[Failure](err)
 	if string(failure) != want || (err == nil) != (want == "") {
 		t.Errorf("%+v %+v: error %v, want failure %q", p.HTTP, p.GRPC, err, want)
+	}
+	older := taskstate.Status{State: taskstate.Running, NotReady: "readiness probe failed: " + want}
+	if classify(err) != older.Cause() {
+		t.Errorf("error %v has reason %d, want %d", err, classify(err), older.Cause())
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"shoal/api/assignment"
 	"shoal/api/runspec"
+	"shoal/internal/taskstate"
 )
 
 const (
@@ -34,6 +35,8 @@ type Status struct {
 	NotReady string
 	// Failure is the error of the startup or liveness probe. The container must be stopped.
 	Failure string
+	// Reason classifies both.
+	Reason taskstate.Reason
 }
 
 // Checker runs a probe once. It returns a [Failure] if the container fails the check. Any other
@@ -79,9 +82,9 @@ func New(cfg Config) *Prober {
 	case cfg.Resume != nil:
 		p.status, p.wasReady = *cfg.Resume, true
 	case cfg.Probes.Startup != nil:
-		p.status.NotReady = assignment.MessageProbe + "startup probe"
+		p.status.Reason, p.status.NotReady = taskstate.ReasonProbe, assignment.MessageProbe+"startup probe"
 	case cfg.Probes.Readiness != nil:
-		p.status.NotReady = assignment.MessageProbe + "readiness probe"
+		p.status.Reason, p.status.NotReady = taskstate.ReasonProbe, assignment.MessageProbe+"readiness probe"
 	}
 	return p
 }
@@ -229,12 +232,12 @@ func (p *Prober) check(ctx context.Context, spec *runspec.Probe) error {
 	case p.cfg.Paused != nil && p.cfg.Paused(ctx):
 		return errors.New("the container is paused")
 	default:
-		return Failure("timed out after " + spec.Timeout.String())
+		return taskstate.ReasonProbeTimeout.Wrap(Failure("timed out after " + spec.Timeout.String()))
 	}
 }
 
 func (p *Prober) setReady() {
-	p.update(func(s *Status) { s.NotReady, p.wasReady = "", true })
+	p.update(func(s *Status) { *s, p.wasReady = Status{}, true })
 }
 
 // setWaiting records the error of a container that has never been ready, unless it was reported before.
@@ -242,7 +245,7 @@ func (p *Prober) setWaiting(kind string, err error) {
 	reason := assignment.MessageProbe + kind + " probe: " + err.Error()
 	p.update(func(s *Status) {
 		if !p.wasReady && len(p.reasons) < maxReasons && !slices.Contains(p.reasons, reason) {
-			s.NotReady, p.reasons = reason, append(p.reasons, reason)
+			s.Reason, s.NotReady, p.reasons = classify(err), reason, append(p.reasons, reason)
 		}
 	})
 }
@@ -251,14 +254,14 @@ func (p *Prober) setWaiting(kind string, err error) {
 func (p *Prober) setNotReady(err error) {
 	p.update(func(s *Status) {
 		if s.NotReady == "" {
-			s.NotReady = "readiness probe failed: " + err.Error()
+			s.Reason, s.NotReady = classify(err), "readiness probe failed: "+err.Error()
 		}
 	})
 }
 
 func (p *Prober) fail(kind string, err error) {
 	reason := kind + " probe failed: " + err.Error()
-	p.update(func(s *Status) { *s = Status{NotReady: reason, Failure: reason} })
+	p.update(func(s *Status) { *s = Status{NotReady: reason, Failure: reason, Reason: classify(err)} })
 }
 
 // update changes the status. A failure is final.
@@ -274,3 +277,5 @@ func (p *Prober) update(change func(*Status)) {
 		p.cfg.OnChange()
 	}
 }
+
+func classify(err error) taskstate.Reason { return taskstate.ReasonOf(err, taskstate.ReasonProbe) }

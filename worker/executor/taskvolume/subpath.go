@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"shoal/internal/apierr"
+	"shoal/internal/taskstate"
 )
 
 const planFile = "plan.json"
@@ -31,7 +32,7 @@ func (s *Store) Bind(ctx context.Context, taskID, name string) error {
 			return err
 		}
 		if err := sub.bind(dir); err != nil {
-			return apierr.Precondition("mount %s: subpath %q: %v", sub.Target, sub.Path, err)
+			return taskstate.ReasonSubpath.Wrap(apierr.Precondition("mount %s: subpath %q: %v", sub.Target, sub.Path, err))
 		}
 	}
 	for _, point := range p.MountPoints {

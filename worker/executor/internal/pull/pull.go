@@ -1,4 +1,5 @@
-package executor
+// Package pull provides the images of tasks, from registries or from other nodes.
+package pull
 
 import (
 	"context"
@@ -22,21 +23,29 @@ import (
 )
 
 const (
-	// answerTime is how long a registry has to answer when the image is here
+	// AnswerTime is how long a registry has to answer when the image is here
 	// already: a healthy one across an ocean takes about a second.
-	answerTime = 2 * time.Second
-	// deafTime is how long a registry that did not answer is left alone.
-	deafTime = time.Minute
+	AnswerTime = 2 * time.Second
+	// DeafTime is how long a registry that did not answer is left alone.
+	DeafTime = time.Minute
 	// freshTime is how long one pull serves for all tasks of the same image,
 	// so that a hundred tasks that start together ask the registry once.
 	freshTime = 5 * time.Second
-	// turnTime is how long a node waits for its turn to pull. 5m: longer than a
+	// TurnTime is how long a node waits for its turn to pull. 5m: longer than a
 	// large image takes, so that it is only for managers that say nothing.
-	turnTime = 5 * time.Minute
+	TurnTime = 5 * time.Minute
 )
 
-// puller brings images onto the engine, at most a few at a time.
-type puller struct {
+// Engine is what a Puller needs of a Docker Engine.
+type Engine interface {
+	Image(ctx context.Context, ref string) (engine.Image, error)
+	Pull(ctx context.Context, ref, auth, platform string, answered func()) error
+	Load(ctx context.Context, archive io.Reader) error
+	Tag(ctx context.Context, id, ref string) error
+}
+
+// Puller brings images onto the engine, at most a few at a time.
+type Puller struct {
 	engine  Engine
 	fetch   func(ctx context.Context, imageID string) (io.ReadCloser, error)
 	log     *slog.Logger
@@ -51,21 +60,12 @@ type puller struct {
 	failing map[flightKey]time.Time // since when the registry is too busy for it
 }
 
-// request is the image that a task needs, and what it says of the pull.
-type request struct {
-	image, auth, platform, policy string
-	id                            string          // of an image that is in no registry
-	service                       string          // its name
-	turn                          <-chan struct{} // closed once this node may pull; nil: it may
-}
-
-func requestOf(o order) request {
-	t := o.task
-	r := request{image: t.Spec.Task.ContainerSpec.Image, auth: t.Spec.RegistryAuth, service: t.ServiceName, turn: o.turn}
-	if run := t.Spec.Run; run != nil {
-		r.platform, r.policy, r.id = run.Platform, run.Pull, run.ImageID
-	}
-	return r
+// Request is the image that a task needs, and what it says of the pull.
+type Request struct {
+	Image, Auth, Platform, Policy string
+	ID                            string          // of an image that is in no registry
+	Service                       string          // its name
+	Turn                          <-chan struct{} // closed once this node may pull; nil: it may
 }
 
 // flightKey has the credentials in it: what one may pull another may not. A
@@ -85,53 +85,57 @@ type flight struct {
 	cancel  context.CancelFunc
 }
 
-func newPuller(e Engine, fetch func(ctx context.Context, imageID string) (io.ReadCloser, error), log *slog.Logger, offline bool, slots int64) *puller {
-	return &puller{
+// New returns a Puller. fetch opens an image that another node has, and may be nil.
+func New(e Engine, fetch func(ctx context.Context, imageID string) (io.ReadCloser, error), log *slog.Logger, offline bool, slots int64) *Puller {
+	return &Puller{
 		engine: e, fetch: fetch, log: log, offline: offline, slots: semaphore.NewWeighted(slots),
 		flights: map[flightKey]*flight{}, deaf: map[string]time.Time{}, rests: map[string]*rest{}, failing: map[flightKey]time.Time{},
 	}
 }
 
+// Wait returns once no pull is in progress.
+func (p *Puller) Wait() { p.flying.Wait() }
+
 // ensure makes an image present. Unless the task says otherwise, the registry
 // is always asked, so that a moved tag is followed, except that the image is
 // named by its id, by a digest that is here, or its registry is out of reach;
 // and a pull that fails is an error only if the image is not here.
-func (p *puller) ensure(ctx context.Context, r request) error {
-	if r.id != "" {
+func (p *Puller) ensure(ctx context.Context, r Request) error {
+	if r.ID != "" {
 		return p.ensureCarried(ctx, r)
 	}
-	if _, err := digest.Parse(r.image); err == nil || p.offline {
+	if _, err := digest.Parse(r.Image); err == nil || p.offline {
 		return nil
 	}
-	named, err := reference.ParseNormalizedNamed(r.image)
+	named, err := reference.ParseNormalizedNamed(r.Image)
 	if err != nil {
-		return fmt.Errorf("image %q: %w: %w", r.image, errdefs.ErrInvalidArgument, err)
+		return fmt.Errorf("image %q: %w: %w", r.Image, errdefs.ErrInvalidArgument, err)
 	}
 	named = reference.TagNameOnly(named)
 	local, err := p.engine.Image(ctx, reference.FamiliarString(named))
 	if err != nil && !errdefs.IsNotFound(err) {
-		return fmt.Errorf("look for image %s: %w", r.image, err)
+		return fmt.Errorf("look for image %s: %w", r.Image, err)
 	}
-	here := err == nil && fitsPlatform(local.Platform, r.platform)
+	here := err == nil && fitsPlatform(local.Platform, r.Platform)
 	switch {
-	case r.policy == runspec.PullNever && !here:
+	case r.Policy == runspec.PullNever && !here:
 		return notHere(r, local)
-	case here && (r.policy == runspec.PullNever || r.policy == runspec.PullMissing):
+	case here && (r.Policy == runspec.PullNever || r.Policy == runspec.PullMissing):
 		return nil
-	case here && r.policy == "" && p.settled(named, local):
+	case here && r.Policy == "" && p.settled(named, local):
 		return nil
 	}
-	may := here && r.policy == "" // it may fail
+	may := here && r.Policy == "" // it may fail
 	host := reference.Domain(named)
 	if !here {
-		if err := awaitTurn(ctx, r.turn); err != nil {
+		if err := awaitTurn(ctx, r.Turn); err != nil {
 			return err
 		}
 		if err := p.resting(host); err != nil {
-			return fmt.Errorf("pull image %s: %w", r.image, err)
+			return fmt.Errorf("pull image %s: %w", r.Image, err)
 		}
 	}
-	key := flightKey{image: reference.FamiliarString(named), auth: r.auth, platform: r.platform, must: !may}
+	key := flightKey{image: reference.FamiliarString(named), auth: r.Auth, platform: r.Platform, must: !may}
 	if may {
 		_, key.verify = pin.Origin(named, local.ID, local.Digests)
 	}
@@ -142,10 +146,10 @@ func (p *puller) ensure(ctx context.Context, r request) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case may:
-		p.log.Warn("pull failed; using the local image", "image", r.image, "error", err)
+		p.log.Warn("pull failed; using the local image", "image", r.Image, "error", err)
 		return nil
 	}
-	return fmt.Errorf("pull image %s: %w", r.image, explain(err, r, host))
+	return fmt.Errorf("pull image %s: %w", r.Image, explain(err, r, host))
 }
 
 // awaitTurn waits until the managers let this node pull: they keep many nodes
@@ -155,7 +159,7 @@ func awaitTurn(ctx context.Context, turn <-chan struct{}) error {
 	if turn == nil {
 		return nil
 	}
-	timer := time.NewTimer(turnTime + rand.N(turnTime/5))
+	timer := time.NewTimer(TurnTime + rand.N(TurnTime/5))
 	defer timer.Stop()
 	select {
 	case <-turn:
@@ -167,11 +171,11 @@ func awaitTurn(ctx context.Context, turn <-chan struct{}) error {
 }
 
 // notHere says what is wrong for a task that must not pull.
-func notHere(r request, local engine.Image) error {
+func notHere(r Request, local engine.Image) error {
 	if local.ID != "" {
-		return errdefs.ErrNotFound.WithMessage(fmt.Sprintf("image with reference %s was found but does not match the specified platform: wanted %s, actual: %s; and Pull is never", r.image, r.platform, local.Platform))
+		return errdefs.ErrNotFound.WithMessage(fmt.Sprintf("image with reference %s was found but does not match the specified platform: wanted %s, actual: %s; and Pull is never", r.Image, r.Platform, local.Platform))
 	}
-	return errdefs.ErrNotFound.WithMessage(fmt.Sprintf("No such image: %s, and Pull is never", r.image))
+	return errdefs.ErrNotFound.WithMessage(fmt.Sprintf("No such image: %s, and Pull is never", r.Image))
 }
 
 // fitsPlatform reports whether an image of platform have serves for what was
@@ -181,7 +185,7 @@ func fitsPlatform(have, asked string) bool {
 }
 
 // settled reports whether the local image needs no pull.
-func (p *puller) settled(named reference.Named, local engine.Image) bool {
+func (p *Puller) settled(named reference.Named, local engine.Image) bool {
 	if _, ok := named.(reference.Canonical); ok {
 		return true // a digest is the same everywhere
 	}
@@ -196,7 +200,7 @@ func (p *puller) settled(named reference.Named, local engine.Image) bool {
 
 // join waits for the pull of this image, starting it if none is under way.
 // The pull ends when nobody waits for it any more.
-func (p *puller) join(ctx context.Context, key flightKey, host string, here bool) error {
+func (p *Puller) join(ctx context.Context, key flightKey, host string, here bool) error {
 	p.mu.Lock()
 	p.forgetLocked()
 	f := p.flights[key]
@@ -229,7 +233,7 @@ func (p *puller) join(ctx context.Context, key flightKey, host string, here bool
 }
 
 // forgetLocked drops pulls that are no longer fresh, and failures.
-func (p *puller) forgetLocked() {
+func (p *Puller) forgetLocked() {
 	maps.DeleteFunc(p.deaf, func(_ string, until time.Time) bool { return time.Now().After(until) })
 	for key, f := range p.flights {
 		if !f.at.IsZero() && time.Since(f.at) > freshTime {
@@ -237,13 +241,13 @@ func (p *puller) forgetLocked() {
 		}
 	}
 	for key, since := range p.failing {
-		if time.Since(since) > 2*patience { // nobody asks for it any more
+		if time.Since(since) > 2*Patience { // nobody asks for it any more
 			delete(p.failing, key)
 		}
 	}
 }
 
-func (p *puller) fly(ctx context.Context, f *flight, key flightKey, host string, here bool) {
+func (p *Puller) fly(ctx context.Context, f *flight, key flightKey, host string, here bool) {
 	err := p.pull(ctx, key, host, here)
 	f.cancel()
 	p.mu.Lock()
@@ -255,7 +259,7 @@ func (p *puller) fly(ctx context.Context, f *flight, key flightKey, host string,
 	close(f.done)
 }
 
-func (p *puller) pull(ctx context.Context, key flightKey, host string, here bool) error {
+func (p *Puller) pull(ctx context.Context, key flightKey, host string, here bool) error {
 	if err := p.slots.Acquire(ctx, 1); err != nil {
 		return err
 	}
@@ -270,8 +274,8 @@ func (p *puller) pull(ctx context.Context, key flightKey, host string, here bool
 	defer cancel(nil)
 	answered := func() {}
 	if here {
-		deaf := fmt.Errorf("registry %s did not answer within %s", host, answerTime)
-		timer := time.AfterFunc(answerTime, func() { cancel(deaf) })
+		deaf := fmt.Errorf("registry %s %w within %s", host, errNoAnswer, AnswerTime)
+		timer := time.AfterFunc(AnswerTime, func() { cancel(deaf) })
 		defer timer.Stop()
 		answered = func() { timer.Stop() }
 	}
@@ -285,17 +289,17 @@ func (p *puller) pull(ctx context.Context, key flightKey, host string, here bool
 // inRegistry reports whether the registry confirms that the local image came from it.
 // A failure is remembered for this image only: behind a mirror, an unknown image
 // looks like an unreachable registry.
-func (p *puller) inRegistry(ctx context.Context, key flightKey) bool {
+func (p *Puller) inRegistry(ctx context.Context, key flightKey) bool {
 	store, ok := p.engine.(imageStore)
 	if !ok {
 		return true // the pull will find out
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	ctx, cancel := context.WithTimeout(ctx, AnswerTime)
 	defer cancel()
 	err := store.InRegistry(ctx, key.verify, key.auth)
 	if err != nil {
 		p.mu.Lock()
-		p.deaf[key.verify] = time.Now().Add(deafTime)
+		p.deaf[key.verify] = time.Now().Add(DeafTime)
 		p.mu.Unlock()
 		p.log.Debug("image not found in its registry; using the local image", "image", key.image, "error", err)
 	}

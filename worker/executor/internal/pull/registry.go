@@ -1,4 +1,4 @@
-package executor
+package pull
 
 import (
 	"context"
@@ -13,16 +13,19 @@ import (
 	"github.com/docker/docker/api/types/registry"
 
 	"shoal/internal/backoff"
+	"shoal/internal/enginerr"
 )
 
 const (
-	// restMin and restMax bound how long a registry that is busy is left alone
+	// RestMin and RestMax bound how long a registry that is busy is left alone
 	// by this node. 2s: most limits are counted in seconds or minutes.
-	restMin, restMax = 2 * time.Second, time.Minute
-	// patience is how long an image is asked for again and again. Then the task
+	RestMin, RestMax = 2 * time.Second, time.Minute
+	// Patience is how long an image is asked for again and again. Then the task
 	// ends, and the managers decide: on another node there may be an answer.
-	patience = 2 * time.Minute
+	Patience = 2 * time.Minute
 )
+
+var errNoAnswer = errors.New("did not answer")
 
 // rest is how long a registry is left alone after it has said that it is busy.
 type rest struct {
@@ -32,7 +35,7 @@ type rest struct {
 }
 
 // resting returns an error while a registry is left alone. The task tries again.
-func (p *puller) resting(host string) error {
+func (p *Puller) resting(host string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if r := p.rests[host]; r != nil && time.Now().Before(r.until) {
@@ -42,8 +45,8 @@ func (p *puller) resting(host string) error {
 }
 
 // answer takes in what a registry said to a pull. That it is busy is no end:
-// the error says so, and the pull is tried again for as long as patience lasts.
-func (p *puller) answer(key flightKey, host string, err error) error {
+// the error says so, and the pull is tried again for as long as Patience lasts.
+func (p *Puller) answer(key flightKey, host string, err error) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
@@ -53,7 +56,7 @@ func (p *puller) answer(key flightKey, host string, err error) error {
 		delete(p.failing, key)
 		return nil
 	case unreachable(err):
-		p.deaf[host] = now.Add(deafTime)
+		p.deaf[host] = now.Add(DeafTime)
 		return err
 	case !busy(err):
 		return err
@@ -61,7 +64,7 @@ func (p *puller) answer(key flightKey, host string, err error) error {
 	r := p.rests[host]
 	if r == nil {
 		r = &rest{
-			wait: backoff.Backoff{Min: restMin, Max: restMax},
+			wait: backoff.Backoff{Min: RestMin, Max: RestMax},
 			err:  errdefs.ErrUnavailable.WithMessage(fmt.Sprintf("registry %s is overloaded or rate limiting; retrying: %v", host, err)),
 		}
 		p.rests[host] = r
@@ -73,9 +76,9 @@ func (p *puller) answer(key flightKey, host string, err error) error {
 	if !ok {
 		p.failing[key], since = now, now
 	}
-	if now.Sub(since) > patience {
+	if now.Sub(since) > Patience {
 		delete(p.failing, key)
-		return fmt.Errorf("registry %s has been overloaded or rate limiting for %s: %w", host, patience, err)
+		return fmt.Errorf("registry %s has been overloaded or rate limiting for %s: %w", host, Patience, err)
 	}
 	return r.err
 }
@@ -86,8 +89,7 @@ func unreachable(err error) bool {
 	if errors.Is(err, context.Canceled) || errdefs.IsUnavailable(err) {
 		return false // nobody waits any more, or the engine itself is not there
 	}
-	return says(err, "did not answer", "dial tcp", "no such host", "i/o timeout", "connection refused", "TLS handshake timeout",
-		"Client.Timeout", "context deadline exceeded", "network is unreachable", "no route to host")
+	return errors.Is(err, errNoAnswer) || enginerr.RegistryUnreachable.Matches(err.Error())
 }
 
 // busy tells a registry that cannot answer now from one that has: it limits
@@ -96,31 +98,13 @@ func busy(err error) bool {
 	if errors.Is(err, context.Canceled) || errdefs.IsUnavailable(err) {
 		return false
 	}
-	hungUp := strings.HasSuffix(err.Error(), ": EOF")
-	return hungUp || says(err, "toomanyrequests", "Too Many Requests", "HTTP 429", "500 Internal Server Error", "502 Bad Gateway",
-		"503 Service Unavailable", "504 Gateway Timeout", "unexpected HTTP status: 5", "connection reset by peer", "unexpected EOF")
-}
-
-// refusesAuth reports whether a registry has refused who asks.
-func refusesAuth(err error) bool {
-	return says(err, "unauthorized", "authentication required", "no basic auth credentials", "denied: ", "access denied",
-		"incorrect username or password", "403 Forbidden")
-}
-
-func says(err error, signs ...string) bool {
-	text := err.Error()
-	for _, sign := range signs {
-		if strings.Contains(text, sign) {
-			return true
-		}
-	}
-	return false
+	return enginerr.RegistryBusy.Matches(err.Error())
 }
 
 // explain says what to do about a registry that refuses who asks. A task ends
 // with it: nothing that a node does changes the answer.
-func explain(err error, r request, host string) error {
-	if !refusesAuth(err) {
+func explain(err error, r Request, host string) error {
+	if !enginerr.RegistryDenied.Matches(err.Error()) {
 		return err
 	}
 	login := "docker login"
@@ -128,10 +112,10 @@ func explain(err error, r request, host string) error {
 		login += " " + host
 	}
 	what := "registry " + host + " rejected the service's credentials"
-	if !hasCredentials(r.auth) {
+	if !hasCredentials(r.Auth) {
 		what = "the service has no credentials for registry " + host
 	}
-	return fmt.Errorf("%w; %s: %s, then shoal service update --with-registry-auth %s", err, what, login, r.service)
+	return fmt.Errorf("%w; %s: %s, then shoal service update --with-registry-auth %s", err, what, login, r.Service)
 }
 
 // hasCredentials reports whether an X-Registry-Auth value names anybody:

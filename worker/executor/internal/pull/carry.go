@@ -1,4 +1,4 @@
-package executor
+package pull
 
 import (
 	"context"
@@ -11,22 +11,24 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"shoal/api/runspec"
+	"shoal/internal/apierr"
+	"shoal/internal/enginerr"
 	"shoal/worker/engine"
 )
 
-// provide makes the image present and points config at it: a built image has a
+// Provide makes the image present and points config at it: a built image has a
 // different ID here if the node that built it uses the other image store.
-func (p *puller) provide(ctx context.Context, r request, config *container.Config) error {
-	if err := p.ensure(ctx, r); err != nil || r.id == "" {
+func (p *Puller) Provide(ctx context.Context, r Request, config *container.Config) error {
+	if err := p.ensure(ctx, r); err != nil || r.ID == "" {
 		return err
 	}
-	local, err := p.builtImage(ctx, r.id)
+	local, err := p.builtImage(ctx, r.ID)
 	config.Image = local.ID
 	return err
 }
 
 // builtImage finds an image by the ID that it has on the node that built it.
-func (p *puller) builtImage(ctx context.Context, id string) (engine.Image, error) {
+func (p *Puller) builtImage(ctx context.Context, id string) (engine.Image, error) {
 	local, err := p.engine.Image(ctx, id)
 	if errdefs.IsNotFound(err) {
 		return p.engine.Image(ctx, engine.Alias(id))
@@ -37,41 +39,41 @@ func (p *puller) builtImage(ctx context.Context, id string) (engine.Image, error
 // ensureCarried makes an image present that is in no registry: one that was
 // built on some node, and comes from whatever node has it. It is what its id
 // says, so one that is here serves, whatever its name.
-func (p *puller) ensureCarried(ctx context.Context, r request) error {
-	local, err := p.builtImage(ctx, r.id)
+func (p *Puller) ensureCarried(ctx context.Context, r Request) error {
+	local, err := p.builtImage(ctx, r.ID)
 	switch {
 	case err == nil:
 		return nil
 	case !errdefs.IsNotFound(err):
-		return fmt.Errorf("look for image %s: %w", r.image, err)
-	case r.policy == runspec.PullNever:
+		return fmt.Errorf("look for image %s: %w", r.Image, err)
+	case r.Policy == runspec.PullNever:
 		return notHere(r, local)
 	case p.fetch == nil:
-		return refused("image %s is not in a registry, and this node cannot fetch it from other nodes", r.image)
+		return apierr.Precondition("image %s is not in a registry, and this node cannot fetch it from other nodes", r.Image)
 	}
-	if err := awaitTurn(ctx, r.turn); err != nil {
+	if err := awaitTurn(ctx, r.Turn); err != nil {
 		return err
 	}
-	key := flightKey{image: r.id, must: true, carried: true}
+	key := flightKey{image: r.ID, must: true, carried: true}
 	if err := p.patient(key, p.join(ctx, key, "", false)); err != nil {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		return explainCarried(err, r)
 	}
-	if local, err = p.builtImage(ctx, r.id); err != nil {
+	if local, err = p.builtImage(ctx, r.ID); err != nil {
 		return explainCarried(err, r)
 	}
 	// Without a name an image is the first that docker image prune removes.
-	if err := p.engine.Tag(ctx, local.ID, r.image); err != nil {
-		p.log.Warn("failed to tag a transferred image", "image", r.image, "id", r.id, "error", err)
+	if err := p.engine.Tag(ctx, local.ID, r.Image); err != nil {
+		p.log.Warn("failed to tag a transferred image", "image", r.Image, "id", r.ID, "error", err)
 	}
 	return nil
 }
 
 // carry loads an image from another node. It goes from there into the engine
 // without being held here.
-func (p *puller) carry(ctx context.Context, id string) error {
+func (p *Puller) carry(ctx context.Context, id string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	archive, err := p.fetch(ctx, id)
@@ -85,11 +87,11 @@ func (p *puller) carry(ctx context.Context, id string) error {
 	return p.engine.Load(ctx, archive)
 }
 
-// patient lets what may pass be tried again, until patience is at its end.
-func (p *puller) patient(key flightKey, err error) error {
+// patient lets what may pass be tried again, until Patience is at its end.
+func (p *Puller) patient(key flightKey, err error) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if err == nil || !temporary(err) {
+	if err == nil || !enginerr.Temporary(err) {
 		delete(p.failing, key)
 		return err
 	}
@@ -101,19 +103,19 @@ func (p *puller) patient(key flightKey, err error) error {
 		since = time.Now()
 		p.failing[key] = since
 	}
-	if time.Since(since) < patience {
+	if time.Since(since) < Patience {
 		return err
 	}
 	delete(p.failing, key)
-	return errdefs.ErrNotFound.WithMessage(fmt.Sprintf("for %s: %v", patience, err))
+	return errdefs.ErrNotFound.WithMessage(fmt.Sprintf("for %s: %v", Patience, err))
 }
 
 // explainCarried says what to do when no node has the image any more.
-func explainCarried(err error, r request) error {
+func explainCarried(err error, r Request) error {
 	if errdefs.IsNotFound(err) {
-		return fmt.Errorf("image %s (%.19s) could not be transferred: %w: rebuild it with 'shoal stack deploy' or push it to a registry", r.image, r.id, err)
+		return fmt.Errorf("image %s (%.19s) could not be transferred: %w: rebuild it with 'shoal stack deploy' or push it to a registry", r.Image, r.ID, err)
 	}
-	return fmt.Errorf("image %s (%.19s) could not be transferred: %w", r.image, r.id, err)
+	return fmt.Errorf("image %s (%.19s) could not be transferred: %w", r.Image, r.ID, err)
 }
 
 // imageStore is an optional extension of Engine, whose method set is fixed because
