@@ -116,28 +116,7 @@ func (a *Agent) change(ctx context.Context, l volumespec.Location, m mode, fn fu
 
 // Create implements volumerpc.Agent.
 func (a *Agent) Create(ctx context.Context, l volumespec.Location) error {
-	return a.change(ctx, l, changing, func(p place) error { return a.create(ctx, p) })
-}
-
-func (a *Agent) create(ctx context.Context, p place) error {
-	switch {
-	case p.Driver == volumespec.Plugin:
-		_, err := a.engine.CreateVolume(ctx, p.engineVolume())
-		return err
-	case p.Driver == volumespec.Docker:
-		return a.createDocker(ctx, p)
-	case p.External || exists(p.file(activeFile)):
-		return a.open(ctx, p)
-	}
-	if err := p.makeDir(); err != nil {
-		return err
-	}
-	if p.Driver == volumespec.XFS {
-		if err := a.createImage(ctx, p); err != nil {
-			return err
-		}
-	}
-	return makeData(p.data)
+	return a.change(ctx, l, changing, func(p place) error { return a.driver(p).create(ctx, p) })
 }
 
 // Activate implements volumerpc.Agent. Only the docker driver has identities.
@@ -150,94 +129,36 @@ func (a *Agent) Activate(ctx context.Context, l volumespec.Location) (identity s
 }
 
 func (a *Agent) activate(ctx context.Context, p place) (string, error) {
-	switch {
-	case p.EngineName == "":
+	if p.EngineName == "" {
 		return "", apierr.Invalid("location %s: EngineName is required to activate it", p.ID)
-	case p.Driver == volumespec.Plugin:
-		return "", a.findPlugin(ctx, p)
 	}
 	if err := durable.Remove(p.file(restoredFile)); err != nil {
 		return "", err
 	}
-	if p.Driver == volumespec.Docker {
-		return a.activateDocker(ctx, p)
-	}
-	if err := a.open(ctx, p); err != nil {
-		return "", err
-	}
-	if previous := p.activeName(); previous != p.EngineName {
-		if err := a.unbind(ctx, p, previous); err != nil {
-			return "", err
-		}
-	}
-	if err := a.bind(ctx, p); err != nil || p.External || p.activeName() == p.EngineName {
-		return "", err
-	}
-	return "", durable.Write(p.file(activeFile), []byte(p.EngineName))
+	return a.driver(p).activate(ctx, p)
 }
 
 // SetAside implements volumerpc.Agent.
 func (a *Agent) SetAside(ctx context.Context, l volumespec.Location) error {
-	return a.change(ctx, l, changing, func(p place) error {
-		switch p.Driver {
-		case volumespec.Docker:
-			return a.setAsideDocker(ctx, p)
-		case volumespec.Plugin: // removing the engine's volume would delete the data
-			return a.checkIdle(ctx, p.EngineName)
-		default:
-			if err := a.deactivate(ctx, p); err != nil || p.present() {
-				return err
-			}
-			return p.missing()
-		}
-	})
-}
-
-func (a *Agent) deactivate(ctx context.Context, p place) error {
-	for _, name := range []string{p.EngineName, p.activeName()} {
-		if err := a.unbind(ctx, p, name); err != nil {
-			return err
-		}
-	}
-	if !exists(p.file(activeFile)) {
-		return nil
-	}
-	return rename(p.file(activeFile), p.file(asideFile))
+	return a.change(ctx, l, changing, func(p place) error { return a.driver(p).setAside(ctx, p) })
 }
 
 // Delete implements volumerpc.Agent.
 func (a *Agent) Delete(ctx context.Context, l volumespec.Location) error {
-	err := a.change(ctx, l, changing, func(p place) error {
-		err := a.checkDeletable(ctx, p)
-		if err != nil {
+	return ignoreNotFound(a.change(ctx, l, changing, func(p place) error {
+		if err := a.checkDeletable(ctx, p); err != nil {
 			return err
 		}
-		switch p.Driver {
-		case volumespec.Docker:
-			err = a.deleteDocker(ctx, p)
-		case volumespec.Plugin:
-			if err = a.findPlugin(ctx, p); err == nil {
-				err = a.removeVolume(ctx, p.EngineName)
-			}
-		default:
-			if err = a.deactivate(ctx, p); err == nil {
-				err = unmountImage(p)
-			}
-		}
-		if err != nil {
+		if err := a.driver(p).remove(ctx, p); err != nil {
 			return err
 		}
 		return discard(p.dir)
-	})
-	if errdefs.IsNotFound(err) {
-		return nil
-	}
-	return err
+	}))
 }
 
 // checkDeletable refuses live data, whatever the manager believes it to be.
 func (a *Agent) checkDeletable(ctx context.Context, p place) error {
-	l, active, err := p.activeAs(ctx, a.findPlain)
+	l, active, err := a.driver(p).activeAs(ctx, p, a.findPlain)
 	if err != nil || !active {
 		return err
 	}
@@ -251,7 +172,7 @@ func (a *Agent) checkDeletable(ctx context.Context, p place) error {
 // Resize implements volumerpc.Agent. Only the xfs driver enforces a size.
 func (a *Agent) Resize(ctx context.Context, l volumespec.Location) error {
 	return a.change(ctx, l, using, func(p place) error {
-		if p.Driver != volumespec.XFS || p.External {
+		if !p.hasImage() {
 			return nil
 		}
 		if err := a.open(ctx, p); err != nil {

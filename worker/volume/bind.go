@@ -7,7 +7,6 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/api/volumespec"
 	"shoal/internal/apierr"
 	"shoal/worker/engine"
 )
@@ -25,7 +24,7 @@ const (
 // engineVolume describes the volume through which containers mount a managed location.
 func (p place) engineVolume() engine.Volume {
 	v := engine.Volume{Name: p.EngineName, Labels: map[string]string{locationLabel: p.ID}}
-	if p.Driver == volumespec.Plugin {
+	if p.Traits().Opaque {
 		v.Driver, v.Options = p.Plugin, p.Options
 		return v
 	}
@@ -162,21 +161,4 @@ func (a *Agent) checkIdle(ctx context.Context, name string) error {
 
 func inUse(name string, u engine.VolumeUser) error {
 	return apierr.Unavailable("volume %s is in use by container %s", name, u.Name)
-}
-
-// findPlugin is ErrNotFound only if the plugin responds and does not have the volume.
-func (a *Agent) findPlugin(ctx context.Context, p place) error {
-	v, err := a.findVolume(ctx, p.EngineName)
-	switch {
-	case err != nil:
-		return err
-	case v != nil && v.Driver != p.Plugin && v.Driver != p.Plugin+":latest":
-		return nameTaken(p.EngineName)
-	case v != nil:
-		return nil
-	}
-	if err := a.engine.CheckVolumePlugin(ctx, p.Plugin); err != nil {
-		return err
-	}
-	return notFound("plugin %s has no volume %s", p.Plugin, p.EngineName)
 }

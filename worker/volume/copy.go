@@ -43,49 +43,12 @@ func (a *Agent) read(ctx context.Context, l volumespec.Location) (context.Contex
 	return ctx, s, release, nil
 }
 
-func (a *Agent) sourceOf(ctx context.Context, p place) (s source, err error) {
-	switch p.Driver {
-	case volumespec.Plugin:
-		return s, noTransfers(p)
-	case volumespec.Docker:
-		s, err = a.dockerSource(ctx, p)
-	default:
-		if s = (source{p.data, p.activeName()}); p.External {
-			s.engineName = p.EngineName
-		}
-		if err = a.open(ctx, p); err == nil {
-			err = a.checkOldCopy(ctx, p)
-		}
-	}
+func (a *Agent) sourceOf(ctx context.Context, p place) (source, error) {
+	s, err := a.driver(p).source(ctx, p)
 	if err == nil {
 		s.data, err = filepath.EvalSymlinks(s.data)
 	}
 	return s, err
-}
-
-func (a *Agent) dockerSource(ctx context.Context, p place) (source, error) {
-	r, err := p.load()
-	if err != nil {
-		return source{}, err
-	}
-	v, err := a.findPlain(ctx, p.EngineName)
-	switch {
-	case err != nil:
-		return source{}, err
-	case p.present() && !v.is(r.Live):
-		return source{data: p.data}, nil
-	case !v.matches(p.Identity):
-		return source{}, notFound("volume %s no longer exists on this node, or was replaced", p.EngineName)
-	case v.Options["device"] == "" && isDir(v.Mountpoint):
-		return source{v.Mountpoint, v.Name}, nil
-	case boundDirectory(v.Options) != "":
-		return source{v.Options["device"], v.Name}, a.checkBound(ctx, v.Options)
-	}
-	return source{}, apierr.Precondition("volume %s is a device or a link, which shoal cannot copy", v.Name)
-}
-
-func noTransfers(p place) error {
-	return apierr.Precondition("volumes of plugin %s cannot be copied by shoal; use the plugin's own tools", p.Plugin)
 }
 
 // fill runs fn as the only writer of an inactive location, which it creates if necessary.
@@ -107,12 +70,12 @@ func (a *Agent) fill(ctx context.Context, l volumespec.Location, fn func(context
 
 func (a *Agent) openTarget(ctx context.Context, p place) error {
 	switch {
-	case p.Driver == volumespec.Plugin:
+	case p.Traits().Opaque:
 		return noTransfers(p)
 	case p.External:
 		return apierr.Precondition("location %s is external, and shoal does not overwrite external data", p.ID)
 	}
-	if err := a.create(ctx, p); err != nil {
+	if err := a.driver(p).create(ctx, p); err != nil {
 		return err
 	}
 	if p.lastName() != "" || !p.present() {
@@ -138,7 +101,7 @@ func (a *Agent) Copy(ctx context.Context, r volumerpc.CopyRequest, report volume
 		}
 		size, err = a.copyOnce(ctx, r, t)
 		// A loop file cannot grow to hold two versions of a large file, but all data fits once.
-		if to.Driver == volumespec.XFS && errors.Is(err, errTargetFull) {
+		if to.hasImage() && errors.Is(err, errTargetFull) {
 			t.emptied = true
 			if err = cmp.Or(discard(to.data), makeData(to.data)); err == nil {
 				size, err = a.copyOnce(ctx, r, t)
@@ -213,7 +176,7 @@ func (t pass) reserve(ctx context.Context) error {
 		return err
 	}
 	growth, temporary := t.size.Allocated-have.Allocated, int64(0)
-	if t.to.Driver == volumespec.XFS { // its space is its own
+	if t.to.hasImage() { // its space is its own
 		return checkSpace(t.to.data, growth)
 	}
 	if !t.final {

@@ -73,7 +73,7 @@ func examineDisk(dir string) (diskRecord, error) {
 		r.Identity, err = identityOf(resolved)
 	}
 	if err == nil {
-		r.MountPoint, err = mountPointOf(resolved)
+		_, r.MountPoint, err = mountOf(resolved)
 	}
 	if err != nil {
 		return r, apierr.Unavailable("storage %s cannot be examined: %v", dir, err)
@@ -81,8 +81,8 @@ func examineDisk(dir string) (diskRecord, error) {
 	return r, nil
 }
 
-// mountPointOf returns the innermost mount point at or above a path without links.
-func mountPointOf(path string) (found string, _ error) {
+// mountOf returns the innermost mount at or above a path without links.
+func mountOf(path string) (device, point string, _ error) {
 	table, err := os.ReadFile("/proc/self/mounts")
 	unescape := strings.NewReplacer(`\134`, `\`, `\040`, " ", `\011`, "\t")
 	for line := range strings.Lines(string(table)) {
@@ -90,11 +90,11 @@ func mountPointOf(path string) (found string, _ error) {
 		if len(fields) < 2 {
 			continue
 		}
-		if point := unescape.Replace(fields[1]); len(point) > len(found) && within(path, point) {
-			found = point
+		if dir := unescape.Replace(fields[1]); len(dir) > len(point) && within(path, dir) {
+			device, point = fields[0], dir
 		}
 	}
-	return found, err
+	return device, point, err
 }
 
 // boundDirectory returns the directory that a volume of the local driver binds, or "".

@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,11 +10,21 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"shoal/api/volumespec"
+	"shoal/internal/apierr"
 	"shoal/worker/engine"
 )
 
+// dockerDriver manages plain volumes. Their data is in the engine while they are active, and
+// staged in the directory of the location otherwise.
+type dockerDriver struct{ agent *Agent }
+
+func (dockerDriver) layout(p place) (place, error) { return p.under(""), nil }
+
+func (dockerDriver) attach(context.Context, place) error { return nil }
+
 // record is written before the data of a docker location moves into or out of the engine.
-// recoverDocker uses it to find the valid copy after a crash.
+// recoverMove uses it to find the valid copy after a crash.
 type record struct {
 	Name string
 	// Live is the identity of the engine's copy. While that exists, a staged copy is outdated.
@@ -74,14 +85,14 @@ func (a *Agent) findPlain(ctx context.Context, name string) (*plainVolume, error
 	return identify(*v)
 }
 
-// recoverDocker completes or undoes an interrupted move. Afterwards the location is
+// recoverMove completes or undoes an interrupted move. Afterwards the location is
 // inactive if and only if it has staged data.
-func (a *Agent) recoverDocker(ctx context.Context, p place) (record, error) {
+func (d dockerDriver) recoverMove(ctx context.Context, p place) (record, error) {
 	r, err := p.load()
 	if err != nil || r.Name == "" || !p.present() {
 		return r, err
 	}
-	v, err := a.findPlain(ctx, r.Name)
+	v, err := d.agent.findPlain(ctx, r.Name)
 	if v == nil || err != nil || v.Driver != "local" {
 		return r, err
 	}
@@ -91,18 +102,18 @@ func (a *Agent) recoverDocker(ctx context.Context, p place) (record, error) {
 	shell, err := identityOf(filepath.Dir(v.Mountpoint))
 	ours := v.Labels[stagedLabel] == p.ID || shell != "" && shell == r.Shell
 	if err == nil && ours && (!exists(v.Mountpoint) || isEmpty(v.Mountpoint)) {
-		err = a.removeVolume(ctx, v.Name)
+		err = d.agent.removeVolume(ctx, v.Name)
 	}
 	return r, err
 }
 
-func (a *Agent) createDocker(ctx context.Context, p place) error {
-	r, err := a.recoverDocker(ctx, p)
+func (d dockerDriver) create(ctx context.Context, p place) error {
+	r, err := d.recoverMove(ctx, p)
 	if err != nil || r.Name != "" || p.External {
 		return err
 	}
 	// An empty staged directory would hide a volume that was adopted in place.
-	if v, err := a.findPlain(ctx, p.EngineName); err != nil || v.is(p.Identity) {
+	if v, err := d.agent.findPlain(ctx, p.EngineName); err != nil || v.is(p.Identity) {
 		return err
 	}
 	if err := p.makeDir(); err != nil {
@@ -111,12 +122,12 @@ func (a *Agent) createDocker(ctx context.Context, p place) error {
 	return makeData(p.data)
 }
 
-func (a *Agent) activateDocker(ctx context.Context, p place) (string, error) {
-	r, err := a.recoverDocker(ctx, p)
+func (d dockerDriver) activate(ctx context.Context, p place) (string, error) {
+	r, err := d.recoverMove(ctx, p)
 	if err != nil {
 		return "", err
 	}
-	v, err := a.findPlain(ctx, p.EngineName)
+	v, err := d.agent.findPlain(ctx, p.EngineName)
 	switch staged := p.present(); {
 	case err != nil:
 		return "", err
@@ -134,7 +145,7 @@ func (a *Agent) activateDocker(ctx context.Context, p place) (string, error) {
 	labels := map[string]string{}
 	maps.Copy(labels, r.Labels)
 	labels[stagedLabel] = p.ID
-	created, err := a.engine.CreateVolume(ctx, engine.Volume{Name: r.Name, Driver: "local", Labels: labels, Options: r.Options})
+	created, err := d.agent.engine.CreateVolume(ctx, engine.Volume{Name: r.Name, Driver: "local", Labels: labels, Options: r.Options})
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("create volume %s: %w", r.Name, err)
@@ -194,12 +205,12 @@ func copyDurably(ctx context.Context, from, to string) error {
 	return flush(to)
 }
 
-func (a *Agent) setAsideDocker(ctx context.Context, p place) error {
-	r, err := a.recoverDocker(ctx, p)
+func (d dockerDriver) setAside(ctx context.Context, p place) error {
+	r, err := d.recoverMove(ctx, p)
 	if err != nil || p.present() {
 		return err
 	}
-	v, err := a.findPlain(ctx, p.EngineName)
+	v, err := d.agent.findPlain(ctx, p.EngineName)
 	switch {
 	case err != nil:
 		return err
@@ -210,7 +221,7 @@ func (a *Agent) setAsideDocker(ctx context.Context, p place) error {
 	case p.External && v.Options["device"] == "":
 		return nil // the name cannot be freed without moving the data
 	}
-	if err := a.evict(ctx, v.Name); err != nil {
+	if err := d.agent.evict(ctx, v.Name); err != nil {
 		return err
 	}
 	r = record{Name: v.Name, Live: v.identity, Labels: v.Labels}
@@ -228,16 +239,99 @@ func (a *Agent) setAsideDocker(ctx context.Context, p place) error {
 			return fmt.Errorf("set volume %s aside: %w", v.Name, err)
 		}
 	}
-	return a.removeVolume(ctx, v.Name)
+	return d.agent.removeVolume(ctx, v.Name)
 }
 
-func (a *Agent) deleteDocker(ctx context.Context, p place) error {
-	if _, err := a.recoverDocker(ctx, p); err != nil {
+func (d dockerDriver) remove(ctx context.Context, p place) error {
+	if _, err := d.recoverMove(ctx, p); err != nil {
 		return err
 	}
-	v, err := a.findPlain(ctx, p.EngineName)
+	v, err := d.agent.findPlain(ctx, p.EngineName)
 	if err != nil || !v.is(p.Identity) || p.External && v.Options["device"] == "" {
 		return err
 	}
-	return a.removeVolume(ctx, v.Name)
+	return d.agent.removeVolume(ctx, v.Name)
+}
+
+func (d dockerDriver) verify(ctx context.Context, p place, create bool) (string, error) {
+	v, err := d.agent.findPlain(ctx, p.EngineName)
+	switch {
+	case err != nil || v == nil && create:
+		return "", err
+	case v == nil:
+		return "", notFound("Docker volume %s does not exist", p.EngineName)
+	case v.Labels[locationLabel] != "":
+		return "", nameTaken(p.EngineName)
+	case v.Driver != "local" && p.Identity == "":
+		return "", nil // a plugin's volume has no identity
+	case v.identity == "":
+		return "", notFound("the directory of Docker volume %s does not exist", p.EngineName)
+	case !create && !v.matches(p.Identity):
+		return "", notFound("Docker volume %s was removed and created again", p.EngineName)
+	case v.Options["device"] != "":
+		return "", d.agent.checkBound(ctx, v.Options)
+	}
+	return v.Mountpoint, nil
+}
+
+func (d dockerDriver) source(ctx context.Context, p place) (source, error) {
+	r, err := p.load()
+	if err != nil {
+		return source{}, err
+	}
+	v, err := d.agent.findPlain(ctx, p.EngineName)
+	switch {
+	case err != nil:
+		return source{}, err
+	case p.present() && !v.is(r.Live):
+		return source{data: p.data}, nil
+	case !v.matches(p.Identity):
+		return source{}, notFound("volume %s no longer exists on this node, or was replaced", p.EngineName)
+	case v.Options["device"] == "" && isDir(v.Mountpoint):
+		return source{v.Mountpoint, v.Name}, nil
+	case boundDirectory(v.Options) != "":
+		return source{v.Options["device"], v.Name}, d.agent.checkBound(ctx, v.Options)
+	}
+	return source{}, apierr.Precondition("volume %s is a device or a link, which shoal cannot copy", v.Name)
+}
+
+// examine reports that a location exists if it is staged or any plain volume has
+// its name. The leader compares the identities.
+func (dockerDriver) examine(ctx context.Context, p place, s *survey) (finding, error) {
+	f := finding{place: p}
+	staged := p.present() // before and after, because the data may be moving
+	v, err := s.lookUp(ctx, p.EngineName)
+	if err != nil {
+		return f, err
+	}
+	if v.matches("") {
+		f.Exists, f.Identity = true, v.identity
+	}
+	switch {
+	case staged || p.present():
+		f.Exists, f.data = true, p.data
+	case v.matches(p.Identity):
+		f.InUse = s.inUse[p.EngineName]
+		if v.Options["device"] == "" {
+			f.data = v.Mountpoint
+		}
+	}
+	return f, nil
+}
+
+func (dockerDriver) activeAs(ctx context.Context, p place, find plainFinder) (volumespec.Location, bool, error) {
+	l := p.Location
+	if p.External {
+		return l, false, nil
+	}
+	r, err := p.load()
+	if err != nil {
+		return l, false, err
+	}
+	v, err := find(ctx, cmp.Or(r.Name, p.EngineName))
+	if !v.is(r.Live) && (p.present() || !v.is(p.Identity)) {
+		return l, false, err
+	}
+	l.EngineName, l.Identity = v.Name, v.identity
+	return l, true, nil
 }

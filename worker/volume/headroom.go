@@ -112,7 +112,7 @@ func (h *headroom) reserved(ctx context.Context, device uint64, enough int64) (u
 // occupied returns how much of its file system a location takes now, or 0 if that is unknown.
 func (a *Agent) occupied(ctx context.Context, p place) int64 {
 	var image unix.Stat_t
-	if p.Driver == volumespec.XFS && unix.Stat(p.file(imageFile), &image) == nil {
+	if p.hasImage() && unix.Stat(p.file(imageFile), &image) == nil {
 		return image.Blocks * 512
 	}
 	s, err := a.sourceOf(ctx, p)

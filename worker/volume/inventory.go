@@ -13,8 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/containerd/errdefs"
-
 	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
 	"shoal/worker/engine"
@@ -84,7 +82,7 @@ func (a *Agent) byStorage(ctx context.Context, locations []volumespec.Location) 
 			continue
 		}
 		key := p.storage()
-		if l.Driver == volumespec.Plugin {
+		if l.Traits().Opaque {
 			key = "plugin " + l.Plugin
 		}
 		groups[key] = append(groups[key], p)
@@ -137,13 +135,13 @@ func (s *survey) examineAll(ctx context.Context, key string, places []place) {
 			return nil, err
 		}
 		for _, p := range places {
-			f, err := s.examine(ctx, p)
+			f, err := s.agent.driver(p).examine(ctx, p, s)
 			if err == nil {
 				err = s.compare(ctx, &f)
 			}
 			if err == nil {
 				found = append(found, f)
-			} else if p.Driver == volumespec.Docker { // the engine did not respond, or the record is unreadable
+			} else if p.Traits().Plain { // the engine did not respond, or the record is unreadable
 				s.markPartial()
 			}
 		}
@@ -175,51 +173,6 @@ func (s *survey) markPartial() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.result.Partial = true
-}
-
-func (s *survey) examine(ctx context.Context, p place) (finding, error) {
-	f := finding{place: p}
-	var err error
-	switch {
-	case p.Driver == volumespec.Docker:
-		return s.examineDocker(ctx, p)
-	case p.Driver == volumespec.Plugin:
-		err = s.agent.findPlugin(ctx, p)
-		f.InUse = s.inUse[p.EngineName]
-	case p.present():
-		f.data, f.Empty = p.data, p.External && isEmpty(p.data)
-		f.InUse = s.inUse[p.EngineName] && (p.External || p.activeName() == p.EngineName)
-	default:
-		err = p.missing()
-	}
-	if f.Exists = err == nil; errdefs.IsNotFound(err) {
-		return f, nil
-	}
-	return f, err
-}
-
-// examineDocker reports that a location exists if it is staged or any plain volume has
-// its name. The leader compares the identities.
-func (s *survey) examineDocker(ctx context.Context, p place) (finding, error) {
-	f := finding{place: p}
-	staged := p.present() // before and after, because the data may be moving
-	v, err := s.lookUp(ctx, p.EngineName)
-	if err != nil {
-		return f, err
-	}
-	if v.matches("") {
-		f.Exists, f.Identity = true, v.identity
-	}
-	switch {
-	case staged || p.present():
-		f.Exists, f.data = true, p.data
-	case v.matches(p.Identity):
-		f.InUse = s.inUse[p.EngineName]
-		if v.Options["device"] == "" {
-			f.data = v.Mountpoint
-		}
-	}
-	return f, nil
 }
 
 // cachedVolume is valid while the engine's directory for the volume has that identity.
@@ -347,7 +300,7 @@ func (a *Agent) addUsage(key string, found []finding) {
 // used counts the overhead of an image too, so that a full one reaches its size.
 func (a *Agent) used(ctx context.Context, f finding) (int64, error) {
 	p := f.place
-	if p.Driver != volumespec.XFS || p.External {
+	if !p.hasImage() {
 		u, err := measure(ctx, f.data)
 		return u.Allocated, err
 	}

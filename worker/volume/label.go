@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"shoal/api/volumerpc"
-	"shoal/api/volumespec"
 )
 
 // storedLabel is the content of labelFile.
@@ -43,38 +42,15 @@ func (p place) lastName() string {
 	return cmp.Or(p.activeName(), string(aside), r.Name)
 }
 
-// activeAs reports whether tasks can mount a location, and returns it with the name and
-// identity that it has for them. Data that shoal does not hold itself is never active.
-func (p place) activeAs(ctx context.Context, find func(context.Context, string) (*plainVolume, error)) (volumespec.Location, bool, error) {
-	l := p.Location
-	if p.External || p.Driver == volumespec.Plugin {
-		return l, false, nil
-	}
-	if p.Driver != volumespec.Docker {
-		l.EngineName = p.activeName()
-		return l, l.EngineName != "", nil
-	}
-	r, err := p.load()
-	if err != nil {
-		return l, false, err
-	}
-	v, err := find(ctx, cmp.Or(r.Name, p.EngineName))
-	if !v.is(r.Live) && (p.present() || !v.is(p.Identity)) {
-		return l, false, err
-	}
-	l.EngineName, l.Identity = v.Name, v.identity
-	return l, true, nil
-}
-
 // compare checks an existing location against the leader's record of it. The label is stored
 // only if the two agree: otherwise the old one tells the leader what it has missed.
 func (s *survey) compare(ctx context.Context, f *finding) error {
 	p := f.place
 	want, ok := s.request.Labels[p.ID]
-	if !ok || p.External || p.Driver == volumespec.Plugin {
+	if !ok || p.External || p.Traits().Opaque {
 		return nil
 	}
-	l, active, err := p.activeAs(ctx, s.lookUp)
+	l, active, err := s.agent.driver(p).activeAs(ctx, p, s.lookUp)
 	if err != nil {
 		return err
 	}
@@ -97,11 +73,11 @@ func (s *survey) compare(ctx context.Context, f *finding) error {
 
 // addFirstLabel labels an active location that no inventory has labelled yet. A failure does not stop the task.
 func (a *Agent) addFirstLabel(ctx context.Context, p place, label *volumerpc.Label) {
-	if label == nil || p.External || p.Driver == volumespec.Plugin || exists(p.file(labelFile)) {
+	if label == nil || p.External || p.Traits().Opaque || exists(p.file(labelFile)) {
 		return
 	}
 	stored := &storedLabel{Label: *label}
-	if p.Driver == volumespec.Docker {
+	if p.Traits().Plain {
 		v, err := a.findPlain(ctx, p.EngineName)
 		if err != nil || !v.matches(p.Identity) {
 			return
@@ -114,7 +90,7 @@ func (a *Agent) addFirstLabel(ctx context.Context, p place, label *volumerpc.Lab
 }
 
 func (p place) saveLabel(l *storedLabel) error {
-	if p.Driver == volumespec.Docker && !l.Trashed {
+	if p.Traits().Plain && !l.Trashed {
 		if err := p.makeDir(); err != nil {
 			return err
 		}

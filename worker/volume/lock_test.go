@@ -78,7 +78,7 @@ func TestBadInput(t *testing.T) {
 		{ID: "a", Storage: at(volumespec.Plugin, "")},
 		{ID: "a", Storage: at("zfs", "")},
 	} {
-		if err := checkLocation(l); !errdefs.IsInvalidArgument(err) {
+		if _, err := (&Agent{dataRoot: t.TempDir()}).placeOf(t.Context(), l); !errdefs.IsInvalidArgument(err) {
 			t.Errorf("%+v: %v", l, err)
 		}
 	}

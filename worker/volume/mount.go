@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/docker/go-units"
 	"golang.org/x/sys/unix"
@@ -26,17 +25,12 @@ func mountSource(dir string) (string, error) {
 	} else if err != nil {
 		return "", err
 	}
-	table, err := os.ReadFile("/proc/self/mounts")
-	if err != nil {
+	dir = filepath.Join(parent, filepath.Base(dir))
+	device, point, err := mountOf(dir)
+	if err != nil || point != dir {
 		return "", err
 	}
-	escaped := strings.NewReplacer(`\`, `\134`, " ", `\040`, "\t", `\011`).Replace(filepath.Join(parent, filepath.Base(dir)))
-	for line := range strings.Lines(string(table)) {
-		if fields := strings.Split(line, " "); len(fields) > 1 && fields[1] == escaped {
-			return fields[0], nil
-		}
-	}
-	return "", nil
+	return device, nil
 }
 
 // createImage formats and mounts the image of a location, unless it exists.

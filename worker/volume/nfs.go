@@ -31,6 +31,17 @@ const (
 	nfsIdleTime = 2 * time.Minute
 )
 
+// nfsDriver keeps directories in an export that it mounts.
+type nfsDriver struct{ directoryDriver }
+
+func (nfsDriver) layout(p place) (place, error) {
+	if p.Server == "" || p.Path == "" {
+		return p, apierr.Invalid("location %s: driver nfs requires Server and Path", p.ID)
+	}
+	p.provider = "NFS export " + exportName(p.Storage)
+	return p.under(nfsMountPoint(p.parent, p.Storage)), nil
+}
+
 // exports are the mounts that an agent has used. The zero value is ready for use.
 type exports struct {
 	mu       sync.Mutex
@@ -99,9 +110,10 @@ func detach(dir string) error {
 	return nil
 }
 
-// mountNFS mounts an export at dir unless it is mounted. It may outlast its caller's probe.
-func (a *Agent) mountNFS(ctx context.Context, s volumespec.Storage, dir string) error {
-	if err := a.exports.use(dir); err != nil {
+// attach mounts the export unless it is mounted. It may outlast its caller's probe.
+func (d nfsDriver) attach(ctx context.Context, p place) error {
+	s, dir := p.Storage, p.storage()
+	if err := d.agent.exports.use(dir); err != nil {
 		return apierr.Unavailable("prepare the mount point of NFS server %s: %v", s.Server, err)
 	}
 	if source, err := mountSource(dir); source != "" || err != nil {

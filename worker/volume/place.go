@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,34 +39,31 @@ const parentMarker = ".shoal-volumes"
 type place struct {
 	volumespec.Location
 	parent, dir, data string
-	custom            bool // parent is not the default, and shoal does not create it
+	custom            bool   // parent is not the default, and shoal does not create it
+	provider          string // names the server or plugin that has the data, if there is one
 }
 
 func (p place) file(name string) string { return filepath.Join(p.dir, name) }
 
 // storage is the directory whose file system holds the data.
 func (p place) storage() string {
-	if p.External && p.Driver != volumespec.Docker {
+	if p.External && !p.Traits().Plain {
 		return p.data
 	}
 	return p.parent
 }
 
 // storageName names the storage in messages. The mount point of an export means nothing to users.
-func (p place) storageName() string {
-	switch p.Driver {
-	case volumespec.NFS:
-		return "NFS export " + exportName(p.Storage)
-	case volumespec.Plugin:
-		return "volume plugin " + p.Plugin
-	default:
-		return "storage " + p.storage()
-	}
-}
+func (p place) storageName() string { return cmp.Or(p.provider, "storage "+p.storage()) }
+
+func (p place) inDefaultParent() bool { return p.storage() == p.parent && !p.custom }
+
+// hasImage reports whether the data is inside a loop file.
+func (p place) hasImage() bool { return p.Traits().Preallocated && !p.External }
 
 // explainDenied adds the usual reason why a file server refuses root.
 func (p place) explainDenied(err error) error {
-	if !errors.Is(err, fs.ErrPermission) || p.Driver != volumespec.NFS && p.Driver != volumespec.Shared {
+	if !errors.Is(err, fs.ErrPermission) || p.Driver.Local() || p.Traits().Opaque {
 		return err
 	}
 	return fmt.Errorf("%w; %s must allow access by root: export it with no_root_squash", err, p.storageName())
@@ -74,7 +72,7 @@ func (p place) explainDenied(err error) error {
 // locate returns the place of a location whose storage responds.
 func (a *Agent) locate(ctx context.Context, l volumespec.Location) (place, error) {
 	p, err := a.placeOf(ctx, l)
-	if err != nil || p.storage() == p.parent && !p.custom {
+	if err != nil || p.inDefaultParent() {
 		return p, err
 	}
 	_, err = probeNamed(ctx, &a.probes, p.storage(), p.storageName(), func() (struct{}, error) {
@@ -92,30 +90,29 @@ func (a *Agent) placeOf(ctx context.Context, l volumespec.Location) (place, erro
 	if err != nil {
 		return place{}, err
 	}
-	p, path := place{Location: l, parent: parent}, a.hostPath(l.Path)
-	switch l.Driver {
-	case volumespec.NFS:
-		path = nfsMountPoint(parent, l.Storage)
-	case volumespec.Plugin:
-		// A plugin's volume cannot be renamed, so its name must not depend on the claim's.
-		path, p.EngineName = "", "shoal-"+l.ID
-	case volumespec.Docker:
-		path = ""
-	default:
+	p := place{Location: l, parent: parent}
+	if a.driver(p) == nil {
+		return p, apierr.Invalid("location %s: unknown driver %q", l.ID, l.Driver)
 	}
-	if path != "" && !l.External {
+	return a.driver(p).layout(p)
+}
+
+// under returns p with its paths. Unless path is empty, it replaces the default parent, or is
+// the data of an external location.
+func (p place) under(path string) place {
+	if path != "" && !p.External {
 		p.parent, p.custom = filepath.Clean(path), true
 	}
-	p.dir = filepath.Join(p.parent, l.ID)
+	p.dir = filepath.Join(p.parent, p.ID)
 	switch {
-	case path != "" && l.External:
+	case path != "" && p.External:
 		p.data = filepath.Clean(path)
-	case l.Driver == volumespec.XFS:
+	case p.hasImage():
 		p.data = filepath.Join(p.dir, mountDir, dataDir)
 	default:
 		p.data = p.file(dataDir)
 	}
-	return p, nil
+	return p
 }
 
 func checkLocation(l volumespec.Location) error {
@@ -126,23 +123,6 @@ func checkLocation(l volumespec.Location) error {
 		return apierr.Invalid("volume name %q: expected a letter or digit, followed by letters, digits, -, _ and .", l.EngineName)
 	case l.Path != "" && (!filepath.IsAbs(l.Path) || strings.Contains(l.Path+"/", "/../") || strings.ContainsAny(l.Path, "\n\x00")):
 		return apierr.Invalid("path %q: expected an absolute path without ..", l.Path)
-	}
-	switch l.Driver {
-	case volumespec.Docker:
-	case volumespec.Directory, volumespec.XFS, volumespec.Shared:
-		if (l.External || l.Driver == volumespec.Shared) && (l.Path == "" || filepath.Clean(l.Path) == "/") {
-			return apierr.Invalid("location %s: Path must name a directory other than /", l.ID)
-		}
-	case volumespec.NFS:
-		if l.Server == "" || l.Path == "" {
-			return apierr.Invalid("location %s: driver nfs requires Server and Path", l.ID)
-		}
-	case volumespec.Plugin:
-		if l.Plugin == "" {
-			return apierr.Invalid("location %s: driver plugin requires Plugin", l.ID)
-		}
-	default:
-		return apierr.Invalid("location %s: unknown driver %q", l.ID, l.Driver)
 	}
 	return nil
 }
@@ -160,15 +140,8 @@ func plainName(s, punctuation string) bool {
 
 // reach mounts and contacts the storage of a place. It blocks if a file server hangs.
 func (a *Agent) reach(ctx context.Context, p place) error {
-	if p.Driver == volumespec.NFS {
-		if err := a.mountNFS(ctx, p.Storage, p.storage()); err != nil {
-			return err
-		}
-	}
-	if p.Driver != volumespec.NFS && (p.custom || p.storage() != p.parent) {
-		if err := a.checkDisk(ctx, p.storage(), p.External); err != nil {
-			return err
-		}
+	if err := a.driver(p).attach(ctx, p); err != nil {
+		return err
 	}
 	_, err := space(p.storage())
 	// A missing local directory is left to the operation, which may not need it.
@@ -181,10 +154,10 @@ func (a *Agent) reach(ctx context.Context, p place) error {
 // present reports whether the data exists, without mounting an image.
 func (p place) present() bool {
 	switch {
-	case p.External && p.Driver != volumespec.Docker:
+	case p.External && !p.Traits().Plain:
 		info, err := os.Stat(p.data)
 		return err == nil && info.IsDir()
-	case p.Driver == volumespec.XFS:
+	case p.hasImage():
 		return isDir(p.dir) && exists(p.file(imageFile))
 	}
 	return isDir(p.dir) && isDir(p.data)
@@ -209,7 +182,7 @@ func (a *Agent) open(ctx context.Context, p place) error {
 	if !p.present() {
 		return p.missing()
 	}
-	if p.Driver != volumespec.XFS || p.External {
+	if !p.hasImage() {
 		return nil
 	}
 	if err := a.mountImage(ctx, p); err != nil || isDir(p.data) {
@@ -246,4 +219,11 @@ func (p place) makeDir() error {
 
 func notFound(format string, args ...any) error {
 	return errdefs.ErrNotFound.WithMessage(fmt.Sprintf(format, args...))
+}
+
+func ignoreNotFound(err error) error {
+	if errdefs.IsNotFound(err) {
+		return nil
+	}
+	return err
 }

@@ -3,10 +3,8 @@ package volume
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -186,8 +184,7 @@ func (a *Agent) quiesced(ctx context.Context, captures []capture, q volumespec.Q
 			j.Sidecars = append(j.Sidecars, w.ID)
 		}
 	}
-	data, err := json.Marshal(j)
-	if err = cmp.Or(err, durable.Write(a.journalPath(), data)); err != nil {
+	if err := writeJSON(a.journalPath(), j); err != nil {
 		return at, 0, err
 	}
 	defer func() { err = errors.Join(err, a.resume(context.WithoutCancel(ctx))) }()
@@ -291,15 +288,12 @@ func (a *Agent) unpause(ctx context.Context, j journal) (failed error) {
 
 // resume undoes what the journal lists. The journal stays until the engine has responded.
 func (a *Agent) resume(ctx context.Context) error {
-	data, err := os.ReadFile(a.journalPath())
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+	var j *journal
+	err := readJSON(a.journalPath(), &j)
+	if err != nil || j == nil {
+		return err
 	}
-	var j journal
-	if err = cmp.Or(err, json.Unmarshal(data, &j)); err != nil {
-		return fmt.Errorf("read %s: %w", a.journalPath(), err)
-	}
-	if err := a.unpause(ctx, j); err != nil {
+	if err := a.unpause(ctx, *j); err != nil {
 		return err
 	}
 	for _, id := range j.hooked() {

@@ -16,7 +16,6 @@ import (
 
 	"shoal/api/assignment"
 	"shoal/api/runspec"
-	"shoal/api/volumespec"
 	"shoal/internal/apierr"
 	"shoal/internal/durable"
 	"shoal/internal/shellword"
@@ -37,11 +36,12 @@ func (a *Agent) Prepare(ctx context.Context, v assignment.Volume, m mount.Mount)
 				return err
 			}
 		}
-		data, err := a.verify(ctx, p, v.Create)
+		data, err := a.driver(p).verify(ctx, p, v.Create)
 		if err != nil {
 			return err
 		}
-		if m.Source = p.EngineName; p.Driver != volumespec.Docker {
+		m.Source = p.EngineName
+		if !p.Traits().Plain {
 			m.VolumeOptions = managedOptions(p, m.VolumeOptions)
 		}
 		if err := noteOwner(p, v, data); err != nil || data == "" || !v.Create || p.External {
@@ -54,7 +54,7 @@ func (a *Agent) Prepare(ctx context.Context, v assignment.Volume, m mount.Mount)
 
 // checkMounted has the checks for a missing disk that depend on the task.
 func (a *Agent) checkMounted(ctx context.Context, p place, v assignment.Volume, m mount.Mount) error {
-	if o := m.VolumeOptions; o != nil && o.DriverConfig != nil && p.Driver == volumespec.Docker {
+	if o := m.VolumeOptions; o != nil && o.DriverConfig != nil && p.Traits().Plain {
 		return a.checkBound(ctx, o.DriverConfig.Options) // the engine may have no volume yet
 	}
 	marker := filepath.Join(p.parent, parentMarker)
@@ -67,8 +67,8 @@ func (a *Agent) checkMounted(ctx context.Context, p place, v assignment.Volume, 
 
 // provision creates and activates a location for its first task.
 func (a *Agent) provision(ctx context.Context, p place) error {
-	if p.Driver != volumespec.Docker {
-		if err := a.create(ctx, p); err != nil {
+	if !p.Traits().Plain {
+		if err := a.driver(p).create(ctx, p); err != nil {
 			return err
 		}
 	} else if !p.present() {
@@ -76,46 +76,6 @@ func (a *Agent) provision(ctx context.Context, p place) error {
 	}
 	_, err := a.activate(ctx, p)
 	return err
-}
-
-// verify checks that the engine name of a location leads to its data. It returns the
-// data's directory, or "" if that is not accessible before a container mounts it.
-func (a *Agent) verify(ctx context.Context, p place, create bool) (string, error) {
-	switch p.Driver {
-	case volumespec.Docker:
-		return a.verifyDocker(ctx, p, create)
-	case volumespec.Plugin:
-		return "", a.findPlugin(ctx, p)
-	default:
-		if err := a.open(ctx, p); err != nil {
-			return "", err
-		}
-		if !p.External && p.activeName() != p.EngineName {
-			return "", apierr.Precondition("its data has been set aside, or is not activated yet")
-		}
-		return p.data, a.bind(ctx, p)
-	}
-}
-
-func (a *Agent) verifyDocker(ctx context.Context, p place, create bool) (string, error) {
-	v, err := a.findPlain(ctx, p.EngineName)
-	switch {
-	case err != nil || v == nil && create:
-		return "", err
-	case v == nil:
-		return "", notFound("Docker volume %s does not exist", p.EngineName)
-	case v.Labels[locationLabel] != "":
-		return "", nameTaken(p.EngineName)
-	case v.Driver != "local" && p.Identity == "":
-		return "", nil // a plugin's volume has no identity
-	case v.identity == "":
-		return "", notFound("the directory of Docker volume %s does not exist", p.EngineName)
-	case !create && !v.matches(p.Identity):
-		return "", notFound("Docker volume %s was removed and created again", p.EngineName)
-	case v.Options["device"] != "":
-		return "", a.checkBound(ctx, v.Options)
-	}
-	return v.Mountpoint, nil
 }
 
 // managedOptions describes the engine volume in the mount too. If a prune removes it
@@ -172,7 +132,7 @@ func (a *Agent) applyOwner(ctx context.Context, p place, data string) error {
 	if err != nil {
 		return err
 	}
-	if p.Driver == volumespec.Plugin {
+	if p.Traits().Opaque {
 		if v, err := a.findVolume(ctx, p.EngineName); err != nil {
 			return err
 		} else if v != nil && isDir(v.Mountpoint) {
@@ -219,7 +179,7 @@ func (a *Agent) Admit(ctx context.Context, volumes []assignment.Volume, containe
 	}
 	for _, v := range volumes {
 		err := a.change(ctx, v.Location, using, func(p place) error {
-			data, err := a.verify(ctx, p, v.Create)
+			data, err := a.driver(p).verify(ctx, p, v.Create)
 			if err != nil {
 				return err
 			}

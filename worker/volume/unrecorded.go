@@ -35,7 +35,7 @@ func (s *survey) addUnrecorded(ctx context.Context) {
 	s.result.Partial, s.result.Copies = s.result.Partial || all.Partial, all.Copies
 	for _, f := range all.Found[:min(len(all.Found), maxEngineVolumes)] {
 		s.result.Found = append(s.result.Found, f)
-		if l := f.Location; f.Active && l.Driver.Local() && l.Driver != volumespec.Docker {
+		if l := f.Location; f.Active && l.Driver.Local() && !l.Traits().Plain {
 			s.result.Unrecorded = append(s.result.Unrecorded, l)
 		}
 	}
@@ -61,7 +61,7 @@ func (s *survey) scan(ctx context.Context, storage volumespec.Storage, known map
 		}
 		label := p.label()
 		p = p.identify(label)
-		switch l, active, err := p.activeAs(ctx, s.lookUp); {
+		switch l, active, err := s.agent.driver(p).activeAs(ctx, p, s.lookUp); {
 		case err != nil:
 			got.Partial = true // it may be the newest copy of a volume
 		case active:
