@@ -7,13 +7,13 @@ import (
 	"io"
 	"net/http"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/backoff"
 	"shoal/internal/httperr"
+	"shoal/internal/noderpc"
 	"shoal/raftstore"
 )
 
@@ -51,11 +51,16 @@ func newComparison(r prometheus.Registerer) (*comparison, error) {
 	return c, errors.Join(r.Register(c.differ), r.Register(c.clock))
 }
 
-// sawClock notes when another manager has answered, by its own clock.
-func (c *comparison) sawClock(manager string, answer http.Header) {
-	if at, err := http.ParseTime(answer.Get("Date")); err == nil {
-		c.clock.WithLabelValues(manager).Set(at.Sub(time.Now().Truncate(time.Second)).Seconds())
+// sendAndReadClock records the clock offset of the manager that responds, whatever the status.
+func (m *Manager) sendAndReadClock(r *http.Request) (*http.Response, error) {
+	response, err := m.client.Do(r)
+	if err != nil {
+		return nil, err
 	}
+	if at, err := http.ParseTime(response.Header.Get("Date")); err == nil {
+		m.comparison.clock.WithLabelValues(r.URL.Host).Set(at.Sub(time.Now().Truncate(time.Second)).Seconds())
+	}
+	return response, nil
 }
 
 // compare looks whether all managers hold the same state. They must: each
@@ -117,20 +122,12 @@ func (m *Manager) differing(own stateHash, peers []raftstore.Peer, ask func(addr
 func (m *Manager) askHash(ctx context.Context, addr string, index uint64) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, compareWait)
 	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+addr+pathHash+"?index="+strconv.FormatUint(index, 10), nil)
+	body, err := noderpc.Open(ctx, m.sendAndReadClock, noderpc.Get(addr, pathHash+"?index="+strconv.FormatUint(index, 10)))
 	if err != nil {
 		return "", err
 	}
-	response, err := m.client.Do(r)
-	if err != nil {
-		return "", err
-	}
-	defer response.Body.Close()
-	m.comparison.sawClock(addr, response.Header)
-	text, err := io.ReadAll(io.LimitReader(response.Body, 1<<10))
-	if err == nil && response.StatusCode != http.StatusOK {
-		err = errors.New(response.Status + ": " + strings.TrimSpace(string(text)))
-	}
+	defer body.Close()
+	text, err := io.ReadAll(io.LimitReader(body, 1<<10))
 	return string(text), err
 }
 

@@ -1,13 +1,13 @@
 package manager
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 
 	"github.com/containerd/errdefs"
 
 	"shoal/internal/httperr"
+	"shoal/internal/wire"
 	"shoal/manager/doctor"
 )
 
@@ -27,6 +27,5 @@ func (m *Manager) doctor(w http.ResponseWriter, r *http.Request) {
 		httperr.Write(w, err)
 		return
 	}
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(diagnosis) // fails if the client has gone
+	wire.WriteJSON(w, diagnosis)
 }

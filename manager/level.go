@@ -2,19 +2,20 @@ package manager
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
-	"golang.org/x/sync/errgroup"
 
+	"shoal/internal/apierr"
 	"shoal/internal/backoff"
 	"shoal/internal/httperr"
+	"shoal/internal/noderpc"
+	"shoal/internal/wire"
 	"shoal/raftstore/state"
 )
 
@@ -113,23 +114,13 @@ func planLevel(v *state.View, said []NodeRelease, own Release, now time.Time, at
 
 // releases asks every manager what it runs.
 func (m *Manager) releases(ctx context.Context, v *state.View) (list []NodeRelease) {
-	for n := range v.Nodes() {
-		if isManager(n) {
-			list = append(list, NodeRelease{ID: n.ID, Hostname: n.Description.Hostname})
+	managers := slices.DeleteFunc(slices.Collect(v.Nodes()), func(n *state.Node) bool { return !isManager(n) })
+	for i, r := range noderpc.Each(ctx, noderpc.Fanout[*state.Node]{Nodes: managers}, m.releaseOf) {
+		list = append(list, NodeRelease{ID: managers[i].ID, Hostname: managers[i].Description.Hostname, Release: r.Value})
+		if r.Err != nil {
+			list[i].Err = r.Err.Error()
 		}
 	}
-	var g errgroup.Group
-	for i := range list {
-		g.Go(func() error {
-			n := &list[i]
-			var err error
-			if n.Release, err = m.releaseOf(ctx, v.Node(n.ID)); err != nil {
-				n.Err = err.Error()
-			}
-			return nil
-		})
-	}
-	_ = g.Wait() // the goroutines return nil
 	return list
 }
 
@@ -142,19 +133,14 @@ func (m *Manager) releaseOf(ctx context.Context, n *state.Node) (r Release, err 
 	}
 	ctx, cancel := context.WithTimeout(ctx, summonTime)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+n.Addr+PathLevel, nil)
-	if err != nil {
-		return r, err
+	r, err = noderpc.Call[Release](ctx, m.nodes.RoundTrip, noderpc.Get(n.Addr, PathLevel), 1<<10)
+	switch {
+	case noderpc.IsUnreachable(err):
+		err = fmt.Errorf("node %s is unreachable at %s: %w: %w", n.ID, n.Addr, err, errdefs.ErrUnavailable)
+	case err != nil:
+		err = apierr.Unavailable("node %s returned an error: %v", n.ID, err)
 	}
-	response, err := m.nodes.RoundTrip(request)
-	if err != nil {
-		return r, fmt.Errorf("node %s is unreachable at %s: %w: %w", n.ID, n.Addr, err, errdefs.ErrUnavailable)
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		return r, fmt.Errorf("node %s returned %s: %w", n.ID, response.Status, errdefs.ErrUnavailable)
-	}
-	return r, json.NewDecoder(io.LimitReader(response.Body, 1<<10)).Decode(&r)
+	return r, err
 }
 
 // checkLevel refuses a node as a manager that does not understand what the
@@ -204,8 +190,7 @@ func (m *Manager) features(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 	}
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(answer) // the client has gone, if it fails
+	wire.WriteJSON(w, answer)
 }
 
 // notYet says why the cluster stays on its level; nil: there is nothing above it.

@@ -1,10 +1,11 @@
 package manager
 
 import (
-	"encoding/json"
 	"net/http"
 
 	"shoal/internal/httperr"
+	"shoal/internal/wakeup"
+	"shoal/internal/wire"
 )
 
 // PathRefill is where a manager says that it has no log, because it is new or has lost
@@ -24,11 +25,7 @@ func (m *Manager) refill(w http.ResponseWriter, r *http.Request) {
 	}
 	if removed {
 		m.log.Warn("resynchronizing a manager that lost its Raft log", "node", nodeID)
-		select {
-		case m.emptied <- struct{}{}:
-		default: // membership looks soon anyway
-		}
+		wakeup.Send(m.emptied)
 	}
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(admission) // the other end has gone, if it fails
+	wire.WriteJSON(w, admission)
 }

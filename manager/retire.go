@@ -1,11 +1,10 @@
 package manager
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"io"
-	"net/http"
+
+	"shoal/internal/noderpc"
 
 	"github.com/containerd/errdefs"
 )
@@ -27,18 +26,12 @@ func (m *Manager) retire(ctx context.Context, s memberStep) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, summonTime)
 	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+s.addr+PathRetire+"?"+ParamNode+"="+s.nodeID, nil)
-	if err != nil {
-		return fmt.Errorf("node %s: %w", s.nodeID, err)
+	err := noderpc.Send(ctx, m.nodes.RoundTrip, noderpc.Post(s.addr, PathRetire+"?"+ParamNode+"="+s.nodeID, nil))
+	switch {
+	case noderpc.IsUnreachable(err): // without its kind ErrUnavailable, which logStep would not report
+		return fmt.Errorf("node %s is unreachable at %s: %s: %w", s.nodeID, s.addr, err.Error(), errdefs.ErrFailedPrecondition)
+	case err != nil:
+		return fmt.Errorf("node %s is not ready to change role: %w: %w", s.nodeID, err, errdefs.ErrUnavailable)
 	}
-	response, err := m.nodes.RoundTrip(r)
-	if err != nil {
-		return fmt.Errorf("node %s is unreachable at %s: %w: %w", s.nodeID, s.addr, err, errdefs.ErrFailedPrecondition)
-	}
-	defer response.Body.Close()
-	if response.StatusCode == http.StatusOK {
-		return nil
-	}
-	text, _ := io.ReadAll(io.LimitReader(response.Body, 1<<10))
-	return fmt.Errorf("node %s is not ready to change role: %s: %w", s.nodeID, bytes.TrimSpace(text), errdefs.ErrUnavailable)
+	return nil
 }

@@ -1,7 +1,6 @@
 package manager
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -14,7 +13,9 @@ import (
 
 	"shoal/api/assignment"
 	"shoal/api/route"
+	"shoal/internal/apierr"
 	"shoal/internal/httperr"
+	"shoal/internal/noderpc"
 	"shoal/internal/pki"
 	"shoal/internal/wire"
 	"shoal/manager/authz"
@@ -97,10 +98,13 @@ func (m *Manager) left(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// maxReportBytes bounds a batch of another manager, and the response to it.
+const maxReportBytes = 64 << 20
+
 // report takes in what another manager's dispatcher has heard.
 func (m *Manager) report(w http.ResponseWriter, r *http.Request) {
 	var batch dispatcher.Batch
-	if err := json.NewDecoder(io.LimitReader(r.Body, 64<<20)).Decode(&batch); err != nil {
+	if err := json.NewDecoder(io.LimitReader(r.Body, maxReportBytes)).Decode(&batch); err != nil {
 		httperr.WriteStatus(w, http.StatusBadRequest, err)
 		return
 	}
@@ -109,8 +113,7 @@ func (m *Manager) report(w http.ResponseWriter, r *http.Request) {
 		httperr.Write(w, err)
 		return
 	}
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(answer) // the other end has gone, if it fails
+	wire.WriteJSON(w, answer)
 }
 
 // forwardBatch hands a batch to the leader's dispatcher.
@@ -119,24 +122,11 @@ func (m *Manager) forwardBatch(ctx context.Context, batch dispatcher.Batch) (ans
 	if leader == "" || leader == m.nodeID {
 		return answer, raftstore.ErrNotLeader
 	}
-	body, err := json.Marshal(batch)
+	answer, err = noderpc.Call[dispatcher.Answer](ctx, m.client.Do, noderpc.Post(addr, pathReport, batch), maxReportBytes)
 	if err != nil {
-		return answer, err
+		return answer, apierr.Unavailable("report to the leader: %v", err)
 	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+addr+pathReport, bytes.NewReader(body))
-	if err != nil {
-		return answer, err
-	}
-	response, err := m.client.Do(r)
-	if err != nil {
-		return answer, fmt.Errorf("report to the leader: %w: %w", err, errdefs.ErrUnavailable)
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		text, _ := io.ReadAll(io.LimitReader(response.Body, 1<<10))
-		return answer, fmt.Errorf("report to the leader: %s: %s: %w", response.Status, bytes.TrimSpace(text), errdefs.ErrUnavailable)
-	}
-	return answer, json.NewDecoder(response.Body).Decode(&answer)
+	return answer, nil
 }
 
 // newForwardingTransport is NewTransport for the calls of a manager.

@@ -1,16 +1,14 @@
 package manager
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
-	"net/http"
+	"slices"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
-	"golang.org/x/sync/errgroup"
 
+	"shoal/internal/noderpc"
 	"shoal/internal/pki"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
@@ -44,18 +42,13 @@ func (m *Manager) summon(ctx context.Context) error {
 	defer tick.Stop()
 	for {
 		view := m.store.View()
-		body, err := json.Marshal(managersOf(view, m.store.Peers()))
-		if err != nil {
-			return err
-		}
-		var g errgroup.Group
-		g.SetLimit(summonAtOnce)
-		for n := range view.Nodes() {
-			if missed(n) && ctx.Err() == nil {
-				g.Go(func() error { m.tell(ctx, n, view.Cluster().Era, body); return nil })
-			}
-		}
-		_ = g.Wait() // who does not answer is called again
+		managers := managersOf(view, m.store.Peers())
+		nodes := slices.DeleteFunc(slices.Collect(view.Nodes()), func(n *state.Node) bool { return !missed(n) })
+		all := noderpc.Fanout[*state.Node]{Nodes: nodes, Timeout: summonTime, AtOnce: summonAtOnce}
+		_ = all.Run(ctx, func(ctx context.Context, n *state.Node) error { // a node that fails is called again
+			path := fmt.Sprintf("%s?%s=%d", PathManagers, ParamEra, view.Cluster().Era)
+			return noderpc.Send(ctx, m.nodes.RoundTrip, noderpc.Post(n.Addr, path, managers))
+		})
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
@@ -77,18 +70,4 @@ func managersOf(v *state.View, peers []raftstore.Peer) (list []pki.Manager) {
 		}
 	}
 	return list
-}
-
-func (m *Manager) tell(ctx context.Context, n *state.Node, era uint64, managers []byte) {
-	ctx, cancel := context.WithTimeout(ctx, summonTime)
-	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, fmt.Sprintf("https://%s%s?%s=%d", n.Addr, PathManagers, ParamEra, era), bytes.NewReader(managers))
-	if err != nil {
-		return
-	}
-	response, err := m.nodes.RoundTrip(r)
-	if err != nil {
-		return // it is down, which everybody knows
-	}
-	_ = response.Body.Close() // nothing is read from it
 }

@@ -1,16 +1,14 @@
 package manager
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"io"
 	"net/http"
 	"time"
 
 	"shoal/internal/apierr"
 	"shoal/internal/httperr"
 	"shoal/internal/id"
+	"shoal/internal/noderpc"
 	"shoal/manager/control"
 	"shoal/raftstore/state"
 )
@@ -48,22 +46,9 @@ func (m *Manager) wake(w http.ResponseWriter, r *http.Request) {
 }
 
 func (m *Manager) forwardWake(ctx context.Context, addr, serviceID string) error {
-	body, err := json.Marshal(Wake{ServiceID: serviceID, Forwarded: true})
-	if err != nil {
-		return err
-	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+addr+PathWake, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	response, err := m.client.Do(r)
-	if err != nil {
+	err := noderpc.Send(ctx, m.client.Do, noderpc.Post(addr, PathWake, Wake{ServiceID: serviceID, Forwarded: true}))
+	if noderpc.IsUnreachable(err) {
 		return apierr.Unavailable("forward to the leader: %v", err)
 	}
-	defer response.Body.Close()
-	if response.StatusCode == http.StatusOK {
-		return nil
-	}
-	text, _ := io.ReadAll(io.LimitReader(response.Body, 1<<10)) // the status is enough
-	return httperr.Parse(response.StatusCode, text)
+	return err
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"shoal/internal/pki"
+	"shoal/internal/wakeup"
 	"shoal/node/listener"
 	"shoal/node/statedir"
 )
@@ -25,10 +26,7 @@ func (m *member) enter(era uint64) {
 	}
 	m.log.Warn("the cluster was recovered; switching to the new managers", "era", era)
 	m.remember(func(r *statedir.Record) { r.Era = era })
-	select {
-	case m.newEra <- struct{}{}:
-	default:
-	}
+	wakeup.Send(m.newEra)
 }
 
 func (m *member) era() uint64 { return m.record.Load().Era }

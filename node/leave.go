@@ -12,6 +12,7 @@ import (
 
 	"shoal/internal/apierr"
 	"shoal/internal/httperr"
+	"shoal/internal/noderpc"
 	"shoal/internal/pki"
 	"shoal/manager"
 	"shoal/node/statedir"
@@ -98,16 +99,7 @@ func (m *member) tellLeft(ctx context.Context) {
 		if peer.NodeID == m.record.Load().NodeID {
 			continue
 		}
-		r, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+peer.Addr+manager.PathLeave, nil)
-		if err != nil {
-			continue
-		}
-		response, err := transport.RoundTrip(r)
-		if err != nil {
-			continue
-		}
-		_ = response.Body.Close() // nothing is read from it
-		if response.StatusCode == http.StatusOK {
+		if err := noderpc.Send(ctx, transport.RoundTrip, noderpc.Post(peer.Addr, manager.PathLeave, nil)); err == nil {
 			return
 		}
 	}

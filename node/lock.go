@@ -14,6 +14,7 @@ import (
 	"shoal/internal/apierr"
 	"shoal/internal/httperr"
 	"shoal/internal/pki"
+	"shoal/internal/wakeup"
 	"shoal/node/statedir"
 )
 
@@ -68,10 +69,7 @@ func (m *member) unlock(unlockKey []byte) error {
 		return errNotLocked
 	}
 	m.key, m.unlockKey = key, unlockKey
-	select {
-	case m.unlocked <- struct{}{}:
-	default:
-	}
+	wakeup.Send(m.unlocked)
 	return nil
 }
 

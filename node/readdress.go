@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"shoal/internal/wakeup"
 	"shoal/node/statedir"
 	"shoal/overlay/link"
 )
@@ -56,10 +57,7 @@ func (m *member) watchAddress(ctx context.Context) error {
 	events := make(chan struct{}, 1)
 	g.Go(func() error {
 		return link.WatchAddresses(ctx, m.log, func() {
-			select {
-			case events <- struct{}{}:
-			default:
-			}
+			wakeup.Send(events)
 		})
 	})
 	g.Go(func() error {

@@ -2,13 +2,13 @@ package node
 
 import (
 	"context"
-	"errors"
 	"net/http"
 
 	"shoal/api/route"
 	"shoal/api/usage"
 	"shoal/api/volumerpc"
 	"shoal/internal/httperr"
+	"shoal/internal/noderpc"
 	"shoal/manager"
 	"shoal/manager/authz"
 	"shoal/manager/relay"
@@ -91,7 +91,7 @@ func (m *member) managerOnly(h func(http.ResponseWriter, *http.Request, handlers
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mgr := m.manager()
 		if mgr == nil {
-			httperr.WriteStatus(w, http.StatusServiceUnavailable, errors.New("this node is not a manager"))
+			httperr.WriteStatus(w, http.StatusServiceUnavailable, noderpc.ErrNotManager)
 			return
 		}
 		h(w, r, mgr)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/internal/wakeup"
 	"shoal/overlay/check"
 	"shoal/overlay/firewall"
 	"shoal/overlay/sandbox"
@@ -98,7 +99,7 @@ func (p *Plane) noteHost(f finding) {
 	p.mtu, p.conflicts = f.mtu, f.taken
 	p.mu.Unlock()
 	if resized {
-		nudge(p.wake)
+		wakeup.Send(p.wake)
 	}
 	if changed && p.cfg.OnHostChange != nil {
 		p.cfg.OnHostChange()

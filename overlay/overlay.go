@@ -27,6 +27,7 @@ import (
 
 	"shoal/api/assignment"
 	"shoal/internal/backoff"
+	"shoal/internal/wakeup"
 	"shoal/overlay/dns"
 	"shoal/overlay/hold"
 )
@@ -107,7 +108,7 @@ func (p *Plane) Set(k assignment.Known) (generation uint64) {
 	defer p.mu.Unlock()
 	p.known = k
 	p.set++
-	nudge(p.wake)
+	wakeup.Send(p.wake)
 	return p.set
 }
 
@@ -135,10 +136,10 @@ func (p *Plane) Wait(ctx context.Context, generation uint64) error {
 func (p *Plane) Run(ctx context.Context) error {
 	defer p.parts.close(p.log)
 	g, ctx := errgroup.WithContext(ctx)
-	notify := func() { nudge(p.damaged) }
+	notify := func() { wakeup.Send(p.damaged) }
 	g.Go(func() error { return p.parts.links.Watch(ctx, notify) })
 	rules := make(chan struct{}, 1)
-	g.Go(func() error { return p.parts.filter.Watch(ctx, func() { notify(); nudge(rules) }) })
+	g.Go(func() error { return p.parts.filter.Watch(ctx, func() { notify(); wakeup.Send(rules) }) })
 	p.prepareHost(ctx)
 	g.Go(func() error { return p.keepFirewall(ctx, rules) })
 	g.Go(func() error { return p.parts.filter.ResetFlows(ctx) })
@@ -221,7 +222,7 @@ func (p *Plane) audit() {
 	p.noteHost(found)
 	p.say(found, err)
 	if err != nil {
-		nudge(p.wake) // the whole is tried again
+		wakeup.Send(p.wake) // the whole is tried again
 	}
 }
 
@@ -251,12 +252,5 @@ func (p *Plane) say(f finding, err error) {
 	}
 	for _, port := range f.newlyTaken {
 		p.log.Warn("port is in use by a host program and is not published on this node", "port", port)
-	}
-}
-
-func nudge(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }

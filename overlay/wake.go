@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/api/assignment"
+	"shoal/internal/wakeup"
 	"shoal/overlay/filter"
 	"shoal/overlay/hold"
 )
@@ -102,8 +103,8 @@ func (p *Plane) TaskStarted(ctx context.Context, t assignment.Task, pid int, add
 	p.set++
 	generation := p.set
 	p.mu.Unlock()
-	nudge(p.wake)
-	time.AfterFunc(hold.Timeout, func() { nudge(p.wake) }) // removes the rules
+	wakeup.Send(p.wake)
+	time.AfterFunc(hold.Timeout, func() { wakeup.Send(p.wake) }) // removes the rules
 	return p.Wait(ctx, generation)
 }
 

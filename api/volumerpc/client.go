@@ -1,18 +1,14 @@
 package volumerpc
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
-
-	"github.com/containerd/errdefs"
 
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
+	"shoal/internal/noderpc"
 )
 
 // Client is the Agent of another node. Cancelling a call cancels the work on that node.
@@ -25,24 +21,17 @@ type Client struct {
 func NewClient(rt http.RoundTripper, addr string) *Client { return &Client{rt, addr} }
 
 func call[T any](ctx context.Context, c *Client, method string, request any, report Report) (result T, err error) {
-	body, err := json.Marshal(request)
-	if err != nil {
+	body, err := noderpc.Open(ctx, c.transport.RoundTrip, noderpc.Post(c.addr, Path+method, request))
+	switch {
+	case noderpc.IsUnreachable(err):
+		return result, c.unreachable(err)
+	case noderpc.IsUnsupported(err): // never ErrNotFound, which would mean that data is missing
+		return result, apierr.NotImplemented("node at %s does not support volumes; upgrade shoal there", c.addr)
+	case err != nil:
 		return result, err
 	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+c.addr+Path+method, bytes.NewReader(body))
-	if err != nil {
-		return result, apierr.Invalid("node address %q: %v", c.addr, err)
-	}
-	r.Header.Set("Content-Type", "application/json")
-	response, err := c.transport.RoundTrip(r)
-	if err != nil {
-		return result, c.unreachable(err)
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		return result, c.refusal(response)
-	}
-	for decoder := json.NewDecoder(response.Body); ; {
+	defer body.Close()
+	for decoder := json.NewDecoder(body); ; {
 		var l line[T]
 		switch err := decoder.Decode(&l); {
 		case err != nil:
@@ -59,17 +48,6 @@ func call[T any](ctx context.Context, c *Client, method string, request any, rep
 
 func (c *Client) unreachable(err error) error {
 	return fmt.Errorf("%w: %w", apierr.Unavailable("node at %s is unreachable", c.addr), err)
-}
-
-// refusal is the error of a request that did not reach an agent. It is never
-// ErrNotFound, which would mean that data is missing.
-func (c *Client) refusal(response *http.Response) error {
-	text, _ := io.ReadAll(io.LimitReader(response.Body, 1<<10)) // the status suffices
-	err := httperr.Parse(response.StatusCode, text)
-	if errdefs.IsNotFound(err) {
-		return apierr.NotImplemented("node at %s does not support volumes; upgrade shoal there", c.addr)
-	}
-	return err
 }
 
 func (c *Client) change(ctx context.Context, method string, l volumespec.Location) error {

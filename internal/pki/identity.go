@@ -11,6 +11,7 @@ package pki
 import (
 	"crypto/x509"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/containerd/errdefs"
@@ -81,4 +82,9 @@ func IdentityOf(cert *x509.Certificate) (Identity, error) {
 			name.CommonName, name.OrganizationalUnit[0], identity.ClusterID, errdefs.ErrPermissionDenied)
 	}
 	return identity, nil
+}
+
+// ValidClientName reports whether a token or a client certificate can have this name.
+func ValidClientName(name string) bool {
+	return regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.@-]{0,63}$`).MatchString(name)
 }

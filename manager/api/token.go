@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"net/http"
-	"regexp"
 	"time"
 
 	"shoal/api/access"
@@ -72,7 +71,7 @@ func (a *API) createToken(w http.ResponseWriter, r *http.Request) error {
 
 func checkTokenRequest(in access.CreateRequest) error {
 	switch {
-	case !regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.@-]{0,63}$`).MatchString(in.Name):
+	case !pki.ValidClientName(in.Name):
 		return apierr.Invalid("invalid name %.80q: use 1 to 64 letters, digits, '_', '.', '@' or '-', starting with a letter or digit", in.Name)
 	case in.TTL < 0:
 		return apierr.Invalid("invalid TTL %s: use a positive duration, or omit it", in.TTL)

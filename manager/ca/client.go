@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"regexp"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -15,14 +14,10 @@ import (
 // ClientPath is where a manager issues certificates for clients.
 const ClientPath = "/shoal/v1/certificates"
 
-// clientName keeps names apart from node ids, which have no dash or dot but are
-// 25 characters long: a name is shorter or longer.
-var clientName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.@-]{0,63}$`)
-
 // IssueClient makes a certificate with which the Docker API can be used over
 // TCP, with the rights of whoever may use a manager's socket.
 func (c *CA) IssueClient(ctx context.Context, request ClientRequest) (*ClientResponse, error) {
-	if !clientName.MatchString(request.Name) {
+	if !pki.ValidClientName(request.Name) {
 		return nil, fmt.Errorf("field Name, %q: expected 1 to 64 letters, digits, '_', '.', '@' or '-', the first a letter or digit: %w", request.Name, errdefs.ErrInvalidArgument)
 	}
 	if len(request.CSR) == 0 {

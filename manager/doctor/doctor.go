@@ -5,20 +5,17 @@
 package doctor
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/netip"
 	"time"
 
 	"github.com/containerd/errdefs"
-	"golang.org/x/sync/errgroup"
 
+	"shoal/internal/noderpc"
 	"shoal/overlay"
 	"shoal/overlay/check"
 	"shoal/raftstore/state"
@@ -45,23 +42,23 @@ func Examine(ctx context.Context, v *state.View, client *http.Client) (check.Dia
 	}
 	asked := nodes(v)
 	defer startProbes(ctx, v, client, asked)()
-	forEach(asked, func(i int, a *check.Asked) { ask(ctx, client, request(v, asked, i), a) })
+	forEach(ctx, asked, func(a *check.Asked) { ask(ctx, client, request(v, asked, a.Peer), a) })
 	if err := ctx.Err(); err != nil {
 		return check.Diagnosis{}, err
 	}
 	return check.Merge(asked), nil
 }
 
-func forEach(asked []check.Asked, f func(int, *check.Asked)) {
-	var g errgroup.Group
-	g.SetLimit(atOnce)
+// forEach includes the nodes that are down, because they may only lack a session.
+func forEach(ctx context.Context, asked []check.Asked, f func(*check.Asked)) {
+	all := noderpc.Fanout[*check.Asked]{AtOnce: atOnce}
 	for i := range asked {
-		g.Go(func() error {
-			f(i, &asked[i])
-			return nil
-		})
+		all.Nodes = append(all.Nodes, &asked[i])
 	}
-	_ = g.Wait() // a node that cannot be asked is a finding
+	_ = all.Run(ctx, func(_ context.Context, a *check.Asked) error {
+		f(a)
+		return nil // a node that cannot be asked is a finding
+	})
 }
 
 func nodes(v *state.View) (asked []check.Asked) {
@@ -80,12 +77,12 @@ func nodes(v *state.View) (asked []check.Asked) {
 	return asked
 }
 
-// request is what node number self is asked for.
-func request(v *state.View, asked []check.Asked, self int) check.Request {
+// request is what node self is asked for.
+func request(v *state.View, asked []check.Asked, self check.Peer) check.Request {
 	cluster := v.Cluster()
-	r := check.Request{Self: asked[self].Peer, Pool: cluster.MeshPool, Port: cmp.Or(int(cluster.DataPathPort), overlay.DefaultPort), Window: window}
+	r := check.Request{Self: self, Pool: cluster.MeshPool, Port: cmp.Or(int(cluster.DataPathPort), overlay.DefaultPort), Window: window}
 	for i := range asked {
-		if i != self {
+		if asked[i].NodeID != self.NodeID {
 			r.Peers = append(r.Peers, asked[i].Peer)
 		}
 	}
@@ -115,37 +112,23 @@ func ask(ctx context.Context, client *http.Client, r check.Request, a *check.Ask
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	a.Began = time.Now()
-	a.Err = post(ctx, client, a.Addr, check.Path, r, &a.Report)
+	a.Report, a.Err = post[check.Report](ctx, client, a.Addr, check.Path, r)
 	a.Ended = time.Now()
 	if a.Err == nil && a.Report.NodeID != a.NodeID {
 		a.Err = fmt.Errorf("the address belongs to node %s: %w", a.Report.NodeID, errdefs.ErrConflict)
 	}
 }
 
-func post[Request, Response any](ctx context.Context, client *http.Client, addr, path string, r Request, into *Response) error {
+func post[T any](ctx context.Context, client *http.Client, addr, path string, body any) (result T, err error) {
 	if addr == "" {
-		return fmt.Errorf("its address is not known: %w", errdefs.ErrUnavailable)
+		return result, fmt.Errorf("its address is not known: %w", errdefs.ErrUnavailable)
 	}
-	body, err := json.Marshal(r)
-	if err != nil {
-		return err
+	result, err = noderpc.Call[T](ctx, client.Do, noderpc.Post(addr, path, body), maxReport)
+	switch {
+	case noderpc.IsUnsupported(err):
+		err = errdefs.ErrUnavailable.WithMessage("the shoal version on this node does not support this check")
+	case err != nil:
+		err = fmt.Errorf("%w: %w", err, errdefs.ErrUnavailable)
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+addr+path, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	response, err := client.Do(request)
-	if err != nil {
-		return fmt.Errorf("%w: %w", err, errdefs.ErrUnavailable)
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		text, _ := io.ReadAll(io.LimitReader(response.Body, 1<<10))
-		// A worker treats an RPC that it does not know as one for managers.
-		if response.StatusCode == http.StatusNotFound || bytes.Contains(text, []byte("not a manager")) {
-			return errdefs.ErrUnavailable.WithMessage("the shoal version on this node does not support this check")
-		}
-		return fmt.Errorf("%s: %s: %w", response.Status, bytes.TrimSpace(text), errdefs.ErrUnavailable)
-	}
-	return json.NewDecoder(io.LimitReader(response.Body, maxReport)).Decode(into)
+	return result, err
 }

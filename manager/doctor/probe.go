@@ -22,21 +22,20 @@ func startProbes(ctx context.Context, v *state.View, client *http.Client, asked 
 	for n := range v.Networks() {
 		start.Encrypted = start.Encrypted || n.Encrypted
 	}
-	send := func(a *check.Asked, r check.ProbeRequest) (answer check.ProbeResponse, err error) {
+	send := func(a *check.Asked, r check.ProbeRequest) (check.ProbeResponse, error) {
 		// A cancelled request would leave a container behind.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
 		defer cancel()
-		err = post(ctx, client, a.Addr, check.ProbePath, r, &answer)
-		return answer, err
+		return post[check.ProbeResponse](ctx, client, a.Addr, check.ProbePath, r)
 	}
-	forEach(asked, func(_ int, a *check.Asked) {
+	forEach(ctx, asked, func(a *check.Asked) {
 		if v.Node(a.NodeID).Status.State == swarm.NodeStateReady {
 			answer, err := send(a, start)
 			a.Probe, a.ProbeErr = answer.Addr, err
 		}
 	})
 	return func() {
-		forEach(asked, func(_ int, a *check.Asked) {
+		forEach(ctx, asked, func(a *check.Asked) {
 			if a.Probe.IsValid() {
 				_, _ = send(a, check.ProbeRequest{Stop: true}) // otherwise it expires
 			}

@@ -20,9 +20,9 @@ import (
 
 	"github.com/containerd/errdefs"
 	"github.com/opencontainers/go-digest"
-	"golang.org/x/sync/errgroup"
 
 	"shoal/internal/httperr"
+	"shoal/internal/noderpc"
 	"shoal/manager/api"
 	"shoal/raftstore/state"
 )
@@ -140,47 +140,27 @@ func (i *Images) open(ctx context.Context, nodeID, imageID string) (holder strin
 func (i *Images) search(ctx context.Context, nodes []string, imageID string) (holder string, lost []string) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	answers := make([]error, len(nodes))
-	first := make(chan string, 1)
-	var g errgroup.Group
-	g.SetLimit(atOnce)
-	for n, id := range nodes {
-		g.Go(func() error {
-			if answers[n] = i.has(ctx, id, imageID); answers[n] == nil {
-				select {
-				case first <- id:
-				default:
-				}
-				stop()
-			}
-			return nil
-		})
-	}
-	_ = g.Wait() // what went wrong is in answers
-	select {
-	case holder = <-first:
-		return holder, nil
-	default:
-	}
-	for n, err := range answers {
-		if !errdefs.IsNotFound(err) {
+	all := noderpc.Fanout[string]{Nodes: nodes, Timeout: askTime, AtOnce: atOnce}
+	replies := noderpc.Each(ctx, all, func(ctx context.Context, nodeID string) (bool, error) {
+		if ctx.Err() != nil {
+			return false, ctx.Err()
+		}
+		body, err := i.Open(ctx, nodeID, "/images/"+imageID+"/json")
+		if err != nil {
+			return false, err
+		}
+		defer stop()
+		return true, body.Close()
+	})
+	for n, r := range replies {
+		if r.Value {
+			return nodes[n], nil
+		}
+		if !errdefs.IsNotFound(r.Err) {
 			lost = append(lost, nodes[n])
 		}
 	}
 	return "", lost
-}
-
-func (i *Images) has(ctx context.Context, nodeID, imageID string) error {
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	ctx, cancel := context.WithTimeout(ctx, askTime)
-	defer cancel()
-	body, err := i.Open(ctx, nodeID, "/images/"+imageID+"/json")
-	if err != nil {
-		return err
-	}
-	return body.Close()
 }
 
 // nowhere says that the image was not found. While a node does not answer, that

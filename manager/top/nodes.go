@@ -4,13 +4,12 @@ package top
 
 import (
 	"context"
-	"encoding/json"
-	"io"
 	"net/http"
 
 	"shoal/api/usage"
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
+	"shoal/internal/noderpc"
+	"shoal/raftstore/state"
 )
 
 // maxResponseBytes allows for the history of about 2,500 tasks on one node.
@@ -27,36 +26,17 @@ func (n Nodes) Report(ctx context.Context, nodeID string) (usage.Report, error) 
 	return get[usage.Report](ctx, n, nodeID, usage.ReportPath)
 }
 
-func (n Nodes) summary(ctx context.Context, nodeID string) (usage.Summary, error) {
-	return get[usage.Summary](ctx, n, nodeID, usage.SummaryPath)
+func (n Nodes) summary(ctx context.Context, node *state.Node) (usage.Summary, error) {
+	return get[usage.Summary](ctx, n, node.ID, usage.SummaryPath)
 }
 
-func get[T any](ctx context.Context, n Nodes, nodeID, path string) (result T, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+nodeID+path, nil)
-	if err != nil {
-		return result, err
+func get[T any](ctx context.Context, n Nodes, nodeID, path string) (T, error) {
+	result, err := noderpc.Call[T](ctx, n.transport.RoundTrip, noderpc.Get(nodeID, path), maxResponseBytes)
+	switch {
+	case noderpc.IsUnreachable(err):
+		err = apierr.Unavailable("node is unreachable: %v", err)
+	case noderpc.IsUnsupported(err):
+		err = apierr.NotImplemented("node does not report usage; upgrade shoal there")
 	}
-	response, err := n.transport.RoundTrip(request)
-	if err != nil {
-		return result, apierr.Unavailable("node is unreachable: %v", err)
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		return result, refusal(response)
-	}
-	if err := json.NewDecoder(io.LimitReader(response.Body, maxResponseBytes)).Decode(&result); err != nil {
-		return result, apierr.Unavailable("cannot read the node's response: %v", err)
-	}
-	return result, nil
-}
-
-// refusal recognizes older nodes. They pass an unknown call to their manager, so a
-// manager responds with 404 and a worker says that it is none.
-func refusal(response *http.Response) error {
-	text, _ := io.ReadAll(io.LimitReader(response.Body, 1<<10)) // the status suffices
-	err := httperr.Parse(response.StatusCode, text)
-	if response.StatusCode == http.StatusNotFound || err.Error() == "this node is not a manager" {
-		return apierr.NotImplemented("node does not report usage; upgrade shoal there")
-	}
-	return err
+	return result, err
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/usage"
+	"shoal/internal/noderpc"
 	"shoal/internal/taskstate"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
@@ -20,19 +21,19 @@ func (n Nodes) OfNodes(ctx context.Context, v *state.View, refs []string) ([]usa
 	if err != nil {
 		return nil, err
 	}
-	replies := collect(ctx, nodes, n.summary)
+	replies := noderpc.Each(ctx, fanout(nodes), n.summary)
 	list := make([]usage.NodeUsage, len(nodes))
 	for i, node := range nodes {
-		list[i] = nodeUsage(v, node, replies[node.ID])
+		list[i] = nodeUsage(v, node, replies[i])
 	}
 	slices.SortStableFunc(list, func(a, b usage.NodeUsage) int { return cmp.Compare(a.Name, b.Name) })
 	return list, nil
 }
 
-func nodeUsage(v *state.View, node *state.Node, r *reply[usage.Summary]) usage.NodeUsage {
+func nodeUsage(v *state.View, node *state.Node, r noderpc.Reply[usage.Summary]) usage.NodeUsage {
 	capacity := node.Description.Resources
 	out := usage.NodeUsage{
-		ID: node.ID, Name: query.NodeName(v, node.ID), Sampled: len(r.value.Tasks),
+		ID: node.ID, Name: query.NodeName(v, node.ID), Sampled: len(r.Value.Tasks),
 		Capacity: usage.Amount{NanoCPUs: capacity.NanoCPUs, MemoryBytes: capacity.MemoryBytes},
 	}
 	for t := range placed(v.TasksOfNode(node.ID)) {
@@ -41,11 +42,11 @@ func nodeUsage(v *state.View, node *state.Node, r *reply[usage.Summary]) usage.N
 		out.Reserved.Add(reservation)
 		out.Limits.Add(limit)
 	}
-	if r.err != nil {
-		out.Error = r.err.Error()
+	if r.Err != nil {
+		out.Error = r.Err.Error()
 	} else if out.Sampled > 0 || out.Tasks == 0 {
 		out.Used = &usage.Amount{}
-		for _, t := range r.value.Tasks {
+		for _, t := range r.Value.Tasks {
 			out.Used.Add(usage.Amount{NanoCPUs: t.NanoCPUs, MemoryBytes: t.Memory})
 		}
 	}
@@ -60,14 +61,15 @@ func (n Nodes) OfServices(ctx context.Context, v *state.View, refs []string) ([]
 		return nil, err
 	}
 	c := clusterUsage{
-		replies: collect(ctx, slices.Collect(v.Nodes()), n.summary),
-		used:    map[string]*usage.Amount{}, profiles: map[string][]usage.Profile{},
+		errs: map[string]error{}, used: map[string]*usage.Amount{}, profiles: map[string][]usage.Profile{},
 	}
-	for _, r := range c.replies {
-		for _, t := range r.value.Tasks {
+	nodes := slices.Collect(v.Nodes())
+	for i, r := range noderpc.Each(ctx, fanout(nodes), n.summary) {
+		c.errs[nodes[i].ID] = r.Err
+		for _, t := range r.Value.Tasks {
 			c.used[t.ID] = &usage.Amount{NanoCPUs: t.NanoCPUs, MemoryBytes: t.Memory}
 		}
-		for id, p := range r.value.Services {
+		for id, p := range r.Value.Services {
 			c.profiles[id] = append(c.profiles[id], p)
 		}
 	}
@@ -81,9 +83,9 @@ func (n Nodes) OfServices(ctx context.Context, v *state.View, refs []string) ([]
 
 // clusterUsage indexes the summaries of all nodes.
 type clusterUsage struct {
-	replies  map[string]*reply[usage.Summary] // by node ID
-	used     map[string]*usage.Amount         // by task ID
-	profiles map[string][]usage.Profile       // by service ID
+	errs     map[string]error           // by node ID
+	used     map[string]*usage.Amount   // by task ID
+	profiles map[string][]usage.Profile // by service ID
 }
 
 func (c clusterUsage) service(v *state.View, s *state.Service) usage.ServiceUsage {
@@ -103,9 +105,9 @@ func (c clusterUsage) service(v *state.View, s *state.Service) usage.ServiceUsag
 			total.Add(*task.Used)
 			sampled++
 		}
-		if r := c.replies[t.NodeID]; r != nil && r.err != nil && !missing[t.NodeID] {
+		if err := c.errs[t.NodeID]; err != nil && !missing[t.NodeID] {
 			missing[t.NodeID] = true
-			out.Missing = append(out.Missing, missingNode(v, t.NodeID, r.err))
+			out.Missing = append(out.Missing, missingNode(v, t.NodeID, err))
 		}
 	}
 	if sampled > 0 {

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
-	"golang.org/x/sync/errgroup"
 
 	"shoal/internal/id"
+	"shoal/internal/noderpc"
 	"shoal/internal/taskstate"
 	"shoal/manager/binding"
 	"shoal/raftstore/state"
@@ -18,7 +18,6 @@ const (
 	pollTimeout = 30 * time.Second
 	// refreshTimeout is the most that unresponsive nodes delay a request to the API.
 	refreshTimeout = 2 * time.Second
-	refreshAtOnce  = 256
 )
 
 // Run polls the nodes and has them act on volumes, until ctx ends.
@@ -193,14 +192,9 @@ func (c *Controller) Refresh(ctx context.Context, names []string) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
-	var g errgroup.Group
-	g.SetLimit(refreshAtOnce)
-	for n := range v.Nodes() {
-		if reachable(n) {
-			g.Go(func() error { return c.poll(ctx, v, n) })
-		}
-	}
-	if err := g.Wait(); err != nil {
+	nodes := slices.DeleteFunc(slices.Collect(v.Nodes()), func(n *state.Node) bool { return !reachable(n) })
+	err := noderpc.Fanout[*state.Node]{Nodes: nodes}.Run(ctx, func(ctx context.Context, n *state.Node) error { return c.poll(ctx, v, n) })
+	if err != nil {
 		c.Log.Warn("continuing without the current volumes of some nodes", "error", err)
 	}
 }

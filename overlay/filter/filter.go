@@ -17,6 +17,8 @@ import (
 	"sync"
 	"time"
 
+	"shoal/internal/wakeup"
+
 	"github.com/google/nftables"
 	"github.com/mdlayher/netlink"
 )
@@ -91,7 +93,7 @@ func (f *Filter) Apply(w Want) (Result, error) {
 	}
 	f.flows.doom(ended(old, w), ended(w, old))
 	if redirectsUDP(before, after) {
-		signal(f.udpChanged)
+		wakeup.Send(f.udpChanged)
 	}
 	return Result{Compared: changed, Taken: f.ports.taken()}, nil
 }
@@ -153,7 +155,7 @@ func (f *Filter) replace() (changed int, err error) {
 	if err := f.commit(b); err != nil {
 		return 0, err
 	}
-	signal(f.udpChanged) // the rules may have been missing
+	wakeup.Send(f.udpChanged) // the rules may have been missing
 	return len(f.want.VIPs) + len(f.want.Ports), nil
 }
 

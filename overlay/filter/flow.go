@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"shoal/internal/backoff"
+	"shoal/internal/wakeup"
 )
 
 // flows forgets connections, away from those who change rules: on a busy host
@@ -51,7 +52,7 @@ func (f *flows) doom(d, back doomed) {
 
 func (f *flows) wakeLocked() {
 	if len(f.doomed.gone)+len(f.doomed.stopped) > 0 {
-		signal(f.wake)
+		wakeup.Send(f.wake)
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"shoal/internal/wakeup"
 )
 
 const (
@@ -40,7 +42,7 @@ func (h *handovers) add(ports []uint16, now time.Time) {
 	defer h.mu.Unlock()
 	for _, port := range ports {
 		h.ports[port] = handover{until: now.Add(handoverTime)}
-		signal(h.added)
+		wakeup.Send(h.added)
 	}
 }
 

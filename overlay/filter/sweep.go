@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"shoal/internal/backoff"
+	"shoal/internal/wakeup"
 )
 
 // ResetUDPFlows deletes the conntrack entries of UDP flows that began under other
@@ -37,7 +38,7 @@ func (f *Filter) ResetUDPFlows(ctx context.Context) error {
 				continue
 			}
 			f.log.Warn("failed to reset stale UDP flows; retrying", "error", err)
-			signal(f.udpChanged)
+			wakeup.Send(f.udpChanged)
 			_ = retry.Wait(ctx) // the next iteration checks ctx
 		case <-ctx.Done():
 			return ctx.Err()
@@ -51,7 +52,7 @@ func (f *Filter) pollHandovers(handedOver map[uint16]bool, swarm swarmPorts) <-c
 	due, more := f.handovers.poll(now, listening("udp"))
 	for _, port := range due {
 		handedOver[port], swarm[port] = true, now.Add(swarmSetupTime)
-		signal(f.udpChanged)
+		wakeup.Send(f.udpChanged)
 	}
 	if err := swarm.sweep(swarmSandbox, now); err != nil {
 		f.log.Warn("failed to reset UDP flows in Swarm's load balancer", "error", err)
@@ -142,12 +143,5 @@ func hostAddrs() func(netip.Addr) bool {
 			seen[a] = local
 		}
 		return local
-	}
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }
