@@ -19,6 +19,7 @@ import (
 	"shoal/internal/wire"
 	"shoal/manager"
 	"shoal/manager/ca"
+	"shoal/node/internal/enroll"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
 )
@@ -99,14 +100,11 @@ func (n *Node) restore(ctx context.Context, backup *state.View, listen, advertis
 	if m, _ := n.current(); m != nil {
 		return n.restoreHere(ctx, backup)
 	}
-	addrs, err := n.addresses(listen, advertise)
+	e, err := n.enrollment(listen, advertise, "")
 	if err != nil {
 		return "", err
 	}
-	if err := n.tryListen(addrs); err != nil {
-		return "", err
-	}
-	m, err := n.restored(ctx, backup, addrs)
+	m, err := n.restored(ctx, backup, e)
 	if err != nil {
 		return "", errors.Join(err, n.cfg.dir().Wipe())
 	}
@@ -114,19 +112,14 @@ func (n *Node) restore(ctx context.Context, backup *state.View, listen, advertis
 }
 
 // restored writes what a new host needs to manage the cluster of a backup.
-func (n *Node) restored(ctx context.Context, backup *state.View, addrs addresses) (*member, error) {
-	if err := n.cfg.dir().Begin(); err != nil {
-		return nil, err
-	}
-	first, credential, err := n.firstManager(ctx, backup.Cluster(), addrs, "")
+func (n *Node) restored(ctx context.Context, backup *state.View, e enroll.Enrollment) (*member, error) {
+	first, err := e.FirstManager(ctx, backup.Cluster(), "")
 	if err != nil {
 		return nil, err
 	}
-	r, key, err := n.firstRecord(backup.Cluster(), credential, addrs)
-	if err != nil {
-		return nil, err
-	}
-	r.Era, err = manager.Restore(manager.Replica{Dir: n.cfg.dir().RaftDir(), NodeID: r.NodeID, Addr: r.Advertise, Key: key, Level: n.cfg.Level, Log: n.log}, backup, first)
+	r := first.Record
+	replica := manager.Replica{Dir: e.Dir.RaftDir(), NodeID: r.NodeID, Addr: r.Advertise, Key: first.DataKey, Level: e.Level, Log: n.log}
+	r.Era, err = manager.Restore(replica, backup, first.Node)
 	return newMember(n, r, nil), err
 }
 

@@ -4,15 +4,14 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"net/netip"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/containerd/errdefs"
 
 	"shoal/internal/pki"
+	"shoal/node/internal/address"
 	"shoal/node/listener"
 	"shoal/node/statedir"
 )
@@ -36,7 +35,7 @@ func (m *member) checkCopy(ctx context.Context) error {
 	was, here := r.Copy, m.cfg.Machine
 	r.Copy = ""
 	if !m.cfg.Moved {
-		r.Copy = whyCopy(r, was, here, isLocal(r.Advertise), func() bool { return m.answers(ctx, &r) })
+		r.Copy = whyCopy(r, was, here, address.IsLocal(r.Advertise), func() bool { return m.answers(ctx, &r) })
 	}
 	if r.Copy == "" && here != "" {
 		r.Machine = here
@@ -81,19 +80,6 @@ func (m *member) answers(ctx context.Context, r *statedir.Record) bool {
 	}
 	_ = conn.Close() // nothing was sent
 	return true
-}
-
-// isLocal reports whether this machine has the address of addr.
-func isLocal(addr string) bool {
-	at, err := netip.ParseAddrPort(addr)
-	if err != nil || at.Addr().IsLoopback() {
-		return err == nil
-	}
-	own, err := net.InterfaceAddrs()
-	return err != nil || slices.ContainsFunc(own, func(a net.Addr) bool {
-		prefix, err := netip.ParsePrefix(a.String())
-		return err == nil && prefix.Addr().Unmap() == at.Addr().Unmap()
-	})
 }
 
 // machineID names the machine by its firmware, which a copy of a virtual machine

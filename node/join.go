@@ -6,26 +6,22 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
 	"os"
-	"strconv"
-	"syscall"
 	"time"
 
-	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
 	"shoal/internal/apierr"
 	"shoal/internal/httperr"
-	"shoal/internal/pki"
 	"shoal/internal/wire"
 	"shoal/manager"
 	managerapi "shoal/manager/api"
 	"shoal/manager/ca"
 	"shoal/manager/validate"
+	"shoal/node/internal/address"
+	"shoal/node/internal/enroll"
 	"shoal/node/statedir"
 )
 
@@ -96,46 +92,33 @@ func (n *Node) init(ctx context.Context, request api.InitRequest) (nodeID string
 	if err := validate.CheckNewSwarm(ca.DefaultSpec(), request.Spec); err != nil {
 		return "", err
 	}
-	addrs, err := n.addresses(request.ListenAddr, request.AdvertiseAddr)
+	e, err := n.enrollment(request.ListenAddr, request.AdvertiseAddr, request.DataPathAddr)
 	if err != nil {
 		return "", err
 	}
-	if addrs.dataPath, err = resolveDataPath(request.DataPathAddr); err != nil {
-		return "", err
-	}
-	if err := n.tryListen(addrs); err != nil {
-		return "", err
-	}
-	founding, credential, err := n.found(ctx, request, addrs)
+	m, err := n.found(ctx, request, e)
 	if err != nil {
 		return "", errors.Join(err, n.cfg.dir().Wipe())
 	}
-	r, _, err := n.firstRecord(founding.Cluster, credential, addrs)
-	if err != nil {
-		return "", errors.Join(err, n.cfg.dir().Wipe())
-	}
-	return n.comeUp(ctx, newMember(n, r, founding))
+	return n.comeUp(ctx, m)
 }
 
 // found makes the identity and the first objects of a new cluster.
-func (n *Node) found(ctx context.Context, request api.InitRequest, addrs addresses) (*manager.Founding, *pki.Credential, error) {
-	if err := n.cfg.dir().Begin(); err != nil {
-		return nil, nil, err
-	}
+func (n *Node) found(ctx context.Context, request api.InitRequest, e enroll.Enrollment) (*member, error) {
 	request.Spec.EncryptionConfig.AutoLockManagers = request.Spec.EncryptionConfig.AutoLockManagers || request.AutoLockManagers
 	cluster, err := ca.NewCluster(ctx, ca.Founding{
 		Spec: request.Spec, DefaultAddrPool: request.DefaultAddrPool, SubnetSize: request.SubnetSize, DataPathPort: request.DataPathPort,
 		MeshPool: request.MeshPool,
 	}, time.Now())
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	first, credential, err := n.firstManager(ctx, cluster, addrs, string(request.Availability))
+	first, err := e.FirstManager(ctx, cluster, request.Availability)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	founding := &manager.Founding{Cluster: cluster, Node: first}
-	return founding, credential, n.avoidHostNetworks(founding, request)
+	founding := &manager.Founding{Cluster: cluster, Node: first.Node}
+	return newMember(n, first.Record, founding), n.avoidHostNetworks(founding, request)
 }
 
 // join makes this node part of the cluster that the token is of.
@@ -145,131 +128,23 @@ func (n *Node) join(ctx context.Context, request swarm.JoinRequest) error {
 	if m, _ := n.current(); m != nil {
 		return errAlready
 	}
-	token, err := checkJoin(request)
+	token, err := enroll.CheckJoin(request)
 	if err != nil {
 		return err
 	}
-	addrs, err := n.addresses(request.ListenAddr, request.AdvertiseAddr)
+	e, err := n.enrollment(request.ListenAddr, request.AdvertiseAddr, request.DataPathAddr)
 	if err != nil {
 		return err
 	}
-	if addrs.dataPath, err = resolveDataPath(request.DataPathAddr); err != nil {
-		return err
-	}
-	if err := n.tryListen(addrs); err != nil {
-		return err
-	}
-	m, err := n.askToJoin(ctx, request, token, addrs)
+	asking, cancel := context.WithTimeout(ctx, joinWait)
+	defer cancel()
+	r, err := e.Join(asking, request, token)
 	if err != nil {
 		return errors.Join(err, n.cfg.dir().Wipe())
 	}
+	m := newMember(n, r, nil)
 	n.start(m)
 	return n.awaitReady(ctx, m)
-}
-
-func checkJoin(r swarm.JoinRequest) (pki.Token, error) {
-	if len(r.RemoteAddrs) == 0 {
-		return pki.Token{}, apierr.Invalid("at least 1 RemoteAddr is required to join")
-	}
-	for _, addr := range r.RemoteAddrs {
-		if _, _, err := splitAddress(addr, "", defaultPort); err != nil || addr == "" {
-			return pki.Token{}, apierr.Invalid("RemoteAddrs: %q is not HOST:PORT of a manager", addr)
-		}
-	}
-	switch r.Availability {
-	case "", swarm.NodeAvailabilityActive, swarm.NodeAvailabilityPause, swarm.NodeAvailabilityDrain:
-	default:
-		return pki.Token{}, apierr.Invalid("Availability: %q is not active, pause or drain", r.Availability)
-	}
-	if r.JoinToken == "" {
-		return pki.Token{}, pki.ErrTokenRefused
-	}
-	return pki.ParseToken(r.JoinToken)
-}
-
-// askToJoin asks for a certificate: as the node that this machine was before, if
-// the cluster takes it back, else as a new one.
-func (n *Node) askToJoin(ctx context.Context, request swarm.JoinRequest, token pki.Token, addrs addresses) (*member, error) {
-	if err := n.cfg.dir().Begin(); err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, joinWait)
-	defer cancel()
-	ask := pki.JoinRequest{
-		Token: token.Text(), Addr: addrs.advertise, GossipAddr: n.gossipAddr(addrs), DataPathAddr: addrs.dataPath.Addr,
-		Hostname: hostname(), Availability: string(request.Availability), Level: n.cfg.Level,
-	}
-	if was := n.returning(token); was != nil {
-		keyPEM, keyErr := was.KeyPEM()
-		csrPEM, err := was.CSR()
-		if err := errors.Join(keyErr, err); err != nil {
-			return nil, err
-		}
-		ask.CSR, ask.Certificate = csrPEM, was.CertPEM()
-		m, err := n.askManagers(ctx, request.RemoteAddrs, token, ask, keyPEM, addrs)
-		if !errdefs.IsConflict(err) {
-			return m, err
-		}
-		n.log.Info("joining with a new node ID", "was", was.Identity().NodeID, "reason", err)
-	}
-	keyPEM, csrPEM, err := pki.NewKeyAndCSR()
-	if err != nil {
-		return nil, err
-	}
-	ask.CSR, ask.Certificate = csrPEM, nil
-	return n.askManagers(ctx, request.RemoteAddrs, token, ask, keyPEM, addrs)
-}
-
-// askManagers asks one manager after the other.
-func (n *Node) askManagers(ctx context.Context, remotes []string, token pki.Token, ask pki.JoinRequest, keyPEM []byte, addrs addresses) (*member, error) {
-	var failures error
-	for _, remote := range remotes {
-		host, port, _ := splitAddress(remote, "", defaultPort) // checked before
-		response, err := pki.FetchJoin(ctx, net.JoinHostPort(host, port), token, ask)
-		if err != nil {
-			failures = errors.Join(failures, err) // names the address
-			continue
-		}
-		return n.admitted(response, keyPEM, addrs)
-	}
-	return nil, failures
-}
-
-// admitted writes down what the cluster has given this node.
-func (n *Node) admitted(response *pki.JoinResponse, keyPEM []byte, addrs addresses) (*member, error) {
-	if response.DataPathAddr != addrs.dataPath.Addr {
-		return nil, apierr.NotImplemented("--data-path-addr requires a newer version of shoal on the managers; upgrade them, run 'shoal cluster finalize', remove the unused node %s and join again", response.NodeID)
-	}
-	credential, err := n.newCredential(keyPEM, response.Certificate, response.RootCert)
-	if err != nil {
-		return nil, err
-	}
-	key, _, err := statedir.LoadDataKey(n.cfg.dir().DataKey(), nil)
-	if err != nil {
-		return nil, err
-	}
-	r := n.newRecord(credential.Identity(), addrs)
-	r.Managers, r.Era = response.Managers, response.Era
-	if err := errors.Join(r.SealGossipKeys(key, response.GossipKeys), r.MakeTunnelKey(key)); err != nil {
-		return nil, err
-	}
-	if err := r.Save(n.cfg.dir().Record()); err != nil {
-		return nil, err
-	}
-	return newMember(n, r, nil), errors.Join(os.RemoveAll(n.cfg.dir().Unfinished()), os.RemoveAll(string(n.cfg.dir().Earlier())))
-}
-
-// newCredential writes this node's identity to disk, and the data key that seals
-// it and all that follows.
-func (n *Node) newCredential(keyPEM, certPEM, rootPEM []byte) (*pki.Credential, error) {
-	if err := os.MkdirAll(n.cfg.dir().CertDir(), 0o700); err != nil {
-		return nil, err
-	}
-	key, err := statedir.MakeDataKey(n.cfg.dir().DataKey())
-	if err != nil {
-		return nil, err
-	}
-	return pki.NewCredential(n.cfg.dir().CertDir(), key, keyPEM, certPEM, rootPEM)
 }
 
 // awaitReady waits until the node is part of the cluster.
@@ -302,63 +177,42 @@ func (n *Node) notUp(m *member, err error) error {
 	return apierr.Unavailable(text, joinWait, fmt.Sprintf("this node cannot reach itself at %s; set --advertise-addr to an address of this host and check the firewall", m.record.Load().Advertise))
 }
 
-func (n *Node) newRecord(identity pki.Identity, addrs addresses) *statedir.Record {
-	return &statedir.Record{
-		Version: statedir.RecordVersion, NodeID: identity.NodeID, ClusterID: identity.ClusterID,
-		Listen: addrs.listen, Advertise: addrs.advertise, Asked: &addrs.asked, DataPath: addrs.dataPath, Machine: n.cfg.Machine,
+// enrollment resolves and checks the addresses of a request, before anything is written.
+func (n *Node) enrollment(listen, advertise, dataPath string) (e enroll.Enrollment, err error) {
+	e = enroll.Enrollment{Dir: n.cfg.dir(), GossipPort: n.cfg.GossipPort, Level: n.cfg.Level, Machine: n.cfg.Machine, Log: n.log}
+	if e.Addrs, err = n.addresses(listen, advertise); err != nil {
+		return e, err
 	}
+	e.Addrs.DataPath, err = address.ResolveDataPath(dataPath)
+	if err != nil || n.cfg.Network != nil {
+		return e, err
+	}
+	return e, e.Addrs.TryListen(n.cfg.GossipPort)
 }
 
 // addresses are those of the request, else those of the daemon's flags.
-func (n *Node) addresses(listen, advertise string) (addresses, error) {
+func (n *Node) addresses(listen, advertise string) (address.Set, error) {
 	if listen == "0.0.0.0:2377" {
 		listen = "" // the docker CLI sends its default always
 	}
-	a, err := resolveAddresses(cmp.Or(listen, n.cfg.ListenAddr), cmp.Or(advertise, n.cfg.AdvertiseAddr))
-	a.asked = statedir.Asked{Listen: listen, Advertise: advertise}
+	a, err := address.Resolve(cmp.Or(listen, n.cfg.ListenAddr), cmp.Or(advertise, n.cfg.AdvertiseAddr))
+	a.Asked = statedir.Asked{Listen: listen, Advertise: advertise}
 	return a, err
 }
 
-// tryListen finds out before anything is written that a port is taken.
-func (n *Node) tryListen(a addresses) error {
-	if n.cfg.Network != nil {
-		return nil
+// comeUp starts the only manager of a cluster and waits until it leads.
+func (n *Node) comeUp(ctx context.Context, m *member) (nodeID string, err error) {
+	n.start(m)
+	// The record is what makes the membership last, so it comes after the
+	// cluster has come up: nobody else knows of one that has not.
+	if err := n.awaitReady(ctx, m); err != nil {
+		err = n.notUp(m, err)
+		n.stop(m)
+		return "", errors.Join(err, n.cfg.dir().Wipe())
 	}
-	if err := tryPort("tcp", a.listen, "choose another port with --listen-addr; beside a Docker Swarm, use --listen-addr 0.0.0.0:2378 --gossip-port 7948"); err != nil {
-		return err
+	if err := m.saveRecord(); err != nil {
+		n.stop(m)
+		return "", errors.Join(err, n.cfg.dir().Wipe())
 	}
-	host, _, _ := net.SplitHostPort(a.listen)
-	gossip := net.JoinHostPort(host, strconv.Itoa(n.cfg.GossipPort))
-	const wayOut = "stop that process, or set the same --gossip-port on every node's daemon"
-	return errors.Join(tryPort("tcp", gossip, wayOut), tryPort("udp", gossip, wayOut))
-}
-
-func tryPort(network, addr, wayOut string) error {
-	var l io.Closer
-	var err error
-	if network == "udp" {
-		l, err = net.ListenPacket(network, addr)
-	} else {
-		l, err = net.Listen(network, addr)
-	}
-	switch {
-	case errors.Is(err, syscall.EADDRINUSE):
-		return apierr.Precondition("listen address %s/%s is in use by another process: %s", addr, network, wayOut)
-	case err != nil:
-		return apierr.Precondition("listen address %s/%s: %v", addr, network, err)
-	}
-	return l.Close()
-}
-
-func (n *Node) gossipAddr(a addresses) string {
-	host, _, _ := net.SplitHostPort(a.advertise)
-	return net.JoinHostPort(host, strconv.Itoa(n.cfg.GossipPort))
-}
-
-func hostname() string {
-	name, err := os.Hostname()
-	if err != nil {
-		return "unknown"
-	}
-	return name
+	return m.record.Load().NodeID, os.RemoveAll(n.cfg.dir().Unfinished())
 }

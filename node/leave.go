@@ -15,6 +15,7 @@ import (
 	"shoal/internal/noderpc"
 	"shoal/internal/pki"
 	"shoal/manager"
+	"shoal/node/internal/enroll"
 	"shoal/node/statedir"
 	"shoal/worker"
 )
@@ -58,7 +59,7 @@ func (n *Node) leave(ctx context.Context, force bool) error {
 		m.sayGoodbye()
 		n.stop(m)
 		m.tellLeft(ctx)
-		if err := m.keepIdentity(); err != nil {
+		if err := enroll.KeepIdentity(n.cfg.dir(), m.credential.Load(), m.record.Load()); err != nil {
 			n.log.Warn("failed to save the node identity; rejoining will create a new node", "error", err)
 		}
 	}

@@ -130,7 +130,7 @@ func (n *Node) sayIgnored(r *statedir.Record) {
 		return
 	}
 	a, err := n.addresses("", "")
-	if err != nil || n.cfg.ListenAddr != "" && a.listen != r.Listen || n.cfg.AdvertiseAddr != "" && a.advertise != r.Advertise {
+	if err != nil || n.cfg.ListenAddr != "" && a.Listen != r.Listen || n.cfg.AdvertiseAddr != "" && a.Advertise != r.Advertise {
 		n.log.Warn("keeping the addresses configured at join time; leave and rejoin the cluster to change them",
 			"listen", r.Listen, "advertise", r.Advertise, "listen-addr", n.cfg.ListenAddr, "advertise-addr", n.cfg.AdvertiseAddr)
 	}

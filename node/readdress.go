@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/internal/wakeup"
+	"shoal/node/internal/address"
 	"shoal/node/statedir"
 	"shoal/overlay/link"
 )
@@ -27,16 +28,16 @@ func (m *member) readdress() (changed bool) {
 		return changed
 	}
 	now, err := m.node.addresses(r.Asked.Listen, r.Asked.Advertise)
-	if err != nil || now.listen == r.Listen && now.advertise == r.Advertise {
+	if err != nil || now.Listen == r.Listen && now.Advertise == r.Advertise {
 		return changed
 	}
-	m.log.Warn("node address changed", "listen", now.listen, "advertise", now.advertise, "was_listen", r.Listen, "was_advertise", r.Advertise)
+	m.log.Warn("node address changed", "listen", now.Listen, "advertise", now.Advertise, "was_listen", r.Listen, "was_advertise", r.Advertise)
 	m.remember(func(r *statedir.Record) {
-		r.Listen, r.Advertise = now.listen, now.advertise
+		r.Listen, r.Advertise = now.Listen, now.Advertise
 		r.Managers = slices.Clone(r.Managers) // others read the last one
 		for i := range r.Managers {
 			if r.Managers[i].NodeID == r.NodeID {
-				r.Managers[i].Addr = now.advertise
+				r.Managers[i].Addr = now.Advertise
 			}
 		}
 	})
@@ -77,4 +78,17 @@ func (m *member) watchAddress(ctx context.Context) error {
 		}
 	})
 	return g.Wait()
+}
+
+// refreshDataPath follows the address of the data path interface. While the
+// interface has no address, the last one stays in use.
+func (m *member) refreshDataPath() (changed bool) {
+	previous := m.record.Load().DataPath
+	current, err := address.ResolveDataPath(previous.Requested)
+	if err != nil || current == previous {
+		return false
+	}
+	m.log.Warn("data path address changed", "interface", current.Requested, "address", current.Addr, "previous", previous.Addr)
+	m.remember(func(r *statedir.Record) { r.DataPath = current })
+	return true
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/node/internal/address"
 	"shoal/node/statedir"
 )
 
@@ -117,9 +118,7 @@ func TestTakenPortsAreNamedBeforeAnythingIsWritten(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			n := testNode(t)
-			n.cfg.GossipPort = c.gossip
-			err := n.tryListen(addresses{listen: c.listen})
+			err := address.Set{Listen: c.listen}.TryListen(c.gossip)
 			if !errdefs.IsFailedPrecondition(err) || !strings.Contains(err.Error(), "in use") || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("got %v, want that it is in use and %s", err, c.want)
 			}

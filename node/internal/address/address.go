@@ -1,60 +1,66 @@
-package node
+// Package address resolves and checks the addresses of a node.
+package address
 
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"shoal/internal/apierr"
 	"shoal/node/statedir"
+	"shoal/raftstore/state"
 )
 
 const defaultPort = 2377
 
-// addresses are where a node listens and where others reach it.
-type addresses struct {
-	listen    string // host:port, the host may be 0.0.0.0
-	advertise string // host:port
-	asked     statedir.Asked
-	dataPath  statedir.DataPath
+// Set is where a node listens and where others reach it.
+type Set struct {
+	Listen    string // host:port, the host may be 0.0.0.0
+	Advertise string // host:port
+	Asked     statedir.Asked
+	DataPath  statedir.DataPath
 }
 
-// resolveAddresses reads the addresses of an init or join request as Swarm
+// Resolve reads the addresses of an init or join request as Swarm
 // does: an IP or an interface's name, with or without a port.
-func resolveAddresses(listen, advertise string) (addresses, error) {
+func Resolve(listen, advertise string) (Set, error) {
 	host, port, err := splitAddress(listen, "0.0.0.0", defaultPort)
 	if err != nil {
-		return addresses{}, apierr.Invalid("invalid ListenAddr %q: %v", listen, err)
+		return Set{}, apierr.Invalid("invalid ListenAddr %q: %v", listen, err)
 	}
 	listenIP, err := lookupIP(host)
 	if err != nil {
-		return addresses{}, apierr.Invalid("invalid ListenAddr %q: %v", listen, err)
+		return Set{}, apierr.Invalid("invalid ListenAddr %q: %v", listen, err)
 	}
-	a := addresses{listen: net.JoinHostPort(listenIP.String(), port)}
+	a := Set{Listen: net.JoinHostPort(listenIP.String(), port)}
 	if advertise == "" {
 		ip, err := defaultAdvertise(listenIP)
 		if err != nil {
-			return addresses{}, err
+			return Set{}, err
 		}
-		a.advertise = net.JoinHostPort(ip.String(), port)
+		a.Advertise = net.JoinHostPort(ip.String(), port)
 		return a, nil
 	}
+	const rule = "advertise address must be a non-zero IP address or network interface (with optional port number)"
 	listenPort, _ := strconv.Atoi(port)
 	host, port, err = splitAddress(advertise, "", listenPort)
 	if err != nil {
-		return addresses{}, apierr.Invalid("advertise address must be a non-zero IP address or network interface (with optional port number): got %q", advertise)
+		return Set{}, apierr.Invalid("%s: got %q", rule, advertise)
 	}
 	ip, err := lookupIP(host)
 	if err != nil {
-		return addresses{}, apierr.Invalid("advertise address must be a non-zero IP address or network interface (with optional port number): %q: %v", advertise, err)
+		return Set{}, apierr.Invalid("%s: %q: %v", rule, advertise, err)
 	}
 	if ip.IsUnspecified() {
-		return addresses{}, apierr.Invalid("advertise address must be a non-zero IP address or network interface (with optional port number): got %q", advertise)
+		return Set{}, apierr.Invalid("%s: got %q", rule, advertise)
 	}
-	a.advertise = net.JoinHostPort(ip.String(), port)
+	a.Advertise = net.JoinHostPort(ip.String(), port)
 	return a, nil
 }
 
@@ -172,4 +178,69 @@ func isContainerBridge(name string) bool {
 		}
 	}
 	return false
+}
+
+// IsLocal reports whether this machine has the address of addr.
+func IsLocal(addr string) bool {
+	at, err := netip.ParseAddrPort(addr)
+	if err != nil || at.Addr().IsLoopback() {
+		return err == nil
+	}
+	own, err := net.InterfaceAddrs()
+	return err != nil || slices.ContainsFunc(own, func(a net.Addr) bool {
+		prefix, err := netip.ParsePrefix(a.String())
+		return err == nil && prefix.Addr().Unmap() == at.Addr().Unmap()
+	})
+}
+
+// ResolveDataPath reads --data-path-addr, which may be empty.
+func ResolveDataPath(requested string) (statedir.DataPath, error) {
+	if requested == "" {
+		return statedir.DataPath{}, nil
+	}
+	const rule = "data path address must be a non-zero IP address or network interface (without a port number)" // as Swarm
+	addr, err := lookupIP(requested)
+	switch {
+	case err != nil:
+		return statedir.DataPath{}, apierr.Invalid("%s: %v", rule, err)
+	case !state.ValidDataPathAddr(addr):
+		return statedir.DataPath{}, apierr.Invalid("%s: %s is not a routable unicast address", rule, addr)
+	case !IsLocal(netip.AddrPortFrom(addr, 0).String()):
+		return statedir.DataPath{}, apierr.Invalid("data path address %s is not an address of this host; pass a local address or interface to --data-path-addr", addr)
+	}
+	return statedir.DataPath{Requested: requested, Addr: addr}, nil
+}
+
+// Remote completes the HOST[:PORT] of a manager.
+func Remote(addr string) (string, error) {
+	host, port, err := splitAddress(addr, "", defaultPort)
+	return net.JoinHostPort(host, port), err
+}
+
+// TryListen finds out before anything is written that a port is taken.
+func (a Set) TryListen(gossipPort int) error {
+	if err := tryPort("tcp", a.Listen, "choose another port with --listen-addr; beside a Docker Swarm, use --listen-addr 0.0.0.0:2378 --gossip-port 7948"); err != nil {
+		return err
+	}
+	host, _, _ := net.SplitHostPort(a.Listen)
+	gossip := net.JoinHostPort(host, strconv.Itoa(gossipPort))
+	const wayOut = "stop that process, or set the same --gossip-port on every node's daemon"
+	return errors.Join(tryPort("tcp", gossip, wayOut), tryPort("udp", gossip, wayOut))
+}
+
+func tryPort(network, addr, wayOut string) error {
+	var l io.Closer
+	var err error
+	if network == "udp" {
+		l, err = net.ListenPacket(network, addr)
+	} else {
+		l, err = net.Listen(network, addr)
+	}
+	switch {
+	case errors.Is(err, syscall.EADDRINUSE):
+		return apierr.Precondition("listen address %s/%s is in use by another process: %s", addr, network, wayOut)
+	case err != nil:
+		return apierr.Precondition("listen address %s/%s: %v", addr, network, err)
+	}
+	return l.Close()
 }

@@ -1,9 +1,11 @@
-package node
+package address
 
 import (
 	"net"
 	"strings"
 	"testing"
+
+	"github.com/containerd/errdefs"
 )
 
 func TestResolveAddresses(t *testing.T) {
@@ -18,12 +20,12 @@ func TestResolveAddresses(t *testing.T) {
 		"IPv6":                 {"[::1]:2400", "", "[::1]:2400", "[::1]:2400"},
 		"IPv6 without port":    {"::1", "", "[::1]:2377", "[::1]:2377"},
 	} {
-		got, err := resolveAddresses(c.listen, c.advertise)
+		got, err := Resolve(c.listen, c.advertise)
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		if got.listen != c.wantListen || got.advertise != c.wantAdvertise {
+		if got.Listen != c.wantListen || got.Advertise != c.wantAdvertise {
 			t.Errorf("%s: %+v, want %s and %s", name, got, c.wantListen, c.wantAdvertise)
 		}
 	}
@@ -40,7 +42,7 @@ func TestResolveAddressesRefuses(t *testing.T) {
 		"advertise no address":   {"", "somewhere", `no such interface`},
 		"advertise bad brackets": {"", "[::1", "advertise address must be"},
 	} {
-		_, err := resolveAddresses(c.listen, c.advertise)
+		_, err := Resolve(c.listen, c.advertise)
 		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: error %v, want it to contain %q", name, err, c.want)
 		}
@@ -48,15 +50,26 @@ func TestResolveAddressesRefuses(t *testing.T) {
 }
 
 func TestDefaultAdvertiseIsTheListenerOrTheOnlyAddress(t *testing.T) {
-	got, err := resolveAddresses("0.0.0.0:2377", "")
+	got, err := Resolve("0.0.0.0:2377", "")
 	if err != nil {
 		if !strings.Contains(err.Error(), "--advertise-addr") {
 			t.Errorf("the refusal names no way out: %v", err)
 		}
 		return // a machine with several addresses, or none
 	}
-	host, _, _ := net.SplitHostPort(got.advertise)
+	host, _, _ := net.SplitHostPort(got.Advertise)
 	if ip := net.ParseIP(host); ip == nil || ip.IsUnspecified() || ip.IsLoopback() {
-		t.Errorf("chose %s", got.advertise)
+		t.Errorf("chose %s", got.Advertise)
+	}
+}
+
+func TestInvalidDataPathAddr(t *testing.T) {
+	for requested, want := range map[string]string{
+		"nosuch0": "no such interface", "127.0.0.1:4789": "without a port", "0.0.0.0": "unicast", "224.0.0.1": "unicast",
+		"fe80::1%lo": "unicast", "203.0.113.77": "not an address of this host",
+	} {
+		if _, err := ResolveDataPath(requested); !errdefs.IsInvalidArgument(err) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", requested, err, want)
+		}
 	}
 }

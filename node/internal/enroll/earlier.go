@@ -1,10 +1,11 @@
-package node
+package enroll
 
 import (
 	"errors"
 	"os"
 
 	"shoal/internal/pki"
+	"shoal/node/internal/address"
 	"shoal/node/statedir"
 )
 
@@ -12,10 +13,10 @@ import (
 // it is the same node, with the id and the labels by which users know it, unless
 // they have removed it meanwhile.
 
-// keepIdentity writes down who this node was. A manager is not kept: it forgets the
+// KeepIdentity writes down who this node was. A manager is not kept: it forgets the
 // log that it has voted by, and must not be taken for one that has it.
-func (m *member) keepIdentity() error {
-	at, own := m.cfg.dir().Earlier(), m.credential.Load()
+func KeepIdentity(dir statedir.Dir, own *pki.Credential, was *statedir.Record) error {
+	at := dir.Earlier()
 	if err := os.RemoveAll(string(at)); err != nil {
 		return err
 	}
@@ -26,33 +27,28 @@ func (m *member) keepIdentity() error {
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(at.CertDir(), 0o700); err != nil {
+	if _, _, err := writeCredential(at, keyPEM, own.CertPEM(), own.RootPEM()); err != nil {
 		return err
 	}
-	key, err := statedir.MakeDataKey(at.DataKey())
-	if err != nil {
-		return err
+	r := statedir.Record{
+		Version: statedir.RecordVersion, NodeID: was.NodeID, ClusterID: was.ClusterID,
+		Listen: was.Listen, Advertise: was.Advertise, Machine: was.Machine,
 	}
-	if _, err := pki.NewCredential(at.CertDir(), key, keyPEM, own.CertPEM(), own.RootPEM()); err != nil {
-		return err
-	}
-	was := m.record.Load()
-	r := statedir.Record{Version: statedir.RecordVersion, NodeID: was.NodeID, ClusterID: was.ClusterID, Listen: was.Listen, Advertise: was.Advertise, Machine: was.Machine}
 	return r.Save(at.Record())
 }
 
 // returning is who this machine was in the cluster that a token is of; nil: nobody,
 // or what it has is a copy of another machine's.
-func (n *Node) returning(token pki.Token) *pki.Credential {
-	at := n.cfg.dir().Earlier()
+func (e Enrollment) returning(token pki.Token) *pki.Credential {
+	at := e.Dir.Earlier()
 	r, err := statedir.LoadRecord(at.Record())
-	if err != nil || !sameMachine(r, n.cfg.Machine, isLocal(r.Advertise)) {
+	if err != nil || !sameMachine(r, e.Machine, address.IsLocal(r.Advertise)) {
 		return nil
 	}
 	key, _, keyErr := statedir.LoadDataKey(at.DataKey(), nil)
 	own, err := pki.LoadCredential(at.CertDir(), key)
 	if err = errors.Join(keyErr, err); err != nil {
-		n.log.Warn("cannot read the previous node identity; joining as a new node", "was", r.NodeID, "error", err)
+		e.Log.Warn("cannot read the previous node identity; joining as a new node", "was", r.NodeID, "error", err)
 		return nil
 	}
 	root, err := pki.ParseCert(own.RootPEM())
