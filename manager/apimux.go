@@ -26,20 +26,15 @@ func (m *Manager) apiMux() http.Handler {
 func (m *Manager) apiHandlers() authz.Handlers {
 	handlers := authz.Handlers{
 		"POST " + ca.ClientPath: m.ca.ClientHandler().ServeHTTP,
-		"GET /shoal/v1/doctor":  m.doctor,
-		"GET " + pathFeatures:   m.features,
-		"POST " + pathFeatures:  m.features,
+		"GET /shoal/v1/doctor":  m.nodes.doctor,
+		"GET " + pathFeatures:   m.levels.features,
+		"POST " + pathFeatures:  m.levels.features,
 	}
-	maps.Copy(handlers, m.usageHandlers())
-	for _, r := range m.api.Routes() {
+	maps.Copy(handlers, m.nodes.usageHandlers())
+	for _, r := range m.leader.API.Routes() {
 		handlers[r.Method+" "+r.Pattern] = r.Handler.ServeHTTP
 	}
 	return handlers
-}
-
-// asSelf authorizes requests with this manager's own role. The audit log shows who.
-func (m *Manager) asSelf(ctx context.Context, who string) context.Context {
-	return authz.WithCaller(ctx, authz.Caller{Role: route.Manager, Name: m.nodeID, Description: who})
 }
 
 // versioned takes the API version off a forwarded path again.
@@ -52,11 +47,6 @@ func versioned(next http.Handler) http.Handler {
 		}
 		next.ServeHTTP(w, bare)
 	})
-}
-
-// forward has next answer on the leader. Other managers serve it below prefix.
-func (m *Manager) forward(prefix string, next http.Handler) http.Handler {
-	return &forwarder{nodeID: m.nodeID, leader: m.store, client: m.client, prefix: prefix, next: next, body: api.BodyLimit, refusals: m.cfg.Refusals}
 }
 
 type fateKey struct{}

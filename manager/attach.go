@@ -24,7 +24,7 @@ type Detach struct {
 }
 
 // attach gives a container of the calling node a place on a network.
-func (m *Manager) attach(w http.ResponseWriter, r *http.Request) {
+func (c *leaderClient) attach(w http.ResponseWriter, r *http.Request) {
 	var request api.AttachRequest
 	if err := decodeRPC(r, &request); err != nil {
 		httperr.Write(w, err)
@@ -36,11 +36,11 @@ func (m *Manager) attach(w http.ResponseWriter, r *http.Request) {
 		httperr.Write(w, err)
 		return
 	}
-	m.onBehalf(w, r, http.MethodPost, api.AttachmentPath, nil, body)
+	c.onBehalf(w, r, http.MethodPost, api.AttachmentPath, nil, body)
 }
 
 // detach gives it back.
-func (m *Manager) detach(w http.ResponseWriter, r *http.Request) {
+func (c *leaderClient) detach(w http.ResponseWriter, r *http.Request) {
 	var request Detach
 	if err := decodeRPC(r, &request); err != nil {
 		httperr.Write(w, err)
@@ -50,16 +50,16 @@ func (m *Manager) detach(w http.ResponseWriter, r *http.Request) {
 		httperr.Write(w, errdefs.ErrInvalidArgument.WithMessage(fmt.Sprintf("invalid ID: %q", request.ID)))
 		return
 	}
-	m.onBehalf(w, r, http.MethodDelete, api.AttachmentPath+"/"+request.ID, ofCaller(r), nil)
+	c.onBehalf(w, r, http.MethodDelete, api.AttachmentPath+"/"+request.ID, ofCaller(r), nil)
 }
 
 // attachments lists what the calling node has.
-func (m *Manager) attachments(w http.ResponseWriter, r *http.Request) {
+func (c *leaderClient) attachments(w http.ResponseWriter, r *http.Request) {
 	if err := decodeRPC(r, &struct{}{}); err != nil {
 		httperr.Write(w, err)
 		return
 	}
-	m.onBehalf(w, r, http.MethodGet, api.AttachmentPath, ofCaller(r), nil)
+	c.onBehalf(w, r, http.MethodGet, api.AttachmentPath, ofCaller(r), nil)
 }
 
 func ofCaller(r *http.Request) url.Values {
@@ -76,9 +76,9 @@ func decodeRPC(r *http.Request, into any) error {
 
 // onBehalf has the leader answer a call of the API. The id under which a node
 // repeats a request whose answer was lost goes with it.
-func (m *Manager) onBehalf(w http.ResponseWriter, r *http.Request, method, path string, query url.Values, body []byte) {
+func (c *leaderClient) onBehalf(w http.ResponseWriter, r *http.Request, method, path string, query url.Values, body []byte) {
 	nodeID, _, _ := identity(r)
-	call := r.Clone(m.asSelf(r.Context(), "node "+nodeID))
+	call := r.Clone(c.asSelf(r.Context(), "node "+nodeID))
 	call.Method, call.Body, call.ContentLength = method, io.NopCloser(bytes.NewReader(body)), int64(len(body))
 	call.URL = &url.URL{Path: path, RawQuery: query.Encode()}
 	call.Header = http.Header{}
@@ -88,5 +88,5 @@ func (m *Manager) onBehalf(w http.ResponseWriter, r *http.Request, method, path 
 	if request := r.Header.Get(api.RequestHeader); request != "" {
 		call.Header.Set(api.RequestHeader, request)
 	}
-	m.handler.ServeHTTP(w, call)
+	c.handler.ServeHTTP(w, call)
 }

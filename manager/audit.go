@@ -94,14 +94,14 @@ func surplus(v *state.View) (changes []state.Change) {
 }
 
 // record notes something that was given to somebody without a change of the state.
-func (m *Manager) record(ctx context.Context, what string) error {
+func (s apiStore) record(ctx context.Context, what string) error {
 	a, ok := ctx.Value(authorKey{}).(author)
 	if !ok {
 		return nil
 	}
-	m.log.Info("given", "component", "audit", "who", a.who, "call", a.call, "what", what)
+	s.log.Info("given", "component", "audit", "who", a.who, "call", a.call, "what", what)
 	key := time.Now().UTC().Format("20060102T150405.000000000Z") + "-" + id.New()[:4]
-	return m.store.Update(ctx, func(v *state.View) ([]state.Change, error) {
+	return s.Store.Update(ctx, func(v *state.View) ([]state.Change, error) {
 		return append(surplus(v), state.Put(&state.Audit{ID: key, Who: a.who, Call: a.call, What: []string{what}})), nil
 	})
 }

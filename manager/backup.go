@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -21,8 +22,9 @@ import (
 
 // Backup returns the state as this manager has it, sealed, after having read it
 // back. It needs no leader, and no write waits for it.
-func (m *Manager) Backup() ([]byte, raftstore.Backup, error) {
-	v := m.store.View()
+func (m *Manager) Backup() ([]byte, raftstore.Backup, error) { return sealBackup(m.store.View()) }
+
+func sealBackup(v *state.View) ([]byte, raftstore.Backup, error) {
 	key, err := backupKey(v)
 	if err != nil {
 		return nil, raftstore.Backup{}, err
@@ -46,10 +48,16 @@ func backupKey(v *state.View) ([]byte, error) {
 	return nil, fmt.Errorf("the cluster has no backup key yet; retry after a leader is elected: %w", errdefs.ErrUnavailable)
 }
 
-// ensureBackupKey makes the key of a cluster that began with a version of shoal
+// backups owns the backup key and the automatic backups of this manager.
+type backups struct {
+	*local
+	backedUp atomic.Int64 // Unix seconds: when the newest backup was last known to have everything; 0: there are none
+}
+
+// ensureKey makes the key of a cluster that began with a version of shoal
 // which had none.
-func (m *Manager) ensureBackupKey(ctx context.Context) error {
-	return m.store.Update(ctx, func(v *state.View) ([]state.Change, error) {
+func (b *backups) ensureKey(ctx context.Context) error {
+	return b.store.Update(ctx, func(v *state.View) ([]state.Change, error) {
 		c := v.Cluster()
 		if c == nil || len(c.BackupKey) > 0 {
 			return nil, nil
@@ -70,46 +78,46 @@ const (
 	backupName = "20060102T150405Z.backup"
 )
 
-// backups writes a backup every hour, if there is anything new, and removes old
+// run writes a backup every hour, if there is anything new, and removes old
 // ones. The first comes soon after the start: the last one may be old.
-func (m *Manager) backups(ctx context.Context) error {
-	if m.cfg.BackupDir == "" {
+func (b *backups) run(ctx context.Context) error {
+	if b.cfg.BackupDir == "" {
 		<-ctx.Done()
 		return ctx.Err()
 	}
 	saved := uint64(0)
-	m.backedUp.Store(time.Now().Unix())
+	b.backedUp.Store(time.Now().Unix())
 	for wait := time.Minute; ; wait = backupEvery {
 		if err := backoff.Pause(ctx, wait); err != nil {
 			return err
 		}
-		index := m.store.View().Index()
+		index := b.store.View().Index()
 		if index != saved {
-			if err := m.saveBackup(time.Now()); err != nil {
-				m.log.Error("automatic backup failed", "dir", m.cfg.BackupDir, "error", err)
+			if err := b.save(time.Now()); err != nil {
+				b.log.Error("automatic backup failed", "dir", b.cfg.BackupDir, "error", err)
 				continue
 			}
 			saved = index
 		}
-		m.backedUp.Store(time.Now().Unix())
+		b.backedUp.Store(time.Now().Unix())
 	}
 }
 
-func (m *Manager) saveBackup(now time.Time) error {
-	if m.store.Stats().DiskLow {
+func (b *backups) save(now time.Time) error {
+	if b.store.Stats().DiskLow {
 		return errors.New("the disk is nearly full")
 	}
-	data, _, err := m.Backup()
+	data, _, err := sealBackup(b.store.View())
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(m.cfg.BackupDir, 0o700); err != nil {
+	if err := os.MkdirAll(b.cfg.BackupDir, 0o700); err != nil {
 		return err
 	}
-	if err := durable.Write(filepath.Join(m.cfg.BackupDir, now.UTC().Format(backupName)), data); err != nil {
+	if err := durable.Write(filepath.Join(b.cfg.BackupDir, now.UTC().Format(backupName)), data); err != nil {
 		return err
 	}
-	entries, err := os.ReadDir(m.cfg.BackupDir)
+	entries, err := os.ReadDir(b.cfg.BackupDir)
 	if err != nil {
 		return err
 	}
@@ -118,7 +126,7 @@ func (m *Manager) saveBackup(now time.Time) error {
 		names[i] = e.Name()
 	}
 	for _, name := range outdated(names) {
-		err = errors.Join(err, os.Remove(filepath.Join(m.cfg.BackupDir, name)))
+		err = errors.Join(err, os.Remove(filepath.Join(b.cfg.BackupDir, name)))
 	}
 	return err
 }

@@ -34,17 +34,20 @@ const (
 
 // comparison is what the leader knows of the others' states.
 type comparison struct {
+	*local
+	client *http.Client // reaches other managers
 	differ prometheus.Gauge
 	clock  *prometheus.GaugeVec
 }
 
-func newComparison(r prometheus.Registerer) (*comparison, error) {
-	c := &comparison{differ: prometheus.NewGauge(prometheus.GaugeOpts{
+func newComparison(s *local, client *http.Client) (*comparison, error) {
+	c := &comparison{local: s, client: client, differ: prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "shoal_manager_states_differ", Help: "Managers whose state differs from the leader's. Reported by the leader; should be 0.",
 	})}
 	c.clock = prometheus.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "shoal_manager_clock_offset_seconds", Help: "Clock offset of each manager from the leader, accurate to about one second.",
 	}, []string{"manager"})
+	r := s.cfg.Registerer
 	if r == nil {
 		return c, nil
 	}
@@ -52,13 +55,13 @@ func newComparison(r prometheus.Registerer) (*comparison, error) {
 }
 
 // sendAndReadClock records the clock offset of the manager that responds, whatever the status.
-func (m *Manager) sendAndReadClock(r *http.Request) (*http.Response, error) {
-	response, err := m.client.Do(r)
+func (c *comparison) sendAndReadClock(r *http.Request) (*http.Response, error) {
+	response, err := c.client.Do(r)
 	if err != nil {
 		return nil, err
 	}
 	if at, err := http.ParseTime(response.Header.Get("Date")); err == nil {
-		m.comparison.clock.WithLabelValues(r.URL.Host).Set(at.Sub(time.Now().Truncate(time.Second)).Seconds())
+		c.clock.WithLabelValues(r.URL.Host).Set(at.Sub(time.Now().Truncate(time.Second)).Seconds())
 	}
 	return response, nil
 }
@@ -66,21 +69,21 @@ func (m *Manager) sendAndReadClock(r *http.Request) (*http.Response, error) {
 // compare looks whether all managers hold the same state. They must: each
 // applies the same entries. One that differs, after damage or by a fault of
 // ours, serves its workers wrongly, and the cluster once it leads.
-func (m *Manager) compare(ctx context.Context) error {
-	defer m.comparison.differ.Set(0)
-	defer m.comparison.clock.Reset()
+func (c *comparison) compare(ctx context.Context) error {
+	defer c.differ.Set(0)
+	defer c.clock.Reset()
 	for wait := compareFirst; ; {
 		if err := backoff.Pause(ctx, wait); err != nil {
 			return err
 		}
 		began := time.Now()
-		own, err := m.hashAt(ctx, m.store.View().Index())
+		own, err := c.hashAt(ctx, c.store.View().Index())
 		if err != nil {
 			return err
 		}
 		wait = max(compareEvery, compareShare*time.Since(began))
-		differ := m.differing(own, m.store.Peers(), func(addr string, index uint64) (string, error) { return m.askHash(ctx, addr, index) })
-		m.comparison.differ.Set(float64(len(differ)))
+		differ := c.differing(own, c.store.Peers(), func(addr string, index uint64) (string, error) { return c.askHash(ctx, addr, index) })
+		c.differ.Set(float64(len(differ)))
 	}
 }
 
@@ -90,8 +93,8 @@ type stateHash struct {
 	hash  string
 }
 
-func (m *Manager) hashAt(ctx context.Context, index uint64) (stateHash, error) {
-	v, err := m.store.At(ctx, index)
+func (c *comparison) hashAt(ctx context.Context, index uint64) (stateHash, error) {
+	v, err := c.store.At(ctx, index)
 	if err != nil {
 		return stateHash{}, err
 	}
@@ -101,28 +104,28 @@ func (m *Manager) hashAt(ctx context.Context, index uint64) (stateHash, error) {
 
 // differing returns the managers that hold another state than own at its index,
 // and tells of each. Who does not answer is asked again next time.
-func (m *Manager) differing(own stateHash, peers []raftstore.Peer, ask func(addr string, index uint64) (string, error)) (ids []string) {
+func (c *comparison) differing(own stateHash, peers []raftstore.Peer, ask func(addr string, index uint64) (string, error)) (ids []string) {
 	for _, p := range peers {
-		if p.ID == m.nodeID || !p.Reachable {
+		if p.ID == c.nodeID || !p.Reachable {
 			continue
 		}
 		theirs, err := ask(p.Addr, own.index)
 		switch {
 		case err != nil:
-			m.log.Debug("failed to compare manager state", "node", p.ID, "error", err)
+			c.log.Debug("failed to compare manager state", "node", p.ID, "error", err)
 		case theirs != own.hash:
 			ids = append(ids, p.ID)
-			m.log.Error("manager state differs from the leader's: run `shoal node demote NODE`, then `shoal node promote NODE` to resynchronize it",
+			c.log.Error("manager state differs from the leader's: run `shoal node demote NODE`, then `shoal node promote NODE` to resynchronize it",
 				"node", p.ID, "index", own.index, "hash", theirs, "leader_hash", own.hash)
 		}
 	}
 	return ids
 }
 
-func (m *Manager) askHash(ctx context.Context, addr string, index uint64) (string, error) {
+func (c *comparison) askHash(ctx context.Context, addr string, index uint64) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, compareWait)
 	defer cancel()
-	body, err := noderpc.Open(ctx, m.sendAndReadClock, noderpc.Get(addr, pathHash+"?index="+strconv.FormatUint(index, 10)))
+	body, err := noderpc.Open(ctx, c.sendAndReadClock, noderpc.Get(addr, pathHash+"?index="+strconv.FormatUint(index, 10)))
 	if err != nil {
 		return "", err
 	}
@@ -132,7 +135,7 @@ func (m *Manager) askHash(ctx context.Context, addr string, index uint64) (strin
 }
 
 // hash answers another manager's askHash.
-func (m *Manager) hash(w http.ResponseWriter, r *http.Request) {
+func (c *comparison) hash(w http.ResponseWriter, r *http.Request) {
 	index, err := strconv.ParseUint(r.URL.Query().Get("index"), 10, 64)
 	if err != nil {
 		httperr.WriteStatus(w, http.StatusBadRequest, fmt.Errorf("index: %w", err))
@@ -140,7 +143,7 @@ func (m *Manager) hash(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), compareWait)
 	defer cancel()
-	h, err := m.hashAt(ctx, index)
+	h, err := c.hashAt(ctx, index)
 	if err != nil {
 		httperr.Write(w, err)
 		return

@@ -14,7 +14,7 @@ import (
 
 func TestAManagerThatDiffersIsNamed(t *testing.T) {
 	var log bytes.Buffer
-	m := &Manager{nodeID: "m1", log: slog.New(slog.NewTextHandler(&log, nil))}
+	m := &comparison{local: &local{nodeID: "m1", log: slog.New(slog.NewTextHandler(&log, nil))}}
 	peers := []raftstore.Peer{
 		{ID: "m1", Addr: "m1", Reachable: true},
 		{ID: "m2", Addr: "m2", Reachable: true},

@@ -12,17 +12,17 @@ import (
 )
 
 // doctor answers how all nodes are, as they say themselves now.
-func (m *Manager) doctor(w http.ResponseWriter, r *http.Request) {
-	if m.nodes == nil {
+func (c *nodeClient) doctor(w http.ResponseWriter, r *http.Request) {
+	if c.byAddr == nil {
 		httperr.Write(w, fmt.Errorf("this manager cannot contact other nodes: %w", errdefs.ErrNotImplemented))
 		return
 	}
-	view, err := apiStore{m.store, m.log}.Linearizable(r.Context())
+	view, err := apiStore{c.store, c.log}.Linearizable(r.Context())
 	if err != nil {
 		httperr.Write(w, err)
 		return
 	}
-	diagnosis, err := doctor.Examine(r.Context(), view, &http.Client{Transport: m.nodes})
+	diagnosis, err := doctor.Examine(r.Context(), view, &http.Client{Transport: c.byAddr})
 	if err != nil {
 		httperr.Write(w, err)
 		return

@@ -5,14 +5,13 @@ import (
 	"io"
 	"net/url"
 
-	"shoal/manager/relay"
 	"shoal/manager/watch"
 )
 
 // Events emits the cluster's events that match a query of GET /events, until
 // the query's end or that of ctx.
 func (m *Manager) Events(ctx context.Context, query url.Values, emit func(any) error) error {
-	return m.api.Events(ctx, query, emit)
+	return m.leader.API.Events(ctx, query, emit)
 }
 
 // ContainerEvents emits those of the cluster's containers on other nodes. If the
@@ -21,7 +20,7 @@ func (m *Manager) ContainerEvents(ctx context.Context, query url.Values, emit fu
 	return watch.New(watch.Config{
 		Store: m.store, Here: m.nodeID, Log: m.log,
 		Open: func(ctx context.Context, nodeID string, query url.Values) (io.ReadCloser, error) {
-			return m.relay.Open(ctx, relay.Target{NodeID: nodeID, Name: m.NodeName(nodeID), Path: "/events", Query: query.Encode()})
+			return m.nodes.openEngine(ctx, nodeID, "/events", query)
 		},
 	}).Events(ctx, query, emit)
 }

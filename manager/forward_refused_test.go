@@ -79,7 +79,7 @@ func TestOnlyAManagerTurnsItsRefusalIntoUnavailable(t *testing.T) {
 		return d.DialContext(ctx, "tcp", addr)
 	}
 	wake := func(transport http.RoundTripper) error {
-		m := &Manager{client: &http.Client{Transport: transport}}
+		m := &leaderClient{client: &http.Client{Transport: transport}}
 		defer m.client.CloseIdleConnections()
 		return m.forwardWake(t.Context(), s.Listener.Addr().String(), "web")
 	}

@@ -11,7 +11,6 @@ import (
 	"shoal/internal/noderpc"
 	"shoal/manager/allocator"
 	"shoal/manager/binding"
-	"shoal/manager/controller"
 	"shoal/raftstore/state"
 )
 
@@ -26,15 +25,15 @@ const (
 
 // hostNetworks asks the nodes which networks their hosts use. Nodes that are
 // down, slow or too old to know the call are left out.
-func (m *Manager) hostNetworks(ctx context.Context) (found []allocator.HostNetwork) {
-	if m.nodes == nil {
+func (c *nodeClient) hostNetworks(ctx context.Context) (found []allocator.HostNetwork) {
+	if c.byAddr == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, hostNetworksTimeout)
 	defer cancel()
-	nodes := slices.DeleteFunc(slices.Collect(m.store.View().Nodes()), func(n *state.Node) bool { return binding.Down(n) || n.Addr == "" })
+	nodes := slices.DeleteFunc(slices.Collect(c.store.View().Nodes()), func(n *state.Node) bool { return binding.Down(n) || n.Addr == "" })
 	list := func(ctx context.Context, n *state.Node) ([]netip.Prefix, error) {
-		return noderpc.Call[[]netip.Prefix](ctx, m.nodes.RoundTrip, noderpc.Get(n.Addr, PathHostNetworks), maxHostNetworkBytes)
+		return noderpc.Call[[]netip.Prefix](ctx, c.byAddr.RoundTrip, noderpc.Get(n.Addr, PathHostNetworks), maxHostNetworkBytes)
 	}
 	var failure error
 	for i, r := range noderpc.Each(ctx, noderpc.Fanout[*state.Node]{Nodes: nodes}, list) {
@@ -48,16 +47,7 @@ func (m *Manager) hostNetworks(ctx context.Context) (found []allocator.HostNetwo
 		}
 	}
 	if failure != nil {
-		m.log.Warn("choosing subnets without the routes of some nodes", "err", failure)
+		c.log.Warn("choosing subnets without the routes of some nodes", "err", failure)
 	}
 	return found
-}
-
-// withHostNetworks starts a controller that creates networks once this manager knows which
-// subnets to avoid. It may have to continue an operation that another leader accepted.
-func (m *Manager) withHostNetworks(run controller.Controller) controller.Controller {
-	return func(ctx context.Context) error {
-		m.store.View().NoteHostNetworks(m.hostNetworks(ctx))
-		return run(ctx)
-	}
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"shoal/manager/image"
-	"shoal/manager/relay"
 )
 
 // PathImage is below which a node gets images that its tasks are to run and that
@@ -15,12 +14,12 @@ import (
 const PathImage = "/rpc/image"
 
 // image sends an image to the calling node.
-func (m *Manager) image(w http.ResponseWriter, r *http.Request) {
+func (c *nodeClient) image(w http.ResponseWriter, r *http.Request) {
 	nodeID, _, _ := identity(r) // authorize has seen to it
 	images := image.New(image.Config{
-		Store: m.store, Log: m.log,
+		Store: c.store, Log: c.log,
 		Open: func(ctx context.Context, nodeID, path string) (io.ReadCloser, error) {
-			return m.relay.Open(ctx, relay.Target{NodeID: nodeID, Name: m.NodeName(nodeID), Path: path})
+			return c.openEngine(ctx, nodeID, path, nil)
 		},
 	})
 	images.Serve(w, r, nodeID, strings.TrimPrefix(r.URL.Path, PathImage+"/"))

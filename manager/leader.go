@@ -4,13 +4,6 @@ import (
 	"context"
 
 	"shoal/manager/allocator"
-	"shoal/manager/controller"
-	"shoal/manager/cron"
-	"shoal/manager/orchestrator"
-	"shoal/manager/reaper"
-	"shoal/manager/release"
-	"shoal/manager/scheduler"
-	"shoal/manager/stack"
 	"shoal/raftstore/state"
 )
 
@@ -20,65 +13,11 @@ func (m *Manager) lead(ctx context.Context) error {
 	if err := m.found(ctx); err != nil {
 		return err
 	}
-	if err := m.ensureBackupKey(ctx); err != nil {
+	if err := m.backups.ensureKey(ctx); err != nil {
 		return err
 	}
-	m.controllers.Run(ctx, map[string]controller.Controller{
-		"orchestrator":  m.orchestrator.Run,
-		"allocator":     m.allocator.Run,
-		"scheduler":     m.scheduler.Run,
-		"rebalancing":   m.scheduler.Rebalance,
-		"reaper":        m.reaper.Run,
-		"cron":          m.cron.Run,
-		"stacks":        m.withHostNetworks(m.stacks.Run),
-		"releases":      m.withHostNetworks(m.apps.Run),
-		"hook-logs":     m.apps.CollectLogs,
-		"volumes":       m.volumes.Reconcile,
-		"volume-nodes":  m.volumes.Run,
-		"volume-ops":    m.operations.Run,
-		"volume-copies": m.operations.RunPolicies,
-		"autoscaler":    m.autoscaler.Run,
-		"dispatcher":    m.dispatcher.Run,
-		"membership":    m.membership,
-		"consistency":   m.compare,
-		"announcement":  m.summon,
-		"features":      m.raiseLevel,
-		"tunnel-keys":   m.ca.RotateOverlayKeys,
-		"gossip-keys":   m.ca.RotateGossipKeys,
-		"root-rotation": m.ca.ReplaceRoot,
-	})
+	m.leader.Run(ctx)
 	return ctx.Err()
-}
-
-// newLoops makes the loops that lead runs.
-func (m *Manager) newLoops() (err error) {
-	m.controllers, err = controller.New(controller.Config{Log: m.log, Registerer: m.cfg.Registerer})
-	if err != nil {
-		return err
-	}
-	m.orchestrator, err = orchestrator.New(orchestrator.Config{Store: m.store, Log: m.log, Registerer: m.cfg.Registerer})
-	if err != nil {
-		return err
-	}
-	m.allocator, err = allocator.New(allocator.Config{Store: m.store, Log: m.log, Registerer: m.cfg.Registerer})
-	if err != nil {
-		return err
-	}
-	m.scheduler, err = scheduler.New(scheduler.Config{Store: m.store, Log: m.log, Registerer: m.cfg.Registerer})
-	if err != nil {
-		return err
-	}
-	m.reaper, err = reaper.New(reaper.Config{Store: m.store, Registerer: m.cfg.Registerer})
-	if err != nil {
-		return err
-	}
-	m.cron, err = cron.New(cron.Config{Store: m.store, Log: m.log, Registerer: m.cfg.Registerer})
-	if err != nil {
-		return err
-	}
-	m.apps = release.New(release.Config{Store: m.store, Volumes: m.operations.Planner, Tail: m.Logs().Tail, Log: m.log})
-	m.stacks, err = stack.New(stack.Config{Store: m.store, Tail: m.Logs().Tail, Log: m.log})
-	return err
 }
 
 // Founding are the first objects of a new cluster.

@@ -16,6 +16,7 @@ import (
 	"shoal/internal/httperr"
 	"shoal/internal/noderpc"
 	"shoal/internal/wire"
+	"shoal/manager/controller"
 	"shoal/raftstore/state"
 )
 
@@ -33,16 +34,22 @@ const (
 	finalizeAfter = 24 * time.Hour
 )
 
+// levels owns the feature level of the cluster.
+type levels struct {
+	*local
+	nodes *nodeClient
+}
+
 // raiseLevel has the cluster use what a new version of shoal brought, once every
 // manager has had that version for a while. Until then each can go back.
-func (m *Manager) raiseLevel(ctx context.Context) error {
+func (l *levels) raiseLevel(ctx context.Context) error {
 	for {
-		if cluster := m.store.View().Cluster(); cluster != nil && cluster.CurrentLevel() < m.cfg.Level {
-			if _, err := m.agree(ctx, m.store.Update, false); err != nil {
+		if cluster := l.store.View().Cluster(); cluster != nil && cluster.CurrentLevel() < l.cfg.Level {
+			if _, err := l.agree(ctx, l.store, false); err != nil {
 				return err
 			}
 		}
-		if err := m.tryOut(ctx); err != nil {
+		if err := l.tryOut(ctx); err != nil {
 			return err
 		}
 		if err := backoff.Pause(ctx, levelEvery); err != nil {
@@ -52,26 +59,26 @@ func (m *Manager) raiseLevel(ctx context.Context) error {
 }
 
 // agree asks all managers what they run, and writes down what follows.
-func (m *Manager) agree(ctx context.Context, update func(context.Context, func(*state.View) ([]state.Change, error)) error, atOnce bool) ([]NodeRelease, error) {
-	said := m.releases(ctx, m.store.View())
-	return said, update(ctx, func(v *state.View) ([]state.Change, error) {
-		return planLevel(v, said, m.own(), time.Now(), atOnce), nil
+func (l *levels) agree(ctx context.Context, store controller.Store, atOnce bool) ([]NodeRelease, error) {
+	said := l.releases(ctx, l.store.View())
+	return said, store.Update(ctx, func(v *state.View) ([]state.Change, error) {
+		return planLevel(v, said, l.own(), time.Now(), atOnce), nil
 	})
 }
 
 // tryOut writes what only a daemon of the next level knows; see state.Trial.
-func (m *Manager) tryOut(ctx context.Context) error {
-	return m.store.Update(ctx, func(v *state.View) ([]state.Change, error) {
+func (l *levels) tryOut(ctx context.Context) error {
+	return l.store.Update(ctx, func(v *state.View) ([]state.Change, error) {
 		if c := v.Cluster(); c == nil || c.CurrentLevel() <= state.Level || c.Trial != "" {
 			return nil, nil
 		}
 		next := *v.Cluster()
-		next.Trial = m.nodeID
-		return []state.Change{state.Put(&state.Trial{ID: m.nodeID}), state.Put(&next)}, nil
+		next.Trial = l.nodeID
+		return []state.Change{state.Put(&state.Trial{ID: l.nodeID}), state.Put(&next)}, nil
 	})
 }
 
-func (m *Manager) own() Release { return Release{Version: m.cfg.Version, Level: m.cfg.Level} }
+func (l *levels) own() Release { return Release{Version: l.cfg.Version, Level: l.cfg.Level} }
 
 func isManager(n *state.Node) bool {
 	return n.Spec.Role == swarm.NodeRoleManager || n.CurrentRole() == swarm.NodeRoleManager
@@ -113,9 +120,9 @@ func planLevel(v *state.View, said []NodeRelease, own Release, now time.Time, at
 }
 
 // releases asks every manager what it runs.
-func (m *Manager) releases(ctx context.Context, v *state.View) (list []NodeRelease) {
+func (l *levels) releases(ctx context.Context, v *state.View) (list []NodeRelease) {
 	managers := slices.DeleteFunc(slices.Collect(v.Nodes()), func(n *state.Node) bool { return !isManager(n) })
-	for i, r := range noderpc.Each(ctx, noderpc.Fanout[*state.Node]{Nodes: managers}, m.releaseOf) {
+	for i, r := range noderpc.Each(ctx, noderpc.Fanout[*state.Node]{Nodes: managers}, l.releaseOf) {
 		list = append(list, NodeRelease{ID: managers[i].ID, Hostname: managers[i].Description.Hostname, Release: r.Value})
 		if r.Err != nil {
 			list[i].Err = r.Err.Error()
@@ -124,16 +131,16 @@ func (m *Manager) releases(ctx context.Context, v *state.View) (list []NodeRelea
 	return list
 }
 
-func (m *Manager) releaseOf(ctx context.Context, n *state.Node) (r Release, err error) {
-	if n.ID == m.nodeID {
-		return m.own(), nil
+func (l *levels) releaseOf(ctx context.Context, n *state.Node) (r Release, err error) {
+	if n.ID == l.nodeID {
+		return l.own(), nil
 	}
-	if m.nodes == nil {
+	if l.nodes.byAddr == nil {
 		return r, fmt.Errorf("cannot contact node %s: %w", n.ID, errdefs.ErrUnavailable)
 	}
 	ctx, cancel := context.WithTimeout(ctx, summonTime)
 	defer cancel()
-	r, err = noderpc.Call[Release](ctx, m.nodes.RoundTrip, noderpc.Get(n.Addr, PathLevel), 1<<10)
+	r, err = noderpc.Call[Release](ctx, l.nodes.byAddr.RoundTrip, noderpc.Get(n.Addr, PathLevel), 1<<10)
 	switch {
 	case noderpc.IsUnreachable(err):
 		err = fmt.Errorf("node %s is unreachable at %s: %w: %w", n.ID, n.Addr, err, errdefs.ErrUnavailable)
@@ -145,12 +152,12 @@ func (m *Manager) releaseOf(ctx context.Context, n *state.Node) (r Release, err 
 
 // checkLevel refuses a node as a manager that does not understand what the
 // cluster's log may hold.
-func (m *Manager) checkLevel(ctx context.Context, nodeID string) error {
-	v := m.store.View()
+func (l *levels) checkLevel(ctx context.Context, nodeID string) error {
+	v := l.store.View()
 	if v.Cluster().CurrentLevel() <= 1 || v.Node(nodeID) == nil {
 		return nil
 	}
-	r, err := m.releaseOf(ctx, v.Node(nodeID))
+	r, err := l.releaseOf(ctx, v.Node(nodeID))
 	if err != nil {
 		return err
 	}
@@ -161,16 +168,16 @@ func (m *Manager) checkLevel(ctx context.Context, nodeID string) error {
 }
 
 // features answers what the cluster's feature level is and, to a POST, raises it.
-func (m *Manager) features(w http.ResponseWriter, r *http.Request) {
-	if m.store.View().Cluster() == nil {
+func (l *levels) features(w http.ResponseWriter, r *http.Request) {
+	if l.store.View().Cluster() == nil {
 		httperr.Write(w, errNoLeader)
 		return
 	}
 	var said []NodeRelease
 	if r.Method == http.MethodPost {
-		before := m.store.View().Cluster().CurrentLevel()
+		before := l.store.View().Cluster().CurrentLevel()
 		var err error
-		if said, err = m.agree(r.Context(), apiStore{m.store, m.log}.Update, true); err == nil && m.store.View().Cluster().CurrentLevel() == before {
+		if said, err = l.agree(r.Context(), apiStore{l.store, l.log}, true); err == nil && l.store.View().Cluster().CurrentLevel() == before {
 			err = notYet(said, before)
 		}
 		if err != nil {
@@ -178,12 +185,12 @@ func (m *Manager) features(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	} else {
-		said = m.releases(r.Context(), m.store.View())
+		said = l.releases(r.Context(), l.store.View())
 	}
-	c := m.store.View().Cluster()
+	c := l.store.View().Cluster()
 	answer := Features{Level: c.CurrentLevel(), Nodes: said}
 	if !c.FeatureReadyAt.IsZero() {
-		answer.Next, answer.At = m.cfg.Level, c.FeatureReadyAt.Add(finalizeAfter)
+		answer.Next, answer.At = l.cfg.Level, c.FeatureReadyAt.Add(finalizeAfter)
 		for _, n := range said {
 			if n.Err == "" {
 				answer.Next = min(answer.Next, n.Level)

@@ -3,6 +3,7 @@ package manager
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -28,7 +29,15 @@ const (
 // It owns Node.Role, which follows Node.Spec.Role in an order that keeps every
 // vote: a manager stays one until its removal from the consensus is committed,
 // and a worker becomes one when nothing is left of an earlier time as a manager.
-func (m *Manager) membership(ctx context.Context) error {
+type membership struct {
+	*local
+	nodes   *nodeClient
+	levels  *levels
+	waits   atomic.Pointer[map[string]string] // see waitsFor
+	emptied chan struct{}                     // the consensus has changed in a way that no state tells: see refill
+}
+
+func (m *membership) run(ctx context.Context) error {
 	said := map[memberStep]string{} // what was last logged of a step
 	defer m.waits.Store(nil)
 	for {
@@ -62,7 +71,7 @@ func (m *Manager) membership(ctx context.Context) error {
 
 // logStep logs a step that was taken, and why one cannot be: once for a reason.
 // One that has to wait for its node to catch up is nothing to tell.
-func (m *Manager) logStep(step memberStep, err error, said map[memberStep]string) {
+func (m *membership) logStep(step memberStep, err error, said map[memberStep]string) {
 	if err == nil {
 		delete(said, step)
 		m.log.Info("Raft membership changed", "step", step.what, "node", step.nodeID)
@@ -120,12 +129,12 @@ func planMembership(v *state.View, peers []raftstore.Peer, self string, now time
 	return steps
 }
 
-func (m *Manager) takeStep(ctx context.Context, s memberStep) error {
+func (m *membership) takeStep(ctx context.Context, s memberStep) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	switch s.what {
 	case "appoint":
-		if err := errors.Join(m.checkLevel(ctx, s.nodeID), m.retire(ctx, s)); err != nil {
+		if err := errors.Join(m.levels.checkLevel(ctx, s.nodeID), m.retire(ctx, s)); err != nil {
 			return err
 		}
 		return m.setRole(ctx, s.nodeID, swarm.NodeRoleManager)
@@ -149,7 +158,7 @@ func (m *Manager) takeStep(ctx context.Context, s memberStep) error {
 
 // release makes a worker of a manager that the consensus has given up. That is in
 // the log before this is: the one is not committed without the other.
-func (m *Manager) release(ctx context.Context, s memberStep) error {
+func (m *membership) release(ctx context.Context, s memberStep) error {
 	if err := m.setRole(ctx, s.nodeID, swarm.NodeRoleWorker); err != nil {
 		return err
 	}
@@ -158,7 +167,7 @@ func (m *Manager) release(ctx context.Context, s memberStep) error {
 }
 
 // setRole writes which role a node has now, if that is still what it should have.
-func (m *Manager) setRole(ctx context.Context, nodeID string, role swarm.NodeRole) error {
+func (m *membership) setRole(ctx context.Context, nodeID string, role swarm.NodeRole) error {
 	return m.store.Update(ctx, func(v *state.View) ([]state.Change, error) {
 		n := v.Node(nodeID)
 		if n == nil || n.Spec.Role != role || n.CurrentRole() == role {
@@ -172,7 +181,7 @@ func (m *Manager) setRole(ctx context.Context, nodeID string, role swarm.NodeRol
 
 // waitsFor says why a node does not have the role yet that it should have, as
 // far as this manager leads; empty: nothing keeps it.
-func (m *Manager) waitsFor(nodeID string) string {
+func (m *membership) waitsFor(nodeID string) string {
 	if waits := m.waits.Load(); waits != nil {
 		return (*waits)[nodeID]
 	}

@@ -33,7 +33,7 @@ func (r Replica) config() raftstore.Config {
 // Led reports whether a leader answers, before ctx ends. One that is only
 // believed in, here or by itself, does not.
 func (m *Manager) Led(ctx context.Context) bool {
-	return m.call(ctx, http.MethodGet, "/swarm", nil, nil, nil) == nil
+	return m.toLeader.call(ctx, http.MethodGet, "/swarm", nil, nil, nil) == nil
 }
 
 // Recover makes this manager the only one of its cluster, and workers of all

@@ -16,7 +16,7 @@ const PathRefill = "/rpc/refill"
 // refill admits the calling manager. One that had a vote is out of the consensus then.
 // Since its node is still to be a manager, it is added again at once, and has a vote
 // when it has caught up: see membership.
-func (m *Manager) refill(w http.ResponseWriter, r *http.Request) {
+func (m *membership) refill(w http.ResponseWriter, r *http.Request) {
 	nodeID, _, _ := identity(r) // authorize has seen to it
 	admission, removed, err := m.store.Admit(r.Context(), nodeID)
 	if err != nil {

@@ -20,13 +20,13 @@ const (
 // retire tells a node that it is a worker, and returns nil if it is nothing else
 // any more. A node that is promoted again before that would forget the log that
 // it votes by.
-func (m *Manager) retire(ctx context.Context, s memberStep) error {
-	if m.nodes == nil {
+func (m *membership) retire(ctx context.Context, s memberStep) error {
+	if m.nodes.byAddr == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, summonTime)
 	defer cancel()
-	err := noderpc.Send(ctx, m.nodes.RoundTrip, noderpc.Post(s.addr, PathRetire+"?"+ParamNode+"="+s.nodeID, nil))
+	err := noderpc.Send(ctx, m.nodes.byAddr.RoundTrip, noderpc.Post(s.addr, PathRetire+"?"+ParamNode+"="+s.nodeID, nil))
 	switch {
 	case noderpc.IsUnreachable(err): // without its kind ErrUnavailable, which logStep would not report
 		return fmt.Errorf("node %s is unreachable at %s: %s: %w", s.nodeID, s.addr, err.Error(), errdefs.ErrFailedPrecondition)

@@ -13,14 +13,12 @@ import (
 
 	"shoal/api/assignment"
 	"shoal/api/route"
-	"shoal/internal/apierr"
 	"shoal/internal/httperr"
-	"shoal/internal/noderpc"
 	"shoal/internal/pki"
 	"shoal/internal/wire"
+	"shoal/manager/api"
 	"shoal/manager/authz"
 	"shoal/manager/dispatcher"
-	"shoal/raftstore"
 )
 
 // Paths of the internal RPCs that are the manager's own.
@@ -41,21 +39,24 @@ func (m *Manager) rpcHandlers() authz.Handlers {
 		"POST " + assignment.Path: m.dispatcher.ServeHTTP,
 		"POST " + pki.RenewPath:   m.ca.RenewHandler().ServeHTTP,
 		"POST " + PathLeave:       m.left,
-		"POST " + PathAttach:      m.attach,
-		"POST " + PathDetach:      m.detach,
-		"POST " + PathAttachments: m.attachments,
-		"POST " + PathWake:        m.wake,
-		"GET " + PathImage + "/":  m.image,
+		"POST " + PathAttach:      m.toLeader.attach,
+		"POST " + PathDetach:      m.toLeader.detach,
+		"POST " + PathAttachments: m.toLeader.attachments,
+		"POST " + PathWake:        m.toLeader.wake,
+		"GET " + PathImage + "/":  m.nodes.image,
 		"POST " + pathReport:      m.report,
-		"POST " + PathRefill:      m.refill,
-		"GET " + pathHash:         m.hash,
+		"POST " + PathRefill:      m.membership.refill,
+		"GET " + pathHash:         m.comparison.hash,
 		pathAPI + "/":             http.StripPrefix(pathAPI, versioned(m.apiMux())).ServeHTTP,
 	}
 }
 
 // bindRoutes builds the handlers that API, RPC and Join return.
 func (m *Manager) bindRoutes() {
-	m.handler = m.forward(pathAPI, m.apiMux())
+	m.toLeader.handler = &forwarder{
+		nodeID: m.nodeID, leader: m.store, client: m.toLeader.client, prefix: pathAPI, next: m.apiMux(),
+		body: api.BodyLimit, refusals: m.cfg.Refusals,
+	}
 	member := func(_ *http.Request, peer authz.Caller) error { return m.Member(peer.Name) }
 	m.rpc = authz.Authenticate(authz.ByCertificate, authz.Bind(route.For(route.ManagerRPC), m.rpcHandlers(), member, authz.SameProtocol))
 	issue := audited(m.ca.Door()).ServeHTTP
@@ -114,19 +115,6 @@ func (m *Manager) report(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	wire.WriteJSON(w, answer)
-}
-
-// forwardBatch hands a batch to the leader's dispatcher.
-func (m *Manager) forwardBatch(ctx context.Context, batch dispatcher.Batch) (answer dispatcher.Answer, err error) {
-	leader, addr, _ := m.store.Leader()
-	if leader == "" || leader == m.nodeID {
-		return answer, raftstore.ErrNotLeader
-	}
-	answer, err = noderpc.Call[dispatcher.Answer](ctx, m.client.Do, noderpc.Post(addr, pathReport, batch), maxReportBytes)
-	if err != nil {
-		return answer, apierr.Unavailable("report to the leader: %v", err)
-	}
-	return answer, nil
 }
 
 // newForwardingTransport is NewTransport for the calls of a manager.

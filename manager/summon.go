@@ -33,8 +33,8 @@ const (
 // summon tells nodes that have no session where the managers are. Those they
 // know may all be gone: the cluster was restored on another host, or its only
 // manager has another address.
-func (m *Manager) summon(ctx context.Context) error {
-	if m.nodes == nil {
+func (m *membership) summon(ctx context.Context) error {
+	if m.nodes.byAddr == nil {
 		<-ctx.Done()
 		return ctx.Err()
 	}
@@ -47,7 +47,7 @@ func (m *Manager) summon(ctx context.Context) error {
 		all := noderpc.Fanout[*state.Node]{Nodes: nodes, Timeout: summonTime, AtOnce: summonAtOnce}
 		_ = all.Run(ctx, func(ctx context.Context, n *state.Node) error { // a node that fails is called again
 			path := fmt.Sprintf("%s?%s=%d", PathManagers, ParamEra, view.Cluster().Era)
-			return noderpc.Send(ctx, m.nodes.RoundTrip, noderpc.Post(n.Addr, path, managers))
+			return noderpc.Send(ctx, m.nodes.byAddr.RoundTrip, noderpc.Post(n.Addr, path, managers))
 		})
 		select {
 		case <-tick.C:

@@ -1,7 +1,6 @@
 package manager
 
 import (
-	"context"
 	"net/http"
 	"slices"
 
@@ -14,22 +13,16 @@ import (
 	"shoal/raftstore/state"
 )
 
-// nodeUsage returns a node's latest measurements. The error is ErrNotImplemented
-// if the node runs a version without them. ctx should have a deadline.
-func (m *Manager) nodeUsage(ctx context.Context, nodeID string) (usage.Report, error) {
-	return top.NewNodes(m.agents).Report(ctx, nodeID)
-}
-
-func (m *Manager) usageHandlers() authz.Handlers {
+func (c *nodeClient) usageHandlers() authz.Handlers {
 	return authz.Handlers{
-		"GET /shoal/v1/usage/nodes": serveUsage(m, func(nodes top.Nodes, v *state.View, r *http.Request) ([]usage.NodeUsage, error) {
+		"GET /shoal/v1/usage/nodes": serveUsage(c, func(nodes top.Nodes, v *state.View, r *http.Request) ([]usage.NodeUsage, error) {
 			return nodes.OfNodes(r.Context(), v, r.URL.Query()["node"])
 		}),
-		"GET /shoal/v1/usage/services": serveUsage(m, func(nodes top.Nodes, v *state.View, r *http.Request) ([]usage.ServiceUsage, error) {
+		"GET /shoal/v1/usage/services": serveUsage(c, func(nodes top.Nodes, v *state.View, r *http.Request) ([]usage.ServiceUsage, error) {
 			return nodes.OfServices(r.Context(), v, r.URL.Query()["service"])
 		}),
-		"GET /shoal/v1/usage/nodes/{id}/history":    serveUsage(m, nodeHistory),
-		"GET /shoal/v1/usage/services/{id}/history": serveUsage(m, serviceHistory),
+		"GET /shoal/v1/usage/nodes/{id}/history":    serveUsage(c, nodeHistory),
+		"GET /shoal/v1/usage/services/{id}/history": serveUsage(c, serviceHistory),
 	}
 }
 
@@ -49,14 +42,14 @@ func serviceHistory(nodes top.Nodes, v *state.View, r *http.Request) (usage.Hist
 	return nodes.History(r.Context(), v, slices.Collect(v.Nodes()), s.ID), nil
 }
 
-func serveUsage[T any](m *Manager, read func(top.Nodes, *state.View, *http.Request) (T, error)) http.HandlerFunc {
+func serveUsage[T any](c *nodeClient, read func(top.Nodes, *state.View, *http.Request) (T, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		view, err := apiStore{m.store, m.log}.Linearizable(r.Context())
+		view, err := apiStore{c.store, c.log}.Linearizable(r.Context())
 		if err != nil {
 			httperr.Write(w, err)
 			return
 		}
-		result, err := read(top.NewNodes(m.agents), view, r)
+		result, err := read(top.NewNodes(c.byID), view, r)
 		if err != nil {
 			httperr.Write(w, err)
 			return

@@ -24,29 +24,29 @@ type Wake struct {
 }
 
 // wake does not wait for an election: the node retries while it holds connections.
-func (m *Manager) wake(w http.ResponseWriter, r *http.Request) {
+func (c *leaderClient) wake(w http.ResponseWriter, r *http.Request) {
 	var request Wake
 	err := decodeRPC(r, &request)
-	switch leader, addr, _ := m.store.Leader(); {
+	switch leader, addr, _ := c.store.Leader(); {
 	case err != nil:
 	case !id.Valid(request.ServiceID):
 		err = apierr.Invalid("invalid serviceID: %q", request.ServiceID)
-	case leader == m.nodeID:
-		err = m.store.Update(r.Context(), func(v *state.View) ([]state.Change, error) {
+	case leader == c.nodeID:
+		err = c.store.Update(r.Context(), func(v *state.View) ([]state.Change, error) {
 			return control.PlanWake(v, request.ServiceID, time.Now())
 		})
 	case leader == "" || request.Forwarded:
 		err = apierr.Unavailable("the cluster has no leader")
 	default:
-		err = m.forwardWake(r.Context(), addr, request.ServiceID)
+		err = c.forwardWake(r.Context(), addr, request.ServiceID)
 	}
 	if err != nil {
 		httperr.Write(w, err)
 	}
 }
 
-func (m *Manager) forwardWake(ctx context.Context, addr, serviceID string) error {
-	err := noderpc.Send(ctx, m.client.Do, noderpc.Post(addr, PathWake, Wake{ServiceID: serviceID, Forwarded: true}))
+func (c *leaderClient) forwardWake(ctx context.Context, addr, serviceID string) error {
+	err := noderpc.Send(ctx, c.client.Do, noderpc.Post(addr, PathWake, Wake{ServiceID: serviceID, Forwarded: true}))
 	if noderpc.IsUnreachable(err) {
 		return apierr.Unavailable("forward to the leader: %v", err)
 	}

@@ -14,7 +14,6 @@ import (
 
 	"shoal/manager/api"
 	"shoal/manager/query"
-	"shoal/manager/relay"
 	"shoal/raftstore/state"
 )
 
@@ -36,12 +35,12 @@ type witness struct {
 	name    func(nodeID string) string
 }
 
-func (m *Manager) witness(ctx context.Context, t *state.Task) api.Testimony {
+func (c *nodeClient) witness(ctx context.Context, t *state.Task) api.Testimony {
 	return witness{
-		tail: m.Logs().Tail, name: m.NodeName,
+		tail: c.logs.Tail, name: c.nodeName,
 		inspect: func(ctx context.Context, nodeID, _ string) (io.ReadCloser, error) {
-			containerID := query.StatusContainer(m.store.View(), t).Ref
-			return m.relay.Open(ctx, relay.Target{NodeID: nodeID, Name: m.NodeName(nodeID), Path: "/containers/" + containerID + "/json"})
+			containerID := query.StatusContainer(c.store.View(), t).Ref
+			return c.openEngine(ctx, nodeID, "/containers/"+containerID+"/json", nil)
 		},
 	}.ask(ctx, t)
 }

@@ -23,7 +23,7 @@ import (
 
 	"shoal/internal/httperr"
 	"shoal/internal/noderpc"
-	"shoal/manager/api"
+	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
@@ -171,7 +171,7 @@ func (i *Images) nowhere(silent []string) error {
 	}
 	view, names := i.Store.View(), []string{}
 	for _, id := range silent {
-		names = append(names, api.NodeName(view, id))
+		names = append(names, query.NodeName(view, id))
 	}
 	slices.Sort(names)
 	names = slices.Compact(names)

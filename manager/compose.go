@@ -1,0 +1,103 @@
+package manager
+
+import (
+	"maps"
+	"net/http"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/internal/pki"
+	"shoal/manager/api"
+	"shoal/manager/ca"
+	"shoal/manager/controller"
+	"shoal/manager/dispatcher"
+	"shoal/manager/internal/leader"
+	"shoal/manager/top"
+	"shoal/raftstore/state"
+)
+
+// compose creates the components on the open store.
+func (m *Manager) compose() (err error) {
+	m.quorum = quorum{m.local}
+	m.nodes = newNodeClient(m.local)
+	m.toLeader = &leaderClient{local: m.local, client: &http.Client{Transport: newForwardingTransport(m.cfg.Dial)}}
+	m.levels = &levels{m.local, m.nodes}
+	m.membership = &membership{local: m.local, nodes: m.nodes, levels: m.levels, emptied: make(chan struct{}, 1)}
+	m.backups = &backups{local: m.local}
+	if m.comparison, err = newComparison(m.local, m.toLeader.client); err != nil {
+		return err
+	}
+	store := apiStore{m.store, m.log}
+	m.ca, err = ca.New(ca.Config{
+		Store: store, Linearizable: m.store.Linearizable, Record: store.record, Leader: m.quorum.leaderAddr,
+		Credential: m.cfg.Credential, Log: m.log, Registerer: m.cfg.Registerer, Refusals: m.cfg.Refusals,
+	})
+	if err != nil {
+		return err
+	}
+	m.dispatcher, err = dispatcher.New(dispatcher.Config{
+		NodeID: m.nodeID, Store: m.store, Identity: identity, Forward: m.toLeader.forwardBatch,
+		Presence: m.cfg.Dead, Log: m.log, Registerer: m.cfg.Registerer,
+	})
+	if err != nil {
+		return err
+	}
+	if err := m.composeLeader(store); err != nil {
+		return err
+	}
+	m.bindRoutes()
+	if m.cfg.Registerer == nil {
+		return nil
+	}
+	return m.cfg.Registerer.Register(newCensus(m))
+}
+
+// composeLeader creates the API and the controllers, and adds those that need Raft, sessions or the CA.
+func (m *Manager) composeLeader(store apiStore) (err error) {
+	m.leader, err = leader.New(leader.Config{
+		Store: m.store, Agent: m.nodes.volumeAgent, Usage: top.NewNodes(m.nodes.byID).Report, Tail: m.nodes.logs.Tail,
+		HostNetworks: m.nodes.hostNetworks, Log: m.log, Registerer: m.cfg.Registerer,
+	}, api.Config{
+		Store: store, Linearizable: store.Linearizable, Record: store.record,
+		Peers: m.quorum.peers, RoleWaits: m.membership.waitsFor, CheckLevel: m.levels.checkLevel,
+		Tokens: m.tokens, RotateTokens: rotateTokens, LateToken: lateToken, Reconfigure: m.ca.Reconfigure, SignUser: m.ca.SignUser,
+		NewUnlockKey: ca.NewUnlockKey, UnlockKeyText: pki.UnlockKeyText, NodeRemoved: ca.NodeRemoved,
+		Distribution: m.cfg.Distribution, Witness: m.nodes.witness,
+	})
+	if err != nil {
+		return err
+	}
+	maps.Copy(m.leader.Controllers, map[string]controller.Controller{
+		"dispatcher":    m.dispatcher.Run,
+		"membership":    m.membership.run,
+		"announcement":  m.membership.summon,
+		"consistency":   m.comparison.compare,
+		"features":      m.levels.raiseLevel,
+		"tunnel-keys":   m.ca.RotateOverlayKeys,
+		"gossip-keys":   m.ca.RotateGossipKeys,
+		"root-rotation": m.ca.ReplaceRoot,
+	})
+	return nil
+}
+
+func (m *Manager) tokens(v *state.View) (worker, manager string) {
+	tokens, err := ca.Tokens(v)
+	if err != nil {
+		m.log.Error("failed to derive join tokens", "error", err)
+	}
+	return tokens.Worker, tokens.Manager
+}
+
+func rotateTokens(c *state.Cluster, roles ...swarm.NodeRole) (*state.Cluster, error) {
+	named := make([]pki.Role, len(roles))
+	for i, role := range roles {
+		named[i] = pki.Role(role)
+	}
+	return ca.RotateTokens(c, named...)
+}
+
+func lateToken(c *state.Cluster, role string, life time.Duration) (string, error) {
+	token, err := ca.LateToken(c, pki.Role(role), life, time.Now())
+	return token.Text(), err
+}

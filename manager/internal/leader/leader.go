@@ -1,0 +1,109 @@
+// Package leader connects the controllers of tasks, stacks, releases and volumes to each other
+// and to the API. They need neither Raft nor a network, so tests use the same wiring.
+package leader
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/api/usage"
+	"shoal/api/volumerpc"
+	"shoal/manager/allocator"
+	"shoal/manager/api"
+	"shoal/manager/autoscaler"
+	"shoal/manager/controller"
+	"shoal/manager/cron"
+	"shoal/manager/orchestrator"
+	"shoal/manager/reaper"
+	"shoal/manager/release"
+	"shoal/manager/scheduler"
+	"shoal/manager/stack"
+	"shoal/manager/volume"
+	"shoal/manager/volume/operation"
+)
+
+// Config is the store, and how the controllers reach the nodes.
+type Config struct {
+	Store        controller.Store
+	Agent        func(nodeID string) volumerpc.Agent
+	Usage        func(ctx context.Context, nodeID string) (usage.Report, error)
+	Tail         controller.Tail
+	HostNetworks func(context.Context) []allocator.HostNetwork
+	Log          *slog.Logger
+
+	Signals    http.RoundTripper     // reaches the autoscaler's signals and webhooks; optional
+	Registerer prometheus.Registerer // optional
+}
+
+// Leader has the controllers, and the API that reports on them.
+type Leader struct {
+	API    *api.API
+	Runner *controller.Runner
+	// Controllers are keyed by their name in metrics and messages. The caller may add its own.
+	Controllers map[string]controller.Controller
+}
+
+// New creates the controllers, and the API from handlers and what the controllers add to it.
+func New(c Config, handlers api.Config) (*Leader, error) {
+	store, log, metrics := c.Store, c.Log, c.Registerer
+	runner, errRunner := controller.New(controller.Config{Log: log, Registerer: metrics})
+	tasks, errTasks := orchestrator.New(orchestrator.Config{Store: store, Log: log, Registerer: metrics})
+	addresses, errAddresses := allocator.New(allocator.Config{Store: store, Log: log, Registerer: metrics})
+	placement, errPlacement := scheduler.New(scheduler.Config{Store: store, Log: log, Registerer: metrics})
+	garbage, errGarbage := reaper.New(reaper.Config{Store: store, Registerer: metrics})
+	jobs, errJobs := cron.New(cron.Config{Store: store, Log: log, Registerer: metrics})
+	stacks, errStacks := stack.New(stack.Config{Store: store, Tail: c.Tail, Log: log})
+	scaler, errScaler := autoscaler.New(autoscaler.Config{Store: store, Usage: c.Usage, Transport: c.Signals, Log: log, Registerer: metrics})
+	volumes, errVolumes := volume.New(volume.Config{Store: store, Agent: c.Agent, Log: log, Registerer: metrics})
+	if err := errors.Join(errRunner, errTasks, errAddresses, errPlacement, errGarbage, errJobs, errStacks, errScaler, errVolumes); err != nil {
+		return nil, err
+	}
+	operations, err := operation.New(operation.Config{Store: store, Agent: c.Agent, Used: volumes.Used, Log: log, Registerer: metrics})
+	if err != nil {
+		return nil, err
+	}
+	releases := release.New(release.Config{Store: store, Volumes: operations.Planner, Tail: c.Tail, Log: log})
+	l := &Leader{Runner: runner, Controllers: map[string]controller.Controller{
+		"orchestrator":  tasks.Run,
+		"allocator":     addresses.Run,
+		"scheduler":     placement.Run,
+		"rebalancing":   placement.Rebalance,
+		"reaper":        garbage.Run,
+		"cron":          jobs.Run,
+		"stacks":        c.withHostNetworks(stacks.Run),
+		"releases":      c.withHostNetworks(releases.Run),
+		"hook-logs":     releases.CollectLogs,
+		"volumes":       volumes.Reconcile,
+		"volume-nodes":  volumes.Run,
+		"volume-ops":    operations.Run,
+		"volume-copies": operations.RunPolicies,
+		"autoscaler":    scaler.Run,
+	}}
+
+	handlers.VolumeUsage, handlers.RefreshVolumes, handlers.VolumeOperations = volumes.Used, volumes.Refresh, operations
+	handlers.Autoscaling, handlers.FailureLogs, handlers.Failures = scaler.Observed, stacks.FailureLogs, l.failures
+	handlers.HostNetworks, handlers.Log, handlers.Registerer = c.HostNetworks, log, metrics
+	l.API, err = api.New(handlers)
+	return l, err
+}
+
+// Run runs the controllers for one term, until ctx ends.
+func (l *Leader) Run(ctx context.Context) { l.Runner.Run(ctx, l.Controllers) }
+
+func (l *Leader) failures() []controller.Failure {
+	failures, _ := l.Runner.Failures()
+	return failures
+}
+
+// withHostNetworks starts a controller that creates networks once this manager knows which
+// subnets to avoid. It may have to continue an operation that another leader accepted.
+func (c Config) withHostNetworks(run controller.Controller) controller.Controller {
+	return func(ctx context.Context) error {
+		c.Store.View().NoteHostNetworks(c.HostNetworks(ctx))
+		return run(ctx)
+	}
+}

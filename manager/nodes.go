@@ -1,0 +1,85 @@
+package manager
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/url"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/volumerpc"
+	"shoal/internal/wire"
+	"shoal/manager/logs"
+	"shoal/manager/relay"
+)
+
+// nodeClient reaches the daemons, engines and volume agents of all nodes.
+type nodeClient struct {
+	*local
+	byAddr *wire.Transport // nil: see Config.DialNode
+	// byID takes a node ID as the host of a URL. The handshake verifies the ID, so a node that
+	// took over an address gets no calls.
+	byID  *wire.Transport
+	relay *relay.Caller
+	logs  *logs.Logs
+}
+
+func newNodeClient(s *local) *nodeClient {
+	c := &nodeClient{local: s}
+	if s.cfg.DialNode != nil {
+		c.byAddr = newForwardingTransport(s.cfg.DialNode)
+	}
+	c.byID = newForwardingTransport(func(ctx context.Context, addr, _ string) (net.Conn, error) {
+		nodeID, _, err := net.SplitHostPort(addr)
+		if err != nil {
+			return nil, err
+		}
+		return c.dialNodeID(ctx, nodeID)
+	})
+	c.relay = relay.New(relay.Config{Dial: c.dialNodeID, Log: s.log})
+	c.logs = logs.New(logs.Config{
+		Store: s.store, Log: s.log,
+		Open: func(ctx context.Context, nodeID, containerID string, query url.Values) (io.ReadCloser, error) {
+			return c.openEngine(ctx, nodeID, "/containers/"+containerID+"/logs", query)
+		},
+		Current: func(ctx context.Context) bool {
+			_, err := s.store.Linearizable(ctx)
+			return err == nil
+		},
+	})
+	return c
+}
+
+func (c *nodeClient) close() {
+	if c.byAddr != nil {
+		c.byAddr.CloseIdleConnections()
+	}
+	c.relay.Close()
+	c.byID.CloseIdleConnections()
+}
+
+// openEngine sends a GET request to the engine of a node.
+func (c *nodeClient) openEngine(ctx context.Context, nodeID, path string, query url.Values) (io.ReadCloser, error) {
+	return c.relay.Open(ctx, relay.Target{NodeID: nodeID, Name: c.nodeName(nodeID), Path: path, Query: query.Encode()})
+}
+
+func (c *nodeClient) volumeAgent(nodeID string) volumerpc.Agent {
+	return volumerpc.NewClient(c.byID, nodeID)
+}
+
+// dialNodeID connects to the cluster listener of a node, unless the cluster
+// knows that it is down: whoever asks is told at once.
+func (c *nodeClient) dialNodeID(ctx context.Context, nodeID string) (net.Conn, error) {
+	n := c.store.View().Node(nodeID)
+	switch {
+	case n == nil:
+		return nil, errors.New("it is not a member of the cluster")
+	case n.Status.State == swarm.NodeStateDown:
+		return nil, errors.New("it is down")
+	case n.Addr == "" || c.cfg.DialPeer == nil:
+		return nil, errors.New("its address is unknown")
+	}
+	return c.cfg.DialPeer(ctx, nodeID, n.Addr)
+}
