@@ -13,6 +13,7 @@
 package allocator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,14 +66,11 @@ func New(c Config) (*Allocator, error) {
 	if c.Store == nil {
 		return nil, fmt.Errorf("allocator: no store given: %w", errdefs.ErrInvalidArgument)
 	}
-	if c.Log == nil {
-		c.Log = slog.Default()
-	}
 	m, err := newMetrics(c.Registerer)
 	if err != nil {
 		return nil, err
 	}
-	return &Allocator{store: c.Store, log: c.Log, metrics: m}, nil
+	return &Allocator{store: c.Store, log: cmp.Or(c.Log, slog.Default()), metrics: m}, nil
 }
 
 // Run allocates until ctx ends.

@@ -1,10 +1,9 @@
 package allocator
 
 import (
-	"fmt"
-
 	"github.com/prometheus/client_golang/prometheus"
 
+	"shoal/internal/metric"
 	"shoal/raftstore/state"
 )
 
@@ -34,15 +33,7 @@ func newMetrics(r prometheus.Registerer) (metrics, error) {
 			Name: "shoal_allocator_addresses_usable", Help: "Allocatable addresses of a network, including those in use.",
 		}, []string{"network", "family"}),
 	}
-	if r == nil {
-		return m, nil
-	}
-	for _, c := range []prometheus.Collector{m.given, m.waiting, m.full, m.used, m.usable} {
-		if err := r.Register(c); err != nil {
-			return m, fmt.Errorf("allocator: register metrics: %w", err)
-		}
-	}
-	return m, nil
+	return m, metric.Register(r, m.given, m.waiting, m.full, m.used, m.usable)
 }
 
 func (m metrics) count(out outcome) {

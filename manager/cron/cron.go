@@ -7,6 +7,7 @@
 package cron
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -17,6 +18,7 @@ import (
 
 	"shoal/api/converge"
 	"shoal/api/jobspec"
+	"shoal/internal/metric"
 	"shoal/manager/controller"
 	"shoal/raftstore/state"
 )
@@ -41,11 +43,8 @@ func New(c Config) (*Controller, error) {
 	if c.Store == nil {
 		return nil, fmt.Errorf("cron: no store given: %w", errdefs.ErrInvalidArgument)
 	}
-	if c.Log == nil {
-		c.Log = slog.Default()
-	}
 	out := &Controller{
-		store: c.Store, log: c.Log,
+		store: c.Store, log: cmp.Or(c.Log, slog.Default()),
 		finished: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "shoal_cron_runs_total", Help: "Finished runs of jobs, by state: succeeded, failed, skipped or missed.",
 		}, []string{"state"}),
@@ -57,15 +56,7 @@ func New(c Config) (*Controller, error) {
 	for _, s := range []jobspec.State{jobspec.Succeeded, jobspec.Failed, jobspec.Skipped, jobspec.Missed} {
 		out.finished.WithLabelValues(string(s)) // so that increase() sees the first one
 	}
-	if c.Registerer == nil {
-		return out, nil
-	}
-	for _, m := range []prometheus.Collector{out.finished, out.delay} {
-		if err := c.Registerer.Register(m); err != nil {
-			return nil, fmt.Errorf("cron: register metrics: %w", err)
-		}
-	}
-	return out, nil
+	return out, metric.Register(c.Registerer, out.finished, out.delay)
 }
 
 // Run reconciles jobs until ctx ends.

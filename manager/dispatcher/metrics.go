@@ -1,9 +1,9 @@
 package dispatcher
 
 import (
-	"errors"
-
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/metric"
 )
 
 type metrics struct {
@@ -29,18 +29,11 @@ func newMetrics(r prometheus.Registerer, h *hub) (*metrics, error) {
 		}),
 		brake: prometheus.NewGauge(prometheus.GaugeOpts{Name: "shoal_dispatcher_brake", Help: "1 while rescheduling is suspended because too many nodes became unreachable."}),
 	}
-	if r == nil {
-		return m, nil
-	}
 	gauge := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "shoal_dispatcher_sessions", Help: "Worker sessions that this manager holds."},
 		func() float64 { return float64(h.count()) })
 	waiting := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "shoal_dispatcher_pulls_waiting", Help: "Nodes queued to pull an image, counted per image."},
 		func() float64 { return float64(h.pullsWaiting()) })
 	silence := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "shoal_dispatcher_silence_seconds", Help: "Longest time since a heartbeat from a connected node; the normal interval is 2 s."},
 		func() float64 { return h.silence().Seconds() })
-	var errs []error
-	for _, c := range []prometheus.Collector{m.statuses, m.refused, m.downs, m.brake, m.leaving, m.unheard, m.withdraw, gauge, waiting, silence} {
-		errs = append(errs, r.Register(c))
-	}
-	return m, errors.Join(errs...)
+	return m, metric.Register(r, m.statuses, m.refused, m.downs, m.brake, m.leaving, m.unheard, m.withdraw, gauge, waiting, silence)
 }

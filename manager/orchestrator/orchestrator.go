@@ -12,6 +12,7 @@
 package orchestrator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -21,6 +22,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/id"
+	"shoal/internal/metric"
 	"shoal/manager/controller"
 	"shoal/raftstore/state"
 )
@@ -58,7 +60,7 @@ func New(c Config) (*Orchestrator, error) {
 		return nil, fmt.Errorf("orchestrator: no store given: %w", errdefs.ErrInvalidArgument)
 	}
 	o := &Orchestrator{
-		store: c.Store, log: c.Log, born: time.Now(),
+		store: c.Store, log: cmp.Or(c.Log, slog.Default()), born: time.Now(),
 		made: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "shoal_orchestrator_tasks_made_total", Help: "Tasks created, by cause: new, restart, update or move.",
 		}, []string{"cause"}),
@@ -66,18 +68,7 @@ func New(c Config) (*Orchestrator, error) {
 			Name: "shoal_orchestrator_services_planned_total", Help: "Service reconciliations.",
 		}),
 	}
-	if o.log == nil {
-		o.log = slog.Default()
-	}
-	if c.Registerer == nil {
-		return o, nil
-	}
-	for _, m := range []prometheus.Collector{o.made, o.planned} {
-		if err := c.Registerer.Register(m); err != nil {
-			return nil, fmt.Errorf("orchestrator: register metrics: %w", err)
-		}
-	}
-	return o, nil
+	return o, metric.Register(c.Registerer, o.made, o.planned)
 }
 
 // Run keeps services and tasks in agreement until ctx ends.

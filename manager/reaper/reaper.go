@@ -9,6 +9,7 @@ package reaper
 import (
 	"context"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"shoal/internal/metric"
 	"shoal/manager/controller"
 	"shoal/raftstore/state"
 )
@@ -52,12 +54,7 @@ func New(c Config) (*Reaper, error) {
 	r := &Reaper{store: c.Store, deleted: prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "shoal_reaper_deleted_total", Help: "Objects deleted, by kind.",
 	}, []string{"kind"})}
-	if c.Registerer != nil {
-		if err := c.Registerer.Register(r.deleted); err != nil {
-			return nil, fmt.Errorf("reaper: register metrics: %w", err)
-		}
-	}
-	return r, nil
+	return r, metric.Register(c.Registerer, r.deleted)
 }
 
 // term is what the loop knows within one term of the leader. All of it can be
@@ -103,9 +100,7 @@ func (t *term) noteEvent(v *state.View, e state.Event) {
 	switch o := e.Object().(type) {
 	case *state.Node:
 		if old, _ := e.Old.(*state.Node); e.New == nil || old != nil && !old.DownSince.IsZero() && o.DownSince.IsZero() {
-			for task := range v.TasksOfNode(o.ID) {
-				t.places[place{task.ServiceID, task.Slot}] = true
-			}
+			t.noteTasks(v.TasksOfNode(o.ID))
 		}
 	case *state.Service:
 		t.noteService(v, e, o)
@@ -115,7 +110,8 @@ func (t *term) noteEvent(v *state.View, e state.Event) {
 			t.services[o.ServiceID] = true
 		}
 	case *state.JobRun:
-		t.noteRun(v, o)
+		t.services[o.ServiceID] = true
+		t.noteTasks(v.TasksOfService(o.ServiceID))
 	case *state.Revision:
 		if e.New == nil {
 			for id := range state.ValuesOf(&o.Spec) {
@@ -140,16 +136,14 @@ func (t *term) noteEvent(v *state.View, e state.Event) {
 func (t *term) noteService(v *state.View, e state.Event, s *state.Service) {
 	t.services[s.ID] = true
 	if old, ok := e.Old.(*state.Service); ok && updating(old) && !updating(s) {
-		for task := range v.TasksOfService(s.ID) { // the update needs none of them any more
-			t.places[place{task.ServiceID, task.Slot}] = true
-		}
+		t.noteTasks(v.TasksOfService(s.ID)) // the update needs none of them any more
 	}
 }
 
-func (t *term) noteRun(v *state.View, r *state.JobRun) {
-	t.services[r.ServiceID] = true
-	for task := range v.TasksOfService(r.ServiceID) {
-		t.places[place{task.ServiceID, task.Slot}] = true
+// noteTasks has the places of tasks looked at.
+func (t *term) noteTasks(tasks iter.Seq[*state.Task]) {
+	for o := range tasks {
+		t.places[place{o.ServiceID, o.Slot}] = true
 	}
 }
 
@@ -184,9 +178,7 @@ func (t *term) everything(v *state.View) {
 	for c := range v.ConfigsByPrefix("") {
 		t.names[valueName{state.KindConfig, c.Spec.Name}] = true
 	}
-	for task := range v.Tasks() {
-		t.places[place{task.ServiceID, task.Slot}] = true
-	}
+	t.noteTasks(v.Tasks())
 	for r := range v.AllRevisions() {
 		t.services[r.ServiceID] = true
 	}

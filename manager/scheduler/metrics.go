@@ -1,9 +1,9 @@
 package scheduler
 
 import (
-	"fmt"
-
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/metric"
 )
 
 type metrics struct {
@@ -21,15 +21,7 @@ func newMetrics(r prometheus.Registerer) (metrics, error) {
 			Name: "shoal_scheduler_decisions_total", Help: "Scheduling decisions: tasks assigned or found unschedulable.",
 		}, []string{"result"}),
 	}
-	if r == nil {
-		return m, nil
-	}
-	for _, c := range []prometheus.Collector{m.round, m.decisions} {
-		if err := r.Register(c); err != nil {
-			return metrics{}, fmt.Errorf("scheduler metrics: %w", err)
-		}
-	}
-	return m, nil
+	return m, metric.Register(r, m.round, m.decisions)
 }
 
 func (m metrics) count(decisions []decision) {

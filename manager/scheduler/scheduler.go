@@ -15,6 +15,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -62,14 +63,11 @@ func New(c Config) (*Scheduler, error) {
 	if c.Store == nil {
 		return nil, fmt.Errorf("scheduler: Store is required")
 	}
-	if c.Log == nil {
-		c.Log = slog.Default()
-	}
 	m, err := newMetrics(c.Registerer)
 	if err != nil {
 		return nil, err
 	}
-	return &Scheduler{store: c.Store, log: c.Log, metrics: m}, nil
+	return &Scheduler{store: c.Store, log: cmp.Or(c.Log, slog.Default()), metrics: m}, nil
 }
 
 // Run assigns tasks until ctx ends. Only the leader runs it.

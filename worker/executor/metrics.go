@@ -1,11 +1,11 @@
 package executor
 
 import (
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/metric"
 )
 
 type metrics struct {
@@ -36,17 +36,7 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 			Buckets: prometheus.ExponentialBuckets(0.001, 4, 9), // 1 ms to 65 s
 		}, []string{"op", "result"}),
 	}
-	if r == nil {
-		return m, nil
-	}
-	var errs []error
-	for _, c := range []prometheus.Collector{m.up, m.tasks, m.orphans, m.steps, m.withdrawTimeouts} {
-		errs = append(errs, r.Register(c))
-	}
-	if err := errors.Join(errs...); err != nil {
-		return nil, fmt.Errorf("register metrics of the executor: %w", err)
-	}
-	return m, nil
+	return m, metric.Register(r, m.up, m.tasks, m.orphans, m.steps, m.withdrawTimeouts)
 }
 
 func (m *metrics) observe(r result) {

@@ -79,7 +79,8 @@ func checkRun(r *runspec.Spec, version string) error {
 	case len(r.Annotations) > 0 && versions.LessThan(version, "1.43"):
 		return apierr.Precondition("Annotations needs engine API 1.43 or later, this node's engine has %s", version)
 	case r.KernelMemory != 0 && versions.GreaterThanOrEqualTo(version, "1.42"):
-		return apierr.Precondition("KernelMemory is not supported by engine API 1.42 and later, and this node's engine has %s; remove the setting", version)
+		return apierr.Precondition("KernelMemory is not supported by engine API 1.42 and later, "+
+			"and this node's engine has %s; remove the setting", version)
 	}
 	return nil
 }

@@ -1,10 +1,9 @@
 package network
 
 import (
-	"errors"
-	"fmt"
-
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/metric"
 )
 
 type metrics struct {
@@ -26,11 +25,5 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 			Buckets: prometheus.ExponentialBuckets(0.001, 4, 8), // 1 ms to 16 s
 		}),
 	}
-	if r == nil {
-		return m, nil
-	}
-	if err := errors.Join(r.Register(m.networks), r.Register(m.failures), r.Register(m.attach)); err != nil {
-		return nil, fmt.Errorf("register metrics of networks: %w", err)
-	}
-	return m, nil
+	return m, metric.Register(r, m.networks, m.failures, m.attach)
 }

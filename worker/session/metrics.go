@@ -1,9 +1,9 @@
 package session
 
 import (
-	"errors"
-
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/metric"
 )
 
 type metrics struct {
@@ -16,10 +16,7 @@ func newMetrics(r prometheus.Registerer, unsent func() int) (metrics, error) {
 		open:  prometheus.NewGauge(prometheus.GaugeOpts{Name: "shoal_session_open", Help: "1 while this worker has a session with a manager."}),
 		tries: prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_session_tries_total", Help: "Session connection attempts."}),
 	}
-	if r == nil {
-		return m, nil
-	}
 	queued := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "shoal_session_unsent_statuses", Help: "Task statuses that no manager has committed yet."},
 		func() float64 { return float64(unsent()) })
-	return m, errors.Join(r.Register(m.open), r.Register(m.tries), r.Register(queued))
+	return m, metric.Register(r, m.open, m.tries, queued)
 }
