@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"maps"
 	"net"
+	"reflect"
 	"slices"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -82,20 +83,11 @@ func (n news) add(nodeID, taskID string, t *state.Task) {
 func sameWork(a, b *state.Task) bool {
 	return a.Desired == b.Desired && a.Revision == b.Revision && a.Slot == b.Slot && a.Withdrawn == b.Withdrawn &&
 		slices.EqualFunc(a.Networks, b.Networks, sameNetwork) &&
-		len(a.GenericResources) == len(b.GenericResources) &&
-		slices.EqualFunc(a.GenericResources, b.GenericResources, sameResource)
-}
-
-func sameResource(a, b swarm.GenericResource) bool {
-	return equalPtr(a.NamedResourceSpec, b.NamedResourceSpec) && equalPtr(a.DiscreteResourceSpec, b.DiscreteResourceSpec)
+		slices.EqualFunc(a.GenericResources, b.GenericResources, func(x, y swarm.GenericResource) bool { return reflect.DeepEqual(x, y) })
 }
 
 func sameNetwork(a, b state.TaskNetwork) bool {
 	return a.NetworkID == b.NetworkID && slices.Equal(a.Addrs, b.Addrs)
-}
-
-func equalPtr[T comparable](a, b *T) bool {
-	return a == b || a != nil && b != nil && *a == *b
 }
 
 // resume returns what a worker lacks that has its assignments up to index and

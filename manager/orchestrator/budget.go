@@ -75,10 +75,8 @@ func (p *planner) releaseRoom(slots []*slot) {
 		return
 	}
 	for _, s := range slots {
-		for _, t := range slices.Clone(s.tasks) {
-			if t.Desired == taskstate.Ready && t.Status.State >= taskstate.Assigned && p.mustWait(s) && !p.full() {
-				p.desire(s, t, taskstate.Remove)
-			}
-		}
+		p.desireAll(s, taskstate.Remove, func(t *state.Task) bool {
+			return t.Desired == taskstate.Ready && t.Status.State >= taskstate.Assigned && p.mustWait(s)
+		})
 	}
 }

@@ -3,8 +3,6 @@ package orchestrator
 import (
 	"slices"
 
-	"github.com/docker/docker/api/types/swarm"
-
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
@@ -15,8 +13,11 @@ import (
 // and the job with it.
 func (p *planner) job(slots []*slot) {
 	var current []*slot
+	iteration := p.svc.Iteration()
+	earlier := func(t *state.Task) bool { return t.JobIteration == nil || t.JobIteration.Index != iteration }
 	for _, s := range slots {
-		p.forgetRuns(s)
+		p.desireAll(s, taskstate.Remove, earlier)
+		s.tasks = slices.DeleteFunc(s.tasks, earlier)
 		if len(s.tasks) > 0 {
 			current = append(current, s)
 		}
@@ -36,44 +37,15 @@ func (p *planner) job(slots []*slot) {
 // has to run there.
 func (p *planner) settleRuns(slots []*slot) {
 	for _, s := range slots {
-		if p.full() {
+		switch {
+		case p.full():
 			return
-		}
-		if !s.complete() {
+		case s.complete():
+			p.halt([]*slot{s})
+		default:
 			p.settle(s)
-			continue
-		}
-		for _, t := range slices.Clone(s.tasks) {
-			if t.Status.State != taskstate.Complete && wanted(t) {
-				p.desire(s, t, taskstate.Shutdown)
-			}
 		}
 	}
-}
-
-// forgetRuns has the tasks of earlier iterations removed, and takes them out of
-// the slot.
-func (p *planner) forgetRuns(s *slot) {
-	now := p.iteration()
-	of := func(t *state.Task) bool { return t.JobIteration != nil && t.JobIteration.Index == now.Index }
-	for _, t := range slices.Clone(s.tasks) {
-		if of(t) {
-			continue
-		}
-		if t.Desired < taskstate.Remove && p.full() {
-			return
-		}
-		p.desire(s, t, taskstate.Remove)
-	}
-	s.tasks = slices.DeleteFunc(s.tasks, func(t *state.Task) bool { return !of(t) })
-}
-
-// iteration is the job's current run.
-func (p *planner) iteration() *swarm.Version {
-	if p.svc.JobStatus == nil {
-		return &swarm.Version{}
-	}
-	return &swarm.Version{Index: p.svc.JobStatus.JobIteration.Index}
 }
 
 // complete reports whether a task of the slot has done its work.

@@ -145,12 +145,7 @@ func (p *planner) leave(s *slot) {
 	if p.view.Node(s.node) == nil {
 		d = taskstate.Remove
 	}
-	for _, t := range slices.Clone(s.tasks) {
-		if t.Desired < d && p.full() {
-			return
-		}
-		p.desire(s, t, d)
-	}
+	p.desireAll(s, d, anyTask)
 }
 
 // isGlobal reports whether the nodes decide how many tasks the service has.

@@ -31,20 +31,13 @@ func (p *planner) startMove(slots []*slot) {
 	if p.svc.Spec.Mode.Replicated == nil || p.identity || p.updating() || p.full() {
 		return
 	}
-	var from *slot
-	for _, s := range slots {
-		if from == nil && slices.ContainsFunc(s.tasks, func(t *state.Task) bool { return wanted(t) && t.MoveTo != "" }) {
-			from = s
-		}
-	}
-	if from == nil {
+	i := slices.IndexFunc(slots, func(s *slot) bool {
+		return slices.ContainsFunc(s.tasks, func(t *state.Task) bool { return wanted(t) && t.MoveTo != "" })
+	})
+	if i < 0 || slices.ContainsFunc(slots, func(s *slot) bool { return !p.calm(s) }) {
 		return
 	}
-	for _, s := range slots {
-		if !p.calm(s) {
-			return
-		}
-	}
+	from := slots[i]
 	old := p.keep(from)
 	if n := p.view.Node(old.MoveTo); n == nil || old.MoveTo == old.NodeID || !takesTasks(n) || !p.anotherWanted(from) ||
 		p.dependency(depend.Anew) != nil {

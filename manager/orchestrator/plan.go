@@ -10,6 +10,7 @@ import (
 	"shoal/api/schedspec"
 	"shoal/internal/constraint"
 	"shoal/internal/taskstate"
+	"shoal/manager/controller"
 	"shoal/manager/orchestrator/depend"
 	"shoal/manager/orchestrator/disruption"
 	"shoal/manager/orchestrator/restart"
@@ -149,11 +150,7 @@ func (p *planner) full() bool {
 }
 
 // wake asks for another look at a time, unless that is zero.
-func (p *planner) wake(at time.Time) {
-	if p.due.IsZero() || !at.IsZero() && at.Before(p.due) {
-		p.due = at
-	}
-}
+func (p *planner) wake(at time.Time) { p.due = controller.Earlier(p.due, at) }
 
 // edit changes a copy of t, which takes t's place in the slot and the plan.
 func (p *planner) edit(s *slot, t *state.Task, change func(*state.Task)) {
@@ -188,9 +185,9 @@ func (p *planner) create(s *slot, revision uint64, d taskstate.State, why cause)
 	}
 	t.UsedBinds = p.usedBinds(s, revision)
 	if converge.IsJob(&p.svc.Spec) {
-		t.JobIteration = p.iteration()
+		t.JobIteration = &swarm.Version{Index: p.svc.Iteration()}
 	}
-	if p.allocated(revision) {
+	if state.NeedsAddresses(p.specOf(revision)) {
 		t.Status.State, t.Status.Message = taskstate.New, "created"
 	}
 	t.CreatedAt, t.UpdatedAt = p.now, p.now // as the update will stamp it
@@ -201,20 +198,21 @@ func (p *planner) create(s *slot, revision uint64, d taskstate.State, why cause)
 	return t
 }
 
-// allocated reports whether tasks of a revision need addresses.
-func (p *planner) allocated(revision uint64) bool {
-	return state.NeedsAddresses(p.specOf(revision))
+// desireAll is desire for the tasks of a slot that match, as far as the budget of changes goes.
+func (p *planner) desireAll(s *slot, d taskstate.State, match func(*state.Task) bool) {
+	for _, t := range s.tasks {
+		if t.Desired < d && match(t) && !p.full() {
+			p.desire(s, t, d)
+		}
+	}
 }
+
+func anyTask(*state.Task) bool { return true }
 
 // remove asks for all tasks of the slots to be stopped and forgotten.
 func (p *planner) remove(slots []*slot) {
 	for _, s := range slots {
-		for _, t := range slices.Clone(s.tasks) {
-			if t.Desired < taskstate.Remove && p.full() {
-				return
-			}
-			p.desire(s, t, taskstate.Remove)
-		}
+		p.desireAll(s, taskstate.Remove, anyTask)
 	}
 }
 

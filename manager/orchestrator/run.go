@@ -77,14 +77,10 @@ func (p *planner) use(s *state.Service, r *state.JobRun) {
 	clear(p.specs)
 }
 
-// halt stops the remaining tasks of a finished run. They are kept for their logs.
+// halt stops the remaining tasks of finished slots. They are kept for their logs.
 func (p *planner) halt(slots []*slot) {
 	for _, s := range slots {
-		for _, t := range slices.Clone(s.tasks) {
-			if wanted(t) && t.Status.State != taskstate.Complete && !p.full() {
-				p.desire(s, t, taskstate.Shutdown)
-			}
-		}
+		p.desireAll(s, taskstate.Shutdown, func(t *state.Task) bool { return t.Status.State != taskstate.Complete })
 	}
 }
 

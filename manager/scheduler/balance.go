@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"shoal/manager/controller"
 	"shoal/raftstore/state"
 )
 
@@ -132,9 +133,7 @@ func (b *balance) takes(info *nodeInfo, d *demand, key revisionKey) bool {
 		at = later(at, info.failedUntil(key, b.now))
 	}
 	if b.now.Before(at) {
-		if b.settles.IsZero() || at.Before(b.settles) {
-			b.settles = at
-		}
+		b.settles = controller.Earlier(b.settles, at)
 		return false
 	}
 	if b.inward != nil && b.inward[info.node.ID] >= maxInward {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
 
@@ -14,13 +13,6 @@ import (
 type Capacity struct {
 	nodes    nodeSet
 	reserved []reservation
-}
-
-type reservation struct {
-	node      *nodeInfo
-	demand    *demand
-	serviceID string
-	generic   claims
 }
 
 // Sync moves to a view and releases all reservations.
@@ -43,17 +35,15 @@ func (c *Capacity) Reserve(s *state.Service, n int) (fit int, reason string) {
 	}
 	refusals := map[string]int{}
 	for node := range c.nodes.view.Nodes() {
-		r := reservation{node: c.nodes.nodes[node.ID], demand: d, serviceID: s.ID}
+		info := c.nodes.nodes[node.ID]
 		for ; fit < n; fit++ {
-			if why := r.node.reject(d, s.ID); why != "" {
-				if eligible(r.node, d) {
+			if why := info.reject(d, s.ID); why != "" {
+				if eligible(info, d) {
 					refusals[why]++
 				}
 				break
 			}
-			r.generic = r.node.choose(d.generic)
-			r.apply(+1)
-			c.reserved = append(c.reserved, r)
+			c.reserved = append(c.reserved, info.reserve(d, s.ID))
 		}
 		if fit >= n {
 			return fit, ""
@@ -79,10 +69,4 @@ func (c *Capacity) release(keep int) {
 		r.apply(-1)
 	}
 	c.reserved = slices.Delete(c.reserved, keep, len(c.reserved))
-}
-
-func (r reservation) apply(sign int) {
-	r.node.countTask(r.serviceID, taskstate.Running, sign)
-	r.node.take(r.demand, sign)
-	r.node.claim(r.generic, sign)
 }

@@ -55,9 +55,7 @@ func (n *nodeInfo) useVolumes(d *demand, sign int) {
 			users = map[string]int{}
 			n.volumes[name] = users
 		}
-		if users[d.name] += sign; users[d.name] == 0 {
-			delete(users, d.name)
-		}
+		tally(users, d.name, sign)
 		if len(users) == 0 {
 			delete(n.volumes, name)
 		}

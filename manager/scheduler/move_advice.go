@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
 
@@ -69,22 +68,15 @@ func (s *nodeSet) advise(svc *state.Service, ahead *ahead, byHand bool, now time
 
 // relocate counts t as if it had been moved.
 func (s *nodeSet) relocate(t *state.Task, to string, d *demand) (moved *state.Task, back func()) {
-	from, there, old := s.nodes[t.NodeID], s.nodes[to], s.demand(revisionKey{t.ServiceID, t.Revision})
+	left := reservation{s.nodes[t.NodeID], s.demand(revisionKey{t.ServiceID, t.Revision}), t.ServiceID, t.GenericResources}
+	left.apply(-1)
+	taken := s.nodes[to].reserve(d, t.ServiceID)
 	next := *t
-	next.NodeID, next.Revision = to, s.view.Service(t.ServiceID).Revision
-	next.GenericResources = there.choose(d.generic)
-	count := func(sign int) {
-		from.countTask(t.ServiceID, taskstate.Running, -sign)
-		from.claim(t.GenericResources, -sign)
-		if old != nil {
-			from.take(old, -sign)
-		}
-		there.countTask(t.ServiceID, taskstate.Running, sign)
-		there.claim(next.GenericResources, sign)
-		there.take(d, sign)
+	next.NodeID, next.Revision, next.GenericResources = to, s.view.Service(t.ServiceID).Revision, taken.generic
+	return &next, func() {
+		taken.apply(-1)
+		left.apply(+1)
 	}
-	count(+1)
-	return &next, func() { count(-1) }
 }
 
 // reason says which counts a move brings nearer to each other.
@@ -92,17 +84,10 @@ func (s *nodeSet) reason(m *move, d *demand) string {
 	from, to := s.nodes[m.task.NodeID].node, s.nodes[m.to].node
 	switch m.level - len(d.spread) {
 	case 0:
-		return fmt.Sprintf("%s has %d tasks of the service, %s has %d", hostname(from), m.there, hostname(to), m.fewer)
+		return fmt.Sprintf("%s has %d tasks of the service, %s has %d", s.view.Hostname(from.ID), m.there, s.view.Hostname(to.ID), m.fewer)
 	case 1:
-		return fmt.Sprintf("%s has %d tasks, %s has %d", hostname(from), m.there, hostname(to), m.fewer)
+		return fmt.Sprintf("%s has %d tasks, %s has %d", s.view.Hostname(from.ID), m.there, s.view.Hostname(to.ID), m.fewer)
 	}
 	l := d.spread[m.level]
 	return fmt.Sprintf("%d tasks of the service are in %q, %d in %q", m.there, l(from), m.fewer, l(to))
-}
-
-func hostname(n *state.Node) string {
-	if n.Description.Hostname == "" {
-		return n.ID
-	}
-	return n.Description.Hostname
 }

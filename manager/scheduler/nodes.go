@@ -73,6 +73,18 @@ type nodeSet struct {
 
 func newNodeSet() *nodeSet { return &nodeSet{} }
 
+// oneNode returns a set in which only one node's tasks are counted.
+func oneNode(v *state.View, nodeID string, n *state.Node) (*nodeSet, *nodeInfo) {
+	s := &nodeSet{view: v}
+	s.clear()
+	info := s.info(nodeID)
+	info.node = n
+	for t := range v.TasksOfNode(nodeID) {
+		s.count(t, +1)
+	}
+	return s, info
+}
+
 // sync moves the set to view. It reports whether something changed that may
 // let a task be placed: a task that is waiting, room that became free, a node.
 func (s *nodeSet) sync(view *state.View, now time.Time) bool {
@@ -182,9 +194,7 @@ func (s *nodeSet) count(t *state.Task, sign int) {
 	info := s.info(t.NodeID)
 	info.held += sign
 	info.countTask(t.ServiceID, t.Desired, sign)
-	if d := s.demand(revisionKey{t.ServiceID, t.Revision}); d != nil {
-		info.take(d, sign)
-	}
+	info.take(s.demand(revisionKey{t.ServiceID, t.Revision}), sign)
 	info.claim(t.GenericResources, sign)
 	if t.MoveTo != "" && t.Desired <= taskstate.Complete {
 		if delete(s.moving, t.ID); sign > 0 {
@@ -221,23 +231,48 @@ func (n *nodeInfo) countTask(serviceID string, desired taskstate.State, sign int
 	}
 	n.tasks += sign
 	n.rank.move(n)
-	n.byService[serviceID] += sign
-	if n.byService[serviceID] == 0 {
-		delete(n.byService, serviceID)
+	tally(n.byService, serviceID, sign)
+}
+
+// reservation is the room of a task that is counted on a node, but not stored.
+type reservation struct {
+	node      *nodeInfo
+	demand    *demand
+	serviceID string
+	generic   claims
+}
+
+// reserve counts one more task on the node.
+func (n *nodeInfo) reserve(d *demand, serviceID string) reservation {
+	r := reservation{n, d, serviceID, n.choose(d.generic)}
+	r.apply(+1)
+	return r
+}
+
+func (r reservation) apply(sign int) {
+	r.node.countTask(r.serviceID, taskstate.Running, sign)
+	r.node.take(r.demand, sign)
+	r.node.claim(r.generic, sign)
+}
+
+// tally changes a count, and drops it at zero.
+func tally[K comparable](counts map[K]int, key K, by int) {
+	counts[key] += by
+	if counts[key] == 0 {
+		delete(counts, key)
 	}
 }
 
-// take adds or removes what a task demands, generic resources apart.
+// take adds or removes what a task demands, generic resources apart. d may be nil.
 func (n *nodeInfo) take(d *demand, sign int) {
+	if d == nil {
+		return
+	}
 	n.reserved.nanoCPUs += int64(sign) * d.resources.nanoCPUs
 	n.reserved.memory += int64(sign) * d.resources.memory
 	for _, p := range d.hostPorts {
-		if n.ports[p.hostPort] += sign; n.ports[p.hostPort] == 0 {
-			delete(n.ports, p.hostPort)
-		}
-		if n.bound[p] += sign; n.bound[p] == 0 {
-			delete(n.bound, p)
-		}
+		tally(n.ports, p.hostPort, sign)
+		tally(n.bound, p, sign)
 	}
 	n.useVolumes(d, sign)
 }

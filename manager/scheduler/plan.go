@@ -50,24 +50,15 @@ func plan(nodes *nodeSet, now time.Time) []decision {
 type placement struct {
 	nodes *nodeSet
 	now   time.Time
-	done  []placed
+	done  []reservation
 	draft *state.Draft // with the volumes that the round has bound; nil until needed
-}
-
-type placed struct {
-	info      *nodeInfo
-	demand    *demand
-	serviceID string
-	claimed   claims
 }
 
 // undo takes back what the round counted: what has really been committed
 // comes back as events of the store.
 func (p *placement) undo() {
-	for _, d := range p.done {
-		d.info.countTask(d.serviceID, taskstate.Running, -1)
-		d.info.take(d.demand, -1)
-		d.info.claim(d.claimed, -1)
+	for _, r := range p.done {
+		r.apply(-1)
 	}
 }
 
@@ -107,16 +98,13 @@ func (p *placement) all(look func(*nodeInfo) *candidate) (fit []*candidate) {
 }
 
 func (p *placement) assign(t *state.Task, info *nodeInfo, d *demand, message string) decision {
-	done := placed{info: info, demand: d, serviceID: t.ServiceID, claimed: info.choose(d.generic)}
-	info.countTask(t.ServiceID, taskstate.Running, +1)
-	info.take(d, +1)
-	info.claim(done.claimed, +1)
+	done := info.reserve(d, t.ServiceID)
 	p.done = append(p.done, done)
 	status := taskstate.Status{State: taskstate.Assigned, At: p.now, Message: message}
 	if t.StartAfter.After(p.now) {
 		status.Err = t.Status.Err // why its predecessor ended, and that it waits
 	}
-	return decision{taskID: t.ID, version: t.Version.Index, nodeID: info.node.ID, claimed: done.claimed, status: status}
+	return decision{taskID: t.ID, version: t.Version.Index, nodeID: info.node.ID, claimed: done.generic, status: status}
 }
 
 // stuck records why a task stays pending, if that is news.

@@ -11,13 +11,7 @@ import (
 // and the reason. A service is listed once for each task; moving are those of the tasks that
 // exist on other nodes. Volumes are not considered.
 func LacksRoom(v *state.View, nodeID string, services []*state.Service, moving ...*state.Task) (*state.Service, string) {
-	nodes := &nodeSet{view: v}
-	nodes.clear()
-	info := nodes.info(nodeID)
-	info.node = v.Node(nodeID)
-	for t := range v.TasksOfNode(nodeID) {
-		nodes.count(t, +1)
-	}
+	nodes, info := oneNode(v, nodeID, v.Node(nodeID))
 	for s := range v.Services() {
 		nodes.noteAffinity(s)
 	}

@@ -20,13 +20,7 @@ type Shortage struct {
 
 // Shortages returns what a node is short of.
 func Shortages(v *state.View, n *state.Node) (all []Shortage) {
-	s := &nodeSet{view: v}
-	s.clear()
-	info := s.info(n.ID)
-	info.node = n
-	for t := range v.TasksOfNode(n.ID) {
-		s.count(t, +1)
-	}
+	_, info := oneNode(v, n.ID, n)
 	has := n.Description.Resources
 	if info.freeMemory() < 0 {
 		all = append(all, Shortage{"memory", info.reserved.memory, has.MemoryBytes})
