@@ -31,19 +31,19 @@ func plan(nodes *nodeSet, now time.Time) []decision {
 			cmp.Compare(groups[a][0].CreatedAt.UnixNano(), groups[b][0].CreatedAt.UnixNano()),
 			cmp.Compare(a.serviceID, b.serviceID), cmp.Compare(a.number, b.number))
 	})
-	var decisions []decision
+	var decisions [][]decision
 	p := placement{nodes: nodes, now: now}
 	for _, key := range keys {
 		switch d := nodes.current(key); {
 		case d == nil: // the service is gone, its tasks go soon
 		case d.rules != nil && len(d.rules.affinity) > 0:
-			decisions = append(decisions, p.oneByOne(d, key, groups[key])...)
+			decisions = append(decisions, p.oneByOne(d, key, groups[key]))
 		default:
-			decisions = append(decisions, p.group(d, key, groups[key])...)
+			decisions = append(decisions, p.group(d, key, groups[key]))
 		}
 	}
 	p.undo()
-	return decisions
+	return slices.Concat(decisions...)
 }
 
 // placement is one round: the decisions made so far count for the next ones.
