@@ -9,6 +9,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/runspec"
+	"shoal/internal/apierr"
 	"shoal/raftstore/state"
 )
 
@@ -36,7 +37,7 @@ func Assign(v *state.View, s *state.Service, run *runspec.Spec, avoid []netip.Ad
 
 func (g *giver) assign(s *state.Service, run *runspec.Spec) (err error) {
 	if s.StaticAddrs, err = g.reserve(s, run.StaticAddresses()); err != nil {
-		return err
+		return apierr.At("Run.Addresses", err)
 	}
 	s.Endpoint, err = g.endpoint(s, run.BoundPorts())
 	return err
@@ -62,7 +63,7 @@ func (g *giver) endpoint(s *state.Service, bound []runspec.Port) (e swarm.Endpoi
 	}
 	if spec.Mode != swarm.ResolutionModeDNSRR {
 		if e.VirtualIPs, err = g.virtualIPs(s); err != nil {
-			return swarm.Endpoint{}, err
+			return swarm.Endpoint{}, apierr.At("TaskTemplate.Networks", err)
 		}
 	}
 	g.claim(s, e)

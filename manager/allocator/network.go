@@ -50,10 +50,10 @@ func CheckNetwork(r *network.CreateRequest) error {
 		return checkLocal(r)
 	}
 	if _, err := readOptions(r); err != nil {
-		return err
+		return apierr.At("Options", err)
 	}
 	_, err := readPools(r)
-	return err
+	return apierr.At("IPAM", err)
 }
 
 // NetworkWarnings names what has no effect in r, from which n was made, and what
@@ -118,11 +118,11 @@ func NewNetwork(v *state.View, id string, r *network.CreateRequest, hosts ...Hos
 	}
 	pools, err := allocatePools(v, r, hosts)
 	if err != nil {
-		return nil, err
+		return nil, apierr.At("IPAM", err)
 	}
 	n := &state.Network{Pools: pools, Encrypted: o.encrypted, MTU: o.mtu}
 	if n.VNI, err = allocateVNI(v, o.vni); err != nil {
-		return nil, err
+		return nil, apierr.At("Options", err)
 	}
 	n.ID, n.Spec = id, spec(r)
 	n.DriverState = swarm.Driver{Name: "overlay", Options: maps.Clone(r.Options)}
@@ -182,7 +182,7 @@ func checkKind(r *network.CreateRequest) error {
 	case r.Ingress && cmp.Or(r.Driver, "overlay") != "overlay":
 		return errdefs.ErrNotImplemented.WithMessage("rpc error: code = Unimplemented desc = only overlay driver is currently supported for ingress network")
 	case cmp.Or(r.Driver, "overlay") != "overlay" && !isNodeLocal(r.Driver):
-		return apierr.Unsupported("Driver "+r.Driver+" with scope swarm", "use overlay, bridge, macvlan or ipvlan")
+		return apierr.At("Driver", apierr.Unsupported("Driver "+r.Driver+" with scope swarm", "use overlay, bridge, macvlan or ipvlan"))
 	case r.Scope != "" && r.Scope != "swarm" && r.Scope != "global":
 		return apierr.Invalid("invalid Scope: %q, cluster networks have scope swarm", r.Scope)
 	case r.Ingress && r.Attachable:
@@ -192,7 +192,7 @@ func checkKind(r *network.CreateRequest) error {
 	case r.IPAM == nil:
 		return nil
 	case cmp.Or(r.IPAM.Driver, "default") != "default":
-		return apierr.Unsupported("IPAM.Driver "+r.IPAM.Driver, "managers allocate addresses, so omit it")
+		return apierr.At("IPAM.Driver", apierr.Unsupported("IPAM.Driver "+r.IPAM.Driver, "managers allocate addresses, so omit it"))
 	}
 	return nil
 }

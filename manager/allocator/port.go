@@ -6,6 +6,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/internal/apierr"
 	"shoal/raftstore/state"
 )
 
@@ -55,7 +56,7 @@ func (g *giver) published(s *state.Service, spec []swarm.PortConfig) ([]swarm.Po
 		mine[key] = true
 		for _, o := range g.owners(s, key, p) {
 			if o.mode != swarm.PortConfigPublishModeHost || p.PublishMode != swarm.PortConfigPublishModeHost {
-				return nil, inUse(p.PublishedPort, o)
+				return nil, apierr.At(fmt.Sprintf("EndpointSpec.Ports[%d/%s]", p.PublishedPort, p.Protocol), inUse(p.PublishedPort, o))
 			}
 		}
 	}

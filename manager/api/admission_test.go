@@ -114,7 +114,7 @@ func TestEveryWritePathAppliesEveryRule(t *testing.T) {
 		{both, "Rebalance", "invalid Rebalance", func(s *api.ServiceSpec) { s.Rebalance = new("often") }},
 		{both, "TaskTemplate.Networks", "ingress network", func(s *api.ServiceSpec) { s.TaskTemplate.Networks[0].Target = "ingress" }},
 		{both, "TaskTemplate.Networks", "network absent", func(s *api.ServiceSpec) { s.TaskTemplate.Networks[0].Target = "absent" }},
-		{both, "", "already in use", func(s *api.ServiceSpec) {
+		{both, "EndpointSpec.Ports[80/tcp]", "already in use", func(s *api.ServiceSpec) {
 			s.EndpointSpec = &swarm.EndpointSpec{Ports: []swarm.PortConfig{{TargetPort: 80, PublishedPort: 80}}}
 		}},
 		{both, "TaskTemplate.ContainerSpec.Secrets", "absent", func(s *api.ServiceSpec) {

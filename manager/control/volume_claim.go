@@ -49,18 +49,20 @@ func PlanClaimCreate(v *state.View, id string, spec volumespec.Claim) ([]state.C
 func resolveClass(v *state.View, spec *volumespec.Claim) error {
 	class, ok := v.VolumeClass(spec.Class)
 	if !ok {
-		return apierr.Invalid(`unknown class %q; "shoal volume class ls" lists the classes`, spec.Class)
+		return apierr.At("Class", apierr.Invalid(`unknown class %q; "shoal volume class ls" lists the classes`, spec.Class))
 	}
 	spec.Class = class.Name
 	switch {
 	case class.Driver == volumespec.XFS && spec.Size < minXFSSize:
-		return apierr.Invalid("size: class %s requires a size of at least %s", class.Name, units.BytesSize(minXFSSize))
+		return apierr.At("Size", apierr.Invalid("size: class %s requires a size of at least %s", class.Name, units.BytesSize(minXFSSize)))
 	case class.Driver.Local() && multiNode(spec.Access):
-		return apierr.Invalid("access %s requires a class with shared storage, but class %s keeps data on one node; use access node or single-writer", spec.Access, class.Name)
+		return apierr.At("Access", apierr.Invalid(
+			"access %s requires a class with shared storage, but class %s keeps data on one node; use access node or single-writer", spec.Access, class.Name))
 	case !class.Driver.Local() && spec.Standby != nil:
-		return apierr.Invalid("standby requires a class that keeps data on one node, but class %s uses shared storage", class.Name)
+		return apierr.At("Standby", apierr.Invalid(
+			"standby requires a class that keeps data on one node, but class %s uses shared storage", class.Name))
 	case class.Traits().Opaque && (spec.Snapshots != nil || spec.Owner != ""):
-		return apierr.Invalid("snapshots and owner are not available for class %s, whose plugin manages the data", class.Name)
+		return apierr.At("Class", apierr.Invalid("snapshots and owner are not available for class %s, whose plugin manages the data", class.Name))
 	}
 	return nil
 }

@@ -49,13 +49,13 @@ func CheckValueData(k query.ValueKind, spec swarm.SecretSpec) error {
 	case t == nil:
 		return nil
 	case t.Name != "golang":
-		return apierr.RPCInvalid("invalid Spec.Templating.Name %q, the only template driver is golang", t.Name)
+		return invalid("Templating", "invalid Spec.Templating.Name %q, the only template driver is golang", t.Name)
 	case len(t.Options) > 0:
-		return apierr.RPCInvalid("invalid Spec.Templating.Options: template driver golang has no options")
+		return invalid("Templating", "invalid Spec.Templating.Options: template driver golang has no options")
 	}
 	_, err := tasktemplate.ParsePayload(string(spec.Data), tasktemplate.PayloadFuncs{})
 	if err != nil {
-		return apierr.RPCInvalid("invalid Spec.Data: not a valid Go template: %s", templateError(k, err))
+		return invalid("Templating", "invalid Spec.Data: not a valid Go template: %s", templateError(k, err))
 	}
 	return nil
 }

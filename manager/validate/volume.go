@@ -60,11 +60,13 @@ func oneOf[T ~string](field string, value T, allowed ...T) error {
 func Claim(c *volumespec.Claim) error {
 	c.Access, c.Per = cmp.Or(c.Access, volumespec.SingleNode), cmp.Or(c.Per, volumespec.PerService)
 	return errors.Join(
-		VolumeName("volume name", c.Name), VolumeSize(c.Size), OnNodeLoss(c.OnNodeLoss), checkOwner(c.Owner),
-		oneOf("access", c.Access, volumespec.SingleWriter, volumespec.SingleNode, volumespec.OneWriter, volumespec.Many, volumespec.ReadOnly),
-		oneOf("per", c.Per, volumespec.PerService, volumespec.PerReplica),
-		oneOf("on_scale_down", c.OnScaleDown, volumespec.Keep, volumespec.Delete),
-		oneOf("on_delete", c.OnDelete, volumespec.Keep, volumespec.Delete),
+		VolumeName("volume name", c.Name), apierr.At("Size", VolumeSize(c.Size)),
+		apierr.At("OnNodeLoss", OnNodeLoss(c.OnNodeLoss)), apierr.At("Owner", checkOwner(c.Owner)),
+		apierr.At("Access", oneOf("access", c.Access,
+			volumespec.SingleWriter, volumespec.SingleNode, volumespec.OneWriter, volumespec.Many, volumespec.ReadOnly)),
+		apierr.At("Per", oneOf("per", c.Per, volumespec.PerService, volumespec.PerReplica)),
+		apierr.At("OnScaleDown", oneOf("on_scale_down", c.OnScaleDown, volumespec.Keep, volumespec.Delete)),
+		apierr.At("OnDelete", oneOf("on_delete", c.OnDelete, volumespec.Keep, volumespec.Delete)),
 		oneOf("availability", c.Availability, volumespec.Active, volumespec.Pause, volumespec.Drain),
 		checkPolicies(c),
 	)
@@ -86,15 +88,16 @@ func checkPolicies(c *volumespec.Claim) error {
 	s, q := c.Snapshots, c.Quiesce
 	switch {
 	case c.OnScaleDown == volumespec.Delete && c.Per != volumespec.PerReplica:
-		return apierr.Invalid("on_scale_down: delete requires per: replica")
+		return apierr.At("OnScaleDown", apierr.Invalid("on_scale_down: delete requires per: replica"))
 	case s != nil && s.Every < minSnapshotPeriod:
-		return apierr.Invalid("invalid snapshots.every %s: use at least %s", s.Every, minSnapshotPeriod)
+		return apierr.At("Snapshots", apierr.Invalid("invalid snapshots.every %s: use at least %s", s.Every, minSnapshotPeriod))
 	case s != nil && (min(s.Keep, s.KeepDaily) < 0 || max(s.Keep, s.KeepDaily) > maxKeptSnapshots || s.Keep+s.KeepDaily == 0):
-		return apierr.Invalid("invalid snapshots.keep or keep_daily: set at least one, to a number from 1 to %d", maxKeptSnapshots)
+		return apierr.At("Snapshots", apierr.Invalid(
+			"invalid snapshots.keep or keep_daily: set at least one, to a number from 1 to %d", maxKeptSnapshots))
 	case c.Standby != nil && c.Standby.Every < minStandbyPeriod:
-		return apierr.Invalid("invalid standby.every %s: use at least %s", c.Standby.Every, minStandbyPeriod)
+		return apierr.At("Standby", apierr.Invalid("invalid standby.every %s: use at least %s", c.Standby.Every, minStandbyPeriod))
 	case q != nil && (min(q.Timeout, q.PauseTimeout) < 0 || max(q.Timeout, q.PauseTimeout) > maxQuiesceDuration):
-		return apierr.Invalid("invalid quiesce.timeout or pause_timeout: use at most %s", maxQuiesceDuration)
+		return apierr.At("Quiesce", apierr.Invalid("invalid quiesce.timeout or pause_timeout: use at most %s", maxQuiesceDuration))
 	}
 	return nil
 }

@@ -32,8 +32,8 @@ func (p *StackPlan) network(r *network.CreateRequest) (action string, err error)
 	was := networkRequest(old)
 	if what := changedSettings(&was, r); len(what) > 0 {
 		if on := p.onNetwork(old); on != "" {
-			return "", apierr.RPCPrecondition("%s cannot change while %s uses the network: rename the network in the compose file to migrate services to a new one, or remove the stack first",
-				strings.Join(what, " and "), on)
+			return "", apierr.At(what[0], apierr.RPCPrecondition("%s cannot change while %s uses the network: "+
+				"rename the network in the compose file to migrate services to a new one, or remove the stack first", strings.Join(what, " and "), on))
 		}
 		if err := p.put(state.Delete(state.KindNetwork, old.ID)); err != nil {
 			return "", err
