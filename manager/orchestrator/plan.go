@@ -252,22 +252,12 @@ func (p *planner) putStatus(step update.Step) {
 	s := *p.svc
 	s.UpdateStatus, p.status = step.Status, step.Status
 	if step.Rollback {
-		s.RegistryAuth = ""
-		run := p.view.PreviousRunOf(p.svc)
-		if r := p.view.Revision(s.ID, s.PreviousRevision); r != nil {
-			s.RegistryAuth = r.RegistryAuth
-		}
-		to := s.PreviousRevision
-		s.Spec, s.PreviousSpec, s.PreviousRevision, s.UpdateResumed = *s.PreviousSpec, nil, 0, time.Time{}
+		previous := p.view.PreviousRevision(p.svc)
+		s.Spec, s.RegistryAuth = previous.Spec, previous.RegistryAuth
+		s.PreviousSpec, s.PreviousRevision, s.UpdateResumed = nil, 0, time.Time{}
 		p.view.KeepReplicas(&s, p.svc)
-		s.DropOrdinalSettings(run)
-		for r := range p.view.Revisions(s.ID) {
-			s.Revision = max(s.Revision, r.Number)
-		}
-		s.Revision++
-		p.other = append(p.other, state.Put(&state.Revision{
-			ServiceID: s.ID, Number: s.Revision, Spec: s.Spec, RegistryAuth: s.RegistryAuth, Run: run, RollbackTo: to,
-		}))
+		s.DropOrdinalSettings(previous.Run)
+		p.other = append(p.other, state.Put(p.view.Revise(&s, previous.Run, previous.Number)))
 	}
 	p.other = append(p.other, state.Put(&s))
 }
