@@ -214,19 +214,7 @@ func (a *API) Routes() []Route {
 	add("POST", api.AttachmentPath, withBody(a.attach))
 	add("DELETE", api.AttachmentPath+"/{id}", a.detach)
 
-	for _, k := range []query.ValueKind{query.SecretValue, query.ConfigValue} {
-		at := "/" + string(k) + "s"
-		add("GET", at, a.listValues(k))
-		add("POST", at+"/create", a.createValue(k))
-		add("GET", at+"/{id}", a.inspectValue(k))
-		add("DELETE", at+"/{id}", a.removeValue(k))
-		add("POST", at+"/{id}/update", a.updateValue(k))
-		add("GET", "/shoal/v1"+at+"/{id}/versions", inspector(a, k.Find, func(v *state.View, x *query.Value) []api.ValueVersion {
-			return k.History(v, x.Spec.Name)
-		}))
-		add("POST", "/shoal/v1"+at+"/{id}/set", a.setValue(k))
-	}
-
+	a.addValueRoutes(add)
 	a.addVolumeRoutes(add)
 	a.addAutoscaleRoutes(add)
 	a.addVolumeOperationRoutes(add)

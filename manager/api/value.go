@@ -15,6 +15,21 @@ import (
 	"shoal/raftstore/state"
 )
 
+func (a *API) addValueRoutes(add func(method, pattern string, h handler)) {
+	for _, k := range []query.ValueKind{query.SecretValue, query.ConfigValue} {
+		at := "/" + string(k) + "s"
+		add("GET", at, a.listValues(k))
+		add("POST", at+"/create", a.createValue(k))
+		add("GET", at+"/{id}", a.inspectValue(k))
+		add("DELETE", at+"/{id}", a.removeValue(k))
+		add("POST", at+"/{id}/update", a.updateValue(k))
+		add("GET", "/shoal/v1"+at+"/{id}/versions", inspector(a, k.Find, func(v *state.View, x *query.Value) []api.ValueVersion {
+			return k.History(v, x.Spec.Name)
+		}))
+		add("POST", "/shoal/v1"+at+"/{id}/set", a.setValue(k))
+	}
+}
+
 func (a *API) inspectValue(k query.ValueKind) handler {
 	return a.withView(func(w http.ResponseWriter, r *http.Request, v *state.View) error {
 		ref := r.PathValue("id")
