@@ -18,6 +18,7 @@ import (
 	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
+	"shoal/internal/redact"
 )
 
 const (
@@ -165,12 +166,7 @@ func (r repository) redact(text string) string {
 			secrets = append(secrets, value)
 		}
 	}
-	for _, secret := range secrets {
-		if len(secret) >= 4 { // shorter ones would garble the message, and be evident from it
-			text = strings.ReplaceAll(text, secret, "***")
-		}
-	}
-	return text
+	return redact.Replacer("***", secrets...).Replace(text)
 }
 
 // stored is a snapshot of restic. Its tags are "shoal" and NAME=VALUE pairs.
