@@ -92,6 +92,7 @@ type Operation struct {
 	Result    string        `json:",omitempty"` // one line for the user
 	Downtime  time.Duration `json:",omitempty"` // how long tasks were stopped or paused
 	Progress  Progress      `json:",omitzero"`  // of the current step
+	Warning   string        `json:",omitempty"` // about what the operation is going to do
 }
 
 // Progress counts the bytes of a transfer. Total is 0 if unknown.

@@ -30,6 +30,7 @@ func operation(s *command.Shell, f *command.Flags, start func(ctx context.Contex
 		if err != nil {
 			return err
 		}
+		s.Warn([]string{o.Warning})
 		return progress.WaitOperations(ctx, s, api, *wait, o)
 	})
 }

@@ -97,7 +97,7 @@ func Find(v *state.View, ref string) (*state.VolumeOperation, error) {
 func Describe(v *state.View, op *state.VolumeOperation) volumespec.Operation {
 	out := volumespec.Operation{
 		ID: op.ID, Type: op.Type, Step: describeStep(v, op), CreatedAt: op.CreatedAt,
-		Done: op.Done, Error: op.Error, Result: op.Result, Downtime: op.Downtime,
+		Done: op.Done, Error: op.Error, Result: op.Result, Downtime: op.Downtime, Warning: promotionWarning(v, op),
 	}
 	for _, part := range op.Parts {
 		out.Volumes = append(out.Volumes, part.Ref)

@@ -13,6 +13,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/internal/taskstate"
 	"shoal/manager/binding"
+	"shoal/manager/orchestrator"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -135,7 +136,7 @@ func planSuccess(v *state.View, op *state.VolumeOperation, now time.Time) []stat
 	if op.Running > 0 {
 		op.Downtime = now.Sub(op.HeldAt)
 	}
-	op.Done, op.Result = true, joinNotes(result(v, op), op.Result)
+	op.Done, op.Result = true, joinNotes(result(v, op)+startNote(v, op, now), op.Result)
 	return slices.Concat(changes, pruneHistory(v), []state.Change{state.Put(op)})
 }
 
@@ -150,7 +151,7 @@ func result(v *state.View, op *state.VolumeOperation) string {
 	}
 	what := fmt.Sprintf("%s (%s)", strings.Join(refs, ", "), bytesText(total))
 	node, takenAt := query.HostnameOf(v, op.Parts[0].To.NodeID), op.TakenAt.UTC().Format(time.RFC3339)
-	text := map[string]string{
+	return map[string]string{
 		typeMove:     "moved " + what + " to " + node,
 		typeSnapshot: "created snapshot " + op.Snapshot + " of " + what,
 		typeBackup:   "created backup " + op.BackupID + " of " + what,
@@ -159,10 +160,25 @@ func result(v *state.View, op *state.VolumeOperation) string {
 		typeStandby:  "refreshed the standby copy of " + what + " on " + node,
 		typePromote:  "promoted the standby copy of " + what + " on " + node + " as of " + takenAt,
 	}[op.Type]
-	if op.Step == stepStart && !started(v, op) {
-		text += `; its tasks are not running yet, see "shoal why SERVICE"`
+}
+
+// startNote says why tasks do not run on the new locations of a finished operation.
+func startNote(v *state.View, op *state.VolumeOperation, now time.Time) string {
+	if op.Step != stepStart {
+		return ""
 	}
-	return text
+	for previous := range v.TasksOfVolume(op.Parts[0].VolumeID) {
+		for t := range v.TasksOfSlot(previous.ServiceID, previous.Slot) {
+			if w := orchestrator.WaitOf(v, t, now); w.Reason == orchestrator.WaitOrdinal && v.NodeGone(w.Task.NodeID) {
+				return fmt.Sprintf(`; its task is not running, because the previous one may still run on node %s, see "shoal why %s"`,
+					query.HostnameOf(v, w.Task.NodeID), v.Service(t.ServiceID).Spec.Name)
+			}
+		}
+	}
+	if !started(v, op) {
+		return `; its tasks are not running yet, see "shoal why SERVICE"`
+	}
+	return ""
 }
 
 // planFailure finishes an operation that has not switched, and releases its volumes.

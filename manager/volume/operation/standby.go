@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"shoal/api/volumerpc"
@@ -61,7 +62,7 @@ func (pl *Planner) refresh(p *state.PersistentVolume) error {
 		}
 		d.copies, node = append(d.copies, c), cmp.Or(node, standbyPolicy(pl.v, m).Node)
 	}
-	if n, _ := query.FindNode(pl.v, node); n != nil && n.ID == d.avoid {
+	if n, _ := pl.findTarget(node); n != nil && n.ID == d.avoid {
 		node = "" // the volume was promoted or moved to that node
 	}
 	n, err := pl.target(node, d)
@@ -138,4 +139,19 @@ func (pl *Planner) Promote(ref string) (*state.VolumeOperation, error) {
 		return nil, fmt.Errorf("cannot promote the standby copy of volume %s: %w", pl.ref(p), err)
 	}
 	return pl.start(op, nil), nil
+}
+
+// promotionWarning names the volumes that a promotion is about to leave behind, although its tasks need them.
+func promotionWarning(v *state.View, op *state.VolumeOperation) string {
+	if op.Type != typePromote || op.Done || op.Step == stepStart || v.PersistentVolume(op.Parts[0].VolumeID) == nil {
+		return ""
+	}
+	var lines []string
+	for _, p := range group(v, v.PersistentVolume(op.Parts[0].VolumeID)) {
+		if !slices.ContainsFunc(op.Parts, func(part state.VolumePart) bool { return part.VolumeID == p.ID }) {
+			lines = append(lines, fmt.Sprintf("volume %s has no standby copy on %s, so its tasks cannot start until it is moved, "+
+				`restored or replaced by an empty one; see "shoal why SERVICE"`, query.VolumeRef(v, p), query.HostnameOf(v, op.Parts[0].To.NodeID)))
+		}
+	}
+	return strings.Join(lines, "\n")
 }

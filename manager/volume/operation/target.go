@@ -120,9 +120,21 @@ func (pl *Planner) target(ref string, d need) (*state.Node, error) {
 	})
 }
 
+// findTarget finds a node. Of several with one hostname, as after a reinstall, it takes the only ready one.
+func (pl *Planner) findTarget(ref string) (*state.Node, error) {
+	n, err := query.FindNode(pl.v, ref)
+	named := slices.DeleteFunc(slices.Collect(pl.v.Nodes()), func(n *state.Node) bool {
+		return !ready(n) || !strings.EqualFold(n.Description.Hostname, ref)
+	})
+	if err != nil && len(named) == 1 {
+		return named[0], nil
+	}
+	return n, err
+}
+
 func (pl *Planner) choose(ref string, d need, check func(*state.Node) error) (*state.Node, error) {
 	if ref != "" {
-		n, err := query.FindNode(pl.v, ref)
+		n, err := pl.findTarget(ref)
 		if err != nil {
 			return nil, err
 		}
