@@ -26,6 +26,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/backoff"
+	"shoal/internal/metric"
 )
 
 const (
@@ -159,19 +160,13 @@ func (g *Gossip) settings(c Config) (*memberlist.Config, prometheus.Counter, err
 }
 
 func (g *Gossip) register(r prometheus.Registerer, refused prometheus.Counter) error {
-	g.rejoins = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "shoal_gossip_joins_total", Help: "Attempts to join seed nodes that are not live members.",
-	})
-	if r == nil {
-		return nil
-	}
-	alive := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "shoal_gossip_members", Help: "Live gossip members, including this node.",
-	}, func() float64 { return float64(g.members.alive()) })
-	health := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "shoal_gossip_health_score", Help: "Gossip health score; 0 is healthy and higher is worse.",
-	}, func() float64 { return float64(g.list.GetHealthScore()) })
-	return errors.Join(r.Register(g.rejoins), r.Register(refused), r.Register(alive), r.Register(health))
+	set := metric.Set{refused}
+	g.rejoins = set.Counter("shoal_gossip_joins_total", "Attempts to join seed nodes that are not live members.")
+	set.GaugeFunc("shoal_gossip_members", "Live gossip members, including this node.",
+		func() float64 { return float64(g.members.alive()) })
+	set.GaugeFunc("shoal_gossip_health_score", "Gossip health score; 0 is healthy and higher is worse.",
+		func() float64 { return float64(g.list.GetHealthScore()) })
+	return metric.Register(r, set...)
 }
 
 // Run keeps this node in touch with the others until ctx ends. seeds are

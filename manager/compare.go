@@ -2,7 +2,6 @@ package manager
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -13,6 +12,7 @@ import (
 
 	"shoal/internal/backoff"
 	"shoal/internal/httperr"
+	"shoal/internal/metric"
 	"shoal/internal/noderpc"
 	"shoal/raftstore"
 )
@@ -41,17 +41,12 @@ type comparison struct {
 }
 
 func newComparison(s *local, client *http.Client) (*comparison, error) {
-	c := &comparison{local: s, client: client, differ: prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "shoal_manager_states_differ", Help: "Managers whose state differs from the leader's. Reported by the leader; should be 0.",
-	})}
-	c.clock = prometheus.NewGaugeVec(prometheus.GaugeOpts{
-		Name: "shoal_manager_clock_offset_seconds", Help: "Clock offset of each manager from the leader, accurate to about one second.",
-	}, []string{"manager"})
+	var set metric.Set
+	c := &comparison{local: s, client: client, differ: set.Gauge("shoal_manager_states_differ", "Managers whose state differs from the leader's. Reported by the leader; should be 0.")}
+	c.clock = set.GaugeVec("shoal_manager_clock_offset_seconds", "Clock offset of each manager from the leader, accurate to about one second.",
+		"manager")
 	r := s.cfg.Registerer
-	if r == nil {
-		return c, nil
-	}
-	return c, errors.Join(r.Register(c.differ), r.Register(c.clock))
+	return c, metric.Register(r, set...)
 }
 
 // sendAndReadClock records the clock offset of the manager that responds, whatever the status.

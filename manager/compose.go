@@ -7,6 +7,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/internal/metric"
 	"shoal/internal/pki"
 	"shoal/manager/api"
 	"shoal/manager/ca"
@@ -47,10 +48,7 @@ func (m *Manager) compose() (err error) {
 		return err
 	}
 	m.bindRoutes()
-	if m.cfg.Registerer == nil {
-		return nil
-	}
-	return m.cfg.Registerer.Register(newCensus(m))
+	return metric.Register(m.cfg.Registerer, newCensus(m))
 }
 
 // composeLeader creates the API and the controllers, and adds those that need Raft, sessions or the CA.

@@ -1,10 +1,11 @@
 package overlay
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/metric"
 )
 
 type metrics struct {
@@ -17,26 +18,17 @@ type metrics struct {
 }
 
 func newMetrics(r prometheus.Registerer) (*metrics, error) {
+	var set metric.Set
 	m := &metrics{
-		apply: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_overlay_apply_seconds", Help: "Time to apply a network configuration change.",
-			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 14),
-		}),
-		compared: prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_overlay_compared_total", Help: "Kernel network settings compared with the desired state."}),
-		repaired: prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_overlay_repairs_total", Help: "Differences in the kernel that were found and repaired."}),
-		failures: prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_overlay_failures_total", Help: "Failed attempts to apply or audit the network configuration."}),
-		waiting:  prometheus.NewGauge(prometheus.GaugeOpts{Name: "shoal_overlay_waiting", Help: "Settings that are waiting for the engine to create a bridge."}),
-		taken:    prometheus.NewGauge(prometheus.GaugeOpts{Name: "shoal_overlay_ports_taken", Help: "Published ports that are in use by a host program."}),
+		apply: set.Histogram("shoal_overlay_apply_seconds", "Time to apply a network configuration change.",
+			prometheus.ExponentialBuckets(0.0005, 2, 14)),
+		compared: set.Counter("shoal_overlay_compared_total", "Kernel network settings compared with the desired state."),
+		repaired: set.Counter("shoal_overlay_repairs_total", "Differences in the kernel that were found and repaired."),
+		failures: set.Counter("shoal_overlay_failures_total", "Failed attempts to apply or audit the network configuration."),
+		waiting:  set.Gauge("shoal_overlay_waiting", "Settings that are waiting for the engine to create a bridge."),
+		taken:    set.Gauge("shoal_overlay_ports_taken", "Published ports that are in use by a host program."),
 	}
-	if r == nil {
-		return m, nil
-	}
-	for _, c := range []prometheus.Collector{m.apply, m.compared, m.repaired, m.failures, m.waiting, m.taken} {
-		if err := r.Register(c); err != nil {
-			return nil, fmt.Errorf("overlay: register metrics: %w", err)
-		}
-	}
-	return m, nil
+	return m, metric.Register(r, set...)
 }
 
 func (m *metrics) applied(f finding, err error, took time.Duration) {

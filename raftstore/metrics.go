@@ -1,7 +1,6 @@
 package raftstore
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -9,6 +8,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/metric"
 )
 
 // Stats is what there is to know about a store at one moment.
@@ -171,17 +172,7 @@ func (s *Store) collectors() []prometheus.Collector {
 	return []prometheus.Collector{gauges{s}, s.metrics.append, s.metrics.commit, s.metrics.updates}
 }
 
-func (s *Store) register() error {
-	if s.cfg.Registerer == nil {
-		return nil
-	}
-	for _, c := range s.collectors() {
-		if err := s.cfg.Registerer.Register(c); err != nil {
-			return fmt.Errorf("register metrics: %w", err)
-		}
-	}
-	return nil
-}
+func (s *Store) register() error { return metric.Register(s.cfg.Registerer, s.collectors()...) }
 
 func (s *Store) unregister() {
 	if s.cfg.Registerer == nil {

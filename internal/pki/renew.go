@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -17,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/backoff"
+	"shoal/internal/metric"
 )
 
 const (
@@ -108,16 +108,11 @@ func NewRenewer(config RenewerConfig) (*Renewer, error) {
 }
 
 func (r *Renewer) register() error {
-	r.failures = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "shoal_pki_renew_failures_total", Help: "Failed attempts to renew this node's certificate.",
-	})
-	expiry := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "shoal_pki_certificate_expiry_seconds", Help: "When this node's certificate expires, in Unix time.",
-	}, func() float64 { return float64(r.config.Credential.Leaf().NotAfter.Unix()) })
-	if r.config.Registerer == nil {
-		return nil
-	}
-	return errors.Join(r.config.Registerer.Register(r.failures), r.config.Registerer.Register(expiry))
+	var set metric.Set
+	r.failures = set.Counter("shoal_pki_renew_failures_total", "Failed attempts to renew this node's certificate.")
+	set.GaugeFunc("shoal_pki_certificate_expiry_seconds", "When this node's certificate expires, in Unix time.",
+		func() float64 { return float64(r.config.Credential.Leaf().NotAfter.Unix()) })
+	return metric.Register(r.config.Registerer, set...)
 }
 
 // SetRole says which role the managers want this node to have. If it is not

@@ -16,24 +16,19 @@ type metrics struct {
 }
 
 func newMetrics(r prometheus.Registerer) (metrics, error) {
+	var set metric.Set
 	m := metrics{
-		given: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_allocator_given_total", Help: "Allocations by kind: task, service, node, waiting (tasks marked as waiting) or released (cancelled tasks whose addresses were freed).",
-		}, []string{"kind"}),
-		waiting: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "shoal_allocator_waiting", Help: "Objects waiting for an address, a port or a mesh subnet, by kind.",
-		}, []string{"kind"}),
-		full: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "shoal_allocator_full_networks", Help: "Networks without an address for the next task.",
-		}),
-		used: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "shoal_allocator_addresses_used", Help: "Addresses of a network in use by tasks, services and attached containers.",
-		}, []string{"network", "family"}),
-		usable: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "shoal_allocator_addresses_usable", Help: "Allocatable addresses of a network, including those in use.",
-		}, []string{"network", "family"}),
+		given: set.CounterVec("shoal_allocator_given_total",
+			"Allocations by kind: task, service, node, waiting (tasks marked as waiting) or released (cancelled tasks whose addresses were freed).",
+			"kind"),
+		waiting: set.GaugeVec("shoal_allocator_waiting", "Objects waiting for an address, a port or a mesh subnet, by kind.", "kind"),
+		full:    set.Gauge("shoal_allocator_full_networks", "Networks without an address for the next task."),
+		used: set.GaugeVec("shoal_allocator_addresses_used", "Addresses of a network in use by tasks, services and attached containers.",
+			"network", "family"),
+		usable: set.GaugeVec("shoal_allocator_addresses_usable", "Allocatable addresses of a network, including those in use.",
+			"network", "family"),
 	}
-	return m, metric.Register(r, m.given, m.waiting, m.full, m.used, m.usable)
+	return m, metric.Register(r, set...)
 }
 
 func (m metrics) count(out outcome) {

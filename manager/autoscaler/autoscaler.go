@@ -18,6 +18,7 @@ import (
 
 	"shoal/api/autoscale"
 	"shoal/api/usage"
+	"shoal/internal/metric"
 	"shoal/internal/taskstate"
 	"shoal/manager/controller"
 	"shoal/manager/query"
@@ -61,10 +62,7 @@ func New(c Config) (*Controller, error) {
 	c.Log = cmp.Or(c.Log, slog.Default())
 	a := &Controller{config: c, client: newClient(c.Transport)}
 	a.metrics = newMetrics(a)
-	if c.Registerer == nil {
-		return a, nil
-	}
-	return a, c.Registerer.Register(a.metrics)
+	return a, metric.Register(c.Registerer, a.metrics)
 }
 
 // Observed returns the last evaluation of a service's policy.

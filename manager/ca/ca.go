@@ -8,7 +8,6 @@ package ca
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -21,6 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/limit"
+	"shoal/internal/metric"
 	"shoal/internal/pki"
 	"shoal/manager/controller"
 	"shoal/raftstore/state"
@@ -84,16 +84,10 @@ func New(config Config) (*CA, error) {
 	if c.log == nil {
 		c.log = slog.Default()
 	}
-	c.issued = prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "shoal_ca_certificates_issued_total", Help: "Node certificates issued, by reason.",
-	}, []string{"reason"})
-	c.refused = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "shoal_ca_tokens_refused_total", Help: "Joins rejected for an invalid token or by rate limiting.",
-	})
-	if config.Registerer == nil {
-		return c, nil
-	}
-	return c, errors.Join(config.Registerer.Register(c.issued), config.Registerer.Register(c.refused))
+	var set metric.Set
+	c.issued = set.CounterVec("shoal_ca_certificates_issued_total", "Node certificates issued, by reason.", "reason")
+	c.refused = set.Counter("shoal_ca_tokens_refused_total", "Joins rejected for an invalid token or by rate limiting.")
+	return c, metric.Register(config.Registerer, set...)
 }
 
 // Renew issues a certificate with the role that the node has in the cluster's

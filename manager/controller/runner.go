@@ -21,6 +21,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/backoff"
+	"shoal/internal/metric"
 	"shoal/raftstore/state"
 )
 
@@ -51,10 +52,7 @@ type Runner struct {
 func New(c Config) (*Runner, error) {
 	r := &Runner{log: cmp.Or(c.Log, slog.Default())}
 	r.metrics = newMetrics(r.running)
-	if c.Registerer == nil {
-		return r, nil
-	}
-	return r, c.Registerer.Register(r.metrics)
+	return r, metric.Register(c.Registerer, r.metrics)
 }
 
 // Run runs the controllers, keyed by name, until ctx ends.

@@ -43,20 +43,17 @@ func New(c Config) (*Controller, error) {
 	if c.Store == nil {
 		return nil, fmt.Errorf("cron: no store given: %w", errdefs.ErrInvalidArgument)
 	}
+	var set metric.Set
 	out := &Controller{
 		store: c.Store, log: cmp.Or(c.Log, slog.Default()),
-		finished: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_cron_runs_total", Help: "Finished runs of jobs, by state: succeeded, failed, skipped or missed.",
-		}, []string{"state"}),
-		delay: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_cron_start_delay_seconds", Help: "Time from when a scheduled run was due until it started.",
-			Buckets: []float64{.01, .1, 1, 10, 60, 600, 3600},
-		}),
+		finished: set.CounterVec("shoal_cron_runs_total", "Finished runs of jobs, by state: succeeded, failed, skipped or missed.", "state"),
+		delay: set.Histogram("shoal_cron_start_delay_seconds", "Time from when a scheduled run was due until it started.",
+			[]float64{.01, .1, 1, 10, 60, 600, 3600}),
 	}
 	for _, s := range []jobspec.State{jobspec.Succeeded, jobspec.Failed, jobspec.Skipped, jobspec.Missed} {
 		out.finished.WithLabelValues(string(s)) // so that increase() sees the first one
 	}
-	return out, metric.Register(c.Registerer, out.finished, out.delay)
+	return out, metric.Register(c.Registerer, set...)
 }
 
 // Run reconciles jobs until ctx ends.

@@ -59,16 +59,13 @@ func New(c Config) (*Orchestrator, error) {
 	if c.Store == nil {
 		return nil, fmt.Errorf("orchestrator: no store given: %w", errdefs.ErrInvalidArgument)
 	}
+	var set metric.Set
 	o := &Orchestrator{
 		store: c.Store, log: cmp.Or(c.Log, slog.Default()), born: time.Now(),
-		made: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_orchestrator_tasks_made_total", Help: "Tasks created, by cause: new, restart, update or move.",
-		}, []string{"cause"}),
-		planned: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "shoal_orchestrator_services_planned_total", Help: "Service reconciliations.",
-		}),
+		made:    set.CounterVec("shoal_orchestrator_tasks_made_total", "Tasks created, by cause: new, restart, update or move.", "cause"),
+		planned: set.Counter("shoal_orchestrator_services_planned_total", "Service reconciliations."),
 	}
-	return o, metric.Register(c.Registerer, o.made, o.planned)
+	return o, metric.Register(c.Registerer, set...)
 }
 
 // Run keeps services and tasks in agreement until ctx ends.

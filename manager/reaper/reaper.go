@@ -51,10 +51,9 @@ func New(c Config) (*Reaper, error) {
 	if c.Store == nil {
 		return nil, fmt.Errorf("reaper: no store given: %w", errdefs.ErrInvalidArgument)
 	}
-	r := &Reaper{store: c.Store, deleted: prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "shoal_reaper_deleted_total", Help: "Objects deleted, by kind.",
-	}, []string{"kind"})}
-	return r, metric.Register(c.Registerer, r.deleted)
+	var set metric.Set
+	r := &Reaper{store: c.Store, deleted: set.CounterVec("shoal_reaper_deleted_total", "Objects deleted, by kind.", "kind")}
+	return r, metric.Register(c.Registerer, set...)
 }
 
 // term is what the loop knows within one term of the leader. All of it can be

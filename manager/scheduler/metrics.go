@@ -12,16 +12,13 @@ type metrics struct {
 }
 
 func newMetrics(r prometheus.Registerer) (metrics, error) {
+	var set metric.Set
 	m := metrics{
-		round: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_scheduler_round_seconds", Help: "Duration of a scheduling round, including commits.",
-			Buckets: prometheus.ExponentialBuckets(0.001, 2, 14),
-		}),
-		decisions: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_scheduler_decisions_total", Help: "Scheduling decisions: tasks assigned or found unschedulable.",
-		}, []string{"result"}),
+		round: set.Histogram("shoal_scheduler_round_seconds", "Duration of a scheduling round, including commits.",
+			prometheus.ExponentialBuckets(0.001, 2, 14)),
+		decisions: set.CounterVec("shoal_scheduler_decisions_total", "Scheduling decisions: tasks assigned or found unschedulable.", "result"),
 	}
-	return m, metric.Register(r, m.round, m.decisions)
+	return m, metric.Register(r, set...)
 }
 
 func (m metrics) count(decisions []decision) {

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/api/volumerpc"
+	"shoal/internal/metric"
 	"shoal/manager/controller"
 	"shoal/raftstore/state"
 )
@@ -38,10 +39,7 @@ type Controller struct {
 // New returns a controller. Run and Reconcile start its two parts.
 func New(c Config) (*Controller, error) {
 	ctl := &Controller{Config: c}
-	if c.Registerer == nil {
-		return ctl, nil
-	}
-	return ctl, c.Registerer.Register(newCollector(ctl))
+	return ctl, metric.Register(c.Registerer, newCollector(ctl))
 }
 
 // Reconcile makes the changes that need no node, until ctx ends.

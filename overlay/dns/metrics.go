@@ -1,9 +1,9 @@
 package dns
 
 import (
-	"errors"
-
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/metric"
 )
 
 type metrics struct {
@@ -13,21 +13,16 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer) (*metrics, error) {
-	queries := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "shoal_dns_queries_total",
-		Help: "DNS queries by result: answered, nodata or nxdomain for cluster names; forwarded or failed for upstream names; refused for invalid queries.",
-	}, []string{"result"})
+	var set metric.Set
+	queries := set.CounterVec("shoal_dns_queries_total",
+		"DNS queries by result: answered, nodata or nxdomain for cluster names; forwarded or failed for upstream names; refused for invalid queries.",
+		"result")
 	m := &metrics{
 		answered: queries.WithLabelValues("answered"), nodata: queries.WithLabelValues("nodata"),
 		nxdomain: queries.WithLabelValues("nxdomain"), forwarded: queries.WithLabelValues("forwarded"),
 		refused: queries.WithLabelValues("refused"), failed: queries.WithLabelValues("failed"),
-		forwardSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_dns_forward_seconds", Help: "Duration of upstream DNS queries.",
-			Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2, 4},
-		}),
+		forwardSeconds: set.Histogram("shoal_dns_forward_seconds", "Duration of upstream DNS queries.",
+			[]float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2, 4}),
 	}
-	if reg == nil {
-		return m, nil
-	}
-	return m, errors.Join(reg.Register(queries), reg.Register(m.forwardSeconds))
+	return m, metric.Register(reg, set...)
 }

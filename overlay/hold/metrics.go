@@ -1,9 +1,9 @@
 package hold
 
 import (
-	"fmt"
-
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/metric"
 )
 
 // Why a connection was not served.
@@ -27,24 +27,11 @@ type metrics struct {
 }
 
 func newMetrics(r prometheus.Registerer) (*metrics, error) {
+	var set metric.Set
 	m := &metrics{
-		held: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "shoal_hold_connections", Help: "Connections that are waiting for a task or for its listener.",
-		}, []string{"stage"}),
-		served: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_hold_served_total", Help: "Held connections that were passed on.",
-		}, []string{"stage"}),
-		dropped: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_hold_dropped_total", Help: "Connections that could not be held any longer, or at all.",
-		}, []string{"stage", "reason"}),
+		held:    set.GaugeVec("shoal_hold_connections", "Connections that are waiting for a task or for its listener.", "stage"),
+		served:  set.CounterVec("shoal_hold_served_total", "Held connections that were passed on.", "stage"),
+		dropped: set.CounterVec("shoal_hold_dropped_total", "Connections that could not be held any longer, or at all.", "stage", "reason"),
 	}
-	if r == nil {
-		return m, nil
-	}
-	for _, c := range []prometheus.Collector{m.held, m.served, m.dropped} {
-		if err := r.Register(c); err != nil {
-			return nil, fmt.Errorf("hold: register metrics: %w", err)
-		}
-	}
-	return m, nil
+	return m, metric.Register(r, set...)
 }

@@ -18,25 +18,16 @@ type metrics struct {
 }
 
 func newMetrics(r prometheus.Registerer) (*metrics, error) {
+	var set metric.Set
 	m := &metrics{
-		up: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "shoal_executor_engine_up", Help: "1 while the engine of this node answers.",
-		}),
-		tasks: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "shoal_executor_tasks", Help: "Tasks on this node, including retained finished tasks.",
-		}),
-		orphans: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "shoal_executor_orphans_total", Help: "Containers removed because no task accounted for them.",
-		}),
-		withdrawTimeouts: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "shoal_executor_withdraw_timeouts_total", Help: "Tasks stopped before all nodes had removed them from load balancing.",
-		}),
-		steps: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "shoal_executor_step_seconds", Help: "Duration of task steps.",
-			Buckets: prometheus.ExponentialBuckets(0.001, 4, 9), // 1 ms to 65 s
-		}, []string{"op", "result"}),
+		up:               set.Gauge("shoal_executor_engine_up", "1 while the engine of this node answers."),
+		tasks:            set.Gauge("shoal_executor_tasks", "Tasks on this node, including retained finished tasks."),
+		orphans:          set.Counter("shoal_executor_orphans_total", "Containers removed because no task accounted for them."),
+		withdrawTimeouts: set.Counter("shoal_executor_withdraw_timeouts_total", "Tasks stopped before all nodes had removed them from load balancing."),
+		steps: set.HistogramVec("shoal_executor_step_seconds", "Duration of task steps.",
+			prometheus.ExponentialBuckets(0.001, 4, 9), "op", "result"), // 1 ms to 65 s
 	}
-	return m, metric.Register(r, m.up, m.tasks, m.orphans, m.steps, m.withdrawTimeouts)
+	return m, metric.Register(r, set...)
 }
 
 func (m *metrics) observe(r result) {

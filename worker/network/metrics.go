@@ -13,17 +13,12 @@ type metrics struct {
 }
 
 func newMetrics(r prometheus.Registerer) (*metrics, error) {
+	var set metric.Set
 	m := &metrics{
-		networks: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "shoal_network_engine_networks", Help: "Networks of the cluster on this node's engine, the gateway network included.",
-		}),
-		failures: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "shoal_network_apply_failures_total", Help: "Failed attempts to apply the network configuration.",
-		}),
-		attach: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_network_attach_seconds", Help: "Time to make the networks of a task ready.",
-			Buckets: prometheus.ExponentialBuckets(0.001, 4, 8), // 1 ms to 16 s
-		}),
+		networks: set.Gauge("shoal_network_engine_networks", "Networks of the cluster on this node's engine, the gateway network included."),
+		failures: set.Counter("shoal_network_apply_failures_total", "Failed attempts to apply the network configuration."),
+		attach: set.Histogram("shoal_network_attach_seconds", "Time to make the networks of a task ready.",
+			prometheus.ExponentialBuckets(0.001, 4, 8)), // 1 ms to 16 s
 	}
-	return m, metric.Register(r, m.networks, m.failures, m.attach)
+	return m, metric.Register(r, set...)
 }

@@ -12,11 +12,12 @@ type metrics struct {
 }
 
 func newMetrics(r prometheus.Registerer, unsent func() int) (metrics, error) {
+	var set metric.Set
 	m := metrics{
-		open:  prometheus.NewGauge(prometheus.GaugeOpts{Name: "shoal_session_open", Help: "1 while this worker has a session with a manager."}),
-		tries: prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_session_tries_total", Help: "Session connection attempts."}),
+		open:  set.Gauge("shoal_session_open", "1 while this worker has a session with a manager."),
+		tries: set.Counter("shoal_session_tries_total", "Session connection attempts."),
 	}
-	queued := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "shoal_session_unsent_statuses", Help: "Task statuses that no manager has committed yet."},
+	set.GaugeFunc("shoal_session_unsent_statuses", "Task statuses that no manager has committed yet.",
 		func() float64 { return float64(unsent()) })
-	return m, metric.Register(r, m.open, m.tries, queued)
+	return m, metric.Register(r, set...)
 }

@@ -16,6 +16,7 @@ import (
 	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
 	"shoal/internal/backoff"
+	"shoal/internal/metric"
 	"shoal/internal/plain"
 	"shoal/manager/control"
 	"shoal/manager/controller"
@@ -72,10 +73,7 @@ func New(config Config) (*Controller, error) {
 		config: config, log: cmp.Or(config.Log, slog.Default()), metrics: newMetrics(config.Store),
 		slots: newSlots(), running: map[string]*status{},
 	}
-	if config.Registerer == nil {
-		return c, nil
-	}
-	return c, config.Registerer.Register(c.metrics)
+	return c, metric.Register(config.Registerer, c.metrics)
 }
 
 // Planner returns a planner for one request. The seed must be unique.
