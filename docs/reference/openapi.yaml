@@ -3416,6 +3416,8 @@ components:
             type: string
           nullable: true
           type: array
+        Warning:
+          type: string
       type: object
     volumespec.Progress:
       properties:
