@@ -98,7 +98,7 @@ func (s *survey) plan(v *state.View) (changes []state.Change) {
 	rejoined, victim := map[string]bool{}, s.underPressure()
 	for _, p := range s.volumes {
 		seen, ok := s.inventory.Locations[p.Location.ID]
-		if now := v.PersistentVolume(p.ID); now == nil || now.Version != p.Version {
+		if changedSince(v, p) {
 			continue
 		}
 		next := *p
@@ -124,10 +124,24 @@ func (s *survey) plan(v *state.View) (changes []state.Change) {
 	}
 	found := append(s.recordFound(v), s.recordCopies(v)...)
 	changes = slices.Concat(changes, s.rehomeSnapshots(v, rejoined), s.discover(v, found), found)
-	if v.Awaits(s.nodeID) && (len(found) > 0 || !s.completesRestore(v)) {
+	if v.Awaits(s.nodeID) && (len(found) > 0 || !s.completesRestore(v)) || s.defersRejoin(v) {
 		return changes
 	}
 	return slices.Concat(changes, s.planStorage(v), s.relieve(v))
+}
+
+// changedSince reports whether the record p was changed or deleted before the view.
+func changedSince(v *state.View, p *state.PersistentVolume) bool {
+	now := v.PersistentVolume(p.ID)
+	return now == nil || now.Version != p.Version
+}
+
+// defersRejoin reports whether a node's first survey leaves a volume of its earlier ID to the
+// next poll. It must not count as a report, or the scheduler would record the same data again.
+func (s *survey) defersRejoin(v *state.View) bool {
+	return !v.HasReported(s.nodeID) && slices.ContainsFunc(s.volumes, func(p *state.PersistentVolume) bool {
+		return p.Location.Driver.Local() && p.Location.NodeID != s.nodeID && changedSince(v, p)
+	})
 }
 
 func (s *survey) isSameData(v *state.View, p *state.PersistentVolume, seen volumerpc.Observation) bool {

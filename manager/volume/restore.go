@@ -67,7 +67,7 @@ func (s *survey) isNewer(v *state.View, label *volumerpc.Label) bool {
 // completesRestore reports whether a survey tells all that the cluster waits for from its node.
 func (s *survey) completesRestore(v *state.View) bool {
 	unsettled := func(p *state.PersistentVolume) bool {
-		if now := v.PersistentVolume(p.ID); now == nil || now.Version != p.Version {
+		if changedSince(v, p) {
 			return true // it is left to the next poll
 		}
 		// A task that the records lack may still be writing to shared storage.
