@@ -183,6 +183,14 @@ func (h *host) crash() {
 	if took := time.Since(began); took > endTime {
 		h.world.broken("%s takes %s to end", h.name, took)
 	}
+	families, _ := l.values.Gather() // with an error, it still returns the other metrics
+	for _, f := range families {
+		for _, m := range f.GetMetric() {
+			if f.GetName() == "shoal_controller_missed_changes_total" && m.GetCounter().GetValue() > 0 {
+				h.world.broken("a controller of %s missed a change: %v", h.name, m)
+			}
+		}
+	}
 }
 
 // figures are what a manager tells of its log, for people who look into a break.

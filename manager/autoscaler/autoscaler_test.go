@@ -347,7 +347,7 @@ func TestHistoryIsBounded(t *testing.T) {
 		if len(history) != 200 || history[0].To != 1 || history[0].At.Before(history[1].At) {
 			t.Errorf("%d decisions, the first %+v", len(history), history[0])
 		}
-		c.resign()
+		c.term.Stop()
 		c.ok(c.request(http.MethodDelete, "/services/web", nil, nil))
 		c.elect()
 		if c.wait(minute); c.history() != "" {

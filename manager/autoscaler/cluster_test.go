@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -18,7 +17,6 @@ import (
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
-	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/api"
 	"shoal/api/autoscale"
@@ -26,11 +24,9 @@ import (
 	"shoal/internal/httperr"
 	"shoal/internal/taskstate"
 	"shoal/manager/allocator"
-	managerapi "shoal/manager/api"
-	"shoal/manager/autoscaler"
 	"shoal/manager/controller"
-	"shoal/manager/orchestrator"
-	"shoal/manager/scheduler"
+	"shoal/manager/internal/leader"
+	"shoal/manager/internal/managertest"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -38,11 +34,9 @@ import (
 // cluster is the leader's API and controllers with simulated nodes, in virtual time.
 // Its one service is called web.
 type cluster struct {
-	t        *testing.T
-	store    *statetest.Store
-	mux      *http.ServeMux
-	registry *prometheus.Registry
-	resign   func()
+	t     *testing.T
+	store *statetest.Store
+	term  *managertest.Term
 
 	mu sync.Mutex
 	world
@@ -69,7 +63,6 @@ func run(t *testing.T, test func(c *cluster)) {
 		c.ok(err)
 		c.usedAt = time.Now()
 		c.elect()
-		defer func() { c.resign() }()
 		c.wait(500 * time.Millisecond) // so that tests act between evaluations
 		test(c)
 	})
@@ -77,33 +70,10 @@ func run(t *testing.T, test func(c *cluster)) {
 
 // elect replaces the leader, so that everything in its memory is lost.
 func (c *cluster) elect() {
-	if c.resign != nil {
-		c.resign()
+	if c.term != nil {
+		c.term.Stop()
 	}
-	log := slog.New(slog.DiscardHandler)
-	c.mux, c.registry = http.NewServeMux(), prometheus.NewRegistry()
-	scaler, errA := autoscaler.New(autoscaler.Config{Store: c.store, Usage: c.usage, Transport: c, Log: log, Registerer: c.registry})
-	tasks, errB := orchestrator.New(orchestrator.Config{Store: c.store, Log: log})
-	placement, errC := scheduler.New(scheduler.Config{Store: c.store, Log: log})
-	addresses, errD := allocator.New(allocator.Config{Store: c.store, Log: log})
-	handlers, errE := managerapi.New(managerapi.Config{Store: c.store, Log: log, Autoscaling: scaler.Observed})
-	c.ok(errors.Join(errA, errB, errC, errD, errE))
-	for _, r := range handlers.Routes() {
-		c.mux.Handle(r.Method+" "+r.Pattern, r.Handler)
-	}
-	ctx, cancel := context.WithCancel(c.t.Context())
-	var group sync.WaitGroup
-	for _, loop := range []controller.Controller{scaler.Run, tasks.Run, placement.Run, addresses.Run, c.work} {
-		group.Go(func() {
-			if err := loop(ctx); ctx.Err() == nil {
-				c.t.Errorf("a controller stopped: %v", err)
-			}
-		})
-	}
-	c.resign = func() {
-		cancel()
-		group.Wait()
-	}
+	c.term = managertest.Start(c.t, managertest.Config{Config: leader.Config{Store: c.store, Usage: c.usage, Signals: c}, Workers: c.work})
 }
 
 // work starts and stops tasks at once. The image "broken" fails.
@@ -218,7 +188,7 @@ func (c *cluster) request(method, path string, in, out any) error {
 	c.ok(err)
 	r, w := httptest.NewRequestWithContext(c.t.Context(), method, path, bytes.NewReader(body)), httptest.NewRecorder()
 	r.Header.Set("Content-Type", "application/json")
-	c.mux.ServeHTTP(w, r)
+	c.term.ServeHTTP(w, r)
 	synctest.Wait() // so that the controllers do not race with the next step of the test
 	switch {
 	case w.Code >= http.StatusBadRequest:
@@ -302,7 +272,7 @@ func (c *cluster) history() string {
 }
 
 func (c *cluster) metric(name string) float64 {
-	families, err := c.registry.Gather()
+	families, err := c.term.Registry.Gather()
 	c.ok(err)
 	for _, f := range families {
 		if f.GetName() == "shoal_autoscaler_"+name {

@@ -15,11 +15,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/taskstate"
-	"shoal/manager/allocator"
 	"shoal/manager/controller"
-	"shoal/manager/orchestrator"
-	"shoal/manager/reaper"
-	"shoal/manager/scheduler"
+	"shoal/manager/internal/leader"
+	"shoal/manager/internal/managertest"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -44,17 +42,6 @@ func start(t *testing.T, controllers map[string]controller.Controller) (*control
 	r := must(controller.New(controller.Config{Log: slog.New(slog.DiscardHandler), Registerer: registry}))
 	go r.Run(t.Context(), controllers)
 	return r, registry
-}
-
-func failingObjects(registry *prometheus.Registry) (n float64) {
-	for _, family := range must(registry.Gather()) {
-		for _, m := range family.GetMetric() {
-			if family.GetName() == "shoal_controller_failing_objects" {
-				n += m.GetGauge().GetValue()
-			}
-		}
-	}
-	return n
 }
 
 func TestIsolateFindsExactlyTheFailingItems(t *testing.T) {
@@ -156,12 +143,8 @@ func TestRejectedObjectDoesNotAffectOthers(t *testing.T) {
 					}))
 					store.Put(statetest.Task("old-"+id, id, 9, "n1", statetest.Desired(taskstate.Remove), statetest.Observed(taskstate.Shutdown)))
 				}
-				r, registry := start(t, map[string]controller.Controller{
-					"orchestrator": must(orchestrator.New(orchestrator.Config{Store: store})).Run,
-					"allocator":    must(allocator.New(allocator.Config{Store: store})).Run,
-					"scheduler":    must(scheduler.New(scheduler.Config{Store: store})).Run,
-					"reaper":       must(reaper.New(reaper.Config{Store: store})).Run,
-				})
+				term := managertest.Start(t, managertest.Config{Config: leader.Config{Store: store}})
+				failingObjects := func() float64 { return managertest.Sum(t, term.Registry, "shoal_controller_failing_objects") }
 				unfinished := func() []string {
 					return slices.DeleteFunc(slices.Clone(all), func(id string) bool {
 						tasks := slices.Collect(store.View().TasksOfService(id))
@@ -174,15 +157,15 @@ func TestRejectedObjectDoesNotAffectOthers(t *testing.T) {
 				}
 
 				advance(time.Minute)
-				failures, _ := r.Failures()
-				if len(failures) != 1 || failures[0].Controller != name || failures[0].Attempts != 12 || failingObjects(registry) != 1 {
+				failures, _ := term.Runner.Failures()
+				if len(failures) != 1 || failures[0].Controller != name || failures[0].Attempts != 12 || failingObjects() != 1 {
 					t.Errorf("failures: %v, want one of %s at attempt 12", failures, name)
 				}
 
 				store.fixed.Store(true) // no change of the state announces this
 				advance(11 * time.Second)
-				if got := unfinished(); len(got) > 0 || failingObjects(registry) != 0 {
-					t.Errorf("after the fix: unfinished %v, %v failing objects", got, failingObjects(registry))
+				if got := unfinished(); len(got) > 0 || failingObjects() != 0 {
+					t.Errorf("after the fix: unfinished %v, %v failing objects", got, failingObjects())
 				}
 			})
 		})

@@ -23,7 +23,7 @@ type Queue struct {
 	Store Store
 	Kind  state.Kind
 	Pace  Pace
-	// All marks every object. It is called at the start and after missed events.
+	// All marks every object. It is called at the start, after missed events and for each resync.
 	All func(v *state.View, dirty map[string]bool)
 	// Touched marks the objects that events may affect.
 	Touched func(v *state.View, events []state.Event, dirty map[string]bool)
@@ -40,10 +40,16 @@ type Queue struct {
 	next  time.Time // no entry of due is earlier
 }
 
-// Run reconciles until ctx ends.
+// Run reconciles until ctx ends. Under a Runner, it also plans all objects once a minute and
+// counts the changes that it had missed. Elsewhere, as in tests, that would only hide them.
 func (q *Queue) Run(ctx context.Context) error {
 	q.dirty = nil
-	return Loop(ctx, q.Store, q.Pace, q.Round)
+	t := trackerOf(ctx)
+	if t == nil {
+		return Loop(ctx, q.Store, q.Pace, q.Round)
+	}
+	r := &resync{queue: q, tracker: t, due: time.Now().Add(resyncEvery)}
+	return Loop(ctx, q.Store, q.Pace, r.round)
 }
 
 // Round plans the objects that have changed or are due.

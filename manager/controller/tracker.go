@@ -53,6 +53,7 @@ type tracker struct {
 	name     string
 	log      *slog.Logger
 	errors   prometheus.Counter
+	missed   prometheus.Counter
 	duration prometheus.ObserverVec // only controllers that use Loop have rounds
 
 	mu       sync.Mutex
@@ -62,7 +63,7 @@ type tracker struct {
 func newTracker(name string, log *slog.Logger, m *metrics) *tracker {
 	return &tracker{
 		name: name, log: log, failures: map[Object]Failure{},
-		errors: m.errors.WithLabelValues(name), duration: m.duration,
+		errors: m.errors.WithLabelValues(name), missed: m.missed.WithLabelValues(name), duration: m.duration,
 	}
 }
 

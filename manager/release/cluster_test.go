@@ -4,14 +4,11 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -22,14 +19,8 @@ import (
 	"shoal/internal/httperr"
 	"shoal/manager/allocator"
 	managerapi "shoal/manager/api"
-	"shoal/manager/controller"
-	"shoal/manager/cron"
-	"shoal/manager/orchestrator"
-	"shoal/manager/release"
-	"shoal/manager/scheduler"
-	"shoal/manager/stack"
-	"shoal/manager/volume"
-	"shoal/manager/volume/operation"
+	"shoal/manager/internal/leader"
+	"shoal/manager/internal/managertest"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -40,10 +31,9 @@ const shop = "/shoal/v1/releases/shop"
 // one release is called shop.
 type cluster struct {
 	*hosts
-	t      *testing.T
-	mux    *http.ServeMux
-	resign func()
-	audit  []string
+	t     *testing.T
+	term  *managertest.Term
+	audit []string
 
 	hostNetworks []allocator.HostNetwork // what the nodes report
 }
@@ -59,7 +49,6 @@ func run(t *testing.T, test func(c *cluster)) {
 			c.store.Put(statetest.Node(id, func(n *state.Node) { n.Capabilities = []string{assignment.CapabilityVolumes} }))
 		}
 		c.elect()
-		defer func() { c.resign() }()
 		c.wait(15 * time.Second)
 		test(c)
 	})
@@ -67,46 +56,21 @@ func run(t *testing.T, test func(c *cluster)) {
 
 // elect replaces the leader, so that everything in its memory is lost.
 func (c *cluster) elect() {
-	if c.resign != nil {
-		c.resign()
+	if c.term != nil {
+		c.term.Stop()
 	}
-	log, agent := slog.New(slog.DiscardHandler), func(string) volumerpc.Agent { return c.hosts }
-	tasks, errA := orchestrator.New(orchestrator.Config{Store: c.store, Log: log})
-	placement, errB := scheduler.New(scheduler.Config{Store: c.store, Log: log})
-	addresses, errC := allocator.New(allocator.Config{Store: c.store, Log: log})
-	jobs, errD := cron.New(cron.Config{Store: c.store, Log: log})
-	stacks, errE := stack.New(stack.Config{Store: c.store, Log: log})
-	volumes, errF := volume.New(volume.Config{Store: c.store, Agent: agent, Log: log})
-	operations, errG := operation.New(operation.Config{Store: c.store, Agent: agent, Used: volumes.Used, Log: log})
-	handlers, errH := managerapi.New(managerapi.Config{
-		Store: c.store, Log: log, VolumeOperations: operations,
-		HostNetworks: func(context.Context) []allocator.HostNetwork { return c.hostNetworks },
-		Record: func(_ context.Context, what string) error {
+	c.term = managertest.Start(c.t, managertest.Config{
+		Config: leader.Config{
+			Store: c.store, Tail: c.tail,
+			Agent:        func(string) volumerpc.Agent { return c.hosts },
+			HostNetworks: func(context.Context) []allocator.HostNetwork { return c.hostNetworks },
+		},
+		API: managerapi.Config{Record: func(_ context.Context, what string) error {
 			c.audit = append(c.audit, what)
 			return nil
-		},
+		}},
+		Workers: c.work,
 	})
-	c.ok(errors.Join(errA, errB, errC, errD, errE, errF, errG, errH))
-	releases := release.New(release.Config{Store: c.store, Volumes: operations.Planner, Tail: c.tail, Log: log})
-	c.mux = http.NewServeMux()
-	for _, r := range handlers.Routes() {
-		c.mux.Handle(r.Method+" "+r.Pattern, r.Handler)
-	}
-	ctx, cancel := context.WithCancel(c.t.Context())
-	var group sync.WaitGroup
-	for _, loop := range []controller.Controller{
-		tasks.Run, placement.Run, addresses.Run, jobs.Run, stacks.Run, volumes.Run, volumes.Reconcile, operations.Run, releases.Run, releases.CollectLogs, c.work,
-	} {
-		group.Go(func() {
-			if err := loop(ctx); ctx.Err() == nil {
-				c.t.Errorf("a controller stopped: %v", err)
-			}
-		})
-	}
-	c.resign = func() {
-		cancel()
-		group.Wait()
-	}
 }
 
 func (c *cluster) wait(d time.Duration) {
@@ -153,7 +117,7 @@ func (c *cluster) request(method, path string, in, out any) error {
 	c.ok(err)
 	r, w := httptest.NewRequestWithContext(c.t.Context(), method, path, bytes.NewReader(body)), httptest.NewRecorder()
 	r.Header.Set("Content-Type", "application/json")
-	c.mux.ServeHTTP(w, r)
+	c.term.ServeHTTP(w, r)
 	if w.Code >= http.StatusBadRequest {
 		return httperr.Parse(w.Code, w.Body.Bytes())
 	}

@@ -388,7 +388,7 @@ func TestReleasesNeedTheFeatureLevel(t *testing.T) {
 	run(t, func(c *cluster) {
 		old := *c.store.View().Cluster()
 		old.FeatureLevel = 1
-		c.resign()
+		c.term.Stop()
 		c.store.Put(&old)
 		c.refused(shop, c.deploy(chart("web:1"), func(d *appspec.Deploy) { d.Plan = true }), "shoal cluster finalize")
 	})

@@ -226,7 +226,7 @@ func TestUsageAlerts(t *testing.T) {
 				c.t.Errorf("alert at %d%% is %d, want %d", step[0], got, step[1])
 			}
 		}
-		families, err := c.registry.Gather()
+		families, err := c.term.Registry.Gather()
 		c.ok(err)
 		values := map[string]float64{}
 		for _, f := range families {

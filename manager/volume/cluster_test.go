@@ -2,23 +2,19 @@ package volume_test
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
-	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/api"
 	"shoal/api/assignment"
@@ -26,62 +22,33 @@ import (
 	"shoal/api/volumespec"
 	"shoal/internal/httperr"
 	"shoal/internal/taskstate"
-	managerapi "shoal/manager/api"
-	"shoal/manager/orchestrator"
-	"shoal/manager/scheduler"
-	"shoal/manager/stack"
-	"shoal/manager/volume"
+	"shoal/manager/internal/leader"
+	"shoal/manager/internal/managertest"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
 
 // cluster is the leader's API and controllers with simulated hosts, in virtual time.
 type cluster struct {
-	t        *testing.T
-	store    *statetest.Store
-	mux      *http.ServeMux
-	registry *prometheus.Registry
+	t     *testing.T
+	store *statetest.Store
+	term  *managertest.Term
 	*hosts
 }
 
 func run(t *testing.T, level int, test func(c *cluster)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		c := &cluster{t: t, store: statetest.New(&state.Cluster{FeatureLevel: level}), mux: http.NewServeMux(), registry: prometheus.NewRegistry()}
+		c := &cluster{t: t, store: statetest.New(&state.Cluster{FeatureLevel: level})}
 		c.hosts = newHosts(t, c.store)
 		for _, id := range []string{"h1", "h2", "h3"} {
 			c.join(id, id)
 		}
-		log := slog.New(slog.DiscardHandler)
-		volumes, err := volume.New(volume.Config{
-			Store: c.store, Log: log, Registerer: c.registry,
-			Agent: func(id string) volumerpc.Agent { return agent{hosts: c.hosts, nodeID: id} },
+		agents := func(id string) volumerpc.Agent { return agent{hosts: c.hosts, nodeID: id} }
+		c.term = managertest.Start(t, managertest.Config{
+			Config: leader.Config{Store: c.store, Agent: agents}, Workers: c.work,
+			Without: []string{"volume-ops", "volume-copies"}, // the hosts cannot copy, so tests store snapshots directly
 		})
-		c.ok(err)
-		tasks, err := orchestrator.New(orchestrator.Config{Store: c.store, Log: log})
-		c.ok(err)
-		placement, err := scheduler.New(scheduler.Config{Store: c.store, Log: log})
-		c.ok(err)
-		stacks, err := stack.New(stack.Config{Store: c.store, Log: log})
-		c.ok(err)
-		handlers, err := managerapi.New(managerapi.Config{Store: c.store, Log: log, VolumeUsage: volumes.Used, RefreshVolumes: volumes.Refresh})
-		c.ok(err)
-		for _, r := range handlers.Routes() {
-			c.mux.Handle(r.Method+" "+r.Pattern, r.Handler)
-		}
-		ctx, cancel := context.WithCancel(t.Context())
-		var group sync.WaitGroup
-		defer group.Wait()
-		defer cancel()
-		for _, loop := range []func(context.Context) error{
-			volumes.Run, volumes.Reconcile, tasks.Run, placement.Run, placement.Rebalance, stacks.Run, c.work,
-		} {
-			group.Go(func() {
-				if err := loop(ctx); ctx.Err() == nil {
-					t.Errorf("a controller stopped: %v", err)
-				}
-			})
-		}
 		c.settle()
 		test(c)
 	})
@@ -133,7 +100,7 @@ func (c *cluster) request(method, path string, in, out any) error {
 	c.ok(err)
 	r, w := httptest.NewRequestWithContext(c.t.Context(), method, path, bytes.NewReader(body)), httptest.NewRecorder()
 	r.Header.Set("Content-Type", "application/json")
-	c.mux.ServeHTTP(w, r)
+	c.term.ServeHTTP(w, r)
 	switch {
 	case w.Code >= http.StatusInternalServerError:
 		c.t.Fatalf("%s %s: %d %s", method, path, w.Code, w.Body)
