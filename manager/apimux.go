@@ -10,6 +10,7 @@ import (
 
 	"shoal/api/route"
 	"shoal/internal/httperr"
+	"shoal/internal/wire"
 	"shoal/manager/api"
 	"shoal/manager/authz"
 	"shoal/manager/ca"
@@ -26,9 +27,9 @@ func (m *Manager) apiMux() http.Handler {
 func (m *Manager) apiHandlers() authz.Handlers {
 	handlers := authz.Handlers{
 		"POST " + ca.ClientPath: m.ca.ClientHandler().ServeHTTP,
-		"GET /shoal/v1/doctor":  m.nodes.doctor,
-		"GET " + pathFeatures:   m.levels.features,
-		"POST " + pathFeatures:  m.levels.features,
+		"GET /shoal/v1/doctor":  wire.HandleJSON(m.nodes.doctor),
+		"GET " + pathFeatures:   wire.HandleJSON(m.levels.features),
+		"POST " + pathFeatures:  wire.HandleJSON(m.levels.features),
 	}
 	maps.Copy(handlers, m.nodes.usageHandlers())
 	for _, r := range m.leader.API.Routes() {

@@ -11,7 +11,6 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/api"
-	"shoal/internal/httperr"
 	"shoal/internal/id"
 )
 
@@ -24,42 +23,40 @@ type Detach struct {
 }
 
 // attach gives a container of the calling node a place on a network.
-func (c *leaderClient) attach(w http.ResponseWriter, r *http.Request) {
+func (c *leaderClient) attach(w http.ResponseWriter, r *http.Request) error {
 	var request api.AttachRequest
 	if err := decodeRPC(r, &request); err != nil {
-		httperr.Write(w, err)
-		return
+		return err
 	}
 	request.NodeID, _, _ = identity(r) // authz.Bind has seen to it
 	body, err := json.Marshal(request)
 	if err != nil {
-		httperr.Write(w, err)
-		return
+		return err
 	}
 	c.onBehalf(w, r, http.MethodPost, api.AttachmentPath, nil, body)
+	return nil
 }
 
 // detach gives it back.
-func (c *leaderClient) detach(w http.ResponseWriter, r *http.Request) {
+func (c *leaderClient) detach(w http.ResponseWriter, r *http.Request) error {
 	var request Detach
 	if err := decodeRPC(r, &request); err != nil {
-		httperr.Write(w, err)
-		return
+		return err
 	}
 	if !id.Valid(request.ID) {
-		httperr.Write(w, errdefs.ErrInvalidArgument.WithMessage(fmt.Sprintf("invalid ID: %q", request.ID)))
-		return
+		return errdefs.ErrInvalidArgument.WithMessage(fmt.Sprintf("invalid ID: %q", request.ID))
 	}
 	c.onBehalf(w, r, http.MethodDelete, api.AttachmentPath+"/"+request.ID, ofCaller(r), nil)
+	return nil
 }
 
 // attachments lists what the calling node has.
-func (c *leaderClient) attachments(w http.ResponseWriter, r *http.Request) {
+func (c *leaderClient) attachments(w http.ResponseWriter, r *http.Request) error {
 	if err := decodeRPC(r, &struct{}{}); err != nil {
-		httperr.Write(w, err)
-		return
+		return err
 	}
 	c.onBehalf(w, r, http.MethodGet, api.AttachmentPath, ofCaller(r), nil)
+	return nil
 }
 
 func ofCaller(r *http.Request) url.Values {

@@ -2,7 +2,6 @@ package manager
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"net/http"
 	"strconv"
@@ -10,8 +9,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"shoal/internal/apierr"
 	"shoal/internal/backoff"
-	"shoal/internal/httperr"
 	"shoal/internal/metric"
 	"shoal/internal/noderpc"
 	"shoal/raftstore"
@@ -130,18 +129,17 @@ func (c *comparison) askHash(ctx context.Context, addr string, index uint64) (st
 }
 
 // hash answers another manager's askHash.
-func (c *comparison) hash(w http.ResponseWriter, r *http.Request) {
+func (c *comparison) hash(w http.ResponseWriter, r *http.Request) error {
 	index, err := strconv.ParseUint(r.URL.Query().Get("index"), 10, 64)
 	if err != nil {
-		httperr.WriteStatus(w, http.StatusBadRequest, fmt.Errorf("index: %w", err))
-		return
+		return apierr.Invalid("index: %v", err)
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), compareWait)
 	defer cancel()
 	h, err := c.hashAt(ctx, index)
 	if err != nil {
-		httperr.Write(w, err)
-		return
+		return err
 	}
 	_, _ = io.WriteString(w, h.hash) // the other end has gone, if it fails
+	return nil
 }

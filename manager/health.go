@@ -4,9 +4,13 @@ import (
 	"fmt"
 	"time"
 
+	"shoal/api/autoscale"
 	"shoal/internal/pki"
+	"shoal/manager/binding"
 	"shoal/manager/controller"
+	"shoal/manager/query"
 	"shoal/overlay/check"
+	"shoal/raftstore/state"
 )
 
 // Health says how the managers are, as far as this one can tell by itself: no
@@ -29,7 +33,7 @@ func (m *Manager) Health() []check.Finding {
 	}
 	found = append(found, disk)
 	if failures, leading := m.leader.Runner.Failures(); leading {
-		found = append(found, controllerHealth(failures))
+		found = append(found, controllerHealth(failures)...)
 	}
 	found = append(found, volumeHealth(m.store.View())...)
 	found = append(found, autoscaleHealth(m.store.View())...)
@@ -42,14 +46,48 @@ func (m *Manager) Health() []check.Finding {
 }
 
 // controllerHealth is a warning at most: a failing object must not take the leader out of service.
-func controllerHealth(failures []controller.Failure) check.Finding {
-	f := check.Finding{Check: "controllers", Level: check.OK, Detail: "running without errors"}
-	if len(failures) > 0 {
-		f.Level, f.Detail = check.Warn, failures[0].String()
-		f.Remedy = "it is retried automatically. If the error persists, update or remove the object and check this manager's log"
+func controllerHealth(failures []controller.Failure) []check.Finding {
+	if len(failures) == 0 {
+		return []check.Finding{{Check: "controllers", Level: check.OK, Detail: "running without errors"}}
 	}
-	if len(failures) > 1 {
-		f.Detail += fmt.Sprintf("; and %d more", len(failures)-1)
+	const remedy = "it is retried automatically. If the error persists, update or remove the object and check this manager's log"
+	return warnFirst("controllers", failures, remedy)
+}
+
+// volumeHealth returns a warning if a volume that is claimed or in use needs attention.
+func volumeHealth(v *state.View) []check.Finding {
+	var problems []string
+	for p := range v.PersistentVolumes("") {
+		if problem := query.VolumeProblem(v, p); problem != "" && (p.Claimed || len(binding.Services(v, p)) > 0) {
+			problems = append(problems, "volume "+query.VolumeRef(v, p)+": "+problem)
+		}
 	}
-	return f
+	return warnFirst("volumes", problems, "run `shoal volume ls`, and `shoal why` for services that wait")
+}
+
+// warnFirst returns one warning that shows the first problem and counts the others.
+func warnFirst[T any](name string, problems []T, remedy string) []check.Finding {
+	if len(problems) == 0 {
+		return nil
+	}
+	f := check.Finding{Check: name, Level: check.Warn, Detail: fmt.Sprint(problems[0]), Remedy: remedy}
+	if len(problems) > 1 {
+		f.Detail += fmt.Sprintf("; and %d more", len(problems)-1)
+	}
+	return []check.Finding{f}
+}
+
+// autoscaleHealth returns a warning if a service cannot grow, or has a failing signal.
+func autoscaleHealth(v *state.View) []check.Finding {
+	var problems []string
+	for a := range v.Autoscalers() {
+		s := v.Service(a.ServiceID)
+		if s == nil || a.Shortfall == nil && a.Failure == "" {
+			continue
+		}
+		if status, message := query.AutoscalerState(v, s, time.Now()); status == autoscale.Limited || status == autoscale.Failing {
+			problems = append(problems, fmt.Sprintf("service %s is %s: %s", s.Spec.Name, status, message))
+		}
+	}
+	return warnFirst("autoscaling", problems, "run `shoal autoscale ls`")
 }

@@ -13,9 +13,7 @@ import (
 
 	"shoal/internal/apierr"
 	"shoal/internal/backoff"
-	"shoal/internal/httperr"
 	"shoal/internal/noderpc"
-	"shoal/internal/wire"
 	"shoal/manager/controller"
 	"shoal/raftstore/state"
 )
@@ -168,10 +166,9 @@ func (l *levels) checkLevel(ctx context.Context, nodeID string) error {
 }
 
 // features answers what the cluster's feature level is and, to a POST, raises it.
-func (l *levels) features(w http.ResponseWriter, r *http.Request) {
+func (l *levels) features(_ http.ResponseWriter, r *http.Request) (Features, error) {
 	if l.store.View().Cluster() == nil {
-		httperr.Write(w, errNoLeader)
-		return
+		return Features{}, errNoLeader
 	}
 	var said []NodeRelease
 	if r.Method == http.MethodPost {
@@ -181,8 +178,7 @@ func (l *levels) features(w http.ResponseWriter, r *http.Request) {
 			err = notYet(said, before)
 		}
 		if err != nil {
-			httperr.Write(w, err)
-			return
+			return Features{}, err
 		}
 	} else {
 		said = l.releases(r.Context(), l.store.View())
@@ -197,7 +193,7 @@ func (l *levels) features(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 	}
-	wire.WriteJSON(w, answer)
+	return answer, nil
 }
 
 // notYet says why the cluster stays on its level; nil: there is nothing above it.

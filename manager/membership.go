@@ -3,12 +3,16 @@ package manager
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net/http"
 	"sync/atomic"
 	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/internal/noderpc"
+	"shoal/internal/wakeup"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
 )
@@ -186,4 +190,52 @@ func (m *membership) waitsFor(nodeID string) string {
 		return (*waits)[nodeID]
 	}
 	return ""
+}
+
+// PathRefill is where a manager says that it has no log, because it is new or has lost
+// its own. The leader answers with a raftstore.Admission: with that the manager may
+// begin with an empty one.
+const PathRefill = "/rpc/refill"
+
+// refill admits the calling manager. One that had a vote is out of the consensus then.
+// Since its node is still to be a manager, it is added again at once, and has a vote
+// when it has caught up: see membership.
+func (m *membership) refill(_ http.ResponseWriter, r *http.Request) (raftstore.Admission, error) {
+	nodeID, _, _ := identity(r) // authorize has seen to it
+	admission, removed, err := m.store.Admit(r.Context(), nodeID)
+	if err != nil {
+		return admission, err
+	}
+	if removed {
+		m.log.Warn("resynchronizing a manager that lost its Raft log", "node", nodeID)
+		wakeup.Send(m.emptied)
+	}
+	return admission, nil
+}
+
+// PathRetire is where any node is told that it is a worker. It answers with 200
+// once it runs no manager and has forgotten the log of the one that it ran. ParamNode
+// has the id of the node that is meant: its machine may be another one by now.
+const (
+	PathRetire = "/rpc/retire"
+	ParamNode  = "node"
+)
+
+// retire tells a node that it is a worker, and returns nil if it is nothing else
+// any more. A node that is promoted again before that would forget the log that
+// it votes by.
+func (m *membership) retire(ctx context.Context, s memberStep) error {
+	if m.nodes.byAddr == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, summonTime)
+	defer cancel()
+	err := noderpc.Send(ctx, m.nodes.byAddr.RoundTrip, noderpc.Post(s.addr, PathRetire+"?"+ParamNode+"="+s.nodeID, nil))
+	switch {
+	case noderpc.IsUnreachable(err): // without its kind ErrUnavailable, which logStep would not report
+		return fmt.Errorf("node %s is unreachable at %s: %s: %w", s.nodeID, s.addr, err.Error(), errdefs.ErrFailedPrecondition)
+	case err != nil:
+		return fmt.Errorf("node %s is not ready to change role: %w: %w", s.nodeID, err, errdefs.ErrUnavailable)
+	}
+	return nil
 }

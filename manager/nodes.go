@@ -3,16 +3,24 @@ package manager
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"net/url"
+	"strings"
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"github.com/containerd/errdefs"
+
 	"shoal/api/volumerpc"
 	"shoal/internal/wire"
+	"shoal/manager/doctor"
+	"shoal/manager/image"
 	"shoal/manager/logs"
 	"shoal/manager/relay"
+	"shoal/overlay/check"
 )
 
 // nodeClient reaches the daemons, engines and volume agents of all nodes.
@@ -82,4 +90,32 @@ func (c *nodeClient) dialNodeID(ctx context.Context, nodeID string) (net.Conn, e
 		return nil, errors.New("its address is unknown")
 	}
 	return c.cfg.DialPeer(ctx, nodeID, n.Addr)
+}
+
+// doctor answers how all nodes are, as they say themselves now.
+func (c *nodeClient) doctor(_ http.ResponseWriter, r *http.Request) (check.Diagnosis, error) {
+	if c.byAddr == nil {
+		return check.Diagnosis{}, fmt.Errorf("this manager cannot contact other nodes: %w", errdefs.ErrNotImplemented)
+	}
+	view, err := apiStore{c.store, c.log}.Linearizable(r.Context())
+	if err != nil {
+		return check.Diagnosis{}, err
+	}
+	return doctor.Examine(r.Context(), view, &http.Client{Transport: c.byAddr})
+}
+
+// PathImage is below which a node gets images that its tasks are to run and that
+// are in no registry, by their ids.
+const PathImage = "/rpc/image"
+
+// image sends an image to the calling node.
+func (c *nodeClient) image(w http.ResponseWriter, r *http.Request) {
+	nodeID, _, _ := identity(r) // authorize has seen to it
+	images := image.New(image.Config{
+		Store: c.store, Log: c.log,
+		Open: func(ctx context.Context, nodeID, path string) (io.ReadCloser, error) {
+			return c.openEngine(ctx, nodeID, path, nil)
+		},
+	})
+	images.Serve(w, r, nodeID, strings.TrimPrefix(r.URL.Path, PathImage+"/"))
 }

@@ -95,7 +95,7 @@ func Restore(r Replica, backup *state.View, first *state.Node) (era uint64, err 
 // onlyManager takes their role from all managers but one.
 func onlyManager(v *state.View, nodeID string) (changes []state.Change) {
 	for n := range v.Nodes() {
-		if n.ID != nodeID && (n.Spec.Role == swarm.NodeRoleManager || n.CurrentRole() == swarm.NodeRoleManager) {
+		if n.ID != nodeID && isManager(n) {
 			changes = append(changes, state.Put(withRole(n, swarm.NodeRoleWorker)))
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 	"shoal/api/assignment"
 	"shoal/api/route"
-	"shoal/internal/httperr"
+	"shoal/internal/apierr"
 	"shoal/internal/pki"
 	"shoal/internal/wire"
 	"shoal/manager/api"
@@ -38,15 +38,15 @@ func (m *Manager) rpcHandlers() authz.Handlers {
 	return authz.Handlers{
 		"POST " + assignment.Path: m.dispatcher.ServeHTTP,
 		"POST " + pki.RenewPath:   m.ca.RenewHandler().ServeHTTP,
-		"POST " + PathLeave:       m.left,
-		"POST " + PathAttach:      m.toLeader.attach,
-		"POST " + PathDetach:      m.toLeader.detach,
-		"POST " + PathAttachments: m.toLeader.attachments,
-		"POST " + PathWake:        m.toLeader.wake,
+		"POST " + PathLeave:       wire.Handle(m.left),
+		"POST " + PathAttach:      wire.Handle(m.toLeader.attach),
+		"POST " + PathDetach:      wire.Handle(m.toLeader.detach),
+		"POST " + PathAttachments: wire.Handle(m.toLeader.attachments),
+		"POST " + PathWake:        wire.Handle(m.toLeader.wake),
 		"GET " + PathImage + "/":  m.nodes.image,
-		"POST " + pathReport:      m.report,
-		"POST " + PathRefill:      m.membership.refill,
-		"GET " + pathHash:         m.comparison.hash,
+		"POST " + pathReport:      wire.HandleJSON(m.report),
+		"POST " + PathRefill:      wire.HandleJSON(m.membership.refill),
+		"GET " + pathHash:         wire.Handle(m.comparison.hash),
 		pathAPI + "/":             http.StripPrefix(pathAPI, versioned(m.apiMux())).ServeHTTP,
 	}
 }
@@ -92,29 +92,21 @@ func identity(r *http.Request) (nodeID, role string, ok bool) {
 }
 
 // left notes that the calling node leaves. Only the leader can.
-func (m *Manager) left(w http.ResponseWriter, r *http.Request) {
+func (m *Manager) left(_ http.ResponseWriter, r *http.Request) error {
 	nodeID, _, _ := identity(r) // authz.Bind has seen to it
-	if err := m.dispatcher.Left(r.Context(), nodeID); err != nil {
-		httperr.Write(w, err)
-	}
+	return m.dispatcher.Left(r.Context(), nodeID)
 }
 
 // maxReportBytes bounds a batch of another manager, and the response to it.
 const maxReportBytes = 64 << 20
 
 // report takes in what another manager's dispatcher has heard.
-func (m *Manager) report(w http.ResponseWriter, r *http.Request) {
+func (m *Manager) report(_ http.ResponseWriter, r *http.Request) (dispatcher.Answer, error) {
 	var batch dispatcher.Batch
 	if err := json.NewDecoder(io.LimitReader(r.Body, maxReportBytes)).Decode(&batch); err != nil {
-		httperr.WriteStatus(w, http.StatusBadRequest, err)
-		return
+		return dispatcher.Answer{}, apierr.Invalid("%v", err)
 	}
-	answer, err := m.dispatcher.Report(r.Context(), batch)
-	if err != nil {
-		httperr.Write(w, err)
-		return
-	}
-	wire.WriteJSON(w, answer)
+	return m.dispatcher.Report(r.Context(), batch)
 }
 
 // newForwardingTransport is NewTransport for the calls of a manager.

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"shoal/api/usage"
-	"shoal/internal/httperr"
 	"shoal/internal/wire"
 	"shoal/manager/authz"
 	"shoal/manager/query"
@@ -43,17 +42,11 @@ func serviceHistory(nodes top.Nodes, v *state.View, r *http.Request) (usage.Hist
 }
 
 func serveUsage[T any](c *nodeClient, read func(top.Nodes, *state.View, *http.Request) (T, error)) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
+	return wire.HandleJSON(func(_ http.ResponseWriter, r *http.Request) (result T, _ error) {
 		view, err := apiStore{c.store, c.log}.Linearizable(r.Context())
 		if err != nil {
-			httperr.Write(w, err)
-			return
+			return result, err
 		}
-		result, err := read(top.NewNodes(c.byID), view, r)
-		if err != nil {
-			httperr.Write(w, err)
-			return
-		}
-		wire.WriteJSON(w, result)
-	}
+		return read(top.NewNodes(c.byID), view, r)
+	})
 }

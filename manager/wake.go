@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
 	"shoal/internal/id"
 	"shoal/internal/noderpc"
 	"shoal/manager/control"
@@ -24,7 +23,7 @@ type Wake struct {
 }
 
 // wake does not wait for an election: the node retries while it holds connections.
-func (c *leaderClient) wake(w http.ResponseWriter, r *http.Request) {
+func (c *leaderClient) wake(_ http.ResponseWriter, r *http.Request) error {
 	var request Wake
 	err := decodeRPC(r, &request)
 	switch leader, addr, _ := c.store.Leader(); {
@@ -40,9 +39,7 @@ func (c *leaderClient) wake(w http.ResponseWriter, r *http.Request) {
 	default:
 		err = c.forwardWake(r.Context(), addr, request.ServiceID)
 	}
-	if err != nil {
-		httperr.Write(w, err)
-	}
+	return err
 }
 
 func (c *leaderClient) forwardWake(ctx context.Context, addr, serviceID string) error {

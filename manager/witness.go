@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
-	"golang.org/x/sync/errgroup"
 
 	"shoal/manager/api"
 	"shoal/manager/query"
@@ -52,18 +52,12 @@ func (w witness) ask(ctx context.Context, t *state.Task) api.Testimony {
 	var (
 		out   api.Testimony
 		state *container.State
-		g     errgroup.Group
+		calls sync.WaitGroup
 		errs  [2]error
 	)
-	g.Go(func() error {
-		out.Output, errs[0] = w.tail(ctx, t, tailLines)
-		return nil
-	})
-	g.Go(func() error {
-		state, errs[1] = w.state(ctx, t)
-		return nil
-	})
-	_ = g.Wait() // they return none
+	calls.Go(func() { out.Output, errs[0] = w.tail(ctx, t, tailLines) })
+	calls.Go(func() { state, errs[1] = w.state(ctx, t) })
+	calls.Wait()
 	for _, err := range errs {
 		if err != nil {
 			out.Missing = missing(out.Missing, w.reason(ctx, t, err))

@@ -14,9 +14,7 @@ import (
 
 	"shoal/api"
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
 	"shoal/internal/pki"
-	"shoal/internal/wire"
 	"shoal/manager"
 	"shoal/manager/ca"
 	"shoal/node/internal/enroll"
@@ -39,59 +37,49 @@ func (n *Node) backupManager() (*manager.Manager, error) {
 	return nil, errWorker
 }
 
-func (n *Node) handleBackup(w http.ResponseWriter, _ *http.Request) {
+func (n *Node) handleBackup(w http.ResponseWriter, _ *http.Request) error {
 	mgr, err := n.backupManager()
 	if err != nil {
-		httperr.Write(w, err)
-		return
+		return err
 	}
 	data, _, err := mgr.Backup()
 	if err != nil {
-		httperr.Write(w, err)
-		return
+		return err
 	}
 	sum := sha256.Sum256(data)
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Content-Length", strconv.Itoa(len(data)))
 	w.Header().Set(api.BackupSumHeader, hex.EncodeToString(sum[:]))
 	_, _ = w.Write(data) // the client has gone, if it fails
+	return nil
 }
 
-func (n *Node) handleBackupKey(w http.ResponseWriter, _ *http.Request) {
+func (n *Node) handleBackupKey(_ http.ResponseWriter, _ *http.Request) (string, error) {
 	mgr, err := n.backupManager()
 	if err != nil {
-		httperr.Write(w, err)
-		return
+		return "", err
 	}
-	key, err := mgr.BackupKey()
-	if err != nil {
-		httperr.Write(w, err)
-		return
-	}
-	wire.WriteJSON(w, key)
+	return mgr.BackupKey()
 }
 
 // handleRestore takes a backup and makes this node the only manager of its
 // cluster.
-func (n *Node) handleRestore(w http.ResponseWriter, r *http.Request) {
+func (n *Node) handleRestore(w http.ResponseWriter, r *http.Request) (string, error) {
 	key, err := ca.ParseBackupKey(r.Header.Get(api.BackupKeyHeader))
 	if err != nil {
-		httperr.Write(w, err)
-		return
+		return "", err
 	}
 	b, backup, err := raftstore.OpenBackup(http.MaxBytesReader(w, r.Body, maxBackup), key)
 	if err != nil {
-		httperr.Write(w, err)
-		return
+		return "", err
 	}
 	q := r.URL.Query()
 	nodeID, err := n.restore(context.WithoutCancel(r.Context()), backup, q.Get("listenAddr"), q.Get("advertiseAddr"))
 	if err != nil {
-		httperr.Write(w, err)
-		return
+		return "", err
 	}
 	n.log.Warn("cluster restored from backup", "cluster", b.Cluster, "made", b.At)
-	wire.WriteJSON(w, nodeID)
+	return nodeID, nil
 }
 
 func (n *Node) restore(ctx context.Context, backup *state.View, listen, advertise string) (nodeID string, err error) {

@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"strconv"
 
+	"shoal/internal/apierr"
 	"shoal/internal/httperr"
 	"shoal/internal/pki"
 	"shoal/internal/wire"
@@ -23,13 +24,12 @@ import (
 const maxExamine = 4 << 20
 
 // examine answers the leader's question how this node is.
-func (m *member) examine(w http.ResponseWriter, r *http.Request) {
+func (m *member) examine(w http.ResponseWriter, r *http.Request) (check.Report, error) {
 	var request check.Request
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxExamine)).Decode(&request); err != nil {
-		httperr.WriteStatus(w, http.StatusBadRequest, fmt.Errorf("invalid JSON: %w", err))
-		return
+		return check.Report{}, apierr.Invalid("invalid JSON: %v", err)
 	}
-	wire.WriteJSON(w, check.Answer(r.Context(), request, m.local(request.Port)))
+	return check.Answer(r.Context(), request, m.local(request.Port)), nil
 }
 
 // probeContainer starts or stops this node's probe container for the leader.

@@ -9,6 +9,7 @@ import (
 	"shoal/api"
 	"shoal/api/access"
 	"shoal/api/route"
+	"shoal/internal/wire"
 	"shoal/manager"
 	"shoal/manager/authz"
 	"shoal/manager/logs"
@@ -29,14 +30,14 @@ func (n *Node) endpoints() authz.Handlers {
 		"GET /services/{id}/logs": n.logs((*logs.Logs).Service),
 		"GET /tasks/{id}/logs":    n.logs((*logs.Logs).Task),
 		"POST " + api.ForwardPath + "/{container}": n.withManager(engineproxy.ForwardPort),
-		"POST /swarm/init":                         n.handleInit,
-		"POST /swarm/join":                         n.handleJoin,
-		"POST /swarm/leave":                        n.handleLeave,
-		"POST /swarm/unlock":                       n.handleUnlock,
-		"POST " + api.RecoverPath:                  n.handleRecover,
-		"GET " + api.BackupPath:                    n.handleBackup,
-		"GET " + api.BackupKeyPath:                 n.handleBackupKey,
-		"POST " + api.RestorePath:                  n.handleRestore,
+		"POST /swarm/init":                         wire.HandleJSON(n.handleInit),
+		"POST /swarm/join":                         wire.Handle(n.handleJoin),
+		"POST /swarm/leave":                        wire.Handle(n.handleLeave),
+		"POST /swarm/unlock":                       wire.Handle(n.handleUnlock),
+		"POST " + api.RecoverPath:                  wire.HandleJSON(n.handleRecover),
+		"GET " + api.BackupPath:                    wire.Handle(n.handleBackup),
+		"GET " + api.BackupKeyPath:                 wire.HandleJSON(n.handleBackupKey),
+		"POST " + api.RestorePath:                  wire.HandleJSON(n.handleRestore),
 		"GET " + api.VersionPath:                   n.shoalVersion,
 		"GET /shoal/v1/healthz":                    n.healthz,
 		"GET /shoal/v1/readyz":                     n.readyz,

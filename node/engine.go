@@ -47,15 +47,18 @@ func (n *Node) swarmHeader() string {
 	if state != swarm.LocalNodeStateActive {
 		return string(state)
 	}
-	if n.controlAvailable() {
+	if n.manager() != nil {
 		return "active/manager"
 	}
 	return "active/worker"
 }
 
-func (n *Node) controlAvailable() bool {
-	m, _ := n.current()
-	return m != nil && m.manager() != nil
+// manager returns the manager that runs on this node, or nil.
+func (n *Node) manager() *manager.Manager {
+	if m, _ := n.current(); m != nil {
+		return m.manager()
+	}
+	return nil
 }
 
 // shoalVersion says what this binary is and which cluster it is in.
@@ -92,7 +95,7 @@ func (n *Node) info(w http.ResponseWriter, r *http.Request) {
 
 func (n *Node) swarmInfo() swarm.Info {
 	m, failure := n.current()
-	info := swarm.Info{LocalNodeState: n.state(), ControlAvailable: n.controlAvailable()}
+	info := swarm.Info{LocalNodeState: n.state(), ControlAvailable: n.manager() != nil}
 	if failure != nil {
 		info.Error = failure.Error()
 	}
@@ -187,11 +190,9 @@ func (n *Node) container(w http.ResponseWriter, r *http.Request) {
 // withManager has serve respond on this node's manager, without the leader.
 func (n *Node) withManager(serve func(*manager.Manager, http.ResponseWriter, *http.Request)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if m, _ := n.current(); m != nil {
-			if mgr := m.manager(); mgr != nil {
-				serve(mgr, w, r)
-				return
-			}
+		if mgr := n.manager(); mgr != nil {
+			serve(mgr, w, r)
+			return
 		}
 		n.cluster(w, r) // says why not
 	}

@@ -14,8 +14,6 @@ import (
 
 	"shoal/api"
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
-	"shoal/internal/wire"
 	"shoal/manager"
 	managerapi "shoal/manager/api"
 	"shoal/manager/ca"
@@ -35,37 +33,31 @@ var (
 	errTimeout = apierr.Unavailable(`Timeout was reached before node joined. The attempt to join the swarm will continue in the background. Use the "docker info" command to see the current swarm status of your node`)
 )
 
-func (n *Node) handleInit(w http.ResponseWriter, r *http.Request) {
+func (n *Node) handleInit(w http.ResponseWriter, r *http.Request) (string, error) {
 	var request api.InitRequest
 	if err := n.decode(w, r, &request); err != nil {
-		httperr.Write(w, err)
-		return
+		return "", err
 	}
 	if request.ForceNewCluster {
-		n.handleRecover(w, r)
-		return
+		return n.handleRecover(w, r)
 	}
 	nodeID, err := n.init(r.Context(), request)
 	if err != nil {
-		httperr.Write(w, err)
-		return
+		return "", err
 	}
 	if warnings := validate.SwarmWarnings(ca.DefaultSpec(), request.Spec); len(warnings) > 0 {
 		managerapi.WarnIneffective(w, warnings)
 		managerapi.LogUnknownFields(n.log, w, r)
 	}
-	wire.WriteJSON(w, nodeID)
+	return nodeID, nil
 }
 
-func (n *Node) handleJoin(w http.ResponseWriter, r *http.Request) {
+func (n *Node) handleJoin(w http.ResponseWriter, r *http.Request) error {
 	var request swarm.JoinRequest
 	if err := n.decode(w, r, &request); err != nil {
-		httperr.Write(w, err)
-		return
+		return err
 	}
-	if err := n.join(r.Context(), request); err != nil {
-		httperr.Write(w, err)
-	}
+	return n.join(r.Context(), request)
 }
 
 func (n *Node) decode(w http.ResponseWriter, r *http.Request, into any) error {

@@ -11,7 +11,6 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
 	"shoal/internal/noderpc"
 	"shoal/internal/pki"
 	"shoal/manager"
@@ -23,19 +22,16 @@ import (
 // purgeTimeout bounds how long a node that leaves stops its containers.
 const purgeTimeout = 5 * time.Minute
 
-func (n *Node) handleLeave(w http.ResponseWriter, r *http.Request) {
+func (n *Node) handleLeave(_ http.ResponseWriter, r *http.Request) error {
 	force := false
 	if text := r.URL.Query().Get("force"); text != "" {
 		var err error
 		if force, err = strconv.ParseBool(text); err != nil {
-			httperr.Write(w, apierr.Invalid("force: %q must be true or false", text))
-			return
+			return apierr.Invalid("force: %q must be true or false", text)
 		}
 	}
 	// A client that goes away must not leave half a node behind.
-	if err := n.leave(context.WithoutCancel(r.Context()), force); err != nil {
-		httperr.Write(w, err)
-	}
+	return n.leave(context.WithoutCancel(r.Context()), force)
 }
 
 // leave takes this node out of its cluster: its tasks stop, its containers and

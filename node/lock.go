@@ -12,7 +12,6 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
 	"shoal/internal/pki"
 	"shoal/internal/wakeup"
 	"shoal/node/statedir"
@@ -87,15 +86,13 @@ func (m *member) awaitUnlock(ctx context.Context) error {
 	return nil
 }
 
-func (n *Node) handleUnlock(w http.ResponseWriter, r *http.Request) {
+func (n *Node) handleUnlock(w http.ResponseWriter, r *http.Request) error {
 	var request swarm.UnlockRequest
 	err := n.decode(w, r, &request)
 	if err == nil {
 		err = n.unlock(r.Context(), request.UnlockKey)
 	}
-	if err != nil {
-		httperr.Write(w, err)
-	}
+	return err
 }
 
 func (n *Node) unlock(ctx context.Context, text string) error {

@@ -7,22 +7,15 @@ import (
 	"time"
 
 	"shoal/internal/apierr"
-	"shoal/internal/httperr"
 	"shoal/internal/pki"
-	"shoal/internal/wire"
 	"shoal/manager"
 	"shoal/node/statedir"
 )
 
 // handleRecover answers POST /shoal/v1/recover.
-func (n *Node) handleRecover(w http.ResponseWriter, r *http.Request) {
+func (n *Node) handleRecover(_ http.ResponseWriter, r *http.Request) (string, error) {
 	// A client that goes away must not leave half a cluster behind.
-	nodeID, err := n.recover(context.WithoutCancel(r.Context()))
-	if err != nil {
-		httperr.Write(w, err)
-		return
-	}
-	wire.WriteJSON(w, nodeID)
+	return n.recover(context.WithoutCancel(r.Context()))
 }
 
 // recover makes this manager the only one of its cluster, after a majority has

@@ -9,6 +9,7 @@ import (
 	"shoal/api/volumerpc"
 	"shoal/internal/httperr"
 	"shoal/internal/noderpc"
+	"shoal/internal/wire"
 	"shoal/manager"
 	"shoal/manager/authz"
 	"shoal/manager/relay"
@@ -23,9 +24,9 @@ import (
 // are behind them.
 func (m *member) rpcs() authz.Handlers {
 	return authz.Handlers{
-		"POST " + check.Path:              m.examine,
+		"POST " + check.Path:              wire.HandleJSON(m.examine),
 		"POST " + check.ProbePath:         m.probeContainer,
-		"POST " + manager.PathManagers:    m.summoned,
+		"POST " + manager.PathManagers:    wire.Handle(m.summoned),
 		"POST " + manager.PathRetire:      m.retire,
 		"GET " + manager.PathLevel:        m.tellLevel,
 		"GET " + manager.PathHostNetworks: m.listHostNetworks,

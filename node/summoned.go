@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"shoal/internal/httperr"
+	"shoal/internal/apierr"
 	"shoal/internal/pki"
 	"shoal/manager"
 	"shoal/node/statedir"
@@ -20,37 +20,34 @@ const maxManagers = 64 << 10
 // summoned takes in where the managers are, from one of them, while this node
 // has no session with any. In a session it learns that anyway, unless that is with
 // managers who were given up: those of a later era count before all others.
-func (m *member) summoned(w http.ResponseWriter, r *http.Request) {
+func (m *member) summoned(w http.ResponseWriter, r *http.Request) error {
 	era, err := eraOf(r)
 	if err != nil {
-		httperr.WriteStatus(w, http.StatusBadRequest, err)
-		return
+		return apierr.Invalid("%v", err)
 	}
 	own := m.era()
 	if era < own {
-		httperr.WriteStatus(w, http.StatusConflict, fmt.Errorf("stale manager: this node is at recovery epoch %d, the caller at %d", own, era))
-		return
+		return apierr.Conflict("stale manager: this node is at recovery epoch %d, the caller at %d", own, era)
 	}
 	var list []pki.Manager
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxManagers)).Decode(&list); err != nil {
-		httperr.WriteStatus(w, http.StatusBadRequest, fmt.Errorf("invalid JSON request: %w", err))
-		return
+		return apierr.Invalid("invalid JSON request: %v", err)
 	}
 	for _, peer := range list {
 		if _, _, err := net.SplitHostPort(peer.Addr); err != nil || peer.NodeID == "" {
-			httperr.WriteStatus(w, http.StatusBadRequest, fmt.Errorf("manager %q at %q: expected a node id and HOST:PORT", peer.NodeID, peer.Addr))
-			return
+			return apierr.Invalid("manager %q at %q: expected a node id and HOST:PORT", peer.NodeID, peer.Addr)
 		}
 	}
 	m.mu.Lock()
 	session := m.session
 	m.mu.Unlock()
 	if session && era == own || len(list) == 0 {
-		return
+		return nil
 	}
 	m.log.Info("received updated manager addresses", "managers", len(list))
 	m.remember(func(r *statedir.Record) { r.Managers = list })
 	m.enter(era)
+	return nil
 }
 
 // eraOf is the era of the cluster that a manager calls from.

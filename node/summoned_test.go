@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"shoal/internal/pki"
+	"shoal/internal/wire"
 	"shoal/manager"
 	"shoal/node/statedir"
 )
@@ -31,7 +32,7 @@ func TestSummonsByEra(t *testing.T) {
 		m := newMember(n, &statedir.Record{NodeID: "w1", Era: 5, Managers: []pki.Manager{{NodeID: "m1", Addr: "192.0.2.1:2377"}}}, nil)
 		m.session = true
 		w := httptest.NewRecorder()
-		m.summoned(w, requestAs(t, h.credential("m2", pki.RoleManager), http.MethodPost, manager.PathManagers+c.query, strings.NewReader(`[{"nodeID":"m2","addr":"192.0.2.2:2377"}]`)))
+		wire.Handle(m.summoned)(w, requestAs(t, h.credential("m2", pki.RoleManager), http.MethodPost, manager.PathManagers+c.query, strings.NewReader(`[{"nodeID":"m2","addr":"192.0.2.2:2377"}]`)))
 		if taken := m.managers()[0].NodeID == "m2"; w.Code != c.status || taken != c.taken || m.era() != c.era {
 			t.Errorf("%q: %d, taken %v, era %d", c.query, w.Code, taken, m.era())
 		}

@@ -13,7 +13,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"shoal/api/route"
-	"shoal/manager"
 	"shoal/manager/authz"
 	"shoal/node/authn"
 )
@@ -70,12 +69,7 @@ func (n *Node) taskUser(r *http.Request) authz.Caller {
 }
 
 func (n *Node) authenticator() authn.Authenticator {
-	return authn.Authenticator{Cluster: n.cluster, Manager: func() *manager.Manager {
-		if m, _ := n.current(); m != nil {
-			return m.manager()
-		}
-		return nil
-	}}
+	return authn.Authenticator{Cluster: n.cluster, Manager: n.manager}
 }
 
 // tokenAPI is the API for callers who have nothing but a token.
