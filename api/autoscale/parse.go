@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"shoal/internal/keyvalue"
 )
 
 // Pair is one key of a policy with its value. Order matters: "query", "field", "secret",
@@ -12,12 +14,15 @@ import (
 // "schedule-" keys to the "schedule" before them.
 type Pair struct{ Key, Value string }
 
+const separators = ",\n"
+
 // Parse reads the text form, such as "cpu=70%,min=2,max=10". A value may contain commas
 // inside brackets or quotes, as PromQL does, or be quoted as a whole.
 func Parse(text string) (*Policy, error) {
-	fields, err := split(text)
-	if err != nil {
-		return nil, err
+	fields, unclosed := keyvalue.Split(text, separators)
+	if unclosed != "" {
+		key, _, _ := strings.Cut(unclosed, "=")
+		return nil, invalid(strings.TrimSpace(key[:min(len(key), 20)]), "has an unclosed quote or bracket")
 	}
 	var pairs []Pair
 	for _, field := range fields {
@@ -139,7 +144,7 @@ func (p *Policy) String() string {
 	var fields []string
 	for _, pair := range p.Pairs() {
 		value := pair.Value
-		if parts, err := split(value); err != nil || len(parts) != 1 || parts[0] != value || unquote(value) != value {
+		if parts, unclosed := keyvalue.Split(value, separators); unclosed != "" || len(parts) != 1 || parts[0] != value || unquote(value) != value {
 			value = strconv.Quote(value)
 		}
 		fields = append(fields, pair.Key+"="+value)
@@ -163,53 +168,6 @@ func (p *Policy) Pairs() (pairs []Pair) {
 		}
 	}
 	return pairs
-}
-
-// split cuts text at the commas and line ends that are outside brackets and quotes.
-func split(text string) (fields []string, err error) {
-	var s scanner
-	start := 0
-	for i, c := range []byte(text + ",") {
-		if !s.separates(c) {
-			continue
-		}
-		if field := strings.TrimSpace(text[start:i]); field != "" {
-			fields = append(fields, field)
-		}
-		start = i + 1
-	}
-	if start <= len(text) {
-		key, _, _ := strings.Cut(text[start:], "=")
-		return nil, invalid(strings.TrimSpace(key[:min(len(key), 20)]), "has an unclosed quote or bracket")
-	}
-	return fields, nil
-}
-
-type scanner struct {
-	depth   int
-	quote   byte
-	escaped bool
-}
-
-func (s *scanner) separates(c byte) bool {
-	switch {
-	case s.escaped:
-		s.escaped = false
-	case s.quote != 0:
-		s.escaped = c == '\\' && s.quote == '"'
-		if c == s.quote {
-			s.quote = 0
-		}
-	case c == '"' || c == '\'':
-		s.quote = c
-	case c == '(' || c == '[' || c == '{':
-		s.depth++
-	case c == ')' || c == ']' || c == '}':
-		s.depth = max(0, s.depth-1)
-	default:
-		return s.depth == 0 && (c == ',' || c == '\n')
-	}
-	return false
 }
 
 func unquote(value string) string {

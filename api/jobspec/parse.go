@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"strings"
+
+	"shoal/internal/keyvalue"
 )
 
 // CronKey is the option that adds a cron expression.
@@ -15,10 +17,8 @@ const CronKey = "cron"
 //	0 2 * * *; tz=Europe/Berlin; retries=3
 func Parse(text string) (*Policy, error) {
 	p, seen := &Policy{}, map[string]bool{}
-	for item := range strings.SplitSeq(text, ";") {
-		if item = strings.TrimSpace(item); item == "" {
-			continue
-		}
+	items, _ := keyvalue.Split(text, ";")
+	for _, item := range items {
 		key, value, found := strings.Cut(item, "=")
 		if key = canonicalKey(key); !found || hasZonePrefix(item) {
 			key, value = CronKey, item
@@ -43,7 +43,7 @@ func Parse(text string) (*Policy, error) {
 }
 
 func canonicalKey(key string) string {
-	key = strings.ReplaceAll(strings.TrimSpace(key), "-", "_")
+	key = keyvalue.Key(key)
 	if key == "suspend" { // Kubernetes' name
 		return "paused"
 	}

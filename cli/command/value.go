@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"shoal/internal/shellword"
 )
 
 // text is any string.
@@ -160,51 +162,7 @@ func (w *Words) String() string { return strings.Join(*w, " ") }
 
 // SplitWords splits at blanks outside of quotes; a backslash takes the next
 // character literally except inside single quotes.
-func SplitWords(s string) ([]string, error) {
-	var (
-		out     []string
-		word    strings.Builder
-		inWord  bool
-		quote   rune
-		escaped bool
-	)
-	for _, r := range s {
-		switch {
-		case escaped:
-			word.WriteRune(r)
-			escaped = false
-		case r == '\\' && quote != '\'':
-			escaped, inWord = true, true
-		case quote != 0:
-			if r == quote {
-				quote = 0
-			} else {
-				word.WriteRune(r)
-			}
-		case r == '\'' || r == '"':
-			quote, inWord = r, true
-		case r == ' ' || r == '\t' || r == '\n' || r == '\r':
-			if inWord {
-				out = append(out, word.String())
-				word.Reset()
-				inWord = false
-			}
-		default:
-			word.WriteRune(r)
-			inWord = true
-		}
-	}
-	if quote != 0 {
-		return nil, fmt.Errorf("missing closing %c", quote)
-	}
-	if escaped {
-		return nil, errors.New("trailing backslash")
-	}
-	if inWord {
-		out = append(out, word.String())
-	}
-	return out, nil
-}
+func SplitWords(s string) ([]string, error) { return shellword.SplitFlag(s) }
 
 // KeyOf is the part before "=".
 func KeyOf(s string) string {

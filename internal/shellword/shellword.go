@@ -4,6 +4,7 @@ package shellword
 
 import (
 	"errors"
+	"fmt"
 	"regexp"
 	"strings"
 )
@@ -29,6 +30,17 @@ func Join(words []string) string {
 
 // Split returns the arguments in a command line. Only spaces, quotes and backslashes are special.
 func Split(line string) ([]string, error) {
+	words, err := split(line, true)
+	if err != nil {
+		return nil, errors.New("the command has an unclosed quote or ends with a backslash")
+	}
+	return words, nil
+}
+
+// SplitFlag is Split for Docker's flags, in which a backslash in double quotes escapes any character.
+func SplitFlag(line string) ([]string, error) { return split(line, false) }
+
+func split(line string, posix bool) ([]string, error) {
 	var (
 		words           []string
 		word            strings.Builder
@@ -38,7 +50,7 @@ func Split(line string) ([]string, error) {
 	for _, c := range line + " " {
 		switch {
 		case escaped:
-			if quote == '"' && !strings.ContainsRune("\"\\$`", c) {
+			if posix && quote == '"' && !strings.ContainsRune("\"\\$`", c) {
 				word.WriteByte('\\')
 			}
 			word.WriteRune(c)
@@ -57,8 +69,11 @@ func Split(line string) ([]string, error) {
 			word.Reset()
 		}
 	}
-	if inWord {
-		return nil, errors.New("the command has an unclosed quote or ends with a backslash")
+	switch {
+	case quote != 0:
+		return nil, fmt.Errorf("missing closing %c", quote)
+	case inWord:
+		return nil, errors.New("trailing backslash")
 	}
 	return words, nil
 }
