@@ -1,9 +1,11 @@
 package command
 
+import "shoal/cli/internal/extension"
+
 // AddRebalance adds the setting of a service or the cluster. fallback is the word
 // that takes it back.
 func (f *Flags) AddRebalance(p *string, fallback string) {
-	f.Choice(p, "rebalance", "Rebalancing policy: move tasks automatically, only report imbalance, or do nothing", "auto", "advise", "off", "default").Def(fallback)
+	f.Choice(p, "rebalance", extension.RebalanceUsage, "auto", "advise", "off", "default").Def(fallback)
 }
 
 // RebalanceSetting is what is sent for it; nil: it is left as it is.

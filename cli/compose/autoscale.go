@@ -5,7 +5,7 @@ import (
 
 	"shoal/api/autoscale"
 	"shoal/api/stackspec"
-	"shoal/cli/compose/internal/policy"
+	"shoal/cli/internal/extension"
 )
 
 const autoscaleKey = "x-autoscale"
@@ -39,7 +39,7 @@ func (c *converter) policy(p path, extensions types.Extensions) *autoscale.Polic
 	if extensions[autoscaleKey] == nil {
 		return nil
 	}
-	given, err := policy.Read(extensions[autoscaleKey])
+	given, err := extension.Autoscale(extensions[autoscaleKey])
 	if err != nil {
 		c.fail(p.next(append([]string{autoscaleKey}, err.Path...)...), "%s", err.Problem)
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"shoal/cli/build"
-	"shoal/cli/compose/internal/convert"
 )
 
 func (c *converter) build(p path, key, name string, s types.ServiceConfig) {
@@ -16,7 +15,7 @@ func (c *converter) build(p path, key, name string, s types.ServiceConfig) {
 	out := build.Image{
 		Service: key, Name: name, Tags: b.Tags, Context: b.Context, Dockerfile: b.Dockerfile, Inline: b.DockerfileInline,
 		Args: map[string]*string{}, Target: b.Target, Labels: b.Labels, Network: b.Network, ShmSize: int64(b.ShmSize),
-		Ulimits: convert.Ulimits(b.Ulimits), CacheFrom: b.CacheFrom, Platform: s.Platform, Isolation: b.Isolation, Pull: b.Pull, NoCache: b.NoCache,
+		Ulimits: convertUlimits(b.Ulimits), CacheFrom: b.CacheFrom, Platform: s.Platform, Isolation: b.Isolation, Pull: b.Pull, NoCache: b.NoCache,
 		Secrets: c.buildSecrets(p.next("secrets"), b.Secrets),
 	}
 	if out.Context == "" {

@@ -15,10 +15,8 @@ import (
 
 	"shoal/api/stackspec"
 	"shoal/cli/build"
-	"shoal/cli/compose/internal/convert"
-	"shoal/cli/compose/internal/extension"
 	"shoal/cli/compose/internal/keytable"
-	"shoal/cli/compose/internal/shellcmd"
+	"shoal/cli/internal/extension"
 )
 
 // converter makes a stack of a project. It goes on after a problem, so that all
@@ -155,7 +153,7 @@ func (c *converter) service(key string, s types.ServiceConfig) stackspec.Service
 		Annotations: swarm.Annotations{Name: c.scope(key, ""), Labels: labels},
 		TaskTemplate: swarm.TaskSpec{
 			ContainerSpec: c.container(p, image, s),
-			LogDriver:     convert.LogDriver(s.Logging),
+			LogDriver:     logDriver(s.Logging),
 			Resources:     c.resources(p, s, deploy),
 			RestartPolicy: c.restart(p, s, deploy),
 			Placement:     c.placement(p, deploy),
@@ -168,7 +166,7 @@ func (c *converter) service(key string, s types.ServiceConfig) stackspec.Service
 	}}
 	out.Run = c.run(p, s, deploy, bound)
 	c.binds(p.next("volumes"), s, &out)
-	out.Settings = c.settings(p, s)
+	out.DependsOn = c.dependencies(p, s)
 	c.job(p, s, deploy, &out)
 	c.autoscale(p, s, deploy, &out)
 	return out
@@ -190,13 +188,13 @@ func (c *converter) container(p path, image string, s types.ServiceConfig) *swar
 	add, drop := opts.EffectiveCapAddCapDrop(s.CapAdd, s.CapDrop)
 	out := &swarm.ContainerSpec{
 		Image: image, Command: s.Entrypoint, Args: s.Command, Hostname: s.Hostname,
-		Hosts: c.hosts(p, s), DNSConfig: convert.DNS(s), Healthcheck: c.health(p.next("healthcheck"), s.HealthCheck),
+		Hosts: c.hosts(p, s), DNSConfig: dnsConfig(s), Healthcheck: c.health(p.next("healthcheck"), s.HealthCheck),
 		Env: c.environment(p, s), Labels: c.labelled(c.labels(p, s)), Dir: s.WorkingDir, User: s.User, Groups: s.GroupAdd,
 		Mounts: c.mounts(p.next("volumes"), s.Volumes), StopGracePeriod: duration(s.StopGracePeriod), StopSignal: s.StopSignal,
 		TTY: s.Tty, OpenStdin: s.StdinOpen, ReadOnly: s.ReadOnly, Init: s.Init, Sysctls: s.Sysctls,
 		Secrets: c.secretRefs(p.next("secrets"), s.Secrets), Configs: c.configRefs(p.next("configs"), s.Configs),
 		Privileges: &swarm.Privileges{}, CapabilityAdd: add, CapabilityDrop: drop,
-		Ulimits: convert.Ulimits(s.Ulimits), OomScoreAdj: s.OomScoreAdj, Isolation: container.Isolation(s.Isolation),
+		Ulimits: convertUlimits(s.Ulimits), OomScoreAdj: s.OomScoreAdj, Isolation: container.Isolation(s.Isolation),
 	}
 	if s.Isolation != "" && s.Isolation != "default" {
 		c.fail(p.next("isolation"), `%q is Windows-only: use "default" or omit it`, s.Isolation)
@@ -205,7 +203,7 @@ func (c *converter) container(p path, image string, s types.ServiceConfig) *swar
 		if words != nil && len(words) == 0 {
 			c.note(p.next(key), "an empty value does not override the image's default")
 		}
-		if text, _ := modelAt(c.model, p.next(key)).(string); shellcmd.ExpectsShell(text) {
+		if text, _ := modelAt(c.model, p.next(key)).(string); expectsShell(text) {
 			c.note(p.next(key), "no shell runs this command, so its operators are passed as arguments: use sh -c '...'")
 		}
 	}

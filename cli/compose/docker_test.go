@@ -8,8 +8,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-
-	"shoal/cli/compose/internal/specdiff"
 )
 
 // onPurpose are the fields that differ because Docker ignores a key.
@@ -54,7 +52,7 @@ func TestSameAsDocker(t *testing.T) {
 			}
 			var got []string
 			tell := func(name string, docker, ours any) {
-				for _, field := range specdiff.Fields(specdiff.Generic(docker), specdiff.Generic(ours), "") {
+				for _, field := range differingFields(generic(docker), generic(ours), "") {
 					got = append(got, name+": "+field)
 				}
 			}

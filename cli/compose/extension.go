@@ -8,9 +8,9 @@ import (
 	"github.com/docker/docker/api/types/mount"
 
 	"shoal/api/runspec"
-	"shoal/cli/compose/internal/extension"
 	"shoal/cli/compose/internal/keytable"
-	"shoal/cli/compose/internal/task"
+	"shoal/cli/internal/extension"
+	"shoal/cli/internal/task"
 )
 
 // value returns what is at p, for the parsers of extensions.
@@ -52,12 +52,7 @@ func (c *converter) features(p path, extensions types.Extensions, t task.Task) r
 
 // taskExtensions converts the extensions that apply to a whole service.
 func (c *converter) taskExtensions(p path, key string, t task.Task) {
-	service := c.value(p, modelAt(c.model, p))
-	t.Run.FSGroup, t.Endpoints = extension.FSGroup(service.Get("x-fs-group")), extension.Endpoints(service.Get("x-endpoints"))
-	if service.Get("deploy").Get("x-identity").Choice("stable") != "" {
-		t.Run.Identity = strings.ToLower(strings.ReplaceAll(key, "_", "-"))
-	}
-	t.Scheduling = extension.Scheduling(service.Get("deploy"), func(v extension.Value) string {
+	scope := extension.Scope{Service: func(v extension.Value) string {
 		name := v.Text()
 		if _, defined := c.p.Services[name]; defined {
 			return c.scope(c.mainOf(name), "")
@@ -67,17 +62,17 @@ func (c *converter) taskExtensions(p path, key string, t task.Task) {
 			v.Fail("undefined service %s: use a service of this file, %q, or STACK_SERVICE for another stack", name, extension.Self)
 		}
 		return name
-	})
+	}}
+	keys := append(extension.Task(t.Run, strings.ToLower(strings.ReplaceAll(key, "_", "-"))), extension.Settings(&t.Settings, scope)...)
+	extension.Read(keys, c.value(p, modelAt(c.model, p)))
+	if t.Scheduling.IsZero() {
+		t.Scheduling = nil
+	}
 }
 
 // checkExtensionPlaces reports extensions that have no effect where they are, or under that name.
 func (c *converter) checkExtensionPlaces(p path) {
-	places := map[path][]string{
-		p:                                 append(extension.FeatureKeys(), "x-fs-group", "x-endpoints"),
-		p.next("deploy"):                  {"x-identity", "x-order", "x-disruption"},
-		p.next("deploy", "placement"):     {"x-affinity", "x-node-affinity", "x-tolerate"},
-		p.next("deploy", "update_config"): {"x-partition", "x-retries"},
-	}
+	places := extensionPlaces(p)
 	for place, allowed := range places {
 		given, _ := modelAt(c.model, place).(map[string]any)
 		for key := range given {
@@ -91,4 +86,30 @@ func (c *converter) checkExtensionPlaces(p path) {
 			}
 		}
 	}
+}
+
+// extensionPlaces returns the extensions of a service that have only one place, by that place.
+func extensionPlaces(service path) map[path][]string {
+	places := map[path][]string{}
+	for _, k := range append(extension.Container(&runspec.Features{}), extension.ServiceKeys()...) {
+		if parts := service.next(strings.Split(k.Name, ".")...).parts(); k.Name != "" && !k.OnService {
+			place := at(parts[:len(parts)-1]...)
+			places[place] = append(places[place], parts[len(parts)-1])
+		}
+	}
+	return places
+}
+
+// mainOnlyKeys returns the keys that a sidecar must not have, as paths with slashes.
+func mainOnlyKeys() []string {
+	keys := strings.Fields("networks ports hostname domainname dns dns_search dns_opt extra_hosts mac_address")
+	for _, k := range extension.ServiceKeys() {
+		if k.OnService {
+			keys = append(keys, strings.TrimPrefix(k.Name, "deploy."))
+		}
+		if k.Name != "" && k.Name != "x-shoal" && !strings.HasPrefix(k.Name, "deploy.update_config") { // those are only ignored
+			keys = append(keys, strings.ReplaceAll(k.Name, ".", "/"))
+		}
+	}
+	return keys
 }

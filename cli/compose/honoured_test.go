@@ -11,7 +11,6 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"shoal/cli/compose/internal/keytable"
-	"shoal/cli/compose/internal/specdiff"
 )
 
 // unseen are honoured keys that leave no trace in what Load returns, and why.
@@ -76,7 +75,7 @@ func TestHonouredKeysMakeADifference(t *testing.T) {
 			return err.Error()
 		}
 		p.Warnings = nil
-		return specdiff.Generic(p)
+		return generic(p)
 	}
 	whole := load(raw)
 	if text, failed := whole.(string); failed {

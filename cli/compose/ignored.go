@@ -5,8 +5,8 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"shoal/cli/compose/internal/extension"
 	"shoal/cli/compose/internal/keytable"
+	"shoal/cli/internal/extension"
 )
 
 // noteContainerLabel warns about a service label that is set on the containers.

@@ -6,7 +6,7 @@ import (
 	"shoal/api"
 	"shoal/api/converge"
 	"shoal/api/jobspec"
-	"shoal/cli/compose/internal/extension"
+	"shoal/cli/internal/extension"
 )
 
 // job converts x-schedule and x-job. The mode and the labels of out must be set.

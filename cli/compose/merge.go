@@ -14,7 +14,6 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/sirupsen/logrus" // compose-go's, to silence it
 
-	"shoal/cli/compose/internal/convert"
 	"shoal/cli/compose/internal/keytable"
 )
 
@@ -60,11 +59,11 @@ func merge(ctx context.Context, in *input) (model map[string]any, p *types.Proje
 		return model, nil, err
 	}
 	details.Environment[projectName] = stack
-	resolved := convert.Clone(model).(map[string]any)
-	if err := convert.InheritPreStart(resolved); err != nil {
+	resolved := cloneModel(model).(map[string]any)
+	if err := inheritPreStart(resolved); err != nil {
 		return nil, nil, err
 	}
-	p, err = loader.ModelToProject(convert.EscapeCommands(resolved), loader.ToOptions(&details, []func(*loader.Options){options}), details)
+	p, err = loader.ModelToProject(escapeCommands(resolved), loader.ToOptions(&details, []func(*loader.Options){options}), details)
 	return model, p, err
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"shoal/api/runspec"
-	"shoal/cli/compose/internal/convert"
 	"shoal/cli/option"
 )
 
@@ -55,10 +54,10 @@ func (c *converter) run(p path, s types.ServiceConfig, d *types.DeployConfig, bo
 	}
 	r.PostStart, r.PreStop = c.hooks(p.next("post_start"), s.PostStart), c.hooks(p.next("pre_stop"), s.PreStop)
 	c.lists(p, s, r)
-	convert.Blkio(s.BlkioConfig, r)
-	r.DeviceRequests = append(r.DeviceRequests, convert.DeviceRequests(s.Gpus, "gpu")...)
+	convertBlkio(s.BlkioConfig, r)
+	r.DeviceRequests = append(r.DeviceRequests, deviceRequests(s.Gpus, "gpu")...)
 	if reserved := d.Resources.Reservations; reserved != nil {
-		r.DeviceRequests = append(r.DeviceRequests, convert.DeviceRequests(reserved.Devices, "")...)
+		r.DeviceRequests = append(r.DeviceRequests, deviceRequests(reserved.Devices, "")...)
 	}
 	if reflect.ValueOf(*r).IsZero() {
 		return nil

@@ -13,8 +13,7 @@ import (
 	"shoal/api"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
-	"shoal/cli/compose/internal/convert"
-	"shoal/cli/compose/internal/task"
+	"shoal/cli/internal/task"
 )
 
 // mainOf returns the service whose tasks run a service's container: the one whose network
@@ -105,9 +104,7 @@ func (c *converter) checkSidecar(p path, s types.ServiceConfig, t task.Task) {
 		}
 		return ""
 	}
-	for key := range strings.FieldsSeq(`networks ports hostname domainname dns dns_search dns_opt extra_hosts mac_address x-endpoints x-fs-group
-		x-autoscale x-schedule x-job deploy/x-autoscale deploy/x-schedule deploy/x-job deploy/x-identity deploy/x-order deploy/x-disruption
-		deploy/placement/x-affinity deploy/placement/x-node-affinity deploy/placement/x-tolerate`) {
+	for _, key := range mainOnlyKeys() {
 		if at := given(key); at != "" {
 			c.fail(at, "a sidecar shares the tasks and the network of %s: move this key there", main)
 		}
@@ -136,7 +133,7 @@ func (c *converter) preStart(key string, parent runspec.Features, t task.Task) (
 	for i, hook := range s.PreStart {
 		p, name := at("services", key, "pre_start").item(i), fmt.Sprintf("%s-pre-start-%d", key, i+1)
 		own := types.ServiceConfig{Name: name, ContainerSpec: hook.ContainerSpec}
-		own.Volumes = convert.InheritVolumes(s.Volumes, hook.Volumes)
+		own.Volumes = inheritVolumes(s.Volumes, hook.Volumes)
 		own.NetworkMode, own.Networks, own.MacAddress = "", nil, ""
 		own.Image = cmp.Or(own.Image, t.TaskTemplate.ContainerSpec.Image) // that of a built service
 		if i := slices.IndexFunc(s.Volumes, func(v types.ServiceVolumeConfig) bool { return v.Source == "" }); i >= 0 {

@@ -8,8 +8,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"shoal/api/volumespec"
-	"shoal/cli/compose/internal/extension"
 	"shoal/cli/compose/internal/keytable"
+	"shoal/cli/internal/extension"
 )
 
 // The extensions of a top-level volume.
@@ -27,11 +27,13 @@ func (c *converter) volumeExtensions() (claims []volumespec.Claim) {
 	for _, key := range sortedKeys(c.p.Volumes) {
 		v, p := c.p.Volumes[key], at("volumes", key)
 		c.checkVolumeExtensions(p, v)
+		var given extension.Volume
+		extension.Read(given.Keys(), c.value(p, map[string]any(v.Extensions)))
 		if !hasClaim(v) {
-			c.volumeLabels[key] = extension.VolumeLabels(c.value(p.next(plainKey), v.Extensions[plainKey]))
+			c.volumeLabels[key] = given.Labels()
 			continue
 		}
-		claim := c.claim(p, key, v)
+		claim := c.claim(p, key, v, given)
 		if slices.ContainsFunc(claims, func(o volumespec.Claim) bool { return o.Name == claim.Name }) {
 			c.fail(p, "another claim has the same name, %s: rename one", claim.Name)
 		}
@@ -83,16 +85,14 @@ func (c *converter) checkVolumeExtensions(p path, v types.VolumeConfig) {
 	}
 }
 
-func (c *converter) claim(p path, key string, v types.VolumeConfig) volumespec.Claim {
-	var claim volumespec.Claim
+func (c *converter) claim(p path, key string, v types.VolumeConfig, given extension.Volume) volumespec.Claim {
+	claim := given.Claim
 	if hasExtension(v, clusterKey) {
-		claim = extension.ClusterSpec(c.value(p.next(clusterKey), v.Extensions[clusterKey]))
+		claim = given.Cluster
 		claim.Class = v.Driver
-	} else {
-		claim = extension.Claim(c.value(p.next(claimKey), v.Extensions[claimKey]))
 	}
 	claim.Name, claim.Labels = c.scope(key, v.Name), c.labelled(v.Labels)
-	if q := extension.Quiesce(c.value(p.next(quiesceKey), v.Extensions[quiesceKey])); q != nil {
+	if q := given.Quiesce; q != nil {
 		if claim.Quiesce != nil {
 			c.fail(p.next(quiesceKey), "x-claim.quiesce is set too: remove one")
 		}

@@ -9,7 +9,6 @@ import (
 
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
-	"shoal/cli/compose/internal/specdiff"
 	"shoal/cli/compose/internal/writer"
 )
 
@@ -48,7 +47,7 @@ func compare(ctx context.Context, file []byte, stack string, spec stackspec.Spec
 			lost = append(lost, "service "+s.Name)
 			continue
 		}
-		for _, field := range specdiff.Fields(specdiff.Generic(specdiff.Asked(s)), specdiff.Generic(p.Spec.Services[i]), "") {
+		for _, field := range differingFields(generic(asked(s)), generic(p.Spec.Services[i]), "") {
 			lost = append(lost, "service "+s.Name+": "+field)
 		}
 	}

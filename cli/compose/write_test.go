@@ -11,7 +11,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"shoal/api/stackspec"
-	"shoal/cli/compose/internal/specdiff"
 )
 
 // roundTrip writes a stack and reads it again.
@@ -30,7 +29,7 @@ func roundTrip(t testing.TB, stack string, spec stackspec.Spec) {
 		t.Errorf("stack %q is called %q", stack, p.Name)
 	}
 	spec.Secrets = nil // their values are not written
-	if diff := cmp.Diff(specdiff.Generic(spec), specdiff.Generic(p.Spec)); diff != "" {
+	if diff := cmp.Diff(generic(spec), generic(p.Spec)); diff != "" {
 		t.Errorf("the file makes another stack (-want +got):\n%s", diff)
 	}
 }

@@ -178,7 +178,7 @@ func serviceInspect(s *command.Shell) *command.Command {
 					format.PrettyRun(s.Out, spec.Run)
 					format.PrettyContainers(s.Out, spec.Run)
 					format.PrettyAutoscale(s.Out, spec.Autoscale)
-					format.PrettyScheduling(s.Out, spec.Scheduling)
+					format.PrettySettings(s.Out, spec.Settings)
 				}
 			}
 			return s.Inspect(&i, args, get, pretty)

@@ -101,7 +101,6 @@ func (s *serviceFlags) addRun() {
 	s.addRunMemory()
 	s.addRunBlkio()
 	s.addRunDevices()
-	s.addProbes()
 }
 
 func (s *serviceFlags) addRunImage() {

@@ -22,7 +22,7 @@ func TestScheduleFlagReplacesTheLabel(t *testing.T) {
 		u := &updateFlags{serviceFlags: newServiceFlags(true)}
 		u.labels.add = tc.add
 		if tc.schedule != "" {
-			if err := u.settings.schedule.Set(tc.schedule); err != nil {
+			if err := u.Find("schedule").Set(tc.schedule); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -1,96 +1,102 @@
 package service
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"reflect"
 	"slices"
-	"strings"
+
+	"github.com/docker/cli/opts"
 
 	"shoal/api"
+	"shoal/api/runspec"
+	"shoal/api/schedspec"
 	"shoal/cli/command"
+	"shoal/cli/internal/extension"
 )
 
-// settingFlags are the flags for api.Settings.
+// settingFlags are the flags of the declared extensions.
 type settingFlags struct {
-	autoscale  policyValue
-	rebalance  string
-	dependsOn  pair
-	schedule   scheduleValue
-	scheduling schedulingFlags
-	endpoints  pair
-
-	flags []*command.Flag // all of the above
+	given map[string]*pair // the values, by the name in the declaration
+	flags []*command.Flag  // those for api.Settings
 }
 
 func (s *serviceFlags) addSettings() {
+	s.settings.given = map[string]*pair{}
+	s.settings.flags = s.addDeclared(extension.Settings(&api.Settings{}, extension.Scope{Self: extension.Self}))
+	s.run.settings = append(s.run.settings, setting{s.addDeclared(extension.Probes(&runspec.Probes{}).Keys), func(r *runspec.Spec) {
+		r.Probes = cmp.Or(r.Probes, &runspec.Probes{})
+		_ = s.settings.apply(extension.Probes(r.Probes).Keys) // the flags have checked their values
+		if *r.Probes == (runspec.Probes{}) {
+			r.Probes = nil
+		}
+	}})
+	s.runText("identity", `Give replicas stable identities, with the hostnames IDENTITY-0, IDENTITY-1, ...; "" removes them`,
+		func(r *runspec.Spec) *string { return &r.Identity })
+}
+
+// addDeclared adds and returns the flags of keys. They check each value on those keys, and
+// keep it until the service's own spec is known.
+func (s *serviceFlags) addDeclared(keys []extension.Key) []*command.Flag {
 	first := len(s.List)
-	s.Add(&s.settings.autoscale, "policy", "autoscale", `Autoscaling policy, such as "cpu=70%,min=2,max=10"; "none" removes it`)
-	s.AddRebalance(&s.settings.rebalance, "cluster setting")
-	s.pairFlag(&s.settings.dependsOn, "depends-on", "", "Startup dependencies", validateDependency).
-		Wants("SERVICE, SERVICE:healthy or SERVICE:completed")
-	s.pairFlag(&s.settings.endpoints, "endpoint", "", `Named endpoints, such as "web,port=80:8080"`, validateEndpoint).
-		Wants("NAME, then port=[NAME:]PORT[:TARGET][/udp],namespace=,headless,publish-not-ready")
-	s.Add(&s.settings.schedule, "schedule", "schedule", `Schedule and options of a job, such as "0 2 * * *; tz=Europe/Berlin; retries=3"; "none" removes them`)
-	s.addScheduling()
-	s.settings.flags = s.List[first:]
-	s.addIdentity()
+	for _, k := range keys {
+		if k.Flag.Name == "" {
+			continue
+		}
+		given, usage := &pair{}, cmp.Or(k.Flag.Usage, k.Help)
+		s.settings.given[k.Flag.Name] = given
+		add := opts.NewListOptsRef(&given.add, func(text string) (string, error) {
+			if k.Words != nil && !slices.Contains(k.Words, text) {
+				return "", fmt.Errorf("must be one of %s", command.QuoteAll(k.Words))
+			}
+			return text, k.Set(text)
+		})
+		var f *command.Flag
+		if k.Remove == nil {
+			f = s.Add(add, cmp.Or(k.Flag.Kind, "string"), k.Flag.Name, usage)
+		} else {
+			f = s.listFlag(add, opts.NewListOptsRef(&given.rm, checkRemoval(k)), "list", k.Flag.Name, "", usage)
+		}
+		f.Words = k.Words
+		f.Wants(k.Flag.Wants)
+		f.Def(k.Flag.Default)
+	}
+	return s.List[first:]
+}
+
+func checkRemoval(k extension.Key) opts.ValidatorFctType {
+	return func(text string) (string, error) {
+		if err := k.Remove(text); err != nil && !errors.Is(err, extension.ErrAbsent) {
+			return "", err
+		}
+		return command.ValidateKey(text)
+	}
+}
+
+// apply passes the values of the flags to keys, removals first.
+func (s *settingFlags) apply(keys []extension.Key) (err error) {
+	for _, k := range keys {
+		given := cmp.Or(s.given[k.Flag.Name], &pair{})
+		for _, text := range given.rm {
+			err = errors.Join(err, k.Remove(text))
+		}
+		for _, text := range given.add {
+			err = errors.Join(err, k.Set(text))
+		}
+	}
+	return err
 }
 
 // applySettings returns the settings that the flags change. The others are nil.
-func (s *serviceFlags) applySettings(old api.Settings, name string) (changed api.Settings, err error) {
-	changed.Autoscale = s.settings.autoscale.policy
-	changed.Rebalance = command.RebalanceSetting(s.Flags, s.settings.rebalance)
-	changed.Job = s.settings.schedule.policy
-	if changed.Scheduling, err = s.settings.scheduling.apply(old.Scheduling, name); err != nil {
-		return changed, err
-	}
-	if changed.Endpoints, err = s.settings.changedEndpoints(old.Endpoints); err != nil {
-		return changed, err
-	}
-	changed.DependsOn, err = s.settings.dependencies(old.DependsOn)
-	return changed, err
-}
-
-// conditions are the words of --depends-on, and compose's for the same.
-func conditions() map[string]string {
-	return map[string]string{"": api.Started, "started": api.Started, "healthy": api.Healthy, "completed": api.Completed}
-}
-
-func validateDependency(given string) (string, error) {
-	_, err := parseDependency(given)
-	return given, err
-}
-
-func parseDependency(given string) (api.Dependency, error) {
-	service, word, _ := strings.Cut(given, ":")
-	condition, known := conditions()[word]
-	if service == "" || !known {
-		return api.Dependency{}, fmt.Errorf("invalid dependency %q", given)
-	}
-	return api.Dependency{Service: service, Condition: condition}, nil
-}
-
-// dependencies are those that the flags make of old; nil: they are left as they are.
-func (s *settingFlags) dependencies(old []api.Dependency) ([]api.Dependency, error) {
-	if len(s.dependsOn.add)+len(s.dependsOn.rm) == 0 {
-		return nil, nil
-	}
-	left := slices.Clone(old)
-	drop := func(service string) {
-		left = slices.DeleteFunc(left, func(d api.Dependency) bool { return strings.EqualFold(d.Service, service) })
-	}
-	for _, service := range s.dependsOn.rm {
-		drop(service)
-	}
-	for _, given := range s.dependsOn.add {
-		d, err := parseDependency(given)
-		if err != nil {
-			return nil, err
+func (s *serviceFlags) applySettings(old api.Settings, name string) (api.Settings, error) {
+	old.Scheduling = cmp.Or(old.Scheduling, &schedspec.Policy{})
+	next := old
+	err := s.settings.apply(extension.Settings(&next, extension.Scope{Self: name}))
+	for field, value := range reflect.ValueOf(&next).Elem().Fields() {
+		if reflect.DeepEqual(value.Interface(), reflect.ValueOf(old).FieldByIndex(field.Index).Interface()) {
+			value.SetZero()
 		}
-		drop(d.Service)
-		left = append(left, d)
 	}
-	if left == nil {
-		left = []api.Dependency{} // null would leave them as they are
-	}
-	return left, nil
+	return next, err
 }

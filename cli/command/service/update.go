@@ -141,13 +141,13 @@ func change(ctx context.Context, s *command.Shell, apiClient *client.Client, u *
 	if err := u.changeMode(&spec.Mode); err != nil {
 		return "", err
 	}
-	if u.settings.schedule.policy != nil {
+	if u.Changed("schedule") {
 		delete(spec.Labels, jobspec.Label) // before apply, so that --label-add can set it
 	}
 	if err := u.apply(&spec.ServiceSpec); err != nil {
 		return "", err
 	}
-	if u.settings.autoscale.removes() {
+	if spec.Autoscale != nil && spec.Autoscale.IsZero() {
 		delete(spec.Labels, autoscale.Label)
 	}
 	c := spec.TaskTemplate.ContainerSpec

@@ -36,12 +36,7 @@ func (w *writer) deploy(s stackspec.Service) (t tree) {
 	}
 	t.add("labels", w.without(s.Labels, image))
 	if u := s.UpdateConfig; u != nil {
-		update := updates(u)
-		if s.Scheduling != nil {
-			update.add("x-partition", s.Scheduling.Partition)
-			update.add("x-retries", s.Scheduling.UpdateRetries)
-		}
-		t.put("update_config", update)
+		t.put("update_config", updates(u))
 	}
 	if u := s.RollbackConfig; u != nil {
 		t.put("rollback_config", updates(u))
@@ -68,10 +63,8 @@ func (w *writer) deploy(s stackspec.Service) (t tree) {
 		}
 		placement.add("preferences", preferences)
 		placement.add("max_replicas_per_node", p.MaxReplicas)
-		w.affinity(&placement, s)
 		t.add("placement", placement)
 	}
-	identity(&t, s)
 	job(&t, s)
 	return t
 }

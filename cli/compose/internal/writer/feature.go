@@ -3,13 +3,13 @@ package writer
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
+	"shoal/cli/internal/extension"
 )
 
 // features writes the extensions of the main container.
@@ -18,13 +18,7 @@ func (w *writer) features(t *tree, s stackspec.Service) {
 	if r == nil {
 		return
 	}
-	if p := r.Probes; p != nil {
-		probes := tree{}
-		probes.add("startup", probe(p.Startup))
-		probes.add("readiness", probe(p.Readiness))
-		probes.add("liveness", probe(p.Liveness))
-		t.add("x-probes", probes)
-	}
+	t.extend(extension.Container(&r.Features))
 	variables := tree{}
 	for _, v := range r.Env {
 		variables = slices.DeleteFunc(variables, func(e entry) bool { return e.key == v.Name })
@@ -35,50 +29,7 @@ func (w *writer) features(t *tree, s stackspec.Service) {
 		}
 	}
 	t.add("x-environment", variables)
-	t.add("x-expand-args", r.ExpandArgs)
 	t.add("x-mounts", w.taskMounts(c, r))
-	t.add("x-non-root", r.NonRoot)
-	if g := r.FSGroup; g != nil && !g.OnRootMismatch {
-		t.put("x-fs-group", tree{{"gid", g.GID}, {"always", true}})
-	} else if g != nil {
-		t.put("x-fs-group", g.GID)
-	}
-}
-
-func probe(p *runspec.Probe) (t tree) {
-	if p == nil {
-		return nil
-	}
-	if h := p.HTTP; h != nil {
-		get, headers := tree{{"port", h.Port}}, map[string]string{}
-		for _, header := range h.Headers {
-			headers[header.Name] = header.Value
-		}
-		get.add("path", h.Path)
-		get.add("tls", h.TLS)
-		get.add("headers", headers)
-		t.put("http", get)
-	}
-	if p.TCP != nil {
-		t.put("tcp", tree{{"port", p.TCP.Port}})
-	}
-	if p.GRPC != nil {
-		check := tree{{"port", p.GRPC.Port}}
-		check.add("service", p.GRPC.Service)
-		t.put("grpc", check)
-	}
-	t.add("exec", p.Exec)
-	addDuration := func(key string, d time.Duration) {
-		if d != 0 {
-			t.put(key, d.String())
-		}
-	}
-	addDuration("initial_delay", p.InitialDelay)
-	addDuration("period", p.Period)
-	addDuration("timeout", p.Timeout)
-	t.add("success_threshold", p.SuccessThreshold)
-	t.add("failure_threshold", p.FailureThreshold)
-	return t
 }
 
 // source returns where a variable or a file gets its content, or nil if it is literal.

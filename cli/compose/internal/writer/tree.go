@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"shoal/cli/internal/extension"
+
 	"go.yaml.in/yaml/v4"
 )
 
@@ -28,6 +30,29 @@ func (t *tree) add(key string, value any) {
 // put also adds what is empty.
 func (t *tree) put(key string, value any) { *t = append(*t, entry{key, value}) }
 
+// extend adds the extensions that are set, each at its path.
+func (t *tree) extend(keys []extension.Key) {
+	for _, e := range extension.Export(keys) {
+		t.putAt(e.Key, e.Value)
+	}
+}
+
+func (t *tree) putAt(path string, value any) {
+	key, rest, nested := strings.Cut(path, ".")
+	if !nested {
+		t.put(key, value)
+		return
+	}
+	i := slices.IndexFunc(*t, func(e entry) bool { return e.key == key })
+	if i < 0 {
+		i = len(*t)
+		t.put(key, tree{})
+	}
+	section, _ := (*t)[i].value.(tree)
+	section.putAt(rest, value)
+	(*t)[i].value = section
+}
+
 func (t tree) node() (*yaml.Node, error) {
 	n := &yaml.Node{Kind: yaml.MappingNode}
 	for _, e := range t {
@@ -49,6 +74,12 @@ func nodeOf(value any) (*yaml.Node, error) {
 	switch v := value.(type) {
 	case tree:
 		return v.node()
+	case []extension.Entry:
+		t := tree{}
+		for _, e := range v {
+			t.put(e.Key, e.Value)
+		}
+		return t.node()
 	case []tree:
 		return sequence(v)
 	case []any:

@@ -1,15 +1,14 @@
 package writer
 
 import (
-	"fmt"
 	"regexp"
 	"strings"
-	"time"
 
 	"github.com/docker/docker/api/types/mount"
 
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
+	"shoal/cli/internal/extension"
 )
 
 // volume adds the volume of a mount to the file, and returns its key.
@@ -62,57 +61,6 @@ func (w *writer) claim(c volumespec.Claim) {
 		on.put("name", c.Name)
 	}
 	on.add("labels", w.without(c.Labels, ""))
-	on.put("x-claim", claimTree(c))
+	on.put("x-claim", extension.Export(extension.Claim(&c).Keys))
 	w.volumes[key] = on
-}
-
-func claimTree(c volumespec.Claim) (t tree) {
-	if c.Size != 0 {
-		t.put("size", sizeOf(c.Size))
-	}
-	t.add("class", c.Class)
-	t.add("access", string(c.Access))
-	t.add("per", c.Per)
-	t.add("owner", c.Owner)
-	t.add("on_node_loss", c.OnNodeLoss)
-	t.add("on_scale_down", c.OnScaleDown)
-	t.add("on_delete", c.OnDelete)
-	t.add("group", c.Group)
-	t.add("availability", c.Availability)
-	if s := c.Snapshots; s != nil {
-		snapshots := tree{{"every", s.Every.String()}}
-		snapshots.add("keep", s.Keep)
-		snapshots.add("keep_daily", s.KeepDaily)
-		t.put("snapshots", snapshots)
-	}
-	if s := c.Standby; s != nil {
-		standby := tree{{"every", s.Every.String()}}
-		standby.add("node", s.Node)
-		t.put("standby", standby)
-	}
-	if q := c.Quiesce; q != nil {
-		quiesce := tree{}
-		quiesce.add("pre", q.Pre)
-		quiesce.add("post", q.Post)
-		quiesce.add("timeout", optionalDuration(q.Timeout))
-		quiesce.add("pause_timeout", optionalDuration(q.PauseTimeout))
-		t.add("quiesce", quiesce)
-	}
-	return t
-}
-
-// sizeOf uses the largest unit that is exact.
-func sizeOf(bytes int64) string {
-	unit := 0
-	for ; bytes%1024 == 0 && unit < 4; unit++ {
-		bytes /= 1024
-	}
-	return fmt.Sprintf("%d%c", bytes, "BKMGT"[unit])
-}
-
-func optionalDuration(d time.Duration) string {
-	if d == 0 {
-		return ""
-	}
-	return d.String()
 }

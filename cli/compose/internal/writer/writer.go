@@ -17,6 +17,7 @@ import (
 	"shoal/api"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
+	"shoal/cli/internal/extension"
 )
 
 // writer makes a compose file of a stack. It gathers what services refer to.
@@ -133,12 +134,10 @@ func (w *writer) service(s stackspec.Service) (t tree) {
 	w.run(&t, s.Run)
 	w.features(&t, s)
 	t.add("pre_start", w.initContainers(s))
-	t.add("x-endpoints", endpoints(s.Endpoints))
 	t.add("depends_on", w.dependencies(s.DependsOn))
 	t.add("deploy", w.deploy(s))
-	if s.Rebalance != nil {
-		t.put("x-shoal", tree{{"rebalance", cmp.Or(*s.Rebalance, "default")}})
-	}
+	t.extend(extension.Task(cmp.Or(s.Run, &runspec.Spec{}), ""))
+	t.extend(extension.Settings(&s.Settings, extension.Scope{Stack: w.stack}))
 	return t
 }
 

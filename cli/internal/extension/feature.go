@@ -3,6 +3,7 @@ package extension
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path"
 	"path/filepath"
@@ -13,8 +14,7 @@ import (
 	"github.com/docker/docker/api/types/mount"
 
 	"shoal/api/runspec"
-	"shoal/cli/compose/internal/task"
-	"shoal/cli/option"
+	"shoal/cli/internal/task"
 )
 
 // Objects resolves references to the top-level objects of a file, and reports undefined ones.
@@ -24,42 +24,97 @@ type Objects interface {
 	Volume(key Value) mount.Mount
 }
 
-// FeatureKeys are the extensions that [Features] reads.
-func FeatureKeys() []string {
-	return []string{"x-probes", "x-environment", "x-expand-args", "x-mounts", "x-non-root"}
+// Container declares the extensions of one container. The writer exports variables and mounts
+// itself, because they refer to other objects.
+func Container(f *runspec.Features) []Key {
+	variable := mapping(sourceKeys()...)
+	variable.Kind = "text or mapping"
+	return []Key{
+		key("x-probes", "Startup, readiness and liveness probes", optional(&f.Probes, Probes)),
+		key("x-environment", "Variables from secrets, configs and task fields", Type{Kind: "mapping", Item: &variable}),
+		key("x-expand-args", "Expand $(NAME) in the command", boolean(&f.ExpandArgs)),
+		key("x-mounts", "Volumes that the containers of a task share", Type{Kind: "list", Item: new(mountType(&runspec.VolumeMount{}, &runspec.Scratch{}))}),
+		key("x-non-root", "Refuse to run as root", boolean(&f.NonRoot)),
+	}
+}
+
+// described declares a key that its parent reads.
+func described(name, kind, help string) Key { return key(name, help, Type{Kind: kind}) }
+
+func sourceKeys() []Key {
+	return []Key{
+		described("secret", "text", "A secret of the file"), described("config", "text", "A config of the file"),
+		key("field", "A property of the task", taskField(new(runspec.Field))),
+	}
+}
+
+func taskField(p *runspec.Field) Type {
+	var words []string
+	for _, field := range runspec.Fields() {
+		words = append(words, string(field))
+	}
+	return choice(p, words...)
+}
+
+func fileKeys() []Key {
+	return append(sourceKeys(), described("content", "text", "Literal content"), described("mode", "text", "Permissions in octal"))
+}
+
+func mountType(m *runspec.VolumeMount, scratch *runspec.Scratch) Type {
+	return mapping(
+		key("target", "Path in the container", text(&m.Target).required()),
+		key("read_only", "Mount read-only", boolean(&m.ReadOnly)),
+		key("subpath", "Mount only this part of the volume", text(&m.Subpath)),
+		described("scratch", "text", "Name of an empty volume that lasts as long as the task"),
+		key("memory", "Keep the scratch volume in memory", boolean(&scratch.Memory)),
+		key("size", "Limit of a scratch volume in memory", size(&scratch.Size)),
+		described("volume", "text", "A volume of the file"),
+		key("files", "A directory with these files", Type{Kind: "mapping", Item: new(mapping(fileKeys()...))}),
+	)
 }
 
 // Features converts the extensions of one container, and adds what they use to its task.
 func Features(container Value, t task.Task, objects Objects) runspec.Features {
 	r := features{t, objects}
-	f := runspec.Features{
-		Probes: Probes(container.Get("x-probes")), Env: r.environment(container.Get("x-environment")),
-		ExpandArgs: container.Get("x-expand-args").Bool(), NonRoot: container.Get("x-non-root").Bool(),
+	f := runspec.Features{Env: r.environment(container.Get("x-environment"))}
+	Read(Container(&f), container)
+	if f.Probes != nil && *f.Probes == (runspec.Probes{}) {
+		f.Probes = nil
 	}
 	for _, item := range container.Get("x-mounts").items() {
-		f.Mounts = append(f.Mounts, r.mount(item.Mapping("target", "read_only", "subpath", "scratch", "memory", "size", "volume", "files")))
+		f.Mounts = append(f.Mounts, r.mount(item))
 	}
 	return f
 }
 
-// FSGroup converts x-fs-group: a group ID, or a mapping.
-func FSGroup(v Value) *runspec.FSGroup {
-	if !v.IsSet() {
-		return nil
-	}
-	g := &runspec.FSGroup{OnRootMismatch: true}
-	if _, long := v.raw.(map[string]any); long {
-		g.OnRootMismatch = !v.Mapping("gid", "always").Get("always").Bool()
-		v = v.Get("gid").required()
-	}
-	g.GID = parsed(v, func(text string) (uint32, error) {
-		n, err := strconv.ParseUint(text, 10, 31)
-		if err != nil {
-			return 0, errors.New("must be a numeric group ID")
+// fsGroup is a group ID, or a mapping.
+func fsGroup(p **runspec.FSGroup) Type {
+	var gid uint32
+	var always bool
+	short := integer(&gid, 0, math.MaxInt32, "must be a numeric group ID")
+	long := mapping(key("gid", "Group ID", short.required()), key("always", "Change all files at every start", boolean(&always)))
+	t := Type{Kind: "integer or mapping", Keys: long.Keys}
+	t.read = func(v Value) {
+		if _, isMapping := v.raw.(map[string]any); isMapping {
+			long.read(v)
+		} else {
+			short.read(v)
 		}
-		return uint32(n), nil
-	})
-	return g
+		if v.IsSet() {
+			*p = &runspec.FSGroup{GID: gid, OnRootMismatch: !always}
+		}
+	}
+	t.write = func() any {
+		switch g := *p; {
+		case g == nil:
+			return nil
+		case g.OnRootMismatch:
+			return g.GID
+		default:
+			return []Entry{{"gid", g.GID}, {"always", true}}
+		}
+	}
+	return t
 }
 
 type features struct {
@@ -75,11 +130,7 @@ func (r features) source(m Value) (f runspec.File) {
 	case "config":
 		f.Config = r.task.UseConfig(r.objects.Config(m.Get("config")))
 	case "field":
-		var fields []string
-		for _, field := range runspec.Fields() {
-			fields = append(fields, string(field))
-		}
-		f.Field = runspec.Field(m.Get("field").Choice(fields...))
+		taskField(&f.Field).read(m.Get("field"))
 	}
 	return f
 }
@@ -91,7 +142,7 @@ func (r features) environment(v Value) (ordered []runspec.EnvVar) {
 		e := runspec.EnvVar{Name: name}
 		switch value := v.Get(name); value.raw.(type) {
 		case map[string]any:
-			f := r.source(value.Mapping("secret", "config", "field"))
+			f := r.source(value.Mapping(sourceKeys()))
 			e.Secret, e.Config, e.Field = f.Secret, f.Config, f.Field
 		case string:
 			e.Value = fmt.Sprint(value.raw)
@@ -113,8 +164,9 @@ func (r features) environment(v Value) (ordered []runspec.EnvVar) {
 	return ordered
 }
 
-func (r features) mount(m Value) runspec.VolumeMount {
-	out := runspec.VolumeMount{Target: m.Get("target").required().Text(), Subpath: m.Get("subpath").Text(), ReadOnly: m.Get("read_only").Bool()}
+func (r features) mount(m Value) (out runspec.VolumeMount) {
+	var scratch runspec.Scratch
+	mountType(&out, &scratch).read(m)
 	out.ExpandSubpath = strings.Contains(out.Subpath, "$(")
 	if out.Target != "" && !path.IsAbs(out.Target) {
 		m.Get("target").Fail("must be an absolute path")
@@ -123,7 +175,6 @@ func (r features) mount(m Value) runspec.VolumeMount {
 		m.Get("subpath").Fail("must be a relative path inside the volume")
 	}
 	kind := m.oneOf("scratch", "volume", "files")
-	scratch := runspec.Scratch{Memory: m.Get("memory").Bool(), Size: parsed(m.Get("size"), option.VolumeSize)}
 	if scratch != (runspec.Scratch{}) && (kind != "scratch" || !scratch.Memory) {
 		m.Fail("memory applies only to scratch, and size only with memory: true")
 	}
@@ -145,7 +196,7 @@ func (r features) mount(m Value) runspec.VolumeMount {
 
 func (r features) files(v Value) (files []runspec.File) {
 	for _, name := range v.names("{app.conf: {config: app}}") {
-		m := v.Get(name).Mapping("secret", "config", "field", "content", "mode")
+		m := v.Get(name).Mapping(fileKeys())
 		f := runspec.File{}
 		if content := m.Get("content"); content.IsSet() && m.oneOf("secret", "config", "field", "content") != "" {
 			f.Content = fmt.Sprint(content.raw)

@@ -1,16 +1,14 @@
-// Package extension parses shoal's x- keys, which compose-go does not check.
 package extension
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"shoal/cli/option"
+	"shoal/internal/keyvalue"
 )
 
 // Reporter receives findings. keys lead to a value; an item of a list is "[N]".
@@ -43,28 +41,42 @@ func (v Value) Keys() []string { return v.keys }
 // IsSet reports whether the value is present and not null.
 func (v Value) IsSet() bool { return v.raw != nil }
 
-// Get returns an entry of a mapping.
+// Get returns an entry of a mapping. The file may write its key with "-" for "_".
 func (v Value) Get(key string) Value {
 	values, _ := v.raw.(map[string]any)
+	if _, exact := values[key]; !exact && v.has(key) {
+		key = hyphenated(key)
+	}
 	return v.below(key, values[key])
 }
 
 func (v Value) has(key string) bool {
 	values, _ := v.raw.(map[string]any)
-	_, ok := values[key]
-	return ok
+	_, exact := values[key]
+	_, other := values[hyphenated(key)]
+	return exact || other
 }
 
+func hyphenated(key string) string { return strings.ReplaceAll(key, "_", "-") }
+
 // Mapping refuses a value that is not a mapping with only these keys.
-func (v Value) Mapping(keys ...string) Value {
+func (v Value) Mapping(declared []Key) Value {
+	var keys []string
+	for _, k := range declared {
+		keys = append(keys, k.Name)
+	}
 	values, ok := v.raw.(map[string]any)
 	if !ok && v.raw != nil {
 		v.Fail("must be a mapping with the keys %s", strings.Join(keys, ", "))
 		v.raw = nil
 	}
 	for key := range values {
-		if !slices.Contains(keys, key) && !strings.HasPrefix(key, "x-") {
+		switch name := keyvalue.Key(key); {
+		case slices.Contains(keys, key), strings.HasPrefix(key, "x-"):
+		case !slices.Contains(keys, name) || key != hyphenated(name):
 			v.Get(key).Fail("unknown key; use %s", strings.Join(keys, ", "))
+		case slices.Contains(v.names(""), name):
+			v.Get(key).Fail("is another spelling of %s: remove one", name)
 		}
 	}
 	return v
@@ -88,6 +100,14 @@ func (v Value) items() (items []Value) {
 		items = append(items, v.below("["+strconv.Itoa(i)+"]", raw))
 	}
 	return items
+}
+
+// oneOrMore returns the items of a list, or a single value as the only one.
+func (v Value) oneOrMore() []Value {
+	if _, isList := v.raw.([]any); isList || !v.IsSet() {
+		return v.items()
+	}
+	return []Value{v}
 }
 
 // oneOf returns the only one of these keys that a mapping has, or "".
@@ -140,35 +160,6 @@ func parsed[T any](v Value, parse func(string) (T, error)) (value T) {
 	return value
 }
 
-// Choice returns one of the words, or "".
-func (v Value) Choice(words ...string) string {
-	return parsed(v, func(word string) (string, error) {
-		if !slices.Contains(words, word) {
-			return "", errors.New("use " + strings.Join(words, " or "))
-		}
-		return word, nil
-	})
-}
-
-// Bool returns a value that is true or false.
-func (v Value) Bool() bool { return v.Choice("true", "false") == "true" }
-
-// interval returns a required, positive duration.
-func (v Value) interval(key string) time.Duration {
-	if !v.Get(key).IsSet() {
-		v.Fail("%s is required, such as %[1]s: 1h", key)
-	}
-	return parsed(v.Get(key), func(text string) (time.Duration, error) {
-		d, err := option.LongDuration(text)
-		if err == nil && d == 0 {
-			err = errors.New("must be positive")
-		}
-		return d, err
-	})
-}
-
-func (v Value) duration() time.Duration { return parsed(v, option.LongDuration) }
-
 // command returns a list as it is, and runs a string with sh -c.
 func (v Value) command() (args []string) {
 	switch v.raw.(type) {
@@ -187,26 +178,6 @@ func (v Value) command() (args []string) {
 		v.Fail("must be a string or a list of strings")
 	}
 	return args
-}
-
-func (v Value) count() int {
-	return parsed(v, func(text string) (int, error) {
-		n, err := strconv.Atoi(text)
-		if err != nil || n < 0 {
-			return 0, errors.New("must be an integer of 0 or more")
-		}
-		return n, nil
-	})
-}
-
-func (v Value) port() uint16 {
-	return parsed(v, func(text string) (uint16, error) {
-		n, err := strconv.ParseUint(text, 10, 16)
-		if err != nil || n == 0 {
-			return 0, errors.New("must be a port from 1 to 65535")
-		}
-		return uint16(n), nil
-	})
 }
 
 // Says reports whether a value asks for anything.

@@ -1,5 +1,4 @@
-// Package specdiff compares specs as the API would send them.
-package specdiff
+package compose
 
 import (
 	"encoding/json"
@@ -13,9 +12,9 @@ import (
 	"shoal/api/stackspec"
 )
 
-// Asked is what a user can ask of a service: without what managers and clients
+// asked is what a user can ask of a service: without what managers and clients
 // fill in.
-func Asked(s stackspec.Service) stackspec.Service {
+func asked(s stackspec.Service) stackspec.Service {
 	s.RegistryAuth = ""
 	s.TaskTemplate.Runtime, s.TaskTemplate.ForceUpdate = "", 0
 	if p := s.TaskTemplate.Placement; p != nil {
@@ -37,8 +36,8 @@ func Asked(s stackspec.Service) stackspec.Service {
 	return s
 }
 
-// Generic is a value as the API would send it, without what is empty.
-func Generic(v any) any {
+// generic is a value as the API would send it, without what is empty.
+func generic(v any) any {
 	raw, err := json.Marshal(v)
 	var out any
 	if err == nil {
@@ -84,8 +83,8 @@ func prune(v any) any {
 	return v
 }
 
-// Fields returns the paths below at in which two results of [Generic] differ.
-func Fields(a, b any, at string) (fields []string) {
+// differingFields returns the paths below at in which two results of [Generic] differ.
+func differingFields(a, b any, at string) (fields []string) {
 	m, one := a.(map[string]any)
 	n, other := b.(map[string]any)
 	if mappings := one && other || one && b == nil || other && a == nil; !mappings {
@@ -98,7 +97,7 @@ func Fields(a, b any, at string) (fields []string) {
 	maps.Copy(all, m) // either may be nil
 	maps.Copy(all, n)
 	for _, key := range slices.Sorted(maps.Keys(all)) {
-		fields = append(fields, Fields(m[key], n[key], at+"."+key)...)
+		fields = append(fields, differingFields(m[key], n[key], at+"."+key)...)
 	}
 	return fields
 }

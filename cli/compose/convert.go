@@ -1,5 +1,4 @@
-// Package convert holds the conversions of compose values that cannot fail.
-package convert
+package compose
 
 import (
 	"maps"
@@ -12,11 +11,10 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/runspec"
-	"shoal/cli/compose/internal/shellcmd"
 )
 
-// Blkio adds the block I/O limits to r.
-func Blkio(b *types.BlkioConfig, r *runspec.Spec) {
+// convertBlkio adds the block I/O limits to r.
+func convertBlkio(b *types.BlkioConfig, r *runspec.Spec) {
 	if b == nil {
 		return
 	}
@@ -35,9 +33,9 @@ func throttles(given []types.ThrottleDevice) (out []blkiodev.ThrottleDevice) {
 	return out
 }
 
-// DeviceRequests are for devices that a driver of the engine gives; without a count
+// deviceRequests are for devices that a driver of the engine gives; without a count
 // and without ids, all are meant, as in Compose.
-func DeviceRequests(given []types.DeviceRequest, capability string) (out []container.DeviceRequest) {
+func deviceRequests(given []types.DeviceRequest, capability string) (out []container.DeviceRequest) {
 	for _, d := range given {
 		r := container.DeviceRequest{Driver: d.Driver, Count: int(d.Count), DeviceIDs: d.IDs, Options: d.Options}
 		if r.Count == 0 && len(r.DeviceIDs) == 0 {
@@ -55,16 +53,16 @@ func DeviceRequests(given []types.DeviceRequest, capability string) (out []conta
 	return out
 }
 
-// DNS returns the resolver settings of a service, or nil.
-func DNS(s types.ServiceConfig) *swarm.DNSConfig {
+// dnsConfig returns the resolver settings of a service, or nil.
+func dnsConfig(s types.ServiceConfig) *swarm.DNSConfig {
 	if s.DNS == nil && s.DNSSearch == nil && s.DNSOpts == nil {
 		return nil
 	}
 	return &swarm.DNSConfig{Nameservers: s.DNS, Search: s.DNSSearch, Options: s.DNSOpts}
 }
 
-// Ulimits returns the limits sorted by name.
-func Ulimits(given map[string]*types.UlimitsConfig) []*container.Ulimit {
+// convertUlimits returns the limits sorted by name.
+func convertUlimits(given map[string]*types.UlimitsConfig) []*container.Ulimit {
 	out := make([]*container.Ulimit, 0, len(given))
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		u := given[name]
@@ -77,16 +75,16 @@ func Ulimits(given map[string]*types.UlimitsConfig) []*container.Ulimit {
 	return out
 }
 
-// LogDriver returns the log driver of a service, or nil.
-func LogDriver(l *types.LoggingConfig) *swarm.Driver {
+// logDriver returns the log driver of a service, or nil.
+func logDriver(l *types.LoggingConfig) *swarm.Driver {
 	if l == nil {
 		return nil
 	}
 	return &swarm.Driver{Name: l.Driver, Options: l.Options}
 }
 
-// EscapeCommands keeps compose-go from cutting commands at a shell operator.
-func EscapeCommands(model map[string]any) map[string]any {
+// escapeCommands keeps compose-go from cutting commands at a shell operator.
+func escapeCommands(model map[string]any) map[string]any {
 	services, _ := model["services"].(map[string]any)
 	for _, v := range services {
 		service, _ := v.(map[string]any)
@@ -97,7 +95,7 @@ func EscapeCommands(model map[string]any) map[string]any {
 			holder, _ := v.(map[string]any)
 			for _, key := range []string{"command", "entrypoint"} {
 				if text, ok := holder[key].(string); ok {
-					holder[key] = shellcmd.Escape(text)
+					holder[key] = escapeCommand(text)
 				}
 			}
 		}
@@ -105,15 +103,15 @@ func EscapeCommands(model map[string]any) map[string]any {
 	return model
 }
 
-// InheritPreStart completes each pre_start hook with the keys of its service, except for volumes.
-func InheritPreStart(model map[string]any) error {
+// inheritPreStart completes each pre_start hook with the keys of its service, except for volumes.
+func inheritPreStart(model map[string]any) error {
 	services, _ := model["services"].(map[string]any)
 	for _, v := range services {
 		service, _ := v.(map[string]any)
 		if service["pre_start"] == nil {
 			continue
 		}
-		copied, _ := Clone(service).(map[string]any) // normalization changes other keys too
+		copied, _ := cloneModel(service).(map[string]any) // normalization changes other keys too
 		if _, err := loader.Normalize(map[string]any{"services": map[string]any{"service": copied}}, nil); err != nil {
 			return err
 		}
@@ -122,26 +120,26 @@ func InheritPreStart(model map[string]any) error {
 	return nil
 }
 
-// InheritVolumes returns the mounts of a hook, and those of its service at other targets.
-func InheritVolumes(service, hook []types.ServiceVolumeConfig) []types.ServiceVolumeConfig {
+// inheritVolumes returns the mounts of a hook, and those of its service at other targets.
+func inheritVolumes(service, hook []types.ServiceVolumeConfig) []types.ServiceVolumeConfig {
 	return append(slices.DeleteFunc(slices.Clone(service), func(v types.ServiceVolumeConfig) bool {
 		return slices.ContainsFunc(hook, func(o types.ServiceVolumeConfig) bool { return o.Target == v.Target })
 	}), hook...)
 }
 
-// Clone returns a deep copy of a model.
-func Clone(v any) any {
+// cloneModel returns a deep copy of a model.
+func cloneModel(v any) any {
 	switch v := v.(type) {
 	case map[string]any:
 		out := make(map[string]any, len(v))
 		for k, e := range v {
-			out[k] = Clone(e)
+			out[k] = cloneModel(e)
 		}
 		return out
 	case []any:
 		out := make([]any, len(v))
 		for i, e := range v {
-			out[i] = Clone(e)
+			out[i] = cloneModel(e)
 		}
 		return out
 	}

@@ -1,4 +1,4 @@
-package policy
+package extension
 
 import (
 	"maps"
@@ -37,7 +37,7 @@ func keyNames(keys map[string]string) string {
 	return strings.ReplaceAll(strings.Join(slices.Sorted(maps.Keys(keys)), ", "), "-", "_")
 }
 
-func (f *flattener) section(at path, name string, m map[string]any, keys map[string]string) {
+func (f *flattener) section(at keyPath, name string, m map[string]any, keys map[string]string) {
 	switch name {
 	case "prometheus", "http":
 		f.add(at.next("url"), name, m["url"])
@@ -59,7 +59,7 @@ func (f *flattener) section(at path, name string, m map[string]any, keys map[str
 }
 
 // window returns the text form of a time window, such as "Sat+Sun 08:00-18:00".
-func (f *flattener) window(at path, m map[string]any) string {
+func (f *flattener) window(at keyPath, m map[string]any) string {
 	list, ok := m["days"].([]any)
 	if !ok {
 		list = []any{m["days"]}

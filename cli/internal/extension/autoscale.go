@@ -1,6 +1,4 @@
-// Package policy reads the compose key x-autoscale. It only flattens the YAML to the
-// keys of the short form; package autoscale parses and validates them.
-package policy
+package extension
 
 import (
 	"errors"
@@ -12,14 +10,14 @@ import (
 	"shoal/api/autoscale"
 )
 
-// Error is a fault at a path below x-autoscale. List items are written as "[0]".
-type Error struct {
+// AutoscaleError is a fault at a path below x-autoscale. List items are written as "[0]".
+type AutoscaleError struct {
 	Path    []string
 	Problem string
 }
 
-// Read converts the value of x-autoscale: the short form as a string, or a mapping.
-func Read(value any) (*autoscale.Policy, *Error) {
+// Autoscale converts the value of x-autoscale: the short form as a string, or a mapping.
+func Autoscale(value any) (*autoscale.Policy, *AutoscaleError) {
 	var f flattener
 	var p *autoscale.Policy
 	var err error
@@ -40,30 +38,30 @@ func Read(value any) (*autoscale.Policy, *Error) {
 	return p, nil
 }
 
-type path []string
+type keyPath []string
 
-func (p path) next(key string) path { return append(slices.Clip(p), key) }
+func (p keyPath) next(key string) keyPath { return append(slices.Clip(p), key) }
 
 // flattener collects pairs, where each was written, and the first structural fault.
 type flattener struct {
 	pairs []autoscale.Pair
-	paths []path
-	err   *Error
+	paths []keyPath
+	err   *AutoscaleError
 }
 
-func (f *flattener) fail(at path, format string, args ...any) {
+func (f *flattener) fail(at keyPath, format string, args ...any) {
 	if f.err == nil {
-		f.err = &Error{at, fmt.Sprintf(format, args...)}
+		f.err = &AutoscaleError{at, fmt.Sprintf(format, args...)}
 	}
 }
 
 // locate finds the pair that an error of the parser is about.
-func (f *flattener) locate(err error) *Error {
+func (f *flattener) locate(err error) *AutoscaleError {
 	var fault *autoscale.Error
 	if !errors.As(err, &fault) {
-		return &Error{nil, err.Error()}
+		return &AutoscaleError{nil, err.Error()}
 	}
-	var named, quoted []path
+	var named, quoted []keyPath
 	for i, pair := range f.pairs {
 		if pair.Key == strings.Trim(fault.Key, `"`) {
 			named = append(named, f.paths[i])
@@ -72,17 +70,17 @@ func (f *flattener) locate(err error) *Error {
 			}
 		}
 	}
-	for _, found := range [][]path{named, quoted} {
+	for _, found := range [][]keyPath{named, quoted} {
 		if len(found) == 1 {
-			return &Error{found[0], fault.Problem}
+			return &AutoscaleError{found[0], fault.Problem}
 		}
 	}
-	return &Error{nil, err.Error()}
+	return &AutoscaleError{nil, err.Error()}
 }
 
 func normal(key string) string { return strings.ReplaceAll(strings.ToLower(key), "_", "-") }
 
-func (f *flattener) text(at path, value any) string {
+func (f *flattener) text(at keyPath, value any) string {
 	switch value.(type) {
 	case nil:
 		return ""
@@ -92,13 +90,13 @@ func (f *flattener) text(at path, value any) string {
 	return fmt.Sprint(value)
 }
 
-func (f *flattener) add(at path, key string, value any) {
+func (f *flattener) add(at keyPath, key string, value any) {
 	f.pairs, f.paths = append(f.pairs, autoscale.Pair{Key: key, Value: f.text(at, value)}), append(f.paths, at)
 }
 
 // policy flattens the top-level mapping or an item of metrics. Mappings have no order,
 // so a key that starts a signal or window goes before the keys that belong to it.
-func (f *flattener) policy(at path, m map[string]any) {
+func (f *flattener) policy(at keyPath, m map[string]any) {
 	var starts, plain, nested []string
 	for _, key := range slices.Sorted(maps.Keys(m)) {
 		_, isMapping := m[key].(map[string]any)
@@ -126,7 +124,7 @@ func (f *flattener) policy(at path, m map[string]any) {
 	}
 }
 
-func (f *flattener) nested(at path, name string, value any) {
+func (f *flattener) nested(at keyPath, name string, value any) {
 	items, isList := value.([]any)
 	m, isMapping := value.(map[string]any)
 	switch keys := sectionKeys(name); {

@@ -15,12 +15,36 @@ const (
 	JobKey      = "x-job"
 )
 
-func jobKeys() []string { return append(jobspec.JobKeys(), "completions", "parallelism") }
+// jobKeys and scheduleKeys only describe their values, which package jobspec parses.
+func jobKeys() []Key {
+	return []Key{
+		described("retries", "integer", "How often a failed task is replaced"),
+		described("backoff", "text", "Delay before a retry, or a range such as 10s..6m"),
+		described("deadline", "duration", "Time limit of a run, including its retries"),
+		described("ttl", "duration", "How long a finished run is kept"),
+		described("completions", "integer", "Number of tasks that must succeed"),
+		described("parallelism", "integer", "Number of tasks that run at once"),
+	}
+}
+
+func scheduleKeys() []Key {
+	return []Key{
+		described(jobspec.CronKey, "text or list", "Cron expressions"),
+		described("tz", "text", "Time zone; the default is UTC"),
+		described("overlap", "text", "What to do while a run is active: forbid, allow, replace or queue"),
+		described("missed", "text", "Which missed runs to start: one, skip or all"),
+		described("start_within", "duration", "How late a run may start"),
+		described("jitter", "duration", "Upper limit of a fixed delay of all runs"),
+		described("paused", "boolean", "Suspend the schedule"),
+		described("suspend", "boolean", "Another name for paused"),
+		key("keep", "Runs to keep", mapping(described("ok", "integer", "Successful runs"), described("failed", "integer", "Failed runs"))),
+	}
+}
 
 // Job converts x-schedule and x-job, and applies the size of the job to mode, which may be nil.
 func Job(schedule, options Value, mode *swarm.ReplicatedJob) *jobspec.Policy {
 	policy := schedulePolicy(schedule)
-	m := options.Mapping(jobKeys()...)
+	m := options.Mapping(jobKeys())
 	for _, o := range policy.Options() {
 		if m.Get(o.Key).IsSet() {
 			m.Get(o.Key).Fail("is also set in %s: remove one", ScheduleKey)
@@ -44,7 +68,7 @@ func schedulePolicy(v Value) *jobspec.Policy {
 		}
 		return parsed
 	}
-	m := withoutJobKeys(v).Mapping(jobspec.CronKey, "tz", "overlap", "missed", "start_within", "jitter", "paused", "suspend", "keep")
+	m := withoutJobKeys(v).Mapping(scheduleKeys())
 	if !m.IsSet() {
 		return policy
 	}
@@ -62,12 +86,14 @@ func schedulePolicy(v Value) *jobspec.Policy {
 	if m.Get("paused").IsSet() && m.Get("suspend").IsSet() {
 		m.Get("suspend").Fail("is another name for paused: remove one")
 	}
-	for _, key := range []string{"tz", "overlap", "missed", "start_within", "jitter", "paused", "suspend"} {
-		m.setOption(policy, key, key)
+	for _, k := range scheduleKeys()[1:] {
+		if k.Keys == nil {
+			m.setOption(policy, k.Name, k.Name)
+		}
+		for _, inner := range k.Keys {
+			m.Get(k.Name).Mapping(k.Keys).setOption(policy, inner.Name, k.Name+"_"+inner.Name)
+		}
 	}
-	keep := m.Get("keep").Mapping("ok", "failed")
-	keep.setOption(policy, "ok", "keep_ok")
-	keep.setOption(policy, "failed", "keep_failed")
 	return policy
 }
 
@@ -78,10 +104,10 @@ func withoutJobKeys(v Value) Value {
 		return v
 	}
 	values = maps.Clone(values)
-	for _, key := range jobKeys() {
-		if v.has(key) {
-			v.Get(key).Fail("is an option of the job: move it to %s", JobKey)
-			delete(values, key)
+	for _, k := range jobKeys() {
+		if v.has(k.Name) {
+			v.Get(k.Name).Fail("is an option of the job: move it to %s", JobKey)
+			delete(values, k.Name)
 		}
 	}
 	v.raw = values
@@ -113,14 +139,15 @@ func (v Value) jobSize(job *swarm.ReplicatedJob) {
 		if !v.Get(key).IsSet() {
 			continue
 		}
-		n := uint64(v.Get(key).count()) //nolint:gosec // not negative
+		var n int
+		count(&n).read(v.Get(key))
 		switch {
 		case job == nil:
 			v.Get(key).Fail("requires deploy.mode: replicated-job")
 		case key == "completions":
-			job.TotalCompletions = &n
+			job.TotalCompletions = new(uint64(n))
 		default:
-			job.MaxConcurrent = &n
+			job.MaxConcurrent = new(uint64(n))
 		}
 	}
 }

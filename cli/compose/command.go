@@ -1,11 +1,9 @@
-// Package shellcmd keeps shell operators in commands that are written as one string.
-// compose-go drops everything from the first one, while Docker's stacks treat them as text.
-package shellcmd
+package compose
 
 import "strings"
 
-// Escape puts a backslash before each operator outside quotes, `...` and $(...).
-func Escape(command string) string {
+// escapeCommand puts a backslash before each operator outside quotes, `...` and $(...).
+func escapeCommand(command string) string {
 	var out strings.Builder
 	var closer, previous rune // closer ends the current quotation
 	escaped := false
@@ -32,9 +30,9 @@ func Escape(command string) string {
 	return out.String()
 }
 
-// ExpectsShell reports whether a command has an unquoted operator between its words.
-func ExpectsShell(command string) bool {
-	escaped := Escape(command) + " "
+// expectsShell reports whether a command has an unquoted operator between its words.
+func expectsShell(command string) bool {
+	escaped := escapeCommand(command) + " "
 	for _, operator := range []string{`\&\& `, `\|\| `, ` \| `, `\; `, ` \> `, ` \>\> `, ` \< `} {
 		if strings.Count(escaped, operator) > strings.Count(command+" ", operator) {
 			return true

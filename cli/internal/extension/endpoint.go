@@ -1,0 +1,83 @@
+package extension
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api"
+	"shoal/internal/keyvalue"
+)
+
+func endpoints(p *[]api.Endpoint) Type {
+	t := named(p, "{web: {ports: [{port: 80, target: 8080}]}}", func(e *api.Endpoint) *string { return &e.Name }, endpoint)
+	return editable(t, p, parseEndpoint, func(e api.Endpoint) string { return e.Name })
+}
+
+func endpoint(e *api.Endpoint) Type {
+	return mapping(
+		key("ports", "Ports of the virtual IP", list(&e.Ports, endpointPort)),
+		key("headless", "Resolve the name to the tasks instead of the virtual IP", boolean(&e.Headless)),
+		key("publish_not_ready", "Include tasks that are not ready in a headless endpoint", boolean(&e.PublishNotReady)),
+		key("namespace", "A second namespace in which the name resolves", text(&e.Namespace)),
+	)
+}
+
+func endpointPort(p *api.EndpointPort) Type {
+	return mapping(
+		key("name", "Name in SRV records", text(&p.Name)),
+		key("port", "Port that clients connect to", port(&p.Port).required()),
+		key("target", "Port of the tasks, if it differs", port(&p.TargetPort)),
+		key("protocol", "The default is tcp", choice(&p.Protocol, "tcp", "udp")),
+	)
+}
+
+// parseEndpoint reads the value of --endpoint. The managers check the names.
+func parseEndpoint(text string) (e api.Endpoint, err error) {
+	fields, err := keyvalue.Fields(text)
+	if err != nil {
+		return e, err
+	}
+	e.Name = fields[0]
+	for _, field := range fields[1:] {
+		switch name, value := keyvalue.Cut(field); name {
+		case "port":
+			var p api.EndpointPort
+			p, err = parseEndpointPort(value)
+			e.Ports = append(e.Ports, p)
+		default:
+			if name != "namespace" && !strings.Contains(field, "=") {
+				value = "true"
+			}
+			err = setOption(endpoint(&e).Keys, name, value, fmt.Errorf("unknown option %q", field))
+		}
+		if err != nil {
+			return e, err
+		}
+	}
+	return e, nil
+}
+
+// parseEndpointPort reads [NAME:]PORT[:TARGET][/PROTOCOL].
+func parseEndpointPort(text string) (p api.EndpointPort, err error) {
+	ports, protocol, _ := strings.Cut(text, "/")
+	p.Protocol = swarm.PortConfigProtocol(protocol)
+	if name, rest, ok := strings.Cut(ports, ":"); ok && strings.Trim(name, "0123456789") != "" {
+		p.Name, ports = name, rest
+	}
+	port, target, translated := strings.Cut(ports, ":")
+	if p.Port, err = parsePort(port); err == nil && translated {
+		p.TargetPort, err = parsePort(target)
+	}
+	return p, err
+}
+
+func parsePort(text string) (uint16, error) {
+	port, err := strconv.ParseUint(text, 10, 16)
+	if err != nil || port == 0 {
+		return 0, fmt.Errorf("invalid port %q", text)
+	}
+	return uint16(port), nil
+}
