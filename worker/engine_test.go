@@ -5,7 +5,7 @@ import (
 	"shoal/worker/network"
 )
 
-// An engine that was written for the first release has no Stats.
+// An engine does not need Stats.
 var _ Engine = (interface {
 	executor.Engine
 	network.Engine

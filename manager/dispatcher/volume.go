@@ -39,7 +39,7 @@ func volumesOf(v *state.View, t *state.Task) (volumes []assignment.Volume) {
 
 // established reports whether the shared storage of a location has a volume with data.
 func established(v *state.View, l volumespec.Location) bool {
-	if l.Driver != volumespec.Shared {
+	if !l.Traits().HostMounted {
 		return false
 	}
 	for p := range v.PersistentVolumes("") {
@@ -54,7 +54,7 @@ func established(v *state.View, l volumespec.Location) bool {
 // names, so that nothing is lost when it is pruned.
 func recreatable(v *state.View, t *state.Task, p *state.PersistentVolume) bool {
 	r := v.Revision(t.ServiceID, t.Revision)
-	if r == nil || p.Location.Driver != volumespec.Docker || !p.Location.External {
+	if r == nil || !p.Location.Traits().Plain || !p.Location.External {
 		return false
 	}
 	return slices.ContainsFunc(binding.Mounts(&r.Spec.TaskTemplate), func(m binding.Mount) bool { return m.HasOptions })

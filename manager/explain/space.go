@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"shoal/api/volumespec"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -20,7 +19,7 @@ func explainSpace(v *state.View, why *finding) {
 			why.Evidence = append(why.Evidence, "volume "+ref+": "+full)
 			fixes = append(fixes, "free space on node "+query.HostnameOf(v, p.Location.NodeID)+`; "shoal volume snapshot ls" and `+
 				`"shoal volume ls --orphans" list data that can be removed`)
-		case p.Alert == fullPercent && p.Location.Driver == volumespec.XFS:
+		case p.Alert == fullPercent && p.Location.Traits().Preallocated:
 			why.Evidence = append(why.Evidence, fmt.Sprintf("volume %s: its file system is over %d%% full", ref, p.Alert))
 			fixes = append(fixes, fmt.Sprintf("shoal volume resize %s %dM", p.Name, 2*p.Location.Size>>20))
 		}

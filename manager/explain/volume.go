@@ -47,7 +47,7 @@ func explainConflict(v *state.View, c *binding.Conflict, why *finding) {
 	}
 	switch c.Cause {
 	case binding.Lost:
-		if p := c.Volumes[0]; p.Message == binding.Replaced || p.Inactive {
+		if p := c.Volumes[0]; binding.ReasonOf(p) == state.VolumeReplaced || p.Inactive {
 			why.fix("shoal volume rebind " + ref + " --keep # use the data that the node has now")
 		}
 		waysWithoutData(v, c.Volumes[0], why)
@@ -201,7 +201,7 @@ func earlierCopies(v *state.View, p *state.PersistentVolume, why *finding) {
 			trashed = o
 		}
 	}
-	if trashed != nil && p.Message == binding.Missing {
+	if trashed != nil && binding.ReasonOf(p) == state.VolumeMissing {
 		why.fix(fmt.Sprintf("shoal volume undelete %s # the earlier copy on node %s", trashed.ID, binding.Hostname(v, trashed)))
 	}
 }

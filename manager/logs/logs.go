@@ -21,6 +21,7 @@ import (
 	"shoal/internal/httperr"
 	"shoal/manager/api"
 	"shoal/manager/authz"
+	"shoal/manager/query"
 	"shoal/manager/rbac"
 	"shoal/raftstore/state"
 )
@@ -60,7 +61,7 @@ func New(c Config) *Logs {
 // Service answers GET /services/{id}/logs.
 func (l *Logs) Service(w http.ResponseWriter, r *http.Request) {
 	l.answer(w, r, func(v *state.View) (selection, error) {
-		s, err := api.FindService(v, r.PathValue("id"))
+		s, err := query.FindService(v, r.PathValue("id"))
 		if err != nil {
 			return selection{}, err
 		}
@@ -72,11 +73,11 @@ func (l *Logs) Service(w http.ResponseWriter, r *http.Request) {
 // Task answers GET /tasks/{id}/logs.
 func (l *Logs) Task(w http.ResponseWriter, r *http.Request) {
 	l.answer(w, r, func(v *state.View) (selection, error) {
-		t, err := api.FindTask(v, r.PathValue("id"))
+		t, err := query.FindTask(v, r.PathValue("id"))
 		if err != nil {
 			return selection{}, err
 		}
-		return selection{taskID: t.ID, tty: api.TaskTTY(v, t)}, nil
+		return selection{taskID: t.ID, tty: query.TaskTTY(v, t)}, nil
 	})
 }
 

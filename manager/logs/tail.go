@@ -10,7 +10,6 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/manager/api"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -38,9 +37,9 @@ func (l *Logs) Tail(ctx context.Context, t *state.Task, lines int) ([]string, er
 		case errors.Is(err, io.EOF):
 			return got, nil
 		case err != nil:
-			return got, fmt.Errorf("node %s was lost: %w", api.NodeName(v, t.NodeID), err)
+			return got, fmt.Errorf("node %s was lost: %w", query.NodeName(v, t.NodeID), err)
 		case m.stream == systemError:
-			return got, errdefs.ErrUnavailable.WithMessage(fmt.Sprintf("node %s: %s", api.NodeName(v, t.NodeID), m.text))
+			return got, errdefs.ErrUnavailable.WithMessage(fmt.Sprintf("node %s: %s", query.NodeName(v, t.NodeID), m.text))
 		}
 		if len(m.stamp) == 0 && len(got) > 0 { // a piece of a long line
 			got[len(got)-1] += string(m.text[:min(len(m.text), max(0, maxTail-len(got[len(got)-1])))])

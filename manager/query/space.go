@@ -7,7 +7,6 @@ import (
 
 	"github.com/docker/go-units"
 
-	"shoal/api/volumespec"
 	"shoal/raftstore/state"
 )
 
@@ -16,7 +15,7 @@ import (
 func FullFileSystem(v *state.View, p *state.PersistentVolume) string {
 	l := p.Location
 	storage := v.NodeStorage(l.NodeID)
-	if storage == nil || !p.Reserves() || l.Driver == volumespec.XFS || !slices.Contains(storage.Full, l.Path) {
+	if storage == nil || !p.Reserves() || l.Traits().Preallocated || !slices.Contains(storage.Full, l.Path) {
 		return ""
 	}
 	return FullPath(v, l.NodeID, l.Path)

@@ -11,7 +11,6 @@ import (
 	"shoal/api/access"
 	"shoal/api/autoscale"
 	"shoal/api/stackspec"
-	"shoal/api/volumespec"
 	"shoal/manager/query"
 )
 
@@ -81,7 +80,7 @@ func (a *admission) useVolume(service, source string) {
 // hostVolume checks an engine volume that someone created with driver options.
 func (a *admission) hostVolume(name string) {
 	for p := range a.before.VolumesNamed(name) {
-		bound := p.Live() && !p.Claimed && p.Location.External && p.Location.Driver == volumespec.Docker
+		bound := p.Live() && !p.Claimed && p.Location.External && p.Location.Traits().Plain
 		a.require(access.HostBinds, bound && !a.rights.Shares(access.Volume, name), "the volume "+name+", which is a directory of its host,")
 	}
 }

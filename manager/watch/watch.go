@@ -22,7 +22,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/internal/backoff"
-	"shoal/manager/api"
 	"shoal/raftstore/state"
 )
 
@@ -201,7 +200,7 @@ func (r *request) listen(ctx context.Context, id string, query url.Values, take 
 	}
 	defer stream.Close()
 	return Read(stream, func(e events.Message) error {
-		return take(Placed(e, id, api.NodeName(r.Store.View(), id)))
+		return take(Placed(e, id, r.Store.View().Hostname(id)))
 	})
 }
 
