@@ -129,3 +129,18 @@ func TestStepsOfAMoveTouchTheService(t *testing.T) {
 		}
 	}
 }
+
+func TestMoveBeginsWhenTheLastSiblingRuns(t *testing.T) {
+	store := statetest.New(append(svc(2), task("a", 1, "n1", moveTo("n2")), task("b", 2, "n1", statetest.Observed(taskstate.Starting)))...)
+	s := *store.View().Service("web")
+	s.Rebalance = state.RebalanceAuto
+	store.Put(&s)
+	before := store.View().Index()
+	store.Put(task("b", 2, "n1"))
+	events, _ := store.View().Since(before)
+	ids := map[string]bool{}
+	touched(store.View(), events, ids)
+	if !ids["web"] {
+		t.Error("the service is not planned")
+	}
+}

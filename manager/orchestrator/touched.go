@@ -94,7 +94,8 @@ func taskMatters(v *state.View, e state.Event) bool {
 	}
 	s := v.Service(after.ServiceID)
 	return s != nil && (s.Scheduling != nil || s.UpdateStatus != nil && s.UpdateStatus.CompletedAt == nil ||
-		update.Config(s).Order == swarm.UpdateOrderStartFirst || after.Moves != "" || giving(v, after))
+		update.Config(s).Order == swarm.UpdateOrderStartFirst || after.Moves != "" || giving(v, after) ||
+		!s.RebalanceAsked.IsZero() || v.RebalanceOf(s) == state.RebalanceAuto) // a move waits until all tasks run
 }
 
 func hasBudget(s *state.Service) bool {
