@@ -58,6 +58,9 @@ func (w witness) ask(ctx context.Context, t *state.Task) api.Testimony {
 	calls.Go(func() { out.Output, errs[0] = w.tail(ctx, t, tailLines) })
 	calls.Go(func() { state, errs[1] = w.state(ctx, t) })
 	calls.Wait()
+	if errdefs.IsUnavailable(errs[0]) && errdefs.IsUnavailable(errs[1]) {
+		errs[0] = nil // one outage, which can fail the two calls in different ways
+	}
 	for _, err := range errs {
 		if err != nil {
 			out.Missing = missing(out.Missing, w.reason(ctx, t, err))

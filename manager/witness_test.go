@@ -99,3 +99,16 @@ func TestWitnessThatIsLostCostsALine(t *testing.T) {
 		t.Errorf("nonsense: %+v", got)
 	}
 }
+
+func TestWitnessReportsOneOutageOnce(t *testing.T) {
+	w := engineOf(nil, nil)
+	w.tail = func(context.Context, *state.Task, int) ([]string, error) {
+		return nil, errdefs.ErrUnavailable.WithMessage("reset")
+	}
+	w.inspect = func(context.Context, string, string) (io.ReadCloser, error) {
+		return nil, errdefs.ErrUnavailable.WithMessage("refused")
+	}
+	if got := w.ask(t.Context(), failedTask()).Missing; len(got) != 1 {
+		t.Errorf("got %q, want one reason", got)
+	}
+}
