@@ -22,6 +22,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/internal/backoff"
+	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
@@ -193,14 +194,14 @@ func (r *request) node(ctx context.Context, id string) error {
 	}
 }
 
-func (r *request) listen(ctx context.Context, id string, query url.Values, take func(events.Message) error) error {
-	stream, err := r.Open(ctx, id, query)
+func (r *request) listen(ctx context.Context, id string, params url.Values, take func(events.Message) error) error {
+	stream, err := r.Open(ctx, id, params)
 	if err != nil {
 		return err
 	}
 	defer stream.Close()
 	return Read(stream, func(e events.Message) error {
-		return take(Placed(e, id, r.Store.View().Hostname(id)))
+		return take(Placed(e, id, query.NodeName(r.Store.View(), id)))
 	})
 }
 
