@@ -58,7 +58,7 @@ func (p *podBuilder) recordOrigins(main field) {
 		"Hostname": pod.at("hostname"), "Domainname": pod.at("subdomain"), "Hosts": pod.at("hostAliases"), "DNSConfig": pod.at("dnsConfig"),
 		"Sysctls": pod.at("securityContext.sysctls"), "StopGracePeriod": pod.at("terminationGracePeriodSeconds"), "Volumes": pod.at("volumes"),
 		"Placement": pod.at("nodeSelector"), "NodeAffinity": pod.at("affinity"), "Affinity": pod.at("affinity"), "Tolerations": pod.at("tolerations"),
-		"Identity": p.object.at("metadata.name"),
+		"Identity": p.at("metadata.name"),
 	})
 }
 

@@ -19,7 +19,9 @@ import (
 const (
 	// RestMin and RestMax bound how long a registry that is busy is left alone
 	// by this node. 2s: most limits are counted in seconds or minutes.
-	RestMin, RestMax = 2 * time.Second, time.Minute
+	RestMin = 2 * time.Second
+	// RestMax is the upper bound.
+	RestMax = time.Minute
 	// Patience is how long an image is asked for again and again. Then the task
 	// ends, and the managers decide: on another node there may be an answer.
 	Patience = 2 * time.Minute
