@@ -18,6 +18,7 @@ import (
 	docker "github.com/docker/docker/client"
 
 	"shoal/api/client"
+	"shoal/internal/apierr"
 )
 
 // Shell is one run of the command line: its streams, its connection and the
@@ -51,7 +52,7 @@ func (s *Shell) ConnectionError(err error, hint string) error {
 		if _, ok := errors.AsType[x509.HostnameError](err); ok {
 			err = fmt.Errorf("%w; add the name to the manager's tls-san setting", err)
 		}
-		if strings.Contains(err.Error(), "tls: bad certificate") {
+		if apierr.ReasonOf(err) == apierr.BadCertificate {
 			err = fmt.Errorf(`%w; the certificate has expired, or the root CA was rotated: ask an admin for a new one from "shoal certificate"`, err)
 		}
 		return fmt.Errorf("cannot connect to the shoal daemon at %s: %w", h, err)

@@ -69,7 +69,7 @@ func RpcUnknown(format string, args ...any) error {
 }
 
 // OutOfSequence rejects an update that is based on a stale version.
-func OutOfSequence() error { return RpcUnknown("update out of sequence") }
+func OutOfSequence() error { return RpcUnknown("%s", StaleVersion) }
 
 // NoCluster reports that the cluster has not been created yet: status 503.
 func NoCluster() error {

@@ -18,8 +18,6 @@ import (
 	"shoal/cli/command/stack"
 	"shoal/cli/format"
 	"shoal/cli/progress"
-	"shoal/internal/backoff"
-	"shoal/internal/id"
 )
 
 // outagePatience is how long a command waits for a daemon that restarts or has no leader.
@@ -38,14 +36,7 @@ type operation struct {
 
 // start sends a request. It repeats it during an outage; the request ID makes that safe.
 func (o *operation) start(ctx context.Context, send func(context.Context) (appspec.Result, error)) (err error) {
-	ctx = client.WithRequestID(ctx, id.New())
-	deadline := time.Now().Add(progress.PollPatience)
-	for {
-		o.Result, err = send(ctx)
-		if !isOutage(err) || time.Now().After(deadline) || backoff.Pause(ctx, progress.PollEvery) != nil {
-			break
-		}
-	}
+	o.Result, err = client.RetryOutage(ctx, progress.PollPatience, send)
 	switch {
 	case err == nil:
 		if o.Plan != nil {
@@ -54,7 +45,7 @@ func (o *operation) start(ctx context.Context, send func(context.Context) (appsp
 		o.warn(o.Warnings)
 		return nil
 	case o.flags.options.Plan:
-	case ctx.Err() != nil || isOutage(err):
+	case ctx.Err() != nil || client.IsOutage(err):
 		fmt.Fprintf(o.release.shell.Err, "The managers did not confirm the request. Run 'shoal app status %s' to check whether the operation started.\n", o.release.Name)
 	}
 	if ctx.Err() != nil {
@@ -62,8 +53,6 @@ func (o *operation) start(ctx context.Context, send func(context.Context) (appsp
 	}
 	return o.mask.Error(err)
 }
-
-func isOutage(err error) bool { return client.IsConnectionFailed(err) || errdefs.IsUnavailable(err) }
 
 func (o *operation) warn(warnings []string) {
 	for _, w := range warnings {
@@ -95,10 +84,10 @@ func (o *operation) poll(ctx context.Context) (progress.Outcome, error) {
 		return progress.Outcome{Frame: o.progressFrame(ctx), Done: true}, nil
 	case errdefs.IsNotFound(err):
 		return progress.Outcome{Err: fmt.Errorf("release %s was removed during the %s", o.release.Name, o.Operation.Type)}, nil
-	case err != nil && isOutage(err) && time.Since(o.lastResponse) < outagePatience:
+	case err != nil && client.IsOutage(err) && time.Since(o.lastResponse) < outagePatience:
 		o.frame.Footer = "waiting for a manager to respond"
 		return progress.Outcome{Frame: o.frame}, nil
-	case err != nil && (isOutage(err) || time.Since(o.lastResponse) > progress.PollPatience):
+	case err != nil && (client.IsOutage(err) || time.Since(o.lastResponse) > progress.PollPatience):
 		return progress.Outcome{Err: o.unknownResult(o.mask.Text(err.Error()))}, nil
 	case err != nil:
 		return progress.Outcome{}, nil

@@ -13,6 +13,7 @@ import (
 
 	"shoal/api"
 	"shoal/cli/command"
+	"shoal/internal/apierr"
 )
 
 // clusterFlags are what init can say about the cluster.
@@ -89,7 +90,7 @@ func runInit(ctx context.Context, s *command.Shell, m *memberFlags, c *clusterFl
 		DefaultAddrPool: c.pools, SubnetSize: uint32(c.poolSize), //nolint:gosec // bounded by its flag
 	}})
 	if err != nil {
-		if strings.Contains(err.Error(), "address to advertise") || strings.Contains(err.Error(), "could not find the system's IP address") {
+		if r := apierr.ReasonOf(err); r == apierr.AmbiguousAddress || r == apierr.NoAddress {
 			return fmt.Errorf("%w - specify one with --advertise-addr", err)
 		}
 		return err

@@ -6,15 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/containerd/errdefs"
-
 	"shoal/api/client"
 	"shoal/api/jobspec"
 	"shoal/cli/command"
 	"shoal/cli/command/container"
-	"shoal/cli/progress"
-	"shoal/internal/backoff"
-	"shoal/internal/id"
 )
 
 func run(s *command.Shell) *command.Command {
@@ -53,15 +48,7 @@ func run(s *command.Shell) *command.Command {
 
 // start retries with one request ID, so that a lost response does not start a second run.
 func start(ctx context.Context, api *client.Client, job string) (jobspec.Run, error) {
-	const attempts = 3
-	ctx = client.WithRequestID(ctx, id.New())
-	for attempt := 1; ; attempt++ {
-		r, err := api.RunJob(ctx, job)
-		retry := client.IsConnectionFailed(err) || errdefs.IsUnavailable(err)
-		if !retry || attempt == attempts || backoff.Pause(ctx, progress.PollEvery) != nil {
-			return r, err
-		}
-	}
+	return client.RetryOutage(ctx, time.Second, func(ctx context.Context) (jobspec.Run, error) { return api.RunJob(ctx, job) })
 }
 
 // await streams the logs of a run, and converts its result to an exit code.

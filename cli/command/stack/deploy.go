@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -123,13 +122,13 @@ func postDeploy(ctx context.Context, s *command.Shell, d *deployFlags, name stri
 	request := stackspec.Deploy{Spec: spec, Plan: d.plan, Prune: d.prune, ResetReplicas: d.resetReplicas, Atomic: d.atomic, Timeout: d.wait.Timeout}
 	plan, err = api.DeployStack(ctx, name, request)
 	// An older manager names one unknown field at a time; services come first.
-	if unknownField(err, "Binds") {
+	if apierr.UnknownField(err) == "Binds" {
 		var warnings []string
 		request.Spec, warnings = request.Spec.PlainBinds()
 		s.Warn(warnings)
 		plan, err = api.DeployStack(ctx, name, request)
 	}
-	if unknownField(err, "ExternalVolumes") { // a manager that does not track volumes cannot check them
+	if apierr.UnknownField(err) == "ExternalVolumes" { // a manager that does not track volumes cannot check them
 		request.Spec.ExternalVolumes = nil
 		plan, err = api.DeployStack(ctx, name, request)
 	}
@@ -161,20 +160,15 @@ func Located(err error, locate func(message string) string) error {
 // is encoded from typed values, so such a field is never a spelling mistake.
 func withUpgradeAdvice(err error) error {
 	const advice = "upgrade all managers and run 'shoal cluster finalize'"
-	switch {
-	case unknownField(err, "Claims"):
+	switch apierr.UnknownField(err) {
+	case "":
+		return err
+	case "Claims":
 		return errors.New("the cluster does not support volume claims yet: " + advice + ", or remove x-claim")
-	case unknownField(err, "Autoscale"), unknownField(err, "ResetReplicas"):
+	case "Autoscale", "ResetReplicas":
 		return errors.New("the cluster does not support autoscaling yet: " + advice + ", or remove x-autoscale and --reset-replicas")
-	case errdefs.IsInvalidArgument(err) && strings.Contains(err.Error(), `json: unknown field "`):
-		return fmt.Errorf("the stack uses a feature that the cluster lacks: %s: %w", advice, err)
 	}
-	return err
-}
-
-// unknownField reports whether an older manager rejected a request because of this field.
-func unknownField(err error, name string) bool {
-	return errdefs.IsInvalidArgument(err) && strings.Contains(err.Error(), `unknown field "`+name+`"`)
+	return fmt.Errorf("the stack uses a feature that the cluster lacks: %s: %w", advice, err)
 }
 
 func showPlan(ctx context.Context, s *command.Shell, plan stackspec.Plan, form string) error {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -14,8 +13,6 @@ import (
 
 const (
 	actionTimeout = 30 * time.Second
-	// updateAttempts limits how often an update is repeated because its object has changed.
-	updateAttempts = 5
 )
 
 // action is a button whose dialog asks for confirmation and shows the equivalent command.
@@ -72,16 +69,6 @@ func (r request) number(name string) (uint64, error) {
 		return 0, errdefs.ErrInvalidArgument.WithMessage(name + " must be a non-negative integer")
 	}
 	return n, nil
-}
-
-// retryStale repeats a read-modify-write update that has lost a race with another one.
-func retryStale(update func() error) (err error) {
-	for range updateAttempts {
-		if err = update(); err == nil || !strings.Contains(err.Error(), "update out of sequence") {
-			break
-		}
-	}
-	return err
 }
 
 // command returns a shoal command line that is safe to paste into a POSIX shell.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/client"
 	"shoal/api/overview"
 	"shoal/api/schedspec"
 )
@@ -91,7 +92,7 @@ func activateNode(ctx context.Context, r request) (outcome, error) {
 }
 
 func updateNode(ctx context.Context, r request, update func(swarm.Node) error) (hostname string, err error) {
-	err = retryStale(func() error {
+	err = client.RetryStale(func() error {
 		node, err := r.Client.InspectNode(ctx, r.name())
 		if err != nil {
 			return err

@@ -77,7 +77,7 @@ func restartService(ctx context.Context, r request) (outcome, error) {
 // updateService changes the Docker part of a spec, which keeps shoal's extensions.
 func updateService(ctx context.Context, r request, message string, change func(*swarm.ServiceSpec) error) (outcome, error) {
 	var response swarm.ServiceUpdateResponse
-	err := retryStale(func() error {
+	err := client.RetryStale(func() error {
 		service, _, err := r.Client.InspectService(ctx, url.PathEscape(r.name()), swarm.ServiceInspectOptions{}) // Docker's client does not escape it
 		if err != nil {
 			return err

@@ -1,0 +1,45 @@
+package apierr
+
+import (
+	"strings"
+
+	"github.com/containerd/errdefs"
+)
+
+// Reason identifies an error that a client can recognize only by its wording, because it has
+// Docker's format or comes from an older manager. Its value is that wording.
+type Reason string
+
+// The reasons.
+const (
+	StaleVersion     Reason = "update out of sequence"
+	NotInCluster     Reason = `Use "docker swarm init"`
+	AlreadyInCluster Reason = `Use "docker swarm leave"`
+	Locked           Reason = `use "docker swarm unlock"`
+	JoinPending      Reason = `Use the "docker info" command`
+	NoLeader         Reason = "The swarm does not have a leader"
+	AmbiguousAddress Reason = "address to advertise"
+	NoAddress        Reason = "could not find the system's IP address"
+	BadCertificate   Reason = "tls: bad certificate"
+	unknownField     Reason = `json: unknown field "`
+)
+
+// ReasonOf returns the reason of a daemon's error, or "". err may be nil.
+func ReasonOf(err error) Reason {
+	for _, r := range []Reason{StaleVersion, NotInCluster, AlreadyInCluster, Locked, JoinPending, NoLeader, AmbiguousAddress, NoAddress, BadCertificate} {
+		if err != nil && strings.Contains(err.Error(), string(r)) {
+			return r
+		}
+	}
+	return ""
+}
+
+// UnknownField returns the field of a request that an older manager has refused, or "".
+func UnknownField(err error) string {
+	if !errdefs.IsInvalidArgument(err) {
+		return ""
+	}
+	_, rest, _ := strings.Cut(err.Error(), string(unknownField))
+	name, _, _ := strings.Cut(rest, `"`)
+	return name
+}
