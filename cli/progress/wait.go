@@ -3,6 +3,7 @@ package progress
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -207,4 +208,31 @@ func (a *apiSource) listNodes(ctx context.Context) error {
 	}
 	a.looked = time.Now()
 	return nil
+}
+
+// Until is Watch without a display or a timeout.
+func Until(ctx context.Context, done func(context.Context) (bool, error)) error {
+	return Watch(ctx, 0, format.Silent{}, func(ctx context.Context) (Outcome, error) {
+		ok, err := done(ctx)
+		return Outcome{Done: ok}, err
+	}, func(format.Frame) error { return ctx.Err() })
+}
+
+// WaitAll waits for each service unless w detaches, and returns its errors after the earlier ones in errs.
+func WaitAll(ctx context.Context, s *command.Shell, api *client.Client, w WaitFlags, services []string, errs ...error) error {
+	if w.Detach {
+		services = nil
+	}
+	for _, service := range services {
+		err := Wait(ctx, s, api, w, service)
+		if exit, ok := errors.AsType[*command.ExitError](err); ok && exit.Code != 1 { // a timeout or Ctrl-C is for all
+			return &command.ExitError{Code: exit.Code, Err: errors.Join(append(errs, exit.Err)...)}
+		} else if err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", service, err))
+		}
+	}
+	if len(errs) == 0 {
+		return nil
+	}
+	return &command.ExitError{Code: 1, Err: errors.Join(errs...)}
 }

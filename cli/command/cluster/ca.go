@@ -2,12 +2,12 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
@@ -16,7 +16,6 @@ import (
 	"shoal/cli/command"
 	"shoal/cli/format"
 	"shoal/cli/progress"
-	"shoal/internal/backoff"
 )
 
 // CACommand returns `shoal ca`.
@@ -114,24 +113,20 @@ func rotateRoot(ctx context.Context, s *command.Shell, config swarm.CAConfig, de
 	if err != nil || detach {
 		return err
 	}
-	for {
-		cluster, err := api.SwarmInspect(ctx)
-		if err != nil {
-			return err
-		}
+	err = progress.Until(ctx, func(ctx context.Context) (bool, error) {
+		cluster, clusterErr := api.SwarmInspect(ctx)
 		nodes, err := api.NodeList(ctx, swarm.NodeListOptions{})
-		if err != nil {
-			return err
+		if err := cmp.Or(clusterErr, err); err != nil {
+			return false, err
 		}
 		frame, done := rootFrame(cluster.ClusterInfo, nodes)
 		show.Show(frame)
-		if done {
-			return printRoot(ctx, s, api)
-		}
-		if err := backoff.Pause(ctx, 200*time.Millisecond); err != nil { // as Docker's client
-			return err
-		}
+		return done, nil
+	})
+	if err != nil {
+		return err
 	}
+	return printRoot(ctx, s, api)
 }
 
 // rootFrame shows how far the replacement of the root is.

@@ -166,35 +166,23 @@ func drainGently(ctx context.Context, api *client.Client, ref string) (string, e
 // untilEmpty waits until no task runs, or is to run, on a node. It returns how
 // many were left when it was last seen.
 func untilEmpty(ctx context.Context, s *command.Shell, api *client.Client, ref, id string) (left int, err error) {
-	tick := time.NewTicker(progress.PollEvery)
-	defer tick.Stop()
-	shown, seen := -1, time.Now()
 	warned, asked := map[string]bool{}, time.Time{}
-	for {
+	err = progress.Until(ctx, func(ctx context.Context) (bool, error) {
 		tasks, err := api.TaskList(ctx, swarm.TaskListOptions{Filters: filters.NewArgs(filters.Arg("node", id))})
-		switch {
-		case err == nil:
-			seen, left = time.Now(), alive(tasks)
-		case ctx.Err() != nil || time.Since(seen) > progress.PollPatience:
-			return left, err
+		if err != nil || alive(tasks) == 0 {
+			return true, err
 		}
-		if left == 0 && err == nil {
-			return 0, nil
-		}
-		if left != shown {
+		if alive(tasks) != left {
+			left = alive(tasks)
 			fmt.Fprintf(s.Err, "%s: %d tasks left\n", ref, left)
-			shown = left
 		}
 		if time.Since(asked) >= time.Second {
 			asked = time.Now()
 			warnAboutBudgets(ctx, s, api, id, warned)
 		}
-		select {
-		case <-ctx.Done():
-			return left, ctx.Err()
-		case <-tick.C:
-		}
-	}
+		return false, nil
+	})
+	return left, err
 }
 
 // alive counts tasks that have not ended.

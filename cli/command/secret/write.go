@@ -2,7 +2,6 @@ package secret
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -123,24 +122,8 @@ func runValueSet(ctx context.Context, s *command.Shell, k Kind, w progress.WaitF
 	for _, service := range set.Kept {
 		fmt.Fprintf(s.Err, "service %s keeps an older version: it is pinned to that version or is a job\n", service)
 	}
-	var errs []error
 	for _, service := range set.Rolled {
 		fmt.Fprintf(s.Out, "updating service %s\n", service)
 	}
-	for _, service := range set.Rolled {
-		if w.Detach {
-			break
-		}
-		if err := progress.Wait(ctx, s, api, w, service); err != nil {
-			var exit *command.ExitError
-			if errors.As(err, &exit) && exit.Code != 1 { // a timeout or Ctrl-C is for all
-				return &command.ExitError{Code: exit.Code, Err: errors.Join(append(errs, exit.Err)...)}
-			}
-			errs = append(errs, fmt.Errorf("%s: %w", service, err))
-		}
-	}
-	if len(errs) == 0 {
-		return nil
-	}
-	return &command.ExitError{Code: 1, Err: errors.Join(errs...)}
+	return progress.WaitAll(ctx, s, api, w, set.Rolled)
 }

@@ -80,21 +80,7 @@ func runServiceScale(ctx context.Context, s *command.Shell, w progress.WaitFlags
 		fmt.Fprintf(s.Out, "%s scaled to %d\n", sc.service, sc.replicas)
 		waitFor = append(waitFor, sc.service)
 	}
-	if !w.Detach {
-		for _, service := range waitFor {
-			if err := progress.Wait(ctx, s, apiClient, w, service); err != nil {
-				var exit *command.ExitError
-				if errors.As(err, &exit) && exit.Code != 1 { // a timeout or Ctrl-C is for all
-					return &command.ExitError{Code: exit.Code, Err: errors.Join(append(errs, exit.Err)...)}
-				}
-				errs = append(errs, fmt.Errorf("%s: %w", service, err))
-			}
-		}
-	}
-	if len(errs) == 0 {
-		return nil
-	}
-	return &command.ExitError{Code: 1, Err: errors.Join(errs...)}
+	return progress.WaitAll(ctx, s, apiClient, w, waitFor, errs...)
 }
 
 func scale(ctx context.Context, apiClient *client.Client, sc scaling) ([]string, error) {

@@ -17,7 +17,6 @@ import (
 	"shoal/cli/format"
 	"shoal/cli/progress"
 	"shoal/internal/apierr"
-	"shoal/internal/backoff"
 )
 
 // CodeChanges is what plan and deploy --plan return when something would be done.
@@ -196,10 +195,11 @@ func unchanged(ctx context.Context, s *command.Shell, w progress.WaitFlags, name
 		return err
 	}
 	now, err := api.InspectStack(ctx, name)
-	for end := time.Now().Add(scalingPatience); err == nil && scaling(now) && time.Now().Before(end); {
-		if err = backoff.Pause(ctx, 500*time.Millisecond); err == nil {
+	if end := time.Now().Add(scalingPatience); err == nil && scaling(now) {
+		err = progress.Until(ctx, func(ctx context.Context) (_ bool, err error) {
 			now, err = api.InspectStack(ctx, name)
-		}
+			return !scaling(now) || time.Now().After(end), err
+		})
 	}
 	if err != nil {
 		return err
