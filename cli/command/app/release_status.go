@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/api/appspec"
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
 )
@@ -24,11 +25,7 @@ func listReleasesCommand(s *command.Shell) *command.Command {
 	f.Toggle(&quiet, "short", "Alias for --quiet")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List releases", Flags: f,
-		Run: func(ctx context.Context, _ []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			releases, err := listReleases(ctx, api)
 			if err != nil {
 				return err
@@ -43,7 +40,7 @@ func listReleasesCommand(s *command.Shell) *command.Command {
 				return printObject(s, output, names, nil)
 			}
 			return printReleaseRows(s, output, format.Releases(), quiet, rows)
-		},
+		}),
 	}
 }
 

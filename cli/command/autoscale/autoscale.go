@@ -44,17 +44,13 @@ func list(s *command.Shell) *command.Command {
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS] [SERVICE...]", Short: "List autoscaled services with their signals and status",
 		Long:  "Each signal is shown as current value/target.",
 		Flags: f, Max: -1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			statuses, err := statuses(ctx, api, args)
 			if len(statuses) == 0 && err != nil {
 				return err
 			}
 			return errors.Join(err, format.WriteAutoscalers(s.Out, template, quiet, statuses))
-		},
+		}),
 	}
 }
 
@@ -120,17 +116,13 @@ func history(s *command.Shell) *command.Command {
 		Name: "history", Operands: "[OPTIONS] SERVICE", Short: "Show the scaling decisions of a service, newest first",
 		Long:  "Each signal is shown as value/target. RECOMMENDED is the largest count that a signal proposed, before LIMIT applied.",
 		Flags: f, Min: 1, Max: 1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			decisions, err := api.ScalingHistory(ctx, args[0])
 			if err != nil {
 				return err
 			}
 			return format.WriteScalingHistory(s.Out, template, decisions)
-		},
+		}),
 	}
 }
 

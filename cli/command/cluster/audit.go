@@ -7,6 +7,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 )
 
@@ -23,11 +24,7 @@ func AuditCommand(s *command.Shell) *command.Command {
 		Name: "audit", Operands: "[OPTIONS]", Short: "Show the audit log",
 		Long:  "Managers keep the last 10,000 changes made by users. Automatic changes are not recorded.",
 		Flags: f,
-		Run: func(ctx context.Context, _ []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			found, err := api.Audit(ctx, int(last))
 			if err != nil {
 				return err
@@ -41,6 +38,6 @@ func AuditCommand(s *command.Shell) *command.Command {
 				fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", a.At.Local().Format(time.DateTime), a.Who, strings.Join(a.What, ", "), a.Call)
 			}
 			return w.Flush()
-		},
+		}),
 	}
 }

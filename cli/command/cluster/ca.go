@@ -29,13 +29,9 @@ func CACommand(s *command.Shell) *command.Command {
 func caShowCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "show", Short: "Print the root CA certificate",
-		Run: func(ctx context.Context, _ []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			return printRoot(ctx, s, api)
-		},
+		}),
 	}
 }
 

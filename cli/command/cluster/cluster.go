@@ -8,6 +8,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 )
 
@@ -22,11 +23,7 @@ func Command(s *command.Shell) *command.Command {
 func clusterFeaturesCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "features", Short: "Show each manager's version and the cluster's feature level",
-		Run: func(ctx context.Context, _ []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			f, err := api.Features(ctx)
 			if err != nil {
 				return err
@@ -48,7 +45,7 @@ func clusterFeaturesCommand(s *command.Shell) *command.Command {
 				fmt.Fprintf(s.Out, "At %s it moves to level %d, after which managers cannot be downgraded.\n", f.At.Local().Format(time.DateTime), f.Next)
 			}
 			return nil
-		},
+		}),
 	}
 }
 
@@ -56,17 +53,13 @@ func clusterFinalizeCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "finalize", Short: "Finalize an upgrade and enable the new version's features",
 		Long: "An upgrade is finalized automatically 24 hours after the last manager is upgraded. Managers cannot be downgraded afterwards.",
-		Run: func(ctx context.Context, _ []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			f, err := api.FinalizeUpgrade(ctx)
 			if err != nil {
 				return err
 			}
 			fmt.Fprintf(s.Out, "The cluster uses feature level %d.\n", f.Level)
 			return nil
-		},
+		}),
 	}
 }

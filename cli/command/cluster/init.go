@@ -102,7 +102,7 @@ func runInit(ctx context.Context, s *command.Shell, m *memberFlags, c *clusterFl
 	}
 	reportPreflight(ctx, s, apiClient)
 	fmt.Fprintf(s.Out, "Swarm initialized: current node (%s) is now a manager.\n\n", id)
-	if err := printJoin(ctx, s, id, "worker", ""); err != nil && !errors.Is(err, errNoManager) {
+	if err := printJoin(ctx, s, apiClient, id, "worker", ""); err != nil && !errors.Is(err, errNoManager) {
 		return err
 	}
 	fmt.Fprintln(s.Out, "To add a manager to this swarm, run 'shoal join-token manager' and follow the instructions.")

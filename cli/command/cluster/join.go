@@ -10,6 +10,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
 )
@@ -81,17 +82,13 @@ func LeaveCommand(s *command.Shell) *command.Command {
 	f.Toggle(&force, "force,f", "Force this node to leave, even if it is a manager")
 	return &command.Command{
 		Name: "leave", Operands: "[OPTIONS]", Short: "Leave the cluster", Flags: f, Max: 0,
-		Run: func(ctx context.Context, _ []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			if err := api.SwarmLeave(ctx, force); err != nil {
 				return err
 			}
 			fmt.Fprintln(s.Out, "Node left the swarm.")
 			return nil
-		},
+		}),
 	}
 }
 
@@ -152,7 +149,7 @@ func runJoinToken(ctx context.Context, s *command.Shell, role string, quiet, rot
 	if err != nil {
 		return err
 	}
-	return printJoin(ctx, s, info.Swarm.NodeID, role, "")
+	return printJoin(ctx, s, api, info.Swarm.NodeID, role, "")
 }
 
 // runLateToken prints a token beside the cluster's own that expires.
@@ -176,7 +173,7 @@ func runLateToken(ctx context.Context, s *command.Shell, role string, life time.
 	if err != nil {
 		return err
 	}
-	return printJoin(ctx, s, info.Swarm.NodeID, role, made.Token)
+	return printJoin(ctx, s, api, info.Swarm.NodeID, role, made.Token)
 }
 
 func tokenOf(sw swarm.Swarm, role string) string {
@@ -191,11 +188,7 @@ var errNoManager = errors.New("this node has no manager address; run the command
 
 // printJoin prints the command that joins another node through this one, with the
 // cluster's own token unless there is another.
-func printJoin(ctx context.Context, s *command.Shell, nodeID, role, token string) error {
-	api, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func printJoin(ctx context.Context, s *command.Shell, api *client.Client, nodeID, role, token string) error {
 	node, _, err := api.NodeInspectWithRaw(ctx, nodeID)
 	if err != nil {
 		return err

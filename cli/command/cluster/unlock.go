@@ -21,11 +21,7 @@ func UnlockCommand(s *command.Shell) *command.Command {
 		Name: "unlock", Short: "Unlock this manager after a restart",
 		Long: "Prompts for the unlock key, or reads it from standard input. Get the key with 'shoal unlock-key' on an unlocked manager.\n" +
 			"For unattended restarts, use 'shoal daemon --unlock-key-file'.",
-		Run: func(ctx context.Context, _ []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			key, err := askKey(s)
 			if err != nil {
 				return err
@@ -39,7 +35,7 @@ func UnlockCommand(s *command.Shell) *command.Command {
 				fmt.Fprintln(s.Out, "Unlocked.")
 			}
 			return err
-		},
+		}),
 	}
 }
 
@@ -78,11 +74,7 @@ func UnlockKeyCommand(s *command.Shell) *command.Command {
 		Name: "unlock-key", Operands: "[OPTIONS]", Short: "Display or rotate the unlock key",
 		Long:  "Enable autolock with 'shoal update --autolock'.",
 		Flags: f,
-		Run: func(ctx context.Context, _ []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			if rotate {
 				err := command.Reread(func() error {
 					cluster, err := api.SwarmInspect(ctx)
@@ -96,7 +88,7 @@ func UnlockKeyCommand(s *command.Shell) *command.Command {
 				}
 			}
 			return printUnlockKey(ctx, s, api, quiet)
-		},
+		}),
 	}
 }
 

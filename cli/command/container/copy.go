@@ -25,11 +25,7 @@ func CopyCommand(s *command.Shell) *command.Command {
 			"If the destination is a directory, the source is copied into it; PATH/. copies the contents of PATH.\n" +
 			"Specify a task by name, ID or slot (web.1).",
 		Flags: &command.Flags{}, Min: 2, Max: 2, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			from, source, out := inContainer(args[0])
 			to, target, in := inContainer(args[1])
 			switch {
@@ -39,7 +35,7 @@ func CopyCommand(s *command.Shell) *command.Command {
 				return copyOut(ctx, s, api, from, source, target)
 			}
 			return copyIn(ctx, s, api, source, to, target)
-		},
+		}),
 	}
 }
 

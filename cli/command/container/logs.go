@@ -51,7 +51,9 @@ func ServiceLogs(s *command.Shell) *command.Command {
 	var l LogsFlags
 	return &command.Command{
 		Name: "logs", Operands: "[OPTIONS] SERVICE|TASK", Short: "Show the logs of a service or task", Flags: l.flagsWithContainer(), Min: 1, Max: 1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error { return logs(ctx, s, &l, args[0], false) },
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
+			return logs(ctx, s, api, &l, args[0], false)
+		}),
 	}
 }
 
@@ -62,16 +64,14 @@ func LogsCommand(s *command.Shell) *command.Command {
 		Name: "logs", Operands: "[OPTIONS] SERVICE|TASK|CONTAINER", Short: "Show the logs of a service, task or container",
 		Long:  "Specify a task by name, ID or slot (web.1).",
 		Flags: l.flagsWithContainer(), Min: 1, Max: 1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error { return logs(ctx, s, &l, args[0], true) },
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
+			return logs(ctx, s, api, &l, args[0], true)
+		}),
 	}
 }
 
 // logs shows what ref says: a service first, then a task, then a container.
-func logs(ctx context.Context, s *command.Shell, l *LogsFlags, ref string, containers bool) error {
-	api, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func logs(ctx context.Context, s *command.Shell, api *client.Client, l *LogsFlags, ref string, containers bool) error {
 	l.ShowStdout, l.ShowStderr = true, true
 	service, _, err := api.ServiceInspectWithRaw(ctx, ref, swarm.ServiceInspectOptions{})
 	if err == nil {

@@ -32,17 +32,13 @@ func StatsCommand(s *command.Shell) *command.Command {
 		Name: "stats", Operands: "[OPTIONS] TASK|CONTAINER [TASK|CONTAINER...]", Short: "Show live resource usage of tasks",
 		Long:  "Specify a task by name, ID or slot (web.1). Refreshes every second until interrupted.",
 		Flags: f, Min: 1, Max: -1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			b := &statsBoard{rows: make([]format.Stats, len(args))}
 			for i, ref := range args {
 				b.rows[i] = format.Stats{Container: ref, Name: "--"}
 			}
 			return stats(ctx, s, api, b, args, form, once)
-		},
+		}),
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 )
 
@@ -15,11 +16,7 @@ func TopCommand(s *command.Shell) *command.Command {
 		Name: "top", Operands: "TASK|CONTAINER [PS OPTIONS]", Short: "Show the running processes of a task",
 		Long:  "Specify a task by name, ID or slot (web.1).",
 		Flags: &command.Flags{}, StopAtOperand: true, Min: 1, Max: -1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			top, err := api.ContainerTop(ctx, args[0], args[1:])
 			if err != nil {
 				return err
@@ -30,6 +27,6 @@ func TopCommand(s *command.Shell) *command.Command {
 				fmt.Fprintln(w, strings.Join(process, "\t"))
 			}
 			return w.Flush()
-		},
+		}),
 	}
 }

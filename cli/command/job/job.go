@@ -35,18 +35,14 @@ func list(s *command.Shell) *command.Command {
 	l.Add(f, "names", "name")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List jobs with their last and next runs", Flags: f, Max: 0,
-		Run: func(ctx context.Context, _ []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			jobs, err := api.ListJobs(ctx)
 			if err != nil {
 				return err
 			}
 			jobs = slices.DeleteFunc(jobs, func(j jobspec.Job) bool { return !l.Filter.Value().FuzzyMatch("name", j.Name) })
 			return format.Write(s.Out, format.Jobs(), l.Format, l.Quiet, format.JobRows(jobs, time.Now()))
-		},
+		}),
 	}
 }
 
@@ -59,11 +55,7 @@ func history(s *command.Shell) *command.Command {
 	f.Toggle(&l.NoTrunc, "no-trunc", "Do not truncate IDs")
 	return &command.Command{
 		Name: "history", Operands: "[OPTIONS] JOB", Short: "List the runs of a job, newest first", Flags: f, Min: 1, Max: 1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			runs, err := api.ListJobRuns(ctx, args[0])
 			if err != nil {
 				return err
@@ -73,7 +65,7 @@ func history(s *command.Shell) *command.Command {
 				return !filter.ExactMatch("state", string(r.State)) || !filter.ExactMatch("trigger", string(r.Trigger))
 			})
 			return format.Write(s.Out, format.Runs(), l.Format, l.Quiet, format.RunRows(runs, !l.NoTrunc, time.Now()))
-		},
+		}),
 	}
 }
 

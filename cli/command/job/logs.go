@@ -28,11 +28,7 @@ func logs(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "logs", Operands: "[OPTIONS] JOB [RUN]", Short: "Show the logs of a run, by default the latest that started",
 		Flags: f, Min: 1, Max: 2, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			r, err := findRun(ctx, api, args)
 			if err != nil {
 				return err
@@ -50,7 +46,7 @@ func logs(s *command.Shell) *command.Command {
 				}
 			}
 			return errors.Join(errs...)
-		},
+		}),
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/docker/cli/opts"
 	"github.com/docker/docker/api/types/network"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
 )
@@ -34,17 +35,13 @@ func networkList(s *command.Shell) *command.Command {
 	f.Toggle(&l.NoTrunc, "no-trunc", "Do not truncate output")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List cluster and local networks", Flags: f, Max: 0,
-		Run: func(ctx context.Context, _ []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			networks, err := api.NetworkList(ctx, network.ListOptions{Filters: l.Filter.Value()})
 			if err != nil {
 				return err
 			}
 			return format.Write(s.Out, format.Networks(), l.Format, l.Quiet, format.NetworkRows(networks, !l.NoTrunc))
-		},
+		}),
 	}
 }
 
@@ -59,11 +56,7 @@ func networkInspect(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "inspect", Operands: "[OPTIONS] NETWORK [NETWORK...]", Short: "Display detailed information on one or more networks",
 		Flags: f, Min: 1, Max: -1, Completes: "network",
-		Run: func(ctx context.Context, args []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			get := func(ref string) (any, []byte, error) {
 				n, raw, err := api.NetworkInspectWithRaw(ctx, ref, network.InspectOptions{Verbose: verbose})
 				if errdefs.IsNotFound(err) {
@@ -72,7 +65,7 @@ func networkInspect(s *command.Shell) *command.Command {
 				return n, raw, err
 			}
 			return s.Inspect(&i, args, get, nil)
-		},
+		}),
 	}
 }
 
@@ -85,11 +78,7 @@ func networkRemove(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "rm", Aliases: []string{"remove"}, Operands: "[OPTIONS] NETWORK [NETWORK...]", Short: "Remove one or more networks",
 		Flags: f, Min: 1, Max: -1, Completes: "network",
-		Run: func(ctx context.Context, args []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			var errs []error
 			for _, arg := range args {
 				err := api.NetworkRemove(ctx, arg)
@@ -102,7 +91,7 @@ func networkRemove(s *command.Shell) *command.Command {
 				}
 			}
 			return errors.Join(errs...)
-		},
+		}),
 	}
 }
 
@@ -148,15 +137,11 @@ func networkConnect(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "connect", Operands: "[OPTIONS] NETWORK CONTAINER", Short: "Connect a local container to a network",
 		Flags: f, Min: 2, Max: 2, Completes: "network",
-		Run: func(ctx context.Context, args []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			return api.NetworkConnect(ctx, args[0], args[1], &network.EndpointSettings{
 				IPAMConfig: &network.EndpointIPAMConfig{IPv4Address: ip}, Aliases: aliases,
 			})
-		},
+		}),
 	}
 }
 
@@ -169,12 +154,8 @@ func networkDisconnect(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "disconnect", Operands: "[OPTIONS] NETWORK CONTAINER", Short: "Disconnect a local container from a network",
 		Flags: f, Min: 2, Max: 2, Completes: "network",
-		Run: func(ctx context.Context, args []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			return api.NetworkDisconnect(ctx, args[0], args[1], force)
-		},
+		}),
 	}
 }

@@ -40,11 +40,7 @@ func nodeList(s *command.Shell) *command.Command {
 	l.Add(f, "IDs", "id", "label", "membership", "name", "node.label", "role")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List nodes in the cluster", Flags: f, Max: 0,
-		Run: func(ctx context.Context, _ []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			nodes, err := api.ListNodes(ctx, swarm.NodeListOptions{Filters: l.Filter.Value()})
 			if err != nil {
 				return err
@@ -56,7 +52,7 @@ func nodeList(s *command.Shell) *command.Command {
 				}
 			}
 			return format.Write(s.Out, format.Nodes(), l.Format, l.Quiet, format.NodeRows(nodes, info.Swarm.NodeID, info.Swarm.Cluster))
-		},
+		}),
 	}
 }
 
@@ -71,15 +67,13 @@ func nodePs(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "ps", Operands: "[OPTIONS] [NODE...]", Short: "List tasks on one or more nodes, by default the current one",
 		Flags: f, Min: 0, Max: -1, Completes: "node",
-		Run: func(ctx context.Context, args []string) error { return runNodePs(ctx, s, &l, args) },
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
+			return runNodePs(ctx, s, api, &l, args)
+		}),
 	}
 }
 
-func runNodePs(ctx context.Context, s *command.Shell, l *command.ListFlags, refs []string) error {
-	apiClient, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func runNodePs(ctx context.Context, s *command.Shell, apiClient *client.Client, l *command.ListFlags, refs []string) error {
 	if len(refs) == 0 {
 		refs = []string{"self"}
 	}
@@ -163,11 +157,7 @@ func nodeRemove(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "rm", Aliases: []string{"remove"}, Operands: "[OPTIONS] NODE [NODE...]", Short: "Remove one or more nodes from the cluster",
 		Flags: f, Min: 1, Max: -1, Completes: "node",
-		Run: func(ctx context.Context, args []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			var errs []error
 			for _, arg := range args {
 				err := confirmRemoval(ctx, s, api, arg, force, yes)
@@ -181,6 +171,6 @@ func nodeRemove(s *command.Shell) *command.Command {
 				fmt.Fprintln(s.Out, arg)
 			}
 			return errors.Join(errs...)
-		},
+		}),
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
 )
@@ -19,15 +20,13 @@ func nodeTop(s *command.Shell) *command.Command {
 		Long: "Adds up the usage, reservations and limits of each node's tasks. Percentages refer to the node's capacity.\n" +
 			"Other processes and standalone containers are not included. 'shoal service top' suggests reservations.",
 		Flags: f, Max: -1, Completes: "node",
-		Run: func(ctx context.Context, args []string) error { return runNodeTop(ctx, s, template, args) },
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
+			return runNodeTop(ctx, s, api, template, args)
+		}),
 	}
 }
 
-func runNodeTop(ctx context.Context, s *command.Shell, template string, refs []string) error {
-	api, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func runNodeTop(ctx context.Context, s *command.Shell, api *client.Client, template string, refs []string) (err error) {
 	for i, ref := range refs {
 		if refs[i], err = command.NodeRef(ctx, api, ref); err != nil {
 			return err

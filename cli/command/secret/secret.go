@@ -10,6 +10,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
 )
@@ -44,11 +45,7 @@ func valueList(s *command.Shell, k Kind) *command.Command {
 	l.Add(f, "IDs", "id", "label", "name")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List " + string(k) + "s", Flags: f, Max: 0,
-		Run: func(ctx context.Context, _ []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			if k == Config {
 				configs, err := api.ConfigList(ctx, swarm.ConfigListOptions{Filters: l.Filter.Value()})
 				if err != nil {
@@ -61,7 +58,7 @@ func valueList(s *command.Shell, k Kind) *command.Command {
 				return err
 			}
 			return format.Write(s.Out, format.Secrets(), l.Format, l.Quiet, format.SecretRows(secrets, time.Now()))
-		},
+		}),
 	}
 }
 
@@ -102,11 +99,7 @@ func valueRemove(s *command.Shell, k Kind) *command.Command {
 		Name: "rm", Aliases: []string{"remove"}, Operands: k.operand() + " [" + k.operand() + "...]",
 		Short: "Remove one or more " + string(k) + "s", Min: 1, Max: -1, Completes: string(k),
 		Long: fmt.Sprintf("Removes a %s and all its versions. %s@N removes only version N, which must not be the newest.", k, k.operand()),
-		Run: func(ctx context.Context, args []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			remove := api.SecretRemove
 			if k == Config {
 				remove = api.ConfigRemove
@@ -120,7 +113,7 @@ func valueRemove(s *command.Shell, k Kind) *command.Command {
 				fmt.Fprintln(s.Out, arg)
 			}
 			return errors.Join(errs...)
-		},
+		}),
 	}
 }
 
@@ -135,11 +128,7 @@ func valueVersions(s *command.Shell, k Kind) *command.Command {
 		Name: "versions", Operands: "[OPTIONS] " + k.operand(), Short: "List the versions of a " + string(k) + " and the services that use them",
 		Long:  "Lists the newest first. Versions that no service revision references are deleted, except the newest two.",
 		Flags: f, Min: 1, Max: 1, Completes: string(k),
-		Run: func(ctx context.Context, args []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			list := api.SecretVersions
 			if k == Config {
 				list = api.ConfigVersions
@@ -149,6 +138,6 @@ func valueVersions(s *command.Shell, k Kind) *command.Command {
 				return err
 			}
 			return format.Write(s.Out, format.Versions(), l.Format, l.Quiet, format.VersionRows(versions, time.Now()))
-		},
+		}),
 	}
 }

@@ -27,17 +27,13 @@ func serviceList(s *command.Shell) *command.Command {
 	f.Toggle(&l.NoTrunc, "no-trunc", "Do not truncate output")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List services", Flags: f, Max: 0,
-		Run: func(ctx context.Context, _ []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			services, err := api.ListServices(ctx, swarm.ServiceListOptions{Filters: l.Filter.Value(), Status: !l.Quiet})
 			if err != nil {
 				return err
 			}
 			return format.Write(s.Out, format.Services(), l.Format, l.Quiet, format.ExtendedServiceRows(services, !l.NoTrunc))
-		},
+		}),
 	}
 }
 
@@ -52,15 +48,13 @@ func servicePs(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "ps", Operands: "[OPTIONS] SERVICE [SERVICE...]", Short: "List the tasks of one or more services",
 		Flags: f, Min: 1, Max: -1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error { return runServicePs(ctx, s, &l, args) },
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
+			return runServicePs(ctx, s, api, &l, args)
+		}),
 	}
 }
 
-func runServicePs(ctx context.Context, s *command.Shell, l *command.ListFlags, refs []string) error {
-	api, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func runServicePs(ctx context.Context, s *command.Shell, api *client.Client, l *command.ListFlags, refs []string) error {
 	ids, missing, err := serviceIDs(ctx, api, refs)
 	if err != nil {
 		return err

@@ -30,17 +30,13 @@ func serviceHistory(s *command.Shell) *command.Command {
 		Long: "Each change to a service's specification creates a revision. The last 10 are kept, plus any that still have tasks.\n" +
 			"See also: shoal service diff, shoal service rollback --to.",
 		Flags: f, Min: 1, Max: 1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
-			apiClient, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, args []string) error {
 			h, err := apiClient.ServiceRevisions(ctx, args[0])
 			if err != nil {
 				return err
 			}
 			return format.Write(s.Out, format.RevisionTable(), form, quiet, format.RevisionRows(h, time.Now()))
-		},
+		}),
 	}
 }
 

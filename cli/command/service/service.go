@@ -11,6 +11,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/command/container"
 	"shoal/cli/progress"
@@ -159,11 +160,7 @@ func serviceRemove(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "rm", Aliases: []string{"remove"}, Operands: "SERVICE [SERVICE...]", Short: "Remove one or more services",
 		Min: 1, Max: -1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
-			apiClient, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, args []string) error {
 			var errs []error
 			for _, arg := range args {
 				if err := apiClient.ServiceRemove(ctx, arg); err != nil {
@@ -173,6 +170,6 @@ func serviceRemove(s *command.Shell) *command.Command {
 				fmt.Fprintln(s.Out, arg)
 			}
 			return errors.Join(errs...)
-		},
+		}),
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
 )
@@ -20,15 +21,13 @@ func serviceTop(s *command.Shell) *command.Command {
 		Long: "Shows the mean usage per task. Percentages refer to the reservation. Naming services also lists their tasks.\n" +
 			"A suggestion is the last hour's 90th percentile of CPU and peak of memory, plus 15%.",
 		Flags: f, Max: -1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error { return runServiceTop(ctx, s, template, args) },
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
+			return runServiceTop(ctx, s, api, template, args)
+		}),
 	}
 }
 
-func runServiceTop(ctx context.Context, s *command.Shell, template string, refs []string) error {
-	apiClient, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func runServiceTop(ctx context.Context, s *command.Shell, apiClient *client.Client, template string, refs []string) error {
 	services, err := apiClient.ServiceUsage(ctx, refs...)
 	if err != nil {
 		return err

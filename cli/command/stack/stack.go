@@ -10,6 +10,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/client"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/format"
@@ -50,17 +51,13 @@ func stackList(s *command.Shell) *command.Command {
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List stacks",
 		Long:  "Includes stacks created by 'docker stack deploy'. --format also supports .Phase, .Revision, .Updated and .Message.",
 		Flags: f, Max: 0,
-		Run: func(ctx context.Context, _ []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			stacks, err := api.ListStacks(ctx)
 			if err != nil {
 				return err
 			}
 			return format.Write(s.Out, format.Stacks(), form, quiet, format.StackRows(stacks, time.Now()))
-		},
+		}),
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"shoal/api"
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
 )
@@ -22,11 +23,7 @@ func DoctorCommand(s *command.Shell) *command.Command {
 		Name: "doctor", Operands: "[OPTIONS]", Short: "Check node health and connectivity between nodes",
 		Long:  "Checks every host, and runs a temporary container on each node to test overlay networks, virtual IPs,\npublished ports and DNS. No registry is needed.\nExits with 1 if something does not work. See also: shoal preflight.",
 		Flags: f, Max: 0,
-		Run: func(ctx context.Context, _ []string) error {
-			apiClient, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, _ []string) error {
 			d, err := apiClient.Doctor(ctx)
 			if err != nil {
 				return err
@@ -39,7 +36,7 @@ func DoctorCommand(s *command.Shell) *command.Command {
 				return err
 			}
 			return badIf(d.Bad())
-		},
+		}),
 	}
 }
 
@@ -52,17 +49,13 @@ func StatusCommand(s *command.Shell) *command.Command {
 		Name: "status", Operands: "[OPTIONS]", Short: "Show node and cluster health (works without a leader)",
 		Long:  "Uses only local information, and suggests a fix for each problem.\nExits with 1 if a check fails. See also: shoal doctor, shoal why.",
 		Flags: f, Max: 0,
-		Run: func(ctx context.Context, _ []string) error {
-			apiClient, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, _ []string) error {
 			found, err := apiClient.Status(ctx)
 			if err != nil {
 				return err
 			}
 			return WriteFindings(s, found, form)
-		},
+		}),
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/docker/docker/api/types"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
 )
@@ -30,15 +31,13 @@ func VersionCommand(s *command.Shell) *command.Command {
 	f.Add((*command.TemplateValue)(&form), "string", "format,f", "Print with TEMPLATE (Go template) or \"json\"")
 	return &command.Command{
 		Name: "version", Operands: "[OPTIONS]", Short: "Show client and daemon versions", Flags: f, Max: 0,
-		Run: func(ctx context.Context, _ []string) error { return runVersion(ctx, s, form) },
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
+			return runVersion(ctx, s, api, form)
+		}),
 	}
 }
 
-func runVersion(ctx context.Context, s *command.Shell, form string) error {
-	api, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func runVersion(ctx context.Context, s *command.Shell, api *client.Client, form string) error {
 	v := versions{Client: clientVersion{Version: s.Version, GoVersion: runtime.Version(), Os: runtime.GOOS, Arch: runtime.GOARCH}}
 	server, serverErr := api.ServerVersion(ctx)
 	if serverErr == nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
 )
@@ -21,11 +22,7 @@ func WhyCommand(s *command.Shell) *command.Command {
 			"For a pending task, shows why each node was rejected and up to three fixes, least disruptive first.\n" +
 			"For a failed task, shows the exit reason, recent output, failed health checks and the next restart time.",
 		Flags: f, Min: 1, Max: 1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			w, err := api.Why(ctx, args[0])
 			if err != nil {
 				return err
@@ -35,6 +32,6 @@ func WhyCommand(s *command.Shell) *command.Command {
 				return nil
 			}
 			return format.Write(s.Out, format.Table{}, form, false, []format.Why{w})
-		},
+		}),
 	}
 }

@@ -101,11 +101,7 @@ func list(s *command.Shell) *command.Command {
 	l.Add(f, "names", "name", "role")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List tokens, and certificates that have a role", Flags: f,
-		Run: func(ctx context.Context, _ []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			all, err := api.ListTokens(ctx)
 			if err != nil {
 				return err
@@ -115,7 +111,7 @@ func list(s *command.Shell) *command.Command {
 				return !filter.FuzzyMatch("name", c.Name) || !filter.ExactMatch("role", string(c.Role))
 			})
 			return format.Write(s.Out, format.Tokens(), l.Format, l.Quiet, format.TokenRows(all, time.Now()))
-		},
+		}),
 	}
 }
 
@@ -123,16 +119,12 @@ func list(s *command.Shell) *command.Command {
 func WhoamiCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "whoami", Short: "Show your name, role and scope",
-		Run: func(ctx context.Context, _ []string) error {
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			identity, err := api.Whoami(ctx)
 			if err != nil {
 				return err
 			}
 			return format.WriteIdentity(s.Out, identity, time.Now())
-		},
+		}),
 	}
 }

@@ -85,7 +85,7 @@ func listBackups(s *command.Shell) *command.Command {
 	f.Toggle(&l.NoTrunc, "no-trunc", "Do not truncate output")
 	return &command.Command{
 		Name: "backups", Operands: "[OPTIONS]" + repositoryOperands, Short: "List the backups in a repository", Flags: f, Max: 0,
-		Run: connected(s, func(ctx context.Context, api *client.Client, _ []string) (err error) {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) (err error) {
 			if err := checkRepository(repository); err != nil {
 				return err
 			}

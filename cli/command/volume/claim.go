@@ -40,7 +40,7 @@ func create(s *command.Shell) *command.Command {
 		Long: "Services use the claim with --mount source=NAME,target=PATH. Its volume is created where the first task is placed.\n" +
 			"An existing volume with this name is adopted with its data.",
 		Flags: f.Flags, Min: 1, Max: 1,
-		Run: connected(s, func(ctx context.Context, api *client.Client, args []string) (err error) {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) (err error) {
 			clone.Claim.Name = args[0]
 			if err := f.applyTo(&clone.Claim); err != nil {
 				return err
@@ -79,7 +79,7 @@ func update(s *command.Shell) *command.Command {
 		Name: "update", Operands: "[OPTIONS] CLAIM", Short: "Update a volume claim",
 		Long:  "Options that are not given stay as they are. The next deploy of a stack resets its claims to the compose file.",
 		Flags: f.Flags, Min: 1, Max: 1, Completes: "volume",
-		Run: forEach(s, func(ctx context.Context, api *client.Client, ref string) error {
+		Run: s.Each(func(ctx context.Context, api *client.Client, ref string) error {
 			if len(f.Given()) == 0 {
 				return errors.New("nothing to update; see 'shoal volume update --help'")
 			}
@@ -114,7 +114,7 @@ func claimCommand(s *command.Shell) *command.Command {
 				Name: "rm", Aliases: []string{"remove"}, Operands: "CLAIM [CLAIM...]", Short: "Remove one or more claims",
 				Long: "The reclaim policy of the class decides whether the claim's volumes are kept, moved to the trash or deleted.",
 				Min:  1, Max: -1, Completes: "volume",
-				Run: forEach(s, func(ctx context.Context, api *client.Client, ref string) error { return api.RemoveClaim(ctx, ref) }),
+				Run: s.ForEach((*client.Client).RemoveClaim),
 			},
 		},
 	}
@@ -128,7 +128,7 @@ func listClaims(s *command.Shell) *command.Command {
 	l.Add(f, "names", "class", "label", "name", "service")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List claims", Flags: f, Max: 0,
-		Run: connected(s, func(ctx context.Context, api *client.Client, _ []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			claims, err := api.ListClaims(ctx)
 			if err != nil {
 				return err

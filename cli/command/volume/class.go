@@ -25,7 +25,7 @@ func classCommand(s *command.Shell) *command.Command {
 			listClasses(s),
 			{
 				Name: "rm", Aliases: []string{"remove"}, Operands: "CLASS [CLASS...]", Short: "Remove classes that no claim uses", Min: 1, Max: -1,
-				Run: forEach(s, func(ctx context.Context, api *client.Client, name string) error { return api.RemoveClass(ctx, name) }),
+				Run: s.ForEach((*client.Client).RemoveClass),
 			},
 			updateClass(s),
 		},
@@ -97,7 +97,7 @@ func createClass(s *command.Shell) *command.Command {
 			"  nfs         a directory of the export --path on --server\n" +
 			"  plugin      a volume of the Docker volume plugin --plugin",
 		Flags: f.Flags, Min: 1, Max: 1,
-		Run: forEach(s, func(ctx context.Context, api *client.Client, name string) error {
+		Run: s.Each(func(ctx context.Context, api *client.Client, name string) error {
 			class := volumespec.Class{Name: name, Storage: volumespec.Storage{Driver: volumespec.Directory}}
 			if err := f.applyTo(&class); err != nil {
 				return err
@@ -117,7 +117,7 @@ func updateClass(s *command.Shell) *command.Command {
 		Name: "update", Operands: "[OPTIONS] CLASS", Short: "Update a volume class",
 		Long:  "Existing volumes keep their driver and location.",
 		Flags: f.Flags, Min: 1, Max: 1,
-		Run: forEach(s, func(ctx context.Context, api *client.Client, name string) error {
+		Run: s.Each(func(ctx context.Context, api *client.Client, name string) error {
 			if len(f.Given()) == 0 {
 				return errors.New("nothing to update; see 'shoal volume class update --help'")
 			}
@@ -153,7 +153,7 @@ func listClasses(s *command.Shell) *command.Command {
 	l.Add(f, "names", "driver", "name")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List volume classes", Flags: f, Max: 0,
-		Run: connected(s, func(ctx context.Context, api *client.Client, _ []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			classes, err := api.ListClasses(ctx)
 			if err != nil {
 				return err

@@ -37,7 +37,7 @@ func list(s *command.Shell) *command.Command {
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List the volumes of all nodes",
 		Long:  `A claim is listed as "unbound" until its first task is placed.`,
 		Flags: l.Flags, Max: 0,
-		Run: connected(s, func(ctx context.Context, api *client.Client, _ []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			if l.trash && (l.orphans || l.Changed("unused")) {
 				return errors.New("--trash cannot be combined with --orphans or --unused")
 			}
@@ -136,7 +136,7 @@ func inspectCommand(s *command.Shell, operand, plural string, get func(ctx conte
 	return &command.Command{
 		Name: "inspect", Operands: "[OPTIONS] " + operand + " [" + operand + "...]", Short: "Display detailed information on one or more " + plural,
 		Flags: f, Min: 1, Max: -1,
-		Run: connected(s, func(ctx context.Context, api *client.Client, args []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			return s.Inspect(&i, args, func(ref string) (any, []byte, error) {
 				object, err := get(ctx, api, ref)
 				return object, nil, err

@@ -25,7 +25,7 @@ func waitFlags(f *command.Flags) *progress.WaitFlags {
 // operation adds the flags for waiting to f, and waits for the operation that start returns.
 func operation(s *command.Shell, f *command.Flags, start func(ctx context.Context, api *client.Client, args []string) (volumespec.Operation, error)) runFunc {
 	wait := waitFlags(f)
-	return connected(s, func(ctx context.Context, api *client.Client, args []string) error {
+	return s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 		o, err := start(ctx, api, args)
 		if err != nil {
 			return err
@@ -77,9 +77,7 @@ func operationCommand(s *command.Shell) *command.Command {
 		Commands: []*command.Command{
 			{
 				Name: "cancel", Operands: "OPERATION [OPERATION...]", Short: "Stop operations and leave their volumes as they were", Min: 1, Max: -1,
-				Run: forEach(s, func(ctx context.Context, api *client.Client, id string) error {
-					return api.CancelVolumeOperation(ctx, id)
-				}),
+				Run: s.ForEach((*client.Client).CancelVolumeOperation),
 			},
 			listOperations(s),
 		},
@@ -94,7 +92,7 @@ func listOperations(s *command.Shell) *command.Command {
 	l.Add(f, "IDs", "id", "type", "volume")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List current and recent operations", Flags: f, Max: 0,
-		Run: connected(s, func(ctx context.Context, api *client.Client, _ []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			operations, err := api.ListVolumeOperations(ctx)
 			if err != nil {
 				return err

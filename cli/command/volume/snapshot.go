@@ -54,7 +54,7 @@ func removeSnapshot(s *command.Shell) *command.Command {
 		Name: "rm", Aliases: []string{"remove"}, Operands: "VOLUME NAME [NAME...]", Short: "Delete snapshots of a volume",
 		Min: 2, Max: -1, Completes: "volume",
 		Run: func(ctx context.Context, args []string) error {
-			return forEach(s, func(ctx context.Context, api *client.Client, name string) error {
+			return s.Each(func(ctx context.Context, api *client.Client, name string) error {
 				return api.RemoveSnapshot(ctx, args[0], name)
 			})(ctx, args[1:])
 		},
@@ -70,7 +70,7 @@ func listSnapshots(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS] [VOLUME]", Short: "List the snapshots of one volume or of all",
 		Flags: f, Max: 1, Completes: "volume",
-		Run: connected(s, func(ctx context.Context, api *client.Client, args []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			snapshots, err := api.ListSnapshots(ctx, strings.Join(args, ""))
 			if err != nil {
 				return err

@@ -28,32 +28,6 @@ func Command(s *command.Shell) *command.Command {
 
 type runFunc = func(ctx context.Context, args []string) error
 
-// connected passes the client to run.
-func connected(s *command.Shell, run func(ctx context.Context, api *client.Client, args []string) error) runFunc {
-	return func(ctx context.Context, args []string) error {
-		api, err := s.Connect()
-		if err != nil {
-			return err
-		}
-		return run(ctx, api, args)
-	}
-}
-
-// forEach calls do for every operand, and prints those that succeed.
-func forEach(s *command.Shell, do func(ctx context.Context, api *client.Client, ref string) error) runFunc {
-	return connected(s, func(ctx context.Context, api *client.Client, args []string) error {
-		var errs []error
-		for _, ref := range args {
-			if err := do(ctx, api, ref); err != nil {
-				errs = append(errs, err)
-				continue
-			}
-			fmt.Fprintln(s.Out, ref)
-		}
-		return errors.Join(errs...)
-	})
-}
-
 func remove(s *command.Shell) *command.Command {
 	var (
 		purge bool
@@ -65,7 +39,7 @@ func remove(s *command.Shell) *command.Command {
 		Long: "The name of a claim removes the claim and all its volumes. A volume that is in use is not removed.\n" +
 			"The trash keeps data for 72 hours, unless its class sets another time; see 'shoal volume undelete'.",
 		Flags: f, Min: 1, Max: -1, Completes: "volume",
-		Run: forEach(s, func(ctx context.Context, api *client.Client, ref string) error {
+		Run: s.Each(func(ctx context.Context, api *client.Client, ref string) error {
 			return api.RemoveVolume(ctx, ref, purge)
 		}),
 	}
@@ -82,7 +56,7 @@ func undelete(s *command.Shell) *command.Command {
 		Long:  "VOLUME is a name or an ID from 'shoal volume ls --trash'. It takes the place of a lost volume with its name.",
 		Flags: f, Min: 1, Max: 1,
 		Run: func(ctx context.Context, args []string) error {
-			return forEach(s, func(ctx context.Context, api *client.Client, _ string) error {
+			return s.Each(func(ctx context.Context, api *client.Client, _ string) error {
 				return api.UndeleteVolume(ctx, args[0], u)
 			})(ctx, []string{cmp.Or(u.As, args[0])}) // prints the name that it has now
 		},
@@ -99,7 +73,7 @@ func resize(s *command.Shell) *command.Command {
 			if err != nil {
 				return fmt.Errorf("invalid size %q: %w", args[1], err)
 			}
-			return forEach(s, func(ctx context.Context, api *client.Client, ref string) error {
+			return s.Each(func(ctx context.Context, api *client.Client, ref string) error {
 				return api.ResizeVolume(ctx, ref, size)
 			})(ctx, args[:1])
 		},
@@ -120,7 +94,7 @@ func rebind(s *command.Shell) *command.Command {
 		Name: "rebind", Operands: "VOLUME --empty | --keep | --node-off | --to CLAIM | --slot SLOT", Short: "Change which data a volume's tasks use",
 		Long:  "Use --node-off only after the node is really off: if it still runs, two tasks write to the same data.",
 		Flags: f, Min: 1, Max: 1, Completes: "volume",
-		Run: forEach(s, func(ctx context.Context, api *client.Client, ref string) error {
+		Run: s.Each(func(ctx context.Context, api *client.Client, ref string) error {
 			switch r {
 			case volumespec.Rebind{Empty: true}, volumespec.Rebind{Keep: true}, volumespec.Rebind{NodeOff: true}:
 			default:
@@ -145,7 +119,7 @@ func register(s *command.Shell) *command.Command {
 		Name: "register", Operands: "[OPTIONS] NAME PATH", Short: "Add an existing directory as a volume",
 		Long:  "A claim of the same class binds the smallest registered volume that fits. shoal never deletes the directory.",
 		Flags: f, Min: 2, Max: 2,
-		Run: connected(s, func(ctx context.Context, api *client.Client, args []string) (err error) {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) (err error) {
 			r.Name, r.Path = args[0], args[1]
 			if r.Node, err = nodeRef(ctx, api, r.Node); err != nil {
 				return err
@@ -168,7 +142,7 @@ func settings(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "settings", Operands: "[OPTIONS]", Short: "Show or change the cluster's defaults for volumes",
 		Flags: f, Max: 0,
-		Run: connected(s, func(ctx context.Context, api *client.Client, _ []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			current, err := api.VolumeSettings(ctx)
 			if err == nil && onNodeLoss != "" {
 				current.OnNodeLoss = onNodeLoss
