@@ -34,6 +34,7 @@ type converter struct {
 	volumeLabels map[string]map[string]string   // by volume key: the mount labels from x-volume
 	awaited      map[string]bool                // services that others wait for to complete
 	sidecars     map[string][]string            // by the service whose tasks they run in
+	hookPaths    map[string]path                // of pre_start hooks, keyed as in paths
 	portCount    uint64                         // of all services so far, with ranges expanded
 	read         int                            // bytes of variables
 	linked       map[string]map[string][]string // service, network: names by which others link to it

@@ -2,7 +2,7 @@ package compose
 
 import (
 	"cmp"
-	"fmt"
+	"maps"
 	"regexp"
 	"strings"
 
@@ -13,12 +13,10 @@ import (
 // paths returns where each object is defined, by its kind and name in the cluster.
 func (c *converter) paths() map[string]path {
 	paths := map[string]path{}
-	for key, s := range c.p.Services {
+	maps.Copy(paths, c.hookPaths)
+	for key := range c.p.Services {
 		paths["service "+c.scope(key, "")] = at("services", key)
 		paths["Sidecars["+key+"]"] = at("services", key)
-		for i := range s.PreStart {
-			paths["service "+c.scope(fmt.Sprintf("%s-pre-start-%d", key, i+1), "")] = at("services", key, "pre_start").item(i)
-		}
 	}
 	for key, n := range c.p.Networks {
 		paths["network "+c.networkName(key, n)] = at("networks", key)

@@ -23,6 +23,7 @@ func TestErrorsOfManagersAreLocatedAtTheirKey(t *testing.T) {
 		"    x-probes:\n      startup: {tcp: {port: 80}}\n      liveness: {tcp: {port: 80}, period: 1ms}":    "8: services.web.x-probes.liveness: ",
 		"    cap_add: [KILL]\n  proxy:\n    image: web:1\n    network_mode: service:web\n    cap_add: [FLY]": "10: services.proxy.cap_add: ",
 		"    pre_start:\n      - command: [x]\n        working_dir: x":                                       "8: services.web.pre_start[0].working_dir: ",
+		"    pre_start:\n      - {command: [x], per_replica: true, cap_add: [FLY]}":                          "7: services.web.pre_start[0].cap_add: ",
 	} {
 		p, err := compose.Load(t.Context(), compose.Options{Stack: "shop", Files: []string{"-"}, Stdin: strings.NewReader(head + rest)})
 		if err != nil {

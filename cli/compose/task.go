@@ -35,7 +35,7 @@ func (c *converter) mainOf(key string) string {
 
 // findSidecars records the services that share the network namespace of another.
 func (c *converter) findSidecars() {
-	c.sidecars = map[string][]string{}
+	c.sidecars, c.hookPaths = map[string][]string{}, map[string]path{}
 	for _, key := range sortedKeys(c.p.Services) {
 		if main := c.mainOf(key); main != key {
 			c.sidecars[main] = append(c.sidecars[main], key)
@@ -142,6 +142,7 @@ func (c *converter) preStart(key string, parent runspec.Features, t task.Task) (
 		part := c.part(p, c.image(p, name, own), own)
 		if hook.PerReplica {
 			name = fmt.Sprintf("%s-pre-start-%d", c.mainOf(key), len(t.Run.InitContainers)+1)
+			c.hookPaths["InitContainers["+name+"]"] = p
 			t.AddInit(t.Container(name, part, c.features(p, hook.Extensions, t)), parent)
 			continue
 		}
@@ -159,6 +160,7 @@ func (c *converter) preStart(key string, parent runspec.Features, t task.Task) (
 func (c *converter) preStartJob(p path, name string, job stackspec.Service, extensions types.Extensions, t task.Task) stackspec.Service {
 	c.checkServiceName(p, name)
 	job.Name, job.Labels = c.scope(name, ""), c.labelled(types.Labels{stackspec.ImageLabel: job.TaskTemplate.ContainerSpec.Image})
+	c.hookPaths["service "+job.Name] = p
 	t.Precede(&job)
 	job.Run = cmp.Or(job.Run, &runspec.Spec{})
 	own := task.Task{Service: &job}
