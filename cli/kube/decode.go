@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	yamlv4 "go.yaml.in/yaml/v4"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	strictjson "sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
@@ -31,6 +32,7 @@ type object struct {
 
 	file        File // only the object's document
 	linesBefore int
+	syntax      yamlv4.Node // of file, parsed when a line is needed
 	// origins has the sources of a workload's service, by a segment of the field's path.
 	origins map[string]field
 }

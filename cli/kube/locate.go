@@ -23,18 +23,23 @@ func (r *Result) locate(c apierr.Cause) string {
 	if o == nil {
 		return ""
 	}
-	f, line := o.at(""), 0
+	f := o.at("")
 	for _, name := range problem.Segments(c.Field) {
 		next := cmp.Or(o.origins[name], f.at(cmp.Or(fieldKeys()[name], strings.ToLower(name))))
-		if found := next.line(); found > 0 {
-			f, line = next, found
+		if next.line() > 0 {
+			f = next
 		}
 	}
+	return f.message(withRemedy(c, f))
+}
+
+// message formats a problem with the line of the field, or else that of its object.
+func (f field) message(text string) string {
 	shown := *f.object
-	if line > 0 {
+	if line := f.line(); line > 0 {
 		shown.location = fmt.Sprintf("%s:%d", shown.file.Name, line)
 	}
-	return shown.message(f.path, withRemedy(c, f))
+	return shown.message(f.path, text)
 }
 
 // withRemedy returns the message of a cause with advice in the terms of Kubernetes.
@@ -75,8 +80,11 @@ func fieldKeys() map[string]string {
 
 // line returns the line of a field in its file, or 0 if it is not written in the object's document.
 func (f field) line() (line int) {
-	var document yaml.Node
-	if yaml.Unmarshal([]byte(f.object.file.Text), &document) != nil || len(document.Content) == 0 {
+	document := &f.object.syntax
+	if document.Kind == 0 {
+		_ = yaml.Unmarshal([]byte(f.object.file.Text), document) // without content, there is no line
+	}
+	if f.path == "" || len(document.Content) == 0 {
 		return 0
 	}
 	parent := document.Content[0]

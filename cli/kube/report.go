@@ -22,7 +22,7 @@ func (f field) at(key string) field { return field{f.object, strings.TrimPrefix(
 func (f field) item(key string, i int) field { return f.at(fmt.Sprintf("%s[%d]", key, i)) }
 
 func (f field) refuse(format string, args ...any) {
-	f.object.problems = append(f.object.problems, f.object.message(f.path, fmt.Sprintf(format, args...)))
+	f.object.problems = append(f.object.problems, f.message(fmt.Sprintf(format, args...)))
 }
 
 func (f field) warn(format string, args ...any) {
