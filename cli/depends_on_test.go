@@ -9,7 +9,7 @@ import (
 func TestDependsOn(t *testing.T) {
 	f := newCluster(t)
 	for _, c := range []struct{ args, request, want string }{
-		{"service create -d --depends-on db:healthy --depends-on cache nginx", "POST /services/create", `[{"Service":"db","Condition":"service_healthy"},{"Service":"cache","Condition":"service_started"}]`},
+		{"service create -d --depends-on db:healthy --depends-on cache nginx", "POST /services/create", `[{"Service":"cache","Condition":"service_started"},{"Service":"db","Condition":"service_healthy"}]`},
 		{"service update -d --depends-on-add job:completed web", "POST /services/service1xxxxxxxxxxxxxxxxx/update", `[{"Service":"job","Condition":"service_completed_successfully"}]`},
 		{"service update -d --depends-on-rm db web", "POST /services/service1xxxxxxxxxxxxxxxxx/update", `[]`},
 		{"service update -d --label-add a=b web", "POST /services/service1xxxxxxxxxxxxxxxxx/update", ``},

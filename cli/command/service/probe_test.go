@@ -43,9 +43,9 @@ func TestEndpointFlags(t *testing.T) {
 	old := []api.Endpoint{{Name: "kept"}, {Name: "gone"}, {Name: "db"}}
 	got, err := updated(api.Settings{Endpoints: old},
 		"endpoint-rm", "gone", "endpoint-add", "db,port=sql:80:8080,port=53/udp,namespace=prod,headless,publish-not-ready")
-	want := []api.Endpoint{{Name: "kept"}, {Name: "db", Namespace: "prod", Headless: true, PublishNotReady: true, Ports: []api.EndpointPort{
+	want := []api.Endpoint{{Name: "db", Namespace: "prod", Headless: true, PublishNotReady: true, Ports: []api.EndpointPort{
 		{Name: "sql", Port: 80, TargetPort: 8080}, {Protocol: "udp", Port: 53},
-	}}}
+	}}, {Name: "kept"}}
 	if diff := cmp.Diff(want, got.Endpoints); diff != "" || err != nil {
 		t.Errorf("error %v, endpoints (-want +got):\n%s", err, diff)
 	}

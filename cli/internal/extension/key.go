@@ -80,7 +80,7 @@ func Export(keys []Key) (entries []Entry) {
 func Print(w io.Writer, keys []Key) {
 	section := ""
 	for _, k := range keys {
-		if k.Title == "" || k.write() == nil {
+		if k.Title == "" || k.write != nil && k.write() == nil || k.show() == "" {
 			continue
 		}
 		if k.Section != section {

@@ -22,6 +22,7 @@ type Scope struct {
 // Settings declares the extensions that are stored in api.Settings. It gives s its own Scheduling.
 func Settings(s *api.Settings, scope Scope) []Key {
 	s.Scheduling = new(*cmp.Or(s.Scheduling, &schedspec.Policy{}))
+	showJob := func() string { return strings.TrimSuffix("\t"+cmp.Or(s.Job, &jobspec.Policy{}).String(), "\t") }
 	return append([]Key{
 		{
 			Name: "x-endpoints", Help: "Further names and ports of the service", Type: endpoints(&s.Endpoints),
@@ -31,7 +32,7 @@ func Settings(s *api.Settings, scope Scope) []Key {
 			},
 		},
 		{
-			Name: "x-shoal", Help: "Settings of the managers", Type: rebalance(&s.Rebalance),
+			Name: "x-shoal", Help: "Settings of the managers", Type: rebalance(&s.Rebalance), Section: "Scheduling", Title: "Rebalance:",
 			Flag: Flag{Name: "rebalance", Usage: RebalanceUsage, Default: "cluster setting"},
 		},
 		{
@@ -45,8 +46,8 @@ func Settings(s *api.Settings, scope Scope) []Key {
 			Flag: Flag{Name: "autoscale", Kind: "policy", Usage: `Autoscaling policy, such as "cpu=70%,min=2,max=10"; "none" removes it`},
 		},
 		{
-			Name: "deploy." + ScheduleKey, OnService: true, Help: "Schedule of a job",
-			Type: Type{Kind: "text or mapping", Keys: scheduleKeys(), Set: orNone(&s.Job, &jobspec.Policy{}, jobspec.Parse)},
+			Name: "deploy." + ScheduleKey, OnService: true, Help: "Schedule of a job", Section: "Scheduling", Title: "Job:\t",
+			Type: Type{Kind: "text or mapping", Keys: scheduleKeys(), Set: orNone(&s.Job, &jobspec.Policy{}, jobspec.Parse), show: showJob},
 			Flag: Flag{
 				Name: "schedule", Kind: "schedule",
 				Usage: `Schedule and options of a job, such as "0 2 * * *; tz=Europe/Berlin; retries=3"; "none" removes them`,
@@ -78,7 +79,7 @@ func rebalance(p **string) Type {
 	policy := oneWord(p, func(word string) *string { return new(strings.TrimSuffix(word, "default")) },
 		func(word *string) string { return cmp.Or(*word, "default") }, "auto", "advise", "off", "default")
 	t := optional(p, func(*string) Type { return mapping(key("rebalance", RebalanceUsage, policy)) })
-	t.Set, t.Words = policy.Set, policy.Words
+	t.Set, t.Words, t.show = policy.Set, policy.Words, policy.show
 	t.read = func(v Value) {
 		for _, name := range v.names("{rebalance: auto}") {
 			if word := fmt.Sprint(v.Get(name).raw); name != "rebalance" {

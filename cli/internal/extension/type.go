@@ -208,7 +208,9 @@ func editable[T any](t Type, p *[]T, parse func(string) (T, error), name func(T)
 	t.Remove = setter(p, func(text string) ([]T, error) { return without(text), nil })
 	return t.withFlag(setter(p, func(text string) ([]T, error) {
 		item, err := parse(text)
-		return append(without(name(item)), item), err
+		items := append(without(name(item)), item)
+		slices.SortFunc(items, func(a, b T) int { return cmp.Compare(name(a), name(b)) }) // as from a file
+		return items, err
 	}))
 }
 
