@@ -3,6 +3,8 @@ package raftstore
 import (
 	"time"
 
+	"shoal/internal/wakeup"
+
 	"github.com/hashicorp/raft"
 )
 
@@ -55,10 +57,7 @@ func (p *peerTable) holds(id raft.ServerID, index, term uint64) bool {
 
 // wakeNudge lets nudge look again.
 func (s *Store) wakeNudge() {
-	select {
-	case s.nudges <- struct{}{}:
-	default:
-	}
+	wakeup.Send(s.nudges)
 }
 
 // nudge tells followers at once that what they hold is committed.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"shoal/internal/wakeup"
 	"shoal/raftstore/state"
 )
 
@@ -202,10 +203,7 @@ func (w *writer) gatherLocked(e state.Entry, data []byte) *batch {
 }
 
 func (w *writer) wake() {
-	select {
-	case w.kick <- struct{}{}:
-	default:
-	}
+	wakeup.Send(w.kick)
 }
 
 // run proposes what is gathered until the term ends.

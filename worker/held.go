@@ -7,6 +7,7 @@ import (
 
 	"shoal/api/assignment"
 	"shoal/internal/taskstate"
+	"shoal/internal/wakeup"
 )
 
 // memory is what a worker holds, as it is kept on disk.
@@ -170,10 +171,7 @@ func (h *held) setManagers(m []assignment.Manager) {
 }
 
 func (h *held) touchLocked() {
-	select {
-	case h.dirty <- struct{}{}:
-	default:
-	}
+	wakeup.Send(h.dirty)
 }
 
 // markDirty asks for another write, after one that has failed.

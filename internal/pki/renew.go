@@ -17,6 +17,7 @@ import (
 
 	"shoal/internal/backoff"
 	"shoal/internal/metric"
+	"shoal/internal/wakeup"
 )
 
 const (
@@ -137,10 +138,7 @@ func (r *Renewer) want(change func(*wish)) {
 	if same {
 		return // being told often must not shorten the pauses between tries
 	}
-	select {
-	case r.poke <- struct{}{}:
-	default:
-	}
+	wakeup.Send(r.poke)
 }
 
 // differs reports whether the certificate is not as the managers want it.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/internal/wakeup"
 	"shoal/raftstore/state"
 )
 
@@ -146,7 +147,7 @@ func (l *ledger) applyLocked(a Applied) {
 	}
 	w.boot, w.applied = a.Boot, a.Index
 	l.words[a.NodeID] = w
-	wake(l.applied)
+	wakeup.Send(l.applied)
 }
 
 // awaits reports whether any of these nodes is there and does not have an index

@@ -10,6 +10,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/internal/backoff"
+	"shoal/internal/wakeup"
 )
 
 // maxFacts is how many descriptions go to the leader at a time: a description
@@ -44,7 +45,7 @@ func (o *outbox) change(f func()) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	f()
-	wake(o.wake)
+	wakeup.Send(o.wake)
 }
 
 // grant asks the leader whether a session may be served and waits for its
@@ -79,7 +80,7 @@ func (o *outbox) apply(a Applied, news bool) {
 		o.applied[a.NodeID] = a
 	}
 	if news {
-		wake(o.wake)
+		wakeup.Send(o.wake)
 	}
 }
 
@@ -107,7 +108,7 @@ func (o *outbox) take() parcel {
 		delete(o.described, id)
 	}
 	if len(o.opened)+len(o.described) > 0 {
-		wake(o.wake)
+		wakeup.Send(o.wake)
 	}
 	return p
 }
@@ -267,7 +268,7 @@ func (q *statusQueue) add(item statusItem) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.items = append(q.items, item)
-	wake(q.wake)
+	wakeup.Send(q.wake)
 }
 
 // take removes items with at most maxStatuses statuses, at least one item.
@@ -278,7 +279,7 @@ func (q *statusQueue) take() (items []statusItem, size int) {
 	taken := 0
 	for _, item := range q.items {
 		if len(items) > 0 && size+len(item.statuses) > maxStatuses {
-			wake(q.wake)
+			wakeup.Send(q.wake)
 			break
 		}
 		taken++
@@ -332,12 +333,5 @@ func (d *Dispatcher) deliver(ctx context.Context, b Batch) error {
 		if retry.Wait(ctx) != nil {
 			return errors.Join(ctx.Err(), err)
 		}
-	}
-}
-
-func wake(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/api/assignment"
+	"shoal/internal/wakeup"
 )
 
 const (
@@ -78,7 +79,7 @@ func (d *Dispatcher) newSession(ctx context.Context, nodeID, role string, hello 
 
 func (s *session) end(cause error) { s.cancel(cause) }
 func (s *session) ended() bool     { return s.ctx.Err() != nil }
-func (s *session) wakeUp()         { wake(s.wake) }
+func (s *session) wakeUp()         { wakeup.Send(s.wake) }
 func (s *session) hear()           { s.heard.Store(int64(time.Since(s.d.born))) }
 
 // grace is how much longer than others the worker may say nothing.

@@ -13,6 +13,7 @@ import (
 
 	"shoal/api"
 	"shoal/internal/backoff"
+	"shoal/internal/wakeup"
 	"shoal/manager"
 )
 
@@ -96,10 +97,7 @@ func (a *Attachments) configure(ctx context.Context) {
 
 // kick makes Run look at once.
 func (a *Attachments) kick() {
-	select {
-	case a.kicked <- struct{}{}:
-	default: // it will
-	}
+	wakeup.Send(a.kicked) // it will
 }
 
 // Run gives places back whose containers are gone, until ctx ends.

@@ -17,6 +17,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"shoal/internal/wakeup"
+
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -66,10 +68,7 @@ func (s *Server) Set(t *Table) {
 		t = &Table{}
 	}
 	s.table.Store(t)
-	select {
-	case s.updated <- struct{}{}:
-	default:
-	}
+	wakeup.Send(s.updated)
 }
 
 // Listen answers on a free port of addr, UDP and TCP the same one, from now on,

@@ -16,6 +16,7 @@ import (
 
 	"shoal/internal/backoff"
 	"shoal/internal/listeners"
+	"shoal/internal/wakeup"
 )
 
 const (
@@ -230,8 +231,5 @@ func (h *Holder) keepWaking(serviceID string) bool {
 }
 
 func (h *Holder) notify() {
-	select {
-	case h.changed <- struct{}{}:
-	default:
-	}
+	wakeup.Send(h.changed)
 }

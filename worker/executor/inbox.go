@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"shoal/api/assignment"
+	"shoal/internal/wakeup"
 	"shoal/worker/engine"
 )
 
@@ -41,10 +42,7 @@ func (b *inbox) add(change func(n *news)) {
 	b.mu.Lock()
 	change(&b.news)
 	b.mu.Unlock()
-	select {
-	case b.wake <- struct{}{}:
-	default:
-	}
+	wakeup.Send(b.wake)
 }
 
 // empty takes all that there is.

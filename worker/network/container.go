@@ -12,6 +12,7 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/api/assignment"
+	"shoal/internal/wakeup"
 	"shoal/overlay"
 	"shoal/overlay/sandbox"
 	"shoal/worker/engine"
@@ -139,7 +140,7 @@ func (n *Network) HostChanged() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.underlay = underlay{}
-	wake(n.tidy)
+	wakeup.Send(n.tidy)
 }
 
 // SyncContainers configures the standalone containers on cluster networks, and

@@ -13,6 +13,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/assignment"
+	"shoal/internal/wakeup"
 	"shoal/worker/engine"
 )
 
@@ -107,7 +108,7 @@ func (n *Network) setLocals(tasks []assignment.Task) {
 	defer n.mu.Unlock()
 	if !maps.Equal(n.locals, needed) {
 		n.locals = needed
-		wake(n.tidy)
+		wakeup.Send(n.tidy)
 	}
 }
 

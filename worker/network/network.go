@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"shoal/api/assignment"
+	"shoal/internal/wakeup"
 	"shoal/worker/engine"
 )
 
@@ -160,11 +161,11 @@ func (n *Network) Apply(f *assignment.Fabric, index uint64) {
 		close(n.changed)
 		n.changed = make(chan struct{})
 		n.renewLocked()
-		wake(n.tidy)
+		wakeup.Send(n.tidy)
 	}
 	if index > 0 {
 		n.index, n.owed = index, true
-		wake(n.settle)
+		wakeup.Send(n.settle)
 	}
 }
 
@@ -186,7 +187,7 @@ func (n *Network) SetEngine(up bool) {
 	defer n.mu.Unlock()
 	if up && !n.up {
 		n.underlay = underlay{}
-		wake(n.tidy)
+		wakeup.Send(n.tidy)
 	}
 	n.up = up
 }
@@ -208,12 +209,5 @@ func (n *Network) renew() {
 func (n *Network) renewLocked() {
 	if n.told {
 		n.plane = n.cfg.Plane.Set(n.effectiveLocked())
-	}
-}
-
-func wake(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"shoal/api/assignment"
 	"shoal/internal/taskstate"
+	"shoal/internal/wakeup"
 )
 
 // maxBatch is how many statuses go into one line.
@@ -42,7 +43,7 @@ func (q *queue) put(taskID string, s taskstate.Status) {
 	}
 	q.waiting[taskID] = s
 	if s.State < taskstate.Accepted || s.State >= taskstate.Running {
-		wake(q.wake)
+		wakeup.Send(q.wake)
 		return
 	}
 	if !q.late {
@@ -56,7 +57,7 @@ func (q *queue) wakeLate() {
 	defer q.mu.Unlock()
 	q.late = false
 	if len(q.order) > 0 {
-		wake(q.wake)
+		wakeup.Send(q.wake)
 	}
 }
 
@@ -86,7 +87,7 @@ func (q *queue) ack(seq uint64) {
 	}
 	q.sent = nil
 	if len(q.order) > 0 {
-		wake(q.wake)
+		wakeup.Send(q.wake)
 	}
 }
 
@@ -105,7 +106,7 @@ func (q *queue) reset() {
 	q.order = append(order, q.order...)
 	q.sent, q.seq = nil, 0
 	if len(q.order) > 0 {
-		wake(q.wake)
+		wakeup.Send(q.wake)
 	}
 }
 
@@ -114,11 +115,4 @@ func (q *queue) len() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return len(q.order) + len(q.sent)
-}
-
-func wake(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }

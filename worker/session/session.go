@@ -29,6 +29,7 @@ import (
 	"shoal/api/assignment"
 	"shoal/internal/backoff"
 	"shoal/internal/taskstate"
+	"shoal/internal/wakeup"
 )
 
 const (
@@ -196,7 +197,7 @@ func (s *Session) Applied(index uint64) {
 	s.mu.Lock()
 	s.inEffect = index
 	s.mu.Unlock()
-	wake(s.applied)
+	wakeup.Send(s.applied)
 }
 
 func (s *Session) appliedIndex() uint64 {
@@ -303,7 +304,7 @@ func (s *Session) keepDescription(ctx context.Context) error {
 	for {
 		_, renewed := s.cfg.Trust()
 		if s.refreshDescription(ctx) {
-			wake(s.describe)
+			wakeup.Send(s.describe)
 		}
 		select {
 		case <-tick.C:
@@ -316,7 +317,7 @@ func (s *Session) keepDescription(ctx context.Context) error {
 }
 
 // RefreshDescription has the node described again now. It does not block.
-func (s *Session) RefreshDescription() { wake(s.refresh) }
+func (s *Session) RefreshDescription() { wakeup.Send(s.refresh) }
 
 // refreshDescription reports whether the description is new.
 func (s *Session) refreshDescription(ctx context.Context) bool {

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/api/usage"
+	"shoal/internal/wakeup"
 	"shoal/worker/engine"
 )
 
@@ -74,10 +75,7 @@ func New(cfg Config) *Sampler {
 
 // Wake must be called when Config.Running may have gained a container. It does not block.
 func (s *Sampler) Wake() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	wakeup.Send(s.wake)
 }
 
 // Run samples until ctx ends. It runs no timer while there is no container.
