@@ -2,6 +2,7 @@ package compose
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"regexp"
 	"strings"
@@ -53,7 +54,13 @@ func (p *Project) locator(keyOf func(object path, c apierr.Cause) path) problem.
 			return ""
 		}
 		key := keyOf(object, c)
-		return finding{p.origin.find(key), key, c.Message}.String()
+		f := finding{p.origin.find(key), key, c.Message}
+		for _, s := range p.origin.sources {
+			if line := s.lines[key]; line > 0 && key != object && s.file != f.place.file && !s.extended {
+				f.text += fmt.Sprintf(" (also set in %s:%d)", s.file, line) // lists and mappings are merged
+			}
+		}
+		return f.String()
 	}
 }
 
@@ -95,6 +102,7 @@ func fieldKeys() map[string]string {
 		"MemoryReservation": "mem_reservation", "Limits": "limits mem_limit cpus", "BlkioWeight": "blkio_config",
 		"Ordered": "x-order", "UpdateRetries": "x-retries", "Tolerations": "x-tolerate",
 		"Options": "driver_opts", "Templating": "template_driver",
+		"Secrets": "secrets x-environment x-mounts", "Configs": "configs x-environment x-mounts",
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"unicode/utf16"
 
+	"shoal/internal/apierr"
+
 	"github.com/docker/docker/api/types/swarm"
 )
 
@@ -205,5 +207,18 @@ func TestSyntaxErrorsNameInvisibleCauses(t *testing.T) {
 		if _, err := Load(t.Context(), Options{Dir: write(t, map[string]string{"compose.yaml": file}), Stack: "s"}); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
+	}
+}
+
+func TestErrorInAMergedListNamesEveryFile(t *testing.T) {
+	dir := write(t, map[string]string{"compose.yaml": appService + "    cap_add: [FLY]", "compose.override.yaml": "services: {app: {cap_add: [KILL]}}"})
+	p, err := Load(t.Context(), Options{Dir: dir, Stack: "s"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var problems apierr.List
+	problems.Add("service", "s_app", apierr.At("TaskTemplate.ContainerSpec.CapabilityAdd", apierr.Invalid("unknown")))
+	if got := p.LocateError(problems.Err()).Error(); !strings.Contains(got, "override.yaml:1: ") || !strings.Contains(got, "compose.yaml:4)") {
+		t.Errorf("got %q, want both files", got)
 	}
 }
