@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/docker/docker/api/types/swarm"
+
 	"shoal/api/volumespec"
 	"shoal/manager/binding"
 	"shoal/manager/query"
@@ -82,7 +84,11 @@ func explainConflict(v *state.View, c *binding.Conflict, why *finding) {
 func explainSplit(v *state.View, pair []*state.PersistentVolume, why *finding) {
 	i := slices.IndexFunc(pair, func(p *state.PersistentVolume) bool { return v.NodeGone(p.Location.NodeID) })
 	if i < 0 {
-		why.fix("shoal volume move " + query.VolumeRef(v, pair[0]) + " --to " + nodeRef(v, pair[1].Location.NodeID))
+		moved, stays := pair[0], pair[1]
+		if v.Node(stays.Location.NodeID).Spec.Availability != swarm.NodeAvailabilityActive {
+			moved, stays = stays, moved
+		}
+		why.fix("shoal volume move " + query.VolumeRef(v, moved) + " --to " + nodeRef(v, stays.Location.NodeID))
 		return
 	}
 	if n := v.Node(pair[i].Location.NodeID); n != nil {

@@ -90,7 +90,7 @@ func warnAboutVolumes(ctx context.Context, s *command.Shell, refs []string) {
 		replicated := func(slot string) bool { return !strings.HasSuffix(slot, "."+v.Location.NodeID) }
 		movable := len(v.Slots) == 0 || slices.ContainsFunc(v.Slots, replicated)
 		if v.Location.Driver.Local() && len(v.Services) > 0 && movable && slices.ContainsFunc(refs, onNode) {
-			fmt.Fprintf(s.Err, "WARNING: volume %s of service %s stays on node %s; its tasks wait for it unless it has on_node_loss: empty. To take it along, run 'shoal volume move %s'\n",
+			fmt.Fprintf(s.Err, "WARNING: volume %s of service %s stays on node %s; its tasks wait for it unless it has on_node_loss: empty. To take it along, run 'shoal volume move %s --to NODE'\n",
 				v.Ref, strings.Join(v.Services, ", "), v.Node, v.Ref)
 		}
 	}

@@ -176,9 +176,17 @@ func startNote(v *state.View, op *state.VolumeOperation, now time.Time) string {
 		}
 	}
 	if !started(v, op) {
-		return `; its tasks are not running yet, see "shoal why SERVICE"`
+		return fmt.Sprintf("; its tasks are not running yet, see %q", whyCommand(v, op))
 	}
 	return ""
+}
+
+// whyCommand returns the command that explains a service of an operation's first volume.
+func whyCommand(v *state.View, op *state.VolumeOperation) string {
+	if p := v.PersistentVolume(op.Parts[0].VolumeID); p != nil && len(users(v, p)) > 0 {
+		return "shoal why " + users(v, p)[0].Spec.Name
+	}
+	return "shoal why SERVICE"
 }
 
 // planFailure finishes an operation that has not switched, and releases its volumes.

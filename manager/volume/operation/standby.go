@@ -150,7 +150,7 @@ func promotionWarning(v *state.View, op *state.VolumeOperation) string {
 	for _, p := range group(v, v.PersistentVolume(op.Parts[0].VolumeID)) {
 		if !slices.ContainsFunc(op.Parts, func(part state.VolumePart) bool { return part.VolumeID == p.ID }) {
 			lines = append(lines, fmt.Sprintf("volume %s has no standby copy on %s, so its tasks cannot start until it is moved, "+
-				`restored or replaced by an empty one; see "shoal why SERVICE"`, query.VolumeRef(v, p), query.HostnameOf(v, op.Parts[0].To.NodeID)))
+				`restored or replaced by an empty one; see %q`, query.VolumeRef(v, p), query.HostnameOf(v, op.Parts[0].To.NodeID), whyCommand(v, op)))
 		}
 	}
 	return strings.Join(lines, "\n")

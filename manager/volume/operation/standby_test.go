@@ -27,6 +27,7 @@ func TestPromotionWarnsOfAVolumeWithoutAStandby(t *testing.T) {
 			warning := Describe(before, w.start(promote("db"))).Warning
 			if !both {
 				wantError(t, warning, "volume wal has no standby copy on b")
+				wantError(t, warning, `"shoal why pg"`)
 			} else if warning != "" {
 				t.Errorf("unexpected warning %q", warning)
 			}
