@@ -185,7 +185,7 @@ func stackConfig(s *command.Shell) *command.Command {
 	f.Toggle(&raw, "skip-interpolation", "Merge the files without interpolating variables")
 	return &command.Command{
 		Name: "config", Operands: "[OPTIONS]", Short: "Print the final compose file, after merging and interpolation",
-		Long:  "Validates the files locally, without connecting to a daemon.",
+		Long:  "Checks the syntax and the standard keys, without connecting to a daemon. 'shoal stack plan' also checks values and x- keys.",
 		Flags: f, Max: 0,
 		Run: func(ctx context.Context, _ []string) error {
 			options := c.options(s.In, "")
