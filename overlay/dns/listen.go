@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"shoal/internal/backoff"
 )
 
 const (
@@ -133,12 +135,7 @@ func (s *Server) goOn(ctx context.Context, err error, doing string) bool {
 		return false
 	}
 	s.log.Warn("dns socket", "doing", doing, "error", err)
-	select {
-	case <-time.After(afterError):
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return backoff.Pause(ctx, afterError) == nil
 }
 
 func (s *Server) serveTCP(ctx context.Context, g *sync.WaitGroup, k *sockets) {

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"shoal/internal/wakeup"
+	"shoal/overlay/internal/nlwatch"
 
 	"github.com/google/nftables"
 	"github.com/mdlayher/netlink"
@@ -340,19 +341,7 @@ func minus(a, b []netip.Addr) map[netip.Addr]bool {
 // Watch calls notify whenever rules have changed by another hand, until ctx
 // ends.
 func (f *Filter) Watch(ctx context.Context, notify func()) error {
-	for {
-		err := watchOnce(ctx, notify)
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		f.log.Debug("restarting nftables watch", "error", err)
-		notify()
-		select {
-		case <-time.After(time.Second): // a kernel that refuses must not be asked all the time
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
+	return nlwatch.Repeat(ctx, f.log, watchOnce, notify)
 }
 
 // Purge removes everything that is owned.

@@ -9,9 +9,11 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+	"syscall"
+
+	"shoal/overlay/internal/nlwatch"
 
 	"github.com/vishvananda/netlink/nl"
-	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 )
 
@@ -226,7 +228,7 @@ func watchOnce(ctx context.Context, notify func()) error {
 	if err != nil {
 		return err
 	}
-	return listen(ctx, socket, notify)
+	return nlwatch.Receive(ctx, socket, func([]syscall.NetlinkMessage) { notify() })
 }
 
 func subscribe() (*nl.NetlinkSocket, error) {
@@ -235,22 +237,4 @@ func subscribe() (*nl.NetlinkSocket, error) {
 		return nil, fmt.Errorf("nftables: subscribe: %w", err)
 	}
 	return socket, nil
-}
-
-func listen(ctx context.Context, socket *nl.NetlinkSocket, notify func()) error {
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error {
-		<-ctx.Done()
-		socket.Close()
-		return nil
-	})
-	g.Go(func() error {
-		for {
-			if _, _, err := socket.Receive(); err != nil {
-				return fmt.Errorf("nftables: read events: %w", err)
-			}
-			notify()
-		}
-	})
-	return g.Wait()
 }

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"shoal/internal/backoff"
+	"shoal/overlay/internal/nlwatch"
 )
 
 // WatchAddresses calls notify at first and whenever an address of this host has
@@ -38,5 +39,5 @@ func watchAddressesOnce(ctx context.Context, notify func()) error {
 		return fmt.Errorf("subscribe to changes of addresses: %w", err)
 	}
 	notify() // what came before is not told
-	return receive(ctx, socket, func([]syscall.NetlinkMessage) { notify() })
+	return nlwatch.Receive(ctx, socket, func([]syscall.NetlinkMessage) { notify() })
 }

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
+
+	"shoal/overlay/internal/nlwatch"
 
 	"github.com/vishvananda/netlink"
-	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
 	"github.com/vishvananda/netlink/nl"
@@ -21,20 +21,7 @@ import (
 // for, has changed in the kernel, until ctx ends. Changes made by Links itself
 // may be told too.
 func (l *Links) Watch(ctx context.Context, notify func()) error {
-	for {
-		err := l.watchOnce(ctx, notify)
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		// The kernel drops what nobody reads in time: look at everything.
-		l.log.Debug("restarting link watch", "error", err)
-		notify()
-		select {
-		case <-time.After(time.Second): // a kernel that refuses must not be asked all the time
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
+	return nlwatch.Repeat(ctx, l.log, l.watchOnce, notify)
 }
 
 func (l *Links) watchOnce(ctx context.Context, notify func()) error {
@@ -53,7 +40,7 @@ func (l *Links) subscribe() (*nl.NetlinkSocket, error) {
 }
 
 func (l *Links) listen(ctx context.Context, socket *nl.NetlinkSocket, notify func()) error {
-	return receive(ctx, socket, func(messages []syscall.NetlinkMessage) {
+	return nlwatch.Receive(ctx, socket, func(messages []syscall.NetlinkMessage) {
 		for _, m := range messages {
 			l.reflect(m.Header.Type, m.Data)
 			if l.concerns(m.Header.Type, m.Data) {
@@ -62,27 +49,6 @@ func (l *Links) listen(ctx context.Context, socket *nl.NetlinkSocket, notify fun
 			}
 		}
 	})
-}
-
-// receive hands on what the kernel tells until ctx ends, or the kernel has
-// dropped what nobody read in time. It closes the socket.
-func receive(ctx context.Context, socket *nl.NetlinkSocket, each func([]syscall.NetlinkMessage)) error {
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error {
-		<-ctx.Done()
-		socket.Close()
-		return nil
-	})
-	g.Go(func() error {
-		for {
-			messages, _, err := socket.Receive()
-			if err != nil {
-				return fmt.Errorf("read the kernel's events: %w", err)
-			}
-			each(messages)
-		}
-	})
-	return g.Wait()
 }
 
 // concerns reports whether a message may be about something of ours. Neighbours
