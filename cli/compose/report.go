@@ -34,12 +34,12 @@ func (f finding) String() string {
 }
 
 // report gathers what is wrong, and what is only to be told.
-type report struct{ problems, notes []finding }
+type report struct{ problems, notes, unset []finding }
 
 func (r *report) err() error {
 	for i, f := range r.problems { // an unset variable is often why
-		for _, n := range r.notes {
-			if n.path == f.path && strings.HasPrefix(n.text, "variable ") {
+		for _, n := range r.unset {
+			if n.path == f.path {
 				r.problems[i].text += "; " + n.text
 			}
 		}
@@ -47,7 +47,7 @@ func (r *report) err() error {
 	return problem.Join(texts(r.problems))
 }
 
-func (r *report) warnings() []string { return texts(r.notes) }
+func (r *report) warnings() []string { return texts(slices.Concat(r.unset, r.notes)) }
 
 func texts(all []finding) (out []string) {
 	slices.SortStableFunc(all, func(a, b finding) int {

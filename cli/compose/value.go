@@ -218,7 +218,7 @@ func (r *reader) unset(n *yaml.Node, p path, name string) {
 	if regexp.MustCompile(`\$\{\w+:?-[^}]*\$` + name).MatchString(n.Value) {
 		remedy = `write "$$" for each "$" in a default value to keep it as written, as docker stack deploy does`
 	}
-	r.report.notes = append(r.report.notes, finding{at, p, "variable " + name + " is not set and defaults to an empty string: " + remedy})
+	r.report.unset = append(r.report.unset, finding{at, p, "variable " + name + " is not set and defaults to an empty string: " + remedy})
 }
 
 func variableFault(err error) string {

@@ -12,6 +12,7 @@ import (
 	"shoal/api/converge"
 	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
+	"shoal/manager/controller"
 	"shoal/manager/orchestrator/depend"
 	"shoal/manager/orchestrator/restart"
 	"shoal/raftstore/state"
@@ -154,12 +155,14 @@ func (j *judge) dependency() string {
 // updateFailure adds the error of the task that the update's status names.
 func (j *judge) updateFailure() string {
 	text := UpdateFailed(j.service)
-	switch t := j.view.Task(text[strings.LastIndexByte(text, ' ')+1:]); {
-	case t == nil:
-	case t.Status.State == taskstate.Complete:
-		text += ": " + exitsWithZero
-	case t.Status.Err != "":
-		text += ": " + t.Status.Err
+	for word := range strings.FieldsSeq(text) {
+		switch t := j.view.Task(word); {
+		case t == nil:
+		case t.Status.State == taskstate.Complete:
+			return text + ": " + exitsWithZero
+		case t.Status.Err != "":
+			return text + ": " + t.Status.Err
+		}
 	}
 	return text
 }
@@ -210,9 +213,7 @@ func JudgeAll(v *state.View, services []*state.Service, since, now time.Time) (o
 	worst := 0
 	for _, s := range services {
 		p, due := Judge(v, s, now)
-		if !due.IsZero() && (out.Due.IsZero() || due.Before(out.Due)) {
-			out.Due = due
-		}
+		out.Due = controller.Earlier(out.Due, due)
 		if p.Converged {
 			continue
 		}
