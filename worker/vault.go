@@ -12,6 +12,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/internal/backoff"
 	"shoal/internal/datakey"
 	"shoal/internal/durable"
 )
@@ -115,12 +116,8 @@ func (w *Worker) remember(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		timer := time.NewTimer(writePause)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
-			return ctx.Err()
+		if err := backoff.Pause(ctx, writePause); err != nil {
+			return err
 		}
 	}
 }

@@ -140,3 +140,14 @@ type Lookup struct {
 	// Sensitive are the strings to hide, of all stored revisions.
 	Sensitive []string `json:",omitempty"`
 }
+
+// RollbackTarget returns the revision of a history that a rollback without a number goes to, or 0.
+func RollbackTarget(history []Revision, withData bool) uint64 {
+	for i, r := range slices.Backward(history) {
+		succeeded := r.Status == Deployed || r.Status == Superseded
+		if withData && r.Snapshot != nil || !withData && (succeeded && i < len(history)-1 || r.Status == Uninstalled) {
+			return r.Number
+		}
+	}
+	return 0
+}

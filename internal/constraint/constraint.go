@@ -145,10 +145,10 @@ func (c Constraint) Match(f Facts) bool {
 
 // lookup returns the fact that a constraint key names.
 func (f Facts) lookup(key string) (value string, known bool) {
-	if label, ok := cutPrefixFold(key, "node.labels."); ok {
+	if label, ok := CutPrefixFold(key, "node.labels."); ok {
 		return f.NodeLabels[label], true
 	}
-	if label, ok := cutPrefixFold(key, "engine.labels."); ok {
+	if label, ok := CutPrefixFold(key, "engine.labels."); ok {
 		return f.EngineLabels[label], true
 	}
 	switch strings.ToLower(key) {
@@ -185,8 +185,8 @@ func (c Constraint) compareIP(have string) bool {
 	return err == nil && (want == ip) != c.negated
 }
 
-// cutPrefixFold returns s without a prefix that it has in whatever case.
-func cutPrefixFold(s, prefix string) (string, bool) {
+// CutPrefixFold returns s without a prefix that it has in whatever case.
+func CutPrefixFold(s, prefix string) (string, bool) {
 	if len(s) <= len(prefix) || !strings.EqualFold(s[:len(prefix)], prefix) {
 		return "", false
 	}

@@ -123,9 +123,9 @@ func (c Constraint) matchSet(f Facts) bool {
 
 // Value returns what a key names, and whether the node has it. A label may exist and be empty.
 func (f Facts) Value(key string) (value string, exists bool) {
-	if label, ok := cutPrefixFold(key, "node.labels."); ok {
+	if label, ok := CutPrefixFold(key, "node.labels."); ok {
 		value, exists = f.NodeLabels[label]
-	} else if label, ok := cutPrefixFold(key, "engine.labels."); ok {
+	} else if label, ok := CutPrefixFold(key, "engine.labels."); ok {
 		value, exists = f.EngineLabels[label]
 	} else {
 		value, _ = f.lookup(key)
@@ -136,7 +136,7 @@ func (f Facts) Value(key string) (value string, exists bool) {
 // NodeLabel returns the node label that c asks about, and a value with which a node meets c.
 // If remove is set, a node meets c without the label.
 func (c Constraint) NodeLabel() (key, value string, remove, ok bool) {
-	key, ok = cutPrefixFold(c.key, "node.labels.")
+	key, ok = CutPrefixFold(c.key, "node.labels.")
 	switch c.operator {
 	case opExists:
 		return key, "true", false, ok

@@ -28,3 +28,19 @@ func Origin(named reference.Named, id string, repoDigests []string) (local bool,
 	}
 	return true, ""
 }
+
+// SameImage reports whether a service runs what a file asks for: the same name
+// and tag, at whatever digest if the file gives none.
+func SameImage(running, asked string) bool {
+	a, errA := reference.ParseNormalizedNamed(running)
+	b, errB := reference.ParseNormalizedNamed(asked)
+	if errA != nil || errB != nil {
+		return running == asked
+	}
+	if _, exact := b.(reference.Digested); exact {
+		return a.String() == b.String()
+	}
+	tagged, ok := reference.TagNameOnly(a).(reference.Tagged)
+	wanted, _ := reference.TagNameOnly(b).(reference.Tagged)
+	return ok && a.Name() == b.Name() && tagged.Tag() == wanted.Tag()
+}

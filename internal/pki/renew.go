@@ -187,22 +187,10 @@ func (r *Renewer) Run(ctx context.Context) error {
 			}
 			wait = pause.Next()
 		}
-		if err := r.sleep(ctx, wait); err != nil {
+		if err := backoff.Until(ctx, r.poke, time.Now().Add(wait)); err != nil {
 			return err
 		}
 	}
-}
-
-func (r *Renewer) sleep(ctx context.Context, wait time.Duration) error {
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-r.poke:
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	return nil
 }
 
 // renewAt draws the moment of renewal, so that nodes which joined together do

@@ -54,57 +54,79 @@ const (
 // ErrSlow is [events.ErrSlow].
 var ErrSlow = events.ErrSlow
 
-// FindService calls [query.FindService].
+// FindService has moved.
+//
+// Deprecated: use [query.FindService].
 func FindService(v *state.View, ref string) (*state.Service, error) {
 	return query.FindService(v, ref)
 }
 
-// FindTask calls [query.FindTask].
+// FindTask has moved.
+//
+// Deprecated: use [query.FindTask].
 func FindTask(v *state.View, ref string) (*state.Task, error) {
 	return query.FindTask(v, ref)
 }
 
-// Locate calls [query.Locate].
+// Locate has moved.
+//
+// Deprecated: use [query.Locate].
 func Locate(v *state.View, ref string) (Place, error) {
 	return query.Locate(v, ref)
 }
 
-// NodeName calls [query.NodeName].
+// NodeName has moved.
+//
+// Deprecated: use [query.NodeName].
 func NodeName(v *state.View, id string) string {
 	return query.NodeName(v, id)
 }
 
-// TaskName calls [query.TaskName].
+// TaskName has moved.
+//
+// Deprecated: use [query.TaskName].
 func TaskName(v *state.View, t *state.Task) string {
 	return query.TaskName(v, t)
 }
 
-// TaskTTY calls [query.TaskTTY].
+// TaskTTY has moved.
+//
+// Deprecated: use [query.TaskTTY].
 func TaskTTY(v *state.View, t *state.Task) bool {
 	return query.TaskTTY(v, t)
 }
 
-// ParseNetworkFilter calls [query.ParseNetworkFilter].
+// ParseNetworkFilter has moved.
+//
+// Deprecated: use [query.ParseNetworkFilter].
 func ParseNetworkFilter(params url.Values) (NetworkFilter, error) {
 	return query.ParseNetworkFilter(params)
 }
 
-// ParsePruneFilter calls [query.ParsePruneFilter].
+// ParsePruneFilter has moved.
+//
+// Deprecated: use [query.ParsePruneFilter].
 func ParsePruneFilter(params url.Values, now time.Time) (PruneFilter, error) {
 	return query.ParsePruneFilter(params, now)
 }
 
-// PresentCluster calls [query.PresentCluster].
+// PresentCluster has moved.
+//
+// Deprecated: use [query.PresentCluster].
 func PresentCluster(c *state.Cluster) swarm.ClusterInfo {
 	return query.PresentCluster(c)
 }
 
-// CheckNewSwarm calls [validate.CheckNewSwarm].
+// CheckNewSwarm has moved.
+//
+// Deprecated: use [validate.CheckNewSwarm].
 func CheckNewSwarm(defaults, spec swarm.Spec) error {
 	return validate.CheckNewSwarm(defaults, spec)
 }
 
-// RestoreStack calls [deploy.RestoreStack].
+// RestoreStack has moved.
+//
+// Deprecated: use [deploy.RestoreStack].
 func RestoreStack(v *state.View, name string, to uint64, why string, now time.Time) ([]state.Change, error) {
 	return deploy.RestoreStack(v, name, to, why, now)
 }

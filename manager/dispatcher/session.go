@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/api/assignment"
+	"shoal/internal/backoff"
 	"shoal/internal/wakeup"
 )
 
@@ -239,10 +240,5 @@ func (s *session) pause(d time.Duration) error {
 	if d <= 0 {
 		return nil
 	}
-	select {
-	case <-time.After(d):
-		return nil
-	case <-s.ctx.Done():
-		return s.ctx.Err()
-	}
+	return backoff.Pause(s.ctx, d)
 }

@@ -165,7 +165,7 @@ func (p *Planner) Rollback(r appspec.Rollback) (result appspec.Result, err error
 }
 
 func (p *Planner) rollbackTarget(r appspec.Rollback) (*appspec.Revision, error) {
-	number := cmp.Or(r.To, p.defaultTarget(r.WithData))
+	number := cmp.Or(r.To, appspec.RollbackTarget(p.release.History, r.WithData))
 	switch target := p.revision(number); {
 	case number == 0 && r.WithData:
 		return nil, apierr.Precondition(`release %s has no snapshot: only "shoal app upgrade --snapshot" takes one`, p.Name)
@@ -178,18 +178,6 @@ func (p *Planner) rollbackTarget(r appspec.Rollback) (*appspec.Revision, error) 
 	default:
 		return target, nil
 	}
-}
-
-// defaultTarget returns the revision that a rollback without a number goes to, or 0.
-func (p *Planner) defaultTarget(withData bool) uint64 {
-	latest := p.release.Latest().Number
-	for _, r := range slices.Backward(p.release.History) {
-		succeeded := r.Status == appspec.Deployed || r.Status == appspec.Superseded
-		if withData && r.Snapshot != nil || !withData && (succeeded && r.Number < latest || r.Status == appspec.Uninstalled) {
-			return r.Number
-		}
-	}
-	return 0
 }
 
 // Uninstall plans to remove the release's stack.

@@ -5,8 +5,8 @@ import (
 	"container/heap"
 	"maps"
 	"slices"
-	"strings"
 
+	"shoal/internal/constraint"
 	"shoal/raftstore/state"
 )
 
@@ -111,10 +111,10 @@ type label func(*state.Node) string
 // labelOf returns the label that a spread descriptor names. Descriptors that
 // name something else are ignored, as in Swarm.
 func labelOf(descriptor string) (label, bool) {
-	if key, ok := cutPrefixFold(descriptor, "node.labels."); ok {
+	if key, ok := constraint.CutPrefixFold(descriptor, "node.labels."); ok {
 		return func(n *state.Node) string { return n.Spec.Labels[key] }, true
 	}
-	if key, ok := cutPrefixFold(descriptor, "engine.labels."); ok {
+	if key, ok := constraint.CutPrefixFold(descriptor, "engine.labels."); ok {
 		return func(n *state.Node) string { return n.Description.Engine.Labels[key] }, true
 	}
 	return nil, false
@@ -124,13 +124,6 @@ func labelOf(descriptor string) (label, bool) {
 func SpreadsBy(descriptor string) bool {
 	_, ok := labelOf(descriptor)
 	return ok
-}
-
-func cutPrefixFold(s, prefix string) (string, bool) {
-	if len(s) <= len(prefix) || !strings.EqualFold(s[:len(prefix)], prefix) {
-		return "", false
-	}
-	return s[len(prefix):], true
 }
 
 // branches is a heap of branches, the one with the fewest tasks first.

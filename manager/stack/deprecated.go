@@ -8,12 +8,16 @@ import (
 	"shoal/raftstore/state"
 )
 
-// Judge calls [query.Judge].
+// Judge has moved.
+//
+// Deprecated: use [query.Judge].
 func Judge(v *state.View, s *state.Service, now time.Time) (stackspec.Progress, time.Time) {
 	return query.Judge(v, s, now)
 }
 
-// UpdateFailed calls [query.UpdateFailed].
+// UpdateFailed has moved.
+//
+// Deprecated: use [query.UpdateFailed].
 func UpdateFailed(s *state.Service) string {
 	return query.UpdateFailed(s)
 }

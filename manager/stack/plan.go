@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/api/stackspec"
+	"shoal/manager/controller"
 	"shoal/manager/query"
 	"shoal/manager/stack/deploy"
 	"shoal/raftstore/state"
@@ -65,8 +66,8 @@ func follow(v *state.View, s *state.Stack, now time.Time, restore Restore) outco
 	case s.Phase == stackspec.Failed:
 		return outcome{due: all.Due}
 	case !all.Failed && !late:
-		if s.Phase == stackspec.Deploying && !s.Deadline.IsZero() && (all.Due.IsZero() || s.Deadline.Before(all.Due)) {
-			all.Due = s.Deadline
+		if s.Phase == stackspec.Deploying {
+			all.Due = controller.Earlier(all.Due, s.Deadline)
 		}
 		return outcome{due: all.Due}
 	}

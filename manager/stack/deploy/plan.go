@@ -7,13 +7,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distribution/reference"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
+	"shoal/internal/pin"
 	"shoal/manager/allocator"
 	"shoal/manager/control"
 	"shoal/manager/query"
@@ -246,7 +246,7 @@ func (p *StackPlan) inherit(spec, old *swarm.ServiceSpec) {
 	}
 	spec.TaskTemplate.ForceUpdate = max(spec.TaskTemplate.ForceUpdate, old.TaskTemplate.ForceUpdate)
 	c, was := *spec.TaskTemplate.ContainerSpec, old.TaskTemplate.ContainerSpec
-	if was != nil && !validate.IsPinned(c.Image) && sameImage(c.Image, was.Image) {
+	if was != nil && !validate.IsPinned(c.Image) && pin.SameImage(was.Image, c.Image) {
 		c.Image = was.Image
 		keepPlatforms(&spec.TaskTemplate, old.TaskTemplate.Placement)
 	}
@@ -392,21 +392,4 @@ func (p *StackPlan) resolve(spec *swarm.ServiceSpec) error {
 		})
 	}
 	return apierr.At("TaskTemplate.Networks", control.ResolveNetworks(v, spec))
-}
-
-// sameImage reports whether an image that a service has is what name means, but
-// for a digest.
-func sameImage(name, has string) bool {
-	a, errA := reference.ParseNormalizedNamed(name)
-	b, errB := reference.ParseNormalizedNamed(has)
-	if errA != nil || errB != nil {
-		return name == has
-	}
-	bare := reference.TrimNamed(b)
-	if tagged, ok := b.(reference.Tagged); ok {
-		if bare, errB = reference.WithTag(bare, tagged.Tag()); errB != nil {
-			return false
-		}
-	}
-	return reference.TagNameOnly(a).String() == reference.TagNameOnly(bare).String()
 }

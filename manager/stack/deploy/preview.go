@@ -10,6 +10,7 @@ import (
 	"shoal/internal/id"
 	"shoal/internal/taskstate"
 	"shoal/manager/allocator"
+	"shoal/manager/controller"
 	"shoal/manager/orchestrator"
 	"shoal/manager/query"
 	"shoal/manager/scheduler"
@@ -91,9 +92,7 @@ func (f *foresight) run(services []string) bool {
 			if !step(changes) {
 				return false
 			}
-			if !next.IsZero() && (due.IsZero() || next.Before(due)) {
-				due = next
-			}
+			due = controller.Earlier(due, next)
 		}
 		if f.tasks > maxPreviewed || !step(allocator.Preview(f.draft.View(), f.now)) || !step(scheduler.Preview(f.draft.View(), f.now)) || !step(f.work(services)) {
 			return false

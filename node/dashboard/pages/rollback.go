@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/containerd/errdefs"
@@ -64,14 +63,7 @@ func stackRollback(newestFirst []stackspec.Revision) (b rollback) {
 
 // releaseRollback selects the target as `shoal app rollback` does. To is 0 if there is none.
 func releaseRollback(release appspec.Release) rollback {
-	latest := release.Latest().Number
-	for _, rev := range slices.Backward(release.History) {
-		succeeded := rev.Status == appspec.Deployed || rev.Status == appspec.Superseded
-		if succeeded && rev.Number < latest || rev.Status == appspec.Uninstalled {
-			return rollback{latest, rev.Number}
-		}
-	}
-	return rollback{From: latest}
+	return rollback{release.Latest().Number, appspec.RollbackTarget(release.History, false)}
 }
 
 // defaultRollback offers a rollback, or links to the history if there are other revisions
