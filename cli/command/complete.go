@@ -11,7 +11,10 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/appspec"
 	"shoal/api/client"
+	"shoal/api/stackspec"
+	"shoal/api/volumespec"
 )
 
 // completeTimeout: a user waits with a finger on the tab key.
@@ -140,103 +143,51 @@ func (s *Shell) operandNames(ctx context.Context, c *Command) []string {
 	if err != nil {
 		return nil
 	}
-	switch c.Completes {
+	names := objectNames(ctx, api, c.Completes)
+	if c.Name == "scale" {
+		names = namesOf(names, func(name string) string { return name + "=" })
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// objectNames ignores errors: without a response there are no names.
+func objectNames(ctx context.Context, api *client.Client, kind string) []string {
+	switch kind {
 	case "node":
-		return nodeNames(ctx, api)
+		nodes, err := api.NodeList(ctx, swarm.NodeListOptions{})
+		if err != nil {
+			return nil
+		}
+		return append(namesOf(nodes, func(n swarm.Node) string { return n.Description.Hostname }), "self")
 	case "network":
-		return networkNames(ctx, api)
+		networks, _ := api.NetworkList(ctx, network.ListOptions{})
+		return namesOf(networks, func(n network.Summary) string { return n.Name })
 	case "volume":
-		return volumeNames(ctx, api)
-	case "secret", "config":
-		return valueNames(ctx, api, c.Completes)
-	case "stack":
-		return stackNames(ctx, api)
-	case "release":
-		return releaseNames(ctx, api)
-	}
-	services, err := api.ServiceList(ctx, swarm.ServiceListOptions{})
-	if err != nil {
-		return nil
-	}
-	var out []string
-	for _, service := range services {
-		name := service.Spec.Name
-		if c.Name == "scale" {
-			name += "="
-		}
-		out = append(out, name)
-	}
-	sort.Strings(out)
-	return out
-}
-
-func stackNames(ctx context.Context, api *client.Client) (out []string) {
-	stacks, _ := api.ListStacks(ctx) // without an answer there are no names
-	for _, stack := range stacks {
-		out = append(out, stack.Name)
-	}
-	sort.Strings(out)
-	return out
-}
-
-func releaseNames(ctx context.Context, api *client.Client) (out []string) {
-	releases, _ := api.ListReleases(ctx) // without a response there are no names
-	for _, r := range releases {
-		out = append(out, r.Name)
-	}
-	return out
-}
-
-func networkNames(ctx context.Context, api *client.Client) (out []string) {
-	networks, err := api.NetworkList(ctx, network.ListOptions{})
-	if err != nil {
-		return nil
-	}
-	for _, n := range networks {
-		out = append(out, n.Name)
-	}
-	sort.Strings(out)
-	return out
-}
-
-func volumeNames(ctx context.Context, api *client.Client) (out []string) {
-	volumes, _ := api.ListVolumes(ctx, false) // without a response there are no names
-	for _, v := range volumes {
-		out = append(out, v.Ref)
-	}
-	claims, _ := api.ListClaims(ctx)
-	for _, c := range claims {
-		out = append(out, c.Name)
-	}
-	sort.Strings(out)
-	return slices.Compact(out)
-}
-
-func valueNames(ctx context.Context, api *client.Client, kind string) (out []string) {
-	if kind == "config" {
-		configs, _ := api.ConfigList(ctx, swarm.ConfigListOptions{}) // without an answer there are no names
-		for _, c := range configs {
-			out = append(out, c.Spec.Name)
-		}
-	} else {
+		volumes, _ := api.ListVolumes(ctx, false)
+		claims, _ := api.ListClaims(ctx)
+		return append(namesOf(volumes, func(v volumespec.Volume) string { return v.Ref }),
+			namesOf(claims, func(c volumespec.ClaimStatus) string { return c.Name })...)
+	case "secret":
 		secrets, _ := api.SecretList(ctx, swarm.SecretListOptions{})
-		for _, s := range secrets {
-			out = append(out, s.Spec.Name)
-		}
+		return namesOf(secrets, func(s swarm.Secret) string { return s.Spec.Name })
+	case "config":
+		configs, _ := api.ConfigList(ctx, swarm.ConfigListOptions{})
+		return namesOf(configs, func(c swarm.Config) string { return c.Spec.Name })
+	case "stack":
+		stacks, _ := api.ListStacks(ctx)
+		return namesOf(stacks, func(s stackspec.Stack) string { return s.Name })
+	case "release":
+		releases, _ := api.ListReleases(ctx)
+		return namesOf(releases, func(r appspec.Release) string { return r.Name })
 	}
-	sort.Strings(out)
-	return out
+	services, _ := api.ServiceList(ctx, swarm.ServiceListOptions{})
+	return namesOf(services, func(s swarm.Service) string { return s.Spec.Name })
 }
 
-func nodeNames(ctx context.Context, api *client.Client) []string {
-	nodes, err := api.NodeList(ctx, swarm.NodeListOptions{})
-	if err != nil {
-		return nil
+func namesOf[T any](objects []T, name func(T) string) (names []string) {
+	for _, o := range objects {
+		names = append(names, name(o))
 	}
-	out := []string{"self"}
-	for _, n := range nodes {
-		out = append(out, n.Description.Hostname)
-	}
-	sort.Strings(out)
-	return out
+	return names
 }

@@ -74,6 +74,11 @@ func (f *Flags) Add(v Value, kind, names, usage string) *Flag {
 	return fl
 }
 
+// Func adds a flag that passes each value to set.
+func (f *Flags) Func(set func(string) error, kind, names, usage string) *Flag {
+	return f.Add(FuncValue(set), kind, names, usage)
+}
+
 // Toggle adds a boolean flag.
 func (f *Flags) Toggle(p *bool, names, usage string) {
 	fl := f.Add((*toggle)(p), "", names, usage)
@@ -88,7 +93,7 @@ func (f *Flags) Text(p *string, names, usage string) *Flag {
 
 // Choice adds a flag that accepts one of words.
 func (f *Flags) Choice(p *string, names, usage string, words ...string) *Flag {
-	fl := f.Add(&choice{p: p, words: words}, "string", names, usage)
+	fl := f.Func(choice{p: p, words: words}.Set, "string", names, usage)
 	fl.Words = words
 	return fl
 }

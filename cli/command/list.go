@@ -31,7 +31,24 @@ func (l *ListFlags) Add(f *Flags, what string, keys ...string) {
 	l.Filter = opts.NewFilterOpt()
 	f.AddFormat(&l.Format)
 	f.Toggle(&l.Quiet, "quiet,q", "Only display "+what)
-	f.Add(&FilterValue{&l.Filter, keys}, "filter", "filter,f", "Filter output by "+strings.Join(keys, ", ")+" (format: KEY=VALUE)")
+	if len(keys) > 0 {
+		f.Add(&FilterValue{&l.Filter, keys}, "filter", "filter,f", "Filter output by "+strings.Join(keys, ", ")+" (format: KEY=VALUE)")
+	}
+}
+
+// NewList returns the flags of a list. Its --quiet prints what, and keys are its filters.
+func NewList(what string, keys ...string) (*ListFlags, *Flags) {
+	l, f := &ListFlags{}, &Flags{}
+	l.Add(f, what, keys...)
+	return l, f
+}
+
+// NewTaskList returns the flags for PrintTasks.
+func NewTaskList(keys ...string) (*ListFlags, *Flags) {
+	l, f := NewList("task IDs", keys...)
+	f.Toggle(&l.NoTrunc, "no-trunc", "Do not truncate output")
+	f.Toggle(&l.NoResolve, "no-resolve", "Do not map IDs to Names")
+	return l, f
 }
 
 // AddFormat adds the --format flag of a table.
@@ -151,6 +168,9 @@ func (i *InspectFlags) Check() error {
 
 // Inspect prints what get finds, and reports what it does not.
 func (s *Shell) Inspect(i *InspectFlags, refs []string, get func(ref string) (any, []byte, error), pretty func(any)) error {
+	if err := i.Check(); err != nil {
+		return err
+	}
 	var errs []error
 	var found []format.Object
 	for _, ref := range refs {

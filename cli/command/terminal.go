@@ -1,7 +1,9 @@
 package command
 
 import (
+	"bufio"
 	"context"
+	"fmt"
 	"os"
 
 	"github.com/docker/docker/api/types/container"
@@ -55,5 +57,35 @@ func (t Terminal) Follow(ctx context.Context, resize func(context.Context, conta
 		case <-ctx.Done():
 			return
 		}
+	}
+}
+
+// ReadSecret reads a line from standard input. On a terminal, it prompts and hides the input.
+func (s *Shell) ReadSecret(ctx context.Context, prompt string) (string, error) {
+	if t := s.Terminal(); t.Is {
+		state, err := term.SaveState(t.In)
+		if err != nil {
+			return "", err
+		}
+		if err := term.DisableEcho(t.In, state); err != nil {
+			return "", err
+		}
+		defer func() {
+			_ = term.RestoreTerminal(t.In, state) // nothing else could restore it
+			fmt.Fprintln(s.Err)
+		}()
+		fmt.Fprint(s.Err, prompt)
+	}
+	lines := bufio.NewScanner(s.In)
+	done := make(chan error, 1)
+	go func() { // a read cannot be interrupted; after Ctrl-C it ends with the process
+		lines.Scan()
+		done <- lines.Err()
+	}()
+	select {
+	case err := <-done:
+		return lines.Text(), err
+	case <-ctx.Done():
+		return "", ctx.Err()
 	}
 }

@@ -12,6 +12,13 @@ import (
 	"shoal/internal/shellword"
 )
 
+// FuncValue is a Value that only parses. The help shows defaults from Flag.Def.
+type FuncValue func(string) error
+
+// Set implements Value.
+func (v FuncValue) Set(s string) error { return v(s) }
+func (FuncValue) String() string       { return "" }
+
 // text is any string.
 type text string
 
@@ -37,19 +44,12 @@ type choice struct {
 	words []string
 }
 
-func (c *choice) Set(s string) error {
+func (c choice) Set(s string) error {
 	if slices.Contains(c.words, s) {
 		*c.p = s
 		return nil
 	}
 	return fmt.Errorf("must be one of %s", QuoteAll(c.words))
-}
-
-func (c *choice) String() string {
-	if c.p == nil {
-		return ""
-	}
-	return *c.p
 }
 
 // QuoteAll returns a comma-separated list of quoted words.

@@ -126,3 +126,11 @@ func Constraint(s string) (string, error) {
 	}
 	return s, nil
 }
+
+// Setter returns a function that parses a value into *p.
+func Setter[T any](p *T, parse func(string) (T, error)) func(string) error {
+	return func(text string) (err error) {
+		*p, err = parse(text)
+		return err
+	}
+}

@@ -119,14 +119,6 @@ func printObject[T any](s *command.Shell, o releaseOutput, v T, text func(io.Wri
 	}
 }
 
-// printReleaseRows prints a table.
-func printReleaseRows(s *command.Shell, o releaseOutput, table format.Table, quiet bool, rows []format.ReleaseRow) error {
-	if o.template != "" || !o.structured() {
-		return format.Write(s.Out, table, o.template, quiet, rows)
-	}
-	return printObject(s, o, rows, nil)
-}
-
 // addHelmFlag accepts a switch of Helm that changes nothing here.
 func addHelmFlag(f *command.Flags, name, reason string) {
 	f.Toggle(new(bool), name, "Accepted for Helm compatibility; "+reason)

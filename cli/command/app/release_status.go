@@ -39,7 +39,7 @@ func listReleasesCommand(s *command.Shell) *command.Command {
 			if quiet && output.template == "" && output.structured() {
 				return printObject(s, output, names, nil)
 			}
-			return printReleaseRows(s, output, format.Releases(), quiet, rows)
+			return printListing(s, output, format.Releases(), quiet, rows)
 		}),
 	}
 }
@@ -63,7 +63,7 @@ func historyCommand(s *command.Shell) *command.Command {
 			for _, rev := range r.History[max(int64(len(r.History))-limit, 0):] {
 				rows = append(rows, format.NewReleaseRow(r.Name, rev, time.Now()))
 			}
-			return printReleaseRows(s, output, format.ReleaseHistory(), quiet, rows)
+			return printListing(s, output, format.ReleaseHistory(), quiet, rows)
 		}),
 	}
 }

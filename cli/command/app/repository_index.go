@@ -34,7 +34,7 @@ func repoAddCommand(s *command.Shell) *command.Command {
 		Flags:    f, Min: 2, Max: 2,
 		Run: func(ctx context.Context, args []string) (err error) {
 			if o.Username != "" && o.Password == "" && (passwordStdin || s.Terminal().Is) {
-				if o.Password, err = readSecret(ctx, s, "Password: "); err != nil {
+				if o.Password, err = s.ReadSecret(ctx, "Password: "); err != nil {
 					return err
 				}
 			}

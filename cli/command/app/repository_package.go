@@ -5,11 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"strings"
-
-	"github.com/moby/term"
 
 	"shoal/cli/chart/source"
 	"shoal/cli/command"
@@ -75,57 +72,22 @@ func (p *packageFlags) passphrase(ctx context.Context, s *command.Shell, userID 
 	fromEnv := s.Getenv("HELM_KEY_PASSPHRASE")
 	switch {
 	case p.passphraseFile == "-":
-		return readSecret(ctx, s, "Passphrase: ")
+		return s.ReadSecret(ctx, "Passphrase: ")
 	case p.passphraseFile != "":
 		file, err := os.Open(p.passphraseFile)
 		if err != nil {
 			return "", err
 		}
 		defer file.Close()
-		return firstLine(file)
+		lines := bufio.NewScanner(file)
+		lines.Scan()
+		return lines.Text(), lines.Err()
 	case fromEnv != "":
 		return fromEnv, nil
 	case s.Terminal().Is:
-		return readSecret(ctx, s, fmt.Sprintf("Passphrase for %q: ", userID))
+		return s.ReadSecret(ctx, fmt.Sprintf("Passphrase for %q: ", userID))
 	}
 	return "", errors.New("it is encrypted; use --passphrase-file or set HELM_KEY_PASSPHRASE")
-}
-
-// readSecret reads a line from standard input. On a terminal, it prompts and hides the input.
-func readSecret(ctx context.Context, s *command.Shell, prompt string) (string, error) {
-	if t := s.Terminal(); t.Is {
-		state, err := term.SaveState(t.In)
-		if err != nil {
-			return "", err
-		}
-		if err := term.DisableEcho(t.In, state); err != nil {
-			return "", err
-		}
-		defer func() {
-			_ = term.RestoreTerminal(t.In, state) // nothing else could restore it
-			fmt.Fprintln(s.Err)
-		}()
-		fmt.Fprint(s.Err, prompt)
-	}
-	var line string
-	done := make(chan error, 1)
-	go func() { // a read cannot be interrupted; after Ctrl-C it ends with the process
-		var err error
-		line, err = firstLine(s.In)
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		return line, err
-	case <-ctx.Done():
-		return "", ctx.Err()
-	}
-}
-
-func firstLine(r io.Reader) (string, error) {
-	lines := bufio.NewScanner(r)
-	lines.Scan()
-	return lines.Text(), lines.Err()
 }
 
 func dependencyCommand(s *command.Shell) *command.Command {

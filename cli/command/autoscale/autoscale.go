@@ -33,13 +33,7 @@ func Command(s *command.Shell) *command.Command {
 }
 
 func list(s *command.Shell) *command.Command {
-	var (
-		template string
-		quiet    bool
-		f        = &command.Flags{}
-	)
-	f.AddFormat(&template)
-	f.Toggle(&quiet, "quiet,q", "Only display service names")
+	l, f := command.NewList("service names")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS] [SERVICE...]", Short: "List autoscaled services with their signals and status",
 		Long:  "Each signal is shown as current value/target.",
@@ -49,7 +43,7 @@ func list(s *command.Shell) *command.Command {
 			if len(statuses) == 0 && err != nil {
 				return err
 			}
-			return errors.Join(err, format.WriteAutoscalers(s.Out, template, quiet, statuses))
+			return errors.Join(err, format.WriteAutoscalers(s.Out, l.Format, l.Quiet, statuses))
 		}),
 	}
 }
@@ -80,14 +74,10 @@ func set(s *command.Shell) *command.Command {
 			"Range:    min (0 lets the service sleep after idle), max\n" +
 			"Behavior: up-window, down-window, tolerance, mode=advise and more; see docs/autoscaling.md",
 		Min: 2, Max: 2, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			policy, err := autoscale.Parse(args[1])
 			if err != nil {
 				return fmt.Errorf("invalid autoscale policy: %w", err)
-			}
-			api, err := s.Connect()
-			if err != nil {
-				return err
 			}
 			if err := api.SetAutoscaler(ctx, args[0], *policy); err != nil {
 				return err
@@ -98,7 +88,7 @@ func set(s *command.Shell) *command.Command {
 				s.Warn([]string{fmt.Sprintf("service %s is not being scaled (%s)", status.Service, format.AutoscalerStatus(status))})
 			}
 			return nil
-		},
+		}),
 	}
 }
 

@@ -25,15 +25,11 @@ func BackupCommand(s *command.Shell) *command.Command {
 			"Print the key with 'shoal backup --show-key' and store it separately: 'shoal restore' requires it. The key never changes.\n" +
 			"Managers also write hourly backups to the backups directory in their state directory. Volume data is not included.",
 		Flags: f, Min: 0, Max: 1,
-		Run: func(ctx context.Context, args []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			switch {
 			case showKey && len(args) > 0:
 				return errors.New("--show-key cannot be combined with FILE")
 			case showKey:
-				api, err := s.Connect()
-				if err != nil {
-					return err
-				}
 				key, err := api.BackupKey(ctx)
 				if err != nil {
 					return err
@@ -43,16 +39,12 @@ func BackupCommand(s *command.Shell) *command.Command {
 			case len(args) == 0:
 				return errors.New("FILE is required: specify a path, or - for standard output")
 			}
-			return runBackup(ctx, s, args[0])
-		},
+			return runBackup(ctx, s, api, args[0])
+		}),
 	}
 }
 
-func runBackup(ctx context.Context, s *command.Shell, path string) error {
-	api, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func runBackup(ctx context.Context, s *command.Shell, api *client.Client, path string) error {
 	if path == "-" {
 		if s.Terminal().OutIs {
 			return errors.New("refusing to write a backup to a terminal: specify a file or redirect standard output")

@@ -57,7 +57,7 @@ func caRotateCommand(s *command.Shell) *command.Command {
 	)
 	f.Text(&certFile, "ca-cert", "Path to the new root CA certificate (PEM)").Wants("a file")
 	f.Text(&keyFile, "ca-key", "Path to the new root CA key (PEM, ECDSA P-256)").Wants("a file")
-	f.Add(&external, "external-ca", "external-ca", externalUsage)
+	f.Func(external.Set, "external-ca", "external-ca", externalUsage)
 	f.Toggle(&detach, "detach,d", "Exit immediately instead of waiting for the rotation to finish")
 	f.Toggle(&quiet, "quiet,q", "Suppress progress output")
 	return &command.Command{
@@ -66,7 +66,7 @@ func caRotateCommand(s *command.Shell) *command.Command {
 			"The rotation waits for offline nodes; remove any that will not return.\n" +
 			"Both join tokens change, and client certificates must be reissued with 'shoal certificate'.",
 		Flags: f,
-		Run: func(ctx context.Context, _ []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			if certFile == "" && keyFile != "" || keyFile == "" && certFile != "" && len(external) == 0 {
 				return errors.New("--ca-cert and --ca-key must be used together, unless --external-ca holds the key")
 			}
@@ -81,17 +81,13 @@ func caRotateCommand(s *command.Shell) *command.Command {
 				}
 				*into = string(data)
 			}
-			return rotateRoot(ctx, s, config, detach, progress.Display(s, quiet))
-		},
+			return rotateRoot(ctx, s, api, config, detach, progress.Display(s, quiet))
+		}),
 	}
 }
 
-func rotateRoot(ctx context.Context, s *command.Shell, config swarm.CAConfig, detach bool, show format.Progress) error {
-	api, err := s.Connect()
-	if err != nil {
-		return err
-	}
-	err = command.Reread(func() error {
+func rotateRoot(ctx context.Context, s *command.Shell, api *client.Client, config swarm.CAConfig, detach bool, show format.Progress) error {
+	err := command.Reread(func() error {
 		cluster, err := api.SwarmInspect(ctx)
 		if err != nil {
 			return err

@@ -15,7 +15,6 @@ const externalUsage = "External CA that signs node certificates, repeatable (for
 // externalCAs are CAs outside of the cluster, written as for docker swarm.
 type externalCAs []*swarm.ExternalCA
 
-// Set implements value.
 func (e *externalCAs) Set(s string) error {
 	fields, err := csv.NewReader(strings.NewReader(s)).Read()
 	if err != nil {
@@ -49,12 +48,4 @@ func (e *externalCAs) Set(s string) error {
 	}
 	*e = append(*e, ca)
 	return nil
-}
-
-func (e *externalCAs) String() string {
-	urls := make([]string, len(*e))
-	for i, ca := range *e {
-		urls[i] = ca.URL
-	}
-	return strings.Join(urls, ", ")
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"net/netip"
-	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -56,13 +55,13 @@ func InitCommand(s *command.Shell) *command.Command {
 	f.Toggle(&c.force, "force-new-cluster", "Recover from quorum loss (same as 'shoal recover')")
 	f.Toggle(&c.autolock, "autolock", "Require an unlock key to restart a manager")
 	f.Add(&command.Integer{P: &c.dataPort, Min: 1024, Max: 49151}, "port", "data-path-port", "UDP port for data path traffic (1024 to 49151)").Def("4789")
-	f.Add(&c.pools, "cidr", "default-addr-pool", "Address pool for overlay networks, repeatable (format: CIDR)")
+	f.Func(c.pools.Set, "cidr", "default-addr-pool", "Address pool for overlay networks, repeatable (format: CIDR)")
 	f.Add(&command.Integer{P: &c.poolSize, Min: 1, Max: 29}, "bits", "default-addr-pool-mask-length", "Prefix length of subnets allocated from the address pools").Def("24")
-	f.Add(&c.mesh, "cidr", "mesh-pool", "Address pool for the routing mesh, one /24 per node (format: CIDR)").Def("10.252.0.0/14")
+	f.Func(c.mesh.Set, "cidr", "mesh-pool", "Address pool for the routing mesh, one /24 per node (format: CIDR)").Def("10.252.0.0/14")
 	f.Add(&command.Integer{P: &c.history, Min: 0, Max: math.MaxInt32}, "int", "task-history-limit", "Task history retention limit per slot").Def("5")
 	f.Add(&command.Span{P: &c.heartbeat, Least: time.Second}, "duration", "dispatcher-heartbeat", "Stored for Docker compatibility; has no effect").Def("chosen by the server")
 	f.Add(&command.Span{P: &c.certExpiry, Least: time.Hour}, "duration", "cert-expiry", "Validity of node certificates").Def("2160h0m0s")
-	f.Add(&c.external, "external-ca", "external-ca", externalUsage)
+	f.Func(c.external.Set, "external-ca", "external-ca", externalUsage)
 	f.Add(&command.Integer{P: &c.snapshotInterval, Min: 1, Max: math.MaxInt64}, "int", "snapshot-interval", "Stored for Docker compatibility; has no effect").Def("10000")
 	f.Add(&command.Integer{P: &c.maxSnapshots, Min: 0, Max: math.MaxInt32}, "int", "max-snapshots", "Stored for Docker compatibility; has no effect").Def("0")
 	return &command.Command{
@@ -138,7 +137,6 @@ func (c *clusterFlags) spec(f *command.Flags) swarm.Spec {
 // cidrs is a list of address pools.
 type cidrs []string
 
-// Set implements value.
 func (c *cidrs) Set(s string) error {
 	p, err := netip.ParsePrefix(s)
 	if err != nil {
@@ -148,12 +146,9 @@ func (c *cidrs) Set(s string) error {
 	return nil
 }
 
-func (c *cidrs) String() string { return strings.Join(*c, ", ") }
-
 // meshPool is the one pool that nodes take a /24 each from.
 type meshPool string
 
-// Set implements value.
 func (m *meshPool) Set(s string) error {
 	p, err := netip.ParsePrefix(s)
 	if err != nil || !p.Addr().Is4() || p.Bits() < 8 || p.Bits() > 22 {
@@ -162,5 +157,3 @@ func (m *meshPool) Set(s string) error {
 	*m = meshPool(p.Masked().String())
 	return nil
 }
-
-func (m *meshPool) String() string { return string(*m) }

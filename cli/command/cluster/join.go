@@ -105,22 +105,18 @@ func JoinTokenCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "join-token", Operands: "[OPTIONS] (worker|manager)", Short: "Display or rotate join tokens", Flags: f, Min: 1, Max: 1,
 		Completes: "worker manager",
-		Run: func(ctx context.Context, args []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			if expires != 0 {
-				return runLateToken(ctx, s, args[0], expires, quiet, rotate)
+				return runLateToken(ctx, s, api, args[0], expires, quiet, rotate)
 			}
-			return runJoinToken(ctx, s, args[0], quiet, rotate)
-		},
+			return runJoinToken(ctx, s, api, args[0], quiet, rotate)
+		}),
 	}
 }
 
-func runJoinToken(ctx context.Context, s *command.Shell, role string, quiet, rotate bool) error {
+func runJoinToken(ctx context.Context, s *command.Shell, api *client.Client, role string, quiet, rotate bool) error {
 	if role != "worker" && role != "manager" {
 		return fmt.Errorf("unknown role %q: must be \"worker\" or \"manager\"", role)
-	}
-	api, err := s.Connect()
-	if err != nil {
-		return err
 	}
 	if rotate {
 		err := command.Reread(func() error {
@@ -153,13 +149,9 @@ func runJoinToken(ctx context.Context, s *command.Shell, role string, quiet, rot
 }
 
 // runLateToken prints a token beside the cluster's own that expires.
-func runLateToken(ctx context.Context, s *command.Shell, role string, life time.Duration, quiet, rotate bool) error {
+func runLateToken(ctx context.Context, s *command.Shell, api *client.Client, role string, life time.Duration, quiet, rotate bool) error {
 	if rotate {
 		return errors.New("--rotate applies to the permanent token and cannot be combined with --expires")
-	}
-	api, err := s.Connect()
-	if err != nil {
-		return err
 	}
 	made, err := api.JoinToken(ctx, swarm.NodeRole(role), life)
 	if err != nil {

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +8,6 @@ import (
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
-	"github.com/moby/term"
 
 	"shoal/api/client"
 	"shoal/cli/command"
@@ -22,7 +20,7 @@ func UnlockCommand(s *command.Shell) *command.Command {
 		Long: "Prompts for the unlock key, or reads it from standard input. Get the key with 'shoal unlock-key' on an unlocked manager.\n" +
 			"For unattended restarts, use 'shoal daemon --unlock-key-file'.",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
-			key, err := askKey(s)
+			key, err := askKey(ctx, s)
 			if err != nil {
 				return err
 			}
@@ -40,26 +38,12 @@ func UnlockCommand(s *command.Shell) *command.Command {
 }
 
 // askKey reads a line that is not shown on the terminal.
-func askKey(s *command.Shell) (string, error) {
-	if t := s.Terminal(); t.Is {
-		before, err := term.SaveState(t.In)
-		if err != nil {
-			return "", err
-		}
-		if err := term.DisableEcho(t.In, before); err != nil {
-			return "", err
-		}
-		defer func() {
-			_ = term.RestoreTerminal(t.In, before) // there is no other way back
-			fmt.Fprintln(s.Err)
-		}()
-		fmt.Fprint(s.Err, "Unlock key: ")
+func askKey(ctx context.Context, s *command.Shell) (string, error) {
+	line, err := s.ReadSecret(ctx, "Unlock key: ")
+	if err == nil && strings.TrimSpace(line) == "" {
+		err = errors.New("no unlock key was given")
 	}
-	line, err := bufio.NewReader(s.In).ReadString('\n')
-	if key := strings.TrimSpace(line); key != "" {
-		return key, nil
-	}
-	return "", fmt.Errorf("no unlock key was given (%w)", err)
+	return strings.TrimSpace(line), err
 }
 
 // UnlockKeyCommand returns `shoal unlock-key`.

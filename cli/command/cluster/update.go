@@ -23,21 +23,17 @@ func UpdateCommand(s *command.Shell) *command.Command {
 	f.AddRebalance(&rebalance, `"advise"`)
 	f.Add(&command.Span{P: &standby}, "duration", "standby-after", "How long a voting manager can be down before a non-voting manager replaces it (0s = 5m)").Def("5m")
 	f.Toggle(&autolock, "autolock", "Require an unlock key to restart a manager")
-	f.Add(&external, "external-ca", "external-ca", externalUsage)
+	f.Func(external.Set, "external-ca", "external-ca", externalUsage)
 	return &command.Command{
 		Name: "update", Operands: "[OPTIONS]", Short: "Update cluster settings",
 		Long: "--rebalance sets the default for services without their own policy; see 'shoal service update --rebalance'.\n" +
 			"For Swarm's other settings, use 'docker -H unix:///run/shoal/shoal.sock swarm update'.",
 		Flags: f, Max: 0,
-		Run: func(ctx context.Context, _ []string) error {
+		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, _ []string) error {
 			if len(f.Given()) == 0 {
 				return errors.New("nothing to change: specify a setting, such as --rebalance")
 			}
-			apiClient, err := s.Connect()
-			if err != nil {
-				return err
-			}
-			err = command.Reread(func() error {
+			err := command.Reread(func() error {
 				return updateCluster(ctx, apiClient, func(spec *api.SwarmSpec) {
 					spec.Rebalance = (*api.Rebalance)(command.RebalanceSetting(f, rebalance))
 					if f.Changed("standby-after") {
@@ -59,7 +55,7 @@ func UpdateCommand(s *command.Shell) *command.Command {
 				return nil
 			}
 			return printUnlockKey(ctx, s, apiClient, false)
-		},
+		}),
 	}
 }
 

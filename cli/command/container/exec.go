@@ -41,23 +41,20 @@ func ExecCommand(s *command.Shell) *command.Command {
 		Name: "exec", Operands: "[OPTIONS] TASK|CONTAINER COMMAND [ARG...]", Short: "Run a command in a task on any node",
 		Long:  "Specify a task by name, ID or slot (web.1).\nReturns the command's exit code.",
 		Flags: f, StopAtOperand: true, Min: 2, Max: -1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			o.Cmd, o.Env = args[1:], env
 			o.AttachStdout, o.AttachStderr = !detach, !detach
-			return exec(ctx, s, args[0], name, o, detach)
-		},
+			return exec(ctx, s, api, args[0], name, o, detach)
+		}),
 	}
 }
 
-func exec(ctx context.Context, s *command.Shell, ref, name string, o container.ExecOptions, detach bool) error {
-	api, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func exec(ctx context.Context, s *command.Shell, api *client.Client, ref, name string, o container.ExecOptions, detach bool) error {
 	if o.Tty && o.AttachStdin && !detach && !s.Terminal().Is {
 		return errors.New("the input device is not a TTY")
 	}
-	if ref, err = containerOfTask(ctx, api, ref, name); err != nil {
+	ref, err := containerOfTask(ctx, api, ref, name)
+	if err != nil {
 		return err
 	}
 	var (
@@ -158,18 +155,14 @@ func AttachCommand(s *command.Shell) *command.Command {
 		Long: "Specify a task by name, ID or slot (web.1). Ctrl-C detaches without stopping the process, unless it has a TTY.\n" +
 			"Returns the process's exit code if it exits.",
 		Flags: f, Min: 1, Max: 1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			o.Stream, o.Stdin, o.Stdout, o.Stderr = true, !noStdin, true, true
-			return attach(ctx, s, args[0], o)
-		},
+			return attach(ctx, s, api, args[0], o)
+		}),
 	}
 }
 
-func attach(ctx context.Context, s *command.Shell, ref string, o container.AttachOptions) error {
-	api, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func attach(ctx context.Context, s *command.Shell, api *client.Client, ref string, o container.AttachOptions) error {
 	c, err := api.ContainerInspect(ctx, ref)
 	if err != nil {
 		return err

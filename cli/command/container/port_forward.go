@@ -23,7 +23,7 @@ func PortForwardCommand(s *command.Shell) *command.Command {
 		Long: "Forwards connections to a container port on any node, whether or not it is published. LOCAL 0 selects a free port.\n" +
 			"Specify a task by name, ID or slot (web.1). Runs until interrupted.",
 		Flags: f, Min: 2, Max: -1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			if net.ParseIP(address) == nil {
 				return command.BadFlag("address", address, "must be an IP address")
 			}
@@ -31,8 +31,8 @@ func PortForwardCommand(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
-			return portForward(ctx, s, args[0], address, pairs)
-		},
+			return portForward(ctx, s, api, args[0], address, pairs)
+		}),
 	}
 }
 
@@ -55,11 +55,7 @@ func portPairs(args []string) (pairs []portPair, err error) {
 	return pairs, nil
 }
 
-func portForward(ctx context.Context, s *command.Shell, ref, address string, pairs []portPair) error {
-	api, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func portForward(ctx context.Context, s *command.Shell, api *client.Client, ref, address string, pairs []portPair) error {
 	if _, err := api.ContainerInspect(ctx, ref); err != nil { // says what is wrong before anyone connects
 		return err
 	}

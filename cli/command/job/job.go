@@ -28,11 +28,7 @@ func Command(s *command.Shell) *command.Command {
 }
 
 func list(s *command.Shell) *command.Command {
-	var (
-		l command.ListFlags
-		f = &command.Flags{}
-	)
-	l.Add(f, "names", "name")
+	l, f := command.NewList("names", "name")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List jobs with their last and next runs", Flags: f, Max: 0,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
@@ -47,11 +43,7 @@ func list(s *command.Shell) *command.Command {
 }
 
 func history(s *command.Shell) *command.Command {
-	var (
-		l command.ListFlags
-		f = &command.Flags{}
-	)
-	l.Add(f, "IDs", "state", "trigger")
+	l, f := command.NewList("IDs", "state", "trigger")
 	f.Toggle(&l.NoTrunc, "no-trunc", "Do not truncate IDs")
 	return &command.Command{
 		Name: "history", Operands: "[OPTIONS] JOB", Short: "List the runs of a job, newest first", Flags: f, Min: 1, Max: 1, Completes: "service",
@@ -72,20 +64,16 @@ func history(s *command.Shell) *command.Command {
 func stop(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "stop", Operands: "JOB [RUN]", Short: "Stop one run of a job, or all its active runs", Min: 1, Max: 2, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			if len(args) > 1 && args[1] == "" {
 				return errors.New("RUN is empty: give the ID of a run, or omit it to stop all")
-			}
-			api, err := s.Connect()
-			if err != nil {
-				return err
 			}
 			if err := api.StopJob(ctx, args[0], strings.Join(args[1:], "")); err != nil {
 				return err
 			}
 			fmt.Fprintln(s.Out, args[len(args)-1])
 			return nil
-		},
+		}),
 	}
 }
 

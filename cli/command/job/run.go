@@ -25,13 +25,9 @@ func run(s *command.Shell) *command.Command {
 		Long: "Prints the ID of the run. The job may be paused or have no schedule. Its overlap policy applies.\n\n" +
 			"Exit codes with --wait: the container's, 1 rejected or failed without one, 124 timed out, 130 interrupted (the run continues).",
 		Flags: f, Min: 1, Max: 1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			if timeout > 0 && !wait {
 				return command.BadFlag("wait-timeout", timeout.String(), "requires --wait")
-			}
-			api, err := s.Connect()
-			if err != nil {
-				return err
 			}
 			r, err := start(ctx, api, args[0])
 			if err != nil {
@@ -42,7 +38,7 @@ func run(s *command.Shell) *command.Command {
 				return nil
 			}
 			return await(ctx, s, api, args[0], r, timeout)
-		},
+		}),
 	}
 }
 

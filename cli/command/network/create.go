@@ -11,6 +11,7 @@ import (
 	"github.com/docker/cli/opts"
 	"github.com/docker/docker/api/types/network"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 )
 
@@ -30,10 +31,10 @@ func networkCreate(s *command.Shell) *command.Command {
 		options: *opts.NewMapOpts(nil, nil), ipamOptions: *opts.NewMapOpts(nil, nil), aux: *opts.NewMapOpts(nil, validateAux),
 	}
 	f := &command.Flags{}
-	f.Add((*name)(&n.driver), "string", "driver,d", "Network driver: overlay spans the cluster, other drivers are node-local").Def(`"overlay"`)
-	f.Add(&n.subnets, "cidr", "subnet", "Subnet, at most one IPv4 and one IPv6 (format: CIDR)")
-	f.Add(&n.ranges, "cidr", "ip-range", "Allocate container addresses from this range (format: CIDR)")
-	f.Add(&n.gateways, "ip", "gateway", "Gateway of a subnet")
+	f.Func((*name)(&n.driver).Set, "string", "driver,d", "Network driver: overlay spans the cluster, other drivers are node-local").Def(`"overlay"`)
+	f.Func(n.subnets.Set, "cidr", "subnet", "Subnet, at most one IPv4 and one IPv6 (format: CIDR)")
+	f.Func(n.ranges.Set, "cidr", "ip-range", "Allocate container addresses from this range (format: CIDR)")
+	f.Func(n.gateways.Set, "ip", "gateway", "Gateway of a subnet")
 	f.Add(&n.aux, "map", "aux-address", "Addresses to exclude from allocation (format: NAME=IP)").Wants("NAME=IP")
 	f.Add(&n.options, "map", "opt,o", "Driver options: encrypted, com.docker.network.driver.mtu").Wants("KEY or KEY=VALUE")
 	f.Add(opts.NewListOptsRef(&n.labels, opts.ValidateLabel), "list", "label", "Labels").Wants("KEY=VALUE")
@@ -48,16 +49,14 @@ func networkCreate(s *command.Shell) *command.Command {
 	f.Add(&n.ipamOptions, "map", "ipam-opt", "IPAM driver options")
 	return &command.Command{
 		Name: "create", Operands: "[OPTIONS] NETWORK", Short: "Create a network", Flags: f, Min: 1, Max: 1,
-		Run: func(ctx context.Context, args []string) error { return runNetworkCreate(ctx, s, &n, args[0]) },
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
+			return runNetworkCreate(ctx, s, api, &n, args[0])
+		}),
 	}
 }
 
-func runNetworkCreate(ctx context.Context, s *command.Shell, n *networkFlags, name string) error {
+func runNetworkCreate(ctx context.Context, s *command.Shell, api *client.Client, n *networkFlags, name string) error {
 	ipam, err := n.ipam()
-	if err != nil {
-		return err
-	}
-	api, err := s.Connect()
 	if err != nil {
 		return err
 	}
@@ -155,7 +154,6 @@ func validateAux(s string) (string, error) {
 // name is any word.
 type name string
 
-// Set implements value.
 func (n *name) Set(s string) error {
 	if strings.TrimSpace(s) == "" {
 		return errors.New("must not be empty")
@@ -164,12 +162,9 @@ func (n *name) Set(s string) error {
 	return nil
 }
 
-func (n *name) String() string { return string(*n) }
-
 // prefixes is a list of subnets.
 type prefixes []netip.Prefix
 
-// Set implements value.
 func (p *prefixes) Set(s string) error {
 	for text := range strings.SplitSeq(s, ",") {
 		subnet, err := netip.ParsePrefix(text)
@@ -184,18 +179,9 @@ func (p *prefixes) Set(s string) error {
 	return nil
 }
 
-func (p *prefixes) String() string {
-	var out []string
-	for _, subnet := range *p {
-		out = append(out, subnet.String())
-	}
-	return strings.Join(out, ", ")
-}
-
 // addrs is a list of IP addresses.
 type addrs []netip.Addr
 
-// Set implements value.
 func (a *addrs) Set(s string) error {
 	for text := range strings.SplitSeq(s, ",") {
 		addr, err := netip.ParseAddr(text)
@@ -207,30 +193,14 @@ func (a *addrs) Set(s string) error {
 	return nil
 }
 
-func (a *addrs) String() string {
-	var out []string
-	for _, addr := range *a {
-		out = append(out, addr.String())
-	}
-	return strings.Join(out, ", ")
-}
-
 // ipv4 is one IPv4 address.
 type ipv4 struct{ p *string }
 
-// Set implements value.
-func (v *ipv4) Set(s string) error {
+func (v ipv4) Set(s string) error {
 	a, err := netip.ParseAddr(s)
 	if err != nil || !a.Is4() || a.IsUnspecified() {
 		return errors.New("must be an IPv4 address")
 	}
 	*v.p = a.String()
 	return nil
-}
-
-func (v *ipv4) String() string {
-	if v.p == nil {
-		return ""
-	}
-	return *v.p
 }

@@ -27,11 +27,7 @@ func Command(s *command.Shell) *command.Command {
 }
 
 func networkList(s *command.Shell) *command.Command {
-	var (
-		l command.ListFlags
-		f = &command.Flags{}
-	)
-	l.Add(f, "IDs", "dangling", "driver", "id", "label", "name", "scope", "type")
+	l, f := command.NewList("IDs", "dangling", "driver", "id", "label", "name", "scope", "type")
 	f.Toggle(&l.NoTrunc, "no-trunc", "Do not truncate output")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List cluster and local networks", Flags: f, Max: 0,
@@ -106,13 +102,9 @@ func networkPrune(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "prune", Operands: "[OPTIONS]", Short: "Remove unused cluster and local networks",
 		Flags: f, Max: 0,
-		Run: func(ctx context.Context, _ []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			if !force && !s.Confirm("WARNING! This will remove all networks not used by a service or container.\nAre you sure you want to continue?") {
 				return errors.New("network prune has been cancelled")
-			}
-			api, err := s.Connect()
-			if err != nil {
-				return err
 			}
 			report, err := api.NetworksPrune(ctx, filter.Value())
 			if err != nil {
@@ -122,7 +114,7 @@ func networkPrune(s *command.Shell) *command.Command {
 				fmt.Fprintf(s.Out, "Deleted Networks:\n%s\n\n", strings.Join(report.NetworksDeleted, "\n"))
 			}
 			return nil
-		},
+		}),
 	}
 }
 
@@ -133,7 +125,7 @@ func networkConnect(s *command.Shell) *command.Command {
 		f       = &command.Flags{}
 	)
 	f.Add(opts.NewListOptsRef(&aliases, command.ValidateKey), "list", "alias", "Network-scoped alias for the container, repeatable")
-	f.Add(&ipv4{&ip}, "ip", "ip", "IPv4 address of the container")
+	f.Func(ipv4{&ip}.Set, "ip", "ip", "IPv4 address of the container")
 	return &command.Command{
 		Name: "connect", Operands: "[OPTIONS] NETWORK CONTAINER", Short: "Connect a local container to a network",
 		Flags: f, Min: 2, Max: 2, Completes: "network",

@@ -36,39 +36,36 @@ func nodeDrain(s *command.Shell) *command.Command {
 			"its volumes and their tasks are moved, and it is drained when all moves have succeeded. What stays is listed.\n\n" +
 			"Exit codes: 0 drained, 1 rejected or failed, 124 timed out, 130 interrupted (the drain continues).",
 		Flags: f, Min: 1, Max: -1, Completes: "node",
-		Run: func(ctx context.Context, args []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			switch {
 			case detach && wait:
 				return errors.New("--detach cannot be combined with --wait")
 			case withData && len(args) > 1: // the first node's data could move to the second
 				return errors.New("--with-data drains one node at a time; pause the others first, so that they receive no data")
 			case withData:
-				return drainWithData(ctx, s, args[0], progress.WaitFlags{Detach: detach, Timeout: timeout})
+				return drainWithData(ctx, s, api, args[0], progress.WaitFlags{Detach: detach, Timeout: timeout})
 			}
-			warnAboutVolumes(ctx, s, args)
-			return runNodeDrain(ctx, s, args, wait, timeout)
-		},
+			warnAboutVolumes(ctx, s, api, args)
+			return runNodeDrain(ctx, s, api, args, wait, timeout)
+		}),
 	}
 }
 
-func runNodeDrain(ctx context.Context, s *command.Shell, refs []string, wait bool, timeout time.Duration) error {
-	api, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func runNodeDrain(ctx context.Context, s *command.Shell, api *client.Client, refs []string, wait bool, timeout time.Duration) error {
 	if !wait {
 		change := func(n *swarm.Node) error {
 			n.Spec.Availability = swarm.NodeAvailabilityDrain
 			return nil
 		}
-		return updateNodes(ctx, s, refs, change, func(ref string) {
+		return updateNodes(ctx, api, refs, change, func(ref string) {
 			fmt.Fprintln(s.Out, ref)
 			warnAboutBudgets(ctx, s, api, ref, map[string]bool{})
 		})
 	}
 	ids := make([]string, len(refs))
 	for i, ref := range refs {
-		if err := command.Reread(func() error { ids[i], err = drainGently(ctx, api, ref); return err }); err != nil {
+		err := command.Reread(func() (err error) { ids[i], err = drainGently(ctx, api, ref); return err })
+		if err != nil {
 			return err
 		}
 	}
@@ -77,11 +74,7 @@ func runNodeDrain(ctx context.Context, s *command.Shell, refs []string, wait boo
 
 // warnAboutVolumes names the services whose data a drain leaves behind. The drain itself
 // reports errors, and managers of the first release have no volumes to list.
-func warnAboutVolumes(ctx context.Context, s *command.Shell, refs []string) {
-	api, err := s.Connect()
-	if err != nil {
-		return
-	}
+func warnAboutVolumes(ctx context.Context, s *command.Shell, api *client.Client, refs []string) {
 	volumes, _ := api.ListVolumes(ctx, false)
 	for _, v := range volumes {
 		onNode := func(ref string) bool {
@@ -96,11 +89,7 @@ func warnAboutVolumes(ctx context.Context, s *command.Shell, refs []string) {
 	}
 }
 
-func drainWithData(ctx context.Context, s *command.Shell, ref string, w progress.WaitFlags) error {
-	api, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func drainWithData(ctx context.Context, s *command.Shell, api *client.Client, ref string, w progress.WaitFlags) error {
 	id, err := command.NodeRef(ctx, api, ref)
 	if err != nil {
 		return err

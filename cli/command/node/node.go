@@ -33,11 +33,7 @@ func Command(s *command.Shell) *command.Command {
 }
 
 func nodeList(s *command.Shell) *command.Command {
-	var (
-		l command.ListFlags
-		f = &command.Flags{}
-	)
-	l.Add(f, "IDs", "id", "label", "membership", "name", "node.label", "role")
+	l, f := command.NewList("IDs", "id", "label", "membership", "name", "node.label", "role")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List nodes in the cluster", Flags: f, Max: 0,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
@@ -57,18 +53,12 @@ func nodeList(s *command.Shell) *command.Command {
 }
 
 func nodePs(s *command.Shell) *command.Command {
-	var (
-		l command.ListFlags
-		f = &command.Flags{}
-	)
-	l.Add(f, "task IDs", "desired-state", "id", "label", "name")
-	f.Toggle(&l.NoTrunc, "no-trunc", "Do not truncate output")
-	f.Toggle(&l.NoResolve, "no-resolve", "Do not map IDs to Names")
+	l, f := command.NewTaskList("desired-state", "id", "label", "name")
 	return &command.Command{
 		Name: "ps", Operands: "[OPTIONS] [NODE...]", Short: "List tasks on one or more nodes, by default the current one",
 		Flags: f, Min: 0, Max: -1, Completes: "node",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
-			return runNodePs(ctx, s, api, &l, args)
+			return runNodePs(ctx, s, api, l, args)
 		}),
 	}
 }
@@ -116,21 +106,14 @@ func nodeInspect(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "inspect", Operands: "[OPTIONS] self|NODE [NODE...]", Short: "Display detailed information on one or more nodes",
 		Flags: f, Min: 1, Max: -1, Completes: "node",
-		Run: func(ctx context.Context, args []string) error {
-			if err := i.Check(); err != nil {
-				return err
-			}
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, args []string) error {
 			var last []byte // the response for the node that is printed next
 			get := func(ref string) (any, []byte, error) {
-				id, err := command.NodeRef(ctx, api, ref)
+				id, err := command.NodeRef(ctx, apiClient, ref)
 				if err != nil {
 					return nil, nil, err
 				}
-				node, raw, err := api.NodeInspectWithRaw(ctx, id)
+				node, raw, err := apiClient.NodeInspectWithRaw(ctx, id)
 				if errdefs.IsNotFound(err) {
 					err = fmt.Errorf("Error: no such node: %s", ref) //nolint:staticcheck // Docker's wording
 				}
@@ -143,7 +126,7 @@ func nodeInspect(s *command.Shell) *command.Command {
 					format.PrettyTaints(s.Out, taintsOf(last))
 				}
 			})
-		},
+		}),
 	}
 }
 
@@ -157,20 +140,11 @@ func nodeRemove(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "rm", Aliases: []string{"remove"}, Operands: "[OPTIONS] NODE [NODE...]", Short: "Remove one or more nodes from the cluster",
 		Flags: f, Min: 1, Max: -1, Completes: "node",
-		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
-			var errs []error
-			for _, arg := range args {
-				err := confirmRemoval(ctx, s, api, arg, force, yes)
-				if err == nil {
-					err = api.NodeRemove(ctx, arg, swarm.NodeRemoveOptions{Force: force})
-				}
-				if err != nil {
-					errs = append(errs, err)
-					continue
-				}
-				fmt.Fprintln(s.Out, arg)
+		Run: s.Each(func(ctx context.Context, api *client.Client, ref string) error {
+			if err := confirmRemoval(ctx, s, api, ref, force, yes); err != nil {
+				return err
 			}
-			return errors.Join(errs...)
+			return api.NodeRemove(ctx, ref, swarm.NodeRemoveOptions{Force: force})
 		}),
 	}
 }

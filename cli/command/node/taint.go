@@ -21,12 +21,8 @@ func nodeTaint(s *command.Shell) *command.Command {
 			"  no-execute          also evict running tasks, within their disruption budgets\n" +
 			"An argument that ends with '-' removes taints. Without arguments, the taints are listed.",
 		Flags: &command.Flags{}, Min: 1, Max: -1, Completes: "node",
-		Run: func(ctx context.Context, args []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			add, remove, err := parseTaints(args[1:])
-			if err != nil {
-				return err
-			}
-			api, err := s.Connect()
 			if err != nil {
 				return err
 			}
@@ -43,7 +39,7 @@ func nodeTaint(s *command.Shell) *command.Command {
 			fmt.Fprintln(s.Out, args[0])
 			warnAboutBudgets(ctx, s, api, id, map[string]bool{})
 			return nil
-		},
+		}),
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/docker/cli/opts"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 )
 
@@ -24,7 +25,7 @@ func nodeUpdate(s *command.Shell) *command.Command {
 	f.Add(opts.NewListOptsRef(&rmLabels, command.ValidateKey), "list", "label-rm", "Remove a node label if exists")
 	return &command.Command{
 		Name: "update", Operands: "[OPTIONS] NODE", Short: "Update a node", Flags: f, Min: 1, Max: 1, Completes: "node",
-		Run: func(ctx context.Context, args []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			change := func(n *swarm.Node) error {
 				if role != "" {
 					n.Spec.Role = swarm.NodeRole(role)
@@ -34,8 +35,8 @@ func nodeUpdate(s *command.Shell) *command.Command {
 				}
 				return mergeNodeLabels(&n.Spec, addLabels, rmLabels)
 			}
-			return updateNodes(ctx, s, args, change, func(ref string) { fmt.Fprintln(s.Out, ref) })
-		},
+			return updateNodes(ctx, api, args, change, func(ref string) { fmt.Fprintln(s.Out, ref) })
+		}),
 	}
 }
 
@@ -58,11 +59,7 @@ func mergeNodeLabels(spec *swarm.NodeSpec, add, rm []string) error {
 // errUnchanged: the node is so already.
 var errUnchanged = errors.New("unchanged")
 
-func updateNodes(ctx context.Context, s *command.Shell, refs []string, change func(*swarm.Node) error, done func(ref string)) error {
-	api, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func updateNodes(ctx context.Context, api *client.Client, refs []string, change func(*swarm.Node) error, done func(ref string)) error {
 	for _, ref := range refs {
 		id, err := command.NodeRef(ctx, api, ref)
 		if err != nil {
@@ -92,7 +89,7 @@ func updateNodes(ctx context.Context, s *command.Shell, refs []string, change fu
 func nodeRole(s *command.Shell, name, short string, role swarm.NodeRole) *command.Command {
 	return &command.Command{
 		Name: name, Operands: "NODE [NODE...]", Short: short, Min: 1, Max: -1, Completes: "node",
-		Run: func(ctx context.Context, args []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			change := func(n *swarm.Node) error {
 				if n.Spec.Role == role {
 					fmt.Fprintf(s.Out, "Node %s is already a %s.\n", n.ID, role)
@@ -101,14 +98,14 @@ func nodeRole(s *command.Shell, name, short string, role swarm.NodeRole) *comman
 				n.Spec.Role = role
 				return nil
 			}
-			return updateNodes(ctx, s, args, change, func(ref string) {
+			return updateNodes(ctx, api, args, change, func(ref string) {
 				if role == swarm.NodeRoleManager {
 					fmt.Fprintf(s.Out, "Node %s promoted to a manager in the swarm.\n", ref)
 					return
 				}
 				fmt.Fprintf(s.Out, "Manager %s demoted in the swarm.\n", ref)
 			})
-		},
+		}),
 	}
 }
 
@@ -117,12 +114,12 @@ func nodeAvailability(s *command.Shell, name, short string, a swarm.NodeAvailabi
 	return &command.Command{
 		Name: name, Operands: "NODE [NODE...]", Short: short, Min: 1, Max: -1, Completes: "node",
 		Long: fmt.Sprintf("Same as 'shoal node update --availability %s' for each node.", a),
-		Run: func(ctx context.Context, args []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			change := func(n *swarm.Node) error {
 				n.Spec.Availability = a
 				return nil
 			}
-			return updateNodes(ctx, s, args, change, func(ref string) { fmt.Fprintln(s.Out, ref) })
-		},
+			return updateNodes(ctx, api, args, change, func(ref string) { fmt.Fprintln(s.Out, ref) })
+		}),
 	}
 }

@@ -38,11 +38,7 @@ func Command(s *command.Shell, k Kind) *command.Command {
 }
 
 func valueList(s *command.Shell, k Kind) *command.Command {
-	var (
-		l command.ListFlags
-		f = &command.Flags{}
-	)
-	l.Add(f, "IDs", "id", "label", "name")
+	l, f := command.NewList("IDs", "id", "label", "name")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List " + string(k) + "s", Flags: f, Max: 0,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
@@ -76,21 +72,14 @@ func valueInspect(s *command.Shell, k Kind) *command.Command {
 		Name: "inspect", Operands: "[OPTIONS] " + k.operand() + " [" + k.operand() + "...]",
 		Short: "Display detailed information on one or more " + string(k) + "s", Flags: f, Min: 1, Max: -1, Completes: string(k),
 		Long: fmt.Sprintf("%s@N is version N of a %s%s.", k.operand(), k, what),
-		Run: func(ctx context.Context, args []string) error {
-			if err := i.Check(); err != nil {
-				return err
-			}
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			if k == Config {
 				get := func(ref string) (any, []byte, error) { return api.ConfigInspectWithRaw(ctx, ref) }
 				return s.Inspect(&i, args, get, func(o any) { format.PrettyConfig(s.Out, o.(swarm.Config)) })
 			}
 			get := func(ref string) (any, []byte, error) { return api.SecretInspectWithRaw(ctx, ref) }
 			return s.Inspect(&i, args, get, func(o any) { format.PrettySecret(s.Out, o.(swarm.Secret)) })
-		},
+		}),
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/docker/cli/opts"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/progress"
 )
@@ -48,12 +49,8 @@ func valueCreate(s *command.Shell, k Kind) *command.Command {
 	return &command.Command{
 		Name: "create", Operands: "[OPTIONS] " + k.operand() + " FILE|-", Short: "Create a " + string(k) + " from a file or standard input",
 		Flags: f, Min: 2, Max: 2,
-		Run: func(ctx context.Context, args []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			data, err := readValue(s, args[1])
-			if err != nil {
-				return err
-			}
-			api, err := s.Connect()
 			if err != nil {
 				return err
 			}
@@ -77,7 +74,7 @@ func valueCreate(s *command.Shell, k Kind) *command.Command {
 			}
 			fmt.Fprintln(s.Out, id)
 			return nil
-		},
+		}),
 	}
 }
 
@@ -93,16 +90,14 @@ func valueSet(s *command.Shell, k Kind) *command.Command {
 			"Jobs and services pinned to %s@N are not updated.\n"+
 			"Waits until the services have converged, unless --detach is given.", k.operand(), k.operand()),
 		Flags: f, Min: 2, Max: 2, Completes: string(k),
-		Run: func(ctx context.Context, args []string) error { return runValueSet(ctx, s, k, w, args[0], args[1]) },
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
+			return runValueSet(ctx, s, api, k, w, args[0], args[1])
+		}),
 	}
 }
 
-func runValueSet(ctx context.Context, s *command.Shell, k Kind, w progress.WaitFlags, ref, path string) error {
+func runValueSet(ctx context.Context, s *command.Shell, api *client.Client, k Kind, w progress.WaitFlags, ref, path string) error {
 	data, err := readValue(s, path)
-	if err != nil {
-		return err
-	}
-	api, err := s.Connect()
 	if err != nil {
 		return err
 	}

@@ -98,7 +98,7 @@ func (s *serviceFlags) addContainer() {
 	s.Toggle(&s.tty, "tty,t", "Allocate a pseudo-TTY")
 	s.Toggle(&s.interactive, "interactive,i", "Keep STDIN of the container open")
 	s.Toggle(&s.readOnly, "read-only", "Mount the container's root filesystem as read only")
-	s.Add(&stopSignal{&s.stopSignal}, "signal", "stop-signal", "Signal to stop the container")
+	s.Func(stopSignal{&s.stopSignal}.Set, "signal", "stop-signal", "Signal to stop the container")
 	s.Add(&command.Span{P: &s.stopGrace}, "duration", "stop-grace-period", "Time to wait before force killing a container (ns|us|ms|s|m|h)").Def("10s")
 	s.Choice(&s.isolation, "isolation", "Service container isolation mode", "default", "process", "hyperv")
 	s.Add(&s.credential, "credential-spec", "credential-spec", "Credential spec for a managed service account (Windows only)")
@@ -112,10 +112,10 @@ func (s *serviceFlags) addContainer() {
 
 func (s *serviceFlags) addResources() {
 	const cores, bytes = `a number of CPUs such as "0.5" or "2"`, `a size such as "512m" or "2g"`
-	s.Add(cpus{&s.limitCPU}, "decimal", "limit-cpu", "Limit CPUs").Wants(cores)
-	s.Add(cpus{&s.reserveCPU}, "decimal", "reserve-cpu", "Reserve CPUs").Wants(cores)
-	s.Add(positive{&s.limitMemory}, "bytes", "limit-memory", "Limit memory").Wants(bytes)
-	s.Add(positive{&s.reserveMemory}, "bytes", "reserve-memory", "Reserve memory").Wants(bytes)
+	s.Func(cpus{&s.limitCPU}.Set, "decimal", "limit-cpu", "Limit CPUs").Wants(cores)
+	s.Func(cpus{&s.reserveCPU}.Set, "decimal", "reserve-cpu", "Reserve CPUs").Wants(cores)
+	s.Func(positive{&s.limitMemory}.Set, "bytes", "limit-memory", "Limit memory").Wants(bytes)
+	s.Func(positive{&s.reserveMemory}.Set, "bytes", "reserve-memory", "Reserve memory").Wants(bytes)
 	s.Add(&command.Integer{P: &s.limitPids, Min: -1, Max: math.MaxInt64}, "int", "limit-pids", "Limit maximum number of processes").Def("0 = unlimited")
 	s.Add(&command.Integer{P: &s.oomScoreAdj, Min: -1000, Max: 1000}, "int", "oom-score-adj", "Tune the host's OOM preferences (-1000 to 1000)")
 	s.Add(&s.replicas, "uint", "replicas", "Number of tasks")
@@ -182,7 +182,7 @@ func (s *serviceFlags) addLists() {
 	s.pairFlag(&s.hosts, "host", "", "Custom host-to-IP mappings (host:ip)", opts.ValidateExtraHost).Wants("HOST:IP")
 	s.pairFlag(&s.sysctls, "sysctl", "", "Sysctl options", opts.ValidateSysctl).Wants("net.* fs.mqueue.* or a namespaced kernel.* as NAME=VALUE")
 	s.pairFlag(&s.generic, "generic-resource", "", "User defined resources", validateGeneric)
-	s.listFlag(&s.prefs, &s.prefsRemoved, "pref", "placement-pref", "", "Placement preferences")
+	s.listFlag(command.FuncValue(s.prefs.Set), command.FuncValue(s.prefsRemoved.Set), "pref", "placement-pref", "", "Placement preferences")
 	s.listFlag(&s.ports, &s.portsRemoved, "port", "publish", "p", "Published ports").Wants("[[IP:]PUBLISHED:]TARGET[/tcp|udp|sctp], or target=,published=,protocol=,mode=ingress|host,host_ip=")
 	s.listFlag(&mountValue{&s.mounts}, opts.NewListOptsRef(&s.mountsRemoved, command.ValidateKey), "mount", "mount", "", "Filesystem mounts (by target)").Wants("type=bind|volume|cluster|tmpfs,source=,target=,...")
 	s.listFlag(&networkValue{&s.networks}, opts.NewListOptsRef(&s.networksRemoved, command.ValidateKey), "network", "network", "", "Network attachments").Wants("NETWORK, or name=,alias=,ip=,ip6=,driver-opt=")

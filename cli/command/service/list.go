@@ -19,11 +19,7 @@ import (
 )
 
 func serviceList(s *command.Shell) *command.Command {
-	var (
-		l command.ListFlags
-		f = &command.Flags{}
-	)
-	l.Add(f, "IDs", "id", "label", "mode", "name", "runtime")
+	l, f := command.NewList("IDs", "id", "label", "mode", "name", "runtime")
 	f.Toggle(&l.NoTrunc, "no-trunc", "Do not truncate output")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List services", Flags: f, Max: 0,
@@ -38,18 +34,12 @@ func serviceList(s *command.Shell) *command.Command {
 }
 
 func servicePs(s *command.Shell) *command.Command {
-	var (
-		l command.ListFlags
-		f = &command.Flags{}
-	)
-	l.Add(f, "task IDs", "desired-state", "id", "label", "name", "node")
-	f.Toggle(&l.NoTrunc, "no-trunc", "Do not truncate output")
-	f.Toggle(&l.NoResolve, "no-resolve", "Do not map IDs to Names")
+	l, f := command.NewTaskList("desired-state", "id", "label", "name", "node")
 	return &command.Command{
 		Name: "ps", Operands: "[OPTIONS] SERVICE [SERVICE...]", Short: "List the tasks of one or more services",
 		Flags: f, Min: 1, Max: -1, Completes: "service",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
-			return runServicePs(ctx, s, api, &l, args)
+			return runServicePs(ctx, s, api, l, args)
 		}),
 	}
 }
@@ -141,14 +131,7 @@ func serviceInspect(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "inspect", Operands: "[OPTIONS] SERVICE [SERVICE...]", Short: "Display detailed information on one or more services",
 		Flags: f, Min: 1, Max: -1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
-			if err := i.Check(); err != nil {
-				return err
-			}
-			apiClient, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, args []string) error {
 			var spec api.ServiceSpec // of the service that was got last
 			get := func(ref string) (any, []byte, error) {
 				service, raw, err := apiClient.InspectService(ctx, ref, swarm.ServiceInspectOptions{InsertDefaults: true})
@@ -176,6 +159,6 @@ func serviceInspect(s *command.Shell) *command.Command {
 				}
 			}
 			return s.Inspect(&i, args, get, pretty)
-		},
+		}),
 	}
 }

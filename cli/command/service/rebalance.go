@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"shoal/api"
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
 )
@@ -24,23 +25,19 @@ func RebalanceCommand(s *command.Shell) *command.Command {
 			"Check progress with 'shoal service ps SERVICE' or 'shoal why SERVICE'.\n\n" +
 			"Skips global services, jobs, tasks with local volumes or writable bind mounts, and updating or degraded services.",
 		Flags: f, Min: 0, Max: -1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
+		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, args []string) error {
 			switch {
 			case all && len(args) > 0:
 				return errors.New("--all cannot be combined with service names")
 			case !all && !dry && len(args) == 0:
 				return errors.New("specify a service or --all")
 			}
-			return runRebalance(ctx, s, args, dry)
-		},
+			return runRebalance(ctx, s, apiClient, args, dry)
+		}),
 	}
 }
 
-func runRebalance(ctx context.Context, s *command.Shell, refs []string, dry bool) error {
-	apiClient, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func runRebalance(ctx context.Context, s *command.Shell, apiClient *client.Client, refs []string, dry bool) error {
 	found, err := apiClient.PreviewRebalance(ctx, refs...)
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,13 +19,7 @@ import (
 )
 
 func serviceHistory(s *command.Shell) *command.Command {
-	var (
-		form  string
-		quiet bool
-		f     = &command.Flags{}
-	)
-	f.Add((*command.TemplateValue)(&form), "string", "format", "Print with TEMPLATE (Go template), \"table TEMPLATE\" or \"json\"")
-	f.Toggle(&quiet, "quiet,q", "Only display revision numbers")
+	l, f := command.NewList("revision numbers")
 	return &command.Command{
 		Name: "history", Operands: "[OPTIONS] SERVICE", Short: "List the revisions of a service",
 		Long: "Each change to a service's specification creates a revision. The last 10 are kept, plus any that still have tasks.\n" +
@@ -35,7 +30,7 @@ func serviceHistory(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
-			return format.Write(s.Out, format.RevisionTable(), form, quiet, format.RevisionRows(h, time.Now()))
+			return format.Write(s.Out, format.RevisionTable(), l.Format, l.Quiet, format.RevisionRows(h, time.Now()))
 		}),
 	}
 }
@@ -46,12 +41,8 @@ func serviceDiff(s *command.Shell) *command.Command {
 		Long: "Compares the current revision with the previous one, or with the revision given.\n" +
 			"Removed lines start with '-' and added lines with '+'. See also: shoal service history.",
 		Min: 1, Max: 3, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
+		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, args []string) error {
 			numbers, err := RevisionNumbers(args[1:])
-			if err != nil {
-				return err
-			}
-			apiClient, err := s.Connect()
 			if err != nil {
 				return err
 			}
@@ -59,12 +50,12 @@ func serviceDiff(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
-			from, to, err := pickRevisions(h, numbers)
+			from, to, err := PickRevisions("service "+h.Name, h.Revisions, numbers, func(r api.Revision) (uint64, bool) { return r.Number, r.Current })
 			if err != nil {
 				return err
 			}
 			return PrintMasked(ctx, s, to.Spec.Labels[stackspec.Label], func(w io.Writer) error { return format.WriteDiff(w, h.Name, from, to) })
-		},
+		}),
 	}
 }
 
@@ -80,40 +71,31 @@ func RevisionNumbers(args []string) (numbers []uint64, err error) {
 	return numbers, nil
 }
 
-// pickRevisions finds the two that are to be compared.
-func pickRevisions(h api.Revisions, numbers []uint64) (from, to api.Revision, err error) {
-	kept := make([]string, 0, len(h.Revisions))
-	current := -1
-	for i, r := range h.Revisions {
-		kept = append(kept, fmt.Sprint(r.Number))
-		if r.Current {
+// PickRevisions returns the revisions to compare, from a history that starts with the newest.
+// from defaults to the one before the current revision, and to defaults to the current one.
+func PickRevisions[R any](owner string, all []R, numbers []uint64, describe func(R) (number uint64, current bool)) (from, to R, err error) {
+	kept, current := make([]string, len(all)), 0
+	for i, r := range all {
+		number, isCurrent := describe(r)
+		kept[i] = fmt.Sprint(number)
+		if isCurrent {
 			current = i
 		}
 	}
-	find := func(n uint64) (api.Revision, error) {
-		for _, r := range h.Revisions {
-			if r.Number == n {
-				return r, nil
-			}
+	picked := [2]int{current + 1, current}
+	for i, n := range numbers {
+		picked[i] = slices.Index(kept, fmt.Sprint(n))
+		if picked[i] < 0 {
+			return from, to, fmt.Errorf("revision %d of %s not found; available revisions: %s", n, owner, strings.Join(kept, ", "))
 		}
-		return api.Revision{}, fmt.Errorf("revision %d of service %s not found; available revisions: %s", n, h.Name, strings.Join(kept, ", "))
 	}
-	if current < 0 {
-		return from, to, fmt.Errorf("service %s has no current revision", h.Name)
-	}
-	to = h.Revisions[current]
 	switch {
-	case len(numbers) == 0 && current+1 == len(h.Revisions):
-		return from, to, fmt.Errorf("service %s has no revision before %d", h.Name, to.Number)
-	case len(numbers) == 0:
-		return h.Revisions[current+1], to, nil
-	case len(numbers) == 2:
-		if to, err = find(numbers[1]); err != nil {
-			return from, to, err
-		}
+	case len(all) == 0:
+		return from, to, fmt.Errorf("%s has no current revision", owner)
+	case picked[0] == len(all):
+		return from, to, fmt.Errorf("%s has no revision before %s", owner, kept[current])
 	}
-	from, err = find(numbers[0])
-	return from, to, err
+	return all[picked[0]], all[picked[1]], nil
 }
 
 // ExitCodes is the help paragraph of commands that wait for convergence.
@@ -131,15 +113,15 @@ func serviceRollback(s *command.Shell) *command.Command {
 		Name: "rollback", Operands: "[OPTIONS] SERVICE", Short: "Revert changes to a service's configuration",
 		Long:  "Waits until the service has converged, unless --detach is given." + ExitCodes,
 		Flags: f, Min: 1, Max: 1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
+		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, args []string) error {
 			if f.Changed("to") && to == 0 {
 				return command.BadFlag("to", "0", "must be a positive integer")
 			}
 			w.Rollback = true
-			return steer(ctx, s, w, args[0], func(c *client.Client, ctx context.Context, ref string) (api.UpdateResponse, error) {
+			return steer(ctx, s, apiClient, w, args[0], func(c *client.Client, ctx context.Context, ref string) (api.UpdateResponse, error) {
 				return c.RollbackService(ctx, ref, uint64(to))
 			})
-		},
+		}),
 	}
 }
 
@@ -148,9 +130,9 @@ func servicePause(s *command.Shell) *command.Command {
 		Name: "pause", Operands: "SERVICE", Short: "Pause the update of a service",
 		Long: "Replacements in progress finish, and no new ones start. Also pauses a rollback.\nSee also: shoal service resume, shoal service abort.",
 		Min:  1, Max: 1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error {
-			return steer(ctx, s, progress.WaitFlags{Detach: true}, args[0], (*client.Client).PauseUpdate)
-		},
+		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, args []string) error {
+			return steer(ctx, s, apiClient, progress.WaitFlags{Detach: true}, args[0], (*client.Client).PauseUpdate)
+		}),
 	}
 }
 
@@ -177,17 +159,15 @@ func steering(s *command.Shell, action updateAction, name, short, long string) *
 		Name: name, Operands: "[OPTIONS] SERVICE", Short: short,
 		Long:  long + "\nWaits until the service has converged, unless --detach is given." + ExitCodes,
 		Flags: f, Min: 1, Max: 1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error { return steer(ctx, s, w, args[0], action) },
+		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, args []string) error {
+			return steer(ctx, s, apiClient, w, args[0], action)
+		}),
 	}
 }
 
 // steer asks for something to be done to the update of a service, and waits for
 // what comes of it.
-func steer(ctx context.Context, s *command.Shell, w progress.WaitFlags, ref string, action updateAction) error {
-	apiClient, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func steer(ctx context.Context, s *command.Shell, apiClient *client.Client, w progress.WaitFlags, ref string, action updateAction) error {
 	answer, err := action(apiClient, ctx, ref)
 	if err != nil {
 		return err

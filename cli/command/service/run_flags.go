@@ -76,13 +76,13 @@ func (s *serviceFlags) runText(name, usage string, field func(*runspec.Spec) *st
 
 // runMode is a word out of a few, or "" for the engine's default.
 func runMode[T ~string](s *serviceFlags, name, usage string, field func(*runspec.Spec) *T, words ...string) {
-	f := s.Add(&mode[T]{field(&s.run.given), words}, "string", name, usage)
+	f := s.Func(mode[T]{field(&s.run.given), words}.Set, "string", name, usage)
 	f.Words = words
 	single(s, f, field)
 }
 
 func (s *serviceFlags) runSize(name, usage string, least int64, field func(*runspec.Spec) *int64) {
-	single(s, s.Add(&size{p: field(&s.run.given), least: least}, "bytes", name, usage), field)
+	single(s, s.Func(size{p: field(&s.run.given), least: least}.Set, "bytes", name, usage), field)
 }
 
 func (s *serviceFlags) runNumber(name, usage string, least int64, field func(*runspec.Spec) *int64) {
@@ -146,7 +146,7 @@ func (s *serviceFlags) addRunMemory() {
 	s.runSize("memory-reservation", "Memory soft limit", 0, func(r *runspec.Spec) *int64 { return &r.MemoryReservation })
 	s.runSize("memory-swap", "Limit of memory plus swap (-1: unlimited)", -1, func(r *runspec.Spec) *int64 { return &r.MemorySwap })
 	s.runSize("kernel-memory", "Kernel memory limit (engines before 23.0)", 0, func(r *runspec.Spec) *int64 { return &r.KernelMemory })
-	f := s.Add(&swappiness{&s.run.given.MemorySwappiness}, "int", "memory-swappiness", "Tune container memory swappiness (0 to 100)")
+	f := s.Func(swappiness{&s.run.given.MemorySwappiness}.Set, "int", "memory-swappiness", "Tune container memory swappiness (0 to 100)")
 	f.Def("-1: host setting")
 	single(s, f, func(r *runspec.Spec) **int64 { return &r.MemorySwappiness })
 	s.runToggle("oom-kill-disable", "Disable OOM Killer", func(r *runspec.Spec) *bool { return &r.OomKillDisable })

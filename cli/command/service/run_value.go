@@ -21,20 +21,12 @@ type mode[T ~string] struct {
 	words []string
 }
 
-// Set implements value.
-func (m *mode[T]) Set(s string) error {
+func (m mode[T]) Set(s string) error {
 	if s != "" && !slices.Contains(m.words, s) {
 		return fmt.Errorf("must be one of %s", command.QuoteAll(m.words))
 	}
 	*m.p = T(s)
 	return nil
-}
-
-func (m *mode[T]) String() string {
-	if m.p == nil {
-		return ""
-	}
-	return string(*m.p)
 }
 
 // size is a number of bytes; -1 has a meaning of its own where least allows it.
@@ -43,8 +35,7 @@ type size struct {
 	least int64
 }
 
-// Set implements value.
-func (b *size) Set(s string) error {
+func (b size) Set(s string) error {
 	if s == "-1" && b.least == -1 {
 		*b.p = -1
 		return nil
@@ -57,18 +48,10 @@ func (b *size) Set(s string) error {
 	return nil
 }
 
-func (b *size) String() string {
-	if b.p == nil || *b.p == 0 {
-		return ""
-	}
-	return units.BytesSize(float64(*b.p))
-}
-
 // swappiness is 0 to 100; -1 leaves it to the node.
 type swappiness struct{ p **int64 }
 
-// Set implements value.
-func (w *swappiness) Set(s string) error {
+func (w swappiness) Set(s string) error {
 	n, err := strconv.ParseInt(s, 10, 64)
 	if err != nil || n < -1 || n > 100 {
 		return errors.New("must be an integer from 0 to 100, or -1")
@@ -78,13 +61,6 @@ func (w *swappiness) Set(s string) error {
 		*w.p = nil
 	}
 	return nil
-}
-
-func (w *swappiness) String() string {
-	if w.p == nil || *w.p == nil {
-		return ""
-	}
-	return strconv.FormatInt(**w.p, 10)
 }
 
 // gpus takes back all requests when it is "".

@@ -29,7 +29,9 @@ func serviceScale(s *command.Shell) *command.Command {
 		Name: "scale", Operands: "[OPTIONS] SERVICE=REPLICAS [SERVICE=REPLICAS...]", Short: "Scale one or multiple replicated services",
 		Long:  "Waits until each service has converged, unless --detach is given.",
 		Flags: f, Min: 1, Max: -1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error { return runServiceScale(ctx, s, w, args) },
+		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, args []string) error {
+			return runServiceScale(ctx, s, apiClient, w, args)
+		}),
 	}
 }
 
@@ -55,12 +57,8 @@ func parseScales(args []string) ([]scaling, error) {
 	return out, nil
 }
 
-func runServiceScale(ctx context.Context, s *command.Shell, w progress.WaitFlags, args []string) error {
+func runServiceScale(ctx context.Context, s *command.Shell, apiClient *client.Client, w progress.WaitFlags, args []string) error {
 	scales, err := parseScales(args)
-	if err != nil {
-		return err
-	}
-	apiClient, err := s.Connect()
 	if err != nil {
 		return err
 	}

@@ -45,13 +45,13 @@ func serviceCreate(s *command.Shell) *command.Command {
 		Long: "Waits until the service has converged, unless --detach is given. Flags end at IMAGE: what follows is the command.\n\n" +
 			"Exit codes: 0 converged, 1 rejected or not converging, 124 timed out, 125 bad flag, 130 interrupted (the operation continues).",
 		Flags: f.Flags, Min: 1, Max: -1, StopAtOperand: true,
-		Run: func(ctx context.Context, args []string) error {
-			return runServiceCreate(ctx, s, f, name, mode, envFiles, args)
-		},
+		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, args []string) error {
+			return runServiceCreate(ctx, s, apiClient, f, name, mode, envFiles, args)
+		}),
 	}
 }
 
-func runServiceCreate(ctx context.Context, s *command.Shell, f *serviceFlags, name, mode string, envFiles, args []string) error {
+func runServiceCreate(ctx context.Context, s *command.Shell, apiClient *client.Client, f *serviceFlags, name, mode string, envFiles, args []string) error {
 	spec, err := f.newSpec(name, mode, envFiles, args)
 	if err != nil {
 		return err
@@ -62,10 +62,6 @@ func runServiceCreate(ctx context.Context, s *command.Shell, f *serviceFlags, na
 		if auth, err = s.RegistryAuth(args[0]); err != nil {
 			return err
 		}
-	}
-	apiClient, err := s.Connect()
-	if err != nil {
-		return err
 	}
 	if err := f.lookUp(ctx, apiClient, &spec); err != nil {
 		return err

@@ -35,7 +35,9 @@ func serviceUpdate(s *command.Shell) *command.Command {
 		Long: "Waits until the service has converged, unless --detach is given.\n\n" +
 			"Exit codes: 0 converged, 1 rejected, paused, rolled back or failed, 124 timed out, 125 bad flag, 130 interrupted (the operation continues).",
 		Flags: u.Flags, Min: 1, Max: 1, Completes: "service",
-		Run: func(ctx context.Context, args []string) error { return runServiceUpdate(ctx, s, u, args[0]) },
+		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, args []string) error {
+			return runServiceUpdate(ctx, s, apiClient, u, args[0])
+		}),
 	}
 }
 
@@ -61,16 +63,12 @@ func (u *updateFlags) check() error {
 	return probe.apply(&empty)
 }
 
-func runServiceUpdate(ctx context.Context, s *command.Shell, u *updateFlags, ref string) error {
+func runServiceUpdate(ctx context.Context, s *command.Shell, apiClient *client.Client, u *updateFlags, ref string) error {
 	if err := u.check(); err != nil {
 		return err
 	}
-	apiClient, err := s.Connect()
-	if err != nil {
-		return err
-	}
 	var warnings []string
-	err = command.Reread(func() error {
+	err := command.Reread(func() (err error) {
 		warnings, err = updateService(ctx, s, apiClient, u, ref)
 		return err
 	})

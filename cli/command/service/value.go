@@ -18,7 +18,6 @@ import (
 // placementPrefs are spread=DESCRIPTOR preferences.
 type placementPrefs []swarm.PlacementPreference
 
-// Set implements value.
 func (p *placementPrefs) Set(s string) error {
 	strategy, arg, ok := strings.Cut(s, "=")
 	if !ok || strategy == "" {
@@ -29,14 +28,6 @@ func (p *placementPrefs) Set(s string) error {
 	}
 	*p = append(*p, swarm.PlacementPreference{Spread: &swarm.SpreadOver{SpreadDescriptor: arg}})
 	return nil
-}
-
-func (p *placementPrefs) String() string {
-	var out []string
-	for _, pref := range *p {
-		out = append(out, "spread="+pref.Spread.SpreadDescriptor)
-	}
-	return strings.Join(out, ", ")
 }
 
 // credentialSpec is a config://, file:// or registry:// reference.
@@ -74,7 +65,6 @@ type positive struct {
 	}
 }
 
-// Set implements value.
 func (p positive) Set(s string) error {
 	if err := p.inner.Set(s); err != nil {
 		return err
@@ -85,25 +75,15 @@ func (p positive) Set(s string) error {
 	return nil
 }
 
-func (p positive) String() string { return p.inner.String() }
-
 // cpus is a number of CPUs. Only plain decimals: big.Rat, which parses Docker's,
 // would compute any exponent.
 type cpus struct{ p *opts.NanoCPUs }
 
-// Set implements value.
 func (c cpus) Set(s string) error {
 	if !regexp.MustCompile(`^[0-9]{0,6}(\.[0-9]+)?$`).MatchString(s) || s == "" {
 		return errors.New("must be a decimal number from 0 to 999999")
 	}
 	return c.p.Set(s)
-}
-
-func (c cpus) String() string {
-	if c.p == nil {
-		return ""
-	}
-	return c.p.String()
 }
 
 // mountValue refuses what Docker's own parser leaves to the server.
@@ -187,8 +167,7 @@ func validateCapability(s string) (string, error) {
 // stopSignal is a name or a number.
 type stopSignal struct{ p *string }
 
-// Set implements value.
-func (g *stopSignal) Set(s string) error {
+func (g stopSignal) Set(s string) error {
 	if n, err := strconv.Atoi(s); err == nil {
 		if n < 1 || n > 64 {
 			return errors.New("must be a signal from 1 to 64")
@@ -198,11 +177,4 @@ func (g *stopSignal) Set(s string) error {
 	}
 	*g.p = s
 	return nil
-}
-
-func (g *stopSignal) String() string {
-	if g.p == nil {
-		return ""
-	}
-	return *g.p
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/docker/cli/cli/config"
 	"github.com/docker/docker/api/types/registry"
 
+	"shoal/api/client"
 	"shoal/api/stackspec"
 	"shoal/cli/build"
 	"shoal/cli/command"
@@ -16,13 +17,9 @@ import (
 // buildImages builds what a stack's files say is to be built, on the engine of
 // the node that is asked, and has the services of spec run it. What it does is
 // told on standard error.
-func buildImages(ctx context.Context, s *command.Shell, images []build.Image, spec *stackspec.Spec) error {
+func buildImages(ctx context.Context, s *command.Shell, api *client.Client, images []build.Image, spec *stackspec.Spec) error {
 	if len(images) == 0 {
 		return nil
-	}
-	api, err := s.Connect()
-	if err != nil {
-		return err
 	}
 	stored, err := config.LoadDefaultConfigFile(s.Err).GetAllCredentials()
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api/client"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/command/service"
@@ -61,7 +62,9 @@ func stackDeploy(s *command.Shell) *command.Command {
 			"Exit codes: 0 converged or no changes, 1 rejected or failed, 124 timed out, 125 bad flag, 130 interrupted (the deployment continues).\n" +
 			"With --plan: 0 no changes, 2 changes, 1 rejected.",
 		Flags: d.Flags, Min: 1, Max: 1, Completes: "stack",
-		Run: func(ctx context.Context, args []string) error { return runStackDeploy(ctx, s, d, args[0]) },
+		Run: onStack(s, func(ctx context.Context, api *client.Client, args []string) error {
+			return runStackDeploy(ctx, s, api, d, args[0])
+		}),
 	}
 }
 
@@ -78,25 +81,24 @@ func stackPlan(s *command.Shell) *command.Command {
 			"the changed fields, and the nodes chosen for new tasks. Values that look like secrets are redacted.\n\n" +
 			"Exit codes: 0 no changes, 2 changes, 1 rejected, 125 bad flag.",
 		Flags: d.Flags, Min: 1, Max: 1, Completes: "stack",
-		Run: func(ctx context.Context, args []string) error { return runStackDeploy(ctx, s, d, args[0]) },
+		Run: onStack(s, func(ctx context.Context, api *client.Client, args []string) error {
+			return runStackDeploy(ctx, s, api, d, args[0])
+		}),
 	}
 }
 
-func runStackDeploy(ctx context.Context, s *command.Shell, d *deployFlags, name string) error {
-	if err := checkStack(name); err != nil {
-		return err
-	}
-	spec, err := readStack(ctx, s, d, name)
+func runStackDeploy(ctx context.Context, s *command.Shell, api *client.Client, d *deployFlags, name string) error {
+	spec, err := readStack(ctx, s, api, d, name)
 	if err != nil {
 		return err
 	}
-	return deployStack(ctx, s, d, name, *spec)
+	return deployStack(ctx, s, api, d, name, *spec)
 }
 
 // deployStack has the managers make the stack what spec says, or show the plan.
-func deployStack(ctx context.Context, s *command.Shell, d *deployFlags, name string, spec stackspec.Spec) error {
+func deployStack(ctx context.Context, s *command.Shell, api *client.Client, d *deployFlags, name string, spec stackspec.Spec) error {
 	began := time.Now()
-	plan, err := postDeploy(ctx, s, d, name, spec)
+	plan, err := postDeploy(ctx, s, api, d, name, spec)
 	if err != nil {
 		return err
 	}
@@ -104,20 +106,16 @@ func deployStack(ctx context.Context, s *command.Shell, d *deployFlags, name str
 		return showPlan(ctx, s, plan, d.format)
 	}
 	if !plan.Changed {
-		return unchanged(ctx, s, d.wait, name)
+		return unchanged(ctx, s, api, d.wait, name)
 	}
 	if !format.Touches(plan) {
 		fmt.Fprintf(s.Out, "stack %s: no changes; revision history is now enabled\n", name)
 	}
 	format.WriteDone(s.Out, plan)
-	return waitStack(ctx, s, d.wait, name, plan.Revision, began)
+	return waitStack(ctx, s, api, d.wait, name, plan.Revision, began)
 }
 
-func postDeploy(ctx context.Context, s *command.Shell, d *deployFlags, name string, spec stackspec.Spec) (plan stackspec.Plan, err error) {
-	api, err := s.Connect()
-	if err != nil {
-		return plan, err
-	}
+func postDeploy(ctx context.Context, s *command.Shell, api *client.Client, d *deployFlags, name string, spec stackspec.Spec) (plan stackspec.Plan, err error) {
 	request := stackspec.Deploy{Spec: spec, Plan: d.plan, Prune: d.prune, ResetReplicas: d.resetReplicas, Atomic: d.atomic, Timeout: d.wait.Timeout}
 	plan, err = api.DeployStack(ctx, name, request)
 	// An older manager names one unknown field at a time; services come first.
@@ -185,14 +183,10 @@ func showPlan(ctx context.Context, s *command.Shell, plan stackspec.Plan, form s
 
 // unchanged answers a deploy that changes nothing: what an earlier one began may
 // still be under way.
-func unchanged(ctx context.Context, s *command.Shell, w progress.WaitFlags, name string) error {
+func unchanged(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags, name string) error {
 	fmt.Fprintf(s.Out, "stack %s: no changes\n", name)
 	if w.Detach {
 		return nil
-	}
-	api, err := s.Connect()
-	if err != nil {
-		return err
 	}
 	now, err := api.InspectStack(ctx, name)
 	if end := time.Now().Add(scalingPatience); err == nil && scaling(now) {
@@ -207,7 +201,7 @@ func unchanged(ctx context.Context, s *command.Shell, w progress.WaitFlags, name
 	if now.Phase != stackspec.Deploying && now.Phase != stackspec.RollingBack {
 		return unconverged(now)
 	}
-	return waitStack(ctx, s, w, name, now.Revision, time.Now())
+	return waitStack(ctx, s, api, w, name, now.Revision, time.Now())
 }
 
 // scalingPatience is how long a deploy without changes waits for tasks that are starting.
@@ -241,14 +235,14 @@ func because(message string) string {
 type restartable struct{ format.Progress }
 
 // waitStack follows a deploy until it has come to its end.
-func waitStack(ctx context.Context, s *command.Shell, w progress.WaitFlags, name string, revision uint64, began time.Time) error {
+func waitStack(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags, name string, revision uint64, began time.Time) error {
 	if w.Detach {
 		return nil
 	}
 	p := stackProgress{name: name, revision: revision, timeout: w.Timeout, began: began, asked: w.Rollback, passwords: map[string]bool{}}
 	display := &restartable{progress.Display(s, w.Quiet)}
 	err := progress.Watch(ctx, 0, display, func(ctx context.Context) (progress.Outcome, error) {
-		got, err := lookAtStack(ctx, s, name)
+		got, err := lookAtStack(ctx, api, name)
 		if err != nil {
 			return progress.Outcome{}, err
 		}

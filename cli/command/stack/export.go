@@ -26,25 +26,25 @@ func stackGet(s *command.Shell) *command.Command {
 		Name: "get", Operands: "[OPTIONS] STACK", Short: "Print the compose file of a deployed revision",
 		Long:  "Prints one file with all overrides, variables and profiles applied. Secret contents are omitted.\nVolume claims have no revisions, and are printed as they are now.",
 		Flags: f, Min: 1, Max: 1, Completes: "stack",
-		Run: func(ctx context.Context, args []string) error {
+		Run: onStack(s, func(ctx context.Context, api *client.Client, args []string) error {
 			if f.Changed("revision") && revision == 0 {
 				return command.BadFlag("revision", "0", "must be a positive integer")
 			}
-			all, err := stackRevisions(ctx, s, args[0])
+			all, err := stackRevisions(ctx, api, args[0])
 			if err != nil {
 				return err
 			}
 			wanted := all[max(slices.IndexFunc(all, func(r stackspec.Revision) bool { return r.Current }), 0)]
 			if revision != 0 {
-				if wanted, err = findStackRevision(args[0], all, uint64(revision)); err != nil {
+				if wanted, _, err = pickStackRevisions(args[0], all, uint64(revision)); err != nil {
 					return err
 				}
 			}
-			if err := fillConfigs(ctx, s, &wanted.Spec); err != nil {
+			if err := fillConfigs(ctx, api, &wanted.Spec); err != nil {
 				return err
 			}
-			return writeWithClaims(ctx, s, args[0], wanted.Spec)
-		},
+			return writeWithClaims(ctx, s, api, args[0], wanted.Spec)
+		}),
 	}
 }
 
@@ -54,14 +54,7 @@ func stackExport(s *command.Shell) *command.Command {
 		Long: "Uses the current services, networks, secrets and configs, including manual changes and stacks created by 'docker stack deploy'.\n" +
 			"Secret contents are omitted: each secret is external, and must exist where you deploy the file.",
 		Min: 1, Max: 1, Completes: "stack",
-		Run: func(ctx context.Context, args []string) error {
-			if err := checkStack(args[0]); err != nil {
-				return err
-			}
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: onStack(s, func(ctx context.Context, api *client.Client, args []string) error {
 			spec, err := runningStack(ctx, api, args[0])
 			if err != nil {
 				return err
@@ -69,17 +62,13 @@ func stackExport(s *command.Shell) *command.Command {
 			if len(spec.Services)+len(spec.Networks)+len(spec.Secrets)+len(spec.Configs) == 0 {
 				return errors.New("nothing found in stack: " + args[0])
 			}
-			return writeWithClaims(ctx, s, args[0], spec)
-		},
+			return writeWithClaims(ctx, s, api, args[0], spec)
+		}),
 	}
 }
 
 // writeWithClaims prints a compose file with the stack's current claims.
-func writeWithClaims(ctx context.Context, s *command.Shell, name string, spec stackspec.Spec) error {
-	api, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func writeWithClaims(ctx context.Context, s *command.Shell, api *client.Client, name string, spec stackspec.Spec) error {
 	claims, err := api.ListClaims(ctx)
 	if err != nil && !errdefs.IsNotFound(err) { // Docker Swarm and older managers have no such route
 		return err

@@ -13,6 +13,7 @@ import (
 	"github.com/docker/cli/opts"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/client"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
@@ -20,6 +21,7 @@ import (
 	"shoal/cli/compose"
 	"shoal/cli/format"
 	"shoal/cli/kube"
+	"shoal/internal/pin"
 )
 
 // composeFlags say which compose files are meant, and how they are read.
@@ -47,14 +49,14 @@ func (c *composeFlags) options(stdin io.Reader, stack string) compose.Options {
 
 // readStack is what the files describe. Images are built on the way, unless it
 // is for a plan only: then services keep those that they run.
-func readStack(ctx context.Context, s *command.Shell, d *deployFlags, name string) (*stackspec.Spec, error) {
+func readStack(ctx context.Context, s *command.Shell, api *client.Client, d *deployFlags, name string) (*stackspec.Spec, error) {
 	options := d.compose.options(s.In, name)
 	in, err := kube.Read(options.Files, s.In)
 	if err != nil {
 		return nil, err
 	}
 	if in.Manifests != nil {
-		return readManifests(ctx, s, d, name, in.Manifests)
+		return readManifests(ctx, s, api, d, name, in.Manifests)
 	}
 	options.Streams = in.Streams
 	p, err := compose.Load(ctx, options)
@@ -68,23 +70,19 @@ func readStack(ctx context.Context, s *command.Shell, d *deployFlags, name strin
 		built[b.Name] = true
 	}
 	if d.plan {
-		err = keepBuilt(ctx, s, built, &p.Spec)
+		err = keepBuilt(ctx, s, api, built, &p.Spec)
 	} else {
-		err = buildImages(ctx, s, p.Builds, &p.Spec)
+		err = buildImages(ctx, s, api, p.Builds, &p.Spec)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &p.Spec, resolveImages(ctx, s, &d.images, name, &p.Spec, built)
+	return &p.Spec, resolveImages(ctx, s, api, &d.images, name, &p.Spec, built)
 }
 
 // keepBuilt gives services whose image a deploy would build the one that they
 // run: only building tells whether it would be another.
-func keepBuilt(ctx context.Context, s *command.Shell, built map[string]bool, spec *stackspec.Spec) error {
-	api, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func keepBuilt(ctx context.Context, s *command.Shell, api *client.Client, built map[string]bool, spec *stackspec.Spec) error {
 	for i := range spec.Services {
 		service := &spec.Services[i]
 		c := service.TaskTemplate.ContainerSpec
@@ -117,14 +115,14 @@ func keepBuilt(ctx context.Context, s *command.Shell, built map[string]bool, spe
 }
 
 // diffFiles shows what the files say in another way than what runs.
-func diffFiles(ctx context.Context, s *command.Shell, c *composeFlags, name string) error {
+func diffFiles(ctx context.Context, s *command.Shell, api *client.Client, c *composeFlags, name string) error {
 	d := &deployFlags{compose: *c, plan: true, prune: true}
 	d.images.resolve = "changed"
-	spec, err := readStack(ctx, s, d, name)
+	spec, err := readStack(ctx, s, api, d, name)
 	if err != nil {
 		return err
 	}
-	plan, err := postDeploy(ctx, s, d, name, *spec)
+	plan, err := postDeploy(ctx, s, api, d, name, *spec)
 	if err != nil {
 		return err
 	}
@@ -159,7 +157,7 @@ func portable(spec *stackspec.Spec) {
 			continue
 		}
 		asked := s.Labels[stackspec.ImageLabel]
-		if asked != "" && sameImage(t.ContainerSpec.Image, asked) {
+		if asked != "" && pin.SameImage(t.ContainerSpec.Image, asked) {
 			t.ContainerSpec.Image = asked
 		}
 		if s.Labels = maps.Clone(s.Labels); s.Labels == nil {

@@ -6,13 +6,13 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/distribution/reference"
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/client"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
+	"shoal/internal/pin"
 )
 
 // imageFlags say what is done about the images of a stack's services.
@@ -31,11 +31,7 @@ func (i *imageFlags) add(f *command.Flags) {
 // resolveImages fixes the images of spec to the digests that their tags have
 // now, and adds the user's credentials. Images that are built here stay as they
 // are.
-func resolveImages(ctx context.Context, s *command.Shell, i *imageFlags, name string, spec *stackspec.Spec, built map[string]bool, earlier ...stackspec.Service) error {
-	api, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func resolveImages(ctx context.Context, s *command.Shell, api *client.Client, i *imageFlags, name string, spec *stackspec.Spec, built map[string]bool, earlier ...stackspec.Service) error {
 	listed, err := api.ServiceList(ctx, swarm.ServiceListOptions{Filters: filters.NewArgs(filters.Arg("label", inStack(name)))})
 	if err != nil {
 		return err
@@ -79,7 +75,7 @@ func resolveImages(ctx context.Context, s *command.Shell, i *imageFlags, name st
 // registry does not tell: its tasks would be replaced for nothing.
 func resolveImage(ctx context.Context, api *client.Client, when string, s *stackspec.Service, running swarm.ServiceSpec) (warning string) {
 	t := &s.TaskTemplate
-	same := running.TaskTemplate.ContainerSpec != nil && sameImage(running.TaskTemplate.ContainerSpec.Image, t.ContainerSpec.Image)
+	same := running.TaskTemplate.ContainerSpec != nil && pin.SameImage(running.TaskTemplate.ContainerSpec.Image, t.ContainerSpec.Image)
 	if when == "always" || when == "changed" && !same {
 		if warning = command.PinImage(ctx, api, t, s.RegistryAuth); warning == "" {
 			return ""
@@ -111,20 +107,4 @@ func keepPlatforms(t *swarm.TaskSpec, platforms []swarm.Platform) {
 		placement = *t.Placement
 	}
 	placement.Platforms, t.Placement = platforms, &placement
-}
-
-// sameImage reports whether a service runs what a file asks for: the same name
-// and tag, at whatever digest if the file gives none.
-func sameImage(running, asked string) bool {
-	a, errA := reference.ParseNormalizedNamed(running)
-	b, errB := reference.ParseNormalizedNamed(asked)
-	if errA != nil || errB != nil {
-		return running == asked
-	}
-	if _, exact := b.(reference.Digested); exact {
-		return a.String() == b.String()
-	}
-	tagged, ok := a.(reference.Tagged)
-	wanted, _ := reference.TagNameOnly(b).(reference.Tagged)
-	return ok && a.Name() == b.Name() && tagged.Tag() == wanted.Tag()
 }

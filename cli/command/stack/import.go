@@ -46,11 +46,15 @@ func stackImport(s *command.Shell) *command.Command {
 			if !deploy {
 				return writeCompose(ctx, s, args[0], spec)
 			}
-			portable(&spec)
-			if err := resolveImages(ctx, s, &d.images, args[0], &spec, nil); err != nil {
+			api, err := s.Connect()
+			if err != nil {
 				return err
 			}
-			return deployStack(ctx, s, d, args[0], spec)
+			portable(&spec)
+			if err := resolveImages(ctx, s, api, &d.images, args[0], &spec, nil); err != nil {
+				return err
+			}
+			return deployStack(ctx, s, api, d, args[0], spec)
 		},
 	}
 }

@@ -23,7 +23,9 @@ func stackLogs(s *command.Shell) *command.Command {
 		Name: "logs", Operands: "[OPTIONS] STACK", Short: "Show the logs of all services of a stack",
 		Long:  "Lines are sorted by time, or printed as they arrive with --follow.",
 		Flags: l.Flags(), Min: 1, Max: 1, Completes: "stack",
-		Run: func(ctx context.Context, args []string) error { return runStackLogs(ctx, s, &l, args[0]) },
+		Run: onStack(s, func(ctx context.Context, api *client.Client, args []string) error {
+			return runStackLogs(ctx, s, api, &l, args[0])
+		}),
 	}
 }
 
@@ -39,14 +41,7 @@ func (l logLine) stamp() []byte {
 	return stamp
 }
 
-func runStackLogs(ctx context.Context, s *command.Shell, l *container.LogsFlags, name string) error {
-	if err := checkStack(name); err != nil {
-		return err
-	}
-	api, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func runStackLogs(ctx context.Context, s *command.Shell, api *client.Client, l *container.LogsFlags, name string) error {
 	services, err := api.ServiceList(ctx, swarm.ServiceListOptions{Filters: filters.NewArgs(filters.Arg("label", inStack(name)))})
 	if err != nil {
 		return err

@@ -47,12 +47,8 @@ func ClusterValues(ctx context.Context, api *client.Client) (*kube.Cluster, erro
 }
 
 // readManifests translates Kubernetes manifests, and resolves their images.
-func readManifests(ctx context.Context, s *command.Shell, d *deployFlags, name string, files []kube.File) (*stackspec.Spec, error) {
+func readManifests(ctx context.Context, s *command.Shell, api *client.Client, d *deployFlags, name string, files []kube.File) (*stackspec.Spec, error) {
 	result, err := kube.Translate(name, files, kube.Options{IgnoreKinds: d.compose.ignoreKinds, Cluster: func() (*kube.Cluster, error) {
-		api, err := s.Connect()
-		if err != nil {
-			return nil, err
-		}
 		return ClusterValues(ctx, api)
 	}})
 	if err != nil {
@@ -60,5 +56,5 @@ func readManifests(ctx context.Context, s *command.Shell, d *deployFlags, name s
 	}
 	s.Warn(result.Warnings)
 	d.source = result
-	return &result.Spec, resolveImages(ctx, s, &d.images, name, &result.Spec, nil)
+	return &result.Spec, resolveImages(ctx, s, api, &d.images, name, &result.Spec, nil)
 }

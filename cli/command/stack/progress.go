@@ -15,6 +15,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/appspec"
+	"shoal/api/client"
 	"shoal/api/converge"
 	"shoal/api/specdiff"
 	"shoal/api/stackspec"
@@ -30,11 +31,7 @@ type stackSight struct {
 	tasks []swarm.Task // up to date with the specs of their services
 }
 
-func lookAtStack(ctx context.Context, s *command.Shell, name string) (got stackSight, err error) {
-	api, err := s.Connect()
-	if err != nil {
-		return got, err
-	}
+func lookAtStack(ctx context.Context, api *client.Client, name string) (got stackSight, err error) {
 	if got.stack, err = api.InspectStack(ctx, name); err != nil {
 		return got, err
 	}

@@ -23,8 +23,12 @@ func (i *ImageFlags) Add(f *command.Flags) {
 // Resolve pins the images of a release's services and hooks, except those in skip, and
 // adds credentials. Hooks have no running service, so the previous ones stand in for it.
 func (i *ImageFlags) Resolve(ctx context.Context, s *command.Shell, name string, c *appspec.Content, previous []appspec.Hook, skip map[string]bool) error {
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
 	all := stackspec.Spec{Services: slices.Concat(c.Spec.Services, hookServices(c.Hooks))}
-	if err := resolveImages(ctx, s, &i.flags, name, &all, skip, hookServices(previous)...); err != nil {
+	if err := resolveImages(ctx, s, api, &i.flags, name, &all, skip, hookServices(previous)...); err != nil {
 		return err
 	}
 	n := copy(c.Spec.Services, all.Services)
@@ -44,7 +48,11 @@ func hookServices(hooks []appspec.Hook) []stackspec.Service {
 
 // Bars returns the progress of a stack's services and tasks, as stack deploy displays it.
 func Bars(ctx context.Context, s *command.Shell, name string, mask specdiff.Masker) ([]format.Bar, error) {
-	sight, err := lookAtStack(ctx, s, name)
+	api, err := s.Connect()
+	if err != nil {
+		return nil, err
+	}
+	sight, err := lookAtStack(ctx, api, name)
 	if err != nil {
 		return nil, err
 	}

@@ -26,12 +26,12 @@ func stackRemove(s *command.Shell) *command.Command {
 		Name: "rm", Aliases: []string{"remove", "down"}, Operands: "[OPTIONS] STACK [STACK...]", Short: "Remove one or more stacks",
 		Long:  "Waits until the stack's tasks have stopped and its networks, secrets and configs are removed. Volumes are kept.",
 		Flags: f, Min: 1, Max: -1, Completes: "stack",
-		Run: func(ctx context.Context, args []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			var errs []error
 			for _, name := range args {
 				err := checkStack(name)
 				if err == nil {
-					err = removeStack(ctx, s, w, name)
+					err = removeStack(ctx, s, api, w, name)
 				}
 				if exit, ok := errors.AsType[*command.ExitError](err); ok {
 					return exit // a timeout or Ctrl-C is for all
@@ -39,15 +39,11 @@ func stackRemove(s *command.Shell) *command.Command {
 				errs = append(errs, err)
 			}
 			return errors.Join(errs...)
-		},
+		}),
 	}
 }
 
-func removeStack(ctx context.Context, s *command.Shell, w progress.WaitFlags, name string) error {
-	api, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func removeStack(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags, name string) error {
 	had, err := api.InspectStack(ctx, name)
 	if err == nil {
 		err = api.RemoveStack(ctx, name)

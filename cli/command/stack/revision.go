@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -19,14 +18,7 @@ import (
 	"shoal/cli/progress"
 )
 
-func stackRevisions(ctx context.Context, s *command.Shell, name string) (all []stackspec.Revision, err error) {
-	if err := checkStack(name); err != nil {
-		return nil, err
-	}
-	api, err := s.Connect()
-	if err != nil {
-		return nil, err
-	}
+func stackRevisions(ctx context.Context, api *client.Client, name string) (all []stackspec.Revision, err error) {
 	if all, err = api.StackRevisions(ctx, name); err != nil {
 		return nil, err
 	}
@@ -37,25 +29,19 @@ func stackRevisions(ctx context.Context, s *command.Shell, name string) (all []s
 }
 
 func stackHistory(s *command.Shell) *command.Command {
-	var (
-		form  string
-		quiet bool
-		f     = &command.Flags{}
-	)
-	f.Add((*command.TemplateValue)(&form), "string", "format", "Print with TEMPLATE (Go template), \"table TEMPLATE\" or \"json\"")
-	f.Toggle(&quiet, "quiet,q", "Only display revision numbers")
+	l, f := command.NewList("revision numbers")
 	return &command.Command{
 		Name: "history", Operands: "[OPTIONS] STACK", Short: "List the revisions of a stack",
 		Long: "Each deployment that changes the stack creates a revision. The last 25 are kept.\n" +
 			"See also: shoal stack diff, shoal stack rollback --to, shoal stack get --revision.",
 		Flags: f, Min: 1, Max: 1, Completes: "stack",
-		Run: func(ctx context.Context, args []string) error {
-			all, err := stackRevisions(ctx, s, args[0])
+		Run: onStack(s, func(ctx context.Context, api *client.Client, args []string) error {
+			all, err := stackRevisions(ctx, api, args[0])
 			if err != nil {
 				return err
 			}
-			return format.Write(s.Out, format.StackRevisions(), form, quiet, format.StackRevisionRows(all, time.Now()))
-		},
+			return format.Write(s.Out, format.StackRevisions(), l.Format, l.Quiet, format.StackRevisionRows(all, time.Now()))
+		}),
 	}
 }
 
@@ -71,44 +57,40 @@ func stackDiff(s *command.Shell) *command.Command {
 			"Removed lines start with '-' and added lines with '+'. Values that look like secrets are redacted.\n" +
 			"See also: shoal stack history, shoal stack plan.",
 		Flags: f, Min: 1, Max: 3, Completes: "stack",
-		Run: func(ctx context.Context, args []string) error {
+		Run: onStack(s, func(ctx context.Context, api *client.Client, args []string) error {
 			if len(f.Given()) > 0 {
 				if len(args) > 1 {
 					return errors.New("--compose-file cannot be combined with revision numbers")
 				}
-				return diffFiles(ctx, s, &c, args[0])
+				return diffFiles(ctx, s, api, &c, args[0])
 			}
 			numbers, err := service.RevisionNumbers(args[1:])
 			if err != nil {
 				return err
 			}
-			all, err := stackRevisions(ctx, s, args[0])
+			all, err := stackRevisions(ctx, api, args[0])
 			if err != nil {
 				return err
 			}
-			from, to, err := pickStackRevisions(args[0], all, numbers)
+			from, to, err := pickStackRevisions(args[0], all, numbers...)
 			if err != nil {
 				return err
 			}
 			for _, r := range []*stackspec.Revision{&from, &to} {
-				if err := fillConfigs(ctx, s, &r.Spec); err != nil {
+				if err := fillConfigs(ctx, api, &r.Spec); err != nil {
 					return err
 				}
 			}
 			return service.PrintMasked(ctx, s, args[0], func(w io.Writer) error {
 				return format.WriteStackDiff(w, fmt.Sprintf("stack %s: revision %d to %d", args[0], from.Number, to.Number), from.Spec, to.Spec)
 			})
-		},
+		}),
 	}
 }
 
 // fillConfigs gets the contents of a revision's configs, which are stored once
 // and not with each revision.
-func fillConfigs(ctx context.Context, s *command.Shell, spec *stackspec.Spec) error {
-	api, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func fillConfigs(ctx context.Context, api *client.Client, spec *stackspec.Spec) error {
 	ids := map[string]string{}
 	for _, service := range spec.Services {
 		if c := service.TaskTemplate.ContainerSpec; c != nil {
@@ -135,37 +117,8 @@ func fillConfigs(ctx context.Context, s *command.Shell, spec *stackspec.Spec) er
 }
 
 // pickStackRevisions finds the two that are to be compared.
-func pickStackRevisions(name string, all []stackspec.Revision, numbers []uint64) (from, to stackspec.Revision, err error) {
-	current := 0
-	for i, r := range all {
-		if r.Current {
-			current = i
-		}
-	}
-	to = all[current]
-	switch {
-	case len(numbers) == 0 && current+1 == len(all):
-		return from, to, fmt.Errorf("stack %s has no revision before %d", name, to.Number)
-	case len(numbers) == 0:
-		return all[current+1], to, nil
-	case len(numbers) == 2:
-		if to, err = findStackRevision(name, all, numbers[1]); err != nil {
-			return from, to, err
-		}
-	}
-	from, err = findStackRevision(name, all, numbers[0])
-	return from, to, err
-}
-
-func findStackRevision(name string, all []stackspec.Revision, n uint64) (stackspec.Revision, error) {
-	kept := make([]string, 0, len(all))
-	for _, r := range all {
-		if r.Number == n {
-			return r, nil
-		}
-		kept = append(kept, fmt.Sprint(r.Number))
-	}
-	return stackspec.Revision{}, fmt.Errorf("revision %d of stack %s not found; available revisions: %s", n, name, strings.Join(kept, ", "))
+func pickStackRevisions(name string, all []stackspec.Revision, numbers ...uint64) (from, to stackspec.Revision, err error) {
+	return service.PickRevisions("stack "+name, all, numbers, func(r stackspec.Revision) (uint64, bool) { return r.Number, r.Current })
 }
 
 func stackRollback(s *command.Shell) *command.Command {
@@ -180,16 +133,9 @@ func stackRollback(s *command.Shell) *command.Command {
 		Name: "rollback", Operands: "[OPTIONS] STACK", Short: "Roll back a stack to an earlier revision",
 		Long:  "Restores services, networks, secrets and configs as one change.\nWaits until the services have converged, unless --detach is given." + service.ExitCodes,
 		Flags: f, Min: 1, Max: 1, Completes: "stack",
-		Run: func(ctx context.Context, args []string) error {
-			if err := checkStack(args[0]); err != nil {
-				return err
-			}
+		Run: onStack(s, func(ctx context.Context, api *client.Client, args []string) error {
 			if f.Changed("to") && to == 0 {
 				return command.BadFlag("to", "0", "must be a positive integer")
-			}
-			api, err := s.Connect()
-			if err != nil {
-				return err
 			}
 			began := time.Now()
 			plan, err := api.RollbackStack(ctx, args[0], client.RollbackStackOptions{To: uint64(to)})
@@ -198,11 +144,11 @@ func stackRollback(s *command.Shell) *command.Command {
 			}
 			s.Warn(plan.Warnings)
 			if !plan.Changed {
-				return unchanged(ctx, s, w, args[0])
+				return unchanged(ctx, s, api, w, args[0])
 			}
 			format.WriteDone(s.Out, plan)
 			w.Rollback = true
-			return waitStack(ctx, s, w, args[0], plan.Revision, began)
-		},
+			return waitStack(ctx, s, api, w, args[0], plan.Revision, began)
+		}),
 	}
 }

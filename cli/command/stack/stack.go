@@ -36,17 +36,21 @@ func checkStack(name string) error {
 	return nil
 }
 
+// onStack returns a Command.Run whose first operand names a stack.
+func onStack(s *command.Shell, run func(context.Context, *client.Client, []string) error) func(context.Context, []string) error {
+	return func(ctx context.Context, args []string) error {
+		if err := checkStack(args[0]); err != nil {
+			return err
+		}
+		return s.Connected(run)(ctx, args)
+	}
+}
+
 // inStack is the filter for what belongs to a stack.
 func inStack(name string) string { return stackspec.Label + "=" + name }
 
 func stackList(s *command.Shell) *command.Command {
-	var (
-		form  string
-		quiet bool
-		f     = &command.Flags{}
-	)
-	f.Add((*command.TemplateValue)(&form), "string", "format", "Print with \"table TEMPLATE\", TEMPLATE (Go template) or \"json\"")
-	f.Toggle(&quiet, "quiet,q", "Only display names")
+	l, f := command.NewList("names")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List stacks",
 		Long:  "Includes stacks created by 'docker stack deploy'. --format also supports .Phase, .Revision, .Updated and .Message.",
@@ -56,27 +60,16 @@ func stackList(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
-			return format.Write(s.Out, format.Stacks(), form, quiet, format.StackRows(stacks, time.Now()))
+			return format.Write(s.Out, format.Stacks(), l.Format, l.Quiet, format.StackRows(stacks, time.Now()))
 		}),
 	}
 }
 
 func stackServices(s *command.Shell) *command.Command {
-	var (
-		l command.ListFlags
-		f = &command.Flags{}
-	)
-	l.Add(f, "IDs", "id", "label", "mode", "name")
+	l, f := command.NewList("IDs", "id", "label", "mode", "name")
 	return &command.Command{
 		Name: "services", Operands: "[OPTIONS] STACK", Short: "List the services in the stack", Flags: f, Min: 1, Max: 1, Completes: "stack",
-		Run: func(ctx context.Context, args []string) error {
-			if err := checkStack(args[0]); err != nil {
-				return err
-			}
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: onStack(s, func(ctx context.Context, api *client.Client, args []string) error {
 			filter := l.Filter.Value()
 			filter.Add("label", inStack(args[0]))
 			services, err := api.ListServices(ctx, swarm.ServiceListOptions{Filters: filter, Status: !l.Quiet})
@@ -88,28 +81,15 @@ func stackServices(s *command.Shell) *command.Command {
 				return nil
 			}
 			return format.Write(s.Out, format.Services(), l.Format, l.Quiet, format.ExtendedServiceRows(services, true))
-		},
+		}),
 	}
 }
 
 func stackPs(s *command.Shell) *command.Command {
-	var (
-		l command.ListFlags
-		f = &command.Flags{}
-	)
-	l.Add(f, "task IDs", "desired-state", "id", "name", "node")
-	f.Toggle(&l.NoTrunc, "no-trunc", "Do not truncate output")
-	f.Toggle(&l.NoResolve, "no-resolve", "Do not map IDs to Names")
+	l, f := command.NewTaskList("desired-state", "id", "name", "node")
 	return &command.Command{
 		Name: "ps", Operands: "[OPTIONS] STACK", Short: "List the tasks in the stack", Flags: f, Min: 1, Max: 1, Completes: "stack",
-		Run: func(ctx context.Context, args []string) error {
-			if err := checkStack(args[0]); err != nil {
-				return err
-			}
-			api, err := s.Connect()
-			if err != nil {
-				return err
-			}
+		Run: onStack(s, func(ctx context.Context, api *client.Client, args []string) error {
 			filter := l.Filter.Value()
 			if err := command.ResolveSelf(ctx, api, filter); err != nil {
 				return err
@@ -122,7 +102,7 @@ func stackPs(s *command.Shell) *command.Command {
 			if len(tasks) == 0 {
 				return errors.New("nothing found in stack: " + args[0])
 			}
-			return s.PrintTasks(ctx, api, tasks, &l)
-		},
+			return s.PrintTasks(ctx, api, tasks, l)
+		}),
 	}
 }

@@ -45,12 +45,8 @@ func create(s *command.Shell) *command.Command {
 	f.Toggle(&quiet, "quiet,q", "Only display the token")
 	return &command.Command{
 		Name: "create", Operands: "[OPTIONS] NAME", Short: "Create a token for a user or a pipeline", Flags: f, Min: 1, Max: 1,
-		Run: func(ctx context.Context, args []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			request, err := rights.Request(args[0])
-			if err != nil {
-				return err
-			}
-			api, err := s.Connect()
 			if err != nil {
 				return err
 			}
@@ -68,7 +64,7 @@ func create(s *command.Shell) *command.Command {
 			}
 			_, err = fmt.Fprintf(s.Out, createdMessage, created.Name, created.Role, created.Token, addr)
 			return err
-		},
+		}),
 	}
 }
 
@@ -96,9 +92,7 @@ func ManagerAddress(ctx context.Context, api *client.Client) (string, error) {
 }
 
 func list(s *command.Shell) *command.Command {
-	var l command.ListFlags
-	f := &command.Flags{}
-	l.Add(f, "names", "name", "role")
+	l, f := command.NewList("names", "name", "role")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List tokens, and certificates that have a role", Flags: f,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {

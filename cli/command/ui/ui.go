@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/node/dashboard"
 )
@@ -23,13 +24,13 @@ func Command(s *command.Shell) *command.Command {
 		Name: "ui", Operands: "[OPTIONS]", Short: "Serve the web dashboard on this machine",
 		Long:  "Prints a login link and runs until interrupted. Anyone on this machine who has the link has your rights.",
 		Flags: f, Max: 0,
-		Run: func(ctx context.Context, _ []string) error {
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			addr, err := loopbackAddress(listen)
 			if err != nil {
 				return err
 			}
-			return serve(ctx, s, addr)
-		},
+			return serve(ctx, s, api, addr)
+		}),
 	}
 }
 
@@ -49,11 +50,7 @@ func loopbackAddress(listen string) (netip.AddrPort, error) {
 	return addr, nil
 }
 
-func serve(ctx context.Context, s *command.Shell, addr netip.AddrPort) error {
-	api, err := s.Connect()
-	if err != nil {
-		return err
-	}
+func serve(ctx context.Context, s *command.Shell, api *client.Client, addr netip.AddrPort) error {
 	l, err := net.Listen("tcp", addr.String())
 	if err != nil {
 		return fmt.Errorf("%w; choose another port with --listen", err)

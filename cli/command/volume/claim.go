@@ -25,14 +25,14 @@ func create(s *command.Shell) *command.Command {
 	)
 	f.Text(&f.given.Class, "class", "Volume class").Def("from 'shoal volume class ls'")
 	f.Choice(&f.given.Per, "per", "One volume for all tasks, or one for each replica", volumespec.PerService, volumespec.PerReplica).Def(`"service"`)
-	f.Add(funcValue(f.labels.add), "list", "label", "Label of the claim, repeatable (format: KEY=VALUE)")
-	f.Add(funcValue(func(from string) error {
+	f.Func(f.labels.add, "list", "label", "Label of the claim, repeatable (format: KEY=VALUE)")
+	f.Func(func(from string) error {
 		var named bool
 		if source, clone.Snapshot, named = strings.Cut(from, ":"); source == "" || named && clone.Snapshot == "" {
 			return errors.New("must be VOLUME or VOLUME:SNAPSHOT")
 		}
 		return nil
-	}), "string", "from", "Start with a copy of a volume or snapshot (format: VOLUME[:SNAPSHOT])")
+	}, "string", "from", "Start with a copy of a volume or snapshot (format: VOLUME[:SNAPSHOT])")
 	f.Text(&clone.Node, "node", "Node for the copy, with --from")
 	wait := waitFlags(f.Flags)
 	return &command.Command{
@@ -73,8 +73,8 @@ func runClone(ctx context.Context, s *command.Shell, api *client.Client, wait pr
 
 func update(s *command.Shell) *command.Command {
 	f := newClaimFlags()
-	f.Add(funcValue(f.labels.add), "list", "label-add", "Add or update a label (format: KEY=VALUE)")
-	f.Add(funcValue(f.labels.remove), "list", "label-rm", "Remove a label by its key")
+	f.Func(f.labels.add, "list", "label-add", "Add or update a label (format: KEY=VALUE)")
+	f.Func(f.labels.remove, "list", "label-rm", "Remove a label by its key")
 	return &command.Command{
 		Name: "update", Operands: "[OPTIONS] CLAIM", Short: "Update a volume claim",
 		Long:  "Options that are not given stay as they are. The next deploy of a stack resets its claims to the compose file.",
@@ -121,11 +121,7 @@ func claimCommand(s *command.Shell) *command.Command {
 }
 
 func listClaims(s *command.Shell) *command.Command {
-	var (
-		l command.ListFlags
-		f = &command.Flags{}
-	)
-	l.Add(f, "names", "class", "label", "name", "service")
+	l, f := command.NewList("names", "class", "label", "name", "service")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List claims", Flags: f, Max: 0,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {

@@ -26,20 +26,17 @@ type claimFlags struct {
 func newClaimFlags() *claimFlags {
 	f := &claimFlags{Flags: &command.Flags{}}
 	c := &f.given
-	f.Add(sizeValue{&c.Size}, "bytes", "size", "Space to reserve, in binary units such as 20G; the xfs driver enforces it")
-	f.Add(funcValue(func(s string) (err error) {
-		c.Access, err = volumespec.ParseAccess(s)
-		return err
-	}), "string", "access", "Access mode; the aliases rwop, rwo, rwx and rox work too").
+	f.Func(option.Setter(&c.Size, option.VolumeSize), "bytes", "size", "Space to reserve, in binary units such as 20G; the xfs driver enforces it")
+	f.Func(option.Setter(&c.Access, volumespec.ParseAccess), "string", "access", "Access mode; the aliases rwop, rwo, rwx and rox work too").
 		Words = []string{"single-writer", "node", "one-writer", "many", "read-only"}
 	f.Choice(&f.scope, "scope", "Docker's form of --access, with --sharing", "single", "multi")
 	f.Choice(&f.sharing, "sharing", "Docker's form of --access, with --scope", "none", "readonly", "onewriter", "all")
-	f.Add(funcValue(func(s string) (err error) {
+	f.Func(func(s string) (err error) {
 		if s != "" { // an empty value removes the owner
 			c.Owner, err = option.Owner(s)
 		}
 		return err
-	}), "string", "owner", "Owner of a new volume's root directory (format: UID[:GID])")
+	}, "string", "owner", "Owner of a new volume's root directory (format: UID[:GID])")
 	f.Choice(&c.OnNodeLoss, "on-node-loss", "What a task does when the volume's node is unavailable", volumespec.Wait, volumespec.Empty, "default")
 	f.Choice(&c.OnScaleDown, "on-scale-down", "What happens to the volume of a removed replica", volumespec.Keep, volumespec.Delete)
 	f.Choice(&c.OnDelete, "on-delete", "What happens to the claim when its last service is removed", volumespec.Keep, volumespec.Delete)
@@ -47,15 +44,15 @@ func newClaimFlags() *claimFlags {
 	f.Choice(&c.Availability, "availability", "Whether tasks may use the volume", volumespec.Active, volumespec.Pause, volumespec.Drain)
 
 	const maxKeep = 1000
-	f.Add(durationValue{&f.snapshotEvery}, "duration", "snapshot-every", "Take a snapshot at this interval; 0 removes the schedule")
+	f.Func(option.Setter(&f.snapshotEvery, option.LongDuration), "duration", "snapshot-every", "Take a snapshot at this interval; 0 removes the schedule")
 	f.Add(&command.Integer{P: &f.keep, Max: maxKeep}, "int", "snapshot-keep", "Number of scheduled snapshots to keep")
 	f.Add(&command.Integer{P: &f.keepDaily, Max: maxKeep}, "int", "snapshot-keep-daily", "Also keep the last scheduled snapshot of this many days")
-	f.Add(durationValue{&f.standby.Every}, "duration", "standby-every", "Refresh a standby copy on another node at this interval; 0 removes it")
+	f.Func(option.Setter(&f.standby.Every, option.LongDuration), "duration", "standby-every", "Refresh a standby copy on another node at this interval; 0 removes it")
 	f.Text(&f.standby.Node, "standby-node", "Node for the standby copy")
 	f.Text(&f.pre, "quiesce-pre", "Command to run with sh -c in each writing container before a snapshot")
 	f.Text(&f.post, "quiesce-post", "Command to run with sh -c in each writing container after a snapshot")
-	f.Add(durationValue{&f.quiesce.Timeout}, "duration", "quiesce-timeout", "Time limit of each quiesce command").Def("30s")
-	f.Add(durationValue{&f.quiesce.PauseTimeout}, "duration", "quiesce-pause-timeout", "Longest time that a snapshot may pause containers").Def("1m")
+	f.Func(option.Setter(&f.quiesce.Timeout, option.LongDuration), "duration", "quiesce-timeout", "Time limit of each quiesce command").Def("30s")
+	f.Func(option.Setter(&f.quiesce.PauseTimeout, option.LongDuration), "duration", "quiesce-pause-timeout", "Longest time that a snapshot may pause containers").Def("1m")
 	return f
 }
 

@@ -12,6 +12,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/cli/command"
 	"shoal/cli/format"
+	"shoal/cli/option"
 )
 
 func classCommand(s *command.Shell) *command.Command {
@@ -50,7 +51,7 @@ func newClassFlags() *classFlags {
 	f.Text(&c.Plugin, "plugin", "Name of the Docker volume plugin")
 	f.Choice((*string)(&c.Reclaim), "reclaim", "What happens to a volume when its claim is removed",
 		string(volumespec.ReclaimKeep), string(volumespec.ReclaimTrash), string(volumespec.ReclaimDelete))
-	f.Add(durationValue{&c.TrashTime}, "duration", "trash-time", "How long removed volumes can be undeleted").Def("72h")
+	f.Func(option.Setter(&c.TrashTime, option.LongDuration), "duration", "trash-time", "How long removed volumes can be undeleted").Def("72h")
 	f.Toggle(&c.Default, "default", "Use this class for claims that name none")
 	return f
 }
@@ -86,7 +87,7 @@ func createClass(s *command.Shell) *command.Command {
 	f := newClassFlags()
 	f.Find("driver").Def(`"directory"`)
 	f.Find("reclaim").Def(`"keep"`)
-	f.Add(funcValue(f.options.add), "list", "opt,o", "NFS mount option or plugin option, repeatable (format: KEY[=VALUE])")
+	f.Func(f.options.add, "list", "opt,o", "NFS mount option or plugin option, repeatable (format: KEY[=VALUE])")
 	f.Add(opts.NewListOptsRef(&f.given.Constraints, command.ValidateKey), "list", "constraint", "Placement constraint for eligible nodes, repeatable")
 	return &command.Command{
 		Name: "create", Operands: "[OPTIONS] CLASS", Short: "Create a volume class",
@@ -109,8 +110,8 @@ func createClass(s *command.Shell) *command.Command {
 
 func updateClass(s *command.Shell) *command.Command {
 	f := newClassFlags()
-	f.Add(funcValue(f.options.add), "list", "opt-add", "Add or update an NFS mount option or plugin option (format: KEY[=VALUE])")
-	f.Add(funcValue(f.options.remove), "list", "opt-rm", "Remove an option by its key")
+	f.Func(f.options.add, "list", "opt-add", "Add or update an NFS mount option or plugin option (format: KEY[=VALUE])")
+	f.Func(f.options.remove, "list", "opt-rm", "Remove an option by its key")
 	f.Add(opts.NewListOptsRef(&f.given.Constraints, command.ValidateKey), "list", "constraint-add", "Add a placement constraint")
 	f.Add(opts.NewListOptsRef(&f.removedConstraints, command.ValidateKey), "list", "constraint-rm", "Remove a placement constraint")
 	return &command.Command{
@@ -146,11 +147,7 @@ func findClass(ctx context.Context, api *client.Client, name string) (volumespec
 }
 
 func listClasses(s *command.Shell) *command.Command {
-	var (
-		l command.ListFlags
-		f = &command.Flags{}
-	)
-	l.Add(f, "names", "driver", "name")
+	l, f := command.NewList("names", "driver", "name")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List volume classes", Flags: f, Max: 0,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {

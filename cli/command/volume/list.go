@@ -14,6 +14,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/cli/command"
 	"shoal/cli/format"
+	"shoal/cli/option"
 )
 
 // unbound is the phase shown for a claim that has no volume yet.
@@ -32,7 +33,7 @@ func list(s *command.Shell) *command.Command {
 	l.Toggle(&l.NoTrunc, "no-trunc", "Do not truncate output")
 	l.Toggle(&l.trash, "trash", "List removed volumes that can be undeleted")
 	l.Toggle(&l.orphans, "orphans", "Only list data that no service or claim uses")
-	l.Flags.Add(durationValue{&l.unused}, "duration", "unused", "Only list volumes that no task has used for this long, such as 7d")
+	l.Func(option.Setter(&l.unused, option.LongDuration), "duration", "unused", "Only list volumes that no task has used for this long, such as 7d")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List the volumes of all nodes",
 		Long:  `A claim is listed as "unbound" until its first task is placed.`,

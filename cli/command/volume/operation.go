@@ -85,11 +85,7 @@ func operationCommand(s *command.Shell) *command.Command {
 }
 
 func listOperations(s *command.Shell) *command.Command {
-	var (
-		l command.ListFlags
-		f = &command.Flags{}
-	)
-	l.Add(f, "IDs", "id", "type", "volume")
+	l, f := command.NewList("IDs", "id", "type", "volume")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS]", Short: "List current and recent operations", Flags: f, Max: 0,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {

@@ -62,11 +62,7 @@ func removeSnapshot(s *command.Shell) *command.Command {
 }
 
 func listSnapshots(s *command.Shell) *command.Command {
-	var (
-		l command.ListFlags
-		f = &command.Flags{}
-	)
-	l.Add(f, "names", "name", "node")
+	l, f := command.NewList("names", "name", "node")
 	return &command.Command{
 		Name: "ls", Aliases: []string{"list"}, Operands: "[OPTIONS] [VOLUME]", Short: "List the snapshots of one volume or of all",
 		Flags: f, Max: 1, Completes: "volume",

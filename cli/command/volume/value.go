@@ -3,48 +3,8 @@ package volume
 import (
 	"errors"
 	"maps"
-	"strconv"
 	"strings"
-	"time"
-
-	"shoal/cli/option"
 )
-
-// sizeValue is a size in binary units.
-type sizeValue struct{ bytes *int64 }
-
-func (v sizeValue) Set(s string) (err error) {
-	*v.bytes, err = option.VolumeSize(s)
-	return err
-}
-
-func (v sizeValue) String() string {
-	if v.bytes == nil || *v.bytes == 0 {
-		return ""
-	}
-	return strconv.FormatInt(*v.bytes, 10)
-}
-
-// durationValue is a duration that may be given in days.
-type durationValue struct{ duration *time.Duration }
-
-func (v durationValue) Set(s string) (err error) {
-	*v.duration, err = option.LongDuration(s)
-	return err
-}
-
-func (v durationValue) String() string {
-	if v.duration == nil || *v.duration == 0 {
-		return ""
-	}
-	return v.duration.String()
-}
-
-// funcValue passes each value to a function.
-type funcValue func(string) error
-
-func (v funcValue) Set(s string) error { return v(s) }
-func (funcValue) String() string       { return "" }
 
 // pairs collects KEY=VALUE flags, and the keys to remove.
 type pairs struct {

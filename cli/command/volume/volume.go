@@ -114,7 +114,7 @@ func register(s *command.Shell) *command.Command {
 	)
 	f.Text(&r.Node, "node", "Node that has the directory; required unless the class is shared")
 	f.Text(&r.Class, "class", "Let any claim of this class bind it, not only the one with its name")
-	f.Add(sizeValue{&r.Size}, "bytes", "size", "Capacity to offer, such as 20G")
+	f.Func(option.Setter(&r.Size, option.VolumeSize), "bytes", "size", "Capacity to offer, such as 20G")
 	return &command.Command{
 		Name: "register", Operands: "[OPTIONS] NAME PATH", Short: "Add an existing directory as a volume",
 		Long:  "A claim of the same class binds the smallest registered volume that fits. shoal never deletes the directory.",

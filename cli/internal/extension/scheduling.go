@@ -64,11 +64,11 @@ func rules[T fmt.Stringer](p *[]T, item func(*T) Type, parse func(string) (T, er
 		return slices.DeleteFunc(slices.Clone(*p), func(o T) bool { return o.String() == rule.String() })
 	}
 	t := list(p, item)
-	t.Set = setter(p, func(text string) ([]T, error) {
+	t.Set = option.Setter(p, func(text string) ([]T, error) {
 		rule, err := parse(text)
 		return append(without(rule), rule), err
 	})
-	t.Remove = setter(p, func(text string) ([]T, error) {
+	t.Remove = option.Setter(p, func(text string) ([]T, error) {
 		rule, err := parse(text)
 		if err == nil && len(without(rule)) == len(*p) {
 			err = fmt.Errorf("cannot remove %q, %w", text, ErrAbsent)

@@ -15,7 +15,7 @@ import (
 
 // scalar is a single value that is not set while it is zero. format may be nil.
 func scalar[T comparable](kind string, p *T, parse func(string) (T, error), format func(T) string) Type {
-	t := Type{Kind: kind, Set: setter(p, parse), read: func(v Value) { *p = parsed(v, parse) }}
+	t := Type{Kind: kind, Set: option.Setter(p, parse), read: func(v Value) { *p = parsed(v, parse) }}
 	t.write = func() any {
 		switch {
 		case *p == *new(T):
@@ -29,16 +29,9 @@ func scalar[T comparable](kind string, p *T, parse func(string) (T, error), form
 	return t
 }
 
-func setter[T any](p *T, parse func(string) (T, error)) func(string) error {
-	return func(text string) (err error) {
-		*p, err = parse(text)
-		return err
-	}
-}
-
 // orNone lets a flag take "none", which sets the variable to none.
 func orNone[T any](p *T, none T, parse func(string) (T, error)) func(string) error {
-	return setter(p, func(text string) (T, error) {
+	return option.Setter(p, func(text string) (T, error) {
 		if text == "none" {
 			return none, nil
 		}
@@ -205,8 +198,8 @@ func editable[T any](t Type, p *[]T, parse func(string) (T, error), name func(T)
 	without := func(removed string) []T {
 		return slices.DeleteFunc(append([]T{}, *p...), func(item T) bool { return strings.EqualFold(name(item), removed) })
 	}
-	t.Remove = setter(p, func(text string) ([]T, error) { return without(text), nil })
-	return t.withFlag(setter(p, func(text string) ([]T, error) {
+	t.Remove = option.Setter(p, func(text string) ([]T, error) { return without(text), nil })
+	return t.withFlag(option.Setter(p, func(text string) ([]T, error) {
 		item, err := parse(text)
 		items := append(without(name(item)), item)
 		slices.SortFunc(items, func(a, b T) int { return cmp.Compare(name(a), name(b)) }) // as from a file
