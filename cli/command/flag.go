@@ -93,7 +93,7 @@ func (f *Flags) Text(p *string, names, usage string) *Flag {
 
 // Choice adds a flag that accepts one of words.
 func (f *Flags) Choice(p *string, names, usage string, words ...string) *Flag {
-	fl := f.Func(choice{p: p, words: words}.Set, "string", names, usage)
+	fl := f.Add(&choice{p: p, words: words}, "string", names, usage)
 	fl.Words = words
 	return fl
 }

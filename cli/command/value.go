@@ -12,7 +12,7 @@ import (
 	"shoal/internal/shellword"
 )
 
-// FuncValue is a Value that only parses. The help shows defaults from Flag.Def.
+// FuncValue is a Value that only parses. Do not use it for a flag whose value is read back, as the daemon's are.
 type FuncValue func(string) error
 
 // Set implements Value.
@@ -44,12 +44,19 @@ type choice struct {
 	words []string
 }
 
-func (c choice) Set(s string) error {
+func (c *choice) Set(s string) error {
 	if slices.Contains(c.words, s) {
 		*c.p = s
 		return nil
 	}
 	return fmt.Errorf("must be one of %s", QuoteAll(c.words))
+}
+
+func (c *choice) String() string {
+	if c.p == nil {
+		return ""
+	}
+	return *c.p
 }
 
 // QuoteAll returns a comma-separated list of quoted words.
