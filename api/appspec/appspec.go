@@ -4,6 +4,7 @@
 package appspec
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -114,6 +115,10 @@ type Revision struct {
 	FailedHook *Step `json:",omitempty"`
 	// Snapshot has the data as it was when an upgrade last replaced this revision.
 	Snapshot *Snapshot `json:",omitempty"`
+	// Author is the caller as the audit log names it.
+	Author string `json:",omitempty" level:"3"`
+	// SameAs is the first of the revisions that deploy the same stack; 0: this one.
+	SameAs uint64 `json:",omitempty" level:"3"`
 }
 
 // Snapshot names the volume snapshots of one upgrade.
@@ -141,13 +146,24 @@ type Lookup struct {
 	Sensitive []string `json:",omitempty"`
 }
 
-// RollbackTarget returns the revision of a history that a rollback without a number goes to, or 0.
+// RollbackTarget returns the revision of a history that a rollback without a number goes to, or 0:
+// the last one that succeeded and differs from what is deployed.
 func RollbackTarget(history []Revision, withData bool) uint64 {
-	for i, r := range slices.Backward(history) {
-		succeeded := r.Status == Deployed || r.Status == Superseded
-		if withData && r.Snapshot != nil || !withData && (succeeded && i < len(history)-1 || r.Status == Uninstalled) {
+	origin := map[uint64]uint64{}
+	var deployed uint64 // stays 0 if the latest revision has failed
+	for i, r := range history {
+		origin[r.Number] = cmp.Or(origin[r.SameAs], r.SameAs, origin[r.RollbackTo], r.RollbackTo, r.Number)
+		if i == len(history)-1 && r.Status == Deployed {
+			deployed = origin[r.Number]
+		}
+	}
+	for _, r := range slices.Backward(history) {
+		if withData && r.Snapshot != nil || !withData && (r.Succeeded() && origin[r.Number] != deployed || r.Status == Uninstalled) {
 			return r.Number
 		}
 	}
 	return 0
 }
+
+// Succeeded reports whether the revision is or was deployed.
+func (r Revision) Succeeded() bool { return r.Status == Deployed || r.Status == Superseded }

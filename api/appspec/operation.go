@@ -54,11 +54,13 @@ type Deploy struct {
 // Rollback requests that an earlier revision be deployed again.
 type Rollback struct {
 	Options
-	// To defaults to the newest earlier revision that succeeded or, with WithData, to the
+	// To defaults to the newest different revision that succeeded or, with WithData, to the
 	// revision with the newest snapshot.
 	To uint64 `json:",omitempty"`
 	// WithData stops the release and restores the snapshot of revision To.
 	WithData bool `json:",omitempty"`
+	// RerunJobs runs the jobs whose spec changes. Hooks are not affected.
+	RerunJobs bool `json:",omitempty"`
 }
 
 // Uninstall requests the removal of a release. Its volumes are kept.

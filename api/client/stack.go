@@ -34,12 +34,14 @@ func (c *Client) StackRevisions(ctx context.Context, name string) ([]stackspec.R
 
 // RollbackStackOptions are the options of [Client.RollbackStack].
 type RollbackStackOptions struct {
-	To   uint64 // revision to restore; 0 means the previous one
-	Plan bool   // only return what would change
+	To        uint64 // revision to restore; 0 means the previous one
+	Plan      bool   // only return what would change
+	RerunJobs bool   // run the jobs that had completed
+	Message   string // for the history
 }
 
 // RollbackStack restores an earlier revision of a stack.
 func (c *Client) RollbackStack(ctx context.Context, name string, o RollbackStackOptions) (stackspec.Plan, error) {
-	query := params{"to": optional(o.To), "plan": optional(o.Plan)}
+	query := params{"to": optional(o.To), "plan": optional(o.Plan), "rerun-jobs": optional(o.RerunJobs), "message": o.Message}
 	return post[stackspec.Plan](ctx, c, objectPath("stacks", name)+"/rollback"+query.encode(), struct{}{})
 }

@@ -64,6 +64,10 @@ type Deploy struct {
 	// Rollback says that Spec has run before. Its volumes are taken out of the trash, and
 	// the deploy is refused if one of them no longer exists.
 	Rollback bool `json:",omitempty"`
+	// SkipJobs restores the jobs of a rollback without running them.
+	SkipJobs bool `json:",omitempty"`
+	// Message is recorded in the history.
+	Message string `json:",omitempty"`
 }
 
 // What a deploy does with an object.
@@ -86,6 +90,9 @@ type Plan struct {
 	// EmptyVolumes are the volumes that will start without data, as NAME, NAME.REPLICA or
 	// NAME@NODE. They are listed when a plan is asked for.
 	EmptyVolumes []string `json:",omitempty"`
+	// RollbackTo is the revision that a rollback restores, and SkippedJobs are the jobs that it does not run.
+	RollbackTo  uint64   `json:",omitempty"`
+	SkippedJobs []string `json:",omitempty"`
 }
 
 // Action is what becomes of one object.
@@ -154,4 +161,12 @@ type Revision struct {
 	RollbackTo uint64 `json:",omitempty"` // the revision that it brought back
 	Outcome    Phase  `json:",omitempty"` // what has become of it
 	Spec       Spec
+	// Previous marks the revision that a rollback without a number restores.
+	Previous bool `json:",omitempty"`
+	// Author is the caller as the audit log names it, or [Automatic].
+	Author  string `json:",omitempty"`
+	Message string `json:",omitempty"`
 }
+
+// Automatic is the author of a rollback that the managers have started.
+const Automatic = "automatic"

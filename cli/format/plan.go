@@ -127,6 +127,9 @@ func WriteDone(w io.Writer, p stackspec.Plan) {
 			fmt.Fprintln(w, verb, a.Kind, a.Name)
 		}
 	}
+	for _, job := range p.SkippedJobs {
+		fmt.Fprintf(w, "Job %s is not run again; to run it, use 'shoal job run %[1]s'\n", job)
+	}
 }
 
 // VeilPlan hides what looks like a secret, where the plan is printed as data.

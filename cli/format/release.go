@@ -17,6 +17,7 @@ type ReleaseRow struct {
 	AppVersion, Chart, Description, Name string
 	Revision                             uint64
 	Snapshot, Status, Updated, UpdatedAt string
+	Author                               string `json:",omitempty"`
 }
 
 // Releases is the table of `app ls`.
@@ -26,7 +27,7 @@ func Releases() Table {
 		Quiet:   "{{.Name}}",
 		Headers: map[string]string{
 			"Name": "NAME", "Revision": "REVISION", "Updated": "UPDATED", "UpdatedAt": "UPDATED AT", "Status": "STATUS",
-			"Chart": "CHART", "AppVersion": "APP VERSION", "Snapshot": "SNAPSHOT", "Description": "DESCRIPTION",
+			"Chart": "CHART", "AppVersion": "APP VERSION", "Snapshot": "SNAPSHOT", "Description": "DESCRIPTION", "Author": "AUTHOR",
 		},
 	}
 }
@@ -34,7 +35,7 @@ func Releases() Table {
 // ReleaseHistory is the table of `app history`.
 func ReleaseHistory() Table {
 	return Table{
-		Default: "{{.Revision}}\t{{.Updated}}\t{{.Status}}\t{{.Chart}}\t{{.AppVersion}}\t{{.Snapshot}}\t{{.Description}}",
+		Default: "{{.Revision}}\t{{.Updated}}\t{{.Status}}\t{{.Chart}}\t{{.AppVersion}}\t{{.Snapshot}}\t{{.Description}}\t{{.Author}}",
 		Quiet:   "{{.Revision}}",
 		Headers: Releases().Headers,
 	}
@@ -43,7 +44,7 @@ func ReleaseHistory() Table {
 // NewReleaseRow returns the row of one revision.
 func NewReleaseRow(name string, r appspec.Revision, now time.Time) ReleaseRow {
 	row := ReleaseRow{
-		Name: name, Revision: r.Number, Status: string(r.Status), Chart: chartName(r.Chart), AppVersion: r.Chart.AppVersion,
+		Name: name, Revision: r.Number, Status: string(r.Status), Chart: chartName(r.Chart), AppVersion: r.Chart.AppVersion, Author: r.Author,
 		Updated: Ago(r.UpdatedAt, now), UpdatedAt: r.UpdatedAt.UTC().Format(time.RFC3339), Description: strings.Join(strings.Fields(r.Description), " "),
 	}
 	if r.Snapshot != nil {

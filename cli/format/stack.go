@@ -9,6 +9,7 @@ import (
 
 	"shoal/api/specdiff"
 	"shoal/api/stackspec"
+	"shoal/internal/plain"
 )
 
 // StackRow is a line of `stack ls`. Docker's has Name and Services.
@@ -48,17 +49,21 @@ func StackRows(stacks []stackspec.Stack, now time.Time) []StackRow {
 // StackRevisionRow is a line of `stack history`.
 type StackRevisionRow struct {
 	Changed, CreatedAt, CreatedSince, ID, Note, Outcome, Services string
+	Author, Images, Message                                       string `json:",omitempty"`
 }
 
 // StackRevisions is the table of `stack history`.
 func StackRevisions() Table {
 	return Table{
-		Default: "{{.ID}}\t{{.CreatedSince}}\t{{.Services}}\t{{.Outcome}}\t{{.Changed}}\t{{.Note}}",
+		Default: "{{.ID}}\t{{.CreatedSince}}\t{{.Services}}\t{{.Outcome}}\t{{.Changed}}\t{{.Note}}\t{{.Author}}\t{{.Images}}\t{{.Message}}",
 		Headers: map[string]string{
 			"ID": "REVISION", "CreatedSince": "CREATED", "CreatedAt": "CREATED AT", "Services": "SERVICES", "Outcome": "OUTCOME", "Changed": "CHANGED", "Note": "NOTE",
+			"Author": "AUTHOR", "Images": "NEW IMAGES", "Message": "MESSAGE",
 		},
 	}
 }
+
+const messageWidth = 72
 
 // StackRevisionRows makes the rows of revisions, newest first.
 func StackRevisionRows(revisions []stackspec.Revision, now time.Time) []StackRevisionRow {
@@ -67,10 +72,14 @@ func StackRevisionRows(revisions []stackspec.Revision, now time.Time) []StackRev
 		row := StackRevisionRow{
 			ID: strconv.FormatUint(r.Number, 10), CreatedSince: Ago(r.CreatedAt, now), CreatedAt: r.CreatedAt.UTC().Format(time.RFC3339),
 			Services: strconv.Itoa(len(r.Spec.Services)), Outcome: string(r.Outcome),
+			Author: r.Author, Images: strings.Join(specdiff.NewImages(revisions, i), ", "), Message: plain.Line(r.Message, messageWidth),
 		}
 		var notes []string
 		if r.Current {
 			notes = append(notes, "current")
+		}
+		if r.Previous {
+			notes = append(notes, "previous")
 		}
 		if r.RollbackTo != 0 {
 			notes = append(notes, fmt.Sprintf("rollback to %d", r.RollbackTo))

@@ -11,6 +11,7 @@ import (
 	"shoal/internal/apierr"
 	"shoal/internal/id"
 	"shoal/manager/allocator"
+	"shoal/manager/authz"
 	"shoal/manager/release"
 	"shoal/raftstore/state"
 )
@@ -102,6 +103,7 @@ func (a *API) writeRelease(w http.ResponseWriter, r *http.Request, body []byte, 
 		return err
 	}
 	request := release.Request{Name: r.PathValue("name"), ID: id.New(), Volumes: a.config.VolumeOperations.Planner, Hosts: hosts}
+	request.Author = authz.CallerOf(r.Context()).String()
 	run := func(v *state.View) ([]state.Change, outcome, error) {
 		p := release.NewPlanner(v, request, time.Now())
 		result, err := plan(p)

@@ -3,11 +3,13 @@ package api
 import (
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/internal/id"
+	"shoal/manager/authz"
 	"shoal/manager/query"
 	"shoal/manager/release"
 	"shoal/manager/stack/deploy"
@@ -69,7 +71,7 @@ func (a *API) deployStack(w http.ResponseWriter, r *http.Request) error {
 	}
 	a.refreshStackVolumes(r.Context(), &d.Spec)
 	hosts := a.hostNetworksFor(r.Context(), name, &d.Spec)
-	return a.writeStack(w, r, body, d.Plan, func(v *state.View) (*deploy.StackPlan, error) {
+	return a.writeStack(w, r, body, d.Plan, d.Message, func(v *state.View) (*deploy.StackPlan, error) {
 		return deploy.PlanDeploy(v, name, &d, hosts, time.Now(), id.New)
 	})
 }
@@ -87,14 +89,26 @@ func (a *API) rollBackStack(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	hosts := a.hostNetworks(r.Context())
-	return a.writeStack(w, r, nil, plan, func(v *state.View) (*deploy.StackPlan, error) {
-		return deploy.PlanStackRollback(v, name, to, hosts, time.Now(), id.New)
+	rerun, err := boolParam(r, "rerun-jobs")
+	if err != nil {
+		return err
+	}
+	request := deploy.Rollback{To: to, RerunJobs: rerun, Hosts: a.hostNetworks(r.Context())}
+	return a.writeStack(w, r, nil, plan, r.URL.Query().Get("message"), func(v *state.View) (*deploy.StackPlan, error) {
+		return deploy.PlanRollback(v, name, request, time.Now(), id.New)
 	})
 }
 
+// maxMessageBytes has room for the message of a commit.
+const maxMessageBytes = 4096
+
+type stackPlanner func(*state.View) (*deploy.StackPlan, error)
+
 // writeStack carries a plan out, or only tells it.
-func (a *API) writeStack(w http.ResponseWriter, r *http.Request, body []byte, only bool, plan func(*state.View) (*deploy.StackPlan, error)) error {
+func (a *API) writeStack(w http.ResponseWriter, r *http.Request, body []byte, only bool, message string, plan stackPlanner) error {
+	if len(message) > maxMessageBytes {
+		return apierr.Invalid("invalid Message: it has %d bytes: shorten it to %d", len(message), maxMessageBytes)
+	}
 	if only {
 		var p *deploy.StackPlan
 		err := a.preview(r.Context(), func(v *state.View) (changes []state.Change, err error) {
@@ -117,6 +131,7 @@ func (a *API) writeStack(w http.ResponseWriter, r *http.Request, body []byte, on
 		if err != nil {
 			return nil, outcome{}, err
 		}
+		p.Attribute(authz.CallerOf(r.Context()).String(), strings.ToValidUTF8(message, "\uFFFD"))
 		p.Out.Warnings = append(p.Out.Warnings, release.StackWarnings(v, r.PathValue("name"))...)
 		answer, err := encode(&p.Out)
 		return p.Changes, outcome{http.StatusOK, answer}, err

@@ -85,3 +85,11 @@ func PlanPause(v *state.View, s *state.Service, paused bool, now time.Time) ([]s
 	p.followSchedule()
 	return p.changes(), nil
 }
+
+// PlanSkip passes over the current iteration of a job, which then counts as succeeded.
+func PlanSkip(v *state.View, s *state.Service, now time.Time) []state.Change {
+	p := newPlanner(v, s, now)
+	p.stopActive("the stack was rolled back")
+	p.job.NextNumber = max(p.job.NextNumber, s.Iteration()+1)
+	return p.changes()
+}

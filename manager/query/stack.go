@@ -56,11 +56,12 @@ func StackRevisions(v *state.View, name string) ([]stackspec.Revision, error) {
 	if s == nil && PresentStack(v, name, time.Time{}) == nil {
 		return nil, apierr.NotFound("stack", name)
 	}
-	list := []stackspec.Revision{}
+	list, previous := []stackspec.Revision{}, RollbackTarget(v, name, Deref(s).Revision)
 	for rev := range v.StackRevisions(name) {
 		list = append(list, stackspec.Revision{
 			Number: rev.Number, CreatedAt: rev.CreatedAt, Current: s != nil && s.Revision == rev.Number,
 			RollbackTo: rev.RollbackTo, Outcome: rev.Outcome, Spec: rev.Spec,
+			Previous: rev.Number == previous, Author: rev.Author, Message: rev.Message,
 		})
 	}
 	slices.Reverse(list) // newest first, as those of a service

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"shoal/api/appspec"
+	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/raftstore/state"
 )
@@ -30,10 +31,23 @@ func (p *Planner) addRevision(c *appspec.Content, r appspec.Revision) {
 	if r.RollbackTo != 0 {
 		r.Description = cmp.Or(r.Description, "Rollback to "+strconv.FormatUint(r.RollbackTo, 10))
 	}
+	if p.v.HasLevel(state.LevelAuthors) {
+		r.Author, r.SameAs = cmp.Or(p.Author, stackspec.Automatic), p.firstWith(&c.Spec)
+	}
 	p.release.History = append(p.release.History, r)
 	p.release.NextRevision++
 	p.release.Volumes = nil
 	p.add(state.Put(&state.ReleaseContent{Release: p.Name, Number: r.Number, Content: *c}))
+}
+
+// firstWith returns the first revision that had this spec, or 0.
+func (p *Planner) firstWith(spec *stackspec.Spec) uint64 {
+	for _, r := range p.release.History {
+		if state.SameJSON(&p.content(r.Number).Spec, spec) {
+			return cmp.Or(r.SameAs, r.Number)
+		}
+	}
+	return 0
 }
 
 // revision returns an entry of the history, or nil.
@@ -59,18 +73,21 @@ func (p *Planner) supersede(status appspec.Status, description string) {
 	latest.Status, latest.Description, latest.UpdatedAt = status, description, p.now
 }
 
-// pruneHistory drops old revisions and snapshots. It keeps the revisions that are in use
-// and the one with the newest snapshot, whatever the limit is.
+// pruneHistory drops old revisions and snapshots. It keeps the revisions that are in use,
+// the target of a rollback and the one with the newest snapshot, whatever the limit is.
 func (p *Planner) pruneHistory() {
 	limit := cmp.Or(p.release.HistoryMax, appspec.DefaultHistoryMax)
 	var kept []appspec.Revision
 	snapshots := 0
+	deployed := slices.IndexFunc(p.release.History, func(r appspec.Revision) bool { return r.Status == appspec.Deployed })
+	previous := appspec.RollbackTarget(p.release.History[:deployed+1], false)
 	for age, r := range slices.Backward(p.release.History) {
 		age = len(p.release.History) - age
 		if r.Snapshot != nil {
 			snapshots++
 		}
-		keep := age <= limit || r.Status == appspec.Deployed || r.Number == p.release.Applied || r.Snapshot != nil && snapshots == 1
+		keep := age <= limit || r.Status == appspec.Deployed || r.Number == p.release.Applied || r.Snapshot != nil && snapshots == 1 ||
+			r.Number == previous && limit > 1
 		if r.Snapshot != nil && (!keep || snapshots > appspec.MaxSnapshots) {
 			p.removeSnapshots(r.Snapshot)
 			r.Snapshot = nil

@@ -18,6 +18,7 @@ type Request struct {
 	Name    string // of the release
 	ID      string // of the operation
 	Volumes VolumePlanner
+	Author  string                  // empty for the controller
 	Hosts   []allocator.HostNetwork // which new networks avoid
 }
 

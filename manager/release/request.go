@@ -119,7 +119,7 @@ func (p *Planner) preview(c *appspec.Content, d stackspec.Deploy) (*stackspec.Pl
 func (p *Planner) begin(t appspec.OperationType, revision uint64, o appspec.Options) {
 	r := p.release
 	r.Operation = appspec.Operation{ID: p.ID, Type: t, Revision: revision, Timeout: cmp.Or(o.Timeout, appspec.DefaultTimeout), StartedAt: p.now}
-	r.Atomic, r.NoHooks, r.Cancelled = false, o.NoHooks, false
+	r.Atomic, r.NoHooks, r.Cancelled, r.RerunJobs = false, o.NoHooks, false, false
 	r.HistoryMax = cmp.Or(o.HistoryMax, r.HistoryMax)
 	p.dirty = true
 }
@@ -145,7 +145,9 @@ func (p *Planner) Rollback(r appspec.Rollback) (result appspec.Result, err error
 		return result, err
 	}
 	c, number := p.content(target.Number), p.release.NextRevision
-	if result.Plan, err = p.preview(c, stackspec.Deploy{Spec: p.keepClaimSizes(c.Spec), Plan: r.Plan, Rollback: true}); err != nil {
+	d := stackspec.Deploy{Spec: p.keepClaimSizes(c.Spec), Plan: r.Plan, Rollback: true, SkipJobs: !r.RerunJobs && p.jobsAreDone(target.Number)}
+	result.Plan, err = p.preview(c, d)
+	if err != nil {
 		return result, err
 	}
 	steps := []appspec.Step{newStep(appspec.StepDeploy, number)}
@@ -158,6 +160,7 @@ func (p *Planner) Rollback(r appspec.Rollback) (result appspec.Result, err error
 		steps = slices.Insert(steps, 0, newStep(appspec.StepStop, number), newStep(appspec.StepRestore, target.Number))
 	}
 	p.begin(appspec.OpRollback, number, r.Options)
+	p.release.RerunJobs = r.RerunJobs
 	p.release.Operation.Steps = p.withHooks(c, number, appspec.PreRollback, appspec.PostRollback, steps...)
 	p.addRevision(c, appspec.Revision{Status: appspec.PendingRollback, RollbackTo: target.Number, Description: r.Description})
 	result.Operation, result.RollbackTo = p.release.Operation, target.Number
@@ -170,7 +173,7 @@ func (p *Planner) rollbackTarget(r appspec.Rollback) (*appspec.Revision, error) 
 	case number == 0 && r.WithData:
 		return nil, apierr.Precondition(`release %s has no snapshot: only "shoal app upgrade --snapshot" takes one`, p.Name)
 	case number == 0:
-		return nil, apierr.Precondition(`release %s has no earlier revision that succeeded: see "shoal app history %[1]s"`, p.Name)
+		return nil, apierr.Precondition(`release %s has no earlier revision that succeeded and differs: see "shoal app history %[1]s"`, p.Name)
 	case target == nil:
 		return nil, revisionNotFound(p.Name, number)
 	case r.WithData && target.Snapshot == nil:

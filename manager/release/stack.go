@@ -22,14 +22,21 @@ func (p *Planner) stackRollsBack() bool { return p.release.Atomic && !p.release.
 
 func (p *Planner) startDeploy(s *appspec.Step) error {
 	d := stackspec.Deploy{Spec: p.keepClaimSizes(p.content(s.Revision).Spec), Prune: true, Atomic: p.stackRollsBack(), Timeout: p.release.Operation.Timeout}
-	d.Rollback = p.latest().RollbackTo != 0
+	d.Rollback, d.SkipJobs = p.latest().RollbackTo != 0, !p.release.RerunJobs && p.jobsAreDone(p.latest().RollbackTo)
 	plan, err := deploy.PlanDeploy(p.v, p.Name, &d, nil, p.now, id.New)
 	if err != nil {
 		return err
 	}
+	plan.Attribute(p.latest().Author, fmt.Sprintf("revision %d of the release", s.Revision))
 	p.add(plan.Changes...)
 	p.release.Applied, p.release.DataRestored = s.Revision, false
 	return nil
+}
+
+// jobsAreDone reports whether the jobs of a revision have completed, and the stack has not been removed since.
+func (p *Planner) jobsAreDone(number uint64) bool {
+	r := p.revision(number)
+	return r != nil && r.Succeeded() && p.release.Applied != 0
 }
 
 // keepClaimSizes lets an older spec apply to claims that have grown since.

@@ -29,6 +29,7 @@ type Release struct {
 	DataRestored bool `json:",omitempty"`
 	// The remaining fields belong to the operation.
 	Atomic, NoHooks, Cancelled bool `json:",omitempty"`
+	RerunJobs                  bool `json:",omitempty" level:"3"`
 }
 
 // ReleaseContent is the rendered chart of one revision. It never changes, and is secret.

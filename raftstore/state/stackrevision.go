@@ -28,7 +28,12 @@ type StackRevision struct {
 	RegistryAuth map[string]string `json:",omitempty"`
 	RollbackTo   uint64            `json:",omitempty"` // the revision that this one brings back; 0: none
 	Outcome      stackspec.Phase   `json:",omitempty"` // what has become of it; "": another came before that was known
+	Author       string            `json:",omitempty" level:"3"`
+	Message      string            `json:",omitempty" level:"3"`
 }
+
+// LevelAuthors is the feature level at which revisions of stacks and releases record their author.
+const LevelAuthors = 3
 
 // Kind implements Object.
 func (*StackRevision) Kind() Kind { return KindStackRevision }

@@ -37,6 +37,7 @@ func (o *operationFlags) addChange(f *command.Flags) {
 	f.Add((*dryRunValue)(&o.options.Plan), "", "dry-run", "Print the plan and the steps without changing anything").Boolean = true
 	f.Toggle(&o.options.NoHooks, "no-hooks", "Do not run hooks")
 	f.Text(&o.options.Description, "description", "Description of the revision in the history")
+	f.Text(&o.options.Description, "message,m", "Alias for --description")
 	wait := f.Choice(new(string), "wait", "Accepted for Helm compatibility; commands wait unless --detach is given", "true", "false", "watcher", "hookOnly", "legacy")
 	wait.Boolean, wait.Words = true, nil
 }

@@ -37,7 +37,9 @@ type StackPlan struct {
 	back  *state.StackRevision // that it brings back; nil: none
 	why   string               // it is brought back
 
-	ranBefore bool // the volumes of spec have had data
+	ranBefore           bool // the volumes of spec have had data
+	skipJobs, rerunJobs bool
+	made                *state.StackRevision // nil if nothing changes
 
 	base    *state.View // as it was
 	draft   *state.Draft
@@ -62,7 +64,7 @@ func (p *StackPlan) act(kind state.Kind, name, action string) {
 // already.
 func (p *StackPlan) run(v *state.View) error {
 	p.base, p.draft = v, state.NewDraft(v)
-	p.Changes, p.faults, p.Out = nil, apierr.List{}, stackspec.Plan{Stack: p.stack}
+	p.Changes, p.faults, p.Out = nil, apierr.List{}, stackspec.Plan{Stack: p.stack, RollbackTo: query.Deref(p.back).Number}
 	p.gateBinds()
 	for _, step := range []func() error{p.removeServices, p.undelete, p.resources, p.services} {
 		if err := step(); err != nil {
@@ -118,10 +120,11 @@ func (p *StackPlan) foreign(labels map[string]string) error {
 
 // next is what a service of the stack is to become.
 type next struct {
-	wanted *stackspec.Service
-	old    *state.Service // nil: it is new
-	to     control.Proposal
-	action string
+	wanted  *stackspec.Service
+	old     *state.Service // nil: it is new
+	to      control.Proposal
+	action  string
+	skipped bool // a rollback does not run it
 }
 
 func (p *StackPlan) services() error {
@@ -136,6 +139,8 @@ func (p *StackPlan) services() error {
 			p.faults.Add("service", n.wanted.Name, err)
 			continue
 		}
+		p.decideJob(n)
+		p.retryFailed(n)
 		list = append(list, n)
 		p.Out.Warnings = append(p.Out.Warnings, control.Warnings(p.view(), n.wanted)...)
 	}
@@ -165,7 +170,11 @@ func (p *StackPlan) services() error {
 			p.faults.Add("service", n.wanted.Name, err)
 			continue
 		}
-		if err := p.put(changes...); err != nil {
+		err = p.put(changes...)
+		if err == nil && n.skipped {
+			err = p.skipRun(n)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -241,10 +250,10 @@ func (p *StackPlan) difference(n *next) string {
 // inherit keeps what a service has and a file cannot say: the digest of an image
 // that is named as before, and how often its tasks were replaced by force.
 func (p *StackPlan) inherit(spec, old *swarm.ServiceSpec) {
+	spec.TaskTemplate.ForceUpdate = max(spec.TaskTemplate.ForceUpdate, old.TaskTemplate.ForceUpdate)
 	if p.back != nil {
 		return // it is to be what it was
 	}
-	spec.TaskTemplate.ForceUpdate = max(spec.TaskTemplate.ForceUpdate, old.TaskTemplate.ForceUpdate)
 	c, was := *spec.TaskTemplate.ContainerSpec, old.TaskTemplate.ContainerSpec
 	if was != nil && !validate.IsPinned(c.Image) && pin.SameImage(was.Image, c.Image) {
 		c.Image = was.Image
@@ -276,7 +285,7 @@ func (p *StackPlan) restart(list []*next) {
 		again = false
 		for _, n := range list {
 			name := strings.ToLower(n.wanted.Name)
-			if recreated[name] || n.old == nil || !slices.ContainsFunc(n.wanted.DependsOn, func(d api.Dependency) bool {
+			if recreated[name] || n.old == nil || p.skips(n) || !slices.ContainsFunc(n.wanted.DependsOn, func(d api.Dependency) bool {
 				return d.Restart && recreated[strings.ToLower(d.Service)]
 			}) {
 				continue
@@ -335,23 +344,6 @@ func requestedPorts(spec *swarm.ServiceSpec, run *runspec.Spec) map[string]bool 
 		}
 	}
 	return ports
-}
-
-// markRollback makes the proposal of a service part of the stack's rollback.
-func (p *StackPlan) markRollback(n *next) {
-	n.to.Restored = true
-	switch n.action {
-	case stackspec.Create:
-		n.to.RegistryAuth = cmp.Or(n.to.RegistryAuth, p.back.RegistryAuth[n.to.Spec.Name])
-	case stackspec.Recreate:
-		number := uint64(0)
-		for r := range p.view().Revisions(n.old.ID) {
-			if state.SameJSON(&r.Spec, &n.to.Spec) {
-				number = r.Number
-			}
-		}
-		n.to.To(n.to.Spec, n.to.RegistryAuth, number, p.why)
-	}
 }
 
 // missing returns an error for each network, secret and config of a spec that the draft lacks.

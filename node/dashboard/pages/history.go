@@ -1,16 +1,17 @@
 package pages
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"shoal/api"
 	"shoal/api/appspec"
 	"shoal/api/specdiff"
-	"shoal/api/stackspec"
 )
 
 // revision is an entry in the history of a service, stack or release.
@@ -20,6 +21,7 @@ type revision struct {
 	Current            bool
 	Badge              badge
 	Summary            string
+	Author, Message    string
 }
 
 // history lists revisions, newest first, and compares the selected one with its predecessor.
@@ -77,9 +79,12 @@ func stackHistoryPage(ctx context.Context, r request) (page, error) {
 		return page{}, err
 	}
 	stored, err := r.Client.StackRevisions(ctx, stack.Name)
-	revisions := mapped(stored, func(rev stackspec.Revision) revision {
-		return revision{rev.Number, rev.RollbackTo, rev.CreatedAt, rev.Current, badgeOf(string(rev.Outcome)), count(len(rev.Spec.Services), "service")}
-	})
+	var revisions []revision
+	for i, rev := range stored {
+		summary := cmp.Or(strings.Join(specdiff.NewImages(stored, i), ", "), count(len(rev.Spec.Services), "service"))
+		outcome := badgeOf(string(rev.Outcome))
+		revisions = append(revisions, revision{rev.Number, rev.RollbackTo, rev.CreatedAt, rev.Current, outcome, summary, rev.Author, rev.Message})
+	}
 	return withHistory(r, stackHeading(r, stack, "history", nil), "stacks", revisions, stack.Revision, r.Identity.CanDeploy(stack.Name)), err
 }
 
@@ -89,7 +94,10 @@ func releaseHistoryPage(ctx context.Context, r request) (page, error) {
 		return page{}, err
 	}
 	revisions := mapped(release.History, func(rev appspec.Revision) revision {
-		return revision{rev.Number, rev.RollbackTo, rev.UpdatedAt, rev.Status == appspec.Deployed, badgeOf(string(rev.Status)), rev.Chart.Name + " " + rev.Chart.Version}
+		return revision{
+			Number: rev.Number, RollbackTo: rev.RollbackTo, At: rev.UpdatedAt, Current: rev.Status == appspec.Deployed,
+			Badge: badgeOf(string(rev.Status)), Summary: rev.Chart.Name + " " + rev.Chart.Version, Author: rev.Author,
+		}
 	})
 	slices.Reverse(revisions)
 	pg := releaseHeading(r, release, "history", nil)

@@ -1,7 +1,6 @@
 package pages
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -44,18 +43,13 @@ func serviceRollback(revisions []api.Revision) (b rollback) {
 	return b
 }
 
-// stackRollback selects the target as `shoal stack rollback` does: the newest revision before
-// the current content that was deployed, or else the newest. To is 0 if there is none.
-func stackRollback(newestFirst []stackspec.Revision) (b rollback) {
-	var content uint64
-	for _, rev := range newestFirst {
-		switch {
-		case rev.Current:
-			b.From, content = rev.Number, cmp.Or(rev.RollbackTo, rev.Number)
-		case rev.Number < content && rev.Outcome == stackspec.Deployed:
-			return rollback{b.From, rev.Number}
-		case rev.Number < content:
-			b.To = cmp.Or(b.To, rev.Number)
+// stackRollback returns the default rollback of a stack. To is 0 if there is none.
+func stackRollback(revisions []stackspec.Revision) (b rollback) {
+	for _, rev := range revisions {
+		if rev.Current {
+			b.From = rev.Number
+		} else if rev.Previous {
+			b.To = rev.Number
 		}
 	}
 	return b

@@ -1,0 +1,126 @@
+package deploy
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"shoal/api/converge"
+	"shoal/api/stackspec"
+	"shoal/internal/apierr"
+	"shoal/internal/id"
+	"shoal/manager/allocator"
+	"shoal/manager/query"
+	"shoal/raftstore/state"
+)
+
+// Rollback is a request to restore a revision of a stack.
+type Rollback struct {
+	To        uint64 // 0: see query.RollbackTarget
+	RerunJobs bool
+	Hosts     []allocator.HostNetwork
+}
+
+// PlanStackRollback is PlanRollback without further options.
+func PlanStackRollback(v *state.View, name string, to uint64, hosts []allocator.HostNetwork, now time.Time, newID func() string) (*StackPlan, error) {
+	return PlanRollback(v, name, Rollback{To: to, Hosts: hosts}, now, newID)
+}
+
+// PlanRollback restores a revision of a stack as its next one.
+func PlanRollback(v *state.View, name string, o Rollback, now time.Time, newID func() string) (*StackPlan, error) {
+	s := v.Stack(name)
+	if s == nil {
+		if len(current(v, name).Spec.Services) > 0 {
+			return nil, apierr.RPCPrecondition(`stack %s has no revisions: history starts with the first "shoal stack deploy"`, name)
+		}
+		return nil, apierr.NotFound("stack", name)
+	}
+	o.To = cmp.Or(o.To, query.RollbackTarget(v, name, s.Revision))
+	if o.To == 0 {
+		return nil, apierr.Precondition(`stack %s has no previous revision that worked: choose one from "shoal stack history %[1]s" with --to`, name)
+	}
+	return restoreStack(v, name, o, fmt.Sprintf("manually requested rollback to revision %d of the stack", o.To), now, newID)
+}
+
+// RestoreStack returns the changes that bring revision to of a stack back as its
+// next one. why is told with it. Plans call it.
+func RestoreStack(v *state.View, name string, to uint64, why string, now time.Time) ([]state.Change, error) {
+	p, err := restoreStack(v, name, Rollback{To: to}, why, now, id.New)
+	if err != nil {
+		return nil, err
+	}
+	p.Attribute(stackspec.Automatic, fmt.Sprintf("revision %d failed", query.Deref(v.Stack(name)).Revision))
+	return p.Changes, nil
+}
+
+// restoreStack gives a stack what it had in a revision of services, networks,
+// secrets and configs, and takes what came later.
+func restoreStack(v *state.View, name string, o Rollback, why string, now time.Time, newID func() string) (*StackPlan, error) {
+	to := o.To
+	r := v.StackRevision(name, to)
+	if r == nil {
+		return nil, apierr.NotFound("revision "+strconv.FormatUint(to, 10)+" of stack", name)
+	}
+	p := &StackPlan{stack: name, spec: r.Spec, now: now.Round(0).UTC(), newID: newID, hosts: o.Hosts, prune: true, back: r, why: why}
+	p.spec.Secrets, p.spec.Configs = slices.Clone(r.Spec.Secrets), slices.Clone(r.Spec.Configs)
+	p.ranBefore = r.Outcome == stackspec.Deployed
+	p.skipJobs, p.rerunJobs = p.ranBefore && !o.RerunJobs, o.RerunJobs
+	var f apierr.List
+	data := func(k query.ValueKind, id, name string) []byte {
+		if x := k.Get(v, id); x != nil {
+			return x.Spec.Data
+		}
+		f.Add(string(k), name, apierr.RPCPrecondition("the version used by revision %d has been removed: redeploy from the original files", to))
+		return nil
+	}
+	for i, id := range r.Secrets {
+		p.spec.Secrets[i].Data = data(query.SecretValue, id, r.Spec.Secrets[i].Name)
+	}
+	for i, id := range r.Configs {
+		p.spec.Configs[i].Data = data(query.ConfigValue, id, r.Spec.Configs[i].Name)
+	}
+	if err := f.Err(); err != nil {
+		return nil, err
+	}
+	return p.deploy(v, &state.Stack{Name: name, Phase: stackspec.RollingBack, Message: why})
+}
+
+// alreadyRestored reports whether the stack has converged on the content that the rollback restores.
+func (p *StackPlan) alreadyRestored(s *state.Stack) bool {
+	r := p.base.StackRevision(s.Name, s.Revision)
+	converged := s.Phase == stackspec.Deployed || s.Phase == stackspec.RolledBack
+	return converged && r != nil && query.SameContent(p.base, r, p.back)
+}
+
+// retryFailed gives new tasks to a service that has the spec to restore, but has failed with it.
+func (p *StackPlan) retryFailed(n *next) {
+	if p.back != nil && n.old != nil && n.action != stackspec.Recreate && !converge.IsJob(&n.old.Spec) &&
+		query.UpdateFailed(n.old) == "" && p.failed(n.old) {
+		n.to.Spec.TaskTemplate.ForceUpdate++
+		n.action = stackspec.Recreate
+	}
+}
+
+func (p *StackPlan) failed(s *state.Service) bool {
+	progress, _ := query.Judge(p.base, s, p.now)
+	return progress.Failed
+}
+
+// markRollback makes the proposal of a service part of the stack's rollback.
+func (p *StackPlan) markRollback(n *next) {
+	n.to.Restored = true
+	switch n.action {
+	case stackspec.Create:
+		n.to.RegistryAuth = cmp.Or(n.to.RegistryAuth, p.back.RegistryAuth[n.to.Spec.Name])
+	case stackspec.Recreate:
+		number := uint64(0)
+		for r := range p.view().Revisions(n.old.ID) {
+			if state.SameJSON(&r.Spec, &n.to.Spec) && state.SameJSON(r.Run, n.to.Run) {
+				number = r.Number
+			}
+		}
+		n.to.To(n.to.Spec, n.to.RegistryAuth, number, p.why)
+	}
+}
