@@ -28,7 +28,7 @@ func TestStackDeploy(t *testing.T) {
 	f.phases = []stackspec.Phase{stackspec.Deploying, stackspec.Deployed}
 	file := composeFile(t, "nginx:1")
 	stdout, stderr, code := f.run(t, "stack", "deploy", "-c", file, "--prune", "--wait-timeout", "1m", "shop")
-	want := "Creating service shop_web\nstack shop: 0 out of 1 services converged\nshop_web: 0 out of 1 tasks\nstack shop: 1 out of 1 services converged\nshop_web: converged\n"
+	want := "Creating service shop_web\nstack shop: deploying\nshop_web: 0 out of 1 tasks\nshop_web: converged\nstack shop: 1 out of 1 services converged\n"
 	if code != 0 || stdout != want {
 		t.Errorf("exit %d, stderr %q, stdout:\n%s", code, stderr, stdout)
 	}

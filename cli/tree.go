@@ -33,9 +33,10 @@ func tree(s *command.Shell, daemon cluster.DaemonFunc) *command.Command {
 			withTopic("Application Commands",
 				stack.Command(s), app.Command(s), service.Command(s), autoscale.Command(s), job.Command(s), network.Command(s), volume.Command(s), secret.Command(s, secret.Secret), secret.Command(s, secret.Config), service.RebalanceCommand(s)),
 			withTopic("Task Commands",
+				system.PsCommand(s), container.RunCommand(s),
 				container.LogsCommand(s), container.ExecCommand(s), container.AttachCommand(s), container.CopyCommand(s), container.TopCommand(s), container.StatsCommand(s), container.PortForwardCommand(s)),
 			withTopic("Troubleshooting Commands",
-				system.StatusCommand(s), ui.Command(s), system.WhyCommand(s), system.DoctorCommand(s), cluster.PreflightCommand(s)),
+				system.StatusCommand(s), ui.Command(s), system.WhyCommand(s), system.DoctorCommand(s), cluster.PreflightCommand(s), system.EventsCommand(s)),
 			withTopic("Security Commands",
 				token.Command(s), cluster.CertificateCommand(s), token.WhoamiCommand(s), cluster.CACommand(s), cluster.UnlockCommand(s), cluster.UnlockKeyCommand(s), cluster.AuditCommand(s)),
 			withTopic("Backup and Recovery Commands",
@@ -44,7 +45,8 @@ func tree(s *command.Shell, daemon cluster.DaemonFunc) *command.Command {
 				cluster.DaemonCommand(s, daemon), system.VersionCommand(s), completionCommand(s)),
 		),
 	}
-	addExamples(root.Link(), Examples())
+	s.AddCommonFlags(root.Link())
+	addExamples(root, Examples())
 	return root
 }
 

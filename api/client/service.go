@@ -164,3 +164,16 @@ func (c *Client) PreviewRebalance(ctx context.Context, refs ...string) ([]api.Ba
 func (c *Client) RebalanceService(ctx context.Context, ref string) (api.Balance, error) {
 	return post[api.Balance](ctx, c, objectPath("services", ref)+"/rebalance", struct{}{})
 }
+
+// RestartService replaces all tasks of a service with a rolling update. A job runs again.
+func (c *Client) RestartService(ctx context.Context, ref string) error {
+	return RetryStale(func() error {
+		s, _, err := c.InspectService(ctx, ref, swarm.ServiceInspectOptions{})
+		if err != nil {
+			return err
+		}
+		s.Spec.TaskTemplate.ForceUpdate++
+		_, err = c.UpdateService(ctx, s.ID, s.Version, api.ServiceSpec{ServiceSpec: s.Spec.ServiceSpec}, UpdateServiceOptions{})
+		return err
+	})
+}

@@ -71,6 +71,8 @@ func operations() map[string]operation {
 
 		"GET /services/{id}/revisions":  {id: "ServiceRevisions", summary: "List the revisions of a service", out: api.Revisions{}},
 		"POST /services/{id}/rollback":  {id: "ServiceRollback", summary: "Roll a service back", out: api.UpdateResponse{}, params: params{to}},
+		"POST /services/{id}/run":       {id: "OneOffCreate", summary: "Prepare a one-off task of a service", in: api.OneOffRequest{}, out: api.OneOff{}},
+		"POST /services/{id}/heartbeat": {id: "OneOffRenew", summary: "Start a one-off task or keep it alive", in: api.OneOffHeartbeat{}, out: api.OneOff{}},
 		"POST /services/{id}/pause":     {id: "ServicePause", summary: "Pause an update", out: api.UpdateResponse{}},
 		"POST /services/{id}/resume":    {id: "ServiceResume", summary: "Resume a paused update", out: api.UpdateResponse{}},
 		"POST /services/{id}/abort":     {id: "ServiceAbort", summary: "Abort an update", out: api.UpdateResponse{}},
@@ -89,6 +91,8 @@ func operations() map[string]operation {
 		"GET /stacks/{name}/revisions": {id: "StackRevisions", summary: "List the revisions of a stack, newest first", out: []stackspec.Revision{}},
 		"POST /stacks/{name}/rollback": {id: "StackRollback", summary: "Roll a stack back", out: stackspec.Plan{}, params: params{
 			to, query("plan", openapi3.NewBoolSchema(), "Preview without changing anything."),
+			query("rerun-jobs", openapi3.NewBoolSchema(), "Run the jobs that had completed for that revision."),
+			query("message", openapi3.NewStringSchema(), "Recorded in the history."),
 		}},
 
 		"GET /secrets/{id}/versions": {id: "SecretVersions", summary: "List the versions of a secret", out: []api.ValueVersion{}},

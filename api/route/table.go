@@ -76,6 +76,8 @@ func serviceRoutes() []Route {
 		{"DELETE /services/{id}", Leader, Delete, Services, deployers()},
 		{"GET /shoal/v1/services/{id}/revisions", Leader, Get, Services, readers()},
 		{"POST /shoal/v1/services/{id}/rollback", Leader, Update, Services, deployers()},
+		{"POST /shoal/v1/services/{id}/run", Leader, Update, Services, deployers()},
+		{"POST /shoal/v1/services/{id}/heartbeat", Leader, Update, Services, deployers()},
 		{"POST /shoal/v1/services/{id}/pause", Leader, Update, Services, deployers()},
 		{"POST /shoal/v1/services/{id}/resume", Leader, Update, Services, deployers()},
 		{"POST /shoal/v1/services/{id}/abort", Leader, Update, Services, deployers()},

@@ -71,6 +71,9 @@ type Spec struct {
 	// Identity gives replicas stable identities: the task in slot N has the ordinal N-1
 	// and the hostname Identity-ORDINAL, and no ordinal has two tasks at once.
 	Identity string `json:",omitempty" level:"2"`
+
+	// StdinOnce closes the standard input of the container when the first attached client closes its own.
+	StdinOnce bool `json:",omitempty" level:"3"`
 }
 
 // Bind provides the missing source of the bind mount at Target. It has no effect if the

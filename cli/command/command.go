@@ -29,6 +29,7 @@ type Command struct {
 	Min, Max      int // operands; max < 0: no limit
 	Commands      []*Command
 	Hidden        bool
+	Reports       bool   // Run calls Shell.Report; a --format flag implies it
 	Topic         string // heading in the parent's help; empty: "Commands"
 	// Completes names what an operand is: "service", "stack", "node", "network", "volume", "secret", "config" or words.
 	Completes string

@@ -1,7 +1,9 @@
 package command
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -95,6 +97,7 @@ func (l *ListFlags) table() bool {
 
 // PrintTasks prints tasks as service ps and node ps do.
 func (s *Shell) PrintTasks(ctx context.Context, apiClient *client.Client, tasks []api.Task, l *ListFlags) error {
+	s.Report(tasks)
 	v := format.TaskView{
 		Trunc: !l.NoTrunc && !l.Quiet, Indent: l.table(), Now: time.Now(),
 		Service: func(id string) string { return id }, Node: func(id string) string { return id },
@@ -179,11 +182,16 @@ func (s *Shell) Inspect(i *InspectFlags, refs []string, get func(ref string) (an
 			errs = append(errs, err)
 			continue
 		}
-		if i.pretty {
+		if i.pretty && !s.Structured() {
 			pretty(typed)
 			continue
 		}
 		found = append(found, format.Object{Typed: typed, Raw: raw})
+	}
+	if s.Structured() {
+		var list bytes.Buffer
+		errs = append(errs, format.Inspect(&list, "json", found))
+		s.Report(json.RawMessage(list.Bytes()))
 	}
 	if !i.pretty {
 		if i.Format == "" || i.Format == "json" || len(found) > 0 {

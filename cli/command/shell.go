@@ -36,6 +36,7 @@ type Shell struct {
 	Root        *Command       // the tree, for help and completion
 	client      *client.Client // made by the first command that needs it
 	connected   Host           // the resolved host of client
+	document    document
 }
 
 // ConnectionError explains a request that got no response. hint is the advice for a socket without a daemon.

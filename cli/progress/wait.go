@@ -109,7 +109,7 @@ func Watch(parent context.Context, timeout time.Duration, show format.Progress, 
 			return err
 		case err == nil:
 			seen = time.Now()
-			if o.Frame.Header != "" {
+			if o.Frame.Header != "" || o.Frame.Footer != "" {
 				last = o.Frame
 				show.Show(o.Frame)
 			}

@@ -426,6 +426,56 @@ components:
           nullable: true
           type: array
       type: object
+    api.OneOff:
+      properties:
+        Ended:
+          type: boolean
+        ExitCode:
+          format: int64
+          type: integer
+        Message:
+          type: string
+        Prepared:
+          type: boolean
+        ServiceID:
+          type: string
+        TaskID:
+          type: string
+      type: object
+    api.OneOffHeartbeat:
+      properties:
+        Start:
+          type: string
+      type: object
+    api.OneOffRequest:
+      properties:
+        Args:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Dir:
+          type: string
+        Entrypoint:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Env:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Replica:
+          format: int64
+          type: integer
+        Stdin:
+          type: boolean
+        TTY:
+          type: boolean
+        User:
+          type: string
+      type: object
     api.Pair:
       properties:
         error:
@@ -853,6 +903,8 @@ components:
       type: object
     appspec.Revision:
       properties:
+        Author:
+          type: string
         Chart:
           $ref: '#/components/schemas/appspec.Chart'
         Description:
@@ -863,6 +915,9 @@ components:
           format: int64
           type: integer
         RollbackTo:
+          format: int64
+          type: integer
+        SameAs:
           format: int64
           type: integer
         Snapshot:
@@ -883,6 +938,8 @@ components:
         NoHooks:
           type: boolean
         Plan:
+          type: boolean
+        RerunJobs:
           type: boolean
         Timeout:
           description: Nanoseconds.
@@ -2154,6 +2211,8 @@ components:
             $ref: '#/components/schemas/runspec.Container'
           nullable: true
           type: array
+        StdinOnce:
+          type: boolean
         StorageOpt:
           additionalProperties:
             type: string
@@ -2340,6 +2399,8 @@ components:
       properties:
         Atomic:
           type: boolean
+        Message:
+          type: string
         Plan:
           type: boolean
         Prune:
@@ -2347,6 +2408,8 @@ components:
         ResetReplicas:
           type: boolean
         Rollback:
+          type: boolean
+        SkipJobs:
           type: boolean
         Spec:
           $ref: '#/components/schemas/stackspec.Spec'
@@ -2372,6 +2435,14 @@ components:
         Revision:
           format: int64
           type: integer
+        RollbackTo:
+          format: int64
+          type: integer
+        SkippedJobs:
+          items:
+            type: string
+          nullable: true
+          type: array
         Stack:
           type: string
         Warnings:
@@ -2401,16 +2472,22 @@ components:
       type: object
     stackspec.Revision:
       properties:
+        Author:
+          type: string
         CreatedAt:
           format: date-time
           type: string
         Current:
           type: boolean
+        Message:
+          type: string
         Number:
           format: int64
           type: integer
         Outcome:
           type: string
+        Previous:
+          type: boolean
         RollbackTo:
           format: int64
           type: integer
@@ -5275,6 +5352,41 @@ paths:
         - engine-user
         - deployer
       x-verb: update
+  /shoal/v1/services/{id}/heartbeat:
+    post:
+      operationId: OneOffRenew
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/api.OneOffHeartbeat'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/api.OneOff'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Start a one-off task or keep it alive
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+      x-verb: update
   /shoal/v1/services/{id}/pause:
     post:
       operationId: ServicePause
@@ -5417,6 +5529,41 @@ paths:
         default:
           $ref: '#/components/responses/Error'
       summary: Roll a service back
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+      x-verb: update
+  /shoal/v1/services/{id}/run:
+    post:
+      operationId: OneOffCreate
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/api.OneOffRequest'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/api.OneOff'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Prepare a one-off task of a service
       tags:
         - services
       x-roles:
@@ -5591,6 +5738,16 @@ paths:
           name: plan
           schema:
             type: boolean
+        - description: Run the jobs that had completed for that revision.
+          in: query
+          name: rerun-jobs
+          schema:
+            type: boolean
+        - description: Recorded in the history.
+          in: query
+          name: message
+          schema:
+            type: string
         - $ref: '#/components/parameters/RequestID'
       responses:
         "200":

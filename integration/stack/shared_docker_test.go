@@ -14,6 +14,7 @@ func TestStacks(t *testing.T) {
 	s := harness.FormSite(t, 3, 1)
 	s.Parallel(t, harness.Scenarios{
 		"ComposeFiles": composeFiles,
+		"Django":       django,
 		"Lifecycle":    stacks,
 		"Teams":        teams,
 	})

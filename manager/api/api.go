@@ -73,6 +73,8 @@ type Config struct {
 	NodeRemoved func(*state.Cluster) *state.Cluster
 	// FailureLogs returns the output of the task that failed a stack's deploy. Optional.
 	FailureLogs func(*stackspec.Stack) *stackspec.TaskLogs
+	// RenewOneOff extends the lease of a one-off task. Optional.
+	RenewOneOff func(serviceID string)
 	// Witness asks the node that has a task's container for what that has said
 	// last. It answers within a few seconds, whatever the node does. nil: nobody
 	// is asked.
@@ -227,6 +229,8 @@ func (a *API) Routes() []Route {
 	add("GET", "/shoal/v1/why/{id}", reader(a, a.why))
 	add("GET", "/shoal/v1/services/{id}/revisions", inspector(a, query.FindService, query.RevisionsOf))
 	add("POST", "/shoal/v1/services/{id}/rollback", a.rollBackService)
+	add("POST", "/shoal/v1/services/{id}/run", withBody(a.createOneOff))
+	add("POST", "/shoal/v1/services/{id}/heartbeat", withBody(a.renewOneOff))
 	add("POST", "/shoal/v1/services/{id}/pause", a.steer(control.Pause))
 	add("POST", "/shoal/v1/services/{id}/resume", a.steer(control.Resume))
 	add("POST", "/shoal/v1/services/{id}/abort", a.steer(control.Abort))

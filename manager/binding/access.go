@@ -43,7 +43,7 @@ func (r *Request) excludes(n need, p *state.PersistentVolume, o *state.Task) *Co
 		return nil
 	}
 	other := slotOf(&revision.Spec, o)
-	sameSlot := other == r.slot
+	sameSlot := other == r.slot && !r.oneOff
 	if sameSlot && o.ServiceID == r.task.ServiceID && o.SameIteration(r.task) && r.task.Desired == taskstate.Ready {
 		return nil // the orchestrator starts a replacement only after o has ended
 	}

@@ -54,11 +54,12 @@ type Request struct {
 	// Prefer is a node with data that the task can do without.
 	Prefer string
 
-	view  *state.View
-	task  *state.Task
-	spec  *swarm.ServiceSpec
-	slot  slot
-	needs []need
+	view   *state.View
+	task   *state.Task
+	spec   *swarm.ServiceSpec
+	slot   slot
+	needs  []need
+	oneOff bool // the task runs beside the one of the slot
 }
 
 // need is one mount. Without a volume or a claim, it uses the chosen node's copy.
@@ -86,6 +87,7 @@ func Resolve(v *state.View, t *state.Task) *Request {
 		return nil
 	}
 	r := &Request{view: v, task: t, spec: &revision.Spec, slot: slotOf(&revision.Spec, t)}
+	r.borrowReplica()
 	for _, m := range mounts {
 		n, c := r.resolve(m)
 		if c == nil || c.Cause == Lost || c.Cause == Busy {
@@ -99,6 +101,18 @@ func Resolve(v *state.View, t *state.Task) *Request {
 	}
 	r.Conflict = r.anchor()
 	return r
+}
+
+// borrowReplica makes the request of a one-off task that of the replica whose data it uses.
+func (r *Request) borrowReplica() {
+	s := r.view.Service(r.task.ServiceID)
+	if s == nil || s.OneOff == nil || r.view.Service(s.OneOff.ServiceID) == nil {
+		return
+	}
+	parent, task, spec := r.view.Service(s.OneOff.ServiceID), *r.task, *r.spec
+	task.ServiceID, task.Revision, task.Slot, task.NodeID = parent.ID, parent.Revision, s.OneOff.Slot, cmp.Or(task.NodeID, s.OneOff.NodeID)
+	spec.Name, spec.Mode = parent.Spec.Name, parent.Spec.Mode
+	r.task, r.spec, r.slot, r.oneOff = &task, &spec, slotOf(&spec, &task), true
 }
 
 // Slot returns the SERVICE.SLOT under which the task's volumes are bound.

@@ -34,6 +34,7 @@ func rules() []rule {
 		{check: func(a *admission) error { return Allocate(a.view, &a.Service, a.Run, a.Avoid...) }},
 		{check: func(a *admission) error { return resolveValues(a.view, &a.Spec, a.Known) }},
 		{check: (*admission).checkName},
+		{check: (*admission).checkOneOff},
 		{check: func(a *admission) error { return CheckAutoscale(a.view, &a.Service, a.old) }, skipOnRollback: true},
 		{check: (*admission).checkCycle, skipOnRollback: true},
 		{check: func(a *admission) error { return apierr.At("Labels", CheckJob(a.view, a.old, &a.Service)) }, skipOnRollback: true},
@@ -73,6 +74,13 @@ func (p *Proposal) Accept(v *state.View, old *state.Service) ([]state.Change, er
 func (a *admission) checkName() error {
 	if a.old == nil && a.view.ServiceByName(a.Spec.Name) != nil {
 		return apierr.RPCExists("name conflicts with an existing object: service %s already exists", a.Spec.Name)
+	}
+	return nil
+}
+
+func (a *admission) checkOneOff() error {
+	if a.old != nil && a.old.OneOff != nil {
+		return apierr.Conflict(`service %s is a one-off task, which cannot be updated: stop it with "shoal service rm %[1]s"`, a.old.Spec.Name)
 	}
 	return nil
 }

@@ -58,7 +58,9 @@ func usersOfOlder(k query.ValueKind, v *state.View, name, newest string) []*stat
 			continue
 		}
 		for s := range v.ServicesUsing(x.ID) {
-			found[s.Spec.Name] = s
+			if s.OneOff == nil {
+				found[s.Spec.Name] = s
+			}
 		}
 	}
 	sorted := make([]*state.Service, 0, len(found))

@@ -23,6 +23,7 @@ const (
 	WaitDependency
 	WaitVolume
 	WaitPrevious
+	WaitClient
 )
 
 // Wait is why a gate is closed. The zero value is an open gate.
@@ -48,6 +49,7 @@ type gate struct {
 // gates are asked in order, and the first that is closed is the reason that users see.
 func gates() []gate {
 	return []gate{
+		{start: (*planner).awaitClient},
 		{start: (*planner).awaitDelay},
 		{start: (*planner).awaitOrdinal, handOver: (*planner).awaitDownOrdinal},
 		{stop: (*planner).awaitBudget},
@@ -118,6 +120,14 @@ func (s *slot) awaitTask(reason Reason, t *state.Task, match func(*state.Task) b
 		if o.ID != t.ID && match(o) {
 			return Wait{Reason: reason, Task: o}
 		}
+	}
+	return Wait{}
+}
+
+// awaitClient holds a one-off task until its client has attached, so that no output is lost.
+func (p *planner) awaitClient(_ *slot, t *state.Task) Wait {
+	if p.svc.OneOff != nil && p.svc.OneOff.TaskID != t.ID {
+		return Wait{Reason: WaitClient}
 	}
 	return Wait{}
 }

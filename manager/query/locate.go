@@ -6,6 +6,7 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/internal/apierr"
+	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
 
@@ -102,6 +103,9 @@ func taskOfSlot(v *state.View, ref string) (best *state.Task) {
 
 // better reports whether a has more to show than b: it runs, or it is newer.
 func better(a, b *state.Task) bool {
+	if running := a.Status.State == taskstate.Running; running != (b.Status.State == taskstate.Running) {
+		return running
+	}
 	if a.Status.State.Terminal() != b.Status.State.Terminal() {
 		return b.Status.State.Terminal()
 	}

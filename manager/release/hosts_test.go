@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"shoal/api/converge"
 	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
 	"shoal/internal/backoff"
@@ -29,7 +30,8 @@ type hosts struct {
 	data       map[string]string // by location ID
 	started    []string          // SERVICE=IMAGE
 	stopping   map[string]bool
-	unwritable string // copies of data that contains this text fail
+	unwritable string   // copies of data that contains this text fail
+	failing    []string // further images that fail
 	logsHang   bool
 }
 
@@ -80,9 +82,9 @@ func (h *hosts) nextState(v *state.View, t *state.Task) taskstate.State {
 		for _, volume := range t.Volumes {
 			h.data[volume.LocationID] += image[strings.LastIndex(image, ":")+1:] + ";"
 		}
-	case image == "broken":
+	case image == "broken", slices.Contains(h.failing, image):
 		return taskstate.Failed
-	case query.IsJob(spec.Mode) && image != "endless":
+	case (query.IsJob(spec.Mode) || converge.RunsOnce(&spec)) && image != "endless":
 		return taskstate.Complete
 	}
 	return taskstate.Running

@@ -93,7 +93,11 @@ func TestFailedUpgrades(t *testing.T) {
 				c.equal("services", c.services(), tc.services)
 				c.equal("drift", fmt.Sprint(get[stackspec.Plan](c, shop+"/drift").Changed), fmt.Sprint(false))
 
-				c.succeeds("/rollback", appspec.Rollback{})
+				if strings.HasSuffix(tc.history, ":deployed") {
+					c.refused(shop+"/rollback", appspec.Rollback{}, "no earlier revision that succeeded and differs")
+				} else {
+					c.succeeds("/rollback", appspec.Rollback{})
+				}
 				c.equal("services after a rollback", c.services(), restored)
 			})
 		})

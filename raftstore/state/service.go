@@ -49,6 +49,22 @@ type Service struct {
 	Scheduling *schedspec.Policy `json:",omitempty" level:"2"`
 	// PartitionRevision is the revision of new ordinals below the partition; 0: the current one.
 	PartitionRevision uint64 `json:",omitempty" level:"2"`
+	// OneOff is set on the temporary job of "shoal run". It has the label of a stack, but is no part of it.
+	OneOff *OneOff `json:",omitempty" level:"3"`
+}
+
+// OneOff names the replica whose volumes a one-off task uses.
+type OneOff struct {
+	ServiceID string
+	Slot      int    `json:",omitempty"`
+	NodeID    string `json:",omitempty"` // of a global service
+	// TaskID is the only task that may start. It is empty until the client has attached.
+	TaskID string `json:",omitempty"`
+}
+
+// OneOffs yields the temporary jobs of one-off tasks.
+func (v *View) OneOffs() iter.Seq[*Service] {
+	return v.tables.services.indexes[serviceOneOff].equal("")
 }
 
 // Kind implements Object.
@@ -68,6 +84,7 @@ const (
 	byDependency     = 5 // of services; by the name of what they depend on
 	serviceByStack   = 6 // of services
 	serviceByVolume  = 7 // of services
+	serviceOneOff    = 8 // of services
 )
 
 func serviceKind() kindSpec[*Service] {
@@ -82,8 +99,12 @@ func serviceKind() kindSpec[*Service] {
 			newMultiIndex(servicePorts),
 			newMultiIndex(func(s *Service, yield func(string)) { valueKeys(&s.Spec, yield) }),
 			newMultiIndex(serviceDependencies),
-			newIndex(func(s *Service) (string, bool) { return stackOf(&s.Spec.Annotations) }, nil),
+			newIndex(func(s *Service) (string, bool) {
+				name, ok := stackOf(&s.Spec.Annotations)
+				return name, ok && s.OneOff == nil
+			}, nil),
 			newMultiIndex(serviceVolumes),
+			newIndex(func(s *Service) (string, bool) { return "", s.OneOff != nil }, nil),
 		},
 	}
 }

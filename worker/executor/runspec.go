@@ -23,7 +23,7 @@ func extend(s *engine.Spec, r *runspec.Spec) {
 		return
 	}
 	s.Platform, s.MacAddress = r.Platform, r.MacAddress
-	s.Config.Domainname = r.Domainname
+	s.Config.Domainname, s.Config.StdinOnce = r.Domainname, r.StdinOnce
 	if r.ImageID != "" { // its name may have gone on to a newer one
 		s.Config.Image = r.ImageID
 	}

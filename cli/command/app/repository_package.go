@@ -134,6 +134,7 @@ func listDependenciesCommand(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
+			s.Report(rows)
 			return format.Write(s.Out, columns("Name", "Alias", "Version", "Repository", "Status"), template, false, rows)
 		},
 	}

@@ -43,6 +43,7 @@ func list(s *command.Shell) *command.Command {
 			if len(statuses) == 0 && err != nil {
 				return err
 			}
+			s.Report(statuses)
 			return errors.Join(err, format.WriteAutoscalers(s.Out, l.Format, l.Quiet, statuses))
 		}),
 	}
@@ -111,6 +112,7 @@ func history(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
+			s.Report(decisions)
 			return format.WriteScalingHistory(s.Out, template, decisions)
 		}),
 	}

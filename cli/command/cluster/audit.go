@@ -29,6 +29,7 @@ func AuditCommand(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
+			s.Report(found)
 			if form == "json" {
 				return s.PrintJSON(found)
 			}

@@ -22,12 +22,13 @@ func Command(s *command.Shell) *command.Command {
 
 func clusterFeaturesCommand(s *command.Shell) *command.Command {
 	return &command.Command{
-		Name: "features", Short: "Show each manager's version and the cluster's feature level",
+		Name: "features", Reports: true, Short: "Show each manager's version and the cluster's feature level",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			f, err := api.Features(ctx)
 			if err != nil {
 				return err
 			}
+			s.Report(f)
 			w := tabwriter.NewWriter(s.Out, 0, 0, 3, ' ', 0)
 			fmt.Fprintln(w, "MANAGER\tHOSTNAME\tVERSION\tFEATURE LEVEL")
 			for _, n := range f.Nodes {

@@ -23,18 +23,22 @@ func CopyCommand(s *command.Shell) *command.Command {
 		Name: "cp", Operands: "TASK|CONTAINER:PATH PATH|-", Short: "Copy files between a task and the local filesystem",
 		Long: "To copy into a task: shoal cp PATH|- TASK|CONTAINER:PATH. \"-\" is a tar archive on standard input or output.\n" +
 			"If the destination is a directory, the source is copied into it; PATH/. copies the contents of PATH.\n" +
-			"Specify a task by name, ID or slot (web.1).",
+			targetHelp,
 		Flags: &command.Flags{}, Min: 2, Max: 2, Completes: "service",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			from, source, out := inContainer(args[0])
 			to, target, in := inContainer(args[1])
-			switch {
-			case in == out:
+			if in == out {
 				return errors.New("exactly one of source and destination must be a container path (TASK:PATH)")
-			case out:
-				return copyOut(ctx, s, api, from, source, target)
 			}
-			return copyIn(ctx, s, api, source, to, target)
+			ref, err := resolveTarget(ctx, api, from+to)
+			if err != nil {
+				return err
+			}
+			if out {
+				return copyOut(ctx, s, api, ref, source, target)
+			}
+			return copyIn(ctx, s, api, source, ref, target)
 		}),
 	}
 }

@@ -38,8 +38,8 @@ func ExecCommand(s *command.Shell) *command.Command {
 	f.Text(&o.User, "user,u", "User to run as (format: NAME|UID[:GROUP|GID])")
 	f.Text(&o.WorkingDir, "workdir,w", "Working directory inside the container")
 	return &command.Command{
-		Name: "exec", Operands: "[OPTIONS] TASK|CONTAINER COMMAND [ARG...]", Short: "Run a command in a task on any node",
-		Long:  "Specify a task by name, ID or slot (web.1).\nReturns the command's exit code.",
+		Name: "exec", Operands: "[OPTIONS] SERVICE|TASK|CONTAINER COMMAND [ARG...]", Short: "Run a command in a task on any node",
+		Long:  targetHelp + "\nReturns the command's exit code.",
 		Flags: f, StopAtOperand: true, Min: 2, Max: -1, Completes: "service",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			o.Cmd, o.Env = args[1:], env
@@ -53,7 +53,11 @@ func exec(ctx context.Context, s *command.Shell, api *client.Client, ref, name s
 	if o.Tty && o.AttachStdin && !detach && !s.Terminal().Is {
 		return errors.New("the input device is not a TTY")
 	}
-	ref, err := containerOfTask(ctx, api, ref, name)
+	ref, err := resolveTarget(ctx, api, ref)
+	if err != nil {
+		return err
+	}
+	ref, err = containerOfTask(ctx, api, ref, name)
 	if err != nil {
 		return err
 	}

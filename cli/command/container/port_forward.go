@@ -2,6 +2,7 @@ package container
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"shoal/api/access"
 	"shoal/api/client"
 	"shoal/cli/command"
 )
@@ -19,9 +21,9 @@ func PortForwardCommand(s *command.Shell) *command.Command {
 	f := &command.Flags{}
 	f.Text(&address, "address", "IP address to listen on").Def(address)
 	return &command.Command{
-		Name: "port-forward", Operands: "[OPTIONS] TASK|CONTAINER LOCAL[:REMOTE] [LOCAL[:REMOTE]...]", Short: "Forward local ports to a task",
+		Name: "port-forward", Operands: "[OPTIONS] SERVICE|TASK|CONTAINER LOCAL[:REMOTE] [LOCAL[:REMOTE]...]", Short: "Forward local ports to a task",
 		Long: "Forwards connections to a container port on any node, whether or not it is published. LOCAL 0 selects a free port.\n" +
-			"Specify a task by name, ID or slot (web.1). Runs until interrupted.",
+			targetHelp + " Runs until interrupted.",
 		Flags: f, Min: 2, Max: -1, Completes: "service",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			if net.ParseIP(address) == nil {
@@ -56,7 +58,7 @@ func portPairs(args []string) (pairs []portPair, err error) {
 }
 
 func portForward(ctx context.Context, s *command.Shell, api *client.Client, ref, address string, pairs []portPair) error {
-	if _, err := api.ContainerInspect(ctx, ref); err != nil { // says what is wrong before anyone connects
+	if err := checkForward(ctx, api, ref); err != nil {
 		return err
 	}
 	var all sync.WaitGroup
@@ -89,9 +91,25 @@ func portForward(ctx context.Context, s *command.Shell, api *client.Client, ref,
 	return ctx.Err()
 }
 
+// checkForward reports what is wrong before anyone connects.
+func checkForward(ctx context.Context, api *client.Client, ref string) error {
+	if identity, err := api.Whoami(ctx); err == nil && identity.Role == access.Viewer {
+		return errors.New("permission denied: a viewer may not forward ports; ask an admin for the role deployer")
+	}
+	ref, err := resolveTarget(ctx, api, ref)
+	if err == nil {
+		_, err = api.ContainerInspect(ctx, ref)
+	}
+	return err
+}
+
 // forwardOne joins a connection with one to the container's port.
 func forwardOne(ctx context.Context, api *client.Client, conn net.Conn, ref string, port uint16) error {
 	defer conn.Close()
+	ref, err := resolveTarget(ctx, api, ref) // for each connection, so that it survives an update
+	if err != nil {
+		return err
+	}
 	far, err := api.Forward(ctx, ref, port)
 	if err != nil {
 		return err

@@ -37,7 +37,7 @@ func StatsCommand(s *command.Shell) *command.Command {
 			for i, ref := range args {
 				b.rows[i] = format.Stats{Container: ref, Name: "--"}
 			}
-			return stats(ctx, s, api, b, args, form, once)
+			return stats(ctx, s, api, b, args, form, once || s.Structured())
 		}),
 	}
 }
@@ -61,15 +61,22 @@ func (b *statsBoard) all() []format.Stats {
 }
 
 func stats(ctx context.Context, s *command.Shell, api *client.Client, b *statsBoard, refs []string, form string, once bool) error {
+	samples := make([]container.StatsResponse, len(refs))
 	g, inner := errgroup.WithContext(ctx)
 	for i, ref := range refs {
-		g.Go(func() error { return sample(inner, api, ref, !once, func(row format.Stats) { b.set(i, row) }) })
+		g.Go(func() error {
+			return sample(inner, api, ref, !once, func(v container.StatsResponse) {
+				samples[i] = v
+				b.set(i, statsRow(ref, v))
+			})
+		})
 	}
 	show := func() error { return format.Write(s.Out, format.StatsTable(), form, false, b.all()) }
 	if once {
 		if err := g.Wait(); err != nil {
 			return err
 		}
+		s.Report(samples)
 		return show()
 	}
 	ended := make(chan error, 1)
@@ -92,7 +99,7 @@ func stats(ctx context.Context, s *command.Shell, api *client.Client, b *statsBo
 }
 
 // sample reads the samples of one container, until it ends.
-func sample(ctx context.Context, api *client.Client, ref string, stream bool, take func(format.Stats)) error {
+func sample(ctx context.Context, api *client.Client, ref string, stream bool, take func(container.StatsResponse)) error {
 	answer, err := api.ContainerStats(ctx, ref, stream)
 	if err != nil {
 		return err
@@ -107,7 +114,7 @@ func sample(ctx context.Context, api *client.Client, ref string, stream bool, ta
 			}
 			return fmt.Errorf("statistics of %s: %w", ref, err)
 		}
-		take(statsRow(ref, v))
+		take(v)
 		if !stream {
 			return nil
 		}

@@ -13,7 +13,7 @@ import (
 // TopCommand returns `shoal top`.
 func TopCommand(s *command.Shell) *command.Command {
 	return &command.Command{
-		Name: "top", Operands: "TASK|CONTAINER [PS OPTIONS]", Short: "Show the running processes of a task",
+		Name: "top", Reports: true, Operands: "TASK|CONTAINER [PS OPTIONS]", Short: "Show the running processes of a task",
 		Long:  "Specify a task by name, ID or slot (web.1).",
 		Flags: &command.Flags{}, StopAtOperand: true, Min: 1, Max: -1, Completes: "service",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
@@ -21,6 +21,7 @@ func TopCommand(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
+			s.Report(top)
 			w := tabwriter.NewWriter(s.Out, 20, 1, 3, ' ', 0)
 			fmt.Fprintln(w, strings.Join(top.Titles, "\t"))
 			for _, process := range top.Processes {

@@ -37,6 +37,7 @@ func list(s *command.Shell) *command.Command {
 				return err
 			}
 			jobs = slices.DeleteFunc(jobs, func(j jobspec.Job) bool { return !l.Filter.Value().FuzzyMatch("name", j.Name) })
+			s.Report(jobs)
 			return format.Write(s.Out, format.Jobs(), l.Format, l.Quiet, format.JobRows(jobs, time.Now()))
 		}),
 	}
@@ -56,6 +57,7 @@ func history(s *command.Shell) *command.Command {
 			runs = slices.DeleteFunc(runs, func(r jobspec.Run) bool {
 				return !filter.ExactMatch("state", string(r.State)) || !filter.ExactMatch("trigger", string(r.Trigger))
 			})
+			s.Report(runs)
 			return format.Write(s.Out, format.Runs(), l.Format, l.Quiet, format.RunRows(runs, !l.NoTrunc, time.Now()))
 		}),
 	}

@@ -36,6 +36,7 @@ func networkList(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
+			s.Report(networks)
 			return format.Write(s.Out, format.Networks(), l.Format, l.Quiet, format.NetworkRows(networks, !l.NoTrunc))
 		}),
 	}

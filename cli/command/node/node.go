@@ -47,6 +47,7 @@ func nodeList(s *command.Shell) *command.Command {
 					return err
 				}
 			}
+			s.Report(nodes)
 			return format.Write(s.Out, format.Nodes(), l.Format, l.Quiet, format.NodeRows(nodes, info.Swarm.NodeID, info.Swarm.Cluster))
 		}),
 	}

@@ -41,5 +41,6 @@ func runNodeTop(ctx context.Context, s *command.Shell, api *client.Client, templ
 			fmt.Fprintf(s.Err, "no usage from %s: %s\n", n.Name, n.Error)
 		}
 	}
+	s.Report(nodes)
 	return format.WriteNodeTop(s.Out, template, nodes)
 }

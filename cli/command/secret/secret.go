@@ -47,12 +47,14 @@ func valueList(s *command.Shell, k Kind) *command.Command {
 				if err != nil {
 					return err
 				}
+				s.Report(configs)
 				return format.Write(s.Out, format.Configs(), l.Format, l.Quiet, format.ConfigRows(configs, time.Now()))
 			}
 			secrets, err := api.SecretList(ctx, swarm.SecretListOptions{Filters: l.Filter.Value()})
 			if err != nil {
 				return err
 			}
+			s.Report(secrets)
 			return format.Write(s.Out, format.Secrets(), l.Format, l.Quiet, format.SecretRows(secrets, time.Now()))
 		}),
 	}
@@ -126,6 +128,7 @@ func valueVersions(s *command.Shell, k Kind) *command.Command {
 			if err != nil {
 				return err
 			}
+			s.Report(versions)
 			return format.Write(s.Out, format.Versions(), l.Format, l.Quiet, format.VersionRows(versions, time.Now()))
 		}),
 	}

@@ -33,6 +33,8 @@ func PrintMasked(ctx context.Context, s *command.Shell, stack string, write func
 	if err := write(&text); err != nil {
 		return err
 	}
-	_, err = io.WriteString(s.Out, specdiff.NewMasker(appspec.Content{Sensitive: stored.Sensitive}).Text(text.String()))
+	mask := specdiff.NewMasker(appspec.Content{Sensitive: stored.Sensitive}).Text
+	s.MaskReport(mask)
+	_, err = io.WriteString(s.Out, mask(text.String()))
 	return err
 }

@@ -19,7 +19,7 @@ func RebalanceCommand(s *command.Shell) *command.Command {
 	f.Toggle(&all, "all,a", "Rebalance all services")
 	f.Toggle(&dry, "dry-run", "Only show what would be moved")
 	return &command.Command{
-		Name: "rebalance", Operands: "[OPTIONS] [SERVICE...]", Short: "Redistribute tasks across nodes",
+		Name: "rebalance", Reports: true, Operands: "[OPTIONS] [SERVICE...]", Short: "Redistribute tasks across nodes",
 		Long: "Rebalances once, regardless of the services' rebalancing policy. Use it after nodes join or return.\n" +
 			"Tasks move in the background, one per service at a time, and keep serving until their replacement is running.\n" +
 			"Check progress with 'shoal service ps SERVICE' or 'shoal why SERVICE'.\n\n" +
@@ -43,6 +43,7 @@ func runRebalance(ctx context.Context, s *command.Shell, apiClient *client.Clien
 		return err
 	}
 	if dry {
+		s.Report(found)
 		return format.WriteBalance(s.Out, found, len(refs) > 0)
 	}
 	var errs []error
@@ -58,5 +59,6 @@ func runRebalance(ctx context.Context, s *command.Shell, apiClient *client.Clien
 		}
 		begun = append(begun, answer)
 	}
+	s.Report(begun)
 	return errors.Join(append(errs, format.WriteBalance(s.Out, begun, len(refs) > 0))...)
 }

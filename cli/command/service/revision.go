@@ -12,6 +12,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/client"
+	"shoal/api/specdiff"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/format"
@@ -30,6 +31,7 @@ func serviceHistory(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
+			s.Report(h.Revisions)
 			return format.Write(s.Out, format.RevisionTable(), l.Format, l.Quiet, format.RevisionRows(h, time.Now()))
 		}),
 	}
@@ -37,7 +39,7 @@ func serviceHistory(s *command.Shell) *command.Command {
 
 func serviceDiff(s *command.Shell) *command.Command {
 	return &command.Command{
-		Name: "diff", Operands: "SERVICE [REVISION [REVISION]]", Short: "Show what changed between two revisions of a service",
+		Name: "diff", Reports: true, Operands: "SERVICE [REVISION [REVISION]]", Short: "Show what changed between two revisions of a service",
 		Long: "Compares the current revision with the previous one, or with the revision given.\n" +
 			"Removed lines start with '-' and added lines with '+'. See also: shoal service history.",
 		Min: 1, Max: 3, Completes: "service",
@@ -54,9 +56,14 @@ func serviceDiff(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
+			s.Report(specdiff.Masker{}.CompareStacks(asStack(from), asStack(to)))
 			return PrintMasked(ctx, s, to.Spec.Labels[stackspec.Label], func(w io.Writer) error { return format.WriteDiff(w, h.Name, from, to) })
 		}),
 	}
+}
+
+func asStack(r api.Revision) stackspec.Spec {
+	return stackspec.Spec{Services: []api.ServiceSpec{{ServiceSpec: r.Spec, Run: r.Run}}}
 }
 
 // RevisionNumbers parses operands that are revision numbers.

@@ -32,6 +32,7 @@ func runServiceTop(ctx context.Context, s *command.Shell, apiClient *client.Clie
 	if err != nil {
 		return err
 	}
+	s.Report(services)
 	var commands []string
 	named := map[string]bool{}
 	for _, service := range services {

@@ -1,15 +1,11 @@
 package stack
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"time"
-
-	"github.com/containerd/errdefs"
 
 	"shoal/api/client"
 	"shoal/api/stackspec"
@@ -23,6 +19,11 @@ import (
 // CodeChanges is what plan and deploy --plan return when something would be done.
 const CodeChanges = 2
 
+const (
+	dryRunUsage  = "Print the plan without changing anything"
+	messageUsage = "Message to record in the history"
+)
+
 // deployFlags are those of stack deploy.
 type deployFlags struct {
 	*command.Flags
@@ -30,9 +31,10 @@ type deployFlags struct {
 	images  imageFlags
 	wait    progress.WaitFlags
 
-	prune, plan, atomic bool
-	resetReplicas       bool
-	format              string // of the plan
+	prune, plan, atomic   bool
+	resetReplicas, dryRun bool
+	message               string
+	format                string // of the plan
 
 	source locator // nil unless the spec was read from files
 }
@@ -50,6 +52,8 @@ func stackDeploy(s *command.Shell) *command.Command {
 	d.Toggle(&d.prune, "prune", "Remove services that are no longer in the compose files")
 	d.Toggle(&d.resetReplicas, "reset-replicas", "Apply the replica counts of the compose files to autoscaled services too")
 	d.Toggle(&d.plan, "plan", "Preview the changes (same as 'shoal stack plan')")
+	d.Toggle(&d.dryRun, "dry-run", dryRunUsage)
+	d.Text(&d.message, "message,m", messageUsage)
 	d.Toggle(&d.atomic, "atomic", "Roll back the whole stack if a service does not converge")
 	d.Find("atomic").Def("true")
 	d.Toggle(&d.wait.Detach, "detach,d", "Exit immediately instead of waiting for the services to converge")
@@ -61,7 +65,7 @@ func stackDeploy(s *command.Shell) *command.Command {
 			"If a service fails, the whole stack is rolled back, unless --atomic=false is given.\n\n" +
 			"Exit codes: 0 converged or no changes, 1 rejected or failed, 124 timed out, 125 bad flag, 130 interrupted (the deployment continues).\n" +
 			"With --plan: 0 no changes, 2 changes, 1 rejected.",
-		Flags: d.Flags, Min: 1, Max: 1, Completes: "stack",
+		Flags: d.Flags, Min: 1, Max: 1, Completes: "stack", Reports: true,
 		Run: onStack(s, func(ctx context.Context, api *client.Client, args []string) error {
 			return runStackDeploy(ctx, s, api, d, args[0])
 		}),
@@ -88,6 +92,7 @@ func stackPlan(s *command.Shell) *command.Command {
 }
 
 func runStackDeploy(ctx context.Context, s *command.Shell, api *client.Client, d *deployFlags, name string) error {
+	d.plan = d.plan || d.dryRun
 	spec, err := readStack(ctx, s, api, d, name)
 	if err != nil {
 		return err
@@ -103,31 +108,41 @@ func deployStack(ctx context.Context, s *command.Shell, api *client.Client, d *d
 		return err
 	}
 	if d.plan {
-		return showPlan(ctx, s, plan, d.format)
+		err = showPlan(ctx, s, plan, d.format)
+		if err == nil && format.Touches(plan) && !d.dryRun {
+			err = &command.ExitError{Code: CodeChanges}
+		}
+		return err
 	}
-	if !plan.Changed {
-		return unchanged(ctx, s, api, d.wait, name)
-	}
-	if !format.Touches(plan) {
+	if plan.Changed && !format.Touches(plan) {
 		fmt.Fprintf(s.Out, "stack %s: no changes; revision history is now enabled\n", name)
 	}
-	format.WriteDone(s.Out, plan)
-	return waitStack(ctx, s, api, d.wait, name, plan.Revision, began)
+	return finish(ctx, s, api, d.wait, name, plan, began)
+}
+
+// resend repeats a write while the cluster changes its leader. It fails at once if no manager can be reached at the start.
+func resend(ctx context.Context, api *client.Client, write func(context.Context) (stackspec.Plan, error)) (stackspec.Plan, error) {
+	if _, err := api.Ping(ctx); client.IsConnectionFailed(err) {
+		return stackspec.Plan{}, err
+	}
+	return client.RetryOutage(ctx, progress.PollPatience, write)
 }
 
 func postDeploy(ctx context.Context, s *command.Shell, api *client.Client, d *deployFlags, name string, spec stackspec.Spec) (plan stackspec.Plan, err error) {
 	request := stackspec.Deploy{Spec: spec, Plan: d.plan, Prune: d.prune, ResetReplicas: d.resetReplicas, Atomic: d.atomic, Timeout: d.wait.Timeout}
-	plan, err = api.DeployStack(ctx, name, request)
+	request.Message = d.message
+	send := func(ctx context.Context) (stackspec.Plan, error) { return api.DeployStack(ctx, name, request) }
+	plan, err = resend(ctx, api, send)
 	// An older manager names one unknown field at a time; services come first.
 	if apierr.UnknownField(err) == "Binds" {
 		var warnings []string
 		request.Spec, warnings = request.Spec.PlainBinds()
 		s.Warn(warnings)
-		plan, err = api.DeployStack(ctx, name, request)
+		plan, err = resend(ctx, api, send)
 	}
 	if apierr.UnknownField(err) == "ExternalVolumes" { // a manager that does not track volumes cannot check them
 		request.Spec.ExternalVolumes = nil
-		plan, err = api.DeployStack(ctx, name, request)
+		plan, err = resend(ctx, api, send)
 	}
 	err = withUpgradeAdvice(err)
 	if ctx.Err() != nil && !d.plan {
@@ -169,94 +184,11 @@ func withUpgradeAdvice(err error) error {
 }
 
 func showPlan(ctx context.Context, s *command.Shell, plan stackspec.Plan, form string) error {
-	err := service.PrintMasked(ctx, s, plan.Stack, func(w io.Writer) error {
+	s.Report(format.VeilPlan(plan))
+	return service.PrintMasked(ctx, s, plan.Stack, func(w io.Writer) error {
 		if form == "" {
 			return format.WritePlan(w, plan)
 		}
 		return format.Write(w, format.Table{}, form, false, []stackspec.Plan{format.VeilPlan(plan)})
 	})
-	if err == nil && format.Touches(plan) {
-		return &command.ExitError{Code: CodeChanges}
-	}
-	return err
-}
-
-// unchanged answers a deploy that changes nothing: what an earlier one began may
-// still be under way.
-func unchanged(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags, name string) error {
-	fmt.Fprintf(s.Out, "stack %s: no changes\n", name)
-	if w.Detach {
-		return nil
-	}
-	now, err := api.InspectStack(ctx, name)
-	if end := time.Now().Add(scalingPatience); err == nil && scaling(now) {
-		err = progress.Until(ctx, func(ctx context.Context) (_ bool, err error) {
-			now, err = api.InspectStack(ctx, name)
-			return !scaling(now) || time.Now().After(end), err
-		})
-	}
-	if err != nil {
-		return err
-	}
-	if now.Phase != stackspec.Deploying && now.Phase != stackspec.RollingBack {
-		return unconverged(now)
-	}
-	return waitStack(ctx, s, api, w, name, now.Revision, time.Now())
-}
-
-// scalingPatience is how long a deploy without changes waits for tasks that are starting.
-const scalingPatience = 15 * time.Second
-
-// scaling reports whether a deployed stack has services that have not converged, and
-// none that has failed. They may just have been scaled or woken.
-func scaling(s stackspec.Stack) bool {
-	failed := slices.ContainsFunc(s.Services, func(p stackspec.Progress) bool { return p.Failed })
-	return s.Phase == stackspec.Deployed && !failed && unconverged(s) != nil
-}
-
-// unconverged is an error if a service of the stack is not as it should be.
-func unconverged(now stackspec.Stack) error {
-	for _, p := range now.Services {
-		if !p.Converged {
-			return fmt.Errorf("service %s has not converged%s; see 'shoal why %s'", p.Name, because(p.Message), p.Name)
-		}
-	}
-	return nil
-}
-
-func because(message string) string {
-	if message == "" {
-		return ""
-	}
-	return ": " + message
-}
-
-// restartable is a display that can be replaced while it is in use.
-type restartable struct{ format.Progress }
-
-// waitStack follows a deploy until it has come to its end.
-func waitStack(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags, name string, revision uint64, began time.Time) error {
-	if w.Detach {
-		return nil
-	}
-	p := stackProgress{name: name, revision: revision, timeout: w.Timeout, began: began, asked: w.Rollback, passwords: map[string]bool{}}
-	display := &restartable{progress.Display(s, w.Quiet)}
-	err := progress.Watch(ctx, 0, display, func(ctx context.Context) (progress.Outcome, error) {
-		got, err := lookAtStack(ctx, api, name)
-		if err != nil {
-			return progress.Outcome{}, err
-		}
-		if p.printLogs(s.Err, got) {
-			display.Progress = progress.Display(s, w.Quiet) // the old one would draw over the logs
-		}
-		return p.step(got, time.Now()), nil
-	}, func(format.Frame) error {
-		fmt.Fprintf(s.Err, "The deploy continues in background.\n"+
-			"Use `shoal stack ps %[1]s` to check progress, `shoal stack ls` to see the result, `shoal stack rollback %[1]s` to roll back.\n", name)
-		return &command.ExitError{Code: command.CodeInterrupted}
-	})
-	if errdefs.IsNotFound(err) {
-		return fmt.Errorf("stack %s no longer exists%s", name, because(cmp.Or(p.message, "it was removed by another client")))
-	}
-	return err
 }

@@ -145,6 +145,9 @@ func runningServices(ctx context.Context, api *client.Client, own filters.Args, 
 		names[n.ID] = n.Name
 	}
 	for _, listed := range services {
+		if listed.Spec.Labels[stackspec.OneOffLabel] != "" {
+			continue
+		}
 		o, _, err := api.InspectService(ctx, listed.ID, swarm.ServiceInspectOptions{})
 		if err != nil {
 			return err

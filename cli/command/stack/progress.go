@@ -47,6 +47,7 @@ type stackProgress struct {
 	timeout  time.Duration
 	began    time.Time // not later than the managers' deploy
 	asked    bool      // to go back, so that it ends well
+	brief    bool      // the display prints a line for each change
 
 	message   string // the last one
 	passwords map[string]bool
@@ -57,13 +58,16 @@ type stackProgress struct {
 // step takes the next sight. The managers decide how it stands.
 func (p *stackProgress) step(s stackSight, now time.Time) progress.Outcome {
 	o := progress.Outcome{Frame: stackFrame(s)}
+	if p.brief {
+		o.Frame = briefFrame(s)
+	}
 	p.message = s.stack.Message
 	back := s.stack.Phase == stackspec.RollingBack || s.stack.Phase == stackspec.RolledBack
 	if (back || s.stack.Phase == stackspec.Failed) && p.settled.IsZero() {
 		p.settled = now
 	}
 	switch {
-	case s.stack.Revision > p.revision && p.settled.IsZero():
+	case s.stack.Revision > p.revision && (p.asked || p.settled.IsZero() || s.stack.Phase == stackspec.Deployed):
 		o.Err = fmt.Errorf("stack %s: revision %d was deployed before revision %d had converged; see 'shoal stack history %s'", p.name, s.stack.Revision, p.revision, p.name)
 	case s.stack.Phase == stackspec.Deployed, s.stack.Phase == stackspec.RolledBack && p.asked:
 		o.Done = true
@@ -71,9 +75,11 @@ func (p *stackProgress) step(s stackSight, now time.Time) progress.Outcome {
 		o.Err = fmt.Errorf("stack %s is being removed", p.name)
 	case s.stack.Phase == stackspec.RolledBack:
 		o.Err = p.failed(s.stack, "; the stack was rolled back (--atomic=false keeps failed tasks for debugging)")
+	case s.stack.Phase == stackspec.Failed && (p.asked || s.stack.Revision > p.revision):
+		o.Err = p.failed(s.stack, "; run 'shoal stack rollback "+p.name+"' to restore the last revision that worked")
 	case s.stack.Phase == stackspec.Failed:
 		o.Err = p.failed(s.stack, "; the failed deployment was left in place, run 'shoal stack rollback "+p.name+"' to roll back")
-	case p.timeout > 0 && !back && now.Sub(p.began) > p.timeout+patienceOfManagers:
+	case p.timeout > 0 && (!back || p.asked) && now.Sub(p.began) > p.timeout+patienceOfManagers:
 		o.Err = &command.ExitError{Code: command.CodeTimeout, Err: fmt.Errorf("stack %s has not converged within --wait-timeout %s%s; it continues in background", p.name, p.timeout, waitsFor(s.stack))}
 	}
 	return o
@@ -129,7 +135,7 @@ func serviceText(p stackspec.Progress) string {
 	if p.Converged {
 		return "converged" + because(p.Message)
 	}
-	return fmt.Sprintf("%d out of %d tasks%s", p.Running, p.Desired, because(p.Message))
+	return cmp.Or(p.Message, fmt.Sprintf("%d out of %d tasks", p.Running, p.Desired))
 }
 
 // stackFrame has a line for each service, and below those that are not there yet
@@ -158,6 +164,17 @@ func stackFrame(s stackSight) format.Frame {
 		phase = "rolling back" + because(s.stack.Message) + ": "
 	}
 	f.Header = fmt.Sprintf("stack %s: %s%d out of %d services converged", s.stack.Name, phase, n, len(s.stack.Services))
+	return f
+}
+
+// briefFrame changes only with the phase of the stack and the state of its services.
+func briefFrame(s stackSight) format.Frame {
+	f := stackFrame(stackSight{stack: s.stack})
+	phase := s.stack.Phase
+	if phase == stackspec.Deployed || phase == stackspec.RolledBack {
+		return format.Frame{Bars: f.Bars, Footer: f.Header}
+	}
+	f.Header = fmt.Sprintf("stack %s: %s%s", s.stack.Name, phase, because(s.stack.Message))
 	return f
 }
 

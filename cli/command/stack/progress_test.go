@@ -34,7 +34,7 @@ func TestStackProgressShowsServicesAndTheTasksOnTheirWay(t *testing.T) {
 	o := p.step(shopSight(stackspec.Deploying, 2), time.Now())
 	want := format.Frame{Header: "stack shop: 1 out of 2 services converged", Bars: []format.Bar{
 		{Name: "shop_db", Text: "converged"},
-		{Name: "shop_web", Text: "1 out of 2 tasks: waits for shop_db"},
+		{Name: "shop_web", Text: "waits for shop_db"},
 		{Name: "shop_web.1", Text: "running", Current: 9, Total: 9},
 		{Name: "shop_web.2", Text: "preparing", Current: 6, Total: 9},
 	}}

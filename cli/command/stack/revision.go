@@ -11,11 +11,11 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/api/client"
+	"shoal/api/specdiff"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/command/service"
 	"shoal/cli/format"
-	"shoal/cli/progress"
 )
 
 func stackRevisions(ctx context.Context, api *client.Client, name string) (all []stackspec.Revision, err error) {
@@ -40,9 +40,24 @@ func stackHistory(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
+			s.Report(historyEntries(all))
 			return format.Write(s.Out, format.StackRevisions(), l.Format, l.Quiet, format.StackRevisionRows(all, time.Now()))
 		}),
 	}
+}
+
+// historyEntry is a revision for --output. It has no spec, whose variables may be passwords.
+type historyEntry struct {
+	stackspec.Revision
+	Spec      *stackspec.Spec `json:",omitempty"`
+	NewImages []string
+}
+
+func historyEntries(all []stackspec.Revision) (entries []historyEntry) {
+	for i, r := range all {
+		entries = append(entries, historyEntry{Revision: r, NewImages: append([]string{}, specdiff.NewImages(all, i)...)})
+	}
+	return entries
 }
 
 func stackDiff(s *command.Shell) *command.Command {
@@ -52,7 +67,7 @@ func stackDiff(s *command.Shell) *command.Command {
 	)
 	c.add(f)
 	return &command.Command{
-		Name: "diff", Operands: "[OPTIONS] STACK [REVISION [REVISION]]", Short: "Compare stack revisions, or a running stack with compose files",
+		Name: "diff", Reports: true, Operands: "[OPTIONS] STACK [REVISION [REVISION]]", Short: "Compare stack revisions, or a running stack with compose files",
 		Long: "Compares the current revision with the previous one, with the revision given, or with --compose-file.\n" +
 			"Removed lines start with '-' and added lines with '+'. Values that look like secrets are redacted.\n" +
 			"See also: shoal stack history, shoal stack plan.",
@@ -81,6 +96,7 @@ func stackDiff(s *command.Shell) *command.Command {
 					return err
 				}
 			}
+			s.Report(specdiff.Masker{}.CompareStacks(from.Spec, to.Spec))
 			return service.PrintMasked(ctx, s, args[0], func(w io.Writer) error {
 				return format.WriteStackDiff(w, fmt.Sprintf("stack %s: revision %d to %d", args[0], from.Number, to.Number), from.Spec, to.Spec)
 			})
@@ -119,36 +135,4 @@ func fillConfigs(ctx context.Context, api *client.Client, spec *stackspec.Spec) 
 // pickStackRevisions finds the two that are to be compared.
 func pickStackRevisions(name string, all []stackspec.Revision, numbers ...uint64) (from, to stackspec.Revision, err error) {
 	return service.PickRevisions("stack "+name, all, numbers, func(r stackspec.Revision) (uint64, bool) { return r.Number, r.Current })
-}
-
-func stackRollback(s *command.Shell) *command.Command {
-	var (
-		w  progress.WaitFlags
-		to command.Count
-		f  = &command.Flags{}
-	)
-	f.Add(&to, "uint", "to", `Revision to roll back to (see "shoal stack history")`).Def("previous revision")
-	w.Add(f)
-	return &command.Command{
-		Name: "rollback", Operands: "[OPTIONS] STACK", Short: "Roll back a stack to an earlier revision",
-		Long:  "Restores services, networks, secrets and configs as one change.\nWaits until the services have converged, unless --detach is given." + service.ExitCodes,
-		Flags: f, Min: 1, Max: 1, Completes: "stack",
-		Run: onStack(s, func(ctx context.Context, api *client.Client, args []string) error {
-			if f.Changed("to") && to == 0 {
-				return command.BadFlag("to", "0", "must be a positive integer")
-			}
-			began := time.Now()
-			plan, err := api.RollbackStack(ctx, args[0], client.RollbackStackOptions{To: uint64(to)})
-			if err != nil {
-				return err
-			}
-			s.Warn(plan.Warnings)
-			if !plan.Changed {
-				return unchanged(ctx, s, api, w, args[0])
-			}
-			format.WriteDone(s.Out, plan)
-			w.Rollback = true
-			return waitStack(ctx, s, api, w, args[0], plan.Revision, began)
-		}),
-	}
 }

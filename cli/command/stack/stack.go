@@ -22,7 +22,7 @@ func Command(s *command.Shell) *command.Command {
 		Name: "stack", Short: "Manage stacks deployed from compose files or Kubernetes manifests",
 		Commands: []*command.Command{
 			stackDeploy(s), stackPlan(s), stackList(s), stackPs(s), stackServices(s), stackConfig(s), stackRemove(s), stackLogs(s),
-			stackHistory(s), stackDiff(s), stackRollback(s), stackGet(s), stackImport(s), stackExport(s),
+			stackHistory(s), stackDiff(s), stackRollback(s), stackGet(s), stackImport(s), stackExport(s), stackRestart(s),
 		},
 	}
 }
@@ -39,8 +39,10 @@ func checkStack(name string) error {
 // onStack returns a Command.Run whose first operand names a stack.
 func onStack(s *command.Shell, run func(context.Context, *client.Client, []string) error) func(context.Context, []string) error {
 	return func(ctx context.Context, args []string) error {
-		if err := checkStack(args[0]); err != nil {
-			return err
+		if len(args) > 0 {
+			if err := checkStack(args[0]); err != nil {
+				return err
+			}
 		}
 		return s.Connected(run)(ctx, args)
 	}
@@ -60,6 +62,7 @@ func stackList(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
+			s.Report(stacks)
 			return format.Write(s.Out, format.Stacks(), l.Format, l.Quiet, format.StackRows(stacks, time.Now()))
 		}),
 	}
@@ -76,6 +79,7 @@ func stackServices(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
+			s.Report(services)
 			if len(services) == 0 {
 				fmt.Fprintln(s.Err, "Nothing found in stack:", args[0])
 				return nil

@@ -28,6 +28,7 @@ func DoctorCommand(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
+			s.Report(d)
 			if form == "json" {
 				if err := s.PrintJSON(d); err != nil {
 					return err
@@ -61,6 +62,7 @@ func StatusCommand(s *command.Shell) *command.Command {
 
 // WriteFindings prints check results and returns an exit error if a check failed.
 func WriteFindings(s *command.Shell, found []api.Finding, form string) error {
+	s.Report(found)
 	if form == "json" {
 		if err := s.PrintJSON(found); err != nil {
 			return err

@@ -44,6 +44,7 @@ func runVersion(ctx context.Context, s *command.Shell, api *client.Client, form 
 		v.Server = &server
 	}
 	v.Client.APIVersion = api.ClientVersion()
+	s.Report(v)
 	if form != "" {
 		if err := format.Write(s.Out, format.Table{}, form, false, []versions{v}); err != nil {
 			return err

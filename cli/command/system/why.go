@@ -27,6 +27,7 @@ func WhyCommand(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
+			s.Report(w)
 			if form == "" {
 				format.WriteWhy(s.Out, w, time.Now())
 				return nil

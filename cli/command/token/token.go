@@ -44,7 +44,7 @@ func create(s *command.Shell) *command.Command {
 	rights := AddRightsFlags(f)
 	f.Toggle(&quiet, "quiet,q", "Only display the token")
 	return &command.Command{
-		Name: "create", Operands: "[OPTIONS] NAME", Short: "Create a token for a user or a pipeline", Flags: f, Min: 1, Max: 1,
+		Name: "create", Reports: true, Operands: "[OPTIONS] NAME", Short: "Create a token for a user or a pipeline", Flags: f, Min: 1, Max: 1,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			request, err := rights.Request(args[0])
 			if err != nil {
@@ -54,6 +54,7 @@ func create(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
+			s.Report(created)
 			if quiet {
 				_, err = fmt.Fprintln(s.Out, created.Token)
 				return err
@@ -104,6 +105,7 @@ func list(s *command.Shell) *command.Command {
 			all = slices.DeleteFunc(all, func(c access.Credential) bool {
 				return !filter.FuzzyMatch("name", c.Name) || !filter.ExactMatch("role", string(c.Role))
 			})
+			s.Report(all)
 			return format.Write(s.Out, format.Tokens(), l.Format, l.Quiet, format.TokenRows(all, time.Now()))
 		}),
 	}
@@ -112,12 +114,13 @@ func list(s *command.Shell) *command.Command {
 // WhoamiCommand returns `shoal whoami`.
 func WhoamiCommand(s *command.Shell) *command.Command {
 	return &command.Command{
-		Name: "whoami", Short: "Show your name, role and scope",
+		Name: "whoami", Reports: true, Short: "Show your name, role and scope",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			identity, err := api.Whoami(ctx)
 			if err != nil {
 				return err
 			}
+			s.Report(identity)
 			return format.WriteIdentity(s.Out, identity, time.Now())
 		}),
 	}

@@ -105,6 +105,7 @@ func listBackups(s *command.Shell) *command.Command {
 			backups = slices.DeleteFunc(backups, func(b volumespec.Backup) bool {
 				return b.Unreadable || !hasPrefix(filter, "id", b.ID) || !equals(filter, "volume", b.Volume)
 			})
+			s.Report(backups)
 			return format.Write(s.Out, format.Backups(), l.Format, l.Quiet, format.BackupRows(backups, !l.NoTrunc && !l.Quiet, time.Now()))
 		}),
 	}

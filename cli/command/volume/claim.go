@@ -133,6 +133,7 @@ func listClaims(s *command.Shell) *command.Command {
 			claims = slices.DeleteFunc(claims, func(c volumespec.ClaimStatus) bool {
 				return !hasPrefix(filter, "name", c.Name) || !equals(filter, "class", c.Class) || !equals(filter, "service", c.Services...) || !filter.MatchKVList("label", c.Labels)
 			})
+			s.Report(claims)
 			return format.Write(s.Out, format.Claims(), l.Format, l.Quiet, format.ClaimRows(claims, time.Now()))
 		}),
 	}

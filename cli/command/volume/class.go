@@ -159,6 +159,7 @@ func listClasses(s *command.Shell) *command.Command {
 			classes = slices.DeleteFunc(classes, func(c volumespec.Class) bool {
 				return !hasPrefix(filter, "name", c.Name) || !equals(filter, "driver", string(c.Driver))
 			})
+			s.Report(classes)
 			return format.Write(s.Out, format.Classes(), l.Format, l.Quiet, format.ClassRows(classes))
 		}),
 	}

@@ -53,6 +53,7 @@ func list(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
+			s.Report(volumes)
 			return format.Write(s.Out, format.Volumes(l.trash), l.Format, l.Quiet, format.VolumeRows(volumes, !l.NoTrunc && !l.Quiet, now))
 		}),
 	}

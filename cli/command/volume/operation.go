@@ -97,6 +97,7 @@ func listOperations(s *command.Shell) *command.Command {
 			operations = slices.DeleteFunc(operations, func(o volumespec.Operation) bool {
 				return !hasPrefix(filter, "id", o.ID) || !equals(filter, "type", o.Type) || !equals(filter, "volume", o.Volumes...)
 			})
+			s.Report(operations)
 			return format.Write(s.Out, format.Operations(), l.Format, l.Quiet, format.OperationRows(operations, time.Now()))
 		}),
 	}

@@ -75,6 +75,7 @@ func listSnapshots(s *command.Shell) *command.Command {
 			snapshots = slices.DeleteFunc(snapshots, func(s volumespec.Snapshot) bool {
 				return !hasPrefix(filter, "name", s.Name) || !equals(filter, "node", s.Node)
 			})
+			s.Report(snapshots)
 			return format.Write(s.Out, format.Snapshots(), l.Format, l.Quiet, format.SnapshotRows(snapshots, time.Now()))
 		}),
 	}

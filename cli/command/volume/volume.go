@@ -140,7 +140,7 @@ func settings(s *command.Shell) *command.Command {
 	)
 	f.Choice(&onNodeLoss, "on-node-loss", "What a task does when its volume's node is unavailable", volumespec.Wait, volumespec.Empty)
 	return &command.Command{
-		Name: "settings", Operands: "[OPTIONS]", Short: "Show or change the cluster's defaults for volumes",
+		Name: "settings", Reports: true, Operands: "[OPTIONS]", Short: "Show or change the cluster's defaults for volumes",
 		Flags: f, Max: 0,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			current, err := api.VolumeSettings(ctx)
@@ -151,6 +151,7 @@ func settings(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
+			s.Report(volumespec.Settings{OnNodeLoss: cmp.Or(current.OnNodeLoss, volumespec.Wait)})
 			fmt.Fprintln(s.Out, "on-node-loss:", cmp.Or(current.OnNodeLoss, volumespec.Wait))
 			return nil
 		}),

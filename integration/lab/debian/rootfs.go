@@ -54,3 +54,16 @@ func PostgreSQL() RootFS {
 		Files:    []string{lib + "plpgsql.so", lib + "dict_snowball.so", "usr/share/postgresql", "usr/share/zoneinfo/Etc"},
 	}
 }
+
+// Django contains python3 with Django's core, Gunicorn and the PostgreSQL driver.
+func Django() RootFS {
+	const modules = "usr/lib/python3/dist-packages/"
+	files := []string{"usr/lib/python3.*", "usr/share/zoneinfo/UTC", "usr/share/zoneinfo/Etc", "usr/share/zoneinfo/*.tab", "usr/share/zoneinfo/*.zi"}
+	for name := range strings.FieldsSeq("django/[!c]* django/conf django/core asgiref sqlparse pytz psycopg2 gunicorn pkg_resources") {
+		files = append(files, modules+name)
+	}
+	return RootFS{
+		Name: "django", Packages: []string{"python3-django", "python3-gunicorn", "python3-psycopg2"},
+		Programs: []string{"usr/bin/python3", "usr/bin/python3.*"}, Files: files,
+	}
+}

@@ -17,6 +17,7 @@ import (
 	"shoal/manager/autoscaler"
 	"shoal/manager/controller"
 	"shoal/manager/cron"
+	"shoal/manager/internal/oneoff"
 	"shoal/manager/orchestrator"
 	"shoal/manager/reaper"
 	"shoal/manager/release"
@@ -67,12 +68,15 @@ func New(c Config, handlers api.Config) (*Leader, error) {
 		return nil, err
 	}
 	releases := release.New(release.Config{Store: store, Volumes: operations.Planner, Tail: c.Tail, Log: log})
+	leases := &oneoff.Leases{Store: store}
+	handlers.RenewOneOff = leases.Renew
 	l := &Leader{Runner: runner, Controllers: map[string]controller.Controller{
 		"orchestrator":  tasks.Run,
 		"allocator":     addresses.Run,
 		"scheduler":     placement.Run,
 		"rebalancing":   placement.Rebalance,
 		"reaper":        garbage.Run,
+		"one-offs":      leases.Run,
 		"cron":          jobs.Run,
 		"stacks":        c.withHostNetworks(stacks.Run),
 		"releases":      c.withHostNetworks(releases.Run),

@@ -56,7 +56,7 @@ func (p *StackPlan) keepCompleted(n *next) {
 	}
 	n.skipped, n.action = true, stackspec.Keep
 	p.Out.Warnings = append(p.Out.Warnings, fmt.Sprintf(
-		"service %s has completed, and keeps its newer spec so that it does not run again: give it the mode replicated-job", n.old.Spec.Name))
+		"service %s has completed, and keeps its newer spec so that it does not run again; only a job can be restored without a run", n.old.Spec.Name))
 }
 
 // completed reports whether a task with this spec has exited with 0.

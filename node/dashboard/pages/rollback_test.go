@@ -1,8 +1,11 @@
 package pages
 
 import (
+	"fmt"
 	"net/http"
 	"testing"
+
+	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/stackspec"
 	"shoal/raftstore/state"
@@ -12,6 +15,8 @@ import (
 func (c *cluster) putStack(revisions ...state.StackRevision) {
 	for i, rev := range revisions {
 		rev.Stack, rev.Number = "shop", uint64(i+1)
+		rev.Spec.Services = make([]stackspec.Service, 1)
+		rev.Spec.Services[0].TaskTemplate.ContainerSpec = &swarm.ContainerSpec{Image: fmt.Sprint("web:", i)}
 		c.store.Put(&rev, &state.Stack{Name: "shop", Revision: rev.Number, Phase: rev.Outcome})
 	}
 }
@@ -42,7 +47,7 @@ func TestStackRollbackTarget(t *testing.T) {
 	c.putStack(deployed, failed, deployed)
 	c.get("/stacks/shop").expect(http.StatusOK, "Roll back to revision 1")
 	c.putStack(failed, failed, deployed)
-	c.get("/stacks/shop").expect(http.StatusOK, "Roll back to revision 2")
+	c.get("/stacks/shop").expect(http.StatusOK).without("Roll back")
 	c.putStack(deployed, failed, state.StackRevision{Outcome: stackspec.Deployed, RollbackTo: 1})
 	c.get("/stacks/shop").expect(http.StatusOK, `href="/stacks/shop/history">Choose a revision`).without("Roll back")
 }

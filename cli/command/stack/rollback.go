@@ -1,0 +1,57 @@
+package stack
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"shoal/api/client"
+	"shoal/api/stackspec"
+	"shoal/cli/command"
+	"shoal/cli/command/service"
+	"shoal/cli/progress"
+)
+
+func stackRollback(s *command.Shell) *command.Command {
+	var o client.RollbackStackOptions
+	w, f := progress.WaitFlags{Rollback: true}, &command.Flags{}
+	f.Add((*command.Count)(&o.To), "uint", "to", `Revision to roll back to (see "shoal stack history")`).Def("the one marked as previous")
+	f.Toggle(&o.RerunJobs, "rerun-jobs", "Run jobs again, although they had completed for that revision")
+	f.Toggle(&o.Plan, "dry-run", dryRunUsage)
+	f.Text(&o.Message, "message,m", messageUsage)
+	w.Add(f)
+	return &command.Command{
+		Name: "rollback", Operands: "[OPTIONS] STACK", Short: "Roll back a stack to an earlier revision",
+		Long: "Restores the services, networks, secrets and configs of the last revision that worked and differs from the current one.\n" +
+			"Jobs such as migrations do not run again. Waits until the services have converged, unless --detach is given." + service.ExitCodes,
+		Flags: f, Min: 1, Max: 1, Completes: "stack", Reports: true,
+		Run: onStack(s, func(ctx context.Context, api *client.Client, args []string) error {
+			if f.Changed("to") && o.To == 0 {
+				return command.BadFlag("to", "0", "must be a positive integer")
+			}
+			return rollBack(ctx, s, api, w, args[0], o)
+		}),
+	}
+}
+
+func rollBack(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags, name string, o client.RollbackStackOptions) error {
+	began := time.Now()
+	plan, err := resend(ctx, api, func(ctx context.Context) (stackspec.Plan, error) { return api.RollbackStack(ctx, name, o) })
+	if err != nil {
+		return err
+	}
+	s.Warn(plan.Warnings)
+	switch {
+	case plan.RollbackTo == 0: // an older manager does not report it
+	case !plan.Changed:
+		fmt.Fprintf(s.Out, "Stack %s already runs revision %d\n", name, plan.RollbackTo)
+	case o.Plan:
+		fmt.Fprintf(s.Out, "Stack %s would roll back to revision %d\n", name, plan.RollbackTo)
+	default:
+		fmt.Fprintf(s.Out, "Rolling back stack %s to revision %d\n", name, plan.RollbackTo)
+	}
+	if o.Plan {
+		return showPlan(ctx, s, plan, "")
+	}
+	return finish(ctx, s, api, w, name, plan, began)
+}

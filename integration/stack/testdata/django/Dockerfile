@@ -1,0 +1,2 @@
+FROM lab/django:debian
+COPY notes /app/notes

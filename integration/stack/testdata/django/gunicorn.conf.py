@@ -1,0 +1,2 @@
+bind = "0.0.0.0:8080"
+preload_app = True

@@ -1,0 +1,110 @@
+package oneoff
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/mount"
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api"
+	"shoal/api/runspec"
+	"shoal/api/schedspec"
+	"shoal/api/stackspec"
+	"shoal/internal/tasktemplate"
+	"shoal/manager/query"
+	"shoal/manager/validate"
+	"shoal/raftstore/state"
+)
+
+// deriveSpec returns the valid spec of the temporary job.
+func deriveSpec(v *state.View, parent *state.Service, replica *state.Task, serviceID string, r api.OneOffRequest) (api.ServiceSpec, error) {
+	const maxPrefix, idLength = 52, 6 // names have at most 63 characters
+	var spec api.ServiceSpec
+	policy := query.Deref(parent.Scheduling)
+	data, err := json.Marshal(api.ServiceSpec{ // a deep copy
+		ServiceSpec: swarm.ServiceSpec{TaskTemplate: parent.Spec.TaskTemplate}, Run: cmp.Or(v.RunOf(parent), &runspec.Spec{}),
+		Settings: api.Settings{Scheduling: &schedspec.Policy{NodeAffinity: policy.NodeAffinity, Tolerations: policy.Tolerations}},
+	})
+	if err == nil {
+		err = json.Unmarshal(data, &spec)
+	}
+	if err != nil {
+		return spec, err
+	}
+	name := parent.Spec.Name
+	spec.Name = name[:min(len(name), maxPrefix)] + "-run-" + serviceID[:idLength]
+	spec.Labels = map[string]string{stackspec.OneOffLabel: name}
+	if stack := parent.Spec.Labels[stackspec.Label]; stack != "" {
+		spec.Labels[stackspec.Label] = stack
+	}
+	spec.Mode.ReplicatedJob = &swarm.ReplicatedJob{}
+	spec.TaskTemplate.RestartPolicy = &swarm.RestartPolicy{Condition: swarm.RestartPolicyConditionNone}
+	removeTraffic(&spec)
+	applyRequest(&spec, r)
+	useDataOf(&spec.TaskTemplate, parent, replica)
+	err = validate.CheckSpec(&spec)
+	return spec, err
+}
+
+// removeTraffic removes the ports, names and addresses of the service, and the labels that proxies route by.
+func removeTraffic(spec *api.ServiceSpec) {
+	c, run := spec.TaskTemplate.ContainerSpec, spec.Run
+	spec.EndpointSpec = &swarm.EndpointSpec{Mode: swarm.ResolutionModeDNSRR}
+	for i := range spec.TaskTemplate.Networks {
+		spec.TaskTemplate.Networks[i].Aliases = nil
+	}
+	c.Hostname, c.Labels = "", spec.Labels
+	run.Ports, run.Addresses, run.MacAddress, run.PublishAllPorts, run.Identity = nil, nil, "", false, ""
+}
+
+// applyRequest makes the command the only thing that the task runs.
+func applyRequest(spec *api.ServiceSpec, r api.OneOffRequest) {
+	c, run := spec.TaskTemplate.ContainerSpec, spec.Run
+	c.Healthcheck = &container.HealthConfig{Test: []string{"NONE"}}
+	run.Probes, run.PostStart, run.PreStop, run.InitContainers, run.Sidecars = nil, nil, nil, nil, nil
+	if len(r.Args)+len(r.Entrypoint) > 0 {
+		c.Args, run.ExpandArgs = r.Args, false
+	}
+	if len(r.Entrypoint) > 0 {
+		c.Command = r.Entrypoint
+	}
+	c.User, c.Dir = cmp.Or(r.User, c.User), cmp.Or(r.Dir, c.Dir)
+	c.TTY, c.OpenStdin, run.StdinOnce = r.TTY, r.Stdin, r.Stdin
+	for _, variable := range r.Env {
+		name, _, _ := strings.Cut(variable, "=")
+		c.Env = slices.DeleteFunc(c.Env, func(old string) bool { return strings.HasPrefix(old, name+"=") })
+		c.Env = append(c.Env, strings.ReplaceAll(variable, "{{", `{{"{{"}}`))
+		run.Env = slices.DeleteFunc(run.Env, func(old runspec.EnvVar) bool { return old.Name == name })
+	}
+}
+
+// useDataOf makes the mounts refer to the data of a replica. The scheduler finds the node of a
+// volume, but not that of a path on the host.
+func useDataOf(task *swarm.TaskSpec, parent *state.Service, replica *state.Task) {
+	var scope tasktemplate.Scope
+	scope.Service.ID, scope.Service.Name, scope.Service.Labels = parent.ID, parent.Spec.Name, parent.Spec.Labels
+	// The worker expands these.
+	scope.Task.ID, scope.Task.Name, scope.Task.Slot = "{{.Task.ID}}", "{{.Task.Name}}", "{{.Node.ID}}"
+	scope.Node.ID, scope.Node.Hostname = "{{.Node.ID}}", "{{.Node.Hostname}}"
+	scope.Node.Platform = swarm.Platform{OS: "{{.Node.Platform.OS}}", Architecture: "{{.Node.Platform.Architecture}}"}
+	if replica.Slot > 0 {
+		scope.Task.Slot = strconv.Itoa(replica.Slot)
+	}
+	sameNode := isGlobal(parent)
+	for i := range task.ContainerSpec.Mounts {
+		m := &task.ContainerSpec.Mounts[i]
+		if source, err := scope.Expand(m.Source); err == nil { // the worker reports an error
+			m.Source = source
+		}
+		sameNode = sameNode || m.Type == mount.TypeBind || tasktemplate.RefersTo(m.Source, ".Node")
+	}
+	if sameNode && replica.NodeID != "" {
+		task.Placement = cmp.Or(task.Placement, &swarm.Placement{})
+		task.Placement.Constraints = append(task.Placement.Constraints, "node.id=="+replica.NodeID)
+	}
+}
