@@ -13,6 +13,9 @@ const (
 	MinVersion = "1.24"
 )
 
+// ImageUploadPath stores an image on the manager that receives the request.
+const ImageUploadPath = "/shoal/v1/images/upload"
+
 // RequestHeader lets a client repeat a write whose answer it never got: the
 // same request under the same id is carried out once.
 const RequestHeader = "X-Shoal-Request"

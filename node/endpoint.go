@@ -48,6 +48,7 @@ func (n *Node) endpoints() authz.Handlers {
 		"GET /shoal/v1/debug/profile":              pprof.Profile,
 		"GET /shoal/v1/debug/trace":                pprof.Trace,
 		"GET /shoal/v1/debug/{profile}":            namedProfile,
+		"POST " + api.ImageUploadPath:              n.withManager(n.uploadImage),
 		"GET /distribution/":                       n.engine.InspectDistribution,
 		"/":                                        n.passThrough,
 	}

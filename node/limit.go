@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 
+	"shoal/api"
 	"shoal/api/route"
 	"shoal/internal/httperr"
 	"shoal/internal/limit"
@@ -32,7 +33,7 @@ func (n *Node) admit(w http.ResponseWriter, r *http.Request) (done func(), ok bo
 // weigh says what counts of a request. Bodies for the engine are passed on and
 // not kept, and those over HTTP/2 are sessions.
 func weigh(r *http.Request, caller string) limit.Request {
-	ours := r.ProtoMajor < 2 && (isCluster(r.URL.Path) || strings.HasPrefix(r.URL.Path, "/networks"))
+	ours := r.ProtoMajor < 2 && r.URL.Path != api.ImageUploadPath && (isCluster(r.URL.Path) || strings.HasPrefix(r.URL.Path, "/networks"))
 	return limit.Request{
 		Caller: caller,
 		Writes: ours && r.Method != http.MethodGet && r.Method != http.MethodHead,

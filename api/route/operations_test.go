@@ -63,6 +63,10 @@ func operations() map[string]operation {
 		"GET /backup":     {id: "Backup", summary: "Download an encrypted backup", out: binary},
 		"GET /backup/key": {id: "BackupKey", summary: "Get the key that decrypts backups", out: ""},
 		"POST /recover":   {id: "Recover", summary: "Make this node the only manager and return its ID", out: ""},
+		"POST /images/upload": {
+			id: "ImageUpload", summary: "Store an image archive on this manager", in: binary, out: stackspec.UploadedImage{},
+			params: params{query("name", str, "Name of the image. Its tag is replaced by one that follows from the image's ID.")},
+		},
 		"POST /restore": {id: "Restore", summary: "Restore a backup on this node and return its ID", in: binary, out: "", params: params{
 			openapi3.NewHeaderParameter(api.BackupKeyHeader).WithSchema(str).WithDescription("Key of the backup.").WithRequired(true),
 			query("listenAddr", str, "Listen address of a node that is not in a cluster."),

@@ -155,6 +155,7 @@ func engineRoutes() []Route {
 		{"GET /volumes/{name}", Node, Get, Volumes, readers()},
 		{"PUT /volumes/{name}", Node, Update, Volumes, deployers()},
 		{"DELETE /volumes/{name}", Node, Delete, Volumes, deployers()},
+		{"POST /shoal/v1/images/upload", Node, Create, Images, deployers()},
 		{"GET /distribution/", Node, Get, Images, deployers()},
 		{"/", Node, Proxy, DockerEngine, engineUsers()}, // the rest of the Engine API
 	}

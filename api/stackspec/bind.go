@@ -12,6 +12,10 @@ import (
 // BindLabel marks a secret that holds a copy of the source of a bind mount.
 const BindLabel = "shoal.bind"
 
+// ShippedSource is the source of a bind mount that always gets its copy. No node has this
+// path and none can create it, so nodes of every version mount nothing of the host.
+const ShippedSource = "/proc/shoal-shipped"
+
 // WithoutBinds returns the service without the entries of Run.Binds that drop selects,
 // and without the references to their archives.
 func WithoutBinds(s Service, drop func(runspec.Bind) bool) Service {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/distribution/reference"
@@ -50,8 +51,8 @@ type Image struct {
 	Secrets    map[string][]byte // by the ID in RUN --mount=type=secret
 }
 
-// Builder builds images on one engine, which must be that of a node of the
-// cluster: from there they are carried.
+// Builder builds images on one engine. Without Upload, it must be that of a node of
+// the cluster, from which other nodes fetch them.
 type Builder struct {
 	Client *client.Client // required
 	// Credentials are those for all registries, by host, for base images.
@@ -61,6 +62,8 @@ type Builder struct {
 	Progress io.Writer                          // required
 	// BuildKit forces or rules out BuildKit, except for builds with secrets. nil: use it where a Dockerfile needs it.
 	BuildKit *bool
+	// Upload stores an image that names no registry in the cluster.
+	Upload func(ctx context.Context, name string, open func() (io.ReadCloser, error)) (stackspec.UploadedImage, error)
 }
 
 // built is what has become of an image.
@@ -134,6 +137,15 @@ func (b Builder) one(ctx context.Context, i Image) (built, error) {
 			result.ref, result.id = pushed, ""
 		}
 	}
+	if result.id == "" || b.Upload == nil {
+		return result, nil
+	}
+	fmt.Fprintf(b.Progress, "%s: uploading image %s\n", i.Service, i.Name)
+	uploaded, err := b.Upload(ctx, i.Name, func() (io.ReadCloser, error) { return b.Client.ImageSave(ctx, []string{image.ID}) })
+	if err != nil {
+		return built{}, fmt.Errorf("upload %s: %w", i.Name, err)
+	}
+	result.ref, result.id = uploaded.Name, uploaded.ID
 	return result, nil
 }
 
@@ -143,6 +155,34 @@ func (b Builder) one(ctx context.Context, i Image) (built, error) {
 func namesRegistry(ref string) bool {
 	host, _, found := strings.Cut(ref, "/")
 	return found && (strings.ContainsAny(host, ".:") || host == "localhost")
+}
+
+func withTag(ref string) string {
+	named, err := reference.ParseNormalizedNamed(ref)
+	if err != nil {
+		return ref
+	}
+	return reference.FamiliarString(reference.TagNameOnly(named))
+}
+
+// SetImage changes the image of a service. Init containers and sidecars share that image by
+// its name and tag, so they follow if those change.
+func SetImage(s *stackspec.Service, image string) {
+	old := withTag(s.TaskTemplate.ContainerSpec.Image)
+	s.TaskTemplate.ContainerSpec.Image = image
+	if tagged, _, _ := strings.Cut(image, "@"); s.Run == nil || withTag(tagged) == old {
+		return
+	}
+	run := *s.Run
+	run.InitContainers, run.Sidecars = slices.Clone(run.InitContainers), slices.Clone(run.Sidecars)
+	for _, containers := range [][]runspec.Container{run.InitContainers, run.Sidecars} {
+		for i, c := range containers {
+			if withTag(c.Spec.Image) == old {
+				containers[i].Spec.Image = image
+			}
+		}
+	}
+	s.Run = &run
 }
 
 // use has a service run what was built under the name of its image.
@@ -155,10 +195,7 @@ func use(s *stackspec.Service, done map[string]built) {
 	if !ok {
 		return
 	}
-	c.Image = result.ref
-	if named, err := reference.ParseNormalizedNamed(result.ref); err == nil {
-		c.Image = reference.FamiliarString(reference.TagNameOnly(named))
-	}
+	SetImage(s, withTag(result.ref))
 	placement := swarm.Placement{}
 	if s.TaskTemplate.Placement != nil {
 		placement = *s.TaskTemplate.Placement

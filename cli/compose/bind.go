@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
+	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/runspec"
@@ -142,6 +143,19 @@ func (c *converter) ship(v types.ServiceVolumeConfig) (name string, err error) {
 	}
 	c.shipped = append(c.shipped, swarm.SecretSpec{Annotations: swarm.Annotations{Name: name, Labels: c.labelled(types.Labels{stackspec.BindLabel: "true"})}, Data: data})
 	return name, nil
+}
+
+// ShippedMounts returns the bind mounts in p.Spec whose source is shipped with the stack.
+func (p *Project) ShippedMounts() (shipped []*mount.Mount) {
+	for _, s := range p.Spec.Services {
+		mounts, binds := s.TaskTemplate.ContainerSpec.Mounts, cmp.Or(s.Run, &runspec.Spec{}).Binds
+		for i, m := range mounts {
+			if slices.ContainsFunc(binds, func(b runspec.Bind) bool { return b.Archive != "" && b.Target == posix.Clean(m.Target) }) {
+				shipped = append(shipped, &mounts[i])
+			}
+		}
+	}
+	return shipped
 }
 
 // archiveName is the same wherever the project is checked out.

@@ -2573,6 +2573,13 @@ components:
         Text:
           type: string
       type: object
+    stackspec.UploadedImage:
+      properties:
+        ID:
+          type: string
+        Name:
+          type: string
+      type: object
     swarm.AppArmorOpts:
       properties:
         Mode:
@@ -4374,6 +4381,42 @@ paths:
         - deployer
         - viewer
       x-verb: get
+  /shoal/v1/images/upload:
+    post:
+      operationId: ImageUpload
+      parameters:
+        - description: Name of the image. Its tag is replaced by one that follows
+            from the image's ID.
+          in: query
+          name: name
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/octet-stream:
+            schema:
+              format: binary
+              type: string
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/stackspec.UploadedImage'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Store an image archive on this manager
+      tags:
+        - images
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+      x-verb: create
   /shoal/v1/jobs:
     get:
       operationId: JobList

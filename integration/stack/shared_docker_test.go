@@ -16,6 +16,7 @@ func TestStacks(t *testing.T) {
 		"ComposeFiles": composeFiles,
 		"Django":       django,
 		"Lifecycle":    stacks,
+		"Pipeline":     pipeline,
 		"Teams":        teams,
 	})
 	nothingKnown(t, s)

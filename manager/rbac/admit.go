@@ -81,12 +81,18 @@ type admission struct {
 	before, after *state.View
 	subject       string // the object being checked
 	reasons       []string
+	causes        []apierr.Cause  // the reasons, for clients that add files and lines
 	defined       *stackspec.Spec // objects that a release creates later
 }
 
-func (a *admission) refuse(format string, args ...any) {
-	if reason := a.subject + ": " + fmt.Sprintf(format, args...); !slices.Contains(a.reasons, reason) {
+func (a *admission) refuse(format string, args ...any) { a.refuseAt("", format, args...) }
+
+func (a *admission) refuseAt(field, format string, args ...any) {
+	message := fmt.Sprintf(format, args...)
+	if reason := a.subject + ": " + message; !slices.Contains(a.reasons, reason) {
+		kind, name, _ := strings.Cut(a.subject, " ")
 		a.reasons = append(a.reasons, reason)
+		a.causes = append(a.causes, apierr.Cause{Kind: kind, Name: name, Field: field, Message: "permission denied: " + message})
 	}
 }
 
@@ -101,7 +107,8 @@ func (a *admission) err() error {
 	if len(a.reasons) == 0 {
 		return nil
 	}
-	return apierr.Denied("permission denied: %s; change the request, or ask an admin for a credential that allows it", strings.Join(a.reasons, "; "))
+	err := apierr.Denied("permission denied: %s; change the request, or ask an admin for a credential that allows it", strings.Join(a.reasons, "; "))
+	return apierr.Reword(err, err.Error(), a.causes...)
 }
 
 func (a *admission) change(c state.Change) {

@@ -13,6 +13,7 @@ import (
 	"shoal/api/autoscale"
 	"shoal/api/jobspec"
 	"shoal/api/runspec"
+	"shoal/api/stackspec"
 	"shoal/api/volumespec"
 	"shoal/manager/query"
 )
@@ -20,6 +21,7 @@ import (
 // containers checks what the tasks of a service can reach. TestEveryFieldIsReviewed
 // fails for a field of the specs that has not been considered here.
 func (a *admission) containers(spec *swarm.ServiceSpec, run *runspec.Spec) {
+	a.imageName(spec, run)
 	options := query.Deref(run)
 	a.container(spec.Name, new(query.Deref(spec.TaskTemplate.ContainerSpec)), &options)
 	for _, c := range slices.Concat(options.InitContainers, options.Sidecars) {
@@ -131,7 +133,11 @@ func (a *admission) mount(service string, m mount.Mount) {
 			a.useVolume(service, m.Source)
 		}
 	default:
-		a.require(access.HostBinds, true, "the bind mount of "+m.Source)
+		shipped := m.Type == mount.TypeBind && m.ReadOnly && m.Source == stackspec.ShippedSource
+		if !shipped && !a.rights.Has(access.HostBinds) {
+			a.refuseAt("TaskTemplate.ContainerSpec.Mounts", "the bind mount of %s requires the grant %s "+
+				"(use configs: for files, or a named volume for data)", m.Source, access.HostBinds)
+		}
 	}
 }
 

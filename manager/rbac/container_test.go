@@ -110,8 +110,13 @@ func TestGrants(t *testing.T) {
 			run(`"SecurityOpt":["no-new-privileges:true"],"IpcMode":"private","Runtime":"runc"`),
 			task(`"Networks":[{"Target":"n-shop"},{"Target":"none"}],"LogDriver":{"Name":"local","Options":{"max-size":"1m"}}`),
 			`{"EndpointSpec":{"Ports":[{"PublishedPort":443}]},"Autoscale":{"Max":3,"CPU":{"Percent":50}}}`,
+			container(`"Mounts":[{"Type":"bind","Source":"/proc/shoal-shipped","ReadOnly":true}]`),
+			built("postgres:shoal-0123456789abcdef"),
 		},
+		access.Engine: {built("postgres:15"), built("bank-web"), built("bank-web:shoal-fedcba9876543210")},
 		access.HostBinds: {
+			container(`"Mounts":[{"Type":"bind","Source":"/proc/shoal-shipped/../../etc","ReadOnly":true}]`),
+			container(`"Mounts":[{"Type":"bind","Source":"/proc/shoal-shipped"}]`),
 			container(`"Mounts":[{"Type":"bind","Source":"/var/run/docker.sock","ReadOnly":true}]`),
 			run(`"Sidecars":[{"Spec":{"Mounts":[{"Type":"bind","Source":"/"}]}}]`),
 			driver(`{"Name":"local","Options":{"type":"none","o":"bind","device":"/"}}`),

@@ -14,6 +14,9 @@ const KindCredential Kind = "credential"
 // LevelCredentials is the feature level from which credentials are stored.
 const LevelCredentials = 2
 
+// LevelImageUpload is the level from which every leader checks the names of uploaded images.
+const LevelImageUpload = 3
+
 // Credential holds the rights of a token or certificate. It never changes, and
 // deleting it revokes the token or certificate.
 type Credential struct {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/containerd/errdefs"
@@ -26,6 +27,15 @@ const maxIndex = 4 << 20
 func (e *Engine) Load(ctx context.Context, archive io.Reader) error {
 	_, err := e.loadNameless(ctx, archive, manifests{})
 	return err
+}
+
+// LoadNew is Load for an image whose ID on this engine is not known yet, and returns that ID.
+func (e *Engine) LoadNew(ctx context.Context, archive io.Reader) (string, error) {
+	id, err := e.loadNameless(ctx, archive, manifests{})
+	if err == nil && id == "" || errors.Is(err, tar.ErrHeader) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return "", errdefs.ErrInvalidArgument.WithMessage("the archive contains no complete image: send the uncompressed output of 'docker save'")
+	}
+	return id, err
 }
 
 // loadNameless returns the engine's ID for the loaded image, and adds the
@@ -122,7 +132,8 @@ func copyNameless(out *tar.Writer, in io.Reader, header *tar.Header) error {
 	case "repositories":
 		return nil
 	case "manifest.json":
-		strip = func(text []byte) ([]byte, error) { return stripEach(text, "RepoTags") }
+		// A parent would put the image into the cache of builds on this engine.
+		strip = func(text []byte) ([]byte, error) { return stripEach(text, "RepoTags", "Parent") }
 	case "index.json":
 		strip = stripIndex
 	default:
@@ -159,15 +170,15 @@ func unavailable(err error) error {
 	return fmt.Errorf("read the image: %w: %w", errdefs.ErrUnavailable, err)
 }
 
-// stripEach takes a field out of each object of a list.
-func stripEach(text []byte, field string) ([]byte, error) {
+// stripEach takes fields out of each object of a list.
+func stripEach(text []byte, fields ...string) ([]byte, error) {
 	var list []map[string]json.RawMessage
 	if err := json.Unmarshal(text, &list); err != nil {
 		return nil, err
 	}
 	for _, o := range list {
 		for key := range o {
-			if strings.EqualFold(key, field) { // as the engine will read it
+			if slices.ContainsFunc(fields, func(field string) bool { return strings.EqualFold(key, field) }) { // as the engine will read it
 				delete(o, key)
 			}
 		}

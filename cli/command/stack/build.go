@@ -1,29 +1,61 @@
 package stack
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"strconv"
+	"strings"
 
+	"github.com/containerd/errdefs"
 	"github.com/docker/cli/cli/config"
 	"github.com/docker/docker/api/types/registry"
+	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/access"
 	"shoal/api/client"
+	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/cli/build"
 	"shoal/cli/command"
+	"shoal/cli/compose"
 )
 
-// buildImages builds what a stack's files say is to be built, on the engine of
-// the node that is asked, and has the services of spec run it. What it does is
-// told on standard error.
-func buildImages(ctx context.Context, s *command.Shell, api *client.Client, images []build.Image, spec *stackspec.Spec) error {
-	if len(images) == 0 {
-		return nil
+// provideImages sets the images of the services that have a build section, and returns the
+// names that must not be looked up in a registry.
+func provideImages(
+	ctx context.Context, s *command.Shell, api *client.Client, d *deployFlags, p *compose.Project, rights access.Rights,
+) (map[string]bool, error) {
+	built := map[string]bool{}
+	for _, b := range p.Builds {
+		unnamed := strings.EqualFold(b.Name, p.Name+"-"+b.Service)
+		built[b.Name] = built[b.Name] || unnamed || !d.compose.noBuild
 	}
+	switch {
+	case len(built) == 0 || !rights.CanDeploy(p.Name): // the manager explains its refusal
+		return built, nil
+	case d.plan || d.compose.noBuild:
+		return built, keepBuilt(ctx, s, api, built, &p.Spec, d.compose.noBuild)
+	}
+	b, err := newBuilder(s, api)
+	if err != nil {
+		return nil, err
+	}
+	if d.wait.Quiet {
+		b.Progress = io.Discard
+	}
+	if rights.Has(access.Engine) {
+		return built, b.Run(ctx, p.Builds, &p.Spec)
+	}
+	return built, buildAndUpload(ctx, s, api, b, p)
+}
+
+// newBuilder returns a builder for the engine of the connected node.
+func newBuilder(s *command.Shell, api *client.Client) (build.Builder, error) {
 	stored, err := config.LoadDefaultConfigFile(s.Err).GetAllCredentials()
 	if err != nil {
-		return fmt.Errorf("read the credentials for registries: %w", err)
+		return build.Builder{}, fmt.Errorf("read the credentials for registries: %w", err)
 	}
 	credentials := map[string]registry.AuthConfig{}
 	for host, c := range stored {
@@ -39,9 +71,73 @@ func buildImages(ctx context.Context, s *command.Shell, api *client.Client, imag
 	if value := s.Getenv("DOCKER_BUILDKIT"); value != "" {
 		enabled, err := strconv.ParseBool(value)
 		if err != nil {
-			return fmt.Errorf("DOCKER_BUILDKIT is %q: set it to 1 or 0", value)
+			return build.Builder{}, fmt.Errorf("DOCKER_BUILDKIT is %q: set it to 1 or 0", value)
 		}
 		b.BuildKit = &enabled
 	}
-	return b.Run(ctx, images, spec)
+	return b, nil
+}
+
+// buildAndUpload builds on the caller's own engine, by default for the manager's architecture.
+func buildAndUpload(ctx context.Context, s *command.Shell, api *client.Client, b build.Builder, p *compose.Project) error {
+	engine, err := s.OwnEngine()
+	if err != nil {
+		return err
+	}
+	defer engine.Close()
+	own, err := engine.ServerVersion(ctx)
+	if err != nil {
+		// Not wrapped: a connection error would be reported as one of the cluster.
+		return fmt.Errorf("without the grant engine, images are built on your own Docker Engine: "+
+			"start it, set DOCKER_HOST, or push the images and use --no-build: %s", err.Error())
+	}
+	manager, err := api.ServerVersion(ctx)
+	if err != nil {
+		return err
+	}
+	if manager.Arch != own.Arch {
+		for i, image := range p.Builds {
+			p.Builds[i].Platform = cmp.Or(image.Platform, "linux/"+manager.Arch)
+		}
+	}
+	b.Client = engine
+	b.Upload = func(ctx context.Context, name string, open func() (io.ReadCloser, error)) (stackspec.UploadedImage, error) {
+		image, err := api.UploadImage(ctx, name, open)
+		if errdefs.IsPermissionDenied(err) && !client.IsConnectionFailed(err) { // an older manager takes the route for one of its engine
+			err = fmt.Errorf("upgrade all managers and run 'shoal cluster finalize', or name a registry in image: %w", err)
+		}
+		return image, err
+	}
+	return b.Run(ctx, p.Builds, &p.Spec)
+}
+
+// keepBuilt gives the services that use a built image the one that they run. If required,
+// each of them must have one.
+func keepBuilt(ctx context.Context, s *command.Shell, api *client.Client, built map[string]bool, spec *stackspec.Spec, required bool) error {
+	for i := range spec.Services {
+		service := &spec.Services[i]
+		if c := service.TaskTemplate.ContainerSpec; c == nil || !built[c.Image] {
+			continue
+		}
+		if !required {
+			fmt.Fprintf(s.Err, "service %s: image is built at deploy time; the plan assumes it is unchanged\n", service.Name)
+		}
+		running, _, err := api.InspectService(ctx, service.Name, swarm.ServiceInspectOptions{})
+		if err != nil && !errdefs.IsNotFound(err) {
+			return err
+		}
+		if running.Spec.Run == nil || running.Spec.Run.ImageID == "" || running.Spec.TaskTemplate.ContainerSpec == nil {
+			if required {
+				return fmt.Errorf("service %s has no built image to keep: set image to one that you have pushed, or omit --no-build", service.Name)
+			}
+			continue
+		}
+		build.SetImage(service, running.Spec.TaskTemplate.ContainerSpec.Image)
+		run := *cmp.Or(service.Run, &runspec.Spec{})
+		run.ImageID, service.Run = running.Spec.Run.ImageID, &run
+		if p := running.Spec.TaskTemplate.Placement; p != nil {
+			keepPlatforms(&service.TaskTemplate, p.Platforms)
+		}
+	}
+	return nil
 }

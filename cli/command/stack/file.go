@@ -11,10 +11,9 @@ import (
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/cli/opts"
-	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/access"
 	"shoal/api/client"
-	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/command/service"
@@ -27,9 +26,15 @@ import (
 // composeFlags say which compose files are meant, and how they are read.
 type composeFlags struct {
 	files, envFiles, profiles, ignoreKinds []string
+	noBuild                                bool
 }
 
 func (c *composeFlags) add(f *command.Flags) {
+	c.addFiles(f)
+	f.Toggle(&c.noBuild, "no-build", "Do not build images: use each service's image, or keep the current one if it names none")
+}
+
+func (c *composeFlags) addFiles(f *command.Flags) {
 	files := opts.NewListOptsRef(&c.files, nil)
 	f.Add(files, "list", "compose-file,c", `Path to a compose file or Kubernetes manifests, or "-" for standard input; later compose files override earlier ones`).
 		Def("COMPOSE_FILE, or compose.yaml in this or a parent directory")
@@ -65,53 +70,33 @@ func readStack(ctx context.Context, s *command.Shell, api *client.Client, d *dep
 	}
 	s.Warn(p.Warnings)
 	d.source = p
-	built := map[string]bool{}
-	for _, b := range p.Builds {
-		built[b.Name] = true
+	rights, err := rightsFor(ctx, api, p)
+	if err != nil {
+		return nil, err
 	}
-	if d.plan {
-		err = keepBuilt(ctx, s, api, built, &p.Spec)
-	} else {
-		err = buildImages(ctx, s, api, p.Builds, &p.Spec)
+	if !rights.Has(access.HostBinds) {
+		for _, m := range p.ShippedMounts() {
+			m.Source = stackspec.ShippedSource
+		}
 	}
+	built, err := provideImages(ctx, s, api, d, p, rights)
 	if err != nil {
 		return nil, err
 	}
 	return &p.Spec, resolveImages(ctx, s, api, &d.images, name, &p.Spec, built)
 }
 
-// keepBuilt gives services whose image a deploy would build the one that they
-// run: only building tells whether it would be another.
-func keepBuilt(ctx context.Context, s *command.Shell, api *client.Client, built map[string]bool, spec *stackspec.Spec) error {
-	for i := range spec.Services {
-		service := &spec.Services[i]
-		c := service.TaskTemplate.ContainerSpec
-		if c == nil || !built[c.Image] {
-			continue
-		}
-		fmt.Fprintf(s.Err, "service %s: image is built at deploy time; the plan assumes it is unchanged\n", service.Name)
-		running, _, err := api.InspectService(ctx, service.Name, swarm.ServiceInspectOptions{})
-		if errdefs.IsNotFound(err) {
-			continue
-		}
-		if err != nil {
-			return err
-		}
-		run := running.Spec.Run
-		if run == nil || run.ImageID == "" || running.Spec.TaskTemplate.ContainerSpec == nil {
-			continue
-		}
-		c.Image = running.Spec.TaskTemplate.ContainerSpec.Image
-		given := runspec.Spec{}
-		if service.Run != nil {
-			given = *service.Run
-		}
-		given.ImageID, service.Run = run.ImageID, &given
-		if p := running.Spec.TaskTemplate.Placement; p != nil {
-			keepPlatforms(&service.TaskTemplate, p.Platforms)
-		}
+// rightsFor returns the caller's rights if they affect how a project is deployed, and otherwise an admin's.
+func rightsFor(ctx context.Context, api *client.Client, p *compose.Project) (access.Rights, error) {
+	admin := access.Rights{Role: access.Admin}
+	if len(p.Builds) == 0 && len(p.ShippedMounts()) == 0 {
+		return admin, nil
 	}
-	return nil
+	caller, err := api.Whoami(ctx)
+	if errdefs.IsNotFound(err) { // a manager without roles
+		return admin, nil
+	}
+	return caller.Rights, err
 }
 
 // diffFiles shows what the files say in another way than what runs.
@@ -179,7 +164,7 @@ func stackConfig(s *command.Shell) *command.Command {
 		raw bool
 		f   = &command.Flags{}
 	)
-	c.add(f)
+	c.addFiles(f)
 	f.Toggle(&raw, "skip-interpolation", "Merge the files without interpolating variables")
 	return &command.Command{
 		Name: "config", Operands: "[OPTIONS]", Short: "Print the final compose file, after merging and interpolation",
