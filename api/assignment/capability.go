@@ -20,11 +20,15 @@ const CapabilityLocalNetworks = "local-networks"
 // Service.Endpoints.
 const CapabilityEndpoints = "endpoints"
 
+// CapabilityAssignedGPUs means that a container's device requests select the GPUs in
+// Task.GenericResources. Earlier workers let the engine select the first ones.
+const CapabilityAssignedGPUs = "assigned-gpus"
+
 // Capabilities returns what a worker of this version reports in Hello. A capability
 // is a part of a task's spec that earlier workers silently ignore. Names are stored
 // and compared across versions, so they never change.
 func Capabilities() []string {
-	names := []string{CapabilityCustomDNS, CapabilityReadOnlySocket, CapabilityLocalNetworks, CapabilityEndpoints}
+	names := []string{CapabilityCustomDNS, CapabilityReadOnlySocket, CapabilityLocalNetworks, CapabilityEndpoints, CapabilityAssignedGPUs}
 	for _, f := range gatedRunFields() {
 		names = append(names, f.Path)
 	}

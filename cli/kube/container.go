@@ -142,7 +142,6 @@ func limits(f field, r corev1.ResourceRequirements, out *runspec.Container) {
 	}
 	if gpus := request(r, gpuResource); gpus.Sign() > 0 {
 		out.DeviceRequests = []container.DeviceRequest{{Driver: "nvidia", Count: int(gpus.Value()), Capabilities: [][]string{{"gpu"}}}}
-		f.warn("the scheduler does not count GPUs: select the nodes with nodeSelector")
 	}
 }
 

@@ -20,6 +20,8 @@ type HostConfig struct {
 	ContainerdStore bool
 	// EngineArgs are extra flags for dockerd.
 	EngineArgs []string
+	// GPUs are the names of stand-in NVIDIA GPUs that the engine advertises.
+	GPUs []string
 	// IptablesLegacy points iptables and ip6tables at the legacy backend.
 	IptablesLegacy bool
 	// Firewall is enabled at every boot, before the engine starts.
@@ -76,5 +78,22 @@ func (h *Host) provision(ctx context.Context) error {
 			return err
 		}
 	}
+	if len(h.cfg.GPUs) > 0 { // the engine enables its NVIDIA driver if it finds this program
+		if err := os.Symlink("/bin/true", filepath.Join(etc, "nvidia-container-runtime-hook")); err != nil {
+			return err
+		}
+	}
 	return h.InstallEngine(ctx, h.cfg.Engine)
+}
+
+// engineCommand returns the start of dockerd's command line.
+func (h *Host) engineCommand() []string {
+	if len(h.cfg.GPUs) == 0 {
+		return []string{"dockerd"}
+	}
+	argv := []string{"sh", "-c", `PATH=/etc/docker:$PATH exec "$@"`, "sh", "dockerd"}
+	for _, name := range h.cfg.GPUs {
+		argv = append(argv, "--node-generic-resource", "NVIDIA-GPU="+name)
+	}
+	return argv
 }

@@ -119,8 +119,7 @@ func (h *Host) Restart(ctx context.Context) error {
 
 // StartEngine starts the host's dockerd and waits until it answers.
 func (h *Host) StartEngine(ctx context.Context) error {
-	p, err := h.Start(ctx, "engine", slices.Concat([]string{
-		"dockerd",
+	p, err := h.Start(ctx, "engine", slices.Concat(h.engineCommand(), []string{
 		"--data-root", filepath.Join(h.Dir, "docker"),
 		"--exec-root", "/run/docker", "--pidfile", "/run/docker.pid",
 		"-H", "unix:///run/docker.sock", "-H", "unix://" + h.DockerSocket(),

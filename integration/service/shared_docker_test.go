@@ -3,21 +3,25 @@
 package service
 
 import (
+	"os"
 	"testing"
 
 	"shoal/integration/harness"
+	"shoal/integration/lab"
 )
 
 // TestTasks runs its scenarios on a manager and a worker.
 func TestTasks(t *testing.T) {
 	t.Parallel()
-	s := harness.FormSite(t, 2, 1)
+	engine := os.Getenv("SHOAL_LAB_ENGINE")
+	s := harness.FormSite(t, 2, 1, lab.HostConfig{Engine: engine}, lab.HostConfig{Engine: engine, GPUs: []string{"GPU-a", "GPU-b"}})
 	s.Parallel(t, harness.Scenarios{
 		"Probes":      probes,
 		"Update":      updateWaitsForReadiness,
 		"Rollback":    rollbackToAnyRevision,
 		"Secrets":     secretRotation,
 		"ExecAndCopy": execAndCopy,
+		"GPUs":        gpusAreExclusive,
 	})
 	s.Alone(t, "Readiness", readinessRemovesTraffic)
 	s.Alone(t, "Taints", taintsAndAffinity)

@@ -35,6 +35,7 @@ func rules() []rule {
 		{check: func(a *admission) error { return resolveValues(a.view, &a.Spec, a.Known) }},
 		{check: (*admission).checkName},
 		{check: (*admission).checkOneOff},
+		{check: (*admission).checkNamedResources, skipOnRollback: true},
 		{check: func(a *admission) error { return CheckAutoscale(a.view, &a.Service, a.old) }, skipOnRollback: true},
 		{check: (*admission).checkCycle, skipOnRollback: true},
 		{check: func(a *admission) error { return apierr.At("Labels", CheckJob(a.view, a.old, &a.Service)) }, skipOnRollback: true},

@@ -43,6 +43,7 @@ func explainRefusals(v *state.View, t *state.Task, now time.Time, why *finding) 
 	for _, r := range refusals {
 		why.Evidence = append(why.Evidence, refusalText(v, r))
 	}
+	why.Fixes = append(why.Fixes, genericFixes(v, t, refusals)...)
 	for _, a := range advice {
 		why.Fixes = append(why.Fixes, adviceText(v, t, a))
 	}
@@ -74,8 +75,8 @@ func refusalText(v *state.View, r scheduler.Refusal) string {
 			does = append(does, roomText(s, n.Description.Resources.MemoryBytes, "memory", memoryText))
 		case scheduler.LowerCPU:
 			does = append(does, roomText(s, n.Description.Resources.NanoCPUs, "CPUs", cpuText))
-		case scheduler.LowerGeneric:
-			does = append(does, fmt.Sprintf("has %d %s free, the task reserves %d", max(s.Free, 0), s.Key, s.Was))
+		case scheduler.LowerGeneric, scheduler.ReleaseGeneric, scheduler.AdvertiseGeneric:
+			does = append(does, genericText(v, s))
 		case scheduler.RaiseMaxReplicas:
 			does = append(does, fmt.Sprintf("has %d tasks of the service, at most %d are allowed", s.Amount-1, s.Was))
 		case scheduler.ChangePort:

@@ -53,6 +53,8 @@ const (
 	RemoveTaint                       // Value
 	RelaxNodeAffinity                 // Value is a constraint that the node does not meet
 	RelaxAffinity                     // Value describes it; Key is a service to be near, and Holders has the term if another service does
+	ReleaseGeneric                    // Key, of which the task needs Was, including the names in Value; Holders have some
+	AdvertiseGeneric                  // Key, with the names in Value
 )
 
 // Step is one change, of a node or of the service's spec.
@@ -95,6 +97,7 @@ func Examine(v *state.View, t *state.Task, now time.Time) ([]Refusal, []Advice) 
 	a.nodes.sync(v, now)
 	a.demand.rules, a.demand.global = a.nodes.rulesOf(t.ServiceID), a.demand.global && t.NodeID != ""
 	a.demand.rules.ignore(predecessor(v, t))
+	a.demand.gpuNodes = a.nodes.gpuNodes(a.demand, t.ServiceID)
 	var refusals []Refusal
 	for n := range v.Nodes() {
 		if t.NodeID != "" && n.ID != t.NodeID {
@@ -201,6 +204,7 @@ func (a *adviser) helps(n *nodeInfo, steps []Step) bool {
 	}
 	d := newDemand(a.nodes.view, &revision)
 	d.rules, d.global = a.demand.rules.after(a.nodes, steps), a.demand.global
+	d.gpuNodes = a.demand.gpuNodes
 	return after.reject(d, a.task.ServiceID) == ""
 }
 

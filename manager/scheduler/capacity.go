@@ -61,7 +61,8 @@ func (c *Capacity) Reserve(s *state.Service, n int) (fit int, reason string) {
 // eligible reports whether an empty node of this kind would be considered.
 func eligible(n *nodeInfo, d *demand) bool {
 	_, tainted := d.barredBy(n.node)
-	return !tainted && refuseAvailability(n, d, "") == "" && refuseConstraints(n, d, "") == "" && refusePlatform(n, d, "") == ""
+	return !tainted && refuseUnadvertised(n, d, "") == "" && refuseAvailability(n, d, "") == "" &&
+		refuseConstraints(n, d, "") == "" && refusePlatform(n, d, "") == ""
 }
 
 func (c *Capacity) release(keep int) {

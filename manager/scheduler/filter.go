@@ -11,6 +11,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/internal/constraint"
+	"shoal/internal/gpu"
 	"shoal/manager/binding"
 	"shoal/raftstore/state"
 )
@@ -20,7 +21,8 @@ type demand struct {
 	name        string // of the service
 	point       uint64 // on the ring of rank
 	resources   resources
-	generic     []swarm.DiscreteGenericResource
+	generic     []need
+	gpus        gpu.Request
 	constraints []constraint.Constraint
 	badSyntax   error // of the constraints: nothing can match
 	platforms   []swarm.Platform
@@ -36,6 +38,7 @@ type demand struct {
 	mounts       bool // its tasks have named volumes
 	global       bool
 	rules        *rules           // only in the result of nodeSet.current
+	gpuNodes     map[string]bool  // likewise; nil allows every node
 	request      *binding.Request // of one task with tracked volumes; only in the result of group.demandOf
 }
 
@@ -44,12 +47,9 @@ func newDemand(v *state.View, r *state.Revision) *demand {
 	if spec.Resources != nil && spec.Resources.Reservations != nil {
 		reserved := spec.Resources.Reservations
 		d.resources = resources{reserved.NanoCPUs, reserved.MemoryBytes}
-		for _, g := range reserved.GenericResources {
-			if g.DiscreteResourceSpec != nil {
-				d.generic = append(d.generic, *g.DiscreteResourceSpec)
-			}
-		}
+		d.generic = needsOf(reserved.GenericResources)
 	}
+	d.gpus = requestedGPUs(r.Run)
 	if spec.Placement != nil {
 		d.place(spec.Placement)
 	}
@@ -117,6 +117,7 @@ var filters = [...]filter{ //nolint:gochecknoglobals // a constant table
 	{refusePorts, mendPorts},
 	{refuseReplicas, mendReplicas},
 	{refusePolicy, fixPolicy},
+	{refuseUnadvertised, fixUnadvertised},
 	{refuseVolumes, nil}, // the demand of an adviser has no request
 }
 
@@ -161,13 +162,6 @@ func (n *nodeInfo) freeMemory() int64 {
 func refuseMemory(n *nodeInfo, d *demand, _ string) string {
 	if d.resources.memory > 0 && d.resources.memory > n.freeMemory() {
 		return "insufficient memory"
-	}
-	return ""
-}
-
-func refuseGeneric(n *nodeInfo, d *demand, _ string) string {
-	if kind := n.missing(d.generic); kind != "" {
-		return "insufficient " + kind
 	}
 	return ""
 }

@@ -40,17 +40,6 @@ func mendMemory(a *adviser, n *nodeInfo) []fault {
 	return []fault{{{Kind: LowerMemory, Amount: free, Was: a.demand.resources.memory, Free: n.freeMemory()}}}
 }
 
-func mendGeneric(a *adviser, n *nodeInfo) (faults []fault) {
-	for _, w := range a.demand.generic {
-		if n.missing([]swarm.DiscreteGenericResource{w}) == "" {
-			continue
-		}
-		free := max(int64(len(n.freeNamed(w.Kind))), n.freeDiscrete(w.Kind))
-		faults = append(faults, fault{{Kind: LowerGeneric, Key: w.Kind, Amount: max(free, 0), Was: w.Value, Free: free}})
-	}
-	return faults
-}
-
 func mendPlugins(a *adviser, n *nodeInfo) (faults []fault) {
 	for _, p := range a.demand.plugins {
 		if !n.has(p) {

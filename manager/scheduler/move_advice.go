@@ -68,7 +68,7 @@ func (s *nodeSet) advise(svc *state.Service, ahead *ahead, byHand bool, now time
 
 // relocate counts t as if it had been moved.
 func (s *nodeSet) relocate(t *state.Task, to string, d *demand) (moved *state.Task, back func()) {
-	left := reservation{s.nodes[t.NodeID], s.demand(revisionKey{t.ServiceID, t.Revision}), t.ServiceID, t.GenericResources}
+	left := reservation{s.nodes[t.NodeID], s.demand(revisionKey{t.ServiceID, t.Revision}), t.ServiceID, s.heldBy(t)}
 	left.apply(-1)
 	taken := s.nodes[to].reserve(d, t.ServiceID)
 	next := *t

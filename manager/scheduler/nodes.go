@@ -195,7 +195,7 @@ func (s *nodeSet) count(t *state.Task, sign int) {
 	info.held += sign
 	info.countTask(t.ServiceID, t.Desired, sign)
 	info.take(s.demand(revisionKey{t.ServiceID, t.Revision}), sign)
-	info.claim(t.GenericResources, sign)
+	info.claim(s.heldBy(t), sign)
 	if t.MoveTo != "" && t.Desired <= taskstate.Complete {
 		if delete(s.moving, t.ID); sign > 0 {
 			s.moving[t.ID] = t
@@ -244,7 +244,7 @@ type reservation struct {
 
 // reserve counts one more task on the node.
 func (n *nodeInfo) reserve(d *demand, serviceID string) reservation {
-	r := reservation{n, d, serviceID, n.choose(d.generic)}
+	r := reservation{n, d, serviceID, n.choose(d)}
 	r.apply(+1)
 	return r
 }

@@ -40,11 +40,12 @@ func (s *nodeSet) current(key revisionKey) *demand {
 		return nil
 	}
 	r := s.rulesOf(key.serviceID)
-	if r == nil {
+	if r == nil && d.gpus.Empty() {
 		return d
 	}
 	ruled := *d
 	ruled.rules = r
+	ruled.gpuNodes = s.gpuNodes(&ruled, key.serviceID)
 	return &ruled
 }
 

@@ -56,7 +56,7 @@ func (g *group) takeOver(t *state.Task, d *demand) bool {
 	leave := func(sign int) {
 		info.discount(o, sign)
 		info.take(old, sign)
-		info.claim(o.GenericResources, sign)
+		info.claim(g.nodes.heldBy(o), sign)
 	}
 	leave(-1)
 	defer leave(+1)

@@ -3,7 +3,6 @@ package scheduler
 import (
 	"slices"
 
-	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
 
@@ -33,8 +32,7 @@ func LacksRoom(v *state.View, nodeID string, services []*state.Service, moving .
 		if reason := info.reject(d, s.ID); reason != "" {
 			return s, reason
 		}
-		info.countTask(s.ID, taskstate.Running, +1)
-		info.take(d, +1)
+		info.reserve(d, s.ID)
 	}
 	return nil, ""
 }

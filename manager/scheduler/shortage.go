@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/docker/docker/api/types/swarm"
-
 	"shoal/raftstore/state"
 )
 
@@ -34,19 +32,17 @@ func Shortages(v *state.View, n *state.Node) (all []Shortage) {
 // shortOfGeneric: of named resources, what counts is that each is still there.
 func (n *nodeInfo) shortOfGeneric() (all []Shortage) {
 	for kind, held := range n.claimed {
-		if free := n.freeDiscrete(kind); free < 0 {
+		if free := n.counted(kind) - held; free < 0 {
 			all = append(all, Shortage{kind, held, held + free})
 		}
 	}
 	held, gone := map[string]int64{}, map[string]int64{}
-	for r, count := range n.named {
-		if count == 0 {
+	for r := range n.named {
+		if r.Kind == uncountedGPU {
 			continue
 		}
 		held[r.Kind]++
-		if !slices.ContainsFunc(n.node.Description.Resources.GenericResources, func(g swarm.GenericResource) bool {
-			return g.NamedResourceSpec != nil && *g.NamedResourceSpec == r
-		}) {
+		if !slices.Contains(n.names(r.Kind), r.Value) {
 			gone[r.Kind]++
 		}
 	}

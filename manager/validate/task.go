@@ -61,10 +61,14 @@ func validateGeneric(resources []swarm.GenericResource) error {
 	seen := map[string]bool{}
 	for i, g := range resources {
 		field := "Resources.Reservations.GenericResources[" + itoa(i) + "]"
-		d := g.DiscreteResourceSpec
+		d, named := g.DiscreteResourceSpec, g.NamedResourceSpec
 		switch {
-		case g.NamedResourceSpec != nil:
-			return apierr.RPCInvalid("%s: named resources cannot be reserved, use a DiscreteResourceSpec", field)
+		case named != nil && d != nil:
+			return apierr.RPCInvalid("%s: set either NamedResourceSpec or DiscreteResourceSpec", field)
+		case named != nil && (named.Kind == "" || named.Value == ""):
+			return apierr.RPCInvalid("%s: a NamedResourceSpec requires a Kind and a Value", field)
+		case named != nil:
+			continue
 		case d == nil || d.Kind == "":
 			return apierr.RPCInvalid("%s: a DiscreteResourceSpec with a Kind is missing", field)
 		case d.Value <= 0:

@@ -29,6 +29,7 @@ import (
 
 	"shoal/api/assignment"
 	"shoal/internal/backoff"
+	"shoal/internal/gpu"
 	"shoal/internal/taskstate"
 	"shoal/worker/engine"
 	"shoal/worker/executor/internal/pull"
@@ -124,6 +125,8 @@ type Executor struct {
 	inbox   inbox
 	metrics *metrics
 
+	exclusiveStart *semaphore.Weighted // held while a container with named resources starts
+
 	sidecars sync.Map // task ID to its running sidecars, a []engine.Container
 
 	// Below: Run's alone.
@@ -144,6 +147,7 @@ type Executor struct {
 type host struct {
 	node       Node
 	apiVersion string
+	gpus       gpu.Pool
 }
 
 // New returns an executor; Run makes it work.
@@ -167,7 +171,7 @@ func New(cfg Config) (*Executor, error) {
 	return &Executor{
 		cfg: cfg, log: cfg.Log, metrics: m, tasks: map[string]*task{}, inbox: newInbox(),
 		puller: pull.New(cfg.Engine, cfg.Fetch, cfg.Log, cfg.Offline, parallelPulls),
-		slots:  newSlots(),
+		slots:  newSlots(), exclusiveStart: semaphore.NewWeighted(1),
 	}, nil
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"shoal/internal/backoff"
 	"shoal/internal/enginerr"
+	"shoal/internal/gpu"
 	"shoal/internal/taskstate"
 	"shoal/worker/engine"
 )
@@ -85,6 +86,7 @@ func (e *Executor) survey(ctx context.Context, greet bool) *listing {
 			return &listing{err: err}
 		}
 		l.host = &host{node: Node{ID: e.cfg.NodeID, Hostname: d.Hostname, Platform: d.Platform}, apiVersion: version}
+		l.host.gpus = gpu.Advertised(d.Resources.GenericResources)
 	}
 	if e.cfg.Files != nil { // before the containers, so that what is new by then is not taken for old
 		if l.files, l.err = e.cfg.Files.Tasks(); l.err != nil {

@@ -178,6 +178,7 @@ func (e *Executor) build(ctx context.Context, o order) (engine.Spec, error) {
 		return spec, err
 	}
 	o.join(&spec)
+	o.assignResources(&spec)
 	if err := e.puller.Provide(ctx, requestOf(o), spec.Config); err != nil {
 		return spec, err
 	}
@@ -271,8 +272,8 @@ func (e *Executor) start(ctx context.Context, o order) (*engine.Container, error
 	if err := e.bindSubpaths(ctx, o); err != nil {
 		return nil, err
 	}
-	if err := e.cfg.Engine.Start(ctx, o.id); err != nil {
-		return nil, taskstate.ReasonStartFailed.Wrap(fmt.Errorf("starting container failed: %w", err))
+	if err := e.startExclusively(ctx, o); err != nil {
+		return nil, err
 	}
 	return e.look(ctx, o)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/cli/command"
+	"shoal/internal/gpu"
 )
 
 // whole is the key of lists whose entries are their own key.
@@ -230,12 +231,9 @@ func (s *serviceFlags) applyGeneric(t *swarm.TaskSpec) error {
 		return nil
 	}
 	r := resources(t).Reservations
-	byKind := map[string]int64{}
+	byKind := map[string][]swarm.GenericResource{}
 	for _, g := range r.GenericResources {
-		if g.DiscreteResourceSpec == nil {
-			return fmt.Errorf("invalid generic-resource `%+v` for service task", g)
-		}
-		byKind[g.DiscreteResourceSpec.Kind] = g.DiscreteResourceSpec.Value
+		byKind[gpu.KindOf(g)] = append(byKind[gpu.KindOf(g)], g)
 	}
 	for _, kind := range s.generic.rm {
 		if _, ok := byKind[kind]; !ok {
@@ -243,19 +241,20 @@ func (s *serviceFlags) applyGeneric(t *swarm.TaskSpec) error {
 		}
 		delete(byKind, kind)
 	}
+	added := map[string][]swarm.GenericResource{}
 	for _, add := range s.generic.add {
-		kind, number, _ := strings.Cut(add, "=")
-		n, err := strconv.ParseInt(number, 10, 64)
-		if err != nil {
-			return command.BadFlag("generic-resource", add, "must be KIND=NUMBER")
+		kind, value, _ := strings.Cut(add, "=")
+		g := swarm.GenericResource{NamedResourceSpec: &swarm.NamedGenericResource{Kind: kind, Value: value}}
+		if n, err := strconv.ParseInt(value, 10, 64); err == nil { // the last count wins
+			g = swarm.GenericResource{DiscreteResourceSpec: &swarm.DiscreteGenericResource{Kind: kind, Value: n}}
+			added[kind] = slices.DeleteFunc(added[kind], func(g swarm.GenericResource) bool { return g.DiscreteResourceSpec != nil })
 		}
-		byKind[kind] = n
+		added[kind] = append(added[kind], g)
 	}
+	maps.Copy(byKind, added)
 	r.GenericResources = nil
 	for _, kind := range slices.Sorted(maps.Keys(byKind)) {
-		r.GenericResources = append(r.GenericResources, swarm.GenericResource{
-			DiscreteResourceSpec: &swarm.DiscreteGenericResource{Kind: kind, Value: byKind[kind]},
-		})
+		r.GenericResources = append(r.GenericResources, byKind[kind]...)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/docker/cli/opts"
 	"github.com/docker/docker/api/types/mount"
@@ -145,14 +146,17 @@ func (n *networkValue) Set(s string) error {
 	return nil
 }
 
-// validateGeneric takes KIND=NUMBER.
+// validateGeneric takes KIND=NUMBER or KIND=NAME.
 func validateGeneric(s string) (string, error) {
 	kind, number, ok := strings.Cut(s, "=")
 	if !ok || kind == "" {
 		return "", fmt.Errorf("invalid generic-resource format `%s` expected `name=value`", s)
 	}
+	if strings.ContainsFunc(number, unicode.IsLetter) && !strings.ContainsAny(number, ",=") {
+		return s, nil
+	}
 	if n, err := strconv.ParseInt(number, 10, 64); err != nil || n <= 0 {
-		return "", fmt.Errorf("invalid generic-resource request `%s`: the value must be an integer of 1 or more", s)
+		return "", fmt.Errorf("invalid generic-resource request `%s`: the value must be an integer of 1 or more, or one name", s)
 	}
 	return s, nil
 }

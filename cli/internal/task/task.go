@@ -142,6 +142,20 @@ func (t Task) reserve(r *swarm.Resources) {
 	}
 	sum := *cmp.Or(t.TaskTemplate.Resources.Reservations, &swarm.Resources{})
 	sum.NanoCPUs, sum.MemoryBytes = sum.NanoCPUs+r.NanoCPUs, sum.MemoryBytes+r.MemoryBytes
-	sum.GenericResources = slices.Concat(sum.GenericResources, r.GenericResources)
+	sum.GenericResources = slices.Clone(sum.GenericResources)
+	for _, g := range r.GenericResources {
+		sum.GenericResources = addGeneric(sum.GenericResources, g)
+	}
 	t.TaskTemplate.Resources.Reservations = &sum
+}
+
+// addGeneric adds g to a list, which can have only one count of each kind.
+func addGeneric(list []swarm.GenericResource, g swarm.GenericResource) []swarm.GenericResource {
+	for i, earlier := range list {
+		if a, b := earlier.DiscreteResourceSpec, g.DiscreteResourceSpec; a != nil && b != nil && a.Kind == b.Kind {
+			list[i].DiscreteResourceSpec = &swarm.DiscreteGenericResource{Kind: a.Kind, Value: a.Value + b.Value}
+			return list
+		}
+	}
+	return append(list, g)
 }
