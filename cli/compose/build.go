@@ -22,6 +22,9 @@ func (c *converter) build(p path, key, name string, s types.ServiceConfig) {
 		out.Context = c.in.dir
 	}
 	for name, value := range b.Args {
+		if value == nil {
+			c.in.dependOn(name)
+		}
 		if set, ok := c.in.env[name]; value == nil && ok {
 			value = &set
 		}

@@ -69,7 +69,14 @@ func Load(ctx context.Context, o Options) (*Project, error) {
 	if err != nil {
 		return nil, err
 	}
-	return in.load(ctx, o.Stack)
+	p, err := in.load(ctx, o.Stack)
+	if err := cmp.Or(in.broken.check(), err); err != nil {
+		return nil, err
+	}
+	if in.broken.err != nil {
+		p.Warnings = append(p.Warnings, "ignoring the unused file "+in.broken.err.Error())
+	}
+	return p, nil
 }
 
 func (in *input) load(ctx context.Context, stack string) (*Project, error) {
@@ -81,12 +88,16 @@ func (in *input) load(ctx context.Context, stack string) (*Project, error) {
 	}
 	name := cmp.Or(stack, s.name, in.env[projectName])
 	if err := checkStackName(name); err != nil {
+		in.dependOn(projectName)
 		return nil, err
 	}
 	in.env[projectName] = name
 	model, p, err := merge(ctx, in)
 	if err != nil {
 		return nil, s.locate(err)
+	}
+	if len(p.DisabledServices) > 0 {
+		in.dependOn("COMPOSE_PROFILES")
 	}
 	c := &converter{stack: name, in: in, model: model, p: p, report: s.report, origin: s.origin}
 	spec := c.spec()

@@ -108,10 +108,10 @@ func (c *converter) health(p path, h *types.HealthCheckConfig) *container.Health
 // environment has the service's files read, and what has no value taken from
 // the variables here; if they lack it, the bare name stays, as in Docker.
 func (c *converter) environment(p path, s types.ServiceConfig) (out []string) {
-	given := maps.Clone(s.Environment).Resolve(c.in.env.Resolve)
+	given := maps.Clone(s.Environment).Resolve(c.in.lookup)
 	found := given.ToMapping()
 	for _, f := range s.EnvFiles {
-		differing, err := c.variables(f.Path, f.Format, found, firstOf(c.in.env, found))
+		differing, err := c.variables(f.Path, f.Format, found, firstOf(c.in.lookup, found))
 		if err != nil && (bool(f.Required) || !errors.Is(err, localfile.ErrMissing)) {
 			c.failAt(p.next("env_file"), filepath.Base(f.Path), "%s: %v", c.in.short(f.Path), err)
 			return nil
@@ -125,7 +125,7 @@ func (c *converter) environment(p path, s types.ServiceConfig) (out []string) {
 		case value == nil:
 			out = append(out, name)
 		default:
-			out = append(out, name+"="+*value)
+			out = append(out, name+"="+c.escapeForeignTemplate(p.next("environment"), name, *value))
 		}
 	}
 	slices.Sort(out)

@@ -60,6 +60,7 @@ func (c *converter) noteAt(p path, text, format string, args ...any) {
 
 func (c *converter) spec() (s stackspec.Spec) {
 	c.fates(keytable.Root(), c.model, "")
+	c.normalizeKeywords()
 	c.dropSharedNamespaces()
 	c.findSidecars()
 	c.links()

@@ -25,6 +25,7 @@ type input struct {
 	files    []document
 	dir      string // absolute
 	env      types.Mapping
+	broken   brokenEnv
 	profiles []string
 	raw      bool // variables are left as they are
 	// rendered is set when the documents come from a chart. It replaces the file system.
@@ -59,9 +60,7 @@ func gather(o Options) (*input, error) {
 		return nil, err
 	}
 	if len(o.EnvFiles) == 0 && !slices.Contains(early, filepath.Join(in.dir, ".env")) {
-		if err := in.readEnv(nil); err != nil {
-			return nil, err
-		}
+		in.readDotEnv()
 	}
 	for _, name := range names {
 		d, err := o.read(name)

@@ -17,7 +17,7 @@ func TestErrorsOfManagersAreLocatedAtTheirKey(t *testing.T) {
 		"    working_dir: label":               "6: services.web.working_dir: ",
 		"    stop_signal: port":                "6: services.web.stop_signal: ",
 		"    cpu_period: 5":                    "6: services.web.cpu_period: ",
-		"    environment: {A: '{{.Port}}'}":    "6: services.web.environment: ",
+		"    environment: {A: '{{.Task.Port}}'}":    "6: services.web.environment: ",
 		"    deploy:\n      replicas: 2000000": "7: services.web.deploy.replicas: ",
 		"    deploy:\n      labels: {' ': b}":  "7: services.web.deploy.labels: ",
 		"    x-probes:\n      startup: {tcp: {port: 80}}\n      liveness: {tcp: {port: 80}, period: 1ms}":    "8: services.web.x-probes.liveness: ",

@@ -20,7 +20,7 @@ func Merged(ctx context.Context, to io.Writer, o Options, raw bool) error {
 	if !raw { // what variables stand for may be all that is right
 		s.main()
 		s.chains()
-		if err := s.report.err(); err != nil {
+		if err := cmp.Or(in.broken.check(), s.report.err()); err != nil {
 			return err
 		}
 	}

@@ -139,7 +139,7 @@ func (c *converter) networks() (out []network.CreateRequest) {
 }
 
 func (c *converter) network(p path, n types.NetworkConfig) network.CreateOptions {
-	driver := n.Driver
+	driver := strings.ToLower(n.Driver)
 	if driver == "bridge" {
 		c.note(p.next("driver"), `stack networks span all nodes: using "overlay" instead of "bridge"`)
 		driver = ""

@@ -105,7 +105,7 @@ func (c *converter) object(key string, o object, names map[string]string) (a swa
 func (c *converter) content(o object) ([]byte, bool) {
 	switch {
 	case o.Environment != "":
-		value, ok := c.in.env[o.Environment]
+		value, ok := c.in.lookup(o.Environment)
 		if !ok {
 			c.fail(o.path.next("environment"), "variable %s is not set: export it or add it to .env", o.Environment)
 		}

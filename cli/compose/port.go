@@ -74,8 +74,8 @@ func (c *converter) published(p path, mode swarm.ResolutionMode, port types.Serv
 
 // endpoint returns the ports that are published on all addresses, and those that are bound to one.
 func (c *converter) endpoint(p path, mode string, ports []types.ServicePortConfig) (out *swarm.EndpointSpec, bound []runspec.Port) {
-	c.oneOf(p.next("deploy", "endpoint_mode"), strings.ToLower(mode), "vip", "dnsrr")
-	out = &swarm.EndpointSpec{Mode: swarm.ResolutionMode(strings.ToLower(mode)), Ports: []swarm.PortConfig{}}
+	c.oneOf(p.next("deploy", "endpoint_mode"), mode, "vip", "dnsrr")
+	out = &swarm.EndpointSpec{Mode: swarm.ResolutionMode(mode), Ports: []swarm.PortConfig{}}
 	for _, port := range ports {
 		if len(c.report.problems) >= maxPortProblems {
 			break

@@ -75,7 +75,7 @@ func (c *converter) hooks(p path, given []types.ServiceHook) (out []runspec.Hook
 			value, set := h.Environment[name], true
 			if value == nil {
 				var here string
-				here, set = c.in.env[name]
+				here, set = c.in.lookup(name)
 				value = &here
 			}
 			if set {

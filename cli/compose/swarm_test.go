@@ -97,7 +97,7 @@ func TestEnvFileErrorsHaveTheLineAndNoValue(t *testing.T) {
 		"A=${NEEDED:?hunter is missing}\n": "variable NEEDED is required",
 	} {
 		for _, name := range []string{"app.env", ".env"} {
-			dir := write(t, map[string]string{"compose.yaml": appService + "    env_file: app.env", name: text})
+			dir := write(t, map[string]string{"compose.yaml": appService + "    env_file: app.env\n    user: $A", name: text})
 			_, err := Load(t.Context(), Options{Dir: dir, Stack: "s"})
 			if got := fmt.Sprint(err); !strings.Contains(got, name+": "+want) || strings.Contains(got, "hunter") {
 				t.Errorf("%s with %q: got %v, want %q", name, text, err, want)

@@ -91,14 +91,14 @@ func (r *reader) value(n *yaml.Node, p path, depth int) any {
 // mapping adds what n has to out; what is merged into it goes first.
 func (r *reader) mapping(n *yaml.Node, p path, depth int, out map[string]any) {
 	for i := 0; i+1 < len(n.Content); i += 2 {
-		if n.Content[i].Value == "<<" && n.Content[i].Style == 0 {
+		if isMergeKey(n.Content[i]) {
 			r.merged(n.Content[i+1], p, depth+1, out)
 		}
 	}
 	seen := map[string]int{}
 	for i := 0; i+1 < len(n.Content) && !r.failed; i += 2 {
 		key, value := n.Content[i], n.Content[i+1]
-		if key.Value == "<<" && key.Style == 0 {
+		if isMergeKey(key) {
 			continue
 		}
 		if key.Kind == yaml.AliasNode {
@@ -120,6 +120,10 @@ func (r *reader) mapping(n *yaml.Node, p path, depth int, out map[string]any) {
 		out[key.Value] = r.value(value, at, depth+1)
 		r.source.lines[at] = key.Line
 	}
+}
+
+func isMergeKey(n *yaml.Node) bool {
+	return n.Value == "<<" && (n.Style == 0 || n.ShortTag() == "!!merge")
 }
 
 func (r *reader) merged(n *yaml.Node, p path, depth int, out map[string]any) {
@@ -188,6 +192,7 @@ func (r *reader) fill(n *yaml.Node, p path, text string) string {
 	}
 	filled := 0
 	out, err := template.SubstituteWithOptions(text, func(name string) (string, bool) {
+		r.in.dependOn(name)
 		v, ok := r.env[name]
 		if !ok && regexp.MustCompile(`(^|[^$])\$(\{`+name+`\}|`+name+`([^A-Za-z0-9_]|$))`).MatchString(text) && !r.source.extended {
 			r.unset(n, p, name)

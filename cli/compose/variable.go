@@ -37,7 +37,7 @@ func readVariables(env types.Mapping, files []string) (types.Mapping, error) {
 			f, err = envfile.Decode(content)
 		}
 		if err == nil {
-			err = f.Parse(found, firstOf(env, found))
+			err = f.Parse(found, firstOf(env.Resolve, found))
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
@@ -46,9 +46,9 @@ func readVariables(env types.Mapping, files []string) (types.Mapping, error) {
 	return found, nil
 }
 
-func firstOf(a, b types.Mapping) envfile.Lookup {
+func firstOf(a envfile.Lookup, b types.Mapping) envfile.Lookup {
 	return func(name string) (string, bool) {
-		if v, ok := a[name]; ok {
+		if v, ok := a(name); ok {
 			return v, true
 		}
 		return b.Resolve(name)

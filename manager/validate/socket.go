@@ -9,6 +9,7 @@ import (
 
 	"shoal/api/assignment"
 	"shoal/internal/apierr"
+	"shoal/manager/query"
 )
 
 // validateSocketLabel refuses mistakes that would grant more access than intended.
@@ -29,4 +30,17 @@ func validateSocketLabel(spec *swarm.ServiceSpec) error {
 func unusedSocketLabel(c *swarm.ContainerSpec) bool {
 	return assignment.SocketAccess(c) != assignment.SocketCluster &&
 		!slices.ContainsFunc(c.Mounts, func(m mount.Mount) bool { return path.Ext(path.Clean(m.Source)) == ".sock" })
+}
+
+// socketDirectory returns the directory of the Docker socket, if c mounts it but not the socket itself.
+func socketDirectory(c *swarm.ContainerSpec) (dir string) {
+	for _, m := range query.Deref(c).Mounts {
+		switch source := path.Clean(m.Source); source {
+		case "/var/run", "/run":
+			dir = source
+		case "/var/run/docker.sock", "/run/docker.sock":
+			return ""
+		}
+	}
+	return dir
 }

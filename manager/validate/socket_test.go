@@ -17,6 +17,9 @@ func TestSocketLabel(t *testing.T) {
 		{container: "readonly", source: "/var/run/docker.sock", refusal: "use cluster, read-only or engine"},
 		{service: "read-only", source: "/var/run/docker.sock", refusal: "is a container label"},
 		{container: "read-only", source: "/var/run", warning: "not its directory"},
+		{source: "/var/run/", warning: "only the node's engine"},
+		{source: "/run", warning: "only the node's engine"},
+		{source: "/run/udev"},
 	} {
 		spec := &swarm.ServiceSpec{TaskTemplate: swarm.TaskSpec{ContainerSpec: &swarm.ContainerSpec{
 			Labels: map[string]string{assignment.SocketLabel: c.container},

@@ -24,6 +24,9 @@ func isTemplate(s string) bool { return strings.Contains(s, "{{") }
 // validateTemplates expands every field that may hold a template.
 func validateTemplates(spec *swarm.ServiceSpec) error {
 	c, err := dummyScope(spec).ExpandSpec(spec.TaskTemplate.ContainerSpec)
+	if err != nil && apierr.Field(err) != "Hostname" {
+		return invalid(apierr.Field(err), "%v; templates can use .Service, .Node and .Task; write %s for a literal {{", err, tasktemplate.LiteralBraces)
+	}
 	if err != nil {
 		return invalid(apierr.Field(err), "%v", err)
 	}

@@ -29,6 +29,8 @@ func ServiceWarnings(spec *swarm.ServiceSpec) (warnings []string) {
 	}
 	if unusedSocketLabel(spec.TaskTemplate.ContainerSpec) {
 		ignored("the label %s has no effect: mount /var/run/docker.sock itself, not its directory", assignment.SocketLabel)
+	} else if dir := socketDirectory(spec.TaskTemplate.ContainerSpec); dir != "" {
+		ignored("docker.sock in the mounted directory %s reaches only the node's engine: to see the cluster, mount /var/run/docker.sock itself", dir)
 	}
 	c := query.Deref(spec.TaskTemplate.ContainerSpec)
 	for i, line := range c.Hosts {

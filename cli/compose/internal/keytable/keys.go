@@ -78,7 +78,7 @@ func serviceRules() []Rule {
 		{s + ".blkio_config.device_write_bps.[]", "path rate", honoured, "as in `docker run`"},
 		{s + ".blkio_config.device_write_iops.[]", "path rate", honoured, "as in `docker run`"},
 		{s + ".devices.[]", "source target permissions", honoured, "as in `docker run --device`"},
-		{s + ".gpus.[]", "capabilities count device_ids driver options", honoured, "as in `docker run --gpus`"},
+		{s + ".gpus.[]", "capabilities count device_ids driver options", honoured, "claims [GPUs](../gpus.md)"},
 		{s, "ipc", honoured, "`none`, `private`, `shareable` or `host`"},
 		{s, "pid uts userns_mode", honoured, "`host` only"},
 		{s, "cpus mem_limit pids_limit", honoured, "same as `deploy.resources.limits`"},
@@ -113,7 +113,7 @@ func serviceRules() []Rule {
 		{s, "umask", refused, "Docker Engine has no such option: call umask in the container's command"},
 		{s, "use_api_socket", refused, "mount `/var/run/docker.sock` as a volume, and pass credentials as a secret"},
 		{s, "volumes_from", refused, "list the same volume under `volumes` in both services"},
-		{s, "network_mode", honoured, "`host`, `bridge`, `none`, or `service:NAME` for a [sidecar](../containers.md#sidecars)"},
+		{s, "network_mode", honoured, "`default`, `host`, `bridge`, `none`, or `service:NAME` for a [sidecar](../containers.md#sidecars)"},
 		{s, "networks", honoured, "defaults to the stack's `default` network"},
 		{s + ".networks.*", "aliases use_service_name_alias", honoured, "DNS aliases on that network"},
 		{s + ".networks.*", "priority", noted, "networks have no priority"},
@@ -140,13 +140,13 @@ func deployRules() []Rule {
 		{d, "replicas labels endpoint_mode", honoured, "as in Docker"},
 		{d + ".update_config", "parallelism delay failure_action monitor max_failure_ratio order", honoured, "as in Docker"},
 		{d + ".rollback_config", "parallelism delay failure_action monitor max_failure_ratio order", honoured, "as in Docker"},
-		{d + ".restart_policy", "condition delay max_attempts window", honoured, "as in Docker"},
+		{d + ".restart_policy", "condition delay max_attempts window", honoured, "as in Docker; `always` and `unless-stopped` mean `any`, and `no` means `none`"},
 		{d + ".placement", "constraints max_replicas_per_node", honoured, "as in Docker"},
 		{d + ".placement.preferences.[]", "spread", honoured, "as in Docker"},
 		{d + ".resources.limits", "cpus memory pids", honoured, "as in Docker"},
 		{d + ".resources.reservations", "cpus memory", honoured, "as in Docker"},
 		{d + ".resources.reservations.generic_resources.[].discrete_resource_spec", "kind value", honoured, "as in Docker"},
-		{d + ".resources.reservations.devices.[]", "capabilities count device_ids driver options", honoured, "as in `docker run --gpus`"},
+		{d + ".resources.reservations.devices.[]", "capabilities count device_ids driver options", honoured, "claims [GPUs](../gpus.md)"},
 	}
 }
 

@@ -1,0 +1,57 @@
+package compose
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+
+	"shoal/cli/compose/internal/envfile"
+	"shoal/cli/internal/localfile"
+)
+
+// brokenEnv is a .env file that cannot be read or parsed. It often belongs to the
+// application, so it is an error only if the compose files may depend on it.
+type brokenEnv struct {
+	err    error
+	words  map[string]bool // in the file; nil if it is unreadable
+	needed string          // a variable that was looked up, and that the file may set
+}
+
+// readDotEnv adds the variables of the project's .env, or records why it cannot.
+func (in *input) readDotEnv() {
+	in.broken.err = in.readEnv(nil)
+	if in.broken.err == nil {
+		return
+	}
+	content, readErr := localfile.Read(filepath.Join(in.dir, ".env"), maxFile)
+	text, decodeErr := envfile.Decode(content)
+	if readErr != nil || decodeErr != nil {
+		return
+	}
+	in.broken.words = map[string]bool{}
+	for _, word := range regexp.MustCompile(`[\pL\pN_.\[\]-]+`).FindAllString(string(text), -1) {
+		in.broken.words[word] = true
+	}
+}
+
+// lookup returns a variable that the compose files use.
+func (in *input) lookup(name string) (string, bool) {
+	in.dependOn(name)
+	return in.env.Resolve(name)
+}
+
+// dependOn records that the result depends on a variable.
+func (in *input) dependOn(name string) {
+	b := &in.broken
+	if _, set := in.env[name]; !set && b.err != nil && b.needed == "" && (b.words == nil || b.words[name]) {
+		b.needed = name
+	}
+}
+
+// check returns an error if the file may set a variable that was needed.
+func (b brokenEnv) check() error {
+	if b.needed == "" {
+		return nil
+	}
+	return fmt.Errorf("%w; the compose file uses %s, which this file may set", b.err, b.needed)
+}
