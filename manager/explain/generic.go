@@ -26,6 +26,9 @@ func genericText(v *state.View, s scheduler.Step) string {
 	if len(s.Holders) > 0 {
 		text += " (in use by " + holderText(v, s) + ")"
 	}
+	if s.Stopping {
+		text += " (tasks that are stopping still hold some)"
+	}
 	return text
 }
 
@@ -35,7 +38,7 @@ func genericFixes(v *state.View, t *state.Task, refusals []scheduler.Refusal) []
 	for _, r := range refusals {
 		s := r.Steps[0]
 		switch {
-		case len(r.Steps) > 1:
+		case len(r.Steps) > 1, s.Stopping:
 		case r.Lacks(scheduler.LowerGeneric, scheduler.ReleaseGeneric) && blocksOwnUpdate(v, t, r.NodeID):
 			reorder = "shoal service update --force --update-order stop-first --rollback-order stop-first " + serviceName(v, t.ServiceID) +
 				" # start-first needs a spare " + s.Key

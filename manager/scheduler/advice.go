@@ -65,6 +65,7 @@ type Step struct {
 	Amount, Was int64
 	Free        int64    // of what is reserved, exactly; below 0: more is in use than there is
 	Holders     []string // ids of services
+	Stopping    bool     // tasks that are stopping hold some of Key
 
 	Capabilities []string // that the node lacks
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/internal/gpu"
+	"shoal/internal/taskstate"
 )
 
 // claims are generic resources that were taken on a node for one task.
@@ -137,7 +138,8 @@ func mendGeneric(a *adviser, n *nodeInfo) (faults []fault) {
 			continue
 		}
 		free, advertised := n.freeGeneric(w.kind), n.names(w.kind)
-		s := Step{Kind: LowerGeneric, Key: w.kind, Amount: max(free, 0), Was: w.total(), Free: free, Holders: a.genericHolders(n, w.kind)}
+		s := Step{Kind: LowerGeneric, Key: w.kind, Amount: max(free, 0), Was: w.total(), Free: free}
+		s.Holders, s.Stopping = a.genericHolders(n, w.kind)
 		unknown := slices.DeleteFunc(slices.Clone(w.names), func(name string) bool { return slices.Contains(advertised, name) })
 		switch {
 		case len(unknown) > 0:
@@ -150,16 +152,21 @@ func mendGeneric(a *adviser, n *nodeInfo) (faults []fault) {
 	return faults
 }
 
-// genericHolders returns the services whose tasks hold resources of a kind on a node.
-func (a *adviser) genericHolders(n *nodeInfo, kind string) (ids []string) {
+// genericHolders returns the services whose tasks hold resources of a kind on a node,
+// and whether tasks that are stopping hold any.
+func (a *adviser) genericHolders(n *nodeInfo, kind string) (ids []string, stopping bool) {
 	ofKind := func(r swarm.GenericResource) bool {
 		return gpu.KindOf(r) == kind || gpu.KindOf(r) == uncountedGPU && kind == n.gpus().Kind
 	}
 	for t := range a.nodes.view.TasksOfNode(n.node.ID) {
-		if takes(t) && slices.ContainsFunc(a.nodes.heldBy(t), ofKind) {
+		switch {
+		case !takes(t) || !slices.ContainsFunc(a.nodes.heldBy(t), ofKind):
+		case t.Desired > taskstate.Complete:
+			stopping = true
+		default:
 			ids = append(ids, t.ServiceID)
 		}
 	}
 	slices.Sort(ids)
-	return slices.Compact(ids)
+	return slices.Compact(ids), stopping
 }

@@ -3,6 +3,7 @@ package scheduler
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/swarm"
@@ -76,5 +77,16 @@ func TestGPUClaims(t *testing.T) {
 		if strings.Join(got, " ") != c.want {
 			t.Errorf("%s: got %v, want %s", c.name, got, c.want)
 		}
+	}
+}
+
+func TestStoppingTasksAreNotListedAsHolders(t *testing.T) {
+	v := storeOf(service("ai", wantGeneric("gpu", 1)), pending("ai", 1), []state.Object{
+		statetest.Node("n1", resourcesOf("gpu", 0, "a")),
+		statetest.Task("old", "ai", 9, "n1", claimed("gpu", 0, "a"), statetest.Desired(taskstate.Remove)),
+	}).View()
+	refusals, _ := Examine(v, v.Task("ai.001"), time.Now())
+	if s := refusals[0].Steps[0]; !s.Stopping || len(s.Holders) > 0 {
+		t.Errorf("got %+v", s)
 	}
 }
