@@ -211,7 +211,9 @@ func badSpecs() []badSpec {
 		{"memory limit", limits(swarm.Limit{MemoryBytes: 4<<20 - 1}), 400, "invalid memory value 4194303: Must be at least 4MiB"},
 		{"cpu reservation", reserve(swarm.Resources{NanoCPUs: 1}), 400, "Resources.Reservations.NanoCPUs"},
 		{"memory reservation", reserve(swarm.Resources{MemoryBytes: -1}), 400, "Resources.Reservations.MemoryBytes"},
-		{"resource without name", reserve(swarm.Resources{GenericResources: []swarm.GenericResource{{NamedResourceSpec: &swarm.NamedGenericResource{Kind: "GPU"}}}}), 400, "requires a Kind"},
+		{"resource without name", reserve(swarm.Resources{GenericResources: []swarm.GenericResource{
+			{NamedResourceSpec: &swarm.NamedGenericResource{Kind: "GPU"}},
+		}}), 400, "requires a Kind"},
 		{"resource without kind", reserve(swarm.Resources{GenericResources: []swarm.GenericResource{{}}}), 400, "GenericResources[0]: a DiscreteResourceSpec with a Kind is missing"},
 		{"resource of nothing", reserve(swarm.Resources{GenericResources: []swarm.GenericResource{discrete("GPU", 0)}}), 400, "invalid value 0 of GPU"},
 		{"resource twice", reserve(swarm.Resources{GenericResources: []swarm.GenericResource{discrete("GPU", 1), discrete("GPU", 1)}}), 400, "GenericResources[1]: GPU is requested twice"},

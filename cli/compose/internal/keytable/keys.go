@@ -140,7 +140,10 @@ func deployRules() []Rule {
 		{d, "replicas labels endpoint_mode", honoured, "as in Docker"},
 		{d + ".update_config", "parallelism delay failure_action monitor max_failure_ratio order", honoured, "as in Docker"},
 		{d + ".rollback_config", "parallelism delay failure_action monitor max_failure_ratio order", honoured, "as in Docker"},
-		{d + ".restart_policy", "condition delay max_attempts window", honoured, "as in Docker; `always` and `unless-stopped` mean `any`, and `no` means `none`"},
+		{
+			d + ".restart_policy", "condition delay max_attempts window", honoured,
+			"as in Docker; `always` and `unless-stopped` mean `any`, and `no` means `none`",
+		},
 		{d + ".placement", "constraints max_replicas_per_node", honoured, "as in Docker"},
 		{d + ".placement.preferences.[]", "spread", honoured, "as in Docker"},
 		{d + ".resources.limits", "cpus memory pids", honoured, "as in Docker"},
