@@ -2,6 +2,8 @@ package client_test
 
 import (
 	"context"
+	"io"
+	"net/http"
 
 	"shoal/api/access"
 	"shoal/api/client"
@@ -9,7 +11,9 @@ import (
 )
 
 func accessRequests(ctx context.Context, c *client.Client) map[string]error {
+	archive := func() (io.ReadCloser, error) { return http.NoBody, nil }
 	return map[string]error{
+		"POST /shoal/v1/images/upload?name=web":     errOf(c.UploadImage(ctx, "web", archive)),
 		"GET /shoal/v1/whoami":                      errOf(c.Whoami(ctx)),
 		"GET /shoal/v1/tokens":                      errOf(c.ListTokens(ctx)),
 		"POST /shoal/v1/tokens":                     errOf(c.CreateToken(ctx, access.CreateRequest{Name: "ci"})),

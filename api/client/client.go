@@ -40,7 +40,8 @@ const (
 
 // Config selects a daemon. The zero value selects the local one.
 type Config struct {
-	// Host is unix:///PATH or tcp://HOST:PORT.
+	// Host is unix:///PATH or tcp://HOST:PORT. Several tcp:// addresses of one cluster's managers
+	// may be separated by commas: requests then continue on the next one during an outage.
 	Host string
 	// CAFile, CertFile and KeyFile are the PEM files that `shoal certificate`
 	// writes. A tcp:// host requires all three, or a token.
@@ -54,11 +55,12 @@ type Config struct {
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// Client calls one daemon. It is safe for concurrent use.
+// Client calls one daemon, or any of several managers. It is safe for concurrent use.
 type Client struct {
 	*docker.Client
 	host, baseURL, userAgent string
-	authorization            string // a header value; secret
+	authorization            string    // a header value; secret
+	failover                 *failover // nil with one address
 }
 
 // New returns a client without connecting. Close releases its idle connections.
@@ -78,6 +80,13 @@ func New(c Config) (*Client, error) {
 	case c.Dial != nil:
 		opts[0] = docker.WithHost("tcp://shoal")
 		opts = append(opts, docker.WithHTTPClient(&http.Client{Transport: &http.Transport{DialContext: c.Dial}, CheckRedirect: docker.CheckRedirect}))
+	case len(SplitHosts(host)) > 1:
+		client.failover, err = newFailover(c, SplitHosts(host))
+		if err != nil {
+			return nil, err
+		}
+		opts[0] = docker.WithHost("tcp://shoal")
+		opts = append(opts, docker.WithHTTPClient(&http.Client{Transport: client.failover.transport(), CheckRedirect: docker.CheckRedirect}))
 	case scheme == "unix" && c.CAFile+c.CertFile+c.KeyFile == "":
 	case scheme == "tcp" && c.Token != "":
 		opts = append(opts, withTokenTLS(token, c.CAFile))
@@ -92,6 +101,17 @@ func New(c Config) (*Client, error) {
 		return nil, fmt.Errorf("connect to %s: %w", host, err)
 	}
 	return client, nil
+}
+
+// Close releases idle connections.
+func (c Client) Close() error {
+	err := c.Client.Close()
+	if c.failover != nil {
+		for _, manager := range c.failover.managers {
+			err = errors.Join(err, manager.Close())
+		}
+	}
+	return err
 }
 
 var errNoResponse = errors.New("no response")
