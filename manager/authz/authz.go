@@ -27,20 +27,9 @@ func Authorize(c Caller, rt route.Route, path string) error {
 	case slices.Equal(rt.Roles, []route.Role{route.Local}):
 		return apierr.Denied("%s: %s is only available on the local socket", c, path)
 	case c.Rights != nil:
-		return apierr.Denied("permission denied: %s may not %s %s (%s): it requires %s; ask an admin for access", c, action(rt.Verb), rt.Resource, path, requirement(rt))
+		return apierr.Denied("permission denied: %s may not %s: it requires %s; ask an admin for access", c, action(rt, path), requirement(rt))
 	}
 	return apierr.Denied("%s may not call %s", c, path)
-}
-
-func action(verb route.Verb) string {
-	switch verb {
-	case route.Exec:
-		return "access"
-	case route.Proxy:
-		return "use the"
-	default:
-		return string(verb)
-	}
 }
 
 func requirement(rt route.Route) string {
