@@ -38,6 +38,7 @@ func tree(s *command.Shell, daemon cluster.DaemonFunc) *command.Command {
 			withTopic("Troubleshooting Commands",
 				system.StatusCommand(s), ui.Command(s), system.WhyCommand(s), system.DoctorCommand(s), cluster.PreflightCommand(s), system.EventsCommand(s)),
 			withTopic("Security Commands",
+				token.LoginCommand(s), token.LogoutCommand(s),
 				token.Command(s), cluster.CertificateCommand(s), token.WhoamiCommand(s), cluster.CACommand(s), cluster.UnlockCommand(s), cluster.UnlockKeyCommand(s), cluster.AuditCommand(s)),
 			withTopic("Backup and Recovery Commands",
 				cluster.BackupCommand(s), cluster.RestoreCommand(s), cluster.RecoverCommand(s)),

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -42,7 +43,8 @@ type Host struct {
 // GlobalFlags returns the flags of the root command.
 func (s *Shell) GlobalFlags() *Flags {
 	f := &Flags{}
-	f.Text(&s.Host.Addr, "host,H", "Daemon to connect to: unix://PATH, ssh://[USER@]HOST, or tcp://HOST:PORT with the TLS flags or SHOAL_TOKEN (env SHOAL_HOST)").Def(client.DefaultHost)
+	f.Text(&s.Host.Addr, "host,H", "Daemon to connect to: unix://PATH, ssh://[USER@]HOST, "+
+		"or tcp://HOST:PORT[,...] with the TLS flags or SHOAL_TOKEN (env SHOAL_HOST)").Def(client.DefaultHost)
 	f.Text(&s.Host.context, "context", "Docker context to connect to")
 	f.Text(&s.Host.ca, "tlscacert", "Trust certificates signed by the CA in this file")
 	f.Text(&s.Host.cert, "tlscert", "Client certificate file")
@@ -88,17 +90,37 @@ func (h Host) resolve(getenv func(string) string, local bool) (Host, error) {
 	case getenv("SHOAL_HOST") != "":
 		h.Addr, name = getenv("SHOAL_HOST"), "SHOAL_HOST"
 	case !local:
-		h, err = h.fromDocker(getenv)
+		h, err = h.fromLogin(getenv)
 	}
 	if err != nil {
 		return h, err
 	}
 	h.Addr = cmp.Or(h.Addr, client.DefaultHost)
-	h.token = strings.TrimSpace(getenv("SHOAL_TOKEN"))
-	if dir := getenv("DOCKER_CERT_PATH"); dir != "" {
+	h, err = h.withCredentials(getenv)
+	if err != nil {
+		return h, err
+	}
+	for _, addr := range client.SplitHosts(h.Addr) {
+		one := h
+		one.Addr = addr
+		if err := one.check(name); err != nil {
+			return h, err
+		}
+	}
+	return h, nil
+}
+
+func (h Host) withCredentials(getenv func(string) string) (_ Host, err error) {
+	h.token = cmp.Or(h.token, strings.TrimSpace(getenv("SHOAL_TOKEN")))
+	if h.token == "" && h.cert == "" && strings.HasPrefix(h.Addr, "tcp://") {
+		h, err = h.withStoredToken(getenv)
+	}
+	// In a pipeline, the certificates may be those of the engine that builds.
+	otherEngine := getenv("DOCKER_HOST") != "" && !slices.Contains(client.SplitHosts(h.Addr), getenv("DOCKER_HOST"))
+	if dir := getenv("DOCKER_CERT_PATH"); dir != "" && (h.token == "" || !otherEngine) {
 		h = h.withCertificates(dir)
 	}
-	return h, h.check(name)
+	return h, err
 }
 
 func (h Host) check(name string) error {
@@ -165,6 +187,9 @@ func (h Host) PermissionError() error {
 
 func (h Host) clientConfig() (client.Config, error) {
 	c := client.Config{Host: h.Addr, CAFile: h.ca, CertFile: h.cert, KeyFile: h.key, Token: h.token}
+	if len(client.SplitHosts(h.Addr)) > 1 {
+		return c, nil
+	}
 	u, err := url.Parse(h.Addr)
 	if err != nil || u.Scheme != "ssh" {
 		return c, err

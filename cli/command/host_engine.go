@@ -2,9 +2,12 @@ package command
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/docker/cli/cli/connhelper"
 	docker "github.com/docker/docker/client"
+
+	"shoal/api/client"
 )
 
 // OwnEngine returns a client of the Docker Engine that the docker CLI would use. If
@@ -14,7 +17,7 @@ func (s *Shell) OwnEngine() (*docker.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	if h.Addr == s.connected.Addr {
+	if slices.Contains(client.SplitHosts(s.connected.Addr), h.Addr) {
 		h = Host{}
 	}
 	addr := cmp.Or(h.Addr, docker.DefaultDockerHost)

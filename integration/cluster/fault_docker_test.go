@@ -43,6 +43,7 @@ func TestFaults(t *testing.T) {
 		{"a dead node is removed by force and can join again", removedNode},
 		{"a power cut of all daemons loses nothing", allDaemons},
 		{"a host that loses power comes back", powerCut},
+		{"a client continues on another manager", clientFailover}, // last: it demotes a manager
 	} {
 		if !t.Run(part.name, func(t *testing.T) { part.run(t, s) }) {
 			return // what follows would only fail as well

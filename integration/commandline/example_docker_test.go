@@ -32,6 +32,9 @@ func TestExamples(t *testing.T) {
 	for _, e := range cli.Examples() {
 		h := s.ByName(e.Host)
 		line := strings.NewReplacer("SHMTKN-1-...", token, "192.0.2.1", s.Host(1).Addr).Replace(e.Line)
+		if strings.HasPrefix(line, "shoal login") || line == "shoal logout" { // keep the developer's own login
+			line = "DOCKER_CONFIG=login " + line
+		}
 		if e.Endless {
 			line = "timeout --preserve-status --signal INT 2 " + line
 		} else {

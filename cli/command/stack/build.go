@@ -59,7 +59,9 @@ func newBuilder(s *command.Shell, api *client.Client) (build.Builder, error) {
 	}
 	credentials := map[string]registry.AuthConfig{}
 	for host, c := range stored {
-		credentials[host] = registry.AuthConfig(c)
+		if !strings.Contains(host, command.LoginDomain) { // no engine gets the cluster's token
+			credentials[host] = registry.AuthConfig(c)
+		}
 	}
 	b := build.Builder{Client: api.Client, Credentials: credentials, Progress: s.Err, PushAuth: func(image string) (string, error) {
 		found, err := s.Credentials(image)

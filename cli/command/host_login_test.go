@@ -1,0 +1,49 @@
+package command
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+const fakeHelper = `#!/bin/sh
+case $1 in
+store) cat >"$0.stored";;
+get) cat "$0.stored";;
+erase) rm "$0.stored";;
+esac
+`
+
+func TestStoredLogin(t *testing.T) {
+	const a, b, other = "tcp://a.invalid:2377", "tcp://b.invalid:2377", "tcp://c.invalid:2377"
+	for _, helper := range []string{"", "fake"} {
+		dir := t.TempDir()
+		t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+		var stderr strings.Builder
+		s := &Shell{Err: &stderr, Getenv: func(key string) string { return map[string]string{"DOCKER_CONFIG": dir}[key] }}
+		if err := errors.Join(
+			os.WriteFile(filepath.Join(dir, "docker-credential-fake"), []byte(fakeHelper), 0o700),
+			os.WriteFile(filepath.Join(dir, "config.json"), []byte(`{"credsStore":"`+helper+`"}`), 0o600),
+			s.storeLogin(login{Hosts: []string{a, b}}, "hunter2"),
+		); err != nil {
+			t.Fatal(err)
+		}
+		data, _ := os.ReadFile(loginPath(dir))
+		if plain := helper == ""; strings.Contains(string(data), "hunter2") != plain || (stderr.Len() > 0) != plain {
+			t.Errorf("helper %q: stored %s and warned %q", helper, data, &stderr)
+		}
+		for addr, want := range map[string]string{"": "hunter2", b: "hunter2", other: "", a + "," + other: "", "ssh://a.invalid": ""} {
+			h, err := Host{Addr: addr}.resolve(s.Getenv, false)
+			if h.token != want {
+				t.Errorf("helper %q: host %q gets the token %q: %v", helper, addr, h.token, err)
+			}
+		}
+		_, err := s.Logout()
+		left, _ := os.ReadDir(dir)
+		if err != nil || len(left) != 2 {
+			t.Errorf("helper %q: logout left %v: %v", helper, left, err)
+		}
+	}
+}
