@@ -80,6 +80,9 @@ func (c *Command) checkOperands(args []string) error {
 	case c.Max >= 0 && n > c.Max:
 		return usageError(1, c, "shoal: '%s' requires at most %s", c.Path(), plural(c.Max))
 	}
+	if c.StopAtOperand { // the others are arguments of a program
+		args = args[:c.Min]
+	}
 	for _, arg := range args {
 		if strings.TrimSpace(arg) == "" {
 			return usageError(1, c, "shoal: '%s' was given an empty argument", c.Path())

@@ -11,6 +11,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/access"
 	"shoal/api/appspec"
 	"shoal/api/client"
 	"shoal/api/stackspec"
@@ -136,7 +137,7 @@ func (c *Command) waiting(w string) *Flag {
 
 // operandNames asks the daemon for names; without one there are none.
 func (s *Shell) operandNames(ctx context.Context, c *Command) []string {
-	if !slices.Contains([]string{"service", "node", "network", "volume", "secret", "config", "stack", "release"}, c.Completes) {
+	if !slices.Contains([]string{"service", "node", "network", "volume", "secret", "config", "stack", "release", "token"}, c.Completes) {
 		return strings.Fields(c.Completes)
 	}
 	api, err := s.Connect()
@@ -177,6 +178,9 @@ func objectNames(ctx context.Context, api *client.Client, kind string) []string 
 	case "stack":
 		stacks, _ := api.ListStacks(ctx)
 		return namesOf(stacks, func(s stackspec.Stack) string { return s.Name })
+	case "token":
+		tokens, _ := api.ListTokens(ctx)
+		return namesOf(tokens, func(t access.Credential) string { return t.Name })
 	case "release":
 		releases, _ := api.ListReleases(ctx)
 		return namesOf(releases, func(r appspec.Release) string { return r.Name })

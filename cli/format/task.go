@@ -38,8 +38,8 @@ type TaskView struct {
 	Bound map[string][]runspec.Port
 }
 
-// TaskRows makes rows in natural order of their names, the newest task of a
-// slot first.
+// TaskRows makes rows in natural order of their names. In a slot, a task that serves
+// is first, and then the newest.
 func TaskRows(tasks []swarm.Task, v TaskView) []TaskRow {
 	type named struct {
 		swarm.Task
@@ -56,6 +56,9 @@ func TaskRows(tasks []swarm.Task, v TaskView) []TaskRow {
 	sort.SliceStable(list, func(i, j int) bool {
 		if list[i].full != list[j].full {
 			return NaturalLess(list[i].full, list[j].full)
+		}
+		if serves(list[i].Task) != serves(list[j].Task) {
+			return serves(list[i].Task)
 		}
 		return list[j].CreatedAt.Before(list[i].CreatedAt)
 	})
@@ -93,4 +96,8 @@ func (v TaskView) row(t swarm.Task) TaskRow {
 	}
 	r.Ports = strings.Join(published, ",")
 	return r
+}
+
+func serves(t swarm.Task) bool {
+	return t.Status.State == swarm.TaskStateRunning && t.DesiredState == swarm.TaskStateRunning
 }

@@ -9,6 +9,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/converge"
+	"shoal/api/jobspec"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
@@ -81,6 +82,9 @@ func jobStatus(v *state.View, s *state.Service) *swarm.ServiceStatus {
 	}
 	if m := s.Spec.Mode.ReplicatedJob; m != nil && m.MaxConcurrent != nil {
 		status.DesiredTasks = *m.MaxConcurrent
+		if result, final := v.JobResult(s); final && result.State == jobspec.Succeeded { // also without tasks, as after a rollback
+			status.CompletedTasks = max(status.CompletedTasks, Deref(m.TotalCompletions))
+		}
 	}
 	return status
 }

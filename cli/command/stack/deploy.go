@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"shoal/api/client"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/command/service"
+	"shoal/cli/compose"
 	"shoal/cli/format"
 	"shoal/cli/progress"
 	"shoal/internal/apierr"
@@ -60,14 +62,15 @@ func stackDeploy(s *command.Shell) *command.Command {
 	d.Toggle(&d.wait.Quiet, "quiet,q", "Suppress progress output")
 	d.Add(&command.Span{P: &d.wait.Timeout}, "duration", "wait-timeout", "Fail with exit code 124 if the services have not converged after this duration").Def("0 = no timeout")
 	return &command.Command{
-		Name: "deploy", Aliases: []string{"up"}, Operands: "[OPTIONS] STACK", Short: "Deploy a new stack or update an existing stack",
+		Name: "deploy", Aliases: []string{"up"}, Operands: "[OPTIONS] [STACK]", Short: "Deploy a new stack or update an existing stack",
 		Long: "Applies compose files, or Kubernetes manifests and directories of them, as one change and waits until all services have converged. Unchanged services are not restarted.\n" +
-			"If a service fails, the whole stack is rolled back, unless --atomic=false is given.\n\n" +
+			"If a service fails, the whole stack is rolled back, unless --atomic=false is given.\n" +
+			"STACK defaults to COMPOSE_PROJECT_NAME, and then to the name in the compose file.\n\n" +
 			"Exit codes: 0 converged or no changes, 1 rejected or failed, 124 timed out, 125 bad flag, 130 interrupted (the deployment continues).\n" +
 			"With --plan: 0 no changes, 2 changes, 1 rejected.",
-		Flags: d.Flags, Min: 1, Max: 1, Completes: "stack", Reports: true,
+		Flags: d.Flags, Max: 1, Completes: "stack", Reports: true,
 		Run: onStack(s, func(ctx context.Context, api *client.Client, args []string) error {
-			return runStackDeploy(ctx, s, api, d, args[0])
+			return runStackDeploy(ctx, s, api, d, strings.Join(args, ""))
 		}),
 	}
 }
@@ -80,13 +83,13 @@ func stackPlan(s *command.Shell) *command.Command {
 	d.Toggle(&d.resetReplicas, "reset-replicas", "Include resetting the replica counts of autoscaled services")
 	d.Add((*command.TemplateValue)(&d.format), "string", "format", "Print with TEMPLATE (Go template) or \"json\"")
 	return &command.Command{
-		Name: "plan", Operands: "[OPTIONS] STACK", Short: "Preview the changes that a deployment would make",
+		Name: "plan", Operands: "[OPTIONS] [STACK]", Short: "Preview the changes that a deployment would make",
 		Long: "Lists each service, network, secret, config and claim to be created, updated, recreated or removed,\n" +
 			"the changed fields, and the nodes chosen for new tasks. Values that look like secrets are redacted.\n\n" +
 			"Exit codes: 0 no changes, 2 changes, 1 rejected, 125 bad flag.",
-		Flags: d.Flags, Min: 1, Max: 1, Completes: "stack",
+		Flags: d.Flags, Max: 1, Completes: "stack",
 		Run: onStack(s, func(ctx context.Context, api *client.Client, args []string) error {
-			return runStackDeploy(ctx, s, api, d, args[0])
+			return runStackDeploy(ctx, s, api, d, strings.Join(args, ""))
 		}),
 	}
 }
@@ -96,6 +99,9 @@ func runStackDeploy(ctx context.Context, s *command.Shell, api *client.Client, d
 	spec, err := readStack(ctx, s, api, d, name)
 	if err != nil {
 		return err
+	}
+	if project, ok := d.source.(*compose.Project); ok {
+		name = project.Name
 	}
 	return deployStack(ctx, s, api, d, name, *spec)
 }

@@ -2,6 +2,7 @@ package stack
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -48,6 +49,9 @@ func ClusterValues(ctx context.Context, api *client.Client) (*kube.Cluster, erro
 
 // readManifests translates Kubernetes manifests, and resolves their images.
 func readManifests(ctx context.Context, s *command.Shell, api *client.Client, d *deployFlags, name string, files []kube.File) (*stackspec.Spec, error) {
+	if name == "" {
+		return nil, errors.New("a stack name is required for Kubernetes manifests: pass it as an argument")
+	}
 	result, err := kube.Translate(name, files, kube.Options{IgnoreKinds: d.compose.ignoreKinds, Cluster: func() (*kube.Cluster, error) {
 		return ClusterValues(ctx, api)
 	}})

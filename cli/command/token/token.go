@@ -23,7 +23,7 @@ func Command(s *command.Shell) *command.Command {
 		Name: "token", Short: "Manage access tokens and their roles",
 		Commands: []*command.Command{create(s), list(s), {
 			Name: "rm", Aliases: []string{"remove"}, Operands: "NAME [NAME...]", Short: "Revoke tokens or certificates, and end their open streams", Min: 1, Max: -1,
-			Run: s.ForEach((*client.Client).RemoveToken),
+			Completes: "token", Run: s.ForEach((*client.Client).RemoveToken),
 		}},
 	}
 }
