@@ -2,6 +2,8 @@ package cli
 
 import (
 	"encoding/json"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -38,6 +40,20 @@ func TestDryRunSucceedsWithChanges(t *testing.T) {
 	for flag, want := range map[string]int{"--dry-run": 0, "--plan": 2} {
 		if stdout, stderr, code := f.run(t, "stack", "deploy", flag, "-c", file, "shop"); code != want || !strings.Contains(stdout, "create") {
 			t.Errorf("%s: exit %d, stdout %s, stderr %s", flag, code, stdout, stderr)
+		}
+	}
+}
+
+func TestStackNameDefaultsAsInCompose(t *testing.T) {
+	f := newCluster(t)
+	file := filepath.Join(t.TempDir(), "compose.yaml")
+	if err := os.WriteFile(file, []byte("name: named\nservices: {web: {image: 'nginx:1'}}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for variable, want := range map[string]string{"": "named_web", "staging": "staging_web"} {
+		t.Setenv("COMPOSE_PROJECT_NAME", variable)
+		if stdout, stderr, code := f.run(t, "stack", "deploy", "-c", file); code != 0 || !strings.Contains(stdout, want) {
+			t.Errorf("%q: exit %d, stdout %s, stderr %s", variable, code, stdout, stderr)
 		}
 	}
 }

@@ -86,7 +86,7 @@ func (in *input) load(ctx context.Context, stack string) (*Project, error) {
 	if err := s.report.err(); err != nil {
 		return nil, err
 	}
-	name := cmp.Or(stack, s.name, in.env[projectName])
+	name := cmp.Or(stack, in.env[projectName], s.name)
 	if err := checkStackName(name); err != nil {
 		in.dependOn(projectName)
 		return nil, err

@@ -83,7 +83,7 @@ func readStack(ctx context.Context, s *command.Shell, api *client.Client, d *dep
 	if err != nil {
 		return nil, err
 	}
-	return &p.Spec, resolveImages(ctx, s, api, &d.images, name, &p.Spec, built)
+	return &p.Spec, resolveImages(ctx, s, api, &d.images, p.Name, &p.Spec, built)
 }
 
 // rightsFor returns the caller's rights if they affect how a project is deployed, and otherwise an admin's.

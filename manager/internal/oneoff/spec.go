@@ -47,6 +47,9 @@ func deriveSpec(v *state.View, parent *state.Service, replica *state.Task, servi
 	removeTraffic(&spec)
 	applyRequest(&spec, r)
 	useDataOf(&spec.TaskTemplate, parent, replica)
+	if replica.NodeID == "" { // any node may be chosen, and must not put an empty directory in place of the data
+		spec.Run.Binds = slices.DeleteFunc(spec.Run.Binds, func(b runspec.Bind) bool { return b.Archive == "" })
+	}
 	err = validate.CheckSpec(&spec)
 	return spec, err
 }
@@ -101,7 +104,7 @@ func useDataOf(task *swarm.TaskSpec, parent *state.Service, replica *state.Task)
 		if source, err := scope.Expand(m.Source); err == nil { // the worker reports an error
 			m.Source = source
 		}
-		sameNode = sameNode || m.Type == mount.TypeBind || tasktemplate.RefersTo(m.Source, ".Node")
+		sameNode = sameNode || m.Type == mount.TypeBind && m.Source != stackspec.ShippedSource || tasktemplate.RefersTo(m.Source, ".Node")
 	}
 	if sameNode && replica.NodeID != "" {
 		task.Placement = cmp.Or(task.Placement, &swarm.Placement{})
