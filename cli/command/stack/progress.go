@@ -171,7 +171,7 @@ func stackFrame(s stackSight) format.Frame {
 func briefFrame(s stackSight) format.Frame {
 	f := stackFrame(stackSight{stack: s.stack})
 	phase := s.stack.Phase
-	if phase == stackspec.Deployed || phase == stackspec.RolledBack {
+	if phase == stackspec.Deployed || phase == stackspec.RolledBack && len(f.Bars) > 0 {
 		return format.Frame{Bars: f.Bars, Footer: f.Header}
 	}
 	f.Header = fmt.Sprintf("stack %s: %s%s", s.stack.Name, phase, because(s.stack.Message))

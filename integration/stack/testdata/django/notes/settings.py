@@ -4,7 +4,7 @@ SECRET_KEY = Path("/run/secrets/password").read_text()
 ALLOWED_HOSTS = ["*"]
 INSTALLED_APPS = ["notes"]
 ROOT_URLCONF = "notes.wsgi"
-TIME_ZONE = "UTC"
+TIME_ZONE = "Etc/UTC"
 DATABASES = {
     "default": {
         "ENGINE": "django.db.backends.postgresql",
