@@ -85,6 +85,8 @@ func requests(t *testing.T) map[string]error {
 		"GET /shoal/v1/services/web/revisions":               errOf(c.ServiceRevisions(ctx, "web")),
 		"POST /shoal/v1/services/web/rollback":               errOf(c.RollbackService(ctx, "web", 0)),
 		"POST /shoal/v1/services/web/rollback?to=2":          errOf(c.RollbackService(ctx, "web", 2)),
+		"POST /shoal/v1/services/web/run":                    errOf(c.CreateOneOff(ctx, "web", api.OneOffRequest{})),
+		"POST /shoal/v1/services/web/heartbeat":              errOf(c.RenewOneOff(ctx, "web", api.OneOffHeartbeat{})),
 		"POST /shoal/v1/services/web/pause":                  errOf(c.PauseUpdate(ctx, "web")),
 		"POST /shoal/v1/services/web/resume":                 errOf(c.ResumeUpdate(ctx, "web")),
 		"POST /shoal/v1/services/web/abort":                  errOf(c.AbortUpdate(ctx, "web")),

@@ -23,7 +23,7 @@ const Label = "com.docker.stack.namespace"
 // the digest that was found for it. It is Docker's too.
 const ImageLabel = "com.docker.stack.image"
 
-// OneOffLabel is on the temporary service of "shoal run" and its container, with the name of the original service.
+// OneOffLabel is on the temporary service of "shoal run", with the name of the original service.
 const OneOffLabel = "shoal.one-off"
 
 // Spec is a stack as one deploy describes it. Names are those of the cluster:

@@ -29,7 +29,7 @@ func django(t *testing.T, s *harness.Site) {
 
 	end := s.StartLoad(t, 10)
 	ci("mv 0002_text.py notes/migrations && echo 'import missing' >>notes/wsgi.py && "+deploy+"-m 'add text'", 1,
-		"No module named 'missing'", "rolling back to revision 1", "the stack was rolled back")
+		"has failed: service notes_web", "rolling back to revision 1", "the stack was rolled back")
 	// Each run of the migration has added a row, and the second one a column.
 	ci(`echo 'select count(*), count(text) from notes_note' | ci run -i -e PGPASSWORD=hunter2 notes_db psql -At -h db -U postgres`, 0, "2|0")
 	ci("ci run notes_web python3 -m django showmigrations", 0, "[X] 0001_initial")
@@ -39,7 +39,7 @@ func django(t *testing.T, s *harness.Site) {
 
 	ci("ci stack history notes", 0, "token pipeline", "add text", "automatic", "rollback to 1")
 	ci("ci stack rollback notes", 1, "no previous revision that worked")
-	ci("ci run notes_db sh -c 'cat /data/pg/pg_hba.conf; exit 7'", 7, "scram-sha-256")
+	ci("ci run notes_db sh -c 'tail -1 /data/pg/pg_hba.conf; exit 7'", 7, "scram-sha-256")
 	ci("ci run notes_web no-such-program", 125, "executable file not found")
 	ci("ci exec notes_web cat gunicorn.conf.py && ci ps notes", 0, "preload_app", "notes_web.2")
 	ci("ci stack rm notes", 0)

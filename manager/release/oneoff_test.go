@@ -11,6 +11,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/appspec"
+	"shoal/api/assignment"
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
 )
@@ -33,6 +34,7 @@ func TestOneOffLivesAsLongAsItsClient(t *testing.T) {
 		content := chart("endless")
 		content.Spec.Services[0].EndpointSpec = &swarm.EndpointSpec{Ports: []swarm.PortConfig{{TargetPort: 80, PublishedPort: 80}}}
 		content.Spec.Services[0].TaskTemplate.Networks[0].Aliases = []string{"web"}
+		content.Spec.Services[0].Labels = map[string]string{"traefik.enable": "true", assignment.SocketLabel: "read-only"}
 		c.succeeds("", c.deploy(content))
 		c.refused("/shoal/v1/services/shop_web/run", api.OneOffRequest{}, "feature level")
 		c.finalize()
@@ -43,6 +45,8 @@ func TestOneOffLivesAsLongAsItsClient(t *testing.T) {
 		if s := c.store.View().Service(o.ServiceID); !o.Prepared || len(s.Endpoint.Ports)+len(s.Spec.TaskTemplate.Networks[0].Aliases) > 0 {
 			t.Fatalf("%+v has the service %+v", o, s)
 		}
+		c.equal("labels", fmt.Sprint(c.store.View().Service(o.ServiceID).Spec.Labels),
+			"map[com.docker.stack.namespace:shop shoal.docker-socket:read-only shoal.one-off:shop_web]")
 		renew := func() { o = c.renew(o, o.TaskID) }
 		c.start("", c.deploy(chart("web:2"))) // it neither prunes the task nor waits for it
 		c.equal("error", c.finish(renew).Error, "")

@@ -12,6 +12,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/assignment"
 	"shoal/api/runspec"
 	"shoal/api/schedspec"
 	"shoal/api/stackspec"
@@ -38,10 +39,8 @@ func deriveSpec(v *state.View, parent *state.Service, replica *state.Task, servi
 	}
 	name := parent.Spec.Name
 	spec.Name = name[:min(len(name), maxPrefix)] + "-run-" + serviceID[:idLength]
-	spec.Labels = map[string]string{stackspec.OneOffLabel: name}
-	if stack := parent.Spec.Labels[stackspec.Label]; stack != "" {
-		spec.Labels[stackspec.Label] = stack
-	}
+	spec.Labels = accessLabels(parent.Spec.Labels)
+	spec.Labels[stackspec.OneOffLabel] = name
 	spec.Mode.ReplicatedJob = &swarm.ReplicatedJob{}
 	spec.TaskTemplate.RestartPolicy = &swarm.RestartPolicy{Condition: swarm.RestartPolicyConditionNone}
 	removeTraffic(&spec)
@@ -54,6 +53,17 @@ func deriveSpec(v *state.View, parent *state.Service, replica *state.Task, servi
 	return spec, err
 }
 
+// accessLabels returns the labels that limit who may use a task, and what it may do.
+func accessLabels(labels map[string]string) map[string]string {
+	kept := map[string]string{}
+	for _, key := range []string{stackspec.Label, assignment.SocketLabel} {
+		if value, ok := labels[key]; ok {
+			kept[key] = value
+		}
+	}
+	return kept
+}
+
 // removeTraffic removes the ports, names and addresses of the service, and the labels that proxies route by.
 func removeTraffic(spec *api.ServiceSpec) {
 	c, run := spec.TaskTemplate.ContainerSpec, spec.Run
@@ -61,7 +71,7 @@ func removeTraffic(spec *api.ServiceSpec) {
 	for i := range spec.TaskTemplate.Networks {
 		spec.TaskTemplate.Networks[i].Aliases = nil
 	}
-	c.Hostname, c.Labels = "", spec.Labels
+	c.Hostname, c.Labels = "", accessLabels(c.Labels)
 	run.Ports, run.Addresses, run.MacAddress, run.PublishAllPorts, run.Identity = nil, nil, "", false, ""
 }
 

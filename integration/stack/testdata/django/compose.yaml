@@ -27,7 +27,7 @@ services:
     volumes: [db:/data]
   migrate:
     <<: *app
-    command: [python3, -m, django, migrate]
+    command: [python3, -m, django, migrate, --skip-checks]
     depends_on:
       db: {condition: service_healthy}
   web:
