@@ -5,16 +5,16 @@ import (
 	"encoding/gob"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"shoal/internal/helperproc"
 )
 
 // Standby describes the process that answers queries while the daemon is down.
@@ -120,64 +120,14 @@ func (s *Server) feed(ctx context.Context, pipe *os.File, exited <-chan error) e
 func (sb Standby) start(pipe *os.File, k *sockets) (cmd *exec.Cmd, err error) {
 	files := []*os.File{pipe}
 	for _, socket := range []syscall.Conn{k.udp, k.tcp.(*net.TCPListener)} {
-		file, err := duplicate(socket)
+		file, err := helperproc.Duplicate(socket)
 		if err != nil {
 			return nil, err
 		}
 		defer file.Close()
 		files = append(files, file)
 	}
-	// A running program cannot be overwritten, so an unlinked copy is preferred:
-	// it lets operators stop the daemon and copy a new binary over the old one.
-	const self = "/proc/self/exe"
-	copied := filepath.Join(filepath.Dir(sb.Lease), "shoal-dns")
-	defer os.Remove(copied) //nolint:errcheck // the next start replaces it
-	programs := []string{self}
-	if copyProgram(self, copied) == nil {
-		programs = []string{copied, self} // the directory may be mounted noexec
-	}
-	for _, program := range programs {
-		cmd = &exec.Cmd{
-			Path: program, Args: append(append([]string{"shoal-dns"}, sb.Args...), sb.Lease), Dir: "/",
-			ExtraFiles: files, SysProcAttr: &syscall.SysProcAttr{Setsid: true},
-		}
-		if err = cmd.Start(); err == nil {
-			break
-		}
-	}
-	return cmd, err
-}
-
-func copyProgram(from, to string) error {
-	src, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	defer src.Close()
-	// A child that inherited the open file would make it impossible to execute.
-	syscall.ForkLock.RLock()
-	defer syscall.ForkLock.RUnlock()
-	dst, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o700)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(dst, src)
-	return errors.Join(err, dst.Close())
-}
-
-// duplicate returns a socket as a file. A file from the socket's File method
-// would switch the socket to blocking mode when it is passed to a child.
-func duplicate(c syscall.Conn) (file *os.File, err error) {
-	raw, err := c.SyscallConn()
-	if err != nil {
-		return nil, err
-	}
-	err = control(raw, func(fd int) error {
-		dup, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
-		file = os.NewFile(uintptr(dup), "socket")
-		return err
-	})
-	return file, err
+	return helperproc.Start("shoal-dns", filepath.Dir(sb.Lease), append(slices.Clone(sb.Args), sb.Lease), files)
 }
 
 func control(raw syscall.RawConn, f func(fd int) error) (err error) {
