@@ -43,11 +43,11 @@ func (v containerView) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	present := own.presentContainer
+	send, present := v.engine.transport.RoundTrip, own.presentContainer
 	if path == "/containers/json" {
-		r, present = own.translateFilter(r), own.presentList
+		r, send, present = own.translateFilter(r), v.listContainers, own.presentList
 	}
-	response, err := v.engine.transport.RoundTrip(r)
+	response, err := send(r)
 	if err != nil || response.StatusCode != http.StatusOK {
 		return response, err
 	}
