@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"shoal/integration/harness"
+	"shoal/integration/lab"
 )
 
 // TestDockerSeesNetworks is what the docker command line prints of networks, on
@@ -60,6 +61,8 @@ func TestDockerSeesNetworks(t *testing.T) {
 		t.Errorf("front removed while it is in use: %s, %v", out, err)
 	}
 
+	connectBeforeStart(t, manager, worker)
+
 	harness.Docker(t, worker, "run", "-d", "--name", "three", harness.Image)
 	harness.Docker(t, worker, "network", "connect", "front", "three")
 	harness.Docker(t, worker, "stop", "-t", "0", "one")
@@ -77,4 +80,31 @@ func TestDockerSeesNetworks(t *testing.T) {
 	if out := harness.Docker(t, manager, "network", "prune", "-f"); !strings.Contains(out, "lan") || strings.Contains(out, "shoal_gw") {
 		t.Errorf("prune: %s", out)
 	}
+}
+
+// connectBeforeStart changes the endpoint of a container that is not running. Container two must reach it by its alias.
+func connectBeforeStart(t *testing.T, manager, worker *lab.Host) {
+	docker := func(line string) string { return harness.Docker(t, worker, strings.Fields(line)...) }
+	refused := func(line, want string) {
+		if out, err := harness.TryDocker(t, worker, strings.Fields(line)...); err == nil || !strings.Contains(err.Error()+out, want) {
+			t.Errorf("docker %s: %s, %v; want %q", line, out, err, want)
+		}
+	}
+	docker("create --name late --network front --ip 10.77.0.80 " + harness.Image)
+	refused("network connect --ip 10.77.0.77 front late", "is in use")
+	for _, c := range []struct{ alias, flags, addr string }{{"created", "", "10.77.0.80"}, {"stopped", "--ip 10.77.0.81", "10.77.0.81"}} {
+		docker("network connect --alias " + c.alias + " " + c.flags + " front late")
+		docker("start late")
+		harness.Contains(t, docker("inspect -f {{.NetworkSettings.Networks.front.Aliases}} late"), c.alias)
+		harness.WaitFor(t, c.alias+" to respond at "+c.addr, func() (string, bool) {
+			addr, _ := manager.Docker(t.Context(), "exec", "two", "/bin/web", "lookup", c.alias)
+			_, err := manager.Docker(t.Context(), "exec", "two", "/bin/web", "get", "http://"+c.alias+":8080/")
+			return addr, addr == c.addr && err == nil
+		})
+		refused("network connect front late", "already attached")
+		docker("stop -t 0 late")
+	}
+	docker("create --name never --network front " + harness.Image)
+	docker("network disconnect front never")
+	docker("rm late never")
 }

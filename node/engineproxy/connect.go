@@ -38,14 +38,7 @@ func (v networkView) connectContainer(w http.ResponseWriter, r *http.Request) er
 	if err != nil {
 		return err
 	}
-	shared, half, err := v.sharedHalf(r, wanted)
-	if err != nil && !errdefs.IsNotFound(err) {
-		return err
-	}
-	if half != "" && c.isOn(half) {
-		return errdefs.ErrConflict.WithMessage(request.Container + " is already attached to network " + shared.Name)
-	}
-	p, err := v.board(r, r.PathValue("id"), c.name(), request.EndpointConfig)
+	p, err := v.attachContainer(r, wanted, c, request)
 	if err != nil {
 		return err
 	}
@@ -72,6 +65,24 @@ func (v networkView) connectContainer(w http.ResponseWriter, r *http.Request) er
 	return nil
 }
 
+// attachContainer is board for an existing container, which may be on the network already.
+func (v networkView) attachContainer(r *http.Request, wanted string, c connected, request network.ConnectOptions) (*place, error) {
+	shared, half, err := v.sharedHalf(r, wanted)
+	if err != nil && !errdefs.IsNotFound(err) {
+		return nil, err
+	}
+	old, err := v.endpointOn(r, c, half)
+	switch {
+	case err != nil:
+		return nil, err
+	case old == nil:
+		return v.board(r, r.PathValue("id"), c.name(), request.EndpointConfig)
+	case c.State.Running:
+		return nil, errdefs.ErrConflict.WithMessage(request.Container + " is already attached to network " + shared.Name)
+	}
+	return v.reattach(r, c, old, request.EndpointConfig)
+}
+
 // connectPath returns the engine's path for connecting a container to a network.
 // Engines that generate random MAC addresses accept a requested one only from
 // API 1.54 on, which no client of this socket negotiates.
@@ -87,8 +98,9 @@ func (e *Proxy) connectPath(r *http.Request, engineID string) string {
 // connected is a container of this node with the engine's networks that it is
 // on.
 type connected struct {
-	ID              string `json:"Id"`
-	Name            string `json:"Name"`
+	ID              string                 `json:"Id"`
+	Name            string                 `json:"Name"`
+	State           struct{ Running bool } `json:"State"`
 	NetworkSettings struct {
 		Networks map[string]network.EndpointSettings `json:"Networks"`
 	} `json:"NetworkSettings"`
@@ -96,13 +108,22 @@ type connected struct {
 
 func (c connected) name() string { return strings.TrimPrefix(c.Name, "/") }
 
-func (c connected) isOn(engineID string) bool {
-	for _, e := range c.NetworkSettings.Networks {
-		if e.NetworkID == engineID {
-			return true
+// endpointOn returns the endpoint of a container on an engine network, or nil.
+func (v networkView) endpointOn(r *http.Request, c connected, engineID string) (*network.EndpointSettings, error) {
+	if engineID == "" {
+		return nil, nil
+	}
+	bridge, err := v.local(r, engineID)
+	if err != nil || bridge == nil {
+		return nil, err
+	}
+	for key, e := range c.NetworkSettings.Networks {
+		// An endpoint has no network ID until the container starts.
+		if e.NetworkID == engineID || e.NetworkID == "" && (key == bridge.Name || key == engineID) {
+			return &e, nil
 		}
 	}
-	return false
+	return nil, nil
 }
 
 func (v networkView) container(r *http.Request, ref string) (c connected, err error) {
@@ -153,12 +174,7 @@ func (v networkView) disconnectContainer(w http.ResponseWriter, r *http.Request)
 	restore(r, body)
 	var request network.DisconnectOptions
 	if json.Unmarshal(body, &request) == nil && request.Container != "" {
-		c, err := v.container(r, request.Container)
-		switch {
-		case err == nil && (half == "" || !c.isOn(half)): // 500, as Swarm
-			return errdefs.ErrUnknown.WithMessage("container " + c.ID + " is not connected to network " + shared.Name)
-		case err == nil || request.Force && errdefs.IsNotFound(err):
-		default:
+		if err := v.checkConnected(r, request, half, shared.Name); err != nil {
 			return err
 		}
 	}
@@ -170,4 +186,19 @@ func (v networkView) disconnectContainer(w http.ResponseWriter, r *http.Request)
 	v.engine.Original(w, r)
 	v.Attachments.kick()
 	return nil
+}
+
+func (v networkView) checkConnected(r *http.Request, request network.DisconnectOptions, engineID, name string) error {
+	c, err := v.container(r, request.Container)
+	if request.Force && errdefs.IsNotFound(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	endpoint, err := v.endpointOn(r, c, engineID)
+	if err == nil && endpoint == nil { // 500, as Swarm
+		return errdefs.ErrUnknown.WithMessage("container " + c.ID + " is not connected to network " + name)
+	}
+	return err
 }

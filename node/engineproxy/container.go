@@ -32,9 +32,10 @@ const (
 // place is a place on a cluster network and what the engine calls its half.
 type place struct {
 	api.Attachment
-	engineID  string
-	gatewayID string // of this node's own network; empty: not needed
-	done      func()
+	engineID   string
+	engineName string
+	gatewayID  string // of this node's own network; empty: not needed
+	done       func()
 }
 
 // endpoint is how the engine is to connect a container to it. The hardware
@@ -121,6 +122,7 @@ func (v networkView) prepare(r *http.Request, p *place) (err error) {
 	if err != nil || half == nil {
 		return err
 	}
+	p.engineName = half.Name
 	if len(p.Addrs) > 1 && !half.EnableIPv6 { // a host without IPv6 has half of the half
 		p.Addrs = p.Addrs[:1]
 	}

@@ -1,6 +1,7 @@
 package engineproxy
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -73,7 +74,13 @@ func (s *containerSpec) encode(places []*place, version string) ([]byte, error) 
 		}
 	}
 	for ref, p := range s.places {
-		endpoints[p.engineID] = p.endpoint(s.endpoints[ref])
+		// Before the first start, the engine disconnects only endpoints that are stored by
+		// name. It converts the key of the network mode itself.
+		key := p.engineID
+		if ref != s.mode {
+			key = cmp.Or(p.engineName, key)
+		}
+		endpoints[key] = p.endpoint(s.endpoints[ref])
 	}
 	if p := s.places[s.mode]; p != nil {
 		if err := setField(&s.host, "NetworkMode", p.engineID); err != nil {

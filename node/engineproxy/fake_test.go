@@ -81,7 +81,8 @@ func (f *fakeNetworks) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case path == "/containers/json":
 		f.listContainers(w)
 	case parts[0] == "containers" && len(parts) == 3:
-		wire.WriteJSON(w, map[string]any{"Id": parts[1] + "id", "Name": "/" + parts[1], "NetworkSettings": map[string]any{
+		running := map[string]bool{"Running": true}
+		wire.WriteJSON(w, map[string]any{"Id": parts[1] + "id", "Name": "/" + parts[1], "State": running, "NetworkSettings": map[string]any{
 			"Networks": map[string]any{"any": network.EndpointSettings{NetworkID: f.on[parts[1]]}},
 		}})
 	case parts[0] == "containers" && r.Method == http.MethodDelete:

@@ -162,7 +162,7 @@ func (n *Network) syncContainers(ctx context.Context, standalone bool) error {
 	if !resized && (!standalone || !hasAttachment(k, n.cfg.NodeID, "")) {
 		return nil
 	}
-	if err := errors.Join(n.readCustomDNS(ctx), n.correctInterfaces(ctx, k, resized)); err != nil {
+	if err := errors.Join(n.readCustomDNS(ctx, k), n.correctInterfaces(ctx, k, resized)); err != nil {
 		return fmt.Errorf("configure containers: %w", err)
 	}
 	n.syncedMTU = mtu
@@ -170,15 +170,23 @@ func (n *Network) syncContainers(ctx context.Context, standalone bool) error {
 	return n.inEffect(ctx, generation)
 }
 
-func (n *Network) readCustomDNS(ctx context.Context) error {
+func (n *Network) readCustomDNS(ctx context.Context, k assignment.Known) error {
 	list, err := n.cfg.Containers.List(ctx, CustomDNSLabel, "")
 	if err != nil {
 		return err
 	}
 	options := map[string]assignment.LocalOptions{}
+	names := map[string]bool{}
 	for _, c := range list {
+		names[c.Name] = true
 		for id := range strings.SplitSeq(c.Labels[CustomDNSLabel], ",") {
 			options[id] = assignment.LocalOptions{CustomDNS: true}
+		}
+	}
+	// The label lacks the attachments that were replaced after the container was created.
+	for _, e := range k.Endpoints {
+		if e.NodeID == n.cfg.NodeID && e.ServiceID == "" && names[e.Name] {
+			options[e.ID] = assignment.LocalOptions{CustomDNS: true}
 		}
 	}
 	n.setOptions(&n.attachmentOptions, options)
