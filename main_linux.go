@@ -6,6 +6,7 @@ import (
 
 	"shoal/cli/migrate"
 	"shoal/node"
+	"shoal/node/tasksocket"
 	"shoal/worker"
 )
 
@@ -15,6 +16,9 @@ var level = "" //nolint:gochecknoglobals // set by the build
 
 func runHelper(args []string) (isHelper bool, err error) {
 	if isHelper, err := migrate.RunHelper(args); isHelper {
+		return true, err
+	}
+	if isHelper, err := tasksocket.RunHelper(args); isHelper {
 		return true, err
 	}
 	return worker.RunHelper(args)

@@ -42,7 +42,7 @@ type Config struct {
 	Network Network
 	// TuneStore adjusts the configuration of the Raft store; nil keeps the defaults.
 	TuneStore func(*raftstore.Config)
-	// Helpers says that this program calls worker.RunHelper.
+	// Helpers says that this program calls worker.RunHelper and tasksocket.RunHelper.
 	Helpers bool
 }
 

@@ -140,7 +140,7 @@ func (n *Node) events(w http.ResponseWriter, r *http.Request) {
 	var all errgroup.Group
 	for _, tell := range []func() error{
 		func() error { return mgr.Events(ctx, r.URL.Query(), out.write) },
-		func() error { return mgr.ContainerEvents(ctx, r.URL.Query(), fromEngines) },
+		func() error { return remoteEvents(mgr)(ctx, r.URL.Query(), fromEngines) },
 		func() error { return n.engine.Events(ctx, r.URL.RawQuery, out.open, placed(m, mgr, fromEngines)) },
 	} {
 		all.Go(func() error {

@@ -14,6 +14,7 @@ import (
 	"shoal/internal/limit"
 	"shoal/manager"
 	"shoal/manager/watch"
+	"shoal/node/tasksocket"
 )
 
 // eventWriter joins streams of events, a line of JSON each, into one answer.
@@ -24,12 +25,24 @@ type eventWriter struct {
 	started bool
 }
 
+type eventStream func(ctx context.Context, query url.Values, emit func(any) error) error
+
+// remoteEvents streams the container events of other nodes, except to a task's Docker socket.
+func remoteEvents(mgr *manager.Manager) eventStream {
+	return func(ctx context.Context, query url.Values, emit func(any) error) error {
+		if tasksocket.LocalEvents(ctx) {
+			return nil
+		}
+		return mgr.ContainerEvents(ctx, query, emit)
+	}
+}
+
 // checkEventQuery returns the error that the cluster's streams would end with at once,
 // while it can still be the response's status.
 func checkEventQuery(ctx context.Context, mgr *manager.Manager, query url.Values) error {
 	ctx, cancel := context.WithCancel(ctx)
 	cancel()
-	for _, stream := range []func(context.Context, url.Values, func(any) error) error{mgr.Events, mgr.ContainerEvents} {
+	for _, stream := range []eventStream{mgr.Events, remoteEvents(mgr)} {
 		if err := stream(ctx, query, func(any) error { return context.Canceled }); err != nil && !errors.Is(err, context.Canceled) {
 			return err
 		}

@@ -69,7 +69,7 @@ func (n *Node) leave(ctx context.Context, force bool) error {
 		}
 		n.unmountVolumes(ctx)
 	}
-	return errors.Join(purge, n.cfg.dir().Wipe())
+	return errors.Join(purge, n.sockets.Remove(), n.cfg.dir().Wipe())
 }
 
 // unmountVolumes only warns: a container that is not a task may keep using a volume.

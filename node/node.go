@@ -24,7 +24,6 @@ import (
 	"shoal/internal/backoff"
 	"shoal/internal/limit"
 	"shoal/internal/pki"
-	"shoal/manager/authz"
 	"shoal/node/engineproxy"
 	"shoal/node/statedir"
 	"shoal/node/tasksocket"
@@ -70,11 +69,21 @@ func Run(ctx context.Context, cfg Config) error {
 	if err := n.resume(); err != nil {
 		return err
 	}
+	n.sockets.Resume()
 	g, ctx := errgroup.WithContext(pki.WithDialer(ctx, cfg.Network))
 	g.Go(func() error { return n.serveSocket(ctx) })
 	g.Go(func() error { return n.serveMetrics(ctx) })
 	g.Go(func() error { return n.serveDashboard(ctx) })
-	g.Go(func() error { return n.supervise(ctx) })
+	// The manager stops only after it has responded to the requests that tasks have in progress.
+	drained, stop := context.WithCancel(context.WithoutCancel(ctx))
+	defer stop()
+	g.Go(func() error {
+		<-ctx.Done()
+		n.sockets.Drain()
+		stop()
+		return nil
+	})
+	g.Go(func() error { return n.supervise(drained) })
 	n.log.Info("shoal is up", "version", cfg.Version, "socket", cfg.Socket, "state", cfg.StateDir)
 	if err := g.Wait(); !errors.Is(err, context.Canceled) {
 		return err
@@ -90,10 +99,7 @@ func newNode(cfg Config) (*Node, error) {
 		refusals: refusals, callers: limit.NewCallers(refusals), joined: make(chan *member, 1),
 	}
 	n.api = n.dockerAPI(n.endpoints())
-	n.sockets = tasksocket.New(tasksocket.Config{
-		Socket: cfg.Socket, EngineSocket: cfg.engineSocket(), API: authz.Authenticate(n.taskUser, n.api), Log: cfg.Log,
-		Configure: func(s *http.Server) { s.ConnContext = withPeer },
-	})
+	n.sockets = n.newTaskSockets()
 	return n, err
 }
 

@@ -19,7 +19,10 @@ import (
 
 func testNode(t *testing.T) *Node {
 	t.Helper()
-	cfg, err := Config{StateDir: t.TempDir(), Engine: "unix://" + filepath.Join(t.TempDir(), "e"), Log: slog.New(slog.DiscardHandler)}.withDefaults()
+	cfg, err := Config{
+		StateDir: t.TempDir(), Socket: filepath.Join(t.TempDir(), "s"),
+		Engine: "unix://" + filepath.Join(t.TempDir(), "e"), Log: slog.New(slog.DiscardHandler),
+	}.withDefaults()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,8 +7,12 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/internal/apierr"
+	"shoal/internal/backoff"
 	"shoal/internal/httperr"
 	"shoal/internal/pki"
 	managerapi "shoal/manager/api"
@@ -16,6 +20,7 @@ import (
 	"shoal/node/engineproxy"
 	"shoal/node/listener"
 	"shoal/node/statedir"
+	"shoal/node/tasksocket"
 )
 
 // serveSocket answers the Docker API on the unix socket until ctx ends.
@@ -33,6 +38,38 @@ func (n *Node) serveSocket(ctx context.Context) error {
 		}
 	}
 	return listener.Serve(ctx, l, authz.Authenticate(n.socketUser, n.api), func(s *http.Server) { s.ConnContext = withPeer })
+}
+
+func (n *Node) newTaskSockets() *tasksocket.Server {
+	cfg := tasksocket.Config{
+		Socket: n.cfg.Socket, EngineSocket: n.cfg.engineSocket(), API: authz.Authenticate(n.taskUser, n.api), Log: n.log,
+		Configure:  func(s *http.Server) { s.ConnContext = withPeer },
+		AwaitReady: func(ctx context.Context) { awaitStartup(ctx, n.state) },
+	}
+	if n.cfg.Helpers {
+		cfg.HelperDir = n.cfg.dir().WorkerDir()
+	}
+	return tasksocket.New(cfg)
+}
+
+// startupWait is how long tasks' requests wait for an unlocked node to reach its cluster.
+// It is limited because requests for the local engine work without a quorum.
+const startupWait = 30 * time.Second
+
+// awaitStartup waits while the node is locked or starting.
+func awaitStartup(ctx context.Context, state func() swarm.LocalNodeState) {
+	for since := time.Now(); time.Since(since) < startupWait; {
+		switch state() {
+		case swarm.LocalNodeStateActive, swarm.LocalNodeStateInactive:
+			return
+		case swarm.LocalNodeStateLocked:
+			since = time.Now()
+		default:
+		}
+		if backoff.Pause(ctx, 100*time.Millisecond) != nil {
+			return
+		}
+	}
 }
 
 // dockerAPI is a Docker Engine's API: what is about the cluster is answered

@@ -40,6 +40,11 @@ func TestDebianPackage(t *testing.T) {
 		containers = `docker inspect --format '{{.Id}} {{.State.StartedAt}}' $(docker ps --quiet)`
 		daemonPID  = `systemctl show --property MainPID --value shoal`
 		healthy    = `shoal status && curl -fsS http://127.0.0.1:8080/`
+		// A request on the task's socket, sent while the daemon is down.
+		request = `task=$(docker inspect --format '{{.State.Pid}}' $(docker ps --quiet))
+			curl -fsS -m 90 --unix-socket /proc/$task/root/docker.sock http://docker/services &
+			systemctl start shoal && wait $!`
+		noSockets = `test ! -e /run/shoal/shoal.sock.tasks && ! pgrep -f ^shoal-sockets`
 	)
 	dist := packages(t)
 	l, hosts := systems(t, 2)
@@ -52,7 +57,8 @@ func TestDebianPackage(t *testing.T) {
 	manager.succeeds("echo 'metrics-addr: 127.0.0.1:9323' >>/etc/shoal/daemon.yaml")
 	manager.succeeds("shoal init --state-dir /var/lib/cluster --advertise-addr "+l.Host(1).Addr, "docker context create shoal")
 	worker.succeeds("shoal join --token " + strings.TrimSpace(manager.succeeds("shoal join-token -q worker")) + " " + l.Host(1).Addr)
-	manager.succeeds(`echo 'services: {web: {image: "web:1", ports: ["8080:8080"], deploy: {mode: global}}}' >compose.yaml
+	manager.succeeds(`echo 'services: {web: {image: "web:1", ports: ["8080:8080"], deploy: {mode: global},
+		volumes: ["/run/docker.sock:/docker.sock"]}}' >compose.yaml
 		shoal stack deploy --quiet --resolve-image never -c compose.yaml shop
 		test ! -e /etc/systemd/system/shoal.service && systemctl is-enabled shoal`)
 	manager.succeeds(afterNFSServer)
@@ -69,11 +75,17 @@ func TestDebianPackage(t *testing.T) {
 		}
 	}
 	manager.succeeds("curl -fsS http://127.0.0.1:9323/livez")
+	manager.succeeds("systemctl stop shoal\n"+request, "shop_web")
+	manager.succeeds("pid=$("+daemonPID+"); kill -9 $pid; tail --pid $pid -s 0.1 -f /dev/null\n"+request, "shop_web")
+	worker.succeeds("pgrep -f ^shoal-sockets && shoal leave")
+	worker.eventually(noSockets)
 
 	before := manager.succeeds(containers)
 	manager.succeeds("dpkg --remove shoal && test ! -e /usr/bin/shoal && test ! -S /run/shoal/shoal.sock")
+	manager.eventually(noSockets)
 	manager.succeeds("dpkg --install " + dist + "/new/*.deb && systemctl enable --now shoal")
 	manager.eventually(healthy + " && shoal stack ls | grep shop")
+	manager.eventually(request)
 	manager.succeeds("dpkg --purge shoal && test ! -e /etc/shoal/daemon.yaml && test -n \"$(ls /var/lib/cluster)\"")
 	if manager.succeeds(containers) != before {
 		t.Error("removing the package changed the containers")

@@ -7,14 +7,17 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/integration/lab/debian"
 )
 
+const socket = "--unix-socket /var/run/docker.sock http://docker"
+
 // dockerSocketInTasks runs Prometheus with the usual mount, and curl with each
-// kind of access, across a clean and a forced restart of the daemons.
+// kind of access, across a clean restart of the daemons and a forced one that locks the manager.
 func dockerSocketInTasks(t *testing.T, s *harness.Site) {
 	h1, h2 := s.Host(1), s.Host(2)
 	harness.Available(t, s.LoadDebianImages(t.Context(), debian.RootFS{
@@ -25,20 +28,28 @@ func dockerSocketInTasks(t *testing.T, s *harness.Site) {
 	harness.Shoal(t, h1, "stack", "deploy", "-q", "--resolve-image", "never", "-c", file, "tools")
 	containers := func() string { return harness.EngineDocker(t, h1, "ps", "-q", "--filter", "name=tools_[^w]") }
 	before := containers()
+	eventsAreLocal(t, h1, h2)
+	taskFilter(t, h1)
 	for i, restart := range []func(*lab.Host){
 		func(*lab.Host) {},
 		func(h *lab.Host) {
 			harness.Must(t, h.Daemon().Stop(t.Context()))
-			harness.Must(t, h.StartDaemon(t.Context()))
+			requestWaits(t, h, func() { harness.Must(t, h.StartDaemon(t.Context())) })
 		},
-		func(h *lab.Host) { harness.Must(t, h.Daemon().Kill9()); harness.Must(t, h.StartDaemon(t.Context())) },
+		func(h *lab.Host) {
+			if h == h1 {
+				killLockedManager(t, h)
+				return
+			}
+			harness.Must(t, h.Daemon().Kill9())
+			requestWaits(t, h, func() { harness.Must(t, h.StartDaemon(t.Context())) })
+		},
 	} {
 		restart(h2)
 		restart(h1)
 		s.AwaitReady(t, h1, 2)
 		harness.Shoal(t, h1, "service", "scale", "-d", fmt.Sprintf("tools_web=%d", i+2))
 		curlIn(t, h1, "admin", fmt.Sprintf(`"slot":"%d"`, i+2), "http://prometheus:9090/api/v1/targets?state=active")
-		const socket = "--unix-socket /var/run/docker.sock http://docker"
 		curlIn(t, h1, "admin", `"ID"`, "--json", fmt.Sprintf(`{"Name":"c%d","Data":"eA=="}`, i), socket+"/configs/create")
 		curlIn(t, h1, "admin", "may not call", socket+"/shoal/v1/backup/key")
 		curlIn(t, h2, "admin", "Worker nodes can't be used", socket+"/services")
@@ -53,6 +64,64 @@ func dockerSocketInTasks(t *testing.T, s *harness.Site) {
 	admin := harness.EngineDocker(t, h1, "ps", "-q", "--filter", "name=tools_admin")
 	if audit := harness.Shoal(t, h1, "audit"); !strings.Contains(audit, "container "+admin) {
 		t.Errorf("the audit log does not name container %s:\n%s", admin, audit)
+	}
+}
+
+// requestWaits sends one request from a task while the daemon is down, and expects the response after start.
+func requestWaits(t *testing.T, h *lab.Host, start func()) {
+	id := harness.EngineDocker(t, h, "ps", "-q", "--filter", "name=tools_admin")
+	response := make(chan string, 1)
+	go func() {
+		out, err := h.Docker(t.Context(), strings.Fields("exec "+id+" curl -sS -m 90 "+socket+"/info")...)
+		response <- fmt.Sprint(out, err)
+	}()
+	harness.WaitFor(t, "the request to be sent", func() (string, bool) {
+		out := harness.EngineDocker(t, h, "top", id)
+		return out, strings.Contains(out, "curl") || len(response) > 0
+	})
+	start()
+	harness.Contains(t, <-response, `"LocalNodeState":"active"`)
+}
+
+func killLockedManager(t *testing.T, h *lab.Host) {
+	harness.Docker(t, h, "swarm", "update", "--autolock=true")
+	key := harness.Shoal(t, h, "unlock-key", "-q")
+	harness.Must(t, h.Daemon().Kill9())
+	requestWaits(t, h, func() {
+		harness.Must(t, h.StartDaemon(t.Context()))
+		harness.WaitFor(t, "the manager to be unlocked", func() (string, bool) {
+			out, err := h.Run(t.Context(), "curl", "-fsS", "--unix-socket", h.ShoalSocket(),
+				"--json", fmt.Sprintf(`{"UnlockKey":%q}`, key), "http://docker/swarm/unlock")
+			return fmt.Sprint(out, err), err == nil
+		})
+	})
+	harness.Docker(t, h, "swarm", "update", "--autolock=false")
+}
+
+func eventsAreLocal(t *testing.T, manager, worker *lab.Host) {
+	local := harness.EngineDocker(t, manager, "ps", "-q", "--filter", "name=tools_admin")
+	remote := harness.EngineDocker(t, worker, "ps", "-q", "--filter", "name=tools_admin")
+	until := fmt.Sprint(time.Now().Unix() + 1)
+	harness.Contains(t, harness.Docker(t, manager, "events", "--since", "1", "--until", until), remote)
+	events := harness.EngineDocker(t, manager, strings.Fields("exec "+local+" curl -sS "+socket+"/events?since=1&until="+until)...)
+	if !strings.Contains(events, local) || !strings.Contains(events, `"Type":"service"`) || strings.Contains(events, remote) {
+		t.Errorf("want events of services and of container %s, but not of %s:\n%s", local, remote, events)
+	}
+}
+
+func taskFilter(t *testing.T, h *lab.Host) {
+	task := harness.EngineDocker(t, h, "ps", "-q", "--no-trunc", "--filter", "name=tools_admin")
+	plain := harness.Docker(t, h, "create", "--name", "plain", harness.Image)
+	defer harness.Docker(t, h, "rm", plain)
+	for args, want := range map[string]string{
+		"is-task=true -a": task, "is-task=1 -n 1": task, "is-task=false -a": plain, "is-task=false -n 1": plain, "is-task=false": "",
+	} {
+		if got := harness.Docker(t, h, strings.Fields("ps -q --no-trunc -f name=tools_admin -f name=^plain$ -f "+args)...); got != want {
+			t.Errorf("docker ps -f %s: %q, want %q", args, got, want)
+		}
+	}
+	if out, err := harness.TryDocker(t, h, "ps", "-f", "is-task=maybe"); err == nil {
+		t.Errorf("an invalid filter was accepted: %s", out)
 	}
 }
 

@@ -19,10 +19,11 @@ import (
 	"shoal/raftstore/state"
 )
 
-// statefulStack has a claim whose standby is refreshed often, another claim, an autoscaler and a schedule.
+// statefulStack has a claim whose standby is refreshed often, another claim, an autoscaler, a schedule and a Docker socket.
 const statefulStack = `services:
   db: {image: "IMAGE", volumes: ["db:/data"]}
   archive: {image: "IMAGE", volumes: ["archive:/data"]}
+  agent: {image: "IMAGE", volumes: ["/run/docker.sock:/docker.sock"], deploy: {mode: global}}
   web:
     image: "IMAGE"
     ports: ["8080:8080"]
@@ -51,6 +52,8 @@ func TestUpgradeKeepsDataAndPolicies(t *testing.T) {
 	u.create()
 	leader := u.Leader(t, u.via)
 	followers := harness.Others(u.Hosts(), leader)
+	u.replace(followers[0])
+	u.install(followers[0], u.released)
 	u.replace(followers[0])
 	u.checkRunning("old-leader")
 	u.replace(leader)
@@ -109,9 +112,14 @@ func (u *statefulUpgrade) create() {
 
 func (u *statefulUpgrade) replace(h *lab.Host) { u.install(h, u.current) }
 
-// install restarts the daemon of h from a program.
+// install restarts the daemon of h from a program. A running task must keep its Docker socket.
 func (u *statefulUpgrade) install(h *lab.Host, program string) {
+	agent := harness.OnHost(u.t, h, "docker inspect -f '{{.State.Pid}}' $(docker ps -qf name=shop_agent)")
 	u.swapDaemon(h, program)
+	harness.WaitFor(u.t, "the task's socket to respond", func() (string, bool) {
+		out, err := h.Run(u.t.Context(), "curl", "-fsS", "-m", "5", "--unix-socket", "/proc/"+agent+"/root/docker.sock", "http://docker/services")
+		return fmt.Sprint(out, err), err == nil
+	})
 	for _, via := range u.Hosts() {
 		u.AwaitReady(u.t, via, 3)
 	}

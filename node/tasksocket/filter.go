@@ -1,6 +1,7 @@
 package tasksocket
 
 import (
+	"context"
 	"net/http"
 
 	"shoal/api/assignment"
@@ -9,6 +10,18 @@ import (
 	"shoal/internal/httperr"
 	managerapi "shoal/manager/api"
 )
+
+type localEventsKey struct{}
+
+// LocalEvents reports whether a request must get container events of this node only, as on
+// Swarm. Agents that run on every node follow each container that they see starting.
+func LocalEvents(ctx context.Context) bool { return ctx.Value(localEventsKey{}) != nil }
+
+func withLocalEvents(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), localEventsKey{}, true)))
+	})
+}
 
 // readOnly allows the requests of discovery and monitoring tools. Allowing every
 // GET would expose join tokens, backups and the files in containers.

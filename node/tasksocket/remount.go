@@ -11,7 +11,7 @@ import (
 
 // remount makes target in the mount namespace of a process refer to the socket at
 // source. A bind mount keeps the inode that it was created with, so it leads
-// nowhere once the daemon has restarted.
+// nowhere if the daemon has restarted without a helper process.
 func remount(pid int, source, target string, readOnly bool) error {
 	want, err := os.Stat(source)
 	if err != nil {

@@ -1,7 +1,8 @@
 // Package tasksocket serves the node's API to tasks that mount the Docker socket,
 // so that they see the cluster as they would on Swarm.
 //
-// Tasks with the same access share one socket, which is created on first use.
+// Tasks with the same access share one socket. The sockets are created on first use,
+// and a helper process keeps them open while the daemon restarts.
 package tasksocket
 
 import (
@@ -9,15 +10,17 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"golang.org/x/sys/unix"
 
-	"shoal/node/listener"
+	"shoal/internal/backoff"
 )
 
 // The file names of the sockets. Running containers refer to them across upgrades.
@@ -27,30 +30,48 @@ const (
 	daemonSocket   = "daemon.sock"    // replaces the daemon's socket
 )
 
-// Config is what a Server needs. All fields are required.
+// Config is what a Server needs. Socket, EngineSocket, API and Log are required.
 type Config struct {
 	Socket       string             // the daemon's socket; the task sockets are beside it
 	EngineSocket string             // the Docker Engine's socket
 	API          http.Handler       // authenticates its callers
 	Configure    func(*http.Server) // adjusts the server of each socket
 	Log          *slog.Logger
+	// AwaitReady delays the first request until API can respond or the context ends.
+	AwaitReady func(context.Context)
+	// HelperDir enables the helper process, which runs while this directory exists.
+	// The program must call RunHelper.
+	HelperDir string
 }
 
 // Server implements executor.Sockets. It is safe for concurrent use.
 type Server struct {
-	cfg     Config
-	dir     string
-	ctx     context.Context // cancelled by Close
-	cancel  context.CancelFunc
-	servers sync.WaitGroup
+	cfg    Config
+	dir    string
+	ctx    context.Context // cancelled by Drain
+	cancel context.CancelFunc
 
-	mu      sync.Mutex
-	serving map[string]bool // by file name
+	mu   sync.Mutex
+	open *sockets // nil until a task needs one
+}
+
+// sockets are the listening sockets and the goroutines that use them.
+type sockets struct {
+	files                       []*os.File      // in the order of socketNames
+	permitted                   map[string]bool // the names whose permissions are set
+	stopServers, stopSupervisor context.CancelFunc
+	servers, supervisor         sync.WaitGroup
 }
 
 // New returns a server that has no sockets yet.
 func New(cfg Config) *Server {
-	s := &Server{cfg: cfg, dir: cfg.Socket + ".tasks", serving: map[string]bool{}}
+	if cfg.AwaitReady == nil {
+		cfg.AwaitReady = func(context.Context) {}
+	}
+	if cfg.Configure == nil {
+		cfg.Configure = func(*http.Server) {}
+	}
+	s := &Server{cfg: cfg, dir: cfg.Socket + ".tasks"}
 	if abs, err := filepath.Abs(s.dir); err == nil {
 		s.dir = abs
 	}
@@ -58,10 +79,61 @@ func New(cfg Config) *Server {
 	return s
 }
 
-// Close stops serving.
-func (s *Server) Close() {
+// Resume takes over the sockets of the previous daemon, with the connections that wait
+// on them. Call it first. If the sockets are lost, Reconnect mounts new ones.
+func (s *Server) Resume() {
+	if s.cfg.HelperDir == "" {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	helper, files, err := adopt(s.dir)
+	if err == nil {
+		s.open = s.start(helper, files)
+	} else if !errors.Is(err, os.ErrNotExist) {
+		s.cfg.Log.Warn("failed to take over the task sockets; running tasks will get new ones", "error", err)
+	}
+}
+
+// Drain completes the requests in progress, and leaves new ones to the next daemon.
+// Tasks can still be started.
+func (s *Server) Drain() {
+	s.mu.Lock()
 	s.cancel()
-	s.servers.Wait()
+	open := s.open
+	s.mu.Unlock()
+	if open != nil {
+		open.servers.Wait()
+	}
+}
+
+// Close stops serving. The helper process keeps running.
+func (s *Server) Close() {
+	s.Drain()
+	s.release()
+}
+
+// Remove deletes the sockets, which ends the helper process. A later task gets new ones.
+func (s *Server) Remove() error {
+	s.release()
+	if err := os.RemoveAll(s.dir); err != nil {
+		return fmt.Errorf("remove the task sockets: %w", err)
+	}
+	return nil
+}
+
+func (s *Server) release() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.open == nil {
+		return
+	}
+	s.open.stopServers()
+	s.open.stopSupervisor()
+	s.open.servers.Wait()
+	s.open.supervisor.Wait()
+	closeAll(s.open.files)
+	s.open = nil
 }
 
 // Substitute returns the socket to mount in place of source, or "" if source is
@@ -92,7 +164,7 @@ func samePath(a, b string) bool {
 // if source is one of this server's sockets.
 func (s *Server) Reconnect(pid int, source, target string) error {
 	name := filepath.Base(source)
-	if !samePath(filepath.Dir(source), s.dir) || !slices.Contains([]string{clusterSocket, readOnlySocket, daemonSocket}, name) {
+	if !samePath(filepath.Dir(source), s.dir) || !slices.Contains(socketNames(), name) {
 		return nil
 	}
 	if err := s.serve(name); err != nil {
@@ -101,44 +173,62 @@ func (s *Server) Reconnect(pid int, source, target string) error {
 	return remount(pid, source, target, name == readOnlySocket)
 }
 
-// serve starts serving a socket, unless it is served already.
+// serve makes a socket ready to be mounted.
 func (s *Server) serve(name string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.serving[name] {
-		return nil
+	if s.open == nil {
+		files, err := create(s.dir)
+		if err != nil {
+			return err
+		}
+		s.open = s.start(nil, files)
 	}
-	// Permissions inside containers must not open the sockets to users of the host.
-	if err := errors.Join(os.MkdirAll(s.dir, 0o700), os.Chown(s.dir, os.Geteuid(), -1), os.Chmod(s.dir, 0o700)); err != nil {
-		return fmt.Errorf("create the directory of task sockets: %w", err)
-	}
-	path := filepath.Join(s.dir, name)
-	l, err := listener.ListenUnix(path)
-	if err != nil {
+	err := publish(s.dir)
+	if err != nil || s.open.permitted[name] {
 		return err
 	}
-	handler := s.cfg.API
+	path := filepath.Join(s.dir, name)
 	switch name {
 	case readOnlySocket:
-		handler, err = readOnly(handler), os.Chmod(path, 0o666)
+		err = os.Chmod(path, 0o666)
 	case clusterSocket:
-		handler, err = withoutSecrets(handler), copyPermissions(s.cfg.EngineSocket, path)
+		err = copyPermissions(s.cfg.EngineSocket, path)
 	default:
 		err = copyPermissions(s.cfg.Socket, path)
 	}
 	if err != nil {
-		return fmt.Errorf("set the permissions of %s: %w", path, errors.Join(err, l.Close()))
+		return fmt.Errorf("set the permissions of %s: %w", path, err)
 	}
-	s.serving[name] = true
-	s.servers.Go(func() {
-		if err := listener.Serve(s.ctx, l, handler, s.cfg.Configure); s.ctx.Err() == nil {
-			s.cfg.Log.Error("task socket failed", "socket", path, "error", err)
-		}
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		delete(s.serving, name)
-	})
+	s.open.permitted[name] = true
 	return nil
+}
+
+// start serves the sockets in files. helper is nil unless a helper process has them already.
+func (s *Server) start(helper net.Conn, files []*os.File) *sockets {
+	serving, stopServers := context.WithCancel(s.ctx)
+	supervising, stopSupervisor := context.WithCancel(context.Background())
+	open := &sockets{files: files, permitted: map[string]bool{}, stopServers: stopServers, stopSupervisor: stopSupervisor}
+	handlers := map[string]http.Handler{
+		clusterSocket:  withoutSecrets(withLocalEvents(s.cfg.API)),
+		readOnlySocket: readOnly(withLocalEvents(s.cfg.API)),
+		daemonSocket:   s.cfg.API,
+	}
+	for i, name := range socketNames() {
+		open.servers.Go(func() {
+			for {
+				err := s.accept(serving, files[i], handlers[name])
+				if backoff.Pause(serving, time.Second) != nil {
+					return
+				}
+				s.cfg.Log.Error("task socket failed; retrying", "socket", name, "error", err)
+			}
+		})
+	}
+	if s.cfg.HelperDir != "" {
+		open.supervisor.Go(func() { s.superviseHelper(supervising, helper, files) })
+	}
+	return open
 }
 
 // copyPermissions admits the same users as the original socket, such as a task

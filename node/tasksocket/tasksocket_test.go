@@ -120,3 +120,18 @@ func TestAccess(t *testing.T) {
 		}
 	}
 }
+
+func TestLocalEvents(t *testing.T) {
+	s := newServer(t)
+	s.cfg.API = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if LocalEvents(r.Context()) {
+			w.WriteHeader(http.StatusNoContent)
+		}
+	})
+	for name, want := range map[string]bool{clusterSocket: true, readOnlySocket: true, daemonSocket: false} {
+		must(t, s.serve(name))
+		if got := status(t, filepath.Join(s.dir, name), http.MethodGet, "/events") == http.StatusNoContent; got != want {
+			t.Errorf("%s: local events %t, want %t", name, got, want)
+		}
+	}
+}
