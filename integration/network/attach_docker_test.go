@@ -99,7 +99,7 @@ func connectBeforeStart(t *testing.T, manager, worker *lab.Host) {
 		harness.WaitFor(t, c.alias+" to respond at "+c.addr, func() (string, bool) {
 			addr, _ := manager.Docker(t.Context(), "exec", "two", "/bin/web", "lookup", c.alias)
 			_, err := manager.Docker(t.Context(), "exec", "two", "/bin/web", "get", "http://"+c.alias+":8080/")
-			return addr, addr == c.addr && err == nil
+			return addr, strings.TrimSpace(addr) == c.addr && err == nil
 		})
 		refused("network connect front late", "already attached")
 		docker("stop -t 0 late")

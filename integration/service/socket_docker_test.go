@@ -12,6 +12,7 @@ import (
 	"shoal/integration/harness"
 	"shoal/integration/lab"
 	"shoal/integration/lab/debian"
+	"shoal/node/statedir"
 )
 
 const socket = "--unix-socket /var/run/docker.sock http://docker"
@@ -79,13 +80,19 @@ func requestWaits(t *testing.T, h *lab.Host, start func()) {
 		out := harness.EngineDocker(t, h, "top", id)
 		return out, strings.Contains(out, "curl") || len(response) > 0
 	})
+	started := time.Now()
 	start()
 	harness.Contains(t, <-response, `"LocalNodeState":"active"`)
+	t.Logf("%s responded %s after its start", h.Name, time.Since(started))
 }
 
 func killLockedManager(t *testing.T, h *lab.Host) {
 	harness.Docker(t, h, "swarm", "update", "--autolock=true")
 	key := harness.Shoal(t, h, "unlock-key", "-q")
+	harness.WaitFor(t, "the data key to be encrypted", func() (string, bool) {
+		_, locked, err := statedir.LoadDataKey(statedir.Dir(h.StateDir()).DataKey(), nil)
+		return fmt.Sprint(err), locked
+	})
 	harness.Must(t, h.Daemon().Kill9())
 	requestWaits(t, h, func() {
 		harness.Must(t, h.StartDaemon(t.Context()))
