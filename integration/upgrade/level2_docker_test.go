@@ -115,9 +115,10 @@ func (u *statefulUpgrade) replace(h *lab.Host) { u.install(h, u.current) }
 // install restarts the daemon of h from a program. A running task must keep its Docker socket.
 func (u *statefulUpgrade) install(h *lab.Host, program string) {
 	agent := harness.OnHost(u.t, h, "docker inspect -f '{{.State.Pid}}' $(docker ps -qf name=shop_agent)")
+	socket := "/proc/" + strings.TrimSpace(agent) + "/root/docker.sock"
 	u.swapDaemon(h, program)
 	harness.WaitFor(u.t, "the task's socket to respond", func() (string, bool) {
-		out, err := h.Run(u.t.Context(), "curl", "-fsS", "-m", "5", "--unix-socket", "/proc/"+agent+"/root/docker.sock", "http://docker/services")
+		out, err := h.Run(u.t.Context(), "curl", "-fsS", "-m", "5", "--unix-socket", socket, "http://docker/services")
 		return fmt.Sprint(out, err), err == nil
 	})
 	for _, via := range u.Hosts() {
