@@ -42,8 +42,10 @@ type Config struct {
 	Network Network
 	// TuneStore adjusts the configuration of the Raft store; nil keeps the defaults.
 	TuneStore func(*raftstore.Config)
-	// Helpers says that this program calls worker.RunHelper and tasksocket.RunHelper.
+	// Helpers says that this program calls worker.RunHelper.
 	Helpers bool
+	// SocketHelper says that it calls tasksocket.RunHelper.
+	SocketHelper bool
 }
 
 // withDefaults fills in what is missing and refuses what cannot work.

@@ -46,7 +46,7 @@ func (n *Node) newTaskSockets() *tasksocket.Server {
 		Configure:  func(s *http.Server) { s.ConnContext = withPeer },
 		AwaitReady: func(ctx context.Context) { awaitStartup(ctx, n.state) },
 	}
-	if n.cfg.Helpers {
+	if n.cfg.SocketHelper {
 		cfg.HelperDir = n.cfg.dir().WorkerDir()
 	}
 	return tasksocket.New(cfg)
