@@ -34,7 +34,7 @@ func TestOneOffLivesAsLongAsItsClient(t *testing.T) {
 		content := chart("endless")
 		content.Spec.Services[0].EndpointSpec = &swarm.EndpointSpec{Ports: []swarm.PortConfig{{TargetPort: 80, PublishedPort: 80}}}
 		content.Spec.Services[0].TaskTemplate.Networks[0].Aliases = []string{"web"}
-		content.Spec.Services[0].Labels = map[string]string{"traefik.enable": "true", assignment.SocketLabel: "read-only"}
+		content.Spec.Services[0].TaskTemplate.ContainerSpec.Labels = map[string]string{"traefik.enable": "true", assignment.SocketLabel: "read-only"}
 		c.succeeds("", c.deploy(content))
 		c.refused("/shoal/v1/services/shop_web/run", api.OneOffRequest{}, "feature level")
 		c.finalize()
@@ -45,8 +45,8 @@ func TestOneOffLivesAsLongAsItsClient(t *testing.T) {
 		if s := c.store.View().Service(o.ServiceID); !o.Prepared || len(s.Endpoint.Ports)+len(s.Spec.TaskTemplate.Networks[0].Aliases) > 0 {
 			t.Fatalf("%+v has the service %+v", o, s)
 		}
-		c.equal("labels", fmt.Sprint(c.store.View().Service(o.ServiceID).Spec.Labels),
-			"map[com.docker.stack.namespace:shop shoal.docker-socket:read-only shoal.one-off:shop_web]")
+		c.equal("labels", fmt.Sprint(c.store.View().Service(o.ServiceID).Spec.TaskTemplate.ContainerSpec.Labels),
+			"map[com.docker.stack.namespace:shop shoal.docker-socket:read-only]")
 		renew := func() { o = c.renew(o, o.TaskID) }
 		c.start("", c.deploy(chart("web:2"))) // it neither prunes the task nor waits for it
 		c.equal("error", c.finish(renew).Error, "")
@@ -70,7 +70,7 @@ func TestOneOffLivesAsLongAsItsClient(t *testing.T) {
 
 func TestOneOffUsesTheVolumeOfAReplica(t *testing.T) {
 	const path = "/shoal/v1/services/shop_db/run"
-	command := api.OneOffRequest{Args: []string{"check"}, Replica: 2}
+	command := api.OneOffRequest{Entrypoint: []string{"check"}, Replica: 2}
 	for _, access := range []volumespec.Access{volumespec.SingleNode, volumespec.SingleWriter} {
 		run(t, func(c *cluster) {
 			c.finalize()
@@ -78,9 +78,12 @@ func TestOneOffUsesTheVolumeOfAReplica(t *testing.T) {
 			content.Spec.Claims[0].Per, content.Spec.Claims[0].Access = volumespec.PerReplica, access
 			db := &swarm.ReplicatedService{Replicas: new(uint64(2))}
 			content.Spec.Services[1].Mode.Replicated = db
+			server := content.Spec.Services[1].TaskTemplate.ContainerSpec
+			server.Command, server.Env = []string{"serve"}, []string{"SLOT={{.Task.Slot}}"}
 			c.succeeds("", c.deploy(content))
 			c.refused(path, api.OneOffRequest{}, "must not run twice")
-			c.refused(path, api.OneOffRequest{Args: command.Args, Replica: 3}, "has no slot 3")
+			c.refused(path, api.OneOffRequest{Args: []string{"check"}}, "--entrypoint")
+			c.refused(path, api.OneOffRequest{Replica: 3}, "has no slot 3")
 			if access == volumespec.SingleWriter {
 				c.refused(path, command, "in use by task shop_db.2")
 				*db.Replicas = 0
@@ -88,6 +91,7 @@ func TestOneOffUsesTheVolumeOfAReplica(t *testing.T) {
 			}
 			o := c.prepareOneOff("shop_db", command)
 			v := c.store.View()
+			c.equal("variables", fmt.Sprint(v.Service(o.ServiceID).Spec.TaskTemplate.ContainerSpec.Env), "[SLOT=2]")
 			volume := v.PersistentVolume(v.Task(o.TaskID).Volumes[0].VolumeID)
 			c.equal("slots and volumes", fmt.Sprint(volume.Slots, len(v.VolumesOfClaim("shop_db"))), "[shop_db.2] 2")
 			c.renew(o, o.TaskID)

@@ -21,8 +21,9 @@ import (
 // fullRun sets every field there is: TestExtendCarriesEveryField sees to it.
 func fullRun() *runspec.Spec {
 	return &runspec.Spec{
-		Binds: []runspec.Bind{{Target: "/data"}}, // applied when the container is created
-		Pull:  "missing", Platform: "linux/arm64", ImageID: "sha256:0a", Domainname: "example", MacAddress: "02:42:ac:11:00:02", ExposedPorts: []string{"81/tcp"},
+		Binds:     []runspec.Bind{{Target: "/data"}}, // applied when the container is created
+		StdinOnce: true,
+		Pull:      "missing", Platform: "linux/arm64", ImageID: "sha256:0a", Domainname: "example", MacAddress: "02:42:ac:11:00:02", ExposedPorts: []string{"81/tcp"},
 		Privileged: true, SecurityOpt: []string{"label=disable", unconfinedPaths}, PublishAllPorts: true, Runtime: "runsc",
 		Annotations: map[string]string{"a": "b"}, StorageOpt: map[string]string{"size": "1G"}, Tmpfs: map[string]string{"/run": "exec"}, ShmSize: 1,
 		IpcMode: "host", PidMode: "host", UTSMode: "host", UsernsMode: "host", CgroupnsMode: "private",
@@ -79,6 +80,7 @@ func TestExtendCarriesEveryField(t *testing.T) {
 func extended(s engine.Spec) engine.Spec {
 	s.Platform, s.MacAddress = "linux/arm64", "02:42:ac:11:00:02"
 	s.Config.Domainname, s.Config.Image = "example", "sha256:0a"
+	s.Config.StdinOnce = true
 	s.Config.ExposedPorts["81/tcp"] = struct{}{}
 	s.Config.ExposedPorts["83/tcp"] = struct{}{}
 	h := s.HostConfig

@@ -31,9 +31,8 @@ func PlanCreate(v *state.View, parent *state.Service, serviceID string, r api.On
 	if err != nil {
 		return nil, err
 	}
-	// A second instance of a database would corrupt its files.
-	if volume := binding.Exclusive(v, &spec.TaskTemplate); volume != "" && len(r.Args)+len(r.Entrypoint) == 0 && active(replica) {
-		return nil, apierr.Conflict("service %s writes to volume %s, so its own command must not run twice: give a command", parent.Spec.Name, volume)
+	if err := checkSecondInstance(v, parent, replica, r); err != nil {
+		return nil, err
 	}
 	p := control.Proposal{Now: now, Run: spec.Run, Known: &parent.Spec}
 	p.ID, p.Spec, p.RegistryAuth = serviceID, spec.ServiceSpec, parent.RegistryAuth
@@ -47,6 +46,18 @@ func PlanCreate(v *state.View, parent *state.Service, serviceID string, r api.On
 		return nil, err
 	}
 	return changes, checkVolumes(v, changes, serviceID, parent.Spec.Name)
+}
+
+// checkSecondInstance keeps a database from starting twice on the same files. An entrypoint in
+// the spec, such as the command of a Kubernetes container, may start it whatever its arguments are.
+func checkSecondInstance(v *state.View, s *state.Service, replica *state.Task, r api.OneOffRequest) error {
+	volume := binding.Exclusive(v, &s.Spec.TaskTemplate)
+	replaced := len(r.Entrypoint) > 0 || len(r.Args) > 0 && len(s.Spec.TaskTemplate.ContainerSpec.Command) == 0
+	if volume == "" || replaced || !active(replica) {
+		return nil
+	}
+	return apierr.Conflict(`service %s writes to volume %s, so its own command must not run twice: use "shoal run --entrypoint '' %[1]s COMMAND"`,
+		s.Spec.Name, volume)
 }
 
 func isGlobal(s *state.Service) bool {

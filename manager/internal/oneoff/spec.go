@@ -3,6 +3,7 @@ package oneoff
 import (
 	"cmp"
 	"encoding/json"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -44,6 +45,7 @@ func deriveSpec(v *state.View, parent *state.Service, replica *state.Task, servi
 	spec.Mode.ReplicatedJob = &swarm.ReplicatedJob{}
 	spec.TaskTemplate.RestartPolicy = &swarm.RestartPolicy{Condition: swarm.RestartPolicyConditionNone}
 	removeTraffic(&spec)
+	useSlot(&spec, replica.Slot)
 	applyRequest(&spec, r)
 	useDataOf(&spec.TaskTemplate, parent, replica)
 	if replica.NodeID == "" { // any node may be chosen, and must not put an empty directory in place of the data
@@ -93,6 +95,22 @@ func applyRequest(spec *api.ServiceSpec, r api.OneOffRequest) {
 		c.Env = slices.DeleteFunc(c.Env, func(old string) bool { return strings.HasPrefix(old, name+"=") })
 		c.Env = append(c.Env, strings.ReplaceAll(variable, "{{", `{{"{{"}}`))
 		run.Env = slices.DeleteFunc(run.Env, func(old runspec.EnvVar) bool { return old.Name == name })
+	}
+}
+
+// useSlot gives variables the slot and ordinal of the replica whose data the task mounts.
+func useSlot(spec *api.ServiceSpec, slot int) {
+	if slot == 0 {
+		return
+	}
+	template, env := regexp.MustCompile(`\{\{\s*\.Task\.Slot\s*\}\}`), spec.TaskTemplate.ContainerSpec.Env
+	for i := range env {
+		env[i] = template.ReplaceAllString(env[i], strconv.Itoa(slot))
+	}
+	for i, variable := range spec.Run.Env {
+		if variable.Field == runspec.FieldTaskOrdinal {
+			spec.Run.Env[i] = runspec.EnvVar{Name: variable.Name, Value: strconv.Itoa(slot - 1)}
+		}
 	}
 }
 
