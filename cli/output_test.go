@@ -22,7 +22,10 @@ func TestOutputIsOneDocument(t *testing.T) {
 	if err != nil || code != 0 || !result.Converged || result.Revision != 1 || !strings.Contains(stderr, "Creating service") {
 		t.Fatalf("exit %d, %v, stdout %s, stderr %s", code, err, stdout, stderr)
 	}
-	for _, line := range []string{"ps", "node ls", "service ls", "service inspect --pretty shop_web", "stack services none", "stack history shop"} {
+	for _, line := range []string{
+		"ps", "node ls", "service ls", "service inspect --pretty shop_web", "stack services none",
+		"stack history shop", "stack diff shop 1 1",
+	} {
 		stdout, stderr, code := f.run(t, append(strings.Fields(line), "-o", "json")...)
 		var list []json.RawMessage
 		if err := json.Unmarshal([]byte(stdout), &list); err != nil || list == nil || code != 0 {

@@ -8,7 +8,7 @@ func (s *Shell) AddCommonFlags(c *Command) {
 	for _, sub := range c.Commands {
 		s.AddCommonFlags(sub)
 	}
-	f := c.Flags
+	f, own := c.Flags, len(c.Flags.List)
 	f.alias("timeout", "wait-timeout")
 	f.alias("wait-timeout", "timeout")
 	if detach := f.Find("detach"); detach != nil && f.Find("timeout") != nil && f.Find("wait") == nil {
@@ -18,6 +18,9 @@ func (s *Shell) AddCommonFlags(c *Command) {
 	}
 	if (c.Reports || f.Find("format") != nil) && f.Find("output") == nil {
 		s.addOutput(c)
+	}
+	for _, added := range f.List[own:] {
+		added.common = true
 	}
 }
 

@@ -26,6 +26,7 @@ type Flag struct {
 	Boolean     bool
 	Changed     bool
 	refused     *error
+	common      bool // added by AddCommonFlags
 }
 
 // Set implements urfave/cli's Generic.
@@ -127,11 +128,11 @@ func (f *Flags) Changed(names ...string) bool {
 	return false
 }
 
-// Given lists the flags that were given.
+// Given lists the command's own flags that were given. An alias counts as its target.
 func (f *Flags) Given() []string {
 	var names []string
 	for _, fl := range f.List {
-		if fl.Changed {
+		if fl.Changed && !fl.common {
 			names = append(names, fl.Name)
 		}
 	}

@@ -97,7 +97,7 @@ func (l *ListFlags) table() bool {
 
 // PrintTasks prints tasks as service ps and node ps do.
 func (s *Shell) PrintTasks(ctx context.Context, apiClient *client.Client, tasks []api.Task, l *ListFlags) error {
-	s.Report(tasks)
+	s.ReportSpecs(tasks)
 	v := format.TaskView{
 		Trunc: !l.NoTrunc && !l.Quiet, Indent: l.table(), Now: time.Now(),
 		Service: func(id string) string { return id }, Node: func(id string) string { return id },

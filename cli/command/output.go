@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 
+	"shoal/api/specdiff"
 	"shoal/cli/format"
 )
 
@@ -22,6 +23,9 @@ type document struct {
 // Report sets the document that "--output json" or "yaml" prints in place of the command's text.
 // It is printed even if the command then fails.
 func (s *Shell) Report(v any) { s.document.value = v }
+
+// ReportSpecs is Report for lists that include specs. It hides variables that look like passwords.
+func (s *Shell) ReportSpecs(v any) { s.document.value, s.document.mask = v, specdiff.Veil }
 
 // MaskReport hides text in the strings of the document.
 func (s *Shell) MaskReport(mask func(string) string) { s.document.mask = mask }

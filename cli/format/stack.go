@@ -69,10 +69,11 @@ const messageWidth = 72
 func StackRevisionRows(revisions []stackspec.Revision, now time.Time) []StackRevisionRow {
 	rows := make([]StackRevisionRow, 0, len(revisions))
 	for i, r := range revisions {
+		message := strings.Join(strings.Fields(r.Message), " ")
 		row := StackRevisionRow{
 			ID: strconv.FormatUint(r.Number, 10), CreatedSince: Ago(r.CreatedAt, now), CreatedAt: r.CreatedAt.UTC().Format(time.RFC3339),
 			Services: strconv.Itoa(len(r.Spec.Services)), Outcome: string(r.Outcome),
-			Author: r.Author, Images: strings.Join(specdiff.NewImages(revisions, i), ", "), Message: plain.Line(r.Message, messageWidth),
+			Author: r.Author, Images: strings.Join(specdiff.NewImages(revisions, i), ", "), Message: plain.Line(message, messageWidth),
 		}
 		var notes []string
 		if r.Current {

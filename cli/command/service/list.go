@@ -28,7 +28,7 @@ func serviceList(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
-			s.Report(services)
+			s.ReportSpecs(services)
 			return format.Write(s.Out, format.Services(), l.Format, l.Quiet, format.ExtendedServiceRows(services, !l.NoTrunc))
 		}),
 	}

@@ -31,7 +31,7 @@ func serviceHistory(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
-			s.Report(h.Revisions)
+			s.ReportSpecs(h.Revisions)
 			return format.Write(s.Out, format.RevisionTable(), l.Format, l.Quiet, format.RevisionRows(h, time.Now()))
 		}),
 	}

@@ -79,7 +79,7 @@ func stackServices(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
-			s.Report(services)
+			s.ReportSpecs(services)
 			if len(services) == 0 {
 				fmt.Fprintln(s.Err, "Nothing found in stack:", args[0])
 				return nil
