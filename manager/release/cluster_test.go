@@ -46,7 +46,9 @@ func run(t *testing.T, test func(c *cluster)) {
 		c := &cluster{t: t, hosts: &hosts{store: statetest.New(root, ingress), data: map[string]string{}, stopping: map[string]bool{}}}
 		c.ok(err)
 		for _, id := range []string{"h1", "h2"} {
-			c.store.Put(statetest.Node(id, func(n *state.Node) { n.Capabilities = []string{assignment.CapabilityVolumes} }))
+			c.store.Put(statetest.Node(id, func(n *state.Node) {
+				n.Capabilities = []string{assignment.CapabilityVolumes, assignment.CapabilityReadOnlySocket}
+			}))
 		}
 		c.elect()
 		c.wait(15 * time.Second)

@@ -46,7 +46,7 @@ func TestOneOffLivesAsLongAsItsClient(t *testing.T) {
 			t.Fatalf("%+v has the service %+v", o, s)
 		}
 		c.equal("labels", fmt.Sprint(c.store.View().Service(o.ServiceID).Spec.TaskTemplate.ContainerSpec.Labels),
-			"map[com.docker.stack.namespace:shop shoal.docker-socket:read-only]")
+			"map[shoal.docker-socket:read-only]")
 		renew := func() { o = c.renew(o, o.TaskID) }
 		c.start("", c.deploy(chart("web:2"))) // it neither prunes the task nor waits for it
 		c.equal("error", c.finish(renew).Error, "")
