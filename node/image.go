@@ -40,7 +40,7 @@ func (n *Node) loadImage(r *http.Request) (image stackspec.UploadedImage, err er
 	if err != nil {
 		return image, err
 	}
-	defer e.Close()
+	defer func() { _ = e.Close() }() // only idle connections are left
 	image.ID, err = e.LoadNew(r.Context(), r.Body)
 	if err != nil {
 		return image, err

@@ -86,7 +86,7 @@ func buildAndUpload(ctx context.Context, s *command.Shell, api *client.Client, b
 	if err != nil {
 		return err
 	}
-	defer engine.Close()
+	defer func() { _ = engine.Close() }() // only idle connections are left
 	own, err := engine.ServerVersion(ctx)
 	if err != nil {
 		// Not wrapped: a connection error would be reported as one of the cluster.

@@ -162,23 +162,27 @@ func (p *StackPlan) services() error {
 		if n.old == nil {
 			n.to.ID, ids = ids[0], ids[1:]
 		}
-		if p.back != nil {
-			p.markRollback(n)
-		}
-		changes, err := n.to.Accept(p.view(), n.old)
-		if err != nil {
-			p.faults.Add("service", n.wanted.Name, err)
-			continue
-		}
-		err = p.put(changes...)
-		if err == nil && n.skipped {
-			err = p.skipRun(n)
-		}
-		if err != nil {
+		if err := p.write(n); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// write adds a service to the draft, or the reason why it is refused to the faults.
+func (p *StackPlan) write(n *next) error {
+	if p.back != nil {
+		p.markRollback(n)
+	}
+	changes, err := n.to.Accept(p.view(), n.old)
+	if err != nil {
+		p.faults.Add("service", n.wanted.Name, err)
+		return nil
+	}
+	if err := p.put(changes...); err != nil || !n.skipped {
+		return err
+	}
+	return p.skipRun(n)
 }
 
 // newIDs are as many as there are new services, in order: loops look at services
