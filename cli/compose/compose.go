@@ -86,9 +86,11 @@ func (in *input) load(ctx context.Context, stack string) (*Project, error) {
 	if err := s.report.err(); err != nil {
 		return nil, err
 	}
+	if stack == "" {
+		in.dependOn(projectName)
+	}
 	name := cmp.Or(stack, in.env[projectName], s.name)
 	if err := checkStackName(name); err != nil {
-		in.dependOn(projectName)
 		return nil, err
 	}
 	in.env[projectName] = name
