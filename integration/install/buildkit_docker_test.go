@@ -65,7 +65,7 @@ func buildWithBuildKit(t *testing.T, config lab.HostConfig) {
 		h.succeeds("docker rmi $BASE")
 	}
 	h.succeeds(project)
-	h.succeeds(deploy, "RUN --mount=type=cache")
+	h.succeeds(deploy+" --quiet=false", "RUN --mount=type=cache")
 	h.succeeds(`task=$(docker ps --quiet --filter name=shop_web)
 		docker cp $task:/app copy && docker cp $task:/mode mode && test $(stat -c %a mode) = 751
 		diff --recursive --no-dereference --exclude Dockerfile --exclude drop.md app copy
