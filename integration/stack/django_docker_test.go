@@ -17,7 +17,7 @@ func django(t *testing.T, s *harness.Site) {
 	harness.Available(t, s.LoadDebianImages(t.Context(), debian.PostgreSQL(), debian.Django()))
 	admin := harness.User{Host: s.Host(1), Dir: t.TempDir()}
 	harness.Must(t, os.CopyFS(admin.Dir, os.DirFS("testdata/django")))
-	token := strings.TrimSpace(admin.Expect(t, "shoal token create -q --role deployer --stack notes pipeline", 0))
+	token := strings.TrimSpace(admin.Expect(t, "shoal token create -q --role deployer --stack notes notes-ci", 0))
 	prelude := fmt.Sprintf(`export PASSWORD=hunter2 DOCKER_HOST=unix://%s SHOAL_TOKEN=%s; ci() { %q -H tcp://%s:2377 "$@"; }; `,
 		s.Host(1).DockerSocket(), token, harness.ShoalBin(t), s.Host(1).Addr)
 	ci := func(script string, code int, want ...string) {
@@ -37,7 +37,7 @@ func django(t *testing.T, s *harness.Site) {
 	t.Log(harness.DescribeLoad(report))
 	harness.NoRequestFailed(t, s, report)
 
-	ci("ci stack history notes", 0, "token pipeline", "add text", "automatic", "rollback to 1")
+	ci("ci stack history notes", 0, "token notes-ci", "add text", "automatic", "rollback to 1")
 	ci("ci stack rollback notes", 1, "no previous revision that worked")
 	ci("ci run notes_db sh -c 'tail -1 /data/pg/pg_hba.conf; exit 7'", 7, "scram-sha-256")
 	ci("ci run notes_web no-such-program", 125, "executable file not found")
