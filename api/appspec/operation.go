@@ -59,7 +59,7 @@ type Rollback struct {
 	To uint64 `json:",omitempty"`
 	// WithData stops the release and restores the snapshot of revision To.
 	WithData bool `json:",omitempty"`
-	// RerunJobs runs the jobs whose spec changes. Hooks are not affected.
+	// RerunJobs runs all jobs that have no schedule. Hooks are not affected.
 	RerunJobs bool `json:",omitempty"`
 }
 

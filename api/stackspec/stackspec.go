@@ -69,6 +69,8 @@ type Deploy struct {
 	Rollback bool `json:",omitempty"`
 	// SkipJobs restores the jobs of a rollback without running them.
 	SkipJobs bool `json:",omitempty"`
+	// RerunJobs runs all jobs that have no schedule, also unchanged ones.
+	RerunJobs bool `json:",omitempty"`
 	// Message is recorded in the history.
 	Message string `json:",omitempty"`
 }

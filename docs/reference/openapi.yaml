@@ -2405,6 +2405,8 @@ components:
           type: boolean
         Prune:
           type: boolean
+        RerunJobs:
+          type: boolean
         ResetReplicas:
           type: boolean
         Rollback:

@@ -56,7 +56,7 @@ func StackRevisions(v *state.View, name string) ([]stackspec.Revision, error) {
 	if s == nil && PresentStack(v, name, time.Time{}) == nil {
 		return nil, apierr.NotFound("stack", name)
 	}
-	list, previous := []stackspec.Revision{}, RollbackTarget(v, name, Deref(s).Revision)
+	list, previous := []stackspec.Revision{}, DefaultRollback(v, name)
 	for rev := range v.StackRevisions(name) {
 		list = append(list, stackspec.Revision{
 			Number: rev.Number, CreatedAt: rev.CreatedAt, Current: s != nil && s.Revision == rev.Number,

@@ -40,6 +40,9 @@ func (p *Planner) markFailed(s appspec.Step, cause string) {
 	if latest.Status == appspec.Failed {
 		return
 	}
+	if latest.Description != "" {
+		cause += " (" + latest.Description + ")"
+	}
 	latest.Status, latest.Description, latest.UpdatedAt = appspec.Failed, "Failed: "+cause, p.now
 	if s.Type == appspec.StepHook {
 		latest.FailedHook = &s

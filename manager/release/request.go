@@ -145,7 +145,8 @@ func (p *Planner) Rollback(r appspec.Rollback) (result appspec.Result, err error
 		return result, err
 	}
 	c, number := p.content(target.Number), p.release.NextRevision
-	d := stackspec.Deploy{Spec: p.keepClaimSizes(c.Spec), Plan: r.Plan, Rollback: true, SkipJobs: !r.RerunJobs && p.jobsAreDone(target.Number)}
+	d := stackspec.Deploy{Spec: c.Spec, Plan: r.Plan, Rollback: true, RerunJobs: r.RerunJobs}
+	d.SkipJobs = !r.RerunJobs && p.jobsAreDone(target.Number)
 	result.Plan, err = p.preview(c, d)
 	if err != nil {
 		return result, err

@@ -202,6 +202,8 @@ func TestReleaseRollsBackToADifferentRevisionWithoutItsJobs(t *testing.T) {
 		}
 		c.succeeds("/rollback", appspec.Rollback{RerunJobs: true})
 		c.contains(c.starts(), "migrate=migrate:2")
+		c.succeeds("/rollback", appspec.Rollback{To: c.store.View().Release("shop").Applied, RerunJobs: true})
+		c.contains(c.starts(), "migrate=migrate:2")
 	})
 }
 

@@ -21,8 +21,9 @@ import (
 func (p *Planner) stackRollsBack() bool { return p.release.Atomic && !p.release.OwnsStack }
 
 func (p *Planner) startDeploy(s *appspec.Step) error {
-	d := stackspec.Deploy{Spec: p.keepClaimSizes(p.content(s.Revision).Spec), Prune: true, Atomic: p.stackRollsBack(), Timeout: p.release.Operation.Timeout}
+	d := stackspec.Deploy{Spec: p.content(s.Revision).Spec, Prune: true, Atomic: p.stackRollsBack(), Timeout: p.release.Operation.Timeout}
 	d.Rollback, d.SkipJobs = p.latest().RollbackTo != 0, !p.release.RerunJobs && p.jobsAreDone(p.latest().RollbackTo)
+	d.RerunJobs = p.release.RerunJobs
 	plan, err := deploy.PlanDeploy(p.v, p.Name, &d, nil, p.now, id.New)
 	if err != nil {
 		return err
@@ -37,17 +38,6 @@ func (p *Planner) startDeploy(s *appspec.Step) error {
 func (p *Planner) jobsAreDone(number uint64) bool {
 	r := p.revision(number)
 	return r != nil && r.Succeeded() && p.release.Applied != 0
-}
-
-// keepClaimSizes lets an older spec apply to claims that have grown since.
-func (p *Planner) keepClaimSizes(spec stackspec.Spec) stackspec.Spec {
-	spec.Claims = slices.Clone(spec.Claims)
-	for i, c := range spec.Claims {
-		if old := p.v.VolumeClaim(c.Name); old != nil {
-			spec.Claims[i].Size = max(c.Size, old.Spec.Size)
-		}
-	}
-	return spec
 }
 
 func (p *Planner) checkDeployed(s *appspec.Step) (done bool, err error) {

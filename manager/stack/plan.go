@@ -61,6 +61,8 @@ func follow(v *state.View, s *state.Stack, now time.Time, restore Restore) outco
 		out := settle(v, s, stackspec.RolledBack, stackspec.Deployed, s.Message)
 		out.changes = append(out.changes, changes...)
 		return out
+	case all.Pending == nil && s.Phase == stackspec.Failed && len(query.Drifted(v, s.Name)) > 0:
+		return settle(v, s, stackspec.Deployed, stackspec.Failed, "") // repaired by hand, so the revision has never worked
 	case all.Pending == nil:
 		return settle(v, s, stackspec.Deployed, stackspec.Deployed, "")
 	case s.Phase == stackspec.Failed:
@@ -76,7 +78,7 @@ func follow(v *state.View, s *state.Stack, now time.Time, restore Restore) outco
 		why = fmt.Sprintf("not all services have converged within %s; %s", s.Deadline.Sub(s.Since).Round(time.Second), all.Message)
 	}
 	if s.Phase == stackspec.RollingBack {
-		return settle(v, s, stackspec.Failed, stackspec.Failed, fmt.Sprintf("%s; then the rollback failed as well: %s", s.Message, why))
+		return settle(v, s, stackspec.Failed, stackspec.Failed, fmt.Sprintf("%s; then the rollback failed: %s", s.Message, why))
 	}
 	out := settle(v, s, stackspec.Failed, stackspec.Failed, why)
 	if s.Atomic {

@@ -82,7 +82,7 @@ func TestPlanSaysWhatBecameOfADeploy(t *testing.T) {
 			"back, and no better",
 			state.Stack{Revision: 2, Phase: stackspec.RollingBack, Message: "why", Atomic: true, Fallback: 1},
 			crashing, 0,
-			stackspec.Failed, "why; then the rollback failed as well: service app_web: its tasks keep failing: exit 1", stackspec.Failed,
+			stackspec.Failed, "why; then the rollback failed: service app_web: its tasks keep failing: exit 1", stackspec.Failed,
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -290,7 +290,7 @@ func TestStackClaimsChangeNoTask(t *testing.T) {
 		}
 		c.ok(deploy("db", volumespec.Claim{Name: "data", Size: gib}))
 		c.ok(deploy("db", volumespec.Claim{Name: "data", Size: 2 * gib}))
-		c.refused(deploy("db", volumespec.Claim{Name: "data", Size: gib}), "cannot shrink")
+		c.ok(deploy("db", volumespec.Claim{Name: "data", Size: gib})) // it keeps its size
 		c.refused(deploy("other", volumespec.Claim{Name: "data"}), "already exists in stack db")
 		if size := c.volume("data").Location.Size; size != 2*gib || len(c.containers) != 1 {
 			c.t.Errorf("size %d, %d containers", size, len(c.containers))

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/docker/docker/api/types/network"
-	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/stackspec"
 	"shoal/manager/query"
@@ -17,7 +16,7 @@ import (
 func current(v *state.View, stack string) *state.StackRevision {
 	r := &state.StackRevision{Stack: stack, RegistryAuth: map[string]string{}}
 	for s := range v.ServicesOfStack(stack) {
-		r.Spec.Services = append(r.Spec.Services, stackService(v, s))
+		r.Spec.Services = append(r.Spec.Services, query.StackService(v, s))
 		if s.RegistryAuth != "" {
 			r.RegistryAuth[s.Spec.Name] = s.RegistryAuth
 		}
@@ -39,23 +38,6 @@ func current(v *state.View, stack string) *state.StackRevision {
 		r.Spec.Configs, r.Configs = append(r.Spec.Configs, spec), append(r.Configs, c.ID)
 	}
 	return r
-}
-
-// stackService is a service as a stack's spec would have it, without credentials.
-func stackService(v *state.View, s *state.Service) stackspec.Service {
-	return stackspec.Service{ServiceSpec: byName(v, s.Spec), Run: v.RunOf(s), Settings: s.Settings()}
-}
-
-// byName is a spec whose networks go by their names, which outlive their ids.
-func byName(v *state.View, spec swarm.ServiceSpec) swarm.ServiceSpec {
-	networks := slices.Clone(spec.TaskTemplate.Networks)
-	for i := range networks {
-		if n := v.Network(networks[i].Target); n != nil {
-			networks[i].Target = n.Spec.Name
-		}
-	}
-	spec.TaskTemplate.Networks = networks
-	return spec
 }
 
 // networkRequest is what a network was asked for with.

@@ -16,7 +16,7 @@ import (
 // PlanDeploy makes a stack what d says, and has the deploy followed.
 func PlanDeploy(v *state.View, name string, d *stackspec.Deploy, hosts []allocator.HostNetwork, now time.Time, newID func() string) (*StackPlan, error) {
 	p := &StackPlan{stack: name, spec: d.Spec, now: now.Round(0).UTC(), newID: newID, hosts: hosts, prune: d.Prune, reset: d.ResetReplicas}
-	p.ranBefore, p.skipJobs = d.Rollback, d.SkipJobs
+	p.ranBefore, p.skipJobs, p.rerunJobs = d.Rollback, d.SkipJobs, d.RerunJobs
 	next := &state.Stack{Name: name, Phase: stackspec.Deploying, Atomic: d.Atomic}
 	if d.Timeout > 0 {
 		next.Deadline = p.now.Add(d.Timeout)
@@ -28,7 +28,6 @@ func PlanDeploy(v *state.View, name string, d *stackspec.Deploy, hosts []allocat
 // next revision.
 func (p *StackPlan) deploy(v *state.View, next *state.Stack) (*StackPlan, error) {
 	old := v.Stack(p.stack)
-	before := current(v, p.stack)
 	if err := p.run(v); err != nil {
 		return nil, err
 	}
@@ -43,10 +42,12 @@ func (p *StackPlan) deploy(v *state.View, next *state.Stack) (*StackPlan, error)
 	for r := range v.StackRevisions(p.stack) {
 		last, kept = r.Number, append(kept, r.Number)
 	}
-	if old == nil && len(before.Spec.Services) > 0 {
-		// What other clients have made can be brought back, too.
+	next.Fallback = fallback(v, old, last)
+	if before := p.recordDrift(old, last+1); before != nil {
 		last++
-		before.Number, before.Outcome = last, stackspec.Deployed
+		if before.Outcome == stackspec.Deployed {
+			next.Fallback = last
+		}
 		kept = append(kept, last)
 		p.Changes = append(p.Changes, state.Put(before))
 	}
@@ -56,7 +57,7 @@ func (p *StackPlan) deploy(v *state.View, next *state.Stack) (*StackPlan, error)
 		// Networks that came later are no part of it: they go when nobody is on them.
 		made.RollbackTo, made.Spec.Networks = p.back.Number, p.spec.Networks
 	}
-	next.Revision, next.Since, next.Fallback = made.Number, p.now, fallback(v, old, last)
+	next.Revision, next.Since = made.Number, p.now
 	p.Changes = append(p.Changes, state.Put(next), state.Put(made))
 	p.made = made
 	for len(kept) >= keepStackRevisions {

@@ -67,7 +67,7 @@ func told(v *state.View, name string) *stackspec.Service {
 	if s == nil {
 		return nil
 	}
-	out := stackService(v, s)
+	out := query.StackService(v, s)
 	return &out
 }
 

@@ -37,7 +37,7 @@ func PlanRollback(v *state.View, name string, o Rollback, now time.Time, newID f
 		}
 		return nil, apierr.NotFound("stack", name)
 	}
-	o.To = cmp.Or(o.To, query.RollbackTarget(v, name, s.Revision))
+	o.To = cmp.Or(o.To, query.DefaultRollback(v, name))
 	if o.To == 0 {
 		return nil, apierr.Precondition(`stack %s has no previous revision that worked: choose one from "shoal stack history %[1]s" with --to`, name)
 	}
@@ -111,6 +111,10 @@ func (p *StackPlan) failed(s *state.Service) bool {
 // markRollback makes the proposal of a service part of the stack's rollback.
 func (p *StackPlan) markRollback(n *next) {
 	n.to.Restored = true
+	if n.old != nil && n.old.Spec.Mode.Replicated != nil && n.to.Replicas() < n.old.Replicas() {
+		p.Out.Warnings = append(p.Out.Warnings, fmt.Sprintf("service %s is scaled from %d to %d replicas, as in revision %d",
+			n.old.Spec.Name, n.old.Replicas(), n.to.Replicas(), p.back.Number))
+	}
 	switch n.action {
 	case stackspec.Create:
 		n.to.RegistryAuth = cmp.Or(n.to.RegistryAuth, p.back.RegistryAuth[n.to.Spec.Name])

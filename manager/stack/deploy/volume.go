@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/docker/go-units"
+
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
@@ -65,6 +67,11 @@ func (p *StackPlan) claim(spec volumespec.Claim) (action string, err error) {
 		return "", err
 	}
 	spec.Availability = old.Spec.Availability // set by operators, not by files
+	if spec.Size != 0 && spec.Size < old.Spec.Size && len(p.view().VolumesOfClaim(spec.Name)) > 0 {
+		// It was resized, or grown by a deploy that failed. The earlier files must still apply.
+		spec.Size = old.Spec.Size
+		p.Out.Warnings = append(p.Out.Warnings, fmt.Sprintf("volume %s cannot shrink and stays at %s", spec.Name, units.BytesSize(float64(spec.Size))))
+	}
 	changes, err := control.PlanClaimUpdate(p.view(), old, spec)
 	if err != nil || len(changes) == 0 {
 		return stackspec.Keep, err

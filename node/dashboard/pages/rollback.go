@@ -48,7 +48,8 @@ func stackRollback(revisions []stackspec.Revision) (b rollback) {
 	for _, rev := range revisions {
 		if rev.Current {
 			b.From = rev.Number
-		} else if rev.Previous {
+		}
+		if rev.Previous { // the current one, if its services were changed afterwards
 			b.To = rev.Number
 		}
 	}

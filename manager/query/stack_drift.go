@@ -1,0 +1,52 @@
+package query
+
+import (
+	"slices"
+
+	"shoal/api/stackspec"
+	"shoal/raftstore/state"
+)
+
+// StackService returns a service as a stack's revision stores it: without credentials, and
+// with the names of its networks, which outlive their IDs.
+func StackService(v *state.View, s *state.Service) stackspec.Service {
+	spec := s.Spec
+	networks := slices.Clone(spec.TaskTemplate.Networks)
+	for i := range networks {
+		if n := v.Network(networks[i].Target); n != nil {
+			networks[i].Target = n.Spec.Name
+		}
+	}
+	spec.TaskTemplate.Networks = networks
+	return stackspec.Service{ServiceSpec: spec, Run: v.RunOf(s), Settings: s.Settings()}
+}
+
+// Drifted returns the services whose specs were changed after the stack's current revision.
+// Scaling and restarts do not count, nor does anything in a release, which has its own history.
+func Drifted(v *state.View, stack string) (drifted []*state.Service) {
+	r := v.StackRevision(stack, Deref(v.Stack(stack)).Revision)
+	if r == nil || Deref(v.Release(stack)).OwnsStack {
+		return nil
+	}
+	for _, deployed := range r.Spec.Services {
+		s := v.ServiceByName(deployed.Name)
+		if s == nil || s.Spec.Labels[stackspec.Label] != stack {
+			continue
+		}
+		live := StackService(v, s)
+		live.Mode, live.Settings, live.TaskTemplate.ForceUpdate = deployed.Mode, deployed.Settings, deployed.TaskTemplate.ForceUpdate
+		if !state.SameJSON(&live, &deployed) {
+			drifted = append(drifted, s)
+		}
+	}
+	return drifted
+}
+
+// DefaultRollback returns the revision that a rollback without a number restores, or 0.
+func DefaultRollback(v *state.View, stack string) uint64 {
+	number := Deref(v.Stack(stack)).Revision
+	if Deref(v.StackRevision(stack, number)).Outcome == stackspec.Deployed && len(Drifted(v, stack)) > 0 {
+		return number
+	}
+	return RollbackTarget(v, stack, number)
+}
