@@ -115,10 +115,8 @@ func decode(f File) (objects []*object) {
 			objects = append(objects, o)
 		} else if string(raw) != "null" && string(raw) != "{}" {
 			line := before + 1 + strings.Count(document[:first[0]], "\n")
-			for _, o := range decodeObject(fmt.Sprintf("%s:%d", f.Name, line), raw) {
-				o.file, o.linesBefore, o.origins = File{f.Name, document}, before, map[string]field{}
-				objects = append(objects, o)
-			}
+			place := object{location: fmt.Sprintf("%s:%d", f.Name, line), file: File{f.Name, document}, linesBefore: before}
+			objects = append(objects, decodeObject(place, raw)...)
 		}
 	}
 	return objects
@@ -134,10 +132,12 @@ func syntaxError(err error) (line int, problem string) {
 	return line, m[2]
 }
 
-func decodeObject(location string, raw []byte) []*object {
+// decodeObject returns copies of place with the content of raw, which may be a List.
+func decodeObject(place object, raw []byte) []*object {
 	var h header
 	err := strictjson.UnmarshalCaseSensitivePreserveInts(raw, &h)
-	o := &object{location: location, apiVersion: h.APIVersion, kind: h.Kind, meta: h.Metadata, raw: raw}
+	o := new(place)
+	o.apiVersion, o.kind, o.meta, o.raw, o.origins = h.APIVersion, h.Kind, h.Metadata, raw, map[string]field{}
 	k, known := kinds()[h.Kind]
 	switch {
 	case raw[0] != '{' || err == nil && (h.Kind == "" || h.APIVersion == ""):
@@ -147,7 +147,7 @@ func decodeObject(location string, raw []byte) []*object {
 	case strings.HasSuffix(h.Kind, "List") && h.Metadata.Name == "":
 		var items []*object
 		for _, item := range h.Items {
-			items = append(items, decodeObject(location, item)...)
+			items = append(items, decodeObject(place, item)...)
 		}
 		return items
 	case !known:
