@@ -64,7 +64,7 @@ func TestWhyPending(t *testing.T) {
 		},
 		{
 			"memory of which a drained node has enough", memory(7 * gib), "node n3 has availability drain\n",
-			[]string{"shoal node update --availability active n3", "shoal service update --reserve-memory 6GiB web # currently 7GiB, node n1 has 6GiB free", another},
+			[]string{"shoal node activate n3", "shoal service update --reserve-memory 6GiB web # currently 7GiB, node n1 has 6GiB free", another},
 		},
 		{
 			"CPUs", cpus, "node n1 has 3 of 4 CPUs free, the task reserves 5.5",
@@ -99,11 +99,11 @@ func TestWhyPending(t *testing.T) {
 		},
 		{
 			"replicas per node", place(swarm.Placement{MaxReplicas: 1}), "node n1 has 1 tasks of the service, at most 1 are allowed",
-			[]string{"shoal node update --availability active n3", "shoal service update --replicas-max-per-node 2 web # makes 2 nodes eligible", another},
+			[]string{"shoal node activate n3", "shoal service update --replicas-max-per-node 2 web # makes 2 nodes eligible", another},
 		},
 		{
 			"port", published, "node n2 has port 8080/tcp in use by fat, web",
-			[]string{"shoal node update --availability active n3", "publish a different host port: 8080/tcp is in use by fat, web; makes 2 nodes eligible", another},
+			[]string{"shoal node activate n3", "publish a different host port: 8080/tcp is in use by fat, web; makes 2 nodes eligible", another},
 		},
 		{
 			"platform", place(swarm.Placement{Platforms: []swarm.Platform{{OS: "linux", Architecture: "arm64"}}}), "the image supports linux/arm64\nnode n1 is linux/amd64",

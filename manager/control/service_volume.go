@@ -7,6 +7,7 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/converge"
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
 	"shoal/manager/binding"
@@ -74,9 +75,13 @@ func writerWarning(v *state.View, spec *swarm.ServiceSpec) []string {
 		return []string{fmt.Sprintf("service %s cannot start while service %s writes to volume %s, which has access mode %s",
 			spec.Name, other.Spec.Name, p.Name, c.Spec.Access)}
 	}
-	return []string{fmt.Sprintf("services %s and %s will write to volume %s at once; if one replaces the other, remove the old one "+
-		"first or deploy with --prune; if that is safe, set x-volume: {shareable: true} or the volume label %s=true",
-		spec.Name, other.Spec.Name, p.Name, volumespec.LabelShareable)}
+	replaces := ""
+	if converge.IsJob(spec) == converge.IsJob(&other.Spec) {
+		replaces = "; if one replaces the other, remove the old one first or deploy with --prune"
+	}
+	return []string{fmt.Sprintf("services %s and %s will write to volume %s at once%s; "+
+		"if that is safe, set x-volume: {shareable: true} or the volume label %s=true",
+		spec.Name, other.Spec.Name, p.Name, replaces, volumespec.LabelShareable)}
 }
 
 func orderWarning(v *state.View, spec *swarm.ServiceSpec) []string {

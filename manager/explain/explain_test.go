@@ -65,7 +65,7 @@ func TestWhyBlamesSpaceOnlyIfAVolumeDoesNotFit(t *testing.T) {
 	store := database("n1")
 	store.Apply(state.Delete(state.KindPersistentVolume, "on-n1"))
 	store.Put(statetest.Node("n1", statetest.Drained), statetest.Node("n2", statetest.Drained))
-	wantWhy(t, schedule(store), "db", "!free space", "--availability active")
+	wantWhy(t, schedule(store), "db", "!free space", "node activate")
 }
 
 func TestWhyRecognizesAReinstalledHost(t *testing.T) {

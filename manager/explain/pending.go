@@ -192,7 +192,7 @@ func (w *wording) add(v *state.View, t *state.Task, s scheduler.Step, where stri
 	case scheduler.RemoveLabel:
 		w.node = append(w.node, "--label-rm "+quoted(s.Key))
 	case scheduler.Activate:
-		w.node = append(w.node, "--availability active")
+		w.commands = append(w.commands, "shoal node activate "+where)
 	case scheduler.RaiseMaxReplicas:
 		w.service = append(w.service, fmt.Sprintf("--replicas-max-per-node %d", s.Amount))
 	case scheduler.LowerMemory, scheduler.LowerCPU, scheduler.LowerGeneric:

@@ -165,6 +165,8 @@ func VolumeProblem(v *state.View, p *state.PersistentVolume) string {
 		return "waits for " + binding.AwaitedText(v) + " to report after the restore"
 	case p.Message != "":
 		return p.Message
+	case p.Location.Driver.Local() && p.Location.NodeID != "" && v.Node(p.Location.NodeID) == nil:
+		return "unavailable: its node was removed from the cluster"
 	case p.Alert > 0:
 		return fmt.Sprintf("over %d%% of its size is used", p.Alert)
 	}

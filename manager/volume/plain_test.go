@@ -34,7 +34,7 @@ func TestTaskReturnsToItsData(t *testing.T) {
 		},
 		"drain": func(c *cluster) {
 			c.node("h2", func(n *state.Node) { statetest.Drained(n); n.StartFirst = true })
-			c.waits("db", "volume data is on node h2, which has availability drain", "--availability active h2", "volume move data --to", "volume restore data", "volume rebind data --empty")
+			c.waits("db", "volume data is on node h2, which has availability drain", "node activate h2", "volume move data --to", "volume restore data", "volume rebind data --empty")
 			c.node("h2", up)
 		},
 		"partition": func(c *cluster) {

@@ -93,7 +93,7 @@ func applyRequest(spec *api.ServiceSpec, r api.OneOffRequest) {
 	for _, variable := range r.Env {
 		name, _, _ := strings.Cut(variable, "=")
 		c.Env = slices.DeleteFunc(c.Env, func(old string) bool { return strings.HasPrefix(old, name+"=") })
-		c.Env = append(c.Env, strings.ReplaceAll(variable, "{{", `{{"{{"}}`))
+		c.Env = append(c.Env, strings.ReplaceAll(variable, "{{", tasktemplate.LiteralBraces))
 		run.Env = slices.DeleteFunc(run.Env, func(old runspec.EnvVar) bool { return old.Name == name })
 	}
 }
