@@ -21,13 +21,14 @@ import (
 // prints their results. It returns nil only if all succeeded. With w.Detach it prints
 // their IDs instead.
 func WaitOperations(ctx context.Context, s *command.Shell, api *client.Client, w WaitFlags, operations ...volumespec.Operation) error {
+	operations = slices.Clone(operations)
+	s.Report(operations)
 	if w.Detach {
 		for _, o := range operations {
 			fmt.Fprintln(s.Out, o.ID)
 		}
 		return nil
 	}
-	operations = slices.Clone(operations)
 	show := Display(s, w.Quiet)
 	_, redrawn := show.(*format.Screen)
 	err := Watch(ctx, w.Timeout, show, func(ctx context.Context) (Outcome, error) {

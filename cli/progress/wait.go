@@ -224,6 +224,9 @@ func WaitAll(ctx context.Context, s *command.Shell, api *client.Client, w WaitFl
 		services = nil
 	}
 	for _, service := range services {
+		if len(services) > 1 && !w.Quiet {
+			fmt.Fprintln(s.Err, "Waiting for service", service)
+		}
 		err := Wait(ctx, s, api, w, service)
 		if exit, ok := errors.AsType[*command.ExitError](err); ok && exit.Code != 1 { // a timeout or Ctrl-C is for all
 			return &command.ExitError{Code: exit.Code, Err: errors.Join(append(errs, exit.Err)...)}

@@ -46,5 +46,12 @@ func pipeline(t *testing.T, s *harness.Site) {
 		}
 	}
 	run("shoal stack rollback piped && "+cat+"/version", 0, "first")
+	run("shoal stack rm --dry-run piped", 0, "Would remove service piped_web")
+	const task = "$(shoal service ps -q -f desired-state=running piped_web)"
+	for _, restart := range []string{"stack restart piped", "service restart piped_web"} {
+		run(fmt.Sprintf(`old=%s; shoal %s && [ "$old" != "%[1]s" ]`, task, restart), 0)
+	}
+	run("shoal exec piped_web -- /bin/web cat /version && shoal ps piped", 0, "first", "piped_web.1")
+	run("shoal events --since 10m --until 0s", 0, "service update", "piped_web")
 	run("shoal stack rm piped", 0)
 }

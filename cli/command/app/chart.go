@@ -86,15 +86,19 @@ func chartLintCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "lint", Operands: "[OPTIONS] [PATH...]", Short: "Check charts for problems",
 		Long:  "Checks Chart.yaml, the values, the schema, the templates and the compose files or manifests that they render.\nPATH is a directory or an archive, and defaults to the current directory.",
-		Flags: f, Max: -1,
+		Flags: f, Max: -1, Reports: true,
 		Run: func(ctx context.Context, paths []string) error {
 			if len(paths) == 0 {
 				paths = []string{"."}
 			}
 			o.Stdin = s.In
 			failed := 0
-			for _, path := range paths {
-				if !lintChart(ctx, s.Out, path, o, strict) {
+			results := make([]lintResult, len(paths))
+			s.Report(results)
+			for i, path := range paths {
+				results[i] = lintChart(ctx, path, o, strict)
+				results[i].print(s.Out)
+				if !results[i].Passed {
 					failed++
 				}
 			}
@@ -106,25 +110,39 @@ func chartLintCommand(s *command.Shell) *command.Command {
 	}
 }
 
-// lintChart prints the findings for one chart, and reports whether it passed.
-func lintChart(ctx context.Context, out io.Writer, path string, o chart.RenderOptions, strict bool) bool {
-	var warnings []string
+// lintResult has the findings for one chart.
+type lintResult struct {
+	Path     string
+	Passed   bool
+	Warnings []string `json:",omitempty"`
+	Error    string   `json:",omitempty"`
+}
+
+func lintChart(ctx context.Context, path string, o chart.RenderOptions, strict bool) lintResult {
+	r := lintResult{Path: path}
 	c, err := chart.Load(path)
 	if err == nil {
-		warnings, err = chart.Lint(ctx, c, o)
-	}
-	for _, warning := range warnings {
-		fmt.Fprintln(out, "warning:", warning)
+		r.Warnings, err = chart.Lint(ctx, c, o)
 	}
 	if err != nil {
-		fmt.Fprintln(out, "error:", err)
+		r.Error = err.Error()
 	}
-	if err != nil || strict && len(warnings) > 0 {
-		fmt.Fprintf(out, "%s: failed\n", path)
-		return false
+	r.Passed = err == nil && (!strict || len(r.Warnings) == 0)
+	return r
+}
+
+func (r lintResult) print(out io.Writer) {
+	for _, warning := range r.Warnings {
+		fmt.Fprintln(out, "warning:", warning)
 	}
-	fmt.Fprintf(out, "%s: ok\n", path)
-	return true
+	if r.Error != "" {
+		fmt.Fprintln(out, "error:", r.Error)
+	}
+	verdict := "failed"
+	if r.Passed {
+		verdict = "ok"
+	}
+	fmt.Fprintf(out, "%s: %s\n", r.Path, verdict)
 }
 
 func chartCreateCommand(s *command.Shell) *command.Command {

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -227,18 +228,24 @@ func (o *operation) finish(ctx context.Context, hideNotes bool) error {
 	if o.flags.detach {
 		return o.printStarted()
 	}
-	if err := o.wait(ctx); err != nil {
-		return err
+	failure := o.wait(ctx)
+	if failure != nil && (!o.flags.output.structured() || !o.Operation.Done()) {
+		return failure
 	}
 	status, err := o.release.status(ctx, o.Operation.Revision)
-	if err != nil { // the operation has succeeded all the same
+	switch {
+	case err != nil && failure != nil:
+		return failure
+	case err != nil:
 		fmt.Fprintf(s.Err, "The %s succeeded, but the status is unavailable: %v\n", o.Operation.Type, o.mask.Error(err))
 		return nil
+	case failure != nil:
+		status.Operation = &o.Operation // it says whether the rollback succeeded
 	}
 	if hideNotes {
 		status.Notes = ""
 	}
-	return printStatus(s, o.flags.output, status)
+	return cmp.Or(failure, printStatus(s, o.flags.output, status))
 }
 
 func (o *operation) printStarted() error {

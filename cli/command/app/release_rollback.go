@@ -23,7 +23,7 @@ func rollbackCommand(s *command.Shell) *command.Command {
 	flags.output.add(f)
 	addWaitForJobsFlag(f)
 	addHelmFlag(f, "cleanup-on-fail", "the next upgrade or rollback removes what a failed one added")
-	f.Toggle(&request.RerunJobs, "rerun-jobs", "Run the jobs whose specification the rollback changes")
+	f.Toggle(&request.RerunJobs, "rerun-jobs", "Run jobs again, although they had completed for that revision")
 	f.Toggle(&request.WithData, "with-data", "Also restore the revision's volume snapshots; later writes are lost")
 	return &command.Command{
 		Name: "rollback", Operands: "[OPTIONS] NAME [REVISION]", Short: "Roll back a release to an earlier revision",

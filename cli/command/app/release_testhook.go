@@ -25,7 +25,7 @@ func testCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "test", Operands: "[OPTIONS] NAME", Short: "Run the tests of a release",
 		Long:  "Runs the test hooks of the deployed revision, one at a time." + operationExitCodes,
-		Flags: f, Min: 1, Max: 1, Completes: "release",
+		Flags: f, Min: 1, Max: 1, Completes: "release", Reports: true,
 		Run: withRelease(s, func(ctx context.Context, r *release) error { return r.test(ctx, &flags, filter, logs) }),
 	}
 }
@@ -48,12 +48,14 @@ func (r *release) test(ctx context.Context, flags *operationFlags, filter testFi
 		return err
 	}
 	if len(request.Names) == 0 {
+		r.shell.Report(appspec.Operation{Type: appspec.OpTest, Revision: deployed.Number})
 		fmt.Fprintf(r.shell.Out, "Release %s has no tests to run.\n", r.Name)
 		return nil
 	}
 	if err := o.start(ctx, func(ctx context.Context) (appspec.Result, error) { return r.api.TestRelease(ctx, r.Name, request) }); err != nil {
 		return err
 	}
+	r.shell.Report(&o.Operation)
 	if flags.detach {
 		return o.printStarted()
 	}

@@ -42,7 +42,7 @@ func ExecCommand(s *command.Shell) *command.Command {
 		Long:  targetHelp + "\nReturns the command's exit code.",
 		Flags: f, StopAtOperand: true, Min: 2, Max: -1, Completes: "service",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
-			o.Cmd, o.Env = args[1:], env
+			o.Cmd, o.Env = commandAfter(args), env
 			o.AttachStdout, o.AttachStderr = !detach, !detach
 			return exec(ctx, s, api, args[0], name, o, detach)
 		}),

@@ -46,10 +46,7 @@ func RunCommand(s *command.Shell) *command.Command {
 			"Exit codes: the command's, 124 timed out, 125 it could not be run to its end, 130 interrupted.",
 		Flags: f, StopAtOperand: true, Min: 1, Max: -1, Completes: "service",
 		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, args []string) error {
-			r.Args, r.Replica = args[1:], int(replica)
-			if len(r.Args) > 0 && r.Args[0] == "--" {
-				r.Args = r.Args[1:]
-			}
+			r.Args, r.Replica = commandAfter(args), int(replica)
 			if f.Changed("entrypoint") && len(r.Entrypoint) == 0 {
 				r.Entrypoint, r.Args = r.Args, nil
 			}

@@ -48,3 +48,11 @@ func resolveTarget(ctx context.Context, api *client.Client, ref string) (string,
 		return cmp.Or(cmp.Compare(y.State, x.State), cmp.Compare(x.NotReady, y.NotReady), cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.ID, b.ID))
 	}).ID, nil
 }
+
+// commandAfter returns the operands after the target, without the separator that kubectl requires.
+func commandAfter(args []string) []string {
+	if len(args) > 1 && args[1] == "--" {
+		return args[2:]
+	}
+	return args[1:]
+}

@@ -13,11 +13,15 @@ import (
 // TopCommand returns `shoal top`.
 func TopCommand(s *command.Shell) *command.Command {
 	return &command.Command{
-		Name: "top", Reports: true, Operands: "TASK|CONTAINER [PS OPTIONS]", Short: "Show the running processes of a task",
-		Long:  "Specify a task by name, ID or slot (web.1).",
+		Name: "top", Reports: true, Operands: "SERVICE|TASK|CONTAINER [PS OPTIONS]", Short: "Show the running processes of a task",
+		Long:  targetHelp,
 		Flags: &command.Flags{}, StopAtOperand: true, Min: 1, Max: -1, Completes: "service",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
-			top, err := api.ContainerTop(ctx, args[0], args[1:])
+			ref, err := resolveTarget(ctx, api, args[0])
+			if err != nil {
+				return err
+			}
+			top, err := api.ContainerTop(ctx, ref, args[1:])
 			if err != nil {
 				return err
 			}

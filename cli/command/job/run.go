@@ -24,7 +24,7 @@ func run(s *command.Shell) *command.Command {
 		Name: "run", Operands: "[OPTIONS] JOB", Short: "Run a job now",
 		Long: "Prints the ID of the run. The job may be paused or have no schedule. Its overlap policy applies.\n\n" +
 			"Exit codes with --wait: the container's, 1 rejected or failed without one, 124 timed out, 130 interrupted (the run continues).",
-		Flags: f, Min: 1, Max: 1, Completes: "service",
+		Flags: f, Min: 1, Max: 1, Completes: "service", Reports: true,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			if timeout > 0 && !wait {
 				return command.BadFlag("wait-timeout", timeout.String(), "requires --wait")
@@ -33,6 +33,7 @@ func run(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
+			s.Report(r)
 			if !wait {
 				fmt.Fprintln(s.Out, r.ID)
 				return nil
@@ -52,6 +53,7 @@ func await(ctx context.Context, s *command.Shell, api *client.Client, job string
 	l := container.LogsFlags{Raw: true}
 	l.Follow = true
 	r, err := follow(ctx, s, api, l, job, r, timeout)
+	s.Report(r)
 	name := fmt.Sprintf("run %.12s of job %s", r.ID, job)
 	switch {
 	case errors.Is(err, errLeft) && ctx.Err() != nil:

@@ -16,10 +16,12 @@ import (
 
 func stackRemove(s *command.Shell) *command.Command {
 	var (
-		w progress.WaitFlags
-		f = &command.Flags{}
+		w      progress.WaitFlags
+		dryRun bool
+		f      = &command.Flags{}
 	)
 	f.Toggle(&w.Detach, "detach,d", "Exit immediately instead of waiting for the removal to finish")
+	f.Toggle(&dryRun, "dry-run", "List what would be removed without changing anything")
 	f.Toggle(&w.Quiet, "quiet,q", "Suppress progress output")
 	f.Add(&command.Span{P: &w.Timeout}, "duration", "wait-timeout", "Stop waiting after this duration (exit code 124); the removal continues").Def("0 = no timeout")
 	return &command.Command{
@@ -31,7 +33,7 @@ func stackRemove(s *command.Shell) *command.Command {
 			for _, name := range args {
 				err := checkStack(name)
 				if err == nil {
-					err = removeStack(ctx, s, api, w, name)
+					err = removeStack(ctx, s, api, w, name, dryRun)
 				}
 				if exit, ok := errors.AsType[*command.ExitError](err); ok {
 					return exit // a timeout or Ctrl-C is for all
@@ -43,9 +45,11 @@ func stackRemove(s *command.Shell) *command.Command {
 	}
 }
 
-func removeStack(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags, name string) error {
+func removeStack(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags, name string, dryRun bool) error {
+	verb := "Would remove"
 	had, err := api.InspectStack(ctx, name)
-	if err == nil {
+	if err == nil && !dryRun {
+		verb = "Removing"
 		err = api.RemoveStack(ctx, name)
 	}
 	if errdefs.IsNotFound(err) {
@@ -56,17 +60,17 @@ func removeStack(ctx context.Context, s *command.Shell, api *client.Client, w pr
 		return err
 	}
 	for _, p := range had.Services {
-		fmt.Fprintln(s.Out, "Removing service", p.Name)
+		fmt.Fprintln(s.Out, verb, "service", p.Name)
 	}
 	for _, kind := range []struct {
 		name string
 		of   []string
 	}{{"secret", had.Secrets}, {"config", had.Configs}, {"network", had.Networks}} {
 		for _, object := range kind.of {
-			fmt.Fprintln(s.Out, "Removing", kind.name, object)
+			fmt.Fprintln(s.Out, verb, kind.name, object)
 		}
 	}
-	if w.Detach {
+	if w.Detach || dryRun {
 		return nil
 	}
 	return awaitRemoval(ctx, s, api, w, name)

@@ -41,7 +41,7 @@ func backup(s *command.Shell) *command.Command {
 		Long: "Takes a snapshot, stores it with restic, which the volume's node needs, and reads it back.\n" +
 			"A missing repository is initialized, unless its URL has had backups.\n" +
 			"Keep a copy of the password outside the cluster: the backup cannot be read without it." + exitCodes,
-		Flags: f, Min: 1, Max: 1, Completes: "volume",
+		Flags: f, Min: 1, Max: 1, Completes: "volume", Reports: true,
 		Run: operation(s, f, func(ctx context.Context, api *client.Client, args []string) (o volumespec.Operation, err error) {
 			if err := checkRepository(repository); err != nil {
 				return o, err
@@ -60,7 +60,7 @@ func restore(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "restore", Operands: "[OPTIONS] VOLUME" + repositoryOperands, Short: "Restore a volume from a backup",
 		Long:  "A volume that does not exist is created. Otherwise its tasks are restarted, and its previous data goes to the trash." + exitCodes,
-		Flags: f, Min: 1, Max: 1, Completes: "volume",
+		Flags: f, Min: 1, Max: 1, Completes: "volume", Reports: true,
 		Run: operation(s, f, func(ctx context.Context, api *client.Client, args []string) (o volumespec.Operation, err error) {
 			if err := checkRepository(r.Repository); err != nil {
 				return o, err

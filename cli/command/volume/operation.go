@@ -45,7 +45,7 @@ func move(s *command.Shell) *command.Command {
 		Name: "move", Operands: "[OPTIONS] VOLUME --to NODE", Short: "Move a volume and its tasks to another node",
 		Long: "Copies the data while the tasks run, stops them for a final pass, and starts them on the target.\n" +
 			"Volumes that share a task move together. The old copy goes to the trash. Both nodes need rsync." + exitCodes,
-		Flags: f, Min: 1, Max: 1, Completes: "volume",
+		Flags: f, Min: 1, Max: 1, Completes: "volume", Reports: true,
 		Run: operation(s, f, func(ctx context.Context, api *client.Client, args []string) (o volumespec.Operation, err error) {
 			if to == "" {
 				return o, errors.New("--to is required: name the target node")
@@ -64,7 +64,7 @@ func promote(s *command.Shell) *command.Command {
 		Name: "promote", Operands: "[OPTIONS] VOLUME", Short: "Replace a volume with its standby copy",
 		Long: "The tasks start on the standby's node, without the writes since its last refresh; 'shoal volume ls' shows its age.\n" +
 			"The old copy goes to the trash." + exitCodes,
-		Flags: f, Min: 1, Max: 1, Completes: "volume",
+		Flags: f, Min: 1, Max: 1, Completes: "volume", Reports: true,
 		Run: operation(s, f, func(ctx context.Context, api *client.Client, args []string) (volumespec.Operation, error) {
 			return api.PromoteStandby(ctx, args[0])
 		}),

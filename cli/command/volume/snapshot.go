@@ -30,7 +30,7 @@ func createSnapshot(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "create", Operands: "[OPTIONS] VOLUME NAME", Short: "Take a consistent snapshot of a volume",
 		Long:  "Containers that write to the volume are paused for the last step. The snapshot stays on the volume's node." + exitCodes,
-		Flags: f, Min: 2, Max: 2, Completes: "volume",
+		Flags: f, Min: 2, Max: 2, Completes: "volume", Reports: true,
 		Run: operation(s, f, func(ctx context.Context, api *client.Client, args []string) (volumespec.Operation, error) {
 			return api.CreateSnapshot(ctx, args[0], volumespec.CreateSnapshot{Name: args[1], With: with})
 		}),
@@ -42,7 +42,7 @@ func restoreSnapshot(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "restore", Operands: "[OPTIONS] VOLUME NAME", Short: "Replace a volume's data with a snapshot",
 		Long:  "The volume's tasks are restarted, and its previous data goes to the trash." + exitCodes,
-		Flags: f, Min: 2, Max: 2, Completes: "volume",
+		Flags: f, Min: 2, Max: 2, Completes: "volume", Reports: true,
 		Run: operation(s, f, func(ctx context.Context, api *client.Client, args []string) (volumespec.Operation, error) {
 			return api.RestoreVolume(ctx, args[0], volumespec.Restore{Snapshot: args[1]})
 		}),
