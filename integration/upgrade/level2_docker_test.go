@@ -175,6 +175,7 @@ func (u *statefulUpgrade) checkRunning(phase string) {
 	since := time.Now()
 	u.checkData()
 	u.run("volume snapshot create shop_archive " + phase)
+	u.checkEverydayCommands(phase == "finalized")
 	u.awaitStandby("shop_db", since)
 	harness.WaitFor(u.t, "a scheduled run to succeed", func() (string, bool) {
 		var runs []jobspec.Run
@@ -191,6 +192,20 @@ func (u *statefulUpgrade) checkRunning(phase string) {
 		if _, err := h.Run(u.t.Context(), append(viewer, "rm", "shop_web")...); err == nil {
 			u.t.Fatalf("%s: the viewer removed a service on %s", phase, h.Name)
 		}
+	}
+}
+
+// checkEverydayCommands uses the current CLI. What the cluster cannot do yet must say so.
+func (u *statefulUpgrade) checkEverydayCommands(finalized bool) {
+	for _, line := range []string{"ps shop -o json", "exec shop_web /bin/web echo", "stack rollback --dry-run --to 1 shop"} {
+		u.cli(u.current, u.via, line)
+	}
+	out, err := u.via.Run(u.t.Context(), u.current, "-H", "unix://"+u.via.ShoalSocket(), "run", "shop_web", "echo", "one-off")
+	if finalized {
+		harness.Must(u.t, err)
+		harness.Contains(u.t, out, "one-off")
+	} else {
+		harness.Contains(u.t, fmt.Sprint(err), "shoal cluster finalize")
 	}
 }
 

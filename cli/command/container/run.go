@@ -12,6 +12,8 @@ import (
 	"github.com/docker/cli/opts"
 	"github.com/docker/docker/api/types/container"
 
+	"github.com/docker/docker/api/types/swarm"
+
 	"shoal/api"
 	"shoal/api/client"
 	"shoal/cli/command"
@@ -80,6 +82,10 @@ func (o *oneOff) run(ctx context.Context, service string) (exitCode int, err err
 		return 0, errors.New("the input device is not a TTY: remove -t")
 	}
 	o.status, err = o.client.CreateOneOff(ctx, service, o.request)
+	if errdefs.IsNotFound(err) { // either the service or the route
+		_, _, err = o.client.InspectService(ctx, service, swarm.ServiceInspectOptions{})
+		err = cmp.Or(err, errors.New("the cluster does not support one-off tasks yet: upgrade all managers and run 'shoal cluster finalize'"))
+	}
 	if err != nil {
 		return 0, err
 	}
