@@ -34,6 +34,9 @@ func WritePlan(w io.Writer, p stackspec.Plan) error {
 			writeAction(&out, a)
 		}
 	}
+	for _, job := range p.SkippedJobs {
+		fmt.Fprintf(&out, "job %s does not run again\n", job)
+	}
 	for _, ref := range p.EmptyVolumes {
 		fmt.Fprintf(&out, "volume %s starts empty\n", ref)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"shoal/api/runspec"
 	"shoal/internal/apierr"
+	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
@@ -76,6 +77,9 @@ func revise(v *state.View, old, s *state.Service, run *runspec.Spec, back uint64
 		kept := *s // settings alone are no update: what is under way, or can be rolled back, stays so
 		kept.Service = old.Service
 		return []state.Change{state.Put(&kept)}
+	}
+	if query.Deref(old.UpdateStatus).State == swarm.UpdateStateCompleted && v.HasLevel(state.LevelAuthors) {
+		s.CompletedRevision = old.Revision
 	}
 	previous := old.Spec
 	s.PreviousSpec, s.PreviousRevision, s.UpdateResumed = &previous, old.Revision, time.Time{}

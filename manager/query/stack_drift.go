@@ -22,7 +22,7 @@ func StackService(v *state.View, s *state.Service) stackspec.Service {
 }
 
 // Drifted returns the services whose specs were changed after the stack's current revision.
-// Scaling and restarts do not count, nor does anything in a release, which has its own history.
+// Scaling, restarts and pausing a job do not count, nor does anything in a release, which has its own history.
 func Drifted(v *state.View, stack string) (drifted []*state.Service) {
 	r := v.StackRevision(stack, Deref(v.Stack(stack)).Revision)
 	if r == nil || Deref(v.Release(stack)).OwnsStack {
@@ -34,7 +34,7 @@ func Drifted(v *state.View, stack string) (drifted []*state.Service) {
 			continue
 		}
 		live := StackService(v, s)
-		live.Mode, live.Settings, live.TaskTemplate.ForceUpdate = deployed.Mode, deployed.Settings, deployed.TaskTemplate.ForceUpdate
+		live.Mode, live.Job, live.TaskTemplate.ForceUpdate = deployed.Mode, deployed.Job, deployed.TaskTemplate.ForceUpdate
 		if !state.SameJSON(&live, &deployed) {
 			drifted = append(drifted, s)
 		}

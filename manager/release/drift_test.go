@@ -17,7 +17,12 @@ func (c *cluster) updateWeb(image string, replicas uint64) {
 	s := get[swarm.Service](c, "/services/shop_web")
 	s.Spec.TaskTemplate.ContainerSpec.Image, s.Spec.Mode.Replicated.Replicas = image, &replicas
 	c.ok(c.request(http.MethodPost, fmt.Sprint("/services/shop_web/update?version=", s.Version.Index), s.Spec, nil))
-	c.wait(3 * time.Minute)
+	for range 1800 { // as long as the command waits
+		c.wait(100 * time.Millisecond)
+		if status := c.store.View().ServiceByName("shop_web").UpdateStatus; status != nil && status.State == swarm.UpdateStateCompleted {
+			break
+		}
+	}
 	c.starts()
 }
 
@@ -75,4 +80,18 @@ func TestFailedUpgradeKeepsItsMessage(t *testing.T) {
 		c.fails("", c.deploy(chart("broken"), func(d *appspec.Deploy) { d.Description = "new checkout" }))
 		c.contains(c.store.View().Release("shop").History[1].Description, "Failed: ", "(new checkout)")
 	})
+}
+
+func TestFailedDeployAfterAChangedServiceWasStopped(t *testing.T) {
+	for image, want := range map[string]string{"web:hotfix": "web:hotfix", "broken": "web:1"} {
+		run(t, func(c *cluster) {
+			c.finalize()
+			o := &operator{cluster: c}
+			o.deployGood(1)
+			c.updateWeb(image, 1)
+			c.updateWeb(image, 0)
+			o.deployBad(2, "web", true)
+			c.equal("web", c.serving(), want)
+		})
+	}
 }

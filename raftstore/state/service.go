@@ -51,6 +51,8 @@ type Service struct {
 	PartitionRevision uint64 `json:",omitempty" level:"2"`
 	// OneOff is set on the temporary job of "shoal run". It has the label of a stack, but is no part of it.
 	OneOff *OneOff `json:",omitempty" level:"3"`
+	// CompletedRevision is the last earlier revision whose rolling update completed.
+	CompletedRevision uint64 `json:",omitempty" level:"3"`
 }
 
 // OneOff names the replica whose volumes a one-off task uses.

@@ -59,6 +59,7 @@ func removeStack(ctx context.Context, s *command.Shell, api *client.Client, w pr
 	if err != nil {
 		return err
 	}
+	warnOfRelease(ctx, s, api, name)
 	for _, p := range had.Services {
 		fmt.Fprintln(s.Out, verb, "service", p.Name)
 	}
@@ -99,4 +100,11 @@ func awaitRemoval(ctx context.Context, s *command.Shell, api *client.Client, w p
 		return nil
 	}
 	return err
+}
+
+func warnOfRelease(ctx context.Context, s *command.Shell, api *client.Client, name string) {
+	release, _ := api.InspectRelease(ctx, name) // most stacks have none
+	if _, deployed := release.Deployed(); deployed {
+		s.Warn([]string{fmt.Sprintf("stack %s belongs to a release, which stays installed: remove it with 'shoal app uninstall %[1]s'", name)})
+	}
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/docker/docker/api/types/swarm"
+
 	"shoal/api/stackspec"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
@@ -14,7 +16,7 @@ import (
 // they have changed nothing. Without it, a failed deploy would roll back past a hotfix.
 func (p *StackPlan) recordDrift(old *state.Stack, number uint64) *state.StackRevision {
 	var drifted []*state.Service
-	if old != nil && (old.Phase == stackspec.Deployed || old.Phase == stackspec.RolledBack) {
+	if old != nil && (old.Phase == stackspec.Deployed || old.Phase == stackspec.RolledBack || p.repaired(old)) {
 		drifted = query.Drifted(p.base, p.stack)
 	}
 	if old != nil && len(drifted) == 0 {
@@ -32,18 +34,19 @@ func (p *StackPlan) recordDrift(old *state.Stack, number uint64) *state.StackRev
 	var names []string
 	for _, s := range drifted {
 		names = append(names, s.Spec.Name)
-		switch progress, _ := query.Judge(p.base, s, p.now); {
-		case progress.Failed:
-			r.Outcome = stackspec.Failed
-		case r.Outcome == stackspec.Deployed && (!progress.Converged || stopped(s)):
-			r.Outcome = ""
+		if outcome := p.outcomeOf(s); outcome != stackspec.Deployed {
+			r.Outcome = outcome
 		}
 	}
 	changes := "changes to " + strings.Join(names, ", ") + " outside a deployment"
 	if p.base.HasLevel(state.LevelAuthors) {
 		r.Author, r.Message = stackspec.Automatic, changes
 	}
-	p.Out.Warnings = append(p.Out.Warnings, fmt.Sprintf("the %s are saved as revision %d", changes, number))
+	warning := fmt.Sprintf("the %s become revision %d", changes, number)
+	if r.Outcome != stackspec.Deployed {
+		warning += fmt.Sprintf("; they have not converged, so only a rollback with --to %d restores them", number)
+	}
+	p.Out.Warnings = append(p.Out.Warnings, warning)
 	if p.back != nil && p.back.Number == old.Revision {
 		p.Out.Warnings = append(p.Out.Warnings, "this rollback undoes only those changes; the next one undoes the last deployment")
 	}
@@ -65,7 +68,24 @@ func keepScale(r, deployed *state.StackRevision) {
 	}
 }
 
-// stopped reports whether a service was scaled to 0 by hand, so that its spec may never have run.
-func stopped(s *state.Service) bool {
-	return s.Spec.Mode.Replicated != nil && s.Replicas() == 0 && !s.AutoscalePolicy().Applies()
+// repaired reports whether all services of a failed stack work now, before its controller has noticed.
+func (p *StackPlan) repaired(stack *state.Stack) bool {
+	broken := func(s *state.Service) bool { return p.outcomeOf(s) != stackspec.Deployed }
+	return stack.Phase == stackspec.Failed && !slices.ContainsFunc(slices.Collect(p.base.ServicesOfStack(p.stack)), broken)
+}
+
+// outcomeOf says whether the spec of a service works. It is empty if that is not known.
+func (p *StackPlan) outcomeOf(s *state.Service) stackspec.Phase {
+	progress, _ := query.Judge(p.base, s, p.now)
+	stopped := s.Spec.Mode.Replicated != nil && s.Replicas() == 0 && !s.AutoscalePolicy().Applies()
+	completed := p.base.Revision(s.ID, s.CompletedRevision)
+	switch {
+	case progress.Failed:
+		return stackspec.Failed
+	case progress.Converged && !stopped, query.Deref(s.UpdateStatus).State == swarm.UpdateStateCompleted:
+		return stackspec.Deployed
+	case completed != nil && state.CompareSpecs(&completed.Spec, &s.Spec) != state.Differs && state.SameJSON(completed.Run, p.base.RunOf(s)):
+		return stackspec.Deployed // it has only been scaled since
+	}
+	return ""
 }
