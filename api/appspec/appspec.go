@@ -32,6 +32,17 @@ type Content struct {
 	Hooks []Hook `json:",omitempty"`
 	// Sensitive are the strings to hide in plans, diffs, errors and hook logs. See [Mask].
 	Sensitive []string `json:",omitempty"`
+	// Settings have been applied to Spec and Hooks. They are the defaults of the next upgrade.
+	Settings *Settings `json:",omitempty" level:"3"`
+}
+
+// Settings are the options, other than values, that a revision was rendered with.
+type Settings struct {
+	// Connect lists the stacks whose default networks the services and hooks join.
+	Connect []string `json:",omitempty"`
+	// IgnoreKinds lists the kinds of Kubernetes objects that are skipped.
+	IgnoreKinds []string `json:",omitempty"`
+	SkipCRDs    bool     `json:",omitempty"`
 }
 
 // Hook is a job that runs at certain points of an operation. The hooks of an event run
@@ -144,6 +155,8 @@ type Lookup struct {
 	Manifests []string `json:",omitempty"`
 	// Sensitive are the strings to hide, of all stored revisions.
 	Sensitive []string `json:",omitempty"`
+	// Names stay readable even if they contain a sensitive string. See [Content.Names].
+	Names []string `json:",omitempty"`
 }
 
 // RollbackTarget returns the revision of a history that a rollback without a number goes to, or 0:

@@ -29,7 +29,19 @@ type Options struct {
 	Description string        `json:",omitempty"`
 	// HistoryMax is the number of revisions to keep. The default is DefaultHistoryMax.
 	HistoryMax int `json:",omitempty"`
+	// Wait applies to installs, upgrades and rollbacks. Only the default works below feature level 3.
+	Wait Wait `json:",omitempty"`
 }
+
+// Wait says when an operation waits for the services to converge.
+type Wait string
+
+// The points at which an operation can wait, relative to its post- hooks.
+const (
+	WaitBeforeHooks Wait = ""
+	WaitAfterHooks  Wait = "after-hooks"
+	WaitNever       Wait = "never"
+)
 
 // Common returns o. Every request has this method, because it embeds Options.
 func (o Options) Common() Options { return o }
@@ -129,6 +141,7 @@ const (
 	StepSnapshot StepType = "snapshot" // of the volumes
 	StepHook     StepType = "hook"
 	StepDeploy   StepType = "deploy"  // the stack, until it converges
+	StepWait     StepType = "wait"    // until the stack converges, after a deploy with NoWait
 	StepStop     StepType = "stop"    // all services, before a restore
 	StepRestore  StepType = "restore" // the volumes
 	StepRemove   StepType = "remove"  // the stack
@@ -162,6 +175,8 @@ type Step struct {
 	Error      string    `json:",omitempty"`
 	// Logs are the last lines of a test, a failed hook or a failed service, without sensitive values.
 	Logs string `json:",omitempty"`
+	// NoWait ends a deploy as soon as the services exist.
+	NoWait bool `json:",omitempty" level:"3"`
 }
 
 // String describes the step, such as "pre-upgrade hook shop_migrate".
@@ -169,6 +184,8 @@ func (s Step) String() string {
 	switch s.Type {
 	case StepHook:
 		return string(s.Event) + " hook " + s.Hook
+	case StepWait:
+		return "wait for services"
 	case StepSnapshot, StepRestore:
 		return string(s.Type) + " volumes"
 	default:

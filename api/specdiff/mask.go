@@ -9,6 +9,7 @@ import (
 
 	"shoal/api/appspec"
 	"shoal/internal/apierr"
+	"shoal/internal/redact"
 	"shoal/internal/shellword"
 )
 
@@ -17,15 +18,23 @@ import (
 type Masker struct {
 	replacer *strings.Replacer
 	short    []*regexp.Regexp // for values that the replacer skips
+	names    *regexp.Regexp   // in which short values stay readable; may be nil
 }
 
 // NewMasker returns a masker for the sensitive values and secrets of all contents.
 func NewMasker(contents ...appspec.Content) Masker {
-	var values []string
+	return NewReleaseMasker(appspec.Lookup{}, contents...)
+}
+
+// NewReleaseMasker is like [NewMasker], and also covers the stored revisions of a release.
+func NewReleaseMasker(stored appspec.Lookup, contents ...appspec.Content) Masker {
+	values, names := slices.Clone(stored.Sensitive), slices.Clone(stored.Names)
 	for _, c := range contents {
-		values = append(values, c.Sensitive...)
+		values, names = append(values, c.Sensitive...), append(names, c.Names()...)
 		for _, secret := range c.Spec.Secrets {
-			values = append(values, string(secret.Data))
+			if !redact.IsIdentifier(secret.Name, secret.Data) {
+				values = append(values, string(secret.Data))
+			}
 		}
 	}
 	slices.Sort(values)
@@ -40,8 +49,25 @@ func NewMasker(contents ...appspec.Content) Masker {
 		encoded, _ := json.Marshal(value) // a string always encodes
 		forms = append(forms, value, string(encoded[1:len(encoded)-1]), url.PathEscape(value))
 	}
-	m.replacer = appspec.Mask(forms...)
+	m.replacer = redact.ReplacerExcept(appspec.Hidden, names, forms)
+	if len(m.short) > 0 {
+		m.names = anyOf(slices.DeleteFunc(names, func(name string) bool { return name == "" || slices.Contains(values, name) }))
+	}
 	return m
+}
+
+// anyOf returns a pattern for the longest of texts, or nil.
+func anyOf(texts []string) *regexp.Regexp {
+	var quoted []string
+	for _, text := range texts {
+		quoted = append(quoted, regexp.QuoteMeta(text))
+	}
+	pattern, err := regexp.Compile(strings.Join(quoted, "|"))
+	if err != nil || len(texts) == 0 {
+		return nil
+	}
+	pattern.Longest()
+	return pattern
 }
 
 // Text hides the sensitive values in text. Short values are hidden where they form a whole word.
@@ -49,6 +75,19 @@ func (m Masker) Text(text string) string {
 	if m.replacer != nil {
 		text = m.replacer.Replace(text)
 	}
+	if m.names == nil {
+		return m.hideShort(text)
+	}
+	var out strings.Builder
+	end := 0
+	for _, name := range m.names.FindAllStringIndex(text, -1) {
+		out.WriteString(m.hideShort(text[end:name[0]]) + text[name[0]:name[1]])
+		end = name[1]
+	}
+	return out.String() + m.hideShort(text[end:])
+}
+
+func (m Masker) hideShort(text string) string {
 	for _, word := range m.short {
 		for range 2 { // adjacent matches share a separator
 			text = word.ReplaceAllString(text, "${1}"+appspec.Hidden+"${2}")

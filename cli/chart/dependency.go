@@ -2,7 +2,6 @@ package chart
 
 import (
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
@@ -105,9 +104,6 @@ func instances(c *helmchart.Chart, parent *assemble.Chart) (*assemble.Chart, err
 		out.Name, out.Alias = original.Name, c.Name()
 	}
 	for _, f := range c.Files {
-		if strings.HasPrefix(f.Name, "crds/") && slices.Contains([]string{".yaml", ".yml", ".json"}, path.Ext(f.Name)) {
-			return nil, fmt.Errorf("%s/%s: CustomResourceDefinitions need the Kubernetes API, which shoal does not serve: disable this chart, or remove crds/", out.Path, f.Name)
-		}
 		out.Files[f.Name] = f.Data
 	}
 	subcharts := slices.SortedFunc(slices.Values(c.Dependencies()), func(a, b *helmchart.Chart) int { return strings.Compare(a.Name(), b.Name()) })

@@ -2,6 +2,8 @@ package chart
 
 import (
 	"encoding/base64"
+	"fmt"
+	"path/filepath"
 	"slices"
 
 	"shoal/cli/chart/internal/assemble"
@@ -46,4 +48,13 @@ func (l *lookups) object(kind, name string) values {
 		}
 	}
 	return values{"apiVersion": "v1", "kind": kind, "metadata": values{"name": name, "namespace": l.release}, "data": data}
+}
+
+func (r *renderer) checkCRDs() error {
+	crds := r.chart.CRDObjects()
+	if len(crds) == 0 || r.SkipCRDs {
+		return nil
+	}
+	return fmt.Errorf("%s: CustomResourceDefinitions need the Kubernetes API, which shoal does not serve: if the chart works without, add --skip-crds",
+		filepath.ToSlash(crds[0].Filename))
 }

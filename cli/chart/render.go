@@ -20,6 +20,7 @@ import (
 	"helm.sh/helm/v4/pkg/engine"
 
 	"shoal/api/appspec"
+	"shoal/api/stackspec"
 	"shoal/cli/chart/internal/assemble"
 	"shoal/cli/kube"
 )
@@ -46,6 +47,10 @@ type RenderOptions struct {
 	// IgnoreKinds and Cluster apply to Kubernetes manifests; see [kube.Options].
 	IgnoreKinds []string
 	Cluster     func() (*kube.Cluster, error)
+	// SkipCRDs accepts a chart that has a crds/ directory.
+	SkipCRDs bool
+	// Connect lists the stacks whose services the release can reach.
+	Connect []string
 }
 
 // Rendered is a rendered chart.
@@ -101,7 +106,22 @@ func (r *renderer) run(ctx context.Context) (err error) {
 	metadata := r.source.helm.Metadata
 	r.out.Content.Chart = appspec.Chart{Name: metadata.Name, Version: metadata.Version, AppVersion: metadata.AppVersion, Digest: r.source.digest}
 	r.out.Content.Sensitive = r.sensitive.sorted()
+	r.applySettings()
 	return nil
+}
+
+// applySettings connects the services and hooks to other stacks, and records the options that upgrades keep.
+func (r *renderer) applySettings() {
+	c := &r.out.Content
+	for i := range c.Spec.Services {
+		stackspec.Connect(&c.Spec.Services[i], r.Connect)
+	}
+	for i := range c.Hooks {
+		stackspec.Connect(&c.Hooks[i].Service, r.Connect)
+	}
+	if len(r.Connect)+len(r.IgnoreKinds) > 0 || r.SkipCRDs {
+		c.Settings = &appspec.Settings{Connect: r.Connect, IgnoreKinds: r.IgnoreKinds, SkipCRDs: r.SkipCRDs}
+	}
 }
 
 // prepare computes the values and selects the subcharts.
@@ -130,6 +150,9 @@ func (r *renderer) prepare() error {
 		return missing
 	}
 	if r.root, err = instances(r.chart, nil); err != nil {
+		return err
+	}
+	if err := r.checkCRDs(); err != nil {
 		return err
 	}
 	addMarkers(r.chart)

@@ -127,7 +127,8 @@ func writeOperation(w io.Writer, o appspec.Operation, now time.Time) {
 // StepTitle numbers and describes a step, and marks those that undo a failure.
 func StepTitle(o appspec.Operation, i int) string {
 	title := fmt.Sprintf("%d. %s", i+1, o.Steps[i])
-	if o.Type != appspec.OpUninstall && slices.ContainsFunc(o.Steps[:i], func(s appspec.Step) bool { return s.State == appspec.StepFailed }) {
+	if o.Type != appspec.OpUninstall && o.Steps[i].Type != appspec.StepWait &&
+		slices.ContainsFunc(o.Steps[:i], func(s appspec.Step) bool { return s.State == appspec.StepFailed }) {
 		title += " (rollback)"
 	}
 	return title

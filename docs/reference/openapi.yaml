@@ -746,6 +746,8 @@ components:
             type: string
           nullable: true
           type: array
+        Settings:
+          $ref: '#/components/schemas/appspec.Settings'
         Spec:
           $ref: '#/components/schemas/stackspec.Spec'
         Values:
@@ -779,6 +781,8 @@ components:
           description: Nanoseconds.
           format: int64
           type: integer
+        Wait:
+          type: string
       type: object
     appspec.Details:
       properties:
@@ -813,6 +817,11 @@ components:
           nullable: true
           type: object
         Manifests:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Names:
           items:
             type: string
           nullable: true
@@ -948,7 +957,24 @@ components:
         To:
           format: int64
           type: integer
+        Wait:
+          type: string
         WithData:
+          type: boolean
+      type: object
+    appspec.Settings:
+      properties:
+        Connect:
+          items:
+            type: string
+          nullable: true
+          type: array
+        IgnoreKinds:
+          items:
+            type: string
+          nullable: true
+          type: array
+        SkipCRDs:
           type: boolean
       type: object
     appspec.Snapshot:
@@ -982,6 +1008,8 @@ components:
           type: array
         Logs:
           type: string
+        NoWait:
+          type: boolean
         Revision:
           format: int64
           type: integer
@@ -1013,6 +1041,8 @@ components:
           description: Nanoseconds.
           format: int64
           type: integer
+        Wait:
+          type: string
       type: object
     appspec.Uninstall:
       properties:
@@ -1031,6 +1061,8 @@ components:
           description: Nanoseconds.
           format: int64
           type: integer
+        Wait:
+          type: string
       type: object
     autoscale.Behavior:
       properties:

@@ -4,6 +4,7 @@ package redact
 import (
 	"cmp"
 	"encoding/base64"
+	"maps"
 	"net/url"
 	"slices"
 	"strconv"
@@ -18,6 +19,11 @@ const minMasked = 4
 // Replacer returns a replacer that hides sensitive values, also when they are quoted,
 // URL-encoded or base64-encoded, and each line of those that have several.
 func Replacer(placeholder string, sensitive ...string) *strings.Replacer {
+	return ReplacerExcept(placeholder, nil, sensitive)
+}
+
+// ReplacerExcept is like [Replacer], but does not hide a value where it is only a part of one of names.
+func ReplacerExcept(placeholder string, names, sensitive []string) *strings.Replacer {
 	var forms []string
 	for _, value := range sensitive {
 		if len(value) < minMasked {
@@ -32,13 +38,34 @@ func Replacer(placeholder string, sensitive ...string) *strings.Replacer {
 			}
 		}
 	}
+	shown := map[string]string{}
+	for _, name := range names {
+		shown[name] = name
+	}
+	for _, form := range forms {
+		shown[form] = placeholder
+	}
 	// A replacer prefers earlier arguments, and a value may begin with another.
-	slices.SortFunc(forms, func(a, b string) int { return cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(a, b)) })
 	var pairs []string
-	for _, form := range slices.Compact(forms) {
-		pairs = append(pairs, form, placeholder)
+	for _, text := range slices.SortedFunc(maps.Keys(shown), func(a, b string) int { return cmp.Compare(len(b), len(a)) }) {
+		pairs = append(pairs, text, shown[text])
 	}
 	return strings.NewReplacer(pairs...)
+}
+
+// IsIdentifier reports whether a secret called OBJECT.KEY holds only a port, or the name of a
+// user, database or host. Charts put these next to the password.
+func IsIdentifier(name string, data []byte) bool {
+	_, key, _ := strings.Cut(name, ".")
+	words := splitWords(key)
+	if len(words) > 1 && words[len(words)-1] == "name" {
+		words = words[:len(words)-1]
+	}
+	special := func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("._-", r)
+	}
+	return len(words) > 0 && !MayBeSecret(key) && !strings.ContainsFunc(string(data), special) &&
+		slices.Contains(strings.Fields("user username database db dbname host hostname port"), words[len(words)-1])
 }
 
 // MayBeSecret is LooksSecret with more false positives. Use it to hide a value only where

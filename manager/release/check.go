@@ -24,6 +24,8 @@ func CheckOptions(o appspec.Options) error {
 	switch {
 	case o.Timeout < 0:
 		return apierr.Invalid("invalid Timeout %s: use a positive duration", o.Timeout)
+	case !slices.Contains([]appspec.Wait{appspec.WaitBeforeHooks, appspec.WaitAfterHooks, appspec.WaitNever}, o.Wait):
+		return apierr.Invalid("invalid Wait %q: use %q or %q, or omit it", o.Wait, appspec.WaitAfterHooks, appspec.WaitNever)
 	case o.HistoryMax < 0 || o.HistoryMax > appspec.MaxHistory:
 		return apierr.Invalid("invalid HistoryMax %d: use 1 to %d", o.HistoryMax, appspec.MaxHistory)
 	}

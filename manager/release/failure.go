@@ -10,7 +10,7 @@ import (
 // the operation. A recovery that fails is not recovered from, so every operation ends.
 func (p *Planner) fail(s appspec.Step) {
 	r := p.release
-	op, cause := &r.Operation, s.String()+": "+s.Error
+	op, cause := &r.Operation, p.failPostponed()+s.String()+": "+s.Error
 	recovering := op.Error != ""
 	if recovering {
 		op.Error += "; then " + cause

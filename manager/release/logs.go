@@ -24,7 +24,7 @@ func (c *Controller) CollectLogs(ctx context.Context) error {
 		for r := range v.Releases() {
 			if s := currentStep(&r.Operation); s != nil && s.State == appspec.StepCollecting {
 				group.Go(func() error {
-					logs := c.config.Tail.Text(ctx, query.LastTask(v, s.IDs[0], s.StartedAt), appspec.MaxLogLines)
+					logs := c.config.Tail.Text(ctx, query.LastTask(v, s.IDs[0], tasksSince(&r.Operation, s)), appspec.MaxLogLines)
 					// Masked with the view that has the task: its service and secrets may be gone by now.
 					return c.storeLogs(ctx, r.Name, s.IDs[0], NewPlanner(v, Request{Name: r.Name}, time.Now()).masker().Replace(logs))
 				})

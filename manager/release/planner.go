@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"shoal/api/appspec"
+	"shoal/internal/redact"
 	"shoal/manager/allocator"
 	"shoal/manager/controller"
 	"shoal/manager/query"
@@ -79,11 +80,27 @@ func (p *Planner) masker() *strings.Replacer {
 	values := sensitive(p.v, p.release)
 	for s := range p.v.ServicesOfStack(p.Name) {
 		for r := range p.v.Revisions(s.ID) {
-			values = append(values, query.SecretValues(p.v, r)...)
+			for _, ref := range query.Deref(r.Spec.TaskTemplate.ContainerSpec).Secrets {
+				if secret := p.v.Secret(ref.SecretID); secret != nil && !redact.IsIdentifier(ref.SecretName, secret.Spec.Data) {
+					values = append(values, string(secret.Spec.Data))
+				}
+			}
 		}
 	}
 	slices.Sort(values)
-	return appspec.Mask(slices.Compact(values)...)
+	return redact.ReplacerExcept(appspec.Hidden, readableNames(p.v, p.release), slices.Compact(values))
+}
+
+// readableNames returns the names in all stored revisions.
+func readableNames(v *state.View, r *state.Release) []string {
+	var names []string
+	for _, revision := range r.History {
+		if c := v.ReleaseContent(r.Name, revision.Number); c != nil {
+			names = append(names, c.Content.Names()...)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // sensitive returns the sensitive values of all stored revisions, because a hook, an error

@@ -89,7 +89,7 @@ func Lookup(v *state.View, r *state.Release) appspec.Lookup {
 		include(revision.Number)
 	}
 	include(r.Applied)
-	found.Sensitive = sensitive(v, r)
+	found.Sensitive, found.Names = sensitive(v, r), readableNames(v, r)
 	return found
 }
 

@@ -44,6 +44,7 @@ func (p *Planner) Deploy(d appspec.Deploy) (result appspec.Result, err error) {
 		steps = slices.Insert(steps, 0, newStep(appspec.StepSnapshot, p.release.Applied))
 	}
 	p.release.Operation.Steps = steps
+	p.placeWait(d.Wait)
 	p.addRevision(&d.Content, appspec.Revision{Status: status, Description: d.Description})
 	result.Operation = p.release.Operation
 	// The request has the newest list of the hosts' networks, which new subnets must avoid.
@@ -77,7 +78,7 @@ func (p *Planner) checkDeploy(d appspec.Deploy) error {
 	case d.Revision != next:
 		return apierr.Conflict("release %s has changed: the chart was rendered for revision %d, but the next one is %d; run the command again", p.Name, d.Revision, next)
 	}
-	return nil
+	return p.checkWait(d.Wait)
 }
 
 // claimStack makes sure that the release may deploy to the stack of its name.
@@ -141,7 +142,7 @@ func (p *Planner) Rollback(r appspec.Rollback) (result appspec.Result, err error
 	if err != nil {
 		return result, err
 	}
-	if err := p.claimStack(false); err != nil {
+	if err := cmp.Or(p.checkWait(r.Wait), p.claimStack(false)); err != nil {
 		return result, err
 	}
 	c, number := p.content(target.Number), p.release.NextRevision
@@ -163,6 +164,7 @@ func (p *Planner) Rollback(r appspec.Rollback) (result appspec.Result, err error
 	p.begin(appspec.OpRollback, number, r.Options)
 	p.release.RerunJobs = r.RerunJobs
 	p.release.Operation.Steps = p.withHooks(c, number, appspec.PreRollback, appspec.PostRollback, steps...)
+	p.placeWait(r.Wait)
 	p.addRevision(c, appspec.Revision{Status: appspec.PendingRollback, RollbackTo: target.Number, Description: r.Description})
 	result.Operation, result.RollbackTo = p.release.Operation, target.Number
 	return result, nil

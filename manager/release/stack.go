@@ -42,7 +42,7 @@ func (p *Planner) jobsAreDone(number uint64) bool {
 
 func (p *Planner) checkDeployed(s *appspec.Step) (done bool, err error) {
 	services := p.content(s.Revision).Spec.Services
-	if len(services) == 0 {
+	if len(services) == 0 || s.NoWait {
 		return true, nil
 	}
 	stack := p.v.Stack(p.Name)
@@ -59,9 +59,9 @@ func (p *Planner) checkDeployed(s *appspec.Step) (done bool, err error) {
 			return false, fmt.Errorf("service %s: %w", want.Name, errInterference)
 		}
 	}
-	all := query.JudgeAll(p.v, current, s.StartedAt, p.now)
+	all := query.JudgeAll(p.v, current, tasksSince(&p.release.Operation, s), p.now)
 	p.due = controller.Earlier(p.due, all.Due)
-	if all.Failed {
+	if all.Failed && (s.Type != appspec.StepWait || p.reached(s.StartedAt.Add(recoveryPeriod))) {
 		s.IDs = []string{all.Pending.ID}
 		return false, errors.New(all.Message)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"shoal/api/appspec"
 	"shoal/manager/stack/deploy"
@@ -52,7 +53,7 @@ func (p *Planner) advance() {
 	case s.State == appspec.StepStopping:
 		p.close(s)
 	default:
-		if done, err := p.check(s); err != nil && s.Type == appspec.StepDeploy && len(s.IDs) > 0 {
+		if done, err := p.check(s); err != nil && (s.Type == appspec.StepDeploy || s.Type == appspec.StepWait) && len(s.IDs) > 0 {
 			p.recordResult(s, err)
 			s.State = appspec.StepCollecting // before the rollback removes the tasks
 		} else if done || err != nil {
@@ -66,8 +67,9 @@ func (p *Planner) start(s *appspec.Step) error {
 		return errCancelled
 	}
 	p.setState(s, appspec.StepRunning)
-	s.StartedAt = p.now
+	s.StartedAt, s.FinishedAt, s.Error, s.Logs = p.now, time.Time{}, "", ""
 	switch s.Type {
+	case appspec.StepWait:
 	case appspec.StepHook:
 		return p.startHook(s)
 	case appspec.StepDeploy:
@@ -87,7 +89,7 @@ func (p *Planner) start(s *appspec.Step) error {
 // check reports whether a running step other than a hook has ended.
 func (p *Planner) check(s *appspec.Step) (done bool, err error) {
 	switch s.Type {
-	case appspec.StepDeploy:
+	case appspec.StepDeploy, appspec.StepWait:
 		return p.checkDeployed(s)
 	case appspec.StepStop:
 		return p.checkStopped(s)
@@ -139,6 +141,10 @@ func (p *Planner) close(s *appspec.Step) {
 	s.IDs = nil
 	if s.Error == "" {
 		p.setState(s, appspec.StepSucceeded)
+		return
+	}
+	if p.canPostpone(s) {
+		p.postpone(s)
 		return
 	}
 	p.setState(s, appspec.StepFailed)

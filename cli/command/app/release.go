@@ -135,5 +135,6 @@ func (r *release) lookup(ctx context.Context) (appspec.Lookup, error) {
 // masker hides the sensitive values of all stored revisions, and of more.
 func (r *release) masker(ctx context.Context, more ...appspec.Content) (specdiff.Masker, error) {
 	stored, err := r.lookup(ctx)
-	return specdiff.NewMasker(append(more, appspec.Content{Sensitive: stored.Sensitive})...), err
+	stored.Names = append([]string{"release " + r.Name, "stack " + r.Name}, stored.Names...)
+	return specdiff.NewReleaseMasker(stored, more...), err
 }

@@ -20,6 +20,7 @@ type operationFlags struct {
 	options       appspec.Options
 	historyMax    int64
 	detach, quiet bool
+	wait          string
 	output        releaseOutput
 }
 
@@ -38,7 +39,8 @@ func (o *operationFlags) addChange(f *command.Flags) {
 	f.Toggle(&o.options.NoHooks, "no-hooks", "Do not run hooks")
 	f.Text(&o.options.Description, "description", "Description of the revision in the history")
 	f.Text(&o.options.Description, "message,m", "Alias for --description")
-	wait := f.Choice(new(string), "wait", "Accepted for Helm compatibility; commands wait unless --detach is given", "true", "false", "watcher", "hookOnly", "legacy")
+	wait := f.Choice(&o.wait, "wait", "Wait for the services before the post- hooks; with false or hookOnly, do not wait for them to converge",
+		"true", "false", "watcher", "hookOnly", "legacy")
 	wait.Boolean, wait.Words = true, nil
 }
 
@@ -50,6 +52,9 @@ func (o *operationFlags) addHistoryMax(f *command.Flags) {
 func (o *operationFlags) request() appspec.Options {
 	options := o.options
 	options.HistoryMax = cmp.Or(int(o.historyMax), appspec.MaxHistory)
+	if o.wait == "false" || o.wait == "hookOnly" {
+		options.Wait = appspec.WaitNever
+	}
 	return options
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"shoal/api/appspec"
 	"shoal/api/specdiff"
@@ -16,11 +17,11 @@ import (
 
 // revisionFlags say how a chart becomes the content of a release's next revision.
 type revisionFlags struct {
-	values      chart.ValueFlags
-	source      source.Options
-	images      stack.ImageFlags
-	skipSchema  bool
-	ignoreKinds []string
+	values     chart.ValueFlags
+	source     source.Options
+	images     stack.ImageFlags
+	skipSchema bool
+	settings   settingFlags
 
 	reuse, reset, resetThenReuse bool
 }
@@ -30,7 +31,7 @@ func (r *revisionFlags) add(f *command.Flags) {
 	addSourceFlags(f, &r.source)
 	addDependencyUpdateFlag(f, &r.source)
 	r.images.Add(f)
-	stack.AddIgnoreKindFlag(f, &r.ignoreKinds)
+	r.settings.add(f)
 	f.Toggle(&r.skipSchema, "skip-schema-validation", "Do not check the values against values.schema.json")
 }
 
@@ -58,12 +59,14 @@ func (r *revisionFlags) reuseMode() chart.Reuse {
 type deployFlags struct {
 	operationFlags
 	revision revisionFlags
+	flags    *command.Flags
 
 	install, upgrade                           bool // what the command may do
 	atomic, snapshot, takeOwnership, hideNotes bool
 }
 
 func (d *deployFlags) add(f *command.Flags) {
+	d.flags = f
 	d.addChange(f)
 	d.addHistoryMax(f)
 	d.output.add(f)
@@ -120,11 +123,11 @@ func (d *deployFlags) run(ctx context.Context, s *command.Shell, name, ref strin
 	}
 	request := next.request
 	request.Options, request.Atomic, request.TakeOwnership = d.request(), d.atomic, d.takeOwnership
-	request.Snapshot = d.snapshot && !request.Install
+	request.Snapshot, request.Wait = d.snapshot && !request.Install, d.waitFor(&request)
 	r.warnOfDrift(ctx, next.mask)
 	o := &operation{release: r, flags: &d.operationFlags, mask: next.mask}
 	if err := o.start(ctx, func(ctx context.Context) (appspec.Result, error) {
-		result, err := r.api.DeployRelease(ctx, name, request)
+		result, err := r.sendDeploy(ctx, request)
 		return result, next.locate(err)
 	}); err != nil {
 		return err
@@ -133,6 +136,23 @@ func (d *deployFlags) run(ctx context.Context, s *command.Shell, name, ref strin
 		return o.printDryRun(next.previous, request.Content)
 	}
 	return o.finish(ctx, d.hideNotes)
+}
+
+// waitFor returns when to wait for the services. Charts for Kubernetes expect Helm's default, with
+// which post- hooks do not wait. As in Helm, an explicit --atomic implies --wait.
+func (d *deployFlags) waitFor(request *appspec.Deploy) appspec.Wait {
+	event := appspec.PostUpgrade
+	if request.Install {
+		event = appspec.PostInstall
+	}
+	hasHook := slices.ContainsFunc(request.Content.Hooks, func(h appspec.Hook) bool { return slices.Contains(h.Events, event) })
+	switch {
+	case d.atomic && d.flags.Changed("atomic", "rollback-on-failure"):
+		return appspec.WaitBeforeHooks
+	case d.wait == "" && hasHook && kube.IsManifest(request.Content.Manifest):
+		return appspec.WaitAfterHooks
+	}
+	return request.Wait
 }
 
 // check refuses a command that does not fit the release, before the chart is downloaded.
@@ -204,20 +224,19 @@ func (r *release) render(ctx context.Context, ref string, flags *revisionFlags, 
 func (r *release) renderOptions(ctx context.Context, flags *revisionFlags, upgrade bool) (o chart.RenderOptions, err error) {
 	o = chart.RenderOptions{
 		Release: r.Name, Revision: r.NextRevision, Values: flags.values, Stdin: r.shell.In,
-		Reuse: flags.reuseMode(), SkipSchemaValidation: flags.skipSchema, IgnoreKinds: flags.ignoreKinds,
+		Reuse: flags.reuseMode(), SkipSchemaValidation: flags.skipSchema,
 		Cluster: func() (*kube.Cluster, error) { return stack.ClusterValues(ctx, r.api) },
 	}
-	if !r.exists() {
-		return o, nil
-	}
 	_, o.Upgrade = r.Deployed()
-	if upgrade && r.installed() {
+	undone := !o.Upgrade && r.Operation.RolledBack // its values may be why the install failed
+	if upgrade && r.installed() && (!undone || o.Reuse != chart.ReuseDefault) {
 		previous, err := r.content(ctx, r.current().Number)
 		if err != nil {
 			return o, err
 		}
 		o.Previous = &previous
 	}
+	flags.settings.apply(&o)
 	o.Lookup, err = r.lookup(ctx)
 	return o, err
 }

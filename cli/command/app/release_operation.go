@@ -137,7 +137,7 @@ func (o *operation) progressFrame(ctx context.Context) format.Frame {
 		case appspec.StepSucceeded, appspec.StepFailed:
 		}
 		f.Bars = append(f.Bars, bar)
-		if step.State == appspec.StepRunning && (step.Type == appspec.StepDeploy || step.Type == appspec.StepHook) {
+		if step.State == appspec.StepRunning && (step.Type == appspec.StepDeploy || step.Type == appspec.StepWait || step.Type == appspec.StepHook) {
 			f.Bars = append(f.Bars, o.serviceBars(ctx, step)...)
 		}
 	}

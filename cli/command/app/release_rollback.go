@@ -53,7 +53,7 @@ func (r *release) rollback(ctx context.Context, flags *operationFlags, request a
 		return err
 	}
 	r.warnOfDrift(ctx, o.mask)
-	if err := o.start(ctx, func(ctx context.Context) (appspec.Result, error) { return r.api.RollbackRelease(ctx, r.Name, request) }); err != nil {
+	if err := o.start(ctx, func(ctx context.Context) (appspec.Result, error) { return r.sendRollback(ctx, request) }); err != nil {
 		return err
 	}
 	if !request.Plan {

@@ -1,0 +1,78 @@
+package release
+
+import (
+	"slices"
+	"time"
+
+	"shoal/api/appspec"
+	"shoal/raftstore/state"
+)
+
+// recoveryPeriod is how long services may still count as failing after the post- hooks,
+// because their tasks may have exited for lack of what a hook has just created.
+const recoveryPeriod = time.Minute
+
+// levelWait is the feature level of appspec.Step.NoWait.
+const levelWait = 3
+
+// checkWait makes a plan report what the store would refuse.
+func (p *Planner) checkWait(wait appspec.Wait) error {
+	if wait == appspec.WaitBeforeHooks || p.v.HasLevel(levelWait) {
+		return nil
+	}
+	return &state.LevelError{Kind: state.KindRelease, Name: p.Name, Field: "Wait", Required: levelWait, Current: p.v.Cluster().CurrentLevel()}
+}
+
+// placeWait separates the wait for the services from the deploy step of a new operation. An
+// atomic adoption always waits there, because its stack rolls back independently of the release.
+func (p *Planner) placeWait(wait appspec.Wait) {
+	op := &p.release.Operation
+	i := slices.IndexFunc(op.Steps, func(s appspec.Step) bool { return s.Type == appspec.StepDeploy })
+	switch {
+	case p.stackRollsBack():
+	case wait == appspec.WaitNever:
+		op.Steps[i].NoWait = true
+	case wait == appspec.WaitAfterHooks && i < len(op.Steps)-1:
+		op.Steps[i].NoWait = true
+		op.Steps = append(op.Steps, newStep(appspec.StepWait, op.Revision))
+	}
+}
+
+// postpone moves the wait in front of a post- hook that has failed before it, so that a hook
+// that needs ready services runs once more. The step keeps its error until then.
+func (p *Planner) postpone(hook *appspec.Step) {
+	op := &p.release.Operation
+	p.setState(hook, appspec.StepPending)
+	i, last := slices.IndexFunc(op.Steps, isPostponed), len(op.Steps)-1
+	op.Steps = slices.Concat(op.Steps[:i], op.Steps[last:], op.Steps[i:last])
+}
+
+func (p *Planner) canPostpone(s *appspec.Step) bool {
+	op := &p.release.Operation
+	return s.Type == appspec.StepHook && op.Steps[len(op.Steps)-1].Type == appspec.StepWait &&
+		p.ran(appspec.StepDeploy) && !op.TimedOut && !p.release.Cancelled
+}
+
+func isPostponed(s appspec.Step) bool { return s.State == appspec.StepPending && s.Error != "" }
+
+// failPostponed reports the first attempt of a postponed hook, which may be why the wait has
+// failed. It returns the start of the operation's error.
+func (p *Planner) failPostponed() string {
+	steps := p.release.Operation.Steps
+	i := slices.IndexFunc(steps, isPostponed)
+	if i < 0 {
+		return ""
+	}
+	hook := steps[i]
+	hook.State = appspec.StepFailed
+	steps[i-1], steps[i], p.latest().FailedHook = hook, steps[i-1], &hook
+	return hook.String() + ": " + hook.Error + "; then "
+}
+
+// tasksSince returns the time from which tasks count for a step.
+func tasksSince(op *appspec.Operation, s *appspec.Step) time.Time {
+	if s.Type == appspec.StepWait {
+		return op.StartedAt
+	}
+	return s.StartedAt
+}

@@ -1,0 +1,67 @@
+package release_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"shoal/api/appspec"
+	"shoal/raftstore/state"
+)
+
+func (c *cluster) raiseLevel() {
+	root := *c.store.View().Cluster()
+	root.FeatureLevel = state.Level
+	c.store.Put(&root)
+	c.wait(time.Minute)
+}
+
+func waitAfterHooks(d *appspec.Deploy) { d.Wait = appspec.WaitAfterHooks }
+
+func TestPostHookRunsBeforeTheServicesAreReady(t *testing.T) {
+	run(t, func(c *cluster) {
+		request := c.deploy(chart("web:1", hook("schema", "job", 0, appspec.PostInstall)), waitAfterHooks)
+		c.refused(shop, request, "requires feature level 3")
+		c.raiseLevel()
+		c.locked(func() { c.failing = []string{"web:1"} })
+		c.start("", request)
+		c.wait(30 * time.Second)
+		c.contains(c.starts(), "schema=job")
+		c.locked(func() { c.failing = nil })
+		c.elect()
+		op := c.finish()
+		c.equal("steps", op.Error+fmt.Sprint(op.Steps), "[deploy services post-install hook shop_schema wait for services]")
+	})
+}
+
+func TestPostHookThatNeedsTheServicesRunsAgain(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.raiseLevel()
+		c.locked(func() { c.failing = []string{"job"} })
+		c.start("", c.deploy(chart("web:1", hook("seed", "job", 0, appspec.PostInstall)), waitAfterHooks))
+		op := c.finish(func() {
+			if c.store.View().Release("shop").Operation.Steps[1].Error != "" {
+				c.locked(func() { c.failing = nil })
+			}
+		})
+		c.equal("steps", op.Error+fmt.Sprint(op.Steps), "[deploy services wait for services post-install hook shop_seed]")
+
+		broken := hook("seed", "broken", 0, appspec.PostUpgrade)
+		c.fails("", c.deploy(chart("web:2", broken), waitAfterHooks), "post-upgrade hook shop_seed")
+		c.fails("", c.deploy(chart("broken", broken), waitAfterHooks), "post-upgrade hook shop_seed", "; then wait for services: service shop_web")
+		c.equal("services", c.services(), "db=db:1 web=web:1")
+	})
+}
+
+func TestOperationsWithoutWaiting(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.raiseLevel()
+		first := chart("broken")
+		first.Settings = &appspec.Settings{IgnoreKinds: []string{"Widget"}}
+		c.refused(shop, c.deploy(first, func(d *appspec.Deploy) { d.Wait = "soon" }), "invalid Wait")
+		c.succeeds("", c.deploy(first, func(d *appspec.Deploy) { d.Wait = appspec.WaitNever }))
+		c.succeeds("", c.deploy(chart("web:2")))
+		c.succeeds("/rollback", appspec.Rollback{Options: appspec.Options{Wait: appspec.WaitNever}})
+		c.equal("settings", fmt.Sprint(get[appspec.Content](c, shop+"/revisions/3").Settings.IgnoreKinds), "[Widget]")
+	})
+}
