@@ -15,14 +15,14 @@ import (
 
 // Lint checks a chart's metadata, values, schema and templates, and the stack that they
 // render. The error is what would prevent an install, except that a missing required
-// value is only a warning.
+// value, and what only Kubernetes could run, are warnings.
 func Lint(ctx context.Context, c *Chart, o RenderOptions) (warnings []string, err error) {
 	var missing []string
-	r := &renderer{RenderOptions: o, source: c, missing: &missing}
+	r := &renderer{RenderOptions: o, source: c, missing: &missing, inspect: true}
 	err = r.run(ctx)
 	warnings = slices.Concat(lintMetadata(c.helm), lintFiles(c.helm), r.out.Warnings)
 	for _, message := range missing {
-		warnings = append(warnings, "a required value is missing, so the compose output was not checked: "+r.sensitive.mask(message))
+		warnings = append(warnings, "a required value is missing, so the compose output was not checked: "+r.mask().Replace(message))
 	}
 	return warnings, err
 }

@@ -23,6 +23,7 @@ type lookups struct {
 	// names are the cluster names from an earlier pass, and answered are those that this pass used.
 	names, answered map[assemble.Ref]string
 	manifests       map[string]map[string]map[string][]byte // the keys of stored objects, by kind and name
+	existing        *existing                               // nil if the objects of the cluster are not visible
 }
 
 // The engine does not tell a function which template calls it. It runs templates in
@@ -70,7 +71,7 @@ func (l *lookups) lookup(apiVersion, kind, namespace, name string) values {
 	l.answered[ref] = name
 	data, ok := l.objects(section)[name]
 	if !ok {
-		return values{}
+		return l.existing.lookup(kind, namespace, ref.Name)
 	}
 	value := string(data)
 	if section == assemble.Secrets {

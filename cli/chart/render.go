@@ -51,6 +51,11 @@ type RenderOptions struct {
 	SkipCRDs bool
 	// Connect lists the stacks whose services the release can reach.
 	Connect []string
+	// NoHooks says that the operation runs no hooks.
+	NoHooks bool
+	// KubeVersion replaces the version in .Capabilities, and APIVersions are added to its list.
+	KubeVersion string
+	APIVersions []string
 }
 
 // Rendered is a rendered chart.
@@ -61,13 +66,13 @@ type Rendered struct {
 	Locate      func(message string) string
 	LocateError func(error) error
 
-	templates []assemble.Template
+	templates, crds []assemble.Template
 }
 
 // Render renders a chart. Its errors and warnings contain no sensitive values.
 func Render(ctx context.Context, c *Chart, o RenderOptions) (*Rendered, error) {
-	if c.helm.Metadata.Type == libraryType {
-		return nil, fmt.Errorf("%s is a library chart, which cannot be installed: add it to the dependencies of another chart", c.helm.Name())
+	if err := c.checkInstallable(); err != nil {
+		return nil, err
 	}
 	r := &renderer{RenderOptions: o, source: c}
 	if err := r.run(ctx); err != nil {
@@ -76,12 +81,24 @@ func Render(ctx context.Context, c *Chart, o RenderOptions) (*Rendered, error) {
 	return &r.out, nil
 }
 
+func (c *Chart) checkInstallable() error {
+	if c.helm.Metadata.Type == libraryType {
+		return fmt.Errorf("%s is a library chart, which cannot be installed: add it to the dependencies of another chart", c.helm.Name())
+	}
+	return nil
+}
+
 // renderer holds the state of one call to Render or Lint.
 type renderer struct {
 	RenderOptions
 	source *Chart
 	// missing, if set, receives the messages of "required" instead of failing.
 	missing *[]string
+	// inspect makes warnings of what only prevents an install on shoal.
+	inspect      bool
+	warnings     []string // those that do not depend on the last run of the templates
+	names        []string // of the templates
+	capabilities *common.Capabilities
 
 	chart     *helmchart.Chart // a copy with only the enabled subcharts
 	root      *assemble.Chart
@@ -96,12 +113,13 @@ func (r *renderer) run(ctx context.Context) (err error) {
 			err = r.render(ctx)
 		}
 	})
-	r.out.Warnings = slices.Concat(r.source.warnings, logged, r.out.Warnings)
+	r.out.Warnings = slices.Concat(r.source.warnings, logged, r.warnings, r.out.Warnings)
+	mask := r.mask()
 	for i, warning := range r.out.Warnings {
-		r.out.Warnings[i] = r.sensitive.mask(warning)
+		r.out.Warnings[i] = mask.Replace(warning)
 	}
 	if err != nil {
-		return errors.New(r.sensitive.mask(err.Error()))
+		return errors.New(mask.Replace(err.Error()))
 	}
 	metadata := r.source.helm.Metadata
 	r.out.Content.Chart = appspec.Chart{Name: metadata.Name, Version: metadata.Version, AppVersion: metadata.AppVersion, Digest: r.source.digest}
@@ -152,9 +170,10 @@ func (r *renderer) prepare() error {
 	if r.root, err = instances(r.chart, nil); err != nil {
 		return err
 	}
-	if err := r.checkCRDs(); err != nil {
+	if err := r.checkRequirements(); err != nil {
 		return err
 	}
+	r.instrument(r.chart)
 	addMarkers(r.chart)
 	computed, err := util.CoalesceValues(r.chart, r.supplied)
 	if err != nil {
@@ -183,23 +202,29 @@ func (r *renderer) render(ctx context.Context) error {
 	for _, c := range r.root.All() {
 		l.charts[c.Path] = c
 	}
-	for _, data := range r.Lookup.Secrets {
-		r.sensitive.add(string(data))
+	for name, data := range r.Lookup.Secrets {
+		r.sensitive.addSecret(name, data)
+	}
+	if err := r.executeFirst(ctx, l); err != nil {
+		return err
 	}
 	for {
-		if err := r.execute(ctx, l); err != nil {
-			return err
-		}
 		if r.chart.Metadata.Type == libraryType || r.missing != nil && len(*r.missing) > 0 {
 			return nil
 		}
 		if r.rendersManifests() {
 			return r.translate()
 		}
+		if r.inspect && r.rendersOnlyData() {
+			return r.refuse(fmt.Errorf("chart %s renders no services and no workloads", r.root.Name))
+		}
 		result, err := assemble.Stack(ctx, r.Release, r.root)
 		r.sensitive.addRendered(result)
 		if l.names == nil && l.outdated(result.Names) {
 			l.names = result.Names
+			if err := r.execute(ctx, l); err != nil {
+				return err
+			}
 			continue
 		}
 		r.out.Content.Spec, r.out.Content.Hooks, r.out.Warnings = result.Spec, result.Hooks, result.Warnings
@@ -213,12 +238,12 @@ func (r *renderer) execute(ctx context.Context, l *lookups) error {
 		Name: r.Release, Namespace: r.Release, Revision: int(max(r.Revision, 1)), //nolint:gosec // a count of operations
 		IsInstall: !r.Upgrade, IsUpgrade: r.Upgrade,
 	}
-	top, err := util.ToRenderValuesWithSchemaValidation(r.chart, r.supplied, release, nil, true)
+	top, err := util.ToRenderValuesWithSchemaValidation(r.chart, r.supplied, release, r.capabilities, true)
 	if err != nil {
 		return err
 	}
 	l.answered = map[assemble.Ref]string{}
-	funcs := template.FuncMap{"lookup": l.lookup, enterFunc: l.enter}
+	funcs := template.FuncMap{"lookup": l.lookup, enterFunc: l.enter, checkFunc: limitCheck(ctx)}
 	if r.missing != nil {
 		funcs["required"] = r.noteRequired
 	}

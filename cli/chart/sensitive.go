@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -32,6 +33,12 @@ func (s *sensitive) add(value string) {
 	}
 }
 
+func (s *sensitive) addSecret(name string, data []byte) {
+	if !redact.IsIdentifier(name, data) {
+		s.add(string(data))
+	}
+}
+
 // addAll adds every string and number in a value.
 func (s *sensitive) addAll(v any) {
 	switch v := v.(type) {
@@ -55,6 +62,9 @@ func (s *sensitive) addValues(v any, secret bool) {
 	case values:
 		name, _ := v["name"].(string) // as in {name: DB_PASSWORD, value: ...}
 		for key, item := range v {
+			if namesKey(key, item) {
+				continue
+			}
 			inherited := secret && !redact.LooksHarmless(key)
 			s.addValues(item, inherited || redact.LooksSecret(key) || key == "value" && redact.LooksSecret(name))
 		}
@@ -99,7 +109,7 @@ func (s *sensitive) addRendered(r *assemble.Result) {
 		s.add(secret)
 	}
 	for _, secret := range r.Spec.Secrets {
-		s.add(string(secret.Data))
+		s.addSecret(secret.Name, secret.Data)
 	}
 	services := slices.Clone(r.Spec.Services)
 	for _, hook := range r.Hooks {
@@ -130,4 +140,25 @@ func variables(s stackspec.Service) []string {
 
 func (s *sensitive) sorted() []string { return slices.Compact(slices.Sorted(slices.Values(*s))) }
 
-func (s *sensitive) mask(text string) string { return appspec.Mask(*s...).Replace(text) }
+func (r *renderer) mask() *strings.Replacer {
+	return redact.ReplacerExcept(appspec.Hidden, slices.Concat(r.names, r.out.Content.Names()), r.sensitive)
+}
+
+// namesKey reports whether a value says which key of a Secret to read, as in tokenSecretKey: token
+// or secretKeys: {admin: admin-password}.
+func namesKey(key string, v any) bool {
+	key = strings.ToLower(key)
+	hasSuffix := func(suffix string) bool { return strings.HasSuffix(key, suffix) }
+	switch v := v.(type) {
+	case string:
+		return key != "secretkey" && slices.ContainsFunc([]string{"secretkey", "passwordkey", "tokenkey", "userkey", "usernamekey"}, hasSuffix) && isKeyName(v)
+	case values:
+		other := func(item any) bool { return !isKeyName(fmt.Sprint(item)) }
+		return hasSuffix("secretkeys") && !slices.ContainsFunc(slices.Collect(maps.Values(v)), other)
+	}
+	return false
+}
+
+func isKeyName(text string) bool {
+	return text == "" || strings.Trim(text, "abcdefghijklmnopqrstuvwxyz._-") == "" && (redact.LooksSecret(text) || redact.LooksHarmless(text))
+}

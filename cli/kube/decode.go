@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -27,8 +28,14 @@ type object struct {
 	unknown          []string // paths of fields that the type does not have
 	test             bool     // it is a hook that only "app test" runs, which is skipped if it is refused
 	used             bool     // a workload refers to it
+	hookCopy         bool     // it is a hook, and an ordinary object has the same name
+	carried          bool     // only an earlier revision renders it
+	repeated         bool     // the files define it again, with the same content
+	inList           bool     // it shares its document with others
+	malformed        bool     // its document is not valid YAML
 
 	problems, warnings []string
+	harmless           []string // its kind or fields, if they have no effect that matters
 
 	file        File // only the object's document
 	linesBefore int
@@ -97,15 +104,22 @@ func separators(text string) (found [][]int) {
 
 func decode(f File) (objects []*object) {
 	content := regexp.MustCompile(`(?m)^[ \t]*[^#\s]`)
+	budget := maxInputBytes
 	for before, document := range documents(f.Text) {
 		first := content.FindStringIndex(document)
 		if first == nil {
 			continue
 		}
+		budget -= expandedSize(document, budget)
+		if budget < 0 {
+			o := &object{location: fmt.Sprintf("%s:%d", f.Name, before+1), malformed: true}
+			o.at("").refuse("more than %d MiB after expanding YAML aliases: put large data in an image", maxInputBytes>>20)
+			return append(objects, o)
+		}
 		raw, err := yaml.YAMLToJSON([]byte(document))
 		if err != nil {
 			line, problem := syntaxError(err)
-			o := &object{location: fmt.Sprintf("%s:%d", f.Name, before+line)}
+			o := &object{location: fmt.Sprintf("%s:%d", f.Name, before+line), malformed: true}
 			if strings.Contains("\n"+document, "\n```") {
 				problem = "remove the Markdown fences"
 			} else if strings.Contains(document, "\n\t") {
@@ -120,6 +134,22 @@ func decode(f File) (objects []*object) {
 		}
 	}
 	return objects
+}
+
+// expandedSize returns about how many bytes a document with aliases has once they are expanded,
+// and 0 for other documents. It stops counting above limit.
+func expandedSize(document string, limit int) (size int) {
+	var root yamlv4.Node
+	if !strings.Contains(document, "&") || !strings.Contains(document, "*") || yamlv4.Unmarshal([]byte(document), &root) != nil {
+		return 0
+	}
+	for pending := []*yamlv4.Node{&root}; len(pending) > 0 && size <= limit; {
+		n := pending[len(pending)-1]
+		n = cmp.Or(n.Alias, n)
+		pending = append(pending[:len(pending)-1], n.Content...)
+		size += len(n.Value) + len(n.Content)
+	}
+	return size
 }
 
 // syntaxError returns the line and the problem, without quoting the file, which may hold secrets.
@@ -146,6 +176,7 @@ func decodeObject(place object, raw []byte) []*object {
 		o.at("").findInvalid(raw, reflect.TypeFor[header]())
 	case strings.HasSuffix(h.Kind, "List") && h.Metadata.Name == "":
 		var items []*object
+		place.inList = true
 		for _, item := range h.Items {
 			items = append(items, decodeObject(place, item)...)
 		}

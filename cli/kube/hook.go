@@ -30,8 +30,7 @@ func isTest(o *object) bool {
 	return len(events) > 0 && !slices.ContainsFunc(events, func(e appspec.Event) bool { return e != appspec.OnTest && e != "test-failure" })
 }
 
-// readHook makes a workload a hook if its annotations say so. Other kinds of objects with
-// these annotations are ordinary parts of the stack, which exist before any hook runs.
+// readHook makes a workload a hook if its annotations say so. For other kinds of objects, see retain.
 func (t *translator) readHook(w *workload) {
 	events, f := hookEvents(w.object), w.at("metadata.annotations."+hookAnnotation)
 	switch {
@@ -52,4 +51,40 @@ func (t *translator) readHook(w *workload) {
 	}
 	weight, _ := strconv.Atoi(strings.TrimSpace(w.meta.Annotations[weightAnnotation])) // as in Helm, an invalid weight is 0
 	w.hook = &appspec.Hook{Events: events, Weight: weight}
+}
+
+// WithoutHooks returns a text without the documents that are hooks for one of the events.
+func WithoutHooks(text string, events ...appspec.Event) string {
+	var kept []string
+	for _, document := range documents(text) {
+		if !slices.ContainsFunc(decode(File{Text: document}), func(o *object) bool { return o.isHookFor(events...) }) {
+			kept = append(kept, document)
+		}
+	}
+	return strings.Join(kept, "---")
+}
+
+func (o *object) isHookFor(events ...appspec.Event) bool {
+	return slices.ContainsFunc(hookEvents(o), func(e appspec.Event) bool { return slices.Contains(events, e) })
+}
+
+// markHookCopies finds the hooks that stand in for an ordinary object, which Helm creates only after the pre- hooks.
+func markHookCopies(objects []*object) {
+	ordinary := map[string]bool{}
+	for _, o := range objects {
+		if len(hookEvents(o)) == 0 && !o.isWorkload() {
+			ordinary[o.key()] = true
+		}
+	}
+	for _, o := range objects {
+		o.hookCopy = len(hookEvents(o)) > 0 && ordinary[o.key()]
+	}
+}
+
+// key identifies an object within a stack.
+func (o *object) key() string {
+	if o.hookCopy {
+		return o.kind + "/" + o.meta.Name + "/" + o.meta.Annotations[hookAnnotation]
+	}
+	return o.kind + "/" + o.meta.Name
 }

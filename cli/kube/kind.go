@@ -2,6 +2,7 @@ package kube
 
 import (
 	"encoding/json"
+	"path"
 	"slices"
 	"strings"
 
@@ -63,6 +64,23 @@ func kinds() map[string]kind {
 	}
 }
 
+// APIVersions returns GROUP/VERSION and GROUP/VERSION/KIND for the built-in kinds that shoal accepts,
+// without the versions that Kubernetes has removed.
+func APIVersions() []string {
+	all := []string{
+		"autoscaling/v1/HorizontalPodAutoscaler", "v1/ServiceAccount", "v1/Namespace", "v1/LimitRange", "v1/ResourceQuota",
+		"scheduling.k8s.io/v1/PriorityClass", "networking.k8s.io/v1/IngressClass",
+	}
+	for name, k := range kinds() {
+		all = append(all, k.versions[0]+"/"+name)
+	}
+	for _, name := range all {
+		all = append(all, path.Dir(name))
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
 // neverIgnored reports whether a kind belongs to an operator, which cannot work without the Kubernetes API.
 func neverIgnored(kind string) bool {
 	return slices.Contains([]string{"CustomResourceDefinition", "MutatingWebhookConfiguration", "ValidatingWebhookConfiguration", "APIService"}, kind)
@@ -92,7 +110,7 @@ func (t *translator) checkObjects() {
 	for _, o := range t.objects {
 		o.test = t.Chart && isTest(o)
 		ignored := slices.ContainsFunc(t.IgnoreKinds, func(kind string) bool { return strings.EqualFold(kind, o.kind) })
-		switch key := o.kind + "/" + o.meta.Name; {
+		switch key := o.key(); {
 		case neverIgnored(o.kind):
 			o.at("").refuse("operators and webhooks need the Kubernetes API, which shoal does not serve: disable or remove this object")
 		case ignored:
@@ -100,13 +118,16 @@ func (t *translator) checkObjects() {
 			o.at("").warn("skipped because of --ignore-kind")
 		case len(o.problems) > 0:
 		case o.value == nil:
-			o.checkOtherKind()
+			t.checkOtherKind(o)
 		case all[o.kind].inspected:
+		case o.hookCopy && !o.holdsValues(): // hooks use the ordinary object
+			o.value = nil
 		case len(validation.IsDNS1123Subdomain(strings.ToLower(strings.ReplaceAll(o.meta.Name, "_", "-")))) > 0:
 			o.value = nil
 			o.at("metadata.name").refuse("must consist of letters, digits, '-' and '.', and start and end with a letter or digit")
 		case seen[key] != nil:
-			if o.value = nil; string(o.raw) != string(seen[key].raw) {
+			o.value, seen[key].repeated = nil, true
+			if string(o.raw) != string(seen[key].raw) {
 				o.at("").refuse("also defined at %s: remove or rename one; a stack is one namespace", seen[key].location)
 			}
 		default:
@@ -117,7 +138,7 @@ func (t *translator) checkObjects() {
 	}
 }
 
-func (o *object) checkOtherKind() {
+func (t *translator) checkOtherKind(o *object) {
 	for name := range kinds() {
 		if name != o.kind && strings.EqualFold(name, strings.TrimSpace(o.kind)) {
 			o.at("kind").refuse("did you mean %s?", name)
@@ -125,6 +146,8 @@ func (o *object) checkOtherKind() {
 		}
 	}
 	switch reason := withoutEffect(o.kind); {
+	case o.kind == "ServiceAccount" || o.kind == "Namespace":
+		t.noteHarmless(o, reason)
 	case reason != "":
 		o.at("").warn("no effect: %s", reason)
 	case o.kind == "Kustomization" && onlyListsResources(o.raw):

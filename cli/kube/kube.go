@@ -35,21 +35,31 @@ type Options struct {
 	// Chart enables Helm's hook annotations. It also makes unknown fields warnings, since
 	// the user of a chart cannot correct them.
 	Chart bool
+	// Earlier are the manifests of a release's stored revisions. Later ones take precedence.
+	Earlier []string
+	// Upgrade and NoHooks say which hook events occur.
+	Upgrade, NoHooks bool
 }
 
 // Cluster has the names of the secrets and configs in a cluster. NAME.KEY stands in for a
 // key of a Secret or ConfigMap that the files do not define.
-type Cluster struct{ Secrets, Configs []string }
+type Cluster struct {
+	Secrets, Configs []string
+	ConfigData       map[string][]byte // by name
+}
 
 // Result is a translated stack.
 type Result struct {
 	Spec     stackspec.Spec
 	Hooks    []appspec.Hook
 	Warnings []string
-	// Secrets are the values of all Secrets, which are known even if Translate fails.
+	// Secrets are the sensitive values of all Secrets, which are known even if Translate fails.
 	Secrets []string
 
-	sources map[string]*object // by "KIND NAME" in the cluster
+	retained  []*object // with content from an earlier revision
+	commands  []string  // see Commands
+	malformed bool
+	sources   map[string]*object // by "KIND NAME" in the cluster
 }
 
 // translator collects problems, so that one run reports all of them.
@@ -81,6 +91,10 @@ func Translate(stack string, files []File, o Options) (*Result, error) {
 	for _, f := range files {
 		t.objects = append(t.objects, decode(f)...)
 	}
+	if t.Chart {
+		markHookCopies(t.objects)
+		t.retain()
+	}
 	t.checkObjects()
 	// References to an object that could not be read would only add misleading errors.
 	if slices.ContainsFunc(t.objects, func(o *object) bool { return o.kind == "" && len(o.problems) > 0 }) {
@@ -95,6 +109,7 @@ func Translate(stack string, files []File, o Options) (*Result, error) {
 	t.applyPolicies()
 	t.reportOthers()
 	t.finish()
+	t.suggestCommands()
 	return &t.out, cmp.Or(t.clusterErr, t.report())
 }
 

@@ -38,6 +38,20 @@ func valueName(prefix, object, key string) string {
 	return fit(name, `^[a-zA-Z0-9][\w.-]*[a-zA-Z0-9]$`, maxValueName)
 }
 
+// ownedName is valueName with a hash where another key needs the same name: keys are case-sensitive,
+// but names in a cluster are not.
+func (t *translator) ownedName(o *object, key string, taken map[string][]byte) string {
+	name := valueName(t.stack+"_", o.meta.Name, key)
+	collides := o.hookCopy
+	for other := range taken {
+		collides = collides || other != name && strings.EqualFold(other, name)
+	}
+	if collides {
+		return hashed(name, o.key()+"/"+key, maxValueName)
+	}
+	return name
+}
+
 // fit returns name if it is valid, and otherwise a similar name that is.
 func fit(name, pattern string, limit int) string {
 	if len(name) <= limit && regexp.MustCompile(pattern).MatchString(name) {

@@ -18,7 +18,7 @@ func (t *translator) reportOthers() {
 		case *rbacv1.ClusterRoleBinding:
 			t.checkBinding(o, v.RoleRef)
 		case *rbacv1.Role, *rbacv1.ClusterRole:
-			o.at("").warn("no effect: there is no Kubernetes API")
+			t.noteHarmless(o, noAPI)
 		case *networkingv1.NetworkPolicy:
 			t.checkNetworkPolicy(o, &v.Spec)
 		case *networkingv1.Ingress:
@@ -28,32 +28,11 @@ func (t *translator) reportOthers() {
 				o.at("").warn("no effect: no PersistentVolumeClaim in these files matches it")
 			}
 		case *corev1.Secret, *corev1.ConfigMap:
-			if !o.used {
+			if !o.used && !o.hookCopy {
 				o.at("").warn("no effect: no workload uses it")
 			}
 		}
 	}
-}
-
-// checkBinding refuses a binding, unless its role is known to grant nothing.
-func (t *translator) checkBinding(o *object, ref rbacv1.RoleRef) {
-	var harmless bool
-	if _, role := find[rbacv1.Role](t, ref.Name); role != nil && ref.Kind == "Role" {
-		harmless = grantsNothing(role.Rules)
-	}
-	if _, role := find[rbacv1.ClusterRole](t, ref.Name); role != nil && ref.Kind == "ClusterRole" {
-		harmless = grantsNothing(role.Rules) && role.AggregationRule == nil
-	}
-	if harmless {
-		o.at("").warn("no effect: there is no Kubernetes API")
-		return
-	}
-	o.at("roleRef").refuse("the workload may need the Kubernetes API, which shoal does not serve; if it works without, add --ignore-kind %s", o.kind)
-}
-
-// grantsNothing reports whether rules allow no requests. The verb "use" is for admission policies.
-func grantsNothing(rules []rbacv1.PolicyRule) bool {
-	return !slices.ContainsFunc(rules, func(r rbacv1.PolicyRule) bool { return !slices.Equal(r.Verbs, []string{"use"}) })
 }
 
 func (t *translator) checkNetworkPolicy(o *object, spec *networkingv1.NetworkPolicySpec) {

@@ -39,6 +39,9 @@ func Read(names []string, stdin io.Reader) (in Input, err error) {
 			}
 			in.Streams[name] = content
 		}
+		if err != nil && isOversizedManifest(name) {
+			return in, fmt.Errorf("%s: more than %d MiB: put large data in an image", name, maxInputBytes>>20)
+		}
 		if err != nil {
 			failure, err = fmt.Errorf("%s: %w", name, err), nil
 			continue
@@ -53,6 +56,15 @@ func Read(names []string, stdin io.Reader) (in Input, err error) {
 	}
 	in.Manifests = files
 	return in, failure
+}
+
+// isOversizedManifest tells a manifest from a compose file, which has a lower limit, by its beginning.
+func isOversizedManifest(name string) bool {
+	if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() || info.Size() <= maxInputBytes {
+		return false
+	}
+	head, _ := localfile.ReadStream(name, nil, 64<<10) // returns what it has read, with the error that there is more
+	return IsManifest(string(localfile.ToUTF8(head)))
 }
 
 // expand replaces each directory with its manifests, as kubectl does. Hidden files, such

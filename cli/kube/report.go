@@ -51,6 +51,10 @@ func (t *translator) checkFields(o *object) {
 			o.at(path).refuse("not supported: %s", r.Note)
 			return
 		}
+		if name := path[strings.LastIndex(path, ".")+1:]; t.Chart && isHarmlessField(name) {
+			o.harmless = append(o.harmless, name)
+			return
+		}
 		if ignored[r.Note] == nil {
 			notes = append(notes, r.Note)
 		}
@@ -68,16 +72,39 @@ func (t *translator) checkFields(o *object) {
 	}
 }
 
+func isHarmlessField(name string) bool {
+	return slices.Contains([]string{
+		"serviceAccountName", "serviceAccount", "automountServiceAccountToken", "revisionHistoryLimit", "enableServiceLinks", "appProtocol",
+	}, name)
+}
+
+// noteHarmless reports an object that has no effect. In a chart, whose user cannot remove them, all share one warning.
+func (t *translator) noteHarmless(o *object, reason string) {
+	if t.Chart {
+		o.harmless = append(o.harmless, o.kind)
+	} else {
+		o.at("").warn("no effect: %s", reason)
+	}
+}
+
+// Malformed reports whether a file is not valid YAML, as opposed to having objects that are refused.
+func (r *Result) Malformed() bool { return r.malformed }
+
 // report stores the warnings, and returns the problems as an error.
 func (t *translator) report() error {
-	var problems []string
+	var problems, harmless []string
 	for _, o := range t.objects {
+		harmless, t.out.malformed = appendNew(harmless, o.harmless...), t.out.malformed || o.malformed
 		t.out.Warnings = appendNew(t.out.Warnings, o.warnings...)
 		if !o.test {
 			problems = appendNew(problems, o.problems...)
 		} else if len(o.problems) > 0 {
 			t.out.Warnings = append(t.out.Warnings, o.problems[0]+" (skipped, because only tests use it)")
 		}
+	}
+	if len(harmless) > 0 {
+		slices.Sort(harmless)
+		t.out.Warnings = append(t.out.Warnings, "no effect without Kubernetes, and usually harmless: "+strings.Join(harmless, ", "))
 	}
 	if len(problems) == 0 && len(t.out.Spec.Services) == 0 {
 		return ErrNoWorkloads

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"shoal/api/runspec"
+	"shoal/internal/redact"
 )
 
 // The kinds that hold values.
@@ -25,14 +26,13 @@ type values struct {
 	unknown    bool              // neither the files nor a cluster say which keys there are
 }
 
-// Data returns the keys of the Secrets or ConfigMaps in files, by their names.
+// Data returns the keys of the Secrets or ConfigMaps in files, by their names. Later definitions take
+// precedence, and hooks that Helm deletes after they have run are left out.
 func Data(kind string, files ...File) map[string]map[string][]byte {
 	found := map[string]map[string][]byte{}
-	for _, f := range files {
-		for _, o := range decode(f) {
-			if o.kind == kind && o.value != nil {
-				found[o.meta.Name] = dataOf(o)
-			}
+	for _, o := range remaining(files) {
+		if o.kind == kind {
+			found[o.meta.Name] = dataOf(o)
 		}
 	}
 	return found
@@ -61,19 +61,32 @@ func (t *translator) noteSecret(o *object) {
 	}
 	data := dataOf(o)
 	for _, key := range slices.Sorted(maps.Keys(data)) {
-		t.out.Secrets = append(t.out.Secrets, string(data[key]))
+		if !redact.IsIdentifier("."+key, data[key]) {
+			t.out.Secrets = append(t.out.Secrets, string(data[key]))
+		}
 	}
 }
 
 // findValues returns a Secret or ConfigMap. One that does not exist has no keys.
-func (t *translator) findValues(kind, name string) values {
-	v := values{kind: kind, name: name, data: map[string][]byte{}}
-	for _, o := range t.objects {
-		if o.kind == kind && o.meta.Name == name && (o.value != nil || len(o.problems) > 0) {
-			o.used, v.object, v.data, v.unknown = true, o, dataOf(o), o.value == nil
-			return v
+func (p *podBuilder) findValues(kind, name string) values {
+	var found *object
+	for _, o := range p.objects {
+		switch {
+		case o.kind != kind || o.meta.Name != name || o.value == nil && len(o.problems) == 0:
+		case !o.hookCopy && found == nil, o.hookCopy && o.isHookFor(hookEvents(p.object)...):
+			found = o
 		}
 	}
+	if found == nil {
+		return p.clusterValues(kind, name)
+	}
+	found.used = true
+	return values{kind: kind, name: name, object: found, data: dataOf(found), unknown: found.value == nil}
+}
+
+// clusterValues returns the keys that the cluster has for a Secret or ConfigMap.
+func (t *translator) clusterValues(kind, name string) values {
+	v := values{kind: kind, name: name, data: map[string][]byte{}}
 	if v.unknown = t.Cluster == nil; v.unknown {
 		return v
 	}
@@ -131,7 +144,7 @@ func (p *podBuilder) use(v values, key string) source {
 		if len(data) == 0 {
 			return source{}
 		}
-		name = valueName(p.stack+"_", v.name, key)
+		name = p.ownedName(v.object, key, owned)
 		owned[name], p.out.sources[kind+" "+name] = data, v.object
 	}
 	const mode = 0o444

@@ -46,12 +46,25 @@ func kubernetesChart(t *testing.T, s *harness.Site) {
 		t.Errorf("the password has %d characters, and the commands printed:\n%s", len(password), printed)
 	}
 
-	const refused = `{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: reader}, roleRef: {kind: Role, name: reader}}`
+	const refused = `{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: reader}, roleRef: {kind: ClusterRole, name: view}}`
 	user.Expect(t, "echo '"+refused+"' >store/templates/role.yaml; shoal app upgrade kv ./store", 1, "store/templates/role.yaml:1: RoleBinding reader: roleRef")
 	user.Expect(t, "shoal app template kv ./store --ignore-kind RoleBinding 2>/dev/null | shoal stack plan --resolve-image never --ignore-kind RoleBinding -c - copy", 2, "copy_redis")
 	if history := user.Expect(t, "shoal app history kv", 0); strings.Count(history, "store-1.0.0") != 2 {
 		t.Errorf("a refused upgrade left a revision:\n%s", history)
 	}
+}
+
+// helmLifecycle installs a pod that waits for a post-install hook. An upgrade keeps its key and its connection.
+func helmLifecycle(t *testing.T, s *harness.Site) {
+	user := newKubeUser(t, s)
+	const install = "shoal app install --resolve-image never --connect peer life ./migrated"
+	user.Expect(t, install, 1, "peer_default")
+	peer := strings.TrimSpace(user.Expect(t, "shoal network create --driver overlay peer_default", 0))
+	user.Expect(t, install, 0, "wait for services")
+	key := strings.TrimSpace(user.Expect(t, "shoal app get secret life auth key", 0))
+	user.Expect(t, "shoal app upgrade --resolve-image never --wait=false life ./migrated", 0, "keeps its stored values")
+	user.Expect(t, "shoal app get secret life auth key; shoal exec life_app sh -c 'echo =$key'", 0, key+"="+key)
+	user.Expect(t, "shoal service inspect life_app", 0, peer)
 }
 
 // kubernetesJob checks the indexes of a job's tasks, and that secrets in arguments stay hidden.

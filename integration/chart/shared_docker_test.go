@@ -19,6 +19,7 @@ func TestCharts(t *testing.T) {
 		"RollbackWithData": rollbackWithData,
 		"Manifests":        manifests,
 		"KubernetesChart":  kubernetesChart,
+		"HelmLifecycle":    helmLifecycle,
 		"KubernetesJob":    kubernetesJob,
 		"ComposeTask":      composeTask,
 	})

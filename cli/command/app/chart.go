@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"io/fs"
+	"path/filepath"
 
 	"shoal/cli/chart"
-	"shoal/cli/chart/source"
 	"shoal/cli/command"
-	"shoal/cli/command/stack"
 )
 
 // defaultRelease is the release name of commands that install nothing.
@@ -18,71 +18,13 @@ func chartCommands(s *command.Shell) []*command.Command {
 	return append(refuseNamespace([]*command.Command{chartTemplateCommand(s), chartLintCommand(s)}), chartCreateCommand(s))
 }
 
-func chartTemplateCommand(s *command.Shell) *command.Command {
-	var (
-		from     source.Options
-		showOnly []string
-		o        chart.RenderOptions
-		f        = &command.Flags{}
-	)
-	addValueFlags(f, &o.Values)
-	stack.AddIgnoreKindFlag(f, &o.IgnoreKinds)
-	f.Add((*repeated)(&showOnly), "list", "show-only,s", "Print only these templates, such as templates/web.yaml")
-	f.Toggle(&o.Upgrade, "is-upgrade", "Set .Release.IsUpgrade instead of .Release.IsInstall")
-	f.Toggle(&o.SkipSchemaValidation, "skip-schema-validation", "Do not validate the values against values.schema.json")
-	addSourceFlags(f, &from)
-	addDependencyUpdateFlag(f, &from)
-	addCreateNamespaceFlag(f)
-	addHelmFlag(f, "wait-for-jobs", "nothing is deployed")
-	return &command.Command{
-		Name: "template", Operands: "[OPTIONS] [NAME] CHART", Short: "Render a chart and print the result",
-		Long:  "Does not connect to a daemon, so lookup finds nothing. The output includes hooks and the content of secrets.",
-		Flags: f, Min: 1, Max: 2,
-		Run: func(ctx context.Context, args []string) error {
-			o.Release, o.Stdin, from.Out = defaultRelease, s.In, s.Err
-			if len(args) == 2 {
-				o.Release = args[0]
-			}
-			rendered, err := renderTemplates(ctx, args[len(args)-1], from, o)
-			if err != nil {
-				return err
-			}
-			s.Warn(rendered.Warnings)
-			manifest := rendered.Content.Manifest
-			if len(showOnly) > 0 {
-				if manifest, err = rendered.Show(showOnly); err != nil {
-					return err
-				}
-			}
-			_, err = io.WriteString(s.Out, manifest)
-			return err
-		},
-	}
-}
-
-func renderTemplates(ctx context.Context, ref string, from source.Options, o chart.RenderOptions) (*chart.Rendered, error) {
-	located, err := source.Locate(ctx, ref, from)
-	if err != nil {
-		return nil, err
-	}
-	defer located.Close()
-	c, err := chart.Load(located.Path)
-	if err != nil {
-		return nil, err
-	}
-	return chart.Render(ctx, c, o)
-}
-
 func chartLintCommand(s *command.Shell) *command.Command {
-	var (
-		strict bool
-		o      = chart.RenderOptions{Release: defaultRelease}
-		f      = &command.Flags{}
-	)
-	addValueFlags(f, &o.Values)
-	stack.AddIgnoreKindFlag(f, &o.IgnoreKinds)
+	var strict, quiet, withSubcharts bool
+	o, f := chart.RenderOptions{Release: defaultRelease}, &command.Flags{}
+	addRenderFlags(f, &o)
 	f.Toggle(&strict, "strict", "Fail on warnings too")
-	f.Toggle(&o.SkipSchemaValidation, "skip-schema-validation", "Do not validate the values against values.schema.json")
+	f.Toggle(&quiet, "quiet,q", "Print only the charts that have warnings or errors")
+	f.Toggle(&withSubcharts, "with-subcharts", "Also check each chart in charts/ separately")
 	return &command.Command{
 		Name: "lint", Operands: "[OPTIONS] [PATH...]", Short: "Check charts for problems",
 		Long:  "Checks Chart.yaml, the values, the schema, the templates and the compose files or manifests that they render.\nPATH is a directory or an archive, and defaults to the current directory.",
@@ -91,13 +33,16 @@ func chartLintCommand(s *command.Shell) *command.Command {
 			if len(paths) == 0 {
 				paths = []string{"."}
 			}
+			if withSubcharts {
+				paths = append(paths, subchartPaths(paths)...)
+			}
 			o.Stdin = s.In
 			failed := 0
 			results := make([]lintResult, len(paths))
 			s.Report(results)
 			for i, path := range paths {
 				results[i] = lintChart(ctx, path, o, strict)
-				results[i].print(s.Out)
+				results[i].print(s.Out, quiet)
 				if !results[i].Passed {
 					failed++
 				}
@@ -108,6 +53,22 @@ func chartLintCommand(s *command.Shell) *command.Command {
 			return nil
 		},
 	}
+}
+
+// subchartPaths returns the charts and archives at any depth in the charts/ of each directory.
+func subchartPaths(dirs []string) (found []string) {
+	for _, dir := range dirs {
+		// Loading the parent reports what cannot be read.
+		_ = filepath.WalkDir(filepath.Join(dir, "charts"), func(path string, _ fs.DirEntry, _ error) error {
+			if filepath.Base(path) == "Chart.yaml" {
+				found = append(found, filepath.Dir(path))
+			} else if filepath.Ext(path) == ".tgz" {
+				found = append(found, path)
+			}
+			return nil
+		})
+	}
+	return found
 }
 
 // lintResult has the findings for one chart.
@@ -131,7 +92,10 @@ func lintChart(ctx context.Context, path string, o chart.RenderOptions, strict b
 	return r
 }
 
-func (r lintResult) print(out io.Writer) {
+func (r lintResult) print(out io.Writer, quiet bool) {
+	if quiet && r.Passed && len(r.Warnings) == 0 {
+		return
+	}
 	for _, warning := range r.Warnings {
 		fmt.Fprintln(out, "warning:", warning)
 	}

@@ -5,12 +5,15 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 
 	"shoal/api/appspec"
 	"shoal/api/specdiff"
 	"shoal/cli/command"
 	"shoal/cli/format"
+	"shoal/cli/kube"
 )
 
 func getCommand(s *command.Shell) *command.Command {
@@ -18,7 +21,7 @@ func getCommand(s *command.Shell) *command.Command {
 		return func(c appspec.Content) error { return writeLine(s.Out, part(c)) }
 	}
 	return &command.Command{
-		Name: "get", Short: "Print the values, manifest, notes or hooks of a release",
+		Name: "get", Short: "Print the values, manifest, notes, hooks or secrets of a release",
 		Long: "The output is not masked and may contain secrets. The managers record each read in the audit log.",
 		Commands: []*command.Command{
 			getPartCommand(s, "all", "Print the values, manifest and notes of a release", &command.Flags{}, text(allParts)),
@@ -26,6 +29,7 @@ func getCommand(s *command.Shell) *command.Command {
 			getPartCommand(s, "manifest", "Print the compose files or manifests that the chart rendered", &command.Flags{}, text(func(c appspec.Content) string { return c.Manifest })),
 			getPartCommand(s, "notes", "Print the notes of a release", &command.Flags{}, text(func(c appspec.Content) string { return c.Notes })),
 			getHooksCommand(s),
+			getSecretCommand(s),
 		},
 	}
 }
@@ -87,6 +91,43 @@ func getHooksCommand(s *command.Shell) *command.Command {
 		}
 		return printObject(s, output, hooks, func(w io.Writer) error { return format.WriteYAML(w, hooks) })
 	})
+}
+
+func getSecretCommand(s *command.Shell) *command.Command {
+	var operands []string
+	c := getPartCommand(s, "secret", "Print a secret of a release, such as a generated password", &command.Flags{}, func(c appspec.Content) error {
+		all, wanted := secretsOf(operands[0], c), strings.Join(operands[1:], " ")
+		data, found := all[wanted]
+		if !found {
+			return fmt.Errorf("release %s has no secret %q; its secrets are %q", operands[0], wanted, slices.Sorted(maps.Keys(all)))
+		}
+		_, err := s.Out.Write(data)
+		return err
+	})
+	c.Operands, c.Min, c.Max = "[OPTIONS] NAME SECRET [KEY]", 2, 3
+	c.Long = "KEY selects a key of a Kubernetes Secret. The value is printed decoded, and no newline is added."
+	run := c.Run
+	c.Run = func(ctx context.Context, args []string) error {
+		operands = args
+		return run(ctx, args)
+	}
+	return c
+}
+
+// secretsOf returns the data of a revision's secrets, by "SECRET KEY" for manifests and otherwise by "SECRET".
+func secretsOf(release string, c appspec.Content) map[string][]byte {
+	all := map[string][]byte{}
+	for name, keys := range kube.Data("Secret", kube.File{Text: c.Manifest}) {
+		for key, data := range keys {
+			all[name+" "+key] = data
+		}
+	}
+	if len(all) == 0 {
+		for _, secret := range c.Spec.Secrets {
+			all[strings.TrimPrefix(secret.Name, release+"_")] = secret.Data
+		}
+	}
+	return all
 }
 
 // writeLine prints text that is not empty, and ends it with a newline.

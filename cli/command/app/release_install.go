@@ -20,6 +20,7 @@ type revisionFlags struct {
 	values     chart.ValueFlags
 	source     source.Options
 	images     stack.ImageFlags
+	noHooks    bool
 	skipSchema bool
 	settings   settingFlags
 
@@ -117,6 +118,7 @@ func (d *deployFlags) run(ctx context.Context, s *command.Shell, name, ref strin
 	if err := d.check(r); err != nil {
 		return err
 	}
+	d.revision.noHooks = d.options.NoHooks
 	next, err := r.render(ctx, ref, &d.revision, d.upgrade, d.options.Plan)
 	if err != nil {
 		return err
@@ -224,7 +226,7 @@ func (r *release) render(ctx context.Context, ref string, flags *revisionFlags, 
 func (r *release) renderOptions(ctx context.Context, flags *revisionFlags, upgrade bool) (o chart.RenderOptions, err error) {
 	o = chart.RenderOptions{
 		Release: r.Name, Revision: r.NextRevision, Values: flags.values, Stdin: r.shell.In,
-		Reuse: flags.reuseMode(), SkipSchemaValidation: flags.skipSchema,
+		Reuse: flags.reuseMode(), SkipSchemaValidation: flags.skipSchema, NoHooks: flags.noHooks,
 		Cluster: func() (*kube.Cluster, error) { return stack.ClusterValues(ctx, r.api) },
 	}
 	_, o.Upgrade = r.Deployed()

@@ -68,7 +68,7 @@ const (
 // mayBeUnsupported reports whether an error is of the kind that an older manager returns for an
 // unknown field, or a newer one for a field above the cluster's feature level.
 func mayBeUnsupported(err error) bool {
-	return errdefs.IsInvalidArgument(err) || errdefs.IsFailedPrecondition(err)
+	return errdefs.IsInvalidArgument(err)
 }
 
 // sendDeploy requests an install or upgrade, without the fields of feature level 3 if it is refused with them.

@@ -37,12 +37,13 @@ func ClusterValues(ctx context.Context, api *client.Client) (*kube.Cluster, erro
 	if err != nil {
 		return nil, err
 	}
-	cluster := &kube.Cluster{}
+	cluster := &kube.Cluster{ConfigData: map[string][]byte{}}
 	for _, s := range secrets {
 		cluster.Secrets = append(cluster.Secrets, s.Spec.Name)
 	}
 	for _, c := range configs {
 		cluster.Configs = append(cluster.Configs, c.Spec.Name)
+		cluster.ConfigData[c.Spec.Name] = c.Spec.Data
 	}
 	return cluster, nil
 }

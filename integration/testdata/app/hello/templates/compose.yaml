@@ -2,6 +2,9 @@ services:
   web:
     image: {{ .Values.image }}
     command: {{ toStrings .Values.command | toJson }}
+{{- if .Values.token }}
+    secrets: [token]
+{{- end }}
     environment:
       VERSION: {{ quote .Values.version }}
     deploy:
@@ -26,4 +29,8 @@ services:
 {{- if .Values.store }}
 volumes:
   data: {}
+{{- end }}
+{{- with .Values.token }}
+secrets:
+  token: {content: {{ quote . }}}
 {{- end }}
