@@ -123,7 +123,8 @@ func TestNotesWithKubectl(t *testing.T) {
 }
 
 func TestLoopsAreLimitedAndUnchanged(t *testing.T) {
-	const loops = "{{range until 2}}\n {{- .}}{{end}}|{{range until 2 -}} a {{end}}|{{range until 2}} {{.}}{{end}}|{{range until 2}} {{- /**/}} b{{end}}"
+	const loops = "{{range until 2}}\n {{- .}}{{end}}|{{range until 2 -}} a {{end}}|{{range until 2}} {{.}}{{end}}|" +
+		"{{range until 2}} {{- /**/}} b{{end}}"
 	equal(t, "output", render(t, files{"templates/a.yaml": webService, "templates/NOTES.txt": loops}, set()).Notes, "01|a a | 0 1| b b")
 	_, err := tryRender(t, files{"templates/a.yaml": `{{ $x := repeat 1000000 "x" }}{{ range until 1000 }}{{ $x }}{{ end }}`}, set())
 	fails(t, err, "MiB of memory")

@@ -133,5 +133,6 @@ func (r *renderer) executeFirst(ctx context.Context, l *lookups) error {
 
 func mayRenderManifests(c *helmchart.Chart) bool {
 	mentions := func(f *common.File) bool { return bytes.Contains(f.Data, []byte("apiVersion")) }
-	return slices.ContainsFunc(c.Templates, mentions) || slices.ContainsFunc(c.Files, mentions) || slices.ContainsFunc(c.Dependencies(), mayRenderManifests)
+	return slices.ContainsFunc(c.Templates, mentions) || slices.ContainsFunc(c.Files, mentions) ||
+		slices.ContainsFunc(c.Dependencies(), mayRenderManifests)
 }

@@ -151,7 +151,8 @@ func namesKey(key string, v any) bool {
 	hasSuffix := func(suffix string) bool { return strings.HasSuffix(key, suffix) }
 	switch v := v.(type) {
 	case string:
-		return key != "secretkey" && slices.ContainsFunc([]string{"secretkey", "passwordkey", "tokenkey", "userkey", "usernamekey"}, hasSuffix) && isKeyName(v)
+		return key != "secretkey" && isKeyName(v) &&
+			slices.ContainsFunc([]string{"secretkey", "passwordkey", "tokenkey", "userkey", "usernamekey"}, hasSuffix)
 	case values:
 		other := func(item any) bool { return !isKeyName(fmt.Sprint(item)) }
 		return hasSuffix("secretkeys") && !slices.ContainsFunc(slices.Collect(maps.Values(v)), other)

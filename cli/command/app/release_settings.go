@@ -25,7 +25,8 @@ func (s *settingFlags) add(f *command.Flags) {
 	s.flags = f
 	stack.AddIgnoreKindFlag(f, &s.given.IgnoreKinds)
 	addSkipCRDsFlag(f, &s.given.SkipCRDs)
-	f.Func(s.connect, "list", "connect", `Let the services reach those of another stack or release as NAME.STACK; upgrades keep the list, and "" clears it`)
+	f.Func(s.connect, "list", "connect",
+		`Let the services reach those of another stack or release as NAME.STACK; upgrades keep the list, and "" clears it`)
 }
 
 func addSkipCRDsFlag(f *command.Flags, p *bool) {
