@@ -17,6 +17,8 @@ import (
 	"shoal/raftstore/state"
 )
 
+var errNaN = errors.New("the value is not a finite number")
+
 // fetch reads an external signal.
 func fetch(ctx context.Context, client *http.Client, e autoscale.External, secret *state.Secret) (float64, error) {
 	if e.Kind == autoscale.Prometheus {
@@ -27,7 +29,11 @@ func fetch(ctx context.Context, client *http.Client, e autoscale.External, secre
 	case err != nil:
 		return 0, err
 	case e.Kind == autoscale.Prometheus:
-		return prometheusValue(r)
+		x, err := prometheusValue(r)
+		if errors.Is(err, errNaN) && e.Target > 0 {
+			return 0, nil // a quantile or a mean of no requests
+		}
+		return x, err
 	case r.err() != nil:
 		return 0, r.err()
 	}
@@ -52,8 +58,9 @@ func queryURL(base, query string) string {
 // error and not zero, because an exporter that is down must not shrink a service.
 func prometheusValue(r response) (float64, error) {
 	var reply struct {
-		Error string
-		Data  struct {
+		Error    string
+		Warnings []string
+		Data     struct {
 			ResultType string
 			Result     json.RawMessage
 		}
@@ -66,6 +73,8 @@ func prometheusValue(r response) (float64, error) {
 		return 0, errors.New(shorten(reply.Error, 200))
 	case r.err() != nil:
 		return 0, r.err()
+	case len(reply.Warnings) > 0:
+		return 0, errors.New("the result may be incomplete: " + shorten(reply.Warnings[0], 200))
 	case reply.Data.ResultType == "scalar":
 		return jsonValue(reply.Data.Result, "1")
 	}
@@ -97,7 +106,9 @@ func jsonValue(body []byte, path string) (float64, error) {
 	switch {
 	case err != nil && path == "":
 		return 0, errors.New("the response is not a number; select one with field=PATH")
-	case err != nil || math.IsNaN(x) || math.IsInf(x, 0):
+	case math.IsNaN(x):
+		return 0, errNaN
+	case err != nil || math.IsInf(x, 0):
 		return 0, errors.New("the value is not a finite number")
 	case x < 0:
 		return 0, errors.New("the value is negative")

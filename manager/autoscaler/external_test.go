@@ -47,6 +47,7 @@ func TestPrometheusValue(t *testing.T) {
 		"returned no series":  {200, []byte(`{"data":{"resultType":"vector","result":[]}}`)},
 		"returned 2 series":   {200, []byte(`{"data":{"resultType":"vector","result":[` + one + "," + one + `]}}`)},
 		"an instant vector":   {200, []byte(`{"data":{"resultType":"matrix","result":[]}}`)},
+		"incomplete: down":    {200, []byte(`{"warnings":["down"],"data":{"resultType":"scalar","result":[1.5,"3"]}}`)},
 		"parse error":         {400, []byte(`{"status":"error","error":"1:4: parse error"}`)},
 		"502 Bad Gateway":     {502, []byte(`<html>`)},
 		"not from a Promethe": {200, []byte(`<html>`)},
@@ -99,6 +100,19 @@ func TestCheckAddress(t *testing.T) {
 	} {
 		if err := checkAddress(address); (err == nil) != allowed {
 			t.Errorf("%s: %v", address, err)
+		}
+	}
+}
+
+func TestNaNIsNoLoadForATarget(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `{"data":{"resultType":"vector","result":[{"value":[1.5,"NaN"]}]}}`)
+	}))
+	defer server.Close()
+	for target, want := range map[float64]string{1: "0", 0: errNaN.Error()} {
+		e := autoscale.External{Kind: autoscale.Prometheus, Endpoint: autoscale.Endpoint{URL: server.URL}, Target: target}
+		if got := outcome(fetch(t.Context(), server.Client(), e, nil)); got != want {
+			t.Errorf("target %v: got %s", target, got)
 		}
 	}
 }
