@@ -116,7 +116,7 @@ func (p *Policy) String() string {
 }
 
 // JobKeys are the options that also apply to a job without a schedule.
-func JobKeys() []string { return []string{"retries", "backoff", "deadline", "ttl"} }
+func JobKeys() []string { return []string{"retries", "backoff", "deadline", "ttl", "shared_retries"} }
 
 type field struct {
 	key   string
@@ -137,5 +137,6 @@ func (p *Policy) fields() []field {
 		{"backoff", durationRange{duration{&p.Backoff}, duration{&p.MaxBackoff}}},
 		{"deadline", duration{&p.Deadline}},
 		{"ttl", duration{&p.TTL}},
+		{"shared_retries", toggle{&p.SharedRetries}},
 	}
 }

@@ -44,6 +44,8 @@ type Policy struct {
 	Deadline time.Duration `json:",omitempty"`
 	// TTL is how long a finished run is kept, with its containers and logs.
 	TTL time.Duration `json:",omitempty"`
+	// SharedRetries counts the failures of all tasks of a run against Retries.
+	SharedRetries bool `json:",omitempty" level:"3"`
 }
 
 // Overlap decides what happens when a run is due while another one is active.

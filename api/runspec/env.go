@@ -1,7 +1,7 @@
 package runspec
 
-// EnvVar is a variable that the worker resolves. At most one of Value, Secret, Config
-// and Field is set. Task templates are not expanded.
+// EnvVar is a variable that the worker resolves. At most one of Value, Secret, Config,
+// Field and Capacity is set. Task templates are not expanded.
 type EnvVar struct {
 	Name string
 	// Value may refer to earlier variables as $(NAME), as in Kubernetes: $$ is a
@@ -11,6 +11,14 @@ type EnvVar struct {
 	Secret string `json:",omitempty"`
 	Config string `json:",omitempty"`
 	Field  Field  `json:",omitempty"`
+
+	Capacity *Capacity `json:",omitempty" level:"3"`
+}
+
+// Capacity is the size of the task's node, rounded up to a number of units. Exactly one unit is set.
+type Capacity struct {
+	NanoCPUs    int64 `json:",omitempty"`
+	MemoryBytes int64 `json:",omitempty"`
 }
 
 // Field names a fact about a task or its node.

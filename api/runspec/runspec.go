@@ -74,6 +74,13 @@ type Spec struct {
 
 	// StdinOnce closes the standard input of the container when the first attached client closes its own.
 	StdinOnce bool `json:",omitempty" level:"3"`
+	// Pod selects the lifecycle of a Kubernetes pod. A container that exits after it has run stably is
+	// restarted within its task, and a job completes only when its sidecars have, except those in
+	// StartOrder. If there are sidecars, a pause container holds the network of the task.
+	Pod bool `json:",omitempty" level:"3"`
+	// StartOrder names all init containers of a Pod, and the sidecars that start before the main container
+	// and stop after it. The container after such a sidecar waits for its hooks and startup probe.
+	StartOrder []string `json:",omitempty" level:"3"`
 }
 
 // Bind provides the missing source of the bind mount at Target. It has no effect if the

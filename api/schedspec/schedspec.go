@@ -27,6 +27,12 @@ type Policy struct {
 	// UpdateRetries is how often an update or a rollback lets a new task be restarted before
 	// it counts as a failure. The update waits for the replacement.
 	UpdateRetries int `json:",omitempty"`
+	// UpdatePercent replaces the parallelism of updates with a share of the tasks. As in Kubernetes,
+	// it is rounded down if replicas stop first, and otherwise up. It is at least one task.
+	UpdatePercent int `json:",omitempty" level:"3"`
+	// Recreate stops all outdated tasks before a new one starts, whatever the order, the
+	// parallelism and the disruption budget are.
+	Recreate bool `json:",omitempty" level:"3"`
 }
 
 // IsZero reports whether p, which may be nil, sets nothing.

@@ -77,6 +77,8 @@ func prettyFeatures(w io.Writer, f runspec.Features) {
 			fmt.Fprintf(w, " Variable:\t%s from secret %s\n", v.Name, v.Secret)
 		case v.Config != "":
 			fmt.Fprintf(w, " Variable:\t%s from config %s\n", v.Name, v.Config)
+		case v.Capacity != nil:
+			fmt.Fprintf(w, " Variable:\t%s from the capacity of the node\n", v.Name)
 		case v.Field != "":
 			fmt.Fprintf(w, " Variable:\t%s from %s\n", v.Name, v.Field)
 		default:

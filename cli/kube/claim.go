@@ -167,6 +167,9 @@ func (t *translator) persistentVolume(f field, pv *corev1.PersistentVolume) *cla
 	default:
 		c = hostPath(f.at("hostPath"), cmp.Or(s.HostPath, &corev1.HostPathVolumeSource{}))
 	}
+	if pv.Spec.NFS == nil && len(pv.Spec.MountOptions) > 0 {
+		f.at("mountOptions").warn("no effect: only nfs volumes have mount options")
+	}
 	if required := valueOf(pv.Spec.NodeAffinity).Required; required != nil {
 		c.nodes = &nodeSelector{f.at("nodeAffinity.required"), required.NodeSelectorTerms}
 	} else if pv.Spec.NFS == nil {

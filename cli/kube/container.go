@@ -20,12 +20,16 @@ import (
 const (
 	gpuResource = "nvidia.com/gpu"
 	minMemory   = 4 << 20 // the least that managers accept
+	// The lowest limits that the engine accepts.
+	minMemoryLimit = 6 << 20
+	minCPULimit    = 1e7
 )
 
 func (p *podBuilder) container(f field, c *corev1.Container) runspec.Container {
 	p.origins["["+c.Name+"]"] = f
 	out := runspec.Container{Name: c.Name, Runtime: valueOf(p.spec.RuntimeClassName), Spec: swarm.ContainerSpec{
 		Image: c.Image, Command: c.Command, Args: c.Args, Dir: c.WorkingDir, TTY: c.TTY, OpenStdin: c.Stdin,
+		Healthcheck:     &container.HealthConfig{Test: []string{"NONE"}}, // Kubernetes ignores that of the image
 		StopGracePeriod: new(seconds(*cmp.Or(p.spec.TerminationGracePeriodSeconds, new(int64(defaultGracePeriodSeconds))))),
 	}}
 	if c.Image == "" {
@@ -138,11 +142,21 @@ func limits(f field, r corev1.ResourceRequirements, out *runspec.Container) {
 	}
 	checkAmounts(f, r)
 	if limit := (swarm.Limit{NanoCPUs: r.Limits.Cpu().ScaledValue(resource.Nano), MemoryBytes: r.Limits.Memory().Value()}); limit != (swarm.Limit{}) {
+		limit.NanoCPUs = raise(f.at("limits.cpu"), limit.NanoCPUs, minCPULimit, "10m")
+		limit.MemoryBytes = raise(f.at("limits.memory"), limit.MemoryBytes, minMemoryLimit, "6Mi")
 		out.Limits = &limit
 	}
 	if gpus := request(r, gpuResource); gpus.Sign() > 0 {
 		out.DeviceRequests = []container.DeviceRequest{{Driver: "nvidia", Count: int(gpus.Value()), Capabilities: [][]string{{"gpu"}}}}
 	}
+}
+
+func raise(f field, limit, lowest int64, text string) int64 {
+	if limit <= 0 || limit >= lowest {
+		return limit
+	}
+	f.warn("raised to %s, the lowest limit that Docker Engine accepts", text)
+	return lowest
 }
 
 func checkAmounts(f field, r corev1.ResourceRequirements) {
@@ -165,23 +179,25 @@ func request(r corev1.ResourceRequirements, name corev1.ResourceName) *resource.
 	return &amount
 }
 
-// reservations returns the larger of what the containers need together, and what an init container needs.
-func (p *podBuilder) reservations() *swarm.Resources {
-	total := func(name corev1.ResourceName, scale resource.Scale) int64 {
-		var running, initializing int64
-		for _, c := range p.spec.Containers {
-			running += request(c.Resources, name).ScaledValue(scale)
+// requests returns what the containers that keep running request, and the most that the pod requests at any time.
+func (w *workload) requests(name corev1.ResourceName, scale resource.Scale) (running, peak int64) {
+	for _, c := range w.pod.Spec.InitContainers {
+		n := request(c.Resources, name).ScaledValue(scale)
+		peak = max(peak, running+n)
+		if isSidecar(&c) {
+			running += n
 		}
-		for _, c := range p.spec.InitContainers {
-			if n := request(c.Resources, name).ScaledValue(scale); isSidecar(&c) {
-				running += n
-			} else {
-				initializing = max(initializing, n)
-			}
-		}
-		return max(running, initializing)
 	}
-	r := swarm.Resources{NanoCPUs: total(corev1.ResourceCPU, resource.Nano), MemoryBytes: total(corev1.ResourceMemory, 0)}
+	for _, c := range w.pod.Spec.Containers {
+		running += request(c.Resources, name).ScaledValue(scale)
+	}
+	return running, max(peak, running)
+}
+
+func (p *podBuilder) reservations() *swarm.Resources {
+	var r swarm.Resources
+	_, r.NanoCPUs = p.requests(corev1.ResourceCPU, resource.Nano)
+	_, r.MemoryBytes = p.requests(corev1.ResourceMemory, 0)
 	if r.NanoCPUs == 0 && r.MemoryBytes == 0 {
 		return nil
 	}

@@ -91,8 +91,8 @@ func (p *podBuilder) variable(f field, c *corev1.Container, e corev1.EnvVar) (ru
 		v.Field = dynamic
 		return v, true
 	case from.ResourceFieldRef != nil:
-		text := p.resourceField(f.at("resourceFieldRef"), c, from.ResourceFieldRef)
-		return literal(e.Name, text), text != ""
+		text, capacity := p.resourceField(f.at("resourceFieldRef"), c, from.ResourceFieldRef)
+		return runspec.EnvVar{Name: e.Name, Value: text, Capacity: capacity}, text != "" || capacity != nil
 	}
 	return runspec.EnvVar{Name: e.Name, Value: e.Value}, true
 }
@@ -127,7 +127,7 @@ func (p *podBuilder) podField(f field, path string) (string, runspec.Field) {
 	case path == "metadata.namespace":
 		return p.namespace(p.object), ""
 	case path == "spec.serviceAccountName":
-		return cmp.Or(p.spec.ServiceAccountName, "default"), ""
+		return cmp.Or(p.spec.ServiceAccountName, p.spec.DeprecatedServiceAccount, "default"), ""
 	case m == nil:
 		f.refuse("%q is not supported: use metadata.name, metadata.namespace, metadata.uid, a label or annotation, spec.nodeName, status.podIP or status.hostIP", path)
 		return "", ""
@@ -142,8 +142,8 @@ func (p *podBuilder) podField(f field, path string) (string, runspec.Field) {
 	}
 }
 
-// resourceField returns a request or limit in units of the divisor, or "" for a limit that is not set.
-func (p *podBuilder) resourceField(f field, c *corev1.Container, ref *corev1.ResourceFieldSelector) string {
+// resourceField returns a request or limit in units of the divisor, or the node's capacity for a limit that is not set.
+func (p *podBuilder) resourceField(f field, c *corev1.Container, ref *corev1.ResourceFieldSelector) (string, *runspec.Capacity) {
 	for _, other := range slices.Concat(p.spec.Containers, p.spec.InitContainers) {
 		if other.Name == ref.ContainerName {
 			c = &other
@@ -153,11 +153,18 @@ func (p *podBuilder) resourceField(f field, c *corev1.Container, ref *corev1.Res
 	oneOf(f.at("resource"), list, "limits", "requests")
 	amount := request(c.Resources, corev1.ResourceName(name))
 	if list == "limits" {
-		if amount = c.Resources.Limits.Name(corev1.ResourceName(name), resource.DecimalSI); amount.IsZero() {
+		amount = c.Resources.Limits.Name(corev1.ResourceName(name), resource.DecimalSI)
+		switch {
+		case !amount.IsZero():
+		case name == string(corev1.ResourceCPU):
+			return "", &runspec.Capacity{NanoCPUs: cmp.Or(max(ref.Divisor.ScaledValue(resource.Nano), 0), 1e9)}
+		case name == string(corev1.ResourceMemory):
+			return "", &runspec.Capacity{MemoryBytes: max(ref.Divisor.Value(), 1)}
+		default:
 			f.warn("no effect: the container has no %s limit", name)
-			return ""
+			return "", nil
 		}
 	}
 	divisor := cmp.Or(max(ref.Divisor.MilliValue(), 0), 1000)
-	return strconv.FormatInt((amount.MilliValue()+divisor-1)/divisor, 10)
+	return strconv.FormatInt((amount.MilliValue()+divisor-1)/divisor, 10), nil
 }

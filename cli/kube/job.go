@@ -27,6 +27,10 @@ func (w *workload) job(f field, s *batchv1.JobSpec) {
 		f.at("backoffLimit").warn("reduced to the limit of %d", retries)
 	}
 	w.service.Job = &jobspec.Policy{Retries: &retries, Deadline: seconds(valueOf(s.ActiveDeadlineSeconds))}
+	w.service.Job.SharedRetries = retries > 0 && *w.service.Mode.ReplicatedJob.TotalCompletions > 1
+	if s.Completions == nil && parallelism > 1 {
+		f.at("parallelism").warn("without completions, all %d tasks must succeed, where Kubernetes needs one", parallelism)
+	}
 	if ttl := s.TTLSecondsAfterFinished; ttl != nil {
 		w.service.Job.TTL = seconds(max(*ttl, 1))
 	}
@@ -46,8 +50,12 @@ func (w *workload) cronJob(s *batchv1.CronJobSpec) {
 	policy.Overlap = jobspec.Overlap(strings.ToLower(string(cmp.Or(s.ConcurrencyPolicy, batchv1.AllowConcurrent))))
 	policy.TimeZone, policy.Paused = cmp.Or(valueOf(s.TimeZone), policy.TimeZone), valueOf(s.Suspend)
 	policy.StartWithin = seconds(valueOf(s.StartingDeadlineSeconds))
-	keep := func(limit *int32, fallback int32) *int {
+	keep := func(key string, limit *int32, fallback int32) *int {
+		if valueOf(limit) > jobspec.MaxKeep {
+			f.at(key).warn("reduced to the limit of %d", jobspec.MaxKeep)
+		}
 		return new(min(int(*cmp.Or(limit, &fallback)), jobspec.MaxKeep))
 	}
-	policy.KeepOK, policy.KeepFailed = keep(s.SuccessfulJobsHistoryLimit, 3), keep(s.FailedJobsHistoryLimit, 1)
+	policy.KeepOK = keep("successfulJobsHistoryLimit", s.SuccessfulJobsHistoryLimit, 3)
+	policy.KeepFailed = keep("failedJobsHistoryLimit", s.FailedJobsHistoryLimit, 1)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"shoal/api/schedspec"
 )
@@ -35,7 +36,8 @@ func (p *podBuilder) placement() {
 	if os := p.spec.OS; os != nil {
 		placement.Constraints = appendNew(placement.Constraints, "node.platform.os == "+string(os.Name))
 	}
-	for _, spread := range p.spec.TopologySpreadConstraints {
+	for i, spread := range p.spec.TopologySpreadConstraints {
+		p.checkSpread(p.podSpec.item("topologySpreadConstraints", i), spread)
 		// The scheduler spreads tasks over nodes anyway.
 		if key := constraintKey(spread.TopologyKey); strings.HasPrefix(key, "node.labels.") {
 			placement.Preferences = append(placement.Preferences, swarm.PlacementPreference{Spread: &swarm.SpreadOver{SpreadDescriptor: key}})
@@ -47,6 +49,16 @@ func (p *podBuilder) placement() {
 	p.podAffinity(f.at("podAntiAffinity"), corev1.PodAffinity(valueOf(affinity.PodAntiAffinity)), true)
 	for i, t := range p.spec.Tolerations {
 		policy.Tolerations = append(policy.Tolerations, toleration(p.podSpec.item("tolerations", i), t))
+	}
+}
+
+func (p *podBuilder) checkSpread(f field, spread corev1.TopologySpreadConstraint) {
+	if spread.WhenUnsatisfiable != corev1.ScheduleAnyway {
+		f.at("whenUnsatisfiable").warn("spreading is a preference: a task that cannot be spread still starts")
+	}
+	selector, err := metav1.LabelSelectorAsSelector(spread.LabelSelector)
+	if err != nil || !p.matches(selector) || len(p.selected(selector)) > 1 {
+		f.at("labelSelector").warn("no effect: the tasks of each workload are spread separately")
 	}
 }
 
@@ -87,6 +99,9 @@ func weight(f field, n int32) int {
 }
 
 func constraints(f field, term corev1.NodeSelectorTerm) (out []string) {
+	if len(term.MatchExpressions)+len(term.MatchFields) == 0 {
+		f.warn("no effect: an empty term is skipped, where in Kubernetes it matches no node")
+	}
 	for _, r := range slices.Concat(term.MatchExpressions, term.MatchFields) {
 		out = append(out, constraint(f, r))
 	}

@@ -53,6 +53,24 @@ func (t *translator) pod(w *workload) {
 	p.names(c)
 	p.ports()
 	p.placement()
+	p.lifecycle()
+	p.updates()
+}
+
+// lifecycle asks for the lifecycle of a pod where replacing the task would not have the same effect.
+func (p *podBuilder) lifecycle() {
+	run := p.service.Run
+	scratch := slices.ContainsFunc(run.Volumes, func(v runspec.Volume) bool { return v.Scratch != nil })
+	if p.spec.RestartPolicy == corev1.RestartPolicyOnFailure && (scratch || len(p.spec.Containers) > 1) {
+		p.podSpec.at("restartPolicy").warn("a retry runs all containers again, with empty emptyDir volumes, as with Never")
+	}
+	if len(run.Sidecars) == 0 && (p.isJob() || !scratch && len(run.InitContainers) == 0) {
+		return
+	}
+	run.Pod = true
+	for _, c := range p.spec.InitContainers {
+		run.StartOrder = append(run.StartOrder, c.Name)
+	}
 }
 
 // containers converts all containers, and returns the main one.
@@ -64,15 +82,17 @@ func (p *podBuilder) containers() (main runspec.Container) {
 		c, f := &p.spec.InitContainers[i], p.podSpec.item("initContainers", i)
 		if isSidecar(c) {
 			run.Sidecars = append(run.Sidecars, p.container(f, c))
-			f.warn("starts together with the main container, after all other init containers")
-		} else {
-			run.InitContainers = append(run.InitContainers, p.container(f, c))
+			continue
+		}
+		run.InitContainers = append(run.InitContainers, p.container(f, c))
+		if c.RestartPolicy != nil {
+			f.at("restartPolicy").warn("no effect: the restart policy of the pod applies")
 		}
 	}
 	for i := range p.spec.Containers {
 		c, f := &p.spec.Containers[i], p.podSpec.item("containers", i)
 		if c.RestartPolicy != nil {
-			f.at("restartPolicy").refuse("not supported: the containers of a task restart together; remove it")
+			f.at("restartPolicy").refuse("not supported: the restart policy of the pod applies; remove it")
 		}
 		if i == first {
 			main = p.container(f, c)
@@ -127,6 +147,9 @@ func (p *podBuilder) names(c *swarm.ContainerSpec) {
 	}
 	if p.spec.Subdomain != "" && !p.spec.HostNetwork {
 		run.Domainname = p.spec.Subdomain + "." + p.namespace(p.object) + ".svc.cluster.local"
+		if run.Identity == "" && (p.indexed || p.spec.Hostname != "") {
+			p.podSpec.at("subdomain").warn("other pods cannot resolve HOSTNAME.%s: use a StatefulSet, or the name of a Service", p.spec.Subdomain)
+		}
 	}
 	for _, alias := range p.spec.HostAliases {
 		c.Hosts = append(c.Hosts, alias.IP+" "+strings.Join(alias.Hostnames, " "))
@@ -162,10 +185,6 @@ func (p *podBuilder) ports() {
 		} else {
 			p.service.Run.Ports = append(p.service.Run.Ports, bound)
 		}
-	}
-	// A replacement could not bind the ports of a running task, or write to its volume.
-	if update := p.service.UpdateConfig; update != nil && (p.writesClaim() || p.spec.HostNetwork || len(endpoint.Ports)+len(p.service.Run.Ports) > 0) {
-		update.Order = swarm.UpdateOrderStopFirst
 	}
 }
 

@@ -45,9 +45,20 @@ func (t *translator) autoscale(f field, kind, name string, minReplicas *int32, m
 	case policy.Max < max(policy.Min, 1):
 		f.at("maxReplicas").refuse("must be at least 1, and not less than minReplicas")
 	default:
-		t.workloads[i].service.Autoscale = policy
-		t.workloads[i].origins["Autoscale"] = f
+		w := t.workloads[i]
+		policy.CPU, policy.Memory = w.target(policy.CPU, corev1.ResourceCPU, resource.Nano), w.target(policy.Memory, corev1.ResourceMemory, 0)
+		w.service.Autoscale, w.service.Scheduling.UpdatePercent = policy, w.updatePercent
+		w.origins["Autoscale"] = f
 	}
+}
+
+// target turns a percentage into an amount if an init container has raised the reservation, to
+// which it would refer. Kubernetes counts only the containers that keep running.
+func (w *workload) target(t autoscale.Target, name corev1.ResourceName, scale resource.Scale) autoscale.Target {
+	if running, peak := w.requests(name, scale); t.Percent > 0 && running > 0 && running < peak {
+		return autoscale.Target{Value: running * int64(t.Percent) / 100}
+	}
+	return t
 }
 
 func metrics(f field, all []autoscalingv2.MetricSpec) *autoscale.Policy {

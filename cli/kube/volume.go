@@ -134,7 +134,7 @@ func scratch(f field, s corev1.EmptyDirVolumeSource) *runspec.Scratch {
 
 // directory converts the volumes that consist of given files, and returns nil for others.
 func (p *podBuilder) directory(f field, c *corev1.Container, s *corev1.VolumeSource) *runspec.Directory {
-	d := &directory{podBuilder: p, container: c}
+	d := &directory{podBuilder: p, container: c, field: f}
 	switch {
 	case s.Secret != nil:
 		d.defaultMode = s.Secret.DefaultMode
@@ -161,6 +161,7 @@ func (p *podBuilder) directory(f field, c *corev1.Container, s *corev1.VolumeSou
 type directory struct {
 	*podBuilder
 	container   *corev1.Container
+	field       field
 	defaultMode *int32
 	files       []runspec.File
 }
@@ -168,6 +169,9 @@ type directory struct {
 // add replaces an earlier file with the same path.
 func (d *directory) add(file runspec.File, mode *int32) {
 	file.Path, file.Mode = path.Clean(file.Path), os.FileMode(valueOf(cmp.Or(mode, d.defaultMode)))&os.ModePerm //nolint:gosec // masked
+	if file.Mode == 0 && cmp.Or(mode, d.defaultMode) != nil {
+		d.field.warn("files with mode 0 get mode 0644: use 0400 to restrict them")
+	}
 	d.files = append(slices.DeleteFunc(d.files, func(o runspec.File) bool { return o.Path == file.Path }), file)
 }
 
@@ -202,7 +206,11 @@ func (d *directory) addFields(f field, items []corev1.DownwardAPIVolumeFile) {
 		if at := f.item("items", i); item.FieldRef != nil {
 			file.Content, file.Field = d.podField(at.at("fieldRef.fieldPath"), item.FieldRef.FieldPath)
 		} else if item.ResourceFieldRef != nil {
-			file.Content = d.resourceField(at.at("resourceFieldRef"), d.container, item.ResourceFieldRef)
+			var capacity *runspec.Capacity
+			file.Content, capacity = d.resourceField(at.at("resourceFieldRef"), d.container, item.ResourceFieldRef)
+			if capacity != nil {
+				at.at("resourceFieldRef").warn("the file is empty, because the container has no such limit: set one, or use a variable")
+			}
 		}
 		d.add(file, item.Mode)
 	}

@@ -2,6 +2,8 @@ package kube
 
 import (
 	"cmp"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -10,7 +12,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"shoal/api/appspec"
 	"shoal/api/runspec"
@@ -32,6 +33,9 @@ type workload struct {
 	// claims are the volumeClaimTemplates, by name.
 	claims  map[string]*claim
 	indexed bool // a Job whose tasks get their index
+
+	rolling       *rollingUpdate
+	updatePercent int // replaces the parallelism if the number of tasks varies
 }
 
 func (w *workload) isJob() bool { return w.service.Mode.ReplicatedJob != nil }
@@ -41,7 +45,7 @@ func (w *workload) matches(s labels.Selector) bool { return s.Matches(labels.Set
 func (t *translator) findWorkloads() {
 	for _, o := range t.objects {
 		w := &workload{object: o, podSpec: o.at("spec.template.spec")}
-		w.service.Name, w.service.Labels = t.serviceName(o.meta.Name), t.labels(o.meta.Annotations, o.meta.Labels)
+		w.service.Name, w.service.Labels = t.serviceName(t.workloadName(o)), t.labels(o.meta.Annotations, o.meta.Labels)
 		w.service.Run, w.service.Scheduling = &runspec.Spec{}, &schedspec.Policy{}
 		if !t.readWorkload(w) {
 			continue
@@ -53,6 +57,20 @@ func (t *translator) findWorkloads() {
 		t.out.sources["service "+w.service.Name] = o
 		t.workloads = append(t.workloads, w)
 	}
+}
+
+// workloadName adds the kind to a name that workloads of different kinds have. Which one keeps
+// the name does not depend on the order of the files.
+func (t *translator) workloadName(o *object) string {
+	order := []string{"StatefulSet", "Deployment", "ReplicaSet", "ReplicationController", "DaemonSet", "CronJob", "Job", "Pod"}
+	earlier := order[:max(slices.Index(order, o.kind), 0)]
+	taken := func(other *object) bool {
+		return other.value != nil && other.meta.Name == o.meta.Name && slices.Contains(earlier, other.kind)
+	}
+	if slices.ContainsFunc(t.objects, taken) {
+		return o.meta.Name + "-" + strings.ToLower(o.kind)
+	}
+	return o.meta.Name
 }
 
 // readWorkload sets the pod, the mode and the update policy, if the object is a workload.
@@ -102,32 +120,6 @@ func (w *workload) replicas() int {
 	return 1
 }
 
-func (w *workload) deploymentStrategy(s appsv1.DeploymentStrategy) {
-	f := w.at("spec.strategy")
-	oneOf(f.at("type"), s.Type, appsv1.RollingUpdateDeploymentStrategyType, appsv1.RecreateDeploymentStrategyType)
-	if s.Type == appsv1.RecreateDeploymentStrategyType {
-		w.service.UpdateConfig.Parallelism = 0 // all at once
-		return
-	}
-	quarter, rolling := intstr.FromString("25%"), valueOf(s.RollingUpdate)
-	w.rollingUpdate(f.at("rollingUpdate"), cmp.Or(rolling.MaxSurge, &quarter), cmp.Or(rolling.MaxUnavailable, &quarter))
-}
-
-func (w *workload) rollingUpdate(f field, maxSurge, maxUnavailable *intstr.IntOrString) {
-	scaled := func(key string, v *intstr.IntOrString, roundUp bool) uint64 {
-		n, err := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(v, intstr.FromInt32(0)), max(w.replicas(), 1), roundUp)
-		if err != nil {
-			f.at(key).refuse(`must be an integer or a percentage, such as "25%%"`)
-		}
-		return count(f.at(key), n)
-	}
-	surge, unavailable := scaled("maxSurge", maxSurge, true), scaled("maxUnavailable", maxUnavailable, false)
-	update := w.service.UpdateConfig
-	if update.Parallelism = max(unavailable, 1); surge > 0 {
-		update.Order, update.Parallelism = swarm.UpdateOrderStartFirst, surge
-	}
-}
-
 func (t *translator) statefulSet(w *workload, s *appsv1.StatefulSetSpec) {
 	w.replicated(s.Template, s.Replicas, s.Selector, s.MinReadySeconds)
 	w.service.Run.Identity, w.pod.Spec.Subdomain = hostname(w.meta.Name, len("-9999")), s.ServiceName
@@ -152,7 +144,7 @@ func (w *workload) daemonSet(s *appsv1.DaemonSetSpec) {
 	w.service.Mode = swarm.ServiceMode{Global: &swarm.GlobalService{}}
 	f, rolling := w.at("spec.updateStrategy"), valueOf(s.UpdateStrategy.RollingUpdate)
 	oneOf(f.at("type"), s.UpdateStrategy.Type, appsv1.RollingUpdateDaemonSetStrategyType)
-	w.rollingUpdate(f.at("rollingUpdate"), rolling.MaxSurge, rolling.MaxUnavailable)
+	w.rolling = newRollingUpdate(f, rolling.MaxSurge, rolling.MaxUnavailable, "0", "1")
 }
 
 func (w *workload) barePod(p *corev1.Pod, hook bool) {

@@ -1421,6 +1421,8 @@ components:
         Retries:
           format: int64
           type: integer
+        SharedRetries:
+          type: boolean
         StartWithin:
           description: Nanoseconds.
           format: int64
@@ -1776,6 +1778,15 @@ components:
         Target:
           type: string
       type: object
+    runspec.Capacity:
+      properties:
+        MemoryBytes:
+          format: int64
+          type: integer
+        NanoCPUs:
+          format: int64
+          type: integer
+      type: object
     runspec.Container:
       properties:
         BlkioDeviceReadBps:
@@ -1920,6 +1931,8 @@ components:
       type: object
     runspec.EnvVar:
       properties:
+        Capacity:
+          $ref: '#/components/schemas/runspec.Capacity'
         Config:
           type: string
         Field:
@@ -2205,6 +2218,8 @@ components:
           type: string
         Platform:
           type: string
+        Pod:
+          type: boolean
         Ports:
           items:
             $ref: '#/components/schemas/runspec.Port'
@@ -2241,6 +2256,11 @@ components:
         Sidecars:
           items:
             $ref: '#/components/schemas/runspec.Container'
+          nullable: true
+          type: array
+        StartOrder:
+          items:
+            type: string
           nullable: true
           type: array
         StdinOnce:
@@ -2380,11 +2400,16 @@ components:
         Partition:
           format: int64
           type: integer
+        Recreate:
+          type: boolean
         Tolerations:
           items:
             $ref: '#/components/schemas/schedspec.Toleration'
           nullable: true
           type: array
+        UpdatePercent:
+          format: int64
+          type: integer
         UpdateRetries:
           format: int64
           type: integer

@@ -21,6 +21,7 @@ func TestTasks(t *testing.T) {
 		"Rollback":    rollbackToAnyRevision,
 		"Secrets":     secretRotation,
 		"ExecAndCopy": execAndCopy,
+		"Pod":         podLifecycle,
 		"GPUs":        gpusAreExclusive,
 	})
 	s.Alone(t, "Readiness", readinessRemovesTraffic)

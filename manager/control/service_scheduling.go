@@ -39,6 +39,8 @@ func CheckScheduling(v *state.View, s *state.Service, run *runspec.Spec) error {
 		return invalid("Scheduling.Partition", "it requires stable identities; set --identity or deploy.x-identity, or remove the partition")
 	case policy.Disruption != nil && query.IsJob(s.Spec.Mode):
 		return invalid("Scheduling.Disruption", "jobs have no disruption budget; remove it")
+	case policy.Recreate && (policy.Partition > 0 || s.Spec.Mode.Replicated == nil):
+		return invalid("Scheduling.Recreate", "it requires a replicated service without a partition; remove it")
 	case identity:
 		return apierr.At("Run.Identity", checkNoGaps(v, s))
 	}

@@ -132,6 +132,7 @@ func (p *planner) create(runID string, trigger jobspec.Trigger, number uint64) *
 	} else if restart.MaxAttempts != nil && !never {
 		r.Retries = int(min(*restart.MaxAttempts, jobspec.MaxRetries)) //nolint:gosec // bounded
 	}
+	r.SharedRetries = p.policy.SharedRetries && p.view.HasLevel(levelSharedRetries) // a label can set it at any level
 	r.AtMostOnce = never && r.Retries == 0
 	r.MaxBackoff = cmp.Or(p.policy.MaxBackoff, max(r.Backoff, jobspec.DefaultMaxBackoff))
 	r.CreatedAt = p.now // as the update will stamp it

@@ -11,6 +11,8 @@ import (
 	"shoal/raftstore/state"
 )
 
+const levelSharedRetries = 3
+
 // finishRuns records the results of running runs.
 func (p *planner) finishRuns() {
 	for _, r := range p.in(jobspec.Running) {
@@ -66,7 +68,11 @@ func (p *planner) progress(r *state.JobRun) (done bool, failed *state.Task, lost
 		spec = &revision.Spec
 	}
 	var complete, open uint64
-	for _, slot := range slots(p.tasks[r.Number], spec.Mode.GlobalJob != nil) {
+	groups := slots(p.tasks[r.Number], spec.Mode.GlobalJob != nil)
+	if count, last := failures(groups); r.SharedRetries && last != nil && count > uint64(r.Retries) { //nolint:gosec // not negative
+		return false, last, nil
+	}
+	for _, slot := range groups {
 		switch last := slot[len(slot)-1]; {
 		case slices.ContainsFunc(slot, func(t *state.Task) bool { return t.Status.State == taskstate.Complete }):
 			complete++
@@ -82,6 +88,23 @@ func (p *planner) progress(r *state.JobRun) (done bool, failed *state.Task, lost
 		return complete >= *cmp.Or(job.TotalCompletions, job.MaxConcurrent, new(uint64(1))), nil, nil
 	}
 	return (complete > 0 || len(lost) > 0) && open == 0, nil, lost
+}
+
+// failures counts the failed tasks of all slots, including deleted ones, and returns the latest.
+func failures(groups [][]*state.Task) (count uint64, last *state.Task) {
+	for _, slot := range groups {
+		newest := slot[len(slot)-1]
+		count += newest.Restarts.Count
+		if exited(newest) {
+			count++
+		}
+		for _, t := range slot {
+			if exited(t) && (last == nil || t.Status.At.After(last.Status.At)) {
+				last = t
+			}
+		}
+	}
+	return count, last
 }
 
 // slots groups tasks by slot or by node, and keeps their order.

@@ -26,6 +26,8 @@ func explainGate(v *state.View, t *state.Task, now time.Time, why *finding) bool
 		budgetFixes(v.Service(t.ServiceID), *wait.Budget, why)
 	case wait.Reason == orchestrator.WaitDependency:
 		explainDependency(v, t, wait.Dependency, why)
+	case wait.Reason == orchestrator.WaitRecreate:
+		why.Cause = "ready, waiting for all outdated tasks to stop, such as " + query.TaskName(v, wait.Task)
 	case wait.Reason == orchestrator.WaitClient:
 		why.Cause = `ready, waiting for "shoal run" to attach`
 	default:

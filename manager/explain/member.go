@@ -35,7 +35,7 @@ func explainMember(v *state.View, t *state.Task, now time.Time, why *finding) bo
 
 // logsCommand shows the logs of the container that a task's status is about.
 func logsCommand(t *state.Task) string {
-	if t.Status.Container == "" {
+	if t.Status.Container == "" || t.Status.Container[0] == '_' { // the pause container has no log
 		return "shoal logs " + t.ID
 	}
 	return "shoal logs --container " + t.Status.Container + " " + t.ID

@@ -75,10 +75,12 @@ func (c *collector) sources(t *state.Task, fresh bool) (sources []*source) {
 // initializing returns the index of the init container that a task waits for, or len(all).
 func initializing(t *state.Task, all []query.Container) int {
 	i := slices.IndexFunc(all, func(c query.Container) bool { return c.Init && c.Name == t.Status.Container })
-	if i < 0 || t.Status.State != taskstate.Starting {
+	// Init containers may still follow an early sidecar or the pause container.
+	beforeMain := t.Status.Container != "" && t.Status.PID == 0
+	if i < 0 && !beforeMain || t.Status.State != taskstate.Starting {
 		return len(all)
 	}
-	return i
+	return max(i, 0)
 }
 
 // checkContainer fails if the selection has tasks, and none has the named container.

@@ -13,6 +13,7 @@ import (
 	"shoal/api/runspec"
 	"shoal/internal/taskstate"
 	"shoal/manager/query"
+	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
 
@@ -67,4 +68,14 @@ func TestFollowMovesOnFromAnInitContainer(t *testing.T) {
 		f.cancel()
 		synctest.Wait()
 	})
+}
+
+func TestInitContainersMayFollowASidecar(t *testing.T) {
+	all := []query.Container{{Name: "setup", Init: true}, {}, {Name: "proxy"}}
+	for mainPID, want := range map[int]int{0: 0, 42: len(all)} {
+		task := &state.Task{Status: taskstate.Status{State: taskstate.Starting, Container: "proxy", PID: mainPID}}
+		if got := initializing(task, all); got != want {
+			t.Errorf("PID %d: got %d, want %d", mainPID, got, want)
+		}
+	}
 }

@@ -41,7 +41,7 @@ func (p *planner) disrupts(s *slot, t *state.Task) bool {
 
 // awaitBudget waits until the budget allows t to stop in favor of next, which may be nil.
 func (p *planner) awaitBudget(s *slot, t, next *state.Task) Wait {
-	if !p.disrupts(s, t) || p.disruption.Allowed() > 0 || next != nil && p.dirty(t) && !p.dirty(next) && p.disruption.AllowsUpdate() {
+	if !p.disrupts(s, t) || p.disruption.Allowed() > 0 || next != nil && p.dirty(t) && !p.dirty(next) && !p.exhausted() {
 		return Wait{}
 	}
 	return Wait{Reason: WaitBudget, Budget: p.disruption}
@@ -58,7 +58,9 @@ func (p *planner) stalled(slots []*slot) bool {
 }
 
 // exhausted reports whether the budget keeps the update from stopping available tasks.
-func (p *planner) exhausted() bool { return p.disruption != nil && !p.disruption.AllowsUpdate() }
+func (p *planner) exhausted() bool {
+	return p.disruption != nil && !p.policy.Recreate && !p.disruption.AllowsUpdate()
+}
 
 // mustWait reports whether a replacement for the slot would only wait for the budget.
 func (p *planner) mustWait(s *slot) bool {

@@ -113,6 +113,9 @@ func (f *fleet) firstViolation() string {
 
 // exceedsBudget counts independently of package disruption.
 func exceedsBudget(before, after *state.View, s *state.Service) string {
+	if s.Scheduling != nil && s.Scheduling.Recreate {
+		return ""
+	}
 	if s.Scheduling == nil || s.Scheduling.Disruption == nil || s.Spec.Mode.Replicated == nil {
 		return ""
 	}

@@ -24,12 +24,13 @@ const (
 	WaitVolume
 	WaitPrevious
 	WaitClient
+	WaitRecreate
 )
 
 // Wait is why a gate is closed. The zero value is an open gate.
 type Wait struct {
 	Reason     Reason
-	Task       *state.Task        // that must stop first, for WaitOrdinal, WaitVolume and WaitPrevious
+	Task       *state.Task        // that must stop first, for WaitOrdinal, WaitVolume, WaitPrevious and WaitRecreate
 	Budget     *disruption.Status // for WaitBudget
 	Dependency *depend.Wait       // for WaitDependency
 }
@@ -56,6 +57,7 @@ func gates() []gate {
 		{start: (*planner).awaitDependency, handOver: (*planner).awaitDependency},
 		{start: (*planner).awaitVolume},
 		{start: (*planner).awaitPrevious},
+		{start: (*planner).awaitRecreate},
 	}
 }
 
@@ -157,4 +159,21 @@ func (p *planner) awaitPrevious(s *slot, t *state.Task) Wait {
 		}
 		return p.now.Before(limit)
 	})
+}
+
+// awaitRecreate waits, however long that takes, for the outdated tasks of all slots to end.
+func (p *planner) awaitRecreate(_ *slot, t *state.Task) Wait {
+	if !p.policy.Recreate || p.dirty(t) {
+		return Wait{}
+	}
+	if p.recreate == nil {
+		p.recreate = &Wait{}
+		for o := range p.view.TasksOfService(p.svc.ID) {
+			if p.live(o) && p.dirty(o) {
+				p.recreate = &Wait{Reason: WaitRecreate, Task: o}
+				break
+			}
+		}
+	}
+	return *p.recreate
 }

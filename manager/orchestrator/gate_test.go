@@ -30,6 +30,7 @@ func TestWaitOfNamesTheClosedGate(t *testing.T) {
 	budget := func(s scene) {
 		s.service.Scheduling = &schedspec.Policy{Disruption: &schedspec.Budget{MinAvailable: "1"}}
 	}
+	recreate := func(s scene) { s.service.Scheduling, s.old.Slot = &schedspec.Policy{Recreate: true}, 2 }
 	volume := func(s scene) {
 		s.revision.Spec.TaskTemplate.ContainerSpec.Mounts = []mount.Mount{{Type: mount.TypeVolume, Source: "data", Target: "/data"}}
 	}
@@ -40,6 +41,8 @@ func TestWaitOfNamesTheClosedGate(t *testing.T) {
 		"nothing":                  {[]func(scene){stops, ended}, NoWait},
 		"restart delay":            {[]func(scene){stops, ended, delayed}, WaitDelay},
 		"previous task":            {[]func(scene){stops}, WaitPrevious},
+		"another slot":             {[]func(scene){stops, recreate}, WaitRecreate},
+		"another slot has ended":   {[]func(scene){stops, recreate, ended}, NoWait},
 		"down node":                {[]func(scene){stops, down}, NoWait},
 		"ordinal on a down node":   {[]func(scene){stops, down, identity}, WaitOrdinal},
 		"volume":                   {[]func(scene){stops, volume}, WaitVolume},
@@ -57,7 +60,7 @@ func TestWaitOfNamesTheClosedGate(t *testing.T) {
 		for _, change := range c.changes {
 			change(s)
 		}
-		v := statetest.View(&state.Cluster{FeatureLevel: 2}, statetest.Node("n1"), statetest.Node("down", statetest.Down),
+		v := statetest.View(&state.Cluster{FeatureLevel: 3}, statetest.Node("n1"), statetest.Node("down", statetest.Down),
 			s.service, first, s.revision, s.old, s.next)
 		if got := WaitOf(v, v.Task("next"), now); got.Reason != c.want {
 			t.Errorf("%s: %+v, want reason %d", name, got, c.want)

@@ -66,6 +66,7 @@ type planner struct {
 	svcChanged bool               // svc is to be stored
 
 	dependencies [depend.Instead + 1]cachedDependency
+	recreate     *Wait // cached by awaitRecreate
 }
 
 func newPlanner(v *state.View, serviceID string, now time.Time) *planner {

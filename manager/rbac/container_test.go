@@ -179,7 +179,7 @@ func TestEveryFieldIsReviewed(t *testing.T) {
 	for typ, reviewed := range map[reflect.Type]string{
 		reflect.TypeFor[runspec.Container](): shared + "Name Spec Limits",
 		reflect.TypeFor[runspec.Spec](): shared + "ImageID Domainname MacAddress ExposedPorts Ports Addresses PublishAllPorts Annotations StorageOpt " +
-			"IpcMode PidMode UTSMode UsernsMode CgroupnsMode Binds Volumes FSGroup MainName InitContainers Sidecars Identity StdinOnce",
+			"IpcMode PidMode UTSMode UsernsMode CgroupnsMode Binds Volumes FSGroup MainName InitContainers Sidecars Identity StdinOnce Pod StartOrder",
 		reflect.TypeFor[runspec.Volume](): "Name Mount Scratch Directory",
 		reflect.TypeFor[swarm.ContainerSpec](): "Image Labels Command Args Hostname Env Dir User Groups Privileges Init StopSignal TTY OpenStdin ReadOnly Mounts " +
 			"StopGracePeriod Healthcheck Hosts DNSConfig Secrets Configs Isolation Sysctls CapabilityAdd CapabilityDrop Ulimits OomScoreAdj",

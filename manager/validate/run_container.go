@@ -60,7 +60,31 @@ func validateTaskParts(r *runspec.Spec, spec *swarm.ServiceSpec) error {
 			return apierr.At(byName, err)
 		}
 	}
+	return validatePod(r, names)
+}
+
+// validatePod checks the start order against the names of the further containers, which it consumes.
+func validatePod(r *runspec.Spec, unused map[string]bool) error {
+	if !r.Pod && len(r.StartOrder) > 0 {
+		return invalid("StartOrder", "invalid Run.StartOrder: it requires Run.Pod; set that, or remove the order")
+	}
+	for i, name := range r.StartOrder {
+		if !unused[name] {
+			return invalid("StartOrder", "invalid Run.StartOrder[%d] %q: name an init container or a sidecar, and each only once", i, shortened(name))
+		}
+		delete(unused, name)
+	}
+	for _, c := range r.InitContainers {
+		if r.Pod && unused[c.Name] {
+			return invalid("StartOrder", "invalid Run.StartOrder: add the init container %s", c.Name)
+		}
+	}
 	return nil
+}
+
+func validCapacity(v runspec.EnvVar) bool {
+	c := v.Capacity
+	return c == nil || min(c.NanoCPUs, c.MemoryBytes) == 0 && max(c.NanoCPUs, c.MemoryBytes) > 0 && v == runspec.EnvVar{Name: v.Name, Capacity: c}
 }
 
 // validateFurtherContainer checks an init container or a sidecar like a main container.
@@ -100,6 +124,8 @@ func (p taskParts) checkFeatures(field string, f *runspec.Features, c *swarm.Con
 		switch {
 		case v.Name == "" || strings.Contains(v.Name, "=") || strings.ContainsFunc(v.Name, unicode.IsControl):
 			return invalid("Env", "invalid %s.Name: use a name without '=' and control characters", field)
+		case !validCapacity(v):
+			return invalid("Env", "invalid %s.Capacity: set either NanoCPUs or MemoryBytes to a positive unit, and no other source", field)
 		case strings.ContainsRune(v.Value, 0) || len(v.Name)+len(v.Value) >= maxEnvBytes:
 			return invalid("Env", "invalid %s.Value of %s: use less than 128 KiB and no NUL byte, or pass it as a file", field, shortened(v.Name))
 		}

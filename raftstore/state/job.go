@@ -50,6 +50,8 @@ type JobRun struct {
 	// AtMostOnce fails the run when a task loses its node, instead of replacing the task.
 	AtMostOnce bool `json:",omitempty"`
 	Status     jobspec.Status
+
+	SharedRetries bool `json:",omitempty" level:"3"`
 }
 
 // Kind implements Object.

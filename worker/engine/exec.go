@@ -5,9 +5,13 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/pkg/stdcopy"
+
+	"shoal/internal/backoff"
 )
 
 // Output is what became of a command in a container.
@@ -24,6 +28,10 @@ const lastOutput = 512
 // When ctx ends first, the command goes on without anybody who hears it.
 func (e *Engine) Exec(ctx context.Context, id string, o container.ExecOptions) (Output, error) {
 	o.AttachStdout, o.AttachStderr = true, true
+	trace, traced := ctx.Value(execTraceKey{}).(func(int))
+	if traced {
+		trace(0)
+	}
 	cli := e.client()
 	made, err := cli.ContainerExecCreate(ctx, id, o)
 	if err != nil {
@@ -35,6 +43,9 @@ func (e *Engine) Exec(ctx context.Context, id string, o container.ExecOptions) (
 	}
 	defer stream.Close()
 	defer context.AfterFunc(ctx, stream.Close)()
+	if traced {
+		defer e.traceStart(ctx, made.ID, trace)()
+	}
 	var said tail
 	_, err = stdcopy.StdCopy(&said, &said, stream.Reader)
 	if ctx.Err() != nil {
@@ -51,6 +62,34 @@ func (e *Engine) Exec(ctx context.Context, id string, o container.ExecOptions) (
 		return Output{}, kind(io.ErrUnexpectedEOF)
 	}
 	return Output{ExitCode: ended.ExitCode, Last: said.String()}, nil
+}
+
+type execTraceKey struct{}
+
+// TraceExec returns a context in which Exec calls trace with 0 before it asks the engine, and
+// with the ID of the process once that runs. A short command may end before the second call.
+func TraceExec(ctx context.Context, trace func(pid int)) context.Context {
+	return context.WithValue(ctx, execTraceKey{}, trace)
+}
+
+// traceStart polls for the process of a command, because the engine responds to the request to
+// start it, and sends the event, before it does so.
+func (e *Engine) traceStart(ctx context.Context, execID string, trace func(pid int)) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var polling sync.WaitGroup
+	polling.Go(func() {
+		wait := backoff.Backoff{Min: 100 * time.Millisecond, Max: 500 * time.Millisecond}
+		for wait.Wait(ctx) == nil {
+			if state, err := e.client().ContainerExecInspect(ctx, execID); err == nil && state.Pid != 0 {
+				trace(state.Pid)
+				return
+			}
+		}
+	})
+	return func() {
+		cancel()
+		polling.Wait()
+	}
 }
 
 // tail keeps the end of what is written to it.

@@ -11,8 +11,11 @@ import (
 
 // ImportEmptyImage creates an image without files under the name ref.
 func (e *Engine) ImportEmptyImage(ctx context.Context, ref string) error {
-	emptyTar := bytes.NewReader(make([]byte, 1024))
-	body, err := e.client().ImageImport(ctx, image.ImportSource{Source: emptyTar, SourceName: "-"}, ref, image.ImportOptions{})
+	return e.importImage(ctx, ref, bytes.NewReader(make([]byte, 1024)))
+}
+
+func (e *Engine) importImage(ctx context.Context, ref string, archive io.Reader) error {
+	body, err := e.client().ImageImport(ctx, image.ImportSource{Source: archive, SourceName: "-"}, ref, image.ImportOptions{})
 	if err != nil {
 		return kind(err)
 	}

@@ -126,6 +126,7 @@ type Executor struct {
 	metrics *metrics
 
 	exclusiveStart *semaphore.Weighted // held while a container with named resources starts
+	pauseImport    *semaphore.Weighted // held while the pause image is imported
 
 	sidecars sync.Map // task ID to its running sidecars, a []engine.Container
 
@@ -148,6 +149,7 @@ type host struct {
 	node       Node
 	apiVersion string
 	gpus       gpu.Pool
+	capacity   swarm.Resources
 }
 
 // New returns an executor; Run makes it work.
@@ -171,7 +173,7 @@ func New(cfg Config) (*Executor, error) {
 	return &Executor{
 		cfg: cfg, log: cfg.Log, metrics: m, tasks: map[string]*task{}, inbox: newInbox(),
 		puller: pull.New(cfg.Engine, cfg.Fetch, cfg.Log, cfg.Offline, parallelPulls),
-		slots:  newSlots(), exclusiveStart: semaphore.NewWeighted(1),
+		slots:  newSlots(), exclusiveStart: semaphore.NewWeighted(1), pauseImport: semaphore.NewWeighted(1),
 	}, nil
 }
 

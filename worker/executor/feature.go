@@ -39,7 +39,7 @@ func (e *Executor) withFeatures(ctx context.Context, o order, s engine.Spec) (en
 			return s, taskstate.ReasonRunsAsRoot.Wrap(err)
 		}
 	}
-	r := resolver{e: e, task: o.owner, node: o.host.node, env: s.Config.Env}
+	r := resolver{e: e, task: o.owner, node: o.host.node, capacity: o.host.capacity, env: s.Config.Env}
 	env, err := taskenv.Resolve(s.Config.Env, features.Env, r.variable)
 	if err != nil {
 		return s, err
@@ -99,13 +99,21 @@ func onHostNetwork(t assignment.Task) bool {
 
 // resolver looks up what the variables and files of a task refer to.
 type resolver struct {
-	e    *Executor
-	task assignment.Task
-	node Node
-	env  []string // for templates in secrets and configs
+	e        *Executor
+	task     assignment.Task
+	node     Node
+	capacity swarm.Resources
+	env      []string // for templates in secrets and configs
 }
 
 func (r resolver) variable(v runspec.EnvVar) (taskenv.Value, error) {
+	if c := v.Capacity; c != nil {
+		amount, unit := r.capacity.NanoCPUs, c.NanoCPUs
+		if unit == 0 {
+			amount, unit = r.capacity.MemoryBytes, c.MemoryBytes
+		}
+		return taskenv.Value{Text: strconv.FormatInt((amount-1)/unit+1, 10)}, nil
+	}
 	f, secret, err := r.file(runspec.File{Secret: v.Secret, Config: v.Config, Field: v.Field})
 	return taskenv.Value{Text: string(f.Data), Secret: secret}, err
 }

@@ -27,6 +27,7 @@ const (
 	roleMain    role = ""
 	roleInit    role = "init container"
 	roleSidecar role = "sidecar"
+	rolePause   role = "pause container"
 )
 
 // memberKey identifies a container. The main container of a task has no name.
@@ -42,9 +43,11 @@ func (k memberKey) qualified() string { return runspec.ContainerName(k.taskID, k
 type member struct {
 	known
 	memberKey
-	owner *task
-	role  role
-	spec  *runspec.Container // nil for the main container
+	owner    *task
+	role     role
+	spec     *runspec.Container // nil for the main container
+	early    bool               // a sidecar that starts before the main container
+	restarts []time.Time        // the recent ones within the task
 
 	id     string // container id, once it is known
 	wait   backoff.Backoff
@@ -58,7 +61,12 @@ type member struct {
 	cancel context.CancelFunc
 }
 
-func (m *member) String() string { return string(m.role) + " " + m.name }
+func (m *member) String() string {
+	if m.role == rolePause {
+		return string(m.role)
+	}
+	return string(m.role) + " " + m.name
+}
 
 // member returns the container with a key, or nil.
 func (e *Executor) member(key memberKey) *member {
@@ -142,7 +150,9 @@ func registryOf(image string) string {
 
 // share returns the part of an assignment that applies to the container.
 func (m *member) share(a assignment.Task) assignment.Task {
-	if m.role != roleMain {
+	if m.role == rolePause {
+		a.Spec, a.GenericResources, a.Volumes, a.Status = pauseSpec(a), nil, nil, taskstate.Status{State: a.Status.State}
+	} else if m.role != roleMain {
 		a.Spec, a.GenericResources, a.Status = memberSpec(a, m.spec, m.role), nil, taskstate.Status{State: a.Status.State}
 	}
 	if m.role == roleInit { // it publishes no ports
@@ -151,20 +161,19 @@ func (m *member) share(a assignment.Task) assignment.Task {
 	return a
 }
 
-// join names a container after its role, and connects sidecars to the main container.
+// join names a container after its role, and connects it to the one that holds the namespaces.
 func (o order) join(s *engine.Spec) {
 	h := s.HostConfig
-	if o.role == roleMain {
-		if sharesIPC(o.task) {
-			h.IpcMode = container.IPCModeShareable
-		}
-		return
+	if o.role != roleMain {
+		s.Name, s.Config.Labels[runspec.ContainerLabel] = runspec.ContainerName(s.Name, o.name), o.name
 	}
-	s.Name, s.Config.Labels[runspec.ContainerLabel] = runspec.ContainerName(s.Name, o.name), o.name
-	if o.role == roleSidecar {
-		if h.NetworkMode = container.NetworkMode("container:" + o.mainID); sharesIPC(o.owner) {
-			h.IpcMode = container.IpcMode("container:" + o.mainID)
-		}
+	ipc := container.IPCModeShareable
+	if !o.ownsNetwork() {
+		removeNetworkSettings(s)
+		h.NetworkMode, ipc = container.NetworkMode("container:"+o.holderID), container.IpcMode("container:"+o.holderID)
+	}
+	if o.role != roleInit && sharesIPC(o.owner) {
+		h.IpcMode = ipc
 	}
 }
 

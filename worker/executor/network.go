@@ -17,7 +17,7 @@ import (
 // configured completes the networking of a running container, and replaces its
 // addresses on the gateway network with those in the routing mesh.
 func (e *Executor) configured(ctx context.Context, o order, c *engine.Container) (*engine.Container, error) {
-	if e.cfg.Configure == nil || len(o.task.Networks) == 0 || o.role == roleSidecar || !running(c) ||
+	if e.cfg.Configure == nil || len(o.task.Networks) == 0 || !o.ownsNetwork() || !running(c) ||
 		o.status.State.Terminal() || o.task.Desired >= taskstate.Shutdown {
 		return c, nil
 	}

@@ -69,7 +69,10 @@ func (e *Executor) startProber(ctx context.Context, m *member, probes *runspec.P
 	}
 	cfg := probe.Config{
 		Probes: *probes, Checker: probe.Container{Network: namespace, PID: c.PID, Exec: exec, Overdue: &probe.Overdue{}},
-		StartedAt: time.Now(), Paused: paused, OnChange: func() { e.inbox.touch(m.memberKey) },
+		StartedAt: time.Now(), Paused: paused, OnChange: func() { e.inbox.touch(m.memberKey) }, TraceExec: engine.TraceExec,
+	}
+	if m.early {
+		cfg.OnStarted = cfg.OnChange
 	}
 	if m.status.State == taskstate.Running {
 		cfg.StartedAt, cfg.Resume = m.status.At, &probe.Status{NotReady: m.status.NotReady, Reason: m.status.Cause()}

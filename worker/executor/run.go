@@ -85,7 +85,7 @@ func (e *Executor) survey(ctx context.Context, greet bool) *listing {
 		if err != nil {
 			return &listing{err: err}
 		}
-		l.host = &host{node: Node{ID: e.cfg.NodeID, Hostname: d.Hostname, Platform: d.Platform}, apiVersion: version}
+		l.host = &host{node: Node{ID: e.cfg.NodeID, Hostname: d.Hostname, Platform: d.Platform}, apiVersion: version, capacity: d.Resources}
 		l.host.gpus = gpu.Advertised(d.Resources.GenericResources)
 	}
 	if e.cfg.Files != nil { // before the containers, so that what is new by then is not taken for old

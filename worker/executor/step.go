@@ -47,9 +47,9 @@ type order struct {
 	first  bool            // it is told to stop for the first time
 
 	memberKey
-	role   role
-	owner  assignment.Task // the whole assignment, of which task is this container's share
-	mainID string
+	role     role
+	owner    assignment.Task // the whole assignment, of which task is this container's share
+	holderID string          // of the container that holds the network
 }
 
 // launch takes one step of a container, in the goroutine of that container.
@@ -57,7 +57,7 @@ func (e *Executor) launch(ctx context.Context, m *member, what op) {
 	t := m.owner
 	o := order{
 		op: what, task: m.task, id: m.id, pid: m.status.PID, status: m.status, host: e.host,
-		memberKey: m.memberKey, role: m.role, turn: t.turn, owner: t.main.task, mainID: t.main.id,
+		memberKey: m.memberKey, role: m.role, turn: t.turn, owner: t.main.task, holderID: t.holder().id,
 	}
 	if what == pause {
 		o.wait = m.wait.Next()
@@ -178,6 +178,12 @@ func (e *Executor) build(ctx context.Context, o order) (engine.Spec, error) {
 		return spec, err
 	}
 	o.join(&spec)
+	if o.role == rolePause {
+		return e.buildPause(ctx, o, spec)
+	}
+	if cpus := o.host.capacity.NanoCPUs; cpus > 0 { // the engine refuses a higher limit
+		spec.HostConfig.NanoCPUs = min(spec.HostConfig.NanoCPUs, cpus)
+	}
 	o.assignResources(&spec)
 	if err := e.puller.Provide(ctx, requestOf(o), spec.Config); err != nil {
 		return spec, err
@@ -191,7 +197,7 @@ func (e *Executor) build(ctx context.Context, o order) (engine.Spec, error) {
 	if err := createSources(o.task, spec.HostConfig); err != nil {
 		return spec, err
 	}
-	if o.role != roleSidecar {
+	if o.ownsNetwork() {
 		attachment, err := e.attach(ctx, o.task)
 		if err != nil {
 			return spec, err
@@ -260,7 +266,8 @@ func (e *Executor) adopt(ctx context.Context, o order, endpoints []engine.Endpoi
 			return nil, fmt.Errorf("connecting container failed: %w", err)
 		}
 	}
-	return e.look(ctx, order{task: o.task, id: c.ID})
+	o.id = c.ID
+	return e.look(ctx, o)
 }
 
 func (e *Executor) start(ctx context.Context, o order) (*engine.Container, error) {

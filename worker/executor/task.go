@@ -16,17 +16,20 @@ import (
 // task is a task with its containers, or a container without a task that is being removed.
 // It orders the steps of its containers, ends them together, and has one status for all.
 type task struct {
-	members []*member // in the order in which they start: init containers, main, sidecars
+	members []*member // in the order in which they start: pause, init containers and early sidecars, main, sidecars
 	main    *member
+	pause   *member // nil: the main container holds the network
+	pod     bool    // see runspec.Spec.Pod
 
 	assigned bool          // false: forget it when its containers are gone
 	turn     chan struct{} // closed once this node may pull the images
 	released bool          // it is closed
 
-	status  taskstate.Status  // as last reported
-	outcome *taskstate.Status // set once one of several containers has ended the task
-	suspect bool              // a sidecar has ended, perhaps because the main container has
-	changed bool              // the members must be advanced again
+	status      taskstate.Status  // as last reported
+	outcome     *taskstate.Status // set once one of several containers has ended the task
+	lastRestart *taskstate.Status // why a container was last restarted
+	suspect     bool              // a sidecar has ended, perhaps because the main container has
+	changed     bool              // the members must be advanced again
 }
 
 // newTask continues from the assigned status, which may be that of an earlier daemon.
@@ -36,14 +39,7 @@ func newTask(a assignment.Task) *task {
 	if a.Spec != nil && a.Spec.Task.ContainerSpec != nil {
 		run = hooksOf(a)
 	}
-	for _, c := range run.InitContainers {
-		t.add(a, roleInit, &c)
-	}
-	t.main = t.add(a, roleMain, nil)
-	t.main.files = hasFiles(a) // of an earlier life
-	for _, c := range run.Sidecars {
-		t.add(a, roleSidecar, &c)
-	}
+	t.addMembers(a, run)
 	if t.single() {
 		return t
 	}
@@ -60,8 +56,29 @@ func newTask(a assignment.Task) *task {
 	return t
 }
 
-// single reports whether the task has only its main container, whose status is then the task's.
-func (t *task) single() bool { return len(t.members) == 1 }
+func (t *task) addMembers(a assignment.Task, run runspec.Spec) {
+	if needsPause(run) {
+		t.pause = t.add(a, rolePause, &runspec.Container{Name: pauseName})
+	}
+	for _, c := range run.InitContainers {
+		t.add(a, roleInit, &c)
+	}
+	t.main = t.add(a, roleMain, nil)
+	t.main.files = hasFiles(a) // of an earlier life
+	t.pod = run.Pod
+	for _, c := range run.Sidecars {
+		m := t.add(a, roleSidecar, &c)
+		m.early = t.pod && slices.Contains(run.StartOrder, c.Name)
+	}
+	if t.pod {
+		first := slices.Concat([]string{pauseName}, run.StartOrder)
+		slices.Reverse(first) // the others have the index -1
+		slices.SortStableFunc(t.members, func(a, b *member) int { return slices.Index(first, b.name) - slices.Index(first, a.name) })
+	}
+}
+
+// single reports whether the status of the main container is that of the task.
+func (t *task) single() bool { return len(t.members) == 1 && !t.pod }
 
 // add appends a container, and derives its first status from that of the task.
 func (t *task) add(a assignment.Task, r role, spec *runspec.Container) *member {
@@ -164,6 +181,10 @@ func (e *Executor) advanceMember(ctx context.Context, m *member) (gone bool) {
 		}
 		e.syncProbes(ctx, m)
 		s := m.owner.restrict(m, next(m.known, time.Now()))
+		if s.status.State.Terminal() && m.owner.mayRestart(m, time.Now()) {
+			e.restart(ctx, m, s.status)
+			return false
+		}
 		changed := e.setStatus(m, s.status)
 		switch {
 		case s.op == forget:

@@ -102,7 +102,7 @@ func (r resolver) volume(v runspec.Volume, mounts []mount.Mount) (taskvolume.Vol
 // setGroup applies FSGroup while competing writers are kept out. It takes no slot and has no
 // deadline, because it visits every file.
 func (e *Executor) setGroup(ctx context.Context, o order) error {
-	if hooksOf(o.owner).FSGroup == nil || e.cfg.TaskVolumes == nil || o.role == roleSidecar {
+	if hooksOf(o.owner).FSGroup == nil || e.cfg.TaskVolumes == nil || !o.ownsNetwork() {
 		return nil
 	}
 	release, err := e.admit(ctx, o.owner)
@@ -114,7 +114,7 @@ func (e *Executor) setGroup(ctx context.Context, o order) error {
 }
 
 func (e *Executor) bindSubpaths(ctx context.Context, o order) error {
-	if !o.needsVolumes() || e.cfg.TaskVolumes == nil {
+	if o.role == rolePause || !o.needsVolumes() || e.cfg.TaskVolumes == nil {
 		return nil
 	}
 	return e.cfg.TaskVolumes.Bind(ctx, o.taskID, o.name)

@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"shoal/api/assignment"
@@ -61,13 +62,18 @@ type Config struct {
 	// Paused reports whether the container is frozen, as during a volume snapshot. Timeouts do not
 	// count then. It may be nil.
 	Paused func(ctx context.Context) bool
+	// TraceExec is engine.TraceExec. With it, the timeout of a command excludes the delays of the engine.
+	TraceExec func(ctx context.Context, trace func(pid int)) context.Context
 	// OnChange is called after the status has changed. It must not block.
 	OnChange func()
+	// OnStarted is called after the startup probe has succeeded. It may be nil, and must not block.
+	OnStarted func()
 }
 
 // Prober runs the probes of one container.
 type Prober struct {
-	cfg Config
+	cfg     Config
+	started atomic.Bool
 
 	mu       sync.Mutex
 	status   Status
@@ -96,6 +102,11 @@ func (p *Prober) Status() Status {
 	return p.status
 }
 
+// Started reports whether the startup probe, if there is one, has succeeded.
+func (p *Prober) Started() bool {
+	return p.cfg.Probes.Startup == nil || p.cfg.Resume != nil || p.started.Load()
+}
+
 // Run probes the container until ctx ends or the container has failed.
 func (p *Prober) Run(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
@@ -103,6 +114,10 @@ func (p *Prober) Run(ctx context.Context) {
 	probes := p.cfg.Probes
 	if probes.Startup != nil && p.cfg.Resume == nil && !p.startup(ctx, probes.Startup.WithDefaults()) {
 		return
+	}
+	p.started.Store(true)
+	if p.cfg.OnStarted != nil && probes.Startup != nil {
+		p.cfg.OnStarted()
 	}
 	var group sync.WaitGroup
 	if probes.Readiness != nil {
@@ -222,12 +237,12 @@ func untilTick(due time.Time) time.Duration {
 }
 
 func (p *Prober) check(ctx context.Context, spec *runspec.Probe) error {
-	deadline := time.Now().Add(spec.Timeout)
-	limited, cancel := context.WithDeadline(ctx, deadline)
+	limited, cancel := p.withTimeout(ctx, spec)
 	defer cancel()
 	err := p.cfg.Checker.Check(limited, spec)
+	deadline, _ := limited.Deadline()
 	switch {
-	case err == nil || time.Now().Before(deadline):
+	case err == nil || limited.Err() == nil && time.Now().Before(deadline):
 		return err
 	case p.cfg.Paused != nil && p.cfg.Paused(ctx):
 		return errors.New("the container is paused")

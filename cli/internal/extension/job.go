@@ -19,6 +19,7 @@ const (
 func jobKeys() []Key {
 	return []Key{
 		described("retries", "integer", "How often a failed task is replaced"),
+		described("shared_retries", "boolean", "Count the retries of all tasks of a run together"),
 		described("backoff", "text", "Delay before a retry, or a range such as 10s..6m"),
 		described("deadline", "duration", "Time limit of a run, including its retries"),
 		described("ttl", "duration", "How long a finished run is kept"),

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"shoal/api/schedspec"
@@ -24,10 +25,6 @@ func scheduling(p *schedspec.Policy, scope Scope) []Key {
 		{
 			Name: "deploy.x-order", Title: "Order:\t", Help: "Start and remove the replicas of a service with an identity", Flag: Flag{Name: "order"},
 			Type: oneWord(&p.Ordered, func(word string) bool { return word == "ordered" }, func(bool) string { return "ordered" }, "ordered", "parallel"),
-		},
-		{
-			Name: "deploy.update_config.x-retries", Title: "Update retries:", Type: count(&p.UpdateRetries),
-			Help: "Restarts of a new task before an update counts it as failed",
 		},
 		{
 			Name: "deploy.update_config.x-partition", Title: "Partition:", Type: count(&p.Partition),
@@ -52,10 +49,37 @@ func scheduling(p *schedspec.Policy, scope Scope) []Key {
 			Help: "Tolerated node taints", Flag: Flag{Name: "tolerate", Wants: "KEY[=VALUE][:EFFECT]"},
 		},
 	}
+	keys = slices.Insert(keys, 1, updateKeys(p)...)
 	for i := range keys {
 		keys[i].Section = "Scheduling"
 	}
 	return keys
+}
+
+func updateKeys(p *schedspec.Policy) []Key {
+	return []Key{
+		{
+			Name: "deploy.update_config.x-retries", Title: "Update retries:", Type: count(&p.UpdateRetries),
+			Help: "Restarts of a new task before an update counts it as failed",
+		},
+		{
+			Name: "deploy.update_config.x-parallelism", Title: "Update share:", Help: "Percentage of tasks replaced at a time; overrides parallelism",
+			Type: scalar("text", &p.UpdatePercent, parsePercent, func(n int) string { return strconv.Itoa(n) + "%" }),
+		},
+		{
+			Name: "deploy.update_config.x-recreate", Title: "Recreate:", Type: boolean(&p.Recreate),
+			Help: "Stop all outdated tasks before a new one starts",
+		},
+	}
+}
+
+func parsePercent(text string) (int, error) {
+	digits, found := strings.CutSuffix(text, "%")
+	n, err := strconv.Atoi(digits)
+	if !found || err != nil || n < 1 || n > 100 {
+		return 0, errors.New("use a percentage from 1% to 100%, or parallelism for a number of tasks")
+	}
+	return n, nil
 }
 
 // rules is a list whose items flags add and remove in the form that inspect prints.

@@ -82,6 +82,7 @@ func applyRequest(spec *api.ServiceSpec, r api.OneOffRequest) {
 	c, run := spec.TaskTemplate.ContainerSpec, spec.Run
 	c.Healthcheck = &container.HealthConfig{Test: []string{"NONE"}}
 	run.Probes, run.PostStart, run.PreStop, run.InitContainers, run.Sidecars = nil, nil, nil, nil, nil
+	run.Pod, run.StartOrder = false, nil
 	if len(r.Args)+len(r.Entrypoint) > 0 {
 		c.Args, run.ExpandArgs = r.Args, false
 	}

@@ -62,6 +62,23 @@ func Config(s *state.Service) swarm.UpdateConfig {
 	if c.Monitor == 0 {
 		c.Monitor = DefaultMonitor
 	}
+	if s.Scheduling != nil && s.Scheduling.Recreate {
+		c.Order, c.Parallelism = swarm.UpdateOrderStopFirst, 0
+	}
+	return c
+}
+
+// scaledConfig is Config with a percentage applied to the current number of slots.
+func scaledConfig(s *state.Service, slots int) swarm.UpdateConfig {
+	c, policy := Config(s), s.Scheduling
+	if policy == nil || policy.UpdatePercent == 0 || policy.Recreate || rollingBack(s) {
+		return c
+	}
+	share := slots * policy.UpdatePercent
+	if c.Order == swarm.UpdateOrderStartFirst || s.Spec.Mode.Global != nil {
+		share += 99
+	}
+	c.Parallelism = uint64(max(share/100, 1)) //nolint:gosec // positive
 	return c
 }
 
@@ -83,7 +100,7 @@ func paused(s *state.Service) bool {
 // Next returns the next step of the service's update. A paused update takes
 // none: it waits for a new spec.
 func Next(s *state.Service, slots []Slot, now time.Time) Step {
-	p := survey(slots, Config(s), retriesOf(s), state.RunsOnce(&s.Spec) || converge.Periodic(&s.Spec), s.UpdateResumed, now)
+	p := survey(slots, scaledConfig(s, len(slots)), retriesOf(s), state.RunsOnce(&s.Spec) || converge.Periodic(&s.Spec), s.UpdateResumed, now)
 	switch {
 	case paused(s):
 		return Step{}

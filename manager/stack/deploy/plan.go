@@ -66,6 +66,7 @@ func (p *StackPlan) run(v *state.View) error {
 	p.base, p.draft = v, state.NewDraft(v)
 	p.Changes, p.faults, p.Out = nil, apierr.List{}, stackspec.Plan{Stack: p.stack, RollbackTo: query.Deref(p.back).Number}
 	p.gateBinds()
+	p.gatePods()
 	for _, step := range []func() error{p.removeServices, p.undelete, p.resources, p.services} {
 		if err := step(); err != nil {
 			return err

@@ -24,13 +24,18 @@ func (p *StackPlan) gateBinds() {
 		}
 	}
 	needed := assignment.RunCapabilities(&runspec.Spec{Binds: []runspec.Bind{{}}})[0]
+	if !p.everyNodeHas(needed) {
+		p.spec, p.Out.Warnings = p.spec.PlainBinds()
+	}
+}
+
+// everyNodeHas reports whether all nodes that are up have a capability.
+func (p *StackPlan) everyNodeHas(needed string) bool {
 	supported := p.base.HasLevel(state.LevelCapabilities)
 	for n := range p.base.Nodes() {
 		supported = supported && (slices.Contains(n.Capabilities, needed) || n.Status.State != swarm.NodeStateReady)
 	}
-	if !supported {
-		p.spec, p.Out.Warnings = p.spec.PlainBinds()
-	}
+	return supported
 }
 
 // takeOver compares a service like compare, but keeps the tasks of one that was deployed

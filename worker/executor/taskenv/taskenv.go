@@ -45,7 +45,7 @@ func Resolve(base []string, vars []runspec.EnvVar, lookup func(runspec.EnvVar) (
 	for _, v := range vars {
 		value, _ := e.expand(v.Value)
 		var err error
-		if v.Secret != "" || v.Config != "" || v.Field != "" {
+		if v.Secret != "" || v.Config != "" || v.Field != "" || v.Capacity != nil {
 			value, err = lookup(v)
 		}
 		if err == nil {

@@ -24,7 +24,7 @@ func (w *writer) features(t *tree, s stackspec.Service) {
 		variables = slices.DeleteFunc(variables, func(e entry) bool { return e.key == v.Name })
 		if source := w.source(c, runspec.File{Secret: v.Secret, Config: v.Config, Field: v.Field}); source != nil {
 			variables.put(v.Name, source)
-		} else {
+		} else if v.Capacity == nil { // which has no key
 			variables.put(v.Name, v.Value)
 		}
 	}

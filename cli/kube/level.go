@@ -1,0 +1,69 @@
+package kube
+
+import (
+	"context"
+	"fmt"
+
+	"shoal/api"
+	"shoal/api/appspec"
+	"shoal/api/stackspec"
+)
+
+// podLevel is the feature level that stores everything that Translate produces.
+const podLevel = 3
+
+type featureReader interface {
+	Features(context.Context) (api.Features, error)
+}
+
+// FitLevel removes the settings that the cluster cannot store yet, so that manifests still deploy
+// during an upgrade, and returns a warning for each. It asks the cluster only if there are any.
+func FitLevel(ctx context.Context, client featureReader, spec *stackspec.Spec, hooks []appspec.Hook) ([]string, error) {
+	var warnings []string
+	replacements := map[*stackspec.Service]stackspec.Service{}
+	add := func(s *stackspec.Service) {
+		plain, differences := downgrade(*s)
+		replacements[s], warnings = plain, append(warnings, differences...)
+	}
+	for i := range spec.Services {
+		add(&spec.Services[i])
+	}
+	for i := range hooks {
+		add(&hooks[i].Service)
+	}
+	if len(warnings) == 0 {
+		return nil, nil
+	}
+	cluster, err := client.Features(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("read the feature level: %w", err)
+	}
+	if cluster.Level >= podLevel {
+		return nil, nil
+	}
+	for s, plain := range replacements {
+		*s = plain
+	}
+	return warnings, nil
+}
+
+func downgrade(s stackspec.Service) (stackspec.Service, []string) {
+	s, warnings := stackspec.PlainPod(s)
+	warn := func(text string) {
+		warnings = append(warnings, "service "+s.Name+": "+text+"; upgrade all managers, run 'shoal cluster finalize' and deploy again")
+	}
+	policy, job := valueOf(s.Scheduling), valueOf(s.Job)
+	if policy.Recreate {
+		policy.Recreate, s.Scheduling = false, &policy
+		warn("a new task may start before all old ones have stopped")
+	}
+	if policy.UpdatePercent > 0 {
+		policy.UpdatePercent, s.Scheduling = 0, &policy
+		warn("updates replace a fixed number of tasks instead of a percentage")
+	}
+	if job.SharedRetries {
+		job.SharedRetries, s.Job = false, &job
+		warn("retries count for each task instead of for the whole job")
+	}
+	return s, warnings
+}
