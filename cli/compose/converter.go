@@ -38,6 +38,7 @@ type converter struct {
 	portCount    uint64                         // of all services so far, with ranges expanded
 	read         int                            // bytes of variables
 	linked       map[string]map[string][]string // service, network: names by which others link to it
+	declared     []extension.Key                // cached by extensionPlaces
 }
 
 func (c *converter) fail(p path, format string, args ...any) {

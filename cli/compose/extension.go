@@ -72,7 +72,7 @@ func (c *converter) taskExtensions(p path, key string, t task.Task) {
 
 // checkExtensionPlaces reports extensions that have no effect where they are, or under that name.
 func (c *converter) checkExtensionPlaces(p path) {
-	places := extensionPlaces(p)
+	places := c.extensionPlaces(p)
 	for place, allowed := range places {
 		given, _ := modelAt(c.model, place).(map[string]any)
 		for key := range given {
@@ -89,9 +89,12 @@ func (c *converter) checkExtensionPlaces(p path) {
 }
 
 // extensionPlaces returns the extensions of a service that have only one place, by that place.
-func extensionPlaces(service path) map[path][]string {
+func (c *converter) extensionPlaces(service path) map[path][]string {
+	if c.declared == nil {
+		c.declared = append(extension.Container(&runspec.Features{}), extension.ServiceKeys()...)
+	}
 	places := map[path][]string{}
-	for _, k := range append(extension.Container(&runspec.Features{}), extension.ServiceKeys()...) {
+	for _, k := range c.declared {
 		if parts := service.next(strings.Split(k.Name, ".")...).parts(); k.Name != "" && !k.OnService {
 			place := at(parts[:len(parts)-1]...)
 			places[place] = append(places[place], parts[len(parts)-1])
