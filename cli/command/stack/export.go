@@ -125,6 +125,9 @@ func runningNetworks(ctx context.Context, api *client.Client, own filters.Args, 
 		spec.Networks = append(spec.Networks, network.CreateRequest{Name: n.Name, CreateOptions: network.CreateOptions{
 			Driver: n.Driver, Internal: n.Internal, Attachable: n.Attachable, Options: n.Options, Labels: n.Labels,
 		}})
+		if n.EnableIPv6 {
+			spec.Networks[len(spec.Networks)-1].EnableIPv6 = new(true)
+		}
 	}
 	return nil
 }
