@@ -55,7 +55,7 @@ func chartTemplateCommand(s *command.Shell) *command.Command {
 			name, err := chart.ReleaseName(ctx, t.nameTemplate)
 			switch {
 			case err != nil:
-				return command.BadFlag("name-template", t.nameTemplate, err.Error())
+				return command.BadFlag("name-template", t.nameTemplate, "%v", err)
 			case len(args) == 2 && t.nameTemplate != "":
 				return command.BadFlag("name-template", t.nameTemplate, "cannot be combined with NAME")
 			case len(args) == 2:
