@@ -48,6 +48,9 @@ func (p *StackPlan) takeOver(n *next) error {
 	plain, had := *n.wanted, query.Deref(p.base.RunOf(n.old))
 	if progress, _ := query.Judge(p.base, n.old, p.now); progress.Converged || progress.Running == progress.Desired {
 		plain = p.keepBinds(plain, had.Binds)
+		if progress.Converged && p.isEarlierJob(n.old) && plain.Run != nil {
+			plain = asEarlierJob(plain)
+		}
 	}
 	if stack := p.base.Stack(p.stack); plain.Run != nil && len(had.ExposedPorts) == 0 && (stack == nil || n.old.CreatedAt.Before(stack.CreatedAt)) {
 		run := *plain.Run
