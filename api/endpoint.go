@@ -22,6 +22,12 @@ type Endpoint struct {
 	// headless endpoint, so that peers can find each other.
 	PublishNotReady bool           `json:",omitempty"`
 	Ports           []EndpointPort `json:",omitempty"`
+	// Hostname limits a headless endpoint to the task with this hostname, such as db-0.
+	Hostname string `json:",omitempty" level:"3"`
+	// ExternalName makes the name an alias (CNAME) of another one, instead of a name of the service.
+	ExternalName string `json:",omitempty" level:"3"`
+	// SessionAffinity sends each client address to one task, on all of the service's virtual IPs and published ports.
+	SessionAffinity bool `json:",omitempty" level:"3"`
 }
 
 // EndpointPort forwards a port of the virtual IP to a port of the tasks. The endpoints of a

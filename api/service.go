@@ -7,6 +7,7 @@ import (
 
 	"shoal/api/autoscale"
 	"shoal/api/jobspec"
+	"shoal/api/netpolicy"
 	"shoal/api/runspec"
 	"shoal/api/schedspec"
 )
@@ -41,6 +42,8 @@ type Settings struct {
 	// that omits them, or Scheduling, clears them.
 	Endpoints  []Endpoint        `json:",omitzero" level:"2"`
 	Scheduling *schedspec.Policy `json:",omitempty" level:"2"`
+	// NetworkPolicy restricts the connections of the tasks. A stack deploy that omits it clears it.
+	NetworkPolicy *netpolicy.Policy `json:",omitempty" level:"3"`
 }
 
 // Dependency is a service that must have come so far before another one starts.

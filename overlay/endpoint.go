@@ -33,6 +33,10 @@ func portMaps(s assignment.Service) (list []filter.PortMap) {
 	return list
 }
 
+func hasAffinity(s assignment.Service) bool {
+	return slices.ContainsFunc(s.Endpoints, func(e api.Endpoint) bool { return e.SessionAffinity })
+}
+
 // stackName returns KEY.STACK, or "" for a service without a stack.
 func stackName(s *assignment.Service) string {
 	if s.Stack == "" {
@@ -54,7 +58,7 @@ func ownNames(s *assignment.Service) []string {
 func (m *members) tasksByService() map[string][]endpointOn {
 	tasks := map[string][]endpointOn{}
 	for _, s := range m.services {
-		if len(s.service.Endpoints) > 0 {
+		if len(s.service.Endpoints)+len(s.service.OtherEndpoints) > 0 {
 			tasks[s.service.ID] = nil
 		}
 	}
@@ -94,7 +98,9 @@ type provider struct {
 
 func (p provider) headless() bool { return p.Headless || p.service.DNSRR }
 
-func (p provider) publishes(t endpointOn) bool { return p.PublishNotReady || t.endpoint.Serving }
+func (p provider) publishes(t endpointOn) bool {
+	return (p.PublishNotReady || t.endpoint.Serving) && (p.Hostname == "" || strings.EqualFold(p.Hostname, t.endpoint.Hostname))
+}
 
 // namespaces returns the values of NS for an endpoint. The first is used in PTR records.
 func namespaces(s *assignment.Service, e *api.Endpoint) []string {
@@ -107,15 +113,16 @@ func namespaces(s *assignment.Service, e *api.Endpoint) []string {
 func (m *members) nameEndpoints(z *dns.Zone, network assignment.Network, tasks map[string][]endpointOn) {
 	domains := map[string][]provider{}
 	for _, s := range m.services {
-		for i := range s.service.Endpoints {
-			p := provider{serviceOn: s, Endpoint: &s.service.Endpoints[i], tasks: tasks[s.service.ID], serving: len(m.tasks[s.service.ID]) > 0}
+		for _, e := range slices.Concat(s.service.Endpoints, s.service.OtherEndpoints) {
+			p := provider{serviceOn: s, Endpoint: &e, tasks: tasks[s.service.ID], serving: len(m.tasks[s.service.ID]) > 0}
 			p.addDomains(z, domains)
 		}
 	}
 	if len(domains) == 0 {
 		return
 	}
-	z.SRV, z.Absent = map[string][]dns.SRV{}, map[string]bool{}
+	m.preferOwner(network, domains)
+	z.SRV, z.Absent, z.CNAME = map[string][]dns.SRV{}, map[string]bool{}, map[string]string{}
 	slices.Sort(z.Domains)
 	z.Domains = append(slices.Compact(z.Domains), clusterDomain)
 	names := nameSet(z.Names)
@@ -179,6 +186,9 @@ func (p provider) nameAddrs(reverse map[netip.Addr]string) {
 			nameAddrs(reverse, name, addrs)
 		}
 	}
+	if p.ExternalName != "" {
+		return
+	}
 	if !p.headless() {
 		set(p.fqdn, p.on.VIPs)
 		return
@@ -198,6 +208,10 @@ func nameDomain(z *dns.Zone, records nameSet, domain string, providers []provide
 	srv := srvSet{domain: domain, records: z.SRV, seen: map[srvKey]bool{}}
 	for _, p := range providers {
 		switch {
+		case p.ExternalName != "":
+			z.CNAME[domain] = strings.ToLower(strings.TrimSuffix(p.ExternalName, "."))
+			records.exists(domain)
+			return
 		case p.headless():
 			addrs = append(addrs, p.nameTasks(z, records, srv)...)
 		case p.serving || !anyServing:

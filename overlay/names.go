@@ -98,6 +98,7 @@ func clients(k assignment.Known, local []*assignment.Endpoint, zones map[string]
 		slices.SortFunc(networks, func(a, b assignment.Network) int {
 			return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 		})
+		c.OwnZones = ownNetworksFirst(networks, k.Services[e.ServiceID].Stack)
 		for _, network := range networks {
 			c.Zones = append(c.Zones, zones[network.ID])
 		}
@@ -153,6 +154,7 @@ func gather(k assignment.Known, networks map[string]*members) {
 		for i := range s.Networks {
 			if m := networks[s.Networks[i].NetworkID]; m != nil {
 				m.services = append(m.services, serviceOn{new(s), &s.Networks[i]})
+				m.addHosts(s)
 			}
 		}
 	}

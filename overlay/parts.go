@@ -36,7 +36,8 @@ type parts struct {
 	taken   []string    // as last found
 	waiting bool        // links had to leave something out
 
-	holdErr atomic.Pointer[error] // why connections cannot be held
+	owners  map[string]*assignment.Service // see policyOwners
+	holdErr atomic.Pointer[error]          // why connections cannot be held
 }
 
 // finding is what came of a round through all parts.
@@ -73,6 +74,8 @@ func newParts(cfg Config) (*parts, error) {
 func (p *parts) apply(k assignment.Known, starting []hold.Task) (f finding, err error) {
 	at := facts{nodeID: p.cfg.NodeID, key: p.cfg.TunnelKey, mtu: UnderlayMTU(k.Peers[p.cfg.NodeID].Addr), v6: HasIPv6(), routers: routerLinks()}
 	at.canHold, at.starting = p.prepareHolding(k), starting
+	p.owners = policyOwners(k, p.owners)
+	at.owners = p.owners
 	w := plan(k, at)
 	names := p.namer.table(k, p.cfg.NodeID)
 	guard := guarding(p.last, w.filter)

@@ -27,6 +27,7 @@ type facts struct {
 	// canHold says that connections can be queued; starting is only used then.
 	canHold  bool
 	starting []hold.Task
+	owners   map[string]*assignment.Service // see policyOwners
 }
 
 // wants is what each part has to do.
@@ -95,6 +96,7 @@ func plan(k assignment.Known, f facts) wants {
 	}
 	p.startingTasks()
 	p.stalePeers(endpoints)
+	p.policies(endpoints)
 	p.w.filter.Known, p.w.filter.Local = distinct(p.w.filter.Known), distinct(p.w.filter.Local)
 	return p.w
 }
@@ -325,7 +327,7 @@ func (p *planner) remote(n *joined, at assignment.EndpointNetwork, peer assignme
 // service answers at a service's addresses and published ports.
 func (p *planner) service(s assignment.Service) {
 	backends := p.backends[s.ID]
-	demand, ports := p.demand(s), portMaps(s)
+	demand, ports, affinity := p.demand(s), portMaps(s), hasAffinity(s)
 	for _, at := range s.Networks {
 		n, here := p.here[at.NetworkID]
 		if !here {
@@ -337,14 +339,14 @@ func (p *planner) service(s assignment.Service) {
 			}
 			p.addr(n.bridge, vip)
 			p.routeLocal(n.bridge, vip)
-			v := filter.VIP{Addr: vip, Bridge: n.bridge, Backends: make([]netip.Addr, 0, len(backends)), Ports: ports, Demand: demand}
+			v := filter.VIP{Addr: vip, Bridge: n.bridge, Backends: make([]netip.Addr, 0, len(backends)), Ports: ports, Demand: demand, Affinity: affinity}
 			for _, e := range backends {
 				v.Backends = appendAddrs(v.Backends, e, at.NetworkID, vip)
 			}
 			p.w.filter.VIPs = append(p.w.filter.VIPs, v)
 		}
 	}
-	p.published(s.Ports, backends, demand)
+	p.published(s.Ports, backends, demand, affinity)
 }
 
 // appendAddrs adds the addresses of e on a network that are of like's family.

@@ -66,9 +66,9 @@ func (p *planner) routeHostPorts(e *assignment.Endpoint) {
 
 // published forwards ports that are published on all nodes. Consecutive ports
 // that keep their numbers become one range, which needs one nftables chain.
-func (p *planner) published(ports []assignment.Port, backends []*assignment.Endpoint, demand filter.Demand) {
+func (p *planner) published(ports []assignment.Port, backends []*assignment.Endpoint, demand filter.Demand, affinity bool) {
 	for i := 0; i < len(ports); i++ {
-		v, target := filter.Port{Protocol: ports[i].Protocol, Port: ports[i].Published, Demand: demand}, ports[i].Target
+		v, target := filter.Port{Protocol: ports[i].Protocol, Port: ports[i].Published, Demand: demand, Affinity: affinity}, ports[i].Target
 		for ; i+1 < len(ports) && continues(ports[i], ports[i+1]); i++ {
 			v.Last, target = ports[i+1].Published, 0
 		}

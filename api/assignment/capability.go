@@ -24,11 +24,17 @@ const CapabilityEndpoints = "endpoints"
 // Task.GenericResources. Earlier workers let the engine select the first ones.
 const CapabilityAssignedGPUs = "assigned-gpus"
 
+// CapabilityNetworkPolicy means that the node enforces Service.Policy, and serves OtherEndpoints, Hosts and session affinity.
+const CapabilityNetworkPolicy = "network-policy"
+
 // Capabilities returns what a worker of this version reports in Hello. A capability
 // is a part of a task's spec that earlier workers silently ignore. Names are stored
 // and compared across versions, so they never change.
 func Capabilities() []string {
-	names := []string{CapabilityCustomDNS, CapabilityReadOnlySocket, CapabilityLocalNetworks, CapabilityEndpoints, CapabilityAssignedGPUs}
+	names := []string{
+		CapabilityCustomDNS, CapabilityReadOnlySocket, CapabilityLocalNetworks, CapabilityEndpoints, CapabilityAssignedGPUs,
+		CapabilityNetworkPolicy,
+	}
 	for _, f := range gatedRunFields() {
 		names = append(names, f.Path)
 	}

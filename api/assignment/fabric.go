@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"shoal/api"
+	"shoal/api/netpolicy"
 )
 
 // Fabric is what a node must know of the cluster's networks, or a change of
@@ -105,6 +106,15 @@ type Service struct {
 	AwaitListener bool `json:"awaitListener,omitempty"`
 	// Endpoints are its further names and ports. They require CapabilityEndpoints.
 	Endpoints []api.Endpoint `json:"endpoints,omitempty"`
+	// OtherEndpoints have a Hostname or an ExternalName. In Endpoints, earlier workers would resolve them to all tasks.
+	OtherEndpoints []api.Endpoint `json:"otherEndpoints,omitempty"`
+	// Hosts are the addresses of the nodes with a serving task, for a service on the host network.
+	Hosts []netip.Addr `json:"hosts,omitempty"`
+	// Policy requires CapabilityNetworkPolicy. Labels are those that policies can select.
+	Policy *netpolicy.Policy `json:"policy,omitempty"`
+	Labels map[string]string `json:"labels,omitempty"`
+	// PolicyOwner is the ID of the service that a one-off task counts as.
+	PolicyOwner string `json:"policyOwner,omitempty"`
 }
 
 // ServiceNetwork is a service on one network.

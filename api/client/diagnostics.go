@@ -72,3 +72,8 @@ func (c *Client) download(ctx context.Context, path string, w io.Writer) error {
 	}
 	return nil
 }
+
+// WhyConnection explains whether a service or an address may connect to SERVICE:PORT or ADDRESS:PORT.
+func (c *Client) WhyConnection(ctx context.Context, source, to string) (api.Why, error) {
+	return get[api.Why](ctx, c, objectPath("why", source)+"/connection"+params{"to": to}.encode())
+}

@@ -48,7 +48,11 @@ func operations() map[string]operation {
 		"GET /preflight": {id: "Preflight", summary: "Check the host against the cluster's ports and subnets", out: []api.Finding{}},
 		"GET /doctor":    {id: "Doctor", summary: "Check all nodes and the connectivity between them", out: api.Diagnosis{}},
 		"GET /why/{id}":  {id: "Why", summary: "Explain the state of a service, task or node", out: api.Why{}},
-		"GET /audit":     {id: "AuditList", summary: "List recent changes, oldest first", out: []api.Audit{}, params: params{query("last", positive, "Number of records. Defaults to 100.")}},
+		"GET /why/{id}/connection": {
+			id: "WhyConnection", summary: "Explain whether a service or an address may connect to a service", out: api.Why{},
+			params: params{query("to", str, "SERVICE:PORT[/PROTOCOL] or ADDRESS:PORT[/PROTOCOL].")},
+		},
+		"GET /audit": {id: "AuditList", summary: "List recent changes, oldest first", out: []api.Audit{}, params: params{query("last", positive, "Number of records. Defaults to 100.")}},
 
 		"GET /debug/profile":   {id: "DebugCPU", summary: "Record a CPU profile", out: binary, params: params{seconds}},
 		"GET /debug/trace":     {id: "DebugTrace", summary: "Record an execution trace", out: binary, params: params{seconds}},

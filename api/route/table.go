@@ -58,6 +58,7 @@ func clusterRoutes() []Route {
 		{"GET /shoal/v1/audit", Leader, List, Audit, admins()},
 		{"GET /shoal/v1/doctor", Leader, Create, Diagnostics, admins()}, // runs probe containers
 		{"GET /shoal/v1/why/{id}", Leader, Get, Diagnostics, readers()},
+		{"GET /shoal/v1/why/{id}/connection", Leader, Get, Diagnostics, readers()},
 		{"GET /events", Node, Watch, Events, readers()},
 		{"GET /nodes", Leader, List, Nodes, readers()},
 		{"GET /nodes/{id}", Leader, Get, Nodes, readers()},

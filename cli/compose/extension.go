@@ -8,6 +8,7 @@ import (
 	"github.com/docker/docker/api/types/mount"
 
 	"shoal/api/runspec"
+	"shoal/api/stackspec"
 	"shoal/cli/compose/internal/keytable"
 	"shoal/cli/internal/extension"
 	"shoal/cli/internal/task"
@@ -68,6 +69,13 @@ func (c *converter) taskExtensions(p path, key string, t task.Task) {
 	if t.Scheduling.IsZero() {
 		t.Scheduling = nil
 	}
+	if !t.NetworkPolicy.Restricts() {
+		t.NetworkPolicy = nil
+	}
+	var stacks []string
+	extension.Read(extension.Connect(&stacks), extension.New(resolver{c}, nil, c.model))
+	extension.Read(extension.Connect(&stacks), c.value(p, modelAt(c.model, p)))
+	stackspec.Connect(t.Service, stacks)
 }
 
 // checkExtensionPlaces reports extensions that have no effect where they are, or under that name.

@@ -21,6 +21,14 @@ func PrettyEndpoints(w io.Writer, endpoints []api.Endpoint) {
 		if e.Headless && e.PublishNotReady {
 			text += ", includes tasks that are not ready"
 		}
+		switch {
+		case e.ExternalName != "":
+			text = "alias of " + e.ExternalName
+		case e.Hostname != "":
+			text += ", only " + e.Hostname
+		case e.SessionAffinity:
+			text += ", session affinity"
+		}
 		if e.Namespace != "" {
 			text += ", namespace " + e.Namespace
 		}

@@ -16,7 +16,10 @@ func WriteWhy(out io.Writer, w api.Why, now time.Time) {
 	if w.DesiredState != "" && w.DesiredState != w.State {
 		state += " (desired: " + w.DesiredState + ")"
 	}
-	fmt.Fprintf(out, "%s %s (%s): %s\n", Title(w.Kind), w.Name, TruncateID(w.ID), state)
+	if w.ID != "" {
+		w.Name += " (" + TruncateID(w.ID) + ")"
+	}
+	fmt.Fprintf(out, "%s %s: %s\n", Title(w.Kind), w.Name, state)
 	p := paragraphs{out}
 	if w.Cause != "" {
 		fmt.Fprintln(out)

@@ -56,7 +56,7 @@ func kinds() map[string]kind {
 		"HorizontalPodAutoscaler": translated[autoscalingv2.HorizontalPodAutoscaler]("autoscaling/v2", "autoscaling/v2beta2"),
 		"PodDisruptionBudget":     translated[policyv1.PodDisruptionBudget]("policy/v1", "policy/v1beta1"),
 		"Ingress":                 inspected[networkingv1.Ingress]("networking.k8s.io/v1"),
-		"NetworkPolicy":           inspected[networkingv1.NetworkPolicy]("networking.k8s.io/v1"),
+		"NetworkPolicy":           translated[networkingv1.NetworkPolicy]("networking.k8s.io/v1"),
 		"Role":                    inspected[rbacv1.Role](rbac...),
 		"ClusterRole":             inspected[rbacv1.ClusterRole](rbac...),
 		"RoleBinding":             inspected[rbacv1.RoleBinding](rbac...),

@@ -125,8 +125,6 @@ func TestRefusals(t *testing.T) {
 		web + manifest("v1", "Service", "spec: {selector: {app: p}, loadBalancerSourceRanges: [10.0.0.0/8]}"):    "would be open to everyone",
 		web + manifest("v1", "Service", "spec: {selector: {app: p}, ports: [{port: 53, protocol: SCTP}]}"):       "spec.ports[0].protocol",
 		web + manifest(rbac, "RoleBinding", "roleRef: {kind: ClusterRole, name: view}"):                          "add --ignore-kind RoleBinding",
-		web + manifest(networking, "NetworkPolicy", "spec: {ingress: [{}, {from: [{podSelector: {}}]}]}"):        "spec.ingress[1].from: restricts sources",
-		web + manifest(networking, "NetworkPolicy", "spec: {podSelector: {}}"):                                   "denies all sources",
 		web + manifest("autoscaling/v1", "HorizontalPodAutoscaler", "spec: {scaleTargetRef: {name: elsewhere}}"): "spec.scaleTargetRef",
 	} {
 		_, err := translate(text, Options{Cluster: func() (*Cluster, error) { return &Cluster{}, nil }})
@@ -147,7 +145,6 @@ func TestWarnings(t *testing.T) {
 		web + manifest("v1", "Secret", ""):                     "no workload uses it",
 
 		web + manifest(rbac, "Role", "rules: []") + manifest(rbac, "RoleBinding", "roleRef: {kind: Role, name: x}"):               "RoleBinding x: no effect",
-		web + manifest("networking.k8s.io/v1", "NetworkPolicy", "spec: {ingress: [{ports: [{port: 80}]}]}"):                       "NetworkPolicy x: no effect",
 		web + manifest("networking.k8s.io/v1", "Ingress", "spec: {defaultBackend: {service: {name: web, port: {number: 8080}}}}"): "s_default to web:8080",
 	} {
 		r := mustTranslate(t, text, Options{IgnoreKinds: []string{"widget"}})

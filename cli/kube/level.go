@@ -3,9 +3,11 @@ package kube
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"shoal/api"
 	"shoal/api/appspec"
+	"shoal/api/netpolicy"
 	"shoal/api/stackspec"
 )
 
@@ -65,5 +67,22 @@ func downgrade(s stackspec.Service) (stackspec.Service, []string) {
 		job.SharedRetries, s.Job = false, &job
 		warn("retries count for each task instead of for the whole job")
 	}
+	if slices.ContainsFunc(s.Endpoints, func(e api.Endpoint) bool { return e.SessionAffinity }) {
+		s.Endpoints = slices.Clone(s.Endpoints)
+		for i := range s.Endpoints {
+			s.Endpoints[i].SessionAffinity = false
+		}
+		warn("there is no session affinity")
+	}
+	if s.NetworkPolicy != nil && (s.Mode.ReplicatedJob != nil || !restrictsSources(s.NetworkPolicy.Ingress)) {
+		s.NetworkPolicy = nil
+		warn("its network policy is not enforced")
+	}
 	return s, warnings
+}
+
+// restrictsSources reports whether a service relies on its policy, so that it is better refused than deployed without.
+func restrictsSources(rules netpolicy.Rules) bool {
+	selective := func(r netpolicy.Rule) bool { return r.SelectsServices() || r.Subnet.IsValid() }
+	return rules.Restricted && (len(rules.Allow) == 0 || slices.ContainsFunc(rules.Allow, selective))
 }

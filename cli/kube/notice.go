@@ -19,8 +19,6 @@ func (t *translator) reportOthers() {
 			t.checkBinding(o, v.RoleRef)
 		case *rbacv1.Role, *rbacv1.ClusterRole:
 			t.noteHarmless(o, noAPI)
-		case *networkingv1.NetworkPolicy:
-			t.checkNetworkPolicy(o, &v.Spec)
 		case *networkingv1.Ingress:
 			t.noteIngress(o, &v.Spec)
 		case *corev1.PersistentVolume:
@@ -32,22 +30,6 @@ func (t *translator) reportOthers() {
 				o.at("").warn("no effect: no workload uses it")
 			}
 		}
-	}
-}
-
-func (t *translator) checkNetworkPolicy(o *object, spec *networkingv1.NetworkPolicySpec) {
-	const advice = "shoal would not enforce that: every task of the stack, and anyone at a published port, could connect; to accept this, add --ignore-kind NetworkPolicy"
-	ingress := len(spec.PolicyTypes) == 0 || slices.Contains(spec.PolicyTypes, networkingv1.PolicyTypeIngress)
-	selector := parseSelector(o.at("spec.podSelector"), &spec.PodSelector)
-	// A job without ports is a client, so there is nothing to protect.
-	ingress = ingress && slices.ContainsFunc(t.workloads, func(w *workload) bool { return w.matches(selector) && (!w.isJob() || len(w.containerPorts()) > 0) })
-	switch i := slices.IndexFunc(spec.Ingress, func(r networkingv1.NetworkPolicyIngressRule) bool { return len(r.From) > 0 }); {
-	case ingress && len(spec.Ingress) == 0:
-		o.at("spec.ingress").refuse("denies all sources, and %s", advice)
-	case ingress && i >= 0:
-		o.at("spec").item("ingress", i).at("from").refuse("restricts sources, and %s", advice)
-	default:
-		o.at("").warn("no effect: the tasks of the stack can connect to each other on all ports, and to the outside")
 	}
 }
 

@@ -141,7 +141,7 @@ func (p *podBuilder) names(c *swarm.ContainerSpec) {
 	switch {
 	case p.spec.HostNetwork:
 		task.Networks[0].Target = "host"
-		p.podSpec.at("hostNetwork").warn("the tasks are not on the stack's network, so they cannot resolve or be reached through Services")
+		p.podSpec.at("hostNetwork").warn("the tasks are not on the stack's network, so they cannot resolve Services")
 	case run.Identity == "":
 		c.Hostname = cmp.Or(p.spec.Hostname, hostname(p.meta.Name, len("-0123456789"))+hostnameSuffix)
 	}

@@ -10,6 +10,8 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 
+	networkingv1 "k8s.io/api/networking/v1"
+
 	"shoal/api/autoscale"
 	"shoal/api/schedspec"
 )
@@ -17,7 +19,7 @@ import (
 // defaultCPUPercent is the target of an autoscaler without metrics.
 const defaultCPUPercent = 80
 
-// applyPolicies attaches autoscalers and disruption budgets to their workloads.
+// applyPolicies attaches autoscalers, network policies and disruption budgets to their workloads.
 func (t *translator) applyPolicies() {
 	for o, hpa := range each[autoscalerV1](t) {
 		s := &hpa.Spec
@@ -29,6 +31,9 @@ func (t *translator) applyPolicies() {
 		policy, behavior := metrics(f, s.Metrics), valueOf(s.Behavior)
 		policy.Up, policy.Down = scalingRules(f.at("behavior.scaleUp"), valueOf(behavior.ScaleUp)), scalingRules(f.at("behavior.scaleDown"), valueOf(behavior.ScaleDown))
 		t.autoscale(f, s.ScaleTargetRef.Kind, s.ScaleTargetRef.Name, s.MinReplicas, s.MaxReplicas, policy)
+	}
+	for o, policy := range each[networkingv1.NetworkPolicy](t) {
+		t.applyNetworkPolicy(o, &policy.Spec)
 	}
 	for o, pdb := range each[policyv1.PodDisruptionBudget](t) {
 		t.budget(o.at("spec"), &pdb.Spec)

@@ -3,7 +3,9 @@ package kube
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/docker/docker/api/types/swarm"
 	appsv1 "k8s.io/api/apps/v1"
@@ -34,6 +36,7 @@ func (t *translator) applyServices() {
 			}
 			continue
 		}
+		backends = publishable(f, s, backends)
 		for i, port := range s.Spec.Ports {
 			publish(f.item("ports", i), s, port, backends, published)
 		}
@@ -41,23 +44,52 @@ func (t *translator) applyServices() {
 }
 
 func (t *translator) backends(f field, s *corev1.Service) []*workload {
-	oneOf(f.at("type"), s.Spec.Type, corev1.ServiceTypeClusterIP, corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer)
+	oneOf(f.at("type"), s.Spec.Type,
+		corev1.ServiceTypeClusterIP, corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer, corev1.ServiceTypeExternalName)
 	if ip := clusterIP(s); ip != "" && ip != corev1.ClusterIPNone {
 		f.at("clusterIP").warn("no effect: the cluster assigns the address")
 	}
-	found := slices.DeleteFunc(t.selected(labels.SelectorFromSet(s.Spec.Selector)), func(w *workload) bool { return w.pod.Spec.HostNetwork })
+	selector := maps.Clone(s.Spec.Selector)
+	delete(selector, appsv1.StatefulSetPodNameLabel)
+	delete(selector, appsv1.PodIndexLabel)
+	found := t.selected(labels.SelectorFromSet(selector))
+	if len(selector) < len(s.Spec.Selector) {
+		found = slices.DeleteFunc(found, func(w *workload) bool { return w.selectedPod(s) == "" })
+	}
 	switch {
 	case s.Spec.Type == corev1.ServiceTypeExternalName:
-		return nil
+		return t.aliasHolder(f, s)
 	case len(s.Spec.Selector) == 0:
 		f.at("selector").refuse("is required: a Service can only stand for workloads of its stack")
 		return nil
-	case s.Spec.Selector[appsv1.StatefulSetPodNameLabel]+s.Spec.Selector[appsv1.PodIndexLabel] != "":
-		f.at("selector").refuse("cannot select a single pod: use its name under the headless Service")
 	case len(found) == 0:
 		f.at("selector").warn("no effect: it matches no long-running workload on the stack's network")
 	}
 	return found
+}
+
+// aliasHolder returns the workload that stores an ExternalName. The name resolves even if it has no task.
+func (t *translator) aliasHolder(f field, s *corev1.Service) []*workload {
+	if s.Spec.ExternalName == "" {
+		f.at("externalName").refuse("is required for the type ExternalName")
+	}
+	for _, w := range t.workloads {
+		if w.hook == nil && !w.test && !w.pod.Spec.HostNetwork {
+			return []*workload{w}
+		}
+	}
+	f.at("externalName").warn("no effect: no workload is on the stack's network")
+	return nil
+}
+
+// selectedPod returns the hostname of the one replica of a StatefulSet that a Service selects, or "".
+func (w *workload) selectedPod(s *corev1.Service) string {
+	name := cmp.Or(s.Spec.Selector[appsv1.StatefulSetPodNameLabel], w.meta.Name+"-"+s.Spec.Selector[appsv1.PodIndexLabel])
+	ordinal, ours := strings.CutPrefix(name, w.meta.Name+"-")
+	if !ours || ordinal == "" || strings.Trim(ordinal, "0123456789") != "" || w.service.Run.Identity == "" || w.pod.Spec.HostNetwork {
+		return ""
+	}
+	return w.service.Run.Identity + "-" + ordinal
 }
 
 func clusterIP(s *corev1.Service) string {
@@ -65,10 +97,18 @@ func clusterIP(s *corev1.Service) string {
 }
 
 func (t *translator) endpoint(f field, s *corev1.Service, w *workload) api.Endpoint {
-	e := api.Endpoint{Name: s.Name, Headless: clusterIP(s) == corev1.ClusterIPNone}
+	e := api.Endpoint{Name: s.Name}
 	if namespace := t.namespace(f.object); namespace != t.stack {
 		e.Namespace = namespace
 	}
+	if s.Spec.Type == corev1.ServiceTypeExternalName {
+		e.ExternalName = s.Spec.ExternalName
+		return e
+	}
+	oneOf(f.at("sessionAffinity"), s.Spec.SessionAffinity, corev1.ServiceAffinityNone, corev1.ServiceAffinityClientIP)
+	e.Hostname = w.selectedPod(s)
+	e.Headless = clusterIP(s) == corev1.ClusterIPNone || e.Hostname != "" || w.pod.Spec.HostNetwork
+	e.SessionAffinity = s.Spec.SessionAffinity == corev1.ServiceAffinityClientIP && !e.Headless
 	unready := s.Spec.PublishNotReadyAddresses || s.Annotations[tolerateUnreadyAnnotation] == "true"
 	if e.PublishNotReady = unready && e.Headless; unready && !e.Headless {
 		f.at("publishNotReadyAddresses").warn("no effect: only a headless Service includes tasks that are not ready")
@@ -78,6 +118,9 @@ func (t *translator) endpoint(f field, s *corev1.Service, w *workload) api.Endpo
 		if target, ok := w.targetPort(at, port); ok {
 			e.Ports = append(e.Ports, api.EndpointPort{Name: port.Name, Protocol: protocol(at, port.Protocol), Port: portNumber(at.at("port"), port.Port), TargetPort: target})
 		}
+	}
+	if e.Headless && clusterIP(s) != corev1.ClusterIPNone && slices.ContainsFunc(e.Ports, api.EndpointPort.Translated) {
+		f.at("ports").warn("not forwarded: the name resolves to the pods of %s, so clients must connect to targetPort", w.meta.Name)
 	}
 	return e
 }
@@ -102,6 +145,21 @@ func publishedPort(s *corev1.Service, port corev1.ServicePort) int32 {
 		return cmp.Or(port.NodePort, port.Port)
 	}
 	return port.NodePort
+}
+
+// publishable returns the backends that the routing mesh can forward to.
+func publishable(f field, s *corev1.Service, backends []*workload) (kept []*workload) {
+	for _, w := range backends {
+		switch {
+		case w.pod.Spec.HostNetwork:
+			f.at("type").warn("no effect on %s %s, which already listens on its nodes", w.kind, w.meta.Name)
+		case w.selectedPod(s) != "":
+			f.at("selector").refuse("a published port cannot select a single pod: use type ClusterIP, or a hostPort")
+		default:
+			kept = append(kept, w)
+		}
+	}
+	return kept
 }
 
 // publish adds a port to the routing mesh, which forwards it to one service.

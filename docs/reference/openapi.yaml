@@ -294,8 +294,12 @@ components:
       type: object
     api.Endpoint:
       properties:
+        ExternalName:
+          type: string
         Headless:
           type: boolean
+        Hostname:
+          type: string
         Name:
           type: string
         Namespace:
@@ -306,6 +310,8 @@ components:
           nullable: true
           type: array
         PublishNotReady:
+          type: boolean
+        SessionAffinity:
           type: boolean
       type: object
     api.EndpointPort:
@@ -563,6 +569,8 @@ components:
           $ref: '#/components/schemas/swarm.ServiceMode'
         Name:
           type: string
+        NetworkPolicy:
+          $ref: '#/components/schemas/netpolicy.Policy'
         Networks:
           items:
             $ref: '#/components/schemas/swarm.NetworkAttachmentConfig'
@@ -1579,6 +1587,60 @@ components:
           type: boolean
         Subpath:
           type: string
+      type: object
+    netpolicy.Policy:
+      properties:
+        Egress:
+          $ref: '#/components/schemas/netpolicy.Rules'
+        Ingress:
+          $ref: '#/components/schemas/netpolicy.Rules'
+      type: object
+    netpolicy.Port:
+      properties:
+        First:
+          format: int64
+          type: integer
+        Last:
+          format: int64
+          type: integer
+        Protocol:
+          type: string
+      type: object
+    netpolicy.Rule:
+      properties:
+        Except:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Labels:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Name:
+          type: string
+        Ports:
+          items:
+            $ref: '#/components/schemas/netpolicy.Port'
+          nullable: true
+          type: array
+        Service:
+          type: string
+        Stack:
+          type: string
+        Subnet:
+          type: string
+      type: object
+    netpolicy.Rules:
+      properties:
+        Allow:
+          items:
+            $ref: '#/components/schemas/netpolicy.Rule'
+          nullable: true
+          type: array
+        Restricted:
+          type: boolean
       type: object
     network.ConfigReference:
       nullable: true
@@ -7025,6 +7087,40 @@ paths:
         default:
           $ref: '#/components/responses/Error'
       summary: Explain the state of a service, task or node
+      tags:
+        - diagnostics
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+        - viewer
+      x-verb: get
+  /shoal/v1/why/{id}/connection:
+    get:
+      operationId: WhyConnection
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - description: SERVICE:PORT[/PROTOCOL] or ADDRESS:PORT[/PROTOCOL].
+          in: query
+          name: to
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/api.Why'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Explain whether a service or an address may connect to a service
       tags:
         - diagnostics
       x-roles:

@@ -15,6 +15,7 @@ func TestCharts(t *testing.T) {
 	s := harness.FormSite(t, 3, 1)
 	harness.Available(t, s.LoadDebianImages(t.Context(), debian.Redis()))
 	s.Parallel(t, harness.Scenarios{
+		"Exporter":         exporter,
 		"Hooks":            releases,
 		"RollbackWithData": rollbackWithData,
 		"Manifests":        manifests,

@@ -38,6 +38,7 @@ func TestEndpoints(t *testing.T) {
 				task.Served(t, harness.At(vip, 80), "hello")
 			}
 		}},
+		{"policy", networkPolicy},
 		{"update", endpointUpdate},
 		{"daemon stopped", func(t *testing.T, s *harness.Site, task harness.Namespace) {
 			harness.Hold(t, time.Second) // for the standby process to get the last change

@@ -14,6 +14,7 @@ import (
 	"shoal/api/appspec"
 	"shoal/api/autoscale"
 	"shoal/api/jobspec"
+	"shoal/api/netpolicy"
 	"shoal/api/runspec"
 	"shoal/api/schedspec"
 	"shoal/api/stackspec"
@@ -111,6 +112,9 @@ func TestEveryWritePathAppliesEveryRule(t *testing.T) {
 		{both, "TaskTemplate.ContainerSpec.Dir", "absolute path", func(s *api.ServiceSpec) { s.TaskTemplate.ContainerSpec.Dir = "x" }},
 		{both, "Run.ShmSize", "SHM size", func(s *api.ServiceSpec) { s.Run = &runspec.Spec{ShmSize: -1} }},
 		{both, "Endpoints", "invalid Endpoints", func(s *api.ServiceSpec) { s.Endpoints = []api.Endpoint{{Name: "_"}} }},
+		{both, "NetworkPolicy.Egress.Allow[0]", "write each label", func(s *api.ServiceSpec) {
+			s.NetworkPolicy = &netpolicy.Policy{Egress: netpolicy.Rules{Restricted: true, Allow: []netpolicy.Rule{{Labels: []string{"a==b"}}}}}
+		}},
 		{both, "Rebalance", "invalid Rebalance", func(s *api.ServiceSpec) { s.Rebalance = new("often") }},
 		{both, "TaskTemplate.Networks", "ingress network", func(s *api.ServiceSpec) { s.TaskTemplate.Networks[0].Target = "ingress" }},
 		{both, "TaskTemplate.Networks", "network absent", func(s *api.ServiceSpec) { s.TaskTemplate.Networks[0].Target = "absent" }},

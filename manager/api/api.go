@@ -227,6 +227,7 @@ func (a *API) Routes() []Route {
 	add("GET", "/shoal/v1/join-token/{role}", a.withView(a.lateToken))
 	add("GET", "/shoal/v1/audit", a.withView(a.listAudits))
 	add("GET", "/shoal/v1/why/{id}", reader(a, a.why))
+	add("GET", "/shoal/v1/why/{id}/connection", reader(a, whyConnection))
 	add("GET", "/shoal/v1/services/{id}/revisions", inspector(a, query.FindService, query.RevisionsOf))
 	add("POST", "/shoal/v1/services/{id}/rollback", a.rollBackService)
 	add("POST", "/shoal/v1/services/{id}/run", withBody(a.createOneOff))

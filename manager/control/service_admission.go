@@ -35,6 +35,7 @@ func rules() []rule {
 		{check: func(a *admission) error { return resolveValues(a.view, &a.Spec, a.Known) }},
 		{check: (*admission).checkName},
 		{check: (*admission).checkOneOff},
+		{check: (*admission).checkNetworkPolicy},
 		{check: (*admission).checkNamedResources, skipOnRollback: true},
 		{check: func(a *admission) error { return CheckAutoscale(a.view, &a.Service, a.old) }, skipOnRollback: true},
 		{check: (*admission).checkCycle, skipOnRollback: true},
@@ -107,5 +108,5 @@ func Warnings(v *state.View, spec *api.ServiceSpec) []string {
 // SpecWarnings names the settings of a valid spec that have no effect.
 func SpecWarnings(v *state.View, spec *api.ServiceSpec) []string {
 	return slices.Concat(validate.ServiceWarnings(&spec.ServiceSpec), validate.NetworkWarnings(spec), validate.ClusterPortWarnings(v, spec),
-		validate.EndpointWarnings(v, spec), jobWarnings(v, spec), schedulingWarnings(spec))
+		validate.EndpointWarnings(v, spec), jobWarnings(v, spec), schedulingWarnings(spec), policyWarnings(v, spec))
 }

@@ -136,7 +136,18 @@ func serviceOf(s *state.Service) (service assignment.Service, published, ok bool
 	if s == nil {
 		return assignment.Service{}, false, false
 	}
-	service = assignment.Service{ID: s.ID, Name: s.Spec.Name, Stack: s.Spec.Labels[stackLabel], Endpoints: s.Endpoints}
+	service = assignment.Service{ID: s.ID, Name: s.Spec.Name, Stack: s.Spec.Labels[stackLabel]}
+	service.Policy, service.Labels = s.NetworkPolicy, s.Peer().Labels
+	if s.OneOff != nil {
+		service.PolicyOwner = s.OneOff.ServiceID
+	}
+	for _, e := range s.Endpoints {
+		if e.Hostname+e.ExternalName == "" {
+			service.Endpoints = append(service.Endpoints, e)
+		} else {
+			service.OtherEndpoints = append(service.OtherEndpoints, e)
+		}
+	}
 	service.DNSRR = s.Spec.EndpointSpec != nil && s.Spec.EndpointSpec.Mode == swarm.ResolutionModeDNSRR
 	setAutoscaling(&service, s)
 	for _, n := range s.Spec.TaskTemplate.Networks {
@@ -277,7 +288,11 @@ func (s scope) network(id string) (assignment.Network, bool) {
 }
 
 func (s scope) service(id string) (assignment.Service, bool) {
-	service, published, ok := serviceOf(s.view.Service(id))
+	stored := s.view.Service(id)
+	service, published, ok := serviceOf(stored)
+	if networkID := namingNetwork(s.view, stored); networkID != "" {
+		service.Networks, service.DNSRR, service.Hosts = []assignment.ServiceNetwork{{NetworkID: networkID}}, true, servingHosts(s.view, id)
+	}
 	service.Networks = kept(service.Networks, func(n assignment.ServiceNetwork) bool { return s.on.has(n.NetworkID) })
 	return service, ok && (published || len(service.Networks) > 0)
 }

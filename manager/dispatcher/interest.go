@@ -47,6 +47,7 @@ func (h *hub) fabricLocked(events []state.Event) {
 			newer, _ := e.New.(*state.Task)
 			h.taskLocked(older, newer, nodes)
 			h.supersededLocked(older, newer)
+			h.hostTaskLocked(older, newer)
 		case *state.Attachment:
 			older, _ := e.Old.(*state.Attachment)
 			newer, _ := e.New.(*state.Attachment)
@@ -55,10 +56,13 @@ func (h *hub) fabricLocked(events []state.Event) {
 			older, _ := e.Old.(*state.Service)
 			newer, _ := e.New.(*state.Service)
 			h.serviceLocked(older, newer)
+			h.hostServiceLocked(older)
+			h.hostServiceLocked(newer)
 		case *state.Node:
 			older, _ := e.Old.(*state.Node)
 			newer, _ := e.New.(*state.Node)
 			h.peerLocked(older, newer)
+			h.hostNodeLocked(older, newer)
 		case *state.Network:
 			older, _ := e.Old.(*state.Network)
 			newer, _ := e.New.(*state.Network)
@@ -259,6 +263,7 @@ func (h *hub) joinLocked(s *session, networkID string) {
 func (h *hub) touchNetworkLocked(s *session, id string) {
 	m := &s.mail.fabric
 	touch(&m.networks, id)
+	m.touchHostServices(h.view, id)
 	for svc := range h.view.ServicesOfNetwork(id) {
 		touch(&m.services, svc.ID)
 	}
@@ -349,6 +354,7 @@ func (s scope) everything() fabricMail {
 	}
 	for _, id := range networks {
 		m.networks[id] = true
+		m.touchHostServices(s.view, id)
 		for svc := range s.view.ServicesOfNetwork(id) {
 			m.services[svc.ID] = true
 		}

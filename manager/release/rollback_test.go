@@ -11,8 +11,11 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"github.com/docker/docker/api/types/container"
+
 	"shoal/api"
 	"shoal/api/appspec"
+	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
@@ -36,6 +39,7 @@ func (c *cluster) finalize() {
 	root := *c.store.View().Cluster()
 	root.FeatureLevel = state.Level
 	c.store.Put(&root)
+	c.wait(time.Minute)
 }
 
 // changeStack sends a deploy or a rollback, and returns the phase that it ends in.
@@ -218,5 +222,22 @@ func TestRollbackLeavesACompletedServiceAlone(t *testing.T) {
 		if started := c.starts(); strings.Contains(started, "migrate:0") || c.serving() != "web:1" {
 			t.Errorf("web runs %q after %s", c.serving(), started)
 		}
+	})
+}
+
+func TestNewerTranslationRunsNoJobAgain(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.upgradeNodes()
+		deploy := func(n int, check *container.HealthConfig) string {
+			spec := numbered(n)
+			job := &spec.Services[2]
+			job.Run, job.TaskTemplate.ContainerSpec.Healthcheck = &runspec.Spec{MainName: "migrate"}, check
+			c.changeStack("", stackspec.Deploy{Spec: spec})
+			return c.starts()
+		}
+		off := &container.HealthConfig{Test: []string{"NONE"}}
+		c.contains(deploy(1, nil), "migrate:1")
+		c.equal("started", deploy(1, off), "")
+		c.contains(deploy(2, off), "migrate:2")
 	})
 }

@@ -6,15 +6,7 @@ import (
 	"time"
 
 	"shoal/api/appspec"
-	"shoal/raftstore/state"
 )
-
-func (c *cluster) raiseLevel() {
-	root := *c.store.View().Cluster()
-	root.FeatureLevel = state.Level
-	c.store.Put(&root)
-	c.wait(time.Minute)
-}
 
 func waitAfterHooks(d *appspec.Deploy) { d.Wait = appspec.WaitAfterHooks }
 
@@ -22,7 +14,7 @@ func TestPostHookRunsBeforeTheServicesAreReady(t *testing.T) {
 	run(t, func(c *cluster) {
 		request := c.deploy(chart("web:1", hook("schema", "job", 0, appspec.PostInstall)), waitAfterHooks)
 		c.refused(shop, request, "requires feature level 3")
-		c.raiseLevel()
+		c.finalize()
 		c.locked(func() { c.failing = []string{"web:1"} })
 		c.start("", request)
 		c.wait(30 * time.Second)
@@ -36,7 +28,7 @@ func TestPostHookRunsBeforeTheServicesAreReady(t *testing.T) {
 
 func TestPostHookThatNeedsTheServicesRunsAgain(t *testing.T) {
 	run(t, func(c *cluster) {
-		c.raiseLevel()
+		c.finalize()
 		c.locked(func() { c.failing = []string{"job"} })
 		c.start("", c.deploy(chart("web:1", hook("seed", "job", 0, appspec.PostInstall)), waitAfterHooks))
 		op := c.finish(func() {
@@ -55,7 +47,7 @@ func TestPostHookThatNeedsTheServicesRunsAgain(t *testing.T) {
 
 func TestOperationsWithoutWaiting(t *testing.T) {
 	run(t, func(c *cluster) {
-		c.raiseLevel()
+		c.finalize()
 		first := chart("broken")
 		first.Settings = &appspec.Settings{IgnoreKinds: []string{"Widget"}}
 		c.refused(shop, c.deploy(first, func(d *appspec.Deploy) { d.Wait = "soon" }), "invalid Wait")

@@ -61,6 +61,9 @@ func (n *nodeInfo) missingCapabilities(d *demand) (missing []string) {
 			missing = append(missing, name)
 		}
 	}
+	if d.rules != nil && d.rules.networkPolicy && !slices.Contains(n.node.Capabilities, assignment.CapabilityNetworkPolicy) {
+		missing = append(missing, assignment.CapabilityNetworkPolicy)
+	}
 	return missing
 }
 

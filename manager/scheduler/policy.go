@@ -23,6 +23,8 @@ type rules struct {
 	required  constraint.Terms
 	preferred []preference
 	affinity  []*affinity
+	// networkPolicy is set if the node must enforce one.
+	networkPolicy bool
 
 	counted  uint64      // the rank's changes when the tasks were counted
 	replaced *state.Task // not counted: a task and its replacement are one replica
@@ -51,10 +53,12 @@ func (s *nodeSet) current(key revisionKey) *demand {
 
 func (s *nodeSet) rulesOf(serviceID string) *rules {
 	svc := s.view.Service(serviceID)
-	if svc == nil || svc.Scheduling == nil && len(s.affine) == 0 {
+	owner := s.view.PolicyOwner(serviceID)
+	networkPolicy := owner != nil && owner.NetworkPolicy != nil
+	if svc == nil || svc.Scheduling == nil && len(s.affine) == 0 && !networkPolicy {
 		return nil
 	}
-	r := &rules{nodes: s, policy: svc.Scheduling, required: svc.Scheduling.RequiredNodes()}
+	r := &rules{nodes: s, policy: svc.Scheduling, required: svc.Scheduling.RequiredNodes(), networkPolicy: networkPolicy}
 	if p := svc.Scheduling; p != nil {
 		for _, term := range p.NodeAffinity {
 			if term.Weight > 0 {
@@ -71,7 +75,7 @@ func (s *nodeSet) rulesOf(serviceID string) *rules {
 		imposed = append(imposed, imposedBy(other, svc)...)
 	}
 	slices.SortStableFunc(imposed, func(a, b *affinity) int { return cmp.Compare(a.Services[0], b.Services[0]) })
-	if r.affinity = append(r.affinity, imposed...); r.policy == nil && len(imposed) == 0 {
+	if r.affinity = append(r.affinity, imposed...); r.policy == nil && len(imposed) == 0 && !networkPolicy {
 		return nil
 	}
 	return r
@@ -86,7 +90,8 @@ func (s *nodeSet) applyService(e state.Event) (relevant bool) {
 	if after != nil {
 		s.noteAffinity(after)
 	}
-	return before != nil && before.Scheduling != nil || after != nil && after.Scheduling != nil || after == nil && len(s.affine) > 0
+	return before != nil && (before.Scheduling != nil || before.NetworkPolicy != nil) ||
+		after != nil && after.Scheduling != nil || after == nil && len(s.affine) > 0
 }
 
 func (s *nodeSet) noteAffinity(svc *state.Service) {

@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -9,6 +10,8 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/assignment"
+	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
@@ -45,11 +48,29 @@ func validateNamedEndpoints(endpoints []api.Endpoint) error {
 		case ports > maxEndpointPorts:
 			return apierr.Invalid("invalid %s.Ports: the endpoints of a service can have at most %d ports", field, maxEndpointPorts)
 		}
-		if err := validateEndpointPorts(field, e.Ports, isLabel); err != nil {
+		if err := cmp.Or(validateEndpointTarget(field, e, isLabel), validateEndpointPorts(field, e.Ports, isLabel)); err != nil {
 			return err
 		}
 	}
 	return validateForwarding(endpoints)
+}
+
+func validateEndpointTarget(field string, e api.Endpoint, isLabel func(string) bool) error {
+	const maxName = 253
+	labels := strings.Split(strings.ToLower(strings.ReplaceAll(strings.TrimSuffix(e.ExternalName, "."), "_", "x")), ".")
+	switch {
+	case e.Hostname != "" && (!e.Headless || !isLabel(e.Hostname)):
+		return apierr.Invalid("invalid %s.Hostname %q: make the endpoint headless, and %s", field, e.Hostname, labelRule)
+	case e.SessionAffinity && e.Headless:
+		return apierr.Invalid("invalid %s.SessionAffinity: the clients of a headless endpoint choose their task; remove one of the two", field)
+	case e.ExternalName == "":
+	case e.Headless || e.SessionAffinity || len(e.Ports) > 0:
+		return apierr.Invalid("invalid %s.ExternalName: an alias takes no option but a namespace; remove the others", field)
+	case len(e.ExternalName) > maxName, slices.ContainsFunc(labels, func(label string) bool { return !isLabel(label) }),
+		strings.Trim(e.ExternalName, "0123456789.") == "":
+		return apierr.Invalid("invalid %s.ExternalName %q: use a DNS name, such as db.example.com", field, e.ExternalName)
+	}
+	return nil
 }
 
 func validateEndpointPorts(endpoint string, ports []api.EndpointPort, isLabel func(string) bool) error {
@@ -103,20 +124,29 @@ func EndpointWarnings(v *state.View, spec *api.ServiceSpec) (warnings []string) 
 	warn := func(format string, args ...any) {
 		warnings = append(warnings, "service "+spec.Name+": "+fmt.Sprintf(format, args...))
 	}
-	if !slices.ContainsFunc(spec.TaskTemplate.Networks, func(n swarm.NetworkAttachmentConfig) bool { return !state.Predefined(n.Target) }) {
+	onHost := spec.Labels[stackspec.Label] != "" && len(spec.TaskTemplate.Networks) > 0 && spec.TaskTemplate.Networks[0].Target == "host"
+	if !onHost && !slices.ContainsFunc(spec.TaskTemplate.Networks, func(n swarm.NetworkAttachmentConfig) bool { return !state.Predefined(n.Target) }) {
 		warn("endpoints have no effect without an overlay network")
 	}
 	dnsrr := query.Deref(spec.EndpointSpec).Mode == swarm.ResolutionModeDNSRR
+	capability := assignment.CapabilityEndpoints
 	for _, e := range spec.Endpoints {
+		if onHost || e.SessionAffinity || e.Hostname+e.ExternalName != "" {
+			capability = assignment.CapabilityNetworkPolicy
+		}
 		switch {
 		case e.Headless:
+		case onHost && slices.ContainsFunc(e.Ports, api.EndpointPort.Translated):
+			warn("endpoint %s resolves to the nodes and does not forward ports: connect to the target ports", e.Name)
+		case e.SessionAffinity && (dnsrr || onHost):
+			warn("endpoint %s has no session affinity, because the service has no virtual IP", e.Name)
 		case dnsrr && slices.ContainsFunc(e.Ports, api.EndpointPort.Translated):
 			warn("endpoint %s does not forward ports, because endpoint mode dnsrr has no virtual IP: use mode vip", e.Name)
 		case !dnsrr && e.PublishNotReady:
 			warn("endpoint %s is not headless, so it sends traffic to ready tasks only", e.Name)
 		}
 	}
-	if old := query.NodesWithoutEndpoints(v); len(old) > 0 {
+	if old := query.NodesWithout(v, capability); len(old) > 0 {
 		warn("containers on %s cannot use its endpoints until shoal is upgraded there", strings.Join(old, ", "))
 	}
 	return warnings

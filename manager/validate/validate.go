@@ -34,6 +34,7 @@ func checkWithoutRun(s *api.ServiceSpec) error {
 		apierr.At("Rebalance", validateRebalance((*state.Rebalance)(s.Rebalance))),
 		apierr.At("Scheduling", checkScheduling(s.Scheduling)),
 		apierr.At("Endpoints", validateNamedEndpoints(s.Endpoints)),
+		apierr.At("NetworkPolicy", checkNetworkPolicy(s.NetworkPolicy)),
 		apierr.At("Autoscale", autoscaleErr),
 		apierr.At("DependsOn", dependencyErr),
 	)

@@ -26,6 +26,8 @@ type query struct {
 	msg    miekg.Msg
 	client *Client
 	stream bool // TCP: an answer may have any size
+	// aliases lead from the name that the client asked for to the one in msg.
+	aliases []miekg.RR
 }
 
 func (q *query) question() miekg.Question { return q.msg.Question[0] }
@@ -45,9 +47,9 @@ func (s *Server) answer(packet []byte, from netip.Addr, stream bool) (reply []by
 		return q.fail(packet, rcode), nil
 	}
 	name := strings.TrimSuffix(lower(q.question().Name), ".")
-	f := table.find(q.client, name)
+	f := q.followAliases(table, table.find(q.client, name))
 	if f.verdict == foreign {
-		if q.client.CustomDNS {
+		if q.client.CustomDNS && q.aliases == nil {
 			return q.fail(packet, miekg.RcodeRefused), nil
 		}
 		if !q.client.NoForward {
@@ -216,6 +218,7 @@ func (q *query) size() int {
 
 // pack makes bytes of an answer, cut to what fits.
 func (q *query) pack(m *miekg.Msg) []byte {
+	q.prependAliases(m)
 	m.Truncate(q.size())
 	b, err := m.Pack()
 	if err != nil {
@@ -239,6 +242,9 @@ func (q *query) fail(packet []byte, rcode int) []byte {
 
 // relay turns a resolver's answer into one for q.
 func (q *query) relay(reply []byte) []byte {
+	if q.aliases != nil {
+		return q.relayAliased(reply)
+	}
 	if !q.stream && len(reply) > q.room() { // the resolver was told how much it may send
 		m := q.reply(miekg.RcodeSuccess)
 		m.Truncated = true

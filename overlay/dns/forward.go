@@ -65,6 +65,13 @@ func (f *forwarder) exit() { <-f.room }
 // that this server answers on: asking there would be asking ourselves.
 func (s *Server) ask(ctx context.Context, q *query, packet []byte, own netip.Addr) []byte {
 	start := time.Now()
+	if q.aliases != nil {
+		var err error
+		packet, err = q.msg.Pack()
+		if err != nil {
+			return s.failed(q)
+		}
+	}
 	servers := q.client.Upstreams
 	if servers == nil {
 		servers = s.forward.conf.servers(start)

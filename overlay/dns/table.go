@@ -2,6 +2,7 @@ package dns
 
 import (
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -26,6 +27,8 @@ type Client struct {
 	// CustomDNS is set for a container with --dns servers. Other names are refused,
 	// so the engine asks those servers, from inside the container's networks.
 	CustomDNS bool
+	// OwnZones is the number of Zones before those of other stacks, which do not stand in for an absent name.
+	OwnZones int
 }
 
 // Zone is the names on one network.
@@ -48,6 +51,8 @@ type Zone struct {
 	Absent map[string]bool
 	// Domains are like Table.Suffixes, for the clients of this zone.
 	Domains []string
+	// CNAME has the targets of the Names that are aliases.
+	CNAME map[string]string
 }
 
 type verdict int
@@ -65,14 +70,18 @@ type found struct {
 	srv     []SRV
 	zone    *Zone // of srv
 	ptr     string
+	cname   string
 	apex    string // of missing: the domain of ours that it would be in; "": the root
 }
 
 // find looks a name up for a client; it is in lower case, without a final dot.
 func (t *Table) find(c *Client, name string) found {
-	for _, z := range c.Zones {
+	for i, z := range c.Zones {
+		if i == c.OwnZones && slices.ContainsFunc(c.Zones[:i], func(own *Zone) bool { return own.Absent[name] }) {
+			break
+		}
 		if addrs, ok := z.lookup(z.Names, name); ok {
-			return found{verdict: exists, addrs: addrs, srv: z.SRV[name], zone: z}
+			return found{verdict: exists, addrs: addrs, srv: z.SRV[name], zone: z, cname: z.CNAME[name]}
 		}
 	}
 	for _, z := range c.Zones {

@@ -105,16 +105,19 @@ func (f *Filter) Apply(w Want) (Result, error) {
 func narrow(before, after Want) (b, a Want) {
 	b, a = before, after
 	b.VIPs, a.VIPs = trim(b.VIPs, a.VIPs, func(x, y VIP) bool {
-		return x.Addr == y.Addr && x.Bridge == y.Bridge && x.Demand == y.Demand && slices.Equal(x.Backends, y.Backends) && slices.Equal(x.Ports, y.Ports)
+		return x.Addr == y.Addr && x.Bridge == y.Bridge && x.Demand == y.Demand && x.Affinity == y.Affinity &&
+			slices.Equal(x.Backends, y.Backends) && slices.Equal(x.Ports, y.Ports)
 	})
 	b.Ports, a.Ports = trim(b.Ports, a.Ports, func(x, y Port) bool {
-		return x.Port == y.Port && x.Last == y.Last && x.Protocol == y.Protocol && x.Demand == y.Demand && slices.Equal(x.Backends, y.Backends)
+		return x.Port == y.Port && x.Last == y.Last && x.Protocol == y.Protocol && x.Demand == y.Demand && x.Affinity == y.Affinity &&
+			slices.Equal(x.Backends, y.Backends)
 	})
 	equal := func(x, y netip.Addr) bool { return x == y }
 	if slices.EqualFunc(b.Groups, a.Groups, slices.Equal) { // groups overlap, so they cannot be trimmed
 		b.Groups, a.Groups = nil, nil
 	}
 	b.Counters, a.Counters = trim(b.Counters, a.Counters, func(x, y string) bool { return x == y })
+	b.Policies, a.Policies = trim(b.Policies, a.Policies, Policy.equal)
 	b.Local, a.Local = trim(b.Local, a.Local, equal)
 	b.Known, a.Known = trim(b.Known, a.Known, equal)
 	return b, a
@@ -133,6 +136,7 @@ func trim[T any](a, b []T, equal func(x, y T) bool) (x, y []T) {
 // sameFrame reports whether two wants differ in elements and backends alone.
 func sameFrame(a, b Want) bool {
 	return a.MeshBridge == b.MeshBridge && a.MeshLink == b.MeshLink && a.TunnelLink == b.TunnelLink && a.Queues == b.Queues &&
+		a.GuardMesh == b.GuardMesh && (len(a.Policies) == 0) == (len(b.Policies) == 0) &&
 		a.Port == b.Port && a.SealedPort == b.SealedPort && a.Resolver == b.Resolver && slices.Equal(a.MeshPools, b.MeshPools) && slices.Equal(a.Homes, b.Homes)
 }
 

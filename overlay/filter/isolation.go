@@ -54,6 +54,18 @@ func (b *batch) isolate(w Want) {
 	input(notProto(unix.IPPROTO_ICMP), notProto(unix.IPPROTO_ICMPV6), drop())
 }
 
+func addBridges(add func(set string, key []byte), w Want) {
+	for _, name := range w.Bridges {
+		add(setBridges, append(linkName(name), linkName(name)...))
+	}
+	for _, name := range w.Internal {
+		add(setInternal, linkName(name))
+	}
+	for _, name := range w.PolicyBridges {
+		add(setPolicyBridges, linkName(name))
+	}
+}
+
 // addPairs adds each source and destination within a group to the set of their family.
 func addPairs(add func(set string, key []byte), groups [][]netip.Addr) {
 	for _, group := range groups {

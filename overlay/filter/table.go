@@ -130,6 +130,7 @@ func shapes() map[string]nftables.Set {
 		m[f.startingOn] = m[f.vipSet]
 	}
 	addStaleShapes(m)
+	addPolicyShapes(m)
 	return m
 }
 
@@ -180,6 +181,7 @@ func (b *batch) build(w Want, counts map[string]uint64) {
 	b.refuseRest()
 	b.forward(w)
 	b.isolate(w)
+	b.enforcePolicies(w)
 }
 
 // guard keeps out what must not come in, before connections are tracked.
@@ -327,12 +329,7 @@ func elementsOf(w Want) map[string][]nftables.SetElement {
 			add(setAllVIPs6, v.Addr.AsSlice())
 		}
 	}
-	for _, name := range w.Bridges {
-		add(setBridges, append(linkName(name), linkName(name)...))
-	}
-	for _, name := range w.Internal {
-		add(setInternal, linkName(name))
-	}
+	addBridges(add, w)
 	for _, p := range w.Ports {
 		for _, key := range portTarget(p).keys {
 			add(setPorts, key)

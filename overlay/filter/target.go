@@ -22,11 +22,14 @@ type target struct {
 	backends []netip.AddrPort // port 0: the one that was asked for
 	ports    []PortMap
 	Demand
+	affinity bool
+	policy   Policy // if it has an address, the chain filters instead
 }
 
 func vipTarget(v VIP) target {
 	f := familyOf(v.Addr)
 	t := target{chain: "vip-" + hex.EncodeToString(v.Addr.AsSlice()), verdicts: f.vips, keys: [][]byte{v.Addr.AsSlice()}, ports: v.Ports, Demand: v.Demand}
+	t.affinity = v.Affinity
 	for _, b := range v.Backends {
 		t.backends = append(t.backends, netip.AddrPortFrom(b, 0))
 	}
@@ -34,7 +37,7 @@ func vipTarget(v VIP) target {
 }
 
 func portTarget(p Port) target {
-	t := target{chain: fmt.Sprintf("port-%s-%d", p.Protocol, p.Port), verdicts: mapPort, backends: p.Backends, Demand: p.Demand}
+	t := target{chain: fmt.Sprintf("port-%s-%d", p.Protocol, p.Port), verdicts: mapPort, backends: p.Backends, Demand: p.Demand, affinity: p.Affinity}
 	if p.Last != 0 {
 		t.chain += fmt.Sprintf("-%d", p.Last)
 	}
@@ -45,7 +48,8 @@ func portTarget(p Port) target {
 }
 
 func (t target) equal(o target) bool {
-	return t.Demand == o.Demand && slices.Equal(t.backends, o.backends) && slices.Equal(t.ports, o.ports)
+	return t.Demand == o.Demand && slices.Equal(t.backends, o.backends) && slices.Equal(t.ports, o.ports) &&
+		t.affinity == o.affinity && t.policy.equal(o.policy)
 }
 
 // targetsOf are all targets by the name of their chain.
@@ -57,6 +61,10 @@ func targetsOf(w Want) map[string]target {
 	}
 	for _, p := range w.Ports {
 		t := portTarget(p)
+		m[t.chain] = t
+	}
+	for _, p := range w.Policies {
+		t := policyTarget(p)
 		m[t.chain] = t
 	}
 	return m
@@ -91,6 +99,10 @@ func (b *batch) changeTarget(t target) {
 // of them by chance. What leads to the chain has looked at the protocol.
 func (b *batch) choose(t target) {
 	c := &nftables.Chain{Name: t.chain, Table: b.table}
+	if t.policy.Addr.IsValid() {
+		b.allow(c, t.policy)
+		return
+	}
 	b.observe(c, t)
 	for _, f := range families() {
 		var list []netip.AddrPort
@@ -110,9 +122,10 @@ func (b *batch) choose(t target) {
 			second = f.second
 		}
 		if len(t.ports) > 0 {
-			b.conn.AddRule(&nftables.Rule{Table: b.table, Chain: c, Exprs: rule(b.mapPorts(t.ports, f.second), b.pick(f, list, 0), dnat(f, f.second))})
+			forward := rule(b.mapPorts(t.ports, f.second), b.pick(f, list, 0, t.affinity), dnat(f, f.second))
+			b.conn.AddRule(&nftables.Rule{Table: b.table, Chain: c, Exprs: forward})
 		}
-		b.conn.AddRule(&nftables.Rule{Table: b.table, Chain: c, Exprs: rule(match, b.pick(f, list, second), dnat(f, second))})
+		b.conn.AddRule(&nftables.Rule{Table: b.table, Chain: c, Exprs: rule(match, b.pick(f, list, second, t.affinity), dnat(f, second))})
 	}
 }
 
@@ -129,13 +142,17 @@ func (b *batch) mapPorts(ports []PortMap, second uint32) []expr.Any {
 }
 
 // pick puts the address of a backend into reg, and its port into second.
-func (b *batch) pick(f family, list []netip.AddrPort, second uint32) []expr.Any {
+func (b *batch) pick(f family, list []netip.AddrPort, second uint32, affinity bool) []expr.Any {
 	if len(list) == 1 {
 		one := []expr.Any{&expr.Immediate{Register: reg, Data: list[0].Addr().AsSlice()}}
 		if second != 0 {
 			one = append(one, &expr.Immediate{Register: second, Data: binary.BigEndian.AppendUint16(nil, list[0].Port())})
 		}
 		return one
+	}
+	index := []expr.Any{&expr.Numgen{Register: reg, Modulus: uint32(len(list)), Type: unix.NFT_NG_RANDOM}} //nolint:gosec // small
+	if affinity {
+		index, list = clientBucket(f), assignBuckets(list)
 	}
 	data := f.addr
 	if second != 0 {
@@ -151,6 +168,5 @@ func (b *batch) pick(f family, list []netip.AddrPort, second uint32) []expr.Any 
 		elements = append(elements, nftables.SetElement{Key: binaryutil.NativeEndian.PutUint32(uint32(i)), Val: value}) //nolint:gosec // small
 	}
 	b.note(b.conn.AddSet(m, elements))
-	random := &expr.Numgen{Register: reg, Modulus: uint32(len(list)), Type: unix.NFT_NG_RANDOM} //nolint:gosec // small
-	return rule([]expr.Any{random}, mapped(m))
+	return rule(index, mapped(m))
 }

@@ -58,6 +58,12 @@ type Want struct {
 	Queues bool
 	// Starting are local addresses whose new connections go to a queue.
 	Starting []Starting
+
+	// Policies have each address at most once for a direction. PolicyBridges are the bridges of those addresses.
+	Policies      []Policy
+	PolicyBridges []string
+	// GuardMesh drops the connections of ingress interfaces that are not in Local yet, because their task may have a policy.
+	GuardMesh bool
 }
 
 // Demand says how new connections to a VIP or Port are observed.
@@ -81,6 +87,7 @@ type VIP struct {
 	Bridge   string // the only interface on which it is reachable; empty: MeshBridge
 	Ports    []PortMap
 	Demand
+	Affinity bool // each client address goes to one backend
 }
 
 // PortMap forwards a port of a VIP to another port of its backends.
@@ -99,6 +106,7 @@ type Port struct {
 	// its Backends are 0.
 	Last uint16
 	Demand
+	Affinity bool // each client address goes to one backend
 }
 
 // Home is a node's address and its gateway network of the same family.

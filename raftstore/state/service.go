@@ -11,6 +11,7 @@ import (
 	"shoal/api"
 	"shoal/api/autoscale"
 	"shoal/api/jobspec"
+	"shoal/api/netpolicy"
 	"shoal/api/runspec"
 	"shoal/api/schedspec"
 )
@@ -53,6 +54,8 @@ type Service struct {
 	OneOff *OneOff `json:",omitempty" level:"3"`
 	// CompletedRevision is the last earlier revision whose rolling update completed.
 	CompletedRevision uint64 `json:",omitempty" level:"3"`
+	// NetworkPolicy is a setting.
+	NetworkPolicy *netpolicy.Policy `json:",omitempty" level:"3"`
 }
 
 // OneOff names the replica whose volumes a one-off task uses.
@@ -197,6 +200,7 @@ func (v *View) ServicesOfStack(name string) iter.Seq[*Service] {
 // Settings returns the settings of the service. Those that are not set are nil.
 func (s *Service) Settings() api.Settings {
 	out := api.Settings{Autoscale: s.Autoscale, DependsOn: s.DependsOn, Job: s.Job, Endpoints: s.Endpoints, Scheduling: s.Scheduling}
+	out.NetworkPolicy = s.NetworkPolicy
 	if s.Rebalance != "" {
 		out.Rebalance = new(string(s.Rebalance))
 	}
@@ -224,6 +228,11 @@ func (s *Service) SetSettings(to api.Settings) {
 	} else if to.Scheduling != nil {
 		s.Scheduling = nil
 	}
+	if to.NetworkPolicy.Restricts() {
+		s.NetworkPolicy = to.NetworkPolicy
+	} else if to.NetworkPolicy != nil {
+		s.NetworkPolicy = nil
+	}
 	if to.Endpoints != nil {
 		s.Endpoints = append([]api.Endpoint(nil), to.Endpoints...)
 	}
@@ -239,6 +248,7 @@ func (s *Service) ReplaceSettings(to api.Settings) {
 	s.Autoscale = nil
 	s.Job = nil
 	s.Endpoints = nil
+	s.NetworkPolicy = nil
 	s.Scheduling = nil
 	s.SetSettings(to)
 }

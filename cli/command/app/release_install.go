@@ -213,7 +213,11 @@ func (r *release) render(ctx context.Context, ref string, flags *revisionFlags, 
 	}
 	masked := *r.shell
 	masked.Err = maskedWriter{r.shell.Err, next.mask}
-	masked.Warn(rendered.Warnings)
+	differences, err := kube.FitLevel(ctx, r.api, &content.Spec, content.Hooks)
+	if err != nil {
+		return nil, err
+	}
+	masked.Warn(append(rendered.Warnings, differences...))
 	var bundled map[string]bool
 	if preview {
 		bundled = pinBundleImages(r.shell, located, content)

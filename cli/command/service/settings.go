@@ -10,6 +10,7 @@ import (
 	"github.com/docker/cli/opts"
 
 	"shoal/api"
+	"shoal/api/netpolicy"
 	"shoal/api/runspec"
 	"shoal/api/schedspec"
 	"shoal/cli/command"
@@ -91,6 +92,7 @@ func (s *settingFlags) apply(keys []extension.Key) (err error) {
 // applySettings returns the settings that the flags change. The others are nil.
 func (s *serviceFlags) applySettings(old api.Settings, name string) (api.Settings, error) {
 	old.Scheduling = cmp.Or(old.Scheduling, &schedspec.Policy{})
+	old.NetworkPolicy = cmp.Or(old.NetworkPolicy, &netpolicy.Policy{})
 	next := old
 	err := s.settings.apply(extension.Settings(&next, extension.Scope{Self: name}))
 	for field, value := range reflect.ValueOf(&next).Elem().Fields() {

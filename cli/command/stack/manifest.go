@@ -15,7 +15,7 @@ import (
 
 // AddIgnoreKindFlag adds the flag that overrides the refusal of Kubernetes objects.
 func AddIgnoreKindFlag(f *command.Flags, kinds *[]string) {
-	f.Add((*kindList)(kinds), "list", "ignore-kind", "Skip Kubernetes objects of these kinds instead of refusing them, such as RoleBinding,NetworkPolicy")
+	f.Add((*kindList)(kinds), "list", "ignore-kind", "Skip Kubernetes objects of these kinds instead of refusing them, such as RoleBinding,ClusterRoleBinding")
 }
 
 type kindList []string
@@ -59,7 +59,11 @@ func readManifests(ctx context.Context, s *command.Shell, api *client.Client, d 
 	if err != nil {
 		return nil, err
 	}
-	s.Warn(result.Warnings)
+	differences, err := kube.FitLevel(ctx, api, &result.Spec, nil)
+	if err != nil {
+		return nil, err
+	}
+	s.Warn(append(result.Warnings, differences...))
 	d.source = result
 	return &result.Spec, resolveImages(ctx, s, api, &d.images, name, &result.Spec, nil)
 }

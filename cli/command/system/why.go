@@ -12,10 +12,11 @@ import (
 // WhyCommand returns `shoal why`.
 func WhyCommand(s *command.Shell) *command.Command {
 	var (
-		form string
-		f    = &command.Flags{}
+		form, to string
+		f        = &command.Flags{}
 	)
 	f.Add((*command.TemplateValue)(&form), "string", "format", "Print with TEMPLATE (Go template) or \"json\"")
+	f.Text(&to, "to", "Explain a connection from a service or an address to SERVICE:PORT[/udp] or ADDRESS:PORT")
 	return &command.Command{
 		Name: "why", Operands: "[OPTIONS] TASK|SERVICE|NODE", Short: "Explain the state of a task, service or node and suggest fixes",
 		Long: "Specify a task by name, ID or slot (web.1). For a service, explains the task with the most serious problem.\n" +
@@ -23,7 +24,13 @@ func WhyCommand(s *command.Shell) *command.Command {
 			"For a failed task, shows the exit reason, recent output, failed health checks and the next restart time.",
 		Flags: f, Min: 1, Max: 1, Completes: "service",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
-			w, err := api.Why(ctx, args[0])
+			explain := api.Why
+			if f.Changed("to") {
+				explain = func(ctx context.Context, source string) (format.Why, error) {
+					return api.WhyConnection(ctx, source, to)
+				}
+			}
+			w, err := explain(ctx, args[0])
 			if err != nil {
 				return err
 			}

@@ -2,6 +2,7 @@ package extension
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -22,6 +23,9 @@ func endpoint(e *api.Endpoint) Type {
 		key("headless", "Resolve the name to the tasks instead of the virtual IP", boolean(&e.Headless)),
 		key("publish_not_ready", "Include tasks that are not ready in a headless endpoint", boolean(&e.PublishNotReady)),
 		key("namespace", "A second namespace in which the name resolves", text(&e.Namespace)),
+		key("hostname", "Limit a headless endpoint to the task with this hostname", text(&e.Hostname)),
+		key("external_name", "Make the name an alias of this DNS name", text(&e.ExternalName)),
+		key("session_affinity", "Send each client address to one task", boolean(&e.SessionAffinity)),
 	)
 }
 
@@ -48,7 +52,7 @@ func parseEndpoint(text string) (e api.Endpoint, err error) {
 			p, err = parseEndpointPort(value)
 			e.Ports = append(e.Ports, p)
 		default:
-			if name != "namespace" && !strings.Contains(field, "=") {
+			if !slices.Contains([]string{"namespace", "hostname", "external_name"}, name) && !strings.Contains(field, "=") {
 				value = "true"
 			}
 			err = setOption(endpoint(&e).Keys, name, value, fmt.Errorf("unknown option %q", field))

@@ -3,11 +3,13 @@ package extension
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"shoal/api"
 	"shoal/api/autoscale"
 	"shoal/api/jobspec"
+	"shoal/api/netpolicy"
 	"shoal/api/runspec"
 	"shoal/api/schedspec"
 )
@@ -19,16 +21,17 @@ type Scope struct {
 	Service func(Value) string // returns the name in the cluster of a service in a file
 }
 
-// Settings declares the extensions that are stored in api.Settings. It gives s its own Scheduling.
+// Settings declares the extensions that are stored in api.Settings. It gives s its own Scheduling and NetworkPolicy.
 func Settings(s *api.Settings, scope Scope) []Key {
 	s.Scheduling = new(*cmp.Or(s.Scheduling, &schedspec.Policy{}))
+	s.NetworkPolicy = new(*cmp.Or(s.NetworkPolicy, &netpolicy.Policy{}))
 	showJob := func() string { return strings.TrimSuffix("\t"+cmp.Or(s.Job, &jobspec.Policy{}).String(), "\t") }
-	return append([]Key{
+	return slices.Concat([]Key{
 		{
 			Name: "x-endpoints", Help: "Further names and ports of the service", Type: endpoints(&s.Endpoints),
 			Flag: Flag{
 				Name: "endpoint", Usage: `Named endpoints, such as "web,port=80:8080"`,
-				Wants: "NAME, then port=[NAME:]PORT[:TARGET][/udp],namespace=,headless,publish-not-ready",
+				Wants: "NAME, then port=[NAME:]PORT[:TARGET][/udp],namespace=,headless,publish-not-ready,hostname=,external-name=,session-affinity",
 			},
 		},
 		{
@@ -54,7 +57,7 @@ func Settings(s *api.Settings, scope Scope) []Key {
 			},
 		},
 		{Name: "deploy." + JobKey, OnService: true, Help: "Options of a job", Type: Type{Kind: "mapping", Keys: jobKeys()}},
-	}, scheduling(s.Scheduling, scope)...)
+	}, scheduling(s.Scheduling, scope), networkPolicy(s.NetworkPolicy, scope))
 }
 
 // Task declares the extensions that apply to all containers of a task. identity is the name
@@ -69,7 +72,7 @@ func Task(r *runspec.Spec, identity string) []Key {
 
 // ServiceKeys describes the extensions that only the service of a main container can have.
 func ServiceKeys() []Key {
-	return append(Task(&runspec.Spec{}, ""), Settings(&api.Settings{}, Scope{})...)
+	return slices.Concat(Task(&runspec.Spec{}, ""), Settings(&api.Settings{}, Scope{}), Connect(new([]string)))
 }
 
 // RebalanceUsage is the help of --rebalance, for a service or the cluster.

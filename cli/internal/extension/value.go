@@ -22,14 +22,17 @@ type Reporter interface {
 type Value struct {
 	report Reporter
 	keys   []string
-	raw    any // nil if absent
+	raw    any  // nil if absent
+	null   bool // the key is there, without a value
 }
 
 // New returns the value at keys.
-func New(report Reporter, keys []string, raw any) Value { return Value{report, keys, raw} }
+func New(report Reporter, keys []string, raw any) Value {
+	return Value{report: report, keys: keys, raw: raw}
+}
 
 func (v Value) below(key string, raw any) Value {
-	return Value{v.report, append(slices.Clip(v.keys), key), raw}
+	return New(v.report, append(slices.Clip(v.keys), key), raw)
 }
 
 // Fail reports a problem with the value.
@@ -47,7 +50,9 @@ func (v Value) Get(key string) Value {
 	if _, exact := values[key]; !exact && v.has(key) {
 		key = hyphenated(key)
 	}
-	return v.below(key, values[key])
+	entry := v.below(key, values[key])
+	entry.null = entry.raw == nil && v.has(key)
+	return entry
 }
 
 func (v Value) has(key string) bool {

@@ -55,6 +55,12 @@ func PostgreSQL() RootFS {
 	}
 }
 
+// PostgresExporter contains prometheus-postgres-exporter.
+func PostgresExporter() RootFS {
+	const name = "prometheus-postgres-exporter"
+	return RootFS{Name: "exporter", Packages: []string{name}, Programs: []string{"usr/bin/" + name}}
+}
+
 // Django contains python3 with Django's core, Gunicorn and the PostgreSQL driver.
 func Django() RootFS {
 	const modules = "usr/lib/python3/dist-packages/"

@@ -357,6 +357,9 @@ func (p *StackPlan) missing(spec swarm.ServiceSpec) (errs []error) {
 	add := func(field, kind, name, operand string) {
 		create := "shoal " + kind + " create " + name + operand
 		err := apierr.Invalid("requires %s %s, which does not exist: create it with %q, or define it in the stack", kind, name, create)
+		if other, ok := strings.CutSuffix(name, "_default"); ok && kind == "network" && other != p.stack {
+			err = apierr.Invalid("requires network %s, which does not exist: first deploy stack %s, with a service on its default network", name, other)
+		}
 		errs = append(errs, apierr.At("TaskTemplate."+field, err))
 	}
 	for _, n := range spec.TaskTemplate.Networks {
