@@ -203,12 +203,11 @@ func (m *member) onRefused(err error) {
 	switch {
 	case errdefs.IsPermissionDenied(err):
 		m.log.Error("the managers rejected this node: run `shoal leave` here, then join again if it should be part of the cluster", "error", err)
+		m.node.setError(err)
 	case errdefs.IsConflict(err):
 		m.log.Warn("another daemon recently used this node's identity; if it has stopped, its session expires within seconds", "error", err)
-	default:
-		return
+		m.node.setErrorIfNone(err) // usually transient, so it must not hide why the manager is not running
 	}
-	m.node.setError(err)
 }
 
 // remember changes the record, and the file if the node is in the cluster.

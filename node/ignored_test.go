@@ -45,3 +45,16 @@ func TestInitThatGivesUpSaysWhy(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestIdentityConflictHidesNoOtherError(t *testing.T) {
+	n := testNode(t)
+	m := newMember(n, &statedir.Record{}, nil)
+	conflict, tooOld := apierr.Conflict("another daemon"), apierr.Precondition("too old")
+	for _, test := range []struct{ before, want error }{{nil, conflict}, {tooOld, tooOld}} {
+		n.setError(test.before)
+		m.onRefused(conflict)
+		if got := n.swarmInfo().Error; got != test.want.Error() {
+			t.Errorf("got %q, want %q", got, test.want)
+		}
+	}
+}

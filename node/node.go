@@ -208,6 +208,14 @@ func (n *Node) setError(err error) {
 	n.err = err
 }
 
+func (n *Node) setErrorIfNone(err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.err == nil {
+		n.err = err
+	}
+}
+
 // current returns the membership, nil if there is none, and its last failure.
 func (n *Node) current() (*member, error) {
 	n.mu.Lock()
