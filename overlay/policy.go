@@ -101,7 +101,10 @@ func (p *planner) restrict(s *assignment.Service, addrs []netip.Addr, peers []po
 // the path, nodes and their tasks reach a published port from the node's address, the mesh, or their own address.
 func (p *planner) fromCluster(rules []netpolicy.Rule, addr netip.Addr) (extra []filter.PolicyRule) {
 	for _, r := range rules {
-		covered := r.Subnet.IsValid() && r.Subnet.Addr().Is4() == addr.Is4()
+		if !r.Subnet.IsValid() || r.Subnet.Addr().Is4() != addr.Is4() {
+			continue
+		}
+		covered := true
 		for _, node := range p.known.Peers {
 			covered = covered && r.CoversAddress(cmp.Or(node.AdvertiseAddr, node.Addr))
 		}
