@@ -25,6 +25,7 @@ const (
 type claim struct {
 	mount  mount.Mount
 	create bool          // a missing directory on the host is created
+	local  bool          // a local PersistentVolume
 	nodes  *nodeSelector // nil: any node
 }
 
@@ -86,6 +87,9 @@ func (t *translator) claimSpec(f field, name string, pvc *corev1.PersistentVolum
 	}
 	if s.Selector != nil && len(s.Selector.MatchLabels)+len(s.Selector.MatchExpressions) > 0 {
 		f.at("selector").refuse("matches no PersistentVolume in these files: add one, or remove this field")
+	}
+	if s.StorageClassName != nil && className(pvc) == "" {
+		f.at("storageClassName").warn("a new volume of the default class is used, where Kubernetes waits for a PersistentVolume")
 	}
 	c := volumespec.Claim{
 		Name: t.stack + "_" + name, Labels: t.labels(pvc.Labels), Class: t.class(f.at("storageClassName"), className(pvc)),
@@ -164,6 +168,7 @@ func (t *translator) persistentVolume(f field, pv *corev1.PersistentVolume) *cla
 		c = t.nfs(pv.Name, s.NFS, s.MountOptions)
 	case s.Local != nil:
 		c = hostPath(f.at("local"), &corev1.HostPathVolumeSource{Path: s.Local.Path, Type: new(corev1.HostPathDirectory)})
+		c.local = true
 	default:
 		c = hostPath(f.at("hostPath"), cmp.Or(s.HostPath, &corev1.HostPathVolumeSource{}))
 	}

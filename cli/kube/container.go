@@ -147,6 +147,7 @@ func limits(f field, r corev1.ResourceRequirements, out *runspec.Container) {
 		out.Limits = &limit
 	}
 	if gpus := request(r, gpuResource); gpus.Sign() > 0 {
+		f.warn("GPUs are not reserved, so tasks may share them: select nodes that have one with nodeSelector")
 		out.DeviceRequests = []container.DeviceRequest{{Driver: "nvidia", Count: int(gpus.Value()), Capabilities: [][]string{{"gpu"}}}}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 
@@ -56,7 +57,9 @@ func (p *podBuilder) variables(f field, c *corev1.Container) (all []runspec.EnvV
 			v.require(f.item("envFrom", i).at("configMapRef"), "", ref.Optional)
 		}
 		for _, key := range v.keys() {
-			all = append(all, p.keyVariable(from.Prefix+key, v, key))
+			if !v.isBinary(key) {
+				all = append(all, p.keyVariable(from.Prefix+key, v, key))
+			}
 		}
 	}
 	for i, e := range c.Env {
@@ -75,7 +78,7 @@ func (p *podBuilder) variable(f field, c *corev1.Container, e corev1.EnvVar) (ru
 		v := p.findValues(kind, name)
 		if key == "" {
 			f.at("key").refuse("a key is required")
-		} else if v.require(f, key, optional) {
+		} else if v.require(f, key, optional) && (!v.isBinary(key) || !valueOf(optional)) {
 			return p.keyVariable(e.Name, v, key), true
 		}
 		return runspec.EnvVar{}, false
@@ -108,7 +111,7 @@ func (p *podBuilder) keyVariable(name string, v values, key string) runspec.EnvV
 // podField returns the text of a downward API field, or the field that the worker fills in.
 func (p *podBuilder) podField(f field, path string) (string, runspec.Field) {
 	dynamic := map[string]runspec.Field{
-		"metadata.name": runspec.FieldTaskHostname, "metadata.uid": runspec.FieldTaskID, "spec.nodeName": runspec.FieldNodeHostname,
+		"metadata.uid": runspec.FieldTaskID, "spec.nodeName": runspec.FieldNodeHostname,
 		"status.podIP": runspec.FieldTaskIP, "status.podIPs": runspec.FieldTaskIPs, "status.hostIP": runspec.FieldNodeIP, "status.hostIPs": runspec.FieldNodeIP,
 	}
 	if p.service.Run.Identity != "" {
@@ -122,6 +125,8 @@ func (p *podBuilder) podField(f field, path string) (string, runspec.Field) {
 	pod := &p.workload.pod
 	sets := map[string]map[string]string{"labels": pod.Labels, "annotations": pod.Annotations}
 	switch m := regexp.MustCompile(`^metadata\.(labels|annotations)(?:\['(.+)'\])?$`).FindStringSubmatch(path); {
+	case path == "metadata.name":
+		return p.podName(f)
 	case dynamic[path] != "":
 		return "", dynamic[path]
 	case path == "metadata.namespace":
@@ -131,6 +136,8 @@ func (p *podBuilder) podField(f field, path string) (string, runspec.Field) {
 	case m == nil:
 		f.refuse("%q is not supported: use metadata.name, metadata.namespace, metadata.uid, a label or annotation, spec.nodeName, status.podIP or status.hostIP", path)
 		return "", ""
+	case m[1] == "labels" && m[2] != "":
+		return p.podLabel(f, m[2]), ""
 	case m[2] != "":
 		return sets[m[1]][m[2]], ""
 	default:
@@ -142,12 +149,38 @@ func (p *podBuilder) podField(f field, path string) (string, runspec.Field) {
 	}
 }
 
+// podName is podField for the name of the pod, for which the hostname stands in.
+func (p *podBuilder) podName(f field) (string, runspec.Field) {
+	switch {
+	case p.kind == "Pod" && (p.spec.HostNetwork || p.spec.Hostname != p.meta.Name):
+		return p.meta.Name, ""
+	case p.kind != "Pod" && p.service.Run.Identity == "" && (p.spec.HostNetwork || p.spec.Hostname != ""):
+		f.warn("metadata.name is the hostname, which is not unique with hostname or hostNetwork: use metadata.uid")
+	}
+	return "", runspec.FieldTaskHostname
+}
+
+func (p *podBuilder) podLabel(f field, key string) string {
+	value, given := p.workload.pod.Labels[key]
+	switch {
+	case given:
+	case p.kind == "Job" && (key == "job-name" || key == batchv1.JobNameLabel):
+		return p.meta.Name
+	case isControllerLabel(key):
+		f.warn("the value is empty, because only Kubernetes adds the label %s", key)
+	}
+	return value
+}
+
 // resourceField returns a request or limit in units of the divisor, or the node's capacity for a limit that is not set.
 func (p *podBuilder) resourceField(f field, c *corev1.Container, ref *corev1.ResourceFieldSelector) (string, *runspec.Capacity) {
 	for _, other := range slices.Concat(p.spec.Containers, p.spec.InitContainers) {
 		if other.Name == ref.ContainerName {
 			c = &other
 		}
+	}
+	if ref.ContainerName != "" && ref.ContainerName != c.Name {
+		f.at("containerName").warn("no effect: the pod has no container named %q", ref.ContainerName)
 	}
 	list, name, _ := strings.Cut(ref.Resource, ".")
 	oneOf(f.at("resource"), list, "limits", "requests")

@@ -3,6 +3,7 @@ package kube
 import (
 	"cmp"
 	"strings"
+	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 	batchv1 "k8s.io/api/batch/v1"
@@ -19,14 +20,14 @@ func (w *workload) job(f field, s *batchv1.JobSpec) {
 	parallelism := *cmp.Or(s.Parallelism, new(int32(1)))
 	w.service.Mode.ReplicatedJob = &swarm.ReplicatedJob{
 		MaxConcurrent:    new(count(f.at("parallelism"), parallelism)),
-		TotalCompletions: new(count(f.at("completions"), *cmp.Or(s.Completions, &parallelism))),
+		TotalCompletions: new(count(f.at("completions"), *cmp.Or(s.Completions, new(max(parallelism, 1))))),
 	}
 	retries := int(*cmp.Or(s.BackoffLimit, new(int32(defaultBackoffLimit))))
 	if retries > jobspec.MaxRetries {
 		retries = jobspec.MaxRetries
 		f.at("backoffLimit").warn("reduced to the limit of %d", retries)
 	}
-	w.service.Job = &jobspec.Policy{Retries: &retries, Deadline: seconds(valueOf(s.ActiveDeadlineSeconds))}
+	w.service.Job = &jobspec.Policy{Retries: &retries, Deadline: deadline(f.at("activeDeadlineSeconds"), s.ActiveDeadlineSeconds)}
 	w.service.Job.SharedRetries = retries > 0 && *w.service.Mode.ReplicatedJob.TotalCompletions > 1
 	if s.Completions == nil && parallelism > 1 {
 		f.at("parallelism").warn("without completions, all %d tasks must succeed, where Kubernetes needs one", parallelism)
@@ -36,6 +37,16 @@ func (w *workload) job(f field, s *batchv1.JobSpec) {
 	}
 	oneOf(f.at("completionMode"), valueOf(s.CompletionMode), batchv1.NonIndexedCompletion, batchv1.IndexedCompletion)
 	w.indexed = valueOf(s.CompletionMode) == batchv1.IndexedCompletion
+	if w.indexed {
+		f.at("completionMode").warn("the hostname does not contain the index: read JOB_COMPLETION_INDEX")
+	}
+}
+
+func deadline(f field, limit *int64) time.Duration {
+	if limit != nil && *limit == 0 {
+		f.warn("no effect: 0 sets no deadline")
+	}
+	return seconds(valueOf(limit))
 }
 
 func (w *workload) cronJob(s *batchv1.CronJobSpec) {
@@ -49,7 +60,7 @@ func (w *workload) cronJob(s *batchv1.CronJobSpec) {
 	oneOf(f.at("concurrencyPolicy"), s.ConcurrencyPolicy, batchv1.AllowConcurrent, batchv1.ForbidConcurrent, batchv1.ReplaceConcurrent)
 	policy.Overlap = jobspec.Overlap(strings.ToLower(string(cmp.Or(s.ConcurrencyPolicy, batchv1.AllowConcurrent))))
 	policy.TimeZone, policy.Paused = cmp.Or(valueOf(s.TimeZone), policy.TimeZone), valueOf(s.Suspend)
-	policy.StartWithin = seconds(valueOf(s.StartingDeadlineSeconds))
+	policy.StartWithin = deadline(f.at("startingDeadlineSeconds"), s.StartingDeadlineSeconds)
 	keep := func(key string, limit *int32, fallback int32) *int {
 		if valueOf(limit) > jobspec.MaxKeep {
 			f.at(key).warn("reduced to the limit of %d", jobspec.MaxKeep)

@@ -22,6 +22,7 @@ import (
 // selectors, so that they also match hooks and other stacks.
 func (t *translator) applyNetworkPolicy(o *object, spec *networkingv1.NetworkPolicySpec) {
 	f := o.at("spec")
+	t.checkNamespace(o)
 	for _, policyType := range spec.PolicyTypes {
 		oneOf(f.at("policyTypes"), policyType, networkingv1.PolicyTypeIngress, networkingv1.PolicyTypeEgress)
 	}
@@ -49,6 +50,7 @@ func (t *translator) restrict(f field, spec *networkingv1.NetworkPolicySpec, w *
 		policy.Ingress.Restricted = true
 		for i, r := range spec.Ingress {
 			at := f.item("ingress", i)
+			w.checkNamedPorts(at, r.Ports)
 			policy.Ingress.Allow = append(policy.Ingress.Allow, withPorts(at, t.peers(at, "from", r.From), r.Ports, w.containerPorts())...)
 		}
 	}
@@ -56,6 +58,16 @@ func (t *translator) restrict(f field, spec *networkingv1.NetworkPolicySpec, w *
 		policy.Egress.Restricted = true
 		for i, r := range spec.Egress {
 			policy.Egress.Allow = append(policy.Egress.Allow, t.egressRules(f.item("egress", i), r)...)
+		}
+	}
+}
+
+func (w *workload) checkNamedPorts(f field, ports []networkingv1.NetworkPolicyPort) {
+	for i, p := range ports {
+		at := f.item("ports", i)
+		port, found := policyPort(at, p, w.containerPorts())
+		if !found {
+			at.at("port").warn("allows nothing on %s %s, which has no %s port named %q", w.kind, w.meta.Name, port.Protocol, p.Port.StrVal)
 		}
 	}
 }
@@ -101,6 +113,9 @@ func policyPort(f field, p networkingv1.NetworkPolicyPort, declared []corev1.Con
 	oneOf(f.at("protocol"), kind, corev1.ProtocolTCP, corev1.ProtocolUDP, corev1.ProtocolSCTP)
 	port := netpolicy.Port{Protocol: strings.ToLower(string(kind)), First: 1, Last: math.MaxUint16}
 	if p.Port == nil {
+		if p.EndPort != nil {
+			f.at("endPort").warn("no effect without port: all ports are allowed")
+		}
 		return port, true
 	}
 	ofOtherKind := func(c corev1.ContainerPort) bool { return cmp.Or(c.Protocol, corev1.ProtocolTCP) != kind }
@@ -125,6 +140,9 @@ func (t *translator) peers(f field, key string, given []networkingv1.NetworkPoli
 		at := f.item(key, i)
 		rule := netpolicy.Rule{Stack: netpolicy.OwnStack}
 		for _, r := range selectorRequirements(at.at("podSelector"), peer.PodSelector) {
+			if isControllerLabel(r.Key()) {
+				at.at("podSelector").warn("only Kubernetes adds the label %s: use a label of the pod template", r.Key())
+			}
 			rule.Labels = append(rule.Labels, labelCondition(r.Key(), r.Operator(), r.ValuesUnsorted()))
 		}
 		switch {

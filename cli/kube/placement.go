@@ -32,6 +32,10 @@ func (p *podBuilder) placement() {
 	}
 	if p.spec.NodeName != "" {
 		placement.Constraints = append(placement.Constraints, hostnameKey+" == "+p.spec.NodeName)
+		policy.Tolerations = []schedspec.Toleration{{Effect: schedspec.NoSchedule}} // such a pod bypasses the scheduler
+	}
+	if p.spec.HostNetwork && len(p.containerPorts()) > 0 && p.service.Mode.Replicated != nil {
+		placement.MaxReplicas = 1 // its ports are host ports
 	}
 	if os := p.spec.OS; os != nil {
 		placement.Constraints = appendNew(placement.Constraints, "node.platform.os == "+string(os.Name))
@@ -41,6 +45,8 @@ func (p *podBuilder) placement() {
 		// The scheduler spreads tasks over nodes anyway.
 		if key := constraintKey(spread.TopologyKey); strings.HasPrefix(key, "node.labels.") {
 			placement.Preferences = append(placement.Preferences, swarm.PlacementPreference{Spread: &swarm.SpreadOver{SpreadDescriptor: key}})
+		} else if key != hostnameKey {
+			p.podSpec.item("topologySpreadConstraints", i).at("topologyKey").warn("no effect: use a label that is set on the nodes")
 		}
 	}
 	affinity, f := valueOf(p.spec.Affinity), p.podSpec.at("affinity")
@@ -138,6 +144,9 @@ func constraint(f field, r corev1.NodeSelectorRequirement) string {
 	case key == "node.role":
 		return key + pick(" == ", " != ") + "manager"
 	case strings.Join(values, "") == "":
+		if len(values) > 0 {
+			f.warn("the empty value of %s stands for any value", r.Key)
+		}
 		return key + pick(" exists", " !exists")
 	case r.Operator == corev1.NodeSelectorOpGt:
 		return key + " > " + values[0]
@@ -154,6 +163,9 @@ func (p *podBuilder) podAffinity(f field, a corev1.PodAffinity, apart bool) {
 		out := schedspec.Affinity{Apart: apart, Weight: weight}
 		if key := constraintKey(term.TopologyKey); key != hostnameKey {
 			out.Scope = key
+		}
+		if s := term.NamespaceSelector; s != nil && s.MatchLabels == nil && s.MatchExpressions == nil { // the field table reports others
+			f.at("namespaceSelector").warn("no effect: selectors match the workloads of the same stack")
 		}
 		selector := parseSelector(f.at("labelSelector"), term.LabelSelector)
 		for _, w := range p.workloads {
@@ -188,5 +200,8 @@ func toleration(f field, t corev1.Toleration) schedspec.Toleration {
 		corev1.TaintEffectNoSchedule: schedspec.NoSchedule, corev1.TaintEffectPreferNoSchedule: schedspec.PreferNoSchedule, corev1.TaintEffectNoExecute: schedspec.NoExecute,
 	}
 	oneOf(f.at("effect"), t.Effect, slices.Sorted(maps.Keys(effects))...)
+	if t.Operator != corev1.TolerationOpExists && t.Value == "" {
+		f.warn("without a value, it tolerates any value, as with the operator Exists")
+	}
 	return schedspec.Toleration{Key: t.Key, Value: t.Value, Effect: effects[t.Effect]}
 }

@@ -61,7 +61,7 @@ func (t *translator) pod(w *workload) {
 func (p *podBuilder) lifecycle() {
 	run := p.service.Run
 	scratch := slices.ContainsFunc(run.Volumes, func(v runspec.Volume) bool { return v.Scratch != nil })
-	if p.spec.RestartPolicy == corev1.RestartPolicyOnFailure && (scratch || len(p.spec.Containers) > 1) {
+	if p.spec.RestartPolicy == corev1.RestartPolicyOnFailure && (scratch || len(p.spec.Containers)+len(p.spec.InitContainers) > 1) {
 		p.podSpec.at("restartPolicy").warn("a retry runs all containers again, with empty emptyDir volumes, as with Never")
 	}
 	if len(run.Sidecars) == 0 && (p.isJob() || !scratch && len(run.InitContainers) == 0) {
@@ -93,6 +93,9 @@ func (p *podBuilder) containers() (main runspec.Container) {
 		c, f := &p.spec.Containers[i], p.podSpec.item("containers", i)
 		if c.RestartPolicy != nil {
 			f.at("restartPolicy").refuse("not supported: the restart policy of the pod applies; remove it")
+		}
+		if i < len(p.spec.Containers)-1 && hooks(valueOf(c.Lifecycle).PostStart) != nil {
+			f.at("lifecycle.postStart").warn("the next container does not wait for it: use a sidecar in initContainers")
 		}
 		if i == first {
 			main = p.container(f, c)
@@ -158,6 +161,9 @@ func (p *podBuilder) names(c *swarm.ContainerSpec) {
 		p.podSpec.at("dnsPolicy").warn("no effect: names in the stack always resolve first")
 	}
 	if dns := p.spec.DNSConfig; dns != nil {
+		if p.spec.DNSPolicy != corev1.DNSNone && len(dns.Nameservers)+len(dns.Searches) > 0 {
+			p.podSpec.at("dnsConfig").warn("nameservers and searches replace those of the node instead of adding to them")
+		}
 		c.DNSConfig = &swarm.DNSConfig{Nameservers: dns.Nameservers, Search: dns.Searches}
 		for _, o := range dns.Options {
 			c.DNSConfig.Options = append(c.DNSConfig.Options, strings.TrimSuffix(o.Name+":"+valueOf(o.Value), ":"))
@@ -188,9 +194,12 @@ func (p *podBuilder) ports() {
 	}
 }
 
+// containerPorts returns the ports of the containers that keep running.
 func (w *workload) containerPorts() (ports []corev1.ContainerPort) {
-	for _, c := range slices.Concat(w.pod.Spec.Containers, w.pod.Spec.InitContainers) {
-		ports = append(ports, c.Ports...)
+	for i, c := range slices.Concat(w.pod.Spec.Containers, w.pod.Spec.InitContainers) {
+		if i < len(w.pod.Spec.Containers) || isSidecar(&c) {
+			ports = append(ports, c.Ports...)
+		}
 	}
 	return ports
 }

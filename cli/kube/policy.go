@@ -51,6 +51,9 @@ func (t *translator) autoscale(f field, kind, name string, minReplicas *int32, m
 		f.at("maxReplicas").refuse("must be at least 1, and not less than minReplicas")
 	default:
 		w := t.workloads[i]
+		if running, _ := w.requests(corev1.ResourceCPU, resource.Nano); running == 0 && policy.CPU.Percent > 0 {
+			f.warn("%s %s requests no CPU, so Kubernetes would not scale it on CPU utilization, but shoal does", kind, name)
+		}
 		policy.CPU, policy.Memory = w.target(policy.CPU, corev1.ResourceCPU, resource.Nano), w.target(policy.Memory, corev1.ResourceMemory, 0)
 		w.service.Autoscale, w.service.Scheduling.UpdatePercent = policy, w.updatePercent
 		w.origins["Autoscale"] = f
@@ -80,6 +83,8 @@ func metrics(f field, all []autoscalingv2.MetricSpec) *autoscale.Policy {
 		}
 		switch {
 		case m.Resource == nil:
+		case *target != autoscale.Target{}:
+			f.item("metrics", i).warn("no effect: only the first target for %s applies", r.Name)
 		case r.Target.AverageUtilization != nil:
 			target.Percent = int(*r.Target.AverageUtilization)
 		case r.Target.AverageValue != nil:
@@ -120,6 +125,9 @@ func (t *translator) budget(f field, s *policyv1.PodDisruptionBudgetSpec) {
 	switch {
 	case s.MinAvailable != nil && s.MaxUnavailable != nil:
 		f.refuse("minAvailable and maxUnavailable cannot both be set: remove one")
+	case f.object.apiVersion == "policy/v1beta1" && parseSelector(f.at("selector"), s.Selector).Empty():
+		f.at("selector").warn("no effect: in policy/v1beta1, an empty selector matches nothing")
+		return
 	case s.MinAvailable != nil:
 		budget.MinAvailable = s.MinAvailable.String()
 	case s.MaxUnavailable != nil:

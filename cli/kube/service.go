@@ -109,6 +109,9 @@ func (t *translator) endpoint(f field, s *corev1.Service, w *workload) api.Endpo
 	e.Hostname = w.selectedPod(s)
 	e.Headless = clusterIP(s) == corev1.ClusterIPNone || e.Hostname != "" || w.pod.Spec.HostNetwork
 	e.SessionAffinity = s.Spec.SessionAffinity == corev1.ServiceAffinityClientIP && !e.Headless
+	if s.Spec.SessionAffinity == corev1.ServiceAffinityClientIP && w.pod.Spec.HostNetwork {
+		f.at("sessionAffinity").warn("no effect on %s %s, which is on the host network", w.kind, w.meta.Name)
+	}
 	unready := s.Spec.PublishNotReadyAddresses || s.Annotations[tolerateUnreadyAnnotation] == "true"
 	if e.PublishNotReady = unready && e.Headless; unready && !e.Headless {
 		f.at("publishNotReadyAddresses").warn("no effect: only a headless Service includes tasks that are not ready")

@@ -49,7 +49,11 @@ func (p *podBuilder) applyRolling(r *rollingUpdate) {
 	switch {
 	case surge > 0 && !exclusive:
 		update.Order, update.Parallelism, p.updatePercent = swarm.UpdateOrderStartFirst, surge, surgePercent
-		if update.Delay > 0 {
+		switch {
+		case update.Delay == 0:
+		case unavailable > 0 && !global: // a replaced task counts as unavailable until its delay has passed
+			update.Parallelism, p.updatePercent = min(surge, unavailable), 0
+		default:
 			p.at("spec.minReadySeconds").warn("only delays the next replacement: an old task stops as soon as the new one is ready")
 		}
 	case surge > 0 && unavailable == 0:

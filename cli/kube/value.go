@@ -106,6 +106,13 @@ func (t *translator) clusterValues(kind, name string) values {
 
 func (v values) keys() []string { return slices.Sorted(maps.Keys(v.data)) }
 
+// isBinary reports whether a key is in the binaryData of a ConfigMap, which is only meant for files.
+func (v values) isBinary(key string) bool {
+	configMap, _ := valueOf(v.object).value.(*corev1.ConfigMap)
+	_, found := valueOf(configMap).BinaryData[key]
+	return found
+}
+
 // require reports whether the key exists, or the object if key is empty. A missing one is
 // refused unless it is optional.
 func (v values) require(f field, key string, optional *bool) bool {

@@ -108,6 +108,9 @@ func (p *podBuilder) attach(name string, c *claim) string {
 	if c.create {
 		p.binds = append(p.binds, runspec.Bind{Target: m.Target})
 	}
+	if c.local && valueOf(p.spec.SecurityContext).FSGroup != nil {
+		p.podSpec.at("securityContext.fsGroup").warn("no effect on the local volume %s: set the group of %s on the node", name, m.Source)
+	}
 	if c.nodes != nil {
 		p.nodes = append(p.nodes, c.nodes)
 	}

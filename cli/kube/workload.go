@@ -55,8 +55,25 @@ func (t *translator) findWorkloads() {
 			o.at("metadata.name").refuse("%s at %s also becomes the service %s: rename one", other.kind, other.location, w.service.Name)
 		}
 		t.out.sources["service "+w.service.Name] = o
+		t.checkNamespace(o)
 		t.workloads = append(t.workloads, w)
 	}
+}
+
+// checkNamespace warns if an object names another namespace than a workload does.
+func (t *translator) checkNamespace(o *object) {
+	elsewhere := func(w *workload) bool { return w.meta.Namespace != "" && w.meta.Namespace != o.meta.Namespace }
+	if o.meta.Namespace != "" && slices.ContainsFunc(t.workloads, elsewhere) {
+		o.at("metadata.namespace").warn("selectors and policies treat all namespaces of a stack as one: deploy a stack for each")
+	}
+}
+
+// isControllerLabel reports whether Kubernetes adds a label to pods. Tasks do not get these.
+func isControllerLabel(key string) bool {
+	return slices.Contains([]string{
+		"job-name", "controller-uid", batchv1.JobNameLabel, batchv1.ControllerUidLabel, batchv1.JobCompletionIndexAnnotation,
+		appsv1.DefaultDeploymentUniqueLabelKey, appsv1.ControllerRevisionHashLabelKey, appsv1.StatefulSetPodNameLabel, appsv1.PodIndexLabel,
+	}, key)
 }
 
 // workloadName adds the kind to a name that workloads of different kinds have. Which one keeps
@@ -125,6 +142,9 @@ func (t *translator) statefulSet(w *workload, s *appsv1.StatefulSetSpec) {
 	w.service.Run.Identity, w.pod.Spec.Subdomain = hostname(w.meta.Name, len("-9999")), s.ServiceName
 	oneOf(w.at("spec.podManagementPolicy"), s.PodManagementPolicy, appsv1.OrderedReadyPodManagement, appsv1.ParallelPodManagement)
 	w.service.Scheduling.Ordered = s.PodManagementPolicy != appsv1.ParallelPodManagement
+	if w.service.Scheduling.Ordered && s.MinReadySeconds > 0 && w.replicas() > 1 {
+		w.at("spec.minReadySeconds").warn("only delays updates: a new ordinal starts as soon as the previous one is ready")
+	}
 	f := w.at("spec.updateStrategy.type")
 	oneOf(f, s.UpdateStrategy.Type, appsv1.RollingUpdateStatefulSetStrategyType, appsv1.OnDeleteStatefulSetStrategyType)
 	w.service.Scheduling.Partition = int(valueOf(valueOf(s.UpdateStrategy.RollingUpdate).Partition))

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"reflect"
+	"slices"
 	"strings"
 )
 
@@ -19,6 +20,7 @@ type Status string
 // The statuses.
 const (
 	Honored Status = "honored"
+	Partial Status = "partly honored"
 	Ignored Status = "ignored"
 	Refused Status = "refused"
 )
@@ -27,8 +29,10 @@ const (
 type Rule struct {
 	Status Status
 	Note   string
-	Except string // a value that is honored
+	Except string // the values that match what shoal does, separated by commas
 }
+
+func (r Rule) translated() bool { return r.Status == Honored || r.Status == Partial }
 
 // Table holds the rules by TYPE.FIELD. The type * stands for every type.
 type Table map[string]Rule
@@ -73,9 +77,13 @@ func (t Table) check(v reflect.Value, path string, report func(string, Rule)) {
 	default:
 		for name, f := range Fields(v.Type()) {
 			value, below := v.FieldByIndex(f.Index), strings.TrimPrefix(path+"."+name, ".")
-			if r := t.rule(v.Type(), name); r.Status == Honored {
+			switch r := t.rule(v.Type(), name); {
+			case r.translated():
 				t.check(value, below, report)
-			} else if isSet(value, r.Except) {
+			case !isSet(value, r.Except):
+			case reflect.Indirect(value).IsZero(): // installed charts may have it, so it is never refused
+				report(below, Rule{Status: Ignored, Note: r.Note})
+			default:
 				report(below, r)
 			}
 		}
@@ -83,13 +91,14 @@ func (t Table) check(v reflect.Value, path string, report func(string, Rule)) {
 }
 
 func isSet(v reflect.Value, except string) bool {
+	optionalNumber := v.Kind() == reflect.Pointer && v.Elem().CanInt() // 0 differs from its default
 	switch v = reflect.Indirect(v); {
-	case !v.IsValid() || v.IsZero():
+	case !v.IsValid() || v.IsZero() && !optionalNumber:
 		return false
 	case v.Kind() == reflect.Slice || v.Kind() == reflect.Map:
 		return v.Len() > 0
 	}
-	return except == "" || fmt.Sprint(v.Interface()) != except
+	return except == "" || !slices.Contains(strings.Split(except, ","), fmt.Sprint(v.Interface()))
 }
 
 // Fields yields the fields of a struct by their JSON keys, including inlined ones.

@@ -8,25 +8,49 @@ import (
 	"strings"
 )
 
-// Page returns a Markdown table of all fields that the given objects can have, and the
-// rules that match none of them.
-func (t Table) Page(objects []any) (page string, unused []string) {
+// types returns the structs that the translator reads in the given objects, by name.
+func (t Table) types(objects []any) map[string]reflect.Type {
 	var queue []reflect.Type
 	for _, o := range objects {
 		queue = append(queue, structOf(reflect.TypeOf(o)))
 	}
-	rows, used := map[string][]string{}, map[string]bool{}
+	found := map[string]reflect.Type{}
 	for ; len(queue) > 0; queue = queue[1:] {
 		owner := queue[0]
-		if rows[owner.Name()] != nil {
+		if found[owner.Name()] != nil {
 			continue
 		}
-		rows[owner.Name()] = t.rows(owner)
+		found[owner.Name()] = owner
 		for name, f := range Fields(owner) {
-			used[owner.Name()+"."+name], used["*."+name] = true, true
-			if below := structOf(f.Type); below != nil && t.rule(owner, name).Status == Honored {
+			if below := structOf(f.Type); below != nil && t.rule(owner, name).translated() {
 				queue = append(queue, below)
 			}
+		}
+	}
+	return found
+}
+
+// Translated returns the fields of the given objects that are at least partly honored, by TYPE.FIELD.
+func (t Table) Translated(objects []any) map[string]Status {
+	found := map[string]Status{}
+	for _, owner := range t.types(objects) {
+		for name := range Fields(owner) {
+			if r := t.rule(owner, name); r.translated() {
+				found[owner.Name()+"."+name] = r.Status
+			}
+		}
+	}
+	return found
+}
+
+// Page returns a Markdown table of all fields that the given objects can have, and the
+// rules that match none of them.
+func (t Table) Page(objects []any) (page string, unused []string) {
+	rows, used := map[string][]string{}, map[string]bool{}
+	for _, owner := range t.types(objects) {
+		rows[owner.Name()] = t.rows(owner)
+		for name := range Fields(owner) {
+			used[owner.Name()+"."+name], used["*."+name] = true, true
 		}
 	}
 	for key := range t {
@@ -48,7 +72,7 @@ func (t Table) rows(owner reflect.Type) (rows []string) {
 	for name := range Fields(owner) {
 		r := t.rule(owner, name)
 		if name = "`" + name + "`"; r.Except != "" {
-			name += " (unless " + r.Except + ")"
+			name += " (unless " + strings.ReplaceAll(r.Except, ",", " or ") + ")"
 		}
 		if r.Except = ""; !slices.Contains(rules, r) {
 			rules = append(rules, r)
