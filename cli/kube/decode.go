@@ -120,12 +120,7 @@ func decode(f File) (objects []*object) {
 		if err != nil {
 			line, problem := syntaxError(err)
 			o := &object{location: fmt.Sprintf("%s:%d", f.Name, before+line), malformed: true}
-			if strings.Contains("\n"+document, "\n```") {
-				problem = "remove the Markdown fences"
-			} else if strings.Contains(document, "\n\t") {
-				problem += "; indent with spaces, not tabs"
-			}
-			o.at("").refuse("invalid YAML: %s", problem)
+			o.at("").refuse("invalid YAML: %s", withAdvice(problem, document))
 			objects = append(objects, o)
 		} else if string(raw) != "null" && string(raw) != "{}" {
 			line := before + 1 + strings.Count(document[:first[0]], "\n")
@@ -134,6 +129,21 @@ func decode(f File) (objects []*object) {
 		}
 	}
 	return objects
+}
+
+// withAdvice adds the likely cause of a syntax error.
+func withAdvice(problem, document string) string {
+	switch {
+	case strings.Contains("\n"+document, "\n```"):
+		return "remove the Markdown fences"
+	case strings.Contains(document, "\n\t"):
+		return problem + "; indent with spaces, not tabs"
+	case strings.Contains(document, "\u00a0"):
+		return problem + "; replace the non-breaking spaces (U+00A0)"
+	case regexp.MustCompile(`(?m)^ *//`).MatchString(document):
+		return problem + "; comments start with #, not //"
+	}
+	return problem
 }
 
 // expandedSize returns about how many bytes a document with aliases has once they are expanded,

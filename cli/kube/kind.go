@@ -122,9 +122,12 @@ func (t *translator) checkObjects() {
 		case all[o.kind].inspected:
 		case o.hookCopy && !o.holdsValues(): // hooks use the ordinary object
 			o.value = nil
+		case o.meta.Name == "":
+			o.value = nil
+			o.at("metadata.name").refuse("a name is required")
 		case len(validation.IsDNS1123Subdomain(strings.ToLower(strings.ReplaceAll(o.meta.Name, "_", "-")))) > 0:
 			o.value = nil
-			o.at("metadata.name").refuse("must consist of letters, digits, '-' and '.', and start and end with a letter or digit")
+			o.at("metadata.name").refuse("must consist of ASCII letters, digits, '-' and '.', and start and end with a letter or digit")
 		case seen[key] != nil:
 			o.value, seen[key].repeated = nil, true
 			if string(o.raw) != string(seen[key].raw) {

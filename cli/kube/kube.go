@@ -8,6 +8,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/docker/docker/api/types/network"
@@ -89,6 +90,9 @@ func Translate(stack string, files []File, o Options) (*Result, error) {
 		t.Cluster = sync.OnceValues(o.Cluster)
 	}
 	for _, f := range files {
+		if !t.Chart && strings.TrimSpace(f.Text) == "" {
+			t.out.Warnings = append(t.out.Warnings, f.Name+": the file is empty")
+		}
 		t.objects = append(t.objects, decode(f)...)
 	}
 	if t.Chart {

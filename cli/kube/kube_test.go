@@ -161,6 +161,21 @@ func TestWarnings(t *testing.T) {
 	}
 }
 
+func TestDamagedFilesNameTheCause(t *testing.T) {
+	for want, text := range map[string]string{
+		"b.yaml: the file is empty": "\n",
+		"non-breaking spaces":       "apiVersion:\u00a0v1\nkind: Pod\n",
+		"comments start with #":     "// a pod\n{\n\"kind\": \"Pod\"}",
+		"a name is required":        "{apiVersion: v1, kind: Pod}",
+		`"Pod a\nb": metadata.name`: `{apiVersion: v1, kind: Pod, metadata: {name: "a\nb"}}`,
+	} {
+		r, err := Translate("s", []File{{"a.yaml", pod("", "")}, {"b.yaml", text}}, Options{})
+		if got := fmt.Sprint(r.Warnings, err); !strings.Contains(got, want) {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
 func TestErrorsDoNotQuoteSecrets(t *testing.T) {
 	for _, rest := range []string{"data: {a: hunter2!}", "stringData: {a: 12345678}", "stringData: {a: *hunter2}", "stringData: {a: !!int hunter2}", "stringData: {{hunter2}}"} {
 		_, err := translate(pod("", "")+manifest("v1", "Secret", rest), Options{})

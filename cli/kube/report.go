@@ -3,7 +3,9 @@ package kube
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+	"unicode"
 
 	"shoal/cli/internal/problem"
 	"shoal/cli/kube/internal/fieldtable"
@@ -37,7 +39,11 @@ func oneOf[T ~string](f field, value T, allowed ...T) {
 }
 
 func (o *object) message(path, text string) string {
-	parts := []string{o.location, strings.TrimSpace(o.kind + " " + o.meta.Name), path, text}
+	name := strings.TrimSpace(o.kind + " " + o.meta.Name)
+	if strings.ContainsFunc(name, unicode.IsControl) {
+		name = strconv.Quote(name)
+	}
+	parts := []string{o.location, name, path, text}
 	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), ": ")
 }
 

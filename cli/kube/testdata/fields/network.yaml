@@ -29,7 +29,8 @@ service:
   container: {ports: [{name: web, containerPort: 8080}]}
   objects:
     - kind: Service
-      spec: {selector: {app: x}, sessionAffinity: ClientIP, ports: [{name: a, port: 80, targetPort: web}, {name: b, port: 53, protocol: UDP}]}
+      spec: {selector: {app: x}, sessionAffinity: ClientIP,
+        ports: [{name: a, port: 80, targetPort: web}, {name: b, port: 53, protocol: UDP}]}
   want:
     EndpointSpec: {Ports: null}
     Endpoints:

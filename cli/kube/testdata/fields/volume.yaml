@@ -66,7 +66,8 @@ projected fields:
   want: *fieldFiles
 
 claim:
-  objects: [{kind: PersistentVolumeClaim, spec: {accessModes: [ReadWriteMany], storageClassName: fast, resources: {requests: {storage: 2G}}}}]
+  objects: [{kind: PersistentVolumeClaim, spec: {accessModes: [ReadWriteMany],
+    storageClassName: fast, resources: {requests: {storage: 2G}}}}]
   pod: &claimed {volumes: [{name: v, persistentVolumeClaim: {claimName: o, readOnly: true}}]}
   container: *mounted
   want:
