@@ -9,6 +9,7 @@ package runspec
 import (
 	"github.com/docker/docker/api/types/blkiodev"
 	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/swarm"
 )
 
 // Spec is the extension. What it leaves out is the engine's default.
@@ -141,4 +142,9 @@ type Resources struct {
 	Devices           []container.DeviceMapping `json:",omitempty"`
 	DeviceCgroupRules []string                  `json:",omitempty"`
 	DeviceRequests    []container.DeviceRequest `json:",omitempty"`
+}
+
+// OnHostNetwork reports whether tasks with these networks share the network namespace of their nodes.
+func OnHostNetwork(networks []swarm.NetworkAttachmentConfig) bool {
+	return len(networks) > 0 && networks[0].Target == "host" // it cannot be combined with another
 }

@@ -11,6 +11,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/assignment"
+	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/manager/query"
@@ -124,7 +125,7 @@ func EndpointWarnings(v *state.View, spec *api.ServiceSpec) (warnings []string) 
 	warn := func(format string, args ...any) {
 		warnings = append(warnings, "service "+spec.Name+": "+fmt.Sprintf(format, args...))
 	}
-	onHost := spec.Labels[stackspec.Label] != "" && len(spec.TaskTemplate.Networks) > 0 && spec.TaskTemplate.Networks[0].Target == "host"
+	onHost := spec.Labels[stackspec.Label] != "" && runspec.OnHostNetwork(spec.TaskTemplate.Networks)
 	if !onHost && !slices.ContainsFunc(spec.TaskTemplate.Networks, func(n swarm.NetworkAttachmentConfig) bool { return !state.Predefined(n.Target) }) {
 		warn("endpoints have no effect without an overlay network")
 	}

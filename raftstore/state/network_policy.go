@@ -2,6 +2,7 @@ package state
 
 import (
 	"shoal/api/netpolicy"
+	"shoal/api/runspec"
 	"shoal/api/stackspec"
 )
 
@@ -35,6 +36,5 @@ func (v *View) PolicyOwner(serviceID string) *Service {
 
 // OnHostNetwork reports whether the tasks share the network namespace of their nodes.
 func (s *Service) OnHostNetwork() bool {
-	networks := s.Spec.TaskTemplate.Networks
-	return len(networks) > 0 && networks[0].Target == "host"
+	return runspec.OnHostNetwork(s.Spec.TaskTemplate.Networks)
 }

@@ -75,7 +75,7 @@ func hostnameOf(t assignment.Task) string {
 	case run == nil || run.UTSMode.IsHost():
 	case run.Identity != "" && t.Slot > 0:
 		return run.Identity + "-" + strconv.Itoa(t.Slot-1)
-	case given == "" && !onHostNetwork(t) && needsHostname(run):
+	case given == "" && !runspec.OnHostNetwork(t.Spec.Task.Networks) && needsHostname(run):
 		return t.ID
 	}
 	return given
@@ -91,10 +91,6 @@ func needsHostname(run *runspec.Spec) bool {
 		slices.ContainsFunc(run.Volumes, func(v runspec.Volume) bool {
 			return v.Directory != nil && slices.ContainsFunc(v.Directory.Files, inFile)
 		})
-}
-
-func onHostNetwork(t assignment.Task) bool {
-	return slices.ContainsFunc(t.Spec.Task.Networks, func(n swarm.NetworkAttachmentConfig) bool { return n.Target == "host" })
 }
 
 // resolver looks up what the variables and files of a task refer to.
@@ -169,7 +165,7 @@ func (r resolver) field(f runspec.Field) (string, error) {
 }
 
 func (r resolver) addresses(all bool) (string, error) {
-	if onHostNetwork(r.task) {
+	if runspec.OnHostNetwork(r.task.Spec.Task.Networks) {
 		return r.nodeAddress()
 	}
 	i := slices.IndexFunc(r.task.Networks, func(n assignment.TaskNetwork) bool { return !n.Ingress && len(n.Addrs) > 0 })
