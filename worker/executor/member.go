@@ -43,11 +43,12 @@ func (k memberKey) qualified() string { return runspec.ContainerName(k.taskID, k
 type member struct {
 	known
 	memberKey
-	owner    *task
-	role     role
-	spec     *runspec.Container // nil for the main container
-	early    bool               // a sidecar that starts before the main container
-	restarts []time.Time        // the recent ones within the task
+	owner     *task
+	role      role
+	spec      *runspec.Container // nil for the main container
+	early     bool               // a sidecar that starts before the main container
+	restarts  []time.Time        // the recent ones within the task
+	restartAt time.Time          // set while it waits to be started again
 
 	id     string // container id, once it is known
 	wait   backoff.Backoff

@@ -30,15 +30,16 @@ const (
 
 // known is what is known of one container of a task.
 type known struct {
-	task      assignment.Task
-	status    taskstate.Status  // as last reported
-	container *engine.Container // as last seen; nil: there is none
-	stale     bool              // the container may have changed since
-	unhealthy bool              // it was stopped because of its health
-	watched   bool              // it was seen running since the daemon last connected to the engine
-	files     bool              // it may have files: secrets and configs
-	greeted   bool              // the commands that follow on its start have been run
-	probed    probe.Status      // combined status of its probes
+	task       assignment.Task
+	status     taskstate.Status  // as last reported
+	container  *engine.Container // as last seen; nil: there is none
+	stale      bool              // the container may have changed since
+	unhealthy  bool              // it was stopped because of its health
+	watched    bool              // it was seen running since the daemon last connected to the engine
+	readyAfter time.Time         // after an early crash, it counts as starting until then
+	files      bool              // it may have files: secrets and configs
+	greeted    bool              // the commands that follow on its start have been run
+	probed     probe.Status      // combined status of its probes
 	// stopBy is when it is stopped even if not all nodes have withdrawn it, or, if
 	// they have, when nothing can be under way to it any more; zero until it is to
 	// stop.
@@ -162,6 +163,8 @@ func observeRunning(k known, now time.Time) step {
 		s := enter(k, taskstate.Starting, "starting", now)
 		s.Reason, s.Message = taskstate.NoReason, "starting"
 		return step{status: s, op: none}
+	case now.Before(k.readyAfter):
+		return step{status: enter(k, taskstate.Starting, "starting", now)}
 	default:
 		return observeProbes(k, now)
 	}

@@ -50,7 +50,7 @@ func (t *task) mayStart(m *member) bool {
 	case slices.ContainsFunc(t.members, func(m *member) bool { return m.status.State < taskstate.Ready }):
 		return false
 	case m.role == roleSidecar && !m.early:
-		return running(t.main.container) || t.pod && t.finished(t.main)
+		return running(t.main.container) || len(t.main.restarts) > 0 || t.pod && t.finished(t.main)
 	}
 	return t.current() == m
 }

@@ -12,11 +12,11 @@ import (
 	"shoal/worker/probe"
 )
 
-// A container of a pod is restarted within its task unless it is in a crash loop. That fails the
-// task, so that managers apply their backoff, fail the deploy and keep the history.
+// A container of a pod is restarted within its task, with a growing delay. A crash loop that outlasts
+// that fails the task, so that managers fail the deploy, keep the history and try a new container.
 const (
-	stableTime    = 10 * time.Second // since it became ready; longer than the default monitor period of updates
-	maxRestarts   = 3                // within restartWindow
+	stableTime    = 10 * time.Second // longer than the default monitor period of updates
+	maxRestarts   = 5                // within restartWindow
 	restartWindow = 10 * time.Minute
 )
 
@@ -32,15 +32,43 @@ func (t *task) mayRestart(m *member, now time.Time) bool {
 		return false
 	case !m.watched || c.EngineStopping: // after a reboot, the files of the task are gone
 		return false
-	case len(m.restarts) == maxRestarts && now.Sub(m.restarts[0]) < restartWindow:
-		return false
+	case !m.restartAt.IsZero():
+		return true
+	case len(m.recentRestarts(now)) >= maxRestarts:
+		return slices.ContainsFunc(t.members, (*member).inFirstStart) // m may be waiting for it
 	}
-	stable := func(s taskstate.Status) bool { return s.State == taskstate.Running && now.Sub(s.At) >= stableTime }
-	return stable(m.status) && stable(t.status)
+	// The only container of a new task waits for no other, and has no data to lose.
+	return t.pause != nil || m.stable(now) || len(m.restarts) > 0
 }
 
-// restart starts a container again, with its hooks and probes. ended is its final status.
+func (m *member) recentRestarts(now time.Time) []time.Time {
+	return slices.DeleteFunc(slices.Clone(m.restarts), func(at time.Time) bool { return now.Sub(at) >= restartWindow })
+}
+
+func (m *member) inFirstStart() bool {
+	return running(m.container) && m.status.State == taskstate.Starting && len(m.restarts) == 0
+}
+
+// stable reports whether both the container and its task were ready long enough ago.
+func (m *member) stable(now time.Time) bool {
+	old := func(s taskstate.Status) bool { return s.State == taskstate.Running && now.Sub(s.At) >= stableTime }
+	return old(m.status) && old(m.owner.status)
+}
+
+// restart starts a container again once its delay has passed. ended is its final status.
 func (e *Executor) restart(ctx context.Context, m *member, ended taskstate.Status) {
+	if m.restartAt.IsZero() {
+		e.scheduleRestart(m, ended)
+	}
+	if time.Now().Before(m.restartAt) {
+		return
+	}
+	m.restartAt = time.Time{}
+	e.launch(ctx, m, start)
+}
+
+// scheduleRestart resets the hooks and probes. The delays are 0, 1, 3, 7, 15 and then 31 s.
+func (e *Executor) scheduleRestart(m *member, ended taskstate.Status) {
 	now, name := time.Now(), m.String()
 	if m.role == roleMain {
 		name = "the main container"
@@ -51,11 +79,20 @@ func (e *Executor) restart(ctx context.Context, m *member, ended taskstate.Statu
 		last.Reason = ended.Reason
 	}
 	m.owner.lastRestart = last
-	m.restarts = append(slices.Clone(m.restarts[max(len(m.restarts)+1-maxRestarts, 0):]), now)
+	m.owner.failingSince = cmp.Or(m.owner.failingSince, now)
+	m.restarts = append(m.recentRestarts(now), now)
+	m.restartAt = now.Add(time.Second<<min(len(m.restarts)-1, maxRestarts) - time.Second)
+	if !m.stable(now) { // an update must not continue between two crashes
+		m.readyAfter = m.restartAt.Add(stableTime)
+	}
+	for _, at := range []time.Time{m.restartAt, m.readyAfter} {
+		if at.After(now) {
+			time.AfterFunc(at.Sub(now), func() { e.inbox.touch(m.memberKey) })
+		}
+	}
 	m.stopProbes()
 	m.prober, m.probed, m.greeted, m.parted, m.unhealthy = nil, probe.Status{}, false, false, false
 	e.setStatus(m, taskstate.Status{State: taskstate.Starting, At: now, Message: "starting", ContainerID: m.id})
-	e.launch(ctx, m, start)
 }
 
 func exitText(s taskstate.Status) string {

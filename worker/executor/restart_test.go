@@ -73,9 +73,61 @@ func TestContainersOfAPodRestartAlone(t *testing.T) {
 	}
 }
 
+// Such a container often waits for another one: an application for its database proxy, or an exporter for its server.
+func TestEarlyCrashesOfAPodKeepTheOtherContainers(t *testing.T) {
+	for _, name := range []string{"", "proxy", "other"} {
+		inPod(t, taskstate.Running, func(h *harness, task assignment.Task) {
+			starts := h.fake.Calls("Start")
+			for range 3 {
+				h.kill(name, 3)
+				h.after(5 * time.Second)
+				if s := h.last("t1"); s.Available() || s.State != taskstate.Running {
+					h.t.Errorf("%q between two crashes: %+v", name, s)
+				}
+			}
+			h.after(stableTime)
+			h.wantReadiness("")
+			if got := h.fake.Calls("Start") - starts; got != 3 {
+				h.t.Errorf("%q: %d starts, want 3", name, got)
+			}
+			h.kill(name, 3)
+			h.x.Set(set(desired(task, taskstate.Shutdown)), true) // during the delay
+			h.after(time.Minute)
+			h.want("t1", taskstate.Shutdown, "")
+		})
+	}
+}
+
+func TestCrashLoopIsDatedFromItsFirstCrash(t *testing.T) {
+	inPod(t, taskstate.Running, func(h *harness, _ assignment.Task) {
+		first := time.Now()
+		for _, delay := range []int{0, 1, 3, 7, 15, 60} {
+			h.kill("", 3)
+			h.after(time.Duration(delay) * time.Second)
+		}
+		h.want("t1", taskstate.Failed, "task: non-zero exit (3)")
+		if late := h.last("t1").At.Sub(first); late > time.Second {
+			h.t.Errorf("the failure is dated %s after the first crash", late)
+		}
+	})
+}
+
+func TestSidecarIsRestartedWhileTheMainContainerStarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHarness(t, engine.NewFake("probe"))
+		task := podTask(taskstate.Running, nil, []runspec.Container{further("exporter", "exit", "1")})
+		task.Spec.Run.Pod = true
+		task.Spec.Run.Probes = &runspec.Probes{Startup: &runspec.Probe{Exec: []string{"ok"}, InitialDelay: 5 * time.Minute}}
+		h.x.Set(set(task), true)
+		h.after(4 * time.Minute)
+		h.want("t1", taskstate.Starting, "")
+		h.after(3 * time.Minute)
+		h.want("t1", taskstate.Failed, "sidecar exporter: non-zero exit (1)")
+	})
+}
+
 func TestPodFailsInsteadOfRestarting(t *testing.T) {
 	for want, crash := range map[string]func(*harness, assignment.Task){
-		"task: non-zero exit (3)": func(h *harness, _ assignment.Task) { h.kill("", 3) }, // right after its start
 		"pause container: non-zero exit (137)": func(h *harness, _ assignment.Task) {
 			h.after(time.Minute)
 			h.kill(pauseName, 137)

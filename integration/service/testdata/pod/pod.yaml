@@ -19,9 +19,9 @@ spec:
       volumeMounts: &mounts [{name: shared, mountPath: /shared}]
     - {name: check, image: "lab/redis:debian", command: [wget, -qO-, "127.0.0.1:8000/log"]}
   containers:
-    - name: app # fails once, after it counts as stable
+    - name: app # fails once
       image: lab/redis:debian
-      command: [sh, -ec, "hostname >>/shared/log; until rm /shared/crash 2>/dev/null; do sleep 0.2; done; sleep 10; exit 3"]
+      command: [sh, -ec, "hostname >>/shared/log; until rm /shared/crash 2>/dev/null; do sleep 0.2; done; exit 3"]
       readinessProbe: {exec: {command: ["true"]}}
       resources: {requests: {cpu: 10m}, limits: {cpu: 1000}}
       volumeMounts: *mounts
