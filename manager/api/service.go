@@ -2,8 +2,10 @@ package api
 
 import (
 	"bytes"
+	"context"
 	"iter"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -78,5 +80,22 @@ func (a *API) createService(w http.ResponseWriter, r *http.Request, sent wireSpe
 func (a *API) prepareService(r *http.Request, spec *api.ServiceSpec) []string {
 	warnings := a.pin(r, &spec.ServiceSpec, spec.RegistryAuth)
 	a.config.RefreshVolumes(r.Context(), volumeNames(&spec.ServiceSpec))
-	return append(warnings, control.Warnings(a.config.Store.View(), spec)...)
+	return slices.Concat(warnings, control.Warnings(a.config.Store.View(), spec), a.unknownPeers(r.Context(), spec))
+}
+
+// unknownPeers warns of the services in a network policy that the caller cannot find.
+func (a *API) unknownPeers(ctx context.Context, spec *api.ServiceSpec) (warnings []string) {
+	if spec.NetworkPolicy == nil {
+		return nil
+	}
+	visible, err := a.config.Linearizable(ctx)
+	if err != nil {
+		return nil // the write fails too
+	}
+	for _, rule := range slices.Concat(spec.NetworkPolicy.Ingress.Allow, spec.NetworkPolicy.Egress.Allow) {
+		if rule.Service != "" && rule.Service != spec.Name && visible.ServiceByName(rule.Service) == nil {
+			warnings = append(warnings, "the network policy names the service "+rule.Service+", which 'shoal service ls' does not list")
+		}
+	}
+	return warnings
 }

@@ -67,12 +67,29 @@ func findEnd(v *state.View, ref string) (connectionEnd, error) {
 	if addr, err := netip.ParseAddr(ref); err == nil {
 		return connectionEnd{name: ref, addr: addr}, nil
 	}
-	s, err := query.FindService(v, ref)
+	s, err := query.FindService(v, cmp.Or(serviceOfDomain(v, ref), ref))
 	if err != nil {
 		return connectionEnd{}, err
 	}
 	s = cmp.Or(v.PolicyOwner(s.ID), s)
 	return connectionEnd{name: s.Spec.Name, service: s, peer: s.Peer()}, nil
+}
+
+// serviceOfDomain returns the ID of the service behind NAME.STACK[.svc.cluster.local], or "".
+func serviceOfDomain(v *state.View, domain string) (id string) {
+	name, stack, qualified := strings.Cut(strings.TrimSuffix(domain, ".svc.cluster.local"), ".")
+	if !qualified {
+		return ""
+	}
+	for s := range v.ServicesOfStack(stack) {
+		if slices.ContainsFunc(s.Endpoints, func(e api.Endpoint) bool { return e.Name == name && e.ExternalName == "" }) {
+			return s.ID
+		}
+		if s.Spec.Name == stack+"_"+name {
+			id = s.ID
+		}
+	}
+	return id
 }
 
 // deny records an obstacle. The first one is the cause.

@@ -6,9 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api"
 	"shoal/api/assignment"
 	"shoal/api/netpolicy"
 	"shoal/api/stackspec"
+	"shoal/manager/explain"
 )
 
 func (c *cluster) upgradeNodes() {
@@ -35,5 +39,26 @@ func TestNetworkPolicyOnOlderNodes(t *testing.T) {
 		c.upgradeNodes()
 		c.wait(time.Minute)
 		c.equal("web", c.serving(), "web:2")
+	})
+}
+
+func TestPolicyWithUnknownServiceWarns(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.finalize()
+		c.changeStack("", stackspec.Deploy{Spec: chart("web:1").Spec})
+		var spec api.ServiceSpec
+		spec.Name, spec.TaskTemplate.ContainerSpec = "db", &swarm.ContainerSpec{Image: "db:1"}
+		spec.TaskTemplate.Networks = []swarm.NetworkAttachmentConfig{{Target: "shop_default"}}
+		rules := []netpolicy.Rule{{Service: "db"}, {Service: "shop_web"}, {Service: "shop_wbe"}}
+		spec.NetworkPolicy = &netpolicy.Policy{Ingress: netpolicy.Rules{Restricted: true, Allow: rules}}
+		var created swarm.ServiceCreateResponse
+		c.ok(c.request(http.MethodPost, "/services/create", spec, &created))
+		c.equal("warnings", fmt.Sprint(created.Warnings), "[the network policy names the service shop_wbe, which 'shoal service ls' does not list]")
+
+		for _, name := range []string{"shop_web", "web.shop", "web.shop.svc.cluster.local"} {
+			why, err := explain.Connection(c.store.View(), "db", name+":80")
+			c.ok(err)
+			c.equal(name, why.Name+" "+why.State, "from db to shop_web on 80/tcp allowed")
+		}
 	})
 }
