@@ -110,6 +110,9 @@ func explain(err error, value map[string]any) (path, string) {
 	where = strings.TrimSuffix(where, ":")
 	p := resolve(strings.Split(where, "."), value)
 	if _, cause, ok := strings.Cut(rest, "failed to cast to expected type: "); ok {
+		if strings.HasSuffix(where, ".update_config.parallelism") {
+			return p, castFault(cause) + "; for a percentage, use x-parallelism"
+		}
 		return p, castFault(cause)
 	}
 	if m := regexp.MustCompile(`additional properties '(.*)' not allowed`).FindStringSubmatch(rest); m != nil {

@@ -20,6 +20,7 @@ func podLifecycle(t *testing.T, s *harness.Site) {
 	user.Expect(t, "shoal service logs pod_backup", 0, "uploaded")
 	throughMesh := "exec --container server pod_app.1 timeout 2 wget -qO- " + s.Host(1).Addr + ":30871/log"
 	harness.AwaitOutput(t, s.Host(1), throughMesh, "server\napp\napp")
+	user.Expect(t, "shoal top --container server pod_app", 0, "httpd")
 	user.Expect(t, "shoal stack rm pod", 0)
 	harness.NothingLeft(t, s, "pod")
 }

@@ -12,12 +12,19 @@ import (
 
 // TopCommand returns `shoal top`.
 func TopCommand(s *command.Shell) *command.Command {
+	var name string
+	f := &command.Flags{}
+	f.Text(&name, "container,c", "Show this init container or sidecar of the task")
 	return &command.Command{
-		Name: "top", Reports: true, Operands: "SERVICE|TASK|CONTAINER [PS OPTIONS]", Short: "Show the running processes of a task",
+		Name: "top", Reports: true, Operands: "[OPTIONS] SERVICE|TASK|CONTAINER [PS OPTIONS]", Short: "Show the running processes of a task",
 		Long:  targetHelp,
-		Flags: &command.Flags{}, StopAtOperand: true, Min: 1, Max: -1, Completes: "service",
+		Flags: f, StopAtOperand: true, Min: 1, Max: -1, Completes: "service",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			ref, err := resolveTarget(ctx, api, args[0])
+			if err != nil {
+				return err
+			}
+			ref, err = containerOfTask(ctx, api, ref, name)
 			if err != nil {
 				return err
 			}
