@@ -49,18 +49,22 @@ type statefulUpgrade struct {
 func TestUpgradeKeepsDataAndPolicies(t *testing.T) {
 	t.Parallel()
 	u := newStatefulUpgrade(t)
+	vault := u.installVault()
 	u.create()
+	vault.record()
 	leader := u.Leader(t, u.via)
 	followers := harness.Others(u.Hosts(), leader)
 	u.replace(followers[0])
 	u.install(followers[0], u.released)
 	u.replace(followers[0])
 	u.checkRunning("old-leader")
+	vault.checkUntouched()
 	u.replace(leader)
 	for u.Leader(t, u.via) == followers[1] {
 		u.install(followers[1], u.released)
 	}
 	u.checkRunning("new-leader")
+	vault.checkUntouched()
 	if _, err := leader.Shoal(t.Context(), "cluster", "finalize"); err == nil || !strings.Contains(err.Error(), "upgrade every manager") {
 		t.Errorf("finalize with an old manager: %v", err)
 	}
@@ -69,6 +73,7 @@ func TestUpgradeKeepsDataAndPolicies(t *testing.T) {
 	u.checkRunning("finalized")
 	u.checkAutoscaler()
 	u.checkRelease()
+	vault.checkUpgrade()
 	u.checkOldCopies()
 	u.checkFailover()
 }
