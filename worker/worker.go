@@ -255,7 +255,11 @@ func (w *Worker) remembered() memory {
 // Run works until ctx ends. Containers are left running.
 func (w *Worker) Run(ctx context.Context) error {
 	defer w.close() //nolint:errcheck // nothing is written to the engine's connections then
-	w.executor.Set(w.held.tasks(), false)
+	tasks := w.held.tasks()
+	for _, t := range tasks {
+		w.network.SetTaskState(t.ID, t.Status.State)
+	}
+	w.executor.Set(tasks, false)
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return w.network.Run(ctx) })
 	group.Go(func() error { return w.executor.Run(ctx) })
@@ -316,6 +320,7 @@ func (w *Worker) AuditNetworks(ctx context.Context) (compared int, differences [
 // report passes on what the executor saw.
 func (w *Worker) report(taskID string, s taskstate.Status) {
 	w.held.setStatus(taskID, s)
+	w.network.SetTaskState(taskID, s.State)
 	if w.plane != nil {
 		w.plane.HostPortsBound(s.Ports)
 	}

@@ -298,15 +298,17 @@ func (o *operatedSite) daemonOutage(t *testing.T) {
 	o.AwaitReady(t, o.Host(1), 3)
 }
 
-// restore undoes a changed policy and a new service.
+// restore undoes a changed policy and a new service, whose task must keep its policy until it has stopped.
 func (o *operatedSite) restore(t *testing.T) {
 	o.user.Expect(t, "shoal backup --show-key >key && shoal backup cluster.backup", 0)
 	o.deployEdited(t, "data", "s/front_api/self/")
 	o.allowed(t, flow{"data_db", "data_db", 8080})
 	o.denied(t, flow{"front_api", "data_db", 8080})
-	o.RunService(t, o.Host(2), "late", "--allow stack=data --network "+sharedNetwork)
+	o.RunService(t, o.Host(2), "late", "--stop-signal SIGUSR1 --stop-grace-period 5s --allow stack=data --network "+sharedNetwork)
 	o.allowed(t, flow{"data_db", "late", 8080})
-	o.denied(t, flow{"front_other", "late", 8080})
+	for _, other := range o.tasks(t, "front_other") {
+		neverConnects(t, other.ns, harness.At(o.tasks(t, "late")[0].addr, 8080))
+	}
 	o.user.Expect(t, "shoal restore --key-file key cluster.backup", 0)
 	o.AwaitReady(t, o.Host(1), 3)
 	o.AwaitEmpty(t, "late")

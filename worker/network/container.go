@@ -109,6 +109,11 @@ func (n *Network) inSandbox(k assignment.Known, c *engine.Container, f func(*san
 func (n *Network) SetTasks(tasks []assignment.Task) {
 	n.setOptions(&n.taskOptions, optionsOf(tasks))
 	n.setLocals(tasks)
+	for _, t := range tasks {
+		if t.Status.State.Terminal() { // the executor does not report a task that the managers have given up
+			n.SetTaskState(t.ID, t.Status.State)
+		}
+	}
 }
 
 func optionsOf(tasks []assignment.Task) map[string]assignment.LocalOptions {

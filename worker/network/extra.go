@@ -3,6 +3,7 @@ package network
 import (
 	"context"
 	"maps"
+	"slices"
 
 	"shoal/api/assignment"
 )
@@ -30,7 +31,7 @@ func (n *Network) effective() assignment.Known {
 }
 
 func (n *Network) effectiveLocked() assignment.Known {
-	k := n.known.With(n.extra)
+	k := n.known.With(n.extra).With(assignment.Fabric{Endpoints: slices.Collect(maps.Values(n.orphans))})
 	k.GatewayGroups = n.gatewayGroups
 	k.Local = map[string]assignment.LocalOptions{}
 	maps.Copy(k.Local, n.attachmentOptions)

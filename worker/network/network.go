@@ -109,6 +109,9 @@ type Network struct {
 	locals map[string]bool // see setLocals
 
 	released map[netip.Addr]time.Time // mesh addresses of tasks that have ended, and when
+
+	active  map[string]bool                // tasks of this node that have not ended
+	orphans map[string]assignment.Endpoint // of active tasks, and unknown to the managers
 }
 
 // New returns a Network that works once Run is called.
@@ -126,7 +129,7 @@ func New(cfg Config) (*Network, error) {
 	n := &Network{
 		cfg: cfg, log: cfg.Log, metrics: m, engine: semaphore.NewWeighted(parts),
 		settle: make(chan struct{}, 1), tidy: make(chan struct{}, 1), changed: make(chan struct{}),
-		released: map[netip.Addr]time.Time{},
+		released: map[netip.Addr]time.Time{}, active: map[string]bool{}, orphans: map[string]assignment.Endpoint{},
 	}
 	n.running, n.stop = context.WithCancel(context.Background())
 	if cfg.Known != nil {
@@ -156,7 +159,9 @@ func (n *Network) Apply(f *assignment.Fabric, index uint64) {
 	defer n.mu.Unlock()
 	if f != nil {
 		n.noteReleasedLocked(f)
-		n.known = n.known.With(*f)
+		before := n.known
+		n.known = before.With(*f)
+		n.noteOrphansLocked(before)
 		n.told, n.complete = true, n.complete || f.Full
 		close(n.changed)
 		n.changed = make(chan struct{})
