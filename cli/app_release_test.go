@@ -239,3 +239,12 @@ func TestStackDiffHidesTheValuesOfARelease(t *testing.T) {
 		t.Errorf("stack diff printed:\n%s%s", stdout, stderr)
 	}
 }
+
+func TestStackDiffHidesNoNames(t *testing.T) {
+	f := shop(t)
+	f.canned = map[string][]any{"GET " + shopRelease + "/lookup": {appspec.Lookup{Sensitive: []string{"web"}, Names: []string{"shop_web"}}}}
+	stdout, stderr, _ := f.run(t, "stack", "diff", "shop")
+	if !strings.Contains(stdout, "shop_web") || !strings.Contains(stdout, "Image: (hidden):2") {
+		t.Errorf("stack diff printed:\n%s%s", stdout, stderr)
+	}
+}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/containerd/errdefs"
 
-	"shoal/api/appspec"
 	"shoal/api/specdiff"
 	"shoal/cli/command"
 )
@@ -33,7 +32,8 @@ func PrintMasked(ctx context.Context, s *command.Shell, stack string, write func
 	if err := write(&text); err != nil {
 		return err
 	}
-	mask := specdiff.NewMasker(appspec.Content{Sensitive: stored.Sensitive}).Text
+	stored.Names = append(stored.Names, "stack "+stack)
+	mask := specdiff.NewReleaseMasker(stored).Text
 	s.MaskReport(mask)
 	_, err = io.WriteString(s.Out, mask(text.String()))
 	return err

@@ -73,7 +73,7 @@ func stackMasker(ctx context.Context, r request, stack string) (specdiff.Masker,
 	if errdefs.IsNotFound(err) || errdefs.IsPermissionDenied(err) {
 		err = nil
 	}
-	return specdiff.NewMasker(appspec.Content{Sensitive: values.Sensitive}), err
+	return specdiff.NewReleaseMasker(values), err
 }
 
 func loadReleaseDiff(ctx context.Context, r request) ([]specdiff.Change, error) {
