@@ -3,10 +3,15 @@ package chart
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"reflect"
+	"slices"
 	"strings"
-	"sync"
+	"text/template"
 
 	"shoal/cli/kube"
 )
@@ -17,8 +22,10 @@ type existing struct {
 	err     error
 
 	hideSecrets bool
-	found       string // the last Secret that was returned
-	read        bool   // a template has printed a value of a Secret
+	placeholder string          // replaces the values of Secrets, if set
+	found       map[string]bool // the Secrets that were returned
+	read        bool            // a template has printed a value of a Secret
+	warning     string
 }
 
 // unreadable is the value of a secret, which managers never reveal. It is true in a condition.
@@ -45,8 +52,10 @@ func (e *existing) lookup(kind, namespace, name string) values {
 	}
 	for _, full := range names {
 		switch key, ok := strings.CutPrefix(full, name+"."); {
+		case ok && kind == "Secret" && e.placeholder != "":
+			e.found[name], data[key] = true, e.placeholder
 		case ok && kind == "Secret":
-			e.found, data[key] = name, unreadable(func() { e.read = true })
+			e.found[name], data[key] = true, unreadable(func() { e.read = true })
 		case ok:
 			data[key] = string(cluster.ConfigData[full])
 		}
@@ -57,25 +66,86 @@ func (e *existing) lookup(kind, namespace, name string) values {
 	return apiObject(kind, namespace, name, data)
 }
 
-// executeWithCluster runs the templates with the cluster's objects, and again without its
-// secrets if the chart needs their content.
+// addFuncs replaces the functions that would inspect an unreadable value without printing it.
+func (e *existing) addFuncs(funcs template.FuncMap) {
+	asString := func(v any) any {
+		if _, ok := v.(unreadable); ok {
+			return ""
+		}
+		return v
+	}
+	kindOf := func(v any) string { return reflect.ValueOf(asString(v)).Kind().String() }
+	typeOf := func(v any) string { return fmt.Sprintf("%T", asString(v)) }
+	funcs["kindOf"], funcs["kindIs"] = kindOf, func(want string, v any) bool { return kindOf(v) == want }
+	funcs["typeOf"], funcs["typeIs"] = typeOf, func(want string, v any) bool { return typeOf(v) == want }
+	funcs["deepEqual"] = func(a, b any) bool {
+		if len(e.found) > 0 {
+			_, _ = json.Marshal([]any{a, b}) // reads the values at any depth
+		}
+		return reflect.DeepEqual(a, b)
+	}
+}
+
+// executeWithCluster runs the templates with the cluster's objects. If the chart reads the values of
+// secrets, it runs them again with placeholders, and without the secrets if those reach the output.
 func (r *renderer) executeWithCluster(ctx context.Context, l *lookups) error {
 	if r.Cluster == nil {
 		return r.execute(ctx, l)
 	}
-	if l.existing == nil {
-		l.existing = &existing{cluster: sync.OnceValues(r.Cluster)}
-	}
-	e := l.existing
+	e := &existing{cluster: r.Cluster, found: map[string]bool{}}
+	l.existing = e
 	first := r.execute(ctx, l)
-	if e.err != nil || e.hideSecrets || e.found == "" || first == nil && !e.read {
+	if e.err != nil || len(e.found) == 0 || first == nil && !e.read {
 		return cmp.Or(e.err, first)
 	}
-	e.hideSecrets = true
-	const limit = "lookup can list the keys of the existing Secret %s, but cannot read their values"
-	if err := r.execute(ctx, l); err != nil {
-		return errors.Join(first, fmt.Errorf(limit+"; if the chart needs them, pass them as values. Without that Secret: %w", e.found, err))
+	discarded := r.discardsSecrets(ctx, l)
+	limit := fmt.Sprintf("lookup can list the keys of the existing Secret %s, but cannot read their values",
+		strings.Join(slices.Sorted(maps.Keys(e.found)), " and "))
+	if discarded {
+		e.warning = limit + "; the templates saw placeholders, which are not in their output, and workloads get the real values"
+		return nil
 	}
-	r.warn(limit+", so the chart was rendered as if lookup had not found it", e.found)
+	e.hideSecrets = true
+	if err := r.execute(ctx, l); err != nil {
+		return errors.Join(first, fmt.Errorf("%s; if the chart needs them, pass them as values. Without that Secret: %w", limit, err))
+	}
+	e.warning = limit + ", so the chart was rendered as if lookup had not found it, and may use a default or generated value instead: " +
+		"pass the real ones as values"
 	return nil
+}
+
+// discardsSecrets reports whether the output is the same for two different values of the existing
+// secrets. Comparing also finds a value that was hashed or shortened, which a search would miss.
+func (r *renderer) discardsSecrets(ctx context.Context, l *lookups) bool {
+	var outputs []string
+	for _, placeholder := range []string{strings.Repeat("a", 32), strings.Repeat("B2", 32)} {
+		l.existing.placeholder = base64.StdEncoding.EncodeToString([]byte(placeholder))
+		if err := r.execute(ctx, l); err != nil {
+			return false
+		}
+		outputs = append(outputs, r.out.Content.Manifest+r.out.Content.Notes)
+	}
+	return outputs[0] == outputs[1]
+}
+
+// warnOfLookups reports the lookups that may differ from what the workloads get.
+func (r *renderer) warnOfLookups(l *lookups) {
+	e := l.existing
+	if e == nil {
+		return
+	}
+	if e.warning != "" {
+		r.warn("%s", e.warning)
+	}
+	if len(l.storedSecrets) == 0 {
+		return
+	}
+	rendered := kube.Data("Secret", kube.File{Text: r.out.Content.Manifest})
+	e.hideSecrets = false
+	for _, name := range slices.Sorted(maps.Keys(l.storedSecrets)) {
+		if rendered[name] == nil && len(e.lookup("Secret", r.Release, name)) > 0 {
+			r.warn("lookup returned the Secret %s of an earlier revision, but workloads get the cluster's secrets %[1]s.KEY: "+
+				"if they differ and the chart copies them, pass the new ones as values", name)
+		}
+	}
 }

@@ -79,6 +79,8 @@ func TestHooksUseTheirCopyOfAnObject(t *testing.T) {
 func TestLookupOfExistingObjects(t *testing.T) {
 	for action, want := range map[string]string{
 		"keys .data": "[key]", "empty .data.key": "false", `(lookup "v1" "ConfigMap" "r" "site").data.a`: "b",
+		`kindIs "string" .data.key`: "true", "typeOf .data.key": "string", `keys (lookup "v1" "Secret" "other" "auth").data`: "[key]",
+		".data.key | b64dec | len": "absent", ".data.key | trunc 1": "absent",
 		".data.key": "absent", ".data.key | b64dec": "absent", "toYaml .": "absent", ".data.key | quote | sha256sum": "absent",
 	} {
 		notes := `{{ with lookup "v1" "Secret" "r" "auth" }}{{ ` + action + ` }}{{ else }}absent{{ end }}`
@@ -86,6 +88,40 @@ func TestLookupOfExistingObjects(t *testing.T) {
 		must(t, err)
 		equal(t, action, out.Content.Notes, want)
 		equal(t, "warning", strings.Contains(fmt.Sprint(out.Warnings), "cannot read"), want == "absent")
+	}
+}
+
+func TestLookupWarnsOfValuesThatItCannotRead(t *testing.T) {
+	// Like Bitnami's helper, this fails an upgrade that does not find the password, even if nothing uses it.
+	const managed = `{{ $p := "" }}{{ with $s.data }}{{ $p = b64dec .key }}{{ else }}{{ fail "give the current password" }}{{ end }}`
+	try := func(notes string, earlier ...string) (*chart.Rendered, error) {
+		all := files{"values.yaml": "port: 1", "templates/a.yaml": authPod}
+		all["templates/NOTES.txt"] = `{{ $s := lookup "v1" "Secret" "r" "auth" }}` + notes
+		return tryRender(t, all, chart.RenderOptions{Cluster: clusterWithAuth, Upgrade: true, Lookup: appspec.Lookup{Manifests: earlier}})
+	}
+	for notes, want := range map[string]string{
+		managed: "placeholders",
+		`{{ deepEqual $s.data (dict "key" "YQ==") }}`: "placeholders",
+		"{{ eq .Values.port 1 }}{{ $s.data }}":        "as if lookup had not found it",
+	} {
+		out, err := try(notes)
+		must(t, err)
+		contains(t, fmt.Sprint(out.Warnings), "Secret auth", want)
+		equal(t, "secret", out.Content.Spec.Services[0].TaskTemplate.ContainerSpec.Secrets[0].SecretName, "auth.key")
+	}
+	_, err := try(managed + "{{ sha256sum $p }}")
+	fails(t, err, "cannot read their values", "give the current password")
+	out, err := try(managed, authSecret("", "key: old"))
+	must(t, err)
+	contains(t, fmt.Sprint(out.Warnings), "Secret auth of an earlier revision")
+}
+
+func TestKeptWorkloadWarnsUnlessItIsAHook(t *testing.T) {
+	for hook, want := range map[string]bool{"": true, ", helm.sh/hook: pre-install": false} {
+		kept := strings.Replace(authPod, "name: db, labels: {app: db}", "name: b, annotations: {helm.sh/resource-policy: keep"+hook+"}", 1)
+		out, err := tryRender(t, files{"templates/a.yaml": authPod + kept}, set())
+		must(t, err)
+		equal(t, "warning", strings.Contains(fmt.Sprint(out.Warnings), "a release of its own"), want)
 	}
 }
 

@@ -23,6 +23,7 @@ type lookups struct {
 	// names are the cluster names from an earlier pass, and answered are those that this pass used.
 	names, answered map[assemble.Ref]string
 	manifests       map[string]map[string]map[string][]byte // the keys of stored objects, by kind and name
+	storedSecrets   map[string]bool                         // the Secrets that this pass took from manifests
 	existing        *existing                               // nil if the objects of the cluster are not visible
 }
 
@@ -61,10 +62,13 @@ func (l *lookups) lookup(apiVersion, kind, namespace, name string) values {
 	}
 	// A release is one namespace, whatever its objects say.
 	if object := l.object(kind, name); object != nil {
+		if kind == "Secret" {
+			l.storedSecrets[name] = true
+		}
 		return object
 	}
 	if namespace != l.release {
-		return values{}
+		return l.existing.lookup(kind, namespace, name)
 	}
 	ref := assemble.Ref{Chart: l.current, Section: section, Name: name}
 	name = l.resolve(ref)

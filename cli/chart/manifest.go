@@ -120,6 +120,9 @@ func (r *renderer) executeFirst(ctx context.Context, l *lookups) error {
 	}
 	l.existing, r.capabilities.APIVersions = nil, slices.Concat(common.DefaultVersionSet, r.APIVersions)
 	err := r.execute(ctx, l)
+	if failure != nil && err == nil && r.rendersManifests() {
+		err = r.executeWithCluster(ctx, l)
+	}
 	switch {
 	case err != nil && failure != nil && !strings.Contains(failure.Error(), err.Error()):
 		return fmt.Errorf("%w\nwith whole numbers as integers and all API versions: %w", failure, err)

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"text/template"
 
 	"helm.sh/helm/v4/pkg/chart/common"
@@ -205,6 +206,9 @@ func (r *renderer) render(ctx context.Context) error {
 	for name, data := range r.Lookup.Secrets {
 		r.sensitive.addSecret(name, data)
 	}
+	if r.Cluster != nil {
+		r.Cluster = sync.OnceValues(r.Cluster)
+	}
 	if err := r.executeFirst(ctx, l); err != nil {
 		return err
 	}
@@ -213,6 +217,7 @@ func (r *renderer) render(ctx context.Context) error {
 			return nil
 		}
 		if r.rendersManifests() {
+			r.warnOfLookups(l)
 			return r.translate()
 		}
 		if r.inspect && r.rendersOnlyData() {
@@ -242,8 +247,11 @@ func (r *renderer) execute(ctx context.Context, l *lookups) error {
 	if err != nil {
 		return err
 	}
-	l.answered = map[assemble.Ref]string{}
+	l.answered, l.storedSecrets = map[assemble.Ref]string{}, map[string]bool{}
 	funcs := template.FuncMap{"lookup": l.lookup, enterFunc: l.enter, checkFunc: limitCheck(ctx)}
+	if l.existing != nil {
+		l.existing.addFuncs(funcs)
+	}
 	if r.missing != nil {
 		funcs["required"] = r.noteRequired
 	}

@@ -72,8 +72,9 @@ func (t *translator) retain() {
 		if old := earlier[o.key()]; old != nil && o.holdsValues() && o.value != nil && t.skipsHook(o) {
 			t.keepContent(o, old)
 		}
-		if o.hasPolicy(resourcePolicyAnnotation, "keep") && (o.isWorkload() || o.kind == "Service") {
-			o.at("metadata.annotations." + resourcePolicyAnnotation).warn("no effect: only Secrets, ConfigMaps and PersistentVolumeClaims are kept")
+		if o.hasPolicy(resourcePolicyAnnotation, "keep") && len(hookEvents(o)) == 0 && (o.isWorkload() || o.kind == "Service") {
+			o.at("metadata.annotations." + resourcePolicyAnnotation).warn(
+				"no effect: an uninstall, or a revision without it, removes it; to keep it, install it as a release of its own")
 		}
 		delete(earlier, o.key())
 	}
