@@ -6,6 +6,7 @@ package appspec
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"shoal/api/stackspec"
@@ -51,6 +52,21 @@ type Hook struct {
 	Events  []Event
 	Weight  int `json:",omitempty"`
 	Service stackspec.Service
+}
+
+// KeepsRun reports whether Helm would leave the hook in place after a run with this result.
+// The annotations of a Job or Pod are labels of its service.
+func (h *Hook) KeepsRun(failed bool) bool {
+	deletes := "hook-succeeded"
+	if failed {
+		deletes = "hook-failed"
+	}
+	for policy := range strings.SplitSeq(h.Service.Labels["helm.sh/hook-delete-policy"], ",") {
+		if strings.EqualFold(strings.TrimSpace(policy), deletes) {
+			return false
+		}
+	}
+	return h.Service.Labels["helm.sh/hook"] != ""
 }
 
 // Event is a point at which hooks run.
@@ -144,6 +160,8 @@ type Details struct {
 	Notes string `json:",omitempty"`
 	// Services are those of the stack now, and those that were removed by hand.
 	Services []stackspec.Progress `json:",omitempty"`
+	// HookRuns are the last runs of the hooks that Helm would not have deleted, oldest first.
+	HookRuns []Step `json:",omitempty"`
 }
 
 // Lookup is what templates can read of a release's earlier revisions: the data of its

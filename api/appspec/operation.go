@@ -14,6 +14,8 @@ const (
 	MaxHooks          = 100
 	// MaxSnapshots is the number of upgrades whose snapshots a release keeps.
 	MaxSnapshots = 3
+	// MaxHookRuns is the number of hooks whose last run a release keeps.
+	MaxHookRuns = 10
 	// MaxLogLines and MaxLogBytes limit the output that is kept of a hook.
 	MaxLogLines = 200
 	MaxLogBytes = 16 << 10
@@ -173,7 +175,7 @@ type Step struct {
 	StartedAt  time.Time `json:",omitzero"`
 	FinishedAt time.Time `json:",omitzero"`
 	Error      string    `json:",omitempty"`
-	// Logs are the last lines of a test, a failed hook or a failed service, without sensitive values.
+	// Logs are the last lines of a test, a failed or kept hook or a failed service, without sensitive values.
 	Logs string `json:",omitempty"`
 	// NoWait ends a deploy as soon as the services exist.
 	NoWait bool `json:",omitempty" level:"3"`

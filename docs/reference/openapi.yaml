@@ -794,6 +794,11 @@ components:
       type: object
     appspec.Details:
       properties:
+        HookRuns:
+          items:
+            $ref: '#/components/schemas/appspec.Step'
+          nullable: true
+          type: array
         Notes:
           type: string
         Services:

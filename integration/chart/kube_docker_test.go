@@ -54,10 +54,12 @@ func kubernetesChart(t *testing.T, s *harness.Site) {
 	}
 }
 
-// helmLifecycle installs a pod that waits for a post-install hook. An upgrade keeps its key and its connection.
+// helmLifecycle installs a pod that waits for a post-install hook. An upgrade keeps its key, its connection
+// and the hook's logs. The chart looks up an existing secret, whose value only a hook uses.
 func helmLifecycle(t *testing.T, s *harness.Site) {
 	user := newKubeUser(t, s)
 	const install = "shoal app install --resolve-image never --connect peer life ./migrated"
+	user.Expect(t, "printf valid | shoal secret create license.key -", 0)
 	user.Expect(t, install, 1, "peer_default")
 	peer := strings.TrimSpace(user.Expect(t, "shoal network create --driver overlay peer_default", 0))
 	user.Expect(t, install, 0, "wait for services")
@@ -65,6 +67,11 @@ func helmLifecycle(t *testing.T, s *harness.Site) {
 	user.Expect(t, "shoal app upgrade --resolve-image never --wait=false life ./migrated", 0, "keeps its stored values")
 	user.Expect(t, "shoal app get secret life auth key; shoal exec life_app sh -c 'echo =$key'", 0, key+"="+key)
 	user.Expect(t, "shoal service inspect life_app", 0, peer)
+	logs := user.Expect(t, "shoal app get hook-logs life", 0, "life_migrate (succeeded)", "migrated with (hidden)")
+	if strings.Contains(logs, "life_check") {
+		t.Errorf("hook-succeeded did not delete the run:\n%s", logs)
+	}
+	user.Expect(t, "shoal app uninstall life && shoal secret rm license.key", 0)
 }
 
 // kubernetesJob checks the indexes of a job's tasks, and that secrets in arguments stay hidden.

@@ -17,6 +17,9 @@ import (
 // to its own timeout.
 const stopTimeout = time.Minute
 
+// levelHookRuns is the feature level of state.Release.HookRuns.
+const levelHookRuns = 3
+
 func (p *Planner) startHook(s *appspec.Step) error {
 	c := p.content(s.Revision)
 	job := hookNamed(c, s.Hook).Service
@@ -42,14 +45,41 @@ func (p *Planner) followHook(s *appspec.Step) {
 			return
 		}
 		p.recordResult(s, err)
-		if s.State = appspec.StepStopping; job != nil && (err != nil || s.Event == appspec.OnTest) {
+		if err != nil {
+			p.ruleOutRetry(s)
+		}
+		s.State = appspec.StepStopping
+		if job != nil && (err != nil || s.Event == appspec.OnTest || p.keepsRun(s)) {
 			s.State = appspec.StepCollecting
 		}
 	case job != nil:
 		p.add(state.Delete(state.KindService, job.ID))
 	case !query.MayRun(p.v, s.IDs[0]) || p.reached(s.FinishedAt.Add(p.release.Operation.Timeout+stopTimeout)):
+		p.recordRun(s)
 		p.close(s)
 	}
+}
+
+func (p *Planner) keepsRun(s *appspec.Step) bool {
+	return p.v.HasLevel(levelHookRuns) && hookNamed(p.content(s.Revision), s.Hook).KeepsRun(s.Error != "")
+}
+
+// recordRun replaces the hook's previous run. The record stands in for the Job that Helm leaves
+// behind: a service would hold on to its claims and secrets, and count as part of the stack.
+func (p *Planner) recordRun(s *appspec.Step) {
+	runs := slices.DeleteFunc(slices.Clone(p.release.HookRuns), func(old appspec.Step) bool { return old.Hook == s.Hook })
+	if p.keepsRun(s) {
+		run := *s
+		run.IDs, run.State = nil, appspec.StepFailed
+		if s.Error == "" {
+			run.State = appspec.StepSucceeded
+		}
+		runs = append(runs, run)
+	}
+	if s.Error == "" && s.Event != appspec.OnTest {
+		s.Logs = "" // clients poll the operation
+	}
+	p.release.HookRuns = runs[max(0, len(runs)-appspec.MaxHookRuns):]
 }
 
 func (p *Planner) checkJob(s *appspec.Step, job *state.Service) (done bool, err error) {

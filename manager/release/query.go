@@ -47,7 +47,7 @@ func Details(v *state.View, r *state.Release, number uint64, now time.Time) (app
 	}
 	p := NewPlanner(v, Request{Name: r.Name}, now)
 	mask := p.masker()
-	details := appspec.Details{Notes: mask.Replace(stored.Content.Notes)}
+	details := appspec.Details{Notes: mask.Replace(stored.Content.Notes), HookRuns: r.HookRuns}
 	if stack := query.PresentStack(v, r.Name, now); stack != nil {
 		for _, s := range stack.Services {
 			s.Message = mask.Replace(s.Message)

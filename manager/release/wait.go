@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"shoal/api/appspec"
+	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
@@ -51,6 +52,31 @@ func (p *Planner) canPostpone(s *appspec.Step) bool {
 	op := &p.release.Operation
 	return s.Type == appspec.StepHook && op.Steps[len(op.Steps)-1].Type == appspec.StepWait &&
 		p.ran(appspec.StepDeploy) && !op.TimedOut && !p.release.Cancelled
+}
+
+// ruleOutRetry drops the wait after a failed hook whose last attempt already had ready
+// services, so that the hook is not postponed. It needs the hook's tasks.
+func (p *Planner) ruleOutRetry(hook *appspec.Step) {
+	last := query.LastTask(p.v, hook.IDs[0], time.Time{})
+	if last == nil || !p.canPostpone(hook) {
+		return
+	}
+	for _, want := range p.content(hook.Revision).Spec.Services {
+		if !convergedSince(p.v, p.v.ServiceByName(want.Name), last.CreatedAt) {
+			return
+		}
+	}
+	op := &p.release.Operation
+	op.Steps = op.Steps[:len(op.Steps)-1]
+}
+
+func convergedSince(v *state.View, s *state.Service, since time.Time) bool {
+	if s == nil {
+		return false
+	}
+	progress, _ := query.Judge(v, s, since)
+	changed := func(t *state.Task) bool { return t.UpdatedAt.After(since) }
+	return progress.Converged && !slices.ContainsFunc(slices.Collect(v.TasksOfService(s.ID)), changed)
 }
 
 func isPostponed(s appspec.Step) bool { return s.State == appspec.StepPending && s.Error != "" }

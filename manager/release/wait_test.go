@@ -2,10 +2,12 @@ package release_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"shoal/api/appspec"
+	"shoal/api/jobspec"
 )
 
 func waitAfterHooks(d *appspec.Deploy) { d.Wait = appspec.WaitAfterHooks }
@@ -42,6 +44,26 @@ func TestPostHookThatNeedsTheServicesRunsAgain(t *testing.T) {
 		c.fails("", c.deploy(chart("web:2", broken), waitAfterHooks), "post-upgrade hook shop_seed")
 		c.fails("", c.deploy(chart("broken", broken), waitAfterHooks), "post-upgrade hook shop_seed", "; then wait for services: service shop_web")
 		c.equal("services", c.services(), "db=db:1 web=web:1")
+	})
+}
+
+func TestPostHookThatHadReadyServicesRunsOnce(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.finalize()
+		c.succeeds("", c.deploy(chart("web:1")))
+		c.starts()
+		c.fails("", c.deploy(chart("web:1", hook("seed", "broken", 0, appspec.PostUpgrade)), waitAfterHooks), "post-upgrade hook shop_seed")
+		c.equal("containers", c.starts(), "seed=broken")
+		c.equal("history", c.history(), "1:superseded 2:failed 3:deployed")
+
+		retries := func(content *appspec.Content) {
+			s := &content.Hooks[0].Service
+			s.TaskTemplate.RestartPolicy, s.Job = nil, &jobspec.Policy{Retries: new(6)}
+		}
+		request := c.deploy(chart("web:2", hook("seed", "broken", 0, appspec.PostUpgrade), retries), waitAfterHooks)
+		request.Timeout = 20 * time.Minute
+		op := c.fails("", request, "post-upgrade hook shop_seed")
+		c.equal("attempts, timed out", fmt.Sprint(strings.Count(c.starts(), "seed="), op.TimedOut), "7 false")
 	})
 }
 

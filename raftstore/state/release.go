@@ -27,9 +27,12 @@ type Release struct {
 	HistoryMax  int  `json:",omitempty"`
 	// DataRestored means that a volume has been restored since revision Applied was deployed.
 	DataRestored bool `json:",omitempty"`
-	// The remaining fields belong to the operation.
+	// These fields belong to the operation.
 	Atomic, NoHooks, Cancelled bool `json:",omitempty"`
 	RerunJobs                  bool `json:",omitempty" level:"3"`
+
+	// HookRuns outlast their operations. See [appspec.Details].
+	HookRuns []appspec.Step `json:",omitempty" level:"3"`
 }
 
 // ReleaseContent is the rendered chart of one revision. It never changes, and is secret.

@@ -21,14 +21,15 @@ func getCommand(s *command.Shell) *command.Command {
 		return func(c appspec.Content) error { return writeLine(s.Out, part(c)) }
 	}
 	return &command.Command{
-		Name: "get", Short: "Print the values, manifest, notes, hooks or secrets of a release",
-		Long: "The output is not masked and may contain secrets. The managers record each read in the audit log.",
+		Name: "get", Short: "Print the values, manifest, notes, hooks, hook logs or secrets of a release",
+		Long: "Except for hook logs, the output is not masked and may contain secrets, and the managers record each read in the audit log.",
 		Commands: []*command.Command{
 			getPartCommand(s, "all", "Print the values, manifest and notes of a release", &command.Flags{}, text(allParts)),
 			getValuesCommand(s),
 			getPartCommand(s, "manifest", "Print the compose files or manifests that the chart rendered", &command.Flags{}, text(func(c appspec.Content) string { return c.Manifest })),
 			getPartCommand(s, "notes", "Print the notes of a release", &command.Flags{}, text(func(c appspec.Content) string { return c.Notes })),
 			getHooksCommand(s),
+			getHookLogsCommand(s),
 			getSecretCommand(s),
 		},
 	}
@@ -91,6 +92,34 @@ func getHooksCommand(s *command.Shell) *command.Command {
 		}
 		return printObject(s, output, hooks, func(w io.Writer) error { return format.WriteYAML(w, hooks) })
 	})
+}
+
+func getHookLogsCommand(s *command.Shell) *command.Command {
+	var (
+		output releaseOutput
+		f      = &command.Flags{}
+	)
+	output.add(f)
+	return &command.Command{
+		Name: "hook-logs", Operands: "[OPTIONS] NAME", Short: "Print the result and logs of each hook's last run",
+		Long:  "Covers Kubernetes Jobs and Pods, unless their helm.sh/hook-delete-policy has deleted the run. Sensitive values are hidden.",
+		Flags: f, Min: 1, Max: 1, Completes: "release",
+		Run: withRelease(s, func(ctx context.Context, r *release) error {
+			details, err := r.api.ReleaseDetails(ctx, r.Name, r.Latest().Number)
+			if err != nil {
+				return err
+			}
+			return printObject(s, output, append([]appspec.Step{}, details.HookRuns...), func(w io.Writer) error {
+				if len(details.HookRuns) == 0 {
+					return writeLine(w, "Release "+r.Name+" has no stored hook runs.")
+				}
+				for _, run := range details.HookRuns {
+					format.WriteHookLogs(w, run)
+				}
+				return nil
+			})
+		}),
+	}
 }
 
 func getSecretCommand(s *command.Shell) *command.Command {

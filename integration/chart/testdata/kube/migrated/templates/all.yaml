@@ -29,4 +29,16 @@ spec:
   securityContext: {runAsUser: 0}
   volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]
   containers:
-    - {name: migrate, image: "lab/redis:debian", command: [touch, /data/schema], volumeMounts: [{name: data, mountPath: /data}]}
+    - name: migrate
+      image: lab/redis:debian
+      command: [sh, -c, "touch /data/schema; echo migrated with $key"]
+      envFrom: [{secretRef: {name: auth}}]
+      volumeMounts: [{name: data, mountPath: /data}]
+---
+{{- $license := (lookup "v1" "Secret" .Release.Namespace "license").data.key | b64dec }}
+apiVersion: v1
+kind: Pod
+metadata: {name: check, annotations: {helm.sh/hook: pre-upgrade, helm.sh/hook-delete-policy: hook-succeeded}}
+spec:
+  containers:
+    - {name: check, image: "lab/redis:debian", command: [sh, -c, "test x$key = xvalid"], envFrom: [{secretRef: {name: license}}]}
