@@ -22,6 +22,7 @@ type existing struct {
 	err     error
 
 	hideSecrets bool
+	comparing   bool            // random strings are constant, so the output must not be used
 	placeholder string          // replaces the values of Secrets, if set
 	found       map[string]bool // the Secrets that were returned
 	read        bool            // a template has printed a value of a Secret
@@ -66,7 +67,8 @@ func (e *existing) lookup(kind, namespace, name string) values {
 	return apiObject(kind, namespace, name, data)
 }
 
-// addFuncs replaces the functions that would inspect an unreadable value without printing it.
+// addFuncs replaces the functions that would inspect an unreadable value without printing it,
+// and those that would make two outputs differ by chance.
 func (e *existing) addFuncs(funcs template.FuncMap) {
 	asString := func(v any) any {
 		if _, ok := v.(unreadable); ok {
@@ -84,6 +86,14 @@ func (e *existing) addFuncs(funcs template.FuncMap) {
 		}
 		return reflect.DeepEqual(a, b)
 	}
+	if !e.comparing {
+		return
+	}
+	for _, name := range []string{"randAlpha", "randAlphaNum", "randAscii", "randNumeric", "randBytes"} {
+		funcs[name] = func(length int) string { return strings.Repeat("1", length) }
+	}
+	funcs["uuidv4"] = func() string { return "11111111-1111-4111-8111-111111111111" }
+	funcs["shuffle"] = func(text string) string { return text }
 }
 
 // executeWithCluster runs the templates with the cluster's objects. If the chart reads the values of
@@ -103,7 +113,7 @@ func (r *renderer) executeWithCluster(ctx context.Context, l *lookups) error {
 		strings.Join(slices.Sorted(maps.Keys(e.found)), " and "))
 	if discarded {
 		e.warning = limit + "; the templates saw placeholders, which are not in their output, and workloads get the real values"
-		return nil
+		return r.execute(ctx, l)
 	}
 	e.hideSecrets = true
 	if err := r.execute(ctx, l); err != nil {
@@ -117,6 +127,8 @@ func (r *renderer) executeWithCluster(ctx context.Context, l *lookups) error {
 // discardsSecrets reports whether the output is the same for two different values of the existing
 // secrets. Comparing also finds a value that was hashed or shortened, which a search would miss.
 func (r *renderer) discardsSecrets(ctx context.Context, l *lookups) bool {
+	l.existing.comparing = true
+	defer func() { l.existing.comparing = false }()
 	var outputs []string
 	for _, placeholder := range []string{strings.Repeat("a", 32), strings.Repeat("B2", 32)} {
 		l.existing.placeholder = base64.StdEncoding.EncodeToString([]byte(placeholder))

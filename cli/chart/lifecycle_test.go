@@ -109,6 +109,11 @@ func TestLookupWarnsOfValuesThatItCannotRead(t *testing.T) {
 		contains(t, fmt.Sprint(out.Warnings), "Secret auth", want)
 		equal(t, "secret", out.Content.Spec.Services[0].TaskTemplate.ContainerSpec.Secrets[0].SecretName, "auth.key")
 	}
+	for _, read := range []string{managed, "{{ $s.data }}"} {
+		out, err := try(read + "{{ randAlpha 20 }}")
+		must(t, err)
+		equal(t, "has the constant of the comparison", strings.Contains(out.Content.Notes, "1"), false)
+	}
 	_, err := try(managed + "{{ sha256sum $p }}")
 	fails(t, err, "cannot read their values", "give the current password")
 	out, err := try(managed, authSecret("", "key: old"))
