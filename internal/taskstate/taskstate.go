@@ -99,6 +99,8 @@ type Status struct {
 	// Stopping means that the task has ended except for some of its containers. The status
 	// then carries the outcome, which survives a restart of the daemon. Read it through Classified.
 	Stopping bool `json:"stopping,omitempty" level:"3"`
+	// CrashLoop means that a pod has failed although its containers were restarted within the task.
+	CrashLoop bool `json:"crashLoop,omitempty" level:"3"`
 
 	At          time.Time          `json:"at,omitzero"`           // when State was entered, by the writer's clock
 	Message     string             `json:"message,omitempty"`     // what is being done, Swarm's wording

@@ -79,7 +79,6 @@ func (e *Executor) scheduleRestart(m *member, ended taskstate.Status) {
 		last.Reason = ended.Reason
 	}
 	m.owner.lastRestart = last
-	m.owner.failingSince = cmp.Or(m.owner.failingSince, now)
 	m.restarts = append(m.recentRestarts(now), now)
 	m.restartAt = now.Add(time.Second<<min(len(m.restarts)-1, maxRestarts) - time.Second)
 	if !m.stable(now) { // an update must not continue between two crashes

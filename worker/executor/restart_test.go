@@ -98,16 +98,15 @@ func TestEarlyCrashesOfAPodKeepTheOtherContainers(t *testing.T) {
 	}
 }
 
-func TestCrashLoopIsDatedFromItsFirstCrash(t *testing.T) {
+func TestCrashLoopFailsTheTask(t *testing.T) {
 	inPod(t, taskstate.Running, func(h *harness, _ assignment.Task) {
-		first := time.Now()
 		for _, delay := range []int{0, 1, 3, 7, 15, 60} {
 			h.kill("", 3)
 			h.after(time.Duration(delay) * time.Second)
 		}
 		h.want("t1", taskstate.Failed, "task: non-zero exit (3)")
-		if late := h.last("t1").At.Sub(first); late > time.Second {
-			h.t.Errorf("the failure is dated %s after the first crash", late)
+		if !h.last("t1").CrashLoop {
+			h.t.Error("the status does not report the crash loop")
 		}
 	})
 }

@@ -25,12 +25,11 @@ type task struct {
 	turn     chan struct{} // closed once this node may pull the images
 	released bool          // it is closed
 
-	status       taskstate.Status  // as last reported
-	outcome      *taskstate.Status // set once one of several containers has ended the task
-	lastRestart  *taskstate.Status // why a container was last restarted
-	failingSince time.Time         // the first restart since the task was last available
-	suspect      bool              // a sidecar has ended, perhaps because the main container has
-	changed      bool              // the members must be advanced again
+	status      taskstate.Status  // as last reported
+	outcome     *taskstate.Status // set once one of several containers has ended the task
+	lastRestart *taskstate.Status // why a container was last restarted
+	suspect     bool              // a sidecar has ended, perhaps because the main container has
+	changed     bool              // the members must be advanced again
 }
 
 // newTask continues from the assigned status, which may be that of an earlier daemon.
@@ -164,11 +163,7 @@ func (e *Executor) advance(ctx context.Context, t *task) {
 	} else {
 		s.State, s.At = t.status.State, t.status.At
 	}
-	if s.Available() {
-		t.failingSince = time.Time{}
-	} else if s.State == taskstate.Failed { // the restarts must not move the failure out of an update's monitor period
-		s.At = cmp.Or(t.failingSince, s.At)
-	}
+	s.CrashLoop = s.State == taskstate.Failed && slices.ContainsFunc(t.members, func(m *member) bool { return len(m.restarts) >= maxRestarts })
 	e.report(t, s)
 }
 

@@ -21,7 +21,7 @@ func withoutRetried(made []*state.Task, retries uint64) []*state.Task {
 	var kept []*state.Task
 	for i, t := range made {
 		replaced := i < len(made)-1 || t.Desired <= taskstate.Running
-		if t.Status.State != taskstate.Failed || t.Restarts.Count >= retries || !replaced {
+		if t.Status.State != taskstate.Failed || t.Restarts.Count >= retries || t.Status.CrashLoop || !replaced {
 			kept = append(kept, t)
 		}
 	}

@@ -20,16 +20,19 @@ func TestUpdateWaitsForRetries(t *testing.T) {
 		return t
 	}
 	failed := attempt(0, taskstate.Failed, time.Minute)
+	looped := attempt(0, taskstate.Failed, 0)
+	looped.Status.CrashLoop, looped.StartAfter = true, now().Add(-time.Minute)
 	for name, c := range map[string]struct {
 		made             []*state.Task
 		advances, pauses bool
 	}{
-		"the replacement is starting":   {made: []*state.Task{failed, attempt(1, taskstate.Starting, 0)}},
-		"the replacement is monitored":  {made: []*state.Task{failed, attempt(1, taskstate.Running, time.Second)}},
-		"the replacement is stable":     {made: []*state.Task{failed, attempt(1, taskstate.Running, 10*time.Second)}, advances: true},
-		"no retries are left":           {made: []*state.Task{failed, attempt(2, taskstate.Failed, 0), attempt(3, taskstate.Ready, 0)}, pauses: true},
-		"the task is not restarted":     {made: []*state.Task{failed}, pauses: true},
-		"a rejected task is not waited": {made: []*state.Task{attempt(0, taskstate.Rejected, 0), attempt(1, taskstate.Ready, 0)}, pauses: true},
+		"the replacement is starting":    {made: []*state.Task{failed, attempt(1, taskstate.Starting, 0)}},
+		"the replacement is monitored":   {made: []*state.Task{failed, attempt(1, taskstate.Running, time.Second)}},
+		"the replacement is stable":      {made: []*state.Task{failed, attempt(1, taskstate.Running, 10*time.Second)}, advances: true},
+		"no retries are left":            {made: []*state.Task{failed, attempt(2, taskstate.Failed, 0), attempt(3, taskstate.Ready, 0)}, pauses: true},
+		"it was retried within the task": {made: []*state.Task{looped, attempt(1, taskstate.Ready, 0)}, pauses: true},
+		"the task is not restarted":      {made: []*state.Task{failed}, pauses: true},
+		"a rejected task is not waited":  {made: []*state.Task{attempt(0, taskstate.Rejected, 0), attempt(1, taskstate.Ready, 0)}, pauses: true},
 	} {
 		s := service(swarm.UpdateStateUpdating, nil)
 		s.Scheduling = &schedspec.Policy{UpdateRetries: 2}

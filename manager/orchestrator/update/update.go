@@ -210,7 +210,7 @@ func firstFailure(made []*state.Task, monitor time.Duration, once bool) *state.T
 			return t
 		case taskstate.Failed, taskstate.Complete:
 			// StartAfter is set when a task of an update is seen to run.
-			if t.StartAfter.IsZero() || since(t).Sub(t.StartAfter) < monitor {
+			if t.StartAfter.IsZero() || since(t).Sub(t.StartAfter) < monitor || t.Status.CrashLoop {
 				return t
 			}
 		default:
