@@ -9,6 +9,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/appspec"
 	"shoal/api/assignment"
 	"shoal/api/netpolicy"
 	"shoal/api/stackspec"
@@ -46,9 +47,7 @@ func TestPolicyWithUnknownServiceWarns(t *testing.T) {
 	run(t, func(c *cluster) {
 		c.finalize()
 		c.changeStack("", stackspec.Deploy{Spec: chart("web:1").Spec})
-		var spec api.ServiceSpec
-		spec.Name, spec.TaskTemplate.ContainerSpec = "db", &swarm.ContainerSpec{Image: "db:1"}
-		spec.TaskTemplate.Networks = []swarm.NetworkAttachmentConfig{{Target: "shop_default"}}
+		spec := connectedService()
 		rules := []netpolicy.Rule{{Service: "db"}, {Service: "shop_web"}, {Service: "shop_wbe"}}
 		spec.NetworkPolicy = &netpolicy.Policy{Ingress: netpolicy.Rules{Restricted: true, Allow: rules}}
 		var created swarm.ServiceCreateResponse
@@ -59,6 +58,30 @@ func TestPolicyWithUnknownServiceWarns(t *testing.T) {
 			why, err := explain.Connection(c.store.View(), "db", name+":80")
 			c.ok(err)
 			c.equal(name, why.Name+" "+why.State, "from db to shop_web on 80/tcp allowed")
+		}
+	})
+}
+
+func connectedService() (spec api.ServiceSpec) {
+	spec.Name, spec.TaskTemplate.ContainerSpec = "db", &swarm.ContainerSpec{Image: "db:1"}
+	spec.TaskTemplate.Networks = []swarm.NetworkAttachmentConfig{{Target: "shop_default"}}
+	return spec
+}
+
+func TestReinstallWhileAnotherServiceIsConnected(t *testing.T) {
+	run(t, func(c *cluster) {
+		content := chart("web:1", hook("migrate", "job", 0, appspec.PreInstall))
+		c.succeeds("", c.deploy(content))
+		c.ok(c.request(http.MethodPost, "/services/create", connectedService(), nil))
+		network := c.store.View().NetworkByName("shop_default").ID
+		c.succeeds("/uninstall", appspec.Uninstall{})
+		c.succeeds("", c.deploy(content))
+		c.equal("network", c.store.View().NetworkByName("shop_default").ID, network)
+		c.succeeds("/uninstall", appspec.Uninstall{})
+		c.ok(c.request(http.MethodDelete, "/services/db", nil, nil))
+		c.wait(time.Minute)
+		if c.store.View().HasStack("shop") {
+			t.Error("the network has outlived the connected service")
 		}
 	})
 }

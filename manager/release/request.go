@@ -83,6 +83,11 @@ func (p *Planner) checkDeploy(d appspec.Deploy) error {
 
 // claimStack makes sure that the release may deploy to the stack of its name.
 func (p *Planner) claimStack(takeOwnership bool) error {
+	if deploy.OnlyNetworkLeft(p.v, p.Name) {
+		p.release.OwnsStack = true
+		p.add(deploy.Forget(p.v, p.v.Stack(p.Name))...) // the removal would also take the first hooks
+		return nil
+	}
 	if s := p.v.Stack(p.Name); s != nil && s.Going() {
 		return apierr.Conflict(`stack %s is still being removed: try again when "shoal stack ls" no longer lists it`, p.Name)
 	}

@@ -122,7 +122,7 @@ func (p *Planner) startRemove() {
 
 func (p *Planner) checkRemoved(s *appspec.Step) (done bool, err error) {
 	stack := p.v.Stack(p.Name)
-	if stack == nil {
+	if stack == nil || deploy.OnlyNetworkLeft(p.v, p.Name) {
 		return true, nil
 	}
 	return false, p.interrupted(s, cmp.Or(stack.Waits, "tasks are still running"))

@@ -35,7 +35,7 @@ func plan(v *state.View, name string, now time.Time, restore Restore) outcome {
 		return takeApart(v, s)
 	case s.Revision != 0 && deploy.Empty(v, name):
 		// Other clients have taken it apart: they do not know of this object.
-		return outcome{changes: forget(v, s), phase: stackspec.Removing, news: "all resources removed"}
+		return outcome{changes: deploy.Forget(v, s), phase: stackspec.Removing, news: "all resources removed"}
 	case s.Phase == stackspec.Deploying, s.Phase == stackspec.RollingBack, s.Phase == stackspec.Failed:
 		return follow(v, s, now.Round(0).UTC(), restore)
 	}

@@ -44,7 +44,7 @@ func takeApart(v *state.View, s *state.Stack) outcome {
 	case used != "":
 		return outcome{}
 	case s.Phase == stackspec.Removing:
-		return outcome{changes: append(changes, forget(v, s)...), phase: s.Phase, news: "removed"}
+		return outcome{changes: append(changes, deploy.Forget(v, s)...), phase: s.Phase, news: "removed"}
 	}
 	next := *s
 	next.Stopping, next.Waits, next.Phase = nil, "", stackspec.RolledBack
@@ -111,13 +111,4 @@ func userOf(v *state.View, id string) (kind state.Kind, name string) {
 		return "container", a.Name
 	}
 	return "", ""
-}
-
-// forget removes the stack itself and its history.
-func forget(v *state.View, s *state.Stack) []state.Change {
-	changes := []state.Change{state.Delete(state.KindStack, s.Name)}
-	for r := range v.StackRevisions(s.Name) {
-		changes = append(changes, state.Delete(state.KindStackRevision, r.Key()))
-	}
-	return changes
 }

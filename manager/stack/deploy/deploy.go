@@ -121,3 +121,12 @@ func PlanStackRemoval(v *state.View, name string, now time.Time) ([]state.Change
 	}
 	return []state.Change{state.Put(&state.Stack{Name: name, Phase: stackspec.Removing, Since: now.UTC()})}, nil
 }
+
+// Forget removes the stack itself and its history.
+func Forget(v *state.View, s *state.Stack) []state.Change {
+	changes := []state.Change{state.Delete(state.KindStack, s.Name)}
+	for r := range v.StackRevisions(s.Name) {
+		changes = append(changes, state.Delete(state.KindStackRevision, r.Key()))
+	}
+	return changes
+}

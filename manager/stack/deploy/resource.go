@@ -148,3 +148,14 @@ func storedConfigs(v *state.View, stack string) (list []Resource) {
 	}
 	return list
 }
+
+// OnlyNetworkLeft reports whether a stack is removed except for its default network, to which other services
+// are connected. That may last for good: the network is removed after them, or reused by the next deploy.
+func OnlyNetworkLeft(v *state.View, stack string) bool {
+	s, n := v.Stack(stack), v.NetworkByName(stack+"_default")
+	if s == nil || !s.Going() || s.Waits == "" || n == nil {
+		return false
+	}
+	left := Resources(v, stack)
+	return len(left) == 1 && left[0].ID == n.ID && len(slices.Collect(v.ServicesOfNetwork(n.ID))) > 0
+}
