@@ -27,7 +27,8 @@ func scheduledJobs(t *testing.T, s *harness.Site) {
 	// Both commands would hang if they waited for a run.
 	harness.Docker(t, via, "service", "create", "--name", "tick", "--mode", "replicated-job", "--no-healthcheck",
 		"--label", "shoal.schedule=@every 10s; overlap=allow; keep_ok=100", harness.Image, "echo", "tick")
-	harness.Shoal(t, via, "service", "create", "--name", "slow", "--mode", "replicated-job", "--no-healthcheck", "--schedule", "@yearly", harness.Image, "sleep", "8")
+	harness.Shoal(t, via, "service", "create", "--name", "slow", "--mode", "replicated-job", "--no-healthcheck", "--schedule", "@yearly",
+		"--constraint", "node.hostname=="+via.Name, harness.Image, "sleep", "3600")
 
 	t.Run("an update during a run", func(t *testing.T) { updateDuringRun(t, via) })
 	t.Run("run --wait", func(t *testing.T) { runAndWait(t, via) })
@@ -124,6 +125,7 @@ func updateDuringRun(t *testing.T, via *lab.Host) {
 		t.Errorf("a second run: %v", err)
 	}
 	harness.Docker(t, via, "service", "update", "--args", "echo updated", "slow")
+	harness.Docker(t, via, "kill", "--signal", "TERM", harness.Docker(t, via, "ps", "-q", "--filter", "name=slow")) // it exits with 0
 	harness.Shoal(t, via, "job", "logs", "--follow", "slow")
 	if runs := jobRuns(t, via, "slow"); len(runs) != 1 || runs[0].State != "succeeded" || runs[0].Revision != 1 {
 		t.Errorf("runs after the update: %v", runs)
