@@ -120,7 +120,7 @@ func (r *renderer) executeWithCluster(ctx context.Context, l *lookups) error {
 		return errors.Join(first, fmt.Errorf("%s; if the chart needs them, pass them as values. Without that Secret: %w", limit, err))
 	}
 	e.warning = limit + ", so the chart was rendered as if lookup had not found it, and may use a default or generated value instead: " +
-		"pass the real ones as values"
+		"create the keys that the Secret lacks, or pass the real ones as values"
 	return nil
 }
 

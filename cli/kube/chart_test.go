@@ -31,8 +31,9 @@ func TestRoleBindings(t *testing.T) {
 }
 
 func TestHarmlessWarningsShareALine(t *testing.T) {
-	r := mustTranslate(t, pod("serviceAccountName: x, enableServiceLinks: true", "")+manifest("v1", "ServiceAccount", ""), Options{Chart: true})
-	if len(r.Warnings) != 1 || !strings.HasSuffix(r.Warnings[0], "ServiceAccount, enableServiceLinks, serviceAccountName") {
+	workload := pod("serviceAccountName: x, enableServiceLinks: true", "resources: {limits: {ephemeral-storage: 1Gi}}")
+	r := mustTranslate(t, workload+manifest("v1", "ServiceAccount", ""), Options{Chart: true})
+	if len(r.Warnings) != 1 || !strings.HasSuffix(r.Warnings[0], "ServiceAccount, enableServiceLinks, ephemeral-storage, serviceAccountName") {
 		t.Errorf("got %q", r.Warnings)
 	}
 }

@@ -51,7 +51,7 @@ func (p *podBuilder) container(f field, c *corev1.Container) runspec.Container {
 	}
 	p.user(f.at("securityContext"), valueOf(c.SecurityContext), &out)
 	p.confinement(f.at("securityContext"), valueOf(c.SecurityContext), &out)
-	limits(f.at("resources"), c.Resources, &out)
+	limits(f.at("resources"), c.Resources, &out, p.Chart)
 	return out
 }
 
@@ -125,7 +125,7 @@ func stringsOf[T ~string](list []T) (out []string) {
 	return out
 }
 
-func limits(f field, r corev1.ResourceRequirements, out *runspec.Container) {
+func limits(f field, r corev1.ResourceRequirements, out *runspec.Container, chart bool) {
 	for i, list := range []corev1.ResourceList{r.Limits, r.Requests} {
 		key := []string{"limits", "requests"}[i]
 		for _, name := range slices.Sorted(maps.Keys(list)) {
@@ -133,6 +133,8 @@ func limits(f field, r corev1.ResourceRequirements, out *runspec.Container) {
 			case amount.Sign() < 0:
 				at.refuse("must not be negative")
 			case amount.IsZero(), name == corev1.ResourceCPU, name == corev1.ResourceMemory, name == gpuResource:
+			case name == corev1.ResourceEphemeralStorage && chart:
+				f.object.harmless = append(f.object.harmless, string(name))
 			case name == corev1.ResourceEphemeralStorage:
 				f.warn("no effect: ephemeral-storage is neither reserved nor limited")
 			default:

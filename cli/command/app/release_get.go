@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"shoal/api/appspec"
 	"shoal/api/specdiff"
@@ -114,6 +115,7 @@ func getHookLogsCommand(s *command.Shell) *command.Command {
 					return writeLine(w, "Release "+r.Name+" has no stored hook runs.")
 				}
 				for _, run := range details.HookRuns {
+					fmt.Fprintf(w, "Revision %d, %s\n", run.Revision, run.StartedAt.Format(time.RFC3339))
 					format.WriteHookLogs(w, run)
 				}
 				return nil
