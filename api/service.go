@@ -6,6 +6,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/autoscale"
+	"shoal/api/ingress"
 	"shoal/api/jobspec"
 	"shoal/api/netpolicy"
 	"shoal/api/runspec"
@@ -44,6 +45,8 @@ type Settings struct {
 	Scheduling *schedspec.Policy `json:",omitempty" level:"2"`
 	// NetworkPolicy restricts the connections of the tasks. A stack deploy that omits it clears it.
 	NetworkPolicy *netpolicy.Policy `json:",omitempty" level:"3"`
+	// Routes apply besides those in labels. A stack deploy that omits them clears them.
+	Routes []ingress.Route `json:",omitzero" level:"3"`
 }
 
 // Dependency is a service that must have come so far before another one starts.

@@ -92,6 +92,8 @@ type TaskNetwork struct {
 	// Local is set for a network that is not an overlay. It is not part of the fabric,
 	// and Addrs has only static addresses.
 	Local *LocalNetwork `json:"local,omitempty"`
+	// RoutesOnly is set on ingress for a task without published ports. Only proxies use its interface.
+	RoutesOnly bool `json:"routesOnly,omitempty"`
 }
 
 // LocalNetwork is a network that each node creates for itself, such as a macvlan.

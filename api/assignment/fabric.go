@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"shoal/api"
+	"shoal/api/ingress"
 	"shoal/api/netpolicy"
 )
 
@@ -27,6 +28,9 @@ type Fabric struct {
 	Services  []Service  `json:"services,omitempty"`
 	Endpoints []Endpoint `json:"endpoints,omitempty"`
 	Gone      *Gone      `json:"gone,omitempty"`
+
+	Ingress     *Ingress     `json:"ingress,omitempty"` // replaces the last one
+	Credentials []Credential `json:"credentials,omitempty"`
 }
 
 // Gone lists the ids of what is no more, or no more this node's business.
@@ -35,6 +39,8 @@ type Gone struct {
 	Networks  []string `json:"networks,omitempty"`
 	Services  []string `json:"services,omitempty"`
 	Endpoints []string `json:"endpoints,omitempty"`
+
+	Credentials []string `json:"credentials,omitempty"`
 }
 
 // MeshClusterBits is the length of the prefix that the IPv6 mesh subnets of all nodes share.
@@ -115,6 +121,8 @@ type Service struct {
 	Labels map[string]string `json:"labels,omitempty"`
 	// PolicyOwner is the ID of the service that a one-off task counts as.
 	PolicyOwner string `json:"policyOwner,omitempty"`
+	// Routes lead to the Mesh addresses of its endpoints.
+	Routes []ingress.Route `json:"routes,omitempty"`
 }
 
 // ServiceNetwork is a service on one network.
@@ -179,6 +187,9 @@ type Known struct {
 	Local map[string]LocalOptions `json:"-"`
 	// GatewayGroups, also filled in by the worker, are addresses on the gateway network that may reach each other.
 	GatewayGroups [][]netip.Addr `json:"-"`
+
+	Ingress     Ingress               `json:"ingress,omitzero"`
+	Credentials map[string]Credential `json:"credentials,omitempty"`
 }
 
 // With returns what is known after a change.
@@ -192,6 +203,9 @@ func (k Known) With(f Fabric) Known {
 	if f.Config != nil {
 		k.Config = *f.Config
 	}
+	if f.Ingress != nil {
+		k.Ingress = *f.Ingress
+	}
 	var gone Gone
 	if f.Gone != nil {
 		gone = *f.Gone
@@ -200,6 +214,7 @@ func (k Known) With(f Fabric) Known {
 	k.Networks = merged(k.Networks, f.Networks, gone.Networks, func(n Network) string { return n.ID })
 	k.Services = merged(k.Services, f.Services, gone.Services, func(s Service) string { return s.ID })
 	k.Endpoints = merged(k.Endpoints, f.Endpoints, gone.Endpoints, func(e Endpoint) string { return e.ID })
+	k.Credentials = merged(k.Credentials, f.Credentials, gone.Credentials, func(c Credential) string { return c.Key })
 	return k
 }
 

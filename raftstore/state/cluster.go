@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/ingress"
 )
 
 // KindCluster is the kind of Cluster.
@@ -65,6 +67,8 @@ type Cluster struct {
 	CapabilitiesSince time.Time `json:",omitzero" level:"2"`
 	// OnNodeLoss is the default for volumes; "": volumespec.Wait.
 	OnNodeLoss string `json:",omitempty" level:"2"`
+	// Routing applies to all routes.
+	Routing ingress.Settings `json:",omitzero" level:"3"`
 }
 
 // Kind implements Object.

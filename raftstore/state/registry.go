@@ -36,6 +36,9 @@ type tables struct {
 
 	credentials *table[*Credential]
 
+	certificates *table[*Certificate]
+	issuers      *table[*Issuer]
+
 	released     releasedVIPs
 	hostNetworks *hostNetworks
 }
@@ -74,4 +77,6 @@ var kinds = []*kindInfo{
 	register(releaseKind(), func(t *tables) **table[*Release] { return &t.releases }),
 	register(releaseContentKind(), func(t *tables) **table[*ReleaseContent] { return &t.releaseContents }),
 	register(credentialKind(), func(t *tables) **table[*Credential] { return &t.credentials }),
+	register(certificateKind(), func(t *tables) **table[*Certificate] { return &t.certificates }),
+	register(issuerKind(), func(t *tables) **table[*Issuer] { return &t.issuers }),
 }

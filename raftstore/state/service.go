@@ -10,6 +10,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/autoscale"
+	"shoal/api/ingress"
 	"shoal/api/jobspec"
 	"shoal/api/netpolicy"
 	"shoal/api/runspec"
@@ -56,6 +57,9 @@ type Service struct {
 	CompletedRevision uint64 `json:",omitempty" level:"3"`
 	// NetworkPolicy is a setting.
 	NetworkPolicy *netpolicy.Policy `json:",omitempty" level:"3"`
+	// Routes is the setting. ActiveRoutes are those of the setting and the labels that admission has accepted.
+	Routes       []ingress.Route `json:",omitempty" level:"3"`
+	ActiveRoutes []ingress.Route `json:",omitempty" level:"3"`
 }
 
 // OneOff names the replica whose volumes a one-off task uses.
@@ -90,6 +94,7 @@ const (
 	serviceByStack   = 6 // of services
 	serviceByVolume  = 7 // of services
 	serviceOneOff    = 8 // of services
+	serviceByHost    = 9 // of services; "" for all that have routes
 )
 
 func serviceKind() kindSpec[*Service] {
@@ -110,6 +115,7 @@ func serviceKind() kindSpec[*Service] {
 			}, nil),
 			newMultiIndex(serviceVolumes),
 			newIndex(func(s *Service) (string, bool) { return "", s.OneOff != nil }, nil),
+			newMultiIndex(serviceHosts),
 		},
 	}
 }
@@ -136,7 +142,7 @@ func (v *View) ServicesOfNetwork(networkID string) iter.Seq[*Service] {
 	return v.tables.services.indexes[serviceByNetwork].equal(networkID)
 }
 
-// ServicesPublished yields the services that publish a port on all nodes.
+// ServicesPublished yields the services that publish a port on all nodes, or have routes.
 func (v *View) ServicesPublished() iter.Seq[*Service] {
 	return v.tables.services.indexes[serviceByNetwork].equal("")
 }
@@ -161,7 +167,7 @@ func serviceNetworks(s *Service, yield func(string)) {
 	for _, id := range OverlaysOf(&s.Spec) {
 		yield(id)
 	}
-	if Publishes(&s.Spec) {
+	if s.OnMesh() {
 		yield("")
 	}
 }
@@ -200,7 +206,7 @@ func (v *View) ServicesOfStack(name string) iter.Seq[*Service] {
 // Settings returns the settings of the service. Those that are not set are nil.
 func (s *Service) Settings() api.Settings {
 	out := api.Settings{Autoscale: s.Autoscale, DependsOn: s.DependsOn, Job: s.Job, Endpoints: s.Endpoints, Scheduling: s.Scheduling}
-	out.NetworkPolicy = s.NetworkPolicy
+	out.NetworkPolicy, out.Routes = s.NetworkPolicy, s.Routes
 	if s.Rebalance != "" {
 		out.Rebalance = new(string(s.Rebalance))
 	}
@@ -233,6 +239,9 @@ func (s *Service) SetSettings(to api.Settings) {
 	} else if to.NetworkPolicy != nil {
 		s.NetworkPolicy = nil
 	}
+	if to.Routes != nil {
+		s.Routes = append([]ingress.Route(nil), to.Routes...)
+	}
 	if to.Endpoints != nil {
 		s.Endpoints = append([]api.Endpoint(nil), to.Endpoints...)
 	}
@@ -248,6 +257,7 @@ func (s *Service) ReplaceSettings(to api.Settings) {
 	s.Autoscale = nil
 	s.Job = nil
 	s.Endpoints = nil
+	s.Routes = nil
 	s.NetworkPolicy = nil
 	s.Scheduling = nil
 	s.SetSettings(to)

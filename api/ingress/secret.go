@@ -1,0 +1,47 @@
+package ingress
+
+import (
+	"bytes"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"strings"
+
+	"golang.org/x/crypto/bcrypt"
+)
+
+// maxCost keeps a password check below about half a second of a proxy that all routes share.
+const maxCost = 12
+
+// SecretKey names a secret among the credentials that ingress nodes receive.
+func SecretKey(name string) string { return "secret/" + name }
+
+// CertificateKey names the managed certificate of a host among them. It has the chain and the key in PEM.
+func CertificateKey(host string) string { return "certificate/" + host }
+
+// ParseCertificate reads a chain and its key from PEM files, in any order.
+func ParseCertificate(files ...[]byte) (tls.Certificate, error) {
+	text := bytes.ReplaceAll(bytes.Join(files, []byte("\n")), []byte("\ufeff"), nil)
+	return tls.X509KeyPair(text, text)
+}
+
+// ParseUsers reads an htpasswd file, and returns the bcrypt hashes by user. Errors do not quote the file.
+func ParseUsers(file []byte) (map[string][]byte, error) {
+	users := map[string][]byte{}
+	for i, line := range strings.Split(strings.TrimPrefix(string(file), "\ufeff"), "\n") {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
+			continue
+		}
+		name, hash, _ := strings.Cut(line, ":")
+		cost, err := bcrypt.Cost([]byte(hash))
+		if err != nil || cost > maxCost {
+			return nil, fmt.Errorf("line %d is not USER:HASH with bcrypt and a cost of at most %d: create it with 'htpasswd -nB USER'", i+1, maxCost)
+		}
+		users[name] = []byte(hash)
+	}
+	if len(users) == 0 {
+		return nil, errors.New("it has no users: add a line from 'htpasswd -nB USER'")
+	}
+	return users, nil
+}

@@ -1,0 +1,68 @@
+package state
+
+import (
+	"iter"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+)
+
+// The kinds of Certificate and Issuer.
+const (
+	KindCertificate Kind = "certificate"
+	KindIssuer      Kind = "issuer"
+)
+
+// Certificate is the managed certificate of a routed host.
+type Certificate struct {
+	Host string
+	swarm.Meta
+	// PEM has the chain and its key. Secret.
+	PEM      []byte    `json:",omitempty"`
+	NotAfter time.Time `json:",omitzero"`
+	// Directory is that of the ACME authority that issued PEM; "": the internal authority.
+	Directory string `json:",omitempty"`
+	// Error is why the last order failed, and RetryAt when the next one starts.
+	Error   string    `json:",omitempty"`
+	RetryAt time.Time `json:",omitzero"`
+}
+
+// Kind implements Object.
+func (*Certificate) Kind() Kind { return KindCertificate }
+
+// Key implements Object.
+func (c *Certificate) Key() string { return c.Host }
+
+func (c *Certificate) meta() *swarm.Meta { return &c.Meta }
+
+func certificateKind() kindSpec[*Certificate] {
+	return kindSpec[*Certificate]{level: LevelRoutes, lowDisk: allowCreate}
+}
+
+// Certificate returns the certificate of a host, or nil.
+func (v *View) Certificate(host string) *Certificate { return v.tables.certificates.get(host) }
+
+// Certificates yields all certificates by host.
+func (v *View) Certificates() iter.Seq[*Certificate] { return v.tables.certificates.prefix("") }
+
+// Issuer is the one object with the ACME account and the internal authority for routes.
+type Issuer struct {
+	swarm.Meta
+	Thumbprint string `json:",omitempty"` // of the account's key
+	RootCert   []byte `json:",omitempty"` // PEM
+}
+
+// Kind implements Object.
+func (*Issuer) Kind() Kind { return KindIssuer }
+
+// Key implements Object.
+func (*Issuer) Key() string { return string(KindIssuer) }
+
+func (i *Issuer) meta() *swarm.Meta { return &i.Meta }
+
+func issuerKind() kindSpec[*Issuer] {
+	return kindSpec[*Issuer]{level: LevelRoutes, lowDisk: allowCreate}
+}
+
+// Issuer returns the issuer, or nil before the first certificate.
+func (v *View) Issuer() *Issuer { return v.tables.issuers.get(string(KindIssuer)) }
