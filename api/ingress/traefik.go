@@ -1,0 +1,240 @@
+package ingress
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// traefikOptions are the labels of one router or service, without their prefix and in lower case.
+type traefikOptions map[string]string
+
+// FromTraefik returns canonical, optional routes for the HTTP routers in a service's labels.
+// A router that cannot be reproduced gets a warning and no route, because it may restrict access.
+func FromTraefik(labels map[string]string) (routes []Route, warnings []string) {
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		switch lower := strings.ToLower(key); {
+		case lower == "traefik.enable" && !isTrue(labels[key]):
+			return nil, nil
+		case strings.HasPrefix(lower, "traefik.") && strings.HasSuffix(lower, ".rule") && !strings.HasPrefix(lower, "traefik.http."):
+			warnings = append(warnings, fmt.Sprintf("label %.80q gets no route: only traefik.http.routers are read", key))
+		}
+	}
+	routers, services := traefikSection(labels, "routers"), traefikSection(labels, "services")
+	if len(routers) > MaxRoutes {
+		return nil, []string{fmt.Sprintf("Traefik labels get no routes: there are more than %d routers", MaxRoutes)}
+	}
+	skip := func(name string, err error) {
+		warnings = append(warnings, fmt.Sprintf("Traefik router %.60q gets no route: %v; use the label %s instead", name, err, Label))
+	}
+	var skipped []traefikOptions
+	translated := map[string][]Route{}
+	for _, name := range slices.Sorted(maps.Keys(routers)) {
+		found, err := routers[name].routes(services)
+		if err != nil {
+			skip(name, err)
+			skipped = append(skipped, routers[name])
+		}
+		translated[name] = found
+	}
+	for _, name := range slices.Sorted(maps.Keys(translated)) {
+		for _, r := range translated[name] {
+			if slices.ContainsFunc(skipped, func(other traefikOptions) bool { return other.bypassedBy(r) }) {
+				skip(name, fmt.Errorf("%s could receive the requests of a router that was skipped", r.Match()))
+				continue
+			}
+			var err error
+			routes, err = mergeRoute(routes, r)
+			if err != nil {
+				skip(name, err)
+			}
+		}
+	}
+	return routes, slices.Compact(warnings)
+}
+
+func isTrue(text string) bool {
+	on, err := strconv.ParseBool(text)
+	return on && err == nil
+}
+
+func traefikSection(labels map[string]string, section string) map[string]traefikOptions {
+	found := map[string]traefikOptions{}
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		rest, ok := strings.CutPrefix(strings.ToLower(key), "traefik.http."+section+".")
+		if !ok || labels[key] == "" {
+			continue
+		}
+		name, option, _ := strings.Cut(rest, ".")
+		if found[name] == nil {
+			found[name] = traefikOptions{}
+		}
+		found[name][option] = strings.TrimSpace(labels[key])
+	}
+	return found
+}
+
+// mergeRoute adds r. A pair of routers for HTTP and HTTPS becomes one route.
+func mergeRoute(routes []Route, r Route) ([]Route, error) {
+	i := slices.IndexFunc(routes, func(o Route) bool { return o.Host == r.Host && o.Path == r.Path && o.Exact == r.Exact })
+	switch {
+	case i < 0 && len(routes) == MaxRoutes:
+		return routes, fmt.Errorf("a service can have %d routes", MaxRoutes)
+	case i < 0:
+		return append(routes, r), nil
+	case routes[i].Port != r.Port:
+		return routes, fmt.Errorf("another router sends %s to port %d", r.Match(), routes[i].Port)
+	case routes[i].TLS != r.TLS:
+		routes[i].TLS, routes[i].AllowHTTP = TLSAuto, true
+	}
+	return routes, nil
+}
+
+// bypassedBy reports whether r may match requests that this router would have received.
+func (o traefikOptions) bypassedBy(r Route) bool {
+	if r.TLS != TLSOff && !o.secure() && slices.Contains([]string{"web", "http"}, o["entrypoints"]) {
+		return false // r only redirects plain HTTP
+	}
+	matches, err := parseTraefikRule(o["rule"])
+	return err != nil || slices.ContainsFunc(matches, func(m Route) bool {
+		return m.Host == r.Host && (strings.HasPrefix(cmp.Or(m.Path, "/"), r.Path) || o["priority"] != "")
+	})
+}
+
+func (o traefikOptions) secure() bool {
+	return isTrue(o["tls"]) || o["tls.certresolver"]+o["tls.options"]+o["tls.domains[0].main"] != "" ||
+		strings.Contains(o["entrypoints"], "https") || strings.Contains(o["entrypoints"], "secure")
+}
+
+func (o traefikOptions) checkRouter() error {
+	known := []string{"rule", "rulesyntax", "service", "entrypoints", "tls", "tls.certresolver"}
+	for _, key := range slices.Sorted(maps.Keys(o)) {
+		if !slices.Contains(known, key) && !strings.HasPrefix(key, "tls.domains") && !strings.HasPrefix(key, "observability.") {
+			return fmt.Errorf("its option %.60q is not supported", key)
+		}
+	}
+	for name := range strings.SplitSeq(o["entrypoints"], ",") {
+		if !slices.Contains([]string{"", "web", "http", "websecure", "web-secure", "https"}, strings.TrimSpace(name)) {
+			return fmt.Errorf("its entry point %.60q may not be public", name)
+		}
+	}
+	return nil
+}
+
+func (o traefikOptions) routes(services map[string]traefikOptions) ([]Route, error) {
+	routes, errRule := parseTraefikRule(o["rule"])
+	if err := cmp.Or(o.checkRouter(), errRule); err != nil {
+		return nil, err
+	}
+	name := strings.TrimSuffix(strings.TrimSuffix(strings.ToLower(o["service"]), "@docker"), "@swarm")
+	if name == "" && len(services) == 1 {
+		name = slices.Collect(maps.Keys(services))[0]
+	}
+	service := services[name]
+	port, err := parseNumber[uint16](service["loadbalancer.server.port"])
+	if err != nil {
+		return nil, errors.New("it needs one service with a valid loadbalancer.server.port in these labels")
+	}
+	for i, r := range routes {
+		r.Port, r.Protocol, r.Optional = port, Protocol(service["loadbalancer.server.scheme"]), true
+		r.Sticky = isTrue(service["loadbalancer.sticky.cookie"]) || service["loadbalancer.sticky.cookie.name"] != ""
+		if !o.secure() {
+			r.TLS = TLSOff
+		}
+		routes[i], err = r.Canonical()
+		if err != nil {
+			return nil, err
+		}
+	}
+	return routes, nil
+}
+
+// traefikRule is the rest of a rule that is being parsed into its alternatives.
+type traefikRule struct {
+	tokens []string
+	failed bool
+}
+
+func parseTraefikRule(text string) ([]Route, error) {
+	if len(text) > MaxRouteBytes {
+		return nil, errors.New("its rule is too long")
+	}
+	p := traefikRule{tokens: regexp.MustCompile("`[^`]+`"+`|"[^"]+"|\w+|&&|\|\||\S`).FindAllString(text, -1)}
+	matches := p.or()
+	if p.failed || len(p.tokens) > 0 || slices.ContainsFunc(matches, func(r Route) bool { return r.Host == "" }) {
+		return nil, errors.New("its rule needs a Host, and can only add a literal Path or PathPrefix")
+	}
+	return matches, nil
+}
+
+func (p *traefikRule) next() (token string) {
+	if len(p.tokens) > 0 {
+		token, p.tokens = p.tokens[0], p.tokens[1:]
+	}
+	return token
+}
+
+func (p *traefikRule) at(token string) bool {
+	return !p.failed && len(p.tokens) > 0 && p.tokens[0] == token
+}
+
+func (p *traefikRule) require(ok bool) { p.failed = p.failed || !ok }
+
+func (p *traefikRule) or() []Route {
+	matches := p.and()
+	for p.at("||") {
+		p.next()
+		matches = append(matches, p.and()...)
+	}
+	return matches
+}
+
+func (p *traefikRule) and() []Route {
+	matches := p.matcher()
+	for p.at("&&") {
+		p.next()
+		left, right := matches, p.matcher()
+		p.require(len(left)*len(right) <= MaxRoutes)
+		if p.failed {
+			return nil
+		}
+		matches = nil
+		for _, a := range left {
+			for _, b := range right {
+				p.require((a.Host == "" || b.Host == "") && (a.Path == "" || b.Path == ""))
+				matches = append(matches, Route{Host: a.Host + b.Host, Path: a.Path + b.Path, Exact: a.Exact || b.Exact})
+			}
+		}
+	}
+	return matches
+}
+
+func (p *traefikRule) matcher() (matches []Route) {
+	name := p.next()
+	if name == "(" {
+		matches = p.or()
+		p.require(p.next() == ")")
+		return matches
+	}
+	p.require(p.at("(") && slices.Contains([]string{"Host", "Path", "PathPrefix"}, name))
+	for separator := "("; p.at(separator); separator = "," {
+		p.next()
+		quoted := p.next()
+		value := strings.Trim(quoted, "`\"")
+		p.require(len(value) == len(quoted)-2 && !strings.ContainsAny(value, "{*"))
+		if name == "Host" {
+			host, err := canonicalHost(value)
+			p.require(err == nil)
+			matches = append(matches, Route{Host: host})
+		} else {
+			matches = append(matches, Route{Path: value, Exact: name == "Path"})
+		}
+	}
+	p.require(p.next() == ")")
+	return matches
+}
