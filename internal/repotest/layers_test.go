@@ -197,6 +197,7 @@ func homes() map[string][]string {
 		"github.com/vishvananda/netns":        {"overlay"},
 		"github.com/google/nftables":          {"overlay"},
 		"github.com/miekg/dns":                {"overlay"},
+		"github.com/pires/go-proxyproto":      {"worker/ingress/proxy"},
 		"golang.zx2c4.com/wireguard":          {"overlay"},
 		"github.com/coreos/go-systemd":        {"cli", "node"},
 		"github.com/rogpeppe/go-internal":     {"cli"},

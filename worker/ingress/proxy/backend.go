@@ -1,0 +1,157 @@
+package proxy
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/http"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"shoal/api/ingress"
+	"shoal/internal/backoff"
+	"shoal/internal/limit"
+)
+
+const (
+	dialTimeout = 2 * time.Second // allows for one lost SYN
+	// backendIdleTime is below the 5 s of Node.js, Apache and Uvicorn. A POST fails if the task closes its connection at that moment.
+	backendIdleTime        = 4 * time.Second
+	maxIdlePerTask         = 1024
+	maxResponseHeaderBytes = 1 << 20
+)
+
+var errWithdrawn = errors.New("the task is no longer serving")
+
+// backend is a task with its own connections, which another task that gets its address never inherits.
+type backend struct {
+	id, cookie   string
+	addr, source netip.Addr
+	addedAt      time.Time
+	lifetime     context.Context
+	cancel       context.CancelFunc
+	serving      atomic.Bool
+	active       atomic.Int32 // requests
+
+	// Guarded by pool.mu.
+	ejectedUntil map[uint16]time.Time // by port
+	responded    bool
+
+	mu         sync.Mutex
+	transports map[transportKey]*http.Transport
+}
+
+type transportKey struct {
+	protocol ingress.Protocol
+	timeout  time.Duration
+	upgrade  bool // needs HTTP/1.1
+}
+
+func newBackend(task Task, source netip.Addr) *backend {
+	b := &backend{
+		id: task.ID, cookie: opaque(task.ID), addr: task.Addr, source: source, addedAt: time.Now(),
+		ejectedUntil: map[uint16]time.Time{}, transports: map[transportKey]*http.Transport{},
+	}
+	b.lifetime, b.cancel = context.WithCancel(context.Background())
+	return b
+}
+
+func (b *backend) ejected(port uint16, now time.Time) bool {
+	until, found := b.ejectedUntil[port]
+	return found && now.Before(until)
+}
+
+func (b *backend) transport(key transportKey) *http.Transport {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if t := b.transports[key]; t != nil {
+		return t
+	}
+	t := &http.Transport{
+		DialContext:            b.dial,
+		TLSClientConfig:        &tls.Config{InsecureSkipVerify: true}, // tasks have no name that an authority would certify
+		TLSHandshakeTimeout:    limit.HandshakeTime,
+		DisableCompression:     true,
+		MaxIdleConnsPerHost:    maxIdlePerTask,
+		IdleConnTimeout:        backendIdleTime,
+		ResponseHeaderTimeout:  key.timeout,
+		ExpectContinueTimeout:  time.Second,
+		MaxResponseHeaderBytes: maxResponseHeaderBytes,
+		Protocols:              new(http.Protocols),
+	}
+	t.Protocols.SetHTTP1(key.protocol != ingress.H2C || key.upgrade)
+	t.Protocols.SetHTTP2(key.protocol == ingress.HTTPS && !key.upgrade)
+	t.Protocols.SetUnencryptedHTTP2(key.protocol == ingress.H2C && !key.upgrade)
+	b.transports[key] = t
+	return t
+}
+
+func (b *backend) closeIdle() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, t := range b.transports {
+		t.CloseIdleConnections()
+	}
+}
+
+// remove closes all connections, which ends their requests.
+func (b *backend) remove() {
+	b.serving.Store(false)
+	b.closeIdle()
+	b.cancel()
+}
+
+// dialError means that the task has received nothing.
+type dialError struct{ error }
+
+func (b *backend) dial(_ context.Context, network, address string) (net.Conn, error) {
+	dialer := net.Dialer{Timeout: dialTimeout}
+	if b.source.IsValid() {
+		dialer.LocalAddr, dialer.Control = &net.TCPAddr{IP: b.source.AsSlice()}, choosePortAtConnect
+	}
+	conn, err := dialer.DialContext(b.lifetime, network, address)
+	if err != nil {
+		return nil, dialError{err}
+	}
+	if !b.serving.Load() {
+		conn.Close()
+		return nil, dialError{errWithdrawn}
+	}
+	open, cancel := context.WithCancel(b.lifetime)
+	context.AfterFunc(open, func() { conn.Close() })
+	return &backendConn{Conn: conn, open: open, cancel: cancel}, nil
+}
+
+// choosePortAtConnect lets connections to different tasks share a source port. Otherwise each reserves one, also in TIME_WAIT.
+func choosePortAtConnect(_, _ string, raw syscall.RawConn) error {
+	return raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1) })
+}
+
+type backendConn struct {
+	net.Conn
+	open   context.Context
+	cancel context.CancelFunc
+}
+
+// Write delays its error until the reader is done. A task that refuses an upload responds and closes, and net/http
+// would report the failed write instead of that response.
+func (c *backendConn) Write(b []byte) (int, error) {
+	n, err := c.Conn.Write(b)
+	if err != nil {
+		_ = backoff.Pause(c.open, time.Second)
+	}
+	return n, err
+}
+
+func (c *backendConn) CloseWrite() error { return closeWrite(c.Conn) }
+
+func (c *backendConn) Close() error {
+	defer c.cancel()
+	return c.Conn.Close()
+}

@@ -1,0 +1,228 @@
+package proxy
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httputil"
+	"net/netip"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"shoal/api/ingress"
+	"shoal/internal/backoff"
+)
+
+const (
+	maxAttempts = 8 // tasks that one request tries to connect to
+	maxSends    = 3 // tasks that receive it; the request may be what crashes them
+	maxHeld     = 1024
+	maxHoldTime = time.Minute
+	holdPoll    = 100 * time.Millisecond
+
+	statusClientClosed = 499 // as in nginx's logs
+)
+
+var errNoTask = errors.New("no task is serving")
+
+func (x *exchange) forward() {
+	x.index = nil
+	x.route.pool.addInFlight(1)
+	defer func() {
+		if x.backend != nil {
+			x.backend.active.Add(-1)
+		}
+		x.route.pool.addInFlight(-1)
+	}()
+	reverse := httputil.ReverseProxy{
+		Rewrite: x.rewrite, Transport: x, ModifyResponse: x.modifyResponse, ErrorHandler: x.fail,
+		BufferPool: &x.proxy.buffers, ErrorLog: x.proxy.server.ErrorLog,
+	}
+	reverse.ServeHTTP(x.w, x.in)
+}
+
+func (x *exchange) rewrite(req *httputil.ProxyRequest) {
+	r, out := x.route, req.Out
+	x.setForwarded(out.Header)
+	// ReverseProxy has dropped the query parameters that Go cannot parse.
+	*out.URL = url.URL{Scheme: "http", RawPath: x.path.escaped, RawQuery: x.in.URL.RawQuery, ForceQuery: x.in.URL.ForceQuery}
+	if r.Protocol == ingress.HTTPS {
+		out.URL.Scheme = "https"
+	}
+	if r.Rewrite != "" {
+		out.URL.RawPath = x.path.replacePrefix(r.Path, escapePath(r.Rewrite))
+	}
+	out.URL.Path, _ = url.PathUnescape(out.URL.RawPath)
+	if prefix := strings.TrimSuffix(r.Path, "/"); r.Rewrite == "/" && prefix != "" {
+		out.Header.Set("X-Forwarded-Prefix", out.Header.Get("X-Forwarded-Prefix")+escapePath(prefix))
+	}
+	// After an upgrade to HTTP/2, further requests would reach the task without being matched.
+	if strings.Contains(strings.ToLower(out.Header.Get("Upgrade")), "h2") {
+		out.Header.Del("Upgrade")
+		out.Header.Del("Connection")
+	}
+	out.Header.Del("Host") // HTTP/2 allows one beside :authority
+	setHeaders(out.Header, r.SetHeaders)
+	out.Host = cmp.Or(out.Header.Get("Host"), out.Host)
+	if out.Body != nil {
+		x.body = &requestBody{reader: out.Body}
+		if r.MaxBody > 0 {
+			x.body.reader = http.MaxBytesReader(nil, out.Body, r.MaxBody)
+		}
+		out.Body = x.body
+		_ = http.NewResponseController(x.w).EnableFullDuplex()
+	}
+}
+
+func (x *exchange) setForwarded(h http.Header) {
+	for name := range h {
+		// CGI and its descendants read an underscore as a hyphen.
+		alias := name
+		if strings.Contains(name, "_") {
+			alias = http.CanonicalHeaderKey(strings.ReplaceAll(name, "_", "-"))
+		}
+		if (!x.trusted || alias != name) && (strings.HasPrefix(alias, "X-Forwarded-") || alias == "X-Real-Ip") {
+			delete(h, name)
+		}
+	}
+	scheme, port := "http", "80"
+	if x.secure {
+		scheme, port = "https", "443"
+	}
+	client, host := x.peer.String(), x.in.Host
+	hops := client
+	if x.trusted {
+		hops = strings.Join(append(listHeader(x.in.Header, "X-Forwarded-For"), hops), ", ")
+		host = cmp.Or(x.in.Header.Get("X-Forwarded-Host"), host)
+		h["Forwarded"] = x.in.Header["Forwarded"]
+		client = "unknown"
+		if x.client.IsValid() {
+			client = x.client.String()
+		}
+	}
+	h["X-Forwarded-For"], h["X-Real-Ip"] = []string{hops}, []string{client}
+	h["X-Forwarded-Host"], h["X-Forwarded-Proto"] = []string{host}, []string{scheme}
+	h["X-Forwarded-Port"] = []string{cmp.Or(h.Get("X-Forwarded-Port"), (&url.URL{Host: host}).Port(), port)}
+}
+
+// RoundTrip sends the request to a task, and holds it while the service wakes.
+func (x *exchange) RoundTrip(out *http.Request) (*http.Response, error) {
+	tasks, holdTime := x.route.pool, min(cmp.Or(x.route.Timeout, maxHoldTime), maxHoldTime)
+	for held := false; ; held = true {
+		res, sends, err := x.tryTasks(out)
+		if sends > 0 || time.Since(x.startedAt) >= holdTime {
+			return res, err
+		}
+		ok, wake := tasks.hold(held, time.Now())
+		if !ok {
+			if errors.Is(err, errNoTask) { // one may have been added since
+				res, _, err = x.tryTasks(out)
+			}
+			return res, err
+		}
+		if wake && x.proxy.wake != nil {
+			x.proxy.wake(tasks.id)
+		}
+		err = backoff.Pause(out.Context(), holdPoll)
+		tasks.release()
+		if err != nil {
+			return nil, err
+		}
+	}
+}
+
+// tryTasks also returns how many tasks may have received the request.
+func (x *exchange) tryTasks(out *http.Request) (res *http.Response, sends int, err error) {
+	r := x.route
+	key := transportKey{protocol: r.Protocol, timeout: r.Timeout, upgrade: len(out.Header["Upgrade"]) > 0}
+	var tried []*backend
+	for len(tried) < maxAttempts && sends < maxSends {
+		b := r.pool.pick(r.Port, r.cookie(x.in), tried, time.Now())
+		if b == nil {
+			break
+		}
+		out.URL.Host = netip.AddrPortFrom(b.addr, r.Port).String()
+		res, err = b.transport(key).RoundTrip(out)
+		if err == nil {
+			x.backend = b
+			r.pool.reached(b, r.Port)
+			return res, sends + 1, nil
+		}
+		b.active.Add(-1)
+		switch {
+		case errors.As(err, new(dialError)):
+			if b.serving.Load() {
+				r.pool.eject(b, r.Port, err, time.Now())
+			}
+		case repeatable(out) && !os.IsTimeout(err):
+			sends++
+		default:
+			return nil, sends + 1, err
+		}
+		tried, out = append(tried, b), out.Clone(out.Context()) // the transport may still read the old one
+	}
+	return nil, sends, cmp.Or(err, errNoTask)
+}
+
+func repeatable(req *http.Request) bool {
+	safe := slices.Contains([]string{http.MethodGet, http.MethodHead, http.MethodOptions}, req.Method)
+	return safe && req.Body == nil && req.Context().Err() == nil
+}
+
+func (x *exchange) modifyResponse(res *http.Response) error {
+	x.finishHeader(res.StatusCode, res.Header)
+	if r := x.route; r.Sticky && r.cookie(x.in) != x.backend.cookie {
+		cookie := http.Cookie{
+			Name: r.pool.cookieName, Value: x.backend.cookie, Path: "/", HttpOnly: true, Secure: x.secure, SameSite: http.SameSiteLaxMode,
+		}
+		res.Header.Add("Set-Cookie", cookie.String())
+	}
+	if res.Header["Content-Type"] == nil {
+		x.w.Header()["Content-Type"] = nil // or net/http guesses one
+	}
+	return nil
+}
+
+// fail does not quote the error, which has addresses of the cluster.
+func (x *exchange) fail(_ http.ResponseWriter, _ *http.Request, err error) {
+	switch {
+	case x.in.Context().Err() != nil:
+		x.refuse(statusClientClosed)
+	case x.body != nil && x.body.failure.Load() != 0:
+		x.refuse(int(x.body.failure.Load()))
+	case errors.Is(err, errNoTask):
+		x.respond(http.StatusServiceUnavailable, "no task of the service is ready\n")
+	case os.IsTimeout(err):
+		x.refuse(http.StatusGatewayTimeout)
+	default:
+		x.refuse(http.StatusBadGateway)
+	}
+}
+
+// requestBody stays open when a transport fails to connect, for the next task.
+type requestBody struct {
+	reader   io.Reader
+	complete atomic.Bool
+	failure  atomic.Int32 // the status for an error of the client
+}
+
+func (b *requestBody) Read(p []byte) (int, error) {
+	n, err := b.reader.Read(p)
+	switch {
+	case err == nil:
+	case errors.Is(err, io.EOF):
+		b.complete.Store(true)
+	case errors.As(err, new(*http.MaxBytesError)):
+		b.failure.Store(http.StatusRequestEntityTooLarge)
+	default:
+		b.failure.Store(http.StatusBadRequest)
+	}
+	return n, err
+}
+
+func (*requestBody) Close() error { return nil }

@@ -1,0 +1,219 @@
+package proxy
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"maps"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"shoal/api/ingress"
+)
+
+const (
+	ejectionTime = 10 * time.Second
+	rateSeconds  = 5
+)
+
+// pool has the tasks of a service, and counts its traffic.
+type pool struct {
+	id, cookieName string
+
+	mu       sync.Mutex
+	tasks    []Task
+	source   netip.Addr
+	backends map[string]*backend // by task ID
+	serving  []*backend
+	wake     bool
+	wokenAt  time.Time
+	held     int // requests
+
+	traffic   ingress.Traffic
+	idleSince time.Time
+	recent    [rateSeconds + 1]struct{ second, requests uint32 }
+}
+
+func newPool(id string) *pool {
+	return &pool{id: id, cookieName: "shoal_" + opaque(id), idleSince: time.Now()}
+}
+
+// opaque is the same on every node, and does not reveal the ID.
+func opaque(id string) string {
+	sum := sha256.Sum256([]byte(id))
+	return hex.EncodeToString(sum[:8])
+}
+
+func (p *pool) set(s Service, source netip.Addr) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.wake = s.Wake
+	maps.DeleteFunc(p.traffic.Unreachable, func(port uint16, _ string) bool {
+		return len(s.Tasks) == 0 || !slices.ContainsFunc(s.Routes, func(r ingress.Route) bool { return r.Port == port })
+	})
+	if source == p.source && slices.Equal(s.Tasks, p.tasks) {
+		return
+	}
+	old := p.backends
+	p.tasks, p.source, p.serving, p.backends = s.Tasks, source, nil, make(map[string]*backend, len(s.Tasks))
+	for _, task := range s.Tasks {
+		b := old[task.ID]
+		if b == nil || b.addr != task.Addr || b.source != source {
+			b = newBackend(task, source)
+		}
+		p.backends[task.ID] = b
+		wasServing := b.serving.Swap(task.Serving)
+		switch {
+		case task.Serving:
+			p.serving = append(p.serving, b)
+		case wasServing:
+			b.closeIdle()
+		}
+	}
+	for id, b := range old {
+		if p.backends[id] != b {
+			b.remove()
+		}
+	}
+}
+
+func (p *pool) close() { p.set(Service{}, netip.Addr{}) }
+
+// available reports whether the service can respond, and whether cookie names one of its serving tasks.
+func (p *pool) available(cookie string) (available, pinned bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.wake || len(p.serving) > 0, withCookie(p.serving, cookie) != nil
+}
+
+func withCookie(backends []*backend, cookie string) *backend {
+	for i := 0; cookie != "" && i < len(backends); i++ {
+		if backends[i].cookie == cookie {
+			return backends[i]
+		}
+	}
+	return nil
+}
+
+// pick returns the task of a cookie, or else the less busy of two, or nil. The caller must decrement its active count.
+func (p *pool) pick(port uint16, cookie string, tried []*backend, now time.Time) *backend {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	candidates := without(p.serving, func(b *backend) bool { return slices.Contains(tried, b) })
+	if healthy := without(candidates, func(b *backend) bool { return b.ejected(port, now) }); len(healthy) > 0 {
+		candidates = healthy
+	}
+	n := len(candidates)
+	if n == 0 {
+		return nil
+	}
+	b := withCookie(candidates, cookie)
+	if b == nil {
+		i := rand.N(n)
+		b = candidates[i]
+		if other := candidates[(i+1+rand.N(max(1, n-1)))%n]; other.active.Load() < b.active.Load() {
+			b = other
+		}
+	}
+	b.active.Add(1)
+	return b
+}
+
+// without copies backends only if it has to.
+func without(backends []*backend, drop func(*backend) bool) []*backend {
+	if !slices.ContainsFunc(backends, drop) {
+		return backends
+	}
+	return slices.DeleteFunc(slices.Clone(backends), drop)
+}
+
+// eject records a failed connection, and avoids the task unless half of all are avoided already.
+func (p *pool) eject(b *backend, port uint16, err error, now time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.traffic.Unreachable == nil {
+		p.traffic.Unreachable = map[uint16]string{}
+	}
+	p.traffic.Unreachable[port] = err.Error()
+	remaining := without(p.serving, func(other *backend) bool { return other == b || other.ejected(port, now) })
+	if 2*len(remaining) >= len(p.serving) {
+		b.ejectedUntil[port] = now.Add(ejectionTime)
+	}
+}
+
+func (p *pool) reached(b *backend, port uint16) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	b.responded = true
+	delete(b.ejectedUntil, port)
+	delete(p.traffic.Unreachable, port)
+}
+
+// hold reports whether a request that found no task may wait, and whether to ask for a task. With ok, call release.
+func (p *pool) hold(heldBefore bool, now time.Time) (ok, wake bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	// Without a health check, a task is serving before it listens.
+	starting := slices.ContainsFunc(p.serving, func(b *backend) bool { return !b.responded && now.Sub(b.addedAt) < maxHoldTime })
+	asleep := p.wake && len(p.serving) == 0
+	ok = p.held < maxHeld && (asleep || starting && (p.wake || heldBefore))
+	if ok {
+		p.held++
+	}
+	wake = ok && asleep && now.Sub(p.wokenAt) >= time.Second
+	if wake {
+		p.wokenAt = now
+	}
+	return ok, wake
+}
+
+func (p *pool) release() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.held--
+}
+
+// count adds a request whose status is known.
+func (p *pool) count(failed bool, now time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.traffic.Requests++
+	if failed {
+		p.traffic.Failures++
+	}
+	second := uint32(now.Unix())
+	bucket := &p.recent[second%uint32(len(p.recent))]
+	if bucket.second != second {
+		bucket.second, bucket.requests = second, 0
+	}
+	bucket.requests++
+}
+
+// addInFlight is called only for forwarded requests, so that refused ones do not keep a service awake.
+func (p *pool) addInFlight(delta int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.traffic.InFlight += delta
+	if p.traffic.InFlight == 0 {
+		p.idleSince = time.Now()
+	}
+}
+
+func (p *pool) report(now time.Time) ingress.Traffic {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	t := p.traffic
+	t.Unreachable = maps.Clone(t.Unreachable)
+	if t.InFlight == 0 {
+		t.Idle = max(0, now.Sub(p.idleSince))
+	}
+	for _, bucket := range p.recent {
+		if age := uint32(now.Unix()) - bucket.second; age >= 1 && age <= rateSeconds {
+			t.Rate += float64(bucket.requests)
+		}
+	}
+	t.Rate /= rateSeconds
+	return t
+}
