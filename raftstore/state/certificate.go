@@ -25,6 +25,25 @@ type Certificate struct {
 	// Error is why the last order failed, and RetryAt when the next one starts.
 	Error   string    `json:",omitempty"`
 	RetryAt time.Time `json:",omitzero"`
+	// RenewAt is when PEM is replaced, and RefreshAt when its authority is next asked for a better time.
+	RenewAt   time.Time        `json:",omitzero"`
+	RefreshAt time.Time        `json:",omitzero"`
+	Order     CertificateOrder `json:",omitzero"`
+}
+
+// CertificateOrder is the progress toward the next certificate from an ACME authority.
+type CertificateOrder struct {
+	// Account is a digest of the ACME settings that the other fields apply to; "": nothing is ordered.
+	Account string `json:",omitempty"`
+	// URL and Key let a new leader resume an open order.
+	URL string `json:",omitempty"`
+	Key []byte `json:",omitempty"` // PEM; secret
+	// Failures counts all failed attempts since an order was last opened.
+	Failures int `json:",omitempty"`
+	// Rejections counts the orders that failed, which authorities limit. Rejection is the last one's error.
+	Rejections int       `json:",omitempty"`
+	Rejection  string    `json:",omitempty"`
+	RejectedAt time.Time `json:",omitzero"`
 }
 
 // Kind implements Object.
@@ -50,6 +69,8 @@ type Issuer struct {
 	swarm.Meta
 	Thumbprint string `json:",omitempty"` // of the account's key
 	RootCert   []byte `json:",omitempty"` // PEM
+	RootKey    []byte `json:",omitempty"` // PEM; secret
+	AccountKey []byte `json:",omitempty"` // PEM; secret; the same for every authority
 }
 
 // Kind implements Object.

@@ -15,6 +15,7 @@ import (
 	"shoal/manager/allocator"
 	"shoal/manager/api"
 	"shoal/manager/autoscaler"
+	"shoal/manager/certificate"
 	"shoal/manager/controller"
 	"shoal/manager/cron"
 	"shoal/manager/internal/oneoff"
@@ -86,6 +87,7 @@ func New(c Config, handlers api.Config) (*Leader, error) {
 		"volume-ops":    operations.Run,
 		"volume-copies": operations.RunPolicies,
 		"autoscaler":    scaler.Run,
+		"certificates":  certificate.New(certificate.Config{Store: store, Log: log}).Run,
 	}}
 
 	handlers.VolumeUsage, handlers.RefreshVolumes, handlers.VolumeOperations = volumes.Used, volumes.Refresh, operations
