@@ -16,6 +16,8 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
+
+	"shoal/cli/kube/internal/gateway"
 )
 
 type autoscalerV1 = autoscalingv1.HorizontalPodAutoscaler
@@ -55,7 +57,8 @@ func kinds() map[string]kind {
 		"StorageClass":            translated[storagev1.StorageClass]("storage.k8s.io/v1"),
 		"HorizontalPodAutoscaler": translated[autoscalingv2.HorizontalPodAutoscaler]("autoscaling/v2", "autoscaling/v2beta2"),
 		"PodDisruptionBudget":     translated[policyv1.PodDisruptionBudget]("policy/v1", "policy/v1beta1"),
-		"Ingress":                 inspected[networkingv1.Ingress]("networking.k8s.io/v1"),
+		"Ingress":                 translated[networkingv1.Ingress]("networking.k8s.io/v1"),
+		httpRouteKind:             translated[gateway.HTTPRoute]("gateway.networking.k8s.io/v1", "gateway.networking.k8s.io/v1beta1"),
 		"NetworkPolicy":           translated[networkingv1.NetworkPolicy]("networking.k8s.io/v1"),
 		"Role":                    inspected[rbacv1.Role](rbac...),
 		"ClusterRole":             inspected[rbacv1.ClusterRole](rbac...),
@@ -72,7 +75,9 @@ func APIVersions() []string {
 		"scheduling.k8s.io/v1/PriorityClass", "networking.k8s.io/v1/IngressClass",
 	}
 	for name, k := range kinds() {
-		all = append(all, k.versions[0]+"/"+name)
+		if name != httpRouteKind { // a chart would take its group as a sign that Gateways work too
+			all = append(all, k.versions[0]+"/"+name)
+		}
 	}
 	for _, name := range all {
 		all = append(all, path.Dir(name))
@@ -97,8 +102,8 @@ func withoutEffect(kind string) string {
 		return "shoal has no such policy"
 	case "ServiceMonitor", "PodMonitor", "PrometheusRule":
 		return "configure Prometheus directly"
-	case "HTTPRoute", "GRPCRoute", "Route":
-		return "there is no HTTP router; publish a port with a Service of type NodePort or LoadBalancer"
+	case httpRouteKind, "GRPCRoute", "Route":
+		return "use an Ingress, or an HTTPRoute of gateway.networking.k8s.io"
 	}
 	return ""
 }
@@ -116,6 +121,8 @@ func (t *translator) checkObjects() {
 		case ignored:
 			o.value, o.problems = nil, nil
 			o.at("").warn("skipped because of --ignore-kind")
+		case o.value != nil && (o.kind == "Ingress" || o.kind == httpRouteKind), len(o.problems) > 0 && o.kind == httpRouteKind:
+			t.checkRouteKind(o)
 		case len(o.problems) > 0:
 		case o.value == nil:
 			t.checkOtherKind(o)

@@ -110,6 +110,7 @@ func Translate(stack string, files []File, o Options) (*Result, error) {
 		t.pod(w)
 	}
 	t.applyServices()
+	t.applyRoutes()
 	t.applyPolicies()
 	t.reportOthers()
 	t.finish()

@@ -74,6 +74,10 @@ func downgrade(s stackspec.Service) (stackspec.Service, []string) {
 		}
 		warn("there is no session affinity")
 	}
+	if len(s.Routes) > 0 {
+		s.Routes = nil
+		warn("it has no routes")
+	}
 	if s.NetworkPolicy != nil && (s.Mode.ReplicatedJob != nil || !restrictsSources(s.NetworkPolicy.Ingress)) {
 		s.NetworkPolicy = nil
 		warn("its network policy is not enforced")

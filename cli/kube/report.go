@@ -47,9 +47,9 @@ func (o *object) message(path, text string) string {
 	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), ": ")
 }
 
-// checkFields reports the fields of an object that are not honored. Fields that have no
+// checkKnownFields reports the fields of an object that are not honored. Fields that have no
 // effect for the same reason share a warning.
-func (t *translator) checkFields(o *object) {
+func (t *translator) checkKnownFields(o *object) {
 	var notes []string
 	ignored := map[string][]string{}
 	t.table.Check(o.value, func(path string, r fieldtable.Rule) {
@@ -69,6 +69,10 @@ func (t *translator) checkFields(o *object) {
 	for _, note := range notes {
 		o.at(strings.Join(ignored[note], ", ")).warn("no effect: %s", note)
 	}
+}
+
+func (t *translator) checkFields(o *object) {
+	t.checkKnownFields(o)
 	for _, path := range o.unknown {
 		if t.Chart {
 			o.at(path).warn("no effect: unknown field")

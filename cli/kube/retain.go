@@ -34,9 +34,9 @@ func (o *object) hasPolicy(annotation, policy string) bool {
 	return slices.ContainsFunc(policies, func(p string) bool { return strings.EqualFold(strings.TrimSpace(p), policy) })
 }
 
-// mayUse reports whether o is a workload that has the name of another object in any field.
+// mayUse reports whether o is a workload or Ingress that has the name of another object in any field.
 func (o *object) mayUse(other *object) bool {
-	return o.isWorkload() && bytes.Contains(o.raw, []byte(strconv.Quote(other.meta.Name)))
+	return (o.isWorkload() || o.kind == "Ingress") && bytes.Contains(o.raw, []byte(strconv.Quote(other.meta.Name)))
 }
 
 // remaining returns the objects that exist after each of the manifests has been deployed, by key.

@@ -1,0 +1,201 @@
+package kube
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/docker/docker/api/types/swarm"
+	networkingv1 "k8s.io/api/networking/v1"
+
+	"shoal/api/ingress"
+	"shoal/cli/kube/internal/gateway"
+)
+
+// patternChars start the part of a path that is not literal.
+const patternChars = `*?()[]{}|^$\`
+
+// routeRule is one match of an Ingress or HTTPRoute. It is never refused: with err, it gets a warning and no route.
+type routeRule struct {
+	ingress.Route
+	field    field
+	backends []routeBackend
+	fallback bool // another rule with the same match takes precedence
+	err      error
+}
+
+type routeBackend struct {
+	*workload
+	port   uint16
+	weight float64
+}
+
+// applyRoutes needs the endpoints of the workloads.
+func (t *translator) applyRoutes() {
+	var rules []routeRule
+	for o, v := range each[networkingv1.Ingress](t) {
+		rules = append(rules, t.ingressRules(o, &v.Spec)...)
+	}
+	for o, v := range each[gateway.HTTPRoute](t) {
+		rules = append(rules, t.httpRouteRules(o, &v.Spec)...)
+	}
+	var skipped, first, last []routeRule
+	for _, r := range rules {
+		r.check()
+		switch {
+		case r.err != nil:
+			r.field.warn("no route: %v", r.err)
+			skipped = append(skipped, r)
+		case r.fallback:
+			last = append(last, r)
+		default:
+			first = append(first, r)
+		}
+	}
+	taken := map[string]bool{}
+	for _, r := range append(first, last...) {
+		switch i := slices.IndexFunc(skipped, r.covers); {
+		case i >= 0:
+			o := skipped[i].field.object
+			r.field.warn("no route: %s would receive the requests for a rule of %s %s that has no route", r.Match(), o.kind, o.meta.Name)
+		case !taken[r.Match()]:
+			taken[r.Match()] = true
+			r.attach()
+		case !r.fallback:
+			r.field.warn("no route: an earlier rule also matches %s", r.Match())
+		}
+	}
+}
+
+// check makes the route canonical.
+func (r *routeRule) check() {
+	if strings.ContainsAny(r.Path, patternChars) {
+		r.err = cmp.Or(r.err, fmt.Errorf("the path %q is a pattern: use a prefix or an exact path", r.Path))
+	}
+	if len(r.backends) == 0 {
+		r.err = cmp.Or(r.err, errors.New("it has no backend"))
+	} else if r.Redirect == "" {
+		r.Port = r.backends[0].port
+	}
+	route, err := r.Canonical()
+	r.Route, r.err = route, cmp.Or(r.err, err)
+}
+
+// covers reports whether r would get requests that are meant for a skipped rule, which may restrict access to them.
+func (r *routeRule) covers(skipped routeRule) bool {
+	if !slices.Contains([]string{skipped.Host, ingress.Wildcard(skipped.Host), ingress.AnyHost}, r.Host) {
+		return false
+	}
+	if i := strings.IndexAny(skipped.Path, patternChars); i >= 0 {
+		literal := skipped.Path[:max(i-1, 0)] // a quantifier applies to the character before it
+		return strings.HasPrefix(r.Path, literal) || strings.HasPrefix(literal, r.Path)
+	}
+	return strings.HasPrefix(skipped.Path+"/", r.Path+"/") || r.Host != skipped.Host && strings.HasPrefix(r.Path, skipped.Path)
+}
+
+func (r *routeRule) attach() {
+	var total float64
+	for _, b := range r.backends {
+		total += b.weight
+	}
+	for _, b := range r.backends {
+		route := r.Route
+		if r.Redirect == "" {
+			route.Port = b.port
+		}
+		if len(r.backends) > 1 {
+			route.Weight = max(1, int(math.Round(1000*b.weight/total)))
+		}
+		b.service.Routes, b.origins["Routes"] = append(b.service.Routes, route), r.field
+	}
+}
+
+// routeBackends returns the workloads behind a port of a Service, which share weight equally.
+func (t *translator) routeBackends(name string, port networkingv1.ServiceBackendPort, weight float64) (found []routeBackend, err error) {
+	for _, w := range t.workloads {
+		for _, e := range w.service.Endpoints {
+			if e.Name != name || e.Hostname != "" || !w.routable() {
+				continue
+			}
+			for _, p := range e.Ports {
+				if p.Protocol == swarm.PortConfigProtocolTCP && (int32(p.Port) == port.Number || p.Name != "" && p.Name == port.Name) {
+					found = append(found, routeBackend{workload: w, port: p.TargetPort})
+				}
+			}
+		}
+	}
+	if len(found) == 0 {
+		return nil, fmt.Errorf("these files need a Service %q with that port, which selects a whole workload on the stack's network", name)
+	}
+	for i := range found {
+		found[i].weight = weight / float64(len(found))
+	}
+	return found, nil
+}
+
+func (w *workload) routable() bool {
+	return !w.isJob() && w.hook == nil && !w.test && !w.pod.Spec.HostNetwork
+}
+
+// redirectHolder returns a workload to store a route that needs no backend.
+func (t *translator) redirectHolder() []routeBackend {
+	if i := slices.IndexFunc(t.workloads, (*workload).routable); i >= 0 {
+		return []routeBackend{{workload: t.workloads[i]}}
+	}
+	return nil
+}
+
+// checkRouteKind is checkFields for objects that become routes. Their unknown fields only cost the route.
+func (t *translator) checkRouteKind(o *object) {
+	if o.hookCopy || o.test {
+		o.value = nil
+	}
+	for _, problem := range o.problems {
+		o.warnings = append(o.warnings, problem+" (no route)")
+	}
+	o.problems = nil
+	if o.value != nil {
+		t.checkKnownFields(o)
+	}
+}
+
+func unknownField(o *object) error {
+	if i := slices.IndexFunc(o.unknown, func(path string) bool { return !strings.HasPrefix(path, "status.") }); i >= 0 {
+		return fmt.Errorf("the field %s is not supported", o.unknown[i])
+	}
+	return nil
+}
+
+// routeSecrets returns the secrets for keys of a Secret. It can only check the content of one in the files.
+func (t *translator) routeSecrets(name string, check func(data map[string][]byte) error, keys ...string) (names []string, err error) {
+	i := slices.IndexFunc(t.objects, func(o *object) bool {
+		return o.kind == secretKind && o.meta.Name == name && o.value != nil && !o.hookCopy
+	})
+	if i < 0 {
+		earlier := t.clusterErr
+		v := t.clusterValues(secretKind, name)
+		t.clusterErr = earlier // a route must not fail the deploy
+		for _, key := range keys {
+			if _, found := v.data[key]; !found {
+				return nil, fmt.Errorf("the Secret %q is not in these files, and the secret %[1]s.%s was not found", name, key)
+			}
+			names = append(names, name+"."+key)
+		}
+		return names, nil
+	}
+	o := t.objects[i]
+	o.used = true
+	data := dataOf(o)
+	if err := check(data); err != nil {
+		return nil, fmt.Errorf("the Secret %s is invalid: %w", name, err)
+	}
+	for _, key := range keys {
+		owned := t.ownedName(o, key, t.secrets)
+		t.secrets[owned], t.out.sources["secret "+owned] = data[key], o
+		names = append(names, owned)
+	}
+	return names, nil
+}
