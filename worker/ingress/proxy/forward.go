@@ -70,11 +70,10 @@ func (x *exchange) rewrite(req *httputil.ProxyRequest) {
 	setHeaders(out.Header, r.SetHeaders)
 	out.Host = cmp.Or(out.Header.Get("Host"), out.Host)
 	if out.Body != nil {
-		x.body = &requestBody{reader: out.Body}
+		x.upload = out.Body
 		if r.MaxBody > 0 {
-			x.body.reader = http.MaxBytesReader(nil, out.Body, r.MaxBody)
+			x.upload = http.MaxBytesReader(nil, out.Body, r.MaxBody)
 		}
-		out.Body = x.body
 		_ = http.NewResponseController(x.w).EnableFullDuplex()
 	}
 }
@@ -147,6 +146,10 @@ func (x *exchange) tryTasks(out *http.Request) (res *http.Response, sends int, e
 			break
 		}
 		out.URL.Host = netip.AddrPortFrom(b.addr, r.Port).String()
+		if x.upload != nil {
+			x.body = &requestBody{reader: x.upload, in: x.in}
+			out.Body = x.body
+		}
 		res, err = b.transport(key).RoundTrip(out)
 		if err == nil {
 			x.backend = b
@@ -204,14 +207,19 @@ func (x *exchange) fail(_ http.ResponseWriter, _ *http.Request, err error) {
 	}
 }
 
-// requestBody stays open when a transport fails to connect, for the next task.
+// requestBody is the upload in one attempt. Closing it unread leaves the upload for the next task.
 type requestBody struct {
-	reader   io.Reader
-	complete atomic.Bool
-	failure  atomic.Int32 // the status for an error of the client
+	reader                    io.Reader
+	in                        *http.Request
+	started, closed, complete atomic.Bool
+	failure                   atomic.Int32 // the status for an error of the client
 }
 
 func (b *requestBody) Read(p []byte) (int, error) {
+	b.started.Store(true)
+	if b.closed.Load() {
+		return 0, http.ErrBodyReadAfterClose
+	}
 	n, err := b.reader.Read(p)
 	switch {
 	case err == nil:
@@ -219,10 +227,17 @@ func (b *requestBody) Read(p []byte) (int, error) {
 		b.complete.Store(true)
 	case errors.As(err, new(*http.MaxBytesError)):
 		b.failure.Store(http.StatusRequestEntityTooLarge)
-	default:
+	case !b.closed.Load():
 		b.failure.Store(http.StatusBadRequest)
 	}
 	return n, err
 }
 
-func (*requestBody) Close() error { return nil }
+// Close interrupts Read. The HTTP/2 transport waits for that, so a silent gRPC client would not see its stream end.
+func (b *requestBody) Close() error {
+	b.closed.Store(true)
+	if b.started.Load() && b.in.ProtoMajor == 2 { // in HTTP/1, Close waits for Read
+		return b.in.Body.Close()
+	}
+	return nil
+}

@@ -3,6 +3,7 @@ package proxy
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/netip"
@@ -30,8 +31,9 @@ type exchange struct {
 	path         requestPath
 
 	route   *route
-	body    *requestBody
-	backend *backend // that has responded
+	upload  io.Reader
+	body    *requestBody // of the last attempt
+	backend *backend     // that has responded
 	status  int
 }
 
@@ -180,7 +182,7 @@ func (x *exchange) finishHeader(status int, h http.Header) {
 	}
 	x.status = status
 	// To reuse an HTTP/1 connection, net/http would discard the rest of the upload, which the task may still want.
-	uploading := x.in.ProtoMajor == 1 && x.body != nil && !x.body.complete.Load()
+	uploading := x.in.ProtoMajor == 1 && x.upload != nil && (x.body == nil || !x.body.complete.Load())
 	if status != http.StatusSwitchingProtocols && (uploading || x.proxy.closing.Err() != nil) {
 		h.Set("Connection", "close") // GOAWAY in HTTP/2
 	}
