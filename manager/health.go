@@ -2,9 +2,11 @@ package manager
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"shoal/api/autoscale"
+	"shoal/api/ingress"
 	"shoal/internal/pki"
 	"shoal/manager/binding"
 	"shoal/manager/controller"
@@ -37,6 +39,7 @@ func (m *Manager) Health() []check.Finding {
 	}
 	found = append(found, volumeHealth(m.store.View())...)
 	found = append(found, autoscaleHealth(m.store.View())...)
+	found = append(found, routeHealth(m.store.View())...)
 	if cluster := m.store.View().Cluster(); cluster != nil {
 		if root, err := pki.ParseCert(cluster.RootCert); err == nil && time.Until(root.NotAfter) < 180*24*time.Hour {
 			found = append(found, check.Finding{Check: "root", Level: check.Warn, Detail: "the root certificate expires on " + root.NotAfter.Format(time.DateOnly), Remedy: "run `shoal ca rotate`"})
@@ -90,4 +93,14 @@ func autoscaleHealth(v *state.View) []check.Finding {
 		}
 	}
 	return warnFirst("autoscaling", problems, "run `shoal autoscale ls`")
+}
+
+// routeHealth counts the routes that lack a task or a lasting certificate. Their names would leave a viewer's scope.
+func routeHealth(v *state.View) []check.Finding {
+	routes := slices.DeleteFunc(query.Routes(v, nil, time.Now()), func(r ingress.RouteStatus) bool { return len(r.Problems) == 0 })
+	if len(routes) == 0 {
+		return nil
+	}
+	detail := fmt.Sprintf("routes without a ready task, or with a missing or expiring certificate: %d", len(routes))
+	return []check.Finding{{Check: "routes", Level: check.Warn, Detail: detail, Remedy: "run `shoal route ls`"}}
 }

@@ -38,6 +38,7 @@ const (
 	Config  Kind = "config"
 	Volume  Kind = "volume"
 	Network Kind = "network"
+	Host    Kind = "host" // of routes
 )
 
 // Has reports whether the holder has a host grant. An admin of some stacks has all but Engine.
@@ -74,9 +75,9 @@ func (r Rights) Validate() error {
 	}
 	for _, g := range r.Grants {
 		kind, p, _ := strings.Cut(string(g), ":")
-		shared := slices.Contains([]Kind{Secret, Config, Volume, Network}, Kind(kind)) && pattern.MatchString(p)
+		shared := slices.Contains([]Kind{Secret, Config, Volume, Network, Host}, Kind(kind)) && pattern.MatchString(p)
 		if !shared && !slices.Contains(HostGrants(), g) {
-			return fmt.Errorf("invalid grant %.60q: use one of %s, or secret:, config:, volume: or network: followed by a name pattern", g, HostGrants())
+			return fmt.Errorf("invalid grant %.60q: use one of %s, or secret:, config:, volume:, network: or host: followed by a name pattern", g, HostGrants())
 		}
 	}
 	return nil

@@ -23,6 +23,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/client"
+	"shoal/api/ingress"
 	"shoal/api/route"
 	"shoal/api/stackspec"
 )
@@ -115,6 +116,9 @@ func requests(t *testing.T) map[string]error {
 		"GET /shoal/v1/backup/key":                           errOf(c.BackupKey(ctx)),
 		"POST /shoal/v1/restore?advertiseAddr=eth0":          errOf(c.Restore(ctx, http.NoBody, client.RestoreOptions{AdvertiseAddr: "eth0"})),
 		"POST /shoal/v1/recover":                             errOf(c.Recover(ctx)),
+		"GET /shoal/v1/routes":                               errOf(c.ListRoutes(ctx)),
+		"GET /shoal/v1/route-settings":                       errOf(c.RouteSettings(ctx)),
+		"POST /shoal/v1/route-settings":                      c.UpdateRouteSettings(ctx, ingress.StoredSettings{}),
 		"GET /shoal/v1/why/a/connection?to=b%3A80":           errOf(c.WhyConnection(ctx, "a", "b:80")),
 		"GET /shoal/v1/why/a%2Fb%3F":                         errOf(c.Why(ctx, "a/b?")),
 		"GET /shoal/v1/version":                              errOf(c.Version(ctx)),

@@ -130,6 +130,10 @@ func (h Header) String() string { return h.Name + ":" + h.Value }
 // Parse reads HOST[/PATH]:PORT, KEY=VALUE options, or both, separated by commas. The result is canonical.
 func Parse(text string) (Route, error) {
 	var r Route
+	text = strings.TrimSpace(text)
+	if strings.ContainsAny(text, "\r\n") { // the other lines would be dropped, with their restrictions
+		return r, errors.New("write a route on one line, with commas between its options")
+	}
 	fields, err := keyvalue.Fields(text)
 	if err != nil {
 		return r, err

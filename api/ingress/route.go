@@ -86,6 +86,20 @@ func (r Route) Secrets() []string {
 	return slices.DeleteFunc([]string{r.TLSSecret, r.KeySecret, r.BasicAuth}, func(name string) bool { return name == "" })
 }
 
+// MapSecrets replaces the names of the secrets.
+func (r *Route) MapSecrets(to func(string) string) {
+	for _, name := range []*string{&r.TLSSecret, &r.KeySecret, &r.BasicAuth} {
+		if *name != "" {
+			*name = to(*name)
+		}
+	}
+}
+
+// UseSecret reports whether one of the routes uses a secret.
+func UseSecret(routes []Route, name string) bool {
+	return slices.ContainsFunc(routes, func(r Route) bool { return slices.Contains(r.Secrets(), name) })
+}
+
 // Match is the same for two valid routes if they match the same requests. It names a route in messages.
 func (r Route) Match() string {
 	conditions := Route{Exact: r.Exact, Method: r.Method, Headers: r.Headers}

@@ -59,6 +59,9 @@ func clusterRoutes() []Route {
 		{"GET /shoal/v1/doctor", Leader, Create, Diagnostics, admins()}, // runs probe containers
 		{"GET /shoal/v1/why/{id}", Leader, Get, Diagnostics, readers()},
 		{"GET /shoal/v1/why/{id}/connection", Leader, Get, Diagnostics, readers()},
+		{"GET /shoal/v1/routes", Leader, List, Services, readers()},
+		{"GET /shoal/v1/route-settings", Leader, Get, Cluster, readers()},
+		{"POST /shoal/v1/route-settings", Leader, Update, Cluster, admins()},
 		{"GET /events", Node, Watch, Events, readers()},
 		{"GET /nodes", Leader, List, Nodes, readers()},
 		{"GET /nodes/{id}", Leader, Get, Nodes, readers()},

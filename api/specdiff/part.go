@@ -147,7 +147,8 @@ func PlainService(s stackspec.Service) stackspec.Service {
 // policyText is a service whose policies are compared in the form that users write.
 type policyText struct {
 	stackspec.Service
-	Autoscale, Job string `json:",omitempty"`
+	Autoscale, Job string   `json:",omitempty"`
+	Routes         []string `json:",omitempty"`
 }
 
 func withPolicyText(s stackspec.Service) policyText {
@@ -157,6 +158,9 @@ func withPolicyText(s stackspec.Service) policyText {
 	}
 	if !s.Job.IsZero() {
 		out.Job = s.Job.String()
+	}
+	for _, r := range s.Routes {
+		out.Routes = append(out.Routes, r.String())
 	}
 	return out
 }

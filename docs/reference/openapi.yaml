@@ -582,6 +582,11 @@ components:
           type: string
         RollbackConfig:
           $ref: '#/components/schemas/swarm.UpdateConfig'
+        Routes:
+          items:
+            $ref: '#/components/schemas/ingress.Route'
+          nullable: true
+          type: array
         Run:
           $ref: '#/components/schemas/runspec.Spec'
         Scheduling:
@@ -1376,6 +1381,244 @@ components:
           type: array
         message:
           type: string
+      type: object
+    ingress.Header:
+      properties:
+        Name:
+          type: string
+        Value:
+          type: string
+      type: object
+    ingress.NodeStatus:
+      properties:
+        Floating:
+          type: boolean
+        ID:
+          type: string
+        Name:
+          type: string
+        Problems:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Serving:
+          type: boolean
+      type: object
+    ingress.Route:
+      properties:
+        Allow:
+          items:
+            type: string
+          nullable: true
+          type: array
+        AllowHTTP:
+          type: boolean
+        BasicAuth:
+          type: string
+        Exact:
+          type: boolean
+        Headers:
+          items:
+            $ref: '#/components/schemas/ingress.Header'
+          nullable: true
+          type: array
+        Host:
+          type: string
+        KeySecret:
+          type: string
+        MaxBody:
+          format: int64
+          type: integer
+        Method:
+          type: string
+        Optional:
+          type: boolean
+        Path:
+          type: string
+        Plaintext:
+          type: boolean
+        Port:
+          format: int64
+          type: integer
+        Protocol:
+          type: string
+        Redirect:
+          type: string
+        RedirectCode:
+          format: int64
+          type: integer
+        ResponseHeaders:
+          items:
+            $ref: '#/components/schemas/ingress.Header'
+          nullable: true
+          type: array
+        Rewrite:
+          type: string
+        SetHeaders:
+          items:
+            $ref: '#/components/schemas/ingress.Header'
+          nullable: true
+          type: array
+        Sticky:
+          type: boolean
+        TLS:
+          type: string
+        TLSSecret:
+          type: string
+        Timeout:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Weight:
+          format: int64
+          type: integer
+      type: object
+    ingress.RouteStatus:
+      properties:
+        Allow:
+          items:
+            type: string
+          nullable: true
+          type: array
+        AllowHTTP:
+          type: boolean
+        BasicAuth:
+          type: string
+        Certificate:
+          type: string
+        Exact:
+          type: boolean
+        Headers:
+          items:
+            $ref: '#/components/schemas/ingress.Header'
+          nullable: true
+          type: array
+        Host:
+          type: string
+        KeySecret:
+          type: string
+        MaxBody:
+          format: int64
+          type: integer
+        Method:
+          type: string
+        NotAfter:
+          format: date-time
+          type: string
+        Optional:
+          type: boolean
+        Path:
+          type: string
+        Plaintext:
+          type: boolean
+        Port:
+          format: int64
+          type: integer
+        Problems:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Protocol:
+          type: string
+        Rate:
+          type: number
+        Ready:
+          format: int64
+          type: integer
+        Redirect:
+          type: string
+        RedirectCode:
+          format: int64
+          type: integer
+        ResponseHeaders:
+          items:
+            $ref: '#/components/schemas/ingress.Header'
+          nullable: true
+          type: array
+        Rewrite:
+          type: string
+        Service:
+          type: string
+        ServiceID:
+          type: string
+        SetHeaders:
+          items:
+            $ref: '#/components/schemas/ingress.Header'
+          nullable: true
+          type: array
+        Sticky:
+          type: boolean
+        TLS:
+          type: string
+        TLSSecret:
+          type: string
+        Timeout:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        URL:
+          type: string
+        Weight:
+          format: int64
+          type: integer
+      type: object
+    ingress.Settings:
+      properties:
+        ACMEDirectory:
+          type: string
+        ACMEEmail:
+          type: string
+        ACMERoots:
+          type: string
+        AccessLog:
+          type: boolean
+        FloatingAddr:
+          type: string
+        HTTPPort:
+          format: int64
+          type: integer
+        HTTPSPort:
+          format: int64
+          type: integer
+        Nodes:
+          items:
+            type: string
+          nullable: true
+          type: array
+        ProxyProtocol:
+          type: boolean
+        TraefikLabels:
+          type: boolean
+        TrustedProxies:
+          items:
+            type: string
+          nullable: true
+          type: array
+      type: object
+    ingress.Status:
+      properties:
+        Nodes:
+          items:
+            $ref: '#/components/schemas/ingress.NodeStatus'
+          nullable: true
+          type: array
+        Routes:
+          items:
+            $ref: '#/components/schemas/ingress.RouteStatus'
+          nullable: true
+          type: array
+      type: object
+    ingress.StoredSettings:
+      properties:
+        RootCert:
+          type: string
+        Settings:
+          $ref: '#/components/schemas/ingress.Settings'
+        Version:
+          format: int64
+          type: integer
       type: object
     jobspec.Job:
       properties:
@@ -5425,6 +5668,75 @@ paths:
         - client
         - manager
       x-verb: update
+  /shoal/v1/route-settings:
+    get:
+      operationId: RouteSettings
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ingress.StoredSettings'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Get the settings for routes
+      tags:
+        - cluster
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+        - viewer
+      x-verb: get
+    post:
+      operationId: RouteSettingsUpdate
+      parameters:
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ingress.StoredSettings'
+        required: true
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Replace the settings for routes
+      tags:
+        - cluster
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/routes:
+    get:
+      operationId: RouteList
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ingress.Status'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List HTTP routes and the proxies
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+        - viewer
+      x-verb: list
   /shoal/v1/secrets/{id}/set:
     post:
       operationId: SecretSet

@@ -87,6 +87,8 @@ type Config struct {
 	// HostNetworks returns the networks that new subnets should avoid, within a
 	// few seconds; nil: there are none.
 	HostNetworks func(context.Context) []allocator.HostNetwork
+	// Nodes takes a node ID as the host of a URL. Optional.
+	Nodes http.RoundTripper
 	// VolumeUsage returns samples of used bytes. Optional.
 	VolumeUsage query.Usage
 	// RefreshVolumes asks the nodes for these volumes, within a few seconds. Optional.
@@ -228,6 +230,9 @@ func (a *API) Routes() []Route {
 	add("GET", "/shoal/v1/audit", a.withView(a.listAudits))
 	add("GET", "/shoal/v1/why/{id}", reader(a, a.why))
 	add("GET", "/shoal/v1/why/{id}/connection", reader(a, whyConnection))
+	add("GET", "/shoal/v1/routes", reader(a, a.listRoutes))
+	add("GET", "/shoal/v1/route-settings", reader(a, routeSettings))
+	add("POST", "/shoal/v1/route-settings", withBody(a.updateRouteSettings))
 	add("GET", "/shoal/v1/services/{id}/revisions", inspector(a, query.FindService, query.RevisionsOf))
 	add("POST", "/shoal/v1/services/{id}/rollback", a.rollBackService)
 	add("POST", "/shoal/v1/services/{id}/run", withBody(a.createOneOff))

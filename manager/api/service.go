@@ -80,7 +80,11 @@ func (a *API) createService(w http.ResponseWriter, r *http.Request, sent wireSpe
 func (a *API) prepareService(r *http.Request, spec *api.ServiceSpec) []string {
 	warnings := a.pin(r, &spec.ServiceSpec, spec.RegistryAuth)
 	a.config.RefreshVolumes(r.Context(), volumeNames(&spec.ServiceSpec))
-	return slices.Concat(warnings, control.Warnings(a.config.Store.View(), spec), a.unknownPeers(r.Context(), spec))
+	v := a.config.Store.View()
+	proposed := query.Deref(v.ServiceByName(spec.Name))
+	proposed.Spec = spec.ServiceSpec
+	proposed.SetSettings(spec.Settings)
+	return slices.Concat(warnings, control.Warnings(v, spec), control.RouteWarnings(v, &proposed), a.unknownPeers(r.Context(), spec))
 }
 
 // unknownPeers warns of the services in a network policy that the caller cannot find.

@@ -36,6 +36,8 @@ func rules() []rule {
 		{check: (*admission).checkName},
 		{check: (*admission).checkOneOff},
 		{check: (*admission).checkNetworkPolicy},
+		{check: (*admission).activateRoutes},
+		{check: (*admission).checkProxyPorts, skipOnRollback: true},
 		{check: (*admission).checkNamedResources, skipOnRollback: true},
 		{check: func(a *admission) error { return CheckAutoscale(a.view, &a.Service, a.old) }, skipOnRollback: true},
 		{check: (*admission).checkCycle, skipOnRollback: true},

@@ -73,7 +73,7 @@ func (p *Proposal) To(spec swarm.ServiceSpec, auth string, number uint64, why st
 // is the revision that it brings back, 0: none.
 func revise(v *state.View, old, s *state.Service, run *runspec.Spec, back uint64) []state.Change {
 	same := identical(old, s) && state.SameJSON(v.RunOf(old), run) && v.Revision(s.ID, s.Revision) != nil
-	if same && !state.SameJSON(s.Settings(), old.Settings()) {
+	if same && (!state.SameJSON(s.Settings(), old.Settings()) || !state.SameJSON(s.ActiveRoutes, old.ActiveRoutes)) {
 		kept := *s // settings alone are no update: what is under way, or can be rolled back, stays so
 		kept.Service = old.Service
 		return []state.Change{state.Put(&kept)}

@@ -34,6 +34,9 @@ func PlanValueSet(k query.ValueKind, v *state.View, ref, newID string, data []by
 		set = api.ValueSet{ID: x.ID, Version: x.Number, New: true}
 		changes = append(changes, state.Put(k.Object(x)))
 	}
+	if err := checkRoutesAfter(v, old.ID, changes); err != nil {
+		return nil, api.ValueSet{}, err
+	}
 	set.Rolled, set.Kept = []string{}, []string{}
 	for _, s := range usersOfOlder(k, v, old.Spec.Name, set.ID) {
 		next := *s
@@ -116,6 +119,9 @@ func PlanValueRemoval(k query.ValueKind, v *state.View, ref string) (changes []s
 			users[s.Spec.Name] = true
 		}
 		for s := range query.JobsUsing(v, d.ID) {
+			users[s.Spec.Name] = true
+		}
+		for s := range query.RoutesUsing(v, d.ID) {
 			users[s.Spec.Name] = true
 		}
 		for s := range query.PoliciesUsing(v, d.ID) {

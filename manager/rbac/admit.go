@@ -174,6 +174,7 @@ func (a *admission) service(s *state.Service) {
 	if old == nil || !state.SameJSON(old.AutoscalePolicy(), s.AutoscalePolicy()) {
 		a.autoscaler(s.AutoscalePolicy())
 	}
+	a.routes(s)
 }
 
 // sameWorkload includes the labels, because templates can refer to them.
@@ -255,7 +256,8 @@ func (a *admission) content(c *appspec.Content) {
 		a.subject = "service " + s.Name
 		a.name(s.Name)
 		a.containers(&s.ServiceSpec, s.Run)
-		stored := state.Service{Service: swarm.Service{Spec: s.ServiceSpec}, Autoscale: s.Autoscale}
+		stored := state.Service{Service: swarm.Service{Spec: s.ServiceSpec}, Autoscale: s.Autoscale, Routes: s.Routes}
+		a.routes(&stored)
 		a.autoscaler(stored.AutoscalePolicy())
 	}
 	for _, n := range c.Spec.Networks {

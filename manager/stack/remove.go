@@ -99,6 +99,9 @@ func userOf(v *state.View, id string) (kind state.Kind, name string) {
 	for s := range v.ServicesUsing(id) {
 		return state.KindService, s.Spec.Name
 	}
+	for s := range query.RoutesUsing(v, id) {
+		return state.KindService, s.Spec.Name
+	}
 	for s := range v.ServicesOfNetwork(id) {
 		return state.KindService, s.Spec.Name
 	}

@@ -35,6 +35,7 @@ func checkWithoutRun(s *api.ServiceSpec) error {
 		apierr.At("Scheduling", checkScheduling(s.Scheduling)),
 		apierr.At("Endpoints", validateNamedEndpoints(s.Endpoints)),
 		apierr.At("NetworkPolicy", checkNetworkPolicy(s.NetworkPolicy)),
+		apierr.At("Routes", checkRoutes(s)),
 		apierr.At("Autoscale", autoscaleErr),
 		apierr.At("DependsOn", dependencyErr),
 	)

@@ -2,8 +2,12 @@ package state
 
 import (
 	"iter"
+	"slices"
+
+	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/ingress"
+	"shoal/internal/constraint"
 )
 
 // LevelRoutes is the feature level of routes and their certificates.
@@ -38,4 +42,19 @@ func serviceHosts(s *Service, yield func(string)) {
 	for _, r := range s.ActiveRoutes {
 		yield(r.Host)
 	}
+}
+
+// IngressNodes returns the nodes that run the proxy while there are routes.
+func (v *View) IngressNodes() []*Node { return v.NodesMeeting(v.RouteSettings().Nodes) }
+
+// NodesMeeting returns the nodes that meet valid placement constraints.
+func (v *View) NodesMeeting(texts []string) []*Node {
+	constraints, _ := constraint.Parse(texts)
+	return slices.DeleteFunc(slices.Collect(v.Nodes()), func(n *Node) bool { return !constraint.MatchAll(constraints, n.Facts()) })
+}
+
+// Routable reports whether tasks with this spec can join the mesh.
+func Routable(spec *swarm.ServiceSpec) bool {
+	networks := spec.TaskTemplate.Networks
+	return len(networks) == 0 || networks[0].Target != "host" && networks[0].Target != "none"
 }

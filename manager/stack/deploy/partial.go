@@ -8,6 +8,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/ingress"
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
 	"shoal/internal/id"
@@ -81,7 +82,8 @@ func withMissingDependencies(v *state.View, spec *stackspec.Spec, s stackspec.Se
 
 func usesSecret(services []stackspec.Service, name string) bool {
 	return slices.ContainsFunc(services, func(s stackspec.Service) bool {
-		return slices.ContainsFunc(s.TaskTemplate.ContainerSpec.Secrets, func(r *swarm.SecretReference) bool { return r.SecretName == name })
+		return slices.ContainsFunc(s.TaskTemplate.ContainerSpec.Secrets, func(r *swarm.SecretReference) bool { return r.SecretName == name }) ||
+			ingress.UseSecret(s.Routes, name)
 	})
 }
 
@@ -107,7 +109,7 @@ func attached(services []stackspec.Service, name string) bool {
 // nor refers to, and that nothing uses.
 func PlanPrune(v *state.View, stack string, spec *stackspec.Spec) (changes []state.Change) {
 	for _, r := range obsolete(v, stack, spec) {
-		used := len(slices.Collect(v.ServicesUsing(r.ID))) > 0
+		used := len(slices.Collect(v.ServicesUsing(r.ID)))+len(slices.Collect(query.RoutesUsing(v, r.ID))) > 0
 		if r.Kind == state.KindNetwork {
 			used = len(query.Users(v, v.Network(r.ID), 1)) > 0
 		}

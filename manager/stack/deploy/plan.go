@@ -156,6 +156,7 @@ func (p *StackPlan) services() error {
 	static := staticAddrs(p.spec.Services...)
 	for _, n := range list {
 		n.to.Avoid = static
+		p.reviewRoutes(n)
 		p.act(state.KindService, n.wanted.Name, n.action)
 		if n.action == stackspec.Keep {
 			continue
@@ -301,7 +302,7 @@ func (p *StackPlan) restart(list []*next) {
 	}
 }
 
-// release takes ports, static addresses and dependencies, in the draft, from services that no longer ask for them:
+// release takes ports, static addresses, dependencies and routes, in the draft, from services that no longer ask for them:
 // two services may exchange theirs.
 func (p *StackPlan) release(list []*next) error {
 	for _, n := range list {
@@ -317,8 +318,9 @@ func (p *StackPlan) release(list []*next) error {
 		wanted := staticAddrs(*n.wanted)
 		s.StaticAddrs = slices.DeleteFunc(slices.Clone(s.StaticAddrs), func(a netip.Addr) bool { return !slices.Contains(wanted, a) })
 		s.DependsOn = slices.DeleteFunc(slices.Clone(s.DependsOn), func(d api.Dependency) bool { return !slices.Contains(n.to.DependsOn, d) })
+		s.ActiveRoutes = stillWanted(p.view(), &n.to.Service)
 		if len(s.Endpoint.Ports) == len(n.old.Endpoint.Ports) && len(s.StaticAddrs) == len(n.old.StaticAddrs) &&
-			len(s.DependsOn) == len(n.old.DependsOn) {
+			len(s.DependsOn) == len(n.old.DependsOn) && len(s.ActiveRoutes) == len(n.old.ActiveRoutes) {
 			continue
 		}
 		if err := p.draft.Add([]state.Change{state.Put(&s)}); err != nil {

@@ -1,0 +1,108 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"shoal/api/assignment"
+	"shoal/api/ingress"
+	"shoal/internal/apierr"
+	"shoal/internal/noderpc"
+	"shoal/manager/binding"
+	"shoal/manager/control"
+	"shoal/manager/query"
+	"shoal/manager/validate"
+	"shoal/raftstore/state"
+)
+
+// askProxies returns the reports of nodes. rawQuery may be "".
+func (a *API) askProxies(ctx context.Context, nodes []*state.Node, rawQuery string) []noderpc.Reply[ingress.Report] {
+	const timeout, maxBytes = 4 * time.Second, 8 << 20
+	fanout := noderpc.Fanout[*state.Node]{Nodes: nodes, Down: binding.Down, Timeout: timeout}
+	return noderpc.Each(ctx, fanout, func(ctx context.Context, n *state.Node) (ingress.Report, error) {
+		if a.config.Nodes == nil || !slices.Contains(n.Capabilities, assignment.CapabilityRoutes) {
+			return ingress.Report{}, errors.New("it has no ingress proxy: upgrade shoal there")
+		}
+		return noderpc.Call[ingress.Report](ctx, a.config.Nodes.RoundTrip, noderpc.Get(n.ID, ingress.ReportPath+rawQuery), maxBytes)
+	})
+}
+
+func (a *API) listRoutes(v *state.View, r *http.Request) (ingress.Status, error) {
+	return a.routeStatus(r.Context(), v), nil
+}
+
+func (a *API) routeStatus(ctx context.Context, v *state.View) ingress.Status {
+	var nodes []*state.Node
+	if len(slices.Collect(v.ServicesRouted())) > 0 {
+		nodes = v.IngressNodes()
+	}
+	status := ingress.Status{Nodes: make([]ingress.NodeStatus, len(nodes))}
+	reports := make([]ingress.Report, len(nodes))
+	for i, reply := range a.askProxies(ctx, nodes, "") {
+		report := reply.Value
+		if reply.Err != nil {
+			report.Problems = []string{reply.Err.Error()}
+		} else if v != v.Whole() && len(report.Problems) > 0 { // they may name other stacks
+			report.Problems = []string{"the proxy has a problem that only an admin can see"}
+		}
+		reports[i], status.Nodes[i] = report, ingress.NodeStatus{
+			ID: nodes[i].ID, Name: query.NodeName(v, nodes[i].ID), Serving: report.Serving, Floating: report.Floating, Problems: report.Problems,
+		}
+	}
+	slices.SortFunc(status.Nodes, func(a, b ingress.NodeStatus) int { return cmp.Compare(a.Name, b.Name) })
+	status.Routes = query.Routes(v, reports, time.Now())
+	return status
+}
+
+// routedHost returns the Host of the routes that serve a name, or "".
+func routedHost(v *state.View, name string) string {
+	name = strings.ToLower(name)
+	for _, host := range []string{name, cmp.Or(ingress.Wildcard(name), name)} {
+		for range v.ServicesOfHost(host) {
+			return host
+		}
+	}
+	return ""
+}
+
+func routeSettings(v *state.View, _ *http.Request) (ingress.StoredSettings, error) {
+	cluster, issuer := query.Deref(v.Cluster()), query.Deref(v.Whole().Issuer())
+	return ingress.StoredSettings{Version: cluster.Version.Index, Settings: cluster.Routing, RootCert: string(issuer.RootCert)}, nil
+}
+
+func (a *API) updateRouteSettings(w http.ResponseWriter, r *http.Request, in ingress.StoredSettings, body []byte) error {
+	if err := validate.RouteSettings(&in); err != nil {
+		return err
+	}
+	if err := a.checkFloatingAddr(r.Context(), in.Settings); err != nil {
+		return err
+	}
+	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
+		changes, err := control.PlanRouteSettings(v, in)
+		return changes, outcome{status: http.StatusOK}, err
+	})
+}
+
+// checkFloatingAddr has the ingress nodes test a new address. All that respond must be able to hold it.
+func (a *API) checkFloatingAddr(ctx context.Context, to ingress.Settings) error {
+	v, addr := a.config.Store.View(), to.FloatingAddr
+	if !addr.IsValid() || addr == v.RouteSettings().FloatingAddr {
+		return nil
+	}
+	nodes, tested := v.NodesMeeting(to.Nodes), false
+	for i, reply := range a.askProxies(ctx, nodes, "?check="+addr.String()) {
+		if len(reply.Value.Problems) > 0 {
+			return apierr.Invalid("invalid FloatingAddr: node %s: %s", query.NodeName(v, nodes[i].ID), reply.Value.Problems[0])
+		}
+		tested = tested || reply.Err == nil
+	}
+	if !tested {
+		return apierr.Precondition(`no ingress node could test the floating address %s: see "shoal node ls"`, addr)
+	}
+	return nil
+}

@@ -1,0 +1,28 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+
+	"shoal/api"
+	"shoal/api/ingress"
+	"shoal/manager/query"
+)
+
+// Host explains the routes of a host.
+func Host(status ingress.Status, host string) api.Why {
+	why := api.Why{Kind: "route", Name: host, State: "serving"}
+	var problems, facts []string
+	for _, r := range status.Routes {
+		if r.Host == host {
+			problems = append(problems, r.Problems...)
+			facts = append(facts, fmt.Sprintf("%s leads to %s; ready tasks: %d; certificate: %s", r.URL, r.Target(), r.Ready, r.Certificate))
+		}
+	}
+	problems = slices.Compact(append(problems, status.NodeProblems()...))
+	if len(problems) > 0 {
+		why.State, why.Cause, problems = "degraded", problems[0], problems[1:]
+	}
+	why.Evidence = query.Bounded(append(problems, facts...))
+	return why
+}

@@ -1,0 +1,160 @@
+package query
+
+import (
+	"cmp"
+	"crypto/x509"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"shoal/api/ingress"
+	"shoal/internal/apierr"
+	"shoal/internal/taskstate"
+	"shoal/raftstore/state"
+)
+
+// WantedRoutes returns the routes in the setting and the labels of s, and why other labels give none.
+func WantedRoutes(v *state.View, s *state.Service) (routes []ingress.Route, skipped []string, err error) {
+	if s.OneOff != nil {
+		return nil, nil, nil
+	}
+	labeled, err := ingress.FromLabels(s.Spec.Labels)
+	if (err != nil || len(labeled) > 0) && !v.HasLevel(state.LevelRoutes) {
+		return s.Routes, []string{`the label shoal.route has no effect: run "shoal cluster finalize", then update the service`}, nil
+	}
+	if err != nil {
+		_, before := ingress.FromLabels(Deref(v.Service(s.ID)).Spec.Labels)
+		if before == nil {
+			return nil, nil, apierr.Invalid("%v", err)
+		}
+		skipped = append(skipped, err.Error()) // an earlier release accepted it
+	}
+	if v.RouteSettings().TraefikLabels {
+		translated, warnings := ingress.FromTraefik(s.Spec.Labels)
+		labeled, skipped = append(labeled, translated...), append(skipped, warnings...)
+	}
+	return slices.Concat(s.Routes, labeled), skipped, nil
+}
+
+// RoutesUsing yields the services whose routes use a secret. They follow its newest version.
+func RoutesUsing(v *state.View, secretID string) iter.Seq[*state.Service] {
+	return func(yield func(*state.Service) bool) {
+		secret := v.Secret(secretID)
+		if secret == nil {
+			return
+		}
+		for s := range v.ServicesRouted() {
+			uses := slices.ContainsFunc(s.ActiveRoutes, func(r ingress.Route) bool {
+				return slices.ContainsFunc(r.Secrets(), func(name string) bool { return v.SecretByName(name) == secret })
+			})
+			if uses && !yield(s) {
+				return
+			}
+		}
+	}
+}
+
+// OwnCertificate returns the certificate of a route with a TLSSecret, if it is valid for its host.
+func OwnCertificate(v *state.View, r ingress.Route) (*x509.Certificate, error) {
+	pair, err := ingress.ParseCertificate(Deref(v.SecretByName(r.TLSSecret)).Spec.Data, Deref(v.SecretByName(r.KeySecret)).Spec.Data)
+	if err != nil {
+		return nil, fmt.Errorf("secret %s: %w: store the certificate chain and its unencrypted key in PEM", r.TLSSecret, err)
+	}
+	if r.Host != ingress.AnyHost && pair.Leaf.VerifyHostname(r.Host) != nil {
+		return nil, fmt.Errorf("the certificate in secret %s is not for %s: use one that has this name", r.TLSSecret, r.Host)
+	}
+	return pair.Leaf, nil
+}
+
+// PendingCertificate says why a route has no current certificate of the ACME authority, or is "".
+func PendingCertificate(v *state.View, r ingress.Route) string {
+	c := Deref(v.Certificate(r.Host))
+	switch {
+	case !r.Managed() || r.TLS != ingress.TLSAuto:
+		return ""
+	case v.RouteSettings().ACMEEmail == "":
+		return fmt.Sprintf(`no certificate is ordered for %s until an admin runs "shoal route settings --acme-email ADDRESS"`, r.Host)
+	case c.Error != "":
+		return fmt.Sprintf("ordering a certificate for %s has failed: %s; the next attempt is at %s", r.Host, c.Error, c.RetryAt.Format(time.RFC3339))
+	case c.Directory == "":
+		return fmt.Sprintf(`the certificate for %s is pending: "shoal route ls" shows when it is issued`, r.Host)
+	}
+	return ""
+}
+
+// Routes returns the routes that v shows, with what the reports of the proxies say about them.
+func Routes(v *state.View, reports []ingress.Report, now time.Time) []ingress.RouteStatus {
+	list := []ingress.RouteStatus{}
+	for s := range v.ServicesRouted() {
+		ready := 0
+		for t := range v.TasksOfService(s.ID) {
+			if t.Status.Available() && t.Desired < taskstate.Shutdown && len(t.Status.Addrs) > 0 && !isDown(v, t.NodeID) {
+				ready++
+			}
+		}
+		for _, r := range s.ActiveRoutes {
+			status := ingress.RouteStatus{Route: r, URL: routeURL(v.RouteSettings(), r), ServiceID: s.ID, Service: s.Spec.Name, Ready: ready}
+			if ready == 0 && r.Redirect == "" && !s.WakesOnConnection() {
+				status.Problems = append(status.Problems, fmt.Sprintf(`no task is ready: see "shoal why %s"`, s.Spec.Name))
+			}
+			addTraffic(&status, reports)
+			addCertificate(v.Whole(), &status, now)
+			list = append(list, status)
+		}
+	}
+	slices.SortStableFunc(list, func(a, b ingress.RouteStatus) int {
+		return cmp.Or(cmp.Compare(a.Host, b.Host), cmp.Compare(a.Path, b.Path))
+	})
+	return list
+}
+
+func routeURL(settings ingress.Settings, r ingress.Route) string {
+	if r.TLS == ingress.TLSOff {
+		return strings.TrimSuffix(fmt.Sprint("http://", r.Host, ":", settings.HTTPPort), ":80") + r.Path
+	}
+	return strings.TrimSuffix(fmt.Sprint("https://", r.Host, ":", settings.HTTPSPort), ":443") + r.Path
+}
+
+func addTraffic(r *ingress.RouteStatus, reports []ingress.Report) {
+	failure := ""
+	for _, report := range reports {
+		traffic := report.Services[r.ServiceID]
+		r.Rate += traffic.Rate
+		failure = cmp.Or(failure, traffic.Unreachable[r.Port])
+	}
+	if failure != "" && r.Ready > 0 {
+		r.Problems = append(r.Problems, fmt.Sprintf("cannot connect to port %d of service %s (%s): "+
+			"use the port that the container listens on, and make it listen on 0.0.0.0", r.Port, r.Service, failure))
+	}
+}
+
+// expiryWarning is how early the end of a user's own certificate is reported.
+const expiryWarning = 14 * 24 * time.Hour
+
+func addCertificate(v *state.View, r *ingress.RouteStatus, now time.Time) {
+	managed, problem := Deref(v.Certificate(r.Host)), PendingCertificate(v, r.Route)
+	switch {
+	case r.TLS == ingress.TLSOff:
+		r.Certificate = "none"
+	case r.TLSSecret != "":
+		leaf, err := OwnCertificate(v, r.Route)
+		r.Certificate, r.NotAfter = "secret", Deref(leaf).NotAfter
+		if err != nil {
+			problem = err.Error()
+		} else if r.NotAfter.Sub(now) < expiryWarning {
+			problem = fmt.Sprintf(`the certificate for %s is valid only until %s: replace it with "shoal secret set %s FILE"`,
+				r.Host, r.NotAfter.Format(time.DateOnly), r.TLSSecret)
+		}
+	case managed.Directory != "":
+		r.Certificate, r.NotAfter = "acme", managed.NotAfter
+	case r.TLS == ingress.TLSInternal && len(managed.PEM) > 0:
+		r.Certificate, r.NotAfter = "internal", managed.NotAfter
+	default:
+		r.Certificate = "pending"
+	}
+	if problem != "" {
+		r.Problems = append(r.Problems, problem)
+	}
+}
