@@ -75,7 +75,7 @@ func (p *planner) policies(endpoints []assignment.Endpoint) {
 		p.restrict(s, e.Mesh, nil, seen) // tasks are masqueraded on their way to a published port
 		for i := first; i < len(w.Policies); i++ {
 			if policy := &w.Policies[i]; !policy.Egress {
-				policy.Rules = append(policy.Rules, p.fromCluster(s.Policy.Ingress.Allow, policy.Addr)...)
+				policy.Rules = slices.Concat(policy.Rules, p.fromCluster(s.Policy.Ingress.Allow, policy.Addr), p.fromProxies(s, policy.Addr))
 			}
 		}
 	}
@@ -115,6 +115,23 @@ func (p *planner) fromCluster(rules []netpolicy.Rule, addr netip.Addr) (extra []
 		}
 	}
 	return extra
+}
+
+// fromProxies admits the proxies to the ports of routes. A port that is also published is left
+// to the policy, because other tasks reach it from the same addresses.
+func (p *planner) fromProxies(s *assignment.Service, addr netip.Addr) []filter.PolicyRule {
+	var ports []netpolicy.Port
+	for _, r := range s.Routes {
+		port := netpolicy.Port{Protocol: "tcp", First: r.Port, Last: r.Port}
+		published := slices.ContainsFunc(s.Ports, func(o assignment.Port) bool { return o.Target == r.Port })
+		if r.Port != 0 && !published && !slices.Contains(ports, port) {
+			ports = append(ports, port)
+		}
+	}
+	if len(ports) == 0 || !addr.Is4() {
+		return nil
+	}
+	return []filter.PolicyRule{{Subnet: p.known.Config.Pool, Ports: ports}}
 }
 
 // resolveRules replaces services with their addresses in one family, and drops the rules that then match nothing.

@@ -135,6 +135,11 @@ func (p *planner) task(id string) {
 			p.put(&next, "released")
 		}
 		return
+	case lacksMesh(p.view, t):
+		next := *t
+		next.Networks = append([]state.TaskNetwork{{NetworkID: p.view.Ingress().ID}}, t.Networks...)
+		p.put(&next, "task")
+		return
 	case t.Status.State != taskstate.New:
 		return
 	}
@@ -162,6 +167,16 @@ func (p *planner) task(id string) {
 	p.put(&next, "task")
 }
 
+// lacksMesh reports whether a task got its networks before its service had a route. It joins the mesh while it runs.
+func lacksMesh(v *state.View, t *state.Task) bool {
+	if t.Status.State == taskstate.New || t.Status.State.Terminal() || t.Desired >= taskstate.Shutdown || !v.Service(t.ServiceID).Routed() {
+		return false
+	}
+	mesh, r := v.Ingress(), v.Revision(t.ServiceID, t.Revision)
+	return mesh != nil && r != nil && state.Routable(&r.Spec) &&
+		!slices.ContainsFunc(t.Networks, func(n state.TaskNetwork) bool { return n.NetworkID == mesh.ID })
+}
+
 // calledOff reports whether a task will never get a node.
 func calledOff(t *state.Task) bool {
 	return t.Status.State < taskstate.Assigned && t.Desired >= taskstate.Shutdown
@@ -178,7 +193,7 @@ func (p *planner) networks(t *state.Task, spec *swarm.ServiceSpec, static []runs
 		p.short[keyStatic] = lack
 		return nil, keyStatic
 	}
-	if state.Publishes(spec) {
+	if state.Publishes(spec) || p.view.Service(t.ServiceID).Routed() && state.Routable(spec) {
 		n := p.view.Ingress()
 		if n == nil {
 			p.short[keyIngress] = noIngress().Error()

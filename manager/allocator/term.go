@@ -65,7 +65,7 @@ func (t *term) everything(v *state.View) {
 	}
 	for task := range v.Tasks() {
 		t.usage.count(task, 1)
-		if task.Status.State == taskstate.New || calledOff(task) && len(task.Networks) > 0 {
+		if task.Status.State == taskstate.New || calledOff(task) && len(task.Networks) > 0 || lacksMesh(v, task) {
 			t.todo[item{state.KindTask, task.ID}] = true
 		}
 	}
@@ -90,6 +90,9 @@ func (t *term) event(v *state.View, e state.Event) {
 		}
 	case *state.Service:
 		t.service(e, o.ID)
+		if old, _ := e.Old.(*state.Service); o.Routed() && !old.Routed() {
+			t.joinMesh(v, o.ID)
+		}
 	case *state.Task:
 		t.task(e, o)
 	case *state.Attachment:
@@ -98,6 +101,14 @@ func (t *term) event(v *state.View, e state.Event) {
 		t.release(o.ID)
 		if o.Spec.Ingress {
 			t.release(keyIngress)
+		}
+	}
+}
+
+func (t *term) joinMesh(v *state.View, serviceID string) {
+	for task := range v.TasksOfService(serviceID) {
+		if lacksMesh(v, task) {
+			t.todo[item{state.KindTask, task.ID}] = true
 		}
 	}
 }

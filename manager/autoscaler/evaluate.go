@@ -32,7 +32,9 @@ type tracked struct {
 	limitedAt             time.Time // the last evaluation with a shortfall
 }
 
-func (t *tracked) metered() bool { return t.policy.Metered() && query.Balanced(&t.service.Spec) }
+func (t *tracked) metered() bool {
+	return t.policy.Metered() && (query.Balanced(&t.service.Spec) || t.service.Routed())
+}
 
 // evaluation is one decision for one service. Apart from updating tracked, it is pure.
 type evaluation struct {

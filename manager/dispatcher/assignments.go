@@ -146,6 +146,9 @@ func (d delta) write(v *state.View, line *assignment.Down, sent map[specKey]bool
 		// the same, the worker can still stop and remove the task.
 		if r := v.Revision(t.ServiceID, t.Revision); r != nil {
 			task.ServiceName = r.Spec.Name
+			for i, n := range task.Networks {
+				task.Networks[i].RoutesOnly = n.Ingress && !state.Publishes(&r.Spec)
+			}
 			key := specKey{t.ServiceID, t.Revision}
 			if full, had := sent[key]; !had || pulls[key] && !full {
 				sent[key] = pulls[key] || r.RegistryAuth == ""

@@ -137,7 +137,7 @@ func serviceOf(s *state.Service) (service assignment.Service, published, ok bool
 		return assignment.Service{}, false, false
 	}
 	service = assignment.Service{ID: s.ID, Name: s.Spec.Name, Stack: s.Spec.Labels[stackLabel]}
-	service.Policy, service.Labels = s.NetworkPolicy, s.Peer().Labels
+	service.Policy, service.Labels, service.Routes = s.NetworkPolicy, s.Peer().Labels, s.ActiveRoutes
 	if s.OneOff != nil {
 		service.PolicyOwner = s.OneOff.ServiceID
 	}
@@ -167,7 +167,7 @@ func serviceOf(s *state.Service) (service assignment.Service, published, ok bool
 			Target:    uint16(p.TargetPort),    //nolint:gosec // likewise
 		})
 	}
-	return service, state.Publishes(&s.Spec), true
+	return service, s.OnMesh(), true
 }
 
 func vipsOf(s *state.Service, networkID string) (vips []netip.Addr) {

@@ -40,6 +40,7 @@ type hub struct {
 	onNetwork map[string]map[*session]bool
 	config    assignment.FabricConfig
 	peers     *peerList // nil: to be made anew
+	proxies   *proxies
 	ramp      *ramp
 	alive     []Alive // scratch
 }
@@ -64,7 +65,7 @@ func newHub() *hub {
 func (h *hub) open(v *state.View) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.serving = true
+	h.serving, h.proxies = true, proxiesOf(v)
 	h.view, h.managers, h.keys, h.trust, h.config, h.ramp = v, managersOf(v), keysOf(v), trustOf(v), configOf(v), newRamp(v)
 }
 
@@ -156,6 +157,9 @@ func (h *hub) advance(v *state.View) {
 		h.nodeLocked(nodeID, node)
 	}
 	h.fabricLocked(events)
+	if slices.ContainsFunc(events, affectsProxies) {
+		h.proxiesLocked()
+	}
 	h.releaseLocked(h.ramp.advance(v, events))
 	if n.cluster {
 		h.clusterLocked()
@@ -178,7 +182,7 @@ func (h *hub) releaseLocked(taskIDs []string) {
 
 // startOverLocked is for a view whose way here is not known.
 func (h *hub) startOverLocked() {
-	h.ramp, h.peers = newRamp(h.view), nil
+	h.ramp, h.peers, h.proxies = newRamp(h.view), nil, proxiesOf(h.view)
 	for nodeID, s := range h.sessions {
 		s.mail.tasks, s.mail.full = nil, true
 		h.unwatchLocked(s)
@@ -368,7 +372,7 @@ func (h *hub) idle(s *session) (index uint64, idle bool) {
 // session's writer touches.
 func (h *hub) take(s *session) assignment.Down {
 	h.mu.Lock()
-	m, v, on := s.mail, h.view, s.on
+	m, v, on, proxies := s.mail, h.view, s.on, h.proxies
 	s.mail = mail{}
 	if m.fabric.full {
 		if h.peers == nil {
@@ -413,6 +417,6 @@ func (h *hub) take(s *session) assignment.Down {
 	}
 	m.tasks.write(v, &line, s.sent, held)
 	s.shelf.write(v, s.nodeID, &line, touched, m.full)
-	line.Fabric = m.fabric.render(v, on)
+	line.Fabric, s.proxies = proxies.addChanges(m.fabric.render(v, on), s.proxies, s.nodeID), proxies
 	return line
 }

@@ -67,6 +67,7 @@ type session struct {
 
 	sent      map[specKey]bool // of the writer
 	shelf     *shelf           // of the writer
+	proxies   *proxies         // as last sent
 	sentIndex uint64           // of the writer
 	all       *peerList        // of the writer: those in its line, if all are
 }

@@ -40,6 +40,8 @@ type Ingress struct {
 	Avoid []netip.Addr
 	// Egress makes the interface the container's default route.
 	Egress bool
+	// Clients, if set, is the only subnet that a container without a default route may reply to. It can open no connection.
+	Clients netip.Prefix
 }
 
 // Publish gives the container an ingress interface, unless it has one, and
@@ -157,6 +159,9 @@ func (s *Sandbox) configure(in Ingress, addrs []netip.Addr) error {
 		primary := s.primaryAddr(addr)
 		if in.Egress {
 			primary = netip.Addr{}
+		}
+		if !primary.IsValid() && in.Clients.IsValid() {
+			return s.replyOnly(link, addr, in.Clients)
 		}
 		if err := s.route(link, addr, in.Subnets[i].Masked().Addr().Next(), !primary.IsValid()); err != nil {
 			return err

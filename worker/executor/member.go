@@ -106,6 +106,9 @@ func (m *member) update(a assignment.Task, now time.Time) bool {
 	if a.Status.State.Terminal() && a.Status.State > m.status.State {
 		m.status, changed = a.Status, true
 	}
+	if len(a.Networks) > len(m.task.Networks) && m.task.Spec != nil { // a new route has added the mesh
+		m.stale, changed = true, true
+	}
 	m.task = a
 	if changed && (m.busy == pause || (m.busy == prepare || m.busy == greet) && a.Desired >= taskstate.Shutdown) {
 		m.cancel()

@@ -12,6 +12,7 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/api/assignment"
+	"shoal/internal/taskstate"
 	"shoal/internal/wakeup"
 	"shoal/overlay"
 	"shoal/overlay/sandbox"
@@ -48,7 +49,8 @@ func (n *Network) Configure(t assignment.Task, c *engine.Container) ([]netip.Add
 		return err
 	})
 	// A task that has changed its own interfaces, or is exiting, keeps its status.
-	if err != nil && !publishes(t) {
+	// So does one that was running before it got a route, if the node has no mesh address left.
+	if err != nil && (!publishes(t) || routesOnly(t) && t.Status.State == taskstate.Running && len(t.Status.Addrs) == 0) {
 		return addrs, nil
 	}
 	if err != nil && len(t.Status.Addrs) > 0 && t.Status.PID == c.PID {
@@ -61,11 +63,18 @@ func publishes(t assignment.Task) bool {
 	return slices.ContainsFunc(t.Networks, func(n assignment.TaskNetwork) bool { return n.Ingress })
 }
 
+func routesOnly(t assignment.Task) bool {
+	return slices.ContainsFunc(t.Networks, func(n assignment.TaskNetwork) bool { return n.RoutesOnly })
+}
+
 func (n *Network) ingress(k assignment.Known, t assignment.Task, c *engine.Container) sandbox.Ingress {
 	self := k.Peers[n.cfg.NodeID]
 	in := sandbox.Ingress{Subnets: self.Mesh, Egress: len(c.Addrs[overlay.MeshBridge]) == 0 && !onExternalNetwork(t, k) && !hasLocalRoute(t)}
 	if !overlay.HasIPv6() || n.gateway(k).MTU < overlay.MinIPv6MTU {
 		in.Subnets = self.Mesh[:1]
+	}
+	if routesOnly(t) {
+		in.Subnets, in.Egress, in.Clients = self.Mesh[:1], false, k.Config.Pool
 	}
 	in.Avoid = n.recentlyReleased()
 	// Other nodes may still send to the address of a task that has just exited.
