@@ -12,6 +12,7 @@ import (
 	"shoal/cli/command/migrate"
 	"shoal/cli/command/network"
 	"shoal/cli/command/node"
+	"shoal/cli/command/route"
 	"shoal/cli/command/secret"
 	"shoal/cli/command/service"
 	"shoal/cli/command/stack"
@@ -31,7 +32,8 @@ func tree(s *command.Shell, daemon cluster.DaemonFunc) *command.Command {
 			withTopic("Cluster Commands",
 				cluster.InitCommand(s), cluster.JoinCommand(s), cluster.JoinTokenCommand(s), cluster.LeaveCommand(s), node.Command(s), cluster.UpdateCommand(s), cluster.Command(s), migrate.Command(s)),
 			withTopic("Application Commands",
-				stack.Command(s), app.Command(s), service.Command(s), autoscale.Command(s), job.Command(s), network.Command(s), volume.Command(s), secret.Command(s, secret.Secret), secret.Command(s, secret.Config), service.RebalanceCommand(s)),
+				stack.Command(s), app.Command(s), service.Command(s), route.Command(s),
+				autoscale.Command(s), job.Command(s), network.Command(s), volume.Command(s), secret.Command(s, secret.Secret), secret.Command(s, secret.Config), service.RebalanceCommand(s)),
 			withTopic("Task Commands",
 				system.PsCommand(s), container.RunCommand(s),
 				container.LogsCommand(s), container.ExecCommand(s), container.AttachCommand(s), container.CopyCommand(s), container.TopCommand(s), container.StatsCommand(s), container.PortForwardCommand(s)),

@@ -53,7 +53,7 @@ func (c *converter) features(p path, extensions types.Extensions, t task.Task) r
 
 // taskExtensions converts the extensions that apply to a whole service.
 func (c *converter) taskExtensions(p path, key string, t task.Task) {
-	scope := extension.Scope{Service: func(v extension.Value) string {
+	scope := extension.Scope{Secret: resolver{c}.Secret, Service: func(v extension.Value) string {
 		name := v.Text()
 		if _, defined := c.p.Services[name]; defined {
 			return c.scope(c.mainOf(name), "")

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -121,7 +122,8 @@ func schemaOf(t Type, help string) *schema {
 	}
 	for kind := range strings.FieldsSeq(strings.ReplaceAll(t.Kind, " or ", " ")) {
 		types := map[string]string{"mapping": "object null", "list": "array null"}
-		s.Type = append(s.Type, strings.Fields(cmp.Or(types[kind], "string number boolean"))...)
+		added := strings.Fields(cmp.Or(types[kind], "string number boolean"))
+		s.Type = append(s.Type, slices.DeleteFunc(added, func(name string) bool { return slices.Contains(s.Type, name) })...)
 	}
 	switch {
 	case t.Keys != nil:

@@ -16,9 +16,11 @@ import (
 
 // Scope resolves the names of services.
 type Scope struct {
-	Stack   string             // export omits its prefix
-	Self    string             // the name of the service that the flags are for
-	Service func(Value) string // returns the name in the cluster of a service in a file
+	Stack     string              // export omits its prefix
+	Self      string              // the name of the service that the flags are for
+	Service   func(Value) string  // returns the name in the cluster of a service in a file
+	Secret    func(Value) string  // likewise for a secret
+	SecretKey func(string) string // the reverse, for export
 }
 
 // Settings declares the extensions that are stored in api.Settings. It gives s its own Scheduling and NetworkPolicy.
@@ -57,7 +59,7 @@ func Settings(s *api.Settings, scope Scope) []Key {
 			},
 		},
 		{Name: "deploy." + JobKey, OnService: true, Help: "Options of a job", Type: Type{Kind: "mapping", Keys: jobKeys()}},
-	}, scheduling(s.Scheduling, scope), networkPolicy(s.NetworkPolicy, scope))
+	}, scheduling(s.Scheduling, scope), networkPolicy(s.NetworkPolicy, scope), []Key{routes(&s.Routes, scope)})
 }
 
 // Task declares the extensions that apply to all containers of a task. identity is the name

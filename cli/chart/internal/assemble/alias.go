@@ -1,11 +1,13 @@
 package assemble
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
 
+	"shoal/api/ingress"
 	"shoal/cli/chart/internal/yamlnode"
 )
 
@@ -107,6 +109,10 @@ func renameReferences(service *yaml.Node, renamed map[string]renames) {
 		}
 	}
 	renameExtensions(service, renamed)
+	routes := yamlnode.Get(service, "x-route")
+	for _, route := range slices.Compact(append([]*yaml.Node{routes}, yamlnode.Items(routes)...)) { // one, or a list
+		renameRouteSecrets(route, renamed[Secrets])
+	}
 	for _, hook := range yamlnode.Items(yamlnode.Get(service, "pre_start")) {
 		renameReferences(hook, renamed)
 	}
@@ -117,7 +123,7 @@ func renameReferences(service *yaml.Node, renamed map[string]renames) {
 	}
 }
 
-// renameExtensions renames the references of sidecars, variables, task volumes and affinities.
+// renameExtensions renames the references of sidecars, variables, task volumes, affinities and network policies.
 func renameExtensions(service *yaml.Node, renamed map[string]renames) {
 	mode := yamlnode.Get(service, "network_mode")
 	if old, ok := strings.CutPrefix(yamlnode.Text(mode), "service:"); ok && renamed[services][old] != "" {
@@ -137,6 +143,23 @@ func renameExtensions(service *yaml.Node, renamed map[string]renames) {
 	for _, rule := range yamlnode.Items(yamlnode.Get(service, "deploy", "placement", "x-affinity")) {
 		renamed[services].applyAll(yamlnode.Get(rule, "near"))
 		renamed[services].applyAll(yamlnode.Get(rule, "apart"))
+	}
+	for _, direction := range []string{"x-allow", "x-allow-egress"} {
+		for _, rule := range yamlnode.Items(yamlnode.Get(service, direction)) {
+			renamed[services].apply(yamlnode.Get(rule, "service"))
+		}
+	}
+}
+
+// renameRouteSecrets takes a route as text or as a mapping.
+func renameRouteSecrets(route *yaml.Node, renamed renames) {
+	renamed.apply(yamlnode.Get(route, "tls", "secret"))
+	for _, key := range []string{"tls_secret", "key_secret", "basic_auth", "tls-secret", "key-secret", "basic-auth"} {
+		renamed.apply(yamlnode.Get(route, key))
+	}
+	if r, err := ingress.Parse(yamlnode.Text(route)); err == nil {
+		r.MapSecrets(func(name string) string { return cmp.Or(renamed[name], name) })
+		route.Value = r.String()
 	}
 }
 

@@ -36,8 +36,7 @@ func (w *writer) features(t *tree, s stackspec.Service) {
 func (w *writer) source(c *swarm.ContainerSpec, f runspec.File) (t tree) {
 	for _, r := range c.Secrets {
 		if r.File != nil && r.File.Name == f.Secret {
-			key, _ := w.key(r.SecretName)
-			w.outside.secrets[key] = r.SecretName
+			key := w.secretKey(r.SecretName)
 			return tree{{"secret", key}}
 		}
 	}

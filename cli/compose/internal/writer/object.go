@@ -136,11 +136,17 @@ func addAddresses(on *tree, network string, addresses []runspec.Address) {
 	}
 }
 
+// secretKey returns the name of a secret in the file, and declares it there.
+func (w *writer) secretKey(name string) string {
+	key, _ := w.key(name)
+	w.outside.secrets[key] = name
+	return key
+}
+
 func (w *writer) secretRefs(refs []*swarm.SecretReference) (out []tree) {
 	for _, r := range refs {
 		if r.File != nil && !runspec.Unmounted(r.File.Name) {
-			key, _ := w.key(r.SecretName)
-			w.outside.secrets[key] = r.SecretName
+			key := w.secretKey(r.SecretName)
 			out = append(out, fileTree(key, r.File.Name, r.File.UID, r.File.GID, uint32(r.File.Mode)))
 		}
 	}

@@ -137,7 +137,7 @@ func (w *writer) service(s stackspec.Service) (t tree) {
 	t.add("depends_on", w.dependencies(s.DependsOn))
 	t.add("deploy", w.deploy(s))
 	t.extend(extension.Task(cmp.Or(s.Run, &runspec.Spec{}), ""))
-	t.extend(extension.Settings(&s.Settings, extension.Scope{Stack: w.stack}))
+	t.extend(extension.Settings(&s.Settings, extension.Scope{Stack: w.stack, SecretKey: w.secretKey}))
 	return t
 }
 

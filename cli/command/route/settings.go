@@ -1,0 +1,126 @@
+package route
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/netip"
+	"reflect"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+
+	"shoal/api/client"
+	"shoal/api/ingress"
+	"shoal/api/netpolicy"
+	"shoal/cli/command"
+	"shoal/cli/internal/localfile"
+	"shoal/cli/option"
+)
+
+// settingFlags collects changes until the stored settings are known.
+type settingFlags struct {
+	command.Flags
+	next  ingress.Settings
+	edits []func()
+}
+
+func value[T any](f *settingFlags, p *T, parse func(string) (T, error), kind, name, usage string) {
+	f.Func(func(text string) (err error) {
+		var given T
+		if text != "none" {
+			given, err = parse(text)
+		}
+		f.edits = append(f.edits, func() { *p = given })
+		return err
+	}, kind, name, usage)
+}
+
+func values[T any](f *settingFlags, p *[]T, parse func(string) (T, error), name, usage string) {
+	var given []T
+	value(f, p, func(text string) ([]T, error) {
+		item, err := parse(text)
+		given = append(given, item)
+		return given, err
+	}, "list", name, usage+"; repeatable, and replaces the list")
+}
+
+func (f *settingFlags) toggle(p *bool, name, usage string) {
+	var given bool
+	f.Toggle(&given, name, usage)
+	f.edits = append(f.edits, func() {
+		if f.Changed(name) {
+			*p = given
+		}
+	})
+}
+
+func newSettingFlags() *settingFlags {
+	f := &settingFlags{}
+	s, text := &f.next, func(text string) (string, error) { return text, nil }
+	value(f, &s.ACMEEmail, text, "address", "acme-email", "Order certificates with this contact, and accept the authority's terms")
+	value(f, &s.ACMEDirectory, text, "url", "acme-directory", "Directory of the ACME authority; the default is Let's Encrypt")
+	value(f, &s.ACMERoots, readRoots, "file", "acme-ca-file", "Certificates that verify the API of a private authority")
+	value(f, &s.HTTPPort, parsePort, "port", "http-port", "Port for HTTP; the default is 80")
+	value(f, &s.HTTPSPort, parsePort, "port", "https-port", "Port for HTTPS; the default is 443")
+	value(f, &s.FloatingAddr, netip.ParseAddr, "ip", "floating-address", "Free IPv4 address on the hosts' LAN that one ingress node holds")
+	values(f, &s.Nodes, option.Constraint, "constraint", "Run the proxy only on these nodes")
+	values(f, &s.TrustedProxies, netpolicy.ParseSubnet, "trusted-proxy", "Subnet of load balancers that may state a client's address")
+	f.toggle(&s.ProxyProtocol, "proxy-protocol", "Accept the PROXY protocol from trusted proxies")
+	f.toggle(&s.AccessLog, "access-log", "Write an access log on each ingress node")
+	f.toggle(&s.TraefikLabels, "traefik-labels", "Create routes from Traefik's labels")
+	return f
+}
+
+func parsePort(text string) (uint16, error) {
+	port, err := strconv.ParseUint(text, 10, 16)
+	if err != nil || port == 0 {
+		return 0, errors.New("must be a port from 1 to 65535")
+	}
+	return uint16(port), nil
+}
+
+func readRoots(path string) (string, error) {
+	data, err := localfile.Read(path, 1<<20)
+	return string(data), err
+}
+
+func settings(s *command.Shell) *command.Command {
+	f := newSettingFlags()
+	return &command.Command{
+		Name: "settings", Reports: true, Operands: "[OPTIONS]", Short: "Show or change the settings for all routes", Flags: &f.Flags,
+		Long: `The value "none" restores the default of an option.`,
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
+			stored, err := api.RouteSettings(ctx)
+			if err != nil {
+				return err
+			}
+			f.next = stored.Settings
+			for _, edit := range f.edits {
+				edit()
+			}
+			if !reflect.DeepEqual(f.next, stored.Settings) {
+				stored.Settings = f.next
+				if err := api.UpdateRouteSettings(ctx, stored); err != nil {
+					return err
+				}
+			}
+			s.Report(f.next.WithDefaults())
+			return printSettings(s.Out, f.next.WithDefaults())
+		}),
+	}
+}
+
+func printSettings(out io.Writer, s ingress.Settings) error {
+	floating, _ := s.FloatingAddr.MarshalText() // empty if there is none
+	w := tabwriter.NewWriter(out, 0, 1, 2, ' ', 0)
+	fmt.Fprintf(w, "Nodes:\t%s\n", cmp.Or(strings.Join(s.Nodes, ", "), "all"))
+	fmt.Fprintf(w, "Ports:\t%d (HTTP), %d (HTTPS)\n", s.HTTPPort, s.HTTPSPort)
+	fmt.Fprintf(w, "Floating address:\t%s\n", cmp.Or(string(floating), "none"))
+	fmt.Fprintf(w, "Trusted proxies:\t%s\n", cmp.Or(strings.Trim(fmt.Sprint(s.TrustedProxies), "[]"), "none"))
+	fmt.Fprintf(w, "PROXY protocol:\t%t\nAccess log:\t%t\nTraefik labels:\t%t\n", s.ProxyProtocol, s.AccessLog, s.TraefikLabels)
+	fmt.Fprintf(w, "ACME email:\t%s\nACME directory:\t%s\n", cmp.Or(s.ACMEEmail, "none"), s.ACMEDirectory)
+	return w.Flush()
+}

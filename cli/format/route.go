@@ -1,0 +1,42 @@
+package format
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"shoal/api/ingress"
+)
+
+// RouteRow is a row of `route ls`.
+type RouteRow struct {
+	URL, Host, Match, Service, Target, Ready, Certificate, Expires, Rate string
+}
+
+// Routes is the table of `route ls`.
+func Routes() Table {
+	return Table{
+		Default: "{{.URL}}\t{{.Match}}\t{{.Target}}\t{{.Ready}}\t{{.Certificate}}\t{{.Expires}}\t{{.Rate}}",
+		Quiet:   "{{.URL}}",
+		Headers: map[string]string{
+			"URL": "URL", "Host": "HOST", "Match": "MATCH", "Service": "SERVICE", "Target": "TARGET", "Ready": "READY",
+			"Certificate": "CERTIFICATE", "Expires": "EXPIRES", "Rate": "REQUESTS/S",
+		},
+	}
+}
+
+// RouteRows returns the rows of `route ls`.
+func RouteRows(routes []ingress.RouteStatus) []RouteRow {
+	rows := make([]RouteRow, len(routes))
+	for i, r := range routes {
+		conditions := ingress.Route{Exact: r.Exact, Method: r.Method, Headers: r.Headers, Weight: r.Weight}
+		rows[i] = RouteRow{
+			URL: r.URL, Host: r.Host, Match: conditions.String(), Service: r.Service, Target: r.Target(), Ready: strconv.Itoa(r.Ready),
+			Certificate: r.Certificate, Rate: fmt.Sprintf("%.1f", r.Rate),
+		}
+		if !r.NotAfter.IsZero() {
+			rows[i].Expires = r.NotAfter.Format(time.DateOnly)
+		}
+	}
+	return rows
+}
