@@ -67,6 +67,7 @@ func (p *Pages) addPages() {
 		"/volumes/{name}":          volumePage,
 		"/jobs":                    jobsPage,
 		"/networks":                networksPage,
+		"/routes":                  routesPage,
 		"/events":                  eventsPage,
 		"/audit":                   auditPage,
 		"/":                        unknownPage,

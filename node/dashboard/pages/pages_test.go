@@ -15,6 +15,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/access"
+	"shoal/api/ingress"
 	"shoal/raftstore/state/statetest"
 )
 
@@ -24,13 +25,18 @@ func TestHostileTextStaysText(t *testing.T) {
 	c := newShop(t, hostile)
 	c.session.Identity.Name = hostile
 	respond(c, api.StatusPath, []api.Finding{{Check: hostile, Level: hostile, Detail: "`" + hostile + "`", Remedy: hostile}})
+	respond(c, "/shoal/v1/routes", ingress.Status{
+		Routes: []ingress.RouteStatus{{URL: hostile, Service: hostile, Problems: []string{hostile}}},
+		Nodes:  []ingress.NodeStatus{{ID: "n1", Name: hostile, Problems: []string{hostile}}},
+	})
 	name := url.PathEscape(hostile)
 	// The content security policy would block these.
 	inline := regexp.MustCompile(`<[^<>"]* (style|on\w+|hx-on\S*)=|<style|<script>`)
 	for _, path := range []string{
 		"/", "/stacks", "/stacks/" + name, "/stacks/" + name + "/history", "/releases", "/releases/" + name, "/releases/" + name + "/history",
 		"/services", "/services?q=" + url.QueryEscape(hostile), "/services/web", "/services/web/logs", "/services/web/history",
-		"/services/web/diff?from=1&to=2", "/nodes", "/nodes/n1", "/volumes", "/volumes/v1", "/networks", "/audit", "/health", "/why/t2",
+		"/services/web/diff?from=1&to=2", "/nodes", "/nodes/n1", "/volumes", "/volumes/v1", "/networks",
+		"/routes", "/audit", "/health", "/why/t2",
 	} {
 		got := c.poll(path, "").expect(http.StatusOK, "&lt;xss").without("<xss", "ZgotmplZ")
 		if found := inline.FindString(got.Body.String() + c.get(path).without("<xss").Body.String()); found != "" {
@@ -71,7 +77,8 @@ func TestEmptyStates(t *testing.T) {
 	c := newCluster(t, statetest.New())
 	for path, text := range map[string]string{
 		"/": "Nothing is deployed yet", "/stacks": "No stacks", "/releases": "No releases", "/services": "No services", "/jobs": "No jobs",
-		"/volumes": "No volumes", "/networks": "No networks", "/events": "No events", "/audit": "The audit log is empty", "/nodes?q=x": "No matches",
+		"/volumes": "No volumes", "/networks": "No networks", "/routes": "No routes",
+		"/events": "No events", "/audit": "The audit log is empty", "/nodes?q=x": "No matches",
 	} {
 		c.get(path).expect(http.StatusOK, text).without("<table")
 	}
