@@ -55,7 +55,7 @@ DOCKER_FILES = $(shell grep -rl --include='*_docker_test.go' '^//go:build docker
 DOCKER_PKGS = $(sort $(patsubst ./%/,%,$(dir $(DOCKER_FILES))))
 DOCKER_TESTS = ^($(shell sed -n 's/^func \(Test[A-Za-z0-9_]*\).t .*/\1/p' $(DOCKER_FILES) | paste -sd '|'))$$
 # make docker runs the packages of make e2e by default, the longest first. make test runs smoke.
-LONGEST := $(addprefix integration/,network compat service volume upgrade install stack)
+LONGEST := $(addprefix integration/,network compat ingress service volume upgrade install stack)
 PKGS ?= $(LONGEST) $(filter-out $(LONGEST) integration/smoke integration/vm,$(DOCKER_PKGS))
 
 # The parts of make test-full. Each is a list of targets, or of packages for make docker.
@@ -65,7 +65,7 @@ TARGETS_race := race cross
 TARGETS_vm   := test-vm
 PKGS_engine   = $(filter-out integration/%,$(DOCKER_PKGS)) $(addprefix integration/,inprocess lab lab/shoallab)
 PKGS_cluster := $(addprefix integration/,cluster chaos commandline smoke)
-PKGS_network := integration/network
+PKGS_network := $(addprefix integration/,network ingress)
 PKGS_service := $(addprefix integration/,service autoscaling)
 PKGS_stack   := $(addprefix integration/,stack chart image)
 PKGS_volume  := integration/volume

@@ -15,6 +15,7 @@ import (
 	"github.com/go-rod/rod"
 	"github.com/go-rod/rod/lib/proto"
 
+	"shoal/integration/chromium"
 	"shoal/integration/harness"
 	"shoal/integration/lab"
 )
@@ -36,7 +37,7 @@ type browser struct {
 
 func newBrowser(t *testing.T, host *lab.Host) *browser {
 	t.Helper()
-	b := &browser{t: t, page: startChromium(t, host)}
+	b := &browser{t: t, page: chromium.Start(t, host)}
 	// Leaving a page aborts its polls. Chromium reports real network errors separately.
 	b.expectErrors("htmx:error: Failed to fetch")
 	var watching sync.WaitGroup

@@ -1,6 +1,5 @@
-//go:build docker
-
-package dashboard
+// Package chromium runs a browser in the lab.
+package chromium
 
 import (
 	"bufio"
@@ -20,10 +19,10 @@ import (
 	"shoal/integration/lab"
 )
 
-// startChromium opens a tab in the network namespace of a host that runs no containers.
+// Start opens a tab in the network namespace of a host that runs no containers.
 // Chromium drops its connections when an interface changes, which on this machine
-// happens whenever another test starts a lab.
-func startChromium(t *testing.T, host *lab.Host) *rod.Page {
+// happens whenever another test starts a lab. rules are host resolver rules, such as "MAP NAME ADDRESS".
+func Start(t *testing.T, host *lab.Host, rules ...string) *rod.Page {
 	t.Helper()
 	commandsIn, commands, err := os.Pipe()
 	harness.Must(t, err)
@@ -31,11 +30,12 @@ func startChromium(t *testing.T, host *lab.Host) *rod.Page {
 	harness.Must(t, err)
 	var output bytes.Buffer
 	dir := t.TempDir()
+	rules = append(rules, "MAP * ~NOTFOUND", "EXCLUDE 127.0.0.1", "EXCLUDE "+subnetPattern(host.Addr))
 	cmd := exec.Command("nsenter", fmt.Sprintf("--net=/proc/%d/ns/net", host.Engine().PID()),
 		"chromium", "--headless", "--no-sandbox", "--remote-debugging-pipe", "--user-data-dir="+dir, "--window-size=1280,900",
 		"--ignore-certificate-errors", "--no-first-run", "--no-proxy-server", "--disable-gpu", "--disable-dev-shm-usage",
 		"--disable-background-networking", "--disable-component-update", "--disable-extensions", "--disable-features=BackForwardCache",
-		"--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE "+subnetPattern(host.Addr), "about:blank")
+		"--host-resolver-rules="+strings.Join(rules, ", "), "about:blank")
 	cmd.Env = append(os.Environ(), "HOME="+dir, "TMPDIR="+dir)
 	cmd.Stderr, cmd.ExtraFiles, cmd.SysProcAttr = &output, []*os.File{commandsIn, responsesOut}, &syscall.SysProcAttr{Setpgid: true}
 	harness.Must(t, cmd.Start())
