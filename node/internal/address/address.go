@@ -14,6 +14,7 @@ import (
 
 	"shoal/internal/apierr"
 	"shoal/node/statedir"
+	"shoal/overlay/floating"
 	"shoal/raftstore/state"
 )
 
@@ -92,6 +93,9 @@ func splitAddress(s, host string, port int) (string, string, error) {
 // lookupIP reads an IP address, or finds the one of an interface.
 func lookupIP(host string) (netip.Addr, error) {
 	if ip, err := netip.ParseAddr(host); err == nil {
+		if floating.Held(ip) {
+			return netip.Addr{}, fmt.Errorf("%s is the floating address, which moves between nodes: use this host's own address", ip)
+		}
 		return ip.Unmap(), nil
 	}
 	iface, err := net.InterfaceByName(host)
@@ -121,7 +125,7 @@ func usableIPs(iface net.Interface) ([]netip.Addr, error) {
 	var v4, v6 []netip.Addr
 	for _, a := range addrs {
 		prefix, err := netip.ParsePrefix(a.String())
-		if err != nil || !prefix.Addr().IsGlobalUnicast() && !prefix.Addr().IsLoopback() {
+		if err != nil || !prefix.Addr().IsGlobalUnicast() && !prefix.Addr().IsLoopback() || floating.Held(prefix.Addr()) {
 			continue
 		}
 		if ip := prefix.Addr().Unmap(); ip.Is4() {
