@@ -64,7 +64,8 @@ func (h *testHost) start() {
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		h.enter()
-		Run(ctx, Config{Addr: shared, Eligible: func() bool { return !h.draining.Load() }, OnChange: func(on bool, _ error) { h.holding.Store(on) }})
+		eligible := func() bool { return !h.draining.Load() }
+		Run(ctx, Config{Addr: shared, Eligible: eligible, OnChange: func(on bool, _ error) { h.holding.Store(on) }})
 	})
 	h.stop = func() { cancel(); wg.Wait() }
 	h.t.Cleanup(h.stop)

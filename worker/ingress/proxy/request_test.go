@@ -122,8 +122,9 @@ func TestCertificates(t *testing.T) {
 	tab := table(service("web", 1, "a.test,tls=auto", "*.test,tls=internal", "pending,tls=auto", "127.0.0.1,tls=internal",
 		"own,tls_secret=chain,key_secret=key", "bad,tls_secret=chain,key_secret=other"))
 	tab.Credentials = map[string]assignment.Credential{
-		"certificate/a.test": {Data: bundle("first")}, "certificate/*.test": {Data: bundle("wild")}, "certificate/127.0.0.1": {Data: bundle("ip")},
-		"secret/chain": {Data: chain}, "secret/key": {Data: key}, "secret/other": {Data: otherKey},
+		"certificate/a.test": {Data: bundle("first")}, "certificate/*.test": {Data: bundle("wild")},
+		"certificate/127.0.0.1": {Data: bundle("ip")},
+		"secret/chain":          {Data: chain}, "secret/key": {Data: key}, "secret/other": {Data: otherKey},
 	}
 	p := start(t, tab)
 	addr := listen(p, true)
