@@ -83,6 +83,7 @@ func (m *member) newWorker(registry prometheus.Registerer) (*worker.Worker, erro
 		Helpers:    m.cfg.Helpers,
 		Wake:       m.wakeService,
 		Sockets:    m.node.sockets,
+		IngressDir: m.cfg.Socket + ".ingress", DashboardHosts: m.cfg.Dashboard.Hosts,
 		EngineHost: m.cfg.Engine, Engine: m.cfg.WorkerEngine, FetchImage: m.fetchImage, DialNode: m.dialNodeID, Log: m.log, Registerer: registry,
 		Session: session.Config{
 			Boot: id.New(), Addr: m.record.Load().Advertise, DataPathAddr: m.record.Load().DataPath.Addr, Era: m.era, OnEra: m.enter,

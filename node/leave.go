@@ -59,6 +59,7 @@ func (n *Node) leave(ctx context.Context, force bool) error {
 			n.log.Warn("failed to save the node identity; rejoining will create a new node", "error", err)
 		}
 	}
+	m.removeIngress()
 	ctx, cancel := context.WithTimeout(ctx, purgeTimeout)
 	defer cancel()
 	var purge error
@@ -70,6 +71,16 @@ func (n *Node) leave(ctx context.Context, force bool) error {
 		n.unmountVolumes(ctx)
 	}
 	return errors.Join(purge, n.sockets.Remove(), n.cfg.dir().Wipe())
+}
+
+// removeIngress only warns: the proxy also exits when the state is wiped, and the floating address expires.
+func (m *member) removeIngress() {
+	if m.worker == nil {
+		return
+	}
+	if err := m.worker.RemoveIngress(); err != nil {
+		m.log.Warn("failed to remove the ingress proxy", "error", err)
+	}
 }
 
 // unmountVolumes only warns: a container that is not a task may keep using a volume.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"shoal/api/ingress"
 	"shoal/api/route"
 	"shoal/api/usage"
 	"shoal/api/volumerpc"
@@ -31,6 +32,7 @@ func (m *member) rpcs() authz.Handlers {
 		"GET " + manager.PathLevel:        m.tellLevel,
 		"GET " + manager.PathHostNetworks: m.listHostNetworks,
 		"GET " + usage.Path:               m.worker.ServeUsage,
+		"GET " + ingress.ReportPath:       wire.HandleJSON(m.worker.IngressReport),
 		"POST " + volumerpc.Path:          m.serveVolumes,
 		"POST " + volume.DataPath:         m.serveVolumeData,
 		relay.Path + "/":                  m.engineDoor().ServeHTTP,

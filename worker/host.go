@@ -13,6 +13,7 @@ import (
 	"shoal/overlay"
 	"shoal/overlay/check"
 	"shoal/overlay/dns"
+	"shoal/worker/ingress"
 	"shoal/worker/pathcheck"
 )
 
@@ -35,7 +36,7 @@ func RunHelper(args []string) (isHelper bool, err error) {
 		<-time.After(pathcheck.Lifetime)
 		return true, nil
 	}
-	return false, nil
+	return ingress.RunHelper(args)
 }
 
 func (w *Worker) newPlane(tunnelKey []byte) (*overlay.Plane, error) {
@@ -96,6 +97,9 @@ func (w *Worker) Findings(ctx context.Context) (found []check.Finding) {
 		})
 	}
 	found = append(found, w.holdFindings()...)
+	if w.ingress != nil {
+		found = append(found, w.ingress.Findings(ctx)...)
+	}
 	// An unreachable engine is reported by its own check.
 	if names, _ := w.network.Outdated(ctx); len(names) > 0 {
 		found = append(found, check.Finding{

@@ -14,11 +14,14 @@ import (
 	"shoal/worker/engine"
 )
 
-// Traffic returns the connections that this node balances for metered services.
+// Traffic returns the connections and requests that this node balances for metered services.
 // Each call takes a sample; call it every few seconds.
 func (w *Worker) Traffic() []usage.Traffic {
 	if w.plane == nil {
 		return nil
+	}
+	if w.ingress != nil {
+		return w.ingress.AddTraffic(w.plane.Traffic())
 	}
 	return w.plane.Traffic()
 }

@@ -30,6 +30,7 @@ import (
 	"shoal/worker/executor"
 	"shoal/worker/executor/taskvolume"
 	"shoal/worker/file"
+	"shoal/worker/ingress"
 	"shoal/worker/network"
 	"shoal/worker/pathcheck"
 	"shoal/worker/session"
@@ -74,6 +75,10 @@ type Config struct {
 	// Helpers says that this program calls RunHelper. Without it, DNS stops with
 	// the daemon, and doctor does not test container networking.
 	Helpers bool
+	// IngressDir is for the control sockets of the ingress proxy. Without it or Helpers, routes are not served.
+	IngressDir string
+	// DashboardHosts are the names of this node's dashboard, which get no routes.
+	DashboardHosts []string
 }
 
 // Engine is all that a worker needs of a Docker Engine. If it is a usage.Engine too,
@@ -93,9 +98,10 @@ type Worker struct {
 	values   *values
 	engine   Engine
 	network  *network.Network
-	plane    *overlay.Plane     // nil: the kernel is left alone
-	paths    *pathcheck.Checker // nil without Helpers
-	volumes  *volume.Agent      // nil with a Config.Engine that is no volume.Host
+	plane    *overlay.Plane      // nil: the kernel is left alone
+	paths    *pathcheck.Checker  // nil without Helpers
+	volumes  *volume.Agent       // nil with a Config.Engine that is no volume.Host
+	ingress  *ingress.Supervisor // nil without Helpers
 	executor *executor.Executor
 	session  *session.Session
 	sampler  *usage.Sampler
@@ -201,10 +207,14 @@ func (w *Worker) join(known *assignment.Known) error {
 		}
 		plane, containers = w.plane, w.engine
 	}
-	w.network, err = network.New(network.Config{
+	config := network.Config{
 		Engine: w.engine, Plane: plane, NodeID: cfg.NodeID, ClusterID: cfg.ClusterID, Known: known, Applied: w.applied,
 		Containers: containers, IPv6: kernelHasIPv6(), Log: cfg.Log, Registerer: cfg.Registerer,
-	})
+	}
+	if err := w.addIngress(&config); err != nil {
+		return err
+	}
+	w.network, err = network.New(config)
 	return err
 }
 
@@ -268,6 +278,9 @@ func (w *Worker) Run(ctx context.Context) error {
 	group.Go(func() error { return w.sampler.Run(ctx) })
 	if w.volumes != nil {
 		group.Go(func() error { return w.volumes.Run(ctx) })
+	}
+	if w.ingress != nil {
+		group.Go(func() error { return w.ingress.Run(ctx) })
 	}
 	return group.Wait()
 }

@@ -188,6 +188,7 @@ func rpcRoutes() []Route {
 		{"GET /rpc/level", NodeRPC, Get, System, managers()},
 		{"GET /rpc/host-networks", NodeRPC, List, Networks, managers()},
 		{"GET /rpc/usage/", NodeRPC, Get, Tasks, managers()},
+		{"GET /rpc/ingress", NodeRPC, Get, Services, managers()},
 		{"POST /rpc/volumes/", NodeRPC, Update, Volumes, managers()},
 		{"POST /rpc/volume-data", NodeRPC, Get, Volumes, nodes()}, // the handler checks the ticket
 		{"/rpc/engine/", NodeRPC, Impersonate, Containers, managers()},

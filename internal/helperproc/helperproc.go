@@ -15,6 +15,11 @@ import (
 // Start runs this program under another name in its own session, with files as
 // descriptors 3 and up. It uses dir for a temporary file.
 func Start(name, dir string, args []string, files []*os.File) (cmd *exec.Cmd, err error) {
+	return StartWithEnv(name, dir, args, nil, files)
+}
+
+// StartWithEnv is Start with env as the whole environment, unless it is nil.
+func StartWithEnv(name, dir string, args, env []string, files []*os.File) (cmd *exec.Cmd, err error) {
 	// A running program cannot be overwritten, so an unlinked copy is preferred:
 	// it lets operators stop the daemon and copy a new binary over the old one.
 	const self = "/proc/self/exe"
@@ -26,7 +31,7 @@ func Start(name, dir string, args []string, files []*os.File) (cmd *exec.Cmd, er
 	}
 	for _, program := range programs {
 		cmd = &exec.Cmd{
-			Path: program, Args: append([]string{name}, args...), Dir: "/",
+			Path: program, Args: append([]string{name}, args...), Dir: "/", Env: env,
 			ExtraFiles: files, SysProcAttr: &syscall.SysProcAttr{Setsid: true},
 		}
 		if err = cmd.Start(); err == nil {

@@ -1,0 +1,121 @@
+package ingress
+
+import (
+	"context"
+	"maps"
+	"net/netip"
+	"slices"
+
+	"shoal/api/ingress"
+	"shoal/api/usage"
+	"shoal/overlay/check"
+	"shoal/worker/ingress/proxy"
+)
+
+// status is the result of the last round. It is not changed once it is published.
+type status struct {
+	table    *proxy.Table
+	process  *process // that accepts connections; nil: none
+	allPorts bool     // it has both ports
+	problems []string
+	traffic  map[string]ingress.Traffic
+}
+
+func (s *Supervisor) publish(ctx context.Context, problems []string) {
+	if ctx.Err() != nil {
+		return
+	}
+	next := status{table: s.table, process: s.accepting(), problems: slices.Concat(problems, s.refused), traffic: s.traffic()}
+	if p := next.process; p != nil {
+		next.allPorts = !slices.Contains(p.last.Spec.Ports[:], 0)
+		next.problems = append(next.problems, p.last.Report.Problems...)
+	}
+	s.mu.Lock()
+	before := s.status
+	s.status = next
+	s.mu.Unlock()
+	for _, problem := range next.problems {
+		if !slices.Contains(before.problems, problem) {
+			s.cfg.Log.Warn("ingress proxy has a problem", "problem", problem)
+		}
+	}
+	var addr netip.Addr
+	if s.table != nil {
+		addr = s.table.Settings.FloatingAddr
+		s.wake(ctx, next.traffic)
+	}
+	s.address.set(ctx, addr)
+}
+
+// traffic includes the requests of draining processes.
+func (s *Supervisor) traffic() map[string]ingress.Traffic {
+	if len(s.processes) == 0 {
+		return nil
+	}
+	sums := maps.Clone(s.totals)
+	for id, sum := range sums {
+		sum.Idle = s.processes[0].last.Report.Services[id].Idle
+		for _, p := range s.processes {
+			t := p.last.Report.Services[id]
+			sum.InFlight, sum.Rate, sum.Idle = sum.InFlight+t.InFlight, sum.Rate+t.Rate, min(sum.Idle, t.Idle)
+			if !p.last.Draining {
+				sum.Unreachable = t.Unreachable
+			}
+		}
+		sums[id] = sum
+	}
+	return sums
+}
+
+func (s *Supervisor) currentStatus() status {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.status
+}
+
+func (st status) serving() bool {
+	return st.table != nil && st.process != nil && st.process.responsive()
+}
+
+// eligible reports whether this node may hold the floating address.
+func (s *Supervisor) eligible() bool {
+	st := s.currentStatus()
+	return st.serving() && st.allPorts && !st.table.Draining
+}
+
+// Report returns the state of the proxy about a second ago, without waiting for it. Its maps must not be changed.
+func (s *Supervisor) Report() ingress.Report {
+	st := s.currentStatus()
+	r := ingress.Report{Serving: st.serving(), Problems: slices.Clone(st.problems), Services: st.traffic}
+	if st.process != nil && !r.Serving {
+		r.Problems = append(r.Problems, "the proxy does not respond, and will be restarted: check the node's load")
+	}
+	if address := s.address.state.Load(); address != nil {
+		r.Floating = address.holding
+		if address.problem != nil {
+			r.Problems = append(r.Problems, address.problem.Error())
+		}
+	}
+	return r
+}
+
+// AddTraffic adds the requests for metered services to their connections.
+func (s *Supervisor) AddTraffic(list []usage.Traffic) []usage.Traffic {
+	traffic := s.currentStatus().traffic
+	for i := range list {
+		c := &list[i]
+		if t, ok := traffic[c.ServiceID]; ok {
+			c.Open, c.Rate, c.Idle = c.Open+t.InFlight, c.Rate+t.Rate, min(c.Idle, t.Idle)
+		}
+	}
+	return list
+}
+
+// Findings returns the problems of the proxy, and the firewall rules that it lacks.
+func (s *Supervisor) Findings(ctx context.Context) []check.Finding {
+	found := check.Inbound(ctx, "routes", portsOf(s.currentStatus().table))
+	for _, problem := range s.Report().Problems {
+		found = append(found, check.Finding{Check: "routes", Level: check.Warn, Detail: problem, Remedy: "fix this, then check 'shoal route ls'"})
+	}
+	return found
+}
