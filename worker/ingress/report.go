@@ -115,7 +115,7 @@ func (s *Supervisor) AddTraffic(list []usage.Traffic) []usage.Traffic {
 func (s *Supervisor) Findings(ctx context.Context) []check.Finding {
 	found := check.Inbound(ctx, "routes", portsOf(s.currentStatus().table))
 	for _, problem := range s.Report().Problems {
-		found = append(found, check.Finding{Check: "routes", Level: check.Warn, Detail: problem, Remedy: "fix this, then check 'shoal route ls'"})
+		found = append(found, check.Finding{Check: "routes", Level: check.Warn, Detail: problem, Remedy: "fix it, then run shoal route ls"})
 	}
 	return found
 }
