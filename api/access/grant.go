@@ -54,6 +54,9 @@ func (r Rights) Shares(k Kind, name string) bool {
 	})
 }
 
+// MayRoute reports whether the holder may take a host name that no other stack has.
+func (r Rights) MayRoute(host string) bool { return len(r.Stacks) == 0 || r.Shares(Host, host) }
+
 // MaxEntries limits the stack patterns and the grants of one credential.
 const MaxEntries = 32
 

@@ -4,7 +4,6 @@ import (
 	"reflect"
 	"slices"
 
-	"shoal/api/access"
 	"shoal/api/ingress"
 	"shoal/api/stackspec"
 	"shoal/manager/query"
@@ -27,7 +26,7 @@ func (a *admission) routes(s *state.Service) {
 		case matched:
 		case r.Host == ingress.AnyHost:
 			a.refuse("only an admin of the whole cluster may add a route for all hosts")
-		case len(a.rights.Stacks) > 0 && !a.rights.Shares(access.Host, r.Host):
+		case !a.rights.MayRoute(r.Host):
 			a.refuse("a route for %s requires the grant host:%[1]s", r.Host)
 		case a.routedByAnotherStack(r.Host, s.Spec.Labels[stackspec.Label]):
 			a.refuse("the host %s belongs to another stack, and only an admin of the whole cluster may share it", r.Host)

@@ -213,7 +213,7 @@ func (r *release) render(ctx context.Context, ref string, flags *revisionFlags, 
 	}
 	masked := *r.shell
 	masked.Err = maskedWriter{r.shell.Err, next.mask}
-	differences, err := kube.FitLevel(ctx, r.api, &content.Spec, content.Hooks)
+	differences, err := kube.Fit(ctx, r.api, &content.Spec, content.Hooks)
 	if err != nil {
 		return nil, err
 	}

@@ -59,7 +59,7 @@ func readManifests(ctx context.Context, s *command.Shell, api *client.Client, d 
 	if err != nil {
 		return nil, err
 	}
-	differences, err := kube.FitLevel(ctx, api, &result.Spec, nil)
+	differences, err := kube.Fit(ctx, api, &result.Spec, nil)
 	if err != nil {
 		return nil, err
 	}

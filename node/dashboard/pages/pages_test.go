@@ -25,10 +25,9 @@ func TestHostileTextStaysText(t *testing.T) {
 	c := newShop(t, hostile)
 	c.session.Identity.Name = hostile
 	respond(c, api.StatusPath, []api.Finding{{Check: hostile, Level: hostile, Detail: "`" + hostile + "`", Remedy: hostile}})
-	respond(c, "/shoal/v1/routes", ingress.Status{
-		Routes: []ingress.RouteStatus{{URL: hostile, Service: hostile, Problems: []string{hostile}}},
-		Nodes:  []ingress.NodeStatus{{ID: "n1", Name: hostile, Problems: []string{hostile}}},
-	})
+	routed := *c.store.View().Service("web")
+	routed.ActiveRoutes = []ingress.Route{{Host: hostile, Redirect: hostile}}
+	c.store.Put(&routed)
 	name := url.PathEscape(hostile)
 	// The content security policy would block these.
 	inline := regexp.MustCompile(`<[^<>"]* (style|on\w+|hx-on\S*)=|<style|<script>`)

@@ -1,0 +1,53 @@
+package kube
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"shoal/api/access"
+	"shoal/api/appspec"
+	"shoal/api/ingress"
+	"shoal/api/stackspec"
+)
+
+type clusterReader interface {
+	featureReader
+	Whoami(context.Context) (access.Identity, error)
+	ListRoutes(context.Context) (ingress.Status, error)
+}
+
+// Fit is FitLevel, and also removes the routes that the caller may not add, so that an Ingress does not fail a deploy.
+func Fit(ctx context.Context, client clusterReader, spec *stackspec.Spec, hooks []appspec.Hook) ([]string, error) {
+	warnings, err := FitLevel(ctx, client, spec, hooks)
+	if err != nil || !slices.ContainsFunc(spec.Services, func(s stackspec.Service) bool { return len(s.Routes) > 0 }) {
+		return warnings, err
+	}
+	caller, err := client.Whoami(ctx)
+	if err != nil || caller.Unrestricted() {
+		return warnings, err
+	}
+	status, err := client.ListRoutes(ctx)
+	return append(warnings, dropForbiddenRoutes(spec, caller.Rights, status.Routes)...), err
+}
+
+// dropForbiddenRoutes keeps the hosts that are in use, which an admin may have routed. Managers decide on those.
+func dropForbiddenRoutes(spec *stackspec.Spec, rights access.Rights, existing []ingress.RouteStatus) (warnings []string) {
+	forbidden := func(r ingress.Route) bool {
+		switch {
+		case !r.Optional, slices.ContainsFunc(existing, func(o ingress.RouteStatus) bool { return o.Host == r.Host }):
+			return false
+		case r.Host == ingress.AnyHost:
+			warnings = appendNew(warnings, "the routes without a host are skipped: only an admin of the whole cluster may add them")
+		case !rights.MayRoute(r.Host):
+			warnings = appendNew(warnings, fmt.Sprintf("the routes for %s are skipped: they require the grant host:%[1]s", r.Host))
+		default:
+			return false
+		}
+		return true
+	}
+	for i := range spec.Services {
+		spec.Services[i].Routes = slices.DeleteFunc(spec.Services[i].Routes, forbidden)
+	}
+	return warnings
+}
