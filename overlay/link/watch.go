@@ -59,6 +59,8 @@ func (l *Links) concerns(kind uint16, data []byte) bool {
 	case unix.RTM_NEWLINK, unix.RTM_DELLINK:
 		link, err := netlink.LinkDeserialize(nil, data)
 		return err != nil || !strings.HasPrefix(link.Attrs().Name, "veth") // the underlay's MTU matters too
+	case unix.RTM_NEWADDR: // the floating address is deprecated, and renewed every few seconds
+		return nl.DeserializeIfAddrmsg(data).Flags&unix.IFA_F_DEPRECATED == 0
 	case unix.RTM_NEWNEIGH, unix.RTM_DELNEIGH:
 		n, err := netlink.NeighDeserialize(data)
 		return err != nil || n.Family == unix.AF_BRIDGE && n.State&netlink.NUD_REACHABLE == 0 || n.State&netlink.NUD_PERMANENT != 0 || l.knows(n.IP)
