@@ -321,3 +321,11 @@ groups:
           summary: 'An autoscaling signal of service {{ $labels.service }} is unavailable'
           description: 'Run `shoal autoscale ls` to see the error. The service does not shrink meanwhile.'
           runbook: autoscaling.md#prometheus-and-http
+      - alert: ShoalIngressProblem
+        expr: shoal_ingress_up == 0 or shoal_ingress_problems > 0
+        for: 2m
+        labels: {severity: warn}
+        annotations:
+          summary: 'The ingress proxy on {{ $labels.instance }} does not serve all routes'
+          description: 'Run `shoal route ls` to see the cause.'
+          runbook: ingress.md#the-proxy

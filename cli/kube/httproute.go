@@ -27,7 +27,7 @@ func orZero[T any](list []T) []T {
 }
 
 func (t *translator) httpRouteRules(o *object, spec *gateway.HTTPRouteSpec) (rules []routeRule) {
-	if !slices.ContainsFunc(spec.ParentRefs, func(ref map[string]any) bool { return ref["kind"] != "Service" }) {
+	if !slices.ContainsFunc(spec.ParentRefs, func(ref gateway.ParentReference) bool { return ref != "Service" }) {
 		o.at("spec.parentRefs").warn("no route: it is not attached to a gateway; any name will do")
 		return nil
 	}
@@ -37,15 +37,7 @@ func (t *translator) httpRouteRules(o *object, spec *gateway.HTTPRouteSpec) (rul
 			for _, match := range orZero(rule.Matches) {
 				r := routeRule{field: o.at("spec").item("rules", i), backends: backends}
 				r.Host, r.Optional = cmp.Or(host, ingress.AnyHost), true
-				r.Timeout = cmp.Or(rule.Timeouts["backendRequest"], rule.Timeouts["request"]).Duration
-				if strings.HasPrefix(r.Host, "*") {
-					r.TLS = ingress.TLSOff
-				}
-				errMatch := r.applyMatch(match)
-				r.err = cmp.Or(unknownField(o), err, errMatch)
-				for _, filter := range rule.Filters {
-					r.err = cmp.Or(r.err, r.applyFilter(filter))
-				}
+				r.err = cmp.Or(unknownField(o), err, r.applyRule(rule, match))
 				if r.Redirect != "" {
 					r.backends = t.redirectHolder()
 				}
@@ -76,6 +68,18 @@ func (t *translator) weightedBackends(refs []gateway.HTTPBackendRef) (all []rout
 		all = append(all, found...)
 	}
 	return all, nil
+}
+
+func (r *routeRule) applyRule(rule gateway.HTTPRouteRule, match gateway.HTTPRouteMatch) error {
+	r.Timeout = cmp.Or(rule.Timeouts["backendRequest"], rule.Timeouts["request"]).Duration
+	if strings.HasPrefix(r.Host, "*") {
+		r.TLS = ingress.TLSOff
+	}
+	err := r.applyMatch(match)
+	for _, filter := range rule.Filters {
+		err = cmp.Or(err, r.applyFilter(filter))
+	}
+	return err
 }
 
 func (r *routeRule) applyMatch(m gateway.HTTPRouteMatch) error {

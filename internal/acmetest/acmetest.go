@@ -46,7 +46,7 @@ type Authority struct {
 // Start runs an authority until the test ends. Pebble's goroutine processTasks cannot be stopped.
 func Start(t testing.TB, c Config) *Authority {
 	t.Helper()
-	must(t, os.Setenv("PEBBLE_VA_NOSLEEP", "1")) // t.Setenv would rule out parallel tests
+	must(t, os.Setenv("PEBBLE_VA_NOSLEEP", "1")) //nolint:usetesting // t.Setenv would rule out parallel tests
 	log, store := slog.NewLogLogger(slog.DiscardHandler, slog.LevelInfo), db.NewMemoryStore()
 	issuer := ca.New(log, store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": {ValidityPeriod: uint64(c.Lifetime.Seconds())}})
 	validator := va.New(log, int(c.HTTPPort), 0, false, serveDNS(t, c.Lookup), store)
@@ -86,8 +86,11 @@ func serveDNS(t testing.TB, lookup func(string) []netip.Addr) (address string) {
 		}
 		_ = w.WriteMsg(reply) // pebble reports a missing reply
 	})
-	listener, done := listen(t, "127.0.0.1"), make(chan error)
-	go func() { done <- dns.ActivateAndServe(listener, nil, handler) }()
+	listener, done := listen(t, "127.0.0.1"), make(chan struct{})
+	go func() {
+		defer close(done)
+		_ = dns.ActivateAndServe(listener, nil, handler) // reports the closed listener
+	}()
 	t.Cleanup(func() {
 		must(t, listener.Close())
 		<-done

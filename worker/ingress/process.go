@@ -79,8 +79,11 @@ func (s *Supervisor) start(want spec) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	exited := make(chan error, 1)
-	go func() { exited <- cmd.Wait() }() // not awaited: the process outlives the supervisor
+	exited := make(chan struct{})
+	go func() { // not awaited: the process outlives the supervisor
+		defer close(exited)
+		_ = cmd.Wait() // ProcessState has the result
+	}()
 	defer time.AfterFunc(s.timeout, func() { _ = cmd.Process.Kill() }).Stop()
 	for {
 		p, err := dial(socket)

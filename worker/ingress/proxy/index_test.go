@@ -55,7 +55,7 @@ func TestHostAndPathConformance(t *testing.T) {
 
 // However an application reads the forwarded path, it is below the route that matched and no more specific one.
 func FuzzMatchedIsForwarded(f *testing.F) {
-	for _, seed := range strings.Fields(`/ /p/../a /p/%2e%2E/a /p/..%2fa /p/..;/a /p\..\a /p/%5c../a //a /a;x /;x/a /%2fa /a%2Fb
+	for seed := range strings.FieldsSeq(`/ /p/../a /p/%2e%2E/a /p/..%2fa /p/..;/a /p\..\a /p/%5c../a //a /a;x /;x/a /%2fa /a%2Fb
 		/;x%2Fy/a /p/x%2Fy| /a/b/.. /a/./b /%61 /p/%252e%252e/a /s/../a /s/..%3b/a /s//x /s/x;y /a# /a%00 /a%3fb`) {
 		f.Add(seed)
 	}

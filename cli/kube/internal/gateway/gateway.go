@@ -2,7 +2,11 @@
 // All other fields are unknown to the decoder, so a new one cannot be overlooked.
 package gateway
 
-import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+import (
+	"encoding/json"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
 
 // The types have the JSON keys of gateway.networking.k8s.io/v1.
 type (
@@ -11,13 +15,13 @@ type (
 		metav1.TypeMeta
 		Metadata metav1.ObjectMeta `json:"metadata"`
 		Spec     HTTPRouteSpec     `json:"spec"`
-		Status   map[string]any    `json:"status"`
+		Status   struct{}          `json:"status"`
 	}
 	// HTTPRouteSpec applies each rule to each host.
 	HTTPRouteSpec struct {
-		ParentRefs []map[string]any `json:"parentRefs"`
-		Hostnames  []string         `json:"hostnames"`
-		Rules      []HTTPRouteRule  `json:"rules"`
+		ParentRefs []ParentReference `json:"parentRefs"`
+		Hostnames  []string          `json:"hostnames"`
+		Rules      []HTTPRouteRule   `json:"rules"`
 	}
 	// HTTPRouteRule handles the requests that meet any of its matches.
 	HTTPRouteRule struct {
@@ -87,3 +91,14 @@ type (
 		ReplacePrefixMatch string `json:"replacePrefixMatch"`
 	}
 )
+
+// ParentReference is the kind of a parent, by default a gateway. Its other fields do not matter.
+type ParentReference string
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (p *ParentReference) UnmarshalJSON(data []byte) error {
+	var ref metav1.TypeMeta
+	err := json.Unmarshal(data, &ref)
+	*p = ParentReference(ref.Kind)
+	return err
+}
