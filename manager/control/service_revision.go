@@ -76,6 +76,9 @@ func revise(v *state.View, old, s *state.Service, run *runspec.Spec, back uint64
 	if same && (!state.SameJSON(s.Settings(), old.Settings()) || !state.SameJSON(s.ActiveRoutes, old.ActiveRoutes)) {
 		kept := *s // settings alone are no update: what is under way, or can be rolled back, stays so
 		kept.Service = old.Service
+		if query.UpdateFailed(old) != "" && old.PreviousSpec == nil { // an automatic rollback would count as the result of this change
+			kept.UpdateStatus = s.UpdateStatus
+		}
 		return []state.Change{state.Put(&kept)}
 	}
 	if query.Deref(old.UpdateStatus).State == swarm.UpdateStateCompleted && v.HasLevel(state.LevelAuthors) {

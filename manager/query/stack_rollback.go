@@ -8,6 +8,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/ingress"
 	"shoal/api/stackspec"
 	"shoal/raftstore/state"
 )
@@ -52,13 +53,33 @@ func contentOf(v *state.View, r *state.StackRevision) []stackspec.Service {
 			s.Mode = swarm.ServiceMode{}
 		}
 		for _, k := range []ValueKind{SecretValue, ConfigValue} {
-			k.MapReferences(&s.ServiceSpec, func(id, _ string) string {
-				if value := k.Get(v, id); value != nil && value.Spec.Data != nil {
-					return fmt.Sprintf("%x", sha256.Sum256(value.Spec.Data))
-				}
-				return id
-			})
+			k.MapReferences(&s.ServiceSpec, func(id, _ string) string { return k.digest(v, id) })
 		}
+		s.Routes = routesByContent(v, r, s)
 	}
 	return services
+}
+
+// digest identifies a value by its data, or by its ID if that is gone.
+func (k ValueKind) digest(v *state.View, id string) string {
+	if value := k.Get(v, id); value != nil && value.Spec.Data != nil {
+		return fmt.Sprintf("%x", sha256.Sum256(value.Spec.Data))
+	}
+	return id
+}
+
+// routesByContent returns the routes of s with a digest for each secret of the revision.
+func routesByContent(v *state.View, r *state.StackRevision, s *stackspec.Service) []ingress.Route {
+	labeled, _ := ingress.FromLabels(s.Labels) // invalid labels are compared as text
+	routes := slices.Concat(s.Routes, labeled)
+	for i := range routes {
+		routes[i].MapSecrets(func(name string) string {
+			at := slices.IndexFunc(r.Spec.Secrets, func(secret swarm.SecretSpec) bool { return secret.Name == name })
+			if at < 0 || at >= len(r.Secrets) {
+				return name
+			}
+			return SecretValue.digest(v, r.Secrets[at])
+		})
+	}
+	return routes
 }
