@@ -103,6 +103,23 @@ func (t *translator) ingressTLS(o *object, r *ingress.Route, entries []networkin
 	}
 }
 
+// shareTLS applies the certificate of a host to its paths in other Ingresses.
+func shareTLS(rules []routeRule) {
+	secured := map[string]ingress.Route{}
+	for _, r := range rules {
+		if r.TLS != ingress.TLSOff {
+			secured[r.Host] = r.Route
+		}
+	}
+	for i := range rules {
+		r := &rules[i]
+		if other, found := secured[r.Host]; found && r.TLS == ingress.TLSOff {
+			r.TLS, r.TLSSecret, r.KeySecret = other.TLS, other.TLSSecret, other.KeySecret
+			r.AllowHTTP = r.field.object.meta.Annotations[nginxPrefix+"ssl-redirect"] == "false"
+		}
+	}
+}
+
 func checkKeyPair(data map[string][]byte) error {
 	chain, key := data[corev1.TLSCertKey], data[corev1.TLSPrivateKeyKey]
 	if len(chain) == 0 || len(key) == 0 {

@@ -33,6 +33,9 @@ func Fit(ctx context.Context, client clusterReader, spec *stackspec.Spec, hooks 
 
 // dropForbiddenRoutes keeps the hosts that are in use, which an admin may have routed. Managers decide on those.
 func dropForbiddenRoutes(spec *stackspec.Spec, rights access.Rights, existing []ingress.RouteStatus) (warnings []string) {
+	if givesUpHost(spec, existing) { // to skip its replacement would take the site offline
+		return nil
+	}
 	forbidden := func(r ingress.Route) bool {
 		switch {
 		case !r.Optional, slices.ContainsFunc(existing, func(o ingress.RouteStatus) bool { return o.Host == r.Host }):
@@ -50,4 +53,15 @@ func dropForbiddenRoutes(spec *stackspec.Spec, rights access.Rights, existing []
 		spec.Services[i].Routes = slices.DeleteFunc(spec.Services[i].Routes, forbidden)
 	}
 	return warnings
+}
+
+func givesUpHost(spec *stackspec.Spec, existing []ingress.RouteStatus) bool {
+	services, hosts := map[string]bool{}, map[string]bool{}
+	for _, s := range spec.Services {
+		services[s.Name] = true
+		for _, r := range s.Routes {
+			hosts[r.Host] = true
+		}
+	}
+	return slices.ContainsFunc(existing, func(r ingress.RouteStatus) bool { return services[r.Service] && !hosts[r.Host] })
 }

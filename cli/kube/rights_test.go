@@ -15,6 +15,9 @@ func TestRoutesWithoutAGrantAreSkipped(t *testing.T) {
 		spec.Services[0].Routes = append(spec.Services[0].Routes, ingress.Route{Host: host, Optional: true})
 	}
 	rights := access.Rights{Role: access.Deployer, Stacks: []string{"s"}, Grants: []access.Grant{"host:granted.test"}}
+	if got := dropForbiddenRoutes(&spec, rights, []ingress.RouteStatus{{Route: ingress.Route{Host: "replaced.test"}}}); got != nil {
+		t.Errorf("routes that replace a working one were skipped: %q", got)
+	}
 	warnings := dropForbiddenRoutes(&spec, rights, []ingress.RouteStatus{{Route: ingress.Route{Host: "existing.test"}}})
 	if got := fmt.Sprint(spec.Services[0].Routes); got != "[host=granted.test,optional=true host=existing.test,optional=true]" || len(warnings) != 2 {
 		t.Errorf("got %s and %q", got, warnings)

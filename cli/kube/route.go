@@ -39,6 +39,7 @@ func (t *translator) applyRoutes() {
 	for o, v := range each[networkingv1.Ingress](t) {
 		rules = append(rules, t.ingressRules(o, &v.Spec)...)
 	}
+	shareTLS(rules)
 	for o, v := range each[gateway.HTTPRoute](t) {
 		rules = append(rules, t.httpRouteRules(o, &v.Spec)...)
 	}

@@ -82,3 +82,12 @@ func TestRoutesFitTheFeatureLevel(t *testing.T) {
 		}
 	}
 }
+
+func TestTLSAppliesToTheWholeHost(t *testing.T) {
+	second := manifest("networking.k8s.io/v1", "Ingress",
+		"spec: {rules: [{host: a.test, http: {paths: [{path: /x, backend: {service: {name: p, port: {number: 80}}}}]}}]}")
+	got := fmt.Sprint(mustTranslate(t, routedPod("")+second, Options{}).Spec.Services[0].Routes)
+	if strings.Count(got, "tls=internal") != 2 {
+		t.Errorf("got %s", got)
+	}
+}
