@@ -48,7 +48,7 @@ func (r *Route) Options() []Option {
 		repeated("set_header", "Request header to set, as NAME:VALUE; NAME: removes it", &r.SetHeaders, parseHeader),
 		repeated("response_header", "Response header to set or remove", &r.ResponseHeaders, parseHeader),
 		single("sticky", "Keep a client on one task, with a cookie", &r.Sticky, parseBool),
-		single("timeout", "Longest wait for the response header", &r.Timeout, time.ParseDuration),
+		single("timeout", "Longest wait for the response header", &r.Timeout, parseDuration),
 		single("max_body", "Largest request body", &r.MaxBody, units.RAMInBytes),
 		single("optional", "Warn and skip the route if it conflicts with the cluster", &r.Optional, parseBool),
 	}
@@ -117,6 +117,14 @@ func parseNumber[T int | uint16](text string) (T, error) {
 	return T(n), nil
 }
 
+func parseDuration(text string) (time.Duration, error) {
+	d, err := time.ParseDuration(text)
+	if err != nil {
+		return 0, errors.New("use a duration with a unit, such as 30s")
+	}
+	return d, nil
+}
+
 func parseHeader(text string) (Header, error) {
 	name, value, found := strings.Cut(text, ":")
 	if !found {
@@ -150,7 +158,7 @@ func Parse(text string) (Route, error) {
 		i := slices.IndexFunc(options, func(o Option) bool { return o.Name == name })
 		switch {
 		case i < 0:
-			return r, fmt.Errorf("unknown option %.60q: 'shoal route --help' lists them", name)
+			return r, fmt.Errorf("unknown option %.60q: 'shoal route --help' lists them; repeat a key for several values", name)
 		case seen[name] && !options[i].Repeatable:
 			return r, fmt.Errorf("%s is given twice: write a second route instead", name)
 		}

@@ -11,6 +11,8 @@ import (
 type Status struct {
 	Routes []RouteStatus
 	Nodes  []NodeStatus // the ingress nodes, while there are routes
+	// Skipped says why labels and optional routes are not in effect.
+	Skipped []string `json:",omitempty"`
 }
 
 // RouteStatus is a route with its backends and its certificate.
@@ -61,7 +63,7 @@ func (s Status) NodeProblems() (problems []string) {
 
 // Problems returns the distinct problems of the routes and the proxies.
 func (s Status) Problems() []string {
-	problems := s.NodeProblems()
+	problems := append(s.NodeProblems(), s.Skipped...)
 	for _, r := range s.Routes {
 		problems = append(problems, r.Problems...)
 	}

@@ -16,6 +16,7 @@ func TestRoutesAreLoadedAndExported(t *testing.T) {
 
 		`{host: a.test, port: 80, allow: []}`: "x-route.allow: must not be empty",
 		`{host: a.test, port: http}`:          `x-route.port: invalid value "http"`,
+		``:                                    "has no value",
 		`{host: a.test}`:                      "x-route: needs either port or redirect",
 		`"a.test:80,basic_auth=typo"`:         "undefined",
 	} {

@@ -20,7 +20,7 @@ func Routes() Table {
 		Quiet:   "{{.URL}}",
 		Headers: map[string]string{
 			"URL": "URL", "Host": "HOST", "Match": "MATCH", "Service": "SERVICE", "Target": "TARGET", "Ready": "READY",
-			"Certificate": "CERTIFICATE", "Expires": "EXPIRES", "Rate": "REQUESTS/S",
+			"Certificate": "CERTIFICATE", "Expires": "EXPIRES", "Rate": "SERVICE REQUESTS/S",
 		},
 	}
 }

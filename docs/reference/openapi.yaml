@@ -1609,6 +1609,11 @@ components:
             $ref: '#/components/schemas/ingress.RouteStatus'
           nullable: true
           type: array
+        Skipped:
+          items:
+            type: string
+          nullable: true
+          type: array
       type: object
     ingress.StoredSettings:
       properties:

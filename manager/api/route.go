@@ -33,7 +33,14 @@ func (a *API) askProxies(ctx context.Context, nodes []*state.Node, rawQuery stri
 }
 
 func (a *API) listRoutes(v *state.View, r *http.Request) (ingress.Status, error) {
-	return a.routeStatus(r.Context(), v), nil
+	status := a.routeStatus(r.Context(), v)
+	for s := range v.Services() {
+		_, skipped, _ := control.ResolveRoutes(v.Whole(), s) // after an error, the service has kept its routes
+		for _, reason := range skipped {
+			status.Skipped = append(status.Skipped, "service "+s.Spec.Name+": "+reason)
+		}
+	}
+	return status, nil
 }
 
 func (a *API) routeStatus(ctx context.Context, v *state.View) ingress.Status {

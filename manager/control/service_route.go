@@ -171,7 +171,11 @@ func checkRoutesAfter(v *state.View, secretID string, changes []state.Change) er
 			return err
 		}
 		for _, r := range s.ActiveRoutes {
-			if err := checkRouteSecrets(draft.View(), r); err != nil {
+			err := checkRouteSecrets(draft.View(), r)
+			if err != nil && r.KeySecret != "" {
+				err = fmt.Errorf("%w; to change the key, put it together with the certificate into %s, where it takes precedence", err, r.TLSSecret)
+			}
+			if err != nil {
 				return apierr.Invalid("route %s of service %s cannot use the new value: %v", r.Match(), s.Spec.Name, err)
 			}
 		}

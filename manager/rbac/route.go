@@ -29,7 +29,7 @@ func (a *admission) routes(s *state.Service) {
 		case !a.rights.MayRoute(r.Host):
 			a.refuse("a route for %s requires the grant host:%[1]s", r.Host)
 		case a.routedByAnotherStack(r.Host, s.Spec.Labels[stackspec.Label]):
-			a.refuse("the host %s belongs to another stack, and only an admin of the whole cluster may share it", r.Host)
+			a.refuse("the host %s or its wildcard belongs to another stack, and only an admin of the whole cluster may share it", r.Host)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package release_test
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -74,6 +75,9 @@ func TestRoutesFollowDeploys(t *testing.T) {
 		c.refused(shopStack, c.routed("web a.test:80", "api a.test:81"), "service shop_api has it already")
 		c.changeStack("", c.routed("web a.test:80,optional", "api a.test:81"))
 		c.equal("optional", c.routes(), "a.test=shop_api:81")
+		var status ingress.Status
+		c.ok(c.request(http.MethodGet, "/shoal/v1/routes", nil, &status))
+		c.contains(fmt.Sprint(status.Skipped), "service shop_web: route a.test is skipped")
 		c.changeStack("", c.routed("web a.test:80,optional"))
 		c.equal("no longer skipped", c.routes(), "a.test=shop_web:80")
 		d := c.routed("web a.test/admin:80,basic_auth=missing,optional")
@@ -119,5 +123,29 @@ func TestHostsAreScopedByRole(t *testing.T) {
 			s.Spec.Labels = map[string]string{stackspec.Label: "blog", ingress.Label: route}
 			c.contains(fmt.Sprint(rbac.Admit(c.store.View(), rights, []state.Change{state.Put(s)})), want)
 		}
+	})
+}
+
+func TestFailedDeployRestoresTheRoute(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		c.changeStack("", c.routed("web a.test:80"))
+		d := c.routed("web a.test:81")
+		d.Atomic, d.Spec.Services[0].TaskTemplate.ContainerSpec.Image = true, "broken"
+		d.Spec.Services[0].UpdateConfig = &swarm.UpdateConfig{FailureAction: swarm.UpdateFailureActionRollback, Order: swarm.UpdateOrderStartFirst}
+		phase := c.changeStack("", d)
+		c.equal(c.store.View().Stack("shop").Message, string(phase), string(stackspec.RolledBack))
+		c.equal("routes", c.routes(), "a.test=shop_web:80")
+	})
+}
+
+func TestRollbackRestoresTheSecretOfARoute(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		d := c.routed("web a.test:80,basic_auth=shop_users")
+		for _, user := range []string{"first", "second"} {
+			d.Spec.Secrets = chart("web:1", password("shop_users", user+":$2y$05$"+strings.Repeat("a", 53))).Spec.Secrets
+			c.changeStack("", d)
+		}
+		c.changeStack("/rollback", nil)
+		c.contains(string(c.store.View().SecretByName("shop_users").Spec.Data), "first:")
 	})
 }

@@ -10,7 +10,11 @@ import (
 )
 
 func routes(p *[]ingress.Route, scope Scope) Key {
-	t := oneOrList(p, func(r *ingress.Route) Type { return route(r, scope) })
+	t := oneOrList(p, func(r *ingress.Route) Type { return route(r, scope) }).then(func(v Value) {
+		if v.null {
+			v.Fail("has no value: write HOST:PORT, or remove the key")
+		}
+	})
 	// Neither leaves the list nil, which an update would take for no change.
 	t.Set = option.Setter(p, func(text string) ([]ingress.Route, error) {
 		r, err := ingress.Parse(text)
