@@ -198,8 +198,13 @@ model: ## look for data loss in random sequences of operations: make model SEED=
 	MODEL_SEED=$(SEED) MODEL_SEEDS=$(or $(SEEDS),100) MODEL_STEPS=$(STEPS) MODEL_SCRIPT=$(abspath $(SCRIPT)) \
 	$(TEST) -count 1 -timeout 24h -parallel 3 -v -run $(if $(SCRIPT),TestScripts,TestSeeds) $(ARGS) ./integration/model
 
-bench: build ## run the benchmarks, each beside its baseline
-	$(TEST) -run '^$$' -bench . -benchmem -timeout 30m $(ARGS) $(UNIT)
+# The baselines of the ingress proxy. Unpacking them starts no service.
+bin/proxies:
+	mkdir -p $@.tmp && cd $@.tmp && apt-get download caddy nginx && for deb in *.deb; do dpkg -x $$deb .; done
+	mkdir $@ && mv $@.tmp/usr/bin/caddy $@.tmp/usr/sbin/nginx $@ && rm -r $@.tmp
+
+bench: build bin/proxies ## run the benchmarks, each beside its baseline
+	PATH="$$PATH:$(CURDIR)/bin/proxies" $(TEST) -run '^$$' -bench . -benchmem -timeout 30m $(ARGS) $(UNIT)
 	$(BINARIES) $(TEST) -tags $(GOTAGS),docker -run '^$$' -bench . -timeout 60m $(ARGS) ./integration/...
 
 bench-release: ## compare control plane benchmarks with the last release: make bench-release N=5 RUN=ServiceCreate

@@ -130,7 +130,7 @@ func BenchmarkProxies(b *testing.B) {
 		{name: "nginx", config: nginxConfig, command: strings.Fields("nginx -p . -e stderr -c config")},
 	} {
 		if _, err := exec.LookPath(c.command[0]); err != nil {
-			fmt.Printf("skipping %s: unpack Debian's package and add its program to PATH\n", c.name)
+			fmt.Printf("skipping %s: run make bin/proxies, and add that directory to PATH\n", c.name)
 			continue
 		}
 		contenders = append(contenders, c)
