@@ -44,6 +44,20 @@ func (x *exchange) forward() {
 		BufferPool: &x.proxy.buffers, ErrorLog: x.proxy.server.ErrorLog,
 	}
 	reverse.ServeHTTP(x.w, x.in)
+	if x.uploading() {
+		closeGracefully(x.w)
+	}
+}
+
+// uploading reports whether an HTTP/1 client is still sending its request.
+func (x *exchange) uploading() bool {
+	return x.in.ProtoMajor == 1 && x.body != nil && !x.body.complete.Load()
+}
+
+// closeGracefully gives the client time to read the response before its unread upload resets the
+// connection. The only way to ask net/http for that is to exceed a body limit.
+func closeGracefully(w http.ResponseWriter) {
+	_, _ = io.Copy(io.Discard, http.MaxBytesReader(w, io.NopCloser(strings.NewReader(" ")), 0))
 }
 
 func (x *exchange) rewrite(req *httputil.ProxyRequest) {

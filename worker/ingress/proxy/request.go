@@ -182,8 +182,7 @@ func (x *exchange) finishHeader(status int, h http.Header) {
 	}
 	x.status = status
 	// To reuse an HTTP/1 connection, net/http would discard the rest of the upload, which the task may still want.
-	uploading := x.in.ProtoMajor == 1 && x.upload != nil && (x.body == nil || !x.body.complete.Load())
-	if status != http.StatusSwitchingProtocols && (uploading || x.proxy.closing.Err() != nil) {
+	if status != http.StatusSwitchingProtocols && (x.uploading() || x.proxy.closing.Err() != nil) {
 		h.Set("Connection", "close") // GOAWAY in HTTP/2
 	}
 }
