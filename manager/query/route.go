@@ -16,6 +16,7 @@ import (
 )
 
 // WantedRoutes returns the routes in the setting and the labels of s, and why other labels give none.
+// Those of the setting are returned with an error too, so that role checks always see them.
 func WantedRoutes(v *state.View, s *state.Service) (routes []ingress.Route, skipped []string, err error) {
 	if s.OneOff != nil {
 		return nil, nil, nil
@@ -27,7 +28,7 @@ func WantedRoutes(v *state.View, s *state.Service) (routes []ingress.Route, skip
 	if err != nil {
 		_, before := ingress.FromLabels(Deref(v.Service(s.ID)).Spec.Labels)
 		if before == nil {
-			return nil, nil, apierr.Invalid("%v", err)
+			return s.Routes, nil, apierr.Invalid("%v", err)
 		}
 		skipped = append(skipped, err.Error()) // an earlier release accepted it
 	}
