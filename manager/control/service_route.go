@@ -22,7 +22,6 @@ func (a *admission) activateRoutes() error {
 	switch {
 	case err == nil:
 		a.ActiveRoutes = active
-	case a.Restored: // it keeps the routes that it has
 	case len(a.Routes) > 0:
 		return apierr.At("Routes", err)
 	default:
@@ -191,10 +190,7 @@ func RouteWarnings(v *state.View, s *state.Service) []string {
 			warnings = append(warnings, pending)
 		}
 	}
-	outdated := func(n *state.Node) bool {
-		return !v.NodeGone(n.ID) && !slices.Contains(n.Capabilities, assignment.CapabilityRoutes)
-	}
-	if len(active) > 0 && slices.ContainsFunc(slices.Collect(v.Nodes()), outdated) {
+	if len(active) > 0 && len(query.NodesWithout(v, assignment.CapabilityRoutes)) > 0 {
 		warnings = append(warnings, "routes do not work on the nodes where shoal is not upgraded yet")
 	}
 	for i := range warnings {

@@ -122,6 +122,11 @@ func TestHostsAreScopedByRole(t *testing.T) {
 			s.ID, s.Spec.Name, s.Spec.TaskTemplate.ContainerSpec = "new", "blog_web", &swarm.ContainerSpec{Image: "web:1"}
 			s.Spec.Labels = map[string]string{stackspec.Label: "blog", ingress.Label: route}
 			c.contains(fmt.Sprint(rbac.Admit(c.store.View(), rights, []state.Change{state.Put(s)})), want)
+
+			setting, err := ingress.Parse(route)
+			c.ok(err)
+			s.Routes, s.Spec.Labels[ingress.Label] = []ingress.Route{setting}, "invalid"
+			c.contains(fmt.Sprint(rbac.Admit(c.store.View(), rights, []state.Change{state.Put(s)})), want)
 		}
 	})
 }
@@ -147,5 +152,16 @@ func TestRollbackRestoresTheSecretOfARoute(t *testing.T) {
 		}
 		c.changeStack("/rollback", nil)
 		c.contains(string(c.store.View().SecretByName("shop_users").Spec.Data), "first:")
+	})
+}
+
+func TestRollbackToAHostThatWasTakenIsRefused(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		c.changeStack("", c.routed("web a.test:80"))
+		c.changeStack("", c.routed("web b.test:80"))
+		other := connectedService()
+		other.Routes = []ingress.Route{{Host: "a.test", Port: 80}}
+		c.ok(c.request(http.MethodPost, "/services/create", other, nil))
+		c.refused(shopStack+"/rollback", nil, "service db has it already")
 	})
 }
