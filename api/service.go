@@ -9,6 +9,7 @@ import (
 	"shoal/api/ingress"
 	"shoal/api/jobspec"
 	"shoal/api/netpolicy"
+	"shoal/api/rollout"
 	"shoal/api/runspec"
 	"shoal/api/schedspec"
 )
@@ -47,6 +48,8 @@ type Settings struct {
 	NetworkPolicy *netpolicy.Policy `json:",omitempty" level:"3"`
 	// Routes apply besides those in labels. A stack deploy that omits them clears them.
 	Routes []ingress.Route `json:",omitzero" level:"3"`
+	// Strategy selects canary or blue-green updates, as a label can. A stack deploy that omits it clears it.
+	Strategy *rollout.Strategy `json:",omitempty" level:"3"`
 }
 
 // Dependency is a service that must have come so far before another one starts.
@@ -71,6 +74,8 @@ type Service struct {
 	swarm.Service
 	Spec         ServiceSpec
 	PreviousSpec *ServiceSpec `json:",omitempty"`
+	// Rollout is the state of the last update, if that was a canary or blue-green update.
+	Rollout *rollout.Status `json:",omitempty"`
 }
 
 // Task is Docker's task with an extended spec.

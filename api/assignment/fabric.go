@@ -123,6 +123,9 @@ type Service struct {
 	PolicyOwner string `json:"policyOwner,omitempty"`
 	// Routes lead to the Mesh addresses of its endpoints.
 	Routes []ingress.Route `json:"routes,omitempty"`
+	// CanaryWeight is the percentage of requests and new connections that goes to Candidate endpoints.
+	// If it is not 0, either group gets all of them while the other one is empty.
+	CanaryWeight int `json:"canaryWeight,omitempty"`
 }
 
 // ServiceNetwork is a service on one network.
@@ -154,6 +157,13 @@ type Endpoint struct {
 	// Serving says that it is healthy, ready and wanted: new connections may go to it.
 	// Others keep those they have.
 	Serving bool `json:"serving,omitempty"`
+	// Candidate replaces Serving for a new task of a canary or blue-green update. It gets only
+	// Service.CanaryWeight and the requests of preview routes, and nothing from earlier workers.
+	Candidate bool `json:"candidate,omitempty"`
+	// Inactive marks every task of the set that such an update keeps out of the service's names, ready or not.
+	Inactive bool `json:"inactive,omitempty"`
+	// Revision is that of a task on the mesh, by which proxies count requests.
+	Revision uint64 `json:"revision,omitempty"`
 	// Hostname is the container's, if the service sets one.
 	Hostname string `json:"hostname,omitempty"`
 	// Identity says that Hostname is a stable identity, which also resolves as HOSTNAME.SERVICE.

@@ -134,6 +134,12 @@ func (c *Client) ServiceRevisions(ctx context.Context, ref string) (api.Revision
 	return get[api.Revisions](ctx, c, objectPath("services", ref)+"/revisions")
 }
 
+// PromoteUpdate moves a canary to its next weight, or with full past all its steps. It lets a blue-green update
+// switch, together with the others of its stack.
+func (c *Client) PromoteUpdate(ctx context.Context, ref string, full bool) (api.UpdateResponse, error) {
+	return post[api.UpdateResponse](ctx, c, objectPath("services", ref)+"/promote"+params{"full": optional(full)}.encode(), struct{}{})
+}
+
 // RollbackService restores a revision, or the previous spec if to is 0.
 func (c *Client) RollbackService(ctx context.Context, ref string, to uint64) (api.UpdateResponse, error) {
 	return post[api.UpdateResponse](ctx, c, objectPath("services", ref)+"/rollback"+params{"to": optional(to)}.encode(), struct{}{})

@@ -22,6 +22,16 @@ func (c *Client) DeployStack(ctx context.Context, name string, d stackspec.Deplo
 	return post[stackspec.Plan](ctx, c, objectPath("stacks", name), d)
 }
 
+// PromoteStack is PromoteUpdate for all services of a stack. It returns the stack as the request leaves it.
+func (c *Client) PromoteStack(ctx context.Context, name string, full bool) (stackspec.Stack, error) {
+	return post[stackspec.Stack](ctx, c, objectPath("stacks", name)+"/promote"+params{"full": optional(full)}.encode(), struct{}{})
+}
+
+// AbortStack aborts the canary and blue-green updates of a stack. If the result has the phase Deploying, that deploy fails next.
+func (c *Client) AbortStack(ctx context.Context, name string) (stackspec.Stack, error) {
+	return post[stackspec.Stack](ctx, c, objectPath("stacks", name)+"/abort", struct{}{})
+}
+
 // RemoveStack starts removing a stack.
 func (c *Client) RemoveStack(ctx context.Context, name string) error {
 	return c.call(ctx, http.MethodDelete, objectPath("stacks", name), nil, nil, nil)

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/docker/go-units"
 
@@ -16,57 +15,37 @@ import (
 )
 
 // Option is a key of a route in flags, labels and compose files.
-type Option struct {
-	Name, Help string
-	Repeatable bool
-	Set        func(text string) error
-	Values     func() []string // none if it is not set
-}
+type Option = keyvalue.Option
 
 // Options returns the keys, bound to r.
 func (r *Route) Options() []Option {
 	return []Option{
-		single("host", "Domain name, `*.DOMAIN`, or `*` for all other hosts", &r.Host, verbatim),
-		single("path", "Prefix of whole path segments", &r.Path, verbatim),
-		single("exact", "Match only the path itself", &r.Exact, parseBool),
-		single("method", "Match only this method", &r.Method, verbatim),
+		keyvalue.Single("host", "Domain name, `*.DOMAIN`, or `*` for all other hosts", &r.Host, keyvalue.Verbatim),
+		keyvalue.Single("path", "Prefix of whole path segments", &r.Path, keyvalue.Verbatim),
+		keyvalue.Single("exact", "Match only the path itself", &r.Exact, parseBool),
+		keyvalue.Single("method", "Match only this method", &r.Method, keyvalue.Verbatim),
 		repeated("header", "Match only requests with NAME:VALUE", &r.Headers, parseHeader),
-		single("port", "Container port", &r.Port, parseNumber),
-		single("protocol", "Protocol of the tasks: http, h2c (for gRPC) or https", &r.Protocol, verbatim),
-		single("weight", "Share among routes with the same match", &r.Weight, parseNumber),
+		keyvalue.Single("port", "Container port", &r.Port, parseNumber),
+		keyvalue.Single("protocol", "Protocol of the tasks: http, h2c (for gRPC) or https", &r.Protocol, keyvalue.Verbatim),
+		keyvalue.Single("weight", "Share among routes with the same match", &r.Weight, parseNumber),
 		{Name: "strip", Help: "Remove the path prefix", Set: r.setStrip, Values: func() []string { return nil }},
-		single("rewrite", "Replace the path prefix", &r.Rewrite, verbatim),
-		single("redirect", "URL or path to redirect to", &r.Redirect, verbatim),
-		single("redirect_code", "Status of the redirect; the default is 308", &r.RedirectCode, parseNumber),
-		single("tls", "Certificate: auto, internal or off", &r.TLS, verbatim),
-		single("tls_secret", "Secret with your own certificate chain and key", &r.TLSSecret, verbatim),
-		single("key_secret", "Secret with the key, if it is separate", &r.KeySecret, verbatim),
-		single("allow_http", "Serve HTTP too instead of redirecting it", &r.AllowHTTP, parseBool),
-		single("plaintext", "Accept unencrypted traffic to a service on an encrypted network", &r.Plaintext, parseBool),
+		keyvalue.Single("rewrite", "Replace the path prefix", &r.Rewrite, keyvalue.Verbatim),
+		keyvalue.Single("redirect", "URL or path to redirect to", &r.Redirect, keyvalue.Verbatim),
+		keyvalue.Single("redirect_code", "Status of the redirect; the default is 308", &r.RedirectCode, parseNumber),
+		keyvalue.Single("tls", "Certificate: auto, internal or off", &r.TLS, keyvalue.Verbatim),
+		keyvalue.Single("tls_secret", "Secret with your own certificate chain and key", &r.TLSSecret, keyvalue.Verbatim),
+		keyvalue.Single("key_secret", "Secret with the key, if it is separate", &r.KeySecret, keyvalue.Verbatim),
+		keyvalue.Single("allow_http", "Serve HTTP too instead of redirecting it", &r.AllowHTTP, parseBool),
+		keyvalue.Single("plaintext", "Accept unencrypted traffic to a service on an encrypted network", &r.Plaintext, parseBool),
 		repeated("allow", "Subnets of the clients to accept", &r.Allow, netpolicy.ParseSubnet),
-		single("basic_auth", "Secret with the lines of `htpasswd -B`", &r.BasicAuth, verbatim),
+		keyvalue.Single("basic_auth", "Secret with the lines of `htpasswd -B`", &r.BasicAuth, keyvalue.Verbatim),
 		repeated("set_header", "Request header to set, as NAME:VALUE; NAME: removes it", &r.SetHeaders, parseHeader),
 		repeated("response_header", "Response header to set or remove", &r.ResponseHeaders, parseHeader),
-		single("sticky", "Keep a client on one task, with a cookie", &r.Sticky, parseBool),
-		single("timeout", "Longest wait for the response header", &r.Timeout, parseDuration),
-		single("max_body", "Largest request body", &r.MaxBody, units.RAMInBytes),
-		single("optional", "Warn and skip the route if it conflicts with the cluster", &r.Optional, parseBool),
+		keyvalue.Single("sticky", "Keep a client on one task, with a cookie", &r.Sticky, parseBool),
+		keyvalue.Single("timeout", "Longest wait for the response header", &r.Timeout, keyvalue.ParseDuration),
+		keyvalue.Single("max_body", "Largest request body", &r.MaxBody, units.RAMInBytes),
+		keyvalue.Single("optional", "Warn and skip the route if it conflicts with the cluster", &r.Optional, parseBool),
 	}
-}
-
-func single[T comparable](name, help string, p *T, parse func(string) (T, error)) Option {
-	o := Option{Name: name, Help: help}
-	o.Set = func(text string) (err error) {
-		*p, err = parse(text)
-		return err
-	}
-	o.Values = func() []string {
-		if *p == *new(T) {
-			return nil
-		}
-		return []string{fmt.Sprint(*p)}
-	}
-	return o
 }
 
 func repeated[T fmt.Stringer](name, help string, p *[]T, parse func(string) (T, error)) Option {
@@ -93,14 +72,6 @@ func (r *Route) setStrip(text string) error {
 	return err
 }
 
-// verbatim refuses "", which is usually an unset variable and must not switch off a password.
-func verbatim[T ~string](text string) (T, error) {
-	if text == "" {
-		return "", errors.New("must not be empty")
-	}
-	return T(text), nil
-}
-
 func parseBool(text string) (bool, error) {
 	on, err := strconv.ParseBool(cmp.Or(text, "true"))
 	if err != nil {
@@ -115,14 +86,6 @@ func parseNumber[T int | uint16](text string) (T, error) {
 		return 0, errors.New("use a number from 1 to 65535")
 	}
 	return T(n), nil
-}
-
-func parseDuration(text string) (time.Duration, error) {
-	d, err := time.ParseDuration(text)
-	if err != nil {
-		return 0, errors.New("use a duration with a unit, such as 30s")
-	}
-	return d, nil
 }
 
 func parseHeader(text string) (Header, error) {
@@ -152,20 +115,8 @@ func Parse(text string) (Route, error) {
 		}
 		fields = append(expandShortForm(first), fields[1:]...)
 	}
-	options, seen := r.Options(), map[string]bool{}
-	for _, field := range fields {
-		name, value := keyvalue.Cut(field)
-		i := slices.IndexFunc(options, func(o Option) bool { return o.Name == name })
-		switch {
-		case i < 0:
-			return r, fmt.Errorf("unknown option %.60q: 'shoal route --help' lists them; repeat a key for several values", name)
-		case seen[name] && !options[i].Repeatable:
-			return r, fmt.Errorf("%s is given twice: write a second route instead", name)
-		}
-		seen[name] = true
-		if err := options[i].Set(strings.TrimSpace(value)); err != nil {
-			return r, fmt.Errorf("invalid %s %.60q: %w", name, value, err)
-		}
+	if err := keyvalue.Apply(r.Options(), fields); err != nil {
+		return r, err
 	}
 	return r.Canonical()
 }

@@ -48,6 +48,8 @@ type Route struct {
 	Timeout time.Duration `json:",omitempty"`
 	MaxBody int64         `json:",omitempty"` // bytes; 0: no limit
 
+	// Preview prefers the new tasks of a blue-green update before its switch. Managers derive such routes from the strategy.
+	Preview bool `json:",omitempty"`
 	// Optional leaves the route out, with a warning, if the cluster cannot accept it. Routes from other formats have it.
 	Optional bool `json:",omitempty"`
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/rollout"
 	"shoal/api/volumespec"
 )
 
@@ -156,6 +157,8 @@ type Progress struct {
 	Message   string `json:",omitempty"` // what it waits for, or why it failed
 	Running   uint64
 	Desired   uint64
+	// Rollout is set while a canary or blue-green update runs two sets of tasks.
+	Rollout *rollout.Status `json:",omitempty"`
 }
 
 // Revision is one accepted deploy of a stack.

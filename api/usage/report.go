@@ -11,6 +11,8 @@ type Report struct {
 	// Traffic has an entry for every metered service that this node balances, also
 	// without connections. A service is left out if its connections cannot be counted.
 	Traffic []Traffic `json:"traffic,omitempty"`
+	// Requests are those of the node's proxy, about a second ago. A revision without any is left out.
+	Requests []Requests `json:"requests,omitempty"`
 }
 
 // Task is the usage of one task's container.

@@ -13,6 +13,7 @@ import (
 	"shoal/api/ingress"
 	"shoal/api/jobspec"
 	"shoal/api/netpolicy"
+	"shoal/api/rollout"
 	"shoal/api/runspec"
 	"shoal/api/schedspec"
 )
@@ -60,6 +61,9 @@ type Service struct {
 	// Routes is the setting. ActiveRoutes are those of the setting and the labels that admission has accepted.
 	Routes       []ingress.Route `json:",omitempty" level:"3"`
 	ActiveRoutes []ingress.Route `json:",omitempty" level:"3"`
+	// Strategy is the setting only. UpdateStrategy also reads the labels.
+	Strategy *rollout.Strategy `json:",omitempty" level:"3"`
+	Rollout  *rollout.Status   `json:",omitempty" level:"3"`
 }
 
 // OneOff names the replica whose volumes a one-off task uses.
@@ -206,7 +210,7 @@ func (v *View) ServicesOfStack(name string) iter.Seq[*Service] {
 // Settings returns the settings of the service. Those that are not set are nil.
 func (s *Service) Settings() api.Settings {
 	out := api.Settings{Autoscale: s.Autoscale, DependsOn: s.DependsOn, Job: s.Job, Endpoints: s.Endpoints, Scheduling: s.Scheduling}
-	out.NetworkPolicy, out.Routes = s.NetworkPolicy, s.Routes
+	out.NetworkPolicy, out.Routes, out.Strategy = s.NetworkPolicy, s.Routes, s.Strategy
 	if s.Rebalance != "" {
 		out.Rebalance = new(string(s.Rebalance))
 	}
@@ -239,6 +243,11 @@ func (s *Service) SetSettings(to api.Settings) {
 	} else if to.NetworkPolicy != nil {
 		s.NetworkPolicy = nil
 	}
+	if !to.Strategy.IsZero() {
+		s.Strategy = to.Strategy
+	} else if to.Strategy != nil {
+		s.Strategy = nil
+	}
 	if to.Routes != nil {
 		s.Routes = append([]ingress.Route(nil), to.Routes...)
 	}
@@ -258,6 +267,7 @@ func (s *Service) ReplaceSettings(to api.Settings) {
 	s.Job = nil
 	s.Endpoints = nil
 	s.Routes = nil
+	s.Strategy = nil
 	s.NetworkPolicy = nil
 	s.Scheduling = nil
 	s.SetSettings(to)

@@ -1,0 +1,100 @@
+package usage
+
+import (
+	"math"
+	"slices"
+	"time"
+)
+
+// RecentWindow is the period of Requests.Recent.
+const RecentWindow = 10 * time.Second
+
+// Requests are those that a node's proxy has sent to the tasks of one revision.
+type Requests struct {
+	ServiceID string `json:"serviceID"`
+	// Revision is 0 for the requests that wait for a task, or have found none.
+	Revision uint64 `json:"revision,omitempty"`
+	InFlight int    `json:"inFlight,omitempty"`
+	// Total only grows while the revision has tasks, unless the daemon or the proxy restarts.
+	Total  Counts `json:"total,omitzero"`
+	Recent Counts `json:"recent,omitzero"`
+}
+
+// Counts are the outcomes of requests. Copies share Latency, which only Observe changes in place.
+type Counts struct {
+	Requests uint64 `json:"requests,omitempty"`
+	// Failures are responses with a 5xx status or a gRPC server error, and requests without a response.
+	Failures uint64 `json:"failures,omitempty"`
+	// Latency is a histogram of the time to the response header. Bucket i ends at 2^(i/8) ms.
+	Latency []uint64 `json:"latency,omitempty"`
+}
+
+const (
+	bucketsPerDoubling = 8   // each is 9% wider than the one before
+	lastBucket         = 128 // has all that took more than a minute
+)
+
+func bucketOf(d time.Duration) int {
+	milliseconds := max(float64(d)/float64(time.Millisecond), 1)
+	return min(int(math.Ceil(bucketsPerDoubling*math.Log2(milliseconds))), lastBucket)
+}
+
+// Observe adds a request.
+func (c *Counts) Observe(latency time.Duration, failed bool) {
+	c.Requests++
+	if failed {
+		c.Failures++
+	}
+	i := bucketOf(latency)
+	for len(c.Latency) <= i {
+		c.Latency = append(c.Latency, 0)
+	}
+	c.Latency[i]++
+}
+
+// Plus returns the sum, with a histogram of its own.
+func (c Counts) Plus(other Counts) Counts {
+	if len(c.Latency) < len(other.Latency) {
+		c, other = other, c
+	}
+	sum := Counts{Requests: c.Requests + other.Requests, Failures: c.Failures + other.Failures, Latency: slices.Clone(c.Latency)}
+	for i, n := range other.Latency {
+		sum.Latency[i] += n
+	}
+	return sum
+}
+
+// Since returns what was added after an earlier reading, or false if the counters were reset in between.
+func (c Counts) Since(earlier Counts) (Counts, bool) {
+	if c.Requests < earlier.Requests || c.Failures < earlier.Failures || len(c.Latency) < len(earlier.Latency) {
+		return Counts{}, false
+	}
+	added := Counts{Requests: c.Requests - earlier.Requests, Failures: c.Failures - earlier.Failures, Latency: slices.Clone(c.Latency)}
+	for i, n := range earlier.Latency {
+		if added.Latency[i] < n {
+			return Counts{}, false
+		}
+		added.Latency[i] -= n
+	}
+	return added, true
+}
+
+// Slower returns how many requests are certain to have taken longer than d.
+func (c Counts) Slower(d time.Duration) (slow uint64) {
+	for _, n := range c.Latency[min(bucketOf(d)+1, len(c.Latency)):] {
+		slow += n
+	}
+	return slow
+}
+
+// P95 returns the end of the bucket with the 95th percentile, or 0 without requests.
+func (c Counts) P95() time.Duration {
+	var slower uint64
+	for i, n := range slices.Backward(c.Latency) {
+		slower += n
+		if 20*slower > c.Requests {
+			return time.Duration(math.Exp2(float64(i)/bucketsPerDoubling) * float64(time.Millisecond))
+		}
+	}
+	return 0
+}
