@@ -82,7 +82,8 @@ func (u *ServiceUpdate) accept(v *state.View, next *Proposal, old *state.Service
 		return nil, err
 	}
 	if scaled != nil && !u.FromScratch {
-		return append(history, state.Put(scaled)), nil
+		scaled.ActiveRoutes, _, err = ResolveRoutes(v, scaled)
+		return append(history, state.Put(scaled)), err
 	}
 	return append(changes, history...), nil
 }
