@@ -120,3 +120,24 @@ func (s *Status) String() string {
 	}
 	return subject + " is starting new tasks"
 }
+
+// Enter returns s at the start of a phase.
+func (s *Status) Enter(phase Phase, now time.Time) Status {
+	next := *s
+	next.Phase, next.Since, next.Paused, next.Reason = phase, now, false, ""
+	return next
+}
+
+// AtStep returns a canary at the start of a step, or promoted if there is no such step.
+func (s *Status) AtStep(step int, now time.Time) Status {
+	next, steps := s.Enter(Starting, now), s.Strategy.Canary.Steps
+	switch {
+	case step >= len(steps):
+		next.Phase, next.Weight = Promoted, 0
+	case steps[step] == Manual:
+		next.Phase, next.Step = Waiting, step
+	default:
+		next.Step = step
+	}
+	return next
+}

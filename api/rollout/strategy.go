@@ -2,6 +2,7 @@
 package rollout
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -84,6 +85,30 @@ func (s *Strategy) Name() string {
 		return "canary"
 	}
 	return "blue-green"
+}
+
+// WithDefaults returns a copy of s in which every default is set. routed says whether the service has routes.
+func (s *Strategy) WithDefaults(routed bool) Strategy {
+	if s.Canary == nil {
+		b := *s.BlueGreen
+		b.Promote, b.Retain = cmp.Or(b.Promote, PromoteAuto), cmp.Or(b.Retain, new(DefaultRetain))
+		return Strategy{BlueGreen: &b}
+	}
+	c, minRequests := *s.Canary, uint64(0)
+	if routed {
+		minRequests = DefaultMinRequests
+	}
+	c.Hold, c.MaxErrors = cmp.Or(c.Hold, DefaultHold), cmp.Or(c.MaxErrors, new(DefaultMaxErrors))
+	c.MinRequests = cmp.Or(c.MinRequests, &minRequests)
+	return Strategy{Canary: &c}
+}
+
+// Field is the path in a service spec of the field that is set.
+func (s *Strategy) Field() string {
+	if s.Canary != nil {
+		return "Strategy.Canary"
+	}
+	return "Strategy.BlueGreen"
 }
 
 // Validate checks s, which may be nil.

@@ -89,6 +89,9 @@ func operations() map[string]operation {
 		"POST /services/{id}/resume":    {id: "ServiceResume", summary: "Resume a paused update", out: api.UpdateResponse{}},
 		"POST /services/{id}/abort":     {id: "ServiceAbort", summary: "Abort an update", out: api.UpdateResponse{}},
 		"POST /services/{id}/rebalance": {id: "ServiceRebalance", summary: "Start rebalancing a service", out: api.Balance{}},
+		"POST /services/{id}/promote": {id: "ServicePromote", summary: "Promote an update", out: api.UpdateResponse{}, params: params{
+			query("full", openapi3.NewBoolSchema(), "Skip all remaining steps of a canary."),
+		}},
 		"POST /nodes/{id}/taints": {id: "NodeSetTaints", summary: "Replace the taints of a node", in: api.NodeTaints{}, params: params{
 			query("version", positive, "Version of the node that was inspected.").WithRequired(true),
 		}},
@@ -101,6 +104,10 @@ func operations() map[string]operation {
 		"POST /stacks/{name}":          {id: "StackDeploy", summary: "Deploy a stack or preview the deployment", in: stackspec.Deploy{}, out: stackspec.Plan{}},
 		"DELETE /stacks/{name}":        {id: "StackRemove", summary: "Start removing a stack", status: http.StatusAccepted},
 		"GET /stacks/{name}/revisions": {id: "StackRevisions", summary: "List the revisions of a stack, newest first", out: []stackspec.Revision{}},
+		"POST /stacks/{name}/abort":    {id: "StackAbort", summary: "Abort the updates of a stack", out: stackspec.Stack{}},
+		"POST /stacks/{name}/promote": {id: "StackPromote", summary: "Promote the updates of a stack", out: stackspec.Stack{}, params: params{
+			query("full", openapi3.NewBoolSchema(), "Skip all remaining steps of a canary."),
+		}},
 		"POST /stacks/{name}/rollback": {id: "StackRollback", summary: "Roll a stack back", out: stackspec.Plan{}, params: params{
 			to, query("plan", openapi3.NewBoolSchema(), "Preview without changing anything."),
 			query("rerun-jobs", openapi3.NewBoolSchema(), "Run the jobs that had completed for that revision."),

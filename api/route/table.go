@@ -85,6 +85,7 @@ func serviceRoutes() []Route {
 		{"POST /shoal/v1/services/{id}/pause", Leader, Update, Services, deployers()},
 		{"POST /shoal/v1/services/{id}/resume", Leader, Update, Services, deployers()},
 		{"POST /shoal/v1/services/{id}/abort", Leader, Update, Services, deployers()},
+		{"POST /shoal/v1/services/{id}/promote", Leader, Update, Services, deployers()},
 		{"POST /shoal/v1/services/{id}/rebalance", Leader, Update, Services, deployers()},
 		{"GET /shoal/v1/rebalance", Leader, List, Services, readers()},
 		{"GET /tasks", Leader, List, Tasks, readers()},
@@ -97,6 +98,8 @@ func serviceRoutes() []Route {
 		{"DELETE /shoal/v1/stacks/{name}", Leader, Delete, Stacks, deployers()},
 		{"GET /shoal/v1/stacks/{name}/revisions", Leader, Get, Stacks, readers()},
 		{"POST /shoal/v1/stacks/{name}/rollback", Leader, Update, Stacks, deployers()},
+		{"POST /shoal/v1/stacks/{name}/promote", Leader, Update, Stacks, deployers()},
+		{"POST /shoal/v1/stacks/{name}/abort", Leader, Update, Stacks, deployers()},
 	}
 }
 

@@ -80,7 +80,7 @@ func (a *API) steer(how control.Steering) handler {
 				return nil, outcome{}, err
 			}
 			for _, c := range changes {
-				if changed, ok := c.Object().(*state.Service); ok {
+				if changed, ok := c.Object().(*state.Service); ok && changed.ID == s.ID {
 					s = changed
 				}
 			}

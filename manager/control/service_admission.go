@@ -43,6 +43,7 @@ func rules() []rule {
 		{check: (*admission).checkCycle, skipOnRollback: true},
 		{check: func(a *admission) error { return apierr.At("Labels", CheckJob(a.view, a.old, &a.Service)) }, skipOnRollback: true},
 		{check: func(a *admission) error { return CheckScheduling(a.view, &a.Service, a.Run) }, skipOnRollback: true},
+		{check: (*admission).checkStrategy, skipOnRollback: true},
 	}
 }
 
@@ -65,14 +66,13 @@ func (p *Proposal) Accept(v *state.View, old *state.Service) ([]state.Change, er
 	if old == nil {
 		return FirstRevision(a.Service, a.Run, a.Now), nil
 	}
-	s := a.Service // the store must not retain the view
 	if a.Restored {
-		s.DropOrdinalSettings(a.Run)
+		a.DropOrdinalSettings(a.Run)
 	}
-	if query.IsJob(s.Spec.Mode) {
-		s.UpdateStatus, s.JobStatus = nil, nextJobStatus(v, old, &s, a.Now)
+	if query.IsJob(a.Spec.Mode) {
+		a.UpdateStatus, a.JobStatus = nil, nextJobStatus(v, old, &a.Service, a.Now)
 	}
-	return revise(v, old, &s, a.Run, a.back), nil
+	return a.revise(v, old), nil
 }
 
 func (a *admission) checkName() error {
@@ -110,5 +110,6 @@ func Warnings(v *state.View, spec *api.ServiceSpec) []string {
 // SpecWarnings names the settings of a valid spec that have no effect.
 func SpecWarnings(v *state.View, spec *api.ServiceSpec) []string {
 	return slices.Concat(validate.ServiceWarnings(&spec.ServiceSpec), validate.NetworkWarnings(spec), validate.ClusterPortWarnings(v, spec),
-		validate.EndpointWarnings(v, spec), jobWarnings(v, spec), schedulingWarnings(spec), policyWarnings(v, spec))
+		validate.EndpointWarnings(v, spec), jobWarnings(v, spec), schedulingWarnings(spec), policyWarnings(v, spec),
+		strategyWarnings(v, spec))
 }

@@ -29,6 +29,8 @@ type Proposal struct {
 	Avoid []netip.Addr
 	// Restored means that a rollback returns to a spec that was admitted before.
 	Restored bool
+	// Rolling replaces the tasks without a canary or blue-green update, as every rollback does.
+	Rolling bool
 }
 
 // toPrevious makes it a rollback to the spec before the service's own.
@@ -65,13 +67,13 @@ func (p *Proposal) restore(v *state.View, r *state.Revision, why string) {
 // To makes the proposal a rollback to the given revision.
 func (p *Proposal) To(spec swarm.ServiceSpec, auth string, number uint64, why string) {
 	p.Spec, p.RegistryAuth, p.back, p.Known = spec, auth, number, &spec
-	p.Restored = true
+	p.Restored, p.Rolling = true, true
 	p.UpdateStatus = &swarm.UpdateStatus{State: swarm.UpdateStateRollbackStarted, StartedAt: &p.Now, Message: why}
 }
 
-// revise makes the specs of s, run among them, the next revision of the service that old is; back
-// is the revision that it brings back, 0: none.
-func revise(v *state.View, old, s *state.Service, run *runspec.Spec, back uint64) []state.Change {
+// revise makes the proposal the next revision of the service that old is.
+func (p *Proposal) revise(v *state.View, old *state.Service) []state.Change {
+	s, run := new(p.Service), p.Run // a copy, because the store must not retain an admission's view
 	same := identical(old, s) && state.SameJSON(v.RunOf(old), run) && v.Revision(s.ID, s.Revision) != nil
 	if same && (!state.SameJSON(s.Settings(), old.Settings()) || !state.SameJSON(s.ActiveRoutes, old.ActiveRoutes)) {
 		kept := *s // settings alone are no update: what is under way, or can be rolled back, stays so
@@ -86,11 +88,12 @@ func revise(v *state.View, old, s *state.Service, run *runspec.Spec, back uint64
 	}
 	previous := old.Spec
 	s.PreviousSpec, s.PreviousRevision, s.UpdateResumed = &previous, old.Revision, time.Time{}
-	if same {
-		return []state.Change{state.Put(s)}
+	var revision []state.Change
+	if !same {
+		revision = append(revision, state.Put(v.Revise(s, run, p.back)))
 	}
-	revision := v.Revise(s, run, back)
-	return []state.Change{state.Put(s), state.Put(revision)}
+	p.updateRollout(v, old, s)
+	return append([]state.Change{state.Put(s)}, revision...)
 }
 
 func identical(a, b *state.Service) bool {

@@ -18,6 +18,9 @@ type Steering func(v *state.View, s *state.Service, now time.Time) ([]state.Chan
 // Pause keeps an update, or a rollback, from replacing more tasks. What is
 // being replaced comes to its end. Pausing again changes nothing.
 func Pause(v *state.View, s *state.Service, now time.Time) ([]state.Change, error) {
+	if s.Rollout.Pending() {
+		return pauseRollout(s, true, now), nil
+	}
 	if err := underway(v, s); err != nil {
 		return nil, err
 	}
@@ -39,6 +42,9 @@ func Pause(v *state.View, s *state.Service, now time.Time) ([]state.Change, erro
 // Resume lets a paused update, or rollback, go on. Tasks that had failed
 // before are forgiven. Resuming what goes on changes nothing.
 func Resume(v *state.View, s *state.Service, now time.Time) ([]state.Change, error) {
+	if s.Rollout.Pending() {
+		return pauseRollout(s, false, now), nil
+	}
 	if err := underway(v, s); err != nil {
 		return nil, err
 	}
@@ -60,6 +66,9 @@ func Resume(v *state.View, s *state.Service, now time.Time) ([]state.Change, err
 // Abort takes an update back: all tasks that it replaced are replaced again, as
 // the rollback settings say.
 func Abort(v *state.View, s *state.Service, now time.Time) ([]state.Change, error) {
+	if s.Rollout.TwoSets() {
+		return abortByUser(v, v.RolloutGroup(s), now), nil
+	}
 	if err := underway(v, s); err != nil {
 		return nil, err
 	}

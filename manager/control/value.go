@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
@@ -39,7 +40,7 @@ func PlanValueSet(k query.ValueKind, v *state.View, ref, newID string, data []by
 	}
 	set.Rolled, set.Kept = []string{}, []string{}
 	for _, s := range usersOfOlder(k, v, old.Spec.Name, set.ID) {
-		next := *s
+		next := Proposal{Service: *s, Run: v.RunOf(s), Now: time.Now().UTC()}
 		next.UpdateStatus = nil
 		// A job without a schedule has already run with its version.
 		oneOff := query.IsJob(s.Spec.Mode) && !v.JobPolicy(s).Scheduled()
@@ -48,7 +49,7 @@ func PlanValueSet(k query.ValueKind, v *state.View, ref, newID string, data []by
 			continue
 		}
 		set.Rolled = append(set.Rolled, s.Spec.Name)
-		changes = append(changes, revise(v, s, &next, v.RunOf(s), 0)...)
+		changes = append(changes, next.revise(v, s)...)
 	}
 	return changes, set, nil
 }

@@ -50,6 +50,9 @@ func DraftUndelete(v *state.View, draft *state.Draft, p *state.PersistentVolume)
 
 // acceptRollback is Accept for the rollback of a single service.
 func (p *Proposal) acceptRollback(v *state.View, old *state.Service) ([]state.Change, error) {
+	if old.Rollout.Pending() && p.back == old.PreviousRevision {
+		return abortByUser(v, v.RolloutGroup(old), p.Now), nil
+	}
 	changes, err := p.Accept(v, old)
 	if err != nil {
 		return nil, err

@@ -138,6 +138,9 @@ func serviceOf(s *state.Service) (service assignment.Service, published, ok bool
 	}
 	service = assignment.Service{ID: s.ID, Name: s.Spec.Name, Stack: s.Spec.Labels[stackLabel]}
 	service.Policy, service.Labels, service.Routes = s.NetworkPolicy, s.Peer().Labels, s.ActiveRoutes
+	if s.Rollout.Pending() {
+		service.CanaryWeight = s.Rollout.Weight
+	}
 	if s.OneOff != nil {
 		service.PolicyOwner = s.OneOff.ServiceID
 	}
@@ -213,10 +216,11 @@ func describeTask(v *state.View, t *state.Task) (e assignment.Endpoint, publishe
 		Serving: t.Status.Available() && t.Desired < taskstate.Shutdown,
 	}
 	e.Hostname, e.Identity = hostnameOf(v, t)
+	applyRole(&e, v.Service(t.ServiceID).RoleOf(t))
 	ingress := ingressOf(v)
 	for _, n := range t.Networks {
 		if n.NetworkID == ingress {
-			published = true
+			published, e.Revision = true, t.Revision
 			continue
 		}
 		if !n.NodeLocal && !superseded(v, t, n) {

@@ -56,6 +56,7 @@ func (h *hub) fabricLocked(events []state.Event) {
 			older, _ := e.Old.(*state.Service)
 			newer, _ := e.New.(*state.Service)
 			h.serviceLocked(older, newer)
+			h.rolesLocked(older, newer)
 			h.hostServiceLocked(older)
 			h.hostServiceLocked(newer)
 		case *state.Node:

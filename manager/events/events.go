@@ -311,6 +311,7 @@ func serviceChanges(attributes map[string]string, old, s *state.Service) {
 	if a, b := old.Spec.Mode.Replicated, s.Spec.Mode.Replicated; a != nil && b != nil {
 		note(attributes, "replicas", strconv.FormatUint(query.Deref(a.Replicas), 10), strconv.FormatUint(query.Deref(b.Replicas), 10))
 	}
+	note(attributes, "rollout", old.Rollout.String(), s.Rollout.String())
 	switch {
 	case s.UpdateStatus == nil:
 	case old.UpdateStatus == nil:

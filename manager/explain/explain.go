@@ -151,6 +151,7 @@ func explainService(v *state.View, s *state.Service, now time.Time) finding {
 	explainPolicy(v, s, worst == nil, &why)
 	explainAutoscaler(v, s, worst == nil, now, &why)
 	explainUpdate(v, s, worst == nil, &why)
+	explainRollout(s, worst == nil, &why)
 	explainEndpoints(v, s, &why)
 	return why
 }

@@ -19,7 +19,7 @@ func (p *planner) usedBinds(s *slot, revision uint64) (sources []string) {
 	}
 	for _, m := range r.Spec.TaskTemplate.ContainerSpec.Mounts {
 		created := slices.Contains(r.Run.Binds, runspec.Bind{Target: path.Clean(m.Target)})
-		if created && slices.ContainsFunc(s.tasks, func(t *state.Task) bool { return p.hasUsed(t, m.Source) }) {
+		if created && slices.ContainsFunc(slices.Concat(s.tasks, s.others), func(t *state.Task) bool { return p.hasUsed(t, m.Source) }) {
 			sources = append(sources, m.Source)
 		}
 	}

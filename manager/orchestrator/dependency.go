@@ -5,6 +5,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/rollout"
 	"shoal/internal/taskstate"
 	"shoal/manager/orchestrator/depend"
 	"shoal/raftstore/state"
@@ -17,8 +18,10 @@ func (p *planner) awaitDependency(s *slot, t *state.Task) Wait {
 	}
 	start := depend.Anew
 	switch {
-	case p.dirty(t):
+	case p.dirty(t), p.inOldSet(t):
 		start = depend.Again
+	case p.svc.RoleOf(t) == rollout.Candidate:
+		start = depend.Instead
 	case slices.ContainsFunc(s.tasks, func(o *state.Task) bool {
 		return wanted(o) && o.Status.State == taskstate.Running && p.dirty(o) && !p.view.NodeGone(o.NodeID)
 	}):

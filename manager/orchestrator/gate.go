@@ -107,7 +107,7 @@ func WaitOf(v *state.View, t *state.Task, now time.Time) Wait {
 		s.node = t.NodeID
 	}
 	s.tasks = slices.DeleteFunc(slices.Collect(v.TasksOfSlot(t.ServiceID, t.Slot)), func(o *state.Task) bool {
-		return !o.SameIteration(t) || s.node != "" && o.NodeID != s.node
+		return !o.SameIteration(t) || p.svc.RoleOf(o) != p.svc.RoleOf(t) || s.node != "" && o.NodeID != s.node
 	})
 	var kept Wait // why the previous task keeps running
 	if previous := p.awaitPrevious(s, t).Task; previous != nil && wanted(previous) {

@@ -100,7 +100,11 @@ func plan(v *state.View, serviceID string, born, now time.Time, newID func() str
 		p.remove(slots)
 		return p.outcome()
 	}
+	p.stopRetired(slots)
 	switch {
+	case p.svc.Rollout.TwoSets():
+		p.twoSets(slots)
+		return p.outcome()
 	case p.identity:
 		slots = p.ordinals(slots)
 	case p.svc.Spec.Mode.Replicated != nil:
@@ -117,17 +121,21 @@ func plan(v *state.View, serviceID string, born, now time.Time, newID func() str
 		return p.outcome()
 	}
 	p.measure(slots)
-	for _, s := range slots {
-		if p.full() {
-			return p.outcome()
-		}
-		p.settle(s)
-	}
+	p.settleAll(slots)
 	if !p.more {
 		p.update(slots)
 		p.startMove(slots)
 	}
 	return p.outcome()
+}
+
+func (p *planner) settleAll(slots []*slot) {
+	for _, s := range slots {
+		if p.full() {
+			return
+		}
+		p.settle(s)
+	}
 }
 
 func (p *planner) outcome() outcome {
@@ -253,12 +261,7 @@ func (p *planner) putStatus(step update.Step) {
 	s := *p.svc
 	s.UpdateStatus, p.status = step.Status, step.Status
 	if step.Rollback {
-		previous := p.view.PreviousRevision(p.svc)
-		s.Spec, s.RegistryAuth = previous.Spec, previous.RegistryAuth
-		s.PreviousSpec, s.PreviousRevision, s.UpdateResumed = nil, 0, time.Time{}
-		p.view.KeepReplicas(&s, p.svc)
-		s.DropOrdinalSettings(previous.Run)
-		p.other = append(p.other, state.Put(p.view.Revise(&s, previous.Run, previous.Number)))
+		p.other = append(p.other, state.Put(p.view.UndoUpdate(&s)))
 	}
 	p.other = append(p.other, state.Put(&s))
 }

@@ -14,6 +14,7 @@ type slot struct {
 	number int
 	node   string        // global services only
 	tasks  []*state.Task // oldest first
+	others []*state.Task // of another set of a canary or blue-green update
 	closed bool          // nothing new may be made here
 }
 

@@ -93,7 +93,7 @@ func taskMatters(v *state.View, e state.Event) bool {
 		return after.Status.State.Terminal()
 	}
 	s := v.Service(after.ServiceID)
-	return s != nil && (s.Scheduling != nil || s.UpdateStatus != nil && s.UpdateStatus.CompletedAt == nil ||
+	return s != nil && (s.Scheduling != nil || s.Rollout.TwoSets() || s.UpdateStatus != nil && s.UpdateStatus.CompletedAt == nil ||
 		update.Config(s).Order == swarm.UpdateOrderStartFirst || after.Moves != "" || giving(v, after) ||
 		!s.RebalanceAsked.IsZero() || v.RebalanceOf(s) == state.RebalanceAuto) // a move waits until all tasks run
 }

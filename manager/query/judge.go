@@ -27,9 +27,15 @@ func Judge(v *state.View, s *state.Service, now time.Time) (p stackspec.Progress
 		Spec: &s.Spec, JobStatus: s.JobStatus, UpdatedAt: s.UpdatedAt, Baseline: j.baseline(), PeersUpSince: j.peersUpSince,
 	}, j.tasks, now)
 	p = stackspec.Progress{ID: s.ID, Name: s.Spec.Name, Running: r.Running, Desired: r.Desired, Message: cmp.Or(j.updateFailure(), r.Failure)}
+	if s.Rollout.TwoSets() {
+		p.Rollout = s.Rollout
+	}
 	switch {
 	case p.Message != "":
 		p.Failed = true
+	case s.Rollout.Pending():
+		r.Desired = uint64(s.Rollout.NewTasks(s.Replicas())) //nolint:gosec // not negative
+		p.Message = rolloutProgress(s, j.progress(r))
 	case r.Converged && (converge.IsJob(&s.Spec) || !j.updating()):
 		p.Converged = true
 		if r.Recurring && !converge.Periodic(&s.Spec) {
@@ -52,7 +58,11 @@ type judge struct {
 
 // tasks converts the stored tasks of the service.
 func (j *judge) tasks(yield func(*converge.Task) bool) {
+	judged := j.service.Rollout.RoleOf(j.service.Revision)
 	for t := range j.view.TasksOfService(j.service.ID) {
+		if j.service.RoleOf(t) != judged {
+			continue
+		}
 		task := &converge.Task{
 			ID: t.ID, NodeID: t.NodeID, Slot: t.Slot, State: t.Status.State, Desired: t.Desired,
 			Err: t.Status.Err, Message: t.Status.Message, JobIteration: t.JobIteration,
@@ -78,8 +88,7 @@ func (j *judge) fresh(t *state.Task) bool {
 	}
 	same, known := j.same[t.Revision]
 	if !known {
-		r := j.view.Revision(t.ServiceID, t.Revision)
-		same = r != nil && state.CompareSpecs(&r.Spec, &j.service.Spec) != state.Differs && state.SameJSON(r.Run, j.view.RunOf(j.service))
+		same = j.view.DifferenceOf(j.service, t.Revision) != state.Differs
 		j.same[t.Revision] = same
 	}
 	return same

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"shoal/api/ingress"
+	"shoal/api/rollout"
 	"shoal/internal/apierr"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
@@ -36,7 +37,8 @@ func WantedRoutes(v *state.View, s *state.Service) (routes []ingress.Route, skip
 		translated, warnings := ingress.FromTraefik(s.Spec.Labels)
 		labeled, skipped = append(labeled, translated...), append(skipped, warnings...)
 	}
-	return slices.Concat(s.Routes, labeled), skipped, nil
+	routes, err = withPreview(v, s, slices.Concat(s.Routes, labeled))
+	return routes, skipped, err
 }
 
 // RoutesUsing yields the services whose routes use a secret. They follow its newest version.
@@ -89,13 +91,19 @@ func PendingCertificate(v *state.View, r ingress.Route) string {
 func Routes(v *state.View, reports []ingress.Report, now time.Time) []ingress.RouteStatus {
 	list := []ingress.RouteStatus{}
 	for s := range v.ServicesRouted() {
-		ready := 0
+		byRole := map[rollout.Role]int{}
 		for t := range v.TasksOfService(s.ID) {
 			if t.Status.Available() && t.Desired < taskstate.Shutdown && len(t.Status.Addrs) > 0 && !isDown(v, t.NodeID) {
-				ready++
+				byRole[s.RoleOf(t)]++
 			}
 		}
 		for _, r := range s.ActiveRoutes {
+			ready := byRole[rollout.Active]
+			if r.Preview {
+				ready = cmp.Or(byRole[rollout.Candidate], ready)
+			} else if Deref(s.Rollout).Weight > 0 {
+				ready += byRole[rollout.Candidate]
+			}
 			status := ingress.RouteStatus{Route: r, URL: routeURL(v.RouteSettings(), r), ServiceID: s.ID, Service: s.Spec.Name, Ready: ready}
 			if ready == 0 && r.Redirect == "" && !s.WakesOnConnection() {
 				status.Problems = append(status.Problems, fmt.Sprintf(`no task is ready: see "shoal why %s"`, s.Spec.Name))

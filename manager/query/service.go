@@ -10,6 +10,7 @@ import (
 	"shoal/api"
 	"shoal/api/converge"
 	"shoal/api/jobspec"
+	"shoal/api/rollout"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
@@ -51,7 +52,7 @@ func ServiceStatus(v *state.View, s *state.Service) *swarm.ServiceStatus {
 	}
 	status := &swarm.ServiceStatus{}
 	for t := range v.TasksOfService(s.ID) {
-		if t.Status.Available() && !isDown(v, t.NodeID) {
+		if t.Status.Available() && !isDown(v, t.NodeID) && s.RoleOf(t) == rollout.Active {
 			status.RunningTasks++
 		}
 		if t.Desired == taskstate.Running {
@@ -104,10 +105,10 @@ func isDown(v *state.View, nodeID string) bool {
 // WithRun adds to a service what its specs in Docker's form cannot say.
 func WithRun(v *state.View, s *state.Service, out swarm.Service) any {
 	run, previous, settings := v.RunOf(s), v.PreviousRunOf(s), s.Settings()
-	if run == nil && previous == nil && reflect.ValueOf(settings).IsZero() {
+	if run == nil && previous == nil && s.Rollout == nil && reflect.ValueOf(settings).IsZero() {
 		return &out
 	}
-	w := api.Service{Service: out, Spec: api.ServiceSpec{ServiceSpec: out.Spec, Run: run, Settings: settings}}
+	w := api.Service{Service: out, Spec: api.ServiceSpec{ServiceSpec: out.Spec, Run: run, Settings: settings}, Rollout: s.Rollout}
 	if out.PreviousSpec != nil {
 		w.PreviousSpec = &api.ServiceSpec{ServiceSpec: *out.PreviousSpec, Run: previous}
 	}

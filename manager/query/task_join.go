@@ -6,6 +6,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/rollout"
 	"shoal/internal/constraint"
 	"shoal/manager/scheduler"
 	"shoal/raftstore/state"
@@ -74,7 +75,7 @@ func (j *taskJoin) present(t *state.Task) swarm.Task {
 // asks for.
 func (j *taskJoin) UpToDate(t *state.Task) bool {
 	s := j.view.Service(t.ServiceID)
-	if s == nil {
+	if s == nil || s.RoleOf(t) != rollout.Active { // so that Docker's clients wait for the promotion
 		return false
 	}
 	if t.Revision == s.Revision || j.view.Partitioned(s, t.Slot) {

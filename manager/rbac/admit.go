@@ -256,7 +256,7 @@ func (a *admission) content(c *appspec.Content) {
 		a.subject = "service " + s.Name
 		a.name(s.Name)
 		a.containers(&s.ServiceSpec, s.Run)
-		stored := state.Service{Service: swarm.Service{Spec: s.ServiceSpec}, Autoscale: s.Autoscale, Routes: s.Routes}
+		stored := state.Service{Service: swarm.Service{Spec: s.ServiceSpec}, Autoscale: s.Autoscale, Routes: s.Routes, Strategy: s.Strategy}
 		a.routes(&stored)
 		a.autoscaler(stored.AutoscalePolicy())
 	}

@@ -82,7 +82,7 @@ func (p *Planner) checkAdopted(s *appspec.Step, stack *state.Stack) (done bool, 
 		return false, errors.New(stack.Message)
 	case stack.Phase == stackspec.Failed:
 		return false, errors.New(stack.Message)
-	case p.release.Cancelled || p.reached(s.StartedAt.Add(2*p.release.Operation.Timeout)):
+	case p.release.Cancelled || p.timedOut(s, 2*p.release.Operation.Timeout):
 		return false, p.interrupted(s, "the stack is "+string(stack.Phase))
 	}
 	return false, nil

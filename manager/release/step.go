@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/api/appspec"
+	"shoal/manager/query"
 	"shoal/manager/stack/deploy"
 	"shoal/raftstore/state"
 )
@@ -109,10 +110,19 @@ func (p *Planner) interrupted(s *appspec.Step, waitsFor string) error {
 	if p.release.Cancelled {
 		return errCancelled
 	}
-	if timeout := p.release.Operation.Timeout; p.reached(s.StartedAt.Add(timeout)) {
+	if timeout := p.release.Operation.Timeout; p.timedOut(s, timeout) {
 		return fmt.Errorf("%w after %s: %s", errTimedOut, timeout, waitsFor)
 	}
 	return nil
+}
+
+// timedOut leaves out the time that canary and blue-green updates take, for the steps that wait for them.
+func (p *Planner) timedOut(s *appspec.Step, timeout time.Duration) bool {
+	deadline := s.StartedAt.Add(timeout)
+	if s.Type == appspec.StepDeploy || s.Type == appspec.StepWait {
+		deadline = query.DeployDeadline(p.v, p.Name, s.StartedAt, deadline)
+	}
+	return !deadline.IsZero() && p.reached(deadline)
 }
 
 // recordResult stores how a step went. A hook still has to stop afterwards.

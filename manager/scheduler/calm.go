@@ -35,6 +35,8 @@ func calmOf(v *state.View, s *state.Service, now time.Time) calm {
 		return calm{held: "only replicated services are rebalanced"}
 	case s.UpdateStatus != nil && s.UpdateStatus.CompletedAt == nil:
 		return calm{held: fmt.Sprintf("its update is %s", s.UpdateStatus.State)}
+	case s.Rollout.TwoSets():
+		return calm{held: "it retains the old tasks of a blue-green update"}
 	}
 	if v.HasIdentity(s.ID, s.Revision) {
 		return calm{held: "a move would start a second task with the same identity"}

@@ -51,7 +51,8 @@ func sorted(v *state.View, stack string) []*state.Service {
 // failed and was left as it is may get over it.
 func follow(v *state.View, s *state.Stack, now time.Time, restore Restore) outcome {
 	all := query.JudgeAll(v, sorted(v, s.Name), s.Since, now)
-	late := !s.Deadline.IsZero() && !now.Before(s.Deadline)
+	deadline := query.DeployDeadline(v, s.Name, s.Since, s.Deadline)
+	late := !deadline.IsZero() && !now.Before(deadline)
 	switch {
 	case all.Pending == nil && s.Phase == stackspec.RollingBack:
 		changes, wait := surplus(v, s)
@@ -69,7 +70,7 @@ func follow(v *state.View, s *state.Stack, now time.Time, restore Restore) outco
 		return outcome{due: all.Due}
 	case !all.Failed && !late:
 		if s.Phase == stackspec.Deploying {
-			all.Due = controller.Earlier(all.Due, s.Deadline)
+			all.Due = controller.Earlier(all.Due, deadline)
 		}
 		return outcome{due: all.Due}
 	}

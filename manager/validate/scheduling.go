@@ -7,6 +7,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/rollout"
 	"shoal/api/runspec"
 	"shoal/api/schedspec"
 	"shoal/internal/apierr"
@@ -145,6 +146,13 @@ func Taints(taints []schedspec.Taint) error {
 		if slices.ContainsFunc(taints[:i], func(o schedspec.Taint) bool { return o.Key == t.Key && o.Effect == t.Effect }) {
 			return apierr.Invalid("invalid Taints[%d]: key %s has the effect %s twice; specify one value", i, t.Key, t.Effect)
 		}
+	}
+	return nil
+}
+
+func checkStrategy(s *rollout.Strategy) error {
+	if err := s.Validate(); err != nil {
+		return apierr.At(s.Field(), apierr.Invalid("invalid %s: %v", s.Field(), err))
 	}
 	return nil
 }

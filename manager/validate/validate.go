@@ -36,6 +36,7 @@ func checkWithoutRun(s *api.ServiceSpec) error {
 		apierr.At("Endpoints", validateNamedEndpoints(s.Endpoints)),
 		apierr.At("NetworkPolicy", checkNetworkPolicy(s.NetworkPolicy)),
 		apierr.At("Routes", checkRoutes(s)),
+		checkStrategy(s.Strategy),
 		apierr.At("Autoscale", autoscaleErr),
 		apierr.At("DependsOn", dependencyErr),
 	)

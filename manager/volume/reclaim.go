@@ -83,7 +83,7 @@ func scaledAway(v *state.View, p *state.PersistentVolume) bool {
 // updating reports whether the update of a service can still be rolled back, or has failed.
 func updating(s *state.Service) bool {
 	u := s.UpdateStatus
-	return u != nil && u.State != swarm.UpdateStateCompleted && u.State != swarm.UpdateStateRollbackCompleted
+	return s.Rollout.TwoSets() || u != nil && u.State != swarm.UpdateStateCompleted && u.State != swarm.UpdateStateRollbackCompleted
 }
 
 // unfinished reports whether the last operation of a release, which may be nil, is in progress or has failed.

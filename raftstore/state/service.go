@@ -111,7 +111,7 @@ func serviceKind() kindSpec[*Service] {
 			newMultiIndex(serviceVIPs),
 			newMultiIndex(serviceNetworks),
 			newMultiIndex(servicePorts),
-			newMultiIndex(func(s *Service, yield func(string)) { valueKeys(&s.Spec, yield) }),
+			newMultiIndex(serviceValues),
 			newMultiIndex(serviceDependencies),
 			newIndex(func(s *Service) (string, bool) {
 				name, ok := stackOf(&s.Spec.Annotations)

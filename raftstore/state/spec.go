@@ -4,6 +4,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/converge"
+	"shoal/api/runspec"
 	"shoal/internal/jsonequal"
 )
 
@@ -46,11 +47,15 @@ func (v *View) DifferenceOf(s *Service, revision uint64) Difference {
 	if revision == s.Revision {
 		return DiffersNot
 	}
-	r := v.Revision(s.ID, revision)
-	if r == nil || !SameJSON(r.Run, v.RunOf(s)) {
+	return v.Revision(s.ID, revision).DifferenceTo(&s.Spec, v.RunOf(s))
+}
+
+// DifferenceTo says whether tasks of r, which may be nil, serve for a spec.
+func (r *Revision) DifferenceTo(spec *swarm.ServiceSpec, run *runspec.Spec) Difference {
+	if r == nil || !SameJSON(r.Run, run) {
 		return Differs
 	}
-	return CompareSpecs(&r.Spec, &s.Spec)
+	return CompareSpecs(&r.Spec, spec)
 }
 
 // RunsOnce reports whether a task that has ended well has done all that it was

@@ -19,6 +19,7 @@ import (
 	"shoal/manager/controller"
 	"shoal/manager/cron"
 	"shoal/manager/internal/oneoff"
+	"shoal/manager/internal/promoter"
 	"shoal/manager/orchestrator"
 	"shoal/manager/reaper"
 	"shoal/manager/release"
@@ -86,6 +87,7 @@ func New(c Config, handlers api.Config) (*Leader, error) {
 		"volume-nodes":  volumes.Run,
 		"volume-ops":    operations.Run,
 		"volume-copies": operations.RunPolicies,
+		"rollouts":      promoter.Controller{Store: store, Usage: c.Usage, Log: log}.Run,
 		"autoscaler":    scaler.Run,
 		"certificates":  certificate.New(certificate.Config{Store: store, Log: log}).Run,
 	}}

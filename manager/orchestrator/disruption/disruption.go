@@ -9,6 +9,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/rollout"
 	"shoal/api/schedspec"
 	"shoal/internal/taskstate"
 	"shoal/manager/binding"
@@ -55,7 +56,7 @@ func Of(v *state.View, s *state.Service) (Status, bool) {
 		status.Expected = int(*replicated.Replicas) //nolint:gosec // the API bounds it
 	}
 	for t := range v.TasksOfService(s.ID) {
-		if t.Desired > taskstate.Complete || identity && t.Slot > status.Expected {
+		if t.Desired > taskstate.Complete || s.RoleOf(t) != rollout.Active || identity && t.Slot > status.Expected {
 			continue
 		}
 		at := slot{number: t.Slot}
@@ -100,7 +101,7 @@ func BlockingMove(v *state.View, op *state.VolumeOperation) (*state.Service, Sta
 func Blocking(v *state.View, tasks []*state.Task) (*state.Service, Status) {
 	counts := map[string]int{}
 	for _, t := range tasks {
-		if Available(v, t) {
+		if Available(v, t) && v.Service(t.ServiceID).RoleOf(t) == rollout.Active {
 			counts[t.ServiceID]++
 		}
 	}

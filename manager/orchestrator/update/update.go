@@ -13,6 +13,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/converge"
+	"shoal/api/rollout"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
@@ -276,6 +277,9 @@ func finish(s *state.Service, p progress, now time.Time) Step {
 	status.State, status.Message = swarm.UpdateStateCompleted, "update completed"
 	if rollingBack(s) {
 		status.State, status.Message = swarm.UpdateStateRollbackCompleted, "rollback completed"
+	}
+	if r := s.Rollout; r != nil && r.Phase == rollout.Aborted && status.StartedAt != nil && status.StartedAt.Equal(r.StartedAt) {
+		status.Message += ": " + r.String() // it completes before any client has seen the reason
 	}
 	status.CompletedAt = &now
 	return Step{Status: &status}

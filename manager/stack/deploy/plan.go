@@ -216,12 +216,12 @@ func (p *StackPlan) compare(n *next) (err error) {
 			return apierr.At("Mode", err)
 		}
 		spec.Name = n.old.Spec.Name // which may differ in case
-		p.inherit(&spec, &n.old.Spec)
+		p.inherit(&spec, p.inheritedFrom(n.old))
 	}
 	if err := p.resolve(&spec); err != nil {
 		return err
 	}
-	n.to = control.Proposal{Now: p.now, Known: &spec, Run: n.wanted.Run}
+	n.to = control.Proposal{Now: p.now, Known: &spec, Run: n.wanted.Run, Rolling: p.isRollback()}
 	s := &n.to.Service
 	if n.old != nil {
 		*s = *n.old

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/docker/docker/api/types/swarm"
+
 	"shoal/api/converge"
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
@@ -127,4 +129,15 @@ func (p *StackPlan) markRollback(n *next) {
 		}
 		n.to.To(n.to.Spec, n.to.RegistryAuth, number, p.why)
 	}
+}
+
+// isRollback includes the rollback of a release.
+func (p *StackPlan) isRollback() bool { return p.back != nil || p.ranBefore }
+
+// inheritedFrom lets a rollback match the old set of tasks exactly, so that it only switches the traffic.
+func (p *StackPlan) inheritedFrom(s *state.Service) *swarm.ServiceSpec {
+	if p.isRollback() && s.Rollout.TwoSets() {
+		return s.PreviousSpec
+	}
+	return &s.Spec
 }

@@ -1,0 +1,103 @@
+package promoter
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"shoal/api/usage"
+)
+
+// Evidence is a log-likelihood ratio: by the Chernoff bound, chance alone reaches x with a probability below e^-x.
+const (
+	limitEvidence = 2 * math.Ln10 // 99% confidence that a limit is exceeded
+	// worseEvidence is for the comparison with the old revision. It is higher, because the test is repeated every second.
+	worseEvidence = 10
+	// worseFactor keeps heavy traffic from making a small difference significant.
+	worseFactor = 1.5
+	// burstSamples are left out of the evidence. Requests do not fail independently: one stall of one task hits all in flight.
+	burstSamples = 2
+
+	slowShare     = 0.05 // of the requests may exceed the 95th percentile
+	latencyMargin = 50 * time.Millisecond
+)
+
+// verdict is the result of a window. The zero value is a pass.
+type verdict struct {
+	failure string // why to abort
+	doubt   string // why not to advance yet
+}
+
+func (w *window) judge() verdict {
+	errors, latency := w.judgeErrors(), w.judgeLatency()
+	v := verdict{failure: cmp.Or(errors.failure, latency.failure), doubt: cmp.Or(errors.doubt, latency.doubt)}
+	if got, want := sum(w.samples).canary.Requests, *w.status.Strategy.Canary.MinRequests; got < want {
+		v.doubt = fmt.Sprintf("only %d requests have reached it through routes, and min_requests is %d", got, want)
+	}
+	return v
+}
+
+func (w *window) judgeErrors() verdict {
+	limit, total := *w.status.Strategy.Canary.MaxErrors, sum(w.samples)
+	failed := func(c usage.Counts) ratio { return ratio{float64(c.Failures), float64(c.Requests)} }
+	text := fmt.Sprintf("%.1f%% of its %d requests failed, against %.1f%% of the old version's, and max_errors is %s",
+		100*failed(total.canary).share(), total.canary.Requests, 100*failed(total.old).share(), limit)
+	return compare(w.samples, failed, float64(limit)/100, text)
+}
+
+// judgeLatency leaves out the first quarter of the hold, in which caches and compilers warm up.
+func (w *window) judgeLatency() verdict {
+	c := w.status.Strategy.Canary
+	warm := slices.DeleteFunc(slices.Clone(w.samples), func(s sample) bool { return s.at.Before(w.status.Since.Add(c.Hold / 4)) })
+	total := sum(warm)
+	if c.MaxP95 == 0 && total.old.Requests == 0 {
+		return verdict{}
+	}
+	oldP95 := total.old.P95().Round(time.Millisecond)
+	limit := cmp.Or(c.MaxP95, 2*oldP95+latencyMargin)
+	slow := func(c usage.Counts) ratio { return ratio{float64(c.Slower(limit)), float64(c.Requests)} }
+	text := fmt.Sprintf("its p95 latency is %s, against %s of the old version, and max_p95 is %s",
+		total.canary.P95().Round(time.Millisecond), oldP95, limit)
+	return compare(warm, slow, slowShare, text)
+}
+
+// compare judges the share of the requests that count finds bad. text describes a share above the limit.
+func compare(samples []sample, count func(usage.Counts) ratio, limit float64, text string) verdict {
+	total := sum(samples)
+	if count(total.canary).share() <= limit {
+		return verdict{}
+	}
+	worstFirst := slices.SortedFunc(slices.Values(samples), func(a, b sample) int { return cmp.Compare(count(b.canary).bad, count(a.canary).bad) })
+	canary := count(sum(worstFirst[min(burstSamples, len(samples)):]).canary)
+	if canary.share() > limit && canary.evidence(limit) >= limitEvidence && canary.worseThan(count(total.old), limit) {
+		return verdict{failure: text}
+	}
+	return verdict{doubt: text}
+}
+
+// ratio counts the bad requests among all.
+type ratio struct{ bad, all float64 }
+
+func (r ratio) share() float64 { return r.bad / max(r.all, 1) }
+
+// evidence measures how badly the counts fit a true share of p.
+func (r ratio) evidence(p float64) float64 {
+	term := func(observed, expected float64) float64 {
+		if observed == 0 {
+			return 0
+		}
+		return observed * math.Log(observed/expected)
+	}
+	return term(r.bad, r.all*p) + term(r.all-r.bad, r.all*(1-p))
+}
+
+// worseThan is a one-sided G-test. The limit stands in for an old revision without requests.
+func (r ratio) worseThan(old ratio, limit float64) bool {
+	if old.all == 0 {
+		return r.evidence(limit) >= worseEvidence
+	}
+	pooled := (r.bad + old.bad) / (r.all + old.all)
+	return r.share() > worseFactor*old.share() && r.evidence(pooled)+old.evidence(pooled) >= worseEvidence
+}
