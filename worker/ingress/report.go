@@ -8,7 +8,6 @@ import (
 
 	"shoal/api/ingress"
 	"shoal/api/usage"
-	"shoal/overlay/check"
 	"shoal/worker/ingress/proxy"
 )
 
@@ -109,13 +108,4 @@ func (s *Supervisor) AddTraffic(list []usage.Traffic) []usage.Traffic {
 		}
 	}
 	return list
-}
-
-// Findings returns the problems of the proxy, and the firewall rules that it lacks.
-func (s *Supervisor) Findings(ctx context.Context) []check.Finding {
-	found := check.Inbound(ctx, "routes", portsOf(s.currentStatus().table))
-	for _, problem := range s.Report().Problems {
-		found = append(found, check.Finding{Check: "routes", Level: check.Warn, Detail: problem, Remedy: "fix it, then run shoal route ls"})
-	}
-	return found
 }
