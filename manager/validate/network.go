@@ -80,17 +80,14 @@ func validateNetworks(spec *swarm.ServiceSpec) error {
 			return apierr.Invalid("invalid %s.Target: must not be empty", field)
 		case slices.Contains(n.Aliases, ""):
 			return apierr.Invalid("invalid %s.Aliases: an alias must not be empty", field)
-		case isolated(n.Target) && len(networks) > 1:
+		case state.Isolated(n.Target) && len(networks) > 1:
 			return apierr.Invalid("invalid %s.Target: network %s cannot be combined with other networks", field, n.Target)
-		case isolated(n.Target) && state.Publishes(spec):
+		case state.Isolated(n.Target) && state.Publishes(spec):
 			return apierr.Invalid("EndpointSpec.Ports: tasks on network %s cannot publish ports on the routing mesh; remove the ports or the network", n.Target)
 		}
 	}
 	return nil
 }
-
-// isolated reports whether a container on a network can have no further interface.
-func isolated(network string) bool { return network == "host" || network == "none" }
 
 // isAlias: what containers may ask for.
 func isAlias(name string) bool {

@@ -87,7 +87,7 @@ func NetworkWarnings(spec *api.ServiceSpec) (warnings []string) {
 		warn("uses stop-first instead of start-first, because two tasks cannot use %s at once", address)
 	}
 	for _, n := range spec.TaskTemplate.Networks {
-		if isolated(n.Target) && len(bound)+len(query.Deref(spec.EndpointSpec).Ports) > 0 {
+		if state.Isolated(n.Target) && len(bound)+len(query.Deref(spec.EndpointSpec).Ports) > 0 {
 			warn("published ports have no effect on network %s", n.Target)
 		}
 		if state.Predefined(n.Target) && len(n.Aliases) > 0 {

@@ -56,5 +56,8 @@ func (v *View) NodesMeeting(texts []string) []*Node {
 // Routable reports whether tasks with this spec can join the mesh.
 func Routable(spec *swarm.ServiceSpec) bool {
 	networks := spec.TaskTemplate.Networks
-	return len(networks) == 0 || networks[0].Target != "host" && networks[0].Target != "none"
+	return len(networks) == 0 || !Isolated(networks[0].Target)
 }
+
+// Isolated reports whether a container on a network can have no further interface.
+func Isolated(network string) bool { return network == "host" || network == "none" }

@@ -3,12 +3,10 @@ package route
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/netip"
 	"reflect"
-	"strconv"
 	"strings"
 	"text/tabwriter"
 
@@ -63,8 +61,8 @@ func newSettingFlags() *settingFlags {
 	value(f, &s.ACMEEmail, text, "address", "acme-email", "Order certificates with this contact, and accept the authority's terms")
 	value(f, &s.ACMEDirectory, text, "url", "acme-directory", "Directory of the ACME authority; the default is Let's Encrypt")
 	value(f, &s.ACMERoots, readRoots, "file", "acme-ca-file", "Certificates that verify the API of a private authority")
-	value(f, &s.HTTPPort, parsePort, "port", "http-port", "Port for HTTP; the default is 80")
-	value(f, &s.HTTPSPort, parsePort, "port", "https-port", "Port for HTTPS; the default is 443")
+	value(f, &s.HTTPPort, option.PortNumber, "port", "http-port", "Port for HTTP; the default is 80")
+	value(f, &s.HTTPSPort, option.PortNumber, "port", "https-port", "Port for HTTPS; the default is 443")
 	value(f, &s.FloatingAddr, netip.ParseAddr, "ip", "floating-address", "Free IPv4 address on the hosts' LAN that one ingress node holds")
 	values(f, &s.Nodes, option.Constraint, "constraint", "Run the proxy only on these nodes")
 	values(f, &s.TrustedProxies, netpolicy.ParseSubnet, "trusted-proxy", "Subnet of load balancers that may state a client's address")
@@ -72,14 +70,6 @@ func newSettingFlags() *settingFlags {
 	f.toggle(&s.AccessLog, "access-log", "Write an access log on each ingress node")
 	f.toggle(&s.TraefikLabels, "traefik-labels", "Create routes from Traefik's labels")
 	return f
-}
-
-func parsePort(text string) (uint16, error) {
-	port, err := strconv.ParseUint(text, 10, 16)
-	if err != nil || port == 0 {
-		return 0, errors.New("must be a port from 1 to 65535")
-	}
-	return uint16(port), nil
 }
 
 func readRoots(path string) (string, error) {

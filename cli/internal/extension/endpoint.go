@@ -3,12 +3,12 @@ package extension
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/cli/option"
 	"shoal/internal/keyvalue"
 )
 
@@ -72,16 +72,8 @@ func parseEndpointPort(text string) (p api.EndpointPort, err error) {
 		p.Name, ports = name, rest
 	}
 	port, target, translated := strings.Cut(ports, ":")
-	if p.Port, err = parsePort(port); err == nil && translated {
-		p.TargetPort, err = parsePort(target)
+	if p.Port, err = option.PortNumber(port); err == nil && translated {
+		p.TargetPort, err = option.PortNumber(target)
 	}
 	return p, err
-}
-
-func parsePort(text string) (uint16, error) {
-	port, err := strconv.ParseUint(text, 10, 16)
-	if err != nil || port == 0 {
-		return 0, fmt.Errorf("invalid port %q", text)
-	}
-	return uint16(port), nil
 }

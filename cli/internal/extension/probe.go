@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"shoal/api/runspec"
+	"shoal/cli/option"
 	"shoal/internal/keyvalue"
 	"shoal/internal/shellword"
 )
@@ -82,7 +83,7 @@ func parseProbe(text string) (*runspec.Probe, error) {
 
 func parseCheck(field string) (*runspec.Probe, error) {
 	kind, value, _ := strings.Cut(field, "=")
-	port, err := parsePort(value)
+	port, err := option.PortNumber(value)
 	switch kind {
 	case "http", "https":
 		return &runspec.Probe{HTTP: &runspec.HTTPProbe{Port: port, TLS: kind == "https"}}, err
