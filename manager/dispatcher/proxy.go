@@ -98,7 +98,10 @@ func affectsProxies(e state.Event) bool {
 			return o.Routed()
 		}
 		return !reflect.DeepEqual(old.ActiveRoutes, o.ActiveRoutes)
-	case *state.Cluster, *state.Node, *state.Secret, *state.Certificate, *state.Issuer:
+	case *state.Node:
+		old, _ := e.Old.(*state.Node)
+		return old == nil || e.New == nil || old.Spec.Availability != o.Spec.Availability || !reflect.DeepEqual(old.Facts(), o.Facts())
+	case *state.Cluster, *state.Secret, *state.Certificate, *state.Issuer:
 		return true
 	}
 	return false

@@ -26,3 +26,25 @@ func TestKeysGoOnlyToIngressNodes(t *testing.T) {
 		}
 	}
 }
+
+func TestNodeEventsThatAffectProxies(t *testing.T) {
+	old := statetest.Node("n1")
+	changed := func(change func(*state.Node)) state.Event {
+		return state.Event{Old: old, New: statetest.Node("n1", change)}
+	}
+	for name, c := range map[string]struct {
+		event state.Event
+		want  bool
+	}{
+		"joined":    {state.Event{New: old}, true},
+		"removed":   {state.Event{Old: old}, true},
+		"labeled":   {changed(func(n *state.Node) { n.Spec.Labels["edge"] = "true" }), true},
+		"drained":   {changed(func(n *state.Node) { n.Spec.Availability = "drain" }), true},
+		"down":      {changed(func(n *state.Node) { n.Status.State = "down" }), false},
+		"restarted": {changed(func(n *state.Node) { n.Boot = "next" }), false},
+	} {
+		if got := affectsProxies(c.event); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
