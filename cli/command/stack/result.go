@@ -20,6 +20,9 @@ import (
 	"shoal/cli/progress"
 )
 
+// maxLines limits the ports, and the routes, that a deploy prints.
+const maxLines = 20
+
 // result is the document of a deploy or a rollback.
 type result struct {
 	stackspec.Plan
@@ -62,11 +65,13 @@ func finish(ctx context.Context, s *command.Shell, api *client.Client, w progres
 	}
 	r.Endpoints = append(r.Endpoints, found...)
 	printEndpoints(s.Out, name, found)
+	if err == nil && !s.Structured() {
+		printRoutes(ctx, s, api, name)
+	}
 	return nil
 }
 
 func printEndpoints(w io.Writer, stack string, all []endpoint) {
-	const maxLines = 20
 	for _, e := range all[:min(len(all), maxLines)] {
 		line := fmt.Sprintf("%s is reachable at %s/%s", e.Service, net.JoinHostPort(e.Host, fmt.Sprint(e.Port)), e.Protocol)
 		if e.AllNodes {

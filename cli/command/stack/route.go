@@ -1,0 +1,46 @@
+package stack
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/docker/docker/api/types/filters"
+	"github.com/docker/docker/api/types/swarm"
+
+	types "shoal/api"
+	"shoal/api/client"
+	"shoal/api/ingress"
+	"shoal/cli/command"
+)
+
+// printRoutes prints nothing after an error: the deploy has succeeded, and an older manager has no routes to list.
+func printRoutes(ctx context.Context, s *command.Shell, api *client.Client, stack string) {
+	services, _ := api.ListServices(ctx, swarm.ServiceListOptions{Filters: filters.NewArgs(filters.Arg("label", inStack(stack)))})
+	if !slices.ContainsFunc(services, mayHaveRoutes) {
+		return // listing the routes queries every ingress node
+	}
+	status, _ := api.ListRoutes(ctx)
+	var lines []string
+	for _, r := range status.Routes {
+		if slices.ContainsFunc(services, func(own types.Service) bool { return own.ID == r.ServiceID }) && r.Redirect == "" {
+			lines = append(lines, fmt.Sprintf("%s is reachable at %s\n", r.Service, r.URL))
+		}
+	}
+	slices.Sort(lines)
+	lines = slices.Compact(lines)
+	if len(lines) > maxLines {
+		lines = append(lines[:maxLines], fmt.Sprintf("%d more URLs are routed; see 'shoal route ls'\n", len(lines)-maxLines))
+	}
+	fmt.Fprint(s.Out, strings.Join(lines, ""))
+}
+
+func mayHaveRoutes(s types.Service) bool {
+	for key := range s.Spec.Labels {
+		if strings.HasPrefix(key, ingress.Label) || strings.HasPrefix(key, "traefik.") {
+			return true
+		}
+	}
+	return len(s.Spec.Routes) > 0
+}
