@@ -26,7 +26,7 @@ const (
 
 // Merge puts all answers together. It is pure.
 func Merge(asked []Asked) Diagnosis {
-	var d Diagnosis
+	d := Diagnosis{Findings: severalHolders(asked)}
 	names := map[string]string{}
 	for _, a := range asked {
 		names[a.NodeID] = a.Name
