@@ -108,3 +108,25 @@ func TestUnitWithoutPackage(t *testing.T) {
 	h.succeeds("systemctl stop shoal && echo 'group: nobodies' >>/etc/shoal/daemon.yaml")
 	h.fails(create, "the daemon exited during startup", "must be an existing group")
 }
+
+func TestProxyEndsWithItsNode(t *testing.T) {
+	tiertest.FullOnly(t)
+	t.Parallel()
+	const (
+		serves = `pgrep -f ^shoal-ingress && curl -fsS -H 'Host: web.test' http://127.0.0.1/`
+		ended  = `! pgrep -f ^shoal-ingress && ports=$(ss -Htln 'sport = 80 or sport = 443') && test -z "$ports"`
+	)
+	install := "dpkg --install " + packages(t) + "/new/*.deb"
+	l, hosts := systems(t, 1)
+	h := hosts[0]
+	h.succeeds(install + " && shoal init --advertise-addr " + l.Host(1).Addr)
+	h.succeeds("shoal service create -d --no-resolve-image --name web --route web.test:8080,tls=off web:1")
+	h.eventually(serves)
+	h.succeeds("systemctl stop shoal && " + serves + " && systemctl start shoal")
+	h.succeeds("dpkg --remove shoal")
+	h.eventually(ended)
+	h.succeeds(install + " && systemctl enable --now shoal")
+	h.eventually(serves)
+	h.succeeds("shoal leave --force")
+	h.eventually(ended)
+}

@@ -79,15 +79,20 @@ func TestUpgradeKeepsDataAndPolicies(t *testing.T) {
 }
 
 func newStatefulUpgrade(t *testing.T) *statefulUpgrade {
+	u := newLevel2Cluster(t, 3, 3)
+	return &statefulUpgrade{upgrade: u, via: u.Host(1), data: map[string]string{}}
+}
+
+func newLevel2Cluster(t *testing.T, hosts, managers int) *upgrade {
 	u := &upgrade{
 		t: t, released: buildRelease(t, level2Release), current: harness.ShoalBin(t),
 		installed: filepath.Join(t.TempDir(), "shoal"), upgraded: map[*lab.Host]bool{},
 	}
 	harness.Must(t, os.Symlink(u.released, u.installed))
-	u.Site = harness.NewSiteOf(t, lab.Config{Hosts: 3, Shoal: u.installed})
-	harness.Must(t, u.FormShoal(t.Context(), 3))
-	u.AwaitReady(t, u.Host(1), 3)
-	return &statefulUpgrade{upgrade: u, via: u.Host(1), data: map[string]string{}}
+	u.Site = harness.NewSiteOf(t, lab.Config{Hosts: hosts, Shoal: u.installed})
+	harness.Must(t, u.FormShoal(t.Context(), managers))
+	u.AwaitReady(t, u.Host(1), hosts)
+	return u
 }
 
 // run runs a command with the CLI of the same version as the manager that takes it.
