@@ -63,7 +63,7 @@ func (m *members) tasksByService() map[string][]endpointOn {
 		}
 	}
 	for _, e := range m.endpoints {
-		if list, ok := tasks[e.endpoint.ServiceID]; ok || e.endpoint.Identity {
+		if list, ok := tasks[e.endpoint.ServiceID]; !e.endpoint.Inactive && (ok || e.endpoint.Identity) {
 			tasks[e.endpoint.ServiceID] = append(list, e)
 		}
 	}

@@ -70,8 +70,8 @@ func endpointsOf(k assignment.Known, nodeID string) (local []*assignment.Endpoin
 }
 
 func byServing(a, b *assignment.Endpoint) int {
-	if a.Serving != b.Serving {
-		if b.Serving {
+	if ready(a) != ready(b) {
+		if ready(b) {
 			return -1
 		}
 		return 1
@@ -194,7 +194,9 @@ func (m *members) zone(network assignment.Network) *dns.Zone {
 	names := nameSet(z.Names)
 	z.Hostnames = nameSet{}
 	for _, e := range m.endpoints {
-		nameSet(z.Hostnames).join(e.endpoint.Hostname, e.on.Addrs)
+		if !e.endpoint.Inactive {
+			nameSet(z.Hostnames).join(e.endpoint.Hostname, e.on.Addrs)
+		}
 	}
 	m.nameContainers(names)
 	m.nameSlots(names)
@@ -204,7 +206,7 @@ func (m *members) zone(network assignment.Network) *dns.Zone {
 	m.nameServices(names)
 	for _, serving := range []bool{false, true} { // who serves has an address more than who does not
 		for _, e := range m.endpoints {
-			if e.endpoint.Serving == serving {
+			if ready(e.endpoint) == serving {
 				nameAddrs(z.Reverse, e.endpoint.Name+"."+network.Name, e.on.Addrs)
 			}
 		}
@@ -247,7 +249,7 @@ func (m *members) nameSlots(names nameSet) {
 	for _, e := range m.endpoints {
 		at := slot{e.service, e.endpoint.Slot}
 		switch {
-		case at.service == "" || at.number == 0:
+		case at.service == "" || at.number == 0 || e.endpoint.Inactive:
 		case e.endpoint.Serving:
 			serving[at] = union(serving[at], e.on.Addrs)
 		default:

@@ -57,8 +57,9 @@ type planner struct {
 	port  int
 	w     wants
 	// backends are the serving endpoints of each service, in a fixed order.
-	backends map[string][]*assignment.Endpoint
-	here     map[string]*joined // by network
+	backends   map[string][]*assignment.Endpoint
+	candidates map[string][]*assignment.Endpoint
+	here       map[string]*joined // by network
 }
 
 // joined is a network that this node is on.
@@ -77,6 +78,7 @@ func (n *joined) carries(a netip.Addr) bool {
 // be yet, for lack of a place in the mesh or of a key, is left out.
 func plan(k assignment.Known, f facts) wants {
 	p := &planner{facts: f, known: k, self: k.Peers[f.nodeID], port: cmp.Or(k.Config.Port, DefaultPort), backends: make(map[string][]*assignment.Endpoint, len(k.Services)), here: map[string]*joined{}}
+	p.candidates = map[string][]*assignment.Endpoint{}
 	p.w.filter = filter.Want{
 		MeshBridge: MeshBridge, MeshLink: MeshLink, TunnelLink: TunnelLink,
 		Port: p.port, SealedPort: SealedPort, Resolver: f.resolver, Groups: k.GatewayGroups,
@@ -136,6 +138,9 @@ func (p *planner) endpoint(e *assignment.Endpoint) {
 			backends = make([]*assignment.Endpoint, 0, usualTasks)
 		}
 		p.backends[e.ServiceID] = append(backends, e)
+	}
+	if e.Candidate {
+		p.candidates[e.ServiceID] = append(p.candidates[e.ServiceID], e)
 	}
 	w := &p.w.filter
 	known := len(w.Known)
@@ -322,46 +327,6 @@ func (p *planner) remote(n *joined, at assignment.EndpointNetwork, peer assignme
 			p.w.link.Neighbours = append(p.w.link.Neighbours, link.Neighbour{Link: n.bridge, IP: a, MAC: mac})
 		}
 	}
-}
-
-// service answers at a service's addresses and published ports.
-func (p *planner) service(s assignment.Service) {
-	backends := p.backends[s.ID]
-	demand, ports, affinity := p.demand(s), portMaps(s), hasAffinity(s)
-	for _, at := range s.Networks {
-		n, here := p.here[at.NetworkID]
-		if !here {
-			continue
-		}
-		for _, vip := range at.VIPs {
-			if !p.usable(vip) || !n.carries(vip) {
-				continue
-			}
-			p.addr(n.bridge, vip)
-			p.routeLocal(n.bridge, vip)
-			v := filter.VIP{Addr: vip, Bridge: n.bridge, Backends: make([]netip.Addr, 0, len(backends)), Ports: ports, Demand: demand, Affinity: affinity}
-			for _, e := range backends {
-				v.Backends = appendAddrs(v.Backends, e, at.NetworkID, vip)
-			}
-			p.w.filter.VIPs = append(p.w.filter.VIPs, v)
-		}
-	}
-	p.published(s.Ports, backends, demand, affinity)
-}
-
-// appendAddrs adds the addresses of e on a network that are of like's family.
-func appendAddrs(addrs []netip.Addr, e *assignment.Endpoint, networkID string, like netip.Addr) []netip.Addr {
-	for i := range e.Networks {
-		if e.Networks[i].NetworkID != networkID {
-			continue
-		}
-		for _, a := range e.Networks[i].Addrs {
-			if a.Is4() == like.Is4() {
-				addrs = append(addrs, a)
-			}
-		}
-	}
-	return addrs
 }
 
 // meshMAC is the address of a node's MeshLink, by its place in the mesh.

@@ -76,6 +76,7 @@ func (p *planner) published(ports []assignment.Port, backends []*assignment.Endp
 			for _, a := range e.Mesh {
 				if p.usable(a) {
 					v.Backends = append(v.Backends, netip.AddrPortFrom(a, target))
+					p.noteCandidate(&v.Canary, e, 1)
 				}
 			}
 		}

@@ -59,7 +59,8 @@ func sameService(a, b assignment.Service) bool {
 }
 
 func sameEndpoint(a, b assignment.Endpoint) bool {
-	return a.Serving == b.Serving && a.ContainerID == b.ContainerID && a.Name == b.Name && a.Hostname == b.Hostname &&
+	return a.Serving == b.Serving && a.Candidate == b.Candidate && a.Inactive == b.Inactive &&
+		a.ContainerID == b.ContainerID && a.Name == b.Name && a.Hostname == b.Hostname &&
 		a.Identity == b.Identity && a.Slot == b.Slot && a.ServiceID == b.ServiceID && shared(a.Networks, b.Networks)
 }
 

@@ -16,7 +16,8 @@ import (
 func (p *planner) stalePeers(endpoints []assignment.Endpoint) {
 	var local []*assignment.Endpoint
 	for i := range endpoints {
-		if e := &endpoints[i]; e.NodeID == p.nodeID && e.Serving {
+		// A node that has missed a blue-green switch still uses the retained tasks.
+		if e := &endpoints[i]; e.NodeID == p.nodeID && (ready(e) || e.Inactive && e.Since != 0) {
 			local = append(local, e)
 		}
 	}

@@ -19,7 +19,7 @@ func (p *planner) demand(s assignment.Service) filter.Demand {
 		return filter.Demand{}
 	}
 	p.w.filter.Counters = append(p.w.filter.Counters, s.ID)
-	if !s.Wake || !p.canHold || len(p.backends[s.ID]) > 0 {
+	if !s.Wake || !p.canHold || len(p.backendsOf(s)) > 0 {
 		return filter.Demand{Counter: s.ID}
 	}
 	t := &p.w.hold

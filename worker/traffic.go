@@ -26,6 +26,13 @@ func (w *Worker) Traffic() []usage.Traffic {
 	return w.plane.Traffic()
 }
 
+func (w *Worker) requests() []usage.Requests {
+	if w.ingress == nil {
+		return nil
+	}
+	return w.ingress.Requests()
+}
+
 // configure completes the networking of a task's running container. The executor
 // calls it before it reports the task as running, so no node sends to it yet.
 func (w *Worker) configure(t assignment.Task, c *engine.Container) ([]netip.Addr, error) {

@@ -14,10 +14,8 @@ type Report struct {
 	Services map[string]Traffic `json:",omitempty"` // by ID
 }
 
-// Traffic counts the requests for a service since the proxy started.
+// Traffic describes the requests that a proxy forwards to a service.
 type Traffic struct {
-	Requests uint64        `json:",omitempty"`
-	Failures uint64        `json:",omitempty"` // 5xx, or no response
 	InFlight int           `json:",omitempty"` // includes those that wait for a task
 	Rate     float64       `json:",omitempty"` // requests per second in the last few seconds
 	Idle     time.Duration `json:",omitempty"` // without a request in flight

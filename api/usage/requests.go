@@ -15,7 +15,8 @@ type Requests struct {
 	// Revision is 0 for the requests that wait for a task, or have found none.
 	Revision uint64 `json:"revision,omitempty"`
 	InFlight int    `json:"inFlight,omitempty"`
-	// Total only grows while the revision has tasks, unless the daemon or the proxy restarts.
+	// Total only grows while the revision has tasks, unless the daemon restarts,
+	// or the service has no other revision and has been idle for ten minutes.
 	Total  Counts `json:"total,omitzero"`
 	Recent Counts `json:"recent,omitzero"`
 }
@@ -37,6 +38,10 @@ const (
 func bucketOf(d time.Duration) int {
 	milliseconds := max(float64(d)/float64(time.Millisecond), 1)
 	return min(int(math.Ceil(bucketsPerDoubling*math.Log2(milliseconds))), lastBucket)
+}
+
+func bucketEnd(i int) time.Duration {
+	return time.Duration(math.Exp2(float64(i)/bucketsPerDoubling) * float64(time.Millisecond))
 }
 
 // Observe adds a request.
@@ -93,8 +98,16 @@ func (c Counts) P95() time.Duration {
 	for i, n := range slices.Backward(c.Latency) {
 		slower += n
 		if 20*slower > c.Requests {
-			return time.Duration(math.Exp2(float64(i)/bucketsPerDoubling) * float64(time.Millisecond))
+			return bucketEnd(i)
 		}
 	}
 	return 0
+}
+
+// Seconds returns the sum of all latencies, each rounded to the end of its bucket.
+func (c Counts) Seconds() (sum float64) {
+	for i, n := range c.Latency {
+		sum += float64(n) * bucketEnd(i).Seconds()
+	}
+	return sum
 }

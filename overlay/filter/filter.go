@@ -106,11 +106,11 @@ func narrow(before, after Want) (b, a Want) {
 	b, a = before, after
 	b.VIPs, a.VIPs = trim(b.VIPs, a.VIPs, func(x, y VIP) bool {
 		return x.Addr == y.Addr && x.Bridge == y.Bridge && x.Demand == y.Demand && x.Affinity == y.Affinity &&
-			slices.Equal(x.Backends, y.Backends) && slices.Equal(x.Ports, y.Ports)
+			x.Canary == y.Canary && slices.Equal(x.Backends, y.Backends) && slices.Equal(x.Ports, y.Ports)
 	})
 	b.Ports, a.Ports = trim(b.Ports, a.Ports, func(x, y Port) bool {
 		return x.Port == y.Port && x.Last == y.Last && x.Protocol == y.Protocol && x.Demand == y.Demand && x.Affinity == y.Affinity &&
-			slices.Equal(x.Backends, y.Backends)
+			x.Canary == y.Canary && slices.Equal(x.Backends, y.Backends)
 	})
 	equal := func(x, y netip.Addr) bool { return x == y }
 	if slices.EqualFunc(b.Groups, a.Groups, slices.Equal) { // groups overlap, so they cannot be trimmed

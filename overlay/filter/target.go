@@ -23,13 +23,14 @@ type target struct {
 	ports    []PortMap
 	Demand
 	affinity bool
+	canary   Canary
 	policy   Policy // if it has an address, the chain filters instead
 }
 
 func vipTarget(v VIP) target {
 	f := familyOf(v.Addr)
 	t := target{chain: "vip-" + hex.EncodeToString(v.Addr.AsSlice()), verdicts: f.vips, keys: [][]byte{v.Addr.AsSlice()}, ports: v.Ports, Demand: v.Demand}
-	t.affinity = v.Affinity
+	t.affinity, t.canary = v.Affinity, v.Canary
 	for _, b := range v.Backends {
 		t.backends = append(t.backends, netip.AddrPortFrom(b, 0))
 	}
@@ -37,7 +38,8 @@ func vipTarget(v VIP) target {
 }
 
 func portTarget(p Port) target {
-	t := target{chain: fmt.Sprintf("port-%s-%d", p.Protocol, p.Port), verdicts: mapPort, backends: p.Backends, Demand: p.Demand, affinity: p.Affinity}
+	t := target{chain: fmt.Sprintf("port-%s-%d", p.Protocol, p.Port), verdicts: mapPort, backends: p.Backends, Demand: p.Demand}
+	t.affinity, t.canary = p.Affinity, p.Canary
 	if p.Last != 0 {
 		t.chain += fmt.Sprintf("-%d", p.Last)
 	}
@@ -49,7 +51,7 @@ func portTarget(p Port) target {
 
 func (t target) equal(o target) bool {
 	return t.Demand == o.Demand && slices.Equal(t.backends, o.backends) && slices.Equal(t.ports, o.ports) &&
-		t.affinity == o.affinity && t.policy.equal(o.policy)
+		t.affinity == o.affinity && t.canary == o.canary && t.policy.equal(o.policy)
 }
 
 // targetsOf are all targets by the name of their chain.
@@ -105,27 +107,25 @@ func (b *batch) choose(t target) {
 	}
 	b.observe(c, t)
 	for _, f := range families() {
-		var list []netip.AddrPort
-		for _, x := range t.backends {
-			if x.Addr().Is4() == (f.nfproto == unix.NFPROTO_IPV4) {
-				list = append(list, x)
+		groups := t.groups(f)
+		// Mapped ports come first for all groups, so that a connection meets only one condition.
+		for _, g := range groups {
+			if len(t.ports) > 0 {
+				forward := rule(g.condition, b.mapPorts(t.ports, f.second), b.pick(f, g.backends, 0, t.affinity), dnat(f, f.second))
+				b.conn.AddRule(&nftables.Rule{Table: b.table, Chain: c, Exprs: forward})
 			}
 		}
-		if len(list) == 0 {
-			continue
-		}
-		match, second := []expr.Any(nil), uint32(0)
-		if t.verdicts == mapPort {
-			match = isFamily(f)
-		}
-		if list[0].Port() != 0 {
-			second = f.second
-		}
-		if len(t.ports) > 0 {
-			forward := rule(b.mapPorts(t.ports, f.second), b.pick(f, list, 0, t.affinity), dnat(f, f.second))
+		for _, g := range groups {
+			match, second := []expr.Any(nil), uint32(0)
+			if t.verdicts == mapPort {
+				match = isFamily(f)
+			}
+			if g.backends[0].Port() != 0 {
+				second = f.second
+			}
+			forward := rule(match, g.condition, b.pick(f, g.backends, second, t.affinity), dnat(f, second))
 			b.conn.AddRule(&nftables.Rule{Table: b.table, Chain: c, Exprs: forward})
 		}
-		b.conn.AddRule(&nftables.Rule{Table: b.table, Chain: c, Exprs: rule(match, b.pick(f, list, second, t.affinity), dnat(f, second))})
 	}
 }
 

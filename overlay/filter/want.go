@@ -88,6 +88,14 @@ type VIP struct {
 	Ports    []PortMap
 	Demand
 	Affinity bool // each client address goes to one backend
+	Canary   Canary
+}
+
+// Canary gives the last backends of a VIP or Port a fixed share of new connections.
+// In an address family in which either group is empty, the other one gets all.
+type Canary struct {
+	Backends int    // how many
+	Weight   uint32 // in percent
 }
 
 // PortMap forwards a port of a VIP to another port of its backends.
@@ -107,6 +115,7 @@ type Port struct {
 	Last uint16
 	Demand
 	Affinity bool // each client address goes to one backend
+	Canary   Canary
 }
 
 // Home is a node's address and its gateway network of the same family.

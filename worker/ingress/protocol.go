@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/api/ingress"
+	"shoal/api/usage"
 	"shoal/worker/ingress/proxy"
 )
 
@@ -21,10 +22,11 @@ type request struct {
 
 type response struct {
 	// Waiting marks a line that responds to nothing: a request waits for a sleeping service.
-	Waiting  bool           `json:",omitempty"`
-	Spec     spec           `json:",omitzero"`
-	Draining bool           `json:",omitempty"`
-	Report   ingress.Report `json:",omitzero"`
+	Waiting  bool             `json:",omitempty"`
+	Spec     spec             `json:",omitzero"`
+	Draining bool             `json:",omitempty"`
+	Report   ingress.Report   `json:",omitzero"`
+	Requests []usage.Requests `json:",omitempty"` // Total is since the last response
 }
 
 // spec is what cannot change without a new process.

@@ -56,15 +56,13 @@ func (s *Supervisor) fail(err error) {
 
 func (s *Supervisor) setTable(k assignment.Known) {
 	if !k.Ingress.Enabled {
-		s.table, s.refused, s.totals = nil, nil, nil
+		s.table, s.refused = nil, nil
+		s.requests.setServices(nil)
 		return
 	}
 	table := buildTable(k, s.cfg.NodeID)
-	totals := map[string]ingress.Traffic{}
-	for _, service := range table.Services {
-		totals[service.ID] = s.totals[service.ID]
-	}
-	s.totals, s.refused = totals, reserveHosts(table, s.cfg.DashboardHosts)
+	s.requests.setServices(table.Services)
+	s.refused = reserveHosts(table, s.cfg.DashboardHosts)
 	if !reflect.DeepEqual(table, s.table) {
 		s.table = table
 	}
@@ -83,12 +81,7 @@ func (s *Supervisor) call(ctx context.Context, p *process, r request) {
 		s.drop(ctx, p, err)
 		return
 	}
-	for id, total := range s.totals {
-		now, before := got.Report.Services[id], p.last.Report.Services[id]
-		total.Requests += now.Requests - min(before.Requests, now.Requests)
-		total.Failures += now.Failures - min(before.Failures, now.Failures)
-		s.totals[id] = total
-	}
+	s.requests.add(got.Requests, time.Now())
 	p.last = got
 }
 

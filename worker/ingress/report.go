@@ -2,7 +2,6 @@ package ingress
 
 import (
 	"context"
-	"maps"
 	"net/netip"
 	"slices"
 
@@ -18,6 +17,7 @@ type status struct {
 	allPorts bool     // it has both ports
 	problems []string
 	traffic  map[string]ingress.Traffic
+	requests []usage.Requests // of each process
 }
 
 func (s *Supervisor) publish(ctx context.Context, problems []string) {
@@ -25,6 +25,9 @@ func (s *Supervisor) publish(ctx context.Context, problems []string) {
 		return
 	}
 	next := status{table: s.table, process: s.accepting(), problems: slices.Concat(problems, s.refused), traffic: s.traffic()}
+	for _, p := range s.processes {
+		next.requests = append(next.requests, p.last.Requests...)
+	}
 	if p := next.process; p != nil {
 		next.allPorts = !slices.Contains(p.last.Spec.Ports[:], 0)
 		next.problems = append(next.problems, p.last.Report.Problems...)
@@ -48,21 +51,27 @@ func (s *Supervisor) publish(ctx context.Context, problems []string) {
 
 // traffic includes the requests of draining processes.
 func (s *Supervisor) traffic() map[string]ingress.Traffic {
-	if len(s.processes) == 0 {
+	if len(s.processes) == 0 || s.table == nil {
 		return nil
 	}
-	sums := maps.Clone(s.totals)
-	for id, sum := range sums {
-		sum.Idle = s.processes[0].last.Report.Services[id].Idle
-		for _, p := range s.processes {
-			t := p.last.Report.Services[id]
-			sum.InFlight, sum.Rate, sum.Idle = sum.InFlight+t.InFlight, sum.Rate+t.Rate, min(sum.Idle, t.Idle)
-			if !p.last.Draining {
-				sum.Unreachable = t.Unreachable
+	sums := make(map[string]ingress.Traffic, len(s.table.Services))
+	for _, p := range s.processes {
+		for id, t := range p.last.Report.Services {
+			if sum, found := sums[id]; found {
+				t.InFlight, t.Rate, t.Idle = sum.InFlight+t.InFlight, sum.Rate, min(sum.Idle, t.Idle)
 			}
+			if p.last.Draining {
+				t.Unreachable = sums[id].Unreachable
+			}
+			sums[id] = t
 		}
-		sums[id] = sum
+		for _, r := range p.last.Requests {
+			sum := sums[r.ServiceID]
+			sum.Rate += float64(r.Recent.Requests) / usage.RecentWindow.Seconds()
+			sums[r.ServiceID] = sum
+		}
 	}
+	delete(sums, "") // see reserveHosts
 	return sums
 }
 

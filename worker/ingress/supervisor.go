@@ -17,7 +17,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"shoal/api/assignment"
-	"shoal/api/ingress"
 	"shoal/internal/backoff"
 	"shoal/internal/metric"
 	"shoal/internal/wakeup"
@@ -59,6 +58,7 @@ type Supervisor struct {
 	failures prometheus.Counter
 	address  *floatingAddress
 	gate     gate
+	requests requestCounts
 	changed  chan struct{}
 	running  sync.WaitGroup
 	waking   sync.Map // by service ID
@@ -68,7 +68,6 @@ type Supervisor struct {
 	refused   []string     // problems of routes that are not in it
 	listeners listeners
 	processes []*process
-	totals    map[string]ingress.Traffic // Requests and Failures of all processes, by service ID
 	restart   backoff.Backoff
 	nextStart time.Time
 	failure   error // of the last process

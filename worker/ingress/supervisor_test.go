@@ -111,6 +111,9 @@ func TestDrainingProcessGetsTables(t *testing.T) {
 	close(n.release)
 	n.awaitExit(old)
 	n.await("both processes are counted", func() bool { return n.metric("requests_total") == 2 && n.metric("requests_in_flight") == 0 })
+	if got := n.Requests(); len(got) != 1 || got[0].Total.Requests != 2 || got[0].Total.Failures != 0 {
+		t.Errorf("requests: %+v", got)
+	}
 }
 
 func TestConnectionsQueueAfterCrash(t *testing.T) {

@@ -24,13 +24,17 @@ func buildTable(k assignment.Known, nodeID string) *proxy.Table {
 	tasks := map[string][]proxy.Task{}
 	for _, e := range k.Endpoints {
 		if i := slices.IndexFunc(e.Mesh, netip.Addr.Is4); i >= 0 && len(k.Services[e.ServiceID].Routes) > 0 {
-			tasks[e.ServiceID] = append(tasks[e.ServiceID], proxy.Task{ID: e.ID, Addr: e.Mesh[i], Serving: e.Serving})
+			tasks[e.ServiceID] = append(tasks[e.ServiceID], proxy.Task{
+				ID: e.ID, Addr: e.Mesh[i], Serving: e.Serving, Candidate: e.Candidate, Revision: e.Revision,
+			})
 		}
 	}
 	for _, s := range k.Services {
 		if len(s.Routes) > 0 {
 			slices.SortFunc(tasks[s.ID], func(a, b proxy.Task) int { return cmp.Compare(a.ID, b.ID) })
-			t.Services = append(t.Services, proxy.Service{ID: s.ID, Name: s.Name, Routes: s.Routes, Wake: s.Wake, Tasks: tasks[s.ID]})
+			t.Services = append(t.Services, proxy.Service{
+				ID: s.ID, Name: s.Name, Routes: s.Routes, Wake: s.Wake, Tasks: tasks[s.ID], CanaryWeight: s.CanaryWeight,
+			})
 		}
 	}
 	slices.SortFunc(t.Services, func(a, b proxy.Service) int { return cmp.Compare(a.ID, b.ID) })

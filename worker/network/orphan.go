@@ -34,7 +34,7 @@ func (n *Network) noteOrphansLocked(before assignment.Known) {
 		e, had := before.Endpoints[id]
 		_, has := n.known.Endpoints[id]
 		if had && !has && before.Services[cmp.Or(before.Services[e.ServiceID].PolicyOwner, e.ServiceID)].Policy != nil {
-			e.Serving = false
+			e.Serving, e.Candidate = false, false
 			n.orphans[id] = e
 		}
 	}

@@ -49,6 +49,8 @@ type Config struct {
 	Running func() []Container
 	// Traffic returns the connection counts for reports. Optional.
 	Traffic func() []usage.Traffic
+	// Requests returns the request counts for reports. Optional.
+	Requests func() []usage.Requests
 	// Root contains proc and sys. If it is empty, the engine is read at the full rate
 	// instead, which suits a fake engine.
 	Root string
@@ -179,6 +181,9 @@ func (s *Sampler) Report() usage.Report {
 	report := usage.Report{Tasks: s.store.current(time.Now())}
 	if s.cfg.Traffic != nil {
 		report.Traffic = s.cfg.Traffic()
+	}
+	if s.cfg.Requests != nil {
+		report.Requests = s.cfg.Requests()
 	}
 	return report
 }

@@ -36,8 +36,10 @@ type backend struct {
 	addedAt      time.Time
 	lifetime     context.Context
 	cancel       context.CancelFunc
-	serving      atomic.Bool
-	active       atomic.Int32 // requests
+	revision     atomic.Uint64
+	serving      atomic.Bool               // also as a candidate
+	connectedAt  atomic.Pointer[time.Time] // for the first time
+	active       atomic.Int32              // requests
 
 	// Guarded by pool.mu.
 	ejectedUntil map[uint16]time.Time // by port
@@ -65,6 +67,14 @@ func newBackend(task Task, source netip.Addr) *backend {
 func (b *backend) ejected(port uint16, now time.Time) bool {
 	until, found := b.ejectedUntil[port]
 	return found && now.Before(until)
+}
+
+// latency leaves out the wait for the first connection, which the task's node holds until the task listens.
+func (b *backend) latency(sentAt time.Time) time.Duration {
+	if at := b.connectedAt.Load(); at != nil && at.After(sentAt) {
+		sentAt = *at
+	}
+	return time.Since(sentAt)
 }
 
 func (b *backend) transport(key transportKey) *http.Transport {
@@ -110,6 +120,8 @@ func (b *backend) remove() {
 // dialError means that the task has received nothing.
 type dialError struct{ error }
 
+func (e dialError) Unwrap() error { return e.error }
+
 func (b *backend) dial(_ context.Context, network, address string) (net.Conn, error) {
 	dialer := net.Dialer{Timeout: dialTimeout}
 	if b.source.IsValid() {
@@ -122,6 +134,9 @@ func (b *backend) dial(_ context.Context, network, address string) (net.Conn, er
 	if !b.serving.Load() {
 		conn.Close()
 		return nil, dialError{errWithdrawn}
+	}
+	if b.connectedAt.Load() == nil {
+		b.connectedAt.Store(new(time.Now()))
 	}
 	open, cancel := context.WithCancel(b.lifetime)
 	context.AfterFunc(open, func() { conn.Close() })

@@ -19,8 +19,9 @@ import (
 )
 
 const (
-	maxAttempts = 8 // tasks that one request tries to connect to
-	maxSends    = 3 // tasks that receive it; the request may be what crashes them
+	maxAttempts = 8  // tasks that one request tries to connect to
+	maxSends    = 3  // tasks that receive it; the request may be what crashes them
+	maxPicks    = 64 // includes withdrawn tasks, which count toward neither limit
 	maxHeld     = 1024
 	maxHoldTime = time.Minute
 	holdPoll    = 100 * time.Millisecond
@@ -34,6 +35,9 @@ func (x *exchange) forward() {
 	x.index = nil
 	x.route.pool.addInFlight(1)
 	defer func() {
+		if x.grpc != nil {
+			x.countCall()
+		}
 		if x.backend != nil {
 			x.backend.active.Add(-1)
 		}
@@ -123,8 +127,15 @@ func (x *exchange) setForwarded(h http.Header) {
 	h["X-Forwarded-Port"] = []string{cmp.Or(h.Get("X-Forwarded-Port"), (&url.URL{Host: host}).Port(), port)}
 }
 
-// RoundTrip sends the request to a task, and holds it while the service wakes.
+// RoundTrip sends the request and counts its outcome.
 func (x *exchange) RoundTrip(out *http.Request) (*http.Response, error) {
+	res, err := x.send(out)
+	x.count(res)
+	return res, err
+}
+
+// send sends the request to a task, and holds it while the service wakes.
+func (x *exchange) send(out *http.Request) (*http.Response, error) {
 	tasks, holdTime := x.route.pool, min(cmp.Or(x.route.Timeout, maxHoldTime), maxHoldTime)
 	for held := false; ; held = true {
 		res, sends, err := x.tryTasks(out)
@@ -141,6 +152,7 @@ func (x *exchange) RoundTrip(out *http.Request) (*http.Response, error) {
 		if wake && x.proxy.wake != nil {
 			x.proxy.wake(tasks.id)
 		}
+		x.failed = nil // the tasks are starting
 		err = backoff.Pause(out.Context(), holdPoll)
 		tasks.release()
 		if err != nil {
@@ -154,36 +166,49 @@ func (x *exchange) tryTasks(out *http.Request) (res *http.Response, sends int, e
 	r := x.route
 	key := transportKey{protocol: r.Protocol, timeout: r.Timeout, upgrade: len(out.Header["Upgrade"]) > 0}
 	var tried []*backend
-	for len(tried) < maxAttempts && sends < maxSends {
-		b := r.pool.pick(r.Port, r.cookie(x.in), tried, time.Now())
+	c := r.choice(x.in)
+	for picks := 0; picks < maxPicks && len(tried) < maxAttempts && sends < maxSends; picks++ {
+		b := r.pool.pick(c, tried, time.Now())
 		if b == nil {
 			break
 		}
-		out.URL.Host = netip.AddrPortFrom(b.addr, r.Port).String()
-		if x.upload != nil {
-			x.body = &requestBody{reader: x.upload, in: x.in}
-			out.Body = x.body
-		}
-		res, err = b.transport(key).RoundTrip(out)
+		res, err = x.try(b, key, out)
 		if err == nil {
-			x.backend = b
-			r.pool.reached(b, r.Port)
 			return res, sends + 1, nil
 		}
-		b.active.Add(-1)
+		attempt := x.noteFailure(b, err)
 		switch {
-		case errors.As(err, new(dialError)):
-			if b.serving.Load() {
-				r.pool.eject(b, r.Port, err, time.Now())
-			}
-		case repeatable(out) && !os.IsTimeout(err):
-			sends++
-		default:
+		case attempt.sent && (!repeatable(out) || os.IsTimeout(err)):
 			return nil, sends + 1, err
+		case attempt.withdrawn: // it may be picked again if the switch is reversed
+		case attempt.sent:
+			tried, sends = append(tried, b), sends+1
+		default:
+			tried = append(tried, b)
+			r.pool.eject(b, r.Port, err, time.Now())
 		}
-		tried, out = append(tried, b), out.Clone(out.Context()) // the transport may still read the old one
+		tried = slices.DeleteFunc(tried, func(b *backend) bool { return !b.serving.Load() })
+		out = out.Clone(out.Context()) // the transport may still read the old one
 	}
 	return nil, sends, cmp.Or(err, errNoTask)
+}
+
+func (x *exchange) try(b *backend, key transportKey, out *http.Request) (*http.Response, error) {
+	out.URL.Host = netip.AddrPortFrom(b.addr, x.route.Port).String()
+	if x.upload != nil {
+		x.body = &requestBody{reader: x.upload, in: x.in}
+		out.Body = x.body
+	}
+	sentAt := time.Now()
+	res, err := b.transport(key).RoundTrip(out)
+	x.latency = b.latency(sentAt)
+	if err != nil {
+		b.active.Add(-1)
+		return nil, err
+	}
+	x.backend = b
+	x.route.pool.reached(b, x.route.Port)
+	return res, nil
 }
 
 func repeatable(req *http.Request) bool {

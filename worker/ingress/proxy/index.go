@@ -128,7 +128,7 @@ func (r *route) byWeight(req *http.Request) *route {
 	}
 	chosen, total := r, 0
 	for _, candidate := range append([]*route{r}, r.shared...) {
-		available, pinned := candidate.pool.available(candidate.cookie(req))
+		available, pinned := candidate.pool.available(candidate.choice(req))
 		if pinned {
 			return candidate
 		}
@@ -140,6 +140,10 @@ func (r *route) byWeight(req *http.Request) *route {
 		}
 	}
 	return chosen
+}
+
+func (r *route) choice(req *http.Request) choice {
+	return choice{port: r.Port, cookie: r.cookie(req), preview: r.Preview, draw: rand.N(100)}
 }
 
 // cookie returns the value of the sticky cookie, or "".

@@ -13,27 +13,26 @@ import (
 	"shoal/api/ingress"
 )
 
-const (
-	ejectionTime = 10 * time.Second
-	rateSeconds  = 5
-)
+const ejectionTime = 10 * time.Second
 
 // pool has the tasks of a service, and counts its traffic.
 type pool struct {
 	id, cookieName string
 
-	mu       sync.Mutex
-	tasks    []Task
-	source   netip.Addr
-	backends map[string]*backend // by task ID
-	serving  []*backend
-	wake     bool
-	wokenAt  time.Time
-	held     int // requests
+	mu         sync.Mutex
+	tasks      []Task
+	source     netip.Addr
+	backends   map[string]*backend // by task ID
+	serving    []*backend
+	candidates []*backend
+	weight     int // of the candidates, in percent
+	wake       bool
+	wokenAt    time.Time
+	held       int // requests
 
 	traffic   ingress.Traffic
 	idleSince time.Time
-	recent    [rateSeconds + 1]struct{ second, requests uint32 }
+	counters  map[uint64]*counter // by revision; only those with something to report
 }
 
 func newPool(id string) *pool {
@@ -49,7 +48,7 @@ func opaque(id string) string {
 func (p *pool) set(s Service, source netip.Addr) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.wake = s.Wake
+	p.wake, p.weight = s.Wake, s.CanaryWeight
 	maps.DeleteFunc(p.traffic.Unreachable, func(port uint16, _ string) bool {
 		return len(s.Tasks) == 0 || !slices.ContainsFunc(s.Routes, func(r ingress.Route) bool { return r.Port == port })
 	})
@@ -57,17 +56,20 @@ func (p *pool) set(s Service, source netip.Addr) {
 		return
 	}
 	old := p.backends
-	p.tasks, p.source, p.serving, p.backends = s.Tasks, source, nil, make(map[string]*backend, len(s.Tasks))
+	p.tasks, p.source, p.serving, p.candidates, p.backends = s.Tasks, source, nil, nil, make(map[string]*backend, len(s.Tasks))
 	for _, task := range s.Tasks {
 		b := old[task.ID]
 		if b == nil || b.addr != task.Addr || b.source != source {
 			b = newBackend(task, source)
 		}
 		p.backends[task.ID] = b
-		wasServing := b.serving.Swap(task.Serving)
+		b.revision.Store(task.Revision)
+		wasServing := b.serving.Swap(task.Serving || task.Candidate)
 		switch {
 		case task.Serving:
 			p.serving = append(p.serving, b)
+		case task.Candidate:
+			p.candidates = append(p.candidates, b)
 		case wasServing:
 			b.closeIdle()
 		}
@@ -81,11 +83,33 @@ func (p *pool) set(s Service, source netip.Addr) {
 
 func (p *pool) close() { p.set(Service{}, netip.Addr{}) }
 
-// available reports whether the service can respond, and whether cookie names one of its serving tasks.
-func (p *pool) available(cookie string) (available, pinned bool) {
+// choice is what decides the task of a request.
+type choice struct {
+	port    uint16
+	cookie  string
+	preview bool
+	draw    int // 0 to 99; below the weight, the request is for a candidate
+}
+
+// groupsLocked returns the tasks that a request is for, and those that may stand in for them.
+func (p *pool) groupsLocked(c choice) (preferred, fallback []*backend) {
+	switch {
+	case c.preview && len(p.candidates) > 0:
+		return p.candidates, nil
+	case p.weight == 0:
+		return p.serving, nil
+	case withCookie(p.candidates, c.cookie) != nil, c.draw < p.weight && withCookie(p.serving, c.cookie) == nil:
+		return p.candidates, p.serving
+	}
+	return p.serving, p.candidates
+}
+
+// available reports whether the service can respond, and whether the cookie names a task that may.
+func (p *pool) available(c choice) (available, pinned bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.wake || len(p.serving) > 0, withCookie(p.serving, cookie) != nil
+	preferred, fallback := p.groupsLocked(c)
+	return p.wake || len(preferred)+len(fallback) > 0, withCookie(preferred, c.cookie) != nil
 }
 
 func withCookie(backends []*backend, cookie string) *backend {
@@ -98,22 +122,28 @@ func withCookie(backends []*backend, cookie string) *backend {
 }
 
 // pick returns the task of a cookie, or else the less busy of two, or nil. The caller must decrement its active count.
-func (p *pool) pick(port uint16, cookie string, tried []*backend, now time.Time) *backend {
+func (p *pool) pick(c choice, tried []*backend, now time.Time) *backend {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	candidates := without(p.serving, func(b *backend) bool { return slices.Contains(tried, b) })
-	if healthy := without(candidates, func(b *backend) bool { return b.ejected(port, now) }); len(healthy) > 0 {
-		candidates = healthy
+	wasTried := func(b *backend) bool { return slices.Contains(tried, b) }
+	group, fallback := p.groupsLocked(c)
+	group, fallback = without(group, wasTried), without(fallback, wasTried)
+	// A broken revision must not use up all attempts.
+	if len(group) == 0 || len(fallback) > 0 && len(tried) >= maxSends-1 {
+		group = fallback
 	}
-	n := len(candidates)
+	if healthy := without(group, func(b *backend) bool { return b.ejected(c.port, now) }); len(healthy) > 0 {
+		group = healthy
+	}
+	n := len(group)
 	if n == 0 {
 		return nil
 	}
-	b := withCookie(candidates, cookie)
+	b := withCookie(group, c.cookie)
 	if b == nil {
 		i := rand.N(n)
-		b = candidates[i]
-		if other := candidates[(i+1+rand.N(max(1, n-1)))%n]; other.active.Load() < b.active.Load() {
+		b = group[i]
+		if other := group[(i+1+rand.N(max(1, n-1)))%n]; other.active.Load() < b.active.Load() {
 			b = other
 		}
 	}
@@ -129,7 +159,7 @@ func without(backends []*backend, drop func(*backend) bool) []*backend {
 	return slices.DeleteFunc(slices.Clone(backends), drop)
 }
 
-// eject records a failed connection, and avoids the task unless half of all are avoided already.
+// eject records a failed connection, and avoids the task unless half of its group is avoided already.
 func (p *pool) eject(b *backend, port uint16, err error, now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -137,8 +167,12 @@ func (p *pool) eject(b *backend, port uint16, err error, now time.Time) {
 		p.traffic.Unreachable = map[uint16]string{}
 	}
 	p.traffic.Unreachable[port] = err.Error()
-	remaining := without(p.serving, func(other *backend) bool { return other == b || other.ejected(port, now) })
-	if 2*len(remaining) >= len(p.serving) {
+	group := p.serving
+	if slices.Contains(p.candidates, b) {
+		group = p.candidates
+	}
+	remaining := without(group, func(other *backend) bool { return other == b || other.ejected(port, now) })
+	if 2*len(remaining) >= len(group) {
 		b.ejectedUntil[port] = now.Add(ejectionTime)
 	}
 }
@@ -175,22 +209,6 @@ func (p *pool) release() {
 	p.held--
 }
 
-// count adds a request whose status is known.
-func (p *pool) count(failed bool, now time.Time) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.traffic.Requests++
-	if failed {
-		p.traffic.Failures++
-	}
-	second := uint32(now.Unix())
-	bucket := &p.recent[second%uint32(len(p.recent))]
-	if bucket.second != second {
-		bucket.second, bucket.requests = second, 0
-	}
-	bucket.requests++
-}
-
 // addInFlight is called only for forwarded requests, so that refused ones do not keep a service awake.
 func (p *pool) addInFlight(delta int) {
 	p.mu.Lock()
@@ -209,11 +227,5 @@ func (p *pool) report(now time.Time) ingress.Traffic {
 	if t.InFlight == 0 {
 		t.Idle = max(0, now.Sub(p.idleSince))
 	}
-	for _, bucket := range p.recent {
-		if age := uint32(now.Unix()) - bucket.second; age >= 1 && age <= rateSeconds {
-			t.Rate += float64(bucket.requests)
-		}
-	}
-	t.Rate /= rateSeconds
 	return t
 }

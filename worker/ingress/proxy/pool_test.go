@@ -21,17 +21,14 @@ func TestPool(t *testing.T) {
 	p.set(Service{Tasks: []Task{task("idle"), task("busy"), {ID: "withdrawn"}}}, netip.Addr{})
 	p.backends["busy"].active.Store(100)
 	for range 20 {
-		equal(t, "less busy", p.pick(80, opaque("withdrawn"), nil, now).id, "idle")
-		p.count(false, now)
+		equal(t, "less busy", p.pick(choice{port: 80, cookie: opaque("withdrawn")}, nil, now).id, "idle")
 	}
 	p.eject(p.backends["idle"], 80, io.EOF, now)
 	p.eject(p.backends["busy"], 80, io.EOF, now)
-	equal(t, "only half is ejected", p.pick(80, "", nil, now).id, "busy")
-	equal(t, "other port", p.pick(81, "", nil, now).id, "idle")
-	equal(t, "last resort", p.pick(80, "", []*backend{p.backends["busy"]}, now).id, "idle")
-	equal(t, "later", p.pick(80, "", nil, now.Add(ejectionTime)).id, "idle")
-	equal(t, "rate", p.report(now.Add(time.Second)).Rate, 4)
-	equal(t, "rate later", p.report(now.Add(time.Minute)).Rate, 0)
+	equal(t, "only half is ejected", p.pick(choice{port: 80}, nil, now).id, "busy")
+	equal(t, "other port", p.pick(choice{port: 81}, nil, now).id, "idle")
+	equal(t, "last resort", p.pick(choice{port: 80}, []*backend{p.backends["busy"]}, now).id, "idle")
+	equal(t, "later", p.pick(choice{port: 80}, nil, now.Add(ejectionTime)).id, "idle")
 }
 
 func TestRetries(t *testing.T) {
@@ -65,7 +62,7 @@ func TestRetries(t *testing.T) {
 		equal(t, "nothing listens", call(p, "http://h/").Code, 502)
 		got := p.Report().Services["web"]
 		equal(t, "cause", strings.HasSuffix(got.Unreachable[uint16(port)], "connection refused"), true)
-		equal(t, "traffic", fmt.Sprint(got.Requests, got.Failures, got.InFlight, got.Idle > 0), "6 5 0 true")
+		equal(t, "traffic", fmt.Sprint(failures(p), got.InFlight, got.Idle > 0), "map[0:6/7] 0 true")
 	}
 }
 
@@ -106,4 +103,5 @@ func TestHoldAndWake(t *testing.T) {
 	s.Tasks = []Task{task("1")}
 	p.Set(table(s))
 	equal(t, "response", <-done, "/body")
+	equal(t, "only the two 503s are failures", failures(p)[0], "2/3")
 }

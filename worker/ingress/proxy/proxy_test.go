@@ -184,14 +184,21 @@ func TestHandoverLosesNoRequest(t *testing.T) {
 	for i := range 30 {
 		p, l := start(t, tab), must(net.FileListener(file))
 		servers.Go(func() { equal(t, "Serve", p.Serve(l, false), nil) })
-		eventually(t, "requests", func() bool { return p.Report().Services["web"].Requests >= 100 })
+		var n uint64
+		count := func() uint64 {
+			for _, r := range p.TakeRequests() {
+				n += r.Total.Requests
+			}
+			return n
+		}
+		eventually(t, "requests", func() bool { return count() >= 100 })
 		if i == 29 {
 			done.Store(true)
 			load.Wait()
 		}
 		servers.Go(func() {
 			equal(t, "Shutdown", p.Shutdown(t.Context()), nil)
-			served.Add(p.Report().Services["web"].Requests)
+			served.Add(count())
 		})
 	}
 	servers.Wait()

@@ -35,6 +35,10 @@ type exchange struct {
 	body    *requestBody // of the last attempt
 	backend *backend     // that has responded
 	status  int
+
+	failed  []failedAttempt // since the request was last held
+	latency time.Duration   // of the last attempt
+	grpc    *http.Response  // that is counted when its trailer has arrived
 }
 
 func (p *Proxy) handle(w http.ResponseWriter, req *http.Request) {
@@ -174,11 +178,10 @@ func (x *exchange) respond(status int, text string) {
 	fmt.Fprint(x.w, text)
 }
 
-// finishHeader completes and counts every response.
+// finishHeader completes every response.
 func (x *exchange) finishHeader(status int, h http.Header) {
 	if x.route != nil && x.status == 0 {
 		setHeaders(h, x.route.ResponseHeaders)
-		x.route.pool.count(status >= http.StatusInternalServerError, time.Now())
 	}
 	x.status = status
 	// To reuse an HTTP/1 connection, net/http would discard the rest of the upload, which the task may still want.

@@ -23,6 +23,8 @@ type Service struct {
 	// Wake holds requests while no task is serving, and asks for one.
 	Wake  bool
 	Tasks []Task
+	// CanaryWeight is the percentage of requests for candidates.
+	CanaryWeight int `json:",omitempty"`
 }
 
 // Task is a backend. One that is not serving keeps its requests; those of one that leaves the table are cancelled.
@@ -30,4 +32,7 @@ type Task struct {
 	ID      string
 	Addr    netip.Addr
 	Serving bool
+	// Candidate replaces Serving for a task that gets only the canary weight and the requests of preview routes.
+	Candidate bool `json:",omitempty"`
+	Revision  uint64
 }

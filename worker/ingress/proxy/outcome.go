@@ -1,0 +1,80 @@
+package proxy
+
+import (
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// failedAttempt is an attempt without a response.
+type failedAttempt struct {
+	revision  uint64
+	latency   time.Duration
+	sent      bool // the task may have received the request
+	refused   bool // so the task's node is reachable
+	withdrawn bool
+}
+
+func (x *exchange) noteFailure(b *backend, err error) failedAttempt {
+	a := failedAttempt{
+		revision: b.revision.Load(), latency: x.latency, sent: !errors.As(err, new(dialError)),
+		refused:   errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET),
+		withdrawn: !b.serving.Load() || errors.Is(err, errWithdrawn),
+	}
+	x.failed = append(x.failed, a)
+	return a
+}
+
+// count records a request, whose response may be nil. It also counts a failure for each
+// revision whose fault a retry has hidden, or else a canary that refuses connections would look healthy.
+func (x *exchange) count(res *http.Response) {
+	tasks, retried, now := x.route.pool, x.failed, time.Now()
+	var counted []uint64 // revisions
+	switch {
+	case res == nil:
+		var last failedAttempt
+		if n := len(retried); n > 0 {
+			last, retried = retried[n-1], retried[:n-1]
+		}
+		counted = append(counted, last.revision)
+		tasks.count(last.revision, last.latency, !last.withdrawn && !x.clientFailed(), now)
+	case statusInTrailer(res):
+		x.grpc = res
+	default:
+		failed := res.StatusCode >= http.StatusInternalServerError || grpcServerError(res.Header.Get(grpcStatus))
+		tasks.count(x.backend.revision.Load(), x.latency, failed, now)
+	}
+	for _, a := range retried {
+		if (a.sent || a.refused) && !a.withdrawn && !slices.Contains(counted, a.revision) {
+			counted = append(counted, a.revision)
+			tasks.count(a.revision, a.latency, true, now)
+		}
+	}
+}
+
+// countCall records a gRPC call that has ended.
+func (x *exchange) countCall() {
+	status := x.grpc.Trailer.Get(grpcStatus)
+	interrupted := status == "" && x.backend.serving.Load() && !x.clientFailed()
+	x.route.pool.count(x.backend.revision.Load(), x.latency, interrupted || grpcServerError(status), time.Now())
+}
+
+func (x *exchange) clientFailed() bool {
+	return x.in.Context().Err() != nil || x.body != nil && x.body.failure.Load() != 0
+}
+
+const grpcStatus = "Grpc-Status"
+
+// statusInTrailer is false for application/grpc-web, whose trailer is part of the body.
+func statusInTrailer(res *http.Response) bool {
+	subtype, grpc := strings.CutPrefix(res.Header.Get("Content-Type"), "application/grpc")
+	return grpc && !strings.HasPrefix(subtype, "-") && res.StatusCode == http.StatusOK && res.Header.Get(grpcStatus) == ""
+}
+
+func grpcServerError(status string) bool {
+	const unknown, deadlineExceeded, unimplemented, internal, unavailable, dataLoss = "2", "4", "12", "13", "14", "15"
+	return slices.Contains([]string{unknown, deadlineExceeded, unimplemented, internal, unavailable, dataLoss}, status)
+}
