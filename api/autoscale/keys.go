@@ -36,7 +36,7 @@ func (k key) set(text string) error {
 }
 
 // signalKeys is how many of a policy's first keys are signals.
-const signalKeys = 4
+const signalKeys = 7
 
 func (p *Policy) keys() []key {
 	return slices.Concat([]key{
@@ -44,6 +44,9 @@ func (p *Policy) keys() []key {
 		{"memory", target(&p.Memory, "a whole percentage such as 80% or a size such as 400M", parseBytes, formatBytes)},
 		{"connections", number(&p.Connections)},
 		{"connection-rate", number(&p.ConnectionRate)},
+		{"rps", number(&p.RPS)},
+		{"inflight", number(&p.InFlight)},
+		{"p95", duration(&p.P95)},
 		{"min", replicas(&p.Min)},
 		{"max", replicas(&p.Max)},
 		{"idle", duration(&p.Idle)},

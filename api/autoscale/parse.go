@@ -128,8 +128,6 @@ func unknownKey(name string) error {
 		return invalid(name, "must follow prometheus=URL or http=URL")
 	case hasKey(new(Window).keys(), name):
 		return invalid(name, "must follow schedule=DAYS FROM-TO")
-	case name == "rps" || name == "inflight" || name == "p95":
-		return invalid(name, "the load balancer does not see HTTP requests: use connections, connection-rate or a prometheus query")
 	}
 	names := []string{"prometheus", "http", "schedule", "tolerance"}
 	for _, k := range new(Policy).keys() {

@@ -18,6 +18,7 @@ func validPolicies() map[string]autoscale.Policy {
 		"cpu=70%,min=2,max=10":                   {Min: 2, Max: 10, CPU: autoscale.Target{Percent: 70}},
 		" CPU = 500m ,\r\n memory=400Mi\nmax=3,": {Min: 1, Max: 3, CPU: autoscale.Target{Value: 5e8}, Memory: autoscale.Target{Value: 400 << 20}},
 		"min=0,idle=5m":                          {Max: 1, Idle: 5 * time.Minute},
+		"rps=50,inflight=2,p95=1s,max=2":         {Min: 1, Max: 2, RPS: 50, InFlight: 2, P95: time.Second},
 		"connection_rate=2.5,max=2,mode=advise":  {Min: 1, Max: 2, ConnectionRate: 2.5, Mode: autoscale.Advise},
 		"max=9,down-window=0s,up-add=2,up-period=1m,down-percent=10%,tolerance=5%,up-tolerance=0": {
 			Min: 1, Max: 9,
@@ -61,7 +62,8 @@ func TestParseNamesTheKey(t *testing.T) {
 		"max=2,cpu=0%":                            `cpu: "0%" is not`,
 		"max=2,memory=80":                         `memory: "80" is not a whole percentage`,
 		"max=2,connections=NaN":                   `connections: "NaN" is not`,
-		"max=2,rps=5":                             "rps: the load balancer does not see HTTP requests",
+		"max=2,p95=1s":                            "p95: only adds replicas",
+		"max=2,rps=5,p95=1h":                      "p95: 1h0m0s must be between",
 		"max=2,idle=5m":                           "idle: only applies",
 		"min=0,idle=300":                          `idle: "300" is not a positive duration`,
 		"max=2,down-window=2h":                    "down-window: 2h must be between 0s and 1h",

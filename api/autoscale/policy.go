@@ -28,6 +28,12 @@ type Policy struct {
 	External       []External `json:",omitempty"`
 	Schedule       []Window   `json:",omitempty"`
 
+	// RPS is the target of requests per second and replica through the service's routes, and InFlight that of
+	// unfinished requests per replica. A 95th percentile of their latency above P95 adds replicas.
+	RPS      float64       `json:",omitempty" level:"3"`
+	InFlight float64       `json:",omitempty" level:"3"`
+	P95      time.Duration `json:",omitempty" level:"3"`
+
 	Up   Behavior `json:",omitzero"`
 	Down Behavior `json:",omitzero"`
 	// Warmup is how long a new task's CPU usage is ignored. Default: 10 s.
@@ -78,6 +84,9 @@ const (
 	Memory         Source = "memory"
 	Connections    Source = "connections"
 	ConnectionRate Source = "connection-rate"
+	RPS            Source = "rps"
+	InFlight       Source = "inflight"
+	P95            Source = "p95"
 	Prometheus     Source = "prometheus"
 	HTTP           Source = "http"
 )
@@ -142,8 +151,23 @@ func (p *Policy) Secrets() []string {
 	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
 }
 
+// RequestSignal returns the first signal of p that needs a route, or "".
+func (p *Policy) RequestSignal() Source {
+	switch {
+	case p.RPS != 0:
+		return RPS
+	case p.InFlight != 0:
+		return InFlight
+	case p.P95 != 0:
+		return P95
+	}
+	return ""
+}
+
+// hasSignal leaves out P95, which is valid only with another signal.
 func (p *Policy) hasSignal() bool {
-	return p.CPU != Target{} || p.Memory != Target{} || p.Connections != 0 || p.ConnectionRate != 0 || len(p.External) > 0
+	return p.CPU != Target{} || p.Memory != Target{} || p.Connections != 0 || p.ConnectionRate != 0 || len(p.External) > 0 ||
+		p.RPS != 0 || p.InFlight != 0
 }
 
 // WithDefaults returns p with every optional value set.

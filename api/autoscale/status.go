@@ -69,6 +69,7 @@ const (
 	UnitPercent Unit = "percent"
 	UnitCPUs    Unit = "cpus"
 	UnitBytes   Unit = "bytes"
+	UnitSeconds Unit = "seconds"
 )
 
 // String returns, for example, "cpu 93%/70%".
@@ -87,6 +88,8 @@ func (u Unit) format(x float64) string {
 	switch u { //nolint:exhaustive // CPUs are plain numbers
 	case UnitPercent:
 		return formatNumber(math.Round(x)) + "%"
+	case UnitSeconds:
+		return time.Duration(x * float64(time.Second)).Round(time.Millisecond).String()
 	case UnitBytes:
 		return units.BytesSize(x)
 	}

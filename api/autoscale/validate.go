@@ -36,6 +36,7 @@ func (p *Policy) Validate() error {
 	errs := []error{
 		p.validateRange(), p.CPU.validate("cpu"), p.Memory.validate("memory"),
 		positive("connections", p.Connections), positive("connection-rate", p.ConnectionRate),
+		positive("rps", p.RPS), positive("inflight", p.InFlight),
 		p.Up.validate("up"), p.Down.validate("down"), p.validateOptions(),
 	}
 	for _, e := range p.External {
@@ -72,6 +73,10 @@ func (p *Policy) validateOptions() error {
 	switch {
 	case p.Idle < 0 || p.Idle > MaxIdle || p.Idle != 0 && p.Idle < time.Second:
 		return invalid("idle", "%s must be between 1s and %s", p.Idle, timeutil.FormatDuration(MaxIdle))
+	case p.P95 != 0 && (p.P95 < time.Millisecond || p.P95 > 30*time.Second):
+		return invalid("p95", "%s must be between 1ms and 30s", p.P95)
+	case p.P95 != 0 && !p.hasSignal():
+		return invalid("p95", "only adds replicas: add a signal that also removes them, such as rps=50 or cpu=70%%")
 	case p.Fallback > 0 && len(p.External) == 0:
 		return invalid("fallback", "only applies to prometheus and http signals: add one, or remove fallback")
 	case p.FallbackAfter < 0 || p.FallbackAfter > 0 && p.Fallback == 0:

@@ -11,7 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"shoal/api/autoscale"
 	"shoal/integration/harness"
+	"shoal/integration/load"
 )
 
 // TestAutoscaling scales a service on each kind of signal.
@@ -21,6 +23,7 @@ func TestAutoscaling(t *testing.T) {
 		"CPU":         scaleOnCPU,
 		"Connections": scaleOnConnections,
 		"Prometheus":  scaleOnPrometheus,
+		"Requests":    scaleOnRequests,
 		"Schedule":    scaleOnSchedule,
 	})
 }
@@ -67,6 +70,18 @@ func scaleOnConnections(t *testing.T, s *harness.Site) {
 	harness.Must(t, err)
 	defer conn.Close()
 	echoes(t, conn)
+}
+
+// scaleOnRequests wakes a service whose only entry is a route, grows it, and lets it scale to zero again.
+func scaleOnRequests(t *testing.T, s *harness.Site) {
+	s.CreateService(t, "routed", "--route *:8080,tls=off --autoscale rps=1,min=0,max=2,idle=2s -e LISTEN_DELAY=1s")
+	s.AwaitSleep(t, "routed")
+	urls := []string{"http://" + s.Host(1).Addr, "http://" + s.Host(2).Addr}
+	report, err := load.Run(t.Context(), load.Config{URLs: urls, Rate: 40, Requests: 40, Timeout: time.Minute})
+	harness.Must(t, err)
+	harness.NoRequestFailed(t, s, report)
+	autoscalerOf(t, s.Host(1), "routed").await("a second replica", func(st autoscale.Status) bool { return st.Replicas == 2 })
+	s.AwaitSleep(t, "routed")
 }
 
 func scaleOnPrometheus(t *testing.T, s *harness.Site) {

@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/api/autoscale"
+	"shoal/api/rollout"
 	"shoal/api/usage"
 	"shoal/internal/metric"
 	"shoal/internal/taskstate"
@@ -210,7 +211,7 @@ func (t *term) track(v *state.View, id string) {
 	}
 	known.service, known.policy, known.live = s, p.WithDefaults(), nil
 	for task := range v.TasksOfService(id) {
-		if task.Desired <= taskstate.Running && !task.Status.State.Terminal() {
+		if task.Desired <= taskstate.Running && !task.Status.State.Terminal() && s.Rollout.RoleOf(task.Revision) == rollout.Active {
 			known.live = append(known.live, task)
 		}
 	}

@@ -48,9 +48,10 @@ type world struct {
 	memory   int64   // of each task
 	open     int     // connections, on node h1
 	usedAt   time.Time
-	silent   string // a node that does not respond
-	external string // the body of the signal; empty: it fails
-	refuse   bool   // the webhook fails
+	requests usage.Requests // on each node
+	silent   string         // a node that does not respond
+	external string         // the body of the signal; empty: it fails
+	refuse   bool           // the webhook fails
 	hooks    []autoscale.Notification
 }
 
@@ -122,6 +123,8 @@ func (c *cluster) usage(_ context.Context, nodeID string) (r usage.Report, _ err
 			t.Open, t.Idle = c.open, time.Since(c.usedAt)
 		}
 		r.Traffic = append(r.Traffic, t)
+		c.requests.ServiceID = s.ID
+		r.Requests = append(r.Requests, c.requests)
 	}
 	return r, nil
 }

@@ -32,9 +32,10 @@ const (
 // inputs are the samples of one round.
 type inputs struct {
 	tasks    map[string]usage.Task
-	traffic  map[string]traffic // by service ID
-	nodes    int                // that reported traffic
-	silent   string             // a ready node that did not; empty if all did
+	traffic  map[string]traffic          // by service ID
+	requests map[string][]usage.Requests // by service ID
+	nodes    int                         // that reported traffic
+	silent   string                      // a ready node that did not; empty if all did
 	external map[signalKey]result[float64]
 	webhooks map[string]result[struct{}] // by notification ID
 }
@@ -88,6 +89,7 @@ func (c *collector) collect(ctx context.Context, v *state.View, services []*trac
 	await(ctx, pending)
 	clear(c.tasks)
 	in := &inputs{tasks: c.tasks, traffic: map[string]traffic{}, external: c.external.results(), webhooks: c.webhooks.results()}
+	in.requests = map[string][]usage.Requests{}
 	reports := c.nodes.results()
 	for _, id := range nodes {
 		in.add(v.Node(id), reports[id], every+maxSampleAge)
@@ -96,11 +98,12 @@ func (c *collector) collect(ctx context.Context, v *state.View, services []*trac
 }
 
 // nodesToPoll returns the ready nodes that run a sampled task, or all of them if
-// connections are counted.
+// connections or requests are counted.
 func nodesToPoll(v *state.View, services []*tracked) []string {
 	nodes, metered := map[string]bool{}, false
 	for _, t := range services {
-		if metered = t.metered(); metered {
+		metered = t.metered() || t.policy.RequestSignal() != ""
+		if metered {
 			break
 		}
 		if t.policy.CPU == (autoscale.Target{}) && t.policy.Memory == (autoscale.Target{}) {
@@ -152,6 +155,9 @@ func (in *inputs) add(n *state.Node, r result[usage.Report], maxAge time.Duratio
 		return
 	}
 	in.nodes++
+	for _, requests := range r.value.Requests {
+		in.requests[requests.ServiceID] = append(in.requests[requests.ServiceID], requests)
+	}
 	for _, t := range r.value.Traffic {
 		sum := in.traffic[t.ServiceID]
 		if sum.nodes == 0 || t.Idle < sum.Idle {

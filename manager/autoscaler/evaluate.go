@@ -33,7 +33,7 @@ type tracked struct {
 }
 
 func (t *tracked) metered() bool {
-	return t.policy.Metered() && (query.Balanced(&t.service.Spec) || t.service.Routed())
+	return t.policy.Metered() && (query.Balanced(&t.service.Spec) || query.Proxied(t.service))
 }
 
 // evaluation is one decision for one service. Apart from updating tracked, it is pure.
@@ -176,6 +176,9 @@ func (e *evaluation) wanted(from int) int {
 	low, high := p.Range(e.now)
 	n = e.limit(n, min(n, high), "schedule-max %d", high)
 	n = e.limit(n, max(n, low), "schedule-min %d", low)
+	if e.service.Rollout.Pending() { // an abort needs all old tasks
+		n = e.limit(n, max(n, from), "the update is not promoted yet")
+	}
 	low, _ = e.bounds()
 	return e.limit(n, max(n, low), "scaled to %d by hand", low)
 }
@@ -187,8 +190,12 @@ func (e *evaluation) idle() bool {
 	if low, _ := e.bounds(); low > 0 || e.current == 0 || e.incomplete || update.Active(e.service) || p.Down.Select == autoscale.SelectDisabled {
 		return false
 	}
-	busy := slices.ContainsFunc(e.Signals, func(s autoscale.Signal) bool { return s.Source == autoscale.CPU && s.Value >= s.Target })
-	if busy || e.now.Sub(e.service.UpdatedAt) < p.Idle {
+	busy := slices.ContainsFunc(e.Signals, func(s autoscale.Signal) bool {
+		// A rate that outlasts a short idle time would wake the service again.
+		rate := s.Source == autoscale.RPS || s.Source == autoscale.ConnectionRate
+		return rate && s.Value > 0 || s.Source == autoscale.CPU && s.Value >= s.Target
+	})
+	if busy || e.service.Rollout.Pending() || e.now.Sub(e.service.UpdatedAt) < p.Idle {
 		return false
 	}
 	if t, _ := e.traffic(); e.metered() && (t.Open > 0 || t.Idle < p.Idle) {

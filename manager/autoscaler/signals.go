@@ -70,6 +70,7 @@ func (e *evaluation) signals() (all []autoscale.Signal) {
 	if e.metered() {
 		all = append(all, e.trafficSignals()...)
 	}
+	all = append(all, e.requestSignals()...)
 	for _, x := range p.External {
 		all = append(all, e.externalSignal(x))
 	}

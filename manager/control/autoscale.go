@@ -20,12 +20,16 @@ func CheckAutoscale(v *state.View, s, old *state.Service) error {
 		field = "Labels"
 	}
 	text, labeled := s.Spec.Labels[autoscale.Label]
-	err := validate.Autoscale(s.Autoscale, &s.Spec)
+	err := validate.AutoscaleOf(s)
 	if err != nil && labeled && s.Autoscale == nil && old != nil && old.Spec.Labels[autoscale.Label] == text &&
-		validate.Autoscale(nil, &old.Spec) != nil {
+		validate.AutoscaleOf(old) != nil {
 		return nil // an earlier release accepted this label
 	}
 	p := s.AutoscalePolicy()
+	if p != nil && p.RequestSignal() != "" && !v.HasLevel(state.LevelRoutes) { // earlier managers cannot parse such a label
+		err = apierr.Invalid(`invalid autoscale policy: %s requires feature level %d: upgrade all managers, then run "shoal cluster finalize"`,
+			p.RequestSignal(), state.LevelRoutes)
+	}
 	if err != nil || p == nil || old != nil && state.SameJSON(p, old.AutoscalePolicy()) {
 		return apierr.At(field, err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/autoscale"
+	"shoal/api/ingress"
 	"shoal/api/stackspec"
 	"shoal/raftstore/state"
 )
@@ -26,6 +27,11 @@ func UsageBase(spec *swarm.ServiceSpec) (nanoCPUs, memory int64) {
 // Balanced reports whether a service has a VIP or a port in the routing mesh.
 func Balanced(spec *swarm.ServiceSpec) bool {
 	return state.Publishes(spec) || len(state.OverlaysOf(spec)) > 0 && Deref(spec.EndpointSpec).Mode != swarm.ResolutionModeDNSRR
+}
+
+// Proxied reports whether a route leads to the tasks of a service.
+func Proxied(s *state.Service) bool {
+	return slices.ContainsFunc(s.ActiveRoutes, func(r ingress.Route) bool { return r.Redirect == "" })
 }
 
 // AutoscaleSecret returns the secret that a policy of s names, or nil. That of the
@@ -119,6 +125,8 @@ func AutoscalerState(v *state.View, s *state.Service, now time.Time) (autoscale.
 		return autoscale.Advising, ""
 	case s.Replicas() == 0:
 		return autoscale.Sleeping, ""
+	case s.Rollout.Pending():
+		return autoscale.Active, "only scales up until the update is promoted or aborted"
 	case now.Before(s.Scaling.HoldUntil):
 		return autoscale.Active, fmt.Sprintf("scaled by hand: at least %d for another %s", min(s.Scaling.Hold, p.Max), s.Scaling.HoldUntil.Sub(now).Round(time.Second))
 	}

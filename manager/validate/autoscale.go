@@ -10,10 +10,18 @@ import (
 	"shoal/api/autoscale"
 	"shoal/internal/apierr"
 	"shoal/manager/query"
+	"shoal/raftstore/state"
 )
 
 // Autoscale checks the policy in a service's setting, which may be nil, or in its label.
+// It assumes a service without routes; see AutoscaleOf.
 func Autoscale(setting *autoscale.Policy, spec *swarm.ServiceSpec) error {
+	return AutoscaleOf(&state.Service{Autoscale: setting, Service: swarm.Service{Spec: *spec}})
+}
+
+// AutoscaleOf checks the policy of a service whose ActiveRoutes are set.
+func AutoscaleOf(s *state.Service) error {
+	setting, spec := s.Autoscale, &s.Spec
 	p, where := setting, "autoscale policy"
 	if text, labeled := spec.Labels[autoscale.Label]; labeled {
 		var err error
@@ -29,7 +37,7 @@ func Autoscale(setting *autoscale.Policy, spec *swarm.ServiceSpec) error {
 	if p == nil {
 		return nil
 	}
-	if err := suits(p, spec); err != nil {
+	if err := suits(p, spec, query.Proxied(s)); err != nil {
 		return apierr.Invalid("invalid %s: %v", where, err)
 	}
 	return nil
@@ -43,14 +51,16 @@ func Policy(p *autoscale.Policy) error {
 	return nil
 }
 
-func suits(p *autoscale.Policy, spec *swarm.ServiceSpec) error {
-	const remedy = "publish a port in ingress mode, or attach the service to an overlay network with endpoint mode vip"
+func suits(p *autoscale.Policy, spec *swarm.ServiceSpec, proxied bool) error {
+	const remedy = "add a route, publish a port in ingress mode, or attach the service to an overlay network with endpoint mode vip"
 	_, memory := query.UsageBase(spec)
-	switch balanced := query.Balanced(spec); {
+	switch balanced := proxied || query.Balanced(spec); {
 	case spec.Mode.Replicated == nil:
 		return fmt.Errorf("mode: a %s service cannot be autoscaled: use mode replicated, or remove the policy", query.ModeName(spec.Mode))
 	case p.Memory.Percent > 0 && memory == 0:
 		return errors.New("memory: a percentage needs a memory reservation or limit: add one, or use a size such as 400M")
+	case !proxied && p.RequestSignal() != "":
+		return fmt.Errorf("%s: only requests through a route are counted: add a route, or use connections or cpu", p.RequestSignal())
 	case !balanced && p.Connections > 0:
 		return errors.New("connections: no connection passes the load balancer: " + remedy)
 	case !balanced && p.ConnectionRate > 0:

@@ -71,7 +71,7 @@ func set(s *command.Shell) *command.Command {
 		Name: "set", Operands: "SERVICE POLICY", Short: "Set the autoscaling policy of a service",
 		Long: "POLICY is a comma-separated list of KEY=VALUE, such as cpu=70%,min=2,max=10. It replaces the whole policy, and no task.\n" +
 			"In a stack, the next deployment restores what the compose file says.\n\n" +
-			"Signals:  cpu, memory, connections, connection-rate, prometheus, http, schedule\n" +
+			"Signals:  cpu, memory, connections, connection-rate, rps, inflight, p95, prometheus, http, schedule\n" +
 			"Range:    min (0 lets the service sleep after idle), max\n" +
 			"Behavior: up-window, down-window, tolerance, mode=advise and more; see docs/autoscaling.md",
 		Min: 2, Max: 2, Completes: "service",
