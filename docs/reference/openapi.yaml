@@ -591,6 +591,8 @@ components:
           $ref: '#/components/schemas/runspec.Spec'
         Scheduling:
           $ref: '#/components/schemas/schedspec.Policy'
+        Strategy:
+          $ref: '#/components/schemas/rollout.Strategy'
         TaskTemplate:
           $ref: '#/components/schemas/swarm.TaskSpec'
         UpdateConfig:
@@ -1178,6 +1180,8 @@ components:
           description: Nanoseconds.
           format: int64
           type: integer
+        InFlight:
+          type: number
         Max:
           format: int64
           type: integer
@@ -1188,6 +1192,12 @@ components:
           type: integer
         Mode:
           type: string
+        P95:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        RPS:
+          type: number
         Schedule:
           items:
             $ref: '#/components/schemas/autoscale.Window'
@@ -1441,6 +1451,8 @@ components:
         Port:
           format: int64
           type: integer
+        Preview:
+          type: boolean
         Protocol:
           type: string
         Redirect:
@@ -1515,6 +1527,8 @@ components:
         Port:
           format: int64
           type: integer
+        Preview:
+          type: boolean
         Problems:
           items:
             type: string
@@ -2040,6 +2054,8 @@ components:
           type: string
         Name:
           type: string
+        Rollout:
+          $ref: '#/components/schemas/rollout.Status'
         Running:
           format: int64
           type: integer
@@ -2078,6 +2094,80 @@ components:
         UpdatedAt:
           format: date-time
           type: string
+      type: object
+    rollout.BlueGreen:
+      properties:
+        Preview:
+          type: string
+        Promote:
+          type: string
+        Retain:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+      type: object
+    rollout.Canary:
+      properties:
+        Hold:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        MaxErrors:
+          type: number
+        MaxP95:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        MinRequests:
+          format: int64
+          type: integer
+        Steps:
+          items:
+            format: int64
+            type: integer
+          nullable: true
+          type: array
+      type: object
+    rollout.Status:
+      properties:
+        Approved:
+          type: boolean
+        Paused:
+          type: boolean
+        Phase:
+          type: string
+        Reason:
+          type: string
+        Retired:
+          items:
+            format: int64
+            type: integer
+          nullable: true
+          type: array
+        Revision:
+          format: int64
+          type: integer
+        Since:
+          format: date-time
+          type: string
+        StartedAt:
+          format: date-time
+          type: string
+        Step:
+          format: int64
+          type: integer
+        Strategy:
+          $ref: '#/components/schemas/rollout.Strategy'
+        Weight:
+          format: int64
+          type: integer
+      type: object
+    rollout.Strategy:
+      properties:
+        BlueGreen:
+          $ref: '#/components/schemas/rollout.BlueGreen'
+        Canary:
+          $ref: '#/components/schemas/rollout.Canary'
       type: object
     runspec.Address:
       properties:
@@ -2840,6 +2930,8 @@ components:
           type: string
         Name:
           type: string
+        Rollout:
+          $ref: '#/components/schemas/rollout.Status'
         Running:
           format: int64
           type: integer

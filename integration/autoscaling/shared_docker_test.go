@@ -79,7 +79,9 @@ func scaleOnRequests(t *testing.T, s *harness.Site) {
 	urls := []string{"http://" + s.Host(1).Addr, "http://" + s.Host(2).Addr}
 	report, err := load.Run(t.Context(), load.Config{URLs: urls, Rate: 40, Requests: 40, Timeout: time.Minute})
 	harness.Must(t, err)
-	harness.NoRequestFailed(t, s, report)
+	if report.Failed > 0 {
+		t.Errorf("requests failed: %v", report.Failures)
+	}
 	autoscalerOf(t, s.Host(1), "routed").await("a second replica", func(st autoscale.Status) bool { return st.Replicas == 2 })
 	s.AwaitSleep(t, "routed")
 }

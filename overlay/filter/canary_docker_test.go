@@ -2,7 +2,11 @@
 
 package filter
 
-import "testing"
+import (
+	"testing"
+
+	"shoal/internal/tiertest"
+)
 
 // weighted makes b2 the canary.
 func weighted(weight uint32, affinity bool) Want {
@@ -15,6 +19,7 @@ func weighted(weight uint32, affinity bool) Want {
 }
 
 func TestCanaryWeight(t *testing.T) {
+	tiertest.FullOnly(t)
 	y, f := newYard(t), newFilter(t)
 	y.serve("b1", "80")
 	y.serve("b2", "80")
