@@ -27,7 +27,8 @@ const usage = `usage: web [COMMAND]
                      $UDP_ADDR: echo datagrams there too, $ECHO_ADDR: lines over
                      TCP; each after "HOSTNAME to CLIENT: ". $SINK_ADDR: count the
                      bytes of a stream. The last two may be several addresses.
-                     $LISTEN_DELAY: wait that long first, such as 3s
+                     $LISTEN_DELAY: wait that long first, such as 3s.
+                     $FAIL_PERCENT: respond with 500 to so many of 100 requests for /
   sleep SECONDS      wait, or end at SIGTERM
   stubborn           wait, and ignore SIGTERM
   exit CODE          end at once with CODE

@@ -132,3 +132,17 @@ func TestCheckWantsSuccess(t *testing.T) {
 		t.Error("check of a closed port succeeded")
 	}
 }
+
+func TestFailPercentIsSpreadEvenly(t *testing.T) {
+	t.Setenv("FAIL_PERCENT", "5")
+	site := handler()
+	for n := 1; n <= 200; n++ {
+		for path, fails := range map[string]bool{"/": n%20 == 0, "/healthz": false} {
+			w := httptest.NewRecorder()
+			site.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
+			if (w.Code == http.StatusInternalServerError) != fails {
+				t.Errorf("request %d for %s: status %d", n, path, w.Code)
+			}
+		}
+	}
+}

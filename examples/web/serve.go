@@ -7,6 +7,8 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -61,10 +63,7 @@ func serve(ctx context.Context) error {
 func handler() http.Handler {
 	var sick atomic.Bool
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
-		host, _ := os.Hostname()
-		fmt.Fprintf(w, "hello from %s version %s to %s\n", host, version(), r.RemoteAddr)
-	})
+	mux.HandleFunc("GET /{$}", hello())
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		if sick.Load() {
 			http.Error(w, "sick", http.StatusServiceUnavailable)
@@ -90,6 +89,21 @@ func handler() http.Handler {
 	})
 	mux.HandleFunc("GET /burn", burn)
 	return mux
+}
+
+// hello fails $FAIL_PERCENT of every 100 requests, evenly spread.
+func hello() http.HandlerFunc {
+	var requests atomic.Uint64
+	failPercent, _ := strconv.ParseUint(strings.TrimSuffix(os.Getenv("FAIL_PERCENT"), "%"), 10, 8) // 0 unless it is a number
+	return func(w http.ResponseWriter, r *http.Request) {
+		n := requests.Add(1)
+		if n*failPercent%100 < failPercent {
+			http.Error(w, "version "+version()+" failed because of FAIL_PERCENT", http.StatusInternalServerError)
+			return
+		}
+		host, _ := os.Hostname()
+		fmt.Fprintf(w, "hello from %s version %s to %s\n", host, version(), r.RemoteAddr)
+	}
 }
 
 func version() string {
