@@ -1,6 +1,9 @@
 package usage
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // Amount is CPU and memory.
 type Amount struct {
@@ -39,8 +42,42 @@ type ServiceUsage struct {
 	// MinObserved. A resource that an autoscaling percentage refers to is zero.
 	Suggested *Amount `json:",omitempty"`
 	Observed  time.Duration
-	// Missing lists the nodes that have tasks of the service and reported nothing.
+	// Missing lists the nodes that have tasks of the service or serve its routes, and reported nothing.
 	Missing []MissingNode `json:",omitempty"`
+	// Requests is nil for a service without routes, or if no proxy has reported. It includes those that reached no revision.
+	Requests *RequestRate `json:",omitempty"`
+	// Revisions are those with recent requests, newest first.
+	Revisions []RevisionRate `json:",omitempty"`
+}
+
+// RequestRate describes the requests of the last RecentWindow, on all ingress nodes.
+type RequestRate struct {
+	PerSecond    float64
+	ErrorPercent float64
+	P95          time.Duration // of the time to the response header
+	InFlight     int
+}
+
+// RevisionRate is the part of a service's requests that one revision got.
+type RevisionRate struct {
+	Revision uint64
+	RequestRate
+}
+
+// Errors formats ErrorPercent. It is "-" without requests.
+func (r RequestRate) Errors() string {
+	if r.PerSecond == 0 {
+		return "-"
+	}
+	return fmt.Sprintf("%.2f%%", r.ErrorPercent)
+}
+
+// Latency formats P95. It is "-" without requests.
+func (r RequestRate) Latency() string {
+	if r.PerSecond == 0 {
+		return "-"
+	}
+	return r.P95.Round(time.Millisecond).String()
 }
 
 // MinObserved is how long a service must have been sampled for a suggestion.

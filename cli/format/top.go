@@ -82,7 +82,38 @@ func WriteServiceTop(w io.Writer, format string, services []usage.ServiceUsage, 
 			rows = append(rows, tasks...)
 		}
 	}
-	return Write(w, serviceTopTable(withTasks), format, false, rows)
+	err := Write(w, serviceTopTable(withTasks), format, false, rows)
+	if err != nil || format != "" && format != "table" {
+		return err
+	}
+	return writeRequests(w, services)
+}
+
+// writeRequests prints a second table if any service has routes.
+func writeRequests(w io.Writer, services []usage.ServiceUsage) error {
+	type row struct{ Name, Revision, Rate, Errors, P95, InFlight string }
+	var rows []row
+	add := func(name, revision string, r usage.RequestRate) {
+		rows = append(rows, row{name, revision, fmt.Sprintf("%.1f", r.PerSecond), r.Errors(), r.Latency(), strconv.Itoa(r.InFlight)})
+	}
+	for _, s := range services {
+		if s.Requests != nil {
+			add(s.Name, "all", *s.Requests)
+		}
+		for _, r := range s.Revisions {
+			add(s.Name, strconv.FormatUint(r.Revision, 10), r.RequestRate)
+		}
+	}
+	if len(rows) == 0 {
+		return nil
+	}
+	fmt.Fprintln(w)
+	return Write(w, Table{
+		Default: "{{.Name}}\t{{.Revision}}\t{{.Rate}}\t{{.Errors}}\t{{.P95}}\t{{.InFlight}}",
+		Headers: map[string]string{
+			"Name": "NAME", "Revision": "REVISION", "Rate": "REQUESTS/S", "Errors": "ERRORS", "P95": "P95", "InFlight": "IN FLIGHT",
+		},
+	}, "", false, rows)
 }
 
 func naturalCompare(a, b string) int {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"iter"
 	"slices"
+	"sync"
 
 	"github.com/docker/docker/api/types/swarm"
 
@@ -63,6 +64,11 @@ func (n Nodes) OfServices(ctx context.Context, v *state.View, refs []string) ([]
 	c := clusterUsage{
 		errs: map[string]error{}, used: map[string]*usage.Amount{}, profiles: map[string][]usage.Profile{},
 	}
+	var proxies proxyUsage
+	var asking sync.WaitGroup
+	if slices.ContainsFunc(services, hasRoutes) {
+		asking.Go(func() { proxies = n.ofProxies(ctx, v) })
+	}
 	nodes := slices.Collect(v.Nodes())
 	for i, r := range noderpc.Each(ctx, fanout(nodes), n.summary) {
 		c.errs[nodes[i].ID] = r.Err
@@ -73,9 +79,13 @@ func (n Nodes) OfServices(ctx context.Context, v *state.View, refs []string) ([]
 			c.profiles[id] = append(c.profiles[id], p)
 		}
 	}
+	asking.Wait()
 	list := make([]usage.ServiceUsage, len(services))
 	for i, s := range services {
 		list[i] = c.service(v, s)
+		if hasRoutes(s) {
+			proxies.addTo(&list[i])
+		}
 	}
 	slices.SortFunc(list, func(a, b usage.ServiceUsage) int { return cmp.Compare(a.Name, b.Name) })
 	return list, nil

@@ -14,8 +14,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"shoal/api/autoscale"
+	"shoal/api/ingress"
 	"shoal/api/usage"
 	"shoal/raftstore/state"
+	"shoal/raftstore/state/statetest"
 )
 
 // cannedNodes responds as the node that the host of the URL names.
@@ -34,6 +36,10 @@ func (cannedNodes) RoundTrip(r *http.Request) (*http.Response, error) {
 		return respond(http.StatusServiceUnavailable, `{"message":"too many requests"}`)
 	case "history":
 		return respond(http.StatusOK, `[{"ServiceID":"own"},{"ServiceID":"other"}]`)
+	case "proxy1", "proxy2":
+		return respond(http.StatusOK, `{"requests":[{"serviceID":"web","inFlight":1},{"serviceID":"hidden","revision":1,"inFlight":9},
+			{"serviceID":"web","revision":1,"recent":{"requests":90,"latency":[90]}},
+			{"serviceID":"web","revision":2,"inFlight":2,"recent":{"requests":10,"failures":5,"latency":[0,0,0,0,0,0,0,0,10]}}]}`)
 	case "hung":
 		<-r.Context().Done()
 		return nil, r.Context().Err()
@@ -123,5 +129,24 @@ func TestSuggest(t *testing.T) {
 		if got, _ := suggest(c.profiles, c.limit, c.policy); !cmp.Equal(got, c.want) {
 			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
 		}
+	}
+}
+
+func TestRequestsAreSummedOverIngressNodes(t *testing.T) {
+	db, _ := statetest.Service("db", 0)
+	web, _ := statetest.Service("web", 0)
+	web.ActiveRoutes = []ingress.Route{{Host: "web.test", Port: 80}}
+	store := statetest.New(db, web, statetest.Node("proxy1"), statetest.Node("proxy2"), statetest.Node("down", statetest.Down))
+	got, err := NewNodes(cannedNodes{}).OfServices(t.Context(), store.View(), nil)
+	want := []usage.ServiceUsage{{ID: "db", Name: "db", Tasks: []usage.TaskUsage{}}, {
+		ID: "web", Name: "web", Tasks: []usage.TaskUsage{}, Missing: []usage.MissingNode{{ID: "down", Name: "down", Error: "node is down"}},
+		Requests: &usage.RequestRate{PerSecond: 20, ErrorPercent: 5, P95: 2 * time.Millisecond, InFlight: 6},
+		Revisions: []usage.RevisionRate{
+			{Revision: 2, RequestRate: usage.RequestRate{PerSecond: 2, ErrorPercent: 50, P95: 2 * time.Millisecond, InFlight: 4}},
+			{Revision: 1, RequestRate: usage.RequestRate{PerSecond: 18, P95: time.Millisecond}},
+		},
+	}}
+	if diff := cmp.Diff(want, got); diff != "" || err != nil {
+		t.Errorf("%v (-want +got):\n%s", err, diff)
 	}
 }

@@ -19,7 +19,8 @@ func serviceTop(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "top", Operands: "[OPTIONS] [SERVICE...]", Short: "Show the CPU and memory usage of services, and suggest reservations",
 		Long: "Shows the mean usage per task. Percentages refer to the reservation. Naming services also lists their tasks.\n" +
-			"A suggestion is the last hour's 90th percentile of CPU and peak of memory, plus 15%.",
+			"A suggestion is the last hour's 90th percentile of CPU and peak of memory, plus 15%.\n" +
+			"For services with routes, a second table shows the requests of the last 10 seconds by revision.",
 		Flags: f, Max: -1, Completes: "service",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			return runServiceTop(ctx, s, api, template, args)

@@ -65,6 +65,8 @@ func serviceBadge(s overview.Service) badge {
 		return badge{"idle", neutral}
 	case isJob(s):
 		return badge{"running", busy}
+	case s.Rollout.NeedsPromotion():
+		return badge{"needs promotion", warn}
 	case s.UpdateState == swarm.UpdateStateUpdating:
 		return badge{"updating", busy}
 	}

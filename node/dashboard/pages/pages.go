@@ -84,6 +84,8 @@ func (p *Pages) addFragments() {
 	p.mux.Handle("GET /releases/{name}/diff", fragment(p, "diff", loadReleaseDiff))
 	p.mux.Handle("GET /services/{name}/diff", fragment(p, "diff", loadServiceDiff))
 	p.mux.Handle("GET /services/{name}/containers", fragment(p, "fact-list", loadContainers))
+	p.mux.Handle("GET /services/{name}/requests", fragment(p, "requests", loadServiceRequests))
+	p.mux.Handle("GET /stacks/{name}/requests", fragment(p, "requests", loadStackRequests))
 	p.mux.Handle("GET /services/{name}/chart", p.chart(loadServiceChart))
 	p.mux.Handle("GET /nodes/{name}/chart", p.chart(loadNodeChart))
 }
@@ -91,10 +93,14 @@ func (p *Pages) addFragments() {
 func (p *Pages) addActions() {
 	for pattern, perform := range map[string]performer{
 		"/stacks/{name}/rollback":   rollBackStack,
+		"/stacks/{name}/promote":    promoteStack,
+		"/stacks/{name}/abort":      abortStack,
 		"/releases/{name}/rollback": rollBackRelease,
 		"/services/{name}/scale":    scaleService,
 		"/services/{name}/restart":  restartService,
 		"/services/{name}/rollback": rollBackService,
+		"/services/{name}/promote":  promoteService,
+		"/services/{name}/abort":    abortService,
 		"/services/{name}/run":      runJob,
 		"/nodes/{name}/drain":       drainNode,
 		"/nodes/{name}/activate":    activateNode,

@@ -45,6 +45,7 @@ func releasePage(ctx context.Context, r request) (page, error) {
 	facts.add("Kept volumes", release.Volumes...)
 	pg := releaseHeading(r, release, "release", releaseData{release.Operation, details.Notes, serviceList(r, o.Services), facts})
 	pg.Actions = defaultRollback("releases", release.Name, releaseRollback(release), len(release.History), r.Identity.CanDeploy(release.Name))
+	pg.Actions = append(rolloutActions("stack", release.Name, r.Identity.CanDeploy(release.Name), o.Services...), pg.Actions...)
 	return pg, err
 }
 

@@ -50,7 +50,7 @@ func serviceActions(r request, s overview.Service, service api.Service, autoscal
 	for i := range actions {
 		actions[i].URL, actions[i].Allowed = objectPath("services", s.Name, actions[i].ID), r.Identity.CanDeploy(s.Stack)
 	}
-	return actions
+	return append(rolloutActions("service", s.Name, r.Identity.CanDeploy(s.Stack), s), actions...)
 }
 
 func scaleService(ctx context.Context, r request) (outcome, error) {

@@ -49,11 +49,13 @@ func stackPage(ctx context.Context, r request) (page, error) {
 	facts.add("Secrets", stack.Secrets...)
 	facts.add("Configs", stack.Configs...)
 	pg := stackHeading(r, stack, "stack", stackData{newStackRow(stack), serviceList(r, o.Services), facts})
+	allowed := r.Identity.CanDeploy(stack.Name)
+	pg.Actions = rolloutActions("stack", stack.Name, allowed, o.Services...)
 	if err != nil || stack.Revision <= 1 {
 		return pg, err
 	}
 	revisions, err := r.Client.StackRevisions(ctx, stack.Name)
-	pg.Actions = defaultRollback("stacks", stack.Name, stackRollback(revisions), len(revisions), r.Identity.CanDeploy(stack.Name))
+	pg.Actions = append(pg.Actions, defaultRollback("stacks", stack.Name, stackRollback(revisions), len(revisions), allowed)...)
 	return pg, err
 }
 
