@@ -23,7 +23,7 @@ type Option = keyvalue.Option
 
 // Options returns the keys, bound to c.
 func (c *Canary) Options() []Option {
-	steps := Option{Name: "steps", Help: "Increasing percentages of the traffic, or manual to wait for promotion", Repeatable: true, Set: c.addSteps}
+	steps := Option{Name: "steps", Help: "Increasing shares of the traffic; manual waits for promotion", Repeatable: true, Set: c.addSteps}
 	steps.Values = func() (values []string) {
 		for _, step := range c.Steps {
 			values = append(values, step.String())
@@ -34,15 +34,15 @@ func (c *Canary) Options() []Option {
 		steps,
 		keyvalue.Single("hold", "Least time at each weight; the default is 1m", &c.Hold, parsePositive),
 		optional("max_errors", "Share of requests that may fail; the default is 1%", &c.MaxErrors, parsePercent),
-		keyvalue.Single("max_p95", "Limit of the 95th percentile of latency; the default is twice the old revision's plus 50ms", &c.MaxP95, parsePositive),
-		optional("min_requests", "Requests to the new revision at each weight; the default is 200, or 0 without routes", &c.MinRequests, parseCount),
+		keyvalue.Single("max_p95", "Limit of p95 latency; the default is twice the old revision's plus 50ms", &c.MaxP95, parsePositive),
+		optional("min_requests", "Requests needed at each weight; the default is 200, or 0 without routes", &c.MinRequests, parseCount),
 	}
 }
 
 // Options returns the keys, bound to b.
 func (b *BlueGreen) Options() []Option {
 	return []Option{
-		keyvalue.Single("promote", "When to switch: auto (the default) once the new tasks are ready, or manual", &b.Promote, keyvalue.Verbatim),
+		keyvalue.Single("promote", "auto (the default) switches once the new tasks are ready; or manual", &b.Promote, keyvalue.Verbatim),
 		optional("retain", "How long the old tasks run after the switch; the default is 10m", &b.Retain, keyvalue.ParseDuration),
 		keyvalue.Single("preview", "Host name that leads to the new tasks before the switch", &b.Preview, keyvalue.Verbatim),
 	}
@@ -117,9 +117,12 @@ func ParseCanary(text string) (*Canary, error) {
 	return c, c.Validate()
 }
 
-// ParseBlueGreen reads a promotion and options, such as "manual,retain=1h".
+// ParseBlueGreen reads a promotion and options, such as "manual,retain=1h". "true" selects the defaults.
 func ParseBlueGreen(text string) (*BlueGreen, error) {
 	b := &BlueGreen{}
+	if text == "true" {
+		return b, nil
+	}
 	if err := parse(b.Options(), text); err != nil {
 		return nil, err
 	}

@@ -147,8 +147,9 @@ func PlainService(s stackspec.Service) stackspec.Service {
 // policyText is a service whose policies are compared in the form that users write.
 type policyText struct {
 	stackspec.Service
-	Autoscale, Job string   `json:",omitempty"`
-	Routes         []string `json:",omitempty"`
+	Autoscale, Job string                              `json:",omitempty"`
+	Strategy       struct{ Canary, BlueGreen *string } `json:",omitzero"`
+	Routes         []string                            `json:",omitempty"`
 }
 
 func withPolicyText(s stackspec.Service) policyText {
@@ -158,6 +159,13 @@ func withPolicyText(s stackspec.Service) policyText {
 	}
 	if !s.Job.IsZero() {
 		out.Job = s.Job.String()
+	}
+	switch {
+	case s.Strategy.IsZero():
+	case s.Strategy.Canary != nil:
+		out.Strategy.Canary = new(s.Strategy.Canary.String())
+	default:
+		out.Strategy.BlueGreen = new(s.Strategy.BlueGreen.String())
 	}
 	for _, r := range s.Routes {
 		out.Routes = append(out.Routes, r.String())

@@ -15,6 +15,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/client"
+	"shoal/api/overview"
 	"shoal/api/runspec"
 	"shoal/cli/format"
 )
@@ -103,7 +104,14 @@ func (s *Shell) PrintTasks(ctx context.Context, apiClient *client.Client, tasks 
 		Service: func(id string) string { return id }, Node: func(id string) string { return id },
 	}
 	if !l.NoResolve && !l.Quiet {
-		services, nodes, err := names(ctx, apiClient)
+		list, err := apiClient.ListServices(ctx, swarm.ServiceListOptions{})
+		if err != nil {
+			return err
+		}
+		if v.Indent {
+			v.Sets = taskSets(ctx, apiClient, list, tasks)
+		}
+		services, nodes, err := names(ctx, apiClient, list)
 		if err != nil {
 			return err
 		}
@@ -126,13 +134,30 @@ func nameOr(names map[string]string) func(string) string {
 	}
 }
 
-// names lists services and nodes once, instead of asking for each.
-func names(ctx context.Context, api *client.Client) (services, nodes map[string]string, err error) {
-	serviceList, err := api.ServiceList(ctx, swarm.ServiceListOptions{})
-	if err != nil {
-		return nil, nil, err
+// taskSets returns "old" or "new" for the tasks of services that run two sets, by ID. Only an overview has their revisions.
+func taskSets(ctx context.Context, apiClient *client.Client, services []api.Service, tasks []api.Task) map[string]string {
+	sets := map[string]string{}
+	for _, s := range services {
+		if !s.Rollout.TwoSets() || !slices.ContainsFunc(tasks, func(t api.Task) bool { return t.ServiceID == s.ID }) {
+			continue
+		}
+		o, _ := apiClient.Overview(ctx, overview.Query{Service: s.ID, Limit: overview.MaxTasks}) // the list is still correct without the marks
+		for _, t := range o.Tasks {
+			switch {
+			case t.DesiredState != swarm.TaskStateRunning:
+			case t.Revision >= s.Rollout.Revision:
+				sets[t.ID] = "new"
+			default:
+				sets[t.ID] = "old"
+			}
+		}
 	}
-	nodeList, err := api.NodeList(ctx, swarm.NodeListOptions{})
+	return sets
+}
+
+// names returns the names of services and nodes by ID.
+func names(ctx context.Context, apiClient *client.Client, serviceList []api.Service) (services, nodes map[string]string, err error) {
+	nodeList, err := apiClient.NodeList(ctx, swarm.NodeListOptions{})
 	if err != nil {
 		return nil, nil, err
 	}

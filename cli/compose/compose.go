@@ -98,6 +98,7 @@ func (in *input) load(ctx context.Context, stack string) (*Project, error) {
 	if err != nil {
 		return nil, s.locate(err)
 	}
+	s.origin.replaceSteps(model)
 	if len(p.DisabledServices) > 0 {
 		in.dependOn("COMPOSE_PROFILES")
 	}

@@ -67,6 +67,25 @@ func merge(ctx context.Context, in *input) (model map[string]any, p *types.Proje
 	return model, p, err
 }
 
+// replaceSteps gives each canary the steps that were written last, because compose-go appends lists.
+func (o *origin) replaceSteps(model map[string]any) {
+	replace := func(parent path, key string) {
+		merged, _ := modelAt(model, parent).(map[string]any)
+		if list(merged[key]) == nil {
+			return
+		}
+		if s, p := o.lastWritten(parent.next(key).parts()); s != nil && s.lists[p] != nil {
+			merged[key] = s.lists[p]
+		}
+	}
+	services, _ := model["services"].(map[string]any)
+	for name := range services {
+		config := at("services", name, "deploy", "update_config")
+		replace(config, "x-canary")
+		replace(config.next("x-canary"), "steps")
+	}
+}
+
 // locate says where in the files an error of compose-go comes from.
 func (s *scan) locate(err error) error {
 	for line := range strings.Lines(err.Error()) {
@@ -80,6 +99,9 @@ func (s *scan) locate(err error) error {
 		} else if m := regexp.MustCompile(`\b(services|networks|volumes|configs|secrets)\.[^\s:'"]+`).FindString(line); m != "" {
 			f.path = path(strings.ReplaceAll(strings.TrimRight(m, ".,"), ".", separator))
 			f.text = strings.TrimSpace(strings.Trim(strings.Replace(line, m, "", 1), ": "))
+		}
+		if strings.HasSuffix(f.text, "cannot override") {
+			f.text += " a list or mapping with another form: use the same form, or add !override"
 		}
 		f.place = s.origin.find(f.path)
 		s.report.problems = append(s.report.problems, f)

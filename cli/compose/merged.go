@@ -30,6 +30,10 @@ func Merged(ctx context.Context, to io.Writer, o Options, raw bool) error {
 	if err != nil {
 		return s.locate(err)
 	}
+	if raw {
+		s.main() // only to find the steps; its findings may be due to variables
+	}
+	s.origin.replaceSteps(model)
 	if delete(model, "name"); name != "" {
 		model["name"] = name
 	}

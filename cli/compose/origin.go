@@ -51,6 +51,7 @@ type source struct {
 	abs      string
 	lines    map[path]int
 	texts    map[path]string // scalars, filled in
+	lists    map[path][]any  // as written, filled in
 	extends  map[string]base // by service
 	extended bool            // read only because a service extends one of it
 }
@@ -78,37 +79,51 @@ func (o *origin) find(p path) place {
 }
 
 func (o *origin) exactly(parts []string) (place, bool) {
-	for _, s := range slices.Backward(o.sources) {
-		if line, ok := s.lines[at(parts...)]; ok && !s.extended {
-			return place{s.file, s.order, line}, true
-		}
-	}
-	if len(parts) < 2 || parts[0] != "services" {
+	s, p := o.lastWritten(parts)
+	if s == nil {
 		return place{}, false
 	}
+	return place{s.file, s.order, s.lines[p]}, true
+}
+
+// lastWritten returns the file that decides a value and the path in that file, or nil.
+func (o *origin) lastWritten(parts []string) (*source, path) {
 	for _, s := range slices.Backward(o.sources) {
-		if b, ok := s.extends[parts[1]]; ok && !s.extended {
-			return o.inherited(s, b, parts[2:], 0)
+		if s.extended {
+			continue
+		}
+		if _, ok := s.lines[at(parts...)]; ok {
+			return s, at(parts...)
+		}
+		if len(parts) < 2 || parts[0] != "services" {
+			continue
+		}
+		if b, ok := s.extends[parts[1]]; ok {
+			if from, p := o.inherited(s, b, parts[2:], 0); from != nil {
+				return from, p
+			}
 		}
 	}
-	return place{}, false
+	return nil, ""
 }
 
 // inherited looks where a service got what it does not say itself.
-func (o *origin) inherited(s *source, b base, rest []string, depth int) (place, bool) {
-	const most = 20 // longer chains are not worth following for a line number
+func (o *origin) inherited(s *source, b base, rest []string, depth int) (*source, path) {
+	const most = 20 // longer chains are not worth following
 	if b.file != "" {
-		if s = o.read(b.file); s == nil {
-			return place{}, false
-		}
+		s = o.read(b.file)
 	}
-	if line, ok := s.lines[at("services", b.service).next(rest...)]; ok && len(rest) > 0 {
-		return place{s.file, s.order, line}, true
+	if s == nil {
+		return nil, ""
+	}
+	p := at("services", b.service).next(rest...)
+	if _, ok := s.lines[p]; ok && len(rest) > 0 {
+		return s, p
 	}
 	if next, ok := s.extends[b.service]; ok && depth < most {
 		return o.inherited(s, next, rest, depth+1)
 	}
-	return place{}, false
+	return nil, ""
 }
 
 // read is the file with this path.

@@ -62,7 +62,7 @@ func (s *scan) main() {
 func (s *scan) file(d document, dir string, env types.Mapping, extended bool) {
 	src := &source{
 		place: place{file: d.name, order: len(s.origin.sources)}, abs: d.path, extended: extended,
-		lines: map[path]int{}, texts: map[path]string{}, extends: map[string]base{},
+		lines: map[path]int{}, texts: map[path]string{}, lists: map[path][]any{}, extends: map[string]base{},
 	}
 	s.origin.sources = append(s.origin.sources, src)
 	s.open = append(s.open, d.path)

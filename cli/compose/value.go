@@ -82,6 +82,7 @@ func (r *reader) value(n *yaml.Node, p path, depth int) any {
 				return repeated
 			})
 		}
+		r.source.lists[p] = out
 		return out
 	default:
 		return r.scalar(n, p)
@@ -183,7 +184,7 @@ func (r *reader) typed(n *yaml.Node, p path, v any) {
 
 // fill puts variables into a text.
 func (r *reader) fill(n *yaml.Node, p path, text string) string {
-	if r.in.rendered != nil || !strings.Contains(text, "$") {
+	if r.in.rendered != nil || r.in.raw || !strings.Contains(text, "$") {
 		return text
 	}
 	if strings.Count(text, "$") > maxDollars || strings.Count(text, "${") > maxVariables || nesting(text) > maxNested {

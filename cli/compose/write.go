@@ -47,6 +47,9 @@ func compare(ctx context.Context, file []byte, stack string, spec stackspec.Spec
 			lost = append(lost, "service "+s.Name)
 			continue
 		}
+		if s.UpdateConfig == nil && !s.Strategy.IsZero() { // its key is in update_config, which then loads as the defaults
+			p.Spec.Services[i].UpdateConfig = nil
+		}
 		for _, field := range differingFields(generic(asked(s)), generic(p.Spec.Services[i]), "") {
 			lost = append(lost, "service "+s.Name+": "+field)
 		}

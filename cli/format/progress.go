@@ -96,6 +96,13 @@ func (s *Screen) Show(f Frame) {
 	_, _ = io.WriteString(s.w, out.String())
 }
 
+// KeepOutput keeps a display from drawing over what was printed after its last frame.
+func KeepOutput(display Progress) {
+	if s, redrawn := display.(*Screen); redrawn {
+		s.drawn, s.last = 0, ""
+	}
+}
+
 // lines leaves out bars that the terminal has no room for: what scrolled away
 // cannot be redrawn.
 func (f Frame) lines(width, height int) []string {

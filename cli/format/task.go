@@ -36,6 +36,8 @@ type TaskView struct {
 	Service, Node func(id string) string
 	// Bound are the ports that are published on one address, by task ID.
 	Bound map[string][]runspec.Port
+	// Sets marks the tasks of a canary or blue-green update as "old" or "new", by ID.
+	Sets map[string]string
 }
 
 // TaskRows makes rows in natural order of their names. In a slot, a task that serves
@@ -67,7 +69,9 @@ func TaskRows(tasks []swarm.Task, v TaskView) []TaskRow {
 	for _, t := range list {
 		r := v.row(t.Task)
 		r.Name = t.full
-		if v.Indent && t.full == previous {
+		if set := v.Sets[t.ID]; set != "" {
+			r.Name += " (" + set + ")"
+		} else if v.Indent && t.full == previous {
 			r.Name = ` \_ ` + t.full
 		}
 		previous = t.full

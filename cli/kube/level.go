@@ -74,6 +74,10 @@ func downgrade(s stackspec.Service) (stackspec.Service, []string) {
 		}
 		warn("there is no session affinity")
 	}
+	if !s.Strategy.IsZero() {
+		warn("it gets rolling instead of " + s.Strategy.Name() + " updates")
+		s.Strategy = nil
+	}
 	if len(s.Routes) > 0 {
 		s.Routes = nil
 		warn("it has no routes")

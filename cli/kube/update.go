@@ -1,9 +1,13 @@
 package kube
 
 import (
+	"strings"
+
 	"github.com/docker/docker/api/types/swarm"
 	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"shoal/api/rollout"
 )
 
 // rollingUpdate is the strategy of a Deployment or a DaemonSet.
@@ -75,4 +79,34 @@ func scaled(f field, v *intstr.IntOrString, replicas int, roundUp bool) (tasks u
 		percent, _ = intstr.GetScaledValueFromIntOrPercent(v, 100, roundUp) // checked above
 	}
 	return count(f, n), min(percent, 100)
+}
+
+// readStrategy turns the annotations for canary and blue-green updates into the setting.
+func (w *workload) readStrategy() {
+	f, strategy := w.at("metadata.annotations"), rollout.Strategy{}
+	strategy.Canary = strategyAnnotation(w, rollout.CanaryLabel, rollout.ParseCanary)
+	strategy.BlueGreen = strategyAnnotation(w, rollout.BlueGreenLabel, rollout.ParseBlueGreen)
+	if err := strategy.Validate(); err != nil {
+		f.refuse("%v", err)
+	}
+	if !strategy.IsZero() {
+		w.service.Strategy, w.origins["Strategy"] = &strategy, f
+	}
+}
+
+func strategyAnnotation[T any](w *workload, name string, parse func(string) (*T, error)) *T {
+	text, found := w.meta.Annotations[name]
+	if !found {
+		if _, misplaced := w.pod.Annotations[name]; misplaced {
+			w.at("spec.template.metadata.annotations").warn("%s has no effect on a pod template: move it to metadata.annotations", name)
+		}
+		return nil
+	}
+	delete(w.service.Labels, name)
+	value, err := parse(strings.TrimSpace(text))
+	if err != nil {
+		w.at("metadata.annotations").refuse("%s: %v", name, err)
+		return nil
+	}
+	return value
 }

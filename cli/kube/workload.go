@@ -51,6 +51,7 @@ func (t *translator) findWorkloads() {
 			continue
 		}
 		t.readHook(w)
+		w.readStrategy()
 		if other := t.out.sources["service "+w.service.Name]; other != nil {
 			o.at("metadata.name").refuse("%s at %s also becomes the service %s: rename one", other.kind, other.location, w.service.Name)
 		}

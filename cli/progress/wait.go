@@ -33,6 +33,10 @@ type WaitFlags struct {
 	Detach, Quiet bool
 	Timeout       time.Duration
 	Rollback      bool // the user asked for it
+	// UntilPromotion also ends the wait, with success, when a canary or blue-green update needs promotion.
+	UntilPromotion bool
+	// Scaling waits only for the active tasks while such an update is pending.
+	Scaling bool
 }
 
 // Add registers the flags in f.
@@ -49,7 +53,7 @@ type watched interface {
 
 // Wait shows the service's progress until it has converged.
 func Wait(ctx context.Context, s *command.Shell, api *client.Client, w WaitFlags, ref string) error {
-	return follow(ctx, s, w, ref, &apiSource{api: api, ref: ref}, Display(s, w.Quiet))
+	return follow(ctx, s, w, ref, &apiSource{api: api, ref: ref, countActive: w.Scaling}, Display(s, w.Quiet))
 }
 
 // Display picks how to show it: redrawn on a terminal, else a line per change.
@@ -73,13 +77,19 @@ func Display(s *command.Shell, quiet bool) format.Progress {
 
 // follow is wait with its edges cut off.
 func follow(parent context.Context, s *command.Shell, w WaitFlags, ref string, from watched, show format.Progress) error {
-	c := convergence{asked: w.Rollback}
+	c, prompt := convergence{asked: w.Rollback}, NewPrompt(s, show, "service", ref)
 	return Watch(parent, w.Timeout, show, func(ctx context.Context) (Outcome, error) {
 		got, err := from.look(ctx)
 		if err != nil {
 			return Outcome{}, err
 		}
+		if got.rollout.Pending() {
+			return pendingOutcome(got, w, prompt), nil
+		}
 		o := c.step(got, time.Now())
+		if got.rollout.TwoSets() {
+			o.Frame.Bars = append(o.Frame.Bars, format.Bar{Name: "rollout", Text: got.rollout.String()})
+		}
 		if o.Err != nil {
 			o.Err = fmt.Errorf("%w; see 'shoal why %s'", o.Err, ref)
 		}
@@ -144,6 +154,8 @@ type apiSource struct {
 	ref    string
 	nodes  map[string]converge.Node
 	looked time.Time // when the nodes were listed
+	// countActive adds the ServiceStatus while a rollout is pending.
+	countActive bool
 }
 
 // nodesEvery: nodes go down within seconds, not milliseconds.
@@ -155,6 +167,12 @@ func (a *apiSource) look(ctx context.Context) (sight, error) {
 		return sight{}, err
 	}
 	a.ref = service.ID
+	if service.Rollout.Pending() {
+		if a.countActive {
+			service.ServiceStatus, err = a.taskCounts(ctx)
+		}
+		return sight{service: service.Service, rollout: service.Rollout}, err
+	}
 	tasks, err := a.api.TaskList(ctx, swarm.TaskListOptions{Filters: filters.NewArgs(
 		filters.Arg("service", service.ID), filters.Arg("_up-to-date", "true"))})
 	if err != nil {
@@ -167,10 +185,19 @@ func (a *apiSource) look(ctx context.Context) (sight, error) {
 	}
 	_, labeled := service.Spec.Labels[autoscale.Label]
 	s := sight{service: service.Service, tasks: tasks, nodes: a.nodes, autoscaled: labeled || service.Spec.Autoscale != nil}
+	s.rollout = service.Rollout
 	if s.needsOutdated() {
 		s.outdated, err = a.listOutdated(ctx, tasks)
 	}
 	return s, err
+}
+
+func (a *apiSource) taskCounts(ctx context.Context) (*swarm.ServiceStatus, error) {
+	services, err := a.api.ServiceList(ctx, swarm.ServiceListOptions{Filters: filters.NewArgs(filters.Arg("id", a.ref)), Status: true})
+	if len(services) == 0 {
+		return nil, err
+	}
+	return services[0].ServiceStatus, err
 }
 
 func (s sight) updating() bool {

@@ -33,6 +33,7 @@ type operation struct {
 
 	lastResponse time.Time
 	frame        format.Frame
+	prompt       *progress.Prompt
 }
 
 // start sends a request. It repeats it during an outage; the request ID makes that safe.
@@ -65,7 +66,9 @@ func (o *operation) warn(warnings []string) {
 func (o *operation) wait(ctx context.Context) error {
 	s, name := o.release.shell, o.release.Name
 	o.lastResponse = time.Now()
-	err := progress.Watch(ctx, 0, progress.Display(s, o.flags.quiet || o.flags.output.structured()), o.poll, func(format.Frame) error {
+	display := progress.Display(s, o.flags.quiet || o.flags.output.structured())
+	o.prompt = progress.NewPrompt(s, display, "stack", name)
+	err := progress.Watch(ctx, 0, display, o.poll, func(format.Frame) error {
 		fmt.Fprintf(s.Err, "The %s continues in the background. Run 'shoal app status %s' to check it, or 'shoal app cancel %[2]s' to stop it.\n", o.Operation.Type, name)
 		return &command.ExitError{Code: command.CodeInterrupted}
 	})
@@ -145,7 +148,8 @@ func (o *operation) progressFrame(ctx context.Context) format.Frame {
 }
 
 func (o *operation) serviceBars(ctx context.Context, step appspec.Step) []format.Bar {
-	bars, _ := stack.Bars(ctx, o.release.shell, o.release.Name, o.mask) // the steps suffice if this fails
+	services, bars, _ := stack.Progress(ctx, o.release.shell, o.release.Name, o.mask) // the steps suffice if this fails
+	o.prompt.Update(services...)
 	if step.Type == appspec.StepHook {
 		bars = slices.DeleteFunc(bars, func(b format.Bar) bool { return b.Name != step.Hook && !strings.HasPrefix(b.Name, step.Hook+".") })
 	}

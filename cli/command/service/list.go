@@ -14,6 +14,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/client"
+	"shoal/api/rollout"
 	"shoal/cli/command"
 	"shoal/cli/format"
 )
@@ -134,12 +135,13 @@ func serviceInspect(s *command.Shell) *command.Command {
 		Flags: f, Min: 1, Max: -1, Completes: "service",
 		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, args []string) error {
 			var spec api.ServiceSpec // of the service that was got last
+			var status *rollout.Status
 			get := func(ref string) (any, []byte, error) {
 				service, raw, err := apiClient.InspectService(ctx, ref, swarm.ServiceInspectOptions{InsertDefaults: true})
 				if errdefs.IsNotFound(err) {
 					err = fmt.Errorf("Error: no such service: %s", ref) //nolint:staticcheck // the message of the docker command
 				}
-				spec = service.Spec
+				spec, status = service.Spec, service.Rollout
 				return service.Service, raw, err
 			}
 			network := func(id string) string {
@@ -157,6 +159,9 @@ func serviceInspect(s *command.Shell) *command.Command {
 					format.PrettyContainers(s.Out, spec.Run)
 					format.PrettyAutoscale(s.Out, spec.Autoscale)
 					format.PrettySettings(s.Out, spec.Settings)
+					if status != nil {
+						fmt.Fprintf(s.Out, "Rollout:\t%s\n", status)
+					}
 				}
 			}
 			return s.Inspect(&i, args, get, pretty)

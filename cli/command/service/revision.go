@@ -135,8 +135,10 @@ func serviceRollback(s *command.Shell) *command.Command {
 func servicePause(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "pause", Operands: "SERVICE", Short: "Pause the update of a service",
-		Long: "Replacements in progress finish, and no new ones start. Also pauses a rollback.\nSee also: shoal service resume, shoal service abort.",
-		Min:  1, Max: 1, Completes: "service",
+		Long: "Replacements in progress finish, and no new ones start. Also pauses a rollback.\n" +
+			"A canary or blue-green update stays at its step, and can still be aborted automatically.\n" +
+			"See also: shoal service resume, shoal service abort.",
+		Min: 1, Max: 1, Completes: "service",
 		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, args []string) error {
 			return steer(ctx, s, apiClient, progress.WaitFlags{Detach: true}, args[0], (*client.Client).PauseUpdate)
 		}),
@@ -145,12 +147,31 @@ func servicePause(s *command.Shell) *command.Command {
 
 func serviceResume(s *command.Shell) *command.Command {
 	return steering(s, (*client.Client).ResumeUpdate, "resume", "Resume the paused update of a service",
-		"Continues an update or rollback that was paused manually or by a failure. Earlier task failures are no longer counted.")
+		"Continues an update or rollback that was paused manually or by a failure. Earlier task failures are no longer counted.\n"+
+			"A canary or blue-green update continues at its step."+untilPromotion)
+}
+
+const untilPromotion = "\nIf the update needs promotion again, the command says so and exits with 0."
+
+// FullUsage is the help of --full, for a service or a stack.
+const FullUsage = "Skip all remaining steps of a canary"
+
+func servicePromote(s *command.Shell) *command.Command {
+	var full bool
+	promote := func(c *client.Client, ctx context.Context, ref string) (api.UpdateResponse, error) {
+		return c.PromoteUpdate(ctx, ref, full)
+	}
+	c := steering(s, promote, "promote", "Promote the canary or blue-green update of a service",
+		"Moves a canary to its next weight. Switches a blue-green update once it is ready, with the others of its stack."+untilPromotion)
+	c.Flags.Toggle(&full, "full", FullUsage)
+	return c
 }
 
 func serviceAbort(s *command.Shell) *command.Command {
 	return steering(s, (*client.Client).AbortUpdate, "abort", "Abort the update of a service",
-		"Rolls the service back to its previous specification, using its rollback settings.")
+		"Rolls the service back to its previous specification, using its rollback settings.\n"+
+			"A canary or blue-green update returns all traffic to the old tasks at once, also while they are retained after a switch.\n"+
+			"The blue-green updates of a stack are aborted together.")
 }
 
 // updateAction is a client method that controls the update of a service.
@@ -158,7 +179,7 @@ type updateAction func(*client.Client, context.Context, string) (api.UpdateRespo
 
 func steering(s *command.Shell, action updateAction, name, short, long string) *command.Command {
 	var (
-		w progress.WaitFlags
+		w = progress.WaitFlags{UntilPromotion: true}
 		f = &command.Flags{}
 	)
 	w.Add(f)

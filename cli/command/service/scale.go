@@ -21,7 +21,7 @@ type scaling struct {
 
 func serviceScale(s *command.Shell) *command.Command {
 	var (
-		w progress.WaitFlags
+		w = progress.WaitFlags{Scaling: true}
 		f = &command.Flags{}
 	)
 	w.Add(f)

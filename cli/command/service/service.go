@@ -24,7 +24,7 @@ func Command(s *command.Shell) *command.Command {
 		Commands: []*command.Command{
 			serviceCreate(s), serviceInspect(s), serviceList(s), container.ServiceLogs(s), servicePs(s),
 			serviceRemove(s), serviceScale(s), serviceTop(s), serviceUpdate(s), serviceRestart(s), serviceRollback(s),
-			serviceHistory(s), serviceDiff(s), servicePause(s), serviceResume(s), serviceAbort(s),
+			serviceHistory(s), serviceDiff(s), servicePause(s), serviceResume(s), servicePromote(s), serviceAbort(s),
 		},
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/cli/command"
+	"shoal/cli/internal/extension"
 )
 
 // newSpec is what Docker's client posts when no flag is given.
@@ -30,6 +31,9 @@ func newSpec() swarm.ServiceSpec {
 func (s *serviceFlags) apply(spec *swarm.ServiceSpec) error {
 	if spec.TaskTemplate.ContainerSpec == nil {
 		return errors.New("the service does not run containers")
+	}
+	if s.Changed(extension.CanaryFlag) && s.Changed(extension.BlueGreenFlag) {
+		return errors.New("--update-canary and --update-blue-green exclude each other: give only one, which replaces the other")
 	}
 	s.applyContainer(spec.TaskTemplate.ContainerSpec)
 	s.applyResources(&spec.TaskTemplate)

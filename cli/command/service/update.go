@@ -12,7 +12,9 @@ import (
 	"shoal/api/autoscale"
 	"shoal/api/client"
 	"shoal/api/jobspec"
+	"shoal/api/rollout"
 	"shoal/cli/command"
+	"shoal/cli/internal/extension"
 	"shoal/cli/progress"
 )
 
@@ -80,14 +82,19 @@ func runServiceUpdate(ctx context.Context, s *command.Shell, apiClient *client.C
 	if u.wait.Detach || u.onlySettings() {
 		return nil
 	}
-	u.wait.Rollback = u.rollback
+	u.wait.Rollback, u.wait.Scaling = u.rollback, slices.Equal(u.changes(), []string{"replicas"})
 	return progress.Wait(ctx, s, apiClient, u.wait, ref)
+}
+
+// changes returns the given flags that change the service.
+func (u *updateFlags) changes() []string {
+	return slices.DeleteFunc(u.Given(), func(name string) bool { return name == "quiet" || name == "wait-timeout" })
 }
 
 // onlySettings reports whether there is nothing to wait for: settings begin no
 // update, and what has become of the last one says nothing about them.
 func (u *updateFlags) onlySettings() bool {
-	given := slices.DeleteFunc(u.Given(), func(name string) bool { return name == "quiet" || name == "wait-timeout" })
+	given := u.changes()
 	return len(given) > 0 && !slices.ContainsFunc(given, func(name string) bool { return !slices.Contains(u.settings.flags, u.Find(name)) })
 }
 
@@ -139,9 +146,7 @@ func change(ctx context.Context, s *command.Shell, apiClient *client.Client, u *
 	if err := u.changeMode(&spec.Mode); err != nil {
 		return "", err
 	}
-	if u.Changed("schedule") {
-		delete(spec.Labels, jobspec.Label) // before apply, so that --label-add can set it
-	}
+	u.removeReplacedLabels(spec) // before apply, so that --label-add can set them
 	if err := u.apply(&spec.ServiceSpec); err != nil {
 		return "", err
 	}
@@ -169,6 +174,18 @@ func change(ctx context.Context, s *command.Shell, apiClient *client.Client, u *
 		warning = command.PinImage(ctx, apiClient, &spec.TaskTemplate, spec.RegistryAuth)
 	}
 	return warning, nil
+}
+
+// removeReplacedLabels removes the labels whose setting a flag replaces or removes.
+func (u *updateFlags) removeReplacedLabels(spec *api.ServiceSpec) {
+	if u.Changed("schedule") {
+		delete(spec.Labels, jobspec.Label)
+	}
+	for flag, label := range map[string]string{extension.CanaryFlag: rollout.CanaryLabel, extension.BlueGreenFlag: rollout.BlueGreenLabel} {
+		if u.Changed(flag) || !spec.Strategy.IsZero() {
+			delete(spec.Labels, label)
+		}
+	}
 }
 
 func (u *updateFlags) changeMode(m *swarm.ServiceMode) error {

@@ -17,6 +17,7 @@ import (
 	"shoal/api/appspec"
 	"shoal/api/client"
 	"shoal/api/converge"
+	"shoal/api/rollout"
 	"shoal/api/specdiff"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
@@ -49,6 +50,10 @@ type stackProgress struct {
 	asked    bool      // to go back, so that it ends well
 	brief    bool      // the display prints a line for each change
 
+	// The timeout restarts at each step of a rollout. That happened between began and restarted.
+	restarted, lastSight time.Time
+	steps                []time.Time // when the phase of each pending rollout began
+
 	message   string // the last one
 	passwords map[string]bool
 	logs      bool      // those of the failed task have been printed
@@ -66,6 +71,9 @@ func (p *stackProgress) step(s stackSight, now time.Time) progress.Outcome {
 	if (back || s.stack.Phase == stackspec.Failed) && p.settled.IsZero() {
 		p.settled = now
 	}
+	if p.settled.IsZero() {
+		p.restartTimeout(s.stack.Services, now)
+	}
 	switch {
 	case s.stack.Revision > p.revision && (p.asked || p.settled.IsZero() || s.stack.Phase == stackspec.Deployed):
 		o.Err = fmt.Errorf("stack %s: revision %d was deployed before revision %d had converged; see 'shoal stack history %s'", p.name, s.stack.Revision, p.revision, p.name)
@@ -79,10 +87,25 @@ func (p *stackProgress) step(s stackSight, now time.Time) progress.Outcome {
 		o.Err = p.failed(s.stack, "; run 'shoal stack rollback "+p.name+"' to restore the last revision that worked")
 	case s.stack.Phase == stackspec.Failed:
 		o.Err = p.failed(s.stack, "; the failed deployment was left in place, run 'shoal stack rollback "+p.name+"' to roll back")
-	case p.timeout > 0 && (!back || p.asked) && now.Sub(p.began) > p.timeout+patienceOfManagers:
+	case p.timeout > 0 && (!back || p.asked) && now.Sub(cmp.Or(p.restarted, p.began)) > p.timeout+patienceOfManagers:
 		o.Err = &command.ExitError{Code: command.CodeTimeout, Err: fmt.Errorf("stack %s has not converged within --wait-timeout %s%s; it continues in background", p.name, p.timeout, waitsFor(s.stack))}
 	}
 	return o
+}
+
+// restartTimeout mirrors the managers, who count only the time that a step of a rollout takes to start its tasks.
+func (p *stackProgress) restartTimeout(services []stackspec.Progress, now time.Time) {
+	var steps []time.Time
+	suspended := false
+	for _, s := range services {
+		if r := s.Rollout; r.Pending() {
+			steps, suspended = append(steps, r.Since), suspended || r.Paused || r.Phase != rollout.Starting
+		}
+	}
+	if suspended || !slices.EqualFunc(steps, p.steps, time.Time.Equal) {
+		p.began, p.restarted = cmp.Or(p.lastSight, p.began), now
+	}
+	p.steps, p.lastSight = steps, now
 }
 
 // printLogs prints the output of the failed task once, without passwords from the

@@ -46,15 +46,21 @@ func hookServices(hooks []appspec.Hook) []stackspec.Service {
 	return services
 }
 
-// Bars returns the progress of a stack's services and tasks, as stack deploy displays it.
+// Bars returns the bars of [Progress].
 func Bars(ctx context.Context, s *command.Shell, name string, mask specdiff.Masker) ([]format.Bar, error) {
+	_, bars, err := Progress(ctx, s, name, mask)
+	return bars, err
+}
+
+// Progress returns a stack's services, and the bars that stack deploy displays for them and their tasks.
+func Progress(ctx context.Context, s *command.Shell, name string, mask specdiff.Masker) ([]stackspec.Progress, []format.Bar, error) {
 	api, err := s.Connect()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	sight, err := lookAtStack(ctx, api, name)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for i, p := range sight.stack.Services {
 		sight.stack.Services[i].Message = mask.Text(p.Message)
@@ -62,5 +68,5 @@ func Bars(ctx context.Context, s *command.Shell, name string, mask specdiff.Mask
 	for i, t := range sight.tasks {
 		sight.tasks[i].Status.Err = mask.Text(t.Status.Err)
 	}
-	return stackFrame(sight).Bars, nil
+	return sight.stack.Services, stackFrame(sight).Bars, nil
 }

@@ -66,25 +66,24 @@ func because(message string) string {
 	return ": " + message
 }
 
-// restartable is a display that can be replaced while it is in use.
-type restartable struct{ format.Progress }
-
 // waitStack follows a deploy until it has come to its end.
 func waitStack(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags, name string, revision uint64, began time.Time) error {
 	if w.Detach {
 		return nil
 	}
 	p := stackProgress{name: name, revision: revision, timeout: w.Timeout, began: began, asked: w.Rollback, passwords: map[string]bool{}}
-	display := &restartable{progress.Display(s, w.Quiet)}
-	_, p.brief = display.Progress.(*format.Lines)
+	display := progress.Display(s, w.Quiet)
+	prompt := progress.NewPrompt(s, display, "stack", name)
+	_, p.brief = display.(*format.Lines)
 	err := progress.Watch(ctx, 0, display, func(ctx context.Context) (progress.Outcome, error) {
 		got, err := lookAtStack(ctx, api, name)
 		if err != nil {
 			return progress.Outcome{}, err
 		}
-		if p.printLogs(s.Err, got) && !p.brief {
-			display.Progress = progress.Display(s, w.Quiet) // the old one would draw over the logs
+		if p.printLogs(s.Err, got) {
+			format.KeepOutput(display)
 		}
+		prompt.Update(got.stack.Services...)
 		return p.step(got, time.Now()), nil
 	}, func(format.Frame) error {
 		fmt.Fprintf(s.Err, "The deploy continues in background.\n"+

@@ -57,18 +57,12 @@ func route(r *ingress.Route, scope Scope) Type {
 	return t
 }
 
-func routeKeys(r *ingress.Route) (keys []Key) {
-	for _, o := range r.Options() {
-		t := Type{Kind: "text"}
-		switch {
-		case strings.HasSuffix(o.Name, "header"):
-			t.Kind = "text or list or mapping"
-		case o.Repeatable:
-			t.Kind = "text or list"
-		case o.Name == "tls":
-			t.Kind = "text or mapping"
+func routeKeys(r *ingress.Route) []Key {
+	keys := optionKeys(r.Options())
+	for i, k := range keys {
+		if strings.HasSuffix(k.Name, "header") || k.Name == "tls" {
+			keys[i].Kind += " or mapping"
 		}
-		keys = append(keys, key(o.Name, o.Help, t))
 	}
 	return keys
 }
@@ -82,35 +76,11 @@ func readRoute(r *ingress.Route, m Value) {
 			mapping(key("secret", "", text(&r.TLSSecret).required())).read(v)
 			continue
 		}
-		for _, item := range optionValues(o, v) {
-			valid = parsed(item, func(text string) (bool, error) {
-				err := o.Set(text)
-				return err == nil, err
-			}) && valid
-		}
+		valid = readOption(o, v) && valid
 	}
 	canonical, err := r.Canonical()
 	if err != nil && valid {
 		m.Fail("%v", err)
 	}
 	*r = canonical
-}
-
-// optionValues returns the values of an option. Headers may be a mapping from names to values.
-func optionValues(o ingress.Option, v Value) (values []Value) {
-	entries, isMapping := v.raw.(map[string]any)
-	switch {
-	case v.IsSet() && !o.Repeatable:
-		return []Value{v}
-	case !isMapping:
-		return v.oneOrMore()
-	}
-	for _, name := range v.names("") {
-		header := name + ":"
-		if entries[name] != "" {
-			header += v.Get(name).Text()
-		}
-		values = append(values, v.below(name, header))
-	}
-	return values
 }
