@@ -66,7 +66,7 @@ func serviceBadge(s overview.Service) badge {
 	case isJob(s):
 		return badge{"running", busy}
 	case s.Rollout.NeedsPromotion():
-		return badge{"needs promotion", warn}
+		return badge{"needs promotion", warning}
 	case s.UpdateState == swarm.UpdateStateUpdating:
 		return badge{"updating", busy}
 	}
