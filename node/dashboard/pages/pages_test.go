@@ -16,6 +16,7 @@ import (
 	"shoal/api"
 	"shoal/api/access"
 	"shoal/api/ingress"
+	"shoal/api/usage"
 	"shoal/raftstore/state/statetest"
 )
 
@@ -49,6 +50,7 @@ func TestHostileTextStaysText(t *testing.T) {
 // This also finds a template that fails only for some objects, and a missing asset.
 func TestLinksResolve(t *testing.T) {
 	c := newShop(t, "shop/eu?#1")
+	respond(c, "/shoal/v1/usage/services", []usage.ServiceUsage{})
 	respond(c, api.StatusPath, []api.Finding{})
 	links := regexp.MustCompile(`(?:href|hx-get| src)="(/[^"]*)"`)
 	seen := map[string]bool{"/": true, "/usage": true}
