@@ -141,7 +141,8 @@ func TestStackPromoteAndAbort(t *testing.T) {
 func TestQuietUpgradeSaysHowToPromote(t *testing.T) {
 	running := appspec.Operation{ID: "new", Type: appspec.OpUpgrade, Revision: 2}
 	running.Steps = []appspec.Step{{Type: appspec.StepDeploy, State: appspec.StepRunning}}
-	during, after := releaseAt(running, appspec.Deployed), releaseAt(finished("new", appspec.OpUpgrade, 2), appspec.Superseded, appspec.Deployed)
+	during := releaseAt(running, appspec.Deployed)
+	after := releaseAt(finished("new", appspec.OpUpgrade, 2), appspec.Superseded, appspec.Deployed)
 	f := newReleaseCluster(t, during, during, after)
 	f.startsOperation("", appspec.OpUpgrade, 2)
 	f.canned["GET /shoal/v1/stacks/shop"] = []any{shopAt(2, stackspec.Deploying, "", canaryIn(rollout.Waiting))}

@@ -3632,6 +3632,37 @@ components:
         Used:
           $ref: '#/components/schemas/usage.Amount'
       type: object
+    usage.RequestRate:
+      properties:
+        ErrorPercent:
+          type: number
+        InFlight:
+          format: int64
+          type: integer
+        P95:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        PerSecond:
+          type: number
+      type: object
+    usage.RevisionRate:
+      properties:
+        ErrorPercent:
+          type: number
+        InFlight:
+          format: int64
+          type: integer
+        P95:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        PerSecond:
+          type: number
+        Revision:
+          format: int64
+          type: integer
+      type: object
     usage.Sample:
       properties:
         MemoryBytes:
@@ -3680,8 +3711,15 @@ components:
           description: Nanoseconds.
           format: int64
           type: integer
+        Requests:
+          $ref: '#/components/schemas/usage.RequestRate'
         Reservation:
           $ref: '#/components/schemas/usage.Amount'
+        Revisions:
+          items:
+            $ref: '#/components/schemas/usage.RevisionRate'
+          nullable: true
+          type: array
         Suggested:
           $ref: '#/components/schemas/usage.Amount'
         Tasks:
