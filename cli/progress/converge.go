@@ -10,6 +10,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/converge"
+	"shoal/api/overview"
 	"shoal/api/rollout"
 	"shoal/cli/format"
 	"shoal/internal/taskstate"
@@ -18,9 +19,10 @@ import (
 // sight is what was seen of a service at one moment.
 type sight struct {
 	service  swarm.Service
-	rollout  *rollout.Status // while it is pending, no tasks are listed
-	tasks    []swarm.Task    // up to date with the spec
-	outdated []swarm.Task    // still running an older spec; listed only when they matter
+	rollout  *rollout.Status // while it is pending, there is a summary instead of tasks
+	summary  overview.Service
+	tasks    []swarm.Task // up to date with the spec
+	outdated []swarm.Task // still running an older spec; listed only when they matter
 	nodes    map[string]converge.Node
 	// autoscaled means that the replica count may change during the wait.
 	autoscaled bool

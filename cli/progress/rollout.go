@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 
+	"shoal/api/rollout"
 	"shoal/api/stackspec"
 	"shoal/cli/command"
 	"shoal/cli/format"
@@ -46,10 +47,14 @@ func (p *Prompt) Update(services ...stackspec.Progress) {
 
 // pendingOutcome follows a canary or blue-green update. The managers decide whether it fails.
 func pendingOutcome(s sight, w WaitFlags, prompt *Prompt) Outcome {
-	if n := s.service.ServiceStatus; w.Scaling && n != nil {
-		header := fmt.Sprintf("overall progress: %d out of %d tasks", n.RunningTasks, n.DesiredTasks)
-		return Outcome{Frame: format.Frame{Header: header, Footer: "rollout: " + s.rollout.String()}, Done: n.RunningTasks == n.DesiredTasks}
+	state := "rollout: " + s.rollout.String()
+	if s.rollout.Phase == rollout.Starting && s.summary.Rollout.Pending() {
+		state = "rollout: " + s.summary.Message // says what the tasks wait for
+	}
+	if w.Scaling {
+		header := fmt.Sprintf("overall progress: %d out of %d tasks", s.summary.Available, s.summary.Desired)
+		return Outcome{Frame: format.Frame{Header: header, Footer: state}, Done: s.summary.Available == s.summary.Desired}
 	}
 	prompt.Update(stackspec.Progress{Name: s.service.Spec.Name, Rollout: s.rollout})
-	return Outcome{Frame: format.Frame{Header: "rollout: " + s.rollout.String()}, Done: w.UntilPromotion && s.rollout.NeedsPromotion()}
+	return Outcome{Frame: format.Frame{Header: state}, Done: w.UntilPromotion && s.rollout.NeedsPromotion()}
 }

@@ -17,6 +17,7 @@ import (
 	"shoal/api/autoscale"
 	"shoal/api/client"
 	"shoal/api/converge"
+	"shoal/api/overview"
 	"shoal/cli/command"
 	"shoal/cli/format"
 )
@@ -53,7 +54,7 @@ type watched interface {
 
 // Wait shows the service's progress until it has converged.
 func Wait(ctx context.Context, s *command.Shell, api *client.Client, w WaitFlags, ref string) error {
-	return follow(ctx, s, w, ref, &apiSource{api: api, ref: ref, countActive: w.Scaling}, Display(s, w.Quiet))
+	return follow(ctx, s, w, ref, &apiSource{api: api, ref: ref}, Display(s, w.Quiet))
 }
 
 // Display picks how to show it: redrawn on a terminal, else a line per change.
@@ -154,8 +155,6 @@ type apiSource struct {
 	ref    string
 	nodes  map[string]converge.Node
 	looked time.Time // when the nodes were listed
-	// countActive adds the ServiceStatus while a rollout is pending.
-	countActive bool
 }
 
 // nodesEvery: nodes go down within seconds, not milliseconds.
@@ -168,10 +167,7 @@ func (a *apiSource) look(ctx context.Context) (sight, error) {
 	}
 	a.ref = service.ID
 	if service.Rollout.Pending() {
-		if a.countActive {
-			service.ServiceStatus, err = a.taskCounts(ctx)
-		}
-		return sight{service: service.Service, rollout: service.Rollout}, err
+		return a.lookAtRollout(ctx, sight{service: service.Service, rollout: service.Rollout})
 	}
 	tasks, err := a.api.TaskList(ctx, swarm.TaskListOptions{Filters: filters.NewArgs(
 		filters.Arg("service", service.ID), filters.Arg("_up-to-date", "true"))})
@@ -192,12 +188,13 @@ func (a *apiSource) look(ctx context.Context) (sight, error) {
 	return s, err
 }
 
-func (a *apiSource) taskCounts(ctx context.Context) (*swarm.ServiceStatus, error) {
-	services, err := a.api.ServiceList(ctx, swarm.ServiceListOptions{Filters: filters.NewArgs(filters.Arg("id", a.ref)), Status: true})
-	if len(services) == 0 {
-		return nil, err
+// lookAtRollout asks the managers, because Docker's task list does not tell the two sets apart.
+func (a *apiSource) lookAtRollout(ctx context.Context, s sight) (sight, error) {
+	o, err := a.api.Overview(ctx, overview.Query{Service: a.ref})
+	if len(o.Services) > 0 {
+		s.summary = o.Services[0]
 	}
-	return services[0].ServiceStatus, err
+	return s, err
 }
 
 func (s sight) updating() bool {
