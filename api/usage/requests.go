@@ -21,7 +21,7 @@ type Requests struct {
 	Recent Counts `json:"recent,omitzero"`
 }
 
-// Counts are the outcomes of requests. Copies share Latency, which only Observe changes in place.
+// Counts are the outcomes of requests. Copies share Latency, which only Observe and Add change in place.
 type Counts struct {
 	Requests uint64 `json:"requests,omitempty"`
 	// Failures are responses with a 5xx status or a gRPC server error, and requests without a response.
@@ -57,16 +57,21 @@ func (c *Counts) Observe(latency time.Duration, failed bool) {
 	c.Latency[i]++
 }
 
+// Add adds other to c.
+func (c *Counts) Add(other Counts) {
+	c.Requests += other.Requests
+	c.Failures += other.Failures
+	c.Latency = append(c.Latency, make([]uint64, max(len(other.Latency)-len(c.Latency), 0))...)
+	for i, n := range other.Latency {
+		c.Latency[i] += n
+	}
+}
+
 // Plus returns the sum, with a histogram of its own.
 func (c Counts) Plus(other Counts) Counts {
-	if len(c.Latency) < len(other.Latency) {
-		c, other = other, c
-	}
-	sum := Counts{Requests: c.Requests + other.Requests, Failures: c.Failures + other.Failures, Latency: slices.Clone(c.Latency)}
-	for i, n := range other.Latency {
-		sum.Latency[i] += n
-	}
-	return sum
+	c.Latency = slices.Clone(c.Latency)
+	c.Add(other)
+	return c
 }
 
 // Since returns what was added after an earlier reading, or false if the counters were reset in between.

@@ -118,6 +118,12 @@ func (s *site) serves(t *testing.T, url, want string) {
 
 // load sends keep-alive requests through every host, until finish is called and atLeast were sent.
 func (s *site) load(t *testing.T, url string, pause time.Duration, atLeast int64) (finish func()) {
+	stop := s.measure(t, url, pause, atLeast, t.Errorf)
+	return func() { stop() }
+}
+
+// measure is load that passes the first failures to report. stop returns their share.
+func (s *site) measure(t *testing.T, url string, pause time.Duration, atLeast int64, report func(string, ...any)) (stop func() float64) {
 	var clients sync.WaitGroup
 	var sent, lost atomic.Int64
 	var done atomic.Bool
@@ -129,15 +135,16 @@ func (s *site) load(t *testing.T, url string, pause time.Duration, atLeast int64
 				got, _ := get(t.Context(), c, url)
 				sent.Add(1)
 				if !strings.HasPrefix(got, hello) && lost.Add(1) <= 5 {
-					t.Errorf("through %s at %s: %s", h.Name, time.Now().Format(time.StampMilli), got)
+					report("through %s at %s: %s", h.Name, time.Now().Format(time.StampMilli), got)
 				}
 			}
 		})
 	}
 	t.Cleanup(clients.Wait)
-	return func() {
+	return func() float64 {
 		done.Store(true)
 		clients.Wait()
 		t.Logf("%d of %d requests were lost", lost.Load(), sent.Load())
+		return float64(lost.Load()) / float64(sent.Load())
 	}
 }

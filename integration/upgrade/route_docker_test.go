@@ -31,7 +31,6 @@ func TestRoutesWithAnOldWorker(t *testing.T) {
 	u.awaitRoute(manager, "late.test", "hello")
 	u.awaitRoute(manager, "early.test", "status 503") // the release cannot connect a running task to the mesh
 	user.Expect(t, "shoal route ls", 0, "upgrade shoal there")
-	t.Log(user.Expect(t, "shoal route ls; shoal why early.test; shoal why early; true", 0)) // DEBUG
 
 	before := u.startTimes(u.Hosts())
 	u.swapDaemon(worker, u.current)

@@ -66,7 +66,7 @@ func (p *Proposal) updateRollout(v *state.View, old, s *state.Service) {
 	}
 	if effect == startsRollout {
 		s.SetRollout(rollout.Status{
-			Strategy: strategy.WithDefaults(measured(s.ActiveRoutes)), Phase: rollout.Starting, Revision: s.Revision,
+			Strategy: strategy.WithDefaults(query.Proxied(s)), Phase: rollout.Starting, Revision: s.Revision,
 			Retired: query.Deref(s.Rollout).Retired, StartedAt: p.Now, Since: p.Now,
 		})
 	}

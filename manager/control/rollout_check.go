@@ -58,7 +58,7 @@ func (a *admission) strategyProblem(strategy rollout.Strategy) string {
 	switch {
 	case query.Deref(a.Scheduling).Recreate:
 		return "x-recreate stops the old version first: remove one of the two"
-	case query.Deref(strategy.BlueGreen).Preview != "" && !measured(a.ActiveRoutes):
+	case query.Deref(strategy.BlueGreen).Preview != "" && !query.Proxied(&a.Service):
 		return "preview: the service has no route to copy: add x-route or --route, or remove the preview"
 	case a.old == nil || a.rolloutEffect(a.view, a.old) != startsRollout:
 		return ""
@@ -118,11 +118,6 @@ func (a *admission) breaksOldTasks() string {
 	return ""
 }
 
-// measured reports whether the proxies send requests to a service with these routes.
-func measured(routes []ingress.Route) bool {
-	return slices.ContainsFunc(routes, func(r ingress.Route) bool { return r.Redirect == "" })
-}
-
 // strategyWarnings says where a strategy does less than a user may expect.
 func strategyWarnings(v *state.View, spec *api.ServiceSpec) (warnings []string) {
 	warn := func(text string) { warnings = append(warnings, "service "+spec.Name+": "+text) }
@@ -139,7 +134,8 @@ func strategyWarnings(v *state.View, spec *api.ServiceSpec) (warnings []string) 
 	s := query.Deref(v.ServiceByName(spec.Name))
 	s.Spec = spec.ServiceSpec
 	s.SetSettings(spec.Settings)
-	if routes, _, _ := query.WantedRoutes(v, &s); !measured(routes) {
+	s.ActiveRoutes, _, _ = query.WantedRoutes(v, &s) // admission reports the error
+	if !query.Proxied(&s) {
 		warn("without a route, the errors and latency of its canary are not measured; only a failed task aborts it")
 	}
 	if len(query.NodesWithout(v, assignment.CapabilityRoutes)) > 0 {

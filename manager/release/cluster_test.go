@@ -63,7 +63,7 @@ func (c *cluster) elect() {
 	}
 	c.term = managertest.Start(c.t, managertest.Config{
 		Config: leader.Config{
-			Store: c.store, Tail: c.tail,
+			Store: c.store, Tail: c.tail, Usage: c.requests,
 			Agent:        func(string) volumerpc.Agent { return c.hosts },
 			HostNetworks: func(context.Context) []allocator.HostNetwork { return c.hostNetworks },
 		},

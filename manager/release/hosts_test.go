@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"shoal/api/converge"
+	"shoal/api/usage"
 	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
 	"shoal/internal/backoff"
@@ -33,6 +34,8 @@ type hosts struct {
 	unwritable string   // copies of data that contains this text fail
 	failing    []string // further images that fail
 	logsHang   bool
+	rate       int // requests per second for each routed service, through each node
+	served     map[servedKey]usage.Counts
 }
 
 func (h *hosts) locked(f func()) {

@@ -10,7 +10,9 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/access"
+	"shoal/api/autoscale"
 	"shoal/api/ingress"
 	"shoal/api/stackspec"
 	"shoal/manager/allocator"
@@ -163,5 +165,15 @@ func TestRollbackToAHostThatWasTakenIsRefused(t *testing.T) {
 		other.Routes = []ingress.Route{{Host: "a.test", Port: 80}}
 		c.ok(c.request(http.MethodPost, "/services/create", other, nil))
 		c.refused(shopStack+"/rollback", nil, "service db has it already")
+	})
+}
+
+func TestRoutesOfAnAutoscaledServiceChange(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		d := c.routed("web a.test:80")
+		d.Spec.Services[0].Labels = map[string]string{autoscale.Label: "rps=50,max=3"}
+		c.changeStack("", d)
+		c.editWeb(func(s *api.ServiceSpec) { s.Routes[0].Host = "b.test" })
+		c.equal("routes", c.routes(), "b.test=shop_web:80")
 	})
 }

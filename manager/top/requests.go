@@ -17,8 +17,6 @@ type proxyUsage struct {
 	reported bool
 }
 
-func hasRoutes(s *state.Service) bool { return len(s.ActiveRoutes) > 0 }
-
 func (n Nodes) ofProxies(ctx context.Context, v *state.View) proxyUsage {
 	p, nodes := proxyUsage{requests: map[string][]usage.Requests{}}, v.Whole().IngressNodes()
 	report := func(ctx context.Context, node *state.Node) (usage.Report, error) { return n.Report(ctx, node.ID) }

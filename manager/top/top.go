@@ -66,7 +66,7 @@ func (n Nodes) OfServices(ctx context.Context, v *state.View, refs []string) ([]
 	}
 	var proxies proxyUsage
 	var asking sync.WaitGroup
-	if slices.ContainsFunc(services, hasRoutes) {
+	if slices.ContainsFunc(services, (*state.Service).Routed) {
 		asking.Go(func() { proxies = n.ofProxies(ctx, v) })
 	}
 	nodes := slices.Collect(v.Nodes())
@@ -83,7 +83,7 @@ func (n Nodes) OfServices(ctx context.Context, v *state.View, refs []string) ([]
 	list := make([]usage.ServiceUsage, len(services))
 	for i, s := range services {
 		list[i] = c.service(v, s)
-		if hasRoutes(s) {
+		if s.Routed() {
 			proxies.addTo(&list[i])
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"shoal/api/rollout"
 	"shoal/api/usage"
 )
 
@@ -30,48 +31,60 @@ type verdict struct {
 	doubt   string // why not to advance yet
 }
 
+// judge leaves the first quarter of the hold out of the latency, because caches and compilers warm up then.
 func (w *window) judge() verdict {
-	errors, latency := w.judgeErrors(), w.judgeLatency()
+	c := w.status.Strategy.Canary
+	cold, _ := slices.BinarySearchFunc(w.samples, w.status.Since.Add(c.Hold/4), func(s sample, at time.Time) int { return s.at.Compare(at) })
+	warm := period{w.samples[cold:], sum(w.samples[cold:])}
+	all := period{w.samples, sum([]sample{sum(w.samples[:cold]), warm.total})}
+	errors, latency := all.judgeErrors(*c.MaxErrors), warm.judgeLatency(c.MaxP95)
 	v := verdict{failure: cmp.Or(errors.failure, latency.failure), doubt: cmp.Or(errors.doubt, latency.doubt)}
-	if got, want := sum(w.samples).canary.Requests, *w.status.Strategy.Canary.MinRequests; got < want {
-		v.doubt = fmt.Sprintf("only %d requests have reached it through routes, and min_requests is %d", got, want)
+	if got := all.total.canary.Requests; got < *c.MinRequests {
+		v.doubt = fmt.Sprintf("only %d requests have reached it through routes, and min_requests is %d", got, *c.MinRequests)
 	}
 	return v
 }
 
-func (w *window) judgeErrors() verdict {
-	limit, total := *w.status.Strategy.Canary.MaxErrors, sum(w.samples)
-	failed := func(c usage.Counts) ratio { return ratio{float64(c.Failures), float64(c.Requests)} }
-	text := fmt.Sprintf("%.1f%% of its %d requests failed, against %.1f%% of the old version's, and max_errors is %s",
-		100*failed(total.canary).share(), total.canary.Requests, 100*failed(total.old).share(), limit)
-	return compare(w.samples, failed, float64(limit)/100, text)
+// period is samples with their sum.
+type period struct {
+	samples []sample
+	total   sample
 }
 
-// judgeLatency leaves out the first quarter of the hold, in which caches and compilers warm up.
-func (w *window) judgeLatency() verdict {
-	c := w.status.Strategy.Canary
-	warm := slices.DeleteFunc(slices.Clone(w.samples), func(s sample) bool { return s.at.Before(w.status.Since.Add(c.Hold / 4)) })
-	total := sum(warm)
-	if c.MaxP95 == 0 && total.old.Requests == 0 {
+func (p period) judgeErrors(limit rollout.Percent) verdict {
+	failed := func(c usage.Counts) ratio { return ratio{float64(c.Failures), float64(c.Requests)} }
+	text := fmt.Sprintf("%.1f%% of its %d requests failed, against %.1f%% of the old version's, and max_errors is %s",
+		100*failed(p.total.canary).share(), p.total.canary.Requests, 100*failed(p.total.old).share(), limit)
+	return p.compare(failed, float64(limit)/100, text)
+}
+
+func (p period) judgeLatency(limit time.Duration) verdict {
+	if limit == 0 && p.total.old.Requests == 0 {
 		return verdict{}
 	}
-	oldP95 := total.old.P95().Round(time.Millisecond)
-	limit := cmp.Or(c.MaxP95, 2*oldP95+latencyMargin)
+	oldP95 := p.total.old.P95().Round(time.Millisecond)
+	limit = cmp.Or(limit, 2*oldP95+latencyMargin)
 	slow := func(c usage.Counts) ratio { return ratio{float64(c.Slower(limit)), float64(c.Requests)} }
 	text := fmt.Sprintf("its p95 latency is %s, against %s of the old version, and max_p95 is %s",
-		total.canary.P95().Round(time.Millisecond), oldP95, limit)
-	return compare(warm, slow, slowShare, text)
+		p.total.canary.P95().Round(time.Millisecond), oldP95, limit)
+	return p.compare(slow, slowShare, text)
 }
 
 // compare judges the share of the requests that count finds bad. text describes a share above the limit.
-func compare(samples []sample, count func(usage.Counts) ratio, limit float64, text string) verdict {
-	total := sum(samples)
-	if count(total.canary).share() <= limit {
+func (p period) compare(count func(usage.Counts) ratio, limit float64, text string) verdict {
+	canary := count(p.total.canary)
+	if canary.share() <= limit {
 		return verdict{}
 	}
-	worstFirst := slices.SortedFunc(slices.Values(samples), func(a, b sample) int { return cmp.Compare(count(b.canary).bad, count(a.canary).bad) })
-	canary := count(sum(worstFirst[min(burstSamples, len(samples)):]).canary)
-	if canary.share() > limit && canary.evidence(limit) >= limitEvidence && canary.worseThan(count(total.old), limit) {
+	worst := make([]ratio, len(p.samples))
+	for i, s := range p.samples {
+		worst[i] = count(s.canary)
+	}
+	slices.SortFunc(worst, func(a, b ratio) int { return cmp.Compare(b.bad, a.bad) })
+	for _, burst := range worst[:min(burstSamples, len(worst))] {
+		canary = ratio{canary.bad - burst.bad, canary.all - burst.all}
+	}
+	if canary.share() > limit && canary.evidence(limit) >= limitEvidence && canary.worseThan(count(p.total.old), limit) {
 		return verdict{failure: text}
 	}
 	return verdict{doubt: text}

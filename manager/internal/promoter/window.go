@@ -47,9 +47,9 @@ func (w *window) read(serviceID string, reports map[string][]usage.Requests, now
 			switch role := w.status.RoleOf(r.Revision); {
 			case !known || !continuous:
 			case role == rollout.Candidate:
-				s.canary = s.canary.Plus(added)
+				s.canary.Add(added)
 			case role == rollout.Active && w.status.Weight < 100: // at 100%, the last few requests are no baseline
-				s.old = s.old.Plus(added)
+				s.old.Add(added)
 			}
 		}
 	}
@@ -77,7 +77,8 @@ func (w *window) add(s sample) {
 
 func sum(samples []sample) (total sample) {
 	for _, s := range samples {
-		total.old, total.canary = total.old.Plus(s.old), total.canary.Plus(s.canary)
+		total.old.Add(s.old)
+		total.canary.Add(s.canary)
 	}
 	return total
 }

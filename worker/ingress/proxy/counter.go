@@ -46,7 +46,7 @@ func (c *counter) recent(now time.Time) (sum usage.Counts, idle bool) {
 		age := now.Unix() - second.unix
 		idle = idle && age > recentSeconds
 		if age >= 1 && age <= recentSeconds {
-			sum = sum.Plus(second.Counts)
+			sum.Add(second.Counts)
 		}
 	}
 	return sum, idle
