@@ -6032,6 +6032,40 @@ paths:
         - engine-user
         - deployer
       x-verb: update
+  /shoal/v1/services/{id}/promote:
+    post:
+      operationId: ServicePromote
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - description: Skip all remaining steps of a canary.
+          in: query
+          name: full
+          schema:
+            type: boolean
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/api.UpdateResponse'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Promote an update
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+      x-verb: update
   /shoal/v1/services/{id}/rebalance:
     post:
       operationId: ServiceRebalance
@@ -6293,6 +6327,69 @@ paths:
         default:
           $ref: '#/components/responses/Error'
       summary: Deploy a stack or preview the deployment
+      tags:
+        - stacks
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+      x-verb: update
+  /shoal/v1/stacks/{name}/abort:
+    post:
+      operationId: StackAbort
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/stackspec.Stack'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Abort the updates of a stack
+      tags:
+        - stacks
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+      x-verb: update
+  /shoal/v1/stacks/{name}/promote:
+    post:
+      operationId: StackPromote
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - description: Skip all remaining steps of a canary.
+          in: query
+          name: full
+          schema:
+            type: boolean
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/stackspec.Stack'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Promote the updates of a stack
       tags:
         - stacks
       x-roles:
