@@ -63,6 +63,9 @@ func New(c Config) *Watch {
 // quiet is between two looks for new nodes.
 const quiet = 100 * time.Millisecond
 
+// deliveryTime is how long after the end of a query nodes may still send its events.
+const deliveryTime = 5 * time.Second
+
 // request is one query.
 type request struct {
 	*Watch
@@ -86,22 +89,18 @@ func (w *Watch) Events(ctx context.Context, query url.Values, emit func(any) err
 	}
 	if !r.until.IsZero() && r.until.After(r.begun) {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, r.until)
+		ctx, cancel = context.WithDeadline(ctx, r.until.Add(deliveryTime))
 		defer cancel()
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	for {
 		changed := w.Store.Changed()
 		r.start(ctx, g)
-		if !r.until.IsZero() && !r.until.After(r.begun) {
+		if !r.until.IsZero() && !r.until.After(time.Now()) {
 			return g.Wait() // the past has the nodes that there are
 		}
-		if backoff.Pause(ctx, quiet) != nil {
+		if backoff.Pause(ctx, quiet) != nil || backoff.Until(ctx, changed, r.until) != nil {
 			return g.Wait()
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
 		}
 	}
 }

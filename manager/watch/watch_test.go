@@ -188,3 +188,16 @@ func TestEventsOfThePastWaitForNobody(t *testing.T) {
 		}
 	})
 }
+
+func TestEventsThatArriveAfterTheEndAreDelivered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, e := statetest.New(statetest.Node("n2")), newEngines()
+		h := listen(t.Context(), store, e, url.Values{"since": {"1"}, "until": {fmt.Sprint(time.Now().Unix() + 1)}})
+		time.Sleep(2 * time.Second) // virtual
+		e.tell("n2", "c1", 1)
+		e.lines["n2"].Close()
+		if got := h.list(); len(got) != 1 || !h.ended {
+			t.Errorf("%q, ended %v", got, h.ended)
+		}
+	})
+}
