@@ -65,6 +65,9 @@ func run(ctx context.Context, args []string, w io.Writer) error {
 	case "up":
 		return up(ctx, *dir, args[1:], w)
 	case "down":
+		if len(args) > 1 {
+			return errors.New("down takes no arguments; -dir comes before it")
+		}
 		return down(*dir, w)
 	}
 	l, err := lab.Open(*dir)
