@@ -218,6 +218,9 @@ func repeatable(req *http.Request) bool {
 
 func (x *exchange) modifyResponse(res *http.Response) error {
 	x.finishHeader(res.StatusCode, res.Header)
+	if conn, ok := res.Body.(io.ReadWriteCloser); ok && res.StatusCode == http.StatusSwitchingProtocols {
+		res.Body = upgradedConn{conn}
+	}
 	if r := x.route; r.Sticky && r.cookie(x.in) != x.backend.cookie {
 		cookie := http.Cookie{
 			Name: r.pool.cookieName, Value: x.backend.cookie, Path: "/", HttpOnly: true, Secure: x.secure, SameSite: http.SameSiteLaxMode,

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/netip"
 	"sync"
@@ -151,7 +152,7 @@ func (c *clientConn) Close() error {
 	return err
 }
 
-func closeWrite(conn net.Conn) error {
+func closeWrite(conn io.Writer) error {
 	if half, ok := conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
 	}
