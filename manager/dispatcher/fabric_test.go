@@ -16,6 +16,7 @@ import (
 	"pgregory.net/rapid"
 
 	"shoal/api/assignment"
+	"shoal/api/rollout"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
@@ -49,6 +50,9 @@ func drawChange(t *rapid.T, v *state.View) []state.Change {
 			s.Spec.EndpointSpec = &swarm.EndpointSpec{Ports: []swarm.PortConfig{{Protocol: "tcp", TargetPort: 80, PublishMode: "ingress"}}}
 			s.Endpoint.Ports = []swarm.PortConfig{{Protocol: "tcp", TargetPort: 80, PublishedPort: 8080, PublishMode: "ingress"}}
 		}
+		s.Rollout = rapid.SampledFrom([]*rollout.Status{
+			nil, {Phase: rollout.Holding, Revision: 1, Weight: 5}, {Phase: rollout.Retaining, Revision: 2}, {Retired: []uint64{1}},
+		}).Draw(t, "rollout")
 		for i := range rapid.IntRange(0, 2).Draw(t, "networks") {
 			s.Spec.TaskTemplate.Networks = append(s.Spec.TaskTemplate.Networks, swarm.NetworkAttachmentConfig{Target: fmt.Sprintf("net%d", 1+(i+len(service))%fabricNetworks)})
 		}

@@ -27,6 +27,8 @@ type prober struct {
 // their status to m.probed.
 func (e *Executor) syncProbes(ctx context.Context, m *member) {
 	if m.task.Spec == nil || m.task.Spec.Run == nil || m.task.Spec.Run.Probes == nil {
+		m.stopProbes() // managers add one for the duration of a canary or blue-green update
+		m.prober, m.probed = nil, probe.Status{}
 		return
 	}
 	run, c := m.task.Spec.Run, m.container
