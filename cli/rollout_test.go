@@ -165,3 +165,16 @@ func TestTopShowsRequestsByRevision(t *testing.T) {
 	}
 	f.expectOnce(t, "service top --format {{.Name}}", 0, "web")
 }
+
+func TestPromoteWaitsForTheHooksOfARelease(t *testing.T) {
+	failed := finished("new", appspec.OpUpgrade, 2)
+	failed.Error = "the hook has failed"
+	during := releaseAt(appspec.Operation{ID: "new", Type: appspec.OpUpgrade, Revision: 2}, appspec.Deployed)
+	f, waiting := newFakeServer(t), shopAt(2, stackspec.Deploying, "", canaryIn(rollout.Waiting))
+	f.canned = map[string][]any{
+		"GET /shoal/v1/releases/shop":        {during, during, releaseAt(failed, appspec.Deployed)},
+		"GET /shoal/v1/stacks/shop":          {waiting, shopAt(2, stackspec.Deployed, "", nil)},
+		"POST /shoal/v1/stacks/shop/promote": {waiting},
+	}
+	f.expectOnce(t, "stack promote -q shop", 1, failed.Error)
+}

@@ -109,7 +109,9 @@ func (s *Shell) PrintTasks(ctx context.Context, apiClient *client.Client, tasks 
 			return err
 		}
 		if v.Indent {
-			v.Sets = taskSets(ctx, apiClient, list, tasks)
+			v.Sets = TaskSets(ctx, apiClient, slices.DeleteFunc(slices.Clone(list), func(s api.Service) bool {
+				return !s.Rollout.TwoSets() || !slices.ContainsFunc(tasks, func(t api.Task) bool { return t.ServiceID == s.ID })
+			})...)
 		}
 		services, nodes, err := names(ctx, apiClient, list)
 		if err != nil {
@@ -134,11 +136,17 @@ func nameOr(names map[string]string) func(string) string {
 	}
 }
 
-// taskSets returns "old" or "new" for the tasks of services that run two sets, by ID. Only an overview has their revisions.
-func taskSets(ctx context.Context, apiClient *client.Client, services []api.Service, tasks []api.Task) map[string]string {
+// The sets of tasks in a canary or blue-green update.
+const (
+	OldSet = "old"
+	NewSet = "new"
+)
+
+// TaskSets returns the set of the tasks of services that run two sets, by ID. Only an overview has their revisions.
+func TaskSets(ctx context.Context, apiClient *client.Client, services ...api.Service) map[string]string {
 	sets := map[string]string{}
 	for _, s := range services {
-		if !s.Rollout.TwoSets() || !slices.ContainsFunc(tasks, func(t api.Task) bool { return t.ServiceID == s.ID }) {
+		if !s.Rollout.TwoSets() {
 			continue
 		}
 		o, _ := apiClient.Overview(ctx, overview.Query{Service: s.ID, Limit: overview.MaxTasks}) // the list is still correct without the marks
@@ -146,9 +154,9 @@ func taskSets(ctx context.Context, apiClient *client.Client, services []api.Serv
 			switch {
 			case t.DesiredState != swarm.TaskStateRunning:
 			case t.Revision >= s.Rollout.Revision:
-				sets[t.ID] = "new"
+				sets[t.ID] = NewSet
 			default:
-				sets[t.ID] = "old"
+				sets[t.ID] = OldSet
 			}
 		}
 	}

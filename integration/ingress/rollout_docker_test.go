@@ -22,10 +22,10 @@ func (s *site) writeBlog(t *testing.T, strategy string) {
 services:
   web:
     image: `+harness.Image+`
-    environment: {VERSION: "${VERSION:-1}", FAIL_PERCENT: "${FAIL_PERCENT:-0}"}
+    environment: {VERSION: "${VERSION:-1}", FAIL_PERCENT: "${FAIL_PERCENT:-0}", LISTEN_DELAY: "${DELAY:-0s}"}
     ports: ["8099:8080"]
     x-route: blog.test:8080,tls=off
-    deploy: {replicas: 2, update_config: {monitor: 2s, order: start-first, `+strategy+`}}
+    deploy: {replicas: 2, update_config: {monitor: 1s, order: start-first, `+strategy+`}}
 `)
 }
 
@@ -60,11 +60,13 @@ func (s *site) badCanary(t *testing.T) {
 func (s *site) blueGreen(t *testing.T) {
 	s.writeBlog(t, "x-blue-green: {promote: manual, preview: next.test}")
 	finish := s.load(t, blogURL, 10*time.Millisecond, 0)
-	s.user.Expect(t, "VERSION=2"+deployBlog+" --detach", 0)
+	s.user.Expect(t, "VERSION=2 DELAY=3s"+deployBlog+" --detach", 0)
 	harness.AwaitOutput(t, s.Host(1), "why blog_web", "waiting for promotion")
-	s.serves(t, "http://next.test/", "version 2")
+	preview, _ := s.getOnce(t, s.Host(1).Addr, "http://next.test/")
+	harness.Contains(t, preview, "version 2")
 	onlyServes := func(version string, share int) {
 		t.Helper()
+		s.user.Expect(t, "shoal exec blog_web web get http://127.0.0.1:8080", 0, version)
 		for _, url := range []string{blogURL, blogPort} {
 			s.serves(t, url, version)
 			if got := s.shareOf(t, url, 8); got != share {

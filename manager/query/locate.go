@@ -5,6 +5,7 @@ import (
 
 	"github.com/containerd/errdefs"
 
+	"shoal/api/rollout"
 	"shoal/internal/apierr"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
@@ -92,6 +93,9 @@ func taskOfSlot(v *state.View, ref string) (best *state.Task) {
 	}
 	for t := range v.TasksOfService(s.ID) {
 		if SlotName(name, t) != ref && (t.Slot != 0 || name+"."+NodeName(v, t.NodeID) != ref) {
+			continue
+		}
+		if s.RoleOf(t) != rollout.Active {
 			continue
 		}
 		if best == nil || better(t, best) {

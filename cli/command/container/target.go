@@ -12,6 +12,7 @@ import (
 
 	"shoal/api/client"
 	"shoal/api/converge"
+	"shoal/cli/command"
 )
 
 // targetHelp describes what resolveTarget accepts.
@@ -35,10 +36,14 @@ func resolveTarget(ctx context.Context, api *client.Client, ref string) (string,
 	if err != nil {
 		return "", err
 	}
+	sets, idle := command.TaskSets(ctx, api, named), command.OldSet
+	if named.Rollout.Pending() {
+		idle = command.NewSet
+	}
 	tasks = slices.DeleteFunc(tasks, func(t swarm.Task) bool {
 		// A task is starting until its health check passes.
 		started := t.Status.State == swarm.TaskStateStarting && t.Status.ContainerStatus != nil && t.Status.ContainerStatus.PID != 0
-		return !converge.TaskOf(t).Wanted() || t.Status.State != swarm.TaskStateRunning && !started
+		return !converge.TaskOf(t).Wanted() || sets[t.ID] == idle || t.Status.State != swarm.TaskStateRunning && !started
 	})
 	if len(tasks) == 0 {
 		return "", fmt.Errorf("service %s has no running task; see 'shoal why %[1]s', or start one with 'shoal run -it %[1]s sh'", ref)

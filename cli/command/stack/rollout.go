@@ -52,6 +52,7 @@ func steer(ctx context.Context, s *command.Shell, api *client.Client, w progress
 	if err != nil {
 		return err
 	}
+	release, _ := api.InspectRelease(ctx, name) // most stacks have none
 	after, err := send()
 	if err != nil {
 		return err
@@ -59,6 +60,9 @@ func steer(ctx context.Context, s *command.Shell, api *client.Client, w progress
 	fmt.Fprintln(s.Out, name)
 	if !w.Detach && after.Revision > 0 && after.Phase == stackspec.Deploying {
 		d := steeredDeploy{name: name, revision: after.Revision, wait: w}
+		if !release.Operation.Done() {
+			d.operation = release.Operation.ID
+		}
 		err := d.follow(ctx, s, api)
 		if err != nil || !w.Rollback || d.replaced {
 			return err
@@ -66,7 +70,8 @@ func steer(ctx context.Context, s *command.Shell, api *client.Client, w progress
 	}
 	var services []string
 	for _, p := range before.Services {
-		if p.Rollout.Pending() || w.Rollback && p.Rollout.TwoSets() {
+		aborted := !p.Failed && slices.ContainsFunc(after.Services, func(a stackspec.Progress) bool { return a.ID == p.ID && a.Failed })
+		if p.Rollout.Pending() || aborted {
 			services = append(services, p.Name)
 		}
 	}
@@ -75,9 +80,10 @@ func steer(ctx context.Context, s *command.Shell, api *client.Client, w progress
 
 // steeredDeploy follows a deploy after a promotion or an abort.
 type steeredDeploy struct {
-	name     string
-	revision uint64
-	wait     progress.WaitFlags
+	name      string
+	revision  uint64
+	wait      progress.WaitFlags
+	operation string // of the release that the deploy is a step of
 
 	replaced bool   // by a later revision, such as its rollback
 	reason   string // the rollback of a release clears the stack's message
@@ -96,7 +102,11 @@ func (d *steeredDeploy) follow(ctx context.Context, s *command.Shell, api *clien
 		}
 		prompt.Update(got.stack.Services...)
 		done, failure := d.step(got.stack)
-		return progress.Outcome{Frame: frame(got), Done: done, Err: failure}, nil
+		o := progress.Outcome{Frame: frame(got), Done: done, Err: failure}
+		if done && d.operation != "" && !awaitsPromotion(got.stack.Services) {
+			return d.awaitOperation(ctx, api, o)
+		}
+		return o, nil
 	}, func(format.Frame) error {
 		code := command.CodeTimeout
 		if ctx.Err() != nil {
@@ -105,6 +115,20 @@ func (d *steeredDeploy) follow(ctx context.Context, s *command.Shell, api *clien
 		err := fmt.Errorf("stack %s has not converged yet and continues in background; see 'shoal stack ps %[1]s'", d.name)
 		return &command.ExitError{Code: code, Err: err}
 	})
+}
+
+// awaitOperation extends the wait to the hooks and the rollback of a release.
+func (d *steeredDeploy) awaitOperation(ctx context.Context, api *client.Client, o progress.Outcome) (progress.Outcome, error) {
+	release, err := api.InspectRelease(ctx, d.name)
+	op := release.Operation
+	if err != nil || op.ID != d.operation {
+		return o, err
+	}
+	o.Done = op.Done()
+	if op.Error != "" && !d.wait.Rollback {
+		o.Err = fmt.Errorf("the %s of release %s has failed: %s; see 'shoal app status %[2]s'", op.Type, d.name, op.Error)
+	}
+	return o, nil
 }
 
 func (d *steeredDeploy) step(s stackspec.Stack) (done bool, err error) {
