@@ -20,7 +20,7 @@ type Status struct {
 	Step int `json:",omitempty"`
 	// Weight is the percentage of the traffic that the canary gets. It follows the step once its tasks are ready.
 	Weight int `json:",omitempty"`
-	// Approved lets a blue-green update switch once it is ready.
+	// Approved switches a blue-green update, or ends the steps of a canary, once the new tasks are ready.
 	Approved bool `json:",omitempty"`
 	// Paused keeps the update at its step until it is resumed or promoted. It can still be aborted automatically.
 	Paused bool `json:",omitempty"`
@@ -115,6 +115,8 @@ func (s *Status) String() string {
 		return subject + " is paused: " + s.Reason
 	case s.Phase == Waiting:
 		return subject + " is waiting for promotion"
+	case s.Approved:
+		return subject + " is promoted once its new tasks are ready"
 	case s.Phase == Holding:
 		return fmt.Sprintf("%s is being measured for at least %s", subject, s.Strategy.Canary.Hold)
 	}

@@ -160,6 +160,8 @@ func (b *BlueGreen) Validate() error {
 		return errors.New("promote: use auto or manual")
 	case b.Retain != nil && (*b.Retain < 0 || *b.Retain > maxDuration):
 		return errors.New("retain: use 0s to 168h")
+	case b.Preview == ingress.AnyHost:
+		return errors.New("preview: * would match all other hosts: use a host name")
 	case b.Preview == "":
 		return nil
 	}

@@ -3,6 +3,7 @@ package control
 import (
 	"shoal/api/rollout"
 	"shoal/internal/taskstate"
+	"shoal/manager/orchestrator/disruption"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -25,7 +26,7 @@ func (p *Proposal) rolloutEffect(v *state.View, old *state.Service) rolloutEffec
 	switch {
 	case current.DifferenceTo(&p.Spec, p.Run) == state.DiffersNot:
 		return keepsTasks
-	case old.Rollout.TwoSets() && v.PreviousRevision(old).DifferenceTo(&p.Spec, p.Run) != state.Differs:
+	case (old.Rollout.Pending() || retainedServe(v, old)) && v.PreviousRevision(old).DifferenceTo(&p.Spec, p.Run) != state.Differs:
 		return returnsToOld
 	case strategy.IsZero() || p.Rolling || stopped || active.DifferenceTo(&restarted, p.Run) != state.Differs:
 		return rollsTasks
@@ -91,4 +92,17 @@ func retiring(v *state.View, s *state.Service) bool {
 		}
 	}
 	return false
+}
+
+// retainedServe reports whether s retains old tasks that can take its traffic. A migration may have broken them.
+func retainedServe(v *state.View, s *state.Service) bool {
+	if query.Deref(s.Rollout).Phase != rollout.Retaining {
+		return false
+	}
+	for t := range v.TasksOfService(s.ID) {
+		if s.RoleOf(t) == rollout.Retained && disruption.Available(v, t) {
+			return true
+		}
+	}
+	return s.Replicas() == 0
 }

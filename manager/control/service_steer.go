@@ -66,8 +66,8 @@ func Resume(v *state.View, s *state.Service, now time.Time) ([]state.Change, err
 // Abort takes an update back: all tasks that it replaced are replaced again, as
 // the rollback settings say.
 func Abort(v *state.View, s *state.Service, now time.Time) ([]state.Change, error) {
-	if s.Rollout.TwoSets() {
-		return abortByUser(v, v.RolloutGroup(s), now), nil
+	if s.Rollout.TwoSets() || finishingCanary(s) {
+		return abortByUser(v, v.RolloutGroup(s), now)
 	}
 	if err := underway(v, s); err != nil {
 		return nil, err

@@ -51,7 +51,7 @@ func DraftUndelete(v *state.View, draft *state.Draft, p *state.PersistentVolume)
 // acceptRollback is Accept for the rollback of a single service.
 func (p *Proposal) acceptRollback(v *state.View, old *state.Service) ([]state.Change, error) {
 	if old.Rollout.Pending() && p.back == old.PreviousRevision {
-		return abortByUser(v, v.RolloutGroup(old), p.Now), nil
+		return abortByUser(v, v.RolloutGroup(old), p.Now)
 	}
 	changes, err := p.Accept(v, old)
 	if err != nil {

@@ -29,7 +29,8 @@ func WantedRoutes(v *state.View, s *state.Service) (routes []ingress.Route, skip
 	if err != nil {
 		_, before := ingress.FromLabels(Deref(v.Service(s.ID)).Spec.Labels)
 		if before == nil {
-			return s.Routes, nil, apierr.Invalid("%v", err)
+			routes, _ = withPreview(v, s, slices.Clone(s.Routes))
+			return routes, nil, apierr.Invalid("%v", err)
 		}
 		skipped = append(skipped, err.Error()) // an earlier release accepted it
 	}

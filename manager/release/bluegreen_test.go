@@ -14,6 +14,7 @@ import (
 	"shoal/api/appspec"
 	"shoal/api/rollout"
 	"shoal/api/stackspec"
+	"shoal/manager/query"
 	"shoal/manager/rbac"
 	"shoal/raftstore/state"
 )
@@ -97,5 +98,43 @@ func TestPreviewKeepsRestrictionsAndNeedsAGrant(t *testing.T) {
 		c.editWeb(func(s *api.ServiceSpec) { s.Strategy = next.Strategy })
 		preview := c.web().ActiveRoutes[1]
 		c.equal("preview", fmt.Sprint(preview, preview.Preview), "host=next.example,port=80,allow=192.0.2.0/24 true")
+	})
+}
+
+func TestAbortedVersionDoesNotReturn(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		c.changeStack("", c.gradual("auto", "v1", "a1"))
+		c.changeStack("", c.gradual("auto", "v2", "a1"))
+		c.changeStack("", c.gradual("retain=0s", "v2", "a2"))
+		c.post(shopWeb+"/abort", nil)
+		c.runs("a2=4 v1=4")
+		c.changeStack("", c.gradual("auto", "broken", "a2"))
+		c.runs("a2=4 v1=4")
+	})
+	runWithMesh(t, func(c *cluster) {
+		for _, image := range []string{"v1", "v2"} {
+			content := chart(image)
+			content.Spec = c.gradual("auto", image).Spec
+			c.succeeds("", c.deploy(content))
+		}
+		c.starts()
+		c.refused(shopStack+"/abort", nil, "shoal app rollback shop")
+		c.succeeds("/rollback", appspec.Rollback{})
+		c.runs("v1=4")
+		c.equal("started", c.starts(), "")
+	})
+}
+
+func TestNoSwitchBackToFailingTasks(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		c.changeStack("", c.gradual("auto", "v1"))
+		c.changeStack("", c.gradual("auto", "v2"))
+		c.locked(func() { c.failing = []string{"v1"} })
+		c.wait(2 * time.Minute)
+		c.refused(shopStack+"/abort", nil, "no old task of service shop_web is ready")
+		c.post(shopWeb+"/rollback", nil)
+		if ready := query.ServiceStatus(c.store.View(), c.web()).RunningTasks; ready < 2 {
+			t.Errorf("the failed rollback has left %d tasks", ready)
+		}
 	})
 }

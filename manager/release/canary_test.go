@@ -181,6 +181,8 @@ func TestCanaryThatCannotStartTimesOut(t *testing.T) {
 		d.Spec.Services[0].TaskTemplate.Placement = &swarm.Placement{Constraints: []string{"node.hostname==none"}}
 		c.post(shopStack, d)
 		c.refused(shopWeb+"/promote", nil, "still starting")
+		c.post(shopWeb+"/promote?full=true", nil)
+		c.runs("v1=4")
 		c.wait(2 * time.Minute)
 		c.stackIs(stackspec.RolledBack, "0 of 1 tasks running")
 		c.runs("v1=4")
@@ -213,13 +215,27 @@ func TestCanaryMeetsScalingNodeLossAndAnotherUpdate(t *testing.T) {
 	})
 }
 
+func TestAbortDuringTheFinalRollingUpdate(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		c.changeStack("", c.gradual("25%", "v1"))
+		d := c.gradual("25%", "v2")
+		d.Spec.Services[0].UpdateConfig = &swarm.UpdateConfig{Parallelism: 1, Delay: time.Hour}
+		c.post(shopStack, d)
+		c.post(shopStack+"/promote", nil)
+		c.runs("v1=3 v2=1")
+		c.changeStack("/abort", nil)
+		c.stackIs(stackspec.RolledBack, "requested by the user")
+		c.runs("v1=4")
+	})
+}
+
 func TestCanaryOfARelease(t *testing.T) {
 	runWithMesh(t, func(c *cluster) {
 		release := func(image string) appspec.Deploy {
 			content := chart(image)
 			content.Spec = c.gradual("25%,manual,min_requests=0", image).Spec
 			password("shop_key", "password of "+image)(&content)
-			return c.deploy(content)
+			return c.deploy(content, func(d *appspec.Deploy) { d.Wait = appspec.WaitNever })
 		}
 		c.succeeds("", release("v1"))
 		c.start("", release("v2"))

@@ -42,7 +42,7 @@ func (p *Planner) jobsAreDone(number uint64) bool {
 
 func (p *Planner) checkDeployed(s *appspec.Step) (done bool, err error) {
 	services := p.content(s.Revision).Spec.Services
-	if len(services) == 0 || s.NoWait {
+	if len(services) == 0 || s.NoWait && !p.hasRollout(s) {
 		return true, nil
 	}
 	stack := p.v.Stack(p.Name)

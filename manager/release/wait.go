@@ -39,6 +39,17 @@ func (p *Planner) placeWait(wait appspec.Wait) {
 	}
 }
 
+// hasRollout reports whether a deploy step involves a canary or blue-green update. Such a step always waits, because
+// neither the post- hooks nor the history may assume a version that can still be aborted.
+func (p *Planner) hasRollout(step *appspec.Step) bool {
+	for s := range p.v.ServicesOfStack(p.Name) {
+		if r := s.Rollout; r.Pending() || r != nil && !r.Since.Before(step.StartedAt) {
+			return true
+		}
+	}
+	return false
+}
+
 // postpone moves the wait in front of a post- hook that has failed before it, so that a hook
 // that needs ready services runs once more. The step keeps its error until then.
 func (p *Planner) postpone(hook *appspec.Step) {

@@ -92,6 +92,8 @@ func (p *planner) canary() []state.Change {
 	case verdict.failure != "":
 		return p.abort(verdict.failure)
 	case r.NeedsPromotion() || r.Phase == rollout.Starting && !ready:
+	case r.Approved:
+		return p.moveTo(r.AtStep(len(c.Steps), p.now))
 	case c.Steps[r.Step] == rollout.Manual:
 		return p.moveTo(r.Enter(rollout.Waiting, p.now))
 	case r.Phase == rollout.Starting:

@@ -39,6 +39,9 @@ func (w *window) judge() verdict {
 	all := period{w.samples, sum([]sample{sum(w.samples[:cold]), warm.total})}
 	errors, latency := all.judgeErrors(*c.MaxErrors), warm.judgeLatency(c.MaxP95)
 	v := verdict{failure: cmp.Or(errors.failure, latency.failure), doubt: cmp.Or(errors.doubt, latency.doubt)}
+	if all.total.old.Requests == 0 && w.status.Weight < 100 { // the old version may be down, which is worse
+		v = verdict{doubt: cmp.Or(v.failure, v.doubt)}
+	}
 	if got := all.total.canary.Requests; got < *c.MinRequests {
 		v.doubt = fmt.Sprintf("only %d requests have reached it through routes, and min_requests is %d", got, *c.MinRequests)
 	}

@@ -146,3 +146,15 @@ func TestReadCountsOnlyNewRequests(t *testing.T) {
 		}
 	}
 }
+
+func TestNoAbortToAnOldVersionThatServesNothing(t *testing.T) {
+	for weight, aborts := range map[int]bool{50: false, 100: true} {
+		w := windowAt(weight)
+		for range 10 {
+			w.add(sample{canary: usage.Counts{Requests: 100, Failures: 10}})
+		}
+		if v := w.judge(); (v.failure != "") != aborts || v == (verdict{}) {
+			t.Errorf("at %d%%: got %+v", weight, v)
+		}
+	}
+}

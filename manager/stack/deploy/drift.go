@@ -7,6 +7,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/rollout"
 	"shoal/api/stackspec"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
@@ -80,6 +81,8 @@ func (p *StackPlan) outcomeOf(s *state.Service) stackspec.Phase {
 	stopped := s.Spec.Mode.Replicated != nil && s.Replicas() == 0 && !s.AutoscalePolicy().Applies()
 	completed := p.base.Revision(s.ID, s.CompletedRevision)
 	switch {
+	case query.Deref(s.Rollout).Phase == rollout.Aborted && s.PreviousSpec == nil:
+		return stackspec.Deployed // otherwise the next failure would bring back the aborted version
 	case progress.Failed:
 		return stackspec.Failed
 	case progress.Converged && !stopped, query.Deref(s.UpdateStatus).State == swarm.UpdateStateCompleted:

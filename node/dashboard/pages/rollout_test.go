@@ -10,6 +10,8 @@ import (
 	"shoal/api/access"
 	"shoal/api/rollout"
 	"shoal/api/usage"
+	"shoal/manager/query"
+	"shoal/raftstore/state"
 )
 
 func TestPromoteAndAbort(t *testing.T) {
@@ -20,7 +22,9 @@ func TestPromoteAndAbort(t *testing.T) {
 		web.UpdateStatus = &swarm.UpdateStatus{State: swarm.UpdateStateUpdating, StartedAt: new(time.Now())}
 		web.Rollout = &rollout.Status{Phase: rollout.Waiting, Revision: 2, Step: 1, Weight: 5}
 		web.Rollout.Strategy.Canary = &rollout.Canary{Steps: []rollout.Step{5, rollout.Manual, 50}}
-		c.store.Put(&web)
+		root := query.Deref(c.store.View().Cluster())
+		root.FeatureLevel = state.LevelRollouts
+		c.store.Put(&root, &web)
 
 		c.setRights(access.Rights{Role: access.Viewer})
 		c.get(page).expect(http.StatusOK, "revision 2: canary at 5%", "needs promotion").without(`id="promote"`, `id="abort"`)
