@@ -124,7 +124,9 @@ func (d *steeredDeploy) awaitOperation(ctx context.Context, api *client.Client, 
 	if err != nil || op.ID != d.operation {
 		return o, err
 	}
-	o.Done = op.Done()
+	if !op.Done() {
+		return progress.Outcome{Frame: o.Frame}, nil
+	}
 	if op.Error != "" && !d.wait.Rollback {
 		o.Err = fmt.Errorf("the %s of release %s has failed: %s; see 'shoal app status %[2]s'", op.Type, d.name, op.Error)
 	}
