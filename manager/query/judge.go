@@ -15,6 +15,7 @@ import (
 	"shoal/manager/controller"
 	"shoal/manager/orchestrator/depend"
 	"shoal/manager/orchestrator/restart"
+	"shoal/manager/orchestrator/update"
 	"shoal/raftstore/state"
 )
 
@@ -122,6 +123,9 @@ func UpdateFailed(s *state.Service) string {
 	case swarm.UpdateStateRollbackPaused:
 		return "its rollback is paused: " + u.Message
 	case swarm.UpdateStateRollbackStarted, swarm.UpdateStateRollbackCompleted:
+		if update.Aborted(s) {
+			return s.Rollout.String()
+		}
 		if s.PreviousSpec == nil { // else somebody asked for it: see the orchestrator
 			return "its update failed and was rolled back: " + u.Message
 		}

@@ -89,6 +89,12 @@ func Active(s *state.Service) bool {
 		(s.UpdateStatus.State == swarm.UpdateStateUpdating || s.UpdateStatus.State == swarm.UpdateStateRollbackStarted)
 }
 
+// Aborted reports whether the update status is that of an aborted canary or blue-green update.
+func Aborted(s *state.Service) bool {
+	r, u := s.Rollout, s.UpdateStatus
+	return r != nil && r.Phase == rollout.Aborted && u != nil && u.StartedAt != nil && u.StartedAt.Equal(r.StartedAt)
+}
+
 func rollingBack(s *state.Service) bool {
 	return s.UpdateStatus != nil && s.UpdateStatus.State == swarm.UpdateStateRollbackStarted
 }
@@ -278,8 +284,8 @@ func finish(s *state.Service, p progress, now time.Time) Step {
 	if rollingBack(s) {
 		status.State, status.Message = swarm.UpdateStateRollbackCompleted, "rollback completed"
 	}
-	if r := s.Rollout; r != nil && r.Phase == rollout.Aborted && status.StartedAt != nil && status.StartedAt.Equal(r.StartedAt) {
-		status.Message += ": " + r.String() // it completes before any client has seen the reason
+	if Aborted(s) {
+		status.Message += ": " + s.Rollout.String() // it completes before any client has seen the reason
 	}
 	status.CompletedAt = &now
 	return Step{Status: &status}
