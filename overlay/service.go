@@ -47,7 +47,8 @@ func (p *planner) service(s assignment.Service) {
 			}
 			p.addr(n.bridge, vip)
 			p.routeLocal(n.bridge, vip)
-			v := filter.VIP{Addr: vip, Bridge: n.bridge, Backends: make([]netip.Addr, 0, len(backends)), Ports: ports, Demand: demand, Affinity: affinity}
+			v := filter.VIP{Addr: vip, Bridge: n.bridge, Ports: ports, Demand: demand, Affinity: affinity}
+			v.Backends = make([]netip.Addr, 0, len(backends))
 			for _, e := range backends {
 				before := len(v.Backends)
 				v.Backends = appendAddrs(v.Backends, e, at.NetworkID, vip)

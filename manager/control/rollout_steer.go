@@ -65,13 +65,15 @@ func abortByUser(v *state.View, services []*state.Service, now time.Time) ([]sta
 	return append(changes, state.Put(&stack)), nil
 }
 
-// checkSwitchBack refuses an abort that would cause an outage, or leave the aborted version as the one that a release returns to.
+// checkSwitchBack refuses an abort that would cause an outage, or leave the aborted version as the one that a failure restores.
 func checkSwitchBack(v *state.View, s *state.Service, stack *state.Stack) error {
 	release := query.Deref(v.Release(stack.Name))
 	switch {
 	case s.Rollout.Phase != rollout.Retaining:
 	case !retainedServe(v, s):
-		return apierr.Precondition(`no old task of service %s is ready for traffic: see "shoal why %[1]s", or run "shoal service rollback %[1]s"`, s.Spec.Name)
+		return apierr.Precondition(`no old task of service %s is ready: see "shoal why %[1]s", or run "shoal service rollback %[1]s"`, s.Spec.Name)
+	case stack.Phase == stackspec.Deploying && s.Rollout.Since.Before(stack.Since):
+		return apierr.Conflict("stack %s has a later deploy in progress: let it finish or abort it, and then try again", stack.Name)
 	case !release.OwnsStack || stack.Phase == stackspec.Deploying || s.Rollout.StartedAt.After(stack.Since):
 	case !release.Operation.Done():
 		return apierr.Conflict(`release %s has switched and is still running its hooks: stop it with "shoal app cancel %[1]s"`, stack.Name)

@@ -105,7 +105,9 @@ func TestAbortedVersionDoesNotReturn(t *testing.T) {
 	runWithMesh(t, func(c *cluster) {
 		c.changeStack("", c.gradual("auto", "v1", "a1"))
 		c.changeStack("", c.gradual("auto", "v2", "a1"))
-		c.changeStack("", c.gradual("retain=0s", "v2", "a2"))
+		c.post(shopStack, c.gradual("manual,retain=0s", "v2", "a2"))
+		c.refused(shopWeb+"/abort", nil, "a later deploy in progress")
+		c.changeStack("/promote", nil)
 		c.post(shopWeb+"/abort", nil)
 		c.runs("a2=4 v1=4")
 		c.changeStack("", c.gradual("auto", "broken", "a2"))
