@@ -146,7 +146,6 @@ func (s *site) doctorTestsFloatingAddress(t *testing.T) {
 	addr := s.freeAddr(200)
 	doctor := func() string {
 		out, _ := harness.ExitCode(t, s.Host(1), "doctor")
-		t.Log(out) // DEBUG
 		return out
 	}
 	s.user.Expect(t, "shoal route settings --floating-address "+addr, 0)
