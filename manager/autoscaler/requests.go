@@ -24,7 +24,7 @@ func (e *evaluation) requestSignals() (all []autoscale.Signal) {
 		rate += float64(r.Recent.Requests) / usage.RecentWindow.Seconds()
 		inFlight += float64(r.InFlight)
 		if r.Revision != 0 && e.service.Rollout.RoleOf(r.Revision) == rollout.Active {
-			active = active.Plus(r.Recent)
+			active.Add(r.Recent)
 		}
 	}
 	if e.policy.RPS > 0 {

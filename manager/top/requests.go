@@ -57,7 +57,7 @@ func (p proxyUsage) addTo(s *usage.ServiceUsage) {
 func rateOf(reports []usage.Requests) (rate usage.RequestRate) {
 	var sum usage.Counts
 	for _, r := range reports {
-		sum = sum.Plus(r.Recent)
+		sum.Add(r.Recent)
 		rate.InFlight += r.InFlight
 	}
 	rate.PerSecond, rate.P95 = float64(sum.Requests)/usage.RecentWindow.Seconds(), sum.P95()
