@@ -97,10 +97,7 @@ func (j *taskJoin) compare(s *state.Service, number uint64) state.Difference {
 	if known, ok := j.same[key]; ok {
 		return known
 	}
-	result := state.Differs
-	if r := j.revision(s.ID, number); r != nil && state.SameJSON(r.Run, j.view.RunOf(s)) {
-		result = state.CompareSpecs(&r.Spec, &s.Spec)
-	}
+	result := j.revision(s.ID, number).DifferenceTo(&s.Spec, j.view.RunOf(s))
 	j.same[key] = result
 	return result
 }

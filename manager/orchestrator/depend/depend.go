@@ -237,8 +237,7 @@ func (l *look) upToDate(t *state.Task) bool {
 	}
 	serves, seen := l.current[t.Revision]
 	if !seen {
-		r := l.view.Revision(l.on.ID, t.Revision)
-		serves = r != nil && state.CompareSpecs(&r.Spec, &l.on.Spec) != state.Differs && state.SameJSON(r.Run, l.view.RunOf(l.on))
+		serves = l.view.DifferenceOf(l.on, t.Revision) != state.Differs
 		l.current[t.Revision] = serves
 	}
 	return serves

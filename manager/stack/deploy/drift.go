@@ -87,7 +87,7 @@ func (p *StackPlan) outcomeOf(s *state.Service) stackspec.Phase {
 		return stackspec.Failed
 	case progress.Converged && !stopped, query.Deref(s.UpdateStatus).State == swarm.UpdateStateCompleted:
 		return stackspec.Deployed
-	case completed != nil && state.CompareSpecs(&completed.Spec, &s.Spec) != state.Differs && state.SameJSON(completed.Run, p.base.RunOf(s)):
+	case completed.DifferenceTo(&s.Spec, p.base.RunOf(s)) != state.Differs:
 		return stackspec.Deployed // it has only been scaled since
 	}
 	return ""

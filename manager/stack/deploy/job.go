@@ -63,7 +63,7 @@ func (p *StackPlan) keepCompleted(n *next) {
 func (p *StackPlan) completed(serviceID string, spec *swarm.ServiceSpec, run *runspec.Spec) bool {
 	for t := range p.base.TasksOfService(serviceID) {
 		r := p.base.Revision(serviceID, t.Revision)
-		if t.Status.State == taskstate.Complete && r != nil && state.CompareSpecs(&r.Spec, spec) != state.Differs && state.SameJSON(r.Run, run) {
+		if t.Status.State == taskstate.Complete && r.DifferenceTo(spec, run) != state.Differs {
 			return true
 		}
 	}
