@@ -13,6 +13,8 @@ type Report struct {
 	Traffic []Traffic `json:"traffic,omitempty"`
 	// Requests are those of the node's proxy, about a second ago. A revision without any is left out.
 	Requests []Requests `json:"requests,omitempty"`
+	// Host is zero if the node does not report it.
+	Host Host `json:"host,omitzero"`
 }
 
 // Task is the usage of one task's container.

@@ -94,6 +94,8 @@ type Claim struct {
 	Snapshots *Schedule `json:",omitempty"`
 	Standby   *Standby  `json:",omitempty"`
 	Quiesce   *Quiesce  `json:",omitempty"`
+
+	Failover *Failover `json:",omitempty" level:"3"`
 }
 
 // Schedule takes snapshots periodically. Retention never removes manual snapshots.
