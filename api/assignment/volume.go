@@ -22,6 +22,8 @@ type Volume struct {
 	Exclusive bool `json:"exclusive,omitempty"`
 	// Sole extends Exclusive to every container that can write to the volume.
 	Sole bool `json:"sole,omitempty"`
+	// Leased means that the task may run only while its node has a Lease on the location.
+	Leased bool `json:"leased,omitempty"`
 	// Established says, for Create, that the shared storage has other volumes already. A node
 	// that does not see them has not mounted it.
 	Established bool `json:"established,omitempty"`

@@ -1,6 +1,9 @@
 package volumespec
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // Failover promotes the standby copy automatically when the volume's node is lost.
 type Failover struct {
@@ -16,3 +19,17 @@ const (
 	MinFailoverAfter     = 15 * time.Second
 	MaxFailoverAfter     = 10 * time.Minute
 )
+
+// FailoverRecord describes an automatic promotion.
+type FailoverRecord struct {
+	At       time.Time
+	From, To string // hostnames
+	// Writes between LostFrom and LostTo may be only in the old copy, which is in the trash.
+	LostFrom, LostTo time.Time
+}
+
+// String says what happened, to follow the name of the volume.
+func (r FailoverRecord) String() string {
+	return fmt.Sprintf("failed over from %s to %s; writes between %s and %s may be only in the old copy, which is in the trash",
+		r.From, r.To, r.LostFrom.UTC().Format(time.RFC3339), r.LostTo.UTC().Format(time.RFC3339))
+}

@@ -43,6 +43,10 @@ type Volume struct {
 	BackupAt    time.Time `json:",omitzero"`
 	StandbyAt   time.Time `json:",omitzero"` // age of the standby's data
 	StandbyNode string    `json:",omitempty"`
+
+	// FailoverReady means that the standby copy would be promoted if the node were lost now.
+	FailoverReady bool            `json:",omitempty"`
+	LastFailover  *FailoverRecord `json:",omitempty"`
 }
 
 // ClaimStatus is a claim as the API reports it.

@@ -64,6 +64,12 @@ type PersistentVolume struct {
 	ChosenEpoch uint64 `json:",omitempty" level:"3"`
 	// Reason classifies Message. Read it with binding.ReasonOf, because older records lack it.
 	Reason VolumeReason `json:",omitempty" level:"3"`
+
+	// Lease may be outdated: read it with View.LeaseOf.
+	Lease *VolumeLease `json:",omitempty" level:"3"`
+	// FailoverProblem is why the standby copy would not be promoted. Read it with View.FailoverProblem.
+	FailoverProblem string                     `json:",omitempty" level:"3"`
+	LastFailover    *volumespec.FailoverRecord `json:",omitempty" level:"3"`
 }
 
 // VolumeReason classifies the message of a volume, so that no decision depends on its wording.
@@ -88,7 +94,8 @@ type TaskVolume struct {
 	VolumeID   string
 	LocationID string // the task is replaced when the volume has another
 	ReadOnly   bool   `json:",omitempty"`
-	Exclusive  bool   `json:",omitempty"` // see assignment.Volume
+	Exclusive  bool   `json:",omitempty"`           // see assignment.Volume
+	Leased     bool   `json:",omitempty" level:"3"` // see assignment.Volume
 }
 
 // Kind implements Object.

@@ -39,6 +39,9 @@ type VolumeOperation struct {
 	Result string `json:",omitempty"`
 	// Garbage is discarded once no call of the operation is in flight.
 	Garbage []volumespec.Location `json:",omitempty"`
+
+	// Failover marks a promotion that no user asked for. It switches only while its volumes are fenced.
+	Failover bool `json:",omitempty" level:"3"`
 }
 
 // Superseded is the Error of a background operation that gave way to a user's.

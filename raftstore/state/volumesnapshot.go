@@ -24,6 +24,11 @@ type VolumeSnapshot struct {
 	Bytes     int64 `json:",omitempty"`
 	Scheduled bool  `json:",omitempty"`
 	Standby   bool  `json:",omitempty"` // the copy that promotion uses; not listed as a snapshot
+
+	// SourceID is the location that a complete standby copy was made from. StartedAt precedes
+	// TakenAt, and is by the leader's clock instead of the node's.
+	SourceID  string    `json:",omitempty" level:"3"`
+	StartedAt time.Time `json:",omitzero" level:"3"`
 }
 
 // Kind implements Object.

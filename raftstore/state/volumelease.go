@@ -1,0 +1,60 @@
+package state
+
+import (
+	"slices"
+	"time"
+
+	"shoal/api/volumespec"
+)
+
+// LevelFailover is the feature level from which volumes can fail over.
+const LevelFailover = 3
+
+// VolumeLease records that the volume's node has confirmed that it stops the volume's tasks
+// unless the leader renews their lease. Renewals are not stored.
+type VolumeLease struct {
+	// The confirmation holds only for this copy of the data, and until the cluster is restored.
+	LocationID string
+	Epoch      uint64 `json:",omitempty"`
+	// Duration is that of the longest lease that the node may have.
+	Duration time.Duration
+	// EndedAt is set once the tasks are known to have stopped, until the node renews the lease.
+	EndedAt time.Time `json:",omitzero"`
+}
+
+// FailoverOf returns the failover settings of a volume, or nil. p may be nil.
+func (v *View) FailoverOf(p *PersistentVolume) *volumespec.Failover {
+	if p == nil || v.ClaimOf(p) == nil {
+		return nil
+	}
+	return v.ClaimOf(p).Spec.Failover
+}
+
+// FailoverProblem returns why a volume cannot fail over although its claim asks for it, or "".
+func (v *View) FailoverProblem(p *PersistentVolume) string {
+	if v.FailoverOf(p) == nil {
+		return ""
+	}
+	return p.FailoverProblem
+}
+
+// LeaseOf returns the confirmed lease of a volume with failover, or nil. p may be nil.
+func (v *View) LeaseOf(p *PersistentVolume) *VolumeLease {
+	if v.FailoverOf(p) == nil || p.Lease == nil || p.Lease.LocationID != p.Location.ID || p.Lease.Epoch != v.Cluster().Era {
+		return nil
+	}
+	return p.Lease
+}
+
+// Fenced reports whether the lease of a volume has ended, so that no task runs on it.
+func (v *View) Fenced(p *PersistentVolume) bool {
+	lease := v.LeaseOf(p)
+	return lease != nil && !lease.EndedAt.IsZero()
+}
+
+// HasLease reports whether a task has leases, and none of them has ended.
+func (v *View) HasLease(t *Task) bool {
+	leased := func(tv TaskVolume) bool { return v.LeaseOf(v.PersistentVolume(tv.VolumeID)) != nil }
+	fenced := func(tv TaskVolume) bool { return v.Fenced(v.PersistentVolume(tv.VolumeID)) }
+	return slices.ContainsFunc(t.Volumes, leased) && !slices.ContainsFunc(t.Volumes, fenced)
+}
