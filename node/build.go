@@ -79,9 +79,10 @@ func (m *member) newWorker(registry prometheus.Registerer) (*worker.Worker, erro
 	}
 	return worker.New(worker.Config{
 		Dir: m.cfg.dir().WorkerDir(), Key: m.key, TunnelKey: tunnelKey, NodeID: m.record.Load().NodeID, ClusterID: m.record.Load().ClusterID,
-		FileDir:    m.cfg.fileDir(m.record.Load().NodeID),
-		Helpers:    m.cfg.Helpers,
-		Wake:       m.wakeService,
+		FileDir:     m.cfg.fileDir(m.record.Load().NodeID),
+		Helpers:     m.cfg.Helpers,
+		Wake:        m.wakeService,
+		RenewLeases: m.leaseRenewer(), LeaseDir: m.cfg.Socket + ".leases",
 		Sockets:    m.node.sockets,
 		IngressDir: m.cfg.Socket + ".ingress", DashboardHosts: m.cfg.Dashboard.Hosts,
 		EngineHost: m.cfg.Engine, Engine: m.cfg.WorkerEngine, FetchImage: m.fetchImage, DialNode: m.dialNodeID, Log: m.log, Registerer: registry,

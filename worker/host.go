@@ -10,6 +10,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/assignment"
+	"shoal/internal/guard"
 	"shoal/overlay"
 	"shoal/overlay/check"
 	"shoal/overlay/dns"
@@ -32,6 +33,9 @@ func RunHelper(args []string) (isHelper bool, err error) {
 	switch {
 	case len(args) == 2 && args[0] == standbyCommand:
 		return true, dns.RunStandby(args[1])
+	case len(args) == 2 && args[0] == guard.Command:
+		guard.Main(guard.Dir(args[1]))
+		return true, nil
 	case len(args) == 1 && args[0] == probeCommand:
 		<-time.After(pathcheck.Lifetime)
 		return true, nil

@@ -31,6 +31,7 @@ import (
 	"shoal/worker/executor/taskvolume"
 	"shoal/worker/file"
 	"shoal/worker/ingress"
+	"shoal/worker/internal/lease"
 	"shoal/worker/network"
 	"shoal/worker/pathcheck"
 	"shoal/worker/session"
@@ -60,6 +61,9 @@ type Config struct {
 	DialNode func(ctx context.Context, nodeID, addr string) (net.Conn, error)
 	// Wake asks the leader to start a task of a sleeping service.
 	Wake func(ctx context.Context, serviceID string) error
+	// RenewLeases calls a manager. LeaseDir is shared with the guard, and should be in memory.
+	RenewLeases func(context.Context, assignment.LeaseRequest) (assignment.LeaseGrant, error)
+	LeaseDir    string
 	// Sockets serves tasks that mount the Docker socket; nil: they reach the engine.
 	Sockets executor.Sockets
 	// Engine is used instead of the one at EngineHost, in tests.
@@ -102,6 +106,7 @@ type Worker struct {
 	paths    *pathcheck.Checker  // nil without Helpers
 	volumes  *volume.Agent       // nil with a Config.Engine that is no volume.Host
 	ingress  *ingress.Supervisor // nil without Helpers
+	leases   *lease.Keeper       // nil without Helpers
 	executor *executor.Executor
 	session  *session.Session
 	sampler  *usage.Sampler
@@ -148,7 +153,7 @@ func New(cfg Config) (*Worker, error) {
 	if w.executor, err = executor.New(executor.Config{
 		Engine: w.engine, NodeID: cfg.NodeID, ClusterID: cfg.ClusterID, Network: w.network, Report: w.report, OnEngine: w.onEngine,
 		Values: w.values, Files: files, Volumes: volumes, Fetch: cfg.FetchImage, Configure: configure, Sockets: cfg.Sockets,
-		TaskVolumes: w.newTaskVolumes(fileDir), NodeAddr: w.nodeAddr,
+		TaskVolumes: w.newTaskVolumes(fileDir), NodeAddr: w.nodeAddr, Leases: w.openLeases(),
 		Offline: os.Getenv("DOCKER_SERVICE_PREFER_OFFLINE_IMAGE") == "1",
 		Log:     cfg.Log, Registerer: cfg.Registerer,
 	}); err != nil {
@@ -282,6 +287,9 @@ func (w *Worker) Run(ctx context.Context) error {
 	if w.ingress != nil {
 		group.Go(func() error { return w.ingress.Run(ctx) })
 	}
+	if w.leases != nil {
+		group.Go(func() error { return w.renewLeases(ctx) })
+	}
 	return group.Wait()
 }
 
@@ -298,6 +306,9 @@ func (w *Worker) apply(down assignment.Down) error {
 		w.network.SetTasks(tasks)
 		w.executor.Set(tasks, complete)
 		w.sampler.Wake()
+		if w.leases != nil {
+			w.leases.Wake()
+		}
 	}
 	return nil
 }

@@ -58,6 +58,8 @@ type Container struct {
 	OOMKilled bool
 	Paused    bool
 	Err       string // why the engine could not start it
+	// StopSignal is that of its configuration or its image, or "".
+	StopSignal string
 	// MemoryLimited says that it has a memory limit.
 	MemoryLimited bool
 	// EngineStopping says that it was Signaled, and that the engine is shutting down.

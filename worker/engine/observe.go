@@ -24,7 +24,7 @@ func observe(got container.InspectResponse) (*Container, error) {
 			State: stateOf(got.State.Status),
 		},
 		PID: got.State.Pid, ExitCode: got.State.ExitCode, OOMKilled: got.State.OOMKilled, Err: got.State.Error,
-		Paused: got.State.Paused, MemoryLimited: got.HostConfig != nil && got.HostConfig.Memory > 0,
+		Paused: got.State.Paused, MemoryLimited: got.HostConfig != nil && got.HostConfig.Memory > 0, StopSignal: got.Config.StopSignal,
 	}
 	if got.State.Health != nil && c.State == Running {
 		c.Health = healthOf(got.State.Health.Status)

@@ -78,6 +78,8 @@ type Config struct {
 	Files  Files
 	// Volumes: nil mounts tracked volumes by their engine names, without checks.
 	Volumes Volumes
+	// Leases: nil starts tasks without the leases of their volumes.
+	Leases Leases
 	// TaskVolumes: nil refuses tasks that have runspec volumes, or subpaths that the engine lacks.
 	TaskVolumes *taskvolume.Store
 	// NodeAddr returns the node's advertised address, or the zero value while it is unknown.

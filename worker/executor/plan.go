@@ -35,6 +35,7 @@ type known struct {
 	container  *engine.Container // as last seen; nil: there is none
 	stale      bool              // the container may have changed since
 	unhealthy  bool              // it was stopped because of its health
+	fenced     bool              // it was stopped because a lease ended
 	watched    bool              // it was seen running since the daemon last connected to the engine
 	readyAfter time.Time         // after an early crash, it counts as starting until then
 	files      bool              // it may have files: secrets and configs
@@ -173,6 +174,11 @@ func observeRunning(k known, now time.Time) step {
 // exited is the status of a task whose container has ended by itself.
 func exited(k known, now time.Time) taskstate.Status {
 	c, stopped := k.container, k.unhealthy || k.probed.Failure != ""
+	if k.fenced { // it has neither completed nor failed, whatever its exit code
+		s := enter(k, taskstate.Shutdown, "shutdown", now)
+		s.Err = assignment.MessageLeaseEnded
+		return s
+	}
 	if c.ExitCode == 0 && !stopped {
 		return enter(k, taskstate.Complete, "finished", now)
 	}

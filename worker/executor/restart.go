@@ -24,7 +24,7 @@ const (
 func (t *task) mayRestart(m *member, now time.Time) bool {
 	c, desired := m.container, m.task.Desired
 	switch {
-	case !t.pod || m.role == roleInit || m.role == rolePause:
+	case !t.pod || m.role == roleInit || m.role == rolePause || m.fenced:
 		return false
 	case desired != taskstate.Running && (desired != taskstate.Complete || !m.early):
 		return false

@@ -271,7 +271,7 @@ func (e *Executor) adopt(ctx context.Context, o order, endpoints []engine.Endpoi
 }
 
 func (e *Executor) start(ctx context.Context, o order) (*engine.Container, error) {
-	release, err := e.admit(ctx, o.owner)
+	release, err := e.admit(ctx, o.owner, o.id)
 	if err != nil {
 		return nil, err
 	}
@@ -356,7 +356,7 @@ func (e *Executor) takeResult(r result, touched map[string]bool) {
 		m.greeted, m.stale = true, true
 		m.wait.Reset()
 	case r.err == nil:
-		m.container = r.container
+		m.container, m.fenced = r.container, e.fenced(r.container)
 		m.watched = m.watched || r.op == start || running(r.container)
 		m.id = ""
 		if r.container != nil {

@@ -105,7 +105,7 @@ func (e *Executor) setGroup(ctx context.Context, o order) error {
 	if hooksOf(o.owner).FSGroup == nil || e.cfg.TaskVolumes == nil || !o.ownsNetwork() {
 		return nil
 	}
-	release, err := e.admit(ctx, o.owner)
+	release, err := e.admit(ctx, o.owner, o.id)
 	if err != nil {
 		return err
 	}

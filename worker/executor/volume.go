@@ -10,6 +10,7 @@ import (
 
 	"shoal/api/assignment"
 	"shoal/internal/apierr"
+	"shoal/worker/engine"
 )
 
 // Volumes provides the tracked volumes of tasks: volume.Agent is one. ErrUnavailable
@@ -20,6 +21,14 @@ type Volumes interface {
 	// Admit checks a task's volumes again, right before its container starts. It keeps
 	// competing writers out until release is called.
 	Admit(ctx context.Context, volumes []assignment.Volume, containerName string) (release func(), err error)
+}
+
+// Leases ties containers to the leases on volumes with automatic failover.
+type Leases interface {
+	// Admit is called before each start of a container. ErrUnavailable makes the task wait.
+	Admit(ctx context.Context, t assignment.Task, containerID string) error
+	// Stopped reports whether a container was stopped because a lease ended.
+	Stopped(containerID string) bool
 }
 
 // volumeTime allows for formatting a large image.
@@ -73,9 +82,19 @@ func (e *Executor) provideVolumes(ctx context.Context, t assignment.Task, mounts
 	return nil
 }
 
-func (e *Executor) admit(ctx context.Context, t assignment.Task) (release func(), err error) {
+func (e *Executor) admit(ctx context.Context, t assignment.Task, containerID string) (release func(), err error) {
 	if e.cfg.Volumes == nil || len(t.Volumes) == 0 {
 		return func() {}, nil
 	}
+	if e.cfg.Leases != nil {
+		if err := e.cfg.Leases.Admit(ctx, t, containerID); err != nil {
+			return nil, err
+		}
+	}
 	return e.cfg.Volumes.Admit(ctx, t.Volumes, containerName(t, e.cfg.NodeID))
+}
+
+// fenced reports whether a container, which may be nil, has exited because a lease ended.
+func (e *Executor) fenced(c *engine.Container) bool {
+	return e.cfg.Leases != nil && c != nil && c.State == engine.Exited && e.cfg.Leases.Stopped(c.ID)
 }
