@@ -55,7 +55,7 @@ func (m *Manager) compose() (err error) {
 func (m *Manager) composeLeader(store apiStore) (err error) {
 	m.leader, err = leader.New(leader.Config{
 		Store: m.store, Agent: m.nodes.volumeAgent, Usage: top.NewNodes(m.nodes.byID).Report, Tail: m.nodes.logs.Tail,
-		HostNetworks: m.nodes.hostNetworks, Log: m.log, Registerer: m.cfg.Registerer,
+		HostNetworks: m.nodes.hostNetworks, Suspended: m.dispatcher.Suspended, Log: m.log, Registerer: m.cfg.Registerer,
 	}, api.Config{
 		Store: store, Linearizable: store.Linearizable, Record: store.record,
 		Peers: m.quorum.peers, RoleWaits: m.membership.waitsFor, CheckLevel: m.levels.checkLevel,

@@ -36,18 +36,19 @@ const (
 
 func (m *Manager) rpcHandlers() authz.Handlers {
 	return authz.Handlers{
-		"POST " + assignment.Path: m.dispatcher.ServeHTTP,
-		"POST " + pki.RenewPath:   m.ca.RenewHandler().ServeHTTP,
-		"POST " + PathLeave:       wire.Handle(m.left),
-		"POST " + PathAttach:      wire.Handle(m.toLeader.attach),
-		"POST " + PathDetach:      wire.Handle(m.toLeader.detach),
-		"POST " + PathAttachments: wire.Handle(m.toLeader.attachments),
-		"POST " + PathWake:        wire.Handle(m.toLeader.wake),
-		"GET " + PathImage + "/":  m.nodes.image,
-		"POST " + pathReport:      wire.HandleJSON(m.report),
-		"POST " + PathRefill:      wire.HandleJSON(m.membership.refill),
-		"GET " + pathHash:         wire.Handle(m.comparison.hash),
-		pathAPI + "/":             http.StripPrefix(pathAPI, versioned(m.apiMux())).ServeHTTP,
+		"POST " + assignment.Path:      m.dispatcher.ServeHTTP,
+		"POST " + pki.RenewPath:        m.ca.RenewHandler().ServeHTTP,
+		"POST " + PathLeave:            wire.Handle(m.left),
+		"POST " + PathAttach:           wire.Handle(m.toLeader.attach),
+		"POST " + PathDetach:           wire.Handle(m.toLeader.detach),
+		"POST " + PathAttachments:      wire.Handle(m.toLeader.attachments),
+		"POST " + PathWake:             wire.Handle(m.toLeader.wake),
+		"POST " + assignment.LeasePath: wire.HandleJSON(m.renewLeases),
+		"GET " + PathImage + "/":       m.nodes.image,
+		"POST " + pathReport:           wire.HandleJSON(m.report),
+		"POST " + PathRefill:           wire.HandleJSON(m.membership.refill),
+		"GET " + pathHash:              wire.Handle(m.comparison.hash),
+		pathAPI + "/":                  http.StripPrefix(pathAPI, versioned(m.apiMux())).ServeHTTP,
 	}
 }
 

@@ -23,18 +23,19 @@ import (
 func rpcMatrix() map[string][]pki.Role {
 	nodes := []pki.Role{pki.RoleManager, pki.RoleWorker}
 	return map[string][]pki.Role{
-		"POST " + assignment.Path: nodes,
-		"POST " + pki.RenewPath:   nodes,
-		"POST " + pathReport:      {pki.RoleManager},
-		"GET " + pathHash:         {pki.RoleManager},
-		"POST " + PathRefill:      {pki.RoleManager},
-		"POST " + PathLeave:       nodes,
-		"POST " + PathAttach:      nodes,
-		"POST " + PathDetach:      nodes,
-		"POST " + PathAttachments: nodes,
-		"POST " + PathWake:        nodes,
-		"GET " + PathImage + "/":  nodes,
-		pathAPI + "/":             {pki.RoleManager},
+		"POST " + assignment.Path:      nodes,
+		"POST " + pki.RenewPath:        nodes,
+		"POST " + pathReport:           {pki.RoleManager},
+		"GET " + pathHash:              {pki.RoleManager},
+		"POST " + PathRefill:           {pki.RoleManager},
+		"POST " + PathLeave:            nodes,
+		"POST " + PathAttach:           nodes,
+		"POST " + PathDetach:           nodes,
+		"POST " + PathAttachments:      nodes,
+		"POST " + assignment.LeasePath: nodes,
+		"POST " + PathWake:             nodes,
+		"GET " + PathImage + "/":       nodes,
+		pathAPI + "/":                  {pki.RoleManager},
 	}
 }
 

@@ -178,6 +178,7 @@ func rpcRoutes() []Route {
 		{"POST /rpc/attach", ManagerRPC, Create, Attachments, nodes()},
 		{"POST /rpc/detach", ManagerRPC, Delete, Attachments, nodes()},
 		{"POST /rpc/attachments", ManagerRPC, List, Attachments, nodes()},
+		{"POST /rpc/lease", ManagerRPC, Update, Volumes, nodes()},
 		{"POST /rpc/wake", ManagerRPC, Update, Services, nodes()},
 		{"GET /rpc/image/", ManagerRPC, Get, Images, nodes()},
 		{"POST /rpc/report", ManagerRPC, Update, Sessions, managers()},

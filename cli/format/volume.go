@@ -74,7 +74,11 @@ func standby(v volumespec.Volume, now time.Time) string {
 	if v.StandbyAt.IsZero() {
 		return ""
 	}
-	return fmt.Sprintf("%s (%s old)", v.StandbyNode, max(now.Sub(v.StandbyAt), 0).Round(time.Second))
+	failover := ""
+	if v.FailoverReady {
+		failover = ", automatic"
+	}
+	return fmt.Sprintf("%s (%s old%s)", v.StandbyNode, max(now.Sub(v.StandbyAt), 0).Round(time.Second), failover)
 }
 
 func optionalBytes(n int64) string {

@@ -104,6 +104,7 @@ func (r *Request) Bind(node *state.Node, now time.Time) (volumes []state.TaskVol
 		changes = append(changes, state.Put(p))
 		volumes = append(volumes, state.TaskVolume{
 			Source: n.Source, VolumeID: p.ID, LocationID: p.Location.ID, ReadOnly: n.ReadOnly, Exclusive: n.exclusive(n.claim),
+			Leased: r.view.FailoverOf(p) != nil,
 		})
 	}
 	return volumes, changes

@@ -175,6 +175,9 @@ func (m Mount) tracked(v *state.View) bool {
 
 // startsEmpty reports whether a task may continue on an empty volume instead of waiting.
 func (m Mount) startsEmpty(v *state.View, claim *state.VolumeClaim) bool {
+	if claim != nil && claim.Spec.Failover != nil {
+		return false
+	}
 	policy := m.OnNodeLoss
 	if claim != nil {
 		policy = cmp.Or(claim.Spec.OnNodeLoss, policy)

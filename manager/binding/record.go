@@ -91,7 +91,7 @@ func TrashedStandby(v *state.View, p *state.PersistentVolume, s *state.VolumeSna
 func Trash(p *state.PersistentVolume, reason string, deleteAt time.Time) *state.PersistentVolume {
 	next := *p
 	next.SetPhase(volumespec.Trashed, reason)
-	next.DeleteAt = deleteAt
+	next.DeleteAt, next.Lease, next.LastFailover = deleteAt, nil, nil
 	next.Operation, next.Held, next.Alert, next.Growing = "", false, 0, false
 	if p.Phase == volumespec.Lost {
 		next.Location.Identity = "" // whatever has taken its name is set aside instead

@@ -26,7 +26,7 @@ func CheckVolumes(v *state.View, spec *swarm.ServiceSpec) error {
 
 // VolumeWarnings returns what a user may not expect of a service's volumes.
 func VolumeWarnings(v *state.View, spec *swarm.ServiceSpec) []string {
-	warnings := slices.Concat(orderWarning(v, spec), writerWarning(v, spec), emptyWarnings(v, spec))
+	warnings := slices.Concat(orderWarning(v, spec), writerWarning(v, spec), emptyWarnings(v, spec), failoverWarning(v, spec))
 	for _, p := range binding.Excluded(v, spec) {
 		warnings = append(warnings, fmt.Sprintf("service %s gets a new, empty volume %s, because its constraints exclude node %s, which has the existing one",
 			spec.Name, p.Name, binding.Hostname(v, p)))

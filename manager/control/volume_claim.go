@@ -38,7 +38,7 @@ func PlanClaimCreate(v *state.View, id string, spec volumespec.Claim) ([]state.C
 	if v.HasRemoteVolume(spec.Name) {
 		return nil, apierr.Conflict("a Docker volume named %s already exists on remote storage, and a claim would hide its data; choose another name", spec.Name)
 	}
-	if err := resolveClass(v, &spec); err != nil {
+	if err := cmp.Or(resolveClass(v, &spec), checkNewFailover(v, &spec)); err != nil {
 		return nil, err
 	}
 	claim := &state.VolumeClaim{ID: id, Spec: spec}
@@ -136,7 +136,7 @@ func PlanClaimUpdate(v *state.View, old *state.VolumeClaim, spec volumespec.Clai
 	if spec.Size == 0 {
 		spec.Size = old.Spec.Size
 	}
-	if err := resolveClass(v, &spec); err != nil {
+	if err := cmp.Or(resolveClass(v, &spec), checkNewFailover(v, &spec)); err != nil {
 		return nil, err
 	}
 	if state.SameJSON(spec, old.Spec) {

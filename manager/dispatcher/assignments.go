@@ -82,7 +82,7 @@ func (n news) add(nodeID, taskID string, t *state.Task) {
 // Its status does not count: that is what the worker told us.
 func sameWork(a, b *state.Task) bool {
 	return a.Desired == b.Desired && a.Revision == b.Revision && a.Slot == b.Slot && a.Withdrawn == b.Withdrawn &&
-		slices.EqualFunc(a.Networks, b.Networks, sameNetwork) &&
+		slices.EqualFunc(a.Networks, b.Networks, sameNetwork) && slices.Equal(a.Volumes, b.Volumes) &&
 		slices.EqualFunc(a.GenericResources, b.GenericResources, func(x, y swarm.GenericResource) bool { return reflect.DeepEqual(x, y) })
 }
 

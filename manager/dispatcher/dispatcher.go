@@ -19,6 +19,7 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"shoal/manager/controller"
@@ -91,7 +92,12 @@ type Dispatcher struct {
 
 	mu   sync.Mutex
 	term *term // nil: this manager does not lead
+
+	suspended atomic.Bool
 }
+
+// Suspended reports whether rescheduling is suspended, because too many nodes became unreachable at once.
+func (d *Dispatcher) Suspended() bool { return d.suspended.Load() }
 
 // New returns a Dispatcher that serves once Serve runs.
 func New(cfg Config) (*Dispatcher, error) {

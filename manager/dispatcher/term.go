@@ -190,6 +190,7 @@ func (t *term) judge(ctx context.Context, now time.Time) error {
 // brake says when the storm brake is put on and released.
 func (t *term) brake(j verdict) {
 	braked := len(j.braked) > 0
+	t.d.suspended.Store(braked)
 	if braked == t.braked {
 		return
 	}

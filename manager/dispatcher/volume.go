@@ -25,6 +25,7 @@ func volumesOf(v *state.View, t *state.Task) (volumes []assignment.Volume) {
 			continue
 		}
 		out.Location, out.Create = p.Location, p.Phase == volumespec.Pending || recreatable(v, t, p)
+		out.Leased = tv.Leased
 		label := binding.Label(v, p)
 		label.Slots, out.Label = p.Slots[:min(len(p.Slots), 1)], &label
 		out.Established = out.Create && established(v, p.Location)

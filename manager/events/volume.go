@@ -18,5 +18,8 @@ func volumeChanges(attributes map[string]string, c state.Event) bool {
 	note(attributes, "phase", string(old.Phase), string(next.Phase))
 	note(attributes, "node", old.Hostname, next.Hostname)
 	note(attributes, "alert", strconv.Itoa(old.Alert), strconv.Itoa(next.Alert))
+	if r := next.LastFailover; r != nil && !state.SameJSON(r, old.LastFailover) {
+		attributes["failover"] = r.String()
+	}
 	return len(attributes) > before
 }

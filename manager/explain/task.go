@@ -37,6 +37,7 @@ func explainTask(v *state.View, t *state.Task, now time.Time) finding {
 		explainPending(v, t, now, &why)
 	case t.Status.State == taskstate.New:
 		explainNew(v, t, &why)
+	case explainLease(v, t, &why):
 	case explainGate(v, t, now, &why):
 	case explainMember(v, t, now, &why):
 	case explainProbe(v, t, &why):

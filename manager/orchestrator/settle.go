@@ -283,6 +283,9 @@ func (p *planner) lost(s *slot, t *state.Task) bool {
 	if t.NodeID == "" || s.node != "" { // the nodes of a global service are chosen elsewhere
 		return false
 	}
+	if p.view.HasLease(t) && p.view.NodeGone(t.NodeID) && p.view.Node(t.NodeID) != nil {
+		return false // no replacement could start before the lease ends, and the node may return until then
+	}
 	at := stay{t.NodeID, t.Revision}
 	over, known := p.over[at]
 	if !known {

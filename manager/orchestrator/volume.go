@@ -64,7 +64,8 @@ func volumeUsers(v *state.View, e state.Event, ids map[string]bool) {
 	switch o := e.New.(type) {
 	case *state.PersistentVolume:
 		volumes = binding.Competitors(v, o)
-		if old, _ := e.Old.(*state.PersistentVolume); old != nil && (old.Held != o.Held || old.Location.ID != o.Location.ID) {
+		old, _ := e.Old.(*state.PersistentVolume)
+		if old != nil && (old.Held != o.Held || old.Location.ID != o.Location.ID || old.Lease != nil) {
 			volumes = append(volumes, o)
 		}
 	case *state.VolumeClaim:

@@ -133,6 +133,7 @@ func PresentVolume(v *state.View, p *state.PersistentVolume, usage Usage) volume
 		Replica: p.Replica, Slots: p.Slots, Services: serviceNames(binding.Services(v, p)),
 		IdleSince: p.IdleSince, DeleteAt: p.DeleteAt, Operation: p.Operation, BackupAt: p.BackupAt,
 	}
+	out.FailoverReady, out.LastFailover = v.LeaseOf(p) != nil && v.FailoverProblem(p) == "", p.LastFailover
 	if used, ok := usage(p.ID); ok {
 		out.Used = &used
 	}
@@ -167,6 +168,8 @@ func VolumeProblem(v *state.View, p *state.PersistentVolume) string {
 		return p.Message
 	case p.Location.Driver.Local() && p.Location.NodeID != "" && v.Node(p.Location.NodeID) == nil:
 		return "unavailable: its node was removed from the cluster"
+	case v.FailoverProblem(p) != "":
+		return "cannot fail over: " + v.FailoverProblem(p)
 	case p.Alert > 0:
 		return fmt.Sprintf("over %d%% of its size is used", p.Alert)
 	}

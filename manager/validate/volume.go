@@ -68,7 +68,7 @@ func Claim(c *volumespec.Claim) error {
 		apierr.At("OnScaleDown", oneOf("on_scale_down", c.OnScaleDown, volumespec.Keep, volumespec.Delete)),
 		apierr.At("OnDelete", oneOf("on_delete", c.OnDelete, volumespec.Keep, volumespec.Delete)),
 		oneOf("availability", c.Availability, volumespec.Active, volumespec.Pause, volumespec.Drain),
-		checkPolicies(c),
+		checkPolicies(c), apierr.At("Failover", checkFailover(c)),
 	)
 }
 

@@ -19,6 +19,7 @@ type claimFlags struct {
 	snapshotEvery   time.Duration
 	keep, keepDaily int64
 	standby         volumespec.Standby
+	failover        volumespec.Failover
 	quiesce         volumespec.Quiesce
 	pre, post       string
 }
@@ -49,6 +50,7 @@ func newClaimFlags() *claimFlags {
 	f.Add(&command.Integer{P: &f.keepDaily, Max: maxKeep}, "int", "snapshot-keep-daily", "Also keep the last scheduled snapshot of this many days")
 	f.Func(option.Setter(&f.standby.Every, option.LongDuration), "duration", "standby-every", "Refresh a standby copy on another node at this interval; 0 removes it")
 	f.Text(&f.standby.Node, "standby-node", "Node for the standby copy")
+	f.addFailover()
 	f.Text(&f.pre, "quiesce-pre", "Command to run with sh -c in each writing container before a snapshot")
 	f.Text(&f.post, "quiesce-post", "Command to run with sh -c in each writing container after a snapshot")
 	f.Func(option.Setter(&f.quiesce.Timeout, option.LongDuration), "duration", "quiesce-timeout", "Time limit of each quiesce command").Def("30s")
@@ -78,7 +80,7 @@ func (f *claimFlags) applyTo(c *volumespec.Claim) error {
 	}
 	c.Labels = f.labels.applyTo(c.Labels)
 	f.applyQuiesce(c)
-	return errors.Join(f.applyAccess(c), f.applySchedule(c), f.applyStandby(c))
+	return errors.Join(f.applyAccess(c), f.applySchedule(c), f.applyStandby(c), f.applyFailover(c))
 }
 
 func (f *claimFlags) applyAccess(c *volumespec.Claim) (err error) {

@@ -61,7 +61,16 @@ func Claim(c *volumespec.Claim) Type {
 		key("standby", "Keep a copy on another node", optional(&c.Standby, func(s *volumespec.Standby) Type {
 			return periodic(&s.Every, key("node", "Node for the copy", text(&s.Node)))
 		})),
+		key("failover", "Promote the standby copy when the volume's node is lost", optional(&c.Failover, failover)),
 		key("quiesce", "Commands that make snapshots consistent", quiesce(&c.Quiesce)),
+	)
+}
+
+func failover(f *volumespec.Failover) Type {
+	long := func(d *time.Duration) Type { return scalar("duration", d, option.LongDuration, time.Duration.String) }
+	return mapping(
+		key("after", "How long tasks may run while their node cannot reach the leader", long(&f.After)),
+		key("max_loss", "Longest period of writes that a failover may discard", long(&f.MaxLoss)),
 	)
 }
 

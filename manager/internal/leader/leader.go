@@ -38,14 +38,16 @@ type Config struct {
 	HostNetworks func(context.Context) []allocator.HostNetwork
 	Log          *slog.Logger
 
+	Suspended  func() bool           // reports whether rescheduling is suspended; optional
 	Signals    http.RoundTripper     // reaches the autoscaler's signals and webhooks; optional
 	Registerer prometheus.Registerer // optional
 }
 
 // Leader has the controllers, and the API that reports on them.
 type Leader struct {
-	API    *api.API
-	Runner *controller.Runner
+	API      *api.API
+	Runner   *controller.Runner
+	Failover *operation.Failover
 	// Controllers are keyed by their name in metrics and messages. The caller may add its own.
 	Controllers map[string]controller.Controller
 }
@@ -72,7 +74,8 @@ func New(c Config, handlers api.Config) (*Leader, error) {
 	releases := release.New(release.Config{Store: store, Volumes: operations.Planner, Tail: c.Tail, Log: log})
 	leases := &oneoff.Leases{Store: store}
 	handlers.RenewOneOff = leases.Renew
-	l := &Leader{Runner: runner, Controllers: map[string]controller.Controller{
+	failover := operations.NewFailover(c.Suspended)
+	l := &Leader{Runner: runner, Failover: failover, Controllers: map[string]controller.Controller{
 		"orchestrator":  tasks.Run,
 		"allocator":     addresses.Run,
 		"scheduler":     placement.Run,
@@ -87,6 +90,7 @@ func New(c Config, handlers api.Config) (*Leader, error) {
 		"volume-nodes":  volumes.Run,
 		"volume-ops":    operations.Run,
 		"volume-copies": operations.RunPolicies,
+		"failover":      failover.Run,
 		"rollouts":      promoter.Controller{Store: store, Usage: c.Usage, Log: log}.Run,
 		"autoscaler":    scaler.Run,
 		"certificates":  certificate.New(certificate.Config{Store: store, Log: log}).Run,

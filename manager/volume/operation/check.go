@@ -66,6 +66,9 @@ func volumeObstacle(v *state.View, op *state.VolumeOperation, part state.VolumeP
 	if p.Location.ID != part.LocationID || !op.Background && p.Operation != op.ID {
 		return fmt.Errorf("volume %s was rebound", part.Ref)
 	}
+	if op.Failover && !v.Fenced(p) {
+		return fmt.Errorf("volume %s stays on its node, which has returned, or failover was turned off", part.Ref)
+	}
 	if op.Step == stepSnapshot || op.Type == typeMove {
 		if err := sourceObstacle(v, part.From); err != nil {
 			return err
@@ -168,7 +171,7 @@ func moved(v *state.View, drain *state.VolumeOperation) bool {
 func stopped(v *state.View, op *state.VolumeOperation) bool {
 	for _, part := range op.Parts {
 		for t := range v.TasksOfVolume(part.VolumeID) {
-			if op.Type == typeMove && t.NodeID == part.From.NodeID || !down(v, t.NodeID) {
+			if op.Type == typeMove && t.NodeID == part.From.NodeID || !down(v, t.NodeID) && !fencedOff(v, t, part) {
 				return false
 			}
 		}

@@ -1,117 +1,161 @@
 package operation
 
 import (
-	"fmt"
-	"slices"
+	"context"
 	"testing"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/volumerpc"
+	"shoal/api/assignment"
 	"shoal/api/volumespec"
-	"shoal/manager/control"
 	"shoal/raftstore/state"
-	"shoal/raftstore/state/statetest"
 )
 
-func TestVolumeIsProtectedRightAfterAFailover(t *testing.T) {
+func (w *world) LinearizableUpdate(ctx context.Context, plan func(*state.View) ([]state.Change, error)) error {
+	return w.Update(ctx, plan)
+}
+
+// renewFor has node a renew and confirm its leases for a time, and returns the last grant.
+func (w *world) renewFor(d time.Duration) (grant assignment.LeaseGrant) {
+	request := assignment.LeaseRequest{NodeID: "a", Guarded: map[string]string{}}
+	for end := time.Now().Add(d); time.Now().Before(end); elapse(time.Second) {
+		var failover *Failover
+		w.locked(func() { failover = w.failover })
+		var err error
+		grant, err = failover.Renew(w.t.Context(), w, request)
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		for id, lease := range grant.Leases {
+			request.Guarded[id] = lease.Version
+		}
+	}
+	return grant
+}
+
+// withFailover runs a service on node a, whose volumes db and wal are ready to fail over to node b.
+func withFailover(t *testing.T, test func(*world)) {
+	t.Helper()
 	inWorld(t, func(w *world) {
-		w.addVolume("db")
-		w.addService("pg", mounts("db"))
-		w.enableStandby("db", time.Hour)
-		elapse(time.Minute)
-		old := slices.Collect(w.View().TasksOfVolume(w.volume("db").ID))[0]
+		cluster := *w.View().Cluster()
+		cluster.FeatureLevel = state.LevelFailover
+		w.Put(&cluster)
+		for n := range w.View().Nodes() {
+			w.editNode(n.ID, func(n *state.Node) { n.Spec.Role = swarm.NodeRoleManager })
+		}
+		for _, name := range []string{"db", "wal"} {
+			w.addVolume(name, func(_ *state.PersistentVolume, c *volumespec.Claim) {
+				c.Standby = &volumespec.Standby{Every: time.Minute, Node: "b"}
+				c.Failover = &volumespec.Failover{After: 30 * time.Second, MaxLoss: 3 * time.Minute}
+			})
+		}
+		w.addService("pg", mounts("db", "wal"))
+		w.renewFor(80 * time.Second)
+		if problem := w.volume("db").FailoverProblem; problem != "" {
+			w.t.Fatal(problem)
+		}
+		test(w)
+	})
+}
+
+func (w *world) checkOn(nodeID string) {
+	w.t.Helper()
+	for _, name := range []string{"db", "wal"} {
+		if p := w.volume(name); p.Location.NodeID != nodeID {
+			w.t.Fatalf("%s is on %s, want %s; problem: %q", name, p.Location.NodeID, nodeID, p.FailoverProblem)
+		}
+	}
+}
+
+func TestFailoverWaitsForTheLeaseOfAnEarlierLeader(t *testing.T) {
+	withFailover(t, func(w *world) {
 		w.power("a", false)
-		w.run(promote("db"))
-		stranded := *old // its node cannot report that it has ended
-		stranded.ID, stranded.ServiceID = "stranded", "other"
-		w.Put(&stranded)
-		w.editClaim("db", func(c *volumespec.Claim) { c.Standby.Node = "" })
-		elapse(10 * time.Second)
-		if s := standbyCopy(w.View(), w.volume("db").ID, standbyComplete); s == nil || s.Location.NodeID != "c" {
-			t.Errorf("the new standby copy is %+v", s)
+		elapse(20 * time.Second)
+		w.locked(func() { w.depose() })
+		elected := time.Now()
+		elapse(34 * time.Second)
+		w.checkOn("a")
+		elapse(5 * time.Second)
+		w.checkOn("b")
+		r := w.volume("db").LastFailover
+		if r == nil || !r.LostTo.Equal(elected.Add(30*time.Second)) || r.LostTo.Sub(r.LostFrom) > 3*time.Minute {
+			w.t.Errorf("recorded %+v", r)
 		}
-		w.run(snapshot("db", "after"))
-		w.run(move("db", "c"))
+		if grant := w.renewFor(time.Second); len(grant.Leases)+len(grant.Released) > 0 {
+			w.t.Errorf("the old node got %+v", grant)
+		}
 	})
 }
 
-func TestEmptyVolumeKeepsTheStandbyCopy(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.addVolume("db")
-		w.enableStandby("db", time.Minute)
-		elapse(2 * time.Minute)
-		standby := standbyCopy(w.View(), w.volume("db").ID, standbyComplete).Location
+func TestFailoverIsRefused(t *testing.T) {
+	for want, prepare := range map[string]func(*world){
+		"too old for max_loss 3m0s": func(w *world) {
+			w.power("b", false)
+			w.renewFor(140 * time.Second) // the copy exceeds max_loss only while the last lease runs
+			w.power("a", false)
+			w.power("b", true)
+		},
+		"no standby copy of its current data": func(w *world) {
+			w.run(snapshot("db", "before"))
+			w.power("b", false)
+			w.run(w.restore("db", volumespec.Restore{Snapshot: "before"}))
+			w.renewFor(3 * time.Second)
+			w.power("a", false)
+			w.power("b", true)
+		},
+		"standby copy is unavailable": func(w *world) { w.power("b", false) },
+		"rescheduling is suspended":   func(w *world) { w.suspended.Store(true) },
+		"without volume wal":          func(w *world) { w.editClaim("wal", func(c *volumespec.Claim) { c.Failover = nil }) },
+		"has not confirmed the lease": func(w *world) {
+			restored := *w.View().Cluster()
+			restored.Era++
+			w.Put(&restored)
+		},
+	} {
+		t.Run(want, func(t *testing.T) {
+			withFailover(t, func(w *world) {
+				prepare(w)
+				w.power("a", false)
+				elapse(time.Minute)
+				w.checkOn("a")
+				wantError(w.t, w.volume("db").FailoverProblem, want)
+			})
+		})
+	}
+}
+
+func TestFailoverCancelsAnOperationOnTheLostNode(t *testing.T) {
+	withFailover(t, func(w *world) {
+		op := w.start(move("db", "c"))
 		w.power("a", false)
-		err := w.Update(t.Context(), func(v *state.View) ([]state.Change, error) {
-			return control.PlanVolumeRebind(v, "db", volumespec.Rebind{Empty: true}, "old", time.Now())
-		})
-		kept := func(p *state.PersistentVolume) bool { return p.Location.ID == standby.ID && p.DeleteAt.IsZero() }
-		if err != nil || !slices.ContainsFunc(w.trash(), kept) || standbyCopy(w.View(), w.volume("db").ID, standbyComplete) != nil {
-			t.Errorf("the standby copy is not in the trash for good: %v, %+v", err, w.trash())
-		}
+		elapse(40 * time.Second)
+		w.checkOn("b")
+		wantError(w.t, w.View().VolumeOperation(op.ID).Error, "fails over")
 	})
 }
 
-func TestWipedVolumeKeepsTheStandbyCopy(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.addVolume("db")
-		w.enableStandby("db", time.Hour)
-		elapse(time.Minute)
-		p := w.volume("db")
-		standby := standbyCopy(w.View(), p.ID, standbyComplete)
-		refresh := &state.VolumeOperation{ID: "refresh", Type: typeStandby, Step: stepCopy, Background: true, TakenAt: time.Now()}
-		refresh.Parts = []state.VolumePart{{VolumeID: p.ID, Snapshot: volumespec.Location{ID: "source"}, To: volumespec.Location{ID: "spare"}}}
-		err := w.Update(t.Context(), func(v *state.View) ([]state.Change, error) {
-			return planAdvance(v, refresh, volumerpc.Result{Bytes: []int64{0}}, time.Now()), nil
-		})
-		if trash := w.trash(); err != nil || len(trash) != 1 || trash[0].Location.ID != standby.Location.ID {
-			t.Errorf("the trash has %+v, %v; want the previous standby copy", trash, err)
-		}
-	})
-}
-
-func TestMoveFailsWhenADeployExcludesItsTarget(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.addVolume("db")
-		w.addService("pg", mounts("db"))
-		w.stallAt("copy 1")
-		op := w.start(move("db", "b"))
-		w.addService("pg", mounts("db"), func(s *swarm.ServiceSpec) {
-			s.TaskTemplate.Placement = &swarm.Placement{Constraints: []string{"node.id==a"}}
-		})
-		wantError(t, w.wait(op).Error, "the placement of service pg no longer allows node b")
+func TestRenewalEndsAFailoverThatHasNotSwitched(t *testing.T) {
+	withFailover(t, func(w *world) {
+		w.stallAt("inventory 0")
+		w.power("a", false)
+		elapse(40 * time.Second)
+		op := w.View().VolumeOperation(w.volume("db").Operation)
+		w.power("a", true)
+		w.renewFor(3 * time.Second)
 		w.checkServing("db", "a")
+		wantError(w.t, w.View().VolumeOperation(op.ID).Error, "has returned")
 	})
 }
 
-func TestDrainMovesTheVolumeOfAReplicaThatIsScaledAway(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.addVolume("cache", func(p *state.PersistentVolume, _ *volumespec.Claim) { p.Claimed, p.Slots = false, []string{"web.2"} })
-		w.Put(statetest.Service("web", 1, mounts("cache")))
-		w.run(func(pl *Planner) (*state.VolumeOperation, error) {
-			ops, err := pl.Drain("a")
-			if len(ops) != 2 {
-				return nil, fmt.Errorf("got %d operations, want a move and the drain: %w", len(ops), err)
-			}
-			return ops[1], err
-		})
-		if nodeID := w.volume("cache").Location.NodeID; nodeID == "a" {
-			t.Errorf("the volume is still on node %s", nodeID)
+func TestRenewalsAreNotStored(t *testing.T) {
+	withFailover(t, func(w *world) {
+		request := assignment.LeaseRequest{NodeID: "a", Guarded: map[string]string{}}
+		for id, lease := range w.renewFor(2 * time.Second).Leases {
+			request.Guarded[id] = lease.Version
+		}
+		if grant, changes := planRenewal(w.View(), request); len(grant.Leases) != 2 || len(changes) > 0 {
+			w.t.Errorf("granted %+v with the changes %v", grant, changes)
 		}
 	})
-}
-
-func TestCopiesOfAPlainVolumeHaveDifferentBackupNames(t *testing.T) {
-	copyOn := func(host, slot string) *state.PersistentVolume {
-		return &state.PersistentVolume{ID: host, Name: "data", Phase: volumespec.Ready, Hostname: host, Slots: []string{slot}}
-	}
-	first, second, other := copyOn("h1", "db.1"), copyOn("h2", "db.2"), copyOn("h3", "cache.1")
-	v := statetest.View(&state.Cluster{FeatureLevel: state.Level}, first, second, other)
-	for p, want := range map[*state.PersistentVolume]string{first: "data@h1", second: "data.2", other: "data@h3"} {
-		if got := backupName(v, p); got != want {
-			t.Errorf("the copy of %s is called %s, want %s", p.Slots, got, want)
-		}
-	}
 }

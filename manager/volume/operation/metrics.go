@@ -8,6 +8,7 @@ import (
 
 	"shoal/manager/controller"
 	"shoal/manager/query"
+	"shoal/raftstore/state"
 )
 
 // metrics is a prometheus.Collector. Only the leader reports on policies.
@@ -17,6 +18,7 @@ type metrics struct {
 	failures *prometheus.CounterVec
 	age      *prometheus.Desc
 	interval *prometheus.Desc
+	blocked  *prometheus.Desc
 }
 
 func newMetrics(store controller.Store) *metrics {
@@ -28,6 +30,7 @@ func newMetrics(store controller.Store) *metrics {
 		}, []string{"type"}),
 		age:      prometheus.NewDesc("shoal_volume_copy_age_seconds", "Age of the newest scheduled snapshot or standby copy; without one, the age of the volume.", labels, nil),
 		interval: prometheus.NewDesc("shoal_volume_copy_interval_seconds", "Configured interval of scheduled snapshots or standby refreshes.", labels, nil),
+		blocked:  prometheus.NewDesc("shoal_volume_failover_blocked", "1 if a volume with failover cannot fail over.", labels[:1], nil),
 	}
 	for _, kind := range []string{typeMove, typeDrain, typeSnapshot, typeRestore, typeClone, typeBackup, typeStandby, typePromote} {
 		m.failures.WithLabelValues(kind)
@@ -39,6 +42,7 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 	m.failures.Describe(ch)
 	ch <- m.age
 	ch <- m.interval
+	ch <- m.blocked
 }
 
 func (m *metrics) Collect(ch chan<- prometheus.Metric) {
@@ -48,6 +52,7 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	}
 	v := m.store.View()
 	for claim := range v.VolumeClaims() {
+		m.collectFailover(ch, v, claim)
 		for kind, every := range intervals(claim) {
 			for _, p := range v.VolumesOfClaim(claim.Spec.Name) {
 				since, ref := p.CreatedAt, query.VolumeRef(v, p)
@@ -58,5 +63,18 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 				ch <- prometheus.MustNewConstMetric(m.interval, prometheus.GaugeValue, every.Seconds(), ref, kind)
 			}
 		}
+	}
+}
+
+func (m *metrics) collectFailover(ch chan<- prometheus.Metric, v *state.View, claim *state.VolumeClaim) {
+	if claim.Spec.Failover == nil {
+		return
+	}
+	for _, p := range v.VolumesOfClaim(claim.Spec.Name) {
+		blocked := 0.0
+		if v.FailoverProblem(p) != "" {
+			blocked = 1
+		}
+		ch <- prometheus.MustNewConstMetric(m.blocked, prometheus.GaugeValue, blocked, query.VolumeRef(v, p))
 	}
 }

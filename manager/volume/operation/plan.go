@@ -45,6 +45,7 @@ func planAdvance(v *state.View, old *state.VolumeOperation, r volumerpc.Result, 
 		op.HeldAt, op.Running = now, runningTasks(v, &op)
 		changes = updateVolumes(v, &op, func(p *state.PersistentVolume) { p.Held = true })
 	case stepStart:
+		changes = endFencedTasks(v, &op, now)
 		for _, part := range op.Parts {
 			changes = append(changes, planSwitch(v, &op, part, now)...)
 		}
@@ -104,6 +105,9 @@ func planSwitch(v *state.View, op *state.VolumeOperation, part state.VolumePart,
 	next, trashed := binding.Replace(p, to, hostname, binding.DeriveID("trash", op.ID, p.ID), reason, deleteAt)
 	next.Growing = to.Traits().Preallocated && to.Size > part.To.Size
 	release(next)
+	if op.Failover {
+		next.LastFailover = failoverRecord(v, p, now)
+	}
 	if changes = append(changes, state.Put(next)); trashed != nil {
 		changes = append(changes, state.Put(trashed))
 	}

@@ -108,6 +108,9 @@ func recordStandby(v *state.View, op *state.VolumeOperation, part state.VolumePa
 	}
 	complete := record(standbyComplete, part.To)
 	complete.TakenAt = op.TakenAt
+	if v.HasLevel(state.LevelFailover) {
+		complete.SourceID, complete.StartedAt = part.LocationID, op.CreatedAt
+	}
 	return append(changes, state.Put(complete), state.Put(record(standbySource, part.Snapshot)))
 }
 

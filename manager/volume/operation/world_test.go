@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -30,16 +31,18 @@ const gib = 1 << 30
 // orchestrator and the lifecycle controller. Running tasks write whenever a call passes.
 type world struct {
 	*statetest.Store
-	t *testing.T
+	t         *testing.T
+	suspended atomic.Bool
 
-	mu      sync.Mutex
-	c       *Controller
-	depose  context.CancelFunc
-	disks   map[string]*disk // by location ID
-	off     map[string]bool  // nodes
-	acked   map[string]int   // the last write, by volume name
-	backups []backup
-	full    int // transfers into an empty location
+	mu       sync.Mutex
+	c        *Controller
+	failover *Failover
+	depose   context.CancelFunc
+	disks    map[string]*disk // by location ID
+	off      map[string]bool  // nodes
+	acked    map[string]int   // the last write, by volume name
+	backups  []backup
+	full     int // transfers into an empty location
 	// hook is called before and after every agent call and update of the controller.
 	hook func(ctx context.Context, point string) error
 }
@@ -87,8 +90,10 @@ func (w *world) elect(ctx context.Context) {
 			Used:  func(string) (int64, bool) { return gib, true },
 		})
 		term, depose := context.WithCancel(ctx)
-		w.locked(func() { w.c, w.depose = c, depose })
+		failover := c.NewFailover(w.suspended.Load)
+		w.locked(func() { w.c, w.failover, w.depose = c, failover, depose })
 		var wg sync.WaitGroup
+		wg.Go(func() { _ = failover.Run(term) })
 		wg.Go(func() { c.RunPolicies(term) })
 		c.Run(term)
 		wg.Wait()

@@ -1,0 +1,68 @@
+package control
+
+import (
+	"slices"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/volumespec"
+	"shoal/internal/apierr"
+	"shoal/manager/binding"
+	"shoal/raftstore/state"
+)
+
+// minFailoverManagers is the smallest number of managers that keeps a leader when one is lost.
+const minFailoverManagers = 3
+
+// CheckFailoverManagers fails if the loss of one manager would leave no leader to renew leases or promote copies.
+func CheckFailoverManagers(v *state.View) error {
+	managers := 0
+	for n := range v.Nodes() {
+		if n.Spec.Role == swarm.NodeRoleManager {
+			managers++
+		}
+	}
+	if managers >= minFailoverManagers {
+		return nil
+	}
+	return apierr.Conflict(`failover requires %d managers, and the cluster has %d; add some with "shoal node promote NODE"`,
+		minFailoverManagers, managers)
+}
+
+// checkNewFailover checks a claim that is getting failover. One that has it can always be updated.
+func checkNewFailover(v *state.View, spec *volumespec.Claim) error {
+	old := v.VolumeClaim(spec.Name)
+	if spec.Failover == nil || old != nil && old.Spec.Failover != nil {
+		return nil
+	}
+	return apierr.At("Failover", CheckFailoverManagers(v))
+}
+
+// CheckFailoverMounts fails if a service mounts a volume with failover, but could not follow it to another node.
+func CheckFailoverMounts(v *state.View, spec *swarm.ServiceSpec) error {
+	failsOver, stays := binding.FailoverMounts(v, spec)
+	switch {
+	case failsOver == "":
+	case spec.Mode.Global != nil || spec.Mode.GlobalJob != nil:
+		return apierr.Invalid("service %s is global, so it cannot follow volume %s in a failover; use a replicated mode", spec.Name, failsOver)
+	case stays != "":
+		return apierr.Invalid("service %s cannot follow volume %s in a failover without volume %s; give that one a standby and failover too",
+			spec.Name, failsOver, stays)
+	}
+	return nil
+}
+
+// checkFailover refuses only new mounts. Claims get failover one at a time, which must not block other updates.
+func (a *admission) checkFailover() error {
+	if a.old != nil && slices.Equal(binding.Mounts(&a.old.Spec.TaskTemplate), binding.Mounts(&a.Spec.TaskTemplate)) {
+		return nil
+	}
+	return apierr.At("TaskTemplate.ContainerSpec.Mounts", CheckFailoverMounts(a.view, &a.Spec))
+}
+
+func failoverWarning(v *state.View, spec *swarm.ServiceSpec) []string {
+	if err := CheckFailoverMounts(v, spec); err != nil {
+		return []string{err.Error()}
+	}
+	return nil
+}

@@ -1,0 +1,85 @@
+package control_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/docker/docker/api/types/mount"
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/volumespec"
+	"shoal/manager/control"
+	"shoal/manager/validate"
+	"shoal/raftstore/state"
+	"shoal/raftstore/state/statetest"
+)
+
+func withManagers(count int) *statetest.Store {
+	cluster := &state.Cluster{FeatureLevel: state.LevelFailover}
+	cluster.ID = "cluster"
+	store := statetest.New(cluster)
+	for i := range count {
+		store.Put(statetest.Node(fmt.Sprint("m", i), func(n *state.Node) { n.Spec.Role = swarm.NodeRoleManager }))
+	}
+	return store
+}
+
+func failoverClaim() volumespec.Claim {
+	return volumespec.Claim{
+		Name: "data", Access: volumespec.SingleWriter,
+		Standby: &volumespec.Standby{Every: time.Minute}, Failover: &volumespec.Failover{MaxLoss: 150 * time.Second},
+	}
+}
+
+func TestFailoverSettings(t *testing.T) {
+	for want, edit := range map[string]func(*volumespec.Claim){
+		"<nil>":                      func(*volumespec.Claim) {},
+		"requires a standby":         func(c *volumespec.Claim) { c.Standby = nil },
+		"on_node_loss":               func(c *volumespec.Claim) { c.OnNodeLoss = volumespec.Empty },
+		"failover.after 14s":         func(c *volumespec.Claim) { c.Failover.After = 14 * time.Second },
+		"failover.after 1h":          func(c *volumespec.Claim) { c.Failover.After = time.Hour },
+		"max_loss to at least 2m30s": func(c *volumespec.Claim) { c.Failover.MaxLoss = 0 },
+		"max_loss to at least 2m31s": func(c *volumespec.Claim) { c.Failover.After = 31 * time.Second },
+	} {
+		claim := failoverClaim()
+		edit(&claim)
+		if err := validate.Claim(&claim); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
+
+func TestOnlyNewFailoverNeedsThreeManagers(t *testing.T) {
+	for managers, want := range map[int]bool{1: false, 2: false, 3: true} {
+		store := withManagers(managers)
+		if _, err := control.PlanClaimCreate(store.View(), "id", failoverClaim()); (err == nil) != want {
+			t.Errorf("create with %d managers: %v", managers, err)
+		}
+		old := &state.VolumeClaim{ID: "id", Spec: failoverClaim()}
+		store.Put(old)
+		if _, err := control.PlanClaimUpdate(store.View(), old, failoverClaim()); err != nil {
+			t.Errorf("update with %d managers: %v", managers, err)
+		}
+	}
+}
+
+func TestServiceMustBeAbleToFollowAFailover(t *testing.T) {
+	store := withManagers(3)
+	store.Put(&state.VolumeClaim{ID: "id", Spec: failoverClaim()})
+	for want, second := range map[string]string{"<nil>": "scratch-{{.Task.ID}}", "without volume wal": "wal", "is global": "data"} {
+		service, _ := statetest.Service("db", 1, func(s *swarm.ServiceSpec) {
+			s.TaskTemplate.ContainerSpec.Mounts = []mount.Mount{
+				{Type: mount.TypeVolume, Source: "data", Target: "/a"}, {Type: mount.TypeVolume, Source: second, Target: "/b"},
+			}
+			if second == "data" {
+				s.Mode = swarm.ServiceMode{Global: &swarm.GlobalService{}}
+			}
+		})
+		proposal := control.Proposal{Service: *service}
+		if _, err := proposal.Accept(store.View(), nil); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}

@@ -1,0 +1,25 @@
+package explain
+
+import (
+	"fmt"
+
+	"shoal/manager/query"
+	"shoal/raftstore/state"
+)
+
+// explainLease explains a task that keeps its place on a down node until its lease ends.
+func explainLease(v *state.View, t *state.Task, why *finding) bool {
+	if !v.HasLease(t) || !v.NodeGone(t.NodeID) {
+		return false
+	}
+	for _, tv := range t.Volumes {
+		p := v.PersistentVolume(tv.VolumeID)
+		if lease := v.LeaseOf(p); lease != nil {
+			why.Cause = fmt.Sprintf("node %s is down, and the task may still run there: a failover of volume %s waits for its lease of %s to end",
+				v.Hostname(t.NodeID), query.VolumeRef(v, p), lease.Duration)
+			why.Evidence = append(why.Evidence, volumeText(v, p))
+		}
+	}
+	lateNode(v, t, why)
+	return true
+}
