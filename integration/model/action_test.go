@@ -57,6 +57,10 @@ func actions() []action {
 		{name: "reinstall", params: "VOLUME", weight: 1, run: onHost((*cluster).reinstall)},
 		{name: "kill-daemon", params: "VOLUME DURATION", weight: 3, run: outage((*cluster).kill)},
 		{name: "power-off", params: "VOLUME DURATION", weight: 6, run: outage((*cluster).powerOff)},
+		{name: "partition", params: "VOLUME DURATION DIRECTION", weight: 16, fits: workload.hasFailover, run: (*cluster).partition},
+		{name: "drift", params: "VOLUME PERCENT", weight: 6, fits: workload.hasFailover, run: (*cluster).drift},
+		{name: "set-failover", params: "VOLUME AFTER", weight: 6, fits: workload.hasFailover, run: (*cluster).setFailover},
+		{name: "expect", params: "VOLUME OUTCOME", run: (*cluster).expect},
 		{name: "unmount", params: "VOLUME", weight: 8, fits: onDisk, run: (*cluster).unmountDisk},
 		{name: "repair-hosts", weight: 4, run: func(c *cluster, _ []string) { c.repairHosts() }},
 
@@ -147,6 +151,9 @@ func (c *cluster) onServices(workload, format string) {
 func (c *cluster) deploy(args []string) {
 	if _, known := c.file[args[1]]; !known && workloads()[args[1]].mount == registeredPath {
 		c.shoal("volume register --node w1 app_" + args[1] + " " + registeredPath)
+	}
+	if workloads()[args[1]].hasFailover() {
+		c.addManagers()
 	}
 	c.file = c.file.with(args[0], args[1])
 	c.deployFile(c.file.render(true), args)

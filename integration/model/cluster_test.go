@@ -69,8 +69,9 @@ func (h *host) nodeID() string {
 // runCluster forms a cluster below dir, calls use, and stops everything.
 func runCluster(ctx context.Context, dir string, r *report, use func(*cluster)) {
 	c := &cluster{
-		report: r, ctx: ctx, dir: dir, network: &network{listeners: map[string]*listener{}},
-		ledger: newLedger(r), file: stackFile{}, seen: &view{},
+		report: r, ctx: ctx, dir: dir,
+		network: &network{listeners: map[string]*listener{}, cuts: map[direction]bool{}, streams: map[direction][]*stream{}},
+		ledger:  newLedger(r), file: stackFile{}, seen: &view{},
 	}
 	c.manager = c.newHost("m1", 1)
 	for i := 1; i <= 3; i++ {
@@ -143,7 +144,7 @@ func (c *cluster) form() {
 
 func (c *cluster) dialer(h *host) func(context.Context, string, string) (net.Conn, error) {
 	return func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return link{c.network, c.ctx}.DialContext(ctx, "unix", h.path("shoal.sock"))
+		return link{c.network, c.ctx, h.name}.DialContext(ctx, "unix", h.path("shoal.sock"))
 	}
 }
 
@@ -168,7 +169,7 @@ func (c *cluster) start(h *host) {
 	daemon.Go(func() {
 		c.must(node.Run(ctx, node.Config{
 			StateDir: h.path("state"), Socket: h.path("shoal.sock"), Engine: "unix://" + h.path("no-engine.sock"), Machine: h.name,
-			ListenAddr: h.addr, AdvertiseAddr: h.addr, WorkerEngine: h.engine, Network: link{c.network, up},
+			ListenAddr: h.addr, AdvertiseAddr: h.addr, WorkerEngine: h.engine, Network: link{c.network, up, h.name},
 			Log: slog.New(slog.NewTextHandler(c.daemonLog(h.name), nil)),
 		}))
 	})
@@ -189,6 +190,7 @@ func (c *cluster) powerOff(h *host) {
 	if !h.off {
 		h.off = true
 		h.engine.Down(true)
+		c.must(h.engine.guard.powerOff())
 	}
 }
 

@@ -32,6 +32,7 @@ type dockerd struct {
 	*engine.Fake
 	host, root string
 	ledger     *ledger
+	guard      guardProcess
 
 	mu      sync.Mutex
 	writers map[string]*writer // by container ID
@@ -43,6 +44,7 @@ var _ volume.Host = (*dockerd)(nil)
 func newDockerd(host, root string, l *ledger) *dockerd {
 	d := &dockerd{Fake: engine.NewFake(image), host: host, root: root, ledger: l}
 	d.writers, d.paused, d.Description.Hostname = map[string]*writer{}, map[string]bool{}, host
+	d.guard.clockSet = time.Now()
 	return d
 }
 

@@ -25,6 +25,8 @@ const (
 	announced   invariant = "announced"     // `node rm` names the volumes that only the node has
 	scaleDown   invariant = "scale down"    // no running replica is removed while one that cannot start is kept
 	recovers    invariant = "recovers"      // with all hosts back, the advice of `why` gets every service running
+	fenced      invariant = "fenced"        // a failover starts no task while the previous one runs
+	expected    invariant = "expected"      // the outcome that a script names
 	harness     invariant = "harness error" // a call failed that must succeed
 )
 
@@ -57,6 +59,10 @@ func (l *ledger) checkIntact(w *writer, content []byte) {
 func (l *ledger) checkCurrent(d *dataset, w *writer, content []byte) {
 	previous := d.writer
 	switch {
+	case !d.accepts(content) && l.mayFailOver(previous, w, content):
+		if previous.running() {
+			l.failf(fenced, "%s starts on the standby copy on %s while %s runs on %s", w.name, w.host, previous.name, previous.host)
+		}
 	case !d.accepts(content) && len(content) == 0:
 		l.failf(currentData, "%s starts empty on %s, but %s has records up to %d", w.name, w.host, w.dataset, previous.last)
 	case !d.accepts(content):

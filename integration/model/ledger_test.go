@@ -44,6 +44,7 @@ type writer struct {
 // dataset is what a user takes for one volume, NAME or NAME.REPLICA, whichever copies it has.
 type dataset struct {
 	writer *writer // the one that started last
+	noted  *writer // the one that the last expect step saw
 	// allowed are the older states to which commands have said that they return.
 	allowed []record
 	// released means that a command has discarded the data: it may expire, and a task may start empty.
@@ -97,15 +98,18 @@ type branch struct {
 type ledger struct {
 	*report
 
-	mu       sync.Mutex
-	parents  []record // by record
-	branches map[record]*branch
-	datasets map[string]*dataset
-	writers  []*writer
+	mu        sync.Mutex
+	parents   []record // by record
+	writtenAt map[record]time.Time
+	branches  map[record]*branch
+	datasets  map[string]*dataset
+	writers   []*writer
 }
 
 func newLedger(r *report) *ledger {
-	return &ledger{report: r, parents: []record{0}, branches: map[record]*branch{}, datasets: map[string]*dataset{}}
+	return &ledger{
+		report: r, parents: []record{0}, writtenAt: map[record]time.Time{}, branches: map[record]*branch{}, datasets: map[string]*dataset{},
+	}
 }
 
 func (w *writer) content() []byte {
@@ -159,7 +163,7 @@ func (l *ledger) write(w *writer) {
 	if !w.branch.expired {
 		l.branches[r] = w.branch
 	}
-	w.last = r
+	w.last, l.writtenAt[r] = r, time.Now()
 	d := l.datasets[w.dataset]
 	d.history = append(d.history, state{time.Now(), d.acceptable()})
 }

@@ -20,12 +20,38 @@ import (
 type network struct {
 	mu        sync.Mutex
 	listeners map[string]*listener // by address
+	// cuts are the directions in which data is held back, and streams all that were opened in each.
+	cuts    map[direction]bool
+	streams map[direction][]*stream
+}
+
+// direction is a pair of host names.
+type direction struct{ from, to string }
+
+// setCut holds back the data of a direction, or delivers it late.
+func (n *network) setCut(d direction, cut bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.cuts[d] = cut
+	for _, s := range n.streams[d] {
+		s.update(func() { s.held = cut })
+	}
+}
+
+func (n *network) open(d direction) *stream {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	s := newStream()
+	s.update(func() { s.held = n.cuts[d] })
+	n.streams[d] = append(n.streams[d], s)
+	return s
 }
 
 // link implements node.Network for one run of a daemon.
 type link struct {
 	network *network
 	up      context.Context //nolint:containedctx // ends the connections when the daemon is killed
+	host    string
 }
 
 // connectTime makes operations take long enough for the next step to interrupt them.
@@ -42,7 +68,7 @@ func (l link) DialContext(ctx context.Context, kind, addr string) (net.Conn, err
 	if server == nil || l.up.Err() != nil {
 		return nil, refused
 	}
-	there, back := newStream(), newStream()
+	there, back := l.network.open(direction{l.host, server.host}), l.network.open(direction{server.host, l.host})
 	near, far := &conn{in: back, out: there}, &conn{in: there, out: back}
 	select {
 	case server.accepted <- far:
@@ -94,9 +120,11 @@ func loopback() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port:
 // stream is one direction of a connection. Unlike with net.Pipe, a write never blocks:
 // a writer that held a mutex meanwhile would stop virtual time.
 type stream struct {
-	changed *sync.Cond
-	data    bytes.Buffer
-	closed  bool
+	changed   *sync.Cond
+	data      bytes.Buffer
+	closed    bool
+	held      bool // by a cut, which also hides that the writer has closed it
+	abandoned bool // by the reader
 
 	deadline time.Time
 	timer    *time.Timer
@@ -125,6 +153,7 @@ func (c *conn) Read(p []byte) (int, error) {
 		switch {
 		case !s.deadline.IsZero() && !time.Now().Before(s.deadline):
 			return 0, os.ErrDeadlineExceeded
+		case s.held && !s.abandoned:
 		case s.data.Len() > 0:
 			return s.data.Read(p)
 		case s.closed:
@@ -146,7 +175,7 @@ func (c *conn) Write(p []byte) (n int, err error) {
 }
 
 func (c *conn) Close() error {
-	c.in.update(func() { c.in.closed = true; c.in.data.Reset() })
+	c.in.update(func() { c.in.closed, c.in.abandoned, c.in.data = true, true, bytes.Buffer{} })
 	c.out.update(func() { c.out.closed = true })
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 )
@@ -51,6 +52,9 @@ func generate(seed uint64, steps int) script {
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0))}
 	names := append(slices.Sorted(maps.Keys(workloads())), "db", "db") // a standby takes part in the most operations
 	names = slices.Compact([]string{pick(g, names...), pick(g, names...)})
+	if only := os.Getenv("MODEL_WORKLOAD"); only != "" {
+		names = []string{only}
+	}
 	type choice struct {
 		action
 		workload string
@@ -107,6 +111,12 @@ func (g *generator) argument(param, workload string) string {
 		return pick(g, "0", "1", "1", "2", "3")
 	case "DISTANCE":
 		return pick(g, "near", "far")
+	case "DIRECTION":
+		return pick(g, "in", "out", "both")
+	case "PERCENT":
+		return pick(g, "-5", "5")
+	case "AFTER":
+		return pick(g, "none", "15s", "30s", "70s")
 	case "DETACH":
 		return pick(g, "", "", "detach")
 	case "DURATION":
