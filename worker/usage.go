@@ -2,8 +2,10 @@ package worker
 
 import (
 	"net/http"
+	"path/filepath"
 
 	"shoal/internal/taskstate"
+	"shoal/worker/engine"
 	"shoal/worker/usage"
 )
 
@@ -12,6 +14,9 @@ func (w *Worker) newSampler() *usage.Sampler {
 	cfg.Engine, _ = w.engine.(usage.Engine)
 	if w.cfg.Engine == nil {
 		cfg.Root = "/"
+	}
+	if docker, ok := w.engine.(*engine.Engine); ok {
+		cfg.Dirs = func() []string { return []string{docker.LastDataRoot(), filepath.Dir(w.cfg.Dir)} }
 	}
 	return usage.New(cfg)
 }

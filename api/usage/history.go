@@ -43,6 +43,7 @@ type History struct {
 type Summary struct {
 	Tasks    []Task             `json:"tasks,omitempty"`
 	Services map[string]Profile `json:"services,omitempty"` // by ID
+	Host     Host               `json:"host,omitzero"`
 }
 
 // Profile describes the samples of a service's tasks on one node. Unlike a

@@ -6,6 +6,8 @@ type Host struct {
 	MemoryAvailable int64 `json:"memoryAvailable,omitempty"`
 	// Disks are the file systems of the engine's data root and the state directory, each listed once.
 	Disks []Disk `json:"disks,omitempty"`
+	// BootID changes when the host reboots, but not when the daemon restarts.
+	BootID string `json:"bootID,omitempty"`
 }
 
 // Disk is the file system that contains Path.

@@ -28,6 +28,8 @@ type NodeUsage struct {
 	// Reserved and Limits are the sums over the tasks that have one.
 	Reserved, Limits Amount
 	Capacity         Amount
+	// Host covers all processes of the node. It is nil if the node did not report it.
+	Host *Host `json:",omitempty"`
 }
 
 // ServiceUsage is the usage of a service's tasks.

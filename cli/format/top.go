@@ -18,6 +18,7 @@ type NodeTopRow struct {
 	ID                                                   string
 	Memory, MemoryCapacity, MemoryLimits, MemoryReserved string
 	Name, Tasks                                          string
+	HostMemory, Disk                                     string
 }
 
 // WriteNodeTop prints `node top`. The format "json" prints the API's objects.
@@ -34,17 +35,36 @@ func WriteNodeTop(w io.Writer, format string, nodes []usage.NodeUsage) error {
 			CPUReserved: cpu(n.Reserved.NanoCPUs), CPULimits: cpu(n.Limits.NanoCPUs), CPUCapacity: cpus(n.Capacity.NanoCPUs),
 			MemoryReserved: memory(n.Reserved.MemoryBytes), MemoryLimits: memory(n.Limits.MemoryBytes), MemoryCapacity: memorySize(n.Capacity.MemoryBytes),
 		}
+		rows[i].HostMemory, rows[i].Disk = hostUsage(n.Host)
 		if n.Used != nil {
 			rows[i].CPU, rows[i].Memory = cpu(n.Used.NanoCPUs), memory(n.Used.MemoryBytes)
 		}
 	}
 	return Write(w, Table{
-		Default: "{{.Name}}\t{{.Tasks}}\t{{.CPU}}\t{{.CPUReserved}}\t{{.CPULimits}}\t{{.CPUCapacity}}\t{{.Memory}}\t{{.MemoryReserved}}\t{{.MemoryLimits}}\t{{.MemoryCapacity}}",
+		Default: "{{.Name}}\t{{.Tasks}}\t{{.CPU}}\t{{.CPUReserved}}\t{{.CPULimits}}\t{{.CPUCapacity}}\t{{.Memory}}\t{{.MemoryReserved}}\t{{.MemoryLimits}}\t{{.MemoryCapacity}}" +
+			"\t{{.HostMemory}}\t{{.Disk}}",
 		Headers: map[string]string{
 			"ID": "ID", "Name": "NODE", "Tasks": "TASKS", "CPU": "CPU", "CPUReserved": "RESERVED", "CPULimits": "LIMITS", "CPUCapacity": "CAPACITY",
 			"Memory": "MEMORY", "MemoryReserved": "RESERVED", "MemoryLimits": "LIMITS", "MemoryCapacity": "CAPACITY",
+			"HostMemory": "HOST MEMORY", "Disk": "DISK",
 		},
 	}, format, false, rows)
+}
+
+// hostUsage formats the memory that a host uses, and the used space of its fullest disk.
+func hostUsage(h *usage.Host) (memory, disk string) {
+	if h == nil {
+		return unknownUsage, unknownUsage
+	}
+	used := func(total, free int64) string { return share(memorySize(total-free), total-free, total) }
+	disk = unknownUsage
+	least := 1.0
+	for _, d := range h.Disks {
+		if free := float64(d.Free) / float64(d.Total); free <= least {
+			least, disk = free, used(d.Total, d.Free)
+		}
+	}
+	return used(h.MemoryTotal, h.MemoryAvailable), disk
 }
 
 // ServiceTopRow is a line of `service top`: a service, or one of its tasks.

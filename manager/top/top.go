@@ -43,6 +43,9 @@ func nodeUsage(v *state.View, node *state.Node, r noderpc.Reply[usage.Summary]) 
 		out.Reserved.Add(reservation)
 		out.Limits.Add(limit)
 	}
+	if r.Value.Host.MemoryTotal > 0 {
+		out.Host = &r.Value.Host
+	}
 	if r.Err != nil {
 		out.Error = r.Err.Error()
 	} else if out.Sampled > 0 || out.Tasks == 0 {

@@ -25,7 +25,17 @@ func (e *Engine) Describe(ctx context.Context) (swarm.NodeDescription, error) {
 	if err != nil {
 		managed = nil // an engine without managed plugins is a whole engine
 	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.dataRoot = info.DockerRootDir
 	return describe(info, managed), nil
+}
+
+// LastDataRoot returns the engine's directory as of the last Describe, or "".
+func (e *Engine) LastDataRoot() string {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.dataRoot
 }
 
 func describe(info system.Info, managed plugintypes.PluginsListResponse) swarm.NodeDescription {

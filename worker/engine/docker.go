@@ -30,8 +30,9 @@ type Config struct {
 type Engine struct {
 	host string
 
-	mu  sync.Mutex
-	cli *client.Client
+	mu       sync.Mutex
+	cli      *client.Client
+	dataRoot string
 }
 
 // New returns the engine at cfg.Host. It does not connect: an engine that is

@@ -16,7 +16,7 @@ func (s *Sampler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case usage.ReportPath:
 		wire.WriteJSON(w, s.Report())
 	case usage.SummaryPath:
-		wire.WriteJSON(w, usage.Summary{Tasks: s.store.current(now), Services: s.store.profiles(now)})
+		wire.WriteJSON(w, usage.Summary{Tasks: s.store.current(now), Services: s.store.profiles(now), Host: s.host()})
 	case usage.HistoryPath:
 		wire.WriteJSON(w, s.store.history(r.URL.Query().Get("service"), now))
 	default:

@@ -51,6 +51,8 @@ type Config struct {
 	Traffic func() []usage.Traffic
 	// Requests returns the request counts for reports. Optional.
 	Requests func() []usage.Requests
+	// Dirs returns the directories whose file systems are reported. Without it, the host is not measured.
+	Dirs func() []string
 	// Root contains proc and sys. If it is empty, the engine is read at the full rate
 	// instead, which suits a fake engine.
 	Root string
@@ -178,7 +180,7 @@ func (s *Sampler) readEngine(ctx context.Context, containers []Container) {
 
 // Report returns the latest measurements.
 func (s *Sampler) Report() usage.Report {
-	report := usage.Report{Tasks: s.store.current(time.Now())}
+	report := usage.Report{Tasks: s.store.current(time.Now()), Host: s.host()}
 	if s.cfg.Traffic != nil {
 		report.Traffic = s.cfg.Traffic()
 	}

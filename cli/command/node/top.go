@@ -18,7 +18,8 @@ func nodeTop(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "top", Operands: "[OPTIONS] [NODE...]", Short: "Show the CPU and memory usage of nodes",
 		Long: "Adds up the usage, reservations and limits of each node's tasks. Percentages refer to the node's capacity.\n" +
-			"Other processes and standalone containers are not included. 'shoal service top' suggests reservations.",
+			"HOST MEMORY includes all processes, and DISK is the fuller of the engine's and shoal's file systems.\n" +
+			"'shoal service top' suggests reservations.",
 		Flags: f, Max: -1, Completes: "node",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			return runNodeTop(ctx, s, api, template, args)

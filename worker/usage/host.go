@@ -1,0 +1,33 @@
+package usage
+
+import (
+	"syscall"
+
+	"shoal/api/usage"
+	"shoal/internal/hostinfo"
+)
+
+func (s *Sampler) host() (h usage.Host) {
+	if s.cfg.Dirs == nil {
+		return h
+	}
+	h.MemoryTotal, h.MemoryAvailable = hostinfo.Memory()
+	h.Disks, h.BootID = Disks(s.cfg.Dirs()...), hostinfo.BootID()
+	return h
+}
+
+// Disks measures the file systems of dirs, each once. It omits those that cannot be read.
+func Disks(dirs ...string) (disks []usage.Disk) {
+	seen := map[uint64]bool{}
+	for _, dir := range dirs {
+		var file syscall.Stat_t
+		var space syscall.Statfs_t
+		if syscall.Stat(dir, &file) != nil || seen[file.Dev] || syscall.Statfs(dir, &space) != nil {
+			continue
+		}
+		seen[file.Dev] = true
+		size := func(blocks uint64) int64 { return int64(blocks) * int64(space.Frsize) } //nolint:gosec,unconvert // below 8 EiB
+		disks = append(disks, usage.Disk{Path: dir, Total: size(space.Blocks), Free: size(space.Bavail)})
+	}
+	return disks
+}
