@@ -26,6 +26,6 @@ func runHelper(args []string) (isHelper bool, err error) {
 
 func runDaemon(ctx context.Context, c node.Config) error {
 	c.Level, _ = strconv.Atoi(level) // 0: its own
-	c.Helpers, c.SocketHelper = true, true
+	c.Helpers, c.SocketHelper, c.Daemon = true, true, true
 	return node.Run(ctx, c)
 }

@@ -39,7 +39,7 @@ func (m *Manager) compose() (err error) {
 	}
 	m.dispatcher, err = dispatcher.New(dispatcher.Config{
 		NodeID: m.nodeID, Store: m.store, Identity: identity, Forward: m.toLeader.forwardBatch,
-		Presence: m.cfg.Dead, Log: m.log, Registerer: m.cfg.Registerer,
+		Presence: m.cfg.Dead, HostResponds: m.hostResponds, Log: m.log, Registerer: m.cfg.Registerer,
 	})
 	if err != nil {
 		return err

@@ -49,6 +49,9 @@ func (m *Manager) rpcHandlers() authz.Handlers {
 		"POST " + PathRefill:           wire.HandleJSON(m.membership.refill),
 		"GET " + pathHash:              wire.Handle(m.comparison.hash),
 		pathAPI + "/":                  http.StripPrefix(pathAPI, versioned(m.apiMux())).ServeHTTP,
+
+		"POST " + PathRestart:                 wire.Handle(m.restarting),
+		"POST " + assignment.UnusedImagesPath: wire.HandleJSON(m.nodes.unusedImages),
 	}
 }
 

@@ -28,6 +28,8 @@ func rpcMatrix() map[string][]pki.Role {
 		"POST " + pathReport:           {pki.RoleManager},
 		"GET " + pathHash:              {pki.RoleManager},
 		"POST " + PathRefill:           {pki.RoleManager},
+		"POST " + PathRestart:          nodes,
+		"POST /rpc/unused-images":      nodes,
 		"POST " + PathLeave:            nodes,
 		"POST " + PathAttach:           nodes,
 		"POST " + PathDetach:           nodes,

@@ -77,17 +77,20 @@ func (m *member) newWorker(registry prometheus.Registerer) (*worker.Worker, erro
 	if err != nil {
 		return nil, err
 	}
+	m.boot.Store(new(id.New()))
 	return worker.New(worker.Config{
 		Dir: m.cfg.dir().WorkerDir(), Key: m.key, TunnelKey: tunnelKey, NodeID: m.record.Load().NodeID, ClusterID: m.record.Load().ClusterID,
 		FileDir:     m.cfg.fileDir(m.record.Load().NodeID),
 		Helpers:     m.cfg.Helpers,
 		Wake:        m.wakeService,
 		RenewLeases: m.leaseRenewer(), LeaseDir: m.cfg.Socket + ".leases",
-		Sockets:    m.node.sockets,
+		Sockets: m.node.sockets,
+
+		ReservedMemory: m.cfg.ReservedMemory, ImageGCFree: m.cfg.ImageGCFree, UnusedImages: m.unusedImages,
 		IngressDir: m.cfg.Socket + ".ingress", DashboardHosts: m.cfg.Dashboard.Hosts,
 		EngineHost: m.cfg.Engine, Engine: m.cfg.WorkerEngine, FetchImage: m.fetchImage, DialNode: m.dialNodeID, Log: m.log, Registerer: registry,
 		Session: session.Config{
-			Boot: id.New(), Addr: m.record.Load().Advertise, DataPathAddr: m.record.Load().DataPath.Addr, Era: m.era, OnEra: m.enter,
+			Boot: *m.boot.Load(), Addr: m.record.Load().Advertise, DataPathAddr: m.record.Load().DataPath.Addr, Era: m.era, OnEra: m.enter,
 			Capabilities: m.capabilities(),
 			Dial:         m.cfg.sessionDialer(),
 			Managers:     func() []assignment.Manager { return toAssignment(m.managers()) },

@@ -46,6 +46,13 @@ type Config struct {
 	Helpers bool
 	// SocketHelper says that it calls tasksocket.RunHelper.
 	SocketHelper bool
+
+	// ReservedMemory is kept out of the scheduler's reach, in bytes.
+	ReservedMemory int64
+	// ImageGCFree is the percentage of free disk space below which unused images are removed; 0: never.
+	ImageGCFree int64
+	// Daemon means that the node has the process to itself: it lowers its OOM score, and announces its restart.
+	Daemon bool
 }
 
 // withDefaults fills in what is missing and refuses what cannot work.

@@ -35,7 +35,8 @@ type member struct {
 	log        *slog.Logger
 	credential atomic.Pointer[pki.Credential] // nil before the first run
 	record     atomic.Pointer[statedir.Record]
-	founding   *manager.Founding // of the cluster that this node starts; nil: it exists
+	boot       atomic.Pointer[string] // of the current run
+	founding   *manager.Founding      // of the cluster that this node starts; nil: it exists
 
 	left  context.Context // ends when the node is to leave
 	leave context.CancelFunc

@@ -79,6 +79,7 @@ func Run(ctx context.Context, cfg Config) error {
 	defer stop()
 	g.Go(func() error {
 		<-ctx.Done()
+		n.announceRestart(drained)
 		n.sockets.Drain()
 		stop()
 		return nil
@@ -98,6 +99,7 @@ func newNode(cfg Config) (*Node, error) {
 		cfg: cfg, log: cfg.Log, engine: engineproxy.New(cfg.engineSocket(), cfg.Log), registry: registry,
 		refusals: refusals, callers: limit.NewCallers(refusals), joined: make(chan *member, 1),
 	}
+	n.lowerOOMScore()
 	n.api = n.dockerAPI(n.endpoints())
 	n.sockets = n.newTaskSockets()
 	return n, err

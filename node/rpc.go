@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"shoal/api/assignment"
 	"shoal/api/ingress"
 	"shoal/api/route"
 	"shoal/api/usage"
@@ -31,6 +32,7 @@ func (m *member) rpcs() authz.Handlers {
 		"POST " + manager.PathRetire:      m.retire,
 		"GET " + manager.PathLevel:        m.tellLevel,
 		"GET " + manager.PathHostNetworks: m.listHostNetworks,
+		"GET " + assignment.ImagesPath:    wire.HandleJSON(m.worker.StoredImages),
 		"GET " + usage.Path:               m.worker.ServeUsage,
 		"GET " + ingress.ReportPath:       wire.HandleJSON(m.worker.IngressReport),
 		"POST " + volumerpc.Path:          m.serveVolumes,

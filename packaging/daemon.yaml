@@ -19,6 +19,12 @@
 # Unlock this manager automatically. Off by default.
 #unlock-key-file: /etc/shoal/unlock.key
 
+# Memory for the host, which tasks cannot reserve. None by default.
+#reserve-memory: 512M
+
+# Remove unused images below this percentage of free disk space. 0 turns it off.
+#image-gc-free: 15
+
 #log-level: info
 #log-format: text
 #election-timeout: 500ms

@@ -63,9 +63,10 @@ func (w *Worker) portConflicts() []string {
 	return list[:min(len(list), maxConflicts)]
 }
 
-// describe returns the engine's description of the node, with port conflicts.
+// describe returns the engine's description of the node, with port conflicts and without reserved memory.
 func (w *Worker) describe(ctx context.Context) (swarm.NodeDescription, error) {
 	d, err := w.engine.Describe(ctx)
+	d.Resources.MemoryBytes = max(d.Resources.MemoryBytes-w.cfg.ReservedMemory, 0)
 	if conflicts := w.portConflicts(); len(conflicts) > 0 {
 		if d.Engine.Labels == nil {
 			d.Engine.Labels = map[string]string{}

@@ -28,9 +28,9 @@ import (
 	"shoal/overlay/tunnel"
 	"shoal/worker/engine"
 	"shoal/worker/executor"
-	"shoal/worker/executor/taskvolume"
 	"shoal/worker/file"
 	"shoal/worker/ingress"
+	"shoal/worker/internal/imagegc"
 	"shoal/worker/internal/lease"
 	"shoal/worker/network"
 	"shoal/worker/pathcheck"
@@ -83,6 +83,11 @@ type Config struct {
 	IngressDir string
 	// DashboardHosts are the names of this node's dashboard, which get no routes.
 	DashboardHosts []string
+	// ReservedMemory is subtracted from the capacity that the node reports, in bytes.
+	ReservedMemory int64
+	// ImageGCFree is the percentage of free disk space below which the images that UnusedImages returns are removed.
+	ImageGCFree  int64
+	UnusedImages func(context.Context, []assignment.Image) (ids []string, err error)
 }
 
 // Engine is all that a worker needs of a Docker Engine. If it is a usage.Engine too,
@@ -111,7 +116,8 @@ type Worker struct {
 	session  *session.Session
 	sampler  *usage.Sampler
 	presence *presence
-	close    func() error // of the engine
+	images   *imagegc.Collector // nil with a fake engine
+	close    func() error       // of the engine
 }
 
 // New returns a worker that holds what it held when it last ran.
@@ -151,7 +157,8 @@ func New(cfg Config) (*Worker, error) {
 	w.network.SetTasks(w.held.tasks())
 	w.sampler = w.newSampler()
 	if w.executor, err = executor.New(executor.Config{
-		Engine: w.engine, NodeID: cfg.NodeID, ClusterID: cfg.ClusterID, Network: w.network, Report: w.report, OnEngine: w.onEngine,
+		Engine: w.newTaskEngine(), NodeID: cfg.NodeID, ClusterID: cfg.ClusterID,
+		Network: w.network, Report: w.report, OnEngine: w.onEngine,
 		Values: w.values, Files: files, Volumes: volumes, Fetch: cfg.FetchImage, Configure: configure, Sockets: cfg.Sockets,
 		TaskVolumes: w.newTaskVolumes(fileDir), NodeAddr: w.nodeAddr, Leases: w.openLeases(),
 		Offline: os.Getenv("DOCKER_SERVICE_PREFER_OFFLINE_IMAGE") == "1",
@@ -290,6 +297,9 @@ func (w *Worker) Run(ctx context.Context) error {
 	if w.leases != nil {
 		group.Go(func() error { return w.renewLeases(ctx) })
 	}
+	if w.images != nil && w.cfg.UnusedImages != nil {
+		group.Go(func() error { return w.images.Run(ctx) })
+	}
 	return group.Wait()
 }
 
@@ -350,45 +360,4 @@ func (w *Worker) report(taskID string, s taskstate.Status) {
 	}
 	w.session.Report(taskID, s)
 	w.sampler.Wake()
-}
-
-// Purge stops and removes all containers of a cluster, then its networks on the
-// engine and in the kernel, and the files of its tasks, for a node that leaves
-// it: also one whose worker cannot start any more. Engine is used instead of the
-// one at engineHost, and the kernel is left alone, if it is not nil. No worker
-// may run.
-func Purge(ctx context.Context, engineHost string, eng Engine, clusterID, fileDir string) error {
-	files, err := file.New(fileDir)
-	if err != nil {
-		return err
-	}
-	// Scratch volumes on disk are removed with the worker's directory.
-	volumes := taskvolume.New(taskvolume.Config{RunDir: taskVolumeDir(fileDir)})
-	if eng != nil {
-		return errors.Join(purgeEngine(ctx, eng, clusterID), files.Close(), volumes.Close())
-	}
-	docker, err := engine.New(engine.Config{Host: engineHost})
-	if err != nil {
-		return errors.Join(err, files.Close(), volumes.Close())
-	}
-	defer docker.Close() //nolint:errcheck // nothing is written to its connections then
-	// What is in the kernel and in memory goes even if the engine does not answer.
-	return errors.Join(purgeEngine(ctx, docker, clusterID), overlay.Purge(), files.Close(), volumes.Close())
-}
-
-// UnmountVolumes unmounts the storage of a node that has left, as far as it is unused. Call it after Purge.
-func UnmountVolumes(ctx context.Context, engineHost string, log *slog.Logger) error {
-	docker, err := engine.New(engine.Config{Host: engineHost})
-	if err != nil {
-		return err
-	}
-	defer docker.Close() //nolint:errcheck // nothing is written to its connections then
-	return volume.New(volume.Config{Engine: docker, Log: log}).UnmountAll(ctx)
-}
-
-func purgeEngine(ctx context.Context, eng Engine, clusterID string) error {
-	if err := executor.Purge(ctx, eng, clusterID); err != nil {
-		return err
-	}
-	return network.Purge(ctx, eng, clusterID)
 }

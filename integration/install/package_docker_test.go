@@ -100,6 +100,11 @@ func TestUnitWithoutPackage(t *testing.T) {
 	h.succeeds("install " + harness.ShoalBin(t) + " /usr/local/bin/shoal")
 	h.succeeds("DOCKER_HOST=unix:///run/docker.sock " + create + " --gossip-port 8000")
 	h.succeeds(afterNFSServer)
+	for _, step := range []string{"systemctl restart shoal", "systemctl stop shoal docker; systemctl start docker shoal"} {
+		h.succeeds(`test -z "$(journalctl -u shoal | grep announc)"; ` + step)
+		h.eventually("shoal status")
+	}
+	h.eventually("journalctl -u shoal | grep 'not announcing a restart'")
 	h.succeeds(`shoal leave --force && systemctl stop shoal
 		sed -i 's/shoal daemon$/& --metrics-addr 127.0.0.1:9323/' /etc/systemd/system/shoal.service`)
 	h.fails(create+" --gossip-port 8001", "sets gossip-port to 8000, not 8001")

@@ -291,7 +291,7 @@ func (o *operatedSite) restartDaemons(t *testing.T) {
 // daemonOutage lets a node be marked down while its containers run.
 func (o *operatedSite) daemonOutage(t *testing.T) {
 	h := harness.Others(o.Hosts()[1:], o.tasks(t, "pod_app")[0].host)[0]
-	harness.Must(t, h.Daemon().Stop(t.Context()))
+	harness.Must(t, h.Daemon().Kill9())
 	o.AwaitDown(t, o.Host(1), h)
 	o.checkWithTwoNodes(t)
 	harness.StartDaemon(t, h)

@@ -26,6 +26,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
+
+	"shoal/raftstore/state"
 )
 
 const (
@@ -73,6 +75,8 @@ type Config struct {
 	// Forward hands a batch to Report of the leader's dispatcher. It is not
 	// called while this manager leads.
 	Forward func(context.Context, Batch) (Answer, error)
+	// HostResponds reports whether a node's host is running. nil: restarts get no RestartGrace.
+	HostResponds func(context.Context, *state.Node) bool
 	// Presence reports whether gossip calls a node dead. nil: it never does.
 	Presence   func(nodeID string) (dead bool)
 	Log        *slog.Logger          // slog.Default()

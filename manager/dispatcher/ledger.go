@@ -51,6 +51,7 @@ type word struct {
 	// knocked is when another boot was refused because this one may be alive. Where
 	// that is the node itself, back with another address, it is not silent.
 	knocked time.Time
+	hostAt  time.Time // when the host last responded during a restart
 }
 
 func newLedger(now time.Time) *ledger {
@@ -187,6 +188,8 @@ type verdict struct {
 	braked []string // would be, but for the brake
 	lost   int      // nodes that have vanished within brakeWindow
 	nodes  int      // nodes that lost is measured against
+
+	restarting []string // would be down, but for RestartGrace
 }
 
 // judge says which nodes have been silent for too long. dead is what gossip
@@ -194,7 +197,6 @@ type verdict struct {
 func (l *ledger) judge(v *state.View, now time.Time, dead func(string) bool) (j verdict) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var vanished []string
 	for n := range v.Nodes() {
 		if n.Status.State == swarm.NodeStateDown {
 			if at, ok := l.lost[n.ID]; ok && now.Sub(at) < brakeWindow {
@@ -213,17 +215,26 @@ func (l *ledger) judge(v *state.View, now time.Time, dead func(string) bool) (j 
 			continue
 		}
 		j.nodes++
+		if l.restartingLocked(n, silence, now) {
+			if overdue {
+				j.restarting = append(j.restarting, n.ID)
+			}
+			continue
+		}
 		if silence >= suspectAfter {
 			j.lost++
 		}
 		if overdue {
-			vanished = append(vanished, n.ID)
+			j.down = append(j.down, n.ID)
 		}
 	}
+	return j.withBrake()
+}
+
+// withBrake spares the overdue nodes if too many were lost.
+func (j verdict) withBrake() verdict {
 	if j.lost >= brakeNodes && j.lost*100 > brakePercent*j.nodes {
-		j.braked = vanished
-	} else {
-		j.down = vanished
+		j.braked, j.down = j.down, nil
 	}
 	return j
 }

@@ -42,7 +42,7 @@ func planNodes(v *state.View, opened []Opened, described []Description, revived 
 func applyOpened(n *state.Node, o Opened, now time.Time) {
 	markReady(n, now)
 	if n.Boot != o.Boot {
-		n.Boot, n.BootedAt = o.Boot, now.UTC().Round(0)
+		n.Boot, n.BootedAt, n.Restarting = o.Boot, now.UTC().Round(0), false
 	}
 	if len(o.TunnelKey) > 0 {
 		n.TunnelKey = o.TunnelKey
@@ -89,7 +89,7 @@ func planDown(v *state.View, ids []string, now time.Time, confirmed confirmedFun
 				return
 			}
 			n.Status.State = swarm.NodeStateDown
-			n.Status.Message = messageDown
+			n.Status.Message, n.Restarting = messageDown, false
 			n.DownSince = now.UTC().Round(0)
 			markStale(v, n, confirmed)
 		})
@@ -99,10 +99,14 @@ func planDown(v *state.View, ids []string, now time.Time, confirmed confirmedFun
 
 // planBraked says of silent nodes why they are not declared down.
 func planBraked(v *state.View, ids []string, confirmed confirmedFunc) []state.Change {
+	return planUnreachable(v, ids, messageBraked, confirmed)
+}
+
+func planUnreachable(v *state.View, ids []string, message string, confirmed confirmedFunc) []state.Change {
 	d := nodeDrafts(v)
 	for _, id := range ids {
 		d.edit(id, func(n *state.Node) {
-			n.Status.Message = messageBraked
+			n.Status.Message = message
 			markStale(v, n, confirmed)
 		})
 	}

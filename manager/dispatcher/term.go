@@ -44,6 +44,9 @@ func (d *Dispatcher) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return t.judgeOn(ctx) })
 	g.Go(func() error { return t.withdraw(ctx) })
+	if d.cfg.HostResponds != nil {
+		g.Go(func() error { return t.probeHosts(ctx) })
+	}
 	return g.Wait()
 }
 
@@ -163,12 +166,18 @@ func (t *term) judge(ctx context.Context, now time.Time) error {
 	}
 	v := t.d.cfg.Store.View()
 	j := t.ledger.judge(v, now, t.d.cfg.Presence)
-	if j.lost == 0 {
+	if j.lost == 0 && len(j.restarting) == 0 {
 		t.judgeDue = now.Add(calmFor)
 	}
 	t.brake(j)
 	suspend := func(v *state.View, ids []string) []state.Change { return planBraked(v, ids, t.confirmed) }
 	if _, err := t.updateEach(ctx, state.KindNode, j.braked, suspend); err != nil {
+		return err
+	}
+	await := func(v *state.View, ids []string) []state.Change {
+		return planUnreachable(v, ids, messageRestarting, t.confirmed)
+	}
+	if _, err := t.updateEach(ctx, state.KindNode, j.restarting, await); err != nil {
 		return err
 	}
 	declare := func(v *state.View, ids []string) []state.Change { return planDown(v, ids, now, t.confirmed) }

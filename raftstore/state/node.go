@@ -54,6 +54,11 @@ type Node struct {
 	// StaleAfter is the last index whose network state an unreachable node is known to
 	// have applied. It is cleared when the node has returned and applied a later one.
 	StaleAfter uint64 `json:",omitempty" level:"3"`
+	// Restarting means that the daemon of Boot has announced its restart.
+	Restarting bool `json:",omitempty" level:"3"`
+	// Maintenance is set during a drain that spares the tasks that cannot run elsewhere.
+	// It is the availability that the node had before.
+	Maintenance swarm.NodeAvailability `json:",omitempty" level:"3"`
 }
 
 // Kind implements Object.

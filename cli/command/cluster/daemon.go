@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/docker/cli/opts"
+
 	"shoal/cli/command"
 	"shoal/internal/pki"
 )
@@ -21,6 +23,8 @@ const (
 	defaultGossipPort = 7946
 	defaultGroup      = "docker"
 	defaultConfigFile = "/etc/shoal/daemon.yaml"
+
+	defaultImageGCFree = 15 // percent
 )
 
 // daemonFlags are the flags of `shoal daemon`.
@@ -36,6 +40,9 @@ type daemonFlags struct {
 	uiAddr, uiCert, uiKey      string
 
 	electionTimeout, diskTimeout time.Duration
+
+	imageGCFree    int64
+	reservedMemory opts.MemBytes
 }
 
 // newDaemonFlags returns the daemon's default settings and the flags that change them.
@@ -43,6 +50,7 @@ func newDaemonFlags() (*daemonFlags, *command.Flags) {
 	d := &daemonFlags{
 		stateDir: defaultStateDir, engine: command.DefaultEngine, listen: defaultListenAddr,
 		gossipPort: defaultGossipPort, logFormat: "text", logLevel: "info", configFile: defaultConfigFile, group: defaultGroup,
+		imageGCFree: defaultImageGCFree,
 	}
 	f := &command.Flags{}
 	d.local(f)
@@ -62,6 +70,9 @@ func newDaemonFlags() (*daemonFlags, *command.Flags) {
 	f.Text(&d.unlockKeyFile, "unlock-key-file", "Unlock a locked manager with the key in this file")
 	f.Add(&command.Span{P: &d.electionTimeout, Least: 500 * time.Millisecond}, "duration", "election-timeout", "Time without a leader heartbeat before an election, at most 2s").Def("500ms")
 	f.Add(&command.Span{P: &d.diskTimeout, Least: time.Second}, "duration", "disk-timeout", "Time a Raft log write may take before other managers take over").Def("5s")
+	f.Add(&command.Integer{P: &d.imageGCFree, Min: 0, Max: 100}, "percent", "image-gc-free",
+		"Remove unused images below this percentage of free disk space, or 0 for never").Def(strconv.Itoa(defaultImageGCFree))
+	f.Add(&d.reservedMemory, "bytes", "reserve-memory", "Memory for the host, which tasks cannot reserve").Wants("a size such as 512M")
 	f.Toggle(&d.moved, "moved", "Confirm that the state directory was moved to this machine (needed once)")
 	return d, f
 }

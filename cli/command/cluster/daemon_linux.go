@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"shoal/cli/command"
+	"shoal/internal/hostinfo"
 	"shoal/node"
 	"shoal/raftstore"
 )
@@ -41,6 +42,9 @@ func (d *daemonFlags) check() error {
 	// the 500ms of managers that use the default.
 	if d.electionTimeout > 2*time.Second {
 		return command.BadFlag("election-timeout", d.electionTimeout.String(), "must be at most 2s")
+	}
+	if total, _ := hostinfo.Memory(); total > 0 && d.reservedMemory.Value() >= total || d.reservedMemory < 0 {
+		return command.BadFlag("reserve-memory", d.reservedMemory.String(), "must be less than this host's %d MiB", total>>20)
 	}
 	return d.checkDashboard()
 }
@@ -83,6 +87,7 @@ func runDaemon(ctx context.Context, s *command.Shell, daemon DaemonFunc, d *daem
 		StateDir: d.stateDir, Socket: d.socket, SocketGroup: gid, TLSNames: d.tlsNames, Engine: d.engine,
 		ListenAddr: d.listen, AdvertiseAddr: d.advertise, GossipPort: int(d.gossipPort), Moved: d.moved,
 		MetricsAddr: d.metrics, UnlockKeyFile: d.unlockKeyFile, Version: s.Version, Log: log,
+		ReservedMemory: d.reservedMemory.Value(), ImageGCFree: d.imageGCFree,
 		Dashboard: node.DashboardConfig{Addr: d.uiAddr, CertFile: d.uiCert, KeyFile: d.uiKey, Hosts: d.uiHosts},
 		TuneStore: func(c *raftstore.Config) { // zero selects the default
 			c.Heartbeat, c.Election, c.Lease, c.MaxAppend = d.electionTimeout, d.electionTimeout, d.electionTimeout, d.diskTimeout

@@ -1,0 +1,48 @@
+package engine
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/image"
+
+	"shoal/internal/apierr"
+)
+
+// ListedImage is an entry of the engine's image list.
+type ListedImage struct {
+	ID            string
+	Tags, Digests []string
+}
+
+// Images lists all images.
+func (e *Engine) Images(ctx context.Context) ([]ListedImage, error) {
+	all, err := e.client().ImageList(ctx, image.ListOptions{All: true})
+	list := make([]ListedImage, len(all))
+	// Older engines list a placeholder, and the containerd store lists digests among the tags.
+	noTag := func(name string) bool { return name == "<none>:<none>" || strings.Contains(name, "@") }
+	for i, s := range all {
+		list[i] = ListedImage{ID: s.ID, Tags: slices.DeleteFunc(s.RepoTags, noTag), Digests: s.RepoDigests}
+	}
+	return list, kind(err)
+}
+
+// RemoveUnusedImage removes an image with its tags. It returns ErrConflict if any container uses it.
+func (e *Engine) RemoveUnusedImage(ctx context.Context, img ListedImage) error {
+	containers, err := e.client().ContainerList(ctx, container.ListOptions{All: true})
+	if err != nil {
+		return kind(err)
+	}
+	if slices.ContainsFunc(containers, func(c container.Summary) bool { return c.ImageID == img.ID }) {
+		return apierr.Conflict("image %s is used by a container", img.ID)
+	}
+	// Without force, the engine removes an image by ID only if it has at most one tag.
+	for _, ref := range slices.Concat(img.Tags[min(1, len(img.Tags)):], []string{img.ID}) {
+		if _, err := e.client().ImageRemove(ctx, ref, image.RemoveOptions{}); err != nil {
+			return kind(err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,130 @@
+package imagegc
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/distribution/reference"
+
+	"shoal/api/assignment"
+	"shoal/internal/durable"
+	"shoal/worker/engine"
+)
+
+// record describes an image that was not on the engine before shoal fetched it.
+type record struct {
+	Names   []string  `json:"names"` // any other tag is a user's
+	BuiltID string    `json:"builtID,omitempty"`
+	At      time.Time `json:"at"`
+}
+
+// Use looks up an image for a task, and protects it from a collection that is in progress.
+func (c *Collector) Use(ctx context.Context, ref string) (engine.Image, error) {
+	c.removing.RLock()
+	defer c.removing.RUnlock()
+	img, err := c.cfg.Engine.Image(ctx, ref)
+	if err == nil {
+		c.used.Store(img.ID, true)
+	}
+	return img, err
+}
+
+// Pull calls pull, and records the image if it is new.
+func (c *Collector) Pull(ctx context.Context, ref string, pull func() error) error {
+	return c.fetch(ctx, "", pull, ref)
+}
+
+// Copy is Pull for a built image from another node.
+func (c *Collector) Copy(ctx context.Context, builtID string, load func() error) error {
+	return c.fetch(ctx, builtID, load, builtID, engine.Alias(builtID))
+}
+
+func (c *Collector) fetch(ctx context.Context, builtID string, fetch func() error, refs ...string) error {
+	c.fetching.Add(1)
+	defer c.fetching.Add(-1)
+	before, listErr := c.list(ctx)
+	if err := fetch(); err != nil {
+		return err
+	}
+	for _, ref := range refs {
+		img, err := c.Use(ctx, ref)
+		if err != nil {
+			continue
+		}
+		// An image of unknown origin counts as the user's.
+		if listErr == nil && !contains(before, img.ID) {
+			c.mu.Lock()
+			c.records[img.ID] = record{Names: c.records[img.ID].Names, BuiltID: builtID, At: time.Now()}
+			c.mu.Unlock()
+		}
+		c.Tagged(img.ID, ref)
+	}
+	return nil
+}
+
+// Tagged records that shoal gave an image a name.
+func (c *Collector) Tagged(id, ref string) {
+	if named, err := reference.ParseNormalizedNamed(ref); err == nil {
+		ref = reference.FamiliarString(reference.TagNameOnly(named))
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if r, ok := c.records[id]; ok && !slices.Contains(r.Names, ref) {
+		r.Names = append(r.Names, ref)
+		c.records[id] = r
+		c.saveLocked()
+	}
+}
+
+// list returns the engine's images and forgets the missing ones, which a user may bring back.
+func (c *Collector) list(ctx context.Context) ([]engine.ListedImage, error) {
+	began := time.Now()
+	images, err := c.cfg.Engine.Images(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	count := len(c.records)
+	maps.DeleteFunc(c.records, func(id string, r record) bool { return r.At.Before(began) && !contains(images, id) })
+	if len(c.records) < count {
+		c.saveLocked()
+	}
+	return images, nil
+}
+
+func contains(images []engine.ListedImage, id string) bool {
+	return slices.ContainsFunc(images, func(img engine.ListedImage) bool { return img.ID == id })
+}
+
+// saveLocked only logs a failure: a full disk must stop neither tasks nor the collection.
+func (c *Collector) saveLocked() {
+	data, err := json.Marshal(c.records)
+	if err == nil {
+		err = durable.Write(c.cfg.File, data)
+	}
+	if err != nil {
+		c.cfg.Log.Warn("failed to save the list of pulled images", "error", err)
+	}
+}
+
+// Inventory lists the images of the engine. Other nodes remove their copies of the permanent ones.
+func (c *Collector) Inventory(ctx context.Context) (out assignment.ImageInventory, err error) {
+	c.removing.RLock()
+	defer c.removing.RUnlock()
+	images, err := c.list(ctx)
+	unrecorded := c.fetching.Load() > 0 // a new image may have no record yet
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, img := range images {
+		if _, ours := c.records[img.ID]; ours || unrecorded {
+			out.Collectable = append(out.Collectable, img.ID)
+		} else {
+			out.Permanent = append(out.Permanent, img.ID)
+		}
+	}
+	return out, err
+}

@@ -1,0 +1,56 @@
+package worker
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+
+	"shoal/overlay"
+	"shoal/worker/engine"
+	"shoal/worker/executor"
+	"shoal/worker/executor/taskvolume"
+	"shoal/worker/file"
+	"shoal/worker/network"
+	"shoal/worker/volume"
+)
+
+// Purge stops and removes all containers of a cluster, then its networks on the
+// engine and in the kernel, and the files of its tasks, for a node that leaves
+// it: also one whose worker cannot start any more. Engine is used instead of the
+// one at engineHost, and the kernel is left alone, if it is not nil. No worker
+// may run.
+func Purge(ctx context.Context, engineHost string, eng Engine, clusterID, fileDir string) error {
+	files, err := file.New(fileDir)
+	if err != nil {
+		return err
+	}
+	// Scratch volumes on disk are removed with the worker's directory.
+	volumes := taskvolume.New(taskvolume.Config{RunDir: taskVolumeDir(fileDir)})
+	if eng != nil {
+		return errors.Join(purgeEngine(ctx, eng, clusterID), files.Close(), volumes.Close())
+	}
+	docker, err := engine.New(engine.Config{Host: engineHost})
+	if err != nil {
+		return errors.Join(err, files.Close(), volumes.Close())
+	}
+	defer docker.Close() //nolint:errcheck // nothing is written to its connections then
+	// What is in the kernel and in memory goes even if the engine does not answer.
+	return errors.Join(purgeEngine(ctx, docker, clusterID), overlay.Purge(), files.Close(), volumes.Close())
+}
+
+// UnmountVolumes unmounts the storage of a node that has left, as far as it is unused. Call it after Purge.
+func UnmountVolumes(ctx context.Context, engineHost string, log *slog.Logger) error {
+	docker, err := engine.New(engine.Config{Host: engineHost})
+	if err != nil {
+		return err
+	}
+	defer docker.Close() //nolint:errcheck // nothing is written to its connections then
+	return volume.New(volume.Config{Engine: docker, Log: log}).UnmountAll(ctx)
+}
+
+func purgeEngine(ctx context.Context, eng Engine, clusterID string) error {
+	if err := executor.Purge(ctx, eng, clusterID); err != nil {
+		return err
+	}
+	return network.Purge(ctx, eng, clusterID)
+}

@@ -1,0 +1,133 @@
+package worker
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"log/slog"
+	"maps"
+	"net/http"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/container"
+
+	"shoal/api/assignment"
+	"shoal/worker/engine"
+	"shoal/worker/internal/imagegc"
+	"shoal/worker/usage"
+)
+
+// taskOOMScore makes the kernel count a task's processes as if they used half of the host's memory more than they do.
+// Unlike lowering the scores of the daemon and the engine, it needs no privilege.
+const taskOOMScore = 500
+
+// taskEngine is the executor's view of a real engine. It adds the node's defaults to new containers, so that
+// they are in no spec and replace no task, and it records images for garbage collection.
+type taskEngine struct {
+	*engine.Engine
+	images    *imagegc.Collector
+	probeName string
+	log       *slog.Logger
+
+	probing sync.Mutex
+	logs    atomic.Pointer[container.LogConfig] // the engine's default; nil: unknown
+}
+
+// newTaskEngine returns the engine for the executor, and sets w.images if that is a real one.
+func (w *Worker) newTaskEngine() Engine {
+	docker, ok := w.engine.(*engine.Engine)
+	if !ok {
+		return w.engine
+	}
+	w.images = imagegc.New(imagegc.Config{
+		Engine: docker, File: filepath.Join(w.cfg.Dir, "images.json"), Unused: w.cfg.UnusedImages, Log: w.log,
+		Low: func() bool {
+			disks := usage.Disks(docker.LastDataRoot())
+			return len(disks) > 0 && disks[0].Free < disks[0].Total/100*w.cfg.ImageGCFree
+		},
+	})
+	return &taskEngine{Engine: docker, images: w.images, probeName: "shoal-log-probe-" + w.cfg.NodeID, log: w.log}
+}
+
+// StoredImages lists this node's images for the leader.
+func (w *Worker) StoredImages(_ http.ResponseWriter, r *http.Request) (assignment.ImageInventory, error) {
+	if w.images == nil {
+		return assignment.ImageInventory{}, nil
+	}
+	return w.images.Inventory(r.Context())
+}
+
+// Image implements executor.Engine.
+func (e *taskEngine) Image(ctx context.Context, ref string) (engine.Image, error) {
+	return e.images.Use(ctx, ref)
+}
+
+// Pull implements executor.Engine.
+func (e *taskEngine) Pull(ctx context.Context, ref, auth, platform string, answered func()) error {
+	return e.images.Pull(ctx, ref, func() error { return e.Engine.Pull(ctx, ref, auth, platform, answered) })
+}
+
+// LoadAs is Engine.LoadAs.
+func (e *taskEngine) LoadAs(ctx context.Context, id string, archive io.Reader) error {
+	return e.images.Copy(ctx, id, func() error { return e.Engine.LoadAs(ctx, id, archive) })
+}
+
+// Tag implements executor.Engine.
+func (e *taskEngine) Tag(ctx context.Context, id, ref string) error {
+	e.images.Tagged(id, ref)
+	return e.Engine.Tag(ctx, id, ref)
+}
+
+// Watch implements executor.Engine. It ends when the engine restarts, which may change the log settings.
+func (e *taskEngine) Watch(ctx context.Context, label, value string, notify func(engine.Event)) error {
+	defer e.logs.Store(nil)
+	return e.Engine.Watch(ctx, label, value, notify)
+}
+
+// Create implements executor.Engine.
+func (e *taskEngine) Create(ctx context.Context, s engine.Spec) (string, error) {
+	if s.Config.Image == engine.PauseImage { // it logs nothing, and killing it frees no memory
+		return e.Engine.Create(ctx, s)
+	}
+	host := *s.HostConfig
+	s.HostConfig = &host
+	host.OomScoreAdj = cmp.Or(host.OomScoreAdj, taskOOMScore)
+	defaults, err := e.logDefaults(ctx, s.Config.Image)
+	switch {
+	case err == nil:
+		host.LogConfig = withRotation(host.LogConfig, defaults)
+	case errdefs.IsUnavailable(err) || ctx.Err() != nil:
+		return "", err
+	default:
+		e.log.Warn("cannot read the engine's log settings; not adding log rotation", "container", s.Name, "error", err)
+	}
+	return e.Engine.Create(ctx, s)
+}
+
+func (e *taskEngine) logDefaults(ctx context.Context, imageRef string) (container.LogConfig, error) {
+	e.probing.Lock()
+	defer e.probing.Unlock()
+	if known := e.logs.Load(); known != nil {
+		return *known, nil
+	}
+	found, err := e.DefaultLogConfig(ctx, e.probeName, imageRef)
+	if err == nil {
+		e.logs.Store(&found)
+	}
+	return found, err
+}
+
+// withRotation limits a json-file log for which neither the service nor the engine sets a limit.
+func withRotation(own, defaults container.LogConfig) container.LogConfig {
+	limited := func(c container.LogConfig) bool { return c.Config["max-size"] != "" || c.Config["max-file"] != "" }
+	driver := cmp.Or(own.Type, defaults.Type)
+	if driver != "json-file" || limited(own) || driver == defaults.Type && limited(defaults) {
+		return own
+	}
+	options := map[string]string{"max-size": "20m", "max-file": "3"}
+	maps.Copy(options, own.Config)
+	return container.LogConfig{Type: driver, Config: options}
+}
