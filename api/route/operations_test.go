@@ -92,6 +92,8 @@ func operations() map[string]operation {
 		"POST /services/{id}/promote": {id: "ServicePromote", summary: "Promote an update", out: api.UpdateResponse{}, params: params{
 			query("full", openapi3.NewBoolSchema(), "Skip all remaining steps of a canary."),
 		}},
+		"GET /nodes/{id}/maintenance":  {id: "NodeInspectMaintenance", summary: "Show what a reboot would stop", out: api.Maintenance{}},
+		"POST /nodes/{id}/maintenance": {id: "NodeStartMaintenance", summary: "Move the tasks that can run on other nodes"},
 		"POST /nodes/{id}/taints": {id: "NodeSetTaints", summary: "Replace the taints of a node", in: api.NodeTaints{}, params: params{
 			query("version", positive, "Version of the node that was inspected.").WithRequired(true),
 		}},

@@ -67,6 +67,8 @@ func clusterRoutes() []Route {
 		{"GET /nodes/{id}", Leader, Get, Nodes, readers()},
 		{"POST /nodes/{id}/update", Leader, Update, Nodes, admins()},
 		{"POST /shoal/v1/nodes/{id}/taints", Leader, Update, Nodes, admins()},
+		{"GET /shoal/v1/nodes/{id}/maintenance", Leader, Get, Nodes, admins()},
+		{"POST /shoal/v1/nodes/{id}/maintenance", Leader, Update, Nodes, admins()},
 		{"DELETE /nodes/{id}", Leader, Delete, Nodes, admins()},
 	}
 }
@@ -175,6 +177,8 @@ func rpcRoutes() []Route {
 		{"POST /session", ManagerRPC, Create, Sessions, nodes()},
 		{"POST /renew", ManagerRPC, Update, Credentials, nodes()},
 		{"POST /rpc/leave", ManagerRPC, Delete, Sessions, nodes()},
+		{"POST /rpc/restart", ManagerRPC, Update, Sessions, nodes()},
+		{"POST /rpc/unused-images", ManagerRPC, List, Images, nodes()},
 		{"POST /rpc/attach", ManagerRPC, Create, Attachments, nodes()},
 		{"POST /rpc/detach", ManagerRPC, Delete, Attachments, nodes()},
 		{"POST /rpc/attachments", ManagerRPC, List, Attachments, nodes()},
@@ -191,6 +195,7 @@ func rpcRoutes() []Route {
 		{"POST /rpc/retire", NodeRPC, Update, Nodes, managers()},
 		{"GET /rpc/level", NodeRPC, Get, System, managers()},
 		{"GET /rpc/host-networks", NodeRPC, List, Networks, managers()},
+		{"GET /rpc/images", NodeRPC, List, Images, managers()},
 		{"GET /rpc/usage/", NodeRPC, Get, Tasks, managers()},
 		{"GET /rpc/ingress", NodeRPC, Get, Services, managers()},
 		{"POST /rpc/volumes/", NodeRPC, Update, Volumes, managers()},

@@ -26,7 +26,8 @@ type Command struct {
 	Flags    *Flags
 	// StopAtOperand: flags end at the first operand, as in service create.
 	StopAtOperand bool
-	Min, Max      int // operands; max < 0: no limit
+	KeepDashes    bool // "--" is passed to Run, because it separates the operands from a program
+	Min, Max      int  // operands; max < 0: no limit
 	Commands      []*Command
 	Hidden        bool
 	Reports       bool   // Run calls Shell.Report; a --format flag implies it
@@ -82,6 +83,9 @@ func (c *Command) checkOperands(args []string) error {
 	}
 	if c.StopAtOperand { // the others are arguments of a program
 		args = args[:c.Min]
+	}
+	if i := slices.Index(args, "--"); c.KeepDashes && i >= 0 {
+		args = args[:i]
 	}
 	for _, arg := range args {
 		if strings.TrimSpace(arg) == "" {

@@ -94,6 +94,9 @@ func (l *Line) leaf(args []string) error {
 	for len(args) > 0 {
 		arg := args[0]
 		if arg == "--" {
+			if l.command.KeepDashes {
+				operands = append(operands, arg)
+			}
 			operands = append(operands, args[1:]...)
 			break
 		}

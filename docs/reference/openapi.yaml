@@ -360,6 +360,33 @@ components:
         Token:
           type: string
       type: object
+    api.Maintenance:
+      properties:
+        Budget:
+          type: string
+        Leaving:
+          format: int64
+          type: integer
+        LosesQuorum:
+          type: boolean
+        Ready:
+          type: boolean
+        Restore:
+          type: string
+        Staying:
+          items:
+            $ref: '#/components/schemas/api.StayingTask'
+          nullable: true
+          type: array
+        Volumes:
+          items:
+            $ref: '#/components/schemas/api.MovableVolume'
+          nullable: true
+          type: array
+        Voters:
+          format: int64
+          type: integer
+      type: object
     api.ManagerStatus:
       properties:
         Addr:
@@ -370,6 +397,19 @@ components:
           type: string
         Standby:
           type: boolean
+      type: object
+    api.MovableVolume:
+      properties:
+        Budget:
+          type: string
+        Failover:
+          type: boolean
+        ID:
+          type: string
+        Operation:
+          type: string
+        Ref:
+          type: string
       type: object
     api.NodeFinding:
       properties:
@@ -597,6 +637,20 @@ components:
           $ref: '#/components/schemas/swarm.TaskSpec'
         UpdateConfig:
           $ref: '#/components/schemas/swarm.UpdateConfig'
+      type: object
+    api.StayingTask:
+      properties:
+        ID:
+          type: string
+        Running:
+          type: boolean
+        Service:
+          type: string
+        Volumes:
+          items:
+            type: string
+          nullable: true
+          type: array
       type: object
     api.Testimony:
       properties:
@@ -3587,6 +3641,17 @@ components:
           format: int64
           type: integer
       type: object
+    usage.Disk:
+      properties:
+        free:
+          format: int64
+          type: integer
+        path:
+          type: string
+        total:
+          format: int64
+          type: integer
+      type: object
     usage.History:
       properties:
         Missing:
@@ -3599,6 +3664,22 @@ components:
             $ref: '#/components/schemas/usage.Series'
           nullable: true
           type: array
+      type: object
+    usage.Host:
+      properties:
+        bootID:
+          type: string
+        disks:
+          items:
+            $ref: '#/components/schemas/usage.Disk'
+          nullable: true
+          type: array
+        memoryAvailable:
+          format: int64
+          type: integer
+        memoryTotal:
+          format: int64
+          type: integer
       type: object
     usage.MissingNode:
       properties:
@@ -3615,6 +3696,8 @@ components:
           $ref: '#/components/schemas/usage.Amount'
         Error:
           type: string
+        Host:
+          $ref: '#/components/schemas/usage.Host'
         ID:
           type: string
         Limits:
@@ -3798,6 +3881,8 @@ components:
           type: string
         Class:
           type: string
+        Failover:
+          $ref: '#/components/schemas/volumespec.Failover'
         Group:
           type: string
         Labels:
@@ -3838,6 +3923,8 @@ components:
         CreatedAt:
           format: date-time
           type: string
+        Failover:
+          $ref: '#/components/schemas/volumespec.Failover'
         Group:
           type: string
         ID:
@@ -3934,6 +4021,17 @@ components:
             type: string
           nullable: true
           type: array
+      type: object
+    volumespec.Failover:
+      properties:
+        After:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        MaxLoss:
+          description: Nanoseconds.
+          format: int64
+          type: integer
       type: object
     volumespec.ListBackups:
       properties:
@@ -5219,6 +5317,54 @@ paths:
         default:
           $ref: '#/components/responses/Error'
       summary: Start moving a node's volumes, and drain it afterwards
+      tags:
+        - nodes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/nodes/{id}/maintenance:
+    get:
+      operationId: NodeInspectMaintenance
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/api.Maintenance'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Show what a reboot would stop
+      tags:
+        - nodes
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: get
+    post:
+      operationId: NodeStartMaintenance
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Move the tasks that can run on other nodes
       tags:
         - nodes
       x-roles:

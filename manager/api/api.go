@@ -197,6 +197,8 @@ func (a *API) Routes() []Route {
 	add("DELETE", "/nodes/{id}", a.removeNode)
 	add("POST", "/nodes/{id}/update", withBody(a.updateNode))
 	add("POST", "/shoal/v1/nodes/{id}/taints", withBody(a.taintNode))
+	add("GET", "/shoal/v1/nodes/{id}/maintenance", inspector(a, query.FindNode, a.maintenance))
+	add("POST", "/shoal/v1/nodes/{id}/maintenance", a.changer(control.PlanMaintenance))
 
 	add("GET", "/services", a.withView(a.listServices))
 	add("POST", "/services/create", withBody(a.createService))

@@ -113,3 +113,7 @@ func (a *API) removeNode(w http.ResponseWriter, r *http.Request) error {
 		return changes, outcome{status: http.StatusOK}, leaving, err
 	})
 }
+
+func (a *API) maintenance(v *state.View, n *state.Node) api.Maintenance {
+	return query.Maintenance(v, n, a.config.Peers())
+}

@@ -27,6 +27,9 @@ func PlanNodeUpdate(v *state.View, ref string, version uint64, spec swarm.NodeSp
 	}
 	n := *old
 	n.Spec, n.Role = spec, old.CurrentRole()
+	if n.Maintenance != "" && endsMaintenance(old.Spec, spec) {
+		n.Maintenance, n.StartFirst = "", false
+	}
 	if startFirst != nil {
 		n.StartFirst = *startFirst
 	}

@@ -8,6 +8,7 @@ import (
 	"shoal/api/schedspec"
 	"shoal/internal/constraint"
 	"shoal/internal/taskstate"
+	"shoal/manager/orchestrator/disruption"
 	"shoal/manager/orchestrator/restart"
 	"shoal/raftstore/state"
 )
@@ -105,7 +106,7 @@ func (p *planner) global(slots []*slot) []*slot {
 			s = &slot{node: n.ID}
 		}
 		// A paused node keeps what it has and takes nothing new.
-		s.closed = n.Spec.Availability == swarm.NodeAvailabilityPause || job && !takesTasks(n)
+		s.closed = n.Spec.Availability == swarm.NodeAvailabilityPause || n.Maintenance != "" || job && !takesTasks(n)
 		if !s.wanted() && !s.closed && !p.done(s) {
 			if p.full() {
 				return here
@@ -129,7 +130,9 @@ func (p *planner) admits(n *state.Node, s *slot) bool {
 		return false
 	}
 	facts := n.Facts()
-	return p.usable(n) && constraint.MatchAll(p.constraints, facts) && p.nodeTerms.Match(facts)
+	spared := func(t *state.Task) bool { return disruption.Spared(p.view, t) }
+	usable := p.usable(n) || s != nil && slices.ContainsFunc(s.tasks, spared)
+	return usable && constraint.MatchAll(p.constraints, facts) && p.nodeTerms.Match(facts)
 }
 
 // done is finished for a node's slot. A task that was stopped because its node

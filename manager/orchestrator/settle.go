@@ -294,7 +294,7 @@ func (p *planner) lost(s *slot, t *state.Task) bool {
 			n.Spec.Availability == swarm.NodeAvailabilityActive && !constraint.MatchAll(p.constraintsOf(t.Revision), n.Facts())
 		p.over[at] = over
 	}
-	return over
+	return over && !disruption.Spared(p.view, t)
 }
 
 // usable reports whether tasks may stay on a node.

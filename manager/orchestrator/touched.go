@@ -42,9 +42,22 @@ func touched(v *state.View, events []state.Event, ids map[string]bool) {
 	if !globals {
 		return
 	}
+	sparedServices(v, ids)
 	for s := range v.Services() {
 		if isGlobal(s) {
 			ids[s.ID] = true
+		}
+	}
+}
+
+// sparedServices adds the services on a node in maintenance. Whether their tasks stay depends on the other nodes.
+func sparedServices(v *state.View, ids map[string]bool) {
+	for n := range v.Nodes() {
+		if n.Maintenance == "" {
+			continue
+		}
+		for t := range v.TasksOfNode(n.ID) {
+			ids[t.ServiceID] = true
 		}
 	}
 }
@@ -121,7 +134,7 @@ func nodeMatters(e state.Event) bool {
 	a, b := e.Old.(*state.Node), e.New.(*state.Node)
 	fa, fb := a.Facts(), b.Facts()
 	return a.Status.State != b.Status.State || a.Spec.Availability != b.Spec.Availability || a.StartFirst != b.StartFirst ||
-		!slices.Equal(a.Taints, b.Taints) ||
+		!slices.Equal(a.Taints, b.Taints) || a.Maintenance != b.Maintenance ||
 		fa.Hostname != fb.Hostname || fa.IP != fb.IP || fa.Role != fb.Role || fa.OS != fb.OS || fa.Arch != fb.Arch ||
 		!maps.Equal(fa.NodeLabels, fb.NodeLabels) || !maps.Equal(fa.EngineLabels, fb.EngineLabels)
 }

@@ -154,7 +154,7 @@ func movesOf(v *state.View, drain *state.VolumeOperation) (moves []*state.Volume
 
 func setAvailability(n *state.Node, to swarm.NodeAvailability) state.Change {
 	next := *n
-	next.Spec.Availability = to
+	next.Spec.Availability, next.Maintenance = to, ""
 	return state.Put(&next)
 }
 

@@ -1,0 +1,89 @@
+package query
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api"
+	"shoal/api/volumespec"
+	"shoal/internal/taskstate"
+	"shoal/manager/binding"
+	"shoal/manager/orchestrator/disruption"
+	"shoal/raftstore/state"
+)
+
+// Maintenance reports what it would cost to take a node down now.
+func Maintenance(v *state.View, n *state.Node, peers []Peer) api.Maintenance {
+	peer := PeerOf(peers, n.ID)
+	out := api.Maintenance{
+		Restore: n.Maintenance, Volumes: movableVolumes(v, n),
+		Ready: n.Status.State == swarm.NodeStateReady && n.Status.Message == "" && !n.Restarting && (peer == nil || peer.Answers()),
+	}
+	others := 0
+	for _, p := range peers {
+		if p.Standby {
+			continue
+		}
+		out.Voters++
+		if p.NodeID != n.ID && p.Answers() && !Deref(v.Node(p.NodeID)).Restarting {
+			others++
+		}
+	}
+	out.LosesQuorum = peer != nil && !peer.Standby && others <= out.Voters/2
+
+	var staying []*state.Task
+	for t := range v.TasksOfNode(n.ID) {
+		switch s := v.Service(t.ServiceID); {
+		case t.Status.State.Terminal() || t.Status.State < taskstate.Assigned:
+		case s != nil && (disruption.Pinned(v, t) || irreplaceable(v, t)):
+			staying = append(staying, t)
+			out.Staying = append(out.Staying, api.StayingTask{
+				ID: t.ID, Service: s.Spec.Name, Running: t.Status.State == taskstate.Running, Volumes: disruption.LocalVolumes(v, t),
+			})
+		default:
+			out.Leaving++
+		}
+	}
+	out.Budget = blockingBudget(v, staying)
+	return out
+}
+
+// irreplaceable reports whether t keeps serving because the scheduler has found no node for its replacement.
+func irreplaceable(v *state.View, t *state.Task) bool {
+	if !disruption.Available(v, t) || t.Slot == 0 {
+		return false
+	}
+	for next := range v.TasksOfService(t.ServiceID) {
+		if next.Slot == t.Slot && next.Desired <= taskstate.Complete && next.Status.State == taskstate.Pending && next.Status.Err != "" {
+			return true
+		}
+	}
+	return false
+}
+
+func movableVolumes(v *state.View, n *state.Node) (list []api.MovableVolume) {
+	global := func(s *state.Service) bool { return s.Spec.Mode.Global != nil || s.Spec.Mode.GlobalJob != nil }
+	for p := range v.VolumesOfNode(n.ID) {
+		if !p.Live() || p.Phase == volumespec.Lost || !p.Location.Driver.Local() {
+			continue
+		}
+		services, failover := binding.Services(v, p), Deref(v.ClaimOf(p)).Spec.Failover != nil
+		if failover || len(services) > 0 && !slices.ContainsFunc(services, global) {
+			list = append(list, api.MovableVolume{
+				ID: p.ID, Ref: VolumeRef(v, p), Failover: failover, Operation: p.Operation,
+				Budget: blockingBudget(v, slices.Collect(v.TasksOfVolume(p.ID))),
+			})
+		}
+	}
+	return list
+}
+
+func blockingBudget(v *state.View, tasks []*state.Task) string {
+	s, status := disruption.Blocking(v, tasks)
+	if s == nil {
+		return ""
+	}
+	return fmt.Sprintf("the disruption budget of service %s (%v)", s.Spec.Name, status)
+}
