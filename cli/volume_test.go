@@ -104,6 +104,10 @@ func TestVolumeRequests(t *testing.T) {
 			"create new --size 1G --access rwop --per replica --label a=b --standby-every 1s --quiesce-pre 'sync; sync'", "POST /volume-claims", "",
 			`{"Name":"new","Labels":{"a":"b"},"Size":1073741824,"Access":"single-writer","Per":"replica","Standby":{"Every":1000000000},"Quiesce":{"Pre":["sh","-c","sync; sync"]}}`,
 		},
+		{
+			"create new --backup-to offsite --backup-schedule @daily --backup-keep-weekly 4", "POST /volume-claims", "",
+			`{"Name":"new","Backup":{"To":"offsite","Schedule":"@daily","KeepWeekly":4}}`,
+		},
 		{"create new --scope multi --sharing onewriter --group g", "POST /volume-claims", "", `{"Name":"new","Access":"one-writer","Group":"g"}`},
 		{"create new --from db:s1 --node host2", "POST /volumes/db/clone", "", `{"Claim":{"Name":"new"},"Snapshot":"s1","Node":"host2"}`},
 		{

@@ -16,6 +16,8 @@ import (
 	"shoal/internal/backoff"
 	"shoal/internal/durable"
 	"shoal/manager/ca"
+	"shoal/manager/query"
+	"shoal/overlay/check"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
 )
@@ -154,4 +156,29 @@ func outdated(files []string) (old []string) {
 		}
 	}
 	return old
+}
+
+// backupHealth reports the problems of scheduled backups, and the ages of the most outdated ones.
+func backupHealth(v *state.View, now time.Time) []check.Finding {
+	found := warnFirst("backups", query.BackupProblems(v, now), "run `shoal volume repository ls` and `shoal volume ls`")
+	var last, verified []time.Time
+	for _, s := range query.BackupSubjects(v) {
+		last, verified = append(last, s.Record.Last.TakenAt), append(verified, s.Record.Verified.TakenAt)
+	}
+	if len(last) == 0 {
+		return found
+	}
+	age := func(times []time.Time) string {
+		oldest := slices.MinFunc(times, time.Time.Compare)
+		if oldest.IsZero() {
+			return "pending"
+		}
+		return "at most " + max(now.Sub(oldest), 0).Round(time.Second).String() + " old"
+	}
+	detail := fmt.Sprintf("%d scheduled; last backup %s, last verified backup %s", len(last), age(last), age(verified))
+	if len(found) == 0 {
+		return []check.Finding{{Check: "backups", Level: check.OK, Detail: detail}}
+	}
+	found[0].Detail += " (" + detail + ")"
+	return found
 }

@@ -38,6 +38,7 @@ func (m *Manager) Health() []check.Finding {
 		found = append(found, controllerHealth(failures)...)
 	}
 	found = append(found, volumeHealth(m.store.View())...)
+	found = append(found, backupHealth(m.store.View(), time.Now())...)
 	found = append(found, autoscaleHealth(m.store.View())...)
 	found = append(found, routeHealth(m.store.View())...)
 	if cluster := m.store.View().Cluster(); cluster != nil {

@@ -38,6 +38,7 @@ func (n *Node) endpoints() authz.Handlers {
 		"GET " + api.BackupPath:                    wire.Handle(n.handleBackup),
 		"GET " + api.BackupKeyPath:                 wire.HandleJSON(n.handleBackupKey),
 		"POST " + api.RestorePath:                  wire.HandleJSON(n.handleRestore),
+		"POST /shoal/v1/rebuild":                   wire.HandleJSON(n.handleRebuild),
 		"GET " + api.VersionPath:                   n.shoalVersion,
 		"GET /shoal/v1/healthz":                    n.healthz,
 		"GET /shoal/v1/readyz":                     n.readyz,

@@ -21,7 +21,9 @@ import (
 func (n *Node) status(w http.ResponseWriter, r *http.Request) {
 	findings := append(n.health(), n.engineHealth(r.Context()))
 	if rights := authz.CallerOf(r.Context()).Rights; rights != nil && !rights.Covers("") {
-		findings = slices.DeleteFunc(findings, func(f api.Finding) bool { return f.Check == "controllers" }) // it names objects
+		findings = slices.DeleteFunc(findings, func(f api.Finding) bool {
+			return f.Check == "controllers" || f.Check == "backups" // they name objects
+		})
 	}
 	wire.WriteJSON(w, findings)
 }

@@ -40,5 +40,15 @@ func volumeRequests(ctx context.Context, c *client.Client) map[string]error {
 		"GET /shoal/v1/volume-operations":           errOf(c.ListVolumeOperations(ctx)),
 		"GET /shoal/v1/volume-operations/o1":        errOf(c.InspectVolumeOperation(ctx, "o1")),
 		"DELETE /shoal/v1/volume-operations/o1":     c.CancelVolumeOperation(ctx, "o1"),
+
+		"GET /shoal/v1/volume-repositories":           errOf(c.ListRepositories(ctx)),
+		"POST /shoal/v1/volume-repositories":          c.CreateRepository(ctx, volumespec.StoredRepository{}),
+		"POST /shoal/v1/volume-repositories/x":        c.UpdateRepository(ctx, "x", volumespec.StoredRepository{}),
+		"DELETE /shoal/v1/volume-repositories/x":      c.RemoveRepository(ctx, "x"),
+		"POST /shoal/v1/volume-repositories/x/backup": errOf(c.BackupCluster(ctx, "x")),
+		"POST /shoal/v1/volume-repositories/x/verify": errOf(c.VerifyClusterBackup(ctx, "x")),
+		"POST /shoal/v1/volumes/x/verify":             errOf(c.VerifyVolumeBackup(ctx, "x", volumespec.Verify{})),
+		"POST /shoal/v1/volume-backups/restore":       errOf(c.RestoreLost(ctx)),
+		"POST /shoal/v1/rebuild":                      errOf(c.Rebuild(ctx, volumespec.Rebuild{})),
 	}
 }

@@ -15,5 +15,15 @@ func volumeOperationRoutes() []Route {
 		{"GET /shoal/v1/volume-operations", Leader, List, Volumes, readers()},
 		{"GET /shoal/v1/volume-operations/{id}", Leader, Get, Volumes, readers()},
 		{"DELETE /shoal/v1/volume-operations/{id}", Leader, Update, Volumes, deployers()},
+
+		{"GET /shoal/v1/volume-repositories", Leader, List, Backups, admins()},
+		{"POST /shoal/v1/volume-repositories", Leader, Create, Backups, admins()},
+		{"POST /shoal/v1/volume-repositories/{name}", Leader, Update, Backups, admins()},
+		{"DELETE /shoal/v1/volume-repositories/{name}", Leader, Delete, Backups, admins()},
+		{"POST /shoal/v1/volume-repositories/{name}/backup", Leader, Create, Backups, admins()},
+		{"POST /shoal/v1/volume-repositories/{name}/verify", Leader, Create, Backups, admins()},
+		{"POST /shoal/v1/volumes/{id}/verify", Leader, Create, Backups, admins()},
+		{"POST /shoal/v1/volume-backups/restore", Leader, Update, Backups, admins()},
+		{"POST /shoal/v1/rebuild", Node, Update, Cluster, admins()},
 	}
 }

@@ -24,5 +24,35 @@ func volumeDataOperations() map[string]operation {
 		"GET /volume-snapshots": {id: "SnapshotList", summary: "List snapshots, oldest first", out: []volumespec.Snapshot{}, params: params{
 			query("volume", openapi3.NewStringSchema(), "Defaults to all volumes."),
 		}},
+
+		"GET /volume-repositories": {
+			id: "RepositoryList", summary: "List the stored backup repositories", out: []volumespec.RepositoryStatus{},
+		},
+		"POST /volume-repositories": {
+			id: "RepositoryCreate", summary: "Check and store a backup repository", in: volumespec.StoredRepository{},
+		},
+		"POST /volume-repositories/{name}": {
+			id: "RepositoryUpdate", summary: "Replace the settings of a repository", in: volumespec.StoredRepository{},
+		},
+		"DELETE /volume-repositories/{name}": {
+			id: "RepositoryDelete", summary: "Remove a repository and keep its backups",
+		},
+		"POST /volume-repositories/{name}/backup": {
+			id: "ClusterBackup", summary: "Start a backup of the state and the built images", out: volumespec.Operation{},
+		},
+		"POST /volume-repositories/{name}/verify": {
+			id: "ClusterBackupVerify", summary: "Start verifying the last backup of the cluster", out: volumespec.Operation{},
+		},
+		"POST /volumes/{id}/verify": {
+			id: "VolumeBackupVerify", summary: "Start verifying a backup of a volume",
+			in: volumespec.Verify{}, out: volumespec.Operation{},
+		},
+		"POST /volume-backups/restore": {
+			id: "RestoreLost", summary: "Start restoring all lost volumes and built images", out: []volumespec.Operation{},
+		},
+		"POST /rebuild": {
+			id: "Rebuild", summary: "Restore a cluster's state from a repository on this node",
+			in: volumespec.Rebuild{}, out: volumespec.Backup{},
+		},
 	}
 }

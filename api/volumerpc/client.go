@@ -50,8 +50,8 @@ func (c *Client) unreachable(err error) error {
 	return fmt.Errorf("%w: %w", apierr.Unavailable("node at %s is unreachable", c.addr), err)
 }
 
-func (c *Client) change(ctx context.Context, method string, l volumespec.Location) error {
-	_, err := call[none](ctx, c, method, l, nil)
+func (c *Client) change(ctx context.Context, method string, request any) error {
+	_, err := call[none](ctx, c, method, request, nil)
 	return err
 }
 

@@ -3,6 +3,7 @@ package volumerpc
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"net/http"
 	"strings"
 	"sync"
@@ -12,8 +13,8 @@ import (
 	"shoal/internal/httperr"
 )
 
-// maxRequestBytes is enough for an inventory of 50,000 locations.
-const maxRequestBytes = 16 << 20
+// maxRequestBytes is enough for MaxStateBytes in base64. Only managers may call.
+const maxRequestBytes = MaxStateBytes * 3 / 2
 
 // NewHandler serves an agent under Path. The caller must authorize requests.
 // With a nil agent, every call is ErrNotImplemented.
@@ -21,6 +22,9 @@ func NewHandler(a Agent) http.Handler {
 	var methods map[string]http.HandlerFunc
 	if a != nil {
 		methods = methodsOf(a)
+	}
+	if archiver, ok := a.(Archiver); ok {
+		maps.Copy(methods, archiverMethods(archiver))
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name := strings.TrimPrefix(r.URL.Path, Path)
@@ -52,8 +56,8 @@ func methodsOf(a Agent) map[string]http.HandlerFunc {
 	}
 }
 
-func change(method func(context.Context, volumespec.Location) error) http.HandlerFunc {
-	return query(func(ctx context.Context, l volumespec.Location) (none, error) { return none{}, method(ctx, l) })
+func change[In any](method func(context.Context, In) error) http.HandlerFunc {
+	return query(func(ctx context.Context, in In) (none, error) { return none{}, method(ctx, in) })
 }
 
 func query[In, Out any](method func(context.Context, In) (Out, error)) http.HandlerFunc {

@@ -202,6 +202,8 @@ type BackupRequest struct {
 	Volume     string
 	TakenAt    time.Time
 	Init       bool `json:",omitempty"`
+
+	Origin Origin `json:",omitzero"`
 }
 
 // RestoreRequest fills To, an inactive location, from a backup.
@@ -209,4 +211,7 @@ type RestoreRequest struct {
 	To         volumespec.Location
 	Repository Repository
 	BackupID   string
+
+	// Verify also reads the restored files. A fault of the backup is then ErrDataLoss.
+	Verify bool `json:",omitempty"`
 }

@@ -96,6 +96,8 @@ type Claim struct {
 	Quiesce   *Quiesce  `json:",omitempty"`
 
 	Failover *Failover `json:",omitempty" level:"3"`
+
+	Backup *BackupPolicy `json:",omitempty" level:"3"`
 }
 
 // Schedule takes snapshots periodically. Retention never removes manual snapshots.
@@ -144,4 +146,6 @@ type Repository struct {
 	CredentialsSecret string `json:",omitempty"`
 	// Init lets a backup initialize a missing repository although its URL has had backups.
 	Init bool `json:",omitempty" level:"3"`
+	// Name refers to a stored repository, which supplies the URL and the secrets.
+	Name string `json:",omitempty" level:"3"`
 }

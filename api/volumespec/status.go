@@ -47,6 +47,7 @@ type Volume struct {
 	// FailoverReady means that the standby copy would be promoted if the node were lost now.
 	FailoverReady bool            `json:",omitempty"`
 	LastFailover  *FailoverRecord `json:",omitempty"`
+	Backups       *BackupStatus   `json:",omitempty"` // if its claim schedules backups
 }
 
 // ClaimStatus is a claim as the API reports it.
@@ -81,13 +82,15 @@ type Backup struct {
 	// recorded. It is nil if the node that read the repository cannot restore holes.
 	Allocated *int64 `json:",omitempty"`
 	// Unreadable means that only the ID is known, because the snapshot's file is damaged.
-	Unreadable bool `json:",omitempty"`
+	Unreadable bool   `json:",omitempty"`
+	Cluster    string `json:",omitempty"` // ID of the cluster that created it, if recorded
+	Scheduled  bool   `json:",omitempty"` // retention removes no others
 }
 
 // Operation is a long operation. It continues without its client, on any leader.
 type Operation struct {
 	ID        string
-	Type      string   // move, snapshot, restore, clone, backup, standby or promote
+	Type      string   // such as move, snapshot, restore, clone, backup, verify, prune, standby or promote
 	Volumes   []string // references
 	Step      string   // for display
 	CreatedAt time.Time

@@ -17,6 +17,8 @@ import (
 // VolumeRow is a line of `volume ls`.
 type VolumeRow struct {
 	Backup, Class, DeleteIn, Driver, ID, Idle, Message, Name, Node, Phase, Services, Size, Snapshot, Standby, Used string
+
+	Verified string `json:",omitempty"` // set if backups are scheduled
 }
 
 // Volumes is the table of `volume ls`, or of `volume ls --trash`.
@@ -27,7 +29,7 @@ func Volumes(trash bool) Table {
 		Headers: map[string]string{
 			"ID": "ID", "Name": "NAME", "Class": "CLASS", "Driver": "DRIVER", "Node": "NODE", "Phase": "PHASE", "Size": "SIZE", "Used": "USED",
 			"Services": "SERVICES", "Standby": "STANDBY", "Snapshot": "LAST SNAPSHOT", "Backup": "LAST BACKUP", "Idle": "IDLE",
-			"DeleteIn": "DELETED IN", "Message": "MESSAGE",
+			"DeleteIn": "DELETED IN", "Verified": "LAST VERIFIED", "Message": "MESSAGE",
 		},
 	}
 	if trash { // names repeat in the trash
@@ -53,6 +55,9 @@ func VolumeRows(volumes []volumespec.Volume, trunc bool, now time.Time) []Volume
 		}
 		if !v.IdleSince.IsZero() {
 			r.Idle = strings.ToLower(units.HumanDuration(now.Sub(v.IdleSince)))
+		}
+		if v.Backups != nil {
+			r.Backup, r.Verified = backupAge(v.Backups.Last, now), backupAge(v.Backups.Verified, now)
 		}
 		if v.Used != nil {
 			r.Used = units.BytesSize(float64(*v.Used))

@@ -3863,8 +3863,12 @@ components:
         Bytes:
           format: int64
           type: integer
+        Cluster:
+          type: string
         ID:
           type: string
+        Scheduled:
+          type: boolean
         TakenAt:
           format: date-time
           type: string
@@ -3873,12 +3877,96 @@ components:
         Volume:
           type: string
       type: object
+    volumespec.BackupPolicy:
+      properties:
+        Keep:
+          format: int64
+          type: integer
+        KeepDaily:
+          format: int64
+          type: integer
+        KeepWeekly:
+          format: int64
+          type: integer
+        Schedule:
+          type: string
+        TimeZone:
+          type: string
+        To:
+          type: string
+        Verify:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        VerifyCommand:
+          items:
+            type: string
+          nullable: true
+          type: array
+      type: object
+    volumespec.BackupProblem:
+      properties:
+        Kind:
+          type: string
+        Message:
+          type: string
+        Object:
+          type: string
+        Repository:
+          type: string
+      type: object
+    volumespec.BackupSchedule:
+      properties:
+        Keep:
+          format: int64
+          type: integer
+        KeepDaily:
+          format: int64
+          type: integer
+        KeepWeekly:
+          format: int64
+          type: integer
+        Schedule:
+          type: string
+        TimeZone:
+          type: string
+        Verify:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+      type: object
+    volumespec.BackupStatus:
+      properties:
+        CheckedAt:
+          format: date-time
+          type: string
+        Damaged:
+          type: boolean
+        DueAt:
+          format: date-time
+          type: string
+        Error:
+          type: string
+        FailedAt:
+          format: date-time
+          type: string
+        Last:
+          $ref: '#/components/schemas/volumespec.Backup'
+        Missed:
+          type: boolean
+        Verified:
+          $ref: '#/components/schemas/volumespec.Backup'
+        VerifyError:
+          type: string
+      type: object
     volumespec.Claim:
       properties:
         Access:
           type: string
         Availability:
           type: string
+        Backup:
+          $ref: '#/components/schemas/volumespec.BackupPolicy'
         Class:
           type: string
         Failover:
@@ -3918,6 +4006,8 @@ components:
           type: string
         Availability:
           type: string
+        Backup:
+          $ref: '#/components/schemas/volumespec.BackupPolicy'
         Class:
           type: string
         CreatedAt:
@@ -4148,6 +4238,23 @@ components:
         To:
           type: string
       type: object
+    volumespec.Rebuild:
+      properties:
+        AdvertiseAddr:
+          type: string
+        Backup:
+          type: string
+        Credentials:
+          type: string
+        Key:
+          type: string
+        ListenAddr:
+          type: string
+        Password:
+          type: string
+        URL:
+          type: string
+      type: object
     volumespec.Register:
       properties:
         Class:
@@ -4168,8 +4275,37 @@ components:
           type: string
         Init:
           type: boolean
+        Name:
+          type: string
         PasswordSecret:
           type: string
+        URL:
+          type: string
+      type: object
+    volumespec.RepositoryStatus:
+      properties:
+        Backups:
+          $ref: '#/components/schemas/volumespec.BackupStatus'
+        Claims:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Cluster:
+          $ref: '#/components/schemas/volumespec.BackupSchedule'
+        CredentialsSecret:
+          type: string
+        Init:
+          type: boolean
+        Name:
+          type: string
+        PasswordSecret:
+          type: string
+        Problems:
+          items:
+            $ref: '#/components/schemas/volumespec.BackupProblem'
+          nullable: true
+          type: array
         URL:
           type: string
       type: object
@@ -4240,10 +4376,32 @@ components:
         Node:
           type: string
       type: object
+    volumespec.StoredRepository:
+      properties:
+        Cluster:
+          $ref: '#/components/schemas/volumespec.BackupSchedule'
+        CredentialsSecret:
+          type: string
+        Init:
+          type: boolean
+        Name:
+          type: string
+        PasswordSecret:
+          type: string
+        URL:
+          type: string
+      type: object
     volumespec.Undelete:
       properties:
         As:
           type: string
+      type: object
+    volumespec.Verify:
+      properties:
+        Backup:
+          type: string
+        Repository:
+          $ref: '#/components/schemas/volumespec.Repository'
       type: object
     volumespec.Volume:
       properties:
@@ -4257,6 +4415,8 @@ components:
         BackupAt:
           format: date-time
           type: string
+        Backups:
+          $ref: '#/components/schemas/volumespec.BackupStatus'
         Claimed:
           type: boolean
         Class:
@@ -5543,6 +5703,32 @@ paths:
         - deployer
         - viewer
       x-verb: list
+  /shoal/v1/rebuild:
+    post:
+      operationId: Rebuild
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.Rebuild'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/volumespec.Backup'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Restore a cluster's state from a repository on this node
+      tags:
+        - cluster
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
   /shoal/v1/recover:
     post:
       operationId: Recover
@@ -6903,6 +7089,31 @@ paths:
         - client
         - manager
       x-verb: create
+  /shoal/v1/volume-backups/restore:
+    post:
+      operationId: RestoreLost
+      parameters:
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/volumespec.Operation'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Start restoring all lost volumes and built images
+      tags:
+        - backups
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
   /shoal/v1/volume-claims:
     get:
       operationId: ClaimList
@@ -7222,6 +7433,157 @@ paths:
         - deployer
         - viewer
       x-verb: get
+  /shoal/v1/volume-repositories:
+    get:
+      operationId: RepositoryList
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/volumespec.RepositoryStatus'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List the stored backup repositories
+      tags:
+        - backups
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: list
+    post:
+      operationId: RepositoryCreate
+      parameters:
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.StoredRepository'
+        required: true
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Check and store a backup repository
+      tags:
+        - backups
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: create
+  /shoal/v1/volume-repositories/{name}:
+    delete:
+      operationId: RepositoryDelete
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Remove a repository and keep its backups
+      tags:
+        - backups
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: delete
+    post:
+      operationId: RepositoryUpdate
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.StoredRepository'
+        required: true
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Replace the settings of a repository
+      tags:
+        - backups
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
+  /shoal/v1/volume-repositories/{name}/backup:
+    post:
+      operationId: ClusterBackup
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/volumespec.Operation'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Start a backup of the state and the built images
+      tags:
+        - backups
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: create
+  /shoal/v1/volume-repositories/{name}/verify:
+    post:
+      operationId: ClusterBackupVerify
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/volumespec.Operation'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Start verifying the last backup of the cluster
+      tags:
+        - backups
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: create
   /shoal/v1/volume-settings:
     get:
       operationId: VolumeSettings
@@ -7740,6 +8102,39 @@ paths:
         - engine-user
         - deployer
       x-verb: update
+  /shoal/v1/volumes/{id}/verify:
+    post:
+      operationId: VolumeBackupVerify
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/volumespec.Verify'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/volumespec.Operation'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Start verifying a backup of a volume
+      tags:
+        - backups
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: create
   /shoal/v1/whoami:
     get:
       operationId: Whoami

@@ -32,6 +32,7 @@ func (a *API) addVolumeOperationRoutes(add func(method, pattern string, h handle
 	add("GET", "/shoal/v1/volume-operations", a.withView(a.listVolumeOperations))
 	add("GET", "/shoal/v1/volume-operations/{id}", inspector(a, operation.Find, a.config.VolumeOperations.Status))
 	add("DELETE", "/shoal/v1/volume-operations/{id}", a.cancelVolumeOperation)
+	a.addRepositoryRoutes(add)
 }
 
 // commitOperation commits what plan gives its planner, and responds with the body that it returns.
@@ -51,7 +52,7 @@ func (a *API) commitOperation(w http.ResponseWriter, r *http.Request, body []byt
 func startOperation[T any](a *API, start func(*operation.Planner, string, T) (*state.VolumeOperation, error)) handler {
 	return withBody(func(w http.ResponseWriter, r *http.Request, request T, body []byte) error {
 		return a.commitOperation(w, r, body, func(v *state.View, pl *operation.Planner) ([]byte, error) {
-			op, err := start(pl, r.PathValue("id"), request)
+			op, err := start(pl, pathRef(r), request)
 			if err != nil {
 				return nil, err
 			}
@@ -73,18 +74,11 @@ func (a *API) restoreVolume(w http.ResponseWriter, r *http.Request, request volu
 	if request.Repository != nil && authz.CallerOf(r.Context()).Rights != nil { // before a node reads it
 		return apierr.Denied("permission denied: only an admin of the whole cluster may use backup repositories")
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), repositoryTimeout)
-	defer cancel()
-	reader, err := a.readingPlanner(ctx)
-	if err != nil {
+	var backup operation.Found
+	return a.afterReading(w, r, body, func(ctx context.Context, pl *operation.Planner) (err error) {
+		backup, err = a.config.VolumeOperations.FindBackup(ctx, pl, r.PathValue("id"), request)
 		return err
-	}
-	// The plan reports this error, because a repeated request must get the first response.
-	backup, lookupErr := a.config.VolumeOperations.FindBackup(ctx, reader, r.PathValue("id"), request)
-	return a.commitOperation(w, r, body, func(v *state.View, pl *operation.Planner) ([]byte, error) {
-		if lookupErr != nil {
-			return nil, lookupErr
-		}
+	}, func(v *state.View, pl *operation.Planner) ([]byte, error) {
 		op, err := pl.Restore(r.PathValue("id"), request, backup)
 		if err != nil {
 			return nil, err

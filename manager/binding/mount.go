@@ -182,5 +182,5 @@ func (m Mount) startsEmpty(v *state.View, claim *state.VolumeClaim) bool {
 	if claim != nil {
 		policy = cmp.Or(claim.Spec.OnNodeLoss, policy)
 	}
-	return cmp.Or(policy, v.Cluster().OnNodeLoss) == volumespec.Empty
+	return cmp.Or(policy, v.Cluster().OnNodeLoss) == volumespec.Empty && !v.Cluster().Rebuilding
 }

@@ -117,6 +117,7 @@ func Replace(p *state.PersistentVolume, to volumespec.Location, hostname, trashI
 func Emptied(p *state.PersistentVolume, trashID, reason string, deleteAt time.Time) (next, trashed *state.PersistentVolume) {
 	next, trashed = Replace(p, volumespec.Location{}, "", trashID, reason, deleteAt)
 	next.Phase, next.Inactive = volumespec.Pending, false
+	next.Backups = state.BackupRecord{} // backups of the new data must not age out those of the old
 	return next, trashed
 }
 

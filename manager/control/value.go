@@ -110,6 +110,9 @@ func PlanValueRemoval(k query.ValueKind, v *state.View, ref string) (changes []s
 	if err != nil {
 		return nil, err
 	}
+	if name := query.RepositoryUsing(v, x.ID); name != "" {
+		return nil, apierr.RPCInvalid("%s '%s' is in use by backup repository %s", k, x.Spec.Name, name)
+	}
 	doomed := []*query.Value{x}
 	if k.IsNewest(v, x) {
 		doomed = k.Versions(v, x.Spec.Name)

@@ -61,6 +61,11 @@ func resolveClass(v *state.View, spec *volumespec.Claim) error {
 	case !class.Driver.Local() && spec.Standby != nil:
 		return apierr.At("Standby", apierr.Invalid(
 			"standby requires a class that keeps data on one node, but class %s uses shared storage", class.Name))
+	case spec.Backup != nil && v.Whole().BackupRepository(spec.Backup.To) == nil:
+		return apierr.At("Backup", apierr.Invalid(
+			`backup.to: unknown repository %q; an admin adds it with "shoal volume repository create"`, spec.Backup.To))
+	case spec.Backup != nil && class.Traits().Opaque:
+		return apierr.At("Backup", apierr.Invalid("backup is not available for class %s, whose plugin manages the data", class.Name))
 	case class.Traits().Opaque && (spec.Snapshots != nil || spec.Owner != ""):
 		return apierr.At("Class", apierr.Invalid("snapshots and owner are not available for class %s, whose plugin manages the data", class.Name))
 	}

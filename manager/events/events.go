@@ -278,6 +278,8 @@ func message(v *state.View, c state.Event, wrote time.Time) (events.Message, boo
 		if !volumeChanges(attributes, c) {
 			return events.Message{}, false
 		}
+	case *state.VolumeOperation:
+		return backupMessage(c)
 	case *state.Task:
 		return readinessMessage(v, c)
 	case *state.ScalingDecision:

@@ -182,6 +182,9 @@ func waysWithoutData(v *state.View, p *state.PersistentVolume, why *finding) {
 	if p.Phase == volumespec.Lost {
 		earlierCopies(v, p, why)
 	}
+	if p.Backups.Series != "" {
+		why.fix("shoal volume restore-lost # from scheduled backups, once the lost nodes are removed")
+	}
 	why.fix("shoal volume restore " + ref + " --repo URL --password-secret NAME # from a backup")
 	empty := "shoal volume rebind " + ref + " --empty # start without the data"
 	if p.Phase != volumespec.Lost {

@@ -134,6 +134,10 @@ func PresentVolume(v *state.View, p *state.PersistentVolume, usage Usage) volume
 		IdleSince: p.IdleSince, DeleteAt: p.DeleteAt, Operation: p.Operation, BackupAt: p.BackupAt,
 	}
 	out.FailoverReady, out.LastFailover = v.LeaseOf(p) != nil && v.FailoverProblem(p) == "", p.LastFailover
+	if s, ok := VolumeBackups(v, p); ok {
+		_, problem := s.recordedProblem()
+		out.Backups, out.Message = &s.Record.BackupStatus, cmp.Or(out.Message, problem)
+	}
 	if used, ok := usage(p.ID); ok {
 		out.Used = &used
 	}
@@ -183,7 +187,7 @@ func VolumeProblem(v *state.View, p *state.PersistentVolume) string {
 		}
 	}
 	for _, kind := range slices.Sorted(maps.Keys(latest)) {
-		if op := latest[kind]; op.Error != "" && op.Error != state.Superseded {
+		if op := latest[kind]; op.Error != "" && op.Error != state.Superseded && op.Repository == nil { // see BackupProblems
 			return "its scheduled " + kind + " failed: " + op.Error
 		}
 	}

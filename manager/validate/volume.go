@@ -69,6 +69,7 @@ func Claim(c *volumespec.Claim) error {
 		apierr.At("OnDelete", oneOf("on_delete", c.OnDelete, volumespec.Keep, volumespec.Delete)),
 		oneOf("availability", c.Availability, volumespec.Active, volumespec.Pause, volumespec.Drain),
 		checkPolicies(c), apierr.At("Failover", checkFailover(c)),
+		apierr.At("Backup", checkBackup(c.Backup)),
 	)
 }
 

@@ -69,6 +69,10 @@ type Cluster struct {
 	OnNodeLoss string `json:",omitempty" level:"2"`
 	// Routing applies to all routes.
 	Routing ingress.Settings `json:",omitzero" level:"3"`
+
+	// Rebuilding is set from a restore out of a repository until the lost volumes are restored.
+	// Meanwhile no backup schedule runs, and no lost volume is replaced by an empty one.
+	Rebuilding bool `json:",omitempty" level:"3"`
 }
 
 // Kind implements Object.

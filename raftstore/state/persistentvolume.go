@@ -70,6 +70,7 @@ type PersistentVolume struct {
 	// FailoverProblem is why the standby copy would not be promoted. Read it with View.FailoverProblem.
 	FailoverProblem string                     `json:",omitempty" level:"3"`
 	LastFailover    *volumespec.FailoverRecord `json:",omitempty" level:"3"`
+	Backups         BackupRecord               `json:",omitzero" level:"3"`
 }
 
 // VolumeReason classifies the message of a volume, so that no decision depends on its wording.

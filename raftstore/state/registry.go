@@ -39,6 +39,8 @@ type tables struct {
 	certificates *table[*Certificate]
 	issuers      *table[*Issuer]
 
+	backupRepositories *table[*BackupRepository]
+
 	released     releasedVIPs
 	hostNetworks *hostNetworks
 }
@@ -79,4 +81,5 @@ var kinds = []*kindInfo{
 	register(credentialKind(), func(t *tables) **table[*Credential] { return &t.credentials }),
 	register(certificateKind(), func(t *tables) **table[*Certificate] { return &t.certificates }),
 	register(issuerKind(), func(t *tables) **table[*Issuer] { return &t.issuers }),
+	register(backupRepositoryKind(), func(t *tables) **table[*BackupRepository] { return &t.backupRepositories }),
 }

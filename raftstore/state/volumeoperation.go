@@ -42,6 +42,8 @@ type VolumeOperation struct {
 
 	// Failover marks a promotion that no user asked for. It switches only while its volumes are fenced.
 	Failover bool `json:",omitempty" level:"3"`
+	// Damaged means that a verification failed because of the backup itself.
+	Damaged bool `json:",omitempty" level:"3"`
 }
 
 // Superseded is the Error of a background operation that gave way to a user's.

@@ -40,7 +40,7 @@ func (a *Agent) Backup(ctx context.Context, r volumerpc.BackupRequest, report vo
 	if filepath.IsAbs(repo.URL) && within(resolve(repo.URL), from.data) {
 		return volumerpc.Result{}, apierr.Invalid("repository %s is inside the volume; choose another directory", repo.URL)
 	}
-	u := upload{repo: repo, dir: from.data, volume: r.Volume, taken: cmp.Or(r.TakenAt, time.Now()).UTC()}
+	u := upload{repo: repo, dir: from.data, volume: r.Volume, origin: r.Origin, taken: cmp.Or(r.TakenAt, time.Now()).UTC()}
 	if u.size, err = a.offer(ctx, from, true); err != nil {
 		return volumerpc.Result{}, err
 	}
@@ -73,6 +73,7 @@ type upload struct {
 	repo   repository
 	dir    string
 	volume string
+	origin volumerpc.Origin
 	taken  time.Time
 	size   usage
 	files  fileCount
@@ -115,14 +116,19 @@ func (u *upload) run(ctx context.Context, list []stored, sourceID string, report
 	}
 	if id == "" {
 		tags = append(tags, fmt.Sprint("bytes=", u.size.Apparent), fmt.Sprint("allocated=", max(u.size.Apparent-u.holes, 1)))
-		id, err = u.store(ctx, tags, pass{size: u.size, report: report}.reportBytes)
+		id, err = u.store(ctx, append(tags, originTags(u.origin)...), pass{size: u.size, report: report}.reportBytes)
 	}
 	if err == nil {
 		err = u.readBack(ctx, id)
 	}
-	// restic also stores a snapshot without the files that it could not read.
+	return u.repo.keepUnless(ctx, id, err)
+}
+
+// keepUnless removes a new snapshot if err says that it is faulty, and returns its short ID.
+// restic also stores a snapshot without the files that it could not read.
+func (r repository) keepUnless(ctx context.Context, id string, err error) (string, error) {
 	if err != nil && id != "" && !errdefs.IsUnavailable(err) && ctx.Err() == nil {
-		if failed := u.repo.run(ctx, nil, "forget", id); failed != nil {
+		if failed := r.run(ctx, nil, "forget", id); failed != nil {
 			return "", apierr.Precondition(`%v; remove the faulty backup with "restic forget %.8s"`, err, id)
 		}
 	}
@@ -132,17 +138,7 @@ func (u *upload) run(ctx context.Context, list []stored, sourceID string, report
 // store backs up the directory from its parent, because "." would lose the owner of the root.
 // It returns the ID of the snapshot if there is one, also with an error.
 func (u *upload) store(ctx context.Context, tags []string, progress func(int64)) (id string, _ error) {
-	out := &lines{each: func(line []byte) {
-		var message struct {
-			Done      int64  `json:"bytes_done"`
-			Processed int64  `json:"total_bytes_processed"`
-			ID        string `json:"snapshot_id"`
-		}
-		if start := bytes.IndexByte(line, '{'); start >= 0 && json.Unmarshal(line[start:], &message) == nil {
-			id = cmp.Or(message.ID, id)
-			progress(max(message.Done, message.Processed))
-		}
-	}}
+	out := backupOutput(&id, progress)
 	// --force reads every file: a refreshed snapshot can differ with the same size and mtime.
 	c, err := u.repo.command(ctx, out, "backup", "--json", "--force", "--host", "shoal-"+u.volume,
 		"--time", u.taken.Format(time.DateTime), "--tag", strings.Join(tags, ","), "--", filepath.Base(u.dir))
@@ -211,4 +207,19 @@ func (u *upload) warnings(list []stored) string {
 		warnings = append(warnings, fmt.Sprintf(`warning: backup %.8s is unreadable, see "restic check"`, list[i].ID))
 	}
 	return strings.Join(warnings, "; ")
+}
+
+// backupOutput reads the JSON lines of restic backup, and sets id.
+func backupOutput(id *string, progress func(int64)) io.Writer {
+	return &lines{each: func(line []byte) {
+		var message struct {
+			Done      int64  `json:"bytes_done"`
+			Processed int64  `json:"total_bytes_processed"`
+			ID        string `json:"snapshot_id"`
+		}
+		if start := bytes.IndexByte(line, '{'); start >= 0 && json.Unmarshal(line[start:], &message) == nil {
+			*id = cmp.Or(message.ID, *id)
+			progress(max(message.Done, message.Processed))
+		}
+	}}
 }

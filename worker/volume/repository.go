@@ -28,7 +28,9 @@ const initLockFile = ".shoal-init"
 func (a *Agent) ListBackups(ctx context.Context, r volumerpc.Repository) (backups []volumespec.Backup, _ error) {
 	list, err := repository(r).list(ctx)
 	for _, s := range list {
-		backups = append(backups, s.backup())
+		if s.tag("image") == "" {
+			backups = append(backups, s.backup())
+		}
 	}
 	if len(list) > 0 {
 		a.rememberRepository(ctx, r.URL)

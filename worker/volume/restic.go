@@ -195,6 +195,7 @@ func (s stored) size(name string) int64 {
 
 func (s stored) backup() volumespec.Backup {
 	b := volumespec.Backup{ID: s.ID[:min(shortID, len(s.ID))], Volume: s.tag("volume"), TakenAt: s.Time, Unreadable: s.unreadable}
+	b.Cluster, b.Scheduled = s.tag("cluster"), s.tag("series") != ""
 	b.Bytes, b.Allocated = s.size("bytes"), new(s.size("allocated"))
 	if exact, err := time.Parse(time.RFC3339Nano, s.tag("taken")); err == nil {
 		b.TakenAt = exact

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -40,13 +41,14 @@ func (a *Agent) RestoreBackup(ctx context.Context, r volumerpc.RestoreRequest, r
 		if err := os.RemoveAll(to.partial()); err != nil {
 			return err
 		}
-		err := repo.restore(ctx, list[0].ID, pass{to: to, size: usage{Apparent: b.Bytes, Allocated: *b.Allocated}, report: report})
+		size := usage{Apparent: b.Bytes, Allocated: *b.Allocated}
+		err := repo.restore(ctx, list[0].ID, pass{to: to, size: size, report: report}, r.Verify)
 		return errors.Join(err, os.RemoveAll(to.partial()))
 	})
 	return volumerpc.Result{Bytes: []int64{b.Bytes}, TakenAt: b.TakenAt, BackupID: b.ID}, err
 }
 
-func (r repository) restore(ctx context.Context, id string, t pass) error {
+func (r repository) restore(ctx context.Context, id string, t pass, verify bool) error {
 	if err := checkSpace(t.to.data, t.size.Allocated); err != nil {
 		return err
 	}
@@ -60,7 +62,10 @@ func (r repository) restore(ctx context.Context, id string, t pass) error {
 			}
 		}
 	})
-	err := r.extract(ctx, id, partial, t.size)
+	err := r.extract(ctx, id, partial, t.size, verify)
+	if verify && checkSpace(t.to.data, 1<<20) == nil { // a full disk is no fault of the backup
+		err = r.asDamage(ctx, err)
+	}
 	stop()
 	watcher.Wait()
 	if err != nil {
@@ -81,12 +86,12 @@ func (r repository) restore(ctx context.Context, id string, t pass) error {
 }
 
 // extract writes a backup to dir. size.Allocated is 0 if the backup does not record it.
-func (r repository) extract(ctx context.Context, id, dir string, size usage) error {
+func (r repository) extract(ctx context.Context, id, dir string, size usage, verify bool) error {
 	s, err := space(filepath.Dir(dir))
 	if err != nil {
 		return err
 	}
-	args := []string{"restore", "--no-lock", "--target", dir, id}
+	args := []string{"restore", "--no-lock", "--verify=" + strconv.FormatBool(verify), "--target", dir, id}
 	// Keeping the holes takes a second download, so a few percent of them are filled if there is room.
 	tight := size.Apparent > s.Free/2 && size.Allocated < size.Apparent
 	if tight || size.Allocated > 0 && size.Apparent-size.Allocated > size.Apparent/20 {

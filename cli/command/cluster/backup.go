@@ -15,9 +15,11 @@ import (
 // BackupCommand returns `shoal backup`.
 func BackupCommand(s *command.Shell) *command.Command {
 	var (
-		showKey bool
-		f       = &command.Flags{}
+		showKey    bool
+		repository string
+		f          = &command.Flags{}
 	)
+	f.Text(&repository, "repo", "Back up the state and the built images to this stored repository instead of FILE")
 	f.Toggle(&showKey, "show-key", "Print the backup encryption key instead of creating a backup")
 	return &command.Command{
 		Name: "backup", Operands: "[OPTIONS] FILE|-", Short: "Back up the cluster state",
@@ -27,6 +29,10 @@ func BackupCommand(s *command.Shell) *command.Command {
 		Flags: f, Min: 0, Max: 1,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			switch {
+			case repository != "" && (showKey || len(args) > 0):
+				return errors.New("--repo cannot be combined with FILE or --show-key")
+			case repository != "":
+				return backUpToRepository(ctx, s, api, repository)
 			case showKey && len(args) > 0:
 				return errors.New("--show-key cannot be combined with FILE")
 			case showKey:
@@ -77,18 +83,29 @@ func RestoreCommand(s *command.Shell) *command.Command {
 	var (
 		d       = daemonFlags{stateDir: defaultStateDir, engine: command.DefaultEngine, gossipPort: defaultGossipPort}
 		keyFile string
+		source  rebuildFlags
 		f       = &command.Flags{}
 	)
 	f.Text(&keyFile, "key-file", "File containing the backup key from 'shoal backup --show-key'")
 	f.Add(&address{p: &d.listen, port: "2377"}, "address", "listen-addr", "Listen address, when restoring on a new host (format: IP[:PORT])").Def("the daemon's setting, " + defaultListenAddr)
 	f.Add(&address{p: &d.advertise, port: "2377", asGiven: true}, "address", "advertise-addr", "Advertised address, when restoring on a new host (format: IP|INTERFACE[:PORT])")
 	d.local(f)
+	source.add(f)
 	return &command.Command{
 		Name: "restore", Operands: "[OPTIONS] FILE|-", Short: "Restore a cluster from a backup, with this node as the only manager",
 		Long: "Run on a host that is not in a cluster, on the cluster's only manager, or on a manager that has lost quorum.\n" +
-			"Other managers in the backup become workers. Containers keep running and workers reconnect automatically.",
-		Flags: f, Min: 1, Max: 1,
-		Run: func(ctx context.Context, args []string) error { return runRestore(ctx, s, args[0], keyFile, d, f) },
+			"Other managers in the backup become workers. Containers keep running and workers reconnect automatically.\n" +
+			"With --repo instead of FILE, the state comes from a repository, and 'shoal volume restore-lost' completes the rebuild.",
+		Flags: f, Min: 0, Max: 1,
+		Run: func(ctx context.Context, args []string) error {
+			switch {
+			case len(args) == 1 && source == rebuildFlags{}:
+				return runRestore(ctx, s, args[0], keyFile, d, f)
+			case len(args) == 1 || source.url == "":
+				return errors.New("specify either FILE, or --repo with --password-file")
+			}
+			return source.run(ctx, s, keyFile, d, f)
+		},
 	}
 }
 

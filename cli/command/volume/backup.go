@@ -4,25 +4,36 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"shoal/api/client"
 	"shoal/api/volumespec"
 	"shoal/cli/command"
 	"shoal/cli/format"
+	"shoal/cli/progress"
 )
 
-const repositoryOperands = " --repo URL --password-secret NAME"
+const repositoryOperands = " --repo NAME|URL"
 
 func repositoryFlags(f *command.Flags) *volumespec.Repository {
 	r := &volumespec.Repository{}
-	f.Text(&r.URL, "repo", "restic repository: an absolute directory on the node, or s3:ENDPOINT/BUCKET[/PREFIX] (required)")
-	f.Text(&r.PasswordSecret, "password-secret", "Secret that holds the repository's password (required)")
+	f.Text(&r.URL, "repo", "Name of a stored repository, an absolute directory on the node, or s3:ENDPOINT/BUCKET[/PREFIX]")
+	f.Text(&r.PasswordSecret, "password-secret", "Secret that holds the repository's password (required with a URL)")
 	f.Text(&r.CredentialsSecret, "credentials-secret", "Secret with the lines AWS_ACCESS_KEY_ID=VALUE and AWS_SECRET_ACCESS_KEY=VALUE")
 	return r
 }
 
+// checkRepository also recognizes the name of a stored repository.
 func checkRepository(r *volumespec.Repository) error {
+	if r.URL != "" && r.PasswordSecret == "" && !strings.ContainsAny(r.URL, "/:") {
+		r.Name, r.URL = r.URL, ""
+		return nil
+	}
+	return checkURL(r)
+}
+
+func checkURL(r *volumespec.Repository) error {
 	switch {
 	case r.URL == "":
 		return errors.New("--repo is required: name a directory or s3:ENDPOINT/BUCKET")
@@ -107,6 +118,46 @@ func listBackups(s *command.Shell) *command.Command {
 			})
 			s.Report(backups)
 			return format.Write(s.Out, format.Backups(), l.Format, l.Quiet, format.BackupRows(backups, !l.NoTrunc && !l.Quiet, time.Now()))
+		}),
+	}
+}
+
+func verify(s *command.Shell) *command.Command {
+	var r volumespec.Verify
+	f := &command.Flags{}
+	repository := repositoryFlags(f)
+	f.Find("repo").Def("that of the claim's schedule")
+	f.Text(&r.Backup, "backup", "ID of the backup, from 'shoal volume backups'").Def("the newest")
+	return &command.Command{
+		Name: "verify", Operands: "[OPTIONS] VOLUME", Short: "Verify a backup by restoring it to a temporary location",
+		Long:  "Uses another node if possible, and runs the claim's verify command. The volume and its tasks are not affected." + exitCodes,
+		Flags: f, Min: 1, Max: 1, Completes: "volume", Reports: true,
+		Run: operation(s, f, func(ctx context.Context, api *client.Client, args []string) (o volumespec.Operation, _ error) {
+			if *repository != (volumespec.Repository{}) {
+				if err := checkRepository(repository); err != nil {
+					return o, err
+				}
+				r.Repository = repository
+			}
+			return api.VerifyVolumeBackup(ctx, args[0], r)
+		}),
+	}
+}
+
+func restoreLost(s *command.Shell) *command.Command {
+	f := &command.Flags{}
+	wait := waitFlags(f)
+	return &command.Command{
+		Name: "restore-lost", Operands: "[OPTIONS]", Short: "Restore all lost volumes and built images from the stored repositories",
+		Long: "Restores the newest backup of each volume that is lost or whose node was removed. Other volumes are not touched.\n" +
+			"It is the last step after 'shoal restore --repo', and resumes the backup schedules. It is safe to repeat." + exitCodes,
+		Flags: f, Max: 0, Reports: true,
+		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
+			operations, err := api.RestoreLost(ctx)
+			if err != nil {
+				return err
+			}
+			return progress.WaitOperations(ctx, s, api, *wait, operations...)
 		}),
 	}
 }

@@ -22,11 +22,13 @@ type claimFlags struct {
 	failover        volumespec.Failover
 	quiesce         volumespec.Quiesce
 	pre, post       string
+	applyBackup     func(*volumespec.Claim) error
 }
 
 func newClaimFlags() *claimFlags {
 	f := &claimFlags{Flags: &command.Flags{}}
 	c := &f.given
+	f.applyBackup = backupFlags(f.Flags)
 	f.Func(option.Setter(&c.Size, option.VolumeSize), "bytes", "size", "Space to reserve, in binary units such as 20G; the xfs driver enforces it")
 	f.Func(option.Setter(&c.Access, volumespec.ParseAccess), "string", "access", "Access mode; the aliases rwop, rwo, rwx and rox work too").
 		Words = []string{"single-writer", "node", "one-writer", "many", "read-only"}
@@ -80,7 +82,7 @@ func (f *claimFlags) applyTo(c *volumespec.Claim) error {
 	}
 	c.Labels = f.labels.applyTo(c.Labels)
 	f.applyQuiesce(c)
-	return errors.Join(f.applyAccess(c), f.applySchedule(c), f.applyStandby(c), f.applyFailover(c))
+	return errors.Join(f.applyAccess(c), f.applySchedule(c), f.applyStandby(c), f.applyFailover(c), f.applyBackup(c))
 }
 
 func (f *claimFlags) applyAccess(c *volumespec.Claim) (err error) {

@@ -54,7 +54,11 @@ func list(s *command.Shell) *command.Command {
 				return err
 			}
 			s.Report(volumes)
-			return format.Write(s.Out, format.Volumes(l.trash), l.Format, l.Quiet, format.VolumeRows(volumes, !l.NoTrunc && !l.Quiet, now))
+			table := format.Volumes(l.trash)
+			if slices.ContainsFunc(volumes, func(v volumespec.Volume) bool { return v.Backups != nil }) {
+				table.Default = strings.Replace(table.Default, "{{.Message}}", "{{.Backup}}\t{{.Verified}}\t{{.Message}}", 1)
+			}
+			return format.Write(s.Out, table, l.Format, l.Quiet, format.VolumeRows(volumes, !l.NoTrunc && !l.Quiet, now))
 		}),
 	}
 }

@@ -62,6 +62,7 @@ func Claim(c *volumespec.Claim) Type {
 			return periodic(&s.Every, key("node", "Node for the copy", text(&s.Node)))
 		})),
 		key("failover", "Promote the standby copy when the volume's node is lost", optional(&c.Failover, failover)),
+		key("backup", "Back up to a stored repository on a schedule", optional(&c.Backup, backupPolicy)),
 		key("quiesce", "Commands that make snapshots consistent", quiesce(&c.Quiesce)),
 	)
 }

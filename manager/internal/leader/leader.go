@@ -91,6 +91,7 @@ func New(c Config, handlers api.Config) (*Leader, error) {
 		"volume-ops":    operations.Run,
 		"volume-copies": operations.RunPolicies,
 		"failover":      failover.Run,
+		"backups":       operations.RunRepositories,
 		"rollouts":      promoter.Controller{Store: store, Usage: c.Usage, Log: log}.Run,
 		"autoscaler":    scaler.Run,
 		"certificates":  certificate.New(certificate.Config{Store: store, Log: log}).Run,

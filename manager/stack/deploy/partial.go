@@ -113,7 +113,7 @@ func PlanPrune(v *state.View, stack string, spec *stackspec.Spec) (changes []sta
 		if r.Kind == state.KindNetwork {
 			used = len(query.Users(v, v.Network(r.ID), 1)) > 0
 		}
-		if !used {
+		if !used && query.RepositoryUsing(v, r.ID) == "" {
 			changes = append(changes, state.Delete(r.Kind, r.ID))
 		}
 	}

@@ -21,8 +21,9 @@ type agent struct {
 }
 
 type backup struct {
-	volumespec.Backup
-	data int
+	volumerpc.Entry
+	data  int
+	state []byte
 }
 
 // call runs the phases of a call with a fault point before, between and after them. A
@@ -139,8 +140,7 @@ func (a agent) Backup(ctx context.Context, r volumerpc.BackupRequest, _ volumerp
 		if d := a.w.disks[r.From.ID]; d.active || d.data == torn || r.Repository.Password != "hunter2" {
 			return fmt.Errorf("cannot back up %+v", d)
 		}
-		out.BackupID = fmt.Sprint("backup", len(a.w.backups))
-		a.w.backups = append(a.w.backups, backup{volumespec.Backup{ID: out.BackupID, Volume: r.Volume, TakenAt: r.TakenAt}, a.w.disks[r.From.ID].data})
+		out.BackupID = a.store(r.Origin, r.Volume, r.TakenAt, backup{data: a.w.disks[r.From.ID].data})
 		return nil
 	})
 	return out, err
@@ -164,4 +164,8 @@ func (a agent) ListBackups(context.Context, volumerpc.Repository) (list []volume
 		}
 	})
 	return list, nil
+}
+
+func backupOf(b volumespec.Backup, data int) backup {
+	return backup{Entry: volumerpc.Entry{Backup: b}, data: data}
 }

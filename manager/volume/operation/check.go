@@ -24,7 +24,7 @@ func obstacle(v *state.View, op *state.VolumeOperation) error {
 	if op.Drain != nil {
 		return drainObstacle(v, op)
 	}
-	if op.Step == stepStart {
+	if op.Step == stepStart || clusterWide(op) {
 		return nil
 	}
 	for _, part := range op.Parts {
@@ -60,7 +60,13 @@ func volumeObstacle(v *state.View, op *state.VolumeOperation, part state.VolumeP
 	if p == nil || !p.Live() {
 		return fmt.Errorf("volume %s was removed", part.Ref)
 	}
+	if op.Type == typeVerify { // it does not touch the volume's data
+		return nil
+	}
 	if other := v.VolumeOperation(p.Operation); op.Background && (p.Location.ID != part.LocationID || other != nil && replaces(other)) {
+		return errSuperseded
+	}
+	if other := v.VolumeOperation(p.Operation); op.Type == typeBackup && other != nil && other.Type == typePromote {
 		return errSuperseded
 	}
 	if p.Location.ID != part.LocationID || !op.Background && p.Operation != op.ID {

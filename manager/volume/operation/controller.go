@@ -247,7 +247,13 @@ func (c *Controller) failed(ctx context.Context, op *state.VolumeOperation, caus
 		}
 		text = fmt.Sprintf("gave up after %s: %s", limit, text)
 	}
-	return c.commit(ctx, op, func(v *state.View) ([]state.Change, error) { return planFailure(v, op, text, time.Now().UTC()), nil })
+	ended := *op
+	if op.Type == typeVerify && errdefs.IsDataLoss(cause) {
+		ended.Damaged, text = true, "backup "+op.BackupID+" is damaged: "+text
+	}
+	return c.commit(ctx, op, func(v *state.View) ([]state.Change, error) {
+		return planFailure(v, &ended, text, time.Now().UTC()), nil
+	})
 }
 
 func (c *Controller) finished(op *state.VolumeOperation) {

@@ -1,11 +1,13 @@
 package operation
 
 import (
+	"math"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"shoal/api/volumespec"
 	"shoal/manager/controller"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
@@ -19,6 +21,8 @@ type metrics struct {
 	age      *prometheus.Desc
 	interval *prometheus.Desc
 	blocked  *prometheus.Desc
+
+	backupAge, verifiedAge, problem *prometheus.Desc
 }
 
 func newMetrics(store controller.Store) *metrics {
@@ -32,7 +36,15 @@ func newMetrics(store controller.Store) *metrics {
 		interval: prometheus.NewDesc("shoal_volume_copy_interval_seconds", "Configured interval of scheduled snapshots or standby refreshes.", labels, nil),
 		blocked:  prometheus.NewDesc("shoal_volume_failover_blocked", "1 if a volume with failover cannot fail over.", labels[:1], nil),
 	}
-	for _, kind := range []string{typeMove, typeDrain, typeSnapshot, typeRestore, typeClone, typeBackup, typeStandby, typePromote} {
+	labels = []string{"volume", "repository"}
+	m.backupAge = prometheus.NewDesc("shoal_volume_backup_age_seconds", "Age of the last backup; +Inf without one.", labels, nil)
+	m.verifiedAge = prometheus.NewDesc("shoal_volume_backup_verified_age_seconds",
+		"Age of the last verified backup; +Inf without one.", labels, nil)
+	m.problem = prometheus.NewDesc("shoal_volume_backup_problem",
+		"1 for each volume or repository whose backup has failed, is overdue or is damaged.", []string{"object", "kind"}, nil)
+	for _, kind := range []string{
+		typeMove, typeDrain, typeSnapshot, typeRestore, typeClone, typeBackup, typeStandby, typePromote, typeVerify, typePrune,
+	} {
 		m.failures.WithLabelValues(kind)
 	}
 	return m
@@ -43,6 +55,9 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 	ch <- m.age
 	ch <- m.interval
 	ch <- m.blocked
+	ch <- m.backupAge
+	ch <- m.verifiedAge
+	ch <- m.problem
 }
 
 func (m *metrics) Collect(ch chan<- prometheus.Metric) {
@@ -51,6 +66,7 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 		return
 	}
 	v := m.store.View()
+	m.collectBackups(ch, v)
 	for claim := range v.VolumeClaims() {
 		m.collectFailover(ch, v, claim)
 		for kind, every := range intervals(claim) {
@@ -76,5 +92,21 @@ func (m *metrics) collectFailover(ch chan<- prometheus.Metric, v *state.View, cl
 			blocked = 1
 		}
 		ch <- prometheus.MustNewConstMetric(m.blocked, prometheus.GaugeValue, blocked, query.VolumeRef(v, p))
+	}
+}
+
+func (m *metrics) collectBackups(ch chan<- prometheus.Metric, v *state.View) {
+	age := func(b volumespec.Backup) float64 {
+		if b.ID == "" {
+			return math.Inf(1)
+		}
+		return time.Since(b.TakenAt).Seconds()
+	}
+	for _, s := range query.BackupSubjects(v) {
+		ch <- prometheus.MustNewConstMetric(m.backupAge, prometheus.GaugeValue, age(s.Record.Last), s.Name, s.Policy.To)
+		ch <- prometheus.MustNewConstMetric(m.verifiedAge, prometheus.GaugeValue, age(s.Record.Verified), s.Name, s.Policy.To)
+	}
+	for _, p := range query.BackupProblems(v, time.Now()) {
+		ch <- prometheus.MustNewConstMetric(m.problem, prometheus.GaugeValue, 1, p.Object, string(p.Kind))
 	}
 }

@@ -6,8 +6,8 @@
 // written to a new, inactive location, which replaces the volume's in a single update.
 // Until then, a failure leaves the volume as it was.
 //
-// The package owns VolumeOperation, VolumeSnapshot, and the Operation, Held and BackupAt
-// fields of PersistentVolume.
+// The package owns VolumeOperation, VolumeSnapshot, BackupRepository, Cluster.Rebuilding, and the
+// Operation, Held, BackupAt and Backups fields of PersistentVolume.
 package operation
 
 import (
@@ -27,9 +27,15 @@ const (
 	typeSnapshot = "snapshot"
 	typeRestore  = "restore"
 	typeClone    = "clone"
-	typeBackup   = "backup"
+	typeBackup   = state.OperationBackup
 	typeStandby  = "standby"
 	typePromote  = "promote"
+	typeVerify   = "verify"
+
+	// These have no parts, like a backup or a verification of the cluster's state.
+	typePrune   = "prune"
+	typeImages  = "image-restore"
+	typeRebuild = "rebuild"
 )
 
 // The steps. They are stored.
@@ -44,10 +50,23 @@ const (
 	stepFinal    = "final"    // to To, while the volumes are held
 	stepStart    = "start"    // the volumes have their new locations
 	stepMoves    = "moves"    // of a drain
+	stepCheck    = "check"    // To, with the claim's verify_command
+
+	stepStoreState  = "store-state"
+	stepStoreImages = "store-images"
+	stepReadCluster = "read-cluster"
+	stepForget      = "forget"
+	stepLoadImages  = "load-images"
+	stepRestores    = "restores" // of a rebuild
 )
 
 func steps(op *state.VolumeOperation) []string {
+	if clusterWide(op) {
+		return clusterSteps(op.Type)
+	}
 	switch op.Type {
+	case typeVerify:
+		return []string{stepCreate, stepDownload, stepCheck}
 	case typeMove:
 		return []string{stepCreate, stepCopy, stepStop, stepFinal, stepStart}
 	case typeDrain:
@@ -102,6 +121,9 @@ func Describe(v *state.View, op *state.VolumeOperation) volumespec.Operation {
 	for _, part := range op.Parts {
 		out.Volumes = append(out.Volumes, part.Ref)
 	}
+	if clusterWide(op) && op.Type != typePrune {
+		out.Volumes = []string{volumespec.ClusterState}
+	}
 	return out
 }
 
@@ -113,6 +135,10 @@ func describeStep(v *state.View, op *state.VolumeOperation) string {
 		return "done"
 	case op.Drain != nil:
 		return "moving the volumes of " + query.HostnameOf(v, op.Drain.NodeID)
+	case awaitsPrune(v, op):
+		return "waiting for the removal of old backups"
+	case clusterWide(op):
+		return describeClusterStep(op.Step)
 	}
 	if wait := budgetWait(v, op); wait != "" {
 		return wait
@@ -125,6 +151,7 @@ func describeStep(v *state.View, op *state.VolumeOperation) string {
 		stepDownload: "downloading the backup to " + target,
 		stepUpload:   "uploading the backup",
 		stepVerify:   "checking the standby copy on " + target,
+		stepCheck:    "checking the restored data on " + target,
 		stepStop:     "stopping tasks",
 		stepFinal:    "copying the last changes to " + target,
 		stepStart:    "starting tasks",

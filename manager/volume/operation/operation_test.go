@@ -101,9 +101,9 @@ func TestRestoreIntoAnEmptyCluster(t *testing.T) {
 	} {
 		inWorld(t, func(w *world) {
 			w.backups = []backup{
-				{volumespec.Backup{ID: "new", Volume: tc.ref, TakenAt: time.Unix(2, 0)}, 7},
-				{volumespec.Backup{ID: "old", Volume: tc.ref, TakenAt: time.Unix(1, 0)}, 6},
-				{volumespec.Backup{ID: "other", Volume: "db.3", TakenAt: time.Unix(3, 0)}, 9},
+				backupOf(volumespec.Backup{ID: "new", Volume: tc.ref, TakenAt: time.Unix(2, 0)}, 7),
+				backupOf(volumespec.Backup{ID: "old", Volume: tc.ref, TakenAt: time.Unix(1, 0)}, 6),
+				backupOf(volumespec.Backup{ID: "other", Volume: "db.3", TakenAt: time.Unix(3, 0)}, 9),
 			}
 			if tc.per != "" {
 				w.Put(&state.VolumeClaim{ID: "claim", Spec: volumespec.Claim{Name: "db", Per: tc.per, Size: gib}})
@@ -136,7 +136,7 @@ func TestRestoreKeepsANameThatLooksLikeAReplica(t *testing.T) {
 
 func TestTasksNeverStartEmptyAroundARestore(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.backups = []backup{{volumespec.Backup{ID: "b1", Volume: "db"}, 7}}
+		w.backups = []backup{backupOf(volumespec.Backup{ID: "b1", Volume: "db"}, 7)}
 		w.addService("pg", mounts("db"), func(s *swarm.ServiceSpec) {
 			s.TaskTemplate.Placement = &swarm.Placement{Constraints: []string{"node.hostname==c"}}
 		})

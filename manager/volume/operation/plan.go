@@ -34,6 +34,9 @@ func planAdvance(v *state.View, old *state.VolumeOperation, r volumerpc.Result, 
 	if op.Step == stepSnapshot {
 		op.TakenAt, op.Downtime = cmp.Or(r.TakenAt, now), r.Paused
 	}
+	if clusterWide(&op) {
+		op.TakenAt = cmp.Or(r.TakenAt, op.TakenAt)
+	}
 	all := steps(&op)
 	next := slices.Index(all, op.Step) + 1
 	if next == len(all) {
@@ -116,11 +119,7 @@ func planSwitch(v *state.View, op *state.VolumeOperation, part state.VolumePart,
 
 // planSuccess stores what an operation has produced, and finishes it.
 func planSuccess(v *state.View, op *state.VolumeOperation, now time.Time) []state.Change {
-	changes := updateVolumes(v, op, func(p *state.PersistentVolume) {
-		if release(p); op.Type == typeBackup {
-			p.BackupAt = op.TakenAt
-		}
-	})
+	changes := planOutcome(v, op, now)
 	for _, part := range op.Parts {
 		switch {
 		case op.Type == typeSnapshot:
@@ -130,6 +129,8 @@ func planSuccess(v *state.View, op *state.VolumeOperation, now time.Time) []stat
 			}))
 		case op.Type == typeStandby:
 			changes = append(changes, recordStandby(v, op, part, now)...)
+		case op.Type == typeVerify:
+			op.Garbage = append(op.Garbage, part.To)
 		case part.Snapshot.ID != "":
 			op.Garbage = append(op.Garbage, part.Snapshot)
 		}
@@ -148,6 +149,9 @@ func result(v *state.View, op *state.VolumeOperation) string {
 	if op.Drain != nil {
 		return "drained node " + query.HostnameOf(v, op.Drain.NodeID)
 	}
+	if clusterWide(op) {
+		return "" // the note of its last step says it all
+	}
 	var refs []string
 	var total int64
 	for _, part := range op.Parts {
@@ -160,6 +164,7 @@ func result(v *state.View, op *state.VolumeOperation) string {
 		typeSnapshot: "created snapshot " + op.Snapshot + " of " + what,
 		typeBackup:   "created backup " + op.BackupID + " of " + what,
 		typeRestore:  "restored " + what + " on " + node + " as of " + takenAt,
+		typeVerify:   "verified backup " + op.BackupID + " of " + what + " on " + node,
 		typeClone:    "created " + what + " on " + node,
 		typeStandby:  "refreshed the standby copy of " + what + " on " + node,
 		typePromote:  "promoted the standby copy of " + what + " on " + node + " as of " + takenAt,
@@ -211,7 +216,7 @@ func planFailure(v *state.View, old *state.VolumeOperation, cause string, now ti
 	if len(op.Parts) > 0 && op.Parts[0].Created {
 		changes = planUnfilled(v, &op)
 	} else {
-		changes = updateVolumes(v, &op, release)
+		changes = planOutcome(v, &op, now)
 	}
 	// Tasks that a failed move has stopped cannot return to a paused node.
 	if d := op.Drain; d != nil && d.Before == swarm.NodeAvailabilityActive {

@@ -45,7 +45,7 @@ func (pl *Planner) start(op *state.VolumeOperation, created *state.PersistentVol
 	op.ID, op.Step, op.CreatedAt = pl.newID(), steps(op)[0], pl.now
 	pl.planned = append(pl.planned, op)
 	pl.put(op)
-	if op.Background {
+	if op.Background || op.Done || op.Type == typeVerify {
 		return op
 	}
 	for _, part := range op.Parts {
@@ -89,6 +89,14 @@ func (pl *Planner) checkIdle(p *state.PersistentVolume) error {
 		return apierr.Conflict(`volume %s has a %s in progress; wait for it, or run "shoal volume operation cancel %s"`, pl.ref(p), op.Type, op.ID)
 	}
 	return pl.checkManaged(p)
+}
+
+// checkPromotable is checkIdle for a promotion, to which a backup gives way.
+func (pl *Planner) checkPromotable(p *state.PersistentVolume) error {
+	if op := pl.v.VolumeOperation(p.Operation); op != nil && op.Type == typeBackup {
+		return pl.checkManaged(p)
+	}
+	return pl.checkIdle(p)
 }
 
 // readable returns the location of a volume's data, with the node that can read it now.

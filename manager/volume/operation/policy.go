@@ -9,6 +9,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/manager/binding"
 	"shoal/manager/controller"
+	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
@@ -36,15 +37,22 @@ func (c *Controller) policies() *controller.Queue {
 			}
 		},
 		Touched: touchedVolumes,
-		Plan: func(v *state.View, volumeID string, now time.Time) (controller.Result, error) {
-			pl := &Planner{v: v, seed: fmt.Sprint(volumeID, v.Index(), now.UnixNano()), now: now, used: c.config.Used}
-			due, refused := pl.applyPolicies(volumeID)
-			return controller.Result{Changes: pl.changes, Due: due, Committed: func() {
-				if refused != nil {
-					c.finished(refused)
-				}
-			}}, nil
-		},
+		Plan:    c.planWith((*Planner).applyPolicies),
+	}
+}
+
+// policy plans for one object; see applyPolicies.
+type policy func(pl *Planner, key string) (due time.Time, refused *state.VolumeOperation)
+
+func (c *Controller) planWith(apply policy) func(*state.View, string, time.Time) (controller.Result, error) {
+	return func(v *state.View, key string, now time.Time) (controller.Result, error) {
+		pl := &Planner{v: v, seed: fmt.Sprint(key, v.Index(), now.UnixNano()), now: now, used: c.config.Used}
+		due, refused := apply(pl, key)
+		return controller.Result{Changes: pl.changes, Due: due, Committed: func() {
+			if refused != nil {
+				c.finished(refused)
+			}
+		}}, nil
 	}
 }
 
@@ -57,6 +65,12 @@ func touchedVolumes(v *state.View, events []state.Event, dirty map[string]bool) 
 			dirty[o.VolumeID] = true
 		case *state.VolumeOperation:
 			markParts(o, dirty)
+		case *state.BackupRepository:
+			if old, _ := e.Old.(*state.BackupRepository); old == nil || old.Spec.URL != o.Spec.URL {
+				for p := range v.PersistentVolumes("") {
+					dirty[p.ID] = true
+				}
+			}
 		case *state.VolumeClaim:
 			for p := range v.VolumesNamed(o.Spec.Name) {
 				dirty[p.ID] = true
@@ -92,7 +106,9 @@ func (pl *Planner) applyPolicies(volumeID string) (due time.Time, refused *state
 			return due, pl.runPolicy(p, kind)
 		}
 	}
-	return due, nil
+	subject, _ := query.VolumeBackups(pl.v, p)
+	next, refused := pl.applyBackups(subject)
+	return controller.Earlier(due, next), refused
 }
 
 // intervals yields the types of a claim's background operations, and their intervals.
@@ -200,14 +216,19 @@ func (pl *Planner) collect(volumeID string, p *state.PersistentVolume) (due time
 			pl.changes = append(pl.changes, discardSnapshot(s, name)...)
 		}
 	}
-	past := slices.DeleteFunc(slices.Collect(pl.v.OperationsOfVolume(volumeID)), func(op *state.VolumeOperation) bool { return !op.Background || op.Active() })
+	pl.dropPast(slices.Collect(pl.v.OperationsOfVolume(volumeID)), p == nil)
+	return due
+}
+
+// dropPast deletes the finished background operations among ops: all, or all but the newest of each type.
+func (pl *Planner) dropPast(ops []*state.VolumeOperation, all bool) {
+	past := slices.DeleteFunc(ops, func(op *state.VolumeOperation) bool { return !op.Background || op.Active() })
 	for _, op := range past {
 		newer := func(o *state.VolumeOperation) bool { return o.Type == op.Type && o.Version.Index > op.Version.Index }
-		if p == nil || slices.ContainsFunc(past, newer) {
+		if all || slices.ContainsFunc(past, newer) {
 			pl.changes = append(pl.changes, state.Delete(state.KindVolumeOperation, op.ID))
 		}
 	}
-	return due
 }
 
 // scheduled returns the scheduled snapshots of a volume, newest first.

@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -39,16 +40,8 @@ func credentials(v *state.View, r volumespec.Repository) (out volumerpc.Reposito
 	if err != nil {
 		return out, err
 	}
-	for i, line := range strings.Split(text, "\n") {
-		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
-			continue
-		}
-		if name, _, ok := strings.Cut(line, "="); !ok || name == "" || strings.ContainsFunc(name, unicode.IsSpace) {
-			return out, apierr.Invalid("line %d of secret %s is not NAME=VALUE", i+1, r.CredentialsSecret)
-		}
-		out.Env = append(out.Env, line)
-	}
-	return out, nil
+	out.Env, err = volumerpc.ParseEnv(text, "secret "+r.CredentialsSecret)
+	return out, err
 }
 
 // secretText trims white space, as restic does when it reads a password file.
@@ -96,7 +89,11 @@ func (c *Controller) ListBackups(ctx context.Context, pl *Planner, l volumespec.
 // listBackups also returns the node that read the repository. A directory may exist on only
 // one node, so the others are tried if the preferred one does not have it.
 func (c *Controller) listBackups(ctx context.Context, pl *Planner, l volumespec.ListBackups, prefer string) (backups []volumespec.Backup, nodeID string, err error) {
-	repository, err := credentials(pl.v, l.Repository)
+	stored, err := resolve(pl.v, l.Repository)
+	if err != nil {
+		return nil, "", err
+	}
+	repository, err := credentials(pl.v, stored)
 	if err != nil {
 		return nil, "", err
 	}
@@ -144,22 +141,33 @@ func (c *Controller) FindBackup(ctx context.Context, pl *Planner, ref string, r 
 	if from == "" && r.Backup == "" {
 		from = backupName(pl.v, p)
 	}
+	backup, err := selectBackup(pl.v, backups, from, r.Backup)
+	return Found{backup, nodeID}, err
+}
+
+// selectBackup returns the newest backup of a volume, or the one whose ID has a prefix. In a
+// repository that clusters share, it prefers those of this cluster.
+func selectBackup(v *state.View, backups []volumespec.Backup, from, prefix string) (none volumespec.Backup, _ error) {
 	matches := slices.DeleteFunc(slices.Clone(backups), func(b volumespec.Backup) bool {
-		return from != "" && lookupName(b.Volume) != lookupName(from) || !strings.HasPrefix(b.ID, r.Backup)
+		return from != "" && lookupName(b.Volume) != lookupName(from) || !strings.HasPrefix(b.ID, prefix)
 	})
-	damaged := slices.IndexFunc(backups, func(b volumespec.Backup) bool { return b.Unreadable && strings.HasPrefix(b.ID, r.Backup) })
+	own := v.Cluster().ID
+	if prefix == "" && slices.ContainsFunc(matches, func(b volumespec.Backup) bool { return b.Cluster == own }) {
+		matches = slices.DeleteFunc(matches, func(b volumespec.Backup) bool { return cmp.Or(b.Cluster, own) != own })
+	}
+	damaged := slices.IndexFunc(backups, func(b volumespec.Backup) bool { return b.Unreadable && strings.HasPrefix(b.ID, prefix) })
 	switch {
 	case damaged >= 0:
-		return Found{}, apierr.Conflict(`backup %s is unreadable, and may be the newest; choose another from "shoal volume backups" `+
+		return none, apierr.Conflict(`backup %s is unreadable, and may be the newest; choose another from "shoal volume backups" `+
 			`with --backup, and examine the repository with "restic check"`, backups[damaged].ID)
-	case len(matches) == 0 && r.Backup != "":
-		return Found{}, apierr.NotFound("backup", r.Backup)
+	case len(matches) == 0 && prefix != "":
+		return none, apierr.NotFound("backup", prefix)
 	case len(matches) == 0:
-		return Found{}, errdefs.ErrNotFound.WithMessage(fmt.Sprintf("the repository has no backup of %s; it has backups of %q", from, volumesIn(backups)))
-	case len(matches) > 1 && r.Backup != "":
-		return Found{}, apierr.Invalid("backup %s is ambiguous (%d matches found)", r.Backup, len(matches))
+		return none, errdefs.ErrNotFound.WithMessage(fmt.Sprintf("the repository has no backup of %s; it has backups of %q", from, volumesIn(backups)))
+	case len(matches) > 1 && prefix != "":
+		return none, apierr.Invalid("backup %s is ambiguous (%d matches found)", prefix, len(matches))
 	}
-	return Found{matches[len(matches)-1], nodeID}, nil
+	return matches[len(matches)-1], nil
 }
 
 // lookupName removes the node from a backup's name if it is only a marker.

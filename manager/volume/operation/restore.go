@@ -40,6 +40,13 @@ func (pl *Planner) Restore(ref string, r volumespec.Restore, backup Found) (*sta
 	if err != nil {
 		return nil, err
 	}
+	if r.Repository != nil {
+		stored, err := resolve(pl.v, *r.Repository)
+		if err != nil {
+			return nil, err
+		}
+		r.Repository = &stored
+	}
 	op := &state.VolumeOperation{Type: typeRestore, Snapshot: r.Snapshot, Repository: r.Repository, BackupID: backup.ID, TakenAt: backup.TakenAt}
 	part := state.VolumePart{VolumeID: p.ID, Ref: ref, LocationID: p.Location.ID, Created: pl.v.PersistentVolume(p.ID) == nil, Bytes: backup.Bytes}
 	d := need{tool: volumerpc.Restic, prefer: backup.NodeID}

@@ -18,6 +18,7 @@ const maxTransfers = 2
 type slot struct {
 	nodeID     string
 	background bool
+	backup     bool // scheduled backups take hours, and standby refreshes must not wait for them
 	locationID string
 	repository string
 }

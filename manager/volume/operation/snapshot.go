@@ -141,6 +141,10 @@ func discard(name string, l volumespec.Location) state.Change {
 
 // Backup plans a backup from a temporary snapshot.
 func (pl *Planner) Backup(ref string, r volumespec.Repository) (*state.VolumeOperation, error) {
+	r, err := resolve(pl.v, r)
+	if err != nil {
+		return nil, err
+	}
 	if _, err := credentials(pl.v, r); err != nil {
 		return nil, err
 	}
@@ -151,12 +155,17 @@ func (pl *Planner) Backup(ref string, r volumespec.Repository) (*state.VolumeOpe
 	if err := pl.checkIdle(p); err != nil {
 		return nil, err
 	}
+	parts, err := pl.backupParts(p)
+	if err != nil {
+		return nil, err
+	}
+	return pl.start(&state.VolumeOperation{Type: typeBackup, Repository: &r, Parts: parts}, nil), nil
+}
+
+func (pl *Planner) backupParts(p *state.PersistentVolume) ([]state.VolumePart, error) {
 	parts, err := pl.snapshotParts(p)
 	if err != nil {
 		return nil, err
 	}
-	if err := pl.checkTool(parts[0].From.NodeID, volumerpc.Restic); err != nil {
-		return nil, err
-	}
-	return pl.start(&state.VolumeOperation{Type: typeBackup, Repository: &r, Parts: parts}, nil), nil
+	return parts, pl.checkTool(parts[0].From.NodeID, volumerpc.Restic)
 }

@@ -131,7 +131,7 @@ func (pl *Planner) Promote(ref string) (*state.VolumeOperation, error) {
 		if s == nil || s.Location.NodeID != first.Location.NodeID {
 			continue
 		}
-		if err := pl.checkIdle(m); err != nil {
+		if err := pl.checkPromotable(m); err != nil {
 			return nil, err
 		}
 		part := pl.part(m)

@@ -26,7 +26,15 @@ func (c *Controller) step(ctx context.Context, op *state.VolumeOperation) (r vol
 	until := func(deadline time.Time, condition func(*state.View, *state.VolumeOperation) bool) bool {
 		return c.await(ctx, deadline, func(v *state.View) bool { return condition(v, op) })
 	}
+	if !c.await(ctx, time.Time{}, func(v *state.View) bool { return !awaitsPrune(v, op) }) {
+		return r, ctx.Err()
+	}
+	if clusterWide(op) {
+		return c.clusterStep(ctx, op)
+	}
 	switch op.Step {
+	case stepCheck:
+		err = c.checkData(ctx, op)
 	case stepMoves:
 		until(time.Time{}, moved)
 	case stepStart:
@@ -83,7 +91,7 @@ func (c *Controller) verify(ctx context.Context, op *state.VolumeOperation) erro
 func (c *Controller) transfer(ctx context.Context, op *state.VolumeOperation) (r volumerpc.Result, err error) {
 	part := op.Parts[0]
 	nodeID := cmp.Or(part.From.NodeID, part.To.NodeID)
-	wanted := []slot{{nodeID: nodeID, background: op.Background}}
+	wanted := []slot{{nodeID: nodeID, background: op.Background, backup: op.Background && op.Repository != nil}}
 	if op.Step == stepSnapshot {
 		for _, part := range op.Parts {
 			wanted = append(wanted, slot{locationID: part.From.ID})
@@ -110,7 +118,8 @@ func (c *Controller) transfer(ctx context.Context, op *state.VolumeOperation) (r
 		return r, err
 	}
 	if op.Step == stepDownload {
-		r, err = agent.RestoreBackup(ctx, volumerpc.RestoreRequest{To: part.To, Repository: repository, BackupID: op.BackupID}, c.report(op, 0))
+		request := volumerpc.RestoreRequest{To: part.To, Repository: repository, BackupID: op.BackupID, Verify: op.Type == typeVerify}
+		r, err = agent.RestoreBackup(ctx, request, c.report(op, 0))
 	} else if p := v.PersistentVolume(part.VolumeID); p != nil {
 		r, err = c.upload(ctx, op, repository, backupName(v, p))
 	}

@@ -44,10 +44,11 @@ func (c *Controller) upload(ctx context.Context, op *state.VolumeOperation, r vo
 		release()
 	case !errdefs.IsNotFound(err):
 		return volumerpc.Result{}, err
-	case hadBackups(v, r.URL) && !op.Repository.Init:
+	case (storedAt(v, r.URL) != nil || hadBackups(v, r.URL)) && !op.Repository.Init:
 		return volumerpc.Result{}, missingRepository(v, r.URL)
 	}
 	request := volumerpc.BackupRequest{From: from, Repository: r, Volume: name, TakenAt: op.TakenAt, Init: op.Repository.Init}
+	request.Origin = originOf(c.config.Store.View(), op)
 	initialized := err != nil
 	result, err := agent.Backup(ctx, request, func(p volumespec.Progress) {
 		release()

@@ -94,7 +94,7 @@ func TestRepositoryWithBackupsIsNotInitializedAgain(t *testing.T) {
 
 func TestRestoreDoesNotSkipAnUnreadableBackup(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.backups = []backup{{volumespec.Backup{ID: "old", Volume: "db"}, 7}, {volumespec.Backup{ID: "new", Unreadable: true}, 8}}
+		w.backups = []backup{backupOf(volumespec.Backup{ID: "old", Volume: "db"}, 7), backupOf(volumespec.Backup{ID: "new", Unreadable: true}, 8)}
 		for _, id := range []string{"", "new"} {
 			_, err := w.submit(w.restore("db", volumespec.Restore{Repository: new(repository()), Backup: id}))
 			wantError(t, err, "backup new is unreadable")
@@ -109,8 +109,8 @@ func TestRestoreDoesNotSkipAnUnreadableBackup(t *testing.T) {
 func TestRestoreNeedsNoSpaceForHoles(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.backups = []backup{
-			{volumespec.Backup{ID: "dense", Volume: "db", Bytes: 50 * gib, Allocated: new(int64(20 * gib))}, 7},
-			{volumespec.Backup{ID: "sparse", Volume: "db", Bytes: 50 * gib, Allocated: new(int64(gib))}, 8},
+			backupOf(volumespec.Backup{ID: "dense", Volume: "db", Bytes: 50 * gib, Allocated: new(int64(20 * gib))}, 7),
+			backupOf(volumespec.Backup{ID: "sparse", Volume: "db", Bytes: 50 * gib, Allocated: new(int64(gib))}, 8),
 		}
 		_, err := w.submit(w.restore("db", volumespec.Restore{Repository: new(repository()), Backup: "dense"}))
 		wantError(t, err, "20GiB needed")

@@ -42,6 +42,7 @@ type world struct {
 	off      map[string]bool  // nodes
 	acked    map[string]int   // the last write, by volume name
 	backups  []backup
+	stored   int // backups so far, including forgotten ones
 	full     int // transfers into an empty location
 	// hook is called before and after every agent call and update of the controller.
 	hook func(ctx context.Context, point string) error
@@ -95,6 +96,7 @@ func (w *world) elect(ctx context.Context) {
 		var wg sync.WaitGroup
 		wg.Go(func() { _ = failover.Run(term) })
 		wg.Go(func() { c.RunPolicies(term) })
+		wg.Go(func() { c.RunRepositories(term) })
 		c.Run(term)
 		wg.Wait()
 		depose()

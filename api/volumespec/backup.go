@@ -1,0 +1,97 @@
+package volumespec
+
+import (
+	"time"
+)
+
+// ClusterState stands for the cluster's own state where backups name a volume. No volume can have this name.
+const ClusterState = "cluster:state"
+
+// DefaultVerify is the interval of verifications unless a policy sets one.
+const DefaultVerify = 7 * 24 * time.Hour
+
+// BackupSchedule says when backups are created and verified, and which of them are kept.
+type BackupSchedule struct {
+	Schedule   string        // a cron expression, as for jobs
+	TimeZone   string        `json:",omitempty"` // of Schedule; UTC
+	Keep       int           `json:",omitempty"` // the newest ones
+	KeepDaily  int           `json:",omitempty"` // also the last one of this many days, in UTC
+	KeepWeekly int           `json:",omitempty"` // also the last one of this many weeks
+	Verify     time.Duration `json:",omitempty"` // DefaultVerify
+}
+
+// BackupPolicy backs up the volumes of a claim.
+type BackupPolicy struct {
+	To string // the name of a stored repository
+	BackupSchedule
+	// VerifyCommand runs on the restored data, in the image of the volume's service.
+	VerifyCommand []string `json:",omitempty"`
+}
+
+// BackupStatus is what a schedule has achieved in its repository.
+type BackupStatus struct {
+	DueAt  time.Time `json:",omitzero"`  // of the next backup; it stays in the past until that exists
+	Missed bool      `json:",omitempty"` // that backup is overdue
+
+	Last     Backup    `json:",omitzero"`
+	Error    string    `json:",omitempty"` // of the last scheduled run
+	FailedAt time.Time `json:",omitzero"`
+
+	Verified    Backup    `json:",omitzero"` // the newest backup that a verification has restored
+	CheckedAt   time.Time `json:",omitzero"` // when the last verification ended
+	VerifyError string    `json:",omitempty"`
+	Damaged     bool      `json:",omitempty"` // VerifyError is a fault of the backup itself
+}
+
+// StoredRepository is a repository that claims and commands refer to by its Name.
+type StoredRepository struct {
+	Repository
+	// Cluster backs up the cluster's state and its built images. Unset, that happens only on demand.
+	Cluster *BackupSchedule `json:",omitempty"`
+}
+
+// RepositoryStatus is a stored repository as the API reports it.
+type RepositoryStatus struct {
+	StoredRepository
+	Backups  BackupStatus    // of the cluster's state
+	Claims   []string        `json:",omitempty"` // that are backed up to it
+	Problems []BackupProblem `json:",omitempty"` // also those of the claims
+}
+
+// BackupProblemKind classifies a BackupProblem.
+type BackupProblemKind string
+
+// The kinds of problems.
+const (
+	BackupFailed  BackupProblemKind = "failed"
+	BackupOverdue BackupProblemKind = "overdue"
+	BackupDamaged BackupProblemKind = "damaged"
+)
+
+// BackupProblem is a reason not to rely on backups. An object has at most one.
+type BackupProblem struct {
+	Object     string // "volume NAME[.REPLICA]" or "repository NAME"
+	Repository string
+	Kind       BackupProblemKind
+	Message    string
+}
+
+// String returns the problem as one line.
+func (p BackupProblem) String() string { return p.Object + ": " + p.Message }
+
+// Verify restores a backup of a volume to a temporary location.
+type Verify struct {
+	Repository *Repository `json:",omitempty"` // unset, that of the claim's policy
+	Backup     string      `json:",omitempty"` // ID; unset, the newest
+}
+
+// Rebuild restores a cluster's state from a repository. It holds credentials: never log it.
+type Rebuild struct {
+	URL           string
+	Password      string
+	Credentials   string `json:",omitempty"` // lines such as AWS_ACCESS_KEY_ID=VALUE
+	Key           string // the cluster's backup key
+	Backup        string `json:",omitempty"` // ID; unset, the newest
+	ListenAddr    string `json:",omitempty"`
+	AdvertiseAddr string `json:",omitempty"`
+}

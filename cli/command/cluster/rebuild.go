@@ -1,0 +1,71 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"shoal/api/client"
+	"shoal/api/volumespec"
+	"shoal/cli/command"
+	"shoal/cli/progress"
+)
+
+func backUpToRepository(ctx context.Context, s *command.Shell, api *client.Client, name string) error {
+	o, err := api.BackupCluster(ctx, name)
+	if err != nil {
+		return err
+	}
+	return progress.WaitOperations(ctx, s, api, progress.WaitFlags{}, o)
+}
+
+// rebuildFlags are the flags of a restore from a repository.
+type rebuildFlags struct{ url, passwordFile, credentialsFile, backup string }
+
+func (r *rebuildFlags) add(f *command.Flags) {
+	f.Text(&r.url, "repo", "Repository to restore from: s3:ENDPOINT/BUCKET[/PREFIX], or an absolute directory on the node")
+	f.Text(&r.passwordFile, "password-file", "File containing the repository's password")
+	f.Text(&r.credentialsFile, "credentials-file", "File with the lines AWS_ACCESS_KEY_ID=VALUE and AWS_SECRET_ACCESS_KEY=VALUE")
+	f.Text(&r.backup, "backup", "ID of the backup in the repository").Def("the newest")
+}
+
+func (r *rebuildFlags) run(ctx context.Context, s *command.Shell, keyFile string, d daemonFlags, f *command.Flags) error {
+	if keyFile == "" || r.passwordFile == "" {
+		return errors.New("--repo requires --password-file and --key-file")
+	}
+	request := volumespec.Rebuild{URL: r.url, Backup: r.backup, ListenAddr: d.listen, AdvertiseAddr: d.advertise}
+	err := errors.Join(
+		readInto(&request.Key, keyFile), readInto(&request.Password, r.passwordFile), readInto(&request.Credentials, r.credentialsFile))
+	if err != nil {
+		return err
+	}
+	if err := ensureDaemon(ctx, s, d, f); err != nil {
+		return err
+	}
+	api, err := s.Connect()
+	if err != nil {
+		return err
+	}
+	backup, err := api.Rebuild(ctx, request)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(s.Out, `Restored backup %s of %s: this node is the only manager. Backups are paused until you finish:
+  1. Remove the lost nodes: 'shoal node ls', then 'shoal node rm --force ID...'.
+  2. Add hosts with 'shoal join-token manager', and the node labels that your services need.
+  3. Run 'shoal volume restore-lost'.
+`, backup.ID, backup.TakenAt.UTC().Format(time.RFC3339))
+	return err
+}
+
+// readInto reads a file, unless path is empty.
+func readInto(text *string, path string) error {
+	if path == "" {
+		return nil
+	}
+	data, err := os.ReadFile(path)
+	*text = string(data)
+	return err
+}

@@ -1,0 +1,194 @@
+package operation
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"shoal/api/volumespec"
+	"shoal/manager/controller"
+	"shoal/manager/query"
+	"shoal/raftstore/state"
+)
+
+// The pause after a failed backup grows between these limits, because each attempt pauses the writers.
+const (
+	minBackupRetry = time.Minute
+	maxBackupRetry = time.Hour
+)
+
+// RunRepositories backs up the cluster's state and applies retention until ctx ends.
+func (c *Controller) RunRepositories(ctx context.Context) error {
+	all := func(v *state.View, dirty map[string]bool) {
+		for r := range v.BackupRepositories() {
+			dirty[r.Key()] = true
+		}
+	}
+	queue := &controller.Queue{
+		Store: c.config.Store, Kind: state.KindBackupRepository, Pace: controller.Every(100 * time.Millisecond),
+		All: all, Plan: c.planWith((*Planner).applyRepository),
+		Touched: func(v *state.View, events []state.Event, dirty map[string]bool) {
+			for _, e := range events {
+				switch e.Object().(type) {
+				case *state.BackupRepository, *state.VolumeOperation, *state.Cluster, *state.NodeStorage, *state.Node:
+					all(v, dirty)
+					return
+				}
+			}
+		},
+	}
+	return queue.Run(ctx)
+}
+
+// backupsPaused reports whether the cluster's records may be outdated, as after a restore.
+func backupsPaused(v *state.View) bool { return v.Cluster().Rebuilding || v.AwaitsNodes() }
+
+// applyRepository is applyPolicies for a repository.
+func (pl *Planner) applyRepository(name string) (due time.Time, refused *state.VolumeOperation) {
+	r := pl.v.BackupRepository(name)
+	if r == nil {
+		return due, nil
+	}
+	ops := clusterOperations(pl.v, name)
+	if pl.v.Cluster().Rebuilding && !slices.ContainsFunc(ops, func(op *state.VolumeOperation) bool { return op.Type == typeImages }) {
+		// Tasks would use up their restarts if their images waited for the user's command.
+		pl.start(&state.VolumeOperation{Type: typeImages, Background: true, Repository: &r.Spec.Repository}, nil)
+	}
+	pl.dropPast(ops, false)
+	subject, _ := query.ClusterBackups(r)
+	due, refused = pl.applyBackups(subject)
+	if len(pl.changes) > 0 || r.Retention.DueAt.IsZero() || backupsPaused(pl.v) || len(operationsAt(pl.v, r.Spec.URL)) > 0 {
+		return due, refused
+	}
+	if retry := r.Retention.FailedAt.Add(maxRetryPause); retry.After(pl.now) {
+		return controller.Earlier(due, retry), nil
+	}
+	pl.start(&state.VolumeOperation{Type: typePrune, Background: true, Repository: &r.Spec.Repository}, nil)
+	return due, nil
+}
+
+// applyBackups plans the next change of a backup schedule; see applyPolicies.
+func (pl *Planner) applyBackups(s query.BackupSubject) (due time.Time, refused *state.VolumeOperation) {
+	if record := pl.currentRecord(s); record != s.Record {
+		pl.putRecord(s, record)
+		return due, nil
+	}
+	if s.Record.DueAt.IsZero() {
+		return due, nil
+	}
+	for _, kind := range []string{typeVerify, typeBackup} {
+		switch at := nextBackupRun(s, kind); {
+		case at.IsZero() || s.Running(pl.v, kind):
+		case at.After(pl.now):
+			due = controller.Earlier(due, at)
+		case backupsPaused(pl.v) || kind == typeBackup && s.Volume != nil && pl.mustWait(s.Volume, kind):
+			due = controller.Earlier(due, pl.now.Add(recheckEvery))
+		default:
+			return due, pl.runScheduled(s, kind)
+		}
+	}
+	if s.Record.Missed || s.Record.Error != "" {
+		return due, nil
+	}
+	if at := s.OverdueAt(pl.v); at.After(pl.now) {
+		return controller.Earlier(due, at), nil
+	}
+	s.Record.Missed = true
+	pl.putRecord(s, s.Record)
+	op := pl.scheduledOperation(s, typeBackup)
+	op.Done, op.Error = true, "missed the run of "+s.Record.DueAt.Format(time.RFC3339)
+	return due, pl.start(op, nil)
+}
+
+// currentRecord adjusts a record to its policy. The first backup in a repository is due at once.
+func (pl *Planner) currentRecord(s query.BackupSubject) state.BackupRecord {
+	record, timetable := s.Record, strings.TrimSpace(s.Policy.Schedule+" "+s.Policy.TimeZone)
+	if s.Volume != nil && s.Volume.Phase == volumespec.Pending {
+		return record
+	}
+	if cmp.Or(record.Last.Volume, s.Name) != s.Name { // it was renamed, or is a copy from the trash
+		record = state.BackupRecord{}
+	}
+	if r := pl.v.BackupRepository(s.Policy.To); r != nil && r.Spec.URL != record.URL {
+		record = state.BackupRecord{Series: record.Series, URL: r.Spec.URL}
+	}
+	switch timetable {
+	case record.Timetable:
+	case "":
+		record.Timetable, record.DueAt, record.Missed, record.Error = "", time.Time{}, false, ""
+	default:
+		record.Timetable, record.Series, record.DueAt = timetable, cmp.Or(record.Series, pl.newID()), pl.now.UTC().Round(0)
+		if next := s.Next(record.Last.TakenAt); record.Error == "" && !record.Missed && next.After(pl.now) {
+			record.DueAt = next
+		}
+	}
+	return record
+}
+
+func (pl *Planner) putRecord(s query.BackupSubject, record state.BackupRecord) {
+	if s.Volume != nil {
+		next := *s.Volume
+		next.Backups = record
+		pl.put(&next)
+		return
+	}
+	next := *pl.v.BackupRepository(s.Policy.To)
+	next.Backups = record
+	pl.put(&next)
+}
+
+// nextBackupRun returns when to start a backup or a verification, or the zero time.
+func nextBackupRun(s query.BackupSubject, kind string) time.Time {
+	r, every := s.Record, cmp.Or(s.Policy.Verify, volumespec.DefaultVerify)
+	switch {
+	case kind == typeBackup && r.FailedAt.Before(r.DueAt):
+		return r.DueAt
+	case kind == typeBackup:
+		return controller.Earlier(s.Next(r.FailedAt), r.FailedAt.Add(min(max(r.FailedAt.Sub(r.DueAt), minBackupRetry), maxBackupRetry)))
+	case r.Last.ID == "":
+		return time.Time{}
+	case r.VerifyError != "" && r.Last.TakenAt.After(r.CheckedAt): // the new backup may be sound
+		every = min(every, minBackupRetry)
+	case r.VerifyError != "" && !r.Damaged:
+		every = min(every, maxBackupRetry)
+	}
+	return r.CheckedAt.Add(every)
+}
+
+func (pl *Planner) scheduledOperation(s query.BackupSubject, kind string) *state.VolumeOperation {
+	op := &state.VolumeOperation{Type: kind, Background: true, Repository: &volumespec.Repository{Name: s.Policy.To, URL: s.Record.URL}}
+	if r := pl.v.BackupRepository(s.Policy.To); r != nil {
+		op.Repository = &r.Spec.Repository
+	}
+	if s.Volume != nil {
+		op.Parts = []state.VolumePart{pl.part(s.Volume)}
+	}
+	if kind == typeVerify {
+		op.BackupID, op.TakenAt = s.Record.Last.ID, s.Record.Last.TakenAt
+	}
+	return op
+}
+
+// runScheduled starts a backup or a verification, or records and returns why it cannot start.
+func (pl *Planner) runScheduled(s query.BackupSubject, kind string) (refused *state.VolumeOperation) {
+	op := pl.scheduledOperation(s, kind)
+	var parts []state.VolumePart
+	_, err := findRepository(pl.v, s.Policy.To) // an undeleted claim may name one that was removed
+	switch {
+	case err != nil || s.Volume == nil:
+	case kind == typeVerify:
+		parts, err = pl.verifyParts(s.Volume, Located{Found{s.Record.Last, s.Volume.Location.NodeID}, *op.Repository})
+	default:
+		parts, err = pl.backupParts(s.Volume)
+	}
+	if err == nil {
+		op.Parts = parts
+		pl.start(op, nil)
+		return nil
+	}
+	op.Done, op.Error = true, err.Error()
+	pl.putRecord(s, recordOutcome(s, op, pl.now.UTC().Round(0)))
+	return pl.start(op, nil)
+}

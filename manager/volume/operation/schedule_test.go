@@ -1,0 +1,234 @@
+package operation
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/api/runspec"
+	"shoal/api/volumerpc"
+	"shoal/api/volumespec"
+	"shoal/manager/binding"
+	"shoal/manager/control"
+	"shoal/manager/query"
+	"shoal/raftstore/state"
+)
+
+func TestScheduledBackupsKeepTheVerifiedAndTheManualOnes(t *testing.T) {
+	withRepository(t, func(w *world) {
+		w.addVolume("db", hourlyBackups)
+		elapse(90 * time.Minute)
+		w.run(backUp("db", volumespec.Repository{Name: "offsite"}))
+		w.locked(func() { w.depose() })
+		elapse(4 * time.Hour)
+		w.wantBackups("db", 0, 1, 4, 5)
+		w.wantBackups(volumespec.ClusterState, 0, 4, 5)
+		wantError(t, w.controller().List(w.View()), "of db (1GiB) on b")
+		w.wantProblems()
+		w.checkClean()
+	})
+}
+
+func TestRetentionOfBackups(t *testing.T) {
+	sunday := time.Date(2026, 1, 4, 23, 0, 0, 0, time.UTC)
+	for name, c := range map[string]struct {
+		keep  volumespec.BackupSchedule
+		every time.Duration
+		sizes [5]int64
+		want  string
+	}{
+		"daily":  {keep: volumespec.BackupSchedule{KeepDaily: 2}, every: 12 * time.Hour, want: "[1 3 4]"},
+		"weekly": {keep: volumespec.BackupSchedule{Keep: 2, KeepWeekly: 2}, every: 72 * time.Hour, want: "[2 4]"},
+		"wiped":  {keep: volumespec.BackupSchedule{Keep: 1}, sizes: [5]int64{1, 1, 1, 90, 80}, want: "[1 2 4]"},
+	} {
+		var backups []volumespec.Backup
+		for i, size := range c.sizes {
+			backups = append(backups, volumespec.Backup{ID: strconv.Itoa(i), TakenAt: sunday.Add(-time.Duration(i) * c.every), Bytes: size})
+		}
+		got := expiredBackups(backups, query.BackupSubject{Policy: volumespec.BackupPolicy{BackupSchedule: c.keep}})
+		if fmt.Sprint(got) != c.want {
+			t.Errorf("%s: %v expire, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestRetentionLeavesEarlierDataAndOtherClusters(t *testing.T) {
+	withRepository(t, func(w *world) {
+		w.addVolume("db", hourlyBackups)
+		elapse(90 * time.Minute)
+		p := w.volume("db")
+		w.locked(func() {
+			agent{w: w}.store(volumerpc.Origin{Cluster: "other"}, "image", time.Now(), backup{Entry: volumerpc.Entry{Image: "x"}})
+		})
+		emptied, _ := binding.Emptied(p, "trash", "", time.Time{})
+		emptied.Phase, emptied.Location = p.Phase, p.Location
+		w.Put(emptied)
+		elapse(4 * time.Hour)
+		w.wantBackups("db", 0, 1, 1, 4, 5)
+		w.wantBackups("image", 1)
+	})
+}
+
+func TestUndeletedCopyHasItsOwnBackups(t *testing.T) {
+	withRepository(t, func(w *world) {
+		w.addVolume("db", hourlyBackups)
+		elapse(90 * time.Minute)
+		w.addVolume("copy", hourlyBackups, func(p *state.PersistentVolume, _ *volumespec.Claim) { p.Backups = w.volume("db").Backups })
+		elapse(3 * time.Hour)
+		w.wantBackups("db", 0, 3, 4)
+		w.wantBackups("copy", 1, 3, 4)
+	})
+}
+
+func TestBackupProblemsStartAndEnd(t *testing.T) {
+	withRepository(t, func(w *world) {
+		w.disturb("backup", 0, errdefs.ErrFailedPrecondition)
+		w.addVolume("db", hourlyBackups)
+		elapse(10 * time.Second)
+		w.wantProblems("volume db failed")
+		w.disturb("restore", 0, errdefs.ErrDataLoss)
+		elapse(210 * time.Minute)
+		w.wantProblems("volume db damaged")
+		w.wantBackups("db", 0, 1, 2, 3)
+		w.setHook(nil)
+		elapse(time.Hour)
+		w.wantProblems()
+
+		w.power("a", false)
+		elapse(50 * time.Minute)
+		w.wantProblems("volume db overdue")
+		wantError(t, w.controller().List(w.View()), "missed the run of 2000-01-01T05:00:00Z")
+		w.power("a", true)
+		elapse(time.Minute)
+		w.wantProblems()
+		w.checkClean()
+	})
+}
+
+func TestStaleLockDelaysOnlyRetention(t *testing.T) {
+	withRepository(t, func(w *world) {
+		w.disturb("forget", 10*time.Second, errdefs.ErrUnavailable)
+		w.addVolume("db", hourlyBackups)
+		elapse(210 * time.Minute)
+		w.wantBackups("db", 0, 1, 2, 3)
+		w.wantProblems()
+		w.disturb("forget", time.Hour, nil)
+		elapse(45 * time.Minute)
+		wantError(t, w.controller().List(w.View()), "waiting for the removal of old backups")
+		w.setHook(nil)
+		elapse(40 * time.Minute)
+		w.wantBackups("db", 0, 3, 4)
+	})
+}
+
+func TestBackupsBlockNeitherStandbysNorPromotion(t *testing.T) {
+	withRepository(t, func(w *world) {
+		w.disturb("backup", time.Hour, nil)
+		w.addVolume("files", hourlyBackups)
+		w.addVolume("db", hourlyBackups, func(_ *state.PersistentVolume, c *volumespec.Claim) {
+			c.Standby = &volumespec.Standby{Every: time.Minute}
+		})
+		manual := w.start(backUp("db", volumespec.Repository{Name: "offsite"}))
+		elapse(330 * time.Second)
+		if s := standbyCopy(w.View(), w.volume("db").ID, standbyComplete); s == nil || time.Since(s.TakenAt) > time.Minute {
+			t.Fatalf("the standby copy is %+v", s)
+		}
+		w.power("a", false)
+		w.setHook(nil)
+		w.run(func(pl *Planner) (*state.VolumeOperation, error) { return pl.Promote("db") })
+		elapse(30 * time.Second)
+		if w.wait(manual).Error == "" {
+			t.Error("the interrupted backup has succeeded")
+		}
+		w.wantBackups("db", 0)
+	})
+}
+
+func TestImagesStayWhileAStateUsesThem(t *testing.T) {
+	withRepository(t, func(w *world) {
+		elapse(30 * time.Minute)
+		revision := &state.Revision{ServiceID: "web", Number: 1, Run: &runspec.Spec{ImageID: "sha256:1"}}
+		w.Put(revision)
+		elapse(2 * time.Hour)
+		w.Apply(state.Delete(state.KindRevision, revision.Key()))
+		elapse(time.Hour)
+		w.wantBackups("sha256:1", 1)
+		elapse(time.Hour)
+		w.wantBackups("sha256:1")
+
+		w.locked(func() { w.backups[len(w.backups)-1].state[300]++ })
+		op := w.start(func(pl *Planner) (*state.VolumeOperation, error) { return pl.VerifyCluster("offsite") })
+		wantError(t, w.wait(op).Error, "is damaged")
+		w.wantProblems("repository offsite damaged")
+	})
+}
+
+func TestRebuildPausesBackupsUntilAllVolumesAreRestored(t *testing.T) {
+	withRepository(t, func(w *world) {
+		restoreLost := func() *state.VolumeOperation {
+			listings, err := w.controller().ReadRepositories(w.t.Context(), &Planner{v: w.View()})
+			if err != nil {
+				w.t.Fatal(err)
+			}
+			return w.wait(w.start(func(pl *Planner) (*state.VolumeOperation, error) {
+				ops := pl.RestoreLost(listings)
+				return ops[len(ops)-1], nil
+			}))
+		}
+		slot := func(p *state.PersistentVolume, _ *volumespec.Claim) { p.Slots = []string{"pg.1"} }
+		w.addVolume("db", hourlyBackups, slot)
+		w.addVolume("wal", hourlyBackups, slot)
+		w.addService("pg", mounts("db", "wal"))
+		elapse(90 * time.Minute)
+		w.power("a", false)
+		w.Apply(append(PlanRebuild(w.View()), state.Delete(state.KindNode, "a"))...)
+		w.disturb("restore", 0, errdefs.ErrFailedPrecondition)
+		wantError(t, restoreLost().Error, "is still lost")
+		elapse(time.Hour)
+		w.wantProblems("repository offsite overdue", "volume db overdue", "volume wal overdue")
+		if last := w.View().BackupRepository("offsite").Backups.Last; last.ID != "" {
+			t.Errorf("backup %+v was created during the rebuild", last)
+		}
+
+		w.setHook(nil)
+		wantError(t, restoreLost().Result, "schedules are active")
+		elapse(time.Minute)
+		w.checkServing("db", "b")
+		w.checkServing("wal", "b")
+		w.wantProblems()
+	})
+}
+
+func TestRepositoryRefusals(t *testing.T) {
+	withRepository(t, func(w *world) {
+		w.disturb("open", 0, errors.New("wrong password"))
+		for want, edit := range map[string]func(*volumespec.StoredRepository){
+			"wrong password":           func(*volumespec.StoredRepository) {},
+			"already exists":           func(r *volumespec.StoredRepository) { r.Name = "offsite" },
+			"already has this URL":     func(r *volumespec.StoredRepository) { r.URL = offsite().URL + "/" },
+			"invalid repository name":  func(r *volumespec.StoredRepository) { r.Name = "a/b" },
+			"secret missing not found": func(r *volumespec.StoredRepository) { r.CredentialsSecret = "missing" },
+			"invalid backup.schedule":  func(r *volumespec.StoredRepository) { r.Cluster.Schedule = "nightly" },
+			"requires keep":            func(r *volumespec.StoredRepository) { r.Cluster.Keep = 0 },
+			"invalid backup.verify":    func(r *volumespec.StoredRepository) { r.Cluster.Verify = -1 },
+		} {
+			r := offsite()
+			r.Name, r.URL = "second", "/second"
+			edit(&r)
+			wantError(t, w.controller().OpenRepository(w.t.Context(), &Planner{v: w.View()}, "", r), want)
+		}
+		w.addVolume("db", hourlyBackups)
+		_, err := PlanRepositoryRemoval(w.View(), "offsite")
+		wantError(t, err, "in use by db")
+		_, err = control.PlanValueRemoval(query.SecretValue, w.View(), "password")
+		wantError(t, err, "in use by backup repository offsite")
+		_, err = control.PlanClaimCreate(w.View(), "id", volumespec.Claim{
+			Name: "new", Access: volumespec.SingleNode, Backup: &volumespec.BackupPolicy{To: "other"},
+		})
+		wantError(t, err, "unknown repository")
+	})
+}

@@ -1,0 +1,67 @@
+package state
+
+import (
+	"iter"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/volumespec"
+)
+
+// KindBackupRepository is the kind of BackupRepository.
+const KindBackupRepository Kind = "backuprepository"
+
+// LevelBackups is the feature level from which repositories and backup schedules are stored.
+const LevelBackups = 3
+
+// OperationBackup is the Type of a VolumeOperation that backs up a volume or, without parts, the cluster.
+const OperationBackup = "backup"
+
+// BackupRepository is a named restic repository.
+type BackupRepository struct {
+	swarm.Meta
+	Spec      volumespec.StoredRepository
+	Backups   BackupRecord `json:",omitzero"` // of the cluster's state
+	Retention Retention    `json:",omitzero"`
+}
+
+// BackupRecord is the state of a backup schedule.
+type BackupRecord struct {
+	volumespec.BackupStatus
+	// Series tags the backups that retention compares. A volume that starts empty gets a new one.
+	Series string `json:",omitempty"`
+	// URL and Timetable are the settings that the status is about.
+	URL       string `json:",omitempty"`
+	Timetable string `json:",omitempty"`
+}
+
+// Retention is the state of the removal of old backups.
+type Retention struct {
+	DueAt    time.Time `json:",omitzero"` // zero: there has been no backup since it was applied
+	FailedAt time.Time `json:",omitzero"`
+	Error    string    `json:",omitempty"`
+	PrunedAt time.Time `json:",omitzero"` // when unused data was last deleted
+}
+
+// Kind implements Object.
+func (*BackupRepository) Kind() Kind { return KindBackupRepository }
+
+// Key implements Object.
+func (r *BackupRepository) Key() string { return r.Spec.Name }
+
+func (r *BackupRepository) meta() *swarm.Meta { return &r.Meta }
+
+func backupRepositoryKind() kindSpec[*BackupRepository] {
+	return kindSpec[*BackupRepository]{level: LevelBackups, lowDisk: refuseCreate}
+}
+
+// BackupRepository returns the repository with this name, or nil.
+func (v *View) BackupRepository(name string) *BackupRepository {
+	return v.tables.backupRepositories.get(name)
+}
+
+// BackupRepositories yields all repositories by name.
+func (v *View) BackupRepositories() iter.Seq[*BackupRepository] {
+	return v.tables.backupRepositories.prefix("")
+}

@@ -1,0 +1,96 @@
+package volume
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/api/volumerpc"
+	"shoal/internal/apierr"
+)
+
+var _ volumerpc.Archiver = (*Agent)(nil)
+
+// checkTime is how long a repository may take to respond while a user waits for it to be checked.
+const checkTime = 15 * time.Second
+
+func originTags(o volumerpc.Origin) []string {
+	tags := []string{"cluster=" + o.Cluster, "series=" + o.Series}
+	return slices.DeleteFunc(tags, func(tag string) bool { return strings.HasSuffix(tag, "=") })
+}
+
+// OpenRepository implements volumerpc.Archiver.
+func (a *Agent) OpenRepository(ctx context.Context, r volumerpc.OpenRequest) error {
+	repo := repository(r.Repository)
+	if err := repo.check(); err != nil {
+		return err
+	}
+	timeout := apierr.Precondition("%s did not open within %s; check the URL and the credentials", repo.redact(repo.URL), checkTime)
+	quick, cancel := context.WithTimeoutCause(ctx, checkTime, timeout)
+	defer cancel()
+	// The command takes a lock, which is a write. Another's lock proves at least the password.
+	_, err := repo.runImpatiently(quick, nil, "list", "keys")
+	switch {
+	case errdefs.IsNotFound(err):
+		_, err = a.prepareRepository(ctx, repo, r.Init)
+	case errdefs.IsUnavailable(err):
+		_, err = repo.list(ctx)
+	}
+	return err
+}
+
+// Catalog implements volumerpc.Archiver.
+func (*Agent) Catalog(ctx context.Context, r volumerpc.Repository) (volumerpc.Catalog, error) {
+	return ReadCatalog(ctx, r)
+}
+
+// ReadCatalog is Agent.Catalog for a host that is in no cluster.
+func ReadCatalog(ctx context.Context, r volumerpc.Repository) (c volumerpc.Catalog, _ error) {
+	list, err := repository(r).list(ctx)
+	for _, s := range list {
+		e := volumerpc.Entry{Backup: s.backup(), Series: s.tag("series"), Image: s.tag("image")}
+		for _, tag := range s.Tags {
+			if image, ok := strings.CutPrefix(tag, "needs="); ok {
+				e.Needs = append(e.Needs, image)
+			}
+		}
+		c.Entries = append(c.Entries, e)
+	}
+	slices.SortStableFunc(c.Entries, func(a, b volumerpc.Entry) int { return a.TakenAt.Compare(b.TakenAt) })
+	return c, err
+}
+
+// Forget implements volumerpc.Archiver.
+func (*Agent) Forget(ctx context.Context, r volumerpc.ForgetRequest) error {
+	repo := repository(r.Repository)
+	if err := repo.unlock(ctx); err != nil {
+		return err
+	}
+	return repo.run(ctx, nil, append([]string{"forget", "--prune=" + strconv.FormatBool(r.Prune), "--"}, r.BackupIDs...)...)
+}
+
+// unlock removes the locks of dead processes on this host, and all that are 30 minutes old.
+// A younger lock of a node that is down stays, because that node may still be writing.
+func (r repository) unlock(ctx context.Context) error {
+	if err := r.check(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, openTime)
+	defer cancel()
+	_, err := r.runImpatiently(ctx, nil, "unlock")
+	return err
+}
+
+// asDamage turns the failure to read a backup into ErrDataLoss, if the repository itself responds.
+func (r repository) asDamage(ctx context.Context, err error) error {
+	if err == nil || errdefs.IsUnavailable(err) {
+		return err
+	}
+	_, unreachable := r.list(ctx)
+	return cmp.Or(unreachable, errdefs.ErrDataLoss.WithMessage(err.Error()))
+}
