@@ -218,7 +218,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has not completed a backup for two hours'
           description: 'Check the daemon log, and run `shoal backup FILE`.'
-          runbook: disaster-recovery.md#back-up
+          runbook: backups.md#back-up-the-state-to-a-file
       - alert: ShoalClocksDiffer
         expr: abs(shoal_manager_clock_offset_seconds) > 5
         labels: {severity: warn}

@@ -92,9 +92,6 @@ func TestRunbooksAreRun(t *testing.T) {
 	}
 	for _, section := range sections {
 		heading, _, _ := strings.Cut(section, "\n")
-		if heading == "Back up" { // needs a shell; TestExamples runs these commands
-			continue
-		}
 		if strings.Contains(section, "```") && !strings.Contains(tests.String(), fmt.Sprintf("follow(%q", heading)) {
 			t.Errorf("no integration test calls follow(%q)", heading)
 		}
