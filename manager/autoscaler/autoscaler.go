@@ -20,6 +20,7 @@ import (
 	"shoal/api/rollout"
 	"shoal/api/usage"
 	"shoal/internal/metric"
+	"shoal/internal/outbound"
 	"shoal/internal/taskstate"
 	"shoal/manager/controller"
 	"shoal/manager/query"
@@ -61,7 +62,7 @@ func New(c Config) (*Controller, error) {
 		return nil, errors.New("autoscaler: Store and Usage are required")
 	}
 	c.Log = cmp.Or(c.Log, slog.Default())
-	a := &Controller{config: c, client: newClient(c.Transport)}
+	a := &Controller{config: c, client: outbound.NewClient(c.Transport)}
 	a.metrics = newMetrics(a)
 	return a, metric.Register(c.Registerer, a.metrics)
 }

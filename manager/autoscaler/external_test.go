@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"shoal/api/autoscale"
+	"shoal/internal/outbound"
 	"shoal/raftstore/state"
 )
 
@@ -74,7 +75,7 @@ func TestFetch(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	client := newClient(nil)
+	client := outbound.NewClient(nil)
 	defer client.CloseIdleConnections()
 	for _, c := range []struct{ path, secret, want string }{
 		{"/", "u:p\n", "7"},
@@ -90,16 +91,6 @@ func TestFetch(t *testing.T) {
 		e := autoscale.External{Kind: autoscale.HTTP, Endpoint: autoscale.Endpoint{URL: server.URL + c.path, Secret: "s"}}
 		if got := outcome(fetch(t.Context(), client, e, secret)); !strings.Contains(got, c.want) || strings.Contains(got, "hunter2") {
 			t.Errorf("%+v: got %s", c, got)
-		}
-	}
-}
-
-func TestCheckAddress(t *testing.T) {
-	for address, allowed := range map[string]bool{
-		"127.0.0.1:80": true, "10.0.0.1:80": true, "169.254.1.1:80": false, "[::ffff:169.254.1.1]:80": false, "[fe80::1%eth0]:80": false,
-	} {
-		if err := checkAddress(address); (err == nil) != allowed {
-			t.Errorf("%s: %v", address, err)
 		}
 	}
 }

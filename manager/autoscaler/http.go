@@ -7,36 +7,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"net/netip"
-	"net/url"
 	"strings"
-	"syscall"
 
 	"shoal/api/autoscale"
+	"shoal/internal/outbound"
 	"shoal/raftstore/state"
 )
 
 // maxResponse bounds the body of a signal.
 const maxResponse = 1 << 20
-
-// newClient follows no redirects, which could carry a secret to another host.
-func newClient(transport http.RoundTripper) *http.Client {
-	if transport == nil {
-		dialer := &net.Dialer{Control: func(_, address string, _ syscall.RawConn) error { return checkAddress(address) }}
-		transport = &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: dialer.DialContext, IdleConnTimeout: webhookInterval}
-	}
-	return &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-}
-
-// checkAddress refuses link-local addresses, where clouds serve a host's credentials.
-func checkAddress(address string) error {
-	if to, err := netip.ParseAddrPort(address); err == nil && to.Addr().Unmap().IsLinkLocalUnicast() {
-		return errors.New("link-local addresses are not allowed")
-	}
-	return nil
-}
 
 // response is the outcome of a request that reached the server.
 type response struct {
@@ -44,12 +24,7 @@ type response struct {
 	body   []byte
 }
 
-func (r response) err() error {
-	if r.status/100 != 2 {
-		return fmt.Errorf("the server responded with %d %s", r.status, http.StatusText(r.status))
-	}
-	return nil
-}
+func (r response) err() error { return outbound.StatusError(r.status) }
 
 // send gets an endpoint, or posts body to it. Errors end up in events and logs, so they
 // never contain the URL, which may hold a token.
@@ -74,12 +49,12 @@ func send(ctx context.Context, client *http.Client, to autoscale.Endpoint, secre
 	}
 	got, err := client.Do(r)
 	if err != nil {
-		return response{}, requestError(r.URL.Host, err)
+		return response{}, outbound.Describe(err, r.URL.Host, callTimeout)
 	}
 	defer got.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(got.Body, maxResponse+1))
 	if err != nil {
-		return response{}, requestError(r.URL.Host, err)
+		return response{}, outbound.Describe(err, r.URL.Host, callTimeout)
 	}
 	if len(text) > maxResponse {
 		return response{}, errors.New("the response is larger than 1 MiB")
@@ -93,19 +68,6 @@ func authorize(r *http.Request, credentials string) {
 	} else {
 		r.Header.Set("Authorization", "Bearer "+credentials)
 	}
-}
-
-func requestError(host string, err error) error {
-	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("%s did not respond within %s", host, callTimeout)
-	}
-	if dns, ok := errors.AsType[*net.DNSError](err); ok {
-		return fmt.Errorf("the leader cannot resolve %s; for a service of the cluster, publish a port and use http://127.0.0.1:PORT", dns.Name)
-	}
-	if withURL, ok := errors.AsType[*url.Error](err); ok {
-		err = withURL.Err
-	}
-	return errors.New(shorten(err.Error(), 200))
 }
 
 // deliver posts a notification to a webhook.
