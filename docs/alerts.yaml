@@ -169,13 +169,37 @@ groups:
           description: 'Run `shoal why SERVICE`.'
           runbook: troubleshooting.md#a-task-is-pending
       - alert: ShoalTasksMissing
-        expr: "max(shoal_manager_tasks{kind=\"desired\"}) - max(shoal_manager_tasks{kind=\"running\"}) > 0"
+        expr: max by (service) (shoal_service_desired_replicas - shoal_service_running_replicas) > 0
         for: 10m
         labels: {severity: warn}
         annotations:
-          summary: '{{ $value }} desired tasks are not running'
-          description: 'Run `shoal service ls`, then `shoal why SERVICE`.'
+          summary: 'Service {{ $labels.service }} lacks {{ $value }} replicas'
+          description: 'Run `shoal why {{ $labels.service }}`.'
           runbook: troubleshooting.md#a-task-does-not-start
+      - alert: ShoalServiceDown
+        expr: max by (service) (shoal_service_running_replicas) == 0 and max by (service) (shoal_service_desired_replicas) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: 'Service {{ $labels.service }} has no running replica'
+          description: 'Run `shoal why {{ $labels.service }}`.'
+          runbook: troubleshooting.md#a-task-does-not-start
+      - alert: ShoalServiceRestarts
+        expr: max by (service) (increase(shoal_service_restarts_total[15m])) >= 3
+        for: 1m
+        labels: {severity: warn}
+        annotations:
+          summary: 'Service {{ $labels.service }} keeps restarting'
+          description: 'Run `shoal service failures --logs {{ $labels.service }}`.'
+          runbook: troubleshooting.md#failure-history
+      - alert: ShoalServiceOutOfMemory
+        expr: max by (service) (increase(shoal_service_oom_kills_total[15m])) > 0
+        for: 1m
+        labels: {severity: warn}
+        annotations:
+          summary: 'A container of service {{ $labels.service }} ran out of memory'
+          description: 'Run `shoal service failures --logs {{ $labels.service }}`.'
+          runbook: troubleshooting.md#failure-history
       - alert: ShoalNetworkFills
         expr: shoal_allocator_addresses_used / shoal_allocator_addresses_usable > 0.8
         for: 5m
@@ -298,11 +322,19 @@ groups:
           description: 'Run `shoal volume operation ls` to see why it is not refreshed.'
           runbook: volume-data.md#standbys
       - alert: ShoalJobRunFailed
-        expr: increase(shoal_cron_runs_total{state=~"failed|missed"}[15m]) > 0
+        expr: max by (service) (shoal_job_last_run_failed) > 0
         for: 1m
         labels: {severity: warn}
         annotations:
-          summary: 'A run of a job has the state {{ $labels.state }}'
+          summary: 'The last run of job {{ $labels.service }} failed'
+          description: 'Run `shoal service failures --logs {{ $labels.service }}`.'
+          runbook: troubleshooting.md#failure-history
+      - alert: ShoalJobRunMissed
+        expr: increase(shoal_cron_runs_total{state="missed"}[15m]) > 0
+        for: 1m
+        labels: {severity: warn}
+        annotations:
+          summary: 'A scheduled run of a job was missed'
           description: 'Run `shoal job ls` to find the job, then `shoal job history JOB`.'
           runbook: jobs.md#runs
       - alert: ShoalAutoscalerIsLimited

@@ -8,6 +8,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/failure"
 	"shoal/api/jobspec"
 	"shoal/api/stackspec"
 	"shoal/api/usage"
@@ -62,6 +63,8 @@ type Service struct {
 	UpdatedAt   time.Time
 	// LastRun is the most recent run of a job that started and has finished.
 	LastRun jobspec.Status `json:",omitzero"`
+	// Failures summarizes the failure history.
+	Failures failure.Summary `json:",omitzero"`
 }
 
 // Task is a task with the names of its service and node.

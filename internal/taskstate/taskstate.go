@@ -114,6 +114,17 @@ type Status struct {
 	NotReady string `json:"notReady,omitempty" level:"2"`
 	// Container names the init container or sidecar that the task waits for, or that has ended it.
 	Container string `json:"container,omitempty" level:"2"`
+	// Restart is the last restart of a container within the task.
+	Restart *Restart `json:"restart,omitempty" level:"3"`
+}
+
+// Restart describes the end of a container that was started again within its task. It is immutable.
+type Restart struct {
+	Count     int    `json:"count"` // of all containers of the task, including this restart
+	Container string `json:"container,omitempty"`
+	Reason    Reason `json:"reason,omitempty"`
+	ExitCode  int    `json:"exitCode,omitempty"`
+	Err       string `json:"err,omitempty"`
 }
 
 // Available reports whether the task is running and ready.

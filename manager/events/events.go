@@ -282,6 +282,8 @@ func message(v *state.View, c state.Event, wrote time.Time) (events.Message, boo
 		return backupMessage(c)
 	case *state.Task:
 		return readinessMessage(v, c)
+	case *state.Failure:
+		return failureMessage(o), c.Old == nil
 	case *state.ScalingDecision:
 		return scalingMessage(o), c.New != nil
 	default:

@@ -43,6 +43,7 @@ func (e Explainer) Why(ctx context.Context, v *state.View, ref string, now time.
 		return api.Why{}, err
 	}
 	explainSpace(v, &out)
+	explainHistory(v, now, &out)
 	e.addFailures(v, &out)
 	e.hear(ctx, v, &out)
 	out.Evidence = query.Bounded(out.Evidence)

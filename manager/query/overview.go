@@ -96,7 +96,7 @@ func serviceSummary(v *state.View, s *state.Service, now time.Time) overview.Ser
 	out := overview.Service{
 		Progress: progress, Stack: s.Spec.Labels[stackspec.Label], Image: Deref(s.Spec.TaskTemplate.ContainerSpec).Image,
 		Mode: ModeName(s.Spec.Mode), Available: ServiceStatus(v, s).RunningTasks,
-		UpdateState: Deref(s.UpdateStatus).State, UpdatedAt: s.UpdatedAt,
+		UpdateState: Deref(s.UpdateStatus).State, UpdatedAt: s.UpdatedAt, Failures: FailureSummary(v, s, now),
 	}
 	if job := v.Job(s.ID); job != nil {
 		out.LastRun = job.Last

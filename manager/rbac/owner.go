@@ -30,6 +30,10 @@ func StackOf(v *state.View, object state.Object) (stack string, ok bool) {
 		return o.Name, true
 	case *state.ReleaseContent:
 		return o.Release, true
+	case *state.Failure:
+		if v.Service(o.Record.ServiceID) == nil {
+			return o.Record.Stack, true
+		}
 	}
 	if id, revision, ok := serviceOf(object); ok {
 		return stackOfService(v, id, revision), true
@@ -47,6 +51,10 @@ func serviceOf(object state.Object) (id string, revision uint64, ok bool) {
 		return o.ServiceID, 0, true
 	case *state.JobRun:
 		return o.ServiceID, o.Revision, true
+	case *state.Failure:
+		return o.Record.ServiceID, 0, true
+	case *state.FailureCount:
+		return o.Subject, 0, true
 	case *state.Autoscaler:
 		return o.ServiceID, 0, true
 	case *state.ScalingDecision:

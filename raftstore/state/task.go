@@ -223,8 +223,8 @@ func (t *Task) Leaving() bool {
 // StorableStatus returns s without the fields that the cluster's feature level does not allow yet.
 func (v *View) StorableStatus(s taskstate.Status) taskstate.Status {
 	const levelReasons = 3
-	if (s.Reason != taskstate.NoReason || s.Stopping || s.CrashLoop) && !v.HasLevel(levelReasons) {
-		s.Reason, s.Stopping, s.CrashLoop = taskstate.NoReason, false, false
+	if (s.Reason != taskstate.NoReason || s.Stopping || s.CrashLoop || s.Restart != nil) && !v.HasLevel(levelReasons) {
+		s.Reason, s.Stopping, s.CrashLoop, s.Restart = taskstate.NoReason, false, false, nil
 	}
 	return s
 }

@@ -69,6 +69,9 @@ func TestContainersOfAPodRestartAlone(t *testing.T) {
 			if s := h.last("t1"); s.State != taskstate.Failed || s.Container != name {
 				h.t.Errorf("%q in a crash loop: %+v", name, s)
 			}
+			if r := h.last("t1").Restart; r == nil || r.Count != maxRestarts || r.Container != name || r.ExitCode != 3 {
+				h.t.Errorf("%q: last restart %+v", name, r)
+			}
 		})
 	}
 }

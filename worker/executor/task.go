@@ -25,16 +25,17 @@ type task struct {
 	turn     chan struct{} // closed once this node may pull the images
 	released bool          // it is closed
 
-	status      taskstate.Status  // as last reported
-	outcome     *taskstate.Status // set once one of several containers has ended the task
-	lastRestart *taskstate.Status // why a container was last restarted
-	suspect     bool              // a sidecar has ended, perhaps because the main container has
-	changed     bool              // the members must be advanced again
+	status      taskstate.Status   // as last reported
+	outcome     *taskstate.Status  // set once one of several containers has ended the task
+	lastRestart *taskstate.Status  // why a container was last restarted
+	restarted   *taskstate.Restart // the same, for the failure history
+	suspect     bool               // a sidecar has ended, perhaps because the main container has
+	changed     bool               // the members must be advanced again
 }
 
 // newTask continues from the assigned status, which may be that of an earlier daemon.
 func newTask(a assignment.Task) *task {
-	t := &task{status: a.Status, turn: make(chan struct{})}
+	t := &task{status: a.Status, restarted: a.Status.Restart, turn: make(chan struct{})}
 	var run runspec.Spec
 	if a.Spec != nil && a.Spec.Task.ContainerSpec != nil {
 		run = hooksOf(a)
@@ -225,7 +226,8 @@ func (e *Executor) setStatus(m *member, s taskstate.Status) bool {
 
 // report tells of a status, if it says anything new.
 func (e *Executor) report(t *task, s taskstate.Status) {
-	if !same(t.status, s) {
+	s.Restart = t.restarted
+	if !same(t.status, s) || s.Restart != t.status.Restart && !t.status.State.Terminal() {
 		t.status = s
 		e.cfg.Report(t.main.taskID, s)
 	}
