@@ -12,6 +12,7 @@ import (
 	"shoal/cli/command/migrate"
 	"shoal/cli/command/network"
 	"shoal/cli/command/node"
+	"shoal/cli/command/notification"
 	"shoal/cli/command/route"
 	"shoal/cli/command/secret"
 	"shoal/cli/command/service"
@@ -38,7 +39,8 @@ func tree(s *command.Shell, daemon cluster.DaemonFunc) *command.Command {
 				system.PsCommand(s), container.RunCommand(s),
 				container.LogsCommand(s), container.ExecCommand(s), container.AttachCommand(s), container.CopyCommand(s), container.TopCommand(s), container.StatsCommand(s), container.PortForwardCommand(s)),
 			withTopic("Troubleshooting Commands",
-				system.StatusCommand(s), ui.Command(s), system.WhyCommand(s), system.DoctorCommand(s), cluster.PreflightCommand(s), system.EventsCommand(s)),
+				system.StatusCommand(s), ui.Command(s), system.WhyCommand(s), system.DoctorCommand(s), cluster.PreflightCommand(s), system.EventsCommand(s),
+				notification.Command(s)),
 			withTopic("Security Commands",
 				token.LoginCommand(s), token.LogoutCommand(s),
 				token.Command(s), cluster.CertificateCommand(s), token.WhoamiCommand(s), cluster.CACommand(s), cluster.UnlockCommand(s), cluster.UnlockKeyCommand(s), cluster.AuditCommand(s)),

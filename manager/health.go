@@ -41,6 +41,7 @@ func (m *Manager) Health() []check.Finding {
 	found = append(found, backupHealth(m.store.View(), time.Now())...)
 	found = append(found, autoscaleHealth(m.store.View())...)
 	found = append(found, routeHealth(m.store.View())...)
+	found = append(found, notificationHealth(m.store.View())...)
 	if cluster := m.store.View().Cluster(); cluster != nil {
 		if root, err := pki.ParseCert(cluster.RootCert); err == nil && time.Until(root.NotAfter) < 180*24*time.Hour {
 			found = append(found, check.Finding{Check: "root", Level: check.Warn, Detail: "the root certificate expires on " + root.NotAfter.Format(time.DateOnly), Remedy: "run `shoal ca rotate`"})

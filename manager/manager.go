@@ -144,6 +144,7 @@ func (m *Manager) Run(ctx context.Context) error {
 	g.Go(func() error { return m.dispatcher.Serve(ctx) })
 	g.Go(func() error { return m.leader.API.Run(ctx) })
 	g.Go(func() error { return m.backups.run(ctx) })
+	g.Go(func() error { return m.leader.Notifier.WatchQuorum(ctx, m.quorum.watched()) })
 	g.Go(func() error { return m.store.Lead(ctx, m.lead) })
 	return g.Wait()
 }

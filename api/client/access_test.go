@@ -7,6 +7,8 @@ import (
 
 	"shoal/api/access"
 	"shoal/api/client"
+	"shoal/api/failure"
+	"shoal/api/notify"
 	"shoal/api/overview"
 )
 
@@ -14,6 +16,11 @@ func accessRequests(ctx context.Context, c *client.Client) map[string]error {
 	archive := func() (io.ReadCloser, error) { return http.NoBody, nil }
 	return map[string]error{
 		"POST /shoal/v1/images/upload?name=web":     errOf(c.UploadImage(ctx, "web", archive)),
+		"GET /shoal/v1/failures?logs=true":          errOf(c.Failures(ctx, failure.Query{Logs: true})),
+		"GET /shoal/v1/destinations":                errOf(c.ListDestinations(ctx)),
+		"POST /shoal/v1/destinations":               c.AddDestination(ctx, notify.Spec{Name: "ops"}),
+		"DELETE /shoal/v1/destinations/ops":         c.RemoveDestination(ctx, "ops"),
+		"POST /shoal/v1/destinations/ops/test":      c.TestDestination(ctx, "ops"),
 		"GET /shoal/v1/whoami":                      errOf(c.Whoami(ctx)),
 		"GET /shoal/v1/tokens":                      errOf(c.ListTokens(ctx)),
 		"POST /shoal/v1/tokens":                     errOf(c.CreateToken(ctx, access.CreateRequest{Name: "ci"})),

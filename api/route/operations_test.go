@@ -132,6 +132,7 @@ func operations() map[string]operation {
 	maps.Copy(all, autoscaleOperations())
 	maps.Copy(all, usageOperations())
 	maps.Copy(all, overviewOperations())
+	maps.Copy(all, notifyOperations())
 	maps.Copy(all, volumeOperations())
 	maps.Copy(all, volumeDataOperations())
 	maps.Copy(all, jobOperations())

@@ -90,7 +90,8 @@ const (
 	Cluster       Resource = "cluster"
 	Configs       Resource = "configs"
 	Containers    Resource = "containers"
-	Credentials   Resource = "credentials" // certificates, join tokens and keys
+	Credentials   Resource = "credentials"  // certificates, join tokens and keys
+	Destinations  Resource = "destinations" // of notifications
 	Diagnostics   Resource = "diagnostics"
 	DockerEngine  Resource = "engine"
 	Events        Resource = "events"

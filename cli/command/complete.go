@@ -14,6 +14,7 @@ import (
 	"shoal/api/access"
 	"shoal/api/appspec"
 	"shoal/api/client"
+	"shoal/api/notify"
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
 )
@@ -137,7 +138,7 @@ func (c *Command) waiting(w string) *Flag {
 
 // operandNames asks the daemon for names; without one there are none.
 func (s *Shell) operandNames(ctx context.Context, c *Command) []string {
-	if !slices.Contains([]string{"service", "node", "network", "volume", "secret", "config", "stack", "release", "token"}, c.Completes) {
+	if !slices.Contains([]string{"service", "node", "network", "volume", "secret", "config", "stack", "release", "token", "destination"}, c.Completes) {
 		return strings.Fields(c.Completes)
 	}
 	api, err := s.Connect()
@@ -178,6 +179,9 @@ func objectNames(ctx context.Context, api *client.Client, kind string) []string 
 	case "stack":
 		stacks, _ := api.ListStacks(ctx)
 		return namesOf(stacks, func(s stackspec.Stack) string { return s.Name })
+	case "destination":
+		destinations, _ := api.ListDestinations(ctx)
+		return namesOf(destinations, func(d notify.Destination) string { return d.Name })
 	case "token":
 		tokens, _ := api.ListTokens(ctx)
 		return namesOf(tokens, func(t access.Credential) string { return t.Name })

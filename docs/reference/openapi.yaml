@@ -1425,6 +1425,80 @@ components:
           nullable: true
           type: object
       type: object
+    failure.Failure:
+      properties:
+        At:
+          format: date-time
+          type: string
+        Container:
+          type: string
+        ExitCode:
+          format: int64
+          type: integer
+        ID:
+          type: string
+        InPlace:
+          type: boolean
+        Kind:
+          type: string
+        Logs:
+          type: string
+        Message:
+          type: string
+        Node:
+          type: string
+        Revision:
+          format: int64
+          type: integer
+        Service:
+          type: string
+        ServiceID:
+          type: string
+        Stack:
+          type: string
+        Task:
+          type: string
+        TaskID:
+          type: string
+      type: object
+    failure.History:
+      properties:
+        Failures:
+          items:
+            $ref: '#/components/schemas/failure.Failure'
+          nullable: true
+          type: array
+        Services:
+          additionalProperties:
+            $ref: '#/components/schemas/failure.Summary'
+          nullable: true
+          type: object
+      type: object
+    failure.Summary:
+      properties:
+        Crashing:
+          type: boolean
+        FailedDeploys:
+          format: int64
+          type: integer
+        FailedRuns:
+          format: int64
+          type: integer
+        Last:
+          $ref: '#/components/schemas/failure.Failure'
+        LastDay:
+          format: int64
+          type: integer
+        LastSuccess:
+          format: date-time
+          type: string
+        OOMKills:
+          format: int64
+          type: integer
+        Restarts:
+          format: int64
+          type: integer
+      type: object
     go-units.Ulimit:
       properties:
         Hard:
@@ -2036,6 +2110,80 @@ components:
         Subnet:
           type: string
       type: object
+    notify.Destination:
+      properties:
+        CreatedAt:
+          format: date-time
+          type: string
+        Delay:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Error:
+          type: string
+        Name:
+          type: string
+        Problems:
+          items:
+            $ref: '#/components/schemas/notify.Problem'
+          nullable: true
+          type: array
+        SentAt:
+          format: date-time
+          type: string
+        Server:
+          type: string
+        To:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Type:
+          type: string
+      type: object
+    notify.Problem:
+      properties:
+        cause:
+          type: string
+        endedAt:
+          format: date-time
+          type: string
+        fix:
+          type: string
+        kind:
+          type: string
+        name:
+          type: string
+        startedAt:
+          format: date-time
+          type: string
+        status:
+          type: string
+        summary:
+          type: string
+      type: object
+    notify.Spec:
+      properties:
+        Delay:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        From:
+          type: string
+        Name:
+          type: string
+        Secret:
+          type: string
+        To:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Type:
+          type: string
+        URL:
+          type: string
+      type: object
     overview.Node:
       properties:
         Addr:
@@ -2096,6 +2244,8 @@ components:
           type: integer
         Failed:
           type: boolean
+        Failures:
+          $ref: '#/components/schemas/failure.Summary'
         ID:
           type: string
         Image:
@@ -5017,6 +5167,98 @@ paths:
       x-roles:
         - local
       x-verb: get
+  /shoal/v1/destinations:
+    get:
+      operationId: DestinationList
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/notify.Destination'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List notification destinations
+      tags:
+        - destinations
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: list
+    post:
+      operationId: DestinationCreate
+      parameters:
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/notify.Spec'
+        required: true
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Test a destination and add it
+      tags:
+        - destinations
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: create
+  /shoal/v1/destinations/{name}:
+    delete:
+      operationId: DestinationDelete
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Remove a destination
+      tags:
+        - destinations
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: delete
+  /shoal/v1/destinations/{name}/test:
+    post:
+      operationId: DestinationTest
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Send a test message
+      tags:
+        - destinations
+      x-roles:
+        - local
+        - client
+        - manager
+      x-verb: update
   /shoal/v1/doctor:
     get:
       operationId: Doctor
@@ -5037,6 +5279,55 @@ paths:
         - client
         - manager
       x-verb: create
+  /shoal/v1/failures:
+    get:
+      operationId: FailureList
+      parameters:
+        - description: Only this service, which may have been removed.
+          in: query
+          name: service
+          schema:
+            type: string
+        - description: Only the services and deploys of this stack.
+          in: query
+          name: stack
+          schema:
+            type: string
+        - description: Only the task with this ID.
+          in: query
+          name: task
+          schema:
+            type: string
+        - description: Number of records to list. Defaults to all.
+          in: query
+          name: limit
+          schema:
+            type: integer
+        - description: Include the last log lines.
+          in: query
+          name: logs
+          schema:
+            type: boolean
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/failure.History'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List and count recent failures
+      tags:
+        - logs
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+        - viewer
+      x-verb: list
   /shoal/v1/features:
     get:
       operationId: FeaturesInspect

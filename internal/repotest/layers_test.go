@@ -184,6 +184,7 @@ func homes() map[string][]string {
 		"github.com/ProtonMail/go-crypto":     {"cli/chart/source"},
 		"oras.land/oras-go":                   {"cli/chart/source"},
 		"github.com/mholt/acmez":              {"manager/certificate"},
+		"github.com/wneessen/go-mail":         {"manager/internal/notifier"},
 		"github.com/letsencrypt/pebble":       {"internal/acmetest"},
 		"github.com/robfig/cron":              {"api/jobspec"},
 		"github.com/urfave/cli":               {"cli/command"},

@@ -21,6 +21,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/autoscale"
+	"shoal/api/notify"
 	"shoal/api/route"
 	"shoal/api/stackspec"
 	"shoal/manager/allocator"
@@ -73,6 +74,8 @@ type Config struct {
 	NodeRemoved func(*state.Cluster) *state.Cluster
 	// FailureLogs returns the output of the task that failed a stack's deploy. Optional.
 	FailureLogs func(*stackspec.Stack) *stackspec.TaskLogs
+	// TestDestination sends a test notification. Optional.
+	TestDestination func(context.Context, notify.Spec) error
 	// RenewOneOff extends the lease of a one-off task. Optional.
 	RenewOneOff func(serviceID string)
 	// Witness asks the node that has a task's container for what that has said
@@ -227,6 +230,7 @@ func (a *API) Routes() []Route {
 	a.addJobRoutes(add)
 	a.addReleaseRoutes(add)
 	a.addTokenRoutes(add)
+	a.addNotifyRoutes(add)
 
 	add("GET", "/shoal/v1/join-token/{role}", a.withView(a.lateToken))
 	add("GET", "/shoal/v1/audit", a.withView(a.listAudits))

@@ -161,6 +161,9 @@ func (s *session) item(up assignment.Up) statusItem {
 	item := statusItem{session: s, seq: up.Seq, statuses: make([]Status, len(up.Statuses))}
 	for i, u := range up.Statuses {
 		u.Status.Message, u.Status.Err = clip(u.Status.Message), clip(u.Status.Err)
+		if r := u.Status.Restart; r != nil {
+			r.Container, r.Err = clip(r.Container), clip(r.Err)
+		}
 		item.statuses[i] = Status{NodeID: s.nodeID, TaskID: u.TaskID, Status: u.Status}
 	}
 	return item

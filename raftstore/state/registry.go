@@ -40,6 +40,9 @@ type tables struct {
 	issuers      *table[*Issuer]
 
 	backupRepositories *table[*BackupRepository]
+	failures      *table[*Failure]
+	failureCounts *table[*FailureCount]
+	destinations  *table[*Destination]
 
 	released     releasedVIPs
 	hostNetworks *hostNetworks
@@ -82,4 +85,7 @@ var kinds = []*kindInfo{
 	register(certificateKind(), func(t *tables) **table[*Certificate] { return &t.certificates }),
 	register(issuerKind(), func(t *tables) **table[*Issuer] { return &t.issuers }),
 	register(backupRepositoryKind(), func(t *tables) **table[*BackupRepository] { return &t.backupRepositories }),
+	register(failureKind(), func(t *tables) **table[*Failure] { return &t.failures }),
+	register(failureCountKind(), func(t *tables) **table[*FailureCount] { return &t.failureCounts }),
+	register(destinationKind(), func(t *tables) **table[*Destination] { return &t.destinations }),
 }

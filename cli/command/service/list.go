@@ -30,7 +30,11 @@ func serviceList(s *command.Shell) *command.Command {
 				return err
 			}
 			s.ReportSpecs(services)
-			return format.Write(s.Out, format.Services(), l.Format, l.Quiet, format.ExtendedServiceRows(services, !l.NoTrunc))
+			err = format.Write(s.Out, format.Services(), l.Format, l.Quiet, format.ExtendedServiceRows(services, !l.NoTrunc))
+			if len(services) > 0 && l.Format == "" && !l.Quiet && !s.Structured() {
+				warnOfFailures(ctx, s, api, services)
+			}
+			return err
 		}),
 	}
 }

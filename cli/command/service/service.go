@@ -23,7 +23,7 @@ func Command(s *command.Shell) *command.Command {
 		Name: "service", Short: "Manage services",
 		Commands: []*command.Command{
 			serviceCreate(s), serviceInspect(s), serviceList(s), container.ServiceLogs(s), servicePs(s),
-			serviceRemove(s), serviceScale(s), serviceTop(s), serviceUpdate(s), serviceRestart(s), serviceRollback(s),
+			serviceRemove(s), serviceScale(s), serviceTop(s), serviceUpdate(s), serviceRestart(s), serviceRollback(s), serviceFailures(s),
 			serviceHistory(s), serviceDiff(s), servicePause(s), serviceResume(s), servicePromote(s), serviceAbort(s),
 		},
 	}

@@ -18,6 +18,7 @@ import (
 	"shoal/manager/certificate"
 	"shoal/manager/controller"
 	"shoal/manager/cron"
+	"shoal/manager/internal/notifier"
 	"shoal/manager/internal/oneoff"
 	"shoal/manager/internal/promoter"
 	"shoal/manager/orchestrator"
@@ -48,6 +49,7 @@ type Leader struct {
 	API      *api.API
 	Runner   *controller.Runner
 	Failover *operation.Failover
+	Notifier *notifier.Notifier
 	// Controllers are keyed by their name in metrics and messages. The caller may add its own.
 	Controllers map[string]controller.Controller
 }
@@ -100,8 +102,9 @@ func New(c Config, handlers api.Config) (*Leader, error) {
 	handlers.VolumeUsage, handlers.RefreshVolumes, handlers.VolumeOperations = volumes.Used, volumes.Refresh, operations
 	handlers.Autoscaling, handlers.FailureLogs, handlers.Failures = scaler.Observed, stacks.FailureLogs, l.failures
 	handlers.HostNetworks, handlers.Log, handlers.Registerer = c.HostNetworks, log, metrics
+	errHistory := l.addHistory(c, &handlers)
 	l.API, err = api.New(handlers)
-	return l, err
+	return l, errors.Join(errHistory, err)
 }
 
 // Run runs the controllers for one term, until ctx ends.

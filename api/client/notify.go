@@ -1,0 +1,35 @@
+package client
+
+import (
+	"context"
+	"net/http"
+
+	"shoal/api/failure"
+	"shoal/api/notify"
+)
+
+// Failures returns records and counts of the failure history.
+func (c *Client) Failures(ctx context.Context, q failure.Query) (failure.History, error) {
+	values := params{"service": q.Service, "stack": q.Stack, "task": q.Task, "limit": optional(q.Limit), "logs": optional(q.Logs)}
+	return get[failure.History](ctx, c, failure.Path+values.encode())
+}
+
+// AddDestination sends a test message to a destination for notifications, and stores it if that is accepted.
+func (c *Client) AddDestination(ctx context.Context, spec notify.Spec) error {
+	return c.call(ctx, http.MethodPost, notify.Path, nil, spec, nil)
+}
+
+// ListDestinations returns the destinations by name, without their secrets.
+func (c *Client) ListDestinations(ctx context.Context) ([]notify.Destination, error) {
+	return get[[]notify.Destination](ctx, c, notify.Path)
+}
+
+// RemoveDestination removes a destination and its undelivered messages.
+func (c *Client) RemoveDestination(ctx context.Context, name string) error {
+	return c.call(ctx, http.MethodDelete, objectPath("destinations", name), nil, nil, nil)
+}
+
+// TestDestination sends a test message from the leader.
+func (c *Client) TestDestination(ctx context.Context, name string) error {
+	return c.call(ctx, http.MethodPost, objectPath("destinations", name)+"/test", nil, nil, nil)
+}

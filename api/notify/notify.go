@@ -1,0 +1,67 @@
+// Package notify declares notifications and their destinations.
+package notify
+
+import "time"
+
+// Kind classifies a problem.
+type Kind string
+
+// The kinds.
+const (
+	NodeDown            Kind = "node.down"
+	QuorumLost          Kind = "quorum.lost"
+	ServiceDown         Kind = "service.down"
+	ServiceCrashing     Kind = "service.crashing"
+	DeployFailed        Kind = "deploy.failed"
+	JobFailed           Kind = "job.failed"
+	CertificateExpiring Kind = "certificate.expiring"
+	DiskFull            Kind = "disk.full"
+	BackupFailed        Kind = "backup.failed"
+	FailoverImpossible  Kind = "failover.impossible"
+	VolumeFailedOver    Kind = "volume.failed_over"
+)
+
+// Status says whether a problem lasts.
+type Status string
+
+// The statuses.
+const (
+	Firing   Status = "firing"
+	Resolved Status = "resolved"
+	Notice   Status = "notice" // it happened once, and has no end
+)
+
+// Problem is one item of a message. It never contains a container's log.
+type Problem struct {
+	Kind   Kind   `json:"kind"`
+	Status Status `json:"status"`
+	// Name is that of the node, service, stack, volume or host.
+	Name      string    `json:"name"`
+	Summary   string    `json:"summary"`
+	Cause     string    `json:"cause,omitempty"`
+	Fix       string    `json:"fix,omitempty"`
+	StartedAt time.Time `json:"startedAt"`
+	EndedAt   time.Time `json:"endedAt,omitzero"`
+}
+
+// The types of messages.
+const (
+	ProblemsMessage = "shoal.problems"
+	TestMessage     = "shoal.test"
+)
+
+// Message is the body of a webhook, in the shape that Standard Webhooks recommends.
+type Message struct {
+	// ID stays the same when the message is sent again.
+	ID        string    `json:"id"`
+	Type      string    `json:"type"`
+	Timestamp time.Time `json:"timestamp"`
+	Data      Data      `json:"data"`
+}
+
+// Data is the content of a message.
+type Data struct {
+	ClusterID   string    `json:"clusterId"`
+	Destination string    `json:"destination"`
+	Problems    []Problem `json:"problems,omitempty"`
+}
