@@ -88,6 +88,7 @@ func handler() http.Handler {
 		}
 	})
 	mux.HandleFunc("GET /burn", burn)
+	mux.HandleFunc("POST /hook", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
 	return mux
 }
 
