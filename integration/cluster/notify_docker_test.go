@@ -33,7 +33,7 @@ func TestFailuresAreKeptAndReported(t *testing.T) {
 	reported := reportedOnce(t, hook, mailbox)
 
 	causeFailures(t, via)
-	reported("Problem: service loop is crashing", "Problem: job hungry failed", "Notice: the deploy of stack shop failed")
+	reported("Problem: service loop is crashing", "Problem: job hungry failed", "Problem: the deploy of stack shop failed")
 	checkFailureViews(t, via, s.Leader(t, via))
 	harness.Shoal(t, via, "service", "rm", "loop")
 

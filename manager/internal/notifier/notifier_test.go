@@ -133,7 +133,7 @@ func (c *cluster) want(d time.Duration, messages ...string) {
 
 func TestOneMessageAtTheStartAndOneAtTheEnd(t *testing.T) {
 	inCluster(t, func(c *cluster) {
-		c.Put(statetest.Node("n1", statetest.Down))
+		c.Put(statetest.Node("n1", statetest.Down, func(n *state.Node) { n.Status.Message = "heartbeat failure" }))
 		c.want(70 * time.Second)
 		c.elect()
 		c.want(30*time.Second, "firing node.down n1, firing service.down db")

@@ -59,6 +59,7 @@ func nodeConditions(v *state.View, _ time.Time) (found []condition) {
 		}
 		name := query.NodeName(v, n.ID)
 		c := condition{kind: notify.NodeDown, key: "node/" + n.ID, name: name, why: n.ID}
+		c.fix = `check that the host is running, then run "shoal status" on it`
 		c.summary, c.grace = "node "+name+" is down", nodeGrace
 		if n.Status.State != swarm.NodeStateDown {
 			c.summary, c.grace = "node "+name+" is unreachable", unreachableGrace
@@ -76,12 +77,12 @@ func deployConditions(v *state.View, _ time.Time) (found []condition) {
 	for counts := range v.FailureCounts() {
 		f := counts.Deploy
 		c := condition{kind: notify.DeployFailed, key: "deploy/" + counts.Subject, cause: f.Message, at: f.At}
-		switch owner := v.Stack(f.Stack); {
+		switch {
 		case f.At.IsZero():
 			continue
 		case f.ServiceID == "":
 			c.name, c.summary, c.fix = f.Stack, "the deploy of stack "+f.Stack+" failed", "shoal service failures --logs --stack "+f.Stack
-			c.notice = owner == nil || owner.Going() // nothing is left that could recover
+			c.notice = v.Stack(f.Stack) == nil && v.Release(f.Stack) == nil // nothing is left that could recover
 		case v.Service(f.ServiceID) == nil:
 			continue
 		default:
