@@ -131,6 +131,16 @@ func (m Masker) compareRest(from, to appspec.Content) []Change {
 	return m.changes([]Part{{"chart", from.Chart, to.Chart}, {"values", parseValues(from.Computed), parseValues(to.Computed)}})
 }
 
+// DescribeStack returns the objects of a stored revision, each with all its fields.
+func (m Masker) DescribeStack(spec stackspec.Spec) (objects []Change) {
+	claim := func(c volumespec.Claim) (string, any) { return c.Name, c }
+	for _, p := range append(Parts(stackspec.Spec{}, spec), pair("claim", nil, spec.Claims, claim, claim)...) {
+		kind, name, _ := strings.Cut(p.Name, " ")
+		objects = append(objects, Change{Action: actionAdded, Kind: kind, Name: name, Fields: m.fields(Lines(struct{}{}, p.To), false)})
+	}
+	return objects
+}
+
 func (m Masker) changes(parts []Part) []Change {
 	changes := []Change{}
 	for _, p := range parts {

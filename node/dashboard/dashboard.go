@@ -66,6 +66,7 @@ func newServer(c Config, p renderer) *Server {
 	s.mux.HandleFunc("POST /login", s.submitLogin)
 	s.mux.Handle("POST /logout", s.authenticated(s.logout))
 	s.mux.Handle("GET /stream/logs/{service}", s.authenticated(streamLogs))
+	s.mux.Handle("GET /stream/logs/{service}/{task}", s.authenticated(streamLogs))
 	s.mux.Handle("GET /stream/terminal/{task}", s.authenticated(s.terminal))
 	s.mux.Handle("/", s.authenticated(s.page))
 	return s

@@ -3,6 +3,7 @@ package dashboard
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -35,13 +36,17 @@ func streamLogs(w http.ResponseWriter, r *http.Request, user *session) {
 	var ended error
 	reading.Go(func() {
 		defer close(lines)
-		ended = followLogs(ctx, user.client, r.PathValue("service"), options, lines)
+		ended = followLogs(ctx, user.client, r.PathValue("service"), r.PathValue("task"), options, lines)
 	})
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("X-Accel-Buffering", "no") // for nginx
 	events := &eventWriter{w: w, control: http.NewResponseController(w), newest: newest}
 	if events.copy(lines) == nil && ctx.Err() == nil {
-		_ = events.send("event: failure\ndata: "+strings.Join(strings.Fields(errorText(ended)), " "), true) // the stream ends either way
+		kind := "failure"
+		if errors.Is(ended, errLogEnded) && r.PathValue("task") != "" {
+			kind = "end"
+		}
+		_ = events.send("event: "+kind+"\ndata: "+strings.Join(strings.Fields(errorText(ended)), " "), true) // the stream ends either way
 	}
 }
 

@@ -30,19 +30,26 @@ const (
 // logLine is the data of one event.
 type logLine struct {
 	Task   string    `json:"task"`
+	TaskID string    `json:"taskID"`
 	Stream string    `json:"stream"`
 	Time   time.Time `json:"time"`
 	Text   string    `json:"text"`
 }
 
-// followLogs sends the lines of a service. It always returns the reason why they ended.
-func followLogs(ctx context.Context, api *client.Client, ref string, o container.LogsOptions, lines chan<- logLine) error {
+var errLogEnded = errors.New("the log stream has ended")
+
+// followLogs sends the lines of a service, or of one of its tasks. It always returns the reason why they ended.
+func followLogs(ctx context.Context, api *client.Client, ref, task string, o container.LogsOptions, lines chan<- logLine) error {
 	service, _, err := api.ServiceInspectWithRaw(ctx, url.PathEscape(ref), swarm.ServiceInspectOptions{}) // Docker's client does not escape it
 	if err != nil {
 		return err
 	}
 	names := newTaskNames(ctx, api, service)
-	body, err := api.ServiceLogs(ctx, service.ID, o)
+	open, id := api.ServiceLogs, service.ID
+	if task != "" {
+		open, id = api.TaskLogs, url.PathEscape(task)
+	}
+	body, err := open(ctx, id, o)
 	if err != nil {
 		return err
 	}
@@ -66,7 +73,7 @@ func followLogs(ctx context.Context, api *client.Client, ref string, o container
 	if err != nil {
 		return err
 	}
-	return errors.New("the log stream has ended")
+	return errLogEnded
 }
 
 // messageWriter receives one log message per write.
@@ -110,7 +117,8 @@ func (p *logParser) parse(stream, message string) logLine {
 	if !attributes.Has(taskIDAttribute) {
 		return line
 	}
-	line.Task, line.Time, line.Text = p.name(attributes.Get(taskIDAttribute)), at, text
+	line.TaskID = attributes.Get(taskIDAttribute)
+	line.Task, line.Time, line.Text = p.name(line.TaskID), at, text
 	if name := attributes.Get(runspec.ContainerLabel); name != "" {
 		line.Task += " [" + name + "]"
 	}

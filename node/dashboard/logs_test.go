@@ -44,9 +44,9 @@ func TestLogEvents(t *testing.T) {
 	w := f.send(f.newUser("ada"), request(http.MethodGet, "/stream/logs/web", nil))
 	want := []string{
 		"retry: 2000",
-		"id: 2026-01-01T00:00:02Z\n" + `data: {"task":"web.1","stream":"stdout","time":"2026-01-01T00:00:02Z","text":"one\n\nevent: failure"}`,
-		`data: {"task":"web.2 [proxy]","stream":"stderr","time":"2026-01-01T00:00:01Z","text":"two"}`,
-		"id: 2026-01-01T00:00:03Z\n" + `data: {"task":"web.removed","stream":"stdout","time":"2026-01-01T00:00:03Z","text":""}`,
+		"id: 2026-01-01T00:00:02Z\n" + `data: {"task":"web.1","taskID":"a","stream":"stdout","time":"2026-01-01T00:00:02Z","text":"one\n\nevent: failure"}`,
+		`data: {"task":"web.2 [proxy]","taskID":"b","stream":"stderr","time":"2026-01-01T00:00:01Z","text":"two"}`,
+		"id: 2026-01-01T00:00:03Z\n" + `data: {"task":"web.removed","taskID":"removed","stream":"stdout","time":"2026-01-01T00:00:03Z","text":""}`,
 		"event: failure\ndata: error from daemon in stream: node h2 is down", "",
 	}
 	if diff := cmp.Diff(want, strings.Split(w.Body.String(), "\n\n")); diff != "" {
@@ -120,4 +120,12 @@ func TestQuietLogStreamLastsAsLongAsItsSession(t *testing.T) {
 		}
 		<-released
 	})
+}
+
+func TestLogOfOneTaskEndsWithoutAnError(t *testing.T) {
+	f := newFixture(t)
+	f.serveLogs(true, http.NotFound)
+	f.daemon.HandleFunc("GET /v1.47/tasks/b/logs", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(logMessage(1, "b", "bye")) })
+	w := f.send(f.newUser("ada"), request(http.MethodGet, "/stream/logs/web/b", nil))
+	expect(t, w, http.StatusOK, `"text":"bye"}`+"\n\nevent: end\n")
 }

@@ -20,6 +20,8 @@ type action struct {
 	ID, Label    string
 	Title, Text  string
 	URL, Command string
+	// Preview is the URL of a fragment that shows the effects. It is loaded when the dialog opens.
+	Preview string
 	// Field is optional. Its value completes Command.
 	Field       field
 	Destructive bool

@@ -53,6 +53,11 @@ func isJob(s overview.Service) bool { return strings.HasSuffix(s.Mode, "-job") }
 // lastRunFailed reports whether a job is idle after a run that failed.
 func lastRunFailed(s overview.Service) bool { return s.Converged && s.LastRun.State == jobspec.Failed }
 
+// isDown reports whether a service that should be running has no task that is ready.
+func isDown(s overview.Service) bool {
+	return !isJob(s) && !s.Converged && s.Desired > 0 && s.Available == 0
+}
+
 func serviceBadge(s overview.Service) badge {
 	switch {
 	case s.UpdateState == swarm.UpdateStateRollbackStarted:
@@ -67,6 +72,10 @@ func serviceBadge(s overview.Service) badge {
 		return badge{"running", busy}
 	case s.Rollout.NeedsPromotion():
 		return badge{"needs promotion", warning}
+	case isDown(s):
+		return badge{"down", bad}
+	case s.Failures.Crashing:
+		return badge{"crashing", bad}
 	case s.UpdateState == swarm.UpdateStateUpdating:
 		return badge{"updating", busy}
 	}

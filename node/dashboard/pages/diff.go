@@ -100,3 +100,7 @@ func requestedRevisions[T any](r request, load func(uint64) (T, error)) (from, t
 	}
 	return from, to, err
 }
+
+func diffURL(collection, name string, from, to uint64) string {
+	return fmt.Sprintf("%s?from=%d&to=%d", objectPath(collection, name, "diff"), from, to)
+}

@@ -7,6 +7,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/appspec"
+	"shoal/api/failure"
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
 	"shoal/internal/taskstate"
@@ -30,6 +31,11 @@ func newShop(t *testing.T, text string) *cluster {
 	store.Put(webService(text)...)
 	store.Put(release(text, text)...)
 	store.Put(volume("v1", text+"_data"))
+	finalized := &state.Cluster{FeatureLevel: state.Level}
+	finalized.ID = "cluster"
+	store.Put(finalized, &state.Failure{Record: failure.Failure{
+		ID: "f1", Kind: failure.Crash, ServiceID: "web", Service: "web", TaskID: "reaped", Task: "web.2", Message: text, Logs: "panic: " + text,
+	}})
 	return newCluster(t, store)
 }
 

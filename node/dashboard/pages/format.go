@@ -25,7 +25,7 @@ func templateFuncs() template.FuncMap {
 		"path": objectPath, "relative": relative, "elapsed": elapsed, "bytes": byteSize, "cpus": cpus, "percent": percent,
 		"count": count, "sentence": sentence, "spans": spans, "quoteCommand": quoteCommand, "short": shortID, "join": strings.Join, "image": specdiff.Image,
 		"brief":     func(text string) string { return plain.Line(PlainMessage(text), maxMessageBytes) },
-		"timestamp": func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") },
+		"timestamp": timestamp,
 		"badge":     badgeOf, "serviceBadge": serviceBadge, "progressBadge": progressBadge, "taskBadge": taskBadge, "nodeBadge": nodeBadge,
 		"volumeBadge": volumeBadge, "taskName": taskName, "nodeRole": nodeRole, "signals": signals, "charts": newChartSection,
 	}
@@ -139,3 +139,5 @@ func quoteCommand(fix string) string {
 }
 
 func shortID(id string) string { return id[:min(len(id), 12)] }
+
+func timestamp(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }

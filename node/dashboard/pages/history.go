@@ -3,7 +3,6 @@ package pages
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -47,7 +46,7 @@ func withHistory(r request, pg page, collection string, revisions []revision, cu
 	}
 	if selected+1 < len(revisions) {
 		h.Before = revisions[selected+1].Number
-		h.DiffURL = fmt.Sprintf("%s?from=%d&to=%d", objectPath(collection, pg.Title, "diff"), h.Before, h.Selected.Number)
+		h.DiffURL = diffURL(collection, pg.Title, h.Before, h.Selected.Number)
 	}
 	pg.Data = h
 	return pg

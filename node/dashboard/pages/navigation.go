@@ -25,6 +25,7 @@ func navigation(r request) []navigationItem {
 		item("", "Networks", "/networks", "w", "M9 3h6v5H9zM3 16h6v5H3zM15 16h6v5h-6zM12 8v4M6 16v-4h12v4"),
 		item("", "Routes", "/routes", "u", "M3 12h6l5-6h7M9 12l5 6h7"),
 		item("Activity", "Events", "/events", "e", "M3 12h4l3-8 4 16 3-8h4"),
+		item("", "Failures", "/failures", "f", "M12 3l10 18H2zM12 10v5M12 18h.01"),
 	}
 	if r.Identity.Unrestricted() {
 		items = append(items, item("", "Audit log", "/audit", "a", "M6 3h9l4 4v14H6zM10 12h5M10 16h5"))

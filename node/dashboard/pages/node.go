@@ -2,9 +2,11 @@ package pages
 
 import (
 	"context"
+	"slices"
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/client"
 	"shoal/api/overview"
 	"shoal/api/schedspec"
@@ -63,9 +65,10 @@ func nodeActions(r request, n overview.Node) []action {
 			Command: command("node", "update", "--availability", "active", n.Name),
 		},
 		swarm.NodeAvailabilityDrain: {
-			ID: "drain", Label: "Drain", Title: "Drain " + n.Name + "?", Command: command("node", "drain", "--wait", n.Name), Destructive: true,
-			Text: "Moves its tasks to other nodes. Each keeps running until its replacement runs. " +
-				"A task whose volume is on this node waits for the node to return.",
+			ID: "drain", Label: "Drain", Title: "Drain " + n.Name + "?", Command: command("node", "drain", "--wait", n.Name) + " ",
+			Destructive: true, Preview: objectPath("nodes", n.ID, "drain-effects"),
+			Field: field{Name: "with-data", Label: "Move volumes to other nodes first", Type: "checkbox", Value: "--with-data"},
+			Text:  "Moves its tasks to other nodes. Each keeps running until its replacement runs.",
 		},
 	}
 	var offered []action
@@ -78,7 +81,47 @@ func nodeActions(r request, n overview.Node) []action {
 	return offered
 }
 
+// drainEffects names the services that a drain would stop.
+type drainEffects struct{ Movable, Pinned []string }
+
+func loadDrainEffects(ctx context.Context, r request) (e drainEffects, _ error) {
+	m, err := r.Client.InspectMaintenance(ctx, r.name())
+	for _, t := range m.Staying {
+		services := &e.Pinned
+		if slices.ContainsFunc(m.Volumes, func(v api.MovableVolume) bool { return slices.Contains(t.Volumes, v.ID) }) {
+			services = &e.Movable
+		}
+		if !slices.Contains(*services, t.Service) {
+			*services = append(*services, t.Service)
+		}
+	}
+	return e, err
+}
+
+// gauge is the used part of a host's memory or of a file system, in bytes.
+type gauge struct {
+	Name        string
+	Used, Total int64
+}
+
+func loadHost(ctx context.Context, r request) (gauges []gauge, _ error) {
+	nodes, err := r.Client.NodeUsage(ctx, r.name())
+	if err != nil || len(nodes) == 0 || nodes[0].Host == nil {
+		return nil, err
+	}
+	host := nodes[0].Host
+	gauges = []gauge{{"Memory", host.MemoryTotal - host.MemoryAvailable, host.MemoryTotal}}
+	for _, d := range host.Disks {
+		gauges = append(gauges, gauge{"Disk " + d.Path, d.Total - d.Free, d.Total})
+	}
+	return gauges, nil
+}
+
 func drainNode(ctx context.Context, r request) (outcome, error) {
+	if r.FormValue("with-data") != "" {
+		_, err := r.Client.DrainWithData(ctx, r.name())
+		return outcome{Message: "Moving the volumes. The node is drained when they have moved; their pages show the progress."}, err
+	}
 	name, err := updateNode(ctx, r, func(n swarm.Node) error { return r.Client.DrainNode(ctx, n) })
 	return outcome{Message: "Draining " + name + "."}, err
 }

@@ -28,11 +28,14 @@ type overviewData struct {
 	AttentionTotal int
 
 	Nodes, ReadyNodes, Managers, ReachableManagers int
-	Services, ConvergedServices                    int
-	Tasks, RunningTasks                            int
+	Services, ConvergedServices, DownServices      int
+	Tasks, RunningTasks                            uint64
 	Reserved, Capacity                             usage.Amount
+	// Failures counts those of the last day.
+	Failures int
 	// Scoped means that only the tasks of some stacks are counted.
 	Scoped bool
+	Admin  bool
 
 	// The map has either Cards or Cells.
 	Cards []nodeCard
@@ -63,7 +66,7 @@ func overviewPage(ctx context.Context, r request) (page, error) {
 		return page{}, err
 	}
 	data := totals(o)
-	data.Scoped = len(r.Identity.Stacks) > 0
+	data.Scoped, data.Admin = len(r.Identity.Stacks) > 0, r.Identity.Unrestricted()
 	items := needingAttention(o, volumes)
 	data.Attention, data.AttentionTotal = first(items, maxAttention), len(items)
 	for i := maxExplained; i < len(data.Attention); i++ {
@@ -80,8 +83,6 @@ func overviewPage(ctx context.Context, r request) (page, error) {
 func totals(o overview.Overview) overviewData {
 	d := overviewData{Nodes: len(o.Nodes), Services: len(o.Services)}
 	for _, n := range o.Nodes {
-		d.Tasks += n.Tasks
-		d.RunningTasks += n.Running
 		if n.State == swarm.NodeStateReady {
 			d.ReadyNodes++
 			d.Reserved.Add(n.Reserved)
@@ -97,6 +98,15 @@ func totals(o overview.Overview) overviewData {
 	for _, s := range o.Services {
 		if s.Converged {
 			d.ConvergedServices++
+		}
+		if isDown(s) {
+			d.DownServices++
+		}
+		d.Failures += s.Failures.LastDay
+		d.RunningTasks += s.Available
+		d.Tasks += s.Available
+		if !isJob(s) && !s.Converged && s.Desired > s.Available {
+			d.Tasks += s.Desired - s.Available // also those that have no node
 		}
 	}
 	return d

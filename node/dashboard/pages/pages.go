@@ -49,28 +49,32 @@ func New(c Config) *Pages {
 
 func (p *Pages) addPages() {
 	for pattern, load := range map[string]loader{
-		"/{$}":                     overviewPage,
-		"/stacks":                  stacksPage,
-		"/stacks/{name}":           stackPage,
-		"/stacks/{name}/history":   stackHistoryPage,
-		"/releases":                releasesPage,
-		"/releases/{name}":         releasePage,
-		"/releases/{name}/history": releaseHistoryPage,
-		"/services":                servicesPage,
-		"/services/{name}":         servicePage,
-		"/services/{name}/history": serviceHistoryPage,
-		"/services/{name}/logs":    logsPage,
-		"/tasks/{name}/terminal":   terminalPage,
-		"/nodes":                   nodesPage,
-		"/nodes/{name}":            nodePage,
-		"/volumes":                 volumesPage,
-		"/volumes/{name}":          volumePage,
-		"/jobs":                    jobsPage,
-		"/networks":                networksPage,
-		"/routes":                  routesPage,
-		"/events":                  eventsPage,
-		"/audit":                   auditPage,
-		"/":                        unknownPage,
+		"/{$}":                      overviewPage,
+		"/stacks":                   stacksPage,
+		"/stacks/{name}":            stackPage,
+		"/stacks/{name}/history":    stackHistoryPage,
+		"/releases":                 releasesPage,
+		"/releases/{name}":          releasePage,
+		"/releases/{name}/history":  releaseHistoryPage,
+		"/services":                 servicesPage,
+		"/services/{name}":          servicePage,
+		"/services/{name}/history":  serviceHistoryPage,
+		"/services/{name}/logs":     logsPage,
+		"/services/{name}/failures": serviceFailuresPage,
+		"/stacks/{name}/definition": stackDefinitionPage,
+		"/failures":                 failuresPage,
+		"/tasks/{name}":             taskPage,
+		"/tasks/{name}/terminal":    terminalPage,
+		"/nodes":                    nodesPage,
+		"/nodes/{name}":             nodePage,
+		"/volumes":                  volumesPage,
+		"/volumes/{name}":           volumePage,
+		"/jobs":                     jobsPage,
+		"/networks":                 networksPage,
+		"/routes":                   routesPage,
+		"/events":                   eventsPage,
+		"/audit":                    auditPage,
+		"/":                         unknownPage,
 	} {
 		p.mux.Handle("GET "+pattern, p.page(load))
 	}
@@ -87,6 +91,9 @@ func (p *Pages) addFragments() {
 	p.mux.Handle("GET /services/{name}/requests", fragment(p, "requests", loadServiceRequests))
 	p.mux.Handle("GET /stacks/{name}/requests", fragment(p, "requests", loadStackRequests))
 	p.mux.Handle("GET /services/{name}/chart", p.chart(loadServiceChart))
+	p.mux.Handle("GET /nodes/{name}/host", fragment(p, "host", loadHost))
+	p.mux.Handle("GET /nodes/{name}/drain-effects", fragment(p, "drain-effects", loadDrainEffects))
+	p.mux.Handle("GET /repositories", fragment(p, "repositories", loadRepositories))
 	p.mux.Handle("GET /nodes/{name}/chart", p.chart(loadNodeChart))
 }
 

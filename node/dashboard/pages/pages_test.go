@@ -36,7 +36,7 @@ func TestHostileTextStaysText(t *testing.T) {
 		"/", "/stacks", "/stacks/" + name, "/stacks/" + name + "/history", "/releases", "/releases/" + name, "/releases/" + name + "/history",
 		"/services", "/services?q=" + url.QueryEscape(hostile), "/services/web", "/services/web/logs", "/services/web/history",
 		"/services/web/diff?from=1&to=2", "/nodes", "/nodes/n1", "/volumes", "/volumes/v1", "/networks",
-		"/routes", "/audit", "/health", "/why/t2",
+		"/routes", "/audit", "/health", "/why/t2", "/failures", "/services/web/failures", "/tasks/t2", "/tasks/reaped",
 	} {
 		got := c.poll(path, "").expect(http.StatusOK, "&lt;xss").without("<xss", "ZgotmplZ")
 		if found := inline.FindString(got.Body.String() + c.get(path).without("<xss").Body.String()); found != "" {
@@ -51,6 +51,7 @@ func TestHostileTextStaysText(t *testing.T) {
 func TestLinksResolve(t *testing.T) {
 	c := newShop(t, "shop/eu?#1")
 	respond(c, "/shoal/v1/usage/services", []usage.ServiceUsage{})
+	respond(c, "/shoal/v1/usage/nodes", []usage.NodeUsage{})
 	respond(c, api.StatusPath, []api.Finding{})
 	links := regexp.MustCompile(`(?:href|hx-get| src)="(/[^"]*)"`)
 	seen := map[string]bool{"/": true, "/usage": true}

@@ -99,7 +99,7 @@ func serviceHeading(r request, s overview.Service, template string, data any) pa
 		parents = []link{{Text: "Stacks", URL: "/stacks"}, {Text: s.Stack, URL: objectPath("stacks", s.Stack)}}
 	}
 	return page{
-		Title: s.Name, Parents: parents, Badge: serviceBadge(s), Tabs: tabs(r, objectPath("services", s.Name), "Logs", "History"),
+		Title: s.Name, Parents: parents, Badge: serviceBadge(s), Tabs: tabs(r, objectPath("services", s.Name), "Logs", "Failures", "History"),
 		Template: template, Data: data,
 	}
 }

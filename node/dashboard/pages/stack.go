@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"shoal/api/overview"
+	"shoal/api/specdiff"
 	"shoal/api/stackspec"
 )
 
@@ -62,6 +63,33 @@ func stackPage(ctx context.Context, r request) (page, error) {
 func stackHeading(r request, s stackspec.Stack, template string, data any) page {
 	return page{
 		Title: s.Name, Parents: []link{{Text: "Stacks", URL: "/stacks"}}, Badge: badgeOf(string(s.Phase)),
-		Tabs: tabs(r, objectPath("stacks", s.Name), "History"), Template: template, Data: data,
+		Tabs: tabs(r, objectPath("stacks", s.Name), "Definition", "History"), Template: template, Data: data,
 	}
+}
+
+type definitionData struct {
+	Revision uint64
+	Objects  []specdiff.Change
+}
+
+// stackDefinitionPage is not polled, because reading a release's values is audited.
+func stackDefinitionPage(ctx context.Context, r request) (page, error) {
+	stack, err := r.Client.InspectStack(ctx, r.name())
+	if err != nil {
+		return page{}, err
+	}
+	revisions, err := r.Client.StackRevisions(ctx, stack.Name)
+	if err != nil {
+		return page{}, err
+	}
+	masker, err := stackMasker(ctx, r, stack.Name)
+	var data definitionData
+	for _, rev := range revisions {
+		if rev.Current {
+			data = definitionData{rev.Number, masker.DescribeStack(rev.Spec)}
+		}
+	}
+	pg := stackHeading(r, stack, "definition", data)
+	pg.Fixed = true
+	return pg, err
 }

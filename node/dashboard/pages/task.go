@@ -9,8 +9,9 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/failure"
 	"shoal/api/overview"
-	"shoal/api/stackspec"
+	"shoal/api/specdiff"
 	"shoal/internal/shellword"
 )
 
@@ -53,25 +54,90 @@ type terminalData struct {
 	Command, Shell string
 }
 
+// loadTask returns the requested task, its service, and the heading of their pages.
+func loadTask(ctx context.Context, r request) (task swarm.Task, service overview.Service, heading page, err error) {
+	task, _, err = r.Client.TaskInspectWithRaw(ctx, url.PathEscape(r.name())) // Docker's client does not escape the ID
+	if err != nil {
+		return task, service, heading, err
+	}
+	o, err := r.Client.Overview(ctx, overview.Query{Service: task.ServiceID})
+	if err != nil {
+		return task, service, heading, err
+	}
+	service = o.Services[0]
+	heading.Title = taskName(overview.Task{Service: service.Name, Slot: task.Slot, Node: task.NodeID})
+	heading.Parents = []link{{Text: "Services", URL: "/services"}, {Text: service.Name, URL: objectPath("services", service.Name)}}
+	return task, service, heading, nil
+}
+
 func terminalPage(ctx context.Context, r request) (page, error) {
-	// Docker's client does not escape the ID.
-	task, _, err := r.Client.TaskInspectWithRaw(ctx, url.PathEscape(r.name()))
+	task, service, pg, err := loadTask(ctx, r)
 	if err != nil {
 		return page{}, err
 	}
-	service, _, err := r.Client.InspectService(ctx, task.ServiceID, swarm.ServiceInspectOptions{})
-	if err != nil {
-		return page{}, err
-	}
-	if !r.Identity.CanDeploy(service.Spec.Labels[stackspec.Label]) {
+	if !r.Identity.CanDeploy(service.Stack) {
 		return page{}, errdefs.ErrPermissionDenied.WithMessage("a terminal requires the deployer or admin role for this service")
 	}
-	name := taskName(overview.Task{Service: service.Spec.Name, Slot: task.Slot, Node: task.NodeID})
-	return page{
-		Title: name, Parents: []link{{Text: "Services", URL: "/services"}, {Text: service.Spec.Name, URL: objectPath("services", service.Spec.Name)}},
-		Template: "terminal", Script: "terminal", Fixed: true,
-		Data: terminalData{
-			Stream: objectPath("stream/terminal", task.ID), Command: command("exec", "-it", shortID(task.ID)), Shell: shellword.Join(DefaultShell()),
-		},
-	}, nil
+	pg.Template, pg.Script, pg.Fixed = "terminal", "terminal", true
+	pg.Data = terminalData{
+		Stream: objectPath("stream/terminal", task.ID), Command: command("exec", "-it", shortID(task.ID)), Shell: shellword.Join(DefaultShell()),
+	}
+	return pg, nil
+}
+
+type taskData struct {
+	WhyID    string
+	Failures []failure.Failure
+	Facts    []fact
+	Logs     *logsData
+}
+
+// taskPage also shows a task that was removed, as long as the history has its failure.
+func taskPage(ctx context.Context, r request) (page, error) {
+	history, _ := r.Client.Failures(ctx, failure.Query{Task: r.name(), Limit: maxRecent, Logs: true}) // there is none before finalization
+	data := taskData{Failures: history.Failures}
+	task, service, pg, err := loadTask(ctx, r)
+	if errdefs.IsNotFound(err) && len(data.Failures) > 0 {
+		return page{
+			Title: data.Failures[0].Task, Parents: []link{{Text: "Failures", URL: "/failures"}}, Badge: badge{"removed", neutral},
+			Template: "task", Data: data,
+		}, nil
+	}
+	if err != nil {
+		return page{}, err
+	}
+	summary := summarizeTask(ctx, r, task)
+	pg.Badge, data.Facts = taskBadge(summary), taskFacts(task, summary.Node)
+	data.Logs = &logsData{objectPath("stream/logs", service.ID, task.ID), command("service", "logs", "--follow", task.ID)}
+	if pg.Badge.NeedsAttention() {
+		data.WhyID = task.ID
+	}
+	if summary.State == swarm.TaskStateRunning && !summary.NodeDown && r.Identity.CanDeploy(service.Stack) {
+		pg.Actions = []action{{ID: "terminal", Label: "Terminal", URL: objectPath("tasks", task.ID, "terminal"), Link: true}}
+	}
+	pg.Template, pg.Script, pg.Data = "task", "logs", data
+	return pg, nil
+}
+
+func summarizeTask(ctx context.Context, r request, t swarm.Task) overview.Task {
+	summary := overview.Task{State: t.Status.State, DesiredState: t.DesiredState, Err: t.Status.Err, Node: t.NodeID}
+	if t.NodeID == "" {
+		return summary
+	}
+	node, err := r.Client.InspectNode(ctx, t.NodeID)
+	if err == nil { // a removed node is shown by its ID
+		summary.Node, summary.NodeDown = node.Description.Hostname, node.Status.State == swarm.NodeStateDown
+	}
+	return summary
+}
+
+func taskFacts(t swarm.Task, node string) []fact {
+	var facts factList
+	facts.add("ID", t.ID)
+	facts.add("Node", node)
+	facts.add("Image", specdiff.Image(cmp.Or(t.Spec.ContainerSpec, &swarm.ContainerSpec{}).Image))
+	facts.add("Container", shortID(cmp.Or(t.Status.ContainerStatus, &swarm.ContainerStatus{}).ContainerID))
+	facts.add("Created", timestamp(t.CreatedAt))
+	facts.add("Error", t.Status.Err)
+	return facts
 }

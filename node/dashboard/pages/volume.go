@@ -89,6 +89,12 @@ func volumeFacts(v volumespec.Volume) []fact {
 	facts.add("Class", v.Class)
 	facts.add("Services", v.Services...)
 	facts.add("Standby copy", v.StandbyNode)
+	if v.FailoverReady {
+		facts.add("Failover", "automatic")
+	}
+	if r := v.LastFailover; r != nil {
+		facts.add("Last failover", sentence(r.String()))
+	}
 	return facts
 }
 
@@ -111,4 +117,8 @@ func snapshotVolume(ctx context.Context, r request) (outcome, error) {
 	name := r.FormValue("snapshot")
 	_, err := r.Client.CreateSnapshot(ctx, r.name(), volumespec.CreateSnapshot{Name: name})
 	return outcome{Message: "Taking snapshot " + name + "."}, err
+}
+
+func loadRepositories(ctx context.Context, r request) ([]volumespec.RepositoryStatus, error) {
+	return r.Client.ListRepositories(ctx)
 }

@@ -15,6 +15,9 @@ function openDialog(id) {
   const input = form?.querySelector("input");
   form?.reset();
   if (input) mirror(input);
+  const preview = dialog.querySelector(".preview");
+  preview?.replaceChildren("Loading…");
+  preview?.dispatchEvent(new Event("preview"));
   dialog.showModal();
   input?.select();
 }
@@ -22,7 +25,7 @@ function openDialog(id) {
 // mirror completes the equivalent command with the value of a field.
 function mirror(input) {
   const quoted = /^[\w@%+=:,./-]*$/.test(input.value) ? input.value : `'${input.value.replaceAll("'", "'\\''")}'`;
-  input.form.querySelector("[data-mirror]").textContent = quoted;
+  input.form.querySelector("[data-mirror]").textContent = input.type === "checkbox" && !input.checked ? "" : quoted;
 }
 
 function switchTheme() {
@@ -122,6 +125,3 @@ document.addEventListener("keydown", (event) => {
     search?.focus();
   }
 });
-
-// On a narrow screen, the navigation scrolls sideways.
-document.querySelector(".sidebar [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" });

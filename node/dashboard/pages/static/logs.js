@@ -3,6 +3,7 @@
 const MAX_LINES = 5000;
 const RETRY_MS = 2000;
 const BATCH_MS = 50;
+const TIME_FORMAT = new Intl.DateTimeFormat([], { dateStyle: "short", timeStyle: "medium", hourCycle: "h23" });
 // CSI sequences such as colors, and OSC sequences such as window titles, which end with BEL or ST.
 const ESCAPE_SEQUENCE = /\x1b\[[0-?]*[ -/]*[@-~]|\x1b\][^\x07\x1b]*(?:\x07|\x1b\\)/g;
 
@@ -33,8 +34,11 @@ function createRow(entry) {
   const row = Object.assign(document.createElement("div"), { className: entry.stream === "stderr" ? "stderr" : "" });
   const time = new Date(entry.time);
   row.append(
-    span("log-time", isNaN(time) ? "" : time.toLocaleTimeString([], { hourCycle: "h23" })),
+    span("log-time", isNaN(time) ? "" : TIME_FORMAT.format(time)),
     span("log-task", entry.task),
+    Object.assign(document.createElement("a"), {
+      className: "log-time", textContent: entry.taskID.slice(0, 6), href: `/tasks/${encodeURIComponent(entry.taskID)}`,
+    }),
     span("log-text", entry.text.replace(ESCAPE_SEQUENCE, "")),
   );
   row.dataset.time = time.getTime();
@@ -82,6 +86,10 @@ function connect() {
     if (pending.push(JSON.parse(event.data)) === 1) setTimeout(flush, BATCH_MS);
   };
   source.addEventListener("failure", (event) => Object.assign(failure, { textContent: event.data, role: "alert", hidden: false }));
+  source.addEventListener("end", () => {
+    source.close();
+    setState("ended", "neutral");
+  });
   source.onerror = interrupted;
 }
 
