@@ -40,6 +40,13 @@ wait`
 func newDatabaseSite(t testing.TB, managers int, files ...string) *database {
 	t.Helper()
 	d := &database{Ledger: harness.Ledger{Site: harness.FormSite(t, 3, managers)}, files: append([]string{"compose.yaml"}, files...)}
+	d.prepareHosts(t)
+	return d
+}
+
+// prepareHosts loads the image, and starts the clients' container.
+func (d *database) prepareHosts(t testing.TB) {
+	t.Helper()
 	image := debian.PostgreSQL()
 	image.Name, image.Programs = "pgbench", append(image.Programs, "usr/lib/postgresql/*/bin/pgbench")
 	harness.Available(t, d.LoadDebianImages(t.Context(), image))
@@ -48,17 +55,21 @@ func newDatabaseSite(t testing.TB, managers int, files ...string) *database {
 		"-e", "DB=host="+d.Host(1).Addr+" user=postgres connect_timeout=2 tcp_user_timeout=5000 keepalives_idle=2 keepalives_interval=1",
 		dbImage, "sleep", "1d")
 	harness.Must(t, err)
-	return d
 }
 
 // newDatabase deploys the stack with more compose files, and puts it under load.
 func newDatabase(t testing.TB, managers int, files ...string) *database {
 	t.Helper()
 	d := newDatabaseSite(t, managers, files...)
+	d.start(t)
+	return d
+}
+
+func (d *database) start(t testing.TB) {
+	t.Helper()
 	d.deploy(t)
 	d.Eventually(t, `pgbench -q -i "$DB" && psql -d "$DB" -c 'create table if not exists ledger (id uuid primary key)' && touch /tmp/acked`)
 	d.startLoad(t)
-	return d
 }
 
 func (d *database) deploy(t testing.TB, env ...string) {

@@ -1,0 +1,4 @@
+volumes:
+  data:
+    x-claim:
+      backup: {to: offsite, schedule: "@yearly", keep: 2}
