@@ -361,3 +361,19 @@ groups:
           summary: 'The ingress proxy on {{ $labels.instance }} does not serve all routes'
           description: 'Run `shoal route ls` to see the cause.'
           runbook: ingress.md#the-proxy
+      - alert: ShoalBackupProblem
+        expr: shoal_volume_backup_problem > 0
+        for: 5m
+        labels: {severity: warn}
+        annotations:
+          summary: 'The backup of {{ $labels.object }} has a problem: {{ $labels.kind }}'
+          description: 'Run `shoal volume repository ls` to see the error.'
+          runbook: backups.md#monitoring
+      - alert: ShoalVolumeCannotFailOver
+        expr: shoal_volume_failover_blocked > 0
+        for: 5m
+        labels: {severity: warn}
+        annotations:
+          summary: 'Volume {{ $labels.volume }} would not fail over if its node were lost'
+          description: 'Run `shoal volume ls` to see the cause.'
+          runbook: failover.md#when-there-is-no-failover

@@ -4273,6 +4273,22 @@ components:
           format: int64
           type: integer
       type: object
+    volumespec.FailoverRecord:
+      properties:
+        At:
+          format: date-time
+          type: string
+        From:
+          type: string
+        LostFrom:
+          format: date-time
+          type: string
+        LostTo:
+          format: date-time
+          type: string
+        To:
+          type: string
+      type: object
     volumespec.ListBackups:
       properties:
         Node:
@@ -4577,11 +4593,15 @@ components:
         DeleteAt:
           format: date-time
           type: string
+        FailoverReady:
+          type: boolean
         ID:
           type: string
         IdleSince:
           format: date-time
           type: string
+        LastFailover:
+          $ref: '#/components/schemas/volumespec.FailoverRecord'
         Location:
           $ref: '#/components/schemas/volumespec.Location'
         Message:

@@ -56,6 +56,7 @@ func absent() map[string][]string {
 		"shoal_autoscaler_shortfall_replicas": {"service"}, "shoal_autoscaler_signal_failing": {"service"},
 		"shoal_job_last_run_failed": {"service"},
 		"shoal_ingress_up":          {"instance"}, "shoal_ingress_problems": {"instance"},
+		"shoal_volume_backup_problem": {"object", "kind"}, "shoal_volume_failover_blocked": {"volume"},
 		"shoal_volume_used_bytes": {"volume", "node"}, "shoal_volume_size_bytes": {"volume", "node"},
 		"shoal_volume_copy_age_seconds": {"volume", "type"}, "shoal_volume_copy_interval_seconds": {"volume", "type"},
 	}

@@ -40,9 +40,9 @@ type tables struct {
 	issuers      *table[*Issuer]
 
 	backupRepositories *table[*BackupRepository]
-	failures      *table[*Failure]
-	failureCounts *table[*FailureCount]
-	destinations  *table[*Destination]
+	failures           *table[*Failure]
+	failureCounts      *table[*FailureCount]
+	destinations       *table[*Destination]
 
 	released     releasedVIPs
 	hostNetworks *hostNetworks

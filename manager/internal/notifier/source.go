@@ -16,7 +16,10 @@ import (
 type source func(v *state.View, now time.Time) []condition
 
 func sources() []source {
-	return []source{nodeConditions, serviceConditions, deployConditions, certificateConditions, rootConditions, volumeConditions}
+	return []source{
+		nodeConditions, serviceConditions, deployConditions, certificateConditions, rootConditions,
+		volumeConditions, backupConditions, failoverConditions,
+	}
 }
 
 // condition is something that is wrong at the moment. kind, name and summary are required.
