@@ -7,6 +7,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"shoal/api/converge"
 	"shoal/manager/controller"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
@@ -83,8 +84,14 @@ func (m *Metrics) collectService(out chan<- prometheus.Metric, v *state.View, s 
 	if m.replicas[s.ID] == nil {
 		m.replicas[s.ID] = query.ServiceStatus(v, s)
 	}
-	report("service_desired_replicas", prometheus.GaugeValue, float64(m.replicas[s.ID].DesiredTasks))
-	report("service_running_replicas", prometheus.GaugeValue, float64(m.replicas[s.ID].RunningTasks))
+	desired, running := m.replicas[s.ID].DesiredTasks, m.replicas[s.ID].RunningTasks
+	if running < desired && (converge.RunsOnce(&s.Spec) || converge.Periodic(&s.Spec)) {
+		if progress, _ := query.Judge(v, s, time.Now()); progress.Converged { // the others have finished their work
+			desired = running
+		}
+	}
+	report("service_desired_replicas", prometheus.GaugeValue, float64(desired))
+	report("service_running_replicas", prometheus.GaugeValue, float64(running))
 }
 
 func (m *Metrics) invalidate(v *state.View) {
