@@ -195,13 +195,7 @@ func (a *API) Routes() []Route {
 	add("POST", "/swarm/update", withBody(a.updateSwarm))
 	add("GET", "/swarm/unlockkey", a.withView(a.unlockKey))
 
-	add("GET", "/nodes", a.withView(a.listNodes))
-	add("GET", "/nodes/{id}", inspector(a, query.FindNode, a.nodeDetail))
-	add("DELETE", "/nodes/{id}", a.removeNode)
-	add("POST", "/nodes/{id}/update", withBody(a.updateNode))
-	add("POST", "/shoal/v1/nodes/{id}/taints", withBody(a.taintNode))
-	add("GET", "/shoal/v1/nodes/{id}/maintenance", inspector(a, query.FindNode, a.maintenance))
-	add("POST", "/shoal/v1/nodes/{id}/maintenance", a.changer(control.PlanMaintenance))
+	a.addNodeRoutes(add)
 
 	add("GET", "/services", a.withView(a.listServices))
 	add("POST", "/services/create", withBody(a.createService))

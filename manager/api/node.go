@@ -117,3 +117,13 @@ func (a *API) removeNode(w http.ResponseWriter, r *http.Request) error {
 func (a *API) maintenance(v *state.View, n *state.Node) api.Maintenance {
 	return query.Maintenance(v, n, a.config.Peers())
 }
+
+func (a *API) addNodeRoutes(add func(method, pattern string, h handler)) {
+	add("GET", "/nodes", a.withView(a.listNodes))
+	add("GET", "/nodes/{id}", inspector(a, query.FindNode, a.nodeDetail))
+	add("DELETE", "/nodes/{id}", a.removeNode)
+	add("POST", "/nodes/{id}/update", withBody(a.updateNode))
+	add("POST", "/shoal/v1/nodes/{id}/taints", withBody(a.taintNode))
+	add("GET", "/shoal/v1/nodes/{id}/maintenance", inspector(a, query.FindNode, a.maintenance))
+	add("POST", "/shoal/v1/nodes/{id}/maintenance", a.changer(control.PlanMaintenance))
+}

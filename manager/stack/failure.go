@@ -16,8 +16,8 @@ import (
 // failureLines is how much of a failed task's output is kept.
 const failureLines = 20
 
-// failures holds the output of the task that failed each stack's last deploy. Output can
-// contain secrets, so it stays in the leader's memory, out of the Raft log and backups.
+// failures holds the output of the task that failed each stack's last deploy. It is read before
+// a rollback removes the task, and stays in the leader's memory. The failure history stores a part of it.
 type failures struct {
 	tail    controller.Tail
 	readers sync.WaitGroup
