@@ -52,6 +52,7 @@ func TestDashboard(t *testing.T) {
 		{"watch a rollout", s.watchRollout},
 		{"scale", func() { s.scale(3) }},
 		{"measure live updates", s.measureLiveUpdates},
+		{"preview actions", s.previewActions},
 		{"read logs", s.readLogs},
 		{"use the terminal", s.useTerminal},
 		{"be refused as a viewer", s.beRefused},
@@ -94,7 +95,7 @@ func (s *scenario) logInAfterATypo() {
 func (s *scenario) visitPages() {
 	for _, path := range []string{
 		"/stacks", "/releases", "/services", servicePath + "/history", "/nodes", "/nodes/" + s.manager.Name,
-		"/volumes", "/jobs", "/networks", "/events", "/audit",
+		"/volumes", "/jobs", "/networks", "/events", "/failures", "/audit",
 	} {
 		s.open(path)
 		s.awaitText("#heading h1", ".")
@@ -149,10 +150,30 @@ func (s *scenario) measureLiveUpdates() {
 
 func (s *scenario) readLogs() {
 	s.open(servicePath + "/logs")
-	s.awaitText("#log-lines", `web\.3\s*`+regexp.QuoteMeta(markup))
+	s.awaitText("#log-lines", `web\.3\s*\w{6}\s*`+regexp.QuoteMeta(markup))
 	s.shoal("exec", "web.1", "sh", "-c", "echo a new line >/proc/1/fd/2")
-	s.awaitText("#log-lines .stderr", `web\.1\s*a new line`)
+	s.awaitText("#log-lines .stderr", `web\.1\s*\w{6}\s*a new line`)
 	s.awaitCount("#injected", 0)
+
+	s.focus("#log-lines .stderr a")
+	s.enter("")
+	s.awaitText("#heading h1", `web\.1`)
+	s.awaitText("#log-lines", "a new line")
+	s.awaitCount("#log-lines > div", 2)
+}
+
+func (s *scenario) previewActions() {
+	s.open(servicePath + "/history?revision=2")
+	s.focus("#open-rollback")
+	s.enter("")
+	s.awaitText("#rollback .preview", "READY=/tmp/other")
+
+	s.open("/nodes/" + s.manager.Name)
+	s.awaitText("#host", "(?s)Memory.*Disk")
+	s.focus("#open-drain")
+	s.enter("")
+	s.awaitText("#drain .preview", "(?i)tasks")
+	s.await("--with-data$", `() => { document.querySelector("#drain input").click(); return document.querySelector("#drain code").innerText }`)
 }
 
 // useTerminal opens a task on another node than the dashboard's, where there is one.
