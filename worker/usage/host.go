@@ -27,7 +27,8 @@ func Disks(dirs ...string) (disks []usage.Disk) {
 		}
 		seen[file.Dev] = true
 		size := func(blocks uint64) int64 { return int64(blocks) * int64(space.Frsize) } //nolint:gosec,unconvert // below 8 EiB
-		disks = append(disks, usage.Disk{Path: dir, Total: size(space.Blocks), Free: size(space.Bavail)})
+		reserved := space.Bfree - space.Bavail                                           // neither used nor free, as in the percentage of df
+		disks = append(disks, usage.Disk{Path: dir, Total: size(space.Blocks - reserved), Free: size(space.Bavail)})
 	}
 	return disks
 }
