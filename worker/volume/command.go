@@ -70,6 +70,8 @@ func (c *command) run(inherited ...*os.File) error {
 		f.Close()
 	}
 	if err == nil {
+		// A transfer can be repeated, so the kernel should kill it before any task. It has inherited the daemon's low score.
+		_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", c.Process.Pid), []byte("1000"), 0) // it may have exited
 		err = c.Wait()
 	}
 	switch {
