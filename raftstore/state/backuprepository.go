@@ -34,6 +34,8 @@ type BackupRecord struct {
 	// URL and Timetable are the settings that the status is about.
 	URL       string `json:",omitempty"`
 	Timetable string `json:",omitempty"`
+	// DamagedID is the backup that last failed a verification. It outlasts a rebuild.
+	DamagedID string `json:",omitempty"`
 }
 
 // Retention is the state of the removal of old backups.

@@ -9,11 +9,11 @@ import (
 	"shoal/api/notify"
 )
 
-// The kind of Destination, and the feature level that introduced it.
-const (
-	KindDestination   Kind = "destination"
-	LevelDestinations      = 3
-)
+// KindDestination is the kind of Destination.
+const KindDestination Kind = "destination"
+
+// LevelDestinations is the feature level from which destinations are stored.
+const LevelDestinations = 3
 
 // Destination receives notifications.
 type Destination struct {

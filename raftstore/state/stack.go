@@ -9,6 +9,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/stackspec"
+	"shoal/api/volumespec"
 )
 
 // KindStack is the kind of Stack.
@@ -34,6 +35,8 @@ type Stack struct {
 	// apart: others go when their tasks have ended.
 	Stopping []string `json:",omitempty"`
 	Waits    string   `json:",omitempty"` // what keeps the rest from going; "": nothing
+	// Protected are the earlier specs of the claims from which this deploy has removed a protection.
+	Protected []volumespec.Claim `json:",omitempty" level:"3"`
 }
 
 // Kind implements Object.

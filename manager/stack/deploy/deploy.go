@@ -31,6 +31,9 @@ func (p *StackPlan) deploy(v *state.View, next *state.Stack) (*StackPlan, error)
 	if err := p.run(v); err != nil {
 		return nil, err
 	}
+	if p.back == nil {
+		next.Protected = slices.Concat(unconfirmed(old), p.protected)
+	}
 	p.Out.Warnings = slices.Compact(slices.Sorted(slices.Values(p.Out.Warnings)))
 	if old != nil && !old.Going() && !p.Out.Changed && (p.back == nil || p.alreadyRestored(old)) {
 		p.followAgain(v, old, next)

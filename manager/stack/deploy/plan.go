@@ -12,6 +12,7 @@ import (
 	"shoal/api"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
+	"shoal/api/volumespec"
 	"shoal/internal/apierr"
 	"shoal/internal/pin"
 	"shoal/manager/allocator"
@@ -46,6 +47,8 @@ type StackPlan struct {
 	Changes []state.Change
 	faults  apierr.List
 	Out     stackspec.Plan
+
+	protected []volumespec.Claim // see state.Stack
 }
 
 func (p *StackPlan) view() *state.View { return p.draft.View() }

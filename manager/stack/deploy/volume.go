@@ -15,7 +15,7 @@ import (
 	"shoal/raftstore/state"
 )
 
-// undelete takes the volumes that a rollback needs out of the trash.
+// undelete takes the volumes that a rollback needs out of the trash, and restores their protections.
 func (p *StackPlan) undelete() error {
 	if p.back == nil && !p.ranBefore {
 		return nil
@@ -33,7 +33,7 @@ func (p *StackPlan) undelete() error {
 			p.Out.Warnings = append(p.Out.Warnings, warning)
 		}
 	}
-	return nil
+	return p.restoreProtections()
 }
 
 // emptyVolumes lists the volumes that are new in after, a preview of the deploy's result,
@@ -73,9 +73,14 @@ func (p *StackPlan) claim(spec volumespec.Claim) (action string, err error) {
 		p.Out.Warnings = append(p.Out.Warnings, fmt.Sprintf("volume %s cannot shrink and stays at %s", spec.Name, units.BytesSize(float64(spec.Size))))
 	}
 	changes, err := control.PlanClaimUpdate(p.view(), old, spec)
+	if err != nil && p.ranBefore { // such as a repository that was removed since
+		p.Out.Warnings = append(p.Out.Warnings, fmt.Sprintf("volume %s keeps its current settings: %v", spec.Name, err))
+		return stackspec.Keep, nil
+	}
 	if err != nil || len(changes) == 0 {
 		return stackspec.Keep, err
 	}
+	p.noteProtections(old.Spec, spec)
 	return stackspec.Update, p.put(changes...)
 }
 
