@@ -3,12 +3,9 @@ package volumerpc
 import (
 	"context"
 	"net/http"
-	"strings"
 	"time"
-	"unicode"
 
 	"shoal/api/volumespec"
-	"shoal/internal/apierr"
 )
 
 // MaxStateBytes limits the compressed state of a cluster in a repository.
@@ -92,21 +89,6 @@ type CheckRequest struct {
 	User     string `json:",omitempty"`
 	Memory   int64  `json:",omitempty"`
 	NanoCPUs int64  `json:",omitempty"`
-}
-
-// ParseEnv reads Repository.Env from text. An error names the source, and does not quote the text.
-func ParseEnv(text, source string) (env []string, _ error) {
-	for i, line := range strings.Split(text, "\n") {
-		line = strings.TrimSpace(line)
-		if line == "" || line[0] == '#' {
-			continue
-		}
-		if name, _, ok := strings.Cut(line, "="); !ok || name == "" || strings.ContainsFunc(name, unicode.IsSpace) {
-			return nil, apierr.Invalid("line %d of %s is not NAME=VALUE", i+1, source)
-		}
-		env = append(env, line)
-	}
-	return env, nil
 }
 
 func archiverMethods(a Archiver) map[string]http.HandlerFunc {

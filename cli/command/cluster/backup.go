@@ -10,6 +10,7 @@ import (
 
 	"shoal/api/client"
 	"shoal/cli/command"
+	"shoal/cli/internal/localfile"
 )
 
 // BackupCommand returns `shoal backup`.
@@ -117,6 +118,7 @@ func runRestore(ctx context.Context, s *command.Shell, path, keyFile string, d d
 	if err != nil {
 		return err
 	}
+	key = localfile.ToUTF8(key)
 	in := s.In
 	if path != "-" {
 		file, err := os.Open(path)

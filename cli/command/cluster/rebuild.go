@@ -10,6 +10,7 @@ import (
 	"shoal/api/client"
 	"shoal/api/volumespec"
 	"shoal/cli/command"
+	"shoal/cli/internal/localfile"
 	"shoal/cli/progress"
 )
 
@@ -41,6 +42,7 @@ func (r *rebuildFlags) run(ctx context.Context, s *command.Shell, keyFile string
 	if err != nil {
 		return err
 	}
+	request.Key = string(localfile.ToUTF8([]byte(request.Key))) // the password must stay as its secret had it
 	if err := ensureDaemon(ctx, s, d, f); err != nil {
 		return err
 	}
