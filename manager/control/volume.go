@@ -101,6 +101,7 @@ func PlanVolumeUndelete(v *state.View, ref, as, claimID string) ([]state.Change,
 			return nil, apierr.Conflict("volume %s cannot be renamed until node %s has set it aside", p.Name, binding.Hostname(v, p))
 		}
 		next.Name, next.Slots, next.Replica, next.Claimed = as, nil, "", false
+		next.BackupAt, next.Backups = time.Time{}, state.BackupRecord{} // its backups have the old name
 		next.Location.EngineName = binding.NewLocation(p.Location.ID, as, "", p.Location.Storage, 0).EngineName
 	}
 	if lost := lostVolumeFor(v, &next); lost != nil {

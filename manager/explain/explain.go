@@ -167,7 +167,7 @@ func surveyTasks(v *state.View, s *state.Service, why *finding) (wanted int, wor
 		}
 		wanted++
 		counts[t.Status.State]++
-		if !t.Status.Available() && (worst == nil || trouble(t) > trouble(worst)) {
+		if (!t.Status.Available() || v.HasLease(t) && v.NodeGone(t.NodeID)) && (worst == nil || trouble(t) > trouble(worst)) {
 			worst = t
 		}
 	}

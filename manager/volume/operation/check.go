@@ -182,7 +182,7 @@ func stopped(v *state.View, op *state.VolumeOperation) bool {
 			}
 		}
 	}
-	return true
+	return !awaitsLease(v, op)
 }
 
 // started reports whether the new locations are in use, or have been replaced again.
@@ -198,13 +198,14 @@ func started(v *state.View, op *state.VolumeOperation) bool {
 	return runningTasks(v, op) >= op.Running
 }
 
-// longestGrace returns the longest stop grace period among the services of the volumes.
+// longestGrace returns the longest stop grace period among the services of the volumes, or their longest lease.
 func longestGrace(v *state.View, op *state.VolumeOperation) (longest time.Duration) {
 	for _, part := range op.Parts {
 		p := v.PersistentVolume(part.VolumeID)
 		if p == nil {
 			continue
 		}
+		longest = max(longest, query.Deref(v.LeaseOf(p)).Duration)
 		for _, s := range binding.Services(v, p) {
 			if c := s.Spec.TaskTemplate.ContainerSpec; c != nil && c.StopGracePeriod != nil {
 				longest = max(longest, *c.StopGracePeriod)

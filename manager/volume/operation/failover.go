@@ -155,6 +155,14 @@ func (pl *Planner) failOver(p *state.PersistentVolume, suspended bool) error {
 	return err
 }
 
+// awaitsLease reports whether a task may still run on an unreachable node, whose guard will stop it.
+func awaitsLease(v *state.View, op *state.VolumeOperation) bool {
+	return op.Step == stepStop && slices.ContainsFunc(op.Parts, func(part state.VolumePart) bool {
+		p := v.PersistentVolume(part.VolumeID)
+		return v.LeaseOf(p) != nil && !v.Fenced(p) && down(v, p.Location.NodeID)
+	})
+}
+
 // fencedOff reports whether the guard has stopped a task, and the orchestrator has replaced it.
 func fencedOff(v *state.View, t *state.Task, part state.VolumePart) bool {
 	return t.Desired >= taskstate.Shutdown && v.Fenced(v.PersistentVolume(part.VolumeID))

@@ -2,6 +2,7 @@ package operation
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -156,6 +157,37 @@ func TestRenewalsAreNotStored(t *testing.T) {
 		}
 		if grant, changes := planRenewal(w.View(), request); len(grant.Leases) != 2 || len(changes) > 0 {
 			w.t.Errorf("granted %+v with the changes %v", grant, changes)
+		}
+	})
+}
+
+func TestManualPromotionWaitsForTheLease(t *testing.T) {
+	withFailover(t, func(w *world) {
+		w.power("a", false)
+		op := w.start(promote("db"))
+		elapse(33 * time.Second)
+		w.checkOn("a")
+		wantError(w.t, Describe(w.View(), w.View().VolumeOperation(op.ID)).Step, "waiting for the lease")
+		elapse(5 * time.Second)
+		w.checkOn("b")
+	})
+}
+
+func TestStandbyThatIsTurnedOffAndOn(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.addVolume("db")
+		for _, nodeIsUp := range []bool{true, false} {
+			w.enableStandby("db", time.Hour)
+			if standbyCopy(w.View(), w.volume("db").ID, standbyComplete) == nil {
+				w.t.Fatal("the first copy waits for the interval")
+			}
+			w.power("a", nodeIsUp)
+			w.editClaim("db", func(c *volumespec.Claim) { c.Standby = nil })
+			elapse(5 * time.Second)
+		}
+		trash := slices.DeleteFunc(w.trash(), func(p *state.PersistentVolume) bool { return p.Phase != volumespec.Trashed })
+		if len(trash) != 1 || trash[0].Location.NodeID != "b" || !trash[0].DeleteAt.IsZero() {
+			w.t.Errorf("the trash has %+v, want only the copy of the unreachable volume", trash)
 		}
 	})
 }

@@ -135,6 +135,8 @@ func describeStep(v *state.View, op *state.VolumeOperation) string {
 		return "done"
 	case op.Drain != nil:
 		return "moving the volumes of " + query.HostnameOf(v, op.Drain.NodeID)
+	case awaitsLease(v, op):
+		return "waiting for the lease of the old node to end"
 	case awaitsPrune(v, op):
 		return "waiting for the removal of old backups"
 	case clusterWide(op):

@@ -59,8 +59,17 @@ func planOutcome(v *state.View, op *state.VolumeOperation, now time.Time) (chang
 		finish(&p)
 		changes = append(changes, state.Put(&p))
 	}
-	if r := v.BackupRepository(s.Policy.To); r != nil && (stored || s.Volume == nil) {
-		changes = append(changes, state.Put(repositoryAfter(*r, s, op, now)))
+	for r := range v.BackupRepositories() {
+		next := *r
+		if r.Spec.Name == s.Policy.To && (stored || s.Volume == nil) {
+			next = *repositoryAfter(next, s, op, now)
+		}
+		if stored && s.Volume != nil && s.Record.Last.ID == "" && !r.Backups.DueAt.IsZero() {
+			next.Backups.DueAt = now // a rebuild restores only the volumes that the state has
+		}
+		if next != *r {
+			changes = append(changes, state.Put(&next))
+		}
 	}
 	return changes
 }
@@ -73,8 +82,6 @@ func repositoryAfter(r state.BackupRepository, s query.BackupSubject, op *state.
 		r.Retention = state.Retention{PrunedAt: cmp.Or(op.TakenAt, r.Retention.PrunedAt)}
 	case s.Volume == nil:
 		r.Backups = recordOutcome(s, op, now)
-	case s.Record.Last.ID == "" && !r.Backups.DueAt.IsZero():
-		r.Backups.DueAt = now // a rebuild restores only the volumes that the state has
 	}
 	if op.Type == typeBackup && op.Background && op.BackupID != "" {
 		r.Retention.DueAt = cmp.Or(r.Retention.DueAt, now)
@@ -91,7 +98,7 @@ func recordOutcome(s query.BackupSubject, op *state.VolumeOperation, now time.Ti
 	}
 	switch {
 	case op.Type == typeVerify:
-		recordVerification(&r.BackupStatus, op, backup, now)
+		recordVerification(&r, op, backup, now)
 	case backup.ID != "": // with an error if the state was stored, but not all images
 		r.Last, r.Error, r.FailedAt, r.Missed = backup, op.Error, time.Time{}, false
 		if !r.DueAt.After(op.CreatedAt) {
@@ -103,7 +110,7 @@ func recordOutcome(s query.BackupSubject, op *state.VolumeOperation, now time.Ti
 	return r
 }
 
-func recordVerification(r *volumespec.BackupStatus, op *state.VolumeOperation, backup volumespec.Backup, now time.Time) {
+func recordVerification(r *state.BackupRecord, op *state.VolumeOperation, backup volumespec.Backup, now time.Time) {
 	if op.Error == "" && !backup.TakenAt.Before(r.Verified.TakenAt) {
 		r.Verified = backup
 	}
@@ -114,6 +121,9 @@ func recordVerification(r *volumespec.BackupStatus, op *state.VolumeOperation, b
 		return
 	}
 	r.CheckedAt = now
+	if op.Damaged {
+		r.DamagedID = backup.ID
+	}
 	if op.Error == "" || op.Damaged || !r.Damaged { // only a success ends the report of damage
 		r.VerifyError, r.Damaged = op.Error, op.Damaged
 	}

@@ -137,7 +137,7 @@ func newestCopy(v *state.View, volumeID, kind string) *state.VolumeSnapshot {
 // nextRun aligns runs to multiples of the interval, so that they do not drift. It uses the
 // times of records, because a node's clock may differ from the leader's.
 func (pl *Planner) nextRun(p *state.PersistentVolume, kind string, every time.Duration) (next time.Time) {
-	if s := newestCopy(pl.v, p.ID, kind); s != nil && (kind != typeStandby || s.Location.NodeID != p.Location.NodeID) {
+	if s := newestCopy(pl.v, p.ID, kind); s != nil && (kind != typeStandby || protects(pl.v, s, p)) {
 		next = s.CreatedAt.Truncate(every).Add(every)
 	}
 	// Runs on earlier data do not count, so a promoted volume gets a new standby copy at once.
@@ -145,6 +145,9 @@ func (pl *Planner) nextRun(p *state.PersistentVolume, kind string, every time.Du
 	for op := range pl.v.OperationsOfVolume(p.ID) {
 		if !op.Background || op.Type != kind || !op.Done || !slices.ContainsFunc(op.Parts, current) {
 			continue
+		}
+		if kind == typeStandby && op.Error == "" && newestCopy(pl.v, p.ID, kind) == nil {
+			continue // the standby was turned off and on
 		}
 		after := op.CreatedAt.Truncate(every).Add(every) // even if its snapshot was removed
 		if op.Error != "" {
@@ -196,6 +199,9 @@ func (pl *Planner) runPolicy(p *state.PersistentVolume, kind string) (refused *s
 // collect discards the copies and the records of background operations that a volume no
 // longer needs. p is nil if the volume is gone. It returns when to try again.
 func (pl *Planner) collect(volumeID string, p *state.PersistentVolume) (due time.Time) {
+	if p != nil && p.Live() && standbyPolicy(pl.v, p) == nil && pl.trashLastCopy(p) {
+		return due
+	}
 	var unwanted []*state.VolumeSnapshot
 	var name string
 	for s := range pl.v.VolumeSnapshots(volumeID) {

@@ -44,9 +44,9 @@ func PlanRebuild(v *state.View) []state.Change {
 	return changes
 }
 
-// restarted keeps what retention needs of a record.
+// restarted keeps what retention and RestoreLost need of a record.
 func restarted(r state.BackupRecord) state.BackupRecord {
-	return state.BackupRecord{Series: r.Series, URL: r.URL, BackupStatus: volumespec.BackupStatus{Verified: r.Verified}}
+	return state.BackupRecord{Series: r.Series, URL: r.URL, DamagedID: r.DamagedID, BackupStatus: volumespec.BackupStatus{Verified: r.Verified}}
 }
 
 // Listing is the result of reading a stored repository.
@@ -113,16 +113,35 @@ func (pl *Planner) RestoreLost(listings []Listing) []*state.VolumeOperation {
 			pl.start(&state.VolumeOperation{Type: typeRestore, Parts: []state.VolumePart{pl.part(p)}, Done: true, Error: err.Error()}, nil)
 		}
 	}
-	if r := imageRepository(pl.v, listings); r != nil {
+	r, stateAt := newestState(pl.v, listings)
+	if r != nil {
 		pl.start(&state.VolumeOperation{Type: typeImages, Repository: r}, nil)
 	}
-	pl.start(&state.VolumeOperation{Type: typeRebuild}, nil)
+	pl.start(&state.VolumeOperation{Type: typeRebuild, Result: unknownVolumes(pl.v, listings, stateAt)}, nil)
 	return pl.planned
 }
 
-// imageRepository returns the repository with the newest backup of the cluster's state, or nil.
-func imageRepository(v *state.View, listings []Listing) (found *volumespec.Repository) {
-	var newest time.Time
+// unknownVolumes warns of the volumes that were created and backed up after the last backup of the state.
+func unknownVolumes(v *state.View, listings []Listing, stateAt time.Time) (warnings string) {
+	known := map[string]bool{}
+	for p := range v.PersistentVolumes("") {
+		known[lookupName(backupName(v, p))] = true
+	}
+	for _, l := range listings {
+		for _, b := range l.backups {
+			name := lookupName(b.Volume)
+			if v.Cluster().Rebuilding && b.Cluster == v.Cluster().ID && b.TakenAt.After(stateAt) && !known[name] {
+				known[name] = true
+				warnings += fmt.Sprintf(`; warning: volume %s is newer than the restored state, `+
+					`run "shoal volume restore %[1]s --repo %s" before you deploy its stack`, name, l.repository.Name)
+			}
+		}
+	}
+	return warnings
+}
+
+// newestState returns the repository with the newest backup of the cluster's state, or nil, and the time of that backup.
+func newestState(v *state.View, listings []Listing) (found *volumespec.Repository, newest time.Time) {
 	for _, l := range listings {
 		for _, b := range l.backups {
 			if b.Volume == volumespec.ClusterState && b.Cluster == v.Cluster().ID && b.TakenAt.After(newest) {
@@ -130,7 +149,7 @@ func imageRepository(v *state.View, listings []Listing) (found *volumespec.Repos
 			}
 		}
 	}
-	return found
+	return found, newest
 }
 
 // newestBackup searches all repositories. That of the volume's schedule must be readable.
@@ -155,6 +174,11 @@ func newestBackup(v *state.View, p *state.PersistentVolume, listings []Listing) 
 func (pl *Planner) restoreLost(p *state.PersistentVolume, b Located) error {
 	if s := standbyCopy(pl.v, p.ID, standbyComplete); s != nil && pl.v.Node(s.Location.NodeID) != nil && s.TakenAt.After(b.TakenAt) {
 		return fmt.Errorf(`its standby copy is newer than its backup; run "shoal volume promote %s"`, pl.ref(p))
+	}
+	if b.ID == p.Backups.DamagedID && b.ID != p.Backups.Verified.ID {
+		return fmt.Errorf(`its newest backup %s failed verification; choose one from "shoal volume backups --repo %s", `+
+			`and run "shoal volume restore %s --repo %[2]s --backup %[4]s"`,
+			b.ID, b.Repository.Name, pl.ref(p), cmp.Or(p.Backups.Verified.ID, "ID"))
 	}
 	node := pl.nodeOfGroup(p)
 	if node == "" {
@@ -197,11 +221,11 @@ func (pl *Planner) nodeOfGroup(p *state.PersistentVolume) string {
 }
 
 // awaitRestores fails if a volume that has a backup is still lost when all restores have ended.
-func (c *Controller) awaitRestores(ctx context.Context) (r volumerpc.Result, _ error) {
+func (c *Controller) awaitRestores(ctx context.Context, warnings string) (r volumerpc.Result, _ error) {
 	restores := func(op *state.VolumeOperation) bool { return op.Type == typeRestore }
 	c.await(ctx, time.Time{}, func(v *state.View) bool { return !slices.ContainsFunc((&Planner{v: v}).inProgress(), restores) })
 	v := c.config.Store.View()
-	r.Note = "backup schedules are active"
+	r.Note = "backup schedules are active" + warnings
 	for p := range v.PersistentVolumes("") {
 		if !isLost(v, p) {
 			continue

@@ -169,16 +169,6 @@ func TestImagesStayWhileAStateUsesThem(t *testing.T) {
 
 func TestRebuildPausesBackupsUntilAllVolumesAreRestored(t *testing.T) {
 	withRepository(t, func(w *world) {
-		restoreLost := func() *state.VolumeOperation {
-			listings, err := w.controller().ReadRepositories(w.t.Context(), &Planner{v: w.View()})
-			if err != nil {
-				w.t.Fatal(err)
-			}
-			return w.wait(w.start(func(pl *Planner) (*state.VolumeOperation, error) {
-				ops := pl.RestoreLost(listings)
-				return ops[len(ops)-1], nil
-			}))
-		}
 		slot := func(p *state.PersistentVolume, _ *volumespec.Claim) { p.Slots = []string{"pg.1"} }
 		w.addVolume("db", hourlyBackups, slot)
 		w.addVolume("wal", hourlyBackups, slot)
@@ -187,7 +177,7 @@ func TestRebuildPausesBackupsUntilAllVolumesAreRestored(t *testing.T) {
 		w.power("a", false)
 		w.Apply(append(PlanRebuild(w.View()), state.Delete(state.KindNode, "a"))...)
 		w.disturb("restore", 0, errdefs.ErrFailedPrecondition)
-		wantError(t, restoreLost().Error, "is still lost")
+		wantError(t, w.restoreLost().Error, "is still lost")
 		elapse(time.Hour)
 		w.wantProblems("repository offsite overdue", "volume db overdue", "volume wal overdue")
 		if last := w.View().BackupRepository("offsite").Backups.Last; last.ID != "" {
@@ -195,7 +185,7 @@ func TestRebuildPausesBackupsUntilAllVolumesAreRestored(t *testing.T) {
 		}
 
 		w.setHook(nil)
-		wantError(t, restoreLost().Result, "schedules are active")
+		wantError(t, w.restoreLost().Result, "schedules are active")
 		elapse(time.Minute)
 		w.checkServing("db", "b")
 		w.checkServing("wal", "b")
@@ -230,5 +220,39 @@ func TestRepositoryRefusals(t *testing.T) {
 			Name: "new", Access: volumespec.SingleNode, Backup: &volumespec.BackupPolicy{To: "other"},
 		})
 		wantError(t, err, "unknown repository")
+	})
+}
+
+func (w *world) restoreLost() *state.VolumeOperation {
+	listings, err := w.controller().ReadRepositories(w.t.Context(), &Planner{v: w.View()})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return w.wait(w.start(func(pl *Planner) (*state.VolumeOperation, error) {
+		ops := pl.RestoreLost(listings)
+		return ops[len(ops)-1], nil
+	}))
+}
+
+func TestRebuildRefusesABackupThatFailedVerification(t *testing.T) {
+	withRepository(t, func(w *world) {
+		w.disturb("restore", 0, errdefs.ErrDataLoss)
+		w.addVolume("db", hourlyBackups)
+		elapse(10 * time.Minute)
+		w.setHook(nil)
+		w.Apply(append(PlanRebuild(w.View()), state.Delete(state.KindNode, "a"))...)
+		wantError(t, w.restoreLost().Error, "is still lost")
+		wantError(t, w.controller().List(w.View()), "failed verification")
+	})
+}
+
+func TestRebuildNamesVolumesThatTheStateLacks(t *testing.T) {
+	withRepository(t, func(w *world) {
+		elapse(time.Minute)
+		w.addVolume("new")
+		w.run(backUp("new", volumespec.Repository{Name: "offsite"}))
+		w.Apply(append(PlanRebuild(w.View()), state.Delete(state.KindPersistentVolume, w.volume("new").ID))...)
+		elapse(time.Minute)
+		wantError(t, w.restoreLost().Result, `"shoal volume restore new --repo offsite"`)
 	})
 }

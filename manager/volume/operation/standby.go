@@ -40,6 +40,11 @@ func standbyPolicy(v *state.View, p *state.PersistentVolume) *volumespec.Standby
 	return nil
 }
 
+// protects reports whether a standby copy can wait for its next refresh. A failover needs one of the current location.
+func protects(v *state.View, s *state.VolumeSnapshot, p *state.PersistentVolume) bool {
+	return s.Location.NodeID != p.Location.NodeID && (v.FailoverOf(p) == nil || s.SourceID == p.Location.ID)
+}
+
 // refresh plans to update the standby copy of a volume. Volumes that share a task and also
 // have a standby are captured at the same instant and kept on the same node.
 func (pl *Planner) refresh(p *state.PersistentVolume) error {
@@ -114,6 +119,16 @@ func recordStandby(v *state.View, op *state.VolumeOperation, part state.VolumePa
 	return append(changes, state.Put(complete), state.Put(record(standbySource, part.Snapshot)))
 }
 
+// trashLastCopy keeps a standby copy that is no longer wanted, if it may be all that is left of the volume.
+func (pl *Planner) trashLastCopy(p *state.PersistentVolume) bool {
+	s := standbyCopy(pl.v, p.ID, standbyComplete)
+	if s == nil || readerOf(pl.v, s) != nil || p.Phase != volumespec.Lost && ready(pl.v.Node(p.Location.NodeID)) {
+		return false
+	}
+	pl.changes = append(pl.changes, binding.TrashStandby(pl.v, p, pl.now)...)
+	return true
+}
+
 // Promote plans to replace a volume with its standby copy. Volumes that share a task with
 // it and have a copy on the same node are promoted too. The volume's node is not needed.
 func (pl *Planner) Promote(ref string) (*state.VolumeOperation, error) {
@@ -122,6 +137,10 @@ func (pl *Planner) Promote(ref string) (*state.VolumeOperation, error) {
 		return nil, err
 	}
 	first := standbyCopy(pl.v, p.ID, standbyComplete)
+	if first == nil && p.Phase == volumespec.Ready && ready(pl.v.Node(p.Location.NodeID)) {
+		return nil, apierr.Conflict("volume %s has no complete standby copy; its own data is available on node %s",
+			pl.ref(p), binding.Hostname(pl.v, p))
+	}
 	if first == nil {
 		return nil, apierr.Conflict("volume %s has no complete standby copy: restore a snapshot or a backup instead", pl.ref(p))
 	}
