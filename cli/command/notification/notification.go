@@ -18,6 +18,7 @@ import (
 	"shoal/api/notify"
 	"shoal/cli/command"
 	"shoal/cli/format"
+	"shoal/cli/internal/localfile"
 )
 
 // Command returns `shoal notify`.
@@ -122,7 +123,7 @@ func readValue(s *command.Shell, path string) (string, error) {
 		in = file
 	}
 	data, err := io.ReadAll(io.LimitReader(in, 64<<10))
-	return strings.TrimRight(string(data), "\r\n"), err
+	return strings.TrimSpace(string(localfile.ToUTF8(data))), err
 }
 
 func list(s *command.Shell) *command.Command {

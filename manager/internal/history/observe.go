@@ -139,6 +139,7 @@ func (o *observer) task(old, t *state.Task) {
 		found.InPlace, found.earlier = true, r.Count-before-1
 	}
 	switch {
+	case query.Deref(o.view.Node(t.NodeID)).Maintenance != "" && !converge.IsJob(&s.Spec): // stopped by the reboot
 	case failed(t):
 		o.container(s, t)
 	case t.Status.State != taskstate.Complete:

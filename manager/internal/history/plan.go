@@ -66,7 +66,7 @@ func plan(v *state.View, found []*observation, now time.Time) (updates []*update
 func count(c *state.FailureCount, o *observation) {
 	c.Last = o.Failure
 	c.Last.Logs = ""
-	switch o.Kind { //nolint:exhaustive // the others are about containers
+	switch o.Kind {
 	case failure.Job:
 		c.Totals.FailedRuns++
 	case failure.Deploy:

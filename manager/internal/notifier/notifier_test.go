@@ -259,6 +259,10 @@ func TestDeploysAndNotices(t *testing.T) {
 		}
 		c.Put(&state.FailureCount{Subject: "stack:shop"})
 		c.want(5*time.Minute, "resolved deploy.failed shop")
+		fail()
+		c.want(5*time.Minute, "firing deploy.failed shop")
+		c.Apply(state.Delete(state.KindStack, "shop"))
+		c.want(3*time.Hour, "resolved deploy.failed shop")
 	})
 }
 

@@ -48,7 +48,8 @@ func jobConditions(v *state.View, s *state.Service, now time.Time) []condition {
 
 func replicaConditions(v *state.View, s *state.Service, now time.Time) (found []condition) {
 	name, key := s.Spec.Name, "service/"+s.ID
-	if summary := query.FailureSummary(v, s, now); summary.Crashing {
+	summary := query.FailureSummary(v, s, now)
+	if summary.Crashing {
 		c := condition{
 			kind: notify.ServiceCrashing, key: key, name: name, summary: "service " + name + " is crashing",
 			cause: summary.Last.Message, fix: "shoal service failures --logs " + name, why: s.ID,
@@ -60,10 +61,14 @@ func replicaConditions(v *state.View, s *state.Service, now time.Time) (found []
 		found = append(found, c)
 	}
 	if isDown(v, s, now) {
-		found = append(found, condition{
+		c := condition{
 			kind: notify.ServiceDown, key: key, name: name, summary: "service " + name + " is down",
 			fix: "shoal why " + name, why: s.ID, grace: downGrace(v, s, now),
-		})
+		}
+		if now.Sub(summary.Last.At) < 2*serviceGrace {
+			c.cause = summary.Last.Message
+		}
+		found = append(found, c)
 	}
 	return found
 }

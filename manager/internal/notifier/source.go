@@ -76,7 +76,7 @@ func nodeConditions(v *state.View, _ time.Time) (found []condition) {
 }
 
 // deployConditions reads the failure history, because a rollback may remove all other traces.
-func deployConditions(v *state.View, _ time.Time) (found []condition) {
+func deployConditions(v *state.View, now time.Time) (found []condition) {
 	for counts := range v.FailureCounts() {
 		f := counts.Deploy
 		c := condition{kind: notify.DeployFailed, key: "deploy/" + counts.Subject, cause: f.Message, at: f.At}
@@ -86,6 +86,9 @@ func deployConditions(v *state.View, _ time.Time) (found []condition) {
 		case f.ServiceID == "":
 			c.name, c.summary, c.fix = f.Stack, "the deploy of stack "+f.Stack+" failed", "shoal service failures --logs --stack "+f.Stack
 			c.notice = v.Stack(f.Stack) == nil && v.Release(f.Stack) == nil // nothing is left that could recover
+			if c.notice && now.Sub(f.At) > flapWindow/2 {                   // or it would return once its end is forgotten
+				continue
+			}
 		case v.Service(f.ServiceID) == nil:
 			continue
 		default:

@@ -127,9 +127,8 @@ func (t *tracker) start(ctx context.Context, d state.Destination) []state.Tracke
 func (t *tracker) renew(ctx context.Context, p *state.TrackedProblem, s *sighting) {
 	again, returned := s.at.After(p.Problem.StartedAt), p.Problem.Status == notify.Resolved
 	if !again && s.notice { // what could have recovered is gone
-		p.Problem.Status = notify.Notice
-		if p.Reported != "" {
-			p.Reported = notify.Notice
+		if p.Problem.Status == notify.Firing {
+			p.Problem.Status, p.Problem.EndedAt, p.ChangedAt = notify.Resolved, t.now, t.now
 		}
 		return
 	}
@@ -189,6 +188,9 @@ func (t *tracker) describe(ctx context.Context, s *sighting) notify.Problem {
 		explainer := explain.Explainer{RoleWaits: func(string) string { return "" }}
 		why, _ := explainer.Why(ctx, t.view, s.why, t.now) // the problem is reported without it too
 		p.Cause, p.Fix = cmp.Or(why.Cause, p.Cause), cmp.Or(why.Fix, p.Fix)
+		if s.cause != "" { // why names a task, which may be gone when the message is read
+			p.Fix = s.fix
+		}
 		if !strings.Contains(p.Cause, s.cause) {
 			p.Cause = s.cause + "; " + p.Cause
 		}
