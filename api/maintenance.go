@@ -17,8 +17,6 @@ type Maintenance struct {
 	Staying []StayingTask `json:",omitempty"`
 	// Leaving counts the other tasks that have not ended.
 	Leaving int
-	// Budget describes a disruption budget that does not allow Staying to stop.
-	Budget string `json:",omitempty"`
 	// Volumes are the local volumes that can be moved with their services.
 	Volumes []MovableVolume `json:",omitempty"`
 }
@@ -29,6 +27,8 @@ type StayingTask struct {
 	Running     bool
 	// Volumes are the IDs of its local volumes. Without any, no other node can take it.
 	Volumes []string `json:",omitempty"`
+	// Budget describes a disruption budget that does not allow the staying tasks of its service to stop.
+	Budget string `json:",omitempty"`
 }
 
 // MovableVolume is a local volume that does not belong to a global service.
@@ -36,6 +36,8 @@ type MovableVolume struct {
 	ID, Ref string
 	// Failover means that its standby copy would be promoted during a reboot.
 	Failover bool `json:",omitempty"`
+	// StartsEmpty means that its task would start without the data on another node during a reboot.
+	StartsEmpty bool `json:",omitempty"`
 	// Operation is the ID of the volume operation in progress.
 	Operation string `json:",omitempty"`
 	// Budget describes a disruption budget that does not allow its tasks to stop.

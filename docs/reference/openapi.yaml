@@ -362,8 +362,6 @@ components:
       type: object
     api.Maintenance:
       properties:
-        Budget:
-          type: string
         Leaving:
           format: int64
           type: integer
@@ -410,6 +408,8 @@ components:
           type: string
         Ref:
           type: string
+        StartsEmpty:
+          type: boolean
       type: object
     api.NodeFinding:
       properties:
@@ -640,6 +640,8 @@ components:
       type: object
     api.StayingTask:
       properties:
+        Budget:
+          type: string
         ID:
           type: string
         Running:

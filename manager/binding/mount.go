@@ -184,3 +184,15 @@ func (m Mount) startsEmpty(v *state.View, claim *state.VolumeClaim) bool {
 	}
 	return cmp.Or(policy, v.Cluster().OnNodeLoss) == volumespec.Empty && !v.Cluster().Rebuilding
 }
+
+// StartsEmpty reports whether a task of a volume would continue on an empty one if its node were down.
+func StartsEmpty(v *state.View, p *state.PersistentVolume) bool {
+	for t := range v.TasksOfVolume(p.ID) {
+		r := v.Revision(t.ServiceID, t.Revision)
+		empties := func(m Mount) bool { return m.Source == p.Name && m.startsEmpty(v, v.ClaimOf(p)) }
+		if r != nil && slices.ContainsFunc(trackedMounts(v, &r.Spec, t), empties) {
+			return true
+		}
+	}
+	return false
+}

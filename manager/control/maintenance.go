@@ -14,7 +14,7 @@ import (
 // maintenance, so that two operators cannot reboot two managers or replicas at once.
 func PlanMaintenance(v *state.View, ref string) ([]state.Change, error) {
 	old, err := query.FindNode(v, ref)
-	if err != nil || old.Maintenance != "" {
+	if err != nil {
 		return nil, err
 	}
 	for other := range v.Nodes() {

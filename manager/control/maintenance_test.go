@@ -1,7 +1,6 @@
 package control
 
 import (
-	"errors"
 	"testing"
 
 	"github.com/containerd/errdefs"
@@ -16,11 +15,13 @@ func TestMaintenanceIsExclusiveAndEndsWithTheAvailability(t *testing.T) {
 	start := func(id string) error {
 		return store.Update(t.Context(), func(v *state.View) ([]state.Change, error) { return PlanMaintenance(v, id) })
 	}
-	if err := errors.Join(start("n1"), start("n1")); err != nil {
+	if err := start("n1"); err != nil {
 		t.Fatal(err)
 	}
-	if err := start("n2"); !errdefs.IsConflict(err) {
-		t.Errorf("second node: %v", err)
+	for _, id := range []string{"n1", "n2"} {
+		if err := start(id); !errdefs.IsConflict(err) {
+			t.Errorf("second run, on %s: %v", id, err)
+		}
 	}
 	// The first update adds a label, and the second is an ordinary drain.
 	for _, want := range []swarm.NodeAvailability{swarm.NodeAvailabilityPause, ""} {

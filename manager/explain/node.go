@@ -79,6 +79,11 @@ func explainNode(v *state.View, n *state.Node, peers []query.Peer, waits string)
 	if vote != "" && why.Cause != vote {
 		why.Evidence = append(why.Evidence, vote)
 	}
+	if n.Maintenance != "" {
+		const text = "it is drained for maintenance"
+		why.Cause, why.Evidence = cmp.Or(why.Cause, text), append(why.Evidence, text)
+		why.fix(fmt.Sprintf("shoal node update --availability %s %s # if no run of node maintain has it", n.Maintenance, n.ID))
+	}
 	if waits == "" {
 		why.fix(fix)
 		return why

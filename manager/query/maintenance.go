@@ -33,12 +33,12 @@ func Maintenance(v *state.View, n *state.Node, peers []Peer) api.Maintenance {
 	}
 	out.LosesQuorum = peer != nil && !peer.Standby && others <= out.Voters/2
 
-	var staying []*state.Task
+	staying := map[string][]*state.Task{} // by service name
 	for t := range v.TasksOfNode(n.ID) {
 		switch s := v.Service(t.ServiceID); {
 		case t.Status.State.Terminal() || t.Status.State < taskstate.Assigned:
 		case s != nil && (disruption.Pinned(v, t) || irreplaceable(v, t)):
-			staying = append(staying, t)
+			staying[s.Spec.Name] = append(staying[s.Spec.Name], t)
 			out.Staying = append(out.Staying, api.StayingTask{
 				ID: t.ID, Service: s.Spec.Name, Running: t.Status.State == taskstate.Running, Volumes: disruption.LocalVolumes(v, t),
 			})
@@ -46,7 +46,9 @@ func Maintenance(v *state.View, n *state.Node, peers []Peer) api.Maintenance {
 			out.Leaving++
 		}
 	}
-	out.Budget = blockingBudget(v, staying)
+	for i, t := range out.Staying {
+		out.Staying[i].Budget = blockingBudget(v, staying[t.Service])
+	}
 	return out
 }
 
@@ -72,7 +74,7 @@ func movableVolumes(v *state.View, n *state.Node) (list []api.MovableVolume) {
 		services, failover := binding.Services(v, p), Deref(v.ClaimOf(p)).Spec.Failover != nil
 		if failover || len(services) > 0 && !slices.ContainsFunc(services, global) {
 			list = append(list, api.MovableVolume{
-				ID: p.ID, Ref: VolumeRef(v, p), Failover: failover, Operation: p.Operation,
+				ID: p.ID, Ref: VolumeRef(v, p), Failover: failover, StartsEmpty: binding.StartsEmpty(v, p), Operation: p.Operation,
 				Budget: blockingBudget(v, slices.Collect(v.TasksOfVolume(p.ID))),
 			})
 		}

@@ -43,7 +43,7 @@ func TestMaintenanceFindsWhatCannotLeave(t *testing.T) {
 		statetest.Task("next", "db", 3, "", statetest.Observed(taskstate.Pending), func(t *state.Task) { t.Status.Err = "no room" }),
 	).View()
 	got := Maintenance(v, v.Node("n1"), nil)
-	if len(got.Staying) != 2 || got.Leaving != 1 || got.Budget == "" {
+	if len(got.Staying) != 2 || got.Leaving != 1 || got.Staying[0].Budget == "" {
 		t.Errorf("tasks: %+v", got)
 	}
 	if want := []api.MovableVolume{{ID: "v", Ref: "data", Failover: true}}; !slices.Equal(got.Volumes, want) {

@@ -25,7 +25,8 @@ import (
 
 const maintainHelp = `Runs COMMAND on this machine once for each node, by default all of them, and for the leader last.
 Tasks move to other nodes first. Those with local data keep running until the host reboots, unless --with-data is set.
-Volumes with failover always move. The next node follows when this one has returned and all services are healthy.
+Volumes with failover or on_node_loss: empty always move.
+The next node follows when this one has returned and all services are healthy.
 
 COMMAND does not run in a shell. In its arguments, {node} becomes the node's hostname and {addr} its address.
 Its environment has SHOAL_NODE, SHOAL_NODE_ADDR and SHOAL_NODE_ID. It may exit with 255, as ssh does, if the host reboots.
@@ -50,8 +51,10 @@ type maintenance struct {
 	namesakes map[string]int
 
 	dryRun, withData, allowQuorumLoss bool
-	rebootWait, timeout               time.Duration
-	ignored                           []string
+	// resume means that the next node may be in maintenance, and that no other run has it.
+	resume              bool
+	rebootWait, timeout time.Duration
+	ignored             []string
 
 	cluster         maintenanceAPI
 	execute         func(context.Context, overview.Node) error
@@ -64,6 +67,7 @@ func newMaintenance(s *command.Shell) *maintenance {
 	m := &maintenance{shell: s, flags: f, rebootWait: 90 * time.Second, timeout: 15 * time.Minute}
 	m.execute = m.runCommand
 	f.Toggle(&m.dryRun, "dry-run", "Check the nodes and print the plan without changing anything")
+	f.Toggle(&m.resume, "resume", "Take over the node at which an earlier run has stopped")
 	f.Toggle(&m.withData, "with-data", "Move the volumes of services to other nodes first")
 	f.Toggle(&m.allowQuorumLoss, "allow-quorum-loss", "Continue although the cluster has no leader while a manager reboots")
 	f.Add(&command.Span{P: &m.rebootWait}, "duration", "reboot-wait",
@@ -166,7 +170,7 @@ func (m *maintenance) run(ctx context.Context, nodes []overview.Node) error {
 		if err := m.maintain(ctx, n); err != nil {
 			return m.stopped(ctx, n, nodes, err)
 		}
-		nodes = nodes[1:]
+		nodes, m.resume = nodes[1:], false
 		current, err := m.awaitServices(ctx, n)
 		if err != nil {
 			return m.stopped(ctx, n, nodes, err)
@@ -205,8 +209,11 @@ func (m *maintenance) shoal(args ...string) string {
 // commandLine returns this command for other nodes.
 func (m *maintenance) commandLine(nodes []overview.Node) string {
 	words := []string{"node", "maintain"}
+	if m.resume {
+		words = append(words, "--resume")
+	}
 	for _, name := range m.flags.Given() {
-		if name != "ignore-service" {
+		if name != "ignore-service" && name != "resume" {
 			words = append(words, "--"+name+"="+cmp.Or(m.flags.Find(name).String(), "0")) // a zero duration is empty
 		}
 	}

@@ -45,6 +45,9 @@ func (m *maintenance) plan(ctx context.Context, nodes []overview.Node) ([]overvi
 			nodes, resumed = append([]overview.Node{n}, without(nodes, n)...), true
 		}
 	}
+	if resumed && !m.resume {
+		return nil, fmt.Errorf("node %s is in maintenance; wait for the other run or, if that has ended, add --resume", nodes[0].Name)
+	}
 	// Services may be waiting for the node at which an earlier run stopped.
 	if s := m.unhealthy(current); s != nil && !resumed {
 		return nil, fmt.Errorf("%s; fix it first, or add --ignore-service %s", m.describeService(s), s.Name)
@@ -119,13 +122,17 @@ func (m *maintenance) bootID(ctx context.Context, n overview.Node) (string, erro
 
 // moves returns the volumes that must leave the node.
 func (m *maintenance) moves(st api.Maintenance) []api.MovableVolume {
-	return slices.DeleteFunc(slices.Clone(st.Volumes), func(v api.MovableVolume) bool { return !v.Failover && !m.withData })
+	return slices.DeleteFunc(slices.Clone(st.Volumes), func(v api.MovableVolume) bool {
+		return !v.Failover && !v.StartsEmpty && !m.withData
+	})
 }
 
-// budget returns a disruption budget that blocks a move or, without moves, the reboot.
+// budget returns a disruption budget that blocks a move or the reboot.
 func (m *maintenance) budget(st api.Maintenance) (text string) {
-	if len(m.moves(st)) == 0 {
-		return st.Budget
+	for _, t := range st.Staying {
+		if slices.Contains(m.stopping(st), t.Service) {
+			text = cmp.Or(text, t.Budget)
+		}
 	}
 	for _, v := range m.moves(st) {
 		text = cmp.Or(text, v.Budget)

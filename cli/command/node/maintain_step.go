@@ -33,8 +33,10 @@ func (m *maintenance) maintain(ctx context.Context, n overview.Node) error {
 	if err != nil {
 		return err
 	}
-	if err := m.cluster.StartMaintenance(ctx, n.ID); err != nil {
-		return err
+	if before.Restore == "" || !m.resume {
+		if err := m.cluster.StartMaintenance(ctx, n.ID); err != nil {
+			return err
+		}
 	}
 	st, boot, err := m.evacuate(ctx, n)
 	restore := cmp.Or(st.Restore, before.Restore, n.Availability)
@@ -55,6 +57,7 @@ func (m *maintenance) maintain(ctx context.Context, n overview.Node) error {
 		err = m.await(ctx, n, 0, func(ctx context.Context) (string, error) { return "", m.setAvailability(ctx, n.ID, restore) })
 	}
 	if err != nil {
+		m.resume = true
 		return fmt.Errorf("%w\nThe node stays drained, so tasks that need it cannot start. To end its maintenance, run:\n  %s",
 			err, m.shoal("node", "update", "--availability", string(restore), n.ID))
 	}

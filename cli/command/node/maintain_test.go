@@ -114,6 +114,8 @@ func (h *hosts) maintain(t *testing.T, flag string) string {
 func TestMaintain(t *testing.T) {
 	const both, done = "h2 run pause h1 run pause", "h1\n<nil>"
 	data := api.Maintenance{Volumes: []api.MovableVolume{{ID: "v1", Failover: true}, {ID: "v2"}}}
+	limited := api.Maintenance{Volumes: data.Volumes, Staying: []api.StayingTask{{Budget: "a budget"}}}
+	cache := api.Maintenance{Volumes: []api.MovableVolume{{ID: "v3", StartsEmpty: true}}}
 	two := api.Maintenance{LosesQuorum: true, Voters: 2}
 	for name, c := range map[string]struct {
 		hosts
@@ -123,13 +125,15 @@ func TestMaintain(t *testing.T) {
 		"255 and reboot":  {hosts{exit: exitStatus(255)}, "", both, done},
 		"no reboot":       {hosts{noReboot: true}, "", both, done},
 		"255 only":        {hosts{exit: exitStatus(255), noReboot: true}, "", "h2 run", "the host did not reboot"},
-		"failure":         {hosts{exit: exitStatus(1)}, "reboot-wait=0", "h2 run", "--reboot-wait=0 h2 h1 -- patch '{addr}' 'a b'"},
+		"failure":         {hosts{exit: exitStatus(1)}, "reboot-wait=0", "h2 run", "--resume --reboot-wait=0 h2 h1 -- patch '{addr}' 'a b'"},
 		"no return":       {hosts{}, "wait-timeout=10s", "h2 run", "shoal node update --availability pause h2"},
-		"resume":          {hosts{drained: "h1"}, "", "h1 run pause h2 run pause", "h2\n<nil>"},
+		"resume":          {hosts{drained: "h1"}, "resume=true", "run pause h2 run pause", "h2\n<nil>"},
+		"another run":     {hosts{drained: "h1"}, "", "", "add --resume"},
+		"starts empty":    {hosts{h2: cache}, "", "h2 v3 run pause h1 run pause", done},
 		"broken service":  {hosts{breaks: true}, "", "h2 run pause", "shoal node maintain h1 --"},
 		"ignored service": {hosts{breaks: true}, "ignore-service=db", both, done},
 		"stuck drain":     {hosts{h2: api.Maintenance{Leaving: 1}}, "", "h2 pause", "still waiting after 15m"},
-		"budget":          {hosts{h2: api.Maintenance{Budget: "a budget"}}, "", "", "a budget does not allow"},
+		"budget":          {hosts{h2: limited}, "", "", "a budget does not allow"},
 		"quorum":          {hosts{h2: two}, "", "", "add --allow-quorum-loss"},
 		"quorum waived":   {hosts{h2: two}, "allow-quorum-loss=true", both, done},
 		"failover":        {hosts{h2: data}, "", "h2 v1 run pause h1 run pause", done},
