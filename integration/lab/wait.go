@@ -7,7 +7,8 @@ import (
 )
 
 // The pause between two checks of a condition outside this process grows with the time
-// waited, because many checks start a program. It adds at most a twentieth to a long wait.
+// waited and with the duration of a check. Many checks start a program, and would otherwise
+// take a processor away from what they wait for.
 const (
 	minPause = 20 * time.Millisecond
 	maxPause = 500 * time.Millisecond
@@ -18,12 +19,13 @@ const (
 func poll(ctx context.Context, cond func() (saw string, ok bool, err error)) error {
 	began := time.Now()
 	for {
+		checkBegan := time.Now()
 		saw, ok, err := cond()
 		if ok || err != nil {
 			return err
 		}
 		select {
-		case <-time.After(min(max(time.Since(began)/20, minPause), maxPause)):
+		case <-time.After(min(max(time.Since(began)/20, 2*time.Since(checkBegan), minPause), maxPause)):
 		case <-ctx.Done():
 			return fmt.Errorf("%w; last seen: %s", ctx.Err(), saw)
 		}
