@@ -116,7 +116,7 @@ func nodeInspect(s *command.Shell) *command.Command {
 				}
 				node, raw, err := apiClient.NodeInspectWithRaw(ctx, id)
 				if errdefs.IsNotFound(err) {
-					err = fmt.Errorf("Error: no such node: %s", ref) //nolint:staticcheck // Docker's wording
+					err = fmt.Errorf("Error: no such node: %s", ref) // Docker's wording
 				}
 				last = raw
 				return node, raw, err
