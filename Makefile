@@ -73,7 +73,7 @@ PKGS_upgrade := $(addprefix integration/,upgrade install)
 PKGS_clients := $(addprefix integration/,compat dashboard)
 
 # each runs the given targets, also after a failure, and prints their times. verdict then reports the failures.
-each = failed=; for target in $(1); do began=$$SECONDS; \
+each = failed=$${failed-}; for target in $(1); do began=$$SECONDS; \
 	$(MAKE) --no-print-directory BUILT= PREPARE= $$target || failed+=" $$target"; echo "== $$target took $$((SECONDS - began)) s"; done
 verdict = echo "== $@ took $$SECONDS s"; [ -z "$$failed" ] || { echo "FAILED:$$failed"; exit 1; }
 
@@ -136,10 +136,14 @@ vet: ## run go vet, also over the files that need an engine
 	$(GO) vet -tags $(GOTAGS),docker ./...
 
 # The tests often wait, so the race build and the linters run beside them at low priority.
+# The in-process clusters leave the processors nearly idle, so the last two targets run meanwhile.
 test: $(BUILT) ## run lint, unit tests, in-process clusters, the model test, one scenario on real engines and a short race run
 	@nice -n 19 $(MAKE) --no-print-directory $(CHECKS) >$(REPORTS)/lint.log 2>&1 & \
-	$(call each,unit integration smoke race-short); \
-	wait $$! || failed+=" lint"; cat $(REPORTS)/lint.log; $(verdict)
+	checks=$$!; $(call each,unit); \
+	$(MAKE) --no-print-directory integration >$(REPORTS)/integration.log 2>&1 & \
+	$(call each,smoke race-short); \
+	wait $$! || failed+=" integration"; cat $(REPORTS)/integration.log; \
+	wait $$checks || failed+=" lint"; cat $(REPORTS)/lint.log; $(verdict)
 
 e2e: $(PREPARE) ## run a scenario for every capability on real engines, and print the time of each
 	@$(call each,docker); $(verdict)
