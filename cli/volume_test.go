@@ -111,10 +111,10 @@ func TestVolumeRequests(t *testing.T) {
 		{"create new --scope multi --sharing onewriter --group g", "POST /volume-claims", "", `{"Name":"new","Access":"one-writer","Group":"g"}`},
 		{"create new --from db:s1 --node host2", "POST /volumes/db/clone", "", `{"Claim":{"Name":"new"},"Snapshot":"s1","Node":"host2"}`},
 		{
-			"update db --snapshot-keep 5 --sharing readonly", "POST /volume-claims/db", "version=7",
+			"update db --snapshot-keep 5 --sharing readonly", "POST /volume-claims/db", "full=true&version=7",
 			`{"Name":"db","Labels":{"a":"1"},"Class":"local","Access":"read-only","Snapshots":{"Every":3600000000000,"Keep":5}}`,
 		},
-		{"update db --snapshot-every 0 --label-rm a", "POST /volume-claims/db", "version=7", `{"Name":"db","Class":"local","Access":"many"}`},
+		{"update db --snapshot-every 0 --label-rm a", "POST /volume-claims/db", "full=true&version=7", `{"Name":"db","Class":"local","Access":"many"}`},
 		{"rm db", "DELETE /volumes/db", "", ""},
 		{"rm --purge db", "DELETE /volumes/db", "purge=true", ""},
 		{"resize db 2M", "POST /volumes/db/resize", "", `{"Size":2097152}`},

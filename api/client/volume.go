@@ -60,7 +60,8 @@ func (c *Client) CreateClaim(ctx context.Context, claim volumespec.Claim) error 
 
 // UpdateClaim replaces the spec of a claim, if it still has this version.
 func (c *Client) UpdateClaim(ctx context.Context, claim volumespec.Claim, version uint64) error {
-	return c.call(ctx, http.MethodPost, objectPath("volume-claims", claim.Name)+params{"version": optional(version)}.encode(), nil, claim, nil)
+	query := params{"version": optional(version), "full": "true"}
+	return c.call(ctx, http.MethodPost, objectPath("volume-claims", claim.Name)+query.encode(), nil, claim, nil)
 }
 
 // RemoveClaim removes a claim and applies the reclaim policy to its volumes.

@@ -19,7 +19,10 @@ func volumeOperations() map[string]operation {
 		"GET /volume-claims":          {id: "ClaimList", summary: "List claims", out: []volumespec.ClaimStatus{}},
 		"POST /volume-claims":         {id: "ClaimCreate", summary: "Create a claim", in: volumespec.Claim{}},
 		"GET /volume-claims/{id}":     {id: "ClaimInspect", summary: "Inspect a claim", out: volumespec.ClaimStatus{}},
-		"POST /volume-claims/{id}":    {id: "ClaimUpdate", summary: "Update a claim", in: volumespec.Claim{}, params: params{query("version", openapi3.NewIntegerSchema(), "Version of the claim that is replaced.").WithRequired(true)}},
+		"POST /volume-claims/{id}": {id: "ClaimUpdate", summary: "Update a claim", in: volumespec.Claim{}, params: params{
+			query("version", openapi3.NewIntegerSchema(), "Version of the claim that is replaced.").WithRequired(true),
+			query("full", openapi3.NewBoolSchema(), "Remove Backup and Failover if they are omitted"),
+		}},
 		"DELETE /volume-claims/{id}":  {id: "ClaimDelete", summary: "Remove a claim and apply its reclaim policy"},
 		"GET /volume-classes":         {id: "ClassList", summary: "List volume classes", out: []volumespec.Class{}},
 		"POST /volume-classes":        {id: "ClassCreate", summary: "Create a volume class", in: volumespec.Class{}},

@@ -7545,6 +7545,11 @@ paths:
           required: true
           schema:
             type: integer
+        - description: Remove Backup and Failover if they are omitted
+          in: query
+          name: full
+          schema:
+            type: boolean
         - $ref: '#/components/parameters/RequestID'
       requestBody:
         content:

@@ -49,7 +49,12 @@ func updateClaim(v *state.View, r *http.Request, in volumespec.Claim) ([]state.C
 	if err != nil {
 		return nil, err
 	}
-	version, err := versionParam(r, "claim")
+	full, errFull := boolParam(r, "full")
+	if !full { // earlier clients drop the fields that they do not know
+		in.Backup, in.Failover = cmp.Or(in.Backup, old.Spec.Backup), cmp.Or(in.Failover, old.Spec.Failover)
+	}
+	version, errVersion := versionParam(r, "claim")
+	err = cmp.Or(errFull, errVersion, validate.Claim(&in))
 	switch {
 	case err != nil:
 		return nil, err

@@ -8,6 +8,7 @@ import (
 
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
+	"shoal/raftstore/state"
 )
 
 func TestOnlyASuccessfulDeployRemovesAProtection(t *testing.T) {
@@ -37,5 +38,21 @@ func TestOnlyASuccessfulDeployRemovesAProtection(t *testing.T) {
 		c.wait(time.Minute)
 		c.changeStack("", deploy(2, nil, true))
 		check("a successful deploy and a failed one", false)
+	})
+}
+
+func TestEarlierClientsKeepFailover(t *testing.T) {
+	run(t, func(c *cluster) {
+		c.finalize()
+		known := volumespec.Claim{Name: "data", Standby: &volumespec.Standby{Every: time.Minute}}
+		stored := &state.VolumeClaim{ID: "id", Spec: known}
+		stored.Spec.Failover = &volumespec.Failover{After: time.Minute, MaxLoss: time.Hour}
+		c.store.Put(stored)
+		path := func() string {
+			return "/shoal/v1/volume-claims/data?version=" + c.store.View().VolumeClaim("data").Version.String()
+		}
+		c.post(path(), known)
+		c.refused(path(), volumespec.Claim{Name: "data"}, "failover requires a standby")
+		c.post(path()+"&full=true", volumespec.Claim{Name: "data"})
 	})
 }
