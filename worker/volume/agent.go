@@ -61,6 +61,8 @@ type Agent struct {
 	samples  map[string]sample       // by location ID
 	written  map[string]time.Time    // the last writes that were asked for, by location ID
 	known    map[string]cachedVolume // by name
+
+	checkpoints map[string]*checkpoint // of first passes, by the ID of their target
 }
 
 var _ volumerpc.Agent = (*Agent)(nil)
@@ -71,7 +73,7 @@ func New(cfg Config) *Agent {
 	if cfg.Host != nil {
 		a.engine = cfg.Host
 	}
-	a.written = map[string]time.Time{}
+	a.written, a.checkpoints = map[string]time.Time{}, map[string]*checkpoint{}
 	a.stopped, a.stop = context.WithCancel(context.Background())
 	return a
 }
@@ -132,6 +134,7 @@ func (a *Agent) activate(ctx context.Context, p place) (string, error) {
 	if p.EngineName == "" {
 		return "", apierr.Invalid("location %s: EngineName is required to activate it", p.ID)
 	}
+	a.takeCheckpoint(p.ID)
 	if err := durable.Remove(p.file(restoredFile)); err != nil {
 		return "", err
 	}
@@ -149,6 +152,7 @@ func (a *Agent) Delete(ctx context.Context, l volumespec.Location) error {
 		if err := a.checkDeletable(ctx, p); err != nil {
 			return err
 		}
+		a.takeCheckpoint(p.ID)
 		if err := a.driver(p).remove(ctx, p); err != nil {
 			return err
 		}

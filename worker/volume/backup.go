@@ -41,9 +41,11 @@ func (a *Agent) Backup(ctx context.Context, r volumerpc.BackupRequest, report vo
 		return volumerpc.Result{}, apierr.Invalid("repository %s is inside the volume; choose another directory", repo.URL)
 	}
 	u := upload{repo: repo, dir: from.data, volume: r.Volume, origin: r.Origin, taken: cmp.Or(r.TakenAt, time.Now()).UTC()}
-	if u.size, err = a.offer(ctx, from, true); err != nil {
+	offered, err := a.offer(ctx, from, true, nil)
+	if err != nil {
 		return volumerpc.Result{}, err
 	}
+	u.size = offered.usage
 	if err := u.survey(ctx); err != nil {
 		return volumerpc.Result{}, err
 	}
@@ -116,7 +118,8 @@ func (u *upload) run(ctx context.Context, list []stored, sourceID string, report
 	}
 	if id == "" {
 		tags = append(tags, fmt.Sprint("bytes=", u.size.Apparent), fmt.Sprint("allocated=", max(u.size.Apparent-u.holes, 1)))
-		id, err = u.store(ctx, append(tags, originTags(u.origin)...), pass{size: u.size, report: report}.reportBytes)
+		progress := pass{source: sourceScan{usage: u.size}, report: report}
+		id, err = u.store(ctx, append(tags, originTags(u.origin)...), progress.reportBytes)
 	}
 	if err == nil {
 		err = u.readBack(ctx, id)

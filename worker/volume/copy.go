@@ -62,6 +62,7 @@ func (a *Agent) fill(ctx context.Context, l volumespec.Location, fn func(context
 		return err
 	}
 	defer release()
+	p.checkpoint = a.takeCheckpoint(l.ID)
 	if err := a.openTarget(ctx, p); err != nil {
 		return err
 	}
@@ -92,74 +93,81 @@ func (a *Agent) Copy(ctx context.Context, r volumerpc.CopyRequest, report volume
 	if _, err := findTool(volumerpc.Rsync); err != nil {
 		return volumerpc.Result{}, err
 	}
-	var size usage
+	t := &pass{final: r.Final, report: report, headroom: a.newHeadroom(r.Headroom)}
 	err := a.fill(ctx, r.To, func(ctx context.Context, to place) (err error) {
-		t := pass{to: to, final: r.Final, report: report, headroom: a.newHeadroom(r.Headroom)}
+		t.to = to
 		defer t.headroom.release()
 		if err := durable.Write(to.file(copyingFile), nil); err != nil {
 			return err
 		}
-		size, err = a.copyOnce(ctx, r, t)
+		err = a.copyOnce(ctx, r, t)
 		// A loop file cannot grow to hold two versions of a large file, but all data fits once.
 		if to.hasImage() && errors.Is(err, errTargetFull) {
 			t.emptied = true
 			if err = cmp.Or(discard(to.data), makeData(to.data)); err == nil {
-				size, err = a.copyOnce(ctx, r, t)
+				err = a.copyOnce(ctx, r, t)
 			}
 		}
-		if err != nil || !r.Final {
+		if err != nil {
 			return err
 		}
+		// After a first pass too, so that the tasks are not down while all data is written.
 		if err := flush(to.data); err != nil {
 			return err
 		}
+		if !r.Final {
+			a.keepCheckpoint(to.ID, t.source.Checkpoint)
+			return nil
+		}
 		return durable.Remove(to.file(copyingFile))
 	})
-	return volumerpc.Result{Bytes: []int64{size.Allocated}}, err
+	return volumerpc.Result{Bytes: []int64{t.source.Allocated}}, err
 }
 
 // errTargetFull marks a pass that ran out of space.
 var errTargetFull = errors.New("not enough space")
 
-func (a *Agent) copyOnce(ctx context.Context, r volumerpc.CopyRequest, t pass) (usage, error) {
+func (a *Agent) copyOnce(ctx context.Context, r volumerpc.CopyRequest, t *pass) error {
 	if r.Addr != "" {
 		return a.copyRemote(ctx, r, t)
 	}
 	return a.copyLocal(ctx, r.From, t)
 }
 
-func (a *Agent) copyLocal(ctx context.Context, from volumespec.Location, t pass) (usage, error) {
+func (a *Agent) copyLocal(ctx context.Context, from volumespec.Location, t *pass) error {
 	ctx, s, release, err := a.read(ctx, from)
 	if err != nil {
-		return usage{}, err
+		return err
 	}
 	defer release()
-	if t.size, err = a.offer(ctx, s, t.final); err != nil {
-		return usage{}, err
+	t.source, err = a.offer(ctx, s, t.final, t.to.checkpoint)
+	if err != nil {
+		return err
 	}
 	if err := t.reserve(ctx); err != nil {
-		return usage{}, err
+		return err
 	}
 	if err := a.pullLocal(ctx, s, t); err != nil || !t.final {
-		return t.size, err
+		return err
 	}
-	return t.size, a.checkIdle(ctx, s.engineName)
+	return a.checkIdle(ctx, s.engineName)
 }
 
-// offer checks that a source is ready for a pass, and measures it.
-func (a *Agent) offer(ctx context.Context, s source, final bool) (usage, error) {
-	if final {
-		if err := a.checkIdle(ctx, s.engineName); err != nil {
-			return usage{}, err
-		}
+// offer checks that a source is ready for a pass, and describes it.
+func (a *Agent) offer(ctx context.Context, s source, final bool, since *checkpoint) (sourceScan, error) {
+	if !final {
+		return scanFirst(ctx, s.data)
 	}
-	return measure(ctx, s.data)
+	if err := a.checkIdle(ctx, s.engineName); err != nil {
+		return sourceScan{}, err
+	}
+	return scanFinal(ctx, s.data, since)
 }
 
 // pass is one run of rsync.
 type pass struct {
 	to       place
-	size     usage // of the source
+	source   sourceScan
 	final    bool
 	emptied  bool // the target was just cleared, and XFS reports the freed space with a delay
 	local    bool
@@ -170,17 +178,17 @@ type pass struct {
 
 // reserve checks the free space. rsync writes a changed file beside the old one, so a
 // pass that precedes another fails early if there is no room for that.
-func (t pass) reserve(ctx context.Context) error {
+func (t *pass) reserve(ctx context.Context) error {
 	have, err := measure(ctx, t.to.data)
 	if err != nil || t.emptied {
 		return err
 	}
-	growth, temporary := t.size.Allocated-have.Allocated, int64(0)
+	growth, temporary := t.source.Allocated-have.Allocated, int64(0)
 	if t.to.hasImage() { // its space is its own
 		return checkSpace(t.to.data, growth)
 	}
 	if !t.final {
-		temporary = t.size.Largest
+		temporary = t.source.Largest
 	}
 	if t.headroom != nil && growth > 0 {
 		return t.headroom.admit(ctx, t.to.data, growth, temporary)
@@ -190,7 +198,7 @@ func (t pass) reserve(ctx context.Context) error {
 
 // pullLocal uses a chrooted sender too: a container could otherwise swap a directory for
 // a symbolic link while rsync is reading it.
-func (a *Agent) pullLocal(ctx context.Context, s source, t pass) error {
+func (a *Agent) pullLocal(ctx context.Context, s source, t *pass) error {
 	if within(t.to.data, s.data) || within(s.data, t.to.data) {
 		return apierr.Invalid("cannot copy %s to %s: one contains the other", s.data, t.to.data)
 	}
@@ -208,10 +216,10 @@ func within(path, dir string) bool {
 const tunnel = `sh -c 'exec 5<&0; cat <&5 >&4 3<&- & exec cat <&3 4>&-'`
 
 // args never has --inplace, which corrupts a file whose hard link was split at the source.
-func (t pass) args() []string {
+func (t *pass) args(checksum bool) []string {
 	args := []string{"-aHAXS", "--numeric-ids", "--delete", "--modify-window=-1", "--partial", "--info=progress2", "--no-h", "--blocking-io", "-e", tunnel}
-	if t.final {
-		args = append(args, "-c") // a write through mmap may leave the mtime unchanged
+	if checksum {
+		args = append(args, "-c")
 	}
 	if t.local {
 		args = append(args, "--whole-file")
@@ -219,17 +227,29 @@ func (t pass) args() []string {
 	return append(args, "source::data/", t.to.data+"/")
 }
 
-// pull runs the receiving rsync against a sender, which must close both of its files.
-func (t pass) pull(ctx context.Context, sender func(ctx context.Context, requests, data *os.File) error) error {
+// prepare readies the target, and reports whether rsync must compare files by checksum:
+// an equal size and mtime prove nothing about a file that an earlier copy has left.
+func (t *pass) prepare(ctx context.Context) (checksum bool, err error) {
 	if err := durable.Remove(t.to.file(restoredFile)); err != nil {
+		return false, err
+	}
+	switch {
+	case isEmpty(t.to.data):
+		return false, nil
+	case !t.final:
+		return t.source.Checkpoint != nil, nil // without one, the final pass compares them
+	}
+	marked := t.source.markChanges(t.to.data)
+	return !marked, unlinkAliases(ctx, t.to.data)
+}
+
+// pull runs the receiving rsync against a sender, which must close both of its files.
+func (t *pass) pull(ctx context.Context, sender func(ctx context.Context, requests, data *os.File) error) error {
+	checksum, err := t.prepare(ctx)
+	if err != nil {
 		return err
 	}
-	if t.final {
-		if err := unlinkAliases(ctx, t.to.data); err != nil {
-			return err
-		}
-	}
-	c, err := newCommand(ctx, volumerpc.Rsync, t.args()...)
+	c, err := newCommand(ctx, volumerpc.Rsync, t.args(checksum)...)
 	if err != nil {
 		return err
 	}
@@ -242,7 +262,11 @@ func (t pass) pull(ctx context.Context, sender func(ctx context.Context, request
 	defer cancel()
 	sent := make(chan error, 1)
 	go func() { sent <- sender(sending, requests.r, data.w) }()
-	if err = t.classify(c.run(c.ExtraFiles...)); err != nil {
+	err = c.run(c.ExtraFiles...)
+	if checksum && exitCode(err) == exitPartial {
+		t.source.Checkpoint = nil // an outdated file may remain
+	}
+	if err := t.classify(err); err != nil {
 		cancel()
 		<-sent //nolint:errcheck // a consequence of err
 		return err
@@ -250,7 +274,7 @@ func (t pass) pull(ctx context.Context, sender func(ctx context.Context, request
 	if err := <-sent; err != nil {
 		return err
 	}
-	t.reportBytes(t.size.Apparent)
+	t.reportBytes(t.source.Apparent)
 	return nil
 }
 
@@ -267,7 +291,7 @@ func exitCode(err error) int {
 	return 0
 }
 
-func (t pass) classify(err error) error {
+func (t *pass) classify(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -285,7 +309,7 @@ func (t pass) classify(err error) error {
 }
 
 // progress parses a line such as "1238099  42%  146.38MB/s  0:00:08".
-func (t pass) progress(line []byte) {
+func (t *pass) progress(line []byte) {
 	if fields := bytes.Fields(line); len(fields) > 1 && bytes.HasSuffix(fields[1], []byte("%")) {
 		if n, err := strconv.ParseInt(strings.ReplaceAll(string(fields[0]), ",", ""), 10, 64); err == nil {
 			t.reportBytes(n)
@@ -293,8 +317,8 @@ func (t pass) progress(line []byte) {
 	}
 }
 
-func (t pass) reportBytes(n int64) {
+func (t *pass) reportBytes(n int64) {
 	if t.report != nil {
-		t.report(volumespec.Progress{Bytes: n, Total: max(n, t.size.Apparent)})
+		t.report(volumespec.Progress{Bytes: n, Total: max(n, t.source.Apparent)})
 	}
 }

@@ -139,68 +139,6 @@ func checkSpace(path string, need int64) error {
 	return err
 }
 
-// usage is the size of a directory tree in bytes.
-type usage struct {
-	Allocated int64
-	Apparent  int64 // of regular files, with holes
-	Largest   int64 // allocated by one file
-}
-
-// measure follows no link and holds only one batch of names per level in memory.
-func measure(ctx context.Context, dir string) (usage, error) {
-	var u usage
-	f, err := os.Open(dir)
-	if err != nil {
-		return u, err
-	}
-	if err := u.addDir(ctx, f); err != nil {
-		return u, fmt.Errorf("measure %s: %w", dir, err)
-	}
-	return u, nil
-}
-
-// addDir closes dir.
-func (u *usage) addDir(ctx context.Context, dir *os.File) error {
-	defer dir.Close()
-	for ctx.Err() == nil {
-		names, err := dir.Readdirnames(256)
-		if errors.Is(err, io.EOF) || errors.Is(err, fs.ErrNotExist) {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		for _, name := range names {
-			// A live volume changes during the walk.
-			err := u.add(ctx, int(dir.Fd()), name)
-			if err != nil && !errors.Is(err, unix.ENOENT) && !errors.Is(err, unix.ENOTDIR) && !errors.Is(err, unix.ELOOP) {
-				return err
-			}
-		}
-	}
-	return ctx.Err()
-}
-
-func (u *usage) add(ctx context.Context, dir int, name string) error {
-	var s unix.Stat_t
-	if err := unix.Fstatat(dir, name, &s, unix.AT_SYMLINK_NOFOLLOW); err != nil {
-		return err
-	}
-	allocated := s.Blocks * 512
-	if s.Mode&unix.S_IFMT != unix.S_IFDIR {
-		links := max(int64(s.Nlink), 1) // each link counts for its share, which needs no table of inodes
-		u.Allocated += allocated / links
-		u.Apparent += s.Size / links
-		u.Largest = max(u.Largest, allocated)
-		return nil
-	}
-	u.Allocated += allocated
-	fd, err := unix.Openat(dir, name, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
-	if err != nil {
-		return err
-	}
-	return u.addDir(ctx, os.NewFile(uintptr(fd), name))
-}
-
 // lastWrite returns the latest modification time in a directory tree, or zero if it cannot be read.
 func lastWrite(ctx context.Context, dir string) (last time.Time) {
 	err := filepath.WalkDir(dir+"/", func(_ string, entry fs.DirEntry, err error) error {

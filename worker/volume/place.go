@@ -41,6 +41,8 @@ type place struct {
 	parent, dir, data string
 	custom            bool   // parent is not the default, and shoal does not create it
 	provider          string // names the server or plugin that has the data, if there is one
+
+	checkpoint *checkpoint // set by fill, if the last writer was the first pass of a copy
 }
 
 func (p place) file(name string) string { return filepath.Join(p.dir, name) }

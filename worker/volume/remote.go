@@ -28,7 +28,8 @@ const (
 	ticketHeader  = "Shoal-Ticket"
 	finalHeader   = "Shoal-Final"
 	liveHeader    = "Shoal-Live"
-	usageHeader   = "Shoal-Usage"
+	sinceHeader   = "Shoal-Since"  // a checkpoint
+	usageHeader   = "Shoal-Usage"  // a sourceScan
 	resultTrailer = "Shoal-Result" // resultOK, or why the copy is not valid
 	resultOK      = "ok"
 )
@@ -110,11 +111,11 @@ func (a *Agent) serveData(w http.ResponseWriter, r *http.Request, nodeID string)
 	}
 	defer release()
 	final := r.Header.Get(finalHeader) == "true"
-	size, err := a.offer(ctx, s, final)
+	offered, err := a.offer(ctx, s, final, checkpointOf(r))
 	if err != nil {
 		return err
 	}
-	encoded, err := json.Marshal(size)
+	encoded, err := json.Marshal(offered)
 	if err != nil {
 		return err
 	}
@@ -157,6 +158,15 @@ func (a *Agent) serveData(w http.ResponseWriter, r *http.Request, nodeID string)
 	return nil
 }
 
+// checkpointOf returns nil if the request has no valid checkpoint.
+func checkpointOf(r *http.Request) *checkpoint {
+	var c *checkpoint
+	if json.Unmarshal([]byte(r.Header.Get(sinceHeader)), &c) != nil {
+		return nil
+	}
+	return c
+}
+
 type flushing struct {
 	w       io.Writer
 	control *http.ResponseController
@@ -183,33 +193,39 @@ func (a *Agent) transport(nodeID string) *wire.Transport {
 	}}
 }
 
-func (a *Agent) copyRemote(ctx context.Context, r volumerpc.CopyRequest, t pass) (usage, error) {
+func (a *Agent) copyRemote(ctx context.Context, r volumerpc.CopyRequest, t *pass) error {
 	transport := a.transport(r.From.NodeID)
 	defer transport.CloseIdleConnections()
 	body, bodyIn := io.Pipe()
 	defer body.Close()
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+r.Addr+DataPath, body)
 	if err != nil {
-		return usage{}, apierr.Invalid("source address %q: %v", r.Addr, err)
+		return apierr.Invalid("source address %q: %v", r.Addr, err)
 	}
+	since, err := json.Marshal(t.to.checkpoint)
+	if err != nil {
+		return err
+	}
+	request.Header.Set(sinceHeader, string(since))
 	request.Header.Set(ticketHeader, r.Ticket)
 	request.Header.Set(finalHeader, strconv.FormatBool(r.Final))
 	response, err := transport.RoundTrip(request)
 	if err != nil {
-		return usage{}, apierr.Unavailable("source node at %s is unreachable: %v", r.Addr, err)
+		return apierr.Unavailable("source node at %s is unreachable: %v", r.Addr, err)
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return usage{}, refusal(response)
+		return refusal(response)
 	}
-	if err := json.Unmarshal([]byte(response.Header.Get(usageHeader)), &t.size); err != nil {
-		return usage{}, apierr.Failed("source node at %s sent an invalid size: %v", r.Addr, err)
+	t.source = sourceScan{}
+	if err := json.Unmarshal([]byte(response.Header.Get(usageHeader)), &t.source); err != nil {
+		return apierr.Failed("source node at %s sent an invalid size: %v", r.Addr, err)
 	}
 	t.live = response.Header.Get(liveHeader) == "true"
 	if err := t.reserve(ctx); err != nil {
-		return usage{}, err
+		return err
 	}
-	return t.size, t.pull(ctx, func(ctx context.Context, requests, data *os.File) error {
+	return t.pull(ctx, func(ctx context.Context, requests, data *os.File) error {
 		defer context.AfterFunc(ctx, func() { response.Body.Close(); data.Close() })()
 		return relay(response, bodyIn, requests, data)
 	})

@@ -42,14 +42,14 @@ func (a *Agent) RestoreBackup(ctx context.Context, r volumerpc.RestoreRequest, r
 			return err
 		}
 		size := usage{Apparent: b.Bytes, Allocated: *b.Allocated}
-		err := repo.restore(ctx, list[0].ID, pass{to: to, size: size, report: report}, r.Verify)
+		err := repo.restore(ctx, list[0].ID, pass{to: to, source: sourceScan{usage: size}, report: report}, r.Verify)
 		return errors.Join(err, os.RemoveAll(to.partial()))
 	})
 	return volumerpc.Result{Bytes: []int64{b.Bytes}, TakenAt: b.TakenAt, BackupID: b.ID}, err
 }
 
 func (r repository) restore(ctx context.Context, id string, t pass, verify bool) error {
-	if err := checkSpace(t.to.data, t.size.Allocated); err != nil {
+	if err := checkSpace(t.to.data, t.source.Allocated); err != nil {
 		return err
 	}
 	partial := t.to.partial()
@@ -58,11 +58,11 @@ func (r repository) restore(ctx context.Context, id string, t pass, verify bool)
 	watcher.Go(func() { // restic before 0.16 reports no progress
 		for backoff.Pause(watching, 2*time.Second) == nil {
 			if u, err := measure(watching, partial); err == nil {
-				t.reportBytes(min(u.Allocated, t.size.Apparent))
+				t.reportBytes(min(u.Allocated, t.source.Apparent))
 			}
 		}
 	})
-	err := r.extract(ctx, id, partial, t.size, verify)
+	err := r.extract(ctx, id, partial, t.source.usage, verify)
 	if verify && checkSpace(t.to.data, 1<<20) == nil { // a full disk is no fault of the backup
 		err = r.asDamage(ctx, err)
 	}
@@ -81,7 +81,7 @@ func (r repository) restore(ctx context.Context, id string, t pass, verify bool)
 	if err := replace(t.to.data, filepath.Join(partial, entries[0].Name())); err != nil {
 		return err
 	}
-	t.reportBytes(t.size.Apparent)
+	t.reportBytes(t.source.Apparent)
 	return durable.Write(t.to.file(restoredFile), []byte(id))
 }
 

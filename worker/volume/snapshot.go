@@ -31,7 +31,7 @@ const (
 
 // capture is the snapshot of one volume.
 type capture struct {
-	pass
+	*pass
 	from    source
 	reflink bool
 }
@@ -72,7 +72,7 @@ func (a *Agent) openPairs(ctx context.Context, pairs []volumerpc.Pair, open []ca
 	}
 	defer release()
 	return a.fill(ctx, pairs[0].To, func(ctx context.Context, to place) error {
-		return a.openPairs(ctx, pairs[1:], append(open, capture{pass{to: to}, from, canReflink(from.data, to.data)}), fn)
+		return a.openPairs(ctx, pairs[1:], append(open, capture{&pass{to: to}, from, canReflink(from.data, to.data)}), fn)
 	})
 }
 
@@ -100,11 +100,12 @@ func (p place) partial() string { return filepath.Join(filepath.Dir(p.data), par
 func (a *Agent) precopy(ctx context.Context, captures []capture, room *headroom, report volumerpc.Report) (err error) {
 	defer room.release()
 	var done, total int64
-	for i, c := range captures {
-		if captures[i].size, err = measure(ctx, c.from.data); err != nil {
+	for _, c := range captures {
+		c.source, err = scanFirst(ctx, c.from.data)
+		if err != nil {
 			return err
 		}
-		total += captures[i].size.Apparent
+		total += c.source.Apparent
 	}
 	for _, c := range captures {
 		if report != nil {
@@ -121,7 +122,7 @@ func (a *Agent) precopy(ctx context.Context, captures []capture, room *headroom,
 		if err != nil {
 			return err
 		}
-		done += c.size.Apparent
+		done += c.source.Apparent
 	}
 	return nil
 }
@@ -225,14 +226,9 @@ func (a *Agent) whilePaused(ctx context.Context, j journal, fn func(context.Cont
 }
 
 // finish makes the copies equal to their sources, and checks that nothing wrote meanwhile.
-func (a *Agent) finish(ctx context.Context, captures []capture, before []engine.VolumeUser) (err error) {
+func (a *Agent) finish(ctx context.Context, captures []capture, before []engine.VolumeUser) error {
 	for _, c := range captures {
-		if c.final = true; c.reflink {
-			err = copyTree(ctx, c.from.data, c.to.partial(), "always")
-		} else {
-			err = a.pullLocal(ctx, c.from, c.pass)
-		}
-		if err != nil {
+		if err := a.finishCapture(ctx, c); err != nil {
 			return err
 		}
 	}
@@ -241,6 +237,17 @@ func (a *Agent) finish(ctx context.Context, captures []capture, before []engine.
 		return apierr.Unavailable("a container started or stopped during the snapshot")
 	}
 	return err
+}
+
+func (a *Agent) finishCapture(ctx context.Context, c capture) error {
+	if c.reflink {
+		return copyTree(ctx, c.from.data, c.to.partial(), "always")
+	}
+	changed, err := scanFinal(ctx, c.from.data, c.source.Checkpoint)
+	if err != nil {
+		return err
+	}
+	return a.pullLocal(ctx, c.from, &pass{to: c.to, source: changed, final: true})
 }
 
 // writers returns the running containers that can write to the volumes, ordered by ID.
