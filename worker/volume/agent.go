@@ -29,7 +29,7 @@ type Config struct {
 	Engine *engine.Engine
 	// Host is used instead of Engine, in tests.
 	Host Host
-	// StateDir holds the pause journal and rsync's configuration.
+	// StateDir holds the pause journal, creation markers and rsync's configuration.
 	StateDir string
 	// TaskLabel marks the containers that may be removed once they have stopped.
 	TaskLabel string

@@ -53,6 +53,9 @@ func (a *Agent) findVolume(ctx context.Context, name string) (*engine.Volume, er
 // bind creates the engine volume of a managed location, which a prune may have removed,
 // or replaces one that leads to an earlier data root.
 func (a *Agent) bind(ctx context.Context, p place) error {
+	if err := a.removeHalfCreated(ctx, p.EngineName); err != nil {
+		return err
+	}
 	v, err := a.findVolume(ctx, p.EngineName)
 	switch {
 	case err != nil:
@@ -71,7 +74,7 @@ func (a *Agent) bind(ctx context.Context, p place) error {
 			return err
 		}
 	}
-	created, err := a.engine.CreateVolume(ctx, p.engineVolume())
+	created, err := a.createVolume(ctx, p.engineVolume())
 	if err == nil && created.Labels[locationLabel] != p.ID {
 		return nameTaken(p.EngineName)
 	}

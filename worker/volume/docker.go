@@ -123,6 +123,9 @@ func (d dockerDriver) create(ctx context.Context, p place) error {
 }
 
 func (d dockerDriver) activate(ctx context.Context, p place) (string, error) {
+	if err := d.agent.removeHalfCreated(ctx, p.EngineName); err != nil {
+		return "", err
+	}
 	r, err := d.recoverMove(ctx, p)
 	if err != nil {
 		return "", err
@@ -145,7 +148,7 @@ func (d dockerDriver) activate(ctx context.Context, p place) (string, error) {
 	labels := map[string]string{}
 	maps.Copy(labels, r.Labels)
 	labels[stagedLabel] = p.ID
-	created, err := d.agent.engine.CreateVolume(ctx, engine.Volume{Name: r.Name, Driver: "local", Labels: labels, Options: r.Options})
+	created, err := d.agent.createVolume(ctx, engine.Volume{Name: r.Name, Driver: "local", Labels: labels, Options: r.Options})
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("create volume %s: %w", r.Name, err)
