@@ -301,7 +301,8 @@ type sealedReader struct {
 	chunks
 	file  io.Closer
 	r     *bufio.Reader
-	plain []byte
+	buf   [chunkSize + tagSize]byte
+	plain []byte // the unread part of buf
 	done  bool
 }
 
@@ -321,7 +322,7 @@ func (s *sealedReader) Read(p []byte) (int, error) {
 }
 
 func (s *sealedReader) chunk() error {
-	sealed := make([]byte, chunkSize+tagSize)
+	sealed := s.buf[:]
 	n, err := io.ReadFull(s.r, sealed)
 	if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) && !errors.Is(err, io.EOF) {
 		return fmt.Errorf("read snapshot: %w", err)

@@ -173,6 +173,7 @@ func homes() map[string][]string {
 		"github.com/hashicorp/raft-boltdb":    {"raftstore"},
 		"github.com/hashicorp/go-hclog":       {"raftstore", "gossip"},
 		"go.etcd.io/bbolt":                    {"raftstore"},
+		"github.com/go-json-experiment/json":  {"raftstore/state"},
 		"github.com/google/btree":             {"raftstore/state", "manager/scheduler"},
 		"github.com/hashicorp/memberlist":     {"gossip"},
 		"github.com/docker/docker/client":     {"worker/engine", "api/client", "cli"},

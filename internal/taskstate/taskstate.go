@@ -41,6 +41,14 @@ var names = map[State]swarm.TaskState{ //nolint:gochecknoglobals // a constant t
 	Remove: swarm.TaskStateRemove, Orphaned: swarm.TaskStateOrphaned,
 }
 
+var byName = func() map[string]State { //nolint:gochecknoglobals // a constant table
+	states := map[string]State{}
+	for s, name := range names {
+		states[string(name)] = s
+	}
+	return states
+}()
+
 // All returns every state, in order.
 func All() []State {
 	return []State{New, Pending, Assigned, Accepted, Preparing, Ready, Starting, Running, Complete, Shutdown, Failed, Rejected, Remove, Orphaned}
@@ -62,10 +70,8 @@ func (s State) Terminal() bool { return s > Running }
 
 // Parse returns the state with Docker's name for it.
 func Parse(name string) (State, error) {
-	for s, n := range names {
-		if string(n) == name {
-			return s, nil
-		}
+	if s, ok := byName[name]; ok {
+		return s, nil
 	}
 	return 0, fmt.Errorf("unknown task state %q", name)
 }

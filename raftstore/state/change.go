@@ -58,10 +58,8 @@ func (c Change) MarshalJSON() ([]byte, error) {
 }
 
 // UnmarshalJSON reads what MarshalJSON wrote and refuses unknown kinds.
-func (c *Change) UnmarshalJSON(text []byte) error { return c.read(&decoder{}, text) }
-
-func (c *Change) read(d *decoder, text []byte) error {
-	if c.readPut(d, text) {
+func (c *Change) UnmarshalJSON(text []byte) error {
+	if c.readPut(text) {
 		return nil
 	}
 	var raw changeJSON
@@ -80,7 +78,7 @@ func (c *Change) read(d *decoder, text []byte) error {
 		c.at = raw.At
 		return nil
 	}
-	if err := d.decode(raw.Object, o); err != nil {
+	if err := decodeObject(raw.Object, o); err != nil {
 		return fmt.Errorf("decode %s: %w", raw.Kind, err)
 	}
 	if !named(o) {
@@ -93,7 +91,7 @@ func (c *Change) read(d *decoder, text []byte) error {
 // readPut reads a change that puts as MarshalJSON writes it: nearly all there are,
 // and then the object is gone through once and not three times. It reports false
 // for everything else, faults included.
-func (c *Change) readPut(d *decoder, text []byte) bool {
+func (c *Change) readPut(text []byte) bool {
 	kind, rest, _ := bytes.Cut(text, []byte(`","o":`))
 	kind, puts := bytes.CutPrefix(kind, []byte(`{"k":"`))
 	object, whole := bytes.CutSuffix(rest, []byte("}"))
@@ -101,7 +99,7 @@ func (c *Change) readPut(d *decoder, text []byte) bool {
 		return false
 	}
 	o, err := newObject(Kind(kind))
-	if err != nil || d.decode(object, o) != nil || !named(o) {
+	if err != nil || decodeObject(object, o) != nil || !named(o) {
 		return false
 	}
 	*c = Put(o)
@@ -111,34 +109,6 @@ func (c *Change) readPut(d *decoder, text []byte) bool {
 // named reports whether an object has a key; that of a revision of nothing begins
 // with a slash.
 func named(o Object) bool { return o.Key() != "" && !strings.HasPrefix(o.Key(), "/") }
-
-// decoder decodes objects, one after the other, in the same memory. It refuses a
-// field that it does not know: a replica without it would differ.
-type decoder struct {
-	text bytes.Reader
-	json *json.Decoder
-}
-
-func (d *decoder) decode(text []byte, into any) error {
-	d.text.Reset(text)
-	if d.json == nil {
-		d.json = json.NewDecoder(&d.text)
-		d.json.DisallowUnknownFields()
-	}
-	begin := d.json.InputOffset()
-	err := d.json.Decode(into)
-	if err == nil && d.json.InputOffset()-begin != int64(len(text)) {
-		err = errors.New("unexpected data after the object")
-	}
-	if err == nil {
-		return nil
-	}
-	d.json = nil // it may have read on
-	if strings.HasPrefix(err.Error(), "json: unknown field ") {
-		return fmt.Errorf("%w: %w: upgrade this manager", err, ErrNewer)
-	}
-	return err
-}
 
 // EntryVersion is the format of the entries that this code writes.
 const EntryVersion = 1
@@ -229,12 +199,11 @@ func (e *Entry) decode(data []byte) error {
 	if err := json.Unmarshal(data, &raw); err != nil {
 		return err
 	}
-	d := &decoder{}
 	e.Updates = make([][]Change, len(raw.Updates))
 	for i, changes := range raw.Updates {
 		e.Updates[i] = make([]Change, len(changes))
 		for j, text := range changes {
-			if err := e.Updates[i][j].read(d, text); err != nil {
+			if err := e.Updates[i][j].UnmarshalJSON(text); err != nil {
 				return err
 			}
 		}
@@ -251,7 +220,6 @@ func (e *Entry) decodeWritten(data []byte) bool {
 	if !ok || !whole || json.Unmarshal(slices.Concat(head, []byte("}")), e) != nil {
 		return false
 	}
-	d := &decoder{}
 	e.Updates = make([][]Change, len(updates))
 	for i, text := range updates {
 		changes, ok := elements(text)
@@ -260,7 +228,7 @@ func (e *Entry) decodeWritten(data []byte) bool {
 		}
 		e.Updates[i] = make([]Change, len(changes))
 		for j, text := range changes {
-			if e.Updates[i][j].read(d, text) != nil {
+			if e.Updates[i][j].UnmarshalJSON(text) != nil {
 				return false
 			}
 		}

@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 )
 
@@ -77,6 +78,7 @@ func (v *View) apply(first uint64, updates [][]Change) (*View, []Event, error) {
 	}
 	var events []Event
 	for i, changes := range updates {
+		events = slices.Grow(events, len(changes))
 		for _, c := range changes {
 			event := next.of(c.kind).apply(c)
 			if event.Old == nil && event.New == nil {

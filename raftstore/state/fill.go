@@ -1,6 +1,8 @@
 package state
 
 import (
+	"cmp"
+	"encoding/binary"
 	"slices"
 	"strings"
 
@@ -25,24 +27,60 @@ func (t *table[T]) fills(yield func(fill func()) bool) bool {
 	return true
 }
 
+// fillBlock is how many rows are inserted together. Their objects fit in the processor's cache.
+const fillBlock = 512
+
 func (t *table[T]) fill(x index[T]) {
-	var rows []row
-	t.rows.Ascend(func(r row) bool {
-		x.keys(objectOf[T](r), func(key string) { rows = append(rows, row{key: key, object: r.object}) })
-		return true
-	})
-	slices.SortFunc(rows, func(a, b row) int {
-		if order := strings.Compare(a.key, b.key); order != 0 {
-			return order
-		}
-		return x.tie(objectOf[T](a), objectOf[T](b))
-	})
-	// Rows in order leave each node half full, and those between them fill it up.
-	for start := range 2 {
-		for i := start; i < len(rows); i += 2 {
-			x.tree.ReplaceOrInsert(rows[i])
+	for block := range slices.Chunk(t.sortedRows(x), fillBlock) {
+		// Rows in order leave each node half full, and those between them fill it up.
+		for start := range 2 {
+			for i := start; i < len(block); i += 2 {
+				x.tree.ReplaceOrInsert(block[i].row)
+			}
 		}
 	}
+}
+
+// sortableRow can be sorted approximately without following its pointers.
+type sortableRow struct {
+	row
+	head     uint64 // the first bytes of the key
+	position int    // in the table
+}
+
+// sortedRows returns the rows of an index in its order.
+func (t *table[T]) sortedRows(x index[T]) (rows []sortableRow) {
+	var keys keyBuffer
+	t.rows.Ascend(func(r row) bool {
+		for _, key := range x.keysOf(objectOf[T](r), &keys) {
+			if rows == nil {
+				rows = make([]sortableRow, 0, t.rows.Len())
+			}
+			var head [8]byte
+			copy(head[:], key)
+			rows = append(rows, sortableRow{row{key, r.object}, binary.BigEndian.Uint64(head[:]), len(rows)})
+		}
+		return true
+	})
+	slices.SortFunc(rows, func(a, b sortableRow) int {
+		if a.head != b.head {
+			return cmp.Compare(a.head, b.head)
+		}
+		return a.position - b.position
+	})
+	// Most runs with one head are in order now, which a sort finds out in one pass.
+	for start, end := 0, 0; start < len(rows); start = end {
+		for end < len(rows) && rows[end].head == rows[start].head {
+			end++
+		}
+		slices.SortFunc(rows[start:end], func(a, b sortableRow) int {
+			if order := strings.Compare(a.key, b.key); order != 0 {
+				return order
+			}
+			return x.tie(objectOf[T](a.row), objectOf[T](b.row))
+		})
+	}
+	return rows
 }
 
 // fill fills the indexes of all tables.

@@ -33,8 +33,6 @@ func (v *View) Whole() *View {
 // Object returns the object with this kind and key, or nil.
 func (v *View) Object(k Kind, key string) Object { return v.tables.of(k).lookup(key) }
 
-// filtered clones t, because a draft of the filtered view would otherwise clone the
-// shared trees without their lock.
 func (t *table[T]) filtered(f Filter) *table[T] {
 	c := t.clone()
 	c.show = f

@@ -73,18 +73,19 @@ func gatesOf(t reflect.Type) (gates []gate) {
 // Needs is the feature level that a replica must have to understand the change:
 // the highest among its kind and the level tags of the fields that are set.
 func (c Change) Needs() int {
-	level, _ := c.needs()
+	level, _ := c.needs(0)
 	return level
 }
 
-func (c Change) needs() (level int, field string) {
+// needs does not examine the fields that the allowed level permits anyway.
+func (c Change) needs(allowed int) (level int, field string) {
 	k := kindByName[c.kind]
 	if k == nil {
 		return 1, "" // View.open rejects it
 	}
 	level = k.level
 	for _, g := range k.gates() {
-		if g.level > level && c.put != nil && g.field.IsSet(c.put) {
+		if g.level > max(level, allowed) && c.put != nil && g.field.IsSet(c.put) {
 			level, field = g.level, g.field.Path
 		}
 	}
@@ -106,7 +107,7 @@ func read(changes []Change, level int) error {
 				return err
 			}
 		}
-		if need := c.Needs(); need > level {
+		if need, _ := c.needs(level); need > level {
 			return TooOld(need, level, "")
 		}
 	}
@@ -124,7 +125,7 @@ func written(v *View, changes []Change) error {
 		if cluster, ok := c.put.(*Cluster); ok {
 			level = cluster.CurrentLevel() // the update that sets the level may already use it
 		}
-		if need, field := c.needs(); need > level {
+		if need, field := c.needs(level); need > level {
 			return &LevelError{Kind: c.kind, Name: c.Name(v), Field: field, Required: need, Current: level}
 		}
 	}

@@ -1,8 +1,8 @@
 package state
 
 import (
-	"fmt"
 	"iter"
+	"strconv"
 
 	"github.com/docker/docker/api/types/swarm"
 
@@ -52,7 +52,9 @@ func revisionKind() kindSpec[*Revision] {
 // RevisionKey is the key of a service's revision number n. Keys of one service
 // sort by number.
 func RevisionKey(serviceID string, n uint64) string {
-	return fmt.Sprintf("%s/%012d", serviceID, n)
+	const padding = "000000000000"
+	digits := strconv.FormatUint(n, 10)
+	return serviceID + "/" + padding[min(len(digits), len(padding)):] + digits
 }
 
 // Revision returns revision n of a service, or nil.

@@ -11,6 +11,7 @@ import (
 	"hash"
 	"io"
 	"runtime"
+	"sync"
 
 	"shoal/internal/parallel"
 )
@@ -147,7 +148,7 @@ func CheckSnapshot(r io.Reader) (cluster *Cluster, index uint64, err error) {
 		return nil, 0, fmt.Errorf("read snapshot: %w", err)
 	}
 	for p := range lines.parts {
-		p = p.decode()
+		p = lines.decode(p)
 		if p.err != nil {
 			return nil, 0, fmt.Errorf("read snapshot: %w", p.err)
 		}
@@ -170,13 +171,13 @@ const yieldLines = 16
 // part is some lines of a snapshot, decoded by decode.
 type part struct {
 	first   int // number of its first object
-	lines   [][]byte
+	lines   *bytes.Buffer
 	changes []Change
 	err     error // the first fault, after the lines
 }
 
 func readObjects(lines *lineReader, into *tables, level int) error {
-	for p := range parallel.Map(lines.parts, part.decode) {
+	for p := range parallel.Map(lines.parts, lines.decode) {
 		for _, c := range p.changes {
 			// The cluster comes first, so what is too new is told before it is met.
 			if err := read([]Change{c}, level); err != nil {
@@ -195,13 +196,13 @@ func readObjects(lines *lineReader, into *tables, level int) error {
 // parts yields all lines up to the trailer, which it checks.
 func (l *lineReader) parts(yield func(part) bool) {
 	for count, more := 0, true; more; {
-		p := part{first: count}
-		for more && len(p.lines) < partLines {
+		p := part{first: count, lines: l.buffer()}
+		for more && count-p.first < partLines {
 			line, err := l.next()
 			if err == nil && bytes.HasPrefix(line, []byte(`{"objects":`)) {
 				more, err = false, l.check(line, count)
 			} else if err == nil {
-				p.lines = append(p.lines, line)
+				p.lines.Write(line)
 				count++
 			}
 			if err != nil {
@@ -226,38 +227,57 @@ func (l *lineReader) check(line []byte, count int) error {
 	return nil
 }
 
-func (p part) decode() part {
-	p.changes = make([]Change, len(p.lines))
-	d := &decoder{}
-	for i, line := range p.lines {
-		if i%yieldLines == 0 {
+// decode turns the lines of a part into changes. It is safe for concurrent use.
+func (l *lineReader) decode(p part) part {
+	defer l.buffers.Put(p.lines)
+	p.changes = make([]Change, 0, partLines)
+	for line := range bytes.Lines(p.lines.Bytes()) {
+		if len(p.changes)%yieldLines == 0 {
 			runtime.Gosched() // see yieldingReader
 		}
-		err := p.changes[i].read(d, bytes.TrimSuffix(line, []byte("\n")))
-		if err == nil && p.changes[i].put == nil {
+		var c Change
+		err := c.UnmarshalJSON(bytes.TrimSuffix(line, []byte("\n")))
+		if err == nil && c.put == nil {
 			err = errors.New("unexpected deletion in snapshot")
 		}
 		if err != nil {
-			p.changes, p.err = p.changes[:i], fmt.Errorf("object %d: %w", p.first+i+1, err)
+			p.err = fmt.Errorf("object %d: %w", p.first+len(p.changes)+1, err)
 			break
 		}
+		p.changes = append(p.changes, c)
 	}
 	return p
 }
 
 // lineReader reads lines. sum is that of the lines before the last one.
 type lineReader struct {
-	r    *bufio.Reader
-	sum  hash.Hash
-	last []byte
+	r       *bufio.Reader
+	sum     hash.Hash
+	last    []byte
+	buffers sync.Pool // of the parts that were decoded
 }
 
+func (l *lineReader) buffer() *bytes.Buffer {
+	buf, ok := l.buffers.Get().(*bytes.Buffer)
+	if !ok {
+		return new(bytes.Buffer)
+	}
+	buf.Reset()
+	return buf
+}
+
+// next returns a line that is valid until the next call.
 func (l *lineReader) next() ([]byte, error) {
 	l.sum.Write(l.last)
-	line, err := l.r.ReadBytes('\n')
-	if errors.Is(err, io.EOF) {
-		return nil, io.ErrUnexpectedEOF // the trailer is missing
+	l.last = l.last[:0]
+	for {
+		piece, err := l.r.ReadSlice('\n')
+		l.last = append(l.last, piece...)
+		if errors.Is(err, io.EOF) {
+			return nil, io.ErrUnexpectedEOF // the trailer is missing
+		}
+		if !errors.Is(err, bufio.ErrBufferFull) {
+			return l.last, err
+		}
 	}
-	l.last = line
-	return line, err
 }

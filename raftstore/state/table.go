@@ -45,15 +45,19 @@ type index[T pointer] struct {
 	keys func(o T, yield func(key string))
 	tie  func(a, b T) int
 	show Filter
+
+	shared bool // the tree belongs to an earlier table
 }
 
 // table holds the objects of one kind. It is changed only between clone and
 // the view that it becomes part of.
 type table[T pointer] struct {
-	cloning sync.Mutex
+	cloning *sync.Mutex        // shared with all clones
 	rows    *btree.BTreeG[row] // by Key
 	indexes []index[T]
 	show    Filter
+
+	oldKeys, newKeys keyBuffer // for reindex
 }
 
 func byKey[T pointer](a, b T) int { return strings.Compare(a.Key(), b.Key()) }
@@ -78,7 +82,7 @@ func newTable[T pointer](indexes ...index[T]) *table[T] {
 	for i := range indexes {
 		indexes[i].tree = newTree(indexes[i].tie)
 	}
-	return &table[T]{rows: rows, indexes: indexes}
+	return &table[T]{cloning: new(sync.Mutex), rows: rows, indexes: indexes}
 }
 
 // newIndex sorts the objects for which key is ok by key, then by tie, which
@@ -100,16 +104,20 @@ func newMultiIndex[T pointer](keys func(T, func(string))) index[T] {
 }
 
 // clone returns a table that can be changed while this one stays as it is.
-// Views share the tables in which they do not differ, and cloning a tree marks
-// its nodes as shared, in the original too: hence the lock. Reading needs none.
 func (t *table[T]) clone() *table[T] {
-	t.cloning.Lock()
-	defer t.cloning.Unlock()
-	c := &table[T]{rows: t.rows.Clone(), indexes: make([]index[T], len(t.indexes)), show: t.show}
-	for i, x := range t.indexes {
-		c.indexes[i] = index[T]{tree: x.tree.Clone(), keys: x.keys, tie: x.tie, show: x.show}
+	c := &table[T]{cloning: t.cloning, rows: t.cloneTree(t.rows), indexes: slices.Clone(t.indexes), show: t.show}
+	for i := range c.indexes {
+		c.indexes[i].shared = true
 	}
 	return c
+}
+
+// Views share the trees in which they do not differ, and cloning a tree marks
+// its nodes as shared, in the original too: hence the lock. Reading needs none.
+func (t *table[T]) cloneTree(tree *btree.BTreeG[row]) *btree.BTreeG[row] {
+	t.cloning.Lock()
+	defer t.cloning.Unlock()
+	return tree.Clone()
 }
 
 func (t *table[T]) get(key string) (found T) {
@@ -120,54 +128,61 @@ func (t *table[T]) get(key string) (found T) {
 // put stores o and returns the object that it replaces, if there is one.
 func (t *table[T]) put(o T) (old T, replaced bool) {
 	before, replaced := t.rows.ReplaceOrInsert(row{key: o.Key(), object: o})
-	for _, x := range t.indexes {
-		if replaced {
-			x.replace(objectOf[T](before), o)
-		} else {
-			x.insert(o)
-		}
-	}
+	t.reindex(objectOf[T](before), o)
 	return objectOf[T](before), replaced
 }
 
 // delete removes the object with a key and returns it, if there is one.
 func (t *table[T]) delete(key string) (old T, found bool) {
+	var none T
 	before, found := t.rows.Delete(row{key: key})
-	if found {
-		for _, x := range t.indexes {
-			x.remove(objectOf[T](before))
-		}
-	}
+	t.reindex(objectOf[T](before), none)
 	return objectOf[T](before), found
 }
 
-func (x index[T]) insert(o T) {
-	x.keys(o, func(key string) { x.tree.ReplaceOrInsert(row{key: key, object: o}) })
-}
-
-// replace puts o in place of before. Most changes leave an object where it stands, and
-// then its row is written to once.
-func (x index[T]) replace(before, o T) {
-	if x.tie(before, o) != 0 {
-		x.remove(before)
-		x.insert(o)
-		return
-	}
-	var few [4]string
-	stay := few[:0]
-	x.keys(o, func(key string) {
-		stay = append(stay, key)
-		x.tree.ReplaceOrInsert(row{key: key, object: o})
-	})
-	x.keys(before, func(key string) {
-		if !slices.Contains(stay, key) {
-			x.tree.Delete(row{key: key, object: before})
+// reindex puts after in place of before in every index. Either may be nil. Most changes
+// leave an object where it stands, and then its row is written to once.
+func (t *table[T]) reindex(before, after T) {
+	for i := range t.indexes {
+		x := &t.indexes[i]
+		newKeys := x.keysOf(after, &t.newKeys)
+		for _, key := range x.keysOf(before, &t.oldKeys) {
+			if !slices.Contains(newKeys, key) || x.tie(before, after) != 0 {
+				t.writable(x).Delete(row{key: key, object: before})
+			}
 		}
-	})
+		for _, key := range newKeys {
+			t.writable(x).ReplaceOrInsert(row{key: key, object: after})
+		}
+	}
 }
 
-func (x index[T]) remove(o T) {
-	x.keys(o, func(key string) { x.tree.Delete(row{key: key, object: o}) })
+// writable returns the tree of an index, which it clones if other tables use it too.
+func (t *table[T]) writable(x *index[T]) *btree.BTreeG[row] {
+	if x.shared {
+		x.tree, x.shared = t.cloneTree(x.tree), false
+	}
+	return x.tree
+}
+
+// keyBuffer collects keys without an allocation for each object.
+type keyBuffer struct {
+	keys []string
+	add  func(key string)
+}
+
+// keysOf returns the keys of o, which may be nil. They are valid until buf is used again.
+func (x index[T]) keysOf(o T, buf *keyBuffer) []string {
+	var none T
+	if o == none {
+		return nil
+	}
+	if buf.add == nil {
+		buf.add = func(key string) { buf.keys = append(buf.keys, key) }
+	}
+	buf.keys = buf.keys[:0]
+	x.keys(o, buf.add)
+	return buf.keys
 }
 
 // prefix yields the objects whose Key begins with prefix, in order.

@@ -113,7 +113,10 @@ const (
 )
 
 func bySlot(a, b *Task) int {
-	return cmp.Or(cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.ID, b.ID))
+	if a.Slot != b.Slot {
+		return cmp.Compare(a.Slot, b.Slot)
+	}
+	return cmp.Compare(a.ID, b.ID)
 }
 
 func taskStage(t *Task) (string, bool) {
