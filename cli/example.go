@@ -32,22 +32,31 @@ func Examples() (all []Example) {
 	return all
 }
 
-// of reports whether a line is about c.
-func (e Example) of(c *command.Command) bool {
-	return strings.Contains(" "+e.Line+" ", " "+c.Path()+" ")
-}
-
-// addExamples gives each command below c the lines about it. Groups have none.
-func addExamples(c *command.Command, all []Example) {
-	for _, sub := range c.Commands {
-		addExamples(sub, all)
-	}
-	if len(c.Commands) > 0 {
-		return
-	}
+// addExamples gives each command below root the lines that run it. Groups have none.
+func addExamples(root *command.Command, all []Example) {
 	for _, e := range all {
-		if e.of(c) && !slices.Contains(c.Examples, e.Line) {
-			c.Examples = append(c.Examples, e.Line)
+		words := strings.Split(e.Line, " ")
+		for i := range words {
+			c := commandAt(root, words[i:])
+			if c != nil && !slices.Contains(c.Examples, e.Line) {
+				c.Examples = append(c.Examples, e.Line)
+			}
 		}
 	}
+}
+
+// commandAt returns the command whose path from c is at the start of words, or nil.
+func commandAt(c *command.Command, words []string) *command.Command {
+	if len(words) == 0 || words[0] != c.Name {
+		return nil
+	}
+	if len(c.Commands) == 0 {
+		return c
+	}
+	for _, sub := range c.Commands {
+		if found := commandAt(sub, words[1:]); found != nil {
+			return found
+		}
+	}
+	return nil
 }
