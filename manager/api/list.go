@@ -5,10 +5,14 @@ import (
 	"encoding/json"
 	"iter"
 	"net/http"
+	"sync"
 )
 
 // flushAt bounds what a list holds in memory while it is sent.
 const flushAt = 64 << 10
+
+//nolint:gochecknoglobals // holds no state, only memory
+var listBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 // writeList answers with an array of JSON, piece by piece.
 func writeList[T any](w http.ResponseWriter, seq iter.Seq[T]) error {
@@ -31,10 +35,12 @@ func writeList[T any](w http.ResponseWriter, seq iter.Seq[T]) error {
 // each error that it yields.
 func writeArray(w http.ResponseWriter, items func(*bytes.Buffer) iter.Seq[error]) error {
 	w.Header().Set("Content-Type", "application/json")
-	var buf bytes.Buffer
+	buf := listBuffers.Get().(*bytes.Buffer)
+	defer listBuffers.Put(buf)
+	buf.Reset()
 	buf.WriteByte('[')
 	separator := 0
-	for err := range items(&buf) {
+	for err := range items(buf) {
 		if err != nil {
 			// Half an array may be on its way: the client must not take it for whole.
 			panic(http.ErrAbortHandler)

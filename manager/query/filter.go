@@ -49,14 +49,20 @@ func (f Filter) Exact(key, value string) bool {
 }
 
 // prefix reports whether value begins with one of those given.
-func (f Filter) prefix(key, value string) bool {
-	values := f.Args.Get(key)
-	return len(values) == 0 || slices.ContainsFunc(values, func(p string) bool { return strings.HasPrefix(value, p) })
+func (f Filter) prefix(key, value string) bool { return matchesPrefix(f.Args.Get(key), value) }
+
+// matchesPrefix reports whether value begins with one of the prefixes, or there are none.
+func matchesPrefix(prefixes []string, value string) bool {
+	return len(prefixes) == 0 || slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(value, p) })
 }
 
 // Labels reports whether labels hold every "k" and "k=v" that was given.
 func (f Filter) Labels(key string, labels map[string]string) bool {
-	for _, want := range f.Args.Get(key) {
+	return matchesLabels(f.Args.Get(key), labels)
+}
+
+func matchesLabels(wanted []string, labels map[string]string) bool {
+	for _, want := range wanted {
 		k, v, _ := strings.Cut(want, "=")
 		have, ok := labels[k]
 		if !ok || v != "" && v != have {

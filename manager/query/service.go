@@ -17,10 +17,14 @@ import (
 
 // ServicesFiltered yields the services that match the filters of a service list.
 func ServicesFiltered(v *state.View, f Filter) iter.Seq[*state.Service] {
+	names, labels, modes := f.values("name"), f.values("label"), f.values("mode")
 	return func(yield func(*state.Service) bool) {
+		if !f.Exact("runtime", string(swarm.RuntimeContainer)) {
+			return
+		}
 		for s := range byPrefixes(f.values("id"), v.ServicesByPrefix) {
-			if !f.prefix("name", s.Spec.Name) || !f.Labels("label", s.Spec.Labels) ||
-				!f.Exact("mode", ModeName(s.Spec.Mode)) || !f.Exact("runtime", string(swarm.RuntimeContainer)) {
+			if !matchesPrefix(names, s.Spec.Name) || !matchesLabels(labels, s.Spec.Labels) ||
+				len(modes) > 0 && !slices.Contains(modes, ModeName(s.Spec.Mode)) {
 				continue
 			}
 			if !yield(s) {

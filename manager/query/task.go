@@ -20,6 +20,9 @@ func TasksFiltered(v *state.View, f Filter) (iter.Seq[any], error) {
 	}
 	j := NewTaskJoin(v)
 	return func(yield func(any) bool) {
+		if !f.Exact("runtime", string(swarm.RuntimeContainer)) {
+			return
+		}
 		for t := range q.tasks() {
 			if !q.matches(t) || q.upToDate && !j.UpToDate(t) {
 				continue
@@ -34,16 +37,18 @@ func TasksFiltered(v *state.View, f Filter) (iter.Seq[any], error) {
 // taskQuery is a filter over tasks with its names resolved.
 type taskQuery struct {
 	view     *state.View
-	filter   Filter
 	narrow   bool     // only tasks of services count
 	services []string // ids
 	nodes    []string
 	desired  []taskstate.State
 	upToDate bool
+
+	ids, names, labels []string // values of the filter
 }
 
 func newTaskQuery(v *state.View, f Filter) (taskQuery, error) {
-	q := taskQuery{view: v, filter: f, upToDate: f.Has("_up-to-date")}
+	q := taskQuery{view: v, upToDate: f.Has("_up-to-date")}
+	q.ids, q.names, q.labels = f.values("id"), f.values("name"), f.values("label")
 	for _, ref := range f.values("service") {
 		s, err := FindService(v, ref)
 		if err != nil {
@@ -77,7 +82,7 @@ func newTaskQuery(v *state.View, f Filter) (taskQuery, error) {
 // narrowByName: the names of tasks begin with that of their service, which
 // has no dots.
 func (q *taskQuery) narrowByName() {
-	for _, name := range q.filter.values("name") {
+	for _, name := range q.names {
 		q.narrow = true
 		service, _, whole := strings.Cut(name, ".")
 		if whole {
@@ -102,7 +107,7 @@ func (q taskQuery) tasks() iter.Seq[*state.Task] {
 	case len(q.nodes) > 0:
 		return concat(q.nodes, q.view.TasksOfNode)
 	}
-	return byPrefixes(q.filter.values("id"), q.view.TasksByPrefix)
+	return byPrefixes(q.ids, q.view.TasksByPrefix)
 }
 
 func concat(ids []string, tasks func(string) iter.Seq[*state.Task]) iter.Seq[*state.Task] {
@@ -118,16 +123,16 @@ func concat(ids []string, tasks func(string) iter.Seq[*state.Task]) iter.Seq[*st
 	}
 }
 
-func (q taskQuery) matches(t *state.Task) bool {
+func (q *taskQuery) matches(t *state.Task) bool {
 	if len(q.desired) > 0 && !slices.Contains(q.desired, t.Desired) ||
 		len(q.nodes) > 0 && !slices.Contains(q.nodes, t.NodeID) ||
-		!q.filter.prefix("id", t.ID) || !q.filter.Exact("runtime", string(swarm.RuntimeContainer)) {
+		!matchesPrefix(q.ids, t.ID) {
 		return false
 	}
-	if q.filter.Has("name") && !q.filter.prefix("name", TaskName(q.view, t)) {
+	if len(q.names) > 0 && !matchesPrefix(q.names, TaskName(q.view, t)) {
 		return false
 	}
-	return !q.filter.Has("label") || q.filter.Labels("label", q.serviceLabels(t))
+	return len(q.labels) == 0 || matchesLabels(q.labels, q.serviceLabels(t))
 }
 
 // serviceLabels: label filters on tasks mean the labels of the service.
