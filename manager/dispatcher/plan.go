@@ -117,17 +117,28 @@ func planUnreachable(v *state.View, ids []string, message string, confirmed conf
 // tasks, workers that do not have the task or were removed, steps back, and
 // anything about a task that has ended.
 func planStatuses(v *state.View, statuses []Status) []state.Change {
-	d := drafts[*state.Task]{get: v.Task, clone: func(t *state.Task) *state.Task { c := *t; return &c }}
+	var changes []state.Change
+	edited := make(map[string]*state.Task, len(statuses))
 	for _, s := range statuses {
-		d.edit(s.TaskID, func(t *state.Task) {
-			if t.NodeID == s.NodeID && v.Node(s.NodeID) != nil && follows(t.Status.State, s.Status.State) {
-				noteRunning(v, t, s.Status)
-				t.Status = v.StorableStatus(s.Status)
-				t.Status.At = s.Status.At.UTC().Round(0)
-			}
-		})
+		t, isCopy := edited[s.TaskID]
+		if !isCopy {
+			t = v.Task(s.TaskID)
+		}
+		if t == nil || t.NodeID != s.NodeID || v.Node(s.NodeID) == nil || !follows(t.Status.State, s.Status.State) {
+			continue
+		}
+		next := *t
+		noteRunning(v, &next, s.Status)
+		next.Status = v.StorableStatus(s.Status)
+		next.Status.At = s.Status.At.UTC().Round(0)
+		if isCopy {
+			*t = next
+		} else if next.Status.State != t.Status.State || !reflect.DeepEqual(t, &next) {
+			edited[t.ID] = &next
+			changes = append(changes, state.Put(&next))
+		}
 	}
-	return d.changes()
+	return changes
 }
 
 // follows reports whether a worker may move a task from one state to another.
@@ -177,43 +188,37 @@ func orphan(t *state.Task, now time.Time) state.Change {
 	return state.Put(&c)
 }
 
-// drafts collects edited copies of objects, in the order of first touch.
-type drafts[T state.Object] struct {
-	get   func(id string) T
-	clone func(T) T
-	order []*draft[T]
-	byID  map[string]*draft[T]
+// drafts collects edited copies of nodes, in the order of first touch.
+type drafts struct {
+	view  *state.View
+	order []*state.Node
+	byID  map[string]*state.Node
 }
 
-type draft[T state.Object] struct{ stored, edited T }
-
-func nodeDrafts(v *state.View) *drafts[*state.Node] {
-	return &drafts[*state.Node]{get: v.Node, clone: func(n *state.Node) *state.Node { c := *n; return &c }}
+func nodeDrafts(v *state.View) *drafts {
+	return &drafts{view: v, byID: map[string]*state.Node{}}
 }
 
-// edit applies change to a copy of the object, if there is one.
-func (d *drafts[T]) edit(id string, change func(T)) {
-	c, ok := d.byID[id]
+// edit applies change to a copy of the node, if there is one.
+func (d *drafts) edit(id string, change func(*state.Node)) {
+	n, ok := d.byID[id]
 	if !ok {
-		stored := d.get(id)
-		if reflect.ValueOf(stored).IsNil() {
+		stored := d.view.Node(id)
+		if stored == nil {
 			return
 		}
-		if d.byID == nil {
-			d.byID = map[string]*draft[T]{}
-		}
-		c = &draft[T]{stored, d.clone(stored)}
-		d.byID[id] = c
-		d.order = append(d.order, c)
+		n = new(*stored)
+		d.byID[id] = n
+		d.order = append(d.order, n)
 	}
-	change(c.edited)
+	change(n)
 }
 
 // changes returns the copies that differ from what is stored.
-func (d *drafts[T]) changes() (list []state.Change) {
-	for _, c := range d.order {
-		if !reflect.DeepEqual(c.stored, c.edited) {
-			list = append(list, state.Put(c.edited))
+func (d *drafts) changes() (list []state.Change) {
+	for _, n := range d.order {
+		if !reflect.DeepEqual(d.view.Node(n.ID), n) {
+			list = append(list, state.Put(n))
 		}
 	}
 	return list
