@@ -34,7 +34,7 @@ type cluster struct {
 	manager     *lab.Host // the only one; nil once the guest has left
 }
 
-func newCluster(t *testing.T) *cluster {
+func newCluster(t testing.TB) *cluster {
 	t.Helper()
 	deb := os.Getenv("SHOAL_DEB")
 	if deb == "" {
@@ -67,7 +67,7 @@ func newCluster(t *testing.T) *cluster {
 }
 
 // shell runs a script in the guest.
-func (c *cluster) shell(t *testing.T, format string, args ...any) string {
+func (c *cluster) shell(t testing.TB, format string, args ...any) string {
 	t.Helper()
 	out, err := c.tryShell(fmt.Sprintf(format, args...))
 	harness.Must(t, err)
@@ -89,12 +89,12 @@ func (c *cluster) tryShoal(args ...string) (string, error) {
 }
 
 // shoal runs a command, split at spaces, on the manager. The client runs outside the guest, at full speed.
-func (c *cluster) shoal(t *testing.T, format string, args ...any) string {
+func (c *cluster) shoal(t testing.TB, format string, args ...any) string {
 	t.Helper()
 	return c.shoalArgs(t, strings.Fields(fmt.Sprintf(format, args...))...)
 }
 
-func (c *cluster) shoalArgs(t *testing.T, args ...string) string {
+func (c *cluster) shoalArgs(t testing.TB, args ...string) string {
 	t.Helper()
 	out, err := c.tryShoal(args...)
 	if err != nil {
@@ -104,7 +104,7 @@ func (c *cluster) shoalArgs(t *testing.T, args ...string) string {
 }
 
 // create adds a service on the guest until the test ends. spec is its flags, image and command.
-func (c *cluster) create(t *testing.T, name, spec string, args ...string) {
+func (c *cluster) create(t testing.TB, name, spec string, args ...string) {
 	t.Helper()
 	const flags = "service create --detach --no-resolve-image --stop-grace-period 1s --constraint node.hostname==%s --name %s %s"
 	c.shoalArgs(t, append(strings.Fields(fmt.Sprintf(flags, c.guest.Name, name, spec)), args...)...)
@@ -120,7 +120,7 @@ func (c *cluster) create(t *testing.T, name, spec string, args ...string) {
 }
 
 // container returns the ID of the only running container of a service on h.
-func container(t *testing.T, h *lab.Host, service string) (string, error) {
+func container(t testing.TB, h *lab.Host, service string) (string, error) {
 	t.Helper()
 	out, err := h.Docker(t.Context(), "ps", "--quiet", "--no-trunc", "--filter", "label=com.docker.swarm.service.name="+service)
 	ids := strings.Fields(out)
@@ -130,7 +130,7 @@ func container(t *testing.T, h *lab.Host, service string) (string, error) {
 	return ids[0], nil
 }
 
-func (c *cluster) awaitContainer(t *testing.T, service string) (id string) {
+func (c *cluster) awaitContainer(t testing.TB, service string) (id string) {
 	t.Helper()
 	await(t, "a container of "+service, func() (err error) {
 		id, err = container(t, c.guest, service)
@@ -140,7 +140,7 @@ func (c *cluster) awaitContainer(t *testing.T, service string) (id string) {
 }
 
 // exec runs a command in the container of a service on h. It does not need shoal's daemon.
-func exec(t *testing.T, h *lab.Host, service string, command ...string) (string, error) {
+func exec(t testing.TB, h *lab.Host, service string, command ...string) (string, error) {
 	t.Helper()
 	id, err := container(t, h, service)
 	if err != nil {
@@ -153,7 +153,7 @@ func exec(t *testing.T, h *lab.Host, service string, command ...string) (string,
 }
 
 // await retries check until it succeeds. Unlike harness.WaitFor, it leaves most of the CPU to the emulator.
-func await(t *testing.T, what string, check func() error) {
+func await(t testing.TB, what string, check func() error) {
 	t.Helper()
 	began := time.Now()
 	retry := time.NewTicker(500 * time.Millisecond)
@@ -169,7 +169,7 @@ func await(t *testing.T, what string, check func() error) {
 	}
 }
 
-func (c *cluster) awaitShell(t *testing.T, format string, args ...any) {
+func (c *cluster) awaitShell(t testing.TB, format string, args ...any) {
 	t.Helper()
 	script := fmt.Sprintf(format, args...)
 	await(t, script, func() error {
@@ -179,7 +179,7 @@ func (c *cluster) awaitShell(t *testing.T, format string, args ...any) {
 }
 
 // awaitShoal repeats a command until its output contains want, and returns that output.
-func (c *cluster) awaitShoal(t *testing.T, command, want string) (out string) {
+func (c *cluster) awaitShoal(t testing.TB, command, want string) (out string) {
 	t.Helper()
 	await(t, fmt.Sprintf("%q from shoal %s", want, command), func() (err error) {
 		out, err = c.tryShoal(strings.Fields(command)...)

@@ -19,7 +19,7 @@ import (
 
 // traffic checks once that each service of the stack is reached from the other's
 // task, by VIP and directly, and from outside through both nodes.
-func (c *cluster) traffic(t *testing.T) error {
+func (c *cluster) traffic(t testing.TB) error {
 	t.Helper()
 	var errs []error
 	for _, h := range c.Hosts() {
@@ -38,7 +38,7 @@ func (c *cluster) traffic(t *testing.T) error {
 	return errors.Join(errs...)
 }
 
-func (c *cluster) awaitTraffic(t *testing.T) {
+func (c *cluster) awaitTraffic(t testing.TB) {
 	t.Helper()
 	await(t, "the stack's traffic", func() error { return c.traffic(t) })
 }

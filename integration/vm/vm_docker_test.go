@@ -22,6 +22,8 @@ func TestStockHost(t *testing.T) {
 		{"out of memory", outOfMemory},
 		{"autoscaling", autoscaling},
 		{"networkd", networkd},
+		{"encryption", encryption},
+		{"tunnel tests", tunnelTests},
 		{"stop the engine", stopEngine},
 		{"NFS", nfsClass},
 		{"NFS with root_squash", nfsRootSquash},

@@ -64,7 +64,7 @@ func TestForeignVXLANIsNamed(t *testing.T) {
 	must(t, err)
 	must(t, netlink.LinkSetUp(link))
 	p := Port{"udp", 4789, "VXLAN"}
-	if got := vxlanLinks(p); len(got) != 1 || got[0] != "flannel.1" {
+	if got := linksOn(p); len(got) != 1 || got[0] != "flannel.1" {
 		t.Errorf("links: %v", got)
 	}
 	if err := tryPort(p); err == nil {

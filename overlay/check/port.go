@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"shoal/internal/listeners"
+	"shoal/overlay/tunnel"
 )
 
 // Port is one that shoal listens on.
@@ -43,7 +44,7 @@ func ports(wanted []Port) (found []Finding) {
 			free = append(free, p.String())
 		} else {
 			by, unknown := holder(p)
-			found = append(found, held(p, errors.Join(err, unknown), by, vxlanLinks(p)))
+			found = append(found, held(p, errors.Join(err, unknown), by, linksOn(p)))
 		}
 	}
 	if len(free) > 0 {
@@ -85,7 +86,7 @@ func held(p Port, err error, by process, links []string) Finding {
 	case by.pid != 0:
 		return Finding{Check: check, Level: Bad, Detail: fmt.Sprintf("for %s: held by %s (pid %d)", p.For, by.name, by.pid), Remedy: free}
 	case len(links) > 0 && allOurs(links):
-		return ok(check, "held by shoal's VXLAN devices")
+		return ok(check, "held by shoal's %s devices", p.For)
 	case len(links) > 0:
 		return Finding{Check: check, Level: Warn, Detail: fmt.Sprintf("for %s: VXLAN device %s uses it too, which works as long as the network identifiers differ", p.For, strings.Join(links, ", ")), Remedy: free}
 	}
@@ -101,8 +102,8 @@ func allOurs(links []string) bool {
 	return true
 }
 
-// vxlanLinks are the devices whose packets come in on a UDP port.
-func vxlanLinks(p Port) (names []string) {
+// linksOn are the devices whose packets come in on a UDP port.
+func linksOn(p Port) (names []string) {
 	if p.Protocol != "udp" {
 		return nil
 	}
@@ -113,6 +114,10 @@ func vxlanLinks(p Port) (names []string) {
 	for _, l := range links {
 		if v, ok := l.(*netlink.Vxlan); ok && v.Port == p.Number {
 			names = append(names, v.Name)
+		}
+		// Unlike VXLAN, another program's WireGuard device cannot share the port.
+		if w, ok := l.(*netlink.Wireguard); ok && allOurs([]string{w.Name}) && tunnel.KernelPort(w.Name) == p.Number {
+			names = append(names, w.Name)
 		}
 	}
 	return names

@@ -67,6 +67,7 @@ type command struct {
 // runFar is the far end: a Tunnel that does what it is told.
 func runFar(in io.Reader, out io.Writer) error {
 	tunnel := New(nil)
+	tunnel.start = startUserspace // the near end uses the kernel's WireGuard if there is one
 	defer tunnel.Close()
 	answers := json.NewEncoder(out)
 	for commands := json.NewDecoder(in); ; {
@@ -426,7 +427,11 @@ func TestAuditRepairsTheDevice(t *testing.T) {
 		"deleted": netlink.LinkDel,
 		"down":    netlink.LinkSetDown,
 		"MTU":     func(l netlink.Link) error { return netlink.LinkSetMTU(l, 1300) },
-		"peers":   func(netlink.Link) error { return near.end.device.IpcSet("replace_peers=true\n") },
+		"peers": func(netlink.Link) error {
+			removal, _ := difference(*near.want, wanted())
+			removal.PrivateKey = nil
+			return near.end.write(removal)
+		},
 	}
 	for name, hurt := range damage {
 		l, err := netlink.LinkByName("shoalwg")

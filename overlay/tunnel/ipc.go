@@ -1,22 +1,15 @@
 package tunnel
 
 import (
-	"bytes"
 	"encoding/hex"
 	"fmt"
 	"net/netip"
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/containerd/errdefs"
+	"golang.zx2c4.com/wireguard/wgctrl/wgtypes"
 )
-
-// keepalive, in seconds, is how often something is sent to a silent peer, as
-// WireGuard advises: sessions are then there when they are needed, and an end
-// that was restarted makes new ones at once instead of after the 15 s in which
-// the other end waits for an answer.
-const keepalive = 25
 
 // parse reads what a device says of itself. Endpoints are where packets came
 // from last.
@@ -63,75 +56,35 @@ func (p *Peer) parse(key, value string) (err error) {
 	return err
 }
 
-// changes is what makes a device that is as have as want is, in WireGuard's
-// configuration protocol, and what differed in words without secrets. Nothing
-// is said of what is the same, so its sessions go on.
-func changes(have, want Want) (text string, differed []string) {
+// ipcText writes the fields that difference sets in WireGuard's configuration protocol.
+func ipcText(c wgtypes.Config) string {
 	var out strings.Builder
-	set := func(key string, value any) { fmt.Fprintf(&out, "%s=%v\n", key, value) }
-	differ := func(format string, args ...any) { differed = append(differed, fmt.Sprintf(format, args...)) }
-	if !bytes.Equal(have.PrivateKey, want.PrivateKey) {
-		set("private_key", hex.EncodeToString(want.PrivateKey))
-		differ("private key")
+	if c.PrivateKey != nil {
+		fmt.Fprintf(&out, "private_key=%x\n", c.PrivateKey[:])
 	}
-	if have.Port != want.Port {
-		set("listen_port", want.Port)
-		differ("port %d, want %d", have.Port, want.Port)
+	if c.ListenPort != nil {
+		fmt.Fprintf(&out, "listen_port=%d\n", *c.ListenPort)
 	}
-	there, wanted := byKey(have.Peers), byKey(want.Peers)
-	for _, p := range have.Peers {
-		if _, ok := wanted[string(p.PublicKey)]; !ok {
-			set("public_key", hex.EncodeToString(p.PublicKey))
-			set("remove", true)
-			differ("unexpected peer %s", p.Endpoint)
+	for _, p := range c.Peers {
+		fmt.Fprintf(&out, "public_key=%x\n", p.PublicKey[:])
+		if p.Remove {
+			out.WriteString("remove=true\n")
+		}
+		if p.PersistentKeepaliveInterval != nil {
+			fmt.Fprintf(&out, "persistent_keepalive_interval=%.0f\n", p.PersistentKeepaliveInterval.Seconds())
+		}
+		if p.PresharedKey != nil {
+			fmt.Fprintf(&out, "preshared_key=%x\n", p.PresharedKey[:])
+		}
+		if p.Endpoint != nil {
+			fmt.Fprintf(&out, "endpoint=%s\n", p.Endpoint)
+		}
+		if p.ReplaceAllowedIPs {
+			out.WriteString("replace_allowed_ips=true\n")
+		}
+		for _, network := range p.AllowedIPs {
+			fmt.Fprintf(&out, "allowed_ip=%s\n", &network)
 		}
 	}
-	for _, p := range want.Peers {
-		old, ok := there[string(p.PublicKey)]
-		if what := p.changes(old, !ok, set); len(what) > 0 {
-			differ("peer %s: %s", p.Endpoint, strings.Join(what, ", "))
-		}
-	}
-	return out.String(), differed
-}
-
-// changes says in what p differs from old, and tells it to set.
-func (p Peer) changes(old Peer, isNew bool, set func(key string, value any)) (what []string) {
-	psk, endpoint := !bytes.Equal(old.Preshared, p.Preshared), old.Endpoint != p.Endpoint
-	allowed := !slices.Equal(old.Allowed, p.Allowed)
-	if !isNew && !psk && !endpoint && !allowed {
-		return nil
-	}
-	set("public_key", hex.EncodeToString(p.PublicKey))
-	if isNew {
-		what = append(what, "missing")
-		set("persistent_keepalive_interval", keepalive)
-	}
-	if psk {
-		set("preshared_key", hex.EncodeToString(p.Preshared))
-		what = append(what, "preshared key")
-	}
-	if endpoint {
-		set("endpoint", p.Endpoint)
-		what = append(what, "endpoint")
-	}
-	if allowed {
-		set("replace_allowed_ips", true)
-		for _, prefix := range p.Allowed {
-			set("allowed_ip", prefix)
-		}
-		what = append(what, "addresses")
-	}
-	if isNew {
-		return what[:1]
-	}
-	return what
-}
-
-func byKey(peers []Peer) map[string]Peer {
-	m := make(map[string]Peer, len(peers))
-	for _, p := range peers {
-		m[string(p.PublicKey)] = p
-	}
-	return m
+	return out.String()
 }

@@ -32,6 +32,11 @@ func without(p Peer, change func(*Peer)) Peer {
 	return p
 }
 
+func changes(have, want Want) (text string, differed []string) {
+	config, differed := difference(have, want)
+	return ipcText(config), differed
+}
+
 func TestChangesAreOnlyWhatDiffers(t *testing.T) {
 	one, two := hex.EncodeToString(key(1)), hex.EncodeToString(key(2))
 	for name, c := range map[string]struct {

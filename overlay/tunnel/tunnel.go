@@ -1,9 +1,9 @@
-// Package tunnel is the encrypted line between nodes: WireGuard in this
-// process, on a TUN device.
+// Package tunnel is the encrypted line between nodes: the kernel's WireGuard, or
+// else WireGuard in this process, on a TUN device.
 //
-// The device is persistent: it stays when the process ends, without a carrier,
-// so that its addresses and routes stay too and what is sent into it meanwhile
-// is lost instead of leaving in the clear. The next process attaches to it.
+// Either device stays when the process ends, with its addresses and routes, and the
+// next process attaches to it. The kernel's keeps working meanwhile. What is sent
+// into the TUN device is lost instead of leaving in the clear.
 package tunnel
 
 import (
@@ -17,7 +17,7 @@ import (
 
 // Want is what the tunnel should be.
 type Want struct {
-	Link       string // name of the TUN device, which outlives this process
+	Link       string // name of the device, which outlives this process
 	PrivateKey []byte // 32 bytes
 	Port       int    // UDP
 	MTU        int
@@ -35,9 +35,10 @@ type Peer struct {
 // Tunnel is this node's end of all tunnels. Its methods must not be called at
 // the same time as each other.
 type Tunnel struct {
-	log  *slog.Logger
-	want *Want // in its normal form; nil: the tunnel is down
-	end  *end  // nil: nothing runs in this process
+	log   *slog.Logger
+	start func(Want, *slog.Logger) (*end, error)
+	want  *Want // in its normal form; nil: the tunnel is down
+	end   *end  // nil: nothing runs in this process
 }
 
 // New returns a Tunnel that is down.
@@ -45,7 +46,7 @@ func New(log *slog.Logger) *Tunnel {
 	if log == nil {
 		log = slog.Default()
 	}
-	return &Tunnel{log: log}
+	return &Tunnel{log: log, start: start}
 }
 
 // Apply brings w into effect; nil takes the tunnel down. Sessions with peers
@@ -76,8 +77,8 @@ func (t *Tunnel) Audit() (repaired []string, err error) {
 	return t.repair()
 }
 
-// Close ends the tunnel's work and leaves the device where it is, without a
-// carrier, so that its addresses and routes stay.
+// Close ends the tunnel's work and leaves the device where it is, so that
+// its addresses and routes stay.
 func (t *Tunnel) Close() error {
 	t.stop()
 	return nil
@@ -110,7 +111,7 @@ func (t *Tunnel) repair() (differed []string, err error) {
 		differed = append(differed, fmt.Sprintf("tunnel device %s is gone", w.Link))
 	}
 	if t.end == nil {
-		if t.end, err = start(w, t.log); err != nil {
+		if t.end, err = t.start(w, t.log); err != nil {
 			return differed, err
 		}
 	}
