@@ -13,6 +13,7 @@ import (
 	"shoal/manager/ca"
 	"shoal/manager/controller"
 	"shoal/manager/dispatcher"
+	"shoal/manager/image"
 	"shoal/manager/internal/leader"
 	"shoal/manager/top"
 	"shoal/raftstore/state"
@@ -72,6 +73,7 @@ func (m *Manager) composeLeader(store apiStore) (err error) {
 		"announcement":  m.membership.summon,
 		"consistency":   m.comparison.compare,
 		"features":      m.levels.raiseLevel,
+		"prepull":       image.Prepuller{Store: m.store, Pull: m.nodes.prepull, Log: m.log}.Run,
 		"tunnel-keys":   m.ca.RotateOverlayKeys,
 		"gossip-keys":   m.ca.RotateGossipKeys,
 		"root-rotation": m.ca.ReplaceRoot,

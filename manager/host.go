@@ -61,3 +61,7 @@ func (c *nodeClient) imageInventory(ctx context.Context, nodeID string) (assignm
 	request := noderpc.Get(nodeID, assignment.ImagesPath)
 	return noderpc.Call[assignment.ImageInventory](ctx, c.byID.RoundTrip, request, maxImageListBytes)
 }
+
+func (c *nodeClient) prepull(ctx context.Context, nodeID string, request assignment.Prepull) error {
+	return noderpc.Send(ctx, c.byID.RoundTrip, noderpc.Post(nodeID, assignment.PrepullPath, request))
+}

@@ -33,6 +33,7 @@ func (m *member) rpcs() authz.Handlers {
 		"GET " + manager.PathLevel:        m.tellLevel,
 		"GET " + manager.PathHostNetworks: m.listHostNetworks,
 		"GET " + assignment.ImagesPath:    wire.HandleJSON(m.worker.StoredImages),
+		"POST " + assignment.PrepullPath:  wire.Handle(m.worker.Prepull),
 		"GET " + usage.Path:               m.worker.ServeUsage,
 		"GET " + ingress.ReportPath:       wire.HandleJSON(m.worker.IngressReport),
 		"POST " + volumerpc.Path:          m.serveVolumes,

@@ -6,7 +6,6 @@ import (
 	"io"
 	"log/slog"
 	"maps"
-	"net/http"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -14,10 +13,8 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 
-	"shoal/api/assignment"
 	"shoal/worker/engine"
 	"shoal/worker/internal/imagegc"
-	"shoal/worker/usage"
 )
 
 // taskOOMScore makes the kernel count a task's processes as if they used half of the host's memory more than they do.
@@ -44,20 +41,9 @@ func (w *Worker) newTaskEngine() Engine {
 	}
 	w.images = imagegc.New(imagegc.Config{
 		Engine: docker, File: filepath.Join(w.cfg.Dir, "images.json"), Unused: w.cfg.UnusedImages, Log: w.log,
-		Low: func() bool {
-			disks := usage.Disks(docker.LastDataRoot())
-			return len(disks) > 0 && disks[0].Free < disks[0].Total/100*w.cfg.ImageGCFree
-		},
+		Low: w.lowOnImageSpace,
 	})
 	return &taskEngine{Engine: docker, images: w.images, probeName: "shoal-log-probe-" + w.cfg.NodeID, log: w.log}
-}
-
-// StoredImages lists this node's images for the leader.
-func (w *Worker) StoredImages(_ http.ResponseWriter, r *http.Request) (assignment.ImageInventory, error) {
-	if w.images == nil {
-		return assignment.ImageInventory{}, nil
-	}
-	return w.images.Inventory(r.Context())
 }
 
 // Image implements executor.Engine.

@@ -21,3 +21,15 @@ type ImageInventory struct {
 	Permanent   []string `json:"permanent,omitempty"` // shoal never removes them
 	Collectable []string `json:"collectable,omitempty"`
 }
+
+// PrepullPath takes a Prepull on a node, and responds when the node has the image.
+const PrepullPath = "/rpc/prepull"
+
+// Prepull names an image that an update will soon need on a node.
+type Prepull struct {
+	Service  string `json:"service"` // its name
+	Image    string `json:"image"`
+	ImageID  string `json:"imageID,omitempty"` // of a built image
+	Platform string `json:"platform,omitempty"`
+	Auth     string `json:"auth,omitempty"` // secret
+}

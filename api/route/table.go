@@ -196,6 +196,7 @@ func rpcRoutes() []Route {
 		{"GET /rpc/level", NodeRPC, Get, System, managers()},
 		{"GET /rpc/host-networks", NodeRPC, List, Networks, managers()},
 		{"GET /rpc/images", NodeRPC, List, Images, managers()},
+		{"POST /rpc/prepull", NodeRPC, Create, Images, managers()},
 		{"GET /rpc/usage/", NodeRPC, Get, Tasks, managers()},
 		{"GET /rpc/ingress", NodeRPC, Get, Services, managers()},
 		{"POST /rpc/volumes/", NodeRPC, Update, Volumes, managers()},

@@ -117,7 +117,16 @@ func movedTag(t *testing.T, s *harness.RegistrySite) {
 
 func updatedTag(t *testing.T, s *harness.RegistrySite) {
 	before, _ := pinnedImage(t, s, "web")
-	_, err := s.ShoalAs(t, "service", "update", "--with-registry-auth", "--update-parallelism", "0", "--image", s.Repo+":v1", "web")
+	_, err := s.ShoalAs(t, "service", "update", "--detach", "--with-registry-auth", "--update-delay", "1h", "--image", s.Repo+":v1", "web")
+	harness.Must(t, err)
+	next, _ := pinnedImage(t, s, "web")
+	for _, h := range s.Hosts() {
+		harness.WaitFor(t, h.Name+" to pull before its tasks are updated", func() (string, bool) {
+			out, err := h.Docker(t.Context(), "image", "inspect", "--format", "{{.Id}}", next)
+			return out, err == nil
+		})
+	}
+	_, err = s.ShoalAs(t, "service", "update", "--update-parallelism", "0", "--update-delay", "0s", "web")
 	harness.Must(t, err)
 	s.Converged(t, s.Host(1), "web", 5)
 	if after := onOneDigest(t, s, "web", "v1"); after == before {

@@ -7,10 +7,13 @@ import (
 	"shoal/raftstore/state"
 )
 
-// needs reports whether a task of the node is to run the image.
+// needs reports whether a task of the node is to run the image, or will be updated to it.
 func needs(v *state.View, nodeID, imageID string) bool {
 	for t := range v.TasksOfNode(nodeID) {
 		if t.Desired < taskstate.Shutdown && runs(v, t, imageID) {
+			return true
+		}
+		if next, ok := nextImage(v, t); ok && next.ImageID != "" && next.ImageID == imageID {
 			return true
 		}
 	}

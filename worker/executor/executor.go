@@ -130,6 +130,7 @@ type Executor struct {
 	exclusiveStart *semaphore.Weighted // held while a container with named resources starts
 	pauseImport    *semaphore.Weighted // held while the pause image is imported
 
+	prepulls chan func(context.Context)
 	sidecars sync.Map // task ID to its running sidecars, a []engine.Container
 
 	// Below: Run's alone.
@@ -173,7 +174,7 @@ func New(cfg Config) (*Executor, error) {
 		return nil, err
 	}
 	return &Executor{
-		cfg: cfg, log: cfg.Log, metrics: m, tasks: map[string]*task{}, inbox: newInbox(),
+		cfg: cfg, log: cfg.Log, metrics: m, tasks: map[string]*task{}, inbox: newInbox(), prepulls: make(chan func(context.Context)),
 		puller: pull.New(cfg.Engine, cfg.Fetch, cfg.Log, cfg.Offline, parallelPulls),
 		slots:  newSlots(), exclusiveStart: semaphore.NewWeighted(1), pauseImport: semaphore.NewWeighted(1),
 	}, nil
@@ -203,6 +204,7 @@ func (e *Executor) Run(ctx context.Context) error {
 	e.steps = group
 	group.Go(func() error { return e.watch(ctx) })
 	group.Go(func() error { return e.loop(ctx) })
+	group.Go(func() error { return e.runPrepulls(ctx) })
 	err := group.Wait()
 	e.puller.Wait()
 	return err
