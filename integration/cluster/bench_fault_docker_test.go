@@ -121,28 +121,3 @@ func BenchmarkWorkerCut(b *testing.B) {
 		b.ReportMetric(slices.Max(times).Seconds(), "max-s")
 	})
 }
-
-// BenchmarkIdleDaemon says what a daemon takes when nothing happens, on a
-// cluster of five hosts that runs ten tasks.
-func BenchmarkIdleDaemon(b *testing.B) {
-	const idle = 20 * time.Second
-	s := harness.FormSite(b, 5, 3)
-	harness.Create(b, s.API[s.Host(1)], harness.Spec("web", replicas, "/bin/sleep", "1000000"))
-	s.Converged(b, s.Host(1), "web", replicas)
-	harness.Hold(b, 3*time.Second)
-	before := map[*lab.Host]float64{}
-	for _, h := range s.Hosts() {
-		before[h] = harness.Metric(b, h, "process_cpu_seconds_total")
-	}
-	harness.Hold(b, idle)
-	for role, hosts := range map[string][]*lab.Host{"manager": s.Hosts()[:3], "worker": s.Hosts()[3:]} {
-		memory, cpu := 0.0, 0.0
-		for _, h := range hosts {
-			memory = max(memory, harness.Metric(b, h, "process_resident_memory_bytes")/(1<<20))
-			cpu = max(cpu, (harness.Metric(b, h, "process_cpu_seconds_total")-before[h])/idle.Seconds()*100)
-		}
-		b.ReportMetric(memory, "MiB-"+role)
-		b.ReportMetric(cpu, "%core-"+role)
-	}
-	b.ReportMetric(0, "ns/op")
-}

@@ -83,13 +83,19 @@ func Compare(b *testing.B, hosts, managers int, run func(b *testing.B, s *Site))
 		b.ReportMetric(0, "ns/op") // says nothing here
 	})
 	b.Run("swarm", func(b *testing.B) {
-		s := NewSite(b, hosts)
-		Must(b, s.FormSwarm(b.Context(), managers))
-		s.API, s.Swarm = s.Engines, true
-		s.AwaitReady(b, s.Host(1), hosts)
-		run(b, s)
+		run(b, FormSwarmSite(b, hosts, managers))
 		b.ReportMetric(0, "ns/op")
 	})
+}
+
+// FormSwarmSite is FormSite with Docker Swarm.
+func FormSwarmSite(b *testing.B, hosts, managers int) *Site {
+	b.Helper()
+	s := NewSite(b, hosts)
+	Must(b, s.FormSwarm(b.Context(), managers))
+	s.API, s.Swarm = s.Engines, true
+	s.AwaitReady(b, s.Host(1), hosts)
+	return s
 }
 
 // Median sorts a list.

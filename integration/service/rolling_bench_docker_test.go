@@ -8,9 +8,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -23,112 +20,12 @@ import (
 	"shoal/integration/load"
 )
 
-// BenchmarkUpdateHundred updates 100 tasks on five hosts, 10 at a time: from the
-// request until a client sees 100 tasks of the new spec running and no other.
-func BenchmarkUpdateHundred(b *testing.B) {
-	var shoalTook time.Duration
-	harness.Compare(b, 5, 3, func(b *testing.B, s *harness.Site) {
-		api := s.API[s.Host(1)]
-		web := harness.Spec("web", 100, "/bin/sleep", "1000000")
-		web.UpdateConfig = &swarm.UpdateConfig{Parallelism: 10, Monitor: time.Second}
-		harness.Create(b, api, web)
-		awaitUpdated(b, api, "")
-		var took []time.Duration
-		for round := range harness.Setting(b, "SHOAL_ROUNDS", 3) {
-			version := fmt.Sprint("VERSION=", round)
-			daemons, engines := cpuTimes(b, s)
-			start := time.Now()
-			harness.Update(b, api, "web", func(spec *swarm.ServiceSpec) { spec.TaskTemplate.ContainerSpec.Env = []string{version} })
-			tasks := awaitUpdated(b, api, version)
-			took = append(took, time.Since(start))
-			moreDaemons, moreEngines := cpuTimes(b, s)
-			b.Logf("%.1f s: tasks made and running after %s; CPU of daemons %.1f s, of engines %.1f s", took[round].Seconds(), timeline(start, tasks, version),
-				moreDaemons-daemons, moreEngines-engines)
-			awaitState(b, api, "web", swarm.UpdateStateCompleted)
-			harness.RemoveExited(b, s)
-		}
-		b.ReportMetric(harness.Median(took).Seconds(), "s")
-		if s.Swarm && shoalTook > 0 {
-			b.ReportMetric(shoalTook.Seconds()/harness.Median(took).Seconds(), "shoal/swarm")
-		}
-		if !s.Swarm {
-			shoalTook = harness.Median(took)
-		}
-	})
-}
-
-// cpuTimes is the CPU time in seconds that the daemons and the engines of a site have
-// taken, with what they have started and outlived.
-func cpuTimes(b *testing.B, s *harness.Site) (daemons, engines float64) {
-	b.Helper()
-	for _, h := range s.Hosts() {
-		if !s.Swarm {
-			daemons += cpuOf(b, h.Daemon())
-		}
-		engines += cpuOf(b, h.Engine())
-	}
-	return daemons, engines
-}
-
-func cpuOf(b *testing.B, p *lab.Process) (seconds float64) {
-	b.Helper()
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.PID()))
-	harness.Must(b, err)
-	_, rest, _ := strings.Cut(string(text), ") ") // fields from the third on
-	for _, field := range strings.Fields(rest)[11:15] {
-		ticks, err := strconv.ParseFloat(field, 64)
-		harness.Must(b, err)
-		seconds += ticks / 100
-	}
-	return seconds
-}
-
-// awaitUpdated waits until 100 tasks of web run, all with env.
-func awaitUpdated(b *testing.B, api *client.Client, env string) (tasks []swarm.Task) {
-	b.Helper()
-	harness.Must(b, lab.WaitFor(b.Context(), 5*time.Minute, "100 tasks with "+env, func() (string, bool) {
-		harness.Hold(b, 250*time.Millisecond) // a list of tasks costs what a container does
-		var err error
-		tasks, err = harness.TasksOf(b, api, "web")
-		running, others := 0, 0
-		for _, t := range tasks {
-			switch {
-			case t.Status.State != swarm.TaskStateRunning:
-			case strings.Join(t.Spec.ContainerSpec.Env, "") == env:
-				running++
-			default:
-				others++
-			}
-		}
-		return fmt.Sprint(running, others, err), running == 100 && others == 0
-	}))
-	return tasks
-}
-
 func awaitState(b *testing.B, api *client.Client, service string, state swarm.UpdateState) {
 	b.Helper()
 	harness.Must(b, lab.WaitFor(b.Context(), 5*time.Minute, fmt.Sprintf("the update of %s to be %s", service, state), func() (string, bool) {
 		s, _, err := api.ServiceInspectWithRaw(b.Context(), service, swarm.ServiceInspectOptions{})
 		return fmt.Sprint(s.UpdateStatus, err), err == nil && s.UpdateStatus != nil && s.UpdateStatus.State == state
 	}))
-}
-
-// timeline says when every tenth of an update's tasks was made, and ran.
-func timeline(start time.Time, tasks []swarm.Task, env string) string {
-	var made, running []time.Duration
-	for _, t := range tasks {
-		if t.Status.State == swarm.TaskStateRunning && strings.Join(t.Spec.ContainerSpec.Env, "") == env {
-			made = append(made, t.CreatedAt.Sub(start))
-			running = append(running, t.Status.Timestamp.Sub(start))
-		}
-	}
-	slices.Sort(made)
-	slices.Sort(running)
-	var text strings.Builder
-	for i := 9; i < len(made); i += 10 {
-		fmt.Fprintf(&text, " %.1f/%.1f", made[i].Seconds(), running[i].Seconds())
-	}
-	return text.String()
 }
 
 // BenchmarkSecretRotation sets a secret 200 times while requests come in, once

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
@@ -108,26 +107,5 @@ func TestNetworksOfTheReleaseAreUpgraded(t *testing.T) {
 	serves("old", "front", 8001)
 	if eth0 := s.TaskNamespace(t, h2, "old").Addrs(t, "eth0"); !strings.HasPrefix(eth0[0], "10.0.") {
 		t.Errorf("after a drain eth0 has %v, want the overlay address", eth0)
-	}
-}
-
-// BenchmarkStartNetworkedTasks starts 100 tasks with an overlay and a published
-// port on two hosts, with the release of feature level 1 and with this build.
-func BenchmarkStartNetworkedTasks(b *testing.B) {
-	var baseline time.Duration
-	for i, binary := range []string{releasedProgram(b), harness.ShoalBin(b)} {
-		b.Run([]string{"release", "current"}[i], func(b *testing.B) {
-			b.Setenv("SHOAL_BIN", binary)
-			s := harness.FormSite(b, 2, 1)
-			harness.Shoal(b, s.Host(1), "network", "create", "front")
-			b.ResetTimer()
-			s.CreateService(b, "web", "--replicas 100 --network front -p 8080:8080")
-			s.Converged(b, s.Host(1), "web", 100)
-			b.StopTimer()
-			if i == 0 {
-				baseline = b.Elapsed()
-			}
-			b.ReportMetric(b.Elapsed().Seconds()/baseline.Seconds(), "ratio")
-		})
 	}
 }
