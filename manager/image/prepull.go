@@ -14,6 +14,7 @@ import (
 	"shoal/internal/noderpc"
 	"shoal/internal/taskstate"
 	"shoal/manager/controller"
+	"shoal/manager/orchestrator/update"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -32,8 +33,8 @@ type Prepuller struct {
 	Log   *slog.Logger
 }
 
-// update identifies the update of a service to a revision.
-type update struct {
+// updateKey identifies the update of a service to a revision.
+type updateKey struct {
 	serviceID string
 	revision  uint64
 }
@@ -44,7 +45,7 @@ func (p Prepuller) Run(ctx context.Context) error {
 	defer pulling.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	started := map[update]context.CancelFunc{}
+	started := map[updateKey]context.CancelFunc{}
 	var seen uint64
 	return controller.Loop(ctx, p.Store, controller.Every(prepullPace), func(context.Context) (time.Time, error) {
 		v := p.Store.View()
@@ -55,7 +56,7 @@ func (p Prepuller) Run(ctx context.Context) error {
 			}
 		}
 		for _, s := range changedServices(v, seen) {
-			if u := (update{s.ID, s.Revision}); isUpdating(s) && started[u] == nil {
+			if u := (updateKey{s.ID, s.Revision}); isUpdating(s) && started[u] == nil {
 				ctx, stop := context.WithCancel(ctx)
 				started[u] = stop
 				image, nodes := planPrepull(v, s)
@@ -89,12 +90,7 @@ func changedServices(v *state.View, index uint64) (services []*state.Service) {
 	return services
 }
 
-func isUpdating(s *state.Service) bool {
-	if s == nil || s.UpdateStatus == nil {
-		return false
-	}
-	return s.UpdateStatus.State == swarm.UpdateStateUpdating || s.UpdateStatus.State == swarm.UpdateStateRollbackStarted
-}
+func isUpdating(s *state.Service) bool { return s != nil && update.Active(s) }
 
 // planPrepull returns the new image of a service, and the nodes that will need it by their first slot.
 func planPrepull(v *state.View, s *state.Service) (image assignment.Prepull, nodes []string) {
