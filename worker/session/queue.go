@@ -14,8 +14,12 @@ const maxBatch = 500
 
 // passing is how long a status may wait that a task goes through on its way: a
 // task that starts quickly is written down by the managers once or twice then,
-// not five times. 50ms: below what a user notices.
-const passing = 50 * time.Millisecond
+// not five times.
+const passing = 500 * time.Millisecond
+
+// resting is how long a task is Ready before it counts as waiting there. An update
+// stops the old task only then, so the status must not wait.
+const resting = time.Millisecond
 
 // queue holds the newest status of each task until a manager has committed
 // it. One batch is under way at a time, so a task whose status changes faster
@@ -29,6 +33,7 @@ type queue struct {
 	sent    []assignment.StatusUpdate
 	seq     uint64 // of sent, or of the last batch that was acknowledged
 	late    bool   // a wake is due for statuses that may wait
+	due     bool   // the waiting statuses may not wait any longer
 }
 
 func newQueue() *queue {
@@ -42,13 +47,30 @@ func (q *queue) put(taskID string, s taskstate.Status) {
 		q.order = append(q.order, taskID)
 	}
 	q.waiting[taskID] = s
-	if s.State < taskstate.Accepted || s.State >= taskstate.Running {
-		wakeup.Send(q.wake)
-		return
-	}
-	if !q.late {
+	switch {
+	case s.State < taskstate.Accepted || s.State >= taskstate.Running:
+		q.flushLocked()
+	case s.State == taskstate.Ready:
+		time.AfterFunc(resting, func() { q.flushIfReady(taskID) })
+	case !q.late:
 		q.late = true
 		time.AfterFunc(passing, q.wakeLate)
+	}
+}
+
+// flushLocked has all waiting statuses sent as soon as possible.
+func (q *queue) flushLocked() {
+	q.due = len(q.order) > 0
+	if q.due {
+		wakeup.Send(q.wake)
+	}
+}
+
+func (q *queue) flushIfReady(taskID string) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.waiting[taskID].State == taskstate.Ready {
+		q.flushLocked()
 	}
 }
 
@@ -56,9 +78,7 @@ func (q *queue) wakeLate() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.late = false
-	if len(q.order) > 0 {
-		wakeup.Send(q.wake)
-	}
+	q.flushLocked()
 }
 
 // next returns the next batch, nil while there is none or one is under way.
@@ -74,6 +94,7 @@ func (q *queue) next() ([]assignment.StatusUpdate, uint64) {
 		delete(q.waiting, id)
 	}
 	q.order = append([]string(nil), q.order[n:]...)
+	q.due = len(q.order) > 0
 	q.seq++
 	return q.sent, q.seq
 }
@@ -86,7 +107,7 @@ func (q *queue) ack(seq uint64) {
 		return
 	}
 	q.sent = nil
-	if len(q.order) > 0 {
+	if q.due {
 		wakeup.Send(q.wake)
 	}
 }
@@ -105,9 +126,7 @@ func (q *queue) reset() {
 	}
 	q.order = append(order, q.order...)
 	q.sent, q.seq = nil, 0
-	if len(q.order) > 0 {
-		wakeup.Send(q.wake)
-	}
+	q.flushLocked()
 }
 
 // len is the number of statuses that are not acknowledged.
