@@ -24,6 +24,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/time/rate"
 
 	"shoal/api/assignment"
 	"shoal/internal/backoff"
@@ -51,6 +52,10 @@ const (
 	auditPeriod = 30 * time.Second
 	// auditQuiet gathers the events of one accident; repairs are due within 2 s.
 	auditQuiet = 100 * time.Millisecond
+	// auditSpacing limits audits after the first auditBurst. Each reads all links and rules,
+	// and each task that starts or stops causes events.
+	auditSpacing = time.Second
+	auditBurst   = 2
 )
 
 // Plane is the data plane of this node. It is safe for concurrent use.
@@ -155,6 +160,7 @@ func (p *Plane) loop(ctx context.Context) error {
 	tick := time.NewTicker(auditPeriod)
 	defer tick.Stop()
 	retry := backoff.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
+	audits := rate.NewLimiter(rate.Every(auditSpacing), auditBurst)
 	var again, poll <-chan time.Time
 	var quiet <-chan time.Time // runs while damage is being gathered
 	for {
@@ -170,7 +176,7 @@ func (p *Plane) loop(ctx context.Context) error {
 		case <-again:
 		case <-p.damaged:
 			if quiet == nil {
-				quiet = time.After(auditQuiet)
+				quiet = time.After(max(auditQuiet, audits.Reserve().Delay()))
 			}
 			continue
 		case <-quiet:

@@ -8,17 +8,16 @@
 package filter
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 	"maps"
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"shoal/internal/wakeup"
-	"shoal/overlay/internal/nlwatch"
 
 	"github.com/google/nftables"
 	"github.com/mdlayher/netlink"
@@ -34,6 +33,7 @@ type Filter struct {
 
 	udpChanged chan struct{} // 1: UDP flows may lead to the wrong place
 	handovers  *handovers
+	tampered   atomic.Bool // Watch has seen another program change our tables
 
 	// mu is held while the rules change. It guards ports, want and clean for ResetUDPFlows.
 	mu    sync.Mutex
@@ -143,6 +143,7 @@ func sameFrame(a, b Want) bool {
 // replace makes the table anew.
 func (f *Filter) replace() (changed int, err error) {
 	f.clean = false
+	f.tampered.Store(false)
 	if err := setZones(f.want); err != nil {
 		return 0, err
 	}
@@ -261,6 +262,10 @@ func (f *Filter) Audit() (Result, error) {
 	if err != nil {
 		return r, err
 	}
+	// The print does not show a change from before it was taken.
+	if len(found) == 0 && f.tampered.Load() {
+		found = []string{"table " + TableName + " has changed"}
+	}
 	r.Repaired = found
 	if len(found) > 0 {
 		if _, err := f.replace(); err != nil {
@@ -340,12 +345,6 @@ func minus(a, b []netip.Addr) map[netip.Addr]bool {
 		}
 	}
 	return gone
-}
-
-// Watch calls notify whenever rules have changed by another hand, until ctx
-// ends.
-func (f *Filter) Watch(ctx context.Context, notify func()) error {
-	return nlwatch.Repeat(ctx, f.log, watchOnce, notify)
 }
 
 // Purge removes everything that is owned.

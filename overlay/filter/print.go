@@ -2,16 +2,12 @@ package filter
 
 import (
 	"bytes"
-	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
 	"sort"
-	"syscall"
-
-	"shoal/overlay/internal/nlwatch"
 
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
@@ -220,21 +216,4 @@ func (p print) differences(now print) (lines []string) {
 	}
 	sort.Strings(lines)
 	return lines
-}
-
-// watchOnce tells of transactions until ctx ends or the kernel has dropped some.
-func watchOnce(ctx context.Context, notify func()) error {
-	socket, err := subscribe()
-	if err != nil {
-		return err
-	}
-	return nlwatch.Receive(ctx, socket, func([]syscall.NetlinkMessage) { notify() })
-}
-
-func subscribe() (*nl.NetlinkSocket, error) {
-	socket, err := nl.Subscribe(unix.NETLINK_NETFILTER, unix.NFNLGRP_NFTABLES)
-	if err != nil {
-		return nil, fmt.Errorf("nftables: subscribe: %w", err)
-	}
-	return socket, nil
 }

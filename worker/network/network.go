@@ -166,7 +166,10 @@ func (n *Network) Apply(f *assignment.Fabric, index uint64) {
 		close(n.changed)
 		n.changed = make(chan struct{})
 		n.renewLocked()
-		wakeup.Send(n.tidy)
+		// A task that starts changes no engine network, except for the groups of feature level 1.
+		if f.Full || f.Gone != nil || len(f.Peers)+len(f.Networks) > 0 || len(n.gatewayGroups) > 0 {
+			wakeup.Send(n.tidy)
+		}
 	}
 	if index > 0 {
 		n.index, n.owed = index, true

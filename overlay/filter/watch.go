@@ -1,0 +1,64 @@
+package filter
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"syscall"
+
+	"github.com/vishvananda/netlink/nl"
+	"golang.org/x/sys/unix"
+
+	"shoal/overlay/internal/nlwatch"
+)
+
+// Watch calls notify whenever another program has changed rules, until ctx ends.
+func (f *Filter) Watch(ctx context.Context, notify func()) error {
+	return nlwatch.Repeat(ctx, f.log, f.watchOnce, notify)
+}
+
+// watchOnce reports transactions until ctx ends or the kernel has dropped some.
+func (f *Filter) watchOnce(ctx context.Context, notify func()) error {
+	comm, err := os.ReadFile("/proc/self/comm")
+	if err != nil {
+		return fmt.Errorf("read the name of this program: %w", err)
+	}
+	socket, err := nl.Subscribe(unix.NETLINK_NETFILTER, unix.NFNLGRP_NFTABLES)
+	if err != nil {
+		return fmt.Errorf("nftables: subscribe: %w", err)
+	}
+	self := strings.TrimSuffix(string(comm), "\n")
+	var current transaction
+	return nlwatch.Receive(ctx, socket, func(messages []syscall.NetlinkMessage) {
+		for _, m := range messages {
+			if m.Header.Type != subsystem|unix.NFT_MSG_NEWGEN { // which ends a transaction
+				current.add(m)
+				continue
+			}
+			// The process ID in the message is that of a thread, in the host's PID namespace.
+			program := attr(m.Data, unix.NFTA_GEN_PROC_NAME)
+			if current.changesOurs && program != self && program != "" {
+				f.tampered.Store(true)
+			}
+			if current.mayHarm && program != self {
+				notify()
+			}
+			current = transaction{}
+		}
+	})
+}
+
+// transaction summarizes the events of one change to the ruleset.
+type transaction struct {
+	changesOurs bool // a table of this package
+	mayHarm     bool // also the exceptions in the host's firewall
+}
+
+func (t *transaction) add(m syscall.NetlinkMessage) {
+	table := attr(m.Data, unix.NFTA_TABLE_NAME) // every kind of object has it as its first attribute
+	// The engine appends such a rule for each container. It cannot precede an exception.
+	appended := table == "raw" && m.Header.Type == subsystem|unix.NFT_MSG_NEWRULE && m.Header.Flags&unix.NLM_F_APPEND != 0
+	t.changesOurs = t.changesOurs || table == TableName || table == ZonesName
+	t.mayHarm = t.mayHarm || !appended
+}

@@ -1,0 +1,63 @@
+//go:build docker
+
+package filter
+
+import (
+	"fmt"
+	"net/netip"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/vishvananda/netns"
+)
+
+func TestWatchTellsOwnChangesFromDamage(t *testing.T) {
+	y := newYard(t)
+	f := newFilter(t)
+	notified := make(chan bool, 1000) // whether the table was damaged by then
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		runtime.LockOSThread() // the thread ends with the goroutine
+		if err := netns.Set(y.host); err != nil {
+			t.Error(err)
+			return
+		}
+		f.Watch(t.Context(), func() { notified <- f.tampered.Load() })
+	})
+	t.Cleanup(watching.Wait)
+	for i := 0; len(notified) == 0 && !t.Failed(); i++ { // until it has subscribed
+		y.run(fmt.Sprint("nft add table ip other", i))
+	}
+	w := both()
+	change := func() {
+		w.Peers = append(w.Peers, netip.AddrFrom4([4]byte{203, 0, 113, byte(len(w.Peers))}))
+		apply(t, f, w)
+	}
+	// damage returns the number of notifications before its own.
+	damage := func() (earlier int) {
+		y.run("nft add chain inet shoal extra")
+		for ; ; earlier++ {
+			select {
+			case tampered := <-notified:
+				if tampered {
+					return earlier
+				}
+			case <-time.After(time.Minute):
+				t.Fatal("no notification")
+			}
+		}
+	}
+	change()
+	damage()
+	change() // must not hide the damage
+	if r, err := f.Audit(); err != nil || len(r.Repaired) == 0 || strings.Contains(y.run("nft list chains inet"), "extra") {
+		t.Fatalf("the damage was not repaired: %q, %v", r.Repaired, err)
+	}
+	change()
+	if n := damage(); n > 0 {
+		t.Errorf("%d notifications of own changes", n)
+	}
+}
