@@ -81,7 +81,7 @@ verdict = echo "== $@ took $$SECONDS s"; [ -z "$$failed" ] || { echo "FAILED:$$f
 CONCURRENT := ./internal/limit ./internal/parallel ./gossip ./raftstore/state ./overlay/dns \
 	./manager/dispatcher ./manager/logs ./manager/relay ./manager/watch ./worker/session ./worker/executor ./worker/probe
 
-.PHONY: help setup setup-vm build install dist cross image fmt lint vet test e2e test-full test-vm smoke unit race race-short race-build integration docker swarm chaos sim model bench bench-release demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
+.PHONY: help setup setup-vm build install dist cross image fmt lint vet test e2e test-full test-vm smoke unit race race-short race-build integration docker swarm chaos sim model bench bench-lab bench-release demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -207,11 +207,18 @@ bin/proxies:
 	mkdir -p $@.tmp && cd $@.tmp && apt-get download caddy nginx && for deb in *.deb; do dpkg -x $$deb .; done
 	mkdir $@ && mv $@.tmp/usr/bin/caddy $@.tmp/usr/sbin/nginx $@ && rm -r $@.tmp
 
-bench: build bin/proxies ## run the benchmarks, each beside its baseline
+bench: DIST_PLATFORMS = linux-amd64
+bench: $(PREPARE_VM) bin/proxies ## run the benchmarks, each beside its baseline
 	PATH="$$PATH:$(CURDIR)/bin/proxies" $(TEST) -run '^$$' -bench . -benchmem -timeout 30m $(ARGS) $(UNIT)
-	$(BINARIES) $(TEST) -tags $(GOTAGS),docker -run '^$$' -bench . -timeout 60m $(ARGS) ./integration/...
+	$(MAKE) --no-print-directory bench-lab BUILT=
+	$(MAKE) --no-print-directory bench-release
+	SHOAL_GROWTH=all $(MAKE) --no-print-directory bench-release RUN=SnapshotAndRestart///tasks=1000000
 
-bench-release: ## compare control plane benchmarks with the last release: make bench-release N=5 RUN=ServiceCreate
+bench-lab: $(BUILT) ## run the benchmarks on real engines: make bench-lab RUN=AgainstSwarm/Scale ENGINE=28
+	SHOAL_DEB=$$(compgen -G '$(CURDIR)/bin/dist/shoal_*_amd64.deb') $(BINARIES) \
+	$(TEST) -p 1 -tags $(GOTAGS),docker -run '^$$' -bench '$(or $(value RUN),.)' -timeout 3h $(ARGS) ./integration/...
+
+bench-release: ## compare control plane benchmarks with commit 14f17c6: make bench-release N=5 RUN=ServiceCreate
 	bash internal/tools/bench-release $(LINT_BASE) '$(or $(RUN),Benchmark($(COMPARED))$$)' $(N) \
 		./manager/api ./manager/orchestrator ./manager/allocator ./manager/scheduler ./manager/dispatcher ./raftstore ./raftstore/state
 

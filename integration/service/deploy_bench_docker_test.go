@@ -34,7 +34,7 @@ func BenchmarkAgainstSwarm(b *testing.B) {
 				defer undeploy(b, s, web.Name)
 				ways = append(ways, timed([]string{"shoal", "swarm"}[i], func() time.Duration { return measure(b, s) }))
 			}
-			reportRatio(b, ways[0], ways[1])
+			reportRatio(b, ways...)
 		})
 	}
 	compare("IdleLeader", sleeper("web", 3), idleLeaderCPU)
@@ -51,7 +51,8 @@ func BenchmarkAgainstSwarm(b *testing.B) {
 }
 
 // BenchmarkNetworkedTasks starts 60 tasks with an overlay and a published port, and as many
-// containers directly on the engines' default bridges.
+// containers directly on the engines: on a user-defined bridge, which has the embedded DNS
+// server like an overlay, and on the default bridge, which does not.
 func BenchmarkNetworkedTasks(b *testing.B) {
 	const tasks = 60
 	s := harness.FormSite(b, 3, 3)
@@ -59,12 +60,16 @@ func BenchmarkNetworkedTasks(b *testing.B) {
 	web := sleeper("web", tasks)
 	web.TaskTemplate.Networks = []swarm.NetworkAttachmentConfig{{Target: "front"}}
 	web.EndpointSpec = &swarm.EndpointSpec{Ports: []swarm.PortConfig{{TargetPort: 8080, PublishedPort: 8080}}}
+	for _, h := range s.Hosts() {
+		harness.EngineDocker(b, h, "network", "create", "plain")
+	}
 	reportRatio(b,
 		timed("shoal", func() time.Duration {
 			defer undeploy(b, s, "web")
 			return deploy(b, s, web)
 		}),
-		timed("engines", func() time.Duration { return runOnEngines(b, s, tasks) }))
+		timed("user-bridge", func() time.Duration { return runOnEngines(b, s, "plain", tasks) }),
+		timed("default-bridge", func() time.Duration { return runOnEngines(b, s, "bridge", tasks) }))
 }
 
 // BenchmarkCommandStart runs shoal --version and docker --version.
@@ -87,11 +92,14 @@ func timed(name string, measure func() time.Duration) harness.Way {
 	return harness.Way{Name: name, Measure: func(string) float64 { return harness.Milliseconds(measure()) }}
 }
 
-func reportRatio(b *testing.B, way, baseline harness.Way) {
+// reportRatio compares the first way with each of the others.
+func reportRatio(b *testing.B, ways ...harness.Way) {
 	b.Helper()
-	figures := harness.Interleave(b, 0, way, baseline)
+	figures := harness.Interleave(b, 0, ways...)
 	figures.Report(b, 1, "ms")
-	b.ReportMetric(figures.Ratio(way.Name, baseline.Name), "ratio")
+	for _, baseline := range ways[1:] {
+		b.ReportMetric(figures.Ratio(ways[0].Name, baseline.Name), "ratio-"+baseline.Name)
+	}
 }
 
 func sleeper(name string, replicas int) swarm.ServiceSpec {
@@ -112,7 +120,14 @@ func deploy(b *testing.B, s *harness.Site, spec swarm.ServiceSpec) time.Duration
 func undeploy(b *testing.B, s *harness.Site, name string) {
 	b.Helper()
 	harness.Must(b, s.API[s.Host(1)].ServiceRemove(b.Context(), name))
-	s.AwaitEmpty(b, name)
+	// Stopped containers count too: their removal would slow down the next measurement.
+	all := container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("label", "com.docker.swarm.service.name="+name))}
+	for _, engine := range s.Engines {
+		harness.Must(b, lab.WaitFor(b.Context(), harness.Patience, "the removal of "+name, func() (string, bool) {
+			list, err := engine.ContainerList(b.Context(), all)
+			return fmt.Sprint(len(list), err), err == nil && len(list) == 0
+		}))
+	}
 }
 
 // timeChange returns how long the service web takes to run all replicas of a changed spec.
@@ -198,7 +213,7 @@ func cpuTime(b *testing.B, p *lab.Process) time.Duration {
 }
 
 // runOnEngines starts containers, eight at a time on each engine, and removes them after the clock has stopped.
-func runOnEngines(b *testing.B, s *harness.Site, n int) time.Duration {
+func runOnEngines(b *testing.B, s *harness.Site, network container.NetworkMode, n int) time.Duration {
 	b.Helper()
 	each := func(do func(engine *client.Client, name string) error) {
 		var group errgroup.Group
@@ -214,7 +229,8 @@ func runOnEngines(b *testing.B, s *harness.Site, n int) time.Duration {
 	began := time.Now()
 	each(func(engine *client.Client, name string) error {
 		config := &container.Config{Image: harness.Image, Entrypoint: []string{"/bin/sleep", "1000000"}}
-		if _, err := engine.ContainerCreate(b.Context(), config, nil, nil, nil, name); err != nil {
+		host := &container.HostConfig{NetworkMode: network}
+		if _, err := engine.ContainerCreate(b.Context(), config, host, nil, nil, name); err != nil {
 			return err
 		}
 		return engine.ContainerStart(b.Context(), name, container.StartOptions{})
