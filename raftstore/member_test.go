@@ -68,6 +68,8 @@ func TestPromoteRefusesWhoHasOnlyAnsweredBefore(t *testing.T) {
 		time.Sleep(time.Millisecond)
 		must(t, s.RemovePeer(t.Context(), id))
 		c.cut(id) // it has forgotten its log, and has not started again
+		// The virtual clock stands still, so the removal's last call would not count as earlier.
+		time.Sleep(time.Millisecond)
 		must(t, s.AddNonvoter(t.Context(), id, id+":2377"))
 		answer.last = time.Now()
 		s.guard.peers.saw(raft.ServerID(id), asked, answer)
