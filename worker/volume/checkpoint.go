@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -155,7 +156,7 @@ func (s sourceScan) markChanges(copyDir string) bool {
 	budget := s.Apparent / 8
 	for _, f := range s.Changes.Files {
 		info, err := root.Lstat(string(f.Path))
-		if os.IsNotExist(err) {
+		if os.IsNotExist(err) || errors.Is(err, unix.ENOTDIR) {
 			continue
 		} else if err != nil {
 			return false

@@ -87,6 +87,7 @@ func TestDockerFinalPassFindsHiddenChanges(t *testing.T) {
 			}
 			mapped[1] = 'Y'
 			c.sh(c.from, `swap() { mv $1 swapped; mv $2 $1; mv swapped $2; }; swap blue green; swap left right
+				rm left; mkdir left; echo new >left/f
 				rm hard; echo six >hard; for f in reset odd*; do :`+overwrite+"; done")
 			c.final(false)
 		})
