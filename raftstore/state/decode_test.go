@@ -53,8 +53,8 @@ func populate(v reflect.Value, depth int) {
 	}
 	switch v.Kind() {
 	case reflect.Struct:
-		for i := range v.NumField() {
-			populate(v.Field(i), depth-1)
+		for _, field := range v.Fields() {
+			populate(field, depth-1)
 		}
 	case reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
