@@ -41,6 +41,8 @@ func TestNetworkFaults(t *testing.T) {
 		run  func(*testing.T, *harness.Site)
 	}{
 		{"damage by hand is repaired", handMade},
+		{"a deleted ingress interface is created again", deletedIngress},
+		{"a restart of the engine restores a deleted bridge", deletedBridge},
 		{"a killed daemon cuts no connection", connectionsOutliveTheDaemon},
 		{"a cut link heals", func(t *testing.T, s *harness.Site) { cutLink(t, s, 3*time.Second) }}, // shorter than what makes a node go down
 		{"a link that was cut for long heals", longCuts},

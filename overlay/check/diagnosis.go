@@ -129,7 +129,11 @@ func (a Asked) audit() (found []Finding) {
 		if n > shown {
 			text += fmt.Sprintf("; and %d more", n-shown)
 		}
-		found = append(found, Finding{Check: "data plane", Level: Warn, Detail: fmt.Sprintf("%d of %d settings differed and were repaired: %s", n, r.Compared, text), Remedy: "if this recurs, find the program that changes the node's network configuration"})
+		found = append(found, Finding{
+			Check: "data plane", Level: Warn, Detail: fmt.Sprintf("%d of %d settings differed: %s", n, r.Compared, text),
+			Remedy: "shoal repairs these, except for a deleted bridge, which needs a restart of Docker; " +
+				"if this recurs, find the program that changes the node's network configuration",
+		})
 	}
 	return found
 }

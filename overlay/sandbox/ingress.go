@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -66,6 +67,15 @@ func (s *Sandbox) Publish(in Ingress) ([]netip.Addr, error) {
 		return nil, fmt.Errorf("configure %s: %w", host.Attrs().Name, err)
 	}
 	return addrs, netlink.LinkSetAlias(host, strings.Trim(fmt.Sprint(addrs), "[]"))
+}
+
+// Missing reports whether the host has no ingress interface for an IPv4 mesh address.
+func Missing(addr netip.Addr) bool {
+	if !addr.Is4() {
+		return false
+	}
+	_, err := os.Lstat("/sys/class/net/" + HostPrefix + strconv.Itoa(int(addr.As4()[3])))
+	return errors.Is(err, os.ErrNotExist)
 }
 
 // completed returns the addresses of an ingress interface whose setup finished.

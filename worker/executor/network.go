@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -11,6 +12,7 @@ import (
 	"shoal/internal/backoff"
 	"shoal/internal/taskstate"
 	"shoal/overlay"
+	"shoal/overlay/sandbox"
 	"shoal/worker/engine"
 )
 
@@ -33,6 +35,12 @@ func (e *Executor) configured(ctx context.Context, o order, c *engine.Container)
 	}
 	c.Addrs = map[string][]netip.Addr{overlay.MeshBridge: addrs}
 	return c, nil
+}
+
+// lostIngress reports whether another program has deleted the ingress interface of a
+// container. The next inspection creates it again.
+func (e *Executor) lostIngress(m *member) bool {
+	return e.cfg.Configure != nil && running(m.container) && slices.ContainsFunc(m.status.Addrs, sandbox.Missing)
 }
 
 // awaitExit returns the container once the engine has noticed that its process

@@ -147,7 +147,7 @@ func (e *Executor) match(containers []engine.Summary, touched map[string]bool) {
 		case m.container == nil:
 			m.id = c.ID
 			m.stale, touched[m.taskID] = true, true
-		case m.container.State != c.State || m.container.Health != c.Health:
+		case m.container.State != c.State || m.container.Health != c.Health || e.lostIngress(m):
 			m.stale, touched[m.taskID] = true, true
 		}
 		found[key] = true
