@@ -3,7 +3,6 @@ package tunnel
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/netip"
 
 	"github.com/vishvananda/netlink"
@@ -29,10 +28,10 @@ type end struct {
 }
 
 // start attaches to the device, which it makes if it is not there.
-func start(w Want, log *slog.Logger) (*end, error) {
-	if err := probeKernel(); err != nil {
-		log.Info("the kernel has no WireGuard; encrypting in user space", "reason", err)
-		return startUserspace(w, log)
+func (t *Tunnel) start(w Want) (*end, error) {
+	if err := probeKernel(); err != nil || t.userspaceOnly {
+		t.log.Info("the kernel has no WireGuard; encrypting in user space", "reason", err)
+		return startUserspace(w, t.log)
 	}
 	return startKernel(w)
 }

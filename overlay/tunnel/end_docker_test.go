@@ -67,7 +67,7 @@ type command struct {
 // runFar is the far end: a Tunnel that does what it is told.
 func runFar(in io.Reader, out io.Writer) error {
 	tunnel := New(nil)
-	tunnel.start = startUserspace // the near end uses the kernel's WireGuard if there is one
+	tunnel.userspaceOnly = true // the near end uses the kernel's WireGuard if there is one
 	defer tunnel.Close()
 	answers := json.NewEncoder(out)
 	for commands := json.NewDecoder(in); ; {

@@ -35,10 +35,11 @@ type Peer struct {
 // Tunnel is this node's end of all tunnels. Its methods must not be called at
 // the same time as each other.
 type Tunnel struct {
-	log   *slog.Logger
-	start func(Want, *slog.Logger) (*end, error)
-	want  *Want // in its normal form; nil: the tunnel is down
-	end   *end  // nil: nothing runs in this process
+	log  *slog.Logger
+	want *Want // in its normal form; nil: the tunnel is down
+	end  *end  // nil: nothing runs in this process
+
+	userspaceOnly bool // tests connect both implementations on one kernel
 }
 
 // New returns a Tunnel that is down.
@@ -46,7 +47,7 @@ func New(log *slog.Logger) *Tunnel {
 	if log == nil {
 		log = slog.Default()
 	}
-	return &Tunnel{log: log, start: start}
+	return &Tunnel{log: log}
 }
 
 // Apply brings w into effect; nil takes the tunnel down. Sessions with peers
@@ -111,7 +112,7 @@ func (t *Tunnel) repair() (differed []string, err error) {
 		differed = append(differed, fmt.Sprintf("tunnel device %s is gone", w.Link))
 	}
 	if t.end == nil {
-		if t.end, err = t.start(w, t.log); err != nil {
+		if t.end, err = t.start(w); err != nil {
 			return differed, err
 		}
 	}
