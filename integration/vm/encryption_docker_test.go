@@ -3,7 +3,6 @@
 package vm
 
 import (
-	"fmt"
 	osexec "os/exec"
 	"path/filepath"
 	"strconv"
@@ -53,13 +52,7 @@ func encryption(t *testing.T, c *cluster) {
 	const deviceIndex = "cat /sys/class/net/shoalwg/ifindex"
 	c.deployEncrypted(t)
 	c.useKernelWireGuard(t)
-	await(t, "doctor to accept the kernel's use of the port", func() error {
-		out, err := c.tryShoal("doctor")
-		if err != nil {
-			return fmt.Errorf("%w\n%s", err, out)
-		}
-		return nil
-	})
+	c.awaitDoctor(t) // must accept that the kernel holds the port
 
 	before := c.shell(t, deviceIndex)
 	c.shell(t, "systemctl stop shoal")

@@ -57,6 +57,11 @@ func stack(t *testing.T, c *cluster) {
 	for _, client := range c.udpClients(t) {
 		client.awaitResponse(t)
 	}
+	c.awaitDoctor(t)
+}
+
+func (c *cluster) awaitDoctor(t *testing.T) {
+	t.Helper()
 	// Nodes get two seconds to probe each other, which the emulator can miss.
 	await(t, "doctor to find no problem", func() error {
 		out, err := c.tryShoal("doctor")

@@ -74,7 +74,7 @@ func Missing(addr netip.Addr) bool {
 	if !addr.Is4() {
 		return false
 	}
-	_, err := os.Lstat("/sys/class/net/" + HostPrefix + strconv.Itoa(int(addr.As4()[3])))
+	_, err := os.Lstat("/sys/class/net/" + hostLinkName(addr.As4()[3]))
 	return errors.Is(err, os.ErrNotExist)
 }
 
@@ -123,7 +123,7 @@ func (s *Sandbox) createPair(in Ingress) (netlink.Link, []netip.Addr, error) {
 	for _, slot := range in.slots() {
 		addrs := slotAddrs(in.Subnets, slot)
 		attrs := netlink.NewLinkAttrs()
-		attrs.Name, attrs.MTU, attrs.HardwareAddr = HostPrefix+strconv.Itoa(int(slot)), ingressMTU, mac
+		attrs.Name, attrs.MTU, attrs.HardwareAddr = hostLinkName(slot), ingressMTU, mac
 		pair := netlink.NewVeth(attrs)
 		pair.PeerName, pair.PeerHardwareAddr, pair.PeerNamespace = ingressName, mac, netlink.NsFd(s.ns)
 		switch err := netlink.LinkAdd(pair); {
@@ -135,6 +135,8 @@ func (s *Sandbox) createPair(in Ingress) (netlink.Link, []netip.Addr, error) {
 	}
 	return nil, nil, fmt.Errorf("a node runs at most %d tasks with published ports; add a node or reduce replicas: %w", lastSlot-firstSlot+1, errdefs.ErrResourceExhausted)
 }
+
+func hostLinkName(slot byte) string { return HostPrefix + strconv.Itoa(int(slot)) }
 
 func slotAddrs(subnets []netip.Prefix, slot byte) (addrs []netip.Addr) {
 	for _, subnet := range subnets {
