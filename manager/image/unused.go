@@ -62,34 +62,16 @@ type imageSet map[string]bool
 // keptImages returns the images of all revisions of services, stacks and releases.
 func keptImages(v *state.View) imageSet {
 	set := imageSet{}
-	for r := range v.AllRevisions() {
-		set.add(api.ServiceSpec{ServiceSpec: r.Spec, Run: r.Run})
-	}
-	for s := range v.Stacks() {
-		for r := range v.StackRevisions(s.Name) {
-			set.add(r.Spec.Services...)
-		}
-	}
-	for release := range v.Releases() {
-		for _, r := range release.History {
-			content := query.Deref(v.ReleaseContent(release.Name, r.Number)).Content
-			set.add(content.Spec.Services...)
-			for _, hook := range content.Hooks {
-				set.add(hook.Service)
-			}
-		}
-	}
+	query.EachKeptSpec(v, set.add)
 	delete(set, "")
 	return set
 }
 
-func (set imageSet) add(specs ...api.ServiceSpec) {
-	for _, s := range specs {
-		run := query.Deref(s.Run)
-		set[imageKey(cmp.Or(run.ImageID, query.Deref(s.TaskTemplate.ContainerSpec).Image))] = true
-		for _, c := range slices.Concat(run.InitContainers, run.Sidecars) {
-			set[imageKey(c.Spec.Image)] = true
-		}
+func (set imageSet) add(s api.ServiceSpec) {
+	run := query.Deref(s.Run)
+	set[imageKey(cmp.Or(run.ImageID, query.Deref(s.TaskTemplate.ContainerSpec).Image))] = true
+	for _, c := range slices.Concat(run.InitContainers, run.Sidecars) {
+		set[imageKey(c.Spec.Image)] = true
 	}
 }
 

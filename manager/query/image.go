@@ -5,28 +5,42 @@ import (
 	"slices"
 
 	"shoal/api"
-	"shoal/api/runspec"
 	"shoal/raftstore/state"
 )
 
-// BuiltImages returns the built images that the revisions of services and stacks use, sorted by ID.
-func BuiltImages(v *state.View) (images []api.BuiltImage) {
-	users := map[string][]string{}
-	add := func(service string, run *runspec.Spec) {
-		if run != nil && run.ImageID != "" {
-			users[run.ImageID] = append(users[run.ImageID], service)
-		}
-	}
+// EachKeptSpec calls fn for the services and hooks of all revisions of services, stacks and releases.
+func EachKeptSpec(v *state.View, fn func(api.ServiceSpec)) {
 	for r := range v.AllRevisions() {
-		add(r.Spec.Name, r.Run)
+		fn(api.ServiceSpec{ServiceSpec: r.Spec, Run: r.Run})
 	}
 	for stack := range v.Stacks() {
 		for r := range v.StackRevisions(stack.Name) {
 			for _, s := range r.Spec.Services {
-				add(s.Name, s.Run)
+				fn(s)
 			}
 		}
 	}
+	for release := range v.Releases() {
+		for _, r := range release.History {
+			content := Deref(v.ReleaseContent(release.Name, r.Number)).Content
+			for _, s := range content.Spec.Services {
+				fn(s)
+			}
+			for _, hook := range content.Hooks {
+				fn(hook.Service)
+			}
+		}
+	}
+}
+
+// BuiltImages returns the built images that kept revisions use, sorted by ID.
+func BuiltImages(v *state.View) (images []api.BuiltImage) {
+	users := map[string][]string{}
+	EachKeptSpec(v, func(s api.ServiceSpec) {
+		if s.Run != nil && s.Run.ImageID != "" {
+			users[s.Run.ImageID] = append(users[s.Run.ImageID], s.Name)
+		}
+	})
 	for _, id := range slices.Sorted(maps.Keys(users)) {
 		image := api.BuiltImage{ID: id}
 		slices.Sort(users[id])
