@@ -55,18 +55,20 @@ func Serve(ctx context.Context, l net.Listener, h http.Handler, configure func(*
 		configure(server)
 	}
 	stopped := make(chan struct{})
-	stop := context.AfterFunc(ctx, func() {
+	shutdown := func() {
 		defer close(stopped)
 		grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
 		if server.Shutdown(grace) != nil {
 			_ = server.Close() // connections that do not end by themselves
 		}
-	})
-	err := server.Serve(l)
-	if !stop() {
-		<-stopped
 	}
+	stop := context.AfterFunc(ctx, shutdown)
+	err := server.Serve(l)
+	if stop() {
+		shutdown() // l closed first, and its connections must not outlive ctx
+	}
+	<-stopped
 	if isClosed(err) {
 		return ctx.Err()
 	}
