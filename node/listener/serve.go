@@ -65,8 +65,9 @@ func Serve(ctx context.Context, l net.Listener, h http.Handler, configure func(*
 	}
 	stop := context.AfterFunc(ctx, shutdown)
 	err := server.Serve(l)
-	if stop() {
-		shutdown() // l closed first, and its connections must not outlive ctx
+	listenerClosedFirst := stop()
+	if listenerClosedFirst {
+		shutdown() // its connections must not outlive ctx
 	}
 	<-stopped
 	if isClosed(err) {
