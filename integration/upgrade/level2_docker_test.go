@@ -79,13 +79,13 @@ func TestUpgradeKeepsDataAndPolicies(t *testing.T) {
 }
 
 func newStatefulUpgrade(t *testing.T) *statefulUpgrade {
-	u := newLevel2Cluster(t, 3, 3)
+	u := newReleasedCluster(t, level2Release, 3, 3)
 	return &statefulUpgrade{upgrade: u, via: u.Host(1), data: map[string]string{}}
 }
 
-func newLevel2Cluster(t *testing.T, hosts, managers int) *upgrade {
+func newReleasedCluster(t *testing.T, commit string, hosts, managers int) *upgrade {
 	u := &upgrade{
-		t: t, released: buildRelease(t, level2Release), current: harness.ShoalBin(t),
+		t: t, released: buildRelease(t, commit), current: harness.ShoalBin(t),
 		installed: filepath.Join(t.TempDir(), "shoal"), upgraded: map[*lab.Host]bool{},
 	}
 	harness.Must(t, os.Symlink(u.released, u.installed))

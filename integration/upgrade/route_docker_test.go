@@ -17,7 +17,7 @@ import (
 func TestRoutesWithAnOldWorker(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
-	u := newLevel2Cluster(t, 2, 1)
+	u := newReleasedCluster(t, level2Release, 2, 1)
 	manager, worker := u.Host(1), u.Host(2)
 	u.cli(u.released, manager, "network create front")
 	u.RunService(t, worker, "early", "--network front")

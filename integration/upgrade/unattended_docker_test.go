@@ -16,7 +16,7 @@ import (
 func TestUnattendedWithAnOldWorker(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
-	u := newLevel2Cluster(t, 4, 3)
+	u := newReleasedCluster(t, level2Release, 4, 3)
 	manager, worker := u.Host(1), u.Host(4)
 	u.cli(u.released, manager, "volume create --access single-writer data")
 	u.cli(u.released, manager, "secret create password -", "correct horse")
