@@ -3,6 +3,7 @@ package ingress
 
 import (
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -106,6 +107,12 @@ func UseSecret(routes []Route, name string) bool {
 func (r Route) Match() string {
 	conditions := Route{Exact: r.Exact, Method: r.Method, Headers: r.Headers}
 	return strings.TrimSuffix(r.Host+r.Path+","+conditions.String(), ",")
+}
+
+// EqualExceptPort reports whether two routes accept the same requests and treat them alike, on whichever port.
+func (r Route) EqualExceptPort(other Route) bool {
+	r.Port = other.Port
+	return reflect.DeepEqual(r, other)
 }
 
 // Wildcard returns the wildcard that covers a host, or "".

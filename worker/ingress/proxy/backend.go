@@ -40,6 +40,8 @@ type backend struct {
 	serving      atomic.Bool               // also as a candidate
 	connectedAt  atomic.Pointer[time.Time] // for the first time
 	active       atomic.Int32              // requests
+	ordinary     atomic.Int32              // those that are not streams; the task is stopped after them
+	unrouted     atomic.Bool               // its service has no routes any more
 
 	// Guarded by pool.mu.
 	ejectedUntil map[uint16]time.Time // by port

@@ -12,19 +12,16 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"shoal/api/ingress"
-	"shoal/internal/backoff"
 )
 
 const (
 	maxAttempts = 8  // tasks that one request tries to connect to
 	maxSends    = 3  // tasks that receive it; the request may be what crashes them
 	maxPicks    = 64 // includes withdrawn tasks, which count toward neither limit
-	maxHeld     = 1024
-	maxHoldTime = time.Minute
-	holdPoll    = 100 * time.Millisecond
 
 	statusClientClosed = 499 // as in nginx's logs
 )
@@ -40,6 +37,9 @@ func (x *exchange) forward() {
 		}
 		if x.backend != nil {
 			x.backend.active.Add(-1)
+		}
+		if x.backend != nil && !x.stream {
+			x.backend.endOrdinary()
 		}
 		x.route.pool.addInFlight(-1)
 	}()
@@ -134,33 +134,6 @@ func (x *exchange) RoundTrip(out *http.Request) (*http.Response, error) {
 	return res, err
 }
 
-// send sends the request to a task, and holds it while the service wakes.
-func (x *exchange) send(out *http.Request) (*http.Response, error) {
-	tasks, holdTime := x.route.pool, min(cmp.Or(x.route.Timeout, maxHoldTime), maxHoldTime)
-	for held := false; ; held = true {
-		res, sends, err := x.tryTasks(out)
-		if sends > 0 || time.Since(x.startedAt) >= holdTime {
-			return res, err
-		}
-		ok, wake := tasks.hold(held, time.Now())
-		if !ok {
-			if errors.Is(err, errNoTask) { // one may have been added since
-				res, _, err = x.tryTasks(out)
-			}
-			return res, err
-		}
-		if wake && x.proxy.wake != nil {
-			x.proxy.wake(tasks.id)
-		}
-		x.failed = nil // the tasks are starting
-		err = backoff.Pause(out.Context(), holdPoll)
-		tasks.release()
-		if err != nil {
-			return nil, err
-		}
-	}
-}
-
 // tryTasks also returns how many tasks may have received the request.
 func (x *exchange) tryTasks(out *http.Request) (res *http.Response, sends int, err error) {
 	r := x.route
@@ -194,7 +167,26 @@ func (x *exchange) tryTasks(out *http.Request) (res *http.Response, sends int, e
 }
 
 func (x *exchange) try(b *backend, key transportKey, out *http.Request) (*http.Response, error) {
-	out.URL.Host = netip.AddrPortFrom(b.addr, x.route.Port).String()
+	res, err := x.tryPort(b, x.route.Port, key, out)
+	if x.route.formerPort != 0 && errors.Is(err, syscall.ECONNREFUSED) {
+		res, err = x.tryPort(b, x.route.formerPort, key, out.Clone(out.Context()))
+	}
+	if err != nil {
+		b.active.Add(-1)
+		b.endOrdinary()
+		return nil, err
+	}
+	x.backend = b
+	x.stream = isStream(res)
+	if x.stream {
+		b.endOrdinary()
+	}
+	x.route.pool.reached(b, x.route.Port)
+	return res, nil
+}
+
+func (x *exchange) tryPort(b *backend, port uint16, key transportKey, out *http.Request) (*http.Response, error) {
+	out.URL.Host = netip.AddrPortFrom(b.addr, port).String()
 	if x.upload != nil {
 		x.body = &requestBody{reader: x.upload, in: x.in}
 		out.Body = x.body
@@ -202,13 +194,7 @@ func (x *exchange) try(b *backend, key transportKey, out *http.Request) (*http.R
 	sentAt := time.Now()
 	res, err := b.transport(key).RoundTrip(out)
 	x.latency = b.latency(sentAt)
-	if err != nil {
-		b.active.Add(-1)
-		return nil, err
-	}
-	x.backend = b
-	x.route.pool.reached(b, x.route.Port)
-	return res, nil
+	return res, err
 }
 
 func repeatable(req *http.Request) bool {

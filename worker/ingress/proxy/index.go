@@ -42,6 +42,8 @@ type route struct {
 	pool    *pool
 	users   *userFile
 	shared  []*route // further weighted routes with the same match
+
+	formerPort uint16 // for tasks that refuse Port during an update; 0: none
 }
 
 func newIndex(t Table) *index {

@@ -28,7 +28,8 @@ type pool struct {
 	weight     int // of the candidates, in percent
 	wake       bool
 	wokenAt    time.Time
-	held       int // requests
+	held       int           // requests
+	holdTime   time.Duration // during an update
 
 	traffic   ingress.Traffic
 	idleSince time.Time
@@ -49,6 +50,7 @@ func (p *pool) set(s Service, source netip.Addr) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.wake, p.weight = s.Wake, s.CanaryWeight
+	p.holdTime = s.HoldTime
 	maps.DeleteFunc(p.traffic.Unreachable, func(port uint16, _ string) bool {
 		return len(s.Tasks) == 0 || !slices.ContainsFunc(s.Routes, func(r ingress.Route) bool { return r.Port == port })
 	})
@@ -59,7 +61,9 @@ func (p *pool) set(s Service, source netip.Addr) {
 	p.tasks, p.source, p.serving, p.candidates, p.backends = s.Tasks, source, nil, nil, make(map[string]*backend, len(s.Tasks))
 	for _, task := range s.Tasks {
 		b := old[task.ID]
-		if b == nil || b.addr != task.Addr || b.source != source {
+		moved := b != nil && (b.addr != task.Addr || b.source != source)
+		routedAgain := b != nil && b.unrouted.Load() && !task.Unrouted
+		if b == nil || moved || routedAgain {
 			b = newBackend(task, source)
 		}
 		p.backends[task.ID] = b
@@ -73,6 +77,8 @@ func (p *pool) set(s Service, source netip.Addr) {
 		case wasServing:
 			b.closeIdle()
 		}
+		b.unrouted.Store(task.Unrouted)
+		b.removeIfUnused()
 	}
 	for id, b := range old {
 		if p.backends[id] != b {
@@ -121,7 +127,7 @@ func withCookie(backends []*backend, cookie string) *backend {
 	return nil
 }
 
-// pick returns the task of a cookie, or else the less busy of two, or nil. The caller must decrement its active count.
+// pick returns the task of a cookie, or else the less busy of two, or nil. The caller must decrement its active and ordinary counts.
 func (p *pool) pick(c choice, tried []*backend, now time.Time) *backend {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -148,6 +154,7 @@ func (p *pool) pick(c choice, tried []*backend, now time.Time) *backend {
 		}
 	}
 	b.active.Add(1)
+	b.ordinary.Add(1)
 	return b
 }
 
@@ -183,30 +190,6 @@ func (p *pool) reached(b *backend, port uint16) {
 	b.responded = true
 	delete(b.ejectedUntil, port)
 	delete(p.traffic.Unreachable, port)
-}
-
-// hold reports whether a request that found no task may wait, and whether to ask for a task. With ok, call release.
-func (p *pool) hold(heldBefore bool, now time.Time) (ok, wake bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	// Without a health check, a task is serving before it listens.
-	starting := slices.ContainsFunc(p.serving, func(b *backend) bool { return !b.responded && now.Sub(b.addedAt) < maxHoldTime })
-	asleep := p.wake && len(p.serving) == 0
-	ok = p.held < maxHeld && (asleep || starting && (p.wake || heldBefore))
-	if ok {
-		p.held++
-	}
-	wake = ok && asleep && now.Sub(p.wokenAt) >= time.Second
-	if wake {
-		p.wokenAt = now
-	}
-	return ok, wake
-}
-
-func (p *pool) release() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.held--
 }
 
 // addInFlight is called only for forwarded requests, so that refused ones do not keep a service awake.

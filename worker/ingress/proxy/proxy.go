@@ -97,7 +97,11 @@ func (p *Proxy) Set(t Table) {
 		next.pools[s.ID] = tasks
 		for i := range s.Routes {
 			r := &s.Routes[i]
-			next.add(&route{Route: r, service: s.Name, pool: tasks, users: credentials.users(r)}, credentials.certificate(r))
+			entry := &route{Route: r, service: s.Name, pool: tasks, users: credentials.users(r)}
+			if len(s.FormerPorts) > 0 {
+				entry.formerPort = s.FormerPorts[r.Match()]
+			}
+			next.add(entry, credentials.certificate(r))
 		}
 	}
 	p.index.Store(next)

@@ -35,6 +35,7 @@ type exchange struct {
 	body    *requestBody // of the last attempt
 	backend *backend     // that has responded
 	status  int
+	stream  bool // the response is a WebSocket or an event stream
 
 	failed  []failedAttempt // since the request was last held
 	latency time.Duration   // of the last attempt

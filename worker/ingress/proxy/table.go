@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"net/netip"
+	"time"
 
 	"shoal/api/assignment"
 	"shoal/api/ingress"
@@ -16,7 +17,7 @@ type Table struct {
 	Credentials map[string]assignment.Credential
 }
 
-// Service is a service with routes.
+// Service is a service with routes, or one that has lost them and whose tasks finish their requests.
 type Service struct {
 	ID, Name string
 	Routes   []ingress.Route
@@ -25,6 +26,9 @@ type Service struct {
 	Tasks []Task
 	// CanaryWeight is the percentage of requests for candidates.
 	CanaryWeight int `json:",omitempty"`
+	// HoldTime and FormerPorts are those of assignment.Service.
+	HoldTime    time.Duration     `json:",omitempty"`
+	FormerPorts map[string]uint16 `json:",omitempty"`
 }
 
 // Task is a backend. One that is not serving keeps its requests; those of one that leaves the table are cancelled.
@@ -35,4 +39,6 @@ type Task struct {
 	// Candidate replaces Serving for a task that gets only the canary weight and the requests of preview routes.
 	Candidate bool `json:",omitempty"`
 	Revision  uint64
+	// Unrouted replaces Serving for a task whose service has lost its routes. Its streams end with its last other request.
+	Unrouted bool `json:",omitempty"`
 }
