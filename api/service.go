@@ -91,7 +91,11 @@ type TaskSpec struct {
 }
 
 // UpdateResponse is the response to a pause, resume, abort or rollback.
-type UpdateResponse struct{ UpdateStatus *swarm.UpdateStatus }
+type UpdateResponse struct {
+	UpdateStatus *swarm.UpdateStatus
+	// Warning names the files that a rollback mounts as copies, and the routes that it has skipped.
+	Warning string `json:",omitempty"`
+}
 
 // Revision is a revision of a service as GET /shoal/v1/services/{id}/revisions
 // tells it.

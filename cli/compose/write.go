@@ -20,6 +20,7 @@ func Write(ctx context.Context, to io.Writer, stack string, spec stackspec.Spec)
 	spec.Services = slices.Clone(spec.Services)
 	var shipped []string
 	for i, s := range spec.Services {
+		s.ServiceSpec = stackspec.WithOriginalSources(s.ServiceSpec)
 		if spec.Services[i] = stackspec.WithoutBinds(s, func(b runspec.Bind) bool { return b.Archive != "" }); spec.Services[i].Run != s.Run {
 			shipped = append(shipped, "service "+s.Name+": the content of shipped bind mounts")
 		}

@@ -35,8 +35,7 @@ func (a *API) askProxies(ctx context.Context, nodes []*state.Node, rawQuery stri
 func (a *API) listRoutes(v *state.View, r *http.Request) (ingress.Status, error) {
 	status := a.routeStatus(r.Context(), v)
 	for s := range v.Services() {
-		_, skipped, _ := control.ResolveRoutes(v.Whole(), s) // after an error, the service has kept its routes
-		for _, reason := range skipped {
+		for _, reason := range control.SkippedRoutes(v.Whole(), s) {
 			status.Skipped = append(status.Skipped, "service "+s.Spec.Name+": "+reason)
 		}
 	}

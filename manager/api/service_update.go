@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -37,6 +38,9 @@ func (a *API) updateService(w http.ResponseWriter, r *http.Request, sent wireSpe
 		changes, err := control.PlanServiceUpdate(v, u)
 		if err != nil {
 			return nil, outcome{}, err
+		}
+		if u.Rollback {
+			response.Warnings = append(response.Warnings, rollbackWarnings(v, changes)...)
 		}
 		answer, err := encode(response)
 		return changes, outcome{http.StatusOK, answer}, err
@@ -84,10 +88,21 @@ func (a *API) steer(how control.Steering) handler {
 					s = changed
 				}
 			}
-			answer, err := encode(api.UpdateResponse{UpdateStatus: s.UpdateStatus})
+			warning := strings.Join(rollbackWarnings(v, changes), "; ")
+			answer, err := encode(api.UpdateResponse{UpdateStatus: s.UpdateStatus, Warning: warning})
 			return changes, outcome{http.StatusOK, answer}, err
 		})
 	}
+}
+
+// rollbackWarnings returns the warnings for the services that changes roll back.
+func rollbackWarnings(v *state.View, changes []state.Change) (warnings []string) {
+	for _, c := range changes {
+		if s, ok := c.Object().(*state.Service); ok && query.Deref(s.UpdateStatus).State == swarm.UpdateStateRollbackStarted {
+			warnings = append(warnings, control.RollbackWarnings(v, s)...)
+		}
+	}
+	return warnings
 }
 
 func (a *API) rollBackService(w http.ResponseWriter, r *http.Request) error {

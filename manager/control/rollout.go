@@ -26,7 +26,7 @@ func (p *Proposal) rolloutEffect(v *state.View, old *state.Service) rolloutEffec
 	switch {
 	case current.DifferenceTo(&p.Spec, p.Run) == state.DiffersNot:
 		return keepsTasks
-	case (old.Rollout.Pending() || retainedServe(v, old)) && v.PreviousRevision(old).DifferenceTo(&p.Spec, p.Run) != state.Differs:
+	case (old.Rollout.Pending() || retainedServe(v, old)) && v.PreviousRevision(old).SameVersion(&p.Spec, p.Run):
 		return returnsToOld
 	case strategy.IsZero() || p.Rolling || stopped || active.DifferenceTo(&restarted, p.Run) != state.Differs:
 		return rollsTasks

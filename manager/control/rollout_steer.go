@@ -22,8 +22,16 @@ func WithRollout(s *state.Service, r rollout.Status) state.Change {
 	return state.Put(&next)
 }
 
-// PlanAbort gives all traffic back to the old tasks of services, and restores their specs.
+// PlanAbort gives all traffic back to the old tasks of services, and restores their specs and routes.
 func PlanAbort(v *state.View, services []*state.Service, reason string, now time.Time) (changes []state.Change) {
+	// The services may have exchanged routes, so all release theirs first. A draft rejects
+	// only changes that the store rejects too, and the store reports that.
+	draft := state.NewDraft(v)
+	for _, s := range services {
+		released := *s
+		released.ActiveRoutes = nil
+		_ = draft.Add([]state.Change{state.Put(&released)})
+	}
 	for _, s := range services {
 		next := *s
 		r := v.EndRollout(s, rollout.Aborted, reason, now)
@@ -31,8 +39,9 @@ func PlanAbort(v *state.View, services []*state.Service, reason string, now time
 			r.Retired = s.Rollout.Retired // the new tasks serve until a rolling rollback replaces them
 		}
 		next.SetRollout(r)
-		revision := v.UndoUpdate(&next)
-		changes = append(changes, state.Put(&next), state.Put(revision))
+		undo := Rollbacks{}.UndoUpdate(draft.View(), next)
+		_ = draft.Add(undo)
+		changes = append(changes, undo...)
 	}
 	return changes
 }

@@ -48,6 +48,10 @@ func rules() []rule {
 	}
 }
 
+func (a *admission) applicableRules() []rule {
+	return slices.DeleteFunc(rules(), func(r rule) bool { return r.skipOnRollback && a.Restored })
+}
+
 // Accept applies the admission rules, and returns the changes that make the proposal the
 // successor of old, or a new service if old is nil. Every request that writes a spec ends
 // here. An identical spec is no new revision, so repeating a request keeps the history.
@@ -56,10 +60,7 @@ func (p *Proposal) Accept(v *state.View, old *state.Service) ([]state.Change, er
 	if old != nil {
 		a.Known = cmp.Or(a.Known, &old.Spec)
 	}
-	for _, r := range rules() {
-		if r.skipOnRollback && a.Restored {
-			continue
-		}
+	for _, r := range a.applicableRules() {
 		if err := r.check(a); err != nil {
 			return nil, err
 		}

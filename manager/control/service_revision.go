@@ -31,6 +31,10 @@ type Proposal struct {
 	Restored bool
 	// Rolling replaces the tasks without a canary or blue-green update, as every rollback does.
 	Rolling bool
+	// Automatic marks the rollback after a failure. It skips the routes that it cannot restore.
+	Automatic bool
+	// keepsSkipped lets routes stay skipped, so that they block neither scaling nor a new secret.
+	keepsSkipped bool
 }
 
 // toPrevious makes it a rollback to the spec before the service's own.
@@ -59,8 +63,12 @@ func (p *Proposal) toRevision(v *state.View, number uint64) error {
 func (p *Proposal) restore(v *state.View, r *state.Revision, why string) {
 	old := v.Service(p.ID)
 	p.Run = r.Run
-	p.To(r.Spec, r.RegistryAuth, r.Number, why)
+	p.keepsSkipped = true
+	p.To(v.RestoredSpec(old, r), r.RegistryAuth, r.Number, why)
 	p.Restored = state.SameJSON(p.Settings(), old.Settings()) // a rollback request can also change settings
+	if r.Routing != nil && state.SameJSON(p.Routes, old.Routes) {
+		p.Routes = r.Routing.Routes
+	}
 	v.KeepReplicas(&p.Service, old)
 }
 
@@ -75,6 +83,7 @@ func (p *Proposal) To(spec swarm.ServiceSpec, auth string, number uint64, why st
 func (p *Proposal) revise(v *state.View, old *state.Service) []state.Change {
 	s, run := new(p.Service), p.Run // a copy, because the store must not retain an admission's view
 	same := identical(old, s) && state.SameJSON(v.RunOf(old), run) && v.Revision(s.ID, s.Revision) != nil
+	same = same && !p.revisesRoutes(v, old)
 	if same && (!state.SameJSON(s.Settings(), old.Settings()) || !state.SameJSON(s.ActiveRoutes, old.ActiveRoutes)) {
 		kept := *s // settings alone are no update: what is under way, or can be rolled back, stays so
 		kept.Service = old.Service
@@ -92,8 +101,33 @@ func (p *Proposal) revise(v *state.View, old *state.Service) []state.Change {
 	if !same {
 		revision = append(revision, state.Put(v.Revise(s, run, p.back)))
 	}
+	revision = append(revision, recordRoutes(v, old, s, run)...)
 	p.updateRollout(v, old, s)
 	return append([]state.Change{state.Put(s)}, revision...)
+}
+
+// revisesRoutes reports whether other routes make a revision, which a rollback can undo. During an
+// update they become part of that, so that its failure still returns to the version before it.
+func (p *Proposal) revisesRoutes(v *state.View, old *state.Service) bool {
+	if !v.HasLevel(state.LevelRouteHistory) || state.SameJSON(p.Routes, old.Routes) {
+		return false
+	}
+	isUpdating := underway(v, old) == nil
+	return !isUpdating
+}
+
+// recordRoutes keeps the routes of old in its revision, and for its outdated tasks in next, a copy.
+func recordRoutes(v *state.View, old, next *state.Service, run *runspec.Spec) []state.Change {
+	stored := v.Revision(old.ID, old.Revision)
+	if stored == nil || !v.HasLevel(state.LevelRouteHistory) {
+		return nil
+	}
+	if stored.DifferenceTo(&next.Spec, run) == state.Differs {
+		next.PreviousRoutes = old.ActiveRoutes
+	}
+	recorded := *stored
+	recorded.Routing = &state.RevisionRouting{Routes: old.Routes}
+	return []state.Change{state.Put(&recorded)}
 }
 
 func identical(a, b *state.Service) bool {

@@ -16,9 +16,9 @@ import (
 )
 
 // activateRoutes stores the routes that are in effect. Labels become routes only here, so that one from an
-// earlier release or from an automatic rollback cannot take a host without these checks.
+// earlier release cannot take a host without these checks.
 func (a *admission) activateRoutes() error {
-	active, _, err := ResolveRoutes(a.view, &a.Service)
+	active, err := a.admitRoutes(a.view, a.old)
 	switch {
 	case err == nil:
 		a.ActiveRoutes = active
@@ -28,6 +28,46 @@ func (a *admission) activateRoutes() error {
 		return apierr.At("Labels", err)
 	}
 	return nil
+}
+
+// admitRoutes returns the routes that become active with the proposal.
+func (p *Proposal) admitRoutes(v *state.View, old *state.Service) ([]ingress.Route, error) {
+	wanted, _, err := query.WantedRoutes(v, &p.Service)
+	if err != nil && !p.Automatic {
+		return nil, err
+	}
+	var skippable []ingress.Route
+	switch {
+	case p.Automatic:
+		skippable = wanted
+	case p.keepsSkipped:
+		before, _, _ := query.WantedRoutes(v, old) // the proposal may correct the error
+		skippable = withoutRoutes(before, old.ActiveRoutes)
+	}
+	active, _, err := selectRoutes(v, &p.Service, wanted, skippable)
+	return active, err
+}
+
+func hasRoute(routes []ingress.Route, r ingress.Route) bool {
+	return slices.ContainsFunc(routes, func(o ingress.Route) bool { return o.Host == r.Host && state.SameJSON(o, r) })
+}
+
+func withoutRoutes(routes, others []ingress.Route) []ingress.Route {
+	return slices.DeleteFunc(slices.Clone(routes), func(r ingress.Route) bool { return hasRoute(others, r) })
+}
+
+// SkippedRoutes says why a stored service lacks routes that it asks for.
+func SkippedRoutes(v *state.View, s *state.Service) []string {
+	wanted, skipped, _ := query.WantedRoutes(v, s) // after an error, the service has kept its routes
+	return append(skipped, inactiveRoutes(v, s, wanted)...)
+}
+
+func inactiveRoutes(v *state.View, s *state.Service, wanted []ingress.Route) []string {
+	possible, reasons, _ := selectRoutes(v, s, wanted, withoutRoutes(wanted, s.ActiveRoutes)) // an error is about an active route
+	for _, r := range withoutRoutes(possible, s.ActiveRoutes) {
+		reasons = append(reasons, fmt.Sprintf(`route %s is not active yet: run "shoal service update %s"`, r.Match(), s.Spec.Name))
+	}
+	return reasons
 }
 
 // checkProxyPorts refuses a published port on which the proxies listen.
@@ -64,8 +104,17 @@ func proxyPorts(v *state.View) []uint32 {
 // ResolveRoutes returns the routes that s would have, and why others are left out.
 func ResolveRoutes(v *state.View, s *state.Service) (active []ingress.Route, skipped []string, err error) {
 	wanted, skipped, err := query.WantedRoutes(v, s)
-	if err != nil || len(wanted) == 0 {
+	if err != nil {
 		return nil, skipped, err
+	}
+	active, reasons, err := selectRoutes(v, s, wanted, nil)
+	return active, append(skipped, reasons...), err
+}
+
+// selectRoutes returns the wanted routes that s can have. It fails for any other that is neither optional nor skippable.
+func selectRoutes(v *state.View, s *state.Service, wanted, skippable []ingress.Route) (active []ingress.Route, skipped []string, err error) {
+	if len(wanted) == 0 {
+		return nil, nil, nil
 	}
 	obstacle := cmp.Or(checkRoutable(v, s), checkPortsFree(v, s))
 	exposed := map[string]bool{} // hosts on which another route would serve a path without its restriction
@@ -74,13 +123,13 @@ func ResolveRoutes(v *state.View, s *state.Service) (active []ingress.Route, ski
 		switch {
 		case err == nil:
 			active = append(active, r)
-		case r.Optional && (r.BasicAuth != "" || len(r.Allow) > 0):
+		case !r.Optional && !hasRoute(skippable, r):
+			return nil, nil, apierr.Invalid("invalid route %s: %v", r.Match(), err)
+		case r.BasicAuth != "" || len(r.Allow) > 0:
 			exposed[r.Host] = true
 			skipped = append(skipped, fmt.Sprintf("route %s restricts access, so all routes for its host are skipped: %v", r.Match(), err))
-		case r.Optional:
-			skipped = append(skipped, fmt.Sprintf("route %s is skipped: %v", r.Match(), err))
 		default:
-			return nil, nil, apierr.Invalid("invalid route %s: %v", r.Match(), err)
+			skipped = append(skipped, fmt.Sprintf("route %s is skipped: %v", r.Match(), err))
 		}
 	}
 	active = slices.DeleteFunc(active, func(r ingress.Route) bool { return exposed[r.Host] })

@@ -82,7 +82,7 @@ func (u *ServiceUpdate) accept(v *state.View, next *Proposal, old *state.Service
 		return nil, err
 	}
 	if scaled != nil && !u.FromScratch {
-		scaled.ActiveRoutes, _, err = ResolveRoutes(v, scaled)
+		scaled.ActiveRoutes, err = next.admitRoutes(v, old)
 		return append(history, state.Put(scaled)), err
 	}
 	return append(changes, history...), nil
@@ -157,7 +157,7 @@ func (p *Proposal) onlyScaled(v *state.View, old *state.Service) *state.Service 
 	s.SetReplicas(p.Replicas())
 	// Clients that inspect with insertDefaults send the defaults back.
 	same := state.SameJSON(query.InsertDefaults(s.Spec), query.InsertDefaults(p.Spec))
-	if !same || p.RegistryAuth != old.RegistryAuth || !state.SameJSON(v.RunOf(old), p.Run) {
+	if !same || p.RegistryAuth != old.RegistryAuth || !state.SameJSON(v.RunOf(old), p.Run) || p.revisesRoutes(v, old) {
 		return nil
 	}
 	return &s

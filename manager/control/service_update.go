@@ -42,7 +42,7 @@ func PlanServiceUpdate(v *state.View, u ServiceUpdate) ([]state.Change, error) {
 	case query.ModeName(u.Spec.Mode) != query.ModeName(old.Spec.Mode):
 		return nil, apierr.RPCUnimplemented("service mode change is not allowed")
 	}
-	next := Proposal{Service: *old, Now: u.Now}
+	next := Proposal{Service: *old, Now: u.Now, keepsSkipped: true}
 	next.Spec, next.UpdateStatus = u.Spec.ServiceSpec, nil
 	next.SetSettings(u.Spec.Settings)
 	if next.RegistryAuth, err = u.registryAuth(v, old); err != nil {

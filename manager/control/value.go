@@ -1,6 +1,7 @@
 package control
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -38,9 +39,13 @@ func PlanValueSet(k query.ValueKind, v *state.View, ref, newID string, data []by
 	if err := checkRoutesAfter(v, old.ID, changes); err != nil {
 		return nil, api.ValueSet{}, err
 	}
+	draft := state.NewDraft(v)
+	if err := draft.Add(changes); err != nil {
+		return nil, api.ValueSet{}, err
+	}
 	set.Rolled, set.Kept = []string{}, []string{}
 	for _, s := range usersOfOlder(k, v, old.Spec.Name, set.ID) {
-		next := Proposal{Service: *s, Run: v.RunOf(s), Now: time.Now().UTC()}
+		next := Proposal{Service: *s, Run: v.RunOf(s), Now: time.Now().UTC(), keepsSkipped: true}
 		next.UpdateStatus = nil
 		// A job without a schedule has already run with its version.
 		oneOff := query.IsJob(s.Spec.Mode) && !v.JobPolicy(s).Scheduled()
@@ -49,7 +54,14 @@ func PlanValueSet(k query.ValueKind, v *state.View, ref, newID string, data []by
 			continue
 		}
 		set.Rolled = append(set.Rolled, s.Spec.Name)
-		changes = append(changes, next.revise(v, s)...)
+		revised, err := next.Accept(draft.View(), s)
+		if err == nil {
+			err = draft.Add(revised)
+		}
+		if err != nil {
+			return nil, api.ValueSet{}, fmt.Errorf("update service %s, which uses %s %s: %w", s.Spec.Name, k, old.Spec.Name, err)
+		}
+		changes = append(changes, revised...)
 	}
 	return changes, set, nil
 }

@@ -135,7 +135,7 @@ func BenchmarkFromNothing(b *testing.B) {
 func BenchmarkPlanNothing(b *testing.B) {
 	store := crowd(1, 1000)
 	for b.Loop() {
-		if out := plan(store.View(), "s000000", time.Time{}, time.Now(), id.New, chunk); len(out.changes) > 0 {
+		if out := plan(store.View(), "s000000", time.Time{}, time.Now(), id.New, chunk, nil); len(out.changes) > 0 {
 			b.Fatal("it planned something")
 		}
 	}

@@ -76,20 +76,20 @@ func TestMoveThatFailsIsTriedAgainLater(t *testing.T) {
 			now = time.Now()
 		}
 		ids := func() string { return "heir" }
-		store.Apply(plan(store.View(), "web", time.Time{}, now, ids, chunk).changes...)
+		store.Apply(plan(store.View(), "web", time.Time{}, now, ids, chunk, nil).changes...)
 		heir := *store.View().Task("heir")
 		if heir.Moves != "a" || heir.NodeID != "n2" || heir.Desired != taskstate.Running {
 			t.Fatalf("try %d: %+v", i, heir)
 		}
 		heir.Status = taskstate.Status{State: taskstate.Rejected, Err: "no such image"}
 		store.Put(&heir)
-		store.Apply(plan(store.View(), "web", time.Time{}, now, ids, chunk).changes...)
+		store.Apply(plan(store.View(), "web", time.Time{}, now, ids, chunk, nil).changes...)
 		got := store.View().Task("a")
 		if u := got.Unmoved; u.Count != i+1 || !u.Until.Equal(now.Round(0).Add(wait)) || u.Err != "no such image" || got.Desired != taskstate.Running {
 			t.Fatalf("try %d: %+v", i, got)
 		}
 		store.Apply(state.Delete(state.KindTask, "heir"))
-		out := plan(store.View(), "web", time.Time{}, now.Add(wait-time.Second), ids, chunk)
+		out := plan(store.View(), "web", time.Time{}, now.Add(wait-time.Second), ids, chunk, nil)
 		if len(out.changes) > 0 || !out.due.Equal(got.Unmoved.Until) {
 			t.Fatalf("try %d: %d changes before the wait is over, due %v", i, len(out.changes), out.due)
 		}
@@ -103,7 +103,7 @@ func TestMoveThatTakesTooLongIsGivenUp(t *testing.T) {
 	if wait := time.Until(due); wait < moveWait-time.Minute || wait > moveWait {
 		t.Fatalf("looks again in %v", wait)
 	}
-	store.Apply(plan(store.View(), "web", time.Time{}, due, func() string { return "x" }, chunk).changes...)
+	store.Apply(plan(store.View(), "web", time.Time{}, due, func() string { return "x" }, chunk, nil).changes...)
 	if b := store.View().Task("b"); b.Desired != taskstate.Remove {
 		t.Errorf("after %v the new task is wanted %v", moveWait, b.Desired)
 	}

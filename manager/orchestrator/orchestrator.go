@@ -35,6 +35,13 @@ type Config struct {
 	Store      Store                 // required
 	Log        *slog.Logger          // slog.Default()
 	Registerer prometheus.Registerer // none
+	Rollbacks  Rollbacks             // a rollback skips admission, and so keeps the active routes
+}
+
+// Rollbacks plans the rollback of a failed update through admission, which is in a higher layer.
+type Rollbacks interface {
+	// UndoUpdate returns the changes that store s with its previous revision restored.
+	UndoUpdate(v *state.View, s state.Service) []state.Change
 }
 
 const (
@@ -52,6 +59,8 @@ type Orchestrator struct {
 	made    *prometheus.CounterVec
 	planned prometheus.Counter
 	born    time.Time // see depend.Next
+
+	rollbacks Rollbacks
 }
 
 // New checks c and returns an Orchestrator.
@@ -61,7 +70,7 @@ func New(c Config) (*Orchestrator, error) {
 	}
 	var set metric.Set
 	o := &Orchestrator{
-		store: c.Store, log: cmp.Or(c.Log, slog.Default()), born: time.Now(),
+		store: c.Store, log: cmp.Or(c.Log, slog.Default()), born: time.Now(), rollbacks: c.Rollbacks,
 		made:    set.CounterVec("shoal_orchestrator_tasks_made_total", "Tasks created, by cause: new, restart, update or move.", "cause"),
 		planned: set.Counter("shoal_orchestrator_services_planned_total", "Service reconciliations."),
 	}
@@ -76,7 +85,7 @@ func (o *Orchestrator) queue() *controller.Queue {
 		Store: o.store, Kind: state.KindService, Pace: controller.Every(spacing), MaxChanges: chunk,
 		All: everything, Touched: touched,
 		Plan: func(v *state.View, service string, now time.Time) (controller.Result, error) {
-			out := plan(v, service, o.born, now, id.New, chunk)
+			out := plan(v, service, o.born, now, id.New, chunk, o.rollbacks)
 			return controller.Result{Changes: out.changes, Due: out.due, More: out.more, Committed: func() { o.report(service, out) }}, nil
 		},
 	}

@@ -64,7 +64,7 @@ func (p *placer) step(rt *rapid.T) {
 func (p *placer) rest(rt *rapid.T) {
 	newID := func() string { p.ids++; return fmt.Sprintf("new%06d", p.ids) }
 	for range 100 {
-		out := plan(p.store.View(), "web", time.Time{}, p.now, newID, chunk)
+		out := plan(p.store.View(), "web", time.Time{}, p.now, newID, chunk, nil)
 		p.store.Apply(out.changes...)
 		if !p.work() && len(out.changes) == 0 {
 			if out.due.IsZero() {

@@ -47,6 +47,8 @@ type planner struct {
 	newID  func() string
 	budget int
 
+	rollbacks Rollbacks
+
 	specs       map[uint64]state.Difference // of other revisions from the service's
 	parsed      map[uint64][]constraint.Constraint
 	over        map[stay]bool
@@ -92,9 +94,10 @@ const slack = 8
 // plan brings one service a step nearer to what it should be: an update of at
 // most budget changes. Ids of new tasks come from newID; born is when the
 // leader's daemon started.
-func plan(v *state.View, serviceID string, born, now time.Time, newID func() string, budget int) outcome {
+func plan(v *state.View, serviceID string, born, now time.Time, newID func() string, budget int, rollbacks Rollbacks) outcome {
 	p := newPlanner(v, serviceID, now)
 	p.born, p.newID, p.budget = born, newID, budget-slack
+	p.rollbacks = rollbacks
 	slots := slotsOf(v, serviceID, p.svc == nil || p.svc.Spec.Mode.ReplicatedJob == nil)
 	if p.svc == nil {
 		p.remove(slots)
@@ -260,6 +263,10 @@ func (p *planner) update(slots []*slot) {
 func (p *planner) putStatus(step update.Step) {
 	s := *p.svc
 	s.UpdateStatus, p.status = step.Status, step.Status
+	if step.Rollback && p.rollbacks != nil {
+		p.other = append(p.other, p.rollbacks.UndoUpdate(p.view, s)...)
+		return
+	}
 	if step.Rollback {
 		p.other = append(p.other, state.Put(p.view.UndoUpdate(&s)))
 	}

@@ -38,7 +38,7 @@ func settle(t *testing.T, store *statetest.Store, service string) (due time.Time
 	n := 0
 	ids := func() string { n++; return fmt.Sprintf("new%06d-%d", n, store.Updates()) }
 	for range 200 {
-		out := plan(store.View(), service, time.Time{}, time.Now(), ids, chunk)
+		out := plan(store.View(), service, time.Time{}, time.Now(), ids, chunk, nil)
 		if len(out.changes) > chunk {
 			t.Fatalf("%d changes in one plan", len(out.changes))
 		}
@@ -50,7 +50,7 @@ func settle(t *testing.T, store *statetest.Store, service string) (due time.Time
 		}
 		store.Apply(out.changes...)
 		if !out.more {
-			if again := plan(store.View(), service, time.Time{}, time.Now(), ids, chunk); len(again.changes) > 0 {
+			if again := plan(store.View(), service, time.Time{}, time.Now(), ids, chunk, nil); len(again.changes) > 0 {
 				t.Fatalf("the plan after a plan has %d changes: %v", len(again.changes), describe(store.View(), service))
 			}
 			return out.due
@@ -360,11 +360,11 @@ func TestReadyTaskStartsAfterAMinuteWhateverItsPredecessorDoes(t *testing.T) {
 		task("a", 1, "n1", statetest.Desired(taskstate.Shutdown)),
 		task("b", 1, "n2", statetest.Desired(taskstate.Ready), statetest.Observed(taskstate.Ready)))...)
 	created := store.View().Task("b").CreatedAt
-	out := plan(store.View(), "web", time.Time{}, created.Add(59*time.Second), nil, chunk)
+	out := plan(store.View(), "web", time.Time{}, created.Add(59*time.Second), nil, chunk, nil)
 	if len(out.changes) > 0 || !out.due.Equal(created.Add(stopWait)) {
 		t.Errorf("before: %d changes, due %v", len(out.changes), out.due)
 	}
-	out = plan(store.View(), "web", time.Time{}, created.Add(stopWait), nil, chunk)
+	out = plan(store.View(), "web", time.Time{}, created.Add(stopWait), nil, chunk, nil)
 	if len(out.changes) != 1 || out.changes[0].Object().(*state.Task).Desired != taskstate.Running {
 		t.Errorf("after: %v", out.changes)
 	}
@@ -381,7 +381,7 @@ func TestRollbackPutsPreviousSpecAsNewRevision(t *testing.T) {
 	objs[0].(*state.Revision).RegistryAuth = "old secret"
 	objs = withRun(objs, 1, runspec.Spec{Privileged: true})
 	store := statetest.New(append(objs, statetest.Node("n1"), old, bad)...)
-	settle1 := plan(store.View(), "web", time.Time{}, time.Now(), func() string { return "new" }, chunk)
+	settle1 := plan(store.View(), "web", time.Time{}, time.Now(), func() string { return "new" }, chunk, nil)
 	store.Apply(settle1.changes...)
 	v := store.View()
 	got := v.Service("web")
@@ -407,7 +407,7 @@ func TestPlanStaysWithinItsBudget(t *testing.T) {
 	ids := 0
 	run := func(store *statetest.Store) (plans int) {
 		for more := true; more; plans++ {
-			out := plan(store.View(), "web", time.Time{}, time.Now(), func() string { ids++; return fmt.Sprintf("new%06d", ids) }, budget)
+			out := plan(store.View(), "web", time.Time{}, time.Now(), func() string { ids++; return fmt.Sprintf("new%06d", ids) }, budget, nil)
 			if len(out.changes) > budget || out.more && len(out.changes) == 0 || plans > 99 {
 				t.Fatalf("plan %d: %d changes, more %v", plans, len(out.changes), out.more)
 			}

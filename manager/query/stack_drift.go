@@ -35,6 +35,8 @@ func Drifted(v *state.View, stack string) (drifted []*state.Service) {
 		}
 		live := StackService(v, s)
 		live.Mode, live.Job, live.TaskTemplate.ForceUpdate = deployed.Mode, deployed.Job, deployed.TaskTemplate.ForceUpdate
+		live.ServiceSpec = stackspec.WithOriginalSources(live.ServiceSpec)
+		deployed.ServiceSpec = stackspec.WithOriginalSources(deployed.ServiceSpec)
 		if !state.SameJSON(&live, &deployed) {
 			drifted = append(drifted, s)
 		}

@@ -42,11 +42,12 @@ func SameContent(v *state.View, a, b *state.StackRevision) bool {
 	return a == b || state.SameJSON(contentOf(v, a), contentOf(v, b))
 }
 
-// contentOf leaves out restarts and autoscaling, and identifies secrets and configs by their data.
+// contentOf leaves out restarts, autoscaling and restored files, and identifies secrets and configs by their data.
 func contentOf(v *state.View, r *state.StackRevision) []stackspec.Service {
 	services := slices.Clone(r.Spec.Services)
 	for i := range services {
 		s := &services[i]
+		s.ServiceSpec = stackspec.WithOriginalSources(s.ServiceSpec)
 		s.TaskTemplate.ForceUpdate = 0
 		stored := state.Service{Service: swarm.Service{Spec: s.ServiceSpec}, Autoscale: s.Autoscale}
 		if stored.AutoscalePolicy().Applies() {

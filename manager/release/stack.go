@@ -11,6 +11,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/internal/id"
 	"shoal/manager/controller"
+	"shoal/manager/orchestrator/update"
 	"shoal/manager/query"
 	"shoal/manager/stack/deploy"
 	"shoal/raftstore/state"
@@ -24,9 +25,18 @@ func (p *Planner) startDeploy(s *appspec.Step) error {
 	d := stackspec.Deploy{Spec: p.content(s.Revision).Spec, Prune: true, Atomic: p.stackRollsBack(), Timeout: p.release.Operation.Timeout}
 	d.Rollback, d.SkipJobs = p.latest().RollbackTo != 0, !p.release.RerunJobs && p.jobsAreDone(p.latest().RollbackTo)
 	d.RerunJobs = p.release.RerunJobs
-	plan, err := deploy.PlanDeploy(p.v, p.Name, &d, nil, p.now, id.New)
+	op := &p.release.Operation
+	recovering := d.Rollback && s.Revision != op.Revision
+	planDeploy := deploy.PlanDeploy
+	if recovering {
+		planDeploy = deploy.PlanRecovery
+	}
+	plan, err := planDeploy(p.v, p.Name, &d, nil, p.now, id.New)
 	if err != nil {
 		return err
+	}
+	if recovering {
+		op.Error = update.WithWarnings(op.Error, plan.RollbackWarnings())
 	}
 	plan.Attribute(p.latest().Author, fmt.Sprintf("revision %d of the release", s.Revision))
 	p.add(plan.Changes...)

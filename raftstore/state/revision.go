@@ -6,7 +6,9 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/ingress"
 	"shoal/api/runspec"
+	"shoal/api/stackspec"
 )
 
 // KindRevision is the kind of Revision.
@@ -24,6 +26,18 @@ type Revision struct {
 	RollbackTo uint64 `json:",omitempty"`
 	// Run is what Spec cannot say of the containers; nil: nothing.
 	Run *runspec.Spec `json:",omitempty"`
+	// Routing is recorded when the next revision follows. If it is nil, a rollback keeps Service.Routes.
+	Routing *RevisionRouting `json:",omitempty" level:"4"`
+}
+
+// RevisionRouting is the last value of Service.Routes under a revision. Its labels have the other routes.
+type RevisionRouting struct {
+	Routes []ingress.Route `json:",omitempty"`
+}
+
+// RestoredSpec returns the spec with which s rolls back to r.
+func (v *View) RestoredSpec(s *Service, r *Revision) swarm.ServiceSpec {
+	return stackspec.RestoreFiles(stackspec.Service{ServiceSpec: r.Spec, Run: r.Run}, stackspec.Service{ServiceSpec: s.Spec, Run: v.RunOf(s)})
 }
 
 // Kind implements Object.

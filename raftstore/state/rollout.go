@@ -83,10 +83,14 @@ func (v *View) RolloutGroup(s *Service) []*Service {
 }
 
 // UndoUpdate makes the previous spec of s, a copy, its next revision, which it returns. Unlike a
-// rollback that a user requests, it cannot be refused, and leaves no previous spec.
+// rollback that a user requests, it leaves no previous spec. Admission has yet to activate the routes.
 func (v *View) UndoUpdate(s *Service) *Revision {
 	failed, previous := *s, v.PreviousRevision(s)
-	s.Spec, s.RegistryAuth = previous.Spec, previous.RegistryAuth
+	s.Spec = v.RestoredSpec(&failed, previous)
+	s.RegistryAuth = previous.RegistryAuth
+	if previous.Routing != nil {
+		s.Routes = previous.Routing.Routes
+	}
 	s.PreviousSpec, s.PreviousRevision, s.UpdateResumed = nil, 0, time.Time{}
 	v.KeepReplicas(s, &failed)
 	s.DropOrdinalSettings(previous.Run)

@@ -13,6 +13,9 @@ import (
 // LevelRoutes is the feature level of routes and their certificates.
 const LevelRoutes = 3
 
+// LevelRouteHistory is the feature level of Revision.Routing and Service.PreviousRoutes.
+const LevelRouteHistory = 4
+
 // Routed reports whether s, which may be nil, has routes.
 func (s *Service) Routed() bool { return s != nil && len(s.ActiveRoutes) > 0 }
 

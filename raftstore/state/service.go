@@ -64,6 +64,8 @@ type Service struct {
 	// Strategy is the setting only. UpdateStrategy also reads the labels.
 	Strategy *rollout.Strategy `json:",omitempty" level:"3"`
 	Rollout  *rollout.Status   `json:",omitempty" level:"3"`
+	// PreviousRoutes were active before the last update or rollback that replaces tasks.
+	PreviousRoutes []ingress.Route `json:",omitempty" level:"4"`
 }
 
 // OneOff names the replica whose volumes a one-off task uses.
@@ -288,6 +290,7 @@ func (v *View) PreviousRevision(s *Service) *Revision {
 	previous := &Revision{Number: s.PreviousRevision, Spec: *s.PreviousSpec}
 	if r := v.Revision(s.ID, s.PreviousRevision); r != nil {
 		previous.RegistryAuth, previous.Run = r.RegistryAuth, r.Run
+		previous.Routing = r.Routing
 	}
 	return previous
 }

@@ -5,6 +5,7 @@ import (
 
 	"shoal/api/converge"
 	"shoal/api/runspec"
+	"shoal/api/stackspec"
 	"shoal/internal/jsonequal"
 )
 
@@ -56,6 +57,16 @@ func (r *Revision) DifferenceTo(spec *swarm.ServiceSpec, run *runspec.Spec) Diff
 		return Differs
 	}
 	return CompareSpecs(&r.Spec, spec)
+}
+
+// SameVersion reports whether r, which may be nil, runs the same containers as a spec, even if a
+// rollback has given only one of them the copies of their shipped files.
+func (r *Revision) SameVersion(spec *swarm.ServiceSpec, run *runspec.Spec) bool {
+	if r == nil {
+		return false
+	}
+	original := Revision{Spec: stackspec.WithOriginalSources(r.Spec), Run: r.Run}
+	return original.DifferenceTo(new(stackspec.WithOriginalSources(*spec)), run) != Differs
 }
 
 // RunsOnce reports whether a task that has ended well has done all that it was

@@ -13,6 +13,7 @@ import (
 
 	"shoal/api/assignment"
 	"shoal/api/runspec"
+	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 )
 
@@ -44,6 +45,7 @@ func createSources(t assignment.Task, h *container.HostConfig) error {
 		create := o.CreateMountpoint || slices.Contains(bindsOf(t), runspec.Bind{Target: path.Clean(m.Target)})
 		switch {
 		case !create || !lacksSource(m):
+		case strings.HasPrefix(m.Source, stackspec.ShippedSource): // placeArchives replaces the mount
 		case !o.CreateMountpoint && slices.Contains(t.UsedBinds, m.Source):
 			return apierr.Precondition("bind source path does not exist: %s; it is not created because an earlier task had data there: "+
 				"copy or create it on this node, or set create_host_path: true", m.Source)

@@ -200,6 +200,9 @@ func steer(ctx context.Context, s *command.Shell, apiClient *client.Client, w pr
 	if err != nil {
 		return err
 	}
+	if answer.Warning != "" {
+		s.Warn([]string{answer.Warning})
+	}
 	fmt.Fprintln(s.Out, ref)
 	if w.Detach {
 		return nil

@@ -16,6 +16,7 @@ import (
 	"shoal/manager/api"
 	"shoal/manager/autoscaler"
 	"shoal/manager/certificate"
+	"shoal/manager/control"
 	"shoal/manager/controller"
 	"shoal/manager/cron"
 	"shoal/manager/internal/notifier"
@@ -58,7 +59,7 @@ type Leader struct {
 func New(c Config, handlers api.Config) (*Leader, error) {
 	store, log, metrics := c.Store, c.Log, c.Registerer
 	runner, errRunner := controller.New(controller.Config{Log: log, Registerer: metrics})
-	tasks, errTasks := orchestrator.New(orchestrator.Config{Store: store, Log: log, Registerer: metrics})
+	tasks, errTasks := orchestrator.New(orchestrator.Config{Store: store, Rollbacks: control.Rollbacks{}, Log: log, Registerer: metrics})
 	addresses, errAddresses := allocator.New(allocator.Config{Store: store, Log: log, Registerer: metrics})
 	placement, errPlacement := scheduler.New(scheduler.Config{Store: store, Log: log, Registerer: metrics})
 	garbage, errGarbage := reaper.New(reaper.Config{Store: store, Registerer: metrics})

@@ -8,12 +8,14 @@
 package update
 
 import (
+	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/converge"
 	"shoal/api/rollout"
+	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
@@ -58,7 +60,7 @@ func Config(s *state.Service) swarm.UpdateConfig {
 		c.FailureAction = swarm.UpdateFailureActionPause
 	}
 	if c.Order == "" {
-		c.Order = swarm.UpdateOrderStopFirst
+		c.Order = defaultOrder(s)
 	}
 	if c.Monitor == 0 {
 		c.Monitor = DefaultMonitor
@@ -67,6 +69,25 @@ func Config(s *state.Service) swarm.UpdateConfig {
 		c.Order, c.Parallelism = swarm.UpdateOrderStopFirst, 0
 	}
 	return c
+}
+
+// defaultOrder is stop-first. But a rollback that restores files also replaces the tasks that
+// the update had kept serving, and must not interrupt what that update would not have.
+func defaultOrder(s *state.Service) string {
+	startsFirst := s.Spec.UpdateConfig != nil && s.Spec.UpdateConfig.Order == swarm.UpdateOrderStartFirst
+	hadTwoSets := s.Rollout != nil && s.Rollout.Phase == rollout.Aborted
+	keptServing := startsFirst || hadTwoSets
+	if keptServing && len(stackspec.RestoredFiles(&s.Spec)) > 0 {
+		return swarm.UpdateOrderStartFirst
+	}
+	return swarm.UpdateOrderStopFirst
+}
+
+const warningSeparator = "; warning: "
+
+// WithWarnings appends warnings to the message of a rollback. They remain when it completes.
+func WithWarnings(message string, warnings []string) string {
+	return strings.Join(append([]string{message}, warnings...), warningSeparator)
 }
 
 // scaledConfig is Config with a percentage applied to the current number of slots.
@@ -287,6 +308,7 @@ func finish(s *state.Service, p progress, now time.Time) Step {
 	if Aborted(s) {
 		status.Message += ": " + s.Rollout.String() // it completes before any client has seen the reason
 	}
+	status.Message = WithWarnings(status.Message, strings.Split(s.UpdateStatus.Message, warningSeparator)[1:])
 	status.CompletedAt = &now
 	return Step{Status: &status}
 }

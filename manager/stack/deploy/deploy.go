@@ -9,15 +9,29 @@ import (
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/manager/allocator"
+	"shoal/manager/orchestrator/update"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
 // PlanDeploy makes a stack what d says, and has the deploy followed.
 func PlanDeploy(v *state.View, name string, d *stackspec.Deploy, hosts []allocator.HostNetwork, now time.Time, newID func() string) (*StackPlan, error) {
-	p := &StackPlan{stack: name, spec: d.Spec, now: now.Round(0).UTC(), newID: newID, hosts: hosts, prune: d.Prune, reset: d.ResetReplicas}
+	p := &StackPlan{stack: name, now: now.Round(0).UTC(), newID: newID, hosts: hosts}
+	return p.planRequest(v, d)
+}
+
+// PlanRecovery is PlanDeploy for the automatic rollback of a release. It skips the routes that it cannot restore.
+func PlanRecovery(v *state.View, name string, d *stackspec.Deploy, hosts []allocator.HostNetwork, now time.Time, newID func() string) (*StackPlan, error) {
+	p := &StackPlan{stack: name, now: now.Round(0).UTC(), newID: newID, hosts: hosts, automatic: true}
+	return p.planRequest(v, d)
+}
+
+func (p *StackPlan) planRequest(v *state.View, d *stackspec.Deploy) (*StackPlan, error) {
+	p.spec = d.Spec
+	p.prune = d.Prune
+	p.reset = d.ResetReplicas
 	p.ranBefore, p.skipJobs, p.rerunJobs = d.Rollback, d.SkipJobs, d.RerunJobs
-	next := &state.Stack{Name: name, Phase: stackspec.Deploying, Atomic: d.Atomic}
+	next := &state.Stack{Name: p.stack, Phase: stackspec.Deploying, Atomic: d.Atomic}
 	if d.Timeout > 0 {
 		next.Deadline = p.now.Add(d.Timeout)
 	}
@@ -33,6 +47,10 @@ func (p *StackPlan) deploy(v *state.View, next *state.Stack) (*StackPlan, error)
 	}
 	if p.back == nil {
 		next.Protected = slices.Concat(unconfirmed(old), p.protected)
+	}
+	p.Out.Warnings = append(p.Out.Warnings, p.RollbackWarnings()...)
+	if p.automatic && p.back != nil { // no client receives this plan
+		next.Message = update.WithWarnings(next.Message, p.RollbackWarnings())
 	}
 	p.Out.Warnings = slices.Compact(slices.Sorted(slices.Values(p.Out.Warnings)))
 	if old != nil && !old.Going() && !p.Out.Changed && (p.back == nil || p.alreadyRestored(old)) {

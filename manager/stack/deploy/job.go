@@ -63,7 +63,7 @@ func (p *StackPlan) keepCompleted(n *next) {
 func (p *StackPlan) completed(serviceID string, spec *swarm.ServiceSpec, run *runspec.Spec) bool {
 	for t := range p.base.TasksOfService(serviceID) {
 		r := p.base.Revision(serviceID, t.Revision)
-		if t.Status.State == taskstate.Complete && r.DifferenceTo(spec, run) != state.Differs {
+		if t.Status.State == taskstate.Complete && r.SameVersion(spec, run) {
 			return true
 		}
 	}

@@ -39,6 +39,7 @@ type StackPlan struct {
 	why   string               // it is brought back
 
 	ranBefore           bool // the volumes of spec have had data
+	automatic           bool // it is the rollback after a failure
 	skipJobs, rerunJobs bool
 	made                *state.StackRevision // nil if nothing changes
 
@@ -178,6 +179,7 @@ func (p *StackPlan) services() error {
 
 // write adds a service to the draft, or the reason why it is refused to the faults.
 func (p *StackPlan) write(n *next) error {
+	n.to.Restored = p.automatic
 	if p.back != nil {
 		p.markRollback(n)
 	}
@@ -224,7 +226,8 @@ func (p *StackPlan) compare(n *next) (err error) {
 	if err := p.resolve(&spec); err != nil {
 		return err
 	}
-	n.to = control.Proposal{Now: p.now, Known: &spec, Run: n.wanted.Run, Rolling: p.isRollback()}
+	spec = p.restoreFiles(n, spec)
+	n.to = control.Proposal{Now: p.now, Known: &spec, Run: n.wanted.Run, Rolling: p.isRollback(), Automatic: p.automatic}
 	s := &n.to.Service
 	if n.old != nil {
 		*s = *n.old

@@ -14,6 +14,7 @@ import (
 	"shoal/internal/apierr"
 	"shoal/internal/id"
 	"shoal/manager/allocator"
+	"shoal/manager/control"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -23,6 +24,8 @@ type Rollback struct {
 	To        uint64 // 0: see query.RollbackTarget
 	RerunJobs bool
 	Hosts     []allocator.HostNetwork
+
+	automatic bool
 }
 
 // PlanStackRollback is PlanRollback without further options.
@@ -49,7 +52,7 @@ func PlanRollback(v *state.View, name string, o Rollback, now time.Time, newID f
 // RestoreStack returns the changes that bring revision to of a stack back as its
 // next one. why is told with it. Plans call it.
 func RestoreStack(v *state.View, name string, to uint64, why string, now time.Time) ([]state.Change, error) {
-	p, err := restoreStack(v, name, Rollback{To: to}, why, now, id.New)
+	p, err := restoreStack(v, name, Rollback{To: to, automatic: true}, why, now, id.New)
 	if err != nil {
 		return nil, err
 	}
@@ -67,6 +70,7 @@ func restoreStack(v *state.View, name string, o Rollback, why string, now time.T
 	}
 	p := &StackPlan{stack: name, spec: r.Spec, now: now.Round(0).UTC(), newID: newID, hosts: o.Hosts, prune: true, back: r, why: why}
 	p.spec.Secrets, p.spec.Configs = slices.Clone(r.Spec.Secrets), slices.Clone(r.Spec.Configs)
+	p.automatic = o.automatic
 	p.ranBefore = r.Outcome == stackspec.Deployed
 	p.skipJobs, p.rerunJobs = p.ranBefore && !o.RerunJobs, o.RerunJobs
 	var f apierr.List
@@ -122,13 +126,40 @@ func (p *StackPlan) markRollback(n *next) {
 		n.to.RegistryAuth = cmp.Or(n.to.RegistryAuth, p.back.RegistryAuth[n.to.Spec.Name])
 	case stackspec.Recreate:
 		number := uint64(0)
+		original := stackspec.WithOriginalSources(n.to.Spec)
 		for r := range p.view().Revisions(n.old.ID) {
-			if state.SameJSON(&r.Spec, &n.to.Spec) && state.SameJSON(r.Run, n.to.Run) {
+			if state.SameJSON(stackspec.WithOriginalSources(r.Spec), original) && state.SameJSON(r.Run, n.to.Run) {
 				number = r.Number
 			}
 		}
 		n.to.To(n.to.Spec, n.to.RegistryAuth, number, p.why)
 	}
+}
+
+// restoreFiles gives the resolved spec of a rollback the copies of the files that have changed. The next
+// deploy returns to the nodes' paths, but does not run a job again only for that.
+func (p *StackPlan) restoreFiles(n *next, spec swarm.ServiceSpec) swarm.ServiceSpec {
+	old := cmp.Or(n.old, &state.Service{})
+	if p.isRollback() {
+		return p.base.RestoredSpec(old, &state.Revision{Spec: spec, Run: n.wanted.Run})
+	}
+	runsOnDeploy := converge.IsJob(&old.Spec) && !p.base.JobPolicy(old).Scheduled()
+	if runsOnDeploy && state.SameJSON(stackspec.WithOriginalSources(old.Spec), spec) {
+		return old.Spec
+	}
+	return spec
+}
+
+// RollbackWarnings names the files that a rollback mounts as copies, and the routes that it skips.
+func (p *StackPlan) RollbackWarnings() (warnings []string) {
+	if !p.isRollback() {
+		return nil
+	}
+	for s := range p.view().ServicesOfStack(p.stack) {
+		warnings = append(warnings, control.RollbackWarnings(p.view(), s)...)
+	}
+	slices.Sort(warnings)
+	return warnings
 }
 
 // isRollback includes the rollback of a release.
