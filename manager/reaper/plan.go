@@ -78,11 +78,18 @@ func forget(v *state.View, tasks []*state.Task) (gone []*state.Task) {
 	if limit < 0 {
 		return gone
 	}
+	var good *state.Task
+	if limit > 1 && len(kept) > limit {
+		good = lastGood(v, kept)
+	}
+	if good != nil && good != kept[len(kept)-2] {
+		limit = max(limit, 3) // so that it does not displace the last failure
+	}
 	excess := len(kept) - limit
 	// The newest task stays whatever the limit: it may be what tells the
 	// orchestrator that the slot has finished.
 	for i := 0; i < len(kept)-1 && excess > 0; i++ {
-		if t := kept[i]; over(t) && !holdsOrdinal(v, t) && !update.needs(kept, i) {
+		if t := kept[i]; over(t) && t != good && !holdsOrdinal(v, t) && !update.needs(kept, i) {
 			gone = append(gone, t)
 			excess--
 		}
