@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"time"
 
 	"shoal/api/access"
 	"shoal/api/client"
@@ -17,6 +18,7 @@ func accessRequests(ctx context.Context, c *client.Client) map[string]error {
 	return map[string]error{
 		"POST /shoal/v1/images/upload?name=web":     errOf(c.UploadImage(ctx, "web", archive)),
 		"GET /shoal/v1/failures?logs=true":          errOf(c.Failures(ctx, failure.Query{Logs: true})),
+		"GET /shoal/v1/services/web/failure":        errOf(c.ServiceFailure(ctx, "web", time.Time{})),
 		"GET /shoal/v1/destinations":                errOf(c.ListDestinations(ctx)),
 		"POST /shoal/v1/destinations":               c.AddDestination(ctx, notify.Spec{Name: "ops"}),
 		"DELETE /shoal/v1/destinations/ops":         c.RemoveDestination(ctx, "ops"),

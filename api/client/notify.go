@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"net/http"
+	"time"
 
 	"shoal/api/failure"
 	"shoal/api/notify"
@@ -12,6 +13,16 @@ import (
 func (c *Client) Failures(ctx context.Context, q failure.Query) (failure.History, error) {
 	values := params{"service": q.Service, "stack": q.Stack, "task": q.Task, "limit": optional(q.Limit), "logs": optional(q.Logs)}
 	return get[failure.History](ctx, c, failure.Path+values.encode())
+}
+
+// ServiceFailure returns the status and output of the task that has kept a service from converging.
+// Tasks that were created before since do not count.
+func (c *Client) ServiceFailure(ctx context.Context, ref string, since time.Time) (failure.Cause, error) {
+	values := params{}
+	if !since.IsZero() {
+		values["since"] = since.Format(time.RFC3339Nano)
+	}
+	return get[failure.Cause](ctx, c, objectPath("services", ref)+"/failure"+values.encode())
 }
 
 // AddDestination sends a test message to a destination for notifications, and stores it if that is accepted.

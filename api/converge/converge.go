@@ -61,7 +61,7 @@ type Result struct {
 	Failure string
 	// Recurring means that a task has exited with 0 and waits to be restarted. It counts as Complete.
 	Recurring bool
-	// Blocked is the error of a task that has not started yet, or is not ready.
+	// Blocked is why a task has not started yet, or is not ready.
 	Blocked string
 	// Due is when the result may change with the same input; zero means never.
 	Due time.Time
@@ -252,10 +252,19 @@ func (e *evaluation) diagnose(slot Slot, t *Task) {
 		}
 		return
 	}
-	keepFirst(&e.Blocked, err)
+	keepFirst(&e.Blocked, startBlocker(t, err))
 	if !t.Outdated && t.QuickRestarts >= MaxQuickRestarts && !e.mayRecover(t, cmp.Or(last, t)) {
 		keepFirst(&e.Failure, "its tasks keep failing: "+cmp.Or(err, t.Message))
 	}
+}
+
+// startBlocker combines what t waits for with the last error of its slot. Either can be the cause.
+func startBlocker(t *Task, err string) string {
+	waitsFor := t.WaitsFor()
+	if waitsFor == "" || err == "" {
+		return cmp.Or(waitsFor, err)
+	}
+	return waitsFor + "; last error: " + err
 }
 
 // mayRecover reports whether t has a chance that the failed task before it did not have.

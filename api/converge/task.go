@@ -76,6 +76,14 @@ func (t *Task) available() bool {
 	return t.Wanted() && t.State == taskstate.Running && t.NotReady == "" && !t.Node.Down
 }
 
+// WaitsFor returns what a starting task reports besides its state, such as the last result of a probe, or "".
+func (t *Task) WaitsFor() string {
+	if t.State != taskstate.Starting || t.Message == t.State.String() {
+		return ""
+	}
+	return t.Message
+}
+
 // Exited reports whether t ended without being stopped.
 func (t *Task) Exited() bool {
 	return t.State == taskstate.Complete || t.State == taskstate.Failed || t.State == taskstate.Rejected

@@ -35,7 +35,7 @@ type Failure struct {
 	ServiceID, Service string `json:",omitempty"`
 	Stack              string `json:",omitempty"`
 	Revision           uint64 `json:",omitempty"`
-	// Task is the name of the slot, such as web.1.
+	// Task is the name of the slot, such as web.1. For a deploy, it is the task at fault.
 	TaskID, Task, Node string `json:",omitempty"`
 	// Container names an init container or a sidecar.
 	Container string `json:",omitempty"`
@@ -43,6 +43,19 @@ type Failure struct {
 	InPlace  bool `json:",omitempty"`
 	ExitCode int  `json:",omitempty"`
 	Message  string
+	// Logs are the last lines of output, without the values of the service's secrets.
+	Logs string `json:",omitempty"`
+}
+
+// OfStack reports whether the record is about the deploy of a stack or a chart.
+func (f Failure) OfStack() bool { return f.Kind == Deploy && f.ServiceID == "" }
+
+// Cause is the task that has kept a service from converging. It is zero if there is none with a container.
+type Cause struct {
+	// Task is the name of the slot, such as web.1.
+	TaskID, Task string `json:",omitempty"`
+	// Message is the task's error, or the last result of its probe.
+	Message string `json:",omitempty"`
 	// Logs are the last lines of output, without the values of the service's secrets.
 	Logs string `json:",omitempty"`
 }

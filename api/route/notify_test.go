@@ -16,6 +16,9 @@ func notifyOperations() map[string]operation {
 			query("limit", openapi3.NewIntegerSchema(), "Number of records to list. Defaults to all."),
 			query("logs", openapi3.NewBoolSchema(), "Include the last log lines."),
 		}},
+		"GET /services/{id}/failure": {id: "ServiceFailure", summary: "Show the task that keeps a service from converging", out: failure.Cause{}, params: params{
+			query("since", openapi3.NewDateTimeSchema(), "Only tasks that were created at or after this time."),
+		}},
 		"GET /destinations":              {id: "DestinationList", summary: "List notification destinations", out: []notify.Destination{}},
 		"POST /destinations":             {id: "DestinationCreate", summary: "Test a destination and add it", in: notify.Spec{}},
 		"DELETE /destinations/{name}":    {id: "DestinationDelete", summary: "Remove a destination"},

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/api/failure"
+	"shoal/internal/plain"
 )
 
 // FailureRow is a row of `service failures`.
@@ -28,6 +29,9 @@ func FailureRows(failures []failure.Failure) []FailureRow {
 	rows := make([]FailureRow, len(failures))
 	for i, f := range failures {
 		name := cmp.Or(f.Task, f.Service, f.Stack)
+		if f.OfStack() {
+			name = f.Stack
+		}
 		if f.Container != "" {
 			name += " (" + f.Container + ")"
 		}
@@ -44,5 +48,14 @@ func WriteFailureLogs(w io.Writer, failures []failure.Failure) {
 		}
 		fmt.Fprintf(w, "%s  %s  %s: %s\n", r.Time, r.Name, r.Kind, r.Message)
 		fmt.Fprintf(w, "    %s\n\n", strings.ReplaceAll(cmp.Or(failures[i].Logs, "(no output)"), "\n", "\n    "))
+	}
+}
+
+// WriteLastLogs prints the output of a task that has failed a deploy or an update.
+func WriteLastLogs(w io.Writer, taskID, service, text string) {
+	const maxLineBytes = 1000
+	fmt.Fprintf(w, "Last log lines of task %s of service %s:\n", TruncateID(taskID), service)
+	for _, line := range plain.Lines(text, maxLineBytes) {
+		fmt.Fprintln(w, "  "+line)
 	}
 }

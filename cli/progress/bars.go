@@ -70,10 +70,10 @@ func jobFrame(r converge.Result) format.Frame {
 	return f
 }
 
-// Fill shows a task in its bar: its error, or how far it is.
+// Fill shows a task in its bar: its error, what it waits for, or how far it is.
 func Fill(b *format.Bar, t *converge.Task) {
-	if t.Err != "" {
-		b.Text = shorten(t.Err)
+	if cause := cmp.Or(t.Err, t.WaitsFor()); cause != "" {
+		b.Text = shorten(cause)
 		return
 	}
 	if t.Desired <= taskstate.Running && !t.State.Terminal() {

@@ -2,6 +2,7 @@
 package progress
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,9 +53,14 @@ type watched interface {
 	look(ctx context.Context) (sight, error)
 }
 
-// Wait shows the service's progress until it has converged.
+// Wait shows the service's progress until it has converged, and the cause if it does not.
 func Wait(ctx context.Context, s *command.Shell, api *client.Client, w WaitFlags, ref string) error {
-	return follow(ctx, s, w, ref, &apiSource{api: api, ref: ref}, Display(s, w.Quiet))
+	source := &apiSource{api: api, ref: ref}
+	err := follow(ctx, s, w, ref, source, Display(s, w.Quiet))
+	if err != nil && source.first != nil {
+		printCause(ctx, s.Err, api, source.first)
+	}
+	return err
 }
 
 // Display picks how to show it: redrawn on a terminal, else a line per change.
@@ -154,7 +160,8 @@ type apiSource struct {
 	api    *client.Client
 	ref    string
 	nodes  map[string]converge.Node
-	looked time.Time // when the nodes were listed
+	looked time.Time      // when the nodes were listed
+	first  *swarm.Service // as it was when the wait began
 }
 
 // nodesEvery: nodes go down within seconds, not milliseconds.
@@ -166,6 +173,7 @@ func (a *apiSource) look(ctx context.Context) (sight, error) {
 		return sight{}, err
 	}
 	a.ref = service.ID
+	a.first = cmp.Or(a.first, &service.Service)
 	if service.Rollout.Pending() {
 		return a.lookAtRollout(ctx, sight{service: service.Service, rollout: service.Rollout})
 	}

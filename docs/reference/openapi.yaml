@@ -1442,6 +1442,17 @@ components:
           nullable: true
           type: object
       type: object
+    failure.Cause:
+      properties:
+        Logs:
+          type: string
+        Message:
+          type: string
+        Task:
+          type: string
+        TaskID:
+          type: string
+      type: object
     failure.Failure:
       properties:
         At:
@@ -6657,6 +6668,41 @@ paths:
         - engine-user
         - deployer
       x-verb: update
+  /shoal/v1/services/{id}/failure:
+    get:
+      operationId: ServiceFailure
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - description: Only tasks that were created at or after this time.
+          in: query
+          name: since
+          schema:
+            format: date-time
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/failure.Cause'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Show the task that keeps a service from converging
+      tags:
+        - logs
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+        - viewer
+      x-verb: get
   /shoal/v1/services/{id}/heartbeat:
     post:
       operationId: OneOffRenew

@@ -83,6 +83,23 @@ func TestWhyBringsWhatTheContainerSaid(t *testing.T) {
 	worker.start()
 }
 
+func TestFailedServiceCommandsPrintTheirCause(t *testing.T) {
+	t.Parallel()
+	m := form(t, 1, 0).machines[0]
+	spec := harness.Spec("web", 1, "serve")
+	harness.Create(t, m.api, spec)
+	for _, args := range [][]string{
+		{"service", "create", "--name", "once", "--restart-condition", "none", spec.TaskTemplate.ContainerSpec.Image, "exit", "3"},
+		{"service", "update", "--args", "exit 3", "--update-failure-action", "rollback", "web"},
+	} {
+		out, code := m.shoal(args...)
+		_, cause, _ := strings.Cut(out, "Last log lines")
+		if code != 1 || !strings.Contains(cause, "said by h1") || !strings.Contains(cause, "non-zero exit (3)") {
+			t.Errorf("%s: exit code %d:\n%s", args, code, out)
+		}
+	}
+}
+
 // What is advised does place the task.
 func TestWhyAdvisesWhatHelps(t *testing.T) {
 	t.Parallel()

@@ -135,3 +135,6 @@ type Restart struct {
 
 // Available reports whether the task is running and ready.
 func (s *Status) Available() bool { return s.State == Running && s.NotReady == "" }
+
+// HasContainer reports whether the status is about a container, which may be an init container or a sidecar.
+func (s *Status) HasContainer() bool { return s.ContainerID != "" || s.Container != "" }

@@ -75,6 +75,8 @@ type Config struct {
 	NodeRemoved func(*state.Cluster) *state.Cluster
 	// FailureLogs returns the output of the task that failed a stack's deploy. Optional.
 	FailureLogs func(*stackspec.Stack) *stackspec.TaskLogs
+	// Tail reads the output of a task. Optional.
+	Tail controller.Tail
 	// TestDestination sends a test notification. Optional.
 	TestDestination func(context.Context, notify.Spec) error
 	// RenewOneOff extends the lease of a one-off task. Optional.

@@ -8,14 +8,18 @@ import (
 
 	"shoal/api/failure"
 	"shoal/api/notify"
+	"shoal/api/rollout"
 	"shoal/internal/apierr"
+	"shoal/internal/taskstate"
 	"shoal/manager/control"
+	"shoal/manager/internal/failurelog"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
 func (a *API) addNotifyRoutes(add func(method, pattern string, h handler)) {
 	add("GET", failure.Path, reader(a, listFailures))
+	add("GET", "/shoal/v1/services/{id}/failure", reader(a, a.serviceFailure))
 	add("GET", notify.Path, reader(a, func(v *state.View, _ *http.Request) ([]notify.Destination, error) {
 		return query.Destinations(v), nil
 	}))
@@ -35,6 +39,29 @@ func listFailures(v *state.View, r *http.Request) (failure.History, error) {
 	}
 	q := failure.Query{Service: r.FormValue("service"), Stack: r.FormValue("stack"), Task: r.FormValue("task"), Limit: limit, Logs: withLogs}
 	return query.Failures(v, q, time.Now())
+}
+
+// serviceFailure reads from the task's node, because an update that is stuck has no record in the history.
+func (a *API) serviceFailure(v *state.View, r *http.Request) (failure.Cause, error) {
+	var since time.Time
+	if text := r.FormValue("since"); text != "" && since.UnmarshalText([]byte(text)) != nil {
+		return failure.Cause{}, apierr.Invalid("invalid since %q: use a time such as 2006-01-02T15:04:05Z", text)
+	}
+	s, err := query.FindService(v, pathRef(r))
+	if err != nil {
+		return failure.Cause{}, err
+	}
+	t := query.LastTask(v, s.ID, since)
+	if t == nil {
+		return failure.Cause{}, nil
+	}
+	if isServing := t.Status.Available() && t.Desired == taskstate.Running && s.RoleOf(t) != rollout.Retired; isServing {
+		return failure.Cause{}, nil
+	}
+	return failure.Cause{
+		TaskID: t.ID, Task: query.SlotName(s.Spec.Name, t), Message: cmp.Or(t.Status.Err, t.Status.NotReady, t.Status.Message),
+		Logs: failurelog.Read(r.Context(), a.config.Tail, v.Whole(), t), // the caller's view lacks the values to hide
+	}, nil
 }
 
 func (a *API) addDestination(w http.ResponseWriter, r *http.Request, spec notify.Spec, body []byte) error {

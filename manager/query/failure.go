@@ -3,6 +3,7 @@ package query
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"shoal/api/failure"
@@ -70,9 +71,12 @@ func Failures(v *state.View, q failure.Query, now time.Time) (failure.History, e
 }
 
 func selectsFailure(v *state.View, q failure.Query, f failure.Failure) bool {
-	refs := []string{"", f.Service, f.ServiceID, Deref(v.Service(f.ServiceID)).Spec.Name}
+	refs := []string{"", f.Service, f.ServiceID, Deref(v.Service(f.ServiceID)).Spec.Name, serviceOfSlot(f.Task)}
 	return slices.Contains(refs, q.Service) && (q.Stack == "" || q.Stack == f.Stack)
 }
+
+// serviceOfSlot reverses SlotName. The failed deploy of a stack names its service only in this way.
+func serviceOfSlot(name string) string { return name[:max(0, strings.LastIndexByte(name, '.'))] }
 
 // JobFailure returns why the last run of a job failed, or "".
 func JobFailure(v *state.View, s *state.Service, now time.Time) string {

@@ -3,6 +3,7 @@ package query
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -247,17 +248,36 @@ func JudgeAll(v *state.View, services []*state.Service, since, now time.Time) (o
 	return out
 }
 
-// LastTask returns a service's last failed task, or else the last one that has started.
-// Tasks that were created before since do not count.
-func LastTask(v *state.View, serviceID string, since time.Time) (last *state.Task) {
-	failed := func(t *state.Task) bool { return t.Status.State == taskstate.Failed }
-	for t := range v.TasksOfService(serviceID) {
-		if t.Status.ContainerID == "" || t.Status.State < taskstate.Starting || t.CreatedAt.Before(since) {
+// LastTask returns a service's last failed task, or else the last one that is not ready, or else the
+// last one that has started. Tasks that were created before since do not count.
+func LastTask(v *state.View, serviceID string, since time.Time) *state.Task {
+	return TaskAtFault(v.TasksOfService(serviceID), func(t *state.Task) bool {
+		return t.Status.HasContainer() && t.Status.State >= taskstate.Starting && !t.CreatedAt.Before(since)
+	})
+}
+
+// TaskAtFault returns the matching task that best explains a failure, or nil. The newest wins a tie.
+func TaskAtFault(tasks iter.Seq[*state.Task], matches func(*state.Task) bool) (worst *state.Task) {
+	for t := range tasks {
+		if !matches(t) {
 			continue
 		}
-		if last == nil || failed(t) && !failed(last) || failed(t) == failed(last) && t.CreatedAt.After(last.CreatedAt) {
-			last = t
+		if worst == nil || cmp.Or(faultRank(t)-faultRank(worst), t.CreatedAt.Compare(worst.CreatedAt)) > 0 {
+			worst = t
 		}
 	}
-	return last
+	return worst
+}
+
+func faultRank(t *state.Task) int {
+	s := t.Status
+	isUnready := s.State == taskstate.Starting || s.NotReady != ""
+	hasExitedEarly := s.State == taskstate.Complete && t.JobIteration == nil
+	switch {
+	case s.State == taskstate.Failed, s.State == taskstate.Rejected:
+		return 2
+	case isUnready, hasExitedEarly:
+		return 1
+	}
+	return 0
 }

@@ -21,6 +21,7 @@ import (
 )
 
 // hosts run tasks and store volumes. What a task does depends on its image: "broken" fails,
+// "unready" never passes its probe,
 // "endless" never completes, and any other job completes after a second. A container
 // takes a second to stop, and appends its image's tag to its volumes when it starts.
 type hosts struct {
@@ -56,6 +57,9 @@ func (h *hosts) work(ctx context.Context) error {
 					if to == taskstate.Failed {
 						t.Status.Err, t.Status.ExitCode = "task: non-zero exit (3)", 3
 					}
+					if to == taskstate.Starting {
+						t.Status.Message = probeResult
+					}
 					changes = append(changes, state.Put(&t))
 				}
 			}
@@ -80,6 +84,8 @@ func (h *hosts) nextState(v *state.View, t *state.Task) taskstate.State {
 	spec := v.Revision(t.ServiceID, t.Revision).Spec
 	image := spec.TaskTemplate.ContainerSpec.Image
 	switch {
+	case image == "unready":
+		return taskstate.Starting
 	case now < taskstate.Running:
 		h.started = append(h.started, spec.Name+"="+image)
 		for _, volume := range t.Volumes {
@@ -94,14 +100,15 @@ func (h *hosts) nextState(v *state.View, t *state.Task) taskstate.State {
 }
 
 // tail returns the task's environment as its output.
-func (h *hosts) tail(ctx context.Context, t *state.Task, _ int) ([]string, error) {
+func (h *hosts) tail(ctx context.Context, t *state.Task, lines int) ([]string, error) {
 	var hang bool
 	h.locked(func() { hang = h.logsHang })
 	if hang {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	return slices.Clone(h.store.View().Revision(t.ServiceID, t.Revision).Spec.TaskTemplate.ContainerSpec.Env), nil
+	env := h.store.View().Revision(t.ServiceID, t.Revision).Spec.TaskTemplate.ContainerSpec.Env
+	return slices.Clone(env[max(0, len(env)-lines):]), nil
 }
 
 func (h *hosts) Inventory(_ context.Context, r volumerpc.InventoryRequest) (volumerpc.Inventory, error) {

@@ -2,13 +2,13 @@ package release
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"shoal/api/appspec"
 	"shoal/manager/controller"
+	"shoal/manager/internal/failurelog"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -24,9 +24,10 @@ func (c *Controller) CollectLogs(ctx context.Context) error {
 		for r := range v.Releases() {
 			if s := currentStep(&r.Operation); s != nil && s.State == appspec.StepCollecting {
 				group.Go(func() error {
-					logs := c.config.Tail.Text(ctx, query.LastTask(v, s.IDs[0], tasksSince(&r.Operation, s)), appspec.MaxLogLines)
+					task := query.LastTask(v, s.IDs[0], tasksSince(&r.Operation, s))
 					// Masked with the view that has the task: its service and secrets may be gone by now.
-					return c.storeLogs(ctx, r.Name, s.IDs[0], NewPlanner(v, Request{Name: r.Name}, time.Now()).masker().Replace(logs))
+					mask := NewPlanner(v, Request{Name: r.Name}, time.Now()).masker()
+					return c.storeLogs(ctx, r.Name, s.IDs[0], failurelog.ReadMasked(ctx, c.config.Tail, task, mask))
 				})
 			}
 		}
@@ -34,7 +35,6 @@ func (c *Controller) CollectLogs(ctx context.Context) error {
 	})
 }
 
-// storeLogs stores the end of logs. They are masked before, because cutting could split a value.
 func (c *Controller) storeLogs(ctx context.Context, name, serviceID, logs string) error {
 	return c.config.Store.Update(ctx, func(v *state.View) ([]state.Change, error) {
 		p := NewPlanner(v, Request{Name: name}, time.Now())
@@ -42,7 +42,10 @@ func (c *Controller) storeLogs(ctx context.Context, name, serviceID, logs string
 			return nil, nil
 		}
 		if s := currentStep(&p.release.Operation); s != nil && s.State == appspec.StepCollecting && s.IDs[0] == serviceID {
-			s.Logs = strings.ToValidUTF8(logs[max(0, len(logs)-appspec.MaxLogBytes):], "\uFFFD")
+			s.Logs = logs
+			if s.Type == appspec.StepHook { // a release keeps many of these
+				s.Logs = failurelog.Trim(logs, appspec.MaxLogBytes)
+			}
 			p.setState(s, appspec.StepStopping)
 		}
 		return p.Changes(), nil

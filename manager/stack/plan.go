@@ -20,9 +20,9 @@ type outcome struct {
 	due     time.Time // zero: only a change calls for one
 	phase   stackspec.Phase
 	news    string // for the log
-	// why is set when a deploy fails, and failed if a task of the service at fault has started.
-	why    string
-	failed *state.Task
+	// failed is set when a deploy or a rollback fails, and atFault if a task of the service at fault has started.
+	failed  bool
+	atFault *state.Task
 }
 
 // plan takes one stack a step further.
@@ -78,15 +78,21 @@ func follow(v *state.View, s *state.Stack, now time.Time, restore Restore) outco
 	if !all.Failed {
 		why = fmt.Sprintf("not all services have converged within %s; %s", s.Deadline.Sub(s.Since).Round(time.Second), all.Message)
 	}
-	if s.Phase == stackspec.RollingBack {
-		return settle(v, s, stackspec.Failed, stackspec.Failed, fmt.Sprintf("%s; then the rollback failed: %s", s.Message, why))
-	}
-	out := settle(v, s, stackspec.Failed, stackspec.Failed, why)
-	if s.Atomic {
-		out = goBack(v, s, why, now, restore)
-	}
-	out.why, out.failed = why, query.LastTask(v, all.Pending.ID, s.Since)
+	out := fail(v, s, why, now, restore)
+	out.failed = true
+	out.atFault = query.LastTask(v, all.Pending.ID, s.Since)
 	return out
+}
+
+// fail ends a deploy or a rollback that has not converged.
+func fail(v *state.View, s *state.Stack, why string, now time.Time, restore Restore) outcome {
+	switch {
+	case s.Phase == stackspec.RollingBack:
+		return settle(v, s, stackspec.Failed, stackspec.Failed, fmt.Sprintf("%s; then the rollback failed: %s", s.Message, why))
+	case s.Atomic:
+		return goBack(v, s, why, now, restore)
+	}
+	return settle(v, s, stackspec.Failed, stackspec.Failed, why)
 }
 
 // settle notes what has become of the stack and of its revision.

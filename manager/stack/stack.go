@@ -66,7 +66,7 @@ func New(c Config) (*Follower, error) {
 
 // Run follows stacks until ctx ends.
 func (f *Follower) Run(ctx context.Context) error {
-	defer f.failures.readers.Wait()
+	defer f.failures.reset()
 	plan := func(v *state.View, name string, now time.Time) (controller.Result, error) {
 		return f.plan(ctx, v, name, now), nil
 	}

@@ -55,6 +55,9 @@ type FailureCount struct {
 	LastSuccess time.Time       `json:",omitzero"` // of a job
 }
 
+// StackSubject returns the Subject that counts the failed deploys of a stack.
+func StackSubject(name string) string { return "stack:" + name }
+
 // FailureHour is the number of failures in one hour.
 type FailureHour struct {
 	Start time.Time

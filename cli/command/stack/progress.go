@@ -23,7 +23,6 @@ import (
 	"shoal/cli/command"
 	"shoal/cli/format"
 	"shoal/cli/progress"
-	"shoal/internal/plain"
 )
 
 // stackSight is what was seen of a stack at one moment.
@@ -54,10 +53,10 @@ type stackProgress struct {
 	restarted, lastSight time.Time
 	steps                []time.Time // when the phase of each pending rollout began
 
-	message   string // the last one
-	passwords map[string]bool
-	logs      bool      // those of the failed task have been printed
-	settled   time.Time // it has been seen to have failed, or to go back, since then; zero: it has not
+	message     string // the last one
+	passwords   map[string]bool
+	printedTask string    // whose logs were printed last
+	settled     time.Time // it has been seen to have failed, or to go back, since then; zero: it has not
 }
 
 // step takes the next sight. The managers decide how it stands.
@@ -108,29 +107,24 @@ func (p *stackProgress) restartTimeout(services []stackspec.Progress, now time.T
 	p.steps, p.lastSight = steps, now
 }
 
-// printLogs prints the output of the failed task once, without passwords from the
+// printLogs prints the output of each failed task once, without passwords from the
 // environment of the stack's tasks.
 func (p *stackProgress) printLogs(w io.Writer, s stackSight) (printed bool) {
 	for _, t := range s.tasks {
-		if c := t.Spec.ContainerSpec; c != nil && !p.logs {
+		if c := t.Spec.ContainerSpec; c != nil {
 			for _, value := range specdiff.Passwords(slices.Concat(c.Env, c.Command, c.Args)) {
 				p.passwords[value] = true
 			}
 		}
 	}
 	logs := s.stack.FailureLogs
-	if logs == nil || logs.Text == "" || p.logs {
+	if logs == nil || logs.Text == "" || logs.TaskID == p.printedTask {
 		return false
 	}
-	p.logs = true
-	fmt.Fprintf(w, "Last log lines of task %s of service %s:\n", format.TruncateID(logs.TaskID), logs.Service)
-	for _, line := range plain.Lines(appspec.Mask(slices.Collect(maps.Keys(p.passwords))...).Replace(logs.Text), maxLogLine) {
-		fmt.Fprintln(w, "  "+line)
-	}
+	p.printedTask = logs.TaskID
+	format.WriteLastLogs(w, logs.TaskID, logs.Service, appspec.Mask(slices.Collect(maps.Keys(p.passwords))...).Replace(logs.Text))
 	return true
 }
-
-const maxLogLine = 1000
 
 // patienceOfManagers is how long they have to notice that the time is up.
 const patienceOfManagers = 2 * time.Second

@@ -38,6 +38,9 @@ func (o *observer) serviceUpdate(old, s *state.Service) {
 	if t != nil && t.Status.Err != "" {
 		message += ": " + t.Status.Err
 	}
+	if t == nil { // as when a canary is aborted for its responses
+		t = o.lastTask(s, func(t *state.Task) bool { return t.Revision == old.Revision })
+	}
 	o.add(failure.Deploy, s, t, message)
 }
 
@@ -56,9 +59,26 @@ func (o *observer) stack(old, s *state.Stack) {
 	}
 	found := o.add(failure.Deploy, nil, nil, s.Message)
 	found.Stack, found.Revision, found.succeeded = s.Name, old.Revision, !hasFailed
-	if output := o.deployLogs(&stackspec.Stack{Name: s.Name, Message: s.Message}); output != nil {
-		found.TaskID, found.Logs = output.TaskID, output.Text
+	o.addStackLogs(found, s)
+}
+
+// addStackLogs adds what the stack controller has read of the task at fault.
+func (o *observer) addStackLogs(found *observation, s *state.Stack) {
+	if output := o.deployLogs(&stackspec.Stack{Name: s.Name, Revision: s.Revision, Phase: s.Phase}); output != nil {
+		found.TaskID = output.TaskID
+		found.Logs = output.Text
+		o.nameTask(found, output.Service, o.taskByID(output.TaskID))
 	}
+}
+
+// nameTask lets the history of a service include the failed deploy of its stack. t may be nil.
+func (o *observer) nameTask(found *observation, service string, t *state.Task) {
+	if t == nil {
+		return
+	}
+	found.TaskID = t.ID
+	found.Task = query.SlotName(service, t)
+	found.Node = query.NodeName(o.view, t.NodeID)
 }
 
 func (o *observer) release(old, r *state.Release) {
@@ -73,5 +93,24 @@ func (o *observer) release(old, r *state.Release) {
 		if step.Error != "" {
 			found.Logs = cmp.Or(found.Logs, step.Logs)
 		}
+	}
+	o.addReleaseTask(found, old)
+}
+
+// addReleaseTask takes the release before the failed step has ended, which still names its service.
+func (o *observer) addReleaseTask(found *observation, r *state.Release) {
+	for _, step := range r.Operation.Steps {
+		if step.Error == "" || len(step.IDs) == 0 {
+			continue
+		}
+		if s := o.service(step.IDs[0]); s != nil {
+			o.nameTask(found, s.Spec.Name, o.lastTask(s, func(t *state.Task) bool {
+				return !t.CreatedAt.Before(r.Operation.StartedAt) && !t.CreatedAt.After(step.FinishedAt)
+			}))
+			return
+		}
+	}
+	if adopted := o.view.Stack(r.Name); adopted != nil && !r.OwnsStack {
+		o.addStackLogs(found, adopted)
 	}
 }

@@ -12,19 +12,18 @@ import (
 	"sync"
 	"time"
 
-	"shoal/api/appspec"
 	"shoal/api/stackspec"
 	"shoal/internal/backoff"
 	"shoal/internal/plain"
 	"shoal/manager/controller"
-	"shoal/manager/query"
+	"shoal/manager/internal/failurelog"
 	"shoal/raftstore/state"
 )
 
 const (
-	logLines     = 20
 	maxLineBytes = 500
-	maxLogBytes  = 4 << 10
+	// roundLogBytes is shared by the records of one round.
+	roundLogBytes = 128 << 10
 	// The pause after a write grows with its size, which bounds the write rate. Failures accumulate meanwhile.
 	writePause     = time.Second
 	pausePerChange = 50 * time.Millisecond
@@ -89,34 +88,21 @@ func (r Recorder) write(ctx context.Context, updates []*update) (written int, er
 	return written, err
 }
 
+// readLogs completes the records with output that is bounded, and safe for a terminal.
 func (r Recorder) readLogs(ctx context.Context, v *state.View, updates []*update) {
-	var readers sync.WaitGroup
+	var records []*observation
 	for _, u := range updates {
-		for _, o := range u.records {
-			readers.Go(func() { o.Logs = lastLines(o.Logs + r.output(ctx, v, o.task)) })
-		}
+		records = append(records, u.records...)
+	}
+	var readers sync.WaitGroup
+	for _, o := range records {
+		readers.Go(func() {
+			if o.Logs == "" {
+				o.Logs = failurelog.Read(ctx, r.Tail, v, o.task)
+			}
+			text := strings.Join(plain.Lines(o.Logs, maxLineBytes), "\n")
+			o.Logs = failurelog.Trim(text, min(failurelog.MaxBytes, roundLogBytes/len(records)))
+		})
 	}
 	readers.Wait()
-}
-
-// output returns the last lines of t, which may be nil, without its secrets.
-func (r Recorder) output(ctx context.Context, v *state.View, t *state.Task) string {
-	if t == nil || t.Status.ContainerID == "" && t.Status.Container == "" {
-		return ""
-	}
-	revision := v.Revision(t.ServiceID, t.Revision)
-	if revision == nil { // its secrets are unknown
-		return ""
-	}
-	return appspec.Mask(query.SecretValues(v, revision)...).Replace(r.Tail.Text(ctx, t, logLines))
-}
-
-// lastLines bounds output, and makes it safe for a terminal.
-func lastLines(text string) string {
-	lines := plain.Lines(text, maxLineBytes)
-	text = strings.Join(lines[max(0, len(lines)-logLines):], "\n")
-	for len(text) > maxLogBytes {
-		_, text, _ = strings.Cut(text, "\n")
-	}
-	return text
 }

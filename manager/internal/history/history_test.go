@@ -198,6 +198,35 @@ func TestPruneKeepsRareFailures(t *testing.T) {
 	}
 }
 
+func TestLogsAreBounded(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.stop()
+		c.recorder.Tail = func(_ context.Context, _ *state.Task, lines int) ([]string, error) {
+			return slices.Repeat([]string{strings.Repeat("x", 200)}, lines), nil
+		}
+		c.elect()
+		stored := 0
+		for round := range 70 {
+			var tasks []state.Object
+			for i := range 5 {
+				name := strconv.Itoa(5*round + i)
+				c.Put(statetest.Service(name, 1))
+				tasks = append(tasks, crashed(name, taskstate.ReasonExited))
+			}
+			c.Put(tasks...)
+			c.pass(time.Minute)
+			limit := min(stored+roundLogBytes, maxStoredLogBytes)
+			stored = 0
+			for f := range c.View().Failures() {
+				stored += len(f.Record.Logs)
+			}
+			if stored > limit || stored < limit/2 {
+				c.t.Fatalf("round %d: %d bytes are stored, and the limit is %d", round, stored, limit)
+			}
+		}
+	})
+}
+
 func TestFailedDeploys(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		for _, phase := range []stackspec.Phase{stackspec.Deploying, stackspec.RollingBack, stackspec.RolledBack} {

@@ -26,21 +26,25 @@ type observation struct {
 	task      *state.Task // whose output belongs to it; optional
 }
 
-func subjectOf(f failure.Failure) string { return cmp.Or(f.ServiceID, "stack:"+f.Stack) }
+func subjectOf(f failure.Failure) string { return cmp.Or(f.ServiceID, state.StackSubject(f.Stack)) }
 
 // observer finds the observations in a series of changes.
 type observer struct {
 	view       *state.View
 	deployLogs func(*stackspec.Stack) *stackspec.TaskLogs
 	removed    map[string]*state.Service
-	runs       map[string]bool // whose result was observed
+	reaped     map[string][]*state.Task // by service
+	runs       map[string]bool          // whose result was observed
 	event      state.Event
 	found      []*observation
 }
 
 // observe returns what has happened after an index, in order.
 func observe(v *state.View, after uint64, deployLogs func(*stackspec.Stack) *stackspec.TaskLogs) []*observation {
-	o := observer{view: v, deployLogs: deployLogs, removed: map[string]*state.Service{}, runs: map[string]bool{}}
+	o := observer{
+		view: v, deployLogs: deployLogs,
+		removed: map[string]*state.Service{}, reaped: map[string][]*state.Task{}, runs: map[string]bool{},
+	}
 	events, ok := v.Since(after)
 	if !ok {
 		oldest := v.Oldest()
@@ -50,6 +54,9 @@ func observe(v *state.View, after uint64, deployLogs func(*stackspec.Stack) *sta
 	for _, e := range events {
 		if s, ok := e.Old.(*state.Service); ok && e.New == nil {
 			o.removed[s.ID] = s
+		}
+		if t, ok := e.Old.(*state.Task); ok && e.New == nil {
+			o.reaped[t.ServiceID] = append(o.reaped[t.ServiceID], t)
 		}
 	}
 	for _, e := range events {
@@ -193,12 +200,18 @@ func (o *observer) run(serviceID string, number uint64, old, status jobspec.Stat
 	o.add(failure.Job, s, t, fmt.Sprintf("run %d failed: %s", number, status.Message)).succeeded = status.State == jobspec.Succeeded
 }
 
-// lastTask returns the newest matching task, preferring those that have failed, or nil.
-func (o *observer) lastTask(s *state.Service, matches func(*state.Task) bool) (last *state.Task) {
-	for t := range o.view.TasksOfService(s.ID) {
-		if matches(t) && (last == nil || failed(t) && !failed(last) || failed(t) == failed(last) && t.CreatedAt.After(last.CreatedAt)) {
-			last = t
+// lastTask returns the matching task that best explains a failure, or nil. It may have been reaped since.
+func (o *observer) lastTask(s *state.Service, matches func(*state.Task) bool) *state.Task {
+	tasks := slices.AppendSeq(slices.Clone(o.reaped[s.ID]), o.view.TasksOfService(s.ID))
+	return query.TaskAtFault(slices.Values(tasks), matches)
+}
+
+// taskByID returns a task that may have been reaped since, or nil.
+func (o *observer) taskByID(taskID string) *state.Task {
+	for _, tasks := range o.reaped {
+		if i := slices.IndexFunc(tasks, func(t *state.Task) bool { return t.ID == taskID }); i >= 0 {
+			return tasks[i]
 		}
 	}
-	return last
+	return o.view.Task(taskID)
 }

@@ -14,6 +14,8 @@ const (
 	// A group is one kind of failure of one service or stack, so that crashes do not displace a failed deploy.
 	maxGroupRecords = 20
 	maxRecords      = 1000
+	// maxStoredLogBytes bounds the output in all records.
+	maxStoredLogBytes = 8 << 20
 	// maxRemovedCounts bounds the counts of removed services and stacks.
 	maxRemovedCounts = 1000
 	// Further failures in one round are only counted.
@@ -122,8 +124,11 @@ func prune(v *state.View, now time.Time) (changes []state.Change) {
 		rank[f] = sizes[group]
 	}
 	slices.SortStableFunc(records, func(a, b *state.Failure) int { return rank[a] - rank[b] })
+	logBytes := 0
 	for i, f := range records {
-		if i >= maxRecords || rank[f] > maxGroupRecords || now.Sub(f.Record.At) >= retention {
+		logBytes += len(f.Record.Logs)
+		isExcess := i >= maxRecords || rank[f] > maxGroupRecords || logBytes > maxStoredLogBytes
+		if isExcess || now.Sub(f.Record.At) >= retention {
 			changes = append(changes, state.Delete(state.KindFailure, f.Key()))
 		}
 	}

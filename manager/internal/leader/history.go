@@ -11,6 +11,7 @@ import (
 func (l *Leader) addHistory(c Config, handlers *api.Config) error {
 	l.Notifier = notifier.New(notifier.Config{Store: c.Store, Usage: c.Usage, Transport: c.Signals, Log: c.Log})
 	handlers.TestDestination = l.Notifier.Test
+	handlers.Tail = c.Tail
 	l.Controllers["notifications"] = l.Notifier.Run
 	l.Controllers["history"] = history.Recorder{Store: c.Store, Tail: c.Tail, DeployLogs: handlers.FailureLogs}.Run
 	return metric.Register(c.Registerer, history.NewMetrics(c.Store, func() bool {
