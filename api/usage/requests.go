@@ -19,15 +19,19 @@ type Requests struct {
 	// or the service has no other revision and has been idle for ten minutes.
 	Total  Counts `json:"total,omitzero"`
 	Recent Counts `json:"recent,omitzero"`
+	// Open has the requests of Total.Trial that have not ended, without WebSockets and event streams.
+	Open Ages `json:"open,omitempty"`
 }
 
 // Counts are the outcomes of requests. Copies share Latency, which only Observe and Add change in place.
 type Counts struct {
 	Requests uint64 `json:"requests,omitempty"`
-	// Failures are responses with a 5xx status or a gRPC server error, and requests without a response.
+	// Failures are responses with a 5xx status or a gRPC server error, and requests without a complete response.
+	// A body can break off long after its request was counted, so a period may have more failures than requests.
 	Failures uint64 `json:"failures,omitempty"`
 	// Latency is a histogram of the time to the response header. Bucket i ends at 2^(i/8) ms.
 	Latency []uint64 `json:"latency,omitempty"`
+	Trial   Trial    `json:"trial,omitzero"`
 }
 
 const (
@@ -44,27 +48,47 @@ func bucketEnd(i int) time.Duration {
 	return time.Duration(math.Exp2(float64(i)/bucketsPerDoubling) * float64(time.Millisecond))
 }
 
+func increment(buckets []uint64, i int) []uint64 {
+	for len(buckets) <= i {
+		buckets = append(buckets, 0)
+	}
+	buckets[i]++
+	return buckets
+}
+
+func addBuckets(buckets, other []uint64) []uint64 {
+	buckets = append(buckets, make([]uint64, max(len(other)-len(buckets), 0))...)
+	for i, n := range other {
+		buckets[i] += n
+	}
+	return buckets
+}
+
+func sumFrom(buckets []uint64, first int) (sum uint64) {
+	for _, n := range buckets[min(first, len(buckets)):] {
+		sum += n
+	}
+	return sum
+}
+
+// Empty reports whether nothing has been counted.
+func (c Counts) Empty() bool { return c.Requests == 0 && c.Failures == 0 && c.Trial == Trial{} }
+
 // Observe adds a request.
 func (c *Counts) Observe(latency time.Duration, failed bool) {
 	c.Requests++
 	if failed {
 		c.Failures++
 	}
-	i := bucketOf(latency)
-	for len(c.Latency) <= i {
-		c.Latency = append(c.Latency, 0)
-	}
-	c.Latency[i]++
+	c.Latency = increment(c.Latency, bucketOf(latency))
 }
 
 // Add adds other to c.
 func (c *Counts) Add(other Counts) {
 	c.Requests += other.Requests
 	c.Failures += other.Failures
-	c.Latency = append(c.Latency, make([]uint64, max(len(other.Latency)-len(c.Latency), 0))...)
-	for i, n := range other.Latency {
-		c.Latency[i] += n
-	}
+	c.Latency = addBuckets(c.Latency, other.Latency)
+	c.Trial.Add(other.Trial)
 }
 
 // Plus returns the sum, with a histogram of its own.
@@ -76,10 +100,11 @@ func (c Counts) Plus(other Counts) Counts {
 
 // Since returns what was added after an earlier reading, or false if the counters were reset in between.
 func (c Counts) Since(earlier Counts) (Counts, bool) {
-	if c.Requests < earlier.Requests || c.Failures < earlier.Failures || len(c.Latency) < len(earlier.Latency) {
+	trial, continuous := c.Trial.since(earlier.Trial)
+	if !continuous || c.Requests < earlier.Requests || c.Failures < earlier.Failures || len(c.Latency) < len(earlier.Latency) {
 		return Counts{}, false
 	}
-	added := Counts{Requests: c.Requests - earlier.Requests, Failures: c.Failures - earlier.Failures, Latency: slices.Clone(c.Latency)}
+	added := Counts{Requests: c.Requests - earlier.Requests, Failures: c.Failures - earlier.Failures, Latency: slices.Clone(c.Latency), Trial: trial}
 	for i, n := range earlier.Latency {
 		if added.Latency[i] < n {
 			return Counts{}, false
@@ -91,10 +116,7 @@ func (c Counts) Since(earlier Counts) (Counts, bool) {
 
 // Slower returns how many requests are certain to have taken longer than d.
 func (c Counts) Slower(d time.Duration) (slow uint64) {
-	for _, n := range c.Latency[min(bucketOf(d)+1, len(c.Latency)):] {
-		slow += n
-	}
-	return slow
+	return sumFrom(c.Latency, bucketOf(d)+1)
 }
 
 // P95 returns the end of the bucket with the 95th percentile, or 0 without requests.

@@ -29,7 +29,8 @@ type servedKey struct {
 	revision          uint64
 }
 
-// requests reports one more second of traffic. The image "flaky" fails 5% of its requests.
+// requests reports one more second of traffic. The image "flaky" fails 5% of its requests, and "hanging"
+// never finishes its responses.
 func (h *hosts) requests(_ context.Context, nodeID string) (report usage.Report, _ error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -43,8 +44,15 @@ func (h *hosts) requests(_ context.Context, nodeID string) (report usage.Report,
 			for range h.rate * weight / 100 {
 				total.Observe(time.Millisecond, flaky && total.Requests%20 == 0)
 			}
+			total.Trial.Started = total.Requests
+			var open usage.Ages
+			if revision == s.Revision && s.Spec.TaskTemplate.ContainerSpec.Image == "hanging" {
+				for i := range total.Requests {
+					open = open.With(time.Since(s.Rollout.Since) * time.Duration(i) / time.Duration(total.Requests))
+				}
+			}
 			h.served[key] = total
-			report.Requests = append(report.Requests, usage.Requests{ServiceID: s.ID, Revision: revision, Total: total})
+			report.Requests = append(report.Requests, usage.Requests{ServiceID: s.ID, Revision: revision, Total: total, Open: open})
 		}
 	}
 	return report, nil
@@ -114,6 +122,21 @@ func (c *cluster) stackIs(phase stackspec.Phase, message string) {
 	s := get[stackspec.Stack](c, shopStack)
 	c.equal(fmt.Sprintf("%+v", s), string(s.Phase), string(phase))
 	c.contains(s.Message, message)
+}
+
+func TestHangingCanaryIsAbortedAcrossLeaders(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		c.startTraffic()
+		c.changeStack("", c.gradual("50%", "v1"))
+		c.post(shopStack, c.gradual("50%", "hanging"))
+		for range 8 { // the hold passes, but no leader counts for long
+			c.elect()
+			c.wait(10 * time.Second)
+		}
+		c.wait(time.Minute)
+		c.stackIs(stackspec.RolledBack, "are still open after 15s")
+		c.runs("v1=4")
+	})
 }
 
 func TestCanaryTakesItsSteps(t *testing.T) {

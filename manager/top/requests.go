@@ -61,6 +61,6 @@ func rateOf(reports []usage.Requests) (rate usage.RequestRate) {
 		rate.InFlight += r.InFlight
 	}
 	rate.PerSecond, rate.P95 = float64(sum.Requests)/usage.RecentWindow.Seconds(), sum.P95()
-	rate.ErrorPercent = 100 * float64(sum.Failures) / float64(max(sum.Requests, 1))
+	rate.ErrorPercent = 100 * float64(sum.Failures) / float64(max(sum.Requests, sum.Failures, 1))
 	return rate
 }

@@ -26,7 +26,7 @@ func newCollector(s *Supervisor) *collector {
 		problems:   desc("shoal_ingress_problems", "Problems of this node's proxy, such as a port that is in use."),
 		floating:   desc("shoal_ingress_floating_address", "1 if this node holds the floating address."),
 		requests:   desc("shoal_ingress_requests_total", "Requests forwarded to a service.", "service"),
-		failures:   desc("shoal_ingress_request_failures_total", "Requests with a 5xx status, a gRPC server error or no response.", "service"),
+		failures:   desc("shoal_ingress_request_failures_total", "Requests with a 5xx status, a gRPC server error or no complete response.", "service"),
 		latency:    desc("shoal_ingress_request_duration_seconds", "Time until a task sends the response header.", "service"),
 		inFlight:   desc("shoal_ingress_requests_in_flight", "Requests that are being served or wait for a task.", "service"),
 	}

@@ -59,7 +59,7 @@ func (c *requestCounts) add(list []usage.Requests, now time.Time) {
 	defer c.mu.Unlock()
 	for _, r := range list {
 		s, found := c.services[r.ServiceID]
-		if !found || r.Total.Requests == 0 {
+		if !found || r.Total.Empty() {
 			continue
 		}
 		if s.revisions == nil {
@@ -99,6 +99,7 @@ func (c *requestCounts) report(last []usage.Requests, now time.Time) []usage.Req
 	for _, r := range last {
 		k := key{r.ServiceID, r.Revision}
 		r.Total, r.Recent, r.InFlight = sums[k].Total, r.Recent.Plus(sums[k].Recent), r.InFlight+sums[k].InFlight
+		r.Open = r.Open.Plus(sums[k].Open)
 		sums[k] = r
 	}
 	return slices.Collect(maps.Values(sums))

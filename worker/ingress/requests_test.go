@@ -37,3 +37,15 @@ func TestRequestCounts(t *testing.T) {
 		t.Errorf("the metric must keep all three requests: %v", got)
 	}
 }
+
+func TestHangingRequestsOfAllProcessesAreReported(t *testing.T) {
+	var c requestCounts
+	c.setServices([]proxy.Service{{ID: "web", Tasks: []proxy.Task{{Revision: 1}}}})
+	hanging := usage.Requests{ServiceID: "web", Revision: 1, Total: usage.Counts{Trial: usage.Trial{Started: 1}}, Open: usage.Ages{}.With(time.Hour)}
+	olderProcess := usage.Requests{ServiceID: "web", Revision: 1, Total: usage.Counts{Requests: 5}}
+	last := []usage.Requests{hanging, hanging, olderProcess}
+	c.add(last, time.Now())
+	if got := c.report(last, time.Now())[0]; got.Total.Trial.Started != 2 || got.Open.Older(time.Minute) != 2 || got.Open.Older(2*time.Hour) != 0 {
+		t.Errorf("got %+v", got)
+	}
+}

@@ -88,6 +88,8 @@ func (p *planner) canary() []state.Change {
 	if !ready {
 		verdict.doubt = "not all new tasks are ready"
 	}
+	// A new leader has only just begun to count, and hanging requests take time to show.
+	isObserved := p.now.Sub(w.began) >= min(c.Hold/2, 2*hangTime(c))
 	switch held := p.now.Sub(r.Since); {
 	case verdict.failure != "":
 		return p.abort(verdict.failure)
@@ -100,7 +102,7 @@ func (p *planner) canary() []state.Change {
 		next := r.Enter(rollout.Holding, p.now)
 		next.Weight = r.StepWeight()
 		return p.moveTo(next)
-	case held >= c.Hold && verdict.doubt == "":
+	case held >= c.Hold && isObserved && verdict.doubt == "":
 		return p.moveTo(r.AtStep(r.Step+1, p.now))
 	case min(held, p.now.Sub(w.began)) >= patience*c.Hold:
 		next := *r

@@ -31,14 +31,25 @@ type verdict struct {
 	doubt   string // why not to advance yet
 }
 
-// judge leaves the first quarter of the hold out of the latency, because caches and compilers warm up then.
+// judge ignores slow and abandoned requests in the first quarter of the hold, when caches and compilers warm up.
 func (w *window) judge() verdict {
 	c := w.status.Strategy.Canary
 	cold, _ := slices.BinarySearchFunc(w.samples, w.status.Since.Add(c.Hold/4), func(s sample, at time.Time) int { return s.at.Compare(at) })
 	warm := period{w.samples[cold:], sum(w.samples[cold:])}
 	all := period{w.samples, sum([]sample{sum(w.samples[:cold]), warm.total})}
-	errors, latency := all.judgeErrors(*c.MaxErrors), warm.judgeLatency(c.MaxP95)
-	v := verdict{failure: cmp.Or(errors.failure, latency.failure), doubt: cmp.Or(errors.doubt, latency.doubt)}
+	margin := max(float64(*c.MaxErrors)/100, minMargin)
+	var v verdict
+	for _, part := range []verdict{
+		all.judgeErrors(*c.MaxErrors),
+		all.judgeOutcome("broke off", margin, func(t usage.Trial) uint64 { return t.Broken }),
+		all.judgeOutcome("got a 4xx status", max(margin, rejectedMargin), func(t usage.Trial) uint64 { return t.Rejected }),
+		warm.judgeOutcome("were abandoned by their clients", margin, func(t usage.Trial) uint64 { return t.Abandoned }),
+		w.judgeOpen(all.total, margin),
+		warm.judgeLatency(c.MaxP95),
+	} {
+		v.failure = cmp.Or(v.failure, part.failure)
+		v.doubt = cmp.Or(v.doubt, part.doubt)
+	}
 	if all.total.old.Requests == 0 && w.status.Weight < 100 { // the old version may be down, which is worse
 		v = verdict{doubt: cmp.Or(v.failure, v.doubt)}
 	}
@@ -55,7 +66,12 @@ type period struct {
 }
 
 func (p period) judgeErrors(limit rollout.Percent) verdict {
-	failed := func(c usage.Counts) ratio { return ratio{float64(c.Failures), float64(c.Requests)} }
+	failed := func(c usage.Counts) ratio {
+		if p.total.old.Trial.Broken > 0 { // the application ends streams this way, so only an increase counts
+			c.Failures -= min(c.Trial.Broken, c.Failures)
+		}
+		return ratio{float64(c.Failures), float64(c.Requests)}
+	}
 	text := fmt.Sprintf("%.1f%% of its %d requests failed, against %.1f%% of the old version's, and max_errors is %s",
 		100*failed(p.total.canary).share(), p.total.canary.Requests, 100*failed(p.total.old).share(), limit)
 	return p.compare(failed, float64(limit)/100, text)
@@ -75,10 +91,18 @@ func (p period) judgeLatency(limit time.Duration) verdict {
 
 // compare judges the share of the requests that count finds bad. text describes a share above the limit.
 func (p period) compare(count func(usage.Counts) ratio, limit float64, text string) verdict {
-	canary := count(p.total.canary)
-	if canary.share() <= limit {
+	switch {
+	case count(p.total.canary).share() <= limit:
 		return verdict{}
+	case p.withoutBursts(count).fails(count(p.total.old), limit):
+		return verdict{failure: text}
 	}
+	return verdict{doubt: text}
+}
+
+// withoutBursts counts the canary's requests outside its worst samples.
+func (p period) withoutBursts(count func(usage.Counts) ratio) ratio {
+	canary := count(p.total.canary)
 	worst := make([]ratio, len(p.samples))
 	for i, s := range p.samples {
 		worst[i] = count(s.canary)
@@ -87,16 +111,13 @@ func (p period) compare(count func(usage.Counts) ratio, limit float64, text stri
 	for _, burst := range worst[:min(burstSamples, len(worst))] {
 		canary = ratio{canary.bad - burst.bad, canary.all - burst.all}
 	}
-	if canary.share() > limit && canary.evidence(limit) >= limitEvidence && canary.worseThan(count(p.total.old), limit) {
-		return verdict{failure: text}
-	}
-	return verdict{doubt: text}
+	return canary
 }
 
-// ratio counts the bad requests among all.
+// ratio counts the bad requests among all. It can have more bad ones, which began before the period.
 type ratio struct{ bad, all float64 }
 
-func (r ratio) share() float64 { return r.bad / max(r.all, 1) }
+func (r ratio) share() float64 { return r.bad / max(r.all, r.bad, 1) }
 
 // evidence measures how badly the counts fit a true share of p.
 func (r ratio) evidence(p float64) float64 {
@@ -106,7 +127,13 @@ func (r ratio) evidence(p float64) float64 {
 		}
 		return observed * math.Log(observed/expected)
 	}
-	return term(r.bad, r.all*p) + term(r.all-r.bad, r.all*(1-p))
+	all := max(r.all, r.bad)
+	return term(r.bad, all*p) + term(all-r.bad, all*(1-p))
+}
+
+// fails reports whether r is certain to exceed the limit, and to be worse than old.
+func (r ratio) fails(old ratio, limit float64) bool {
+	return r.share() > limit && r.evidence(limit) >= limitEvidence && r.worseThan(old, limit)
 }
 
 // worseThan is a one-sided G-test. The limit stands in for an old revision without requests.
@@ -114,6 +141,11 @@ func (r ratio) worseThan(old ratio, limit float64) bool {
 	if old.all == 0 {
 		return r.evidence(limit) >= worseEvidence
 	}
-	pooled := (r.bad + old.bad) / (r.all + old.all)
-	return r.share() > worseFactor*old.share() && r.evidence(pooled)+old.evidence(pooled) >= worseEvidence
+	return r.share() > worseFactor*old.share() && r.difference(old) >= worseEvidence
+}
+
+// difference is the evidence that r and other have different true shares.
+func (r ratio) difference(other ratio) float64 {
+	pooled := (r.bad + other.bad) / (max(r.all, r.bad) + max(other.all, other.bad))
+	return r.evidence(pooled) + other.evidence(pooled)
 }

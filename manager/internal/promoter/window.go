@@ -1,6 +1,7 @@
 package promoter
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -10,6 +11,9 @@ import (
 
 // maxSamples bounds a window. Beyond it, neighbors are merged.
 const maxSamples = 128
+
+// openLifetime is how long the open requests of a node count without a new report.
+const openLifetime = 10 * time.Second
 
 // sample is the requests of all nodes between two polls.
 type sample struct {
@@ -23,21 +27,30 @@ type window struct {
 	began   time.Time
 	totals  map[string]map[uint64]usage.Counts // the last readings, by node and revision
 	samples []sample
+	open    map[string]openRequests // by node
+}
+
+// openRequests are those of one report.
+type openRequests struct {
+	at          time.Time
+	old, canary usage.Ages
 }
 
 func newWindow(status *rollout.Status, now time.Time) *window {
-	return &window{status: status, began: now, totals: map[string]map[uint64]usage.Counts{}}
+	return &window{status: status, began: now, totals: map[string]map[uint64]usage.Counts{}, open: map[string]openRequests{}}
 }
 
 // read returns what the reports of nodes add to their earlier ones. A node's first report adds nothing.
 func (w *window) read(serviceID string, reports map[string][]usage.Requests, now time.Time) sample {
 	s := sample{at: now}
+	maps.DeleteFunc(w.open, func(_ string, o openRequests) bool { return now.Sub(o.at) > openLifetime })
 	for nodeID, report := range reports {
 		totals, known := w.totals[nodeID]
 		if !known {
 			totals = map[uint64]usage.Counts{}
 			w.totals[nodeID] = totals
 		}
+		open := openRequests{at: now}
 		for _, r := range report {
 			if r.ServiceID != serviceID || r.Revision == 0 {
 				continue
@@ -48,10 +61,13 @@ func (w *window) read(serviceID string, reports map[string][]usage.Requests, now
 			case !known || !continuous:
 			case role == rollout.Candidate:
 				s.canary.Add(added)
+				open.canary = open.canary.Plus(r.Open)
 			case role == rollout.Active && w.status.Weight < 100: // at 100%, the last few requests are no baseline
 				s.old.Add(added)
+				open.old = open.old.Plus(r.Open)
 			}
 		}
+		w.open[nodeID] = open
 	}
 	return s
 }

@@ -11,6 +11,7 @@ const recentSeconds = int64(usage.RecentWindow / time.Second)
 // counter has the requests of one revision.
 type counter struct {
 	untaken usage.Counts
+	open    map[*trial]struct{}
 	seconds [recentSeconds + 1]struct { // a ring, which includes the current second
 		unix int64
 		usage.Counts
@@ -21,12 +22,25 @@ func (p *pool) count(revision uint64, latency time.Duration, failed bool, now ti
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := p.counterLocked(revision)
+	c.second(now).Observe(latency, failed)
+	c.untaken.Observe(latency, failed)
+}
+
+// countLateFailure corrects a request that was counted as a success when its header arrived.
+func (p *pool) countLateFailure(revision uint64, now time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c := p.counterLocked(revision)
+	c.second(now).Failures++
+	c.untaken.Failures++
+}
+
+func (c *counter) second(now time.Time) *usage.Counts {
 	second := &c.seconds[now.Unix()%int64(len(c.seconds))]
 	if second.unix != now.Unix() {
 		second.unix, second.Counts = now.Unix(), usage.Counts{Latency: second.Latency[:0]}
 	}
-	second.Observe(latency, failed)
-	c.untaken.Observe(latency, failed)
+	return &second.Counts
 }
 
 func (p *pool) counterLocked(revision uint64) *counter {
@@ -34,7 +48,7 @@ func (p *pool) counterLocked(revision uint64) *counter {
 		p.counters = map[uint64]*counter{}
 	}
 	if p.counters[revision] == nil {
-		p.counters[revision] = &counter{}
+		p.counters[revision] = &counter{open: map[*trial]struct{}{}}
 	}
 	return p.counters[revision]
 }
@@ -75,9 +89,11 @@ func (p *pool) take(now time.Time) (list []usage.Requests) {
 	}
 	for revision, c := range p.counters {
 		recent, idle := c.recent(now)
-		list = append(list, usage.Requests{ServiceID: p.id, Revision: revision, InFlight: inFlight[revision], Total: c.untaken, Recent: recent})
+		list = append(list, usage.Requests{
+			ServiceID: p.id, Revision: revision, InFlight: inFlight[revision], Total: c.untaken, Recent: recent, Open: c.openAges(now),
+		})
 		c.untaken, inFlight[revision] = usage.Counts{}, 0
-		if idle {
+		if idle && len(c.open) == 0 {
 			delete(p.counters, revision)
 		}
 	}

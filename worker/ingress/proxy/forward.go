@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"shoal/api/ingress"
+	"shoal/api/usage"
 )
 
 const (
@@ -32,8 +33,8 @@ func (x *exchange) forward() {
 	x.index = nil
 	x.route.pool.addInFlight(1)
 	defer func() {
-		if x.grpc != nil {
-			x.countCall()
+		if x.response != nil {
+			x.countEnd()
 		}
 		if x.backend != nil {
 			x.backend.active.Add(-1)
@@ -145,6 +146,7 @@ func (x *exchange) tryTasks(out *http.Request) (res *http.Response, sends int, e
 		if b == nil {
 			break
 		}
+		x.trial = r.pool.beginTrial(b, c)
 		res, err = x.try(b, key, out)
 		if err == nil {
 			return res, sends + 1, nil
@@ -174,11 +176,14 @@ func (x *exchange) try(b *backend, key transportKey, out *http.Request) (*http.R
 	if err != nil {
 		b.active.Add(-1)
 		b.endOrdinary()
+		x.route.pool.closeTrial(x.trial, x.trialResult())
 		return nil, err
 	}
 	x.backend = b
+	x.response = res
 	x.stream = isStream(res)
 	if x.stream {
+		x.route.pool.closeTrial(x.trial, usage.Trial{}) // it cannot hang, but may still break off
 		b.endOrdinary()
 	}
 	x.route.pool.reached(b, x.route.Port)
@@ -206,6 +211,9 @@ func (x *exchange) modifyResponse(res *http.Response) error {
 	x.finishHeader(res.StatusCode, res.Header)
 	if conn, ok := res.Body.(io.ReadWriteCloser); ok && res.StatusCode == http.StatusSwitchingProtocols {
 		res.Body = upgradedConn{conn}
+	} else {
+		x.download = responseBody{ReadCloser: res.Body, exchange: x}
+		res.Body = &x.download
 	}
 	if r := x.route; r.Sticky && r.cookie(x.in) != x.backend.cookie {
 		cookie := http.Cookie{

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"errors"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -42,10 +43,11 @@ func (x *exchange) count(res *http.Response) {
 		counted = append(counted, last.revision)
 		tasks.count(last.revision, last.latency, !last.withdrawn && !x.clientFailed(), now)
 	case statusInTrailer(res):
-		x.grpc = res
+		x.isCall = true
 	default:
 		failed := res.StatusCode >= http.StatusInternalServerError || grpcServerError(res.Header.Get(grpcStatus))
 		tasks.count(x.backend.revision.Load(), x.latency, failed, now)
+		x.succeeded = !failed
 	}
 	for _, a := range retried {
 		if (a.sent || a.refused) && !a.withdrawn && !slices.Contains(counted, a.revision) {
@@ -55,10 +57,45 @@ func (x *exchange) count(res *http.Response) {
 	}
 }
 
+// countEnd records what is known only once the response has ended.
+func (x *exchange) countEnd() {
+	switch {
+	case x.isCall:
+		x.countCall()
+	case x.brokeOff():
+		x.route.pool.countLateFailure(x.backend.revision.Load(), time.Now())
+	}
+	x.route.pool.closeTrial(x.trial, x.trialResult())
+}
+
+// brokeOff reports whether the task did not finish a response that had begun as a success.
+func (x *exchange) brokeOff() bool { return x.succeeded && x.download.broken }
+
+// responseBody records how the body of a response ends.
+type responseBody struct {
+	io.ReadCloser
+	exchange         *exchange
+	complete, broken bool
+}
+
+func (b *responseBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	switch {
+	case errors.Is(err, io.EOF):
+		b.complete = true
+	case err != nil:
+		b.broken = b.exchange.taskAtFault()
+	}
+	return n, err
+}
+
+// taskAtFault reports whether an interrupted response is explained neither by its client nor by the task's withdrawal.
+func (x *exchange) taskAtFault() bool { return x.backend.serving.Load() && !x.clientFailed() }
+
 // countCall records a gRPC call that has ended.
 func (x *exchange) countCall() {
-	status := x.grpc.Trailer.Get(grpcStatus)
-	interrupted := status == "" && x.backend.serving.Load() && !x.clientFailed()
+	status := x.response.Trailer.Get(grpcStatus)
+	interrupted := status == "" && x.taskAtFault()
 	x.route.pool.count(x.backend.revision.Load(), x.latency, interrupted || grpcServerError(status), time.Now())
 }
 

@@ -39,7 +39,12 @@ type exchange struct {
 
 	failed  []failedAttempt // since the request was last held
 	latency time.Duration   // of the last attempt
-	grpc    *http.Response  // that is counted when its trailer has arrived
+	trial   *trial          // of the last attempt; may be nil
+
+	response  *http.Response
+	download  responseBody
+	isCall    bool // a gRPC call, which is counted when its trailer has arrived
+	succeeded bool // it was counted as a success when its header arrived
 }
 
 func (p *Proxy) handle(w http.ResponseWriter, req *http.Request) {
