@@ -695,6 +695,8 @@ components:
       properties:
         UpdateStatus:
           $ref: '#/components/schemas/swarm.UpdateStatus'
+        Warning:
+          type: string
       type: object
     api.ValueSet:
       properties:
