@@ -15,10 +15,11 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/image"
-	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/pkg/jsonmessage"
 	"github.com/docker/docker/pkg/stdcopy"
+
+	"shoal/internal/selfmount"
 )
 
 // Swarm reveals a secret only to a task. The reader is a task on this host that runs
@@ -84,7 +85,7 @@ func (m *Migration) readerSpec(ctx context.Context, secrets []swarm.Secret) (spe
 	if err != nil {
 		return spec, err
 	}
-	program, err := os.Executable()
+	mounts, err := selfmount.Mounts()
 	if err != nil {
 		return spec, err
 	}
@@ -93,14 +94,9 @@ func (m *Migration) readerSpec(ctx context.Context, secrets []swarm.Secret) (spe
 		return spec, fmt.Errorf("create image %s: %w", readerName, err)
 	}
 	c := &swarm.ContainerSpec{
-		Image: imageID, Command: []string{"/shoal", readerName}, StopSignal: "SIGKILL",
-		Mounts:     []mount.Mount{{Type: mount.TypeBind, Source: program, Target: "/shoal", ReadOnly: true}},
+		Image: imageID, Command: []string{selfmount.Path, readerName}, StopSignal: "SIGKILL",
+		Mounts:     mounts,
 		Privileges: &swarm.Privileges{SELinuxContext: &swarm.SELinuxContext{Disable: true}}, // it runs a file of the host
-	}
-	for _, dir := range []string{"/lib", "/lib64", "/usr/lib", "/usr/lib64"} { // for a build with cgo
-		if _, err := os.Stat(dir); err == nil {
-			c.Mounts = append(c.Mounts, mount.Mount{Type: mount.TypeBind, Source: dir, Target: dir, ReadOnly: true})
-		}
 	}
 	for _, s := range secrets {
 		c.Secrets = append(c.Secrets, &swarm.SecretReference{

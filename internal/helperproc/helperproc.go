@@ -34,7 +34,7 @@ func StartWithEnv(name, dir string, args, env []string, files []*os.File) (cmd *
 			Path: program, Args: append([]string{name}, args...), Dir: "/", Env: env,
 			ExtraFiles: files, SysProcAttr: &syscall.SysProcAttr{Setsid: true},
 		}
-		if err = cmd.Start(); err == nil {
+		if err = startWithoutNewPrivileges(cmd); err == nil {
 			break
 		}
 	}

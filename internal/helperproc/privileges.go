@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
+	"runtime"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -28,9 +30,20 @@ func DropPrivileges() error {
 	if caps[0].Permitted|caps[1].Permitted != 0 {
 		return errors.New("cannot drop capabilities: run the daemon as root, without SecureBits")
 	}
-	_, _, errno := syscall.AllThreadsSyscall(unix.SYS_PRCTL, unix.PR_SET_NO_NEW_PRIVS, 1, 0)
-	if errno != 0 && errno != unix.ENOTSUP { // a build with cgo cannot make the call
-		return fmt.Errorf("set no_new_privs: %w", errno)
-	}
 	return unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0)
+}
+
+// startWithoutNewPrivileges starts cmd with no_new_privs, which all its threads inherit. A running program that
+// was built with cgo cannot set it for all threads.
+func startWithoutNewPrivileges(cmd *exec.Cmd) error {
+	started := make(chan error)
+	go func() {
+		runtime.LockOSThread() // the flag cannot be cleared, so the thread must end with this goroutine
+		if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
+			started <- fmt.Errorf("set no_new_privs: %w", err)
+			return
+		}
+		started <- cmd.Start()
+	}()
+	return <-started
 }

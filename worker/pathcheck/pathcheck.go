@@ -13,15 +13,14 @@ import (
 	"io"
 	"net"
 	"net/netip"
-	"os"
 	"sync"
 	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/mount"
 
 	"shoal/api/assignment"
+	"shoal/internal/selfmount"
 	"shoal/overlay/sandbox"
 	"shoal/worker/engine"
 )
@@ -134,7 +133,7 @@ func (c *Checker) start(ctx context.Context, encrypted bool) error {
 }
 
 func (c *Checker) runContainer(ctx context.Context, task assignment.Task) (*engine.Container, error) {
-	program, err := os.Executable()
+	mounts, err := selfmount.Mounts()
 	if err != nil {
 		return nil, err
 	}
@@ -147,10 +146,10 @@ func (c *Checker) runContainer(ctx context.Context, task assignment.Task) (*engi
 	}
 	id, err := c.cfg.Engine.Create(ctx, engine.Spec{
 		Name: name, Endpoints: attachment.Endpoints,
-		Config: &container.Config{Image: name, Entrypoint: []string{"/shoal"}, Cmd: c.cfg.Args},
+		Config: &container.Config{Image: name, Entrypoint: []string{selfmount.Path}, Cmd: c.cfg.Args},
 		HostConfig: &container.HostConfig{
 			DNS:         []string{attachment.DNS[0].String()},
-			Mounts:      []mount.Mount{{Type: mount.TypeBind, Source: program, Target: "/shoal", ReadOnly: true}},
+			Mounts:      mounts,
 			SecurityOpt: []string{"label=disable"}, // SELinux would deny running a host file
 			LogConfig:   container.LogConfig{Type: "none"},
 		},
