@@ -1,6 +1,7 @@
 package chart_test
 
 import (
+	"strings"
 	"testing"
 
 	"shoal/cli/chart"
@@ -16,5 +17,22 @@ func TestErrorsOfManagersAreLocatedInTemplates(t *testing.T) {
 		must(t, err)
 		fails(t, rendered.LocateError(deploy.CheckStack("r", &rendered.Content.Spec)), want, "absolute path")
 		must(t, rendered.LocateError(nil))
+	}
+}
+
+func TestMisplacedKeysInTemplatesAreReported(t *testing.T) {
+	const template = `x-environment: &env
+  A: b
+x-route: a.test:80
+services:
+  web:
+    image: web:1
+    environment: *env
+    labels: {helm.sh/hooks: test}`
+	rendered, err := tryRender(t, files{"templates/web.yaml": template}, chart.RenderOptions{})
+	must(t, err)
+	got := rendered.Warnings
+	if len(got) != 2 || !strings.Contains(got[0], "services.NAME.x-route?") || !strings.Contains(got[1], `"helm.sh/hook"?`) {
+		t.Errorf("warnings %q", got)
 	}
 }

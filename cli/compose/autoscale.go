@@ -12,7 +12,6 @@ const autoscaleKey = "x-autoscale"
 
 // autoscale reads x-autoscale, which may be under deploy or on the service.
 func (c *converter) autoscale(p path, s types.ServiceConfig, deploy *types.DeployConfig, out *stackspec.Service) {
-	c.noteContainerLabel(p, s, autoscale.Label)
 	at, outer := p.next("deploy", autoscaleKey), p.next(autoscaleKey)
 	given, other := c.policy(p.next("deploy"), deploy.Extensions), c.policy(p, s.Extensions)
 	switch {
@@ -35,7 +34,6 @@ func (c *converter) autoscale(p path, s types.ServiceConfig, deploy *types.Deplo
 }
 
 func (c *converter) policy(p path, extensions types.Extensions) *autoscale.Policy {
-	c.noteMisspelled(p, extensions, autoscaleKey)
 	if extensions[autoscaleKey] == nil {
 		return nil
 	}

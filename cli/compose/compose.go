@@ -102,7 +102,7 @@ func (in *input) load(ctx context.Context, stack string) (*Project, error) {
 	if len(p.DisabledServices) > 0 {
 		in.dependOn("COMPOSE_PROFILES")
 	}
-	c := &converter{stack: name, in: in, model: model, p: p, report: s.report, origin: s.origin}
+	c := &converter{stack: name, in: in, model: model, p: p, report: s.report, origin: s.origin, extensions: s.extensions}
 	spec := c.spec()
 	if err := s.report.err(); err != nil {
 		return nil, err

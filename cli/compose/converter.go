@@ -38,7 +38,7 @@ type converter struct {
 	portCount    uint64                         // of all services so far, with ranges expanded
 	read         int                            // bytes of variables
 	linked       map[string]map[string][]string // service, network: names by which others link to it
-	declared     []extension.Key                // cached by extensionPlaces
+	extensions   extensionTable
 }
 
 func (c *converter) fail(p path, format string, args ...any) {
@@ -61,6 +61,8 @@ func (c *converter) noteAt(p path, text, format string, args ...any) {
 
 func (c *converter) spec() (s stackspec.Spec) {
 	c.fates(keytable.Root(), c.model, "")
+	c.checkExtensions(keytable.Root(), c.model, "")
+	c.checkObjectLabels()
 	c.normalizeKeywords()
 	c.dropSharedNamespaces()
 	c.findSidecars()
@@ -199,6 +201,7 @@ func (c *converter) container(p path, image string, s types.ServiceConfig) *swar
 		Privileges: &swarm.Privileges{}, CapabilityAdd: add, CapabilityDrop: drop,
 		Ulimits: convertUlimits(s.Ulimits), OomScoreAdj: s.OomScoreAdj, Isolation: container.Isolation(s.Isolation),
 	}
+	c.checkServiceLabels(p, s, out.Labels)
 	if s.Isolation != "" && s.Isolation != "default" {
 		c.fail(p.next("isolation"), `%q is Windows-only: use "default" or omit it`, s.Isolation)
 	}

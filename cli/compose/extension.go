@@ -1,7 +1,6 @@
 package compose
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
@@ -9,7 +8,6 @@ import (
 
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
-	"shoal/cli/compose/internal/keytable"
 	"shoal/cli/internal/extension"
 	"shoal/cli/internal/task"
 )
@@ -76,39 +74,6 @@ func (c *converter) taskExtensions(p path, key string, t task.Task) {
 	extension.Read(extension.Connect(&stacks), extension.New(resolver{c}, nil, c.model))
 	extension.Read(extension.Connect(&stacks), c.value(p, modelAt(c.model, p)))
 	stackspec.Connect(t.Service, stacks)
-}
-
-// checkExtensionPlaces reports extensions that have no effect where they are, or under that name.
-func (c *converter) checkExtensionPlaces(p path) {
-	places := c.extensionPlaces(p)
-	for place, allowed := range places {
-		given, _ := modelAt(c.model, place).(map[string]any)
-		for key := range given {
-			if !strings.HasPrefix(key, "x-") || slices.Contains(allowed, key) {
-				continue
-			}
-			for home, known := range places {
-				if i := slices.IndexFunc(known, func(k string) bool { return keytable.Distance(key, k) <= 1 }); i >= 0 {
-					c.note(place.next(key), "ignored; did you mean %s?", home.next(known[i]))
-				}
-			}
-		}
-	}
-}
-
-// extensionPlaces returns the extensions of a service that have only one place, by that place.
-func (c *converter) extensionPlaces(service path) map[path][]string {
-	if c.declared == nil {
-		c.declared = append(extension.Container(&runspec.Features{}), extension.ServiceKeys()...)
-	}
-	places := map[path][]string{}
-	for _, k := range c.declared {
-		if parts := service.next(strings.Split(k.Name, ".")...).parts(); k.Name != "" && !k.OnService {
-			place := at(parts[:len(parts)-1]...)
-			places[place] = append(places[place], parts[len(parts)-1])
-		}
-	}
-	return places
 }
 
 // mainOnlyKeys returns the keys that a sidecar must not have, as paths with slashes.

@@ -11,7 +11,6 @@ import (
 
 // job converts x-schedule and x-job. The mode and the labels of out must be set.
 func (c *converter) job(p path, s types.ServiceConfig, deploy *types.DeployConfig, out *api.ServiceSpec) {
-	c.noteContainerLabel(p, s, jobspec.Label)
 	problems := len(c.report.problems)
 	schedulePath, schedule := c.jobExtension(p, s, deploy, extension.ScheduleKey, out)
 	optionsPath, options := c.jobExtension(p, s, deploy, extension.JobKey, out)
@@ -35,8 +34,6 @@ func (c *converter) job(p path, s types.ServiceConfig, deploy *types.DeployConfi
 
 // jobExtension returns the value of a key that may be on the service or under deploy.
 func (c *converter) jobExtension(p path, s types.ServiceConfig, deploy *types.DeployConfig, key string, out *api.ServiceSpec) (path, any) {
-	c.noteMisspelled(p, s.Extensions, key)
-	c.noteMisspelled(p.next("deploy"), deploy.Extensions, key)
 	at := p.next(key)
 	value, given := s.Extensions[key]
 	if inDeploy, ok := deploy.Extensions[key]; ok {

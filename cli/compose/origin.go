@@ -63,6 +63,7 @@ type base struct{ file, service string } // file "": the same one
 type origin struct {
 	sources  []*source
 	relative map[string]bool // absolute sources of bind mounts that are written as ./ or ../
+	anchored map[string]bool // top-level keys that contain a YAML anchor
 }
 
 // find returns the line of a value, or of the nearest thing that holds it.

@@ -41,13 +41,15 @@ type scan struct {
 	values int
 	ports  int
 	open   []string // the files that are being included
+
+	extensions extensionTable
 }
 
 func newScan(in *input) *scan {
 	silenceLibrary()
 	return &scan{
-		in: in, origin: &origin{relative: map[string]bool{}}, report: &report{},
-		casts: *loader.ToOptions(&types.ConfigDetails{}, nil).Interpolate,
+		in: in, origin: &origin{relative: map[string]bool{}, anchored: map[string]bool{}}, report: &report{},
+		casts: *loader.ToOptions(&types.ConfigDetails{}, nil).Interpolate, extensions: newExtensionTable(),
 	}
 }
 
@@ -88,7 +90,7 @@ func (s *scan) file(d document, dir string, env types.Mapping, extended bool) {
 		if d.node != nil {
 			node = *d.node
 		}
-		r := &reader{scan: s, source: src, env: env}
+		r := &reader{scan: s, source: src, env: env, owners: map[int]string{}}
 		value, ok := r.value(&node, "", 0).(map[string]any)
 		switch {
 		case r.failed:
@@ -183,7 +185,7 @@ func (s *scan) unknown(src *source, n *keytable.Node, value any, p path) {
 				s.unknown(src, below, e, p.next(key))
 			case len(n.Below) > 0 && !strings.HasPrefix(key, "x-"):
 				at := p.next(key)
-				s.fail(src, at, src.lines[at], "unknown key%s", n.Suggest(key))
+				s.fail(src, at, src.lines[at], "unknown key%s", s.extensions.adviseOnKey(n, p, key))
 			}
 		}
 	}

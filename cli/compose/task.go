@@ -50,7 +50,6 @@ func (c *converter) task(key string) []stackspec.Service {
 	out := c.service(key, s)
 	out.Run = cmp.Or(out.Run, &runspec.Spec{})
 	t := task.Task{Service: &out}
-	c.checkExtensionPlaces(p)
 	c.taskExtensions(p, key, t)
 	out.Run.Features = c.features(p, s.Extensions, t)
 	var jobs []stackspec.Service
@@ -97,7 +96,6 @@ func (c *converter) sidecar(key string, t task.Task) runspec.Features {
 // checkSidecar reports the keys that only the service of the main container can have.
 func (c *converter) checkSidecar(p path, s types.ServiceConfig, t task.Task) {
 	main := c.mainOf(s.Name)
-	c.checkExtensionPlaces(p)
 	given := func(key string) path {
 		if at := p.next(strings.Split(key, "/")...); modelAt(c.model, at) != nil {
 			return at

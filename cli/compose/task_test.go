@@ -130,7 +130,7 @@ func TestMisplacedExtensionsAreReported(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"services.a.x-probes?", "services.a.deploy.x-identity?", "services.a.deploy.placement.x-tolerate?"} {
+	for _, want := range []string{`"x-probes"?`, "services.a.deploy.x-identity?", "services.a.deploy.placement.x-tolerate?"} {
 		if !strings.Contains(strings.Join(p.Warnings, "\n"), want) {
 			t.Errorf("no suggestion of %s in %q", want, p.Warnings)
 		}

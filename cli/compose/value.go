@@ -30,6 +30,7 @@ type reader struct {
 	source *source
 	env    types.Mapping
 	failed bool
+	owners map[int]string // by line: the top-level key under which it was first read
 }
 
 func (r *reader) stop(n *yaml.Node, p path, format string, args ...any) any {
@@ -51,6 +52,7 @@ func (r *reader) value(n *yaml.Node, p path, depth int) any {
 	if p != "" {
 		r.source.lines[p] = n.Line
 	}
+	r.recordAnchor(n, p)
 	switch n.Kind {
 	case yaml.DocumentNode:
 		if len(n.Content) == 0 {
@@ -86,6 +88,21 @@ func (r *reader) value(n *yaml.Node, p path, depth int) any {
 		return out
 	default:
 		return r.scalar(n, p)
+	}
+}
+
+// recordAnchor marks the top-level key that holds an anchor. A chart's aliases are
+// already expanded, so only a line that recurs under another key shows one.
+func (r *reader) recordAnchor(n *yaml.Node, p path) {
+	top, _, _ := strings.Cut(string(p), separator)
+	switch owner := r.owners[n.Line]; {
+	case n.Anchor != "":
+		r.origin.anchored[top] = true
+	case r.in.rendered == nil:
+	case owner == "":
+		r.owners[n.Line] = top
+	case owner != top:
+		r.origin.anchored[owner] = true
 	}
 }
 

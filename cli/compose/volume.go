@@ -8,7 +8,6 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"shoal/api/volumespec"
-	"shoal/cli/compose/internal/keytable"
 	"shoal/cli/internal/extension"
 )
 
@@ -61,12 +60,6 @@ func hasClaim(v types.VolumeConfig) bool {
 
 // checkVolumeExtensions refuses combinations in which a key would have no effect.
 func (c *converter) checkVolumeExtensions(p path, v types.VolumeConfig) {
-	known := []string{claimKey, quiesceKey, clusterKey, plainKey}
-	for name := range v.Extensions {
-		if i := slices.IndexFunc(known, func(k string) bool { return keytable.Distance(name, k) == 1 }); i >= 0 {
-			c.note(p.next(name), "ignored; did you mean %q?", known[i])
-		}
-	}
 	switch {
 	case hasExtension(v, claimKey) && hasExtension(v, clusterKey):
 		c.fail(p.next(clusterKey), "cannot be combined with x-claim: remove one")

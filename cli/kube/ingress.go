@@ -184,6 +184,7 @@ func checkUnmapped(o *object, key, value string) error {
 	case value == "":
 	case value != "false" && regexp.MustCompile(restricting).MatchString(name) && !regexp.MustCompile(harmless).MatchString(name+value):
 		return errors.New("it may restrict access, and is not supported")
+	case intendedAnnotation(key) != "": // checkMetadata names the right spelling
 	case regexp.MustCompile(`ingress|nginx|haproxy|konghq|contour`).MatchString(name):
 		o.at("metadata.annotations").warn("no effect: %q", key)
 	}

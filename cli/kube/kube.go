@@ -106,6 +106,7 @@ func Translate(stack string, files []File, o Options) (*Result, error) {
 	}
 	t.readClaims()
 	t.findWorkloads()
+	t.checkMetadata()
 	for _, w := range t.workloads {
 		t.pod(w)
 	}

@@ -97,9 +97,6 @@ func (w *workload) readStrategy() {
 func strategyAnnotation[T any](w *workload, name string, parse func(string) (*T, error)) *T {
 	text, found := w.meta.Annotations[name]
 	if !found {
-		if _, misplaced := w.pod.Annotations[name]; misplaced {
-			w.at("spec.template.metadata.annotations").warn("%s has no effect on a pod template: move it to metadata.annotations", name)
-		}
 		return nil
 	}
 	delete(w.service.Labels, name)

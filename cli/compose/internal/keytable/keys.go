@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/schema"
+
+	"shoal/internal/spelling"
 )
 
 // fate is what becomes of a key.
@@ -269,11 +271,11 @@ func (n *Node) inherit(service *Node) {
 	}
 }
 
-// Suggest guesses what a wrong key was to be.
+// Suggest guesses what a wrong key was to be, or returns "".
 func (n *Node) Suggest(key string) string {
 	best, least := "", 3
 	for name := range n.Below {
-		if d := Distance(key, name); d < least || d == least && name < best {
+		if d := spelling.Distance(key, name); d < least || d == least && name < best {
 			best, least = name, d
 		}
 	}
@@ -285,7 +287,7 @@ func (n *Node) Suggest(key string) string {
 			return "; it belongs under " + holder
 		}
 	}
-	return "; remove it, or prefix it with x- if it is an extension"
+	return ""
 }
 
 func (n *Node) has(path string) *Node {
@@ -295,34 +297,4 @@ func (n *Node) has(path string) *Node {
 		}
 	}
 	return n
-}
-
-// Distance counts the letters to add, drop or change to get from a to b; two
-// that changed places count as one.
-func Distance(a, b string) int {
-	const most = 40 // no key is longer
-	if len(a) > most || len(b) > most {
-		return most
-	}
-	rows := make([][]int, len(a)+1)
-	for i := range rows {
-		rows[i] = make([]int, len(b)+1)
-		rows[i][0] = i
-	}
-	for j := range rows[0] {
-		rows[0][j] = j
-	}
-	for i := 1; i <= len(a); i++ {
-		for j := 1; j <= len(b); j++ {
-			change := 1
-			if a[i-1] == b[j-1] {
-				change = 0
-			}
-			rows[i][j] = min(rows[i-1][j]+1, rows[i][j-1]+1, rows[i-1][j-1]+change)
-			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
-				rows[i][j] = min(rows[i][j], rows[i-2][j-2]+1)
-			}
-		}
-	}
-	return rows[len(a)][len(b)]
 }
