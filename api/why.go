@@ -6,7 +6,7 @@ import (
 
 // Why explains the state of a task, a service or a node.
 type Why struct {
-	Kind         string // "task", "service", "node", "connection" or "route"
+	Kind         string // "task", "service", "stack", "node", "connection" or "route"
 	ID, Name     string
 	State        string
 	DesiredState string

@@ -22,6 +22,7 @@ type Status struct {
 	Observation
 	Shortfall  *Shortfall `json:",omitempty"`
 	LastScaled time.Time  `json:",omitzero"`
+	Warnings   []string   `json:",omitempty"` // about the effects of scaling
 }
 
 // State summarizes a [Status].

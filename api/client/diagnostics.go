@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
+	"strings"
 
 	"shoal/api"
 )
@@ -29,9 +31,22 @@ func (c *Client) Doctor(ctx context.Context) (api.Diagnosis, error) {
 	return get[api.Diagnosis](ctx, c, prefix+"/doctor")
 }
 
-// Why explains the state of a service, task or node.
+// Why explains the state of a service, task, node or stack, or of the routes of a host name or URL.
 func (c *Client) Why(ctx context.Context, ref string) (api.Why, error) {
-	return get[api.Why](ctx, c, objectPath("why", ref))
+	return get[api.Why](ctx, c, objectPath("why", hostOfURL(ref)))
+}
+
+// hostOfURL returns the host of a URL, which may lack its scheme. It leaves the names of objects as they are.
+func hostOfURL(ref string) string {
+	if !strings.ContainsAny(ref, ":/") {
+		return ref
+	}
+	for _, text := range []string{ref, "//" + ref} {
+		if u, err := url.Parse(text); err == nil && u.Hostname() != "" {
+			return u.Hostname()
+		}
+	}
+	return strings.ReplaceAll(ref, "/", "%2F") // the daemon would take a slash for part of its own path
 }
 
 // Healthz returns nil if the daemon responds.

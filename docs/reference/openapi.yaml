@@ -1366,6 +1366,11 @@ components:
           type: array
         State:
           type: string
+        Warnings:
+          items:
+            type: string
+          nullable: true
+          type: array
       type: object
     autoscale.Target:
       properties:

@@ -36,7 +36,9 @@ func (a *API) presentAutoscaler(v *state.View, s *state.Service) autoscale.Statu
 	if a.config.Autoscaling != nil {
 		last = a.config.Autoscaling(s.ID)
 	}
-	return query.PresentAutoscaler(v, s, last, time.Now())
+	status := query.PresentAutoscaler(v, s, last, time.Now())
+	status.Warnings = control.SplitWarnings(v, s)
+	return status
 }
 
 func (a *API) listAutoscalers(v *state.View, _ *http.Request) ([]autoscale.Status, error) {

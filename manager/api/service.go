@@ -84,7 +84,8 @@ func (a *API) prepareService(r *http.Request, spec *api.ServiceSpec) []string {
 	proposed := query.Deref(v.ServiceByName(spec.Name))
 	proposed.Spec = spec.ServiceSpec
 	proposed.SetSettings(spec.Settings)
-	return slices.Concat(warnings, control.Warnings(v, spec), control.RouteWarnings(v, &proposed), a.unknownPeers(r.Context(), spec))
+	return slices.Concat(warnings, validate.LabelWarnings(spec), control.Warnings(v, spec), control.RouteWarnings(v, &proposed),
+		control.SplitWarnings(v, &proposed), a.unknownPeers(r.Context(), spec))
 }
 
 // unknownPeers warns of the services in a network policy that the caller cannot find.

@@ -1,12 +1,15 @@
 package api
 
 import (
+	"context"
 	"net/http"
+	"slices"
+	"time"
 
 	"shoal/api"
-	"shoal/raftstore/state"
-
 	"shoal/manager/explain"
+	"shoal/manager/query"
+	"shoal/raftstore/state"
 )
 
 func (a *API) why(v *state.View, r *http.Request) (api.Why, error) {
@@ -14,14 +17,39 @@ func (a *API) why(v *state.View, r *http.Request) (api.Why, error) {
 	if host := routedHost(v, r.PathValue("id")); err != nil && host != "" {
 		return explain.Host(a.routeStatus(r.Context(), v), host), nil
 	}
+	if err != nil && v.HasStack(r.PathValue("id")) {
+		return a.whyStack(r.Context(), v, r.PathValue("id"))
+	}
 	if err == nil && v.Service(why.ID).Routed() {
-		for _, route := range a.routeStatus(r.Context(), v).Routes {
-			if route.ServiceID == why.ID && route.Ready > 0 {
-				why.Evidence = append(why.Evidence, route.Problems...)
-			}
-		}
+		why.Evidence = append(why.Evidence, a.routeProblems(r.Context(), v, why.ID)...)
 	}
 	return why, err
+}
+
+func (a *API) whyStack(ctx context.Context, v *state.View, name string) (api.Why, error) {
+	why, err := explain.Stack(query.Deref(query.PresentStack(v, name, time.Now())), func(serviceID string) (api.Why, error) {
+		return whyFiltered(ctx, a.explainer(), v, serviceID)
+	})
+	var routed []string
+	for s := range v.ServicesOfStack(name) {
+		if s.Routed() {
+			routed = append(routed, s.ID)
+		}
+	}
+	if len(routed) > 0 {
+		why.Evidence = append(why.Evidence, a.routeProblems(ctx, v, routed...)...)
+	}
+	return why, err
+}
+
+// routeProblems returns what is wrong with the routes of services although they have ready tasks.
+func (a *API) routeProblems(ctx context.Context, v *state.View, serviceIDs ...string) (problems []string) {
+	for _, route := range a.routeStatus(ctx, v).Routes {
+		if slices.Contains(serviceIDs, route.ServiceID) && route.Ready > 0 {
+			problems = append(problems, route.Problems...)
+		}
+	}
+	return problems
 }
 
 func (a *API) explainer() explain.Explainer {

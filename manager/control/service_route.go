@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
+	"strings"
 
 	"github.com/docker/docker/api/types/swarm"
 
@@ -242,8 +244,24 @@ func RouteWarnings(v *state.View, s *state.Service) []string {
 	if len(active) > 0 && len(query.NodesWithout(v, assignment.CapabilityRoutes)) > 0 {
 		warnings = append(warnings, "routes do not work on the nodes where shoal is not upgraded yet")
 	}
+	if len(active) == 0 && hasUnreadTraefikLabels(v, s) {
+		warnings = append(warnings, `Traefik's labels create no routes: unless you run Traefik, run "shoal route settings --traefik-labels"`)
+	}
 	for i := range warnings {
 		warnings[i] = "service " + s.Spec.Name + ": " + warnings[i]
 	}
 	return warnings
+}
+
+// hasUnreadTraefikLabels reports whether s has routers that neither shoal nor a Traefik service reads.
+func hasUnreadTraefikLabels(v *state.View, s *state.Service) bool {
+	routes, skipped := ingress.FromTraefik(s.Spec.Labels)
+	if v.RouteSettings().TraefikLabels || len(routes)+len(skipped) == 0 {
+		return false
+	}
+	runsTraefik := func(o *state.Service) bool {
+		name, _, _ := strings.Cut(path.Base(query.Deref(o.Spec.TaskTemplate.ContainerSpec).Image), ":")
+		return strings.Contains(name, "traefik")
+	}
+	return !runsTraefik(s) && !slices.ContainsFunc(slices.Collect(v.Services()), runsTraefik)
 }

@@ -2,6 +2,7 @@ package control
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -81,12 +82,14 @@ func adoptCopies(v *state.View, claim *state.VolumeClaim) (changes []state.Chang
 	if claim.Spec.Per == volumespec.PerReplica {
 		return adoptReplicas(v, claim, copies)
 	}
-	if used := slices.DeleteFunc(slices.Clone(copies), func(p *state.PersistentVolume) bool { return len(p.Slots) == 0 }); len(used) > 0 {
+	used := usedCopies(v, claim.Spec.Name)
+	if len(used) > 0 {
 		copies = used
 	}
 	if len(copies) > 1 {
-		return nil, apierr.Conflict(`volume %s has %d copies (%s); use per: replica, or remove all but one with "shoal volume rm"`,
+		problem := fmt.Sprintf(`volume %s has %d copies (%s); use per: replica, or remove all but one with "shoal volume rm"`,
 			claim.Spec.Name, len(copies), volumeRefs(v, copies))
+		return nil, apierr.Conflict("%s", strings.Join(append([]string{problem}, rejoinAdvice(v, used)...), "\n  "))
 	}
 	for _, p := range copies {
 		if err := checkAdoption(v, claim, p); err != nil {

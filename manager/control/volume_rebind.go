@@ -118,9 +118,12 @@ func PlanCopyChoice(v *state.View, keep *state.PersistentVolume, now time.Time) 
 	return append(changes, state.Put(&next)), nil
 }
 
+// slotPattern matches SERVICE.REPLICA.
+const slotPattern = `^[\w.-]{1,63}\.[1-9]\d{0,6}$`
+
 // bindToSlot makes a replica use this copy instead of any other.
 func bindToSlot(v *state.View, p *state.PersistentVolume, slot string) ([]state.Change, error) {
-	if !regexp.MustCompile(`^[\w.-]{1,63}\.[1-9]\d{0,6}$`).MatchString(slot) {
+	if !regexp.MustCompile(slotPattern).MatchString(slot) {
 		return nil, apierr.Invalid("slot %q must be a service and a replica number, such as shop_db.1", slot)
 	}
 	if p.Claimed {

@@ -7,7 +7,9 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/assignment"
+	"shoal/internal/labelcheck"
 	"shoal/manager/query"
 	"shoal/manager/scheduler"
 )
@@ -43,6 +45,29 @@ func ServiceWarnings(spec *swarm.ServiceSpec) (warnings []string) {
 		if t.mode != t.mode.Perm() {
 			ignored("%s.File.Mode %#o is applied as %#o: write modes in octal, such as 0440", t.field, uint32(t.mode), uint32(t.mode.Perm()))
 		}
+	}
+	return warnings
+}
+
+// LabelWarnings names the misspelled and misplaced labels of a spec. The loaders of stacks report
+// them with their lines instead.
+func LabelWarnings(spec *api.ServiceSpec) (warnings []string) {
+	c := query.Deref(spec.TaskTemplate.ContainerSpec)
+	format := labelcheck.Format{
+		labelcheck.Service:   {Name: "--label or deploy.labels", Labels: spec.Labels},
+		labelcheck.Container: {Name: "--container-label or labels", Labels: c.Labels},
+		labelcheck.Volume:    {Name: "the volume-label option of --mount, or the volume's labels"},
+	}
+	check := func(kind string, place labelcheck.Place, labels map[string]string) {
+		for _, f := range format.Check(place, labels) {
+			warnings = append(warnings, fmt.Sprintf("service %s: the %s %.100q is ignored; %s", spec.Name, kind, f.Key, f.Advice))
+		}
+	}
+	check("label", labelcheck.Service, spec.Labels)
+	check("container label", labelcheck.Container, c.Labels)
+	check("annotation", labelcheck.Other, query.Deref(spec.Run).Annotations)
+	for _, m := range c.Mounts {
+		check("volume label", labelcheck.Volume, query.Deref(m.VolumeOptions).Labels)
 	}
 	return warnings
 }

@@ -85,7 +85,9 @@ func set(s *command.Shell) *command.Command {
 			}
 			fmt.Fprintln(s.Out, args[0])
 			// The policy is set, so a status that cannot be read is no failure.
-			if status, err := api.InspectAutoscaler(ctx, args[0]); err == nil && dormant(status.State) {
+			status, _ := api.InspectAutoscaler(ctx, args[0])
+			s.Warn(status.Warnings)
+			if dormant(status.State) {
 				s.Warn([]string{fmt.Sprintf("service %s is not being scaled (%s)", status.Service, format.AutoscalerStatus(status))})
 			}
 			return nil

@@ -148,6 +148,7 @@ func (p *StackPlan) services() error {
 		p.retryFailed(n)
 		list = append(list, n)
 		p.Out.Warnings = append(p.Out.Warnings, control.Warnings(p.view(), n.wanted)...)
+		p.Out.Warnings = append(p.Out.Warnings, control.SplitWarnings(p.view(), &n.to.Service)...)
 	}
 	if p.faults.Err() != nil {
 		return nil

@@ -1,0 +1,40 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"shoal/api"
+	"shoal/api/stackspec"
+	"shoal/manager/query"
+)
+
+// Stack explains a stack by its service with the most serious problem, for which it calls whyService.
+func Stack(stack stackspec.Stack, whyService func(id string) (api.Why, error)) (why api.Why, err error) {
+	var evidence []string
+	for _, s := range stack.Services {
+		evidence = append(evidence, fmt.Sprintf("service %s: %d of %d running", s.Name, s.Running, s.Desired))
+	}
+	worst := slices.IndexFunc(stack.Services, func(s stackspec.Progress) bool { return s.Failed })
+	if worst < 0 {
+		worst = slices.IndexFunc(stack.Services, func(s stackspec.Progress) bool { return !s.Converged })
+	}
+	switch {
+	case worst >= 0:
+		why, err = whyService(stack.Services[worst].ID)
+		why.Cause = "service " + why.Name + ": " + why.Cause
+		if stack.Message != "" {
+			why.Evidence = append(why.Evidence, stack.Message)
+		}
+	case len(stack.Services) == 0:
+		why.Cause = cmp.Or(stack.Message, "the stack has no services")
+	default:
+		why.Cause = cmp.Or(stack.Message, "all services have converged")
+	}
+	return api.Why{
+		Kind: "stack", Name: stack.Name, State: string(stack.Phase),
+		Cause: why.Cause, Evidence: append(why.Evidence, query.Bounded(evidence)...),
+		Fix: why.Fix, Fixes: why.Fixes, RetryAt: why.RetryAt, Container: why.Container,
+	}, err
+}
