@@ -3,6 +3,8 @@ package command
 import (
 	"fmt"
 	"strings"
+
+	"shoal/cli/option"
 )
 
 // Value is what a flag holds; Docker's option types are values.
@@ -90,6 +92,17 @@ func (f *Flags) Toggle(p *bool, names, usage string) {
 // Text adds a string flag.
 func (f *Flags) Text(p *string, names, usage string) *Flag {
 	return f.Add((*text)(p), "string", names, usage)
+}
+
+// Time adds a flag for a timestamp or a duration before now. It converts days, which Docker's client cannot parse.
+func (f *Flags) Time(p *string, names, usage string) *Flag {
+	return f.Func(func(text string) error {
+		*p = text
+		if ago, err := option.LongDuration(text); err == nil && strings.Contains(text, "d") {
+			*p = ago.String()
+		}
+		return nil
+	}, "string", names, usage)
 }
 
 // Choice adds a flag that accepts one of words.

@@ -47,7 +47,7 @@ func Normalise(root *Command, args []string) (*Line, error) {
 			l.Asked = true
 			return l, l.helpFor(rest[1:])
 		case sub == nil:
-			return nil, usageError(1, c, "shoal: unknown command: %s %s", c.Path(), rest[0])
+			return nil, c.unknownCommand(rest[0])
 		}
 		l.Args = append(l.Args, sub.Name)
 		l.command, args = sub, rest[1:]
@@ -60,7 +60,7 @@ func (l *Line) helpFor(names []string) error {
 	for _, name := range names {
 		sub := c.find(name)
 		if sub == nil {
-			return usageError(1, c, "shoal: unknown command: %s %s", c.Path(), name)
+			return c.unknownCommand(name)
 		}
 		c = sub
 	}
@@ -141,7 +141,7 @@ func (l *Line) long(args []string) (out []string, n int, err error) {
 	case f == nil && (name == "" || name[0] == '-'):
 		return nil, 0, usageError(CodeFlag, l.command, "bad flag syntax: %s", args[0])
 	case f == nil:
-		return nil, 0, usageError(CodeFlag, l.command, "unknown flag: --%s", name)
+		return nil, 0, l.command.unknownFlag(name)
 	case glued:
 		return []string{"--" + name + "=" + val}, 1, nil
 	case f.Boolean:

@@ -18,6 +18,7 @@ func TestStacks(t *testing.T) {
 		"Lifecycle":    stacks,
 		"Pipeline":     pipeline,
 		"Teams":        teams,
+		"Uploads":      uploads,
 	})
 	nothingKnown(t, s)
 }

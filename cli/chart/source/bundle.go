@@ -15,6 +15,8 @@ import (
 	"strings"
 
 	"github.com/opencontainers/go-digest"
+
+	"shoal/cli/internal/localfile"
 )
 
 // A bundle is a ZIP file. Unlike tar, ZIP can store a stream of unknown size, gives access
@@ -55,6 +57,9 @@ type Bundle struct {
 // WriteBundle writes a bundle of the chart directory or archive at chartPath. It streams
 // the archive that save returns for each image.
 func WriteBundle(output, chartPath string, images []Image, save func(Image) (io.ReadCloser, error)) error {
+	if err := localfile.CheckReplace(output, "bundle", hasBundleManifest); err != nil {
+		return err
+	}
 	a, err := archiveOf(chartPath)
 	if err != nil {
 		return err
@@ -117,6 +122,16 @@ func addImage(w *zip.Writer, image Image, save func(Image) (io.ReadCloser, error
 		return fmt.Errorf("save image %s: %w", image.Name, err)
 	}
 	return nil
+}
+
+// hasBundleManifest tells a bundle from other ZIP files.
+func hasBundleManifest(path string) bool {
+	file, err := zip.OpenReader(path)
+	if err != nil {
+		return false
+	}
+	_, err = fs.Stat(file, manifestName)
+	return errors.Join(err, file.Close()) == nil
 }
 
 func isBundle(path string) bool {

@@ -103,3 +103,16 @@ func TestDamagedBundlesAreRefused(t *testing.T) {
 		refused(t, checkImageArchive(bytes.NewReader(imageArchive(t, h))), "leaves the archive")
 	}
 }
+
+func TestBundleReplacesOnlyABundle(t *testing.T) {
+	setup(t)
+	publish(t, "db", nil, "1.0.0")
+	for range 2 {
+		_, err := writeTestBundle("public/db-1.0.0.tgz", imageArchive(t))
+		ok(t, err)
+	}
+	ok(t, os.WriteFile("bundle", []byte("values"), 0o600))
+	if _, err := writeTestBundle("public/db-1.0.0.tgz", imageArchive(t)); err == nil || read(t, "bundle") != "values" {
+		t.Errorf("another file was replaced: %v", err)
+	}
+}

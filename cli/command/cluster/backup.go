@@ -2,13 +2,18 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"time"
 
 	"shoal/api/client"
+	"shoal/api/volumespec"
 	"shoal/cli/command"
 	"shoal/cli/internal/localfile"
 )
@@ -26,7 +31,8 @@ func BackupCommand(s *command.Shell) *command.Command {
 		Name: "backup", Operands: "[OPTIONS] FILE|-", Short: "Back up the cluster state",
 		Long: "Writes a consistent snapshot, including secrets and certificates, encrypted with the cluster's backup key.\n" +
 			"Print the key with 'shoal backup --show-key' and store it separately: 'shoal restore' requires it. The key never changes.\n" +
-			"Managers also write hourly backups to the backups directory in their state directory. Volume data is not included.",
+			"Managers also write hourly backups to the backups directory in their state directory. Volume data is not included.\n" +
+			"An existing FILE is replaced only if it is a backup or empty.",
 		Flags: f, Min: 0, Max: 1,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			switch {
@@ -59,6 +65,9 @@ func runBackup(ctx context.Context, s *command.Shell, api *client.Client, path s
 		_, err := api.Backup(ctx, s.Out)
 		return err
 	}
+	if err := checkBackupPath(ctx, api, path); err != nil {
+		return err
+	}
 	// Beside the file, so that a backup which fails leaves the last one alone.
 	temp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*")
 	if err != nil {
@@ -75,8 +84,51 @@ func runBackup(ctx context.Context, s *command.Shell, api *client.Client, path s
 	if err := os.Rename(temp.Name(), path); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(s.Out, "Written to %s, %d bytes, verified by the manager.\nRestoring requires the key from 'shoal backup --show-key'. Store it separately from the backup.\n", path, size)
+	_, err = fmt.Fprintf(s.Out, "Written to %s, %d bytes, verified by the manager.\nRestoring requires the key from 'shoal backup --show-key'. Store it separately from the backup.\n"+
+		"Volume data is not included; see 'shoal volume backup --help'.\n", path, size)
 	return err
+}
+
+const backupVerb = `'shoal backup' has no subcommand %[1]q, and wrote nothing
+  List the backups in a repository:  shoal volume backups --repo NAME
+  Restore the cluster state:         shoal restore --key-file KEY FILE
+  Back up the cluster state:         shoal backup cluster.backup
+  Write a file with this name:       shoal backup ./%[1]s`
+
+const backupVolume = `%[1]s is a volume, but 'shoal backup' saves only the cluster state
+  Back up the volume's data:    shoal volume backup %[1]s --repo NAME
+  Write a file with this name:  shoal backup ./%[1]s`
+
+// checkBackupPath refuses an operand that is not meant as a file, and a file with other content.
+func checkBackupPath(ctx context.Context, api *client.Client, path string) error {
+	if isVerb(path) {
+		return fmt.Errorf(backupVerb, path)
+	}
+	if filepath.Base(path) == path && isVolume(ctx, api, path) {
+		return fmt.Errorf(backupVolume, path)
+	}
+	return localfile.CheckReplace(path, "backup", isBackup)
+}
+
+// isVolume ignores errors and waits only briefly, because listing needs a leader and must not hold up a backup.
+func isVolume(ctx context.Context, api *client.Client, name string) bool {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	volumes, _ := api.ListVolumes(ctx, false)
+	return slices.ContainsFunc(volumes, func(v volumespec.Volume) bool { return v.Name == name || v.Ref == name })
+}
+
+// isBackup reads the unencrypted header, which package raftstore writes.
+func isBackup(path string) bool {
+	const maxHeaderBytes = 4 << 10
+	file, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	var header struct{ Format string }
+	err = json.NewDecoder(io.LimitReader(file, maxHeaderBytes)).Decode(&header)
+	return err == nil && header.Format == "shoal backup"
 }
 
 // RestoreCommand returns `shoal restore`.

@@ -14,6 +14,7 @@ import (
 	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/command/token"
+	"shoal/cli/internal/localfile"
 	"shoal/internal/pki"
 )
 
@@ -27,6 +28,13 @@ Or create a context for docker and shoal:
 
 The certificate expires at %[3]s and is not renewed automatically.
 `
+
+const certificateVerb = `'shoal certificate' has no subcommand %[1]q, and issued nothing
+  List client certificates that have a role:  shoal token ls
+  Revoke one:                                 shoal token rm NAME
+  List the certificates of routes:            shoal route ls
+  Issue a client certificate:                 shoal certificate NAME
+  Issue one with this name anyway:            shoal certificate %[1]s ./%[1]s`
 
 // CertificateCommand returns `shoal certificate`.
 func CertificateCommand(s *command.Shell) *command.Command {
@@ -42,6 +50,10 @@ func CertificateCommand(s *command.Shell) *command.Command {
 			dir := args[0]
 			if len(args) == 2 {
 				dir = args[1]
+			}
+			isConfirmed := len(args) == 2 && filepath.Base(dir) == args[0]
+			if isVerb(args[0]) && !isConfirmed {
+				return fmt.Errorf(certificateVerb, args[0])
 			}
 			if len(f.Given()) == 0 {
 				return runCertificate(ctx, s, access.CreateRequest{Name: args[0]}, dir)
@@ -64,9 +76,26 @@ func signCertificate(ctx context.Context, c *client.Client, request access.Creat
 	return access.CreateResponse{Certificate: signed.Certificate, RootCert: signed.RootCert}, err
 }
 
-func runCertificate(ctx context.Context, s *command.Shell, request access.CreateRequest, dir string) error {
+// checkCertificateDir refuses to overwrite a key, or certificates that no cluster has issued.
+func checkCertificateDir(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, "key.pem")); !errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("%s already exists: remove it or specify another directory", filepath.Join(dir, "key.pem"))
+	}
+	certPath := filepath.Join(dir, "cert.pem")
+	rootPath := filepath.Join(dir, "ca.pem")
+	isEarlier := func(string) bool {
+		cert, _ := os.ReadFile(certPath) // a missing file does not parse
+		root, _ := os.ReadFile(rootPath)
+		_, _, err := pki.ReadEarlier(cert, root)
+		return err == nil
+	}
+	const kind = "part of an earlier client certificate"
+	return cmp.Or(localfile.CheckReplace(certPath, kind, isEarlier), localfile.CheckReplace(rootPath, kind, isEarlier))
+}
+
+func runCertificate(ctx context.Context, s *command.Shell, request access.CreateRequest, dir string) error {
+	if err := checkCertificateDir(dir); err != nil {
+		return err
 	}
 	keyPEM, csrPEM, err := pki.NewKeyAndCSR()
 	if err != nil {

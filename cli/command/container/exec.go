@@ -24,6 +24,7 @@ func ExecCommand(s *command.Shell) *command.Command {
 	var (
 		o      container.ExecOptions
 		detach bool
+		noTTY  bool
 		env    []string
 		name   string
 		f      = &command.Flags{}
@@ -33,17 +34,26 @@ func ExecCommand(s *command.Shell) *command.Command {
 	f.Text(&o.DetachKeys, "detach-keys", "Key sequence for detaching (format: ctrl-p,ctrl-q)")
 	f.Add(opts.NewListOptsRef(&env, opts.ValidateEnv), "list", "env,e", "Environment variable, repeatable (format: NAME=VALUE)")
 	f.Toggle(&o.AttachStdin, "interactive,i", "Keep STDIN open")
+	f.Toggle(&noTTY, "no-TTY,T", "Pass standard input without a pseudo-TTY, as in Compose")
 	f.Toggle(&o.Privileged, "privileged", "Give extended privileges to the command")
 	f.Toggle(&o.Tty, "tty,t", "Allocate a pseudo-TTY")
 	f.Text(&o.User, "user,u", "User to run as (format: NAME|UID[:GROUP|GID])")
 	f.Text(&o.WorkingDir, "workdir,w", "Working directory inside the container")
 	return &command.Command{
 		Name: "exec", Operands: "[OPTIONS] SERVICE|TASK|CONTAINER COMMAND [ARG...]", Short: "Run a command in a task on any node",
-		Long:  targetHelp + "\nReturns the command's exit code.",
+		Long:  targetHelp + "\nInput that is redirected from a file is passed on; a pipe needs -i. Returns the command's exit code.",
 		Flags: f, StopAtOperand: true, Min: 2, Max: -1, Completes: "service",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			o.Cmd, o.Env = commandAfter(args), env
 			o.AttachStdout, o.AttachStderr = !detach, !detach
+			o.Tty = o.Tty && !noTTY
+			switch {
+			case f.Changed("interactive") || detach:
+			case noTTY, !o.Tty && adoptInputFile(s):
+				o.AttachStdin = true
+			default:
+				defer warnOfUnreadInput(s)
+			}
 			return exec(ctx, s, api, args[0], name, o, detach)
 		}),
 	}
@@ -82,12 +92,16 @@ func exec(ctx context.Context, s *command.Shell, api *client.Client, ref, name s
 	resize := func(ctx context.Context, size container.ResizeOptions) error {
 		return api.ContainerExecResize(ctx, created.ID, size)
 	}
-	if err := converse(ctx, s, stream, o.Tty, o.AttachStdin, resize); err != nil {
+	streamErr := converse(ctx, s, stream, o.Tty, o.AttachStdin, resize)
+	if err := ignoreUnreadFile(s, streamErr); err != nil {
 		return err
 	}
 	after, err := api.ContainerExecInspect(ctx, created.ID)
 	if err != nil {
 		return fmt.Errorf("cannot get the command's exit code: %w", err)
+	}
+	if streamErr != nil && after.Running {
+		return streamErr
 	}
 	return endedWith(after.ExitCode)
 }

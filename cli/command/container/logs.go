@@ -33,10 +33,10 @@ func (l *LogsFlags) Flags() *command.Flags {
 	f.Toggle(&l.noIDs, "no-task-ids", "Do not include task IDs in output")
 	f.Toggle(&l.noTrunc, "no-trunc", "Do not truncate IDs")
 	f.Toggle(&l.Raw, "raw", "Do not prefix lines with task names")
-	f.Text(&l.Since, "since", "Show logs since a timestamp (RFC 3339) or relative time (such as 10m)")
+	f.Time(&l.Since, "since", "Show logs since a timestamp (RFC 3339) or relative time (such as 10m or 1d)")
 	f.Text(&l.Tail, "tail,n", "Number of lines to show from the end of each task's log").Def("all")
 	f.Toggle(&l.Timestamps, "timestamps,t", "Show timestamps")
-	f.Text(&l.Until, "until", "Show logs before a timestamp or relative time")
+	f.Time(&l.Until, "until", "Show logs before a timestamp or relative time")
 	return f
 }
 

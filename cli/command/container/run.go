@@ -52,6 +52,13 @@ func RunCommand(s *command.Shell) *command.Command {
 			if f.Changed("entrypoint") && len(r.Entrypoint) == 0 {
 				r.Entrypoint, r.Args = r.Args, nil
 			}
+			switch {
+			case f.Changed("interactive"):
+			case !r.TTY && adoptInputFile(s):
+				r.Stdin = true
+			default:
+				defer warnOfUnreadInput(s)
+			}
 			limited, cancel := context.WithTimeout(ctx, cmp.Or(timeout, math.MaxInt64))
 			defer cancel()
 			code, err := (&oneOff{shell: s, client: apiClient, request: r}).run(limited, args[0])
@@ -115,7 +122,8 @@ func (o *oneOff) attachAndStart(ctx context.Context) (exitCode int, err error) {
 	defer cancel()
 	streamed := make(chan error, 1)
 	go func() {
-		streamed <- cmp.Or(converse(ctx, o.shell, stream, o.request.TTY, o.request.Stdin, o.resizer(task)), o.checkComplete(ctx, task))
+		err := converse(ctx, o.shell, stream, o.request.TTY, o.request.Stdin, o.resizer(task))
+		streamed <- cmp.Or(ignoreUnreadFile(o.shell, err), o.checkComplete(ctx, task))
 	}()
 	o.heartbeat.Start = task
 	err = o.renewUntil(ctx, func() bool { return o.status.Ended && len(streamed) > 0 })

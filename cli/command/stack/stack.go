@@ -28,6 +28,17 @@ func Command(s *command.Shell) *command.Command {
 	}
 }
 
+// DeployCommand returns `shoal deploy`.
+func DeployCommand(s *command.Shell) *command.Command { return shortcut(stackDeploy(s)) }
+
+// RollbackCommand returns `shoal rollback`.
+func RollbackCommand(s *command.Shell) *command.Command { return shortcut(stackRollback(s)) }
+
+func shortcut(c *command.Command) *command.Command {
+	c.Long = "Same as 'shoal stack " + c.Name + "'.\n" + c.Long
+	return c
+}
+
 // checkStack refuses what is no name of a stack: names of its services begin
 // with it.
 func checkStack(name string) error {

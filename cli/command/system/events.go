@@ -27,8 +27,8 @@ func EventsCommand(s *command.Shell) *command.Command {
 	filter, f := opts.NewFilterOpt(), &command.Flags{}
 	keys := []string{"config", "container", "event", "image", "label", "network", "node", "scope", "secret", "service", "type", "volume"}
 	f.Add(&command.FilterValue{FilterOpt: &filter, Keys: keys}, "filter", "filter,f", "Filter by "+strings.Join(keys, ", ")+" (format: KEY=VALUE)")
-	f.Text(&o.Since, "since", "Start with past events, from a timestamp or a duration such as 10m")
-	f.Text(&o.Until, "until", "Stop at a timestamp, or a duration ago")
+	f.Time(&o.Since, "since", "Start with past events, from a timestamp or a duration such as 10m or 1d")
+	f.Time(&o.Until, "until", "Stop at a timestamp, or a duration ago")
 	f.Add((*command.TemplateValue)(&template), "string", "format", `Print with TEMPLATE (Go template) or "json"`)
 	return &command.Command{
 		Name: "events", Operands: "[OPTIONS]", Short: "Follow the events of the cluster and its containers",

@@ -1,0 +1,43 @@
+//go:build docker
+
+package stack
+
+import (
+	"fmt"
+	"testing"
+
+	"shoal/integration/harness"
+)
+
+// uploads follows the advice about a volume that scaling has split, and reads an earlier file from every replica.
+func uploads(t *testing.T, s *harness.Site) {
+	const file = `
+services:
+  web:
+    image: web:1
+    volumes: ["files:/data"]
+    deploy: {replicas: %d, update_config: {monitor: 1s}}
+volumes:
+  files: %s
+`
+	p := project{t, s.Host(1), "uploads"}
+	typed := func(line string) string {
+		t.Helper()
+		out, err := harness.Typed(t, p.host, p.path(""), line)
+		harness.Must(t, err)
+		return out
+	}
+	p.write("compose.yaml", fmt.Sprintf(file, 1, ""))
+	p.write("photo", "a photo")
+	typed("shoal deploy uploads && shoal exec uploads_web sh -c 'cat >/data/photo' <photo")
+	harness.Contains(t, typed("shoal service scale uploads_web=3 2>&1"), "is not shared between nodes", "x-claim: {}")
+
+	p.write("compose.yaml", fmt.Sprintf(file, 3, "{x-claim: {}}"))
+	typed("truncate -s 20M unread && for i in 1 2 3; do shoal exec uploads_web.$i true <unread || exit; done")
+	typed("shoal deploy uploads 2>&1 | grep '^ *shoal ' >advice && sh -e advice && shoal deploy uploads")
+	for _, replica := range []string{"1", "2", "3"} {
+		harness.Contains(t, typed("shoal exec uploads_web."+replica+" cat /data/photo"), "a photo")
+	}
+	typed("shoal stack rm uploads")
+	harness.NothingLeft(t, s, p.name)
+}
