@@ -29,11 +29,12 @@ volumes:
 	}
 	p.write("compose.yaml", fmt.Sprintf(file, 1, ""))
 	p.write("photo", "a photo")
-	typed("shoal deploy uploads && shoal exec uploads_web sh -c 'cat >/data/photo' <photo")
+	typed("shoal deploy uploads && shoal cp photo uploads_web:/data/photo")
+	harness.Contains(t, typed("shoal exec uploads_web cat /dev/stdin <photo"), "a photo")
 	harness.Contains(t, typed("shoal service scale uploads_web=3 2>&1"), "is not shared between nodes", "x-claim: {}")
 
 	p.write("compose.yaml", fmt.Sprintf(file, 3, "{x-claim: {}}"))
-	typed("truncate -s 20M unread && for i in 1 2 3; do shoal exec uploads_web.$i true <unread || exit; done")
+	typed("truncate -s 20M unread && for i in 1 2 3; do shoal exec uploads_web.$i cat /dev/null <unread || exit; done")
 	typed("shoal deploy uploads 2>&1 | grep '^ *shoal ' >advice && sh -e advice && shoal deploy uploads")
 	for _, replica := range []string{"1", "2", "3"} {
 		harness.Contains(t, typed("shoal exec uploads_web."+replica+" cat /data/photo"), "a photo")

@@ -135,7 +135,8 @@ func bindToSlot(v *state.View, p *state.PersistentVolume, slot string) ([]state.
 		return changes, nil
 	}
 	for t := range v.TasksOfVolume(old.ID) {
-		if !t.Status.State.Terminal() {
+		// "service scale" returns while removed tasks are still stopping. They write only to the old copy.
+		if !t.Status.State.Terminal() && t.Desired != taskstate.Remove {
 			return nil, apierr.Conflict("volume %s is in use by task %s; scale its service to 0 first", query.VolumeRef(v, old), query.TaskName(v, t))
 		}
 	}
