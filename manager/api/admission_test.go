@@ -7,20 +7,26 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
 	"shoal/api/appspec"
 	"shoal/api/autoscale"
+	routing "shoal/api/ingress"
 	"shoal/api/jobspec"
 	"shoal/api/netpolicy"
+	"shoal/api/rollout"
 	"shoal/api/runspec"
 	"shoal/api/schedspec"
 	"shoal/api/stackspec"
+	"shoal/api/volumespec"
 	"shoal/internal/apierr"
 	"shoal/internal/httperr"
+	"shoal/manager/control"
 	"shoal/raftstore/state"
+	"shoal/raftstore/state/statetest"
 )
 
 func scalingPolicy(t *testing.T, text string) *autoscale.Policy {
@@ -39,15 +45,19 @@ func (h *harness) mustPost(path string, body any) {
 	}
 }
 
-// newAdmissionHarness has a network, and a service that publishes port 80 and depends on shop_web.
+// newAdmissionHarness has a network, a secret, a claim with failover, and a service that publishes port 80,
+// has a route and depends on shop_web.
 func newAdmissionHarness(t *testing.T) *harness {
-	h := newHarness(t, &state.Cluster{FeatureLevel: state.Level})
+	cluster := &state.Cluster{FeatureLevel: state.Level, Routing: routing.Settings{HTTPPort: 8080}}
+	claim := &state.VolumeClaim{ID: "claim", Spec: volumespec.Claim{Name: "data", Access: volumespec.SingleWriter, Failover: &volumespec.Failover{}}}
+	h := newHarness(t, cluster, claim, statetest.Secret("s1", "token", 0))
 	for name, subnet := range map[string]string{"ingress": "10.8.0.0/24", "back": "10.9.0.0/24"} {
 		ipam := &network.IPAM{Config: []network.IPAMConfig{{Subnet: subnet}}}
 		options := network.CreateOptions{Driver: "overlay", Ingress: name == "ingress", IPAM: ipam}
 		h.mustPost("/networks/create", network.CreateRequest{Name: name, CreateOptions: options})
 	}
 	other := api.ServiceSpec{ServiceSpec: webSpec("other", 1)}
+	other.Routes = []routing.Route{{Host: "taken.test", Port: 80}}
 	other.DependsOn = []api.Dependency{{Service: "shop_web"}}
 	other.EndpointSpec = &swarm.EndpointSpec{Ports: []swarm.PortConfig{{TargetPort: 80, PublishedPort: 80}}}
 	h.mustPost("/services/create", other)
@@ -134,6 +144,17 @@ func TestEveryWritePathAppliesEveryRule(t *testing.T) {
 		{both, "Labels", "invalid label " + jobspec.Label, func(s *api.ServiceSpec) { s.Labels = map[string]string{jobspec.Label: "x"} }},
 		{both, "DependsOn", "dependency cycle", func(s *api.ServiceSpec) { s.DependsOn = []api.Dependency{{Service: "other"}} }},
 		{both, "Scheduling.Partition", "stable identities", func(s *api.ServiceSpec) { s.Scheduling = &schedspec.Policy{Partition: 2} }},
+		{replicated, "Routes", "service other has it already", takeRoute},
+		{replicated, "Labels", "invalid route taken.test", func(s *api.ServiceSpec) { s.Labels = map[string]string{"shoal.route": "taken.test:80"} }},
+		{job, "Routes", "a job receives no requests", takeRoute},
+		{both, "EndpointSpec.Ports", "in use by the ingress proxy", publishProxyPort},
+		{both, "Labels", "invalid label " + rollout.CanaryLabel, func(s *api.ServiceSpec) { s.Labels = map[string]string{rollout.CanaryLabel: "x"} }},
+		{replicated, "Strategy.BlueGreen", "no route to copy", previewWithoutRoute},
+		{both, "TaskTemplate.ContainerSpec.Mounts", "cannot follow volume data", func(s *api.ServiceSpec) {
+			s.TaskTemplate.ContainerSpec.Mounts = []mount.Mount{
+				{Type: mount.TypeVolume, Source: "data", Target: "/data"}, {Type: mount.TypeVolume, Source: "wal", Target: "/wal"},
+			}
+		}},
 	} {
 		for name, prepare := range writePaths() {
 			for _, mode := range []int{replicated, job} {
@@ -152,6 +173,59 @@ func TestEveryWritePathAppliesEveryRule(t *testing.T) {
 				})
 			}
 		}
+	}
+}
+
+func takeRoute(s *api.ServiceSpec) { s.Routes = []routing.Route{{Host: "taken.test", Port: 80}} }
+
+func publishProxyPort(s *api.ServiceSpec) {
+	port := swarm.PortConfig{Protocol: swarm.PortConfigProtocolTCP, PublishMode: swarm.PortConfigPublishModeIngress, TargetPort: 80, PublishedPort: 443}
+	s.EndpointSpec = &swarm.EndpointSpec{Ports: []swarm.PortConfig{port}}
+}
+
+func previewWithoutRoute(s *api.ServiceSpec) {
+	s.Strategy = &rollout.Strategy{BlueGreen: &rollout.BlueGreen{Preview: "next.test"}}
+}
+
+// These paths take no spec, so they meet a rule only when a stored one has become invalid.
+func TestSecretSetAndUndoUpdateApplyTheRules(t *testing.T) {
+	for _, c := range []struct {
+		want        string
+		undoReports bool
+		change      func(*api.ServiceSpec)
+	}{
+		{"service other has it already", true, takeRoute},
+		{"network absent", true, func(s *api.ServiceSpec) { s.TaskTemplate.Networks[0].Target = "absent" }},
+		{"in use by the ingress proxy", false, publishProxyPort},
+		{"no route to copy", false, previewWithoutRoute},
+	} {
+		t.Run(c.want, func(t *testing.T) {
+			h := newAdmissionHarness(t)
+			spec := admissibleSpec(false)
+			file := &swarm.SecretReferenceFileTarget{Name: "token"}
+			spec.TaskTemplate.ContainerSpec.Secrets = []*swarm.SecretReference{{SecretID: "s1", SecretName: "token", File: file}}
+			h.mustPost("/services/create", spec)
+			c.change(&spec)
+			s := *h.store.View().ServiceByName("shop_web")
+			s.Spec = spec.ServiceSpec
+			s.PreviousSpec = &spec.ServiceSpec
+			s.UpdateStatus = &swarm.UpdateStatus{State: swarm.UpdateStateRollbackStarted}
+			s.ActiveRoutes = spec.Routes
+			s.SetSettings(spec.Settings)
+			h.store.Put(&s)
+
+			before := h.hash()
+			_, text := h.call("POST", "/shoal/v1/secrets/token/set", struct{ Data []byte }{[]byte("new")})
+			if !strings.Contains(text, c.want) || !strings.Contains(text, "shop_web") || h.hash() != before {
+				t.Errorf("secret set: %s", text)
+			}
+
+			h.store.Apply(control.Rollbacks{}.UndoUpdate(h.store.View(), s)...)
+			got := h.service("shop_web")
+			if got.PreviousSpec != nil || strings.Contains(got.UpdateStatus.Message, c.want) != c.undoReports {
+				t.Errorf("the rollback left %+v", got.UpdateStatus)
+			}
+		})
 	}
 }
 

@@ -285,3 +285,23 @@ func TestRepeatedRollbacksKeepTheCopies(t *testing.T) {
 		}
 	})
 }
+
+func TestRestoringFilesStopsNoServingTaskFirst(t *testing.T) {
+	for _, name := range []string{"service", "stack", "aborted canary", "aborted blue-green", "retained blue-green"} {
+		t.Run(name, func(t *testing.T) {
+			runWithMesh(t, func(c *cluster) {
+				p := rollbackPaths()[name]
+				p.send(c, "v1", shipping("first"))
+				c.wait(time.Minute)
+				p.send(c, p.image, shipping("second"))
+				c.wait(time.Minute)
+				c.ok(c.request(http.MethodPost, p.request, struct{}{}, nil))
+				for range 3000 {
+					c.wait(10 * time.Millisecond)
+					c.contains(c.mounted(), "/src/static")
+				}
+				c.equal("files", c.mounted(), "first /src/static")
+			})
+		})
+	}
+}
