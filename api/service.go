@@ -46,7 +46,7 @@ type Settings struct {
 	Scheduling *schedspec.Policy `json:",omitempty" level:"2"`
 	// NetworkPolicy restricts the connections of the tasks. A stack deploy that omits it clears it.
 	NetworkPolicy *netpolicy.Policy `json:",omitempty" level:"3"`
-	// Routes apply besides those in labels. A stack deploy that omits them clears them.
+	// Routes apply besides those in labels. A stack deploy that omits them clears them, and a rollback restores them.
 	Routes []ingress.Route `json:",omitzero" level:"3"`
 	// Strategy selects canary or blue-green updates, as a label can. A stack deploy that omits it clears it.
 	Strategy *rollout.Strategy `json:",omitempty" level:"3"`

@@ -20,6 +20,7 @@ import (
 
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
+	"shoal/cli/internal/extension"
 	"shoal/cli/internal/localfile"
 )
 
@@ -28,6 +29,7 @@ const maxShipped = 2 << 20
 
 // binds decides what a node does when it lacks the source of one of a service's bind mounts.
 func (c *converter) binds(p path, s types.ServiceConfig, out *stackspec.Service) {
+	always := c.alwaysShips(p)
 	for _, v := range s.Volumes {
 		if v.Type != types.VolumeTypeBind || c.in.rendered != nil {
 			continue
@@ -39,6 +41,9 @@ func (c *converter) binds(p path, s types.ServiceConfig, out *stackspec.Service)
 			b.Archive = fmt.Sprintf("shoal-bind-%.4x", sha256.Sum256([]byte(b.Target)))
 			spec := out.TaskTemplate.ContainerSpec
 			spec.Secrets = append(spec.Secrets, &swarm.SecretReference{SecretName: name, File: &swarm.SecretReferenceFileTarget{Name: b.Archive, UID: "0", GID: "0", Mode: 0o400}})
+			if always {
+				nameSource(spec.Mounts, v.Target, name)
+			}
 		case created && unshipped == nil:
 			if len(out.TaskTemplate.Placement.Constraints) == 0 && out.Mode.Replicated != nil {
 				c.noteAt(p, v.Target, "%s is created empty on a node that lacks it, and its data does not follow the task: use a named volume or a placement constraint", v.Source)
@@ -49,6 +54,43 @@ func (c *converter) binds(p path, s types.ServiceConfig, out *stackspec.Service)
 		}
 		out.Run = cmp.Or(out.Run, &runspec.Spec{})
 		out.Run.Binds = append(out.Run.Binds, b)
+	}
+}
+
+// alwaysShips reports whether the containers of the service that p is in use only the copies.
+func (c *converter) alwaysShips(p path) bool {
+	var top, own string
+	service := at("services", c.mainOf(p.parts()[1]))
+	extension.Read(extension.ShippedFiles(&top), extension.New(resolver{c}, nil, c.model))
+	extension.Read(extension.ShippedFiles(&own), c.value(service, modelAt(c.model, service)))
+	always := cmp.Or(own, top) == extension.ShipAlways
+	if always && c.in.rendered != nil {
+		c.note(service, "x-shipped-files is ignored, because a chart ships no files: use configs")
+	}
+	return always
+}
+
+// namedSource prefixes the name of an archive while a task is assembled. Its containers share mounts
+// by their sources, which must therefore differ from each other, but not between checkouts.
+const namedSource = stackspec.ShippedSource + ":"
+
+func nameSource(mounts []mount.Mount, target, archive string) {
+	for i := range mounts {
+		if mounts[i].Target == target {
+			mounts[i].Source = namedSource + archive
+		}
+	}
+}
+
+// dropSourceNames completes the mounts that nameSource has changed.
+func dropSourceNames(services []stackspec.Service) {
+	for _, s := range services {
+		mounts := s.TaskTemplate.ContainerSpec.Mounts
+		for i := range mounts {
+			if strings.HasPrefix(mounts[i].Source, namedSource) {
+				mounts[i].Source = stackspec.ShippedSource
+			}
+		}
 	}
 }
 

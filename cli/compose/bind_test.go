@@ -1,8 +1,11 @@
 package compose
 
 import (
+	"reflect"
 	"strings"
 	"testing"
+
+	"shoal/api/stackspec"
 )
 
 func TestMissingBindSources(t *testing.T) {
@@ -44,6 +47,49 @@ func TestMissingBindSources(t *testing.T) {
 		warnings := strings.Join(p.Warnings, "\n")
 		if got != want.fate || !strings.Contains(warnings, want.warning) || want.warning == "" && warnings != "" {
 			t.Errorf("%s: %s with warnings %q, want %v", volumes, got, warnings, want)
+		}
+	}
+}
+
+func TestShippedFilesAreTheSameInEveryCheckout(t *testing.T) {
+	const file = `
+x-shipped-files: always
+services:
+  app:
+    image: app
+    x-shipped-files: ${WHEN}
+    volumes: ["./a.conf:/a.conf:ro"]
+    pre_start: [{command: [migrate]}, {command: [check], per_replica: true}]
+  side:
+    image: side
+    network_mode: service:app
+    volumes: ["./a.conf:/same.conf:ro", "./conf:/conf:ro"]
+  db:
+    image: db
+    volumes: ["./a.conf:/a.conf:ro"]
+`
+	checkout := func(when string) *Project {
+		dir := write(t, map[string]string{"compose.yaml": file, "a.conf": "a", "conf/b": "b"})
+		p, err := Load(t.Context(), Options{Dir: dir, Stack: "s", Env: []string{"WHEN=" + when}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(p.Warnings) > 0 {
+			t.Error(p.Warnings)
+		}
+		return p
+	}
+	for when, want := range map[string]int{"always": 4, "missing": 1} {
+		p := checkout(when)
+		copies := 0
+		for _, m := range p.ShippedMounts() {
+			if m.Source == stackspec.ShippedSource {
+				copies++
+			}
+		}
+		same := reflect.DeepEqual(p.Spec, checkout(when).Spec)
+		if copies != want || same != (when == "always") {
+			t.Errorf("%s: %d copies, want %d; the same in another checkout: %t", when, copies, want, same)
 		}
 	}
 }

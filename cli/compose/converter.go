@@ -77,6 +77,7 @@ func (c *converter) spec() (s stackspec.Spec) {
 			s.Services = append(s.Services, c.task(name)...)
 		}
 	}
+	dropSourceNames(s.Services)
 	c.checkPorts(s.Services)
 	s.ExternalVolumes = c.externalVolumes()
 	s.Networks = c.networks()

@@ -17,6 +17,7 @@ func TestStacks(t *testing.T) {
 		"Django":       django,
 		"Lifecycle":    stacks,
 		"Pipeline":     pipeline,
+		"ShippedFiles": shippedFiles,
 		"Teams":        teams,
 		"Uploads":      uploads,
 	})

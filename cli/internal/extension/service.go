@@ -74,7 +74,16 @@ func Task(r *runspec.Spec, identity string) []Key {
 
 // ServiceKeys describes the extensions that only the service of a main container can have.
 func ServiceKeys() []Key {
-	return slices.Concat(Task(&runspec.Spec{}, ""), Settings(&api.Settings{}, Scope{}), Connect(new([]string)))
+	return slices.Concat(Task(&runspec.Spec{}, ""), Settings(&api.Settings{}, Scope{}), Connect(new([]string)), ShippedFiles(new(string)))
+}
+
+// ShipAlways is the value of x-shipped-files with which tasks never use a node's path.
+const ShipAlways = "always"
+
+// ShippedFiles declares x-shipped-files.
+func ShippedFiles(when *string) []Key {
+	const help = "When tasks mount the copy of a relative read-only path; at the top level, for all services"
+	return []Key{key("x-shipped-files", help, choice(when, "missing", ShipAlways))}
 }
 
 // RebalanceUsage is the help of --rebalance, for a service or the cluster.
