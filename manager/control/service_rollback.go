@@ -2,7 +2,10 @@ package control
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+
+	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/stackspec"
 	"shoal/manager/orchestrator/update"
@@ -18,9 +21,10 @@ type Rollbacks struct{}
 func (Rollbacks) UndoUpdate(v *state.View, s state.Service) []state.Change {
 	failed := new(s)
 	revision := v.UndoUpdate(&s)
+	warnings := DropTakenPorts(v, &s)
+	revision.Spec = s.Spec
 	proposal := Proposal{Service: s, Run: revision.Run, Known: &revision.Spec, Restored: true, Automatic: true}
 	a := &admission{Proposal: proposal, view: v, old: failed}
-	var warnings []string
 	for _, r := range a.applicableRules() {
 		before := a.Service
 		if err := r.check(a); err != nil {
@@ -34,6 +38,40 @@ func (Rollbacks) UndoUpdate(v *state.View, s state.Service) []state.Change {
 	s.UpdateStatus = &status
 	history := recordRoutes(v, failed, &s, revision.Run)
 	return append([]state.Change{state.Put(&s), state.Put(revision)}, history...)
+}
+
+// DropTakenPorts removes the ports that other services publish from s, a copy, and returns a warning
+// for each. An automatic rollback could start no task with them.
+func DropTakenPorts(v *state.View, s *state.Service) (warnings []string) {
+	if s.Spec.EndpointSpec == nil {
+		return nil
+	}
+	endpoint := *s.Spec.EndpointSpec
+	endpoint.Ports = nil
+	for _, port := range s.Spec.EndpointSpec.Ports {
+		if other := portOwner(v, s.ID, port); other != nil {
+			warnings = append(warnings, fmt.Sprintf("service %s no longer publishes port %d, which service %s has taken: free it, and publish it again",
+				s.Spec.Name, port.PublishedPort, other.Spec.Name))
+			continue
+		}
+		endpoint.Ports = append(endpoint.Ports, port)
+	}
+	s.Spec.EndpointSpec = &endpoint
+	return warnings
+}
+
+// portOwner returns another service that keeps this one from publishing a port, or nil.
+func portOwner(v *state.View, serviceID string, port swarm.PortConfig) *state.Service {
+	conflicts := func(p swarm.PortConfig) bool {
+		bothOnHosts := p.PublishMode == swarm.PortConfigPublishModeHost && port.PublishMode == p.PublishMode
+		return p.Protocol == port.Protocol && p.PublishedPort == port.PublishedPort && !bothOnHosts
+	}
+	for other := range v.ServicesOfPort(port.Protocol, port.PublishedPort) {
+		if other.ID != serviceID && slices.ContainsFunc(other.Endpoint.Ports, conflicts) {
+			return other
+		}
+	}
+	return nil
 }
 
 // RollbackWarnings says how s, the result of a rollback, differs from the revision that it restores.

@@ -305,3 +305,23 @@ func TestRestoringFilesStopsNoServingTaskFirst(t *testing.T) {
 		})
 	}
 }
+
+func TestAutomaticRollbackDropsATakenPort(t *testing.T) {
+	for _, name := range []string{"automatic service", "automatic stack", "automatic service and stack", "automatic release"} {
+		t.Run(name, func(t *testing.T) {
+			runWithMesh(t, func(c *cluster) {
+				p := rollbackPaths()[name]
+				published := &swarm.EndpointSpec{Ports: []swarm.PortConfig{{TargetPort: 80, PublishedPort: 8080}}}
+				p.send(c, "v1", func(s *stackspec.Spec) { s.Services[0].EndpointSpec = published })
+				c.wait(time.Minute)
+				p.send(c, p.image, func(*stackspec.Spec) {})
+				c.wait(time.Second)
+				other := service("other", "other")
+				other.EndpointSpec = published
+				other.Mode.Replicated = &swarm.ReplicatedService{Replicas: new(uint64(0))}
+				c.ok(c.request(http.MethodPost, "/services/create", other, nil))
+				c.contains(p.rollBack(c), "port 8080, which service shop_other has taken")
+			})
+		})
+	}
+}

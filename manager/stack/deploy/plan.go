@@ -49,7 +49,8 @@ type StackPlan struct {
 	faults  apierr.List
 	Out     stackspec.Plan
 
-	protected []volumespec.Claim // see state.Stack
+	protected    []volumespec.Claim // see state.Stack
+	portWarnings []string           // of an automatic rollback
 }
 
 func (p *StackPlan) view() *state.View { return p.draft.View() }
@@ -180,7 +181,10 @@ func (p *StackPlan) services() error {
 
 // write adds a service to the draft, or the reason why it is refused to the faults.
 func (p *StackPlan) write(n *next) error {
-	n.to.Restored = p.automatic
+	if p.automatic {
+		n.to.Restored = true
+		p.portWarnings = append(p.portWarnings, control.DropTakenPorts(p.view(), &n.to.Service)...)
+	}
 	if p.back != nil {
 		p.markRollback(n)
 	}

@@ -150,7 +150,7 @@ func (p *StackPlan) restoreFiles(n *next, spec swarm.ServiceSpec) swarm.ServiceS
 	return spec
 }
 
-// RollbackWarnings names the files that a rollback mounts as copies, and the routes that it skips.
+// RollbackWarnings names the files that a rollback mounts as copies, and the routes and ports that it skips.
 func (p *StackPlan) RollbackWarnings() (warnings []string) {
 	if !p.isRollback() {
 		return nil
@@ -159,7 +159,7 @@ func (p *StackPlan) RollbackWarnings() (warnings []string) {
 		warnings = append(warnings, control.RollbackWarnings(p.view(), s)...)
 	}
 	slices.Sort(warnings)
-	return warnings
+	return append(warnings, p.portWarnings...)
 }
 
 // isRollback includes the rollback of a release.
