@@ -38,6 +38,7 @@ func newExtensionTable() (t extensionTable) {
 	t.add(service.next("pre_start"), container)
 	t.add(at("volumes", anyName), new(extension.Volume).Keys())
 	t.add("", extension.Connect(new([]string)))
+	t.add("", extension.ShippedFiles(new(string)))
 	return t
 }
 
