@@ -122,10 +122,12 @@ func (p *planner) fromCluster(rules []netpolicy.Rule, addr netip.Addr) (extra []
 func (p *planner) fromProxies(s *assignment.Service, addr netip.Addr) []filter.PolicyRule {
 	var ports []netpolicy.Port
 	for _, r := range s.Routes {
-		port := netpolicy.Port{Protocol: "tcp", First: r.Port, Last: r.Port}
-		published := slices.ContainsFunc(s.Ports, func(o assignment.Port) bool { return o.Target == r.Port })
-		if r.Port != 0 && !published && !slices.Contains(ports, port) {
-			ports = append(ports, port)
+		for _, number := range []uint16{r.Port, s.FormerPorts[r.Match()]} {
+			port := netpolicy.Port{Protocol: "tcp", First: number, Last: number}
+			published := slices.ContainsFunc(s.Ports, func(o assignment.Port) bool { return o.Target == number })
+			if number != 0 && !published && !slices.Contains(ports, port) {
+				ports = append(ports, port)
+			}
 		}
 	}
 	if len(ports) == 0 || !addr.Is4() {

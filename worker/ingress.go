@@ -31,7 +31,7 @@ func (w *Worker) addIngress(c *network.Config) (err error) {
 	}
 	w.ingress, err = ingress.New(ingress.Config{
 		NodeID: w.cfg.NodeID, StateDir: w.cfg.Dir, RunDir: w.cfg.IngressDir, DashboardHosts: w.cfg.DashboardHosts,
-		Applied: c.Applied, Wake: w.cfg.Wake, Log: w.log, Registerer: w.cfg.Registerer,
+		Applied: c.Applied, Busy: w.busy, Wake: w.cfg.Wake, Log: w.log, Registerer: w.cfg.Registerer,
 	})
 	if err != nil {
 		return err
@@ -39,6 +39,8 @@ func (w *Worker) addIngress(c *network.Config) (err error) {
 	c.Plane, c.Applied = proxiedPlane{c.Plane, w.ingress}, w.ingress.Acknowledge
 	return nil
 }
+
+func (w *Worker) busy(taskIDs []string) { w.session.Busy(taskIDs) }
 
 // IngressReport serves the state of the proxy. With ?check=ADDR, it only reports why that cannot be the floating address.
 func (w *Worker) IngressReport(_ http.ResponseWriter, r *http.Request) (report ingressapi.Report, err error) {

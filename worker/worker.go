@@ -148,8 +148,10 @@ func New(cfg Config) (*Worker, error) {
 		return nil, err
 	}
 	var configure func(assignment.Task, *engine.Container) ([]netip.Addr, error)
+	var dialMesh func(context.Context, netip.AddrPort) error
 	if w.plane != nil {
 		configure = w.configure
+		dialMesh = w.dialMesh
 	}
 	if docker, ok := w.engine.(*engine.Engine); ok && w.plane != nil && cfg.Helpers {
 		w.paths = pathcheck.New(pathcheck.Config{Engine: docker, Network: w.network, NodeID: cfg.NodeID, Args: []string{probeCommand}})
@@ -160,7 +162,7 @@ func New(cfg Config) (*Worker, error) {
 		Engine: w.newTaskEngine(), NodeID: cfg.NodeID, ClusterID: cfg.ClusterID,
 		Network: w.network, Report: w.report, OnEngine: w.onEngine,
 		Values: w.values, Files: files, Volumes: volumes, Fetch: cfg.FetchImage, Configure: configure, Sockets: cfg.Sockets,
-		TaskVolumes: w.newTaskVolumes(fileDir), NodeAddr: w.nodeAddr, Leases: w.openLeases(),
+		TaskVolumes: w.newTaskVolumes(fileDir), NodeAddr: w.nodeAddr, Leases: w.openLeases(), DialMesh: dialMesh,
 		Offline: os.Getenv("DOCKER_SERVICE_PREFER_OFFLINE_IMAGE") == "1",
 		Log:     cfg.Log, Registerer: cfg.Registerer,
 	}); err != nil {
@@ -281,7 +283,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	for _, t := range tasks {
 		w.network.SetTaskState(t.ID, t.Status.State)
 	}
-	w.executor.Set(tasks, false)
+	w.executor.Set(w.withPortChecks(tasks), false)
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return w.network.Run(ctx) })
 	group.Go(func() error { return w.executor.Run(ctx) })
@@ -312,9 +314,9 @@ func (w *Worker) apply(down assignment.Down) error {
 	w.values.apply(down)
 	w.network.Apply(down.Fabric, down.Index)
 	tasks, complete := w.held.apply(down)
-	if changesTasks(down) {
+	if changesTasks(down) || changesServices(down) {
 		w.network.SetTasks(tasks)
-		w.executor.Set(tasks, complete)
+		w.executor.Set(w.withPortChecks(tasks), complete)
 		w.sampler.Wake()
 		if w.leases != nil {
 			w.leases.Wake()

@@ -63,6 +63,11 @@ type Task struct {
 	// Withdrawn says that all nodes know that the task is to stop: none sends it
 	// anything new. Until then a running task with Networks is not stopped.
 	Withdrawn bool `json:"withdrawn,omitempty"`
+	// DrainTime is how much longer Withdrawn may take, because it waits for the requests that proxies have open on the task.
+	DrainTime time.Duration `json:"drainTime,omitempty"`
+	// NewRelease says that the task must accept connections on all ports of its routes. Otherwise one is
+	// enough, so that a port that has never worked does not keep a restarted task from serving the others.
+	NewRelease bool `json:"newRelease,omitempty"`
 	// Hold says that the image must not be pulled yet: other nodes are asking its
 	// registry for it. Without it, also later, the node may pull for good.
 	Hold bool `json:"hold,omitempty"`
@@ -74,6 +79,8 @@ type Task struct {
 	Status taskstate.Status `json:"status"`
 	// Spec is filled in by the receiver from Down.Specs; see Spec.
 	Spec *Spec `json:"-"`
+	// PortChecks are filled in by the receiver from the task's Service.
+	PortChecks []PortCheck `json:"-"`
 }
 
 // NeedsImage reports whether a task that has come so far may still need its
@@ -146,6 +153,9 @@ type Up struct {
 	// node, in kernel and resolver. It goes with heartbeats, and at once when a
 	// line with a Fabric has been carried out.
 	Applied uint64 `json:"applied,omitempty"`
+	// Busy goes with Applied, and is at least as new. It has the sorted IDs of the tasks that
+	// are out of load balancing, but on which this node's proxy still has ordinary requests.
+	Busy []string `json:"busy,omitempty"`
 }
 
 // Hello opens a session.

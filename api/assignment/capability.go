@@ -33,7 +33,7 @@ const CapabilityNetworkPolicy = "network-policy"
 func Capabilities() []string {
 	names := []string{
 		CapabilityCustomDNS, CapabilityReadOnlySocket, CapabilityLocalNetworks, CapabilityEndpoints, CapabilityAssignedGPUs,
-		CapabilityNetworkPolicy, CapabilityRoutes,
+		CapabilityNetworkPolicy, CapabilityRoutes, CapabilityPortCheck,
 	}
 	for _, f := range gatedRunFields() {
 		names = append(names, f.Path)

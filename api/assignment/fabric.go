@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"time"
 
 	"shoal/api"
 	"shoal/api/ingress"
@@ -126,6 +127,10 @@ type Service struct {
 	// CanaryWeight is the percentage of requests and new connections that goes to Candidate endpoints.
 	// If it is not 0, either group gets all of them while the other one is empty.
 	CanaryWeight int `json:"canaryWeight,omitempty"`
+	// HoldTime is set while tasks are being replaced. It is how long a request that finds no task waits for one.
+	HoldTime time.Duration `json:"holdTime,omitempty"`
+	// FormerPorts are where the outdated tasks of an update listen, by the Match of each route whose port has changed.
+	FormerPorts map[string]uint16 `json:"formerPorts,omitempty"`
 }
 
 // ServiceNetwork is a service on one network.

@@ -112,7 +112,7 @@ type evaluation struct {
 	lastExited map[Slot]*Task
 	failedOn   map[string]bool // nodes on which the current spec has failed
 	wanted     uint64          // slots whose task is meant to run
-	incomplete bool            // a required slot has an exited task and no replacement
+	incomplete bool            // a required slot has an exited task and no replacement, or a route has a closed port
 }
 
 // collect finds the current task and the last exited task of each slot.
@@ -242,6 +242,10 @@ func (e *evaluation) diagnose(slot Slot, t *Task) {
 		}
 		return
 	}
+	if t.Reason.Port() && !t.Outdated && !t.Node.Down {
+		e.diagnosePort(t)
+		return
+	}
 	err, last := t.Err, e.lastExited[slot]
 	if err == "" && last != nil && (t.Restarts > 0 || t.QuickRestarts > 0) {
 		err = last.Err
@@ -255,6 +259,19 @@ func (e *evaluation) diagnose(slot Slot, t *Task) {
 	keepFirst(&e.Blocked, startBlocker(t, err))
 	if !t.Outdated && t.QuickRestarts >= MaxQuickRestarts && !e.mayRecover(t, cmp.Or(last, t)) {
 		keepFirst(&e.Failure, "its tasks keep failing: "+cmp.Or(err, t.Message))
+	}
+}
+
+// diagnosePort records a task that accepts no connections on the port of a route. It may be running, if the route is newer.
+func (e *evaluation) diagnosePort(t *Task) {
+	e.incomplete = true
+	keepFirst(&e.Blocked, t.Message)
+	if t.Reason != taskstate.ReasonPortTimeout {
+		return
+	}
+	// A manager may be about to roll back, or the task's node may not have heard of corrected routes yet.
+	if e.passed(t.UpdatedAt.Add(GiveUpAfter)) && e.passed(e.service.UpdatedAt.Add(DefaultMonitor)) {
+		keepFirst(&e.Failure, t.Message)
 	}
 }
 

@@ -47,6 +47,8 @@ type Task struct {
 	Brief bool
 	// NotReady is why a running task fails its readiness probe.
 	NotReady string
+	// Reason classifies Message.
+	Reason taskstate.Reason
 }
 
 // NotReadyPrefix starts the Status.Err of a running task that fails its readiness probe.
@@ -61,10 +63,11 @@ func TaskOf(t swarm.Task) *Task {
 	if !found {
 		notReady = ""
 	}
+	status := taskstate.Status{State: state, Message: t.Status.Message}
 	return &Task{
 		ID: t.ID, NodeID: t.NodeID, Slot: t.Slot, State: state, Desired: desired,
 		Err: t.Status.Err, Message: t.Status.Message, JobIteration: t.JobIteration,
-		CreatedAt: t.CreatedAt, UpdatedAt: t.UpdatedAt, NotReady: notReady,
+		CreatedAt: t.CreatedAt, UpdatedAt: t.UpdatedAt, NotReady: notReady, Reason: status.Cause(),
 	}
 }
 

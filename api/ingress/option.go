@@ -44,6 +44,7 @@ func (r *Route) Options() []Option {
 		keyvalue.Single("sticky", "Keep a client on one task, with a cookie", &r.Sticky, parseBool),
 		keyvalue.Single("timeout", "Longest wait for the response header", &r.Timeout, keyvalue.ParseDuration),
 		keyvalue.Single("max_body", "Largest request body", &r.MaxBody, units.RAMInBytes),
+		keyvalue.Single("port_check", "Time for a new task to listen on the port, or off; the default is 5m", &r.PortCheck, parsePortCheck),
 		keyvalue.Single("optional", "Warn and skip the route if it conflicts with the cluster", &r.Optional, parseBool),
 	}
 }

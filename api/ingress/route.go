@@ -48,6 +48,8 @@ type Route struct {
 	// Timeout limits the wait for the response header; 0: no limit.
 	Timeout time.Duration `json:",omitempty"`
 	MaxBody int64         `json:",omitempty"` // bytes; 0: no limit
+	// PortCheck applies to tasks without a readiness probe.
+	PortCheck PortCheck `json:",omitempty" level:"4"`
 
 	// Preview prefers the new tasks of a blue-green update before its switch. Managers derive such routes from the strategy.
 	Preview bool `json:",omitempty"`
@@ -112,6 +114,7 @@ func (r Route) Match() string {
 // EqualExceptPort reports whether two routes accept the same requests and treat them alike, on whichever port.
 func (r Route) EqualExceptPort(other Route) bool {
 	r.Port = other.Port
+	r.PortCheck = other.PortCheck
 	return reflect.DeepEqual(r, other)
 }
 

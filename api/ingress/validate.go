@@ -128,6 +128,8 @@ func (r Route) checkLimits() error {
 	switch {
 	case r.Timeout < 0 || r.MaxBody < 0:
 		return errors.New("timeout and max_body must not be negative")
+	case r.PortCheck < PortCheckOff:
+		return fmt.Errorf("invalid port_check: %w", errPortCheck)
 	case r.Weight < 0 || r.Weight > math.MaxUint16:
 		return errors.New("invalid weight: use a number from 1 to 65535")
 	case slices.Contains(r.Allow, netip.Prefix{}):

@@ -118,6 +118,7 @@ type observation struct {
 	slot           int
 	state, desired taskstate.State
 	down, ready    bool
+	portTimedOut   bool
 }
 
 // evaluate dates each change by when it was first seen, because the client's
@@ -129,7 +130,7 @@ func (c *convergence) evaluate(s sight, now time.Time) converge.Result {
 	for i, listed := range slices.Concat(s.tasks, s.outdated) {
 		t := converge.TaskOf(listed)
 		t.Node, t.Outdated = s.nodes[t.NodeID], i >= len(s.tasks)
-		key := observation{t.ID, t.Slot, t.State, t.Desired, t.Node.Down, t.NotReady == ""}
+		key := observation{t.ID, t.Slot, t.State, t.Desired, t.Node.Down, t.NotReady == "", t.Reason == taskstate.ReasonPortTimeout}
 		t.UpdatedAt = cmp.Or(c.seen[key], now)
 		seen[key] = t.UpdatedAt
 		tasks = append(tasks, t)

@@ -30,7 +30,18 @@ const (
 	ReasonProbeRefused   Reason = 15
 	ReasonProbeTimeout   Reason = 16
 	ReasonProbeCommand   Reason = 17 // its command cannot be run
+	ReasonPortClosed     Reason = 18 // the port of a route has not accepted a connection yet
+	ReasonPortTimeout    Reason = 19 // and its time has run out
 )
+
+// The messages of ReasonPortClosed and ReasonPortTimeout start with these. Docker's API carries only the message.
+const (
+	MessagePortClosed  = "waiting for route port "
+	MessagePortTimeout = "no connection to route port "
+)
+
+// Port reports whether the port of a route is the reason.
+func (r Reason) Port() bool { return r == ReasonPortClosed || r == ReasonPortTimeout }
 
 // Probe reports whether a probe is the reason.
 func (r Reason) Probe() bool { return r >= ReasonProbe && r <= ReasonProbeCommand }
@@ -84,6 +95,10 @@ func (s *Status) Classified() Status {
 		match(s.Err, "probably out of memory", ReasonProbablyOOM)
 		match(s.Err, "out of memory", ReasonOOM)
 		match(s.Err, "non-zero exit", ReasonExited)
+	case strings.HasPrefix(s.Message, MessagePortClosed):
+		out.Reason = ReasonPortClosed
+	case strings.HasPrefix(s.Message, MessagePortTimeout):
+		out.Reason = ReasonPortTimeout
 	case s.State == New:
 		match(s.Message, "waiting for a network address", ReasonNoAddress)
 	case s.State == Pending && strings.HasPrefix(s.Err, "no suitable node"): // else it is about the previous task

@@ -137,7 +137,10 @@ func (d delta) write(v *state.View, line *assignment.Down, sent map[specKey]bool
 		task := assignment.Task{
 			ID: t.ID, ServiceID: t.ServiceID, Revision: t.Revision, Slot: t.Slot, Job: t.JobIteration != nil,
 			Desired: t.Desired, GenericResources: t.GenericResources, Status: t.Status, Withdrawn: t.Withdrawn,
-			Hold: held.has(t.ID), Volumes: volumesOf(v, t), UsedBinds: t.UsedBinds,
+			Hold: held.has(t.ID), Volumes: volumesOf(v, t), UsedBinds: t.UsedBinds, NewRelease: isNewRelease(v.Service(t.ServiceID), t),
+		}
+		if t.Desired >= taskstate.Shutdown && !t.Status.State.Terminal() {
+			task.DrainTime = v.DrainTime(t)
 		}
 		for _, n := range t.Networks {
 			task.Networks = append(task.Networks, assignment.TaskNetwork{NetworkID: n.NetworkID, Ingress: n.NetworkID == ingress, Addrs: n.Addrs, Local: localOf(v, n)})
@@ -152,7 +155,7 @@ func (d delta) write(v *state.View, line *assignment.Down, sent map[specKey]bool
 			key := specKey{t.ServiceID, t.Revision}
 			if full, had := sent[key]; !had || pulls[key] && !full {
 				sent[key] = pulls[key] || r.RegistryAuth == ""
-				line.Specs = append(line.Specs, withPortProbe(specOf(r, pulls[key]), v.Service(t.ServiceID)))
+				line.Specs = append(line.Specs, withPortProbe(specOf(r, pulls[key]), v.Service(t.ServiceID), v.Node(t.NodeID)))
 			}
 		}
 		line.Tasks = append(line.Tasks, task)

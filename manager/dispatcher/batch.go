@@ -28,6 +28,15 @@ type Applied struct {
 	NodeID string `json:"nodeID"`
 	Boot   string `json:"boot"`
 	Index  uint64 `json:"index"`
+	// Busy points to the node's assignment.Up.Busy, or is nil if that is empty. A pointer keeps Applied comparable.
+	Busy *[]string `json:"busy,omitempty"`
+}
+
+func (a Applied) busyTasks() []string {
+	if a.Busy == nil {
+		return nil
+	}
+	return *a.Busy
 }
 
 // Opened is a session that a worker has asked for.

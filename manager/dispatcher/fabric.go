@@ -294,6 +294,9 @@ func (s scope) network(id string) (assignment.Network, bool) {
 func (s scope) service(id string) (assignment.Service, bool) {
 	stored := s.view.Service(id)
 	service, published, ok := serviceOf(stored)
+	during := transitionOf(s.view, stored)
+	service.HoldTime = during.holdTime
+	service.FormerPorts = during.formerPorts
 	if networkID := namingNetwork(s.view, stored); networkID != "" {
 		service.Networks, service.DNSRR, service.Hosts = []assignment.ServiceNetwork{{NetworkID: networkID}}, true, servingHosts(s.view, id)
 	}

@@ -57,6 +57,7 @@ func (h *hub) fabricLocked(events []state.Event) {
 			newer, _ := e.New.(*state.Service)
 			h.serviceLocked(older, newer)
 			h.rolesLocked(older, newer)
+			h.transitionLocked(older, newer)
 			h.hostServiceLocked(older)
 			h.hostServiceLocked(newer)
 		case *state.Node:
@@ -68,6 +69,10 @@ func (h *hub) fabricLocked(events []state.Event) {
 			older, _ := e.Old.(*state.Network)
 			newer, _ := e.New.(*state.Network)
 			h.networkLocked(older, newer, nodes)
+		case *state.Stack:
+			older, _ := e.Old.(*state.Stack)
+			newer, _ := e.New.(*state.Stack)
+			h.stackLocked(older, newer)
 		case *state.Cluster:
 			h.configLocked()
 		}

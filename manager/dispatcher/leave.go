@@ -98,6 +98,7 @@ func (t *term) withdrawn(v *state.View, since map[string]uint64, began map[strin
 			t.d.cfg.Log.Warn("stopping task before unreachable nodes confirmed its removal from load balancing", "task", id, "nodes", silent)
 		}
 	}
+	ready = t.drained(v, ready, began)
 	for id, at := range began {
 		if since[id] == 0 {
 			t.d.metrics.withdraw.Observe(time.Since(at).Seconds())
@@ -106,6 +107,26 @@ func (t *term) withdrawn(v *state.View, since map[string]uint64, began map[strin
 	}
 	t.d.metrics.leaving.Set(float64(len(since)))
 	return ready
+}
+
+// drained keeps the tasks that have finished the requests of all proxies, or have no time left for them.
+// The nodes must have confirmed the tasks' removal before: only then do they list them as busy.
+func (t *term) drained(v *state.View, tasks []string, began map[string]time.Time) []string {
+	if len(tasks) == 0 {
+		return nil
+	}
+	busy := t.ledger.busyTasks(v)
+	return slices.DeleteFunc(tasks, func(id string) bool {
+		if !busy.has(id) {
+			return false
+		}
+		limit := v.DrainTime(v.Task(id))
+		if time.Since(began[id]) < limit {
+			return true
+		}
+		t.d.cfg.Log.Warn("stopping task with open requests; raise its stop grace period", "task", id, "after", limit)
+		return false
+	})
 }
 
 // known reports whether every ready node that may know a task, and is heard of,

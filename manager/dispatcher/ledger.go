@@ -2,6 +2,7 @@ package dispatcher
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -48,6 +49,7 @@ type word struct {
 	grace         time.Duration // for how long after a Heartbeat silence is no sign yet
 	open          bool          // its session has not been closed
 	applied       uint64        // the index that this boot has in effect
+	busy          []string      // see assignment.Up.Busy
 	// knocked is when another boot was refused because this one may be alive. Where
 	// that is the node itself, back with another address, it is not silent.
 	knocked time.Time
@@ -135,6 +137,7 @@ func (l *ledger) aliveLocked(a Alive, manager string, at time.Time) {
 	next := word{boot: a.Boot, manager: manager, at: at, grace: a.Grace, open: true}
 	if old.boot == a.Boot {
 		next.applied = old.applied
+		next.busy = old.busy
 	}
 	l.words[a.NodeID] = next
 }
@@ -143,10 +146,12 @@ func (l *ledger) aliveLocked(a Alive, manager string, at time.Time) {
 // not count: the next one may have started from less.
 func (l *ledger) applyLocked(a Applied) {
 	w, known := l.words[a.NodeID]
-	if known && w.boot != a.Boot || a.Index <= w.applied {
+	isRepeated := a.Index == w.applied && slices.Equal(a.busyTasks(), w.busy)
+	if known && w.boot != a.Boot || a.Index < w.applied || isRepeated {
 		return
 	}
 	w.boot, w.applied = a.Boot, a.Index
+	w.busy = a.busyTasks()
 	l.words[a.NodeID] = w
 	wakeup.Send(l.applied)
 }
@@ -166,6 +171,19 @@ func (l *ledger) awaits(nodes []*state.Node, index uint64, now time.Time) (waits
 		}
 	}
 	return false, silent
+}
+
+// busyTasks returns the tasks on which the proxy of a node that is not down has open requests.
+func (l *ledger) busyTasks(v *state.View) ids {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	busy := ids{}
+	for nodeID, w := range l.words {
+		for _, id := range w.busy {
+			busy[id] = busy[id] || up(v.Node(nodeID))
+		}
+	}
+	return busy
 }
 
 func (l *ledger) refuseLocked(n *state.Node, nodeID, boot string, now time.Time) (Refusal, bool) {

@@ -76,7 +76,7 @@ func (o *outbox) describe(nodeID string, d swarm.NodeDescription) {
 func (o *outbox) apply(a Applied, news bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if old := o.applied[a.NodeID]; old.Boot != a.Boot || old.Index < a.Index {
+	if old := o.applied[a.NodeID]; old.Boot != a.Boot || old.Index <= a.Index {
 		o.applied[a.NodeID] = a
 	}
 	if news {

@@ -32,9 +32,12 @@ func (h *hub) rolesLocked(older, newer *state.Service) {
 }
 
 // withPortProbe keeps the new tasks of an update starting until they listen on the port of their first route, unless
-// they have probes. Otherwise, all traffic could be switched to tasks that refuse it.
-func withPortProbe(spec assignment.Spec, s *state.Service) assignment.Spec {
+// they have probes. Otherwise, all traffic could be switched to tasks that refuse it. Only workers of version 1.0.0 need that.
+func withPortProbe(spec assignment.Spec, s *state.Service, n *state.Node) assignment.Spec {
 	if s == nil || s.Rollout.RoleOf(spec.Revision) != rollout.Candidate {
+		return spec
+	}
+	if n != nil && slices.Contains(n.Capabilities, assignment.CapabilityPortCheck) {
 		return spec
 	}
 	run, first := *cmp.Or(spec.Run, &runspec.Spec{}), slices.IndexFunc(s.ActiveRoutes, func(r ingress.Route) bool { return r.Port != 0 })

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -63,7 +64,8 @@ type session struct {
 	mail    mail           // guarded by hub.mu
 	desired swarm.NodeRole // guarded by hub.mu
 	on      ids            // networks that the node is on; replaced, not changed; guarded by hub.mu
-	applied atomic.Uint64  // the index that the worker has in effect
+
+	applied atomic.Pointer[Applied] // what the worker has in effect; nil: nothing yet
 
 	sent      map[specKey]bool // of the writer
 	shelf     *shelf           // of the writer
@@ -136,10 +138,7 @@ func (s *session) read(lines *bufio.Scanner) error {
 		if up.Description != nil {
 			s.d.outbox.describe(s.nodeID, *up.Description)
 		}
-		if up.Applied > s.applied.Load() {
-			s.applied.Store(up.Applied)
-			s.d.outbox.apply(s.inEffect(), true)
-		}
+		s.noteApplied(up)
 		if len(up.Statuses) > 0 {
 			s.d.statuses.add(s.item(up))
 		} else if up.Description == nil {
@@ -154,7 +153,24 @@ func (s *session) read(lines *bufio.Scanner) error {
 
 // inEffect is what the leader is to know of the worker's networks.
 func (s *session) inEffect() Applied {
-	return Applied{NodeID: s.nodeID, Boot: s.hello.Boot, Index: s.applied.Load()}
+	if a := s.applied.Load(); a != nil {
+		return *a
+	}
+	return Applied{NodeID: s.nodeID, Boot: s.hello.Boot}
+}
+
+// noteApplied passes on a higher index, or other busy tasks.
+func (s *session) noteApplied(up assignment.Up) {
+	last := s.inEffect()
+	if up.Applied <= last.Index && slices.Equal(up.Busy, last.busyTasks()) {
+		return
+	}
+	next := Applied{NodeID: s.nodeID, Boot: s.hello.Boot, Index: max(up.Applied, last.Index)}
+	if len(up.Busy) > 0 {
+		next.Busy = &up.Busy
+	}
+	s.applied.Store(&next)
+	s.d.outbox.apply(next, true)
 }
 
 func (s *session) item(up assignment.Up) statusItem {

@@ -167,7 +167,9 @@ func surveyTasks(v *state.View, s *state.Service, why *finding) (wanted int, wor
 		}
 		wanted++
 		counts[t.Status.State]++
-		if (!t.Status.Available() || v.HasLease(t) && v.NodeGone(t.NodeID)) && (worst == nil || trouble(t) > trouble(worst)) {
+		awaitsLease := v.HasLease(t) && v.NodeGone(t.NodeID)
+		hasTrouble := !t.Status.Available() || awaitsLease || t.Status.Reason.Port()
+		if hasTrouble && (worst == nil || trouble(t) > trouble(worst)) {
 			worst = t
 		}
 	}

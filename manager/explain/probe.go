@@ -8,7 +8,7 @@ import (
 	"shoal/raftstore/state"
 )
 
-// explainProbe reports whether a probe keeps traffic away from a task, and explains that.
+// explainProbe reports whether a probe or a closed port keeps traffic away from a task, and explains that.
 func explainProbe(v *state.View, t *state.Task, why *finding) bool {
 	running := "the container is running on node " + query.HostnameOf(v, t.NodeID)
 	switch s := t.Status; {
@@ -16,6 +16,10 @@ func explainProbe(v *state.View, t *state.Task, why *finding) bool {
 		why.State, why.Cause = "running, not ready", running+" but gets no new connections: "+s.NotReady
 	case s.State == taskstate.Starting && s.Cause().Probe() && !s.Classified().Stopping:
 		why.Cause = running + " but is not ready yet: " + s.Message
+	case s.Reason.Port() && s.State == taskstate.Starting:
+		why.Cause = running + " but is not ready yet: " + s.Message
+	case s.Reason.Port() && s.State == taskstate.Running:
+		why.Cause = running + " but does not serve all of its routes: " + s.Message
 	default:
 		return false
 	}
@@ -31,6 +35,8 @@ func probeRemedy(t *state.Task) string {
 	case taskstate.ReasonProbeRefused:
 		return "check the probe's port, and that the program listens on all addresses and not only on 127.0.0.1; " +
 			"if it needs longer to start, add a startup probe or raise its failure_threshold"
+	case taskstate.ReasonPortClosed, taskstate.ReasonPortTimeout:
+		return "check the route's port, and that the program listens on 0.0.0.0; " + logs
 	case taskstate.ReasonProbeTimeout:
 		return "raise the probe's timeout, or " + logs
 	case taskstate.ReasonProbeCommand:

@@ -243,7 +243,7 @@ func (p *planner) update(slots []*slot) {
 			}
 		}
 	}
-	step := update.Next(p.svc, seen, p.now)
+	step := update.Next(p.withPortRollback(seen), seen, p.now)
 	for _, i := range step.Replace {
 		if p.full() {
 			break

@@ -87,7 +87,7 @@ func taskMatters(v *state.View, e state.Event) bool {
 		return true
 	}
 	if before.Status.State == after.Status.State {
-		if before.Status.Available() != after.Status.Available() {
+		if before.Status.Available() != after.Status.Available() || after.MissedPortCheck() {
 			return true
 		}
 		if after.Moves != "" && before.Status.Err != after.Status.Err {

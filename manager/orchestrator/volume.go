@@ -42,10 +42,7 @@ func (p *planner) awaitVolume(s *slot, t *state.Task) Wait {
 
 // stopLimit is how long a replacement waits for t to stop.
 func (p *planner) stopLimit(t *state.Task) time.Duration {
-	if c := p.specOf(t.Revision).TaskTemplate.ContainerSpec; c != nil && c.StopGracePeriod != nil {
-		return max(stopWait, *c.StopGracePeriod+stopMargin)
-	}
-	return stopWait
+	return max(stopWait, p.view.DrainTime(t)+state.StopGracePeriod(p.specOf(t.Revision))+stopMargin)
 }
 
 // keepLowest sorts the slots of a service with volumes so that, among equally healthy ones, a

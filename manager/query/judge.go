@@ -69,7 +69,7 @@ func (j *judge) tasks(yield func(*converge.Task) bool) {
 			ID: t.ID, NodeID: t.NodeID, Slot: t.Slot, State: t.Status.State, Desired: t.Desired,
 			Err: t.Status.Err, Message: t.Status.Message, JobIteration: t.JobIteration,
 			CreatedAt: t.CreatedAt, UpdatedAt: t.UpdatedAt, Restarts: t.Restarts.Count, QuickRestarts: t.Restarts.Quick,
-			NotReady: t.Status.NotReady, Brief: restart.Brief(t), Node: converge.Node{Down: true, Unavailable: true},
+			NotReady: t.Status.NotReady, Reason: t.Status.Reason, Brief: restart.Brief(t), Node: converge.Node{Down: true, Unavailable: true},
 		}
 		if n := j.view.Node(t.NodeID); n != nil {
 			task.Node = converge.NodeOf(n.Status.State, n.Spec.Availability)
@@ -271,7 +271,7 @@ func TaskAtFault(tasks iter.Seq[*state.Task], matches func(*state.Task) bool) (w
 
 func faultRank(t *state.Task) int {
 	s := t.Status
-	isUnready := s.State == taskstate.Starting || s.NotReady != ""
+	isUnready := s.State == taskstate.Starting || s.NotReady != "" || s.Reason.Port()
 	hasExitedEarly := s.State == taskstate.Complete && t.JobIteration == nil
 	switch {
 	case s.State == taskstate.Failed, s.State == taskstate.Rejected:

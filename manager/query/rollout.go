@@ -46,7 +46,8 @@ func rolloutProgress(v *state.View, s *state.Service, tasks string) string {
 // failingProbe returns "; " and what a starting task of the new set waits for, or "".
 func failingProbe(v *state.View, s *state.Service) string {
 	for t := range v.TasksOfService(s.ID) {
-		if s.RoleOf(t) == rollout.Candidate && t.Status.State == taskstate.Starting && t.Status.Cause().Probe() {
+		isChecked := t.Status.Cause().Probe() || t.Status.Reason.Port()
+		if s.RoleOf(t) == rollout.Candidate && t.Status.State == taskstate.Starting && isChecked {
 			return "; " + t.Status.Message
 		}
 	}

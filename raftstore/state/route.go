@@ -8,6 +8,7 @@ import (
 
 	"shoal/api/ingress"
 	"shoal/internal/constraint"
+	"shoal/internal/taskstate"
 )
 
 // LevelRoutes is the feature level of routes and their certificates.
@@ -18,6 +19,11 @@ const LevelRouteHistory = 4
 
 // Routed reports whether s, which may be nil, has routes.
 func (s *Service) Routed() bool { return s != nil && len(s.ActiveRoutes) > 0 }
+
+// MissedPortCheck reports whether t is a new task that has not listened on the port of a route in time. It keeps running.
+func (t *Task) MissedPortCheck() bool {
+	return t.Desired <= taskstate.Complete && t.Status.State == taskstate.Starting && t.Status.Reason == taskstate.ReasonPortTimeout
+}
 
 // OnMesh reports whether every node must be able to reach the tasks.
 func (s *Service) OnMesh() bool { return s.Routed() || Publishes(&s.Spec) }

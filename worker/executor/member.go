@@ -56,6 +56,7 @@ type member struct {
 	alarm  *time.Timer // set while the task waits to be withdrawn
 	parted bool        // it has been told to stop, and what precedes that was run
 	prober *prober     // nil until its probes have started
+	ports  routePorts
 
 	// While a step is being taken, by the only goroutine that a container has:
 	busy   op
@@ -93,9 +94,9 @@ func (e *Executor) members(yield func(*member) bool) {
 // update takes the container's share of a newer assignment, and reports whether it changes anything.
 func (m *member) update(a assignment.Task, now time.Time) bool {
 	withdrawn := a.Withdrawn && !m.task.Withdrawn
-	changed := a.Desired > m.task.Desired || withdrawn
+	changed := a.Desired > m.task.Desired || withdrawn || !slices.Equal(a.PortChecks, m.task.PortChecks)
 	if a.Desired >= taskstate.Shutdown && m.stopBy.IsZero() {
-		m.stopBy = now.Add(withdrawTime)
+		m.stopBy = now.Add(withdrawTime + a.DrainTime)
 	}
 	if settled := now.Add(settleTime); withdrawn && settled.Before(m.stopBy) {
 		m.stopBy = settled

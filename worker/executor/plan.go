@@ -9,6 +9,7 @@ import (
 	"shoal/internal/taskstate"
 	"shoal/overlay"
 	"shoal/worker/engine"
+	"shoal/worker/internal/portcheck"
 	"shoal/worker/probe"
 )
 
@@ -41,6 +42,7 @@ type known struct {
 	files      bool              // it may have files: secrets and configs
 	greeted    bool              // the commands that follow on its start have been run
 	probed     probe.Status      // combined status of its probes
+	portStatus portcheck.Status  // of the ports of its task's routes
 	// stopBy is when it is stopped even if not all nodes have withdrawn it, or, if
 	// they have, when nothing can be under way to it any more; zero until it is to
 	// stop.

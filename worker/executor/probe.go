@@ -115,9 +115,7 @@ func observeProbes(k known, now time.Time) step {
 		s.Reason, s.Message = k.probed.Reason, k.probed.NotReady
 		return step{status: s}
 	}
-	s := enter(k, taskstate.Running, "started", now)
-	s.Reason, s.NotReady = k.probed.Reason, k.probed.NotReady
-	return step{status: s}
+	return observePorts(k, now)
 }
 
 // stopFailed stops a container that has failed its startup or liveness probe. The task leaves

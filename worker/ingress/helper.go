@@ -174,7 +174,7 @@ func (h *helper) handle(r request) response {
 		h.draining = true
 		go h.drain()
 	}
-	return response{Spec: h.spec, Draining: h.draining, Report: h.proxy.Report(), Requests: h.proxy.TakeRequests()}
+	return response{Spec: h.spec, Draining: h.draining, Report: h.proxy.Report(), Requests: h.proxy.TakeRequests(), Busy: h.proxy.BusyTasks()}
 }
 
 func (h *helper) drain() {

@@ -27,6 +27,7 @@ type response struct {
 	Draining bool             `json:",omitempty"`
 	Report   ingress.Report   `json:",omitzero"`
 	Requests []usage.Requests `json:",omitempty"` // Total is since the last response
+	Busy     []string         `json:",omitempty"` // see proxy.Proxy.BusyTasks
 }
 
 // spec is what cannot change without a new process.

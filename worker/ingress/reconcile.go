@@ -60,7 +60,7 @@ func (s *Supervisor) setTable(k assignment.Known) {
 		s.requests.setServices(nil)
 		return
 	}
-	table := buildTable(k, s.cfg.NodeID)
+	table := buildTable(k, s.cfg.NodeID, s.table)
 	s.requests.setServices(table.Services)
 	s.refused = reserveHosts(table, s.cfg.DashboardHosts)
 	if !reflect.DeepEqual(table, s.table) {

@@ -49,6 +49,20 @@ func (s *Supervisor) publish(ctx context.Context, problems []string) {
 	s.address.set(ctx, addr)
 }
 
+// reportBusy includes the requests of draining processes.
+func (s *Supervisor) reportBusy() {
+	var busy []string
+	for _, p := range s.processes {
+		busy = append(busy, p.last.Busy...)
+	}
+	slices.Sort(busy)
+	busy = slices.Compact(busy)
+	if s.cfg.Busy != nil && !slices.Equal(busy, s.busy) {
+		s.busy = busy
+		s.cfg.Busy(busy)
+	}
+}
+
 // traffic includes the requests of draining processes.
 func (s *Supervisor) traffic() map[string]ingress.Traffic {
 	if len(s.processes) == 0 || s.table == nil {

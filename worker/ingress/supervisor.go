@@ -25,6 +25,8 @@ import (
 
 const (
 	pollInterval = time.Second
+	// busyPollInterval applies while tasks wait for their last requests.
+	busyPollInterval = 200 * time.Millisecond
 	// slowResponse is how long a process may delay acknowledgments, and keep the floating address, without responding.
 	slowResponse = 3 * time.Second
 	// killTimeout is how long it may do so before it is replaced.
@@ -43,6 +45,8 @@ type Config struct {
 	DashboardHosts []string
 	// Applied receives the indexes given to Acknowledge. It must not block.
 	Applied func(index uint64)
+	// Busy receives each new value of assignment.Up.Busy, before the index that it belongs to. It must not block. Optional.
+	Busy func(taskIDs []string)
 	// Wake asks the leader to start a task of a sleeping service. Optional.
 	Wake       func(ctx context.Context, serviceID string) error
 	Log        *slog.Logger          // slog.Default()
@@ -66,6 +70,7 @@ type Supervisor struct {
 	// Only Run uses these.
 	table     *proxy.Table // nil: no routes
 	refused   []string     // problems of routes that are not in it
+	busy      []string     // as last given to Config.Busy
 	listeners listeners
 	processes []*process
 	restart   backoff.Backoff
@@ -139,15 +144,24 @@ func (s *Supervisor) Run(ctx context.Context) error {
 			s.setTable(*known)
 		}
 		s.update(ctx)
+		s.reportBusy()
 		s.gate.done(generation)
 		s.reconcile(ctx)
 		endRound()
-		nextPoll = time.Time{}
-		if s.table != nil || len(s.processes) > 0 {
-			nextPoll = time.Now().Add(pollInterval)
-		}
+		nextPoll = s.nextPoll()
 	}
 	return ctx.Err()
+}
+
+// nextPoll returns the zero time if only a change calls for another round.
+func (s *Supervisor) nextPoll() time.Time {
+	switch {
+	case len(s.busy) > 0:
+		return time.Now().Add(busyPollInterval)
+	case s.table != nil || len(s.processes) > 0:
+		return time.Now().Add(pollInterval)
+	}
+	return time.Time{}
 }
 
 // Remove stops the processes and releases the floating address, for a node that leaves. Run must have returned.

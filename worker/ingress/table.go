@@ -13,28 +13,48 @@ import (
 	"shoal/worker/ingress/proxy"
 )
 
-// buildTable returns equal tables for equal states.
-func buildTable(k assignment.Known, nodeID string) *proxy.Table {
-	t := &proxy.Table{Ingress: k.Ingress, Credentials: k.Credentials}
+// SourceAddr returns the address from which a node connects to tasks, or the zero value if it has none yet.
+func SourceAddr(k assignment.Known, nodeID string) (source netip.Addr) {
 	for _, subnet := range k.Peers[nodeID].Mesh {
 		if subnet.Addr().Is4() {
-			_, _, t.Source = overlay.MeshAddrs(subnet)
+			_, _, source = overlay.MeshAddrs(subnet)
 		}
 	}
-	tasks := map[string][]proxy.Task{}
-	for _, e := range k.Endpoints {
-		if i := slices.IndexFunc(e.Mesh, netip.Addr.Is4); i >= 0 && len(k.Services[e.ServiceID].Routes) > 0 {
-			tasks[e.ServiceID] = append(tasks[e.ServiceID], proxy.Task{
-				ID: e.ID, Addr: e.Mesh[i], Serving: e.Serving, Candidate: e.Candidate, Revision: e.Revision,
-			})
-		}
+	return source
+}
+
+// buildTable returns equal tables for equal states. A service of the previous table, which may be nil, stays
+// without its routes while it has tasks, so that they can finish their requests.
+func buildTable(k assignment.Known, nodeID string, previous *proxy.Table) *proxy.Table {
+	services := map[string]*proxy.Service{}
+	for _, s := range cmp.Or(previous, &proxy.Table{}).Services {
+		services[s.ID] = &proxy.Service{ID: s.ID, Name: s.Name}
 	}
 	for _, s := range k.Services {
 		if len(s.Routes) > 0 {
-			slices.SortFunc(tasks[s.ID], func(a, b proxy.Task) int { return cmp.Compare(a.ID, b.ID) })
-			t.Services = append(t.Services, proxy.Service{
-				ID: s.ID, Name: s.Name, Routes: s.Routes, Wake: s.Wake, Tasks: tasks[s.ID], CanaryWeight: s.CanaryWeight,
-			})
+			services[s.ID] = &proxy.Service{
+				ID: s.ID, Name: s.Name, Routes: s.Routes, Wake: s.Wake, CanaryWeight: s.CanaryWeight, HoldTime: s.HoldTime, FormerPorts: s.FormerPorts,
+			}
+		}
+	}
+	for _, e := range k.Endpoints {
+		s := services[e.ServiceID]
+		i := slices.IndexFunc(e.Mesh, netip.Addr.Is4)
+		if s == nil || i < 0 {
+			continue
+		}
+		task := proxy.Task{ID: e.ID, Addr: e.Mesh[i], Revision: e.Revision, Unrouted: len(s.Routes) == 0}
+		if !task.Unrouted {
+			task.Serving = e.Serving
+			task.Candidate = e.Candidate
+		}
+		s.Tasks = append(s.Tasks, task)
+	}
+	t := &proxy.Table{Ingress: k.Ingress, Credentials: k.Credentials, Source: SourceAddr(k, nodeID)}
+	for _, s := range services {
+		if len(s.Routes)+len(s.Tasks) > 0 {
+			slices.SortFunc(s.Tasks, func(a, b proxy.Task) int { return cmp.Compare(a.ID, b.ID) })
+			t.Services = append(t.Services, *s)
 		}
 	}
 	slices.SortFunc(t.Services, func(a, b proxy.Service) int { return cmp.Compare(a.ID, b.ID) })

@@ -268,7 +268,7 @@ func (c *connection) write(ctx context.Context, w io.Writer, hello assignment.He
 				return context.Cause(ctx)
 			}
 		}
-		up.Applied = c.s.appliedIndex()
+		up.Applied, up.Busy = c.s.appliedState()
 		if err := enc.Encode(up); err != nil {
 			return err
 		}

@@ -134,6 +134,7 @@ type Session struct {
 
 	mu          sync.Mutex
 	inEffect    uint64                 // what Applied was last told
+	busy        []string               // what Busy was last told
 	description *swarm.NodeDescription // nil: not known yet
 	named       []assignment.Manager   // by a manager
 
@@ -207,10 +208,18 @@ func (s *Session) Applied(index uint64) {
 	wakeup.Send(s.applied)
 }
 
-func (s *Session) appliedIndex() uint64 {
+// Busy tells the managers the newest value of assignment.Up.Busy. It never blocks.
+func (s *Session) Busy(taskIDs []string) {
+	s.mu.Lock()
+	s.busy = taskIDs
+	s.mu.Unlock()
+	wakeup.Send(s.applied)
+}
+
+func (s *Session) appliedState() (index uint64, busy []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.inEffect
+	return s.inEffect, s.busy
 }
 
 // Unsent is how many statuses no manager has committed yet.

@@ -112,8 +112,7 @@ func (p *planner) canary() []state.Change {
 	return nil
 }
 
-// ready reports whether the new tasks of the current step have been ready for the monitor period. Without a
-// health check, that is their time to start listening.
+// ready reports whether the new tasks of the current step have been ready for the monitor period.
 func (p *planner) ready(s *state.Service) bool {
 	since, slots := p.now.Add(-update.Config(s).Monitor), map[int]bool{}
 	for t := range p.view.TasksOfService(s.ID) {
@@ -137,11 +136,15 @@ func (p *planner) taskFailure(s *state.Service) string {
 		if restart.Ended(t) {
 			message = fmt.Sprintf("task %s has ended: %.300s", query.SlotName(s.Spec.Name, t), cmp.Or(t.Status.Err, "it exited with 0"))
 		}
+		if t.MissedPortCheck() {
+			message = fmt.Sprintf("task %s is not ready: %s", query.SlotName(s.Spec.Name, t), t.Status.Message)
+		}
 	}
 	config, retries := update.Config(s), uint64(query.Deref(s.Scheduling).UpdateRetries) //nolint:gosec // not negative
 	var failed float32
 	for _, t := range newest {
-		if t.Restarts.Count > retries || restart.Ended(t) && t.Desired == taskstate.Shutdown {
+		isGivenUp := restart.Ended(t) && t.Desired == taskstate.Shutdown
+		if t.Restarts.Count > retries || isGivenUp || t.MissedPortCheck() {
 			failed++
 		}
 	}

@@ -151,7 +151,7 @@ type progress struct {
 	config                         swarm.UpdateConfig
 	dirty, made, inFlight, resting int
 	failures                       int
-	failed                         string    // id of a failed task
+	failed                         string    // names a failed task
 	last                           time.Time // when the last slot was through
 	rested                         time.Time // when the next delay ends
 }
@@ -169,7 +169,7 @@ func survey(slots []Slot, c swarm.UpdateConfig, retries uint64, once bool, resum
 		made := withoutRetried(s.Made, retries)
 		if t := firstFailure(made, c.Monitor, once); t != nil && !since(t).Before(resumed) {
 			p.failures++
-			p.failed = t.ID
+			p.failed = describeFailed(t)
 		}
 		through, ok := whenThrough(made)
 		if !ok {
@@ -182,6 +182,14 @@ func survey(slots []Slot, c swarm.UpdateConfig, retries uint64, once bool, resum
 		p.recordUpdated(through, now)
 	}
 	return p
+}
+
+// describeFailed adds the cause for a task that is still running, whose status loses it once the task is stopped.
+func describeFailed(t *state.Task) string {
+	if t.MissedPortCheck() {
+		return t.ID + " (" + t.Status.Message + ")"
+	}
+	return t.ID
 }
 
 // recordUpdated records a slot whose update finished at the given time, and the delay that follows it.
@@ -232,6 +240,9 @@ func firstFailure(made []*state.Task, monitor time.Duration, once bool) *state.T
 	for _, t := range made {
 		if once && t.Status.State == taskstate.Complete {
 			continue
+		}
+		if t.MissedPortCheck() {
+			return t
 		}
 		switch t.Status.State {
 		case taskstate.Rejected:

@@ -207,9 +207,11 @@ func longestGrace(v *state.View, op *state.VolumeOperation) (longest time.Durati
 		}
 		longest = max(longest, query.Deref(v.LeaseOf(p)).Duration)
 		for _, s := range binding.Services(v, p) {
-			if c := s.Spec.TaskTemplate.ContainerSpec; c != nil && c.StopGracePeriod != nil {
-				longest = max(longest, *c.StopGracePeriod)
+			grace := state.StopGracePeriod(&s.Spec)
+			if s.Routed() {
+				grace *= 2 // its requests get the same time before the signal
 			}
+			longest = max(longest, grace)
 		}
 	}
 	return longest

@@ -1,0 +1,41 @@
+package assignment
+
+import (
+	"slices"
+	"time"
+
+	"shoal/api/ingress"
+)
+
+// CapabilityPortCheck means that a routed task starts until its ports accept connections.
+const CapabilityPortCheck = "port-check"
+
+// PortCheck is a port of a route that a task must accept connections on.
+type PortCheck struct {
+	Port uint16
+	// FormerPort is where proxies reach the outdated tasks of an update; 0: none.
+	FormerPort uint16
+	// Timeout is 0 unless the user has set one.
+	Timeout time.Duration
+}
+
+// PortChecks returns a check for each port of the routes, unless one of that port's routes turns it off.
+func (s Service) PortChecks() []PortCheck {
+	var checks []PortCheck
+	for _, r := range s.Routes {
+		turnsOff := func(other ingress.Route) bool { return other.Port == r.Port && other.PortCheck == ingress.PortCheckOff }
+		if r.Port == 0 || slices.ContainsFunc(s.Routes, turnsOff) {
+			continue
+		}
+		i := slices.IndexFunc(checks, func(c PortCheck) bool { return c.Port == r.Port })
+		if i < 0 {
+			i = len(checks)
+			checks = append(checks, PortCheck{Port: r.Port})
+		}
+		checks[i].Timeout = max(checks[i].Timeout, time.Duration(r.PortCheck))
+		if len(s.FormerPorts) > 0 {
+			checks[i].FormerPort = max(checks[i].FormerPort, s.FormerPorts[r.Match()])
+		}
+	}
+	return checks
+}

@@ -1,0 +1,113 @@
+package dispatcher
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/ingress"
+	"shoal/api/stackspec"
+	"shoal/raftstore/state"
+)
+
+// creationTime is how soon after a service the tasks of its first release are created.
+const creationTime = time.Minute
+
+// isNewRelease reports whether a task belongs to the first deploy of a routed service or to an update.
+// Other tasks replace or join ones that have served.
+func isNewRelease(s *state.Service, t *state.Task) bool {
+	if !s.Routed() || t.Revision != s.Revision {
+		return false
+	}
+	isFirst := t.CreatedAt.Sub(s.CreatedAt) < creationTime
+	return isFirst || updateState(s) == swarm.UpdateStateUpdating
+}
+
+func updateState(s *state.Service) swarm.UpdateState {
+	if s.UpdateStatus == nil {
+		return ""
+	}
+	return s.UpdateStatus.State
+}
+
+// transition is what proxies need to lose no request while a service's tasks are replaced. See assignment.Service.
+type transition struct {
+	holdTime    time.Duration
+	formerPorts map[string]uint16
+}
+
+// transitionOf accepts a nil service.
+func transitionOf(v *state.View, s *state.Service) transition {
+	if !s.Routed() {
+		return transition{}
+	}
+	return transition{holdTime: holdTime(v, s), formerPorts: formerPorts(v, s)}
+}
+
+// holdTime allows for the old task to finish its requests and to stop, and for the new one to listen.
+// A stack's deploy also covers a renamed service, which has no update.
+func holdTime(v *state.View, s *state.Service) time.Duration {
+	status := updateState(s)
+	isUpdating := status == swarm.UpdateStateUpdating || status == swarm.UpdateStateRollbackStarted
+	isStopped := s.Spec.Mode.Replicated != nil && s.Replicas() == 0
+	isReplacing := isUpdating || isDeploying(v.Stack(s.Spec.Labels[stackLabel]))
+	if isStopped || !isReplacing {
+		return 0
+	}
+	startTime := ingress.DefaultPortCheck
+	for _, r := range s.ActiveRoutes {
+		startTime = max(startTime, time.Duration(r.PortCheck))
+	}
+	return 2*state.StopGracePeriod(&s.Spec) + startTime
+}
+
+func isDeploying(s *state.Stack) bool {
+	return s != nil && (s.Phase == stackspec.Deploying || s.Phase == stackspec.RollingBack)
+}
+
+// formerPorts returns the previous port of each route whose port has changed, while outdated tasks may run.
+func formerPorts(v *state.View, s *state.Service) map[string]uint16 {
+	ports := map[string]uint16{}
+	for _, former := range s.PreviousRoutes {
+		hasMoved := func(r ingress.Route) bool {
+			return r.Host == former.Host && r.Port != former.Port && r.Match() == former.Match()
+		}
+		if former.Port != 0 && slices.ContainsFunc(s.ActiveRoutes, hasMoved) {
+			ports[former.Match()] = former.Port
+		}
+	}
+	if len(ports) == 0 || !mayHaveOutdatedTasks(v, s) {
+		return nil
+	}
+	return ports
+}
+
+func mayHaveOutdatedTasks(v *state.View, s *state.Service) bool {
+	status := updateState(s)
+	if status == "" { // the orchestrator may be about to start an update
+		return s.PreviousRevision != 0 && v.DifferenceOf(s, s.PreviousRevision) == state.Differs
+	}
+	return status != swarm.UpdateStateCompleted && status != swarm.UpdateStateRollbackCompleted
+}
+
+// transitionLocked resends a service whose transition has changed.
+func (h *hub) transitionLocked(older, newer *state.Service) {
+	if newer.Routed() && !reflect.DeepEqual(transitionOf(h.view, older), transitionOf(h.view, newer)) {
+		h.each(true, nil, func(s *session) { touch(&s.mail.fabric.services, newer.ID) })
+	}
+}
+
+// stackLocked resends the routed services of a stack whose deploy has started or ended.
+func (h *hub) stackLocked(older, newer *state.Stack) {
+	if isDeploying(older) == isDeploying(newer) {
+		return
+	}
+	for service := range h.view.ServicesOfStack(cmp.Or(newer, older).Name) {
+		if service.Routed() {
+			h.each(true, nil, func(s *session) { touch(&s.mail.fabric.services, service.ID) })
+		}
+	}
+}

@@ -1,0 +1,161 @@
+package executor
+
+import (
+	"cmp"
+	"context"
+	"net/netip"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"shoal/api/assignment"
+	"shoal/api/runspec"
+	"shoal/internal/listeners"
+	"shoal/internal/taskstate"
+	"shoal/overlay"
+	"shoal/worker/engine"
+	"shoal/worker/internal/portcheck"
+)
+
+// routePorts is what is known of the ports that a task's routes use.
+type routePorts struct {
+	pid    int      // of the process that this is about
+	passed []uint16 // they are not checked again
+
+	// While a check runs:
+	pending []assignment.PortCheck
+	status  *atomic.Pointer[portcheck.Status]
+	cancel  context.CancelFunc
+}
+
+func (p *routePorts) stop() {
+	if p.cancel != nil {
+		p.cancel()
+	}
+	*p = routePorts{pid: p.pid, passed: p.passed}
+}
+
+func (p *routePorts) pass(checks []assignment.PortCheck) {
+	for _, c := range checks {
+		p.passed = append(p.passed, c.Port)
+	}
+}
+
+// syncPortCheck checks the ports that have not accepted a connection yet, and copies the status to m.portStatus.
+func (e *Executor) syncPortCheck(ctx context.Context, m *member) {
+	if e.cfg.DialMesh == nil || m != m.owner.main {
+		return
+	}
+	p := &m.ports
+	if running(m.container) && p.pid != m.container.PID {
+		p.stop()
+		*p = routePorts{pid: m.container.PID}
+		if m.status.State == taskstate.Running && !m.status.Reason.Port() { // under an earlier daemon
+			p.pass(m.task.PortChecks)
+		}
+	}
+	if p.status != nil && *p.status.Load() == (portcheck.Status{}) {
+		p.pass(p.pending)
+	}
+	pending := m.pendingPorts()
+	if !slices.Equal(pending, p.pending) {
+		p.stop()
+		e.startPortCheck(ctx, m, pending)
+	}
+	m.portStatus = portcheck.Status{}
+	if p.status != nil {
+		m.portStatus = *p.status.Load()
+	}
+}
+
+// pendingPorts returns the ports to check now. A health check or startup probe comes first, and its time does not count.
+func (m *member) pendingPorts() (pending []assignment.PortCheck) {
+	isWanted := m.task.Desired < taskstate.Shutdown && !m.status.State.Terminal()
+	if len(m.task.PortChecks) == 0 || !isWanted || !running(m.container) || !m.owner.meshAddr().IsValid() {
+		return nil
+	}
+	run := hooksOf(m.task)
+	awaitsHooks := !m.greeted && len(run.PostStart) > 0
+	awaitsChecks := m.container.Health == engine.Starting || m.probed.NotReady != ""
+	if awaitsHooks || awaitsChecks || hasReadinessProbe(run) {
+		return nil
+	}
+	for _, c := range m.task.PortChecks {
+		if m.task.NewRelease && m.status.State < taskstate.Running {
+			c.FormerPort = 0
+		}
+		if !slices.Contains(m.ports.passed, c.Port) && !slices.Contains(m.ports.passed, c.FormerPort) {
+			pending = append(pending, c)
+		}
+	}
+	return pending
+}
+
+func hasReadinessProbe(run runspec.Spec) bool {
+	has := func(p *runspec.Probes) bool { return p != nil && p.Readiness != nil }
+	return has(run.Probes) || slices.ContainsFunc(run.Sidecars, func(c runspec.Container) bool { return has(c.Probes) })
+}
+
+// meshAddr returns the address to which proxies connect, or the zero value.
+func (t *task) meshAddr() netip.Addr {
+	if c := t.holder().container; c != nil {
+		for _, addr := range c.Addrs[overlay.MeshBridge] {
+			if addr.Is4() {
+				return addr
+			}
+		}
+	}
+	return netip.Addr{}
+}
+
+func (e *Executor) startPortCheck(ctx context.Context, m *member, ports []assignment.PortCheck) {
+	if len(ports) == 0 {
+		return
+	}
+	pid := m.container.PID
+	started := m.status.State == taskstate.Running
+	check := portcheck.Check{
+		Ports: ports, Addr: m.owner.meshAddr(), Started: started, AnyPort: !started && !m.task.NewRelease,
+		Dial: e.cfg.DialMesh, Listeners: func() []netip.AddrPort { return listenersOf(pid) },
+	}
+	status := new(atomic.Pointer[portcheck.Status])
+	status.Store(new(check.Waiting()))
+	ctx, cancel := context.WithCancel(ctx)
+	m.ports.pending = ports
+	m.ports.status = status
+	m.ports.cancel = cancel
+	e.steps.Go(func() error {
+		check.Run(ctx, func(s portcheck.Status) {
+			status.Store(&s)
+			e.inbox.touch(m.memberKey)
+		})
+		return nil
+	})
+}
+
+func listenersOf(pid int) (addrs []netip.AddrPort) {
+	sockets, _ := listeners.ListOf(pid, "tcp") // it fails if the process has exited, which the engine reports
+	for _, s := range sockets {
+		addrs = append(addrs, s.Addr)
+	}
+	return addrs
+}
+
+// observePorts decides about a task that has passed its health check and its probes. A closed port keeps
+// a new task starting. A running one only reports it, because it may still serve its other ports.
+func observePorts(k known, now time.Time) step {
+	isClosed := k.portStatus.Reason != taskstate.NoReason
+	s := enter(k, taskstate.Running, "started", now)
+	if isClosed && k.status.State < taskstate.Running {
+		s = enter(k, taskstate.Starting, "starting", now)
+	}
+	switch {
+	case isClosed:
+		s.Message = k.portStatus.Message
+	case s.Reason.Port():
+		s.Message = "started"
+	}
+	s.Reason = cmp.Or(k.probed.Reason, k.portStatus.Reason)
+	s.NotReady = k.probed.NotReady
+	return step{status: s}
+}

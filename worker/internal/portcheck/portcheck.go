@@ -1,0 +1,201 @@
+// Package portcheck waits until a task accepts connections on the ports of its routes.
+//
+// It never gives up and stops nothing. It only reports when the time has run out, and managers
+// decide whether that fails an update.
+package portcheck
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"shoal/api/assignment"
+	"shoal/api/ingress"
+	"shoal/internal/backoff"
+	"shoal/internal/taskstate"
+)
+
+const (
+	// dialTimeout is that of the proxy.
+	dialTimeout = 2 * time.Second
+	// shortTimeout replaces the default where more time is unlikely to help: the program has
+	// finished starting, or listens on the port at another address.
+	shortTimeout = 10 * time.Second
+	// maxReports limits the different messages before the timeout. Each one is a write to the Raft log.
+	maxReports = 4
+	// maxNamedPorts limits the other ports that a message names.
+	maxNamedPorts = 5
+)
+
+// Status is the state of a check. The zero value means that it has passed.
+type Status struct {
+	Reason  taskstate.Reason
+	Message string
+}
+
+// Check is the check of one task.
+type Check struct {
+	Ports []assignment.PortCheck // at least one
+	Addr  netip.Addr             // to which proxies connect
+	// AnyPort passes as soon as one of the ports accepts a connection.
+	AnyPort bool
+	// Started means that the task was running before it got these ports.
+	Started bool
+	// Dial connects as a proxy does, and closes the connection.
+	Dial func(context.Context, netip.AddrPort) error
+	// Listeners returns the listening TCP sockets of the task. They only explain a failure.
+	Listeners func() []netip.AddrPort
+}
+
+// Waiting returns the status before the first result.
+func (c Check) Waiting() Status {
+	return Status{Reason: taskstate.ReasonPortClosed, Message: fmt.Sprintf("%s%d", taskstate.MessagePortClosed, c.Ports[0].Port)}
+}
+
+// Run reports each new status until the check has passed or ctx ends.
+func (c Check) Run(ctx context.Context, report func(Status)) {
+	w := wait{Check: c, began: time.Now(), report: report}
+	pause := backoff.Backoff{Min: 20 * time.Millisecond, Max: 250 * time.Millisecond}
+	for {
+		err := w.dialAll(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		if err == nil {
+			report(Status{})
+			return
+		}
+		w.explain(w.Ports[0], err, time.Now())
+		if pause.Wait(ctx) != nil {
+			return
+		}
+	}
+}
+
+// wait is a running check. Its Ports are those that have not accepted a connection yet.
+type wait struct {
+	Check
+	report func(Status)
+
+	began       time.Time
+	explainedAt time.Time
+	// elsewhereSince is when the port was first seen to be bound to another address; zero while it is not.
+	elsewhereSince time.Time
+	reported       []string
+	timedOut       bool
+}
+
+// dialAll returns the error of the first port that remains, or nil if the check has passed.
+func (w *wait) dialAll(ctx context.Context) (first error) {
+	var closed []assignment.PortCheck
+	for _, p := range w.Ports {
+		err := w.dial(ctx, p.Port)
+		isOpen := err == nil || p.FormerPort != 0 && w.dial(ctx, p.FormerPort) == nil
+		if isOpen && w.AnyPort {
+			return nil
+		}
+		if !isOpen {
+			closed = append(closed, p)
+			first = cmp.Or(first, err)
+		}
+	}
+	w.Ports = closed
+	return first
+}
+
+func (w *wait) dial(ctx context.Context, port uint16) error {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	return w.Dial(ctx, netip.AddrPortFrom(w.Addr, port))
+}
+
+// explain reports why a port is closed. It reads the task's sockets once a second, because the kernel walks those of the whole host.
+func (w *wait) explain(p assignment.PortCheck, err error, now time.Time) {
+	if w.timedOut || now.Sub(w.explainedAt) < time.Second {
+		return
+	}
+	w.explainedAt = now
+	sockets := w.Listeners()
+	cause := describe(err) + otherPorts(sockets, p.Port)
+	remedy := "correct the route's port, or allow more time with the route option port_check"
+	if addr, isElsewhere := boundElsewhere(sockets, netip.AddrPortFrom(w.Addr, p.Port)); isElsewhere {
+		w.elsewhereSince = cmp.Or(w.elsewhereSince, now)
+		cause = "the container listens on it only at " + addr.String()
+		remedy = "make the program listen on 0.0.0.0"
+	} else {
+		w.elsewhereSince = time.Time{}
+	}
+	if since, limit := w.timeout(p); now.Sub(since) >= limit {
+		w.timedOut = true
+		message := fmt.Sprintf("%s%d within %s: %s; %s", taskstate.MessagePortTimeout, p.Port, limit, cause, remedy)
+		w.report(Status{Reason: taskstate.ReasonPortTimeout, Message: message})
+		return
+	}
+	message := fmt.Sprintf("%s%d: %s", taskstate.MessagePortClosed, p.Port, cause)
+	if len(w.reported) < maxReports && !slices.Contains(w.reported, message) {
+		w.reported = append(w.reported, message)
+		w.report(Status{Reason: taskstate.ReasonPortClosed, Message: message})
+	}
+}
+
+// timeout returns how long a port may stay closed, and from when that counts.
+func (w *wait) timeout(p assignment.PortCheck) (since time.Time, limit time.Duration) {
+	switch {
+	case p.Timeout != 0:
+		return w.began, p.Timeout
+	case w.Started:
+		return w.began, shortTimeout
+	case !w.elsewhereSince.IsZero():
+		return w.elsewhereSince, shortTimeout
+	}
+	return w.began, ingress.DefaultPortCheck
+}
+
+// describe leaves out the addresses in an error, which differ between attempts.
+func describe(err error) string {
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
+		return errno.Error()
+	}
+	return "the connection timed out"
+}
+
+// boundElsewhere returns an address at which the task listens on the port of want, if none of them includes want's.
+func boundElsewhere(sockets []netip.AddrPort, want netip.AddrPort) (addr netip.Addr, found bool) {
+	for _, s := range sockets {
+		if s.Port() != want.Port() {
+			continue
+		}
+		if s == want || s.Addr().IsUnspecified() {
+			return netip.Addr{}, false
+		}
+		addr = cmp.Or(addr, s.Addr())
+	}
+	return addr, addr.IsValid()
+}
+
+// otherPorts names the ports that a route could use instead, or returns "".
+func otherPorts(sockets []netip.AddrPort, except uint16) string {
+	var ports []int
+	for _, s := range sockets {
+		if s.Addr().IsUnspecified() && s.Port() != except {
+			ports = append(ports, int(s.Port()))
+		}
+	}
+	if len(ports) == 0 {
+		return ""
+	}
+	slices.Sort(ports)
+	ports = slices.Compact(ports)
+	var names []string
+	for _, port := range ports[:min(len(ports), maxNamedPorts)] {
+		names = append(names, strconv.Itoa(port))
+	}
+	return "; the container listens on " + strings.Join(names, ", ")
+}

@@ -1,0 +1,38 @@
+package worker
+
+import (
+	"context"
+	"net"
+	"net/netip"
+
+	"shoal/api/assignment"
+	"shoal/worker/ingress"
+)
+
+func changesServices(down assignment.Down) bool {
+	return down.Fabric != nil && len(down.Fabric.Services) > 0
+}
+
+// withPortChecks fills in the ports of the tasks' routes. They come with the network state, because
+// routes change without replacing a task.
+func (w *Worker) withPortChecks(tasks []assignment.Task) []assignment.Task {
+	if k := w.network.Known(); k != nil {
+		for i := range tasks {
+			tasks[i].PortChecks = k.Services[tasks[i].ServiceID].PortChecks()
+		}
+	}
+	return tasks
+}
+
+// dialMesh connects to a task from the address of this node's proxy.
+func (w *Worker) dialMesh(ctx context.Context, to netip.AddrPort) error {
+	var from netip.Addr
+	if k := w.network.Known(); k != nil {
+		from = ingress.SourceAddr(*k, w.cfg.NodeID)
+	}
+	conn, err := new(net.Dialer).DialTCP(ctx, "tcp4", netip.AddrPortFrom(from, 0), to)
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}
