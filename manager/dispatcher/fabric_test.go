@@ -208,7 +208,7 @@ func TestATaskMayStopOnceAllNodesKnow(t *testing.T) {
 			}
 			synctest.Wait()
 		}
-		report(Applied{"n1", "b", store.View().Index()}, Applied{"n2", "b", store.View().Index()})
+		report(Applied{NodeID: "n1", Boot: "b", Index: store.View().Index()}, Applied{NodeID: "n2", Boot: "b", Index: store.View().Index()})
 		leaving := on("t1", "n1")
 		leaving.Desired = taskstate.Shutdown
 		store.Put(leaving)
@@ -218,11 +218,11 @@ func TestATaskMayStopOnceAllNodesKnow(t *testing.T) {
 		if withdrawn() {
 			t.Error("withdrawn before any node knows")
 		}
-		report(Applied{"n1", "b", at}, Applied{"n2", "b", at - 1}, Applied{"n3", "b", at})
+		report(Applied{NodeID: "n1", Boot: "b", Index: at}, Applied{NodeID: "n2", Boot: "b", Index: at - 1}, Applied{NodeID: "n3", Boot: "b", Index: at})
 		if withdrawn() {
 			t.Error("withdrawn before n2 knows")
 		}
-		report(Applied{"n2", "b", at})
+		report(Applied{NodeID: "n2", Boot: "b", Index: at})
 		if !withdrawn() {
 			t.Error("not withdrawn once n1 and n2 know; n3 is not on the network, n4 is down")
 		}

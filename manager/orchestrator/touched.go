@@ -86,8 +86,11 @@ func taskMatters(v *state.View, e state.Event) bool {
 	if before.MoveTo != after.MoveTo && after.MoveTo != "" {
 		return true
 	}
+	if after.MissedPortCheck() {
+		return true
+	}
 	if before.Status.State == after.Status.State {
-		if before.Status.Available() != after.Status.Available() || after.MissedPortCheck() {
+		if before.Status.Available() != after.Status.Available() {
 			return true
 		}
 		if after.Moves != "" && before.Status.Err != after.Status.Err {

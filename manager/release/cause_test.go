@@ -15,6 +15,7 @@ import (
 
 const (
 	probeResult = "waiting for readiness probe: status 400"
+	portResult  = "no connection to route port 8080 within 5m0s: connection refused"
 	firstLine   = "CAUSE=this"
 )
 
@@ -55,7 +56,7 @@ func deployChart(c *cluster, image string) (message, logs string) {
 
 func TestFailedDeploysShowAndKeepTheirCause(t *testing.T) {
 	for format, deploy := range map[string]func(*cluster, string) (string, string){"stack": deployStack, "chart": deployChart} {
-		for image, cause := range map[string]string{"broken": "non-zero exit (3)", "unready": probeResult} {
+		for image, cause := range map[string]string{"broken": "non-zero exit (3)", "unready": probeResult, "unlistening": portResult} {
 			t.Run(format+"/"+image, func(t *testing.T) {
 				runWithMesh(t, func(c *cluster) {
 					fail := func(wantRecords int) {

@@ -21,7 +21,7 @@ import (
 )
 
 // hosts run tasks and store volumes. What a task does depends on its image: "broken" fails,
-// "unready" never passes its probe,
+// "unready" never passes its probe, "unlistening" misses the port check of its route,
 // "endless" never completes, and any other job completes after a second. A container
 // takes a second to stop, and appends its image's tag to its volumes when it starts.
 type hosts struct {
@@ -58,7 +58,7 @@ func (h *hosts) work(ctx context.Context) error {
 						t.Status.Err, t.Status.ExitCode = "task: non-zero exit (3)", 3
 					}
 					if to == taskstate.Starting {
-						t.Status.Message = probeResult
+						t.Status.Reason, t.Status.Message = startStatus(v, old)
 					}
 					changes = append(changes, state.Put(&t))
 				}
@@ -66,6 +66,13 @@ func (h *hosts) work(ctx context.Context) error {
 			return changes, nil
 		})
 	})
+}
+
+func startStatus(v *state.View, t *state.Task) (taskstate.Reason, string) {
+	if v.Revision(t.ServiceID, t.Revision).Spec.TaskTemplate.ContainerSpec.Image == "unlistening" {
+		return taskstate.ReasonPortTimeout, portResult
+	}
+	return taskstate.NoReason, probeResult
 }
 
 func (h *hosts) nextState(v *state.View, t *state.Task) taskstate.State {
@@ -84,7 +91,7 @@ func (h *hosts) nextState(v *state.View, t *state.Task) taskstate.State {
 	spec := v.Revision(t.ServiceID, t.Revision).Spec
 	image := spec.TaskTemplate.ContainerSpec.Image
 	switch {
-	case image == "unready":
+	case image == "unready", image == "unlistening":
 		return taskstate.Starting
 	case now < taskstate.Running:
 		h.started = append(h.started, spec.Name+"="+image)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"net/netip"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -27,6 +28,7 @@ type harness struct {
 	values Values  // nil: none
 	files  Files   // nil: none
 	fetch  func(ctx context.Context, imageID string) (io.ReadCloser, error)
+	dial   func(context.Context, netip.AddrPort) error // nil: ports are not checked
 	cancel context.CancelFunc
 	ended  chan struct{}
 
@@ -62,7 +64,7 @@ func (h *harness) boot() {
 	x, err := New(Config{
 		Engine: h.fake, NodeID: testNode, ClusterID: testCluster, Network: h.net, Values: h.values, Files: h.files, Fetch: h.fetch, Report: h.report,
 		Backlog: func(int) (int, error) { return 0, nil },
-		Log:     discard(),
+		Log:     discard(), DialMesh: h.dial,
 	})
 	if err != nil {
 		h.t.Fatal(err)

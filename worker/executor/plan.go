@@ -9,7 +9,7 @@ import (
 	"shoal/internal/taskstate"
 	"shoal/overlay"
 	"shoal/worker/engine"
-	"shoal/worker/internal/portcheck"
+	"shoal/worker/executor/internal/portcheck"
 	"shoal/worker/probe"
 )
 

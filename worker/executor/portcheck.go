@@ -14,7 +14,7 @@ import (
 	"shoal/internal/taskstate"
 	"shoal/overlay"
 	"shoal/worker/engine"
-	"shoal/worker/internal/portcheck"
+	"shoal/worker/executor/internal/portcheck"
 )
 
 // routePorts is what is known of the ports that a task's routes use.

@@ -1,0 +1,127 @@
+package executor
+
+import (
+	"context"
+	"net/netip"
+	"sync"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"shoal/api/assignment"
+	"shoal/api/runspec"
+	"shoal/internal/taskstate"
+	"shoal/worker/engine"
+)
+
+// withPortChecks returns a harness, and the set of ports on which its tasks listen.
+func withPortChecks(t *testing.T) (*harness, *sync.Map) {
+	t.Helper()
+	fake := engine.NewFake("probe")
+	open := &sync.Map{}
+	h := &harness{t: t, fake: fake, net: testNetworks(t, fake), seen: map[string][]taskstate.Status{}}
+	h.dial = func(_ context.Context, to netip.AddrPort) error {
+		if _, isOpen := open.Load(int(to.Port())); isOpen {
+			return nil
+		}
+		return syscall.ECONNREFUSED
+	}
+	h.boot()
+	t.Cleanup(h.halt)
+	return h, open
+}
+
+// assignRouted assigns the task "a" with routes to these ports, and with its last status.
+func (h *harness) assignRouted(a assignment.Task, ports ...uint16) {
+	for _, port := range ports {
+		a.PortChecks = append(a.PortChecks, assignment.PortCheck{Port: port})
+	}
+	if last := h.last("a"); last.State > a.Status.State {
+		a.Status = last
+	}
+	h.x.Set(set(a), true)
+	h.after(time.Second)
+}
+
+func (h *harness) wantPorts(state taskstate.State, reason taskstate.Reason) {
+	h.t.Helper()
+	got := h.last("a")
+	if got.State != state || got.Reason != reason || got.NotReady != "" {
+		h.t.Errorf("got %+v, want the state %s and the reason %d", got, state, reason)
+	}
+}
+
+func TestNewReleaseStartsUntilAllPortsListen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, open := withPortChecks(t)
+		a := networked("a", taskstate.Running)
+		a.NewRelease = true
+		h.assignRouted(a, 80, 81)
+		h.wantPorts(taskstate.Starting, taskstate.ReasonPortClosed)
+		open.Store(80, true)
+		h.after(6 * time.Minute)
+		h.wantPorts(taskstate.Starting, taskstate.ReasonPortTimeout)
+		open.Store(81, true)
+		h.after(time.Second)
+		h.wantPorts(taskstate.Running, taskstate.NoReason)
+	})
+}
+
+func TestReplacementTaskNeedsOnePort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, open := withPortChecks(t)
+		h.assignRouted(networked("a", taskstate.Running), 80, 81)
+		h.wantPorts(taskstate.Starting, taskstate.ReasonPortClosed)
+		open.Store(81, true)
+		h.after(time.Minute)
+		h.wantPorts(taskstate.Running, taskstate.NoReason)
+	})
+}
+
+func TestReadinessProbeReplacesThePortCheck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, _ := withPortChecks(t)
+		a := networked("a", taskstate.Running)
+		a.Spec.Run = probedTask(runspec.Probes{Readiness: execProbe("true")}).Spec.Run
+		h.assignRouted(a, 80)
+		h.wantPorts(taskstate.Running, taskstate.NoReason)
+	})
+}
+
+func TestRunningTaskStaysReadyWithAClosedPort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, _ := withPortChecks(t)
+		a := networked("a", taskstate.Running)
+		h.assignRouted(a)
+		h.halt()
+		h.boot()
+		h.assignRouted(a, 80) // as after an upgrade
+		h.wantPorts(taskstate.Running, taskstate.NoReason)
+
+		h.assignRouted(a, 80, 81)
+		h.wantPorts(taskstate.Running, taskstate.ReasonPortClosed)
+		h.halt()
+		h.boot()
+		h.assignRouted(a, 80, 81)
+		h.after(15 * time.Second)
+		h.wantPorts(taskstate.Running, taskstate.ReasonPortTimeout)
+		h.assignRouted(a)
+		h.wantPorts(taskstate.Running, taskstate.NoReason)
+	})
+}
+
+func TestStopWaitsForTheDrainTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, _ := withPortChecks(t)
+		a := networked("a", taskstate.Running)
+		h.assignRouted(a)
+		a.Desired = taskstate.Shutdown
+		a.DrainTime = time.Minute
+		h.assignRouted(a)
+		h.after(time.Minute)
+		h.want("a", taskstate.Running, "")
+		h.after(withdrawTime)
+		h.want("a", taskstate.Shutdown, "")
+	})
+}
