@@ -81,7 +81,7 @@ func (s *site) routeToRunningService(t *testing.T) {
 	before := s.ContainerOf(t, s.Host(3), "plain")
 	s.user.Expect(t, "shoal service update -d --route-add shop.test:8080 plain", 1, "service shop_web has it already")
 	harness.Docker(t, s.Host(1), "service", "update", "-d", "--label-add", "shoal.route=plain.test:8080,tls=off", "plain")
-	s.user.Expect(t, "shoal service update -d --route-add elsewhere.test:9999,allow_http plain", 0)
+	s.user.Expect(t, "shoal service update --route-add elsewhere.test:9999,allow_http,port_check=1s plain", 1, "the container listens on 8080")
 	s.serves(t, "http://plain.test/", hello)
 	s.serves(t, "http://elsewhere.test/", "502 Bad Gateway")
 	harness.AwaitOutput(t, s.Host(1), "why elsewhere.test", "cannot connect to port 9999", s.freeAddr(201))

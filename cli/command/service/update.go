@@ -79,7 +79,12 @@ func runServiceUpdate(ctx context.Context, s *command.Shell, apiClient *client.C
 	}
 	s.Warn(warnings)
 	fmt.Fprintln(s.Out, ref)
-	if u.wait.Detach || u.onlySettings() {
+	switch {
+	case u.wait.Detach:
+		return nil
+	case u.onlySettings() && slices.Contains(u.changes(), "route-add"):
+		return progress.WaitForRoutes(ctx, s, apiClient, u.wait, ref)
+	case u.onlySettings():
 		return nil
 	}
 	u.wait.Rollback, u.wait.Scaling = u.rollback, slices.Equal(u.changes(), []string{"replicas"})
