@@ -1614,6 +1614,9 @@ components:
         Port:
           format: int64
           type: integer
+        PortCheck:
+          format: int64
+          type: integer
         Preview:
           type: boolean
         Protocol:
@@ -1688,6 +1691,9 @@ components:
         Plaintext:
           type: boolean
         Port:
+          format: int64
+          type: integer
+        PortCheck:
           format: int64
           type: integer
         Preview:
