@@ -16,9 +16,18 @@ func changesServices(down assignment.Down) bool {
 // withPortChecks fills in the ports of the tasks' routes. They come with the network state, because
 // routes change without replacing a task.
 func (w *Worker) withPortChecks(tasks []assignment.Task) []assignment.Task {
-	if k := w.network.Known(); k != nil {
-		for i := range tasks {
-			tasks[i].PortChecks = k.Services[tasks[i].ServiceID].PortChecks()
+	k := w.network.Known()
+	if k == nil {
+		return tasks
+	}
+	for i := range tasks {
+		t := &tasks[i]
+		s := k.Services[t.ServiceID]
+		t.PortChecks = s.PortChecks()
+		for _, p := range s.Ports {
+			if p.Protocol == "tcp" {
+				t.PublishedPorts = append(t.PublishedPorts, p.Target)
+			}
 		}
 	}
 	return tasks

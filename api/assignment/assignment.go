@@ -65,8 +65,8 @@ type Task struct {
 	Withdrawn bool `json:"withdrawn,omitempty"`
 	// DrainTime is how much longer Withdrawn may take, because it waits for the requests that proxies have open on the task.
 	DrainTime time.Duration `json:"drainTime,omitempty"`
-	// NewRelease says that the task must accept connections on all ports of its routes. Otherwise one is
-	// enough, so that a port that has never worked does not keep a restarted task from serving the others.
+	// NewRelease says that the task must accept connections on all ports of its routes. Otherwise a port
+	// that has never worked only delays it, so that a restarted task still serves its other ports.
 	NewRelease bool `json:"newRelease,omitempty"`
 	// Hold says that the image must not be pulled yet: other nodes are asking its
 	// registry for it. Without it, also later, the node may pull for good.
@@ -79,8 +79,9 @@ type Task struct {
 	Status taskstate.Status `json:"status"`
 	// Spec is filled in by the receiver from Down.Specs; see Spec.
 	Spec *Spec `json:"-"`
-	// PortChecks are filled in by the receiver from the task's Service.
-	PortChecks []PortCheck `json:"-"`
+	// PortChecks and PublishedPorts, the container's side of TCP ports, are filled in by the receiver from the task's Service.
+	PortChecks     []PortCheck `json:"-"`
+	PublishedPorts []uint16    `json:"-"`
 }
 
 // NeedsImage reports whether a task that has come so far may still need its

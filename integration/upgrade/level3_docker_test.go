@@ -74,12 +74,15 @@ func TestUpgradeKeepsRoutes(t *testing.T) {
 	if u.TaskNamespace(t, manager, "shop_misrouted").Accepts(harness.At(u.VIP(t, "shop_site", "shop_default"), 8080)) {
 		t.Error("the policy is not enforced after the upgrade")
 	}
+	harness.EngineDocker(t, u.Host(2), "kill", u.ContainerOf(t, u.Host(2), "shop_misrouted"))
+	harness.AwaitOutput(t, manager, "why shop_misrouted", "waiting for route port 9999")
 	user.Expect(t, "shoal volume repository ls", 0, "offsite")
 	user.Expect(t, "shoal notify test webhook", 0)
 	user.Expect(t, "shoal service promote --full shop_canary", 0)
 	u.awaitRoute(manager, "canary.test", "version 2")
 	user.Expect(t, "shoal service rollback shop_canary", 0)
 	u.awaitRoute(manager, "canary.test", "version 1")
+	harness.AwaitOutput(t, manager, "service ls --filter name=shop_misrouted", "3/3") // its replacement serves the published port
 }
 
 // siteCertificate fetches the page of site.test through a host, and returns the certificates that came with it.

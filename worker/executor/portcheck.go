@@ -115,7 +115,8 @@ func (e *Executor) startPortCheck(ctx context.Context, m *member, ports []assign
 	pid := m.container.PID
 	started := m.status.State == taskstate.Running
 	check := portcheck.Check{
-		Ports: ports, Addr: m.owner.meshAddr(), Started: started, AnyPort: !started && !m.task.NewRelease,
+		Ports: ports, Addr: m.owner.meshAddr(), Started: started,
+		Replacement: !started && !m.task.NewRelease, Published: m.task.PublishedPorts,
 		Dial: e.cfg.DialMesh, Listeners: func() []netip.AddrPort { return listenersOf(pid) },
 	}
 	status := new(atomic.Pointer[portcheck.Status])

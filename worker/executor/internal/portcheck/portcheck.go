@@ -28,6 +28,8 @@ const (
 	// shortTimeout replaces the default where more time is unlikely to help: the program has
 	// finished starting, or listens on the port at another address.
 	shortTimeout = 10 * time.Second
+	// partialWait is how long a replacement that serves some port waits for the others.
+	partialWait = 30 * time.Second
 	// maxReports limits the different messages before the timeout. Each one is a write to the Raft log.
 	maxReports = 4
 	// maxNamedPorts limits the other ports that a message names.
@@ -44,8 +46,10 @@ type Status struct {
 type Check struct {
 	Ports []assignment.PortCheck // at least one
 	Addr  netip.Addr             // to which proxies connect
-	// AnyPort passes as soon as one of the ports accepts a connection.
-	AnyPort bool
+	// Replacement means that the task's revision has served before, perhaps with a route that has never
+	// worked. The check then also passes a while after any of Ports or Published has accepted a connection.
+	Replacement bool
+	Published   []uint16
 	// Started means that the task was running before it got these ports.
 	Started bool
 	// Dial connects as a proxy does, and closes the connection.
@@ -68,7 +72,8 @@ func (c Check) Run(ctx context.Context, report func(Status)) {
 		if ctx.Err() != nil {
 			return
 		}
-		if err == nil {
+		servesInPart := !w.partialSince.IsZero() && time.Since(w.partialSince) >= partialWait
+		if err == nil || servesInPart {
 			report(Status{})
 			return
 		}
@@ -88,22 +93,27 @@ type wait struct {
 	explainedAt time.Time
 	// elsewhereSince is when the port was first seen to be bound to another address; zero while it is not.
 	elsewhereSince time.Time
-	reported       []string
-	timedOut       bool
+	// partialSince is when the first port of a replacement accepted a connection.
+	partialSince time.Time
+	reported     []string
+	timedOut     bool
 }
 
 // dialAll returns the error of the first port that remains, or nil if the check has passed.
 func (w *wait) dialAll(ctx context.Context) (first error) {
+	isOpen := func(port uint16) bool { return port != 0 && w.dial(ctx, port) == nil }
 	var closed []assignment.PortCheck
 	for _, p := range w.Ports {
 		err := w.dial(ctx, p.Port)
-		isOpen := err == nil || p.FormerPort != 0 && w.dial(ctx, p.FormerPort) == nil
-		if isOpen && w.AnyPort {
-			return nil
+		if err == nil || isOpen(p.FormerPort) {
+			continue
 		}
-		if !isOpen {
-			closed = append(closed, p)
-			first = cmp.Or(first, err)
+		closed = append(closed, p)
+		first = cmp.Or(first, err)
+	}
+	if first != nil && w.Replacement && w.partialSince.IsZero() {
+		if len(closed) < len(w.Ports) || slices.ContainsFunc(w.Published, isOpen) {
+			w.partialSince = time.Now()
 		}
 	}
 	w.Ports = closed
@@ -132,7 +142,7 @@ func (w *wait) explain(p assignment.PortCheck, err error, now time.Time) {
 	} else {
 		w.elsewhereSince = time.Time{}
 	}
-	if since, limit := w.timeout(p); now.Sub(since) >= limit {
+	if since, limit := w.timeout(p); now.Sub(since) >= limit && w.partialSince.IsZero() {
 		w.timedOut = true
 		message := fmt.Sprintf("%s%d within %s: %s; %s", taskstate.MessagePortTimeout, p.Port, limit, cause, remedy)
 		w.report(Status{Reason: taskstate.ReasonPortTimeout, Message: message})
