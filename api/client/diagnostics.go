@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/containerd/errdefs"
+
 	"shoal/api"
 )
 
@@ -33,20 +35,32 @@ func (c *Client) Doctor(ctx context.Context) (api.Diagnosis, error) {
 
 // Why explains the state of a service, task, node or stack, or of the routes of a host name or URL.
 func (c *Client) Why(ctx context.Context, ref string) (api.Why, error) {
-	return get[api.Why](ctx, c, objectPath("why", hostOfURL(ref)))
+	if host := hostOfURL(ref); host != "" {
+		ref = host
+	}
+	// The daemon would redirect a path with an empty segment.
+	if strings.Contains("/"+ref, "//") {
+		return api.Why{}, errdefs.ErrInvalidArgument.WithMessage(fmt.Sprintf("%q is neither a name nor a URL with a host", ref))
+	}
+	return get[api.Why](ctx, c, objectPath("why", ref))
 }
 
-// hostOfURL returns the host of a URL, which may lack its scheme. It leaves the names of objects as they are.
+// hostOfURL returns the host of a URL, or "" for other text. Without a scheme, only a dot
+// in the host or a port distinguishes a URL from a mistyped name.
 func hostOfURL(ref string) string {
-	if !strings.ContainsAny(ref, ":/") {
-		return ref
+	hasScheme := strings.Contains(ref, "://")
+	if !hasScheme {
+		ref = "//" + ref
 	}
-	for _, text := range []string{ref, "//" + ref} {
-		if u, err := url.Parse(text); err == nil && u.Hostname() != "" {
-			return u.Hostname()
-		}
+	u, err := url.Parse(ref)
+	if err != nil {
+		return ""
 	}
-	return strings.ReplaceAll(ref, "/", "%2F") // the daemon would take a slash for part of its own path
+	isDomainWithPath := strings.Contains(u.Hostname(), ".") && u.Path != ""
+	if hasScheme || isDomainWithPath || u.Port() != "" {
+		return u.Hostname()
+	}
+	return ""
 }
 
 // Healthz returns nil if the daemon responds.
