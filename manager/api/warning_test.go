@@ -86,3 +86,16 @@ func TestWhyExplainsAStack(t *testing.T) {
 		t.Errorf("%+v", why)
 	}
 }
+
+func TestWhyPrefersAStackToTheStartOfAnID(t *testing.T) {
+	h := volumeOperationHarness(t)
+	h.deploy("blog", stackspec.Deploy{Spec: stackspec.Spec{Services: []stackspec.Service{{ServiceSpec: uploadsSpec(1)}}}})
+	name := h.why("blog_web").ID[:6]
+	if why := h.why(name); why.Kind != "service" {
+		t.Errorf("without such a stack: %+v", why)
+	}
+	h.deploy(name, stackspec.Deploy{Spec: stackspec.Spec{Services: []stackspec.Service{{ServiceSpec: webSpec(name+"_web", 1)}}}})
+	if why := h.why(name); why.Kind != "stack" {
+		t.Errorf("%+v", why)
+	}
+}

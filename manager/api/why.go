@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"shoal/api"
@@ -13,12 +14,15 @@ import (
 )
 
 func (a *API) why(v *state.View, r *http.Request) (api.Why, error) {
-	why, err := whyFiltered(r.Context(), a.explainer(), v, r.PathValue("id"))
-	if host := routedHost(v, r.PathValue("id")); err != nil && host != "" {
+	ref := r.PathValue("id")
+	why, err := whyFiltered(r.Context(), a.explainer(), v, ref)
+	if host := routedHost(v, ref); err != nil && host != "" {
 		return explain.Host(a.routeStatus(r.Context(), v), host), nil
 	}
-	if err != nil && v.HasStack(r.PathValue("id")) {
-		return a.whyStack(r.Context(), v, r.PathValue("id"))
+	// A short name, such as db, is often the start of some task's ID as well.
+	isIDPrefix := why.Name != ref && why.ID != ref && strings.HasPrefix(why.ID, ref)
+	if (err != nil || isIDPrefix) && v.HasStack(ref) {
+		return a.whyStack(r.Context(), v, ref)
 	}
 	if err == nil && v.Service(why.ID).Routed() {
 		why.Evidence = append(why.Evidence, a.routeProblems(r.Context(), v, why.ID)...)
