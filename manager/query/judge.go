@@ -37,7 +37,7 @@ func Judge(v *state.View, s *state.Service, now time.Time) (p stackspec.Progress
 		p.Failed = true
 	case s.Rollout.Pending():
 		r.Desired = uint64(s.Rollout.NewTasks(s.Replicas())) //nolint:gosec // not negative
-		p.Message = rolloutProgress(v, s, j.progress(r))
+		p.Message = rolloutProgress(s, j.progress(r))
 	case r.Converged && (converge.IsJob(&s.Spec) || !j.updating()):
 		p.Converged = true
 		if r.Recurring && !converge.Periodic(&s.Spec) {

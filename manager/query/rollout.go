@@ -8,7 +8,6 @@ import (
 	"shoal/api/ingress"
 	"shoal/api/rollout"
 	"shoal/internal/apierr"
-	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
 
@@ -32,26 +31,15 @@ func DeployDeadline(v *state.View, stack string, since, deadline time.Time) time
 }
 
 // rolloutProgress describes a pending update. tasks says how far its new tasks have come.
-func rolloutProgress(v *state.View, s *state.Service, tasks string) string {
+func rolloutProgress(s *state.Service, tasks string) string {
 	switch r := s.Rollout; {
 	case r.NeedsPromotion():
 		return fmt.Sprintf(`%s; run "shoal service promote %s" or "shoal service abort %[2]s"`, r, s.Spec.Name)
 	case r.Phase == rollout.Starting:
-		return fmt.Sprintf("%s: %s%s", r, tasks, failingProbe(v, s))
+		return fmt.Sprintf("%s: %s", r, tasks)
 	default:
 		return r.String()
 	}
-}
-
-// failingProbe returns "; " and what a starting task of the new set waits for, or "".
-func failingProbe(v *state.View, s *state.Service) string {
-	for t := range v.TasksOfService(s.ID) {
-		isChecked := t.Status.Cause().Probe() || t.Status.Reason.Port()
-		if s.RoleOf(t) == rollout.Candidate && t.Status.State == taskstate.Starting && isChecked {
-			return "; " + t.Status.Message
-		}
-	}
-	return ""
 }
 
 // withPreview adds copies of the routes of the first host, with their restrictions, for the preview host of s.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -91,4 +92,18 @@ func TestFailedServiceUpdatesShowTheirCause(t *testing.T) {
 			c.contains(fmt.Sprint(c.request(http.MethodGet, shopWeb+"/failure?since=noon", nil, nil)), "invalid since")
 		})
 	}
+}
+
+func TestStartingCanaryReportsItsProbeOnce(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		canary := rollbackPath{strategy: "50%,manual"}
+		for _, image := range []string{"v1", "unready"} {
+			canary.send(c, image, func(*stackspec.Spec) {})
+			c.wait(30 * time.Second)
+		}
+		progress := get[stackspec.Stack](c, shopStack).Services[0].Message
+		if strings.Count(progress, probeResult) != 1 {
+			c.t.Errorf("progress: %q", progress)
+		}
+	})
 }
