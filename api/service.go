@@ -108,6 +108,8 @@ type Revision struct {
 	Tasks      int    // of this revision, that are meant to run
 	Spec       swarm.ServiceSpec
 	Run        *runspec.Spec `json:",omitempty"`
+	// Routes are those of [Settings]. They are nil, not empty, if the revision has not recorded them.
+	Routes []ingress.Route `json:",omitzero"`
 }
 
 // Revisions is the history of a service, newest first.

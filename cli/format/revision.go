@@ -8,8 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/docker/docker/api/types/swarm"
-
 	"shoal/api"
 	"shoal/api/specdiff"
 	"shoal/api/stackspec"
@@ -42,7 +40,7 @@ func RevisionRows(h api.Revisions, now time.Time) []RevisionRow {
 			row.Image = Image(c.Image)
 		}
 		if i+1 < len(h.Revisions) {
-			row.Changed = changed(h.Revisions[i+1].Spec, r.Spec)
+			row.Changed = changed(h.Revisions[i+1], r)
 		}
 		rows = append(rows, row)
 	}
@@ -64,10 +62,10 @@ func note(r api.Revision) string {
 }
 
 // changed names the fields that differ, each by the last part of its path.
-func changed(from, to swarm.ServiceSpec) string {
+func changed(from, to api.Revision) string {
 	const most = 3
 	var names []string
-	for _, l := range specdiff.Lines(from, to) {
+	for _, l := range revisionLines(from, to) {
 		path, _, _ := strings.Cut(l.Path, "[")
 		name := path[strings.LastIndexByte(path, '.')+1:]
 		if !slices.Contains(names, name) {
@@ -80,13 +78,24 @@ func changed(from, to swarm.ServiceSpec) string {
 	return strings.Join(names, ", ")
 }
 
+// revisionLines compares the specs of two revisions, and their routes if both have recorded them.
+func revisionLines(from, to api.Revision) []specdiff.Line {
+	lines := specdiff.Lines(from.Spec, to.Spec)
+	if from.Routes == nil || to.Routes == nil {
+		return lines
+	}
+	before := stackspec.Service{Settings: api.Settings{Routes: from.Routes}}
+	after := stackspec.Service{Settings: api.Settings{Routes: to.Routes}}
+	return append(lines, specdiff.ServiceLines(before, after)...)
+}
+
 // WriteDiff prints what a service's spec has lost and got between two
 // revisions, a line for each value.
 func WriteDiff(w io.Writer, service string, from, to api.Revision) error {
 	if _, err := fmt.Fprintf(w, "service %s: revision %d to %d\n", service, from.Number, to.Number); err != nil {
 		return err
 	}
-	for _, l := range specdiff.Lines(from.Spec, to.Spec) {
+	for _, l := range revisionLines(from, to) {
 		if _, err := fmt.Fprintf(w, "%c %s: %s\n", l.Sign, l.Path, l.Veiled()); err != nil {
 			return err
 		}

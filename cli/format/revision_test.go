@@ -2,10 +2,13 @@ package format
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/ingress"
 )
 
 func history(now time.Time) History {
@@ -47,4 +50,19 @@ func TestDiff(t *testing.T) {
 		}
 	}
 	golden(t, "diff", out.String())
+}
+
+func TestHistoryShowsChangesOfRoutes(t *testing.T) {
+	h := History{Revisions: []Revision{
+		{Number: 3, Routes: []ingress.Route{}},
+		{Number: 2, Routes: []ingress.Route{{Host: "a.test", Port: 80}}},
+		{Number: 1}, // its routes are unknown
+	}}
+	if rows := RevisionRows(h, time.Now()); rows[0].Changed != "Routes" || rows[1].Changed != "" {
+		t.Errorf("%+v", rows)
+	}
+	var out bytes.Buffer
+	if err := WriteDiff(&out, "web", h.Revisions[1], h.Revisions[0]); err != nil || !strings.Contains(out.String(), "- Routes: ") {
+		t.Errorf("%q, %v", &out, err)
+	}
 }

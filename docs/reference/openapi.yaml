@@ -577,6 +577,11 @@ components:
         RollbackTo:
           format: int64
           type: integer
+        Routes:
+          items:
+            $ref: '#/components/schemas/ingress.Route'
+          nullable: true
+          type: array
         Run:
           $ref: '#/components/schemas/runspec.Spec'
         Spec:

@@ -9,6 +9,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/converge"
+	"shoal/api/ingress"
 	"shoal/api/jobspec"
 	"shoal/api/rollout"
 	"shoal/internal/taskstate"
@@ -132,10 +133,22 @@ func RevisionsOf(v *state.View, s *state.Service) *api.Revisions {
 		out.Revisions = append(out.Revisions, api.Revision{
 			Number: r.Number, CreatedAt: r.CreatedAt, Current: r.Number == s.Revision,
 			Previous: s.PreviousSpec != nil && r.Number == s.PreviousRevision, RollbackTo: r.RollbackTo, Tasks: tasks[r.Number], Spec: r.Spec, Run: r.Run,
+			Routes: recordedRoutes(s, r),
 		})
 	}
 	slices.Reverse(out.Revisions)
 	return out
+}
+
+// recordedRoutes returns the routes of a revision, which are nil only if they are unknown.
+func recordedRoutes(s *state.Service, r *state.Revision) []ingress.Route {
+	switch {
+	case r.Number == s.Revision:
+		return append([]ingress.Route{}, s.Routes...)
+	case r.Routing != nil:
+		return append([]ingress.Route{}, r.Routing.Routes...)
+	}
+	return nil
 }
 
 // IsJob reports whether tasks of the mode run to their end.

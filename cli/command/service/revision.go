@@ -56,6 +56,10 @@ func serviceDiff(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
+			if from.Routes == nil || to.Routes == nil { // unknown routes are no difference
+				from.Routes = nil
+				to.Routes = nil
+			}
 			s.Report(specdiff.Masker{}.CompareStacks(asStack(from), asStack(to)))
 			return PrintMasked(ctx, s, to.Spec.Labels[stackspec.Label], func(w io.Writer) error { return format.WriteDiff(w, h.Name, from, to) })
 		}),
@@ -63,7 +67,7 @@ func serviceDiff(s *command.Shell) *command.Command {
 }
 
 func asStack(r api.Revision) stackspec.Spec {
-	return stackspec.Spec{Services: []api.ServiceSpec{{ServiceSpec: r.Spec, Run: r.Run}}}
+	return stackspec.Spec{Services: []api.ServiceSpec{{ServiceSpec: r.Spec, Run: r.Run, Settings: api.Settings{Routes: r.Routes}}}}
 }
 
 // RevisionNumbers parses operands that are revision numbers.
