@@ -50,5 +50,11 @@ func DefaultRollback(v *state.View, stack string) uint64 {
 	if Deref(v.StackRevision(stack, number)).Outcome == stackspec.Deployed && len(Drifted(v, stack)) > 0 {
 		return number
 	}
-	return RollbackTarget(v, stack, number)
+	target := RollbackTarget(v, stack, number)
+	// A release replaces a revision whose outcome is unknown when its operation has timed out or was cancelled.
+	isRelease := Deref(v.Release(stack)).OwnsStack
+	if isRelease && Deref(v.StackRevision(stack, target)).Outcome != stackspec.Deployed {
+		return 0
+	}
+	return target
 }

@@ -198,6 +198,16 @@ func TestRollbackUndoesAChangeOfRoutesAlone(t *testing.T) {
 		for _, host := range []string{"a.test", "b.test"} {
 			c.editWeb(func(s *api.ServiceSpec) { s.Routes = []ingress.Route{{Host: host, Port: 80}} })
 		}
+		var history []string
+		for _, r := range get[api.Revisions](c, shopWeb+"/revisions").Revisions {
+			if r.Routes == nil {
+				c.t.Errorf("the routes of revision %d are unknown", r.Number)
+			}
+			for _, route := range r.Routes {
+				history = append(history, route.Host)
+			}
+		}
+		c.equal("history", strings.Join(history, " "), "b.test a.test")
 		c.post(shopWeb+"/rollback", nil)
 		c.equal("routes", c.routes(), "a.test=shop_web:80")
 		c.post(shopWeb+"/rollback?to=1", nil)
@@ -327,4 +337,13 @@ func TestAutomaticRollbackDropsATakenPort(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestStackRollbackSkipsAnUpgradeThatTimedOut(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		c.succeeds("", c.deploy(chart("v1")))
+		c.fails("", c.deploy(chart("unready"), func(d *appspec.Deploy) { d.Timeout = time.Minute }))
+		c.wait(time.Minute)
+		c.contains(fmt.Sprint(c.request(http.MethodPost, shopStack+"/rollback", struct{}{}, nil)), "shoal app rollback")
+	})
 }

@@ -43,6 +43,9 @@ func PlanRollback(v *state.View, name string, o Rollback, now time.Time, newID f
 		return nil, apierr.NotFound("stack", name)
 	}
 	o.To = cmp.Or(o.To, query.DefaultRollback(v, name))
+	if o.To == 0 && query.Deref(v.Release(name)).OwnsStack {
+		return nil, apierr.Precondition(`stack %s belongs to a release, and has no previous revision that worked: see "shoal app history %[1]s" and "shoal app rollback"`, name)
+	}
 	if o.To == 0 {
 		return nil, apierr.Precondition(`stack %s has no previous revision that worked: choose one from "shoal stack history %[1]s" with --to`, name)
 	}
