@@ -25,6 +25,10 @@ func TestMistypedCommandsDoNoHarm(t *testing.T) {
 		"certificate ls":           "shoal token ls",
 		"certificate rm alice":     "issued nothing",
 		"certificate alice .":      "cert.pem already exists",
+		"certificate lst":          "issued nothing",
+		"backup fresh":             "shoal volume backup fresh",
+		"cert ls":                  "Did you mean 'shoal certificate'?",
+		"compose up":               "Did you mean 'shoal stack'?",
 		"backup list":              "wrote nothing",
 		"backup db":                "shoal volume backup db",
 		"backup backup.key":        "is not a backup",
@@ -47,6 +51,19 @@ func TestMistypedCommandsDoNoHarm(t *testing.T) {
 	for _, name := range files {
 		if got, _ := os.ReadFile(name); string(got) != "precious" {
 			t.Errorf("%s contains %q", name, got)
+		}
+	}
+}
+
+func TestUpDoesNotTakeAServiceForAStack(t *testing.T) {
+	f := newCluster(t)
+	file := composeFile(t, "web:1")
+	if _, stderr, code := f.run(t, "up", "-d", "-c", file, "web"); code != 1 || !strings.Contains(stderr, "shoal deploy web") || len(f.writes()) > 0 {
+		t.Fatalf("exit %d, %q, requests %q", code, stderr, f.writes())
+	}
+	for _, line := range [][2]string{{"up", "shop"}, {"deploy", "web"}, {"up", "web"}} {
+		if _, stderr, code := f.run(t, line[0], "-d", "-c", file, line[1]); code != 0 {
+			t.Errorf("%s: exit %d, %s", line, code, stderr)
 		}
 	}
 }

@@ -34,7 +34,10 @@ func (c *Command) similarCommands(word string) (paths []string) {
 			paths = append(paths, sub.Path())
 		}
 	}
-	synonyms := map[string]string{"apply": "deploy", "delete": "rm", "destroy": "rm", "describe": "inspect", "undo": "rollback"}
+	synonyms := map[string]string{
+		"apply": "deploy", "cert": "certificate", "certs": "certificate", "compose": "stack", "delete": "rm",
+		"describe": "inspect", "destroy": "rm", "svc": "service", "undo": "rollback",
+	}
 	suggest(c, synonyms[word])
 	suggest(c, strings.TrimSuffix(word, "s"))
 	var names []string

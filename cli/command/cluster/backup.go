@@ -115,7 +115,11 @@ func isVolume(ctx context.Context, api *client.Client, name string) bool {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	volumes, _ := api.ListVolumes(ctx, false)
-	return slices.ContainsFunc(volumes, func(v volumespec.Volume) bool { return v.Name == name || v.Ref == name })
+	if slices.ContainsFunc(volumes, func(v volumespec.Volume) bool { return v.Name == name || v.Ref == name }) {
+		return true
+	}
+	claims, _ := api.ListClaims(ctx) // a claim has no volume until a task uses it
+	return slices.ContainsFunc(claims, func(c volumespec.ClaimStatus) bool { return c.Name == name })
 }
 
 // isBackup reads the unencrypted header, which package raftstore writes.

@@ -38,6 +38,8 @@ type deployFlags struct {
 	message               string
 	format                string // of the plan
 
+	refusesService bool // as the name of a new stack
+
 	source locator // nil unless the spec was read from files
 }
 
@@ -48,7 +50,10 @@ type locator interface {
 }
 
 func stackDeploy(s *command.Shell) *command.Command {
-	d := &deployFlags{Flags: &command.Flags{}, atomic: true}
+	return deployCommand(s, &deployFlags{Flags: &command.Flags{}, atomic: true})
+}
+
+func deployCommand(s *command.Shell, d *deployFlags) *command.Command {
 	d.compose.add(d.Flags)
 	d.images.add(d.Flags)
 	d.Toggle(&d.prune, "prune", "Remove services that are no longer in the compose files")

@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/containerd/errdefs"
@@ -68,6 +69,11 @@ func readStack(ctx context.Context, s *command.Shell, api *client.Client, d *dep
 	if err != nil {
 		return nil, err
 	}
+	if d.refusesService && name != "" {
+		if err := checkNotAService(ctx, api, p); err != nil {
+			return nil, err
+		}
+	}
 	s.Warn(p.Warnings)
 	d.source = p
 	rights, err := rightsFor(ctx, api, p)
@@ -84,6 +90,23 @@ func readStack(ctx context.Context, s *command.Shell, api *client.Client, d *dep
 		return nil, err
 	}
 	return &p.Spec, resolveImages(ctx, s, api, &d.images, p.Name, &p.Spec, built)
+}
+
+const serviceAsStack = `%[1]s is a service of the compose file, but 'shoal up' takes the name of a stack, and deployed nothing
+  Deploy the file; unchanged services keep running:  shoal up STACK
+  Create a stack with this name:                     shoal deploy %[1]s`
+
+// checkNotAService refuses a new stack that is named like one of its services, which would be a second copy of all of them.
+func checkNotAService(ctx context.Context, api *client.Client, p *compose.Project) error {
+	isNamesake := func(s stackspec.Service) bool { return s.Name == p.Name+"_"+p.Name }
+	if !slices.ContainsFunc(p.Spec.Services, isNamesake) {
+		return nil
+	}
+	_, err := api.InspectStack(ctx, p.Name)
+	if errdefs.IsNotFound(err) {
+		return fmt.Errorf(serviceAsStack, p.Name)
+	}
+	return err
 }
 
 // rightsFor returns the caller's rights if they affect how a project is deployed, and otherwise an admin's.

@@ -29,7 +29,20 @@ func Command(s *command.Shell) *command.Command {
 }
 
 // DeployCommand returns `shoal deploy`.
-func DeployCommand(s *command.Shell) *command.Command { return shortcut(stackDeploy(s)) }
+func DeployCommand(s *command.Shell) *command.Command {
+	c := shortcut(stackDeploy(s))
+	c.Aliases = nil // see UpCommand
+	return c
+}
+
+// UpCommand returns `shoal up`. It differs from `shoal deploy` only in refusing what looks like Compose's `up SERVICE`.
+func UpCommand(s *command.Shell) *command.Command {
+	c := shortcut(deployCommand(s, &deployFlags{Flags: &command.Flags{}, atomic: true, refusesService: true}))
+	c.Name = "up"
+	c.Aliases = nil
+	c.Hidden = true
+	return c
+}
 
 // RollbackCommand returns `shoal rollback`.
 func RollbackCommand(s *command.Shell) *command.Command { return shortcut(stackRollback(s)) }
