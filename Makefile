@@ -55,11 +55,11 @@ DOCKER_FILES = $(shell grep -rl --include='*_docker_test.go' '^//go:build docker
 DOCKER_PKGS = $(sort $(patsubst ./%/,%,$(dir $(DOCKER_FILES))))
 DOCKER_TESTS = ^($(shell sed -n 's/^func \(Test[A-Za-z0-9_]*\).t .*/\1/p' $(DOCKER_FILES) | paste -sd '|'))$$
 # make docker runs the packages of make e2e by default, the longest first. make test runs smoke.
-LONGEST := $(addprefix integration/,network compat ingress service volume upgrade install stack guide)
+LONGEST := $(addprefix integration/,network compat ingress service volume upgrade observer install stack guide)
 PKGS ?= $(LONGEST) $(filter-out $(LONGEST) integration/smoke integration/vm,$(DOCKER_PKGS))
 
 # The parts of make test-full. Each is a list of targets, or of packages for make docker.
-PARTS := unit race engine cluster network service stack volume upgrade clients vm
+PARTS := unit race engine cluster network service stack observer volume upgrade clients vm
 TARGETS_unit := unit integration
 TARGETS_race := race cross
 TARGETS_vm   := test-vm
@@ -68,6 +68,7 @@ PKGS_cluster := $(addprefix integration/,cluster chaos commandline smoke)
 PKGS_network := $(addprefix integration/,network ingress)
 PKGS_service := $(addprefix integration/,service autoscaling)
 PKGS_stack   := $(addprefix integration/,stack chart image guide)
+PKGS_observer := integration/observer
 PKGS_volume  := integration/volume
 PKGS_upgrade := $(addprefix integration/,upgrade install)
 PKGS_clients := $(addprefix integration/,compat dashboard)
