@@ -26,7 +26,7 @@ const (
 	shortSeed = 1
 	// shortScript needs the port check, the wait for open requests, the held requests of an
 	// update and a rename, and the rollback of a route and a mounted file.
-	shortScript = "release:app crash-allow:web loopback:app rename:web"
+	shortScript = "release:app crash-allow:web loopback:app rename:web rollback:web"
 )
 
 func TestObserver(t *testing.T) {

@@ -95,6 +95,13 @@ func newPlanner(seed int) *planner {
 			Port: 8000, RoutePort: 8000, Replicas: 1, Restricted: true,
 		}
 	}
+	// A short sequence rarely scales a service and then updates it.
+	switch seed % 4 {
+	case 2:
+		first.Web.Replicas = 2
+	case 3:
+		first.App.Replicas = 2
+	}
 	p.history = []release{first}
 	p.steps = []step{{name: "first deploy", command: deployCommand(), host: 1, files: &first, after: first}}
 	return p
