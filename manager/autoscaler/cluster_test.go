@@ -100,6 +100,8 @@ func nextState(v *state.View, t *state.Task) taskstate.State {
 		return taskstate.Shutdown
 	case v.Revision(t.ServiceID, t.Revision).Spec.TaskTemplate.ContainerSpec.Image == "broken":
 		return taskstate.Failed
+	case v.Revision(t.ServiceID, t.Revision).Spec.TaskTemplate.ContainerSpec.Image == "unready":
+		return min(t.Desired, taskstate.Starting)
 	}
 	return t.Desired
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"shoal/api/autoscale"
+	"shoal/api/stackspec"
+	"shoal/internal/taskstate"
 	"shoal/manager/orchestrator/update"
 	"shoal/manager/query"
 	"shoal/manager/scheduler"
@@ -195,13 +197,26 @@ func (e *evaluation) idle() bool {
 		rate := s.Source == autoscale.RPS || s.Source == autoscale.ConnectionRate
 		return rate && s.Value > 0 || s.Source == autoscale.CPU && s.Value >= s.Target
 	})
-	if busy || e.service.Rollout.Pending() || e.now.Sub(e.service.UpdatedAt) < p.Idle {
+	if busy || e.service.Rollout.Pending() || e.now.Sub(e.service.UpdatedAt) < p.Idle || e.hasUnprovenTask() {
 		return false
 	}
 	if t, _ := e.traffic(); e.metered() && (t.Open > 0 || t.Idle < p.Idle) {
 		return false
 	}
 	return len(p.External) == 0 || e.activity.stabilize(1, e.activity.steps[len(e.activity.steps)-1].Replicas, e.now) == 0
+}
+
+// hasUnprovenTask reports whether a task may still fail its port check or a deploy. Sleep would remove it, which counts as success.
+func (e *evaluation) hasUnprovenTask() bool {
+	phase := query.Deref(e.view.Stack(e.service.Spec.Labels[stackspec.Label])).Phase
+	isJudged := phase == stackspec.Deploying || phase == stackspec.Failed // a failed deploy can still converge
+	for t := range e.view.TasksOfService(e.service.ID) {
+		failsDeploy := isJudged && !t.Status.Available()
+		if t.Desired <= taskstate.Running && (failsDeploy || t.Status.Reason.Port()) {
+			return true
+		}
+	}
+	return false
 }
 
 // paced applies the rate limits. They do not keep a service outside its range.

@@ -250,6 +250,17 @@ func TestUpdateWakesASleepingService(t *testing.T) {
 	})
 }
 
+func TestServiceStaysAwakeUntilItsDeployIsJudged(t *testing.T) {
+	run(t, func(c *cluster) {
+		s := spec("min=0,idle=10s", 1)
+		s.TaskTemplate.ContainerSpec.Image = "unready"
+		c.post("/shoal/v1/stacks/shop", stackspec.Deploy{Spec: stackspec.Spec{Services: []api.ServiceSpec{s}}, Timeout: 5 * minute})
+		c.after(4*minute, 1)
+		c.wait(2 * minute)
+		c.contains(string(c.store.View().Stack("shop").Phase), string(stackspec.Failed))
+	})
+}
+
 func TestSecretOfAPolicyIsInUse(t *testing.T) {
 	run(t, func(c *cluster) {
 		c.store.Put(statetest.Secret("s1", "token", 1))

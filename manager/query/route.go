@@ -93,7 +93,9 @@ func Routes(v *state.View, reports []ingress.Report, now time.Time) []ingress.Ro
 	list := []ingress.RouteStatus{}
 	for s := range v.ServicesRouted() {
 		byRole := map[rollout.Role]int{}
+		wakes := s.WakesOnConnection()
 		for t := range v.TasksOfService(s.ID) {
+			wakes = wakes && !t.MissedPortCheck()
 			if t.Status.Available() && t.Desired < taskstate.Shutdown && len(t.Status.Addrs) > 0 && !isDown(v, t.NodeID) {
 				byRole[s.RoleOf(t)]++
 			}
@@ -106,7 +108,7 @@ func Routes(v *state.View, reports []ingress.Report, now time.Time) []ingress.Ro
 				ready += byRole[rollout.Candidate]
 			}
 			status := ingress.RouteStatus{Route: r, URL: routeURL(v.RouteSettings(), r), ServiceID: s.ID, Service: s.Spec.Name, Ready: ready}
-			if ready == 0 && r.Redirect == "" && !s.WakesOnConnection() {
+			if ready == 0 && r.Redirect == "" && !wakes {
 				status.Problems = append(status.Problems, fmt.Sprintf(`no task is ready: see "shoal why %s"`, s.Spec.Name))
 			}
 			addTraffic(&status, reports)
