@@ -34,7 +34,10 @@ func (w *Worker) withPortChecks(tasks []assignment.Task) []assignment.Task {
 }
 
 // dialMesh connects to a task from the address of this node's proxy.
-func (w *Worker) dialMesh(ctx context.Context, to netip.AddrPort) error {
+func (w *Worker) dialMesh(ctx context.Context, t assignment.Task, to netip.AddrPort) error {
+	if err := w.network.AwaitPolicy(ctx, t, to.Addr()); err != nil {
+		return err
+	}
 	var from netip.Addr
 	if k := w.network.Known(); k != nil {
 		from = ingress.SourceAddr(*k, w.cfg.NodeID)

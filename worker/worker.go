@@ -148,7 +148,7 @@ func New(cfg Config) (*Worker, error) {
 		return nil, err
 	}
 	var configure func(assignment.Task, *engine.Container) ([]netip.Addr, error)
-	var dialMesh func(context.Context, netip.AddrPort) error
+	var dialMesh func(context.Context, assignment.Task, netip.AddrPort) error
 	if w.plane != nil {
 		configure = w.configure
 		dialMesh = w.dialMesh

@@ -167,6 +167,8 @@ type Endpoint struct {
 	Candidate bool `json:"candidate,omitempty"`
 	// Inactive marks every task of the set that such an update keeps out of the service's names, ready or not.
 	Inactive bool `json:"inactive,omitempty"`
+	// HoldTime is Service.HoldTime for a task on the mesh that is stopping, or that is starting in place of a stopped one.
+	HoldTime time.Duration `json:"holdTime,omitempty"`
 	// Revision is that of a task on the mesh, by which proxies count requests.
 	Revision uint64 `json:"revision,omitempty"`
 	// Hostname is the container's, if the service sets one.

@@ -2,12 +2,15 @@ package control
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/ingress"
+	"shoal/api/netpolicy"
 	"shoal/internal/apierr"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
@@ -56,4 +59,36 @@ func policyWarnings(v *state.View, spec *api.ServiceSpec) (warnings []string) {
 			spec.Name, strings.Join(nodes, ", ")))
 	}
 	return warnings
+}
+
+// blockedRouteWarnings names the routed ports on which the network policy drops the proxies' connections.
+// It admits them without a rule only to a port that is not published.
+func blockedRouteWarnings(v *state.View, s *state.Service, routes []ingress.Route) (warnings []string) {
+	if s.NetworkPolicy == nil || !s.NetworkPolicy.Ingress.Restricted {
+		return nil
+	}
+	for _, r := range routes {
+		isPublished := slices.ContainsFunc(query.Deref(s.Spec.EndpointSpec).Ports, func(p swarm.PortConfig) bool {
+			return p.TargetPort == uint32(r.Port) && p.PublishMode != swarm.PortConfigPublishModeHost
+		})
+		port := netpolicy.Port{Protocol: "tcp", First: r.Port, Last: r.Port}
+		admitsProxies := func(rule netpolicy.Rule) bool { return rule.CoversPort(port) && coversAllNodes(v, rule) }
+		if isPublished && !slices.ContainsFunc(s.NetworkPolicy.Ingress.Allow, admitsProxies) {
+			warnings = append(warnings, fmt.Sprintf("its network policy blocks the route %s, because port %d is also published: "+
+				"stop publishing it, or add {ports: %[2]d} to x-allow, which admits everyone to that port", r.Match(), r.Port))
+		}
+	}
+	return warnings
+}
+
+// coversAllNodes reports whether a rule applies to each node's own address or to its mesh subnet.
+func coversAllNodes(v *state.View, rule netpolicy.Rule) bool {
+	for n := range v.Nodes() {
+		addr, _ := netip.ParseAddr(n.Status.Addr) // no subnet contains an invalid one
+		coversMesh := len(n.Mesh) > 0 && rule.CoversAddress(n.Mesh[0].Addr())
+		if !coversMesh && !rule.CoversAddress(addr) {
+			return false
+		}
+	}
+	return true
 }

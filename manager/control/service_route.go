@@ -241,6 +241,7 @@ func RouteWarnings(v *state.View, s *state.Service) []string {
 			warnings = append(warnings, pending)
 		}
 	}
+	warnings = append(warnings, blockedRouteWarnings(v, s, active)...)
 	if len(active) > 0 && len(query.NodesWithout(v, assignment.CapabilityRoutes)) > 0 {
 		warnings = append(warnings, "routes do not work on the nodes where shoal is not upgraded yet")
 	}

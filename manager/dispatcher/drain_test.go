@@ -10,6 +10,7 @@ import (
 	"shoal/api/assignment"
 	"shoal/api/ingress"
 	"shoal/api/stackspec"
+	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
 
@@ -89,4 +90,27 @@ func TestProxiesHearOfUpdatesAndDeploys(t *testing.T) {
 		l.store.Put(&state.Stack{Name: "shop", Phase: stackspec.Failed})
 		expect("after it", "0s map[]")
 	})
+}
+
+func TestRequestsWaitForAMovedTask(t *testing.T) {
+	for before, want := range map[taskstate.State]time.Duration{taskstate.Running: 80 * time.Second, taskstate.Shutdown: 80 * time.Second, taskstate.Failed: 0} {
+		fabricScenario(t, func(t *testing.T, l *lab, ws []*worker) {
+			l.store.Put(task("old", "n1", onNetwork("ingress"), func(t *state.Task) {
+				t.Slot = 7
+				t.Desired = taskstate.Shutdown
+				t.Status.State = before
+			}))
+			settle(time.Second)
+			l.store.Put(task("new", "n2", onNetwork("ingress"), func(t *state.Task) {
+				t.Slot = 7
+				t.Status.State = taskstate.Starting
+			}))
+			settle(time.Second)
+			ws[3].mu.Lock()
+			defer ws[3].mu.Unlock()
+			if got := ws[3].known.Endpoints["new"].HoldTime; got != want {
+				t.Errorf("after a task that is %s: requests wait %s, want %s", before, got, want)
+			}
+		})
+	}
 }

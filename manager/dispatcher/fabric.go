@@ -221,6 +221,7 @@ func describeTask(v *state.View, t *state.Task) (e assignment.Endpoint, publishe
 	for _, n := range t.Networks {
 		if n.NetworkID == ingress {
 			published, e.Revision = true, t.Revision
+			e.HoldTime = moveHoldTime(v, t)
 			continue
 		}
 		if !n.NodeLocal && !superseded(v, t, n) {

@@ -10,11 +10,16 @@ import (
 
 	"shoal/api/ingress"
 	"shoal/api/stackspec"
+	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
 
-// creationTime is how soon after a service the tasks of its first release are created.
-const creationTime = time.Minute
+const (
+	// creationTime is how soon after a service the tasks of its first release are created.
+	creationTime = time.Minute
+	// moveStartTime is how long requests wait for a moved task to start, as for a sleeping service.
+	moveStartTime = time.Minute
+)
 
 // isNewRelease reports whether a task belongs to the first deploy of a routed service or to an update.
 // Other tasks replace or join ones that have served.
@@ -62,6 +67,36 @@ func holdTime(v *state.View, s *state.Service) time.Duration {
 		startTime = max(startTime, time.Duration(r.PortCheck))
 	}
 	return 2*state.StopGracePeriod(&s.Spec) + startTime
+}
+
+// moveHoldTime covers the replacement of a task outside an update, as in a drain. Requests do not wait
+// for a task that follows a crash.
+func moveHoldTime(v *state.View, t *state.Task) time.Duration {
+	isStopping := t.Desired == taskstate.Shutdown && t.Status.State == taskstate.Running
+	isStarting := t.Desired <= taskstate.Running && t.Status.State < taskstate.Running && !t.MissedPortCheck()
+	isMoving := isStopping || isStarting && followsStoppedTask(v, t)
+	if !isMoving {
+		return 0
+	}
+	r := v.Revision(t.ServiceID, t.Revision)
+	if r == nil {
+		return 0
+	}
+	return 2*state.StopGracePeriod(&r.Spec) + moveStartTime
+}
+
+// followsStoppedTask reports whether the task before t in its replica was running until it was told to stop.
+func followsStoppedTask(v *state.View, t *state.Task) bool {
+	if t.Slot == 0 { // tasks of global services do not move
+		return false
+	}
+	var before *state.Task
+	for other := range v.TasksOfSlot(t.ServiceID, t.Slot) {
+		if other.CreatedAt.Before(t.CreatedAt) && (before == nil || other.CreatedAt.After(before.CreatedAt)) {
+			before = other
+		}
+	}
+	return before != nil && (before.Status.State == taskstate.Running || before.Status.State == taskstate.Shutdown)
 }
 
 func isDeploying(s *state.Stack) bool {

@@ -10,12 +10,13 @@ import (
 	"shoal/raftstore/state"
 )
 
-// withPortRollback returns the service by whose policy an update is judged. If it has none, a new task
-// that does not listen causes a rollback, because a pause would leave the routes without a task.
+// withPortRollback returns the service by whose policy an update is judged. A new task that does not
+// listen causes a rollback instead of a pause, which is the default and would leave the routes without a task.
 // A stack's deploy decides for itself whether to roll back.
 func (p *planner) withPortRollback(slots []update.Slot) *state.Service {
 	hasMissed := func(s update.Slot) bool { return slices.ContainsFunc(s.Made, (*state.Task).MissedPortCheck) }
-	if p.svc.Spec.UpdateConfig != nil || !slices.ContainsFunc(slots, hasMissed) {
+	config := update.Config(p.svc)
+	if config.FailureAction != swarm.UpdateFailureActionPause || !slices.ContainsFunc(slots, hasMissed) {
 		return p.svc
 	}
 	stack := p.view.Stack(p.svc.Spec.Labels[stackspec.Label])
@@ -23,6 +24,7 @@ func (p *planner) withPortRollback(slots []update.Slot) *state.Service {
 		return p.svc
 	}
 	s := *p.svc
-	s.Spec.UpdateConfig = &swarm.UpdateConfig{Parallelism: 1, FailureAction: swarm.UpdateFailureActionRollback}
+	config.FailureAction = swarm.UpdateFailureActionRollback
+	s.Spec.UpdateConfig = &config
 	return &s
 }

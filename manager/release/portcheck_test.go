@@ -2,12 +2,16 @@ package release_test
 
 import (
 	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/netpolicy"
 	"shoal/api/stackspec"
 )
 
@@ -16,8 +20,9 @@ func TestUpdateThatDoesNotListen(t *testing.T) {
 		policy *swarm.UpdateConfig
 		want   swarm.UpdateState
 	}{
-		"without a policy": {want: swarm.UpdateStateRollbackCompleted},
-		"told to pause":    {policy: &swarm.UpdateConfig{FailureAction: swarm.UpdateFailureActionPause}, want: swarm.UpdateStatePaused},
+		"without a policy":    {want: swarm.UpdateStateRollbackCompleted},
+		"with other settings": {policy: &swarm.UpdateConfig{Delay: time.Second}, want: swarm.UpdateStateRollbackCompleted},
+		"told to continue":    {policy: &swarm.UpdateConfig{FailureAction: swarm.UpdateFailureActionContinue}, want: swarm.UpdateStateUpdating},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runWithMesh(t, func(c *cluster) {
@@ -44,4 +49,29 @@ func TestDeployThatIsNotAtomicKeepsATaskThatDoesNotListen(t *testing.T) {
 		c.stackIs(stackspec.Failed, portResult)
 		c.equal("image", c.web().Spec.TaskTemplate.ContainerSpec.Image, "unlistening")
 	})
+}
+
+func TestPolicyThatBlocksARouteWarns(t *testing.T) {
+	for name, test := range map[string]struct {
+		published uint32
+		rule      netpolicy.Rule
+		warns     bool
+	}{
+		"port is published":         {8080, netpolicy.Rule{Service: "shop_db"}, true},
+		"rule for another port":     {8080, netpolicy.Rule{Ports: []netpolicy.Port{{Protocol: "tcp", First: 81, Last: 81}}}, true},
+		"rule for the port":         {8080, netpolicy.Rule{Ports: []netpolicy.Port{{Protocol: "tcp", First: 8080, Last: 8080}}}, false},
+		"another port is published": {81, netpolicy.Rule{Service: "shop_db"}, false},
+	} {
+		runWithMesh(t, func(c *cluster) {
+			d := c.routed("web a.test:8080,tls=off")
+			d.Plan = true
+			s := &d.Spec.Services[0]
+			s.EndpointSpec = &swarm.EndpointSpec{Ports: []swarm.PortConfig{{TargetPort: test.published, PublishedPort: 9000}}}
+			s.NetworkPolicy = &netpolicy.Policy{Ingress: netpolicy.Rules{Restricted: true, Allow: []netpolicy.Rule{test.rule}}}
+			var plan stackspec.Plan
+			c.ok(c.request(http.MethodPost, shopStack, d, &plan))
+			warns := strings.Contains(fmt.Sprint(plan.Warnings), "blocks the route a.test")
+			c.equal(name, strconv.FormatBool(warns), strconv.FormatBool(test.warns))
+		})
+	}
 }

@@ -74,7 +74,7 @@ type Config struct {
 	// routing mesh addresses; nil: they are those on the gateway network.
 	Configure func(t assignment.Task, c *engine.Container) ([]netip.Addr, error)
 	// DialMesh connects to a task as a proxy does, and closes the connection; nil: the ports of routes are not checked.
-	DialMesh func(context.Context, netip.AddrPort) error
+	DialMesh func(context.Context, assignment.Task, netip.AddrPort) error
 	// Values and Files: nil refuses tasks that have secrets or configs.
 	Values Values
 	Files  Files

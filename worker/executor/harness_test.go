@@ -28,7 +28,7 @@ type harness struct {
 	values Values  // nil: none
 	files  Files   // nil: none
 	fetch  func(ctx context.Context, imageID string) (io.ReadCloser, error)
-	dial   func(context.Context, netip.AddrPort) error // nil: ports are not checked
+	dial   func(context.Context, assignment.Task, netip.AddrPort) error // nil: ports are not checked
 	cancel context.CancelFunc
 	ended  chan struct{}
 

@@ -113,11 +113,13 @@ func (e *Executor) startPortCheck(ctx context.Context, m *member, ports []assign
 		return
 	}
 	pid := m.container.PID
+	assigned := m.task
 	started := m.status.State == taskstate.Running
 	check := portcheck.Check{
 		Ports: ports, Addr: m.owner.meshAddr(), Started: started,
 		Replacement: !started && !m.task.NewRelease, Published: m.task.PublishedPorts,
-		Dial: e.cfg.DialMesh, Listeners: func() []netip.AddrPort { return listenersOf(pid) },
+		Dial:      func(ctx context.Context, to netip.AddrPort) error { return e.cfg.DialMesh(ctx, assigned, to) },
+		Listeners: func() []netip.AddrPort { return listenersOf(pid) },
 	}
 	status := new(atomic.Pointer[portcheck.Status])
 	status.Store(new(check.Waiting()))

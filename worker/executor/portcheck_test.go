@@ -21,7 +21,7 @@ func withPortChecks(t *testing.T) (*harness, *sync.Map) {
 	fake := engine.NewFake("probe")
 	open := &sync.Map{}
 	h := &harness{t: t, fake: fake, net: testNetworks(t, fake), seen: map[string][]taskstate.Status{}}
-	h.dial = func(_ context.Context, to netip.AddrPort) error {
+	h.dial = func(_ context.Context, _ assignment.Task, to netip.AddrPort) error {
 		if _, isOpen := open.Load(int(to.Port())); isOpen {
 			return nil
 		}

@@ -4,6 +4,9 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
+
+	"shoal/api/assignment"
 )
 
 func TestBusyTaskIsReportedBeforeTheAcknowledgment(t *testing.T) {
@@ -28,4 +31,15 @@ func TestBusyTaskIsReportedBeforeTheAcknowledgment(t *testing.T) {
 			n.await("the task is idle", func() bool { return !busy.Load() })
 		})
 	}
+}
+
+func TestRequestWaitsForAReplacementThatHasNoAddressYet(t *testing.T) {
+	n := newNode(t)
+	n.state.Endpoints = map[string]assignment.Endpoint{"t": {ID: "t", ServiceID: "s", HoldTime: time.Minute}}
+	n.boot("1")
+	expect := n.begin("/")
+	n.await("the request waits", func() bool { return n.Report().Services["s"].InFlight == 1 })
+	n.setServing(true)
+	n.apply()
+	expect("200")
 }

@@ -38,17 +38,9 @@ func buildTable(k assignment.Known, nodeID string, previous *proxy.Table) *proxy
 		}
 	}
 	for _, e := range k.Endpoints {
-		s := services[e.ServiceID]
-		i := slices.IndexFunc(e.Mesh, netip.Addr.Is4)
-		if s == nil || i < 0 {
-			continue
+		if s := services[e.ServiceID]; s != nil {
+			addEndpoint(s, e)
 		}
-		task := proxy.Task{ID: e.ID, Addr: e.Mesh[i], Revision: e.Revision, Unrouted: len(s.Routes) == 0}
-		if !task.Unrouted {
-			task.Serving = e.Serving
-			task.Candidate = e.Candidate
-		}
-		s.Tasks = append(s.Tasks, task)
 	}
 	t := &proxy.Table{Ingress: k.Ingress, Credentials: k.Credentials, Source: SourceAddr(k, nodeID)}
 	for _, s := range services {
@@ -59,6 +51,19 @@ func buildTable(k assignment.Known, nodeID string, previous *proxy.Table) *proxy
 	}
 	slices.SortFunc(t.Services, func(a, b proxy.Service) int { return cmp.Compare(a.ID, b.ID) })
 	return t
+}
+
+func addEndpoint(s *proxy.Service, e assignment.Endpoint) {
+	task := proxy.Task{ID: e.ID, Revision: e.Revision, Unrouted: len(s.Routes) == 0}
+	if !task.Unrouted {
+		task.Serving = e.Serving
+		task.Candidate = e.Candidate
+		s.HoldTime = max(s.HoldTime, e.HoldTime) // also before the task has an address
+	}
+	if i := slices.IndexFunc(e.Mesh, netip.Addr.Is4); i >= 0 {
+		task.Addr = e.Mesh[i]
+		s.Tasks = append(s.Tasks, task)
+	}
 }
 
 // reserveHosts keeps requests for the dashboard's hosts from all services, because browsers send cookies to every port.

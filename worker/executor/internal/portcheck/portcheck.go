@@ -135,9 +135,10 @@ func (w *wait) explain(p assignment.PortCheck, err error, now time.Time) {
 	sockets := w.Listeners()
 	cause := describe(err) + otherPorts(sockets, p.Port)
 	remedy := "correct the route's port, or allow more time with the route option port_check"
-	if addr, isElsewhere := boundElsewhere(sockets, netip.AddrPortFrom(w.Addr, p.Port)); isElsewhere {
+	addr, isElsewhere := boundElsewhere(sockets, netip.AddrPortFrom(w.Addr, p.Port))
+	if isElsewhere && errors.Is(err, syscall.ECONNREFUSED) {
 		w.elsewhereSince = cmp.Or(w.elsewhereSince, now)
-		cause = "the container listens on it only at " + addr.String()
+		cause = "the container listens on it only at " + describeAddr(addr)
 		remedy = "make the program listen on 0.0.0.0"
 	} else {
 		w.elsewhereSince = time.Time{}
@@ -176,13 +177,21 @@ func describe(err error) string {
 	return "the connection timed out"
 }
 
-// boundElsewhere returns an address at which the task listens on the port of want, if none of them includes want's.
+func describeAddr(addr netip.Addr) string {
+	if addr.IsUnspecified() {
+		return "its IPv6 addresses"
+	}
+	return addr.String()
+}
+
+// boundElsewhere returns an address at which the task listens on the port of want, if none of them is sure to
+// include want's. The kernel does not list whether a socket at [::] also accepts IPv4.
 func boundElsewhere(sockets []netip.AddrPort, want netip.AddrPort) (addr netip.Addr, found bool) {
 	for _, s := range sockets {
 		if s.Port() != want.Port() {
 			continue
 		}
-		if s == want || s.Addr().IsUnspecified() {
+		if s == want || s.Addr() == netip.IPv4Unspecified() {
 			return netip.Addr{}, false
 		}
 		addr = cmp.Or(addr, s.Addr())

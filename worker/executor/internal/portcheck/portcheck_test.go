@@ -78,6 +78,7 @@ func TestRun(t *testing.T) {
 			program{time.Minute, "127.0.0.1:80"},
 			"1m10s: no connection to route port 80 within 10s: the container listens on it only at 127.0.0.1; make the program listen on 0.0.0.0",
 		},
+		"only IPv6":               {Check{Ports: one}, program{0, "[::]:80"}, "10s: no connection to route port 80 within 10s: the container listens on it only at its IPv6"},
 		"address of its hostname": {Check{Ports: one}, program{0, "10.0.1.5:80"}, "10s: no connection to route port 80 within 10s"},
 	} {
 		t.Run(name, func(t *testing.T) {
