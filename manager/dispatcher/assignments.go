@@ -137,7 +137,7 @@ func (d delta) write(v *state.View, line *assignment.Down, sent map[specKey]bool
 		task := assignment.Task{
 			ID: t.ID, ServiceID: t.ServiceID, Revision: t.Revision, Slot: t.Slot, Job: t.JobIteration != nil,
 			Desired: t.Desired, GenericResources: t.GenericResources, Status: t.Status, Withdrawn: t.Withdrawn,
-			Hold: held.has(t.ID), Volumes: volumesOf(v, t), UsedBinds: t.UsedBinds, NewRelease: isNewRelease(v.Service(t.ServiceID), t),
+			Hold: held.has(t.ID), Volumes: volumesOf(v, t), UsedBinds: t.UsedBinds, NewRelease: isNewRelease(v, t),
 		}
 		if t.Desired >= taskstate.Shutdown && !t.Status.State.Terminal() {
 			task.DrainTime = v.DrainTime(t)

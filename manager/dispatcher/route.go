@@ -23,12 +23,22 @@ const (
 
 // isNewRelease reports whether a task belongs to the first deploy of a routed service or to an update.
 // Other tasks replace or join ones that have served.
-func isNewRelease(s *state.Service, t *state.Task) bool {
+func isNewRelease(v *state.View, t *state.Task) bool {
+	s := v.Service(t.ServiceID)
 	if !s.Routed() || t.Revision != s.Revision {
 		return false
 	}
-	isFirst := t.CreatedAt.Sub(s.CreatedAt) < creationTime
+	isFirst := t.CreatedAt.Sub(s.CreatedAt) < creationTime && !slotHasServed(v, t)
 	return isFirst || updateState(s) == swarm.UpdateStateUpdating
+}
+
+func slotHasServed(v *state.View, t *state.Task) bool {
+	for other := range v.TasksOfSlot(t.ServiceID, t.Slot) {
+		if other.RunningSince != 0 {
+			return true
+		}
+	}
+	return false
 }
 
 func updateState(s *state.Service) swarm.UpdateState {
