@@ -47,11 +47,12 @@ func (d userspaceDriver) read() (Want, error) {
 }
 
 func (d userspaceDriver) write(c wgtypes.Config) error {
-	if err := d.device.IpcSet(ipcText(c)); err != nil {
+	// Up comes first, so that IpcSet binds the port and returns the error. Otherwise the link's event may bring
+	// the device up, fail to bind, and reset the port to 0, after which Up succeeds on a random port.
+	if err := d.device.Up(); err != nil {
 		return err
 	}
-	// Also after a failure to bind the port, which the configuration does not show.
-	return d.device.Up()
+	return d.device.IpcSet(ipcText(c))
 }
 
 // stopped is true once a deleted device has been read from.
