@@ -122,7 +122,7 @@ func (p *planner) fromCluster(rules []netpolicy.Rule, addr netip.Addr) (extra []
 func (p *planner) fromProxies(s *assignment.Service, addr netip.Addr) []filter.PolicyRule {
 	var ports []netpolicy.Port
 	for _, r := range s.Routes {
-		for _, number := range []uint16{r.Port, s.FormerPorts[r.Match()]} {
+		for _, number := range []uint16{r.Port, s.FormerPort(r)} {
 			port := netpolicy.Port{Protocol: "tcp", First: number, Last: number}
 			published := slices.ContainsFunc(s.Ports, func(o assignment.Port) bool { return o.Target == number })
 			if number != 0 && !published && !slices.Contains(ports, port) {

@@ -314,13 +314,16 @@ func (w *Worker) apply(down assignment.Down) error {
 	w.values.apply(down)
 	w.network.Apply(down.Fabric, down.Index)
 	tasks, complete := w.held.apply(down)
-	if changesTasks(down) || changesServices(down) {
+	switch {
+	case changesTasks(down):
 		w.network.SetTasks(tasks)
 		w.executor.Set(w.withPortChecks(tasks), complete)
 		w.sampler.Wake()
 		if w.leases != nil {
 			w.leases.Wake()
 		}
+	case changesServices(down):
+		w.executor.Set(w.withPortChecks(tasks), complete)
 	}
 	return nil
 }

@@ -33,9 +33,15 @@ func (s Service) PortChecks() []PortCheck {
 			checks = append(checks, PortCheck{Port: r.Port})
 		}
 		checks[i].Timeout = max(checks[i].Timeout, time.Duration(r.PortCheck))
-		if len(s.FormerPorts) > 0 {
-			checks[i].FormerPort = max(checks[i].FormerPort, s.FormerPorts[r.Match()])
-		}
+		checks[i].FormerPort = max(checks[i].FormerPort, s.FormerPort(r))
 	}
 	return checks
+}
+
+// FormerPort returns where proxies reach the outdated tasks of an update for a route, or 0.
+func (s Service) FormerPort(r ingress.Route) uint16 {
+	if len(s.FormerPorts) == 0 { // Match allocates
+		return 0
+	}
+	return s.FormerPorts[r.Match()]
 }

@@ -138,7 +138,7 @@ func (h *hub) supersededLocked(older, newer *state.Task) {
 			continue
 		}
 		for other := range sharingAddress(h.view, t, t.Networks...) {
-			h.each(onIngress(h.view, other), networksOfTask(h.view, other), func(s *session) { touch(&s.mail.fabric.endpoints, other.ID) })
+			h.each(h.view.TaskOnMesh(other), networksOfTask(h.view, other), func(s *session) { touch(&s.mail.fabric.endpoints, other.ID) })
 		}
 	}
 }
@@ -190,16 +190,11 @@ func (h *hub) peerLocked(older, newer *state.Node) {
 		if len(t.Networks) == 0 || !present(t) {
 			continue
 		}
-		h.each(onIngress(h.view, t), networksOfTask(h.view, t), func(s *session) { touch(&s.mail.fabric.endpoints, t.ID) })
+		h.each(h.view.TaskOnMesh(t), networksOfTask(h.view, t), func(s *session) { touch(&s.mail.fabric.endpoints, t.ID) })
 	}
 	for a := range h.view.AttachmentsOfNode(id) {
 		h.each(false, networksOfAttachment(h.view, a), func(s *session) { touch(&s.mail.fabric.endpoints, a.ID) })
 	}
-}
-
-func onIngress(v *state.View, t *state.Task) bool {
-	id := ingressOf(v)
-	return slices.ContainsFunc(t.Networks, func(n state.TaskNetwork) bool { return n.NetworkID == id })
 }
 
 func (h *hub) networkLocked(older, newer *state.Network, nodes ids) {

@@ -26,7 +26,7 @@ func (h *hub) rolesLocked(older, newer *state.Service) {
 	}
 	for t := range h.view.TasksOfService(cmp.Or(older, newer).ID) {
 		if present(t) && older.RoleOf(t) != newer.RoleOf(t) {
-			h.each(onIngress(h.view, t), networksOfTask(h.view, t), func(s *session) { touch(&s.mail.fabric.endpoints, t.ID) })
+			h.each(h.view.TaskOnMesh(t), networksOfTask(h.view, t), func(s *session) { touch(&s.mail.fabric.endpoints, t.ID) })
 		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/raftstore/state"
 )
 
 // InsertDefaults returns the spec with what applies where it says nothing.
@@ -13,7 +15,7 @@ func InsertDefaults(spec swarm.ServiceSpec) swarm.ServiceSpec {
 	if t.ContainerSpec != nil {
 		c := *t.ContainerSpec
 		if c.StopGracePeriod == nil {
-			c.StopGracePeriod = new(10 * time.Second)
+			c.StopGracePeriod = new(state.StopGracePeriod(&spec))
 		}
 		if c.DNSConfig == nil {
 			c.DNSConfig = &swarm.DNSConfig{}

@@ -18,13 +18,17 @@ func StopGracePeriod(spec *swarm.ServiceSpec) time.Duration {
 	return defaultStopGracePeriod
 }
 
+// TaskOnMesh reports whether t is attached to the ingress network.
+func (v *View) TaskOnMesh(t *Task) bool {
+	mesh := v.Ingress()
+	return mesh != nil && slices.ContainsFunc(t.Networks, func(n TaskNetwork) bool { return n.NetworkID == mesh.ID })
+}
+
 // DrainTime returns how long the stop signal of t may wait for the requests that proxies have open on it.
 // It does not ask whether the service has routes, because they may have moved to another one.
 func (v *View) DrainTime(t *Task) time.Duration {
-	mesh := v.Ingress()
-	isOnMesh := mesh != nil && slices.ContainsFunc(t.Networks, func(n TaskNetwork) bool { return n.NetworkID == mesh.ID })
 	hasProxies := first(v.ServicesRouted()) != nil
-	if !isOnMesh || !hasProxies {
+	if !v.TaskOnMesh(t) || !hasProxies {
 		return 0
 	}
 	if r := v.Revision(t.ServiceID, t.Revision); r != nil {
