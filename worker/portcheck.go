@@ -20,10 +20,18 @@ func (w *Worker) withPortChecks(tasks []assignment.Task) []assignment.Task {
 	if k == nil {
 		return tasks
 	}
+	checks := map[string][]assignment.PortCheck{}
 	for i := range tasks {
 		t := &tasks[i]
 		s := k.Services[t.ServiceID]
-		t.PortChecks = s.PortChecks()
+		t.RouteGeneration = s.RouteGeneration
+		if len(s.Routes) == 0 {
+			continue
+		}
+		if _, isKnown := checks[s.ID]; !isKnown {
+			checks[s.ID] = s.PortChecks()
+		}
+		t.PortChecks = checks[s.ID]
 		for _, p := range s.Ports {
 			if p.Protocol == "tcp" {
 				t.PublishedPorts = append(t.PublishedPorts, p.Target)

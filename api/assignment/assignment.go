@@ -79,9 +79,10 @@ type Task struct {
 	Status taskstate.Status `json:"status"`
 	// Spec is filled in by the receiver from Down.Specs; see Spec.
 	Spec *Spec `json:"-"`
-	// PortChecks and PublishedPorts, the container's side of TCP ports, are filled in by the receiver from the task's Service.
-	PortChecks     []PortCheck `json:"-"`
-	PublishedPorts []uint16    `json:"-"`
+	// The receiver fills these in from the task's Service. PublishedPorts are the container's side of TCP ports.
+	PortChecks      []PortCheck `json:"-"`
+	PublishedPorts  []uint16    `json:"-"`
+	RouteGeneration uint64      `json:"-"`
 }
 
 // NeedsImage reports whether a task that has come so far may still need its

@@ -124,6 +124,8 @@ type Service struct {
 	PolicyOwner string `json:"policyOwner,omitempty"`
 	// Routes lead to the Mesh addresses of its endpoints.
 	Routes []ingress.Route `json:"routes,omitempty"`
+	// RouteGeneration is what a task reports in its status once it has checked the ports of Routes.
+	RouteGeneration uint64 `json:"routeGeneration,omitempty"`
 	// CanaryWeight is the percentage of requests and new connections that goes to Candidate endpoints.
 	// If it is not 0, either group gets all of them while the other one is empty.
 	CanaryWeight int `json:"canaryWeight,omitempty"`

@@ -15,7 +15,8 @@ import (
 	"shoal/internal/taskstate"
 )
 
-// portReportTime is how long nodes get to report that the port of a new route is closed.
+// portReportTime is how long nodes get to report that the port of a new route is closed. It matters
+// below feature level 4, where a task does not confirm that the port is open.
 const portReportTime = 2 * time.Second
 
 // WaitForRoutes waits until the running tasks of a service accept connections on the ports of its routes.

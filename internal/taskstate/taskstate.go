@@ -122,6 +122,8 @@ type Status struct {
 	Container string `json:"container,omitempty" level:"2"`
 	// Restart is the last restart of a container within the task.
 	Restart *Restart `json:"restart,omitempty" level:"3"`
+	// RouteGeneration is the service's last one whose ports the task has accepted connections on.
+	RouteGeneration uint64 `json:"routeGeneration,omitempty" level:"4"`
 }
 
 // Restart describes the end of a container that was started again within its task. It is immutable.

@@ -5,11 +5,13 @@ import (
 	"encoding/json"
 	"net/netip"
 	"strconv"
+	"slices"
 	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api/ingress"
 	"shoal/api/runspec"
 	"shoal/internal/apierr"
 	"shoal/manager/query"
@@ -82,6 +84,7 @@ func (p *Proposal) To(spec swarm.ServiceSpec, auth string, number uint64, why st
 // revise makes the proposal the next revision of the service that old is.
 func (p *Proposal) revise(v *state.View, old *state.Service) []state.Change {
 	s, run := new(p.Service), p.Run // a copy, because the store must not retain an admission's view
+	s.RouteGeneration = routeGeneration(v, old, s.ActiveRoutes)
 	same := identical(old, s) && state.SameJSON(v.RunOf(old), run) && v.Revision(s.ID, s.Revision) != nil
 	same = same && !p.revisesRoutes(v, old)
 	if same && (!state.SameJSON(s.Settings(), old.Settings()) || !state.SameJSON(s.ActiveRoutes, old.ActiveRoutes)) {
@@ -114,6 +117,17 @@ func (p *Proposal) revisesRoutes(v *state.View, old *state.Service) bool {
 	}
 	isUpdating := underway(v, old) == nil
 	return !isUpdating
+}
+
+// routeGeneration returns the RouteGeneration of a service whose routes become active.
+func routeGeneration(v *state.View, old *state.Service, active []ingress.Route) uint64 {
+	hasNewPort := func(r ingress.Route) bool {
+		return r.Port != 0 && !slices.ContainsFunc(old.ActiveRoutes, func(o ingress.Route) bool { return o.Port == r.Port })
+	}
+	if v.HasLevel(state.LevelRouteHistory) && slices.ContainsFunc(active, hasNewPort) {
+		return old.RouteGeneration + 1
+	}
+	return old.RouteGeneration
 }
 
 // recordRoutes keeps the routes of old in its revision, and for its outdated tasks in next, a copy.

@@ -138,6 +138,7 @@ func serviceOf(s *state.Service) (service assignment.Service, published, ok bool
 	}
 	service = assignment.Service{ID: s.ID, Name: s.Spec.Name, Stack: s.Spec.Labels[stackLabel]}
 	service.Policy, service.Labels, service.Routes = s.NetworkPolicy, s.Peer().Labels, s.ActiveRoutes
+	service.RouteGeneration = s.RouteGeneration
 	if s.Rollout.Pending() {
 		service.CanaryWeight = s.Rollout.Weight
 	}

@@ -65,11 +65,12 @@ func (j *judge) tasks(yield func(*converge.Task) bool) {
 		if j.service.RoleOf(t) != judged {
 			continue
 		}
+		reason, message := statusReason(j.view, j.service, t)
 		task := &converge.Task{
 			ID: t.ID, NodeID: t.NodeID, Slot: t.Slot, State: t.Status.State, Desired: t.Desired,
-			Err: t.Status.Err, Message: t.Status.Message, JobIteration: t.JobIteration,
+			Err: t.Status.Err, Message: message, JobIteration: t.JobIteration,
 			CreatedAt: t.CreatedAt, UpdatedAt: t.UpdatedAt, Restarts: t.Restarts.Count, QuickRestarts: t.Restarts.Quick,
-			NotReady: t.Status.NotReady, Reason: t.Status.Reason, Brief: restart.Brief(t), Node: converge.Node{Down: true, Unavailable: true},
+			NotReady: t.Status.NotReady, Reason: reason, Brief: restart.Brief(t), Node: converge.Node{Down: true, Unavailable: true},
 		}
 		if n := j.view.Node(t.NodeID); n != nil {
 			task.Node = converge.NodeOf(n.Status.State, n.Spec.Availability)

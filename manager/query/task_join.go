@@ -43,11 +43,12 @@ func (j *taskJoin) revision(serviceID string, number uint64) *state.Revision {
 
 // present is what clients see of a task.
 func (j *taskJoin) present(t *state.Task) swarm.Task {
+	_, message := statusReason(j.view, j.view.Service(t.ServiceID), t)
 	out := swarm.Task{
 		ID: t.ID, Meta: t.Meta, ServiceID: t.ServiceID, Slot: t.Slot, NodeID: t.NodeID,
 		Annotations: swarm.Annotations{Labels: map[string]string{}},
 		Status: swarm.TaskStatus{
-			Timestamp: t.Status.At, State: t.Status.State.Docker(), Message: t.Status.Message, Err: j.statusError(t),
+			Timestamp: t.Status.At, State: t.Status.State.Docker(), Message: message, Err: j.statusError(t),
 			PortStatus: swarm.PortStatus{Ports: t.Status.Ports},
 		},
 		DesiredState: t.Desired.Docker(), GenericResources: t.GenericResources, NetworksAttachments: j.attachments(t),

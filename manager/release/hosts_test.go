@@ -35,6 +35,7 @@ type hosts struct {
 	unwritable string   // copies of data that contains this text fail
 	failing    []string // further images that fail
 	logsHang   bool
+	slowChecks bool // running tasks do not confirm the ports of new routes
 	rate       int // requests per second for each routed service, through each node
 	served     map[servedKey]usage.Counts
 }
@@ -61,11 +62,19 @@ func (h *hosts) work(ctx context.Context) error {
 						t.Status.Reason, t.Status.Message = startStatus(v, old)
 					}
 					changes = append(changes, state.Put(&t))
+				} else if s := v.Service(old.ServiceID); h.confirmsRoutes(s, old) {
+					t := *old
+					t.Status.RouteGeneration = s.RouteGeneration
+					changes = append(changes, state.Put(&t))
 				}
 			}
 			return changes, nil
 		})
 	})
+}
+
+func (h *hosts) confirmsRoutes(s *state.Service, t *state.Task) bool {
+	return !h.slowChecks && s != nil && t.Status.Available() && t.Status.RouteGeneration != s.RouteGeneration
 }
 
 func startStatus(v *state.View, t *state.Task) (taskstate.Reason, string) {

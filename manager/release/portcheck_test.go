@@ -11,8 +11,10 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/converge"
 	"shoal/api/netpolicy"
 	"shoal/api/stackspec"
+	"shoal/raftstore/state"
 )
 
 func TestUpdateThatDoesNotListen(t *testing.T) {
@@ -48,6 +50,36 @@ func TestDeployThatIsNotAtomicKeepsATaskThatDoesNotListen(t *testing.T) {
 		c.wait(time.Minute)
 		c.stackIs(stackspec.Failed, portResult)
 		c.equal("image", c.web().Spec.TaskTemplate.ContainerSpec.Image, "unlistening")
+	})
+}
+
+func TestNewPortOfARouteNeedsAConfirmation(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		c.changeStack("", c.routed("web a.test:80"))
+		c.hosts.locked(func() { c.hosts.slowChecks = true })
+		c.changeStack("", c.routed("web b.test:80"))
+
+		c.post(shopStack, c.routed("web b.test:81"))
+		c.wait(time.Minute)
+		c.stackIs(stackspec.Deploying, "")
+		task := converge.TaskOf(get[[]swarm.Task](c, "/tasks")[0])
+		c.equal("clients see a closed port", strconv.FormatBool(task.Reason.Port()), "true")
+
+		c.hosts.locked(func() { c.hosts.slowChecks = false })
+		c.wait(time.Minute)
+		c.stackIs(stackspec.Deployed, "")
+	})
+}
+
+func TestPortCheckOptionNeedsFeatureLevel4(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		root := *c.store.View().Cluster()
+		root.FeatureLevel = state.LevelRoutes
+		c.store.Put(&root)
+		c.refused(shopStack, c.routed("web a.test:80,port_check=off"), "shoal cluster finalize")
+		c.changeStack("", c.routed("web a.test:80"))
+		c.changeStack("", c.routed("web a.test:81"))
+		c.equal("a new port without the option", c.routes(), "a.test=shop_web:81")
 	})
 }
 

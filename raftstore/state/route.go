@@ -14,7 +14,7 @@ import (
 // LevelRoutes is the feature level of routes and their certificates.
 const LevelRoutes = 3
 
-// LevelRouteHistory is the feature level of Revision.Routing and Service.PreviousRoutes.
+// LevelRouteHistory is the feature level of Revision.Routing, Service.PreviousRoutes and Service.RouteGeneration.
 const LevelRouteHistory = 4
 
 // Routed reports whether s, which may be nil, has routes.

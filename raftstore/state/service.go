@@ -66,6 +66,8 @@ type Service struct {
 	Rollout  *rollout.Status   `json:",omitempty" level:"3"`
 	// PreviousRoutes were active before the last update or rollback that replaces tasks.
 	PreviousRoutes []ingress.Route `json:",omitempty" level:"4"`
+	// RouteGeneration increases when the routes get a new port. Running tasks confirm it in their status.
+	RouteGeneration uint64 `json:",omitempty" level:"4"`
 }
 
 // OneOff names the replica whose volumes a one-off task uses.

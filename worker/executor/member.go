@@ -94,7 +94,8 @@ func (e *Executor) members(yield func(*member) bool) {
 // update takes the container's share of a newer assignment, and reports whether it changes anything.
 func (m *member) update(a assignment.Task, now time.Time) bool {
 	withdrawn := a.Withdrawn && !m.task.Withdrawn
-	changed := a.Desired > m.task.Desired || withdrawn || !slices.Equal(a.PortChecks, m.task.PortChecks)
+	hasOtherRoutes := a.RouteGeneration != m.task.RouteGeneration || !slices.Equal(a.PortChecks, m.task.PortChecks)
+	changed := a.Desired > m.task.Desired || withdrawn || hasOtherRoutes
 	if a.Desired >= taskstate.Shutdown && m.stopBy.IsZero() {
 		m.stopBy = now.Add(withdrawTime + a.DrainTime)
 	}

@@ -43,6 +43,7 @@ type known struct {
 	greeted    bool              // the commands that follow on its start have been run
 	probed     probe.Status      // combined status of its probes
 	portStatus portcheck.Status  // of the ports of its task's routes
+	unchecked  bool              // one of those ports has not accepted a connection yet
 	// stopBy is when it is stopped even if not all nodes have withdrawn it, or, if
 	// they have, when nothing can be under way to it any more; zero until it is to
 	// stop.
@@ -266,5 +267,6 @@ func broken(s taskstate.Status, err error, now time.Time) taskstate.Status {
 // with its text, and managers below feature level 3 return a status without it.
 func same(a, b taskstate.Status) bool {
 	return a.State == b.State && a.Message == b.Message && a.Err == b.Err && a.ContainerID == b.ContainerID && a.NotReady == b.NotReady &&
-		a.Container == b.Container && a.PID == b.PID && a.ExitCode == b.ExitCode && slices.Equal(a.Ports, b.Ports) && slices.Equal(a.Addrs, b.Addrs)
+		a.Container == b.Container && a.PID == b.PID && a.ExitCode == b.ExitCode && slices.Equal(a.Ports, b.Ports) && slices.Equal(a.Addrs, b.Addrs) &&
+		a.RouteGeneration == b.RouteGeneration
 }

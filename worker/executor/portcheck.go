@@ -50,14 +50,19 @@ func (e *Executor) syncPortCheck(ctx context.Context, m *member) {
 	if running(m.container) && p.pid != m.container.PID {
 		p.stop()
 		*p = routePorts{pid: m.container.PID}
-		if m.status.State == taskstate.Running && !m.status.Reason.Port() { // under an earlier daemon
+		hasPassed := m.status.State == taskstate.Running && !m.status.Reason.Port() // under an earlier daemon
+		if hasPassed && m.status.RouteGeneration == m.task.RouteGeneration {
 			p.pass(m.task.PortChecks)
 		}
 	}
 	if p.status != nil && *p.status.Load() == (portcheck.Status{}) {
 		p.pass(p.pending)
 	}
-	pending := m.pendingPorts()
+	pending := m.uncheckedPorts()
+	m.unchecked = len(pending) > 0
+	if m.unchecked && !m.canCheckPorts() {
+		pending = nil
+	}
 	if !slices.Equal(pending, p.pending) {
 		p.stop()
 		e.startPortCheck(ctx, m, pending)
@@ -68,16 +73,21 @@ func (e *Executor) syncPortCheck(ctx context.Context, m *member) {
 	}
 }
 
-// pendingPorts returns the ports to check now. A health check or startup probe comes first, and its time does not count.
-func (m *member) pendingPorts() (pending []assignment.PortCheck) {
+// canCheckPorts is false while a health check or startup probe runs, whose time does not count.
+func (m *member) canCheckPorts() bool {
 	isWanted := m.task.Desired < taskstate.Shutdown && !m.status.State.Terminal()
-	if len(m.task.PortChecks) == 0 || !isWanted || !running(m.container) || !m.owner.meshAddr().IsValid() {
-		return nil
+	isReachable := running(m.container) && m.owner.meshAddr().IsValid()
+	if !isWanted || !isReachable {
+		return false
 	}
-	run := hooksOf(m.task)
-	awaitsHooks := !m.greeted && len(run.PostStart) > 0
+	awaitsHooks := !m.greeted && len(hooksOf(m.task).PostStart) > 0
 	awaitsChecks := m.container.Health == engine.Starting || m.probed.NotReady != ""
-	if awaitsHooks || awaitsChecks || hasReadinessProbe(run) {
+	return !awaitsHooks && !awaitsChecks
+}
+
+// uncheckedPorts returns the ports that must still accept a connection.
+func (m *member) uncheckedPorts() (pending []assignment.PortCheck) {
+	if len(m.task.PortChecks) == 0 || hasReadinessProbe(hooksOf(m.task)) {
 		return nil
 	}
 	for _, c := range m.task.PortChecks {
@@ -157,6 +167,9 @@ func observePorts(k known, now time.Time) step {
 		s.Message = k.portStatus.Message
 	case s.Reason.Port():
 		s.Message = "started"
+	}
+	if !k.unchecked {
+		s.RouteGeneration = k.task.RouteGeneration
 	}
 	s.Reason = cmp.Or(k.probed.Reason, k.portStatus.Reason)
 	s.NotReady = k.probed.NotReady

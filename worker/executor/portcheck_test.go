@@ -111,6 +111,32 @@ func TestRunningTaskStaysReadyWithAClosedPort(t *testing.T) {
 	})
 }
 
+func TestTaskConfirmsANewPortOnlyAfterAConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, open := withPortChecks(t)
+		wantGeneration := func(want uint64) {
+			t.Helper()
+			if got := h.last("a").RouteGeneration; got != want {
+				t.Errorf("confirmed generation %d, want %d", got, want)
+			}
+		}
+		a := networked("a", taskstate.Running)
+		h.assignRouted(a)
+		h.halt() // the route is added while the daemon is down
+		h.boot()
+		a.RouteGeneration = 1
+		h.assignRouted(a, 80)
+		wantGeneration(0)
+		open.Store(80, true)
+		h.after(time.Second)
+		wantGeneration(1)
+
+		a.RouteGeneration = 2 // the route was removed and added again
+		h.assignRouted(a, 80)
+		wantGeneration(2)
+	})
+}
+
 func TestStopWaitsForTheDrainTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, _ := withPortChecks(t)

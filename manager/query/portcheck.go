@@ -1,0 +1,23 @@
+package query
+
+import (
+	"slices"
+
+	"shoal/api/assignment"
+	"shoal/internal/taskstate"
+	"shoal/raftstore/state"
+)
+
+// messageUnchecked starts like the message of a closed port, so that clients wait for it too.
+const messageUnchecked = taskstate.MessagePortClosed + "checks on the task's node"
+
+// statusReason returns the reason and the message of a task's status. The port of a new route counts as closed until
+// the task's node has reported otherwise, unless that node does not check ports.
+func statusReason(v *state.View, s *state.Service, t *state.Task) (taskstate.Reason, string) {
+	isServing := t.Desired == taskstate.Running && t.Status.Available() && t.Status.Reason == taskstate.NoReason
+	isUnchecked := isServing && s.Routed() && t.Status.RouteGeneration < s.RouteGeneration
+	if !isUnchecked || v.NodeGone(t.NodeID) || !slices.Contains(v.Node(t.NodeID).Capabilities, assignment.CapabilityPortCheck) {
+		return t.Status.Reason, t.Status.Message
+	}
+	return taskstate.ReasonPortClosed, messageUnchecked
+}
