@@ -21,4 +21,25 @@ type Traffic struct {
 	Idle     time.Duration `json:",omitempty"` // without a request in flight
 	// Unreachable has the error of the last attempt to connect to each container port, if that failed.
 	Unreachable map[uint16]string `json:",omitempty"`
+	// Routes has the totals since the proxy got each route, by Route.Match. A route without requests is left out.
+	Routes map[string]Outcomes `json:",omitempty"`
+}
+
+// Outcomes counts requests by what their clients got.
+type Outcomes struct {
+	Requests uint64 `json:",omitempty"`
+	Failures uint64 `json:",omitempty"`
+}
+
+// Plus returns the sum.
+func (o Outcomes) Plus(other Outcomes) Outcomes {
+	return Outcomes{Requests: o.Requests + other.Requests, Failures: o.Failures + other.Failures}
+}
+
+// Since returns what was added after an earlier total. Lower counts are those of a proxy that has restarted.
+func (o Outcomes) Since(earlier Outcomes) Outcomes {
+	if o.Requests < earlier.Requests || o.Failures < earlier.Failures {
+		return o
+	}
+	return Outcomes{Requests: o.Requests - earlier.Requests, Failures: o.Failures - earlier.Failures}
 }

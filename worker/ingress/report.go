@@ -76,6 +76,7 @@ func (s *Supervisor) traffic() map[string]ingress.Traffic {
 			}
 			if p.last.Draining {
 				t.Unreachable = sums[id].Unreachable
+				t.Routes = sums[id].Routes
 			}
 			sums[id] = t
 		}

@@ -36,6 +36,7 @@ func (x *exchange) forward() {
 		if x.response != nil {
 			x.countEnd()
 		}
+		x.countForRoute()
 		if x.backend != nil {
 			x.backend.active.Add(-1)
 		}
@@ -132,6 +133,9 @@ func (x *exchange) setForwarded(h http.Header) {
 func (x *exchange) RoundTrip(out *http.Request) (*http.Response, error) {
 	res, err := x.send(out)
 	x.count(res)
+	if x.stream {
+		x.route.outcomes.add(false) // it may stay open for days
+	}
 	return res, err
 }
 

@@ -43,6 +43,8 @@ type route struct {
 	users   *userFile
 	shared  []*route // further weighted routes with the same match
 
+	outcomes *routeOutcomes
+
 	formerPort uint16 // for tasks that refuse Port during an update; 0: none
 }
 

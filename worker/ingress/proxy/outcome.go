@@ -94,9 +94,13 @@ func (x *exchange) taskAtFault() bool { return x.backend.serving.Load() && !x.cl
 
 // countCall records a gRPC call that has ended.
 func (x *exchange) countCall() {
+	x.route.pool.count(x.backend.revision.Load(), x.latency, x.callFailed(), time.Now())
+}
+
+func (x *exchange) callFailed() bool {
 	status := x.response.Trailer.Get(grpcStatus)
 	interrupted := status == "" && x.taskAtFault()
-	x.route.pool.count(x.backend.revision.Load(), x.latency, interrupted || grpcServerError(status), time.Now())
+	return interrupted || grpcServerError(status)
 }
 
 func (x *exchange) clientFailed() bool {

@@ -33,7 +33,8 @@ type pool struct {
 
 	traffic   ingress.Traffic
 	idleSince time.Time
-	counters  map[uint64]*counter // by revision; only those with something to report
+	counters  map[uint64]*counter       // by revision; only those with something to report
+	outcomes  map[string]*routeOutcomes // by the route's Match
 }
 
 func newPool(id string) *pool {
@@ -207,6 +208,7 @@ func (p *pool) report(now time.Time) ingress.Traffic {
 	defer p.mu.Unlock()
 	t := p.traffic
 	t.Unreachable = maps.Clone(t.Unreachable)
+	t.Routes = p.routeTotalsLocked()
 	if t.InFlight == 0 {
 		t.Idle = max(0, now.Sub(p.idleSince))
 	}

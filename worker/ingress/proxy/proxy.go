@@ -95,9 +95,10 @@ func (p *Proxy) Set(t Table) {
 		}
 		tasks.set(s, t.Source)
 		next.pools[s.ID] = tasks
+		outcomes := tasks.setRoutes(s.Routes)
 		for i := range s.Routes {
 			r := &s.Routes[i]
-			entry := &route{Route: r, service: s.Name, pool: tasks, users: credentials.users(r)}
+			entry := &route{Route: r, service: s.Name, pool: tasks, users: credentials.users(r), outcomes: outcomes[i]}
 			if len(s.FormerPorts) > 0 {
 				entry.formerPort = s.FormerPorts[r.Match()]
 			}
