@@ -1,10 +1,27 @@
 # Prometheus alert rules for the metrics served at --metrics-addr. Severity `page` needs immediate action; `warn` can
-# wait for working hours. `runbook` is a link relative to the docs directory.
+# wait for working hours. `runbook` is a link relative to the docs directory. The first two rules cover all that
+# `shoal problems` lists; the others watch the daemons.
 #
 #   rule_files: [alerts.yaml]
 groups:
   - name: shoal
     rules:
+      - alert: ShoalCriticalProblem
+        expr: "max by (kind, stack, object) (shoal_problems{severity=\"critical\"}) > 0"
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: '{{ $labels.object }} has the problem {{ $labels.kind }}'
+          description: 'Run `shoal problems` to see the cause and the fix.'
+          runbook: reference/monitoring.md#problems
+      - alert: ShoalProblem
+        expr: "max by (kind, stack, object) (shoal_problems{severity=\"warning\"}) > 0"
+        for: 5m
+        labels: {severity: warn}
+        annotations:
+          summary: '{{ $labels.object }} has the problem {{ $labels.kind }}'
+          description: 'Run `shoal problems` to see the cause and the fix.'
+          runbook: reference/monitoring.md#problems
       - alert: ShoalNoLeader
         expr: shoal_raftstore_has_leader == 0
         for: 10s
@@ -137,14 +154,6 @@ groups:
           summary: 'Rescheduling is suspended because many nodes are unreachable'
           description: 'Restore the network, or remove lost nodes with `shoal node rm --force NODE`.'
           runbook: troubleshooting.md#tasks-of-failed-nodes-are-not-rescheduled
-      - alert: ShoalNodeDown
-        expr: "max(shoal_manager_nodes{state=\"down\"}) > 0"
-        for: 5m
-        labels: {severity: warn}
-        annotations:
-          summary: '{{ $value }} nodes are down'
-          description: 'Run `shoal node ls`, then `shoal why NODE`.'
-          runbook: troubleshooting.md#a-node-is-down-or-cannot-join
       - alert: ShoalNodesComeAndGo
         expr: increase(shoal_dispatcher_nodes_down_total[1h]) > 5
         labels: {severity: warn}
@@ -160,38 +169,6 @@ groups:
           summary: 'Heartbeats from a node connected to {{ $labels.instance }} are late'
           description: 'Check for overload or packet loss with `shoal doctor`.'
           runbook: troubleshooting.md#a-node-is-down-or-cannot-join
-      - alert: ShoalTasksWait
-        expr: max(shoal_manager_oldest_pending_seconds) > 60
-        for: 1m
-        labels: {severity: warn}
-        annotations:
-          summary: 'A task has been pending for {{ $value }} s'
-          description: 'Run `shoal why SERVICE`.'
-          runbook: troubleshooting.md#a-task-is-pending
-      - alert: ShoalTasksMissing
-        expr: max by (service) (shoal_service_desired_replicas - shoal_service_running_replicas) > 0
-        for: 10m
-        labels: {severity: warn}
-        annotations:
-          summary: 'Service {{ $labels.service }} lacks {{ $value }} replicas'
-          description: 'Run `shoal why {{ $labels.service }}`.'
-          runbook: troubleshooting.md#a-task-does-not-start
-      - alert: ShoalServiceDown
-        expr: max by (service) (shoal_service_running_replicas) == 0 and max by (service) (shoal_service_desired_replicas) > 0
-        for: 5m
-        labels: {severity: page}
-        annotations:
-          summary: 'Service {{ $labels.service }} has no running replica'
-          description: 'Run `shoal why {{ $labels.service }}`.'
-          runbook: troubleshooting.md#a-task-does-not-start
-      - alert: ShoalServiceRestarts
-        expr: max by (service) (increase(shoal_service_restarts_total[15m])) >= 3
-        for: 1m
-        labels: {severity: warn}
-        annotations:
-          summary: 'Service {{ $labels.service }} keeps restarting'
-          description: 'Run `shoal service failures --logs {{ $labels.service }}`.'
-          runbook: troubleshooting.md#failure-history
       - alert: ShoalServiceOutOfMemory
         expr: max by (service) (increase(shoal_service_oom_kills_total[15m])) > 0
         for: 1m
@@ -221,13 +198,6 @@ groups:
         annotations:
           summary: 'The certificate of {{ $labels.instance }} expires in {{ $value }} days and renewal is failing'
           description: 'Check the daemon log.'
-          runbook: security.md#certificates
-      - alert: ShoalRootExpires
-        expr: (shoal_manager_root_expiry_seconds - time()) / 86400 < 180
-        labels: {severity: warn}
-        annotations:
-          summary: 'The root certificate expires in {{ $value }} days'
-          description: 'Run `shoal ca rotate`.'
           runbook: security.md#certificates
       - alert: ShoalGossipKeyIsOld
         expr: shoal_manager_gossip_key_age_seconds / 86400 > 14
@@ -273,14 +243,6 @@ groups:
           summary: 'The Docker Engine on {{ $labels.instance }} is not responding'
           description: 'Run `systemctl status docker` there.'
           runbook: administration.md#failure-behavior
-      - alert: ShoalControllerFailing
-        expr: shoal_controller_failing_objects > 0
-        for: 5m
-        labels: {severity: warn}
-        annotations:
-          summary: 'The {{ $labels.controller }} controller cannot reconcile an object'
-          description: 'Run `shoal status` on {{ $labels.instance }} to see the object and the error.'
-          runbook: reference/monitoring.md#metrics
       - alert: ShoalLeaks
         expr: deriv(process_resident_memory_bytes[6h]) * 21600 > 268435456
         for: 1h
@@ -297,38 +259,6 @@ groups:
           summary: '{{ $labels.instance }} is running out of file descriptors'
           description: 'Check `shoal_limit_rejected_total`, and raise LimitNOFILE in the unit.'
           runbook: installation.md#configuration-file
-      - alert: ShoalVolumeLost
-        expr: shoal_volumes{phase="lost"} > 0
-        for: 1m
-        labels: {severity: page}
-        annotations:
-          summary: 'The data of a volume was deleted or replaced on its node'
-          description: 'Run `shoal volume ls` to find it, then restore it or rebind it.'
-          runbook: storage.md#when-a-task-waits
-      - alert: ShoalVolumeNearlyFull
-        expr: shoal_volume_used_bytes / shoal_volume_size_bytes > 0.8
-        for: 5m
-        labels: {severity: warn}
-        annotations:
-          summary: 'Volume {{ $labels.volume }} on {{ $labels.node }} uses over 80% of its size'
-          description: 'Delete data, or run `shoal volume resize {{ $labels.volume }} SIZE`.'
-          runbook: storage.md#claims
-      - alert: ShoalVolumeCopyIsOld
-        expr: shoal_volume_copy_age_seconds / shoal_volume_copy_interval_seconds > 3
-        for: 5m
-        labels: {severity: warn}
-        annotations:
-          summary: 'The {{ $labels.type }} of volume {{ $labels.volume }} is three intervals old'
-          description: 'Run `shoal volume operation ls` to see why it is not refreshed.'
-          runbook: volume-data.md#standbys
-      - alert: ShoalJobRunFailed
-        expr: max by (service) (shoal_job_last_run_failed) > 0
-        for: 1m
-        labels: {severity: warn}
-        annotations:
-          summary: 'The last run of job {{ $labels.service }} failed'
-          description: 'Run `shoal service failures --logs {{ $labels.service }}`.'
-          runbook: troubleshooting.md#failure-history
       - alert: ShoalJobRunMissed
         expr: increase(shoal_cron_runs_total{state="missed"}[15m]) > 0
         for: 1m
@@ -337,43 +267,3 @@ groups:
           summary: 'A scheduled run of a job was missed'
           description: 'Run `shoal job ls` to find the job, then `shoal job history JOB`.'
           runbook: jobs.md#runs
-      - alert: ShoalAutoscalerIsLimited
-        expr: shoal_autoscaler_shortfall_replicas > 0
-        for: 5m
-        labels: {severity: warn}
-        annotations:
-          summary: 'Service {{ $labels.service }} needs more replicas than the cluster can place'
-          description: 'Run `shoal autoscale ls` to see what is missing, and add a node.'
-          runbook: autoscaling.md#when-the-cluster-is-full
-      - alert: ShoalAutoscalerSignalFails
-        expr: shoal_autoscaler_signal_failing > 0
-        for: 10m
-        labels: {severity: warn}
-        annotations:
-          summary: 'An autoscaling signal of service {{ $labels.service }} is unavailable'
-          description: 'Run `shoal autoscale ls` to see the error. The service does not shrink meanwhile.'
-          runbook: autoscaling.md#prometheus-and-http
-      - alert: ShoalIngressProblem
-        expr: shoal_ingress_up == 0 or shoal_ingress_problems > 0
-        for: 2m
-        labels: {severity: warn}
-        annotations:
-          summary: 'The ingress proxy on {{ $labels.instance }} does not serve all routes'
-          description: 'Run `shoal route ls` to see the cause.'
-          runbook: reference/ingress.md#the-proxy
-      - alert: ShoalBackupProblem
-        expr: shoal_volume_backup_problem > 0
-        for: 5m
-        labels: {severity: warn}
-        annotations:
-          summary: 'The backup of {{ $labels.object }} has a problem: {{ $labels.kind }}'
-          description: 'Run `shoal volume repository ls` to see the error.'
-          runbook: backups.md#monitoring
-      - alert: ShoalVolumeCannotFailOver
-        expr: shoal_volume_failover_blocked > 0
-        for: 5m
-        labels: {severity: warn}
-        annotations:
-          summary: 'Volume {{ $labels.volume }} would not fail over if its node were lost'
-          description: 'Run `shoal volume ls` to see the cause.'
-          runbook: reference/volume-data.md#when-there-is-no-failover

@@ -1,7 +1,9 @@
 package manager
 
 import (
+	"context"
 	"maps"
+	"net"
 	"net/http"
 	"time"
 
@@ -15,24 +17,28 @@ import (
 	"shoal/manager/dispatcher"
 	"shoal/manager/image"
 	"shoal/manager/internal/leader"
+	"shoal/manager/internal/quorum"
+	"shoal/manager/internal/statebackup"
 	"shoal/manager/top"
 	"shoal/raftstore/state"
 )
 
 // compose creates the components on the open store.
 func (m *Manager) compose() (err error) {
-	m.quorum = quorum{m.local}
+	m.quorum = quorum.Quorum{NodeID: m.nodeID, Store: m.store, Dead: m.cfg.Dead, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+		return m.cfg.Dial(ctx, addr, RPCProtocol)
+	}}
 	m.nodes = newNodeClient(m.local)
 	m.toLeader = &leaderClient{local: m.local, client: &http.Client{Transport: newForwardingTransport(m.cfg.Dial)}}
 	m.levels = &levels{m.local, m.nodes}
 	m.membership = &membership{local: m.local, nodes: m.nodes, levels: m.levels, emptied: make(chan struct{}, 1)}
-	m.backups = &backups{local: m.local}
+	m.backups = &statebackup.Backups{Store: m.store, Dir: m.cfg.BackupDir, Log: m.log}
 	if m.comparison, err = newComparison(m.local, m.toLeader.client); err != nil {
 		return err
 	}
 	store := apiStore{m.store, m.log}
 	m.ca, err = ca.New(ca.Config{
-		Store: store, Linearizable: m.store.Linearizable, Record: store.record, Leader: m.quorum.leaderAddr,
+		Store: store, Linearizable: m.store.Linearizable, Record: store.record, Leader: m.quorum.LeaderAddr,
 		Credential: m.cfg.Credential, Log: m.log, Registerer: m.cfg.Registerer, Refusals: m.cfg.Refusals,
 	})
 	if err != nil {
@@ -56,10 +62,11 @@ func (m *Manager) compose() (err error) {
 func (m *Manager) composeLeader(store apiStore) (err error) {
 	m.leader, err = leader.New(leader.Config{
 		Store: m.store, Agent: m.nodes.volumeAgent, Usage: top.NewNodes(m.nodes.byID).Report, Tail: m.nodes.logs.Tail,
-		HostNetworks: m.nodes.hostNetworks, Suspended: m.dispatcher.Suspended, Log: m.log, Registerer: m.cfg.Registerer,
+		HostNetworks: m.nodes.hostNetworks, Suspended: m.dispatcher.Suspended, LeaderProblems: m.toLeader.problems,
+		Log: m.log, Registerer: m.cfg.Registerer,
 	}, api.Config{
 		Store: store, Linearizable: store.Linearizable, Record: store.record,
-		Peers: m.quorum.peers, RoleWaits: m.membership.waitsFor, CheckLevel: m.levels.checkLevel,
+		Peers: m.quorum.Peers, RoleWaits: m.membership.waitsFor, CheckLevel: m.levels.checkLevel,
 		Tokens: m.tokens, RotateTokens: rotateTokens, LateToken: lateToken, Reconfigure: m.ca.Reconfigure, SignUser: m.ca.SignUser,
 		NewUnlockKey: ca.NewUnlockKey, UnlockKeyText: pki.UnlockKeyText, NodeRemoved: ca.NodeRemoved,
 		Distribution: m.cfg.Distribution, Witness: m.nodes.witness, Nodes: m.nodes.byID, Images: m.nodes.imageInventory,

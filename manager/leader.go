@@ -13,7 +13,7 @@ func (m *Manager) lead(ctx context.Context) error {
 	if err := m.found(ctx); err != nil {
 		return err
 	}
-	if err := m.backups.ensureKey(ctx); err != nil {
+	if err := m.backups.EnsureKey(ctx); err != nil {
 		return err
 	}
 	m.leader.Run(ctx)

@@ -23,6 +23,9 @@ import (
 	"shoal/manager/ca"
 	"shoal/manager/dispatcher"
 	"shoal/manager/internal/leader"
+	"shoal/manager/internal/problem"
+	"shoal/manager/internal/quorum"
+	"shoal/manager/internal/statebackup"
 	"shoal/manager/query"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
@@ -75,13 +78,13 @@ const (
 // Manager is one manager of the cluster. Run it once.
 type Manager struct {
 	*local
-	quorum     quorum
+	quorum     quorum.Quorum
 	nodes      *nodeClient
 	toLeader   *leaderClient
 	levels     *levels
 	membership *membership
 	comparison *comparison
-	backups    *backups
+	backups    *statebackup.Backups
 	ca         *ca.CA
 	dispatcher *dispatcher.Dispatcher
 	leader     *leader.Leader
@@ -143,8 +146,11 @@ func (m *Manager) Run(ctx context.Context) error {
 	g.Go(func() error { return m.store.Run(ctx) })
 	g.Go(func() error { return m.dispatcher.Serve(ctx) })
 	g.Go(func() error { return m.leader.API.Run(ctx) })
-	g.Go(func() error { return m.backups.run(ctx) })
-	g.Go(func() error { return m.leader.Notifier.WatchQuorum(ctx, m.quorum.watched()) })
+	g.Go(func() error { return m.backups.Run(ctx) })
+	g.Go(func() error { return m.leader.Notifier.WatchQuorum(ctx) })
+	g.Go(func() error {
+		return m.leader.Problems.WatchQuorum(ctx, problem.Quorum{NodeID: m.nodeID, HasLeader: m.quorum.HasLeader, Voters: m.quorum.ProbeVoters})
+	})
 	g.Go(func() error { return m.store.Lead(ctx, m.lead) })
 	return g.Wait()
 }
@@ -155,6 +161,13 @@ func (m *Manager) View() *state.View { return m.store.View() }
 // Rekey has all that the manager keeps on disk sealed with the first of the keys,
 // behind which those before it follow.
 func (m *Manager) Rekey(ctx context.Context, keys []byte) error { return m.store.Rekey(ctx, keys) }
+
+// Backup returns the state as this manager has it, sealed, after having read it
+// back. It needs no leader, and no write waits for it.
+func (m *Manager) Backup() ([]byte, raftstore.Backup, error) { return statebackup.Seal(m.store.View()) }
+
+// BackupKey is what opens the backups, as users keep it.
+func (m *Manager) BackupKey() (string, error) { return statebackup.KeyText(m.store.View()) }
 
 // Ready reports whether the manager can answer: it knows the cluster and a
 // leader.
@@ -189,7 +202,7 @@ func (m *Manager) Describe(info *swarm.Info) {
 	public := query.PresentCluster(cluster)
 	info.Cluster = &public
 	reachable := 0
-	for _, p := range m.quorum.peers() {
+	for _, p := range m.quorum.Peers() {
 		info.Managers++
 		if p.Reachable {
 			reachable++
@@ -206,7 +219,7 @@ func (m *Manager) Describe(info *swarm.Info) {
 
 // Count returns how many managers have a vote and how many of them answer, as
 // far as this manager knows.
-func (m *Manager) Count() (voters, reachable int) { return m.quorum.count() }
+func (m *Manager) Count() (voters, reachable int) { return m.quorum.Count() }
 
 // LeaderChanged is closed when there is another leader, or none any more.
 func (m *Manager) LeaderChanged() <-chan struct{} {

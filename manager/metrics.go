@@ -55,8 +55,8 @@ func (c census) Collect(out chan<- prometheus.Metric) {
 	tell("voters", float64(voters))
 	tell("healthy_voters", float64(healthy))
 	tell("quorum_margin", float64(healthy-(voters/2+1)))
-	if at := c.manager.backups.backedUp.Load(); at != 0 {
-		tell("backup_age_seconds", age(time.Unix(at, 0), now).Seconds())
+	if at := c.manager.backups.UpToDateAt(); !at.IsZero() {
+		tell("backup_age_seconds", age(at, now).Seconds())
 	}
 	nodes := map[string]int{"ready": 0, "down": 0}
 	for n := range v.Nodes() {

@@ -23,8 +23,9 @@ import (
 
 // Paths of the internal RPCs that are the manager's own.
 const (
-	pathReport = "/rpc/report"
-	pathAPI    = "/api"
+	pathReport   = "/rpc/report"
+	pathProblems = "/rpc/problems"
+	pathAPI      = "/api"
 	// PathLeave is where a node that leaves says so, after its last session.
 	PathLeave = "/rpc/leave"
 	// PathAttach, PathDetach and PathAttachments are where a node gets, gives
@@ -48,6 +49,7 @@ func (m *Manager) rpcHandlers() authz.Handlers {
 		"POST " + pathReport:           wire.HandleJSON(m.report),
 		"POST " + PathRefill:           wire.HandleJSON(m.membership.refill),
 		"GET " + pathHash:              wire.Handle(m.comparison.hash),
+		"GET " + pathProblems:          wire.HandleJSON(m.leaderProblems),
 		pathAPI + "/":                  http.StripPrefix(pathAPI, versioned(m.apiMux())).ServeHTTP,
 
 		"POST " + PathRestart:                 wire.Handle(m.restarting),

@@ -26,6 +26,7 @@ func rpcMatrix() map[string][]pki.Role {
 		"POST " + assignment.Path:      nodes,
 		"POST " + pki.RenewPath:        nodes,
 		"POST " + pathReport:           {pki.RoleManager},
+		"GET " + pathProblems:          {pki.RoleManager},
 		"GET " + pathHash:              {pki.RoleManager},
 		"POST " + PathRefill:           {pki.RoleManager},
 		"POST " + PathRestart:          nodes,

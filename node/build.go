@@ -68,6 +68,7 @@ func (m *member) build(l net.Listener) error {
 	defer m.mu.Unlock()
 	m.attachments.SetSync(m.worker.SyncContainers)
 	m.fabricConfig = m.worker.FabricConfig
+	m.stoppedByLease = m.worker.StoppedByLease
 	m.gossip, m.networkReady, m.gatewayReady = g, m.worker.NetworkReady, m.worker.GatewayReady
 	return err
 }

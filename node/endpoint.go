@@ -43,6 +43,7 @@ func (n *Node) endpoints() authz.Handlers {
 		"GET /shoal/v1/healthz":                    n.healthz,
 		"GET /shoal/v1/readyz":                     n.readyz,
 		"GET /shoal/v1/livez":                      n.livez,
+		"GET " + api.ProblemsPath:                  wire.HandleJSON(n.problems),
 		"GET " + api.StatusPath:                    n.status,
 		"GET " + api.PreflightPath:                 n.preflight,
 		"GET /shoal/v1/metrics":                    n.metricsHandler().ServeHTTP,

@@ -61,6 +61,8 @@ type member struct {
 	networkReady func(ctx context.Context, networkID string) (engineNetworkID string, err error)
 	gatewayReady func(ctx context.Context) (engineNetworkID string, err error)
 	fabricConfig func(context.Context) assignment.FabricConfig
+	// stoppedByLease is nil until the worker exists.
+	stoppedByLease func() []assignment.Service
 
 	// Of one run.
 	raftName string // what its manager speaks with others: see raftProtocol

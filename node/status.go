@@ -12,20 +12,53 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/api"
+	"shoal/api/access"
 	"shoal/internal/pki"
 	"shoal/internal/wire"
+	"shoal/manager"
 	"shoal/manager/authz"
 	"shoal/node/statedir"
 )
 
 func (n *Node) status(w http.ResponseWriter, r *http.Request) {
-	findings := append(n.health(), n.engineHealth(r.Context()))
-	if rights := authz.CallerOf(r.Context()).Rights; rights != nil && !rights.Covers("") {
-		findings = slices.DeleteFunc(findings, func(f api.Finding) bool {
-			return f.Check == "controllers" || f.Check == "backups" // they name objects
-		})
+	rights := authz.CallerOf(r.Context()).Rights
+	findings := n.health(func(mgr *manager.Manager) []api.Finding { return mgr.Status(r.Context(), rights) })
+	wire.WriteJSON(w, slices.Concat(findings, n.leaseHealth(rights), []api.Finding{n.engineHealth(r.Context())}))
+}
+
+func (n *Node) problems(_ http.ResponseWriter, r *http.Request) ([]api.Problem, error) {
+	mgr, err := n.backupManager()
+	if err != nil {
+		return nil, err
 	}
-	wire.WriteJSON(w, findings)
+	return mgr.Problems(r.Context(), authz.CallerOf(r.Context()).Rights)
+}
+
+// leaseHealth names the services that this node has stopped on its own. No manager may know of that yet.
+func (n *Node) leaseHealth(rights *access.Rights) []api.Finding {
+	m, _ := n.current()
+	if m == nil {
+		return nil
+	}
+	m.mu.Lock()
+	stoppedByLease := m.stoppedByLease
+	m.mu.Unlock()
+	if stoppedByLease == nil {
+		return nil
+	}
+	var names []string
+	for _, s := range stoppedByLease() {
+		if rights == nil || rights.Covers(s.Stack) {
+			names = append(names, s.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return []api.Finding{{
+		Check: "leases", Level: api.Warn, Detail: "stopped on this node because their leases expired: " + strings.Join(names, ", "),
+		Remedy: "reconnect this node to a leader; the services then start automatically, unless they have failed over",
+	}}
 }
 
 func (n *Node) engineHealth(ctx context.Context) api.Finding {
@@ -39,7 +72,7 @@ func (n *Node) engineHealth(ctx context.Context) api.Finding {
 }
 
 // health is all that this daemon knows of itself and its cluster.
-func (n *Node) health() []api.Finding {
+func (n *Node) health(ofManager func(*manager.Manager) []api.Finding) []api.Finding {
 	m, failure := n.current()
 	bad := func(detail, remedy string) api.Finding {
 		return api.Finding{Check: "node", Level: api.Bad, Detail: detail, Remedy: remedy}
@@ -56,7 +89,7 @@ func (n *Node) health() []api.Finding {
 		found[0] = bad(failure.Error(), failureRemedy(failure))
 	}
 	if mgr := m.manager(); mgr != nil {
-		found = append(found, mgr.Health()...)
+		found = append(found, ofManager(mgr)...)
 	}
 	return append(found, m.sessionHealth(), m.certificateHealth())
 }
@@ -78,11 +111,12 @@ func (m *member) sessionHealth() api.Finding {
 		return api.Finding{Check: "session", Level: api.OK, Detail: "connected to a manager"}
 	}
 	var at []string
-	for _, manager := range m.managers() {
-		at = append(at, manager.Addr)
+	for _, known := range m.managers() {
+		at = append(at, known.Addr)
 	}
 	return api.Finding{
-		Check: "session", Level: api.Bad, Detail: "not connected to a manager: containers keep running, but are rescheduled if the node is marked down",
+		Check: "session", Level: api.Bad,
+		Detail: "not connected to a manager: containers keep running unless they have volumes with failover, and are rescheduled if the node is marked down",
 		Remedy: "check that the cluster has a leader and that this node can reach a manager: " + strings.Join(at, ", "),
 	}
 }
@@ -120,7 +154,7 @@ func (n *Node) livez(w http.ResponseWriter, _ *http.Request) {
 // and what to do.
 func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 	var wrong []string
-	for _, f := range n.health() {
+	for _, f := range n.health((*manager.Manager).Readiness) {
 		if f.Level == api.Bad {
 			wrong = append(wrong, fmt.Sprintf("%s: %s\n  %s", f.Check, f.Detail, f.Remedy))
 		}

@@ -3,8 +3,12 @@ package worker
 import (
 	"context"
 	"log/slog"
+	"slices"
 
+	"shoal/api/assignment"
+	"shoal/api/stackspec"
 	"shoal/internal/guard"
+	"shoal/internal/taskstate"
 	"shoal/worker/executor"
 	"shoal/worker/internal/lease"
 )
@@ -23,6 +27,21 @@ func (w *Worker) openLeases() executor.Leases {
 		Tasks: w.held.tasks, Renew: w.cfg.RenewLeases, Log: w.log,
 	})
 	return w.leases
+}
+
+// StoppedByLease returns the services whose tasks were stopped because a lease ended, and are still assigned to run here.
+func (w *Worker) StoppedByLease() (services []assignment.Service) {
+	if w.leases == nil {
+		return nil
+	}
+	for _, t := range w.held.tasks() {
+		isStopped := t.Desired == taskstate.Running && t.Status.ContainerID != "" && w.leases.Stopped(t.Status.ContainerID)
+		isListed := slices.ContainsFunc(services, func(s assignment.Service) bool { return s.ID == t.ServiceID })
+		if isStopped && !isListed && t.Spec != nil {
+			services = append(services, assignment.Service{ID: t.ServiceID, Name: t.ServiceName, Stack: t.Spec.ServiceLabels[stackspec.Label]})
+		}
+	}
+	return services
 }
 
 // renewLeases lets the leases end while the engine is down, so that the volumes fail over. The session logs that.

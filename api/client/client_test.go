@@ -129,6 +129,7 @@ func requests(t *testing.T) map[string]error {
 		"GET /shoal/v1/why/a%2Fb%3F":                         errOf(c.Why(ctx, "a/b?")),
 		"GET /shoal/v1/version":                              errOf(c.Version(ctx)),
 		"GET /shoal/v1/status":                               errOf(c.Status(ctx)),
+		"GET /shoal/v1/problems":                             errOf(c.Problems(ctx)),
 		"GET /shoal/v1/preflight":                            errOf(c.Preflight(ctx)),
 		"GET /shoal/v1/doctor":                               errOf(c.Doctor(ctx)),
 		"GET /shoal/v1/healthz":                              c.Healthz(ctx),

@@ -5,9 +5,15 @@ import (
 	"net/http"
 	"time"
 
+	"shoal/api"
 	"shoal/api/failure"
 	"shoal/api/notify"
 )
+
+// Problems returns what needs a person, the most serious first. It needs a manager, but no leader.
+func (c *Client) Problems(ctx context.Context) ([]api.Problem, error) {
+	return get[[]api.Problem](ctx, c, api.ProblemsPath)
+}
 
 // Failures returns records and counts of the failure history.
 func (c *Client) Failures(ctx context.Context, q failure.Query) (failure.History, error) {

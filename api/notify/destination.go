@@ -27,6 +27,7 @@ const (
 	Webhook Type = "webhook"
 	Slack   Type = "slack"
 	Email   Type = "email"
+	Teams   Type = "teams" // from feature level 4
 )
 
 // The URL schemes of mail servers.
@@ -114,14 +115,14 @@ func (s Spec) Validate() error {
 		return errors.New("invalid URL: use https://HOST/PATH, or smtp://[USER@]HOST[:PORT] for e-mail")
 	case s.Type == Email:
 		return cmp.Or(s.validateMailServer(u), s.validateAddresses())
-	case s.Type != Webhook && s.Type != Slack:
-		return fmt.Errorf("invalid type %.40q: use webhook, slack or email", s.Type)
+	case s.Type != Webhook && s.Type != Slack && s.Type != Teams:
+		return fmt.Errorf("invalid type %.40q: use webhook, slack, teams or email", s.Type)
 	case u.Scheme != "http" && u.Scheme != "https":
 		return fmt.Errorf("invalid URL for type %s: use https:// or http://", s.Type)
 	case s.From != "" || len(s.To) > 0:
 		return errors.New(`"from" and "to" apply only to e-mail: omit them, or use an smtp:// URL`)
-	case s.Type == Slack && s.Secret != "":
-		return errors.New("messages of type slack are not signed: omit the secret")
+	case s.Type != Webhook && s.Secret != "":
+		return fmt.Errorf("messages of type %s are not signed: omit the secret", s.Type)
 	case s.Type == Webhook:
 		_, err = signingKey(s.Secret)
 	}

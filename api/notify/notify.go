@@ -19,6 +19,27 @@ const (
 	BackupFailed        Kind = "backup.failed"
 	FailoverImpossible  Kind = "failover.impossible"
 	VolumeFailedOver    Kind = "volume.failed_over"
+
+	ManagerFailing     Kind = "manager.failing"
+	ControllerFailing  Kind = "controller.failing"
+	DestinationFailing Kind = "destination.failing"
+	IngressFailing     Kind = "ingress.failing"
+	RouteFailing       Kind = "route.failing"
+	ServiceDegraded    Kind = "service.degraded"
+	LeaseExpired       Kind = "lease.expired"
+	JobBlocked         Kind = "job.blocked"
+	AutoscalerFailing  Kind = "autoscaler.failing"
+	VolumeUnavailable  Kind = "volume.unavailable"
+	SnapshotFailed     Kind = "snapshot.failed"
+)
+
+// Severity says how urgent a problem is.
+type Severity string
+
+// The severities.
+const (
+	Critical Severity = "critical" // something does not work, or data is lost
+	Warning  Severity = "warning"  // it can wait for working hours
 )
 
 // Status says whether a problem lasts.
@@ -42,6 +63,9 @@ type Problem struct {
 	Fix       string    `json:"fix,omitempty"`
 	StartedAt time.Time `json:"startedAt"`
 	EndedAt   time.Time `json:"endedAt,omitzero"`
+	// Severity and Stack are set from feature level 4.
+	Severity Severity `json:"severity,omitempty" level:"4"`
+	Stack    string   `json:"stack,omitempty" level:"4"`
 }
 
 // The types of messages.

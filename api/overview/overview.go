@@ -50,6 +50,8 @@ type Node struct {
 	// Tasks counts the tasks that hold a reservation, and Running those that are also ready.
 	Tasks, Running     int
 	Reserved, Capacity usage.Amount
+	// Problem is the most serious one of the node.
+	Problem *api.Problem `json:",omitempty"`
 }
 
 // Service is a service with its progress. Running counts only up-to-date tasks.
@@ -65,6 +67,8 @@ type Service struct {
 	LastRun jobspec.Status `json:",omitzero"`
 	// Failures summarizes the failure history.
 	Failures failure.Summary `json:",omitzero"`
+	// Problem is the most serious one of the service and its routes.
+	Problem *api.Problem `json:",omitempty"`
 }
 
 // Task is a task with the names of its service and node.

@@ -2,6 +2,7 @@ package route
 
 func notifyRoutes() []Route {
 	return []Route{
+		{"GET /shoal/v1/problems", Node, List, System, readers()},
 		{"GET /shoal/v1/failures", Leader, List, Logs, readers()},
 		{"GET /shoal/v1/services/{id}/failure", Leader, Get, Logs, readers()},
 		{"GET /shoal/v1/destinations", Leader, List, Destinations, admins()},

@@ -3,12 +3,14 @@ package route
 import (
 	"github.com/getkin/kin-openapi/openapi3"
 
+	"shoal/api"
 	"shoal/api/failure"
 	"shoal/api/notify"
 )
 
 func notifyOperations() map[string]operation {
 	return map[string]operation{
+		"GET /problems": {id: "ProblemList", summary: "List what needs a person, also without a leader", out: []api.Problem{}},
 		"GET /failures": {id: "FailureList", summary: "List and count recent failures", out: failure.History{}, params: params{
 			query("service", openapi3.NewStringSchema(), "Only this service, which may have been removed."),
 			query("stack", openapi3.NewStringSchema(), "Only the services and deploys of this stack."),

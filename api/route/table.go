@@ -188,6 +188,7 @@ func rpcRoutes() []Route {
 		{"GET /rpc/image/", ManagerRPC, Get, Images, nodes()},
 		{"POST /rpc/report", ManagerRPC, Update, Sessions, managers()},
 		{"POST /rpc/refill", ManagerRPC, Update, Cluster, managers()},
+		{"GET /rpc/problems", ManagerRPC, List, Diagnostics, managers()},
 		{"GET /rpc/hash", ManagerRPC, Get, Cluster, managers()},
 		{"/api/", ManagerRPC, Impersonate, Cluster, managers()},
 		{"POST /rpc/doctor", NodeRPC, Create, Diagnostics, managers()},

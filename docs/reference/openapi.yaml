@@ -562,6 +562,39 @@ components:
         to:
           type: string
       type: object
+    api.Problem:
+      properties:
+        cause:
+          type: string
+        fix:
+          type: string
+        id:
+          type: string
+        kind:
+          type: string
+        object:
+          $ref: '#/components/schemas/api.ProblemObject'
+        severity:
+          type: string
+        stack:
+          type: string
+        startedAt:
+          format: date-time
+          type: string
+        state:
+          type: string
+        summary:
+          type: string
+      type: object
+    api.ProblemObject:
+      properties:
+        id:
+          type: string
+        name:
+          type: string
+        type:
+          type: string
+      type: object
     api.Revision:
       properties:
         CreatedAt:
@@ -2200,6 +2233,10 @@ components:
           type: string
         name:
           type: string
+        severity:
+          type: string
+        stack:
+          type: string
         startedAt:
           format: date-time
           type: string
@@ -2244,6 +2281,8 @@ components:
           $ref: '#/components/schemas/api.ManagerStatus'
         Name:
           type: string
+        Problem:
+          $ref: '#/components/schemas/api.Problem'
         Reserved:
           $ref: '#/components/schemas/usage.Amount'
         Role:
@@ -2304,6 +2343,8 @@ components:
           type: string
         Name:
           type: string
+        Problem:
+          $ref: '#/components/schemas/api.Problem'
         Rollout:
           $ref: '#/components/schemas/rollout.Status'
         Running:
@@ -6026,6 +6067,32 @@ paths:
         - client
         - manager
       x-verb: get
+  /shoal/v1/problems:
+    get:
+      operationId: ProblemList
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/api.Problem'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List what needs a person, also without a leader
+      tags:
+        - system
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+        - viewer
+      x-verb: list
   /shoal/v1/readyz:
     get:
       operationId: Readyz

@@ -49,16 +49,11 @@ var (
 )
 
 // absent are metrics that a cluster in one process does not have, with their labels:
-// clocks are compared after a minute, and only real nodes have a data plane, volumes and usage.
+// clocks are compared after a minute, only real nodes have a data plane, and it has no problems.
 func absent() map[string][]string {
 	return map[string][]string{
 		"shoal_manager_clock_offset_seconds": {"manager"}, "shoal_overlay_repairs_total": {"instance"},
-		"shoal_autoscaler_shortfall_replicas": {"service"}, "shoal_autoscaler_signal_failing": {"service"},
-		"shoal_job_last_run_failed": {"service"},
-		"shoal_ingress_up":          {"instance"}, "shoal_ingress_problems": {"instance"},
-		"shoal_volume_backup_problem": {"object", "kind"}, "shoal_volume_failover_blocked": {"volume"},
-		"shoal_volume_used_bytes": {"volume", "node"}, "shoal_volume_size_bytes": {"volume", "node"},
-		"shoal_volume_copy_age_seconds": {"volume", "type"}, "shoal_volume_copy_interval_seconds": {"volume", "type"},
+		"shoal_problems": {"kind", "severity", "stack", "object"},
 	}
 }
 

@@ -40,7 +40,7 @@ func TestUnattendedWithAnOldWorker(t *testing.T) {
 		user.Expect(t, command, 0)
 	}
 	user.Expect(t, "shoal volume update --backup-to offsite --backup-schedule @daily --backup-keep 2 data", 0)
-	harness.AwaitOutput(t, manager, "status", "has not confirmed the lease")
+	harness.AwaitOutput(t, manager, "volume ls", "has not confirmed the lease")
 	harness.AwaitOutput(t, manager, "volume verify data", "verified backup")
 	user.Expect(t, "shoal node maintain --dry-run "+worker.Name+" -- true", 1, "upgrade shoal there")
 

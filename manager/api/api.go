@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/api"
+	"shoal/api/access"
 	"shoal/api/autoscale"
 	"shoal/api/notify"
 	"shoal/api/route"
@@ -77,6 +78,8 @@ type Config struct {
 	FailureLogs func(*stackspec.Stack) *stackspec.TaskLogs
 	// Tail reads the output of a task. Optional.
 	Tail controller.Tail
+	// Problems returns those that the holder of rights may see. Optional.
+	Problems func(context.Context, *access.Rights) ([]api.Problem, error)
 	// TestDestination sends a test notification. Optional.
 	TestDestination func(context.Context, notify.Spec) error
 	// RenewOneOff extends the lease of a one-off task. Optional.

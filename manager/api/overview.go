@@ -2,11 +2,14 @@ package api
 
 import (
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
+	"shoal/api"
 	"shoal/api/overview"
 	"shoal/internal/apierr"
+	"shoal/manager/authz"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -16,7 +19,22 @@ func (a *API) overview(v *state.View, r *http.Request) (overview.Overview, error
 	if err != nil {
 		return overview.Overview{}, err
 	}
-	return query.Overview(v, q, a.config.Peers(), time.Now())
+	out, err := query.Overview(v, q, a.config.Peers(), time.Now())
+	if err != nil || a.config.Problems == nil {
+		return out, err
+	}
+	problems, err := a.config.Problems(r.Context(), authz.CallerOf(r.Context()).Rights)
+	worst := map[string]*api.Problem{} // by the ID of the object
+	for i, p := range slices.Backward(problems) {
+		worst[p.Object.ID] = &problems[i]
+	}
+	for i := range out.Nodes {
+		out.Nodes[i].Problem = worst[out.Nodes[i].ID]
+	}
+	for i := range out.Services {
+		out.Services[i].Problem = worst[out.Services[i].ID]
+	}
+	return out, err
 }
 
 func overviewQuery(r *http.Request) (q overview.Query, err error) {

@@ -18,6 +18,9 @@ func PlanDestination(v *state.View, spec notify.Spec) ([]state.Change, error) {
 	case !v.HasLevel(state.LevelDestinations):
 		return nil, apierr.Precondition(`notifications require feature level %d: upgrade all managers, then run "shoal cluster finalize"`,
 			state.LevelDestinations)
+	case spec.Type == notify.Teams && !v.HasLevel(state.LevelProblems):
+		return nil, apierr.Precondition(`type teams requires feature level %d: upgrade all managers, then run "shoal cluster finalize"`,
+			state.LevelProblems)
 	case v.Destination(spec.Name) != nil:
 		return nil, apierr.Conflict(`destination %s already exists: use another name, or run "shoal notify rm %[1]s"`, spec.Name)
 	case len(slices.Collect(v.Destinations())) >= maxDestinations:

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"net/netip"
-	"strconv"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/containerd/errdefs"

@@ -47,6 +47,8 @@ type Peer struct {
 	Leader    bool
 	Reachable bool
 	Standby   bool // it has no vote
+	// WriteFailed means that it cannot store changes. Only the leader knows that.
+	WriteFailed bool
 }
 
 // NodesFiltered yields the nodes that match the filters of a node list.

@@ -3,7 +3,6 @@ package query
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -159,8 +158,8 @@ func PresentVolume(v *state.View, p *state.PersistentVolume, usage Usage) volume
 	return out
 }
 
-// VolumeProblem returns what an operator should know about a live volume, or "".
-func VolumeProblem(v *state.View, p *state.PersistentVolume) string {
+// VolumeObstacle returns why tasks cannot use a live volume, or "".
+func VolumeObstacle(v *state.View, p *state.PersistentVolume) string {
 	switch {
 	case !p.Live():
 		return ""
@@ -172,6 +171,15 @@ func VolumeProblem(v *state.View, p *state.PersistentVolume) string {
 		return p.Message
 	case p.Location.Driver.Local() && p.Location.NodeID != "" && v.Node(p.Location.NodeID) == nil:
 		return "unavailable: its node was removed from the cluster"
+	}
+	return ""
+}
+
+// VolumeProblem returns what an operator should know about a live volume, or "".
+func VolumeProblem(v *state.View, p *state.PersistentVolume) string {
+	switch obstacle := VolumeObstacle(v, p); {
+	case !p.Live() || obstacle != "":
+		return obstacle
 	case v.FailoverProblem(p) != "":
 		return "cannot fail over: " + v.FailoverProblem(p)
 	case p.Alert > 0:
@@ -180,18 +188,24 @@ func VolumeProblem(v *state.View, p *state.PersistentVolume) string {
 	if full := FullFileSystem(v, p); full != "" && v.VolumeHasTasks(p) {
 		return full
 	}
-	latest := map[string]*state.VolumeOperation{} // by type
-	for op := range v.OperationsOfVolume(p.ID) {
-		if last := latest[op.Type]; op.Background && op.Done && (last == nil || op.UpdatedAt.After(last.UpdatedAt)) {
-			latest[op.Type] = op
-		}
-	}
-	for _, kind := range slices.Sorted(maps.Keys(latest)) {
-		if op := latest[kind]; op.Error != "" && op.Error != state.Superseded && op.Repository == nil { // see BackupProblems
-			return "its scheduled " + kind + " failed: " + op.Error
+	for _, kind := range []string{state.OperationSnapshot, state.OperationStandby} { // for backups, see BackupProblems
+		if failure := ScheduledFailure(v, p, kind); failure != "" {
+			return "its scheduled " + kind + " failed: " + failure
 		}
 	}
 	return ""
+}
+
+// ScheduledFailure returns the error of a volume's last scheduled operation of a type, or "".
+func ScheduledFailure(v *state.View, p *state.PersistentVolume, kind string) string {
+	var last *state.VolumeOperation
+	for op := range v.OperationsOfVolume(p.ID) {
+		hasResult := op.Type == kind && op.Background && op.Done && op.Error != state.Superseded
+		if hasResult && (last == nil || op.UpdatedAt.After(last.UpdatedAt)) {
+			last = op
+		}
+	}
+	return Deref(last).Error
 }
 
 // PresentClaim returns a claim as the API reports it.

@@ -36,7 +36,7 @@ type hosts struct {
 	failing    []string // further images that fail
 	logsHang   bool
 	slowChecks bool // running tasks do not confirm the ports of new routes
-	rate       int // requests per second for each routed service, through each node
+	rate       int  // requests per second for each routed service, through each node
 	served     map[servedKey]usage.Counts
 }
 

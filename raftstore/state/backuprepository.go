@@ -18,6 +18,12 @@ const LevelBackups = 3
 // OperationBackup is the Type of a VolumeOperation that backs up a volume or, without parts, the cluster.
 const OperationBackup = "backup"
 
+// The types of the other operations that a claim can schedule.
+const (
+	OperationSnapshot = "snapshot"
+	OperationStandby  = "standby"
+)
+
 // BackupRepository is a named restic repository.
 type BackupRepository struct {
 	swarm.Meta

@@ -43,6 +43,7 @@ type tables struct {
 	failures           *table[*Failure]
 	failureCounts      *table[*FailureCount]
 	destinations       *table[*Destination]
+	problems           *table[*Problem]
 
 	released     releasedVIPs
 	hostNetworks *hostNetworks
@@ -88,4 +89,5 @@ var kinds = []*kindInfo{
 	register(failureKind(), func(t *tables) **table[*Failure] { return &t.failures }),
 	register(failureCountKind(), func(t *tables) **table[*FailureCount] { return &t.failureCounts }),
 	register(destinationKind(), func(t *tables) **table[*Destination] { return &t.destinations }),
+	register(problemKind(), func(t *tables) **table[*Problem] { return &t.problems }),
 }

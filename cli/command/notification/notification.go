@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -37,8 +39,8 @@ func Command(s *command.Shell) *command.Command {
 
 const addHelp = `Sends a test message, and adds the destination only if that is accepted.
 
-URL is https://HOST/PATH for a webhook or Slack. For e-mail it is smtp://[USER@]HOST[:PORT] with STARTTLS, smtps:// with
-TLS, or smtp+plain:// for a local relay. Use - to read a URL that contains a token from standard input.`
+URL is https://HOST/PATH for a webhook, Slack, Discord or Teams. For e-mail it is smtp://[USER@]HOST[:PORT] with STARTTLS,
+smtps:// with TLS, or smtp+plain:// for a local relay. Use - to read a URL that contains a token from standard input.`
 
 type addOptions struct {
 	spec             notify.Spec
@@ -47,14 +49,15 @@ type addOptions struct {
 
 func add(s *command.Shell) *command.Command {
 	o, f := &addOptions{}, &command.Flags{}
-	f.Choice(&o.kind, "type", "Message format", string(notify.Webhook), string(notify.Slack), string(notify.Email)).Def("from the URL")
+	f.Choice(&o.kind, "type", "Message format", string(notify.Webhook), string(notify.Slack), string(notify.Teams), string(notify.Email)).
+		Def("from the URL")
 	f.Text(&o.secretFile, "secret-file", "File with the webhook's signing secret or the mail password, or - for standard input")
 	f.Text(&o.spec.From, "from", "Sender of e-mail")
 	f.Add(opts.NewListOptsRef(&o.spec.To, nil), "list", "to", "Recipient of e-mail")
 	f.Add(&command.Span{P: &o.spec.Delay, Least: time.Second}, "duration", "delay", "Time to collect problems for one message, at most 1h").
 		Def("1m")
 	return &command.Command{
-		Name: "add", Operands: "[OPTIONS] NAME URL", Short: "Add a webhook, a Slack channel or e-mail recipients", Long: addHelp,
+		Name: "add", Operands: "[OPTIONS] NAME URL", Short: "Add a webhook, a chat channel or e-mail recipients", Long: addHelp,
 		Flags: f, Min: 2, Max: 2,
 		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, args []string) error {
 			spec, err := o.newSpec(s, args[0], args[1])
@@ -89,6 +92,9 @@ func (o *addOptions) newSpec(s *command.Shell, name, address string) (spec notif
 			return spec, fmt.Errorf("read the URL: %w", err)
 		}
 	}
+	if o.kind != string(notify.Webhook) {
+		spec.URL = slackFormOfDiscord(spec.URL)
+	}
 	spec.Type = cmp.Or(notify.Type(o.kind), typeOf(spec.URL))
 	if o.secretFile != "" {
 		spec.Secret, err = readValue(s, o.secretFile)
@@ -105,10 +111,28 @@ func typeOf(address string) notify.Type {
 	switch {
 	case strings.HasPrefix(address, notify.SchemeStartTLS): // the other mail schemes begin with it
 		return notify.Email
-	case strings.HasPrefix(address, "https://hooks.slack.com/"):
+	case isInDomain(address, "hooks.slack.com"), isDiscord(address):
 		return notify.Slack
+	case isInDomain(address, "webhook.office.com", "logic.azure.com", "api.powerplatform.com"):
+		return notify.Teams
 	}
 	return notify.Webhook
+}
+
+func isInDomain(address string, domains ...string) bool {
+	u, err := url.Parse(address)
+	return err == nil && slices.ContainsFunc(domains, func(domain string) bool { return strings.HasSuffix("."+u.Hostname(), "."+domain) })
+}
+
+func isDiscord(address string) bool { return isInDomain(address, "discord.com", "discordapp.com") }
+
+// slackFormOfDiscord returns the URL at which a Discord webhook accepts Slack's format. Other URLs are unchanged.
+func slackFormOfDiscord(address string) string {
+	u, err := url.Parse(address)
+	if err != nil || !isDiscord(address) || strings.HasSuffix(u.Path, "/slack") {
+		return address
+	}
+	return u.JoinPath("slack").String()
 }
 
 // readValue reads a file, or standard input for "-". Validation refuses a value that is long enough to be truncated.

@@ -48,7 +48,8 @@ func StatusCommand(s *command.Shell) *command.Command {
 	f.Choice(&form, "format", "Output format", "table", "json").Def("table")
 	return &command.Command{
 		Name: "status", Operands: "[OPTIONS]", Short: "Show node and cluster health (works without a leader)",
-		Long:  "Uses only local information, and suggests a fix for each problem.\nExits with 1 if a check fails. See also: shoal doctor, shoal why.",
+		Long: "Checks this node and suggests fixes. A manager also shows the problems of the cluster, as warnings.\n" +
+			"Exits with 1 if a check fails. See also: shoal problems, shoal doctor, shoal why.",
 		Flags: f, Max: 0,
 		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, _ []string) error {
 			found, err := apiClient.Status(ctx)

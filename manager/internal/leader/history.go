@@ -5,16 +5,24 @@ import (
 	"shoal/manager/api"
 	"shoal/manager/internal/history"
 	"shoal/manager/internal/notifier"
+	"shoal/manager/internal/problem"
+	"shoal/manager/top"
 )
 
-// addHistory adds the failure history, its metrics and notifications.
+// addHistory adds the failure history, the problems, their metrics and notifications.
 func (l *Leader) addHistory(c Config, handlers *api.Config) error {
-	l.Notifier = notifier.New(notifier.Config{Store: c.Store, Usage: c.Usage, Transport: c.Signals, Log: c.Log})
+	l.Problems = problem.New(problem.Config{
+		Store: c.Store, Usage: c.Usage, Proxy: top.NewNodes(handlers.Nodes).ProxyReport, Failures: l.failures, Peers: handlers.Peers,
+		AskLeader: c.LeaderProblems, Log: c.Log,
+	})
+	handlers.Problems = l.Problems.List
+	l.Controllers["problems"] = l.Problems.Run
+	l.Notifier = notifier.New(notifier.Config{Store: c.Store, Problems: l.Problems, Transport: c.Signals, Log: c.Log})
 	handlers.TestDestination = l.Notifier.Test
 	handlers.Tail = c.Tail
 	l.Controllers["notifications"] = l.Notifier.Run
 	l.Controllers["history"] = history.Recorder{Store: c.Store, Tail: c.Tail, DeployLogs: handlers.FailureLogs}.Run
-	return metric.Register(c.Registerer, history.NewMetrics(c.Store, func() bool {
+	return metric.Register(c.Registerer, l.Problems.Collector(), history.NewMetrics(c.Store, func() bool {
 		_, leading := l.Runner.Failures()
 		return leading
 	}))

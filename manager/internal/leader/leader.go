@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	types "shoal/api"
 	"shoal/api/usage"
 	"shoal/api/volumerpc"
 	"shoal/manager/allocator"
@@ -21,6 +22,7 @@ import (
 	"shoal/manager/cron"
 	"shoal/manager/internal/notifier"
 	"shoal/manager/internal/oneoff"
+	"shoal/manager/internal/problem"
 	"shoal/manager/internal/promoter"
 	"shoal/manager/orchestrator"
 	"shoal/manager/reaper"
@@ -40,9 +42,11 @@ type Config struct {
 	HostNetworks func(context.Context) []allocator.HostNetwork
 	Log          *slog.Logger
 
-	Suspended  func() bool           // reports whether rescheduling is suspended; optional
-	Signals    http.RoundTripper     // reaches the autoscaler's signals and webhooks; optional
-	Registerer prometheus.Registerer // optional
+	Suspended func() bool // reports whether rescheduling is suspended; optional
+	// LeaderProblems asks another manager that leads for its problems. Optional.
+	LeaderProblems func(context.Context) ([]types.Problem, error)
+	Signals        http.RoundTripper     // reaches the autoscaler's signals and webhooks; optional
+	Registerer     prometheus.Registerer // optional
 }
 
 // Leader has the controllers, and the API that reports on them.
@@ -50,6 +54,7 @@ type Leader struct {
 	API      *api.API
 	Runner   *controller.Runner
 	Failover *operation.Failover
+	Problems *problem.Monitor
 	Notifier *notifier.Notifier
 	// Controllers are keyed by their name in metrics and messages. The caller may add its own.
 	Controllers map[string]controller.Controller

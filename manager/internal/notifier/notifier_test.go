@@ -25,6 +25,8 @@ import (
 	"shoal/api/stackspec"
 	"shoal/api/usage"
 	"shoal/internal/taskstate"
+	"shoal/manager/controller"
+	"shoal/manager/internal/problem"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
@@ -35,6 +37,7 @@ type cluster struct {
 	*statetest.Store
 	t        *testing.T
 	notifier *Notifier
+	problems *problem.Monitor
 	stop     func()
 	diskUsed atomic.Int64 // percent
 	broken   atomic.Bool  // the host "flaky" rejects messages
@@ -42,6 +45,8 @@ type cluster struct {
 	mu       sync.Mutex
 	received []string
 	flakyIDs []string
+	// respond may refuse a message to a host, or take its time. Optional.
+	respond func(*http.Request, *notify.Message) *http.Response
 }
 
 func destination(name string) *state.Destination {
@@ -57,12 +62,24 @@ func inCluster(t *testing.T, test func(*cluster)) {
 		c := &cluster{t: t, Store: statetest.New(&state.Cluster{FeatureLevel: state.LevelDestinations}), stop: func() {}}
 		c.Put(statetest.Service("db", 1))
 		c.Put(destination("ops"), statetest.Node("n1"), task("n1", taskstate.Running))
-		c.notifier = New(Config{Store: c.Store, Transport: c, Log: slog.New(slog.DiscardHandler), Usage: c.report})
+		c.problems = c.newMonitor()
+		c.notifier = c.newNotifier(c.problems)
 		c.elect()
 		defer func() { c.stop() }()
 		c.want(time.Second)
 		test(c)
 	})
+}
+
+func (c *cluster) newMonitor() *problem.Monitor {
+	return problem.New(problem.Config{
+		Store: c.Store, Usage: c.report, Log: slog.New(slog.DiscardHandler), Failures: func() []controller.Failure { return nil },
+		Proxy: func(context.Context, string) (ingress.Report, error) { return ingress.Report{Serving: true}, nil },
+	})
+}
+
+func (c *cluster) newNotifier(problems *problem.Monitor) *Notifier {
+	return New(Config{Store: c.Store, Problems: problems, Transport: c, Log: slog.New(slog.DiscardHandler)})
 }
 
 func task(node string, s taskstate.State) *state.Task {
@@ -76,6 +93,17 @@ func (c *cluster) report(context.Context, string) (usage.Report, error) {
 func (c *cluster) RoundTrip(r *http.Request) (*http.Response, error) {
 	var m notify.Message
 	if err := json.NewDecoder(r.Body).Decode(&m); err != nil {
+		return nil, err
+	}
+	c.mu.Lock()
+	respond := c.respond
+	c.mu.Unlock()
+	if respond != nil {
+		if refusal := respond(r, &m); refusal != nil {
+			return refusal, nil
+		}
+	}
+	if err := r.Context().Err(); err != nil {
 		return nil, err
 	}
 	c.mu.Lock()
@@ -103,11 +131,14 @@ func (c *cluster) elect() {
 	c.stop()
 	ctx, cancel := context.WithCancel(c.t.Context())
 	var running sync.WaitGroup
-	running.Go(func() {
-		if err := c.notifier.Run(ctx); ctx.Err() == nil {
-			c.t.Error(err)
-		}
-	})
+	for _, run := range []controller.Controller{c.problems.Run, c.notifier.Run} {
+		running.Go(func() {
+			if err := run(ctx); ctx.Err() == nil {
+				c.t.Error(err)
+			}
+		})
+		c.pass(time.Millisecond) // so that their rounds keep this order
+	}
 	c.stop = func() {
 		cancel()
 		running.Wait()
@@ -214,13 +245,13 @@ func TestEachDestinationIsRetriedAlone(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		c.broken.Store(true)
 		c.Put(destination("flaky"), statetest.Node("n2", statetest.Down))
-		c.want(time.Hour, "firing node.down n2")
+		c.want(time.Hour, "firing node.down n2", "firing destination.failing flaky")
 		if got := fmt.Sprint(query.Destinations(c.View())); !strings.Contains(got, "unexpected EOF") || strings.Contains(got, "sesame") {
 			c.t.Errorf("want the error without the token: %s", got)
 		}
 		c.elect()
 		c.broken.Store(false)
-		c.want(time.Hour, "firing node.down n2")
+		c.want(time.Hour, "firing node.down n2", "resolved destination.failing flaky")
 		if len(c.flakyIDs) > 20 || len(slices.Compact(c.flakyIDs)) != 1 {
 			c.t.Errorf("attempts: %q", c.flakyIDs)
 		}
@@ -270,13 +301,14 @@ func TestJobsCrashesAndCertificates(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		const day = 24 * time.Hour
 		now, db := time.Now(), *c.View().Service("db")
+		directory := c.View().RouteSettings().ACMEDirectory
 		db.ActiveRoutes = []ingress.Route{{Host: "example.com", TLS: ingress.TLSAuto}}
 		c.Put(statetest.Service("report", 1, func(s *swarm.ServiceSpec) { s.Mode = swarm.ServiceMode{GlobalJob: &swarm.GlobalJob{}} }))
-		c.Put(&db, &state.Certificate{Host: "example.com", NotAfter: now.Add(10 * day), RenewAt: now.Add(-20 * day)},
+		c.Put(&db, &state.Certificate{Host: "example.com", Directory: directory, NotAfter: now.Add(10 * day), RenewAt: now.Add(-20 * day)},
 			&state.Job{ServiceID: "report", NextNumber: 1, Last: jobspec.Status{State: jobspec.Failed}},
 			&state.FailureCount{Subject: "db", Crashes: []time.Time{now, now, now}, CrashedRevision: db.Revision})
 		c.want(2*time.Minute, "firing service.crashing db, firing job.failed report, firing certificate.expiring example.com")
-		c.Put(&state.Certificate{Host: "example.com", NotAfter: now.Add(6 * day), RenewAt: now.Add(4 * day)},
+		c.Put(&state.Certificate{Host: "example.com", Directory: directory, NotAfter: now.Add(6 * day), RenewAt: now.Add(4 * day)},
 			&state.Job{ServiceID: "report", NextNumber: 2, Last: jobspec.Status{State: jobspec.Succeeded}})
 		c.want(time.Hour, "resolved job.failed report, resolved certificate.expiring example.com", "resolved service.crashing db")
 	})
@@ -291,8 +323,10 @@ func TestOneSurvivorReportsLostQuorum(t *testing.T) {
 			return map[string]bool{"m1": false, "m2": true, "m3": true, "m4": false, "m5": false}
 		}
 		for _, name := range []string{"m0-without-a-vote", "m2", "m3"} {
-			q := Quorum{NodeID: name, Voters: voters, HasLeader: func() bool { return !lost.Load() }}
-			watchers.Go(func() { _ = c.notifier.WatchQuorum(c.t.Context(), q) })
+			q := problem.Quorum{NodeID: name, Voters: voters, HasLeader: func() bool { return !lost.Load() }}
+			monitor := c.newMonitor()
+			watchers.Go(func() { _ = monitor.WatchQuorum(c.t.Context(), q) })
+			watchers.Go(func() { _ = c.newNotifier(monitor).WatchQuorum(c.t.Context()) })
 		}
 		c.stop()
 		c.Fail(errors.New("no leader"))

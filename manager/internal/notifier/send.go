@@ -2,129 +2,179 @@ package notifier
 
 import (
 	"bytes"
-	"cmp"
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
 	"errors"
-	"net"
+	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/wneessen/go-mail"
-
 	"shoal/api/appspec"
 	"shoal/api/notify"
 	"shoal/internal/outbound"
+	"shoal/internal/plain"
 )
 
-// sendTimeout bounds one attempt.
-const sendTimeout = 10 * time.Second
+const (
+	// sendTimeout is how long a server may take for a response.
+	sendTimeout   = 30 * time.Second
+	maxRetryAfter = time.Hour
+	// maxResponseBytes are read for the reason of a refusal, of which maxReasonBytes are shown.
+	maxResponseBytes = 8 << 10
+	maxReasonBytes   = 200
+	// minTokenBytes is the length from which a part of a URL may be a secret.
+	minTokenBytes = 8
+)
 
-// sender delivers messages. Its errors are stored and logged, so they contain no secret.
+// sender delivers messages.
 type sender struct {
 	client    *http.Client
 	mailRoots *x509.CertPool // nil: those of the host
 }
 
-func (s sender) send(ctx context.Context, to notify.Spec, m *notify.Message) error {
-	server, err := url.Parse(to.URL)
-	if err != nil {
-		return errors.New("invalid URL")
-	}
-	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
-	defer cancel()
-	if to.Type == notify.Email {
-		err = s.sendMail(ctx, server, to, m)
-	} else {
-		err = s.post(ctx, to, m)
-	}
-	if err != nil {
-		return errors.New(appspec.Mask(to.Secret).Replace(outbound.Describe(cmp.Or(ctx.Err(), err), server.Host, sendTimeout).Error()))
-	}
-	return nil
+// blame is what a failure is attributed to.
+type blame int
+
+const (
+	blameServer  blame = iota // no other message would have arrived either
+	blameEither               // such as an internal error, which may or may not pass
+	blameContent              // the server has refused this message for good
+)
+
+// result is the outcome of one attempt.
+type result struct {
+	// isDelivered may come with an error, if a mail has reached only some of its recipients.
+	isDelivered bool
+	// err is stored and logged, so it contains no secret.
+	err        error
+	blame      blame
+	retryAfter time.Duration
+	// deferred are the recipients that may be tried again.
+	deferred             []string
+	hasRejectedRecipient bool
 }
 
-func (s sender) post(ctx context.Context, to notify.Spec, m *notify.Message) error {
-	var payload any = m
-	if to.Type == notify.Slack {
-		payload = newSlackMessage(m)
+func (r result) text() string {
+	if r.err == nil {
+		return ""
 	}
-	body, err := json.Marshal(payload)
+	return r.err.Error()
+}
+
+// send takes the recipients of a mail, which are those of to unless it is a retry.
+func (s sender) send(ctx context.Context, to notify.Spec, m *notify.Message, recipients []string) (r result) {
+	server, err := url.Parse(to.URL)
 	if err != nil {
-		return err
+		return result{err: errors.New("invalid URL")}
+	}
+	mask := appspec.Mask(secretsOf(to, server)...)
+	if to.Type == notify.Email {
+		r = s.sendMail(ctx, server, to, m, recipients)
+	} else {
+		r = s.post(ctx, server, to, m, mask)
+	}
+	if r.err != nil {
+		r.err = errors.New(mask.Replace(r.err.Error()))
+	}
+	return r
+}
+
+// secretsOf includes the parts of a URL that may be tokens, because responses often repeat them.
+func secretsOf(to notify.Spec, server *url.URL) []string {
+	password, _ := server.User.Password()
+	secrets := []string{to.Secret, password}
+	isSeparator := func(r rune) bool { return strings.ContainsRune("/?&=", r) }
+	for _, part := range strings.FieldsFunc(server.RequestURI(), isSeparator) {
+		if len(part) >= minTokenBytes {
+			secrets = append(secrets, part)
+		}
+	}
+	return secrets
+}
+
+func (s sender) post(ctx context.Context, server *url.URL, to notify.Spec, m *notify.Message, mask *strings.Replacer) result {
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+	defer cancel()
+	request, err := newRequest(ctx, to, m)
+	if err != nil {
+		return result{err: outbound.Describe(err, server.Host, sendTimeout)}
+	}
+	response, err := s.client.Do(request)
+	if err != nil {
+		return result{err: outbound.Describe(err, server.Host, sendTimeout)}
+	}
+	defer response.Body.Close()
+	err = outbound.StatusError(response.StatusCode)
+	if err == nil {
+		return result{isDelivered: true}
+	}
+	body, _ := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes)) // the status is reported without it too
+	isPage := strings.HasPrefix(response.Header.Get("Content-Type"), "text/html") && bytes.HasPrefix(bytes.TrimSpace(body), []byte("<"))
+	if reason := strings.Join(strings.Fields(mask.Replace(string(body))), " "); reason != "" && !isPage {
+		err = fmt.Errorf("%w: %s", err, plain.Line(reason, maxReasonBytes))
+	}
+	r := result{err: err, blame: blameOf(response.StatusCode), retryAfter: retryAfter(response.Header.Get("Retry-After"), time.Now())}
+	if r.retryAfter > 0 {
+		r.blame = blameServer
+	}
+	return r
+}
+
+func newRequest(ctx context.Context, to notify.Spec, m *notify.Message) (*http.Request, error) {
+	var body []byte
+	var err error
+	switch to.Type { //nolint:exhaustive // mail is not posted
+	case notify.Slack:
+		body, err = json.Marshal(newSlackMessage(m))
+	case notify.Teams:
+		body, err = json.Marshal(newTeamsMessage(m))
+	default:
+		body, err = json.Marshal(m)
+	}
+	if err != nil {
+		return nil, err
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, to.URL, bytes.NewReader(body))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	r.Header.Set("Content-Type", "application/json")
-	if to.Type == notify.Webhook {
-		timestamp := strconv.FormatInt(time.Now().Unix(), 10)
-		signature, err := notify.Sign(to.Secret, m.ID, timestamp, body)
-		if err != nil {
-			return err
-		}
-		r.Header.Set("Webhook-Id", m.ID)
-		r.Header.Set("Webhook-Timestamp", timestamp)
-		r.Header.Set("Webhook-Signature", signature)
+	if to.Type != notify.Webhook {
+		return r, nil
 	}
-	response, err := s.client.Do(r)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	return outbound.StatusError(response.StatusCode)
+	timestamp := strconv.FormatInt(time.Now().Unix(), 10)
+	signature, err := notify.Sign(to.Secret, m.ID, timestamp, body)
+	r.Header.Set("Webhook-Id", m.ID)
+	r.Header.Set("Webhook-Timestamp", timestamp)
+	r.Header.Set("Webhook-Signature", signature)
+	return r, err
 }
 
-func (s sender) sendMail(ctx context.Context, server *url.URL, to notify.Spec, m *notify.Message) error {
-	message := mail.NewMsg(mail.WithNoDefaultUserAgent())
-	if err := errors.Join(message.From(to.From), message.To(to.To...)); err != nil {
-		return err
+func blameOf(status int) blame {
+	switch status {
+	case http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity:
+		return blameContent
+	case http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+		return blameServer
 	}
-	from := message.GetFrom()[0].Address
-	message.SetMessageIDWithValue(m.ID + from[strings.LastIndexByte(from, '@'):])
-	message.SetGenHeader("Auto-Submitted", "auto-generated")
-	message.Subject(subject(m))
-	message.SetBodyString(mail.TypeTextPlain, text(m))
-	smtp, err := mail.NewClient(server.Hostname(), s.mailOptions(ctx, server, to.Secret)...)
-	if err != nil {
-		return err
-	}
-	err = smtp.DialAndSendWithContext(ctx, message)
-	if message.IsDelivered() { // a failed QUIT must not cause a second message
-		return nil
-	}
-	return err
+	return blameEither
 }
 
-func (s sender) mailOptions(ctx context.Context, server *url.URL, password string) []mail.Option {
-	config := &tls.Config{ServerName: server.Hostname(), RootCAs: s.mailRoots, MinVersion: tls.VersionTLS12}
-	port, policy := "587", mail.TLSMandatory
-	switch server.Scheme {
-	case notify.SchemePlain:
-		port, policy = "25", mail.NoTLS
-	case notify.SchemeTLS: // dial encrypts; this policy lets the library notice that when it chooses how to log in
-		port, policy = "465", mail.TLSOpportunistic
+// retryAfter reads the header in both of its forms. Discord sends fractions of a second.
+func retryAfter(header string, now time.Time) time.Duration {
+	seconds, err := strconv.ParseFloat(header, 64)
+	if at, errDate := http.ParseTime(header); errDate == nil {
+		seconds = at.Sub(now).Seconds()
+	} else if err != nil {
+		return 0
 	}
-	dial := func(context.Context, string, string) (net.Conn, error) {
-		conn, err := outbound.Dial(ctx, "tcp", net.JoinHostPort(server.Hostname(), cmp.Or(server.Port(), port)))
-		if err != nil {
-			return nil, err
-		}
-		context.AfterFunc(ctx, func() { _ = conn.Close() }) // the library leaves it open after a failed login
-		if server.Scheme == notify.SchemeTLS {
-			return tls.Client(conn, config), nil
-		}
-		return conn, nil
+	if isPositive := seconds > 0; !isPositive { // also for NaN
+		return 0
 	}
-	options := []mail.Option{mail.WithDialContextFunc(dial), mail.WithTLSConfig(config), mail.WithTLSPolicy(policy)}
-	if user := server.User.Username(); user != "" {
-		options = append(options, mail.WithSMTPAuth(mail.SMTPAuthAutoDiscover), mail.WithUsername(user), mail.WithPassword(password))
-	}
-	return options
+	return time.Duration(min(seconds, maxRetryAfter.Seconds()) * float64(time.Second))
 }

@@ -1,162 +1,136 @@
 package notifier
 
 import (
-	"cmp"
-	"context"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
+	"shoal/api"
 	"shoal/api/notify"
-	"shoal/internal/plain"
-	"shoal/manager/explain"
+	"shoal/manager/internal/problem"
 	"shoal/raftstore/state"
 )
 
 const (
-	// endAfter is how long a condition must be absent for its problem to end. If the problem
+	// endAfter is how long a problem must be repaired for its end to be reported. If it
 	// returns within flapWindow, flappingEndAfter applies.
 	endAfter         = 30 * time.Second
 	flapWindow       = time.Hour
 	flappingEndAfter = 30 * time.Minute
+	// giveUpAfter is for how long a notice or the end of a problem is retried. A problem that lasts always is.
+	giveUpAfter = 24 * time.Hour
 	// These bound a stored destination.
-	maxPerKind   = 100
-	maxTracked   = 500 // above it, problems are forgotten as soon as their end is reported
-	maxTextBytes = 600
+	maxPerKind = 100
+	maxTracked = 500 // above it, problems are forgotten as soon as their end is reported
 )
 
-// tracker remembers for how long conditions have been present or absent. A new leader starts
+// tracker remembers since when problems have been repaired. A new leader starts
 // with an empty one, which delays messages but repeats none.
 type tracker struct {
 	view         *state.View
+	report       *problem.Report
 	started, now time.Time
-	sightings    map[string]*sighting
-	confirmed    []*sighting // those that have lasted long enough
+	lastSeen     map[string]time.Time
 }
 
-type sighting struct {
-	condition
-	first, last time.Time
-	// graceSince is when the grace period last changed, and longest the longest one so far.
-	graceSince time.Time
-	longest    time.Duration
-}
-
-func newTracker(now time.Time) *tracker {
-	return &tracker{started: now.UTC(), sightings: map[string]*sighting{}}
-}
-
-func (t *tracker) observe(v *state.View, found []condition, now time.Time) {
-	t.confirmed = nil
-	for _, c := range found {
-		c.key = cmp.Or(c.key, string(c.kind)+"/"+c.name)
-		s := t.sightings[c.key]
-		switch {
-		case s == nil || s.last.Before(t.now) || s.keepOnly:
-			s = &sighting{first: now, graceSince: now}
-			t.sightings[c.key] = s
-		case s.grace != c.grace:
-			s.graceSince = now
-		}
-		s.condition, s.last, s.longest = c, now, max(s.longest, c.grace)
-		if !c.keepOnly && (now.Sub(s.graceSince) >= c.grace || now.Sub(s.first) >= s.longest) {
-			t.confirmed = append(t.confirmed, s)
+func (t *tracker) observe(v *state.View, report *problem.Report, now time.Time) {
+	if t.lastSeen == nil {
+		t.started = now
+		t.now = now
+		t.lastSeen = map[string]time.Time{}
+	}
+	for id, isCertain := range report.Unresolved {
+		wasRepaired := t.seenAt(id).Before(t.now) // missing evidence does not undo that
+		if isCertain || !wasRepaired {
+			t.lastSeen[id] = now
 		}
 	}
-	maps.DeleteFunc(t.sightings, func(_ string, s *sighting) bool { return now.Sub(s.last) > flapWindow })
-	t.view, t.now = v, now
+	maps.DeleteFunc(t.lastSeen, func(_ string, at time.Time) bool { return now.Sub(at) > flapWindow })
+	t.view = v
+	t.report = report
+	t.now = now
 }
 
-func (t *tracker) lastSeen(key string) time.Time {
-	if s := t.sightings[key]; s != nil {
-		return s.last
+func (t *tracker) seenAt(id string) time.Time {
+	if at, isKnown := t.lastSeen[id]; isKnown {
+		return at
 	}
 	return t.started
 }
 
 func unreported(p state.TrackedProblem) bool { return p.Reported != p.Problem.Status }
 
-// plan returns the next state of a destination's delivery.
-func (t *tracker) plan(ctx context.Context, d state.Destination) state.Delivery {
-	next := d.Delivery
-	next.Problems = t.end(t.start(ctx, d))
-	due := slices.ContainsFunc(next.Problems, func(p state.TrackedProblem) bool {
-		return unreported(p) && t.now.Sub(p.ChangedAt) >= d.Spec.Delay
-	})
-	if !due || next.Outbox != nil {
-		return next
-	}
-	next.Outbox = newMessage(t.view, d.Spec, notify.ProblemsMessage, t.now)
-	for _, status := range []notify.Status{notify.Firing, notify.Notice, notify.Resolved} {
-		for i, p := range next.Problems {
-			if unreported(p) && p.Problem.Status == status {
-				next.Outbox.Data.Problems = append(next.Outbox.Data.Problems, p.Problem)
-				next.Problems[i].Reported = status
-			}
-		}
-	}
-	return next
+// hasBacklog reports whether a message or a problem waits to be sent.
+func hasBacklog(d state.Delivery) bool {
+	return d.Outbox != nil || slices.ContainsFunc(d.Problems, unreported)
 }
 
 // start returns a copy of a destination's problems with those that have started or returned.
-func (t *tracker) start(ctx context.Context, d state.Destination) []state.TrackedProblem {
-	problems := slices.Clone(d.Delivery.Problems)
-	position, open := map[string]int{}, map[notify.Kind]int{}
+func (t *tracker) start(d *state.Destination, tracked []state.TrackedProblem) []state.TrackedProblem {
+	problems := slices.Clone(tracked)
+	position := map[string]int{}
+	open := map[notify.Kind]int{}
 	for i, p := range problems {
 		position[p.Key] = i
 		if p.Problem.Status == notify.Firing || unreported(p) {
 			open[p.Problem.Kind]++
 		}
 	}
-	for _, s := range t.confirmed {
-		i, known := position[s.key]
+	for _, item := range t.report.Items {
+		i, isKnown := position[item.ID]
+		isAboutItself := item.Object.Type == api.ObjectDestination && item.Object.Name == d.Spec.Name
+		precedesDestination := item.IsOccurrence && item.StartedAt.Before(d.CreatedAt)
 		switch {
-		case known:
-			t.renew(ctx, &problems[i], s)
-		case open[s.kind] < maxPerKind && (s.at.IsZero() || !s.at.Before(d.CreatedAt)):
-			open[s.kind]++
-			position[s.key] = len(problems)
-			problems = append(problems, state.TrackedProblem{Key: s.key, Problem: t.describe(ctx, s), ChangedAt: t.now})
+		case t.report.IsForOthers, t.now.Before(item.MessageAt), isAboutItself:
+		case isKnown:
+			t.renew(&problems[i], item)
+		case open[item.Kind] < maxPerKind && !precedesDestination:
+			open[item.Kind]++
+			problems = append(problems, state.TrackedProblem{Key: item.ID, Problem: t.describe(item), ChangedAt: t.now})
 		}
 	}
 	return problems
 }
 
-// renew updates a known problem if it has happened again or has returned.
-func (t *tracker) renew(ctx context.Context, p *state.TrackedProblem, s *sighting) {
-	again, returned := s.at.After(p.Problem.StartedAt), p.Problem.Status == notify.Resolved
-	if !again && s.notice { // what could have recovered is gone
-		if p.Problem.Status == notify.Firing {
-			p.Problem.Status, p.Problem.EndedAt, p.ChangedAt = notify.Resolved, t.now, t.now
-		}
+// renew updates a known problem if it has happened again, has returned or has become critical.
+func (t *tracker) renew(p *state.TrackedProblem, item problem.Item) {
+	next := t.describe(item)
+	isAgain := item.IsOccurrence && item.StartedAt.After(p.Problem.StartedAt)
+	isWorse := p.Problem.Severity == notify.Warning && next.Severity == notify.Critical
+	hasReturned := p.Problem.Status == notify.Resolved
+	isNews := isWorse || hasReturned || unreported(*p)
+	if !isAgain && (item.IsNotice || !isNews) {
 		return
 	}
-	if !again && !returned {
-		return
-	}
-	problem := t.describe(ctx, s)
 	if !unreported(*p) {
 		p.ChangedAt = t.now
-	} else if !again {
-		problem.StartedAt = p.Problem.StartedAt // its end was not reported, so it continues
+	} else if !isAgain {
+		next.StartedAt = p.Problem.StartedAt // its end was not reported, so it continues
 	}
-	if again {
+	if p.Reported == notify.Firing && !isAgain {
+		next.Kind = p.Problem.Kind // by which receivers match its end
+	}
+	if isAgain || isWorse {
 		p.Reported = ""
 	}
-	p.Problem, p.Flapping = problem, !again
+	p.Problem = next
+	p.Flapping = !isAgain && (hasReturned || p.Flapping)
 }
 
-// end resolves the problems whose condition is gone, and forgets those that are long past.
-func (t *tracker) end(problems []state.TrackedProblem) []state.TrackedProblem {
+// end resolves the problems that have been repaired, and forgets those that are long past.
+func (t *tracker) end(problems []state.TrackedProblem, isSending bool) []state.TrackedProblem {
 	for i := range problems {
-		p, wait := &problems[i], endAfter
+		p := &problems[i]
+		last, wasSeen := t.lastSeen[p.Key]
+		wait := endAfter
 		if p.Flapping {
 			wait = flappingEndAfter
-		} else if unreported(*p) && t.sightings[p.Key] != nil {
+		} else if unreported(*p) && wasSeen {
 			wait = 0 // one message can report both the start and the end
 		}
-		last := t.lastSeen(p.Key)
+		if !wasSeen {
+			last = t.started
+		}
 		if p.Problem.Status != notify.Firing || t.now.Sub(last) <= wait {
 			continue
 		}
@@ -165,38 +139,46 @@ func (t *tracker) end(problems []state.TrackedProblem) []state.TrackedProblem {
 		} else {
 			p.Reported = "" // it may be that of an earlier end
 		}
-		p.Problem.Status, p.Problem.EndedAt, p.Problem.Fix = notify.Resolved, last, ""
+		p.Problem.Status = notify.Resolved
+		p.Problem.EndedAt = last
+		p.Problem.Fix = ""
 	}
-	crowded := len(problems) > maxTracked
-	return slices.DeleteFunc(problems, func(p state.TrackedProblem) bool {
-		if p.Problem.Status == notify.Resolved {
-			return !unreported(p) && (crowded || t.now.Sub(p.Problem.EndedAt) > flapWindow)
-		}
-		return !unreported(p) && t.now.Sub(t.lastSeen(p.Key)) > flapWindow
-	})
+	if isSending { // the message may be taken back
+		return problems
+	}
+	isCrowded := len(problems) > maxTracked
+	return slices.DeleteFunc(problems, func(p state.TrackedProblem) bool { return t.isPast(p, isCrowded) })
 }
 
-// describe adds the explanation of "shoal why". Without a Witness, that has no output of containers.
-func (t *tracker) describe(ctx context.Context, s *sighting) notify.Problem {
-	p := notify.Problem{
-		Kind: s.kind, Status: notify.Firing, Name: s.name, Summary: s.summary, Cause: s.cause, Fix: s.fix, StartedAt: cmp.Or(s.at, s.first),
+func (t *tracker) isPast(p state.TrackedProblem, isCrowded bool) bool {
+	switch {
+	case p.Problem.Status == notify.Firing:
+		return false
+	case p.Problem.Status == notify.Notice && t.hasItem(p.Key): // it would be sent again
+		return false
+	case unreported(p):
+		return t.now.Sub(p.ChangedAt) > giveUpAfter
+	case p.Problem.Status == notify.Notice:
+		return t.now.Sub(p.ChangedAt) > flapWindow
 	}
-	if s.notice {
+	return isCrowded || t.now.Sub(p.Problem.EndedAt) > flapWindow
+}
+
+func (t *tracker) hasItem(id string) bool {
+	return slices.ContainsFunc(t.report.Items, func(item problem.Item) bool { return item.ID == id })
+}
+
+func (t *tracker) describe(item problem.Item) notify.Problem {
+	p := notify.Problem{
+		Kind: item.Kind, Status: notify.Firing, Name: item.Object.Name,
+		Summary: item.Summary, Cause: item.Cause, Fix: item.Fix, StartedAt: item.StartedAt,
+	}
+	if item.IsNotice {
 		p.Status = notify.Notice
 	}
-	if s.why != "" {
-		explainer := explain.Explainer{RoleWaits: func(string) string { return "" }}
-		why, _ := explainer.Why(ctx, t.view, s.why, t.now) // the problem is reported without it too
-		p.Cause, p.Fix = cmp.Or(why.Cause, p.Cause), cmp.Or(why.Fix, p.Fix)
-		if s.cause != "" { // why names a task, which may be gone when the message is read
-			p.Fix = s.fix
-		}
-		if !strings.Contains(p.Cause, s.cause) {
-			p.Cause = s.cause + "; " + p.Cause
-		}
-	}
-	for _, text := range []*string{&p.Name, &p.Summary, &p.Cause, &p.Fix} {
-		*text = plain.Line(*text, maxTextBytes)
+	if t.view.HasLevel(state.LevelProblems) {
+		p.Severity = item.Severity
+		p.Stack = item.Stack
 	}
 	return p
 }

@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"math"
 	"sync/atomic"
 	"time"
@@ -69,14 +70,12 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	m.collectBackups(ch, v)
 	for claim := range v.VolumeClaims() {
 		m.collectFailover(ch, v, claim)
-		for kind, every := range intervals(claim) {
-			for _, p := range v.VolumesOfClaim(claim.Spec.Name) {
-				since, ref := p.CreatedAt, query.VolumeRef(v, p)
-				if s := newestCopy(v, p.ID, kind); s != nil {
-					since = s.TakenAt
-				}
-				ch <- prometheus.MustNewConstMetric(m.age, prometheus.GaugeValue, time.Since(since).Seconds(), ref, kind)
-				ch <- prometheus.MustNewConstMetric(m.interval, prometheus.GaugeValue, every.Seconds(), ref, kind)
+		for _, p := range v.VolumesOfClaim(claim.Spec.Name) {
+			for _, s := range Schedules(v, p) {
+				ref := query.VolumeRef(v, p)
+				age := time.Since(cmp.Or(s.NewestAt, p.CreatedAt))
+				ch <- prometheus.MustNewConstMetric(m.age, prometheus.GaugeValue, age.Seconds(), ref, s.Type)
+				ch <- prometheus.MustNewConstMetric(m.interval, prometheus.GaugeValue, s.Every.Seconds(), ref, s.Type)
 			}
 		}
 	}

@@ -24,11 +24,11 @@ import (
 const (
 	typeMove     = "move"
 	typeDrain    = "drain"
-	typeSnapshot = "snapshot"
+	typeSnapshot = state.OperationSnapshot
 	typeRestore  = "restore"
 	typeClone    = "clone"
 	typeBackup   = state.OperationBackup
-	typeStandby  = "standby"
+	typeStandby  = state.OperationStandby
 	typePromote  = "promote"
 	typeVerify   = "verify"
 

@@ -126,6 +126,30 @@ func intervals(claim *state.VolumeClaim) iter.Seq2[string, time.Duration] {
 	}
 }
 
+// Schedule is a volume's schedule of snapshots or of standby refreshes.
+type Schedule struct {
+	Type  string // of the operation
+	Every time.Duration
+	// NewestAt is when its last copy was taken; zero: there is none.
+	NewestAt time.Time
+}
+
+// Schedules returns those that the claim of a volume has.
+func Schedules(v *state.View, p *state.PersistentVolume) (schedules []Schedule) {
+	claim := v.ClaimOf(p)
+	if claim == nil {
+		return nil
+	}
+	for kind, every := range intervals(claim) {
+		s := Schedule{Type: kind, Every: every}
+		if newest := newestCopy(v, p.ID, kind); newest != nil {
+			s.NewestAt = newest.TakenAt
+		}
+		schedules = append(schedules, s)
+	}
+	return schedules
+}
+
 // newestCopy returns the last result of a policy, or nil.
 func newestCopy(v *state.View, volumeID, kind string) *state.VolumeSnapshot {
 	if kind == typeStandby {

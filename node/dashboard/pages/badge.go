@@ -5,7 +5,9 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/jobspec"
+	"shoal/api/notify"
 	"shoal/api/overview"
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
@@ -31,6 +33,38 @@ type badge struct {
 // NeedsAttention reports whether the state is a failure or a warning.
 func (b badge) NeedsAttention() bool { return b.Tone == bad || b.Tone == warning }
 
+func problemBadge(p api.Problem) badge {
+	if p.Severity == notify.Critical {
+		return badge{p.State, bad}
+	}
+	return badge{p.State, warning}
+}
+
+// withProblem returns the badge of an object. Only a listed problem makes it a failure or
+// a warning: any other state may pass, as during a deploy.
+func withProblem(state badge, p *api.Problem) badge {
+	switch {
+	case p != nil:
+		return problemBadge(*p)
+	case state.NeedsAttention():
+		return badge{state.Text, busy}
+	}
+	return state
+}
+
+// stackBadge keeps the outcome of a deploy, unless that looks better than the stack is.
+func stackBadge(outcome string, problems problemList) badge {
+	b := badgeOf(outcome)
+	if worst := problems.Worst(); worst != nil && b.Tone == good {
+		return problemBadge(*worst)
+	}
+	return b
+}
+
+func serviceBadge(s overview.Service) badge { return withProblem(serviceState(s), s.Problem) }
+func nodeBadge(n overview.Node) badge       { return withProblem(nodeState(n), n.Problem) }
+func volumeBadge(v volumeRow) badge         { return withProblem(volumeState(v), v.Problem) }
+
 // badgeOf colors the states of stacks, releases, steps, runs, volumes, autoscalers and
 // findings, which use the same words for the same things.
 func badgeOf(state string) badge {
@@ -53,12 +87,7 @@ func isJob(s overview.Service) bool { return strings.HasSuffix(s.Mode, "-job") }
 // lastRunFailed reports whether a job is idle after a run that failed.
 func lastRunFailed(s overview.Service) bool { return s.Converged && s.LastRun.State == jobspec.Failed }
 
-// isDown reports whether a service that should be running has no task that is ready.
-func isDown(s overview.Service) bool {
-	return !isJob(s) && !s.Converged && s.Desired > 0 && s.Available == 0
-}
-
-func serviceBadge(s overview.Service) badge {
+func serviceState(s overview.Service) badge {
 	switch {
 	case s.UpdateState == swarm.UpdateStateRollbackStarted:
 		return badge{"rolling back", busy}
@@ -72,10 +101,6 @@ func serviceBadge(s overview.Service) badge {
 		return badge{"running", busy}
 	case s.Rollout.NeedsPromotion():
 		return badge{"needs promotion", warning}
-	case isDown(s):
-		return badge{"down", bad}
-	case s.Failures.Crashing:
-		return badge{"crashing", bad}
 	case s.UpdateState == swarm.UpdateStateUpdating:
 		return badge{"updating", busy}
 	}
@@ -126,7 +151,7 @@ func taskBadge(t overview.Task) badge {
 	return badge{state, busy}
 }
 
-func nodeBadge(n overview.Node) badge {
+func nodeState(n overview.Node) badge {
 	switch {
 	case n.State == swarm.NodeStateDown:
 		return badge{"down", bad}
@@ -147,7 +172,7 @@ func nodeBadge(n overview.Node) badge {
 // nodeIsDown is the state of a task or volume whose node is down.
 func nodeIsDown(node string) badge { return badge{"unavailable: " + node + " is down", warning} }
 
-func volumeBadge(v volumeRow) badge {
+func volumeState(v volumeRow) badge {
 	if v.NodeDown && v.Phase == volumespec.Ready {
 		return nodeIsDown(v.Node)
 	}

@@ -27,6 +27,7 @@ func templateFuncs() template.FuncMap {
 		"brief":     func(text string) string { return plain.Line(PlainMessage(text), maxMessageBytes) },
 		"timestamp": timestamp,
 		"badge":     badgeOf, "serviceBadge": serviceBadge, "progressBadge": progressBadge, "taskBadge": taskBadge, "nodeBadge": nodeBadge,
+		"serviceState": serviceState, "nodeState": nodeState, "problemBadge": problemBadge, "problemURL": problemURL,
 		"volumeBadge": volumeBadge, "taskName": taskName, "nodeRole": nodeRole, "signals": signals, "charts": newChartSection,
 	}
 }

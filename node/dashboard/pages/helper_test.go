@@ -16,6 +16,7 @@ import (
 	"shoal/api/access"
 	"shoal/api/client"
 	"shoal/internal/httperr"
+	"shoal/internal/wire"
 	managerapi "shoal/manager/api"
 	"shoal/manager/rbac"
 	"shoal/raftstore/state"
@@ -34,11 +35,12 @@ type cluster struct {
 	mu sync.Mutex
 	// intercept responds instead of the leader if it returns true.
 	intercept func(http.ResponseWriter, *http.Request) bool
+	problems  []api.Problem
 }
 
 func newCluster(tb testing.TB, store *statetest.Store) *cluster {
 	c := &cluster{TB: tb, store: store, pages: New(Config{Log: slog.New(slog.NewTextHandler(tb.Output(), nil))}), routes: http.NewServeMux()}
-	leader, err := managerapi.New(managerapi.Config{Store: store, Linearizable: c.view, Log: slog.New(slog.DiscardHandler)})
+	leader, err := managerapi.New(managerapi.Config{Store: store, Linearizable: c.view, Problems: c.listProblems, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -72,6 +74,18 @@ func (c *cluster) view(context.Context) (*state.View, error) {
 	return c.store.View(), nil
 }
 
+func (c *cluster) listProblems(context.Context, *access.Rights) ([]api.Problem, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.problems, nil
+}
+
+func (c *cluster) setProblems(problems ...api.Problem) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.problems = problems
+}
+
 func (c *cluster) setRights(r access.Rights) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -81,6 +95,9 @@ func (c *cluster) setRights(r access.Rights) {
 // addNodeRoutes stands in for the routes that a daemon serves itself.
 func (c *cluster) addNodeRoutes(leader *managerapi.API) {
 	c.routes.HandleFunc("/_ping", func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Api-Version", api.MaxVersion) })
+	c.routes.Handle("GET "+api.ProblemsPath, wire.HandleJSON(func(_ http.ResponseWriter, r *http.Request) ([]api.Problem, error) {
+		return c.listProblems(r.Context(), nil)
+	}))
 	c.routes.HandleFunc("GET /events", func(w http.ResponseWriter, r *http.Request) {
 		_ = leader.Events(r.Context(), r.URL.Query(), json.NewEncoder(w).Encode) // the client may disconnect
 	})

@@ -55,6 +55,7 @@ func nodePage(ctx context.Context, r request) (page, error) {
 	return page{
 		Title: summary.Name, Parents: []link{{Text: "Nodes", URL: "/nodes"}}, Badge: nodeBadge(summary), Actions: nodeActions(r, summary),
 		Template: "node", Script: "charts", Data: nodeData{summary, node.BlockedEvictions, facts, tasks},
+		Problems: r.Problems.ofObject(summary.ID),
 	}, err
 }
 

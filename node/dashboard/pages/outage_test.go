@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"shoal/api"
+	"shoal/api/notify"
 	"shoal/api/stackspec"
 	"shoal/api/usage"
 	"shoal/internal/taskstate"
@@ -12,13 +13,33 @@ import (
 	"shoal/raftstore/state/statetest"
 )
 
-func TestServiceWithoutARunningTaskIsRedAndCounted(t *testing.T) {
+func TestServiceIsRedOnlyWithAListedProblem(t *testing.T) {
 	c := newShop(t, "shop")
-	c.get("/").expect(http.StatusOK, "<strong>1</strong> of 2 running").without("1 down")
-	c.store.Put(statetest.Service("db", 1))
+	c.store.Put(statetest.Service("db", 1, statetest.InStack("shop")))
 	c.store.Put(statetest.Task("waiting", "db", 1, "", statetest.Observed(taskstate.Pending)))
-	c.get("/").expect(http.StatusOK, "<strong>1</strong> of 3 running", `"badge bad">1 down`)
-	c.get("/services/db").expect(http.StatusOK, `"badge bad">down`)
+	c.get("/").expect(http.StatusOK, "<strong>1</strong> of 3 running", "No problems.").without("badge bad")
+	c.get("/services/db").expect(http.StatusOK, `"badge busy">converging`, `hx-get="/why/db"`)
+
+	c.setProblems(api.Problem{
+		ID: "service/db", Severity: notify.Critical, Object: api.ProblemObject{Type: api.ObjectService, ID: "db", Name: "db"}, Stack: "shop",
+		State: "down", Summary: "service db is down", Cause: hostile, Fix: hostile,
+	})
+	c.get("/").expect(http.StatusOK, `"badge bad">1 failing`, `<a href="/services/db">Service db is down.</a>`).without("<xss", "No problems.")
+	for _, path := range []string{"/services?q=down", "/services/db", "/releases/shop"} {
+		c.get(path).expect(http.StatusOK, `"badge bad">down`)
+	}
+	c.get("/services/web").expect(http.StatusOK).without("is down")
+}
+
+func TestUnknownProblemsAreNotCalledNone(t *testing.T) {
+	c := newShop(t, "shop")
+	c.setIntercept(func(w http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Path == api.ProblemsPath {
+			http.NotFound(w, r)
+		}
+		return r.URL.Path == api.ProblemsPath
+	})
+	c.get("/").expect(http.StatusOK, "The list of problems is unavailable").without("No problems.")
 }
 
 func TestTaskPageHasItsLogs(t *testing.T) {

@@ -1,34 +1,27 @@
 package pages
 
 import (
-	"cmp"
 	"context"
-	"slices"
 
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/notify"
 	"shoal/api/overview"
 	"shoal/api/usage"
-	"shoal/api/volumespec"
 )
 
 const (
-	maxAttention = 8
-	// maxExplained limits the calls of `why`, which may wait for a node. A browser has six
-	// connections to a server, and the page and its other fragments need three.
-	maxExplained = 3
 	// The map shows single tasks up to these sizes, and otherwise one cell for each node.
 	maxDetailedNodes, maxDetailedTasks = 24, 300
 	maxMapCells                        = 1000
 )
 
 type overviewData struct {
-	Attention      []attention
-	AttentionTotal int
+	Problems problemList
 
 	Nodes, ReadyNodes, Managers, ReachableManagers int
-	Services, ConvergedServices, DownServices      int
+	Services, ConvergedServices, FailingServices   int
 	Tasks, RunningTasks                            uint64
 	Reserved, Capacity                             usage.Amount
 	// Failures counts those of the last day.
@@ -42,15 +35,6 @@ type overviewData struct {
 	Cells []overview.Node
 }
 
-// attention is an object that is not in its desired state.
-type attention struct {
-	Kind, Name, URL string
-	Badge           badge
-	Message         string
-	// WhyID is the ID to explain with `why`, or empty to show Message.
-	WhyID string
-}
-
 type nodeCard struct {
 	Node  overview.Node
 	Tasks []overview.Task
@@ -61,17 +45,9 @@ func overviewPage(ctx context.Context, r request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
-	volumes, err := r.Client.ListVolumes(ctx, false)
-	if err != nil {
-		return page{}, err
-	}
 	data := totals(o)
 	data.Scoped, data.Admin = len(r.Identity.Stacks) > 0, r.Identity.Unrestricted()
-	items := needingAttention(o, volumes)
-	data.Attention, data.AttentionTotal = first(items, maxAttention), len(items)
-	for i := maxExplained; i < len(data.Attention); i++ {
-		data.Attention[i].WhyID = ""
-	}
+	data.Problems = r.Problems
 	if data.Nodes <= maxDetailedNodes && data.Tasks <= maxDetailedTasks {
 		data.Cards, err = nodeCards(ctx, r)
 	} else {
@@ -99,8 +75,8 @@ func totals(o overview.Overview) overviewData {
 		if s.Converged {
 			d.ConvergedServices++
 		}
-		if isDown(s) {
-			d.DownServices++
+		if s.Problem != nil && s.Problem.Severity == notify.Critical {
+			d.FailingServices++
 		}
 		d.Failures += s.Failures.LastDay
 		d.RunningTasks += s.Available
@@ -110,34 +86,6 @@ func totals(o overview.Overview) overviewData {
 		}
 	}
 	return d
-}
-
-// needingAttention lists failures before warnings, and within each the nodes first, because
-// they are the likely cause of the rest.
-func needingAttention(o overview.Overview, volumes []volumespec.Volume) []attention {
-	var items []attention
-	for _, n := range o.Nodes {
-		if b := nodeBadge(n); b.NeedsAttention() {
-			items = append(items, attention{"Node", n.Name, objectPath("nodes", n.ID), b, "", n.ID})
-		}
-	}
-	for _, s := range o.Services {
-		if b := serviceBadge(s); b.NeedsAttention() {
-			item := attention{"Service", s.Name, objectPath("services", s.Name), b, s.Message, s.ID}
-			if lastRunFailed(s) {
-				item.Kind, item.Message = "Job", s.LastRun.Message
-			}
-			items = append(items, item)
-		}
-	}
-	for _, v := range volumeRows(volumes, o.Nodes) {
-		if b := volumeBadge(v); b.NeedsAttention() {
-			items = append(items, attention{"Volume", v.Ref, objectPath("volumes", v.ID), b, v.Message, ""})
-		}
-	}
-	rank := map[tone]int{bad: 0, warning: 1}
-	slices.SortStableFunc(items, func(a, b attention) int { return cmp.Compare(rank[a.Badge.Tone], rank[b.Badge.Tone]) })
-	return items
 }
 
 func nodeCards(ctx context.Context, r request) ([]nodeCard, error) {

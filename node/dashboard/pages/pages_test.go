@@ -152,9 +152,9 @@ func TestListsArePagedAndFiltered(t *testing.T) {
 	c.get("/").expect(http.StatusOK, `class="cells"`, "List all 120 nodes")
 }
 
-func TestOverviewListsWhatNeedsAttention(t *testing.T) {
+func TestOverviewShowsNodesAndTheirTasks(t *testing.T) {
 	c := newShop(t, "shop")
-	c.get("/").expect(http.StatusOK, "<strong>1</strong> of 2 ready", `hx-get="/why/n2"`, `hx-get="/why/web"`, ">web.1<").without(`/why/n1`, ">web.2<")
+	c.get("/").expect(http.StatusOK, "<strong>1</strong> of 2 ready", ">web.1<").without(">web.2<")
 	c.get("/volumes").expect(http.StatusOK, "3h ago", "never")
 }
 

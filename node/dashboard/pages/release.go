@@ -50,8 +50,10 @@ func releasePage(ctx context.Context, r request) (page, error) {
 }
 
 func releaseHeading(r request, release appspec.Release, template string, data any) page {
+	problems := r.Problems.ofStack(release.Name)
 	return page{
-		Title: release.Name, Parents: []link{{Text: "Releases", URL: "/releases"}}, Badge: badgeOf(string(release.Latest().Status)),
+		Title: release.Name, Parents: []link{{Text: "Releases", URL: "/releases"}},
+		Badge: stackBadge(string(release.Latest().Status), problems), Problems: problems,
 		Tabs: tabs(r, objectPath("releases", release.Name), "History"), Template: template, Data: data,
 	}
 }

@@ -22,11 +22,13 @@ const (
 type request struct {
 	*http.Request
 	Session
+	// Problems are loaded for pages, but not for fragments and actions.
+	Problems problemList
 }
 
 func newRequest(r *http.Request) request {
 	session, _ := sessionOf(r.Context()) // ServeHTTP has checked it
-	return request{r, session}
+	return request{Request: r, Session: session}
 }
 
 // name is the reference to the object in the path.
@@ -37,8 +39,10 @@ type page struct {
 	Title   string
 	Parents []link
 	Badge   badge
-	Tabs    []link
-	Actions []action
+	// Problems are those of the page's object.
+	Problems problemList
+	Tabs     []link
+	Actions  []action
 	// Template renders Data.
 	Template string
 	Data     any
@@ -84,6 +88,7 @@ func (p *Pages) page(load loader) http.HandlerFunc {
 		ctx, cancel := context.WithTimeout(r.Context(), pageTimeout)
 		defer cancel()
 		status, shown := http.StatusOK, r.Header.Get(digestHeader)
+		r.Problems = loadProblems(ctx, r)
 		pg, err := load(ctx, r)
 		if err != nil {
 			problem := diagnose(r, err)

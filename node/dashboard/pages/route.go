@@ -3,13 +3,16 @@ package pages
 import (
 	"context"
 
+	"shoal/api"
 	"shoal/api/ingress"
+	"shoal/api/notify"
 )
 
 func routesPage(ctx context.Context, r request) (page, error) {
 	status, err := r.Client.ListRoutes(ctx)
 	rows := newList(r, status.Routes, func(route ingress.RouteStatus) []string { return []string{route.URL, route.Service} })
-	return page{Title: "Routes", Template: "routes", Data: routesData{Routes: rows, Nodes: status.Nodes}}, err
+	problems := r.Problems.matching(func(p api.Problem) bool { return p.Object.Type == api.ObjectRoute || p.Kind == notify.IngressFailing })
+	return page{Title: "Routes", Template: "routes", Data: routesData{Routes: rows, Nodes: status.Nodes}, Problems: problems}, err
 }
 
 type routesData struct {

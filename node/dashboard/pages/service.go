@@ -100,7 +100,7 @@ func serviceHeading(r request, s overview.Service, template string, data any) pa
 	}
 	return page{
 		Title: s.Name, Parents: parents, Badge: serviceBadge(s), Tabs: tabs(r, objectPath("services", s.Name), "Logs", "Failures", "History"),
-		Template: template, Data: data,
+		Template: template, Data: data, Problems: r.Problems.ofObject(s.ID),
 	}
 }
 

@@ -3,6 +3,7 @@ package pages
 import (
 	"context"
 
+	"shoal/api"
 	"shoal/api/overview"
 	"shoal/api/specdiff"
 	"shoal/api/stackspec"
@@ -11,6 +12,7 @@ import (
 // stackRow is a stack with the totals of its services.
 type stackRow struct {
 	stackspec.Stack
+	Problem          *api.Problem
 	Converged        int
 	Running, Desired uint64
 }
@@ -29,7 +31,12 @@ func newStackRow(s stackspec.Stack) stackRow {
 
 func stacksPage(ctx context.Context, r request) (page, error) {
 	stacks, err := r.Client.ListStacks(ctx)
-	rows := newList(r, mapped(stacks, newStackRow), func(s stackRow) []string { return []string{s.Name, string(s.Phase)} })
+	withProblems := func(s stackspec.Stack) stackRow {
+		row := newStackRow(s)
+		row.Problem = r.Problems.ofStack(s.Name).Worst()
+		return row
+	}
+	rows := newList(r, mapped(stacks, withProblems), func(s stackRow) []string { return []string{s.Name, string(s.Phase)} })
 	return page{Title: "Stacks", Template: "stacks", Data: rows}, err
 }
 
@@ -61,8 +68,9 @@ func stackPage(ctx context.Context, r request) (page, error) {
 }
 
 func stackHeading(r request, s stackspec.Stack, template string, data any) page {
+	problems := r.Problems.ofStack(s.Name)
 	return page{
-		Title: s.Name, Parents: []link{{Text: "Stacks", URL: "/stacks"}}, Badge: badgeOf(string(s.Phase)),
+		Title: s.Name, Parents: []link{{Text: "Stacks", URL: "/stacks"}}, Badge: stackBadge(string(s.Phase), problems), Problems: problems,
 		Tabs: tabs(r, objectPath("stacks", s.Name), "Definition", "History"), Template: template, Data: data,
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/access"
 	"shoal/api/overview"
 	"shoal/api/volumespec"
@@ -17,26 +18,29 @@ import (
 type volumeRow struct {
 	volumespec.Volume
 	NodeDown bool
+	Problem  *api.Problem
 }
 
-func volumeRows(volumes []volumespec.Volume, nodes []overview.Node) []volumeRow {
+func volumeRows(volumes []volumespec.Volume, nodes []overview.Node, problems problemList) []volumeRow {
 	down := map[string]bool{}
 	for _, n := range nodes {
 		down[n.ID] = n.State == swarm.NodeStateDown
 	}
-	return mapped(volumes, func(v volumespec.Volume) volumeRow { return volumeRow{v, down[v.Location.NodeID]} })
+	return mapped(volumes, func(v volumespec.Volume) volumeRow {
+		return volumeRow{Volume: v, NodeDown: down[v.Location.NodeID], Problem: problems.ofObject(v.ID).Worst()}
+	})
 }
 
 func loadVolume(ctx context.Context, r request) (volumeRow, error) {
 	v, err := r.Client.InspectVolume(ctx, r.name())
 	if err != nil || v.Location.NodeID == "" {
-		return volumeRow{Volume: v}, err
+		return volumeRows([]volumespec.Volume{v}, nil, r.Problems)[0], err
 	}
 	o, err := r.Client.Overview(ctx, overview.Query{Node: v.Location.NodeID})
 	if errdefs.IsNotFound(err) {
 		err = nil // the node was removed
 	}
-	return volumeRows([]volumespec.Volume{v}, o.Nodes)[0], err
+	return volumeRows([]volumespec.Volume{v}, o.Nodes, r.Problems)[0], err
 }
 
 func volumesPage(ctx context.Context, r request) (page, error) {
@@ -45,7 +49,7 @@ func volumesPage(ctx context.Context, r request) (page, error) {
 		return page{}, err
 	}
 	o, err := r.Client.Overview(ctx, overview.Query{})
-	return page{Title: "Volumes", Template: "volumes", Data: newList(r, volumeRows(volumes, o.Nodes), func(v volumeRow) []string {
+	return page{Title: "Volumes", Template: "volumes", Data: newList(r, volumeRows(volumes, o.Nodes, r.Problems), func(v volumeRow) []string {
 		return append([]string{v.Ref, v.Node, v.Class, volumeBadge(v).Text}, v.Services...)
 	})}, err
 }
@@ -72,7 +76,7 @@ func volumePage(ctx context.Context, r request) (page, error) {
 	slices.Reverse(snapshots)
 	return page{
 		Title: v.Ref, Parents: []link{{Text: "Volumes", URL: "/volumes"}}, Badge: volumeBadge(v), Actions: []action{snapshotAction(r, v)},
-		Template: "volume", Data: volumeData{
+		Problems: r.Problems.ofObject(v.ID), Template: "volume", Data: volumeData{
 			Volume: v.Volume, Facts: volumeFacts(v.Volume), Operations: first(operations, maxRecent),
 			Snapshots: newList(r, snapshots, func(s volumespec.Snapshot) []string { return []string{s.Name} }),
 		},

@@ -10,18 +10,13 @@ import (
 	"net/textproto"
 	"strings"
 	"testing"
+	"time"
 
 	"shoal/api/notify"
+	"shoal/raftstore/state"
 )
 
-func TestSlackTextIsEscaped(t *testing.T) {
-	m := newSlackMessage(&notify.Message{Data: notify.Data{Problems: []notify.Problem{{Cause: "<!channel> & more"}}}})
-	if !strings.Contains(m.Text, "&lt;!channel&gt; &amp; more") {
-		t.Errorf("got %q", m.Text)
-	}
-}
-
-// serveMail serves one SMTP session. A login requires TLS and the password "sesame".
+// serveMail serves one SMTP session. A login requires TLS, the mechanism PLAIN and the password "sesame".
 func serveMail(conn net.Conn, config *tls.Config, offerTLS bool) (message string) {
 	defer conn.Close()
 	session, reply := textproto.NewConn(conn), "220 ready"
@@ -36,13 +31,17 @@ func serveMail(conn net.Conn, config *tls.Config, offerTLS bool) (message string
 		case verb == "EHLO" && offerTLS:
 			reply = "250-hello\r\n250 STARTTLS"
 		case verb == "EHLO":
-			reply = "250-hello\r\n250 AUTH PLAIN"
+			reply = "250-hello\r\n250 AUTH CRAM-MD5 SCRAM-SHA-256 PLAIN"
 		case verb == "STARTTLS":
 			reply = "220 start"
 		case line == "AUTH PLAIN "+base64.StdEncoding.EncodeToString([]byte("\x00user\x00sesame")):
 			reply = "235 accepted"
 		case verb == "AUTH":
 			reply = "535 wrong password"
+		case verb == "RCPT" && strings.Contains(line, "closed@"):
+			reply = "550 no such mailbox"
+		case verb == "RCPT" && strings.Contains(line, "full@"):
+			reply = "452 mailbox is full"
 		case verb == "DATA":
 			_ = session.PrintfLine("354 continue")
 			data, _ := session.ReadDotBytes()
@@ -74,11 +73,36 @@ func TestMail(t *testing.T) {
 	} {
 		address, received := listenForMail(t, https.TLS, strings.HasPrefix(c.prefix, notify.SchemeTLS), c.offerTLS)
 		to := notify.Spec{Type: notify.Email, URL: c.prefix + address, Secret: c.password, From: "a@example.com", To: []string{"b@example.com"}}
-		err := sender{mailRoots: c.roots}.send(t.Context(), to, &notify.Message{ID: "msg_1", Type: notify.TestMessage})
+		err := sender{mailRoots: c.roots}.send(t.Context(), to, &notify.Message{ID: "msg_1", Type: notify.TestMessage}, to.To).err
 		message := <-received
 		if !strings.Contains(fmt.Sprint(err), c.want) || strings.Contains(message, "<msg_1@example.com>") != (err == nil) {
 			t.Errorf("%s: got %v, want %s; message: %q", c.prefix, err, c.want, message)
 		}
+	}
+}
+
+func TestRefusedRecipientsDoNotStopTheOthers(t *testing.T) {
+	address, received := listenForMail(t, nil, false, false)
+	to := notify.Spec{Type: notify.Email, URL: "smtp+plain://" + address, From: "Shoal <a@example.com>"}
+	to.To = []string{"closed@example.com", "Ops <ops@example.com>", "full@example.com"}
+	r := sender{}.send(t.Context(), to, &notify.Message{ID: "msg_1", Type: notify.TestMessage}, to.To)
+	if message := <-received; !r.isDelivered || !strings.Contains(message, "test message") {
+		t.Errorf("got %+v and the message %q", r, message)
+	}
+	if !strings.Contains(r.text(), "closed@example.com was refused: 550") || fmt.Sprint(r.deferred) != "[full@example.com]" {
+		t.Errorf("got %+v", r)
+	}
+}
+
+func TestDeferredRecipientGetsTheMailLater(t *testing.T) {
+	address, received := listenForMail(t, nil, false, false)
+	to := notify.Spec{Type: notify.Email, URL: "smtp+plain://" + address, From: "a@example.com", To: []string{"closed@example.com", "b@example.com"}}
+	q := &queue{destination: &state.Destination{Spec: to}}
+	message := &notify.Message{ID: "msg_1", Type: notify.TestMessage, Timestamp: time.Now()}
+	q.deferMail(deferredMail{message: message}, result{isDelivered: true, deferred: []string{"b@example.com"}})
+	q.sendDeferred(t.Context(), 0)
+	if got := <-received; !strings.Contains(got, "<msg_1@example.com>") || len(q.deferred) > 0 {
+		t.Errorf("got %q, and %d still wait", got, len(q.deferred))
 	}
 }
 

@@ -1,9 +1,11 @@
-package manager
+// Package statebackup seals backups of the cluster state, and writes one every hour. It owns Cluster.BackupKey.
+package statebackup
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,17 +18,12 @@ import (
 	"shoal/internal/backoff"
 	"shoal/internal/durable"
 	"shoal/manager/ca"
-	"shoal/manager/query"
-	"shoal/overlay/check"
 	"shoal/raftstore"
 	"shoal/raftstore/state"
 )
 
-// Backup returns the state as this manager has it, sealed, after having read it
-// back. It needs no leader, and no write waits for it.
-func (m *Manager) Backup() ([]byte, raftstore.Backup, error) { return sealBackup(m.store.View()) }
-
-func sealBackup(v *state.View) ([]byte, raftstore.Backup, error) {
+// Seal returns a view as an encrypted backup, after having read it back.
+func Seal(v *state.View) ([]byte, raftstore.Backup, error) {
 	key, err := backupKey(v)
 	if err != nil {
 		return nil, raftstore.Backup{}, err
@@ -34,9 +31,9 @@ func sealBackup(v *state.View) ([]byte, raftstore.Backup, error) {
 	return raftstore.SealBackup(v, key, time.Now())
 }
 
-// BackupKey is what opens the backups, as users keep it.
-func (m *Manager) BackupKey() (string, error) {
-	key, err := backupKey(m.store.View())
+// KeyText is what opens the backups, as users keep it.
+func KeyText(v *state.View) (string, error) {
+	key, err := backupKey(v)
 	if err != nil {
 		return "", err
 	}
@@ -50,16 +47,27 @@ func backupKey(v *state.View) ([]byte, error) {
 	return nil, fmt.Errorf("the cluster has no backup key yet; retry after a leader is elected: %w", errdefs.ErrUnavailable)
 }
 
-// backups owns the backup key and the automatic backups of this manager.
-type backups struct {
-	*local
+// Backups owns the backup key and the automatic backups of this manager.
+type Backups struct {
+	Store *raftstore.Store
+	Dir   string // none: there are no automatic backups
+	Log   *slog.Logger
+
 	backedUp atomic.Int64 // Unix seconds: when the newest backup was last known to have everything; 0: there are none
 }
 
-// ensureKey makes the key of a cluster that began with a version of shoal
+// UpToDateAt returns when the newest backup was last known to have everything, or the zero time without backups.
+func (b *Backups) UpToDateAt() time.Time {
+	if at := b.backedUp.Load(); at != 0 {
+		return time.Unix(at, 0)
+	}
+	return time.Time{}
+}
+
+// EnsureKey makes the key of a cluster that began with a version of shoal
 // which had none.
-func (b *backups) ensureKey(ctx context.Context) error {
-	return b.store.Update(ctx, func(v *state.View) ([]state.Change, error) {
+func (b *Backups) EnsureKey(ctx context.Context) error {
+	return b.Store.Update(ctx, func(v *state.View) ([]state.Change, error) {
 		c := v.Cluster()
 		if c == nil || len(c.BackupKey) > 0 {
 			return nil, nil
@@ -80,10 +88,10 @@ const (
 	backupName = "20060102T150405Z.backup"
 )
 
-// run writes a backup every hour, if there is anything new, and removes old
+// Run writes a backup every hour, if there is anything new, and removes old
 // ones. The first comes soon after the start: the last one may be old.
-func (b *backups) run(ctx context.Context) error {
-	if b.cfg.BackupDir == "" {
+func (b *Backups) Run(ctx context.Context) error {
+	if b.Dir == "" {
 		<-ctx.Done()
 		return ctx.Err()
 	}
@@ -93,10 +101,10 @@ func (b *backups) run(ctx context.Context) error {
 		if err := backoff.Pause(ctx, wait); err != nil {
 			return err
 		}
-		index := b.store.View().Index()
+		index := b.Store.View().Index()
 		if index != saved {
 			if err := b.save(time.Now()); err != nil {
-				b.log.Error("automatic backup failed", "dir", b.cfg.BackupDir, "error", err)
+				b.Log.Error("automatic backup failed", "dir", b.Dir, "error", err)
 				continue
 			}
 			saved = index
@@ -105,21 +113,21 @@ func (b *backups) run(ctx context.Context) error {
 	}
 }
 
-func (b *backups) save(now time.Time) error {
-	if b.store.Stats().DiskLow {
+func (b *Backups) save(now time.Time) error {
+	if b.Store.Stats().DiskLow {
 		return errors.New("the disk is nearly full")
 	}
-	data, _, err := sealBackup(b.store.View())
+	data, _, err := Seal(b.Store.View())
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(b.cfg.BackupDir, 0o700); err != nil {
+	if err := os.MkdirAll(b.Dir, 0o700); err != nil {
 		return err
 	}
-	if err := durable.Write(filepath.Join(b.cfg.BackupDir, now.UTC().Format(backupName)), data); err != nil {
+	if err := durable.Write(filepath.Join(b.Dir, now.UTC().Format(backupName)), data); err != nil {
 		return err
 	}
-	entries, err := os.ReadDir(b.cfg.BackupDir)
+	entries, err := os.ReadDir(b.Dir)
 	if err != nil {
 		return err
 	}
@@ -128,7 +136,7 @@ func (b *backups) save(now time.Time) error {
 		names[i] = e.Name()
 	}
 	for _, name := range outdated(names) {
-		err = errors.Join(err, os.Remove(filepath.Join(b.cfg.BackupDir, name)))
+		err = errors.Join(err, os.Remove(filepath.Join(b.Dir, name)))
 	}
 	return err
 }
@@ -156,29 +164,4 @@ func outdated(files []string) (old []string) {
 		}
 	}
 	return old
-}
-
-// backupHealth reports the problems of scheduled backups, and the ages of the most outdated ones.
-func backupHealth(v *state.View, now time.Time) []check.Finding {
-	found := warnFirst("backups", query.BackupProblems(v, now), "run `shoal volume repository ls` and `shoal volume ls`")
-	var last, verified []time.Time
-	for _, s := range query.BackupSubjects(v) {
-		last, verified = append(last, s.Record.Last.TakenAt), append(verified, s.Record.Verified.TakenAt)
-	}
-	if len(last) == 0 {
-		return found
-	}
-	age := func(times []time.Time) string {
-		oldest := slices.MinFunc(times, time.Time.Compare)
-		if oldest.IsZero() {
-			return "pending"
-		}
-		return "at most " + max(now.Sub(oldest), 0).Round(time.Second).String() + " old"
-	}
-	detail := fmt.Sprintf("%d scheduled; last backup %s, last verified backup %s", len(last), age(last), age(verified))
-	if len(found) == 0 {
-		return []check.Finding{{Check: "backups", Level: check.OK, Detail: detail}}
-	}
-	found[0].Detail += " (" + detail + ")"
-	return found
 }

@@ -1,0 +1,145 @@
+package notifier
+
+import (
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"shoal/api/notify"
+	"shoal/internal/backoff"
+	"shoal/raftstore/state/statetest"
+)
+
+func (c *cluster) setResponder(respond func(*http.Request, *notify.Message) *http.Response) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.respond = respond
+}
+
+func response(status int, body string) *http.Response {
+	return &http.Response{StatusCode: status, Header: http.Header{}, Body: io.NopCloser(strings.NewReader(body))}
+}
+
+// arrived returns the problems of the messages since the last call, sorted.
+func (c *cluster) arrived() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	items := strings.Split(strings.Join(c.received, ", "), ", ")
+	slices.Sort(items)
+	c.received = nil
+	return strings.ReplaceAll(strings.Join(items, ", "), "firing node.down ", "")
+}
+
+func (c *cluster) deliveryError() string { return c.View().Destination("ops").Delivery.Error }
+
+func TestRefusedMessageHoldsUpNoOther(t *testing.T) {
+	for _, status := range []int{http.StatusBadRequest, http.StatusForbidden, http.StatusInternalServerError} {
+		inCluster(t, func(c *cluster) {
+			c.setResponder(func(_ *http.Request, m *notify.Message) *http.Response {
+				if strings.Contains(brief(m), "poison") {
+					return response(status, `{"message": "Invalid Form Body"}`)
+				}
+				return nil
+			})
+			for _, name := range []string{"a", "b", "poison", "z"} {
+				c.Put(statetest.Node(name, statetest.Down))
+			}
+			c.pass(3 * time.Minute)
+			c.Put(statetest.Node("later", statetest.Down))
+			c.pass(5 * time.Minute)
+			if got := c.arrived(); got != "a, b, later, z" || !strings.Contains(c.deliveryError(), "Invalid Form Body") {
+				t.Fatalf("status %d: got %q and the error %q", status, got, c.deliveryError())
+			}
+
+			c.pass(25 * time.Hour)
+			c.setResponder(nil)
+			c.want(6*time.Minute, "firing node.down poison")
+			if c.deliveryError() != "" {
+				t.Errorf("status %d: the error remains: %s", status, c.deliveryError())
+			}
+		})
+	}
+}
+
+func TestSlowDestinationHoldsUpNoOther(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		var attempts atomic.Int32
+		c.setResponder(func(r *http.Request, _ *notify.Message) *http.Response {
+			if r.Host != "slow" {
+				return nil
+			}
+			attempts.Add(1)
+			_ = backoff.Pause(r.Context(), 29*time.Second) // an early end fails the request
+			return response(http.StatusOK, "")
+		})
+		slow := destination("slow")
+		slow.Spec.Delay = 45 * time.Second
+		c.Put(slow, statetest.Node("n2", statetest.Down))
+		c.want(100*time.Second, "firing node.down n2")
+		c.pass(time.Hour)
+		if got := c.View().Destination("slow").Delivery; attempts.Load() != 1 || got.Error != "" || got.SentAt.IsZero() {
+			t.Errorf("%d attempts: %+v", attempts.Load(), got)
+		}
+	})
+}
+
+func TestRetryAfterIsHonored(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		var attempts atomic.Int32
+		c.setResponder(func(*http.Request, *notify.Message) *http.Response {
+			if attempts.Add(1) > 1 {
+				return nil
+			}
+			limited := response(http.StatusTooManyRequests, "rate_limited")
+			limited.Header.Set("Retry-After", "600")
+			return limited
+		})
+		c.Put(statetest.Node("n2", statetest.Down))
+		c.want(2 * time.Minute)
+		c.Put(statetest.Node("n3", statetest.Down))
+		c.elect()
+		c.want(9 * time.Minute)
+		c.want(time.Minute, "firing node.down n2", "firing node.down n3")
+	})
+}
+
+func TestRetryAfterHeader(t *testing.T) {
+	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+	for header, want := range map[string]time.Duration{
+		"": 0, "soon": 0, "-3": 0, "NaN": 0, "30": 30 * time.Second, "1.5": 1500 * time.Millisecond, "1e99": time.Hour,
+		"Fri, 02 Jan 2026 03:06:05 GMT": 2 * time.Minute, "Fri, 02 Jan 2026 03:00:00 GMT": 0,
+	} {
+		if got := retryAfter(header, now); got != want {
+			t.Errorf("%q: got %s, want %s", header, got, want)
+		}
+	}
+}
+
+func TestTestMessageCountsLikeAnother(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		spec := c.View().Destination("ops").Spec
+		spec.URL = "http://ops/hooks/long-secret-token?sig=another-token"
+		c.setResponder(func(r *http.Request, _ *notify.Message) *http.Response {
+			return response(http.StatusNotFound, "Cannot POST\n"+r.URL.RequestURI()+" channel_is_archived")
+		})
+		err := c.notifier.Test(c.t.Context(), spec)
+		if err == nil || c.deliveryError() != err.Error() || !strings.Contains(err.Error(), "channel_is_archived") || strings.Contains(err.Error(), "token") {
+			t.Fatalf("got %v, and stored %q", err, c.deliveryError())
+		}
+
+		c.Put(statetest.Node("n2", statetest.Down))
+		c.want(time.Hour)
+		c.setResponder(nil)
+		if err := c.notifier.Test(c.t.Context(), spec); err != nil {
+			t.Fatal(err)
+		}
+		c.want(6*time.Second, "", "firing node.down n2")
+		if c.deliveryError() != "" {
+			t.Errorf("the error remains: %s", c.deliveryError())
+		}
+	})
+}

@@ -1,0 +1,41 @@
+package problem
+
+import (
+	"time"
+
+	"shoal/api"
+)
+
+// noticeTime is how long a failed deploy that has left nothing is offered to destinations. They remember it for longer.
+const noticeTime = 30 * time.Minute
+
+// failedDeploys reads the failure history, because a rollback may remove all other traces.
+func failedDeploys(f facts) (found []condition) {
+	for counts := range f.view.FailureCounts() {
+		failure := counts.Deploy
+		c := condition{key: "deploy/" + counts.Subject, cause: failure.Message, at: failure.At}
+		s := f.view.Service(failure.ServiceID)
+		switch {
+		case failure.At.IsZero():
+			continue
+		case failure.ServiceID == "":
+			c.object = api.ProblemObject{Type: api.ObjectStack, Name: failure.Stack}
+			c.stack = failure.Stack
+			c.summary = "the deploy of stack " + failure.Stack + " failed"
+			c.fix = "shoal service failures --logs --stack " + failure.Stack
+			c.notice = f.view.Stack(failure.Stack) == nil && f.view.Release(failure.Stack) == nil // nothing is left that could recover
+			if c.notice && f.now.Sub(failure.At) > noticeTime {
+				continue
+			}
+		case s == nil:
+			continue
+		default:
+			c.object = serviceObject(s)
+			c.stack = stackOf(s)
+			c.summary = "the update of service " + s.Spec.Name + " failed"
+			c.fix = "shoal service failures --logs " + s.Spec.Name
+		}
+		found = append(found, c)
+	}
+	return found
+}

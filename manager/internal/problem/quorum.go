@@ -1,0 +1,113 @@
+package problem
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"shoal/api/notify"
+	"shoal/internal/backoff"
+	"shoal/manager/query"
+)
+
+const (
+	// quorumGrace is longer than an election, and quorumMessageDelay than a brief partition.
+	quorumGrace        = 10 * time.Second
+	quorumMessageDelay = 45 * time.Second
+)
+
+// Quorum is what a manager knows about the others.
+type Quorum struct {
+	NodeID    string
+	HasLeader func() bool
+	// Voters returns the IDs of the voting managers, and whether each responds now.
+	Voters func(context.Context) map[string]bool
+}
+
+type quorumFacts struct {
+	nodeID string
+	// One of lostAt and leaderSince is zero.
+	lostAt, leaderSince time.Time
+	voters              map[string]bool // whether each responds; nil with a leader
+}
+
+func (q quorumFacts) hasLeader() bool { return q.lostAt.IsZero() }
+
+func (q quorumFacts) unreachable() (nodeIDs []string) {
+	for nodeID, responds := range q.voters {
+		if !responds && nodeID != q.nodeID {
+			nodeIDs = append(nodeIDs, nodeID)
+		}
+	}
+	return nodeIDs
+}
+
+func (q quorumFacts) othersMayHaveLeader() bool { return len(q.unreachable()) > len(q.voters)/2 }
+
+// isReporter is true for one of the managers that reach each other: the voter with the lowest ID.
+func (q quorumFacts) isReporter() bool {
+	_, votes := q.voters[q.nodeID]
+	for nodeID, responds := range q.voters {
+		precedes := nodeID < q.nodeID || !votes
+		if responds && nodeID != q.nodeID && precedes {
+			return false
+		}
+	}
+	return true
+}
+
+func (q quorumFacts) next(ctx context.Context, source Quorum) quorumFacts {
+	now := time.Now()
+	if source.HasLeader() {
+		if q.leaderSince.IsZero() {
+			return quorumFacts{nodeID: q.nodeID, leaderSince: now}
+		}
+		return q
+	}
+	if q.lostAt.IsZero() {
+		return quorumFacts{nodeID: q.nodeID, lostAt: now} // it is probably an election
+	}
+	q.voters = source.Voters(ctx)
+	return q
+}
+
+// WatchQuorum lists that this manager has no leader, and what follows from that, until ctx ends. Every manager runs it.
+func (m *Monitor) WatchQuorum(ctx context.Context, source Quorum) error {
+	t := newTracker(quorumKinds())
+	q := quorumFacts{nodeID: source.NodeID}
+	for backoff.Pause(ctx, checkEvery) == nil {
+		q = q.next(ctx, source)
+		report := t.observe(ctx, facts{view: m.config.Store.View(), now: time.Now(), quorum: q})
+		report.IsForOthers = q.hasLeader() || !q.isReporter()
+		m.quorum.Store(report)
+	}
+	return ctx.Err()
+}
+
+// QuorumReport returns the result of the last round of WatchQuorum, or nil.
+func (m *Monitor) QuorumReport() *Report { return m.quorum.Load() }
+
+func lostQuorum(f facts) []condition {
+	q := f.quorum
+	if q.hasLeader() {
+		return nil
+	}
+	var missing []string
+	for _, nodeID := range q.unreachable() {
+		missing = append(missing, query.NodeName(f.view, nodeID))
+	}
+	slices.Sort(missing)
+	cause := fmt.Sprintf("it has no leader and reaches %d of %d managers", len(q.voters)-len(missing), len(q.voters))
+	if len(missing) > 0 {
+		cause += " (not " + strings.Join(missing, ", ") + ")"
+	}
+	name := query.NodeName(f.view, q.nodeID)
+	return []condition{{
+		key: string(notify.QuorumLost) + "/" + name, object: nodeObject(f.view, q.nodeID), grace: quorumGrace,
+		summary: "manager " + name + " has lost quorum",
+		cause:   cause + "; without a leader, changes are rejected, failed tasks are not replaced, and services with failover stop",
+		fix:     `start or reconnect the other managers; "shoal status" on ` + name + " shows the next step",
+	}}
+}

@@ -1,0 +1,153 @@
+package problem
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"shoal/api"
+	"shoal/api/ingress"
+	"shoal/internal/taskstate"
+	"shoal/manager/query"
+	"shoal/raftstore/state"
+)
+
+const (
+	// minRequests are judged together. On a quiet route, they may take several rounds.
+	minRequests = 5
+	// failingTime is for how long most requests must have failed. A single burst is no problem.
+	failingTime = 30 * time.Second
+	proxyGrace  = time.Minute
+)
+
+type routeKey struct{ serviceID, match string }
+
+// requestHistory is what has become of the requests of a route.
+type requestHistory struct {
+	pending ingress.Outcomes // too few to judge yet
+	// Most requests have failed from failingSince to failingAt.
+	failingSince, failingAt time.Time
+	// works means that fewer than a quarter of the last requests failed.
+	works bool
+}
+
+func (h requestHistory) add(added ingress.Outcomes, now time.Time) requestHistory {
+	h.pending = h.pending.Plus(added)
+	batch := h.pending
+	switch {
+	case batch.Requests < minRequests:
+		return h
+	case 2*batch.Failures > batch.Requests:
+		return requestHistory{failingSince: cmp.Or(h.failingSince, now), failingAt: now}
+	}
+	return requestHistory{works: 4*batch.Failures < batch.Requests}
+}
+
+// addRequests returns the histories of the current routes.
+func addRequests(v *state.View, old map[routeKey]requestHistory, added map[routeKey]ingress.Outcomes, now time.Time) map[routeKey]requestHistory {
+	next := make(map[routeKey]requestHistory, len(old))
+	for s := range v.ServicesRouted() {
+		for _, r := range s.ActiveRoutes {
+			key := routeKey{serviceID: s.ID, match: r.Match()}
+			next[key] = old[key].add(added[key], now)
+		}
+	}
+	return next
+}
+
+func routeObject(s *state.Service, name string) api.ProblemObject {
+	return api.ProblemObject{Type: api.ObjectRoute, ID: s.ID, Name: name}
+}
+
+func failingRoutes(f facts) (found []condition) {
+	for s := range f.view.ServicesRouted() {
+		for _, r := range s.ActiveRoutes {
+			if r.Redirect == "" {
+				found = append(found, failingRequests(f, s, r)...)
+			}
+		}
+		found = append(found, closedPort(f.view, s)...)
+	}
+	return found
+}
+
+// failingRequests identifies a route by what it matches, so that renaming its service repairs nothing.
+func failingRequests(f facts, s *state.Service, r ingress.Route) []condition {
+	match := r.Match()
+	key := "route/" + match
+	history := f.samples.routes[routeKey{serviceID: s.ID, match: match}]
+	switch {
+	case history.works:
+		return nil
+	case history.failingAt.Sub(history.failingSince) < failingTime:
+		return []condition{unknown(key)}
+	}
+	cause := "service " + s.Spec.Name + " responds with server errors, too late or not at all"
+	fix := "shoal service logs --tail 50 " + s.Spec.Name
+	if !hasReadyTask(f.view, s) {
+		cause = "service " + s.Spec.Name + " has no ready task"
+		fix = "shoal why " + s.Spec.Name
+	} else if reason := unreachablePort(f.samples, s, r); reason != "" {
+		cause = fmt.Sprintf("a proxy cannot connect to port %d of service %s: %s", r.Port, s.Spec.Name, reason)
+		fix = "shoal route ls"
+	}
+	return []condition{{
+		key: key, object: routeObject(s, match), stack: stackOf(s), summary: "most requests to " + match + " fail", cause: cause, fix: fix,
+	}}
+}
+
+// unreachablePort returns the error that sorts first, so that it does not change between rounds.
+func unreachablePort(latest *samples, s *state.Service, r ingress.Route) (first string) {
+	for _, report := range latest.proxies {
+		if reason := report.Services[s.ID].Unreachable[r.Port]; reason != "" {
+			first = min(cmp.Or(first, reason), reason)
+		}
+	}
+	return first
+}
+
+// closedPort finds a running task that has never accepted a connection on the port of a route, even if nobody sends requests.
+func closedPort(v *state.View, s *state.Service) (found []condition) {
+	key := "port/" + s.ID
+	for t := range v.TasksOfService(s.ID) {
+		if t.Desired != taskstate.Running || !t.Status.Reason.Port() {
+			continue
+		}
+		if !t.Status.Available() || t.Status.Reason != taskstate.ReasonPortTimeout {
+			found = []condition{unknown(key)}
+			continue
+		}
+		return []condition{{
+			key: key, object: serviceObject(s), stack: stackOf(s), grace: serviceGrace,
+			summary: "service " + s.Spec.Name + " does not listen on the port of a route", cause: t.Status.Message, fix: "shoal why " + s.Spec.Name,
+		}}
+	}
+	return found
+}
+
+func failingProxies(f facts) (found []condition) {
+	nodes := proxyNodes(f.view)
+	if len(nodes) == 0 && hasRoutes(f.view) {
+		return []condition{{
+			key: "ingress", object: api.ProblemObject{Type: api.ObjectCluster, Name: "ingress"}, critical: true, grace: proxyGrace,
+			summary: "no node serves the routes", cause: "no node meets the constraints of the route settings", fix: "shoal route settings",
+		}}
+	}
+	for _, n := range nodes {
+		key := "ingress/" + n.ID
+		report, hasResponded := f.samples.proxies[n.ID]
+		switch {
+		case !hasResponded:
+			found = append(found, unknown(key))
+		case !report.Serving || len(report.Problems) > 0:
+			name := query.NodeName(f.view, n.ID)
+			found = append(found, condition{
+				key: key, object: nodeObject(f.view, n.ID), critical: !report.Serving, grace: nodeGraceFor(n, proxyGrace),
+				summary: "the ingress proxy on node " + name + " does not serve all routes",
+				cause:   cmp.Or(strings.Join(report.Problems, "; "), "it is not running"), fix: "shoal route ls",
+			})
+		}
+	}
+	return found
+}

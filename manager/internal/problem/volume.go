@@ -1,0 +1,164 @@
+package problem
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"shoal/api"
+	"shoal/api/notify"
+	"shoal/api/volumespec"
+	"shoal/manager/binding"
+	"shoal/manager/query"
+	"shoal/manager/rbac"
+	"shoal/manager/volume/operation"
+	"shoal/raftstore/state"
+)
+
+// overdueIntervals is after how many intervals without a new copy a schedule has failed.
+const overdueIntervals = 3
+
+// ofVolume returns a condition with a volume as its object.
+func ofVolume(v *state.View, p *state.PersistentVolume, key string) condition {
+	stack, _ := rbac.StackOf(v, p)
+	return condition{key: key, stack: stack, object: api.ProblemObject{Type: api.ObjectVolume, ID: p.ID, Name: query.VolumeRef(v, p)}}
+}
+
+func fullVolumes(v *state.View) (found []condition) {
+	for p := range v.PersistentVolumes("") {
+		if p.Alert == 0 || !p.Live() {
+			continue
+		}
+		c := ofVolume(v, p, "volume/"+p.ID)
+		c.summary = "volume " + c.object.Name + " is nearly full"
+		c.cause = fmt.Sprintf("over %d%% of its size is used", p.Alert)
+		c.fix = "shoal volume resize " + p.Name + " SIZE"
+		c.grace = diskGrace
+		found = append(found, c)
+	}
+	return found
+}
+
+func unavailableVolumes(f facts) (found []condition) {
+	for p := range f.view.PersistentVolumes("") {
+		obstacle := query.VolumeObstacle(f.view, p)
+		if obstacle == "" {
+			continue
+		}
+		if isUsed := p.Claimed || len(binding.Services(f.view, p)) > 0; !isUsed {
+			continue
+		}
+		c := ofVolume(f.view, p, "unavailable/"+p.ID)
+		c.summary = "volume " + c.object.Name + " is lost"
+		c.cause = obstacle
+		c.fix = `run "shoal volume ls", and "shoal why" for the services that wait`
+		if p.Phase != volumespec.Lost {
+			c.summary = "volume " + c.object.Name + " cannot be used"
+			c.grace = serviceGrace
+		}
+		found = append(found, c)
+	}
+	return found
+}
+
+// failedCopies covers scheduled snapshots and standby copies. Only a newer copy ends a problem.
+func failedCopies(f facts) (found []condition) {
+	for p := range f.view.PersistentVolumes("") {
+		if !p.Live() {
+			continue
+		}
+		for _, schedule := range operation.Schedules(f.view, p) {
+			key := schedule.Type + "/" + p.ID
+			age := f.now.Sub(cmp.Or(schedule.NewestAt, p.CreatedAt))
+			cause := query.ScheduledFailure(f.view, p, schedule.Type)
+			if isOverdue := age > overdueIntervals*schedule.Every+plannedGrace; cause == "" && isOverdue && isInUse(f.view, p) {
+				cause = "there has been no new copy since " + f.now.Add(-age).UTC().Format(time.RFC3339)
+			}
+			switch {
+			case cause != "":
+				c := ofVolume(f.view, p, key)
+				c.summary = "the scheduled " + schedule.Type + " of volume " + c.object.Name + " is failing"
+				c.cause = cause
+				c.fix = "shoal volume operation ls"
+				found = append(found, c)
+			case schedule.NewestAt.IsZero() || age > schedule.Every:
+				found = append(found, unknown(key))
+			}
+		}
+	}
+	return found
+}
+
+// isInUse reports whether a service that mounts a volume may be writing to it.
+func isInUse(v *state.View, p *state.PersistentVolume) bool {
+	for _, s := range binding.Services(v, p) {
+		if hasReadyTask(v, s) {
+			return v.VolumeHasTasks(p)
+		}
+	}
+	return false
+}
+
+func failedBackups(f facts) (found []condition) {
+	volumes := map[string]*state.PersistentVolume{}
+	for _, s := range query.BackupSubjects(f.view) {
+		volumes["volume "+s.Name] = s.Volume
+	}
+	for _, backup := range query.BackupProblems(f.view, f.now) {
+		c := condition{object: api.ProblemObject{Type: api.ObjectRepository}}
+		if p := volumes[backup.Object]; p != nil {
+			c = ofVolume(f.view, p, "")
+		}
+		failingKey := string(notify.BackupFailed) + "/" + backup.Object
+		c.key = failingKey
+		c.object.Name = backup.Object
+		c.summary = "backups are failing for " + backup.Object
+		c.cause = backup.Message
+		c.fix = "shoal volume repository ls"
+		if backup.Kind == volumespec.BackupDamaged { // which hides whether new ones succeed
+			c.key = "damaged/" + backup.Object
+			c.summary = "a backup is damaged for " + backup.Object
+			c.critical = true
+			found = append(found, unknown(failingKey))
+		}
+		found = append(found, c)
+	}
+	return found
+}
+
+func impossibleFailovers(f facts) (found []condition) {
+	for p := range f.view.PersistentVolumes("") {
+		obstacle := f.view.FailoverProblem(p)
+		if obstacle == "" {
+			continue
+		}
+		c := ofVolume(f.view, p, "failover/"+p.ID)
+		c.summary = "volume " + c.object.Name + " cannot fail over"
+		c.cause = obstacle
+		c.fix = "shoal volume ls"
+		c.grace = retryTime
+		if f.view.Fenced(p) {
+			c.critical = true
+			c.grace = checkEvery
+		}
+		found = append(found, c)
+	}
+	return found
+}
+
+func pastFailovers(f facts) (found []condition) {
+	for p := range f.view.PersistentVolumes("") {
+		record := p.LastFailover
+		if record == nil {
+			continue
+		}
+		c := ofVolume(f.view, p, "failed-over/"+p.ID)
+		c.summary = "volume " + c.object.Name + " failed over to " + record.To
+		c.cause = "it " + record.String()
+		c.fix = "shoal volume ls --trash"
+		c.at = record.At
+		c.notice = true
+		found = append(found, c)
+	}
+	return found
+}

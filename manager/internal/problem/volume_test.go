@@ -1,0 +1,106 @@
+package problem_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"shoal/api/notify"
+	"shoal/api/stackspec"
+	"shoal/api/volumespec"
+	"shoal/raftstore/state"
+)
+
+// putVolume gives web a claimed volume.
+func (c *cluster) putVolume(claim volumespec.Claim, change func(*state.PersistentVolume)) {
+	claim.Name = "shop_data"
+	claim.Labels = map[string]string{stackspec.Label: "shop"}
+	p := &state.PersistentVolume{
+		ID: "v1", Name: claim.Name, Claimed: true, Phase: volumespec.Ready, Slots: []string{"web.1"},
+		Location: volumespec.Location{ID: "l1", NodeID: "n1"}, Backups: state.BackupRecord{Series: "s"},
+	}
+	if claim.Failover != nil {
+		p.Lease = &state.VolumeLease{LocationID: "l1", Duration: 30 * time.Second}
+	}
+	if change != nil {
+		change(p)
+	}
+	c.Put(&state.VolumeClaim{Spec: claim}, p, webTask("t1", 1, func(t *state.Task) { t.Volumes = []state.TaskVolume{{VolumeID: p.ID}} }))
+}
+
+// volumeScenario changes a volume, and repairs it by undoing that.
+func volumeScenario(s scenario, claim volumespec.Claim, change func(*state.PersistentVolume)) scenario {
+	s.audience = "shop"
+	s.raise = func(c *cluster) { c.putVolume(claim, change) }
+	s.repair = func(c *cluster) { c.putVolume(claim, nil) }
+	return s
+}
+
+func volumeScenarios() []scenario {
+	backups := volumespec.Claim{Backup: &volumespec.BackupPolicy{To: "offsite", BackupSchedule: volumespec.BackupSchedule{Schedule: "@daily"}}}
+	failover := volumespec.Claim{Failover: &volumespec.Failover{}}
+	return append(snapshotScenarios(),
+		volumeScenario(scenario{name: "lost", kind: notify.VolumeUnavailable, check: "volumes"},
+			volumespec.Claim{}, func(p *state.PersistentVolume) { p.SetPhase(volumespec.Lost, "its data is missing") }),
+		volumeScenario(scenario{name: "full", kind: notify.DiskFull, check: "volumes", delay: 2 * time.Minute},
+			volumespec.Claim{}, func(p *state.PersistentVolume) { p.Alert = 95 }),
+		volumeScenario(scenario{name: "backup", kind: notify.BackupFailed, check: "backups"},
+			backups, func(p *state.PersistentVolume) { p.Backups.Error = "the upload has made no progress" }),
+		volumeScenario(scenario{name: "failover", kind: notify.FailoverImpossible, check: "volumes", delay: 5 * time.Minute},
+			failover, func(p *state.PersistentVolume) { p.FailoverProblem = "it has no standby copy" }),
+		volumeScenario(scenario{name: "fenced", kind: notify.LeaseExpired, check: "services", delay: time.Minute},
+			failover, func(p *state.PersistentVolume) { p.Lease.EndedAt = time.Now() }),
+		scenario{
+			name: "lease without a leader", kind: notify.LeaseExpired, check: "services", audience: "shop", delay: 30 * time.Second, isLocal: true,
+			raise: func(c *cluster) {
+				c.putVolume(failover, nil)
+				c.report(func(r *reports) { r.hasNoLeader = true })
+			},
+			repair: resetReports,
+		},
+	)
+}
+
+func snapshotScenarios() []scenario {
+	claim := volumespec.Claim{Snapshots: &volumespec.Schedule{Every: 10 * time.Minute}}
+	result := func(text string) *state.VolumeOperation {
+		return &state.VolumeOperation{
+			ID: "op", Type: state.OperationSnapshot, Background: true, Done: true, Error: text, Parts: []state.VolumePart{{VolumeID: "v1"}},
+		}
+	}
+	succeed := func(c *cluster) {
+		c.Put(result(""), &state.VolumeSnapshot{ID: "s1", VolumeID: "v1", Scheduled: true, TakenAt: time.Now()})
+	}
+	return []scenario{{
+		name: "snapshot", kind: notify.SnapshotFailed, check: "volumes", audience: "shop",
+		raise: func(c *cluster) {
+			c.putVolume(claim, nil)
+			c.Put(result("quiesce.pre exited with 1"))
+		},
+		obscure: func(c *cluster) { c.Put(result(state.Superseded)) }, repair: succeed,
+	}, {
+		name: "snapshot never ends", kind: notify.SnapshotFailed, check: "volumes", audience: "shop", delay: 45 * time.Minute,
+		raise: func(c *cluster) { c.putVolume(claim, nil) }, repair: succeed,
+	}}
+}
+
+func TestLostQuorumNamesTheStoppedServicesInOneMessage(t *testing.T) {
+	inCluster(t, state.Level, func(c *cluster) {
+		c.putVolume(volumespec.Claim{Failover: &volumespec.Failover{}}, nil)
+		c.report(func(r *reports) { r.hasNoLeader = true })
+		c.pass(44 * time.Second)
+		c.wantStatuses(notify.LeaseExpired)
+		c.pass(15 * time.Second)
+		if len(c.received) != 2 || !strings.Contains(c.received[1].Summary, "service web has been stopped") {
+			t.Errorf("got %+v", c.received)
+		}
+	})
+}
+
+func TestUnusedVolumeIsNoProblem(t *testing.T) {
+	inCluster(t, state.Level, func(c *cluster) {
+		c.Put(&state.PersistentVolume{ID: "v2", Name: "old", Phase: volumespec.Lost, Message: "its data is missing"})
+		c.pass(10 * time.Minute)
+		c.wantNoProblems()
+	})
+}

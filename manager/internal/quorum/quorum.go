@@ -1,0 +1,156 @@
+// Package quorum reports which managers this one reaches, and whether they have a leader.
+package quorum
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"shoal/internal/noderpc"
+	"shoal/manager/query"
+	"shoal/overlay/check"
+	"shoal/raftstore"
+)
+
+// Quorum is what a manager knows of the others.
+type Quorum struct {
+	NodeID string
+	Store  *raftstore.Store
+	// Dead reports whether gossip calls a node dead. Optional.
+	Dead func(nodeID string) bool
+	// Dial connects to another manager.
+	Dial func(ctx context.Context, addr string) (net.Conn, error)
+}
+
+func (q Quorum) nodeName(nodeID string) string { return query.NodeName(q.Store.View(), nodeID) }
+
+// HasLeader reports whether this manager knows of a leader.
+func (q Quorum) HasLeader() bool {
+	leaderID, _, _ := q.Store.Leader()
+	return leaderID != ""
+}
+
+// ProbeVoters connects to each voter. Gossip does not know of one that failed before this daemon started.
+func (q Quorum) ProbeVoters(ctx context.Context) map[string]bool {
+	voters := slices.DeleteFunc(q.Store.Peers(), func(p raftstore.Peer) bool { return !p.Voter })
+	fanout := noderpc.Fanout[raftstore.Peer]{Nodes: voters, Timeout: 3 * time.Second}
+	replies := noderpc.Each(ctx, fanout, func(ctx context.Context, p raftstore.Peer) (bool, error) {
+		conn, err := q.Dial(ctx, p.Addr)
+		if err != nil {
+			return false, err
+		}
+		_ = conn.Close() // the handshake was the test
+		return true, nil
+	})
+	responds := map[string]bool{}
+	for i, reply := range replies {
+		responds[voters[i].ID] = reply.Value
+	}
+	return responds
+}
+
+// LeaderAddr is where the leader is, empty if it is not known or is here.
+func (q Quorum) LeaderAddr() string {
+	leader, addr, _ := q.Store.Leader()
+	if leader == q.NodeID {
+		return ""
+	}
+	return addr
+}
+
+// members are the managers of the consensus and which of them answer.
+func (q Quorum) members() []raftstore.Peer {
+	leader, _, _ := q.Store.Leader()
+	return reachability(q.Store.Peers(), q.NodeID, leader, q.Dead)
+}
+
+// reachability says which managers answer, as self can tell: only a leader hears
+// from all of them through Raft, the others go by gossip.
+func reachability(peers []raftstore.Peer, self, leader string, dead func(nodeID string) bool) []raftstore.Peer {
+	if leader == self {
+		return peers
+	}
+	for i := range peers {
+		p := &peers[i]
+		p.Reachable = p.ID == self || dead == nil || !dead(p.ID)
+	}
+	return peers
+}
+
+// Peers returns the managers as the API shows them.
+func (q Quorum) Peers() []query.Peer {
+	leader, _, _ := q.Store.Leader()
+	var peers []query.Peer
+	for _, p := range q.members() {
+		peers = append(peers, query.Peer{
+			NodeID: p.ID, Addr: p.Addr, Leader: p.ID == leader, Reachable: p.Reachable, Standby: !p.Voter, WriteFailed: p.WriteFailed,
+		})
+	}
+	return peers
+}
+
+// Count returns how many managers have a vote, and how many of them respond.
+func (q Quorum) Count() (voters, reachable int) {
+	for _, p := range q.members() {
+		if p.Voter {
+			voters++
+			if p.Reachable {
+				reachable++
+			}
+		}
+	}
+	return voters, reachable
+}
+
+// Health returns the checks of the leader and of the managers.
+func (q Quorum) Health() []check.Finding { return []check.Finding{q.leaderHealth(), q.quorumHealth()} }
+
+func (q Quorum) leaderHealth() check.Finding {
+	if leader, addr, _ := q.Store.Leader(); leader != "" {
+		return check.Finding{Check: "leader", Level: check.OK, Detail: fmt.Sprintf("%s at %s", q.nodeName(leader), addr)}
+	}
+	f := check.Finding{Check: "leader", Level: check.Bad}
+	f.Detail = "no leader: changes are rejected and failed tasks are not replaced; containers keep running unless they have volumes with failover"
+	f.Remedy = noLeaderRemedy(q.Count())
+	return f
+}
+
+func noLeaderRemedy(voters, reachable int) string {
+	switch {
+	case voters == 0:
+		return "this manager has not received the cluster state: check that the cluster has a leader that can reach this host's management port (2377/tcp by default)"
+	case reachable > voters/2:
+		return "wait a few seconds for the leader election to finish, then run `shoal status` again"
+	}
+	return "start the unreachable managers. If they are permanently lost, run `shoal recover` on the manager with the highest last log index"
+}
+
+func (q Quorum) quorumHealth() check.Finding {
+	voters, healthy := q.Count()
+	f := check.Finding{Check: "managers", Level: check.OK, Detail: fmt.Sprintf("%d of %d reachable, quorum requires %d", healthy, voters, voters/2+1)}
+	var silent []string
+	for _, p := range q.members() {
+		if p.Voter && !p.Reachable {
+			silent = append(silent, fmt.Sprintf("%s at %s", q.nodeName(p.ID), p.Addr))
+		}
+	}
+	if len(silent) > 0 {
+		f.Level, f.Detail = check.Warn, f.Detail+"; unreachable: "+strings.Join(silent, ", ")
+		f.Remedy = "restart the unreachable managers. If one is permanently lost, run `shoal node demote NODE` once the cluster has a leader"
+	}
+	for _, p := range q.members() {
+		if p.Voter && p.Reachable && p.WriteFailed {
+			healthy--
+			f.Level, f.Detail = check.Warn, f.Detail+"; "+q.nodeName(p.ID)+" cannot store changes"
+			f.Remedy = cmp.Or(f.Remedy, "run `shoal status` on that manager, and repair it before you restart another one")
+		}
+	}
+	if healthy <= voters/2 {
+		f.Level = check.Bad
+	}
+	return f
+}
