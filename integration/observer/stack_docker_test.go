@@ -10,11 +10,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"text/template"
 	"time"
 
+	"shoal/api"
 	"shoal/integration/harness"
 )
 
@@ -116,6 +118,7 @@ func (s *stack) observe(t *testing.T, planned step) (o observation, output strin
 	o.visits = s.visitAll(t.Context(), planned.after)
 	o.requests = s.traffic.collect(t)
 	o.rowsErr = s.rows.check(t.Context())
+	o.problems = slices.DeleteFunc(listProblems(t, s.Host(planned.host)), func(p api.Problem) bool { return p.Stack != s.name })
 	return o, output
 }
 

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"shoal/api"
 )
 
 // observation is what was seen of a step from outside.
@@ -23,6 +25,8 @@ type observation struct {
 	// requests have begun since those of the previous step, and have all ended.
 	requests []*request
 	rowsErr  error
+	// problems are those that shoal lists for the stack afterwards.
+	problems []api.Problem
 }
 
 // verdict is a promise that is checked after each step to which it applies.
@@ -40,6 +44,7 @@ var verdicts = []verdict{
 	{promise: "after a failure, the old version responds at once, with its route and files", applies: failed, check: servesOld},
 	{promise: "a failure loses no request from before or after the command", applies: failed, check: lostOnlyMeanwhile},
 	{promise: "the database accepts writes and has every acknowledged row", applies: always, check: keptRows},
+	{promise: "a good change raises no problem", applies: isGood, check: raisedNothing},
 }
 
 func always(observation) bool      { return true }
@@ -65,6 +70,19 @@ func wantFailure(o observation) error {
 func servesNew(o observation) error { return serves(o.visits, o.after) }
 func servesOld(o observation) error { return serves(o.visits, o.before) }
 func keptRows(o observation) error  { return o.rowsErr }
+
+func raisedNothing(o observation) error {
+	var raised []string
+	for _, p := range o.problems {
+		if p.StartedAt.After(o.began) {
+			raised = append(raised, p.Summary+": "+p.Cause)
+		}
+	}
+	if len(raised) > 0 {
+		return errors.New(strings.Join(raised, "\n"))
+	}
+	return nil
+}
 
 func lostNothing(o observation) error { return noneFailed(o.requests) }
 
