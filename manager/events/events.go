@@ -63,9 +63,9 @@ func (f *Feed) Run(ctx context.Context) error {
 		changed := f.store.Changed() // taken before the read, so no change is missed
 		v := f.store.View()
 		changes, ok := v.Since(index)
-		if !ok { // a restored snapshot has no history; what has come after it has
+		if !ok { // the log was trimmed, or a snapshot was restored
 			f.skip()
-			changes, _ = v.Since(v.Oldest())
+			changes, _ = v.KeptEvents()
 		}
 		f.publish(v, changes, time.Now())
 		index = v.Index()

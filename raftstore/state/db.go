@@ -49,7 +49,7 @@ func (d *DB) Apply(e Entry) error {
 		return err
 	}
 	next.log = d.log
-	d.log.Append(events)
+	d.log.Append(events, next.tables.eventBudget())
 	d.mu.Lock()
 	d.view = next
 	d.mu.Unlock()

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"reflect"
 	"slices"
 	"sort"
 	"sync"
@@ -8,11 +9,13 @@ import (
 )
 
 // Event is one object that an update changed. Old is nil for an object that
-// was created, New for one that was deleted.
+// was created, New for one that was deleted. Both lack the data of secrets and
+// configs, and the content of releases: read those from a view.
 type Event struct {
 	Index    uint64
 	Old, New Object
 	deleted  time.Time
+	bytes    int // that the log retains for it
 }
 
 // Object is what the event is about: New, or Old for a deletion.
@@ -32,28 +35,91 @@ func (e Event) At() time.Time {
 	return e.New.meta().UpdatedAt
 }
 
-// keepEvents is the least number of events that a full log has: some minutes of a busy
-// cluster. A reader that is further behind reads the whole state once.
-const keepEvents = 1 << 16
+// Bounds of the event log. A reader that is further behind reads the whole state once.
+const (
+	// maxEvents are some minutes of a busy cluster.
+	maxEvents = 1 << 17
+	// baseEventBytes is the budget of an empty cluster.
+	baseEventBytes = 16 << 20
+	// eventBytesPerObject lets every task, node and service change at least once, so
+	// that the log grows with the cost of reading the whole state.
+	eventBytesPerObject = 2 << 10
+)
+
+// eventBudget returns how many bytes the events that led to a state may retain.
+func (t *tables) eventBudget() int {
+	objects := t.tasks.rows.Len() + t.nodes.rows.Len() + t.services.rows.Len()
+	return baseEventBytes + objects*eventBytesPerObject
+}
+
+// forLog returns e as the log keeps it. New costs nothing, because it is either
+// in the state or the Old of a later event.
+func (e Event) forLog() Event {
+	e.Old = withoutData(e.Old)
+	e.New = withoutData(e.New)
+	e.bytes = int(reflect.TypeFor[Event]().Size()) + referencedBytes(reflect.ValueOf(e.Old))
+	return e
+}
+
+// withoutData returns o without the data that must not outlive its deletion.
+// The content of a release includes its rendered secrets.
+func withoutData(o Object) Object {
+	switch o := o.(type) {
+	case *Secret:
+		stripped := *o
+		stripped.Spec.Data = nil
+		return &stripped
+	case *Config:
+		stripped := *o
+		stripped.Spec.Data = nil
+		return &stripped
+	case *ReleaseContent:
+		return &ReleaseContent{Meta: o.Meta, Release: o.Release, Number: o.Number}
+	}
+	return o
+}
 
 // eventLog has the most recent events, and is complete for the indexes above start.
 // It is safe for concurrent use.
 type eventLog struct {
 	mu     sync.RWMutex
 	events []Event
+	bytes  int // of events
 	start  uint64
 }
 
-// Append adds events, whose indexes must not be lower than those in the log.
-func (l *eventLog) Append(events []Event) {
+// Append adds the events of one entry, whose indexes must be higher than those in the
+// log, and drops the oldest updates that exceed the bounds. The entry itself always
+// stays, so that a reader that keeps up misses nothing.
+func (l *eventLog) Append(events []Event, maxBytes int) {
+	if len(events) == 0 {
+		return
+	}
+	added := 0
+	for i := range events {
+		events[i] = events[i].forLog()
+		added += events[i].bytes
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.events = append(l.events, events...)
-	// Trimming at twice the size spreads the cost of copying.
-	if len(l.events) > 2*keepEvents {
-		l.start = l.events[len(l.events)-keepEvents-1].Index
-		l.events = slices.Clone(l.events[l.after(l.start):])
+	l.bytes += added
+	for len(l.events) > len(events) {
+		if len(l.events) <= maxEvents && l.bytes <= maxBytes {
+			return
+		}
+		l.dropOldestUpdate()
 	}
+}
+
+func (l *eventLog) dropOldestUpdate() {
+	l.start = l.events[0].Index
+	dropped := l.events[:l.after(l.start)]
+	for _, e := range dropped {
+		l.bytes -= e.bytes
+	}
+	clear(dropped) // the array would keep their objects alive
+	l.events = l.events[len(dropped):]
 }
 
 // Between returns the events with an index in (from, to], unless some were trimmed.
@@ -64,6 +130,13 @@ func (l *eventLog) Between(from, to uint64) ([]Event, bool) {
 		return nil, false
 	}
 	return slices.Clone(l.events[l.after(from):l.after(to)]), true
+}
+
+// Through returns all events up to an index, and the index that they follow.
+func (l *eventLog) Through(to uint64) (events []Event, from uint64) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return slices.Clone(l.events[:l.after(to)]), min(l.start, to)
 }
 
 // Start returns the highest index whose events were trimmed.
@@ -84,6 +157,15 @@ func (v *View) Oldest() uint64 {
 		return v.index
 	}
 	return v.log.Start()
+}
+
+// KeptEvents returns all known events up to this view, and the index that they
+// follow. Unlike Since(Oldest()), it cannot fail when the log is trimmed meanwhile.
+func (v *View) KeptEvents() (events []Event, from uint64) {
+	if v.log == nil {
+		return nil, v.index
+	}
+	return v.log.Through(v.index)
 }
 
 // Since returns what changed after index up to this view, in order. It is not

@@ -47,9 +47,8 @@ func observe(v *state.View, after uint64, deployLogs func(*stackspec.Stack) *sta
 	}
 	events, ok := v.Since(after)
 	if !ok {
-		oldest := v.Oldest()
-		events, _ = v.Since(oldest)
-		events = append(reconstruct(v, oldest), events...)
+		kept, oldest := v.KeptEvents()
+		events = append(reconstruct(v, oldest), kept...)
 	}
 	for _, e := range events {
 		if s, ok := e.Old.(*state.Service); ok && e.New == nil {
