@@ -41,9 +41,6 @@ const (
 	boltFile = "raft.db"
 	// keepSnapshots leaves one to fall back to when the newest is damaged.
 	keepSnapshots = 2
-	// cachedEntries saves reading back what was just written; an entry can be
-	// 1 MiB, so not more than replication needs.
-	cachedEntries = 128
 )
 
 func openDisk(cfg Config, log *slog.Logger, took func(time.Duration)) (*disk, error) {
@@ -79,11 +76,7 @@ func openDisk(cfg Config, log *slog.Logger, took func(time.Duration)) (*disk, er
 	d.checked = stable
 	d.sealedLogs = &sealedLogs{LogStore: logs, sealer: newSealer(cfg.Key, "log")}
 	d.timed = &timedLogs{LogStore: d.sealedLogs, took: took, still: d.still, fault: &d.fault}
-	cache, err := raft.NewLogCache(cachedEntries, d.timed)
-	if err != nil {
-		return nil, errors.Join(err, d.close())
-	}
-	d.logs = cache
+	d.logs = &cachedLogs{LogStore: d.timed}
 	d.stable = &stableStore{StableStore: stable, fault: &d.fault}
 	d.sealedSnapshots = &sealedSnapshots{SnapshotStore: snapshots, dir: d.dir, sealer: newSealer(cfg.Key, "snapshot")}
 	d.snapshots = d.sealedSnapshots

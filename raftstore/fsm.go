@@ -106,7 +106,7 @@ func (f *fsm) apply(l *raft.Log) error {
 	for _, u := range e.Updates {
 		changes += len(u)
 	}
-	f.recent.add(f.db.View(), changes)
+	f.recent.add(f.db.View(), entrySize{changes: changes, bytes: len(l.Data)})
 	return err
 }
 

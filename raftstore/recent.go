@@ -19,24 +19,37 @@ const recentViews = 64
 // just written, 50 full entries kept twice the memory that the state itself takes.
 const recentChanges = 4 * maxEntryChanges
 
+// recentBytes bounds the entries that led to them: a few large secrets weigh as much as many tasks.
+const recentBytes = 8 * maxEntryBytes
+
 // recent holds the newest states, one for each entry. They share all but what
 // those entries have changed.
 type recent struct {
 	mu      sync.Mutex
 	views   []*state.View
-	changes []int // that led to each
-	between int   // their sum
+	entries []entrySize // that led to each
+	total   entrySize
 }
 
-func (r *recent) add(v *state.View, changes int) {
+type entrySize struct{ changes, bytes int }
+
+func (r *recent) add(v *state.View, size entrySize) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.views, r.changes = append(r.views, v), append(r.changes, changes)
-	r.between += changes
-	for len(r.views) > recentViews || len(r.views) > 1 && r.between > recentChanges {
-		r.between -= r.changes[0]
-		r.views, r.changes = slices.Delete(r.views, 0, 1), slices.Delete(r.changes, 0, 1)
+	r.views = append(r.views, v)
+	r.entries = append(r.entries, size)
+	r.total.changes += size.changes
+	r.total.bytes += size.bytes
+	for len(r.views) > 1 && r.exceedsBounds() {
+		r.total.changes -= r.entries[0].changes
+		r.total.bytes -= r.entries[0].bytes
+		r.views = slices.Delete(r.views, 0, 1)
+		r.entries = slices.Delete(r.entries, 0, 1)
 	}
+}
+
+func (r *recent) exceedsBounds() bool {
+	return len(r.views) > recentViews || r.total.changes > recentChanges || r.total.bytes > recentBytes
 }
 
 func (r *recent) get(index uint64) *state.View {

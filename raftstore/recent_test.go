@@ -15,14 +15,15 @@ import (
 // Large entries would keep much of a large state from being freed.
 func TestFewStatesStayWhereMuchChanges(t *testing.T) {
 	var r recent
-	for _, c := range []struct{ entries, changes, want int }{
-		{2 * recentViews, 1, recentViews},
-		{2 * recentViews, maxEntryChanges, recentChanges / maxEntryChanges},
-		{1, 2 * recentChanges, 1}, // the newest always
-		{2 * recentViews, 1, recentViews},
+	for _, c := range []struct{ entries, changes, bytes, want int }{
+		{2 * recentViews, 1, 1, recentViews},
+		{2 * recentViews, maxEntryChanges, 1, recentChanges / maxEntryChanges},
+		{2 * recentViews, 1, maxEntryBytes, recentBytes / maxEntryBytes},
+		{1, 2 * recentChanges, 2 * recentBytes, 1}, // the newest always
+		{2 * recentViews, 1, 1, recentViews},
 	} {
 		for range c.entries {
-			r.add(statetest.View(), c.changes)
+			r.add(statetest.View(), entrySize{changes: c.changes, bytes: c.bytes})
 		}
 		if len(r.views) != c.want {
 			t.Errorf("%d entries of %d changes: %d states stay, want %d", c.entries, c.changes, len(r.views), c.want)
