@@ -66,6 +66,10 @@ const (
 	Guesses           = 60
 )
 
+// WaitingTasks is how many tasks of one service may wait for a node or an address. It
+// is several batches of the scheduler, which therefore does not run out of work.
+const WaitingTasks = 5000
+
 // Streams of events and logs.
 const (
 	// Events is how many of them a reader may be behind, and how many can be replayed.

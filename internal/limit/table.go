@@ -38,6 +38,7 @@ func Table() []Row {
 		{"JSON", fmt.Sprintf("%d levels, %d values", JSONDepth, JSONValues), answer(400, "reports the position"), ReasonJSON},
 		{"join request", size(JoinBody), answer(413, "reports the limit"), ReasonSize},
 		{"invalid join tokens", fmt.Sprintf("%d per minute per address, %d in total", GuessesPerAddress, Guesses), answer(429, "valid tokens are also rejected"), ReasonGuesses},
+		{"tasks per service that wait for a node or an address", fmt.Sprint(WaitingTasks), "further tasks are created as these are assigned", ""},
 		{"event backlog per subscriber", fmt.Sprint(Events), "the stream ends with an error", ReasonSlow},
 		{"stalled event subscriber", short(StalledTime), "closed", ReasonSlow},
 		{"task log message", size(LogMessage), "the stream ends with an error; engines split lines at 16 KiB", ""},

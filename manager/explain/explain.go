@@ -12,8 +12,10 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/internal/limit"
 	"shoal/internal/taskstate"
 	"shoal/manager/controller"
+	"shoal/manager/orchestrator"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -149,6 +151,7 @@ func explainService(v *state.View, s *state.Service, now time.Time) finding {
 		explainPortConflicts(v, s.ID, &why)
 		explainBalance(v, s, now, &why)
 	}
+	explainWaitingLimit(v, s, &why)
 	explainPolicy(v, s, worst == nil, &why)
 	explainAutoscaler(v, s, worst == nil, now, &why)
 	explainUpdate(v, s, worst == nil, &why)
@@ -179,6 +182,14 @@ func surveyTasks(v *state.View, s *state.Service, why *finding) (wanted int, wor
 		}
 	}
 	return wanted, worst
+}
+
+// explainWaitingLimit accounts for the replicas that have no task yet.
+func explainWaitingLimit(v *state.View, s *state.Service, why *finding) {
+	if orchestrator.AtWaitingLimit(v, s) {
+		why.Evidence = append(why.Evidence, fmt.Sprintf(
+			"at most %d tasks of a service wait for a node or an address; further tasks are created as these are assigned", limit.WaitingTasks))
+	}
 }
 
 func converged(v *state.View, s *state.Service, now time.Time) bool {

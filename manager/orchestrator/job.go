@@ -71,6 +71,7 @@ func (p *planner) replicatedJob(slots []*slot) {
 			active++
 		}
 	}
+	concurrent = min(concurrent, active+fillable(slots))
 	for number := 0; number < total && active < concurrent; number++ {
 		if taken[number] {
 			continue

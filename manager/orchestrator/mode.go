@@ -40,6 +40,7 @@ func (p *planner) replicated(slots []*slot) []*slot {
 	for _, s := range rest {
 		free[s.number] = s
 	}
+	want = min(want, len(present)+fillable(slots))
 	for number := 1; len(present) < want && !p.full(); number++ {
 		if taken[number] != nil {
 			continue

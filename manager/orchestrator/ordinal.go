@@ -16,6 +16,7 @@ func (p *planner) ordinals(slots []*slot) (present []*slot) {
 		p.retire(slots[surplus:])
 		slots = slots[:surplus]
 	}
+	room := fillable(slots)
 	lowerAvailable := true
 	for number := 1; number <= want && (lowerAvailable || len(slots) > 0) && !p.full(); number++ {
 		s := &slot{number: number}
@@ -27,6 +28,11 @@ func (p *planner) ordinals(slots []*slot) (present []*slot) {
 			if !lowerAvailable && s.newest() == nil {
 				continue
 			}
+			if room == 0 {
+				lowerAvailable = false // only the existing slots remain to be visited
+				continue
+			}
+			room--
 			p.fill(s)
 		}
 		present = append(present, s)

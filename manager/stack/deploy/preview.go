@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"shoal/api/stackspec"
@@ -152,6 +153,9 @@ func (f *foresight) nodes(s *state.Service) (names []string, pending string) {
 	slices.Sort(names)
 	if without > 0 {
 		pending = fmt.Sprintf("%d unschedulable: %s", without, pending)
+	}
+	if orchestrator.AtWaitingLimit(v, s) {
+		pending = strings.TrimPrefix(pending+"; further tasks are not created until the waiting ones are assigned", "; ")
 	}
 	return names, pending
 }
