@@ -4,10 +4,15 @@ import (
 	"fmt"
 
 	"go.yaml.in/yaml/v4"
+
+	"shoal/internal/yamlalias"
 )
 
 // ParseValues decodes the values of a release.
 func ParseValues(text string) (map[string]any, error) {
+	if err := yamlalias.Check(text); err != nil {
+		return nil, fmt.Errorf("parse stored values: %w", err)
+	}
 	var values map[string]any
 	if err := yaml.Unmarshal([]byte(text), &values); err != nil {
 		return nil, fmt.Errorf("parse stored values: %w", err)

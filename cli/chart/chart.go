@@ -25,6 +25,7 @@ import (
 	"helm.sh/helm/v4/pkg/ignore"
 
 	"shoal/cli/internal/localfile"
+	"shoal/internal/yamlalias"
 )
 
 // Limits on a chart, including the subcharts in it.
@@ -93,8 +94,9 @@ const (
 // fileReader collects the files of a chart. Unlike Helm's loaders, it follows no link out
 // of a directory, and applies one size limit to all nested archives.
 type fileReader struct {
-	files []*archive.BufferedFile
-	size  int64
+	files   []*archive.BufferedFile
+	size    int64
+	aliases yamlalias.Budget
 }
 
 func (r *fileReader) read(name string) error {
@@ -221,7 +223,22 @@ func (r *fileReader) add(f *archive.BufferedFile) error {
 	case name == chartFile, name == schemaFile, strings.HasPrefix(name, "templates/"):
 		f.Data = localfile.ToUTF8(f.Data)
 	}
+	if err := r.spendAliases(f); err != nil {
+		return err
+	}
 	r.files = append(r.files, f)
+	return nil
+}
+
+// spendAliases counts the aliases of the files that Helm's loader parses.
+func (r *fileReader) spendAliases(f *archive.BufferedFile) error {
+	parsed := []string{chartFile, valuesFile, "Chart.lock", "requirements.yaml", "requirements.lock"}
+	if !slices.Contains(parsed, withinChart(f.Name)) {
+		return nil
+	}
+	if err := r.aliases.Spend(string(f.Data)); err != nil {
+		return fmt.Errorf("%s: %w", f.Name, err)
+	}
 	return nil
 }
 

@@ -24,6 +24,7 @@ import (
 	"shoal/api/stackspec"
 	"shoal/cli/chart/internal/assemble"
 	"shoal/cli/kube"
+	"shoal/internal/yamlalias"
 )
 
 // maxRenderedBytes limits the output of all templates.
@@ -266,6 +267,7 @@ func (r *renderer) execute(ctx context.Context, l *lookups) error {
 func (r *renderer) collect(output map[string]string) error {
 	r.out.templates = nil
 	names, size := slices.Sorted(maps.Keys(output)), 0
+	var aliases yamlalias.Budget
 	for _, c := range r.root.All() {
 		c.Templates = nil
 		for _, name := range names {
@@ -276,9 +278,13 @@ func (r *renderer) collect(output map[string]string) error {
 			if size += len(text); size > maxRenderedBytes {
 				return fmt.Errorf("%s: the templates render more than %d MiB: put large files in an image", name, maxRenderedBytes>>20)
 			}
-			if !strings.HasSuffix(name, notesFile) {
-				c.Templates = append(c.Templates, assemble.Template{Name: name, Text: text})
+			if strings.HasSuffix(name, notesFile) {
+				continue
 			}
+			if err := aliases.Spend(text); err != nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
+			c.Templates = append(c.Templates, assemble.Template{Name: name, Text: text})
 		}
 		r.out.templates = append(r.out.templates, c.Templates...)
 	}

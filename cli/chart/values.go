@@ -22,6 +22,7 @@ import (
 
 	"shoal/cli/chart/internal/yamlnode"
 	"shoal/cli/internal/localfile"
+	"shoal/internal/yamlalias"
 )
 
 // maxValuesBytes limits a values file and a file of --set-file.
@@ -141,6 +142,7 @@ func parseValues(name string, data []byte) (values, error) {
 	if !utf8.Valid(data) || bytes.ContainsRune(data, 0) {
 		return nil, fmt.Errorf("%s: not a UTF-8 text file: save it as UTF-8", name)
 	}
+	var aliases yamlalias.Budget
 	merged := values{}
 	reader := kubeyaml.NewYAMLReader(bufio.NewReader(io.MultiReader(bytes.NewReader(data), strings.NewReader(finalNewline(data)))))
 	for offset := 0; ; {
@@ -152,6 +154,9 @@ func parseValues(name string, data []byte) (values, error) {
 			return nil, fmt.Errorf(`%s: invalid YAML: only a comment may follow "---" on its line`, name)
 		}
 		offset += max(0, bytes.Index(data[offset:], bytes.TrimSpace(document)))
+		if err := aliases.Spend(string(document)); err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
 		var parsed values
 		if err := kubeyaml.Unmarshal(document, &parsed); err != nil {
 			problem := yamlnode.SyntaxError(err)
@@ -207,6 +212,9 @@ func encodeValues(v values) (string, error) {
 }
 
 func decodeValues(text string) (values, error) {
+	if err := yamlalias.Check(text); err != nil {
+		return nil, fmt.Errorf("read the previous values: %w; pass --reset-values", err)
+	}
 	v := values{}
 	if err := yaml.Unmarshal([]byte(text), &v); err != nil {
 		return nil, fmt.Errorf("read the previous values: %w; pass --reset-values", yamlnode.SyntaxError(err))

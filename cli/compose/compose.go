@@ -104,7 +104,7 @@ func (in *input) load(ctx context.Context, stack string) (*Project, error) {
 	}
 	c := &converter{stack: name, in: in, model: model, p: p, report: s.report, origin: s.origin, extensions: s.extensions}
 	spec := c.spec()
-	if err := s.report.err(); err != nil {
+	if err := cmp.Or(c.expanded.err(), s.report.err()); err != nil {
 		return nil, err
 	}
 	return &Project{Name: name, Spec: spec, Builds: c.builds, Warnings: s.report.warnings(), External: c.external.sorted(), origin: s.origin, paths: c.paths()}, nil

@@ -30,6 +30,7 @@ type converter struct {
 	report       *report
 	builds       []build.Image
 	external     External
+	expanded     expansion                      // by the variables in environment files
 	shipped      []swarm.SecretSpec             // archives of bind mounts
 	volumeLabels map[string]map[string]string   // by volume key: the mount labels from x-volume
 	awaited      map[string]bool                // services that others wait for to complete

@@ -139,6 +139,11 @@ func (s *scan) chains() {
 		}
 		for _, name := range sortedKeys(src.extends) {
 			s.chain(src, name)
+			if err := s.expanded.err(); err != nil {
+				p := at("services", name, "extends")
+				s.fail(src, p, s.nearest(src, p), "%v", err)
+				return
+			}
 		}
 	}
 }
@@ -173,5 +178,6 @@ func (s *scan) chain(start *source, name string) {
 			}
 			return
 		}
+		s.expanded.add(src.sizes[service])
 	}
 }

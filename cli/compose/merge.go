@@ -36,6 +36,7 @@ func merge(ctx context.Context, in *input) (model map[string]any, p *types.Proje
 	for _, d := range in.files {
 		details.ConfigFiles = append(details.ConfigFiles, types.ConfigFile{Filename: d.path, Content: d.content})
 	}
+	var expanded expansion // the scan reads a file once, however often it is included
 	options := func(o *loader.Options) {
 		o.SetProjectName("stack", true) // stacks may have names that projects may not
 		o.SkipNormalization, o.SkipConsistencyCheck, o.SkipDefaultValues = true, true, true
@@ -50,11 +51,12 @@ func merge(ctx context.Context, in *input) (model map[string]any, p *types.Proje
 				if name == projectName {
 					return stack, true
 				}
-				return look(name)
+				return expanded.counting(look)(name)
 			}, template.WithoutLogging)
 		}
 	}
 	model, err = loader.LoadModelWithContext(ctx, details, options)
+	err = cmp.Or(expanded.err(), err)
 	if err != nil || in.raw {
 		return model, nil, err
 	}

@@ -53,6 +53,7 @@ type source struct {
 	texts    map[path]string // scalars, filled in
 	lists    map[path][]any  // as written, filled in
 	extends  map[string]base // by service
+	sizes    map[string]int  // expanded bytes, by service
 	extended bool            // read only because a service extends one of it
 }
 

@@ -42,6 +42,7 @@ type scan struct {
 	ports  int
 	open   []string // the files that are being included
 
+	expanded   expansion
 	extensions extensionTable
 }
 
@@ -65,6 +66,7 @@ func (s *scan) file(d document, dir string, env types.Mapping, extended bool) {
 	src := &source{
 		place: place{file: d.name, order: len(s.origin.sources)}, abs: d.path, extended: extended,
 		lines: map[path]int{}, texts: map[path]string{}, lists: map[path][]any{}, extends: map[string]base{},
+		sizes: map[string]int{},
 	}
 	s.origin.sources = append(s.origin.sources, src)
 	s.open = append(s.open, d.path)

@@ -39,6 +39,14 @@ func (r *reader) stop(n *yaml.Node, p path, format string, args ...any) any {
 	return nil
 }
 
+// spend counts bytes of the expanded document, and stops the reader above the limit.
+func (r *reader) spend(n *yaml.Node, bytes int) bool {
+	if !r.expanded.add(bytes) && !r.failed {
+		r.stop(n, "", "%v", errExpanded)
+	}
+	return !r.failed
+}
+
 func (r *reader) value(n *yaml.Node, p path, depth int) any {
 	r.values++
 	switch {
@@ -48,6 +56,8 @@ func (r *reader) value(n *yaml.Node, p path, depth int) any {
 		return r.stop(n, "", "more than %d values after expanding aliases", maxValues)
 	case depth > maxDepth:
 		return r.stop(n, "", "nested deeper than %d levels; does an alias contain itself?", maxDepth)
+	case !r.spend(n, len(p)+len(n.Value)):
+		return nil
 	}
 	if p != "" {
 		r.source.lines[p] = n.Line
@@ -133,9 +143,17 @@ func (r *reader) mapping(n *yaml.Node, p path, depth int, out map[string]any) {
 		}
 		seen[key.Value] = key.Line
 		if value.Tag == "!reset" {
+			r.spend(key, len(at))
 			continue
 		}
+		before := r.expanded.bytes
 		out[key.Value] = r.value(value, at, depth+1)
+		if key.Value == "environment" || key.Value == "args" {
+			r.spend(key, passedThrough(out[key.Value], r.env))
+		}
+		if p == "services" {
+			r.source.sizes[key.Value] += r.expanded.bytes - before
+		}
 		r.source.lines[at] = key.Line
 	}
 }
@@ -228,6 +246,7 @@ func (r *reader) fill(n *yaml.Node, p path, text string) string {
 		r.fail(r.source, p, n.Line, "%s", variableFault(err))
 		return ""
 	}
+	r.spend(n, filled)
 	return out
 }
 

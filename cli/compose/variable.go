@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -30,6 +31,7 @@ func (in *input) readEnv(files []string) error {
 func readVariables(env types.Mapping, files []string) (types.Mapping, error) {
 	silenceLibrary()
 	found := types.Mapping{}
+	var expanded expansion
 	for _, name := range files {
 		content, err := localfile.Read(name, maxFile)
 		var f envfile.File
@@ -37,7 +39,8 @@ func readVariables(env types.Mapping, files []string) (types.Mapping, error) {
 			f, err = envfile.Decode(content)
 		}
 		if err == nil {
-			err = f.Parse(found, firstOf(env.Resolve, found))
+			err = f.Parse(found, expanded.counting(firstOf(env.Resolve, found)))
+			err = cmp.Or(expanded.err(), err)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
@@ -67,6 +70,7 @@ func (c *converter) variables(name, format string, vars types.Mapping, lookup en
 	if c.read += len(content); c.read > maxRead {
 		return nil, errors.New("environment files exceed 64 MiB in total: use fewer or smaller files")
 	}
+	lookup = c.expanded.counting(lookup)
 	switch f, err := envfile.Decode(content); {
 	case err != nil:
 		return nil, err

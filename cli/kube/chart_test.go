@@ -61,6 +61,14 @@ func TestSizeLimits(t *testing.T) {
 	if !strings.Contains(fmt.Sprint(err), "8 MiB after expanding") {
 		t.Errorf("aliases: got %v", err)
 	}
+	half := pod("", "args: [&a "+strings.Repeat("x", 100_000)+strings.Repeat(", *a", 50)+"]")
+	if _, err := Translate("s", []File{{"a.yaml", half}, {"b.yaml", half}}, Options{}); !strings.Contains(fmt.Sprint(err), "8 MiB after expanding") {
+		t.Errorf("aliases in two files: got %.300v", err)
+	}
+	flow := "{kind: Pod, a: [&a " + strings.Repeat("x", 500_000) + strings.Repeat(", *a", 4000) + "]}"
+	if IsManifest(flow) {
+		t.Error("a document in flow style was expanded beyond the limit")
+	}
 	name := filepath.Join(t.TempDir(), "a.yaml")
 	if err := os.WriteFile(name, []byte("kind: Pod\n#"+strings.Repeat("x", maxInputBytes)), 0o600); err != nil {
 		t.Fatal(err)

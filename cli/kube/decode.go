@@ -1,7 +1,6 @@
 package kube
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,6 +15,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	strictjson "sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
+
+	"shoal/internal/yamlalias"
 )
 
 // object is one decoded document, with what was found to be wrong with it.
@@ -61,7 +62,8 @@ func IsManifest(text string) bool {
 	flow := regexp.MustCompile(`\A(\s*#.*\n)*\s*\{`)
 	firstKey := regexp.MustCompile(`(?m)^( *)["']?\w[\w-]*["']?:`)
 	for _, document := range documents(text) {
-		if flow.MatchString(document) && yaml.Unmarshal([]byte(document), &h) == nil && h.Kind+h.APIVersion != "" && h.Services == nil {
+		isSmallFlow := flow.MatchString(document) && yamlalias.Check(document) == nil
+		if isSmallFlow && yaml.Unmarshal([]byte(document), &h) == nil && h.Kind+h.APIVersion != "" && h.Services == nil {
 			return true
 		}
 		m := firstKey.FindStringSubmatch(document)
@@ -102,18 +104,16 @@ func separators(text string) (found [][]int) {
 	return append(found, regexp.MustCompile(`(?m)^(---|\.\.\.\s*?$)`).FindAllStringIndex(text, -1)...)
 }
 
-func decode(f File) (objects []*object) {
+func decode(f File, aliases *yamlalias.Budget) (objects []*object) {
 	content := regexp.MustCompile(`(?m)^[ \t]*[^#\s]`)
-	budget := maxInputBytes
 	for before, document := range documents(f.Text) {
 		first := content.FindStringIndex(document)
 		if first == nil {
 			continue
 		}
-		budget -= expandedSize(document, budget)
-		if budget < 0 {
+		if err := aliases.Spend(document); err != nil {
 			o := &object{location: fmt.Sprintf("%s:%d", f.Name, before+1), malformed: true}
-			o.at("").refuse("more than %d MiB after expanding YAML aliases: put large data in an image", maxInputBytes>>20)
+			o.at("").refuse("%v", err)
 			return append(objects, o)
 		}
 		raw, err := yaml.YAMLToJSON([]byte(document))
@@ -144,22 +144,6 @@ func withAdvice(problem, document string) string {
 		return problem + "; comments start with #, not //"
 	}
 	return problem
-}
-
-// expandedSize returns about how many bytes a document with aliases has once they are expanded,
-// and 0 for other documents. It stops counting above limit.
-func expandedSize(document string, limit int) (size int) {
-	var root yamlv4.Node
-	if !strings.Contains(document, "&") || !strings.Contains(document, "*") || yamlv4.Unmarshal([]byte(document), &root) != nil {
-		return 0
-	}
-	for pending := []*yamlv4.Node{&root}; len(pending) > 0 && size <= limit; {
-		n := pending[len(pending)-1]
-		n = cmp.Or(n.Alias, n)
-		pending = append(pending[:len(pending)-1], n.Content...)
-		size += len(n.Value) + len(n.Content)
-	}
-	return size
 }
 
 // syntaxError returns the line and the problem, without quoting the file, which may hold secrets.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"shoal/api/appspec"
+	"shoal/internal/yamlalias"
 )
 
 const (
@@ -57,7 +58,7 @@ func (t *translator) readHook(w *workload) {
 func WithoutHooks(text string, events ...appspec.Event) string {
 	var kept []string
 	for _, document := range documents(text) {
-		if !slices.ContainsFunc(decode(File{Text: document}), func(o *object) bool { return o.isHookFor(events...) }) {
+		if !slices.ContainsFunc(decode(File{Text: document}, new(yamlalias.Budget)), func(o *object) bool { return o.isHookFor(events...) }) {
 			kept = append(kept, document)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
 	"shoal/cli/kube/internal/fieldtable"
+	"shoal/internal/yamlalias"
 )
 
 // File is a YAML or JSON file with any number of objects.
@@ -89,11 +90,12 @@ func Translate(stack string, files []File, o Options) (*Result, error) {
 	if o.Cluster != nil {
 		t.Cluster = sync.OnceValues(o.Cluster)
 	}
+	var aliases yamlalias.Budget
 	for _, f := range files {
 		if !t.Chart && strings.TrimSpace(f.Text) == "" {
 			t.out.Warnings = append(t.out.Warnings, f.Name+": the file is empty")
 		}
-		t.objects = append(t.objects, decode(f)...)
+		t.objects = append(t.objects, decode(f, &aliases)...)
 	}
 	if t.Chart {
 		markHookCopies(t.objects)

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"shoal/api/appspec"
+	"shoal/internal/yamlalias"
 )
 
 const (
@@ -44,7 +45,7 @@ func (o *object) mayUse(other *object) bool {
 func remaining(manifests []File) map[string]*object {
 	found := map[string]*object{}
 	for _, f := range manifests {
-		objects := decode(f)
+		objects := decode(f, new(yamlalias.Budget))
 		markHookCopies(objects)
 		for _, o := range objects {
 			needs := func(w *object) bool { return len(hookEvents(w)) == 0 && w.mayUse(o) }

@@ -191,7 +191,7 @@ func homes() map[string][]string {
 		"github.com/urfave/cli":               {"cli/command"},
 		"github.com/compose-spec/compose-go":  {"cli/compose"},
 		"github.com/sirupsen/logrus":          {"cli/compose"}, // to silence compose-go; there is one logger: log/slog
-		"go.yaml.in/yaml":                     {"api/specdiff", "cli/compose", "cli/format", "cli/chart", "cli/kube", "cli/command/cluster"},
+		"go.yaml.in/yaml":                     {"api/specdiff", "internal/yamlalias", "cli/compose", "cli/format", "cli/chart", "cli/kube", "cli/command/cluster"},
 		"helm.sh/helm":                        {"cli/chart"},
 		"k8s.io/apimachinery":                 {"cli/chart", "cli/kube"},
 		"k8s.io/api":                          {"cli/kube"},

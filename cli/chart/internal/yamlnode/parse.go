@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"shoal/internal/yamlalias"
 )
 
 // Limits on one file after its aliases are expanded.
@@ -28,6 +30,9 @@ func (e *Error) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Pro
 // Parse returns the documents that are not empty. Aliases and merge keys are expanded,
 // so that editing one node changes nothing else.
 func Parse(text string) ([]*yaml.Node, *Error) {
+	if err := yamlalias.Check(text); err != nil {
+		return nil, &Error{Line: 1, Problem: err.Error()}
+	}
 	var roots []*yaml.Node
 	var e expander
 	decoder := yaml.NewDecoder(strings.NewReader(text))
