@@ -8,6 +8,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/internal/id"
+	"shoal/internal/limit"
 	"shoal/internal/taskstate"
 	"shoal/manager/controller"
 	"shoal/raftstore/state"
@@ -109,9 +110,9 @@ func BenchmarkOneOf5000(b *testing.B) {
 	}
 }
 
-// 100,000 tasks from nothing: of 1,000 services, and of a single one.
+// 100,000 tasks from nothing: of 1,000 services, and of the fewest whose tasks may all wait.
 func BenchmarkFromNothing(b *testing.B) {
-	for _, services := range []int{1000, 1} {
+	for _, services := range []int{1000, 100_000 / limit.WaitingTasks} {
 		b.Run(fmt.Sprintf("%d-services", services), func(b *testing.B) {
 			for b.Loop() {
 				store := statetest.New(statetest.Node("n1"))
