@@ -60,6 +60,8 @@ type Container struct {
 	Err       string // why the engine could not start it
 	// StopSignal is that of its configuration or its image, or "".
 	StopSignal string
+	// HealthCheck is set while Health is Suspended.
+	HealthCheck *HealthCheck
 	// MemoryLimited says that it has a memory limit.
 	MemoryLimited bool
 	// EngineStopping says that it was Signaled, and that the engine is shutting down.

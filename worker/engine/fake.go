@@ -190,6 +190,10 @@ func (f *Fake) SetHealth(id string, h Health) {
 	defer f.mu.Unlock()
 	if c := f.find(id); c != nil && c.State == Running {
 		c.Health = h
+		if h == Suspended { // a pause stops the engine's checks
+			c.check.Stop()
+			c.HealthCheck = healthCheckOf(c.spec.Config)
+		}
 		f.tell(c)
 	}
 }

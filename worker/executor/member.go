@@ -58,6 +58,8 @@ type member struct {
 	prober *prober     // nil until its probes have started
 	ports  routePorts
 
+	healthCheck *prober // set while the engine's health check is suspended
+
 	// While a step is being taken, by the only goroutine that a container has:
 	busy   op
 	cancel context.CancelFunc

@@ -36,6 +36,7 @@ type known struct {
 	container  *engine.Container // as last seen; nil: there is none
 	stale      bool              // the container may have changed since
 	unhealthy  bool              // it was stopped because of its health
+	ownHealth  engine.Health     // result of the checks that the executor runs after a pause
 	fenced     bool              // it was stopped because a lease ended
 	watched    bool              // it was seen running since the daemon last connected to the engine
 	readyAfter time.Time         // after an early crash, it counts as starting until then
@@ -154,7 +155,7 @@ func begin(k known, now time.Time) step {
 
 func observeRunning(k known, now time.Time) step {
 	switch {
-	case k.container.Health == engine.Unhealthy:
+	case k.health() == engine.Unhealthy:
 		return step{status: k.status, op: stop}
 	case k.probed.Failure != "":
 		return stopFailed(k)
@@ -163,7 +164,7 @@ func observeRunning(k known, now time.Time) step {
 		// Without a process id it does not count as started: see task.add.
 		s.Reason, s.Message, s.PID = taskstate.ReasonPostStart, assignment.MessagePostStart, 0
 		return step{status: s, op: greet}
-	case k.container.Health == engine.Starting, k.container.Health == engine.Suspended && k.status.State < taskstate.Running:
+	case k.container.Health == engine.Starting, k.health() == engine.Suspended && k.status.State < taskstate.Running:
 		s := enter(k, taskstate.Starting, "starting", now)
 		s.Reason, s.Message = taskstate.NoReason, "starting"
 		return step{status: s, op: none}

@@ -55,24 +55,35 @@ func (m *member) stopProbes() {
 	}
 }
 
-func (e *Executor) startProber(ctx context.Context, m *member, probes *runspec.Probes) *prober {
-	c := m.container
-	containerID := c.ID
-	namespace := probe.NewNamespace(c.PID, probeAddr(m.task, c))
-	exec := func(ctx context.Context, command, env []string) (int, error) {
+// execFunc is the type of probe.Container.Exec.
+type execFunc func(ctx context.Context, command, env []string) (int, error)
+
+func (e *Executor) probeExec(containerID string) execFunc {
+	return func(ctx context.Context, command, env []string) (int, error) {
 		out, err := e.cfg.Engine.Exec(ctx, containerID, container.ExecOptions{Cmd: command, Env: env})
 		return out.ExitCode, err
 	}
+}
+
+// probeConfig returns a configuration that lacks only its Checker.
+func (e *Executor) probeConfig(m *member, probes runspec.Probes) probe.Config {
+	containerID := m.container.ID
 	paused := func(ctx context.Context) bool {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
 		c, err := e.cfg.Engine.Inspect(ctx, containerID)
 		return err == nil && c.Paused
 	}
-	cfg := probe.Config{
-		Probes: *probes, Checker: probe.Container{Network: namespace, PID: c.PID, Exec: exec, Overdue: &probe.Overdue{}},
-		StartedAt: time.Now(), Paused: paused, OnChange: func() { e.inbox.touch(m.memberKey) }, TraceExec: engine.TraceExec,
+	return probe.Config{
+		Probes: probes, StartedAt: time.Now(), Paused: paused, OnChange: func() { e.inbox.touch(m.memberKey) }, TraceExec: engine.TraceExec,
 	}
+}
+
+func (e *Executor) startProber(ctx context.Context, m *member, probes *runspec.Probes) *prober {
+	c := m.container
+	namespace := probe.NewNamespace(c.PID, probeAddr(m.task, c))
+	cfg := e.probeConfig(m, *probes)
+	cfg.Checker = probe.Container{Network: namespace, PID: c.PID, Exec: e.probeExec(c.ID), Overdue: &probe.Overdue{}}
 	if m.early {
 		cfg.OnStarted = cfg.OnChange
 	}

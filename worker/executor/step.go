@@ -62,7 +62,7 @@ func (e *Executor) launch(ctx context.Context, m *member, what op) {
 	if what == pause {
 		o.wait = m.wait.Next()
 	}
-	if what == stop && m.container.Health == engine.Unhealthy && m.task.Desired < taskstate.Shutdown {
+	if what == stop && m.health() == engine.Unhealthy && m.task.Desired < taskstate.Shutdown {
 		m.unhealthy = true
 	}
 	if what == stop {

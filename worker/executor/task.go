@@ -182,6 +182,7 @@ func (e *Executor) advanceMember(ctx context.Context, m *member) (gone bool) {
 			return false
 		}
 		e.syncProbes(ctx, m)
+		e.syncHealthCheck(ctx, m)
 		e.syncPortCheck(ctx, m)
 		s := m.owner.restrict(m, next(m.known, time.Now()))
 		if s.status.State.Terminal() && m.owner.mayRestart(m, time.Now()) {
