@@ -40,15 +40,16 @@ func (k Kind) Matches(text string) bool {
 		return has("dial tcp", "no such host", "i/o timeout", "connection refused", "TLS handshake timeout",
 			"Client.Timeout", "context deadline exceeded", "network is unreachable", "no route to host")
 	case RegistryBusy:
-		return strings.HasSuffix(text, ": EOF") || has("toomanyrequests", "Too Many Requests", "HTTP 429",
+		return strings.HasSuffix(text, ": EOF") || registryAsksToWait(text) || has("toomanyrequests", "Too Many Requests", "HTTP 429",
 			"500 Internal Server Error", "502 Bad Gateway", "503 Service Unavailable", "504 Gateway Timeout",
 			"unexpected HTTP status: 5", "connection reset by peer", "unexpected EOF")
 	case RegistryDenied:
-		return LoginRequired.Matches(text) || has("denied: ", "access denied", "incorrect username or password", "403 Forbidden")
+		return LoginRequired.Matches(text) || has("denied: ", "access denied", "resource is denied", "incorrect username or password", "403 Forbidden")
 	case LoginRequired:
 		return has("pull access denied", "unauthorized", "authentication required", "no basic auth")
 	case NoImage:
-		return has("No such image", "manifest unknown", "not found: manifest", "repository does not exist", "name unknown")
+		isUnresolved := has("failed to resolve reference") && has(": not found") // the containerd image store
+		return isUnresolved || has("No such image", "manifest unknown", "not found: manifest", "repository does not exist", "name unknown")
 	case NoSubpath:
 		return has("cannot access path")
 	case NoBindSource:
@@ -68,6 +69,17 @@ func (k Kind) Matches(text string) bool {
 		return has("iptables")
 	}
 	return false
+}
+
+// registryAsksToWait reads the registry's own message, because the containerd image store passes
+// on neither its status nor its error code.
+func registryAsksToWait(text string) bool {
+	_, message, _ := strings.Cut(strings.ToLower(text), "error from registry: ")
+	phrases := []string{
+		"too many requests", "toomanyrequests", "rate limit", "rate exceeded", "limit exceeded", "quota exceeded",
+		"retry-after", "service unavailable",
+	}
+	return slices.ContainsFunc(phrases, func(phrase string) bool { return strings.Contains(message, phrase) })
 }
 
 // Temporary reports whether a step that ended with err may succeed later.
