@@ -16,7 +16,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/containerd/errdefs"
 	"github.com/docker/go-units"
 
 	"shoal/api/volumerpc"
@@ -130,7 +129,7 @@ func (u *upload) run(ctx context.Context, list []stored, sourceID string, report
 // keepUnless removes a new snapshot if err says that it is faulty, and returns its short ID.
 // restic also stores a snapshot without the files that it could not read.
 func (r repository) keepUnless(ctx context.Context, id string, err error) (string, error) {
-	if err != nil && id != "" && !errdefs.IsUnavailable(err) && ctx.Err() == nil {
+	if err != nil && id != "" && !isInterruption(err) && ctx.Err() == nil {
 		if failed := r.run(ctx, nil, "forget", id); failed != nil {
 			return "", apierr.Precondition(`%v; remove the faulty backup with "restic forget %.8s"`, err, id)
 		}
@@ -193,6 +192,9 @@ func (u *upload) readBack(ctx context.Context, id string) error {
 	})
 	if err == nil && got != u.files {
 		err = errors.New("some of its files are missing")
+	}
+	if errors.Is(err, errStalled) {
+		return fmt.Errorf("read the backup back: %w", err)
 	}
 	if err != nil {
 		return fmt.Errorf(`the backup cannot be read back: %w; examine the repository with "restic check --read-data"`, err)

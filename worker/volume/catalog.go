@@ -88,7 +88,7 @@ func (r repository) unlock(ctx context.Context) error {
 
 // asDamage turns the failure to read a backup into ErrDataLoss, if the repository itself responds.
 func (r repository) asDamage(ctx context.Context, err error) error {
-	if err == nil || errdefs.IsUnavailable(err) {
+	if err == nil || isInterruption(err) {
 		return err
 	}
 	_, unreachable := r.list(ctx)

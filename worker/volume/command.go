@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -43,6 +44,8 @@ type command struct {
 	*exec.Cmd
 	ctx    context.Context
 	stderr head
+	// watch, if set, runs beside the process. Its context ends when the process has.
+	watch func(ctx context.Context, pid int)
 }
 
 // newCommand returns a command that inherits only PATH from the daemon's environment.
@@ -72,7 +75,7 @@ func (c *command) run(inherited ...*os.File) error {
 	if err == nil {
 		// A transfer can be repeated, so the kernel should kill it before any task. It has inherited the daemon's low score.
 		_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", c.Process.Pid), []byte("1000"), 0) // it may have exited
-		err = c.Wait()
+		err = c.wait()
 	}
 	switch {
 	case err == nil:
@@ -84,6 +87,18 @@ func (c *command) run(inherited ...*os.File) error {
 		return context.Cause(c.ctx)
 	}
 	return fmt.Errorf("%s: %w: %s%s", filepath.Base(c.Path), err, strings.Join(strings.Fields(string(c.stderr)), " "), c.versionHint())
+}
+
+func (c *command) wait() error {
+	if c.watch == nil {
+		return c.Wait()
+	}
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	ctx, cancel := context.WithCancel(c.ctx)
+	defer cancel()
+	watcher.Go(func() { c.watch(ctx, c.Process.Pid) })
+	return c.Wait()
 }
 
 func run(ctx context.Context, program string, args ...string) error {

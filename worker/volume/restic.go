@@ -57,18 +57,21 @@ func (r repository) check() error {
 	return err
 }
 
+// command returns a run of restic that ends with errStalled if it makes no progress.
 func (r repository) command(ctx context.Context, stdout io.Writer, args ...string) (*command, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
 	c, err := newCommand(ctx, volumerpc.Restic, append([]string{"--no-cache"}, args...)...)
 	if err != nil {
+		cancel(nil)
 		return nil, err
 	}
+	limitStalls(c, stdout, cancel)
 	c.Env = slices.Concat(c.Env, r.Env, []string{"RESTIC_REPOSITORY=" + r.URL, "RESTIC_PASSWORD=" + r.Password, "RESTIC_PROGRESS_FPS=4"})
 	for _, name := range []string{"HTTPS_PROXY", "HTTP_PROXY", "NO_PROXY", "SSL_CERT_FILE", "SSL_CERT_DIR", "TMPDIR"} {
 		if value := cmp.Or(os.Getenv(name), os.Getenv(strings.ToLower(name))); value != "" {
 			c.Env = append(c.Env, name+"="+value)
 		}
 	}
-	c.Stdout = stdout
 	return c, nil
 }
 

@@ -1,0 +1,123 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/containerd/errdefs"
+
+	"shoal/internal/apierr"
+	"shoal/internal/backoff"
+)
+
+const (
+	// stallTime is how long restic may make no progress. It is shorter than the 5 minutes after
+	// which recent versions send a stuck request again, because that would count as progress.
+	stallTime = 4 * time.Minute
+	// stallPoll is how often its activity is read.
+	stallPoll = 5 * time.Second
+	// Progress is at least one of these amounts within stallTime. A restic that waits for a
+	// response moves a few bytes a second, pages in some of its code, and uses about 0.1% of a CPU.
+	progressBytes = 64 << 10
+	progressDisk  = 16 << 20
+	progressCPU   = stallTime / 50
+	// clockTick is the unit of the times in /proc.
+	clockTick = 10 * time.Millisecond
+)
+
+// errStalled is not ErrUnavailable, so that the operation fails at once and frees its slot.
+var errStalled = apierr.Precondition("restic made no progress for %s; check the repository and the connection to it", stallTime)
+
+// isInterruption reports whether an error says nothing about the condition of a backup.
+func isInterruption(err error) bool { return errdefs.IsUnavailable(err) || errors.Is(err, errStalled) }
+
+// activity is the work that a process has done. restic's own reports do not serve: most of its
+// commands have none, and those of a backup count what it has read, not what it has stored.
+type activity struct {
+	bytes int64 // read from and written to files and sockets
+	disk  int64 // bytes moved to and from disks, which include the metadata of files
+	cpu   time.Duration
+}
+
+// activityOf fails if the process has ended, or if the kernel has no I/O accounting.
+func activityOf(pid int) (a activity, _ error) {
+	counters, ioErr := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
+	stat, statErr := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	if err := errors.Join(ioErr, statErr); err != nil {
+		return a, err
+	}
+	for line := range strings.Lines(string(counters)) {
+		name, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
+		n, _ := strconv.ParseInt(value, 10, 64) // the kernel writes numbers
+		switch name {
+		case "rchar", "wchar":
+			a.bytes += n
+		case "read_bytes", "write_bytes":
+			a.disk += n
+		}
+	}
+	const utime = 11 // among the fields after the program's name; stime follows
+	fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
+	if len(fields) < utime+2 {
+		return a, fmt.Errorf("process %d has no CPU times", pid)
+	}
+	for _, value := range fields[utime : utime+2] {
+		n, _ := strconv.ParseInt(value, 10, 64)
+		a.cpu += time.Duration(n) * clockTick
+	}
+	return a, nil
+}
+
+// limitStalls sets the output of c, and has cancel called if c makes no progress. That output
+// does not count, because restic keeps printing its status while it waits.
+func limitStalls(c *command, stdout io.Writer, cancel context.CancelCauseFunc) {
+	printed := &byteCounter{}
+	c.Stdout = printed
+	if stdout != nil {
+		c.Stdout = io.MultiWriter(printed, stdout)
+	}
+	c.watch = func(ctx context.Context, pid int) {
+		err := awaitStall(ctx, func() (activity, error) {
+			a, err := activityOf(pid)
+			a.bytes -= printed.Load()
+			return a, err
+		})
+		if errors.Is(err, errStalled) {
+			cancel(err)
+		}
+	}
+}
+
+type byteCounter struct{ atomic.Int64 }
+
+func (c *byteCounter) Write(p []byte) (int, error) {
+	c.Add(int64(len(p)))
+	return len(p), nil
+}
+
+// awaitStall returns errStalled once there has been no progress for stallTime, or the error of ctx.
+// Activity that cannot be read counts as progress.
+func awaitStall(ctx context.Context, read func() (activity, error)) error {
+	var last activity
+	for since := time.Now(); time.Since(since) < stallTime; {
+		if err := backoff.Pause(ctx, stallPoll); err != nil {
+			return err
+		}
+		now, err := read()
+		hasTransferred := now.bytes-last.bytes >= progressBytes
+		hasUsedDisk := now.disk-last.disk >= progressDisk
+		hasComputed := now.cpu-last.cpu >= progressCPU
+		if err != nil || hasTransferred || hasUsedDisk || hasComputed {
+			last = now
+			since = time.Now()
+		}
+	}
+	return errStalled
+}
