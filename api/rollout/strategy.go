@@ -124,49 +124,63 @@ func (s *Strategy) Validate() error {
 	return errors.New("canary and blue-green exclude each other: remove one")
 }
 
-// Validate names the first invalid option.
+// OptionError is a fault in one option of a strategy.
+type OptionError struct {
+	Option string
+	Err    error
+}
+
+func (e *OptionError) Error() string { return e.Option + ": " + e.Err.Error() }
+
+func (e *OptionError) Unwrap() error { return e.Err }
+
+func invalid(option, format string, args ...any) error {
+	return &OptionError{Option: option, Err: fmt.Errorf(format, args...)}
+}
+
+// Validate returns an [*OptionError] for the first invalid option.
 func (c *Canary) Validate() error {
 	var weight Step
 	for i, step := range c.Steps {
 		switch {
 		case step == Manual && i > 0 && c.Steps[i-1] == Manual:
-			return errors.New("steps: manual follows manual: remove one")
+			return invalid("steps", "manual follows manual: remove one")
 		case step == Manual:
 		case step < 1 || step > 100:
-			return fmt.Errorf("steps: %s is out of range: use 1%% to 100%%, or manual", step)
+			return invalid("steps", "%s is out of range: use 1%% to 100%%, or manual", step)
 		case step <= weight:
-			return fmt.Errorf("steps: %s follows %s: the weights must increase", step, weight)
+			return invalid("steps", "%s follows %s: the weights must increase", step, weight)
 		default:
 			weight = step
 		}
 	}
 	switch {
 	case weight == 0:
-		return errors.New("steps: give at least one weight, such as 5%")
+		return invalid("steps", "give at least one weight, such as 5%%")
 	case c.Hold != 0 && c.Hold < time.Second || c.Hold > maxDuration:
-		return errors.New("hold: use 1s to 168h")
+		return invalid("hold", "use 1s to 168h")
 	case c.MaxErrors != nil && (*c.MaxErrors < 0 || *c.MaxErrors > 100):
-		return errors.New("max_errors: use 0% to 100%")
+		return invalid("max_errors", "use 0%% to 100%%")
 	case c.MaxP95 != 0 && c.MaxP95 < time.Millisecond || c.MaxP95 > time.Minute:
-		return errors.New("max_p95: use 1ms to 1m")
+		return invalid("max_p95", "use 1ms to 1m")
 	}
 	return nil
 }
 
-// Validate names the first invalid option.
+// Validate returns an [*OptionError] for the first invalid option.
 func (b *BlueGreen) Validate() error {
 	switch {
 	case b.Promote != "" && b.Promote != PromoteAuto && b.Promote != PromoteManual:
-		return errors.New("promote: use auto or manual")
+		return invalid("promote", "use auto or manual")
 	case b.Retain != nil && (*b.Retain < 0 || *b.Retain > maxDuration):
-		return errors.New("retain: use 0s to 168h")
+		return invalid("retain", "use 0s to 168h")
 	case b.Preview == ingress.AnyHost:
-		return errors.New("preview: * would match all other hosts: use a host name")
+		return invalid("preview", "* would match all other hosts: use a host name")
 	case b.Preview == "":
 		return nil
 	}
 	if _, err := (ingress.Route{Host: b.Preview, Port: 1, TLS: ingress.TLSOff}).Canonical(); err != nil {
-		return fmt.Errorf("preview: %w", err)
+		return invalid("preview", "%w", err)
 	}
 	return nil
 }

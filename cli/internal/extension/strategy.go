@@ -2,8 +2,8 @@ package extension
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
-	"strings"
 
 	"shoal/api/rollout"
 )
@@ -103,9 +103,13 @@ func readStrategy[T any, P strategyOptions[T]](v Value, parse func(string) (P, e
 	default:
 		return parsed(v, parse)
 	}
-	if err := value.Validate(); err != nil && valid {
-		name, problem, _ := strings.Cut(err.Error(), ": ") // Validate starts with the option
-		v.Get(name).Fail("%s", problem)
+	err := value.Validate()
+	switch fault, isOption := errors.AsType[*rollout.OptionError](err); {
+	case err == nil, !valid:
+	case isOption:
+		v.Get(fault.Option).Fail("%s", fault.Err)
+	default:
+		v.Fail("%s", err)
 	}
 	return value
 }
