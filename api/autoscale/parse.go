@@ -2,6 +2,7 @@ package autoscale
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,40 +39,53 @@ func Parse(text string) (*Policy, error) {
 // FromPairs builds and validates a policy. Keys may use "_" for "-". Errors are [*Error].
 func FromPairs(pairs []Pair) (*Policy, error) {
 	p := &Policy{Min: 1}
-	seen := map[string]bool{}
+	positions := map[keyInstance]int{}
 	var tolerance *float64
-	for _, pair := range pairs {
+	for n, pair := range pairs {
 		name := canonicalKey(pair.Key)
-		available := p.open(name)
-		if repeats(name) {
-			for _, k := range available {
-				delete(seen, k.name)
-			}
-		}
+		available, item := p.open(name)
 		available = append(available, key{"tolerance", fraction(&tolerance)})
 		i := slices.IndexFunc(available, func(k key) bool { return k.name == name })
 		switch {
 		case i < 0:
-			return nil, unknownKey(name)
-		case seen[name]:
-			return nil, invalid(name, "is given twice: remove one")
+			return nil, atPosition(n+1, unknownKey(name))
+		case positions[keyInstance{name, item}] != 0:
+			return nil, atPosition(n+1, invalid(name, "is given twice: remove one"))
 		}
-		seen[name] = true
+		positions[keyInstance{name, item}] = n + 1
 		if err := available[i].set(strings.TrimSpace(pair.Value)); err != nil {
-			return nil, err
+			return nil, atPosition(n+1, err)
 		}
 	}
 	p.Up.Tolerance, p.Down.Tolerance = cmp.Or(p.Up.Tolerance, tolerance), cmp.Or(p.Down.Tolerance, tolerance)
-	if !seen["max"] && !p.hasSignal() && (p.Min == 0 || len(p.Schedule) > 0) {
+	hasMax := positions[keyInstance{name: "max"}] != 0
+	if !hasMax && !p.hasSignal() && (p.Min == 0 || len(p.Schedule) > 0) {
 		p.Max = max(1, p.Min)
 		for _, w := range p.Schedule {
 			p.Max = max(p.Max, w.Min, w.Max)
 		}
 	}
-	if err := p.Validate(); err != nil {
+	err := p.Validate()
+	if fault, ok := errors.AsType[*Error](err); ok {
+		fault.Position = positions[keyInstance{fault.Key, fault.item}]
+	}
+	if err != nil {
 		return nil, err
 	}
 	return p, nil
+}
+
+// keyInstance is a key of the policy, or of one of its signals or time windows. See Error.item.
+type keyInstance struct {
+	name string
+	item int
+}
+
+func atPosition(position int, err error) error {
+	if fault, ok := errors.AsType[*Error](err); ok {
+		fault.Position = position
+	}
+	return err
 }
 
 // repeats reports whether a key starts a new signal or time window.
@@ -80,27 +94,21 @@ func repeats(name string) bool {
 }
 
 // open starts a signal or time window if name repeats. It returns the keys among which
-// name can be: those of the latest signal or window, or else those of the policy.
-func (p *Policy) open(name string) []key {
+// name can be: those of the latest signal or window, with its number, or else those of the policy.
+func (p *Policy) open(name string) (_ []key, item int) {
 	switch {
 	case name == "schedule":
 		p.Schedule = append(p.Schedule, Window{})
 	case repeats(name):
 		p.External = append(p.External, External{Kind: Source(name)})
 	}
-	var groups [][]key
-	if n := len(p.External); n > 0 {
-		groups = append(groups, p.External[n-1].keys())
+	if n := len(p.External); n > 0 && hasKey(p.External[n-1].keys(), name) {
+		return p.External[n-1].keys(), n
 	}
-	if n := len(p.Schedule); n > 0 {
-		groups = append(groups, p.Schedule[n-1].keys())
+	if n := len(p.Schedule); n > 0 && hasKey(p.Schedule[n-1].keys(), name) {
+		return p.Schedule[n-1].keys(), n
 	}
-	for _, keys := range groups {
-		if hasKey(keys, name) {
-			return keys
-		}
-	}
-	return p.keys()
+	return p.keys(), 0
 }
 
 func hasKey(keys []key, name string) bool {

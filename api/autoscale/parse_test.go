@@ -1,6 +1,7 @@
 package autoscale_test
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -131,6 +132,22 @@ func TestRange(t *testing.T) {
 		now, err := time.Parse(time.RFC3339, at)
 		if low, high := p.Range(now); err != nil || [2]int{low, high} != want {
 			t.Errorf("%s: got %d to %d, want %v (%v)", at, low, high, want, err)
+		}
+	}
+}
+
+func TestErrorsHaveThePositionOfTheirPair(t *testing.T) {
+	for text, want := range map[string]int{
+		"max=3,cpu=lots":        2,
+		"max=3,cpu=70%,cpu=80%": 3,
+		"cpu=70%,min=5,max=3":   2,
+		"cpu=70%":               0,
+		"max=3,http=http://a,target=1,http=ftp://b,target=1":                            4,
+		"max=3,schedule=08:00-09:00,schedule-min=3,schedule=10:00-11:00,schedule-min=4": 5,
+	} {
+		_, err := autoscale.Parse(text)
+		if fault, ok := errors.AsType[*autoscale.Error](err); !ok || fault.Position != want {
+			t.Errorf("%s: %#v, want position %d", text, err, want)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package autoscale
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"net/url"
@@ -23,12 +24,26 @@ const (
 )
 
 // Error is a fault in one key of a policy.
-type Error struct{ Key, Problem string }
+type Error struct {
+	Key, Problem string
+	// Position is that of the pair at fault in the input of [FromPairs], from 1. It is 0 for a missing key.
+	Position int
+
+	item int // the signal or time window that has the key, from 1; 0 for a key of the policy
+}
 
 func (e *Error) Error() string { return e.Key + ": " + e.Problem }
 
 func invalid(key, format string, args ...any) error {
-	return &Error{key, fmt.Sprintf(format, args...)}
+	return &Error{Key: key, Problem: fmt.Sprintf(format, args...)}
+}
+
+// inItem records that err, which may be nil, is about a signal or time window.
+func inItem(item int, err error) error {
+	if fault, ok := errors.AsType[*Error](err); ok {
+		fault.item = item
+	}
+	return err
 }
 
 // Validate returns an [*Error] for the first fault. It names keys of the text form.
@@ -39,11 +54,11 @@ func (p *Policy) Validate() error {
 		positive("rps", p.RPS), positive("inflight", p.InFlight),
 		p.Up.validate("up"), p.Down.validate("down"), p.validateOptions(),
 	}
-	for _, e := range p.External {
-		errs = append(errs, e.validate())
+	for i, e := range p.External {
+		errs = append(errs, inItem(i+1, e.validate()))
 	}
-	for _, w := range p.Schedule {
-		errs = append(errs, w.validate(p))
+	for i, w := range p.Schedule {
+		errs = append(errs, inItem(i+1, w.validate(p)))
 	}
 	if p.Webhook != (Endpoint{}) {
 		errs = append(errs, p.Webhook.validate("webhook"))

@@ -57,25 +57,12 @@ func (f *flattener) fail(at keyPath, format string, args ...any) {
 
 // locate finds the pair that an error of the parser is about.
 func (f *flattener) locate(err error) *AutoscaleError {
-	var fault *autoscale.Error
-	if !errors.As(err, &fault) {
+	fault, ok := errors.AsType[*autoscale.Error](err)
+	isShortForm := len(f.paths) == 0
+	if !ok || fault.Position == 0 || isShortForm {
 		return &AutoscaleError{nil, err.Error()}
 	}
-	var named, quoted []keyPath
-	for i, pair := range f.pairs {
-		if pair.Key == strings.Trim(fault.Key, `"`) {
-			named = append(named, f.paths[i])
-			if strings.Contains(fault.Problem, pair.Value) {
-				quoted = append(quoted, f.paths[i])
-			}
-		}
-	}
-	for _, found := range [][]keyPath{named, quoted} {
-		if len(found) == 1 {
-			return &AutoscaleError{found[0], fault.Problem}
-		}
-	}
-	return &AutoscaleError{nil, err.Error()}
+	return &AutoscaleError{f.paths[fault.Position-1], fault.Problem}
 }
 
 func normal(key string) string { return strings.ReplaceAll(strings.ToLower(key), "_", "-") }
