@@ -82,7 +82,20 @@ type Service struct {
 type Task struct {
 	swarm.Task
 	Spec TaskSpec
+	// NotReady is why a running task fails its readiness probe.
+	NotReady string `json:",omitempty"`
+	// RoutePort is set while a port of the service's routes has not accepted a connection.
+	RoutePort RoutePortState `json:",omitempty"`
 }
+
+// RoutePortState is the result of checking the ports of a task's routes. Status.Message has the details.
+type RoutePortState string
+
+// The states of a port that is not known to be open.
+const (
+	RoutePortWaiting  RoutePortState = "waiting"
+	RoutePortTimedOut RoutePortState = "timed-out"
+)
 
 // TaskSpec is Docker's task spec with the container options of its revision.
 type TaskSpec struct {

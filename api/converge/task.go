@@ -7,6 +7,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/internal/taskstate"
 )
 
@@ -54,7 +55,25 @@ type Task struct {
 // NotReadyPrefix starts the Status.Err of a running task that fails its readiness probe.
 const NotReadyPrefix = "not ready: "
 
-// TaskOf converts a task from the API. The caller sets Node and Outdated.
+// ExtendedTaskOf converts a task from the API. The caller sets Node and Outdated.
+func ExtendedTaskOf(t api.Task) *Task {
+	task := TaskOf(t.Task)
+	if t.NotReady == "" && t.RoutePort == "" { // older managers send only the text
+		return task
+	}
+	task.NotReady = t.NotReady
+	switch t.RoutePort {
+	case api.RoutePortWaiting:
+		task.Reason = taskstate.ReasonPortClosed
+	case api.RoutePortTimedOut:
+		task.Reason = taskstate.ReasonPortTimeout
+	default:
+		task.Reason = taskstate.NoReason
+	}
+	return task
+}
+
+// TaskOf is ExtendedTaskOf for Docker's type. It derives NotReady and Reason from the text of the status.
 func TaskOf(t swarm.Task) *Task {
 	// A state that this version does not know counts as new.
 	state, _ := taskstate.Parse(string(t.Status.State))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/converge"
 	"shoal/api/overview"
 	"shoal/api/rollout"
@@ -21,8 +22,8 @@ type sight struct {
 	service  swarm.Service
 	rollout  *rollout.Status // while it is pending, there is a summary instead of tasks
 	summary  overview.Service
-	tasks    []swarm.Task // up to date with the spec
-	outdated []swarm.Task // still running an older spec; listed only when they matter
+	tasks    []api.Task // up to date with the spec
+	outdated []api.Task // still running an older spec; listed only when they matter
 	nodes    map[string]converge.Node
 	// autoscaled means that the replica count may change during the wait.
 	autoscaled bool
@@ -128,7 +129,7 @@ func (c *convergence) evaluate(s sight, now time.Time) converge.Result {
 	seen := make(map[observation]time.Time, len(s.tasks))
 	var tasks []*converge.Task
 	for i, listed := range slices.Concat(s.tasks, s.outdated) {
-		t := converge.TaskOf(listed)
+		t := converge.ExtendedTaskOf(listed)
 		t.Node, t.Outdated = s.nodes[t.NodeID], i >= len(s.tasks)
 		key := observation{t.ID, t.Slot, t.State, t.Desired, t.Node.Down, t.NotReady == "", t.Reason == taskstate.ReasonPortTimeout}
 		t.UpdatedAt = cmp.Or(c.seen[key], now)

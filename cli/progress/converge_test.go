@@ -13,6 +13,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/converge"
 	"shoal/cli/command"
 	"shoal/cli/format"
@@ -24,12 +25,12 @@ func replicated(n uint64) swarm.Service {
 	return s
 }
 
-func task(slot int, state, desired swarm.TaskState) swarm.Task {
-	return swarm.Task{Slot: slot, NodeID: "n1", DesiredState: desired, Status: swarm.TaskStatus{State: state}}
+func task(slot int, state, desired swarm.TaskState) api.Task {
+	return api.Task{Task: swarm.Task{Slot: slot, NodeID: "n1", DesiredState: desired, Status: swarm.TaskStatus{State: state}}}
 }
 
-func runningTasks(n int) []swarm.Task {
-	var out []swarm.Task
+func runningTasks(n int) []api.Task {
+	var out []api.Task
 	for i := range n {
 		out = append(out, task(i+1, "running", "running"))
 	}
@@ -71,22 +72,22 @@ func TestStepUsesTheMonitorOfTheService(t *testing.T) {
 func TestStepCountsPlaces(t *testing.T) {
 	global := swarm.Service{ID: "g"}
 	global.Spec.Mode.Global = &swarm.GlobalService{}
-	on := func(node string, state swarm.TaskState) swarm.Task {
-		return swarm.Task{NodeID: node, DesiredState: "running", Status: swarm.TaskStatus{State: state}}
+	on := func(node string, state swarm.TaskState) api.Task {
+		return api.Task{Task: swarm.Task{NodeID: node, DesiredState: "running", Status: swarm.TaskStatus{State: state}}}
 	}
 	tests := []struct {
 		name   string
 		sight  sight
 		header string
 	}{
-		{"a replacement that is not up hides what it replaces", sight{service: replicated(1), tasks: []swarm.Task{task(1, "running", "shutdown"), task(1, "preparing", "running")}}, "0 out of 1 tasks"},
-		{"a task to be shut down does not count", sight{service: replicated(1), tasks: []swarm.Task{task(1, "running", "shutdown")}}, "0 out of 1 tasks"},
+		{"a replacement that is not up hides what it replaces", sight{service: replicated(1), tasks: []api.Task{task(1, "running", "shutdown"), task(1, "preparing", "running")}}, "0 out of 1 tasks"},
+		{"a task to be shut down does not count", sight{service: replicated(1), tasks: []api.Task{task(1, "running", "shutdown")}}, "0 out of 1 tasks"},
 		{"a task on a node that is down does not count", sight{service: replicated(2), tasks: runningTasks(2), nodes: map[string]converge.Node{"n1": {Down: true}}}, "0 out of 2 tasks"},
-		{"tasks of unknown states are passed over", sight{service: replicated(1), tasks: []swarm.Task{task(1, "orphaned", "running")}}, "0 out of 1 tasks"},
+		{"tasks of unknown states are passed over", sight{service: replicated(1), tasks: []api.Task{task(1, "orphaned", "running")}}, "0 out of 1 tasks"},
 		{"no replicas are wanted", sight{service: replicated(0)}, "0 out of 0 tasks"},
-		{"global: one per node", sight{service: global, tasks: []swarm.Task{on("n1", "running"), on("n2", "starting")}}, "1 out of 2 tasks"},
+		{"global: one per node", sight{service: global, tasks: []api.Task{on("n1", "running"), on("n2", "starting")}}, "1 out of 2 tasks"},
 		{"global: none yet", sight{service: global}, "waiting for new tasks"},
-		{"global: a node that is down is not waited for", sight{service: global, tasks: []swarm.Task{on("n1", "running"), on("n2", "running")}, nodes: map[string]converge.Node{"n2": {Down: true}}}, "1 out of 1 tasks"},
+		{"global: a node that is down is not waited for", sight{service: global, tasks: []api.Task{on("n1", "running"), on("n2", "running")}, nodes: map[string]converge.Node{"n2": {Down: true}}}, "1 out of 1 tasks"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -102,7 +103,7 @@ func TestStepShowsBarsUpToTwenty(t *testing.T) {
 	c := convergence{}
 	broken := task(3, "rejected", "shutdown")
 	broken.Status.Err = "No such image:\n" + strings.Repeat("x", 100)
-	o := c.step(sight{service: replicated(3), tasks: []swarm.Task{task(1, "running", "running"), task(2, "preparing", "running"), broken}}, time.Now())
+	o := c.step(sight{service: replicated(3), tasks: []api.Task{task(1, "running", "running"), task(2, "preparing", "running"), broken}}, time.Now())
 	want := []format.Bar{{Name: "1/3", Text: "running", Current: 9, Total: 9}, {Name: "2/3", Text: "preparing", Current: 6, Total: 9}, {Name: "3/3", Text: "No such image: " + strings.Repeat("x", 59) + "…"}}
 	if fmt.Sprint(o.Frame.Bars) != fmt.Sprint(want) {
 		t.Errorf("got %v, want %v", o.Frame.Bars, want)
@@ -164,14 +165,14 @@ func TestStepEndsWithTheJob(t *testing.T) {
 	n := uint64(2)
 	s := swarm.Service{JobStatus: &swarm.JobStatus{JobIteration: swarm.Version{Index: 7}}}
 	s.Spec.Mode.ReplicatedJob = &swarm.ReplicatedJob{TotalCompletions: &n, MaxConcurrent: &n}
-	done := func(slot int, iteration uint64) swarm.Task {
-		return swarm.Task{Slot: slot, JobIteration: &swarm.Version{Index: iteration}, Status: swarm.TaskStatus{State: "complete"}}
+	done := func(slot int, iteration uint64) api.Task {
+		return api.Task{Task: swarm.Task{Slot: slot, JobIteration: &swarm.Version{Index: iteration}, Status: swarm.TaskStatus{State: "complete"}}}
 	}
 	c := convergence{}
-	if o := c.step(sight{service: s, tasks: []swarm.Task{done(0, 7), done(1, 6)}}, time.Now()); o.Done || o.Frame.Header != "job progress: 1 out of 2 complete, 0 active" {
+	if o := c.step(sight{service: s, tasks: []api.Task{done(0, 7), done(1, 6)}}, time.Now()); o.Done || o.Frame.Header != "job progress: 1 out of 2 complete, 0 active" {
 		t.Errorf("a task of an earlier iteration counts: %+v", o)
 	}
-	if o := c.step(sight{service: s, tasks: []swarm.Task{done(0, 7), done(1, 7)}}, time.Now()); !o.Done {
+	if o := c.step(sight{service: s, tasks: []api.Task{done(0, 7), done(1, 7)}}, time.Now()); !o.Done {
 		t.Errorf("not done: %+v", o)
 	}
 }
@@ -189,7 +190,7 @@ func TestStepGivesUpWhatThePolicyGaveUp(t *testing.T) {
 	n := uint64(1)
 	job := swarm.Service{JobStatus: &swarm.JobStatus{}}
 	job.Spec.Mode.ReplicatedJob = &swarm.ReplicatedJob{TotalCompletions: &n, MaxConcurrent: &n}
-	run := func(t swarm.Task, iteration uint64) swarm.Task {
+	run := func(t api.Task, iteration uint64) api.Task {
 		t.Slot, t.JobIteration = 0, &swarm.Version{Index: iteration}
 		return t
 	}
@@ -197,14 +198,14 @@ func TestStepGivesUpWhatThePolicyGaveUp(t *testing.T) {
 		sight sight
 		over  bool
 	}{
-		"failed, with nothing to follow":   {sight{service: replicated(1), tasks: []swarm.Task{failed}}, true},
-		"complete, with nothing to follow": {sight{service: replicated(1), tasks: []swarm.Task{ended}}, true},
-		"of a global service":              {sight{service: global, tasks: []swarm.Task{onNode}}, true},
-		"of a job":                         {sight{service: job, tasks: []swarm.Task{run(failed, 0)}}, true},
-		"of an earlier run":                {sight{service: job, tasks: []swarm.Task{run(failed, 7)}}, false},
-		"it is tried again":                {sight{service: replicated(1), tasks: []swarm.Task{failed, later}}, false},
-		"it was stopped":                   {sight{service: replicated(1), tasks: []swarm.Task{task(1, "shutdown", "shutdown")}}, false},
-		"not dealt with yet":               {sight{service: replicated(1), tasks: []swarm.Task{task(1, "failed", "running")}}, false},
+		"failed, with nothing to follow":   {sight{service: replicated(1), tasks: []api.Task{failed}}, true},
+		"complete, with nothing to follow": {sight{service: replicated(1), tasks: []api.Task{ended}}, true},
+		"of a global service":              {sight{service: global, tasks: []api.Task{onNode}}, true},
+		"of a job":                         {sight{service: job, tasks: []api.Task{run(failed, 0)}}, true},
+		"of an earlier run":                {sight{service: job, tasks: []api.Task{run(failed, 7)}}, false},
+		"it is tried again":                {sight{service: replicated(1), tasks: []api.Task{failed, later}}, false},
+		"it was stopped":                   {sight{service: replicated(1), tasks: []api.Task{task(1, "shutdown", "shutdown")}}, false},
+		"not dealt with yet":               {sight{service: replicated(1), tasks: []api.Task{task(1, "failed", "running")}}, false},
 		"nothing there yet":                {sight{service: replicated(1)}, false},
 	} {
 		c1, now := convergence{}, time.Now()
@@ -247,7 +248,7 @@ func followed(ctx context.Context, w WaitFlags, from watched) (out string, took 
 }
 
 func TestFollow(t *testing.T) {
-	starting := sight{service: replicated(1), tasks: []swarm.Task{task(1, "starting", "running")}}
+	starting := sight{service: replicated(1), tasks: []api.Task{task(1, "starting", "running")}}
 	up := sight{service: replicated(1), tasks: runningTasks(1)}
 	code := func(err error) int {
 		if exit, ok := errors.AsType[*command.ExitError](err); ok {
@@ -319,7 +320,7 @@ func TestStepAgreesWithTheManager(t *testing.T) {
 	global.Spec.Mode.Global = &swarm.GlobalService{}
 	updating, rollingBack := global, replicated(1)
 	updating.UpdateStatus, rollingBack.UpdateStatus = &swarm.UpdateStatus{State: "updating"}, &swarm.UpdateStatus{State: "rollback_started"}
-	onN2 := func(state, desired swarm.TaskState) swarm.Task {
+	onN2 := func(state, desired swarm.TaskState) api.Task {
 		t := task(0, state, desired)
 		t.NodeID = "n2"
 		return t
@@ -327,7 +328,7 @@ func TestStepAgreesWithTheManager(t *testing.T) {
 	running, skewed := task(0, "running", "running"), task(1, "running", "running")
 	skewed.UpdatedAt = time.Now().Add(time.Hour)
 	drained := map[string]converge.Node{"n2": {Unavailable: true}}
-	type tasks = []swarm.Task
+	type tasks = []api.Task
 	for name, c := range map[string]struct {
 		sight sight
 		done  bool

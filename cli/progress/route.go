@@ -8,6 +8,7 @@ import (
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/api"
 	"shoal/api/client"
 	"shoal/api/converge"
 	"shoal/cli/command"
@@ -25,7 +26,7 @@ func WaitForRoutes(ctx context.Context, s *command.Shell, api *client.Client, w 
 	began := time.Now()
 	options := swarm.TaskListOptions{Filters: filters.NewArgs(filters.Arg("service", ref), filters.Arg("desired-state", "running"))}
 	look := func(ctx context.Context) (Outcome, error) {
-		tasks, err := api.TaskList(ctx, options)
+		tasks, err := api.ListTasks(ctx, options)
 		if err != nil || time.Since(began) < portReportTime {
 			return Outcome{}, err
 		}
@@ -34,10 +35,10 @@ func WaitForRoutes(ctx context.Context, s *command.Shell, api *client.Client, w 
 	return Watch(ctx, w.Timeout, Display(s, w.Quiet), look, func(last format.Frame) error { return leaveBehind(ctx, s, w, ref, last) })
 }
 
-func routeOutcome(ref string, tasks []swarm.Task) Outcome {
+func routeOutcome(ref string, tasks []api.Task) Outcome {
 	o := Outcome{Done: true}
 	for _, listed := range tasks {
-		t := converge.TaskOf(listed)
+		t := converge.ExtendedTaskOf(listed)
 		switch {
 		case t.State != taskstate.Running:
 		case t.Reason == taskstate.ReasonPortTimeout:

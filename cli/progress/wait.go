@@ -15,6 +15,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/moby/term"
 
+	"shoal/api"
 	"shoal/api/autoscale"
 	"shoal/api/client"
 	"shoal/api/converge"
@@ -177,7 +178,7 @@ func (a *apiSource) look(ctx context.Context) (sight, error) {
 	if service.Rollout.Pending() {
 		return a.lookAtRollout(ctx, sight{service: service.Service, rollout: service.Rollout})
 	}
-	tasks, err := a.api.TaskList(ctx, swarm.TaskListOptions{Filters: filters.NewArgs(
+	tasks, err := a.api.ListTasks(ctx, swarm.TaskListOptions{Filters: filters.NewArgs(
 		filters.Arg("service", service.ID), filters.Arg("_up-to-date", "true"))})
 	if err != nil {
 		return sight{}, err
@@ -216,17 +217,17 @@ func (s sight) needsOutdated() bool {
 	if !s.updating() {
 		return false
 	}
-	return s.service.Spec.Mode.Global != nil || slices.ContainsFunc(s.tasks, func(t swarm.Task) bool { return converge.TaskOf(t).Exited() })
+	return s.service.Spec.Mode.Global != nil || slices.ContainsFunc(s.tasks, func(t api.Task) bool { return converge.ExtendedTaskOf(t).Exited() })
 }
 
-func (a *apiSource) listOutdated(ctx context.Context, upToDate []swarm.Task) ([]swarm.Task, error) {
+func (a *apiSource) listOutdated(ctx context.Context, upToDate []api.Task) ([]api.Task, error) {
 	ids := make(map[string]bool, len(upToDate))
 	for _, t := range upToDate {
 		ids[t.ID] = true
 	}
-	tasks, err := a.api.TaskList(ctx, swarm.TaskListOptions{Filters: filters.NewArgs(
+	tasks, err := a.api.ListTasks(ctx, swarm.TaskListOptions{Filters: filters.NewArgs(
 		filters.Arg("service", a.ref), filters.Arg("desired-state", "running"))})
-	return slices.DeleteFunc(tasks, func(t swarm.Task) bool { return ids[t.ID] }), err
+	return slices.DeleteFunc(tasks, func(t api.Task) bool { return ids[t.ID] }), err
 }
 
 func (a *apiSource) listNodes(ctx context.Context) error {

@@ -3,12 +3,13 @@ package query
 import (
 	"slices"
 
+	"shoal/api"
 	"shoal/api/assignment"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
 
-// messageUnchecked starts like the message of a closed port, so that clients wait for it too.
+// messageUnchecked starts like the message of a closed port, so that older clients wait for it too.
 const messageUnchecked = taskstate.MessagePortClosed + "checks on the task's node"
 
 // statusReason returns the reason and the message of a task's status. The port of a new route counts as closed until
@@ -20,4 +21,16 @@ func statusReason(v *state.View, s *state.Service, t *state.Task) (taskstate.Rea
 		return t.Status.Reason, t.Status.Message
 	}
 	return taskstate.ReasonPortClosed, messageUnchecked
+}
+
+// routePortState is the reason of statusReason as clients get it.
+func routePortState(v *state.View, t *state.Task) api.RoutePortState {
+	switch reason, _ := statusReason(v, v.Service(t.ServiceID), t); reason {
+	case taskstate.ReasonPortClosed:
+		return api.RoutePortWaiting
+	case taskstate.ReasonPortTimeout:
+		return api.RoutePortTimedOut
+	default:
+		return ""
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"shoal/api"
 	"shoal/api/rollout"
 	"shoal/internal/constraint"
+	"shoal/internal/taskstate"
 	"shoal/manager/scheduler"
 	"shoal/raftstore/state"
 )
@@ -112,14 +113,20 @@ func (j *taskJoin) placeable(s *state.Service, nodeID string) bool {
 	return err == nil && constraint.MatchAll(constraints, scheduler.Facts(n))
 }
 
-// Show is present for clients that know Run.
+// Show is present for clients that know shoal's extensions. A task that has none looks as it does in Swarm.
 func (j *taskJoin) Show(t *state.Task) any {
-	out := j.present(t)
-	r := j.revision(t.ServiceID, t.Revision)
-	if r == nil || r.Run == nil {
-		return &out
+	plain := j.present(t)
+	out := api.Task{Task: plain, Spec: api.TaskSpec{TaskSpec: plain.Spec}, RoutePort: routePortState(j.view, t)}
+	if r := j.revision(t.ServiceID, t.Revision); r != nil {
+		out.Spec.Run = r.Run
 	}
-	return &api.Task{Task: out, Spec: api.TaskSpec{TaskSpec: out.Spec, Run: r.Run}}
+	if t.Status.State == taskstate.Running {
+		out.NotReady = t.Status.NotReady
+	}
+	if out.Spec.Run == nil && out.NotReady == "" && out.RoutePort == "" {
+		return new(plain)
+	}
+	return new(out)
 }
 
 // attachments are what clients see of the networks of a task.
