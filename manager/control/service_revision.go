@@ -79,6 +79,7 @@ func (p *Proposal) To(spec swarm.ServiceSpec, auth string, number uint64, why st
 	p.Spec, p.RegistryAuth, p.back, p.Known = spec, auth, number, &spec
 	p.Restored, p.Rolling = true, true
 	p.UpdateStatus = &swarm.UpdateStatus{State: swarm.UpdateStateRollbackStarted, StartedAt: &p.Now, Message: why}
+	p.UpdateFailedTask = ""
 }
 
 // revise makes the proposal the next revision of the service that old is.

@@ -103,6 +103,7 @@ func RollBack(to uint64) Steering {
 func withStatus(s *state.Service, status swarm.UpdateStatus, resumed time.Time) []state.Change {
 	next := *s
 	next.UpdateStatus, next.UpdateResumed = &status, resumed
+	next.UpdateFailedTask = ""
 	return []state.Change{state.Put(&next)}
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -167,17 +166,18 @@ func (j *judge) dependency() string {
 	return ""
 }
 
-// updateFailure adds the error of the task that the update's status names.
+// updateFailure adds the error of the task that has failed the update.
 func (j *judge) updateFailure() string {
 	text := UpdateFailed(j.service)
-	for word := range strings.FieldsSeq(text) {
-		switch t := j.view.Task(word); {
-		case t == nil:
-		case t.Status.State == taskstate.Complete:
-			return text + ": " + exitsWithZero
-		case t.Status.Err != "":
-			return text + ": " + t.Status.Err
-		}
+	if text == "" {
+		return ""
+	}
+	switch t := j.view.Task(update.FailedTask(j.service)); {
+	case t == nil:
+	case t.Status.State == taskstate.Complete:
+		return text + ": " + exitsWithZero
+	case t.Status.Err != "":
+		return text + ": " + t.Status.Err
 	}
 	return text
 }

@@ -36,6 +36,7 @@ func (s *Service) RoleOf(t *Task) rollout.Role {
 // SetRollout stores a step of an update in s, a copy, with the status that Docker's clients see.
 func (s *Service) SetRollout(r rollout.Status) {
 	s.Rollout = &r
+	s.UpdateFailedTask = ""
 	s.UpdateStatus = &swarm.UpdateStatus{State: swarm.UpdateStateUpdating, StartedAt: &r.StartedAt, Message: r.String()}
 	switch {
 	case r.Pending():

@@ -21,6 +21,9 @@ import (
 // KindService is the kind of Service.
 const KindService Kind = "service"
 
+// LevelFailedTask is the feature level of Service.UpdateFailedTask.
+const LevelFailedTask = 4
+
 // Service is what the user asked for. Spec is that of Revision, except for the
 // replica count under an autoscaling policy.
 type Service struct {
@@ -68,6 +71,8 @@ type Service struct {
 	PreviousRoutes []ingress.Route `json:",omitempty" level:"4"`
 	// RouteGeneration increases when the routes get a new port. Running tasks confirm it in their status.
 	RouteGeneration uint64 `json:",omitempty" level:"4"`
+	// UpdateFailedTask is the ID of the task whose failure led to UpdateStatus, if one did.
+	UpdateFailedTask string `json:",omitempty" level:"4"`
 }
 
 // OneOff names the replica whose volumes a one-off task uses.

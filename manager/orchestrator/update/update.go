@@ -43,6 +43,8 @@ type Step struct {
 	Status   *swarm.UpdateStatus // nil: stays as it is
 	Rollback bool                // put the previous spec in place
 	Due      time.Time           // when time alone calls for another look; zero: never
+	// FailedTask is the ID of the task whose failure has led to Status, or "".
+	FailedTask string
 }
 
 // Config returns the settings under which the service is being updated, with
@@ -151,9 +153,9 @@ type progress struct {
 	config                         swarm.UpdateConfig
 	dirty, made, inFlight, resting int
 	failures                       int
-	failed                         string    // names a failed task
-	last                           time.Time // when the last slot was through
-	rested                         time.Time // when the next delay ends
+	failed                         *state.Task // one of those failures
+	last                           time.Time   // when the last slot was through
+	rested                         time.Time   // when the next delay ends
 }
 
 func survey(slots []Slot, c swarm.UpdateConfig, retries uint64, once bool, resumed, now time.Time) progress {
@@ -169,7 +171,7 @@ func survey(slots []Slot, c swarm.UpdateConfig, retries uint64, once bool, resum
 		made := withoutRetried(s.Made, retries)
 		if t := firstFailure(made, c.Monitor, once); t != nil && !since(t).Before(resumed) {
 			p.failures++
-			p.failed = describeFailed(t)
+			p.failed = t
 		}
 		through, ok := whenThrough(made)
 		if !ok {
@@ -325,21 +327,21 @@ func finish(s *state.Service, p progress, now time.Time) Step {
 }
 
 func fail(s *state.Service, p progress) Step {
-	const cause = " due to failure or early termination of task "
+	cause := failureCause + describeFailed(p.failed)
 	status := *s.UpdateStatus
 	rollback := p.config.FailureAction == swarm.UpdateFailureActionRollback
 	switch {
 	case rollingBack(s):
-		status.State, status.Message = swarm.UpdateStateRollbackPaused, "update paused"+cause+p.failed
+		status.State, status.Message = swarm.UpdateStateRollbackPaused, "update paused"+cause
 		if rollback {
-			status.Message = "rollback paused" + cause + p.failed
+			status.Message = "rollback paused" + cause
 		}
 		rollback = false
 	case rollback && s.PreviousSpec != nil:
-		status.State, status.Message = swarm.UpdateStateRollbackStarted, "update rolled back"+cause+p.failed
+		status.State, status.Message = swarm.UpdateStateRollbackStarted, "update rolled back"+cause
 	default: // without a previous spec there is nothing to go back to
-		status.State, status.Message = swarm.UpdateStatePaused, "update paused"+cause+p.failed
+		status.State, status.Message = swarm.UpdateStatePaused, "update paused"+cause
 		rollback = false
 	}
-	return Step{Status: &status, Rollback: rollback}
+	return Step{Status: &status, Rollback: rollback, FailedTask: p.failed.ID}
 }

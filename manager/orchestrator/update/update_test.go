@@ -3,6 +3,7 @@ package update
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -149,6 +150,9 @@ func TestNextFails(t *testing.T) {
 		}
 		if got.Status == nil || got.Status.State != c.want || got.Status.Message != c.message || got.Rollback != c.rollback || got.Replace != nil {
 			t.Errorf("%s: %+v %+v, want %s %q", name, got, got.Status, c.want, c.message)
+		}
+		if _, want, _ := strings.Cut(c.message, cause); got.FailedTask != want {
+			t.Errorf("%s: failed task %q, want %q", name, got.FailedTask, want)
 		}
 	}
 }
