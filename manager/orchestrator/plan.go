@@ -263,6 +263,9 @@ func (p *planner) update(slots []*slot) {
 func (p *planner) putStatus(step update.Step) {
 	s := *p.svc
 	s.UpdateStatus, p.status = step.Status, step.Status
+	if p.view.HasLevel(state.LevelFailedTask) {
+		s.UpdateFailedTask = step.FailedTask
+	}
 	if step.Rollback && p.rollbacks != nil {
 		p.other = append(p.other, p.rollbacks.UndoUpdate(p.view, s)...)
 		return
