@@ -90,6 +90,7 @@ services:
     <<: *nginx
     deploy: {placement: {constraints: [node.hostname == %[2]s]}}
     x-route: {host: pinned.test, port: 80, tls: "off"}
+secrets: {shop_pem: {external: true}}
 `
 
 const shopConfiguration = `daemon off; events {}
