@@ -97,6 +97,8 @@ type condition struct {
 	critical bool
 	// grace is how long the condition must last to become a problem.
 	grace time.Duration
+	// since is when it began, if that was before it was found.
+	since time.Time
 	// at is set for a single occurrence, such as a deploy. A later one is a new problem.
 	at time.Time
 	// notice means that it has no end. It is sent to destinations, but not listed.

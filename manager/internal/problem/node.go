@@ -53,7 +53,8 @@ func downNodes(f facts) (found []condition) {
 		object := nodeObject(f.view, n.ID)
 		c := condition{
 			key: "node/" + n.ID, object: object, explain: true, grace: nodeGraceFor(n, nodeGrace),
-			summary: "node " + object.Name + " is down", fix: `check that the host is running, then run "shoal status" on it`,
+			summary: "node " + object.Name + " is down", cause: n.Status.Message,
+			fix: `check that the host is running, then run "shoal status" on it`,
 		}
 		if n.Status.State != swarm.NodeStateDown {
 			c.summary = "node " + object.Name + " is unreachable"

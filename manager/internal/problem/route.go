@@ -93,7 +93,8 @@ func failingRequests(f facts, s *state.Service, r ingress.Route) []condition {
 		fix = "shoal route ls"
 	}
 	return []condition{{
-		key: key, object: routeObject(s, match), stack: stackOf(s), summary: "most requests to " + match + " fail", cause: cause, fix: fix,
+		key: key, object: routeObject(s, match), stack: stackOf(s), since: history.failingSince,
+		summary: "most requests to " + match + " fail", cause: cause, fix: fix,
 	}}
 }
 

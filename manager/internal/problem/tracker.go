@@ -91,7 +91,7 @@ func (t *tracker) observe(ctx context.Context, f facts) *Report {
 		}
 		s := t.sightings[key]
 		if s == nil {
-			s = &sighting{first: f.now}
+			s = &sighting{first: cmp.Or(c.since, f.now)}
 			t.sightings[key] = s
 		}
 		s.extend(c.grace, t.observedAt, f.now)
