@@ -63,7 +63,7 @@ func (m *machine) saysThatMostAreGone() {
 	m.t.Helper()
 	harness.WaitFor(m.t, m.name+" to miss the others", func() (string, bool) {
 		out, code := m.shoal("status")
-		return out, code == 1 && strings.Contains(out, "no leader: containers keep running") && strings.Contains(out, "managers: restart the unreachable managers") &&
+		return out, code == 1 && strings.Contains(out, "no leader: changes are rejected") && strings.Contains(out, "managers: restart the unreachable managers") &&
 			strings.Contains(out, "1 of 3 reachable, quorum requires 2") && strings.Contains(out, "leader: start the unreachable managers")
 	})
 	if figures := string(m.metrics()); !strings.Contains(figures, "\nshoal_raftstore_has_leader 0\n") || !strings.Contains(figures, "\nshoal_manager_quorum_margin -1\n") {

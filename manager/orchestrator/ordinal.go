@@ -36,10 +36,19 @@ func (p *planner) ordinals(slots []*slot) (present []*slot) {
 			p.fill(s)
 		}
 		present = append(present, s)
-		lowerAvailable = !p.policy.Ordered || lowerAvailable && (p.available(s) || s.complete() && p.finished(s))
+		lowerAvailable = p.letsNextStart(s, lowerAvailable)
 	}
 	slices.Reverse(present)
 	return present
+}
+
+// letsNextStart reports whether the slot after s may get its first task.
+func (p *planner) letsNextStart(s *slot, lowerAvailable bool) bool {
+	if !p.policy.Ordered {
+		return true
+	}
+	isDone := s.complete() && p.finished(s)
+	return lowerAvailable && (p.available(s) || isDone)
 }
 
 // retire removes slots. In an ordered service, a slot that runs waits for the higher ones to stop.

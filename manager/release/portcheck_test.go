@@ -68,7 +68,7 @@ func TestDeployThatIsNotAtomicKeepsATaskThatDoesNotListen(t *testing.T) {
 func TestNewPortOfARouteNeedsAConfirmation(t *testing.T) {
 	runWithMesh(t, func(c *cluster) {
 		c.changeStack("", c.routed("web a.test:80"))
-		c.hosts.locked(func() { c.hosts.slowChecks = true })
+		c.locked(func() { c.slowChecks = true })
 		c.changeStack("", c.routed("web b.test:80"))
 
 		c.post(shopStack, c.routed("web b.test:81"))
@@ -77,7 +77,7 @@ func TestNewPortOfARouteNeedsAConfirmation(t *testing.T) {
 		task := converge.TaskOf(get[[]swarm.Task](c, "/tasks")[0])
 		c.equal("clients see a closed port", strconv.FormatBool(task.Reason.Port()), "true")
 
-		c.hosts.locked(func() { c.hosts.slowChecks = false })
+		c.locked(func() { c.slowChecks = false })
 		c.wait(time.Minute)
 		c.stackIs(stackspec.Deployed, "")
 	})

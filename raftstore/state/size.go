@@ -19,7 +19,7 @@ func referencedBytes(v reflect.Value) (size int) {
 			return int(v.Elem().Type().Size()) + referencedBytes(v.Elem())
 		}
 	case reflect.Struct:
-		for i := range v.NumField() {
+		for i := range v.NumField() { //nolint:modernize // Fields also builds each field's description, and this runs for every change
 			// Unexported fields lead to data that all objects share, such as time zones.
 			if field := v.Field(i); field.CanInterface() {
 				size += referencedBytes(field)

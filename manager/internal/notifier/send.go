@@ -128,7 +128,7 @@ func (s sender) post(ctx context.Context, server *url.URL, to notify.Spec, m *no
 func newRequest(ctx context.Context, to notify.Spec, m *notify.Message) (*http.Request, error) {
 	var body []byte
 	var err error
-	switch to.Type { //nolint:exhaustive // mail is not posted
+	switch to.Type {
 	case notify.Slack:
 		body, err = json.Marshal(newSlackMessage(m))
 	case notify.Teams:

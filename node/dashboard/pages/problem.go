@@ -69,7 +69,7 @@ func noLeader(advice string) problem {
 	}
 	return problem{
 		http.StatusServiceUnavailable, "The cluster has no leader",
-		"Containers keep running, but changes are rejected and failed tasks are not replaced.", advice,
+		"Changes are rejected and failed tasks are not replaced. Containers keep running unless they have volumes with failover.", advice,
 	}
 }
 
