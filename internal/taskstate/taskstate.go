@@ -124,6 +124,8 @@ type Status struct {
 	Restart *Restart `json:"restart,omitempty" level:"3"`
 	// RouteGeneration is the service's last one whose ports the task has accepted connections on.
 	RouteGeneration uint64 `json:"routeGeneration,omitempty" level:"4"`
+	// ClosedPort is a port of a route that the task was not kept waiting for, and that has not accepted a connection since.
+	ClosedPort uint16 `json:"closedPort,omitempty" level:"4"`
 }
 
 // Restart describes the end of a container that was started again within its task. It is immutable.

@@ -229,5 +229,8 @@ func (v *View) StorableStatus(s taskstate.Status) taskstate.Status {
 	if (s.Reason != taskstate.NoReason || s.Stopping || s.CrashLoop || s.Restart != nil) && !v.HasLevel(levelReasons) {
 		s.Reason, s.Stopping, s.CrashLoop, s.Restart = taskstate.NoReason, false, false, nil
 	}
+	if s.ClosedPort != 0 && !v.HasLevel(LevelProblems) {
+		s.ClosedPort = 0
+	}
 	return s
 }

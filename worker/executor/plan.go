@@ -269,5 +269,5 @@ func broken(s taskstate.Status, err error, now time.Time) taskstate.Status {
 func same(a, b taskstate.Status) bool {
 	return a.State == b.State && a.Message == b.Message && a.Err == b.Err && a.ContainerID == b.ContainerID && a.NotReady == b.NotReady &&
 		a.Container == b.Container && a.PID == b.PID && a.ExitCode == b.ExitCode && slices.Equal(a.Ports, b.Ports) && slices.Equal(a.Addrs, b.Addrs) &&
-		a.RouteGeneration == b.RouteGeneration
+		a.RouteGeneration == b.RouteGeneration && a.ClosedPort == b.ClosedPort
 }

@@ -50,7 +50,7 @@ func (e *Executor) syncPortCheck(ctx context.Context, m *member) {
 	if running(m.container) && p.pid != m.container.PID {
 		p.stop()
 		*p = routePorts{pid: m.container.PID}
-		hasPassed := m.status.State == taskstate.Running && !m.status.Reason.Port() // under an earlier daemon
+		hasPassed := m.status.State == taskstate.Running && !m.status.Reason.Port() && m.status.ClosedPort == 0 // under an earlier daemon
 		if hasPassed && m.status.RouteGeneration == m.task.RouteGeneration {
 			p.pass(m.task.PortChecks)
 		}
@@ -168,7 +168,8 @@ func observePorts(k known, now time.Time) step {
 	case s.Reason.Port():
 		s.Message = "started"
 	}
-	if !k.unchecked {
+	s.ClosedPort = k.portStatus.ClosedPort
+	if !k.unchecked || s.ClosedPort != 0 {
 		s.RouteGeneration = k.task.RouteGeneration
 	}
 	s.Reason = cmp.Or(k.probed.Reason, k.portStatus.Reason)

@@ -76,6 +76,14 @@ func TestReplacementTaskNeedsOnePort(t *testing.T) {
 		open.Store(81, true)
 		h.after(time.Minute)
 		h.wantPorts(taskstate.Running, taskstate.NoReason)
+		if got := h.last("a").ClosedPort; got != 80 {
+			t.Errorf("closed port %d, want 80", got)
+		}
+		open.Store(80, true)
+		h.after(time.Second)
+		if got := h.last("a").ClosedPort; got != 0 {
+			t.Errorf("port %d is still closed", got)
+		}
 	})
 }
 

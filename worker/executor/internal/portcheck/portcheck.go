@@ -40,6 +40,8 @@ const (
 type Status struct {
 	Reason  taskstate.Reason
 	Message string
+	// ClosedPort is set, without a Reason, for a replacement that need not wait for this port any longer.
+	ClosedPort uint16
 }
 
 // Check is the check of one task.
@@ -47,7 +49,7 @@ type Check struct {
 	Ports []assignment.PortCheck // at least one
 	Addr  netip.Addr             // to which proxies connect
 	// Replacement means that the task's revision has served before, perhaps with a route that has never
-	// worked. The check then also passes a while after any of Ports or Published has accepted a connection.
+	// worked. The task then also stops waiting a while after any of Ports or Published has accepted a connection.
 	Replacement bool
 	Published   []uint16
 	// Started means that the task was running before it got these ports.
@@ -73,11 +75,16 @@ func (c Check) Run(ctx context.Context, report func(Status)) {
 			return
 		}
 		servesInPart := !w.partialSince.IsZero() && time.Since(w.partialSince) >= partialWait
-		if err == nil || servesInPart {
+		switch {
+		case err == nil:
 			report(Status{})
 			return
+		case !servesInPart:
+			w.explain(w.Ports[0], err, time.Now())
+		case w.closedPort != w.Ports[0].Port:
+			w.closedPort = w.Ports[0].Port
+			report(Status{ClosedPort: w.closedPort})
 		}
-		w.explain(w.Ports[0], err, time.Now())
 		if pause.Wait(ctx) != nil {
 			return
 		}
@@ -97,6 +104,7 @@ type wait struct {
 	partialSince time.Time
 	reported     []string
 	timedOut     bool
+	closedPort   uint16 // as last reported
 }
 
 // dialAll returns the error of the first port that remains, or nil if the check has passed.

@@ -44,6 +44,9 @@ func (p program) run(ctx context.Context, c Check) (last string) {
 		if s == (Status{}) {
 			s.Message = "passed"
 		}
+		if s.ClosedPort != 0 {
+			s.Message = fmt.Sprint("ready without ", s.ClosedPort)
+		}
 		last = fmt.Sprintf("%s: %s", time.Since(began).Truncate(5*time.Second), s.Message)
 	})
 	return last
@@ -60,8 +63,8 @@ func TestRun(t *testing.T) {
 	}{
 		"slow start":              {Check{Ports: one}, program{time.Minute, "0.0.0.0:80"}, "1m0s: passed"},
 		"after the timeout":       {Check{Ports: one}, program{10 * time.Minute, "0.0.0.0:80"}, "10m0s: passed"},
-		"one of two suffices":     {Check{Ports: two, Replacement: true}, program{0, "0.0.0.0:81 127.0.0.1:80"}, "30s: passed"},
-		"published port suffices": {Check{Ports: one, Replacement: true, Published: []uint16{81}}, program{0, "0.0.0.0:81"}, "30s: passed"},
+		"one of two suffices":     {Check{Ports: two, Replacement: true}, program{0, "0.0.0.0:81 127.0.0.1:80"}, "30s: ready without 80"},
+		"published port suffices": {Check{Ports: one, Replacement: true, Published: []uint16{81}}, program{0, "0.0.0.0:81"}, "30s: ready without 80"},
 		"other ports do not":      {Check{Ports: one, Replacement: true}, program{0, "0.0.0.0:81"}, "5m0s: no connection"},
 		"former port":             {Check{Ports: []assignment.PortCheck{{Port: 80, FormerPort: 81}}}, program{0, "0.0.0.0:81"}, "0s: passed"},
 		"never listens":           {Check{Ports: one}, program{}, "5m0s: no connection to route port 80 within 5m0s: connection refused; correct"},
