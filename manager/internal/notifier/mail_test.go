@@ -99,9 +99,14 @@ func TestDeferredRecipientGetsTheMailLater(t *testing.T) {
 	to := notify.Spec{Type: notify.Email, URL: "smtp+plain://" + address, From: "a@example.com", To: []string{"closed@example.com", "b@example.com"}}
 	q := &queue{destination: &state.Destination{Spec: to}}
 	message := &notify.Message{ID: "msg_1", Type: notify.TestMessage, Timestamp: time.Now()}
-	q.deferMail(deferredMail{message: message}, result{isDelivered: true, deferred: []string{"b@example.com"}})
-	q.sendDeferred(t.Context(), 0)
-	if got := <-received; !strings.Contains(got, "<msg_1@example.com>") || len(q.deferred) > 0 {
+	q.deferMail(message, result{isDelivered: true, deferred: []string{"b@example.com"}})
+	q.deferMail(&notify.Message{ID: "msg_2"}, result{isDelivered: true, deferred: []string{"b@example.com"}})
+	q.deferred[1].retryAt = time.Now()
+	if next := q.nextDeferred(time.Now()); next >= 0 {
+		t.Errorf("mail %d is sent before the oldest one is due", next)
+	}
+	q.sendDeferred(t.Context(), q.nextDeferred(time.Now().Add(time.Minute)))
+	if got := <-received; !strings.Contains(got, "<msg_1@example.com>") || len(q.deferred) != 1 {
 		t.Errorf("got %q, and %d still wait", got, len(q.deferred))
 	}
 }

@@ -17,6 +17,8 @@ import (
 const (
 	minRetry = 10 * time.Second
 	maxRetry = 5 * time.Minute
+	// attemptsBeforeSplit is how often a message is sent unchanged if the server itself may be at fault.
+	attemptsBeforeSplit = 3
 	// maxDeferred limits the mails that wait for some of their recipients.
 	maxDeferred = 20
 )
@@ -78,8 +80,7 @@ func (q *queue) serve(ctx context.Context, seen *tracker, sending *sync.WaitGrou
 	}
 	var send func()
 	now := seen.now
-	isDue := func(m deferredMail) bool { return !now.Before(m.retryAt) }
-	switch i := slices.IndexFunc(q.deferred, isDue); {
+	switch i := q.nextDeferred(now); {
 	case next.Outbox != nil && !now.Before(next.RetryAt):
 		send = func() { q.sendOutbox(ctx, next.Outbox) }
 	case i >= 0:
@@ -159,8 +160,17 @@ func (q *queue) mustTakeBack(d state.Delivery, now time.Time) bool {
 	if q.last.messageID != d.Outbox.ID || q.last.blame == blameServer {
 		return false
 	}
-	canSplit := q.last.blame == blameContent && len(d.Outbox.Data.Problems) > 1
-	return canSplit || len(q.nextGroup(d.Problems, now)) > 0
+	isRetryDue := !now.Before(d.RetryAt)
+	isHopeless := q.last.blame == blameContent || isRetryDue && d.Attempts >= attemptsBeforeSplit
+	if isHopeless && len(d.Outbox.Data.Problems) > 1 {
+		return true
+	}
+	next := q.nextGroup(d.Problems, now)
+	if len(next) == 0 {
+		return false
+	}
+	_, wasRefused := q.refusals[d.Problems[next[0]].Key]
+	return isRetryDue || !wasRefused
 }
 
 // takeBack makes the problems of the outbox unreported again.
@@ -180,7 +190,6 @@ func (q *queue) takeBack(d state.Delivery, now time.Time) state.Delivery {
 		}
 	}
 	d.Outbox = nil
-	d.Attempts = 0
 	d.RetryAt = time.Time{}
 	return d
 }
@@ -188,8 +197,8 @@ func (q *queue) takeBack(d state.Delivery, now time.Time) state.Delivery {
 func (q *queue) sendOutbox(ctx context.Context, m *notify.Message) {
 	to := q.destination.Spec
 	if q.last.messageID != m.ID || !q.last.isDelivered { // or else only its result was not stored
-		q.last = attempt{messageID: m.ID, result: q.sender.send(ctx, to, m, to.To)}
-		q.deferMail(deferredMail{message: m}, q.last.result)
+		q.note(attempt{messageID: m.ID, result: q.sender.send(ctx, to, m, to.To)})
+		q.deferMail(m, q.last.result)
 	}
 	if ctx.Err() != nil {
 		return
@@ -214,34 +223,49 @@ func (q *queue) sendOutbox(ctx context.Context, m *notify.Message) {
 	})
 }
 
-// deferMail keeps a mail that has arrived for only some of its recipients.
-func (q *queue) deferMail(m deferredMail, r result) {
-	if !r.isDelivered || len(r.deferred) == 0 {
-		return
+// note records an attempt. If a server accepts a message that it has failed on, it was at fault and not the others either.
+func (q *queue) note(next attempt) {
+	hasFailedOnIt := next.messageID == q.last.messageID
+	if next.isDelivered && hasFailedOnIt && q.last.blame != blameContent {
+		clear(q.refusals)
 	}
-	m.recipients = r.deferred
-	q.retryMail(m)
+	q.last = next
 }
 
-func (q *queue) retryMail(m deferredMail) {
-	m.retryAt = time.Now().Add(backoff.Step(minRetry, maxRetry, m.attempts))
-	m.attempts++
-	if time.Since(m.message.Timestamp) < giveUpAfter {
-		q.deferred = append(q.deferred, m)
+// deferMail keeps a mail that has arrived for only some of its recipients.
+func (q *queue) deferMail(m *notify.Message, r result) {
+	if r.isDelivered && len(r.deferred) > 0 {
+		q.deferred = append(q.deferred, deferredMail{message: m, recipients: r.deferred, retryAt: time.Now().Add(minRetry)})
+		q.deferred = q.deferred[max(0, len(q.deferred)-maxDeferred):]
 	}
-	q.deferred = q.deferred[max(0, len(q.deferred)-maxDeferred):]
+}
+
+// nextDeferred returns the position of a mail that is due, or -1. Each recipient gets the oldest one first.
+func (q *queue) nextDeferred(now time.Time) int {
+	var waiting []string
+	for i, m := range q.deferred {
+		isNext := !slices.ContainsFunc(m.recipients, func(r string) bool { return slices.Contains(waiting, r) })
+		if isNext && !now.Before(m.retryAt) {
+			return i
+		}
+		waiting = append(waiting, m.recipients...)
+	}
+	return -1
 }
 
 func (q *queue) sendDeferred(ctx context.Context, i int) {
-	m := q.deferred[i]
-	q.deferred = slices.Delete(q.deferred, i, i+1)
+	m := &q.deferred[i]
 	r := q.sender.send(ctx, q.destination.Spec, m.message, m.recipients)
-	switch {
-	case !r.isDelivered && r.blame != blameContent:
-		q.retryMail(m)
-	case r.err != nil:
-		q.deferMail(m, r)
-	case len(q.deferred) == 0 && q.last.isDelivered && !q.last.hasRejectedRecipient:
+	if r.isDelivered || r.hasRejectedRecipient {
+		m.recipients = r.deferred
+	}
+	m.attempts++
+	m.retryAt = time.Now().Add(backoff.Step(minRetry, maxRetry, m.attempts))
+	if len(m.recipients) == 0 || r.blame == blameContent || time.Since(m.message.Timestamp) >= giveUpAfter {
+		q.deferred = slices.Delete(q.deferred, i, i+1)
+	}
+	isComplete := r.err == nil && len(q.deferred) == 0
+	if isComplete && q.last.isDelivered && !q.last.hasRejectedRecipient {
 		q.record(ctx, func(d *state.Delivery) { d.Error = "" })
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"shoal/api/notify"
 	"shoal/internal/backoff"
+	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
 
@@ -63,6 +64,40 @@ func TestRefusedMessageHoldsUpNoOther(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestFailingServerIsNotFloodedAndCatchesUp(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		var attempts atomic.Int32
+		c.setResponder(func(*http.Request, *notify.Message) *http.Response {
+			attempts.Add(1)
+			return response(http.StatusInternalServerError, "")
+		})
+		for _, name := range []string{"a", "b", "c", "d", "e", "f"} {
+			c.Put(statetest.Node(name, statetest.Down))
+			c.pass(time.Minute)
+		}
+		c.pass(30 * time.Minute)
+		if attempts.Load() > 20 {
+			t.Errorf("%d attempts", attempts.Load())
+		}
+		c.setResponder(nil)
+		c.pass(6 * time.Minute)
+		if got := c.arrived(); got != "a, b, c, d, e, f" || c.deliveryError() != "" {
+			t.Errorf("got %q and the error %q", got, c.deliveryError())
+		}
+	})
+}
+
+func TestEndOfAnEarlierNamesakeIsNotSent(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		namesake := func(n *state.Node) { n.Description.Hostname = "h2" }
+		c.Put(statetest.Node("old", statetest.Down, namesake))
+		c.want(5*time.Minute, "firing node.down h2")
+		c.Apply(state.Delete(state.KindNode, "old"))
+		c.Put(statetest.Node("new", statetest.Down, namesake))
+		c.want(time.Hour, "firing node.down h2")
+	})
 }
 
 func TestSlowDestinationHoldsUpNoOther(t *testing.T) {

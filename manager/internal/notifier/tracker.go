@@ -79,7 +79,7 @@ func (t *tracker) start(d *state.Destination, tracked []state.TrackedProblem) []
 	for _, item := range t.report.Items {
 		i, isKnown := position[item.ID]
 		isAboutItself := item.Object.Type == api.ObjectDestination && item.Object.Name == d.Spec.Name
-		precedesDestination := item.IsOccurrence && item.StartedAt.Before(d.CreatedAt)
+		precedesDestination := item.IsNotice && item.StartedAt.Before(d.CreatedAt)
 		switch {
 		case t.report.IsForOthers, t.now.Before(item.MessageAt), isAboutItself:
 		case isKnown:
@@ -143,11 +143,32 @@ func (t *tracker) end(problems []state.TrackedProblem, isSending bool) []state.T
 		p.Problem.EndedAt = last
 		p.Problem.Fix = ""
 	}
+	omitMisleadingEnds(problems)
 	if isSending { // the message may be taken back
 		return problems
 	}
 	isCrowded := len(problems) > maxTracked
 	return slices.DeleteFunc(problems, func(p state.TrackedProblem) bool { return t.isPast(p, isCrowded) })
+}
+
+// omitMisleadingEnds drops the end of a problem while another one of the same kind and name lasts, as
+// after a service was created again. Receivers would take it for the end of that one.
+func omitMisleadingEnds(problems []state.TrackedProblem) {
+	type identity struct {
+		kind notify.Kind
+		name string
+	}
+	isFiring := map[identity]bool{}
+	for _, p := range problems {
+		if p.Problem.Status == notify.Firing {
+			isFiring[identity{p.Problem.Kind, p.Problem.Name}] = true
+		}
+	}
+	for i, p := range problems {
+		if p.Problem.Status == notify.Resolved && isFiring[identity{p.Problem.Kind, p.Problem.Name}] {
+			problems[i].Reported = notify.Resolved
+		}
+	}
 }
 
 func (t *tracker) isPast(p state.TrackedProblem, isCrowded bool) bool {
