@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"shoal/api"
+	"shoal/raftstore/state"
 )
 
 // noticeTime is how long a failed deploy that has left nothing is offered to destinations. They remember it for longer.
@@ -23,6 +24,9 @@ func failedDeploys(f facts) (found []condition) {
 			c.stack = failure.Stack
 			c.summary = "the deploy of stack " + failure.Stack + " failed"
 			c.fix = "shoal service failures --logs --stack " + failure.Stack
+			if f.view.Stack(failure.Stack) != nil && isEmpty(f.view, failure.Stack) {
+				c.fix += ` # then deploy again, or run "shoal stack rm ` + failure.Stack + `"`
+			}
 			c.notice = f.view.Stack(failure.Stack) == nil && f.view.Release(failure.Stack) == nil // nothing is left that could recover
 			if c.notice && f.now.Sub(failure.At) > noticeTime {
 				continue
@@ -38,4 +42,11 @@ func failedDeploys(f facts) (found []condition) {
 		found = append(found, c)
 	}
 	return found
+}
+
+func isEmpty(v *state.View, stack string) bool {
+	for range v.ServicesOfStack(stack) {
+		return false
+	}
+	return true
 }

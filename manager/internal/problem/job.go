@@ -57,7 +57,7 @@ func blockedJobs(f facts) (found []condition) {
 		case isRunning:
 		case isBlocked:
 			found = append(found, condition{
-				key: key, object: serviceObject(s), stack: stackOf(s), explain: true, grace: blockedGrace,
+				key: key, object: serviceObject(s), stack: stackOf(s), explain: true, grace: blockedGrace, since: unplacedSince(f, s),
 				summary: "job " + name + " cannot start", fix: "shoal why " + name,
 			})
 		case newest == nil || !newest.Status.HasContainer(): // its run was stopped or replaced before it began

@@ -61,7 +61,7 @@ func clusterKinds() []kind {
 // quorumKinds are those that each manager finds for itself, because they mean that there is no leader.
 func quorumKinds() []kind {
 	return []kind{
-		{name: notify.QuorumLost, find: lostQuorum, severity: notify.Critical, state: "no leader", messageDelay: quorumMessageDelay},
+		{name: notify.QuorumLost, find: lostQuorum, severity: notify.Critical, state: "no leader", check: "quorum", messageDelay: quorumMessageDelay},
 		{name: notify.LeaseExpired, find: expiredLeases, severity: notify.Critical, state: "lease expired", messageDelay: quorumMessageDelay},
 	}
 }
@@ -97,7 +97,7 @@ type condition struct {
 	critical bool
 	// grace is how long the condition must last to become a problem.
 	grace time.Duration
-	// since is when it began, if that was before it was found.
+	// since is when it began, if that was before it was found. A new leader counts that time toward the grace period.
 	since time.Time
 	// at is set for a single occurrence, such as a deploy. A later one is a new problem.
 	at time.Time

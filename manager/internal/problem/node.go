@@ -54,7 +54,7 @@ func downNodes(f facts) (found []condition) {
 		c := condition{
 			key: "node/" + n.ID, object: object, explain: true, grace: nodeGraceFor(n, nodeGrace),
 			summary: "node " + object.Name + " is down", cause: n.Status.Message,
-			fix: `check that the host is running, then run "shoal status" on it`,
+			fix: `check that the host and its Docker Engine are running, then run "shoal status" on it`,
 		}
 		if n.Status.State != swarm.NodeStateDown {
 			c.summary = "node " + object.Name + " is unreachable"

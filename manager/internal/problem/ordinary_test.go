@@ -74,6 +74,21 @@ func TestLastingProblemCausesNoWrites(t *testing.T) {
 	})
 }
 
+func TestFrequentElectionsHideNoWaitingTask(t *testing.T) {
+	inCluster(t, state.Level, func(c *cluster) {
+		c.putWeb(2, nil)
+		c.Put(webTask("t2", 2, unplaced))
+		for range 3 {
+			c.pass(2 * time.Minute)
+			c.elect()
+		}
+		c.pass(time.Second)
+		if listed := c.list(c.leader, nil); len(listed) != 1 || time.Since(listed[0].StartedAt) < 6*time.Minute {
+			t.Errorf("got %+v", listed)
+		}
+	})
+}
+
 func TestRemovingAnObjectEndsItsProblem(t *testing.T) {
 	inCluster(t, state.Level, func(c *cluster) {
 		requesting(10, 10)(c)

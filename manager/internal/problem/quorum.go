@@ -108,6 +108,6 @@ func lostQuorum(f facts) []condition {
 		key: string(notify.QuorumLost) + "/" + name, object: nodeObject(f.view, q.nodeID), grace: quorumGrace,
 		summary: "manager " + name + " has lost quorum",
 		cause:   cause + "; without a leader, changes are rejected, failed tasks are not replaced, and services with failover stop",
-		fix:     `start or reconnect the other managers; "shoal status" on ` + name + " shows the next step",
+		fix:     `start or reconnect the other managers; if they are permanently lost, see "shoal recover --help"`,
 	}}
 }

@@ -62,6 +62,9 @@ func routeObject(s *state.Service, name string) api.ProblemObject {
 
 func failingRoutes(f facts) (found []condition) {
 	for s := range f.view.ServicesRouted() {
+		if isStopped(s) {
+			continue
+		}
 		for _, r := range s.ActiveRoutes {
 			if r.Redirect == "" {
 				found = append(found, failingRequests(f, s, r)...)
@@ -85,7 +88,7 @@ func failingRequests(f facts, s *state.Service, r ingress.Route) []condition {
 	}
 	cause := "service " + s.Spec.Name + " responds with server errors, too late or not at all"
 	fix := "shoal service logs --tail 50 " + s.Spec.Name
-	if !hasReadyTask(f.view, s) {
+	if !hasReadyTask(f.view, s) && !hasNoReplicas(s) {
 		cause = "service " + s.Spec.Name + " has no ready task"
 		fix = "shoal why " + s.Spec.Name
 	} else if reason := unreachablePort(f.samples, s, r); reason != "" {
@@ -109,22 +112,30 @@ func unreachablePort(latest *samples, s *state.Service, r ingress.Route) (first 
 }
 
 // closedPort finds a running task that has never accepted a connection on the port of a route, even if nobody sends requests.
-func closedPort(v *state.View, s *state.Service) (found []condition) {
-	key := "port/" + s.ID
-	for t := range v.TasksOfService(s.ID) {
-		if t.Desired != taskstate.Running || !t.Status.Reason.Port() {
-			continue
-		}
-		if !t.Status.Available() || t.Status.Reason != taskstate.ReasonPortTimeout {
-			found = []condition{unknown(key)}
-			continue
-		}
-		return []condition{{
-			key: key, object: serviceObject(s), stack: stackOf(s), grace: serviceGrace,
-			summary: "service " + s.Spec.Name + " does not listen on the port of a route", cause: t.Status.Message, fix: "shoal why " + s.Spec.Name,
-		}}
+func closedPort(v *state.View, s *state.Service) []condition {
+	c := condition{
+		key: "port/" + s.ID, object: serviceObject(s), stack: stackOf(s), grace: serviceGrace,
+		summary: "service " + s.Spec.Name + " does not listen on the port of a route", fix: "shoal route ls",
 	}
-	return found
+	isChecked := hasReadyTask(v, s)
+	for t := range v.TasksOfService(s.ID) {
+		switch {
+		case t.Desired != taskstate.Running:
+		case t.Status.Available() && t.Status.Reason == taskstate.ReasonPortTimeout:
+			c.cause = t.Status.Message
+			c.fix = "shoal why " + s.Spec.Name
+			return []condition{c}
+		case t.Status.Available() && t.Status.ClosedPort != 0:
+			c.cause = fmt.Sprintf("task %s accepts no connections on port %d", query.SlotName(s.Spec.Name, t), t.Status.ClosedPort)
+			return []condition{c}
+		case t.Status.Reason.Port(), t.Status.State < taskstate.Running:
+			isChecked = false
+		}
+	}
+	if !isChecked {
+		return []condition{unknown(c.key)}
+	}
+	return nil
 }
 
 func failingProxies(f facts) (found []condition) {

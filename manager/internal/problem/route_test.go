@@ -40,6 +40,10 @@ func routeScenarios() []scenario {
 		name: "closed port", kind: notify.RouteFailing, check: "routes", audience: "shop", delay: time.Minute,
 		raise: portIs(taskstate.ReasonPortTimeout), obscure: portIs(taskstate.ReasonPortClosed), repair: putting(webTask("t1", 1)),
 	}, {
+		name: "closed port of a replacement", kind: notify.RouteFailing, check: "routes", audience: "shop", delay: time.Minute,
+		raise:   putting(webTask("t1", 1, func(t *state.Task) { t.Status.ClosedPort = 80 })),
+		obscure: putting(webTask("t1", 1, statetest.Observed(taskstate.Preparing))), repair: putting(webTask("t1", 1)), needsLevel4: true,
+	}, {
 		name: "proxy", kind: notify.IngressFailing, check: "routes", audience: "all", delay: time.Minute,
 		raise:   reporting(func(r *reports) { r.proxyError = "port 80 is in use by service web" }),
 		obscure: silenceNodes, repair: resetReports,

@@ -38,7 +38,7 @@ func nodeScenarios() []scenario {
 		name: "node", kind: notify.NodeDown, check: "nodes", audience: "all", delay: 30 * time.Second,
 		raise: func(c *cluster) { c.Put(downNode("n2")) }, repair: putting(statetest.Node("n2")),
 	}, {
-		name: "quorum", kind: notify.QuorumLost, check: "problems", audience: "all", delay: 10 * time.Second, isLocal: true,
+		name: "quorum", kind: notify.QuorumLost, check: "quorum", audience: "all", delay: 10 * time.Second, isLocal: true,
 		raise: reporting(func(r *reports) { r.hasNoLeader = true }), repair: resetReports,
 	}, {
 		name: "manager", kind: notify.ManagerFailing, check: "nodes", audience: "all", delay: 3 * time.Minute,

@@ -10,6 +10,7 @@ import (
 	"shoal/api/autoscale"
 	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
+	"shoal/manager/controller"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -140,11 +141,22 @@ func degradedServices(f facts) (found []condition) {
 		default:
 			found = append(found, condition{
 				key: key, object: serviceObject(s), stack: stackOf(s), explain: true, grace: outageGrace(f, s, degradedGrace),
+				since:   unplacedSince(f, s),
 				summary: fmt.Sprintf("service %s has only %d of %d replicas", name, ready, desired), fix: "shoal why " + name,
 			})
 		}
 	}
 	return found
+}
+
+// unplacedSince returns since when a task of the service has been waiting for a node, or the zero time.
+func unplacedSince(f facts, s *state.Service) (since time.Time) {
+	for t := range f.view.TasksOfService(s.ID) {
+		if t.NodeID == "" && t.Desired <= taskstate.Complete && t.Status.State < taskstate.Assigned {
+			since = controller.Earlier(since, t.CreatedAt)
+		}
+	}
+	return since
 }
 
 // outageGrace is longer than usual while tasks are missing for an ordinary reason.

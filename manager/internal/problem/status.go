@@ -20,7 +20,7 @@ func findings(problems []api.Problem) (found []api.Finding) {
 	if len(problems) == 0 {
 		return []api.Finding{{Check: "problems", Level: api.OK, Detail: "none"}}
 	}
-	kinds := clusterKinds()
+	kinds := slices.Concat(clusterKinds(), quorumKinds())
 	var checks []string
 	byCheck := map[string][]api.Problem{}
 	for _, p := range problems {

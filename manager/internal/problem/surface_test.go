@@ -29,7 +29,8 @@ type scenario struct {
 	obscure func(*cluster)
 	repair  func(*cluster)
 	// isLocal means that only the manager that has found it knows of it.
-	isLocal bool
+	isLocal     bool
+	needsLevel4 bool
 }
 
 func scenarios() []scenario {
@@ -84,7 +85,7 @@ func TestProblemsAreShownEverywhereUntilTheirRepair(t *testing.T) {
 // Below feature level 4, nothing but the destinations remembers a problem.
 func TestNewLeaderResolvesNothingBeforeFinalization(t *testing.T) {
 	for _, s := range scenarios() {
-		if s.isLocal {
+		if s.isLocal || s.needsLevel4 {
 			continue
 		}
 		t.Run(s.name, func(t *testing.T) {

@@ -91,7 +91,7 @@ func (t *tracker) observe(ctx context.Context, f facts) *Report {
 		}
 		s := t.sightings[key]
 		if s == nil {
-			s = &sighting{first: cmp.Or(c.since, f.now)}
+			s = t.newSighting(c, f.now)
 			t.sightings[key] = s
 		}
 		s.extend(c.grace, t.observedAt, f.now)
@@ -101,6 +101,14 @@ func (t *tracker) observe(ctx context.Context, f facts) *Report {
 	}
 	t.observedAt = f.now
 	return t.report(found)
+}
+
+func (t *tracker) newSighting(c finding, now time.Time) *sighting {
+	s := &sighting{first: cmp.Or(c.since, now)}
+	if isFirstRound := t.observedAt.IsZero(); isFirstRound {
+		s.lasted = now.Sub(s.first)
+	}
+	return s
 }
 
 // extend counts the time since the previous round if the condition was seen in both.
@@ -136,7 +144,7 @@ func (s *sighting) update(ctx context.Context, f facts, c finding, mayExplain bo
 		addExplanation(ctx, f, &next.Problem)
 	}
 	for _, text := range []*string{&next.Object.Name, &next.Summary, &next.Cause, &next.Fix} {
-		*text = plain.Line(*text, maxTextBytes)
+		*text = strings.TrimSuffix(plain.Line(*text, maxTextBytes), ":")
 	}
 	s.item = next
 	return explains

@@ -51,7 +51,7 @@ func unavailableVolumes(f facts) (found []condition) {
 		c := ofVolume(f.view, p, "unavailable/"+p.ID)
 		c.summary = "volume " + c.object.Name + " is lost"
 		c.cause = obstacle
-		c.fix = `run "shoal volume ls", and "shoal why" for the services that wait`
+		c.fix = "shoal volume inspect " + c.object.Name
 		if p.Phase != volumespec.Lost {
 			c.summary = "volume " + c.object.Name + " cannot be used"
 			c.grace = serviceGrace
