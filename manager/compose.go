@@ -25,7 +25,7 @@ import (
 
 // compose creates the components on the open store.
 func (m *Manager) compose() (err error) {
-	m.quorum = quorum.Quorum{NodeID: m.nodeID, Store: m.store, Dead: m.cfg.Dead, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+	m.quorum = &quorum.Quorum{NodeID: m.nodeID, Store: m.store, Dead: m.cfg.Dead, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 		return m.cfg.Dial(ctx, addr, RPCProtocol)
 	}}
 	m.nodes = newNodeClient(m.local)

@@ -78,7 +78,7 @@ const (
 // Manager is one manager of the cluster. Run it once.
 type Manager struct {
 	*local
-	quorum     quorum.Quorum
+	quorum     *quorum.Quorum
 	nodes      *nodeClient
 	toLeader   *leaderClient
 	levels     *levels
