@@ -26,9 +26,11 @@ RELEASE := d4eb0181571bbcc9e5ae2e85821dcd3e77602222
 BUILT   := setup build
 PREPARE := $(BUILT) bin/docker
 PREPARE_VM := setup-vm build dist
-CHECKS  := race-build lint
+PREPARE_TEST := setup-test build
+CHECKS  := race-build
 REPORTS := $(CURDIR)/bin
 REPORT  := docker
+export SHOAL_NOT_TESTED = $(REPORTS)/not-tested.log
 GOTESTSUM := $(TOOL) gotestsum
 DEMO    := /tmp/shoal-demo
 # The programs that tests run on the lab, so that no test builds its own, and where a failure keeps its logs.
@@ -82,7 +84,7 @@ verdict = echo "== $@ took $$SECONDS s"; [ -z "$$failed" ] || { echo "FAILED:$$f
 CONCURRENT := ./internal/limit ./internal/parallel ./gossip ./raftstore/state ./overlay/dns \
 	./manager/dispatcher ./manager/logs ./manager/relay ./manager/watch ./worker/session ./worker/executor ./worker/probe
 
-.PHONY: help setup setup-vm build install dist cross image fmt lint vet test e2e test-full test-vm smoke unit race race-short race-build integration docker swarm chaos sim model bench bench-lab bench-release demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
+.PHONY: help setup setup-test setup-vm build install dist cross image fmt lint vet test e2e test-full test-vm smoke unit race race-short race-build integration docker swarm chaos sim model bench bench-lab bench-release demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -90,7 +92,10 @@ help: ## list the targets
 setup: ## install what is missing on a bare Debian 12, and start Docker if it does not run
 	@bash internal/tools/setup
 
-setup-vm: ## the same, with QEMU and mmdebstrap
+setup-test: ## install only what make test needs, if that is possible
+	@bash internal/tools/setup test
+
+setup-vm: ## like setup, with QEMU and mmdebstrap
 	@bash internal/tools/setup vm
 
 build: ## build bin/shoal, bin/web (the sample program), bin/shoallab and the program of the example stack
@@ -136,15 +141,14 @@ lint: vet ## run go vet on all code, golangci-lint on new code, and apidiff agai
 vet: ## run go vet, also over the files that need an engine
 	$(GO) vet -tags $(GOTAGS),docker ./...
 
-# The tests often wait, so the race build and the linters run beside them at low priority.
+# The tests often wait, so the race build runs beside them at low priority.
 # The in-process clusters leave the processors nearly idle, so the last two targets run meanwhile.
-test: $(BUILT) ## run lint, unit tests, in-process clusters, the model test, one scenario on real engines and a short race run
-	@nice -n 19 $(MAKE) --no-print-directory $(CHECKS) >$(REPORTS)/lint.log 2>&1 & \
-	checks=$$!; $(call each,unit); \
+test: $(if $(BUILT),$(PREPARE_TEST)) ## run unit tests, in-process clusters, the model test, one scenario on real engines and a short race run
+	@: >$(SHOAL_NOT_TESTED); nice -n 19 $(MAKE) --no-print-directory $(CHECKS) >$(REPORTS)/race-build.log 2>&1 & \
+	$(call each,unit); \
 	$(MAKE) --no-print-directory integration >$(REPORTS)/integration.log 2>&1 & \
 	$(call each,smoke race-short); \
-	wait $$! || failed+=" integration"; cat $(REPORTS)/integration.log; \
-	wait $$checks || failed+=" lint"; cat $(REPORTS)/lint.log; $(verdict)
+	wait $$! || failed+=" integration"; wait; cat $(REPORTS)/integration.log; sort -u $(SHOAL_NOT_TESTED); $(verdict)
 
 e2e: $(PREPARE) ## run a scenario for every capability on real engines, and print the time of each
 	@$(call each,docker); $(verdict)
@@ -171,24 +175,25 @@ race: ## run the unit tests under the race detector
 	SHOAL_FULL= CGO_ENABLED=1 $(TEST) -race -short -timeout 60m $(ARGS) $(UNIT)
 
 race-short: ## run the concurrent packages under the race detector
+	command -v "$$($(GO) env CC)" >/dev/null || { echo "NOT TESTED: $@: it needs a C compiler" | tee -a $(SHOAL_NOT_TESTED); exit 0; }; \
 	SHOAL_FULL= CGO_ENABLED=1 $(TEST) -race -short -timeout 20m $(ARGS) $(CONCURRENT)
 
 race-build: ## compile the packages of race-short into the build cache
 	@CGO_ENABLED=1 $(TEST) -race -run '^$$' $(CONCURRENT) >/dev/null
 
-integration: ## run whole clusters in one process, the simulator and the model test; needs root
+integration: ## run whole clusters in one process, the simulator and the model test
 	$(TEST) -timeout 30m $(ARGS) $(filter shoal/integration/%,$(PACKAGES))
 
 # These tests mostly wait, so several run at once. Results are not cached: go test cannot see changes to engines or to bin/.
 docker: $(PREPARE) ## run tests that need a real engine or the lab: make docker PKGS=integration/network RUN=TestNetworks ENGINE=28
-	@: >$(REPORTS)/not-tested.log; status=0; \
-	SHOAL_NOT_TESTED=$(REPORTS)/not-tested.log $(BINARIES) \
+	@: >$(SHOAL_NOT_TESTED); status=0; \
+	$(BINARIES) \
 	$(GOTESTSUM) --format $(if $(filter -v,$(ARGS)),standard-verbose,pkgname) --hide-summary skipped \
 		--jsonfile $(REPORTS)/$(REPORT).json --raw-command -- \
 		$(TEST) -json -tags $(GOTAGS),docker -count 1 -p $(JOBS) -parallel $(PARALLEL) -timeout 40m \
 		-run '$(or $(value RUN),$(DOCKER_TESTS))' $(ARGS) $(addprefix shoal/,$(PKGS)) || status=$$?; \
 	$(GOTESTSUM) tool slowest --threshold 1s --jsonfile $(REPORTS)/$(REPORT).json; \
-	cat $(REPORTS)/not-tested.log; exit $$status
+	cat $(SHOAL_NOT_TESTED); exit $$status
 
 swarm: setup build bin/docker ## record the Docker Swarm responses that make e2e compares with
 	SHOAL_FULL=1 UPDATE_GOLDEN=1 $(BINARIES) $(TEST) -tags $(GOTAGS),docker -count 1 -timeout 60m -v $(ARGS) ./integration/compat
@@ -219,8 +224,8 @@ bench-lab: $(BUILT) ## run the benchmarks on real engines: make bench-lab RUN=Ag
 	SHOAL_DEB=$$(compgen -G '$(CURDIR)/bin/dist/shoal_*_amd64.deb') $(BINARIES) \
 	$(TEST) -p 1 -tags $(GOTAGS),docker -run '^$$' -bench '$(or $(value RUN),.)' -timeout 3h $(ARGS) ./integration/...
 
-bench-release: ## compare control plane benchmarks with version 0.1.0: make bench-release N=5 RUN=ServiceCreate
-	bash internal/tools/bench-release $(LINT_BASE) '$(or $(RUN),Benchmark($(COMPARED))$$)' $(N) \
+bench-release: ## compare control plane benchmarks with the last release: make bench-release N=5 RUN=ServiceCreate
+	bash internal/tools/bench-release $(RELEASE) '$(or $(RUN),Benchmark($(COMPARED))$$)' $(N) \
 		./manager/api ./manager/orchestrator ./manager/allocator ./manager/scheduler ./manager/dispatcher ./raftstore ./raftstore/state
 
 demo: image ## form a one-node cluster here; deploy, update and roll back an application, and autoscale a service

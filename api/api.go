@@ -16,6 +16,12 @@ const (
 // ImageUploadPath stores an image on the manager that receives the request.
 const ImageUploadPath = "/shoal/v1/images/upload"
 
+// ImageOfferPath reports what the manager that receives the request lacks of an image.
+const ImageOfferPath = "/shoal/v1/images/offer"
+
+// ImageAdoptPath lets an image expire that was built on the manager that receives the request.
+const ImageAdoptPath = "/shoal/v1/images/adopt"
+
 // RequestHeader lets a client repeat a write whose answer it never got: the
 // same request under the same id is carried out once.
 const RequestHeader = "X-Shoal-Request"

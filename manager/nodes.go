@@ -16,6 +16,7 @@ import (
 
 	"shoal/api/assignment"
 	"shoal/api/volumerpc"
+	"shoal/internal/noderpc"
 	"shoal/internal/wire"
 	"shoal/manager/doctor"
 	"shoal/manager/image"
@@ -135,11 +136,24 @@ const PathImage = "/rpc/image"
 // image sends an image to the calling node.
 func (c *nodeClient) image(w http.ResponseWriter, r *http.Request) {
 	nodeID, _, _ := identity(r) // authorize has seen to it
-	images := image.New(image.Config{
+	c.images().Serve(w, r, nodeID, strings.TrimPrefix(r.URL.Path, PathImage+"/"))
+}
+
+// imageSource tells the calling node where an image is, and which layers it has.
+func (c *nodeClient) imageSource(_ http.ResponseWriter, r *http.Request) (assignment.ImageSource, error) {
+	nodeID, _, _ := identity(r)
+	return c.images().Source(r.Context(), nodeID, strings.TrimPrefix(r.URL.Path, assignment.ImageSourcePath))
+}
+
+func (c *nodeClient) images() *image.Images {
+	return image.New(image.Config{
 		Store: c.store, Log: c.log,
 		Open: func(ctx context.Context, nodeID, path string) (io.ReadCloser, error) {
 			return c.openEngine(ctx, nodeID, path, nil)
 		},
+		Export: func(ctx context.Context, nodeID, imageID string, without int) (io.ReadCloser, error) {
+			path := fmt.Sprintf("%s%s?%s=%d", assignment.ImageExportPath, imageID, assignment.ParamWithout, without)
+			return noderpc.Open(ctx, c.byID.RoundTrip, noderpc.Get(nodeID, path))
+		},
 	})
-	images.Serve(w, r, nodeID, strings.TrimPrefix(r.URL.Path, PathImage+"/"))
 }

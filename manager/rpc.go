@@ -64,6 +64,7 @@ func (m *Manager) rpcHandlers() authz.Handlers {
 
 		"POST " + PathConnectToWorker:         ConnectBack(m.cfg.DialPeer),
 		"POST " + PathRestart:                 wire.Handle(m.restarting),
+		"GET " + assignment.ImageSourcePath:   wire.HandleJSON(m.nodes.imageSource),
 		"POST " + assignment.UnusedImagesPath: wire.HandleJSON(m.nodes.unusedImages),
 	}
 }

@@ -40,6 +40,7 @@ func rpcMatrix() map[string][]pki.Role {
 		"POST " + PathWake:             nodes,
 		"POST " + PathConnectToWorker:  nodes,
 		"GET " + PathImage + "/":       nodes,
+		"GET /rpc/image-source/":       nodes,
 		pathAPI + "/":                  {pki.RoleManager},
 	}
 }

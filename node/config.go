@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"shoal/internal/apierr"
 	"shoal/node/statedir"
@@ -51,6 +52,8 @@ type Config struct {
 	ReservedMemory int64
 	// ImageGCFree is the percentage of free disk space below which unused images are removed; 0: never.
 	ImageGCFree int64
+	// ImageExpiry is how long an image stays after the last revision that used it; 0: until disk space is low.
+	ImageExpiry time.Duration
 	// Daemon means that the node has the process to itself: it lowers its OOM score, and announces its restart.
 	Daemon bool
 }

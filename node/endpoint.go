@@ -51,7 +51,9 @@ func (n *Node) endpoints() authz.Handlers {
 		"GET /shoal/v1/debug/profile":              pprof.Profile,
 		"GET /shoal/v1/debug/trace":                pprof.Trace,
 		"GET /shoal/v1/debug/{profile}":            namedProfile,
-		"POST " + api.ImageUploadPath:              n.withManager(n.uploadImage),
+		"POST " + api.ImageUploadPath:              serveImages(n, n.uploadImage),
+		"POST " + api.ImageOfferPath:               serveImages(n, offerImage),
+		"POST " + api.ImageAdoptPath:               serveImages(n, adoptImage),
 		"GET /distribution/":                       n.engine.InspectDistribution,
 		"/":                                        n.passThrough,
 	}

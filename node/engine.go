@@ -23,6 +23,7 @@ import (
 	"shoal/manager/relay"
 	"shoal/node/engineproxy"
 	"shoal/node/scoped"
+	"shoal/worker"
 )
 
 // ping answers with the headers by which clients choose a version and know
@@ -57,6 +58,14 @@ func (n *Node) swarmHeader() string {
 func (n *Node) manager() *manager.Manager {
 	if m, _ := n.current(); m != nil {
 		return m.manager()
+	}
+	return nil
+}
+
+// runningWorker returns the worker of this node, or nil.
+func (n *Node) runningWorker() *worker.Worker {
+	if m, _ := n.current(); m != nil {
+		return m.runningWorker.Load()
 	}
 	return nil
 }

@@ -1,10 +1,11 @@
 package node
 
 import (
+	"encoding/json"
+	"io"
 	"net/http"
 
-	"github.com/distribution/reference"
-
+	"shoal/api/access"
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/internal/httperr"
@@ -12,39 +13,63 @@ import (
 	"shoal/manager"
 	"shoal/manager/authz"
 	"shoal/raftstore/state"
-	"shoal/worker/engine"
+	"shoal/worker"
 )
 
-// uploadImage stores a client's image in this node's engine, where other nodes find it by its ID.
-func (n *Node) uploadImage(mgr *manager.Manager, w http.ResponseWriter, r *http.Request) {
-	if !mgr.View().HasLevel(state.LevelImageUpload) {
-		httperr.Write(w, apierr.Precondition("the cluster does not accept image uploads yet: upgrade all managers and run 'shoal cluster finalize'"))
-		return
-	}
-	image, err := n.loadImage(r)
-	if err != nil {
-		httperr.Write(w, err)
-		return
-	}
-	n.log.Info("image uploaded", "image", image.Name, "caller", authz.CallerOf(r.Context()).String())
-	wire.WriteJSON(w, image)
+// maxImageRequestBytes has room for far more than the 125 layers that an engine accepts.
+const maxImageRequestBytes = 64 << 10
+
+// imageHandler serves a request about this manager's own images, and returns the response.
+type imageHandler[T any] func(*worker.Worker, access.Rights, *http.Request) (T, error)
+
+func serveImages[T any](n *Node, handle imageHandler[T]) http.HandlerFunc {
+	return n.withManager(func(mgr *manager.Manager, w http.ResponseWriter, r *http.Request) {
+		own := n.runningWorker()
+		switch {
+		case !mgr.View().HasLevel(state.LevelImageUpload):
+			httperr.Write(w, apierr.Precondition("the cluster does not accept image uploads yet: upgrade all managers and run 'shoal cluster finalize'"))
+			return
+		case own == nil:
+			httperr.Write(w, apierr.Unavailable("this manager is starting; try again"))
+			return
+		}
+		rights := access.Rights{Role: access.Admin}
+		if restricted := authz.CallerOf(r.Context()).Rights; restricted != nil {
+			rights = *restricted
+		}
+		response, err := handle(own, rights, r)
+		if err != nil {
+			httperr.Write(w, err)
+			return
+		}
+		wire.WriteJSON(w, response)
+	})
 }
 
-func (n *Node) loadImage(r *http.Request) (image stackspec.UploadedImage, err error) {
-	name := r.URL.Query().Get("name")
-	named, err := reference.ParseNormalizedNamed(name)
-	if err != nil {
-		return image, apierr.Invalid("invalid name %q, expected an image name such as shop-web: %v", name, err)
+func offerImage(own *worker.Worker, rights access.Rights, r *http.Request) (stackspec.ImageOfferResponse, error) {
+	var offer stackspec.ImageOffer
+	if err := json.NewDecoder(io.LimitReader(r.Body, maxImageRequestBytes)).Decode(&offer); err != nil {
+		return stackspec.ImageOfferResponse{}, apierr.Invalid("invalid image offer: %v", err)
 	}
-	e, err := engine.New(engine.Config{Host: n.cfg.Engine})
-	if err != nil {
-		return image, err
+	return own.OfferImage(r.Context(), rights, offer)
+}
+
+func (n *Node) uploadImage(own *worker.Worker, rights access.Rights, r *http.Request) (stackspec.UploadedImage, error) {
+	query := r.URL.Query()
+	offer := stackspec.ImageOffer{Name: query.Get("name"), Stack: query.Get("stack"), ID: query.Get("id")}
+	image, err := own.UploadImage(r.Context(), rights, offer, r.Body)
+	if err == nil {
+		n.log.Info("image uploaded", "image", image.Name, "caller", authz.CallerOf(r.Context()).String())
 	}
-	defer func() { _ = e.Close() }() // only idle connections are left
-	image.ID, err = e.LoadNew(r.Context(), r.Body)
-	if err != nil {
-		return image, err
+	return image, err
+}
+
+func adoptImage(own *worker.Worker, rights access.Rights, r *http.Request) (image stackspec.UploadedImage, _ error) {
+	if !rights.Has(access.Engine) {
+		return image, apierr.Denied("this token lacks the grant engine, which builds on a node need")
 	}
-	image.Name = reference.FamiliarName(named) + ":" + stackspec.UploadTag(image.ID)
-	return image, e.Tag(r.Context(), image.ID, image.Name)
+	if err := json.NewDecoder(io.LimitReader(r.Body, maxImageRequestBytes)).Decode(&image); err != nil {
+		return image, apierr.Invalid("invalid image: %v", err)
+	}
+	return image, own.AdoptImage(r.Context(), image)
 }

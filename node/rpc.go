@@ -35,6 +35,7 @@ func (m *member) rpcs() authz.Handlers {
 		"GET " + manager.PathLevel:             m.tellLevel,
 		"GET " + manager.PathHostNetworks:      m.listHostNetworks,
 		"GET " + assignment.ImagesPath:         wire.HandleJSON(m.worker.StoredImages),
+		"GET " + assignment.ImageExportPath:    m.worker.ExportImage,
 		"GET " + assignment.PathsPath:          wire.HandleJSON(m.worker.PathReport),
 		"POST " + assignment.PrepullPath:       wire.Handle(m.worker.Prepull),
 		"GET " + usage.Path:                    m.worker.ServeUsage,

@@ -4,14 +4,18 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"net/url"
 	"slices"
+	"strconv"
 
 	"github.com/containerd/errdefs"
 
 	"shoal/api"
+	"shoal/api/assignment"
 	"shoal/internal/apierr"
 	"shoal/internal/id"
 	"shoal/internal/noderpc"
@@ -70,9 +74,34 @@ func (m *member) wakeService(ctx context.Context, serviceID string) error {
 func (m *member) fetchImage(ctx context.Context, imageID string) (io.ReadCloser, error) {
 	managers := m.managerAddrs()
 	rand.Shuffle(len(managers), func(a, b int) { managers[a], managers[b] = managers[b], managers[a] })
+	return m.openImage(ctx, managers, manager.PathImage+"/"+imageID)
+}
+
+// fetchLayers is fetchImage without the layers that this node holds.
+func (m *member) fetchLayers(ctx context.Context, imageID string, held func(layers []string) int) (io.ReadCloser, error) {
+	managers := m.managerAddrs()
+	rand.Shuffle(len(managers), func(a, b int) { managers[a], managers[b] = managers[b], managers[a] })
+	body, err := m.openImage(ctx, managers, assignment.ImageSourcePath+imageID)
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	var source assignment.ImageSource
+	if err := json.NewDecoder(io.LimitReader(body, maxImageRequestBytes)).Decode(&source); err != nil {
+		return nil, fmt.Errorf("read the layers of image %s: %w", imageID, err)
+	}
+	// Through any other manager, the layers would cross the network twice.
+	if at := slices.IndexFunc(managers, func(peer pki.Manager) bool { return peer.NodeID == source.NodeID }); at > 0 {
+		managers[0], managers[at] = managers[at], managers[0]
+	}
+	query := url.Values{assignment.ParamSource: {source.NodeID}, assignment.ParamWithout: {strconv.Itoa(held(source.Layers))}}
+	return m.openImage(ctx, managers, manager.PathImage+"/"+imageID+"?"+query.Encode())
+}
+
+func (m *member) openImage(ctx context.Context, managers []pki.Manager, path string) (io.ReadCloser, error) {
 	image := &fetched{transport: manager.NewTransport(m.dial)}
 	err := m.tryManagers(managers, func(addr string) (err error) {
-		image.ReadCloser, err = noderpc.Open(ctx, image.transport.RoundTrip, noderpc.Get(addr, manager.PathImage+"/"+imageID))
+		image.ReadCloser, err = noderpc.Open(ctx, image.transport.RoundTrip, noderpc.Get(addr, path))
 		return err
 	})
 	if err == nil {

@@ -25,6 +25,9 @@
 # Remove unused images below this percentage of free disk space. 0 turns it off.
 #image-gc-free: 15
 
+# Remove images that no revision has used for this long. 0 turns it off, and so does image-gc-free: 0.
+#image-expiry: 72h
+
 #log-level: info
 #log-format: text
 #election-timeout: 500ms

@@ -2,6 +2,7 @@ package raftstore
 
 import (
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -12,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"shoal/internal/tiertest"
 )
 
 // sector is what a disk writes whole or not at all.
@@ -30,7 +33,7 @@ func journal(t *testing.T, cmd *exec.Cmd) []call {
 	t.Helper()
 	path, err := exec.LookPath("strace")
 	if err != nil {
-		t.Skip("strace is not installed; `make setup` installs it")
+		tiertest.Unavailable(t, errors.New("strace is not installed; `make setup` installs it"))
 	}
 	file := filepath.Join(t.TempDir(), "journal")
 	cmd.Args = append([]string{

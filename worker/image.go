@@ -1,12 +1,21 @@
 package worker
 
 import (
+	"context"
 	"encoding/json"
 	"io"
 	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/containerd/errdefs"
+	"github.com/opencontainers/go-digest"
 
 	"shoal/api/assignment"
 	"shoal/internal/apierr"
+	"shoal/internal/httperr"
+	"shoal/internal/imagearchive"
 	"shoal/worker/engine"
 	"shoal/worker/usage"
 )
@@ -31,6 +40,72 @@ func (w *Worker) Prepull(_ http.ResponseWriter, r *http.Request) error {
 		return apierr.Precondition("the engine's disk is nearly full")
 	}
 	return w.executor.Prepull(r.Context(), image)
+}
+
+// ExportImage sends a built image to a manager, without the layers that the receiving node has.
+func (w *Worker) ExportImage(out http.ResponseWriter, r *http.Request) {
+	id := strings.TrimPrefix(r.URL.Path, assignment.ImageExportPath)
+	without, err := strconv.Atoi(r.URL.Query().Get(assignment.ParamWithout))
+	if err != nil || digest.Digest(id).Validate() != nil {
+		httperr.Write(out, apierr.Invalid("an export needs an image ID and a number of layers"))
+		return
+	}
+	if w.exports == nil {
+		httperr.Write(out, errdefs.ErrNotImplemented.WithMessage("this node's engine exports only whole images"))
+		return
+	}
+	archive, release, err := w.exports.Open(r.Context(), id, without)
+	if err != nil {
+		httperr.Write(out, err)
+		return
+	}
+	defer release()
+	if _, err := io.Copy(out, archive); err != nil {
+		panic(http.ErrAbortHandler) // any other end would look like the image's
+	}
+}
+
+// spoolImage exports an image to the engine's disk. That of the state directory may be small, and Raft needs it.
+func spoolImage(ctx context.Context, docker *engine.Engine, id string) (*imagearchive.Archive, error) {
+	image, err := docker.Image(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	const copies = 3 // the classic image store writes a temporary one too, and the third is a margin
+	root := docker.LastDataRoot()
+	if disks := usage.Disks(root); len(disks) == 0 || disks[0].Free < copies*image.Size {
+		return nil, apierr.Precondition("the engine's data root has no space for a temporary copy of the image")
+	}
+	archive, err := docker.Save(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	defer archive.Close()
+	return imagearchive.Spool(root, archive)
+}
+
+// fetchMissing returns a function that opens a built image without the layers that the engine has, or nil.
+func (w *Worker) fetchMissing() func(context.Context, string) (io.ReadCloser, error) {
+	docker, ok := w.engine.(*engine.Engine)
+	if !ok || w.cfg.FetchLayers == nil {
+		return nil
+	}
+	return func(ctx context.Context, imageID string) (io.ReadCloser, error) {
+		return w.cfg.FetchLayers(ctx, imageID, func(layers []string) int {
+			held, err := docker.HeldLayers(ctx, layers, func(string) bool { return true })
+			if err != nil {
+				w.log.Info("cannot list the layers of this node's images", "error", err)
+			}
+			return held
+		})
+	}
+}
+
+func (w *Worker) imageExpiry() time.Duration {
+	if w.cfg.ImageGCFree == 0 {
+		return 0
+	}
+	return w.cfg.ImageExpiry
 }
 
 func (w *Worker) lowOnImageSpace() bool {

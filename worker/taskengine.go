@@ -3,18 +3,22 @@ package worker
 import (
 	"cmp"
 	"context"
+	"errors"
 	"io"
 	"log/slog"
 	"maps"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 
+	"shoal/internal/imagearchive"
 	"shoal/worker/engine"
 	"shoal/worker/executor"
+	"shoal/worker/internal/imageexport"
 	"shoal/worker/internal/imagegc"
 	"shoal/worker/volume"
 )
@@ -43,7 +47,10 @@ func (w *Worker) newTaskEngine() Engine {
 	}
 	w.images = imagegc.New(imagegc.Config{
 		Engine: docker, File: filepath.Join(w.cfg.Dir, "images.json"), Unused: w.cfg.UnusedImages, Log: w.log,
-		Low: w.lowOnImageSpace,
+		Low: w.lowOnImageSpace, Expiry: w.imageExpiry(),
+	})
+	w.exports = imageexport.New(func(ctx context.Context, id string) (*imagearchive.Archive, error) {
+		return spoolImage(ctx, docker, id)
 	})
 	trashing := trashingEngine{Engine: docker, volumes: w.volumes}
 	return &taskEngine{trashingEngine: trashing, images: w.images, probeName: "shoal-log-probe-" + w.cfg.NodeID, log: w.log}
@@ -97,7 +104,31 @@ func (e *taskEngine) Tag(ctx context.Context, id, ref string) error {
 // Watch implements executor.Engine. It ends when the engine restarts, which may change the log settings.
 func (e *taskEngine) Watch(ctx context.Context, label, value string, notify func(engine.Event)) error {
 	defer e.logs.Store(nil)
-	return e.Engine.Watch(ctx, label, value, notify)
+	var probing sync.WaitGroup
+	defer probing.Wait()
+	return e.Engine.Watch(ctx, label, value, func(event engine.Event) {
+		if event.Resync {
+			probing.Go(func() { e.probeInAdvance(ctx) })
+		}
+		notify(event)
+	})
+}
+
+// probeInAdvance reads the log settings with an empty image, so that the first task need not wait for that.
+func (e *taskEngine) probeInAdvance(ctx context.Context) {
+	const timeout = 10 * time.Second
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout) // a stopping daemon must leave nothing behind
+	defer cancel()
+	image := e.probeName
+	_ = e.RemoveImage(ctx, image) // a daemon that was killed may have left it
+	err := e.ImportEmptyImage(ctx, image)
+	if err == nil {
+		_, err = e.logDefaults(ctx, image)
+		err = errors.Join(err, e.RemoveImage(ctx, image))
+	}
+	if err != nil {
+		e.log.Debug("cannot read the engine's log settings in advance", "error", err)
+	}
 }
 
 // Create implements executor.Engine.

@@ -12,6 +12,7 @@ import (
 
 	"shoal/api/assignment"
 	"shoal/internal/taskstate"
+	"shoal/internal/tiertest"
 	"shoal/worker/engine"
 )
 
@@ -54,9 +55,7 @@ func holds(t *testing.T, dir, text string) (found bool) {
 }
 
 func TestSecretsAreInMemoryOnly(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("only root may give a file to another")
-	}
+	tiertest.NeedsRoot(t, "change the owner of a file")
 	dir, fake, m := t.TempDir(), engine.NewFake("probe"), newManager(t)
 	c := config(t, dir, fake, m)
 	c.FileDir = shared(t)

@@ -18,6 +18,7 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/prometheus/client_golang/prometheus"
@@ -31,6 +32,7 @@ import (
 	"shoal/worker/executor"
 	"shoal/worker/file"
 	"shoal/worker/ingress"
+	"shoal/worker/internal/imageexport"
 	"shoal/worker/internal/imagegc"
 	"shoal/worker/internal/lease"
 	"shoal/worker/network"
@@ -58,6 +60,8 @@ type Config struct {
 	// FetchImage opens an image that is in no registry and that another node has,
 	// as docker save writes it; nil: there is no way to get one.
 	FetchImage func(ctx context.Context, imageID string) (io.ReadCloser, error)
+	// FetchLayers is tried before FetchImage. Its archive may lack as many of the image's lowest layers as held returns.
+	FetchLayers func(ctx context.Context, imageID string, held func(layers []string) int) (io.ReadCloser, error)
 	// DialNode opens an HTTP/2 connection to another node, to copy a volume from it.
 	DialNode func(ctx context.Context, nodeID, addr string) (net.Conn, error)
 	// ClusterPort and GossipPort are those on which the node listens. Optional.
@@ -93,6 +97,8 @@ type Config struct {
 	// ImageGCFree is the percentage of free disk space below which the images that UnusedImages returns are removed.
 	ImageGCFree  int64
 	UnusedImages func(context.Context, []assignment.Image) (ids []string, err error)
+	// ImageExpiry removes those images after this long, whatever the free space. It is off if it or ImageGCFree is 0.
+	ImageExpiry time.Duration
 }
 
 // Engine is all that a worker needs of a Docker Engine. If it is a usage.Engine too,
@@ -122,6 +128,7 @@ type Worker struct {
 	sampler  *usage.Sampler
 	presence *presence
 	images   *imagegc.Collector // nil with a fake engine
+	exports  *imageexport.Cache // likewise
 	close    func() error       // of the engine
 
 	hasSession atomic.Bool
@@ -172,9 +179,9 @@ func New(cfg Config) (*Worker, error) {
 		Network: w.network, Report: w.report, OnEngine: w.onEngine,
 		Values: w.values, Files: files, Volumes: volumes, Fetch: cfg.FetchImage, Configure: configure, Sockets: cfg.Sockets,
 		TaskVolumes: w.newTaskVolumes(fileDir), NodeAddr: w.nodeAddr, Leases: w.openLeases(), DialMesh: dialMesh,
-		ImageVolumes: w.imageVolumes(),
-		Offline:      os.Getenv("DOCKER_SERVICE_PREFER_OFFLINE_IMAGE") == "1",
-		Log:          cfg.Log, Registerer: cfg.Registerer,
+		ImageVolumes: w.imageVolumes(), FetchMissing: w.fetchMissing(),
+		Offline: os.Getenv("DOCKER_SERVICE_PREFER_OFFLINE_IMAGE") == "1",
+		Log:     cfg.Log, Registerer: cfg.Registerer,
 	}); err != nil {
 		return nil, err
 	}

@@ -22,6 +22,25 @@ type ImageInventory struct {
 	Collectable []string `json:"collectable,omitempty"`
 }
 
+// The calls that transfer a built image. Each path is followed by the image's ID.
+const (
+	// ImageSourcePath returns an ImageSource, on a manager.
+	ImageSourcePath = "/rpc/image-source/"
+	// ImageExportPath returns the archive of one of a node's images.
+	ImageExportPath = "/rpc/image-export/"
+
+	// ParamWithout is the number of the lowest layers that an archive may leave out.
+	ParamWithout = "without"
+	// ParamSource is the node that a manager asks first for an image.
+	ParamSource = "source"
+)
+
+// ImageSource is a node that has a built image.
+type ImageSource struct {
+	NodeID string   `json:"nodeID"`
+	Layers []string `json:"layers,omitempty"` // the image's diff IDs, lowest first
+}
+
 // PrepullPath takes a Prepull on a node, and responds when the node has the image.
 const PrepullPath = "/rpc/prepull"
 

@@ -11,12 +11,17 @@ import (
 	"shoal/api/failure"
 	"shoal/api/notify"
 	"shoal/api/overview"
+	"shoal/api/stackspec"
 )
 
 func accessRequests(ctx context.Context, c *client.Client) map[string]error {
 	archive := func() (io.ReadCloser, error) { return http.NoBody, nil }
 	return map[string]error{
 		"POST /shoal/v1/images/upload?name=web":     errOf(c.UploadImage(ctx, "web", archive)),
+		"POST /shoal/v1/images/offer":               errOf(c.OfferImage(ctx, stackspec.ImageOffer{})),
+		"POST /shoal/v1/images/adopt":               c.AdoptImage(ctx, stackspec.UploadedImage{}),
+		"GET /shoal/v1/stacks/shop/volumes":         errOf(c.StackVolumes(ctx, "shop")),
+		"DELETE /shoal/v1/stacks/shop?volumes=true": c.RemoveStackWithVolumes(ctx, "shop"),
 		"GET /shoal/v1/failures?logs=true":          errOf(c.Failures(ctx, failure.Query{Logs: true})),
 		"GET /shoal/v1/services/web/failure":        errOf(c.ServiceFailure(ctx, "web", time.Time{})),
 		"GET /shoal/v1/destinations":                errOf(c.ListDestinations(ctx)),

@@ -32,6 +32,17 @@ func (c *Client) AbortStack(ctx context.Context, name string) (stackspec.Stack, 
 	return post[stackspec.Stack](ctx, c, objectPath("stacks", name)+"/abort", struct{}{})
 }
 
+// StackVolumes lists the claims and plain volumes that a stack defines. Claims are listed after its removal too.
+func (c *Client) StackVolumes(ctx context.Context, name string) ([]stackspec.Volume, error) {
+	return get[[]stackspec.Volume](ctx, c, objectPath("stacks", name)+"/volumes")
+}
+
+// RemoveStackWithVolumes is RemoveStack, and moves its StackVolumes to the trash. Call that first:
+// a manager that does not know it ignores the volumes here.
+func (c *Client) RemoveStackWithVolumes(ctx context.Context, name string) error {
+	return c.call(ctx, http.MethodDelete, objectPath("stacks", name)+params{"volumes": optional(true)}.encode(), nil, nil, nil)
+}
+
 // RemoveStack starts removing a stack.
 func (c *Client) RemoveStack(ctx context.Context, name string) error {
 	return c.call(ctx, http.MethodDelete, objectPath("stacks", name), nil, nil, nil)

@@ -32,6 +32,7 @@ const (
 	AutoscalerFailing  Kind = "autoscaler.failing"
 	VolumeUnavailable  Kind = "volume.unavailable"
 	VolumeBypassed     Kind = "volume.bypassed"
+	VolumePaused       Kind = "volume.paused"
 	SnapshotFailed     Kind = "snapshot.failed"
 	PathBroken         Kind = "network.broken"
 	ClearText          Kind = "network.unencrypted"

@@ -73,7 +73,17 @@ func operations() map[string]operation {
 		"POST /recover":   {id: "Recover", summary: "Make this node the only manager and return its ID", out: ""},
 		"POST /images/upload": {
 			id: "ImageUpload", summary: "Store an image archive on this manager", in: binary, out: stackspec.UploadedImage{},
-			params: params{query("name", str, "Name of the image. Its tag is replaced by one that follows from the image's ID.")},
+			params: params{
+				query("name", str, "Name of the image. Its tag is replaced by one that follows from the image's ID."),
+				query("stack", str, "Stack that the image is for. Its deployers may leave out the image's layers in later uploads."),
+				query("id", str, "ID of the image on the client's engine, by which a later offer finds it."),
+			},
+		},
+		"POST /images/offer": {
+			id: "ImageOffer", summary: "Ask what this manager lacks of an image", in: stackspec.ImageOffer{}, out: stackspec.ImageOfferResponse{},
+		},
+		"POST /images/adopt": {
+			id: "ImageAdopt", summary: "Let an image that was built on this manager expire", in: stackspec.UploadedImage{}, out: stackspec.UploadedImage{},
 		},
 		"POST /restore": {id: "Restore", summary: "Restore a backup on this node and return its ID", in: binary, out: "", params: params{
 			openapi3.NewHeaderParameter(api.BackupKeyHeader).WithSchema(str).WithDescription("Key of the backup.").WithRequired(true),
@@ -108,10 +118,13 @@ func operations() map[string]operation {
 			query("service", openapi3.NewArraySchema().WithItems(str), "Service names or IDs. Defaults to all replicated services."),
 		}},
 
-		"GET /stacks":                  {id: "StackList", summary: "List stacks", out: []stackspec.Stack{}},
-		"GET /stacks/{name}":           {id: "StackInspect", summary: "Inspect a stack", out: stackspec.Stack{}},
-		"POST /stacks/{name}":          {id: "StackDeploy", summary: "Deploy a stack or preview the deployment", in: stackspec.Deploy{}, out: stackspec.Plan{}},
-		"DELETE /stacks/{name}":        {id: "StackRemove", summary: "Start removing a stack", status: http.StatusAccepted},
+		"GET /stacks":         {id: "StackList", summary: "List stacks", out: []stackspec.Stack{}},
+		"GET /stacks/{name}":  {id: "StackInspect", summary: "Inspect a stack", out: stackspec.Stack{}},
+		"POST /stacks/{name}": {id: "StackDeploy", summary: "Deploy a stack or preview the deployment", in: stackspec.Deploy{}, out: stackspec.Plan{}},
+		"DELETE /stacks/{name}": {id: "StackRemove", summary: "Start removing a stack", status: http.StatusAccepted, params: params{
+			query("volumes", openapi3.NewBoolSchema(), "Also move the stack's volumes to the trash."),
+		}},
+		"GET /stacks/{name}/volumes":   {id: "StackVolumes", summary: "List the volumes that a stack defines", out: []stackspec.Volume{}},
 		"GET /stacks/{name}/revisions": {id: "StackRevisions", summary: "List the revisions of a stack, newest first", out: []stackspec.Revision{}},
 		"POST /stacks/{name}/abort":    {id: "StackAbort", summary: "Abort the updates of a stack", out: stackspec.Stack{}},
 		"POST /stacks/{name}/promote": {id: "StackPromote", summary: "Promote the updates of a stack", out: stackspec.Stack{}, params: params{

@@ -102,6 +102,7 @@ func serviceRoutes() []Route {
 		{"POST /shoal/v1/stacks/{name}", Leader, Update, Stacks, deployers()},
 		{"DELETE /shoal/v1/stacks/{name}", Leader, Delete, Stacks, deployers()},
 		{"GET /shoal/v1/stacks/{name}/revisions", Leader, Get, Stacks, readers()},
+		{"GET /shoal/v1/stacks/{name}/volumes", Leader, Get, Stacks, readers()},
 		{"POST /shoal/v1/stacks/{name}/rollback", Leader, Update, Stacks, deployers()},
 		{"POST /shoal/v1/stacks/{name}/promote", Leader, Update, Stacks, deployers()},
 		{"POST /shoal/v1/stacks/{name}/abort", Leader, Update, Stacks, deployers()},
@@ -168,6 +169,8 @@ func engineRoutes() []Route {
 		{"PUT /volumes/{name}", Node, Update, Volumes, deployers()},
 		{"DELETE /volumes/{name}", Node, Delete, Volumes, deployers()},
 		{"POST /shoal/v1/images/upload", Node, Create, Images, deployers()},
+		{"POST /shoal/v1/images/offer", Node, Create, Images, deployers()},
+		{"POST /shoal/v1/images/adopt", Node, Update, Images, deployers()}, // the handler checks the grant engine
 		{"GET /distribution/", Node, Get, Images, deployers()},
 		{"/", Node, Proxy, DockerEngine, engineUsers()}, // the rest of the Engine API
 	}
@@ -189,6 +192,7 @@ func rpcRoutes() []Route {
 		{"POST /rpc/wake", ManagerRPC, Update, Services, nodes()},
 		{"POST /rpc/connect-to-worker", ManagerRPC, Create, Diagnostics, nodes()},
 		{"GET /rpc/image/", ManagerRPC, Get, Images, nodes()},
+		{"GET /rpc/image-source/", ManagerRPC, Get, Images, nodes()},
 		{"POST /rpc/report", ManagerRPC, Update, Sessions, managers()},
 		{"POST /rpc/refill", ManagerRPC, Update, Cluster, managers()},
 		{"GET /rpc/problems", ManagerRPC, List, Diagnostics, managers()},
@@ -204,6 +208,7 @@ func rpcRoutes() []Route {
 		{"GET /rpc/host-networks", NodeRPC, List, Networks, managers()},
 		{"GET /rpc/paths", NodeRPC, Get, Networks, managers()},
 		{"GET /rpc/images", NodeRPC, List, Images, managers()},
+		{"GET /rpc/image-export/", NodeRPC, Get, Images, managers()},
 		{"POST /rpc/prepull", NodeRPC, Create, Images, managers()},
 		{"GET /rpc/usage/", NodeRPC, Get, Tasks, managers()},
 		{"GET /rpc/ingress", NodeRPC, Get, Services, managers()},

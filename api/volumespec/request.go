@@ -37,7 +37,10 @@ type Undelete struct {
 
 // Move transfers a volume, and those that share a task with it, to another node.
 type Move struct {
-	Node string `json:",omitempty"` // unset, shoal chooses
+	Node string `json:",omitempty"` // unset, shoal chooses; with a Class, it is the volume's own
+	// Class becomes that of the volume and its claim. Size raises their size, and needs a Class.
+	Class string `json:",omitempty"`
+	Size  int64  `json:",omitempty"`
 }
 
 // CreateSnapshot takes a snapshot.

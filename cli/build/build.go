@@ -51,7 +51,7 @@ type Image struct {
 	Secrets    map[string][]byte // by the ID in RUN --mount=type=secret
 }
 
-// Builder builds images on one engine. Without Upload, it must be that of a node of
+// Builder builds images on one engine. Without Upload or Send, it must be that of a node of
 // the cluster, from which other nodes fetch them.
 type Builder struct {
 	Client *client.Client // required
@@ -64,6 +64,10 @@ type Builder struct {
 	BuildKit *bool
 	// Upload stores an image that names no registry in the cluster.
 	Upload func(ctx context.Context, name string, open func() (io.ReadCloser, error)) (stackspec.UploadedImage, error)
+	// Send is used instead of Upload. It gets the image's ID and layers, and reports its own progress.
+	Send func(ctx context.Context, service string, offer stackspec.ImageOffer, open func() (io.ReadCloser, error)) (stackspec.UploadedImage, error)
+	// Built is told of each image, with its name and ID on the engine. It may be nil.
+	Built func(ctx context.Context, name, id string)
 }
 
 // built is what has become of an image.
@@ -124,6 +128,9 @@ func (b Builder) one(ctx context.Context, i Image) (built, error) {
 	if err != nil {
 		return built{}, err
 	}
+	if b.Built != nil {
+		b.Built(ctx, i.Name, image.ID)
+	}
 	result := built{ref: i.Name, id: image.ID, platform: swarm.Platform{OS: image.Os, Architecture: image.Architecture}}
 	for _, name := range append([]string{i.Name}, i.Tags...) {
 		if !namesRegistry(name) {
@@ -137,16 +144,25 @@ func (b Builder) one(ctx context.Context, i Image) (built, error) {
 			result.ref, result.id = pushed, ""
 		}
 	}
-	if result.id == "" || b.Upload == nil {
+	uploads := b.Upload != nil || b.Send != nil
+	if result.id == "" || !uploads {
 		return result, nil
 	}
-	fmt.Fprintf(b.Progress, "%s: uploading image %s\n", i.Service, i.Name)
-	uploaded, err := b.Upload(ctx, i.Name, func() (io.ReadCloser, error) { return b.Client.ImageSave(ctx, []string{image.ID}) })
+	uploaded, err := b.upload(ctx, i.Service, stackspec.ImageOffer{Name: i.Name, ID: image.ID, Layers: image.RootFS.Layers})
 	if err != nil {
 		return built{}, fmt.Errorf("upload %s: %w", i.Name, err)
 	}
 	result.ref, result.id = uploaded.Name, uploaded.ID
 	return result, nil
+}
+
+func (b Builder) upload(ctx context.Context, service string, offer stackspec.ImageOffer) (stackspec.UploadedImage, error) {
+	open := func() (io.ReadCloser, error) { return b.Client.ImageSave(ctx, []string{offer.ID}) }
+	if b.Send != nil {
+		return b.Send(ctx, service, offer, open)
+	}
+	fmt.Fprintf(b.Progress, "%s: uploading image %s\n", service, offer.Name)
+	return b.Upload(ctx, offer.Name, open)
 }
 
 // namesRegistry reports whether the first part of a reference is a host: a name

@@ -98,7 +98,7 @@ func operationsOutcome(operations []volumespec.Operation, redrawn bool) Outcome 
 		if o.Done {
 			done++
 		} else if o.Progress != (volumespec.Progress{}) {
-			bars = append(bars, transferBar(o, redrawn))
+			bars = append(bars, transferBar(strings.Join(o.Volumes, ", "), o.Progress, redrawn))
 		}
 	}
 	header := fmt.Sprintf("overall progress: %d out of %d operations", done, len(operations))
@@ -106,18 +106,18 @@ func operationsOutcome(operations []volumespec.Operation, redrawn bool) Outcome 
 }
 
 // transferBar rounds down unless it is redrawn, so that a log gets few lines.
-func transferBar(o volumespec.Operation, redrawn bool) format.Bar {
-	bar := format.Bar{Name: strings.Join(o.Volumes, ", ")}
-	if o.Progress.Total == 0 {
+func transferBar(name string, p volumespec.Progress, redrawn bool) format.Bar {
+	bar := format.Bar{Name: name}
+	if p.Total == 0 {
 		if !redrawn {
-			o.Progress.Bytes -= o.Progress.Bytes % units.GiB
+			p.Bytes -= p.Bytes % units.GiB
 		}
-		if o.Progress.Bytes > 0 {
-			bar.Text = units.BytesSize(float64(o.Progress.Bytes))
+		if p.Bytes > 0 {
+			bar.Text = units.BytesSize(float64(p.Bytes))
 		}
 		return bar
 	}
-	bar.Current, bar.Total = format.Percent(o.Progress), 100
+	bar.Current, bar.Total = format.Percent(p), 100
 	if !redrawn {
 		bar.Current -= bar.Current % 10
 	}

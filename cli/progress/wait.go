@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"time"
@@ -67,12 +68,16 @@ func Wait(ctx context.Context, s *command.Shell, api *client.Client, w WaitFlags
 
 // Display picks how to show it: redrawn on a terminal, else a line per change.
 func Display(s *command.Shell, quiet bool) format.Progress {
+	return displayOn(s, s.Out, quiet)
+}
+
+func displayOn(s *command.Shell, out io.Writer, quiet bool) format.Progress {
 	if quiet {
 		return format.Silent{}
 	}
-	f, ok := s.Out.(*os.File)
+	f, ok := out.(*os.File)
 	if !ok || !term.IsTerminal(f.Fd()) || s.Getenv("TERM") == "dumb" {
-		return format.NewLines(s.Out)
+		return format.NewLines(out)
 	}
 	size := func() (width, height int) {
 		ws, err := term.GetWinsize(f.Fd())
@@ -81,7 +86,7 @@ func Display(s *command.Shell, quiet bool) format.Progress {
 		}
 		return int(ws.Width), int(ws.Height)
 	}
-	return format.NewScreen(s.Out, size)
+	return format.NewScreen(out, size)
 }
 
 // follow is wait with its edges cut off.

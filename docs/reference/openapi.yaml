@@ -3230,6 +3230,28 @@ components:
           format: int64
           type: integer
       type: object
+    stackspec.ImageOffer:
+      properties:
+        ID:
+          type: string
+        Layers:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Name:
+          type: string
+        Stack:
+          type: string
+      type: object
+    stackspec.ImageOfferResponse:
+      properties:
+        Image:
+          $ref: '#/components/schemas/stackspec.UploadedImage'
+        Layers:
+          format: int64
+          type: integer
+      type: object
     stackspec.Plan:
       properties:
         Actions:
@@ -3390,6 +3412,13 @@ components:
     stackspec.UploadedImage:
       properties:
         ID:
+          type: string
+        Name:
+          type: string
+      type: object
+    stackspec.Volume:
+      properties:
+        Kept:
           type: string
         Name:
           type: string
@@ -4486,8 +4515,13 @@ components:
       type: object
     volumespec.Move:
       properties:
+        Class:
+          type: string
         Node:
           type: string
+        Size:
+          format: int64
+          type: integer
       type: object
     volumespec.Operation:
       properties:
@@ -5625,6 +5659,62 @@ paths:
         - deployer
         - viewer
       x-verb: get
+  /shoal/v1/images/adopt:
+    post:
+      operationId: ImageAdopt
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/stackspec.UploadedImage'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/stackspec.UploadedImage'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Let an image that was built on this manager expire
+      tags:
+        - images
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+      x-verb: update
+  /shoal/v1/images/offer:
+    post:
+      operationId: ImageOffer
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/stackspec.ImageOffer'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/stackspec.ImageOfferResponse'
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Ask what this manager lacks of an image
+      tags:
+        - images
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+      x-verb: create
   /shoal/v1/images/upload:
     post:
       operationId: ImageUpload
@@ -5633,6 +5723,18 @@ paths:
             from the image's ID.
           in: query
           name: name
+          schema:
+            type: string
+        - description: Stack that the image is for. Its deployers may leave out the
+            image's layers in later uploads.
+          in: query
+          name: stack
+          schema:
+            type: string
+        - description: ID of the image on the client's engine, by which a later offer
+            finds it.
+          in: query
+          name: id
           schema:
             type: string
       requestBody:
@@ -7223,6 +7325,11 @@ paths:
           required: true
           schema:
             type: string
+        - description: Also move the stack's volumes to the trash.
+          in: query
+          name: volumes
+          schema:
+            type: boolean
         - $ref: '#/components/parameters/RequestID'
       responses:
         "202":
@@ -7446,6 +7553,38 @@ paths:
         - engine-user
         - deployer
       x-verb: update
+  /shoal/v1/stacks/{name}/volumes:
+    get:
+      operationId: StackVolumes
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/stackspec.Volume'
+                nullable: true
+                type: array
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: List the volumes that a stack defines
+      tags:
+        - stacks
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+        - viewer
+      x-verb: get
   /shoal/v1/status:
     get:
       operationId: Status

@@ -37,8 +37,24 @@ func TestEngineDifferences(t *testing.T) {
 			transferFrom(t, s, h)
 		}
 	})
+	t.Run("Layers", func(t *testing.T) {
+		for i, h := range s.Hosts() {
+			next := s.Host(1 + (i+1)%3)
+			t.Logf("built on %s: a node received %d bytes", h.Name, changedLayersFrom(t, s, h).received)
+			t.Logf("uploaded from %s to %s: %d bytes", h.Name, next.Name, uploadsFrom(t, s, h, next).sent)
+		}
+	})
 	t.Run("Push", func(t *testing.T) { buildAndPush(t, s) })
 	t.Run("LocalNames", func(t *testing.T) { localNamesAreNotPulled(t, s) })
+}
+
+func TestLayersOnTheContainerdStore(t *testing.T) {
+	tiertest.FullOnly(t)
+	t.Parallel()
+	s := harness.FormSite(t, 3, 1, lab.HostConfig{Engine: "28", ContainerdStore: true})
+	s.Alone(t, "ChangedLayers", changedLayers)
+	s.Alone(t, "Uploads", uploads)
+	s.Alone(t, "Previews", previewsLeaveNothing)
 }
 
 func containersShowClusterNetworks(t *testing.T, s *harness.Site) {

@@ -16,8 +16,11 @@ func TestImages(t *testing.T) {
 	t.Parallel()
 	s := harness.FormSite(t, 3, 1)
 	s.Alone(t, "Transfer", func(t *testing.T, s *harness.Site) { transferFrom(t, s, s.Host(1)) })
+	s.Alone(t, "ChangedLayers", changedLayers)
+	s.Alone(t, "Uploads", uploads)
 	s.Alone(t, "LastCopy", lastCopy)
 	s.Alone(t, "PrivateRegistry", privateRegistry)
+	s.Alone(t, "Previews", previewsLeaveNothing)
 }
 
 // transferFrom builds an image on a manager, and runs it on all nodes without a registry.

@@ -19,6 +19,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/integration/harness"
+	"shoal/internal/tiertest"
 )
 
 // perService is how many secrets a service of canaries has.
@@ -35,9 +36,7 @@ type canaries struct {
 // Secrets are in the memory of the nodes that run a task which needs them, and
 // nowhere else, wherever these tasks move.
 func TestCanaries(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("only root may mount a tmpfs")
-	}
+	tiertest.NeedsRoot(t, "mount a tmpfs")
 	services, moves := 2, 4
 	if os.Getenv("SHOAL_CHAOS") != "" {
 		services, moves = 20, 1000

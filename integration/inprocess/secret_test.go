@@ -15,6 +15,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/integration/harness"
+	"shoal/internal/tiertest"
 )
 
 // setSecret makes another version of a secret.
@@ -103,9 +104,7 @@ func (c *cluster) leaveAll() {
 
 func TestSecretsReachTasksAndNothingElse(t *testing.T) {
 	t.Parallel()
-	if os.Geteuid() != 0 {
-		t.Skip("only root may mount a tmpfs")
-	}
+	tiertest.NeedsRoot(t, "mount a tmpfs")
 	c := form(t, 3, 1)
 	defer c.leaveAll()
 	leader := c.leader(c.machines[0])

@@ -17,6 +17,7 @@ import (
 	"shoal/api/stackspec"
 	"shoal/integration/harness"
 	"shoal/internal/id"
+	"shoal/internal/tiertest"
 )
 
 // guestbook is a stack of two services, a network and a secret.
@@ -104,6 +105,7 @@ func (m *machine) awaitStack(name string, phase stackspec.Phase) (s stackspec.St
 // deploy fails, and leaves nothing behind, whoever removes it. What is deployed
 // while the old one still goes takes its place.
 func TestStackLivesAsAWhole(t *testing.T) {
+	tiertest.NeedsRoot(t, "mount a tmpfs")
 	t.Parallel()
 	c := newCluster(t, 2)
 	via := c.machines[0]

@@ -18,6 +18,7 @@ func TestTasks(t *testing.T) {
 	s.Parallel(t, harness.Scenarios{
 		"Probes":      probes,
 		"Update":      updateWaitsForReadiness,
+		"EarlyHealth": earlyHealthChecks,
 		"Rollback":    rollbackToAnyRevision,
 		"Secrets":     secretRotation,
 		"ExecAndCopy": execAndCopy,

@@ -4,6 +4,7 @@ package smoke
 
 import (
 	"net/netip"
+	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -13,10 +14,15 @@ import (
 	"shoal/integration/lab"
 	"shoal/integration/lab/debian"
 	"shoal/internal/acmetest"
+	"shoal/internal/tiertest"
 )
 
 // TestTutorial follows the first guide on three fresh hosts without systemd, from a fourth, and then deploys the example of make demo.
 func TestTutorial(t *testing.T) {
+	tiertest.NeedsRoot(t, "build a lab")
+	if _, err := exec.LookPath("dockerd"); err != nil {
+		tiertest.Unavailable(t, err)
+	}
 	t.Parallel()
 	s := harness.NewSite(t, 4)
 	guide.StandIn(t, s, "nginx:1.27", debian.Nginx())

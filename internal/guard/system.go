@@ -25,7 +25,7 @@ const fullID = 64
 
 // System is the real Host. The program must call Main when its first argument is Command.
 type System struct {
-	// ProgramDir is for a temporary copy of the program.
+	// ProgramDir is for the copy of the program that helper processes run.
 	ProgramDir string
 }
 

@@ -5,6 +5,7 @@ package tiertest
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"testing"
 )
 
@@ -24,6 +25,14 @@ func FullOnly(t testing.TB) {
 	}
 }
 
+// NeedsRoot skips a test as Unavailable unless it runs as root.
+func NeedsRoot(t testing.TB, purpose string) {
+	t.Helper()
+	if os.Geteuid() != 0 {
+		Unavailable(t, fmt.Errorf("it needs root to %s", purpose))
+	}
+}
+
 // Unavailable skips a test because something it needs could not be obtained.
 // go test hides skipped tests, so the reason is also appended to the file
 // $SHOAL_NOT_TESTED, which make prints at the end.
@@ -31,6 +40,7 @@ func Unavailable(t testing.TB, reason error) {
 	t.Helper()
 	message := fmt.Sprintf("NOT TESTED: %s: %v", t.Name(), reason)
 	if path := os.Getenv("SHOAL_NOT_TESTED"); path != "" {
+		_ = os.MkdirAll(filepath.Dir(path), 0o755) // the next call reports a failure
 		f, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 		if err != nil {
 			t.Fatal(message, err)

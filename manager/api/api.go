@@ -254,6 +254,7 @@ func (a *API) Routes() []Route {
 	add("POST", "/shoal/v1/stacks/{name}", a.deployStack)
 	add("DELETE", "/shoal/v1/stacks/{name}", a.removeStack)
 	add("GET", "/shoal/v1/stacks/{name}/revisions", reader(a, stackRevisions))
+	add("GET", "/shoal/v1/stacks/{name}/volumes", reader(a, stackVolumes))
 	add("POST", "/shoal/v1/stacks/{name}/rollback", a.rollBackStack)
 	add("POST", "/shoal/v1/stacks/{name}/promote", a.promoteStack)
 	add("POST", "/shoal/v1/stacks/{name}/abort", a.steerStack(control.PlanStackAbort))

@@ -11,6 +11,7 @@ import (
 	"shoal/internal/id"
 	"shoal/manager/authz"
 	"shoal/manager/query"
+	"shoal/manager/rbac"
 	"shoal/manager/release"
 	"shoal/manager/stack/deploy"
 	"shoal/manager/validate"
@@ -44,13 +45,34 @@ func stackRevisions(v *state.View, r *http.Request) ([]stackspec.Revision, error
 // that is done.
 func (a *API) removeStack(w http.ResponseWriter, r *http.Request) error {
 	name := r.PathValue("name")
+	withVolumes, err := boolParam(r, "volumes")
+	if err != nil {
+		return err
+	}
 	return a.commit(w, r, nil, func(v *state.View) ([]state.Change, outcome, error) {
 		if err := release.CheckIdle(v, name); err != nil {
 			return nil, outcome{}, err
 		}
 		changes, err := deploy.PlanStackRemoval(v, name, time.Now())
+		if withVolumes {
+			changes, err = deploy.PlanStackRemovalWithVolumes(v, name, mayRemove(v, r), time.Now())
+		}
 		return changes, outcome{status: http.StatusAccepted}, err
 	})
+}
+
+func stackVolumes(v *state.View, r *http.Request) ([]stackspec.Volume, error) {
+	name := r.PathValue("name")
+	if rights := authz.CallerOf(r.Context()).Rights; rights != nil && !rights.Covers(name) {
+		return nil, apierr.NotFound("stack", name)
+	}
+	return deploy.Volumes(v.Whole(), name, mayRemove(v, r)), nil
+}
+
+// mayRemove checks the caller in advance, because the stack controller removes volumes with its own rights.
+func mayRemove(v *state.View, r *http.Request) func(state.Object) bool {
+	rights := authz.CallerOf(r.Context()).Rights
+	return func(o state.Object) bool { return rights == nil || rbac.CheckOwner(v.Whole(), *rights, o) == nil }
 }
 
 func (a *API) deployStack(w http.ResponseWriter, r *http.Request) error {

@@ -22,6 +22,13 @@ type stoppingError struct{ error }
 
 func (e stoppingError) Unwrap() []error { return []error{e.error, ErrStopping} }
 
+// ErrOperation marks a refusal that ends with the operation that has the volume.
+var ErrOperation = errors.New("an operation is in progress")
+
+type operationError struct{ error }
+
+func (e operationError) Unwrap() []error { return []error{e.error, ErrOperation} }
+
 func errInUse(ref string, services []*state.Service) error {
 	var names []string
 	for _, s := range services {
@@ -31,7 +38,8 @@ func errInUse(ref string, services []*state.Service) error {
 }
 
 func errOperation(v *state.View, p *state.PersistentVolume) error {
-	return apierr.Conflict(`volume %s has an operation in progress; wait for it, or run "shoal volume operation cancel %s"`, query.VolumeRef(v, p), p.Operation)
+	return operationError{apierr.Conflict(`volume %s has an operation in progress; wait for it, or run "shoal volume operation cancel %s"`,
+		query.VolumeRef(v, p), p.Operation)}
 }
 
 // ErrCompeting refuses to use a volume that has competing copies.

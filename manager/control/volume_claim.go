@@ -153,6 +153,8 @@ func PlanClaimUpdate(v *state.View, old *state.VolumeClaim, spec volumespec.Clai
 	volumes := v.VolumesOfClaim(spec.Name)
 	switch {
 	case len(volumes) == 0:
+	case spec.Class != old.Spec.Class && spec.Per == old.Spec.Per && isLocalClass(v, spec.Class) && volumes[0].Location.Driver.Local():
+		return nil, errMoveFirst(v, volumes[0], old.Spec, spec)
 	case spec.Class != old.Spec.Class || spec.Per != old.Spec.Per:
 		return nil, apierr.Conflict(`class and per cannot change while claim %s has a volume; copy it to a new claim with "shoal volume create --from"`, spec.Name)
 	case spec.Size < old.Spec.Size:
@@ -164,6 +166,29 @@ func PlanClaimUpdate(v *state.View, old *state.VolumeClaim, spec volumespec.Clai
 	next := *old
 	next.Spec = spec
 	return append(changes, state.Put(&next)), err
+}
+
+func isLocalClass(v *state.View, name string) bool {
+	class, _ := v.VolumeClass(name)
+	return class.Driver.Local()
+}
+
+func errMoveFirst(v *state.View, p *state.PersistentVolume, old, wanted volumespec.Claim) error {
+	command := "shoal volume move " + query.VolumeRef(v, p) + " --class " + wanted.Class
+	if wanted.Size > old.Size {
+		command += fmt.Sprintf(" --size %dM", wanted.Size/units.MiB)
+	}
+	return apierr.At("Class", apierr.Conflict("class cannot change while claim %s has a volume; keep class %s, or first run %q", old.Name, old.Class, command))
+}
+
+// CheckClassChange returns the class of spec, if a move may give a claim that class and size.
+func CheckClassChange(v *state.View, old *state.VolumeClaim, spec volumespec.Claim) (volumespec.Class, error) {
+	if spec.Size < old.Spec.Size {
+		return volumespec.Class{}, errShrink(spec.Name, old.Spec.Size, spec.Size)
+	}
+	err := resolveClass(v, &spec)
+	class, _ := v.VolumeClass(spec.Class)
+	return class, err
 }
 
 func errShrink(name string, from, to int64) error {

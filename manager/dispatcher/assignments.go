@@ -138,7 +138,7 @@ func (d delta) write(v *state.View, line *assignment.Down, sent map[specKey]bool
 			ID: t.ID, ServiceID: t.ServiceID, Revision: t.Revision, Slot: t.Slot, Job: t.JobIteration != nil,
 			Desired: t.Desired, GenericResources: t.GenericResources, Status: t.Status, Withdrawn: t.Withdrawn,
 			Hold: held.has(t.ID), Volumes: volumesOf(v, t), UsedBinds: t.UsedBinds, NewRelease: isNewRelease(v, t),
-			Restarts: taskstate.History(t.Restarts),
+			Restarts: taskstate.History(t.Restarts), CheckEarly: isReplacement(v, t),
 		}
 		if s := v.Service(t.ServiceID); s != nil {
 			task.Dependent = len(s.DependsOn) > 0

@@ -148,6 +148,7 @@ func planStatuses(v *state.View, statuses []Status) []state.Change {
 		noteRunning(v, &next, s.Status)
 		next.Status = v.StorableStatus(s.Status)
 		next.Status.At = s.Status.At.UTC().Round(0)
+		next.SteadySince = steadySince(t, next.Status, isCopy)
 		if isCopy {
 			*t = next
 		} else if next.Status.State != t.Status.State || !reflect.DeepEqual(t, &next) {

@@ -9,18 +9,21 @@ package image
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/opencontainers/go-digest"
 
+	"shoal/api/assignment"
 	"shoal/internal/httperr"
 	"shoal/internal/noderpc"
 	"shoal/manager/query"
@@ -36,6 +39,8 @@ const (
 	askTime = 5 * time.Second
 	// atOnce is how many nodes are asked at a time.
 	atOnce = 32
+	// maxInspectBytes limits the description of an image.
+	maxInspectBytes = 4 << 20
 )
 
 // Store is what is needed of the replicated state.
@@ -49,7 +54,9 @@ type Config struct {
 	Store Store // required
 	// Open asks the engine of a node for GET path. Required.
 	Open func(ctx context.Context, nodeID, path string) (io.ReadCloser, error)
-	Log  *slog.Logger // slog.Default()
+	// Export asks a node for an image without its lowest layers. If it is nil or fails, the engine is asked for all.
+	Export func(ctx context.Context, nodeID, imageID string, without int) (io.ReadCloser, error)
+	Log    *slog.Logger // slog.Default()
 }
 
 // Images hands images on.
@@ -65,15 +72,10 @@ func New(c Config) *Images {
 
 // Serve sends an image to a node, if a task there is to run it.
 func (i *Images) Serve(w http.ResponseWriter, r *http.Request, nodeID, imageID string) {
-	if _, err := digest.Parse(imageID); err != nil {
-		httperr.Write(w, errdefs.ErrInvalidArgument.WithMessage(fmt.Sprintf("invalid image id %q", imageID)))
-		return
-	}
-	if err := i.awaitNeed(r.Context(), nodeID, imageID); err != nil {
-		httperr.Write(w, err)
-		return
-	}
-	holder, archive, err := i.open(r.Context(), nodeID, imageID)
+	query := r.URL.Query()
+	without, _ := strconv.Atoi(query.Get(assignment.ParamWithout)) // 0 is always safe
+	holder, archive, err := i.open(r.Context(), nodeID, imageID, query.Get(assignment.ParamSource),
+		func(holder string) (io.ReadCloser, error) { return i.export(r.Context(), holder, imageID, without) })
 	if err != nil {
 		httperr.Write(w, err)
 		return
@@ -86,6 +88,34 @@ func (i *Images) Serve(w http.ResponseWriter, r *http.Request, nodeID, imageID s
 		panic(http.ErrAbortHandler) // resets the stream: any other end would look like the image's
 	}
 	i.Log.Info("image transferred", "image", imageID, "from", holder, "to", nodeID, "bytes", size, "took", time.Since(begun))
+}
+
+// export falls back to the engine for a node that is too old, or has no space for a shared export.
+func (i *Images) export(ctx context.Context, holder, imageID string, without int) (io.ReadCloser, error) {
+	if i.Export != nil {
+		archive, err := i.Export(ctx, holder, imageID, without)
+		if err == nil {
+			return archive, nil
+		}
+		i.Log.Info("requesting all layers of an image", "image", imageID, "node", holder, "reason", err)
+	}
+	return i.Open(ctx, holder, "/images/"+imageID+"/get")
+}
+
+// Source finds a node that has an image, if a task on the given node is to run it.
+func (i *Images) Source(ctx context.Context, nodeID, imageID string) (assignment.ImageSource, error) {
+	holder, body, err := i.open(ctx, nodeID, imageID, "", func(holder string) (io.ReadCloser, error) {
+		return i.Open(ctx, holder, "/images/"+imageID+"/json")
+	})
+	if err != nil {
+		return assignment.ImageSource{}, err
+	}
+	defer body.Close()
+	var inspected struct{ RootFS struct{ Layers []string } }
+	if err := json.NewDecoder(io.LimitReader(body, maxInspectBytes)).Decode(&inspected); err != nil {
+		return assignment.ImageSource{}, fmt.Errorf("inspect image %s: %w: %w", imageID, errdefs.ErrUnavailable, err)
+	}
+	return assignment.ImageSource{NodeID: holder, Layers: inspected.RootFS.Layers}, nil
 }
 
 // awaitNeed returns nil once a task of the node is to run the image.
@@ -109,8 +139,17 @@ func (i *Images) awaitNeed(ctx context.Context, nodeID, imageID string) error {
 
 // open finds a node that has the image and begins to read it there. Nodes that
 // run it are asked first, then managers, for images are built there, then all.
-func (i *Images) open(ctx context.Context, nodeID, imageID string) (holder string, archive io.ReadCloser, err error) {
-	found := candidates(i.Store.View(), nodeID, imageID)
+// A preferred node comes before them.
+func (i *Images) open(
+	ctx context.Context, nodeID, imageID, preferred string, read func(holder string) (io.ReadCloser, error),
+) (holder string, archive io.ReadCloser, err error) {
+	if _, err := digest.Parse(imageID); err != nil {
+		return "", nil, errdefs.ErrInvalidArgument.WithMessage(fmt.Sprintf("invalid image id %q", imageID))
+	}
+	if err := i.awaitNeed(ctx, nodeID, imageID); err != nil {
+		return "", nil, err
+	}
+	found := candidates(i.Store.View(), nodeID, imageID).preferring(preferred)
 	silent := found.down
 	for _, group := range found.groups {
 		rand.Shuffle(len(group), func(a, b int) { group[a], group[b] = group[b], group[a] })
@@ -120,7 +159,7 @@ func (i *Images) open(ctx context.Context, nodeID, imageID string) (holder strin
 			if holder == "" {
 				break
 			}
-			archive, err := i.Open(ctx, holder, "/images/"+imageID+"/get")
+			archive, err := read(holder)
 			if err == nil {
 				return holder, archive, nil
 			}

@@ -1,6 +1,8 @@
 package image
 
 import (
+	"slices"
+
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/internal/taskstate"
@@ -43,6 +45,18 @@ func runs(v *state.View, t *state.Task, imageID string) bool {
 type asked struct {
 	groups [][]string // the likely ones first
 	down   []string   // cannot be asked
+}
+
+// preferring moves a node to the front, if it is a candidate.
+func (a asked) preferring(nodeID string) asked {
+	for i, group := range a.groups {
+		if at := slices.Index(group, nodeID); at >= 0 {
+			a.groups[i] = slices.Delete(group, at, at+1)
+			a.groups = slices.Insert(a.groups, 0, []string{nodeID})
+			break
+		}
+	}
+	return a
 }
 
 // candidates sorts all nodes but the one that asks by how likely they have the

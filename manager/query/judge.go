@@ -25,7 +25,7 @@ import (
 func Judge(v *state.View, s *state.Service, now time.Time) (p stackspec.Progress, due time.Time) {
 	j := judge{view: v, service: s, now: now, same: map[uint64]bool{}}
 	r := converge.Evaluate(converge.Service{
-		Spec: &s.Spec, JobStatus: s.JobStatus, UpdatedAt: s.UpdatedAt, Baseline: j.baseline(), PeersUpSince: j.peersUpSince,
+		Spec: &s.Spec, JobStatus: s.JobStatus, UpdatedAt: j.changedAt(), Baseline: j.baseline(), PeersUpSince: j.peersUpSince,
 	}, j.tasks, now)
 	p = stackspec.Progress{ID: s.ID, Name: s.Spec.Name, Running: r.Running, Desired: r.Desired, Message: cmp.Or(j.updateFailure(), r.Failure)}
 	if s.Rollout.TwoSets() {
@@ -57,6 +57,19 @@ type judge struct {
 	same    map[uint64]bool // revisions whose tasks serve for the service's
 }
 
+// changedAt returns when the service was last changed. The write that completes an update does not
+// count: it follows the monitor period, which would otherwise be waited for twice.
+func (j *judge) changedAt() time.Time {
+	const commitTime = time.Second // from the plan to its write
+	s := j.service
+	u := s.UpdateStatus
+	isCompletion := u != nil && u.CompletedAt != nil && s.UpdatedAt.Sub(*u.CompletedAt).Abs() < commitTime
+	if r := j.view.Revision(s.ID, s.Revision); isCompletion && r != nil && !s.Rollout.TwoSets() {
+		return r.CreatedAt
+	}
+	return s.UpdatedAt
+}
+
 // tasks converts the stored tasks of the service.
 func (j *judge) tasks(yield func(*converge.Task) bool) {
 	judged := j.service.Rollout.RoleOf(j.service.Revision)
@@ -68,7 +81,7 @@ func (j *judge) tasks(yield func(*converge.Task) bool) {
 		task := &converge.Task{
 			ID: t.ID, NodeID: t.NodeID, Slot: t.Slot, State: t.Status.State, Desired: t.Desired,
 			Err: t.Status.Err, Message: message, JobIteration: t.JobIteration,
-			CreatedAt: t.CreatedAt, UpdatedAt: t.UpdatedAt, Restarts: t.Restarts.Count, QuickRestarts: t.Restarts.Quick,
+			CreatedAt: t.CreatedAt, UpdatedAt: t.ChangedAt(), Restarts: t.Restarts.Count, QuickRestarts: t.Restarts.Quick,
 			NotReady: t.Status.NotReady, Reason: reason, Brief: restart.Brief(t), Node: converge.Node{Down: true, Unavailable: true},
 		}
 		if n := j.view.Node(t.NodeID); n != nil {
@@ -203,7 +216,7 @@ func startsAfter(v *state.View, s *state.Service, at time.Time) (starts bool) {
 	for t := range v.TasksOfService(s.ID) {
 		switch {
 		case t.Desired != taskstate.Running || t.Status.State < taskstate.Assigned || t.Status.State > taskstate.Running, v.Stranded(t):
-		case t.Status.State == taskstate.Running && !t.UpdatedAt.After(at):
+		case t.Status.State == taskstate.Running && !t.ChangedAt().After(at):
 			return false
 		case t.Restarts.Count < converge.MaxQuickRestarts-1:
 			starts = true

@@ -86,7 +86,7 @@ func convergedSince(v *state.View, s *state.Service, since time.Time) bool {
 		return false
 	}
 	progress, _ := query.Judge(v, s, since)
-	changed := func(t *state.Task) bool { return t.UpdatedAt.After(since) }
+	changed := func(t *state.Task) bool { return t.ChangedAt().After(since) }
 	return progress.Converged && !slices.ContainsFunc(slices.Collect(v.TasksOfService(s.ID)), changed)
 }
 

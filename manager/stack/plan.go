@@ -32,7 +32,7 @@ func plan(v *state.View, name string, now time.Time, restore Restore) outcome {
 	case s == nil:
 		return outcome{}
 	case s.Going():
-		return takeApart(v, s)
+		return takeApart(v, s, now)
 	case s.Revision != 0 && deploy.Empty(v, name):
 		// Other clients have taken it apart: they do not know of this object.
 		return outcome{changes: deploy.Forget(v, s), phase: stackspec.Removing, news: "all resources removed"}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
@@ -18,7 +19,7 @@ import (
 // takeApart removes what belongs to a stack, one step at a time: services that no
 // other one depends on, once their tasks have ended the next, then what they used,
 // at last the stack itself. What others still use is waited for, and named.
-func takeApart(v *state.View, s *state.Stack) outcome {
+func takeApart(v *state.View, s *state.Stack, now time.Time) outcome {
 	if slices.ContainsFunc(s.Stopping, func(id string) bool { return query.MayRun(v, id) }) {
 		return outcome{}
 	}
@@ -35,6 +36,9 @@ func takeApart(v *state.View, s *state.Stack) outcome {
 		}
 		return outcome{changes: append(changes, state.Put(&next)), phase: s.Phase}
 	}
+	if len(s.TrashVolumes) > 0 {
+		return trashVolumes(v, s, now)
+	}
 	changes, used := leftovers(v, s.Name)
 	switch {
 	case used != "" && (len(changes) > 0 || s.Waits != used):
@@ -49,6 +53,22 @@ func takeApart(v *state.View, s *state.Stack) outcome {
 	next := *s
 	next.Stopping, next.Waits, next.Phase = nil, "", stackspec.RolledBack
 	return outcome{changes: append(changes, state.Put(&next)), phase: next.Phase, news: s.Message}
+}
+
+func trashVolumes(v *state.View, s *state.Stack, now time.Time) outcome {
+	changes, busy := deploy.PlanVolumeTrash(v, s, now)
+	next := *s
+	next.Stopping = nil
+	switch {
+	case busy == nil:
+		next.TrashVolumes = nil
+		next.Waits = ""
+	case busy.Error() == s.Waits:
+		return outcome{}
+	default:
+		next.Waits = busy.Error()
+	}
+	return outcome{changes: append(changes, state.Put(&next)), phase: s.Phase, news: next.Waits}
 }
 
 // neededBy reports whether another of the services depends on s.

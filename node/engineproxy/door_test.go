@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"shoal/internal/tiertest"
 )
 
 func TestDialInside(t *testing.T) {
@@ -31,7 +33,7 @@ func TestDialInside(t *testing.T) {
 	port := uint16(l.Addr().(*net.TCPAddr).Port) //nolint:gosec // a port
 	conn, err := dialInside(context.Background(), self, port)
 	if errors.Is(err, unix.EPERM) {
-		t.Skip("only root may enter networks")
+		tiertest.Unavailable(t, errors.New("only root may enter networks"))
 	}
 	if err != nil {
 		t.Fatal(err)

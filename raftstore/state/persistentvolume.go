@@ -76,7 +76,15 @@ type PersistentVolume struct {
 	FailoverFix string `json:",omitempty" level:"4"`
 	// DrainedLocation is the ID of the location whose node was drained while it was reachable.
 	// Only a standby copy that has all of its writes may replace it automatically.
-	DrainedLocation string `json:",omitempty" level:"4"`
+	DrainedLocation string      `json:",omitempty" level:"4"`
+	LongPauses      *LongPauses `json:",omitempty" level:"4"`
+}
+
+// LongPauses describes the scheduled copies of a volume since the last one that paused its writers only briefly.
+type LongPauses struct {
+	Count int
+	Last  time.Duration
+	Bytes int64 // the size of the data then
 }
 
 // VolumeReason classifies the message of a volume, so that no decision depends on its wording.

@@ -37,6 +37,8 @@ type Stack struct {
 	Waits    string   `json:",omitempty"` // what keeps the rest from going; "": nothing
 	// Protected are the earlier specs of the claims from which this deploy has removed a protection.
 	Protected []volumespec.Claim `json:",omitempty" level:"3"`
+	// TrashVolumes names the claims and plain volumes that this removal has yet to move to the trash.
+	TrashVolumes []string `json:",omitempty" level:"4"`
 }
 
 // Kind implements Object.

@@ -52,6 +52,17 @@ type Task struct {
 	UsedBinds []string `json:",omitempty" level:"2"`
 	// RunningSince is the index from which a task with Networks runs with its current addresses.
 	RunningSince uint64 `json:",omitempty" level:"3"`
+	// SteadySince is the earlier UpdatedAt if the last status has only confirmed a provisional one. Read it with ChangedAt.
+	SteadySince time.Time `json:",omitzero" level:"4"`
+}
+
+// ChangedAt returns the time from which a task's monitor period counts.
+func (t *Task) ChangedAt() time.Time {
+	isSteady := !t.SteadySince.IsZero() && t.Status.State == taskstate.Running && t.Desired <= taskstate.Running
+	if isSteady {
+		return t.SteadySince
+	}
+	return t.UpdatedAt
 }
 
 // Kind implements Object.
@@ -231,6 +242,9 @@ func (v *View) StorableStatus(s taskstate.Status) taskstate.Status {
 	}
 	if s.ClosedPort != 0 && !v.HasLevel(LevelProblems) {
 		s.ClosedPort = 0
+	}
+	if s.Provisional && !v.HasLevel(LevelProblems) {
+		s.Provisional = false
 	}
 	if s.History() != nil && !v.HasLevel(LevelProblems) {
 		restart := *s.Restart

@@ -78,6 +78,8 @@ type VolumePart struct {
 	BackupID string `json:",omitempty" level:"4"`
 	// DataID becomes that of the volume's BackupRecord when the operation succeeds.
 	DataID string `json:",omitempty" level:"4"`
+	// Class is set if a move changes the class of the volume.
+	Class string `json:",omitempty" level:"4"`
 }
 
 // VolumeDrain is a drain that takes a node's volumes along.

@@ -37,6 +37,7 @@ type Engine struct {
 	dataRoot string
 
 	liveRestore bool
+	layers      map[string][]string // by image ID, as of the last HeldLayers; replaced, never changed
 }
 
 // New returns the engine at cfg.Host. It does not connect: an engine that is
@@ -99,6 +100,8 @@ func (e *Engine) Image(ctx context.Context, ref string) (Image, error) {
 		return Image{}, kind(err)
 	}
 	img := Image{ID: got.ID, Digests: got.RepoDigests, Platform: path.Join(got.Os, got.Architecture, got.Variant)}
+	img.Layers = got.RootFS.Layers
+	img.Size = got.Size
 	if got.Config != nil {
 		img.User, img.HasEntrypoint = got.Config.User, len(got.Config.Entrypoint) > 0
 		img.Volumes = slices.Sorted(maps.Keys(got.Config.Volumes))

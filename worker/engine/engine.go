@@ -60,7 +60,7 @@ type Container struct {
 	Err       string // why the engine could not start it
 	// StopSignal is that of its configuration or its image, or "".
 	StopSignal string
-	// HealthCheck is set while Health is Suspended.
+	// HealthCheck is set while Health is Starting or Suspended.
 	HealthCheck *HealthCheck
 	// MemoryLimited says that it has a memory limit.
 	MemoryLimited bool
@@ -103,6 +103,9 @@ type Image struct {
 	User          string // USER[:GROUP]; empty: root
 	HasEntrypoint bool
 	Volumes       []string // the paths of its VOLUME instructions
+
+	Layers []string // their diff IDs, lowest first
+	Size   int64    // in bytes
 }
 
 // Event says that something has happened. It carries no state: look again.

@@ -323,6 +323,7 @@ func (f *Fake) startCheck(c *fakeContainer, hc *container.HealthConfig) {
 		return
 	}
 	c.Health = Starting
+	c.HealthCheck = healthCheckOf(c.spec.Config)
 	verdict := Unhealthy
 	if hc.Test[len(hc.Test)-1] == "ok" {
 		verdict = Healthy

@@ -17,6 +17,8 @@ type HealthCheck struct {
 	Interval time.Duration
 	Timeout  time.Duration
 	Retries  int
+	// StartInterval is 0 unless the service or the image sets one.
+	StartInterval time.Duration
 }
 
 // healthCheckOf returns nil if the engine runs no check.
@@ -29,6 +31,8 @@ func healthCheckOf(config *container.Config) *HealthCheck {
 		Interval: cmp.Or(h.Interval, defaultCheckTime),
 		Timeout:  cmp.Or(h.Timeout, defaultCheckTime),
 		Retries:  retriesOf(h),
+
+		StartInterval: h.StartInterval,
 	}
 	switch h.Test[0] {
 	case "CMD":

@@ -15,6 +15,7 @@ import (
 type ListedImage struct {
 	ID            string
 	Tags, Digests []string
+	ParentID      string // set for images of the classic builder
 }
 
 // Images lists all images.
@@ -24,7 +25,7 @@ func (e *Engine) Images(ctx context.Context) ([]ListedImage, error) {
 	// Older engines list a placeholder, and the containerd store lists digests among the tags.
 	noTag := func(name string) bool { return name == "<none>:<none>" || strings.Contains(name, "@") }
 	for i, s := range all {
-		list[i] = ListedImage{ID: s.ID, Tags: slices.DeleteFunc(s.RepoTags, noTag), Digests: s.RepoDigests}
+		list[i] = ListedImage{ID: s.ID, Tags: slices.DeleteFunc(s.RepoTags, noTag), Digests: s.RepoDigests, ParentID: s.ParentID}
 	}
 	return list, kind(err)
 }

@@ -53,7 +53,10 @@ func (e *Engine) loadNameless(ctx context.Context, archive io.Reader, seen manif
 	if broken := <-copied; broken != nil && !errors.Is(broken, io.ErrClosedPipe) {
 		return "", broken // the engine only says that something was wrong
 	}
-	return id, err
+	if err != nil {
+		return "", err
+	}
+	return id, e.checkComplete(ctx, id)
 }
 
 func (e *Engine) load(ctx context.Context, archive io.Reader) (id string, err error) {

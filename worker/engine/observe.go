@@ -30,6 +30,8 @@ func observe(got container.InspectResponse) (*Container, error) {
 		c.Health = healthOf(got.State.Health.Status)
 		if c.Health == Unhealthy && got.State.Health.FailingStreak < retriesOf(got.Config.Healthcheck) {
 			c.Health = Suspended
+		}
+		if c.Health == Starting || c.Health == Suspended {
 			c.HealthCheck = healthCheckOf(got.Config)
 		}
 	}

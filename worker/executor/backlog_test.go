@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"shoal/internal/taskstate"
+	"shoal/internal/tiertest"
 )
 
 // enterNewNetwork moves the test's goroutine into an empty network namespace until the test
@@ -30,7 +31,7 @@ func enterNewNetwork(t *testing.T) int {
 	must(err)
 	t.Cleanup(func() { _ = host.Close() })
 	if err = unix.Unshare(unix.CLONE_NEWNET); errors.Is(err, unix.EPERM) {
-		t.Skip("creating a network namespace needs root")
+		tiertest.Unavailable(t, errors.New("creating a network namespace needs root"))
 	}
 	must(err)
 	t.Cleanup(func() {

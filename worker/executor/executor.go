@@ -93,6 +93,8 @@ type Config struct {
 	// Fetch opens an image that another node has, as docker save writes it; nil
 	// refuses tasks whose image is in no registry and not on this node.
 	Fetch func(ctx context.Context, imageID string) (io.ReadCloser, error)
+	// FetchMissing is tried before Fetch, and may leave out layers that the engine has. It may be nil.
+	FetchMissing func(ctx context.Context, imageID string) (io.ReadCloser, error)
 	// Report is told each new status of a task, in order and from one
 	// goroutine. It must not block. Required.
 	Report func(taskID string, s taskstate.Status)
@@ -181,7 +183,7 @@ func New(cfg Config) (*Executor, error) {
 	}
 	return &Executor{
 		cfg: cfg, log: cfg.Log, metrics: m, tasks: map[string]*task{}, inbox: newInbox(), prepulls: make(chan func(context.Context)),
-		puller: pull.New(cfg.Engine, cfg.Fetch, cfg.Log, cfg.Offline, parallelPulls),
+		puller: pull.New(cfg.Engine, pull.Peers{Whole: cfg.Fetch, Missing: cfg.FetchMissing}, cfg.Log, cfg.Offline, parallelPulls),
 		slots:  newSlots(), exclusiveStart: semaphore.NewWeighted(1), pauseImport: semaphore.NewWeighted(1),
 	}, nil
 }

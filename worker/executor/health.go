@@ -2,19 +2,25 @@ package executor
 
 import (
 	"context"
+	"math"
 	"time"
 
 	"github.com/containerd/errdefs"
 
 	"shoal/api/runspec"
 	"shoal/internal/backoff"
+	"shoal/internal/taskstate"
 	"shoal/worker/engine"
 	"shoal/worker/probe"
 )
 
-// health returns the engine's verdict or, while that is suspended, the executor's own.
+// earlyCheckPeriod is the longest time between two early checks.
+const earlyCheckPeriod = time.Second
+
+// health returns the engine's verdict or, while it has none, the executor's own.
 func (k known) health() engine.Health {
-	if k.container.Health == engine.Suspended && k.ownHealth != engine.NoHealth {
+	isUndecided := k.container.Health == engine.Starting || k.container.Health == engine.Suspended
+	if isUndecided && k.ownHealth != engine.NoHealth {
 		return k.ownHealth
 	}
 	return k.container.Health
@@ -22,11 +28,12 @@ func (k known) health() engine.Health {
 
 // syncHealthCheck runs a container's health check from a pause until the engine reports a result
 // again. The engine restarts the interval at every unpause, so it never checks a container that
-// snapshots pause more often than that.
+// snapshots pause more often than that. It also runs the check of a replacement task until the
+// engine's first result, which takes a whole interval.
 func (e *Executor) syncHealthCheck(ctx context.Context, m *member) {
 	c := m.container
 	isSuspended := running(c) && c.Health == engine.Suspended && c.HealthCheck != nil
-	if !isSuspended {
+	if !isSuspended && !m.checksEarly() {
 		m.stopHealthCheck()
 		return
 	}
@@ -40,6 +47,16 @@ func (e *Executor) syncHealthCheck(ctx context.Context, m *member) {
 	case status.NotReady == "":
 		m.ownHealth = engine.Healthy
 	}
+}
+
+// checksEarly leaves the pace to the engine if the user has chosen one for the start.
+func (m *member) checksEarly() bool {
+	c := m.container
+	if !running(c) || c.Health != engine.Starting || c.HealthCheck == nil || c.HealthCheck.StartInterval != 0 {
+		return false
+	}
+	isWanted := m.task.CheckEarly && m.task.Desired < taskstate.Shutdown
+	return isWanted || m.status.Provisional
 }
 
 func (m *member) stopHealthCheck() {
@@ -59,8 +76,19 @@ func (e *Executor) startHealthCheck(ctx context.Context, m *member) *prober {
 		InitialDelay: check.Interval + check.Interval/2, // after a single pause, the engine's check comes first
 	}
 	later := first
-	later.InitialDelay += check.Interval
+	isEarly := c.Health == engine.Starting
+	if isEarly { // only the engine's checks count as retries until the first success
+		first.InitialDelay = 0
+		first.Period = min(check.Interval, earlyCheckPeriod)
+		first.FailureThreshold = math.MaxInt
+	} else {
+		later.InitialDelay += check.Interval
+	}
 	cfg := e.probeConfig(m, runspec.Probes{Startup: &first, Liveness: &later})
+	cfg.EagerStartup = isEarly
+	if isEarly && m.status.Provisional { // it has passed under an earlier daemon
+		cfg.Resume = &probe.Status{}
+	}
 	cfg.Checker = probe.Container{PID: c.PID, Exec: afterPause(e.probeExec(c.ID)), Overdue: &probe.Overdue{}}
 	ctx, cancel := context.WithCancel(ctx)
 	p := &prober{Prober: probe.New(cfg), pid: c.PID, stop: cancel}

@@ -36,7 +36,7 @@ type known struct {
 	container  *engine.Container // as last seen; nil: there is none
 	stale      bool              // the container may have changed since
 	unhealthy  bool              // it was stopped because of its health
-	ownHealth  engine.Health     // result of the checks that the executor runs after a pause
+	ownHealth  engine.Health     // result of the checks that the executor runs: see syncHealthCheck
 	fenced     bool              // it was stopped because a lease ended
 	watched    bool              // it was seen running since the daemon last connected to the engine
 	readyAfter time.Time         // after an early crash, it counts as starting until then
@@ -164,7 +164,7 @@ func observeRunning(k known, now time.Time) step {
 		// Without a process id it does not count as started: see task.add.
 		s.Reason, s.Message, s.PID = taskstate.ReasonPostStart, assignment.MessagePostStart, 0
 		return step{status: s, op: greet}
-	case k.container.Health == engine.Starting, k.health() == engine.Suspended && k.status.State < taskstate.Running:
+	case k.health() == engine.Starting, k.health() == engine.Suspended && k.status.State < taskstate.Running:
 		s := enter(k, taskstate.Starting, "starting", now)
 		s.Reason, s.Message = taskstate.NoReason, "starting"
 		return step{status: s, op: none}
@@ -243,6 +243,7 @@ func enter(k known, state taskstate.State, message string, now time.Time) taskst
 	if state > s.State {
 		s.State, s.At, s.Message = state, now, message
 		s.Reason, s.Err, s.NotReady = taskstate.NoReason, "", ""
+		s.Provisional = false
 	}
 	if c := k.container; c != nil {
 		s.ContainerID, s.PID, s.ExitCode, s.Ports = c.ID, c.PID, c.ExitCode, c.Ports
@@ -270,5 +271,5 @@ func broken(s taskstate.Status, err error, now time.Time) taskstate.Status {
 func same(a, b taskstate.Status) bool {
 	return a.State == b.State && a.Message == b.Message && a.Err == b.Err && a.ContainerID == b.ContainerID && a.NotReady == b.NotReady &&
 		a.Container == b.Container && a.PID == b.PID && a.ExitCode == b.ExitCode && slices.Equal(a.Ports, b.Ports) && slices.Equal(a.Addrs, b.Addrs) &&
-		a.RouteGeneration == b.RouteGeneration && a.ClosedPort == b.ClosedPort
+		a.RouteGeneration == b.RouteGeneration && a.ClosedPort == b.ClosedPort && a.Provisional == b.Provisional
 }

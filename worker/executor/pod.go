@@ -158,6 +158,7 @@ func (t *task) combine() taskstate.Status {
 	case t.unfinished():
 		s.State, s.Message = taskstate.Running, "waiting for the other containers"
 	}
+	s.Provisional = slices.ContainsFunc(t.members, func(m *member) bool { return m.status.Provisional })
 	return t.withRestart(t.progress(s))
 }
 

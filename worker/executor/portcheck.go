@@ -81,7 +81,7 @@ func (m *member) canCheckPorts() bool {
 		return false
 	}
 	awaitsHooks := !m.greeted && len(hooksOf(m.task).PostStart) > 0
-	awaitsChecks := m.container.Health == engine.Starting || m.probed.NotReady != ""
+	awaitsChecks := m.health() == engine.Starting || m.probed.NotReady != ""
 	return !awaitsHooks && !awaitsChecks
 }
 
@@ -174,5 +174,6 @@ func observePorts(k known, now time.Time) step {
 	}
 	s.Reason = cmp.Or(k.probed.Reason, k.portStatus.Reason)
 	s.NotReady = k.probed.NotReady
+	s.Provisional = s.State == taskstate.Running && k.container.Health == engine.Starting
 	return step{status: s}
 }

@@ -94,7 +94,7 @@ func (t *task) add(a assignment.Task, r role, spec *runspec.Container) *member {
 	s.Stopping = false
 	switch {
 	case r != roleMain:
-		m.name, s = spec.Name, taskstate.Status{State: s.State, At: s.At}
+		m.name, s = spec.Name, taskstate.Status{State: s.State, At: s.At, Provisional: s.Provisional}
 		if a.Status.Container == m.name && a.Status.NotReady != "" {
 			s.Reason, s.NotReady = a.Status.Reason, strings.TrimPrefix(a.Status.NotReady, m.String()+": ")
 		}
@@ -119,6 +119,7 @@ func (t *task) add(a assignment.Task, r role, spec *runspec.Container) *member {
 func (t *task) update(a assignment.Task, now time.Time) bool {
 	old := t.main.task
 	a.Desired, a.Withdrawn, a.Spec = max(a.Desired, old.Desired), a.Withdrawn || old.Withdrawn, cmp.Or(a.Spec, old.Spec)
+	a.CheckEarly = a.CheckEarly || old.CheckEarly // the task that it replaces may be gone
 	if t.isRestartedLocally() {
 		a = t.adaptRestarted(a)
 	}

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/containerd/errdefs"
+
+	"shoal/internal/tiertest"
 )
 
 // newStore is a store on a tmpfs of its own; without the right to mount, on the
@@ -157,9 +159,7 @@ func TestWhatIsNoTaskIsRefused(t *testing.T) {
 }
 
 func TestNothingIsLeftOfWhatCouldNotBeMade(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("only root may mount")
-	}
+	tiertest.NeedsRoot(t, "mount")
 	s := newStore(t)
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
 		t.Fatal(err)

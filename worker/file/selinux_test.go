@@ -1,18 +1,17 @@
 package file
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"shoal/internal/tiertest"
 )
 
 func TestFilesAreLabelledForSELinux(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("setting security attributes requires root")
-	}
+	tiertest.NeedsRoot(t, "set security attributes")
 	labelled := func(path string) bool {
 		label := make([]byte, 256)
 		_, err := unix.Getxattr(path, selinuxAttribute, label)

@@ -20,13 +20,12 @@ import (
 	"shoal/api/assignment"
 	"shoal/api/ingress"
 	"shoal/api/usage"
+	"shoal/internal/tiertest"
 	"shoal/overlay/floating"
 )
 
 func TestProcessIsUnprivileged(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("needs root")
-	}
+	tiertest.NeedsRoot(t, "start the proxy as another user")
 	n := newNode(t)
 	n.state.Ingress.Settings.AccessLog = true
 	n.boot("v1")

@@ -57,6 +57,8 @@ type Config struct {
 	Checker Checker
 	// StartedAt is when the container started. Initial delays count from it.
 	StartedAt time.Time
+	// EagerStartup repeats a failing startup probe as soon as a failing readiness probe.
+	EagerStartup bool
 	// Resume is the last status of a container that was ready under an earlier daemon, or nil.
 	Resume *Status
 	// Paused reports whether the container is frozen, as during a volume snapshot. Timeouts do not
@@ -134,6 +136,10 @@ func (p *Prober) Run(ctx context.Context) {
 
 // startup reports whether the probe succeeded.
 func (p *Prober) startup(ctx context.Context, spec runspec.Probe) (started bool) {
+	retry := spec.Period
+	if p.cfg.EagerStartup {
+		retry = firstRetry
+	}
 	p.repeat(ctx, "startup", &spec, func(r result) time.Duration {
 		switch {
 		case r.err == nil:
@@ -144,7 +150,9 @@ func (p *Prober) startup(ctx context.Context, spec runspec.Probe) (started bool)
 			return 0
 		}
 		p.setWaiting("startup", r.err)
-		return spec.Period
+		wait := min(retry, spec.Period)
+		retry = 2 * wait
+		return wait
 	})
 	return started
 }

@@ -166,14 +166,16 @@ func (a *Agent) offer(ctx context.Context, s source, final bool, since *checkpoi
 
 // pass is one run of rsync.
 type pass struct {
-	to       place
-	source   sourceScan
-	final    bool
-	emptied  bool // the target was just cleared, and XFS reports the freed space with a delay
-	local    bool
-	live     bool             // containers can mount the source
-	report   volumerpc.Report // may be nil
-	headroom *headroom        // nil if the copy may use all free space
+	to      place
+	source  sourceScan
+	final   bool
+	emptied bool // the target was just cleared, and XFS reports the freed space with a delay
+	// localSource is the directory that is copied, if it is on this node.
+	localSource string
+	clones      *cloneSet        // may be nil
+	live        bool             // containers can mount the source
+	report      volumerpc.Report // may be nil
+	headroom    *headroom        // nil if the copy may use all free space
 }
 
 // reserve checks the free space. rsync writes a changed file beside the old one, so a
@@ -202,7 +204,8 @@ func (a *Agent) pullLocal(ctx context.Context, s source, t *pass) error {
 	if within(t.to.data, s.data) || within(s.data, t.to.data) {
 		return apierr.Invalid("cannot copy %s to %s: one contains the other", s.data, t.to.data)
 	}
-	t.local, t.live = true, s.engineName != ""
+	t.localSource = s.data
+	t.live = s.engineName != ""
 	return t.pull(ctx, func(ctx context.Context, requests, data *os.File) error { return a.send(ctx, s.data, requests, data) })
 }
 
@@ -218,43 +221,65 @@ const tunnel = `sh -c 'exec 5<&0; cat <&5 >&4 3<&- & exec cat <&3 4>&-'`
 // selinuxLabel is the attribute that each host sets for itself, and refuses to remove.
 const selinuxLabel = "security.selinux"
 
+// comparison is the option that tells rsync how to find the changed files.
+type comparison string
+
+const (
+	bySizeAndTime comparison = ""
+	bySize        comparison = "--size-only"
+	byChecksum    comparison = "-c"
+)
+
 // args never has --inplace, which corrupts a file whose hard link was split at the source.
-func (t *pass) args(checksum bool) []string {
+func (t *pass) args(compare comparison) []string {
 	args := []string{"-aHAXS", "--numeric-ids", "--delete", "--modify-window=-1", "--partial", "--info=progress2", "--no-h", "--blocking-io", "-e", tunnel}
 	// Any filter for attributes replaces the default one, which leaves out those of ACLs.
 	args = append(args, "--filter=-x system.*", "--filter=-x "+selinuxLabel)
-	if checksum {
-		args = append(args, "-c")
+	if compare != bySizeAndTime {
+		args = append(args, string(compare))
 	}
-	if t.local {
+	if t.localSource != "" {
 		args = append(args, "--whole-file")
 	}
 	return append(args, "source::data/", t.to.data+"/")
 }
 
-// prepare readies the target, and reports whether rsync must compare files by checksum:
-// an equal size and mtime prove nothing about a file that an earlier copy has left.
-func (t *pass) prepare(ctx context.Context) (checksum bool, err error) {
-	if err := durable.Remove(t.to.file(restoredFile)); err != nil {
-		return false, err
+// prepare readies the target, and returns how rsync must compare files: an equal size
+// and mtime prove nothing about a file that an earlier copy has left.
+func (t *pass) prepare(ctx context.Context) (comparison, error) {
+	if err := durable.Remove(t.to.file(restoredFile)); err != nil || isEmpty(t.to.data) {
+		return bySizeAndTime, err
+	}
+	isLocal := t.localSource != ""
+	if t.final || isLocal {
+		if err := unlinkAliases(ctx, t.to.data); err != nil {
+			return bySizeAndTime, err
+		}
+	}
+	isPatched := isLocal && t.patchFiles(ctx) == nil // rsync reports the cause of a failure, if it matters
+	if !isPatched {
+		t.clones.close()
 	}
 	switch {
-	case isEmpty(t.to.data):
-		return false, nil
-	case !t.final:
-		return t.source.Checkpoint != nil, nil // without one, the final pass compares them
+	case isPatched && t.final:
+		return bySizeAndTime, nil
+	case isPatched:
+		return bySize, nil // the final pass finds what has been written since
+	case t.final && t.source.markChanges(t.to.data):
+		return bySizeAndTime, nil
+	case t.final, t.source.Checkpoint != nil:
+		return byChecksum, nil
 	}
-	marked := t.source.markChanges(t.to.data)
-	return !marked, unlinkAliases(ctx, t.to.data)
+	return bySizeAndTime, nil // without a checkpoint, the final pass compares them
 }
 
 // pull runs the receiving rsync against a sender, which must close both of its files.
 func (t *pass) pull(ctx context.Context, sender func(ctx context.Context, requests, data *os.File) error) error {
-	checksum, err := t.prepare(ctx)
+	compare, err := t.prepare(ctx)
 	if err != nil {
 		return err
 	}
-	c, err := newRsync(ctx, t.args(checksum)...)
+	c, err := newRsync(ctx, t.args(compare)...)
 	if err != nil {
 		return err
 	}
@@ -268,7 +293,7 @@ func (t *pass) pull(ctx context.Context, sender func(ctx context.Context, reques
 	sent := make(chan error, 1)
 	go func() { sent <- sender(sending, requests.r, data.w) }()
 	err = c.run(c.ExtraFiles...)
-	if checksum && exitCode(err) == exitPartial {
+	if compare == byChecksum && exitCode(err) == exitPartial {
 		t.source.Checkpoint = nil // an outdated file may remain
 	}
 	if err := t.classify(err); err != nil {

@@ -49,26 +49,44 @@ func (a *Agent) Snapshot(ctx context.Context, r volumerpc.SnapshotRequest, repor
 	if len(r.Pairs) == 0 || len(seen) != 2*len(r.Pairs) {
 		return result, apierr.Invalid("a snapshot needs at least one pair of locations, and each location only once")
 	}
-	result, err = a.capture(ctx, r, report)
-	if errors.Is(err, errNotCloned) {
+	result, err = a.capture(ctx, r, true, report)
+	switch {
+	case errors.Is(err, errNotCloned):
 		a.cfg.Log.Info("copying files for snapshots, because some cannot be cloned", "error", err)
 		for _, pair := range r.Pairs {
 			a.uncloneable.Store(pair.From.ID, true)
 		}
-		return a.capture(ctx, r, report)
+	case errors.Is(err, errNoCloneRoom):
+		a.cfg.Log.Info("repeating a snapshot without clones", "reason", errNoCloneRoom)
+	default:
+		return result, err
 	}
-	return result, err
+	return a.capture(ctx, r, false, report)
 }
 
 // errNotCloned has causes such as a file with chattr +C on Btrfs, or one that ZFS has not written yet.
 var errNotCloned = errors.New("clone the files")
 
-func (a *Agent) capture(ctx context.Context, r volumerpc.SnapshotRequest, report volumerpc.Report) (result volumerpc.Result, err error) {
+func (a *Agent) capture(ctx context.Context, r volumerpc.SnapshotRequest, mayClone bool, report volumerpc.Report) (result volumerpc.Result, err error) {
 	err = a.openPairs(ctx, r.Pairs, nil, func(ctx context.Context, captures []capture) error {
 		if err := a.precopy(ctx, captures, a.newHeadroom(&r.Headroom), report); err != nil {
 			return err
 		}
+		var clones []*cloneSet
+		for _, c := range captures {
+			if mayClone && !c.reflink {
+				c.clones = newCloneSet(c.from.data)
+				defer c.clones.close()
+			}
+			if c.clones != nil {
+				clones = append(clones, c.clones)
+				_ = flush(c.from.data) // or else the clones would wait for that
+			}
+		}
 		if result.TakenAt, result.Paused, err = a.quiesced(ctx, captures, r.Quiesce); err != nil {
+			return err
+		}
+		if err := applyClones(ctx, clones); err != nil {
 			return err
 		}
 		result.Bytes, err = complete(ctx, captures)
@@ -271,7 +289,7 @@ func (a *Agent) finishCapture(ctx context.Context, c capture) error {
 	if err != nil {
 		return err
 	}
-	return a.pullLocal(ctx, c.from, &pass{to: c.to, source: changed, final: true})
+	return a.pullLocal(ctx, c.from, &pass{to: c.to, source: changed, final: true, clones: c.clones})
 }
 
 // writers returns the running containers that can write to the volumes, ordered by ID.

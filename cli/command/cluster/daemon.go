@@ -24,7 +24,8 @@ const (
 	defaultGroup      = "docker"
 	defaultConfigFile = "/etc/shoal/daemon.yaml"
 
-	defaultImageGCFree = 15 // percent
+	defaultImageGCFree = 15             // percent
+	defaultImageExpiry = 72 * time.Hour // as long as volumes stay in the trash
 )
 
 // daemonFlags are the flags of `shoal daemon`.
@@ -42,6 +43,7 @@ type daemonFlags struct {
 	electionTimeout, diskTimeout time.Duration
 
 	imageGCFree    int64
+	imageExpiry    time.Duration
 	reservedMemory opts.MemBytes
 }
 
@@ -50,7 +52,7 @@ func newDaemonFlags() (*daemonFlags, *command.Flags) {
 	d := &daemonFlags{
 		stateDir: defaultStateDir, engine: command.DefaultEngine, listen: nodeport.DefaultListenAddr,
 		gossipPort: defaultGossipPort, logFormat: "text", logLevel: "info", configFile: defaultConfigFile, group: defaultGroup,
-		imageGCFree: defaultImageGCFree,
+		imageGCFree: defaultImageGCFree, imageExpiry: defaultImageExpiry,
 	}
 	f := &command.Flags{}
 	d.local(f)
@@ -72,6 +74,7 @@ func newDaemonFlags() (*daemonFlags, *command.Flags) {
 	f.Add(&command.Span{P: &d.diskTimeout, Least: time.Second}, "duration", "disk-timeout", "Time a Raft log write may take before other managers take over").Def("5s")
 	f.Add(&command.Integer{P: &d.imageGCFree, Min: 0, Max: 100}, "percent", "image-gc-free",
 		"Remove unused images below this percentage of free disk space, or 0 for never").Def(strconv.Itoa(defaultImageGCFree))
+	f.Add(&command.Span{P: &d.imageExpiry}, "duration", "image-expiry", "Remove images that no revision has used for this long, or 0 for never").Def("72h")
 	f.Add(&d.reservedMemory, "bytes", "reserve-memory", "Memory for the host, which tasks cannot reserve").Wants("a size such as 512M")
 	f.Toggle(&d.moved, "moved", "Confirm that the state directory was moved to this machine (needed once)")
 	return d, f

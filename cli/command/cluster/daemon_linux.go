@@ -87,7 +87,7 @@ func runDaemon(ctx context.Context, s *command.Shell, daemon DaemonFunc, d *daem
 		StateDir: d.stateDir, Socket: d.socket, SocketGroup: gid, TLSNames: d.tlsNames, Engine: d.engine,
 		ListenAddr: d.listen, AdvertiseAddr: d.advertise, GossipPort: int(d.gossipPort), Moved: d.moved,
 		MetricsAddr: d.metrics, UnlockKeyFile: d.unlockKeyFile, Version: s.Version, Log: log,
-		ReservedMemory: d.reservedMemory.Value(), ImageGCFree: d.imageGCFree,
+		ReservedMemory: d.reservedMemory.Value(), ImageGCFree: d.imageGCFree, ImageExpiry: d.imageExpiry,
 		Dashboard: node.DashboardConfig{Addr: d.uiAddr, CertFile: d.uiCert, KeyFile: d.uiKey, Hosts: d.uiHosts},
 		TuneStore: func(c *raftstore.Config) { // zero selects the default
 			c.Heartbeat, c.Election, c.Lease, c.MaxAppend = d.electionTimeout, d.electionTimeout, d.electionTimeout, d.diskTimeout

@@ -20,6 +20,7 @@ import (
 	"shoal/cli/build"
 	"shoal/cli/command"
 	"shoal/cli/compose"
+	"shoal/cli/progress"
 )
 
 // provideImages sets the images of the services that have a build section, and returns the
@@ -46,9 +47,12 @@ func provideImages(
 		b.Progress = io.Discard
 	}
 	if rights.Has(access.Engine) {
+		b.Built = func(ctx context.Context, name, id string) {
+			_ = api.AdoptImage(ctx, stackspec.UploadedImage{Name: name, ID: id}) // an older manager refuses, and keeps the image
+		}
 		return built, b.Run(ctx, p.Builds, &p.Spec)
 	}
-	return built, buildAndUpload(ctx, s, api, b, p)
+	return built, buildAndUpload(ctx, s, api, b, p, d.wait.Quiet)
 }
 
 // newBuilder returns a builder for the engine of the connected node.
@@ -81,7 +85,7 @@ func newBuilder(s *command.Shell, api *client.Client) (build.Builder, error) {
 }
 
 // buildAndUpload builds on the caller's own engine, by default for the manager's architecture.
-func buildAndUpload(ctx context.Context, s *command.Shell, api *client.Client, b build.Builder, p *compose.Project) error {
+func buildAndUpload(ctx context.Context, s *command.Shell, api *client.Client, b build.Builder, p *compose.Project, quiet bool) error {
 	engine, err := s.OwnEngine()
 	if err != nil {
 		return err
@@ -103,8 +107,13 @@ func buildAndUpload(ctx context.Context, s *command.Shell, api *client.Client, b
 		}
 	}
 	b.Client = engine
-	b.Upload = func(ctx context.Context, name string, open func() (io.ReadCloser, error)) (stackspec.UploadedImage, error) {
-		image, err := api.UploadImage(ctx, name, open)
+	b.Send = func(ctx context.Context, service string, offer stackspec.ImageOffer, open func() (io.ReadCloser, error)) (stackspec.UploadedImage, error) {
+		offer.Stack = p.Name
+		display := progress.NewUpload(s, quiet, service, offer.Name)
+		image, err := api.SendImage(ctx, offer, open, display.Show)
+		if err == nil {
+			display.Succeeded()
+		}
 		if errdefs.IsPermissionDenied(err) && !client.IsConnectionFailed(err) { // an older manager takes the route for one of its engine
 			err = fmt.Errorf("upgrade all managers and run 'shoal cluster finalize', or name a registry in image: %w", err)
 		}

@@ -16,24 +16,25 @@ import (
 
 func stackRemove(s *command.Shell) *command.Command {
 	var (
-		w      progress.WaitFlags
-		dryRun bool
-		f      = &command.Flags{}
+		w progress.WaitFlags
+		o removeFlags
+		f = &command.Flags{}
 	)
 	f.Toggle(&w.Detach, "detach,d", "Exit immediately instead of waiting for the removal to finish")
-	f.Toggle(&dryRun, "dry-run", "List what would be removed without changing anything")
+	f.Toggle(&o.dryRun, "dry-run", "List what would be removed without changing anything")
+	f.Toggle(&o.volumes, "volumes,v", "Also move the stack's volumes to the trash, except external ones")
 	f.Toggle(&w.Quiet, "quiet,q", "Suppress progress output")
 	f.Add(&command.Span{P: &w.Timeout}, "duration", "wait-timeout", "Stop waiting after this duration (exit code 124); the removal continues").Def("0 = no timeout")
 	return &command.Command{
 		Name: "rm", Aliases: []string{"remove", "down"}, Operands: "[OPTIONS] STACK [STACK...]", Short: "Remove one or more stacks",
-		Long:  "Waits until the stack's tasks have stopped and its networks, secrets and configs are removed. Volumes are kept.",
+		Long:  "Waits until the stack's tasks have stopped and its networks, secrets and configs are removed.\nVolumes are kept, unless --volumes is given.",
 		Flags: f, Min: 1, Max: -1, Completes: "stack",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
 			var errs []error
 			for _, name := range args {
 				err := checkStack(name)
 				if err == nil {
-					err = removeStack(ctx, s, api, w, name, dryRun)
+					err = removeStack(ctx, s, api, w, name, o)
 				}
 				if exit, ok := errors.AsType[*command.ExitError](err); ok {
 					return exit // a timeout or Ctrl-C is for all
@@ -45,15 +46,27 @@ func stackRemove(s *command.Shell) *command.Command {
 	}
 }
 
-func removeStack(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags, name string, dryRun bool) error {
+type removeFlags struct{ dryRun, volumes bool }
+
+func removeStack(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags, name string, o removeFlags) error {
 	verb := "Would remove"
+	remove := api.RemoveStack
+	var volumes []stackspec.Volume
 	had, err := api.InspectStack(ctx, name)
-	if err == nil && !dryRun {
+	mayHaveVolumes := err == nil || errdefs.IsNotFound(err)
+	if o.volumes && mayHaveVolumes {
+		remove = api.RemoveStackWithVolumes
+		volumes, err = listVolumes(ctx, api, name, err)
+	}
+	if err == nil && !o.dryRun {
 		verb = "Removing"
-		err = api.RemoveStack(ctx, name)
+		err = remove(ctx, name)
 	}
 	if errdefs.IsNotFound(err) {
 		fmt.Fprintln(s.Err, "Nothing found in stack:", name)
+		if o.volumes {
+			fmt.Fprintln(s.Err, "'shoal volume ls --orphans' lists the plain volumes that removed stacks have left.")
+		}
 		return nil
 	}
 	if err != nil {
@@ -71,10 +84,31 @@ func removeStack(ctx context.Context, s *command.Shell, api *client.Client, w pr
 			fmt.Fprintln(s.Out, verb, kind.name, object)
 		}
 	}
-	if w.Detach || dryRun {
+	for _, volume := range volumes {
+		if volume.Kept != "" {
+			s.Warn([]string{fmt.Sprintf("volume %s is kept, because %s", volume.Name, volume.Kept)})
+			continue
+		}
+		fmt.Fprintln(s.Out, verb, "volume", volume.Name, "(to the trash)")
+	}
+	if w.Detach || o.dryRun {
 		return nil
 	}
 	return awaitRemoval(ctx, s, api, w, name)
+}
+
+// listVolumes returns stackErr, that of the stack's inspection, unless the stack has left volumes.
+func listVolumes(ctx context.Context, api *client.Client, name string, stackErr error) ([]stackspec.Volume, error) {
+	volumes, err := api.StackVolumes(ctx, name)
+	isUnknownRoute := errdefs.IsNotFound(err) || errdefs.IsPermissionDenied(err)
+	switch {
+	case len(volumes) == 0 && stackErr != nil:
+		return nil, stackErr
+	case isUnknownRoute:
+		return nil, errors.New("the cluster does not support --volumes yet: upgrade all managers and run 'shoal cluster finalize', " +
+			"or omit it and use 'shoal volume rm'")
+	}
+	return volumes, err
 }
 
 // awaitRemoval ends when nobody knows the stack any more.

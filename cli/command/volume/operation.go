@@ -10,6 +10,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/cli/command"
 	"shoal/cli/format"
+	"shoal/cli/option"
 	"shoal/cli/progress"
 )
 
@@ -37,23 +38,27 @@ func operation(s *command.Shell, f *command.Flags, start func(ctx context.Contex
 
 func move(s *command.Shell) *command.Command {
 	var (
-		to string
-		f  = &command.Flags{}
+		m volumespec.Move
+		f = &command.Flags{}
 	)
-	f.Text(&to, "to", "Target node (required)")
+	f.Text(&m.Node, "to", "Target node; required without --class")
+	f.Text(&m.Class, "class", "New class of the volume and its claim")
+	f.Func(option.Setter(&m.Size, option.VolumeSize), "bytes", "size", "Larger size in the new class, such as 20G")
 	return &command.Command{
-		Name: "move", Operands: "[OPTIONS] VOLUME --to NODE", Short: "Move a volume and its tasks to another node",
+		Name: "move", Operands: "[OPTIONS] VOLUME", Short: "Move a volume and its tasks to another node or class",
 		Long: "Copies the data while the tasks run, stops them for a final pass, and starts them on the target.\n" +
 			"Volumes that share a task move together. The old copy goes to the trash. Both nodes need rsync." + exitCodes,
 		Flags: f, Min: 1, Max: 1, Completes: "volume", Reports: true,
 		Run: operation(s, f, func(ctx context.Context, api *client.Client, args []string) (o volumespec.Operation, err error) {
-			if to == "" {
-				return o, errors.New("--to is required: name the target node")
+			if m.Node == "" && m.Class == "" {
+				return o, errors.New("--to is required: name the target node, or a class with --class")
 			}
-			if to, err = nodeRef(ctx, api, to); err != nil {
-				return o, err
+			if m.Node != "" {
+				if m.Node, err = nodeRef(ctx, api, m.Node); err != nil {
+					return o, err
+				}
 			}
-			return api.MoveVolume(ctx, args[0], volumespec.Move{Node: to})
+			return api.MoveVolume(ctx, args[0], m)
 		}),
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"shoal/internal/tiertest"
 )
 
 func TestRunRefusesWhatItCannotDo(t *testing.T) {
@@ -24,6 +26,7 @@ func TestRunRefusesWhatItCannotDo(t *testing.T) {
 }
 
 func TestDownWithoutALabIsNoError(t *testing.T) {
+	tiertest.NeedsRoot(t, "remove what dead labs have left")
 	var out bytes.Buffer
 	if err := run(t.Context(), []string{"-dir", t.TempDir(), "down"}, &out); err != nil {
 		t.Error(err)

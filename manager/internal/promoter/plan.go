@@ -116,7 +116,7 @@ func (p *planner) canary() []state.Change {
 func (p *planner) ready(s *state.Service) bool {
 	since, slots := p.now.Add(-update.Config(s).Monitor), map[int]bool{}
 	for t := range p.view.TasksOfService(s.ID) {
-		if s.RoleOf(t) == rollout.Candidate && disruption.Available(p.view, t) && !t.UpdatedAt.After(since) {
+		if s.RoleOf(t) == rollout.Candidate && disruption.Available(p.view, t) && !t.ChangedAt().After(since) {
 			slots[t.Slot] = true
 		}
 	}

@@ -141,7 +141,9 @@ type look struct {
 func (l *look) serves(healthy bool) bool {
 	for t := range l.view.TasksOfService(l.on.ID) {
 		started := t.Status.State == taskstate.Running || t.Status.State == taskstate.Starting && t.Status.PID != 0
-		runs := t.Status.Available() || !healthy && started
+		// An early check can pass against the temporary server of a database's initialization.
+		isHealthy := t.Status.Available() && !t.Status.Provisional
+		runs := isHealthy || !healthy && started
 		if runs && t.Desired <= taskstate.Complete && (l.start != Instead || l.upToDate(t)) && l.known(t) || l.finished(t) {
 			return true
 		}

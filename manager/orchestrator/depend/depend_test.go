@@ -57,6 +57,8 @@ func task(id string, slot int, node string, s taskstate.State, options ...func(*
 
 func started(t *state.Task) { t.Status.PID = 7 }
 
+func provisional(t *state.Task) { t.Status.Provisional = true }
+
 func run(n uint64) func(*state.Task) {
 	return func(t *state.Task) { t.JobIteration = &swarm.Version{Index: n} }
 }
@@ -82,6 +84,8 @@ func TestNext(t *testing.T) {
 		"started":                            {s, Anew, db(1), objs(task("a", 1, "n1", taskstate.Starting, started)), true},
 		"started, not healthy":               {h, Anew, db(1), objs(task("a", 1, "n1", taskstate.Starting, started)), false},
 		"healthy":                            {h, Anew, db(1), objs(task("a", 1, "n1", taskstate.Running)), true},
+		"passed only an early check":         {h, Anew, db(1), objs(task("a", 1, "n1", taskstate.Running, provisional)), false},
+		"which counts as started":            {s, Anew, db(1), objs(task("a", 1, "n1", taskstate.Running, provisional)), true},
 		"one of three is enough":             {h, Anew, db(3), objs(task("a", 1, "n1", taskstate.Failed), task("b", 2, "n1", taskstate.Running)), true},
 		"one that is being stopped":          {h, Anew, db(1), objs(task("a", 1, "n1", taskstate.Running, leaving)), false},
 		"on a node that is down":             {h, Anew, append(db(1), statetest.Node("n1", statetest.Down)), objs(task("a", 1, "n1", taskstate.Running)), false},

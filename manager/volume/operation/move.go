@@ -22,19 +22,37 @@ func (pl *Planner) Move(ref string, m volumespec.Move) (*state.VolumeOperation, 
 	if err != nil {
 		return nil, err
 	}
-	return pl.move(p, m.Node)
+	if m.Class == "" && m.Size != 0 {
+		return nil, apierr.At("Size", apierr.Invalid(`size requires a class; to change only the size, use "shoal volume resize"`))
+	}
+	return pl.move(p, m)
 }
 
-func (pl *Planner) move(p *state.PersistentVolume, node string) (*state.VolumeOperation, error) {
+func (pl *Planner) move(p *state.PersistentVolume, m volumespec.Move) (*state.VolumeOperation, error) {
 	op := &state.VolumeOperation{Type: typeMove}
 	d := need{tool: volumerpc.Rsync, avoid: p.Location.NodeID}
-	for _, member := range group(pl.v, p) {
+	node := m.Node
+	members := group(pl.v, p)
+	if m.Class != "" {
+		node = cmp.Or(node, p.Location.NodeID)
+		if n, _ := pl.findTarget(node); n != nil && n.ID == p.Location.NodeID {
+			d.avoid = ""
+			members = members[:1]
+		}
+	}
+	for _, member := range members {
 		part, err := pl.movable(member)
 		if err != nil && member != p {
 			err = fmt.Errorf("volume %s shares a task with %s and must move with it: %w", part.Ref, pl.ref(p), err)
 		}
 		if err != nil {
 			return nil, err
+		}
+		if member == p && m.Class != "" {
+			if member, err = pl.inClass(p, m); err != nil {
+				return nil, err
+			}
+			part.Class = member.Class
 		}
 		op.Parts, d.copies = append(op.Parts, part), append(d.copies, newCopy{volume: member, bytes: part.Bytes})
 	}
@@ -103,7 +121,7 @@ func (pl *Planner) evacuate(nodeID string) (ops []*state.VolumeOperation, _ erro
 		var err error
 		op := pl.v.VolumeOperation(p.Operation)
 		if op == nil || op.Type != typeMove {
-			op, err = pl.move(p, "")
+			op, err = pl.move(p, volumespec.Move{})
 		}
 		if err != nil && slices.Contains(required, p) {
 			return nil, err

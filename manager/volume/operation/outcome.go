@@ -58,10 +58,14 @@ func planOutcome(v *state.View, op *state.VolumeOperation, now time.Time) []stat
 	for i, part := range op.Parts {
 		p := v.PersistentVolume(part.VolumeID)
 		s, hasRecord := subjectOf(v, op, i)
-		if p == nil || p.Operation != op.ID && !isStored && !hasRecord {
+		if p == nil {
 			continue
 		}
 		next := *p
+		next.LongPauses = pausesAfter(v, op, part, p)
+		if p.Operation != op.ID && !isStored && !hasRecord && next.LongPauses == p.LongPauses {
+			continue
+		}
 		if hasRecord && !isSuperseded {
 			next.Backups = recordOutcome(s, op, backupsOf(v, op)[i], now)
 		}

@@ -129,7 +129,7 @@ func planSwitch(v *state.View, op *state.VolumeOperation, part state.VolumePart,
 	reason := "replaced by a " + op.Type
 	switch op.Type {
 	case typeMove:
-		reason = "moved to " + hostname
+		reason = "moved to " + destination(hostname, part)
 	case typePromote: // it has writes that the standby copy lacks
 		reason, deleteAt = "replaced by the standby copy on "+hostname, time.Time{}
 		changes = append(changes, state.Delete(state.KindVolumeSnapshot, standbyCopy(v, p.ID, standbyComplete).Key()))
@@ -148,6 +148,9 @@ func planSwitch(v *state.View, op *state.VolumeOperation, part state.VolumePart,
 	next.Backups.DataID = cmp.Or(part.DataID, next.Backups.DataID)
 	if op.Failover {
 		next.LastFailover = failoverRecord(v, p, now)
+	}
+	if part.Class != "" {
+		next, changes = switchClass(v, next, part.Class)
 	}
 	if changes = append(changes, state.Put(next)); trashed != nil {
 		changes = append(changes, state.Put(trashed))
@@ -198,7 +201,7 @@ func result(v *state.View, op *state.VolumeOperation) string {
 	what := fmt.Sprintf("%s (%s)", strings.Join(refs, ", "), bytesText(total))
 	node, takenAt := query.HostnameOf(v, op.Parts[0].To.NodeID), op.TakenAt.UTC().Format(time.RFC3339)
 	return map[string]string{
-		typeMove:     "moved " + what + " to " + node,
+		typeMove:     "moved " + what + " to " + destination(node, op.Parts[0]),
 		typeSnapshot: "created snapshot " + op.Snapshot + " of " + what,
 		typeBackup:   "created backup " + op.BackupID + " of " + what,
 		typeRestore:  "restored " + what + " on " + node + " as of " + takenAt,

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"shoal/api/runspec"
+	"shoal/internal/tiertest"
 	"shoal/worker/engine"
 	"shoal/worker/file"
 )
@@ -36,9 +37,7 @@ type fixture struct {
 
 func newFixture(t *testing.T, group *runspec.FSGroup) *fixture {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("only root can mount")
-	}
+	tiertest.NeedsRoot(t, "mount")
 	base := t.TempDir()
 	f := &fixture{t: t, data: filepath.Join(base, "data")}
 	ok(t, os.Mkdir(f.data, 0o750))

@@ -1,5 +1,5 @@
-// Package imagegc records the images that shoal puts on a node. When disk space is low,
-// it removes those that the leader confirms to be unused.
+// Package imagegc records the images that shoal puts on a node. It removes those that the
+// leader confirms to be unused, when disk space is low or when they have expired.
 package imagegc
 
 import (
@@ -36,13 +36,15 @@ type Engine interface {
 	RemoveUnusedImage(ctx context.Context, img engine.ListedImage) error
 }
 
-// Config configures a Collector. All fields are required.
+// Config configures a Collector. All fields but Expiry are required.
 type Config struct {
 	Engine Engine
 	File   string      // holds the records
 	Low    func() bool // reports whether free space is below the threshold
 	// Unused asks the leader which images may be removed.
 	Unused func(context.Context, []assignment.Image) (ids []string, err error)
+	// Expiry is how long an unused image stays; 0: until disk space is low.
+	Expiry time.Duration
 	Log    *slog.Logger
 }
 
@@ -75,16 +77,26 @@ func New(cfg Config) *Collector {
 
 // Run collects images until ctx ends.
 func (c *Collector) Run(ctx context.Context) error {
-	for wait := checkEvery; backoff.Pause(ctx, wait) == nil; {
-		wait = checkEvery
-		if !c.cfg.Low() {
+	period := checkEvery
+	if c.cfg.Expiry > 0 {
+		period = min(period, expiryPeriod(c.cfg.Expiry))
+	}
+	var restUntil, nextExpiry time.Time
+	for backoff.Pause(ctx, period) == nil {
+		if c.cfg.Expiry > 0 && !time.Now().Before(nextExpiry) {
+			nextExpiry = time.Now().Add(expiryPeriod(c.cfg.Expiry))
+			if err := c.expire(ctx); err != nil && ctx.Err() == nil {
+				c.cfg.Log.Info("expired images cannot be determined", "error", err)
+			}
+		}
+		if time.Now().Before(restUntil) || !c.cfg.Low() {
 			continue
 		}
 		if err := c.collect(ctx); err != nil && ctx.Err() == nil {
 			c.cfg.Log.Warn("disk space is low, but unused images cannot be determined", "error", err)
 		}
 		if c.cfg.Low() {
-			wait = restFor
+			restUntil = time.Now().Add(restFor)
 		}
 	}
 	return ctx.Err()
@@ -98,7 +110,7 @@ func (c *Collector) collect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	images, request := c.candidates(images)
+	images, request := c.candidates(slices.DeleteFunc(images, c.isOriginal))
 	if len(images) == 0 {
 		return nil
 	}
@@ -112,6 +124,12 @@ func (c *Collector) collect(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func (c *Collector) isOriginal(img engine.ListedImage) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.records[img.ID].Original
 }
 
 // candidates returns the recorded images that no user has tagged, oldest first.
@@ -129,21 +147,22 @@ func (c *Collector) candidates(images []engine.ListedImage) (ours []engine.Liste
 	return ours, request
 }
 
-func (c *Collector) remove(ctx context.Context, img engine.ListedImage) {
+func (c *Collector) remove(ctx context.Context, img engine.ListedImage) (removed bool) {
 	c.removing.Lock()
 	defer c.removing.Unlock()
 	if _, used := c.used.Load(img.ID); used {
-		return
+		return false
 	}
 	if err := c.cfg.Engine.RemoveUnusedImage(ctx, img); err != nil {
 		if !errdefs.IsConflict(err) {
 			c.cfg.Log.Warn("failed to remove an unused image", "image", img.ID, "error", err)
 		}
-		return
+		return false
 	}
 	c.cfg.Log.Info("removed an unused image", "image", img.ID, "tags", img.Tags)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.records, img.ID)
 	c.saveLocked()
+	return true
 }

@@ -14,11 +14,30 @@ import (
 	"shoal/worker/engine"
 )
 
-// record describes an image that was not on the engine before shoal fetched it.
+// record describes an image that shoal has put on the engine.
 type record struct {
 	Names   []string  `json:"names"` // any other tag is a user's
 	BuiltID string    `json:"builtID,omitempty"`
 	At      time.Time `json:"at"`
+	// UnusedSince is when the leader first reported that no revision uses the image.
+	UnusedSince time.Time `json:"unusedSince,omitzero"`
+	// Original is set if the image was built here or uploaded. Other nodes rely on it, so it can only expire.
+	Original bool `json:"original,omitempty"`
+	// Uploads has the client's ID of the image, by the stacks that it was uploaded for.
+	Uploads map[string]string `json:"uploads,omitempty"`
+	Layers  []string          `json:"layers,omitempty"` // see Upload
+}
+
+// addName reports whether the name is new.
+func (r *record) addName(ref string) bool {
+	if named, err := reference.ParseNormalizedNamed(ref); err == nil {
+		ref = reference.FamiliarString(reference.TagNameOnly(named))
+	}
+	if slices.Contains(r.Names, ref) {
+		return false
+	}
+	r.Names = append(r.Names, ref)
+	return true
 }
 
 // Use looks up an image for a task, and protects it from a collection that is in progress.
@@ -57,7 +76,11 @@ func (c *Collector) fetch(ctx context.Context, builtID string, fetch func() erro
 		// An image of unknown origin counts as the user's.
 		if listErr == nil && !contains(before, img.ID) {
 			c.mu.Lock()
-			c.records[img.ID] = record{Names: c.records[img.ID].Names, BuiltID: builtID, At: time.Now()}
+			r := c.records[img.ID] // it may have been uploaded meanwhile
+			r.BuiltID = builtID
+			r.At = time.Now()
+			r.UnusedSince = time.Time{}
+			c.records[img.ID] = r
 			c.mu.Unlock()
 		}
 		c.Tagged(img.ID, ref)
@@ -67,13 +90,9 @@ func (c *Collector) fetch(ctx context.Context, builtID string, fetch func() erro
 
 // Tagged records that shoal gave an image a name.
 func (c *Collector) Tagged(id, ref string) {
-	if named, err := reference.ParseNormalizedNamed(ref); err == nil {
-		ref = reference.FamiliarString(reference.TagNameOnly(named))
-	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if r, ok := c.records[id]; ok && !slices.Contains(r.Names, ref) {
-		r.Names = append(r.Names, ref)
+	if r, ok := c.records[id]; ok && r.addName(ref) {
 		c.records[id] = r
 		c.saveLocked()
 	}
@@ -120,7 +139,9 @@ func (c *Collector) Inventory(ctx context.Context) (out assignment.ImageInventor
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, img := range images {
-		if _, ours := c.records[img.ID]; ours || unrecorded {
+		r, isRecorded := c.records[img.ID]
+		mayBeCopy := isRecorded || unrecorded
+		if mayBeCopy && !r.Original {
 			out.Collectable = append(out.Collectable, img.ID)
 		} else {
 			out.Permanent = append(out.Permanent, img.ID)

@@ -16,6 +16,15 @@ import (
 	"shoal/worker/engine"
 )
 
+// FetchFunc opens an image that another node has, as docker save writes it.
+type FetchFunc func(ctx context.Context, imageID string) (io.ReadCloser, error)
+
+// Peers are the ways to get an image from another node. Each may be nil.
+type Peers struct {
+	Whole   FetchFunc
+	Missing FetchFunc // leaves out the layers that the engine has
+}
+
 // Provide makes the image present and points config at it: a built image has a
 // different ID here if the node that built it uses the other image store.
 func (p *Puller) Provide(ctx context.Context, r Request, config *container.Config) error {
@@ -48,7 +57,7 @@ func (p *Puller) ensureCarried(ctx context.Context, r Request) error {
 		return fmt.Errorf("look for image %s: %w", r.Image, err)
 	case r.Policy == runspec.PullNever:
 		return notHere(r, local)
-	case p.fetch == nil:
+	case p.peers.Whole == nil:
 		return apierr.Precondition("image %s is not in a registry, and this node cannot fetch it from other nodes", r.Image)
 	}
 	if err := awaitTurn(ctx, r.Turn); err != nil {
@@ -74,9 +83,21 @@ func (p *Puller) ensureCarried(ctx context.Context, r Request) error {
 // carry loads an image from another node. It goes from there into the engine
 // without being held here.
 func (p *Puller) carry(ctx context.Context, id string) error {
+	if p.peers.Missing != nil {
+		err := p.load(ctx, id, p.peers.Missing)
+		if err == nil || ctx.Err() != nil {
+			return err
+		}
+		// The managers may be too old, or the engine may need a layer in another compression.
+		p.log.Info("fetching all layers of an image", "image", id, "reason", err)
+	}
+	return p.load(ctx, id, p.peers.Whole)
+}
+
+func (p *Puller) load(ctx context.Context, id string, fetch FetchFunc) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	archive, err := p.fetch(ctx, id)
+	archive, err := fetch(ctx, id)
 	if err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ type Engine interface {
 // Puller brings images onto the engine, at most a few at a time.
 type Puller struct {
 	engine  Engine
-	fetch   func(ctx context.Context, imageID string) (io.ReadCloser, error)
+	peers   Peers
 	log     *slog.Logger
 	offline bool // never pull
 	slots   *semaphore.Weighted
@@ -85,10 +85,10 @@ type flight struct {
 	cancel  context.CancelFunc
 }
 
-// New returns a Puller. fetch opens an image that another node has, and may be nil.
-func New(e Engine, fetch func(ctx context.Context, imageID string) (io.ReadCloser, error), log *slog.Logger, offline bool, slots int64) *Puller {
+// New returns a Puller.
+func New(e Engine, peers Peers, log *slog.Logger, offline bool, slots int64) *Puller {
 	return &Puller{
-		engine: e, fetch: fetch, log: log, offline: offline, slots: semaphore.NewWeighted(slots),
+		engine: e, peers: peers, log: log, offline: offline, slots: semaphore.NewWeighted(slots),
 		flights: map[flightKey]*flight{}, deaf: map[string]time.Time{}, rests: map[string]*rest{}, failing: map[flightKey]time.Time{},
 	}
 }

@@ -22,7 +22,7 @@ func TestOfflineNeverPulls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake := engine.NewFake()
 		fake.Publish("reg.example/app")
-		p := New(fake, nil, slog.New(slog.DiscardHandler), true, 1)
+		p := New(fake, Peers{}, slog.New(slog.DiscardHandler), true, 1)
 		if err := p.ensure(t.Context(), Request{Image: "reg.example/app"}); err != nil || fake.Calls("Pull") != 0 {
 			t.Errorf("ensure: %v after %d pulls", err, fake.Calls("Pull"))
 		}

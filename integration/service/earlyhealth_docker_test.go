@@ -1,0 +1,38 @@
+//go:build docker
+
+package service
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"shoal/integration/harness"
+)
+
+// The engine never gets to this check, and the server listens only after some early checks have failed.
+const earlyHealthCompose = `services:
+  db:
+    image: web:1
+    environment: {LISTEN_DELAY: 2s, VERSION: "$DB"}
+    healthcheck: {test: [CMD, /bin/web, check, "http://127.0.0.1:8080"], interval: 1h, retries: 1, disable: "${UNCHECKED:-false}"}
+    deploy: {update_config: {monitor: 1ms}}
+  app:
+    image: web:1
+    environment: {VERSION: "$APP"}
+    depends_on: {db: {condition: service_healthy}}
+`
+
+// earlyHealthChecks updates a service without waiting for its interval, and keeps its dependent waiting.
+func earlyHealthChecks(t *testing.T, s *harness.Site) {
+	user := harness.User{Host: s.Host(1), Dir: t.TempDir()}
+	harness.Must(t, os.WriteFile(filepath.Join(user.Dir, "compose.yaml"), []byte(earlyHealthCompose), 0o600))
+	const deploy = " shoal stack deploy --resolve-image never --wait-timeout 3m "
+	user.Expect(t, "DB=1 APP=1 UNCHECKED=true"+deploy+"early", 0)
+	user.Expect(t, "DB=2 APP=1"+deploy+"early", 0)
+	user.Expect(t, "shoal exec early_db /bin/web check http://127.0.0.1:8080", 0)
+
+	user.Expect(t, "DB=2 APP=2"+deploy+"--detach early", 0)
+	harness.AwaitOutput(t, s.Host(1), "service ps --no-trunc early_app", "waiting for service early_db to be healthy")
+	user.Expect(t, "shoal stack rm early", 0)
+}

@@ -1,0 +1,67 @@
+package dispatcher
+
+import (
+	"reflect"
+	"slices"
+	"time"
+
+	"shoal/api/rollout"
+	"shoal/internal/taskstate"
+	"shoal/raftstore/state"
+)
+
+// isReplacement reports whether a starting task takes over from one that has run, with the same data.
+// In a first start, a health check can pass while a database is still being initialized.
+func isReplacement(v *state.View, t *state.Task) bool {
+	isStarting := t.Desired == taskstate.Ready || t.Desired == taskstate.Running
+	if !isStarting || t.Status.State >= taskstate.Running || t.JobIteration != nil {
+		return false
+	}
+	if !v.HasLevel(state.LevelProblems) { // dependents could not tell that its status is provisional
+		return false
+	}
+	if len(t.Volumes) == 0 && v.Service(t.ServiceID).RoleOf(t) == rollout.Candidate {
+		return true
+	}
+	for earlier := range v.TasksOfSlot(t.ServiceID, t.Slot) {
+		isSameReplica := t.Slot != 0 || earlier.NodeID == t.NodeID
+		if isSameReplica && hasRun(earlier) && mountsAll(earlier, t.Volumes) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasRun is exact only for a task with networks. Otherwise one that was stopped counts, and one that has failed does not.
+func hasRun(t *state.Task) bool {
+	if len(t.Networks) == 0 {
+		return hasServed(t)
+	}
+	return t.RunningSince != 0 || t.Status.State == taskstate.Running
+}
+
+func mountsAll(t *state.Task, volumes []state.TaskVolume) bool {
+	for _, wanted := range volumes {
+		if !slices.ContainsFunc(t.Volumes, func(had state.TaskVolume) bool { return had.VolumeID == wanted.VolumeID }) {
+			return false
+		}
+	}
+	return true
+}
+
+// steadySince keeps the engine's confirmation of an early health check from restarting the monitor period.
+// isChanged says that an earlier status of the same batch has changed t.
+func steadySince(t *state.Task, next taskstate.Status, isChanged bool) time.Time {
+	if !t.Status.Provisional && t.SteadySince.IsZero() {
+		return time.Time{}
+	}
+	confirmed := t.Status
+	confirmed.Provisional = false
+	switch {
+	case !reflect.DeepEqual(confirmed, next):
+		return time.Time{}
+	case t.Status.Provisional && !isChanged:
+		return t.UpdatedAt
+	}
+	return t.SteadySince
+}

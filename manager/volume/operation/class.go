@@ -1,0 +1,62 @@
+package operation
+
+import (
+	"cmp"
+
+	"shoal/api/volumespec"
+	"shoal/internal/apierr"
+	"shoal/manager/binding"
+	"shoal/manager/control"
+	"shoal/raftstore/state"
+)
+
+// inClass returns a volume as it will be after a move to another class.
+func (pl *Planner) inClass(p *state.PersistentVolume, m volumespec.Move) (*state.PersistentVolume, error) {
+	claim := pl.v.ClaimOf(p)
+	if claim == nil {
+		return nil, apierr.Invalid(`volume %s is a plain volume, which has no class; add x-claim to it, or run "shoal volume create %s"`, pl.ref(p), p.Name)
+	}
+	spec := claim.Spec
+	spec.Class = m.Class
+	spec.Size = cmp.Or(m.Size, spec.Size)
+	class, err := control.CheckClassChange(pl.v, claim, spec)
+	if err != nil {
+		return nil, err
+	}
+	if !class.Driver.Local() {
+		return nil, apierr.At("Class", apierr.Invalid(
+			`class %s uses shared storage; copy the volume to a new claim with "shoal volume create --from"`, class.Name))
+	}
+	if p.Class == class.Name && p.Location.Driver == class.Driver && p.Location.Path == class.Path {
+		return nil, apierr.Conflict(`volume %s is already in class %s; omit --class, or change its size with "shoal volume resize"`, pl.ref(p), class.Name)
+	}
+	next := *p
+	next.Class = class.Name
+	next.Location.Storage = class.Storage
+	next.Location.External = false
+	next.Location.Size = max(spec.Size, p.Location.Size)
+	return &next, nil
+}
+
+// destination describes where a move puts a volume.
+func destination(hostname string, part state.VolumePart) string {
+	if part.Class == "" {
+		return hostname
+	}
+	return "class " + part.Class + " on " + hostname
+}
+
+// switchClass returns a volume that has been moved to a class, and the change of its claim. The
+// other volumes of the claim stay where they are.
+func switchClass(v *state.View, p *state.PersistentVolume, className string) (*state.PersistentVolume, []state.Change) {
+	claim := v.ClaimOf(p)
+	if _, exists := v.VolumeClass(className); !exists || claim == nil { // both can be removed during the move
+		return p, nil
+	}
+	next := *claim
+	next.Spec.Class = className
+	next.Spec.Size = max(next.Spec.Size, p.Location.Size)
+	moved := binding.Claimed(v, p, &next, p.Replica)
+	moved.LongPauses = nil
+	return moved, []state.Change{state.Put(&next)}
+}

@@ -1,0 +1,108 @@
+package operation
+
+import (
+	"testing"
+	"time"
+
+	"shoal/api/volumerpc"
+	"shoal/api/volumespec"
+	"shoal/raftstore/state"
+)
+
+// withClasses adds the classes "fast", which only the nodes a and b support, and "nas".
+func (w *world) withClasses() {
+	cluster := *w.View().Cluster()
+	cluster.FeatureLevel = state.Level
+	w.Put(&cluster,
+		&state.VolumeClass{Spec: volumespec.Class{Name: "fast", Storage: volumespec.Storage{Driver: volumespec.XFS}, TrashTime: time.Hour}},
+		&state.VolumeClass{Spec: volumespec.Class{Name: "nas", Storage: volumespec.Storage{Driver: volumespec.Shared, Path: "/nas"}}})
+	for _, nodeID := range []string{"a", "b"} {
+		w.Put(&state.NodeStorage{NodeID: nodeID, Tools: []string{volumerpc.Rsync, volumerpc.XFSProgs}, Allocatable: map[string]int64{"": 10 * gib}})
+	}
+}
+
+// onOneNode sets the access mode that the API fills in.
+func onOneNode(_ *state.PersistentVolume, c *volumespec.Claim) { c.Access = volumespec.SingleNode }
+
+func moveWith(m volumespec.Move) request {
+	return func(pl *Planner) (*state.VolumeOperation, error) { return pl.Move("db", m) }
+}
+
+func TestMoveToAnotherClass(t *testing.T) {
+	for to, node := range map[string]string{"": "a", "a": "a", "b": "b"} {
+		inWorld(t, func(w *world) {
+			w.withClasses()
+			w.addVolume("db", onOneNode, func(p *state.PersistentVolume, _ *volumespec.Claim) { p.LongPauses = &state.LongPauses{Count: 2} })
+			w.addVolume("wal")
+			w.addService("pg", mounts("db", "wal"))
+			op := w.run(moveWith(volumespec.Move{Node: to, Class: "fast", Size: 2 * gib}))
+			wantError(t, op.Result, "to class fast on "+node)
+			w.checkServing("db", node)
+			w.checkServing("wal", node)
+			w.checkClean()
+			p := w.volume("db")
+			if p.Class != "fast" || p.Location.Driver != volumespec.XFS || p.Location.Size != 2*gib || p.TrashTime != time.Hour || p.LongPauses != nil {
+				t.Errorf("to %q: the volume is %+v", to, p)
+			}
+			if claim := w.View().VolumeClaim("db").Spec; claim.Class != "fast" || claim.Size != 2*gib {
+				t.Errorf("to %q: the claim is %+v", to, claim)
+			}
+			if other := w.volume("wal"); other.Location.Driver != volumespec.Directory {
+				t.Errorf("to %q: the other volume is %+v", to, other)
+			}
+		})
+	}
+}
+
+func TestMoveToAnotherClassIsRefused(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.withClasses()
+		w.addVolume("db", onOneNode)
+		for m, want := range map[volumespec.Move]string{
+			{Class: "none"}:                           "unknown class",
+			{Class: "local"}:                          "already in class local",
+			{Class: "nas"}:                            "shared storage",
+			{Class: "fast"}:                           "requires a size",
+			{Class: "fast", Size: gib / 2}:            "the data needs 1GiB",
+			{Class: "fast", Size: 20 * gib}:           "not enough space",
+			{Class: "fast", Size: -1}:                 "cannot shrink",
+			{Class: "fast", Size: 2 * gib, Node: "c"}: "missing xfsprogs",
+			{Size: 2 * gib, Node: "b"}:                "size requires a class",
+		} {
+			_, err := w.submit(moveWith(m))
+			wantError(t, err, want)
+		}
+	})
+}
+
+func TestOnlyScheduledPausesInARowAreCounted(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.withClasses()
+		w.addVolume("db")
+		p := *w.volume("db")
+		for i, step := range []struct {
+			kind       string
+			background bool
+			pause      time.Duration
+			want       int
+		}{
+			{typeStandby, true, 2 * time.Second, 1},
+			{typeSnapshot, false, 2 * time.Second, 1},
+			{typeMove, false, time.Millisecond, 1},
+			{typeStandby, true, 0, 1},
+			{typeStandby, true, 700 * time.Millisecond, 1},
+			{typeBackup, true, time.Second, 2},
+			{typeSnapshot, false, 100 * time.Millisecond, 0},
+		} {
+			op := &state.VolumeOperation{Type: step.kind, Background: step.background, Downtime: step.pause}
+			p.LongPauses = pausesAfter(w.View(), op, state.VolumePart{From: p.Location}, &p)
+			got := 0
+			if p.LongPauses != nil {
+				got = p.LongPauses.Count
+			}
+			if got != step.want {
+				t.Errorf("step %d: %d long pauses, want %d", i, got, step.want)
+			}
+		}
+	})
+}

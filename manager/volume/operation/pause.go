@@ -1,0 +1,32 @@
+package operation
+
+import (
+	"slices"
+	"time"
+
+	"shoal/raftstore/state"
+)
+
+// A pause between these two neither starts nor ends a series of long ones.
+const (
+	shortPause = 500 * time.Millisecond
+	longPause  = time.Second
+)
+
+// pausesAfter returns the long pauses of a volume at the end of an operation. It is the same pointer if they have not changed.
+func pausesAfter(v *state.View, op *state.VolumeOperation, part state.VolumePart, p *state.PersistentVolume) *state.LongPauses {
+	hasPaused := op.Downtime > 0 && slices.Contains([]string{typeSnapshot, typeBackup, typeStandby}, op.Type)
+	switch {
+	case !hasPaused || p.Location.ID != part.From.ID || !v.HasLevel(state.LevelProblems):
+		return p.LongPauses
+	case op.Downtime < shortPause:
+		return nil
+	case op.Downtime < longPause || !op.Background:
+		return p.LongPauses
+	}
+	next := &state.LongPauses{Count: 1, Last: op.Downtime, Bytes: part.Bytes}
+	if p.LongPauses != nil {
+		next.Count += p.LongPauses.Count
+	}
+	return next
+}

@@ -1,0 +1,115 @@
+package executor
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/assignment"
+	"shoal/internal/taskstate"
+	"shoal/worker/engine"
+)
+
+// replacement returns the task t1, whose health check exits with code until the engine finds it healthy.
+func replacement(code string, change func(*container.HealthConfig)) assignment.Task {
+	task := with(aTask("t1", taskstate.Running, "serve"), func(c *swarm.ContainerSpec) {
+		c.Healthcheck = &container.HealthConfig{Test: []string{"CMD", "exit", code, "ok"}, Interval: 30 * time.Second, Retries: 2}
+		if change != nil {
+			change(c.Healthcheck)
+		}
+	})
+	task.CheckEarly = true
+	return task
+}
+
+func (h *harness) wantProvisional(want bool) {
+	h.t.Helper()
+	h.want("t1", taskstate.Running, "")
+	if got := h.last("t1").Provisional; got != want {
+		h.t.Errorf("provisional is %t, want %t", got, want)
+	}
+}
+
+func TestReplacementRunsAfterAnEarlyCheck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHarness(t, engine.NewFake("probe"))
+		task := replacement("0", nil)
+		h.x.Set(set(task), true)
+		h.after(time.Second)
+		h.wantProvisional(true)
+
+		h.halt()
+		h.boot()
+		task.CheckEarly = false
+		task.Status = h.last("t1")
+		before := h.reports()
+		h.x.Set(set(task), true)
+		h.after(10 * time.Second)
+		if h.reports() != before {
+			t.Errorf("a restart of the daemon changed the status to %+v", h.last("t1"))
+		}
+		h.after(time.Hour)
+		h.wantProvisional(false)
+		if checks := h.fake.Calls("Exec"); checks != 1 {
+			t.Errorf("%d early checks, want 1", checks)
+		}
+	})
+}
+
+func TestEarlyFailuresAreNoRetries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHarness(t, engine.NewFake("probe"))
+		h.x.Set(set(replacement("1", nil)), true)
+		h.after(29 * time.Second)
+		h.want("t1", taskstate.Starting, "")
+		if checks := h.fake.Calls("Exec"); checks < 29 || checks > 33 {
+			t.Errorf("%d checks in 29 s", checks)
+		}
+		h.after(2 * time.Second)
+		h.wantProvisional(false)
+	})
+}
+
+func TestNoEarlyCheck(t *testing.T) {
+	first := replacement("0", nil)
+	first.CheckEarly = false
+	for name, task := range map[string]assignment.Task{
+		"first start":    first,
+		"start_interval": replacement("0", func(c *container.HealthConfig) { c.StartInterval = 10 * time.Second }),
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				fake := engine.NewFake("probe")
+				fake.Version = "1.44"
+				h := newHarness(t, fake)
+				h.x.Set(set(task), true)
+				h.after(29 * time.Second)
+				h.want("t1", taskstate.Starting, "")
+				if checks := h.fake.Calls("Exec"); checks != 0 {
+					t.Errorf("%d early checks", checks)
+				}
+			})
+		})
+	}
+}
+
+// The engine does not know that the start period has ended, and would ignore the failures.
+func TestEarlySuccessEndsTheStartPeriod(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHarness(t, engine.NewFake("probe"))
+		task := replacement("0", nil)
+		h.x.Set(set(task), true)
+		h.after(time.Second)
+		id := h.containers()[0].ID
+		h.fake.SetHealth(id, engine.Suspended) // stops the fake's own check
+		h.fake.SetHealth(id, engine.Starting)
+		h.containers()[0].HealthCheck.Command[1] = "1"
+		h.after(70 * time.Second)
+		h.wantProvisional(true)
+		h.after(10 * time.Second)
+		h.want("t1", taskstate.Failed, "dockerexec: unhealthy container")
+	})
+}

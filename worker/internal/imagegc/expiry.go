@@ -1,0 +1,103 @@
+package imagegc
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"shoal/worker/engine"
+)
+
+// expiryPeriod returns how often the leader is asked which images are unused.
+func expiryPeriod(expiry time.Duration) time.Duration {
+	return min(max(expiry/4, time.Second), time.Hour)
+}
+
+// expire removes the images that no kept revision has used for Config.Expiry, even their last copies.
+func (c *Collector) expire(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	for {
+		expired, err := c.findExpired(ctx)
+		if err != nil {
+			return err
+		}
+		freedParent := false
+		for _, img := range expired {
+			if c.remove(ctx, img) && img.ParentID != "" {
+				freedParent = true
+			}
+		}
+		if !freedParent {
+			return nil
+		}
+	}
+}
+
+func (c *Collector) findExpired(ctx context.Context) ([]engine.ListedImage, error) {
+	c.used.Clear() // the leader knows the revisions of the tasks that exist now
+	all, err := c.list(ctx)
+	if err != nil {
+		return nil, err
+	}
+	images, request := c.candidates(all)
+	for i, img := range request { // as a mere name, it does not make the leader keep the last copy
+		if img.BuiltID != "" {
+			request[i].Names = append(img.Names, img.BuiltID)
+			request[i].BuiltID = ""
+		}
+	}
+	var unused []string
+	if len(request) > 0 {
+		if unused, err = c.cfg.Unused(ctx, request); err != nil {
+			return nil, err
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := time.Now()
+	changed := c.noteUnusedLocked(unused, now)
+	images = slices.DeleteFunc(images, func(img engine.ListedImage) bool {
+		since := c.records[img.ID].UnusedSince
+		return since.IsZero() || now.Sub(since) < c.cfg.Expiry
+	})
+	for _, img := range images {
+		changed = c.adoptParentLocked(img, all) || changed
+	}
+	if changed {
+		c.saveLocked()
+	}
+	return images, nil
+}
+
+// noteUnusedLocked starts the expiry of the unused images, and ends that of the others.
+func (c *Collector) noteUnusedLocked(unused []string, now time.Time) (changed bool) {
+	for id, r := range c.records {
+		_, wasNeeded := c.used.Load(id)
+		isUnused := slices.Contains(unused, id) && !wasNeeded
+		if isUnused != r.UnusedSince.IsZero() {
+			continue
+		}
+		r.UnusedSince = time.Time{}
+		if isUnused {
+			r.UnusedSince = now
+		}
+		c.records[id] = r
+		changed = true
+	}
+	return changed
+}
+
+// adoptParentLocked records the unnamed image that the classic builder has left for the previous step
+// of a build. The engine's own pruning is not used, because that image could be a kept revision's.
+func (c *Collector) adoptParentLocked(img engine.ListedImage, all []engine.ListedImage) bool {
+	isStep := func(other engine.ListedImage) bool {
+		return other.ID == img.ParentID && len(other.Tags) == 0 && len(other.Digests) == 0
+	}
+	if _, isRecorded := c.records[img.ParentID]; isRecorded || !slices.ContainsFunc(all, isStep) {
+		return false
+	}
+	child := c.records[img.ID]
+	c.records[img.ParentID] = record{At: child.At, Original: true, UnusedSince: child.UnusedSince}
+	return true
+}

@@ -1,0 +1,180 @@
+package volume
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
+)
+
+// rsync writes a changed file whole, and the files of a database are large and always changed.
+// A copy on one node therefore first writes the changed blocks of the files that its target has.
+// rsync then adds and deletes files, and sets their attributes.
+
+const (
+	// compareBytes fits in a processor's cache twice.
+	compareBytes = 256 << 10
+	maxPatchers  = 4
+)
+
+// patchFiles gives the regular files in the target the content and the mtime of their sources.
+// The target must have no hard links.
+func (t *pass) patchFiles(ctx context.Context) error {
+	source, err := os.OpenRoot(t.localSource)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	mayDiffer := t.source.changedPaths()
+	patching, ctx := errgroup.WithContext(ctx)
+	patching.SetLimit(min(runtime.NumCPU(), maxPatchers))
+	err = walk(ctx, t.to.data, func(e *treeEntry) {
+		if !e.is(unix.S_IFREG) || !mayDiffer(e.path()) {
+			return
+		}
+		pair, err := openPair(source, e)
+		patching.Go(func() error {
+			if pair == nil {
+				return err
+			}
+			if t.clones.postpone(pair) {
+				return nil
+			}
+			defer pair.close()
+			return pair.patch(ctx, pair.source)
+		})
+	})
+	return cmp.Or(patching.Wait(), err)
+}
+
+// changedPaths returns a function that reports whether a file may differ from its copy.
+func (s sourceScan) changedPaths() func(path string) bool {
+	if s.Changes == nil {
+		return func(string) bool { return true }
+	}
+	changed := map[string]bool{}
+	for _, f := range s.Changes.Files {
+		changed[string(f.Path)] = true
+	}
+	return func(path string) bool { return changed[path] }
+}
+
+// filePair is a regular file and its copy, with the size and the mtime that the copy is to get.
+type filePair struct {
+	source, target *os.File
+	size           int64
+	modTime        time.Time
+}
+
+// openPair returns nil if the source has no regular file at the path of the copy.
+func openPair(root *os.Root, copied *treeEntry) (*filePair, error) {
+	// A container can put a device or a FIFO there at any time, and those must not be opened.
+	handle, err := root.OpenFile(copied.path(), unix.O_PATH|unix.O_NOFOLLOW, 0)
+	if errors.Is(err, unix.ENOENT) || errors.Is(err, unix.ENOTDIR) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer handle.Close()
+	info, err := handle.Stat()
+	if err != nil || !info.Mode().IsRegular() {
+		return nil, err
+	}
+	source, err := reopen(handle, os.O_RDONLY)
+	if err != nil {
+		return nil, err
+	}
+	fd, err := unix.Openat(copied.parent.fd, copied.name, unix.O_RDWR|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return nil, errors.Join(err, source.Close())
+	}
+	return &filePair{source: source, target: os.NewFile(uintptr(fd), copied.path()), size: info.Size(), modTime: info.ModTime()}, nil
+}
+
+// reopen fails instead of waiting for a lease that a paused process holds on the file.
+func reopen(f *os.File, mode int) (*os.File, error) {
+	return os.OpenFile(procPath(f), mode|unix.O_NONBLOCK, 0)
+}
+
+func procPath(f *os.File) string { return fmt.Sprintf("/proc/self/fd/%d", f.Fd()) }
+
+// close ignores errors, because the file system is flushed before the copy counts.
+func (p *filePair) close() {
+	_ = p.source.Close()
+	_ = p.target.Close()
+}
+
+// patch writes the blocks in which the target differs from content.
+func (p *filePair) patch(ctx context.Context, content *os.File) error {
+	if err := p.target.Truncate(p.size); err != nil {
+		return err
+	}
+	wanted := make([]byte, min(p.size, compareBytes))
+	present := make([]byte, len(wanted))
+	for offset := int64(0); offset < p.size; offset += compareBytes {
+		n, err := content.ReadAt(wanted[:min(p.size-offset, compareBytes)], offset)
+		if err != nil && !errors.Is(err, io.EOF) { // a live file can shrink, which the final pass notices
+			return err
+		}
+		if _, err := p.target.ReadAt(present[:n], offset); err != nil {
+			return err
+		}
+		if err := cmp.Or(p.writeChanges(wanted[:n], present[:n], offset), ctx.Err()); err != nil {
+			return err
+		}
+	}
+	return p.setModTime()
+}
+
+func (p *filePair) setModTime() error {
+	modTime, err := unix.TimeToTimespec(p.modTime)
+	if err != nil {
+		return err
+	}
+	return unix.UtimesNano(procPath(p.target), []unix.Timespec{{Nsec: unix.UTIME_OMIT}, modTime})
+}
+
+// writeChanges writes each run of differing blocks with one call.
+func (p *filePair) writeChanges(wanted, present []byte, offset int64) error {
+	differs := func(at int) bool {
+		end := min(at+blockBytes, len(wanted))
+		return !bytes.Equal(wanted[at:end], present[at:end])
+	}
+	for start := 0; start < len(wanted); start += blockBytes {
+		end := start
+		for end < len(wanted) && differs(end) {
+			end = min(end+blockBytes, len(wanted))
+		}
+		if err := p.writeSparse(wanted[start:end], offset+int64(start)); err != nil {
+			return err
+		}
+		start = end
+	}
+	return nil
+}
+
+// writeSparse turns blocks of zeros into holes, as rsync does.
+func (p *filePair) writeSparse(data []byte, offset int64) error {
+	const punchHole = unix.FALLOC_FL_PUNCH_HOLE | unix.FALLOC_FL_KEEP_SIZE
+	for len(data) > 0 {
+		length, isZero := leadingRun(data)
+		isHole := isZero && unix.Fallocate(int(p.target.Fd()), punchHole, offset, int64(length)) == nil
+		if !isHole {
+			if _, err := p.target.WriteAt(data[:length], offset); err != nil {
+				return err
+			}
+		}
+		data = data[length:]
+		offset += int64(length)
+	}
+	return nil
+}

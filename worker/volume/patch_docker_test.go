@@ -1,0 +1,101 @@
+//go:build docker
+
+package volume
+
+import (
+	"bytes"
+	"errors"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"shoal/api/volumerpc"
+	"shoal/api/volumespec"
+)
+
+func (n *node) snapshot(from, to volumespec.Location) {
+	n.t.Helper()
+	_, err := n.Snapshot(n.ctx, volumerpc.SnapshotRequest{Pairs: []volumerpc.Pair{{From: from, To: to}}}, nil)
+	n.ok(err)
+}
+
+func TestDockerSnapshotWritesOnlyChangedBlocks(t *testing.T) {
+	const write = "write() { dd of=$1 bs=4k seek=$2 conv=notrunc iflag=fullblock status=none; }; "
+	for name, storage := range map[string]volumespec.Storage{"xfs": xfs, "directory": directory} {
+		t.Run(name, func(t *testing.T) {
+			n := newNode(t)
+			from, data := n.active(storage)
+			to := n.location(directory)
+			n.sh(data, populate+"\n"+lookalikes+`
+				for f in table grows shrinks linked replaced; do head -c 5M /dev/urandom >$f; done; ln linked alias; chmod u+s table`)
+			n.snapshot(from, to)
+			inode := n.sh(n.data(to), "stat -c %i table")
+			n.sh(data, write+`echo row | write table 9; head -c 8k /dev/zero | write table 1100; touch -r bulk table
+				echo more >>grows; truncate -s 4500k shrinks; rm alias; cp -p linked alias; echo split | write alias 3
+				rm replaced; mkfifo replaced; rm -r blue; ln -s green blue; f=stale`+overwrite)
+			for range 2 {
+				n.snapshot(from, to)
+				n.same(data, n.data(to))
+			}
+			n.want(n.data(to), "stat -c %i table", inode)
+		})
+	}
+}
+
+// clonedTable returns the snapshot of a file on XFS as it is when the pause ends.
+func clonedTable(t *testing.T) (n *node, p *pass, table *os.File) {
+	n = newNode(t)
+	_, data := n.active(xfs)
+	target := t.TempDir()
+	n.sh(data, "head -c 16M /dev/urandom >table; sync table; touch "+target+"/table")
+	table, err := os.OpenFile(filepath.Join(data, "table"), os.O_RDWR, 0)
+	n.ok(err)
+	t.Cleanup(func() { table.Close() })
+	p = &pass{to: place{data: target}, localSource: data, clones: newCloneSet(data)}
+	t.Cleanup(p.clones.close)
+	n.ok(p.patchFiles(n.ctx))
+	if len(p.clones.files) != 1 {
+		t.Fatal("the file was not cloned")
+	}
+	return n, p, table
+}
+
+func TestDockerWritesAfterThePauseNeitherReachTheSnapshotNorFragmentTheVolume(t *testing.T) {
+	n, p, table := clonedTable(t)
+	const size = 16 << 20
+	for range 10 {
+		atPause, err := os.ReadFile(table.Name())
+		n.ok(err)
+		for range 8 {
+			_, err := table.WriteAt([]byte("later"), rand.Int64N(size-5))
+			n.ok(err)
+		}
+		n.ok(table.Sync())
+		written, err := os.ReadFile(table.Name())
+		n.ok(err)
+		n.ok(applyClones(n.ctx, []*cloneSet{p.clones}))
+		for file, want := range map[string][]byte{filepath.Join(p.to.data, "table"): atPause, table.Name(): written} {
+			if got, err := os.ReadFile(file); err != nil || !bytes.Equal(got, want) {
+				t.Fatalf("%s has other content: %v", file, err)
+			}
+		}
+		n.ok(p.patchFiles(n.ctx))
+	}
+	// Without defragmentation, each write adds up to two.
+	extents := 0
+	for _, count := range extentsPerWindow(n.ctx, table) {
+		extents += count
+	}
+	if extents == 0 || extents > size/windowBytes*2*maxWindowExtents {
+		t.Errorf("the file has %d extents after 80 writes", extents)
+	}
+}
+
+func TestDockerClonesGiveWayToWrites(t *testing.T) {
+	n, p, table := clonedTable(t)
+	n.sh(filepath.Dir(table.Name()), "fallocate -l $(($(stat -f -c '%a * %S' .) * 2 / 3)) growth")
+	n.fails(applyClones(n.ctx, []*cloneSet{p.clones}), isNoCloneRoom, "too little free space")
+}
+
+func isNoCloneRoom(err error) bool { return errors.Is(err, errNoCloneRoom) }
