@@ -72,15 +72,18 @@ func (m *member) wakeService(ctx context.Context, serviceID string) error {
 // fetchImage opens an image that another node has, through any manager: this
 // node's own if it is one, else one by chance, so that they share the load.
 func (m *member) fetchImage(ctx context.Context, imageID string) (io.ReadCloser, error) {
+	return m.openImage(ctx, m.shuffledManagers(), manager.PathImage+"/"+imageID)
+}
+
+func (m *member) shuffledManagers() []pki.Manager {
 	managers := m.managerAddrs()
 	rand.Shuffle(len(managers), func(a, b int) { managers[a], managers[b] = managers[b], managers[a] })
-	return m.openImage(ctx, managers, manager.PathImage+"/"+imageID)
+	return managers
 }
 
 // fetchLayers is fetchImage without the layers that this node holds.
 func (m *member) fetchLayers(ctx context.Context, imageID string, held func(layers []string) int) (io.ReadCloser, error) {
-	managers := m.managerAddrs()
-	rand.Shuffle(len(managers), func(a, b int) { managers[a], managers[b] = managers[b], managers[a] })
+	managers := m.shuffledManagers()
 	body, err := m.openImage(ctx, managers, assignment.ImageSourcePath+imageID)
 	if err != nil {
 		return nil, err

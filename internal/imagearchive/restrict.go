@@ -7,7 +7,6 @@ import (
 	"compress/gzip"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"maps"
@@ -15,9 +14,10 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/containerd/errdefs"
 	"github.com/klauspost/compress/zstd"
 	"github.com/opencontainers/go-digest"
+
+	"shoal/internal/apierr"
 )
 
 const (
@@ -42,7 +42,7 @@ func Restrict(w io.Writer, archive io.Reader, allowed func(digest string) bool) 
 	}
 	hasLayer := func(digest string) bool { return c.files[digest] || allowed(digest) }
 	if !c.diffIDs.all(hasLayer) {
-		return nil, invalid("the archive lacks a layer of its image: send the whole output of 'docker save'")
+		return nil, apierr.Invalid("the archive lacks a layer of its image: send the whole output of 'docker save'")
 	}
 	used := c.diffIDs
 	isClosed := c.blobs.all(hasLayer) && c.children.all(func(digest string) bool { return c.documents[digest] })
@@ -63,10 +63,6 @@ func Restrict(w io.Writer, archive io.Reader, allowed func(digest string) bool) 
 	}
 	maps.DeleteFunc(used, func(digest string, _ bool) bool { return c.documents[digest] })
 	return slices.Sorted(maps.Keys(used)), out.Close()
-}
-
-func invalid(format string, args ...any) error {
-	return errdefs.ErrInvalidArgument.WithMessage(fmt.Sprintf(format, args...))
 }
 
 type set map[string]bool
@@ -120,7 +116,7 @@ func (c contents) copyFiles(out *tar.Writer, in *tar.Reader) (lists map[string][
 		}
 		name := path.Clean(header.Name)
 		if !isPlain(header.Name) || !fs.ValidPath(name) {
-			return nil, invalid("the image archive contains an unsupported entry %.100q", header.Name)
+			return nil, apierr.Invalid("the image archive contains an unsupported entry %.100q", header.Name)
 		}
 		switch name {
 		case manifestFile, "index.json", "oci-layout":
@@ -134,14 +130,14 @@ func (c contents) copyFiles(out *tar.Writer, in *tar.Reader) (lists map[string][
 			return nil, err
 		}
 		if max(len(c.files), len(c.diffIDs), len(c.blobs), len(c.children)) > maxDigests {
-			return nil, invalid("the image archive has more than %d files or layers", maxDigests)
+			return nil, apierr.Invalid("the image archive has more than %d files or layers", maxDigests)
 		}
 	}
 }
 
 func (c contents) readList(in io.Reader, header *tar.Header) ([]byte, error) {
 	if header.Size > maxDocumentBytes {
-		return nil, invalid("the image's %s is longer than %d bytes", header.Name, maxDocumentBytes)
+		return nil, apierr.Invalid("the image's %s is longer than %d bytes", header.Name, maxDocumentBytes)
 	}
 	var list bytes.Buffer
 	err := c.add(io.TeeReader(in, &list))
@@ -159,7 +155,7 @@ func (c contents) add(file io.Reader) error {
 		limited := &io.LimitedReader{R: content, N: maxDocumentBytes}
 		isDocument = c.addReferences(limited)
 		if limited.N == 0 {
-			return invalid("the image archive has a JSON file of more than %d bytes", maxDocumentBytes)
+			return apierr.Invalid("the image archive has a JSON file of more than %d bytes", maxDocumentBytes)
 		}
 	}
 	if _, err := io.Copy(io.Discard, content); err != nil {

@@ -53,11 +53,13 @@ func (a *API) removeStack(w http.ResponseWriter, r *http.Request) error {
 		if err := release.CheckIdle(v, name); err != nil {
 			return nil, outcome{}, err
 		}
-		changes, err := deploy.PlanStackRemoval(v, name, time.Now())
+		accepted := outcome{status: http.StatusAccepted}
 		if withVolumes {
-			changes, err = deploy.PlanStackRemovalWithVolumes(v, name, mayRemove(v, r), time.Now())
+			changes, err := deploy.PlanStackRemovalWithVolumes(v, name, mayRemove(v, r), time.Now())
+			return changes, accepted, err
 		}
-		return changes, outcome{status: http.StatusAccepted}, err
+		changes, err := deploy.PlanStackRemoval(v, name, time.Now())
+		return changes, accepted, err
 	})
 }
 

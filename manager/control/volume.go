@@ -18,16 +18,16 @@ import (
 // ErrStopping marks a refusal that ends when tasks that were asked to stop have stopped.
 var ErrStopping = errors.New("retry when it has stopped")
 
-type stoppingError struct{ error }
-
-func (e stoppingError) Unwrap() []error { return []error{e.error, ErrStopping} }
-
 // ErrOperation marks a refusal that ends with the operation that has the volume.
 var ErrOperation = errors.New("an operation is in progress")
 
-type operationError struct{ error }
+// markedError adds one of those marks to a refusal, without changing its message.
+type markedError struct {
+	error
+	mark error
+}
 
-func (e operationError) Unwrap() []error { return []error{e.error, ErrOperation} }
+func (e markedError) Unwrap() []error { return []error{e.error, e.mark} }
 
 func errInUse(ref string, services []*state.Service) error {
 	var names []string
@@ -38,8 +38,8 @@ func errInUse(ref string, services []*state.Service) error {
 }
 
 func errOperation(v *state.View, p *state.PersistentVolume) error {
-	return operationError{apierr.Conflict(`volume %s has an operation in progress; wait for it, or run "shoal volume operation cancel %s"`,
-		query.VolumeRef(v, p), p.Operation)}
+	return markedError{apierr.Conflict(`volume %s has an operation in progress; wait for it, or run "shoal volume operation cancel %s"`,
+		query.VolumeRef(v, p), p.Operation), ErrOperation}
 }
 
 // ErrCompeting refuses to use a volume that has competing copies.
@@ -55,7 +55,8 @@ func checkIdle(v *state.View, p *state.PersistentVolume) error {
 	}
 	for t := range v.TasksOfVolume(p.ID) {
 		if !binding.Down(v.Node(t.NodeID)) {
-			return stoppingError{apierr.Conflict("volume %s is in use by task %s; retry when it has stopped", query.VolumeRef(v, p), query.TaskName(v, t))}
+			refusal := apierr.Conflict("volume %s is in use by task %s; retry when it has stopped", query.VolumeRef(v, p), query.TaskName(v, t))
+			return markedError{refusal, ErrStopping}
 		}
 	}
 	return nil

@@ -87,17 +87,12 @@ func (e *Engine) checkComplete(ctx context.Context, id string) error {
 // LoadRestricted is LoadNew for a sender that may use only the allowed layers without sending them.
 // It also returns the digests of the image's layers, in the form that allowed takes.
 func (e *Engine) LoadRestricted(ctx context.Context, archive io.Reader, allowed func(digest string) bool) (id string, layers []string, err error) {
-	in, out := io.Pipe()
-	checked := make(chan error, 1)
-	go func() {
-		var err error
+	in, finish := pipeFrom(func(out io.Writer) (err error) {
 		layers, err = imagearchive.Restrict(out, archive, allowed)
-		_ = out.CloseWithError(err) // never fails; nil is the end
-		checked <- err
-	}()
+		return err
+	})
 	id, err = e.LoadNew(ctx, in)
-	_ = in.Close() // never fails
-	if refusal := <-checked; errdefs.IsInvalidArgument(refusal) {
+	if refusal := finish(); errdefs.IsInvalidArgument(refusal) {
 		return "", nil, refusal
 	}
 	return id, layers, err

@@ -41,22 +41,30 @@ func (e *Engine) LoadNew(ctx context.Context, archive io.Reader) (string, error)
 // loadNameless returns the engine's ID for the loaded image, and adds the
 // archive's manifests to seen.
 func (e *Engine) loadNameless(ctx context.Context, archive io.Reader, seen manifests) (string, error) {
-	in, out := io.Pipe()
-	copied := make(chan error, 1)
-	go func() {
-		err := withoutNames(out, archive, seen)
-		_ = out.CloseWithError(err) // never fails; nil is the end
-		copied <- err
-	}()
+	in, finish := pipeFrom(func(out io.Writer) error { return withoutNames(out, archive, seen) })
 	id, err := e.load(ctx, in)
-	_ = in.Close() // never fails
-	if broken := <-copied; broken != nil && !errors.Is(broken, io.ErrClosedPipe) {
+	if broken := finish(); broken != nil && !errors.Is(broken, io.ErrClosedPipe) {
 		return "", broken // the engine only says that something was wrong
 	}
 	if err != nil {
 		return "", err
 	}
 	return id, e.checkComplete(ctx, id)
+}
+
+// pipeFrom returns what write writes. finish ends the reading, and returns the error of write.
+func pipeFrom(write func(io.Writer) error) (_ io.Reader, finish func() error) {
+	in, out := io.Pipe()
+	written := make(chan error, 1)
+	go func() {
+		err := write(out)
+		_ = out.CloseWithError(err) // never fails; nil is the end
+		written <- err
+	}()
+	return in, func() error {
+		_ = in.Close() // never fails
+		return <-written
+	}
 }
 
 func (e *Engine) load(ctx context.Context, archive io.Reader) (id string, err error) {

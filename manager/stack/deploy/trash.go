@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -59,8 +58,7 @@ func volumeNames(v *state.View, stack string) []string {
 			}
 		}
 	}
-	revisions := slices.SortedFunc(v.StackRevisions(stack), func(a, b *state.StackRevision) int { return cmp.Compare(a.Number, b.Number) })
-	for _, r := range revisions {
+	for r := range v.StackRevisions(stack) {
 		for _, s := range r.Spec.Services {
 			note(&s.ServiceSpec, s.Run)
 		}
