@@ -23,8 +23,12 @@ func isReplacement(v *state.View, t *state.Task) bool {
 	if len(t.Volumes) == 0 && v.Service(t.ServiceID).RoleOf(t) == rollout.Candidate {
 		return true
 	}
-	for earlier := range v.TasksOfSlot(t.ServiceID, t.Slot) {
-		isSameReplica := t.Slot != 0 || earlier.NodeID == t.NodeID
+	candidates := v.TasksOfSlot(t.ServiceID, t.Slot)
+	if t.Slot == 0 { // the tasks of a global service on all nodes have this slot
+		candidates = v.TasksOfNode(t.NodeID)
+	}
+	for earlier := range candidates {
+		isSameReplica := earlier.ServiceID == t.ServiceID && earlier.Slot == t.Slot
 		if isSameReplica && hasRun(earlier) && mountsAll(earlier, t.Volumes) {
 			return true
 		}

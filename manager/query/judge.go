@@ -64,7 +64,10 @@ func (j *judge) changedAt() time.Time {
 	s := j.service
 	u := s.UpdateStatus
 	isCompletion := u != nil && u.CompletedAt != nil && s.UpdatedAt.Sub(*u.CompletedAt).Abs() < commitTime
-	if r := j.view.Revision(s.ID, s.Revision); isCompletion && r != nil && !s.Rollout.TwoSets() {
+	if !isCompletion || s.Rollout.TwoSets() {
+		return s.UpdatedAt
+	}
+	if r := j.view.Revision(s.ID, s.Revision); r != nil {
 		return r.CreatedAt
 	}
 	return s.UpdatedAt
