@@ -105,3 +105,15 @@ func TestRemovalTrashesOnlyTheStacksOwnVolumes(t *testing.T) {
 		t.Errorf("the trash has %v, and the stack is %+v", got, store.View().Stack("app"))
 	}
 }
+
+func TestVolumeThatAnotherStackMountsByTemplateIsKept(t *testing.T) {
+	store := storeWithVolumes()
+	store.Put(statetest.Service("other_db", 1, mounting("other", "slot-{{.Task.Slot}}")))
+	p := *store.View().PersistentVolume("id-slot-1")
+	p.Slots = []string{"app_web.1", "other_db.1"}
+	store.Put(&p)
+	volumes := deploy.Volumes(store.View(), "app", func(state.Object) bool { return true })
+	if !slices.Contains(volumes, stackspec.Volume{Name: "slot-1", Kept: "a service outside the stack uses it"}) {
+		t.Errorf("the volumes are %+v", volumes)
+	}
+}

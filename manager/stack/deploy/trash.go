@@ -93,12 +93,14 @@ func volumesNamed(v *state.View, stack, name string) (objects []state.Object, us
 		}
 		return []state.Object{claim}, binding.ClaimServices(v, claim)
 	}
+	users = slices.Collect(v.ServicesMounting(name))
 	for _, p := range binding.Copies(v, name) {
 		if !p.Available { // a registered directory belongs to no stack
 			objects = append(objects, p)
+			users = append(users, binding.Services(v, p)...) // which includes mounts with a template
 		}
 	}
-	return objects, slices.Collect(v.ServicesMounting(name))
+	return objects, users
 }
 
 // PlanVolumeTrash moves the volumes of a stack whose services are gone to the trash. It skips those
