@@ -38,7 +38,6 @@ func BenchmarkStandbyStall(b *testing.B) {
 func standbyStalls(b *testing.B, d *database, class, size string, scale int) []float64 {
 	b.Helper()
 	manager := d.Host(1)
-	h := d.Host(2)
 	name := fmt.Sprint(class, scale)
 	harness.Shoal(b, manager, "volume", "create", "--class", class, "--size", size, "--access", "single-writer", name)
 	harness.Shoal(b, manager, "service", "create", "--no-resolve-image", "--name", name, "--user", "nobody", "--stop-signal", "KILL",
@@ -66,7 +65,7 @@ func standbyStalls(b *testing.B, d *database, class, size string, scale int) []f
 	log := client(fmt.Sprintf(`rm -f /tmp/log.*; pgbench -n -c 2 -R 20 -T %.0f -l --log-prefix /tmp/log "$DB" >/dev/null 2>&1; cat /tmp/log.*`,
 		refreshes*every.Seconds()))
 	if done := strings.Count(leaderLog(b, d), "refreshed the standby copy of "+name) - before; done < refreshes-1 {
-		b.Logf("%s: only %d refreshes ended on %s", name, done, h.Name)
+		b.Errorf("%s: only %d refreshes ended during the measurement", name, done)
 	}
 	return longestLatencies(b, log, every)
 }
