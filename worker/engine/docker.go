@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -37,7 +38,8 @@ type Engine struct {
 	dataRoot string
 
 	liveRestore bool
-	layers      map[string][]string // by image ID, as of the last HeldLayers; replaced, never changed
+
+	layers atomic.Pointer[map[string][]string] // by image ID, as of the last HeldLayers
 }
 
 // New returns the engine at cfg.Host. It does not connect: an engine that is

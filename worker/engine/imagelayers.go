@@ -28,9 +28,10 @@ func (e *Engine) HeldLayers(ctx context.Context, layers []string, usable func(im
 	if err != nil {
 		return 0, kind(err)
 	}
-	e.mu.Lock()
-	earlier := e.layers
-	e.mu.Unlock()
+	var earlier map[string][]string
+	if cached := e.layers.Load(); cached != nil {
+		earlier = *cached
+	}
 	current := map[string][]string{}
 	for _, summary := range images {
 		own, isCached := earlier[summary.ID]
@@ -46,9 +47,7 @@ func (e *Engine) HeldLayers(ctx context.Context, layers []string, usable func(im
 			held = max(held, imagearchive.SharedLayers(own, layers))
 		}
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.layers = current
+	e.layers.Store(&current)
 	return held, ctx.Err()
 }
 
