@@ -64,7 +64,7 @@ func (j *judge) changedAt() time.Time {
 	s := j.service
 	u := s.UpdateStatus
 	isCompletion := u != nil && u.CompletedAt != nil && s.UpdatedAt.Sub(*u.CompletedAt).Abs() < commitTime
-	if !isCompletion || s.Rollout.TwoSets() {
+	if !isCompletion || s.Rollout != nil { // a canary or blue-green update stops its old tasks only then
 		return s.UpdatedAt
 	}
 	if r := j.view.Revision(s.ID, s.Revision); r != nil {
