@@ -104,9 +104,9 @@ func TestEarlySuccessEndsTheStartPeriod(t *testing.T) {
 		h.x.Set(set(task), true)
 		h.after(time.Second)
 		id := h.containers()[0].ID
-		h.fake.SetHealth(id, engine.Suspended) // stops the fake's own check
+		h.containers()[0].HealthCheck.Command[1] = "1" // the fake's lock orders this before the next check
+		h.fake.SetHealth(id, engine.Suspended)         // stops the fake's own check
 		h.fake.SetHealth(id, engine.Starting)
-		h.containers()[0].HealthCheck.Command[1] = "1"
 		h.after(70 * time.Second)
 		h.wantProvisional(true)
 		h.after(10 * time.Second)
