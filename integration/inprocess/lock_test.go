@@ -46,14 +46,15 @@ func (c *cluster) lock(via *machine, lock, rotate bool) string {
 	}
 	harness.WaitFor(t, "the data keys to be replaced and sealed anew", func() (string, bool) {
 		for _, m := range c.machines {
-			if size := len(m.dataKey()); size != 32 && size != lockedKey {
+			key := m.dataKey() // read once, because a rotation can begin at any moment
+			if size := len(key); size != 32 && size != lockedKey {
 				return fmt.Sprint(m.name, " is replacing its data key"), false
 			}
 			role := swarm.NodeRoleWorker
 			if info, err := m.api.Info(t.Context()); err == nil && info.Swarm.ControlAvailable {
 				role = swarm.NodeRoleManager
 			}
-			if same := bytes.Equal(m.dataKey(), before[m]); same == (role == swarm.NodeRoleManager) {
+			if same := bytes.Equal(key, before[m]); same == (role == swarm.NodeRoleManager) {
 				return fmt.Sprint(m.name, ", a ", role, ", changed: ", !same), false
 			}
 		}
