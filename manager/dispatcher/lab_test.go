@@ -180,8 +180,12 @@ type worker struct {
 }
 
 // start starts a daemon on a node; it holds what last held, if not nil.
-func (l *lab) start(node, boot string, last *worker) *worker {
+// The options are applied before its session opens.
+func (l *lab) start(node, boot string, last *worker, options ...func(*worker)) *worker {
 	w := &worker{node: node, tasks: map[string]assignment.Task{}, values: map[string]assignment.Value{}}
+	for _, option := range options {
+		option(w)
+	}
 	if last != nil {
 		w.index, w.tasks = last.index, maps.Clone(last.tasks) // but no values: they are on no disk
 	}
@@ -212,6 +216,12 @@ func (l *lab) start(node, boot string, last *worker) *worker {
 	w.wg.Go(func() { _ = s.Run(ctx) })
 	l.workers = append(l.workers, w)
 	return w
+}
+
+// stuckAtStart keeps a worker from applying even its first assignment, which
+// can arrive before start returns.
+func stuckAtStart(w *worker) {
+	w.stuck = true
 }
 
 func (w *worker) stop() {

@@ -181,8 +181,7 @@ func TestWithdrawalDoesNotTrustAnEarlierBoot(t *testing.T) {
 		l.shutdown("a")
 		settle(100 * time.Millisecond) // n2 has taken it out, n1 has not
 		ws[1].stop()
-		again := l.start("n2", "again", nil)
-		again.stick(true)
+		again := l.start("n2", "again", nil, stuckAtStart)
 		settle(time.Second)
 		ws[0].stick(false)
 		settle(100 * time.Millisecond)

@@ -39,8 +39,7 @@ func TestNodesLearnWhichTasksAnUnreachableNodeKnows(t *testing.T) {
 			if level == 2 && stale+before+after != 0 || level == 3 && (before == 0 || stale < before || stale >= after) {
 				t.Errorf("level %d: n3 is stale after %d; the tasks run since %d and %d", level, stale, before, after)
 			}
-			returned := l.start("n3", "b", ws[2])
-			returned.stick(true)
+			returned := l.start("n3", "b", ws[2], stuckAtStart)
 			settle(2 * time.Second)
 			if got := l.store.View().Node("n3").StaleAfter; got != stale {
 				t.Errorf("level %d: n3 has applied nothing yet, but is stale after %d, not %d", level, got, stale)
