@@ -12,13 +12,20 @@ import (
 	"shoal/raftstore/state"
 )
 
+// The cuts end in different phases of the worker's tries to connect.
 func TestShortCutMovesNothing(t *testing.T) {
+	for tenths := 30; tenths <= 50; tenths++ {
+		shortCutMovesNothing(t, tenths)
+	}
+}
+
+func shortCutMovesNothing(t *testing.T, tenths int) {
 	scenario(t, func(t *testing.T, l *lab) {
 		ws := []*worker{l.start("n1", "b1", nil), l.start("n2", "b2", nil)}
 		settle(1300 * time.Millisecond)
 		l.net.setCut("n1", true)
 		l.dead.Store("n1", true) // gossip is quick to give up
-		for range 50 {
+		for range tenths {
 			settle(100 * time.Millisecond)
 			l.checkNode("n1", swarm.NodeStateReady)
 		}

@@ -254,6 +254,10 @@ func (s *Session) keepSession(ctx context.Context) error {
 		}
 		if time.Since(lost) < quickFor {
 			retry.Reset()
+			// A dial timeout that has grown includes the pause.
+			if time.Since(began) > minDialTimeout+retryMin {
+				continue
+			}
 		}
 		if retry.Wait(ctx) != nil {
 			break
