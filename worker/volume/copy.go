@@ -230,11 +230,16 @@ const (
 	byChecksum    comparison = "-c"
 )
 
-// args never has --inplace, which corrupts a file whose hard link was split at the source.
-func (t *pass) args(compare comparison) []string {
-	args := []string{"-aHAXS", "--numeric-ids", "--delete", "--modify-window=-1", "--partial", "--info=progress2", "--no-h", "--blocking-io", "-e", tunnel}
+func (t *pass) args(compare comparison, inPlace bool) []string {
+	args := []string{"-aHAX", "--numeric-ids", "--delete", "--modify-window=-1", "--partial", "--info=progress2", "--no-h", "--blocking-io", "-e", tunnel}
 	// Any filter for attributes replaces the default one, which leaves out those of ACLs.
 	args = append(args, "--filter=-x system.*", "--filter=-x "+selinuxLabel)
+	// Together, these two corrupt files with rsync before 3.3.
+	if inPlace {
+		args = append(args, "--inplace")
+	} else {
+		args = append(args, "--sparse")
+	}
 	if compare != bySizeAndTime {
 		args = append(args, string(compare))
 	}
@@ -279,7 +284,7 @@ func (t *pass) pull(ctx context.Context, sender func(ctx context.Context, reques
 	if err != nil {
 		return err
 	}
-	c, err := newRsync(ctx, t.args(compare)...)
+	c, err := newRsync(ctx, t.args(compare, t.canUpdateInPlace(ctx))...)
 	if err != nil {
 		return err
 	}

@@ -11,19 +11,43 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/docker/docker/api/types/versions"
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
+
+	"shoal/api/volumerpc"
 )
 
 // rsync writes a changed file whole, and the files of a database are large and always changed.
 // A copy on one node therefore first writes the changed blocks of the files that its target has.
-// rsync then adds and deletes files, and sets their attributes.
+// rsync then adds and deletes files, and sets their attributes. Between nodes, rsync updates them in place.
 
 const (
 	// compareBytes fits in a processor's cache twice.
 	compareBytes = 256 << 10
 	maxPatchers  = 4
+
+	// minInPlaceBytes is the size of a file from which fewer writes outweigh sending more of a file whose content has shifted.
+	minInPlaceBytes = 16 << 20
+	// minInPlaceRsync can open other users' files in sticky directories despite fs.protected_regular.
+	minInPlaceRsync = "3.2.4"
 )
+
+// canUpdateInPlace reports whether rsync may write into the files of the target. It would write through
+// hard links, which only a final pass has removed, and it fills the holes of what it writes.
+func (t *pass) canUpdateInPlace(ctx context.Context) bool {
+	isRemoteUpdate := t.final && t.localSource == "" && !isEmpty(t.to.data)
+	if !isRemoteUpdate || t.source.Largest < minInPlaceBytes || !t.source.hasFewHoles() {
+		return false
+	}
+	path, err := findTool(volumerpc.Rsync)
+	return err == nil && !versions.LessThan(programVersion(ctx, path), minInPlaceRsync)
+}
+
+// hasFewHoles reports whether filling the holes takes little space, and no more than a temporary copy of a file.
+func (u usage) hasFewHoles() bool {
+	return u.Filled > 0 && u.Filled-u.Allocated <= min(u.Largest, u.Allocated/8)
+}
 
 // patchFiles gives the regular files in the target the content and the mtime of their sources.
 // The target must have no hard links.

@@ -20,8 +20,36 @@ func (n *node) snapshot(from, to volumespec.Location) {
 	n.ok(err)
 }
 
+// defineWrite defines a shell function that writes its input to a file, from a block on.
+const defineWrite = "write() { dd of=$1 bs=4k seek=$2 conv=notrunc iflag=fullblock status=none; }; "
+
+func TestDockerCopyBetweenNodesUpdatesLargeFilesInPlace(t *testing.T) {
+	source := newNode(t)
+	target := newNode(t)
+	from, data := source.active(directory)
+	to := target.of(volumespec.Directory)
+	copyAfter := func(script string) (inode string) {
+		source.sh(data, defineWrite+script)
+		r, _ := source.export(from, to, "target")
+		r.Final = true
+		_, err := target.Copy(target.ctx, r, nil)
+		target.ok(err)
+		target.same(data, target.data(to))
+		return target.sh(target.data(to), "stat -c %i table")
+	}
+	first := copyAfter(populate + `
+		head -c 80M /dev/urandom >table; chown 70 table; chmod 4640 table; chmod 1777 .
+		for f in grows shrinks zeroed linked; do head -c 1M /dev/urandom >$f; done; ln linked alias`)
+	second := copyAfter(`echo row | write table 9; echo more >>grows; truncate -s 500k shrinks; truncate -s 900k zeroed; truncate -s 1M zeroed
+		rm alias; cp -p linked alias; echo split | write alias 3`)
+	if second != first {
+		t.Error("the table was written again whole")
+	}
+	copyAfter("truncate -s 200M grows")
+	target.sh(target.data(to), "test $(stat -c %b grows) -lt 4096")
+}
+
 func TestDockerSnapshotWritesOnlyChangedBlocks(t *testing.T) {
-	const write = "write() { dd of=$1 bs=4k seek=$2 conv=notrunc iflag=fullblock status=none; }; "
 	for name, storage := range map[string]volumespec.Storage{"xfs": xfs, "directory": directory} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
@@ -31,7 +59,7 @@ func TestDockerSnapshotWritesOnlyChangedBlocks(t *testing.T) {
 				for f in table grows shrinks linked replaced; do head -c 5M /dev/urandom >$f; done; ln linked alias; chmod u+s table`)
 			n.snapshot(from, to)
 			inode := n.sh(n.data(to), "stat -c %i table")
-			n.sh(data, write+`echo row | write table 9; head -c 8k /dev/zero | write table 1100; touch -r bulk table
+			n.sh(data, defineWrite+`echo row | write table 9; head -c 8k /dev/zero | write table 1100; touch -r bulk table
 				echo more >>grows; truncate -s 4500k shrinks; rm alias; cp -p linked alias; echo split | write alias 3
 				rm replaced; mkfifo replaced; rm -r blue; ln -s green blue; f=stale`+overwrite)
 			for range 2 {

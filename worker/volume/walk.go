@@ -84,6 +84,7 @@ type usage struct {
 	Allocated int64
 	Apparent  int64 // of regular files, with holes
 	Largest   int64 // allocated by one file
+	Filled    int64 // Allocated, if no file had holes; 0 from nodes that do not report it
 }
 
 func measure(ctx context.Context, dir string) (usage, error) {
@@ -98,10 +99,12 @@ func (u *usage) add(e *treeEntry) {
 	allocated := e.Blocks * 512
 	if e.is(unix.S_IFDIR) {
 		u.Allocated += allocated
+		u.Filled += allocated
 		return
 	}
 	links := max(int64(e.Nlink), 1) // each link counts for its share, which needs no table of inodes
 	u.Allocated += allocated / links
 	u.Apparent += e.Size / links
+	u.Filled += max(allocated, e.Size) / links
 	u.Largest = max(u.Largest, allocated)
 }
