@@ -97,6 +97,7 @@ func TestDockerCopyResumes(t *testing.T) {
 	source, n := newNode(t), newNode(t)
 	from, data := source.active(directory)
 	n.sh(data, populate+"; head -c 300M /dev/urandom >big")
+	source.isSlow = true
 	to := n.of(volumespec.Directory)
 	r, server := source.export(from, to, "target")
 	_, err := n.Copy(n.ctx, r, func(p volumespec.Progress) {
@@ -130,6 +131,7 @@ func TestDockerCopyFromABlockedSourceEnds(t *testing.T) {
 	target := newNode(t)
 	from, data := source.active(directory)
 	source.sh(data, "head -c 300M /dev/urandom >big")
+	source.isSlow = true
 	r, _ := source.export(from, target.of(volumespec.Directory), "target")
 	stopSender := sync.OnceFunc(func() {
 		source.sh("/", fmt.Sprintf("pkill -STOP -P %d -f -- --config=%s", os.Getpid(), source.cfg.StateDir))

@@ -18,6 +18,7 @@ import (
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
+	"golang.org/x/time/rate"
 
 	"shoal/api/assignment"
 	"shoal/api/volumerpc"
@@ -36,6 +37,8 @@ type node struct {
 	t      *testing.T
 	ctx    context.Context // outlives the test, for cleanups
 	image  string
+	// isSlow makes a transfer of 300 MB outlast rsync's first progress line, which takes a second.
+	isSlow bool
 }
 
 // newNode has its parent on the file system of the engine's volumes.
@@ -205,7 +208,12 @@ func (n *node) inside(name string) string {
 
 // export serves a location to the node "target", and returns the request to copy it.
 func (n *node) export(from, to volumespec.Location, peer string) (volumerpc.CopyRequest, *httptest.Server) {
-	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { n.ServeData(w, r, peer) }))
+	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if n.isSlow {
+			w = slowWriter{ResponseWriter: w, limit: rate.NewLimiter(80e6, 8<<20)}
+		}
+		n.ServeData(w, r, peer)
+	}))
 	s.EnableHTTP2 = true
 	s.StartTLS()
 	n.t.Cleanup(s.Close)
@@ -213,6 +221,20 @@ func (n *node) export(from, to volumespec.Location, peer string) (volumerpc.Copy
 	n.ok(err)
 	return volumerpc.CopyRequest{From: from, To: to, Addr: s.Listener.Addr().String(), Ticket: ticket}, s
 }
+
+type slowWriter struct {
+	http.ResponseWriter
+	limit *rate.Limiter
+}
+
+func (w slowWriter) Write(p []byte) (int, error) {
+	if err := w.limit.WaitN(context.Background(), len(p)); err != nil {
+		return 0, err
+	}
+	return w.ResponseWriter.Write(p)
+}
+
+func (w slowWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // populate writes what a copy must preserve.
 const populate = `mkdir -p dir/empty; echo one >dir/a; ln dir/a hard; ln -s /etc/passwd absolute; ln -s ../.. up; mkfifo fifo
