@@ -85,10 +85,15 @@ func setAddresses(r *statedir.Record, to address.Set) {
 	r.Listen = to.Listen
 	r.Advertise = to.Advertise
 	r.BehindNAT = to.BehindNAT
-	r.Managers = slices.Clone(r.Managers) // others read the last one
+	setManagers(r, r.Managers)
+}
+
+// setManagers keeps this node's own address, of which the cluster's list may still have the previous one.
+func setManagers(r *statedir.Record, managers []pki.Manager) {
+	r.Managers = slices.Clone(managers) // others read the last one
 	for i := range r.Managers {
 		if r.Managers[i].NodeID == r.NodeID {
-			r.Managers[i].Addr = to.Advertise
+			r.Managers[i].Addr = r.Advertise
 		}
 	}
 }

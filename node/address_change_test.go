@@ -3,11 +3,13 @@ package node
 import (
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
 	"shoal/api"
 	"shoal/internal/nodeport"
+	"shoal/internal/pki"
 	"shoal/node/statedir"
 )
 
@@ -110,5 +112,15 @@ func TestWorkerChangesOnlyItsOwnAddresses(t *testing.T) {
 		if _, err := m.node.handleAddresses(httptest.NewRecorder(), r); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", body, err, want)
 		}
+	}
+}
+
+// A session that opens just before the restart at a new address still brings the old one.
+func TestListOfManagersKeepsTheOwnAddress(t *testing.T) {
+	r := &statedir.Record{NodeID: "self", Advertise: "10.0.0.41:2377"}
+	setManagers(r, []pki.Manager{{NodeID: "self", Addr: "10.0.0.1:2377"}, {NodeID: "other", Addr: "10.0.0.2:2377"}})
+	want := []pki.Manager{{NodeID: "self", Addr: "10.0.0.41:2377"}, {NodeID: "other", Addr: "10.0.0.2:2377"}}
+	if !slices.Equal(r.Managers, want) {
+		t.Errorf("got %v, want %v", r.Managers, want)
 	}
 }

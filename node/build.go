@@ -205,7 +205,7 @@ func (m *member) onManagers(list []assignment.Manager) {
 	if len(managers) == 0 {
 		return
 	}
-	m.remember(func(r *statedir.Record) { r.Managers = managers })
+	m.remember(func(r *statedir.Record) { setManagers(r, managers) })
 }
 
 func (m *member) onGossipKeys(keys [][]byte) {

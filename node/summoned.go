@@ -45,7 +45,7 @@ func (m *member) summoned(w http.ResponseWriter, r *http.Request) error {
 		return nil
 	}
 	m.log.Info("received updated manager addresses", "managers", len(list))
-	m.remember(func(r *statedir.Record) { r.Managers = list })
+	m.remember(func(r *statedir.Record) { setManagers(r, list) })
 	m.enter(era)
 	return nil
 }
