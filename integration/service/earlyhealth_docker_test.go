@@ -10,12 +10,12 @@ import (
 	"shoal/integration/harness"
 )
 
-// The engine never gets to this check, and the server listens only after some early checks have failed.
+// After the first deploy, the engine never gets to this check, and the server listens only after some early checks have failed.
 const earlyHealthCompose = `services:
   db:
     image: web:1
     environment: {LISTEN_DELAY: 2s, VERSION: "$DB"}
-    healthcheck: {test: [CMD, /bin/web, check, "http://127.0.0.1:8080"], interval: 1h, retries: 1, disable: "${UNCHECKED:-false}"}
+    healthcheck: {test: [CMD, /bin/web, check, "http://127.0.0.1:8080"], interval: "${INTERVAL:-1h}", retries: "${RETRIES:-1}"}
     deploy: {update_config: {monitor: 1ms}}
   app:
     image: web:1
@@ -28,7 +28,7 @@ func earlyHealthChecks(t *testing.T, s *harness.Site) {
 	user := harness.User{Host: s.Host(1), Dir: t.TempDir()}
 	harness.Must(t, os.WriteFile(filepath.Join(user.Dir, "compose.yaml"), []byte(earlyHealthCompose), 0o600))
 	const deploy = " shoal stack deploy --resolve-image never --wait-timeout 3m "
-	user.Expect(t, "DB=1 APP=1 UNCHECKED=true"+deploy+"early", 0)
+	user.Expect(t, "DB=1 APP=1 INTERVAL=500ms RETRIES=100"+deploy+"early", 0)
 	user.Expect(t, "DB=2 APP=1"+deploy+"early", 0)
 	user.Expect(t, "shoal exec early_db /bin/web check http://127.0.0.1:8080", 0)
 
