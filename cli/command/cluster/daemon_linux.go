@@ -83,6 +83,8 @@ func runDaemon(ctx context.Context, s *command.Shell, daemon DaemonFunc, d *daem
 	if err != nil {
 		return err
 	}
+	stopReleasing := releaseMemory(ctx)
+	defer stopReleasing()
 	err = daemon(ctx, node.Config{
 		StateDir: d.stateDir, Socket: d.socket, SocketGroup: gid, TLSNames: d.tlsNames, Engine: d.engine,
 		ListenAddr: d.listen, AdvertiseAddr: d.advertise, GossipPort: int(d.gossipPort), Moved: d.moved,
