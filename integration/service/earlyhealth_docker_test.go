@@ -33,6 +33,6 @@ func earlyHealthChecks(t *testing.T, s *harness.Site) {
 	user.Expect(t, "shoal exec early_db /bin/web check http://127.0.0.1:8080", 0)
 
 	user.Expect(t, "DB=2 APP=2"+deploy+"--detach early", 0)
-	harness.AwaitOutput(t, s.Host(1), "service ps --no-trunc early_app", "waiting for service early_db to be healthy")
+	harness.AwaitOutput(t, s.Host(1), "why early_app", "waiting for service early_db to be healthy")
 	user.Expect(t, "shoal stack rm early", 0)
 }
