@@ -40,6 +40,10 @@ func (t *pass) canUpdateInPlace(ctx context.Context) bool {
 	if !isRemoteUpdate || t.source.Largest < minInPlaceBytes || !t.source.hasFewHoles() {
 		return false
 	}
+	return canRsyncUpdateInPlace(ctx)
+}
+
+func canRsyncUpdateInPlace(ctx context.Context) bool {
 	path, err := findTool(volumerpc.Rsync)
 	return err == nil && !versions.LessThan(programVersion(ctx, path), minInPlaceRsync)
 }

@@ -5,13 +5,17 @@ package volume
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"testing"
 
+	"github.com/containerd/errdefs"
+
 	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
+	"shoal/internal/tiertest"
 )
 
 func (n *node) snapshot(from, to volumespec.Location) {
@@ -23,7 +27,47 @@ func (n *node) snapshot(from, to volumespec.Location) {
 // defineWrite defines a shell function that writes its input to a file, from a block on.
 const defineWrite = "write() { dd of=$1 bs=4k seek=$2 conv=notrunc iflag=fullblock status=none; }; "
 
+func needsInPlaceRsync(t *testing.T) {
+	t.Helper()
+	if !canRsyncUpdateInPlace(t.Context()) {
+		tiertest.Unavailable(t, errors.New("it needs rsync "+minInPlaceRsync))
+	}
+}
+
+func TestDockerInterruptedUpdateInPlaceIsCompleted(t *testing.T) {
+	tiertest.FullOnly(t)
+	needsInPlaceRsync(t)
+	source := newNode(t)
+	target := newNode(t)
+	from, data := source.active(directory)
+	to := target.of(volumespec.Directory)
+	source.sh(data, populate+"; head -c 300M /dev/urandom >table")
+	r, server := source.export(from, to, "target")
+	r.Final = true
+	_, err := target.Copy(target.ctx, r, nil)
+	target.ok(err)
+	copied := target.data(to)
+	inode := target.sh(copied, "stat -c %i table")
+
+	// Neither the size nor the mtime shows that the content has changed.
+	source.sh(data, defineWrite+"touch -r table ../mtime; head -c 300M /dev/urandom | write table 0; touch -r ../mtime table; rm ../mtime")
+	source.isSlow = true
+	_, err = target.Copy(target.ctx, r, func(p volumespec.Progress) {
+		if p.Bytes > 1<<20 {
+			server.CloseClientConnections()
+		}
+	})
+	target.fails(err, errdefs.IsUnavailable, "interrupted")
+	target.sh(copied, fmt.Sprintf("cmp -n 4096 table %[1]s/table; if cmp -s table %[1]s/table; then exit 1; fi", data))
+
+	_, err = target.Copy(target.ctx, r, nil)
+	target.ok(err)
+	target.same(data, copied)
+	target.want(copied, "stat -c %i table", inode)
+}
+
 func TestDockerCopyBetweenNodesUpdatesLargeFilesInPlace(t *testing.T) {
+	needsInPlaceRsync(t)
 	source := newNode(t)
 	target := newNode(t)
 	from, data := source.active(directory)
