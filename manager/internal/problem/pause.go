@@ -40,7 +40,7 @@ func longPauses(f facts) (found []condition) {
 			c.cause = last + ", and the volume has little free space for clones of its files"
 			c.fix = "shoal volume resize " + p.Name + " " + size
 		case pauses.Last >= veryLongPause:
-			c.cause = last + "; it grows with the number of files, and on a busy disk"
+			c.cause = last + "; it grows with the number of files, on a busy disk, and while the Docker Engine is slow to respond"
 			c.fix = "shoal volume inspect " + c.object.Name
 		default:
 			c = unknown(c.key)
