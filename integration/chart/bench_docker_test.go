@@ -6,13 +6,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
 	"shoal/integration/harness"
-	"shoal/integration/lab"
 )
 
 // BenchmarkAppInstall alternates between installing a chart without hooks and deploying
@@ -59,24 +56,11 @@ func BenchmarkAppIdleManager(b *testing.B) {
 	harness.Hold(b, 20*time.Second)
 	largest := 0.0
 	for _, h := range s.Hosts() {
-		largest = max(largest, anonymousMiB(b, h.Daemon()))
+		largest = max(largest, harness.MemoryOf(b, h.Daemon()).Anonymous)
 	}
 	b.ReportMetric(largest, "MiB-anonymous")
 	b.ReportMetric(0, "ns/op")
 	if largest > limitMiB {
 		b.Errorf("an idle manager has %.1f MiB of anonymous memory; the limit is %d", largest, limitMiB)
 	}
-}
-
-func anonymousMiB(t testing.TB, p *lab.Process) float64 {
-	t.Helper()
-	status, err := os.ReadFile("/proc/" + strconv.Itoa(p.PID()) + "/status")
-	harness.Must(t, err)
-	_, rest, found := strings.Cut(string(status), "RssAnon:")
-	if !found {
-		t.Fatalf("no RssAnon in:\n%s", status)
-	}
-	kib, err := strconv.ParseFloat(strings.Fields(rest)[0], 64)
-	harness.Must(t, err)
-	return kib / 1024
 }

@@ -7,9 +7,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"os"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -61,7 +58,7 @@ func benchLogs(b *testing.B, s *harness.Site, args ...string) {
 	if s.Swarm {
 		manager = via.Engine()
 	}
-	before := memory(b, manager)
+	before := harness.MemoryOf(b, manager).Resident
 	logs, err := api.ServiceLogs(b.Context(), "talk", container.LogsOptions{ShowStdout: true, Follow: true, Tail: tail})
 	harness.Must(b, err)
 	rate, peak := follow(b, manager, most, logs)
@@ -100,7 +97,7 @@ func follow(b *testing.B, p *lab.Process, most int64, streams ...io.ReadCloser) 
 	for tick := time.NewTicker(100 * time.Millisecond); ctx.Err() == nil; {
 		select {
 		case <-tick.C:
-			peak = max(peak, memory(b, p))
+			peak = max(peak, harness.MemoryOf(b, p).Resident)
 		case <-ctx.Done():
 			tick.Stop()
 		}
@@ -123,20 +120,4 @@ func engineLogs(b *testing.B, s *harness.Site, tail string) (streams []io.ReadCl
 		}
 	}
 	return streams
-}
-
-// memory is what a process has resident, in MiB.
-func memory(b *testing.B, p *lab.Process) float64 {
-	b.Helper()
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID()))
-	harness.Must(b, err)
-	for line := range strings.Lines(string(text)) {
-		if fields := strings.Fields(line); len(fields) > 1 && fields[0] == "VmRSS:" {
-			kib, err := strconv.ParseFloat(fields[1], 64)
-			harness.Must(b, err)
-			return kib / 1024
-		}
-	}
-	b.Fatalf("no VmRSS of %d", p.PID())
-	return 0
 }

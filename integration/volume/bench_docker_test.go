@@ -125,9 +125,7 @@ func emptyTrash(b *testing.B, s *harness.Site) {
 func peakMemory(b *testing.B, s *harness.Site) (peak float64) {
 	b.Helper()
 	for _, h := range s.Hosts() {
-		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", h.Daemon().PID()))
-		harness.Must(b, err)
-		peak = max(peak, numberAfter(b, "VmHWM:", string(status))/1024)
+		peak = max(peak, harness.MemoryOf(b, h.Daemon()).Peak)
 	}
 	return peak
 }

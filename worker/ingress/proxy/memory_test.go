@@ -4,16 +4,15 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 	"testing"
 
 	"github.com/coder/websocket"
+	"github.com/prometheus/procfs"
 )
 
-func anonymousKiB(pid int) (size float64) {
-	_, rest, _ := strings.Cut(string(must(os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)))), "RssAnon:")
-	must(fmt.Sscan(rest, &size))
-	return size
+func anonymousKiB(pid int) float64 {
+	status := must(must(procfs.NewProc(pid)).NewStatus())
+	return float64(status.RssAnon) / 1024
 }
 
 // BenchmarkIdleWebSockets reports by how much a proxy process grows for each TLS WebSocket that has echoed one message.
