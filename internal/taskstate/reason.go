@@ -113,6 +113,7 @@ func (s *Status) Classified() Status {
 		match(s.Message, "running post_start commands", ReasonPostStart)
 	case s.State == Running:
 		probe(s.NotReady)
+		match(s.NotReady, "the health check passed", ReasonUnhealthy)
 	}
 	return out
 }

@@ -127,6 +127,7 @@ type Status struct {
 	// ClosedPort is a port of a route that the task was not kept waiting for, and that has not accepted a connection since.
 	ClosedPort uint16 `json:"closedPort,omitempty" level:"4"`
 	// Provisional means that the task runs because of an early health check, which the engine's own has yet to confirm.
+	// It stays set if the task fails or completes before that.
 	Provisional bool `json:"provisional,omitempty" level:"4"`
 	// Anonymous is data that the main container has written outside its named mounts.
 	Anonymous *AnonymousData `json:"anonymous,omitempty" level:"4"`

@@ -53,8 +53,8 @@ func TestReplacementRunsAfterAnEarlyCheck(t *testing.T) {
 		}
 		h.after(time.Hour)
 		h.wantProvisional(false)
-		if checks := h.fake.Calls("Exec"); checks != 1 {
-			t.Errorf("%d early checks, want 1", checks)
+		if checks := h.fake.Calls("Exec"); checks < 10 || checks > 16 {
+			t.Errorf("%d early checks in the 30 s until the engine's", checks)
 		}
 	})
 }
@@ -96,6 +96,22 @@ func TestNoEarlyCheck(t *testing.T) {
 	}
 }
 
+func TestEarlyCheckThatPassesAgainRestoresReadiness(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHarness(t, engine.NewFake("probe"))
+		h.x.Set(set(replacement("0", nil)), true)
+		h.after(time.Second)
+		for _, step := range []struct{ exitCode, notReady string }{{"1", messageRelapsed}, {"0", ""}} {
+			h.containers()[0].HealthCheck.Command[1] = step.exitCode
+			h.after(3 * time.Second)
+			h.wantProvisional(true)
+			if got := h.last("t1").NotReady; got != step.notReady {
+				t.Errorf("after exit code %s, NotReady is %q", step.exitCode, got)
+			}
+		}
+	})
+}
+
 // The engine does not know that the start period has ended, and would ignore the failures.
 func TestEarlySuccessEndsTheStartPeriod(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -107,9 +123,24 @@ func TestEarlySuccessEndsTheStartPeriod(t *testing.T) {
 		h.containers()[0].HealthCheck.Command[1] = "1" // the fake's lock orders this before the next check
 		h.fake.SetHealth(id, engine.Suspended)         // stops the fake's own check
 		h.fake.SetHealth(id, engine.Starting)
-		h.after(70 * time.Second)
-		h.wantProvisional(true)
-		h.after(10 * time.Second)
+		h.after(3 * time.Second)
+		if got := h.last("t1"); got.NotReady != messageRelapsed {
+			t.Errorf("within the monitor period, the status is %+v", got)
+		}
+
+		h.halt()
+		h.boot()
+		task.Status = h.last("t1")
+		before := h.reports()
+		h.x.Set(set(task), true)
+		h.after(67 * time.Second)
+		if h.reports() != before {
+			t.Errorf("the status has changed to %+v", h.last("t1"))
+		}
+		h.after(15 * time.Second)
 		h.want("t1", taskstate.Failed, "dockerexec: unhealthy container")
+		if !h.last("t1").Provisional {
+			t.Error("the failure would not count against the update")
+		}
 	})
 }

@@ -14,8 +14,11 @@ import (
 	"shoal/worker/probe"
 )
 
-// earlyCheckPeriod is the longest time between two early checks.
-const earlyCheckPeriod = time.Second
+const (
+	// earlyCheckPeriod is the longest time between two early checks until one passes.
+	earlyCheckPeriod = time.Second
+	messageRelapsed  = "the health check passed at first, and fails now"
+)
 
 // health returns the engine's verdict or, while it has none, the executor's own.
 func (k known) health() engine.Health {
@@ -41,12 +44,14 @@ func (e *Executor) syncHealthCheck(ctx context.Context, m *member) {
 		m.stopHealthCheck()
 		m.healthCheck = e.startHealthCheck(ctx, m)
 	}
-	switch status := m.healthCheck.Status(); {
+	status := m.healthCheck.Status()
+	switch {
 	case status.Failure != "":
 		m.ownHealth = engine.Unhealthy
-	case status.NotReady == "":
+	case status.NotReady == "", m.status.Provisional:
 		m.ownHealth = engine.Healthy
 	}
+	m.relapsed = m.status.Provisional && status.NotReady != ""
 }
 
 // checksEarly leaves the pace to the engine if the user has chosen one for the start.
@@ -65,6 +70,7 @@ func (m *member) stopHealthCheck() {
 	}
 	m.healthCheck = nil
 	m.ownHealth = engine.NoHealth
+	m.relapsed = false
 }
 
 // startHealthCheck uses a startup probe for the first success, which a starting task waits for.
@@ -76,18 +82,23 @@ func (e *Executor) startHealthCheck(ctx context.Context, m *member) *prober {
 		InitialDelay: check.Interval + check.Interval/2, // after a single pause, the engine's check comes first
 	}
 	later := first
+	probes := runspec.Probes{Startup: &first, Liveness: &later}
 	isEarly := c.Health == engine.Starting
-	if isEarly { // only the engine's checks count as retries until the first success
+	if isEarly {
 		first.InitialDelay = 0
 		first.Period = min(check.Interval, earlyCheckPeriod)
-		first.FailureThreshold = math.MaxInt
+		probes.Readiness = new(first)        // or else the monitor period would see no check
+		first.FailureThreshold = math.MaxInt // only the engine's checks count as retries until the first success
 	} else {
 		later.InitialDelay += check.Interval
 	}
-	cfg := e.probeConfig(m, runspec.Probes{Startup: &first, Liveness: &later})
-	cfg.EagerStartup = isEarly
+	cfg := e.probeConfig(m, probes)
+	cfg.Early = isEarly
 	if isEarly && m.status.Provisional { // it has passed under an earlier daemon
 		cfg.Resume = &probe.Status{}
+		if m.status.Reason == taskstate.ReasonUnhealthy {
+			cfg.Resume.NotReady = messageRelapsed
+		}
 	}
 	cfg.Checker = probe.Container{PID: c.PID, Exec: afterPause(e.probeExec(c.ID)), Overdue: &probe.Overdue{}}
 	ctx, cancel := context.WithCancel(ctx)

@@ -37,6 +37,7 @@ type known struct {
 	stale      bool              // the container may have changed since
 	unhealthy  bool              // it was stopped because of its health
 	ownHealth  engine.Health     // result of the checks that the executor runs: see syncHealthCheck
+	relapsed   bool              // its early checks have passed, and fail now
 	fenced     bool              // it was stopped because a lease ended
 	watched    bool              // it was seen running since the daemon last connected to the engine
 	readyAfter time.Time         // after an early crash, it counts as starting until then
@@ -243,7 +244,8 @@ func enter(k known, state taskstate.State, message string, now time.Time) taskst
 	if state > s.State {
 		s.State, s.At, s.Message = state, now, message
 		s.Reason, s.Err, s.NotReady = taskstate.NoReason, "", ""
-		s.Provisional = false
+		hasExited := state == taskstate.Failed || state == taskstate.Complete
+		s.Provisional = s.Provisional && hasExited
 	}
 	if c := k.container; c != nil {
 		s.ContainerID, s.PID, s.ExitCode, s.Ports = c.ID, c.PID, c.ExitCode, c.Ports

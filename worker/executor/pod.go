@@ -139,6 +139,7 @@ func (t *task) combine() taskstate.Status {
 	case ended != nil && t.stopped():
 		s.State, s.Message, s.Err, s.ExitCode, s.Container = ended.State, ended.Message, ended.Err, ended.ExitCode, ended.Container
 		s.Reason = ended.Reason
+		s.Provisional = ended.Provisional
 		return s
 	case ended != nil && slices.ContainsFunc(t.members, func(m *member) bool { return running(m.container) }):
 		s = t.status

@@ -174,6 +174,10 @@ func observePorts(k known, now time.Time) step {
 	}
 	s.Reason = cmp.Or(k.probed.Reason, k.portStatus.Reason)
 	s.NotReady = k.probed.NotReady
+	if k.relapsed {
+		s.Reason = taskstate.ReasonUnhealthy
+		s.NotReady = messageRelapsed
+	}
 	s.Provisional = s.State == taskstate.Running && k.container.Health == engine.Starting
 	return step{status: s}
 }

@@ -57,8 +57,9 @@ type Config struct {
 	Checker Checker
 	// StartedAt is when the container started. Initial delays count from it.
 	StartedAt time.Time
-	// EagerStartup repeats a failing startup probe as soon as a failing readiness probe.
-	EagerStartup bool
+	// Early is for probes that stand in for one health check. A failing startup probe is repeated as soon as a
+	// failing readiness probe, and its success makes the container ready. The readiness probe then slows down.
+	Early bool
 	// Resume is the last status of a container that was ready under an earlier daemon, or nil.
 	Resume *Status
 	// Paused reports whether the container is frozen, as during a volume snapshot. Timeouts do not
@@ -122,10 +123,13 @@ func (p *Prober) Run(ctx context.Context) {
 		p.cfg.OnStarted()
 	}
 	var group sync.WaitGroup
-	if probes.Readiness != nil {
-		group.Go(func() { p.readiness(ctx, probes.Readiness.WithDefaults()) })
-	} else {
+	switch {
+	case probes.Readiness == nil:
 		p.setReady()
+	case p.cfg.Early:
+		group.Go(func() { p.recheck(ctx, probes.Readiness.WithDefaults()) })
+	default:
+		group.Go(func() { p.readiness(ctx, probes.Readiness.WithDefaults()) })
 	}
 	if probes.Liveness != nil {
 		p.liveness(ctx, probes.Liveness.WithDefaults())
@@ -137,7 +141,7 @@ func (p *Prober) Run(ctx context.Context) {
 // startup reports whether the probe succeeded.
 func (p *Prober) startup(ctx context.Context, spec runspec.Probe) (started bool) {
 	retry := spec.Period
-	if p.cfg.EagerStartup {
+	if p.cfg.Early {
 		retry = firstRetry
 	}
 	p.repeat(ctx, "startup", &spec, func(r result) time.Duration {
@@ -186,6 +190,25 @@ func (p *Prober) readiness(ctx context.Context, spec runspec.Probe) {
 			p.setNotReady(r.err)
 		}
 		return spec.Period
+	})
+}
+
+// recheck is the readiness probe after an early success. Its period grows with the time since then.
+func (p *Prober) recheck(ctx context.Context, spec runspec.Probe) {
+	const ageToPeriod = 5
+	if p.cfg.Resume == nil {
+		p.setReady()
+	}
+	passedAt := time.Now()
+	spec.InitialDelay = passedAt.Sub(p.cfg.StartedAt) + spec.Period
+	p.repeat(ctx, "readiness", &spec, func(r result) time.Duration {
+		switch {
+		case r.err == nil:
+			p.setReady()
+		case r.count >= spec.FailureThreshold:
+			p.setNotReady(r.err)
+		}
+		return max(spec.Period, time.Since(passedAt)/ageToPeriod)
 	})
 }
 

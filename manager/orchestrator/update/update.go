@@ -122,7 +122,8 @@ func rollingBack(s *state.Service) bool {
 	return s.UpdateStatus != nil && s.UpdateStatus.State == swarm.UpdateStateRollbackStarted
 }
 
-func paused(s *state.Service) bool {
+// Paused reports whether an update or rollback of the service has stopped at a failure.
+func Paused(s *state.Service) bool {
 	return s.UpdateStatus != nil &&
 		(s.UpdateStatus.State == swarm.UpdateStatePaused || s.UpdateStatus.State == swarm.UpdateStateRollbackPaused)
 }
@@ -132,7 +133,7 @@ func paused(s *state.Service) bool {
 func Next(s *state.Service, slots []Slot, now time.Time) Step {
 	p := survey(slots, scaledConfig(s, len(slots)), retriesOf(s), state.RunsOnce(&s.Spec) || converge.Periodic(&s.Spec), s.UpdateResumed, now)
 	switch {
-	case paused(s):
+	case Paused(s):
 		return Step{}
 	case !Active(s) && p.dirty == 0:
 		return Step{}
@@ -251,7 +252,8 @@ func firstFailure(made []*state.Task, monitor time.Duration, once bool) *state.T
 			return t
 		case taskstate.Failed, taskstate.Complete:
 			// StartAfter is set when a task of an update is seen to run.
-			if t.StartAfter.IsZero() || since(t).Sub(t.StartAfter) < monitor || t.Status.CrashLoop {
+			wasNeverHealthy := t.StartAfter.IsZero() || t.Status.Provisional
+			if wasNeverHealthy || since(t).Sub(t.StartAfter) < monitor || t.Status.CrashLoop {
 				return t
 			}
 		default:

@@ -114,6 +114,8 @@ func TestPausedUpdateDoesNothing(t *testing.T) {
 func TestNextFails(t *testing.T) {
 	quick, late := made("bad", taskstate.Failed, 0, time.Second), made("late", taskstate.Failed, 0, 5*time.Second)
 	unseen := made("unseen", taskstate.Failed, 0, -1)
+	unconfirmed := made("unconfirmed", taskstate.Failed, 0, time.Minute)
+	unconfirmed.Status.Provisional = true
 	ok := made("ok", taskstate.Running, time.Second, 0)
 	config := func(action string, ratio float32) *swarm.UpdateConfig {
 		return &swarm.UpdateConfig{Parallelism: 1, FailureAction: action, MaxFailureRatio: ratio}
@@ -132,6 +134,7 @@ func TestNextFails(t *testing.T) {
 		"not seen to run":                {"updating", nil, slots(unseen), "paused", "update paused" + cause + "unseen", false},
 		"success ends it early too":      {"updating", nil, slots(made("done", taskstate.Complete, 0, 0)), "paused", "update paused" + cause + "done", false},
 		"after the monitor":              {"updating", nil, slots(late, "dirty"), "", "", false},
+		"before the engine's check":      {"updating", nil, slots(unconfirmed), "paused", "update paused" + cause + "unconfirmed", false},
 		"a stop is no failure":           {"updating", nil, slots(made("s", taskstate.Shutdown, 0, 0), "dirty"), "", "", false},
 		"within the ratio":               {"updating", config("pause", 0.25), slots(quick, "dirty", "dirty", "dirty"), "", "", false},
 		"beyond the ratio":               {"updating", config("pause", 0.25), slots(quick, made("bad2", taskstate.Rejected, 0, 0), ok, "dirty", "dirty"), "paused", "update paused" + cause + "bad2", false},
