@@ -93,6 +93,6 @@ func dependents(v *state.View, e state.Event, ids map[string]bool) {
 func further(before, after *state.Task) bool {
 	a, b := before.Status, after.Status
 	return a.State != b.State && (b.State == taskstate.Running || b.State == taskstate.Complete) || a.PID == 0 && b.PID != 0 ||
-		!a.Available() && b.Available() ||
+		!a.Available() && b.Available() || a.Provisional && !b.Provisional ||
 		before.Slot == 0 && wanted(before) && !wanted(after) // a global service may have no eligible node left
 }

@@ -102,7 +102,8 @@ func TestDependentsAreTouched(t *testing.T) {
 		want   bool
 	}{
 		{"it is created", put(statetest.Observed(taskstate.Starting), func(t *state.Task) { t.Status.PID = 1 }), true},
-		{"it runs", put(), true},
+		{"it runs", put(func(t *state.Task) { t.Status.Provisional = true }), true},
+		{"the engine confirms its health", put(), true},
 		{"it fails", put(statetest.Observed(taskstate.Failed)), false},
 		{"its spec changes", func() { store.Put(service) }, true},
 		{"its node goes down", func() { store.Put(statetest.Node("n1", statetest.Down)) }, false},
