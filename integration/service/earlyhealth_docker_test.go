@@ -23,6 +23,31 @@ const earlyHealthCompose = `services:
     depends_on: {db: {condition: service_healthy}}
 `
 
+// The migration fails unless it reaches the new database.
+const migrationCompose = `services:
+  db:
+    image: web:1
+    environment: {LISTEN_DELAY: 1s, VERSION: "$DB"}
+    healthcheck: {test: [CMD, /bin/web, check, "http://127.0.0.1:8080"], interval: 3s}
+    deploy: {update_config: {monitor: 1ms}}
+  migrate:
+    image: web:1
+    restart: "no"
+    environment: {VERSION: "$DB"}
+    command: /bin/web get http://db:8080/
+    depends_on: {db: {condition: service_healthy}}
+`
+
+// migrationAfterAnUpdate runs a migration only once the engine has found the database's new task healthy.
+func migrationAfterAnUpdate(t *testing.T, s *harness.Site) {
+	user := harness.User{Host: s.Host(1), Dir: t.TempDir()}
+	harness.Must(t, os.WriteFile(filepath.Join(user.Dir, "compose.yaml"), []byte(migrationCompose), 0o600))
+	const deploy = " shoal stack deploy --resolve-image never --wait-timeout 3m migrated"
+	user.Expect(t, "DB=1"+deploy, 0)
+	user.Expect(t, "DB=2"+deploy, 0)
+	user.Expect(t, "shoal stack rm migrated", 0)
+}
+
 // earlyHealthChecks updates a service without waiting for its interval, and keeps its dependent waiting.
 func earlyHealthChecks(t *testing.T, s *harness.Site) {
 	user := harness.User{Host: s.Host(1), Dir: t.TempDir()}

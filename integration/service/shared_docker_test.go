@@ -19,6 +19,7 @@ func TestTasks(t *testing.T) {
 		"Probes":      probes,
 		"Update":      updateWaitsForReadiness,
 		"EarlyHealth": earlyHealthChecks,
+		"Migration":   migrationAfterAnUpdate,
 		"Rollback":    rollbackToAnyRevision,
 		"Secrets":     secretRotation,
 		"ExecAndCopy": execAndCopy,

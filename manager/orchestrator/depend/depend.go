@@ -20,6 +20,7 @@ import (
 	"shoal/internal/constraint"
 	"shoal/internal/taskstate"
 	"shoal/manager/orchestrator/restart"
+	"shoal/manager/orchestrator/update"
 	"shoal/raftstore/state"
 )
 
@@ -68,7 +69,8 @@ func Next(v *state.View, s *state.Service, start Start, born, now time.Time) *Wa
 		if result, final := v.JobResult(on); final && result.State == jobspec.Succeeded {
 			continue
 		}
-		l := look{view: v, on: on, start: start, born: born, now: now, current: map[uint64]bool{}}
+		l := look{view: v, on: on, born: born, now: now, current: map[uint64]bool{}}
+		l.needsUpdate = start == Instead || start == Anew && !update.Paused(on) && isFirstRun(v, s)
 		if d.Condition == api.Completed && (start == Again || l.completed()) ||
 			d.Condition != api.Completed && l.serves(d.Condition == api.Healthy) {
 			continue
@@ -76,6 +78,21 @@ func Next(v *state.View, s *state.Service, start Start, born, now time.Time) *Wa
 		return &Wait{Dependency: d, Start: start, Until: l.until}
 	}
 	return nil
+}
+
+// isFirstRun reports whether a service runs to completion, and has not started since its spec has changed.
+// The same deploy may be about to stop the old task of a dependency, and such work may not be retried.
+func isFirstRun(v *state.View, s *state.Service) bool {
+	if !converge.IsJob(&s.Spec) && !converge.RunsOnce(&s.Spec) {
+		return false
+	}
+	own := look{view: v, on: s, current: map[uint64]bool{}}
+	for t := range v.TasksOfService(s.ID) {
+		if t.Status.State >= taskstate.Starting && own.upToDate(t) {
+			return false
+		}
+	}
+	return true
 }
 
 // taskless reports whether a service is not meant to have any task: it has no replicas,
@@ -130,10 +147,11 @@ func (w *Wait) String() string {
 type look struct {
 	view      *state.View
 	on        *state.Service
-	start     Start
 	born, now time.Time
 	until     time.Time
 	current   map[uint64]bool // revisions that serve for the service's spec
+	// needsUpdate means that only a task with the dependency's current spec counts.
+	needsUpdate bool
 }
 
 // serves reports whether a task of the dependency runs. Running is healthy where
@@ -144,7 +162,7 @@ func (l *look) serves(healthy bool) bool {
 		// An early check can pass against the temporary server of a database's initialization.
 		isHealthy := t.Status.Available() && !t.Status.Provisional
 		runs := isHealthy || !healthy && started
-		if runs && t.Desired <= taskstate.Complete && (l.start != Instead || l.upToDate(t)) && l.known(t) || l.finished(t) {
+		if runs && t.Desired <= taskstate.Complete && (!l.needsUpdate || l.upToDate(t)) && l.known(t) || l.finished(t) {
 			return true
 		}
 	}

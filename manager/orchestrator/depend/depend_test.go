@@ -119,6 +119,30 @@ func TestNext(t *testing.T) {
 	}
 }
 
+func TestMigrationWaitsForTheUpdateOfItsDependency(t *testing.T) {
+	outdated := task("a", 1, "n1", taskstate.Running)
+	outdated.Revision = 1
+	migration := web(api.Healthy)
+	once(&migration.Spec)
+	paused := db(1)
+	paused[0].(*state.Service).UpdateStatus = &swarm.UpdateStatus{State: swarm.UpdateStatePaused}
+	for name, test := range map[string]struct {
+		db        []state.Object
+		other     *state.Task
+		wantsWait bool
+	}{
+		"the old task still runs": {db(1), task("b", 1, "n1", taskstate.Ready), true},
+		"the new task runs":       {db(1), task("b", 1, "n1", taskstate.Running), false},
+		"the update is paused":    {paused, task("b", 1, "n1", taskstate.Failed), false},
+		"a restart":               {db(1), statetest.Task("w", "web", 1, "n1", statetest.Observed(taskstate.Failed)), false},
+	} {
+		v := statetest.View(append(test.db, outdated, test.other)...)
+		if wait := Next(v, migration, Anew, time.Time{}, now()); (wait != nil) != test.wantsWait {
+			t.Errorf("%s: waits for %v", name, wait)
+		}
+	}
+}
+
 func TestServerThatExitedWithZeroIsWaitedFor(t *testing.T) {
 	v := statetest.View(append(db(1), task("a", 1, "n1", taskstate.Complete, statetest.Desired(taskstate.Shutdown)))...)
 	stopped := *v.Task("a")
