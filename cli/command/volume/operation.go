@@ -11,6 +11,7 @@ import (
 	"shoal/cli/command"
 	"shoal/cli/format"
 	"shoal/cli/option"
+	"shoal/internal/apierr"
 	"shoal/cli/progress"
 )
 
@@ -58,7 +59,11 @@ func move(s *command.Shell) *command.Command {
 					return o, err
 				}
 			}
-			return api.MoveVolume(ctx, args[0], m)
+			o, err = api.MoveVolume(ctx, args[0], m)
+			if apierr.UnknownField(err) != "" {
+				err = errors.New("the cluster does not support --class and --size yet: upgrade all managers and run 'shoal cluster finalize'")
+			}
+			return o, err
 		}),
 	}
 }

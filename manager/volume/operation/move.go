@@ -25,6 +25,9 @@ func (pl *Planner) Move(ref string, m volumespec.Move) (*state.VolumeOperation, 
 	if m.Class == "" && m.Size != 0 {
 		return nil, apierr.At("Size", apierr.Invalid(`size requires a class; to change only the size, use "shoal volume resize"`))
 	}
+	if m.Class != "" && !pl.v.HasLevel(state.LevelProblems) {
+		return nil, apierr.Precondition("the cluster cannot move volumes between classes yet: upgrade all managers and run 'shoal cluster finalize'")
+	}
 	return pl.move(p, m)
 }
 
