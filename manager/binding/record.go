@@ -159,3 +159,18 @@ func Label(v *state.View, p *state.PersistentVolume) volumerpc.Label {
 		ClusterID: c.ID, Epoch: c.Era, VolumeID: p.ID, Name: p.Name, Replica: p.Replica, Ordinal: p.Ordinal, Slots: p.Slots, Trashed: !p.Live(),
 	}
 }
+
+// SwitchClass returns a volume that has been moved to a class, and the change of its claim. The
+// other volumes of the claim stay where they are.
+func SwitchClass(v *state.View, p *state.PersistentVolume, className string) (*state.PersistentVolume, []state.Change) {
+	claim := v.ClaimOf(p)
+	if _, exists := v.VolumeClass(className); !exists || claim == nil { // both can be removed during the move
+		return p, nil
+	}
+	next := *claim
+	next.Spec.Class = className
+	next.Spec.Size = max(next.Spec.Size, p.Location.Size)
+	moved := Claimed(v, p, &next, p.Replica)
+	moved.LongPauses = nil
+	return moved, []state.Change{state.Put(&next)}
+}

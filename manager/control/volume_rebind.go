@@ -115,7 +115,23 @@ func PlanCopyChoice(v *state.View, keep *state.PersistentVolume, now time.Time) 
 	next.Location, next.Hostname, next.Inactive, next.ChosenEpoch = keep.Location, keep.Hostname, keep.Inactive, keep.ChosenEpoch
 	next.SetPhase(volumespec.Ready, "")
 	next.Growing = keep.Growing
-	return append(changes, state.Put(&next)), nil
+	chosen, claimChanges := binding.SwitchClass(v, &next, classMovedTo(v, original, keep.Location))
+	return append(slices.Concat(changes, claimChanges), state.Put(chosen)), nil
+}
+
+// classMovedTo returns the class of a location whose storage is neither that of p nor that of its class, or "".
+// A restored cluster finds one if the volume has moved to another class since the backup.
+func classMovedTo(v *state.View, p *state.PersistentVolume, l volumespec.Location) string {
+	holds := func(s volumespec.Storage) bool { return s.Driver == l.Driver && s.Path == l.Path }
+	if own, _ := v.VolumeClass(p.Class); holds(own.Storage) || holds(p.Location.Storage) {
+		return ""
+	}
+	for _, class := range v.VolumeClasses() {
+		if holds(class.Storage) {
+			return class.Name
+		}
+	}
+	return ""
 }
 
 // slotPattern matches SERVICE.REPLICA.

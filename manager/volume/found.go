@@ -112,9 +112,12 @@ func (s *survey) describe(v *state.View, f volumerpc.Found) *state.PersistentVol
 		p.Location.EngineName = binding.NewLocation(l.ID, p.Name, "", l.Storage, 0).EngineName
 	}
 	owner := ownerOf(v, p, f.Label)
+	// The volume has moved here since the backup, and was then removed. Older data must not take its place.
+	wasRemoved := owner != nil && isRemoved(owner, f.Label) && s.isNewer(v, f.Label)
+	p.Inactive = !f.Active
 	switch {
-	case !f.Active:
-		p.Phase, p.Inactive, p.Message = volumespec.Trashed, true, "found on its node"
+	case !f.Active && !wasRemoved:
+		p.Phase, p.Message = volumespec.Trashed, "found on its node"
 		if owner != nil || f.Label == nil || !f.Label.Trashed {
 			p.Slots = nil // it was replaced, and no rollback returns to it
 		}

@@ -96,12 +96,16 @@ func (s *survey) addShared(v *state.View, n *state.Node) (storages []volumespec.
 // observeSetAside handles a live volume whose data is set aside. If the volume was only removed,
 // it is activated again. Otherwise other data has replaced it, and no task may start on it.
 func (s *survey) observeSetAside(v *state.View, p *state.PersistentVolume, label *volumerpc.Label) {
-	removed := label != nil && label.Trashed && label.VolumeID == p.ID
 	p.SetPhase(volumespec.Ready, "")
 	p.Inactive = true
-	if s.isNewer(v, label) && !removed {
+	if s.isNewer(v, label) && !isRemoved(p, label) {
 		binding.MarkLost(v, p, state.VolumeSetAside)
 	}
+}
+
+// isRemoved reports whether the location with a label had the data of p when that was removed.
+func isRemoved(p *state.PersistentVolume, label *volumerpc.Label) bool {
+	return label != nil && label.Trashed && label.VolumeID == p.ID
 }
 
 // chooseOnlyCopy ends a competition in which only one copy has live data.

@@ -170,6 +170,28 @@ func TestCopyThatWasSetAsideSinceTheBackup(t *testing.T) {
 	}
 }
 
+func TestVolumeThatWasMovedToAnotherClassAndRemovedSinceTheBackup(t *testing.T) {
+	run(t, state.Level, func(c *cluster) {
+		fast := volumespec.Class{Name: "fast", Storage: volumespec.Storage{Driver: volumespec.Directory, Path: "/mnt/fast"}}
+		c.ok(c.post("volume-classes", fast))
+		before := c.claimedDatabase()
+		c.node("h1", statetest.Down)
+		c.restore("db")
+		moved := volumespec.Location{ID: "planted", EngineName: "data-planted", Storage: fast.Storage}
+		removed := volumerpc.Label{ClusterID: c.store.View().Cluster().ID, VolumeID: before.ID, Name: "data", Trashed: true}
+		c.locked(func() {
+			c.put(aside("h3", moved))
+			c.setAside = map[string]*volumerpc.Label{before.Location.ID: {VolumeID: "trash", Name: "data", Trashed: true}}
+			c.found = map[string][]volumerpc.Found{"h3": {{Location: moved, Label: &removed}}}
+		})
+		c.node("h1", up)
+		c.expect("db", "1:h3:2")
+		if p := c.volume("data"); p.Location.ID != moved.ID || p.Class != "fast" || c.store.View().VolumeClaim("data").Spec.Class != "fast" {
+			t.Errorf("the volume is %+v", p)
+		}
+	})
+}
+
 func TestCopiesThatTheClusterHasGivenUpStopNoTask(t *testing.T) {
 	for name, label := range map[string]volumerpc.Label{
 		"same epoch":    {Name: "data", Slots: []string{"db.1"}},

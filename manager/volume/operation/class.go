@@ -5,7 +5,6 @@ import (
 
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
-	"shoal/manager/binding"
 	"shoal/manager/control"
 	"shoal/raftstore/state"
 )
@@ -44,19 +43,4 @@ func destination(hostname string, part state.VolumePart) string {
 		return hostname
 	}
 	return "class " + part.Class + " on " + hostname
-}
-
-// switchClass returns a volume that has been moved to a class, and the change of its claim. The
-// other volumes of the claim stay where they are.
-func switchClass(v *state.View, p *state.PersistentVolume, className string) (*state.PersistentVolume, []state.Change) {
-	claim := v.ClaimOf(p)
-	if _, exists := v.VolumeClass(className); !exists || claim == nil { // both can be removed during the move
-		return p, nil
-	}
-	next := *claim
-	next.Spec.Class = className
-	next.Spec.Size = max(next.Spec.Size, p.Location.Size)
-	moved := binding.Claimed(v, p, &next, p.Replica)
-	moved.LongPauses = nil
-	return moved, []state.Change{state.Put(&next)}
 }

@@ -150,7 +150,7 @@ func planSwitch(v *state.View, op *state.VolumeOperation, part state.VolumePart,
 		next.LastFailover = failoverRecord(v, p, now)
 	}
 	if part.Class != "" {
-		next, changes = switchClass(v, next, part.Class)
+		next, changes = binding.SwitchClass(v, next, part.Class)
 	}
 	if changes = append(changes, state.Put(next)); trashed != nil {
 		changes = append(changes, state.Put(trashed))
