@@ -54,6 +54,9 @@ func removeStack(ctx context.Context, s *command.Shell, api *client.Client, w pr
 	var volumes []stackspec.Volume
 	had, err := api.InspectStack(ctx, name)
 	mayHaveVolumes := err == nil || errdefs.IsNotFound(err)
+	if o.volumes && errdefs.IsNotFound(err) { // only a stack's history names its plain volumes
+		defer fmt.Fprintln(s.Err, "'shoal volume ls --orphans' lists the plain volumes that removed stacks have left.")
+	}
 	if o.volumes && mayHaveVolumes {
 		remove = api.RemoveStackWithVolumes
 		volumes, err = listVolumes(ctx, api, name, err)
@@ -64,9 +67,6 @@ func removeStack(ctx context.Context, s *command.Shell, api *client.Client, w pr
 	}
 	if errdefs.IsNotFound(err) {
 		fmt.Fprintln(s.Err, "Nothing found in stack:", name)
-		if o.volumes {
-			fmt.Fprintln(s.Err, "'shoal volume ls --orphans' lists the plain volumes that removed stacks have left.")
-		}
 		return nil
 	}
 	if err != nil {
