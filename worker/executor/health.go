@@ -45,13 +45,14 @@ func (e *Executor) syncHealthCheck(ctx context.Context, m *member) {
 		m.healthCheck = e.startHealthCheck(ctx, m)
 	}
 	status := m.healthCheck.Status()
+	hasPassedEarly := m.status.Provisional && !isSuspended
 	switch {
 	case status.Failure != "":
 		m.ownHealth = engine.Unhealthy
-	case status.NotReady == "", m.status.Provisional:
+	case status.NotReady == "", hasPassedEarly:
 		m.ownHealth = engine.Healthy
 	}
-	m.relapsed = m.status.Provisional && status.NotReady != ""
+	m.relapsed = hasPassedEarly && status.NotReady != ""
 }
 
 // checksEarly leaves the pace to the engine if the user has chosen one for the start.
