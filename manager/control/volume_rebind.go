@@ -115,7 +115,11 @@ func PlanCopyChoice(v *state.View, keep *state.PersistentVolume, now time.Time) 
 	next.Location, next.Hostname, next.Inactive, next.ChosenEpoch = keep.Location, keep.Hostname, keep.Inactive, keep.ChosenEpoch
 	next.SetPhase(volumespec.Ready, "")
 	next.Growing = keep.Growing
-	chosen, claimChanges := binding.SwitchClass(v, &next, classMovedTo(v, original, keep.Location))
+	class := classMovedTo(v, original, keep.Location)
+	if class == "" {
+		return append(changes, state.Put(&next)), nil
+	}
+	chosen, claimChanges := binding.SwitchClass(v, &next, class)
 	return append(slices.Concat(changes, claimChanges), state.Put(chosen)), nil
 }
 

@@ -170,26 +170,37 @@ func TestCopyThatWasSetAsideSinceTheBackup(t *testing.T) {
 	}
 }
 
-func TestVolumeThatWasMovedToAnotherClassAndRemovedSinceTheBackup(t *testing.T) {
-	run(t, state.Level, func(c *cluster) {
-		fast := volumespec.Class{Name: "fast", Storage: volumespec.Storage{Driver: volumespec.Directory, Path: "/mnt/fast"}}
-		c.ok(c.post("volume-classes", fast))
-		before := c.claimedDatabase()
-		c.node("h1", statetest.Down)
-		c.restore("db")
-		moved := volumespec.Location{ID: "planted", EngineName: "data-planted", Storage: fast.Storage}
-		removed := volumerpc.Label{ClusterID: c.store.View().Cluster().ID, VolumeID: before.ID, Name: "data", Trashed: true}
-		c.locked(func() {
-			c.put(aside("h3", moved))
-			c.setAside = map[string]*volumerpc.Label{before.Location.ID: {VolumeID: "trash", Name: "data", Trashed: true}}
-			c.found = map[string][]volumerpc.Found{"h3": {{Location: moved, Label: &removed}}}
+func TestVolumeThatWasMovedAndRemovedSinceTheBackup(t *testing.T) {
+	storage := map[string]volumespec.Storage{
+		"slow": {Driver: volumespec.Directory},
+		"fast": {Driver: volumespec.Directory, Path: "/mnt/fast"},
+	}
+	for class := range storage {
+		t.Run("to class "+class, func(t *testing.T) {
+			run(t, state.Level, func(c *cluster) {
+				c.ok(c.post("volume-classes", volumespec.Class{Name: "slow", Storage: storage["slow"]}))
+				c.ok(c.post("volume-classes", volumespec.Class{Name: "fast", Storage: storage["fast"]}))
+				c.ok(c.post("volume-claims", volumespec.Claim{Name: "data", Class: "slow"}))
+				c.create("db", mounts("data"), on("h2"))
+				c.update("db", anywhere)
+				before := c.volume("data")
+				c.node("h1", statetest.Down)
+				c.restore("db")
+				moved := volumespec.Location{ID: "planted", EngineName: "data-planted", Storage: storage[class]}
+				removed := volumerpc.Label{ClusterID: c.store.View().Cluster().ID, VolumeID: before.ID, Name: "data", Trashed: true}
+				c.locked(func() {
+					c.put(aside("h3", moved))
+					c.setAside = map[string]*volumerpc.Label{before.Location.ID: {VolumeID: "trash", Name: "data", Trashed: true}}
+					c.found = map[string][]volumerpc.Found{"h3": {{Location: moved, Label: &removed}}}
+				})
+				c.node("h1", up)
+				c.expect("db", "1:h3:2")
+				if p, claim := c.volume("data"), c.store.View().VolumeClaim("data"); p.Class != class || claim.Spec.Class != class {
+					t.Errorf("the volume has class %s, and its claim %s", p.Class, claim.Spec.Class)
+				}
+			})
 		})
-		c.node("h1", up)
-		c.expect("db", "1:h3:2")
-		if p := c.volume("data"); p.Location.ID != moved.ID || p.Class != "fast" || c.store.View().VolumeClaim("data").Spec.Class != "fast" {
-			t.Errorf("the volume is %+v", p)
-		}
-	})
+	}
 }
 
 func TestCopiesThatTheClusterHasGivenUpStopNoTask(t *testing.T) {
