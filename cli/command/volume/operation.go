@@ -11,8 +11,8 @@ import (
 	"shoal/cli/command"
 	"shoal/cli/format"
 	"shoal/cli/option"
-	"shoal/internal/apierr"
 	"shoal/cli/progress"
+	"shoal/internal/apierr"
 )
 
 const exitCodes = "\n\nExit codes: 0 done, 1 rejected or failed, 124 timed out, 130 interrupted (the operation continues)."
