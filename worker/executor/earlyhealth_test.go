@@ -33,6 +33,12 @@ func (h *harness) wantProvisional(want bool) {
 	}
 }
 
+// setCheckExitCode changes the command that the executor's own checks run.
+func (h *harness) setCheckExitCode(code string) {
+	h.containers()[0].HealthCheck.Command[1] = code
+	h.containers() // the fake's lock orders the change before the next check
+}
+
 func TestReplacementRunsAfterAnEarlyCheck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, engine.NewFake("probe"))
@@ -102,7 +108,7 @@ func TestEarlyCheckThatPassesAgainRestoresReadiness(t *testing.T) {
 		h.x.Set(set(replacement("0", nil)), true)
 		h.after(time.Second)
 		for _, step := range []struct{ exitCode, notReady string }{{"1", messageRelapsed}, {"0", ""}} {
-			h.containers()[0].HealthCheck.Command[1] = step.exitCode
+			h.setCheckExitCode(step.exitCode)
 			h.after(3 * time.Second)
 			h.wantProvisional(true)
 			if got := h.last("t1").NotReady; got != step.notReady {
@@ -120,8 +126,8 @@ func TestEarlySuccessEndsTheStartPeriod(t *testing.T) {
 		h.x.Set(set(task), true)
 		h.after(time.Second)
 		id := h.containers()[0].ID
-		h.containers()[0].HealthCheck.Command[1] = "1" // the fake's lock orders this before the next check
-		h.fake.SetHealth(id, engine.Suspended)         // stops the fake's own check
+		h.setCheckExitCode("1")
+		h.fake.SetHealth(id, engine.Suspended) // stops the fake's own check
 		h.fake.SetHealth(id, engine.Starting)
 		h.after(3 * time.Second)
 		if got := h.last("t1"); got.NotReady != messageRelapsed {
