@@ -56,8 +56,11 @@ func TestMoveToAnotherClass(t *testing.T) {
 
 func TestMoveToAnotherClassIsRefused(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.withClasses()
 		w.addVolume("db", onOneNode)
+		_, err := w.submit(moveWith(volumespec.Move{Class: "fast"}))
+		wantError(t, err, "shoal cluster finalize")
+
+		w.withClasses()
 		for m, want := range map[volumespec.Move]string{
 			{Class: "none"}:                           "unknown class",
 			{Class: "local"}:                          "already in class local",
