@@ -51,7 +51,8 @@ func teams(t *testing.T, s *harness.Site) {
 	}
 	user("support ps && support volume ls && support service ls", 0, "team_web")
 	// The engine keeps only 256 events, and other scenarios share it, so the container gets a new one.
-	user("docker -H unix://"+s.Host(1).DockerSocket()+" top $(support ps -q | head -n 1) && support events --since 5m --until 0s", 0, "service create", "container top")
+	user("docker -H unix://"+s.Host(1).DockerSocket()+" top $(support ps -q | head -n 1)", 0)
+	user("support events --since 5m --until $(($(date +%s) + 3))", 0, "service create", "container top")
 	user("support service logs bank_web", 1)
 	user("support exec team_web.1 /bin/web echo", 1, "requires the role deployer")
 	user("support image ls", 1, "grant engine")
