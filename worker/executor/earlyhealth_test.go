@@ -33,6 +33,20 @@ func (h *harness) wantProvisional(want bool) {
 	}
 }
 
+// wantSameStatusAfterRestart restarts the daemon, which must then report nothing for a while.
+func (h *harness) wantSameStatusAfterRestart(task assignment.Task, wait time.Duration) {
+	h.t.Helper()
+	h.halt()
+	h.boot()
+	task.Status = h.last("t1")
+	before := h.reports()
+	h.x.Set(set(task), true)
+	h.after(wait)
+	if h.reports() != before {
+		h.t.Errorf("a restart of the daemon changed the status to %+v", h.last("t1"))
+	}
+}
+
 // setCheckExitCode changes the command that the executor's own checks run.
 func (h *harness) setCheckExitCode(code string) {
 	h.containers()[0].HealthCheck.Command[1] = code
@@ -47,16 +61,8 @@ func TestReplacementRunsAfterAnEarlyCheck(t *testing.T) {
 		h.after(time.Second)
 		h.wantProvisional(true)
 
-		h.halt()
-		h.boot()
 		task.CheckEarly = false
-		task.Status = h.last("t1")
-		before := h.reports()
-		h.x.Set(set(task), true)
-		h.after(10 * time.Second)
-		if h.reports() != before {
-			t.Errorf("a restart of the daemon changed the status to %+v", h.last("t1"))
-		}
+		h.wantSameStatusAfterRestart(task, 10*time.Second)
 		h.after(time.Hour)
 		h.wantProvisional(false)
 		if checks := h.fake.Calls("Exec"); checks < 10 || checks > 16 {
@@ -134,16 +140,9 @@ func TestEarlySuccessEndsTheStartPeriod(t *testing.T) {
 			t.Errorf("within the monitor period, the status is %+v", got)
 		}
 
-		h.halt()
-		h.boot()
-		task.Status = h.last("t1")
-		before := h.reports()
-		h.x.Set(set(task), true)
-		h.after(67 * time.Second)
-		if h.reports() != before {
-			t.Errorf("the status has changed to %+v", h.last("t1"))
-		}
-		h.after(15 * time.Second)
+		h.wantSameStatusAfterRestart(task, 67*time.Second)
+		h.wantProvisional(true)
+		h.after(10 * time.Second)
 		h.want("t1", taskstate.Failed, "dockerexec: unhealthy container")
 		if !h.last("t1").Provisional {
 			t.Error("the failure would not count against the update")
