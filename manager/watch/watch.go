@@ -164,7 +164,11 @@ func (r *request) wants(n *state.Node) bool {
 func (r *request) node(ctx context.Context, id string) error {
 	wait := backoff.Backoff{Min: 500 * time.Millisecond, Max: 10 * time.Second}
 	query := maps.Clone(r.query)
-	last, broke := r.begun.UnixNano()-1, error(nil)
+	var last int64 // the time of the newest event
+	var broke error
+	if !query.Has("since") && !query.Has("until") { // only new events are wanted
+		last = r.begun.UnixNano() - 1
+	}
 	for {
 		began := time.Now()
 		err := r.listen(ctx, id, query, func(e events.Message) error {
@@ -188,8 +192,10 @@ func (r *request) node(ctx context.Context, id string) error {
 		if wait.Wait(ctx) != nil {
 			return nil
 		}
-		next := time.Unix(0, last+1)
-		query.Set("since", fmt.Sprintf("%d.%09d", next.Unix(), next.Nanosecond()))
+		if last != 0 {
+			next := time.Unix(0, last+1)
+			query.Set("since", fmt.Sprintf("%d.%09d", next.Unix(), next.Nanosecond()))
+		}
 	}
 }
 

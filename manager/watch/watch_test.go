@@ -136,6 +136,31 @@ func TestEventsGoOnAfterANodeWasLost(t *testing.T) {
 	})
 }
 
+func TestARetryAsksForTheEventsThatWereMissed(t *testing.T) {
+	for query, want := range map[string]string{
+		"":                "n2 filters=&since=946684800.000000000",
+		"since=5":         "n2 filters=&since=5",
+		"until=999999999": "n2 filters=&until=999999999",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			e := newEngines()
+			e.down["n2"] = true
+			values, err := url.ParseQuery(query)
+			if err != nil {
+				t.Fatal(err)
+			}
+			ctx, cancel := context.WithCancel(t.Context())
+			listen(ctx, statetest.New(statetest.Node("n2")), e, values)
+			time.Sleep(time.Minute) // virtual
+			cancel()
+			synctest.Wait()
+			if len(e.asked) < 2 || e.asked[1] != want {
+				t.Errorf("query %q: asked %q, want a retry with %q", query, e.asked, want)
+			}
+		})
+	}
+}
+
 func TestEventsByFilter(t *testing.T) {
 	for query, want := range map[string]string{
 		`{"type":["service"]}`:                        "[]",
