@@ -55,6 +55,7 @@ type Wait struct {
 // Next returns the first of the service's dependencies that has not come far
 // enough, nil if a task may start. born is when the leader began to lead.
 func Next(v *state.View, s *state.Service, start Start, born, now time.Time) *Wait {
+	startsFirstRun := start == Anew && len(s.DependsOn) > 0 && isFirstRun(v, s)
 	for _, d := range s.DependsOn {
 		on := v.ServiceByName(d.Service)
 		if on == nil {
@@ -70,7 +71,7 @@ func Next(v *state.View, s *state.Service, start Start, born, now time.Time) *Wa
 			continue
 		}
 		l := look{view: v, on: on, born: born, now: now, current: map[uint64]bool{}}
-		l.needsUpdate = start == Instead || start == Anew && !update.Paused(on) && isFirstRun(v, s)
+		l.needsUpdate = start == Instead || startsFirstRun && !update.Paused(on)
 		if d.Condition == api.Completed && (start == Again || l.completed()) ||
 			d.Condition != api.Completed && l.serves(d.Condition == api.Healthy) {
 			continue
