@@ -37,6 +37,7 @@ func TestStackCommands(t *testing.T) {
 		{"stack rollback -q shop", "Updating service shop_web\n", "", "POST /shoal/v1/stacks/shop/rollback"},
 		{"stack rollback -d --to 1 shop", "Updating service shop_web\n", "", "POST /shoal/v1/stacks/shop/rollback"},
 		{"stack rm -q shop", "Removing service shop_web\n", "", "DELETE /shoal/v1/stacks/shop"},
+		{"stack rm shop", "Removing service shop_web\nstack shop: removing (services: 1, networks: 0)\nstack shop: removed\n", "", "DELETE /shoal/v1/stacks/shop"},
 		{"stack rm -d shop nosuch", "Removing service shop_web\n", "Nothing found in stack: nosuch\n", "DELETE /shoal/v1/stacks/shop"},
 		{"stack down nosuch", "", "Nothing found in stack: nosuch\n", ""},
 	}

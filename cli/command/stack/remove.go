@@ -113,12 +113,15 @@ func listVolumes(ctx context.Context, api *client.Client, name string, stackErr 
 
 // awaitRemoval ends when nobody knows the stack any more.
 func awaitRemoval(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags, name string) error {
-	err := progress.Watch(ctx, w.Timeout, progress.Display(s, w.Quiet), func(ctx context.Context) (progress.Outcome, error) {
+	return progress.Watch(ctx, w.Timeout, progress.Display(s, w.Quiet), func(ctx context.Context) (progress.Outcome, error) {
 		now, err := api.InspectStack(ctx, name)
+		if errdefs.IsNotFound(err) {
+			return progress.Outcome{Frame: format.Frame{Header: "stack " + name + ": removed"}, Done: true}, nil
+		}
 		if err != nil {
 			return progress.Outcome{}, err
 		}
-		f := format.Frame{Header: fmt.Sprintf("stack %s: %d services, %d networks left", name, len(now.Services), len(now.Networks)), Footer: now.Message}
+		f := format.Frame{Header: fmt.Sprintf("stack %s: removing (services: %d, networks: %d)", name, len(now.Services), len(now.Networks)), Footer: now.Message}
 		if now.Phase != stackspec.Removing {
 			return progress.Outcome{Frame: f, Err: fmt.Errorf("stack %s was redeployed during removal", name)}, nil
 		}
@@ -130,10 +133,6 @@ func awaitRemoval(ctx context.Context, s *command.Shell, api *client.Client, w p
 		fmt.Fprintln(s.Err, "The removal continues in background.")
 		return &command.ExitError{Code: command.CodeInterrupted}
 	})
-	if errdefs.IsNotFound(err) {
-		return nil
-	}
-	return err
 }
 
 func warnOfRelease(ctx context.Context, s *command.Shell, api *client.Client, name string) {
