@@ -188,6 +188,29 @@ func TestVolumeOperationIsAwaited(t *testing.T) {
 	}
 }
 
+func TestClassMoveOnAnOlderLeaderAdvisesAnUpgrade(t *testing.T) {
+	f := newCluster(t)
+	f.streams = func(w http.ResponseWriter, _ *http.Request, path string) bool {
+		if !strings.HasSuffix(path, "/move") {
+			return false
+		}
+		refuse(w, http.StatusBadRequest, `invalid JSON: json: unknown field "Class"`)
+		return true
+	}
+	_, stderr, code := f.run(t, "volume", "move", "db", "--class", "fast")
+	if code != 1 || !strings.Contains(stderr, "upgrade all managers") {
+		t.Errorf("exit %d, stderr %q", code, stderr)
+	}
+}
+
+func TestRemovalOfARemovedStackPointsToItsPlainVolumes(t *testing.T) {
+	f := newCluster(t)
+	_, stderr, code := f.run(t, "stack", "rm", "--volumes", "nosuch")
+	if code != 0 || !strings.Contains(stderr, "shoal volume ls --orphans") {
+		t.Errorf("exit %d, stderr %q", code, stderr)
+	}
+}
+
 func TestDrainWithData(t *testing.T) {
 	const id = "node2xxxxxxxxxxxxxxxxxxxxx"
 	moved := volumespec.Operation{Type: "move", Volumes: []string{"db"}, Done: true}
