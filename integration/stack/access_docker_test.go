@@ -39,7 +39,7 @@ func teams(t *testing.T, s *harness.Site) {
 	user("ci service update -d --mount-add src=bank_data,dst=/x team_web", 1, "grant volume:bank_data")
 	user("ci service rm bank_web", 1, "not found")
 	user("ci node update --availability drain h2", 1, "requires the role admin")
-	user("ci service scale -d team_web=3", 0)
+	user("ci service scale team_web=3", 0)
 	user("ci exec team_web.1 /bin/web cat /run/secrets/key", 0, "services:")
 	user("ci exec --privileged team_web.1 /bin/web echo", 1, "grant privileged")
 	user("ci exec bank_web.1 /bin/web echo", 1)
