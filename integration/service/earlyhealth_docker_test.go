@@ -38,6 +38,26 @@ const migrationCompose = `services:
     depends_on: {db: {condition: service_healthy}}
 `
 
+// With FAIL_PERCENT=99, the first request succeeds and the next 99 fail.
+const relapseCompose = `services:
+  web:
+    image: web:1
+    environment: {FAIL_PERCENT: "$FAIL"}
+    healthcheck: {test: [CMD, /bin/web, check, "http://127.0.0.1:8080"], interval: "$INTERVAL", retries: 2}
+    deploy: {update_config: {monitor: "$MONITOR"}}
+`
+
+// relapseAfterAnEarlyCheck rolls back a version that passes its first check and fails before the engine has checked it.
+func relapseAfterAnEarlyCheck(t *testing.T, s *harness.Site) {
+	user := harness.User{Host: s.Host(1), Dir: t.TempDir()}
+	harness.Must(t, os.WriteFile(filepath.Join(user.Dir, "compose.yaml"), []byte(relapseCompose), 0o600))
+	const deploy = " shoal stack deploy --resolve-image never --wait-timeout 3m relapse"
+	user.Expect(t, "FAIL=0 INTERVAL=2s MONITOR=1ms"+deploy, 0)
+	user.Expect(t, "FAIL=99 INTERVAL=1h MONITOR=30s"+deploy, 1, "the health check passed at first")
+	user.Expect(t, "shoal exec relapse_web /bin/web check http://127.0.0.1:8080", 0)
+	user.Expect(t, "shoal stack rm relapse", 0)
+}
+
 // migrationAfterAnUpdate runs a migration only once the engine has found the database's new task healthy.
 func migrationAfterAnUpdate(t *testing.T, s *harness.Site) {
 	user := harness.User{Host: s.Host(1), Dir: t.TempDir()}

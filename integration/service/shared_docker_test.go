@@ -19,6 +19,7 @@ func TestTasks(t *testing.T) {
 		"Probes":      probes,
 		"Update":      updateWaitsForReadiness,
 		"EarlyHealth": earlyHealthChecks,
+		"Relapse":     relapseAfterAnEarlyCheck,
 		"Migration":   migrationAfterAnUpdate,
 		"Rollback":    rollbackToAnyRevision,
 		"Secrets":     secretRotation,
