@@ -43,7 +43,7 @@ const relapseCompose = `services:
   web:
     image: web:1
     environment: {FAIL_PERCENT: "$FAIL"}
-    healthcheck: {test: [CMD, /bin/web, check, "http://127.0.0.1:8080"], interval: "$INTERVAL", retries: 2}
+    healthcheck: {test: [CMD, /bin/web, check, "http://127.0.0.1:8080"], interval: "$INTERVAL", retries: "$RETRIES"}
     deploy: {update_config: {monitor: "$MONITOR"}}
 `
 
@@ -52,8 +52,8 @@ func relapseAfterAnEarlyCheck(t *testing.T, s *harness.Site) {
 	user := harness.User{Host: s.Host(1), Dir: t.TempDir()}
 	harness.Must(t, os.WriteFile(filepath.Join(user.Dir, "compose.yaml"), []byte(relapseCompose), 0o600))
 	const deploy = " shoal stack deploy --resolve-image never --wait-timeout 3m relapse"
-	user.Expect(t, "FAIL=0 INTERVAL=2s MONITOR=1ms"+deploy, 0)
-	user.Expect(t, "FAIL=99 INTERVAL=1h MONITOR=30s"+deploy, 1, "the health check passed at first")
+	user.Expect(t, "FAIL=0 INTERVAL=500ms RETRIES=100 MONITOR=1ms"+deploy, 0)
+	user.Expect(t, "FAIL=99 INTERVAL=15s RETRIES=1 MONITOR=1m"+deploy, 1, "the health check passed at first")
 	user.Expect(t, "shoal exec relapse_web /bin/web check http://127.0.0.1:8080", 0)
 	user.Expect(t, "shoal stack rm relapse", 0)
 }
