@@ -48,6 +48,8 @@ type Settings struct {
 	NetworkPolicy *netpolicy.Policy `json:",omitempty" level:"3"`
 	// Routes apply besides those in labels. A stack deploy that omits them clears them, and a rollback restores them.
 	Routes []ingress.Route `json:",omitzero" level:"3"`
+	// RouteOptions are the stack's shared options, which take precedence over the cluster's. They are kept and restored like Routes.
+	RouteOptions []ingress.SharedOptions `json:",omitzero" level:"4"`
 	// Strategy selects canary or blue-green updates, as a label can. A stack deploy that omits it clears it.
 	Strategy *rollout.Strategy `json:",omitempty" level:"3"`
 	// Traffic keeps connections and requests near the node that receives them. A stack deploy that omits it clears it.

@@ -41,7 +41,7 @@ func Capabilities() []string {
 		CapabilityCustomDNS, CapabilityReadOnlySocket, CapabilityLocalNetworks, CapabilityEndpoints, CapabilityAssignedGPUs,
 		CapabilityTraffic,
 		CapabilityNetworkPolicy, CapabilityRoutes, CapabilityPortCheck, CapabilityBackupSets,
-		CapabilityTunnelPaths,
+		CapabilityTunnelPaths, CapabilityExtendedRoutes,
 	}
 	for _, f := range gatedRunFields() {
 		names = append(names, f.Path)

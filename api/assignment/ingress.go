@@ -5,6 +5,9 @@ import "shoal/api/ingress"
 // CapabilityRoutes means that the node runs the ingress proxy, and connects running tasks to it.
 const CapabilityRoutes = "routes"
 
+// CapabilityExtendedRoutes means that its proxy knows the options of ingress.Route.Extended, and maintenance.
+const CapabilityExtendedRoutes = "extended-routes"
+
 // Ingress is the configuration of this node's proxy.
 type Ingress struct {
 	// Enabled says that this is an ingress node, and that there are routes. Otherwise all fields are zero.
@@ -14,10 +17,12 @@ type Ingress struct {
 	Settings ingress.Settings `json:"settings,omitzero"` // with defaults
 	// Thumbprint is that of the ACME account, for HTTP-01 challenges.
 	Thumbprint string `json:"thumbprint,omitempty"`
+
+	Maintenance []ingress.Maintenance `json:"maintenance,omitempty"`
 }
 
-// Credential is a secret or certificate that routes use.
+// Credential is a secret, config or certificate that routes use.
 type Credential struct {
-	Key  string `json:"key"` // ingress.SecretKey or ingress.CertificateKey
+	Key  string `json:"key"` // ingress.SecretKey, ingress.ConfigKey or ingress.CertificateKey
 	Data Data   `json:"data"`
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"slices"
+	"unicode"
 )
 
 const certificateBlock = "CERTIFICATE"
@@ -13,9 +14,7 @@ const certificateBlock = "CERTIFICATE"
 // ParseCertificate reads a chain and its key from PEM files, in any order. The certificate of
 // the first key starts the chain, and each one is followed by its issuer.
 func ParseCertificate(files ...[]byte) (tls.Certificate, error) {
-	text := bytes.ReplaceAll(bytes.Join(files, []byte("\n")), []byte("\ufeff"), nil)
-	// Concatenating files without final newlines joins two markers, and PEM decoders skip both blocks.
-	text = bytes.ReplaceAll(text, []byte("-----BEGIN "), []byte("\n-----BEGIN "))
+	text := plainPEM(bytes.Join(files, []byte("\n")))
 	certificates := certificatesIn(text)
 	for i, der := range certificates {
 		pair, err := tls.X509KeyPair(pem.EncodeToMemory(&pem.Block{Type: certificateBlock, Bytes: der}), text)
@@ -25,6 +24,14 @@ func ParseCertificate(files ...[]byte) (tls.Certificate, error) {
 		}
 	}
 	return tls.X509KeyPair(text, text) // for its error
+}
+
+// plainPEM repairs PEM files as editors save and users concatenate them. PEM is ASCII, so dropping
+// NUL and non-ASCII bytes decodes UTF-16 and removes byte order marks, also in a mix of files.
+func plainPEM(text []byte) []byte {
+	text = slices.DeleteFunc(slices.Clone(text), func(c byte) bool { return c == 0 || c > unicode.MaxASCII })
+	// Concatenating files without final newlines joins two markers, and PEM decoders skip both blocks.
+	return bytes.ReplaceAll(text, []byte("-----BEGIN "), []byte("\n-----BEGIN "))
 }
 
 // certificatesIn returns the distinct certificates of a PEM file as DER.

@@ -52,6 +52,7 @@ func TestChainsAsPeopleSaveThem(t *testing.T) {
 		"root in the middle": {leaf + root + intermediate + key, whole},
 		"leaf twice":         {leaf + leaf + intermediate + root + key, whole},
 		"Windows":            {strings.ReplaceAll("\ufeff"+trim(leaf)+"\ufeff"+intermediate+"Bag Attributes\n"+root+key, "\n", "\r\n"), whole},
+		"UTF-16 and UTF-8":   {"\xff\xfe" + strings.Join(strings.Split(leaf+intermediate, ""), "\x00") + "\x00" + root + key, whole},
 		"no root":            {leaf + intermediate + key, "leaf intermediate"},
 		"leaf alone":         {leaf + key, "leaf (incomplete)"},
 		"no intermediate":    {leaf + root + key, "leaf root (incomplete)"},

@@ -19,12 +19,31 @@ type Option = keyvalue.Option
 
 // Options returns the keys, bound to r.
 func (r *Route) Options() []Option {
-	return []Option{
+	address := []Option{
 		keyvalue.Single("host", "Domain name, `*.DOMAIN`, or `*` for all other hosts", &r.Host, keyvalue.Verbatim),
 		keyvalue.Single("path", "Prefix of whole path segments", &r.Path, keyvalue.Verbatim),
+	}
+	admission := []Option{
+		repeated("use", "Shared options of the stack or the cluster", &r.Use, keyvalue.Verbatim),
+		keyvalue.Single("optional", "Warn and skip the route if it conflicts with the cluster", &r.Optional, parseBool),
+	}
+	return slices.Concat(address, r.conditionOptions(), r.targetOptions(), r.ShareableOptions(), admission)
+}
+
+func (r *Route) conditionOptions() []Option {
+	return []Option{
 		keyvalue.Single("exact", "Match only the path itself", &r.Exact, parseBool),
 		keyvalue.Single("method", "Match only this method", &r.Method, keyvalue.Verbatim),
 		repeated("header", "Match only requests with NAME:VALUE", &r.Headers, parseHeader),
+		keyvalue.Single("string_prefix", "Match the path within a segment too", &r.StringPrefix, parseBool),
+		keyvalue.Single("ignore_case", "Match the path in any letter case", &r.IgnoreCase, parseBool),
+	}
+}
+
+func (r *Route) targetOptions() []Option {
+	return []Option{
+		keyvalue.Single("priority", "Rank among the matching routes that have one; the highest wins", &r.Priority, parseCount),
+		keyvalue.Single("order", "Rank among equally specific routes; the lowest wins", &r.Order, parseCount),
 		keyvalue.Single("port", "Container port", &r.Port, parseNumber),
 		keyvalue.Single("protocol", "Protocol of the tasks: http, h2c (for gRPC) or https", &r.Protocol, keyvalue.Verbatim),
 		keyvalue.Single("weight", "Share among routes with the same match", &r.Weight, parseNumber),
@@ -32,33 +51,92 @@ func (r *Route) Options() []Option {
 		keyvalue.Single("rewrite", "Replace the path prefix", &r.Rewrite, keyvalue.Verbatim),
 		keyvalue.Single("redirect", "URL or path to redirect to", &r.Redirect, keyvalue.Verbatim),
 		keyvalue.Single("redirect_code", "Status of the redirect; the default is 308", &r.RedirectCode, parseNumber),
-		keyvalue.Single("tls", "Certificate: auto, internal or off", &r.TLS, keyvalue.Verbatim),
-		keyvalue.Single("tls_secret", "Secret with your own certificate chain and key", &r.TLSSecret, keyvalue.Verbatim),
-		keyvalue.Single("key_secret", "Secret with the key, if it is separate", &r.KeySecret, keyvalue.Verbatim),
-		keyvalue.Single("allow_http", "Serve HTTP too instead of redirecting it", &r.AllowHTTP, parseBool),
-		keyvalue.Single("plaintext", "Accept unencrypted traffic to a service on an encrypted network", &r.Plaintext, parseBool),
-		repeated("allow", "Subnets of the clients to accept", &r.Allow, netpolicy.ParseSubnet),
-		keyvalue.Single("basic_auth", "Secret with the lines of `htpasswd -B`", &r.BasicAuth, keyvalue.Verbatim),
-		repeated("set_header", "Request header to set, as NAME:VALUE; NAME: removes it", &r.SetHeaders, parseHeader),
-		repeated("response_header", "Response header to set or remove", &r.ResponseHeaders, parseHeader),
-		keyvalue.Single("sticky", "Keep a client on one task, with a cookie", &r.Sticky, parseBool),
-		keyvalue.Single("timeout", "Longest wait for the response header", &r.Timeout, keyvalue.ParseDuration),
-		keyvalue.Single("max_body", "Largest request body", &r.MaxBody, units.RAMInBytes),
-		keyvalue.Single("port_check", "Time for a new task to listen on the port, or off; the default is 5m", &r.PortCheck, parsePortCheck),
-		keyvalue.Single("optional", "Warn and skip the route if it conflicts with the cluster", &r.Optional, parseBool),
+		keyvalue.Single("respond", "Status to respond with, instead of a port", &r.Respond, parseNumber),
 	}
 }
 
-func repeated[T fmt.Stringer](name, help string, p *[]T, parse func(string) (T, error)) Option {
+// ShareableOptions returns the keys that SharedOptions can have, bound to r.
+func (r *Route) ShareableOptions() []Option {
+	return slices.Concat(r.tlsOptions(), r.accessOptions(), r.exchangeOptions(), r.CORS.options())
+}
+
+func (r *Route) tlsOptions() []Option {
+	return []Option{
+		{Name: "tls", Help: "Certificate: auto, dns, internal or off", Set: r.setTLS, Values: r.tlsValues},
+		keyvalue.Single("tls_secret", "Secret with your own certificate chain and key", &r.TLSSecret, keyvalue.Verbatim),
+		keyvalue.Single("key_secret", "Secret with the key, if it is separate", &r.KeySecret, keyvalue.Verbatim),
+		keyvalue.Single("client_ca", "Secret with the authorities of the client certificates to require", &r.ClientCA, keyvalue.Verbatim),
+		keyvalue.Single("allow_http", "Serve HTTP too instead of redirecting it", &r.AllowHTTP, parseBool),
+		keyvalue.Single("plaintext", "Accept unencrypted traffic to a service on an encrypted network", &r.Plaintext, parseBool),
+	}
+}
+
+func (r *Route) accessOptions() []Option {
+	return []Option{
+		repeated("allow", "Subnets of the clients to accept", &r.Allow, netpolicy.ParseSubnet),
+		keyvalue.Single("basic_auth", "Secret with the lines of `htpasswd -B`", &r.BasicAuth, keyvalue.Verbatim),
+		repeated("basic_auth_user", "One such line, instead of a secret; viewers can read it", &r.Users, keyvalue.Verbatim),
+		keyvalue.Single("forward_auth", "SERVICE[:PORT][/PATH] that accepts or refuses each request", &r.ForwardAuth, ParseAuthService),
+		repeated("forward_auth_header", "Header to copy from its response to the request", &r.AuthHeaders, keyvalue.Verbatim),
+		keyvalue.Single("forward_auth_signin", "URL or path to redirect to if it responds with 401", &r.AuthSignIn, keyvalue.Verbatim),
+		keyvalue.Single("rate_limit", "Requests of a client on each node, such as 10/s", &r.RateLimit, parseRate),
+		keyvalue.Single("burst", "Requests at once; the default is the number in rate_limit", &r.Burst, parseCount),
+	}
+}
+
+func (r *Route) exchangeOptions() []Option {
+	return []Option{
+		repeated("set_header", "Request header to set, as NAME:VALUE; NAME: removes it", &r.SetHeaders, parseHeader),
+		repeated("response_header", "Response header to set or remove", &r.ResponseHeaders, parseHeader),
+		repeated("add_header", "Value to add to a request header", &r.AddHeaders, parseHeader),
+		repeated("add_response_header", "Value to add to a response header", &r.AddResponseHeaders, parseHeader),
+		repeated("redirect_pattern", "Redirect the URLs that match, as REGEXP URL [STATUS]", &r.RedirectPatterns, parsePattern),
+		repeated("rewrite_pattern", "Change the paths that match, as REGEXP PATH", &r.RewritePatterns, parsePattern),
+		keyvalue.Single("merge_slashes", "Forward repeated slashes as one", &r.MergeSlashes, parseBool),
+		keyvalue.Single("sticky", "Keep a client on one task, with a cookie", &r.Sticky, parseBool),
+		keyvalue.Single("canary_header", "Send requests with NAME:VALUE to the new version of an update", &r.CanaryHeader, parseHeader),
+		keyvalue.Single("canary_cookie", "The same for a cookie", &r.CanaryCookie, parseHeader),
+		keyvalue.Single("compress", "Compress text with zstd or gzip", &r.Compress, parseBool),
+		keyvalue.Single("buffer", "Read the whole request before a task gets it", &r.Buffer, parseBool),
+		repeated("error_pages", "Config with an HTML page, as CONFIG, STATUS:CONFIG or maintenance:CONFIG", &r.ErrorPages, parseErrorPage),
+		keyvalue.Single("timeout", "Longest wait for the response header", &r.Timeout, keyvalue.ParseDuration),
+		keyvalue.Single("max_body", "Largest request body", &r.MaxBody, units.RAMInBytes),
+		keyvalue.Single("port_check", "Time for a new task to listen on the port, or off; the default is 5m", &r.PortCheck, parsePortCheck),
+	}
+}
+
+// tlsDNS is how the option tls says DNSChallenge.
+const tlsDNS = "dns"
+
+func (r *Route) setTLS(text string) (err error) {
+	if text == tlsDNS {
+		r.DNSChallenge = true
+		return nil
+	}
+	r.TLS, err = keyvalue.Verbatim[TLSMode](text)
+	return err
+}
+
+func (r *Route) tlsValues() []string {
+	switch {
+	case r.DNSChallenge:
+		return []string{tlsDNS}
+	case r.TLS != TLSAuto:
+		return []string{string(r.TLS)}
+	}
+	return nil
+}
+
+func repeated[T any](name, help string, p *[]T, parse func(string) (T, error)) Option {
 	o := Option{Name: name, Help: help, Repeatable: true}
 	o.Set = func(text string) error {
 		item, err := parse(text)
-		*p = append(*p, item)
+		*p = append(slices.Clip(*p), item) // a stored route may share the array
 		return err
 	}
 	o.Values = func() (values []string) {
 		for _, item := range *p {
-			values = append(values, item.String())
+			values = append(values, fmt.Sprint(item))
 		}
 		return values
 	}
@@ -89,6 +167,14 @@ func parseNumber[T int | uint16](text string) (T, error) {
 	return T(n), nil
 }
 
+func parseCount(text string) (int, error) {
+	n, err := strconv.ParseInt(text, 10, 32)
+	if err != nil || n < 1 {
+		return 0, errors.New("use a positive number")
+	}
+	return int(n), nil
+}
+
 func parseHeader(text string) (Header, error) {
 	name, value, found := strings.Cut(text, ":")
 	if !found {
@@ -102,11 +188,7 @@ func (h Header) String() string { return h.Name + ":" + h.Value }
 // Parse reads HOST[/PATH]:PORT, KEY=VALUE options, or both, separated by commas. The result is canonical.
 func Parse(text string) (Route, error) {
 	var r Route
-	text = strings.TrimSpace(text)
-	if strings.ContainsAny(text, "\r\n") { // the other lines would be dropped, with their restrictions
-		return r, errors.New("write a route on one line, with commas between its options")
-	}
-	fields, err := keyvalue.Fields(text)
+	fields, err := splitOptions(text)
 	if err != nil {
 		return r, err
 	}
@@ -120,6 +202,14 @@ func Parse(text string) (Route, error) {
 		return r, err
 	}
 	return r.Canonical()
+}
+
+func splitOptions(text string) ([]string, error) {
+	text = strings.TrimSpace(text)
+	if strings.ContainsAny(text, "\r\n") { // the other lines would be dropped, with their restrictions
+		return nil, errors.New("write a route on one line, with commas between its options")
+	}
+	return keyvalue.Fields(text)
 }
 
 // expandShortForm also accepts the order of a URL, HOST:PORT/PATH.
@@ -137,9 +227,11 @@ func expandShortForm(text string) (fields []string) {
 }
 
 // String returns the route in the form that Parse reads.
-func (r Route) String() string {
+func (r Route) String() string { return formatOptions(r.Options()) }
+
+func formatOptions(options []Option) string {
 	var fields []string
-	for _, o := range r.Options() {
+	for _, o := range options {
 		for _, value := range o.Values() {
 			field := o.Name + "=" + value
 			if strings.ContainsAny(field, `,"`) {

@@ -6,7 +6,10 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"time"
+
+	"shoal/internal/jsonfield"
 )
 
 // Route sends the requests that match it to a service, or redirects them.
@@ -18,8 +21,15 @@ type Route struct {
 	Exact   bool     `json:",omitempty"`
 	Method  string   `json:",omitempty"`
 	Headers []Header `json:",omitempty"` // all must have these values
+	// StringPrefix makes Path match within a segment too, and keeps its trailing slash.
+	StringPrefix bool `json:",omitempty" level:"4"`
+	IgnoreCase   bool `json:",omitempty" level:"4"` // of Path
+	// Priority decides among the matching routes that have one, if the most specific route has one. The highest wins.
+	Priority int `json:",omitempty" level:"4"`
+	// Order decides among equally specific routes. The lowest wins.
+	Order int `json:",omitempty" level:"4"`
 
-	Port     uint16   `json:",omitempty"` // of the container; 0 with Redirect
+	Port     uint16   `json:",omitempty"` // of the container; 0 with Redirect or Respond
 	Protocol Protocol `json:",omitempty"`
 	// Weight shares requests among routes with the same match, which all need one.
 	Weight int `json:",omitempty"`
@@ -28,8 +38,19 @@ type Route struct {
 	// Redirect is an absolute URL or path. The query and the rest of the path after Path are appended.
 	Redirect     string `json:",omitempty"`
 	RedirectCode int    `json:",omitempty"` // 0: 308
+	// Respond is a status that the proxy sends instead of forwarding the request.
+	Respond int `json:",omitempty" level:"4"`
+	// RedirectPatterns apply to the whole URL, and the first that changes it wins.
+	RedirectPatterns []Pattern `json:",omitempty" level:"4"`
+	// RewritePatterns apply to the escaped path, one after the other, after Rewrite.
+	RewritePatterns []Pattern `json:",omitempty" level:"4"`
+	MergeSlashes    bool      `json:",omitempty" level:"4"`
 
 	TLS TLSMode `json:",omitempty"`
+	// DNSChallenge orders the certificate of TLSAuto with DNS-01, as for a wildcard.
+	DNSChallenge bool `json:",omitempty" level:"4"`
+	// ClientCA is a secret with the authorities whose client certificates are accepted.
+	ClientCA string `json:",omitempty" level:"4"`
 	// TLSSecret has the certificate chain in PEM, and the key unless KeySecret has it.
 	TLSSecret string `json:",omitempty"`
 	KeySecret string `json:",omitempty"`
@@ -41,15 +62,40 @@ type Route struct {
 	Allow []netip.Prefix `json:",omitempty"` // of clients; none: all
 	// BasicAuth is a secret that ParseUsers accepts.
 	BasicAuth string `json:",omitempty"`
+	// Users are lines of such a secret, as Traefik's labels have them.
+	Users []string `json:",omitempty" level:"4"`
+	// ForwardAuth decides on each request. AuthHeaders are copied from its response to the request.
+	ForwardAuth AuthService `json:",omitzero" level:"4"`
+	AuthHeaders []string    `json:",omitempty" level:"4"`
+	// AuthSignIn is the URL or path to which a 401 of ForwardAuth redirects.
+	AuthSignIn string `json:",omitempty" level:"4"`
+	// RateLimit applies to each client on each node. Burst 0 allows all requests of a period at once.
+	RateLimit Rate `json:",omitzero" level:"4"`
+	Burst     int  `json:",omitempty" level:"4"`
+	CORS      CORS `json:",omitzero" level:"4"`
+
 	// SetHeaders and ResponseHeaders replace headers. An empty value removes one.
 	SetHeaders      []Header `json:",omitempty"`
 	ResponseHeaders []Header `json:",omitempty"`
-	Sticky          bool     `json:",omitempty"`
+	// AddHeaders and AddResponseHeaders keep the values that a header has.
+	AddHeaders         []Header `json:",omitempty" level:"4"`
+	AddResponseHeaders []Header `json:",omitempty" level:"4"`
+	Sticky             bool     `json:",omitempty"`
+	// CanaryHeader and CanaryCookie select the new tasks of a canary or blue-green update.
+	CanaryHeader Header `json:",omitzero" level:"4"`
+	CanaryCookie Header `json:",omitzero" level:"4"`
+	Compress     bool   `json:",omitempty" level:"4"`
+	// Buffer reads the whole request before a task gets it.
+	Buffer     bool        `json:",omitempty" level:"4"`
+	ErrorPages []ErrorPage `json:",omitempty" level:"4"`
 	// Timeout limits the wait for the response header; 0: no limit.
 	Timeout time.Duration `json:",omitempty"`
 	MaxBody int64         `json:",omitempty"` // bytes; 0: no limit
 	// PortCheck applies to tasks without a readiness probe.
 	PortCheck PortCheck `json:",omitempty" level:"4"`
+
+	// Use names SharedOptions. A route that is in effect already includes them.
+	Use []string `json:",omitempty" level:"4"`
 
 	// Preview prefers the new tasks of a blue-green update before its switch. Managers derive such routes from the strategy.
 	Preview bool `json:",omitempty"`
@@ -86,17 +132,79 @@ const (
 // Managed reports whether the cluster obtains the route's certificate.
 func (r Route) Managed() bool { return r.TLS != TLSOff && r.TLSSecret == "" }
 
+// NeedsDNSChallenge reports whether the route's certificate is ordered with DNS-01.
+func (r Route) NeedsDNSChallenge() bool {
+	usesACME := r.Managed() && r.TLS == TLSAuto
+	return usesACME && (r.DNSChallenge || strings.HasPrefix(r.Host, "*"))
+}
+
+// Restricts reports whether the route refuses some of the requests that it matches.
+func (r Route) Restricts() bool {
+	authenticates := r.BasicAuth != "" || len(r.Users) > 0 || r.ForwardAuth.Service != "" || r.ClientCA != ""
+	return authenticates || len(r.Allow) > 0 || r.Respond != 0 || len(r.Use) > 0
+}
+
+// Refusal returns a route that responds with status to the requests that r matches, so that no broader route gets them.
+func (r Route) Refusal(status int) Route {
+	refusal := r.conditions()
+	refusal.Host = r.Host
+	refusal.Path = r.Path
+	refusal.Priority = r.Priority
+	refusal.Order = r.Order
+	refusal.Respond = status
+	refusal.TLS = TLSOff // it applies to HTTPS too, and needs no certificate
+	refusal.Optional = true
+	return refusal
+}
+
+// Extended reports whether the route has an option that the proxies of version 1.0.0 would ignore.
+func (r Route) Extended() bool {
+	r.PortCheck = 0 // the task's node applies it
+	return slices.ContainsFunc(extendedFields(), func(f jsonfield.Field) bool { return f.IsSet(&r) })
+}
+
+// Approximate returns a route that is not Extended, with a similar match. It fails if more would be lost, or if r Restricts.
+func (r Route) Approximate() (Route, bool) {
+	r.StringPrefix = false
+	r.IgnoreCase = false
+	r.Priority = 0
+	r.Order = 0
+	r.canonicalizePath()
+	return r, !r.Extended() && !r.Restricts()
+}
+
+//nolint:gochecknoglobals // immutable
+var extendedFields = sync.OnceValue(func() []jsonfield.Field {
+	return slices.DeleteFunc(jsonfield.List(reflect.TypeFor[Route]()), func(f jsonfield.Field) bool { return f.Tag.Get("level") == "" })
+})
+
 // Secrets returns the names of the secrets that the route uses.
 func (r Route) Secrets() []string {
-	return slices.DeleteFunc([]string{r.TLSSecret, r.KeySecret, r.BasicAuth}, func(name string) bool { return name == "" })
+	return slices.DeleteFunc([]string{r.TLSSecret, r.KeySecret, r.BasicAuth, r.ClientCA}, func(name string) bool { return name == "" })
 }
 
 // MapSecrets replaces the names of the secrets.
 func (r *Route) MapSecrets(to func(string) string) {
-	for _, name := range []*string{&r.TLSSecret, &r.KeySecret, &r.BasicAuth} {
+	for _, name := range []*string{&r.TLSSecret, &r.KeySecret, &r.BasicAuth, &r.ClientCA} {
 		if *name != "" {
 			*name = to(*name)
 		}
+	}
+}
+
+// Configs returns the names of the configs that the route uses.
+func (r Route) Configs() (names []string) {
+	for _, page := range r.ErrorPages {
+		names = append(names, page.Config)
+	}
+	return names
+}
+
+// MapConfigs replaces the names of the configs.
+func (r *Route) MapConfigs(to func(string) string) {
+	r.ErrorPages = slices.Clone(r.ErrorPages)
+	for i, page := range r.ErrorPages {
+		r.ErrorPages[i].Config = to(page.Config)
 	}
 }
 
@@ -107,8 +215,12 @@ func UseSecret(routes []Route, name string) bool {
 
 // Match is the same for two valid routes if they match the same requests. It names a route in messages.
 func (r Route) Match() string {
-	conditions := Route{Exact: r.Exact, Method: r.Method, Headers: r.Headers}
-	return strings.TrimSuffix(r.Host+r.Path+","+conditions.String(), ",")
+	return strings.TrimSuffix(r.Host+r.Path+","+formatOptions(r.conditionOptions()), ",")
+}
+
+// conditions returns what a request must meet besides the host and the path.
+func (r Route) conditions() Route {
+	return Route{Exact: r.Exact, Method: r.Method, Headers: r.Headers, StringPrefix: r.StringPrefix, IgnoreCase: r.IgnoreCase}
 }
 
 // EqualExceptPort reports whether two routes accept the same requests and treat them alike, on whichever port.

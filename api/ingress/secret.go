@@ -1,6 +1,8 @@
 package ingress
 
 import (
+	"bytes"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"strings"
@@ -13,6 +15,9 @@ const maxCost = 12
 
 // SecretKey names a secret among the credentials that ingress nodes receive.
 func SecretKey(name string) string { return "secret/" + name }
+
+// ConfigKey names a config among them.
+func ConfigKey(name string) string { return "config/" + name }
 
 // CertificateKey names the managed certificate of a host among them. It has the chain and the key in PEM.
 func CertificateKey(host string) string { return "certificate/" + host }
@@ -36,4 +41,17 @@ func ParseUsers(file []byte) (map[string][]byte, error) {
 		return nil, errors.New("it has no users: add a line from 'htpasswd -nB USER'")
 	}
 	return users, nil
+}
+
+// ParseClientCAs reads the certificates of a ClientCA secret. Errors do not quote the file.
+func ParseClientCAs(file []byte) (*x509.CertPool, error) {
+	text := plainPEM(file)
+	if bytes.Contains(text, []byte("PRIVATE KEY-----")) {
+		return nil, errors.New("it has a private key, which every ingress node would receive: store only the authorities' certificates")
+	}
+	pool := x509.NewCertPool()
+	if !pool.AppendCertsFromPEM(text) {
+		return nil, errors.New("it has no certificate: store the authorities' certificates in PEM")
+	}
+	return pool, nil
 }

@@ -26,10 +26,14 @@ type RouteStatus struct {
 	NotAfter    time.Time `json:",omitzero"`
 	Rate        float64   // requests per second, on all routes of the service
 	Problems    []string  `json:",omitempty"`
+	Maintenance bool      `json:",omitempty"` // of its host
 }
 
 // Target returns where the route leads.
 func (r RouteStatus) Target() string {
+	if r.Respond != 0 {
+		return fmt.Sprint("status ", r.Respond)
+	}
 	return cmp.Or(r.Redirect, fmt.Sprintf("%s:%d", r.Service, r.Port))
 }
 
@@ -44,6 +48,8 @@ type NodeStatus struct {
 type StoredSettings struct {
 	Version  uint64 // an update needs the current one
 	Settings Settings
+	// Level is the feature level of the fields that the sender knows. An update keeps the settings of higher levels.
+	Level int `json:",omitempty"`
 	// RootCert is the root of the internal authority in PEM, once it has issued a certificate. It cannot be set.
 	RootCert string `json:",omitempty"`
 }

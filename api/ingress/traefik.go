@@ -5,16 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"shoal/internal/traefiklabel"
 )
 
 // traefikOptions are the labels of one router or service, without their prefix and in lower case.
 type traefikOptions map[string]string
 
-// FromTraefik returns canonical, optional routes for the HTTP routers in a service's labels.
+// FromTraefik returns canonical, optional routes for the HTTP routers in a service's labels, in the mode TraefikBasic.
 // A router that cannot be reproduced gets a warning and no route, because it may restrict access.
 func FromTraefik(labels map[string]string) (routes []Route, warnings []string) {
 	for _, key := range slices.Sorted(maps.Keys(labels)) {
@@ -65,16 +66,11 @@ func isTrue(text string) bool {
 
 func traefikSection(labels map[string]string, section string) map[string]traefikOptions {
 	found := map[string]traefikOptions{}
-	for _, key := range slices.Sorted(maps.Keys(labels)) {
-		rest, ok := strings.CutPrefix(strings.ToLower(key), "traefik.http."+section+".")
-		if !ok || labels[key] == "" {
-			continue
+	for name, options := range traefiklabel.Section(labels, section) {
+		maps.DeleteFunc(options, func(_, value string) bool { return value == "" })
+		if len(options) > 0 {
+			found[name] = options
 		}
-		name, option, _ := strings.Cut(rest, ".")
-		if found[name] == nil {
-			found[name] = traefikOptions{}
-		}
-		found[name][option] = strings.TrimSpace(labels[key])
 	}
 	return found
 }
@@ -154,87 +150,40 @@ func (o traefikOptions) routes(services map[string]traefikOptions) ([]Route, err
 	return routes, nil
 }
 
-// traefikRule is the rest of a rule that is being parsed into its alternatives.
-type traefikRule struct {
-	tokens []string
-	failed bool
-}
-
 func parseTraefikRule(text string) ([]Route, error) {
-	if len(text) > MaxRouteBytes {
-		return nil, errors.New("its rule is too long")
+	alternatives, err := traefiklabel.ParseRule(text)
+	if err != nil {
+		return nil, err
 	}
-	p := traefikRule{tokens: regexp.MustCompile("`[^`]+`"+`|"[^"]+"|\w+|&&|\|\||\S`).FindAllString(text, -1)}
-	matches := p.or()
-	if p.failed || len(p.tokens) > 0 || slices.ContainsFunc(matches, func(r Route) bool { return r.Host == "" }) {
-		return nil, errors.New("its rule needs a Host, and can only add a literal Path or PathPrefix")
+	var matches []Route
+	for _, alternative := range alternatives {
+		r, ok := basicMatch(alternative)
+		if !ok {
+			return nil, errors.New("its rule needs a Host, and can only add a literal Path or PathPrefix")
+		}
+		matches = append(matches, r)
 	}
 	return matches, nil
 }
 
-func (p *traefikRule) next() (token string) {
-	if len(p.tokens) > 0 {
-		token, p.tokens = p.tokens[0], p.tokens[1:]
-	}
-	return token
-}
-
-func (p *traefikRule) at(token string) bool {
-	return !p.failed && len(p.tokens) > 0 && p.tokens[0] == token
-}
-
-func (p *traefikRule) require(ok bool) { p.failed = p.failed || !ok }
-
-func (p *traefikRule) or() []Route {
-	matches := p.and()
-	for p.at("||") {
-		p.next()
-		matches = append(matches, p.and()...)
-	}
-	return matches
-}
-
-func (p *traefikRule) and() []Route {
-	matches := p.matcher()
-	for p.at("&&") {
-		p.next()
-		left, right := matches, p.matcher()
-		p.require(len(left)*len(right) <= MaxRoutes)
-		if p.failed {
-			return nil
-		}
-		matches = nil
-		for _, a := range left {
-			for _, b := range right {
-				p.require((a.Host == "" || b.Host == "") && (a.Path == "" || b.Path == ""))
-				matches = append(matches, Route{Host: a.Host + b.Host, Path: a.Path + b.Path, Exact: a.Exact || b.Exact})
+func basicMatch(alternative traefiklabel.Alternative) (r Route, ok bool) {
+	for _, m := range alternative {
+		value := strings.Join(m.Args, "")
+		switch {
+		case strings.ContainsAny(value, "{*"):
+			return r, false
+		case m.Name == "Host" && r.Host == "":
+			host, err := CanonicalHost(value)
+			if err != nil {
+				return r, false
 			}
+			r.Host = host
+		case (m.Name == "Path" || m.Name == "PathPrefix") && r.Path == "":
+			r.Path = value
+			r.Exact = m.Name == "Path"
+		default:
+			return r, false
 		}
 	}
-	return matches
-}
-
-func (p *traefikRule) matcher() (matches []Route) {
-	name := p.next()
-	if name == "(" {
-		matches = p.or()
-		p.require(p.next() == ")")
-		return matches
-	}
-	p.require(p.at("(") && slices.Contains([]string{"Host", "Path", "PathPrefix"}, name))
-	for separator := "("; p.at(separator); separator = "," {
-		p.next()
-		quoted := p.next()
-		value := strings.Trim(quoted, "`\"")
-		p.require(len(value) == len(quoted)-2 && !strings.ContainsAny(value, "{*"))
-		if name == "Host" {
-			host, err := canonicalHost(value)
-			p.require(err == nil)
-			matches = append(matches, Route{Host: host})
-		} else {
-			matches = append(matches, Route{Path: value, Exact: name == "Path"})
-		}
-	}
-	p.require(p.next() == ")")
-	return matches
+	return r, r.Host != ""
 }

@@ -21,20 +21,18 @@ import (
 const (
 	MaxRoutes     = 200
 	MaxRouteBytes = 8 << 10 // in the form that Parse reads
+	// MaxBufferBytes is the largest request that Buffer holds.
+	MaxBufferBytes = 1 << 30
 )
 
 // Canonical checks a route, and returns it in the form that is stored and compared.
 func (r Route) Canonical() (Route, error) {
-	host, err := canonicalHost(r.Host)
+	host, err := CanonicalHost(r.Host)
 	if err != nil {
 		return r, err
 	}
 	r.Host, r.Method = host, strings.ToUpper(r.Method)
-	if r.Exact {
-		r.Path = cmp.Or(r.Path, "/")
-	} else {
-		r.Path = strings.TrimSuffix(r.Path, "/")
-	}
+	r.canonicalizePath()
 	if r.Protocol == "http" {
 		r.Protocol = HTTP
 	}
@@ -42,10 +40,49 @@ func (r Route) Canonical() (Route, error) {
 		r.TLS = TLSAuto
 	}
 	r.Headers, r.SetHeaders, r.ResponseHeaders = canonicalHeaders(r.Headers), canonicalHeaders(r.SetHeaders), canonicalHeaders(r.ResponseHeaders)
-	return r, cmp.Or(checkPath("path", r.Path), checkPath("rewrite", r.Rewrite), r.checkTarget(), r.checkTLS(), r.checkHeaders(), r.checkLimits())
+	r.AddHeaders = canonicalHeaders(r.AddHeaders)
+	r.AddResponseHeaders = canonicalHeaders(r.AddResponseHeaders)
+	r.AuthHeaders = canonicalNames(r.AuthHeaders)
+	r.CanaryHeader.Name = http.CanonicalHeaderKey(r.CanaryHeader.Name)
+	return r, cmp.Or(checkPath("path", r.Path), checkPath("rewrite", r.Rewrite), r.checkMatch(), r.checkTarget(), r.checkTLS(), r.checkHeaders(),
+		r.checkAuth(), r.checkPatterns(), r.checkErrorPages(), r.CORS.check(), r.checkUse(), r.checkLimits())
 }
 
-func canonicalHost(host string) (string, error) {
+func (r *Route) canonicalizePath() {
+	matchesAll := r.Path == "" || r.Path == "/"
+	if matchesAll {
+		r.StringPrefix = false
+		r.IgnoreCase = false
+	}
+	switch {
+	case r.Exact:
+		r.Path = cmp.Or(r.Path, "/")
+	case !r.StringPrefix:
+		r.Path = strings.TrimSuffix(r.Path, "/")
+	}
+}
+
+func canonicalNames(names []string) (out []string) {
+	for _, name := range names {
+		out = append(out, http.CanonicalHeaderKey(name))
+	}
+	return out
+}
+
+func (r Route) checkMatch() error {
+	switch {
+	case r.StringPrefix && r.Exact:
+		return errors.New("string_prefix conflicts with exact: remove one")
+	case r.StringPrefix && r.Rewrite+r.Redirect != "" && !strings.HasSuffix(r.Path, "/"):
+		return errors.New("strip, rewrite and redirect replace whole segments: with string_prefix, use rewrite_pattern or redirect_pattern")
+	case r.Priority < 0 || r.Priority > math.MaxInt32 || r.Order < 0 || r.Order > math.MaxInt32:
+		return errors.New("invalid priority or order: use a positive number")
+	}
+	return nil
+}
+
+// CanonicalHost checks the Host of a route, and returns it in the form that is stored.
+func CanonicalHost(host string) (string, error) {
 	if host == AnyHost {
 		return host, nil
 	}
@@ -75,11 +112,15 @@ func checkPath(field, p string) error {
 
 func (r Route) checkTarget() error {
 	switch {
-	case (r.Port == 0) == (r.Redirect == ""):
+	case r.Respond != 0 && (r.Port != 0 || r.Redirect != ""):
+		return errors.New("respond conflicts with port and redirect: keep one of them")
+	case r.Respond != 0 && (r.Respond < 400 || r.Respond > 599):
+		return errors.New("invalid respond: use a status from 400 to 599")
+	case r.Respond == 0 && (r.Port == 0) == (r.Redirect == ""):
 		return fmt.Errorf("needs either port or redirect, such as %s:8080 for the container port 8080", r.Host)
 	case !slices.Contains([]Protocol{HTTP, H2C, HTTPS}, r.Protocol):
 		return fmt.Errorf("invalid protocol %.60q: use http, h2c or https", r.Protocol)
-	case r.RedirectCode != 0 && (r.Redirect == "" || !slices.Contains([]int{301, 302, 303, 307, 308}, r.RedirectCode)):
+	case r.RedirectCode != 0 && (r.Redirect == "" || !isRedirectCode(r.RedirectCode)):
 		return errors.New("invalid redirect_code: use 301, 302, 303, 307 or 308, together with redirect")
 	case r.Redirect == "":
 		return nil
@@ -91,18 +132,22 @@ func (r Route) checkTarget() error {
 	return nil
 }
 
+func isRedirectCode(status int) bool { return slices.Contains([]int{301, 302, 303, 307, 308}, status) }
+
 func (r Route) checkTLS() error {
 	switch {
 	case !slices.Contains([]TLSMode{TLSAuto, TLSInternal, TLSOff}, r.TLS):
-		return fmt.Errorf("invalid tls %.60q: use auto, internal or off, or tls_secret for your own certificate", r.TLS)
-	case r.TLSSecret != "" && r.TLS != TLSAuto:
+		return fmt.Errorf("invalid tls %.60q: use auto, dns, internal or off, or tls_secret for your own certificate", r.TLS)
+	case r.DNSChallenge && r.TLS != TLSAuto:
+		return errors.New("DNSChallenge conflicts with tls: remove one")
+	case r.TLSSecret != "" && (r.TLS != TLSAuto || r.DNSChallenge):
 		return errors.New("tls_secret conflicts with tls: remove one")
 	case r.KeySecret != "" && r.TLSSecret == "":
 		return errors.New("key_secret needs tls_secret, with the certificate")
 	case r.Host == AnyHost && r.Managed():
 		return errors.New("no certificate can be issued for the host *: set tls to off, or use tls_secret")
-	case strings.HasPrefix(r.Host, "*") && r.Managed() && r.TLS == TLSAuto:
-		return errors.New("a wildcard gets no automatic certificate: use tls_secret, or set tls to internal or off")
+	case r.ClientCA != "" && (r.TLS == TLSOff || r.AllowHTTP):
+		return errors.New("client_ca needs HTTPS: remove tls=off and allow_http")
 	}
 	return nil
 }
@@ -111,12 +156,20 @@ func (r Route) checkHeaders() error {
 	if r.Method != "" && !httpguts.ValidHeaderFieldName(r.Method) {
 		return fmt.Errorf("invalid method %.60q: use one method, such as POST", r.Method)
 	}
-	for _, h := range slices.Concat(r.Headers, r.SetHeaders, r.ResponseHeaders) {
+	changed := slices.Concat(r.SetHeaders, r.ResponseHeaders, r.AddHeaders, r.AddResponseHeaders)
+	for _, name := range r.AuthHeaders {
+		changed = append(changed, Header{Name: name})
+	}
+	selectors := slices.DeleteFunc([]Header{r.CanaryHeader, r.CanaryCookie}, func(h Header) bool { return h == Header{} })
+	if slices.ContainsFunc(selectors, func(h Header) bool { return h.Value == "" }) {
+		return errors.New("canary_header and canary_cookie need a value, such as X-Canary:always")
+	}
+	for _, h := range slices.Concat(r.Headers, changed, selectors) {
 		if !httpguts.ValidHeaderFieldName(h.Name) || !httpguts.ValidHeaderFieldValue(h.Value) {
 			return fmt.Errorf("invalid header %.60q: use NAME:VALUE without control characters", h.Name)
 		}
 	}
-	for _, h := range slices.Concat(r.SetHeaders, r.ResponseHeaders) {
+	for _, h := range changed {
 		if slices.Contains([]string{"Connection", "Content-Length", "Te", "Trailer", "Transfer-Encoding", "Upgrade"}, h.Name) {
 			return fmt.Errorf("the proxy sets the header %s itself: remove it", h.Name)
 		}
@@ -132,6 +185,12 @@ func (r Route) checkLimits() error {
 		return fmt.Errorf("invalid port_check: %w", errPortCheck)
 	case r.Weight < 0 || r.Weight > math.MaxUint16:
 		return errors.New("invalid weight: use a number from 1 to 65535")
+	case r.RateLimit != Rate{} && !r.RateLimit.valid():
+		return fmt.Errorf("invalid rate_limit: %w", errRate)
+	case r.Burst < 0 || r.Burst > maxRate || r.Burst > 0 && r.RateLimit == Rate{}:
+		return fmt.Errorf("invalid burst: use 1 to %d, together with rate_limit", maxRate)
+	case r.Buffer && r.MaxBody > MaxBufferBytes:
+		return errors.New("buffer holds at most 1G of a request: lower max_body, or remove buffer")
 	case slices.Contains(r.Allow, netip.Prefix{}):
 		return errors.New("invalid allow: use subnets such as 192.0.2.0/24")
 	case len(r.String()) > MaxRouteBytes:
