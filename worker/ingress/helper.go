@@ -59,7 +59,11 @@ func RunHelper(args []string) (isHelper bool, err error) {
 		log.Error("cannot open the access log", "error", err)
 	}
 	h := &helper{spec: a.Spec, waiting: make(chan struct{}, 1), exit: make(chan error)}
-	h.proxy = proxy.New(proxy.Config{Wake: func(string) { wakeup.Send(h.waiting) }, AccessLog: access, Log: log})
+	tempFile, err := tempFilesIn(filepath.Join(a.StateDir, bufferDir))
+	if err != nil {
+		log.Error("cannot buffer large requests", "error", err)
+	}
+	h.proxy = proxy.New(proxy.Config{Wake: func(string) { wakeup.Send(h.waiting) }, AccessLog: access, TempFile: tempFile, Log: log})
 	err = h.run(a)
 	log.Info("proxy exits", "error", err) // the process has no standard error
 	return true, err

@@ -1,9 +1,11 @@
 package ingress
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"slices"
+	"time"
 
 	"shoal/api/ingress"
 	"shoal/api/usage"
@@ -16,6 +18,9 @@ type status struct {
 	process  *process // that accepts connections; nil: none
 	allPorts bool     // it has both ports
 	taskless bool     // it reaches no task, or may use none
+	// drainingSince is zero unless the table says that the node is draining.
+	drainingSince time.Time
+
 	problems []string
 	traffic  map[string]ingress.Traffic
 	requests []usage.Requests // of each process
@@ -39,6 +44,9 @@ func (s *Supervisor) publish(ctx context.Context, problems []string) {
 	}
 	s.mu.Lock()
 	before := s.status
+	if s.table != nil && s.table.Draining {
+		next.drainingSince = cmp.Or(before.drainingSince, time.Now())
+	}
 	s.status = next
 	s.mu.Unlock()
 	for _, problem := range next.problems {
@@ -108,7 +116,9 @@ func (st status) serving() bool {
 // eligible reports whether this node may hold the floating address.
 func (s *Supervisor) eligible() bool {
 	st := s.currentStatus()
-	return st.serving() && st.allPorts && !st.table.Draining && !st.taskless
+	address := s.address.state.Load()
+	isHandingOver := address != nil && address.holding && time.Since(st.drainingSince) < proxy.HandoverTime
+	return st.serving() && st.allPorts && (!st.table.Draining || isHandingOver) && !st.taskless
 }
 
 // Report returns the state of the proxy about a second ago, without waiting for it. Its maps must not be changed.

@@ -50,6 +50,18 @@ func newPasswordChecker() *passwordChecker {
 	return &passwordChecker{slots: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
 }
 
+// checkPassword reports whether the request has a valid password, and otherwise responds.
+func (x *exchange) checkPassword() bool {
+	status := x.proxy.passwords.check(x.route.users, x.in, x.client)
+	if status == http.StatusUnauthorized {
+		x.w.Header().Set("WWW-Authenticate", `Basic realm="Restricted", charset="UTF-8"`)
+	}
+	if status != http.StatusOK {
+		x.refuse(status)
+	}
+	return status == http.StatusOK
+}
+
 // check returns 200, or the status with which to refuse the request.
 func (c *passwordChecker) check(f *userFile, req *http.Request, client netip.Addr) (status int) {
 	user, password, given := req.BasicAuth()

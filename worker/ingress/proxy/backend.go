@@ -89,8 +89,7 @@ func (b *backend) transport(key transportKey) *http.Transport {
 	}
 	t := &http.Transport{
 		DialContext:            b.dial,
-		TLSClientConfig:        &tls.Config{InsecureSkipVerify: true}, // tasks have no name that an authority would certify
-		TLSHandshakeTimeout:    limit.HandshakeTime,
+		DialTLSContext:         func(ctx context.Context, _, address string) (net.Conn, error) { return b.dialTLS(ctx, address, key) },
 		DisableCompression:     true,
 		MaxIdleConnsPerHost:    maxIdlePerTask,
 		IdleConnTimeout:        backendIdleTime,
@@ -142,6 +141,37 @@ func (b *backend) dial(_ context.Context, network, address string) (net.Conn, er
 	context.AfterFunc(open, func() { conn.Close() })
 	return &backendConn{Conn: conn, open: open, cancel: cancel}, nil
 }
+
+// dialTLS connects to the task, and sends the host of address as the server name.
+func (b *backend) dialTLS(ctx context.Context, address string, key transportKey) (net.Conn, error) {
+	name, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, dialError{err}
+	}
+	plain, err := b.dial(ctx, "tcp", net.JoinHostPort(b.addr.String(), port))
+	if err != nil {
+		return nil, err
+	}
+	config := &tls.Config{ServerName: name, InsecureSkipVerify: true} // tasks often have a self-signed certificate
+	if !key.upgrade {
+		config.NextProtos = []string{"h2", "http/1.1"}
+	}
+	conn := tls.Client(plain, config)
+	handshake, cancel := context.WithTimeout(b.lifetime, limit.HandshakeTime)
+	defer cancel()
+	if err := conn.HandshakeContext(handshake); err != nil {
+		plain.Close()
+		return nil, dialError{handshakeError{err}}
+	}
+	return conn, nil
+}
+
+// handshakeError means that the task accepts connections, but not with TLS for this server name.
+type handshakeError struct{ error }
+
+func (e handshakeError) Error() string { return "TLS handshake: " + e.error.Error() }
+
+func (e handshakeError) Unwrap() error { return e.error }
 
 // choosePortAtConnect lets connections to different tasks share a source port. Otherwise each reserves one, also in TIME_WAIT.
 func choosePortAtConnect(_, _ string, raw syscall.RawConn) error {

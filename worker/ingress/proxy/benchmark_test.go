@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -31,6 +32,7 @@ const (
 }
 http://h0.test:%[1]d {
 	bind 127.0.0.1
+	encode /compressed zstd gzip
 	reverse_proxy 127.0.0.1:%[3]d
 }
 https://h0.test:%[2]d {
@@ -74,7 +76,11 @@ func TestMain(m *testing.M) {
 	var routes, plain, secure, port int
 	must(fmt.Sscan(os.Args[2]+" "+string(must(os.ReadFile("config"))), &routes, &plain, &secure, &port))
 	p := New(Config{})
-	p.Set(largeTable(routes, port, must(os.ReadFile("cert.pem"))))
+	tab := largeTable(routes, port, must(os.ReadFile("cert.pem")))
+	compressing := service("compressing", port, "h0.test/compressed,compress")
+	compressing.Routes[0].ResponseHeaders = nil
+	tab.Services = append(tab.Services, compressing)
+	p.Set(tab)
 	go p.Serve(must(net.Listen("tcp", fmt.Sprint("127.0.0.1:", plain))), false)
 	p.Serve(must(net.Listen("tcp", fmt.Sprint("127.0.0.1:", secure))), true)
 }
@@ -161,6 +167,64 @@ func BenchmarkProxies(b *testing.B) {
 			}
 			for _, c := range contenders {
 				b.ReportMetric(float64(b.N*clients*requests)/(c.cpuTime()-before[c]).Seconds(), c.name+"-req/CPU-s")
+			}
+			b.ReportMetric(0, "ns/op")
+		})
+	}
+}
+
+// BenchmarkCompress is like BenchmarkProxies, for 256 requests of 64 KiB of source code. It also reports the size that arrives.
+func BenchmarkCompress(b *testing.B) {
+	if _, err := exec.LookPath("caddy"); err != nil {
+		b.Skip("run make bin/proxies, and add that directory to PATH")
+	}
+	var body []byte
+	for _, name := range must(filepath.Glob("*.go")) {
+		body = append(body, must(os.ReadFile(name))...)
+	}
+	body = body[:64<<10]
+	port := application(b, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "text/html")
+		w.Header().Set("Content-Length", fmt.Sprint(len(body)))
+		w.Write(body)
+	})
+	contenders := []*contender{
+		{name: "shoal", config: shoalConfig, command: []string{must(os.Executable()), "serve-routes", "1"}},
+		{name: "caddy", config: caddyConfig, command: strings.Fields("caddy run --adapter caddyfile --config config")},
+	}
+	for _, encoding := range []string{encodingGzip, encodingZstd} {
+		b.Run(encoding, func(b *testing.B) {
+			const clients, requests = 8, 32
+			get := func(c *contender) (size int64) {
+				req := must(http.NewRequestWithContext(b.Context(), http.MethodGet, "http://h0.test/compressed", nil))
+				req.Header.Set("Accept-Encoding", encoding)
+				res := must(c.client.Do(req))
+				defer res.Body.Close()
+				equal(b, c.name, res.Header.Get("Content-Encoding"), encoding)
+				return must(io.Copy(io.Discard, res.Body))
+			}
+			before := map[*contender]time.Duration{}
+			for _, c := range contenders {
+				c.start(b, port, "http")
+				get(c)
+				before[c] = c.cpuTime()
+			}
+			for b.Loop() {
+				for _, c := range contenders {
+					var wg sync.WaitGroup
+					for range clients {
+						wg.Go(func() {
+							for range requests {
+								get(c)
+							}
+						})
+					}
+					wg.Wait()
+				}
+			}
+			for _, c := range contenders {
+				b.ReportMetric(float64(b.N*clients*requests)/(c.cpuTime()-before[c]).Seconds(), c.name+"-req/CPU-s")
+				b.ReportMetric(float64(get(c)), c.name+"-bytes")
 			}
 			b.ReportMetric(0, "ns/op")
 		})

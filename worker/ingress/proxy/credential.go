@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/tls"
 	"fmt"
 
@@ -23,6 +22,18 @@ type certificate struct {
 type credentialLoader struct {
 	data      map[string]assignment.Credential
 	old, next *index
+}
+
+// load gives a route what it needs besides its certificate.
+func (l credentialLoader) load(r *route) {
+	r.users = l.users(r.Route)
+	r.clientCA = l.clientCA(r.Route)
+	for _, page := range r.ErrorPages {
+		if r.pages == nil {
+			r.pages = map[string][]byte{}
+		}
+		r.pages[page.Config] = l.data[ingress.ConfigKey(page.Config)].Data
+	}
 }
 
 func (l credentialLoader) certificate(r *ingress.Route) *tls.Certificate {
@@ -60,22 +71,49 @@ func (l credentialLoader) certificate(r *ingress.Route) *tls.Certificate {
 
 // users returns nil only for a route without authentication.
 func (l credentialLoader) users(r *ingress.Route) *userFile {
-	if r.BasicAuth == "" {
+	if r.BasicAuth == "" && len(r.Users) == 0 {
 		return nil
 	}
-	if f := l.next.userFiles[r.BasicAuth]; f != nil {
+	key := ingress.SecretKey(r.BasicAuth)
+	name := r.BasicAuth
+	text := []byte(l.data[key].Data)
+	if name == "" {
+		text = r.UserFile()
+		name = string(text)
+	}
+	if f := l.next.userFiles[name]; f != nil {
 		return f
 	}
-	key := ingress.SecretKey(r.BasicAuth)
-	f := l.old.userFiles[r.BasicAuth]
-	if f == nil || !bytes.Equal(f.text, l.data[key].Data) {
-		f = newUserFile(l.data[key].Data)
+	f := l.old.userFiles[name]
+	if f == nil || !bytes.Equal(f.text, text) {
+		f = newUserFile(text)
 	}
-	l.next.userFiles[r.BasicAuth] = f
+	l.next.userFiles[name] = f
 	if f.err != nil {
 		l.problem(r, "refuses all requests", key, f.err)
 	}
 	return f
+}
+
+// clientCA returns nil only for a route that requires no certificate.
+func (l credentialLoader) clientCA(r *ingress.Route) *clientCA {
+	if r.ClientCA == "" {
+		return nil
+	}
+	if ca := l.next.clientCAs[r.ClientCA]; ca != nil {
+		return ca
+	}
+	key := ingress.SecretKey(r.ClientCA)
+	ca := l.old.clientCAs[r.ClientCA]
+	if ca == nil || !bytes.Equal(ca.text, l.data[key].Data) {
+		ca = &clientCA{text: l.data[key].Data}
+		ca.roots, ca.err = ingress.ParseClientCAs(ca.text)
+	}
+	l.next.clientCAs[r.ClientCA] = ca
+	if ca.err != nil {
+		l.problem(r, "refuses all requests", key, ca.err)
+	}
+	return ca
 }
 
 func (l credentialLoader) problem(r *ingress.Route, effect, key string, err error) {
@@ -84,16 +122,4 @@ func (l credentialLoader) problem(r *ingress.Route, effect, key string, err erro
 		cause = "is missing: create it with 'shoal secret create'"
 	}
 	l.next.problems = append(l.next.problems, fmt.Sprintf("route %s %s, because %s %s", r.Match(), effect, key, cause))
-}
-
-// certificate uses a wildcard's for a host that has none. With nil, the client gets the alert "unrecognized name".
-func (p *Proxy) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	ix := p.index.Load()
-	name := hostName(cmp.Or(hello.ServerName, hello.Conn.LocalAddr().String())) // clients send no name for an IP address
-	for _, candidate := range []string{name, ingress.Wildcard(name), ingress.AnyHost} {
-		if h := ix.hosts[candidate]; h != nil && h.certificate != nil {
-			return h.certificate, nil
-		}
-	}
-	return nil, nil
 }

@@ -75,7 +75,7 @@ func service(name string, port int, routes ...string) Service {
 		if !strings.Contains(text, "tls") {
 			text += ",tls=off"
 		}
-		if !strings.Contains(text, "redirect") {
+		if !strings.Contains(text, "redirect=") && !strings.Contains(text, "respond=") {
 			text += fmt.Sprint(",port=", port)
 		}
 		s.Routes = append(s.Routes, must(ingress.Parse(text+",response_header=Service:"+name)))

@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httputil"
 	"net/netip"
 	"net/url"
-	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -32,19 +33,7 @@ var errNoTask = errors.New("no task is serving")
 func (x *exchange) forward() {
 	x.index = nil
 	x.route.pool.addInFlight(1)
-	defer func() {
-		if x.response != nil {
-			x.countEnd()
-		}
-		x.countForRoute()
-		if x.backend != nil {
-			x.backend.active.Add(-1)
-		}
-		if x.backend != nil && !x.stream {
-			x.backend.endOrdinary()
-		}
-		x.route.pool.addInFlight(-1)
-	}()
+	defer x.end()
 	reverse := httputil.ReverseProxy{
 		Rewrite: x.rewrite, Transport: x, ModifyResponse: x.modifyResponse, ErrorHandler: x.fail,
 		BufferPool: &x.proxy.buffers, ErrorLog: x.proxy.server.ErrorLog,
@@ -53,6 +42,22 @@ func (x *exchange) forward() {
 	if x.uploading() {
 		closeGracefully(x.w)
 	}
+}
+
+// end counts a request that was in flight, and releases its task.
+func (x *exchange) end() {
+	if x.response != nil {
+		x.countEnd()
+	}
+	x.countForRoute()
+	if x.backend != nil {
+		x.backend.active.Add(-1)
+	}
+	if x.backend != nil && !x.stream {
+		x.backend.endOrdinary()
+	}
+	x.route.pool.addInFlight(-1)
+	x.proxy.compressor.release(x.compressed)
 }
 
 // uploading reports whether an HTTP/1 client is still sending its request.
@@ -70,13 +75,7 @@ func (x *exchange) rewrite(req *httputil.ProxyRequest) {
 	r, out := x.route, req.Out
 	x.setForwarded(out.Header)
 	// ReverseProxy has dropped the query parameters that Go cannot parse.
-	*out.URL = url.URL{Scheme: "http", RawPath: x.path.escaped, RawQuery: x.in.URL.RawQuery, ForceQuery: x.in.URL.ForceQuery}
-	if r.Protocol == ingress.HTTPS {
-		out.URL.Scheme = "https"
-	}
-	if r.Rewrite != "" {
-		out.URL.RawPath = x.path.replacePrefix(r.Path, escapePath(r.Rewrite))
-	}
+	*out.URL = url.URL{Scheme: "http", RawPath: x.taskPath, RawQuery: x.taskQuery, ForceQuery: x.in.URL.ForceQuery}
 	out.URL.Path, _ = url.PathUnescape(out.URL.RawPath)
 	if prefix := strings.TrimSuffix(r.Path, "/"); r.Rewrite == "/" && prefix != "" {
 		out.Header.Set("X-Forwarded-Prefix", out.Header.Get("X-Forwarded-Prefix")+escapePath(prefix))
@@ -88,6 +87,8 @@ func (x *exchange) rewrite(req *httputil.ProxyRequest) {
 	}
 	out.Header.Del("Host") // HTTP/2 allows one beside :authority
 	setHeaders(out.Header, r.SetHeaders)
+	addHeaders(out.Header, r.AddHeaders)
+	x.copyAuthHeaders(out.Header)
 	out.Host = cmp.Or(out.Header.Get("Host"), out.Host)
 	if out.Body != nil {
 		x.upload = out.Body
@@ -100,11 +101,7 @@ func (x *exchange) rewrite(req *httputil.ProxyRequest) {
 
 func (x *exchange) setForwarded(h http.Header) {
 	for name := range h {
-		// CGI and its descendants read an underscore as a hyphen.
-		alias := name
-		if strings.Contains(name, "_") {
-			alias = http.CanonicalHeaderKey(strings.ReplaceAll(name, "_", "-"))
-		}
+		alias := cgiAlias(name)
 		if (!x.trusted || alias != name) && (strings.HasPrefix(alias, "X-Forwarded-") || alias == "X-Real-Ip") {
 			delete(h, name)
 		}
@@ -127,6 +124,17 @@ func (x *exchange) setForwarded(h http.Header) {
 	h["X-Forwarded-For"], h["X-Real-Ip"] = []string{hops}, []string{client}
 	h["X-Forwarded-Host"], h["X-Forwarded-Proto"] = []string{host}, []string{scheme}
 	h["X-Forwarded-Port"] = []string{cmp.Or(h.Get("X-Forwarded-Port"), (&url.URL{Host: host}).Port(), port)}
+	if x.route.clientCA != nil {
+		h[clientSubjectHeader] = []string{clientSubject(x.in.TLS)}
+	}
+}
+
+// cgiAlias returns the name that CGI and its descendants take a header for. They read an underscore as a hyphen.
+func cgiAlias(name string) string {
+	if !strings.Contains(name, "_") {
+		return name
+	}
+	return http.CanonicalHeaderKey(strings.ReplaceAll(name, "_", "-"))
 }
 
 // RoundTrip sends the request and counts its outcome.
@@ -157,7 +165,7 @@ func (x *exchange) tryTasks(out *http.Request) (res *http.Response, sends int, e
 		}
 		attempt := x.noteFailure(b, err)
 		switch {
-		case attempt.sent && (!repeatable(out) || os.IsTimeout(err)):
+		case attempt.sent && (!repeatable(out) || isTimeout(err)):
 			return nil, sends + 1, err
 		case attempt.withdrawn: // it may be picked again if the switch is reversed
 		case attempt.sent:
@@ -196,6 +204,10 @@ func (x *exchange) try(b *backend, key transportKey, out *http.Request) (*http.R
 
 func (x *exchange) tryPort(b *backend, port uint16, key transportKey, out *http.Request) (*http.Response, error) {
 	out.URL.Host = netip.AddrPortFrom(b.addr, port).String()
+	if key.protocol == ingress.HTTPS { // the transport keeps connections by this name, and dialTLS sends it
+		out.URL.Scheme = "https"
+		out.URL.Host = net.JoinHostPort(cmp.Or(hostName(out.Host), b.addr.String()), strconv.Itoa(int(port)))
+	}
 	if x.upload != nil {
 		x.body = &requestBody{reader: x.upload, in: x.in}
 		out.Body = x.body
@@ -206,19 +218,26 @@ func (x *exchange) tryPort(b *backend, port uint16, key transportKey, out *http.
 	return res, err
 }
 
+func isTimeout(err error) bool {
+	timeout, ok := errors.AsType[net.Error](err)
+	return ok && timeout.Timeout()
+}
+
 func repeatable(req *http.Request) bool {
 	safe := slices.Contains([]string{http.MethodGet, http.MethodHead, http.MethodOptions}, req.Method)
 	return safe && req.Body == nil && req.Context().Err() == nil
 }
 
 func (x *exchange) modifyResponse(res *http.Response) error {
-	x.finishHeader(res.StatusCode, res.Header)
 	if conn, ok := res.Body.(io.ReadWriteCloser); ok && res.StatusCode == http.StatusSwitchingProtocols {
 		res.Body = upgradedConn{conn}
 	} else {
 		x.download = responseBody{ReadCloser: res.Body, exchange: x}
 		res.Body = &x.download
+		x.replaceErrorPage(res)
+		x.compress(res)
 	}
+	x.finishHeader(res.StatusCode, res.Header)
 	if r := x.route; r.Sticky && r.cookie(x.in) != x.backend.cookie {
 		cookie := http.Cookie{
 			Name: r.pool.cookieName, Value: x.backend.cookie, Path: "/", HttpOnly: true, Secure: x.secure, SameSite: http.SameSiteLaxMode,
@@ -240,10 +259,10 @@ func (x *exchange) fail(_ http.ResponseWriter, _ *http.Request, err error) {
 		x.refuse(int(x.body.failure.Load()))
 	case errors.Is(err, errNoTask) && x.route.pool.refuseExcluded(time.Now()):
 		x.isExcluded = true
-		x.respond(http.StatusServiceUnavailable, "the service has the traffic policy local, and no ready task on this node\n")
+		x.refuse(http.StatusServiceUnavailable)
 	case errors.Is(err, errNoTask):
-		x.respond(http.StatusServiceUnavailable, "no task of the service is ready\n")
-	case os.IsTimeout(err):
+		x.refuse(http.StatusServiceUnavailable)
+	case isTimeout(err):
 		x.refuse(http.StatusGatewayTimeout)
 	default:
 		x.refuse(http.StatusBadGateway)

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"net/netip"
-	"strings"
 	"testing"
 	"time"
 
@@ -58,9 +57,7 @@ func TestNodeWithoutATaskUnderTheLocalPolicy(t *testing.T) {
 	web.Tasks = []Task{elsewhere}
 	p := start(t, table(web))
 	equal(t, "health without any task", call(p, "http://any"+ingress.HealthPath).Code, 503)
-	if body := call(p, "http://web/").Body.String(); !strings.Contains(body, "traffic policy local") {
-		t.Errorf("the response does not name the policy: %s", body)
-	}
+	equal(t, "response without internals", call(p, "http://web/").Body.String(), "Service Unavailable\n")
 	equal(t, "isolated", p.Isolated(), false)
 	equal(t, "routes with failures", len(p.Report().Services[web.ID].Routes), 0)
 	ix := p.index.Load()

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -21,7 +22,9 @@ type index struct {
 	routes       map[location][]*route // by precedence
 	pools        map[string]*pool      // by service ID
 	certificates map[certificateKeys]*certificate
-	userFiles    map[string]*userFile // by secret
+	userFiles    map[string]*userFile // by secret, or by their text
+	clientCAs    map[string]*clientCA // by secret
+	regexps      map[string]*regexp.Regexp
 	problems     []string
 	services     []Service
 	source       netip.Addr
@@ -32,6 +35,11 @@ type host struct {
 	certificate *tls.Certificate
 	acme        bool // the proxy responds to its HTTP-01 challenges
 	longestPath int
+	routes      []*route // without those in route.shared
+	// isScanned means that a route cannot be looked up by its path. Then routes are sorted by precedence.
+	isScanned   bool
+	clientCAs   []*clientCA
+	maintenance *ingress.Maintenance
 }
 
 type location struct {
@@ -43,8 +51,14 @@ type route struct {
 	*ingress.Route
 	service string // name
 	pool    *pool
-	users   *userFile
 	shared  []*route // further weighted routes with the same match
+
+	users    *userFile
+	clientCA *clientCA
+	pages    map[string][]byte // by config
+
+	auth                *route // leads to the tasks of ForwardAuth; nil: there are none
+	redirects, rewrites []pattern
 
 	outcomes *routeOutcomes
 
@@ -57,6 +71,7 @@ func newIndex(t Table) *index {
 	return &index{
 		Ingress: t.Ingress, hosts: make(map[string]*host, n), routes: make(map[location][]*route, n), pools: make(map[string]*pool, n),
 		certificates: make(map[certificateKeys]*certificate, len(t.Credentials)), userFiles: map[string]*userFile{},
+		clientCAs: map[string]*clientCA{}, regexps: map[string]*regexp.Regexp{},
 		services: t.Services, source: t.Source, allExcluded: onlyExcluded(t.Services...),
 	}
 }
@@ -68,8 +83,12 @@ func (ix *index) add(r *route, cert *tls.Certificate) {
 		ix.hosts[r.Host] = h
 	}
 	h.certificate = cmp.Or(h.certificate, cert)
-	h.acme = h.acme || r.Managed() && r.TLS == ingress.TLSAuto
+	h.acme = h.acme || r.Managed() && r.TLS == ingress.TLSAuto && !r.NeedsDNSChallenge()
 	h.longestPath = max(h.longestPath, len(r.Path))
+	h.isScanned = h.isScanned || r.StringPrefix || r.IgnoreCase || r.Priority != 0
+	if r.clientCA != nil && !slices.Contains(h.clientCAs, r.clientCA) {
+		h.clientCAs = append(h.clientCAs, r.clientCA)
+	}
 
 	at := location{h, r.Path}
 	routes := ix.routes[at]
@@ -77,23 +96,38 @@ func (ix *index) add(r *route, cert *tls.Certificate) {
 	switch {
 	case !found:
 		ix.routes[at] = slices.Insert(routes, i, r)
+		h.routes = append(h.routes, r)
 	case r.Weight > 0:
 		routes[i].shared = append(routes[i].shared, r)
 	}
 }
 
-// precedence is negative if a is tried before b. Ties are broken by name, so that all nodes agree.
-func precedence(a, b *route) int {
-	if a.Exact != b.Exact {
-		if a.Exact {
-			return -1
+// finish prepares what needs all routes to be known.
+func (ix *index) finish(old *index) {
+	for _, h := range ix.hosts {
+		if h.isScanned {
+			slices.SortFunc(h.routes, precedence)
 		}
-		return 1
+		for _, first := range h.routes {
+			ix.prepare(first, old)
+			for _, r := range first.shared {
+				ix.prepare(r, old)
+			}
+		}
 	}
-	return cmp.Or(len(b.Path)-len(a.Path), cmp.Compare(b.Method, a.Method), len(b.Headers)-len(a.Headers),
-		slices.CompareFunc(a.Headers, b.Headers, func(x, y ingress.Header) int {
-			return cmp.Or(cmp.Compare(x.Name, y.Name), cmp.Compare(x.Value, y.Value))
-		}))
+	for i, m := range ix.Maintenance {
+		if h := ix.hosts[m.Host]; h != nil {
+			h.maintenance = &ix.Maintenance[i]
+		}
+	}
+}
+
+func (ix *index) prepare(r *route, old *index) {
+	r.redirects = ix.compile(r.RedirectPatterns, old)
+	r.rewrites = ix.compile(r.RewritePatterns, old)
+	if r.ForwardAuth.Service != "" {
+		r.auth = ix.authRoute(r.ForwardAuth)
+	}
 }
 
 func hostName(authority string) string {
@@ -108,27 +142,6 @@ func (ix *index) host(name string) *host {
 	return cmp.Or(ix.hosts[ingress.Wildcard(name)], ix.hosts[ingress.AnyHost])
 }
 
-// match returns the route for a request with a decoded path, or nil.
-func (ix *index) match(h *host, path string, req *http.Request) *route {
-	for end := len(path); end >= 0; end = strings.LastIndexByte(path[:min(end, h.longestPath+1)], '/') {
-		for _, r := range ix.routes[location{h, path[:end]}] {
-			if (!r.Exact || end == len(path)) && r.accepts(req) {
-				return r
-			}
-		}
-	}
-	return nil
-}
-
-func (r *route) accepts(req *http.Request) bool {
-	for _, h := range r.Headers {
-		if !slices.Contains(req.Header[h.Name], h.Value) && (h.Name != "Host" || h.Value != req.Host) {
-			return false
-		}
-	}
-	return r.Method == "" || r.Method == req.Method
-}
-
 // byWeight chooses among the routes that share r's match and can respond. A sticky client keeps its service.
 func (r *route) byWeight(req *http.Request) *route {
 	if len(r.shared) == 0 {
@@ -140,7 +153,7 @@ func (r *route) byWeight(req *http.Request) *route {
 		if pinned {
 			return candidate
 		}
-		if candidate.Weight > 0 && (available || candidate.Redirect != "") {
+		if candidate.Weight > 0 && (available || candidate.Port == 0) {
 			total += candidate.Weight
 			if rand.N(total) < candidate.Weight {
 				chosen = candidate
@@ -151,7 +164,15 @@ func (r *route) byWeight(req *http.Request) *route {
 }
 
 func (r *route) choice(req *http.Request) choice {
-	return choice{port: r.Port, cookie: r.cookie(req), preview: r.Preview, draw: rand.N(100)}
+	return choice{port: r.Port, cookie: r.cookie(req), preview: r.Preview || r.selectsCanary(req), draw: rand.N(100)}
+}
+
+func (r *route) selectsCanary(req *http.Request) bool {
+	if h := r.CanaryHeader; h.Name != "" && slices.Contains(req.Header[h.Name], h.Value) {
+		return true
+	}
+	isSelector := func(c *http.Cookie) bool { return c.Value == r.CanaryCookie.Value }
+	return r.CanaryCookie.Name != "" && slices.ContainsFunc(req.CookiesNamed(r.CanaryCookie.Name), isSelector)
 }
 
 // cookie returns the value of the sticky cookie, or "".

@@ -56,7 +56,8 @@ func TestHostAndPathConformance(t *testing.T) {
 // However an application reads the forwarded path, it is below the route that matched and no more specific one.
 func FuzzMatchedIsForwarded(f *testing.F) {
 	for seed := range strings.FieldsSeq(`/ /p/../a /p/%2e%2E/a /p/..%2fa /p/..;/a /p\..\a /p/%5c../a //a /a;x /;x/a /%2fa /a%2Fb
-		/;x%2Fy/a /p/x%2Fy| /a/b/.. /a/./b /%61 /p/%252e%252e/a /s/../a /s/..%3b/a /s//x /s/x;y /a# /a%00 /a%3fb`) {
+		/;x%2Fy/a /p/x%2Fy| /a/b/.. /a/./b /%61 /p/%252e%252e/a /s/../a /s/..%3b/a /s//x /s/x;y /a# /a%00 /a%3fb
+		/x//a /a//b /x;y%2Fa /x/.%2Fa /a/.%2Fb /a/;x%2Fb /x/y;%2F..%2F..%2Fa /p//../a`) {
 		f.Add(seed)
 	}
 	p := start(f, table(service("web", 1, "h", "h/a", "h/a/b", "h/p", "h/s,rewrite=/p")))
@@ -71,7 +72,7 @@ func FuzzMatchedIsForwarded(f *testing.F) {
 		}
 		x := exchange{index: p.index.Load(), host: "h", in: &http.Request{URL: u, Header: http.Header{}}}
 		status := x.findRoute()
-		if status != 200 {
+		if status != 200 || !x.rewritePath() {
 			return
 		}
 		out := x.in.Clone(t.Context())

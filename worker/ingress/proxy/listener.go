@@ -98,7 +98,7 @@ func (c *clientConn) identify() {
 	if ix.trusts(addr) || !addr.IsValid() {
 		return
 	}
-	c.network = netip.PrefixFrom(addr, min(addr.BitLen(), 64)).Masked()
+	c.network = clientNetwork(addr)
 	count := c.proxy.clients.add(c.network, 1)
 	if count > c.proxy.clients.maxEach {
 		c.unread = nil

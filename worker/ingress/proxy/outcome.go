@@ -22,7 +22,7 @@ type failedAttempt struct {
 func (x *exchange) noteFailure(b *backend, err error) failedAttempt {
 	a := failedAttempt{
 		revision: b.revision.Load(), latency: x.latency, sent: !errors.As(err, new(dialError)),
-		refused:   errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET),
+		refused:   errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET) || errors.As(err, new(handshakeError)),
 		withdrawn: !b.serving.Load() || errors.Is(err, errWithdrawn),
 	}
 	x.failed = append(x.failed, a)

@@ -3,68 +3,87 @@ package proxy
 import (
 	"cmp"
 	"net/url"
+	"slices"
 	"strings"
 )
 
-// requestPath is a path without dot segments and repeated slashes.
+// requestPath is a path without dot segments.
 type requestPath struct {
 	escaped string // is forwarded
-	// decoded is matched. It has the same segments: an encoded slash is a backslash here, which no route contains.
+	// decoded has the same segments: an encoded slash is a backslash here, which no route contains.
 	decoded string
-	// lenient is what an application sees that also splits at those two, and drops ";parameters".
-	lenient string
 }
 
-// parsePath returns false if applications could disagree about the directory that the path is in.
+// parsePath returns false for a target that is no path.
 func parsePath(u *url.URL) (p requestPath, ok bool) {
 	p = requestPath{escaped: cmp.Or(u.RawPath, u.EscapedPath(), "/"), decoded: cmp.Or(u.Path, "/")}
 	if u.Opaque != "" || p.escaped[0] != '/' || strings.Contains(p.decoded, "\x00") {
 		return requestPath{}, false
 	}
-	if u.RawPath != "" || strings.Contains(p.decoded, "/.") || strings.Contains(p.decoded, "//") {
+	if u.RawPath != "" || strings.Contains(p.decoded, "/.") {
 		p = resolveSegments(p.escaped)
 	}
-	p.lenient, ok = lenientPath(p.decoded)
-	return p, ok
+	return p, true
 }
 
 func resolveSegments(path string) requestPath {
 	var escaped, decoded []string
-	directory := false
-	for segment := range strings.SplitSeq(path, "/") {
+	endsInDots := false
+	for segment := range strings.SplitSeq(path[1:], "/") {
 		name, _ := url.PathUnescape(segment) // net/http has checked it
-		directory = name == "" || name == "." || name == ".."
+		endsInDots = name == "." || name == ".."
 		switch {
-		case !directory:
+		case !endsInDots:
 			// One unescaped character would make net/url encode the whole path again, and turn %2F into a slash.
 			valid := (&url.URL{Path: name, RawPath: segment}).EscapedPath()
-			escaped, decoded = append(escaped, strings.ReplaceAll(valid, "/", "%2F")), append(decoded, strings.ReplaceAll(name, "/", `\`))
+			escaped = append(escaped, strings.ReplaceAll(valid, "/", "%2F"))
+			decoded = append(decoded, strings.ReplaceAll(name, "/", `\`))
 		case name == ".." && len(escaped) > 0:
-			escaped, decoded = escaped[:len(escaped)-1], decoded[:len(decoded)-1]
+			escaped = escaped[:len(escaped)-1]
+			decoded = decoded[:len(decoded)-1]
 		}
 	}
-	return requestPath{escaped: joinSegments(escaped, directory), decoded: joinSegments(decoded, directory)}
+	return requestPath{escaped: joinSegments(escaped, endsInDots), decoded: joinSegments(decoded, endsInDots)}
 }
 
-func lenientPath(decoded string) (string, bool) {
+func (p requestPath) merged() requestPath {
+	return requestPath{escaped: mergeSlashes(p.escaped), decoded: mergeSlashes(p.decoded)}
+}
+
+func mergeSlashes(path string) string {
+	for strings.Contains(path, "//") {
+		path = strings.ReplaceAll(path, "//", "/")
+	}
+	return path
+}
+
+// lenientPath returns what an application sees that also splits at backslashes and encoded slashes, and drops
+// ";parameters". If such applications disagree, isWhole is false, and the result is only the start that they agree on.
+func lenientPath(decoded string) (lenient string, isWhole bool) {
 	if !strings.ContainsAny(decoded, `\;`) {
 		return decoded, true
 	}
+	isSeparator := func(c rune) bool { return c == '/' || c == '\\' || c == ';' }
 	var names []string
 	directory := false
 	for segment := range strings.SplitSeq(decoded, "/") {
 		segment, parameters, _ := strings.Cut(segment, ";")
-		if strings.Contains(parameters, `\`) {
-			return "", false
-		}
+		isDisputed := strings.Contains(parameters, `\`)
 		for name := range strings.SplitSeq(segment, `\`) {
 			if name == "." || name == ".." {
-				return "", false
+				isDisputed = true
+				break
 			}
 			directory = name == ""
 			if !directory {
 				names = append(names, name)
 			}
+		}
+		if isDisputed && slices.Contains(strings.FieldsFunc(decoded, isSeparator), "..") {
+			return "/", false
+		}
+		if isDisputed {
+			return joinSegments(names, false), false
 		}
 	}
 	return joinSegments(names, directory), true
@@ -79,9 +98,9 @@ func joinSegments(segments []string, directory bool) string {
 
 // replacePrefix returns the escaped path with replacement instead of the prefix that matched.
 func (p requestPath) replacePrefix(prefix, replacement string) string {
-	n := strings.Count(prefix, "/") + 1
+	n := strings.Count(strings.TrimSuffix(prefix, "/"), "/") + 1
 	parts := strings.SplitN(p.escaped, "/", n+1)
-	if len(parts) <= n {
+	if len(parts) <= n || parts[n] == "" && strings.HasSuffix(prefix, "/") {
 		return replacement
 	}
 	return strings.TrimSuffix(replacement, "/") + "/" + parts[n]

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -27,6 +28,8 @@ const (
 	maxStreams = 250 // of one HTTP/2 connection
 	// closeNotice is how long Shutdown asks clients to reconnect. Closing an idle connection races with its next request.
 	closeNotice = 2 * time.Second
+	// HandoverTime is how long a draining node needs its floating address, to end the connections to it.
+	HandoverTime = closeNotice + time.Second
 )
 
 // Config is what a Proxy needs. All fields are optional.
@@ -35,7 +38,9 @@ type Config struct {
 	Wake func(serviceID string)
 	// AccessLog gets a line of JSON per request if the settings ask for it. Requests wait for it.
 	AccessLog io.Writer
-	Log       *slog.Logger
+	// TempFile returns an empty file without a name, for a buffered request. Without it, large ones are refused.
+	TempFile func() (*os.File, error)
+	Log      *slog.Logger
 }
 
 // Proxy serves routes.
@@ -50,6 +55,12 @@ type Proxy struct {
 	index     atomic.Pointer[index]
 	health    health
 
+	rates      rateLimiter
+	spool      spool
+	compressor compressor
+	// anonymous is the certificate for clients that name no host, such as load balancers.
+	anonymous func() (*tls.Certificate, error)
+
 	mu           sync.Mutex // serializes Set, and orders Serve and Shutdown
 	closing      context.Context
 	startClosing context.CancelFunc
@@ -59,6 +70,8 @@ type Proxy struct {
 // New returns a proxy that has no routes, and fails its health check until the first Set.
 func New(cfg Config) *Proxy {
 	p := &Proxy{wake: cfg.Wake, clients: newClients(), passwords: newPasswordChecker()}
+	p.spool.tempFile = cfg.TempFile
+	p.anonymous = sync.OnceValues(selfSigned)
 	if cfg.AccessLog != nil {
 		p.accessLog = slog.New(slog.NewJSONHandler(cfg.AccessLog, nil))
 	}
@@ -68,6 +81,7 @@ func New(cfg Config) *Proxy {
 	p.server = &http.Server{
 		Handler:           http.HandlerFunc(p.handle),
 		BaseContext:       func(net.Listener) context.Context { return requests },
+		ConnContext:       withVerifiedClient,
 		ReadHeaderTimeout: limit.HeaderTime,
 		MaxHeaderBytes:    limit.HeaderBytes,
 		IdleTimeout:       idleTime,
@@ -99,19 +113,30 @@ func (p *Proxy) Set(t Table) {
 		outcomes := tasks.setRoutes(s.Routes)
 		for i := range s.Routes {
 			r := &s.Routes[i]
-			entry := &route{Route: r, service: s.Name, pool: tasks, users: credentials.users(r), outcomes: outcomes[i]}
+			entry := &route{Route: r, service: s.Name, pool: tasks, outcomes: outcomes[i]}
+			credentials.load(entry)
 			if len(s.FormerPorts) > 0 {
 				entry.formerPort = s.FormerPorts[r.Match()]
 			}
 			next.add(entry, credentials.certificate(r))
 		}
 	}
+	next.finish(old)
 	p.index.Store(next)
+	if next.Draining && !old.Draining && next.Settings.FloatingAddr.IsValid() {
+		time.AfterFunc(closeNotice, p.closeIdleClients)
+	}
 	for id, tasks := range old.pools {
 		if next.pools[id] == nil {
 			tasks.set(Service{}, t.Source)
 		}
 	}
+}
+
+// closeIdleClients ends the connections that would be reset when the floating address moves.
+func (p *Proxy) closeIdleClients() {
+	p.server.SetKeepAlivesEnabled(false)
+	p.server.SetKeepAlivesEnabled(true)
 }
 
 // Serve accepts connections, with TLS if secure, and closes l. It returns nil once Shutdown is called.
@@ -130,7 +155,7 @@ func (p *Proxy) Serve(l net.Listener, secure bool) error {
 
 	var limited net.Listener = listener{Listener: l, proxy: p}
 	if secure {
-		limited = tls.NewListener(limited, &tls.Config{NextProtos: []string{"h2", "http/1.1"}, GetCertificate: p.certificate})
+		limited = tls.NewListener(limited, p.tlsConfig())
 	}
 	err := p.server.Serve(limited)
 	if p.closing.Err() != nil {

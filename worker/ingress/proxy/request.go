@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"cmp"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -14,7 +13,10 @@ import (
 	"shoal/api/ingress"
 )
 
-const base64URL = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
+const (
+	base64URL   = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
+	invalidPath = "the path is invalid or ambiguous\n"
+)
 
 // exchange is one request and its response.
 type exchange struct {
@@ -29,6 +31,14 @@ type exchange struct {
 	secure       bool // the client uses HTTPS
 	host         string
 	path         requestPath
+	// taskPath and taskQuery are escaped, and have the route's rewrites.
+	taskPath, taskQuery string
+
+	// isLeaving means that the client is connected to a floating address that is about to move.
+	isLeaving bool
+
+	maintenance *ingress.Maintenance // of the host, unless it admits the client
+	authHeader  http.Header          // of the response that has admitted the request
 
 	route   *route
 	upload  io.Reader
@@ -43,10 +53,11 @@ type exchange struct {
 	latency time.Duration   // of the last attempt
 	trial   *trial          // of the last attempt; may be nil
 
-	response  *http.Response
-	download  responseBody
-	isCall    bool // a gRPC call, which is counted when its trailer has arrived
-	succeeded bool // it was counted as a success when its header arrived
+	response   *http.Response
+	download   responseBody
+	compressed *compressedBody // may be nil
+	isCall     bool            // a gRPC call, which is counted when its trailer has arrived
+	succeeded  bool            // it was counted as a success when its header arrived
 }
 
 func (p *Proxy) handle(w http.ResponseWriter, req *http.Request) {
@@ -56,6 +67,7 @@ func (p *Proxy) handle(w http.ResponseWriter, req *http.Request) {
 		return
 	}
 	x.identifyClient()
+	x.isLeaving = x.index.Draining && arrivedAt(req, x.index.Settings.FloatingAddr)
 	if x.index.Settings.AccessLog && p.accessLog != nil {
 		defer x.log()
 	}
@@ -69,8 +81,13 @@ func (p *Proxy) handle(w http.ResponseWriter, req *http.Request) {
 	case http.StatusNotFound:
 		x.respond(status, "no route matches this host and path\n")
 	default:
-		x.respond(status, "the path is invalid or ambiguous\n")
+		x.respond(status, invalidPath)
 	}
+}
+
+func arrivedAt(req *http.Request, addr netip.Addr) bool {
+	local, ok := req.Context().Value(http.LocalAddrContextKey).(net.Addr)
+	return ok && addr.IsValid() && parseAddr(local.String()) == addr
 }
 
 func (x *exchange) health() {
@@ -118,99 +135,52 @@ func (x *exchange) challengeToken() string {
 	return token
 }
 
-func (x *exchange) findRoute() (status int) {
-	path, ok := parsePath(x.in.URL)
-	if !ok || x.in.Method == http.MethodConnect {
-		return http.StatusBadRequest
-	}
-	h := x.index.host(x.host)
-	if h == nil {
-		return http.StatusNotFound
-	}
-	r := x.index.match(h, path.decoded, x.in)
-	if r == nil {
-		return http.StatusNotFound
-	}
-	if path.lenient != path.decoded {
-		// The application might serve a path of the other route, without that route's restrictions.
-		if other := x.index.match(h, path.lenient, x.in); other != nil && precedence(other, r) < 0 {
-			return http.StatusBadRequest
-		}
-	}
-	x.path, x.route = path, r.byWeight(x.in)
-	return http.StatusOK
-}
-
 func (x *exchange) serveRoute() {
-	r, status := x.route, http.StatusOK
-	switch {
-	case len(r.Allow) > 0 && !contains(r.Allow, x.client):
-		status = http.StatusForbidden
-	case !x.secure && r.TLS != ingress.TLSOff && !r.AllowHTTP:
-		authority := net.JoinHostPort(x.host, strconv.Itoa(int(x.index.Settings.HTTPSPort)))
-		x.redirect(http.StatusPermanentRedirect, "https://"+strings.TrimSuffix(authority, ":443")+x.path.escaped)
+	r := x.route
+	if !x.admit() {
 		return
-	case r.MaxBody > 0 && x.in.ContentLength > r.MaxBody:
-		status = http.StatusRequestEntityTooLarge
-	case r.users != nil:
-		status = x.proxy.passwords.check(r.users, x.in, x.client)
+	}
+	if location, status := x.redirectByPattern(); status != 0 {
+		x.w.Header().Set("Location", location)
+		x.respond(status, "")
+		return
 	}
 	switch {
-	case status != http.StatusOK:
-		x.refuse(status)
+	case r.Respond != 0:
+		x.refuse(r.Respond)
 	case r.Redirect != "":
-		x.redirect(cmp.Or(r.RedirectCode, http.StatusPermanentRedirect), x.path.replacePrefix(r.Path, r.Redirect))
+		x.redirect(cmp.Or(r.RedirectCode, http.StatusPermanentRedirect), x.path.merged().replacePrefix(r.Path, r.Redirect))
+	case !x.rewritePath():
+		x.respond(http.StatusBadRequest, invalidPath)
+	case r.Buffer && x.hasFiniteBody():
+		x.forwardBuffered()
 	default:
 		x.forward()
 	}
 }
 
-func (x *exchange) redirect(status int, location string) {
-	if x.in.URL.RawQuery != "" {
-		location += "?" + x.in.URL.RawQuery
+// admit applies the restrictions of the route. If it returns false, it has responded.
+func (x *exchange) admit() bool {
+	r := x.route
+	switch {
+	case len(r.Allow) > 0 && !contains(r.Allow, x.client):
+		x.refuse(http.StatusForbidden)
+	case !x.secure && r.TLS != ingress.TLSOff && !r.AllowHTTP:
+		authority := net.JoinHostPort(x.host, strconv.Itoa(int(x.index.Settings.PublicPort())))
+		x.redirect(http.StatusPermanentRedirect, "https://"+strings.TrimSuffix(authority, ":443")+x.path.escaped)
+	case r.clientCA != nil && !x.checkClientCertificate():
+	case x.maintenance != nil:
+		x.respondInMaintenance()
+	case r.RateLimit.Requests > 0 && !x.checkRate():
+	case x.isPreflight():
+		x.respondToPreflight()
+	case r.MaxBody > 0 && x.in.ContentLength > r.MaxBody:
+		x.refuse(http.StatusRequestEntityTooLarge)
+	case r.users != nil && !x.checkPassword():
+	default:
+		return r.ForwardAuth.Service == "" || x.askAuthService()
 	}
-	x.w.Header().Set("Location", location)
-	x.respond(status, "")
-}
-
-func (x *exchange) refuse(status int) {
-	if status == http.StatusUnauthorized {
-		x.w.Header().Set("WWW-Authenticate", `Basic realm="Restricted", charset="UTF-8"`)
-	}
-	x.respond(status, http.StatusText(status)+"\n")
-}
-
-// respond sends a response of the proxy's own.
-func (x *exchange) respond(status int, text string) {
-	h := x.w.Header()
-	h.Set("Content-Type", "text/plain; charset=utf-8")
-	h.Set("X-Content-Type-Options", "nosniff")
-	x.finishHeader(status, h)
-	x.w.WriteHeader(status)
-	fmt.Fprint(x.w, text)
-}
-
-// finishHeader completes every response.
-func (x *exchange) finishHeader(status int, h http.Header) {
-	if x.route != nil && x.status == 0 {
-		setHeaders(h, x.route.ResponseHeaders)
-	}
-	x.status = status
-	// To reuse an HTTP/1 connection, net/http would discard the rest of the upload, which the task may still want.
-	if status != http.StatusSwitchingProtocols && (x.uploading() || x.proxy.closing.Err() != nil) {
-		h.Set("Connection", "close") // GOAWAY in HTTP/2
-	}
-}
-
-func setHeaders(h http.Header, changes []ingress.Header) {
-	for _, change := range changes {
-		delete(h, change.Name)
-	}
-	for _, change := range changes {
-		if change.Value != "" {
-			h.Add(change.Name, change.Value)
-		}
-	}
+	return false
 }
 
 // log leaves out the query, the user and all headers, which can hold credentials.

@@ -14,10 +14,11 @@ type trial struct {
 
 // beginTrial returns nil unless a canary has traffic. It leaves out a request that follows a sticky cookie:
 // the old version keeps all earlier sessions, whose requests differ from those of new visitors.
+// So do the requests of testers, who select the canary.
 func (p *pool) beginTrial(b *backend, c choice) *trial {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.weight == 0 || c.cookie == b.cookie {
+	if p.weight == 0 || c.cookie == b.cookie || c.preview {
 		return nil
 	}
 	t := &trial{revision: b.revision.Load(), startedAt: time.Now()}
