@@ -1,0 +1,198 @@
+// Package traefik translates Traefik's labels into routes that are never more open than the routers.
+// What cannot be reproduced becomes a route that responds with 403, so that no broader route gets its requests.
+package traefik
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"shoal/api/ingress"
+	"shoal/internal/traefiklabel"
+)
+
+// Source is a service with labels.
+type Source struct {
+	Labels map[string]string
+	Stack  string // may be ""
+	Port   uint16 // for labels that name none; may be 0
+}
+
+// options are the labels of one router, service or middleware.
+type options map[string]string
+
+type translator struct {
+	Source
+	services, middlewares map[string]map[string]string
+	warnings              []string
+}
+
+// candidate is one alternative of a router's rule.
+type candidate struct {
+	ingress.Route // has no Host if the rule names none
+	router        string
+	isHTTPOnly    bool
+	toHTTPS       bool // a middleware redirects HTTP
+	err           error
+}
+
+// Translate returns canonical, optional routes for the HTTP routers, and a warning for each difference.
+func Translate(source Source) (routes []ingress.Route, warnings []string) {
+	t := &translator{
+		Source: source, services: traefiklabel.Section(source.Labels, "services"), middlewares: traefiklabel.Section(source.Labels, "middlewares"),
+	}
+	for _, key := range slices.Sorted(maps.Keys(source.Labels)) {
+		switch lower := strings.ToLower(key); {
+		case lower == "traefik.enable" && !isTrue(source.Labels[key]):
+			return nil, nil
+		case strings.HasPrefix(lower, "traefik.") && strings.HasSuffix(lower, ".rule") && !strings.HasPrefix(lower, "traefik.http."):
+			t.warnings = append(t.warnings, fmt.Sprintf("label %.80q gets no route: only traefik.http.routers are read", key))
+		}
+	}
+	routers := traefiklabel.Section(source.Labels, "routers")
+	var candidates []candidate
+	for _, name := range slices.Sorted(maps.Keys(routers)) {
+		candidates = append(candidates, t.translateRouter(name, routers[name])...)
+		if len(candidates) > 2*ingress.MaxRoutes { // one for HTTP and one for HTTPS
+			return nil, []string{fmt.Sprintf("Traefik labels get no routes: a service can have %d", ingress.MaxRoutes)}
+		}
+	}
+	routes = t.combine(candidates)
+	return routes, t.warnings
+}
+
+func isTrue(text string) bool {
+	on, err := strconv.ParseBool(text)
+	return on && err == nil
+}
+
+func (t *translator) warn(router, format string, args ...any) {
+	warning := fmt.Sprintf("Traefik router %.60q ", router) + fmt.Sprintf(format, args...)
+	if !slices.Contains(t.warnings, warning) {
+		t.warnings = append(t.warnings, warning)
+	}
+}
+
+// list returns the items of a value with commas, or of the keys KEY[0], KEY[1] and so on.
+func (o options) list(key string) (items []string) {
+	text := o[key]
+	for i := 0; o[fmt.Sprintf("%s[%d]", key, i)] != ""; i++ {
+		text += "," + o[fmt.Sprintf("%s[%d]", key, i)]
+	}
+	for item := range strings.SplitSeq(text, ",") {
+		if item = strings.TrimSpace(item); item != "" {
+			items = append(items, item)
+		}
+	}
+	return items
+}
+
+// checkKeys refuses a key that is neither one of known nor below one.
+func (o options) checkKeys(known string) error {
+	for _, key := range slices.Sorted(maps.Keys(o)) {
+		covers := func(name string) bool {
+			return key == name || strings.HasPrefix(key, name+".") || strings.HasPrefix(key, name+"[")
+		}
+		if o[key] != "" && !slices.ContainsFunc(strings.Fields(known), covers) {
+			return fmt.Errorf("option %.60q is not supported", key)
+		}
+	}
+	return nil
+}
+
+func (t *translator) translateRouter(name string, o options) (candidates []candidate) {
+	alternatives, err := traefiklabel.ParseRule(o["rule"])
+	if err != nil { // Traefik ignores it too
+		t.warn(name, "gets no route: %v", err)
+		return nil
+	}
+	base := candidate{router: name}
+	base.Optional = true
+	base.err = cmp.Or(base.applyEntryPoints(o), base.applyPriority(o), t.applyService(&base.Route, o))
+	chain := &chain{translator: t, candidate: &base}
+	base.err = cmp.Or(chain.applyAll(o.list("middlewares")), base.err)
+	for _, alternative := range alternatives {
+		c := base
+		c.err = cmp.Or(c.applyRule(alternative), c.err)
+		c.setForwardedPrefix(chain.stripped)
+		if c.err == nil {
+			c.Route, c.err = c.Canonical()
+		}
+		candidates = append(candidates, c)
+	}
+	return candidates
+}
+
+// applyEntryPoints assumes HTTPS unless the router says otherwise, because entry points often have the TLS setting.
+func (c *candidate) applyEntryPoints(o options) error {
+	var hasHTTP, hasHTTPS bool
+	names := o.list("entrypoints")
+	for _, name := range names {
+		switch strings.ToLower(name) {
+		case "web", "http":
+			hasHTTP = true
+		case "websecure", "web-secure", "https":
+			hasHTTPS = true
+		}
+	}
+	if len(names) > 0 && !hasHTTP && !hasHTTPS {
+		return fmt.Errorf("its entry point %.60q may not be public", names[0])
+	}
+	hasTLS := isTrue(o["tls"]) || o["tls.certresolver"]+o["tls.domains[0].main"] != ""
+	c.isHTTPOnly = hasHTTP && !hasHTTPS && !hasTLS
+	if c.isHTTPOnly {
+		c.TLS = ingress.TLSOff
+	}
+	if o["tls.options"] != "" {
+		return errors.New("its tls.options may require client certificates, as the option client_ca does")
+	}
+	return o.checkKeys("rule rulesyntax service entrypoints tls priority middlewares observability")
+}
+
+// applyPriority has Traefik's default, the length of the rule.
+func (c *candidate) applyPriority(o options) error {
+	c.Priority = len(o["rule"])
+	n, err := strconv.ParseInt(cmp.Or(o["priority"], "0"), 10, 32)
+	if err != nil || n < 0 {
+		return errors.New("its priority is not between 0 and 2147483647")
+	}
+	c.Priority = cmp.Or(int(n), c.Priority)
+	return nil
+}
+
+func (t *translator) applyService(r *ingress.Route, router options) error {
+	name, provider := splitProvider(router["service"])
+	if name == "noop" && provider == "internal" { // for routers that only redirect
+		r.Respond = http.StatusNotFound
+		return nil
+	}
+	if name == "" && len(t.services) == 1 {
+		name = slices.Collect(maps.Keys(t.services))[0]
+	}
+	service, isDefined := t.services[name]
+	if provider != "" || !isDefined && (name != "" || len(t.services) > 0) {
+		return errors.New("it needs one service that these labels define")
+	}
+	port, err := strconv.ParseUint(cmp.Or(service["loadbalancer.server.port"], strconv.Itoa(int(t.Port))), 10, 16)
+	if err != nil || port == 0 {
+		return errors.New("it needs a port: add the label traefik.http.services.NAME.loadbalancer.server.port")
+	}
+	r.Port = uint16(port)
+	r.Protocol = ingress.Protocol(service["loadbalancer.server.scheme"])
+	r.Sticky = isTrue(service["loadbalancer.sticky.cookie"]) || service["loadbalancer.sticky.cookie.name"] != ""
+	return nil
+}
+
+// splitProvider returns no provider for the one that reads labels.
+func splitProvider(reference string) (name, provider string) {
+	name, provider, _ = strings.Cut(strings.ToLower(reference), "@")
+	if provider == "docker" || provider == "swarm" {
+		provider = ""
+	}
+	return name, provider
+}

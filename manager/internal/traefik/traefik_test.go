@@ -1,0 +1,131 @@
+package traefik
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestTranslate(t *testing.T) {
+	const (
+		site    = `a.rule=Host("a.test");`
+		with    = site + "a.middlewares=m;"
+		secure  = "host=a.test,port=80"
+		refused = "host=a.test,respond=403,tls=off"
+		admin   = `b.rule=Host("a.test") && PathPrefix("/admin");`
+	)
+	hash := "$2y$05$" + strings.Repeat("a", 53)
+	for _, c := range []struct {
+		labels, routes string
+		warnings       []string
+	}{
+		{site, secure, nil},
+		{site + "traefik.enable=false", "", nil},
+		{site + "a.entrypoints=web", secure + ",tls=off", nil},
+		{site + "a.entrypoints=web,websecure,vpn", secure, nil},
+		{site + "a.entrypoints=vpn", refused, []string{"may not be public"}},
+		{site + "a.tls.options=mutual@file", refused, []string{"client certificates"}},
+		{site + "a.service=api@internal", refused, []string{"one service"}},
+		{site + `b.rule=Host("a.test");b.entrypoints=web`, secure + ",allow_http=true", nil},
+		{site + `b.rule=Host("a.test");b.entrypoints=web;b.middlewares=m;m.redirectscheme.scheme=https`, secure, nil},
+		{site + `b.rule=HostRegexp("{any:.+}");b.entrypoints=web;b.middlewares=m;m.redirectscheme.scheme=https`, secure, nil},
+		{with + `m.compress=true;b.rule=Host("a.test");b.entrypoints=web`, secure + ",compress=true", []string{"redirects HTTP instead"}},
+
+		{`a.rule=Host("a") && (Path("/x") || PathPrefix("/y"))`, "host=a,path=/x,exact=true,port=80 | host=a,path=/y,string_prefix=true,port=80", nil},
+		{`a.rule=Host("a") && Method("POST") && Header("b", "c")`, "host=a,method=POST,header=B:c,port=80", nil},
+		{`a.rule=Host("a") && ClientIP("10.0.0.0/8")`, "host=a,port=80,allow=10.0.0.0/8", nil},
+		{`a.rule=Host("a.test") && !Path("/x")`, refused, []string{"negation"}},
+		{`a.rule=Host("a") && PathRegexp("^/api/v[12]")`, "host=a,path=/api/v,string_prefix=true,respond=403,tls=off", []string{"403 to a/api/v"}},
+		{`a.rule=Host("a.test") && PathRegexp("^/a|/b")`, refused, []string{"403"}},
+		{`a.rule=Host("a.test") || HostRegexp("x")`, secure, []string{"a part of its rule"}},
+		{
+			site + `b.rule=PathPrefix("/admin");b.middlewares=login@file`,
+			"host=a.test,path=/admin,string_prefix=true,respond=403,tls=off | " + secure,
+			[]string{"literal Host", "403 to a.test/admin"},
+		},
+		{
+			site + admin + "b.middlewares=m;m.digestauth.users=x",
+			"host=a.test,path=/admin,string_prefix=true,respond=403,tls=off | " + secure,
+			[]string{"digestauth"},
+		},
+		{`a.rule=((Host("a"`, "", []string{"its rule"}},
+
+		{site + "a.middlewares=Office@file,other", secure + ",use=office,use=other", nil},
+		{with + "m.chain.middlewares=m", refused, []string{"more than 50"}},
+		{
+			with + "m.chain.middlewares=n@docker,o;n.ipallowlist.sourcerange=10.0.0.0/8, 192.0.2.1;o.ipwhitelist.sourcerange[0]=10.1.0.0/16",
+			secure + ",allow=10.1.0.0/16", nil,
+		},
+		{with + "m.ipallowlist.sourcerange=", refused, []string{"sourcerange is missing"}},
+		{with + "m.ipallowlist.sourcerange=10.0.0.0/8;m.ipallowlist.ipstrategy.depth=1", refused, []string{"ipstrategy"}},
+		{with + "m.basicauth.users=u:" + hash + ";m.basicauth.removeheader=true", secure + ",basic_auth_user=u:" + hash + ",set_header=Authorization:", nil},
+		{with + "m.basicauth.users=u:$apr1$x$y", refused, []string{"htpasswd -nB"}},
+		{
+			with + "m.forwardauth.address=http://authelia:9091/api/verify?rd=x;m.forwardauth.authResponseHeaders=Remote-User,Remote-Name",
+			secure + ",forward_auth=s_authelia:9091/api/verify?rd=x,forward_auth_header=Remote-User,forward_auth_header=Remote-Name", nil,
+		},
+		{with + "m.forwardauth.address=https://login.test/verify", refused, []string{"must name a service"}},
+		{site + "a.middlewares=m,n;m.stripprefix.prefixes=/a;n.forwardauth.address=http://sso", refused, []string{"put it before"}},
+		{with + "m.ratelimit.average=100;m.ratelimit.period=1m", secure + ",rate_limit=100/m,burst=1", nil},
+		{with + "m.buffering.maxRequestBodyBytes=1000", secure + ",buffer=true,max_body=1000", nil},
+		{with + "m.retry.attempts=4", secure, []string{"ignores its retry"}},
+		{
+			with + "m.headers.customRequestHeaders.X-A=;m.headers.stsSeconds=60;m.headers.frameDeny=true;m.headers.accessControlAllowOriginList=*",
+			secure + ",set_header=X-A:,response_header=Strict-Transport-Security:max-age=60,response_header=X-Frame-Options:DENY,cors_origin=*", nil,
+		},
+		{with + "m.headers.allowedHosts=b.test", refused, []string{"allowedhosts"}},
+		{with + "m.redirectregex.regex=^(.*)/a$;m.redirectregex.replacement=${1}/a/;m.redirectregex.permanent=true", secure + ",redirect_pattern=^(.*)/a$ ${1}/a/ 301", nil},
+		{
+			admin + "b.middlewares=m,n;m.stripprefix.prefixes=/admin,/x;n.addprefix.prefix=/v1",
+			"host=a.test,path=/admin,string_prefix=true,port=80,set_header=X-Forwarded-Prefix:/admin,rewrite_pattern=^(?:/admin|/x)/? /,rewrite_pattern=^ /v1", nil,
+		},
+	} {
+		routes, warnings := Translate(Source{Labels: labelsOf(c.labels), Stack: "s"})
+		var got []string
+		for _, r := range routes {
+			got = append(got, regexp.MustCompile(`,priority=\d+|,optional=true`).ReplaceAllString(r.String(), ""))
+		}
+		if strings.Join(got, " | ") != c.routes || !slices.EqualFunc(warnings, c.warnings, strings.Contains) {
+			t.Errorf("%s:\n got %q and %q\nwant %s and %q", c.labels, got, warnings, c.routes, c.warnings)
+		}
+	}
+}
+
+// labelsOf takes a and b for routers, and other letters for middlewares.
+func labelsOf(text string) map[string]string {
+	labels := map[string]string{"traefik.http.services.web.loadBalancer.server.port": "80"}
+	for label := range strings.SplitSeq(strings.TrimSuffix(text, ";"), ";") {
+		key, value, _ := strings.Cut(label, "=")
+		switch key[0] {
+		case 'a', 'b':
+			key = "traefik.http.routers." + key
+		case 'm', 'n', 'o':
+			key = "traefik.http.middlewares." + key
+		}
+		labels[key] = value
+	}
+	return labels
+}
+
+func TestPriorityIsTheLengthOfTheRule(t *testing.T) {
+	routes, _ := Translate(Source{Labels: labelsOf(`a.rule=Host("a");b.rule=Host("b");b.priority=70000`)})
+	if len(routes) != 2 || routes[0].Priority != 70000 || routes[1].Priority != len(`Host("a")`) {
+		t.Errorf("got %v", routes)
+	}
+}
+
+func FuzzTranslate(f *testing.F) {
+	f.Add(`Host("a") && PathRegexp("^/a.b")`, "headers.customrequestheaders.a", "b")
+	f.Add(`Host("a") && Header("a b", "c") || !(Path("/%"))`, "stripprefixregex.regex", "(")
+	f.Fuzz(func(t *testing.T, rule, key, value string) {
+		routes, _ := Translate(Source{Port: 80, Labels: map[string]string{
+			"traefik.http.routers.a.rule": rule, "traefik.http.routers.a.middlewares": "m", "traefik.http.middlewares.m." + key: value,
+		}})
+		for _, r := range routes {
+			if canonical, err := r.Canonical(); err != nil || canonical.String() != r.String() {
+				t.Errorf("%s is not canonical: %v", r, err)
+			}
+		}
+	})
+}
