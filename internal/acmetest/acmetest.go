@@ -32,6 +32,8 @@ type Config struct {
 	Lifetime time.Duration // of certificates; default: 90 days
 	// Lookup returns the IPv4 addresses of a host. Pebble connects to the first, and asks no other resolver.
 	Lookup func(host string) []netip.Addr
+	// Resolver is HOST:PORT of a DNS server that replaces Lookup, for DNS-01.
+	Resolver string
 	// OnRequest is called before each request to the API. Optional.
 	OnRequest func(*http.Request)
 }
@@ -49,7 +51,10 @@ func Start(t testing.TB, c Config) *Authority {
 	must(t, os.Setenv("PEBBLE_VA_NOSLEEP", "1")) //nolint:usetesting // t.Setenv would rule out parallel tests
 	log, store := slog.NewLogLogger(slog.DiscardHandler, slog.LevelInfo), db.NewMemoryStore()
 	issuer := ca.New(log, store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": {ValidityPeriod: uint64(c.Lifetime.Seconds())}})
-	validator := va.New(log, int(c.HTTPPort), 0, false, serveDNS(t, c.Lookup), store)
+	if c.Resolver == "" {
+		c.Resolver = serveDNS(t, c.Lookup)
+	}
+	validator := va.New(log, int(c.HTTPPort), 0, false, c.Resolver, store)
 	frontend := wfe.New(log, store, validator, issuer, []string{"pebble.test"}, false, false, 0, 0)
 	api := frontend.Handler()
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

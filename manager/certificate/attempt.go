@@ -32,6 +32,7 @@ type attempt struct {
 	cert     *state.Certificate // at the start
 	issuer   *state.Issuer
 	settings ingress.Settings
+	usesDNS  bool
 	client   *acme.Client
 }
 

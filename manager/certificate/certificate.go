@@ -66,6 +66,9 @@ func (c *Controller) Run(ctx context.Context) error {
 		MaxChanges: 50, All: all, Touched: touched,
 		Plan: func(v *state.View, host string, now time.Time) (controller.Result, error) {
 			result, err := plan(v, host, now)
+			if c := v.Certificate(host); c != nil && c.Challenge != nil {
+				result.Due = controller.Earlier(result.Due, now.Add(max(c.Challenge.RetryAt.Sub(now), time.Second)))
+			}
 			result.Committed = func() { t.dispatch(ctx, host) }
 			return result, err
 		},
@@ -78,24 +81,31 @@ func (t *term) dispatch(ctx context.Context, host string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	v := t.config.Store.View()
-	_, auto := modeOf(v, host)
+	mode := modeOf(v, host)
 	cert, settings := v.Certificate(host), v.RouteSettings()
-	account := accountOf(settings, auto)
+	account := accountOf(v, mode)
 	if a := t.running[host]; a != nil {
 		if a.account != account {
 			a.cancel()
 		}
 		return
 	}
-	if account == "" || cert == nil || cert.Order.Account != account || time.Now().Before(nextAttempt(cert, settings)) {
+	now := time.Now()
+	isRemovalDue := hasObsoleteRecord(cert, account) && !now.Before(cert.Challenge.RetryAt)
+	isOrderDue := account != "" && cert != nil && cert.Order.Account == account && !now.Before(nextAttempt(cert, settings))
+	if !isRemovalDue && !isOrderDue {
 		return
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	a := &attempt{Controller: t.Controller, account: account, cancel: cancel, cert: cert, issuer: v.Issuer(), settings: settings}
+	a := &attempt{Controller: t.Controller, account: account, cancel: cancel, cert: cert, issuer: v.Issuer(), settings: settings, usesDNS: mode.dns}
+	run := a.run
+	if isRemovalDue {
+		run = a.cleanUp
+	}
 	t.running[host] = a
 	t.group.Go(func() {
 		defer cancel()
-		if err := a.run(ctx); err != nil && ctx.Err() == nil {
+		if err := run(ctx); err != nil && ctx.Err() == nil {
 			t.config.Log.Warn("failed to store a certificate's state", "host", host, "error", err)
 		}
 		t.mu.Lock()
@@ -133,28 +143,41 @@ func touched(v *state.View, events []state.Event, dirty map[string]bool) {
 			dirty[o.Host] = true
 		case *state.Cluster, *state.Issuer:
 			all(v, dirty)
-		}
-	}
-}
-
-// modeOf reports whether any route of a host needs a certificate, and whether any needs it from ACME.
-func modeOf(v *state.View, host string) (managed, auto bool) {
-	for s := range v.ServicesOfHost(host) {
-		for _, r := range s.ActiveRoutes {
-			if r.Host == host && r.Managed() {
-				managed, auto = true, auto || r.TLS == ingress.TLSAuto
+		case *state.Secret:
+			if o.Spec.Name == v.RouteSettings().DNS.Secret {
+				all(v, dirty)
 			}
 		}
 	}
-	return managed, auto
+}
+
+// mode says whether any route of a host needs a certificate, needs it from ACME, and needs DNS-01 for that.
+type mode struct{ managed, auto, dns bool }
+
+func modeOf(v *state.View, host string) (m mode) {
+	for s := range v.ServicesOfHost(host) {
+		for _, r := range s.ActiveRoutes {
+			if r.Host == host && r.Managed() {
+				m.managed = true
+				m.auto = m.auto || r.TLS == ingress.TLSAuto
+				m.dns = m.dns || r.NeedsDNSChallenge()
+			}
+		}
+	}
+	return m
 }
 
 // accountOf returns the value for CertificateOrder.Account.
-func accountOf(s ingress.Settings, auto bool) string {
-	if !auto || s.ACMEEmail == "" {
+func accountOf(v *state.View, m mode) string {
+	s := v.RouteSettings()
+	if !m.auto || s.ACMEEmail == "" {
 		return ""
 	}
-	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendln(nil, s.ACMEEmail, s.ACMEDirectory, s.ACMERoots, s.HTTPPort)))
+	text := fmt.Appendln(nil, s.ACMEEmail, s.ACMEDirectory, s.ACMERoots, s.HTTPPort)
+	if secret := v.SecretByName(s.DNS.Secret); m.dns && secret != nil {
+		text = fmt.Appendln(text, s.DNS, secret.ID) // new credentials end the delays
+	}
+	return fmt.Sprintf("%.8x", sha256.Sum256(text))
 }
 
 // nextOrder returns when to start or resume an order. The zero time means at once.
@@ -175,24 +198,24 @@ func nextAttempt(c *state.Certificate, s ingress.Settings) time.Time {
 
 // plan does everything for a host that needs no network.
 func plan(v *state.View, host string, now time.Time) (result controller.Result, err error) {
-	managed, auto := modeOf(v, host)
+	m := modeOf(v, host)
 	old, settings := v.Certificate(host), v.RouteSettings()
 	switch {
 	case host == issuerID:
 		return planIssuer(v, now)
-	case v.Issuer() == nil, !managed && old == nil:
+	case v.Issuer() == nil, !m.managed && (old == nil || old.Challenge != nil):
 		return result, nil
-	case !managed && now.Before(old.NotAfter):
+	case !m.managed && now.Before(old.NotAfter):
 		return controller.Result{Due: old.NotAfter}, nil
-	case !managed:
+	case !m.managed:
 		return controller.Result{Changes: []state.Change{state.Delete(state.KindCertificate, host)}}, nil
 	}
-	c, account := *cmp.Or(old, &state.Certificate{Host: host}), accountOf(settings, auto)
+	c, account := *cmp.Or(old, &state.Certificate{Host: host}), accountOf(v, m)
 	result.Due = c.NotAfter
 	if c.Directory == "" {
 		result.Due = c.RenewAt
 	}
-	reset, issue := c.Order.Account != account, !now.Before(result.Due) || !auto && c.Directory != ""
+	reset, issue := c.Order.Account != account, !now.Before(result.Due) || !m.auto && c.Directory != ""
 	if reset {
 		resetOrder(&c, account)
 	}

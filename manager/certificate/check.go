@@ -34,6 +34,9 @@ func (a *attempt) check(ctx context.Context) error {
 	if _, err := netip.ParseAddr(host); err == nil || !strings.Contains(host, ".") {
 		return fmt.Errorf("%s is not a fully qualified domain name: set tls to internal or off", host)
 	}
+	if a.usesDNS {
+		return a.locate(ctx)
+	}
 	addrs, err := a.config.Lookup(ctx, "ip", host+".")
 	if err != nil || len(addrs) == 0 {
 		return fmt.Errorf("%s does not resolve on the leader: add a DNS record that points to an ingress node, or set tls to internal", host)

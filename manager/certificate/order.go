@@ -6,7 +6,9 @@ import (
 	"crypto/rand"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mholt/acmez/v3/acme"
@@ -130,20 +132,15 @@ func (a *attempt) complete(ctx context.Context, account acme.Account, url string
 	}
 }
 
-// authorize has the authority validate the host. Proxies need no preparation to respond.
+// authorize has the authority validate the host.
 func (a *attempt) authorize(ctx context.Context, account acme.Account, order acme.Order) error {
 	for _, url := range order.Authorizations {
 		authz, err := a.client.GetAuthorization(ctx, account, url)
 		if err != nil {
 			return err
 		}
-		i := slices.IndexFunc(authz.Challenges, func(c acme.Challenge) bool { return c.Type == acme.ChallengeTypeHTTP01 })
-		switch {
-		case authz.Status != acme.StatusPending:
-		case i < 0:
-			return errors.New("the authority offers no HTTP-01 challenge: use tls_secret")
-		case authz.Challenges[i].Status == acme.StatusPending:
-			if _, err := a.client.InitiateChallenge(ctx, account, authz.Challenges[i]); err != nil {
+		if authz.Status == acme.StatusPending {
+			if err := a.initiate(ctx, account, authz); err != nil {
 				return err
 			}
 		}
@@ -152,6 +149,29 @@ func (a *attempt) authorize(ctx context.Context, account acme.Account, order acm
 		}
 	}
 	return nil
+}
+
+// initiate starts a challenge unless it is under way. Proxies need no preparation to respond to HTTP-01.
+func (a *attempt) initiate(ctx context.Context, account acme.Account, authz acme.Authorization) error {
+	kind := acme.ChallengeTypeHTTP01
+	if a.usesDNS {
+		kind = acme.ChallengeTypeDNS01
+	}
+	i := slices.IndexFunc(authz.Challenges, func(c acme.Challenge) bool { return c.Type == kind })
+	if i < 0 {
+		return fmt.Errorf("the authority offers no %s challenge: use tls_secret", strings.ToUpper(kind))
+	}
+	challenge := authz.Challenges[i]
+	if challenge.Status != acme.StatusPending {
+		return nil
+	}
+	if a.usesDNS {
+		if err := a.publish(ctx, challenge); err != nil {
+			return err
+		}
+	}
+	_, err := a.client.InitiateChallenge(ctx, account, challenge)
+	return err
 }
 
 func (a *attempt) finalize(ctx context.Context, account acme.Account, order acme.Order, keyPEM []byte) (acme.Order, error) {

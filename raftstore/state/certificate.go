@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/ingress"
 )
 
 // The kinds of Certificate and Issuer.
@@ -29,6 +31,18 @@ type Certificate struct {
 	RenewAt   time.Time        `json:",omitzero"`
 	RefreshAt time.Time        `json:",omitzero"`
 	Order     CertificateOrder `json:",omitzero"`
+	// Challenge may exist in its zone. It outlives its order until it has been removed from there.
+	Challenge *ChallengeRecord `json:",omitempty" level:"4"`
+}
+
+// ChallengeRecord is the TXT record of a DNS-01 challenge.
+type ChallengeRecord struct {
+	Zone, Name string // with the final dot
+	Value      string
+	Provider   ingress.DNSSettings
+	// Failures counts the attempts to remove it, and RetryAt is the time of the next.
+	Failures int       `json:",omitempty"`
+	RetryAt  time.Time `json:",omitzero"`
 }
 
 // CertificateOrder is the progress toward the next certificate from an ACME authority.

@@ -1,0 +1,68 @@
+package dnschallenge
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/libdns/libdns"
+	"github.com/miekg/dns"
+)
+
+// tsigFudge is the difference between clocks that a signature allows for, in seconds.
+const tsigFudge = 300
+
+// rfc2136 sends signed dynamic updates. It handles only TXT records.
+type rfc2136 struct {
+	server                     string
+	keyName, algorithm, secret string
+}
+
+func newRFC2136(server, keyFile string) (provider, error) {
+	field := func(expression string) string {
+		if match := regexp.MustCompile(expression).FindStringSubmatch(keyFile); match != nil {
+			return match[1]
+		}
+		return ""
+	}
+	name := field(`\bkey\s+"?([\w.-]+)"?\s*\{`)
+	p := &rfc2136{
+		server: withPort(server), keyName: dns.CanonicalName(name),
+		algorithm: dns.CanonicalName(field(`\balgorithm\s+"?([\w-]+)"?\s*;`)), secret: field(`\bsecret\s+"([^"]+)"\s*;`),
+	}
+	_, err := base64.StdEncoding.DecodeString(p.secret)
+	isSupported := slices.Contains([]string{dns.HmacSHA1, dns.HmacSHA224, dns.HmacSHA256, dns.HmacSHA384, dns.HmacSHA512}, p.algorithm)
+	if name == "" || p.secret == "" || err != nil || !isSupported {
+		return nil, errors.New("it must hold a TSIG key as 'tsig-keygen -a hmac-sha256 NAME' prints it")
+	}
+	return p, nil
+}
+
+func (p *rfc2136) AppendRecords(ctx context.Context, zone string, records []libdns.Record) ([]libdns.Record, error) {
+	return records, p.update(ctx, zone, records, (*dns.Msg).Insert)
+}
+
+func (p *rfc2136) DeleteRecords(ctx context.Context, zone string, records []libdns.Record) ([]libdns.Record, error) {
+	return records, p.update(ctx, zone, records, (*dns.Msg).Remove)
+}
+
+func (p *rfc2136) update(ctx context.Context, zone string, records []libdns.Record, change func(*dns.Msg, []dns.RR)) error {
+	message := new(dns.Msg).SetUpdate(zone)
+	for _, record := range records {
+		rr := record.RR()
+		header := dns.RR_Header{Name: libdns.AbsoluteName(rr.Name, zone), Rrtype: dns.TypeTXT, Class: dns.ClassINET, Ttl: uint32(rr.TTL.Seconds())}
+		change(message, []dns.RR{&dns.TXT{Hdr: header, Txt: []string{rr.Data}}})
+	}
+	message.SetTsig(p.keyName, p.algorithm, tsigFudge, time.Now().Unix())
+	client := dns.Client{Net: "tcp", Timeout: requestTimeout, TsigSecret: map[string]string{p.keyName: p.secret}}
+	reply, _, err := client.ExchangeContext(ctx, message, p.server)
+	if reply != nil && reply.Rcode != dns.RcodeSuccess { // the reply to a wrong key is not signed
+		return fmt.Errorf("%s responded with %s: check that it has the key %s, and lets that update the zone",
+			p.server, dns.RcodeToString[reply.Rcode], p.keyName)
+	}
+	return err
+}
