@@ -125,6 +125,8 @@ func requests(t *testing.T) map[string]error {
 		"POST /shoal/v1/nodes/self/addresses":                errOf(c.SetNodeAddresses(ctx, "self", api.NodeAddresses{})),
 		"POST /shoal/v1/recover":                             errOf(c.Recover(ctx)),
 		"GET /shoal/v1/routes":                               errOf(c.ListRoutes(ctx)),
+		"POST /shoal/v1/routes/x/maintenance":                c.StartHostMaintenance(ctx, ingress.Maintenance{Host: "x"}),
+		"DELETE /shoal/v1/routes/x/maintenance":              c.EndHostMaintenance(ctx, "x"),
 		"GET /shoal/v1/route-settings":                       errOf(c.RouteSettings(ctx)),
 		"POST /shoal/v1/route-settings":                      c.UpdateRouteSettings(ctx, ingress.StoredSettings{}),
 		"GET /shoal/v1/why/a/connection?to=b%3A80":           errOf(c.WhyConnection(ctx, "a", "b:80")),

@@ -21,3 +21,13 @@ func (c *Client) RouteSettings(ctx context.Context) (ingress.StoredSettings, err
 func (c *Client) UpdateRouteSettings(ctx context.Context, s ingress.StoredSettings) error {
 	return c.call(ctx, http.MethodPost, prefix+"/route-settings", nil, s, nil)
 }
+
+// StartHostMaintenance makes the routes of a host respond with 503, or changes which clients they still serve.
+func (c *Client) StartHostMaintenance(ctx context.Context, m ingress.Maintenance) error {
+	return c.call(ctx, http.MethodPost, objectPath("routes", m.Host)+"/maintenance", nil, m, nil)
+}
+
+// EndHostMaintenance lets the routes of a host serve all clients again.
+func (c *Client) EndHostMaintenance(ctx context.Context, host string) error {
+	return c.call(ctx, http.MethodDelete, objectPath("routes", host)+"/maintenance", nil, nil, nil)
+}

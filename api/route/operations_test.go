@@ -40,16 +40,20 @@ func operations() map[string]operation {
 	node := query("node", str, "Consider only attachments of the node with this ID.")
 	seconds := query("seconds", positive, "Duration of the recording.")
 	all := map[string]operation{
-		"GET /version":         {id: "Version", summary: "Show the daemon's version and cluster membership", out: api.Version{}},
-		"GET /healthz":         {id: "Healthz", summary: "Check that the daemon responds", out: text},
-		"GET /livez":           {id: "Livez", summary: "Check that the daemon is not deadlocked", out: text},
-		"GET /readyz":          {id: "Readyz", summary: "Check that the node is a working cluster member", out: text},
-		"GET /metrics":         {id: "Metrics", summary: "Get Prometheus metrics", out: text},
-		"GET /status":          {id: "Status", summary: "Show node and cluster health, without contacting the leader", out: []api.Finding{}},
-		"GET /preflight":       {id: "Preflight", summary: "Check the host against the cluster's ports and subnets", out: []api.Finding{}},
-		"GET /doctor":          {id: "Doctor", summary: "Check all nodes and the connectivity between them", out: api.Diagnosis{}},
-		"GET /why/{id}":        {id: "Why", summary: "Explain the state of a service, task or node", out: api.Why{}},
-		"GET /routes":          {id: "RouteList", summary: "List HTTP routes and the proxies", out: ingress.Status{}},
+		"GET /version":   {id: "Version", summary: "Show the daemon's version and cluster membership", out: api.Version{}},
+		"GET /healthz":   {id: "Healthz", summary: "Check that the daemon responds", out: text},
+		"GET /livez":     {id: "Livez", summary: "Check that the daemon is not deadlocked", out: text},
+		"GET /readyz":    {id: "Readyz", summary: "Check that the node is a working cluster member", out: text},
+		"GET /metrics":   {id: "Metrics", summary: "Get Prometheus metrics", out: text},
+		"GET /status":    {id: "Status", summary: "Show node and cluster health, without contacting the leader", out: []api.Finding{}},
+		"GET /preflight": {id: "Preflight", summary: "Check the host against the cluster's ports and subnets", out: []api.Finding{}},
+		"GET /doctor":    {id: "Doctor", summary: "Check all nodes and the connectivity between them", out: api.Diagnosis{}},
+		"GET /why/{id}":  {id: "Why", summary: "Explain the state of a service, task or node", out: api.Why{}},
+		"GET /routes":    {id: "RouteList", summary: "List HTTP routes and the proxies", out: ingress.Status{}},
+
+		"POST /routes/{id}/maintenance":   {id: "HostMaintenanceStart", summary: "Make the routes of a host respond with 503", in: ingress.Maintenance{}},
+		"DELETE /routes/{id}/maintenance": {id: "HostMaintenanceEnd", summary: "End the maintenance of a host"},
+
 		"GET /route-settings":  {id: "RouteSettings", summary: "Get the settings for routes", out: ingress.StoredSettings{}},
 		"POST /route-settings": {id: "RouteSettingsUpdate", summary: "Replace the settings for routes", in: ingress.StoredSettings{}},
 		"GET /why/{id}/connection": {

@@ -60,6 +60,8 @@ func clusterRoutes() []Route {
 		{"GET /shoal/v1/why/{id}", Leader, Get, Diagnostics, readers()},
 		{"GET /shoal/v1/why/{id}/connection", Leader, Get, Diagnostics, readers()},
 		{"GET /shoal/v1/routes", Leader, List, Services, readers()},
+		{"POST /shoal/v1/routes/{id}/maintenance", Leader, Update, Services, deployers()},
+		{"DELETE /shoal/v1/routes/{id}/maintenance", Leader, Update, Services, deployers()},
 		{"GET /shoal/v1/route-settings", Leader, Get, Cluster, readers()},
 		{"POST /shoal/v1/route-settings", Leader, Update, Cluster, admins()},
 		{"GET /events", Node, Watch, Events, readers()},

@@ -719,6 +719,11 @@ components:
           type: string
         RollbackConfig:
           $ref: '#/components/schemas/swarm.UpdateConfig'
+        RouteOptions:
+          items:
+            $ref: '#/components/schemas/ingress.SharedOptions'
+          nullable: true
+          type: array
         Routes:
           items:
             $ref: '#/components/schemas/ingress.Route'
@@ -1644,11 +1649,78 @@ components:
         message:
           type: string
       type: object
+    ingress.AuthService:
+      properties:
+        Path:
+          type: string
+        Port:
+          format: int64
+          type: integer
+        Service:
+          type: string
+      type: object
+    ingress.CORS:
+      properties:
+        Credentials:
+          type: boolean
+        ExposeHeaders:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Headers:
+          items:
+            type: string
+          nullable: true
+          type: array
+        MaxAge:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Methods:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Origins:
+          items:
+            type: string
+          nullable: true
+          type: array
+      type: object
+    ingress.DNSSettings:
+      properties:
+        Provider:
+          type: string
+        Resolver:
+          type: string
+        Secret:
+          type: string
+        Server:
+          type: string
+      type: object
+    ingress.ErrorPage:
+      properties:
+        Config:
+          type: string
+        Status:
+          type: string
+      type: object
     ingress.Header:
       properties:
         Name:
           type: string
         Value:
+          type: string
+      type: object
+    ingress.Maintenance:
+      properties:
+        Allow:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Host:
           type: string
       type: object
     ingress.NodeStatus:
@@ -1667,8 +1739,38 @@ components:
         Serving:
           type: boolean
       type: object
+    ingress.Pattern:
+      properties:
+        Code:
+          format: int64
+          type: integer
+        Regexp:
+          type: string
+        Replacement:
+          type: string
+      type: object
+    ingress.Rate:
+      properties:
+        Period:
+          description: Nanoseconds.
+          format: int64
+          type: integer
+        Requests:
+          format: int64
+          type: integer
+      type: object
     ingress.Route:
       properties:
+        AddHeaders:
+          items:
+            $ref: '#/components/schemas/ingress.Header'
+          nullable: true
+          type: array
+        AddResponseHeaders:
+          items:
+            $ref: '#/components/schemas/ingress.Header'
+          nullable: true
+          type: array
         Allow:
           items:
             type: string
@@ -1676,10 +1778,41 @@ components:
           type: array
         AllowHTTP:
           type: boolean
+        AuthHeaders:
+          items:
+            type: string
+          nullable: true
+          type: array
+        AuthSignIn:
+          type: string
         BasicAuth:
           type: string
+        Buffer:
+          type: boolean
+        Burst:
+          format: int64
+          type: integer
+        CORS:
+          $ref: '#/components/schemas/ingress.CORS'
+        CanaryCookie:
+          $ref: '#/components/schemas/ingress.Header'
+        CanaryHeader:
+          $ref: '#/components/schemas/ingress.Header'
+        ClientCA:
+          type: string
+        Compress:
+          type: boolean
+        DNSChallenge:
+          type: boolean
+        ErrorPages:
+          items:
+            $ref: '#/components/schemas/ingress.ErrorPage'
+          nullable: true
+          type: array
         Exact:
           type: boolean
+        ForwardAuth:
+          $ref: '#/components/schemas/ingress.AuthService'
         Headers:
           items:
             $ref: '#/components/schemas/ingress.Header'
@@ -1687,15 +1820,22 @@ components:
           type: array
         Host:
           type: string
+        IgnoreCase:
+          type: boolean
         KeySecret:
           type: string
         MaxBody:
           format: int64
           type: integer
+        MergeSlashes:
+          type: boolean
         Method:
           type: string
         Optional:
           type: boolean
+        Order:
+          format: int64
+          type: integer
         Path:
           type: string
         Plaintext:
@@ -1708,11 +1848,24 @@ components:
           type: integer
         Preview:
           type: boolean
+        Priority:
+          format: int64
+          type: integer
         Protocol:
           type: string
+        RateLimit:
+          $ref: '#/components/schemas/ingress.Rate'
         Redirect:
           type: string
         RedirectCode:
+          format: int64
+          type: integer
+        RedirectPatterns:
+          items:
+            $ref: '#/components/schemas/ingress.Pattern'
+          nullable: true
+          type: array
+        Respond:
           format: int64
           type: integer
         ResponseHeaders:
@@ -1722,12 +1875,19 @@ components:
           type: array
         Rewrite:
           type: string
+        RewritePatterns:
+          items:
+            $ref: '#/components/schemas/ingress.Pattern'
+          nullable: true
+          type: array
         SetHeaders:
           items:
             $ref: '#/components/schemas/ingress.Header'
           nullable: true
           type: array
         Sticky:
+          type: boolean
+        StringPrefix:
           type: boolean
         TLS:
           type: string
@@ -1737,12 +1897,32 @@ components:
           description: Nanoseconds.
           format: int64
           type: integer
+        Use:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Users:
+          items:
+            type: string
+          nullable: true
+          type: array
         Weight:
           format: int64
           type: integer
       type: object
     ingress.RouteStatus:
       properties:
+        AddHeaders:
+          items:
+            $ref: '#/components/schemas/ingress.Header'
+          nullable: true
+          type: array
+        AddResponseHeaders:
+          items:
+            $ref: '#/components/schemas/ingress.Header'
+          nullable: true
+          type: array
         Allow:
           items:
             type: string
@@ -1750,12 +1930,43 @@ components:
           type: array
         AllowHTTP:
           type: boolean
+        AuthHeaders:
+          items:
+            type: string
+          nullable: true
+          type: array
+        AuthSignIn:
+          type: string
         BasicAuth:
           type: string
+        Buffer:
+          type: boolean
+        Burst:
+          format: int64
+          type: integer
+        CORS:
+          $ref: '#/components/schemas/ingress.CORS'
+        CanaryCookie:
+          $ref: '#/components/schemas/ingress.Header'
+        CanaryHeader:
+          $ref: '#/components/schemas/ingress.Header'
         Certificate:
           type: string
+        ClientCA:
+          type: string
+        Compress:
+          type: boolean
+        DNSChallenge:
+          type: boolean
+        ErrorPages:
+          items:
+            $ref: '#/components/schemas/ingress.ErrorPage'
+          nullable: true
+          type: array
         Exact:
           type: boolean
+        ForwardAuth:
+          $ref: '#/components/schemas/ingress.AuthService'
         Headers:
           items:
             $ref: '#/components/schemas/ingress.Header'
@@ -1763,11 +1974,17 @@ components:
           type: array
         Host:
           type: string
+        IgnoreCase:
+          type: boolean
         KeySecret:
           type: string
+        Maintenance:
+          type: boolean
         MaxBody:
           format: int64
           type: integer
+        MergeSlashes:
+          type: boolean
         Method:
           type: string
         NotAfter:
@@ -1775,6 +1992,9 @@ components:
           type: string
         Optional:
           type: boolean
+        Order:
+          format: int64
+          type: integer
         Path:
           type: string
         Plaintext:
@@ -1787,6 +2007,9 @@ components:
           type: integer
         Preview:
           type: boolean
+        Priority:
+          format: int64
+          type: integer
         Problems:
           items:
             type: string
@@ -1796,12 +2019,22 @@ components:
           type: string
         Rate:
           type: number
+        RateLimit:
+          $ref: '#/components/schemas/ingress.Rate'
         Ready:
           format: int64
           type: integer
         Redirect:
           type: string
         RedirectCode:
+          format: int64
+          type: integer
+        RedirectPatterns:
+          items:
+            $ref: '#/components/schemas/ingress.Pattern'
+          nullable: true
+          type: array
+        Respond:
           format: int64
           type: integer
         ResponseHeaders:
@@ -1811,6 +2044,11 @@ components:
           type: array
         Rewrite:
           type: string
+        RewritePatterns:
+          items:
+            $ref: '#/components/schemas/ingress.Pattern'
+          nullable: true
+          type: array
         Service:
           type: string
         ServiceID:
@@ -1822,6 +2060,8 @@ components:
           type: array
         Sticky:
           type: boolean
+        StringPrefix:
+          type: boolean
         TLS:
           type: string
         TLSSecret:
@@ -1832,6 +2072,16 @@ components:
           type: integer
         URL:
           type: string
+        Use:
+          items:
+            type: string
+          nullable: true
+          type: array
+        Users:
+          items:
+            type: string
+          nullable: true
+          type: array
         Weight:
           format: int64
           type: integer
@@ -1846,6 +2096,8 @@ components:
           type: string
         AccessLog:
           type: boolean
+        DNS:
+          $ref: '#/components/schemas/ingress.DNSSettings'
         FloatingAddr:
           type: string
         HTTPPort:
@@ -1861,13 +2113,30 @@ components:
           type: array
         ProxyProtocol:
           type: boolean
+        PublicHTTPSPort:
+          format: int64
+          type: integer
+        Shared:
+          items:
+            $ref: '#/components/schemas/ingress.SharedOptions'
+          nullable: true
+          type: array
         TraefikLabels:
           type: boolean
+        TraefikMode:
+          type: string
         TrustedProxies:
           items:
             type: string
           nullable: true
           type: array
+      type: object
+    ingress.SharedOptions:
+      properties:
+        Name:
+          type: string
+        Options:
+          $ref: '#/components/schemas/ingress.Route'
       type: object
     ingress.Status:
       properties:
@@ -1889,6 +2158,9 @@ components:
       type: object
     ingress.StoredSettings:
       properties:
+        Level:
+          format: int64
+          type: integer
         RootCert:
           type: string
         Settings:
@@ -6904,6 +7176,61 @@ paths:
         - deployer
         - viewer
       x-verb: list
+  /shoal/v1/routes/{id}/maintenance:
+    delete:
+      operationId: HostMaintenanceEnd
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: End the maintenance of a host
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+      x-verb: update
+    post:
+      operationId: HostMaintenanceStart
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ingress.Maintenance'
+        required: true
+      responses:
+        "200":
+          description: OK
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Make the routes of a host respond with 503
+      tags:
+        - services
+      x-roles:
+        - local
+        - client
+        - manager
+        - engine-user
+        - deployer
+      x-verb: update
   /shoal/v1/secrets/{id}/set:
     post:
       operationId: SecretSet

@@ -239,6 +239,8 @@ func (a *API) Routes() []Route {
 	add("GET", "/shoal/v1/why/{id}", reader(a, a.why))
 	add("GET", "/shoal/v1/why/{id}/connection", reader(a, whyConnection))
 	add("GET", "/shoal/v1/routes", reader(a, a.listRoutes))
+	add("POST", "/shoal/v1/routes/{id}/maintenance", withBody(a.startHostMaintenance))
+	add("DELETE", "/shoal/v1/routes/{id}/maintenance", a.endHostMaintenance)
 	add("GET", "/shoal/v1/route-settings", reader(a, routeSettings))
 	add("POST", "/shoal/v1/route-settings", withBody(a.updateRouteSettings))
 	add("GET", "/shoal/v1/services/{id}/revisions", inspector(a, query.FindService, query.RevisionsOf))

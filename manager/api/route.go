@@ -75,7 +75,28 @@ func routedHost(v *state.View, name string) string {
 
 func routeSettings(v *state.View, _ *http.Request) (ingress.StoredSettings, error) {
 	cluster, issuer := query.Deref(v.Cluster()), query.Deref(v.Whole().Issuer())
-	return ingress.StoredSettings{Version: cluster.Version.Index, Settings: cluster.Routing, RootCert: string(issuer.RootCert)}, nil
+	stored := ingress.StoredSettings{Version: cluster.Version.Index, Settings: cluster.Routing, RootCert: string(issuer.RootCert)}
+	if v.HasLevel(state.LevelExtendedRoutes) { // before that, an older leader could get the update
+		stored.Level = state.LevelExtendedRoutes
+	}
+	return stored, nil
+}
+
+func (a *API) startHostMaintenance(w http.ResponseWriter, r *http.Request, in ingress.Maintenance, body []byte) error {
+	if err := validate.Maintenance(in); err != nil {
+		return err
+	}
+	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
+		changes, err := control.PlanHostMaintenance(v, r.PathValue("id"), &in)
+		return changes, outcome{status: http.StatusOK}, err
+	})
+}
+
+func (a *API) endHostMaintenance(w http.ResponseWriter, r *http.Request) error {
+	return a.commit(w, r, nil, func(v *state.View) ([]state.Change, outcome, error) {
+		changes, err := control.PlanHostMaintenance(v, r.PathValue("id"), nil)
+		return changes, outcome{status: http.StatusOK}, err
+	})
 }
 
 func (a *API) updateRouteSettings(w http.ResponseWriter, r *http.Request, in ingress.StoredSettings, body []byte) error {

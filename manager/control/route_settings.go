@@ -1,10 +1,13 @@
 package control
 
 import (
+	"cmp"
 	"slices"
 
 	"shoal/api/ingress"
 	"shoal/internal/apierr"
+	"shoal/manager/internal/dnschallenge"
+	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
 
@@ -17,7 +20,7 @@ func PlanRouteSettings(v *state.View, to ingress.StoredSettings) ([]state.Change
 	if to.Version != cluster.Version.Index {
 		return nil, apierr.OutOfSequence()
 	}
-	cluster.Routing = to.Settings
+	cluster.Routing = completeSettings(v, to)
 	changes, draft := []state.Change{state.Put(&cluster)}, state.NewDraft(v)
 	if err := draft.Add(changes); err != nil {
 		return nil, err
@@ -30,17 +33,97 @@ func PlanRouteSettings(v *state.View, to ingress.StoredSettings) ([]state.Change
 			return nil, apierr.Conflict("%v", err)
 		}
 	}
-	if to.Settings.TraefikLabels == v.RouteSettings().TraefikLabels {
+	before := v.RouteSettings()
+	after := draft.View().RouteSettings()
+	if err := cmp.Or(checkTraefikMode(draft.View(), before), checkDNSSettings(draft.View(), before), checkShared(v, draft.View())); err != nil {
+		return nil, err
+	}
+	affectsLabels := after.TraefikLabels != before.TraefikLabels || after.TraefikMode != before.TraefikMode
+	affectsSkipped := after.DNS.Provider != before.DNS.Provider || !state.SameJSON(after.Shared, before.Shared)
+	if !affectsLabels && !affectsSkipped {
 		return changes, nil
 	}
-	updates, err := resolveAllRoutes(draft)
+	updates, err := resolveRoutesOf(draft, func(s *state.Service) bool { return affectsLabels || dependsOnSettings(draft.View(), s) })
 	return append(changes, updates...), err
 }
 
-// resolveAllRoutes goes by age, so that the older of two services gets a route that both ask for.
-func resolveAllRoutes(draft *state.Draft) (changes []state.Change, err error) {
+// completeSettings keeps what an older client cannot send, and chooses the mode for Traefik's labels when they are turned on.
+func completeSettings(v *state.View, to ingress.StoredSettings) ingress.Settings {
+	old := v.Cluster().Routing
+	next := to.Settings
+	if to.Level < state.LevelExtendedRoutes {
+		next.PublicHTTPSPort = cmp.Or(next.PublicHTTPSPort, old.PublicHTTPSPort)
+		next.TraefikMode = cmp.Or(next.TraefikMode, old.TraefikMode)
+		next.DNS = cmp.Or(next.DNS, old.DNS)
+		if next.Shared == nil {
+			next.Shared = old.Shared
+		}
+	}
+	isTurnedOn := next.TraefikLabels && !old.TraefikLabels
+	if isTurnedOn && next.TraefikMode == "" && checkProxiesUpgraded(v) == nil {
+		next.TraefikMode = ingress.TraefikFull
+	}
+	return next
+}
+
+func checkTraefikMode(v *state.View, before ingress.Settings) error {
+	if v.RouteSettings().TraefikMode != ingress.TraefikFull || before.TraefikMode == ingress.TraefikFull {
+		return nil
+	}
+	if err := checkProxiesUpgraded(v); err != nil {
+		return apierr.Precondition("invalid TraefikMode: %v", err)
+	}
+	return nil
+}
+
+func checkDNSSettings(v *state.View, before ingress.Settings) error {
+	dns := v.RouteSettings().DNS
+	if dns == before.DNS {
+		return nil
+	}
+	if dns.Provider != "" {
+		_, err := dnschallenge.New(v, dns, nil)
+		if err != nil {
+			return apierr.Invalid("invalid DNS: %v", err)
+		}
+		return nil
+	}
+	for s := range v.ServicesRouted() {
+		if i := slices.IndexFunc(s.ActiveRoutes, ingress.Route.NeedsDNSChallenge); i >= 0 {
+			return apierr.Conflict("route %s of service %s needs the DNS provider: change its tls first", s.ActiveRoutes[i].Match(), s.Spec.Name)
+		}
+	}
+	return nil
+}
+
+// checkDNSSecretAfter refuses credentials that the DNS provider cannot read.
+func checkDNSSecretAfter(v *state.View, secretID string, changes []state.Change) error {
+	dns := v.RouteSettings().DNS
+	if secret := v.SecretByName(dns.Secret); secret == nil || secret.ID != secretID {
+		return nil
+	}
+	draft := state.NewDraft(v)
+	if err := draft.Add(changes); err != nil {
+		return err
+	}
+	if _, err := dnschallenge.New(draft.View(), dns, nil); err != nil {
+		return apierr.Invalid("the DNS provider cannot use the new value: %v", err)
+	}
+	return nil
+}
+
+// dependsOnSettings reports whether s asks for a route that needs the cluster's shared options or its DNS provider.
+func dependsOnSettings(v *state.View, s *state.Service) bool {
+	return slices.ContainsFunc(query.OwnRoutes(v, s), func(r ingress.Route) bool { return len(r.Use) > 0 || r.NeedsDNSChallenge() })
+}
+
+// resolveRoutesOf goes by age, so that the older of two services gets a route that both ask for.
+func resolveRoutesOf(draft *state.Draft, isAffected func(*state.Service) bool) (changes []state.Change, err error) {
 	byAge := func(a, b *state.Service) int { return a.CreatedAt.Compare(b.CreatedAt) }
 	for _, s := range slices.SortedStableFunc(draft.View().Services(), byAge) {
+		if !isAffected(s) {
+			continue
+		}
 		active, _, invalid := ResolveRoutes(draft.View(), s)
 		if invalid != nil || state.SameJSON(active, s.ActiveRoutes) {
 			continue

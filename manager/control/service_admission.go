@@ -37,6 +37,7 @@ func rules() []rule {
 		{check: (*admission).checkOneOff},
 		{check: (*admission).checkNetworkPolicy},
 		{check: (*admission).activateRoutes},
+		{check: (*admission).checkAuthServices, skipOnRollback: true},
 		{check: (*admission).checkProxyPorts, skipOnRollback: true},
 		{check: (*admission).checkNamedResources, skipOnRollback: true},
 		{check: func(a *admission) error { return CheckAutoscale(a.view, &a.Service, a.old) }, skipOnRollback: true},

@@ -35,6 +35,8 @@ type Proposal struct {
 	Rolling bool
 	// Automatic marks the rollback after a failure. It skips the routes that it cannot restore.
 	Automatic bool
+	// InStack leaves CheckAuthServices to the caller, who may write those services later.
+	InStack bool
 	// keepsSkipped lets routes stay skipped, so that they block neither scaling nor a new secret.
 	keepsSkipped bool
 }
@@ -68,8 +70,8 @@ func (p *Proposal) restore(v *state.View, r *state.Revision, why string) {
 	p.keepsSkipped = true
 	p.To(v.RestoredSpec(old, r), r.RegistryAuth, r.Number, why)
 	p.Restored = state.SameJSON(p.Settings(), old.Settings()) // a rollback request can also change settings
-	if r.Routing != nil && state.SameJSON(p.Routes, old.Routes) {
-		p.Routes = r.Routing.Routes
+	if r.Routing != nil && state.SameJSON(p.Routing(), old.Routing()) {
+		p.RestoreRouting(r.Routing)
 	}
 	v.KeepReplicas(&p.Service, old)
 }
@@ -113,7 +115,7 @@ func (p *Proposal) revise(v *state.View, old *state.Service) []state.Change {
 // revisesRoutes reports whether other routes make a revision, which a rollback can undo. During an
 // update they become part of that, so that its failure still returns to the version before it.
 func (p *Proposal) revisesRoutes(v *state.View, old *state.Service) bool {
-	if !v.HasLevel(state.LevelRouteHistory) || state.SameJSON(p.Routes, old.Routes) {
+	if !v.HasLevel(state.LevelRouteHistory) || state.SameJSON(p.Routing(), old.Routing()) {
 		return false
 	}
 	isUpdating := underway(v, old) == nil
@@ -141,7 +143,7 @@ func recordRoutes(v *state.View, old, next *state.Service, run *runspec.Spec) []
 		next.PreviousRoutes = old.ActiveRoutes
 	}
 	recorded := *stored
-	recorded.Routing = &state.RevisionRouting{Routes: old.Routes}
+	recorded.Routing = old.Routing()
 	return []state.Change{state.Put(&recorded)}
 }
 

@@ -2,16 +2,17 @@ package control
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"path"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/assignment"
 	"shoal/api/ingress"
+	"shoal/api/rollout"
 	"shoal/internal/apierr"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
@@ -21,14 +22,10 @@ import (
 // earlier release cannot take a host without these checks.
 func (a *admission) activateRoutes() error {
 	active, err := a.admitRoutes(a.view, a.old)
-	switch {
-	case err == nil:
-		a.ActiveRoutes = active
-	case len(a.Routes) > 0:
-		return apierr.At("Routes", err)
-	default:
-		return apierr.At("Labels", err)
+	if err != nil {
+		return apierr.At(routeField(&a.Service), err)
 	}
+	a.ActiveRoutes = active
 	return nil
 }
 
@@ -119,15 +116,33 @@ func selectRoutes(v *state.View, s *state.Service, wanted, skippable []ingress.R
 		return nil, nil, nil
 	}
 	obstacle := cmp.Or(checkRoutable(v, s), checkPortsFree(v, s))
+	extensible := sync.OnceValue(func() error { return checkExtendedRoutes(v, s) })
+	check := func(r ingress.Route) error {
+		err := cmp.Or(obstacle, checkUnique(v, s, r, active), checkEncryption(v, s, r), checkRouteValues(v, r), checkDNSProvider(v, r))
+		if err == nil && r.Extended() {
+			return extensible()
+		}
+		return err
+	}
 	exposed := map[string]bool{} // hosts on which another route would serve a path without its restriction
 	for _, r := range wanted {
-		err := cmp.Or(obstacle, checkUnique(v, s, r, active), checkEncryption(v, s, r), checkRouteSecrets(v, r))
-		switch {
-		case err == nil:
+		err := check(r)
+		if err == nil {
 			active = append(active, r)
+			continue
+		}
+		approximate, isApproximable := r.Approximate()
+		refusal := r.Refusal(query.RefusedStatus)
+		switch {
 		case !r.Optional && !hasRoute(skippable, r):
 			return nil, nil, apierr.Invalid("invalid route %s: %v", r.Match(), err)
-		case r.BasicAuth != "" || len(r.Allow) > 0:
+		case isApproximable && r.Extended() && extensible() != nil && check(approximate) == nil:
+			active = append(active, approximate)
+			skipped = append(skipped, fmt.Sprintf("route %s is served as %s: %v", r.Match(), approximate.Match(), err))
+		case (r.Optional || r.Restricts()) && check(refusal) == nil:
+			active = append(active, refusal)
+			skipped = append(skipped, fmt.Sprintf("route %s is skipped, and responds with 403: %v", r.Match(), err))
+		case r.Restricts():
 			exposed[r.Host] = true
 			skipped = append(skipped, fmt.Sprintf("route %s restricts access, so all routes for its host are skipped: %v", r.Match(), err))
 		default:
@@ -136,106 +151,6 @@ func selectRoutes(v *state.View, s *state.Service, wanted, skippable []ingress.R
 	}
 	active = slices.DeleteFunc(active, func(r ingress.Route) bool { return exposed[r.Host] })
 	return append([]ingress.Route(nil), active...), skipped, nil // empty becomes nil, as it is stored
-}
-
-func checkRoutable(v *state.View, s *state.Service) error {
-	switch {
-	case query.IsJob(s.Spec.Mode):
-		return errors.New("a job receives no requests: use the mode replicated or global")
-	case !state.Routable(&s.Spec):
-		return fmt.Errorf("the proxy cannot reach the network %s: use an overlay network", s.Spec.TaskTemplate.Networks[0].Target)
-	case v.Ingress() == nil:
-		return errors.New(`there is no ingress network: create it with "shoal network create --ingress ingress"`)
-	}
-	return nil
-}
-
-func checkPortsFree(v *state.View, s *state.Service) error {
-	publishers := []*state.Service{s}
-	for _, port := range proxyPorts(v) {
-		publishers = slices.AppendSeq(publishers, v.ServicesOfPort(swarm.PortConfigProtocolTCP, port))
-	}
-	for _, other := range publishers {
-		if port := proxyPortOf(v, other); port != 0 && (other == s || other.ID != s.ID) {
-			return fmt.Errorf("service %s publishes port %d, which the ingress proxy needs: remove that port, "+
-				`or move the proxy with "shoal route settings --http-port PORT --https-port PORT"`, other.Spec.Name, port)
-		}
-	}
-	return nil
-}
-
-func checkUnique(v *state.View, s *state.Service, r ingress.Route, earlier []ingress.Route) error {
-	duplicate := func(o ingress.Route) bool {
-		return o.Host == r.Host && o.Path == r.Path && o.Match() == r.Match() && (o.Weight == 0 || r.Weight == 0)
-	}
-	switch {
-	case slices.ContainsFunc(earlier, duplicate):
-		return errors.New("the service has it twice: remove one")
-	case len(earlier) == ingress.MaxRoutes:
-		return fmt.Errorf("a service has at most %d routes: use a wildcard", ingress.MaxRoutes)
-	}
-	for other := range v.ServicesOfHost(r.Host) {
-		if other.ID != s.ID && slices.ContainsFunc(other.ActiveRoutes, duplicate) {
-			return fmt.Errorf("service %s has it already: use another host or path, give both a weight, "+
-				"or deploy with --prune if that service was renamed", other.Spec.Name)
-		}
-	}
-	return nil
-}
-
-func checkEncryption(v *state.View, s *state.Service, r ingress.Route) error {
-	if query.Deref(v.Cluster()).Transport.Encrypts() {
-		return nil
-	}
-	return checkEncryptedNetworks(v, s, r)
-}
-
-func checkEncryptedNetworks(v *state.View, s *state.Service, r ingress.Route) error {
-	if r.Plaintext || r.Protocol == ingress.HTTPS || r.Redirect != "" {
-		return nil
-	}
-	if n := encryptedNetwork(v, s.Spec.TaskTemplate.Networks); n != nil {
-		return fmt.Errorf("network %s is encrypted, but traffic from the proxies is not: set protocol to https, or plaintext to true", n.Spec.Name)
-	}
-	return nil
-}
-
-func checkRouteSecrets(v *state.View, r ingress.Route) error {
-	for _, name := range r.Secrets() {
-		if v.SecretByName(name) == nil {
-			return fmt.Errorf(`secret %s does not exist: create it with "shoal secret create %[1]s FILE"`, name)
-		}
-	}
-	if r.BasicAuth != "" {
-		if _, err := ingress.ParseUsers(v.SecretByName(r.BasicAuth).Spec.Data); err != nil {
-			return fmt.Errorf("secret %s: %w", r.BasicAuth, err)
-		}
-	}
-	if r.TLSSecret == "" {
-		return nil
-	}
-	_, err := query.OwnCertificate(v, r)
-	return err
-}
-
-// checkRoutesAfter refuses changes to a secret that would break a route.
-func checkRoutesAfter(v *state.View, secretID string, changes []state.Change) error {
-	for s := range query.RoutesUsing(v, secretID) {
-		draft := state.NewDraft(v)
-		if err := draft.Add(changes); err != nil {
-			return err
-		}
-		for _, r := range s.ActiveRoutes {
-			err := checkRouteSecrets(draft.View(), r)
-			if err != nil && r.KeySecret != "" {
-				err = fmt.Errorf("%w; to change the key, put it together with the certificate into %s, where it takes precedence", err, r.TLSSecret)
-			}
-			if err != nil {
-				return apierr.Invalid("route %s of service %s cannot use the new value: %v", r.Match(), s.Spec.Name, err)
-			}
-		}
-	}
-	return nil
 }
 
 // RouteWarnings says which routes of s would not work yet.
@@ -248,6 +163,10 @@ func RouteWarnings(v *state.View, s *state.Service) []string {
 	}
 	warnings = append(warnings, blockedRouteWarnings(v, s, active)...)
 	warnings = append(warnings, chainWarnings(v, active)...)
+	warnings = append(warnings, labelWarnings(v, s)...)
+	if selectsCanary(active) && v.UpdateStrategy(s) == (rollout.Strategy{}) {
+		warnings = append(warnings, "canary_header and canary_cookie have no effect without a canary or blue-green strategy")
+	}
 	if len(active) > 0 && len(query.NodesWithout(v, assignment.CapabilityRoutes)) > 0 {
 		warnings = append(warnings, "routes do not work on the nodes where shoal is not upgraded yet")
 	}
@@ -260,9 +179,29 @@ func RouteWarnings(v *state.View, s *state.Service) []string {
 	return warnings
 }
 
+func selectsCanary(routes []ingress.Route) bool {
+	return slices.ContainsFunc(routes, func(r ingress.Route) bool { return r.CanaryHeader.Name+r.CanaryCookie.Name != "" })
+}
+
+// labelWarnings names the labels that have less effect than their author may expect.
+func labelWarnings(v *state.View, s *state.Service) (warnings []string) {
+	if routes, err := ingress.FromLabels(query.Deref(s.Spec.TaskTemplate.ContainerSpec).Labels); err != nil || len(routes) > 0 {
+		warnings = append(warnings, "the container label "+ingress.Label+" has no effect: use x-route, or move it to deploy.labels")
+	}
+	settings := v.RouteSettings()
+	if !settings.TraefikLabels || settings.TraefikMode != "" {
+		return warnings
+	}
+	if routes, _ := query.TraefikRoutes(s, ingress.TraefikFull); len(routes) > 0 {
+		warnings = append(warnings, "Traefik's labels are read without middlewares, container labels and HTTPS by default: "+
+			`an admin changes that for all services with "shoal route settings --traefik-mode full"`)
+	}
+	return warnings
+}
+
 // hasUnreadTraefikLabels reports whether s has routers that neither shoal nor a Traefik service reads.
 func hasUnreadTraefikLabels(v *state.View, s *state.Service) bool {
-	routes, skipped := ingress.FromTraefik(s.Spec.Labels)
+	routes, skipped := query.TraefikRoutes(s, ingress.TraefikFull)
 	if v.RouteSettings().TraefikLabels || len(routes)+len(skipped) == 0 {
 		return false
 	}

@@ -125,8 +125,8 @@ func PlanValueRemoval(k query.ValueKind, v *state.View, ref string) (changes []s
 	if err != nil {
 		return nil, err
 	}
-	if name := query.RepositoryUsing(v, x.ID); name != "" {
-		return nil, apierr.RPCInvalid("%s '%s' is in use by backup repository %s", k, x.Spec.Name, name)
+	if kind, name := query.ClusterUser(v, x.ID); kind != "" {
+		return nil, apierr.RPCInvalid("%s '%s' is in use by %s %s", k, x.Spec.Name, kind, name)
 	}
 	doomed := []*query.Value{x}
 	if k.IsNewest(v, x) {

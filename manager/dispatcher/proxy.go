@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"reflect"
 	"slices"
+	"sync"
 
 	"github.com/docker/docker/api/types/swarm"
 
@@ -26,12 +27,18 @@ func proxiesOf(v *state.View) *proxies {
 		return nil
 	}
 	p := &proxies{draining: map[string]bool{}, credentials: map[string]assignment.Data{}}
-	p.config = assignment.Ingress{Enabled: true, Settings: v.RouteSettings()}
+	p.config = assignment.Ingress{Enabled: true, Settings: v.RouteSettings(), Maintenance: v.Maintenance()}
+	p.config.Settings.Shared = nil // active routes include them
+	p.config.Settings.DNS = ingress.DNSSettings{}
 	if issuer := v.Issuer(); issuer != nil {
 		p.config.Thumbprint = issuer.Thumbprint
 	}
+	// An older proxy would serve the routes without the restrictions that it does not know.
+	isExtended := sync.OnceValue(func() bool { return len(v.Maintenance()) > 0 || slices.ContainsFunc(services, hasExtendedRoutes) })
 	for _, n := range v.IngressNodes() {
-		p.draining[n.ID] = n.Spec.Availability == swarm.NodeAvailabilityDrain
+		if slices.Contains(n.Capabilities, assignment.CapabilityExtendedRoutes) || !isExtended() {
+			p.draining[n.ID] = n.Spec.Availability == swarm.NodeAvailabilityDrain
+		}
 	}
 	for _, s := range services {
 		for _, r := range s.ActiveRoutes {
@@ -47,9 +54,42 @@ func (p *proxies) addCredentials(v *state.View, r ingress.Route) {
 			p.credentials[ingress.SecretKey(name)] = secret.Spec.Data
 		}
 	}
-	if c := v.Certificate(r.Host); r.Managed() && c != nil && len(c.PEM) > 0 {
+	for _, name := range r.Configs() {
+		if config := v.ConfigByName(name); config != nil {
+			p.credentials[ingress.ConfigKey(name)] = config.Spec.Data
+		}
+	}
+	c := v.Certificate(r.Host)
+	if !r.Managed() || c == nil || len(c.PEM) == 0 {
+		return
+	}
+	isPlaceholder := r.TLS == ingress.TLSAuto && c.Directory == ""
+	if !isPlaceholder || !hasTrustedWildcard(v, r.Host) { // without a certificate, proxies use the wildcard's
 		p.credentials[ingress.CertificateKey(r.Host)] = c.PEM
 	}
+}
+
+func hasExtendedRoutes(s *state.Service) bool {
+	return slices.ContainsFunc(s.ActiveRoutes, ingress.Route.Extended)
+}
+
+// hasTrustedWildcard reports whether a wildcard covers a host with a certificate that is not from the internal authority.
+func hasTrustedWildcard(v *state.View, host string) bool {
+	wildcard := ingress.Wildcard(host)
+	if wildcard == "" || wildcard == host {
+		return false
+	}
+	c := v.Certificate(wildcard)
+	isIssued := c != nil && c.Directory != ""
+	isTrusted := func(r ingress.Route) bool {
+		return r.Host == wildcard && (r.TLSSecret != "" || r.Managed() && isIssued)
+	}
+	for s := range v.ServicesOfHost(wildcard) {
+		if slices.ContainsFunc(s.ActiveRoutes, isTrusted) {
+			return true
+		}
+	}
+	return false
 }
 
 // of returns a node's share. Keys go only to ingress nodes.
@@ -100,8 +140,9 @@ func affectsProxies(e state.Event) bool {
 		return !reflect.DeepEqual(old.ActiveRoutes, o.ActiveRoutes)
 	case *state.Node:
 		old, _ := e.Old.(*state.Node)
-		return old == nil || e.New == nil || old.Spec.Availability != o.Spec.Availability || !reflect.DeepEqual(old.Facts(), o.Facts())
-	case *state.Cluster, *state.Secret, *state.Certificate, *state.Issuer:
+		return old == nil || e.New == nil || old.Spec.Availability != o.Spec.Availability || !reflect.DeepEqual(old.Facts(), o.Facts()) ||
+			!slices.Equal(old.Capabilities, o.Capabilities)
+	case *state.Cluster, *state.Secret, *state.Config, *state.Certificate, *state.Issuer:
 		return true
 	}
 	return false

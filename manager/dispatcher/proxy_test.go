@@ -48,3 +48,30 @@ func TestNodeEventsThatAffectProxies(t *testing.T) {
 		}
 	}
 }
+
+func TestOlderNodeGetsNoExtendedRoutes(t *testing.T) {
+	upgraded := statetest.Node("new", func(n *state.Node) { n.Capabilities = assignment.Capabilities() })
+	older := statetest.Node("old", func(n *state.Node) { n.Capabilities = []string{assignment.CapabilityRoutes} })
+	for auth, want := range map[string]bool{"": true, "sso": false} {
+		web, revision := statetest.Service("web", 1)
+		web.ActiveRoutes = []ingress.Route{{Host: "a.test", Port: 80, ForwardAuth: ingress.AuthService{Service: auth}}}
+		p := proxiesOf(statetest.View(&state.Cluster{FeatureLevel: state.Level}, web, revision, upgraded, older))
+		onOlder, _ := p.of("old")
+		onUpgraded, _ := p.of("new")
+		if onOlder.Enabled != want || !onUpgraded.Enabled {
+			t.Errorf("forward_auth %q: the older node has %+v, the other %+v", auth, onOlder, onUpgraded)
+		}
+	}
+}
+
+func TestWildcardServesUntilAHostHasItsCertificate(t *testing.T) {
+	web, revision := statetest.Service("web", 1)
+	web.ActiveRoutes = []ingress.Route{{Host: "*.a.test", Port: 80, TLSSecret: "pem"}, {Host: "one.a.test", Port: 80}}
+	for directory, want := range map[string]int{"": 0, "https://acme.test": 1} {
+		issued := &state.Certificate{Host: "one.a.test", PEM: []byte("key"), Directory: directory}
+		p := proxiesOf(statetest.View(&state.Cluster{FeatureLevel: state.Level}, web, revision, issued))
+		if len(p.credentials) != want {
+			t.Errorf("from %q: proxies get %v", directory, p.credentials)
+		}
+	}
+}

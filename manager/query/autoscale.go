@@ -31,7 +31,7 @@ func Balanced(spec *swarm.ServiceSpec) bool {
 
 // Proxied reports whether a route leads to the tasks of a service.
 func Proxied(s *state.Service) bool {
-	return slices.ContainsFunc(s.ActiveRoutes, func(r ingress.Route) bool { return r.Redirect == "" })
+	return slices.ContainsFunc(s.ActiveRoutes, func(r ingress.Route) bool { return r.Port != 0 })
 }
 
 // AutoscaleSecret returns the secret that a policy of s names, or nil. That of the

@@ -45,7 +45,7 @@ func rolloutProgress(s *state.Service, tasks string) string {
 // withPreview adds copies of the routes of the first host, with their restrictions, for the preview host of s.
 func withPreview(v *state.View, s *state.Service, routes []ingress.Route) ([]ingress.Route, error) {
 	host := Deref(v.UpdateStrategy(s).BlueGreen).Preview
-	first := slices.IndexFunc(routes, func(r ingress.Route) bool { return r.Redirect == "" })
+	first := slices.IndexFunc(routes, func(r ingress.Route) bool { return r.Port != 0 })
 	if host == "" || first < 0 {
 		return routes, nil
 	}

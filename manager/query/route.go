@@ -12,53 +12,76 @@ import (
 	"shoal/api/ingress"
 	"shoal/api/notify"
 	"shoal/api/rollout"
-	"shoal/internal/apierr"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 )
 
-// WantedRoutes returns the routes in the setting and the labels of s, and why other labels give none.
-// Those of the setting are returned with an error too, so that role checks always see them.
-func WantedRoutes(v *state.View, s *state.Service) (routes []ingress.Route, skipped []string, err error) {
-	if s.OneOff != nil {
-		return nil, nil, nil
-	}
-	labeled, err := ingress.FromLabels(s.Spec.Labels)
-	if (err != nil || len(labeled) > 0) && !v.HasLevel(state.LevelRoutes) {
-		return s.Routes, []string{`the label shoal.route has no effect: run "shoal cluster finalize", then update the service`}, nil
-	}
-	if err != nil {
-		_, before := ingress.FromLabels(Deref(v.Service(s.ID)).Spec.Labels)
-		if before == nil {
-			routes, _ = withPreview(v, s, slices.Clone(s.Routes))
-			return routes, nil, apierr.Invalid("%v", err)
-		}
-		skipped = append(skipped, err.Error()) // an earlier release accepted it
-	}
-	if v.RouteSettings().TraefikLabels {
-		translated, warnings := ingress.FromTraefik(s.Spec.Labels)
-		labeled, skipped = append(labeled, translated...), append(skipped, warnings...)
-	}
-	routes, err = withPreview(v, s, slices.Concat(s.Routes, labeled))
-	return routes, skipped, err
-}
-
-// RoutesUsing yields the services whose routes use a secret. They follow its newest version.
-func RoutesUsing(v *state.View, secretID string) iter.Seq[*state.Service] {
+// RoutesUsing yields the services whose routes use a secret or config. They follow its newest version.
+func RoutesUsing(v *state.View, id string) iter.Seq[*state.Service] {
 	return func(yield func(*state.Service) bool) {
-		secret := v.Secret(secretID)
-		if secret == nil {
+		uses := usesValue(v, id)
+		if uses == nil {
 			return
 		}
 		for s := range v.ServicesRouted() {
-			uses := slices.ContainsFunc(s.ActiveRoutes, func(r ingress.Route) bool {
-				return slices.ContainsFunc(r.Secrets(), func(name string) bool { return v.SecretByName(name) == secret })
-			})
-			if uses && !yield(s) {
+			if slices.ContainsFunc(s.ActiveRoutes, uses) && !yield(s) {
 				return
 			}
 		}
 	}
+}
+
+// usesValue returns a test for the routes that use a secret or config, or nil if there is none with this ID.
+func usesValue(v *state.View, id string) func(ingress.Route) bool {
+	if secret := v.Secret(id); secret != nil {
+		return func(r ingress.Route) bool {
+			return slices.ContainsFunc(r.Secrets(), func(name string) bool { return v.SecretByName(name) == secret })
+		}
+	}
+	if config := v.Config(id); config != nil {
+		return func(r ingress.Route) bool {
+			return slices.ContainsFunc(r.Configs(), func(name string) bool { return v.ConfigByName(name) == config })
+		}
+	}
+	return nil
+}
+
+// ClusterUser returns what, besides services, uses a secret or config. kind is "" if nothing does.
+func ClusterUser(v *state.View, id string) (kind, name string) {
+	if name := RepositoryUsing(v, id); name != "" {
+		return "backup repository", name
+	}
+	settings := v.RouteSettings()
+	if secret := v.SecretByName(settings.DNS.Secret); secret != nil && secret.ID == id {
+		return "DNS provider", string(settings.DNS.Provider)
+	}
+	uses := usesValue(v, id)
+	for _, shared := range settings.Shared {
+		if uses != nil && uses(shared.Options) {
+			return "route options", shared.Name
+		}
+	}
+	return "", ""
+}
+
+// CheckAuthService fails if the proxies cannot reach the service of a route's forward_auth. own, which may be nil,
+// is the service of the route. It need not be in v.
+func CheckAuthService(v *state.View, own *state.Service, auth ingress.AuthService) error {
+	if auth.Service == "" {
+		return nil
+	}
+	s := v.ServiceByName(auth.Service)
+	if own != nil && strings.EqualFold(own.Spec.Name, auth.Service) {
+		s = own
+	}
+	if s == nil {
+		return fmt.Errorf("service %s of forward_auth does not exist: deploy it first, or correct the name", auth.Service)
+	}
+	if _, found := auth.Target(s.ActiveRoutes); !found {
+		return fmt.Errorf("forward_auth %s needs a route to that service and port, by which the proxies reach it: "+
+			"add one, such as for its login page", auth)
+	}
+	return nil
 }
 
 // OwnCertificate returns the certificate of a route with a TLSSecret, if it is valid for its host.
@@ -81,6 +104,8 @@ func PendingCertificate(v *state.View, r ingress.Route) string {
 		return ""
 	case v.RouteSettings().ACMEEmail == "":
 		return fmt.Sprintf(`no certificate is ordered for %s until an admin runs "shoal route settings --acme-email ADDRESS"`, r.Host)
+	case r.NeedsDNSChallenge() && v.RouteSettings().DNS.Provider == "":
+		return fmt.Sprintf(`no certificate is ordered for %s until an admin sets a DNS provider: see "shoal route settings --help"`, r.Host)
 	case c.Error != "":
 		return fmt.Sprintf("ordering a certificate for %s has failed: %s; the next attempt is at %s", r.Host, c.Error, c.RetryAt.Format(time.RFC3339))
 	case c.Directory == "":
@@ -112,9 +137,13 @@ func Routes(v *state.View, reports []ingress.Report, now time.Time) []ingress.Ro
 				ready += byRole[rollout.Candidate]
 			}
 			status := ingress.RouteStatus{Route: r, URL: routeURL(v.RouteSettings(), r), ServiceID: s.ID, Service: s.Spec.Name, Ready: ready}
-			if ready == 0 && r.Redirect == "" && !wakes {
+			if ready == 0 && r.Port != 0 && !wakes {
 				status.Problems = append(status.Problems, fmt.Sprintf(`no task is ready: see "shoal why %s"`, s.Spec.Name))
 			}
+			if err := CheckAuthService(v.Whole(), nil, r.ForwardAuth); err != nil {
+				status.Problems = append(status.Problems, err.Error())
+			}
+			status.Maintenance = v.InMaintenance(r.Host)
 			addTraffic(&status, reports, brokenPath)
 			addCertificate(v.Whole(), &status, now)
 			list = append(list, status)
@@ -130,7 +159,7 @@ func routeURL(settings ingress.Settings, r ingress.Route) string {
 	if r.TLS == ingress.TLSOff {
 		return strings.TrimSuffix(fmt.Sprint("http://", r.Host, ":", settings.HTTPPort), ":80") + r.Path
 	}
-	return strings.TrimSuffix(fmt.Sprint("https://", r.Host, ":", settings.HTTPSPort), ":443") + r.Path
+	return strings.TrimSuffix(fmt.Sprint("https://", r.Host, ":", settings.PublicPort()), ":443") + r.Path
 }
 
 // brokenPaths returns the summary of each network.broken problem, by node ID.
@@ -155,6 +184,9 @@ func addTraffic(r *ingress.RouteStatus, reports []ingress.Report, brokenPath str
 		return
 	}
 	advice := "use the port that the container listens on, and make it listen on 0.0.0.0"
+	if r.Protocol == ingress.HTTPS {
+		advice += ", with TLS for the name " + r.Host
+	}
 	if brokenPath != "" {
 		advice = brokenPath + `; see "shoal problems"`
 	}

@@ -57,6 +57,7 @@ func contentOf(v *state.View, r *state.StackRevision) []stackspec.Service {
 			k.MapReferences(&s.ServiceSpec, func(id, _ string) string { return k.digest(v, id) })
 		}
 		s.Routes = routesByContent(v, r, s)
+		s.RouteOptions = nil
 	}
 	return services
 }
@@ -69,11 +70,22 @@ func (k ValueKind) digest(v *state.View, id string) string {
 	return id
 }
 
-// routesByContent returns the routes of s with a digest for each secret of the revision.
+// routesByContent returns the routes and shared options of s with a digest for each secret and config of the revision.
 func routesByContent(v *state.View, r *state.StackRevision, s *stackspec.Service) []ingress.Route {
 	labeled, _ := ingress.FromLabels(s.Labels) // invalid labels are compared as text
 	routes := slices.Concat(s.Routes, labeled)
+	for _, shared := range s.RouteOptions {
+		shared.Options.Host = shared.Name
+		routes = append(routes, shared.Options)
+	}
 	for i := range routes {
+		routes[i].MapConfigs(func(name string) string {
+			at := slices.IndexFunc(r.Spec.Configs, func(config swarm.ConfigSpec) bool { return config.Name == name })
+			if at < 0 || at >= len(r.Configs) {
+				return name
+			}
+			return ConfigValue.digest(v, r.Configs[at])
+		})
 		routes[i].MapSecrets(func(name string) string {
 			at := slices.IndexFunc(r.Spec.Secrets, func(secret swarm.SecretSpec) bool { return secret.Name == name })
 			if at < 0 || at >= len(r.Secrets) {

@@ -114,6 +114,9 @@ func (a *admission) err() error {
 func (a *admission) change(c state.Change) {
 	a.subject = describe(a.before, c)
 	old, next := a.before.Object(c.Kind(), c.Key()), c.Object()
+	if a.maintenance(old, next) {
+		return
+	}
 	if old != nil && !a.owns(a.before, old) || next != nil && !a.owns(a.after, next) {
 		return
 	}
@@ -259,6 +262,7 @@ func (a *admission) content(c *appspec.Content) {
 		a.name(s.Name)
 		a.containers(&s.ServiceSpec, s.Run)
 		stored := state.Service{Service: swarm.Service{Spec: s.ServiceSpec}, Autoscale: s.Autoscale, Routes: s.Routes, Strategy: s.Strategy}
+		stored.RouteOptions = s.RouteOptions
 		a.routes(&stored)
 		a.autoscaler(stored.AutoscalePolicy())
 	}

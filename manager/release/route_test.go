@@ -85,7 +85,7 @@ func TestRoutesFollowDeploys(t *testing.T) {
 		d := c.routed("web a.test/admin:80,basic_auth=missing,optional")
 		d.Spec.Services[0].Routes = append(d.Spec.Services[0].Routes, ingress.Route{Host: "a.test", Port: 80, Optional: true})
 		c.changeStack("", d)
-		c.equal("without the password for /admin", c.routes(), "")
+		c.equal("without the password for /admin", c.routes(), "a.test=shop_web:80 a.test=status 403")
 	})
 }
 

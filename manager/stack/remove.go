@@ -122,8 +122,8 @@ func userOf(v *state.View, id string) (kind state.Kind, name string) {
 	for s := range query.RoutesUsing(v, id) {
 		return state.KindService, s.Spec.Name
 	}
-	if name := query.RepositoryUsing(v, id); name != "" {
-		return "backup repository", name
+	if kind, name := query.ClusterUser(v, id); kind != "" {
+		return state.Kind(kind), name
 	}
 	for s := range v.ServicesOfNetwork(id) {
 		return state.KindService, s.Spec.Name

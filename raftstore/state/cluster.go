@@ -69,6 +69,8 @@ type Cluster struct {
 	OnNodeLoss string `json:",omitempty" level:"2"`
 	// Routing applies to all routes.
 	Routing ingress.Settings `json:",omitzero" level:"3"`
+	// Maintenance is sorted by host. It is not part of a service, so that no deploy ends it.
+	Maintenance []ingress.Maintenance `json:",omitempty" level:"4"`
 
 	Transport Transport `json:",omitzero" level:"4"`
 

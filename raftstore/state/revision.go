@@ -30,9 +30,10 @@ type Revision struct {
 	Routing *RevisionRouting `json:",omitempty" level:"4"`
 }
 
-// RevisionRouting is the last value of Service.Routes under a revision. Its labels have the other routes.
+// RevisionRouting is the last value of Service.Routes and Service.RouteOptions under a revision. Its labels have the other routes.
 type RevisionRouting struct {
-	Routes []ingress.Route `json:",omitempty"`
+	Routes  []ingress.Route         `json:",omitempty"`
+	Options []ingress.SharedOptions `json:",omitempty"`
 }
 
 // RestoredSpec returns the spec with which s rolls back to r.

@@ -90,7 +90,7 @@ func (v *View) UndoUpdate(s *Service) *Revision {
 	s.Spec = v.RestoredSpec(&failed, previous)
 	s.RegistryAuth = previous.RegistryAuth
 	if previous.Routing != nil {
-		s.Routes = previous.Routing.Routes
+		s.RestoreRouting(previous.Routing)
 	}
 	s.PreviousSpec, s.PreviousRevision, s.UpdateResumed = nil, 0, time.Time{}
 	v.KeepReplicas(s, &failed)

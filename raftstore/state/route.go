@@ -17,6 +17,33 @@ const LevelRoutes = 3
 // LevelRouteHistory is the feature level of Revision.Routing, Service.PreviousRoutes and Service.RouteGeneration.
 const LevelRouteHistory = 4
 
+// LevelExtendedRoutes is the feature level of ingress.Route.Extended, and of the settings that came with those options.
+const LevelExtendedRoutes = 4
+
+// Routing returns what a revision records of the routes of s.
+func (s *Service) Routing() *RevisionRouting {
+	return &RevisionRouting{Routes: s.Routes, Options: s.RouteOptions}
+}
+
+// RestoreRouting is the reverse of Routing. s must be a copy.
+func (s *Service) RestoreRouting(r *RevisionRouting) {
+	s.Routes = r.Routes
+	s.RouteOptions = r.Options
+}
+
+// Maintenance returns the hosts that are in maintenance, sorted.
+func (v *View) Maintenance() []ingress.Maintenance {
+	if c := v.Cluster(); c != nil {
+		return c.Maintenance
+	}
+	return nil
+}
+
+// InMaintenance reports whether the routes with this Host respond with 503.
+func (v *View) InMaintenance(host string) bool {
+	return slices.ContainsFunc(v.Maintenance(), func(m ingress.Maintenance) bool { return m.Host == host })
+}
+
 // Routed reports whether s, which may be nil, has routes.
 func (s *Service) Routed() bool { return s != nil && len(s.ActiveRoutes) > 0 }
 

@@ -67,6 +67,8 @@ type Service struct {
 	// Strategy is the setting only. UpdateStrategy also reads the labels.
 	Strategy *rollout.Strategy `json:",omitempty" level:"3"`
 	Rollout  *rollout.Status   `json:",omitempty" level:"3"`
+	// RouteOptions are the shared options of the service's stack.
+	RouteOptions []ingress.SharedOptions `json:",omitempty" level:"4"`
 	// PreviousRoutes were active before the last update or rollback that replaces tasks.
 	PreviousRoutes []ingress.Route `json:",omitempty" level:"4"`
 	// RouteGeneration increases when the routes get a new port. Running tasks confirm it in their status.
@@ -227,6 +229,7 @@ func (v *View) ServicesOfStack(name string) iter.Seq[*Service] {
 func (s *Service) Settings() api.Settings {
 	out := api.Settings{Autoscale: s.Autoscale, DependsOn: s.DependsOn, Job: s.Job, Endpoints: s.Endpoints, Scheduling: s.Scheduling}
 	out.NetworkPolicy, out.Routes, out.Strategy = s.NetworkPolicy, s.Routes, s.Strategy
+	out.RouteOptions = s.RouteOptions
 	if s.Rebalance != "" {
 		out.Rebalance = new(string(s.Rebalance))
 	}
@@ -273,6 +276,9 @@ func (s *Service) SetSettings(to api.Settings) {
 	if to.Routes != nil {
 		s.Routes = append([]ingress.Route(nil), to.Routes...)
 	}
+	if to.RouteOptions != nil {
+		s.RouteOptions = append([]ingress.SharedOptions(nil), to.RouteOptions...)
+	}
 	if to.Endpoints != nil {
 		s.Endpoints = append([]api.Endpoint(nil), to.Endpoints...)
 	}
@@ -289,6 +295,7 @@ func (s *Service) ReplaceSettings(to api.Settings) {
 	s.Job = nil
 	s.Endpoints = nil
 	s.Routes = nil
+	s.RouteOptions = nil
 	s.Strategy = nil
 	s.NetworkPolicy = nil
 	s.Scheduling = nil

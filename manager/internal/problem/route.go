@@ -66,7 +66,7 @@ func failingRoutes(f facts) (found []condition) {
 			continue
 		}
 		for _, r := range s.ActiveRoutes {
-			if r.Redirect == "" {
+			if r.Port != 0 && !f.view.InMaintenance(r.Host) {
 				found = append(found, failingRequests(f, s, r)...)
 			}
 		}
@@ -88,7 +88,10 @@ func failingRequests(f facts, s *state.Service, r ingress.Route) []condition {
 	}
 	cause := "service " + s.Spec.Name + " responds with server errors, too late or not at all"
 	fix := "shoal service logs --tail 50 " + s.Spec.Name
-	if !hasReadyTask(f.view, s) && !hasNoReplicas(s) {
+	if name := r.ForwardAuth.Service; name != "" && !isAuthReady(f.view, r.ForwardAuth) {
+		cause = "service " + name + " of forward_auth has no route or no ready task"
+		fix = "shoal route ls"
+	} else if !hasReadyTask(f.view, s) && !hasNoReplicas(s) {
 		cause = "service " + s.Spec.Name + " has no ready task"
 		fix = "shoal why " + s.Spec.Name
 	} else if reason := unreachablePort(f.samples, s, r); reason != "" {
@@ -99,6 +102,10 @@ func failingRequests(f facts, s *state.Service, r ingress.Route) []condition {
 		key: key, object: routeObject(s, match), stack: stackOf(s), since: history.failingSince,
 		summary: "most requests to " + match + " fail", cause: cause, fix: fix,
 	}}
+}
+
+func isAuthReady(v *state.View, auth ingress.AuthService) bool {
+	return query.CheckAuthService(v, nil, auth) == nil && hasReadyTask(v, v.ServiceByName(auth.Service))
 }
 
 // unreachablePort returns the error that sorts first, so that it does not change between rounds.

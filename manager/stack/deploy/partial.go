@@ -83,13 +83,14 @@ func withMissingDependencies(v *state.View, spec *stackspec.Spec, s stackspec.Se
 func usesSecret(services []stackspec.Service, name string) bool {
 	return slices.ContainsFunc(services, func(s stackspec.Service) bool {
 		return slices.ContainsFunc(s.TaskTemplate.ContainerSpec.Secrets, func(r *swarm.SecretReference) bool { return r.SecretName == name }) ||
-			ingress.UseSecret(s.Routes, name)
+			ingress.UseSecret(routesAndOptions(s), name)
 	})
 }
 
 func usesConfig(services []stackspec.Service, name string) bool {
 	return slices.ContainsFunc(services, func(s stackspec.Service) bool {
-		return slices.ContainsFunc(s.TaskTemplate.ContainerSpec.Configs, func(r *swarm.ConfigReference) bool { return r.ConfigName == name })
+		return slices.ContainsFunc(s.TaskTemplate.ContainerSpec.Configs, func(r *swarm.ConfigReference) bool { return r.ConfigName == name }) ||
+			slices.ContainsFunc(routesAndOptions(s), func(r ingress.Route) bool { return slices.Contains(r.Configs(), name) })
 	})
 }
 
@@ -113,7 +114,7 @@ func PlanPrune(v *state.View, stack string, spec *stackspec.Spec) (changes []sta
 		if r.Kind == state.KindNetwork {
 			used = len(query.Users(v, v.Network(r.ID), 1)) > 0
 		}
-		if !used && query.RepositoryUsing(v, r.ID) == "" {
+		if user, _ := query.ClusterUser(v, r.ID); !used && user == "" {
 			changes = append(changes, state.Delete(r.Kind, r.ID))
 		}
 	}

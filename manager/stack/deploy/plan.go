@@ -179,6 +179,7 @@ func (p *StackPlan) services() error {
 			return err
 		}
 	}
+	p.checkAuthServices(list)
 	return nil
 }
 
@@ -235,7 +236,7 @@ func (p *StackPlan) compare(n *next) (err error) {
 		return err
 	}
 	spec = p.restoreFiles(n, spec)
-	n.to = control.Proposal{Now: p.now, Known: &spec, Run: n.wanted.Run, Rolling: p.isRollback(), Automatic: p.automatic}
+	n.to = control.Proposal{Now: p.now, Known: &spec, Run: n.wanted.Run, Rolling: p.isRollback(), Automatic: p.automatic, InStack: true}
 	s := &n.to.Service
 	if n.old != nil {
 		*s = *n.old

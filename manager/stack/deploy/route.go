@@ -31,3 +31,24 @@ func (p *StackPlan) reviewRoutes(n *next) {
 		n.action = stackspec.Update
 	}
 }
+
+// checkAuthServices follows the writes, because a route may ask a service that comes later.
+func (p *StackPlan) checkAuthServices(list []*next) {
+	if p.isRollback() || p.faults.Err() != nil {
+		return
+	}
+	for _, n := range list {
+		if s := p.view().ServiceByName(n.wanted.Name); s != nil {
+			p.faults.Add("service", n.wanted.Name, control.CheckAuthServices(p.view(), s, s.ActiveRoutes))
+		}
+	}
+}
+
+// routesAndOptions returns everything in the settings of a service that can name a secret or config for a route.
+func routesAndOptions(s stackspec.Service) []ingress.Route {
+	routes := slices.Clone(s.Routes)
+	for _, shared := range s.RouteOptions {
+		routes = append(routes, shared.Options)
+	}
+	return routes
+}
