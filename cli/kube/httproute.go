@@ -16,7 +16,10 @@ import (
 	"shoal/cli/kube/internal/gateway"
 )
 
-const httpRouteKind = "HTTPRoute"
+const (
+	httpRouteKind = "HTTPRoute"
+	gatewayKind   = "Gateway"
+)
 
 // orZero returns a list that has at least one item.
 func orZero[T any](list []T) []T {
@@ -27,17 +30,19 @@ func orZero[T any](list []T) []T {
 }
 
 func (t *translator) httpRouteRules(o *object, spec *gateway.HTTPRouteSpec) (rules []routeRule) {
-	if !slices.ContainsFunc(spec.ParentRefs, func(ref gateway.ParentReference) bool { return ref != "Service" }) {
+	if !slices.ContainsFunc(spec.ParentRefs, func(ref gateway.ParentReference) bool { return ref.Kind != "Service" }) {
 		o.at("spec.parentRefs").warn("no route: it is not attached to a gateway; any name will do")
 		return nil
 	}
+	hosts := t.httpRouteHosts(o, spec)
 	for i, rule := range orZero(spec.Rules) {
 		backends, err := t.weightedBackends(rule.BackendRefs)
-		for _, host := range orZero(spec.Hostnames) {
+		for _, host := range hosts {
 			for _, match := range orZero(rule.Matches) {
-				r := routeRule{field: o.at("spec").item("rules", i), backends: backends}
-				r.Host, r.Optional = cmp.Or(host, ingress.AnyHost), true
-				r.err = cmp.Or(unknownField(o), err, r.applyRule(rule, match))
+				r := host
+				r.field = o.at("spec").item("rules", i)
+				r.backends = backends
+				r.err = cmp.Or(unknownField(o), host.err, err, r.applyRule(rule, match))
 				if r.Redirect != "" {
 					r.backends = t.redirectHolder()
 				}
@@ -49,6 +54,19 @@ func (t *translator) httpRouteRules(o *object, spec *gateway.HTTPRouteSpec) (rul
 		}
 	}
 	return rules
+}
+
+// orderHeaderMatches lets the earlier rule win among those that match equally many headers.
+func orderHeaderMatches(rules []routeRule) {
+	for i := range rules {
+		r := &rules[i]
+		for _, earlier := range rules[:i] {
+			isTied := earlier.Host == r.Host && earlier.Path == r.Path && earlier.Exact == r.Exact && earlier.Method == r.Method
+			if isTied && len(r.Headers) > 0 && len(earlier.Headers) == len(r.Headers) {
+				r.Order++
+			}
+		}
+	}
 }
 
 func (t *translator) weightedBackends(refs []gateway.HTTPBackendRef) (all []routeBackend, err error) {
@@ -72,9 +90,6 @@ func (t *translator) weightedBackends(refs []gateway.HTTPBackendRef) (all []rout
 
 func (r *routeRule) applyRule(rule gateway.HTTPRouteRule, match gateway.HTTPRouteMatch) error {
 	r.Timeout = cmp.Or(rule.Timeouts["backendRequest"], rule.Timeouts["request"]).Duration
-	if strings.HasPrefix(r.Host, "*") {
-		r.TLS = ingress.TLSOff
-	}
 	err := r.applyMatch(match)
 	for _, filter := range rule.Filters {
 		err = cmp.Or(err, r.applyFilter(filter))
@@ -82,26 +97,37 @@ func (r *routeRule) applyRule(rule gateway.HTTPRouteRule, match gateway.HTTPRout
 	return err
 }
 
-func (r *routeRule) applyMatch(m gateway.HTTPRouteMatch) error {
+// applyMatch leaves out the conditions that it cannot reproduce, so that the refusal covers their requests.
+func (r *routeRule) applyMatch(m gateway.HTTPRouteMatch) (err error) {
 	const exact = "Exact"
-	r.Path, r.Exact, r.Method = m.Path.Value, m.Path.Type == exact, m.Method
-	literal := slices.Contains([]string{"", "PathPrefix", exact}, m.Path.Type)
+	errPattern := errors.New("only the match types Exact and PathPrefix are supported")
+	r.Method = m.Method
+	if slices.Contains([]string{"", "PathPrefix", exact}, m.Path.Type) {
+		r.Path = m.Path.Value
+		r.Exact = m.Path.Type == exact
+	} else {
+		r.Path = literalStart(m.Path.Value)
+		r.StringPrefix = true
+		err = errPattern
+	}
 	for _, h := range m.Headers {
+		if cmp.Or(h.Type, exact) != exact {
+			err = errPattern
+			continue
+		}
 		r.Headers = append(r.Headers, ingress.Header{Name: h.Name, Value: h.Value})
-		literal = literal && cmp.Or(h.Type, exact) == exact
 	}
-	if !literal {
-		return errors.New("only the match types Exact and PathPrefix are supported")
-	}
-	return nil
+	return err
 }
 
 func (r *routeRule) applyFilter(f gateway.HTTPRouteFilter) (err error) {
 	switch f.Type {
 	case "RequestHeaderModifier":
-		r.SetHeaders = append(r.SetHeaders, r.headerChanges(f.RequestHeaderModifier)...)
+		r.SetHeaders = append(r.SetHeaders, headerChanges(f.RequestHeaderModifier)...)
+		r.AddHeaders = append(r.AddHeaders, headersOf(f.RequestHeaderModifier.Add)...)
 	case "ResponseHeaderModifier":
-		r.ResponseHeaders = append(r.ResponseHeaders, r.headerChanges(f.ResponseHeaderModifier)...)
+		r.ResponseHeaders = append(r.ResponseHeaders, headerChanges(f.ResponseHeaderModifier)...)
+		r.AddResponseHeaders = append(r.AddResponseHeaders, headersOf(f.ResponseHeaderModifier.Add)...)
 	case "URLRewrite":
 		if f.URLRewrite.Hostname != "" {
 			r.SetHeaders = append(r.SetHeaders, ingress.Header{Name: "Host", Value: f.URLRewrite.Hostname})
@@ -115,15 +141,17 @@ func (r *routeRule) applyFilter(f gateway.HTTPRouteFilter) (err error) {
 	return err
 }
 
-func (r *routeRule) headerChanges(f gateway.HTTPHeaderFilter) (headers []ingress.Header) {
-	if len(f.Add) > 0 {
-		r.field.warn("add replaces a header that is already present")
-	}
-	for _, h := range slices.Concat(f.Set, f.Add) {
-		headers = append(headers, ingress.Header{Name: h.Name, Value: h.Value})
-	}
+func headerChanges(f gateway.HTTPHeaderFilter) []ingress.Header {
+	headers := headersOf(f.Set)
 	for _, name := range f.Remove {
 		headers = append(headers, ingress.Header{Name: name})
+	}
+	return headers
+}
+
+func headersOf(list []gateway.HTTPHeader) (headers []ingress.Header) {
+	for _, h := range list {
+		headers = append(headers, ingress.Header{Name: h.Name, Value: h.Value})
 	}
 	return headers
 }

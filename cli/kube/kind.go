@@ -59,6 +59,7 @@ func kinds() map[string]kind {
 		"PodDisruptionBudget":     translated[policyv1.PodDisruptionBudget]("policy/v1", "policy/v1beta1"),
 		"Ingress":                 translated[networkingv1.Ingress]("networking.k8s.io/v1"),
 		httpRouteKind:             translated[gateway.HTTPRoute]("gateway.networking.k8s.io/v1", "gateway.networking.k8s.io/v1beta1"),
+		gatewayKind:               inspected[gateway.Gateway]("gateway.networking.k8s.io/v1", "gateway.networking.k8s.io/v1beta1"),
 		"NetworkPolicy":           translated[networkingv1.NetworkPolicy]("networking.k8s.io/v1"),
 		"Role":                    inspected[rbacv1.Role](rbac...),
 		"ClusterRole":             inspected[rbacv1.ClusterRole](rbac...),
@@ -75,7 +76,7 @@ func APIVersions() []string {
 		"scheduling.k8s.io/v1/PriorityClass", "networking.k8s.io/v1/IngressClass",
 	}
 	for name, k := range kinds() {
-		if name != httpRouteKind { // a chart would take its group as a sign that Gateways work too
+		if name != httpRouteKind && name != gatewayKind { // a chart would take their group as a sign that the whole API works
 			all = append(all, k.versions[0]+"/"+name)
 		}
 	}

@@ -4,17 +4,20 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"shoal/api"
 	"shoal/api/appspec"
+	"shoal/api/ingress"
 	"shoal/api/netpolicy"
 	"shoal/api/stackspec"
 )
 
 // The feature levels that store what Translate produces.
 const (
-	podLevel     = 3
-	trafficLevel = 4
+	podLevel            = 3
+	trafficLevel        = 4
+	extendedRoutesLevel = 4
 )
 
 type featureReader interface {
@@ -33,7 +36,7 @@ func FitLevel(ctx context.Context, client featureReader, spec *stackspec.Spec, h
 	}
 	dependsOnLevel := func(s *stackspec.Service) bool {
 		_, differences := fitTo(0, *s)
-		return len(differences) > 0
+		return len(differences) > 0 || slices.ContainsFunc(s.Routes, ingress.Route.Extended)
 	}
 	if !slices.ContainsFunc(services, dependsOnLevel) {
 		return nil, nil
@@ -43,6 +46,9 @@ func FitLevel(ctx context.Context, client featureReader, spec *stackspec.Spec, h
 		return nil, fmt.Errorf("read the feature level: %w", err)
 	}
 	var warnings []string
+	if cluster.Level >= podLevel && cluster.Level < extendedRoutesLevel {
+		warnings = approximateRoutes(services)
+	}
 	for _, s := range services {
 		plain, differences := fitTo(cluster.Level, *s)
 		*s = plain
@@ -60,6 +66,49 @@ func fitTo(level int, s stackspec.Service) (_ stackspec.Service, warnings []stri
 		warnings = append(warnings, levelWarning(s.Name, "its traffic goes to the tasks on all nodes"))
 	}
 	return s, warnings
+}
+
+// approximateRoutes replaces extended routes. If one must go, so do those that could get its requests.
+func approximateRoutes(services []*stackspec.Service) (warnings []string) {
+	var lost []ingress.Route
+	for _, s := range services {
+		var kept []ingress.Route
+		for _, r := range s.Routes {
+			approximate, ok := r.Approximate()
+			switch {
+			case !r.Extended():
+				kept = append(kept, r)
+			case ok:
+				kept = append(kept, approximate)
+				warnings = append(warnings, levelWarning(s.Name, "route "+r.Match()+" is served as "+approximate.Match()))
+			case !approximate.Extended(): // its restriction now has a narrower match
+				kept = append(kept, approximate)
+				lost = append(lost, r)
+				warnings = append(warnings, levelWarning(s.Name, "other routes that could get requests of "+r.Match()+" are left out"))
+			default:
+				lost = append(lost, r)
+				warnings = append(warnings, levelWarning(s.Name, "route "+r.Match()+" is left out, with all routes that could get its requests"))
+			}
+		}
+		s.Routes = kept
+	}
+	for _, s := range services {
+		s.Routes = slices.DeleteFunc(s.Routes, func(r ingress.Route) bool {
+			return slices.ContainsFunc(lost, func(other ingress.Route) bool {
+				approximate, _ := other.Approximate()
+				return covers(r, other) && r.String() != approximate.String()
+			})
+		})
+	}
+	return warnings
+}
+
+// covers reports whether r could get requests that are meant for another route.
+func covers(r, other ingress.Route) bool {
+	isOnHost := slices.Contains([]string{other.Host, ingress.Wildcard(other.Host), ingress.AnyHost}, r.Host)
+	own := strings.ToLower(r.Path)
+	others := strings.ToLower(other.Path)
+	return isOnHost && (strings.HasPrefix(others, own) || strings.HasPrefix(own, others))
 }
 
 func levelWarning(service, text string) string {

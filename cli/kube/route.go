@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net/http"
+	"regexp"
+	"regexp/syntax"
 	"slices"
 	"strings"
 
@@ -18,7 +21,7 @@ import (
 // patternChars start the part of a path that is not literal.
 const patternChars = `*?()[]{}|^$\`
 
-// routeRule is one match of an Ingress or HTTPRoute. It is never refused: with err, it gets a warning and no route.
+// routeRule is one match of an Ingress or HTTPRoute. It fails no deploy: with err, it gets a warning and refuses its requests.
 type routeRule struct {
 	ingress.Route
 	field    field
@@ -36,66 +39,93 @@ type routeBackend struct {
 // applyRoutes needs the endpoints of the workloads.
 func (t *translator) applyRoutes() {
 	var rules []routeRule
+	hosts := t.ingressHosts()
 	for o, v := range each[networkingv1.Ingress](t) {
-		rules = append(rules, t.ingressRules(o, &v.Spec)...)
+		rules = append(rules, t.ingressRules(o, &v.Spec, hosts)...)
 	}
 	shareTLS(rules)
 	resolveAutoHTTP(rules)
 	for o, v := range each[gateway.HTTPRoute](t) {
 		rules = append(rules, t.httpRouteRules(o, &v.Spec)...)
 	}
-	var skipped, first, last []routeRule
-	for _, r := range rules {
-		r.check()
-		switch {
-		case r.err != nil:
-			r.field.warn("no route: %v", r.err)
-			skipped = append(skipped, r)
-		case r.fallback:
-			last = append(last, r)
-		default:
-			first = append(first, r)
-		}
+	for i := range rules {
+		t.checkRule(&rules[i])
 	}
+	slices.SortStableFunc(rules, func(a, b routeRule) int { return a.rank() - b.rank() })
+	orderHeaderMatches(rules)
 	taken := map[string]bool{}
-	for _, r := range append(first, last...) {
-		switch i := slices.IndexFunc(skipped, r.covers); {
-		case i >= 0:
-			o := skipped[i].field.object
-			r.field.warn("no route: %s would receive the requests for a rule of %s %s that has no route", r.Match(), o.kind, o.meta.Name)
+	for _, r := range rules {
+		switch {
 		case !taken[r.Match()]:
 			taken[r.Match()] = true
 			r.attach()
-		case !r.fallback:
-			r.field.warn("no route: an earlier rule also matches %s", r.Match())
+		case !r.fallback && r.err == nil:
+			r.field.warn("no route: another rule takes precedence for %s", r.Match())
 		}
 	}
 }
 
-// check makes the route canonical.
-func (r *routeRule) check() {
+// rank orders the rules with the same match. No order of Ingresses is defined, so one that may restrict access comes first.
+func (r *routeRule) rank() int {
+	switch {
+	case r.fallback:
+		return 1
+	case r.field.object.kind != httpRouteKind && r.Restricts():
+		return -1
+	}
+	return 0
+}
+
+// checkRule makes the route canonical. A rule that cannot be reproduced refuses its requests, so that no broader one gets them.
+func (t *translator) checkRule(r *routeRule) {
 	if strings.ContainsAny(r.Path, patternChars) {
 		r.err = cmp.Or(r.err, fmt.Errorf("the path %q is a pattern: use a prefix or an exact path", r.Path))
 	}
+	status := http.StatusForbidden
 	if len(r.backends) == 0 {
 		r.err = cmp.Or(r.err, errors.New("it has no backend"))
+		status = http.StatusInternalServerError // as Gateway API specifies
 	} else if r.Redirect == "" {
 		r.Port = r.backends[0].port
 	}
 	route, err := r.Canonical()
-	r.Route, r.err = route, cmp.Or(r.err, err)
+	r.err = cmp.Or(r.err, err)
+	if r.err == nil {
+		r.Route = route
+		return
+	}
+	r.field.warn("no route: %v", r.err)
+	refused, err := r.refusal(status)
+	r.Route = refused
+	r.backends = slices.Concat(r.backends, t.redirectHolder())
+	r.backends = r.backends[:min(1, len(r.backends))]
+	if err != nil { // no request has such a host
+		r.backends = nil
+	}
 }
 
-// covers reports whether r would get requests that are meant for a skipped rule, which may restrict access to them.
-func (r *routeRule) covers(skipped routeRule) bool {
-	if !slices.Contains([]string{skipped.Host, ingress.Wildcard(skipped.Host), ingress.AnyHost}, r.Host) {
-		return false
+// refusal widens a match that is invalid to what is literal in its path.
+func (r *routeRule) refusal(status int) (ingress.Route, error) {
+	refused, err := r.Refusal(status).Canonical()
+	if err == nil && !strings.ContainsAny(r.Path, patternChars) {
+		return refused, nil
 	}
-	if i := strings.IndexAny(skipped.Path, patternChars); i >= 0 {
-		literal := skipped.Path[:max(i-1, 0)] // a quantifier applies to the character before it
-		return strings.HasPrefix(r.Path, literal) || strings.HasPrefix(literal, r.Path)
+	wider := ingress.Route{Host: r.Host, Path: literalStart(r.Path), StringPrefix: true, IgnoreCase: r.IgnoreCase, Priority: r.Priority}
+	return wider.Refusal(status).Canonical()
+}
+
+// literalStart returns a valid prefix of all paths that a regular expression matches from their start.
+func literalStart(expression string) string {
+	expression = strings.TrimPrefix(expression, "^")
+	if tree, err := syntax.Parse(expression, syntax.Perl); err == nil && tree.Op == syntax.OpAlternate {
+		return ""
 	}
-	return strings.HasPrefix(skipped.Path+"/", r.Path+"/") || r.Host != skipped.Host && strings.HasPrefix(r.Path, skipped.Path)
+	start := regexp.MustCompile(`^(/[\w-]+)*/?`).FindString(expression)
+	isQuantified := start != "" && strings.IndexAny(expression[len(start):], "?*{") == 0
+	if isQuantified {
+		return start[:len(start)-1]
+	}
+	return start
 }
 
 func (r *routeRule) attach() {
@@ -105,7 +135,7 @@ func (r *routeRule) attach() {
 	}
 	for _, b := range r.backends {
 		route := r.Route
-		if r.Redirect == "" {
+		if r.Port != 0 {
 			route.Port = b.port
 		}
 		if len(r.backends) > 1 {

@@ -92,13 +92,38 @@ type (
 	}
 )
 
-// ParentReference is the kind of a parent, by default a gateway. Its other fields do not matter.
-type ParentReference string
-
-// UnmarshalJSON implements json.Unmarshaler.
-func (p *ParentReference) UnmarshalJSON(data []byte) error {
-	var ref metav1.TypeMeta
-	err := json.Unmarshal(data, &ref)
-	*p = ParentReference(ref.Kind)
-	return err
+// ParentReference is a Gateway by default.
+type ParentReference struct {
+	Group       string `json:"group"`
+	Kind        string `json:"kind"`
+	Namespace   string `json:"namespace"`
+	Name        string `json:"name"`
+	SectionName string `json:"sectionName"`
+	Port        int32  `json:"port"`
 }
+
+// A Gateway is only read for its listeners, so its other fields may be unknown.
+type (
+	// Gateway is the whole object.
+	Gateway struct {
+		metav1.TypeMeta
+		Metadata metav1.ObjectMeta `json:"metadata"`
+		Spec     struct {
+			Listeners []Listener `json:"listeners"`
+			TLS       struct {
+				Frontend json.RawMessage `json:"frontend"` // validates client certificates
+			} `json:"tls"`
+		} `json:"spec"`
+	}
+	// Listener accepts the requests for a host, or without one for all.
+	Listener struct {
+		Name     string `json:"name"`
+		Hostname string `json:"hostname"`
+		Port     int32  `json:"port"`
+		Protocol string `json:"protocol"`
+		TLS      struct {
+			CertificateRefs    []ParentReference `json:"certificateRefs"`
+			FrontendValidation json.RawMessage   `json:"frontendValidation"`
+		} `json:"tls"`
+	}
+)

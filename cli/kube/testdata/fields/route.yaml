@@ -35,10 +35,11 @@ nginx annotations:
           nginx.ingress.kubernetes.io/proxy-read-timeout: "2"
           nginx.ingress.kubernetes.io/proxy-buffering: "on"
       spec: {tls: [{}], rules: [{host: a.test, http: {paths: [{path: "/api(/|$)(.*)", backend: *web}, {path: /b, backend: *web}]}}]}
-  warns: [proxy-buffering, "no route: rewrite-target"]
+  warns: [proxy-buffering, "has no group"]
   want:
     Routes:
       - {Path: /api, Rewrite: /, AllowHTTP: true, Allow: [192.0.2.0/24, 198.51.100.1/32], Protocol: h2c, Sticky: true, MaxBody: 1024, Timeout: 2000000000}
+      - {Path: /b, StringPrefix: true, IgnoreCase: true, Respond: 403}
 a broader rule does not bypass a login:
   objects:
     - *service
@@ -47,8 +48,8 @@ a broader rule does not bypass a login:
       spec: {rules: [{host: a.test, http: {paths: [{path: /admin, backend: *web}]}}]}
     - kind: Ingress
       spec: {rules: [{host: a.test, http: {paths: [{path: /, backend: *web}, {path: /ad, backend: *web}, {path: /ad/, backend: *api}]}}]}
-  warns: [may restrict access, a rule of Ingress admin, an earlier rule]
-  want: {Routes: [{Path: /ad, Port: 8080}]}
+  warns: [it must name a Service]
+  want: {Routes: [{Path: /admin, Respond: 403}, {Path: null, Port: 8080}, {Path: /ad, Port: 8080}, {Path: /ad/, Port: 90}]}
 HTTPRoute:
   objects:
     - *service
@@ -70,7 +71,6 @@ HTTPRoute:
             filters:
               - type: RequestRedirect
                 requestRedirect: {scheme: http, hostname: b.test, port: 81, statusCode: 301, path: {type: ReplaceFullPath, replaceFullPath: /new}}
-  warns: [add replaces]
   want:
     Routes:
       - {Host: a.test, TLS: null, Port: 8080, Weight: 750, Optional: true}
@@ -81,7 +81,7 @@ HTTPRoute:
         Timeout: 1000000000
         Rewrite: /v2
         SetHeaders: [{Name: A, Value: b}, {Name: C, Value: ""}, {Name: Host, Value: b.test}]
-        ResponseHeaders: [{Name: D, Value: e}]
+        AddResponseHeaders: [{Name: D, Value: e}]
       - {Path: /old, Exact: true, Port: null, Redirect: "http://b.test:81/new", RedirectCode: 301}
 an HTTPRoute is never refused:
   objects:
@@ -90,15 +90,29 @@ an HTTPRoute is never refused:
       metadata: {name: first}
       spec:
         parentRefs: *gateway
+        hostnames: [a.test]
         rules:
           - {matches: [{headers: [{type: RegularExpression, name: a, value: b}]}], backendRefs: *refs}
           - backendRefs: [{name: o, port: 80, group: other}]
           - backendRefs: [{name: o, port: 80, kind: Bucket}]
           - backendRefs: [{name: o, port: 80, namespace: other}]
-    - {kind: HTTPRoute, spec: {parentRefs: *gateway, rules: [{backendRefs: *refs, filters: [{type: ExtensionRef, extensionRef: {}}]}]}}
+    - {kind: HTTPRoute, spec: {parentRefs: *gateway, hostnames: [a.test], rules: [{backendRefs: *refs, filters: [{type: ExtensionRef, extensionRef: {}}]}]}}
     - {kind: HTTPRoute, spec: {parentRefs: [{kind: Service, name: o}], rules: [{backendRefs: *refs}]}}
     - {kind: HTTPRoute, spec: {hostnames: 1}}
     - {kind: HTTPRoute, apiVersion: gateway.networking.k8s.io/v9}
     - {kind: HTTPRoute, apiVersion: other.test/v1}
   warns: ["first: spec.rules[0]: no route: only the match types", not a Service, not a Service, not a Service, extensionRef, not attached, (no route), (no route), no effect]
-  want: {Routes: null}
+  want: {Routes: [{Host: a.test, Respond: 403}]}
+an HTTPRoute has the hosts of its listeners:
+  objects:
+    - *service
+    - kind: Gateway
+      apiVersion: gateway.networking.k8s.io/v1
+      metadata: {name: g}
+      spec:
+        listeners:
+          - {name: a, protocol: HTTPS, port: 443, hostname: a.test}
+          - {name: b, protocol: HTTPS, port: 443, hostname: b.test}
+          - {name: c, protocol: HTTP, port: 80, hostname: c.test}
+    - {kind: HTTPRoute, spec: {parentRefs: [{name: g, sectionName: a}, {name: g, port: 80}], rules: [{backendRefs: *refs}]}}
+  want: {Routes: [{Host: a.test}, {Host: c.test}]}

@@ -1,0 +1,102 @@
+package kube
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"shoal/api/ingress"
+	"shoal/cli/kube/internal/gateway"
+)
+
+// listener is one of a Gateway in the files.
+type listener struct {
+	gateway.Listener
+	checksClients bool
+}
+
+// httpRouteHosts returns a rule with only the host and its TLS for each host of an HTTPRoute.
+func (t *translator) httpRouteHosts(o *object, spec *gateway.HTTPRouteSpec) (hosts []routeRule) {
+	listeners, isKnown := t.listenersOf(spec.ParentRefs)
+	if !isKnown {
+		listeners = append(listeners, listener{})
+	}
+	if !isKnown && len(spec.Hostnames) == 0 {
+		o.at("spec.parentRefs").warn("its Gateway is not in these files, so it serves all hosts over plain HTTP: add hostnames, or the Gateway")
+	}
+	// A host that has listeners for both redirects HTTP.
+	slices.SortStableFunc(listeners, func(a, b listener) int { return strings.Compare(b.Protocol, a.Protocol) })
+	for _, l := range listeners {
+		for _, name := range orZero(spec.Hostnames) {
+			host, overlaps := narrowerHost(l.Hostname, name)
+			if overlaps && !slices.ContainsFunc(hosts, func(r routeRule) bool { return r.Host == host }) {
+				hosts = append(hosts, t.listenerRule(o, l, host))
+			}
+		}
+	}
+	if len(hosts) == 0 {
+		o.at("spec.parentRefs").warn("no route: no HTTP or HTTPS listener of its Gateway accepts its hostnames")
+	}
+	return hosts
+}
+
+// listenersOf also reports whether all parents are in the files.
+func (t *translator) listenersOf(parents []gateway.ParentReference) (listeners []listener, isKnown bool) {
+	isKnown = true
+	for _, ref := range parents {
+		_, parent := find[gateway.Gateway](t, ref.Name)
+		if parent == nil || cmp.Or(ref.Kind, gatewayKind) != gatewayKind {
+			isKnown = isKnown && ref.Kind == "Service"
+			continue
+		}
+		for _, l := range parent.Spec.Listeners {
+			isSelected := cmp.Or(ref.SectionName, l.Name) == l.Name && cmp.Or(ref.Port, l.Port) == l.Port
+			if isSelected && (l.Protocol == "HTTP" || l.Protocol == "HTTPS") {
+				listeners = append(listeners, listener{l, len(parent.Spec.TLS.Frontend)+len(l.TLS.FrontendValidation) > 0})
+			}
+		}
+	}
+	return listeners, isKnown
+}
+
+// narrowerHost returns the hosts that two names have in common. Each may be a wildcard, or "" for all.
+func narrowerHost(a, b string) (host string, overlaps bool) {
+	includes := func(wide, narrow string) bool {
+		return wide == "" || wide == narrow || strings.HasPrefix(wide, "*.") && strings.HasSuffix(narrow, wide[1:])
+	}
+	if includes(a, b) {
+		return cmp.Or(b, ingress.AnyHost), true
+	}
+	return a, includes(b, a)
+}
+
+func (t *translator) listenerRule(o *object, l listener, host string) (r routeRule) {
+	r.Host = host
+	r.Optional = true
+	isWildcard := strings.HasPrefix(host, "*")
+	if l.Protocol != "HTTPS" {
+		if isWildcard {
+			r.TLS = ingress.TLSOff
+		}
+		return r
+	}
+	if l.checksClients {
+		r.err = errors.New("its listener validates client certificates, which is not supported")
+	}
+	secret := orZero(l.TLS.CertificateRefs)[0].Name
+	names, err := t.routeSecrets(secret, checkKeyPair, corev1.TLSCertKey, corev1.TLSPrivateKeyKey)
+	switch {
+	case err == nil:
+		r.TLSSecret = names[0]
+		r.KeySecret = names[1]
+	case host == ingress.AnyHost:
+		r.err = cmp.Or(r.err, err)
+	case isWildcard:
+		r.TLS = ingress.TLSInternal
+		o.at("spec.parentRefs").warn("%q gets a certificate from the internal authority: %v", host, err)
+	}
+	return r
+}
