@@ -6,10 +6,12 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/docker/docker/api/types/mount"
 
+	"shoal/api/ingress"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/cli/internal/extension"
 	"shoal/cli/internal/task"
+	"shoal/internal/traefiklabel"
 )
 
 // value returns what is at p, for the parsers of extensions.
@@ -51,7 +53,7 @@ func (c *converter) features(p path, extensions types.Extensions, t task.Task) r
 
 // taskExtensions converts the extensions that apply to a whole service.
 func (c *converter) taskExtensions(p path, key string, t task.Task) {
-	scope := extension.Scope{Secret: resolver{c}.Secret, Service: func(v extension.Value) string {
+	scope := extension.Scope{Secret: resolver{c}.Secret, Config: resolver{c}.Config, Service: func(v extension.Value) string {
 		name := v.Text()
 		if _, defined := c.p.Services[name]; defined {
 			return c.scope(c.mainOf(name), "")
@@ -73,10 +75,18 @@ func (c *converter) taskExtensions(p path, key string, t task.Task) {
 	if t.Traffic != nil && *t.Traffic == "" {
 		t.Traffic = nil
 	}
+	if len(t.Routes) > 0 || hasRouteLabels(t.Labels) || hasRouteLabels(t.TaskTemplate.ContainerSpec.Labels) {
+		extension.Read(extension.RouteOptions(&t.RouteOptions, scope), extension.New(resolver{c}, nil, c.model))
+	}
 	var stacks []string
 	extension.Read(extension.Connect(&stacks), extension.New(resolver{c}, nil, c.model))
 	extension.Read(extension.Connect(&stacks), c.value(p, modelAt(c.model, p)))
 	stackspec.Connect(t.Service, stacks)
+}
+
+func hasRouteLabels(labels map[string]string) bool {
+	routes, _ := ingress.FromLabels(labels) // managers report the error
+	return len(routes) > 0 || traefiklabel.Present(labels)
 }
 
 // mainOnlyKeys returns the keys that a sidecar must not have, as paths with slashes.

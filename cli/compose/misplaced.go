@@ -39,6 +39,7 @@ func newExtensionTable() (t extensionTable) {
 	t.add(at("volumes", anyName), new(extension.Volume).Keys())
 	t.add("", extension.Connect(new([]string)))
 	t.add("", extension.ShippedFiles(new(string)))
+	t.add("", []extension.Key{{Name: "x-route-options"}})
 	return t
 }
 

@@ -29,14 +29,27 @@ func Routes() Table {
 func RouteRows(routes []ingress.RouteStatus) []RouteRow {
 	rows := make([]RouteRow, len(routes))
 	for i, r := range routes {
-		conditions := ingress.Route{Exact: r.Exact, Method: r.Method, Headers: r.Headers, Weight: r.Weight}
+		conditions := ingress.Route{
+			Exact: r.Exact, Method: r.Method, Headers: r.Headers, StringPrefix: r.StringPrefix, IgnoreCase: r.IgnoreCase, Weight: r.Weight,
+		}
 		rows[i] = RouteRow{
 			URL: r.URL, Host: r.Host, Match: conditions.String(), Service: r.Service, Target: r.Target(), Ready: strconv.Itoa(r.Ready),
 			Certificate: r.Certificate, Rate: fmt.Sprintf("%.1f", r.Rate),
+		}
+		if r.Maintenance {
+			rows[i].Target += " (maintenance)"
 		}
 		if !r.NotAfter.IsZero() {
 			rows[i].Expires = r.NotAfter.Format(time.DateOnly)
 		}
 	}
 	return rows
+}
+
+// SharedOptionsRow is a row of `route options ls`.
+type SharedOptionsRow struct{ Name, Options string }
+
+// SharedOptions is the table of `route options ls`.
+func SharedOptions() Table {
+	return Table{Default: "{{.Name}}\t{{.Options}}", Quiet: "{{.Name}}", Headers: map[string]string{"Name": "NAME", "Options": "OPTIONS"}}
 }

@@ -19,11 +19,11 @@ func Command(s *command.Shell) *command.Command {
 	var help strings.Builder
 	help.WriteString("Add a route with x-route, --route or the label shoal.route: HOST[/PATH]:PORT[,KEY=VALUE...]. The keys are:\n")
 	for _, o := range new(ingress.Route).Options() {
-		fmt.Fprintf(&help, "\n  %-16s %s", o.Name, strings.ReplaceAll(o.Help, "`", "'"))
+		fmt.Fprintf(&help, "\n  %-20s %s", o.Name, strings.ReplaceAll(o.Help, "`", "'"))
 	}
 	return &command.Command{
 		Name: "route", Short: "Manage HTTP routes and their certificates", Long: help.String(),
-		Commands: []*command.Command{list(s), settings(s), authority(s)},
+		Commands: []*command.Command{list(s), settings(s), sharedOptions(s), maintenance(s), authority(s)},
 	}
 }
 

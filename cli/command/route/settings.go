@@ -3,6 +3,7 @@ package route
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/netip"
@@ -16,6 +17,8 @@ import (
 	"shoal/cli/command"
 	"shoal/cli/internal/localfile"
 	"shoal/cli/option"
+	"shoal/internal/apierr"
+	"shoal/internal/keyvalue"
 )
 
 // settingFlags collects changes until the stored settings are known.
@@ -61,14 +64,20 @@ func newSettingFlags() *settingFlags {
 	value(f, &s.ACMEEmail, text, "address", "acme-email", "Order certificates with this contact, and accept the authority's terms")
 	value(f, &s.ACMEDirectory, text, "url", "acme-directory", "Directory of the ACME authority; the default is Let's Encrypt")
 	value(f, &s.ACMERoots, readRoots, "file", "acme-ca-file", "Certificates that verify the API of a private authority")
+	value(f, &s.DNS.Provider, keyvalue.Verbatim, "name", "dns-provider", "API for DNS-01 challenges: cloudflare or rfc2136")
+	value(f, &s.DNS.Secret, text, "secret", "dns-secret", "Secret with Cloudflare's API token, or with the output of tsig-keygen")
+	value(f, &s.DNS.Server, text, "address", "dns-server", "HOST[:PORT] that accepts the updates of rfc2136")
+	value(f, &s.DNS.Resolver, text, "address", "dns-resolver", "HOST[:PORT] of a resolver that sees the public zone; the default is the leader's")
 	value(f, &s.HTTPPort, option.PortNumber, "port", "http-port", "Port for HTTP; the default is 80")
 	value(f, &s.HTTPSPort, option.PortNumber, "port", "https-port", "Port for HTTPS; the default is 443")
+	value(f, &s.PublicHTTPSPort, option.PortNumber, "port", "public-https-port", "Port in redirects and URLs, if a router forwards it to the HTTPS port")
 	value(f, &s.FloatingAddr, netip.ParseAddr, "ip", "floating-address", "Free IPv4 address on the hosts' LAN that one ingress node holds")
 	values(f, &s.Nodes, option.Constraint, "constraint", "Run the proxy only on these nodes")
 	values(f, &s.TrustedProxies, netpolicy.ParseSubnet, "trusted-proxy", "Subnet of load balancers that may state a client's address")
 	f.toggle(&s.ProxyProtocol, "proxy-protocol", "Accept the PROXY protocol from trusted proxies")
 	f.toggle(&s.AccessLog, "access-log", "Write an access log on each ingress node")
 	f.toggle(&s.TraefikLabels, "traefik-labels", "Create routes from Traefik's labels")
+	value(f, &s.TraefikMode, keyvalue.Verbatim, "mode", "traefik-mode", "full, or basic for no middlewares, container labels or HTTPS by default")
 	return f
 }
 
@@ -91,16 +100,31 @@ func settings(s *command.Shell) *command.Command {
 			for _, edit := range f.edits {
 				edit()
 			}
+			if f.Changed("dns-provider") && f.next.DNS.Provider == "" {
+				f.next.DNS = ingress.DNSSettings{}
+			}
 			if !reflect.DeepEqual(f.next, stored.Settings) {
 				stored.Settings = f.next
-				if err := api.UpdateRouteSettings(ctx, stored); err != nil {
+				if err := updateSettings(ctx, api, stored); err != nil {
+					return err
+				}
+				stored, err = api.RouteSettings(ctx) // the managers may have completed them
+				if err != nil {
 					return err
 				}
 			}
-			s.Report(f.next.WithDefaults())
-			return printSettings(s.Out, f.next.WithDefaults())
+			s.Report(stored.Settings.WithDefaults())
+			return printSettings(s.Out, stored.Settings.WithDefaults())
 		}),
 	}
+}
+
+func updateSettings(ctx context.Context, api *client.Client, stored ingress.StoredSettings) error {
+	err := api.UpdateRouteSettings(ctx, stored)
+	if apierr.UnknownField(err) != "" {
+		return errors.New("the cluster does not support this setting yet: upgrade all managers and run 'shoal cluster finalize'")
+	}
+	return err
 }
 
 func printSettings(out io.Writer, s ingress.Settings) error {
@@ -112,5 +136,15 @@ func printSettings(out io.Writer, s ingress.Settings) error {
 	fmt.Fprintf(w, "Trusted proxies:\t%s\n", cmp.Or(strings.Trim(fmt.Sprint(s.TrustedProxies), "[]"), "none"))
 	fmt.Fprintf(w, "PROXY protocol:\t%t\nAccess log:\t%t\nTraefik labels:\t%t\n", s.ProxyProtocol, s.AccessLog, s.TraefikLabels)
 	fmt.Fprintf(w, "ACME email:\t%s\nACME directory:\t%s\n", cmp.Or(s.ACMEEmail, "none"), s.ACMEDirectory)
+	if s.TraefikLabels {
+		fmt.Fprintf(w, "Traefik mode:\t%s\n", cmp.Or(s.TraefikMode, ingress.TraefikBasic))
+	}
+	if s.PublicHTTPSPort != 0 {
+		fmt.Fprintf(w, "Public HTTPS port:\t%d\n", s.PublicHTTPSPort)
+	}
+	if dns := s.DNS; dns.Provider != "" {
+		fmt.Fprintf(w, "DNS provider:\t%s, with the secret %s\n", strings.TrimSpace(string(dns.Provider)+" "+dns.Server), dns.Secret)
+		fmt.Fprintf(w, "DNS resolver:\t%s\n", cmp.Or(dns.Resolver, "the leader's"))
+	}
 	return w.Flush()
 }

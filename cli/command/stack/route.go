@@ -24,7 +24,7 @@ func printRoutes(ctx context.Context, s *command.Shell, api *client.Client, stac
 	status, _ := api.ListRoutes(ctx)
 	var lines []string
 	for _, r := range status.Routes {
-		if slices.ContainsFunc(services, func(own types.Service) bool { return own.ID == r.ServiceID }) && r.Redirect == "" {
+		if slices.ContainsFunc(services, func(own types.Service) bool { return own.ID == r.ServiceID }) && r.Port != 0 {
 			lines = append(lines, fmt.Sprintf("%s is reachable at %s\n", r.Service, r.URL))
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/api/ingress"
 	"shoal/api/runspec"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
@@ -48,6 +49,7 @@ func TestReferencePage(t *testing.T) {
 	r.section("Services", ServiceKeys())
 	r.section("Containers", Container(&runspec.Features{}))
 	r.section("Volumes", new(Volume).Keys())
+	r.section("Top level", RouteOptions(new([]ingress.SharedOptions), Scope{}))
 	golden(t, pageFile, r.String())
 }
 
@@ -169,6 +171,9 @@ func composeSchema() *schema {
 	service.at("pre_start").Items = &schema{Ref: servicePointer}
 	for _, k := range new(Volume).Keys() {
 		*volume.at(k.Name) = *schemaOf(k.Type, k.Help)
+	}
+	for _, k := range RouteOptions(new([]ingress.SharedOptions), Scope{}) {
+		*root.at(k.Name) = *schemaOf(k.Type, k.Help)
 	}
 	root.at("services").Patterns, root.at("volumes").Patterns = map[string]*schema{".": service}, map[string]*schema{".": volume}
 	return root

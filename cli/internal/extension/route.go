@@ -36,51 +36,121 @@ func routes(p *[]ingress.Route, scope Scope) Key {
 	}
 }
 
+// RouteOptions declares x-route-options, at the top level.
+func RouteOptions(p *[]ingress.SharedOptions, scope Scope) []Key {
+	name := func(s *ingress.SharedOptions) *string { return &s.Name }
+	t := named(p, "{office: {allow: 192.0.2.0/24}}", name, func(s *ingress.SharedOptions) Type { return sharedOptions(s, scope) })
+	t = t.then(func(Value) { // as managers store them
+		slices.SortFunc(*p, func(a, b ingress.SharedOptions) int { return strings.Compare(a.Name, b.Name) })
+	})
+	return []Key{key("x-route-options", "Options that the routes of the stack include with use: NAME", t)}
+}
+
 // route is the text of the flag, or a mapping with the same options.
 func route(r *ingress.Route, scope Scope) Type {
-	t := Type{Kind: "text or mapping", Keys: routeKeys(r)}
+	t := Type{Kind: "text or mapping", Keys: routeKeys(r.Options())}
 	t.read = func(v Value) {
-		if _, isMapping := v.raw.(map[string]any); isMapping {
-			readRoute(r, v.Mapping(t.Keys))
-		} else {
+		if _, isMapping := v.raw.(map[string]any); !isMapping {
 			*r = parsed(v, ingress.Parse)
+		} else if readRouteOptions(r, r.Options(), v.Mapping(t.Keys)) {
+			*r = checked(v, r.Canonical)
 		}
-		r.MapSecrets(func(name string) string { return scope.Secret(New(v.report, v.keys, name)) })
+		scope.resolveRoute(r, v)
+	}
+	t.write = func() any { return scope.exportRoute(*r) }
+	return t
+}
+
+func sharedOptions(s *ingress.SharedOptions, scope Scope) Type {
+	t := Type{Kind: "text or mapping", Keys: routeKeys(s.Options.ShareableOptions())}
+	t.read = func(v Value) {
+		if _, isMapping := v.raw.(map[string]any); !isMapping {
+			*s = parsed(v.required(), func(text string) (ingress.SharedOptions, error) { return ingress.ParseShared(s.Name, text) })
+		} else if readRouteOptions(&s.Options, s.Options.ShareableOptions(), v.Mapping(t.Keys)) {
+			*s = checked(v, s.Canonical)
+		}
+		scope.resolveRoute(&s.Options, v)
 	}
 	t.write = func() any {
-		exported := *r
-		if scope.SecretKey != nil {
-			exported.MapSecrets(scope.SecretKey)
+		if text := scope.exportRoute(s.Options); text != "" {
+			return text
 		}
-		return exported.String()
+		return []Entry{}
 	}
 	return t
 }
 
-func routeKeys(r *ingress.Route) []Key {
-	keys := optionKeys(r.Options())
+func checked[T any](v Value, canonical func() (T, error)) T {
+	value, err := canonical()
+	if err != nil {
+		v.Fail("%v", err)
+	}
+	return value
+}
+
+// resolveRoute replaces the keys of a file with the names in the cluster.
+func (s Scope) resolveRoute(r *ingress.Route, v Value) {
+	r.MapSecrets(func(name string) string { return s.Secret(New(v.report, v.keys, name)) })
+	r.MapConfigs(func(name string) string { return s.Config(New(v.report, v.keys, name)) })
+	if name := r.ForwardAuth.Service; name != "" {
+		r.ForwardAuth.Service = s.Service(New(v.report, v.keys, name))
+	}
+}
+
+func (s Scope) exportRoute(r ingress.Route) string {
+	if s.SecretKey != nil {
+		r.MapSecrets(s.SecretKey)
+		r.MapConfigs(s.ConfigKey)
+		r.ForwardAuth.Service = strings.TrimPrefix(r.ForwardAuth.Service, s.Stack+"_")
+	}
+	return r.String()
+}
+
+func routeKeys(options []ingress.Option) []Key {
+	keys := optionKeys(options)
 	for i, k := range keys {
-		if strings.HasSuffix(k.Name, "header") || k.Name == "tls" {
+		hasNames := strings.HasSuffix(k.Name, "header") && !strings.HasPrefix(k.Name, "cors_") && !strings.HasPrefix(k.Name, "forward_auth_")
+		if hasNames || slices.Contains([]string{"tls", "forward_auth", "error_pages", "canary_cookie"}, k.Name) {
 			keys[i].Kind += " or mapping"
 		}
 	}
 	return keys
 }
 
-func readRoute(r *ingress.Route, m Value) {
+// readRouteOptions sets options, which are bound to r, and reports whether all values are valid.
+func readRouteOptions(r *ingress.Route, options []ingress.Option, m Value) bool {
 	refuseEmptyEntries(m)
 	valid := true
-	for _, o := range r.Options() {
+	for _, o := range options {
 		v := m.Get(o.Name)
-		if _, isMapping := v.raw.(map[string]any); isMapping && o.Name == "tls" {
+		_, isMapping := v.raw.(map[string]any)
+		switch {
+		case isMapping && o.Name == "tls":
 			mapping(key("secret", "", text(&r.TLSSecret).required())).read(v)
-			continue
+		case isMapping && o.Name == "forward_auth":
+			forwardAuth(r).read(v)
+			valid = valid && r.ForwardAuth.Service != ""
+		case isMapping && strings.HasPrefix(o.Name, "canary_"):
+			if len(v.names("")) != 1 {
+				v.Fail("must have one name and its value")
+			}
+			o.Repeatable = true // which reads a mapping
+			valid = readOption(o, v) && valid
+		default:
+			valid = readOption(o, v) && valid
 		}
-		valid = readOption(o, v) && valid
 	}
-	canonical, err := r.Canonical()
-	if err != nil && valid {
-		m.Fail("%v", err)
-	}
-	*r = canonical
+	return valid
+}
+
+func forwardAuth(r *ingress.Route) Type {
+	headers := Type{read: func(v Value) {
+		for _, name := range v.oneOrMore() {
+			r.AuthHeaders = append(r.AuthHeaders, name.Text())
+		}
+	}}
+	return mapping(
+		key("service", "", text(&r.ForwardAuth.Service).required()), key("port", "", port(&r.ForwardAuth.Port)),
+		key("path", "", text(&r.ForwardAuth.Path)), key("headers", "", headers), key("signin", "", text(&r.AuthSignIn)),
+	)
 }

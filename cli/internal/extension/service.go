@@ -21,6 +21,8 @@ type Scope struct {
 	Service   func(Value) string  // returns the name in the cluster of a service in a file
 	Secret    func(Value) string  // likewise for a secret
 	SecretKey func(string) string // the reverse, for export
+	Config    func(Value) string  // like Secret
+	ConfigKey func(string) string
 }
 
 // Settings declares the extensions that are stored in api.Settings. It gives s its own Scheduling and NetworkPolicy.

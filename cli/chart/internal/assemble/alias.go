@@ -9,6 +9,7 @@ import (
 
 	"shoal/api/ingress"
 	"shoal/cli/chart/internal/yamlnode"
+	"shoal/internal/keyvalue"
 )
 
 const defaultNetwork = "default"
@@ -35,6 +36,8 @@ func (c *Chart) aliased(key string) string {
 
 // renames maps old keys to new keys.
 type renames map[string]string
+
+func (r renames) of(key string) string { return cmp.Or(r[key], key) }
 
 // apply renames a reference. Keys that the subchart does not define belong to other charts.
 func (r renames) apply(n *yaml.Node) {
@@ -66,6 +69,11 @@ func (a *assembler) applyAlias(c *Chart, documents []*document) []*document {
 	renamed := map[string]renames{}
 	for _, section := range sections() {
 		renamed[section] = a.renameSection(c, definitions(documents, section))
+	}
+	shared := definitions(documents, routeOptions)
+	renamed[routeOptions] = a.renameSection(c, shared)
+	for _, options := range shared {
+		renameInRoute(options.value, renamed)
 	}
 	for _, service := range definitions(documents, services) {
 		renameReferences(service.value, renamed)
@@ -111,7 +119,7 @@ func renameReferences(service *yaml.Node, renamed map[string]renames) {
 	renameExtensions(service, renamed)
 	routes := yamlnode.Get(service, "x-route")
 	for _, route := range slices.Compact(append([]*yaml.Node{routes}, yamlnode.Items(routes)...)) { // one, or a list
-		renameRouteSecrets(route, renamed[Secrets])
+		renameInRoute(route, renamed)
 	}
 	for _, hook := range yamlnode.Items(yamlnode.Get(service, "pre_start")) {
 		renameReferences(hook, renamed)
@@ -151,16 +159,48 @@ func renameExtensions(service *yaml.Node, renamed map[string]renames) {
 	}
 }
 
-// renameRouteSecrets takes a route as text or as a mapping.
-func renameRouteSecrets(route *yaml.Node, renamed renames) {
-	renamed.apply(yamlnode.Get(route, "tls", "secret"))
-	for _, key := range []string{"tls_secret", "key_secret", "basic_auth", "tls-secret", "key-secret", "basic-auth"} {
-		renamed.apply(yamlnode.Get(route, key))
+const routeOptions = "x-route-options"
+
+// renameInRoute takes a route or shared options, as text or as a mapping.
+func renameInRoute(route *yaml.Node, renamed map[string]renames) {
+	renamed[Secrets].apply(yamlnode.Get(route, "tls", "secret"))
+	for key, value := range yamlnode.Pairs(route) {
+		oneOrMore := append([]*yaml.Node{value}, yamlnode.Items(value)...)
+		switch keyvalue.Key(key.Value) {
+		case "tls_secret", "key_secret", "basic_auth", "client_ca":
+			renamed[Secrets].apply(value)
+		case "forward_auth":
+			renamed[services].apply(yamlnode.Get(value, "service"))
+			if auth, err := ingress.ParseAuthService(yamlnode.Text(value)); err == nil {
+				value.Value = renamed[services].of(auth.Service) + value.Value[len(auth.Service):]
+			}
+		case "use":
+			for _, name := range oneOrMore {
+				renamed[routeOptions].apply(name)
+			}
+		case "error_pages":
+			for _, config := range yamlnode.Pairs(value) {
+				oneOrMore = append(oneOrMore, config)
+			}
+			for _, page := range oneOrMore {
+				start := strings.Index(page.Value, ":") + 1
+				page.Value = page.Value[:start] + renamed[Configs].of(page.Value[start:])
+			}
+		}
 	}
-	if r, err := ingress.Parse(yamlnode.Text(route)); err == nil {
-		r.MapSecrets(func(name string) string { return cmp.Or(renamed[name], name) })
-		route.Value = r.String()
+	r, err := ingress.Parse(yamlnode.Text(route))
+	if shared, errShared := ingress.ParseShared("any", yamlnode.Text(route)); errShared == nil {
+		r = shared.Options
+	} else if err != nil {
+		return
 	}
+	r.MapSecrets(renamed[Secrets].of)
+	r.MapConfigs(renamed[Configs].of)
+	r.ForwardAuth.Service = renamed[services].of(r.ForwardAuth.Service)
+	for i, name := range r.Use {
+		r.Use[i] = renamed[routeOptions].of(name)
+	}
+	route.Value = r.String()
 }
 
 // renameFile renames a reference to a secret or config, but keeps its path in the container.

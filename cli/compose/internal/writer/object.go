@@ -153,13 +153,18 @@ func (w *writer) secretRefs(refs []*swarm.SecretReference) (out []tree) {
 	return out
 }
 
+func (w *writer) configKey(name string) string {
+	key, _ := w.key(name)
+	if !w.owned.configs[name] {
+		w.outside.configs[key] = name
+	}
+	return key
+}
+
 func (w *writer) configRefs(refs []*swarm.ConfigReference) (out []tree) {
 	for _, r := range refs {
 		if r.File != nil && !runspec.Unmounted(r.File.Name) {
-			key, _ := w.key(r.ConfigName)
-			if !w.owned.configs[r.ConfigName] {
-				w.outside.configs[key] = r.ConfigName
-			}
+			key := w.configKey(r.ConfigName)
 			out = append(out, fileTree(key, r.File.Name, r.File.UID, r.File.GID, uint32(r.File.Mode)))
 		}
 	}

@@ -47,6 +47,9 @@ func Marshal(stack string, spec stackspec.Spec) ([]byte, error) {
 		services = append(services, w.sidecars(key, s, spec.Services)...)
 	}
 	file.add("services", services)
+	if i := slices.IndexFunc(spec.Services, func(s stackspec.Service) bool { return len(s.RouteOptions) > 0 }); i >= 0 {
+		file.extend(extension.RouteOptions(&spec.Services[i].RouteOptions, w.scope()))
+	}
 	file.add("networks", w.networks(spec.Networks))
 	for _, c := range spec.Claims {
 		w.claim(c)
@@ -69,6 +72,10 @@ func Marshal(stack string, spec stackspec.Spec) ([]byte, error) {
 		return nil, err
 	}
 	return out.Bytes(), nil
+}
+
+func (w *writer) scope() extension.Scope {
+	return extension.Scope{Stack: w.stack, SecretKey: w.secretKey, ConfigKey: w.configKey}
 }
 
 // without are labels that Load adds again.
@@ -137,7 +144,7 @@ func (w *writer) service(s stackspec.Service) (t tree) {
 	t.add("depends_on", w.dependencies(s.DependsOn))
 	t.add("deploy", w.deploy(s))
 	t.extend(extension.Task(cmp.Or(s.Run, &runspec.Spec{}), ""))
-	t.extend(extension.Settings(&s.Settings, extension.Scope{Stack: w.stack, SecretKey: w.secretKey}))
+	t.extend(extension.Settings(&s.Settings, w.scope()))
 	return t
 }
 
