@@ -24,7 +24,7 @@ LINT_BASE := 14f17c6105bac6139b96ec7c0ade69cf21778d9b
 # The last release, whose exported Go API must stay.
 RELEASE := d4eb0181571bbcc9e5ae2e85821dcd3e77602222
 BUILT   := setup build
-PREPARE := $(BUILT) bin/docker
+PREPARE := $(BUILT) bin/docker bin/oauth2-proxy
 PREPARE_VM := setup-vm build dist
 PREPARE_TEST := setup-test build
 CHECKS  := race-build
@@ -120,6 +120,9 @@ cross: ## build the client for macOS and Windows into bin/OS-ARCH/: make cross P
 # Debian has the docker command 20.10; the one of later engines is built.
 bin/docker: internal/tools/docker/go.mod
 	$(GO) build -modfile=$< -ldflags '-s -w -X github.com/docker/cli/cli/version.Version=28.5.2' -o $@ github.com/docker/cli/cmd/docker
+
+bin/oauth2-proxy: internal/tools/oauth2-proxy/go.mod
+	$(GO) build -modfile=$< -ldflags '-s -w' -o $@ github.com/oauth2-proxy/oauth2-proxy/v7
 
 # Debian has no Engine 29.
 bin/dockerd: internal/tools/engine/go.mod
