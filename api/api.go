@@ -26,6 +26,9 @@ const ImageAdoptPath = "/shoal/v1/images/adopt"
 // same request under the same id is carried out once.
 const RequestHeader = "X-Shoal-Request"
 
+// LevelHeader has the feature level whose fields a client knows. One without it may have dropped some from a spec that it has read.
+const LevelHeader = "X-Shoal-Level"
+
 // RepeatedHeader says that the same request was sent before, and may still be
 // under way: refusing this one must refuse that one too.
 const RepeatedHeader = "X-Shoal-Repeated"

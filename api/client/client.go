@@ -200,6 +200,7 @@ func (c *Client) newRequest(ctx context.Context, method, path string, header map
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("User-Agent", c.userAgent)
+	req.Header.Set(api.LevelHeader, "4")
 	if c.authorization != "" {
 		req.Header.Set("Authorization", c.authorization)
 	}

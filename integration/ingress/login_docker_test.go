@@ -124,6 +124,8 @@ func (s *site) login(t *testing.T) {
 	awaitVisit("200 /healthz guard=2 gzip=false ok\n")
 	s.user.Expect(t, "shoal route maintenance off wiki.internal && shoal service scale wiki_sso=0", 0)
 	awaitVisit("503 /healthz guard=2 gzip=false Service Unavailable\n")
+	s.user.Expect(t, "shoal service update -d --route-rm wiki.internal/hook --route-add wiki.internal:8080,tls=internal wiki_web", 0)
+	awaitVisit("200 /healthz guard= gzip=false ok\n")
 	s.user.Expect(t, "shoal stack rm wiki", 0)
 }
 

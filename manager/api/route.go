@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"shoal/api"
 	"shoal/api/ingress"
 	"shoal/internal/apierr"
 	"shoal/internal/noderpc"
@@ -80,6 +81,20 @@ func routeSettings(v *state.View, _ *http.Request) (ingress.StoredSettings, erro
 		stored.Level = state.LevelExtendedRoutes
 	}
 	return stored, nil
+}
+
+// checkKeepsRouteOptions refuses routes that an older client has read and sent back without the options that it does not know.
+func checkKeepsRouteOptions(v *state.View, r *http.Request, u control.ServiceUpdate) error {
+	replacesRoutes := len(u.Spec.Routes) > 0 && !u.Rollback
+	if !replacesRoutes || r.Header.Get(api.LevelHeader) != "" || slices.ContainsFunc(u.Spec.Routes, ingress.Route.Extended) {
+		return nil
+	}
+	old, _ := query.FindService(v, u.Ref) // the plan reports the error
+	if old == nil || !slices.ContainsFunc(old.Routes, ingress.Route.Extended) {
+		return nil
+	}
+	return apierr.Precondition("service %s has route options that this client does not know, and the update would remove them: "+
+		"upgrade the client, or send the header '%s: %d' to confirm", old.Spec.Name, api.LevelHeader, state.LevelExtendedRoutes)
 }
 
 func (a *API) startHostMaintenance(w http.ResponseWriter, r *http.Request, in ingress.Maintenance, body []byte) error {

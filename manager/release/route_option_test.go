@@ -215,3 +215,12 @@ func TestOlderProxyPreventsExtendedRoutes(t *testing.T) {
 		c.refused("/shoal/v1/routes/a.test/maintenance", ingress.Maintenance{}, "upgrade shoal there")
 	})
 }
+
+func TestOlderClientRemovesNoRestriction(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		c.changeStack("", c.routed("web a.test:80,forward_auth=shop_sso", "sso login.test:80"))
+		s := get[api.Service](c, "/services/shop_web")
+		s.Spec.Routes[0].ForwardAuth = ingress.AuthService{}
+		c.refused(fmt.Sprint("/services/shop_web/update?version=", s.Version.Index), s.Spec, "upgrade the client")
+	})
+}
