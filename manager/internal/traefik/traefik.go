@@ -80,11 +80,14 @@ func (t *translator) warn(router, format string, args ...any) {
 
 // list returns the items of a value with commas, or of the keys KEY[0], KEY[1] and so on.
 func (o options) list(key string) (items []string) {
-	text := o[key]
-	for i := 0; o[fmt.Sprintf("%s[%d]", key, i)] != ""; i++ {
-		text += "," + o[fmt.Sprintf("%s[%d]", key, i)]
+	// Indexes may have gaps, and a skipped middleware could be a restriction.
+	keys := slices.DeleteFunc(slices.Collect(maps.Keys(o)), func(other string) bool { return other != key && !strings.HasPrefix(other, key+"[") })
+	slices.SortFunc(keys, func(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) })
+	var values []string
+	for _, name := range keys {
+		values = append(values, o[name])
 	}
-	for item := range strings.SplitSeq(text, ",") {
+	for item := range strings.SplitSeq(strings.Join(values, ","), ",") {
 		if item = strings.TrimSpace(item); item != "" {
 			items = append(items, item)
 		}

@@ -52,6 +52,7 @@ func TestTranslate(t *testing.T) {
 		{`a.rule=((Host("a"`, "", []string{"its rule"}},
 
 		{site + "a.middlewares=Office@file,other", secure + ",use=office,use=other", nil},
+		{site + "a.middlewares[10]=y;a.middlewares[2]=x", secure + ",use=x,use=y", nil},
 		{with + "m.chain.middlewares=m", refused, []string{"more than 50"}},
 		{
 			with + "m.chain.middlewares=n@docker,o;n.ipallowlist.sourcerange=10.0.0.0/8, 192.0.2.1;o.ipwhitelist.sourcerange[0]=10.1.0.0/16",
