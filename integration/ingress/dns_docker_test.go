@@ -70,7 +70,7 @@ func (s *site) freeAddress(t *testing.T) string {
 
 // startBIND returns its address, and writes its key to the file tsig.
 func (s *site) startBIND(t *testing.T) string {
-	dir, err := os.MkdirTemp("/var/cache/bind", "shoal-test-") // where Debian's AppArmor profile lets it write
+	dir, err := os.MkdirTemp("/var/cache/bind", "shoal-test-") //nolint:usetesting // Debian's AppArmor profile lets it write only there
 	if err != nil {
 		tiertest.Unavailable(t, err)
 	}

@@ -140,10 +140,7 @@ func Routes(v *state.View, reports []ingress.Report, now time.Time) []ingress.Ro
 			if ready == 0 && r.Port != 0 && !wakes {
 				status.Problems = append(status.Problems, fmt.Sprintf(`no task is ready: see "shoal why %s"`, s.Spec.Name))
 			}
-			if err := CheckAuthService(v.Whole(), nil, r.ForwardAuth); err != nil {
-				status.Problems = append(status.Problems, err.Error())
-			}
-			status.Maintenance = v.InMaintenance(r.Host)
+			addAccess(v.Whole(), &status)
 			addTraffic(&status, reports, brokenPath)
 			addCertificate(v.Whole(), &status, now)
 			list = append(list, status)
@@ -171,6 +168,14 @@ func brokenPaths(v *state.View) map[string]string {
 		}
 	}
 	return summaries
+}
+
+// addAccess adds what keeps clients from a route whose tasks are ready.
+func addAccess(v *state.View, r *ingress.RouteStatus) {
+	r.Maintenance = v.InMaintenance(r.Host)
+	if err := CheckAuthService(v, nil, r.ForwardAuth); err != nil {
+		r.Problems = append(r.Problems, err.Error())
+	}
 }
 
 func addTraffic(r *ingress.RouteStatus, reports []ingress.Report, brokenPath string) {

@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"strings"
 	"testing"
@@ -27,9 +28,7 @@ func TestCompress(t *testing.T) {
 	text := strings.Repeat("a line of text\n", 20_000)
 	p := start(t, table(service("web", application(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Etag", `"1"`)
-		for name, values := range r.URL.Query() {
-			w.Header()[name] = values
-		}
+		maps.Copy(w.Header(), r.URL.Query())
 		http.ServeContent(w, r, "", time.Time{}, strings.NewReader(text))
 	}), "h,compress", "off")))
 	for _, c := range []struct{ url, accepted, want string }{

@@ -42,7 +42,8 @@ func (x *exchange) checkRate() bool {
 func (l *rateLimiter) take(key rateKey, rate ingress.Rate, burst int, now time.Time) time.Duration {
 	const longestBurst = 10 * 365 * 24 * time.Hour // keeps the product from overflowing
 	interval := max(1, rate.Period/time.Duration(rate.Requests))
-	tolerance := interval * min(time.Duration(cmp.Or(burst, rate.Requests)-1), longestBurst/interval)
+	extraRequests := min(int64(cmp.Or(burst, rate.Requests)-1), int64(longestBurst/interval))
+	tolerance := time.Duration(extraRequests) * interval
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	wholeAt, isRecent := l.recent[key]
