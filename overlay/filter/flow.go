@@ -166,7 +166,13 @@ func (d doomed) forget() (n int, found []flow, err error) {
 			failed = append(failed, err)
 		}
 		for _, told := range list {
-			switch d.fateOf(told) {
+			outcome := d.fateOf(told)
+			if outcome != lost && d.pinsClientPort(told) {
+				if err := (flow{q.family, told}).allowReopen(); err != nil {
+					failed = append(failed, err)
+				}
+			}
+			switch outcome {
 			case spared:
 			case doubted:
 				found = append(found, flow{q.family, told})
@@ -201,10 +207,9 @@ func (d doubts) forget() (n int, err error) {
 	return n, errors.Join(failed...)
 }
 
-// again returns what the kernel tells of the connection now, nil if it is gone
-// or another has its addresses.
-func (c flow) again() ([]byte, error) {
-	r := conntrackRequest(c.family, nl.IPCTNL_MSG_CT_GET, unix.NLM_F_ACK)
+// request returns a request for the entry that has the connection's addresses.
+func (c flow) request(operation int) *nl.NetlinkRequest {
+	r := conntrackRequest(c.family, operation, unix.NLM_F_ACK)
 	for _, kind := range []uint16{nl.CTA_TUPLE_ORIG, nl.CTA_ZONE} {
 		if value := attrBytes(c.told, kind); value != nil {
 			flags := 0
@@ -214,7 +219,13 @@ func (c flow) again() ([]byte, error) {
 			r.AddData(nl.NewRtAttr(flags|int(kind), value))
 		}
 	}
-	told, err := r.Execute(unix.NETLINK_NETFILTER, 0)
+	return r
+}
+
+// again returns what the kernel tells of the connection now, nil if it is gone
+// or another has its addresses.
+func (c flow) again() ([]byte, error) {
+	told, err := c.request(nl.IPCTNL_MSG_CT_GET).Execute(unix.NETLINK_NETFILTER, 0)
 	switch {
 	case isGone(err):
 		return nil, nil
