@@ -41,6 +41,7 @@ func TestNetworks(t *testing.T) {
 		{"names mean what is on shared networks", names},
 		{"a service answers at its address on all nodes", serviceAddress},
 		{"published ports answer on every node and show the client", publishedPorts},
+		{"a reused client port reaches the replacement task", reusedPort},
 		{"an encrypted network carries and hides", encryptedNetwork},
 		{"docker run joins an attachable network", attachedContainer},
 		{"a scale-down takes tasks out of all answers", scaledDown},
