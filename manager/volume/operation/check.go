@@ -134,7 +134,8 @@ func targetObstacle(v *state.View, op *state.VolumeOperation, p *state.Persisten
 	if n != nil && n.Spec.Availability != swarm.NodeAvailabilityActive {
 		return fmt.Errorf("the availability of node %s changed to %s", host, n.Spec.Availability)
 	}
-	if op.Step != stepFinal {
+	staysOnNode := to.NodeID == p.Location.NodeID // as do the other volumes of its tasks
+	if op.Step != stepFinal || staysOnNode {
 		return nil
 	}
 	for _, member := range group(v, p) {

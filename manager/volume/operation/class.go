@@ -3,8 +3,11 @@ package operation
 import (
 	"cmp"
 
+	"github.com/docker/docker/api/types/swarm"
+
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
+	"shoal/manager/binding"
 	"shoal/manager/control"
 	"shoal/raftstore/state"
 )
@@ -35,6 +38,24 @@ func (pl *Planner) inClass(p *state.PersistentVolume, m volumespec.Move) (*state
 	next.Location.External = false
 	next.Location.Size = max(spec.Size, p.Location.Size)
 	return &next, nil
+}
+
+// staysOnNode reports whether a move to another class keeps a volume on its node. Without a target,
+// it does if the node provides the class and may start the tasks again.
+func (pl *Planner) staysOnNode(p *state.PersistentVolume, m volumespec.Move) (bool, error) {
+	n, _ := pl.findTarget(cmp.Or(m.Node, p.Location.NodeID)) // the search for the target reports the error
+	if n == nil || n.ID != p.Location.NodeID {
+		return false, nil
+	}
+	isActive := n.Spec.Availability == swarm.NodeAvailabilityActive
+	if m.Node == "" {
+		class, _ := pl.v.VolumeClass(m.Class) // inClass refuses an unknown one
+		return isActive && binding.CanProvision(pl.v, class, n, 0) == nil, nil
+	}
+	if !isActive {
+		return false, apierr.Conflict("the availability of node %s is %s; make it active, or omit --to", m.Node, n.Spec.Availability)
+	}
+	return true, nil
 }
 
 // destination describes where a move puts a volume.

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/docker/docker/api/types/swarm"
+
 	"shoal/api/volumerpc"
 	"shoal/api/volumespec"
 	"shoal/raftstore/state"
@@ -32,8 +34,9 @@ func TestMoveToAnotherClass(t *testing.T) {
 	for to, node := range map[string]string{"": "a", "a": "a", "b": "b"} {
 		inWorld(t, func(w *world) {
 			w.withClasses()
-			w.addVolume("db", onOneNode, func(p *state.PersistentVolume, _ *volumespec.Claim) { p.LongPauses = &state.LongPauses{Count: 2} })
-			w.addVolume("wal")
+			inSlot := func(p *state.PersistentVolume, _ *volumespec.Claim) { p.Slots = []string{"pg.1"} }
+			w.addVolume("db", onOneNode, inSlot, func(p *state.PersistentVolume, _ *volumespec.Claim) { p.LongPauses = &state.LongPauses{Count: 2} })
+			w.addVolume("wal", inSlot)
 			w.addService("pg", mounts("db", "wal"))
 			op := w.run(moveWith(volumespec.Move{Node: to, Class: "fast", Size: 2 * gib}))
 			wantError(t, op.Result, "to class fast on "+node)
@@ -52,6 +55,26 @@ func TestMoveToAnotherClass(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestMoveToAnotherClassLeavesAnUnsuitableNode(t *testing.T) {
+	move := volumespec.Move{Class: "fast", Size: 2 * gib}
+	inWorld(t, func(w *world) {
+		w.withClasses()
+		w.addVolume("db", onOneNode)
+		w.addService("pg", mounts("db"))
+		w.Put(&state.NodeStorage{NodeID: "a", Tools: []string{volumerpc.Rsync}, Allocatable: map[string]int64{"": 10 * gib}})
+		wantError(t, w.run(moveWith(move)).Result, "to class fast on b")
+		w.checkServing("db", "b")
+	})
+	inWorld(t, func(w *world) {
+		w.withClasses()
+		w.addVolume("db", onOneNode)
+		w.editNode("a", func(n *state.Node) { n.Spec.Availability = swarm.NodeAvailabilityDrain })
+		_, err := w.submit(moveWith(volumespec.Move{Node: "a", Class: move.Class, Size: move.Size}))
+		wantError(t, err, "the availability of node a is drain; make it active, or omit --to")
+		wantError(t, w.run(moveWith(move)).Result, "to class fast on b")
+	})
 }
 
 func TestMoveToAnotherClassIsRefused(t *testing.T) {

@@ -37,8 +37,12 @@ func (pl *Planner) move(p *state.PersistentVolume, m volumespec.Move) (*state.Vo
 	node := m.Node
 	members := group(pl.v, p)
 	if m.Class != "" {
-		node = cmp.Or(node, p.Location.NodeID)
-		if n, _ := pl.findTarget(node); n != nil && n.ID == p.Location.NodeID {
+		stays, err := pl.staysOnNode(p, m)
+		if err != nil {
+			return nil, fmt.Errorf("cannot move volume %s: %w", pl.ref(p), err)
+		}
+		if stays {
+			node = p.Location.NodeID
 			d.avoid = ""
 			members = members[:1]
 		}
