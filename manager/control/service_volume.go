@@ -1,8 +1,10 @@
 package control
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
@@ -37,18 +39,37 @@ func VolumeWarnings(v *state.View, spec *swarm.ServiceSpec) []string {
 // emptyWarnings names the volumes that start empty although the service had data there.
 func emptyWarnings(v *state.View, spec *swarm.ServiceSpec) (warnings []string) {
 	for _, m := range binding.WithoutData(v, spec) {
-		removed := binding.Removed(v, spec)
 		text := fmt.Sprintf("service %s gets a new, empty volume %s", spec.Name, m.Source)
-		i := slices.IndexFunc(removed, func(p *state.PersistentVolume) bool { return p.Name == m.Source })
-		switch previous := previousSource(v, spec, m.Source); {
-		case i >= 0:
-			warnings = append(warnings, fmt.Sprintf(`%s; its earlier data is in the trash, and "shoal volume undelete %s --as %s-old" keeps it`,
-				text, removed[i].ID, m.Source))
-		case previous != "":
+		removed := lastCopies(binding.Removed(v, spec), m.Source)
+		for i, p := range removed {
+			data := "its earlier data"
+			name := m.Source + "-old"
+			if len(removed) > 1 {
+				replica := cmp.Or(p.Replica, strconv.Itoa(i+1))
+				data = fmt.Sprintf("part %d of %d of its earlier data", i+1, len(removed))
+				name += "-" + replica
+			}
+			warnings = append(warnings, fmt.Sprintf(`%s; %s is in the trash: "shoal volume undelete %s" before the deploy puts it back, `+
+				`and "shoal volume undelete %[3]s --as %s" keeps it beside the new one`, text, data, p.ID, name))
+		}
+		if previous := previousSource(v, spec, m.Source); previous != "" && len(removed) == 0 {
 			warnings = append(warnings, text+"; its data stays in volume "+previous)
 		}
 	}
 	return warnings
+}
+
+// lastCopies returns the first of the removed volumes with a name for each replica.
+func lastCopies(removed []*state.PersistentVolume, name string) (copies []*state.PersistentVolume) {
+	for _, p := range removed {
+		isNewerCopy := func(other *state.PersistentVolume) bool {
+			return other.Replica == p.Replica && (p.Claimed || slices.Equal(other.Slots, p.Slots))
+		}
+		if p.Name == name && !slices.ContainsFunc(copies, isNewerCopy) {
+			copies = append(copies, p)
+		}
+	}
+	return copies
 }
 
 // previousSource returns the other volume that the existing service has where spec mounts source, or "".

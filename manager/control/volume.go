@@ -3,6 +3,9 @@ package control
 import (
 	"cmp"
 	"errors"
+	"path"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -109,6 +112,10 @@ func PlanVolumeUndelete(v *state.View, ref, as, claimID string) ([]state.Change,
 		if !p.Inactive || p.Location.External && p.Location.Traits().Plain {
 			return nil, apierr.Conflict("volume %s cannot be renamed until node %s has set it aside", p.Name, binding.Hostname(v, p))
 		}
+		if namesReplica(v, as) {
+			return nil, apierr.Invalid(`%s names a replica of a claim: undelete the volume under another name, and run `+
+				`"shoal volume rebind NAME --to %[1]s" once the claim exists`, as)
+		}
 		next.Name, next.Slots, next.Replica, next.Claimed = as, nil, "", false
 		next.BackupAt, next.Backups = time.Time{}, state.BackupRecord{} // its backups have the old name
 		next.Location.EngineName = binding.NewLocation(p.Location.ID, as, "", p.Location.Storage, 0).EngineName
@@ -129,6 +136,18 @@ func PlanVolumeUndelete(v *state.View, ref, as, claimID string) ([]state.Change,
 	spec := *p.Claim
 	spec.OnDelete = "" // or it would be removed again at once
 	return []state.Change{state.Put(&next), state.Put(&state.VolumeClaim{ID: claimID, Spec: spec})}, resolveClass(v, &spec)
+}
+
+// namesReplica reports whether a name has the form CLAIM.REPLICA, for a claim that exists or is in the trash.
+func namesReplica(v *state.View, name string) bool {
+	claim := strings.TrimSuffix(name, path.Ext(name))
+	if claim == name {
+		return false
+	}
+	hasReplica := func(p *state.PersistentVolume) bool { return p.Replica != "" }
+	isPerReplica := query.Deref(v.VolumeClaim(claim)).Spec.Per == volumespec.PerReplica
+	_, err := strconv.Atoi(name[len(claim)+1:])
+	return err == nil && (isPerReplica || slices.ContainsFunc(slices.Collect(v.VolumesNamed(claim)), hasReplica))
 }
 
 // lostVolumeFor returns the volume without data whose place p can take, or nil.

@@ -201,7 +201,8 @@ func bindToClaim(v *state.View, p *state.PersistentVolume, to string) ([]state.C
 			continue
 		}
 		if o.Location.ID != "" || o.Operation != "" {
-			return nil, apierr.Conflict(`claim %s already has a volume; scale its services to 0 and run "shoal volume rebind %s --empty" first`, to, to)
+			return nil, apierr.Conflict(`claim %s already has a volume; scale its services to 0 and run "shoal volume rebind %s --empty" first`,
+				to, query.VolumeRef(v, o))
 		}
 		changes = append(changes, state.Delete(state.KindPersistentVolume, o.ID))
 	}

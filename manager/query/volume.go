@@ -47,10 +47,13 @@ func findVolume(v *state.View, ref string, wanted func(*state.PersistentVolume) 
 	}
 	var refs []string
 	for _, p := range found[:min(len(found), 10)] {
-		if p.Live() {
+		switch {
+		case p.Live():
 			refs = append(refs, VolumeRef(v, p))
-		} else {
-			refs = append(refs, p.ID)
+		case p.Replica != "":
+			refs = append(refs, fmt.Sprintf("%s (replica %s, %s)", p.ID, p.Replica, p.Message))
+		default:
+			refs = append(refs, fmt.Sprintf("%s (%s)", p.ID, p.Message))
 		}
 	}
 	slices.Sort(refs)

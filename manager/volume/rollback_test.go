@@ -130,3 +130,29 @@ func TestRollbackWarnsOfAReplicaWhoseVolumeHasExpired(t *testing.T) {
 		}
 	})
 }
+
+func TestRemovedReplicasCanAllBeRecovered(t *testing.T) {
+	run(t, state.Level, func(c *cluster) {
+		claim := volumespec.Claim{Name: "data", Per: volumespec.PerReplica}
+		c.claim(claim)
+		c.create("db", mounts("data"), scale(2))
+		c.remove("db")
+		c.ok(c.delete("volumes/data.1"))
+		c.ok(c.delete("volumes/data.2"))
+		c.refused(c.post("volumes/data/undelete", volumespec.Undelete{}), "(replica 2, removed)")
+
+		warnings := strings.Join(c.create("db", mounts("data"), scale(2)), "\n")
+		for _, v := range c.trash() {
+			if want := "shoal volume undelete " + v.ID + " --as data-old-" + v.Replica; !strings.Contains(warnings, want) {
+				t.Errorf("the warnings lack %q: %s", want, warnings)
+			}
+		}
+		c.refused(c.post("volumes/data.2/undelete", volumespec.Undelete{As: "data.2"}), "shoal volume rebind NAME --to data.2")
+		c.ok(c.post("volumes/data.2/undelete", volumespec.Undelete{As: "data-old-2"}))
+
+		// A volume with the name of a replica must not be the one that the suggested command empties.
+		c.locked(func() { c.put(address{"h1", "/srv/saved"}) })
+		c.ok(c.post("volumes", volumespec.Register{Name: "data.1", Node: "h1", Path: "/srv/saved"}))
+		c.refused(c.post("volumes/data.1/rebind", volumespec.Rebind{To: "data.1"}), "shoal volume rebind data@")
+	})
+}
