@@ -74,7 +74,7 @@ func (m *Manager) compose() (err error) {
 func (m *Manager) composeLeader(store apiStore) (err error) {
 	containers := witness.Witness{Tail: m.nodes.logs.Tail, Inspect: m.nodes.inspectContainer, NodeName: m.nodeName}
 	m.leader, err = leader.New(leader.Config{
-		Store: m.store, Agent: m.nodes.volumeAgent, Usage: top.NewNodes(m.nodes.byID).Report, Tail: m.nodes.logs.Tail,
+		Store: m.store, Agent: m.nodes.volumeAgent, Usage: top.NewNodes(m.nodes.byID).Report, Tail: containers.TailWithHealth,
 		HostNetworks: m.nodes.hostNetworks, Suspended: m.dispatcher.Suspended, LeaderProblems: m.toLeader.problems,
 		StateDiffers: m.comparison.Differs, Log: m.log, Registerer: m.cfg.Registerer,
 	}, api.Config{

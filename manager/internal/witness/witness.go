@@ -1,4 +1,4 @@
-// Package witness asks a node about the container of a task, for "shoal why".
+// Package witness asks a node about the container of a task, for "shoal why" and the output of failed tasks.
 package witness
 
 import (
@@ -13,6 +13,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 
+	"shoal/internal/taskstate"
 	"shoal/manager/api"
 	"shoal/raftstore/state"
 )
@@ -61,6 +62,24 @@ func (w Witness) Ask(ctx context.Context, t *state.Task) api.Testimony {
 		out.Health = checkups(state.Health)
 	}
 	return out
+}
+
+// TailWithHealth is Tail, followed by the last result of a health check that keeps t from running.
+// A program that fails its check often logs nothing about it.
+func (w Witness) TailWithHealth(ctx context.Context, t *state.Task, count int) ([]string, error) {
+	lines, err := w.Tail(ctx, t, count)
+	mayFailCheck := t.Status.State == taskstate.Starting || t.Status.Cause() == taskstate.ReasonUnhealthy
+	if !mayFailCheck {
+		return lines, err
+	}
+	got, _ := w.state(ctx, t) // the output is useful without it
+	if got == nil || got.Health == nil || len(got.Health.Log) == 0 {
+		return lines, err
+	}
+	if last := got.Health.Log[len(got.Health.Log)-1]; last != nil && last.ExitCode != 0 {
+		lines = append(lines, fmt.Sprintf("(the health check failed with exit code %d) %s", last.ExitCode, last.Output))
+	}
+	return lines, err
 }
 
 func (w Witness) state(ctx context.Context, t *state.Task) (*container.State, error) {

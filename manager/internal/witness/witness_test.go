@@ -14,6 +14,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/google/go-cmp/cmp"
 
+	"shoal/internal/taskstate"
 	"shoal/manager/api"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
@@ -110,5 +111,27 @@ func TestWitnessReportsOneOutageOnce(t *testing.T) {
 	}
 	if got := w.Ask(t.Context(), failedTask()).Missing; len(got) != 1 {
 		t.Errorf("got %q, want one reason", got)
+	}
+}
+
+func TestTailEndsWithTheFailedHealthCheck(t *testing.T) {
+	const result = "(the health check failed with exit code 7) refused"
+	for _, c := range []struct {
+		status   taskstate.Status
+		exitCode int
+		want     []string
+	}{
+		{taskstate.Status{State: taskstate.Failed, Reason: taskstate.ReasonUnhealthy}, 7, []string{"one", result}},
+		{taskstate.Status{State: taskstate.Starting}, 7, []string{"one", result}},
+		{taskstate.Status{State: taskstate.Starting}, 0, []string{"one"}},
+		{taskstate.Status{State: taskstate.Failed, Reason: taskstate.ReasonExited}, 7, []string{"one"}},
+	} {
+		task := failedTask()
+		task.Status = c.status
+		results := []*container.HealthcheckResult{{ExitCode: 1, Output: "earlier"}, {ExitCode: c.exitCode, Output: "refused"}}
+		got, err := engineOf([]string{"one"}, &container.State{Health: &container.Health{Log: results}}).TailWithHealth(t.Context(), task, 10)
+		if diff := cmp.Diff(c.want, got); diff != "" || err != nil {
+			t.Errorf("%+v: %v %s", c.status, err, diff)
+		}
 	}
 }
