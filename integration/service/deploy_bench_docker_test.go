@@ -42,7 +42,8 @@ func BenchmarkAgainstSwarm(b *testing.B) {
 	compare("Scale", sleeper("web", 1), func(b *testing.B, s *harness.Site) time.Duration { return scaleUp(b, s, tasks) })
 	compare("Update", sleeper("web", tasks), rollingUpdate)
 
-	checked := sleeper("web", tasks)
+	// Each check starts processes, and both clusters run theirs all the time. With all tasks, that alone fills two cores.
+	checked := sleeper("web", max(1, tasks/5))
 	checked.UpdateConfig.Order = swarm.UpdateOrderStartFirst
 	checked.TaskTemplate.ContainerSpec.Healthcheck = &container.HealthConfig{
 		Test: []string{"CMD", "/bin/sleep", "0"}, Interval: 10 * time.Second,
