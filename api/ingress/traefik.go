@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"shoal/internal/traefiklabel"
@@ -18,13 +17,9 @@ type traefikOptions map[string]string
 // FromTraefik returns canonical, optional routes for the HTTP routers in a service's labels, in the mode TraefikBasic.
 // A router that cannot be reproduced gets a warning and no route, because it may restrict access.
 func FromTraefik(labels map[string]string) (routes []Route, warnings []string) {
-	for _, key := range slices.Sorted(maps.Keys(labels)) {
-		switch lower := strings.ToLower(key); {
-		case lower == "traefik.enable" && !isTrue(labels[key]):
-			return nil, nil
-		case strings.HasPrefix(lower, "traefik.") && strings.HasSuffix(lower, ".rule") && !strings.HasPrefix(lower, "traefik.http."):
-			warnings = append(warnings, fmt.Sprintf("label %.80q gets no route: only traefik.http.routers are read", key))
-		}
+	isEnabled, warnings := traefiklabel.Enabled(labels)
+	if !isEnabled {
+		return nil, nil
 	}
 	routers, services := traefikSection(labels, "routers"), traefikSection(labels, "services")
 	if len(routers) > MaxRoutes {
@@ -57,11 +52,6 @@ func FromTraefik(labels map[string]string) (routes []Route, warnings []string) {
 		}
 	}
 	return routes, slices.Compact(warnings)
-}
-
-func isTrue(text string) bool {
-	on, err := strconv.ParseBool(text)
-	return on && err == nil
 }
 
 func traefikSection(labels map[string]string, section string) map[string]traefikOptions {
@@ -103,7 +93,7 @@ func (o traefikOptions) bypassedBy(r Route) bool {
 }
 
 func (o traefikOptions) secure() bool {
-	return isTrue(o["tls"]) || o["tls.certresolver"]+o["tls.options"]+o["tls.domains[0].main"] != "" ||
+	return traefiklabel.IsTrue(o["tls"]) || o["tls.certresolver"]+o["tls.options"]+o["tls.domains[0].main"] != "" ||
 		strings.Contains(o["entrypoints"], "https") || strings.Contains(o["entrypoints"], "secure")
 }
 
@@ -138,7 +128,7 @@ func (o traefikOptions) routes(services map[string]traefikOptions) ([]Route, err
 	}
 	for i, r := range routes {
 		r.Port, r.Protocol, r.Optional = port, Protocol(service["loadbalancer.server.scheme"]), true
-		r.Sticky = isTrue(service["loadbalancer.sticky.cookie"]) || service["loadbalancer.sticky.cookie.name"] != ""
+		r.Sticky = traefiklabel.IsTrue(service["loadbalancer.sticky.cookie"]) || service["loadbalancer.sticky.cookie.name"] != ""
 		if !o.secure() {
 			r.TLS = TLSOff
 		}
@@ -151,7 +141,7 @@ func (o traefikOptions) routes(services map[string]traefikOptions) ([]Route, err
 }
 
 func parseTraefikRule(text string) ([]Route, error) {
-	alternatives, err := traefiklabel.ParseRule(text)
+	alternatives, err := traefiklabel.ParseRule(text, false) // an upgrade must add no route
 	if err != nil {
 		return nil, err
 	}

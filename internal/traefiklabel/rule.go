@@ -25,11 +25,12 @@ type Matcher struct {
 type Alternative []Matcher
 
 // ParseRule returns the alternatives of a rule in the syntax of Traefik 2 or 3.
-func ParseRule(text string) ([]Alternative, error) {
+// Without anySpelling, other spellings of a matcher's name stay as they are.
+func ParseRule(text string, anySpelling bool) ([]Alternative, error) {
 	if len(text) > maxRuleBytes {
 		return nil, errors.New("its rule is too long")
 	}
-	p := parser{tokens: regexp.MustCompile("`[^`]+`"+`|"[^"]+"|\w+|&&|\|\||\S`).FindAllString(text, -1)}
+	p := parser{tokens: regexp.MustCompile("`[^`]+`"+`|"[^"]+"|\w+|&&|\|\||\S`).FindAllString(text, -1), anySpelling: anySpelling}
 	alternatives := p.or()
 	if p.failed || len(p.tokens) > 0 {
 		return nil, errors.New("its rule is missing or invalid, or has more than 200 alternatives")
@@ -37,10 +38,21 @@ func ParseRule(text string) ([]Alternative, error) {
 	return alternatives, nil
 }
 
+// Hosts returns the arguments of all Host matchers in a rule, also in one that ParseRule refuses.
+func Hosts(text string) (hosts []string) {
+	for _, call := range regexp.MustCompile(`(?i)\bhost(?:header)?\s*\(([^)]*)`).FindAllStringSubmatch(text, -1) {
+		hosts = append(hosts, regexp.MustCompile(`[\pL\d_.-]+`).FindAllString(call[1], -1)...)
+	}
+	slices.Sort(hosts)
+	return slices.Compact(hosts)
+}
+
 // parser has the rest of a rule.
 type parser struct {
 	tokens []string
 	failed bool
+	// anySpelling accepts all names that Traefik does for a matcher.
+	anySpelling bool
 }
 
 func (p *parser) next() (token string) {
@@ -95,6 +107,9 @@ func (p *parser) operand() (alternatives []Alternative) {
 		p.require(p.next() == ")")
 		return alternatives
 	}
+	if p.anySpelling {
+		name = matcherName(name)
+	}
 	args := p.arguments()
 	if !slices.Contains([]string{"Host", "HostRegexp", "Path", "PathPrefix", "PathRegexp", "Method"}, name) {
 		return []Alternative{{{Name: name, Args: args}}}
@@ -103,6 +118,19 @@ func (p *parser) operand() (alternatives []Alternative) {
 		alternatives = append(alternatives, Alternative{{Name: name, Args: []string{arg}}})
 	}
 	return alternatives
+}
+
+// matcherName returns the usual spelling. Traefik also accepts names in lower and upper case.
+func matcherName(name string) string {
+	if strings.EqualFold(name, "HostHeader") {
+		return "Host"
+	}
+	for _, usual := range []string{"Host", "HostRegexp", "Path", "PathPrefix", "PathRegexp", "Method", "Header", "Headers", "ClientIP"} {
+		if strings.EqualFold(name, usual) {
+			return usual
+		}
+	}
+	return name
 }
 
 func (p *parser) arguments() (args []string) {

@@ -2,8 +2,10 @@
 package traefiklabel
 
 import (
+	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -32,4 +34,25 @@ func Present(labels map[string]string) bool {
 		}
 	}
 	return false
+}
+
+// IsTrue reports whether the value of a label turns something on.
+func IsTrue(text string) bool {
+	on, err := strconv.ParseBool(text)
+	return on && err == nil
+}
+
+// Enabled reports whether Traefik reads the labels, and returns a warning for each router that is not for HTTP.
+func Enabled(labels map[string]string) (enabled bool, warnings []string) {
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		lower := strings.ToLower(key)
+		isRule := strings.HasPrefix(lower, "traefik.") && strings.HasSuffix(lower, ".rule")
+		switch {
+		case lower == "traefik.enable" && !IsTrue(labels[key]):
+			return false, nil
+		case isRule && !strings.HasPrefix(lower, "traefik.http."):
+			warnings = append(warnings, fmt.Sprintf("label %.80q gets no route: only traefik.http.routers are read", key))
+		}
+	}
+	return true, warnings
 }

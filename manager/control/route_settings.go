@@ -114,13 +114,17 @@ func checkDNSSecretAfter(v *state.View, secretID string, changes []state.Change)
 
 // dependsOnSettings reports whether s asks for a route that needs the cluster's shared options or its DNS provider.
 func dependsOnSettings(v *state.View, s *state.Service) bool {
-	return slices.ContainsFunc(query.OwnRoutes(v, s), func(r ingress.Route) bool { return len(r.Use) > 0 || r.NeedsDNSChallenge() })
+	needsSettings := func(r ingress.Route) bool { return len(r.Use) > 0 || r.NeedsDNSChallenge() }
+	return query.RoutesDependOnStack(s) || slices.ContainsFunc(query.OwnRoutes(v, s), needsSettings)
 }
 
 // resolveRoutesOf goes by age, so that the older of two services gets a route that both ask for.
+// Services whose routes depend on those of others come last.
 func resolveRoutesOf(draft *state.Draft, isAffected func(*state.Service) bool) (changes []state.Change, err error) {
 	byAge := func(a, b *state.Service) int { return a.CreatedAt.Compare(b.CreatedAt) }
-	for _, s := range slices.SortedStableFunc(draft.View().Services(), byAge) {
+	services := slices.SortedStableFunc(draft.View().Services(), byAge)
+	dependent := slices.DeleteFunc(slices.Clone(services), func(s *state.Service) bool { return !query.RoutesDependOnStack(s) })
+	for _, s := range append(slices.DeleteFunc(services, query.RoutesDependOnStack), dependent...) {
 		if !isAffected(s) {
 			continue
 		}

@@ -189,10 +189,7 @@ func labelWarnings(v *state.View, s *state.Service) (warnings []string) {
 		warnings = append(warnings, "the container label "+ingress.Label+" has no effect: use x-route, or move it to deploy.labels")
 	}
 	settings := v.RouteSettings()
-	if !settings.TraefikLabels || settings.TraefikMode != "" {
-		return warnings
-	}
-	if routes, _ := query.TraefikRoutes(s, ingress.TraefikFull); len(routes) > 0 {
+	if settings.TraefikLabels && settings.TraefikMode == "" && query.HasTraefikRouters(s) {
 		warnings = append(warnings, "Traefik's labels are read without middlewares, container labels and HTTPS by default: "+
 			`an admin changes that for all services with "shoal route settings --traefik-mode full"`)
 	}
@@ -201,8 +198,7 @@ func labelWarnings(v *state.View, s *state.Service) (warnings []string) {
 
 // hasUnreadTraefikLabels reports whether s has routers that neither shoal nor a Traefik service reads.
 func hasUnreadTraefikLabels(v *state.View, s *state.Service) bool {
-	routes, skipped := query.TraefikRoutes(s, ingress.TraefikFull)
-	if v.RouteSettings().TraefikLabels || len(routes)+len(skipped) == 0 {
+	if v.RouteSettings().TraefikLabels || !query.HasTraefikRouters(s) {
 		return false
 	}
 	runsTraefik := func(o *state.Service) bool {

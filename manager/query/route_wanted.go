@@ -5,13 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/docker/docker/api/types/swarm"
-
 	"shoal/api/ingress"
-	"shoal/api/stackspec"
 	"shoal/internal/apierr"
-	"shoal/internal/traefiklabel"
-	"shoal/manager/internal/traefik"
 	"shoal/raftstore/state"
 )
 
@@ -21,8 +16,8 @@ const RefusedStatus = 403
 // WantedRoutes returns the routes in the setting and the labels of s with their shared options, and why other labels give none.
 // Those of the setting are returned with an error too. One whose shared options fail refuses all requests.
 func WantedRoutes(v *state.View, s *state.Service) (routes []ingress.Route, skipped []string, err error) {
-	routes, skipped, err = declaredRoutes(v, s)
 	shared := slices.Concat(s.RouteOptions, v.RouteSettings().Shared)
+	routes, skipped, err = declaredRoutes(v, s, shared)
 	for i, r := range routes {
 		merged, invalid := withShared(r, shared)
 		switch {
@@ -42,7 +37,7 @@ func WantedRoutes(v *state.View, s *state.Service) (routes []ingress.Route, skip
 
 // OwnRoutes is WantedRoutes without the cluster's shared options: what the author of s has chosen, and role checks apply to.
 func OwnRoutes(v *state.View, s *state.Service) []ingress.Route {
-	routes, _, _ := declaredRoutes(v, s)
+	routes, _, _ := declaredRoutes(v, s, s.RouteOptions)
 	for i, r := range routes {
 		for _, name := range r.Use {
 			if options, found := ingress.FindShared(s.RouteOptions, name); found {
@@ -84,7 +79,7 @@ func withShared(r ingress.Route, shared []ingress.SharedOptions) (ingress.Route,
 }
 
 // declaredRoutes returns a new slice.
-func declaredRoutes(v *state.View, s *state.Service) (routes []ingress.Route, skipped []string, err error) {
+func declaredRoutes(v *state.View, s *state.Service, shared []ingress.SharedOptions) (routes []ingress.Route, skipped []string, err error) {
 	if s.OneOff != nil {
 		return nil, nil, nil
 	}
@@ -100,25 +95,10 @@ func declaredRoutes(v *state.View, s *state.Service) (routes []ingress.Route, sk
 		}
 		skipped = append(skipped, err.Error()) // an earlier release accepted it
 	}
-	if settings := v.RouteSettings(); settings.TraefikLabels {
-		translated, warnings := TraefikRoutes(s, settings.TraefikMode)
+	if v.RouteSettings().TraefikLabels {
+		translated, warnings := traefikRoutes(v, s, shared)
 		labeled = append(labeled, translated...)
 		skipped = append(skipped, warnings...)
 	}
 	return append(routes, labeled...), skipped, nil
-}
-
-// TraefikRoutes returns the routes for Traefik's labels on a service, or else on its containers.
-func TraefikRoutes(s *state.Service, mode ingress.TraefikMode) (routes []ingress.Route, warnings []string) {
-	if mode != ingress.TraefikFull {
-		return ingress.FromTraefik(s.Spec.Labels)
-	}
-	source := traefik.Source{Labels: s.Spec.Labels, Stack: s.Spec.Labels[stackspec.Label]}
-	if !traefiklabel.Present(source.Labels) {
-		source.Labels = Deref(s.Spec.TaskTemplate.ContainerSpec).Labels
-	}
-	if ports := Deref(s.Spec.EndpointSpec).Ports; len(ports) == 1 && ports[0].Protocol != swarm.PortConfigProtocolUDP {
-		source.Port = uint16(ports[0].TargetPort)
-	}
-	return traefik.Translate(source)
 }

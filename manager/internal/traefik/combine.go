@@ -12,12 +12,13 @@ import (
 // combine returns one route for each match. Traefik has separate routers for HTTP and HTTPS, while a route has both.
 func (t *translator) combine(all []candidate) (routes []ingress.Route) {
 	var candidates []candidate
+	known := slices.Concat(all, t.stackCandidates(all))
 	for _, c := range all {
 		switch {
-		case c.isHTTPOnly && c.toHTTPS && !servesHTTP(all, c.Host): // routes redirect anyway
+		case c.isHTTPOnly && c.toHTTPS && !servesHTTP(known, c.Host): // routes redirect anyway
 		case c.Host == "":
 			t.warn(c.router, "gets no route for a part of its rule: %v; use the label %s instead", c.err, ingress.Label)
-			candidates = append(candidates, onOtherHosts(c, all)...)
+			candidates = append(candidates, onOtherHosts(c, known)...)
 		default:
 			candidates = append(candidates, c)
 		}
@@ -39,6 +40,20 @@ func (t *translator) combine(all []candidate) (routes []ingress.Route) {
 	return routes
 }
 
+// stackCandidates returns the routers of the stack's other services, if a rule has no host. They have no name.
+// Other stacks are left alone, because their hosts are not for this one to refuse.
+func (t *translator) stackCandidates(own []candidate) (others []candidate) {
+	if t.StackRoutes == nil || !slices.ContainsFunc(own, func(c candidate) bool { return c.Host == "" }) {
+		return nil
+	}
+	for _, r := range t.StackRoutes() {
+		if r.Priority != 0 && r.Respond == 0 {
+			others = append(others, candidate{Route: r, isHTTPOnly: r.TLS == ingress.TLSOff || r.AllowHTTP})
+		}
+	}
+	return others
+}
+
 func (c *candidate) schemeRank() int {
 	if c.isHTTPOnly {
 		return 1
@@ -54,7 +69,10 @@ func servesHTTP(all []candidate, host string) bool {
 // onOtherHosts returns a candidate without a host for each host of the other routers, whose requests it may have matched.
 func onOtherHosts(c candidate, all []candidate) (copies []candidate) {
 	for _, other := range all {
-		if other.Host != "" && other.router != c.router && other.Priority <= c.Priority {
+		isOutranked := other.Host != "" && other.router != c.router && other.Priority <= c.Priority
+		sharesEntryPoint := c.isPrivate == other.isPrivate && (!c.isHTTPOnly || other.isHTTPOnly)
+		matchesHost := c.hostPattern == nil || c.hostPattern.MatchString(other.Host)
+		if isOutranked && sharesEntryPoint && matchesHost {
 			c.Host = other.Host
 			copies = append(copies, c)
 		}
@@ -82,6 +100,9 @@ func (t *translator) add(routes []ingress.Route, c candidate) []ingress.Route {
 	}
 	twin := c.Route
 	twin.TLS = routes[i].TLS
+	twin.DNSChallenge = routes[i].DNSChallenge
+	twin.TLSSecret = routes[i].TLSSecret
+	twin.KeySecret = routes[i].KeySecret
 	twin.Priority = routes[i].Priority
 	isSame := twin.String() == routes[i].String()
 	switch {

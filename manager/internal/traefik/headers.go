@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"shoal/internal/traefiklabel"
 )
 
 func (m *middleware) headers() {
@@ -27,7 +29,7 @@ func (m *middleware) headers() {
 
 // when returns text if a key is true.
 func (o options) when(key, text string) string {
-	if isTrue(o[key]) {
+	if traefiklabel.IsTrue(o[key]) {
 		return text
 	}
 	return ""
@@ -66,7 +68,7 @@ func (m *middleware) cors() {
 	m.set("cors_method", m.list("accesscontrolallowmethods")...)
 	m.set("cors_header", m.list("accesscontrolallowheaders")...)
 	m.set("cors_expose_header", m.list("accesscontrolexposeheaders")...)
-	m.route.CORS.Credentials = isTrue(m.options["accesscontrolallowcredentials"]) && !slices.Contains(origins, "*")
+	m.route.CORS.Credentials = traefiklabel.IsTrue(m.options["accesscontrolallowcredentials"]) && !slices.Contains(origins, "*")
 	if seconds := m.options["accesscontrolmaxage"]; !strings.HasPrefix(seconds, "-") {
 		m.set("cors_max_age", cmp.Or(seconds, "0")+"s")
 	}

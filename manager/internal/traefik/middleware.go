@@ -14,37 +14,8 @@ import (
 	"time"
 
 	"shoal/api/ingress"
+	"shoal/internal/traefiklabel"
 )
-
-// maxMiddlewares of a router also ends a chain that contains itself.
-const maxMiddlewares = 50
-
-// chain applies the middlewares of a router, in their order.
-type chain struct {
-	*translator
-	*candidate
-	count    int
-	stripped []string // prefixes, if stripprefix is the first to change the path
-}
-
-func (c *chain) applyAll(references []string) error {
-	for _, reference := range references {
-		c.count++
-		if c.count > maxMiddlewares {
-			return fmt.Errorf("it has more than %d middlewares", maxMiddlewares)
-		}
-		name, provider := splitProvider(reference)
-		labels, isDefined := c.middlewares[name]
-		if provider != "" || !isDefined {
-			c.Use = append(c.Use, name)
-			continue
-		}
-		if err := c.apply(labels); err != nil {
-			return fmt.Errorf("middleware %.60s: %w", name, err)
-		}
-	}
-	return nil
-}
 
 // middleware is the labels below the type of a middleware, and the options that they become.
 type middleware struct {
@@ -80,7 +51,7 @@ func (m *middleware) required(key string) []string {
 	return values
 }
 
-func (c *chain) apply(labels map[string]string) (err error) {
+func (c *chain) apply(labels map[string]string) error {
 	kind := ""
 	m := &middleware{options: options{}}
 	for _, key := range slices.Sorted(maps.Keys(labels)) {
@@ -100,27 +71,7 @@ func (c *chain) apply(labels map[string]string) (err error) {
 	if m.err != nil {
 		return m.err
 	}
-	if err := c.checkOrder(m.route); err != nil {
-		return err
-	}
-	// The same rewrite may apply twice, which With would take for a repetition.
-	c.RewritePatterns = append(c.RewritePatterns, m.route.RewritePatterns...)
-	m.route.RewritePatterns = nil
-	c.Route, err = c.With(m.route)
-	return err
-}
-
-// checkOrder refuses a middleware that would see a changed request in Traefik. A proxy changes requests last.
-func (c *chain) checkOrder(next ingress.Route) error {
-	hasNewPath := len(c.RewritePatterns) > 0
-	hasNewHeaders := slices.ContainsFunc(c.SetHeaders, func(h ingress.Header) bool { return !strings.EqualFold(h.Name, "X-Forwarded-Proto") })
-	switch {
-	case next.ForwardAuth.Service != "" && (hasNewPath || hasNewHeaders):
-		return errors.New("put it before the middlewares that change the request")
-	case len(next.RedirectPatterns) > 0 && hasNewPath:
-		return errors.New("put it before the middlewares that change the path")
-	}
-	return nil
+	return c.add(m.route)
 }
 
 func (c *chain) translate(kind string, m *middleware) {
@@ -136,7 +87,7 @@ func (c *chain) translate(kind string, m *middleware) {
 		m.rateLimit()
 	case "headers":
 		m.headers()
-		c.toHTTPS = c.toHTTPS || isTrue(m.options["sslredirect"])
+		c.toHTTPS = c.toHTTPS || traefiklabel.IsTrue(m.options["sslredirect"])
 	case "compress":
 		m.supports("minresponsebodybytes encodings defaultencoding")
 		m.route.Compress = true
@@ -166,7 +117,7 @@ func (c *chain) translate(kind string, m *middleware) {
 func (m *middleware) basicAuth() {
 	m.supports("users realm removeheader")
 	m.set("basic_auth_user", m.required("users")...)
-	if isTrue(m.options["removeheader"]) {
+	if traefiklabel.IsTrue(m.options["removeheader"]) {
 		m.set("set_header", "Authorization:")
 	}
 }
@@ -221,7 +172,7 @@ func (m *middleware) pattern() ingress.Pattern {
 func (m *middleware) redirectRegex() {
 	m.supports("regex replacement permanent")
 	p := m.pattern()
-	if isTrue(m.options["permanent"]) {
+	if traefiklabel.IsTrue(m.options["permanent"]) {
 		p.Code = http.StatusMovedPermanently
 	}
 	m.route.RedirectPatterns = []ingress.Pattern{p}

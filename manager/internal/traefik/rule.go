@@ -13,6 +13,22 @@ import (
 	"shoal/internal/traefiklabel"
 )
 
+// alternativesOf returns the alternatives of a rule. Traefik may accept a rule that is too large or unknown here,
+// so with an error they cover all of each host that it names.
+func alternativesOf(rule string) ([]traefiklabel.Alternative, error) {
+	alternatives, err := traefiklabel.ParseRule(rule, true)
+	if err == nil || rule == "" {
+		return alternatives, err
+	}
+	for _, host := range traefiklabel.Hosts(rule) {
+		alternatives = append(alternatives, traefiklabel.Alternative{{Name: "Host", Args: []string{host}}})
+	}
+	if len(alternatives) == 0 {
+		return []traefiklabel.Alternative{{}}, err
+	}
+	return alternatives, err
+}
+
 // applyRule sets the match. After an error, it covers at least the requests of the alternative.
 func (c *candidate) applyRule(alternative traefiklabel.Alternative) (err error) {
 	for _, m := range alternative {
@@ -30,6 +46,11 @@ func (c *candidate) applyMatcher(m traefiklabel.Matcher) error {
 		return errors.New("its rule has a negation")
 	case m.Name == "Host" && c.Host == "":
 		return c.applyHost(m.Args[0])
+	case m.Name == "HostRegexp":
+		if !strings.Contains(m.Args[0], "{") { // which may be the syntax of Traefik 2
+			c.hostPattern, _ = regexp.Compile("(?i)" + m.Args[0]) // nil covers all hosts
+		}
+		return errors.New("its host is a pattern")
 	case strings.HasPrefix(m.Name, "Path") && c.Path == "":
 		return c.applyPath(m.Name, m.Args[0])
 	case m.Name == "Method" && c.Method == "":

@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,6 +23,10 @@ type Source struct {
 	Labels map[string]string
 	Stack  string // may be ""
 	Port   uint16 // for labels that name none; may be 0
+	// Shared are the options that stand for middlewares which the labels do not define.
+	Shared []ingress.SharedOptions
+	// StackRoutes returns those of the stack's other services, for a rule without a host. Optional.
+	StackRoutes func() []ingress.Route
 }
 
 // options are the labels of one router, service or middleware.
@@ -37,7 +43,9 @@ type candidate struct {
 	ingress.Route // has no Host if the rule names none
 	router        string
 	isHTTPOnly    bool
-	toHTTPS       bool // a middleware redirects HTTP
+	toHTTPS       bool           // a middleware redirects HTTP
+	isPrivate     bool           // it has no public entry point
+	hostPattern   *regexp.Regexp // limits a rule without a Host; may be nil
 	err           error
 }
 
@@ -46,29 +54,54 @@ func Translate(source Source) (routes []ingress.Route, warnings []string) {
 	t := &translator{
 		Source: source, services: traefiklabel.Section(source.Labels, "services"), middlewares: traefiklabel.Section(source.Labels, "middlewares"),
 	}
-	for _, key := range slices.Sorted(maps.Keys(source.Labels)) {
-		switch lower := strings.ToLower(key); {
-		case lower == "traefik.enable" && !isTrue(source.Labels[key]):
-			return nil, nil
-		case strings.HasPrefix(lower, "traefik.") && strings.HasSuffix(lower, ".rule") && !strings.HasPrefix(lower, "traefik.http."):
-			t.warnings = append(t.warnings, fmt.Sprintf("label %.80q gets no route: only traefik.http.routers are read", key))
-		}
+	isEnabled, warnings := traefiklabel.Enabled(source.Labels)
+	if !isEnabled {
+		return nil, nil
 	}
+	t.warnings = warnings
 	routers := traefiklabel.Section(source.Labels, "routers")
 	var candidates []candidate
 	for _, name := range slices.Sorted(maps.Keys(routers)) {
 		candidates = append(candidates, t.translateRouter(name, routers[name])...)
 		if len(candidates) > 2*ingress.MaxRoutes { // one for HTTP and one for HTTPS
-			return nil, []string{fmt.Sprintf("Traefik labels get no routes: a service can have %d", ingress.MaxRoutes)}
+			return refuseHosts(routers)
 		}
 	}
 	routes = t.combine(candidates)
+	if len(routes) > ingress.MaxRoutes {
+		return refuseHosts(routers)
+	}
 	return routes, t.warnings
 }
 
-func isTrue(text string) bool {
-	on, err := strconv.ParseBool(text)
-	return on && err == nil
+// refuseHosts stands in for more routers than a service can have routes.
+func refuseHosts(routers map[string]map[string]string) (routes []ingress.Route, warnings []string) {
+	var rules strings.Builder
+	for _, o := range routers {
+		rules.WriteString(o["rule"] + ")")
+	}
+	for _, name := range traefiklabel.Hosts(rules.String()) {
+		host, err := ingress.CanonicalHost(name)
+		if err == nil && len(routes) < ingress.MaxRoutes {
+			routes = append(routes, refusal(ingress.Route{Host: host, Priority: math.MaxInt32}))
+		}
+	}
+	warning := "the hosts of Traefik's routers respond with 403, because a service can have only %d routes: merge rules, or use a wildcard route"
+	return routes, []string{fmt.Sprintf(warning, ingress.MaxRoutes)}
+}
+
+// LacksHost reports whether a rule may match any host, so that the routes depend on Source.StackRoutes.
+func LacksHost(labels map[string]string) bool {
+	for _, o := range traefiklabel.Section(labels, "routers") {
+		alternatives, _ := alternativesOf(o["rule"]) // Translate reports the error
+		for _, alternative := range alternatives {
+			var c candidate
+			if c.applyRule(alternative) != nil && c.Host == "" {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (t *translator) warn(router, format string, args ...any) {
@@ -109,14 +142,14 @@ func (o options) checkKeys(known string) error {
 }
 
 func (t *translator) translateRouter(name string, o options) (candidates []candidate) {
-	alternatives, err := traefiklabel.ParseRule(o["rule"])
-	if err != nil { // Traefik ignores it too
-		t.warn(name, "gets no route: %v", err)
+	alternatives, errRule := alternativesOf(o["rule"])
+	if len(alternatives) == 0 {
+		t.warn(name, "gets no route: %v", errRule)
 		return nil
 	}
 	base := candidate{router: name}
 	base.Optional = true
-	base.err = cmp.Or(base.applyEntryPoints(o), base.applyPriority(o), t.applyService(&base.Route, o))
+	base.err = cmp.Or(errRule, base.applyEntryPoints(o), base.applyPriority(o), t.applyService(&base.Route, o))
 	chain := &chain{translator: t, candidate: &base}
 	base.err = cmp.Or(chain.applyAll(o.list("middlewares")), base.err)
 	for _, alternative := range alternatives {
@@ -144,9 +177,10 @@ func (c *candidate) applyEntryPoints(o options) error {
 		}
 	}
 	if len(names) > 0 && !hasHTTP && !hasHTTPS {
+		c.isPrivate = true
 		return fmt.Errorf("its entry point %.60q may not be public", names[0])
 	}
-	hasTLS := isTrue(o["tls"]) || o["tls.certresolver"]+o["tls.domains[0].main"] != ""
+	hasTLS := traefiklabel.IsTrue(o["tls"]) || o["tls.certresolver"]+o["tls.domains[0].main"] != ""
 	c.isHTTPOnly = hasHTTP && !hasHTTPS && !hasTLS
 	if c.isHTTPOnly {
 		c.TLS = ingress.TLSOff
@@ -187,7 +221,7 @@ func (t *translator) applyService(r *ingress.Route, router options) error {
 	}
 	r.Port = uint16(port)
 	r.Protocol = ingress.Protocol(service["loadbalancer.server.scheme"])
-	r.Sticky = isTrue(service["loadbalancer.sticky.cookie"]) || service["loadbalancer.sticky.cookie.name"] != ""
+	r.Sticky = traefiklabel.IsTrue(service["loadbalancer.sticky.cookie"]) || service["loadbalancer.sticky.cookie.name"] != ""
 	return nil
 }
 

@@ -1,10 +1,13 @@
 package traefik
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"shoal/api/ingress"
 )
 
 func TestTranslate(t *testing.T) {
@@ -16,6 +19,18 @@ func TestTranslate(t *testing.T) {
 		admin   = `b.rule=Host("a.test") && PathPrefix("/admin");`
 	)
 	hash := "$2y$05$" + strings.Repeat("a", 53)
+	manyPaths := `Path("/0")`
+	for i := 1; i < ingress.MaxRoutes; i++ {
+		manyPaths += fmt.Sprintf(`||Path("/%d")`, i)
+	}
+	var shared []ingress.SharedOptions
+	for name, text := range map[string]string{"sso": "forward_auth=sso", "strip": "rewrite_pattern=^/a /", "slow": "rate_limit=5/s,max_body=10"} {
+		options, err := ingress.ParseShared(name, text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		shared = append(shared, options)
+	}
 	for _, c := range []struct {
 		labels, routes string
 		warnings       []string
@@ -49,7 +64,21 @@ func TestTranslate(t *testing.T) {
 			"host=a.test,path=/admin,string_prefix=true,respond=403,tls=off | " + secure,
 			[]string{"digestauth"},
 		},
-		{`a.rule=((Host("a"`, "", []string{"its rule"}},
+		{`a.rule=((Host("a.test"`, refused, []string{"its rule"}},
+		{`a.entrypoints=web`, "", []string{"its rule"}},
+		{`a.rule=Host("a.test") && (` + strings.Repeat(`Path("/x") || `, 600) + `Path("/y"))`, refused, []string{"too long"}},
+		{`a.rule=Host("a.test") && (` + manyPaths + `);b.rule=Host("a.test")`, refused, []string{"only 200 routes"}},
+		{`a.rule=HOSTHEADER("a") && pathprefix("/y")`, "host=a,path=/y,string_prefix=true,port=80", nil},
+		{site + `b.rule=HostRegexp("^.+[.]a[.]test$")`, secure, []string{"literal Host"}},
+		{site + `b.rule=HostRegexp("^[a-z]+[.]test$");b.priority=99`, refused, []string{"literal Host", "403", "takes precedence"}},
+		{site + `b.rule=PathPrefix("/dashboard");b.entrypoints=traefik`, secure, []string{"literal Host"}},
+		{site + `b.rule=PathPrefix("/admin");b.entrypoints=web`, secure, []string{"literal Host"}},
+		{site + "a.middlewares=m,sso@file;m.stripprefix.prefixes=/a", refused, []string{"put it before"}},
+		{site + "a.middlewares=strip@file,sso@file", refused, []string{"put it before"}},
+		{site + "a.middlewares=strip@file,m;m.addprefix.prefix=/b", secure + ",rewrite_pattern=^/a /,rewrite_pattern=^ /b,use=strip", nil},
+		{site + "a.middlewares=m,slow@file;m.ratelimit.average=100;m.ratelimit.burst=2", secure + ",rate_limit=5/s,burst=2,max_body=10,use=slow", nil},
+		{site + "a.middlewares=m,slow@file;m.buffering.maxRequestBodyBytes=99", secure + ",rate_limit=5/s,buffer=true,max_body=10,use=slow", nil},
+		{site + "a.middlewares=m,n;m.headers.customRequestHeaders.X-A=1;n.headers.customRequestHeaders.X-A=", secure + ",set_header=X-A:", nil},
 
 		{site + "a.middlewares=Office@file,other", secure + ",use=office,use=other", nil},
 		{site + "a.middlewares[10]=y;a.middlewares[2]=x", secure + ",use=x,use=y", nil},
@@ -82,7 +111,7 @@ func TestTranslate(t *testing.T) {
 			"host=a.test,path=/admin,string_prefix=true,port=80,set_header=X-Forwarded-Prefix:/admin,rewrite_pattern=^(?:/admin|/x)/? /,rewrite_pattern=^ /v1", nil,
 		},
 	} {
-		routes, warnings := Translate(Source{Labels: labelsOf(c.labels), Stack: "s"})
+		routes, warnings := Translate(Source{Labels: labelsOf(c.labels), Stack: "s", Shared: shared})
 		var got []string
 		for _, r := range routes {
 			got = append(got, regexp.MustCompile(`,priority=\d+|,optional=true`).ReplaceAllString(r.String(), ""))

@@ -162,8 +162,7 @@ func (p *StackPlan) services() error {
 	if err := p.release(list); err != nil {
 		return err
 	}
-	// A published port 80 goes before the optional routes that would take it.
-	slices.SortStableFunc(list, func(a, b *next) int { return min(len(a.to.Routes), 1) - min(len(b.to.Routes), 1) })
+	slices.SortStableFunc(list, func(a, b *next) int { return a.routeRank() - b.routeRank() })
 	static := staticAddrs(p.spec.Services...)
 	for _, n := range list {
 		n.to.Avoid = static

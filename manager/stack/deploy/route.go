@@ -11,6 +11,15 @@ import (
 	"shoal/raftstore/state"
 )
 
+// routeRank orders the writes. A published port 80 goes before the optional routes that would take it,
+// and routes before those that depend on them.
+func (n *next) routeRank() int {
+	if query.RoutesDependOnStack(&n.to.Service) {
+		return 2
+	}
+	return min(len(n.to.Routes), 1)
+}
+
 // stillWanted returns the active routes of a proposed service that it asks for again, unchanged.
 func stillWanted(v *state.View, s *state.Service) []ingress.Route {
 	wanted, _, _ := query.WantedRoutes(v, s) // admission reports the error

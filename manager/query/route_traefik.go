@@ -1,0 +1,74 @@
+package query
+
+import (
+	"maps"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/ingress"
+	"shoal/api/stackspec"
+	"shoal/internal/traefiklabel"
+	"shoal/manager/internal/traefik"
+	"shoal/raftstore/state"
+)
+
+// traefikRoutes returns the routes for Traefik's labels in the cluster's mode.
+func traefikRoutes(v *state.View, s *state.Service, shared []ingress.SharedOptions) (routes []ingress.Route, warnings []string) {
+	if v.RouteSettings().TraefikMode != ingress.TraefikFull {
+		return ingress.FromTraefik(s.Spec.Labels)
+	}
+	source := traefik.Source{Labels: traefikLabels(s), Stack: s.Spec.Labels[stackspec.Label], Shared: shared}
+	if ports := Deref(s.Spec.EndpointSpec).Ports; len(ports) == 1 && ports[0].Protocol != swarm.PortConfigProtocolUDP {
+		source.Port = uint16(ports[0].TargetPort)
+	}
+	if source.Stack != "" {
+		source.StackRoutes = func() []ingress.Route { return otherRoutesOfStack(v, s) }
+	}
+	routes, warnings = traefik.Translate(source)
+	if hasRouters(s.Spec.Labels) && hasRouters(containerLabels(s)) {
+		warnings = append(warnings, "the routers in the container's labels are ignored, because the service's labels have some: move them to deploy.labels")
+	}
+	return routes, warnings
+}
+
+// traefikLabels returns the labels of a service, and those of its containers unless the service's have routers.
+func traefikLabels(s *state.Service) map[string]string {
+	if hasRouters(s.Spec.Labels) || !hasRouters(containerLabels(s)) {
+		return s.Spec.Labels
+	}
+	labels := maps.Clone(containerLabels(s))
+	maps.Copy(labels, s.Spec.Labels)
+	return labels
+}
+
+func containerLabels(s *state.Service) map[string]string {
+	return Deref(s.Spec.TaskTemplate.ContainerSpec).Labels
+}
+
+func hasRouters(labels map[string]string) bool {
+	return traefiklabel.Present(labels) && len(traefiklabel.Section(labels, "routers")) > 0
+}
+
+func otherRoutesOfStack(v *state.View, s *state.Service) (routes []ingress.Route) {
+	for other := range v.ServicesOfStack(s.Spec.Labels[stackspec.Label]) {
+		if other.Spec.Name != s.Spec.Name {
+			routes = append(routes, other.ActiveRoutes...)
+		}
+	}
+	return routes
+}
+
+// HasTraefikRouters reports whether Traefik would route requests to a service.
+func HasTraefikRouters(s *state.Service) bool {
+	labels := traefikLabels(s)
+	if !hasRouters(labels) {
+		return false
+	}
+	isEnabled, _ := traefiklabel.Enabled(labels)
+	return isEnabled
+}
+
+// RoutesDependOnStack reports whether the routes of a service may depend on those of the stack's other services.
+func RoutesDependOnStack(s *state.Service) bool {
+	return HasTraefikRouters(s) && traefik.LacksHost(traefikLabels(s))
+}
