@@ -3,6 +3,7 @@ package problem
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"shoal/api"
@@ -14,6 +15,7 @@ import (
 )
 
 const (
+	rootName         = "root CA"
 	rootMargin       = 180 * 24 * time.Hour
 	certificateGrace = time.Minute
 	// renewalGrace covers an outage of the authority, which does no harm while the certificate has weeks left.
@@ -32,7 +34,21 @@ func badCertificates(f facts) (found []condition) {
 			}
 		}
 	}
-	return append(found, expiringRoot(f)...)
+	return slices.Concat(found, leftChallenges(f.view), expiringRoot(f))
+}
+
+// leftChallenges finds the records of DNS-01 challenges that the provider does not remove.
+func leftChallenges(v *state.View) (found []condition) {
+	for c := range v.Certificates() {
+		if record := c.Challenge; record != nil && record.Failures > 0 {
+			found = append(found, condition{
+				key: certificateKey("challenge/" + c.Host), object: api.ProblemObject{Type: api.ObjectCluster, Name: record.Name}, grace: renewalGrace,
+				summary: "the TXT record " + record.Name + " of a DNS challenge cannot be removed",
+				cause:   "the DNS provider refuses or does not respond; the leader's log has the error", fix: "shoal route settings",
+			})
+		}
+	}
+	return found
 }
 
 func certificateKey(name string) string { return string(notify.CertificateExpiring) + "/" + name }
@@ -107,9 +123,8 @@ func expiringRoot(f facts) []condition {
 	if err != nil || root.NotAfter.Sub(f.now) >= rootMargin {
 		return nil
 	}
-	const name = "root CA"
 	return []condition{{
-		key: certificateKey(name), object: api.ProblemObject{Type: api.ObjectCluster, Name: name}, fix: "shoal ca rotate",
+		key: certificateKey(rootName), object: api.ProblemObject{Type: api.ObjectCluster, Name: rootName}, fix: "shoal ca rotate",
 		summary: "the cluster's root certificate is valid only until " + root.NotAfter.Format(time.DateOnly),
 		cause:   "nodes cannot connect to each other once it has expired",
 	}}

@@ -50,6 +50,7 @@ func clusterKinds() []kind {
 			messageDelay: retryTime,
 		},
 		{name: notify.RouteFailing, find: failingRoutes, severity: critical, state: "route failing", check: "routes"},
+		{name: notify.RouteFailing, find: refusedRoutes, severity: warning, state: "route refused", check: "routes"},
 		{name: notify.CertificateExpiring, find: badCertificates, severity: warning, state: "certificate", check: "routes"},
 		{name: notify.VolumeUnavailable, find: unavailableVolumes, severity: critical, state: "unavailable", check: "volumes"},
 		{name: notify.VolumeBypassed, find: bypassedVolumes, severity: warning, state: "data outside its volume", check: "volumes"},

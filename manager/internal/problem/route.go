@@ -3,6 +3,7 @@ package problem
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"strings"
 	"time"
 
@@ -102,6 +103,24 @@ func failingRequests(f facts, s *state.Service, r ingress.Route) []condition {
 		key: key, object: routeObject(s, match), stack: stackOf(s), since: history.failingSince,
 		summary: "most requests to " + match + " fail", cause: cause, fix: fix,
 	}}
+}
+
+// refusedRoutes finds the routes that stand in for what a label or manifest asks for.
+func refusedRoutes(f facts) (found []condition) {
+	for s := range f.view.ServicesRouted() {
+		for _, r := range s.ActiveRoutes {
+			isRefusal := r.Optional && (r.Respond == query.RefusedStatus || r.Respond == http.StatusInternalServerError)
+			if !isRefusal || isStopped(s) {
+				continue
+			}
+			found = append(found, condition{
+				key: "refused/" + r.Match(), object: routeObject(s, r.Match()), stack: stackOf(s), grace: retryTime,
+				summary: fmt.Sprintf("all requests to %s get the status %d", r.Match(), r.Respond),
+				cause:   "its labels or its manifest cannot be served as written, as their deploy has warned", fix: "shoal route ls",
+			})
+		}
+	}
+	return found
 }
 
 func isAuthReady(v *state.View, auth ingress.AuthService) bool {

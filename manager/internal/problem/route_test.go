@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"math/big"
+	"net/http"
 	"slices"
 	"testing"
 	"time"
@@ -43,6 +44,12 @@ func routeScenarios() []scenario {
 		name: "closed port of a replacement", kind: notify.RouteFailing, check: "routes", audience: "shop", delay: time.Minute,
 		raise:   putting(webTask("t1", 1, func(t *state.Task) { t.Status.ClosedPort = 80 })),
 		obscure: putting(webTask("t1", 1, statetest.Observed(taskstate.Preparing))), repair: putting(webTask("t1", 1)), needsLevel4: true,
+	}, {
+		name: "refused route", kind: notify.RouteFailing, check: "routes", audience: "shop", delay: 5 * time.Minute, needsLevel4: true,
+		raise: func(c *cluster) {
+			c.putWeb(1, func(s *state.Service) { s.ActiveRoutes[0] = s.ActiveRoutes[0].Refusal(http.StatusForbidden) })
+		},
+		repair: func(c *cluster) { c.putWeb(1, nil) },
 	}, {
 		name: "proxy", kind: notify.IngressFailing, check: "routes", audience: "all", delay: time.Minute,
 		raise:   reporting(func(r *reports) { r.proxyError = "port 80 is in use by service web" }),
@@ -110,6 +117,13 @@ func certificateScenarios() []scenario {
 	}, {
 		name: "own certificate", kind: notify.CertificateExpiring, check: "routes", audience: "shop", delay: time.Minute,
 		raise: own(day), obscure: func(c *cluster) { c.putOwnCertificate([]byte("no certificate")) }, repair: own(90 * day),
+	}, {
+		name: "challenge record", kind: notify.CertificateExpiring, check: "routes", delay: time.Hour, needsLevel4: true,
+		raise: func(c *cluster) {
+			record := &state.ChallengeRecord{Name: "_acme-challenge.a.test.", Failures: 1, RetryAt: time.Now().Add(30 * day)}
+			c.Put(&state.Certificate{Host: "a.test", Challenge: record})
+		},
+		repair: func(c *cluster) { c.Put(&state.Certificate{Host: "a.test"}) },
 	}, {
 		name: "root", kind: notify.CertificateExpiring, check: "root", audience: "all", raise: root(179 * day), repair: root(3650 * day),
 	}}
