@@ -106,9 +106,12 @@ func (r *routeRule) applyRewrite(text, rest, target string) {
 		return
 	}
 	replacement := regexp.MustCompile(`\$(\d)`).ReplaceAllString(target, "$${$1}")
-	pattern := ingress.Pattern{Regexp: "(?i)^" + text + ".*", Replacement: replacement}
+	pattern := ingress.Pattern{Regexp: rewriteRegexp(text), Replacement: replacement}
 	if !strings.HasPrefix(target, "/") {
 		r.err = cmp.Or(r.err, errors.New("rewrite-target must be a path"))
 	}
 	r.RewritePatterns = []ingress.Pattern{pattern}
 }
+
+// rewriteRegexp matches the whole of each path that starts with a match of an Ingress path.
+func rewriteRegexp(path string) string { return "(?i)^" + path + ".*" }

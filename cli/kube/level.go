@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -74,7 +75,7 @@ func approximateRoutes(services []*stackspec.Service) (warnings []string) {
 	for _, s := range services {
 		var kept []ingress.Route
 		for _, r := range s.Routes {
-			approximate, ok := r.Approximate()
+			approximate, ok := withPrefixRewrite(r).Approximate()
 			switch {
 			case !r.Extended():
 				kept = append(kept, r)
@@ -95,12 +96,25 @@ func approximateRoutes(services []*stackspec.Service) (warnings []string) {
 	for _, s := range services {
 		s.Routes = slices.DeleteFunc(s.Routes, func(r ingress.Route) bool {
 			return slices.ContainsFunc(lost, func(other ingress.Route) bool {
-				approximate, _ := other.Approximate()
+				approximate, _ := withPrefixRewrite(other).Approximate()
 				return covers(r, other) && r.String() != approximate.String()
 			})
 		})
 	}
 	return warnings
+}
+
+// withPrefixRewrite replaces the pattern of a path such as /api/?(.*) with the rewrite that does the same for whole segments.
+func withPrefixRewrite(r ingress.Route) ingress.Route {
+	if len(r.RewritePatterns) != 1 || r.RewritePatterns[0].Regexp != rewriteRegexp(r.Path+restOptional) {
+		return r
+	}
+	prefix, keepsRest := strings.CutSuffix(r.RewritePatterns[0].Replacement, "/${1}")
+	if keepsRest && !strings.ContainsAny(prefix, "$?") {
+		r.RewritePatterns = nil
+		r.Rewrite = cmp.Or(prefix, "/")
+	}
+	return r
 }
 
 // covers reports whether r could get requests that are meant for another route.

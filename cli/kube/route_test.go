@@ -192,6 +192,14 @@ func TestRestrictionsSurviveAnOlderCluster(t *testing.T) {
 	}
 }
 
+func TestPrefixRewriteSurvivesAnOlderCluster(t *testing.T) {
+	spec := mustTranslate(t, routedService+ingressWith("api", "~rewrite-target: /v2/$1", "/api/?(.*)", "ImplementationSpecific"), Options{}).Spec
+	warnings, err := FitLevel(t.Context(), clusterAt(3), &spec, nil)
+	if got := shortRoutes(spec.Services[0].Routes); err != nil || got != "[host=a.test,path=/api,rewrite=/v2]" || len(warnings) != 1 {
+		t.Errorf("got %s, %q and %v", got, warnings, err)
+	}
+}
+
 func TestHTTPRouteWithItsGateway(t *testing.T) {
 	const backend = "backendRefs: [{name: p, port: 80}]"
 	gateway := manifest("gateway.networking.k8s.io/v1", "Gateway", `spec: {gatewayClassName: any, listeners: [
