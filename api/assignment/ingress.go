@@ -19,6 +19,10 @@ type Ingress struct {
 	Thumbprint string `json:"thumbprint,omitempty"`
 
 	Maintenance []ingress.Maintenance `json:"maintenance,omitempty"`
+	// Version is that of the cluster object, which has the settings, the shared options and Maintenance.
+	Version uint64 `json:"version,omitempty"`
+	// KeepSlashes forwards repeated slashes. It is set once routes can have ingress.Route.MergeSlashes instead.
+	KeepSlashes bool `json:"keepSlashes,omitempty"`
 }
 
 // Credential is a secret, config or certificate that routes use.

@@ -9,6 +9,8 @@ const ReportPath = "/rpc/ingress"
 type Report struct {
 	Serving  bool `json:",omitempty"`
 	Floating bool `json:",omitempty"` // the node holds the floating address
+	// Version is the assignment.Ingress.Version that the proxy has; 0: unknown.
+	Version uint64 `json:",omitempty"`
 	// Problems each name a cause and the next step, such as for a port that is in use.
 	Problems []string           `json:",omitempty"`
 	Services map[string]Traffic `json:",omitempty"` // by ID

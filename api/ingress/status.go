@@ -42,6 +42,8 @@ type NodeStatus struct {
 	ID, Name          string
 	Serving, Floating bool
 	Problems          []string `json:",omitempty"`
+	// Outdated means that the proxy has earlier settings, shared options or maintenance.
+	Outdated bool `json:",omitempty"`
 }
 
 // StoredSettings is the body of GET and POST /shoal/v1/route-settings.

@@ -1731,6 +1731,8 @@ components:
           type: string
         Name:
           type: string
+        Outdated:
+          type: boolean
         Problems:
           items:
             type: string

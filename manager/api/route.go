@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -35,6 +36,12 @@ func (a *API) listRoutes(v *state.View, r *http.Request) (ingress.Status, error)
 			status.Skipped = append(status.Skipped, "service "+s.Spec.Name+": "+reason)
 		}
 	}
+	for _, m := range v.Maintenance() {
+		if v == v.Whole() && len(slices.Collect(v.ServicesOfHost(m.Host))) == 0 {
+			status.Skipped = append(status.Skipped, fmt.Sprintf(
+				`host %s has no routes, and new ones will respond with 503 until you run "shoal route maintenance off %[1]s"`, m.Host))
+		}
+	}
 	return status, nil
 }
 
@@ -54,6 +61,7 @@ func (a *API) routeStatus(ctx context.Context, v *state.View) ingress.Status {
 		}
 		reports[i], status.Nodes[i] = report, ingress.NodeStatus{
 			ID: nodes[i].ID, Name: query.NodeName(v, nodes[i].ID), Serving: report.Serving, Floating: report.Floating, Problems: report.Problems,
+			Outdated: report.Version != 0 && report.Version < query.Deref(v.Whole().Cluster()).Version.Index,
 		}
 	}
 	slices.SortFunc(status.Nodes, func(a, b ingress.NodeStatus) int { return cmp.Compare(a.Name, b.Name) })

@@ -28,6 +28,10 @@ func proxiesOf(v *state.View) *proxies {
 	}
 	p := &proxies{draining: map[string]bool{}, credentials: map[string]assignment.Data{}}
 	p.config = assignment.Ingress{Enabled: true, Settings: v.RouteSettings(), Maintenance: v.Maintenance()}
+	p.config.KeepSlashes = v.HasLevel(state.LevelExtendedRoutes)
+	if cluster := v.Cluster(); cluster != nil {
+		p.config.Version = cluster.Version.Index
+	}
 	p.config.Settings.Shared = nil // active routes include them
 	p.config.Settings.DNS = ingress.DNSSettings{}
 	if issuer := v.Issuer(); issuer != nil {

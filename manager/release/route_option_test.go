@@ -204,6 +204,39 @@ func TestUpgradeChangesNoRouteFromTraefik(t *testing.T) {
 	})
 }
 
+func TestRouterWithoutAHostIsRefusedInItsStack(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		c.post(routeSettings, c.settingsWith(func(s *ingress.Settings) { s.TraefikLabels = true }))
+		labels := func(rule string) map[string]string {
+			return map[string]string{"traefik.http.routers.r.rule": rule, "traefik.http.services.s.loadbalancer.server.port": "80"}
+		}
+		d := c.routed("admin", "web")
+		d.Spec.Services[0].Labels = labels("PathPrefix(`/admin`)")
+		d.Spec.Services[1].Labels = map[string]string{"traefik.enable": "true"}
+		for _, host := range []string{"a.test", "b.test"} {
+			d.Spec.Services[1].TaskTemplate.ContainerSpec.Labels = labels("Host(`" + host + "`)")
+			c.changeStack("", d)
+			c.equal("routes", c.routes(), host+"=shop_web:80 "+host+"=status 403")
+		}
+		for _, isOn := range []bool{false, true} {
+			c.post(routeSettings, c.settingsWith(func(s *ingress.Settings) { s.TraefikLabels = isOn }))
+		}
+		c.equal("routes", c.routes(), "b.test=shop_web:80 b.test=status 403")
+
+		c.editWeb(func(s *api.ServiceSpec) { s.Labels["traefik.http.routers.r.rule"] = "Host(`c.test`)" })
+		c.contains(fmt.Sprint(c.routeStatus().Skipped), "the routers in the container's labels are ignored")
+	})
+}
+
+func TestMaintenanceWithoutRoutesIsListed(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		c.changeStack("", c.routed("web a.test:80"))
+		c.post("/shoal/v1/routes/a.test/maintenance", ingress.Maintenance{})
+		c.changeStack("", c.routed("web b.test:80"))
+		c.contains(fmt.Sprint(c.routeStatus().Problems()), `"shoal route maintenance off a.test"`)
+	})
+}
+
 func TestOlderProxyPreventsExtendedRoutes(t *testing.T) {
 	runWithMesh(t, func(c *cluster) {
 		old := *slices.Collect(c.store.View().Nodes())[0]

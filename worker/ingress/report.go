@@ -125,6 +125,9 @@ func (s *Supervisor) eligible() bool {
 func (s *Supervisor) Report() ingress.Report {
 	st := s.currentStatus()
 	r := ingress.Report{Serving: st.serving(), Problems: slices.Clone(st.problems), Services: st.traffic}
+	if st.table != nil {
+		r.Version = st.table.Version
+	}
 	if st.process != nil && !r.Serving {
 		r.Problems = append(r.Problems, "the proxy does not respond, and will be restarted: check the node's load")
 	}

@@ -56,6 +56,6 @@ func onHost(s *command.Shell, change func(context.Context, *client.Client, strin
 			return err
 		}
 		fmt.Fprintln(s.Out, host)
-		return nil
+		return awaitProxies(ctx, s, api)
 	})
 }

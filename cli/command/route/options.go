@@ -100,5 +100,5 @@ func editShared(ctx context.Context, s *command.Shell, api *client.Client, names
 		return err
 	}
 	fmt.Fprintln(s.Out, strings.Join(names, "\n"))
-	return nil
+	return awaitProxies(ctx, s, api)
 }

@@ -13,6 +13,7 @@ import (
 	"shoal/api/client"
 	"shoal/api/ingress"
 	"shoal/cli/command"
+	"shoal/internal/traefiklabel"
 )
 
 // printRoutes prints nothing after an error: the deploy has succeeded, and an older manager has no routes to list.
@@ -24,7 +25,12 @@ func printRoutes(ctx context.Context, s *command.Shell, api *client.Client, stac
 	status, _ := api.ListRoutes(ctx)
 	var lines []string
 	for _, r := range status.Routes {
-		if slices.ContainsFunc(services, func(own types.Service) bool { return own.ID == r.ServiceID }) && r.Port != 0 {
+		isOwn := slices.ContainsFunc(services, func(own types.Service) bool { return own.ID == r.ServiceID })
+		switch {
+		case !isOwn || r.Port == 0:
+		case r.Maintenance:
+			lines = append(lines, fmt.Sprintf("%s is in maintenance at %s; end that with 'shoal route maintenance off %s'\n", r.Service, r.URL, r.Host))
+		default:
 			lines = append(lines, fmt.Sprintf("%s is reachable at %s\n", r.Service, r.URL))
 		}
 	}
@@ -38,9 +44,10 @@ func printRoutes(ctx context.Context, s *command.Shell, api *client.Client, stac
 
 func mayHaveRoutes(s types.Service) bool {
 	for key := range s.Spec.Labels {
-		if strings.HasPrefix(key, ingress.Label) || strings.HasPrefix(key, "traefik.") {
+		if strings.HasPrefix(key, ingress.Label) {
 			return true
 		}
 	}
-	return len(s.Spec.Routes) > 0
+	container := s.Spec.TaskTemplate.ContainerSpec
+	return len(s.Spec.Routes) > 0 || traefiklabel.Present(s.Spec.Labels) || container != nil && traefiklabel.Present(container.Labels)
 }

@@ -257,16 +257,21 @@ func (x *exchange) fail(_ http.ResponseWriter, _ *http.Request, err error) {
 		x.refuse(statusClientClosed)
 	case x.body != nil && x.body.failure.Load() != 0:
 		x.refuse(int(x.body.failure.Load()))
-	case errors.Is(err, errNoTask) && x.route.pool.refuseExcluded(time.Now()):
-		x.isExcluded = true
-		x.refuse(http.StatusServiceUnavailable)
-	case errors.Is(err, errNoTask):
-		x.refuse(http.StatusServiceUnavailable)
-	case isTimeout(err):
-		x.refuse(http.StatusGatewayTimeout)
 	default:
-		x.refuse(http.StatusBadGateway)
+		x.isExcluded = errors.Is(err, errNoTask) && x.route.pool.refuseExcluded(time.Now())
+		x.refuse(gatewayStatus(err))
 	}
+}
+
+// gatewayStatus returns the status for a request to a task that has failed.
+func gatewayStatus(err error) int {
+	switch {
+	case errors.Is(err, errNoTask):
+		return http.StatusServiceUnavailable
+	case isTimeout(err):
+		return http.StatusGatewayTimeout
+	}
+	return http.StatusBadGateway
 }
 
 // requestBody is the upload in one attempt. Closing it unread leaves the upload for the next task.

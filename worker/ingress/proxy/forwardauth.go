@@ -3,7 +3,6 @@ package proxy
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io"
 	"maps"
 	"net/http"
@@ -97,17 +96,11 @@ func (x *exchange) authRequest(ctx context.Context) (*http.Request, error) {
 
 // failAuth counts for the route, whose visitors cannot reach it.
 func (x *exchange) failAuth(err error) {
-	switch {
-	case x.in.Context().Err() != nil:
+	if x.in.Context().Err() != nil {
 		x.refuse(statusClientClosed)
 		return
-	case errors.Is(err, errNoTask):
-		x.refuse(http.StatusServiceUnavailable)
-	case isTimeout(err):
-		x.refuse(http.StatusGatewayTimeout)
-	default:
-		x.refuse(http.StatusBadGateway)
 	}
+	x.refuse(gatewayStatus(err))
 	x.route.outcomes.add(true)
 }
 

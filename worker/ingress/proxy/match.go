@@ -34,7 +34,8 @@ func (x *exchange) findRoute() (status int) {
 	}
 	x.route = chosen
 	x.path = merged
-	if sent != merged && !chosen.MergeSlashes && !chosen.dependsOnPath() && x.index.isUnambiguous(h, r, sent.decoded, x.in) {
+	keepsSlashes := x.index.KeepSlashes && !chosen.MergeSlashes && !chosen.dependsOnPath()
+	if sent != merged && keepsSlashes && x.index.isUnambiguous(h, r, sent.decoded, x.in) {
 		x.path = sent
 	}
 	if m := h.maintenance; m != nil && !contains(m.Allow, x.client) {

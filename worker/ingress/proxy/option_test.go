@@ -208,6 +208,25 @@ func TestDrainingHolderAsksClientsToReconnect(t *testing.T) {
 	}
 }
 
+func TestDrainingHolderClosesIdleConnections(t *testing.T) {
+	tab := table(service("web", application(t, echo), "h"))
+	tab.Settings.FloatingAddr = netip.MustParseAddr("127.0.0.1")
+	p := start(t, tab)
+	client := clientOf(t, listen(p, false), false)
+	equal(t, "before", outcome(client.Get("http://h/")), "200 /")
+	equal(t, "connections", p.clients.total.Load(), 1)
+	tab.Draining = true
+	p.Set(tab)
+	eventually(t, "the end of the idle connection", func() bool { return p.clients.total.Load() == 0 })
+	equal(t, "afterwards", outcome(client.Get("http://h/")), "200 /")
+}
+
+func TestSlashesAreMergedUntilTheClusterIsFinalized(t *testing.T) {
+	tab := table(service("web", application(t, echo), "h"))
+	tab.KeepSlashes = false
+	equal(t, "path", call(start(t, tab), "http://h/a//b").Body.String(), "/a/b")
+}
+
 func TestPublicPortAndConnectionTimeout(t *testing.T) {
 	tab := table(service("web", 1, "s,tls=auto"))
 	tab.Settings = ingress.Settings{HTTPSPort: 8443, PublicHTTPSPort: 443}
