@@ -3,7 +3,6 @@ package problem
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
 	"shoal/api"
@@ -15,7 +14,6 @@ import (
 )
 
 const (
-	rootName         = "root CA"
 	rootMargin       = 180 * 24 * time.Hour
 	certificateGrace = time.Minute
 	// renewalGrace covers an outage of the authority, which does no harm while the certificate has weeks left.
@@ -31,24 +29,11 @@ func badCertificates(f facts) (found []condition) {
 				found = append(found, ownCertificate(f, r, c)...)
 			case r.Managed():
 				found = append(found, managedCertificate(f, r, c)...)
+				found = append(found, leftChallenge(f.view, r, c)...)
 			}
 		}
 	}
-	return slices.Concat(found, leftChallenges(f.view), expiringRoot(f))
-}
-
-// leftChallenges finds the records of DNS-01 challenges that the provider does not remove.
-func leftChallenges(v *state.View) (found []condition) {
-	for c := range v.Certificates() {
-		if record := c.Challenge; record != nil && record.Failures > 0 {
-			found = append(found, condition{
-				key: certificateKey("challenge/" + c.Host), object: api.ProblemObject{Type: api.ObjectCluster, Name: record.Name}, grace: renewalGrace,
-				summary: "the TXT record " + record.Name + " of a DNS challenge cannot be removed",
-				cause:   "the DNS provider refuses or does not respond; the leader's log has the error", fix: "shoal route settings",
-			})
-		}
-	}
-	return found
+	return append(found, expiringRoot(f)...)
 }
 
 func certificateKey(name string) string { return string(notify.CertificateExpiring) + "/" + name }
@@ -104,6 +89,20 @@ func managedCertificate(f facts, r ingress.Route, c condition) []condition {
 	return nil
 }
 
+// leftChallenge completes c if the DNS provider does not remove the record of a challenge.
+func leftChallenge(v *state.View, r ingress.Route, c condition) []condition {
+	record := query.Deref(v.Certificate(r.Host)).Challenge
+	if record == nil || record.Failures == 0 {
+		return nil
+	}
+	c.key = certificateKey("challenge/" + r.Host)
+	c.summary = "the TXT record " + record.Name + " of a DNS challenge cannot be removed"
+	c.cause = "the DNS provider refuses or does not respond; the leader's log has the error"
+	c.fix = "shoal route settings"
+	c.grace = renewalGrace
+	return []condition{c}
+}
+
 // missingCertificate is critical only if certificates are ordered: a cluster without an account may be a test.
 func missingCertificate(v *state.View, c condition) []condition {
 	c.summary = c.object.Name + " has no certificate that browsers trust"
@@ -123,8 +122,9 @@ func expiringRoot(f facts) []condition {
 	if err != nil || root.NotAfter.Sub(f.now) >= rootMargin {
 		return nil
 	}
+	const name = "root CA"
 	return []condition{{
-		key: certificateKey(rootName), object: api.ProblemObject{Type: api.ObjectCluster, Name: rootName}, fix: "shoal ca rotate",
+		key: certificateKey(name), object: api.ProblemObject{Type: api.ObjectCluster, Name: name}, fix: "shoal ca rotate",
 		summary: "the cluster's root certificate is valid only until " + root.NotAfter.Format(time.DateOnly),
 		cause:   "nodes cannot connect to each other once it has expired",
 	}}

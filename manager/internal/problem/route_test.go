@@ -118,12 +118,14 @@ func certificateScenarios() []scenario {
 		name: "own certificate", kind: notify.CertificateExpiring, check: "routes", audience: "shop", delay: time.Minute,
 		raise: own(day), obscure: func(c *cluster) { c.putOwnCertificate([]byte("no certificate")) }, repair: own(90 * day),
 	}, {
-		name: "challenge record", kind: notify.CertificateExpiring, check: "routes", delay: time.Hour, needsLevel4: true,
+		name: "challenge record", kind: notify.CertificateExpiring, check: "routes", audience: "shop", delay: time.Hour, needsLevel4: true,
 		raise: func(c *cluster) {
-			record := &state.ChallengeRecord{Name: "_acme-challenge.a.test.", Failures: 1, RetryAt: time.Now().Add(30 * day)}
-			c.Put(&state.Certificate{Host: "a.test", Challenge: record})
+			issue(c)
+			next := *c.View().Certificate(site)
+			next.Challenge = &state.ChallengeRecord{Name: "_acme-challenge." + site, Failures: 1, RetryAt: time.Now().Add(30 * day)}
+			c.Put(&next)
 		},
-		repair: func(c *cluster) { c.Put(&state.Certificate{Host: "a.test"}) },
+		repair: issue,
 	}, {
 		name: "root", kind: notify.CertificateExpiring, check: "root", audience: "all", raise: root(179 * day), repair: root(3650 * day),
 	}}

@@ -47,7 +47,7 @@ func checkOf(kinds []kind, p api.Problem) string {
 	switch {
 	case p.Kind == notify.DiskFull && p.Object.Type == api.ObjectVolume:
 		return "volumes"
-	case p.ID == certificateKey(rootName):
+	case p.Kind == notify.CertificateExpiring && p.Object.Type == api.ObjectCluster:
 		return "root"
 	}
 	if i := slices.IndexFunc(kinds, func(k kind) bool { return k.name == p.Kind }); i >= 0 {
