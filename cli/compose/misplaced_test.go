@@ -30,7 +30,7 @@ func TestIgnoredKeysAndLabelsAreReported(t *testing.T) {
 		{top("volumes: {data: , x-claim: {}}"), "volumes.NAME.x-claim?"},
 
 		{service("labels: [a=b,\n shoal.route=a.test:80]"), ":2: services.web.labels.shoal.route: ignored; move it to deploy.labels"},
-		{service("labels: {traefik.http.routers.b.rule: a, traefik.http.routers.b.tls: b}"), "deploy.labels, with all of Traefik's labels"},
+		{top("volumes: {data: {labels: {traefik.http.routers.b.rule: a, traefik.http.routers.b.tls: b}}}"), "deploy.labels, with all of Traefik's labels"},
 		{service("labels: [x-route=a]"), `"shoal.route" in deploy.labels?`},
 		{service("labels: {x-route: a}"), "services.web.x-route?"},
 		{service("labels: {shoal.docker_socket: read-only}"), `"shoal.docker-socket"?`},

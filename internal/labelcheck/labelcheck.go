@@ -75,7 +75,7 @@ func (f Format) advise(at Place, key string) string {
 	switch {
 	case want == "" && isUnknown(key):
 		return "shoal has no such label; it reads " + prefix + strings.Join(slices.Sorted(maps.Keys(homes())), ", "+prefix)
-	case want == "":
+	case want == "", at == Container && want == key && strings.HasPrefix(key, traefikPrefix): // managers read those too
 		return ""
 	case !offered && want == prefix+"backup" && at == Volume:
 		return "use the key backup in the x-claim of a volume, or the label shoal.volume.backup=false to leave it out of backups"

@@ -43,7 +43,8 @@ func PlanRouteSettings(v *state.View, to ingress.StoredSettings) ([]state.Change
 	if !affectsLabels && !affectsSkipped {
 		return changes, nil
 	}
-	updates, err := resolveRoutesOf(draft, func(s *state.Service) bool { return affectsLabels || dependsOnSettings(draft.View(), s) })
+	isAffected := func(s *state.Service) bool { return affectsLabels || dependsOnSettings(draft.View(), s) }
+	updates, err := resolveRoutesOf(draft, draft.View().Services(), isAffected)
 	return append(changes, updates...), err
 }
 
@@ -116,28 +117,4 @@ func checkDNSSecretAfter(v *state.View, secretID string, changes []state.Change)
 func dependsOnSettings(v *state.View, s *state.Service) bool {
 	needsSettings := func(r ingress.Route) bool { return len(r.Use) > 0 || r.NeedsDNSChallenge() }
 	return query.RoutesDependOnStack(s) || slices.ContainsFunc(query.OwnRoutes(v, s), needsSettings)
-}
-
-// resolveRoutesOf goes by age, so that the older of two services gets a route that both ask for.
-// Services whose routes depend on those of others come last.
-func resolveRoutesOf(draft *state.Draft, isAffected func(*state.Service) bool) (changes []state.Change, err error) {
-	byAge := func(a, b *state.Service) int { return a.CreatedAt.Compare(b.CreatedAt) }
-	services := slices.SortedStableFunc(draft.View().Services(), byAge)
-	dependent := slices.DeleteFunc(slices.Clone(services), func(s *state.Service) bool { return !query.RoutesDependOnStack(s) })
-	for _, s := range append(slices.DeleteFunc(services, query.RoutesDependOnStack), dependent...) {
-		if !isAffected(s) {
-			continue
-		}
-		active, _, invalid := ResolveRoutes(draft.View(), s)
-		if invalid != nil || state.SameJSON(active, s.ActiveRoutes) {
-			continue
-		}
-		next := *s
-		next.ActiveRoutes = active
-		changes = append(changes, state.Put(&next))
-		if err := draft.Add(changes[len(changes)-1:]); err != nil {
-			return nil, err
-		}
-	}
-	return changes, nil
 }

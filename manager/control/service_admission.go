@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"shoal/api"
+	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/manager/query"
 	"shoal/manager/validate"
@@ -68,16 +69,23 @@ func (p *Proposal) Accept(v *state.View, old *state.Service) ([]state.Change, er
 			return nil, err
 		}
 	}
-	if old == nil {
-		return FirstRevision(a.Service, a.Run, a.Now), nil
+	if a.InStack {
+		return a.changes(), nil
+	}
+	return WithDependentRoutes(v, a.Spec.Labels[stackspec.Label], a.changes())
+}
+
+func (a *admission) changes() []state.Change {
+	if a.old == nil {
+		return FirstRevision(a.Service, a.Run, a.Now)
 	}
 	if a.Restored {
 		a.DropOrdinalSettings(a.Run)
 	}
 	if query.IsJob(a.Spec.Mode) {
-		a.UpdateStatus, a.JobStatus = nil, nextJobStatus(v, old, &a.Service, a.Now)
+		a.UpdateStatus, a.JobStatus = nil, nextJobStatus(a.view, a.old, &a.Service, a.Now)
 	}
-	return a.revise(v, old), nil
+	return a.revise(a.view, a.old)
 }
 
 func (a *admission) checkName() error {

@@ -21,8 +21,8 @@ func traefikRoutes(v *state.View, s *state.Service, shared []ingress.SharedOptio
 	if ports := Deref(s.Spec.EndpointSpec).Ports; len(ports) == 1 && ports[0].Protocol != swarm.PortConfigProtocolUDP {
 		source.Port = uint16(ports[0].TargetPort)
 	}
-	if source.Stack != "" {
-		source.StackRoutes = func() []ingress.Route { return otherRoutesOfStack(v, s) }
+	if RoutesDependOnStack(s) {
+		source.Peers = traefikPeers(v, s)
 	}
 	routes, warnings = traefik.Translate(source)
 	if hasRouters(s.Spec.Labels) && hasRouters(containerLabels(s)) {
@@ -33,7 +33,7 @@ func traefikRoutes(v *state.View, s *state.Service, shared []ingress.SharedOptio
 
 // traefikLabels returns the labels of a service, and those of its containers unless the service's have routers.
 func traefikLabels(s *state.Service) map[string]string {
-	if hasRouters(s.Spec.Labels) || !hasRouters(containerLabels(s)) {
+	if hasRouters(s.Spec.Labels) || !traefiklabel.Present(containerLabels(s)) {
 		return s.Spec.Labels
 	}
 	labels := maps.Clone(containerLabels(s))
@@ -49,13 +49,15 @@ func hasRouters(labels map[string]string) bool {
 	return traefiklabel.Present(labels) && len(traefiklabel.Section(labels, "routers")) > 0
 }
 
-func otherRoutesOfStack(v *state.View, s *state.Service) (routes []ingress.Route) {
+func traefikPeers(v *state.View, s *state.Service) (peers []traefik.Peer) {
 	for other := range v.ServicesOfStack(s.Spec.Labels[stackspec.Label]) {
-		if other.Spec.Name != s.Spec.Name {
-			routes = append(routes, other.ActiveRoutes...)
+		labels := traefikLabels(other)
+		isEnabled, _ := traefiklabel.Enabled(labels)
+		if isEnabled && other.OneOff == nil && other.Spec.Name != s.Spec.Name {
+			peers = append(peers, traefik.Peer{Labels: labels, Routes: other.ActiveRoutes})
 		}
 	}
-	return routes
+	return peers
 }
 
 // HasTraefikRouters reports whether Traefik would route requests to a service.
@@ -70,5 +72,5 @@ func HasTraefikRouters(s *state.Service) bool {
 
 // RoutesDependOnStack reports whether the routes of a service may depend on those of the stack's other services.
 func RoutesDependOnStack(s *state.Service) bool {
-	return HasTraefikRouters(s) && traefik.LacksHost(traefikLabels(s))
+	return s.Spec.Labels[stackspec.Label] != "" && HasTraefikRouters(s) && traefik.DependsOnPeers(traefikLabels(s))
 }

@@ -9,15 +9,17 @@ import (
 	"shoal/api/ingress"
 )
 
+const advice = "correct its labels, or replace them with x-route or the label " + ingress.Label
+
 // combine returns one route for each match. Traefik has separate routers for HTTP and HTTPS, while a route has both.
 func (t *translator) combine(all []candidate) (routes []ingress.Route) {
 	var candidates []candidate
-	known := slices.Concat(all, t.stackCandidates(all))
+	known := slices.Concat(all, t.peerCandidates())
 	for _, c := range all {
 		switch {
 		case c.isHTTPOnly && c.toHTTPS && !servesHTTP(known, c.Host): // routes redirect anyway
 		case c.Host == "":
-			t.warn(c.router, "gets no route for a part of its rule: %v; use the label %s instead", c.err, ingress.Label)
+			t.warn(c.router, "gets no route for a part of its rule: %v; %s", c.err, advice)
 			candidates = append(candidates, onOtherHosts(c, known)...)
 		default:
 			candidates = append(candidates, c)
@@ -38,20 +40,6 @@ func (t *translator) combine(all []candidate) (routes []ingress.Route) {
 		routes = t.add(routes, c)
 	}
 	return routes
-}
-
-// stackCandidates returns the routers of the stack's other services, if a rule has no host. They have no name.
-// Other stacks are left alone, because their hosts are not for this one to refuse.
-func (t *translator) stackCandidates(own []candidate) (others []candidate) {
-	if t.StackRoutes == nil || !slices.ContainsFunc(own, func(c candidate) bool { return c.Host == "" }) {
-		return nil
-	}
-	for _, r := range t.StackRoutes() {
-		if r.Priority != 0 && r.Respond == 0 {
-			others = append(others, candidate{Route: r, isHTTPOnly: r.TLS == ingress.TLSOff || r.AllowHTTP})
-		}
-	}
-	return others
 }
 
 func (c *candidate) schemeRank() int {
@@ -94,7 +82,7 @@ func (t *translator) add(routes []ingress.Route, c candidate) []ingress.Route {
 	i := slices.IndexFunc(routes, func(r ingress.Route) bool { return r.Match() == c.Match() })
 	if i < 0 {
 		if c.err != nil {
-			t.warn(c.router, "responds with 403 to %s: %v; use the label %s instead", c.Match(), c.err, ingress.Label)
+			t.warn(c.router, "responds with 403 to %s: %v; %s", c.Match(), c.err, advice)
 		}
 		return append(routes, c.Route)
 	}

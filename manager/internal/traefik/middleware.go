@@ -52,6 +52,9 @@ func (m *middleware) required(key string) []string {
 }
 
 func (c *chain) apply(labels map[string]string) error {
+	if len(labels) == 0 {
+		return errors.New("two services of the stack define it differently")
+	}
 	kind := ""
 	m := &middleware{options: options{}}
 	for _, key := range slices.Sorted(maps.Keys(labels)) {

@@ -25,8 +25,14 @@ type Source struct {
 	Port   uint16 // for labels that name none; may be 0
 	// Shared are the options that stand for middlewares which the labels do not define.
 	Shared []ingress.SharedOptions
-	// StackRoutes returns those of the stack's other services, for a rule without a host. Optional.
-	StackRoutes func() []ingress.Route
+	// Peers are the stack's other services. They matter only if DependsOnPeers.
+	Peers []Peer
+}
+
+// Peer is another service of the stack.
+type Peer struct {
+	Labels map[string]string // may define middlewares
+	Routes []ingress.Route   // in effect; a rule without a host may outrank them
 }
 
 // options are the labels of one router, service or middleware.
@@ -59,6 +65,7 @@ func Translate(source Source) (routes []ingress.Route, warnings []string) {
 		return nil, nil
 	}
 	t.warnings = warnings
+	t.addPeerMiddlewares()
 	routers := traefiklabel.Section(source.Labels, "routers")
 	var candidates []candidate
 	for _, name := range slices.Sorted(maps.Keys(routers)) {
@@ -88,20 +95,6 @@ func refuseHosts(routers map[string]map[string]string) (routes []ingress.Route, 
 	}
 	warning := "the hosts of Traefik's routers respond with 403, because a service can have only %d routes: merge rules, or use a wildcard route"
 	return routes, []string{fmt.Sprintf(warning, ingress.MaxRoutes)}
-}
-
-// LacksHost reports whether a rule may match any host, so that the routes depend on Source.StackRoutes.
-func LacksHost(labels map[string]string) bool {
-	for _, o := range traefiklabel.Section(labels, "routers") {
-		alternatives, _ := alternativesOf(o["rule"]) // Translate reports the error
-		for _, alternative := range alternatives {
-			var c candidate
-			if c.applyRule(alternative) != nil && c.Host == "" {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 func (t *translator) warn(router, format string, args ...any) {

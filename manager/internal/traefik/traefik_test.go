@@ -159,3 +159,28 @@ func FuzzTranslate(f *testing.F) {
 		}
 	})
 }
+
+func TestMiddlewaresOfPeers(t *testing.T) {
+	const router = `a.rule=Host("a.test");a.middlewares=m@swarm;`
+	peer := func(subnet string) Peer { return Peer{Labels: labelsOf("m.ipallowlist.sourcerange=" + subnet)} }
+	namesake, err := ingress.ParseShared("m", "compress=true")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		own   string
+		peers []Peer
+		want  string
+	}{
+		{"", []Peer{peer("10.0.0.0/8"), peer("10.0.0.0/8")}, "allow=10.0.0.0/8"},
+		{"", []Peer{peer("10.0.0.0/8"), peer("0.0.0.0/0"), peer("0.0.0.0/0")}, "respond=403"},
+		{"m.ipallowlist.sourcerange=192.0.2.0/24", []Peer{peer("0.0.0.0/0")}, "allow=192.0.2.0/24"},
+		{"", nil, "compress=true"},
+	} {
+		labels := labelsOf(router + c.own)
+		routes, _ := Translate(Source{Labels: labels, Peers: c.peers, Shared: []ingress.SharedOptions{namesake}})
+		if len(routes) != 1 || !strings.Contains(routes[0].String(), c.want) || DependsOnPeers(labels) != (c.own == "") {
+			t.Errorf("%q with %v: got %v, want %s", c.own, c.peers, routes, c.want)
+		}
+	}
+}

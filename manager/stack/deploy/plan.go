@@ -74,7 +74,7 @@ func (p *StackPlan) run(v *state.View) error {
 	p.Changes, p.faults, p.Out = nil, apierr.List{}, stackspec.Plan{Stack: p.stack, RollbackTo: query.Deref(p.back).Number}
 	p.gateBinds()
 	p.gatePods()
-	for _, step := range []func() error{p.removeServices, p.undelete, p.resources, p.services} {
+	for _, step := range []func() error{p.removeServices, p.undelete, p.resources, p.services, p.dependentRoutes} {
 		if err := step(); err != nil {
 			return err
 		}

@@ -53,6 +53,19 @@ func (p *StackPlan) checkAuthServices(list []*next) {
 	}
 }
 
+// dependentRoutes follows the writes, because two services may each depend on the other's labels.
+func (p *StackPlan) dependentRoutes() error {
+	if p.faults.Err() != nil {
+		return nil
+	}
+	changes, err := control.WithDependentRoutes(p.view(), p.stack, nil)
+	if err != nil {
+		return err
+	}
+	p.Out.Changed = p.Out.Changed || len(changes) > 0
+	return p.put(changes...)
+}
+
 // routesAndOptions returns everything in the settings of a service that can name a secret or config for a route.
 func routesAndOptions(s stackspec.Service) []ingress.Route {
 	routes := slices.Clone(s.Routes)
