@@ -149,7 +149,7 @@ func TestWarnings(t *testing.T) {
 		web + manifest("v1", "Secret", ""):                     "no workload uses it",
 
 		web + manifest(rbac, "Role", "rules: []") + manifest(rbac, "RoleBinding", "roleRef: {kind: Role, name: x}"):               "RoleBinding x: no effect",
-		web + manifest("networking.k8s.io/v1", "Ingress", "spec: {defaultBackend: {service: {name: web, port: {number: 8080}}}}"): "no route",
+		web + manifest("networking.k8s.io/v1", "Ingress", "spec: {defaultBackend: {service: {name: web, port: {number: 8080}}}}"): "get the status 500",
 	} {
 		r := mustTranslate(t, text, Options{IgnoreKinds: []string{"widget"}})
 		if !strings.Contains(strings.Join(r.Warnings, "\n"), want) {

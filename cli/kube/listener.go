@@ -76,6 +76,9 @@ func narrowerHost(a, b string) (host string, overlaps bool) {
 func (t *translator) listenerRule(o *object, l listener, host string) (r routeRule) {
 	r.Host = host
 	r.Optional = true
+	if !slices.Contains([]int{0, 80, 443}, int(l.Port)) {
+		o.at("spec.parentRefs").warn("%q is served on the ports of all routes instead of port %d: if that one is not public, do not deploy this route", host, l.Port)
+	}
 	isWildcard := strings.HasPrefix(host, "*")
 	if l.Protocol != "HTTPS" {
 		if isWildcard {

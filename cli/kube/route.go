@@ -94,7 +94,7 @@ func (t *translator) checkRule(r *routeRule) {
 		r.Route = route
 		return
 	}
-	r.field.warn("no route: %v", r.err)
+	r.field.warn("its requests get the status %d: %v", status, r.err)
 	refused, err := r.refusal(status)
 	r.Route = refused
 	r.backends = slices.Concat(r.backends, t.redirectHolder())

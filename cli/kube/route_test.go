@@ -7,6 +7,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -79,7 +80,8 @@ func TestAnnotationsThatRestrictAccess(t *testing.T) {
 		"author: x": 1, "helm.sh/resource-policy: keep": 1,
 	} {
 		r := mustTranslate(t, routedPod(annotation), Options{})
-		if routes := servedRoutes(r.Spec.Services[0].Routes); len(routes) != want || strings.Contains(fmt.Sprint(r.Warnings), "no route") != (want == 0) {
+		isRefused := regexp.MustCompile("get the status 403|no route").MatchString(fmt.Sprint(r.Warnings))
+		if routes := servedRoutes(r.Spec.Services[0].Routes); len(routes) != want || isRefused != (want == 0) {
 			t.Errorf("%s: got %v and %q, want %d routes", annotation, routes, r.Warnings, want)
 		}
 	}

@@ -101,7 +101,7 @@ an HTTPRoute is never refused:
     - {kind: HTTPRoute, spec: {hostnames: 1}}
     - {kind: HTTPRoute, apiVersion: gateway.networking.k8s.io/v9}
     - {kind: HTTPRoute, apiVersion: other.test/v1}
-  warns: ["first: spec.rules[0]: no route: only the match types", not a Service, not a Service, not a Service, extensionRef, not attached, (no route), (no route), no effect]
+  warns: ["first: spec.rules[0]: its requests get the status 403: only the match types", not a Service, not a Service, not a Service, extensionRef, not attached, (no route), (no route), no effect]
   want: {Routes: [{Host: a.test, Respond: 403}]}
 an HTTPRoute has the hosts of its listeners:
   objects:
