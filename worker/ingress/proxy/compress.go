@@ -77,13 +77,19 @@ func newEncoder(name string) encoder {
 }
 
 func (x *exchange) compress(res *http.Response) {
-	if !x.route.Compress || x.stream || !isCompressible(res) {
+	if !x.route.Compress || x.stream {
 		return
 	}
 	h := res.Header
-	if !slices.ContainsFunc(listHeader(h, "Vary"), func(name string) bool { return strings.EqualFold(name, "Accept-Encoding") }) {
-		h.Add("Vary", "Accept-Encoding")
+	// A cache updates its compressed copy from these headers.
+	if weak := "W/" + h.Get("Etag"); res.StatusCode == http.StatusNotModified && slices.Contains(listHeader(x.in.Header, "If-None-Match"), weak) {
+		h.Set("Etag", weak)
+		varyByEncoding(h)
 	}
+	if !isCompressible(res) {
+		return
+	}
+	varyByEncoding(h)
 	name := acceptedEncoding(x.in.Header["Accept-Encoding"])
 	if name == "" || x.in.Method == http.MethodHead || x.in.Header["Range"] != nil {
 		return
@@ -100,6 +106,12 @@ func (x *exchange) compress(res *http.Response) {
 	h["Content-Encoding"] = []string{name}
 	if tag := h.Get("Etag"); strings.HasPrefix(tag, `"`) {
 		h.Set("Etag", "W/"+tag)
+	}
+}
+
+func varyByEncoding(h http.Header) {
+	if !slices.ContainsFunc(listHeader(h, "Vary"), func(name string) bool { return strings.EqualFold(name, "Accept-Encoding") }) {
+		h.Add("Vary", "Accept-Encoding")
 	}
 }
 

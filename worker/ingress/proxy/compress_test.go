@@ -51,7 +51,10 @@ func TestCompress(t *testing.T) {
 	equal(t, "Vary", call(p, "http://h/").Header().Get("Vary"), "Accept-Encoding")
 	equal(t, "encoded already", call(p, "http://h/?Content-Encoding=br", "Accept-Encoding:gzip").Header().Get("Content-Encoding"), "br")
 	equal(t, "range", call(p, "http://h/", "Accept-Encoding:gzip", "Range:bytes=2-2001").Body.String(), text[2:2002])
-	equal(t, "cached", call(p, "http://h/", "Accept-Encoding:gzip", `If-None-Match:W/"1"`).Code, 304)
+	for tag, want := range map[string]string{`W/"1"`: `304 W/"1" Accept-Encoding`, `"1"`: `304 "1" `} {
+		w := call(p, "http://h/", "Accept-Encoding:gzip", "If-None-Match:"+tag)
+		equal(t, "cached", fmt.Sprint(w.Code, " ", w.Header().Get("Etag"), " ", w.Header().Get("Vary")), want)
+	}
 	equal(t, "encoders in use", p.compressor.inUse.Load(), 0)
 	p.compressor.inUse.Store(maxEncoders)
 	equal(t, "without a free encoder", call(p, "http://h/", "Accept-Encoding:gzip").Body.Len(), len(text))
