@@ -2,6 +2,7 @@
 package ingress
 
 import (
+	"net/http"
 	"net/netip"
 	"reflect"
 	"slices"
@@ -155,6 +156,11 @@ func (r Route) Refusal(status int) Route {
 	refusal.TLS = TLSOff // it applies to HTTPS too, and needs no certificate
 	refusal.Optional = true
 	return refusal
+}
+
+// IsRefusal reports whether the route stands in for what a label or a manifest asks for, and cannot have.
+func (r Route) IsRefusal() bool {
+	return r.Optional && (r.Respond == http.StatusForbidden || r.Respond == http.StatusInternalServerError)
 }
 
 // Extended reports whether the route has an option that the proxies of version 1.0.0 would ignore.

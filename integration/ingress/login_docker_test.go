@@ -11,6 +11,7 @@ import (
 	"net/http/cookiejar"
 	"net/url"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"golang.org/x/crypto/bcrypt"
@@ -118,7 +119,7 @@ func (s *site) login(t *testing.T) {
 		harness.Contains(t, visit(browser.Post("https://wiki.internal/hook", "", bytes.NewReader(make([]byte, upload.size)))), upload.want)
 	}
 
-	s.user.Expect(t, "shoal route maintenance on wiki.internal && GUARD=2 "+deploy+" && shoal route ls", 0,
+	s.user.Expect(t, "shoal route maintenance on wiki.internal && GUARD=2 "+strings.Replace(deploy, "--quiet", "", 1)+" && shoal route ls", 0,
 		"wiki_web is in maintenance at https://wiki.internal", "wiki_web:8080 (maintenance)")
 	s.serves(t, "https://wiki.internal/healthz", "503 Service Unavailable <p>Back at noon")
 	s.user.Expect(t, "shoal route maintenance on --allow "+s.GatewayAddr()+" wiki.internal", 0)

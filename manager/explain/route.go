@@ -16,6 +16,13 @@ func Host(status ingress.Status, host string) api.Why {
 	for _, r := range status.Routes {
 		if r.Host == host {
 			problems = append(problems, r.Problems...)
+			if r.IsRefusal() && len(r.Problems) == 0 {
+				problems = append(problems, fmt.Sprintf(`%s gets the status %d, because its labels or its manifest cannot be served as written: `+
+					`see "shoal route ls"`, r.Match(), r.Respond))
+			}
+			if r.Maintenance {
+				problems = append(problems, fmt.Sprintf(`the host is in maintenance: end that with "shoal route maintenance off %s"`, host))
+			}
 			facts = append(facts, fmt.Sprintf("%s leads to %s; ready tasks: %d; certificate: %s", r.URL, r.Target(), r.Ready, r.Certificate))
 		}
 	}

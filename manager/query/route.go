@@ -124,7 +124,7 @@ func Routes(v *state.View, reports []ingress.Report, now time.Time) []ingress.Ro
 		brokenPath := "" // to a ready task
 		for t := range v.TasksOfService(s.ID) {
 			wakes = wakes && !t.MissedPortCheck()
-			if t.Status.Available() && t.Desired < taskstate.Shutdown && len(t.Status.Addrs) > 0 && !isDown(v, t.NodeID) {
+			if takesRequests(v, t) {
 				byRole[s.RoleOf(t)]++
 				brokenPath = cmp.Or(brokenPath, broken[t.NodeID])
 			}
@@ -175,7 +175,29 @@ func addAccess(v *state.View, r *ingress.RouteStatus) {
 	r.Maintenance = v.InMaintenance(r.Host)
 	if err := CheckAuthService(v, nil, r.ForwardAuth); err != nil {
 		r.Problems = append(r.Problems, err.Error())
+	} else if name := r.ForwardAuth.Service; name != "" && !AuthResponds(v, r.ForwardAuth) {
+		r.Problems = append(r.Problems, fmt.Sprintf(`service %s of forward_auth has no ready task: see "shoal why %[1]s"`, name))
 	}
+}
+
+// AuthResponds reports whether the service of forward_auth has a route, and a task that is ready or would be woken.
+func AuthResponds(v *state.View, auth ingress.AuthService) bool {
+	s := v.ServiceByName(auth.Service)
+	if s == nil || CheckAuthService(v, nil, auth) != nil {
+		return false
+	}
+	hasTasks := false
+	for t := range v.TasksOfService(s.ID) {
+		if takesRequests(v, t) {
+			return true
+		}
+		hasTasks = hasTasks || t.Desired < taskstate.Shutdown
+	}
+	return !hasTasks && s.WakesOnConnection()
+}
+
+func takesRequests(v *state.View, t *state.Task) bool {
+	return t.Status.Available() && t.Desired < taskstate.Shutdown && len(t.Status.Addrs) > 0 && !isDown(v, t.NodeID)
 }
 
 func addTraffic(r *ingress.RouteStatus, reports []ingress.Report, brokenPath string) {

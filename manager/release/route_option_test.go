@@ -94,6 +94,11 @@ func TestForwardAuthNeedsARoutedService(t *testing.T) {
 		c.changeStack("", c.routed(web, "sso login.test:4180"))
 		c.refused(shopStack, c.routed(web), "does not exist")
 
+		stopped := c.routed(web, "sso login.test:4180")
+		stopped.Spec.Services[1].Mode = swarm.ServiceMode{Replicated: &swarm.ReplicatedService{Replicas: new(uint64)}}
+		c.changeStack("", stopped)
+		c.contains(fmt.Sprint(c.routeStatus().Routes[0].Problems), "service shop_sso of forward_auth has no ready task")
+
 		c.ok(c.request(http.MethodDelete, "/services/shop_sso", nil, nil))
 		c.updateWeb("web:1", 2)
 		c.contains(c.webRoutes(), "forward_auth=shop_sso")
@@ -226,6 +231,39 @@ func TestRouterWithoutAHostIsRefusedInItsStack(t *testing.T) {
 		c.editWeb(func(s *api.ServiceSpec) { s.Labels["traefik.http.routers.r.rule"] = "Host(`c.test`)" })
 		c.contains(fmt.Sprint(c.routeStatus().Skipped), "the routers in the container's labels are ignored")
 	})
+}
+
+func TestOrderOfServicesChangesNoRouteFromTraefik(t *testing.T) {
+	for _, oneByOne := range []bool{true, false} { // as the docker command and shoal deploy
+		runWithMesh(t, func(c *cluster) {
+			c.post(routeSettings, c.settingsWith(func(s *ingress.Settings) { s.TraefikLabels = true }))
+			c.post(routeSettings, c.sharing("of-web compress=true", "of-api compress=true"))
+			labels := func(rule, defines, uses string) map[string]string {
+				return map[string]string{
+					stackspec.Label: "shop", "traefik.http.services.s.loadbalancer.server.port": "80",
+					"traefik.http.routers.r.rule": rule, "traefik.http.routers.r.middlewares": uses,
+					"traefik.http.middlewares." + defines + ".ipallowlist.sourcerange": "10.0.0.0/8",
+				}
+			}
+			d := c.routed("admin", "api", "web")
+			d.Spec.Services[0].Labels = labels("PathPrefix(`/admin`)", "unused", "")
+			d.Spec.Services[1].Labels = labels("Host(`a.test`)", "of-api", "of-web@swarm")
+			d.Spec.Services[2].Labels = labels("Host(`b.test`)", "of-web", "of-api")
+			if oneByOne {
+				for _, s := range d.Spec.Services {
+					c.post("/services/create", swarm.ServiceSpec{
+						Annotations: s.Annotations, TaskTemplate: swarm.TaskSpec{ContainerSpec: &swarm.ContainerSpec{Image: "web:1"}},
+					})
+				}
+			} else {
+				c.changeStack("", d)
+			}
+			c.equal("routes", c.routes(), "a.test=shop_api:80 a.test=status 403 b.test=shop_web:80 b.test=status 403")
+			for _, name := range []string{"shop_api", "shop_web"} {
+				c.contains(fmt.Sprint(c.store.View().ServiceByName(name).ActiveRoutes), "allow=10.0.0.0/8")
+			}
+		})
+	}
 }
 
 func TestMaintenanceWithoutRoutesIsListed(t *testing.T) {

@@ -3,7 +3,6 @@ package problem
 import (
 	"cmp"
 	"fmt"
-	"net/http"
 	"strings"
 	"time"
 
@@ -89,7 +88,7 @@ func failingRequests(f facts, s *state.Service, r ingress.Route) []condition {
 	}
 	cause := "service " + s.Spec.Name + " responds with server errors, too late or not at all"
 	fix := "shoal service logs --tail 50 " + s.Spec.Name
-	if name := r.ForwardAuth.Service; name != "" && !isAuthReady(f.view, r.ForwardAuth) {
+	if name := r.ForwardAuth.Service; name != "" && !query.AuthResponds(f.view, r.ForwardAuth) {
 		cause = "service " + name + " of forward_auth has no route or no ready task"
 		fix = "shoal route ls"
 	} else if !hasReadyTask(f.view, s) && !hasNoReplicas(s) {
@@ -109,8 +108,7 @@ func failingRequests(f facts, s *state.Service, r ingress.Route) []condition {
 func refusedRoutes(f facts) (found []condition) {
 	for s := range f.view.ServicesRouted() {
 		for _, r := range s.ActiveRoutes {
-			isRefusal := r.Optional && (r.Respond == query.RefusedStatus || r.Respond == http.StatusInternalServerError)
-			if !isRefusal || isStopped(s) {
+			if !r.IsRefusal() || isStopped(s) {
 				continue
 			}
 			found = append(found, condition{
@@ -121,10 +119,6 @@ func refusedRoutes(f facts) (found []condition) {
 		}
 	}
 	return found
-}
-
-func isAuthReady(v *state.View, auth ingress.AuthService) bool {
-	return query.CheckAuthService(v, nil, auth) == nil && hasReadyTask(v, v.ServiceByName(auth.Service))
 }
 
 // unreachablePort returns the error that sorts first, so that it does not change between rounds.
