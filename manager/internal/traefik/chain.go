@@ -30,10 +30,13 @@ func (c *chain) applyAll(references []string) error {
 		}
 		name, provider := splitProvider(reference)
 		var err error
-		if labels, isDefined := c.middlewares[name]; isDefined && provider == "" {
-			err = c.apply(labels)
-		} else {
+		switch labels, isDefined := c.middlewares[name]; {
+		case provider != "":
 			err = c.use(name)
+		case isDefined:
+			err = c.apply(labels)
+		default: // shared options of that name may be something else
+			err = fmt.Errorf("no service of the stack defines it; for shared options, write %.60s@file", name)
 		}
 		if err != nil {
 			return fmt.Errorf("middleware %.60s: %w", name, err)

@@ -80,8 +80,9 @@ func TestTranslate(t *testing.T) {
 		{site + "a.middlewares=m,slow@file;m.buffering.maxRequestBodyBytes=99", secure + ",rate_limit=5/s,buffer=true,max_body=10,use=slow", nil},
 		{site + "a.middlewares=m,n;m.headers.customRequestHeaders.X-A=1;n.headers.customRequestHeaders.X-A=", secure + ",set_header=X-A:", nil},
 
-		{site + "a.middlewares=Office@file,other", secure + ",use=office,use=other", nil},
-		{site + "a.middlewares[10]=y;a.middlewares[2]=x", secure + ",use=x,use=y", nil},
+		{site + "a.middlewares=Office@file,other@redis", secure + ",use=office,use=other", nil},
+		{site + "a.middlewares=slow", refused, []string{"write slow@file"}},
+		{site + "a.middlewares[10]=y@file;a.middlewares[2]=x@file", secure + ",use=x,use=y", nil},
 		{with + "m.chain.middlewares=m", refused, []string{"more than 50"}},
 		{
 			with + "m.chain.middlewares=n@docker,o;n.ipallowlist.sourcerange=10.0.0.0/8, 192.0.2.1;o.ipwhitelist.sourcerange[0]=10.1.0.0/16",
@@ -175,7 +176,7 @@ func TestMiddlewaresOfPeers(t *testing.T) {
 		{"", []Peer{peer("10.0.0.0/8"), peer("10.0.0.0/8")}, "allow=10.0.0.0/8"},
 		{"", []Peer{peer("10.0.0.0/8"), peer("0.0.0.0/0"), peer("0.0.0.0/0")}, "respond=403"},
 		{"m.ipallowlist.sourcerange=192.0.2.0/24", []Peer{peer("0.0.0.0/0")}, "allow=192.0.2.0/24"},
-		{"", nil, "compress=true"},
+		{"", nil, "respond=403"},
 	} {
 		labels := labelsOf(router + c.own)
 		routes, _ := Translate(Source{Labels: labels, Peers: c.peers, Shared: []ingress.SharedOptions{namesake}})
