@@ -27,13 +27,41 @@ func WithDependentRoutes(v *state.View, stack string, changes []state.Change) ([
 	return append(changes, updates...), err
 }
 
+// onlyRoutesResolvedSince reports whether s differs from a recent version only in its active routes. "docker stack deploy"
+// reads all versions first, so updating one service must not put the update of a dependent one out of sequence.
+func onlyRoutesResolvedSince(v *state.View, s *state.Service, version uint64) bool {
+	earlier := s
+	for earlier != nil && earlier.Version.Index > version {
+		earlier = previousVersion(v, earlier)
+	}
+	if earlier == nil || earlier.Version.Index != version || state.SameJSON(earlier.ActiveRoutes, s.ActiveRoutes) {
+		return false
+	}
+	resolved := *earlier
+	resolved.Meta = s.Meta
+	resolved.ActiveRoutes = s.ActiveRoutes
+	return state.SameJSON(&resolved, s)
+}
+
+// previousVersion returns nil if the change is not among the recent ones.
+func previousVersion(v *state.View, s *state.Service) *state.Service {
+	events, _ := v.Since(s.Version.Index - 1)
+	for _, e := range events {
+		if old, isService := e.Old.(*state.Service); isService && old.ID == s.ID && old.Version.Index < s.Version.Index {
+			return old
+		}
+	}
+	return nil
+}
+
 // resolveRoutesOf goes by age, so that the older of two services gets a route that both ask for.
-// Services whose routes depend on those of others come last.
+// Services that depend on others come last, and twice: the first round may give them routes that the second must see.
 func resolveRoutesOf(draft *state.Draft, all iter.Seq[*state.Service], isAffected func(*state.Service) bool) (changes []state.Change, err error) {
 	byAge := func(a, b *state.Service) int { return a.CreatedAt.Compare(b.CreatedAt) }
 	services := slices.SortedStableFunc(all, byAge)
 	dependent := slices.DeleteFunc(slices.Clone(services), func(s *state.Service) bool { return !query.RoutesDependOnStack(s) })
-	for _, s := range append(slices.DeleteFunc(services, query.RoutesDependOnStack), dependent...) {
+	for _, listed := range slices.Concat(slices.DeleteFunc(services, query.RoutesDependOnStack), dependent, dependent) {
+		s := draft.View().Service(listed.ID)
 		if !isAffected(s) {
 			continue
 		}

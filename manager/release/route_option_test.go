@@ -262,6 +262,15 @@ func TestOrderOfServicesChangesNoRouteFromTraefik(t *testing.T) {
 			for _, name := range []string{"shop_api", "shop_web"} {
 				c.contains(fmt.Sprint(c.store.View().ServiceByName(name).ActiveRoutes), "allow=10.0.0.0/8")
 			}
+
+			read := []api.Service{get[api.Service](c, "/services/shop_api"), get[api.Service](c, "/services/shop_web")}
+			update := func(s api.Service) string { return fmt.Sprint("/services/", s.ID, "/update?version=", s.Version.Index) }
+			for _, s := range read {
+				s.Spec.Labels["traefik.http.middlewares.of-"+strings.TrimPrefix(s.Spec.Name, "shop_")+".ipallowlist.sourcerange"] = "192.0.2.0/24"
+				c.post(update(s), s.Spec)
+			}
+			c.contains(c.webRoutes(), "allow=192.0.2.0/24")
+			c.refused(update(read[0]), read[0].Spec, "out of sequence")
 		})
 	}
 }
