@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/docker/docker/api/types/swarm"
 	"golang.org/x/crypto/bcrypt"
 
 	"shoal/integration/harness"
@@ -62,6 +63,12 @@ services:
       traefik.http.routers.admin.entrypoints: web
       traefik.http.routers.admin.middlewares: office@file
       traefik.http.services.web.loadbalancer.server.port: 8080
+      traefik.http.routers.site.middlewares: staff
+  guard:
+    image: ` + harness.Image + `
+    deploy:
+      replicas: 0
+      labels: {traefik.http.middlewares.staff.ipallowlist.sourcerange: 0.0.0.0/0}
 `
 
 // TestSites runs what would otherwise need a second proxy.
@@ -142,4 +149,13 @@ func (s *site) traefikLabels(t *testing.T) {
 	s.user.Expect(t, "shoal route options set office allow=203.0.113.0/24 && shoal route options ls", 0, "allow=203.0.113.0/24")
 	s.serves(t, "http://cms.test/healthz", "403 Forbidden")
 	s.user.Expect(t, "shoal route options rm office", 1, "in use by service cms_web")
+
+	// "docker stack deploy" reads all versions before its first update.
+	client := s.API[s.Host(1)]
+	web, _, err := client.ServiceInspectWithRaw(t.Context(), "cms_web", swarm.ServiceInspectOptions{})
+	harness.Must(t, err)
+	s.user.Expect(t, "shoal service update -d --label-add traefik.http.middlewares.staff.ipallowlist.sourcerange=203.0.113.0/24 cms_guard", 0)
+	s.serves(t, "http://cms.test/", "403 Forbidden")
+	_, err = client.ServiceUpdate(t.Context(), web.ID, web.Version, web.Spec, swarm.ServiceUpdateOptions{})
+	harness.Must(t, err)
 }

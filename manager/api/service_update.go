@@ -32,6 +32,7 @@ func (a *API) updateService(w http.ResponseWriter, r *http.Request, sent wireSpe
 		warnings = a.prepareService(r, &u.Spec)
 	}
 	warnings = append(warnings, fieldWarnings(w)...)
+	u.Version = control.EquivalentVersion(a.config.Store.View(), u.Ref, u.Version)
 	return a.commit(w, r, body, func(v *state.View) ([]state.Change, outcome, error) {
 		response := swarm.ServiceUpdateResponse{Warnings: slices.Clone(warnings)}
 		u.Warn = func(text string) { response.Warnings = append(response.Warnings, text) }

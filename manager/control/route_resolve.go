@@ -27,8 +27,17 @@ func WithDependentRoutes(v *state.View, stack string, changes []state.Change) ([
 	return append(changes, updates...), err
 }
 
-// onlyRoutesResolvedSince reports whether s differs from a recent version only in its active routes. "docker stack deploy"
-// reads all versions first, so updating one service must not put the update of a dependent one out of sequence.
+// EquivalentVersion returns the current version of a service if only its active routes have changed since the given one.
+// "docker stack deploy" reads all versions first, so updating one service must not put the update of a dependent one out
+// of sequence. v must be a view of the store: that of a plan has no recent events.
+func EquivalentVersion(v *state.View, ref string, version uint64) uint64 {
+	s, err := query.FindService(v, ref)
+	if err != nil || !onlyRoutesResolvedSince(v, s, version) {
+		return version
+	}
+	return s.Version.Index
+}
+
 func onlyRoutesResolvedSince(v *state.View, s *state.Service, version uint64) bool {
 	earlier := s
 	for earlier != nil && earlier.Version.Index > version {

@@ -53,7 +53,7 @@ func PlanServiceUpdate(v *state.View, u ServiceUpdate) ([]state.Change, error) {
 			return nil, err
 		}
 	}
-	if u.Version != old.Version.Index && !onlyRoutesResolvedSince(v, old, u.Version) {
+	if u.Version != old.Version.Index {
 		return nil, apierr.OutOfSequence()
 	}
 	if !u.Rollback {
