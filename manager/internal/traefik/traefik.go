@@ -23,7 +23,7 @@ type Source struct {
 	Labels map[string]string
 	Stack  string // may be ""
 	Port   uint16 // for labels that name none; may be 0
-	// Shared are the options that stand for middlewares which the labels do not define.
+	// Shared are the options that stand for the middlewares of other providers, such as NAME@file.
 	Shared []ingress.SharedOptions
 	// Peers are the stack's other services. They matter only if DependsOnPeers.
 	Peers []Peer
