@@ -134,7 +134,12 @@ func targetObstacle(v *state.View, op *state.VolumeOperation, p *state.Persisten
 	if n != nil && n.Spec.Availability != swarm.NodeAvailabilityActive {
 		return fmt.Errorf("the availability of node %s changed to %s", host, n.Spec.Availability)
 	}
-	staysOnNode := to.NodeID == p.Location.NodeID // as do the other volumes of its tasks
+	return groupObstacle(v, op, p, to)
+}
+
+// groupObstacle keeps a move from separating volumes that have come to share a task.
+func groupObstacle(v *state.View, op *state.VolumeOperation, p *state.PersistentVolume, to volumespec.Location) error {
+	staysOnNode := to.NodeID == p.Location.NodeID
 	if op.Step != stepFinal || staysOnNode {
 		return nil
 	}
