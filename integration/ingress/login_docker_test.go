@@ -131,6 +131,7 @@ func (s *site) login(t *testing.T) {
 	s.serves(t, "https://wiki.internal/healthz", "503 Service Unavailable <p>Back at noon")
 	s.user.Expect(t, "shoal route maintenance on --allow "+s.GatewayAddr()+" wiki.internal", 0)
 	harness.Contains(t, visit(browser.Get("https://wiki.internal/healthz")), "200 /healthz guard=2") // the command has waited for the proxies
+	awaitVisit("200 /healthz guard=2 gzip=false ok\n")
 	s.user.Expect(t, "shoal route maintenance off wiki.internal && shoal service scale wiki_sso=0", 0)
 	awaitVisit("503 /healthz guard=2 gzip=false Service Unavailable\n")
 	s.user.Expect(t, "shoal service update -d --route-rm wiki.internal/hook --route-add wiki.internal:8080,tls=internal wiki_web", 0)
