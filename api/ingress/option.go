@@ -81,6 +81,7 @@ func (r *Route) accessOptions() []Option {
 		keyvalue.Single("forward_auth_signin", "URL or path to redirect to if it responds with 401", &r.AuthSignIn, keyvalue.Verbatim),
 		keyvalue.Single("rate_limit", "Requests of a client on each node, such as 10/s", &r.RateLimit, parseRate),
 		keyvalue.Single("burst", "Requests at once; the default is the number in rate_limit", &r.Burst, parseCount),
+		keyvalue.Single("rate_group", "Name under which routes of a stack share one rate_limit", &r.RateGroup, keyvalue.Verbatim),
 	}
 }
 

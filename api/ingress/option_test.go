@@ -48,6 +48,7 @@ func TestParseNamesTheFault(t *testing.T) {
 		"a.test:80,forward_auth_header=A":      "together with forward_auth",
 		"a.test:80,rate_limit=10":              "such as 10/s",
 		"a.test:80,rate_limit=0/s":             "such as 10/s",
+		"a.test:80,rate_group=api":             "without rate_limit",
 		"a.test:80,burst=3":                    "together with rate_limit",
 		"a.test:80,rewrite_pattern=^/a":        "separated by a space",
 		"a.test:80,rewrite_pattern=^/(?!a) /b": "invalid rewrite_pattern",

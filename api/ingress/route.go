@@ -73,7 +73,9 @@ type Route struct {
 	// RateLimit applies to each client on each node. Burst 0 allows all requests of a period at once.
 	RateLimit Rate `json:",omitzero" level:"4"`
 	Burst     int  `json:",omitempty" level:"4"`
-	CORS      CORS `json:",omitzero" level:"4"`
+	// RateGroup joins the counts of the stack's routes that have the same name and limit.
+	RateGroup string `json:",omitempty" level:"4"`
+	CORS      CORS   `json:",omitzero" level:"4"`
 
 	// SetHeaders and ResponseHeaders replace headers. An empty value removes one.
 	SetHeaders      []Header `json:",omitempty"`

@@ -92,6 +92,7 @@ func (r Route) With(other Route) (Route, error) {
 	}
 	if r.RateLimit != (Rate{}) {
 		other.Burst = 0
+		other.RateGroup = ""
 	}
 	own := r.ShareableOptions()
 	for i, o := range other.ShareableOptions() {

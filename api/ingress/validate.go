@@ -189,6 +189,8 @@ func (r Route) checkLimits() error {
 		return fmt.Errorf("invalid rate_limit: %w", errRate)
 	case r.Burst < 0 || r.Burst > maxRate || r.Burst > 0 && r.RateLimit == Rate{}:
 		return fmt.Errorf("invalid burst: use 1 to %d, together with rate_limit", maxRate)
+	case r.RateGroup != "" && r.RateLimit == Rate{}:
+		return errors.New("rate_group has no effect without rate_limit: add it")
 	case r.Buffer && r.MaxBody > MaxBufferBytes:
 		return errors.New("buffer holds at most 1G of a request: lower max_body, or remove buffer")
 	case slices.Contains(r.Allow, netip.Prefix{}):

@@ -1855,6 +1855,8 @@ components:
           type: integer
         Protocol:
           type: string
+        RateGroup:
+          type: string
         RateLimit:
           $ref: '#/components/schemas/ingress.Rate'
         Redirect:
@@ -2021,6 +2023,8 @@ components:
           type: string
         Rate:
           type: number
+        RateGroup:
+          type: string
         RateLimit:
           $ref: '#/components/schemas/ingress.Rate'
         Ready:

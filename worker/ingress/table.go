@@ -33,7 +33,8 @@ func buildTable(k assignment.Known, nodeID string, previous *proxy.Table) *proxy
 	for _, s := range k.Services {
 		if len(s.Routes) > 0 {
 			services[s.ID] = &proxy.Service{
-				ID: s.ID, Name: s.Name, Routes: s.Routes, Wake: s.Wake, CanaryWeight: s.CanaryWeight, HoldTime: s.HoldTime, FormerPorts: s.FormerPorts,
+				ID: s.ID, Name: s.Name, Stack: s.Stack, Routes: s.Routes,
+				Wake: s.Wake, CanaryWeight: s.CanaryWeight, HoldTime: s.HoldTime, FormerPorts: s.FormerPorts,
 			}
 		}
 	}

@@ -61,6 +61,7 @@ type route struct {
 	redirects, rewrites []pattern
 
 	outcomes *routeOutcomes
+	rate     rateScope
 
 	formerPort uint16 // for tasks that refuse Port during an update; 0: none
 }

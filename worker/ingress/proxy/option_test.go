@@ -76,6 +76,24 @@ func TestRateLimit(t *testing.T) {
 	equal(t, "another route", call(p, "http://other/").Code, 200)
 }
 
+func TestRateGroup(t *testing.T) {
+	const limit = ",rate_limit=2/h,rate_group=g"
+	port := application(t, echo)
+	web := service("web", port, "a"+limit, "b"+limit, "loose,rate_limit=9/s,rate_group=g")
+	api := service("api", port, "c"+limit)
+	web.Stack = "shop"
+	api.Stack = "shop"
+	tab := table(web, api, service("blog", port, "foreign"+limit))
+	p := start(t, tab)
+	for _, step := range []struct {
+		host string
+		want int
+	}{{"a", 200}, {"c", 200}, {"b", 429}, {"loose", 200}, {"a", 429}, {"foreign", 200}} {
+		p.Set(tab)
+		equal(t, step.host, call(p, "http://"+step.host+"/").Code, step.want)
+	}
+}
+
 func TestRateLimiterKeepsItsRateAndMemory(t *testing.T) {
 	var l rateLimiter
 	rate := ingress.Rate{Requests: 10, Period: time.Second}
@@ -89,7 +107,7 @@ func TestRateLimiterKeepsItsRateAndMemory(t *testing.T) {
 	equal(t, "requests in 10 s", admitted, 10+99)
 
 	slow := ingress.Rate{Requests: 1, Period: time.Hour}
-	persistent := rateKey{route: &routeOutcomes{}}
+	persistent := rateKey{scope: rateScope{route: &routeOutcomes{}}}
 	l.take(persistent, slow, 0, began)
 	for i := range 5 * maxRateClients {
 		l.take(rateKey{client: clientNetwork(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}))}, slow, 0, began)

@@ -114,6 +114,7 @@ func (p *Proxy) Set(t Table) {
 		for i := range s.Routes {
 			r := &s.Routes[i]
 			entry := &route{Route: r, service: s.Name, pool: tasks, outcomes: outcomes[i]}
+			entry.rate = rateScopeOf(&s, entry)
 			credentials.load(entry)
 			if len(s.FormerPorts) > 0 {
 				entry.formerPort = s.FormerPorts[r.Match()]

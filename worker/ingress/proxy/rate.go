@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"sync"
 	"time"
+	"unique"
 
 	"shoal/api/ingress"
 )
@@ -16,8 +17,28 @@ import (
 const maxRateClients = 50_000
 
 type rateKey struct {
-	route  *routeOutcomes // the same for a route in every table
+	scope  rateScope
 	client netip.Prefix
+}
+
+// rateScope is the same for the routes that share a limit, in every table.
+type rateScope struct {
+	route *routeOutcomes
+	group unique.Handle[rateGroup]
+}
+
+// rateGroup includes the limit, because a route with a higher one would forgive the requests of the others.
+type rateGroup struct {
+	owner, name string
+	rate        ingress.Rate
+	burst       int
+}
+
+func rateScopeOf(s *Service, r *route) rateScope {
+	if r.RateGroup == "" {
+		return rateScope{route: r.outcomes}
+	}
+	return rateScope{group: unique.Make(rateGroup{owner: cmp.Or(s.Stack, s.ID), name: r.RateGroup, rate: r.RateLimit, burst: r.Burst})}
 }
 
 // rateLimiter is the generic cell rate algorithm. It keeps one time for each client: when its burst is whole again.
@@ -30,7 +51,7 @@ type rateLimiter struct {
 // checkRate reports whether the client is within the route's limit, and otherwise responds.
 func (x *exchange) checkRate() bool {
 	r := x.route
-	wait := x.proxy.rates.take(rateKey{r.outcomes, clientNetwork(x.client)}, r.RateLimit, r.Burst, x.startedAt)
+	wait := x.proxy.rates.take(rateKey{r.rate, clientNetwork(x.client)}, r.RateLimit, r.Burst, x.startedAt)
 	if wait > 0 {
 		x.w.Header().Set("Retry-After", strconv.Itoa(int(math.Ceil(wait.Seconds()))))
 		x.refuse(http.StatusTooManyRequests)

@@ -20,6 +20,7 @@ type Table struct {
 // Service is a service with routes, or one that has lost them and whose tasks finish their requests.
 type Service struct {
 	ID, Name string
+	Stack    string `json:",omitempty"`
 	Routes   []ingress.Route
 	// Wake holds requests while no task is serving, and asks for one.
 	Wake  bool
