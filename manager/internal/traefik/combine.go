@@ -58,14 +58,25 @@ func servesHTTP(all []candidate, host string) bool {
 func onOtherHosts(c candidate, all []candidate) (copies []candidate) {
 	for _, other := range all {
 		isOutranked := other.Host != "" && other.router != c.router && other.Priority <= c.Priority
-		sharesEntryPoint := c.isPrivate == other.isPrivate && (!c.isHTTPOnly || other.isHTTPOnly)
 		matchesHost := c.hostPattern == nil || c.hostPattern.MatchString(other.Host)
-		if isOutranked && sharesEntryPoint && matchesHost {
+		if isOutranked && matchesHost && c.sharesEntryPoint(other) {
 			c.Host = other.Host
 			copies = append(copies, c)
 		}
 	}
 	return copies
+}
+
+// sharesEntryPoint reports whether both may get the same requests. An entry point of any name may be the public one,
+// except that of Traefik's dashboard.
+func (c *candidate) sharesEntryPoint(other candidate) bool {
+	switch {
+	case !c.isPrivate:
+		return !other.isPrivate && (!c.isHTTPOnly || other.isHTTPOnly)
+	case len(other.entryPoints) == 0:
+		return !slices.Equal(c.entryPoints, []string{"traefik"})
+	}
+	return slices.ContainsFunc(c.entryPoints, func(name string) bool { return slices.Contains(other.entryPoints, name) })
 }
 
 // refusal drops the conditions that are invalid.
@@ -92,6 +103,7 @@ func (t *translator) add(routes []ingress.Route, c candidate) []ingress.Route {
 	twin.TLSSecret = routes[i].TLSSecret
 	twin.KeySecret = routes[i].KeySecret
 	twin.Priority = routes[i].Priority
+	twin.RateGroup = routes[i].RateGroup
 	isSame := twin.String() == routes[i].String()
 	switch {
 	case c.isHTTPOnly && c.toHTTPS:

@@ -50,7 +50,8 @@ type candidate struct {
 	router        string
 	isHTTPOnly    bool
 	toHTTPS       bool           // a middleware redirects HTTP
-	isPrivate     bool           // it has no public entry point
+	isPrivate     bool           // it has no entry point that is known to be public
+	entryPoints   []string       // none: all, or unknown
 	hostPattern   *regexp.Regexp // limits a rule without a Host; may be nil
 	err           error
 }
@@ -145,6 +146,9 @@ func (t *translator) translateRouter(name string, o options) (candidates []candi
 	base.err = cmp.Or(errRule, base.applyEntryPoints(o), base.applyPriority(o), t.applyService(&base.Route, o))
 	chain := &chain{translator: t, candidate: &base}
 	base.err = cmp.Or(chain.applyAll(o.list("middlewares")), base.err)
+	if base.RateLimit.Requests > 0 && len(alternatives) > 1 {
+		base.RateGroup = cmp.Or(base.RateGroup, name)
+	}
 	for _, alternative := range alternatives {
 		c := base
 		c.err = cmp.Or(c.applyRule(alternative), c.err)
@@ -161,6 +165,7 @@ func (t *translator) translateRouter(name string, o options) (candidates []candi
 func (c *candidate) applyEntryPoints(o options) error {
 	var hasHTTP, hasHTTPS bool
 	names := o.list("entrypoints")
+	c.entryPoints = names
 	for _, name := range names {
 		switch strings.ToLower(name) {
 		case "web", "http":

@@ -72,6 +72,12 @@ func TestTranslate(t *testing.T) {
 		{site + `b.rule=HostRegexp("^.+[.]a[.]test$")`, secure, []string{"literal Host"}},
 		{site + `b.rule=HostRegexp("^[a-z]+[.]test$");b.priority=99`, refused, []string{"literal Host", "403", "takes precedence"}},
 		{site + `b.rule=PathPrefix("/dashboard");b.entrypoints=traefik`, secure, []string{"literal Host"}},
+		{
+			site + `b.rule=PathPrefix("/admin");b.entrypoints=public`,
+			"host=a.test,path=/admin,string_prefix=true,respond=403,tls=off | " + secure,
+			[]string{"literal Host", "403 to a.test/admin"},
+		},
+		{site + `a.entrypoints=websecure;b.rule=PathPrefix("/admin");b.entrypoints=vpn`, secure, []string{"literal Host"}},
 		{site + `b.rule=PathPrefix("/admin");b.entrypoints=web`, secure, []string{"literal Host"}},
 		{site + "a.middlewares=m,sso@file;m.stripprefix.prefixes=/a", refused, []string{"put it before"}},
 		{site + "a.middlewares=strip@file,sso@file", refused, []string{"put it before"}},
@@ -99,6 +105,10 @@ func TestTranslate(t *testing.T) {
 		{with + "m.forwardauth.address=https://login.test/verify", refused, []string{"must name a service"}},
 		{site + "a.middlewares=m,n;m.stripprefix.prefixes=/a;n.forwardauth.address=http://sso", refused, []string{"put it before"}},
 		{with + "m.ratelimit.average=100;m.ratelimit.period=1m", secure + ",rate_limit=100/m,burst=1", nil},
+		{
+			`a.rule=Host("a") || Host("b");a.middlewares=slow@file`,
+			"host=a,port=80,rate_limit=5/s,rate_group=a,max_body=10,use=slow | host=b,port=80,rate_limit=5/s,rate_group=a,max_body=10,use=slow", nil,
+		},
 		{with + "m.buffering.maxRequestBodyBytes=1000", secure + ",buffer=true,max_body=1000", nil},
 		{with + "m.retry.attempts=4", secure, []string{"ignores its retry"}},
 		{
@@ -177,11 +187,22 @@ func TestMiddlewaresOfPeers(t *testing.T) {
 		{"", []Peer{peer("10.0.0.0/8"), peer("0.0.0.0/0"), peer("0.0.0.0/0")}, "respond=403"},
 		{"m.ipallowlist.sourcerange=192.0.2.0/24", []Peer{peer("0.0.0.0/0")}, "allow=192.0.2.0/24"},
 		{"", nil, "respond=403"},
+		{"", []Peer{{Labels: labelsOf("m.chain.middlewares=n")}, {Labels: labelsOf("n.ipallowlist.sourcerange=10.0.0.0/8")}}, "allow=10.0.0.0/8"},
+		{"", []Peer{{Labels: labelsOf("m.chain.middlewares=n")}}, "respond=403"},
 	} {
 		labels := labelsOf(router + c.own)
 		routes, _ := Translate(Source{Labels: labels, Peers: c.peers, Shared: []ingress.SharedOptions{namesake}})
 		if len(routes) != 1 || !strings.Contains(routes[0].String(), c.want) || DependsOnPeers(labels) != (c.own == "") {
 			t.Errorf("%q with %v: got %v, want %s", c.own, c.peers, routes, c.want)
 		}
+	}
+}
+
+func TestHostPatternIsRefusedOnTheHostsOfPeers(t *testing.T) {
+	peer := Peer{Routes: []ingress.Route{{Host: "x.a.test", Port: 80, Priority: 5}, {Host: "b.test", Port: 80, Priority: 5}}}
+	labels := labelsOf(`a.rule=HostRegexp("^.+[.]a[.]test$") && PathPrefix("/admin")`)
+	routes, _ := Translate(Source{Labels: labels, Peers: []Peer{peer}})
+	if len(routes) != 1 || routes[0].Host != "x.a.test" || !routes[0].IsRefusal() || !DependsOnPeers(labels) {
+		t.Errorf("got %v", routes)
 	}
 }
