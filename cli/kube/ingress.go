@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -40,6 +41,10 @@ func (t *translator) ingressRules(o *object, spec *networkingv1.IngressSpec, hos
 			base.err = cmp.Or(base.err, fmt.Errorf("annotation %s: %w", key, err))
 		}
 	}
+	if len(base.Allow) == 0 {
+		class := cmp.Or(valueOf(spec.IngressClassName), o.meta.Annotations["kubernetes.io/ingress.class"])
+		base.err = cmp.Or(base.err, checkPublicClass(class, "remove it, or add the annotation "+nginxPrefix+"allowlist-source-range"))
+	}
 	for i, rule := range orZero(spec.Rules) {
 		r := base
 		r.Host = cmp.Or(rule.Host, ingress.AnyHost)
@@ -58,6 +63,14 @@ func (t *translator) ingressRules(o *object, spec *networkingv1.IngressSpec, hos
 		o.at("").warn("no effect: it has no backend")
 	}
 	return rules
+}
+
+// checkPublicClass refuses a class whose name suggests a controller that only some clients can reach.
+func checkPublicClass(class, advice string) error {
+	if regexp.MustCompile(`(?i)internal|private|intranet|vpn|tailscale|rilb`).MatchString(class) {
+		return fmt.Errorf("its class %.60q may not be public, while all routes share the same addresses: %s", class, advice)
+	}
+	return nil
 }
 
 func (t *translator) ingressTLS(o *object, r *ingress.Route, entries []networkingv1.IngressTLS) {

@@ -168,6 +168,7 @@ func limitRate(o *object, r *ingress.Route, value string, period time.Duration) 
 	default:
 		r.RateLimit = ingress.Rate{Requests: requests, Period: period}
 		r.Burst = requests * multiplier
+		r.RateGroup = o.meta.Name // ingress-nginx has one zone for each Ingress
 	}
 	return nil
 }

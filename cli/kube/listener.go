@@ -3,6 +3,7 @@ package kube
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -15,7 +16,36 @@ import (
 // listener is one of a Gateway in the files.
 type listener struct {
 	gateway.Listener
-	checksClients bool
+	err error // why its routes must not be served
+}
+
+// newListener takes a further port beside a standard one for a private port. A Gateway that has only others,
+// such as 8443, is usually behind a load balancer.
+func newListener(parent *gateway.Gateway, l gateway.Listener) listener {
+	const advice = "use the listener and class for public traffic, or an Ingress with allowlist-source-range"
+	hasStandardPort := slices.ContainsFunc(parent.Spec.Listeners, isStandardPort)
+	switch {
+	case len(parent.Spec.TLS.Frontend)+len(l.TLS.FrontendValidation) > 0 && l.Protocol == "HTTPS":
+		return listener{l, errors.New("its listener validates client certificates, which is not supported")}
+	case hasStandardPort && !isStandardPort(l):
+		return listener{l, fmt.Errorf("port %d of its Gateway may not be public, while all routes share the same ports: %s", l.Port, advice)}
+	}
+	return listener{l, checkPublicClass(parent.Spec.GatewayClassName, advice)}
+}
+
+func isStandardPort(l gateway.Listener) bool {
+	return l.Port == 0 || l.Port == 80 || l.Port == 443
+}
+
+// rank puts the listener first that decides how a host is served. One that has listeners for both redirects HTTP.
+func (l listener) rank() int {
+	switch {
+	case l.err != nil && !isStandardPort(l.Listener):
+		return 2
+	case l.Protocol == "HTTPS":
+		return 0
+	}
+	return 1
 }
 
 // httpRouteHosts returns a rule with only the host and its TLS for each host of an HTTPRoute.
@@ -27,8 +57,7 @@ func (t *translator) httpRouteHosts(o *object, spec *gateway.HTTPRouteSpec) (hos
 	if !isKnown && len(spec.Hostnames) == 0 {
 		o.at("spec.parentRefs").warn("its Gateway is not in these files, so it serves all hosts over plain HTTP: add hostnames, or the Gateway")
 	}
-	// A host that has listeners for both redirects HTTP.
-	slices.SortStableFunc(listeners, func(a, b listener) int { return strings.Compare(b.Protocol, a.Protocol) })
+	slices.SortStableFunc(listeners, func(a, b listener) int { return a.rank() - b.rank() })
 	for _, l := range listeners {
 		for _, name := range orZero(spec.Hostnames) {
 			host, overlaps := narrowerHost(l.Hostname, name)
@@ -55,7 +84,7 @@ func (t *translator) listenersOf(parents []gateway.ParentReference) (listeners [
 		for _, l := range parent.Spec.Listeners {
 			isSelected := cmp.Or(ref.SectionName, l.Name) == l.Name && cmp.Or(ref.Port, l.Port) == l.Port
 			if isSelected && (l.Protocol == "HTTP" || l.Protocol == "HTTPS") {
-				listeners = append(listeners, listener{l, len(parent.Spec.TLS.Frontend)+len(l.TLS.FrontendValidation) > 0})
+				listeners = append(listeners, newListener(parent, l))
 			}
 		}
 	}
@@ -76,7 +105,8 @@ func narrowerHost(a, b string) (host string, overlaps bool) {
 func (t *translator) listenerRule(o *object, l listener, host string) (r routeRule) {
 	r.Host = host
 	r.Optional = true
-	if !slices.Contains([]int{0, 80, 443}, int(l.Port)) {
+	r.err = l.err
+	if l.err == nil && !isStandardPort(l.Listener) {
 		o.at("spec.parentRefs").warn("%q is served on the ports of all routes instead of port %d: if that one is not public, do not deploy this route", host, l.Port)
 	}
 	isWildcard := strings.HasPrefix(host, "*")
@@ -85,9 +115,6 @@ func (t *translator) listenerRule(o *object, l listener, host string) (r routeRu
 			r.TLS = ingress.TLSOff
 		}
 		return r
-	}
-	if l.checksClients {
-		r.err = errors.New("its listener validates client certificates, which is not supported")
 	}
 	secret := orZero(l.TLS.CertificateRefs)[0].Name
 	names, err := t.routeSecrets(secret, checkKeyPair, corev1.TLSCertKey, corev1.TLSPrivateKeyKey)

@@ -7,7 +7,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -80,7 +79,11 @@ func TestAnnotationsThatRestrictAccess(t *testing.T) {
 		"author: x": 1, "helm.sh/resource-policy: keep": 1,
 	} {
 		r := mustTranslate(t, routedPod(annotation), Options{})
-		isRefused := regexp.MustCompile("get the status 403|no route").MatchString(fmt.Sprint(r.Warnings))
+		refusal := "get the status 403"
+		if strings.Contains(annotation, "canary") { // the main Ingress has the same match
+			refusal = "no route"
+		}
+		isRefused := strings.Contains(fmt.Sprint(r.Warnings), refusal)
 		if routes := servedRoutes(r.Spec.Services[0].Routes); len(routes) != want || isRefused != (want == 0) {
 			t.Errorf("%s: got %v and %q, want %d routes", annotation, routes, r.Warnings, want)
 		}
@@ -126,6 +129,34 @@ func TestTrafficFitsTheFeatureLevel(t *testing.T) {
 	}
 }
 
+func TestPrivateListenersAndClassesStayClosed(t *testing.T) {
+	const public, admin = "{name: web, protocol: HTTP, port: 80}", "{name: admin, protocol: HTTPS, port: 9443}"
+	attached := func(class, listeners, section string) string {
+		const version = "gateway.networking.k8s.io/v1"
+		return "---\n" + manifest(version, "Gateway", "spec: {gatewayClassName: "+class+", listeners: ["+listeners+"]}") +
+			manifest(version, "HTTPRoute", "spec: {parentRefs: [{name: x"+section+"}], hostnames: [a.test], rules: [{backendRefs: [{name: p, port: 80}]}]}")
+	}
+	ofClass := func(class, annotations string) string {
+		return strings.Replace(ingressWith("i", annotations, "/", "Prefix"), "spec: {", "spec: {ingressClassName: "+class+", ", 1)
+	}
+	const served, refused = "[host=a.test]", "[host=a.test,respond=403]"
+	for _, c := range []struct{ text, want, warning string }{
+		{attached("any", public+","+admin, ", sectionName: admin"), refused, "port 9443 of its Gateway may not be public"},
+		{attached("any", public+","+admin, ""), served, ""},
+		{attached("any", admin, ""), served, "instead of port 9443"},
+		{attached("envoy-internal", public, ""), refused, "may not be public"},
+		{ofClass("nginx", ""), served, ""},
+		{ofClass("nginx-internal", ""), refused, "allowlist-source-range"},
+		{ofClass("nginx-internal", "~allowlist-source-range: 10.0.0.0/8"), "[host=a.test,allow=10.0.0.0/8]", ""},
+		{ingressWith("i", "kubernetes.io/ingress.class: private", "/", "Prefix"), refused, "may not be public"},
+	} {
+		r := mustTranslate(t, routedService+c.text, Options{})
+		if got := shortRoutes(r.Spec.Services[0].Routes); got != c.want || !strings.Contains(fmt.Sprint(r.Warnings), c.warning) {
+			t.Errorf("%s:\n got %s and %q\nwant %s and %q", c.text, got, r.Warnings, c.want, c.warning)
+		}
+	}
+}
+
 func TestTLSAppliesToTheWholeHost(t *testing.T) {
 	second := manifest("networking.k8s.io/v1", "Ingress",
 		"spec: {rules: [{host: a.test, http: {paths: [{path: /x, backend: {service: {name: p, port: {number: 80}}}}]}}]}")
@@ -162,7 +193,7 @@ func TestIngressMatchesAsIngressNginx(t *testing.T) {
 		{"~rewrite-target: /$1", "/a/(.*)", specific, "path=/a/,string_prefix=true,ignore_case=true,priority=7,rewrite=/"},
 		{"~rewrite-target: /b$1x", "/a(.*)", specific, "path=/a,string_prefix=true,ignore_case=true,priority=6,rewrite_pattern=(?i)^/a(.*).* /b${1}x"},
 		{"~use-regex: 'true'", "/admins?/[0-9]+", specific, "path=/admin,string_prefix=true,ignore_case=true,priority=15,respond=403"},
-		{"~limit-rps: '2'", "/", "Prefix", "rate_limit=2/s,burst=10"},
+		{"~limit-rps: '2'", "/", "Prefix", "rate_limit=2/s,burst=10,rate_group=i"},
 		{"~permanent-redirect: 'https://b.test$request_uri'", "/", "Prefix", "redirect_pattern=^https?://[^/]*(.*) https://b.test${1} 301"},
 		{
 			"~auth-url: 'http://p.ns.svc.cluster.local/auth', ~auth-signin: 'https://$host/start?rd=$escaped_request_uri', ~auth-response-headers: a",

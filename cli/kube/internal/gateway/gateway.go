@@ -109,8 +109,9 @@ type (
 		metav1.TypeMeta
 		Metadata metav1.ObjectMeta `json:"metadata"`
 		Spec     struct {
-			Listeners []Listener `json:"listeners"`
-			TLS       struct {
+			GatewayClassName string     `json:"gatewayClassName"`
+			Listeners        []Listener `json:"listeners"`
+			TLS              struct {
 				Frontend json.RawMessage `json:"frontend"` // validates client certificates
 			} `json:"tls"`
 		} `json:"spec"`
