@@ -9,6 +9,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/runspec"
+	"shoal/api/stackspec"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -50,5 +51,5 @@ func PlanServiceRemoval(v *state.View, ref string) ([]state.Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	return []state.Change{state.Delete(state.KindService, s.ID)}, nil
+	return WithDependentRoutes(v, s.Spec.Labels[stackspec.Label], []state.Change{state.Delete(state.KindService, s.ID)})
 }

@@ -271,6 +271,12 @@ func TestOrderOfServicesChangesNoRouteFromTraefik(t *testing.T) {
 			}
 			c.contains(c.webRoutes(), "allow=192.0.2.0/24")
 			c.refused(update(read[0]), read[0].Spec, "out of sequence")
+
+			c.post(shopWeb+"/rollback", nil)
+			c.contains(fmt.Sprint(c.store.View().ServiceByName("shop_api").ActiveRoutes), "allow=10.0.0.0/8")
+			c.ok(c.request(http.MethodDelete, "/services/shop_api", nil, nil))
+			c.equal("without the middleware", c.routes(), "b.test=status 403")
+			c.contains(fmt.Sprint(c.routeStatus().Skipped), "no service of the stack defines it")
 		})
 	}
 }
