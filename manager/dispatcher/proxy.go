@@ -68,32 +68,13 @@ func (p *proxies) addCredentials(v *state.View, r ingress.Route) {
 		return
 	}
 	isPlaceholder := r.TLS == ingress.TLSAuto && c.Directory == ""
-	if !isPlaceholder || !hasTrustedWildcard(v, r.Host) { // without a certificate, proxies use the wildcard's
+	if !isPlaceholder || !v.HasTrustedWildcard(r.Host) { // without a certificate, proxies use the wildcard's
 		p.credentials[ingress.CertificateKey(r.Host)] = c.PEM
 	}
 }
 
 func hasExtendedRoutes(s *state.Service) bool {
 	return slices.ContainsFunc(s.ActiveRoutes, ingress.Route.Extended)
-}
-
-// hasTrustedWildcard reports whether a wildcard covers a host with a certificate that is not from the internal authority.
-func hasTrustedWildcard(v *state.View, host string) bool {
-	wildcard := ingress.Wildcard(host)
-	if wildcard == "" || wildcard == host {
-		return false
-	}
-	c := v.Certificate(wildcard)
-	isIssued := c != nil && c.Directory != ""
-	isTrusted := func(r ingress.Route) bool {
-		return r.Host == wildcard && (r.TLSSecret != "" || r.Managed() && isIssued)
-	}
-	for s := range v.ServicesOfHost(wildcard) {
-		if slices.ContainsFunc(s.ActiveRoutes, isTrusted) {
-			return true
-		}
-	}
-	return false
 }
 
 // of returns a node's share. Keys go only to ingress nodes.

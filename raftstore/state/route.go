@@ -100,3 +100,22 @@ func Routable(spec *swarm.ServiceSpec) bool {
 
 // Isolated reports whether a container on a network can have no further interface.
 func Isolated(network string) bool { return network == "host" || network == "none" }
+
+// HasTrustedWildcard reports whether a wildcard covers a host with a certificate that is not from the internal authority.
+func (v *View) HasTrustedWildcard(host string) bool {
+	wildcard := ingress.Wildcard(host)
+	if wildcard == "" || wildcard == host {
+		return false
+	}
+	c := v.Certificate(wildcard)
+	isIssued := c != nil && c.Directory != ""
+	isTrusted := func(r ingress.Route) bool {
+		return r.Host == wildcard && (r.TLSSecret != "" || r.Managed() && isIssued)
+	}
+	for s := range v.ServicesOfHost(wildcard) {
+		if slices.ContainsFunc(s.ActiveRoutes, isTrusted) {
+			return true
+		}
+	}
+	return false
+}

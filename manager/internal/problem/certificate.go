@@ -72,8 +72,14 @@ func managedCertificate(f facts, r ingress.Route, c condition) []condition {
 	c.fix = "shoal route ls"
 	// A short-lived certificate is a problem only once its renewal is overdue.
 	margin := min(query.CertificateMargin, stored.NotAfter.Sub(stored.RenewAt)/2)
+	isPending := r.TLS == ingress.TLSAuto && stored.Directory == ""
 	switch {
-	case r.TLS == ingress.TLSAuto && stored.Directory == "":
+	case isPending && f.view.HasTrustedWildcard(r.Host):
+		c.summary = r.Host + " uses the certificate of its wildcard, because it has none of its own"
+		c.cause = cmp.Or(c.cause, "no order has finished")
+		c.grace = renewalGrace
+		return []condition{c}
+	case isPending:
 		return missingCertificate(f.view, c)
 	case stored.NotAfter.IsZero():
 		return []condition{unknown(c.key)}

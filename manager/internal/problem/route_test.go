@@ -8,6 +8,7 @@ import (
 	"math/big"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -138,6 +139,23 @@ func TestExpiryOfACertificateIsReportedAgain(t *testing.T) {
 		c.wantStatuses(notify.CertificateExpiring, notify.Firing, notify.Firing)
 		if first, second := c.received[0], c.received[1]; first.Severity != notify.Warning || second.Severity != notify.Critical || second.Stack != "shop" {
 			t.Errorf("got %+v, then %+v", first, second)
+		}
+	})
+}
+
+func TestHostThatAWildcardCoversIsNotCritical(t *testing.T) {
+	inCluster(t, state.Level, func(c *cluster) {
+		c.putCertificate("", 90*day, "no such host")
+		c.putWeb(1, func(s *state.Service) {
+			s.ActiveRoutes[0].TLS = ingress.TLSAuto
+			s.ActiveRoutes = append(s.ActiveRoutes, ingress.Route{Host: ingress.Wildcard(site), Port: s.ActiveRoutes[0].Port})
+		})
+		end := time.Now().Add(90 * day)
+		c.Put(&state.Certificate{Host: ingress.Wildcard(site), Directory: c.authority(), NotAfter: end, RenewAt: end.Add(-30 * day)})
+		c.pass(2 * time.Hour)
+		c.wantStatuses(notify.CertificateExpiring, notify.Firing)
+		if got := c.received[0]; got.Severity != notify.Warning || !strings.Contains(got.Summary, "of its wildcard") {
+			t.Errorf("got %+v", got)
 		}
 	})
 }
