@@ -124,7 +124,7 @@ func recordFailure(c *state.Certificate, errCheck, errOrder error, now time.Time
 
 // describe returns the error of an order as one line of limited length.
 func describe(err error) string {
-	text := "the order failed: " + err.Error()
+	text := err.Error()
 	if p, ok := errors.AsType[acme.Problem](err); ok {
 		text = "the authority reported " + strings.TrimPrefix(p.Type, acme.ProblemTypeNamespace) + ": " + p.Detail
 	}

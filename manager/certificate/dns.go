@@ -47,17 +47,25 @@ func (a *attempt) publish(ctx context.Context, challenge acme.Challenge) error {
 			a.config.Log.Warn("failed to remove a challenge record", "name", old.Name, "error", err)
 		}
 	}
-	err = a.update(ctx, func(c *state.Certificate) error {
-		c.Challenge = &record
-		return nil
-	})
+	if err := a.storeRecord(ctx, &record); err != nil {
+		return err
+	}
+	err = solver.Create(ctx, record)
+	mayExist := a.cert.Challenge != nil && a.cert.Challenge.Value == record.Value // from an earlier attempt
+	if errors.Is(err, dnschallenge.ErrRefused) && !mayExist {
+		return errors.Join(err, a.storeRecord(ctx, nil))
+	}
 	if err != nil {
 		return err
 	}
-	if err := solver.Create(ctx, record); err != nil {
-		return err
-	}
 	return solver.Await(ctx, record)
+}
+
+func (a *attempt) storeRecord(ctx context.Context, record *state.ChallengeRecord) error {
+	return a.update(ctx, func(c *state.Certificate) error {
+		c.Challenge = record
+		return nil
+	})
 }
 
 func (a *attempt) remove(ctx context.Context, r state.ChallengeRecord) error {

@@ -155,9 +155,13 @@ func TestRefusedUpdateIsReported(t *testing.T) {
 	f.route(ingress.TLSAuto, "*.a.test")
 	f.lead(t.Context())
 	c := f.await("*.a.test", func(c *state.Certificate) bool { return c.Error != "" })
-	if !strings.Contains(c.Error, "REFUSED: check that it has the key shoal.") || strings.Contains(c.Error, tsigSecret) {
+	if !strings.Contains(c.Error, `with REFUSED: check that it is the zone's primary server, and lets the key "shoal" update`) || strings.Contains(c.Error, tsigSecret) {
 		t.Errorf("the error is %q", c.Error)
 	}
+	if c.Challenge != nil && c.Challenge.Failures > 0 {
+		t.Errorf("a record that was never created is being removed: %+v", c.Challenge)
+	}
+	f.await("*.a.test", hasNoRecord)
 	z.refuse(false)
 	f.issued("*.a.test", ca)
 }

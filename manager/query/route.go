@@ -107,7 +107,7 @@ func PendingCertificate(v *state.View, r ingress.Route) string {
 	case r.NeedsDNSChallenge() && v.RouteSettings().DNS.Provider == "":
 		return fmt.Sprintf(`no certificate is ordered for %s until an admin sets a DNS provider: see "shoal route settings --help"`, r.Host)
 	case c.Error != "":
-		return fmt.Sprintf("ordering a certificate for %s has failed: %s; the next attempt is at %s", r.Host, c.Error, c.RetryAt.Format(time.RFC3339))
+		return fmt.Sprintf("ordering a certificate for %s has failed: %s; the next attempt is due at %s", r.Host, c.Error, c.RetryAt.Format(time.RFC3339))
 	case c.Directory == "":
 		return fmt.Sprintf(`the certificate for %s is pending: "shoal route ls" shows when it is issued`, r.Host)
 	}

@@ -26,6 +26,9 @@ const (
 // ErrNoSecret means that the credentials have been removed.
 var ErrNoSecret = errors.New("does not exist")
 
+// ErrRefused means that the provider has certainly not made a change.
+var ErrRefused = errors.New("refused the update")
+
 type provider interface {
 	libdns.RecordAppender
 	libdns.RecordDeleter
@@ -90,7 +93,7 @@ func (s *Solver) Remove(ctx context.Context, r state.ChallengeRecord) error {
 	if err != nil {
 		return fmt.Errorf("remove the TXT record %s from zone %s: %w", r.Name, r.Zone, err)
 	}
-	if len(removed) == 0 && s.resolver.isPublished(ctx, r) { // Cloudflare's library takes a failed search for an empty one
+	if len(removed) == 0 && s.resolver.lackingServer(ctx, r) == "" { // Cloudflare's library takes a failed search for an empty one
 		return fmt.Errorf("remove the TXT record %s: the provider did not find it", r.Name)
 	}
 	return nil

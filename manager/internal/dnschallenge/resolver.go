@@ -68,18 +68,22 @@ func (s *Solver) Await(ctx context.Context, r state.ChallengeRecord) error {
 	ctx, cancel := context.WithTimeout(ctx, propagationTime)
 	defer cancel()
 	wait := backoff.Backoff{Min: 250 * time.Millisecond, Max: 5 * time.Second}
-	for !s.resolver.isPublished(ctx, r) {
+	lacking := s.resolver.lackingServer(ctx, r)
+	for lacking != "" {
 		if wait.Wait(ctx) != nil {
-			return fmt.Errorf("the TXT record %s has not reached all servers of zone %s: "+
-				"check their transfers, or set --dns-resolver if the leader sees an internal zone", r.Name, r.Zone)
+			return fmt.Errorf("the TXT record %s has not reached %s: check the transfers of zone %s, "+
+				"or set --dns-resolver if the leader sees an internal zone", r.Name, lacking, r.Zone)
+		}
+		if latest := s.resolver.lackingServer(ctx, r); latest == "" || ctx.Err() == nil {
+			lacking = latest
 		}
 	}
 	return nil
 }
 
-// isPublished asks the zone's own servers, because a resolver caches that the name did not exist.
-// The resolver decides only if none of them responds, as behind a firewall.
-func (r resolver) isPublished(ctx context.Context, record state.ChallengeRecord) bool {
+// lackingServer describes a server that lacks a record, or returns "". It asks the zone's own servers, because a
+// resolver caches that the name did not exist. The resolver decides only if none of them responds, as behind a firewall.
+func (r resolver) lackingServer(ctx context.Context, record state.ChallengeRecord) string {
 	has := func(server resolver) (bool, error) {
 		found, err := lookup[*dns.TXT](ctx, server, record.Name, dns.TypeTXT)
 		return slices.ContainsFunc(found, func(txt *dns.TXT) bool { return strings.Join(txt.Txt, "") == record.Value }), err
@@ -88,14 +92,17 @@ func (r resolver) isPublished(ctx context.Context, record state.ChallengeRecord)
 	for _, address := range r.nameServers(ctx, record.Zone) {
 		found, err := has(resolver{address})
 		if err == nil && !found {
-			return false
+			return "the name server " + address
 		}
 		isConfirmed = isConfirmed || found
 	}
 	if !isConfirmed {
 		isConfirmed, _ = has(r)
 	}
-	return isConfirmed
+	if !isConfirmed {
+		return "the resolver"
+	}
+	return ""
 }
 
 // nameServers returns an IPv4 address for each server of a zone that has one.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/libdns/libdns"
@@ -36,8 +37,11 @@ func newRFC2136(server, keyFile string) (provider, error) {
 	}
 	_, err := base64.StdEncoding.DecodeString(p.secret)
 	isSupported := slices.Contains([]string{dns.HmacSHA1, dns.HmacSHA224, dns.HmacSHA256, dns.HmacSHA384, dns.HmacSHA512}, p.algorithm)
-	if name == "" || p.secret == "" || err != nil || !isSupported {
+	switch {
+	case name == "" || p.secret == "" || err != nil:
 		return nil, errors.New("it must hold a TSIG key as 'tsig-keygen -a hmac-sha256 NAME' prints it")
+	case !isSupported:
+		return nil, errors.New("the algorithm of its TSIG key is not supported: create one with 'tsig-keygen -a hmac-sha256 NAME'")
 	}
 	return p, nil
 }
@@ -60,9 +64,17 @@ func (p *rfc2136) update(ctx context.Context, zone string, records []libdns.Reco
 	message.SetTsig(p.keyName, p.algorithm, tsigFudge, time.Now().Unix())
 	client := dns.Client{Net: "tcp", Timeout: requestTimeout, TsigSecret: map[string]string{p.keyName: p.secret}}
 	reply, _, err := client.ExchangeContext(ctx, message, p.server)
-	if reply != nil && reply.Rcode != dns.RcodeSuccess { // the reply to a wrong key is not signed
-		return fmt.Errorf("%s responded with %s: check that it has the key %s, and lets that update the zone",
-			p.server, dns.RcodeToString[reply.Rcode], p.keyName)
+	switch {
+	case reply == nil || reply.Rcode == dns.RcodeSuccess:
+		return err
+	case reply.Rcode == dns.RcodeServerFailure:
+		return fmt.Errorf("%s responded with SERVFAIL: see its log", p.server)
 	}
-	return err
+	code := reply.Rcode
+	advice := "check that it is the zone's primary server, and lets the key %q update TXT records"
+	if signature := reply.IsTsig(); signature != nil && signature.Error != 0 {
+		code = int(signature.Error)
+		advice = "check that it has the key %q with the same secret and algorithm, and that its clock is right"
+	}
+	return fmt.Errorf("%s %w with %s: "+advice, p.server, ErrRefused, dns.RcodeToString[code], strings.TrimSuffix(p.keyName, "."))
 }
