@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"net/http"
 	"slices"
 	"strings"
@@ -31,11 +32,7 @@ func (a *API) askProxies(ctx context.Context, nodes []*state.Node, rawQuery stri
 
 func (a *API) listRoutes(v *state.View, r *http.Request) (ingress.Status, error) {
 	status := a.routeStatus(r.Context(), v)
-	for s := range v.Services() {
-		for _, reason := range control.SkippedRoutes(v.Whole(), s) {
-			status.Skipped = append(status.Skipped, "service "+s.Spec.Name+": "+reason)
-		}
-	}
+	status.Skipped = skippedRoutes(v, v.Services())
 	for _, m := range v.Maintenance() {
 		if v == v.Whole() && len(slices.Collect(v.ServicesOfHost(m.Host))) == 0 {
 			status.Skipped = append(status.Skipped, fmt.Sprintf(
@@ -43,6 +40,15 @@ func (a *API) listRoutes(v *state.View, r *http.Request) (ingress.Status, error)
 		}
 	}
 	return status, nil
+}
+
+func skippedRoutes(v *state.View, services iter.Seq[*state.Service]) (reasons []string) {
+	for s := range services {
+		for _, reason := range control.SkippedRoutes(v.Whole(), s) {
+			reasons = append(reasons, "service "+s.Spec.Name+": "+reason)
+		}
+	}
+	return reasons
 }
 
 func (a *API) routeStatus(ctx context.Context, v *state.View) ingress.Status {

@@ -17,7 +17,9 @@ func (a *API) why(v *state.View, r *http.Request) (api.Why, error) {
 	ref := r.PathValue("id")
 	why, err := whyFiltered(r.Context(), a.explainer(), v, ref)
 	if host := routedHost(v, ref); err != nil && host != "" {
-		return explain.Host(a.routeStatus(r.Context(), v), host), nil
+		status := a.routeStatus(r.Context(), v)
+		status.Skipped = skippedRoutes(v, v.ServicesOfHost(host))
+		return explain.Host(status, host), nil
 	}
 	// A short name, such as db, is often the start of some task's ID as well.
 	isIDPrefix := why.Name != ref && why.ID != ref && strings.HasPrefix(why.ID, ref)

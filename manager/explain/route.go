@@ -17,8 +17,8 @@ func Host(status ingress.Status, host string) api.Why {
 		if r.Host == host {
 			problems = append(problems, r.Problems...)
 			if r.IsRefusal() && len(r.Problems) == 0 {
-				problems = append(problems, fmt.Sprintf(`%s gets the status %d, because its labels or its manifest cannot be served as written: `+
-					`see "shoal route ls"`, r.Match(), r.Respond))
+				problems = append(problems, fmt.Sprintf(`%s gets the status %d, because its labels or its manifest cannot be served as written`,
+					r.Match(), r.Respond))
 			}
 			if r.Maintenance {
 				problems = append(problems, fmt.Sprintf(`the host is in maintenance: end that with "shoal route maintenance off %s"`, host))
@@ -30,6 +30,6 @@ func Host(status ingress.Status, host string) api.Why {
 	if len(problems) > 0 {
 		why.State, why.Cause, problems = "degraded", problems[0], problems[1:]
 	}
-	why.Evidence = query.Bounded(append(problems, facts...))
+	why.Evidence = query.Bounded(slices.Concat(problems, status.Skipped, facts))
 	return why
 }

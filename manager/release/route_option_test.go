@@ -277,6 +277,7 @@ func TestOrderOfServicesChangesNoRouteFromTraefik(t *testing.T) {
 			c.ok(c.request(http.MethodDelete, "/services/shop_api", nil, nil))
 			c.equal("without the middleware", c.routes(), "b.test=status 403")
 			c.contains(fmt.Sprint(c.routeStatus().Skipped), "no service of the stack defines it")
+			c.contains(fmt.Sprint(get[api.Why](c, "/shoal/v1/why/b.test").Evidence), "no service of the stack defines it")
 		})
 	}
 }
