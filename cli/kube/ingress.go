@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
@@ -16,7 +15,10 @@ import (
 	"shoal/api/ingress"
 )
 
-const nginxPrefix = "nginx.ingress.kubernetes.io/"
+const (
+	nginxPrefix     = "nginx.ingress.kubernetes.io/"
+	classAnnotation = "kubernetes.io/ingress.class"
+)
 
 // autoHTTP is the backend protocol with which ingress-nginx uses the scheme of each request. See resolveAutoHTTP.
 const autoHTTP ingress.Protocol = "auto_http"
@@ -41,9 +43,12 @@ func (t *translator) ingressRules(o *object, spec *networkingv1.IngressSpec, hos
 			base.err = cmp.Or(base.err, fmt.Errorf("annotation %s: %w", key, err))
 		}
 	}
+	class := cmp.Or(valueOf(spec.IngressClassName), o.meta.Annotations[classAnnotation])
 	if len(base.Allow) == 0 {
-		class := cmp.Or(valueOf(spec.IngressClassName), o.meta.Annotations["kubernetes.io/ingress.class"])
 		base.err = cmp.Or(base.err, checkPublicClass(class, "remove it, or add the annotation "+nginxPrefix+"allowlist-source-range"))
+	}
+	if base.err == nil && len(base.Allow) == 0 && !slices.Contains([]string{"", "nginx", "traefik", "haproxy", "public"}, class) {
+		o.at("spec.ingressClassName").warn("the routes of all classes are public: if those of %.60q are not, add allowlist-source-range", class)
 	}
 	for i, rule := range orZero(spec.Rules) {
 		r := base
@@ -97,7 +102,7 @@ func (t *translator) ingressTLS(o *object, r *ingress.Route, entries []networkin
 		}
 	}
 	acme := a["cert-manager.io/cluster-issuer"]+a["cert-manager.io/issuer"] != "" || a["kubernetes.io/tls-acme"] == "true"
-	if !acme || strings.HasPrefix(r.Host, "*") {
+	if !acme {
 		r.TLS = ingress.TLSInternal
 		o.at("spec.tls").warn("%q gets a certificate from the internal authority: %v", r.Host, err)
 	}

@@ -73,7 +73,7 @@ func checkUnmapped(o *object, key, value string) error {
 	)
 	name := strings.ToLower(key) + "="
 	switch {
-	case value == "":
+	case value == "" || key == classAnnotation:
 	case value != "false" && regexp.MustCompile(restricting).MatchString(name) && !regexp.MustCompile(harmless).MatchString(name+value):
 		return errors.New("it may restrict access, and is not supported")
 	case intendedAnnotation(key) != "": // checkMetadata names the right spelling

@@ -23,12 +23,45 @@ func Fit(ctx context.Context, client clusterReader, spec *stackspec.Spec, hooks 
 	if err != nil || !slices.ContainsFunc(spec.Services, func(s stackspec.Service) bool { return len(s.Routes) > 0 }) {
 		return warnings, err
 	}
+	internal, err := fitWildcards(ctx, client, spec)
+	if err != nil {
+		return nil, err
+	}
+	warnings = append(warnings, internal...)
 	caller, err := client.Whoami(ctx)
 	if err != nil || caller.Unrestricted() {
 		return warnings, err
 	}
 	status, err := client.ListRoutes(ctx)
 	return append(warnings, dropForbiddenRoutes(spec, caller.Rights, status.Routes)...), err
+}
+
+type settingsReader interface {
+	RouteSettings(context.Context) (ingress.StoredSettings, error)
+}
+
+// fitWildcards gives wildcards an internal certificate unless the cluster has a DNS provider.
+func fitWildcards(ctx context.Context, client clusterReader, spec *stackspec.Spec) (warnings []string, err error) {
+	var wildcards []*ingress.Route
+	for _, s := range spec.Services {
+		for i, r := range s.Routes {
+			if r.Optional && r.NeedsDNSChallenge() {
+				wildcards = append(wildcards, &s.Routes[i])
+			}
+		}
+	}
+	if reader, canRead := client.(settingsReader); canRead && len(wildcards) > 0 {
+		stored, err := reader.RouteSettings(ctx)
+		if err != nil || stored.Settings.DNS.Provider != "" {
+			return nil, err
+		}
+	}
+	for _, r := range wildcards {
+		r.TLS = ingress.TLSInternal
+		warnings = appendNew(warnings, fmt.Sprintf(`%q gets a certificate from the internal authority, because the cluster has no DNS provider: `+
+			`see "shoal route settings --help", and deploy again`, r.Host))
+	}
+	return warnings, nil
 }
 
 // dropForbiddenRoutes keeps the hosts that are in use, which an admin may have routed. Managers decide on those.

@@ -1,7 +1,9 @@
 package kube
 
 import (
+	"context"
 	"fmt"
+	"strings"
 	"testing"
 
 	"shoal/api/access"
@@ -21,5 +23,28 @@ func TestRoutesWithoutAGrantAreSkipped(t *testing.T) {
 	warnings := dropForbiddenRoutes(&spec, rights, []ingress.RouteStatus{{Route: ingress.Route{Host: "existing.test"}}})
 	if got := fmt.Sprint(spec.Services[0].Routes); got != "[host=granted.test,optional=true host=existing.test,optional=true]" || len(warnings) != 2 {
 		t.Errorf("got %s and %q", got, warnings)
+	}
+}
+
+// clusterWithDNS has the DNS provider with its name.
+type clusterWithDNS struct {
+	clusterReader
+	provider ingress.DNSProvider
+}
+
+func (c clusterWithDNS) RouteSettings(context.Context) (stored ingress.StoredSettings, _ error) {
+	stored.Settings.DNS.Provider = c.provider
+	return stored, nil
+}
+
+func TestWildcardOfCertManagerUsesTheDNSProvider(t *testing.T) {
+	text := strings.NewReplacer("a.test", `"*.a.test"`, "spec: {", "spec: {tls: [{secretName: x}], ").
+		Replace(ingressWith("i", "cert-manager.io/cluster-issuer: x", "/", "Prefix"))
+	for provider, want := range map[ingress.DNSProvider]string{ingress.RFC2136: "[host=*.a.test]", "": "[host=*.a.test,tls=internal]"} {
+		spec := mustTranslate(t, routedService+text, Options{}).Spec
+		warnings, err := fitWildcards(t.Context(), clusterWithDNS{provider: provider}, &spec)
+		if got := shortRoutes(spec.Services[0].Routes); err != nil || got != want || (len(warnings) == 0) != (provider != "") {
+			t.Errorf("with the provider %q: got %s, %q and %v, want %s", provider, got, warnings, err, want)
+		}
 	}
 }

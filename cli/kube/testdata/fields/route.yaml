@@ -11,14 +11,27 @@ ingress paths, hosts and certificates:
           - {host: b.test, http: {paths: [{path: /*, backend: *api}]}}
           - {host: "*.c.test"}
           - {}
-  warns: ['internal authority: the Secret "pem"']
   want:
     Routes:
       - {Host: a.test, Path: /v1/, Exact: true, Port: 90, TLS: null, Optional: true}
       - {Host: b.test, Path: null, Port: 90, TLS: "off"}
       - {Host: a.test, Path: null, Port: 8080}
-      - {Host: "*.c.test", TLS: internal}
+      - {Host: "*.c.test", TLS: null}
       - {Host: "*", TLS: "off"}
+missing certificate:
+  objects:
+    - *service
+    - {kind: Ingress, spec: {tls: [{secretName: pem}], rules: [{host: a.test, http: {paths: [{path: /, backend: *web}]}}]}}
+  warns: ['internal authority: the Secret "pem"']
+  want:
+    Routes: [{Host: a.test, TLS: internal}]
+private class:
+  objects:
+    - *service
+    - {kind: Ingress, spec: {ingressClassName: internal, rules: [{host: a.test, http: {paths: [{path: /, backend: *web}]}}]}}
+  warns: [may not be public]
+  want:
+    Routes: [{Host: a.test, Respond: 403}]
 nginx annotations:
   objects:
     - *service
