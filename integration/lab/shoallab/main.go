@@ -72,7 +72,11 @@ func run(ctx context.Context, args []string, w io.Writer) error {
 		}
 		return down(*dir, w)
 	}
-	l, err := lab.Open(*dir)
+	absolute, err := filepath.Abs(*dir) // processes in a host have another working directory
+	if err != nil {
+		return err
+	}
+	l, err := lab.Open(absolute)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("no lab is up in %s", *dir)
 	}
