@@ -99,6 +99,9 @@ func (l schemaLoader) Load(location string) (any, error) {
 
 // violations lists the causes of an error with their value paths, and without the values.
 func violations(e *jsonschema.ValidationError, v any, prefix string) []string {
+	if name, isKey := e.ErrorKind.(*kind.PropertyNames); isKey { // the library overwrites the location of this kind
+		return []string{fmt.Sprintf("%s: the key %q is not allowed", cmp.Or(prefix, "values"), name.Property)}
+	}
 	var all []string
 	for _, cause := range e.Causes {
 		all = append(all, violations(cause, v, prefix)...)
@@ -121,6 +124,8 @@ func violations(e *jsonschema.ValidationError, v any, prefix string) []string {
 		return each(k.Properties, "unknown key")
 	case *kind.Pattern:
 		problem = "must match the pattern " + k.Want
+	case *kind.Not:
+		problem = "this value is not allowed"
 	case *kind.Format:
 		problem = "must have the format " + k.Want
 	case *kind.Minimum:
