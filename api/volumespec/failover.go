@@ -2,10 +2,12 @@ package volumespec
 
 import (
 	"fmt"
+	"strings"
 	"time"
 )
 
-// Failover promotes the standby copy automatically when the volume's node is lost.
+// Failover continues a volume's tasks on another node when theirs is lost: on the standby copy,
+// or on shared storage once the Fence of its class has succeeded.
 type Failover struct {
 	// After is how long the volume's tasks may run while their node cannot reach the leader.
 	After time.Duration
@@ -20,10 +22,26 @@ const (
 	MaxFailoverAfter     = 10 * time.Minute
 )
 
-// FailoverRecord describes an automatic promotion.
+// Fence is how a class keeps a lost node from writing to shared storage: "run:SERVICE", or "" for no automatic way.
+type Fence string
+
+// FenceRunPrefix is followed by the service whose task powers the node off.
+const FenceRunPrefix = "run:"
+
+// Service returns the service that the fence runs, or "".
+func (f Fence) Service() string {
+	if name, runs := strings.CutPrefix(string(f), FenceRunPrefix); runs {
+		return name
+	}
+	return ""
+}
+
+// FailoverRecord describes an automatic failover.
 type FailoverRecord struct {
 	At       time.Time
 	From, To string // hostnames
+	// Fence has succeeded, so any node may continue on the same data. To and the times of lost writes are then empty.
+	Fence Fence `json:",omitempty" level:"4"`
 	// Writes between LostFrom and LostTo may be only in the old copy, which is in the trash.
 	// They are equal if the standby copy had all writes.
 	LostFrom, LostTo time.Time
@@ -31,6 +49,9 @@ type FailoverRecord struct {
 
 // String says what happened, to follow the name of the volume.
 func (r FailoverRecord) String() string {
+	if r.Fence != "" {
+		return fmt.Sprintf("failed over from %s with all writes, after the fence %s had succeeded", r.From, r.Fence)
+	}
 	if !r.LostTo.IsZero() && r.LostTo.Equal(r.LostFrom) {
 		return fmt.Sprintf("failed over from %s to %s with all writes; the old copy is in the trash", r.From, r.To)
 	}

@@ -39,6 +39,8 @@ type Class struct {
 	Reclaim     Reclaim       `json:",omitempty"`
 	TrashTime   time.Duration `json:",omitempty"`
 	Default     bool          `json:",omitempty"` // used by claims that name no class
+	// Fence allows failover on shared storage. It also applies to existing volumes.
+	Fence Fence `json:",omitempty" level:"4"`
 }
 
 // Access limits which tasks may mount a volume at the same time.

@@ -44,7 +44,7 @@ type Volume struct {
 	StandbyAt   time.Time `json:",omitzero"` // age of the standby's data
 	StandbyNode string    `json:",omitempty"`
 
-	// FailoverReady means that the standby copy would be promoted if the node were lost now.
+	// FailoverReady means that the volume would fail over if the node were lost now.
 	FailoverReady bool            `json:",omitempty"`
 	LastFailover  *FailoverRecord `json:",omitempty"`
 	Backups       *BackupStatus   `json:",omitempty"` // if its claim schedules backups

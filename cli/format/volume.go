@@ -76,6 +76,9 @@ func VolumeRows(volumes []volumespec.Volume, trunc bool, now time.Time) []Volume
 
 // standby shows the exact age, which is how much a promotion would lose.
 func standby(v volumespec.Volume, now time.Time) string {
+	if v.FailoverReady && !v.Location.Driver.Local() {
+		return "any node (fence, automatic)"
+	}
 	if v.StandbyAt.IsZero() {
 		return ""
 	}

@@ -4689,6 +4689,8 @@ components:
           type: boolean
         Driver:
           type: string
+        Fence:
+          type: string
         Name:
           type: string
         Options:
@@ -4743,6 +4745,8 @@ components:
       properties:
         At:
           format: date-time
+          type: string
+        Fence:
           type: string
         From:
           type: string

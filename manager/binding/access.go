@@ -18,6 +18,8 @@ func (r *Request) blocked(n need, p *state.PersistentVolume) *Conflict {
 	switch {
 	case p.Held || p.Location.ID == "" && p.Phase != volumespec.Lost:
 		return conflict(Busy, p, "volume %s is being moved or restored", p.Name)
+	case r.view.FenceOf(p) != nil:
+		return conflict(Fencing, p, "volume %s waits until node %s is fenced", p.Name, Hostname(r.view, p))
 	case p.Phase == volumespec.Lost:
 		return conflict(Lost, p, "volume %s is lost: %s", p.Name, p.Message)
 	case p.Inactive && !Down(r.view.Node(p.Location.NodeID)), p.Inactive && !p.Location.Driver.Local():

@@ -1,6 +1,8 @@
 package binding
 
 import (
+	"cmp"
+
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/raftstore/state"
@@ -9,19 +11,29 @@ import (
 // FailoverMounts returns a volume of a spec that has automatic failover, and one that would stay
 // behind on the lost node. Either may be "".
 func FailoverMounts(v *state.View, spec *swarm.ServiceSpec) (failsOver, stays string) {
+	var reserved string // shared storage that a fence would not release
+	hasFence := false
 	for _, m := range trackedMounts(v, spec, &state.Task{Slot: 1}) {
 		claim := v.VolumeClaim(m.Source)
-		switch {
-		case claim == nil && !m.Cluster:
-			stays = m.Source
-		case claim == nil:
-		case claim.Spec.Failover != nil:
-			failsOver = m.Source
-		default:
-			if class, _ := v.VolumeClass(claim.Spec.Class); class.Driver.Local() {
+		if claim == nil {
+			if !m.Cluster {
 				stays = m.Source
 			}
+			continue
 		}
+		class, _ := v.VolumeClass(claim.Spec.Class)
+		switch {
+		case claim.Spec.Failover != nil:
+			failsOver = m.Source
+			hasFence = hasFence || !class.Driver.Local()
+		case class.Driver.Local():
+			stays = m.Source
+		case need{Mount: m, claim: claim}.attaches():
+			reserved = m.Source
+		}
+	}
+	if hasFence {
+		stays = cmp.Or(stays, reserved)
 	}
 	return failsOver, stays
 }

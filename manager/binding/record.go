@@ -92,6 +92,7 @@ func Trash(p *state.PersistentVolume, reason string, deleteAt time.Time) *state.
 	next := *p
 	next.SetPhase(volumespec.Trashed, reason)
 	next.DeleteAt, next.Lease, next.LastFailover = deleteAt, nil, nil
+	next.Fence = nil
 	next.Operation, next.Held, next.Alert, next.Growing = "", false, 0, false
 	if p.Phase == volumespec.Lost {
 		next.Location.Identity = "" // whatever has taken its name is set aside instead

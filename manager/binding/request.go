@@ -26,6 +26,7 @@ const (
 	InUse                       // the access mode allows no further task
 	Competing                   // several copies have been the slot's
 	Unreported                  // after a restore, a node may have newer data
+	Fencing                     // the node that may write to shared storage is being fenced
 )
 
 // Conflict is why a task cannot have its volumes.

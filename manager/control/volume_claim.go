@@ -70,7 +70,7 @@ func resolveClass(v *state.View, spec *volumespec.Claim) error {
 	case class.Traits().Opaque && (spec.Snapshots != nil || spec.Owner != ""):
 		return apierr.At("Class", apierr.Invalid("snapshots and owner are not available for class %s, whose plugin manages the data", class.Name))
 	}
-	return nil
+	return apierr.At("Failover", checkFailoverClass(spec, class))
 }
 
 func multiNode(a volumespec.Access) bool {

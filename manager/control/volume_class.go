@@ -19,6 +19,11 @@ func PlanClassPut(v *state.View, spec volumespec.Class, replace bool) ([]state.C
 			return nil, err
 		}
 	}
+	if spec.Fence != old.Fence {
+		if err := checkFence(v, spec); err != nil {
+			return nil, err
+		}
+	}
 	changes := []state.Change{state.Put(&state.VolumeClass{Spec: spec})}
 	if previous, _ := v.VolumeClass(""); spec.Default && previous.Name != spec.Name {
 		previous.Default = false

@@ -44,6 +44,44 @@ func checkNewFailover(v *state.View, spec *volumespec.Claim) error {
 	return apierr.At("Failover", CheckFailoverManagers(v))
 }
 
+// checkFailoverClass checks a claim with failover that has no standby.
+func checkFailoverClass(spec *volumespec.Claim, class volumespec.Class) error {
+	switch {
+	case spec.Failover == nil || spec.Standby != nil:
+	case class.Driver.Local():
+		return apierr.Invalid("failover requires a standby copy: set standby.every or --standby-every, or remove failover")
+	case class.Fence == "":
+		return apierr.Invalid(`failover on shared storage requires a fence, and class %s has none: `+
+			`see --fence in "shoal volume class update --help", or remove failover and use "shoal volume rebind --node-off"`, class.Name)
+	case multiNode(spec.Access):
+		return apierr.Invalid("failover requires access single-writer or node, because the tasks of access %s run on several nodes", spec.Access)
+	}
+	return nil
+}
+
+// checkFence checks a class whose fence changes.
+func checkFence(v *state.View, spec volumespec.Class) error {
+	if spec.Fence != "" {
+		_, err := FenceService(v, spec.Fence)
+		return err
+	}
+	for c := range v.VolumeClaims() {
+		if c.Spec.Class == spec.Name && c.Spec.Failover != nil {
+			return apierr.Conflict(`claim %s needs the fence of class %s; first run "shoal volume update --failover none %[1]s"`, c.Spec.Name, spec.Name)
+		}
+	}
+	return nil
+}
+
+// FenceService returns the service that a fence runs.
+func FenceService(v *state.View, fence volumespec.Fence) (*state.Service, error) {
+	s := v.ServiceByName(fence.Service())
+	if s == nil || s.OneOff != nil {
+		return nil, apierr.Invalid("service %.100s of the fence does not exist: create it with 0 replicas", fence.Service())
+	}
+	return s, nil
+}
+
 func delaysReplacement(s *state.Service) bool {
 	return s.Scheduling != nil && s.Scheduling.ReplaceAfter != 0
 }
@@ -68,7 +106,7 @@ func CheckFailoverMounts(v *state.View, spec *swarm.ServiceSpec) error {
 	case spec.Mode.Global != nil || spec.Mode.GlobalJob != nil:
 		return apierr.Invalid("service %s is global, so it cannot follow volume %s in a failover; use a replicated mode", spec.Name, failsOver)
 	case stays != "":
-		return apierr.Invalid("service %s cannot follow volume %s in a failover without volume %s; give that one a standby and failover too",
+		return apierr.Invalid("service %s cannot follow volume %s in a failover without volume %s; give that one failover too",
 			spec.Name, failsOver, stays)
 	}
 	return nil

@@ -1,6 +1,8 @@
 package control_test
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -105,5 +107,75 @@ func TestReplaceAfterExcludesFailover(t *testing.T) {
 	store.Put(service, revision)
 	if _, err := control.PlanClaimCreate(store.View(), "id", failoverClaim()); !strings.Contains(fmt.Sprint(err), "--replace-after 0s db") {
 		t.Errorf("the volume after the service: %v", err)
+	}
+}
+
+func TestFenceSettings(t *testing.T) {
+	type settings struct {
+		class volumespec.Class
+		claim volumespec.Claim
+	}
+	for want, edit := range map[string]func(*settings){
+		"<nil>":                         func(*settings) {},
+		"class nas has none":            func(s *settings) { s.class.Fence = "" },
+		"use run:SERVICE":               func(s *settings) { s.class.Fence = "power" },
+		"service gone of the fence":     func(s *settings) { s.class.Fence = "run:gone" },
+		"a fence is for shared storage": func(s *settings) { s.class.Driver = volumespec.Directory },
+		"requires a standby copy":       func(s *settings) { s.claim.Class = volumespec.DefaultClass },
+		"remove max_loss":               func(s *settings) { s.claim.Failover.MaxLoss = time.Hour },
+		"single-writer or node":         func(s *settings) { s.claim.Access = volumespec.OneWriter },
+	} {
+		s := settings{fencedClass(), volumespec.Claim{Name: "data", Class: "nas", Failover: &volumespec.Failover{}}}
+		edit(&s)
+		if _, err := withFence(s.class, s.claim); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
+
+func fencedClass() volumespec.Class {
+	return volumespec.Class{Name: "nas", Storage: volumespec.Storage{Driver: volumespec.Shared, Path: "/nas"}, Fence: "run:power"}
+}
+
+// withFence returns a cluster with the service power, a class and claims.
+func withFence(class volumespec.Class, claims ...volumespec.Claim) (*statetest.Store, error) {
+	store := withManagers(3)
+	cluster := *store.View().Cluster()
+	cluster.FeatureLevel = state.Level
+	store.Put(&cluster)
+	store.Put(statetest.Service("power", 0))
+	if err := validate.VolumeClass(&class); err != nil {
+		return nil, err
+	}
+	err := store.Update(context.Background(), func(v *state.View) ([]state.Change, error) { return control.PlanClassPut(v, class, false) })
+	for _, claim := range claims {
+		err = cmp.Or(err, validate.Claim(&claim), store.Update(context.Background(), func(v *state.View) ([]state.Change, error) {
+			return control.PlanClaimCreate(v, claim.Name, claim)
+		}))
+	}
+	return store, err
+}
+
+func TestFenceInUse(t *testing.T) {
+	store, err := withFence(fencedClass(),
+		volumespec.Claim{Name: "data", Class: "nas", Failover: &volumespec.Failover{}},
+		volumespec.Claim{Name: "wal", Class: "nas"},
+		volumespec.Claim{Name: "media", Class: "nas", Access: volumespec.Many})
+	if err != nil {
+		t.Fatal(err)
+	}
+	class := fencedClass()
+	class.Fence = ""
+	if _, err := control.PlanClassPut(store.View(), class, true); !strings.Contains(fmt.Sprint(err), "--failover none data") {
+		t.Errorf("removing the fence: %v", err)
+	}
+	for other, want := range map[string]string{"wal": "without volume wal", "media": "<nil>"} {
+		s, _ := statetest.Service("db", 1)
+		s.Spec.TaskTemplate.ContainerSpec.Mounts = []mount.Mount{
+			{Type: mount.TypeVolume, Source: "data", Target: "/a"}, {Type: mount.TypeVolume, Source: other, Target: "/b"},
+		}
+		if err := control.CheckFailoverMounts(store.View(), &s.Spec); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("with volume %s: got %v, want %s", other, err, want)
+		}
 	}
 }

@@ -26,7 +26,7 @@ func PlanVolumeRebind(v *state.View, ref string, r volumespec.Rebind, id string,
 	case err != nil:
 		return nil, err
 	case r.NodeOff:
-		return declareOff(v, p)
+		return declareOff(v, p, now)
 	case p.Operation != "":
 		return nil, errOperation(v, p)
 	case !r.Keep && len(binding.Competitors(v, p)) > 0:
@@ -163,18 +163,19 @@ func bindToSlot(v *state.View, p *state.PersistentVolume, slot string) ([]state.
 	return append(changes, state.Put(binding.WithoutSlot(old, slot))), nil
 }
 
-func declareOff(v *state.View, p *state.PersistentVolume) ([]state.Change, error) {
+func declareOff(v *state.View, p *state.PersistentVolume, now time.Time) ([]state.Change, error) {
 	switch {
 	case p.Location.Driver.Local():
 		return nil, apierr.Conflict(`volume %s is on the disk of node %s; use "shoal volume promote", "shoal volume restore" or --empty`, p.Name, binding.Hostname(v, p))
 	case p.Location.NodeID == "":
 		return nil, nil
+	case !binding.Down(v.Node(p.Location.NodeID)) && v.FenceOf(p) != nil:
+		return nil, apierr.Conflict(`node %s is running; to continue without its fence, run "shoal volume update --failover none %s"`,
+			binding.Hostname(v, p), p.Name)
 	case !binding.Down(v.Node(p.Location.NodeID)):
 		return nil, apierr.Conflict("node %s is running and releases volume %s when its tasks have stopped", binding.Hostname(v, p), p.Name)
 	}
-	next := *p
-	next.Location.NodeID, next.Hostname = "", ""
-	return []state.Change{state.Put(&next)}, nil
+	return append(binding.EndTasksOnNode(v, p, now), state.Put(binding.Released(p))), nil
 }
 
 func bindToClaim(v *state.View, p *state.PersistentVolume, to string) ([]state.Change, error) {

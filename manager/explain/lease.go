@@ -3,6 +3,7 @@ package explain
 import (
 	"fmt"
 
+	"shoal/manager/binding"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -22,4 +23,16 @@ func explainLease(v *state.View, t *state.Task, why *finding) bool {
 	}
 	lateNode(v, t, why)
 	return true
+}
+
+// explainFence lists the ways out of a fence that fails.
+func explainFence(v *state.View, p *state.PersistentVolume, why *finding) {
+	if p.FailoverFix != "" {
+		why.fix(p.FailoverFix)
+	}
+	if binding.Down(v.Node(p.Location.NodeID)) {
+		waysWithoutNode(v, p, why)
+		return
+	}
+	why.fix("shoal volume update --failover none " + p.Name + " # the node is back: continue without powering it off")
 }

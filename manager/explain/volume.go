@@ -82,6 +82,8 @@ func explainConflict(v *state.View, c *binding.Conflict, why *finding) {
 		why.fix("shoal volume update --availability active " + c.Claim)
 	case binding.InUse:
 		why.fix(inUseFix(v, c.Volumes[0]))
+	case binding.Fencing:
+		explainFence(v, c.Volumes[0], why)
 	case binding.Busy:
 		if c.Volumes[0].Operation != "" {
 			why.fix("shoal volume operation ls # shows its progress")

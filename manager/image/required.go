@@ -64,6 +64,13 @@ func followsData(v *state.View, nodeID, imageID string) bool {
 			return true
 		}
 	}
+	for p := range v.PersistentVolumes("") {
+		for _, spare := range binding.Spares(v, p) {
+			if spare.Node != nil && spare.Node.ID == nodeID && hasImage(v, spare.Service, imageID) {
+				return true
+			}
+		}
+	}
 	for op := range v.ActiveVolumeOperations() {
 		for _, part := range op.Parts {
 			p := v.PersistentVolume(part.VolumeID)
@@ -77,11 +84,13 @@ func followsData(v *state.View, nodeID, imageID string) bool {
 
 // usedWith reports whether a service of a volume has a revision with a built image.
 func usedWith(v *state.View, p *state.PersistentVolume, imageID string) bool {
-	for _, s := range binding.Services(v, p) {
-		for r := range v.Revisions(s.ID) {
-			if query.Deref(r.Run).ImageID == imageID {
-				return true
-			}
+	return slices.ContainsFunc(binding.Services(v, p), func(s *state.Service) bool { return hasImage(v, s, imageID) })
+}
+
+func hasImage(v *state.View, s *state.Service, imageID string) bool {
+	for r := range v.Revisions(s.ID) {
+		if query.Deref(r.Run).ImageID == imageID {
+			return true
 		}
 	}
 	return false

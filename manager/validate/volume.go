@@ -113,7 +113,7 @@ func VolumeClass(c *volumespec.Class) error {
 		return apierr.Invalid("invalid trash time %s: must not be negative", c.TrashTime)
 	}
 	return errors.Join(
-		VolumeName("class name", c.Name), checkStorage(&c.Storage),
+		VolumeName("class name", c.Name), checkStorage(&c.Storage), checkFence(c),
 		oneOf("driver", c.Driver, volumespec.Directory, volumespec.XFS, volumespec.Shared, volumespec.NFS, volumespec.Plugin),
 		oneOf("reclaim", c.Reclaim, volumespec.ReclaimKeep, volumespec.ReclaimTrash, volumespec.ReclaimDelete),
 	)

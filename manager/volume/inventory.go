@@ -202,8 +202,8 @@ func (s *survey) observe(v *state.View, p *state.PersistentVolume, seen volumerp
 		}
 	case !p.Location.Driver.Local():
 		// Missing data may be a missing mount on this node, so only its tasks fail.
-		if p.Location.NodeID == s.nodeID && p.Operation == "" && s.released(v, p, seen) {
-			p.Location.NodeID, p.Hostname = "", ""
+		if p.Location.NodeID == s.nodeID && p.Operation == "" && v.FenceOf(p) == nil && s.released(v, p, seen) {
+			*p = *binding.Released(p)
 		}
 	case p.Location.Traits().Plain && p.Location.External: // its data is elsewhere
 	case replaced(p, seen) && !isForgettable(v, p):

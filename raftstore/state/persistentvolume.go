@@ -67,7 +67,7 @@ type PersistentVolume struct {
 
 	// Lease may be outdated: read it with View.LeaseOf.
 	Lease *VolumeLease `json:",omitempty" level:"3"`
-	// FailoverProblem is why the standby copy would not be promoted. Read it with View.FailoverProblem.
+	// FailoverProblem is why the volume would not fail over. Read it with View.FailoverProblem.
 	FailoverProblem string                     `json:",omitempty" level:"3"`
 	LastFailover    *volumespec.FailoverRecord `json:",omitempty" level:"3"`
 	Backups         BackupRecord               `json:",omitzero" level:"3"`
@@ -78,6 +78,8 @@ type PersistentVolume struct {
 	// Only a standby copy that has all of its writes may replace it automatically.
 	DrainedLocation string      `json:",omitempty" level:"4"`
 	LongPauses      *LongPauses `json:",omitempty" level:"4"`
+	// Fence may be outdated: read it with View.FenceOf.
+	Fence *VolumeFence `json:",omitempty" level:"4"`
 }
 
 // LongPauses describes the scheduled copies of a volume since the last one that paused its writers only briefly.

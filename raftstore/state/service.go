@@ -88,10 +88,12 @@ type OneOff struct {
 	TaskID string `json:",omitempty"`
 	// DrillID is the VolumeOperation of a restore drill. Its task has no client, and uses no replica's volumes.
 	DrillID string `json:",omitempty" level:"4"`
+	// Fence is set for an attempt to power a node off. Its task has no client either.
+	Fence *VolumeFence `json:",omitempty" level:"4"`
 }
 
 // IsRun reports whether the task is that of "shoal run", which acts as a replica of its service. o may be nil.
-func (o *OneOff) IsRun() bool { return o != nil && o.DrillID == "" }
+func (o *OneOff) IsRun() bool { return o != nil && o.DrillID == "" && o.Fence == nil }
 
 // OneOffs yields the temporary jobs of one-off tasks.
 func (v *View) OneOffs() iter.Seq[*Service] {

@@ -25,6 +25,25 @@ type VolumeLease struct {
 	EndedAt time.Time `json:",omitzero"`
 	// RestartedAt is when the whole cluster restarted, until the node renews the lease.
 	RestartedAt time.Time `json:",omitzero" level:"4"`
+	// NodeID is set for shared storage, whose location passes from node to node.
+	NodeID string `json:",omitempty" level:"4"`
+}
+
+// VolumeFence records that the node of a volume on shared storage is being fenced. It gets no lease meanwhile.
+type VolumeFence struct {
+	// The decision holds only for this node, and until the cluster is restored.
+	NodeID string
+	Epoch  uint64 `json:",omitempty"`
+	// Index is that of the decision. An attempt that began earlier proves nothing, because the node may have had a lease since.
+	Index uint64
+}
+
+// FenceOf returns the fence that must succeed before a task may use a volume, or nil. p may be nil.
+func (v *View) FenceOf(p *PersistentVolume) *VolumeFence {
+	if v.FailoverOf(p) == nil || p.Fence == nil || p.Fence.NodeID != p.Location.NodeID || p.Fence.Epoch != v.Cluster().Era {
+		return nil
+	}
+	return p.Fence
 }
 
 // FailoverOf returns the failover settings of a volume, or nil. p may be nil.
@@ -46,6 +65,9 @@ func (v *View) FailoverProblem(p *PersistentVolume) string {
 // LeaseOf returns the confirmed lease of a volume with failover, or nil. p may be nil.
 func (v *View) LeaseOf(p *PersistentVolume) *VolumeLease {
 	if v.FailoverOf(p) == nil || p.Lease == nil || p.Lease.LocationID != p.Location.ID || p.Lease.Epoch != v.Cluster().Era {
+		return nil
+	}
+	if p.Lease.NodeID != "" && p.Lease.NodeID != p.Location.NodeID {
 		return nil
 	}
 	return p.Lease

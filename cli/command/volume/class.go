@@ -53,6 +53,7 @@ func newClassFlags() *classFlags {
 		string(volumespec.ReclaimKeep), string(volumespec.ReclaimTrash), string(volumespec.ReclaimDelete))
 	f.Func(option.Setter(&c.TrashTime, option.LongDuration), "duration", "trash-time", "How long removed volumes can be undeleted").Def("72h")
 	f.Toggle(&c.Default, "default", "Use this class for claims that name none")
+	f.Text((*string)(&c.Fence), "fence", "How a lost node is kept from writing to shared storage, for failover (format: run:SERVICE, or none)")
 	return f
 }
 
@@ -64,6 +65,10 @@ func (f *classFlags) applyTo(c *volumespec.Class) error {
 	set(f.Flags, "reclaim", &c.Reclaim, f.given.Reclaim)
 	set(f.Flags, "trash-time", &c.TrashTime, f.given.TrashTime)
 	set(f.Flags, "default", &c.Default, f.given.Default)
+	set(f.Flags, "fence", &c.Fence, f.given.Fence)
+	if c.Fence == "none" {
+		c.Fence = ""
+	}
 	if f.Changed("trash-time") && c.TrashTime == 0 {
 		return command.BadFlag("trash-time", "0", "must be positive; use --reclaim delete or 'shoal volume rm --purge' to skip the trash")
 	}

@@ -12,7 +12,7 @@ func (f *claimFlags) addFailover() {
 	f.Func(option.Setter(&f.failover.MaxLoss, option.LongDuration), "duration", "failover-max-loss",
 		"Promote the standby copy when the node is lost, if that discards at most this period of writes")
 	f.Func(option.Setter(&f.failover.After, option.LongDuration), "duration", "failover-after",
-		"How long tasks may run while their node cannot reach the leader").Def("30s")
+		"Turn failover on; how long tasks may run while their node cannot reach the leader").Def("30s")
 	f.Choice(new(string), "failover", "Turn automatic failover off", "none")
 }
 

@@ -61,7 +61,7 @@ func Claim(c *volumespec.Claim) Type {
 		key("standby", "Keep a copy on another node", optional(&c.Standby, func(s *volumespec.Standby) Type {
 			return periodic(&s.Every, key("node", "Node for the copy", text(&s.Node)))
 		})),
-		key("failover", "Promote the standby copy when the volume's node is lost", optional(&c.Failover, failover)),
+		key("failover", "When the volume's node is lost, promote the standby copy or fence that node", optional(&c.Failover, failover)),
 		key("backup", "Back up to a stored repository on a schedule", optional(&c.Backup, backupPolicy)),
 		key("quiesce", "Commands that make snapshots consistent", quiesce(&c.Quiesce)),
 	)

@@ -57,7 +57,10 @@ func (l *Leases) check(v *state.View, now time.Time) (expired []string, due time
 	defer l.mu.Unlock()
 	maps.DeleteFunc(l.expires, func(id string, _ time.Time) bool { return v.Service(id) == nil })
 	for s := range v.OneOffs() {
-		if !s.OneOff.IsRun() { // its operation removes it
+		if s.OneOff.Fence != nil && !isFenceNeeded(v, s) {
+			expired = append(expired, s.ID)
+		}
+		if !s.OneOff.IsRun() { // the operation of a drill removes it
 			continue
 		}
 		l.expires[s.ID] = cmp.Or(l.expires[s.ID], now.Add(api.OneOffLease))

@@ -24,7 +24,7 @@ import (
 )
 
 // copySpec returns a spec without a mode, whose task is that of parent but is not restarted. Its name has the infix.
-func copySpec(v *state.View, parent *state.Service, infix, serviceID string) (api.ServiceSpec, error) {
+func copySpec(v *state.View, parent *state.Service, infix, id string) (api.ServiceSpec, error) {
 	const maxName, idLength = 63, 6
 	var spec api.ServiceSpec
 	policy := query.Deref(parent.Scheduling)
@@ -39,7 +39,7 @@ func copySpec(v *state.View, parent *state.Service, infix, serviceID string) (ap
 		return spec, err
 	}
 	name := parent.Spec.Name
-	spec.Name = name[:min(len(name), maxName-len(infix)-idLength)] + infix + serviceID[:idLength]
+	spec.Name = name[:min(len(name), maxName-len(infix)-idLength)] + infix + id[:min(len(id), idLength)]
 	spec.Labels = accessLabels(parent.Spec.Labels)
 	spec.Labels[stackspec.OneOffLabel] = name
 	spec.TaskTemplate.RestartPolicy = &swarm.RestartPolicy{Condition: swarm.RestartPolicyConditionNone}

@@ -178,6 +178,10 @@ func pastFailovers(f facts) (found []condition) {
 		c.summary = "volume " + c.object.Name + " failed over to " + record.To
 		c.cause = "it " + record.String()
 		c.fix = "shoal volume ls --trash"
+		if record.Fence != "" {
+			c.summary = "volume " + c.object.Name + " failed over from " + record.From
+			c.fix = "repair node " + record.From + ", and start it again"
+		}
 		c.at = record.At
 		c.notice = true
 		found = append(found, c)

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"shoal/api/assignment"
 	"shoal/api/volumespec"
 	"shoal/internal/taskstate"
 	"shoal/manager/binding"
@@ -28,8 +27,8 @@ const (
 	takeoverTime = 10 * time.Second
 )
 
-// Failover grants leases to nodes, and promotes the standby copies of volumes whose lease has ended.
-// It owns Lease, DrainedLocation, FailoverProblem, FailoverFix and LastFailover of PersistentVolume.
+// Failover grants leases to nodes. When that of a volume has ended, it promotes the standby copy, or fences the node.
+// It owns Lease, Fence, DrainedLocation, FailoverProblem, FailoverFix and LastFailover of PersistentVolume.
 type Failover struct {
 	operations *Controller
 	suspended  func() bool
@@ -66,6 +65,11 @@ func (f *Failover) Run(ctx context.Context) error {
 		Touched: touchedFailovers,
 		Plan: func(v *state.View, volumeID string, now time.Time) (controller.Result, error) {
 			p := v.PersistentVolume(volumeID)
+			if p != nil && p.Fence != nil && v.FenceOf(p) == nil { // failover may be turned on again
+				next := *p
+				next.Fence = nil
+				return controller.Result{Changes: []state.Change{state.Put(&next)}}, nil
+			}
 			if v.FailoverOf(p) == nil {
 				return controller.Result{}, nil
 			}
@@ -116,6 +120,12 @@ func (pl *failoverPlanner) reconcile(p *state.PersistentVolume) time.Duration {
 	switch {
 	case pl.recordOutage(p):
 		return wait
+	case pl.v.FenceOf(p) != nil:
+		problem = pl.fence(p)
+		wait = fencePace
+		if problem == nil {
+			return wait
+		}
 	case pl.v.Fenced(p) && awaited(pl.v, p):
 		problem, wait = pl.failOver(p), time.Second
 		if problem == nil {
@@ -125,6 +135,8 @@ func (pl *failoverPlanner) reconcile(p *state.PersistentVolume) time.Duration {
 		next.Lease = nil // after a reboot, a node does not renew the lease of an unused volume
 	case pl.v.Fenced(p):
 		problem = pl.checkFailover(p)
+	case lease == nil && pl.endUnconfirmedLease(p):
+		return wait
 	case lease == nil:
 		if pl.v.VolumeHasTasks(p) || p.Location.ID != "" && awaited(pl.v, p) {
 			problem = errUnconfirmed
@@ -172,7 +184,7 @@ func awaited(v *state.View, p *state.PersistentVolume) bool {
 	return slices.ContainsFunc(slices.Collect(v.TasksOfVolume(p.ID)), wanted)
 }
 
-// failOver plans the next step towards the promotion of a fenced volume, or returns why there will be none.
+// failOver plans the next step towards the failover of a volume whose lease has ended, or returns why there will be none.
 func (pl *failoverPlanner) failOver(p *state.PersistentVolume) error {
 	if n := pl.v.Node(p.Location.NodeID); ready(n) && pl.now.Sub(n.ReturnedAt).Abs() < failoverPause {
 		return nil // it is about to renew the lease
@@ -182,6 +194,10 @@ func (pl *failoverPlanner) failOver(p *state.PersistentVolume) error {
 	}
 	if err := cmp.Or(pl.checkFailover(p), pl.checkRestart(p)); err != nil {
 		return err
+	}
+	if !p.Location.Driver.Local() {
+		pl.beginFence(p)
+		return nil
 	}
 	for op := range pl.v.OperationsOfVolume(p.ID) {
 		if op.Failover && op.Error != "" && pl.now.Sub(op.UpdatedAt) < failoverPause {
@@ -217,19 +233,11 @@ func fencedOff(v *state.View, t *state.Task, part state.VolumePart) bool {
 	return t.Desired >= taskstate.Shutdown && v.Fenced(v.PersistentVolume(part.VolumeID))
 }
 
-// endFencedTasks records that the guard has stopped the tasks on the volumes that an operation
-// replaces. That frees their stable identities.
+// endFencedTasks records that the guard has stopped the tasks on the volumes that an operation replaces.
 func endFencedTasks(v *state.View, op *state.VolumeOperation, now time.Time) (changes []state.Change) {
 	for _, part := range op.Parts {
-		p := v.PersistentVolume(part.VolumeID)
-		for t := range v.TasksOfVolume(p.ID) {
-			if v.Fenced(p) && t.NodeID == p.Location.NodeID {
-				next := *t
-				next.Status = taskstate.Status{
-					State: taskstate.Shutdown, At: now, Message: "shutdown", Err: assignment.MessageLeaseEnded, ContainerID: t.Status.ContainerID,
-				}
-				changes = append(changes, state.Put(&next))
-			}
+		if p := v.PersistentVolume(part.VolumeID); v.Fenced(p) {
+			changes = append(changes, binding.EndTasksOnNode(v, p, now)...)
 		}
 	}
 	return changes

@@ -17,7 +17,7 @@ import (
 var (
 	errUnconfirmed = errors.New("its node has not confirmed the lease; if this lasts, upgrade that node or check its daemon log")
 	errSuspended   = errors.New("rescheduling is suspended, because too many nodes became unreachable at once")
-	errUnchecked   = errors.New("the images and bind sources of its tasks are being checked on the standby's node")
+	errUnchecked   = errors.New("the images and bind sources of its tasks are being checked on another node")
 )
 
 // fixableError is a problem with the step that ends it.
@@ -52,7 +52,7 @@ func (pl *failoverPlanner) forecast(p *state.PersistentVolume) error {
 	return cmp.Or(then.checkFailover(p), control.CheckFailoverManagers(pl.v))
 }
 
-// checkFailover returns why a volume and those that share a task with it must not be promoted automatically.
+// checkFailover returns why a volume and those that share a task with it must not fail over.
 func (pl *failoverPlanner) checkFailover(p *state.PersistentVolume) error {
 	if binding.Unverified(pl.v, p) {
 		return errors.New("not all nodes have reported since the cluster was restored")
@@ -61,6 +61,9 @@ func (pl *failoverPlanner) checkFailover(p *state.PersistentVolume) error {
 		if err := control.CheckFailoverMounts(pl.v, &s.Spec); err != nil {
 			return err
 		}
+	}
+	if !p.Location.Driver.Local() {
+		return cmp.Or(pl.checkFence(p), pl.checkRequirements(p))
 	}
 	first, d := standbyCopy(pl.v, p.ID, standbyComplete), need{tool: volumerpc.Rsync}
 	for _, m := range group(pl.v, p) {
@@ -76,8 +79,12 @@ func (pl *failoverPlanner) checkFailover(p *state.PersistentVolume) error {
 	if _, err := pl.target(first.Location.NodeID, d); err != nil {
 		return fmt.Errorf("its standby copy is unavailable: %w", err)
 	}
-	for _, m := range group(pl.v, p) {
-		for _, r := range standbyRequirements(pl.v, m) {
+	return pl.checkRequirements(group(pl.v, p)...)
+}
+
+func (pl *failoverPlanner) checkRequirements(volumes ...*state.PersistentVolume) error {
+	for _, p := range volumes {
+		for _, r := range failoverRequirements(pl.v, p) {
 			if err := pl.verdict(r); err != nil {
 				return err
 			}

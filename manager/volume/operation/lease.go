@@ -47,6 +47,9 @@ func (f *Failover) silentSince(nodeID string, termStart time.Time) time.Time {
 func planRenewal(v *state.View, request assignment.LeaseRequest) (grant assignment.LeaseGrant, changes []state.Change) {
 	grant.Leases = map[string]assignment.Lease{}
 	for p := range v.VolumesOfNode(request.NodeID) {
+		if v.FenceOf(p) != nil {
+			continue
+		}
 		guarded, requested := request.Guarded[p.Location.ID]
 		var confirmed *state.VolumeLease
 		if settings := v.FailoverOf(p); settings != nil {
@@ -71,7 +74,7 @@ func planRenewal(v *state.View, request assignment.LeaseRequest) (grant assignme
 // confirm returns what leaders may rely on once a node that enforces the version guarded may get lease.
 // A longer duration counts at once, and a shorter one only when the node enforces it.
 func confirm(v *state.View, p *state.PersistentVolume, lease assignment.Lease, guarded string) *state.VolumeLease {
-	next := &state.VolumeLease{LocationID: p.Location.ID, Epoch: v.Cluster().Era, Duration: lease.Duration}
+	next := newLease(v, p, lease.Duration)
 	old := v.LeaseOf(p)
 	switch {
 	case guarded == lease.Version:
@@ -81,6 +84,14 @@ func confirm(v *state.View, p *state.PersistentVolume, lease assignment.Lease, g
 		next.Duration = max(next.Duration, old.Duration)
 	}
 	return next
+}
+
+func newLease(v *state.View, p *state.PersistentVolume, duration time.Duration) *state.VolumeLease {
+	lease := &state.VolumeLease{LocationID: p.Location.ID, Epoch: v.Cluster().Era, Duration: duration}
+	if !p.Location.Driver.Local() {
+		lease.NodeID = p.Location.NodeID
+	}
+	return lease
 }
 
 // markLeased tells the existing tasks of a volume that failover was turned on or off.

@@ -39,7 +39,7 @@ func drainedLocation(v *state.View, p *state.PersistentVolume) string {
 	n := v.Node(p.Location.NodeID)
 	isAlive := connected(n) || ready(n) && n.Restarting
 	switch {
-	case !v.HasLevel(state.LevelPlannedOutages):
+	case !v.HasLevel(state.LevelPlannedOutages), !p.Location.Driver.Local():
 		return ""
 	case binding.Drained(v, p) && isAlive:
 		return p.Location.ID
@@ -76,6 +76,9 @@ func (pl *Planner) errLacksLastWrites(p *state.PersistentVolume) error {
 }
 
 func (pl *Planner) startOrPromote(p *state.PersistentVolume) string {
+	if !p.Location.Driver.Local() {
+		return fmt.Sprintf("start node %s, or %s", binding.Hostname(pl.v, p), pl.declareOff(p))
+	}
 	return fmt.Sprintf(`start node %s, or give up the writes since the last refresh with "shoal volume promote %s"`,
 		binding.Hostname(pl.v, p), pl.ref(p))
 }

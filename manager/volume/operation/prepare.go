@@ -174,21 +174,21 @@ func (p *preparer) run(ctx context.Context) {
 	store := p.operations.config.Store
 	for {
 		changed := store.Changed()
-		p.update(ctx, &wg, allStandbyRequirements(store.View()))
+		p.update(ctx, &wg, allFailoverRequirements(store.View()))
 		if backoff.Pause(ctx, preparePace) != nil || backoff.Until(ctx, changed, time.Time{}) != nil {
 			return
 		}
 	}
 }
 
-func allStandbyRequirements(v *state.View) map[string]requirements {
+func allFailoverRequirements(v *state.View) map[string]requirements {
 	wanted := map[string]requirements{}
 	for claim := range v.VolumeClaims() {
 		if claim.Spec.Failover == nil {
 			continue
 		}
 		for _, p := range v.VolumesOfClaim(claim.Spec.Name) {
-			for _, r := range standbyRequirements(v, p) {
+			for _, r := range failoverRequirements(v, p) {
 				wanted[r.key()] = r
 			}
 		}

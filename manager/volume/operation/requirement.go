@@ -10,7 +10,6 @@ import (
 	"github.com/docker/docker/api/types/mount"
 
 	"shoal/api/assignment"
-	"shoal/api/converge"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
@@ -37,19 +36,18 @@ func (r requirements) key() string {
 	return fmt.Sprintf("%q %q", parts, r.binds)
 }
 
-// standbyRequirements returns what the node of a volume's standby copy needs for a failover.
-// A job that cannot start there must not keep the other services down.
-func standbyRequirements(v *state.View, p *state.PersistentVolume) (list []requirements) {
+// failoverRequirements returns what the node of a volume's standby copy needs for a failover, or on shared storage its spare nodes.
+func failoverRequirements(v *state.View, p *state.PersistentVolume) (list []requirements) {
+	for _, spare := range binding.Spares(v, p) {
+		if spare.Node != nil {
+			list = append(list, requirementsOf(v, spare.Service, p, spare.Node)...)
+		}
+	}
 	standby := standbyCopy(v, p.ID, standbyComplete)
 	if standby == nil || standby.Location.NodeID == p.Location.NodeID || !ready(v.Node(standby.Location.NodeID)) {
-		return nil
+		return list
 	}
-	services := binding.Services(v, p)
-	isJob := func(s *state.Service) bool { return converge.IsJob(&s.Spec) }
-	if lasting := slices.DeleteFunc(slices.Clone(services), isJob); len(lasting) > 0 {
-		services = lasting
-	}
-	for _, s := range services {
+	for _, s := range binding.FailoverServices(v, p) {
 		list = append(list, requirementsOf(v, s, p, v.Node(standby.Location.NodeID))...)
 	}
 	return list
