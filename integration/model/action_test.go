@@ -60,6 +60,11 @@ func actions() []action {
 		{name: "partition", params: "VOLUME DURATION DIRECTION", weight: 16, fits: workload.hasFailover, run: (*cluster).partition},
 		{name: "drift", params: "VOLUME PERCENT", weight: 6, fits: workload.hasFailover, run: (*cluster).drift},
 		{name: "set-failover", params: "VOLUME AFTER", weight: 6, fits: workload.hasFailover, run: (*cluster).setFailover},
+		{name: "hang", params: "VOLUME DURATION", weight: 12, fits: workload.hasFence, run: outage((*cluster).hang)},
+		{name: "break-fence", weight: 4, fits: workload.hasFence, run: func(c *cluster, _ []string) { c.isFenceBroken = true }},
+		{name: "repair-fence", weight: 4, fits: workload.hasFence, run: func(c *cluster, _ []string) { c.isFenceBroken = false }},
+		{name: "expect-hosts-off", params: "REPLICAS", run: (*cluster).expectHostsOff},
+		{name: "expect-problem", params: "WORD", run: (*cluster).expectProblem},
 		{name: "expect", params: "VOLUME OUTCOME", run: (*cluster).expect},
 		{name: "unmount", params: "VOLUME", weight: 8, fits: onDisk, run: (*cluster).unmountDisk},
 		{name: "repair-hosts", weight: 4, run: func(c *cluster, _ []string) { c.repairHosts() }},
@@ -102,7 +107,7 @@ func (c *cluster) host(name string) *host {
 func (c *cluster) volume(arg string) (found volumespec.Volume, ok bool) {
 	for _, v := range c.seen.volumes {
 		matches := workloadOf(v.Name)+path.Ext(datasetOf(v)) == arg
-		if matches && v.Node != "" && (!ok || len(v.Services) > len(found.Services)) {
+		if matches && v.Location.ID != "" && (!ok || len(v.Services) > len(found.Services)) {
 			found, ok = v, true
 		}
 	}
@@ -154,6 +159,9 @@ func (c *cluster) deploy(args []string) {
 	}
 	if workloads()[args[1]].hasFailover() {
 		c.addManagers()
+	}
+	if workloads()[args[1]].hasFence() {
+		c.addFence()
 	}
 	c.file = c.file.with(args[0], args[1])
 	c.deployFile(c.file.render(true), args)

@@ -37,12 +37,15 @@ type cluster struct {
 	manager *host   // the one that the user calls
 	peers   []*host // the other managers
 	workers []*host
+	storage *host // the file server, which only has files
 	api     *client.Client
 	ledger  *ledger
 
 	file   stackFile // as the user last edited it
 	backup []byte    // of the cluster
 	seen   *view     // the last observation
+
+	isFenceBroken bool
 }
 
 // host is a machine. Its engine and its files outlive its daemon.
@@ -73,6 +76,8 @@ func runCluster(ctx context.Context, dir string, r *report, use func(*cluster)) 
 		network: &network{listeners: map[string]*listener{}, cuts: map[direction]bool{}, streams: map[direction][]*stream{}},
 		ledger:  newLedger(r), file: stackFile{}, seen: &view{},
 	}
+	c.storage = &host{name: "storage", root: filepath.Join(dir, "storage")}
+	c.must(os.MkdirAll(c.storage.path(sharedPath), 0o755))
 	c.manager = c.newHost("m1", 1)
 	for i := 1; i <= 3; i++ {
 		c.workers = append(c.workers, c.newHost(fmt.Sprint("w", i), 1+i))
@@ -105,6 +110,7 @@ func (c *cluster) install(h *host) {
 	for _, dir := range []string{dataRoot + "/volumes", classPath, registeredPath} {
 		c.must(os.MkdirAll(h.path(dir), 0o755))
 	}
+	c.must(os.Symlink(c.storage.path(sharedPath), h.path(sharedPath)))
 	h.unmounted = ""
 }
 

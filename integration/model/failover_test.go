@@ -63,14 +63,17 @@ func (d *dockerd) StartGuard(dir guard.Dir) error {
 	return nil
 }
 
-func (g *guardProcess) powerOff() error {
+// kill returns the directory of the guard.
+func (g *guardProcess) kill() string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.stop != nil {
 		g.stop()
 	}
-	return os.RemoveAll(string(g.dir))
+	return string(g.dir)
 }
+
+func (g *guardProcess) powerOff() error { return os.RemoveAll(g.kill()) }
 
 // mayFailOver reports whether next is on another host, with a copy that lacks at most maxLoss of writes.
 func (l *ledger) mayFailOver(previous, next *writer, content []byte) bool {
@@ -79,7 +82,7 @@ func (l *ledger) mayFailOver(previous, next *writer, content []byte) bool {
 			return false
 		}
 	}
-	return workloads()[workloadOf(next.dataset)].hasFailover() && next.host != previous.host
+	return workloads()[workloadOf(next.dataset)].volume == failoverClaim && next.host != previous.host
 }
 
 // partition cuts a host off the managers for a time. Transfers between workers continue,
@@ -110,7 +113,10 @@ func (c *cluster) drift(args []string) {
 }
 
 func (c *cluster) setFailover(args []string) {
-	flags := "--failover-max-loss " + maxLoss.String() + " --failover-after " + args[1]
+	flags := "--failover-after " + args[1]
+	if workloads()[workloadOf(args[0])].hasStandby() {
+		flags += " --failover-max-loss " + maxLoss.String()
+	}
 	if args[1] == "none" {
 		flags = "--failover none"
 	}

@@ -74,6 +74,7 @@ func (l *ledger) checkCurrent(d *dataset, w *writer, content []byte) {
 // observe checks the other invariants. It runs after every step, and every few seconds of a wait.
 func (c *cluster) observe() {
 	synctest.Wait()
+	c.runFences()
 	v := c.look()
 	synctest.Wait()
 	for _, h := range c.workers {
@@ -84,6 +85,7 @@ func (c *cluster) observe() {
 			h.healthySince = time.Now()
 		}
 	}
+	c.storage.healthySince = c.allHealthySince()
 	if v != nil {
 		c.checkScaleDown(c.seen, v)
 		c.seen = v

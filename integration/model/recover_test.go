@@ -60,6 +60,7 @@ func (c *cluster) followAdvice() (explanations string) {
 			command, _, _ := strings.Cut(fix, " #")
 			command, ok := strings.CutPrefix(command, "shoal volume ")
 			if ok && !placeholder.MatchString(command) && !c.abandonsData(command) {
+				c.obeyCondition(command)
 				c.shoal("volume " + command)
 				break
 			}
@@ -86,6 +87,7 @@ func (c *cluster) abandonsData(command string) bool {
 // checkRecovery ends a run. Its last wait gives every invariant with a time limit the chance to fail.
 func (c *cluster) checkRecovery() {
 	c.logf("--- recovery")
+	c.isFenceBroken = false
 	c.repairHosts()
 	c.wait(10 * time.Second)
 	for name, w := range workloads() {

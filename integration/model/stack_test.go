@@ -25,6 +25,7 @@ func workloads() map[string]workload {
 	return map[string]workload{
 		"db":     {volume: "x-claim: {standby: {every: 1m}}", replicas: 1},
 		"ha":     {volume: failoverClaim, replicas: 1, ordinals: true},
+		"nas":    {volume: fencedClaim, replicas: 1, ordinals: true},
 		"plain":  {replicas: 1, mount: dataRoot},
 		"kv":     {volume: "x-claim: {per: replica, on_scale_down: delete}", replicas: 2, onScaleDown: true},
 		"pg":     {volume: "x-claim: {per: replica, on_scale_down: delete}", replicas: 2, onScaleDown: true, ordinals: true},
@@ -38,7 +39,9 @@ func workloads() map[string]workload {
 
 func (w workload) hasStandby() bool { return strings.Contains(w.volume, "standby") }
 
-func (w workload) hasFailover() bool { return w.volume == failoverClaim }
+func (w workload) hasFailover() bool { return w.volume == failoverClaim || w.hasFence() }
+
+func (w workload) hasFence() bool { return w.volume == fencedClaim }
 
 // workloadOf returns the workload of a service, volume or dataset, such as kv for app_kv-1.2.
 func workloadOf(name string) string {

@@ -119,7 +119,7 @@ func (h *host) copies(below string) (found []dataCopy) {
 }
 
 func (c *cluster) copiesWith(r record) (found []dataCopy) {
-	for _, h := range c.workers {
+	for _, h := range append([]*host{c.storage}, c.workers...) {
 		found = append(found, h.copies("/")...)
 	}
 	return slices.DeleteFunc(found, func(d dataCopy) bool { return !r.in(d.content) })
@@ -129,7 +129,7 @@ func (c *cluster) copiesWith(r record) (found []dataCopy) {
 func (d dataCopy) is(v volumespec.Volume) bool {
 	l := v.Location
 	switch {
-	case v.Node != d.host.name || strings.HasPrefix(d.dir, "/hidden"):
+	case l.Driver.Local() && v.Node != d.host.name || strings.HasPrefix(d.dir, "/hidden"):
 		return false
 	case l.External:
 		return d.dir == l.Path
