@@ -39,11 +39,17 @@ func (s *Site) StartWebhook(t testing.TB) *Webhook {
 	t.Helper()
 	w := &Webhook{secret: notify.NewSecret(), SecretFile: filepath.Join(s.Dir(), "webhook-"+id.New())}
 	Must(t, os.WriteFile(w.SecretFile, []byte(w.secret), 0o600))
-	server := &httptest.Server{Listener: s.listenOnGateway(t), Config: &http.Server{Handler: w, ReadHeaderTimeout: time.Minute}}
+	w.URL = s.Serve(t, w)
+	return w
+}
+
+// Serve runs a handler that all hosts reach until the test ends, and returns its URL.
+func (s *Site) Serve(t testing.TB, handler http.Handler) string {
+	t.Helper()
+	server := &httptest.Server{Listener: s.listenOnGateway(t), Config: &http.Server{Handler: handler, ReadHeaderTimeout: time.Minute}}
 	server.Start()
 	t.Cleanup(server.Close)
-	w.URL = server.URL
-	return w
+	return server.URL
 }
 
 func (s *Site) listenOnGateway(t testing.TB) net.Listener {

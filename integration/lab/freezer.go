@@ -12,6 +12,26 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// Freeze suspends the host's containers, daemon and engine, while its kernel still accepts connections.
+func (h *Host) Freeze() error {
+	return errors.Join(h.Daemon().Pause(), h.Engine().Pause(), h.setFreezer("FROZEN", "1"))
+}
+
+// Thaw continues what Freeze has suspended, the containers first.
+func (h *Host) Thaw() error {
+	return errors.Join(h.setFreezer("THAWED", "0"), h.Engine().Resume(), h.Daemon().Resume())
+}
+
+// setFreezer takes the values for cgroup v1 and v2.
+func (h *Host) setFreezer(v1, v2 string) error {
+	name := filepath.Join(labName(h.lab.num), h.Name)
+	err := os.WriteFile(filepath.Join(cgroupRoot, "freezer", name, "freezer.state"), []byte(v1), 0o644)
+	if errors.Is(err, fs.ErrNotExist) {
+		return os.WriteFile(filepath.Join(cgroupRoot, name, "cgroup.freeze"), []byte(v2), 0o644)
+	}
+	return err
+}
+
 // kill ends every process of the host, including those of paused containers.
 func (h *Host) kill() error {
 	ended := make(chan error, 1)

@@ -29,3 +29,17 @@ func (s System) Install(ctx context.Context) (string, error) {
 		Setup:    variables + s.Prepare + systemScript + s.Setup,
 	}.build(ctx, "umask 022\n")
 }
+
+// Patroni has the packages of the image of the chart postgres-ha, and no package sources, so that its Dockerfile
+// builds without a network. Its directory holds rootfs.tar. It lacks the JIT compiler, which is a third of its size.
+func Patroni() System {
+	return System{
+		Name: "patroni", Suite: "trixie",
+		Packages: []string{"patroni", "python3-etcd", "python3-psycopg2", "postgresql-17", "etcd-server", "haproxy"},
+		Setup: `rm -rf root/etc/apt/sources.list root/etc/apt/sources.list.d/* root/usr/lib/postgresql/*/lib/bitcode
+rm -f root/usr/lib/postgresql/*/lib/llvmjit* root/usr/lib/*/libLLVM* root/usr/lib/*/libz3*
+tar -C root --numeric-owner -cf rootfs.tar .
+rm -rf root
+`,
+	}
+}
