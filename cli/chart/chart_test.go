@@ -213,3 +213,20 @@ func TestExamples(t *testing.T) {
 	must(t, err)
 	equal(t, "manifest after an upgrade", second.Content.Manifest, first.Content.Manifest)
 }
+
+func TestReplicatedPostgres(t *testing.T) {
+	c := load(t, "../../examples/charts/postgres-ha")
+	first, err := chart.Render(t.Context(), c, chart.RenderOptions{Release: "r"})
+	must(t, err)
+	equal(t, "warnings", first.Warnings, nil)
+	second, err := chart.Render(t.Context(), c, chart.RenderOptions{Release: "r", Upgrade: true, Lookup: stored(&first.Content)})
+	must(t, err)
+	equal(t, "passwords after an upgrade", second.Content.Spec.Secrets, first.Content.Spec.Secrets)
+	for value, field := range map[string]string{
+		"replicas=2": "replicas", "parameters.synchronous_commit=off": `"synchronous_commit" is not allowed`, "parameters.FSYNC=off": "FSYNC",
+		"username=postgres": "username", "storage.on_node_loss=empty": "on_node_loss", "backups.keep=1": "backups",
+	} {
+		_, err := chart.Render(t.Context(), c, chart.RenderOptions{Release: "r", Values: chart.ValueFlags{Set: []string{value}}})
+		fails(t, err, field)
+	}
+}

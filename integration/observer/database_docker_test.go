@@ -85,7 +85,7 @@ func newDatabase(t *testing.T) *database {
 			"-c", "ENV PGDATA=/var/lib/postgresql/data", "-c", "STOPSIGNAL SIGINT", "image", databaseImage)
 		d.shoal(t, "node", "update", "--label-add", "database=true", h.Name)
 	}
-	d.createRepository(t)
+	createRepository(t, d.Site)
 	harness.Must(t, os.Mkdir(filepath.Join(d.chart, "templates"), 0o755))
 	harness.Must(t, os.WriteFile(filepath.Join(d.chart, "Chart.yaml"), []byte("{apiVersion: v2, name: shop, version: 1.0.0}"), 0o644))
 	harness.Must(t, os.WriteFile(filepath.Join(d.chart, "templates", "db.yaml"), []byte(databaseChart), 0o644))
@@ -100,15 +100,16 @@ func (d *database) shoal(t *testing.T, args ...string) string {
 	return harness.Shoal(t, d.Host(1), args...)
 }
 
-func (d *database) createRepository(t *testing.T) {
+// createRepository stores the backup repository "offsite".
+func createRepository(t testing.TB, s *harness.Site) {
 	t.Helper()
-	url, _ := d.StartS3(t)
+	url, _ := s.StartS3(t)
 	dir := t.TempDir()
 	for name, content := range map[string]string{"password": "for-tests\n", "keys": "AWS_ACCESS_KEY_ID=test-id\nAWS_SECRET_ACCESS_KEY=test-key\n"} {
 		harness.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
-		d.shoal(t, "secret", "create", name, filepath.Join(dir, name))
+		harness.Shoal(t, s.Host(1), "secret", "create", name, filepath.Join(dir, name))
 	}
-	d.shoal(t, "volume", "repository", "create", "offsite", "--repo", "s3:"+url+"/backups",
+	harness.Shoal(t, s.Host(1), "volume", "repository", "create", "offsite", "--repo", "s3:"+url+"/backups",
 		"--password-secret", "password", "--credentials-secret", "keys", "--state-schedule", "none")
 }
 

@@ -3,23 +3,31 @@
 package observer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
 )
 
-// psql prints a row only after its commit, so /tmp/acked lists the acknowledged ones.
+// psql prints a row only after its commit, so /tmp/acked lists the acknowledged ones, and /tmp/times when they were.
 // The table is created only once: a database that has lost it must not get a new one.
 const writeRows = `
 touch /tmp/acked
 until psql -qc 'create table if not exists ledger (id uuid primary key)'; do sleep 0.5; done
 while :; do
-	echo 'insert into ledger values (gen_random_uuid()) returning id \watch 0.25' | psql -qAt >>/tmp/acked
+	echo 'insert into ledger values (gen_random_uuid()) returning id \watch 0.25' | psql -qAt |
+		while read -r id; do
+			[ -n "$id" ] || continue
+			read -r uptime _ </proc/uptime
+			echo "$uptime" >>/tmp/times
+			echo "$id" >>/tmp/acked
+		done
 	sleep 0.5
 done`
 
@@ -37,13 +45,15 @@ type rowWriter struct {
 	container string
 }
 
-// startRowWriter writes rows through a published port until the test ends.
-func startRowWriter(t *testing.T, h *lab.Host, port int) *rowWriter {
+// startRowWriter writes rows through a published port until the test ends. The variables may name another user.
+func startRowWriter(t testing.TB, h *lab.Host, port int, variables ...string) *rowWriter {
 	t.Helper()
 	w := &rowWriter{host: h, container: fmt.Sprint("rows-", port)}
-	harness.EngineDocker(t, h, "run", "--detach", "--name", w.container, "--network", "host",
-		"-e", "PGHOST="+h.Addr, "-e", fmt.Sprint("PGPORT=", port), "-e", "PGUSER=postgres", "-e", "PGCONNECT_TIMEOUT=10",
-		"lab/postgres:debian", "sh", "-c", writeRows)
+	args := []string{"run", "--detach", "--name", w.container, "--network", "host"}
+	for _, variable := range append([]string{"PGHOST=" + h.Addr, fmt.Sprint("PGPORT=", port), "PGUSER=postgres", "PGCONNECT_TIMEOUT=10"}, variables...) {
+		args = append(args, "-e", variable)
+	}
+	harness.EngineDocker(t, h, append(args, "lab/postgres:debian", "sh", "-c", writeRows)...)
 	t.Cleanup(func() {
 		if _, err := h.Docker(context.WithoutCancel(t.Context()), "rm", "--force", w.container); err != nil {
 			t.Error(err)
@@ -65,15 +75,41 @@ func (w *rowWriter) check(ctx context.Context) error {
 }
 
 // count returns how many rows have been acknowledged.
-func (w *rowWriter) count(t *testing.T) int {
+func (w *rowWriter) count(t testing.TB) int {
 	t.Helper()
 	count, err := strconv.Atoi(strings.TrimSpace(harness.EngineDocker(t, w.host, "exec", w.container, "sh", "-c", "wc -l </tmp/acked")))
 	harness.Must(t, err)
 	return count
 }
 
+// longestGap returns the longest time without an acknowledged row since there were count of them.
+func (w *rowWriter) longestGap(t testing.TB, count int) time.Duration {
+	t.Helper()
+	var previous, longest time.Duration
+	for line := range strings.FieldsSeq(harness.EngineDocker(t, w.host, "exec", w.container, "tail", "-n", fmt.Sprint("+", count), "/tmp/times")) {
+		at, err := time.ParseDuration(line + "s")
+		harness.Must(t, err)
+		longest = max(longest, at-cmp.Or(previous, at))
+		previous = at
+	}
+	return longest
+}
+
+// await waits for several rows, because one may have been acknowledged just before a fault.
+func (w *rowWriter) await(t testing.TB) {
+	t.Helper()
+	want := w.count(t) + 3
+	harness.WaitFor(t, "new rows from "+w.host.Name, func() (string, bool) { return "", w.count(t) >= want })
+}
+
+// reconnect does what a client's timeout would: psql waits for hours for a response that a lost host owes it.
+func (w *rowWriter) reconnect(t testing.TB) {
+	t.Helper()
+	harness.EngineDocker(t, w.host, "restart", "--time", "0", w.container)
+}
+
 // forgetAfter gives up all but the first rows, as a restore does. Each ID is a line of 37 bytes.
-func (w *rowWriter) forgetAfter(t *testing.T, count int) {
+func (w *rowWriter) forgetAfter(t testing.TB, count int) {
 	t.Helper()
 	harness.EngineDocker(t, w.host, "exec", w.container, "truncate", "-s", strconv.Itoa(37*count), "/tmp/acked")
 }

@@ -1,0 +1,154 @@
+"""Writes, checks and restores the dump in the backup service's volume."""
+
+import contextlib
+import fcntl
+import logging
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import tempfile
+import time
+import urllib.parse
+
+from psycopg2 import sql
+from psycopg2.extensions import make_dsn
+
+from .common import Failure, cursor, secret
+
+VOLUME = pathlib.Path("/backup")
+DUMP = VOLUME / "dump"
+ROLES = "roles.sql"
+PSQL = ["psql", "--no-psqlrc", "--quiet", "--output", os.devnull, "--set", "ON_ERROR_STOP=1"]
+
+
+def run(*command, **options):
+    return subprocess.run(command, check=True, **options)
+
+
+@contextlib.contextmanager
+def exclusive():
+    """Keeps a dump and a restore apart, and lets both connect to the primary."""
+    os.environ["PGPASSWORD"] = secret("superuser-password")
+    with open(pathlib.Path(tempfile.gettempdir(), "postgres-ha.lock"), "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+
+
+def dump():
+    """Replace the dump with one of all roles and databases"""
+    new = VOLUME / "incomplete"
+    with exclusive():
+        shutil.rmtree(new, ignore_errors=True)
+        new.mkdir(mode=0o700)
+        run("pg_dumpall", "--roles-only", "--file", new / ROLES)
+        with cursor() as database:
+            database.execute("SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate")
+            names = [row[0] for row in database]
+        for name in names:
+            file = new / (urllib.parse.quote(name, safe="") + ".dump")
+            # restic compresses, and finds what it has already stored only in data that is not compressed.
+            run("pg_dump", "--format", "custom", "--compress", "none", "--file", file, "--dbname", make_dsn(dbname=name))
+        shutil.rmtree(DUMP, ignore_errors=True)
+        new.rename(DUMP)
+
+
+def dumped():
+    """Returns the file of each database."""
+    files = {urllib.parse.unquote(file.stem): file for file in sorted(DUMP.glob("*.dump"))}
+    if not files:
+        raise Failure('there is no dump: run "shoal volume restore" or "shoal volume snapshot restore" for this volume first')
+    return files
+
+
+def restore_roles():
+    """Creates the missing roles. Existing ones keep their passwords, which the release's secrets must match."""
+    with cursor() as database:
+        database.execute("SELECT quote_ident(rolname) FROM pg_roles")
+        existing = {row[0] for row in database}
+    script = []
+    for line in (DUMP / ROLES).read_text().splitlines():
+        statement = re.match(r"(?:CREATE ROLE (.+);$|ALTER ROLE (.+?) WITH )", line)
+        if statement is None or (statement[1] or statement[2]) not in existing:
+            script.append(line)
+    run(*PSQL, "--single-transaction", "--file", "-", input="\n".join(script), text=True)
+
+
+def load(file):
+    """Creates a database from its dump. Until that is complete, only superusers can connect."""
+    source = subprocess.Popen(["pg_restore", "--create", "--no-tablespaces", "--file", "-", file], stdout=subprocess.PIPE)
+    limit = "0,/^CREATE DATABASE /{/^CREATE DATABASE /s/;$/ CONNECTION LIMIT = 0;/}"
+    limited = subprocess.Popen(["sed", limit], stdin=source.stdout, stdout=subprocess.PIPE)
+    source.stdout.close()
+    with limited.stdout:
+        status = subprocess.call(PSQL, stdin=limited.stdout)
+    if any([status, limited.wait(), source.wait()]):
+        raise Failure(f"cannot restore {file.name}")
+
+
+def execute(statement, *names):
+    with cursor() as database:
+        database.execute(sql.SQL(statement).format(*map(sql.Identifier, names)))
+
+
+def query(statement, *values):
+    with cursor() as database:
+        database.execute(statement, values)
+        return database.fetchall()
+
+
+def replace(name, file):
+    """Restores a database, and keeps the one that it replaces under another name."""
+    former = f"{name.encode()[:39].decode(errors='ignore')}_before_{time.strftime('%Y%m%d_%H%M%S')}"
+    exists = bool(query("SELECT FROM pg_database WHERE datname = %s", name))
+    with contextlib.ExitStack() as undo:
+        if exists:
+            execute("ALTER DATABASE {} ALLOW_CONNECTIONS false", name)
+            undo.callback(execute, "ALTER DATABASE {} ALLOW_CONNECTIONS true", name)
+            query("SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE datname = %s", name)
+            execute("ALTER DATABASE {} RENAME TO {}", name, former)
+            undo.callback(execute, "ALTER DATABASE {} RENAME TO {}", former, name)
+        undo.callback(execute, "DROP DATABASE IF EXISTS {} WITH (FORCE)", name)
+        load(file)
+        undo.pop_all()
+    if query("SELECT FROM pg_database WHERE datname = %s AND datconnlimit = 0", name):
+        execute("ALTER DATABASE {} CONNECTION LIMIT -1", name)
+    run("vacuumdb", "--analyze-only", "--quiet", "--dbname", make_dsn(dbname=name))
+    logging.info("restored database %s", name)
+    if exists:
+        logging.info('the former one is closed, and takes space until you run: DROP DATABASE "%s"', former)
+
+
+def restore_all(files):
+    restore_roles()
+    for name, file in files.items():
+        if name == "postgres":  # Patroni is connected to it
+            run("pg_restore", "--clean", "--if-exists", "--single-transaction", "--no-tablespaces", "--dbname", name, file)
+        else:
+            replace(name, file)
+
+
+def restore(databases):
+    """Replace databases on the primary with those of the dump"""
+    with exclusive():
+        files = dumped()
+        for name in databases:
+            if name not in files:
+                raise Failure(f"the dump has no database {name}: choose among {', '.join(files)}")
+        restore_all({name: files[name] for name in databases or files})
+
+
+def verify():
+    """Restore the dump into a temporary server"""
+    files = dumped()
+    with tempfile.TemporaryDirectory() as directory:
+        data = pathlib.Path(directory, "data")
+        os.environ["PGHOST"] = directory
+        run("initdb", "--no-sync", "--auth", "trust", "--username", "postgres", data, stdout=subprocess.DEVNULL)
+        options = f"-k {directory} -h '' -c fsync=off -c max_locks_per_transaction=1024"
+        run("pg_ctl", "start", "--silent", "--pgdata", data, "--log", data / "log", "--options", options)
+        try:
+            restore_all(files)
+        finally:
+            run("pg_ctl", "stop", "--silent", "--pgdata", data, "--mode", "immediate")

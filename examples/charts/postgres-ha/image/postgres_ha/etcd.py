@@ -1,0 +1,101 @@
+"""The etcd member on each of the first three servers, in which Patroni elects the primary."""
+
+import base64
+import json
+import shutil
+import subprocess
+
+from .common import DATA, address, name_of, own_name, request
+
+DIRECTORY = DATA / "etcd"
+SIZE = 3
+
+
+def members():
+    return [name_of(number) for number in range(SIZE)]
+
+
+def is_member():
+    return own_name() in members()
+
+
+def has_data():
+    return (DIRECTORY / "member" / "wal").exists()
+
+
+def erase():
+    if DIRECTORY.exists():
+        shutil.rmtree(DIRECTORY)
+
+
+def client_hosts():
+    """A member uses only itself, so that the loss of another host delays no request."""
+    if is_member():
+        return ["127.0.0.1:2379"]
+    return [f"{address(name)}:2379" for name in members()]
+
+
+def peer_url(name):
+    return f"http://{address(name)}:2380"
+
+
+def call(host, path, body):
+    return json.loads(request(f"http://{host}/v3/{path}", body))
+
+
+def put(key, value):
+    encoded = {"key": base64.b64encode(key.encode()).decode(), "value": base64.b64encode(value.encode()).decode()}
+    call("127.0.0.1:2379", "kv/put", encoded)
+
+
+def awaits_former_members():
+    """Reports whether other members have run before. One that has only been added has no name."""
+    listed = call("127.0.0.1:2379", "cluster/member/list", {})["members"]
+    return sum("name" in member for member in listed) > 1
+
+
+def join(through):
+    """Replaces this server's member, whose data is lost, and returns the names of all members."""
+    host = f"{address(through)}:2379"
+    own_urls = [peer_url(own_name())]
+    listed = call(host, "cluster/member/list", {"linearizable": True})["members"]
+    own = next((member for member in listed if member["peerURLs"] == own_urls), None)
+    has_started = own is not None and "name" in own
+    if has_started:
+        call(host, "cluster/member/remove", {"ID": own["ID"]})
+    if has_started or own is None:
+        listed = call(host, "cluster/member/add", {"peerURLs": own_urls})["members"]
+    urls = [member["peerURLs"][0] for member in listed]
+    return [name for name in members() if peer_url(name) in urls]
+
+
+def start(names, state):
+    """Starts the member. etcd ignores both arguments if it has data."""
+    return subprocess.Popen([
+        "etcd", "--name", own_name(), "--data-dir", DIRECTORY, "--log-level", "error",
+        "--listen-peer-urls", "http://0.0.0.0:2380", "--initial-advertise-peer-urls", peer_url(own_name()),
+        "--listen-client-urls", "http://0.0.0.0:2379", "--advertise-client-urls", f"http://{address(own_name())}:2379",
+        "--initial-cluster", ",".join(f"{name}={peer_url(name)}" for name in names), "--initial-cluster-state", state,
+        "--heartbeat-interval", "200", "--election-timeout", "2000",
+        "--auto-compaction-retention", "1h", "--snapshot-count", "10000",
+    ])
+
+
+def lead_elsewhere():
+    """Passes the leadership on, if this member has it.
+
+    A new leader of etcd renews all leases. That would delay the failover if its predecessor was lost with the primary.
+    """
+    host = "127.0.0.1:2379"
+    status = call(host, "maintenance/status", {})
+    if status.get("leader") != status["header"]["member_id"]:
+        return
+    for name in members():
+        if name == own_name():
+            continue
+        try:
+            other = call(f"{address(name)}:2379", "maintenance/status", {})
+        except OSError:
+            continue
+        call(host, "maintenance/transfer-leadership", {"targetID": other["header"]["member_id"]})
+        return

@@ -1,0 +1,183 @@
+"""Patroni's configuration, and the requests to it."""
+
+import base64
+import importlib.metadata
+import json
+import logging
+import os
+import subprocess
+
+from psycopg2 import sql
+from psycopg2.extensions import encrypt_password
+
+from . import etcd
+from .common import DATA, RUN, UNAVAILABLE, Failure, address, cursor, ordinal, own_name, request, secret
+
+PGDATA = DATA / "postgres"
+SCOPE = "postgres"
+URL = "http://127.0.0.1:8008"
+
+
+def check_version():
+    """Refuse a version of Patroni that can lose commits"""
+    version = importlib.metadata.version("patroni")
+    if int(version.split(".")[0]) < 4:
+        raise Failure(
+            f"Patroni {version} can lose acknowledged commits when a frozen primary continues: "
+            "build the image on Debian 13, or install Patroni 4 or later"
+        )
+
+
+def has_database():
+    """pg_basebackup writes this file last."""
+    return (PGDATA / "global" / "pg_control").exists()
+
+
+def shared_settings():
+    """Returns the settings that all servers read from etcd."""
+    parameters = {
+        # A standby that is further behind is copied again.
+        "max_slot_wal_keep_size": "4GB",
+        **json.loads(os.environ["PARAMETERS"]),
+    }
+    return {
+        "ttl": 20,  # the lowest that Patroni accepts
+        "loop_wait": 1,
+        "retry_timeout": 9,
+        "primary_start_timeout": 30,
+        "member_slots_ttl": "7d",
+        # A commit waits for any one standby, and for ever if there is none.
+        "synchronous_mode": "quorum",
+        "synchronous_mode_strict": True,
+        # The primary continues without etcd while it reaches all other servers.
+        "failsafe_mode": True,
+        "postgresql": {"use_pg_rewind": True, "use_slots": True, "parameters": parameters},
+    }
+
+
+def own_settings():
+    host = address(own_name())
+    return {
+        "scope": SCOPE,
+        "name": own_name(),
+        "etcd3": {"hosts": etcd.client_hosts(), "use_proxies": True},
+        "restapi": {
+            "listen": "0.0.0.0:8008",
+            "connect_address": f"{host}:8008",
+            "authentication": {"username": "patroni", "password": secret("api-password")},
+            "request_queue_size": 128,
+        },
+        "log": {"loggers": {"patroni.__main__": "WARNING"}},  # which otherwise logs a line in each loop
+        "watchdog": {"mode": "off"},
+        "bootstrap": {
+            "dcs": shared_settings(),
+            "initdb": ["data-checksums", {"encoding": "UTF8"}, {"locale": "C.UTF-8"}],
+            "post_bootstrap": "postgres-ha set-up",
+        },
+        "postgresql": {
+            "listen": "0.0.0.0:5432",
+            "connect_address": f"{host}:5432",
+            "data_dir": str(PGDATA),
+            "pgpass": str(RUN / "pgpass"),
+            "use_unix_socket": True,
+            "use_unix_socket_repl": True,
+            "parameters": {"unix_socket_directories": str(RUN)},
+            "pg_hba": [
+                "local all all trust",
+                "local replication all trust",
+                "host replication replicator all scram-sha-256",
+                "host all all all scram-sha-256",
+            ],
+            "authentication": {
+                "superuser": {"username": "postgres", "password": secret("superuser-password")},
+                "replication": {"username": "replicator", "password": secret("replication-password")},
+            },
+            "basebackup": {"checkpoint": "fast"},
+            "callbacks": {"on_start": "postgres-ha set-up", "on_role_change": "postgres-ha set-up"},
+            # Only a standby is removed, and only once a primary has all acknowledged commits.
+            "remove_data_directory_on_rewind_failure": True,
+        },
+    }
+
+
+def publish_settings():
+    """Patroni would read them from its file only once, when it creates the database."""
+    etcd.put(f"/service/{SCOPE}/config", json.dumps(shared_settings()))
+
+
+def start():
+    path = RUN / "patroni.json"
+    path.touch(mode=0o600)
+    path.write_text(json.dumps(own_settings()))
+    # initdb gets the superuser's password in a temporary file.
+    return subprocess.Popen(["patroni", path], env={**os.environ, "TMPDIR": str(RUN)})
+
+
+def passes(check):
+    try:
+        request(f"{URL}/{check}")
+    except UNAVAILABLE:
+        return False
+    return True
+
+
+def members():
+    return json.loads(request(f"{URL}/cluster"))["members"]
+
+
+def post(path, body, timeout):
+    credentials = base64.b64encode(f"patroni:{secret('api-password')}".encode()).decode()
+    return request(f"{URL}/{path}", body, {"Authorization": f"Basic {credentials}"}, timeout).decode()
+
+
+def hand_over(refuse_clients):
+    """Makes a standby the primary. An update begins with the highest ordinal, which it will not stop again."""
+    standbys = [member["name"] for member in members() if member.get("state") == "streaming"]
+    if not standbys:
+        return
+    with cursor() as database:
+        database.execute("CHECKPOINT")  # shortens the one during which no server accepts writes
+    refuse_clients()
+    for candidate in sorted(standbys, key=ordinal, reverse=True):
+        try:
+            logging.info("%s", post("switchover", {"leader": own_name(), "candidate": candidate}, timeout=120))
+            return
+        except UNAVAILABLE as error:
+            logging.warning("cannot hand over to %s: %s", candidate, error)
+
+
+def set_up(event):
+    """Create the application's role and database on the primary, and set its password"""
+    if "replica" in event:  # a callback gets the role
+        return
+    username = os.environ["USERNAME"]
+    name = os.environ["DATABASE"]
+    with cursor(options="-c synchronous_commit=local") as database:
+        database.execute("SELECT pg_is_in_recovery()")
+        if database.fetchone()[0]:
+            return
+        database.execute("SELECT FROM pg_roles WHERE rolname = %s", [username])
+        verb = "ALTER" if database.rowcount else "CREATE"
+        verifier = encrypt_password(secret("password"), username, database, "scram-sha-256")
+        database.execute(sql.SQL(verb + " ROLE {} LOGIN PASSWORD %s").format(sql.Identifier(username)), [verifier])
+        database.execute("SELECT FROM pg_database WHERE datname = %s", [name])
+        if not database.rowcount:
+            database.execute(sql.SQL("CREATE DATABASE {} OWNER {}").format(sql.Identifier(name), sql.Identifier(username)))
+
+
+def has_missed_wal():
+    """Reports whether this standby needs WAL that the primary has removed. It would wait for it for ever."""
+    listed = members()
+    primary = next((member for member in listed if member["role"] == "leader" and member["state"] == "running"), None)
+    if primary is None or primary["name"] == own_name():
+        return False
+    with cursor() as own:
+        own.execute("SELECT greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())")
+        position = own.fetchone()[0]
+    with cursor(host=primary["host"], password=secret("superuser-password")) as database:
+        # A file's name is its timeline, followed by its position.
+        database.execute(
+            "SELECT substr(pg_walfile_name(%s), 9) < min(substr(name, 9)) FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}$'",
+            [position],
+        )
+        return bool(database.fetchone()[0])

@@ -1,0 +1,152 @@
+"""Starts, repairs and stops the etcd member and Patroni of one server."""
+
+import json
+import logging
+import os
+import shutil
+import signal
+import threading
+
+import psycopg2
+
+from . import etcd, patroni, status
+from .common import UNAVAILABLE, Failure, address, own_name, request
+
+START_RETRY_SECONDS = 0.5
+REPAIR_SECONDS = 5
+
+
+def survey():
+    """Returns what each other etcd member stores, or None for one that does not respond."""
+    stored = {}
+    for name in etcd.members():
+        if name == own_name():
+            continue
+        try:
+            stored[name] = json.loads(request(f"http://{address(name)}:{status.PORT}/stored"))
+        except UNAVAILABLE:
+            stored[name] = None
+    return stored
+
+
+def is_last_copy(others):
+    """Reports whether an operator has given up the volumes of the two other members."""
+    are_empty = all(stored is not None and not any(stored.values()) for stored in others.values())
+    return are_empty and patroni.has_database()
+
+
+def start_etcd():
+    """Returns the process, or raises the reason to wait."""
+    if etcd.has_data():
+        return etcd.start([own_name()], "existing")
+    others = survey()
+    if is_last_copy(others):
+        logging.warning("the other volumes are empty: continuing with the data of this server")
+        return etcd.start([own_name()], "new")
+    holders = [name for name, stored in others.items() if stored and stored["database"]]
+    for name in holders:
+        try:
+            return etcd.start(etcd.join(name), "existing")
+        except UNAVAILABLE as error:
+            logging.debug("cannot join through %s: %s", name, error)
+    if holders:
+        raise Failure(f"waiting to join etcd through {' or '.join(holders)}")
+    missing = [name for name, stored in others.items() if stored is None]
+    if missing:  # a new, empty database must not replace the one that they may have
+        raise Failure(f"waiting for {' and '.join(missing)}, because this server's volume is empty")
+    return etcd.start(etcd.members(), "new")
+
+
+class Server:
+    def __init__(self):
+        self.status = status.Status()
+        self.stopping = threading.Event()
+        self.processes = []  # in the order of their starts
+
+    def retry(self, step):
+        """Repeats a step until it succeeds, and logs each new reason."""
+        reason = None
+        while not self.stopping.is_set():
+            self.check_processes()
+            try:
+                return step()
+            except (Failure, *UNAVAILABLE) as error:
+                latest = str(error) if isinstance(error, Failure) else "waiting for a majority of the first three servers"
+                if latest != reason:
+                    logging.info("%s", latest)
+                reason = latest
+            self.stopping.wait(START_RETRY_SECONDS)
+        raise SystemExit(0)
+
+    def check_processes(self):
+        for process in self.processes:
+            if process.poll() is not None:
+                raise Failure(f"{process.args[0]} has exited with status {process.returncode}")
+
+    def start(self):
+        self.status.start()
+        if etcd.is_member():
+            self.processes.append(self.retry(start_etcd))
+            self.retry(self.publish_settings)
+        if patroni.PGDATA.exists() and not patroni.has_database():
+            self.retry(remove_partial_copy)
+        self.processes.append(patroni.start())
+
+    def publish_settings(self):
+        self.check_last_copy()
+        patroni.publish_settings()
+
+    def check_last_copy(self):
+        """The other members cannot rejoin an etcd that has lost its majority, so the next task creates a new one."""
+        if etcd.is_member() and is_last_copy(survey()) and etcd.awaits_former_members():
+            self.stop()
+            etcd.erase()
+            raise SystemExit("postgres-ha: restarting, because this server has the last copy of the data")
+
+    def repair(self):
+        if patroni.passes("primary") and etcd.is_member():
+            etcd.lead_elsewhere()
+        if status.is_ready():
+            return
+        self.check_last_copy()
+        if patroni.has_missed_wal():
+            logging.warning("copying the database again, because the primary no longer has the WAL that this standby needs")
+            patroni.post("reinitialize", {}, timeout=30)
+
+    def run(self):
+        self.start()
+        while not self.stopping.wait(REPAIR_SECONDS):
+            self.check_processes()
+            try:
+                self.repair()
+            except (psycopg2.Error, *UNAVAILABLE) as error:  # Patroni logs what is down
+                logging.debug("repair: %s", error)
+        if patroni.passes("primary"):
+            patroni.hand_over(self.status.refuse_clients)
+
+    def stop(self):
+        while self.processes:
+            process = self.processes.pop()
+            process.terminate()
+            process.wait()
+
+
+def remove_partial_copy():
+    """Patroni does not start on what an interrupted pg_basebackup has left."""
+    if not os.listdir(patroni.PGDATA):
+        return
+    if not any(stored and stored["database"] for stored in survey().values()):
+        raise Failure(f"waiting for a server with a database, because {patroni.PGDATA} is incomplete")
+    shutil.rmtree(patroni.PGDATA)
+
+
+def serve():
+    """Run etcd, Patroni and PostgreSQL"""
+    patroni.check_version()
+    server = Server()
+    for number in signal.SIGTERM, signal.SIGINT:
+        signal.signal(number, lambda *_: server.stopping.set())
+    try:
+        server.run()
+    finally:
+        server.stop()

@@ -1,0 +1,81 @@
+"""The HTTP server for the proxies, the readiness probe and the other servers."""
+
+import http
+import http.server
+import json
+import threading
+import time
+import urllib.error
+
+from . import etcd, patroni
+from .common import UNAVAILABLE, request
+
+PORT = 8009
+POLL_SECONDS = 0.25
+VALID_SECONDS = 3
+
+
+def is_ready():
+    """Reports whether another server may be stopped."""
+    return patroni.passes("readiness") and patroni.passes("read-only-quorum")
+
+
+class Status(http.server.ThreadingHTTPServer):
+    """Asks Patroni once for all proxies."""
+
+    request_queue_size = 1024
+
+    def __init__(self):
+        super().__init__(("", PORT), Handler)
+        self.is_handing_over = False
+        self.role = (False, 0)  # whether this is the primary, and when Patroni was asked
+
+    def start(self):
+        for target in self.serve_forever, self.poll:
+            threading.Thread(target=target, daemon=True).start()
+
+    def poll(self):
+        while True:
+            asked_at = time.monotonic()
+            try:
+                request(f"{patroni.URL}/primary")
+                self.role = (True, asked_at)
+            except urllib.error.HTTPError:
+                self.role = (False, asked_at)
+            except UNAVAILABLE:
+                pass  # the last result expires
+            time.sleep(POLL_SECONDS)
+
+    def refuse_clients(self):
+        self.is_handing_over = True
+
+    def primary_status(self):
+        """After one 404, a proxy sends no new clients. After several other errors, it also closes their connections."""
+        is_primary, asked_at = self.role
+        if self.is_handing_over:
+            return http.HTTPStatus.NOT_FOUND
+        if time.monotonic() - asked_at > VALID_SECONDS:
+            return http.HTTPStatus.SERVICE_UNAVAILABLE
+        return http.HTTPStatus.OK if is_primary else http.HTTPStatus.NOT_FOUND
+
+    def handle_error(self, *_):
+        """Proxies reset their connections once they have the status."""
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        if self.path == "/primary":
+            self.respond(self.server.primary_status())
+        elif self.path == "/ready":
+            self.respond(http.HTTPStatus.OK if is_ready() else http.HTTPStatus.SERVICE_UNAVAILABLE)
+        else:
+            self.respond(http.HTTPStatus.OK, json.dumps({"etcd": etcd.has_data(), "database": patroni.has_database()}))
+
+    def respond(self, status, body=""):
+        self.send_response(status)
+        self.send_header("Content-Length", len(body))
+        self.end_headers()
+        self.wfile.write(body.encode())
+
+    def log_message(self, *_):
+        pass

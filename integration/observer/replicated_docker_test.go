@@ -1,0 +1,108 @@
+//go:build docker
+
+package observer
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"shoal/integration/harness"
+	"shoal/integration/lab"
+	"shoal/integration/lab/debian"
+)
+
+const (
+	replicatedChart = "../../examples/charts/postgres-ha"
+	serverService   = "db_postgres-ha-server"
+	// backupService is also the name of its volume.
+	backupService = "db_postgres-ha-backup"
+)
+
+// replicated is the chart postgres-ha on three hosts, with a client on each.
+type replicated struct {
+	*harness.Site
+	bundle   string
+	writers  map[*lab.Host]*rowWriter
+	upgrades int
+}
+
+// newReplicated builds the chart's Dockerfile on h1, and installs it as one does without a registry.
+func newReplicated(t testing.TB) *replicated {
+	t.Helper()
+	base, err := debian.Patroni().Install(t.Context())
+	harness.Available(t, err)
+	chart, err := filepath.Abs(replicatedChart)
+	harness.Must(t, err)
+	r := &replicated{
+		Site:    harness.FormSite(t, hostCount, hostCount, lab.HostConfig{Engine: "newest"}),
+		bundle:  filepath.Join(t.TempDir(), "postgres-ha.bundle"),
+		writers: map[*lab.Host]*rowWriter{},
+	}
+	harness.Available(t, r.LoadDebianImages(t.Context(), debian.PostgreSQL()))
+	createRepository(t, r.Site)
+	h1 := r.Host(1)
+	harness.EngineDocker(t, h1, "import", filepath.Join(base, "rootfs.tar"), "debian:13-slim")
+	harness.OnHost(t, h1, "DOCKER_BUILDKIT=0 docker -H unix://%s build -t postgres-ha:1.0.0 %s/image", h1.DockerSocket(), chart)
+	r.shoal(t, "app", "bundle", chart, "-o", r.bundle)
+	r.shoal(t, "app", "install", "db", r.bundle, "--set", fmt.Sprint("proxy.port=", databasePort), "--set", "backup.repository=offsite")
+	password := r.shoal(t, "exec", serverService+".1", "cat", "/run/secrets/password")
+	for _, h := range r.Hosts() {
+		r.writers[h] = startRowWriter(t, h, databasePort, "PGUSER=app", "PGPASSWORD="+strings.TrimSpace(password))
+	}
+	r.check(t, r.Hosts()...)
+	return r
+}
+
+func (r *replicated) shoal(t testing.TB, args ...string) string {
+	t.Helper()
+	return harness.Shoal(t, r.Host(1), args...)
+}
+
+// check ends the test unless the clients on these hosts can write, and find all rows that were acknowledged to them.
+func (r *replicated) check(t testing.TB, hosts ...*lab.Host) {
+	t.Helper()
+	for _, h := range hosts {
+		if err := r.writers[h].check(t.Context()); err != nil {
+			t.Fatalf("the client on %s: %v", h.Name, err)
+		}
+	}
+}
+
+// sql runs a statement on the server of a host, without shoal.
+func (r *replicated) sql(t testing.TB, h *lab.Host, statement string) (string, error) {
+	t.Helper()
+	out, err := h.Docker(t.Context(), "exec", r.ContainerOf(t, h, serverService), "psql", "-qAtc", statement)
+	return strings.TrimSpace(out), err
+}
+
+// awaitPrimary waits until two standbys could acknowledge a commit, and returns the host of their primary.
+func (r *replicated) awaitPrimary(t testing.TB) (primary *lab.Host) {
+	t.Helper()
+	r.Converged(t, r.Host(1), serverService, hostCount)
+	harness.WaitFor(t, "a primary with two standbys", func() (saw string, _ bool) {
+		for _, primary = range r.Hosts() {
+			count, err := r.sql(t, primary, "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum' AND state = 'streaming'")
+			if count == "2" {
+				return "", true
+			}
+			saw += fmt.Sprintf("%s: %s %v; ", primary.Name, count, err)
+		}
+		return saw, false
+	})
+	return primary
+}
+
+// volumeOn returns the reference of the server's volume on a host.
+func (r *replicated) volumeOn(t testing.TB, h *lab.Host) string {
+	t.Helper()
+	for line := range strings.Lines(r.shoal(t, "volume", "ls", "--format", "{{.Node}} {{.Name}}")) {
+		node, name, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if node == h.Name && strings.HasPrefix(name, "db_postgres-ha-data") {
+			return name
+		}
+	}
+	t.Fatalf("%s has no volume of a server", h.Name)
+	return ""
+}
