@@ -139,6 +139,7 @@ type ClassRow struct {
 	Default               bool
 	Driver, Name, Reclaim string
 	Source                string
+	Fence                 string `json:",omitempty"`
 }
 
 // Classes is the table of `volume class ls`.
@@ -148,6 +149,7 @@ func Classes() Table {
 		Quiet:   "{{.Name}}",
 		Headers: map[string]string{
 			"Name": "NAME", "Driver": "DRIVER", "Source": "SOURCE", "Reclaim": "RECLAIM", "Default": "DEFAULT", "Constraints": "CONSTRAINTS",
+			"Fence": "FENCE",
 		},
 	}
 }
@@ -157,7 +159,7 @@ func ClassRows(classes []volumespec.Class) []ClassRow {
 	rows := make([]ClassRow, 0, len(classes))
 	for _, c := range classes {
 		r := ClassRow{
-			Name: c.Name, Driver: string(c.Driver), Source: cmp.Or(c.Plugin, c.Path), Default: c.Default,
+			Name: c.Name, Driver: string(c.Driver), Source: cmp.Or(c.Plugin, c.Path), Default: c.Default, Fence: string(c.Fence),
 			Reclaim: string(cmp.Or(c.Reclaim, volumespec.ReclaimKeep)), Constraints: strings.Join(c.Constraints, ","),
 		}
 		if c.Server != "" {

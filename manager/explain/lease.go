@@ -2,6 +2,8 @@ package explain
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"shoal/manager/binding"
 	"shoal/manager/query"
@@ -25,14 +27,35 @@ func explainLease(v *state.View, t *state.Task, why *finding) bool {
 	return true
 }
 
-// explainFence lists the ways out of a fence that fails.
+// explainFence says what a fence that has begun is waiting for, and lists the ways out if it fails.
 func explainFence(v *state.View, p *state.PersistentVolume, why *finding) {
-	if p.FailoverFix != "" {
-		why.fix(p.FailoverFix)
+	if p.FailoverProblem == "" {
+		why.fix("wait until the fence has powered off node " + binding.Hostname(v, p))
+		return
 	}
+	why.fix(p.FailoverFix)
 	if binding.Down(v.Node(p.Location.NodeID)) {
 		waysWithoutNode(v, p, why)
 		return
 	}
-	why.fix("shoal volume update --failover none " + p.Name + " # the node is back: continue without powering it off")
+	why.fix(cancelFence(v, p.Location.NodeID))
+}
+
+// cancelFence returns the commands that keep a node from being powered off.
+func cancelFence(v *state.View, nodeID string) string {
+	var commands []string
+	for _, p := range v.AwaitingFence(nodeID) {
+		commands = append(commands, "shoal volume update --failover none "+p.Name)
+	}
+	slices.Sort(commands)
+	return strings.Join(slices.Compact(commands), " && ") + " # the node is back: continue without powering it off"
+}
+
+// fenceText is for a node that is to be powered off, and otherwise "".
+func fenceText(v *state.View, n *state.Node) string {
+	volumes := v.AwaitingFence(n.ID)
+	if len(volumes) == 0 {
+		return ""
+	}
+	return "it is to be powered off by the fence of volume " + query.VolumeRef(v, volumes[0]) + ", and gets no new tasks"
 }

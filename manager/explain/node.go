@@ -9,6 +9,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/manager/binding"
 	"shoal/manager/query"
 	"shoal/manager/scheduler"
 	"shoal/raftstore/state"
@@ -26,6 +27,7 @@ func (e Explainer) NodeDetail(v *state.View, n *state.Node) api.Node {
 	out := e.NodeSummary(n)
 	vote, _ := voteText(v, n, e.Peers)
 	addMessage(&out.Node, vote)
+	addMessage(&out.Node, fenceText(v, n))
 	addMessage(&out.Node, shortageText(scheduler.Shortages(v, n)))
 	for _, b := range blockedOn(v, n, nil) {
 		out.BlockedEvictions = append(out.BlockedEvictions, b.text(v))
@@ -78,6 +80,13 @@ func explainNode(v *state.View, n *state.Node, peers []query.Peer, waits string)
 	why.Cause = cmp.Or(waits, n.Status.Message, vote)
 	if vote != "" && why.Cause != vote {
 		why.Evidence = append(why.Evidence, vote)
+	}
+	if text := fenceText(v, n); text != "" {
+		why.Cause = cmp.Or(why.Cause, text)
+		why.Evidence = append(why.Evidence, text)
+		if !binding.Down(n) {
+			why.fix(cancelFence(v, n.ID))
+		}
 	}
 	if n.Maintenance != "" {
 		const text = "it is drained for maintenance"

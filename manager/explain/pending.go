@@ -69,6 +69,8 @@ func refusalText(v *state.View, r scheduler.Refusal) string {
 			unmet = append(unmet, s.Value)
 		case scheduler.Revive:
 			does = append(does, "is "+string(n.Status.State))
+		case scheduler.AwaitFence:
+			does = append(does, "is to be powered off by a fence")
 		case scheduler.Activate:
 			does = append(does, "has availability "+string(n.Spec.Availability))
 		case scheduler.LowerMemory:

@@ -199,6 +199,9 @@ func explainAnchor(v *state.View, t *state.Task, p *state.PersistentVolume, now 
 		}
 	}
 	switch {
+	case binding.Down(node) && binding.Fence(v, p) != "" && p.FailoverProblem == "":
+		why.Fixes = nil
+		why.fix("wait until the lease has ended, and the fence has powered off node " + host)
 	case binding.Down(node):
 		waysWithoutNode(v, p, why)
 	case p.Location.Driver.Local():

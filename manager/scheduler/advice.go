@@ -55,6 +55,7 @@ const (
 	RelaxAffinity                     // Value describes it; Key is a service to be near, and Holders has the term if another service does
 	ReleaseGeneric                    // Key, of which the task needs Was, including the names in Value; Holders have some
 	AdvertiseGeneric                  // Key, with the names in Value
+	AwaitFence                        // the node is to be powered off, so no advice has this step
 )
 
 // Step is one change, of a node or of the service's spec.

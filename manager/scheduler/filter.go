@@ -106,6 +106,7 @@ type filter struct {
 // that refuses is the reason that users see.
 var filters = [...]filter{ //nolint:gochecknoglobals // a constant table
 	{refuseAvailability, mendAvailability},
+	{refuseFenced, fixFenced},
 	{refuseCPU, mendCPU},
 	{refuseMemory, mendMemory},
 	{refuseGeneric, mendGeneric},

@@ -43,6 +43,8 @@ type nodeInfo struct {
 	volumes  map[string]map[string]int // tasks that use a local volume, by its name and their service's
 	// hasBrokenPath means that other nodes may not reach its tasks.
 	hasBrokenPath bool
+	// awaitsFence means that it is to be powered off, although it may have returned.
+	awaitsFence bool
 
 	rank  *rank // that it has its seat in
 	seat  seat
@@ -82,6 +84,7 @@ func oneNode(v *state.View, nodeID string, n *state.Node) (*nodeSet, *nodeInfo) 
 	s.clear()
 	info := s.info(nodeID)
 	info.node = n
+	info.awaitsFence = len(v.AwaitingFence(nodeID)) > 0
 	for t := range v.TasksOfNode(nodeID) {
 		s.count(t, +1)
 	}
@@ -131,6 +134,19 @@ func (s *nodeSet) reset(now time.Time) {
 	for p := range s.view.Problems() {
 		s.notePath(p, true)
 	}
+	for p := range s.view.PersistentVolumes("") {
+		s.noteFence(p)
+	}
+}
+
+// noteFence takes the old or the new record of a volume, which may be nil.
+func (s *nodeSet) noteFence(p *state.PersistentVolume) {
+	if p == nil || p.Fence == nil {
+		return
+	}
+	if info := s.nodes[p.Fence.NodeID]; info != nil {
+		info.awaitsFence = len(s.view.AwaitingFence(p.Fence.NodeID)) > 0
+	}
 }
 
 // notePath reports whether the problem is a broken path of a node.
@@ -163,7 +179,12 @@ func (s *nodeSet) apply(e state.Event, now time.Time) (relevant bool) {
 		}
 		return waiting(after) && (!waiting(before) || before.Desired != after.Desired) || takes(before) && !takes(after) ||
 			len(s.affine) > 0 && meantToRun(before) != meantToRun(after)
-	case *state.PersistentVolume, *state.VolumeClaim, *state.VolumeClass, *state.NodeStorage, *state.Cluster:
+	case *state.PersistentVolume:
+		before, _ := e.Old.(*state.PersistentVolume)
+		s.noteFence(before)
+		s.noteFence(object)
+		return true
+	case *state.VolumeClaim, *state.VolumeClass, *state.NodeStorage, *state.Cluster:
 		return true
 	case *state.Revision:
 		if r, ok := e.Old.(*state.Revision); ok && e.New == nil {

@@ -91,3 +91,14 @@ func (s *Scheduler) adopt(ctx context.Context) error {
 		s.log.Error("failed to adopt the volumes of a service", "service", id, "error", err)
 	})
 }
+
+func refuseFenced(n *nodeInfo, _ *demand, _ string) string {
+	if n.awaitsFence {
+		return "waiting to be fenced"
+	}
+	return ""
+}
+
+func fixFenced(_ *adviser, n *nodeInfo) []fault {
+	return []fault{{{Kind: AwaitFence, NodeID: n.node.ID}}}
+}

@@ -103,6 +103,11 @@ func (c *Controller) wakeFor(v *state.View, e state.Event, polls, actions *worke
 		if e.New != nil {
 			wakeForLabel(v, old, o, polls)
 		}
+		// This change makes the poll for the end of the last task skip the volume, which would delay its release.
+		hasBecomeIdle := old != nil && old.IdleSince.IsZero() && !o.IdleSince.IsZero()
+		if hasBecomeIdle && !o.Location.Driver.Local() && o.Location.NodeID != "" {
+			polls.wake(o.Location.NodeID)
+		}
 	}
 }
 

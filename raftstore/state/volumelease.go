@@ -46,6 +46,16 @@ func (v *View) FenceOf(p *PersistentVolume) *VolumeFence {
 	return p.Fence
 }
 
+// AwaitingFence returns the volumes for which a node is to be powered off.
+func (v *View) AwaitingFence(nodeID string) (volumes []*PersistentVolume) {
+	for p := range v.VolumesOfNode(nodeID) {
+		if v.FenceOf(p) != nil {
+			volumes = append(volumes, p)
+		}
+	}
+	return volumes
+}
+
 // FailoverOf returns the failover settings of a volume, or nil. p may be nil.
 func (v *View) FailoverOf(p *PersistentVolume) *volumespec.Failover {
 	if p == nil || v.ClaimOf(p) == nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api"
+	"shoal/api/schedspec"
 	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
 	"shoal/manager/binding"
@@ -19,7 +20,11 @@ import (
 )
 
 // FenceTarget is the node to power off.
-type FenceTarget struct{ NodeID, Hostname, Addr string }
+type FenceTarget struct {
+	NodeID, Hostname, Addr string
+	// PreparedNodeID is another node that is known to have the fence's image, or "".
+	PreparedNodeID string
+}
 
 // PlanFence creates the temporary job for one attempt of a fence. All attempts on a node have the same name.
 func PlanFence(v *state.View, parent *state.Service, serviceID string, target FenceTarget, now time.Time) ([]state.Change, error) {
@@ -36,6 +41,11 @@ func PlanFence(v *state.View, parent *state.Service, serviceID string, target Fe
 	placement := cmp.Or(spec.TaskTemplate.Placement, &swarm.Placement{})
 	placement.Constraints = append(placement.Constraints, "node.id!="+target.NodeID)
 	spec.TaskTemplate.Placement = placement
+	if target.PreparedNodeID != "" {
+		prepared := schedspec.NodeTerm{Constraints: []string{"node.id==" + target.PreparedNodeID}, Weight: 100}
+		spec.Scheduling.NodeAffinity = append(spec.Scheduling.NodeAffinity, prepared)
+	}
+	spec.TaskTemplate.ContainerSpec.StopGracePeriod = new(time.Duration) // an attempt that is given up must not act later
 	if err := validate.CheckSpec(&spec); err != nil {
 		return nil, err
 	}
@@ -71,7 +81,7 @@ func FenceCovers(v *state.View, attempt *state.Service, p *state.PersistentVolum
 
 // isFenceNeeded reports whether a volume waits for an attempt.
 func isFenceNeeded(v *state.View, attempt *state.Service) bool {
-	volumes := slices.Collect(v.VolumesOfNode(attempt.OneOff.Fence.NodeID))
+	volumes := v.AwaitingFence(attempt.OneOff.Fence.NodeID)
 	return slices.ContainsFunc(volumes, func(p *state.PersistentVolume) bool { return FenceCovers(v, attempt, p) })
 }
 

@@ -1,8 +1,11 @@
 package operation
 
 import (
+	"cmp"
 	"fmt"
 	"time"
+
+	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/volumespec"
 	"shoal/manager/binding"
@@ -23,9 +26,18 @@ func (pl *Planner) declareOff(p *state.PersistentVolume) string {
 	return fmt.Sprintf(`power it off and run "shoal volume rebind %s --node-off"`, pl.ref(p))
 }
 
+func (pl *Planner) fenceService(p *state.PersistentVolume) (*state.Service, error) {
+	fence := binding.Fence(pl.v, p)
+	s, err := control.FenceService(pl.v, fence)
+	if err != nil {
+		return nil, fixableError{"service " + fence.Service() + " of its fence does not exist", "deploy that service again"}
+	}
+	return s, nil
+}
+
 // checkFence returns why the node of a volume on shared storage must not be fenced.
 func (pl *failoverPlanner) checkFence(p *state.PersistentVolume) error {
-	if _, err := control.FenceService(pl.v, binding.Fence(pl.v, p)); err != nil {
+	if _, err := pl.fenceService(p); err != nil {
 		return err
 	}
 	host := binding.Hostname(pl.v, p)
@@ -73,12 +85,16 @@ func (pl *failoverPlanner) endUnconfirmedLease(p *state.PersistentVolume) bool {
 	return true
 }
 
-// beginFence takes the decision that no renewal undoes. A node that is up releases the volume itself.
+// beginFence takes the decision that no renewal undoes, for all volumes that the fence will take from their node.
+// A node that is up releases a volume itself.
 func (pl *failoverPlanner) beginFence(p *state.PersistentVolume) {
 	if !down(pl.v, p.Location.NodeID) {
 		return
 	}
-	for _, m := range pl.fencedTogether(p) {
+	for m := range pl.v.VolumesOfNode(p.Location.NodeID) {
+		if pl.v.FenceOf(m) != nil || binding.Fence(pl.v, m) != binding.Fence(pl.v, p) {
+			continue
+		}
 		next := *m
 		next.Fence = &state.VolumeFence{NodeID: p.Location.NodeID, Epoch: pl.v.Cluster().Era, Index: pl.v.Index()}
 		next.FailoverProblem = ""
@@ -87,20 +103,34 @@ func (pl *failoverPlanner) beginFence(p *state.PersistentVolume) {
 	}
 }
 
-// fencedTogether returns the volumes for which the same attempt will do.
-func (pl *failoverPlanner) fencedTogether(p *state.PersistentVolume) (volumes []*state.PersistentVolume) {
-	for m := range pl.v.VolumesOfNode(p.Location.NodeID) {
-		if pl.v.Fenced(m) && pl.v.FenceOf(m) == nil && binding.Fence(pl.v, m) == binding.Fence(pl.v, p) && awaited(pl.v, m) {
-			volumes = append(volumes, m)
+// checkQuorum keeps a fence from powering off a manager that has returned, if the cluster needs it for a leader.
+func (pl *failoverPlanner) checkQuorum(p *state.PersistentVolume) error {
+	target := pl.v.Node(p.Location.NodeID)
+	if binding.Down(target) || target.Spec.Role != swarm.NodeRoleManager {
+		return nil
+	}
+	managers := 0
+	remaining := 0
+	for n := range pl.v.Nodes() {
+		if n.Spec.Role != swarm.NodeRoleManager {
+			continue
+		}
+		managers++
+		if n.ID != target.ID && connected(n) {
+			remaining++
 		}
 	}
-	return volumes
+	if remaining > managers/2 {
+		return nil
+	}
+	cause := fmt.Sprintf("node %s has returned, and its fence waits because the managers would lose their quorum without it", binding.Hostname(pl.v, p))
+	return fixableError{cause, "start the managers that are down"}
 }
 
 // fence plans the next step of a fence that has begun. It returns a new problem, or nil to keep the last one.
 func (pl *failoverPlanner) fence(p *state.PersistentVolume) error {
 	method := binding.Fence(pl.v, p)
-	parent, err := control.FenceService(pl.v, method)
+	parent, err := pl.fenceService(p)
 	if err != nil {
 		return err
 	}
@@ -141,7 +171,7 @@ func (pl *failoverPlanner) startAttempt(p *state.PersistentVolume, parent *state
 	if pl.suspended {
 		return errSuspended
 	}
-	if err := pl.checkHostname(p); err != nil {
+	if err := cmp.Or(pl.checkHostname(p), pl.checkQuorum(p)); err != nil {
 		return err
 	}
 	for s := range pl.v.OneOffs() {
@@ -151,6 +181,11 @@ func (pl *failoverPlanner) startAttempt(p *state.PersistentVolume, parent *state
 	}
 	target := oneoff.FenceTarget{
 		NodeID: p.Location.NodeID, Hostname: binding.Hostname(pl.v, p), Addr: query.Deref(pl.v.Node(p.Location.NodeID)).Status.Addr,
+	}
+	for _, spare := range binding.Spares(pl.v, p) {
+		if spare.Service == parent && spare.Node != nil {
+			target.PreparedNodeID = spare.Node.ID
+		}
 	}
 	changes, err := oneoff.PlanFence(pl.v, parent, binding.DeriveID(pl.seed, "fence"), target, pl.now)
 	if err != nil {

@@ -1,0 +1,115 @@
+package operation
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/volumespec"
+	"shoal/manager/control"
+	"shoal/manager/explain"
+	"shoal/manager/scheduler"
+	"shoal/raftstore/state"
+	"shoal/raftstore/state/statetest"
+)
+
+// withFence runs a service on node a, whose volumes db and wal are on shared storage and have different leases.
+func withFence(t *testing.T, test func(*world)) {
+	t.Helper()
+	inWorld(t, func(w *world) {
+		cluster := *w.View().Cluster()
+		cluster.FeatureLevel = state.Level
+		storage := volumespec.Storage{Driver: volumespec.Shared, Path: "/nas"}
+		w.Put(&cluster, &state.VolumeClass{Spec: volumespec.Class{Name: "nas", Storage: storage, Fence: "run:power"}})
+		for n := range w.View().Nodes() {
+			w.editNode(n.ID, func(n *state.Node) { n.Spec.Role = swarm.NodeRoleManager })
+		}
+		for name, after := range map[string]time.Duration{"db": 15 * time.Second, "wal": time.Minute} {
+			w.addVolume(name, func(p *state.PersistentVolume, c *volumespec.Claim) {
+				p.Class = "nas"
+				p.Location.Storage = storage
+				c.Class = "nas"
+				c.Access = volumespec.SingleWriter
+				c.Failover = &volumespec.Failover{After: after}
+			})
+		}
+		w.addService("pg", mounts("db", "wal"))
+		w.addService("power")
+		w.renewFor(20 * time.Second)
+		if problem := w.volume("db").FailoverProblem; problem != "" {
+			w.t.Fatal(problem)
+		}
+		test(w)
+	})
+}
+
+func (w *world) attempts() (count int) {
+	for range w.View().OneOffs() {
+		count++
+	}
+	return count
+}
+
+func TestFenceTakesAllVolumesOfItsNode(t *testing.T) {
+	withFence(t, func(w *world) {
+		w.power("a", false)
+		elapse(18 * time.Second)
+		if w.attempts() != 0 {
+			w.t.Fatal("the fence has begun before the lease has ended")
+		}
+		elapse(5 * time.Second)
+		if volumes := w.View().AwaitingFence("a"); len(volumes) != 2 || w.attempts() != 1 {
+			w.t.Fatalf("%d volumes wait for %d attempts", len(volumes), w.attempts())
+		}
+		w.power("a", true)
+		if grant := w.renewFor(time.Minute); len(grant.Leases)+len(grant.Released) > 0 {
+			w.t.Errorf("the node that has returned got %+v", grant)
+		}
+		w.checkOn("a")
+
+		w.editNode("a", func(n *state.Node) { n.Description.Hostname = "host-a" }) // "a" may be the start of an ID
+		v := w.View()
+		refusals, advice := scheduler.Examine(v, statetest.Task("new", v.ServiceByName("power").ID, 2, "a"), time.Now())
+		if len(refusals) != 1 || !refusals[0].Lacks(scheduler.AwaitFence) || len(advice) > 0 {
+			w.t.Errorf("a new task on that node is refused for %+v, with the advice %+v", refusals, advice)
+		}
+		why, err := explain.Explainer{RoleWaits: func(string) string { return "" }}.Why(t.Context(), v, "host-a", time.Now())
+		const cancel = "shoal volume update --failover none db && shoal volume update --failover none wal"
+		if err != nil || !strings.Contains(strings.Join(why.Fixes, "\n"), cancel) {
+			w.t.Errorf("why: %+v, %v", why, err)
+		}
+	})
+}
+
+func TestFenceIsHeldBack(t *testing.T) {
+	for want, prepare := range map[string]func(*world){
+		"rescheduling is suspended": func(w *world) { w.suspended.Store(true) },
+		"of its fence does not exist": func(w *world) {
+			_ = w.Update(t.Context(), func(v *state.View) ([]state.Change, error) { return control.PlanServiceRemoval(v, "power") }) // checked below
+		},
+		"could power off the wrong host": func(w *world) {
+			w.editNode("b", func(n *state.Node) { n.Description.Hostname = w.View().Hostname("a") })
+		},
+		"would lose their quorum": func(w *world) {
+			w.power("a", false)
+			elapse(time.Minute)
+			w.power("a", true)
+			w.power("b", false)
+			elapse(fenceTimeout)
+		},
+	} {
+		withFence(t, func(w *world) {
+			prepare(w)
+			if w.View().FenceOf(w.volume("db")) == nil {
+				w.power("a", false)
+			}
+			elapse(time.Minute)
+			w.checkOn("a")
+			if problem := w.volume("db").FailoverProblem; !strings.Contains(problem, want) || w.attempts() != 0 {
+				w.t.Errorf("%d attempts, and the problem %q; want %q", w.attempts(), problem, want)
+			}
+		})
+	}
+}
