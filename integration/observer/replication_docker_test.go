@@ -103,6 +103,7 @@ func TestReplicatedDatabaseLosesNoCommit(t *testing.T) {
 	}
 	step("Restore", restoreDump)
 	if tiertest.Full() {
+		step("BadParameter", refuseBadParameter)
 		step("PowerCut", cutAllPower)
 		step("MissedWAL", missWAL)
 		step("LostVolume", func(t *testing.T, r *replicated) { loseVolumes(t, r, r.awaitPrimary(t)) })
@@ -139,13 +140,22 @@ func restoreDump(t *testing.T, r *replicated) {
 	r.shoal(t, "volume", "verify", backupService)
 	harness.Contains(t, r.shoal(t, "volume", "backups", backupService, "--repo", "offsite"), "command passed")
 	r.shoal(t, "exec", backupService, "sh", "-c", "rm -r /backup/dump")
-	harness.EngineDocker(t, r.Host(1), "exec", r.writers[r.Host(1)].container, "psql", "-c", "DROP TABLE ledger")
+	r.shoal(t, "exec", backupService, "psql", "app", "-c", "DROP TABLE ledger")
 
 	r.shoal(t, "volume", "restore", backupService, "--repo", "offsite")
 	for h, w := range r.writers {
 		w.forgetAfter(t, counts[h])
 	}
 	harness.Contains(t, r.shoal(t, "exec", backupService, "postgres-ha", "restore"), "restored database app", "app_before_")
+	r.check(t, r.Hosts()...)
+}
+
+func refuseBadParameter(t *testing.T, r *replicated) {
+	out, code := harness.ExitCode(t, r.Host(1), "app", "upgrade", "db", r.bundle, "--reuse-values", "--set", "parameters.work_mem=lots")
+	if code == 0 || !strings.Contains(out, `invalid value for parameter "work_mem"`) {
+		t.Errorf("exit code %d:\n%s", code, out)
+	}
+	r.awaitPrimary(t)
 	r.check(t, r.Hosts()...)
 }
 

@@ -7,7 +7,8 @@ services:
     init: true
     environment:
       PGHOST: {{ $name }}
-    secrets: [{source: {{ $name }}-superuser-password, target: superuser-password}]
+      PGPASSFILE: /run/secrets/pgpass
+    secrets: [{source: {{ $name }}-pgpass, target: pgpass, uid: "5432", mode: 0400}]
     volumes: ["{{ $name }}-backup:/backup"]
     networks: [{{ $name }}-cluster]
     x-probes:

@@ -11,9 +11,12 @@ services:
     {{- with .Values.proxy.port }}
     ports: ["{{ . }}:5432"]
     {{- end }}
+    # So that a hook which depends on the proxy gets the servers deployed too.
+    depends_on: [{{ $name }}-server]
     x-traffic: prefer-node
     x-probes:
-      startup: {http: {port: 8404, path: /primary}, period: 500ms, failure_threshold: 7200}
+      # HAProxy takes a server for the primary until its first check.
+      startup: {exec: [pg_isready, -h, 127.0.0.1], initial_delay: 1500ms, period: 1s, timeout: 10s, failure_threshold: 3600}
     deploy:
       mode: global
       update_config: {order: start-first, x-parallelism: 25%}
@@ -28,7 +31,7 @@ configs:
         nbthread 2
       resolvers cluster
         parse-resolv-conf
-        # A server keeps its last address, because it may be the primary although shoal has lost its node.
+        # A server keeps its last address, because it leaves DNS before it has handed over.
         hold nx 24d
         hold refused 24d
         hold timeout 24d
@@ -53,8 +56,3 @@ configs:
         {{- range until 9 }}
         server server-{{ . }} {{ $name }}-server-{{ . }}.{{ $name }}-peers.{{ $.Release.Name }}.svc.cluster.local:5432
         {{- end }}
-      frontend status
-        mode http
-        bind :8404
-        monitor-uri /primary
-        monitor fail if { nbsrv(primary) ne 1 }

@@ -54,7 +54,12 @@ volumes:
 secrets:
   {{ $name }}-password:
     content: {{ .Values.password | default (include "postgres-ha.password" (list . (print $name "-password"))) | quote }}
-  {{- range list "superuser" "replication" "api" }}
+  {{- $superuser := include "postgres-ha.password" (list . (print $name "-superuser-password")) }}
+  {{ $name }}-superuser-password:
+    content: {{ $superuser | quote }}
+  {{ $name }}-pgpass:
+    content: {{ print "*:*:*:postgres:" $superuser | quote }}
+  {{- range list "replication" "api" }}
   {{ $name }}-{{ . }}-password:
     content: {{ include "postgres-ha.password" (list $ (print $name "-" . "-password")) | quote }}
   {{- end }}

@@ -15,7 +15,7 @@ import urllib.parse
 from psycopg2 import sql
 from psycopg2.extensions import make_dsn
 
-from .common import Failure, cursor, secret
+from .common import Failure, cursor
 
 VOLUME = pathlib.Path("/backup")
 DUMP = VOLUME / "dump"
@@ -29,8 +29,7 @@ def run(*command, **options):
 
 @contextlib.contextmanager
 def exclusive():
-    """Keeps a dump and a restore apart, and lets both connect to the primary."""
-    os.environ["PGPASSWORD"] = secret("superuser-password")
+    """Keeps a dump and a restore apart."""
     with open(pathlib.Path(tempfile.gettempdir(), "postgres-ha.lock"), "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         yield
@@ -44,7 +43,7 @@ def dump():
         new.mkdir(mode=0o700)
         run("pg_dumpall", "--roles-only", "--file", new / ROLES)
         with cursor() as database:
-            database.execute("SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate")
+            database.execute("SELECT datname FROM pg_database WHERE datallowconn AND datname <> 'template1'")
             names = [row[0] for row in database]
         for name in names:
             file = new / (urllib.parse.quote(name, safe="") + ".dump")

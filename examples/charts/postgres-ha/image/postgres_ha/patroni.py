@@ -5,7 +5,10 @@ import importlib.metadata
 import json
 import logging
 import os
+import pathlib
+import shutil
 import subprocess
+import tempfile
 
 from psycopg2 import sql
 from psycopg2.extensions import encrypt_password
@@ -16,6 +19,12 @@ from .common import DATA, RUN, UNAVAILABLE, Failure, address, cursor, ordinal, o
 PGDATA = DATA / "postgres"
 SCOPE = "postgres"
 URL = "http://127.0.0.1:8008"
+
+# Patroni reads these only from etcd. Each server has its own copy of the others, so that a bad update stops only the first.
+SHARED_PARAMETERS = {
+    "max_connections", "max_locks_per_transaction", "max_prepared_transactions", "max_replication_slots", "max_wal_senders",
+    "max_worker_processes", "track_commit_timestamp", "wal_keep_size", "wal_level",
+}
 
 
 def check_version():
@@ -33,25 +42,41 @@ def has_database():
     return (PGDATA / "global" / "pg_control").exists()
 
 
-def shared_settings():
-    """Returns the settings that all servers read from etcd."""
-    parameters = {
+def parameters():
+    """Returns the settings for postgresql.conf."""
+    volume_mb = shutil.disk_usage(DATA).total >> 20
+    return {
         # A standby that is further behind is copied again.
-        "max_slot_wal_keep_size": "4GB",
+        "max_slot_wal_keep_size": f"{min(4096, volume_mb // 4)}MB",
         **json.loads(os.environ["PARAMETERS"]),
     }
+
+
+def check_parameters():
+    """Patroni would drop an invalid setting, and continue."""
+    with tempfile.TemporaryDirectory() as directory:
+        pathlib.Path(directory, "postgresql.conf").touch()
+        options = [f"--{name}={value}" for name, value in parameters().items()]
+        result = subprocess.run(["postgres", "-C", "port", "-D", directory, *options], capture_output=True, text=True, check=False)
+    if result.returncode != 0:
+        raise Failure(f"correct the chart's value parameters: {result.stderr.strip()}")
+
+
+def shared_settings():
+    """Returns the settings that all servers read from etcd."""
+    shared = {name: value for name, value in parameters().items() if name in SHARED_PARAMETERS}
     return {
         "ttl": 20,  # the lowest that Patroni accepts
         "loop_wait": 1,
         "retry_timeout": 9,
         "primary_start_timeout": 30,
-        "member_slots_ttl": "7d",
+        "member_slots_ttl": "1d",
         # A commit waits for any one standby, and for ever if there is none.
         "synchronous_mode": "quorum",
         "synchronous_mode_strict": True,
         # The primary continues without etcd while it reaches all other servers.
         "failsafe_mode": True,
-        "postgresql": {"use_pg_rewind": True, "use_slots": True, "parameters": parameters},
+        "postgresql": {"use_pg_rewind": True, "use_slots": True, "parameters": shared},
     }
 
 
@@ -81,7 +106,7 @@ def own_settings():
             "pgpass": str(RUN / "pgpass"),
             "use_unix_socket": True,
             "use_unix_socket_repl": True,
-            "parameters": {"unix_socket_directories": str(RUN)},
+            "parameters": {**parameters(), "unix_socket_directories": str(RUN)},
             "pg_hba": [
                 "local all all trust",
                 "local replication all trust",

@@ -143,6 +143,7 @@ def remove_partial_copy():
 def serve():
     """Run etcd, Patroni and PostgreSQL"""
     patroni.check_version()
+    patroni.check_parameters()
     server = Server()
     for number in signal.SIGTERM, signal.SIGINT:
         signal.signal(number, lambda *_: server.stopping.set())
