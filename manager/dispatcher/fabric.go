@@ -147,7 +147,7 @@ func serviceOf(s *state.Service) (service assignment.Service, published, ok bool
 	if s.Rollout.Pending() {
 		service.CanaryWeight = s.Rollout.Weight
 	}
-	if s.OneOff.IsRun() {
+	if s.OneOff.SharesPolicy() {
 		service.PolicyOwner = s.OneOff.ServiceID
 	}
 	for _, e := range s.Endpoints {

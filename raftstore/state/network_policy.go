@@ -28,7 +28,7 @@ func (s *Service) Peer() netpolicy.Peer {
 // itself, or the original of a one-off task. It is nil if that does not exist.
 func (v *View) PolicyOwner(serviceID string) *Service {
 	s := v.Service(serviceID)
-	if s != nil && s.OneOff.IsRun() {
+	if s != nil && s.OneOff.SharesPolicy() {
 		return v.Service(s.OneOff.ServiceID)
 	}
 	return s

@@ -63,6 +63,11 @@ func TestFenceTakesAllVolumesOfItsNode(t *testing.T) {
 		if volumes := w.View().AwaitingFence("a"); len(volumes) != 2 || w.attempts() != 1 {
 			w.t.Fatalf("%d volumes wait for %d attempts", len(volumes), w.attempts())
 		}
+		for attempt := range w.View().OneOffs() {
+			if owner := w.View().PolicyOwner(attempt.ID); owner.Spec.Name != "power" {
+				w.t.Errorf("the attempt has the network policy of %s", owner.Spec.Name)
+			}
+		}
 		w.power("a", true)
 		if grant := w.renewFor(time.Minute); len(grant.Leases)+len(grant.Released) > 0 {
 			w.t.Errorf("the node that has returned got %+v", grant)
