@@ -48,6 +48,15 @@ func TestGuides(t *testing.T) {
 		example := readSteps(t, "README.md")[0]
 		harness.Shoal(t, first, "stack", "deploy", "-c", r.Save(t, example.file, example.content), "readme")
 	})
+	t.Run("ReplicatedPostgres", func(t *testing.T) { // with the repository of the previous guide
+		tiertest.FullOnly(t)
+		base, err := debian.Patroni().Install(t.Context())
+		harness.Available(t, err)
+		harness.EngineDocker(t, first, "import", filepath.Join(base, "rootfs.tar"), "debian:13-slim")
+		r := NewReader(t, s)
+		r.Setup["h1#"] = "export DOCKER_BUILDKIT=0 DOCKER_HOST=unix://" + first.DockerSocket() + " SHOAL_HOST=unix://" + first.ShoalSocket() + "\n"
+		r.Follow(t, "docs/guides/postgres-ha.md")
+	})
 }
 
 // rebootOnSSH gives the client an ssh command that has the test restart the host.

@@ -17,6 +17,7 @@ import (
 type disruption struct {
 	name         string
 	begin, end   func(testing.TB, *replicated, *lab.Host)
+	marksDown    bool // while its client keeps running
 	isInShortRun bool
 }
 
@@ -30,10 +31,10 @@ func disruptions() []disruption {
 		}
 	}
 	return []disruption{
-		{name: "Freeze", begin: call((*lab.Host).Freeze), end: call((*lab.Host).Thaw), isInShortRun: true},
+		{name: "Freeze", begin: call((*lab.Host).Freeze), end: call((*lab.Host).Thaw), marksDown: true, isInShortRun: true},
 		{name: "Upgrade", begin: upgradeReplicated, end: checkParameter, isInShortRun: true},
 		{name: "PowerOff", begin: call((*lab.Host).PowerOff), end: bootWithWriter},
-		{name: "Cut", begin: call((*lab.Host).Cut), end: call((*lab.Host).Heal)},
+		{name: "Cut", begin: call((*lab.Host).Cut), end: call((*lab.Host).Heal), marksDown: true},
 		{name: "Drain", begin: node("drain", "--wait"), end: node("activate")},
 	}
 }
@@ -53,6 +54,9 @@ func (d disruption) run(t testing.TB, r *replicated) (gap time.Duration) {
 	d.end(t, r, primary)
 	r.AwaitReady(t, others[0], hostCount)
 	r.awaitPrimary(t)
+	if d.marksDown { // the node forgets the connections to its tasks, so a client there may never hear that one was closed
+		r.writers[primary].reconnect(t)
+	}
 	r.check(t, r.Hosts()...)
 	for _, h := range others {
 		gap = max(gap, r.writers[h].longestGap(t, counts[h]))
@@ -117,7 +121,7 @@ func BenchmarkReplicatedDatabase(b *testing.B) {
 	for _, d := range disruptions() {
 		b.Run(d.name, func(b *testing.B) {
 			var gaps []time.Duration
-			for range 3 {
+			for b.Loop() {
 				gaps = append(gaps, d.run(b, r))
 			}
 			b.Log(gaps)

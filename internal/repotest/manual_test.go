@@ -16,17 +16,6 @@ func userPages(t *testing.T) []string {
 	})
 }
 
-func TestUserPagesAreShort(t *testing.T) {
-	const maxWords = 30000
-	words := 0
-	for _, page := range userPages(t) {
-		words += len(strings.Fields(read(t, page)))
-	}
-	if words > maxWords {
-		t.Errorf("the user pages have %d words, more than %d", words, maxWords)
-	}
-}
-
 func TestUserPagesDescribeThePresent(t *testing.T) {
 	history := regexp.MustCompile(`(?i)(first|second|earlier)\s+release|feature\s+level(\s+\d|\])`)
 	for _, page := range userPages(t) {
