@@ -213,6 +213,7 @@ func (w *wording) add(v *state.View, t *state.Task, s scheduler.Step, where stri
 		w.other = append(w.other, "upgrade shoal on node "+where)
 	case scheduler.Revive:
 		w.other = append(w.other, reviveText(v, v.Node(s.NodeID)))
+	case scheduler.AwaitFence: // only the fence ends that
 	case scheduler.ChangeAddress, scheduler.ReleaseGeneric, scheduler.AdvertiseGeneric: // Step.Apply cannot make them, so no advice has them
 	}
 }
