@@ -3,7 +3,8 @@ package extension
 import "shoal/internal/keyvalue"
 
 // optionKeys declares a mapping with the options of a flag.
-func optionKeys(options []keyvalue.Option) (keys []Key) {
+func optionKeys(options []keyvalue.Option) []Key {
+	keys := make([]Key, 0, len(options)) // this runs for every service
 	for _, o := range options {
 		kind := "text"
 		if o.Repeatable {
