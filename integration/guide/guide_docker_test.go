@@ -35,10 +35,10 @@ func TestGuides(t *testing.T) {
 
 	t.Run("CI", func(t *testing.T) { NewReader(t, s).Follow(t, "docs/guides/ci.md") })
 	t.Run("Helm", func(t *testing.T) { NewReader(t, s).Follow(t, "docs/guides/helm.md") })
+	url, _ := s.StartS3(t) // it must outlast the guide that stores the repository
 	t.Run("PostgresAndHosts", func(t *testing.T) {
 		tiertest.FullOnly(t)
 		r := NewReader(t, s)
-		url, _ := s.StartS3(t)
 		r.Replace["s3.example.com"] = url
 		r.Follow(t, "docs/guides/postgres.md")
 		rebootOnSSH(t, r)
