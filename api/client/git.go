@@ -3,15 +3,16 @@ package client
 import (
 	"context"
 	"net/http"
+	"net/url"
 
 	"shoal/api/gitspec"
 )
 
 func gitSourcePath(stack string) string { return objectPath("git-sources", stack) }
 
-// ListGitSources returns the sources by the names of their stacks.
-func (c *Client) ListGitSources(ctx context.Context) ([]gitspec.Source, error) {
-	return get[[]gitspec.Source](ctx, c, gitspec.Path)
+// ListGitSources returns the sources of the given stacks, or of all, ordered by stack.
+func (c *Client) ListGitSources(ctx context.Context, stacks ...string) ([]gitspec.Source, error) {
+	return get[[]gitspec.Source](ctx, c, gitspec.Path+"?"+url.Values{"stack": stacks}.Encode())
 }
 
 // InspectGitSource returns the source of a stack.

@@ -28,7 +28,7 @@ func teamRequests(ctx context.Context, c *client.Client) map[string]error {
 		"POST /shoal/v1/providers/id/rules?before=2": errOf(c.AddRule(ctx, "id", access.Rule{}, "2")),
 		"DELETE /shoal/v1/providers/id/rules/2":      c.RemoveRule(ctx, "id", "2"),
 
-		"GET /shoal/v1/git-sources":              errOf(c.ListGitSources(ctx)),
+		"GET /shoal/v1/git-sources?stack=shop":   errOf(c.ListGitSources(ctx, "shop")),
 		"POST /shoal/v1/git-sources":             c.CreateGitSource(ctx, gitspec.Create{}),
 		"GET /shoal/v1/git-sources/shop":         errOf(c.InspectGitSource(ctx, "shop")),
 		"DELETE /shoal/v1/git-sources/shop":      c.RemoveGitSource(ctx, "shop"),

@@ -3,12 +3,16 @@ package route
 import (
 	"net/http"
 
+	"github.com/getkin/kin-openapi/openapi3"
+
 	"shoal/api/gitspec"
 )
 
 func gitOperations() map[string]operation {
 	return map[string]operation{
-		"GET /git-sources":                {id: "GitSourceList", summary: "List Git sources", out: []gitspec.Source{}},
+		"GET /git-sources": {id: "GitSourceList", summary: "List Git sources", out: []gitspec.Source{}, params: params{
+			query("stack", openapi3.NewArraySchema().WithItems(openapi3.NewStringSchema()), "Stack names. Defaults to all stacks."),
+		}},
 		"POST /git-sources":               {id: "GitSourceCreate", summary: "Keep a stack at a branch", in: gitspec.Create{}, status: http.StatusCreated},
 		"GET /git-sources/{name}":         {id: "GitSourceInspect", summary: "Inspect the Git source of a stack", out: gitspec.Source{}},
 		"DELETE /git-sources/{name}":      {id: "GitSourceDelete", summary: "Remove a Git source, and keep its stack"},

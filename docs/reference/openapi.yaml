@@ -6473,6 +6473,14 @@ paths:
   /shoal/v1/git-sources:
     get:
       operationId: GitSourceList
+      parameters:
+        - description: Stack names. Defaults to all stacks.
+          in: query
+          name: stack
+          schema:
+            items:
+              type: string
+            type: array
       responses:
         "200":
           content:

@@ -2,6 +2,7 @@ package api
 
 import (
 	"net/http"
+	"slices"
 	"time"
 
 	"shoal/api/gitspec"
@@ -25,10 +26,13 @@ func (a *API) addGitRoutes(add func(method, pattern string, h handler)) {
 	add("POST", path+"/report", withBody(a.reportOnGitSource))
 }
 
-func listGitSources(v *state.View, _ *http.Request) ([]gitspec.Source, error) {
+func listGitSources(v *state.View, r *http.Request) ([]gitspec.Source, error) {
+	stacks := r.URL.Query()["stack"]
 	list := []gitspec.Source{}
 	for s := range v.GitSources() {
-		list = append(list, gitsource.Summarize(v, s))
+		if len(stacks) == 0 || slices.Contains(stacks, s.Spec.Stack) {
+			list = append(list, gitsource.Summarize(v, s))
+		}
 	}
 	return list, nil
 }

@@ -12,16 +12,14 @@ import (
 
 // loadGitSource returns nil for a stack that has none.
 func loadGitSource(ctx context.Context, r request, stack string) (*gitspec.Source, error) {
-	if _, err := r.Client.InspectGitSource(ctx, stack); errdefs.IsNotFound(err) {
+	sources, err := r.Client.ListGitSources(ctx, stack) // only the list reports changes by hand and a task that does not run
+	if errdefs.IsNotFound(err) {                        // an older leader
 		return nil, nil
 	}
-	sources, err := r.Client.ListGitSources(ctx) // costs more, but reports changes by hand and a task that does not run
-	for _, source := range sources {
-		if source.Stack == stack {
-			return &source, nil
-		}
+	if len(sources) == 0 {
+		return nil, err
 	}
-	return nil, err
+	return &sources[0], nil
 }
 
 func (f *factList) addGitSource(source *gitspec.Source) {

@@ -61,6 +61,7 @@ func TestASecretKeepsItsLines(t *testing.T) {
 
 func TestSyncOfAGitSource(t *testing.T) {
 	c := newShop(t, "shop")
+	c.store.Put(&state.GitSource{Spec: gitspec.Spec{Stack: "blog"}})
 	c.get("/stacks/shop").expect(http.StatusOK).without("git sync")
 	token := &state.Credential{ID: "token", Identity: access.Identity{Name: "shoal-git-shop"}}
 	c.store.Put(token, &state.GitSource{Spec: gitspec.Spec{Stack: "shop"}, CredentialID: token.ID, Confirmed: true})
