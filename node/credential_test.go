@@ -123,9 +123,19 @@ func TestARetriedRequestReplacesItsToken(t *testing.T) {
 			t.Errorf("valid: %v, but got %v", isValid, err)
 		}
 	}
-	request.Role = access.Admin
-	if _, err := s.admin().CreateToken(ctx, request); !errdefs.IsConflict(err) {
+	if lost.ID == received.ID {
+		t.Error("the ID was reused, so a replaced certificate would stay valid")
+	}
+	other := request
+	other.Role = access.Admin
+	if _, err := s.admin().CreateToken(ctx, other); !errdefs.IsConflict(err) {
 		t.Errorf("another request with the same ID: %v", err)
+	}
+	if err := s.admin().RemoveToken(t.Context(), "ci"); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.admin().CreateToken(ctx, request); !errdefs.IsConflict(err) {
+		t.Errorf("a retry after the revocation: %v", err)
 	}
 }
 

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"crypto/sha256"
 	"net/http"
 	"time"
 
@@ -51,12 +50,12 @@ func (a *API) createToken(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	now := time.Now().UTC()
-	c := &state.Credential{ID: credentialID(key), Identity: access.Identity{Name: in.Name, Rights: in.Rights}, CreatedBy: authz.CallerOf(r.Context()).String()}
+	c := &state.Credential{ID: id.New(), Identity: access.Identity{Name: in.Name, Rights: in.Rights}, CreatedBy: authz.CallerOf(r.Context()).String()}
 	c.CreatedAt = now
 	if in.TTL > 0 {
 		c.Identity.ExpiresAt = now.Add(in.TTL)
 	}
-	plan := func(v *state.View) ([]state.Change, error) { return control.PlanCredential(v, c, now) }
+	plan := func(v *state.View) ([]state.Change, error) { return planToken(v, c, key, now) }
 	if err := a.preview(r.Context(), plan); err != nil { // before a CA signs anything
 		return err
 	}
@@ -75,13 +74,25 @@ func (a *API) createToken(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// credentialID is the same when a request is retried, so that it replaces the credential whose response was lost.
-func credentialID(requestKey string) string {
-	if requestKey == "" {
-		return id.New()
+// planToken stores the credential's ID as the outcome of the request, so that a retry replaces the credential whose response was lost.
+func planToken(v *state.View, c *state.Credential, key string, now time.Time) ([]state.Change, error) {
+	if key == "" {
+		return control.PlanCredential(v, c, now)
 	}
-	sum := sha256.Sum256([]byte(requestKey))
-	return id.Base36(sum[:16], id.Length)
+	record := state.Put(&state.Request{ID: key, Status: http.StatusCreated, Body: []byte(c.ID)})
+	done := v.Request(key)
+	if done == nil {
+		changes, err := control.PlanCredential(v, c, now)
+		if err != nil {
+			return nil, err
+		}
+		return append(changes, record), nil
+	}
+	lost := v.Credential(string(done.Body))
+	if lost == nil {
+		return nil, apierr.Conflict("this request has created %s before, and it has been revoked: use a new request ID to create it again", c.Identity.Name)
+	}
+	return []state.Change{state.Delete(state.KindCredential, lost.ID), state.Put(c), record}, nil
 }
 
 func checkTokenRequest(in access.CreateRequest) error {

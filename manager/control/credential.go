@@ -22,7 +22,6 @@ func PlanCredential(v *state.View, c *state.Credential, now time.Time) (changes 
 	for old := range v.Credentials() {
 		sameName := old.Identity.Name == c.Identity.Name
 		switch {
-		case old.ID == c.ID: // c replaces it
 		case sameName && old.Identity.Expired(now), old.Identity.Expired(now.Add(-expiredRetention)):
 			changes = append(changes, state.Delete(state.KindCredential, old.ID))
 		case sameName:
