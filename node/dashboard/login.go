@@ -129,6 +129,10 @@ func (s *Server) authenticated(next func(http.ResponseWriter, *http.Request, *se
 			return
 		}
 		ctx, done, ok := user.beginRequest(r.Context())
+		if hasEnded := !ok && user.alive.Err() != nil; hasEnded {
+			redirectToLogin(w, r, http.StatusUnauthorized)
+			return
+		}
 		if !ok {
 			http.Error(w, "too many concurrent requests in this session; close some tabs", http.StatusTooManyRequests)
 			return

@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"context"
 	"net/http"
 	"strconv"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/api/access"
+	"shoal/api/client"
 )
 
 func TestSessionsExpire(t *testing.T) {
@@ -75,6 +77,30 @@ func TestPageThatOutlastsItsSessionLeadsToLogin(t *testing.T) {
 		f := newFixture(t)
 		if w := f.send(f.newUser("ada"), request(http.MethodGet, "/slow", nil)); w.Header().Get("Location") != "/login#/slow" {
 			t.Errorf("got %d %q, want a redirect", w.Code, w.Body)
+		}
+	})
+}
+
+// endingLogin ends a session while its credential is verified, as a logout in another tab can.
+type endingLogin struct {
+	Login
+	user *session
+}
+
+func (l endingLogin) identify(ctx context.Context, api *client.Client) (access.Identity, error) {
+	l.user.end()
+	return l.Login.identify(ctx, api)
+}
+
+func TestPollDuringALogoutLeadsToLogin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		user := f.newUser("operator")
+		f.cfg.Login = endingLogin{f.cfg.Login, user}
+		time.Sleep(verifyInterval)
+		w := f.send(user, request(http.MethodGet, "/", nil, "HX-Request", "true"))
+		if w.Code != http.StatusUnauthorized || w.Header().Get("HX-Redirect") != "/login" {
+			t.Errorf("got %d %q, want a redirect to the login page", w.Code, w.Body)
 		}
 	})
 }
