@@ -34,3 +34,6 @@ func problemKind() kindSpec[*Problem] {
 
 // Problems yields all problems by ID.
 func (v *View) Problems() iter.Seq[*Problem] { return v.tables.problems.prefix("") }
+
+// Problem returns the problem with this ID, or nil.
+func (v *View) Problem(id string) *Problem { return v.tables.problems.get(id) }

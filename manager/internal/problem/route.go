@@ -103,7 +103,7 @@ func failingRequests(f facts, s *state.Service, r ingress.Route) []condition {
 	} else if reason := unreachablePort(f.samples, s, r); reason != "" {
 		cause = fmt.Sprintf("a proxy cannot connect to port %d of service %s: %s", r.Port, s.Spec.Name, reason)
 		fix = "shoal route ls"
-	} else if followsUpdate(f.view, s, history.failingSince) {
+	} else if followsUpdate(f.view, s, startOf(f.view, key, history.failingSince)) {
 		cause += " since its last update"
 		fix += ` # to undo the update, run "shoal service rollback ` + s.Spec.Name + `"`
 	}
@@ -113,15 +113,30 @@ func failingRequests(f facts, s *state.Service, r ingress.Route) []condition {
 	}}
 }
 
+// startOf prefers the stored start of a problem, because a new leader has not seen the earlier requests.
+func startOf(v *state.View, key string, seenSince time.Time) time.Time {
+	if stored := v.Problem(key); stored != nil {
+		return stored.Problem.StartedAt
+	}
+	return seenSince
+}
+
 // followsUpdate reports whether failures began during or just after an update that was no rollback.
 func followsUpdate(v *state.View, s *state.Service, failingSince time.Time) bool {
 	revision := query.Deref(v.Revision(s.ID, s.Revision))
 	delay := failingSince.Sub(revision.CreatedAt)
-	stack := query.Deref(v.Stack(stackOf(s)))
-	deploy := query.Deref(v.StackRevision(stack.Name, stack.Revision))
-	isStackRollback := deploy.RollbackTo != 0 && !slices.Contains(query.Drifted(v, stack.Name), s)
-	isUpdate := s.PreviousRevision != 0 && revision.RollbackTo == 0 && !isStackRollback
-	return isUpdate && delay >= 0 && delay < updateWindow
+	isRecent := delay >= 0 && delay < updateWindow
+	isUpdate := s.PreviousRevision != 0 && revision.RollbackTo == 0
+	return isRecent && isUpdate && !isRolledBackWithStack(v, s)
+}
+
+// isRolledBackWithStack reports whether a service is as the rollback of its stack or release has left it.
+func isRolledBackWithStack(v *state.View, s *state.Service) bool {
+	name := stackOf(s)
+	deploy := query.Deref(v.StackRevision(name, query.Deref(v.Stack(name)).Revision))
+	release := v.Release(name)
+	isRollback := deploy.RollbackTo != 0 || release != nil && release.Latest().RollbackTo != 0
+	return isRollback && !slices.Contains(query.Drifted(v, name), s)
 }
 
 // refusedRoutes finds the routes that stand in for what a label or manifest asks for.

@@ -12,8 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"shoal/api/appspec"
 	"shoal/api/ingress"
 	"shoal/api/notify"
+	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
@@ -197,23 +199,39 @@ func TestRequestsToAStoppedStackDoNotCountAfterItsStart(t *testing.T) {
 
 func TestARollbackIsSuggestedOnlyAfterARecentUpdate(t *testing.T) {
 	for name, test := range map[string]struct {
-		age         time.Duration
-		rollbackTo  uint64
-		isSuggested bool
-	}{"recent": {isSuggested: true}, "old": {age: 10 * time.Minute}, "rollback": {rollbackTo: 1}} {
+		age               time.Duration
+		rollbackTo        uint64
+		releaseRollbackTo uint64
+		isSuggested       bool
+	}{
+		"recent":                {isSuggested: true},
+		"old":                   {age: 10 * time.Minute},
+		"rollback":              {rollbackTo: 1},
+		"rollback of a release": {releaseRollbackTo: 1},
+	} {
 		inCluster(t, state.Level, func(c *cluster) {
-			c.Put(&state.Revision{ServiceID: "web", Number: 2, RollbackTo: test.rollbackTo, Spec: c.View().Service("web").Spec})
+			spec := c.View().Service("web").Spec
+			history := []appspec.Revision{{Number: 2, Status: appspec.Deployed, RollbackTo: test.releaseRollbackTo}}
+			c.Put(&state.Release{Release: appspec.Release{Name: spec.Labels[stackspec.Label], History: history}})
+			c.Put(&state.Revision{ServiceID: "web", Number: 2, RollbackTo: test.rollbackTo, Spec: spec})
 			c.putWeb(1, func(s *state.Service) {
 				s.Revision = 2
 				s.PreviousRevision = 1
 			})
 			c.pass(test.age)
 			requesting(10, 10)(c)
-			c.pass(time.Minute)
-			found := c.list(c.leader, nil)
-			if len(found) != 1 || strings.Contains(found[0].Fix, "shoal service rollback web") != test.isSuggested {
-				t.Errorf("%s: got %+v", name, found)
+			check := func(leader string) {
+				found := c.list(c.leader, nil)
+				if len(found) != 1 || strings.Contains(found[0].Fix, "shoal service rollback web") != test.isSuggested {
+					t.Errorf("%s, %s leader: got %+v", name, leader, found)
+				}
 			}
+			c.pass(time.Minute)
+			check("first")
+			c.pass(10 * time.Minute) // the update is no longer recent
+			c.elect()
+			c.pass(10 * time.Minute)
+			check("second")
 		})
 	}
 }
