@@ -29,6 +29,8 @@ type Explainer struct {
 	Failures func() []controller.Failure
 	// Witness fetches the last output of a task from its node. Optional.
 	Witness func(context.Context, *state.Task) api.Testimony
+	// SingleFix is for readers who see only Fix. It then refers to the other fixes where those may be the only way.
+	SingleFix bool
 }
 
 // Why explains the state of the service, task, slot or node that ref names.
@@ -52,6 +54,9 @@ func (e Explainer) Why(ctx context.Context, v *state.View, ref string, now time.
 	if len(out.Fixes) > 0 {
 		out.Fix = out.Fixes[0]
 	}
+	if e.SingleFix && out.dataHost != "" {
+		out.Fix = "bring node " + out.dataHost + " back online, or list the ways to restore its data elsewhere: shoal why " + out.Name
+	}
 	return out.Why, nil
 }
 
@@ -59,6 +64,8 @@ func (e Explainer) Why(ctx context.Context, v *state.View, ref string, now time.
 type finding struct {
 	api.Why
 	about *state.Task // whose container can tell more; nil: there is none
+	// dataHost is the down node for whose local volume a task waits.
+	dataHost string
 }
 
 func (w *finding) fix(text string) {
@@ -72,6 +79,7 @@ func (w *finding) causedBy(task finding) {
 	w.Cause = fmt.Sprintf("task %s: %s", task.Name, task.Cause)
 	w.Evidence, w.Fixes = append(w.Evidence, task.Evidence...), task.Fixes
 	w.RetryAt, w.about = task.RetryAt, task.about
+	w.dataHost = task.dataHost
 }
 
 // explain takes a service, a task, or the name of a slot, such as web.3.

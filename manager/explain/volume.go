@@ -137,6 +137,8 @@ func waysWithoutNode(v *state.View, p *state.PersistentVolume, why *finding) {
 		why.Evidence = append(why.Evidence, namesakeText(v, p, n))
 	} else if n == nil && v.Node(p.Location.NodeID) == nil {
 		why.fix("join host " + host + " again, if it still has its disk")
+	} else if n == nil && p.FailoverFix == "" {
+		why.dataHost = host
 	}
 	waysWithoutData(v, p, why)
 }

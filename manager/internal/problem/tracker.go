@@ -169,15 +169,12 @@ func addExplanation(ctx context.Context, f facts, p *api.Problem) {
 	if p.Stack != "" {
 		v = rbac.View(v, &access.Rights{Role: access.Viewer, Stacks: []string{p.Stack}})
 	}
-	explainer := explain.Explainer{Peers: f.peers, RoleWaits: func(string) string { return "" }}
+	explainer := explain.Explainer{Peers: f.peers, SingleFix: true, RoleWaits: func(string) string { return "" }}
 	why, _ := explainer.Why(ctx, v, p.Object.ID, f.now) // the problem is listed without it too
 	switch {
 	case p.Cause == "":
 		p.Cause = why.Cause
 		p.Fix = cmp.Or(why.Fix, p.Fix)
-		if p.Object.Type == api.ObjectService && hasVolumeOnDownNode(v, p.Object.ID) {
-			p.Fix = "bring the node back online, or list the ways to restore its data elsewhere: shoal why " + p.Object.Name
-		}
 	case strings.Contains(why.Cause, p.Cause): // the fix stays, because that of why names a task that may soon be gone
 		p.Cause = why.Cause
 	case why.Cause != "":

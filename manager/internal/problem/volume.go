@@ -3,7 +3,6 @@ package problem
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
 	"shoal/api"
@@ -64,19 +63,6 @@ func unavailableVolumes(f facts) (found []condition) {
 		found = append(found, c)
 	}
 	return found
-}
-
-// hasVolumeOnDownNode reports whether a service has data that only a node that is down can reach.
-func hasVolumeOnDownNode(v *state.View, serviceID string) bool {
-	isService := func(s *state.Service) bool { return s.ID == serviceID }
-	for p := range v.PersistentVolumes("") {
-		node := v.Node(p.Location.NodeID)
-		isCutOff := p.Live() && p.Location.Driver.Local() && node != nil && binding.Down(node)
-		if isCutOff && slices.ContainsFunc(binding.Services(v, p), isService) {
-			return true
-		}
-	}
-	return false
 }
 
 // failedCopies covers scheduled snapshots and standby copies. Only a newer copy ends a problem.

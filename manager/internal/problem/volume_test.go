@@ -5,9 +5,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/docker/docker/api/types/mount"
+	"github.com/docker/docker/api/types/swarm"
+
 	"shoal/api/notify"
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
+	"shoal/internal/taskstate"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"
 )
@@ -152,9 +156,22 @@ func TestAServiceWhoseDataIsOnALostHostLeadsToTheRestore(t *testing.T) {
 			p.Location.Driver = volumespec.Directory
 		})
 		c.Put(statetest.Task("t1", "web", 1, "lost", func(t *state.Task) { t.Volumes = []state.TaskVolume{{VolumeID: "v1"}} }))
+		web, revision := statetest.Service("web", 1, statetest.InStack("shop"), func(s *swarm.ServiceSpec) {
+			s.TaskTemplate.ContainerSpec.Mounts = []mount.Mount{{Type: mount.TypeVolume, Source: "shop_data", Target: "/data"}}
+		})
+		c.Put(web, revision, statetest.Task("t2", "web", 1, "", func(t *state.Task) {
+			t.Desired = taskstate.Ready
+			t.Status.State = taskstate.Pending
+			t.Status.Err = "no suitable node"
+		}))
 		c.pass(2 * time.Minute)
 		if page := c.page(nil, "/"); !strings.Contains(page, "restore its data elsewhere: <code>shoal why web</code>") {
 			t.Errorf("got %+v", c.list(c.leader, nil))
+		}
+		c.Put(statetest.Node("rejoined", func(n *state.Node) { n.Description.Hostname = "lost" }))
+		c.pass(2 * time.Minute)
+		if page := c.page(nil, "/"); strings.Contains(page, "back online") {
+			t.Errorf("after the host has joined again: %+v", c.list(c.leader, nil))
 		}
 	})
 }
