@@ -49,6 +49,9 @@ func (r resolver) Volume(v extension.Value) mount.Mount {
 
 // features converts the extensions of one container of a task.
 func (c *converter) features(p path, extensions types.Extensions, t task.Task) runspec.Features {
+	if len(extensions) == 0 { // declaring the keys takes much memory in a large file
+		return runspec.Features{}
+	}
 	return extension.Features(c.value(p, map[string]any(extensions)), t, resolver{c})
 }
 
