@@ -129,6 +129,7 @@ func TestSettingsWithoutEffectAreAccepted(t *testing.T) {
 		"unknown role":        {"    deploy: {placement: {constraints: [node.role != master]}}", nil, "", "excludes no node"},
 		"global without node": {"    deploy: {mode: global, placement: {constraints: [node.colour == red]}}", nil, "", `key "node.colour" is unknown`},
 		"nested subnets":      {"    deploy: {placement: {constraints: [node.ip == 10.0.0.0/8, node.ip == 10.1.0.0/16]}}", nil, "", ""},
+		"dollar in a script":  {"    command: echo $madeUp", nil, "", "compose.yaml:4: services.app.command: variable madeUp is not set and defaults to an empty string: set it, or use ${madeUp:-DEFAULT}; to keep it as written, use $$madeUp"},
 		"dollar in a default": {"    labels: {sum: '${SUM:-$2b$05$madeUp/x}'}", nil, "", `compose.yaml:4: services.app.labels.sum: variable madeUp is not set and defaults to an empty string: write "$$"`},
 	})
 }

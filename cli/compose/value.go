@@ -257,6 +257,9 @@ func (r *reader) unset(n *yaml.Node, p path, name string) {
 	at := r.source.place
 	at.line = n.Line
 	remedy := "set it, or use ${" + name + ":-DEFAULT}"
+	if strings.Contains(n.Value, "$"+name) { // without braces, as in shell scripts and nginx's files
+		remedy += "; to keep it as written, use $$" + name
+	}
 	if regexp.MustCompile(`\$\{\w+:?-[^}]*\$` + name).MatchString(n.Value) {
 		remedy = `write "$$" for each "$" in a default value to keep it as written, as docker stack deploy does`
 	}
