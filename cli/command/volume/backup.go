@@ -29,7 +29,10 @@ func repositoryFlags(f *command.Flags) *volumespec.Repository {
 
 // checkRepository also recognizes the name of a stored repository.
 func checkRepository(r *volumespec.Repository) error {
-	if r.URL != "" && r.PasswordSecret == "" && !strings.ContainsAny(r.URL, "/:") {
+	if r.URL == "" {
+		return errors.New("--repo is required: name a repository from 'shoal volume repository ls', a directory or s3:ENDPOINT/BUCKET")
+	}
+	if r.PasswordSecret == "" && !strings.ContainsAny(r.URL, "/:") {
 		r.Name, r.URL = r.URL, ""
 		return nil
 	}
