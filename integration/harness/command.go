@@ -41,7 +41,7 @@ func Shoal(t testing.TB, h *lab.Host, args ...string) string {
 	t.Helper()
 	out, err := h.Shoal(t.Context(), args...)
 	if err != nil {
-		t.Fatal(err)
+		t.Fatalf("%v\n%s", err, out)
 	}
 	return strings.TrimSpace(out)
 }

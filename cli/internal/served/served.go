@@ -46,7 +46,7 @@ func Check(ctx context.Context, cluster Cluster, stack string) (serviceIDs, warn
 		}
 		serviceIDs = slices.DeleteFunc(serviceIDs, func(id string) bool { return id == s.ID })
 		warnings = append(warnings, fmt.Sprintf("WARNING: %s runs, but fails %.0f%% of its requests; see 'shoal service logs --tail 50 %[1]s'. "+
-			"It was not rolled back: that needs a readiness probe that detects the error.", s.Name, s.Revisions[0].ErrorPercent))
+			"A readiness probe that detects the error keeps such a version from being deployed.", s.Name, s.Revisions[0].ErrorPercent))
 	}
 	return serviceIDs, warnings
 }
