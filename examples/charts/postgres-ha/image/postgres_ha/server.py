@@ -29,6 +29,10 @@ def survey():
     return stored
 
 
+def with_database(others):
+    return [name for name, stored in others.items() if stored and stored["database"]]
+
+
 def is_last_copy(others):
     """Reports whether an operator has given up the volumes of the two other members."""
     are_empty = all(stored is not None and not any(stored.values()) for stored in others.values())
@@ -43,7 +47,7 @@ def start_etcd():
     if is_last_copy(others):
         logging.warning("the other volumes are empty: continuing with the data of this server")
         return etcd.start([own_name()], "new")
-    holders = [name for name, stored in others.items() if stored and stored["database"]]
+    holders = with_database(others)
     for name in holders:
         try:
             return etcd.start(etcd.join(name), "existing")
@@ -66,7 +70,7 @@ def may_create_database():
     if patroni.has_database() or not etcd.is_member():
         return False
     others = survey()
-    if any(stored and stored["database"] for stored in others.values()):
+    if with_database(others):
         return False
     require_responses(others)
     return True
@@ -150,7 +154,7 @@ def remove_partial_copy():
     """Patroni does not start on what an interrupted pg_basebackup has left."""
     if not os.listdir(patroni.PGDATA):
         return
-    if not any(stored and stored["database"] for stored in survey().values()):
+    if not with_database(survey()):
         raise Failure(f"waiting for a server with a database, because {patroni.PGDATA} is incomplete")
     shutil.rmtree(patroni.PGDATA)
 
