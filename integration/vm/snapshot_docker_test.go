@@ -54,9 +54,9 @@ func (c *cluster) freeze(t *testing.T, name, claimFlags string) (id, operation s
 	c.shoal(t, "volume create %s %s", claimFlags, name)
 	c.startWriter(t, name, "")
 	id = c.awaitContainer(t, name)
-	release := c.interceptRsync(t, `for arg; do test "$arg" = -c && touch /run/held && exec sleep 1d; done`) // only that pass has -c
+	release := c.interceptRsync(t, fmt.Sprintf("grep -q 'frozen 1' %s/cgroup.events && touch /run/held-%s && exec sleep 1d", cgroup(id), name))
 	operation = c.startSnapshot(t, name, "held")
-	c.awaitShell(t, "rm /run/held")
+	c.awaitShell(t, "test -e /run/held-%s", name)
 	release()
 	c.shell(t, "grep 'frozen 1' %s/cgroup.events", cgroup(id))
 	return id, operation
