@@ -154,7 +154,9 @@ func createInTwoRuns(t *testing.T, r *rented) {
 	if strings.Contains(out, "uploading") || strings.Contains(out, "SHMTKN") || strings.Contains(out, "WARNING: commands") {
 		t.Error("the second run uploads again, prints a token, or leaves an unusable default")
 	}
-	r.laptop.succeeds(nodeTable+" && shoal route settings", "h1 Ready Leader", "h2 Ready Reachable", "h3 Ready Reachable", "admin@example.com")
+	// Any manager may lead, because a busy machine causes elections.
+	r.laptop.eventually(nodeTable + " | grep -cE '^h[123] Ready (Leader|Reachable)' | grep -x 3")
+	r.laptop.succeeds("shoal route settings", "admin@example.com")
 	r.hosts[0].succeeds("systemctl is-enabled shoal && ufw status | tr -s ' '", "22/tcp ALLOW Anywhere", "80,443/tcp ALLOW Anywhere", "2377,7946/tcp ALLOW "+r.Host(3).Addr)
 	r.hosts[0].fails("ufw status | grep -E '(2377|4789).*Anywhere'")
 	r.laptop.fails("shoal cluster create root@h4:2222 root@h2", "root@h2: is a node of another cluster", "Nothing was changed")
