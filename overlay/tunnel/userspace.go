@@ -9,7 +9,6 @@ import (
 
 	"github.com/containerd/errdefs"
 	"golang.org/x/sys/unix"
-	"golang.zx2c4.com/wireguard/conn"
 	"golang.zx2c4.com/wireguard/device"
 	"golang.zx2c4.com/wireguard/tun"
 	"golang.zx2c4.com/wireguard/wgctrl/wgtypes"
@@ -35,7 +34,7 @@ func startUserspace(w Want, log *slog.Logger) (*end, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("tunnel device %s: %w", w.Link, err), file.Close())
 	}
-	return &end{index: index, driver: userspaceDriver{device.NewDevice(t, conn.NewDefaultBind(), logger(log))}}, nil
+	return &end{index: index, driver: userspaceDriver{device.NewDevice(t, newDualStackBind(), logger(log))}}, nil
 }
 
 func (d userspaceDriver) read() (Want, error) {
