@@ -143,8 +143,12 @@ func (r Route) NeedsDNSChallenge() bool {
 
 // Restricts reports whether the route refuses some of the requests that it matches.
 func (r Route) Restricts() bool {
-	authenticates := r.BasicAuth != "" || len(r.Users) > 0 || r.ForwardAuth.Service != "" || r.ClientCA != ""
-	return authenticates || len(r.Allow) > 0 || r.Respond != 0 || len(r.Use) > 0
+	return r.Authenticates() || len(r.Allow) > 0 || r.Respond != 0 || len(r.Use) > 0
+}
+
+// Authenticates reports whether the route requires a login or a client certificate.
+func (r Route) Authenticates() bool {
+	return r.BasicAuth != "" || len(r.Users) > 0 || r.ForwardAuth.Service != "" || r.ClientCA != ""
 }
 
 // Refusal returns a route that responds with status to the requests that r matches, so that no broader route gets them.

@@ -92,6 +92,9 @@ func WithWarnings(message string, warnings []string) string {
 	return strings.Join(append([]string{message}, warnings...), warningSeparator)
 }
 
+// WarningsIn returns what WithWarnings has appended to a message.
+func WarningsIn(message string) []string { return strings.Split(message, warningSeparator)[1:] }
+
 // scaledConfig is Config with a percentage applied to the current number of slots.
 func scaledConfig(s *state.Service, slots int) swarm.UpdateConfig {
 	c, policy := Config(s), s.Scheduling
@@ -323,7 +326,7 @@ func finish(s *state.Service, p progress, now time.Time) Step {
 	if Aborted(s) {
 		status.Message += ": " + s.Rollout.String() // it completes before any client has seen the reason
 	}
-	status.Message = WithWarnings(status.Message, strings.Split(s.UpdateStatus.Message, warningSeparator)[1:])
+	status.Message = WithWarnings(status.Message, WarningsIn(s.UpdateStatus.Message))
 	status.CompletedAt = &now
 	return Step{Status: &status}
 }

@@ -15,6 +15,7 @@ import (
 	"shoal/internal/id"
 	"shoal/manager/allocator"
 	"shoal/manager/control"
+	"shoal/manager/orchestrator/update"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -153,16 +154,29 @@ func (p *StackPlan) restoreFiles(n *next, spec swarm.ServiceSpec) swarm.ServiceS
 	return spec
 }
 
-// RollbackWarnings names the files that a rollback mounts as copies, and the routes and ports that it skips.
+// RollbackWarnings names the files that a rollback mounts as copies, the routes and ports that it skips,
+// and the protections that it removes from routes.
 func (p *StackPlan) RollbackWarnings() (warnings []string) {
 	if !p.isRollback() {
 		return nil
 	}
 	for s := range p.view().ServicesOfStack(p.stack) {
-		warnings = append(warnings, control.RollbackWarnings(p.view(), s)...)
+		old := p.base.Service(s.ID)
+		warnings = append(warnings, control.RollbackWarnings(p.view(), old, s)...)
+		if p.followsAbortOf(old) {
+			warnings = append(warnings, update.WarningsIn(old.UpdateStatus.Message)...)
+		}
 	}
+	warnings = append(warnings, p.portWarnings...)
 	slices.Sort(warnings)
-	return append(warnings, p.portWarnings...)
+	return slices.Compact(warnings)
+}
+
+// followsAbortOf reports whether an abort has rolled s back already, during the deploy that this plan undoes.
+func (p *StackPlan) followsAbortOf(s *state.Service) bool {
+	isAborted := s != nil && update.Aborted(s)
+	deployedAt := query.Deref(p.base.Stack(p.stack)).Since
+	return p.automatic && isAborted && !s.Rollout.StartedAt.Before(deployedAt)
 }
 
 // isRollback includes the rollback of a release.

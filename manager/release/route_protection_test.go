@@ -1,0 +1,63 @@
+package release_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"shoal/api/ingress"
+	"shoal/api/stackspec"
+)
+
+// withRoutes gives the first service the routes in a space-separated list.
+func (c *cluster) withRoutes(list string) func(*stackspec.Spec) {
+	return func(spec *stackspec.Spec) {
+		for text := range strings.FieldsSeq(list) {
+			route, err := ingress.Parse(text)
+			c.ok(err)
+			spec.Services[0].Routes = append(spec.Services[0].Routes, route)
+		}
+	}
+}
+
+func TestEveryRollbackReportsALostProtection(t *testing.T) {
+	for name, p := range rollbackPaths() {
+		t.Run(name, func(t *testing.T) {
+			runWithMesh(t, func(c *cluster) {
+				p.send(c, "v1", c.withRoutes("a.test:80"))
+				c.wait(time.Minute)
+				p.send(c, p.image, c.withRoutes("a.test:80,allow=10.0.0.0/8"))
+				c.contains(p.rollBack(c), "removes the allow list of route a.test")
+			})
+		})
+	}
+}
+
+func TestRollbackOfRoutesAloneReportsALostProtection(t *testing.T) {
+	const allow = ",allow=10.0.0.0/8"
+	login := ",basic_auth_user=u:$2y$05$" + strings.Repeat("a", 53)
+	for name, test := range map[string]struct{ restored, current, want string }{
+		"login":            {"a.test:80" + allow, "a.test:80" + allow + login, "authentication of route a.test"},
+		"both":             {"a.test:80", "a.test:80" + allow + login, "authentication and allow list of route a.test"},
+		"open parent":      {"a.test:80", "a.test:80 a.test/admin:80" + login, "authentication of route a.test/admin"},
+		"protected parent": {"a.test:80 a.test/admin:80" + login, "a.test/admin/users:80" + login, ""},
+		"other path":       {"a.test/ad:80", "a.test/admin:80" + login, ""},
+		"other host":       {"a.test:80", "b.test:80" + login, ""},
+		"gained":           {"a.test:80" + login, "a.test:80", ""},
+	} {
+		for _, path := range []string{"service", "stack"} {
+			t.Run(name+"/"+path, func(t *testing.T) {
+				runWithMesh(t, func(c *cluster) {
+					p := rollbackPaths()[path]
+					for _, routes := range []string{test.restored, test.current} {
+						p.send(c, "v1", c.withRoutes(routes))
+						c.wait(time.Minute)
+					}
+					_, warning, _ := strings.Cut(p.rollBack(c), "the rollback removes the ")
+					lost, _, _ := strings.Cut(warning, ":")
+					c.equal("lost", lost, test.want)
+				})
+			})
+		}
+	}
+}
