@@ -251,3 +251,14 @@ func (c *cluster) updateAnywhere(ctx context.Context, p Plan) error {
 		}
 	}
 }
+
+// putAfterFault stores a node although the leader may still step down because of a fault that has just ended.
+// One retry must be enough, because no new fault occurs.
+func (c *cluster) putAfterFault(id string) {
+	c.t.Helper()
+	err := c.updateAnywhere(c.t.Context(), put(id))
+	if errors.Is(err, ErrOutcomeUnknown) {
+		err = c.updateAnywhere(c.t.Context(), put(id))
+	}
+	must(c.t, err)
+}

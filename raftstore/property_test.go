@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"pgregory.net/rapid"
@@ -32,6 +33,22 @@ func TestReplicasEndEqual(t *testing.T) {
 			m.check(t)
 		})
 	})
+}
+
+// A leader's lease can expire just after a partition has ended, while it commits the next update.
+func TestReplicasEndEqualAfterACutAsLongAsTheLease(t *testing.T) {
+	for percent := 80; percent <= 110; percent++ {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t, 3)
+			defer c.close()
+			leader := c.leader().cfg
+			m := &model{c: c, confirmed: map[string]string{}, cut: leader.NodeID}
+			m.update(t, "x", "v")
+			c.cut(m.cut)
+			time.Sleep(leader.Lease * time.Duration(percent) / 100)
+			m.check(t)
+		})
+	}
 }
 
 type model struct {
@@ -79,7 +96,7 @@ func (m *model) heal() {
 	}
 }
 
-func (m *model) update(t *rapid.T, node, value string) {
+func (m *model) update(t tester, node, value string) {
 	err := m.c.updateAnywhere(t.Context(), func(*state.View) ([]state.Change, error) {
 		if value == "" {
 			return []state.Change{state.Delete(state.KindNode, node)}, nil
@@ -96,9 +113,9 @@ func (m *model) update(t *rapid.T, node, value string) {
 	}
 }
 
-func (m *model) check(t *rapid.T) {
+func (m *model) check(t tester) {
 	m.heal()
-	must(t, m.c.updateAnywhere(t.Context(), put("end")))
+	m.c.putAfterFault("end")
 	v := m.c.settled()
 	for id, want := range m.confirmed {
 		got := ""

@@ -386,7 +386,7 @@ func hammer(t *testing.T, managers int) {
 	}
 	stop()
 	wg.Wait()
-	must(t, c.updateAnywhere(t.Context(), put("end")))
+	c.putAfterFault("end")
 	v := c.settled()
 	for id := range confirmed {
 		if v.Node(id) == nil {
