@@ -155,7 +155,7 @@ func createInTwoRuns(t *testing.T, r *rented) {
 		t.Error("the second run uploads again, prints a token, or leaves an unusable default")
 	}
 	// Any manager may lead, because a busy machine causes elections.
-	r.laptop.eventually(nodeTable + " | grep -cE '^h[123] Ready (Leader|Reachable)' | grep -x 3")
+	r.laptop.eventually(nodeTable + " | sed -n 's/^h[123] Ready //p' | sort | xargs | grep -Fx 'Leader. Reachable. Reachable.'")
 	r.laptop.succeeds("shoal route settings", "admin@example.com")
 	r.hosts[0].succeeds("systemctl is-enabled shoal && ufw status | tr -s ' '", "22/tcp ALLOW Anywhere", "80,443/tcp ALLOW Anywhere", "2377,7946/tcp ALLOW "+r.Host(3).Addr)
 	r.hosts[0].fails("ufw status | grep -E '(2377|4789).*Anywhere'")
