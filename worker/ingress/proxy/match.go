@@ -1,12 +1,12 @@
 package proxy
 
 import (
-	"cmp"
 	"net/http"
 	"slices"
 	"strings"
 
 	"shoal/api/ingress"
+	"shoal/internal/routematch"
 )
 
 func (x *exchange) findRoute() (status int) {
@@ -57,7 +57,7 @@ func outranks(other, r *route) bool {
 // servesAllOf reports whether r gets the request whatever follows start in its path.
 func (ix *index) servesAllOf(h *host, r *route, start string, req *http.Request) bool {
 	competes := func(other *route) bool {
-		return other != r && hasPrefixFold(other.Path, start) && other.accepts(req)
+		return other != r && routematch.HasPrefixFold(other.Path, start) && routematch.Accepts(other.Route, req)
 	}
 	return !r.Exact && ix.match(h, start, req) == r && !slices.ContainsFunc(h.routes, competes)
 }
@@ -72,11 +72,11 @@ func (ix *index) isUnambiguous(h *host, r *route, path string, req *http.Request
 // match returns the route for a request with a decoded path, or nil.
 func (ix *index) match(h *host, path string, req *http.Request) *route {
 	if h.isScanned {
-		return h.scan(path, req)
+		return routematch.Select(h.routes, func(r *route) *ingress.Route { return r.Route }, path, req)
 	}
 	for end := len(path); end >= 0; end = strings.LastIndexByte(path[:min(end, h.longestPath+1)], '/') {
 		for _, r := range ix.routes[location{h, path[:end]}] {
-			if (!r.Exact || end == len(path)) && r.accepts(req) {
+			if (!r.Exact || end == len(path)) && routematch.Accepts(r.Route, req) {
 				return r
 			}
 		}
@@ -84,60 +84,4 @@ func (ix *index) match(h *host, path string, req *http.Request) *route {
 	return nil
 }
 
-func (h *host) scan(path string, req *http.Request) (best *route) {
-	for _, r := range h.routes {
-		isCandidate := best == nil || r.Priority > best.Priority
-		if !isCandidate || !r.matchesPath(path) || !r.accepts(req) {
-			continue
-		}
-		best = r
-		if r.Priority == 0 {
-			break
-		}
-	}
-	return best
-}
-
-func (r *route) matchesPath(path string) bool {
-	hasPrefix := strings.HasPrefix(path, r.Path) || r.IgnoreCase && hasPrefixFold(path, r.Path)
-	switch {
-	case !hasPrefix:
-		return false
-	case len(path) == len(r.Path), r.StringPrefix:
-		return true
-	}
-	return !r.Exact && path[len(r.Path)] == '/'
-}
-
-func hasPrefixFold(text, prefix string) bool {
-	return len(text) >= len(prefix) && strings.EqualFold(text[:len(prefix)], prefix)
-}
-
-func (r *route) accepts(req *http.Request) bool {
-	for _, h := range r.Headers {
-		if !slices.Contains(req.Header[h.Name], h.Value) && (h.Name != "Host" || h.Value != req.Host) {
-			return false
-		}
-	}
-	return r.Method == "" || r.Method == req.Method
-}
-
-// precedence is negative if a is tried before b. Ties are broken by name, so that all nodes agree.
-func precedence(a, b *route) int {
-	bySpecificity := cmp.Or(trueFirst(a.Exact, b.Exact), len(b.Path)-len(a.Path), cmp.Compare(b.Method, a.Method), len(b.Headers)-len(a.Headers),
-		trueFirst(!a.StringPrefix, !b.StringPrefix), trueFirst(!a.IgnoreCase, !b.IgnoreCase))
-	byName := slices.CompareFunc(a.Headers, b.Headers, func(x, y ingress.Header) int {
-		return cmp.Or(cmp.Compare(x.Name, y.Name), cmp.Compare(x.Value, y.Value))
-	})
-	return cmp.Or(bySpecificity, b.Priority-a.Priority, a.Order-b.Order, cmp.Compare(a.Path, b.Path), byName)
-}
-
-func trueFirst(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case a:
-		return -1
-	}
-	return 1
-}
+func precedence(a, b *route) int { return routematch.Precedence(a.Route, b.Route) }
