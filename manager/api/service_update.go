@@ -103,7 +103,7 @@ func (a *API) steer(how control.Steering) handler {
 func rollbackWarnings(v *state.View, changes []state.Change) (warnings []string) {
 	for _, c := range changes {
 		if s, ok := c.Object().(*state.Service); ok && query.Deref(s.UpdateStatus).State == swarm.UpdateStateRollbackStarted {
-			warnings = append(warnings, control.RollbackWarnings(v, v.Service(s.ID), s)...)
+			warnings = append(warnings, control.RollbackWarnings(v, v, s)...)
 		}
 	}
 	return warnings

@@ -39,7 +39,7 @@ func PlanAbort(v *state.View, services []*state.Service, reason string, now time
 			r.Retired = s.Rollout.Retired // the new tasks serve until a rolling rollback replaces them
 		}
 		next.SetRollout(r)
-		undo := Rollbacks{}.UndoUpdate(draft.View(), next)
+		undo := undoUpdate(v, draft.View(), next)
 		_ = draft.Add(undo)
 		changes = append(changes, undo...)
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/swarm"
 
-	"shoal/api/ingress"
 	"shoal/api/stackspec"
 	"shoal/manager/orchestrator/update"
 	"shoal/manager/query"
@@ -22,6 +21,11 @@ type Rollbacks struct{}
 // cannot refuse that, because the failed version would stay: its errors become warnings in the status.
 // Only a change of CSI roles can be refused, which pauses the update.
 func (Rollbacks) UndoUpdate(v *state.View, s state.Service) []state.Change {
+	return undoUpdate(v, v, s)
+}
+
+// undoUpdate plans on v, which is base with the changes to other services that are rolled back together with s.
+func undoUpdate(base, v *state.View, s state.Service) []state.Change {
 	failed := new(s)
 	revision := v.UndoUpdate(&s)
 	warnings := DropTakenPorts(v, &s)
@@ -37,7 +41,7 @@ func (Rollbacks) UndoUpdate(v *state.View, s state.Service) []state.Change {
 	}
 	s = a.Service
 	status := *s.UpdateStatus
-	status.Message = update.WithWarnings(status.Message, append(warnings, RollbackWarnings(v, failed, &s)...))
+	status.Message = update.WithWarnings(status.Message, append(warnings, RollbackWarnings(base, v, &s)...))
 	s.UpdateStatus = &status
 	history := recordRoutes(v, failed, &s, revision.Run)
 	changes := append([]state.Change{state.Put(&s), state.Put(revision)}, history...)
@@ -85,8 +89,8 @@ func portOwner(v *state.View, serviceID string, port swarm.PortConfig) *state.Se
 }
 
 // RollbackWarnings says how s, the result of a rollback, differs from the revision that it restores, and
-// which protections of its routes are lost. old is the service before the rollback, or nil.
-func RollbackWarnings(v *state.View, old, s *state.Service) (warnings []string) {
+// which protections of its routes are lost. v differs from before only if other services are rolled back too.
+func RollbackWarnings(before, v *state.View, s *state.Service) (warnings []string) {
 	if paths := stackspec.RestoredFiles(&s.Spec); len(paths) > 0 {
 		warnings = append(warnings, fmt.Sprintf("service %s mounts the restored revision's copy of %s until the next deploy; no file on a node is changed",
 			s.Spec.Name, strings.Join(paths, ", ")))
@@ -95,42 +99,5 @@ func RollbackWarnings(v *state.View, old, s *state.Service) (warnings []string) 
 	for _, reason := range inactiveRoutes(v, s, wanted) {
 		warnings = append(warnings, "service "+s.Spec.Name+": "+reason)
 	}
-	for _, before := range query.Deref(old).ActiveRoutes {
-		if lost := lostProtections(before, s.ActiveRoutes); len(lost) > 0 {
-			warnings = append(warnings, fmt.Sprintf("service %s: the rollback removes the %s of route %s: if that is not intended, protect the route again",
-				s.Spec.Name, strings.Join(lost, " and "), before.Match()))
-		}
-	}
-	return warnings
-}
-
-// lostProtections names what a route demands of clients, and its replacement among routes does not.
-func lostProtections(before ingress.Route, routes []ingress.Route) (lost []string) {
-	after := replacementRoute(before, routes)
-	reachesTasks := after != nil && after.Port != 0
-	if !reachesTasks {
-		return nil
-	}
-	if before.Authenticates() && !after.Authenticates() {
-		lost = append(lost, "authentication")
-	}
-	if len(before.Allow) > 0 && len(after.Allow) == 0 {
-		lost = append(lost, "allow list")
-	}
-	return lost
-}
-
-// replacementRoute returns the route with the same match, or else the one for the closest parent path, or nil.
-func replacementRoute(before ingress.Route, routes []ingress.Route) (closest *ingress.Route) {
-	for _, r := range routes {
-		if r.Match() == before.Match() {
-			return &r
-		}
-		isParent := r.Host == before.Host && !r.Exact && strings.HasPrefix(before.Path+"/", strings.TrimSuffix(r.Path, "/")+"/")
-		isCloser := closest == nil || len(r.Path) > len(closest.Path)
-		if isParent && isCloser {
-			closest = &r
-		}
-	}
-	return closest
+	return append(warnings, protectionWarnings(before, v, s)...)
 }

@@ -37,12 +37,20 @@ func TestRollbackOfRoutesAloneReportsALostProtection(t *testing.T) {
 	const allow = ",allow=10.0.0.0/8"
 	login := ",basic_auth_user=u:$2y$05$" + strings.Repeat("a", 53)
 	for name, test := range map[string]struct{ restored, current, want string }{
-		"login":            {"a.test:80" + allow, "a.test:80" + allow + login, "authentication of route a.test"},
-		"both":             {"a.test:80", "a.test:80" + allow + login, "authentication and allow list of route a.test"},
-		"open parent":      {"a.test:80", "a.test:80 a.test/admin:80" + login, "authentication of route a.test/admin"},
+		"login":            {"a.test:80" + allow, "a.test:80" + allow + login, "removes the authentication of route a.test"},
+		"both":             {"a.test:80", "a.test:80" + allow + login, "removes the authentication and removes the allow list of route a.test"},
+		"open parent":      {"a.test:80", "a.test:80 a.test/admin:80" + login, "removes the authentication of route a.test/admin"},
 		"protected parent": {"a.test:80 a.test/admin:80" + login, "a.test/admin/users:80" + login, ""},
 		"other path":       {"a.test/ad:80", "a.test/admin:80" + login, ""},
 		"other host":       {"a.test:80", "b.test:80" + login, ""},
+		"open subpath":     {"a.test/api:80 a.test:80" + login, "a.test:80" + login, "removes the authentication of route a.test/api"},
+		"exact path":       {"a.test/admin:80,exact=true a.test/admin:80", "a.test/admin:80,exact=true a.test/admin:80" + login, "removes the authentication of route a.test/admin"},
+		"method":           {"a.test:80", "a.test:80 a.test:80,method=POST" + login, "removes the authentication of route a.test,method=POST"},
+		"wildcard":         {"*.a.test:80,tls=off", "b.a.test:80" + login, "removes the authentication of route b.a.test"},
+		"priority":         {"a.test:80,priority=9 a.test/admin:80,priority=5" + login, "a.test:80,priority=9 a.test/admin:80,priority=10" + login, "removes the authentication of route a.test/admin"},
+		"blocked path":     {"a.test:80", "a.test:80 a.test/metrics,respond=403", "removes the 403 response of route a.test/metrics"},
+		"wider list":       {"a.test:80" + allow, "a.test:80,allow=10.0.0.0/16", "widens the allow list of route a.test"},
+		"narrower list":    {"a.test:80,allow=10.1.0.0/16", "a.test:80" + allow, ""},
 		"gained":           {"a.test:80" + login, "a.test:80", ""},
 	} {
 		for _, path := range []string{"service", "stack"} {
@@ -53,11 +61,24 @@ func TestRollbackOfRoutesAloneReportsALostProtection(t *testing.T) {
 						p.send(c, "v1", c.withRoutes(routes))
 						c.wait(time.Minute)
 					}
-					_, warning, _ := strings.Cut(p.rollBack(c), "the rollback removes the ")
+					_, warning, _ := strings.Cut(p.rollBack(c), "the rollback ")
 					lost, _, _ := strings.Cut(warning, ":")
 					c.equal("lost", lost, test.want)
 				})
 			})
 		}
 	}
+}
+
+func TestRollbackReportsARouteThatMovesToAnOpenService(t *testing.T) {
+	runWithMesh(t, func(c *cluster) {
+		p := rollbackPaths()["stack"]
+		p.send(c, "v1", c.withRoutes("a.test:80"))
+		c.wait(time.Minute)
+		p.send(c, "v1", func(spec *stackspec.Spec) {
+			spec.Services = append([]stackspec.Service{service("gateway", "v1")}, spec.Services...)
+			c.withRoutes("a.test:80,allow=10.0.0.0/8")(spec)
+		})
+		c.contains(p.rollBack(c), "service shop_web: the rollback removes the allow list of route a.test")
+	})
 }

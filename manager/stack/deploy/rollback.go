@@ -161,9 +161,8 @@ func (p *StackPlan) RollbackWarnings() (warnings []string) {
 		return nil
 	}
 	for s := range p.view().ServicesOfStack(p.stack) {
-		old := p.base.Service(s.ID)
-		warnings = append(warnings, control.RollbackWarnings(p.view(), old, s)...)
-		if p.followsAbortOf(old) {
+		warnings = append(warnings, control.RollbackWarnings(p.base, p.view(), s)...)
+		if old := p.base.Service(s.ID); p.followsAbortOf(old) {
 			warnings = append(warnings, update.WarningsIn(old.UpdateStatus.Message)...)
 		}
 	}
