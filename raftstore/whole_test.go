@@ -33,7 +33,8 @@ func TestBoltFileThatIsCutShortIsRefused(t *testing.T) {
 	if err := checkWhole(path, false); err != nil {
 		t.Fatalf("a whole file: %v", err)
 	}
-	for _, size := range []int{len(whole) / 2, 3 * os.Getpagesize(), 2*os.Getpagesize() - 1} {
+	used := len(bytes.TrimRight(whole, "\x00")) // bolt preallocates, so even half of the file can be unused
+	for _, size := range []int{used - 1, used / 2, 3 * os.Getpagesize(), 2*os.Getpagesize() - 1} {
 		if err := os.WriteFile(path, whole[:size], 0o600); err != nil {
 			t.Fatal(err)
 		}
