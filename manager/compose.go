@@ -79,7 +79,7 @@ func (m *Manager) composeLeader(store apiStore) (err error) {
 		StateDiffers: m.comparison.Differs, Log: m.log, Registerer: m.cfg.Registerer,
 	}, api.Config{
 		Store: store, Linearizable: store.Linearizable, Record: store.record,
-		Peers: m.quorum.Peers, RoleWaits: m.membership.WaitsFor, CheckLevel: m.levels.checkLevel,
+		Peers: m.quorum.Peers, AwaitPeers: m.store.AwaitFirstContacts, RoleWaits: m.membership.WaitsFor, CheckLevel: m.levels.checkLevel,
 		Tokens: m.tokens, RotateTokens: rotateTokens, LateToken: lateToken, Reconfigure: m.ca.Reconfigure, SignUser: m.ca.SignUser,
 		NewUnlockKey: ca.NewUnlockKey, UnlockKeyText: pki.UnlockKeyText, NodeRemoved: ca.NodeRemoved,
 		Distribution: m.cfg.Distribution, Witness: containers.Ask, Nodes: m.nodes.byID, Images: m.nodes.imageInventory,

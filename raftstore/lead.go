@@ -19,6 +19,8 @@ type term struct {
 	number uint64 // raft's
 	began  uint64 // the index up to which all was committed then
 	writer *writer
+
+	electedAt time.Time
 }
 
 // termState is the term of this manager, if it leads.
@@ -58,7 +60,7 @@ func (s *Store) watchLeadership() {
 }
 
 func (s *Store) beginTerm() {
-	t := &term{}
+	t := &term{electedAt: time.Now()}
 	t.ctx, t.cancel = context.WithCancel(s.ctx)
 	t.writer = newWriter(s)
 	s.term.mu.Lock()

@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/hashicorp/raft"
+
+	"shoal/internal/backoff"
 )
 
 // promoteLag is how many entries a manager may be behind to be given a vote.
@@ -49,6 +52,26 @@ func (s *Store) Peers() []Peer {
 		peers = append(peers, p)
 	}
 	return peers
+}
+
+// AwaitFirstContacts waits until each manager has responded to this leader, or has had time to.
+// Before that, Peers reports a healthy manager as unreachable. It waits only just after an election.
+func (s *Store) AwaitFirstContacts(ctx context.Context) {
+	s.term.mu.Lock()
+	t := s.term.opening
+	s.term.mu.Unlock()
+	if t == nil {
+		return
+	}
+	ctx, cancel := context.WithDeadline(ctx, t.electedAt.Add(s.reachable()))
+	defer cancel()
+	for {
+		changed := s.guard.peers.changed.wait()
+		isWaiting := slices.ContainsFunc(s.Peers(), func(p Peer) bool { return p.LastContact.IsZero() })
+		if !isWaiting || backoff.Until(ctx, changed, time.Time{}) != nil {
+			return
+		}
+	}
 }
 
 func (s *Store) members() []raft.Server {

@@ -243,3 +243,33 @@ func TestAVotePassesOn(t *testing.T) {
 		c.settled()
 	})
 }
+
+func TestNewLeaderWaitsForFirstContacts(t *testing.T) {
+	for _, responds := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t, 3)
+			defer c.close()
+			c.settled()
+			c.cut("n3")
+			must(t, c.leader().Update(t.Context(), put("a"))) // n2 is ahead, so it leads next
+			must(t, c.leader().TransferLeadership(t.Context()))
+			leader := c.leader("n1")
+			if responds {
+				c.heal("n3")
+			}
+			start := time.Now()
+			leader.AwaitFirstContacts(t.Context())
+			leader.AwaitFirstContacts(t.Context()) // the limit counts from the election
+			waited := time.Since(start)
+			peer, err := leader.peer("n3")
+			must(t, err)
+			limit := leader.reachable()
+			if responds {
+				limit /= 2
+			}
+			if peer.Reachable != responds || waited > limit {
+				t.Errorf("reachable is %t after %s, want %t within %s", peer.Reachable, waited, responds, limit)
+			}
+		})
+	}
+}

@@ -22,7 +22,7 @@ type peerTable struct {
 	since    map[raft.ServerID]time.Time // it was forgotten: what it was asked before does not count
 	admitted map[raft.ServerID]uint64    // Admission.Index
 	failedAt sync.Map                    // by raft.ServerID: its last index when it failed to append
-	changed  broadcast                   // an index went up, of a contact or an ack
+	changed  broadcast                   // an index or a term went up, of a contact or an ack
 }
 
 func newPeerTable() *peerTable {
@@ -37,9 +37,10 @@ func (p *peerTable) saw(id raft.ServerID, asked time.Time, c contact) {
 		return
 	}
 	grown := c.index > p.byID[id].index
+	isFirstOfTerm := c.term != p.byID[id].term
 	p.byID[id] = c
 	p.mu.Unlock()
-	if grown {
+	if grown || isFirstOfTerm {
 		p.changed.send()
 	}
 }

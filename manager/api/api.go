@@ -51,6 +51,8 @@ type Config struct {
 	Linearizable func(context.Context) (*state.View, error)
 	// Peers returns the members of the consensus; nil: none are known.
 	Peers func() []query.Peer
+	// AwaitPeers waits until a new leader knows which of them are reachable. Optional.
+	AwaitPeers func(context.Context)
 	// RoleWaits says why a node does not have the role yet that it should have;
 	// nil or empty: nothing is known to keep it.
 	RoleWaits func(nodeID string) string

@@ -61,7 +61,9 @@ func (a *API) updateNode(w http.ResponseWriter, r *http.Request, spec swarm.Node
 	if err != nil {
 		return err
 	}
-	ref, peers := r.PathValue("id"), a.config.Peers()
+	ref := r.PathValue("id")
+	a.awaitPeersForDemotion(r.Context(), ref, spec)
+	peers := a.config.Peers()
 	if err := a.checkPromotion(r.Context(), ref, spec); err != nil {
 		return err
 	}
@@ -69,6 +71,15 @@ func (a *API) updateNode(w http.ResponseWriter, r *http.Request, spec swarm.Node
 		changes, err := control.PlanNodeUpdate(v, ref, version, spec, gentle, peers)
 		return changes, outcome{status: http.StatusOK}, err
 	})
+}
+
+// awaitPeersForDemotion keeps a new leader from refusing a demotion because it has not heard from the other managers yet.
+func (a *API) awaitPeersForDemotion(ctx context.Context, ref string, spec swarm.NodeSpec) {
+	n, _ := query.FindNode(a.config.Store.View(), ref) // the plan reports the error
+	isDemotion := n != nil && n.Spec.Role == swarm.NodeRoleManager && spec.Role == swarm.NodeRoleWorker
+	if isDemotion && a.config.AwaitPeers != nil {
+		a.config.AwaitPeers(ctx)
+	}
 }
 
 // checkPromotion rejects the promotion of a node whose version is known to be too

@@ -1,6 +1,7 @@
 package api_test
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -175,6 +176,29 @@ func TestNodeRemoval(t *testing.T) {
 	}
 	if !v.Cluster().OverlayKeyAt.IsZero() {
 		t.Error("the tunnels' key that the removed nodes know is not due")
+	}
+}
+
+func TestDemotionWaitsUntilANewLeaderKnowsItsPeers(t *testing.T) {
+	store := statetest.New(statetest.Node("m1", statetest.Manager), statetest.Node("m2", statetest.Manager))
+	hasResponded := false
+	a, err := api.New(api.Config{
+		Store:      store,
+		AwaitPeers: func(context.Context) { hasResponded = true },
+		Peers: func() []api.Peer {
+			return []api.Peer{{NodeID: "m1", Leader: true}, {NodeID: "m2", Reachable: hasResponded}}
+		},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := "/nodes/m1/update?version=" + store.View().Node("m1").Version.String()
+	r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, path, strings.NewReader(`{"Role":"worker","Availability":"active"}`))
+	r.Header.Set("Content-Type", "application/json")
+	w := httptest.NewRecorder()
+	serve(a).ServeHTTP(w, r)
+	if w.Code != http.StatusOK {
+		t.Errorf("got %d %s", w.Code, w.Body)
 	}
 }
 
