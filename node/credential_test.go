@@ -17,6 +17,7 @@ import (
 	"shoal/api/access"
 	"shoal/api/client"
 	"shoal/api/route"
+	"shoal/internal/httperr"
 	"shoal/internal/pki"
 	"shoal/manager/authz"
 	"shoal/node/listener"
@@ -210,7 +211,8 @@ func TestRevocationEndsStreams(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	token := s.issue(access.CreateRequest{Name: "ci", Rights: access.Rights{Role: access.Viewer}}).Token
-	stream := s.follower.authenticator().Wrap(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	stream := s.follower.authenticator().Wrap(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.WriteHeader(http.StatusOK)
 		if r.Header.Get("Authorization") != "" {
 			t.Error("the token reached the handler")
 		}
@@ -228,6 +230,43 @@ func TestRevocationEndsStreams(t *testing.T) {
 	r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/events", nil)
 	r.Header.Set("Authorization", "Bearer "+token)
 	stream.ServeHTTP(httptest.NewRecorder(), r)
+}
+
+// A follower can learn of a revocation while it forwards the next request.
+func TestRevocationDuringARequestIsReported(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	nothing := func(http.ResponseWriter) {}
+	refuse := func(w http.ResponseWriter) { httperr.Write(w, authz.ErrRevoked) }
+	respond := func(w http.ResponseWriter) { http.Error(w, "late response", http.StatusBadGateway) }
+	for name, test := range map[string]struct {
+		method        string
+		before, after func(http.ResponseWriter)
+		want          int
+	}{
+		"no response":           {http.MethodGet, nothing, nothing, http.StatusUnauthorized},
+		"late response":         {http.MethodGet, nothing, respond, http.StatusUnauthorized},
+		"write":                 {http.MethodPost, nothing, respond, http.StatusGatewayTimeout},
+		"refused by the leader": {http.MethodPost, refuse, nothing, http.StatusUnauthorized},
+	} {
+		token := s.issue(access.CreateRequest{Name: "ci", Rights: access.Rights{Role: access.Viewer}}).Token
+		handler := s.leader.authenticator().Wrap(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			test.before(w)
+			if err := s.admin().RemoveToken(t.Context(), "ci"); err != nil {
+				t.Fatal(err)
+			}
+			<-r.Context().Done()
+			test.after(w)
+		}))
+		r := httptest.NewRequestWithContext(t.Context(), test.method, "/services", nil)
+		r.Header.Set("Authorization", "Bearer "+token)
+		w := httptest.NewRecorder()
+		handler.ServeHTTP(w, r)
+		hasOnlyTheReason := json.Valid(w.Body.Bytes()) && strings.Contains(w.Body.String(), "revoked")
+		if w.Code != test.want || !hasOnlyTheReason {
+			t.Errorf("%s: got %d %s, want %d and the reason", name, w.Code, w.Body, test.want)
+		}
+	}
 }
 
 func TestBearerTokensOnTheSocket(t *testing.T) {

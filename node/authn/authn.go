@@ -90,26 +90,28 @@ func (a Authenticator) serveHolder(mgr *manager.Manager, find func(*state.View) 
 		return
 	}
 	ctx, cancel := context.WithCancel(authz.WithCaller(r.Context(), caller))
-	revoked := make(chan bool)
+	revoked := make(chan error, 1)
 	// Unlike ctx, it does not end when the client of a hijacked connection stops sending.
 	valid, disconnect := context.WithCancel(context.WithoutCancel(ctx))
 	go func() {
-		end := a.awaitRevocation(valid, mgr, caller) && !removesItself(r)
-		if end {
+		defer close(revoked)
+		if reason := a.awaitRevocation(valid, mgr, caller); reason != nil && !removesItself(r) {
+			disconnect() // first, so that the handler's response to the cancellation is dropped
 			cancel()
-			disconnect()
+			revoked <- reason
 		}
-		revoked <- end
 	}()
+	response := &revocable{ResponseWriter: w, valid: valid}
 	defer func() {
 		cancel()
-		if disconnect(); <-revoked {
-			panic(http.ErrAbortHandler) // the client must not take a cut stream for a complete one
+		disconnect()
+		if reason := <-revoked; reason != nil {
+			response.fail(r, reason)
 		}
 	}()
 	inner := r.Clone(ctx)
 	inner.Header.Del("Authorization") // neither engines nor other nodes get the token
-	next.ServeHTTP(revocable{w, valid}, inner)
+	next.ServeHTTP(response, inner)
 }
 
 // removesItself reports whether a request may be the revocation of its own credential.
@@ -135,8 +137,8 @@ func identify(ctx context.Context, mgr *manager.Manager, find func(*state.View) 
 	}
 }
 
-// awaitRevocation returns true once the caller must be disconnected, or false when ctx ends.
-func (a Authenticator) awaitRevocation(ctx context.Context, mgr *manager.Manager, caller authz.Caller) bool {
+// awaitRevocation returns the reason once the caller must be disconnected, or nil when ctx ends.
+func (a Authenticator) awaitRevocation(ctx context.Context, mgr *manager.Manager, caller authz.Caller) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for confirmed := time.Now(); ; {
@@ -144,14 +146,17 @@ func (a Authenticator) awaitRevocation(ctx context.Context, mgr *manager.Manager
 		if a.Manager() == mgr && mgr.Ready() == nil {
 			confirmed = now
 		}
-		if caller.CheckCredential(mgr.View(), now) != nil || now.Sub(confirmed) > isolationLimit {
-			return true
+		if err := caller.CheckCredential(mgr.View(), now); err != nil {
+			return err
+		}
+		if now.Sub(confirmed) > isolationLimit {
+			return apierr.Unavailable("cannot verify the token or certificate: this node has had no leader for %s", isolationLimit)
 		}
 		select {
 		case <-changed:
 		case <-tick.C:
 		case <-ctx.Done():
-			return false
+			return nil
 		}
 	}
 }
