@@ -29,9 +29,13 @@ func echoes(t *testing.T) (echo, other, sink string) {
 func TestSendTellsWhatArrived(t *testing.T) {
 	_, _, sink := echoes(t)
 	var rate float64
-	out := command(t, "send", sink, "0.05")
-	if _, err := fmt.Sscan(out, &rate); err != nil || rate < 1<<20 {
-		t.Errorf("%q: want at least 1 MiB a second", out)
+	for _, seconds := range []string{"0.05", "1e-8"} { // the second is over before the first write
+		start := time.Now()
+		out := command(t, "send", sink, seconds)
+		lowest := chunk / time.Since(start).Seconds()
+		if _, err := fmt.Sscan(out, &rate); err != nil || rate < lowest {
+			t.Errorf("%q: want at least one chunk, which is %.0f bytes a second", out, lowest)
+		}
 	}
 	for _, args := range [][]string{{}, {sink}, {sink, "long"}, {sink, "0"}, {"127.0.0.1:1", "1"}} {
 		if got := command(t, append([]string{"send"}, args...)...); !strings.HasPrefix(got, "1: send: ") {

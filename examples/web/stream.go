@@ -47,8 +47,9 @@ func send(ctx context.Context, w io.Writer, args []string) error {
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	buf := make([]byte, chunk)
 	start := time.Now()
-	for buf := make([]byte, chunk); time.Since(start) < d; {
+	for elapsed := time.Duration(0); elapsed < d; elapsed = time.Since(start) {
 		if _, err := conn.Write(buf); err != nil {
 			return err
 		}
