@@ -87,10 +87,10 @@ func (s *site) routeToRunningService(t *testing.T) {
 	harness.AwaitOutput(t, s.Host(1), "why elsewhere.test", "cannot connect to port 9999", s.freeAddr(201))
 	s.user.Expect(t, "shoal service update -d --route-rm elsewhere.test plain", 0)
 	s.serves(t, "http://elsewhere.test/", "404 Not Found")
-	s.user.Expect(t, "shoal service update -d --route-add plain.test/admin:8080,tls=off,allow=203.0.113.0/24 plain", 0)
-	s.serves(t, "http://plain.test/admin", "403 Forbidden")
-	s.user.Expect(t, "shoal service rollback -d plain", 0, "the rollback removes the allow list of route plain.test/admin")
-	s.serves(t, "http://plain.test/admin", hello)
+	s.user.Expect(t, "shoal service update -d --route-add plain.test/:8080,exact,tls=off,allow=203.0.113.0/24 plain", 0)
+	s.serves(t, "http://plain.test/", "403 Forbidden")
+	s.user.Expect(t, "shoal service rollback -d plain", 0, "the rollback removes the allow list of route plain.test/")
+	s.serves(t, "http://plain.test/", hello)
 	if s.ContainerOf(t, s.Host(3), "plain") != before {
 		t.Error("a change of routes has replaced the task")
 	}
