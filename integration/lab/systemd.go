@@ -10,8 +10,10 @@ import (
 //go:embed systemd.sh
 var bootSystemd string
 
+// privateVar also keeps dpkg from indexing all man pages of this machine, which can take minutes under load.
 const privateVar = `mkdir /run/system/var /run/system/var.work
-mount -t overlay -o lowerdir=/var,upperdir=/run/system/var,workdir=/run/system/var.work overlay /var`
+mount -t overlay -o lowerdir=/var,upperdir=/run/system/var,workdir=/run/system/var.work overlay /var
+rm -f /var/lib/man-db/auto-update`
 
 const privateData = privateVar + `
 mount -t tmpfs -o mode=755 none /home`
