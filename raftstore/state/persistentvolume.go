@@ -85,8 +85,8 @@ type PersistentVolume struct {
 // LongPauses describes the scheduled copies of a volume since the last one that paused its writers only briefly.
 type LongPauses struct {
 	Count int
-	Last  time.Duration
-	Bytes int64 // the size of the data then
+	Last  time.Duration // of the latest copy, even if that one is not counted
+	Bytes int64         // the size of the data then
 }
 
 // VolumeReason classifies the message of a volume, so that no decision depends on its wording.

@@ -18,6 +18,8 @@ const (
 	minSlowBytes = 256 << 20
 	// veryLongPause is a problem even if no other class would shorten it.
 	veryLongPause = 10 * time.Second
+	// recoveredPause is the pause below which that problem ends for a small volume.
+	recoveredPause = veryLongPause / 2
 )
 
 // longPauses finds the volumes whose scheduled snapshots, standby copies or backups keep stalling their writers.
@@ -32,8 +34,10 @@ func longPauses(f facts) (found []condition) {
 		last := "the last pause took " + pauses.Last.Round(100*time.Millisecond).String()
 		size := roomySize(p)
 		isXFS := p.Location.Driver == volumespec.XFS
+		isLarge := pauses.Bytes >= minSlowBytes
+		hasRecovered := !isLarge && pauses.Last < recoveredPause
 		switch {
-		case !isXFS && p.Location.Driver.Local() && pauses.Bytes >= minSlowBytes:
+		case !isXFS && p.Location.Driver.Local() && isLarge:
 			c.cause = last + "; in class " + p.Class + ", it grows with the size of the changed files"
 			c.fix = moveToXFS(f.view, c.object.Name, size)
 		case isXFS && pauses.Bytes > p.Location.Size/4*3:
@@ -42,6 +46,8 @@ func longPauses(f facts) (found []condition) {
 		case pauses.Last >= veryLongPause:
 			c.cause = last + "; it grows with the number of files, on a busy disk, and while the Docker Engine is slow to respond"
 			c.fix = "shoal volume inspect " + c.object.Name
+		case hasRecovered:
+			continue
 		default:
 			c = unknown(c.key)
 		}

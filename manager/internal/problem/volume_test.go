@@ -44,7 +44,7 @@ func volumeScenario(s scenario, claim volumespec.Claim, change func(*state.Persi
 func volumeScenarios() []scenario {
 	backups := volumespec.Claim{Backup: &volumespec.BackupPolicy{To: "offsite", BackupSchedule: volumespec.BackupSchedule{Schedule: "@daily"}}}
 	failover := volumespec.Claim{Failover: &volumespec.Failover{}}
-	return append(snapshotScenarios(), bypassedScenario(), pauseScenario(),
+	return append(snapshotScenarios(), bypassedScenario(), pauseScenario(), slowHostScenario(),
 		volumeScenario(scenario{name: "lost", kind: notify.VolumeUnavailable, check: "volumes"},
 			volumespec.Claim{}, func(p *state.PersistentVolume) { p.SetPhase(volumespec.Lost, "its data is missing") }),
 		volumeScenario(scenario{name: "full", kind: notify.DiskFull, check: "volumes", delay: 2 * time.Minute},

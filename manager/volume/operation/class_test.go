@@ -110,24 +110,26 @@ func TestOnlyScheduledPausesInARowAreCounted(t *testing.T) {
 			kind       string
 			background bool
 			pause      time.Duration
-			want       int
+			want       state.LongPauses
 		}{
-			{typeStandby, true, 2 * time.Second, 1},
-			{typeSnapshot, false, 2 * time.Second, 1},
-			{typeMove, false, time.Millisecond, 1},
-			{typeStandby, true, 0, 1},
-			{typeStandby, true, 700 * time.Millisecond, 1},
-			{typeBackup, true, time.Second, 2},
-			{typeSnapshot, false, 100 * time.Millisecond, 0},
+			{typeSnapshot, false, 2 * time.Second, state.LongPauses{}},
+			{typeStandby, true, 700 * time.Millisecond, state.LongPauses{}},
+			{typeStandby, true, 11 * time.Second, state.LongPauses{Count: 1, Last: 11 * time.Second}},
+			{typeSnapshot, false, 2 * time.Second, state.LongPauses{Count: 1, Last: 2 * time.Second}},
+			{typeMove, false, time.Millisecond, state.LongPauses{Count: 1, Last: 2 * time.Second}},
+			{typeStandby, true, 0, state.LongPauses{Count: 1, Last: 2 * time.Second}},
+			{typeStandby, true, 700 * time.Millisecond, state.LongPauses{Count: 1, Last: 700 * time.Millisecond}},
+			{typeBackup, true, time.Second, state.LongPauses{Count: 2, Last: time.Second}},
+			{typeSnapshot, false, 100 * time.Millisecond, state.LongPauses{}},
 		} {
 			op := &state.VolumeOperation{Type: step.kind, Background: step.background, Downtime: step.pause}
 			p.LongPauses = pausesAfter(w.View(), op, state.VolumePart{From: p.Location}, &p)
-			got := 0
+			var got state.LongPauses
 			if p.LongPauses != nil {
-				got = p.LongPauses.Count
+				got = *p.LongPauses
 			}
 			if got != step.want {
-				t.Errorf("step %d: %d long pauses, want %d", i, got, step.want)
+				t.Errorf("step %d: got %+v, want %+v", i, got, step.want)
 			}
 		}
 	})

@@ -21,12 +21,17 @@ func pausesAfter(v *state.View, op *state.VolumeOperation, part state.VolumePart
 		return p.LongPauses
 	case op.Downtime < shortPause:
 		return nil
-	case op.Downtime < longPause || !op.Background:
-		return p.LongPauses
 	}
-	next := &state.LongPauses{Count: 1, Last: op.Downtime, Bytes: part.Bytes}
+	count := 0
 	if p.LongPauses != nil {
-		next.Count += p.LongPauses.Count
+		count = p.LongPauses.Count
 	}
-	return next
+	isCounted := op.Background && op.Downtime >= longPause
+	if isCounted {
+		count++
+	}
+	if count == 0 {
+		return nil
+	}
+	return &state.LongPauses{Count: count, Last: op.Downtime, Bytes: part.Bytes}
 }
