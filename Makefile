@@ -39,8 +39,8 @@ CAMPAIGNS := TestNetworks$$|TestNetworkFaults|TestNetworkChaos|TestDisks|TestNot
 COMPARED := ServiceCreate|ServiceList|TaskList|DeployStack|OneOf5000|TenThousandTasksInAHundredNetworks|Schedule100kTasks1kNodes|Statuses2000|Update|ApplyTasks
 N       ?= 5
 ENGINE  ?= installed
-# How many packages run at once on real engines, and how many tests in each.
-JOBS    ?= 3
+# How many packages run at once on real engines, and how many tests in each. Four labs keep two cores busy.
+JOBS    ?= 2
 PARALLEL ?= 2
 PLATFORMS ?= darwin-arm64 windows-amd64
 DIST_PLATFORMS ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64 windows-amd64
@@ -187,7 +187,7 @@ race-build: ## compile the packages of race-short into the build cache
 integration: ## run whole clusters in one process, the simulator and the model test
 	$(TEST) -timeout 30m $(ARGS) $(filter shoal/integration/%,$(PACKAGES))
 
-# These tests mostly wait, so several run at once. Results are not cached: go test cannot see changes to engines or to bin/.
+# These tests often wait, so several run at once. Results are not cached: go test cannot see changes to engines or to bin/.
 docker: $(PREPARE) ## run tests that need a real engine or the lab: make docker PKGS=integration/network RUN=TestNetworks ENGINE=28
 	@: >$(SHOAL_NOT_TESTED); status=0; \
 	$(BINARIES) \
