@@ -22,7 +22,7 @@ LINT    := $(GO) tool -modfile=internal/tools/lint/go.mod golangci-lint
 # Code up to this commit is exempt from golangci-lint.
 LINT_BASE := 14f17c6105bac6139b96ec7c0ade69cf21778d9b
 # The last release, whose exported Go API must stay.
-RELEASE := d4eb0181571bbcc9e5ae2e85821dcd3e77602222
+RELEASE := 927f90aa94214a98f4c13d19b1b2203a38b5c5cf
 BUILT   := setup build
 PREPARE := $(BUILT) bin/docker bin/oauth2-proxy
 PREPARE_VM := setup-vm build dist

@@ -15,7 +15,7 @@ import (
 // Level is the highest feature level that this version of shoal understands. A
 // kind, field or meaning that the version before would read wrongly raises it,
 // and is written only while Cluster.FeatureLevel is as high; see Change.Needs.
-const Level = 4
+const Level = 5
 
 // LevelCapabilities is the feature level from which Node.Capabilities are stored.
 const LevelCapabilities = 2

@@ -20,11 +20,12 @@ import (
 
 // releasedSchemas has the SHA-256 of testdata/schema/levelN.txt for each released
 // level. Those files are never regenerated. Level 1 was listed from commit 14f17c6,
-// level 2 from da7a03c, and level 3 from d4eb018.
+// level 2 from da7a03c, level 3 from d4eb018, and level 4 from 927f90a.
 var releasedSchemas = map[int]string{
 	1: "838e18abd7b09b72722dfeaa3d4d23ab77e47b037827d66fac090adb6c6c36b7",
 	2: "6d30f52dd7e3b2984bca579bf4a6cb5dc5135a4e685768cd3b7e066ed7309ea1",
 	3: "be1d19a0cb6ecc12658fd2feedb616909bca17b44bd4f4ce38992eb4ba8d7a83",
+	4: "f127ec173e5f431f4bbb6e5ad3e44a4a43697f65af9f1a4a7cbe7d9d7490704c",
 }
 
 func fieldsOf(k *kindInfo) []jsonfield.Field { return jsonfield.List(reflect.TypeOf(k.newObject())) }
@@ -71,7 +72,7 @@ func TestSchema(t *testing.T) {
 		sum, released := releasedSchemas[level]
 		advice := "run make golden"
 		if released {
-			advice = `this level is released; give new fields a tag such as level:"4" with an unreleased level, and keep the old ones unchanged`
+			advice = `this level is released; give new fields a tag such as level:"5" with an unreleased level, and keep the old ones unchanged`
 		} else if os.Getenv("UPDATE_GOLDEN") != "" {
 			if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
 				t.Fatal(err)
