@@ -83,13 +83,13 @@ func newStatefulUpgrade(t *testing.T) *statefulUpgrade {
 	return &statefulUpgrade{upgrade: u, via: u.Host(1), data: map[string]string{}}
 }
 
-func newReleasedCluster(t *testing.T, commit string, hosts, managers int) *upgrade {
+func newReleasedCluster(t *testing.T, commit string, hosts, managers int, perHost ...lab.HostConfig) *upgrade {
 	u := &upgrade{
 		t: t, released: buildRelease(t, commit), current: harness.ShoalBin(t),
 		installed: filepath.Join(t.TempDir(), "shoal"), upgraded: map[*lab.Host]bool{},
 	}
 	harness.Must(t, os.Symlink(u.released, u.installed))
-	u.Site = harness.NewSiteOf(t, lab.Config{Hosts: hosts, Shoal: u.installed})
+	u.Site = harness.NewSiteOf(t, lab.Config{Hosts: hosts, Shoal: u.installed, PerHost: perHost})
 	harness.Must(t, u.FormShoal(t.Context(), managers))
 	u.AwaitReady(t, u.Host(1), hosts)
 	return u

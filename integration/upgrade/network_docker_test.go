@@ -22,6 +22,7 @@ const (
 	level1Release = "14f17c6105bac6139b96ec7c0ade69cf21778d9b"
 	level2Release = "da7a03ca87cf612d93f7207bdbb93940dc116a4c"
 	level3Release = "d4eb0181571bbcc9e5ae2e85821dcd3e77602222"
+	level4Release = "927f90aa94214a98f4c13d19b1b2203a38b5c5cf"
 )
 
 // releasedProgram builds version 0.1.0.
