@@ -7,6 +7,12 @@ SHELL := bash
 # Selects the maintained metrics library of raft and memberlist. shoal works the same without it.
 GOTAGS  := hashicorpmetrics
 GO      := go
+# sudo replaces PATH, so take the first Go that can read go.mod. On macOS it keeps HOME, where root must leave no caches.
+ifneq ($(and $(SUDO_USER),$(filter install,$(MAKECMDGOALS))),)
+OWN_HOME := $(shell unset HOME; echo ~)
+GO := env HOME='$(OWN_HOME)' '$(shell works() { HOME='$(OWN_HOME)' "$$1" list -m >/dev/null 2>&1 && echo "$$1"; }; \
+	works go || works /usr/local/go/bin/go || works "$$(sudo -niu '$(SUDO_USER)' command -v go </dev/null | tail -n 1)" || echo go)'
+endif
 VERSION := $(shell sed -n 's/^var version = "\(.*\)"/\1/p' main.go)
 LDFLAGS := -s -w -X main.version=$(VERSION)
 # Programs and tests are compiled in one way, so that they share what is compiled.
@@ -102,9 +108,10 @@ build: ## build bin/shoal, bin/web (the sample program), bin/shoallab, bin/loopc
 	$(BUILD) -o bin/ . ./examples/web ./integration/lab/shoallab ./integration/lab/loopcsi
 	$(BUILD) -o examples/guestbook/rootfs/ ./examples/guestbook
 
+# It writes nothing to the checkout, where root would own it, or to /tmp, where programs may not run.
 install: ## install shoal with its unit, configuration file, man pages and completions: make install PREFIX=/usr DESTDIR=
-	$(BUILD) -o bin/ .
-	PREFIX='$(PREFIX)' DESTDIR='$(DESTDIR)' bash packaging/install bin/shoal
+	umask 022 && mkdir -p '$(DESTDIR)$(PREFIX)/bin' && work=$$(mktemp -d '$(DESTDIR)$(PREFIX)/bin/.shoal.XXXXXX') && trap 'rm -r "$$work"' EXIT && \
+	$(BUILD) -o "$$work/" . && PREFIX='$(PREFIX)' DESTDIR='$(DESTDIR)' bash packaging/install "$$work/shoal"
 
 dist: bin/nfpm ## build packages, archives and checksums into bin/dist/: make dist DIST_PLATFORMS=linux-amd64
 	$(BUILD) -o bin/ .

@@ -54,13 +54,16 @@ func Given(paths []string) (map[string]Binary, error) {
 	return binaries, nil
 }
 
-// Own returns the executable if it is for arch, or else the archive of its version that `make dist` has put near it.
+// Own returns the executable if it is for arch, or else the binary that internal/install has built with it,
+// or the archive of its version that `make dist` has put near it.
 func Own(executable, version, arch string) (Binary, bool) {
 	// packaging/dist writes 1.2.0-rc.1 as 1.2.0~rc.1.
 	archive := fmt.Sprintf("shoal_%s_linux_%s.tar.gz", strings.Replace(strings.TrimPrefix(version, "v"), "-", "~", 1), arch)
 	dir := filepath.Dir(executable)
+	client, _ := read(executable) // then no name matches
+	installed := filepath.Join(dir, ".shoal-hosts", fmt.Sprintf("linux-%s-%.8x", arch, sha256.Sum256(client)))
 	for _, file := range []string{
-		executable, filepath.Join(dir, archive), filepath.Join(dir, "dist", archive), filepath.Join(dir, "..", "dist", archive),
+		executable, installed, filepath.Join(dir, archive), filepath.Join(dir, "dist", archive), filepath.Join(dir, "..", "dist", archive),
 	} {
 		if b, err := load(file); err == nil && b.Arch == arch {
 			return b, true

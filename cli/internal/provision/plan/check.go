@@ -78,7 +78,7 @@ func checkBinary(f Facts, binaries map[string]Binary) string {
 	case f.Kernel != "Linux" || f.Arch() == "":
 		return fmt.Sprintf("runs %s on %s: a node needs Linux on amd64 or arm64", f.Kernel, f.Machine)
 	case !ok:
-		return fmt.Sprintf("needs shoal for linux/%s: build it with 'make dist', and pass --binary bin/dist", f.Arch())
+		return fmt.Sprintf("needs shoal for linux/%s: run 'go run ./internal/install' in shoal's checkout, or pass --binary", f.Arch())
 	}
 	install := Replacement(f, b)
 	if install.Upload && install.Format != "" && !slices.Contains(b.Packages, install.Format) {
