@@ -59,6 +59,8 @@ type Config struct {
 	// Dial, if set, opens every connection, for example through SSH. Host then
 	// only names the daemon in errors, and the TLS files are not used.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// WrapTransport, if set, returns the transport for all requests except those that take over a connection.
+	WrapTransport func(http.RoundTripper) http.RoundTripper
 }
 
 // Client calls one daemon, or any of several managers. It is safe for concurrent use.
@@ -106,10 +108,21 @@ func New(c Config) (*Client, error) {
 	default:
 		return nil, errdefs.ErrInvalidArgument.WithMessage("connect to " + host + ": use unix:///PATH without TLS files, or tcp://HOST:PORT with all three or a token")
 	}
-	if client.Client, err = docker.NewClientWithOpts(opts...); err != nil {
+	if client.Client, err = newDockerClient(opts, c.WrapTransport); err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", host, err)
 	}
 	return client, nil
+}
+
+// newDockerClient wraps the transport last, because Docker's client takes its dialer from the original.
+func newDockerClient(opts []docker.Opt, wrap func(http.RoundTripper) http.RoundTripper) (*docker.Client, error) {
+	c, err := docker.NewClientWithOpts(opts...)
+	if err != nil || wrap == nil {
+		return c, err
+	}
+	wrapped := c.HTTPClient()
+	wrapped.Transport = wrap(wrapped.Transport)
+	return c, docker.WithHTTPClient(wrapped)(c)
 }
 
 // Close releases idle connections.

@@ -58,6 +58,7 @@ type failover struct {
 
 func newFailover(c Config, hosts []string) (*failover, error) {
 	f := &failover{mux: http.NewServeMux(), routes: map[string]route.Route{}}
+	c.WrapTransport = nil // it applies to the failover as a whole
 	for _, c.Host = range hosts {
 		if !strings.HasPrefix(c.Host, "tcp://") {
 			return nil, apierr.Invalid("connect to %q: each address in a list must be tcp://HOST:PORT", c.Host)

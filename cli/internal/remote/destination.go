@@ -11,6 +11,9 @@ import (
 	"strings"
 )
 
+// DestinationLabel is the label in which a node has its SSH destination.
+const DestinationLabel = "shoal.ssh"
+
 // Destination is a host as the user names it to ssh. Empty fields are left to ssh's configuration.
 type Destination struct {
 	User, Host, Port string

@@ -1,4 +1,4 @@
-// Package remote runs commands as root on other hosts. It uses the user's ssh program, so that
+// Package remote runs commands on other hosts. It uses the user's ssh program, so that
 // ~/.ssh/config, agents, jump hosts and prompts for host keys work as they do in a terminal.
 package remote
 
@@ -17,8 +17,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/docker/cli/cli/connhelper/commandconn"
-
+	"shoal/cli/internal/stdiomux"
 	"shoal/internal/shellword"
 )
 
@@ -28,7 +27,7 @@ const searchPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 // ErrSudoPassword means that the user must call UsePassword before commands can run as root.
 var ErrSudoPassword = errors.New("sudo refuses to run without a password")
 
-// Session runs commands on one host. After Login, it is safe for concurrent use.
+// Session runs commands as root on one host. After Login, it is safe for concurrent use.
 type Session struct {
 	Destination
 
@@ -128,12 +127,13 @@ func (s *Session) Upload(ctx context.Context, compressed io.Reader, path string)
 }
 
 // Open starts a program as root, and returns its standard input and output as a connection.
-func (s *Session) Open(ctx context.Context, argv ...string) (net.Conn, error) {
+func (s *Session) Open(_ context.Context, argv ...string) (net.Conn, error) {
 	argv = append([]string{"env", "PATH=" + searchPath}, argv...)
-	conn, err := commandconn.New(ctx, "ssh", s.args(nil, argv...)...)
-	if err != nil || s.password == "" {
-		return conn, err
+	process, err := start(s.args(nil, argv...))
+	if err != nil {
+		return nil, err
 	}
+	conn := stdiomux.Conn{Stream: process}
 	if _, err := io.WriteString(conn, s.password); err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
@@ -150,7 +150,7 @@ func (s *Session) exec(ctx context.Context, input io.Reader, argv ...string) (st
 
 // args returns the arguments of ssh that run argv as root.
 func (s *Session) args(options []string, argv ...string) []string {
-	args := []string{"-T", "-o", "ConnectTimeout=20", "-o", "ServerAliveInterval=15"}
+	args := append(baseOptions(), "-o", "ServerAliveInterval=15")
 	if s.controlDir != "" {
 		args = append(args, "-o", "ControlMaster=auto", "-o", "ControlPersist=10m", "-S", s.controlSocket())
 	}

@@ -1,0 +1,251 @@
+// Package sshcluster connects a command to any manager of a cluster, through one SSH login. It stays
+// with that manager until a request fails, because a build or an exec takes several requests to one engine.
+package sshcluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/singleflight"
+
+	"shoal/cli/internal/remote"
+)
+
+// searchPause follows a search that found no manager with a leader.
+const searchPause = 30 * time.Second
+
+// Config describes a cluster. Addresses are ssh://[USER@]HOST[:PORT][/SOCKET].
+type Config struct {
+	// Managers are tried in this order.
+	Managers []string
+	// Node receives the requests of ForNode. Without it, they fail.
+	Node string
+	// ClusterID, if set, excludes the nodes of other clusters.
+	ClusterID string
+	// MayPrompt lets ssh use the terminal if no host accepts a login without it.
+	MayPrompt bool
+	// Observe, if set, receives the cluster's managers whenever they have been read.
+	Observe func(Membership)
+}
+
+// Transport sends requests and opens connections. It is safe for concurrent use.
+type Transport struct {
+	config    Config
+	lifetime  context.Context
+	stop      func()
+	searches  singleflight.Group
+	node      *link
+	headStart time.Duration
+
+	mu        sync.Mutex
+	managers  []*link // the latest choice is first
+	current   *link
+	keepUntil time.Time // server errors start no search before this time
+	err       error
+}
+
+// New returns a transport without connecting.
+func New(config Config) (_ *Transport, err error) {
+	t := &Transport{config: config, headStart: defaultHeadStart}
+	t.lifetime, t.stop = context.WithCancel(context.Background())
+	for _, address := range config.Managers {
+		l, err := newLink(t.lifetime, address)
+		if err != nil {
+			return nil, err
+		}
+		t.managers = append(t.managers, l)
+	}
+	if i := slices.Index(config.Managers, config.Node); i >= 0 {
+		t.node = t.managers[i]
+	} else if config.Node != "" {
+		t.node, err = newLink(t.lifetime, config.Node)
+	}
+	return t, err
+}
+
+// Close ends all connections.
+func (t *Transport) Close() {
+	t.stop()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, l := range t.managers {
+		l.close()
+	}
+	if t.node != nil {
+		t.node.close()
+	}
+}
+
+// Err returns why the latest request or connection has failed. Docker's client replaces some errors with its own advice.
+func (t *Transport) Err() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.err
+}
+
+func (t *Transport) fail(err error) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.err = err
+	return err
+}
+
+type forNodeKey struct{}
+
+// ForNode marks requests that are about the node that receives them, so that no other manager takes its place.
+func ForNode(ctx context.Context) context.Context { return context.WithValue(ctx, forNodeKey{}, true) }
+
+// Dial opens a connection to the current manager.
+func (t *Transport) Dial(ctx context.Context, _, _ string) (net.Conn, error) {
+	l, err := t.choose(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return l.dial()
+}
+
+// IsRead reports whether a request changes nothing.
+func IsRead(r *http.Request) bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }
+
+// RoundTrip repeats a read once if its manager fails. It never repeats a write.
+func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
+	first, err := t.choose(r.Context())
+	if err != nil {
+		if r.Body != nil {
+			r.Body.Close()
+		}
+		return nil, err
+	}
+	resp, err := t.send(first, r)
+	hasSucceeded := err == nil && resp.StatusCode < http.StatusInternalServerError
+	if hasSucceeded || !IsRead(r) || r.Context().Err() != nil {
+		return resp, err
+	}
+	next, searchErr := t.choose(r.Context())
+	if err == nil {
+		if searchErr != nil || next == first {
+			return resp, nil
+		}
+		resp.Body.Close()
+	}
+	if searchErr != nil {
+		return nil, searchErr
+	}
+	return t.send(next, r)
+}
+
+// send makes the next request check the manager again if this one fails.
+func (t *Transport) send(l *link, r *http.Request) (*http.Response, error) {
+	resp, err := l.api.HTTPClient().Transport.RoundTrip(r)
+	if errors.Is(r.Context().Err(), context.Canceled) {
+		return resp, err
+	}
+	t.mu.Lock()
+	isServerError := err == nil && resp.StatusCode >= http.StatusInternalServerError
+	isSuspect := err != nil || isServerError && time.Now().After(t.keepUntil)
+	if isSuspect && t.current == l {
+		t.current = nil
+	}
+	t.mu.Unlock()
+	switch {
+	case err == nil:
+		return resp, nil
+	case IsRead(r):
+		return nil, t.fail(fmt.Errorf("%s: %w", l.address, err))
+	}
+	return nil, t.fail(fmt.Errorf("%s: %w; the request may have been applied: check the result before you repeat it", l.address, err))
+}
+
+// Refresh reads the cluster's managers again.
+func (t *Transport) Refresh(ctx context.Context) error {
+	t.mu.Lock()
+	t.current = nil
+	t.mu.Unlock()
+	_, err := t.choose(ctx)
+	return err
+}
+
+// choose returns the link for a request. Concurrent requests share a search, which outlasts their deadlines.
+func (t *Transport) choose(ctx context.Context) (*link, error) {
+	t.mu.Lock()
+	current := t.current
+	candidates := slices.Clone(t.managers)
+	t.mu.Unlock()
+	key := "any"
+	if ctx.Value(forNodeKey{}) != nil {
+		if t.node == nil {
+			return nil, t.fail(errors.New("this request is about the node that receives it: connect to one address"))
+		}
+		key = "node"
+		candidates = []*link{t.node}
+	}
+	if slices.Contains(candidates, current) && current.isConnected() {
+		return current, nil
+	}
+	select {
+	case result := <-t.searches.DoChan(key, func() (any, error) { return t.search(candidates) }):
+		l, _ := result.Val.(*link)
+		return l, result.Err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func (t *Transport) search(candidates []*link) (*link, error) {
+	found := make([]Membership, len(candidates))
+	mayNeedPrompt := make([]bool, len(candidates))
+	winner, errs := race(t.lifetime, len(candidates), t.headStart, func(ctx context.Context, i int, responds func()) (err error) {
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		began := time.Now()
+		found[i], err = t.probe(ctx, candidates[i], len(candidates) == 1, responds)
+		mayNeedPrompt[i] = remote.IsLoginFailure(err) && time.Since(began) < remote.ConnectTimeout
+		return err
+	})
+	t.mu.Lock()
+	mayPrompt := t.config.MayPrompt
+	t.config.MayPrompt = false // later, the command itself may be using the terminal
+	t.mu.Unlock()
+	if winner >= 0 {
+		t.use(candidates[winner], found[winner], errs[winner] == nil)
+		return candidates[winner], nil
+	}
+	var report strings.Builder
+	for i, l := range candidates {
+		if mayPrompt && mayNeedPrompt[i] && l.prompt(t.lifetime) {
+			return t.search(moveToFront(candidates, l))
+		}
+		fmt.Fprintf(&report, "\n  %s: %v", l.address, errs[i])
+	}
+	return nil, t.fail(errors.New("no usable host:" + report.String()))
+}
+
+func (t *Transport) use(l *link, found Membership, hasLeader bool) {
+	if hasLeader && t.config.Observe != nil {
+		t.config.Observe(found)
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.current = l
+	t.managers = moveToFront(t.managers, l)
+	if !hasLeader {
+		t.keepUntil = time.Now().Add(searchPause)
+	}
+}
+
+// moveToFront returns the links with first at the start, if it is among them.
+func moveToFront(links []*link, first *link) []*link {
+	i := slices.Index(links, first)
+	if i < 0 {
+		return links
+	}
+	return slices.Concat(links[i:i+1], links[:i], links[i+1:])
+}
