@@ -18,6 +18,7 @@ import (
 	"shoal/cli/command"
 	"shoal/cli/command/cluster"
 	"shoal/cli/internal/gitsync"
+	"shoal/cli/internal/stdiomux"
 )
 
 // Config is what a run of the command line needs. Zero values take the default
@@ -117,6 +118,9 @@ func execute(ctx context.Context, s *command.Shell, args []string) error {
 	}
 	if len(args) == 2 && args[0] == manCommand {
 		return command.WriteManPages(args[1], s.Root, s.Version)
+	}
+	if len(args) == 2 && args[0] == stdiomux.Command {
+		return stdiomux.Serve(ctx, s.In, s.Out, args[1])
 	}
 	line, err := command.Normalise(s.Root, args)
 	if err != nil {

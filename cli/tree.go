@@ -21,6 +21,7 @@ import (
 	"shoal/cli/command/token"
 	"shoal/cli/command/ui"
 	"shoal/cli/command/volume"
+	"shoal/cli/internal/command/context"
 	"shoal/cli/internal/command/git"
 	"shoal/cli/internal/command/provider"
 	"shoal/cli/internal/command/quota"
@@ -34,7 +35,7 @@ func tree(s *command.Shell, daemon cluster.DaemonFunc) *command.Command {
 		Flags: s.GlobalFlags(),
 		Commands: slices.Concat(
 			withTopic("Cluster Commands",
-				cluster.InitCommand(s), cluster.JoinCommand(s), cluster.JoinTokenCommand(s), cluster.LeaveCommand(s), node.Command(s), cluster.UpdateCommand(s), cluster.Command(s), migrate.Command(s)),
+				cluster.InitCommand(s), cluster.JoinCommand(s), cluster.JoinTokenCommand(s), cluster.LeaveCommand(s), node.Command(s), cluster.UpdateCommand(s), cluster.Command(s), context.Command(s), migrate.Command(s)),
 			withTopic("Application Commands",
 				stack.DeployCommand(s), stack.UpCommand(s), stack.RollbackCommand(s), stack.Command(s), app.Command(s), git.Command(s, nested(s)), service.Command(s), route.Command(s),
 				autoscale.Command(s), job.Command(s), network.Command(s), volume.Command(s), secret.Command(s, secret.Secret), secret.Command(s, secret.Config), service.RebalanceCommand(s)),

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	ucli "github.com/urfave/cli/v2"
+
+	"shoal/cli/internal/sshcluster"
 )
 
 // Command is one node of the command tree. It becomes an urfave/cli command;
@@ -30,6 +32,7 @@ type Command struct {
 	Min, Max      int  // operands; max < 0: no limit
 	Commands      []*Command
 	Hidden        bool
+	OnNode        bool   // it acts on the node that receives it, so no other manager may
 	Reports       bool   // Run calls Shell.Report; a --format flag implies it
 	Topic         string // heading in the parent's help; empty: "Commands"
 	// Completes names what an operand is: "service", "stack", "node", "network", "volume", "secret", "config" or words.
@@ -139,6 +142,9 @@ func (c *Command) urfave() *ucli.Command {
 			args := ctx.Args().Slice()
 			if err := c.checkOperands(args); err != nil {
 				return err
+			}
+			if c.OnNode {
+				return c.Run(sshcluster.ForNode(ctx.Context), args)
 			}
 			return c.Run(ctx.Context, args)
 		}

@@ -17,6 +17,7 @@ import (
 	"shoal/api/notify"
 	"shoal/api/stackspec"
 	"shoal/api/volumespec"
+	"shoal/cli/internal/contexts"
 )
 
 // completeTimeout: a user waits with a finger on the tab key.
@@ -138,6 +139,10 @@ func (c *Command) waiting(w string) *Flag {
 
 // operandNames asks the daemon for names; without one there are none.
 func (s *Shell) operandNames(ctx context.Context, c *Command) []string {
+	if c.Completes == "context" {
+		store, _ := contexts.Load(s.ConfigDir()) // a damaged file has no names
+		return namesOf(store.All(), func(c contexts.Context) string { return c.Name })
+	}
 	if !slices.Contains([]string{"service", "node", "network", "volume", "secret", "config", "stack", "release", "token", "destination"}, c.Completes) {
 		return strings.Fields(c.Completes)
 	}

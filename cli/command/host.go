@@ -2,7 +2,6 @@ package command
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,12 +9,9 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
-
-	"github.com/containerd/errdefs"
-	"github.com/docker/cli/cli/connhelper"
 
 	"shoal/api/client"
+	"shoal/cli/internal/contexts"
 )
 
 // DefaultEngine is the socket of the Docker Engine on this machine.
@@ -27,9 +23,6 @@ const (
 	DefaultStateDir = "/var/lib/shoal"
 )
 
-// probeTimeout limits the check that an address belongs to shoal. It includes ssh's prompts.
-const probeTimeout = time.Minute
-
 // Host says which daemon to speak to.
 type Host struct {
 	Addr          string
@@ -38,14 +31,18 @@ type Host struct {
 	context       string
 	// origin names the Docker setting that supplied Addr. Such an address may be a plain engine's.
 	origin string
+	// stored is the context that supplied Addr, or nil.
+	stored *contexts.Context
+	// ignored names a Docker setting that has another address.
+	ignored string
 }
 
 // GlobalFlags returns the flags of the root command.
 func (s *Shell) GlobalFlags() *Flags {
 	f := &Flags{}
-	f.Text(&s.Host.Addr, "host,H", "Daemon to connect to: unix://PATH, ssh://[USER@]HOST, "+
+	f.Text(&s.Host.Addr, "host,H", "Daemon to connect to: unix://PATH, ssh://[USER@]HOST[,...], "+
 		"or tcp://HOST:PORT[,...] with the TLS flags or SHOAL_TOKEN (env SHOAL_HOST)").Def(client.DefaultHost)
-	f.Text(&s.Host.context, "context", "Docker context to connect to")
+	f.Text(&s.Host.context, "context", "Cluster to connect to: a name from 'shoal context ls' or 'docker context ls'")
 	f.Text(&s.Host.ca, "tlscacert", "Trust certificates signed by the CA in this file")
 	f.Text(&s.Host.cert, "tlscert", "Client certificate file")
 	f.Text(&s.Host.key, "tlskey", "Client key file")
@@ -81,12 +78,13 @@ func hasLocalDaemon() bool {
 func (h Host) resolve(getenv func(string) string, local bool) (Host, error) {
 	var err error
 	name := "--host"
+	isImplicit := h.Addr == "" && h.context == "" && getenv("SHOAL_HOST") == ""
 	switch {
 	case h.Addr != "" && h.context != "":
 		return h, &ExitError{Code: CodeFlag, Err: errors.New("conflicting options: specify either --host or --context")}
 	case h.Addr != "":
 	case h.context != "":
-		h, err = h.fromContext(getenv, h.context)
+		h, err = h.fromName(getenv, h.context)
 	case getenv("SHOAL_HOST") != "":
 		h.Addr, name = getenv("SHOAL_HOST"), "SHOAL_HOST"
 	case !local:
@@ -96,6 +94,9 @@ func (h Host) resolve(getenv func(string) string, local bool) (Host, error) {
 		return h, err
 	}
 	h.Addr = cmp.Or(h.Addr, client.DefaultHost)
+	if isImplicit {
+		h.ignored = h.ignoredSetting(getenv)
+	}
 	h, err = h.withCredentials(getenv)
 	if err != nil {
 		return h, err
@@ -105,6 +106,9 @@ func (h Host) resolve(getenv func(string) string, local bool) (Host, error) {
 		one.Addr = addr
 		if err := one.check(name); err != nil {
 			return h, err
+		}
+		if isSSH(h.Addr) && !isSSH(addr) {
+			return h, &ExitError{Code: CodeFlag, Err: fmt.Errorf("%s mixes kinds of addresses: list only ssh:// or only tcp:// addresses", name)}
 		}
 	}
 	return h, nil
@@ -162,12 +166,22 @@ func (h Host) checkTLS() error {
 	return nil
 }
 
-// String returns the address, and the Docker setting that it came from.
+// String returns the address, the setting that it came from, and the one that it precedes.
 func (h Host) String() string {
-	if h.origin == "" {
+	var notes []string
+	if h.stored != nil {
+		notes = append(notes, fmt.Sprintf("context %q", h.stored.Name))
+	}
+	if h.origin != "" {
+		notes = append(notes, "from "+h.origin)
+	}
+	if h.ignored != "" {
+		notes = append(notes, "ignoring "+h.ignored)
+	}
+	if len(notes) == 0 {
 		return h.Addr
 	}
-	return h.Addr + " (from " + h.origin + ")"
+	return h.Addr + " (" + strings.Join(notes, ", ") + ")"
 }
 
 // Socket is the path of a unix host, "" for others.
@@ -183,71 +197,4 @@ func (h Host) Socket() string {
 func (h Host) PermissionError() error {
 	return fmt.Errorf("permission denied while connecting to the shoal daemon at %s: use sudo, "+
 		"or join the socket's group (by default: sudo usermod -aG docker $USER) and log in again", h)
-}
-
-func (h Host) clientConfig() (client.Config, error) {
-	c := client.Config{Host: h.Addr, CAFile: h.ca, CertFile: h.cert, KeyFile: h.key, Token: h.token}
-	if len(client.SplitHosts(h.Addr)) > 1 {
-		return c, nil
-	}
-	u, err := url.Parse(h.Addr)
-	if err != nil || u.Scheme != "ssh" {
-		return c, err
-	}
-	if strings.Trim(u.Path, "/") == "" { // Docker's default would be the engine's socket
-		u.Path = DefaultSocket
-	}
-	helper, err := connhelper.GetConnectionHelper(u.String())
-	if err != nil {
-		return c, err
-	}
-	c.Dial = helper.Dialer
-	return c, nil
-}
-
-// Connect returns the client, and creates it on first use. It sends a request only to
-// check an address that came from Docker's settings.
-func (s *Shell) Connect() (*client.Client, error) {
-	if s.client != nil {
-		return s.client, nil
-	}
-	h, err := s.Host.Resolve(s.Getenv)
-	if err != nil {
-		return nil, err
-	}
-	config, err := h.clientConfig()
-	if err != nil {
-		return nil, err
-	}
-	config.UserAgent = "shoal/" + s.Version
-	if s.Dial != nil {
-		config.Dial = s.Dial
-	}
-	c, err := client.New(config)
-	if err != nil {
-		return nil, err
-	}
-	s.connected = h
-	if h.origin != "" {
-		if err := h.requireShoal(c); err != nil {
-			_ = c.Close() // only idle connections are left
-			return nil, err
-		}
-	}
-	s.client = c
-	return c, nil
-}
-
-// requireShoal keeps commands away from a plain engine, where they would change its Swarm.
-func (h Host) requireShoal(c *client.Client) error {
-	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
-	defer cancel()
-	_, err := c.Version(ctx)
-	switch {
-	case errdefs.IsNotFound(err):
-		return fmt.Errorf("%s is a Docker Engine, not a shoal daemon: set --host or SHOAL_HOST to a manager, or run 'shoal init' to create a cluster", h)
-	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("%s did not respond within %s", h, probeTimeout)
-	}
-	return err
 }

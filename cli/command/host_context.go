@@ -10,11 +10,9 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/cli/cli/config"
 	"github.com/docker/cli/cli/context/docker"
-	"github.com/docker/cli/cli/context/store"
-)
 
-// defaultContext is Docker's name for using DOCKER_HOST instead of a stored context.
-const defaultContext = "default"
+	"shoal/cli/internal/contexts"
+)
 
 func dockerConfigDir(getenv func(string) string) string {
 	return cmp.Or(getenv(config.EnvOverrideConfigDir), config.Dir())
@@ -23,7 +21,7 @@ func dockerConfigDir(getenv func(string) string) string {
 // fromDocker selects the host that the docker CLI would use, unless that is the local engine.
 func (h Host) fromDocker(getenv func(string) string) (Host, error) {
 	if getenv("DOCKER_HOST") != "" {
-		return h.fromContext(getenv, defaultContext)
+		return h.fromContext(getenv, contexts.Default)
 	}
 	if name := getenv("DOCKER_CONTEXT"); name != "" {
 		return h.fromContext(getenv, name)
@@ -35,17 +33,31 @@ func (h Host) fromDocker(getenv func(string) string) (Host, error) {
 	return h, nil
 }
 
+// fromName selects a context of Docker or of shoal.
+func (h Host) fromName(getenv func(string) string, name string) (Host, error) {
+	store, err := contexts.Load(dockerConfigDir(getenv))
+	if store.IsDockerContext(name) {
+		return h.fromContext(getenv, name)
+	}
+	if c := store.Find(name); c != nil {
+		return h.fromStored(c), nil
+	}
+	if err != nil {
+		return h, err
+	}
+	return h, fmt.Errorf("%w and 'docker context ls'", contexts.NotFound(name))
+}
+
 // fromContext reads the address and TLS files of a Docker context.
 func (h Host) fromContext(getenv func(string) string, name string) (Host, error) {
-	if name == defaultContext {
+	if name == contexts.Default {
 		if h.Addr = getenv("DOCKER_HOST"); h.Addr != "" {
 			h.origin = "DOCKER_HOST"
 		}
 		return h.withCertificates(cmp.Or(getenv("DOCKER_CERT_PATH"), dockerConfigDir(getenv))), nil
 	}
-	contexts := store.New(filepath.Join(dockerConfigDir(getenv), "contexts"), store.NewConfig(nil,
-		store.EndpointTypeGetter(docker.DockerEndpoint, func() any { return &docker.EndpointMeta{} })))
-	metadata, err := contexts.GetMetadata(name)
+	store := contexts.Docker(dockerConfigDir(getenv))
+	metadata, err := store.GetMetadata(name)
 	if errdefs.IsNotFound(err) {
 		return h, fmt.Errorf("context %q does not exist: see 'docker context ls'", name)
 	}
@@ -56,8 +68,8 @@ func (h Host) fromContext(getenv func(string) string, name string) (Host, error)
 	if err != nil {
 		return h, fmt.Errorf("context %q: %w", name, err)
 	}
-	h.Addr, h.origin = endpoint.Host, fmt.Sprintf("context %q", name)
-	return h.withCertificates(filepath.Join(contexts.GetStorageInfo(name).TLSPath, docker.DockerEndpoint)), nil
+	h.Addr, h.origin = endpoint.Host, fmt.Sprintf("Docker context %q", name)
+	return h.withCertificates(filepath.Join(store.GetStorageInfo(name).TLSPath, docker.DockerEndpoint)), nil
 }
 
 // withCertificates takes the TLS files that no flag names from dir, if they exist.

@@ -27,7 +27,7 @@ func TestHostPrecedence(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	const prod = `tcp://prod:2377 (from context "prod")`
+	const prod = `tcp://prod:2377 (from Docker context "prod")`
 	for _, c := range []struct {
 		flags                        Host
 		shoalHost, dockerHost, named string
@@ -37,7 +37,7 @@ func TestHostPrecedence(t *testing.T) {
 		{flags: Host{Addr: "ssh://flag"}, shoalHost: "ssh://shoal", want: "ssh://flag"},
 		{flags: Host{context: "prod"}, shoalHost: "ssh://shoal", local: true, want: prod},
 		{shoalHost: "ssh://shoal", dockerHost: "ssh://docker", want: "ssh://shoal"},
-		{dockerHost: "ssh://docker", local: true, want: client.DefaultHost},
+		{dockerHost: "ssh://docker", local: true, want: client.DefaultHost + " (ignoring DOCKER_HOST)"},
 		{dockerHost: "ssh://docker", named: "prod", want: "ssh://docker (from DOCKER_HOST)"},
 		{named: "default", want: client.DefaultHost},
 		{want: prod},

@@ -3,97 +3,73 @@ package command
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/docker/cli/cli/config"
-	"github.com/docker/cli/cli/config/credentials"
-	"github.com/docker/cli/cli/config/types"
 
 	"shoal/api/access"
 	"shoal/api/client"
+	"shoal/cli/internal/contexts"
+	"shoal/cli/internal/sshcluster"
 )
 
 // LoginDomain ends the names of tokens in a credential helper. It can never be a registry.
-const LoginDomain = ".login.shoal.invalid"
+const LoginDomain = contexts.LoginDomain
 
-// login is what `shoal login` stores in Docker's configuration directory.
-type login struct {
-	Hosts  []string
-	CAFile string `json:",omitempty"`
-	Helper string `json:",omitempty"` // the credential helper that has the token
-	Token  string `json:",omitempty"` // secret; only without a helper
-	// Default is the address from `shoal cluster create`. It precedes Hosts, whose token stays usable.
-	Default string `json:",omitempty"`
-}
+// ConfigDir returns Docker's configuration directory, which also has shoal's contexts.
+func (s *Shell) ConfigDir() string { return dockerConfigDir(s.Getenv) }
 
-func loginPath(dir string) string { return filepath.Join(dir, "shoal-login.json") }
-
-// readLogin returns a login without hosts if this user has none.
-func readLogin(dir string) (l login, err error) {
-	data, _ := os.ReadFile(loginPath(dir)) // like the docker CLI, continue without a file that cannot be read
-	if len(data) > 0 && json.Unmarshal(data, &l) != nil {
-		return login{}, fmt.Errorf("%s is damaged: delete it and log in again", loginPath(dir))
-	}
-	return l, nil
-}
-
-// key names the token in a helper. It depends on the addresses, so the token is not found for others.
-func (l login) key() string {
-	return fmt.Sprintf("%.16x%s", sha256.Sum256([]byte(strings.Join(l.Hosts, ","))), LoginDomain)
-}
-
-func (l login) useHelper(dir string, use func(credentials.Store) error) error {
-	file, err := config.Load(dir)
-	if err != nil {
-		return err
-	}
-	if err := use(credentials.NewNativeStore(file, l.Helper)); err != nil {
-		return fmt.Errorf("docker-credential-%s: %w", l.Helper, err)
-	}
-	return nil
-}
-
-// fromLogin selects the stored addresses, or else Docker's host.
+// fromLogin selects the current context, or else Docker's host.
 func (h Host) fromLogin(getenv func(string) string) (Host, error) {
-	l, err := readLogin(dockerConfigDir(getenv))
-	h.Addr = cmp.Or(l.Default, strings.Join(l.Hosts, ","))
-	if err == nil && h.Addr == "" {
-		return h.fromDocker(getenv)
-	}
-	return h, err
-}
-
-// withStoredToken adds the stored token if it was stored for all of the host's addresses.
-func (h Host) withStoredToken(getenv func(string) string) (Host, error) {
-	dir := dockerConfigDir(getenv)
-	l, err := readLogin(dir)
-	if err != nil || slices.ContainsFunc(client.SplitHosts(h.Addr), func(addr string) bool { return !slices.Contains(l.Hosts, addr) }) {
+	store, err := contexts.Load(dockerConfigDir(getenv))
+	if err != nil {
 		return h, err
 	}
-	h.token, h.ca = l.Token, cmp.Or(h.ca, l.CAFile)
-	if l.Helper == "" {
-		return h, nil
+	if current := store.Current(); current != nil {
+		return h.fromStored(current), nil
 	}
-	err = l.useHelper(dir, func(store credentials.Store) error {
-		found, err := store.Get(l.key())
-		h.token = found.Password
-		if err == nil && h.token == "" {
-			return fmt.Errorf("the token is missing: run 'shoal login %s'", strings.Join(l.Hosts, " "))
-		}
-		return err
-	})
+	return h.fromDocker(getenv)
+}
+
+func (h Host) fromStored(c *contexts.Context) Host {
+	h.Addr = c.Host()
+	h.stored = c
+	return h
+}
+
+// withStoredToken adds a stored token if it was stored for all of the host's addresses.
+func (h Host) withStoredToken(getenv func(string) string) (Host, error) {
+	store, err := contexts.Load(dockerConfigDir(getenv))
+	c := store.At(h.Addr)
+	if c == nil {
+		return h, err
+	}
+	h.ca = cmp.Or(h.ca, c.CAFile)
+	h.token, err = store.TokenOf(c.Login)
 	return h, err
 }
 
-// Login checks a token with the managers at hosts, and stores both in place of an earlier login.
+// AddContextName adds the flag that names the context which a command stores.
+func (s *Shell) AddContextName(f *Flags) {
+	f.Func(func(name string) error {
+		s.newContextName = name
+		return contexts.CheckName(name)
+	}, "string", "name", "Name of the cluster in 'shoal context ls' and --context").Def("the first host")
+}
+
+// CheckContextName reports early if a context for the addresses could not be stored.
+func (s *Shell) CheckContextName(addresses []string) error {
+	store, err := contexts.Load(s.ConfigDir())
+	if err != nil || s.newContextName == "" {
+		return err
+	}
+	return store.CheckAvailable(s.newContextName, strings.Join(addresses, ","))
+}
+
+// Login checks a token with the managers at hosts, and stores both as the current context.
 func (s *Shell) Login(ctx context.Context, hosts []string, token string) (caller access.Identity, err error) {
 	s.Host.Addr, s.Host.token = strings.Join(hosts, ","), token
 	api, err := s.Connect()
@@ -104,17 +80,38 @@ func (s *Shell) Login(ctx context.Context, hosts []string, token string) (caller
 	if err != nil {
 		return caller, err
 	}
-	if hasLocalDaemon() {
-		fmt.Fprintf(s.Err, "WARNING: commands still use this machine's daemon, unless you set SHOAL_HOST=%s\n", s.Host.Addr)
-	}
-	l := login{Hosts: hosts}
+	login := contexts.Login{Hosts: hosts, Token: token}
 	if s.connected.ca != "" {
-		l.CAFile, err = filepath.Abs(s.connected.ca)
+		login.CAFile, err = filepath.Abs(s.connected.ca)
 		if err != nil {
 			return caller, err
 		}
 	}
-	return caller, s.storeLogin(l, token)
+	_, err = s.storeContext(contexts.Context{Login: login})
+	return caller, err
+}
+
+// LoginOverSSH checks ssh:// addresses of one cluster's managers, and stores all its managers as the current context.
+func (s *Shell) LoginOverSSH(ctx context.Context, addresses ...string) error {
+	c := contexts.OverSSH(addresses[0])
+	for _, address := range addresses {
+		if err := (Host{Addr: address}).check("--host"); err != nil {
+			return err
+		}
+		found, err := sshcluster.Identify(ctx, sshcluster.Config{Managers: []string{address}, MayPrompt: s.mayPrompt()})
+		if err != nil {
+			return err
+		}
+		if c.ClusterID != "" && c.ClusterID != found.ClusterID {
+			return fmt.Errorf("%s and %s are in different clusters: log in to each separately", addresses[0], address)
+		}
+		c = c.Following(found)
+	}
+	name, err := s.storeContext(c)
+	if err == nil {
+		fmt.Fprintf(s.Out, "The default cluster is now %s (context %q)\n", c.Node, name)
+	}
+	return err
 }
 
 // ConnectAnonymously returns a client that has no credential. The hash or --tlscacert identifies the cluster.
@@ -128,87 +125,76 @@ func (s *Shell) ConnectAnonymously(hosts []string, caHash string) (*client.Clien
 	return client.New(client.Config{Host: s.Host.Addr, Anonymous: true, CAHash: caHash, CAFile: s.Host.ca, UserAgent: "shoal/" + s.Version, Dial: s.Dial})
 }
 
-func (s *Shell) storeLogin(l login, token string) error {
-	dir := dockerConfigDir(s.Getenv)
-	file, err := config.Load(dir)
-	if err != nil {
-		return err
-	}
-	if _, err := s.Logout(); err != nil {
-		return err
-	}
-	l.Helper = file.CredentialsStore
-	if l.Helper == "" {
-		l.Token = token
-		fmt.Fprintf(s.Err, "WARNING: the token is stored unencrypted in %s; to use a credential helper, set credsStore in %s\n",
-			loginPath(dir), file.Filename)
-		err = os.MkdirAll(dir, 0o700)
-	} else {
-		err = l.useHelper(dir, func(store credentials.Store) error {
-			return store.Store(types.AuthConfig{ServerAddress: l.key(), Username: "shoal", Password: token})
-		})
-	}
-	if err != nil {
-		return err
-	}
-	data, err := json.Marshal(l)
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(loginPath(dir), data, 0o600) // a new file, so the mode applies
+// SetDefault stores an address as the current context, without connecting.
+func (s *Shell) SetDefault(addr string) error {
+	_, err := s.storeContext(contexts.OverSSH(addr))
+	return err
 }
 
-// SetDefault stores the address that later commands use, until the next login or logout.
-func (s *Shell) SetDefault(addr string) error {
-	dir := dockerConfigDir(s.Getenv)
-	l, err := readLogin(dir)
-	if err != nil {
+func (s *Shell) storeContext(c contexts.Context) (name string, _ error) {
+	c.Name = s.newContextName
+	var previous string
+	err := contexts.Update(s.ConfigDir(), func(store *contexts.Store) (err error) {
+		if current := store.Current(); current != nil {
+			previous = current.Name
+		}
+		c, err = store.Add(c)
+		if previous == c.Name || store.Find(previous) == nil {
+			previous = ""
+		}
 		return err
+	})
+	if err != nil {
+		return "", err
 	}
-	switch {
-	case s.Getenv("SHOAL_HOST") != "":
+	if c.Token != "" {
+		fmt.Fprintf(s.Err, "WARNING: the token is stored unencrypted in %s; to use a credential helper, set credsStore in %s\n",
+			contexts.Path(s.ConfigDir()), filepath.Join(s.ConfigDir(), config.ConfigFileName))
+	}
+	if previous != "" {
+		fmt.Fprintf(s.Err, "The previous cluster stays available with 'shoal context use %s'\n", previous)
+	}
+	s.WarnIfOverridden(c.Name)
+	return c.Name, nil
+}
+
+// WarnIfOverridden warns if commands will not use a context that has just been selected.
+func (s *Shell) WarnIfOverridden(name string) {
+	store, _ := contexts.Load(s.ConfigDir()) // it has just been written
+	c := store.Find(name)
+	switch variable := s.Getenv("SHOAL_HOST"); {
+	case c == nil || c.Includes(variable):
+	case variable != "":
 		fmt.Fprintln(s.Err, "WARNING: commands still use SHOAL_HOST, until you unset it")
 	case hasLocalDaemon():
-		fmt.Fprintf(s.Err, "WARNING: commands still use this machine's daemon, unless you set SHOAL_HOST=%s\n", addr)
+		fmt.Fprintf(s.Err, "WARNING: commands still use this machine's daemon, unless you pass --context %s or set SHOAL_HOST=%s\n", name, c.Host())
 	}
-	if previous := cmp.Or(l.Default, strings.Join(l.Hosts, ",")); previous != "" && previous != addr {
-		fmt.Fprintf(s.Err, "The previous default stays available with --host %s\n", previous)
-	}
-	l.Default = addr
-	data, err := json.Marshal(l)
-	if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	return os.WriteFile(loginPath(dir), data, 0o600)
 }
 
-// Logout removes the stored login, and returns its addresses.
-func (s *Shell) Logout() ([]string, error) {
-	dir := dockerConfigDir(s.Getenv)
-	l, err := readLogin(dir)
-	if err != nil {
+// Logout removes the context that the flags or SHOAL_HOST name, or else the current one, and returns its addresses.
+func (s *Shell) Logout() (addresses []string, _ error) {
+	if store, err := contexts.Load(s.ConfigDir()); len(store.All()) == 0 {
 		return nil, err
 	}
-	if l.Helper != "" {
-		err := l.useHelper(dir, func(store credentials.Store) error {
-			found, err := store.Get(l.key())
-			if err != nil || found.Password == "" {
+	err := contexts.Update(s.ConfigDir(), func(store *contexts.Store) error {
+		removed := store.Active()
+		if named := cmp.Or(store.Find(s.Host.context), store.At(cmp.Or(s.Host.Addr, s.Getenv("SHOAL_HOST")))); named != nil {
+			removed = []contexts.Context{*named}
+		}
+		isUnknown := s.Host.context != "" && store.Find(s.Host.context) == nil && !store.IsDockerContext(s.Host.context)
+		if isUnknown {
+			return contexts.NotFound(s.Host.context)
+		}
+		for _, c := range removed {
+			if err := store.Remove(c.Name); err != nil {
 				return err
 			}
-			return store.Erase(l.key())
-		})
-		if err != nil {
-			return nil, fmt.Errorf("remove the stored token: %w; repair the helper, or delete %s", err, loginPath(dir))
+			addresses = append(addresses, c.Addresses()...)
 		}
-	}
-	if err := os.Remove(loginPath(dir)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	if l.Default != "" {
-		return append(l.Hosts, l.Default), nil
-	}
-	return l.Hosts, nil
+		if len(store.All()) > 0 {
+			fmt.Fprintln(s.Err, "Other clusters are still stored: see 'shoal context ls'")
+		}
+		return nil
+	})
+	return addresses, err
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/client"
+	"shoal/cli/internal/sshcluster"
 )
 
 // NodeRef turns "self" into the ID of the node that is asked.
@@ -15,7 +16,7 @@ func NodeRef(ctx context.Context, api *client.Client, ref string) (string, error
 	if ref != "self" {
 		return ref, nil
 	}
-	info, err := api.Info(ctx)
+	info, err := api.Info(sshcluster.ForNode(ctx))
 	if err != nil {
 		return "", err
 	}

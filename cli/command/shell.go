@@ -18,6 +18,7 @@ import (
 	docker "github.com/docker/docker/client"
 
 	"shoal/api/client"
+	"shoal/cli/internal/contexts"
 	"shoal/cli/internal/localfile"
 	"shoal/internal/apierr"
 )
@@ -37,13 +38,23 @@ type Shell struct {
 	Root        *Command       // the tree, for help and completion
 	client      *client.Client // made by the first command that needs it
 	connected   Host           // the resolved host of client
+	connection  *connection
 	document    document
 	warnings    []string
+
+	newContextName string // value of --name
 }
 
 // ConnectionError explains a request that got no response. hint is the advice for a socket without a daemon.
 func (s *Shell) ConnectionError(err error, hint string) error {
 	h := s.connected
+	if ssh := s.sshTransport(); ssh != nil && ssh.Err() != nil {
+		err = ssh.Err()
+	}
+	store, _ := contexts.Load(s.ConfigDir()) // a damaged file has nothing to select
+	if h.Addr == client.DefaultHost && !hasLocalDaemon() && len(store.All()) > 0 {
+		hint = "no cluster is selected; see 'shoal context ls', and run 'shoal context use NAME'"
+	}
 	switch {
 	case h.Socket() == "":
 		// The request's URL and Docker's advice about its own daemon would mislead.
@@ -78,13 +89,6 @@ func (s *Shell) InterruptedError(ctx context.Context, err error) error {
 	return err
 }
 
-// Close releases the connection to the daemon.
-func (s *Shell) Close() {
-	if s.client != nil {
-		_ = s.client.Close() // only idle connections are left
-	}
-}
-
 // PrintJSON prints v as indented JSON.
 func (s *Shell) PrintJSON(v any) error {
 	enc := json.NewEncoder(s.Out)
@@ -108,6 +112,7 @@ func (s *Shell) Warnings() []string { return s.warnings }
 
 // Confirm asks a question that is answered with y.
 func (s *Shell) Confirm(question string) bool {
+	s.AnnounceCluster()
 	fmt.Fprint(s.Out, question+" [y/N] ")
 	answer, _ := bufio.NewReader(s.In).ReadString('\n') // no answer is no
 	fmt.Fprintln(s.Out)

@@ -37,7 +37,7 @@ func TestExamples(t *testing.T) {
 		}
 		h := s.ByName(e.Host)
 		line := strings.NewReplacer("SHMTKN-1-...", token, "192.0.2.1", s.Host(1).Addr).Replace(servers.Replace(e.Line))
-		if strings.HasPrefix(line, "shoal login") || line == "shoal logout" { // keep the developer's own login
+		if strings.HasPrefix(line, "shoal login") || strings.HasPrefix(line, "shoal context") || line == "shoal logout" { // keep the developer's own login
 			line = "DOCKER_CONFIG=login " + line
 		}
 		if e.Endless {

@@ -150,7 +150,7 @@ func RestoreCommand(s *command.Shell) *command.Command {
 	d.local(f)
 	source.add(f)
 	return &command.Command{
-		Name: "restore", Operands: "[OPTIONS] FILE|-", Short: "Restore a cluster from a backup, with this node as the only manager",
+		Name: "restore", OnNode: true, Operands: "[OPTIONS] FILE|-", Short: "Restore a cluster from a backup, with this node as the only manager",
 		Long: "Run on a host that is not in a cluster, on the cluster's only manager, or on a manager that has lost quorum.\n" +
 			"Other managers in the backup become workers. Containers keep running and workers reconnect automatically.\n" +
 			"With --repo instead of FILE, the state comes from a repository, and 'shoal volume restore-lost' completes the rebuild.",

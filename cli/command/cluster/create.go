@@ -29,6 +29,7 @@ func clusterCreateCommand(s *command.Shell) *command.Command {
 	var managers string
 	f := &command.Flags{}
 	setup.AddFlags(f)
+	s.AddContextName(f)
 	f.Func(func(text string) error {
 		if parsed, err := mail.ParseAddress(text); err != nil || parsed.Address != text {
 			return errors.New("must be a plain address such as admin@example.com")

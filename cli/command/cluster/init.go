@@ -68,7 +68,7 @@ func InitCommand(s *command.Shell) *command.Command {
 	f.Add(&command.Integer{P: &c.snapshotInterval, Min: 1, Max: math.MaxInt64}, "int", "snapshot-interval", "Stored for Docker compatibility; has no effect").Def("10000")
 	f.Add(&command.Integer{P: &c.maxSnapshots, Min: 0, Max: math.MaxInt32}, "int", "max-snapshots", "Stored for Docker compatibility; has no effect").Def("0")
 	return &command.Command{
-		Name: "init", Operands: "[OPTIONS]", Short: "Create a cluster with this node as its first manager",
+		Name: "init", OnNode: true, Operands: "[OPTIONS]", Short: "Create a cluster with this node as its first manager",
 		Long:  "Starts the daemon if it is not running: as shoal.service under systemd, otherwise in the background.",
 		Flags: f, Max: 0,
 		Run: func(ctx context.Context, _ []string) error { return runInit(ctx, s, &m, &c) },

@@ -27,7 +27,7 @@ func JoinCommand(s *command.Shell) *command.Command {
 	m.add(f)
 	f.Text(&token, "token", "Join token, from 'shoal join-token worker' or 'shoal join-token manager'; - reads it from standard input")
 	return &command.Command{
-		Name: "join", Operands: "[OPTIONS] HOST:PORT", Short: "Join a cluster as a worker or manager",
+		Name: "join", OnNode: true, Operands: "[OPTIONS] HOST:PORT", Short: "Join a cluster as a worker or manager",
 		Long: "HOST:PORT is the address of any manager. The token determines the role.\n" +
 			"Starts the daemon if it is not running: as shoal.service under systemd, otherwise in the background.",
 		Flags: f, Min: 1, Max: 1,
@@ -94,7 +94,7 @@ func LeaveCommand(s *command.Shell) *command.Command {
 	)
 	f.Toggle(&force, "force,f", "Force this node to leave, even if it is a manager")
 	return &command.Command{
-		Name: "leave", Operands: "[OPTIONS]", Short: "Leave the cluster", Flags: f, Max: 0,
+		Name: "leave", OnNode: true, Operands: "[OPTIONS]", Short: "Leave the cluster", Flags: f, Max: 0,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
 			if err := api.SwarmLeave(ctx, force); err != nil {
 				return err

@@ -14,7 +14,7 @@ import (
 // RecoverCommand returns `shoal recover`.
 func RecoverCommand(s *command.Shell) *command.Command {
 	return &command.Command{
-		Name: "recover", Short: "Recover from quorum loss, with this node as the only manager",
+		Name: "recover", OnNode: true, Short: "Recover from quorum loss, with this node as the only manager",
 		Long: "Use only when the managers needed for quorum are permanently lost.\n" +
 			"Run it on the surviving manager with the highest last log index in 'shoal status'.\n" +
 			"Containers keep running and workers reconnect automatically. All other managers become workers.\n" +

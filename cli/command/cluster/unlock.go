@@ -16,7 +16,7 @@ import (
 // UnlockCommand returns `shoal unlock`.
 func UnlockCommand(s *command.Shell) *command.Command {
 	return &command.Command{
-		Name: "unlock", Short: "Unlock this manager after a restart",
+		Name: "unlock", OnNode: true, Short: "Unlock this manager after a restart",
 		Long: "Prompts for the unlock key, or reads it from standard input. Get the key with 'shoal unlock-key' on an unlocked manager.\n" +
 			"For unattended restarts, use 'shoal daemon --unlock-key-file'.",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {

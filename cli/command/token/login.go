@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -17,7 +18,9 @@ import (
 
 const loginHelp = `Reads the token from standard input or a prompt, and checks it. The addresses default to --host or SHOAL_HOST.
 With --provider, it obtains a token for 12 hours with a browser, or for one hour in a job of GitHub Actions or GitLab.
-The token is kept by Docker's credential helper if one is configured, and otherwise in a file that only you can read.`
+The token is kept by Docker's credential helper if one is configured, and otherwise in a file that only you can read.
+With ssh://[USER@]HOST, no token is needed, and the other managers are found automatically.
+The cluster becomes the current context. Other stored clusters are kept.`
 
 type loginOptions struct {
 	oidclogin.Options
@@ -34,18 +37,25 @@ func LoginCommand(s *command.Shell) *command.Command {
 	o.flags.Toggle(&o.Device, "device", "Confirm a code in a browser on another machine")
 	o.flags.Func(option.Setter(&o.Port, option.PortNumber), "port", "redirect-port", "Local port to which the provider sends the browser").
 		Def(strconv.Itoa(oidclogin.DefaultPort))
+	s.AddContextName(o.flags)
 	return &command.Command{
-		Name: "login", Operands: "[OPTIONS] [tcp://HOST:PORT...]", Short: "Store the addresses of managers and a token", Max: -1, Long: loginHelp, Flags: o.flags,
+		Name: "login", Operands: "[OPTIONS] [tcp://HOST:PORT... | ssh://[USER@]HOST...]", Short: "Store the addresses of managers and a token", Max: -1, Long: loginHelp, Flags: o.flags,
 		Run: func(ctx context.Context, args []string) error {
 			hosts := client.SplitHosts(cmp.Or(strings.Join(args, ","), s.Host.Addr, s.Getenv("SHOAL_HOST")))
+			if !slices.ContainsFunc(hosts, func(host string) bool { return !strings.HasPrefix(host, "ssh://") }) {
+				return o.overSSH(ctx, s, hosts)
+			}
 			for _, host := range hosts {
 				switch {
 				case strings.HasPrefix(host, "tcp://"):
 				case o.Provider != "":
 					return errors.New("give the address of each manager as tcp://HOST:PORT")
 				default: // not quoted: it may be the token
-					return errors.New("give the address of each manager as tcp://HOST:PORT, and the token on standard input")
+					return errors.New("give the address of each manager as tcp://HOST:PORT, and the token on standard input; or give one as ssh://[USER@]HOST")
 				}
+			}
+			if err := s.CheckContextName(hosts); err != nil {
+				return err
 			}
 			token, err := o.token(ctx, s, hosts)
 			if err != nil {
@@ -58,6 +68,13 @@ func LoginCommand(s *command.Shell) *command.Command {
 			return err
 		},
 	}
+}
+
+func (o *loginOptions) overSSH(ctx context.Context, s *command.Shell, hosts []string) error {
+	if o.flags.Changed("provider", "ca-hash", "device", "redirect-port") {
+		return errors.New("to log in with a provider, give the address of each manager as tcp://HOST:PORT")
+	}
+	return s.LoginOverSSH(ctx, hosts...)
 }
 
 func parseCAHash(text string) (string, error) {
@@ -90,7 +107,7 @@ func (o *loginOptions) token(ctx context.Context, s *command.Shell, hosts []stri
 // LogoutCommand returns `shoal logout`.
 func LogoutCommand(s *command.Shell) *command.Command {
 	return &command.Command{
-		Name: "logout", Short: "Remove the stored addresses and token",
+		Name: "logout", Short: "Remove the stored addresses and token of the current cluster",
 		Long: "The token stays valid until it expires or an admin runs 'shoal token rm'.",
 		Run: func(context.Context, []string) error {
 			hosts, err := s.Logout()

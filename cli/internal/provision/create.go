@@ -51,6 +51,9 @@ func Create(ctx context.Context, s *command.Shell, setup Setup, destinations []s
 	if err := f.inspectNamed(ctx, destinations); err != nil {
 		return err
 	}
+	if err := f.checkContextName(); err != nil {
+		return err
+	}
 	if err := f.findEarlierRun(ctx); err != nil {
 		return err
 	}
@@ -152,19 +155,5 @@ func (f *formation) configure(ctx context.Context) error {
 			return fmt.Errorf("set the contact for certificates: %w", err)
 		}
 	}
-	address := first.session.URL()
-	if err := f.shell.SetDefault(address); err != nil {
-		return fmt.Errorf("store the default cluster: %w", err)
-	}
-	// This connection differs from the run's: it has no sudo, and cannot prompt.
-	f.shell.Host = command.Host{Addr: address}
-	manager, err := f.shell.Connect()
-	if err == nil {
-		_, err = manager.Version(ctx)
-	}
-	if err != nil {
-		f.warn("commands cannot use %s yet: they need an SSH key that works without a prompt, and a new login after a change of groups: %v", address, err)
-	}
-	fmt.Fprintf(f.shell.Out, "The default cluster is now %s\n", address)
-	return nil
+	return f.storeContext(ctx, first.session.URL())
 }

@@ -67,6 +67,7 @@ func newRun(s *command.Shell, o Options) (*run, error) {
 	if _, err := exec.LookPath("ssh"); err != nil {
 		return nil, fmt.Errorf("this command needs the OpenSSH client: %w", err)
 	}
+	s.AnnounceCluster()
 	return &run{Options: o, shell: s, binaries: binaries, available: map[string]plan.Binary{}}, nil
 }
 

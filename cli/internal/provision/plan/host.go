@@ -6,12 +6,14 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"shoal/cli/internal/remote"
 )
 
 // Node labels that set-up over SSH writes.
 const (
 	// DestinationLabel is the node's SSH destination, for later additions and upgrades.
-	DestinationLabel = "shoal.ssh"
+	DestinationLabel = remote.DestinationLabel
 	// FoundersLabel is on the first manager. It lists the hostnames that `cluster create` was given,
 	// which tells an interrupted run from another cluster.
 	FoundersLabel = "shoal.created-with"

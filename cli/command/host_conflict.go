@@ -1,0 +1,77 @@
+package command
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"shoal/api/client"
+	"shoal/cli/internal/contexts"
+)
+
+// announcement returns the line that names a resolved host before a change, or "" if no other cluster can be meant.
+func (h Host) announcement(getenv func(string) string) string {
+	store, _ := contexts.Load(dockerConfigDir(getenv)) // a damaged file offers no other cluster
+	isOther := func(c contexts.Context) bool { return !c.Includes(h.Addr) }
+	hasOthers := len(store.All()) > 1 || slices.ContainsFunc(store.All(), isOther)
+	if !hasOthers && h.ignored == "" {
+		return ""
+	}
+	return "Using the cluster at " + h.String() + "\n"
+}
+
+// ignoredSetting names the setting with which the docker CLI would connect elsewhere, or returns "".
+func (h Host) ignoredSetting(getenv func(string) string) string {
+	other, err := Host{}.fromDocker(getenv)
+	if err != nil && getenv("DOCKER_CONTEXT") != "" {
+		return "DOCKER_CONTEXT"
+	}
+	isSame := slices.ContainsFunc(client.SplitHosts(h.Addr), func(addr string) bool { return other.Addr == addr || other.Addr == addr+DefaultSocket })
+	isEngineOfThisNode := h.stored == nil && other.Socket() != ""
+	if h.origin != "" || isSame || isEngineOfThisNode || other.Addr == DefaultEngine {
+		return ""
+	}
+	return other.origin
+}
+
+// UseFileContext applies the x-context of a compose file. Call it before Connect.
+func (s *Shell) UseFileContext(name string) error {
+	if name == "" {
+		return nil
+	}
+	store, err := contexts.Load(s.ConfigDir())
+	if err != nil {
+		return err
+	}
+	hasFlag := s.Host.Addr != "" || s.Host.context != ""
+	explicitAddr := cmp.Or(s.Host.Addr, s.Getenv("SHOAL_HOST"))
+	if store.Find(name) == nil && !store.IsDockerContext(name) {
+		// Names belong to a user. Pipelines, Git sources and the nodes themselves have none.
+		if hasFlag || explicitAddr != "" {
+			return nil
+		}
+		if len(store.All()) == 0 {
+			s.Warn([]string{fmt.Sprintf("x-context: ignoring %q, because no cluster is stored on this machine", name)})
+			return nil
+		}
+		return fmt.Errorf("x-context: %w; give a cluster that name with 'shoal login --name %s ADDRESS', or select one with --context", contexts.NotFound(name), name)
+	}
+	wanted, err := Host{}.fromName(s.Getenv, name)
+	if err != nil {
+		return fmt.Errorf("x-context: %w", err)
+	}
+	isSameAddr := s.Host.context == "" && explicitAddr != "" && slices.Contains(client.SplitHosts(wanted.Addr), client.SplitHosts(explicitAddr)[0])
+	switch current := store.Current(); {
+	case s.Host.context == name || isSameAddr:
+	case hasFlag:
+		s.Warn([]string{fmt.Sprintf("x-context: the command line overrides %q with %s", name, cmp.Or(s.Host.context, "--host"))})
+	case explicitAddr != "":
+		return fmt.Errorf("x-context ties the file to %q, but SHOAL_HOST has another address: unset SHOAL_HOST, or choose with --context or --host", name)
+	default:
+		s.Host.context = name
+		if current == nil || current.Name != name {
+			fmt.Fprintf(s.Err, "x-context selects %q; commands that read no file need --context %[1]s\n", name)
+		}
+	}
+	return nil
+}
