@@ -49,6 +49,8 @@ type Options struct {
 type Project struct {
 	Name string // of the stack
 	Spec stackspec.Spec
+	// Context is the value of x-context.
+	Context string
 	// Builds are images that must be built before; services have their Name.
 	Builds []build.Image
 	// Warnings tell what is not as the files may lead to expect, with file and line.
@@ -113,12 +115,13 @@ func (in *input) load(ctx context.Context, stack string) (*Project, error) {
 		in.dependOn("COMPOSE_PROFILES")
 	}
 	c := &converter{stack: name, in: in, model: model, p: p, report: s.report, origin: s.origin, extensions: s.extensions}
+	cluster := c.clusterContext()
 	c.variableSecrets = map[string][]byte{}
 	spec := c.spec()
 	if err := cmp.Or(c.expanded.err(), s.report.err()); err != nil {
 		return nil, err
 	}
-	return &Project{Name: name, Spec: spec, Builds: c.builds, Warnings: s.report.warnings(), External: c.external.sorted(), origin: s.origin, paths: c.paths()}, nil
+	return &Project{Name: name, Spec: spec, Context: cluster, Builds: c.builds, Warnings: s.report.warnings(), External: c.external.sorted(), origin: s.origin, paths: c.paths()}, nil
 }
 
 // projectName is the variable that files can ask the stack's name of.

@@ -88,6 +88,21 @@ func (c *converter) taskExtensions(p path, key string, t task.Task) {
 	stackspec.Connect(t.Service, stacks)
 }
 
+// clusterContext returns the value of x-context. With an anchor or a structure, the key is the user's own fragment.
+func (c *converter) clusterContext() (name string) {
+	keys := extension.Context(&name)
+	_, isMapping := c.model[keys[0].Name].(map[string]any)
+	_, isList := c.model[keys[0].Name].([]any)
+	switch {
+	case c.origin.anchored[keys[0].Name]:
+	case isMapping || isList:
+		c.note(at(keys[0].Name), "ignored; to select a cluster, give one name from 'shoal context ls'")
+	default:
+		extension.Read(keys, extension.New(resolver{c}, nil, c.model))
+	}
+	return name
+}
+
 // hasNodeRole reports whether a service mounts the disks of a CSI driver. taskExtensions checks the key.
 func hasNodeRole(s types.ServiceConfig) bool {
 	driver, _ := s.Extensions["x-csi"].(map[string]any)

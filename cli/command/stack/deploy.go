@@ -78,8 +78,8 @@ func deployCommand(s *command.Shell, d *deployFlags) *command.Command {
 			"Exit codes: 0 converged or no changes, 1 rejected or failed, 124 timed out, 125 bad flag, 130 interrupted (the deployment continues).\n" +
 			"With --plan: 0 no changes, 2 changes, 1 rejected.",
 		Flags: d.Flags, Max: 1, Completes: "stack", Reports: true,
-		Run: onStack(s, func(ctx context.Context, api *client.Client, args []string) error {
-			return runStackDeploy(ctx, s, api, d, strings.Join(args, ""))
+		Run: withValidStack(func(ctx context.Context, args []string) error {
+			return runStackDeploy(ctx, s, d, strings.Join(args, ""))
 		}),
 	}
 }
@@ -98,20 +98,24 @@ func stackPlan(s *command.Shell) *command.Command {
 			"the changed fields, and the nodes chosen for new tasks. Values that look like secrets are redacted.\n\n" +
 			"Exit codes: 0 no changes, 2 changes, 1 rejected, 125 bad flag.",
 		Flags: d.Flags, Max: 1, Completes: "stack",
-		Run: onStack(s, func(ctx context.Context, api *client.Client, args []string) error {
-			return runStackDeploy(ctx, s, api, d, strings.Join(args, ""))
+		Run: withValidStack(func(ctx context.Context, args []string) error {
+			return runStackDeploy(ctx, s, d, strings.Join(args, ""))
 		}),
 	}
 }
 
-func runStackDeploy(ctx context.Context, s *command.Shell, api *client.Client, d *deployFlags, name string) error {
+func runStackDeploy(ctx context.Context, s *command.Shell, d *deployFlags, name string) error {
 	d.plan = d.plan || d.dryRun
-	spec, err := readStack(ctx, s, api, d, name)
+	spec, err := readStack(ctx, s, d, name)
 	if err != nil {
 		return err
 	}
 	if project, ok := d.source.(*compose.Project); ok {
 		name = project.Name
+	}
+	api, err := s.Connect()
+	if err != nil {
+		return err
 	}
 	return deployStack(ctx, s, api, d, name, *spec)
 }

@@ -57,20 +57,27 @@ func (c *composeFlags) options(stdin io.Reader, stack string) compose.Options {
 
 // readStack is what the files describe. Images are built on the way, unless it
 // is for a plan only: then services keep those that they run.
-func readStack(ctx context.Context, s *command.Shell, api *client.Client, d *deployFlags, name string) (*stackspec.Spec, error) {
+func readStack(ctx context.Context, s *command.Shell, d *deployFlags, name string) (*stackspec.Spec, error) {
 	options := d.compose.options(s.In, name)
 	in, err := kube.Read(options.Files, s.In)
 	if err != nil {
 		return nil, err
 	}
 	if in.Manifests != nil {
-		return readManifests(ctx, s, api, d, name, in.Manifests)
+		return readManifests(ctx, s, d, name, in.Manifests)
 	}
 	options.Streams = in.Streams
 	if options.Decrypt, err = d.compose.ageKey.Decrypter(s); err != nil {
 		return nil, err
 	}
 	p, err := compose.Load(ctx, options)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.UseFileContext(p.Context); err != nil {
+		return nil, err
+	}
+	api, err := s.Connect()
 	if err != nil {
 		return nil, err
 	}
@@ -128,10 +135,14 @@ func rightsFor(ctx context.Context, api *client.Client, p *compose.Project) (acc
 }
 
 // diffFiles shows what the files say in another way than what runs.
-func diffFiles(ctx context.Context, s *command.Shell, api *client.Client, c *composeFlags, name string) error {
+func diffFiles(ctx context.Context, s *command.Shell, c *composeFlags, name string) error {
 	d := &deployFlags{compose: *c, plan: true, prune: true}
 	d.images.resolve = "changed"
-	spec, err := readStack(ctx, s, api, d, name)
+	spec, err := readStack(ctx, s, d, name)
+	if err != nil {
+		return err
+	}
+	api, err := s.Connect()
 	if err != nil {
 		return err
 	}

@@ -49,9 +49,13 @@ func ClusterValues(ctx context.Context, api *client.Client) (*kube.Cluster, erro
 }
 
 // readManifests translates Kubernetes manifests, and resolves their images.
-func readManifests(ctx context.Context, s *command.Shell, api *client.Client, d *deployFlags, name string, files []kube.File) (*stackspec.Spec, error) {
+func readManifests(ctx context.Context, s *command.Shell, d *deployFlags, name string, files []kube.File) (*stackspec.Spec, error) {
 	if name == "" {
 		return nil, errors.New("a stack name is required for Kubernetes manifests: pass it as an argument")
+	}
+	api, err := s.Connect()
+	if err != nil {
+		return nil, err
 	}
 	result, err := kube.Translate(name, files, kube.Options{IgnoreKinds: d.compose.ignoreKinds, Cluster: func() (*kube.Cluster, error) {
 		return ClusterValues(ctx, api)

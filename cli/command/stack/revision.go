@@ -72,12 +72,16 @@ func stackDiff(s *command.Shell) *command.Command {
 			"Removed lines start with '-' and added lines with '+'. Values that look like secrets are redacted.\n" +
 			"See also: shoal stack history, shoal stack plan.",
 		Flags: f, Min: 1, Max: 3, Completes: "stack",
-		Run: onStack(s, func(ctx context.Context, api *client.Client, args []string) error {
+		Run: withValidStack(func(ctx context.Context, args []string) error {
 			if len(f.Given()) > 0 {
 				if len(args) > 1 {
 					return errors.New("--compose-file cannot be combined with revision numbers")
 				}
-				return diffFiles(ctx, s, api, &c, args[0])
+				return diffFiles(ctx, s, &c, args[0])
+			}
+			api, err := s.Connect()
+			if err != nil {
+				return err
 			}
 			numbers, err := service.RevisionNumbers(args[1:])
 			if err != nil {

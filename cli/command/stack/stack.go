@@ -64,13 +64,18 @@ func checkStack(name string) error {
 
 // onStack returns a Command.Run whose first operand names a stack.
 func onStack(s *command.Shell, run func(context.Context, *client.Client, []string) error) func(context.Context, []string) error {
+	return withValidStack(s.Connected(run))
+}
+
+// withValidStack checks the name without connecting, for commands whose files can select the cluster.
+func withValidStack(run func(context.Context, []string) error) func(context.Context, []string) error {
 	return func(ctx context.Context, args []string) error {
 		if len(args) > 0 {
 			if err := checkStack(args[0]); err != nil {
 				return err
 			}
 		}
-		return s.Connected(run)(ctx, args)
+		return run(ctx, args)
 	}
 }
 

@@ -49,8 +49,12 @@ func TestReferencePage(t *testing.T) {
 	r.section("Services", ServiceKeys())
 	r.section("Containers", Container(&runspec.Features{}))
 	r.section("Volumes", new(Volume).Keys())
-	r.section("Top level", RouteOptions(new([]ingress.SharedOptions), Scope{}))
+	r.section("Top level", topLevelKeys())
 	golden(t, pageFile, r.String())
+}
+
+func topLevelKeys() []Key {
+	return append(Context(new(string)), RouteOptions(new([]ingress.SharedOptions), Scope{})...)
 }
 
 type reference struct {
@@ -172,7 +176,7 @@ func composeSchema() *schema {
 	for _, k := range new(Volume).Keys() {
 		*volume.at(k.Name) = *schemaOf(k.Type, k.Help)
 	}
-	for _, k := range RouteOptions(new([]ingress.SharedOptions), Scope{}) {
+	for _, k := range topLevelKeys() {
 		*root.at(k.Name) = *schemaOf(k.Type, k.Help)
 	}
 	root.at("services").Patterns, root.at("volumes").Patterns = map[string]*schema{".": service}, map[string]*schema{".": volume}

@@ -92,6 +92,11 @@ func ShippedFiles(when *string) []Key {
 	return []Key{key("x-shipped-files", help, choice(when, "missing", ShipAlways))}
 }
 
+// Context declares x-context, at the top level.
+func Context(name *string) []Key {
+	return []Key{key("x-context", "Name of the cluster to deploy to, from 'shoal context ls'", text(name))}
+}
+
 // RebalanceUsage is the help of --rebalance, for a service or the cluster.
 const RebalanceUsage = "Rebalancing policy: move tasks automatically, only report imbalance, or do nothing"
 
