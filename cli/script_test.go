@@ -16,6 +16,9 @@ import (
 // TestMain lets scripts run this binary as shoal. Its daemon is the fake
 // server, which ends when the node leaves its cluster.
 func TestMain(m *testing.M) {
+	if os.Getenv("DOCKER_CONFIG") == "" { // commands would mention the developer's own contexts
+		os.Setenv("DOCKER_CONFIG", "/nonexistent")
+	}
 	testscript.Main(m, map[string]func(){"shoal": func() {
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 		defer stop()

@@ -11,6 +11,9 @@ import (
 	"time"
 )
 
+// sshFailed is the exit code of ssh for its own errors.
+const sshFailed = 255
+
 // ExitError is the failure of ssh, or of the program that it ran.
 type ExitError struct {
 	code   int
@@ -18,12 +21,14 @@ type ExitError struct {
 }
 
 func (e *ExitError) Error() string {
+	if e.code == sshFailed {
+		return cmp.Or(lastLines(e.stderr), "the SSH connection was lost")
+	}
 	return cmp.Or(lastLines(e.stderr), fmt.Sprintf("ssh exited with code %d", e.code))
 }
 
 // IsLoginFailure reports whether ssh could not log in, or lost its connection.
 func IsLoginFailure(err error) bool {
-	const sshFailed = 255
 	exit, ok := errors.AsType[*ExitError](err)
 	return ok && exit.code == sshFailed
 }

@@ -148,6 +148,14 @@ func (l *link) disconnectLocked() *remote.Process {
 	return process
 }
 
+// pause makes the probes of the next seconds fail at once.
+func (l *link) pause(reason error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.loginErr = reason
+	l.retryAt = time.Now().Add(loginPause)
+}
+
 // prompt lets the user complete a login that has failed.
 func (l *link) prompt(ctx context.Context) bool {
 	if !l.login().Prompt(ctx) {

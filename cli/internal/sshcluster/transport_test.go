@@ -206,7 +206,7 @@ func TestNodeRequestsNeverFailOver(t *testing.T) {
 	s.daemon("h2", manager)
 	transport := s.transport("h1", "h2")
 	s.expect(t.Context(), transport, "GET /", "response: h2")
-	s.expect(ForNode(t.Context()), transport, "POST /swarm/leave", "ssh://h1: the shoal daemon is not running")
+	s.expect(ForNode(t.Context()), transport, "POST /swarm/leave", "ssh://h1: the shoal daemon is not running", "--host")
 	s.daemon("h1", api.Version{State: swarm.LocalNodeStateLocked})
 	s.expect(ForNode(t.Context()), transport, "POST /swarm/unlock", "response: h1")
 }
