@@ -5,15 +5,18 @@
 package build
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/distribution/reference"
 	"github.com/docker/docker/api/types/container"
+	imagetypes "github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/api/types/registry"
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/client"
@@ -60,7 +63,7 @@ type Builder struct {
 	// PushAuth returns the X-Registry-Auth value for the registry of an image.
 	PushAuth func(image string) (string, error) // required
 	Progress io.Writer                          // required
-	// BuildKit forces or rules out BuildKit, except for builds with secrets. nil: use it where a Dockerfile needs it.
+	// BuildKit forces or rules out BuildKit, except for builds with secrets. nil: use it where a Dockerfile or a platform needs it.
 	BuildKit *bool
 	// Upload stores an image that names no registry in the cluster.
 	Upload func(ctx context.Context, name string, open func() (io.ReadCloser, error)) (stackspec.UploadedImage, error)
@@ -85,12 +88,10 @@ func (b Builder) Run(ctx context.Context, images []Image, spec *stackspec.Spec) 
 		return err
 	}
 	done := map[string]built{}
-	for _, i := range images {
-		result, err := b.one(ctx, i)
-		if err != nil {
-			return fmt.Errorf("build of service %s: %w", i.Service, err)
+	for _, group := range groupByContent(images) {
+		if err := b.buildGroup(ctx, group, done); err != nil {
+			return fmt.Errorf("build of service %s: %w", group[0].Service, err)
 		}
-		done[i.Name] = result
 	}
 	for i := range spec.Services {
 		use(&spec.Services[i], done)
@@ -119,15 +120,54 @@ func distinct(images []Image) ([]Image, error) {
 	return out, nil
 }
 
-func (b Builder) one(ctx context.Context, i Image) (built, error) {
-	id, err := b.build(ctx, i)
+// groupByContent puts together the images that differ only in their names.
+func groupByContent(images []Image) (groups [][]Image) {
+	for _, i := range images {
+		n := slices.IndexFunc(groups, func(group []Image) bool { return reflect.DeepEqual(group[0].content(), i.content()) })
+		if n < 0 {
+			groups = append(groups, []Image{i})
+			continue
+		}
+		groups[n] = append(groups[n], i)
+	}
+	return groups
+}
+
+func (i Image) content() Image {
+	i.Service = ""
+	i.Name = ""
+	i.Tags = nil
+	i.Dockerfile = filepath.Clean(cmp.Or(i.Dockerfile, "Dockerfile"))
+	return i
+}
+
+// buildGroup builds one image with all names of a group, and adds them to done.
+func (b Builder) buildGroup(ctx context.Context, group []Image, done map[string]built) error {
+	all := group[0]
+	names := all.Name
+	for _, i := range group[1:] {
+		all.Tags = slices.Concat(all.Tags, []string{i.Name}, i.Tags)
+		names += ", " + i.Name
+	}
+	fmt.Fprintf(b.Progress, "%s: building image %s\n", all.Service, names)
+	id, err := b.build(ctx, all)
 	if err != nil {
-		return built{}, err
+		return err
 	}
 	image, err := b.Client.ImageInspect(ctx, id)
 	if err != nil {
-		return built{}, err
+		return err
 	}
+	for _, i := range group {
+		if done[i.Name], err = b.publish(ctx, i, image); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// publish makes a built image available to the cluster under the names of i.
+func (b Builder) publish(ctx context.Context, i Image, image imagetypes.InspectResponse) (built, error) {
 	if b.Built != nil {
 		b.Built(ctx, i.Name, image.ID)
 	}

@@ -28,7 +28,7 @@ func TestEngineBuildsWhatIsAsked(t *testing.T) {
 	}
 	defer api.Close()
 	name := "shoal-build-" + id.New()[:8]
-	b := Builder{Client: api, PushAuth: func(string) (string, error) { return "", nil }, Progress: t.Output()}
+	b := Builder{Client: api, PushAuth: func(string) (string, error) { return "", nil }, Progress: t.Output(), BuildKit: new(false)}
 	spec := &stackspec.Spec{Services: []stackspec.Service{service("web", name)}}
 	to := "/app/"
 	i := Image{

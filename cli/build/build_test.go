@@ -145,13 +145,17 @@ type fakeBuilder struct {
 	push     string // to a push
 	context  map[string]string
 	requests []string
+	tags     [][]string // of each build
 }
 
 func (f *fakeBuilder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, path, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/v"), "/")
 	f.requests = append(f.requests, path)
 	switch {
+	case path == "session":
+		http.NotFound(w, r)
 	case path == "build":
+		f.tags = append(f.tags, r.URL.Query()["t"])
 		f.context = files(f.t, r.Body)
 		if q := r.URL.Query(); q.Get("version") != "1" || q.Get("dockerfile") == "" || q.Get("t") == "" {
 			f.t.Errorf("query of the build: %v", q)
@@ -309,5 +313,47 @@ func TestPushFromTheContainerdImageStore(t *testing.T) {
 	_, err := f.run([]Image{{Service: "web", Name: name, Context: tree(t, map[string]string{"Dockerfile": ""})}}, spec)
 	if got := spec.Services[0].TaskTemplate.ContainerSpec.Image; err != nil || got != name+"@"+testDigest {
 		t.Errorf("image %s, %v", got, err)
+	}
+}
+
+func TestOneDockerfileIsBuiltOnce(t *testing.T) {
+	const pushed = "reg.example/job:1"
+	f := &fakeBuilder{t: t, answer: `{"aux":{"ID":"` + testID + `"}}`, push: `{"aux":{"Digest":"` + testDigest + `"}}`}
+	spec := &stackspec.Spec{Services: []stackspec.Service{service("worker", "shop-worker"), service("job", pushed)}}
+	dir := tree(t, map[string]string{"Dockerfile": ""})
+	_, err := f.run([]Image{
+		{Service: "web", Name: "shop-web", Context: dir},
+		{Service: "debug", Name: "shop-debug", Context: dir, Target: "debug"},
+		{Service: "worker", Name: "shop-worker", Context: dir, Dockerfile: "./Dockerfile", Tags: []string{"worker:2"}},
+		{Service: "admin", Name: "shop-admin", Context: dir, Args: map[string]*string{"ADMIN": new("1")}},
+		{Service: "job", Name: pushed, Context: dir},
+	}, spec)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff([][]string{{"shop-web", "shop-worker", "worker:2", pushed}, {"shop-debug"}, {"shop-admin"}}, f.tags); diff != "" {
+		t.Errorf("builds (-want +got):\n%s", diff)
+	}
+	if worker := spec.Services[0]; worker.TaskTemplate.ContainerSpec.Image != "shop-worker:latest" || worker.Run.ImageID != testID {
+		t.Errorf("the worker runs %s, %+v", worker.TaskTemplate.ContainerSpec.Image, worker.Run)
+	}
+	if got := spec.Services[1].TaskTemplate.ContainerSpec.Image; got != pushed+"@"+testDigest {
+		t.Errorf("the job runs %s", got)
+	}
+}
+
+// The fake engine has no BuildKit, so each build must end with the classic builder.
+func TestAPlatformTriesBuildKitFirst(t *testing.T) {
+	for _, c := range []struct{ platform, network, first string }{
+		{"linux/arm64", "", "session"},
+		{"linux/arm64", "host", "session"},
+		{"linux/arm64", "mirror", "build"},
+		{"", "", "build"},
+	} {
+		f := &fakeBuilder{t: t, answer: `{"aux":{"ID":"` + testID + `"}}`}
+		image := Image{Name: "web", Context: t.TempDir(), Inline: "FROM scratch", Platform: c.platform, Network: c.network}
+		if _, err := f.run([]Image{image}, &stackspec.Spec{}); err != nil || f.requests[0] != c.first {
+			t.Errorf("%+v: %v after %q", c, err, f.requests)
+		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"time"
 
 	"github.com/docker/docker/api/types/build"
@@ -30,6 +31,17 @@ func needsBuildKit(dockerfile []byte) bool {
 		`|(ARG|FROM)\s.*\b(TARGET|BUILD)(PLATFORM|OS|ARCH|VARIANT)\b)`).Match(text)
 }
 
+// prefersBuildKit reports whether a build sets a platform, with which the classic builder fails on the
+// containerd image store. Only the classic builder supports named networks.
+func prefersBuildKit(i Image) bool {
+	return i.Platform != "" && slices.Contains([]string{"", "default", "host", "none"}, i.Network)
+}
+
+// sessionError means that the engine has accepted no BuildKit session, so the build has not begun.
+type sessionError struct{ error }
+
+func (e sessionError) Unwrap() error { return e.error }
+
 // usesBuildKit selects the builder. dockerfile is nil for a remote context.
 func (b Builder) usesBuildKit(i Image, dockerfile []byte) bool {
 	if len(i.Secrets) > 0 {
@@ -46,7 +58,7 @@ func (b Builder) sendWithSession(ctx context.Context, i Image, dirs map[string]b
 	session := &buildkit.Session{SharedKey: digest.FromString(i.Context).Encoded(), Dirs: dirs, Secrets: i.Secrets, Credentials: b.Credentials}
 	id, stop, err := session.Start(ctx, b.Client)
 	if err != nil {
-		return "", err
+		return "", sessionError{err}
 	}
 	defer stop()
 	options.Version, options.SessionID, options.AuthConfigs = build.BuilderBuildKit, id, nil

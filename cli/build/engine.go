@@ -26,14 +26,25 @@ import (
 const lastLines = 20
 
 // build has the engine build an image and returns its id.
-func (b Builder) build(ctx context.Context, i Image) (id string, err error) {
+func (b Builder) build(ctx context.Context, i Image) (string, error) {
+	if b.BuildKit == nil && prefersBuildKit(i) {
+		forced := b
+		forced.BuildKit = new(true)
+		id, err := forced.attempt(ctx, i)
+		if _, lacksBuildKit := errors.AsType[sessionError](err); !lacksBuildKit {
+			return id, err
+		}
+	}
+	return b.attempt(ctx, i)
+}
+
+func (b Builder) attempt(ctx context.Context, i Image) (id string, err error) {
 	options := build.ImageBuildOptions{
 		Tags: append([]string{i.Name}, i.Tags...), BuildArgs: i.Args, Target: i.Target, Labels: i.Labels, NetworkMode: i.Network,
 		ShmSize: i.ShmSize, ExtraHosts: i.ExtraHosts, Ulimits: i.Ulimits, CacheFrom: i.CacheFrom, Platform: i.Platform,
 		Isolation: container.Isolation(i.Isolation), PullParent: i.Pull, NoCache: i.NoCache, Remove: true, ForceRemove: true,
 		AuthConfigs: b.Credentials, Version: build.BuilderV1,
 	}
-	fmt.Fprintf(b.Progress, "%s: building image %s\n", i.Service, i.Name)
 	if isRemote(i.Context) {
 		if i.Inline != "" {
 			return "", fmt.Errorf("dockerfile_inline requires a local build context, but %s is remote", i.Context)

@@ -32,6 +32,17 @@ services: {web: {build: {context: app, secrets: [{source: token, target: key}]}}
 secrets: {token: {file: token}}
 END`
 
+// The classic builder cannot build this with the containerd image store.
+const otherPlatform = `shoal stack deploy -c - cross <<END
+services:
+  app: &app
+    platform: linux/s390x
+    deploy: {replicas: 0}
+    build: {context: app, dockerfile_inline: "FROM scratch\nWORKDIR /app\nCOPY empty ."}
+  worker: *app
+END
+docker image inspect --format 'built for {{.Architecture}}' cross-worker`
+
 func TestBuildKit(t *testing.T) {
 	t.Parallel()
 	for name, config := range map[string]lab.HostConfig{
@@ -71,6 +82,8 @@ func buildWithBuildKit(t *testing.T, config lab.HostConfig) {
 		diff --recursive --no-dereference --exclude Dockerfile --exclude drop.md app copy
 		test ! -e copy/Dockerfile; test ! -e copy/docs/drop.md; test -z "$(shoal secret ls --quiet)"
 		docker inspect --format '{{.Config.Env}}' $task`, "OS=linux")
+
+	h.succeeds(otherPlatform, "building image cross-app, cross-worker", "built for s390x")
 
 	before := h.succeeds("docker ps --quiet")
 	h.succeeds(deploy)
