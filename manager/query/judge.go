@@ -159,6 +159,8 @@ func (j *judge) progress(r converge.Result) string {
 	text := fmt.Sprintf("%d of %d tasks running", r.Running, r.Desired)
 	if j.service.JobStatus != nil {
 		text = fmt.Sprintf("%d of %d tasks are complete", r.Complete, r.Desired)
+	} else if old := j.oldTasks(); old > 0 {
+		text = fmt.Sprintf("%d of %d new tasks running, %d old still running", r.Running, r.Desired, old)
 	}
 	for _, cause := range []string{j.dependency(), r.Blocked} {
 		if cause != "" {
@@ -166,6 +168,20 @@ func (j *judge) progress(r converge.Result) string {
 		}
 	}
 	return text
+}
+
+// oldTasks counts the running tasks that a rolling update replaces. A rollout describes its own.
+func (j *judge) oldTasks() (count int) {
+	if j.service.Rollout.Pending() {
+		return 0
+	}
+	for t := range j.view.TasksOfService(j.service.ID) {
+		isRunning := t.Status.State == taskstate.Running && !j.view.NodeGone(t.NodeID)
+		if isRunning && !j.fresh(t) {
+			count++
+		}
+	}
+	return count
 }
 
 // dependency names the service that the first prepared task waits for, if any.

@@ -92,7 +92,7 @@ func TestJudge(t *testing.T) {
 		{name: "somebody rolled it back", change: update(swarm.UpdateStateRollbackCompleted, true), after: time.Minute, tasks: []*state.Task{task(1, "n1"), task(2, "n1")}, want: "converged"},
 		{name: "its update goes on", change: update(swarm.UpdateStateUpdating, true), after: time.Minute, tasks: []*state.Task{task(1, "n1"), task(2, "n1")}, want: "waits"},
 		{
-			name: "old tasks do not count", after: time.Minute, want: "waits", message: "0 of 2",
+			name: "old tasks do not count", after: time.Minute, want: "waits", message: "0 of 2 new tasks running, 2 old still running",
 			change: func(s *state.Service) {
 				c := *s.Spec.TaskTemplate.ContainerSpec
 				c.Image = "web:2"
