@@ -43,6 +43,18 @@ func TestStackDeploy(t *testing.T) {
 	}
 }
 
+// Over SSH, each request costs a round trip.
+func TestUnchangedDeployMakesFewRequests(t *testing.T) {
+	f := newCluster(t)
+	f.phases = []stackspec.Phase{stackspec.Deployed}
+	deploy := []string{"stack", "deploy", "-c", composeFile(t, "nginx:1"), "shop"}
+	f.run(t, deploy...)
+	f.requests = nil
+	if stdout, _, _ := f.run(t, deploy...); stdout != "stack shop: no changes\n" || len(f.requests) > 7 {
+		t.Errorf("printed %q after %q", stdout, f.requests)
+	}
+}
+
 func TestStackDeployWarnsIfAServiceHasFailedSince(t *testing.T) {
 	f := newCluster(t)
 	f.canned = map[string][]any{"GET /shoal/v1/stacks/shop": {stackspec.Stack{

@@ -111,6 +111,8 @@ type Action struct {
 	Kind   string // "service", "network", "secret", "config", "claim", "quota" or, for a release, "hook"
 	Name   string
 	Action string // see the constants
+	// Reason tells a person why a service gets new tasks. Older managers omit it.
+	Reason string `json:",omitempty"`
 	// Old and New are the specs of a service that changes, when a plan is asked
 	// for: what has been done is in the revisions.
 	Old, New *Service `json:",omitempty"`

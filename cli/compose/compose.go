@@ -58,14 +58,27 @@ type Project struct {
 	// External are names that must exist in the cluster already.
 	External External
 
-	origin *origin
-	paths  map[string]path // by kind and name in the cluster
+	origin   *origin
+	envFiles []string
+	paths    map[string]path // by kind and name in the cluster
 }
 
 // Files returns the paths of the compose files that were read, also those that others include or extend.
 func (p *Project) Files() (paths []string) {
 	for _, s := range p.origin.sources {
 		paths = append(paths, s.abs)
+	}
+	return paths
+}
+
+// Inputs returns the paths of the compose files and the files of variables that were read, each once.
+func (p *Project) Inputs() (paths []string) {
+	seen := map[string]bool{"-": true}
+	for _, path := range slices.Concat(p.Files(), p.envFiles) {
+		if !seen[path] {
+			paths = append(paths, path)
+		}
+		seen[path] = true
 	}
 	return paths
 }
@@ -85,6 +98,7 @@ func Load(ctx context.Context, o Options) (*Project, error) {
 	if err := cmp.Or(in.broken.check(), err); err != nil {
 		return nil, err
 	}
+	p.envFiles = in.envFiles
 	if in.broken.err != nil {
 		p.Warnings = append(p.Warnings, "ignoring the unused file "+in.broken.err.Error())
 	}
@@ -118,6 +132,7 @@ func (in *input) load(ctx context.Context, stack string) (*Project, error) {
 	cluster := c.clusterContext()
 	c.variableSecrets = map[string][]byte{}
 	spec := c.spec()
+	c.noteDotEnvReaders()
 	if err := cmp.Or(c.expanded.err(), s.report.err()); err != nil {
 		return nil, err
 	}

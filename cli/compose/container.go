@@ -116,6 +116,9 @@ func (c *converter) environment(p path, s types.ServiceConfig) (out []string) {
 			c.failAt(p.next("env_file"), filepath.Base(f.Path), "%s: %v", c.in.short(f.Path), err)
 			return nil
 		}
+		if err == nil {
+			c.in.recordEnvFiles(f.Path)
+		}
 		c.noteEnvFile(p.next("env_file"), f.Path, differing)
 	}
 	for name, value := range found.ToMappingWithEquals().OverrideBy(given) {

@@ -2,8 +2,13 @@ package compose
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/compose-spec/compose-go/v2/types"
 
 	"shoal/cli/compose/internal/envfile"
 	"shoal/cli/internal/localfile"
@@ -54,4 +59,32 @@ func (b brokenEnv) check() error {
 		return nil
 	}
 	return fmt.Errorf("%w; the compose file uses %s, which this file may set", b.err, b.needed)
+}
+
+// noteDotEnvReaders warns once of the services that read .env although --env-file replaces it for
+// interpolation. A staging stack would get the variables of production that way.
+func (c *converter) noteDotEnvReaders() {
+	if len(c.in.namedEnv) == 0 {
+		return
+	}
+	dotEnv, err := os.Stat(filepath.Join(c.in.dir, ".env"))
+	isDotEnv := func(name string) bool {
+		info, err := os.Stat(name)
+		return err == nil && os.SameFile(info, dotEnv)
+	}
+	if err != nil || slices.ContainsFunc(c.in.namedEnv, isDotEnv) {
+		return
+	}
+	var readers []string
+	for _, name := range c.p.ServiceNames() {
+		if slices.ContainsFunc(c.p.Services[name].EnvFiles, func(f types.EnvFile) bool { return isDotEnv(f.Path) }) {
+			readers = append(readers, name)
+		}
+	}
+	if len(readers) == 0 {
+		return
+	}
+	named, _ := filepath.Abs(c.in.namedEnv[len(c.in.namedEnv)-1]) // it has been read
+	c.noteAt(at("services", readers[0], "env_file"), ".env", "the variables of .env still reach %s, because --env-file only affects interpolation: "+
+		`write "env_file: ${ENV_FILE:-.env}", and add ENV_FILE=%s to %[2]s`, strings.Join(readers, ", "), c.in.short(named))
 }

@@ -39,3 +39,39 @@ func TestBrokenDotEnvMattersOnlyIfUsed(t *testing.T) {
 		}
 	}
 }
+
+func TestWarnsIfAServiceStillReadsDotEnv(t *testing.T) {
+	for name, c := range map[string]struct {
+		envFile, flags, inputs string
+		warns                  bool
+	}{
+		"staging":              {".env", "staging.env", "staging.env .env", true},
+		"added by an override": {"[./.env, staging.env]", "staging.env", "staging.env .env", true},
+		"as advised":           {"${ENV_FILE:-.env}", "staging.env", "staging.env", false},
+		"no flag":              {".env", "", ".env", false},
+		"the flag names it":    {".env", "./.env staging.env", ".env staging.env", false},
+		"a missing file":       {"[{path: local.env, required: false}]", "staging.env", "staging.env", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			service := "\n    image: web:1\n    env_file: " + c.envFile + "\n"
+			t.Chdir(write(t, map[string]string{
+				"compose.yaml": "services:\n  web:" + service + "  worker:" + service, ".env": "A=1", "staging.env": "ENV_FILE=staging.env",
+			}))
+			p, err := Load(t.Context(), Options{Stack: "shop", EnvFiles: strings.Fields(c.flags)})
+			if err != nil {
+				t.Fatal(err)
+			}
+			warnsOnce := len(p.Warnings) == 1 && strings.Contains(p.Warnings[0], "compose.yaml:4: services.web.env_file: the variables of .env still reach web, worker")
+			if warnsOnce != c.warns || !c.warns && len(p.Warnings) > 0 {
+				t.Errorf("warnings: %q", p.Warnings)
+			}
+			var inputs []string
+			for _, path := range p.Inputs() {
+				inputs = append(inputs, filepath.Base(path))
+			}
+			if got := strings.Join(inputs, " "); got != "compose.yaml "+c.inputs {
+				t.Errorf("read %s", got)
+			}
+		})
+	}
+}

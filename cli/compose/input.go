@@ -26,6 +26,8 @@ type input struct {
 	dir      string // absolute
 	env      types.Mapping
 	broken   brokenEnv
+	namedEnv []string // by --env-file
+	envFiles []string // absolute; those that were read, also for services
 	profiles []string
 	decrypt  func([]byte) ([]byte, error) // nil without a key
 	raw      bool                         // variables are left as they are
@@ -42,7 +44,7 @@ type document struct {
 }
 
 func gather(o Options) (*input, error) {
-	in := &input{env: types.NewMapping(o.Env), decrypt: o.Decrypt}
+	in := &input{env: types.NewMapping(o.Env), decrypt: o.Decrypt, namedEnv: o.EnvFiles}
 	if o.Stack != "" {
 		in.env[projectName] = o.Stack
 	}

@@ -259,6 +259,7 @@ func (s *scan) include(src *source, p path, v any, dir string, env types.Mapping
 		s.fail(src, p.next("env_file"), s.nearest(src, p.next("env_file")), "%v", err)
 		return
 	}
+	s.in.recordEnvFiles(envFiles...)
 	for _, f := range files {
 		s.linked(src, p, f, dir, project, env.Clone().Merge(more), false)
 	}

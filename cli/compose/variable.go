@@ -26,7 +26,18 @@ func (in *input) readEnv(files []string) error {
 	}
 	more, err := readVariables(in.env, files)
 	in.env = in.env.Merge(more)
+	if err == nil {
+		in.recordEnvFiles(files...)
+	}
 	return err
+}
+
+func (in *input) recordEnvFiles(names ...string) {
+	for _, name := range names {
+		if path, err := filepath.Abs(name); err == nil {
+			in.envFiles = append(in.envFiles, path)
+		}
+	}
 }
 
 func readVariables(env types.Mapping, files []string) (types.Mapping, error) {

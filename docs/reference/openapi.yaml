@@ -3928,6 +3928,8 @@ components:
           $ref: '#/components/schemas/api.ServiceSpec'
         Pending:
           type: string
+        Reason:
+          type: string
       type: object
     stackspec.Deploy:
       properties:

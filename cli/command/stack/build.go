@@ -7,6 +7,7 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/cli/cli/config"
@@ -47,8 +48,11 @@ func provideImages(
 		b.Progress = io.Discard
 	}
 	if rights.Has(access.Engine) {
+		var adopting sync.WaitGroup
+		defer adopting.Wait()
 		b.Built = func(ctx context.Context, name, id string) {
-			_ = api.AdoptImage(ctx, stackspec.UploadedImage{Name: name, ID: id}) // an older manager refuses, and keeps the image
+			// An older manager refuses, and keeps the image.
+			adopting.Go(func() { _ = api.AdoptImage(ctx, stackspec.UploadedImage{Name: name, ID: id}) })
 		}
 		return built, b.Run(ctx, p.Builds, &p.Spec)
 	}

@@ -140,11 +140,8 @@ func deployStack(ctx context.Context, s *command.Shell, api *client.Client, d *d
 	return finish(ctx, s, api, d.wait, name, plan, began)
 }
 
-// resend repeats a write while the cluster changes its leader. It fails at once if no manager can be reached at the start.
-func resend(ctx context.Context, api *client.Client, write func(context.Context) (stackspec.Plan, error)) (stackspec.Plan, error) {
-	if _, err := api.Ping(ctx); client.IsConnectionFailed(err) {
-		return stackspec.Plan{}, err
-	}
+// resend repeats a write while the cluster changes its leader. A manager must have responded before, or a wrong address is retried too.
+func resend(ctx context.Context, write func(context.Context) (stackspec.Plan, error)) (stackspec.Plan, error) {
 	return client.RetryOutage(ctx, progress.PollPatience, write)
 }
 
@@ -153,21 +150,21 @@ func postDeploy(ctx context.Context, s *command.Shell, api *client.Client, d *de
 	request.Message = d.message
 	request.AllowSecondWriter = d.allowSecondWriter
 	send := func(ctx context.Context) (stackspec.Plan, error) { return api.DeployStack(ctx, name, request) }
-	plan, err = resend(ctx, api, send)
+	plan, err = resend(ctx, send)
 	// An older manager names one unknown field at a time; services come first.
 	if apierr.UnknownField(err) == "Binds" {
 		var warnings []string
 		request.Spec, warnings = request.Spec.PlainBinds()
 		s.Warn(warnings)
-		plan, err = resend(ctx, api, send)
+		plan, err = resend(ctx, send)
 	}
 	if apierr.UnknownField(err) == "ExternalVolumes" { // a manager that does not track volumes cannot check them
 		request.Spec.ExternalVolumes = nil
-		plan, err = resend(ctx, api, send)
+		plan, err = resend(ctx, send)
 	}
 	if apierr.UnknownField(err) == "AllowSecondWriter" { // such a manager always allows it
 		request.AllowSecondWriter = false
-		plan, err = resend(ctx, api, send)
+		plan, err = resend(ctx, send)
 	}
 	err = withUpgradeAdvice(err)
 	if ctx.Err() != nil && !d.plan {

@@ -86,6 +86,9 @@ func readStack(ctx context.Context, s *command.Shell, d *deployFlags, name strin
 			return nil, err
 		}
 	}
+	if !d.wait.Quiet {
+		printFiles(s.Err, p.Inputs())
+	}
 	s.Warn(p.Warnings)
 	d.source = p
 	rights, err := rightsFor(ctx, api, p)

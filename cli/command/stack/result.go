@@ -48,6 +48,9 @@ func finish(ctx context.Context, s *command.Shell, api *client.Client, w progres
 	var err error
 	if plan.Changed {
 		format.WriteDone(s.Out, plan)
+		if !w.Quiet {
+			printRestarts(s.Err, plan)
+		}
 		err = waitStack(ctx, s, api, w, name, plan.Revision, began)
 	} else {
 		err = unchanged(ctx, s, api, w, name)

@@ -36,7 +36,10 @@ func stackRollback(s *command.Shell) *command.Command {
 
 func rollBack(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags, name string, o client.RollbackStackOptions) error {
 	began := time.Now()
-	plan, err := resend(ctx, api, func(ctx context.Context) (stackspec.Plan, error) { return api.RollbackStack(ctx, name, o) })
+	if _, err := api.Ping(ctx); client.IsConnectionFailed(err) {
+		return err
+	}
+	plan, err := resend(ctx, func(ctx context.Context) (stackspec.Plan, error) { return api.RollbackStack(ctx, name, o) })
 	if err != nil {
 		return err
 	}

@@ -27,6 +27,7 @@ func (p *StackPlan) decideJob(n *next) {
 	case p.base.JobPolicy(&n.to.Service).Scheduled():
 	case p.rerunJobs && n.old != nil:
 		n.action = stackspec.Recreate
+		n.cause = "--rerun-jobs"
 	case !p.skipJobs, n.action == stackspec.Keep && !p.failed(n.old):
 	case !p.base.HasLevel(state.LevelJobs):
 		p.Out.Warnings = append(p.Out.Warnings, `jobs run again in a rollback until you upgrade all managers and run "shoal cluster finalize"`)

@@ -149,7 +149,8 @@ type next struct {
 	old     *state.Service // nil: it is new
 	to      control.Proposal
 	action  string
-	skipped bool // a rollback does not run it
+	cause   string // of new tasks, unless it is a change of the spec
+	skipped bool   // a rollback does not run it
 }
 
 func (p *StackPlan) services() error {
@@ -184,6 +185,7 @@ func (p *StackPlan) services() error {
 	for _, n := range list {
 		n.to.Avoid = static
 		p.reviewRoutes(n)
+		index := len(p.Out.Actions)
 		p.act(state.KindService, n.wanted.Name, n.action)
 		if n.action == stackspec.Keep {
 			continue
@@ -194,6 +196,8 @@ func (p *StackPlan) services() error {
 		if err := p.write(n); err != nil {
 			return err
 		}
+		p.Out.Actions[index].Reason = p.restartReason(n)
+		p.Out.Warnings = append(p.Out.Warnings, exposureWarnings(query.Deref(told(p.base, n.wanted.Name)), *n.wanted)...)
 	}
 	p.checkAuthServices(list)
 	return nil
@@ -324,11 +328,11 @@ func (p *StackPlan) restart(list []*next) {
 		again = false
 		for _, n := range list {
 			name := strings.ToLower(n.wanted.Name)
-			if recreated[name] || n.old == nil || p.skips(n) || !slices.ContainsFunc(n.wanted.DependsOn, func(d api.Dependency) bool {
-				return d.Restart && recreated[strings.ToLower(d.Service)]
-			}) {
+			i := slices.IndexFunc(n.wanted.DependsOn, func(d api.Dependency) bool { return d.Restart && recreated[strings.ToLower(d.Service)] })
+			if recreated[name] || n.old == nil || p.skips(n) || i < 0 {
 				continue
 			}
+			n.cause = "depends on " + n.wanted.DependsOn[i].Service + " with restart: true"
 			n.to.Spec.TaskTemplate.ForceUpdate++
 			n.action, recreated[name], again = stackspec.Recreate, true, true
 		}

@@ -110,6 +110,7 @@ func (p *StackPlan) retryFailed(n *next) {
 		query.UpdateFailed(n.old) == "" && p.failed(n.old) {
 		n.to.Spec.TaskTemplate.ForceUpdate++
 		n.action = stackspec.Recreate
+		n.cause = "failed tasks"
 	}
 }
 

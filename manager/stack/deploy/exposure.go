@@ -1,0 +1,57 @@
+package deploy
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api/stackspec"
+	"shoal/manager/query"
+)
+
+// exposureWarnings names the database ports that a change opens. Compose files often keep them from development.
+func exposureWarnings(from, to stackspec.Service) (warnings []string) {
+	known := openPorts(from)
+	for _, port := range openPorts(to) {
+		database := databaseAt(port)
+		if database == "" || slices.Contains(known, port) {
+			continue
+		}
+		known = append(known, port)
+		warnings = append(warnings, fmt.Sprintf("service %s: publishing port %d opens %s to the internet on hosts with a public address, even with ufw: "+
+			`remove it from ports; other services do not need it, and you can connect with "shoal port-forward %[1]s %[2]d"`, to.Name, port, database))
+	}
+	return warnings
+}
+
+// openPorts returns the container's TCP ports that are published on all addresses, or on a public one.
+func openPorts(s stackspec.Service) (targets []uint32) {
+	ports := slices.Clone(query.Deref(s.EndpointSpec).Ports)
+	for _, p := range s.Run.BoundPorts() {
+		if mayBePublic(p.HostIP) {
+			ports = append(ports, p.Config())
+		}
+	}
+	for _, p := range ports {
+		if p.Protocol == "" || p.Protocol == swarm.PortConfigProtocolTCP {
+			targets = append(targets, p.TargetPort)
+		}
+	}
+	return targets
+}
+
+func mayBePublic(ip netip.Addr) bool {
+	isShared := netip.MustParsePrefix("100.64.0.0/10").Contains(ip) // as in Tailscale
+	isPublic := ip.IsGlobalUnicast() && !ip.IsPrivate() && !isShared
+	return isPublic || ip.IsUnspecified()
+}
+
+// databaseAt omits ports that web applications use too, such as ClickHouse's 8123 and 9000.
+func databaseAt(port uint32) string {
+	return map[uint32]string{
+		1433: "SQL Server", 1521: "Oracle Database", 2379: "etcd", 3306: "MySQL", 5432: "PostgreSQL", 5984: "CouchDB", 6379: "Redis",
+		6432: "PgBouncer", 7687: "Neo4j", 9042: "Cassandra", 9200: "Elasticsearch", 11211: "Memcached", 26257: "CockroachDB", 27017: "MongoDB",
+	}[port]
+}
