@@ -62,10 +62,10 @@ func (a *attempt) register(ctx context.Context) (acme.Account, error) {
 	}
 	a.registering.Lock()
 	defer a.registering.Unlock()
-	contact := "mailto:" + a.settings.ACMEEmail
-	account, err := a.client.NewAccount(ctx, acme.Account{PrivateKey: key, Contact: []string{contact}, TermsOfServiceAgreed: true})
-	if err == nil && len(account.Contact) > 0 && account.Contact[0] != contact {
-		_, err = a.client.UpdateAccount(ctx, acme.Account{PrivateKey: key, Contact: []string{contact}, Location: account.Location})
+	contact := contacts(a.settings)
+	account, err := a.client.NewAccount(ctx, acme.Account{PrivateKey: key, Contact: contact, TermsOfServiceAgreed: true})
+	if err == nil && len(account.Contact) > 0 && len(contact) > 0 && account.Contact[0] != contact[0] {
+		_, err = a.client.UpdateAccount(ctx, acme.Account{PrivateKey: key, Contact: contact, Location: account.Location})
 	}
 	return account, err
 }
