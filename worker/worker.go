@@ -196,7 +196,7 @@ func (w *Worker) openEngine() (executor.Volumes, error) {
 	agent.Tasks = func() []assignment.Task { return w.held.tasks() }
 	switch given := w.engine.(type) {
 	case nil:
-		docker, err := engine.New(engine.Config{Host: w.cfg.EngineHost})
+		docker, err := engine.New(engine.Config{Host: w.cfg.EngineHost, Log: w.log})
 		if err != nil {
 			return nil, err
 		}

@@ -130,5 +130,5 @@ func SpecWarnings(v *state.View, spec *api.ServiceSpec) []string {
 	return slices.Concat(validate.ServiceWarnings(&spec.ServiceSpec), validate.NetworkWarnings(spec), validate.ClusterPortWarnings(v, spec),
 		validate.EndpointWarnings(v, spec), jobWarnings(v, spec), schedulingWarnings(spec), policyWarnings(v, spec),
 		strategyWarnings(v, spec), trafficWarnings(v, spec), clearPortWarnings(v, spec),
-		newlineWarnings(v, &spec.ServiceSpec, spec.Run, ""))
+		newlineWarnings(v, &spec.ServiceSpec, spec.Run, ""), limitWarnings(v, spec))
 }

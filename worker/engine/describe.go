@@ -12,6 +12,8 @@ import (
 	"github.com/docker/docker/api/types/system"
 
 	plugintypes "github.com/docker/docker/api/types"
+
+	"shoal/internal/enginelimit"
 )
 
 // Describe returns what the engine says of its host.
@@ -52,6 +54,9 @@ func describe(info system.Info, managed plugintypes.PluginsListResponse) swarm.N
 		if k, v, ok := strings.Cut(l, "="); ok {
 			labels[k] = v
 		}
+	}
+	if limits := enginelimit.Unsupported(info); len(limits) > 0 {
+		labels[enginelimit.Label] = strings.Join(limits, ",")
 	}
 	return swarm.NodeDescription{
 		Hostname: info.Name,

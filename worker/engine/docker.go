@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"maps"
 	"net"
 	"path"
@@ -27,11 +28,14 @@ import (
 // Config says which engine to use.
 type Config struct {
 	Host string // unix:///var/run/docker.sock or tcp://…; empty: Docker's default
+	// Log gets the engine's warnings about new containers; optional.
+	Log *slog.Logger
 }
 
 // Engine is a real Docker Engine. It is safe for concurrent use.
 type Engine struct {
 	host string
+	log  *slog.Logger
 
 	mu       sync.Mutex
 	cli      *client.Client
@@ -45,7 +49,7 @@ type Engine struct {
 // New returns the engine at cfg.Host. It does not connect: an engine that is
 // down now may be up later.
 func New(cfg Config) (*Engine, error) {
-	e := &Engine{host: cfg.Host}
+	e := &Engine{host: cfg.Host, log: cfg.Log}
 	if e.host == "" {
 		e.host = client.DefaultDockerHost
 	}

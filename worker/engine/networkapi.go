@@ -70,6 +70,9 @@ func (e *Engine) Create(ctx context.Context, s Spec) (string, error) {
 	if err != nil {
 		return "", e.blameShutdown(ctx, err)
 	}
+	if len(got.Warnings) > 0 && e.log != nil {
+		e.log.Warn("engine created a container with warnings", "container", s.Name, "warnings", got.Warnings)
+	}
 	for _, ep := range later {
 		if err := e.Connect(ctx, got.ID, ep); err != nil {
 			return "", err
