@@ -104,6 +104,9 @@ func (w *Worker) Findings(ctx context.Context) (found []check.Finding) {
 		})
 	}
 	found = append(found, w.holdFindings()...)
+	if w.volumes != nil {
+		found = append(found, w.volumes.Findings(ctx)...)
+	}
 	if w.ingress != nil {
 		found = append(found, w.ingress.Findings(ctx)...)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/docker/docker/api/types/versions"
 
+	"shoal/api"
 	"shoal/api/volumerpc"
 )
 
@@ -42,6 +43,26 @@ func (c *command) versionHint() string {
 		return ""
 	}
 	return fmt.Sprintf("; this node has %s %s, upgrade it to %s or later", pkg, have, minimum)
+}
+
+// Findings reports a restic that cannot open the repositories which other nodes create.
+func (a *Agent) Findings(ctx context.Context) []api.Finding {
+	path, err := findTool(volumerpc.Restic)
+	if err != nil {
+		return nil // it is optional
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second) // the leader waits 5 s for all checks
+	defer cancel()
+	minimum, _ := minimumVersion(volumerpc.Restic)
+	have := programVersion(ctx, path)
+	if have == "" || !versions.LessThan(have, minimum) {
+		return nil
+	}
+	return []api.Finding{{
+		Check: "backups", Level: api.Warn,
+		Detail: fmt.Sprintf("restic %s cannot open repositories that %s or later has created", have, minimum),
+		Remedy: "install a binary from https://github.com/restic/restic/releases as /usr/local/bin/restic",
+	}}
 }
 
 // programVersion returns the version of a program that minimumVersion knows, or "".

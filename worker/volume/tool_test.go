@@ -26,6 +26,10 @@ func TestErrorNamesAProgramThatIsMissingOrTooOld(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(bin, c.program), []byte(script), 0o700); err != nil {
 			t.Fatal(err)
 		}
+		isOldRestic := c.program == "restic" && c.want != ""
+		if found := new(Agent).Findings(t.Context()); len(found) > 0 != isOldRestic {
+			t.Errorf("%s: doctor finds %v", c.prints, found)
+		}
 		err := run(t.Context(), c.program, "work")
 		if want := c.program + ": exit status 3: no" + c.want; exitCode(err) != 3 || err.Error() != want {
 			t.Errorf("got %v, want %s", err, want)
