@@ -23,6 +23,8 @@ type Finding struct {
 	Remedy string `json:"remedy,omitempty"` // what to do; none for what is well
 	// Problems is the number of entries in the list of problems that it stands for.
 	Problems int `json:"problems,omitempty"`
+	// BlockedPort is the TCP port, if the finding is that the host's firewall blocks one.
+	BlockedPort uint16 `json:"blockedPort,omitempty"`
 }
 
 // Diagnosis is what is known of the whole cluster once all nodes were asked.

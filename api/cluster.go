@@ -1,6 +1,7 @@
 package api
 
 import (
+	"net/netip"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -27,6 +28,8 @@ type Swarm struct {
 	Spec SwarmSpec
 	// SwitchingEncryption means that the nodes do not follow Spec.Encrypt yet.
 	SwitchingEncryption bool `json:",omitempty"`
+	// MeshPool is set if the routing mesh does not use the default pool.
+	MeshPool netip.Prefix `json:",omitzero"`
 }
 
 // Node is a node as it is sent: Docker's, and in its manager status what only

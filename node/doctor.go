@@ -10,6 +10,8 @@ import (
 	"net/netip"
 	"strconv"
 
+	"github.com/docker/docker/api/types/system"
+
 	"shoal/internal/apierr"
 	"shoal/internal/httperr"
 	"shoal/internal/pki"
@@ -105,13 +107,28 @@ func (e engineVersion) Version(ctx context.Context) (string, error) {
 	return v.Version, err
 }
 
+// Info lets package check find unsupported limits.
+func (e engineVersion) Info(ctx context.Context) (info system.Info, err error) {
+	err = e.proxy.Get(ctx, "/info", &info)
+	return info, err
+}
+
 // EngineVersion asks the engine at a unix:// address, where no node runs.
 func EngineVersion(ctx context.Context, engine string) (string, error) {
+	return askEngine(ctx, engine, engineVersion.Version)
+}
+
+// EngineInfo is like EngineVersion, for what `docker info` shows.
+func EngineInfo(ctx context.Context, engine string) (system.Info, error) {
+	return askEngine(ctx, engine, engineVersion.Info)
+}
+
+func askEngine[T any](ctx context.Context, engine string, ask func(engineVersion, context.Context) (T, error)) (none T, _ error) {
 	cfg, err := Config{Engine: engine}.withDefaults()
 	if err != nil {
-		return "", err
+		return none, err
 	}
 	proxy := engineproxy.New(cfg.engineSocket(), cfg.Log)
 	defer proxy.Close()
-	return engineVersion{proxy}.Version(ctx)
+	return ask(engineVersion{proxy}, ctx)
 }

@@ -531,6 +531,9 @@ components:
       type: object
     api.Finding:
       properties:
+        blockedPort:
+          format: int64
+          type: integer
         check:
           type: string
         detail:
@@ -635,6 +638,9 @@ components:
       type: object
     api.NodeFinding:
       properties:
+        blockedPort:
+          format: int64
+          type: integer
         check:
           type: string
         detail:

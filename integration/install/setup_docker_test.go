@@ -111,7 +111,7 @@ func TestSetupOverSSH(t *testing.T) {
 	if tiertest.Full() {
 		servers[1].firewall = lab.Firewalld
 	}
-	r := rent(t, servers, func(*lab.Lab) string { return "" })
+	r := rent(t, servers, noSSHConfig)
 	if tiertest.Full() {
 		refuseHosts(r)
 	}

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"shoal/integration/harness"
-	"shoal/integration/lab"
 	"shoal/internal/tiertest"
 )
 
@@ -15,7 +14,7 @@ import (
 func TestUpgradePackageOverSSH(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
-	r := rent(t, []server{{}}, func(*lab.Lab) string { return "" })
+	r := rent(t, []server{{}}, noSSHConfig)
 	node := r.hosts[0]
 	node.succeeds("dpkg --install " + packages(t, harness.ShoalBin(t)) + "/old/*.deb && shoal init --advertise-addr " + r.Host(1).Addr)
 	next := nextBinary(t, r.dir)
@@ -24,7 +23,10 @@ func TestUpgradePackageOverSSH(t *testing.T) {
 	const upgrade = "shoal -H ssh://root@h1 cluster upgrade --binary "
 	r.laptop.fails(upgrade+dist, "h1: has no SSH destination", "shoal cluster upgrade root@h1")
 	r.laptop.fails(upgrade+next+" root@h1", "only a package can replace", "Nothing was changed")
-	r.laptop.succeeds(upgrade+dist+" root@h1", "All nodes are upgraded")
+	node.succeeds(`systemd-run --unit upgrades python3 -c 'import fcntl, signal; f = open("/var/lib/dpkg/lock-frontend", "w"); fcntl.lockf(f, fcntl.LOCK_EX); signal.pause()'`)
+	node.eventually("! dpkg --remove no-such-package")
+	const releaseLock = ` | while read -r line; do echo "$line"; case $line in *"waiting for another package manager") ssh -n h1 systemctl stop upgrades; esac; done`
+	r.laptop.succeeds(upgrade+dist+" root@h1"+releaseLock, "All nodes are upgraded")
 	r.laptop.succeeds(upgrade+dist, "All nodes are up to date")
 	node.succeeds("dpkg-query --show shoal && "+runningBinaryEnd, "gabc123", "next")
 	if files := node.succeeds("echo /usr/bin/shoal*"); strings.TrimSpace(files) != "/usr/bin/shoal" {

@@ -8,6 +8,7 @@ import (
 
 	"shoal/api"
 	"shoal/internal/apierr"
+	"shoal/manager/allocator"
 	"shoal/manager/control"
 	"shoal/manager/query"
 	"shoal/manager/validate"
@@ -21,8 +22,12 @@ func (a *API) inspectSwarm(w http.ResponseWriter, _ *http.Request, v *state.View
 	}
 	out := swarm.Swarm{ClusterInfo: query.PresentCluster(c)}
 	out.JoinTokens.Worker, out.JoinTokens.Manager = a.config.Tokens(v)
-	if c.Rebalance != "" || c.StandbyAfter != 0 || c.Transport != (state.Transport{}) {
-		return writeJSON(w, api.Swarm{Swarm: out, Spec: query.PresentSpec(c, out.Spec), SwitchingEncryption: c.Transport.Step != c.Transport.Goal()})
+	extended := api.Swarm{Swarm: out, Spec: query.PresentSpec(c, out.Spec), SwitchingEncryption: c.Transport.Step != c.Transport.Goal()}
+	if pool := allocator.MeshPool(c); pool != allocator.DefaultMeshPool() {
+		extended.MeshPool = pool
+	}
+	if c.Rebalance != "" || c.StandbyAfter != 0 || c.Transport != (state.Transport{}) || extended.MeshPool.IsValid() {
+		return writeJSON(w, extended)
 	}
 	return writeJSON(w, out)
 }

@@ -7,26 +7,18 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"shoal/internal/election"
 	"shoal/overlay/check"
 	"shoal/raftstore/state"
-)
-
-const (
-	// neededTrips is how many round trips an election timeout must cover, so that one lost packet starts no election.
-	neededTrips = 5
-	// suggestedTrips leaves room for a round trip that varies.
-	suggestedTrips = 8
-	// maxElectionTimeout is the most that the daemon accepts.
-	maxElectionTimeout = 2 * time.Second
 )
 
 // Distance returns a warning if two managers are too far apart for the leader's election timeout.
 func Distance(v *state.View, pairs []check.Pair, electionTimeout time.Duration) []check.NodeFinding {
 	far, trip := farthestManagers(v, pairs)
-	if neededTrips*trip <= electionTimeout || electionTimeout >= maxElectionTimeout {
+	suggested := election.Timeout(electionTimeout, trip)
+	if suggested == electionTimeout {
 		return nil
 	}
-	suggested := min((suggestedTrips*trip).Truncate(time.Second)+time.Second, maxElectionTimeout)
 	return []check.NodeFinding{{Node: far[0], Finding: check.Finding{
 		Check: "to " + far[1], Level: check.Warn,
 		Detail: fmt.Sprintf("the round trip between these managers is %s, so with an election timeout of %s a lost packet can start an election",

@@ -43,11 +43,11 @@ func Host(ctx context.Context, o Options) []Finding {
 	var docker []Finding
 	var query sync.WaitGroup
 	if o.Engine != nil {
-		query.Go(func() { docker = append(docker, engine(ctx, o.Engine)) })
+		query.Go(func() { docker = append([]Finding{engine(ctx, o.Engine)}, limits(ctx, o.Engine)...) })
 	}
 	settings := sysctls(afterLoading(ctx, procValue))
 	query.Wait()
-	return slices.Concat(features(), settings, forwarding(), ports(o.Ports), addresses(o), clock(), docker)
+	return slices.Concat(features(), settings, forwarding(ctx), ports(o.Ports), addresses(o), clock(), docker)
 }
 
 func ok(check, format string, args ...any) Finding {
@@ -58,7 +58,7 @@ func engine(ctx context.Context, e Engine) Finding {
 	const check = "engine"
 	version, err := e.Version(ctx)
 	if err != nil {
-		return Finding{Check: check, Level: Bad, Detail: err.Error(), Remedy: "start the Docker Engine, or set its socket with --engine"}
+		return Finding{Check: check, Level: Bad, Detail: err.Error(), Remedy: "start the Docker Engine, or set its socket with 'shoal daemon --engine'"}
 	}
 	var major, minor int
 	if _, err := fmt.Sscanf(version, "%d.%d", &major, &minor); err != nil {

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"context"
 	"fmt"
 	"os/exec"
 
@@ -8,13 +9,17 @@ import (
 )
 
 // forwarding looks for a firewall policy to which shoal cannot add an exception.
-func forwarding() []Finding {
+func forwarding(ctx context.Context) []Finding {
 	chains, err := new(nftables.Conn).ListChains()
 	if err != nil {
 		return []Finding{{Check: "forwarding", Level: Warn, Detail: fmt.Sprintf("cannot read the firewall rules: %v", err), Remedy: "run this as root"}}
 	}
 	_, err = exec.LookPath("iptables-save")
-	return []Finding{forwardPolicy(chains, err == nil)}
+	found := forwardPolicy(chains, err == nil)
+	if found.Level == Warn && readFirewall(ctx).ForwardsClusterTraffic() {
+		found = ok("forwarding", "nftables has exceptions for cluster traffic")
+	}
+	return []Finding{found}
 }
 
 func forwardPolicy(chains []*nftables.Chain, hasIptables bool) Finding {

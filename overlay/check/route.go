@@ -85,7 +85,7 @@ func hostRoutes() (routes []route, err error) {
 // the cluster. The default route is none.
 func clashes(routes []route, o Options) (found []Finding) {
 	for _, r := range routes {
-		if r.dst.Bits() == 0 {
+		if r.dst.Bits() < minNetworkBits {
 			continue
 		}
 		detail := func(p netip.Prefix) string {
@@ -94,13 +94,13 @@ func clashes(routes []route, o Options) (found []Finding) {
 		inUse := false
 		for _, s := range o.Subnets {
 			if s.Overlaps(r.dst) {
-				found = append(found, Finding{Check: "subnets", Level: Bad, Detail: detail(s) + ", which the cluster uses", Remedy: "recreate the network with another --subnet, or the cluster with another --mesh-pool"})
+				found = append(found, Finding{Check: "subnets", Level: Bad, Detail: detail(s) + ", which the cluster uses", Remedy: "narrow the route, or choose other addresses: 'shoal network create --subnet' for a network, 'shoal init --mesh-pool' for a new cluster"})
 				inUse = true
 			}
 		}
 		for _, p := range o.Pools {
 			if !inUse && p.Overlaps(r.dst) {
-				found = append(found, Finding{Check: "subnets", Level: Warn, Detail: detail(p) + ", the default address pool", Remedy: "if tasks must reach these addresses, use --subnet for networks, or --default-addr-pool for a new cluster"})
+				found = append(found, Finding{Check: "subnets", Level: Warn, Detail: detail(p) + ", the default address pool", Remedy: "new networks avoid the routes of nodes; if tasks must reach other addresses in the pool, use 'shoal network create --subnet'"})
 			}
 		}
 	}

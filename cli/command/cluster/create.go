@@ -15,8 +15,8 @@ import (
 )
 
 const createHelp = `Logs in with your ssh command, as root or with sudo. Checks all hosts and prints a plan. Then installs Docker, rsync,
-restic and shoal where they are missing, opens shoal's ports in an active ufw or firewalld, forms the cluster, tests
-its network, and makes it the default of this user's commands.
+restic and shoal where they are missing, opens shoal's ports in the hosts' firewalls, forms the cluster, tests its
+network and ports 80 and 443, and makes it the default of this user's commands.
 A host that the others cannot reach becomes a worker. After a failure, run the same command again to continue.`
 
 const upgradeHelp = `Installs this program, or --binary, over SSH: on the managers with the leader last, and then on the workers.

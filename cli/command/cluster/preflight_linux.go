@@ -6,6 +6,8 @@ import (
 	"net"
 	"net/netip"
 
+	systemtypes "github.com/docker/docker/api/types/system"
+
 	"shoal/cli/command"
 	"shoal/cli/command/system"
 	"shoal/internal/nodeport"
@@ -62,4 +64,9 @@ type engineAt string
 // Version implements check.Engine.
 func (e engineAt) Version(ctx context.Context) (string, error) {
 	return node.EngineVersion(ctx, string(e))
+}
+
+// Info lets package check find unsupported limits.
+func (e engineAt) Info(ctx context.Context) (systemtypes.Info, error) {
+	return node.EngineInfo(ctx, string(e))
 }

@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"shoal/api/client"
+	"shoal/api/ingress"
 	"shoal/cli/command"
+	"shoal/cli/internal/outside"
 )
 
 // printRoutes prints nothing after an error: the deploy has succeeded, and an older manager has no routes to list.
@@ -17,6 +19,7 @@ func printRoutes(ctx context.Context, s *command.Shell, api *client.Client, serv
 	}
 	status, _ := api.ListRoutes(ctx)
 	var lines []string
+	failures := map[bool]string{} // by whether the URL has HTTPS
 	for _, r := range status.Routes {
 		isOwn := slices.Contains(serviceIDs, r.ServiceID)
 		switch {
@@ -24,7 +27,11 @@ func printRoutes(ctx context.Context, s *command.Shell, api *client.Client, serv
 		case r.Maintenance:
 			lines = append(lines, fmt.Sprintf("%s is in maintenance at %s; end that with 'shoal route maintenance off %s'\n", r.Service, r.URL, r.Host))
 		default:
-			lines = append(lines, fmt.Sprintf("%s is reachable at %s\n", r.Service, r.URL))
+			isHTTPS := strings.HasPrefix(r.URL, "https:")
+			if _, isTested := failures[isHTTPS]; !isTested && outside.IsRemote(s, api) {
+				failures[isHTTPS] = outside.Unreachable(ctx, api, status, isHTTPS)
+			}
+			lines = append(lines, routeLine(r, failures[isHTTPS]))
 		}
 	}
 	slices.Sort(lines)
@@ -33,4 +40,11 @@ func printRoutes(ctx context.Context, s *command.Shell, api *client.Client, serv
 		lines = append(lines[:maxLines], fmt.Sprintf("%d more URLs are routed; see 'shoal route ls'\n", len(lines)-maxLines))
 	}
 	fmt.Fprint(s.Out, strings.Join(lines, ""))
+}
+
+func routeLine(r ingress.RouteStatus, failure string) string {
+	if failure == "" {
+		return fmt.Sprintf("%s is reachable at %s\n", r.Service, r.URL)
+	}
+	return fmt.Sprintf("%s is routed at %s, but %s; unless that is intended, run 'shoal doctor'\n", r.Service, r.URL, failure)
 }

@@ -9,6 +9,7 @@ import (
 	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
+	"shoal/cli/internal/outside"
 )
 
 // codeBad is the exit code of doctor and preflight when something does not work.
@@ -21,12 +22,17 @@ func DoctorCommand(s *command.Shell) *command.Command {
 	f.Choice(&form, "format", "Output format", "table", "json").Def("table")
 	return &command.Command{
 		Name: "doctor", Operands: "[OPTIONS]", Short: "Check node health and connectivity between nodes",
-		Long:  "Checks every host, and runs a temporary container on each node to test overlay networks, virtual IPs,\npublished ports and DNS. No registry is needed.\nExits with 1 if something does not work. See also: shoal preflight.",
+		Long: "Checks every host, and runs a temporary container on each node to test overlay networks, virtual IPs,\npublished ports and DNS. No registry is needed.\n" +
+			"From another computer, it also connects to the ports at which the nodes serve routes.\nExits with 1 if something does not work. See also: shoal preflight.",
 		Flags: f, Max: 0,
 		Run: s.Connected(func(ctx context.Context, apiClient *client.Client, _ []string) error {
 			d, err := apiClient.Doctor(ctx)
 			if err != nil {
 				return err
+			}
+			if outside.IsRemote(s, apiClient) {
+				status, _ := apiClient.ListRoutes(ctx) // an old cluster has no routes
+				outside.Diagnose(ctx, apiClient, status, &d)
 			}
 			s.Report(d)
 			if form == "json" {

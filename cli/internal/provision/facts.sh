@@ -25,6 +25,13 @@ echo "$links" | while read -r _ address; do
 	esac
 done
 
+# Like the daemon, ignore shoal's own routes and default routes, also those that a VPN splits into halves.
+ip -4 -o route show table all 2>/dev/null | awk '!/ dev shoal/ && $1 != "broadcast" && !/^blackhole .* proto ([0-9]|kernel)/ {
+	to = $1 ~ /^[0-9]/ ? $1 : $2
+	if (to ~ /^[0-9]/ && to !~ /\/[0-7]$/) print "network=" to (to ~ /\// ? "" : "/32")
+}' | head -n 4096
+case $(command -v docker) in /snap/*) echo snap ;; esac
+
 # A request would start a stopped engine through docker.socket. Root's own context may lead elsewhere.
 engine=
 if [ ! -d /run/systemd/system ] || ! systemctl --quiet is-active docker.socket || systemctl --quiet is-active docker.service; then
@@ -60,6 +67,7 @@ if [ -n "$shoal" ]; then
 fi
 pid=$(systemctl show --property MainPID --value shoal.service 2>/dev/null)
 [ "${pid:-0}" != 0 ] && echo "running=$(checksum "/proc/$pid/exe")"
+sed -n 's/^election-timeout:[^0-9]*\([0-9.a-z]*\).*/election-timeout=\1/p' /etc/shoal/daemon.yaml 2>/dev/null
 [ -S /run/shoal/shoal.sock ] && echo socket
 [ -e /var/lib/shoal/node.json ] && echo state
 exit 0

@@ -15,14 +15,10 @@ import (
 	"shoal/api"
 	"shoal/api/client"
 	"shoal/api/ingress"
-	"shoal/cli/format"
 	"shoal/cli/internal/provision/plan"
-	"shoal/internal/backoff"
 	"shoal/internal/nodeport"
 	"shoal/internal/shellword"
 )
-
-var errDiagnosis = errors.New("all hosts are nodes, but the cluster has the problems above: fix them, and run 'shoal doctor'")
 
 // formation turns hosts into nodes of a new or an existing cluster.
 type formation struct {
@@ -33,7 +29,12 @@ type formation struct {
 	members     []plan.Member
 	clusterID   string
 	isEncrypted bool
+	hasAutolock bool
 	ports       plan.Ports
+	pools       plan.Pools
+	// electionTimeout is for the new hosts. raisesTimeout means that their distance requires it of all managers.
+	electionTimeout time.Duration
+	raisesTimeout   bool
 	// named are the hosts on the command line, and all adds the other members.
 	named, all []*host
 	// placed has an entry for each of all. It is a guess until the paths are tested.
@@ -48,7 +49,7 @@ func (f *formation) firstManager() *host {
 	return f.all[slices.IndexFunc(f.all, isManager)]
 }
 
-// prepare checks the hosts and prints the plan. It changes nothing.
+// prepare checks the hosts and prints the plan. It installs nothing.
 func (f *formation) prepare(ctx context.Context) error {
 	inspected, problems := sortOut(f.named)
 	for _, h := range inspected {
@@ -58,7 +59,11 @@ func (f *formation) prepare(ctx context.Context) error {
 	if err := f.readSettings(ctx); err != nil {
 		return err
 	}
-	problems = slices.Concat(problems, plan.Check(planHosts(inspected), f.clusterID, f.members, f.available), f.checkRoles(inspected))
+	overlaps, err := f.fitPools(ctx, inspected)
+	if err != nil {
+		return err
+	}
+	problems = slices.Concat(problems, overlaps, plan.Check(planHosts(inspected), f.clusterID, f.members, f.available), f.checkRoles(inspected))
 	if err := refuse(problems); err != nil {
 		return err
 	}
@@ -76,7 +81,7 @@ func (f *formation) prepare(ctx context.Context) error {
 		}
 	}
 	f.printPlan()
-	return nil
+	return f.rehearse(ctx)
 }
 
 // checkRoles refuses a --role that would have no effect.
@@ -102,6 +107,8 @@ func (f *formation) readSettings(ctx context.Context) error {
 		routes, _ = f.manager.RouteSettings(ctx) // an old cluster has no routes, and will get the default ports
 	}
 	f.clusterID = cluster.ID
+	f.pools.Mesh = cmp.Or(cluster.MeshPool, plan.DefaultPools().Mesh)
+	f.hasAutolock = cluster.Spec.EncryptionConfig.AutoLockManagers
 	f.isEncrypted = cluster.Spec.Encrypt != nil && *cluster.Spec.Encrypt == api.EncryptAll
 	tunnel := nodeport.Tunnel
 	if cluster.Spec.TunnelPort != nil {
@@ -125,20 +132,20 @@ func (f *formation) encryption() string {
 
 // apply installs what is missing, chooses addresses and roles, and joins the new hosts.
 func (f *formation) apply(ctx context.Context) error {
-	added := newHosts(f.all)
-	err := each(added, func(h *host) error {
+	err := each(newHosts(f.all), func(h *host) error {
 		if err := f.install(ctx, h); err != nil {
 			return err
 		}
-		return h.allow(ctx, plan.ProbeRules(f.placement(h), f.placed))
+		return f.allow(ctx, h, plan.ProbeRules(f.placement(h), f.placed))
 	})
 	if err != nil {
 		return err
 	}
-	if len(added) > 0 && len(f.all) > 1 {
-		if err := f.place(ctx); err != nil {
-			return err
-		}
+	if err := f.place(ctx); err != nil {
+		return err
+	}
+	if err := f.applyElectionTimeout(ctx); err != nil {
+		return err
 	}
 	if err := each(f.all, func(h *host) error { return f.grantAccess(ctx, h) }); err != nil {
 		return err
@@ -163,13 +170,16 @@ func (f *formation) apply(ctx context.Context) error {
 
 // place replaces the guessed addresses and roles with tested ones.
 func (f *formation) place(ctx context.Context) error {
+	if len(newHosts(f.all)) == 0 || len(f.all) == 1 {
+		return nil
+	}
 	fmt.Fprintf(f.shell.Out, "Testing port %d/tcp between the hosts\n", nodeport.Cluster)
-	reach, err := testPaths(ctx, f.all)
+	paths, err := testPaths(ctx, f.all, f.untestable())
 	if err != nil {
 		return err
 	}
 	hosts := planHosts(f.all)
-	placed, err := plan.Place(hosts, reach, f.setup.Roles)
+	placed, err := plan.Place(hosts, paths.reach, f.setup.Roles)
 	if err != nil {
 		return err
 	}
@@ -180,13 +190,14 @@ func (f *formation) place(ctx context.Context) error {
 		case p.Addr.IsValid():
 			f.progress(f.all[i], "will be a %s instead", p.Role())
 		default:
-			f.warn("%s will be a %s: %s", p.Name, p.Role(), plan.Unreachable(hosts, reach, p.Host))
+			f.warn("%s will be a %s: %s", p.Name, p.Role(), plan.Unreachable(hosts, paths.reach, p.Host))
 		}
 	}
 	f.placed = placed
 	if f.manager == nil && f.encryption() != planned {
 		fmt.Fprintf(f.shell.Out, "Encryption of traffic between nodes: %s instead\n", f.encryption())
 	}
+	f.chooseElectionTimeout(paths)
 	return f.checkEncryption()
 }
 
@@ -211,10 +222,10 @@ func (f *formation) grantAccess(ctx context.Context, h *host) error {
 		return nil
 	}
 	rules := plan.Rules(f.placement(h), f.placed, f.ports)
-	if h.Firewall.Name != "" && len(rules) > 0 {
-		f.progress(h, "opening ports in %s", h.Firewall.Name)
+	if names := h.firewallsFor(rules); names != "" {
+		f.progress(h, "opening ports in %s", names)
 	}
-	if err := h.allow(ctx, rules); err != nil || !f.joinsGroup(h) {
+	if err := f.allow(ctx, h, rules); err != nil || !f.joinsGroup(h) {
 		return err
 	}
 	_, err := h.session.Run(ctx, "groupadd -f docker\nusermod -aG docker "+shellword.Quote(h.SSH.User))
@@ -233,7 +244,8 @@ func (f *formation) found(ctx context.Context, h *host) error {
 	for _, named := range f.named {
 		hostnames = append(hostnames, named.Hostname)
 	}
-	initialize := h.shoal("init", "--advertise-addr", p.Addr.String(), "--encrypt", f.encryption())
+	initialize := h.shoal("init", "--advertise-addr", p.Addr.String(), "--encrypt", f.encryption(),
+		"--mesh-pool", f.pools.Mesh.String(), "--default-addr-pool", f.pools.Networks.String())
 	label := h.shoal("node", "update", "--label-add", plan.FoundersLabel+"="+strings.Join(hostnames, ","), "self")
 	if err := f.runQuietly(ctx, h, "{ "+initialize+" && "+label+"; }"); err != nil {
 		return fmt.Errorf("create the cluster: %w", err)
@@ -326,24 +338,4 @@ func (f *formation) joinCommand(ctx context.Context, h *host) (string, error) {
 		args = append(args, "--advertise-addr", p.Addr.String())
 	}
 	return "printf '%s\\n' " + shellword.Quote(token) + " | " + h.shoal(append(args, leaderAddr)...), nil
-}
-
-// diagnose runs `shoal doctor`. It tries again after a failure, because the newest node may still be setting up its network.
-func (f *formation) diagnose(ctx context.Context) error {
-	const attempts = 3
-	fmt.Fprintln(f.shell.Out, "Testing the network between the nodes")
-	for attempt := 1; ; attempt++ {
-		diagnosis, err := f.manager.Doctor(ctx)
-		switch {
-		case err == nil && !diagnosis.Bad():
-			return format.WriteNodeFindings(f.shell.Out, diagnosis)
-		case attempt == attempts && err != nil:
-			return err
-		case attempt == attempts:
-			return errors.Join(format.WriteNodeFindings(f.shell.Out, diagnosis), errDiagnosis)
-		}
-		if err := backoff.Pause(ctx, 2*time.Second); err != nil {
-			return err
-		}
-	}
 }

@@ -17,6 +17,7 @@ import (
 	"shoal/api/client"
 	"shoal/cli/internal/provision/plan"
 	"shoal/cli/internal/remote"
+	"shoal/internal/hostfilter"
 	"shoal/internal/shellword"
 )
 
@@ -31,6 +32,9 @@ type host struct {
 	plan.Host
 	session *remote.Session
 	api     *client.Client // its daemon, through the session
+	filter  hostfilter.Host
+	// staged is the path of an uploaded shoal that is not installed yet.
+	staged string
 	// err is why the host could not be inspected.
 	err error
 }
@@ -91,6 +95,12 @@ func (r *run) inspect(ctx context.Context, hosts []*host) error {
 		if h.err == nil {
 			h.err = h.gather(ctx)
 		}
+		// cloud-init may still install Docker, add firewall rules or attach a network.
+		isNew := h.err == nil && !h.Shoal.HasState
+		if isNew && h.CloudInitRuns {
+			r.awaitIdle(ctx, h, "cloud-init", cloudInitRuns)
+			h.err = h.gather(ctx)
+		}
 		return ctx.Err()
 	})
 }
@@ -129,7 +139,7 @@ func (r *run) askSudoPassword(ctx context.Context, h *host) error {
 func (h *host) gather(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
-	out, err := h.session.Run(ctx, "user="+shellword.Quote(h.SSH.User)+"\n"+factsScript)
+	out, err := h.session.Run(ctx, "user="+shellword.Quote(h.SSH.User)+"\n"+cloudInitRuns+"\n"+factsScript)
 	if err != nil {
 		return fmt.Errorf("cannot be inspected: %w", err)
 	}
@@ -137,7 +147,7 @@ func (h *host) gather(ctx context.Context) error {
 	if h.Shoal.HasSocket {
 		_ = h.identify(ctx) // a daemon that has crashed leaves its socket; HasState covers that
 	}
-	return nil
+	return h.readFilter(ctx)
 }
 
 // identify asks the host's daemon which node it is.

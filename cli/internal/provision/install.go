@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"shoal/api"
@@ -16,15 +17,14 @@ import (
 	"shoal/internal/shellword"
 )
 
-// oldestForSetup precedes all builds that have the commands which the set-up runs on a new host.
-const oldestForSetup = "1.1.0-0"
+const restartIfActive = "[ ! -d /run/systemd/system ] || ! systemctl --quiet is-active shoal.service || systemctl restart shoal.service"
 
 // unusableBinaryError is a failure that another run would repeat.
 type unusableBinaryError string
 
 func (e unusableBinaryError) Error() string { return string(e) }
 
-// aptScript waits for the locks, which a new machine often holds for its first upgrades.
+// aptScript waits for the locks, which another program may take again after awaitPackageLock.
 // Only dpkg's lock has a timeout option, so the update is repeated. From Debian 13 on, the docker command is a package of its own.
 const aptScript = `export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
 apt="apt-get -qq --yes --no-remove -o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confold"
@@ -36,25 +36,15 @@ func packageScript(install plan.Install) string {
 	script := map[string]string{
 		"apt-get": aptScript,
 		"dnf":     `dnf --quiet --assumeyes install "$@"`,
-		"zypper":  `zypper --quiet --non-interactive install "$@"`,
+		"zypper":  `ZYPP_LOCK_TIMEOUT=600 zypper --quiet --non-interactive install "$@"`,
 	}[install.Installer]
 	return "set -- " + shellword.Join(install.Packages) + "\n" + script
 }
 
-// install gives a new host its packages and shoal.
+// install gives a new host its packages, and the shoal that rehearse has staged.
 func (r *run) install(ctx context.Context, h *host) error {
 	install := plan.InstallFor(h.Facts, r.available[h.Arch()])
-	if install.Upload {
-		version, err := r.stage(ctx, h, install)
-		if err != nil {
-			return err
-		}
-		if plan.IsOlder(version, oldestForSetup) {
-			h.unstage(ctx, install)
-			return unusableBinaryError(fmt.Sprintf(
-				"shoal %s cannot be set up over SSH: pass a later version to --binary, or use 'shoal init' and 'shoal join' on the host", version))
-		}
-	}
+	r.awaitPackageLock(ctx, h, install)
 	if len(install.Packages) > 0 {
 		r.progress(h, "installing %s", strings.Join(install.Packages, ", "))
 		if _, err := h.session.Run(ctx, packageScript(install)); err != nil {
@@ -69,17 +59,20 @@ func (r *run) install(ctx context.Context, h *host) error {
 	}
 	if install.Upload {
 		// A daemon that is in no cluster may be running.
-		restart := "\n[ ! -d /run/systemd/system ] || ! systemctl --quiet is-active shoal.service || systemctl restart shoal.service"
-		if _, err := h.session.Run(ctx, replaceScript(install)+restart); err != nil {
+		if _, err := h.session.Run(ctx, replaceScript(install)+"\n"+restartIfActive); err != nil {
 			return fmt.Errorf("install shoal: %w", err)
 		}
 	}
 	h.Shoal.Path = install.Path
+	h.staged = ""
+	if !install.StartEngine {
+		return nil
+	}
 	return h.preflight(ctx)
 }
 
 // preflight checks the host with one of its own addresses, since it may have no default route to choose one by.
-func (h *host) preflight(ctx context.Context) error {
+func (h *host) preflight(ctx context.Context, ignored ...string) error {
 	args := []string{"preflight", "--format", "json"}
 	if len(h.Addrs) > 0 {
 		args = append(args, "--advertise-addr", h.Addrs[0].Addr().String())
@@ -89,6 +82,8 @@ func (h *host) preflight(ctx context.Context) error {
 	if json.Unmarshal([]byte(out), &findings) != nil {
 		return fmt.Errorf("run 'shoal preflight': %w", cmp.Or(err, errors.New("its output is not JSON")))
 	}
+	// The command assumes the default address pools, and the plan has checked the real ones.
+	findings = slices.DeleteFunc(findings, func(f api.Finding) bool { return f.Check == "subnets" || slices.Contains(ignored, f.Check) })
 	return failedChecks("preflight", findings)
 }
 
@@ -103,9 +98,11 @@ func failedChecks(command string, findings []api.Finding) error {
 	return errors.Join(errs...)
 }
 
+func (h *host) executable() string { return cmp.Or(h.staged, h.Shoal.Path) }
+
 // shoal returns a command line for the host's shoal.
 func (h *host) shoal(args ...string) string {
-	return shellword.Join(append([]string{h.Shoal.Path}, args...))
+	return shellword.Join(append([]string{h.executable()}, args...))
 }
 
 // stagedPath is beside the binary, where only root can write and a rename is atomic.
@@ -157,19 +154,4 @@ func replaceScript(install plan.Install) string {
 		"rpm": `rpm --upgrade --replacepkgs --replacefiles "$new.rpm"; rm "$new" "$new.rpm"`,
 	}[install.Format]
 	return fmt.Sprintf("path=%s new=%s\n%s", shellword.Quote(install.Path), shellword.Quote(stagedPath(install)), script)
-}
-
-// allow adds rules to the host's firewall, if one is active.
-func (h *host) allow(ctx context.Context, rules []plan.Rule) error {
-	var script strings.Builder
-	for _, command := range h.Firewall.Commands(rules) {
-		fmt.Fprintln(&script, shellword.Join(command))
-	}
-	if script.Len() == 0 {
-		return nil
-	}
-	if _, err := h.session.Run(ctx, script.String()); err != nil {
-		return fmt.Errorf("open ports in %s: %w", h.Firewall.Name, err)
-	}
-	return nil
 }

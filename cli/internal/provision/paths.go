@@ -25,15 +25,32 @@ type path struct {
 type pathTest struct {
 	listeners []*host
 	ids       map[*host]string
+	// assumed has the predicted addresses of the hosts that cannot be dialed, by name.
+	assumed map[string]netip.Addr
 
 	mu      sync.Mutex
 	agents  map[*host]*pathprobe.Agent
-	reached map[path]bool
+	results map[path]pathprobe.Result
+}
+
+// untestable returns the predicted addresses of the hosts whose firewall a dry run leaves closed.
+func (f *formation) untestable() map[string]netip.Addr {
+	assumed := map[string]netip.Addr{}
+	for _, h := range newHosts(f.all) {
+		if names := h.firewallsFor(plan.ProbeRules(f.placement(h), f.placed)); f.DryRun && names != "" {
+			f.progress(h, "not tested, because a dry run opens no port in %s", names)
+			assumed[h.Name] = f.placement(h).Addr
+		}
+	}
+	return assumed
 }
 
 // testPaths has every host dial the candidate addresses of the new hosts.
-func testPaths(ctx context.Context, hosts []*host) (plan.Reach, error) {
-	t := &pathTest{listeners: newHosts(hosts), ids: map[*host]string{}, agents: map[*host]*pathprobe.Agent{}, reached: map[path]bool{}}
+func testPaths(ctx context.Context, hosts []*host, assumed map[string]netip.Addr) (*pathTest, error) {
+	t := &pathTest{
+		listeners: newHosts(hosts), assumed: assumed,
+		ids: map[*host]string{}, agents: map[*host]*pathprobe.Agent{}, results: map[path]pathprobe.Result{},
+	}
 	for _, h := range t.listeners {
 		t.ids[h] = rand.Text()
 	}
@@ -48,7 +65,7 @@ func testPaths(ctx context.Context, hosts []*host) (plan.Reach, error) {
 	if err := each(hosts, t.dial); err != nil {
 		return nil, err
 	}
-	return t.reach, nil
+	return t, nil
 }
 
 // start skips a member that cannot take part, such as one whose version has no agent.
@@ -56,11 +73,7 @@ func (t *pathTest) start(ctx context.Context, h *host) error {
 	if !h.isInspected() {
 		return nil
 	}
-	conn, err := h.session.Open(ctx, h.Shoal.Path, "cluster", AgentCommand)
-	if err != nil {
-		return err
-	}
-	agent, err := pathprobe.Start(conn, pathprobe.Listen{Addr: fmt.Sprintf(":%d", nodeport.Cluster), ID: t.ids[h]})
+	agent, err := h.startAgent(ctx, nodeport.Cluster, t.ids[h])
 	switch {
 	case err != nil && h.Member != nil:
 		return nil
@@ -73,6 +86,14 @@ func (t *pathTest) start(ctx context.Context, h *host) error {
 	return nil
 }
 
+func (h *host) startAgent(ctx context.Context, port int, id string) (*pathprobe.Agent, error) {
+	conn, err := h.session.Open(ctx, h.executable(), "cluster", AgentCommand)
+	if err != nil {
+		return nil, err
+	}
+	return pathprobe.Start(conn, pathprobe.Listen{Addr: fmt.Sprintf(":%d", port), ID: id})
+}
+
 func (t *pathTest) dial(from *host) error {
 	agent := t.agents[from]
 	if agent == nil {
@@ -81,7 +102,7 @@ func (t *pathTest) dial(from *host) error {
 	var paths []path
 	var targets []pathprobe.Target
 	for _, to := range t.listeners {
-		if to == from {
+		if _, isAssumed := t.assumed[to.Name]; isAssumed || to == from {
 			continue
 		}
 		for _, addr := range to.Candidates() {
@@ -89,22 +110,25 @@ func (t *pathTest) dial(from *host) error {
 			targets = append(targets, pathprobe.Target{Addr: netip.AddrPortFrom(addr, nodeport.Cluster), ID: t.ids[to]})
 		}
 	}
-	reached, err := agent.Dial(targets)
+	results, err := agent.Dial(targets)
 	if err != nil {
 		return fmt.Errorf("test the paths to the other hosts: %w", err)
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i, p := range paths {
-		t.reached[p] = reached[i]
+		t.results[p] = results[i]
 	}
 	return nil
 }
 
 // reach takes the word of the hosts that were asked for those that could not be, and guesses if none was.
 func (t *pathTest) reach(from, to plan.Host, addr netip.Addr) bool {
-	if reached, isTested := t.reached[path{from.Name, to.Name, addr}]; isTested {
-		return reached
+	if predicted, isAssumed := t.assumed[to.Name]; isAssumed {
+		return addr == predicted
+	}
+	if result, isTested := t.results[path{from.Name, to.Name, addr}]; isTested {
+		return result.Reached
 	}
 	for h := range t.agents {
 		if h.Member != nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"shoal/cli/internal/provision/plan"
+	"shoal/internal/hostfilter"
 )
 
 func (f *formation) printPlan() {
@@ -27,6 +28,7 @@ func (f *formation) printPlan() {
 	}
 	if f.manager == nil {
 		fmt.Fprintf(out, "  Encryption of traffic between nodes: %s\n", f.encryption())
+		fmt.Fprintf(out, "  Address pools: %s for networks, %s for the routing mesh\n", f.pools.Networks, f.pools.Mesh)
 	}
 	if f.setup.ACMEEmail != "" {
 		fmt.Fprintf(out, "  Contact for certificates: %s, which accepts the authority's terms\n", f.setup.ACMEEmail)
@@ -44,10 +46,13 @@ func (f *formation) steps(h *host) (steps []string) {
 	if h.Member == nil {
 		steps = plan.InstallFor(h.Facts, f.available[h.Arch()]).Steps()
 	}
-	if h.Firewall.Name != "" {
-		for _, phrase := range plan.Describe(plan.Rules(f.placement(h), f.placed, f.ports)) {
-			steps = append(steps, h.Firewall.Name+": allow "+phrase)
-		}
+	rules := plan.Rules(f.placement(h), f.placed, f.ports)
+	rules = slices.DeleteFunc(rules, func(r plan.Rule) bool { return h.firewallsFor([]plan.Rule{r}) == "" })
+	for _, phrase := range plan.Describe(rules) {
+		steps = append(steps, h.firewallsFor(rules)+": allow "+phrase)
+	}
+	if h.Member == nil && len(h.filter.Open(hostfilter.Forwarded()).Commands) > 0 {
+		steps = append(steps, "nftables: forward the traffic of containers")
 	}
 	if f.joinsGroup(h) {
 		steps = append(steps, "add "+h.SSH.User+" to the group docker, which has root access")
@@ -69,7 +74,7 @@ func (f *formation) printWarnings(h *host) {
 		return
 	}
 	if missing := plan.InstallFor(h.Facts, f.available[h.Arch()]).Unavailable; len(missing) > 0 {
-		f.warn("%s: install %s yourself to move and back up volumes", h.Name, strings.Join(missing, " and "))
+		f.warn("%s: install %s yourself to move and back up volumes%s", h.Name, strings.Join(missing, " and "), h.InstallHint())
 	}
 	if !h.Systemd {
 		f.warn("%s has no systemd: configure its init system to run 'shoal daemon' at boot", h.Name)

@@ -45,7 +45,8 @@ func Upgrade(ctx context.Context, s *command.Shell, manager *client.Client, o Op
 	}
 	fmt.Fprintln(s.Out)
 	if o.DryRun {
-		return nil
+		defer u.unstageAll(ctx, u.outdated)
+		return each(u.outdated, func(h *host) error { return u.upload(ctx, h) })
 	}
 	if err := u.apply(ctx, backUp); err != nil {
 		return stopped(ctx, err)
@@ -165,11 +166,12 @@ func (u *upgrade) upload(ctx context.Context, h *host) error {
 }
 
 func (u *upgrade) upgradeNode(ctx context.Context, h *host) error {
+	install := plan.Replacement(h.Facts, u.available[h.Arch()])
+	u.awaitPackageLock(ctx, h, install)
 	if err := u.await(ctx, "all nodes to be ready before its restart", u.refresh); err != nil {
 		return err
 	}
 	u.progress(h, "restarting the daemon")
-	install := plan.Replacement(h.Facts, u.available[h.Arch()])
 	script := "systemctl restart shoal.service"
 	if install.Upload && install.Format != "" {
 		script = replaceScript(install)

@@ -32,9 +32,17 @@ type Target struct {
 	ID   string
 }
 
+// Result is the outcome of dialing a target.
+type Result struct {
+	Reached   bool
+	RoundTrip time.Duration // 0 if unknown
+}
+
 type response struct {
 	Err     string
 	Reached []bool // for each target
+	// RoundTrips is missing from the response of version 1.1.
+	RoundTrips []time.Duration
 }
 
 // Serve is the agent. It reads a Listen and a list of targets, responds to each, and ends with its input.
@@ -65,7 +73,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 		} else if err != nil {
 			return fmt.Errorf("read the targets: %w", err)
 		}
-		if err := responses.Encode(response{Reached: dialAll(ctx, targets)}); err != nil {
+		if err := responses.Encode(dialAll(ctx, targets)); err != nil {
 			return err
 		}
 	}
@@ -82,33 +90,50 @@ func identify(listener net.Listener, id string) {
 	}
 }
 
-func dialAll(ctx context.Context, targets []Target) []bool {
+func dialAll(ctx context.Context, targets []Target) response {
 	const maxDials = 256
-	reached := make([]bool, len(targets))
+	r := response{Reached: make([]bool, len(targets)), RoundTrips: make([]time.Duration, len(targets))}
 	var dials errgroup.Group
 	dials.SetLimit(maxDials)
 	for i, target := range targets {
 		dials.Go(func() error {
-			reached[i] = reaches(ctx, target)
+			result := fastest(ctx, target)
+			r.Reached[i] = result.Reached
+			r.RoundTrips[i] = result.RoundTrip
 			return nil
 		})
 	}
 	_ = dials.Wait() // no dial returns an error
-	return reached
+	return r
 }
 
-func reaches(ctx context.Context, target Target) bool {
+// fastest dials several times, because a lost packet or a busy host only adds to a round trip.
+func fastest(ctx context.Context, target Target) Result {
+	const samples = 3
+	best := Dial(ctx, target)
+	for i := 1; i < samples && best.Reached; i++ {
+		if next := Dial(ctx, target); next.Reached {
+			best.RoundTrip = min(best.RoundTrip, next.RoundTrip)
+		}
+	}
+	return best
+}
+
+// Dial connects from this computer to an agent.
+func Dial(ctx context.Context, target Target) Result {
+	began := time.Now()
 	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", target.Addr.String())
 	if err != nil {
-		return false
+		return Result{}
 	}
 	defer conn.Close()
+	roundTrip := time.Since(began)
 	if err := conn.SetDeadline(time.Now().Add(dialTimeout)); err != nil {
-		return false
+		return Result{}
 	}
 	id := make([]byte, len(target.ID))
 	_, err = io.ReadFull(conn, id)
-	return err == nil && string(id) == target.ID
+	return Result{Reached: err == nil && string(id) == target.ID, RoundTrip: roundTrip}
 }
 
 // Agent controls Serve on another host.
@@ -128,12 +153,19 @@ func Start(conn io.ReadWriteCloser, listen Listen) (*Agent, error) {
 }
 
 // Dial reports for each target whether the agent's host reaches it.
-func (a *Agent) Dial(targets []Target) ([]bool, error) {
+func (a *Agent) Dial(targets []Target) ([]Result, error) {
 	r, err := a.call(targets)
 	if err == nil && len(r.Reached) != len(targets) {
 		return nil, fmt.Errorf("got %d results for %d targets", len(r.Reached), len(targets))
 	}
-	return r.Reached, err
+	results := make([]Result, len(r.Reached))
+	for i := range results {
+		results[i].Reached = r.Reached[i]
+		if i < len(r.RoundTrips) {
+			results[i].RoundTrip = r.RoundTrips[i]
+		}
+	}
+	return results, err
 }
 
 // Stop returns when the agent has released its port.

@@ -41,7 +41,8 @@ func TestAgents(t *testing.T) {
 		t.Fatal(err)
 	}
 	got, err := dialer.Dial([]Target{{at("127.0.0.2"), "one"}, {at("127.0.0.2"), "two"}, {at("127.0.0.3"), "one"}})
-	if want := []bool{true, false, false}; err != nil || !slices.Equal(got, want) {
+	isAs := func(r Result, reached bool) bool { return r.Reached == reached && (!reached || r.RoundTrip > 0) }
+	if want := []bool{true, false, false}; err != nil || !slices.EqualFunc(got, want, isAs) {
 		t.Errorf("got %v, %v; want %v for the host, another host and no listener", got, err, want)
 	}
 }

@@ -88,19 +88,43 @@ func checkBinary(f Facts, binaries map[string]Binary) string {
 	return ""
 }
 
+// installDockerCE is left to the user, because it trusts another repository.
+const installDockerCE = `
+    dnf -y install dnf-plugins-core
+    dnf config-manager --add-repo https://download.docker.com/linux/rhel/docker-ce.repo
+    dnf -y install docker-ce docker-ce-cli containerd.io`
+
+func (f Facts) isLikeRHEL() bool {
+	return f.has("dnf") && distributionOf(f).packages["dockerd"] == ""
+}
+
+// InstallHint returns the commands that install the unavailable programs, after a colon, or "".
+func (f Facts) InstallHint() string {
+	hasEPEL := slices.Contains(f.Distribution, "centos") && f.isLikeRHEL()
+	if !hasEPEL {
+		return ""
+	}
+	return ": dnf -y install epel-release && dnf -y install restic"
+}
+
 func checkEngine(f Facts) string {
 	var major, minor int
 	_, err := fmt.Sscanf(f.Engine, "%d.%d", &major, &minor)
 	isTooOld := err == nil && (major < 20 || major == 20 && minor < 10)
 	switch {
+	case f.DockerIsSnap:
+		return "has Docker from a snap, which is confined and cannot use shoal's socket and files: " +
+			"run 'snap remove docker' on it, which also removes its containers and volumes, and then this command again"
 	case isTooOld:
 		return fmt.Sprintf("runs Docker Engine %s: install 20.10 or later", f.Engine)
 	case f.Engine != "":
 		return ""
 	case !f.Systemd:
 		return "runs neither Docker nor systemd: install and start Docker Engine 20.10 or later"
+	case !f.hasEngine() && f.isLikeRHEL():
+		return "has no Docker, and its distribution has no package. Install it from Docker's repository, as root:" + installDockerCE
 	case !f.hasEngine() && distributionOf(f).packages["dockerd"] == "":
-		return "has no Docker, and shoal knows no package of its distribution: install Docker Engine 20.10 or later"
+		return "has no Docker, and shoal knows no package of its distribution: install Docker Engine 20.10 or later, see https://docs.docker.com/engine/install/"
 	}
 	return ""
 }

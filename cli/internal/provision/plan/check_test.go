@@ -30,12 +30,15 @@ func expectProblem(t *testing.T, name string, problems []Problem, want string) {
 func TestCheck(t *testing.T) {
 	members := []Member{{ID: "abc", Hostname: "old"}}
 	for facts, want := range map[string]string{
-		"":                                     "",
-		"machine=armv7l":                       "runs Linux on armv7l",
-		"kernel=Darwin":                        "runs Darwin",
-		"machine=aarch64":                      "needs shoal for linux/arm64",
-		"engine=28.5.2;swarm":                  "is in a Docker Swarm",
-		"engine=19.03.1":                       "install 20.10 or later",
+		"":                                       "",
+		"machine=armv7l":                         "runs Linux on armv7l",
+		"kernel=Darwin":                          "runs Darwin",
+		"machine=aarch64":                        "needs shoal for linux/arm64",
+		"engine=28.5.2;swarm":                    "is in a Docker Swarm",
+		"engine=19.03.1":                         "install 20.10 or later",
+		"engine=28.5.2;snap":                     "snap remove docker",
+		"distribution=rocky;systemd;program=dnf": "dnf -y install docker-ce",
+		"distribution=fedora;systemd;program=dnf": "",
 		"state":                                "its daemon does not respond",
 		"identity=h1;hostname=h1":              "is the same host as h1",
 		"hostname=H1":                          "as h1 does",

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"shoal/internal/hostfilter"
 	"shoal/internal/nodeport"
 )
 
@@ -61,6 +62,19 @@ func Rules(self Placement, all []Placement, used Ports) (rules []Rule) {
 		}
 	}
 	return rules
+}
+
+// Packets returns what plain iptables and nftables rules must accept.
+func Packets(rules []Rule) (packets []hostfilter.Packet) {
+	for _, r := range rules {
+		p := hostfilter.Packet{Protocol: r.Port.Protocol, Port: r.Port.Number, From: r.From, IPv6: r.From.Is6()}
+		packets = append(packets, p)
+		if !r.From.IsValid() {
+			p.IPv6 = true
+			packets = append(packets, p)
+		}
+	}
+	return packets
 }
 
 // Commands returns the commands that add the rules. They can be repeated, and neither enable nor reload the firewall.

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"shoal/cli/internal/remote"
 )
@@ -59,15 +60,18 @@ type Facts struct {
 	// Identity is equal for two connections to the same host.
 	Identity string
 	// Distribution is the ID from os-release, followed by ID_LIKE.
-	Distribution []string
-	Programs     []string
-	Systemd      bool
-	Groups       []string // of the SSH user
-	Addrs        []netip.Prefix
-	Engine       string // its version; empty if it does not run
-	InSwarm      bool
-	Firewall     Firewall
-	Shoal        Installation
+	Distribution  []string
+	Programs      []string
+	Systemd       bool
+	Groups        []string // of the SSH user
+	Addrs         []netip.Prefix
+	Networks      []netip.Prefix // its IPv4 addresses and routes
+	Engine        string         // its version; empty if it does not run
+	InSwarm       bool
+	DockerIsSnap  bool
+	CloudInitRuns bool
+	Firewall      Firewall
+	Shoal         Installation
 }
 
 // Firewall is the active host firewall.
@@ -84,6 +88,7 @@ type Installation struct {
 	// RunningSHA256 is that of the executable of shoal.service, if it runs.
 	RunningSHA256       string
 	HasSocket, HasState bool
+	ElectionTimeout     time.Duration // 0 if it is not configured
 }
 
 // ParseFacts reads lines of KEY=VALUE. Keys of lists are repeated.
@@ -97,7 +102,9 @@ func ParseFacts(text string) Facts {
 	lists := map[string]*[]string{"distribution": &f.Distribution, "program": &f.Programs, "groups": &f.Groups, "zone": &f.Firewall.Zones}
 	flags := map[string]*bool{
 		"systemd": &f.Systemd, "swarm": &f.InSwarm, "no-ipv6": &f.Firewall.NoIPv6, "socket": &f.Shoal.HasSocket, "state": &f.Shoal.HasState,
+		"snap": &f.DockerIsSnap, "cloud-init": &f.CloudInitRuns,
 	}
+	prefixes := map[string]*[]netip.Prefix{"address": &f.Addrs, "network": &f.Networks}
 	for line := range strings.Lines(text) {
 		key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
 		switch {
@@ -107,9 +114,11 @@ func ParseFacts(text string) Facts {
 			*lists[key] = appendNew(*lists[key], strings.Fields(value)...)
 		case flags[key] != nil:
 			*flags[key] = true
-		case key == "address":
+		case key == "election-timeout":
+			f.Shoal.ElectionTimeout, _ = time.ParseDuration(value) // the daemon reports an invalid one
+		case prefixes[key] != nil:
 			if prefix, err := netip.ParsePrefix(value); err == nil {
-				f.Addrs = append(f.Addrs, prefix)
+				*prefixes[key] = append(*prefixes[key], prefix)
 			}
 		}
 	}

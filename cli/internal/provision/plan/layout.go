@@ -57,6 +57,14 @@ func (h Host) dialed() []netip.Addr {
 	return h.SSH.Dialed
 }
 
+// DialedDirectly returns the addresses at which the user's computer reaches the host without a jump host.
+func (h Host) DialedDirectly() []netip.Addr {
+	if h.SSH.Proxied {
+		return nil
+	}
+	return h.dialed()
+}
+
 func (h Host) ownAddrs() (own []netip.Addr) {
 	if h.SSH.Local.IsValid() {
 		own = append(own, h.SSH.Local)
@@ -77,7 +85,7 @@ func Guess(from, to Host, addr netip.Addr) bool {
 		const usualSubnetBits = 24
 		isOnLink = netip.PrefixFrom(from.Member.Addr, usualSubnetBits).Contains(addr)
 	}
-	isDialed := !to.SSH.Proxied && slices.Contains(to.dialed(), addr)
+	isDialed := slices.Contains(to.DialedDirectly(), addr)
 	return isOnLink || isDialed || !addr.IsPrivate() || addr == to.Advertise
 }
 

@@ -1,0 +1,71 @@
+package provision
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"shoal/cli/internal/provision/plan"
+	"shoal/internal/hostfilter"
+	"shoal/internal/shellword"
+)
+
+func (h *host) readFilter(ctx context.Context) error {
+	out, err := h.session.Run(ctx, hostfilter.Script)
+	if err != nil {
+		return fmt.Errorf("read the firewall rules: %w", err)
+	}
+	h.filter = hostfilter.Parse(out)
+	return nil
+}
+
+// firewallsFor names the firewalls that need the rules.
+func (h *host) firewallsFor(rules []plan.Rule) string {
+	names := h.filter.Open(plan.Packets(rules)).Firewalls
+	if h.Firewall.Name != "" && len(rules) > 0 {
+		names = append(names, h.Firewall.Name)
+	}
+	return strings.Join(names, " and ")
+}
+
+// allow adds rules to the host's active firewalls.
+func (r *run) allow(ctx context.Context, h *host, rules []plan.Rule) error {
+	var commands []string
+	for _, command := range h.Firewall.Commands(rules) {
+		commands = append(commands, shellword.Join(command))
+	}
+	if len(commands) > 0 {
+		if _, err := h.session.Run(ctx, strings.Join(commands, "\n")); err != nil {
+			return fmt.Errorf("open ports in %s: %w", h.Firewall.Name, err)
+		}
+	}
+	packets := plan.Packets(rules)
+	if h.Member == nil {
+		packets = append(packets, hostfilter.Forwarded()...)
+	}
+	return r.openPlainRules(ctx, h, packets)
+}
+
+// openPlainRules changes the files first, so that a repeated run can go by the active rules.
+func (r *run) openPlainRules(ctx context.Context, h *host, packets []hostfilter.Packet) error {
+	if len(h.filter.Open(packets).Commands) == 0 {
+		return nil
+	}
+	if err := h.readFilter(ctx); err != nil { // the positions of the rules may have changed
+		return err
+	}
+	change := h.filter.Open(packets)
+	if len(change.Commands) == 0 {
+		return nil
+	}
+	names := strings.Join(change.Firewalls, " and ")
+	if _, err := h.session.Run(ctx, strings.Join(append(change.Save, change.Commands...), "\n")); err != nil {
+		return fmt.Errorf("open ports in %s: %w\n  Run these commands on the host, and add them to the rules that it loads at boot:\n    %s",
+			names, err, strings.Join(change.Commands, "\n    "))
+	}
+	if len(change.Unsaved) > 0 {
+		r.warn("%s: the new %s rules last until a reboot, because shoal found no file to save them in. Add these commands to what loads the host's rules:\n    %s",
+			h.Name, names, strings.Join(change.Unsaved, "\n    "))
+	}
+	return nil
+}
