@@ -22,6 +22,8 @@ type Volume struct {
 	// Exclusive delays the start while another container of the same service name and
 	// slot is running on the volume, or a writer that is no longer meant to run.
 	Exclusive bool `json:"exclusive,omitempty"`
+	// SharedWith names the services whose writers Exclusive does not wait for.
+	SharedWith []string `json:"sharedWith,omitempty"`
 	// Sole extends Exclusive to every container that can write to the volume.
 	Sole bool `json:"sole,omitempty"`
 	// Leased means that the task may run only while its node has a Lease on the location.

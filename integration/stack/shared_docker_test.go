@@ -17,6 +17,7 @@ func TestStacks(t *testing.T) {
 		"Django":       django,
 		"Lifecycle":    stacks,
 		"Pipeline":     pipeline,
+		"SharedVolume": sharedVolume,
 		"Sharing":      sharing,
 		"ShippedFiles": shippedFiles,
 		"Teams":        teams,

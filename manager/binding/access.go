@@ -57,6 +57,8 @@ func (r *Request) excludes(n need, p *state.PersistentVolume, o *state.Task) *Co
 	switch {
 	case !limited && (!replaces || !bothWrite || !n.exclusive(n.claim)):
 		return nil
+	case !limited && !sameSlot && shares(r.view, r.task, o, p):
+		return nil
 	case replaces:
 		return conflict(Busy, p, "volume %s is in use until task %s has stopped", p.Name, other)
 	}

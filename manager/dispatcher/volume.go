@@ -26,6 +26,9 @@ func volumesOf(v *state.View, t *state.Task) (volumes []assignment.Volume) {
 		}
 		out.Location, out.Create = p.Location, p.Phase == volumespec.Pending || recreatable(v, t, p)
 		out.Leased = tv.Leased
+		if tv.Exclusive {
+			out.SharedWith = binding.SharedWith(v, t, p)
+		}
 		if p.Location.Traits().Attachable {
 			out.TaskID = t.ID
 		}

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -219,7 +220,8 @@ func (a *Agent) checkWriters(ctx context.Context, p place, v assignment.Volume, 
 		taskID := u.Labels[a.cfg.TaskLabel]
 		sameSlot := taskID != "" && slotOf(u.Name) == slotOf(containerName)
 		stopping := taskID != "" && a.cfg.Wanted != nil && !a.cfg.Wanted(taskID)
-		if sameSlot || u.Writable[p.EngineName] && (v.Sole || stopping) {
+		mayReplace := stopping && !slices.Contains(v.SharedWith, u.Labels[serviceNameLabel])
+		if sameSlot || u.Writable[p.EngineName] && (v.Sole || mayReplace) {
 			return apierr.Unavailable("waiting for container %s to stop", u.Name)
 		}
 	}
