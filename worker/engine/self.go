@@ -54,8 +54,10 @@ func writeSelfArchive(out io.Writer) error {
 	if err := addFile(w, "/proc/self/exe", runspec.SelfProgram, 0o755); err != nil {
 		return err
 	}
-	// The bundles of Debian, Fedora, SUSE and Alpine.
-	for _, bundle := range []string{caBundle, "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem"} {
+	// The bundles of Debian, Fedora (two), SUSE and Alpine.
+	for _, bundle := range []string{
+		caBundle, "/etc/pki/tls/certs/ca-bundle.crt", "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem",
+	} {
 		if err := addFile(w, bundle, caBundle, 0o644); !errors.Is(err, os.ErrNotExist) {
 			return errors.Join(err, w.Close())
 		}
