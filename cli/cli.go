@@ -106,7 +106,7 @@ func nested(s *command.Shell) gitsync.RunCommand {
 		}
 		inner := newShell(Config{Stdin: strings.NewReader(""), Stdout: s.Out, Stderr: s.Err, Version: s.Version, Getenv: getenv, Dial: s.Dial})
 		defer inner.Close()
-		err := execute(ctx, inner, append([]string{"--host", config.Host, "--tlscacert", config.CAFile}, args...))
+		err := execute(ctx, inner, append([]string{"--host", config.Host}, args...))
 		return inner.Warnings(), err
 	}
 }

@@ -43,6 +43,7 @@ func (n *Node) serveSocket(ctx context.Context) error {
 func (n *Node) newTaskSockets() *tasksocket.Server {
 	cfg := tasksocket.Config{
 		Socket: n.cfg.Socket, EngineSocket: n.cfg.engineSocket(), API: authz.Authenticate(n.taskUser, n.api), Log: n.log,
+		TokenAPI:   n.tokenAPI(),
 		Configure:  func(s *http.Server) { s.ConnContext = withPeer },
 		AwaitReady: func(ctx context.Context) { awaitStartup(ctx, n.state) },
 	}

@@ -140,6 +140,16 @@ type Source struct {
 	AwaitsPromotion bool `json:",omitempty"`
 	// Changed names what users have changed since the last deploy. Only lists have it.
 	Changed []string `json:",omitempty"`
+	// Absence is set while the leader has no contact with the task of the source.
+	Absence *Absence `json:",omitempty"`
+}
+
+// Absence describes a task that does not ask for the status of its source.
+type Absence struct {
+	// Task is its state, with its error if it has one.
+	Task string
+	// Overdue means that neither a start nor a restart takes so long. Source.Failure then reports it.
+	Overdue bool `json:",omitempty"`
 }
 
 // Report is what the task of a source has found. Exactly one field besides Sync is set.

@@ -2,7 +2,10 @@ package gitspec
 
 // What the managers give to the task of a source. Its program is that of its node, which may be of another version.
 const (
-	// The variables.
+	// Socket leads to the API of the task's node, which mounts it. Requests need a token.
+	Socket = "/run/shoal-git.sock"
+
+	// The variables. Only the program of version 1.1.0 reads them, because it has no Socket.
 	EnvManagers = "SHOAL_GIT_MANAGERS" // their addresses, separated by commas
 	EnvRootCA   = "SHOAL_GIT_ROOT_CA"  // in PEM
 	EnvNodeIP   = "SHOAL_GIT_NODE_IP"

@@ -55,3 +55,11 @@ func (r Repository) Handler(t testing.TB, password string) http.Handler {
 		backend.ServeHTTP(w, request)
 	})
 }
+
+// BlockClusterPort keeps the containers of all hosts from the managers, like a firewall that admits only nodes.
+func (s *Site) BlockClusterPort(t testing.TB) {
+	t.Helper()
+	for _, h := range s.Hosts() {
+		OnHost(t, h, "iptables -t mangle -I PREROUTING -i docker0 -p tcp --dport 2377 -j DROP")
+	}
+}

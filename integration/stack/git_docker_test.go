@@ -12,8 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"shoal/api/gitspec"
 	"shoal/api/notify"
 	"shoal/integration/harness"
+	"shoal/integration/lab"
 	"shoal/internal/tiertest"
 )
 
@@ -47,6 +49,7 @@ func TestGit(t *testing.T) {
 	t.Parallel()
 	s := &gitSite{Site: harness.FormSite(t, 3, 3), t: t, repo: harness.NewRepository(t)}
 	s.admin = harness.User{Host: s.Host(2), Dir: s.repo.Dir}
+	s.BlockClusterPort(t)
 	s.webhook = s.StartWebhook(t)
 	s.webhook.Add(t, s.Host(2), "--delay", "1s")
 	overHTTPS := make(chan struct{})
@@ -62,6 +65,8 @@ func TestGit(t *testing.T) {
 	s.serves("version 2")
 	s.admin.Expect(t, "shoal stack history shop", 0, "version 2")
 	<-overHTTPS
+	s.restartOwnDaemon()
+	s.checkRightsOfSocket()
 	s.breakAndRepair()
 	s.rollBackByHand()
 	s.awaitMessages(notify.Firing, notify.Firing, notify.Resolved)
@@ -114,6 +119,38 @@ func (s *gitSite) pushUnchangedFiles() {
 	if n := s.revisions(); n != 1 {
 		s.t.Errorf("%d revisions after a commit that changes nothing", n)
 	}
+}
+
+func sourceHost(t *testing.T, s *harness.Site, admin harness.User) *lab.Host {
+	t.Helper()
+	return s.ByName(strings.TrimSpace(admin.Expect(t, "shoal service ps -f desired-state=running --format {{.Node}} shoal-git-shop", 0)))
+}
+
+func (s *gitSite) restartOwnDaemon() {
+	t := s.t
+	h := sourceHost(t, s.Site, s.admin)
+	before := s.ContainerOf(t, h, "shoal-git-shop")
+	harness.Must(t, h.Daemon().Stop(t.Context()))
+	harness.StartDaemon(t, h)
+	s.AwaitReady(t, s.Host(2), 3)
+	s.push("after a restart", "echo restarted >README", "deployed")
+	if s.ContainerOf(t, h, "shoal-git-shop") != before {
+		t.Error("the restart of its daemon replaced the task of the source")
+	}
+}
+
+func (s *gitSite) checkRightsOfSocket() {
+	t := s.t
+	h := sourceHost(t, s.Site, s.admin)
+	user := harness.User{Host: h, Dir: s.repo.Dir}
+	root := "/proc/" + strings.TrimSpace(harness.EngineDocker(t, h, "inspect", "-f", "{{.State.Pid}}", s.ContainerOf(t, h, "shoal-git-shop"))) + "/root"
+	curl := "curl -sS -o /dev/null -w %{http_code} --unix-socket " + root + gitspec.Socket + " http://shoal"
+	token := ` -H "Authorization: Bearer $(cat ` + root + gitspec.TokenFile + `)"`
+	user.Expect(t, curl+"/services", 0, "401")
+	user.Expect(t, curl+"/containers/json", 0, "401")
+	user.Expect(t, curl+"/services/shop_web"+token, 0, "200")
+	user.Expect(t, curl+"/services/shoal-git-shop"+token, 0, "404")
+	user.Expect(t, curl+"/shoal/v1/audit"+token, 0, "403")
 }
 
 // messages returns the statuses of the stack's failed deploys that were sent.
@@ -206,13 +243,14 @@ func TestGitSourceSurvivesItsHost(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
 	s := harness.FormSite(t, 3, 3)
+	s.BlockClusterPort(t)
 	repo := harness.NewRepository(t)
 	admin := harness.User{Host: s.Host(2), Dir: repo.Dir}
 	repo.Push(t, "version 1", `echo 'services: {web: {image: "web:1", environment: [VERSION=1]}}' >compose.yaml`)
 	url, caFile := s.ServeTLS(t, repo.Handler(t, ""))
 	admin.Expect(t, fmt.Sprintf("shoal git add --prune --interval 5s --ca-file %s shop %s/shop.git", caFile, url), 0)
 
-	lost := s.ByName(strings.TrimSpace(admin.Expect(t, "shoal service ps -f desired-state=running --format {{.Node}} shoal-git-shop", 0)))
+	lost := sourceHost(t, s, admin)
 	if lost == admin.Host {
 		admin.Host = s.Host(3)
 	}
@@ -227,6 +265,21 @@ func TestGitSourceSurvivesItsHost(t *testing.T) {
 
 	admin.Expect(t, "shoal service scale -d shoal-git-shop=0 && shoal git sync shop", 1, "shoal service scale shoal-git-shop=1")
 	admin.Expect(t, "shoal service scale shoal-git-shop=1 && shoal git sync shop", 0)
+
+	h := sourceHost(t, s, admin)
+	harness.EngineDocker(t, h, "kill", "--signal", "STOP", s.ContainerOf(t, h, "shoal-git-shop"))
+	const fix = "shoal service logs --tail 5 shoal-git-shop; shoal service restart shoal-git-shop"
+	admin.Expect(t, "shoal git sync shop", 1, "waiting for the task of the source (running)", "has not contacted the managers", fix)
+	admin.Expect(t, "shoal git ls", 0, "failing")
+	awaitProblem := func(isListed bool) {
+		harness.WaitFor(t, fmt.Sprint("the source to be listed as a problem: ", isListed), func() (string, bool) {
+			out := admin.Expect(t, "shoal problems || true", 0)
+			return out, strings.Contains(out, "no longer follows its Git repository") == isListed
+		})
+	}
+	awaitProblem(true)
+	admin.Expect(t, fix+" && shoal git sync shop", 0)
+	awaitProblem(false)
 }
 
 // BenchmarkIdleGitSources reports the private memory of the largest task of 20 sources, between polls.

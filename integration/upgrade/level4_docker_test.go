@@ -11,6 +11,7 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
+	"shoal/internal/tiertest"
 	"shoal/raftstore/state"
 )
 
@@ -49,6 +50,7 @@ func TestUpgradeKeepsSourcesAndLogins(t *testing.T) {
 	u.logIn(u.released)
 	u.createDisk()
 	writer := u.ContainerOf(t, u.worker, "notes")
+	u.BlockClusterPort(t) // the task of the release cannot even learn of the upgrade
 
 	for _, h := range u.Hosts() {
 		u.checkStored()
@@ -140,4 +142,26 @@ func (u *teamUpgrade) checkStored() {
 		u.admin.Expect(t, curl, 0, "Access-Control-Allow-Origin: https://app.test", fmt.Sprint("version ", u.version))
 		u.admin.Expect(t, curl+"/Private", 0, "410 Gone")
 	}
+}
+
+// TestGitSourceWithMixedManagers runs the task of each version under a leader of the other, and downgrades its node.
+func TestGitSourceWithMixedManagers(t *testing.T) {
+	tiertest.FullOnly(t)
+	t.Parallel()
+	u := &teamUpgrade{upgrade: newReleasedCluster(t, level4Release, 3, 3), repo: harness.NewRepository(t), version: 1}
+	u.manager = u.Leader(t, u.Host(1))
+	own := harness.Others(u.Hosts(), u.manager)[0]
+	u.addSource()
+	u.runReleased("service update -q --update-monitor 100ms --constraint-add node.hostname==%s shoal-git-shop", own.Name)
+	install := func(h *lab.Host, program string) {
+		u.swapDaemon(h, program)
+		u.AwaitReady(t, h, 3)
+	}
+	install(own, u.current)
+	u.push()
+	for _, h := range harness.Others(u.Hosts(), own) {
+		install(h, u.current)
+	}
+	install(own, u.released)
+	u.push()
 }

@@ -30,6 +30,7 @@ import (
 	"shoal/manager/controller"
 	"shoal/manager/events"
 	"shoal/manager/image"
+	"shoal/manager/internal/gitsource"
 	"shoal/manager/internal/login"
 	"shoal/manager/query"
 	"shoal/manager/volume/operation"
@@ -85,6 +86,8 @@ type Config struct {
 	Problems func(context.Context, *access.Rights) ([]api.Problem, error)
 	// TestDestination sends a test notification. Optional.
 	TestDestination func(context.Context, notify.Spec) error
+	// GitContacts records the requests of the tasks of Git sources. Optional.
+	GitContacts *gitsource.Contacts
 	// RenewOneOff extends the lease of a one-off task. Optional.
 	RenewOneOff func(serviceID string)
 	// Witness asks the node that has a task's container for what that has said

@@ -16,9 +16,9 @@ import (
 
 func (a *API) addGitRoutes(add func(method, pattern string, h handler)) {
 	const path = gitspec.Path + "/{name}"
-	add("GET", gitspec.Path, reader(a, listGitSources))
+	add("GET", gitspec.Path, reader(a, a.listGitSources))
 	add("POST", gitspec.Path, withBody(a.createGitSource))
-	add("GET", path, inspector(a, gitsource.Find, gitsource.Present))
+	add("GET", path, objectReader(a, gitsource.Find, a.inspectGitSource))
 	add("DELETE", path, a.changer(gitsource.PlanRemoval))
 	add("POST", path+"/sync", a.changer(gitsource.PlanSync))
 	add("POST", path+"/pause", a.changer(gitsource.PlanPause))
@@ -26,12 +26,17 @@ func (a *API) addGitRoutes(add func(method, pattern string, h handler)) {
 	add("POST", path+"/report", withBody(a.reportOnGitSource))
 }
 
-func listGitSources(v *state.View, r *http.Request) ([]gitspec.Source, error) {
+func (a *API) inspectGitSource(r *http.Request, v *state.View, s *state.GitSource) (gitspec.Source, error) {
+	a.config.GitContacts.Record(v, s, authz.CallerOf(r.Context()).Credential)
+	return a.config.GitContacts.Annotate(v, s, gitsource.Present(v, s)), nil
+}
+
+func (a *API) listGitSources(v *state.View, r *http.Request) ([]gitspec.Source, error) {
 	stacks := r.URL.Query()["stack"]
 	list := []gitspec.Source{}
 	for s := range v.GitSources() {
 		if len(stacks) == 0 || slices.Contains(stacks, s.Spec.Stack) {
-			list = append(list, gitsource.Summarize(v, s))
+			list = append(list, a.config.GitContacts.Annotate(v, s, gitsource.Summarize(v, s)))
 		}
 	}
 	return list, nil

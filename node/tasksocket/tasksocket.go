@@ -1,5 +1,5 @@
 // Package tasksocket serves the node's API to tasks that mount the Docker socket,
-// so that they see the cluster as they would on Swarm.
+// so that they see the cluster as they would on Swarm, and to the tasks of Git sources.
 //
 // Tasks with the same access share one socket. The sockets are created on first use,
 // and a helper process keeps them open while the daemon restarts.
@@ -35,6 +35,7 @@ type Config struct {
 	Socket       string             // the daemon's socket; the task sockets are beside it
 	EngineSocket string             // the Docker Engine's socket
 	API          http.Handler       // authenticates its callers
+	TokenAPI     http.Handler       // identifies callers by their tokens only; required for TokenSocket
 	Configure    func(*http.Server) // adjusts the server of each socket
 	Log          *slog.Logger
 	// AwaitReady delays the first request until API can respond or the context ends.
@@ -51,8 +52,9 @@ type Server struct {
 	ctx    context.Context // cancelled by Drain
 	cancel context.CancelFunc
 
-	mu   sync.Mutex
-	open *sockets // nil until a task needs one
+	mu    sync.Mutex
+	open  *sockets // nil until a task needs one
+	token *sockets // nil until a task needs TokenSocket
 }
 
 // sockets are the listening sockets and the goroutines that use them.
@@ -100,9 +102,9 @@ func (s *Server) Resume() {
 func (s *Server) Drain() {
 	s.mu.Lock()
 	s.cancel()
-	open := s.open
+	inUse := s.inUse()
 	s.mu.Unlock()
-	if open != nil {
+	for _, open := range inUse {
 		open.servers.Wait()
 	}
 }
@@ -125,15 +127,20 @@ func (s *Server) Remove() error {
 func (s *Server) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.open == nil {
-		return
+	for _, open := range s.inUse() {
+		open.stopServers()
+		open.stopSupervisor()
+		open.servers.Wait()
+		open.supervisor.Wait()
+		closeAll(open.files)
 	}
-	s.open.stopServers()
-	s.open.stopSupervisor()
-	s.open.servers.Wait()
-	s.open.supervisor.Wait()
-	closeAll(s.open.files)
 	s.open = nil
+	s.token = nil
+}
+
+// inUse requires s.mu.
+func (s *Server) inUse() []*sockets {
+	return slices.DeleteFunc([]*sockets{s.open, s.token}, func(open *sockets) bool { return open == nil })
 }
 
 // Substitute returns the socket to mount in place of source, or "" if source is
@@ -164,13 +171,21 @@ func samePath(a, b string) bool {
 // if source is one of this server's sockets.
 func (s *Server) Reconnect(pid int, source, target string) error {
 	name := filepath.Base(source)
-	if !samePath(filepath.Dir(source), s.dir) || !slices.Contains(socketNames(), name) {
+	var err error
+	switch {
+	case !samePath(filepath.Dir(source), s.dir):
+		return nil
+	case name == tokenSocket:
+		_, err = s.TokenSocket()
+	case slices.Contains(socketNames(), name):
+		err = s.serve(name)
+	default:
 		return nil
 	}
-	if err := s.serve(name); err != nil {
+	if err != nil {
 		return err
 	}
-	return remount(pid, source, target, name == readOnlySocket)
+	return remount(pid, source, target, name == readOnlySocket || name == tokenSocket)
 }
 
 // serve makes a socket ready to be mounted.
@@ -215,20 +230,22 @@ func (s *Server) start(helper net.Conn, files []*os.File) *sockets {
 		daemonSocket:   s.cfg.API,
 	}
 	for i, name := range socketNames() {
-		open.servers.Go(func() {
-			for {
-				err := s.accept(serving, files[i], handlers[name])
-				if backoff.Pause(serving, time.Second) != nil {
-					return
-				}
-				s.cfg.Log.Error("task socket failed; retrying", "socket", name, "error", err)
-			}
-		})
+		open.servers.Go(func() { s.keepAccepting(serving, name, files[i], handlers[name]) })
 	}
 	if s.cfg.HelperDir != "" {
 		open.supervisor.Go(func() { s.superviseHelper(supervising, helper, files) })
 	}
 	return open
+}
+
+func (s *Server) keepAccepting(ctx context.Context, name string, socket *os.File, handler http.Handler) {
+	for {
+		err := s.accept(ctx, socket, handler)
+		if backoff.Pause(ctx, time.Second) != nil {
+			return
+		}
+		s.cfg.Log.Error("task socket failed; retrying", "socket", name, "error", err)
+	}
 }
 
 // copyPermissions admits the same users as the original socket, such as a task

@@ -58,6 +58,10 @@ func (e *Executor) reconnectSockets(o order, c *engine.Container) {
 	if e.cfg.Sockets == nil || !running(c) || o.status.State.Terminal() || o.task.Desired >= taskstate.Shutdown {
 		return
 	}
+	if e.lacksSourceSocket(o.task, c) {
+		e.log.Info("replacing the task of a Git source after an upgrade", "task", o.qualified())
+		c.Health = engine.Unhealthy
+	}
 	for target, source := range c.Sockets {
 		if err := e.cfg.Sockets.Reconnect(c.PID, source, target); err != nil {
 			e.log.Warn("failed to reconnect a mounted socket; replacing the task", "task", o.qualified(), "target", target, "error", err)

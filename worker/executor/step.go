@@ -207,6 +207,9 @@ func (e *Executor) build(ctx context.Context, o order) (engine.Spec, error) {
 	if spec, err = e.withSockets(o.task, spec); err != nil {
 		return spec, err
 	}
+	if err := e.mountSourceSocket(o.task, &spec); err != nil {
+		return spec, err
+	}
 	if err := e.provideVolumes(ctx, o.task, spec.HostConfig.Mounts); err != nil {
 		return spec, taskstate.ReasonVolume.Wrap(err)
 	}

@@ -32,7 +32,7 @@ type poll struct {
 //
 // It changes the working directory and the environment of the process.
 func Poll(ctx context.Context, t Task, retries bool, run RunCommand) error {
-	api, err := t.connect(t.Managers...)
+	api, err := t.connect()
 	if err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func (p *poll) deploy(ctx context.Context, pending gitspec.Deploy) error {
 	if err := p.report(ctx, p.api, gitspec.Report{Sync: p.source.SyncsRequested, Pending: pending}); err != nil {
 		return err
 	}
-	config, err := p.clientConfig(p.Managers...)
+	config, err := p.clientConfig()
 	if err != nil {
 		return err
 	}

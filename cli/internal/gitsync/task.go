@@ -11,11 +11,8 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 
 	"shoal/api/client"
 	"shoal/api/gitspec"
@@ -26,30 +23,17 @@ import (
 type Task struct {
 	Stack   string
 	Version string // of this program
-	// Managers are their addresses. That of the task's own node, if it is known, is also OwnManager.
-	Managers   []string
-	OwnManager string
-	RootCA     string
-	WorkDir    string
-	Log        io.Writer
+	WorkDir string
+	Log     io.Writer
 }
 
 // FromEnvironment returns the task that this process runs in.
-func FromEnvironment(stack, version string, getenv func(string) string, log io.Writer) (Task, error) {
-	t := Task{Stack: stack, Version: version, RootCA: getenv(gitspec.EnvRootCA), WorkDir: gitspec.WorkDir, Log: log}
-	if t.RootCA == "" {
-		return t, errors.New("this command runs only in the task of a Git source: use 'shoal git add'")
+func FromEnvironment(stack, version string, log io.Writer) (Task, error) {
+	if _, err := os.Stat(gitspec.Socket); err != nil {
+		return Task{}, errors.New("this command runs only in the task of a Git source: use 'shoal git add'")
 	}
-	t.Managers = strings.Split(getenv(gitspec.EnvManagers), ",")
-	isOwn := func(addr string) bool {
-		host, _, _ := net.SplitHostPort(addr) // the managers have validated it
-		return host == getenv(gitspec.EnvNodeIP)
-	}
-	if i := slices.IndexFunc(t.Managers, isOwn); i >= 0 {
-		t.OwnManager = t.Managers[i]
-		t.Managers = slices.Concat(t.Managers[i:], t.Managers[:i])
-	}
-	return t, nil
+	t := Task{Stack: stack, Version: version, WorkDir: gitspec.WorkDir, Log: log}
+	return t, os.MkdirAll(t.privateDir(), 0o700)
 }
 
 func (t Task) logf(format string, args ...any) { fmt.Fprintf(t.Log, format+"\n", args...) }
@@ -66,23 +50,13 @@ func (t Task) secret(file string) ([]byte, error) {
 // privateDir has what is not part of a checkout.
 func (t Task) privateDir() string { return filepath.Join(t.WorkDir, ".task") }
 
-// clientConfig trusts the current root CA, and not the one that the token has pinned.
-func (t Task) clientConfig(managers ...string) (client.Config, error) {
+func (t Task) clientConfig() (client.Config, error) {
 	token, err := os.ReadFile(gitspec.TokenFile)
-	if err != nil {
-		return client.Config{}, err
-	}
-	config := client.Config{
-		Host: "tcp://" + strings.Join(managers, ",tcp://"), Token: string(token), CAFile: filepath.Join(t.privateDir(), "ca.pem"), UserAgent: "shoal/" + t.Version,
-	}
-	if err := os.MkdirAll(t.privateDir(), 0o700); err != nil {
-		return config, err
-	}
-	return config, os.WriteFile(config.CAFile, []byte(t.RootCA), 0o600)
+	return client.Config{Host: "unix://" + gitspec.Socket, Token: string(token), UserAgent: "shoal/" + t.Version}, err
 }
 
-func (t Task) connect(managers ...string) (*client.Client, error) {
-	config, err := t.clientConfig(managers...)
+func (t Task) connect() (*client.Client, error) {
+	config, err := t.clientConfig()
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"sync"
 	"time"
 
 	"shoal/api/client"
@@ -20,6 +21,8 @@ const (
 	// pollTimeout is above the times for listing, cloning and sending a commit.
 	pollTimeout = 10 * time.Minute
 	callTimeout = 20 * time.Second
+	// reconnectTime is how long the socket may be dead. After a downgrade to 1.1.0, no daemon replaces it.
+	reconnectTime = time.Minute
 )
 
 // CodeDeferred is the exit code of a poll that has reported nothing, and should be repeated soon.
@@ -35,26 +38,30 @@ type watcher struct {
 	process PollProcess
 
 	polledAt, retriedAt time.Time
+	connectedAt         time.Time
 	lastError           string
 }
 
 // Watch polls until ctx ends, or until its node runs another version of shoal, whose task then replaces it.
 func Watch(ctx context.Context, t Task, process PollProcess) error {
-	api, err := t.connect(t.Managers...)
+	api, err := t.connect()
 	if err != nil {
 		return err
 	}
 	defer api.Close() //nolint:errcheck // only idle connections are left
-	w := &watcher{Task: t, api: api, process: process, retriedAt: time.Now()}
+	w := &watcher{Task: t, api: api, process: process, retriedAt: time.Now(), connectedAt: time.Now()}
 	t.logf("watching the Git source of stack %s with shoal %s", t.Stack, t.Version)
 	var checkedAt time.Time
 	for ctx.Err() == nil {
 		w.logChange(w.step(ctx))
 		if time.Since(checkedAt) > callTimeout {
 			checkedAt = time.Now()
-			if version := t.nodeVersion(ctx); version != "" && version != t.Version {
+			if version := w.nodeVersion(ctx); version != "" && version != t.Version {
 				t.logf("exiting to continue with shoal %s", version)
 				return nil
+			}
+			if time.Since(w.connectedAt) > reconnectTime {
+				return fmt.Errorf("the daemon of this node has not responded for %s: exiting to get a new socket", reconnectTime)
 			}
 		}
 		_ = backoff.Pause(ctx, statusEvery) // the loop checks ctx
@@ -63,19 +70,27 @@ func Watch(ctx context.Context, t Task, process PollProcess) error {
 }
 
 // nodeVersion returns "" if it is not known.
-func (t Task) nodeVersion(ctx context.Context) string {
-	if t.OwnManager == "" {
-		return ""
-	}
-	api, err := t.connect(t.OwnManager)
-	if err != nil {
-		return ""
-	}
-	defer api.Close() //nolint:errcheck // only idle connections are left
+func (w *watcher) nodeVersion(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, statusEvery)
 	defer cancel()
-	version, _ := api.Version(ctx) // the daemon may be restarting
+	version, err := w.api.Version(ctx) // the daemon may be restarting
+	if !client.IsConnectionFailed(err) {
+		w.connectedAt = time.Now()
+	}
 	return version.Version
+}
+
+// keepContact asks for the source until ctx ends, so that the leader can tell a slow poll from a task that is stuck.
+func (w *watcher) keepContact(ctx context.Context) {
+	for backoff.Pause(ctx, statusEvery) == nil {
+		_, _ = w.readSource(ctx) // the next step logs a failure that lasts
+	}
+}
+
+func (w *watcher) readSource(ctx context.Context) (gitspec.Source, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	return w.api.InspectGitSource(ctx, w.Stack)
 }
 
 func (w *watcher) logChange(err error) {
@@ -90,9 +105,7 @@ func (w *watcher) logChange(err error) {
 }
 
 func (w *watcher) step(ctx context.Context) error {
-	reading, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	source, err := w.api.InspectGitSource(reading, w.Stack)
+	source, err := w.readSource(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot read the source from the managers: %w", err)
 	}
@@ -109,8 +122,11 @@ func (w *watcher) step(ctx context.Context) error {
 func (w *watcher) poll(ctx context.Context, source gitspec.Source) error {
 	retries := time.Since(w.retriedAt) >= retryEvery
 	polling, cancel := context.WithTimeout(ctx, pollTimeout)
-	defer cancel()
+	var contact sync.WaitGroup
+	contact.Go(func() { w.keepContact(polling) })
 	err := w.process(polling, retries).Run()
+	cancel()
+	contact.Wait()
 	if exit, hasExited := errors.AsType[*exec.ExitError](err); hasExited && exit.ExitCode() == CodeDeferred || ctx.Err() != nil {
 		return nil
 	}

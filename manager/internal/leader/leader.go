@@ -90,6 +90,7 @@ func New(c Config, handlers api.Config) (*Leader, error) {
 	releases := release.New(release.Config{Store: store, Volumes: operations.Planner, Tail: c.Tail, Log: log})
 	leases := &oneoff.Leases{Store: store}
 	handlers.RenewOneOff = leases.Renew
+	handlers.GitContacts = &gitsource.Contacts{}
 	failover := operations.NewFailover(c.Suspended)
 	l := &Leader{Runner: runner, Failover: failover, Controllers: map[string]controller.Controller{
 		"orchestrator":  tasks.Run,
@@ -98,6 +99,7 @@ func New(c Config, handlers api.Config) (*Leader, error) {
 		"rebalancing":   placement.Rebalance,
 		"reaper":        garbage.Run,
 		"git-sources":   gitsource.Controller(store),
+		"git-contacts":  handlers.GitContacts.Run,
 		"logins":        login.Expiry(store),
 		"one-offs":      leases.Run,
 		"cron":          jobs.Run,

@@ -24,6 +24,7 @@ import (
 	managerapi "shoal/manager/api"
 	"shoal/manager/authz"
 	"shoal/manager/controller"
+	"shoal/manager/internal/gitsource"
 	"shoal/manager/internal/notifier"
 	"shoal/manager/internal/problem"
 	"shoal/manager/query"
@@ -43,6 +44,7 @@ type cluster struct {
 	// leader runs the controllers; follower only reads the store.
 	leader, follower *problem.Monitor
 	stopLeader       func()
+	gitContacts      gitsource.Contacts
 
 	mu sync.Mutex
 	reports
@@ -52,17 +54,18 @@ type cluster struct {
 
 // reports are what the leader learns from outside the store.
 type reports struct {
-	isSilent     bool // nodes do not respond
-	hasNoLeader  bool
-	term         uint64
-	diskPercent  int64
-	proxyError   string
-	requests     ingress.Outcomes // to the site, in each report of n1
-	failures     []controller.Failure
-	peers        []query.Peer
-	stateDiffers map[string]bool
-	unheard      map[string][]string // the peers that each node does not hear
-	noFullSize   map[string][]string
+	isSilent      bool // nodes do not respond
+	isSourceStuck bool
+	hasNoLeader   bool
+	term          uint64
+	diskPercent   int64
+	proxyError    string
+	requests      ingress.Outcomes // to the site, in each report of n1
+	failures      []controller.Failure
+	peers         []query.Peer
+	stateDiffers  map[string]bool
+	unheard       map[string][]string // the peers that each node does not hear
+	noFullSize    map[string][]string
 }
 
 func inCluster(t *testing.T, level int, test func(*cluster)) {
@@ -112,7 +115,7 @@ func (c *cluster) current() reports {
 
 func (c *cluster) newMonitor() *problem.Monitor {
 	return problem.New(problem.Config{
-		Store: c.Store, Usage: c.usage, Proxy: c.proxy, Paths: c.paths,
+		Store: c.Store, Usage: c.usage, Proxy: c.proxy, Paths: c.paths, GitContacts: &c.gitContacts,
 		Failures:     func() []controller.Failure { return c.current().failures },
 		Peers:        func() []query.Peer { return c.current().peers },
 		StateDiffers: func() map[string]bool { return c.current().stateDiffers },
@@ -161,13 +164,14 @@ func (c *cluster) elect() {
 	watchQuorum := func(ctx context.Context) error { return monitor.WatchQuorum(ctx, quorum) }
 	ctx, cancel := context.WithCancel(c.t.Context())
 	var running sync.WaitGroup
-	for _, run := range []controller.Controller{monitor.Run, watchQuorum, messages.Run, messages.WatchQuorum} {
+	for _, run := range []controller.Controller{monitor.Run, watchQuorum, messages.Run, messages.WatchQuorum, c.gitContacts.Run} {
 		running.Go(func() {
 			if err := run(ctx); ctx.Err() == nil {
 				c.t.Error(err)
 			}
 		})
 	}
+	running.Go(func() { c.askForSources(ctx) })
 	c.stopLeader = func() {
 		cancel()
 		running.Wait()

@@ -43,7 +43,12 @@ func failingSources(f facts) (found []condition) {
 		failure := s.Status.Failure
 		c := ofSource(s, "git/"+stack)
 		c.summary = "stack " + stack + " no longer follows its Git repository"
-		switch fault := gitsource.FaultOf(f.view, s); {
+		absence := f.gitContacts.Absence(f.view, s)
+		fault := gitsource.FaultOf(f.view, s)
+		if fault == nil && absence != nil && absence.Overdue {
+			fault = gitsource.AbsenceFault(f.view, s, absence)
+		}
+		switch {
 		case gitsource.AwaitsReview(f.view, s):
 			c.cause = "the source was paused when the cluster was restored or recovered"
 			c.fix = "shoal git resume " + stack + " # deploys the newest commit; to keep the pause, run shoal git pause " + stack
@@ -57,6 +62,8 @@ func failingSources(f facts) (found []condition) {
 			c.fix = "shoal git sync " + stack + " # after checking the server, the branch and the credentials"
 			c.grace = unreadableGrace
 			c.since = failure.Since
+		case absence != nil:
+			c = unknown(c.key)
 		default:
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 	"shoal/api"
 	"shoal/api/notify"
 	"shoal/manager/controller"
+	"shoal/manager/internal/gitsource"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -90,6 +91,7 @@ type facts struct {
 	peers        []query.Peer
 	failures     []controller.Failure
 	stateDiffers map[string]bool // by node ID; absent: not compared
+	gitContacts  *gitsource.Contacts
 
 	quorum quorumFacts
 }

@@ -14,6 +14,7 @@ import (
 	"shoal/api/usage"
 	"shoal/internal/backoff"
 	"shoal/manager/controller"
+	"shoal/manager/internal/gitsource"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -40,6 +41,8 @@ type Config struct {
 	Peers func() []query.Peer
 	// StateDiffers returns for each manager that was compared whether its state differs, by node ID. Optional.
 	StateDiffers func() map[string]bool
+	// GitContacts knows which Git sources have stopped asking. Optional.
+	GitContacts *gitsource.Contacts
 	// AskLeader returns the leader's list, or nothing without a leader. It is used while problems cannot be stored. Optional.
 	AskLeader func(context.Context) ([]api.Problem, error)
 	Log       *slog.Logger
@@ -85,7 +88,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 	for {
 		report := t.observe(ctx, facts{
 			view: m.config.Store.View(), now: time.Now(), samples: nodes.latest.Load(),
-			peers: m.config.Peers(), stateDiffers: m.config.StateDiffers(), failures: m.config.Failures(),
+			peers: m.config.Peers(), stateDiffers: m.config.StateDiffers(), failures: m.config.Failures(), gitContacts: m.config.GitContacts,
 		})
 		m.cluster.Store(report)
 		m.save(ctx, report.Problems())

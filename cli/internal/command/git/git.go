@@ -165,7 +165,7 @@ func watch(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "watch", Hidden: true, Operands: "STACK", Short: "Run the task of a source", Min: 1, Max: 1,
 		Run: func(ctx context.Context, args []string) error {
-			t, err := gitsync.FromEnvironment(args[0], s.Version, s.Getenv, s.Out)
+			t, err := gitsync.FromEnvironment(args[0], s.Version, s.Out)
 			if err != nil {
 				return err
 			}
@@ -186,7 +186,7 @@ func poll(s *command.Shell, run gitsync.RunCommand) *command.Command {
 	return &command.Command{
 		Name: "poll", Hidden: true, Operands: "[OPTIONS] STACK", Short: "Poll the repository of a source once, in its task", Flags: f, Min: 1, Max: 1,
 		Run: func(ctx context.Context, args []string) error {
-			t, err := gitsync.FromEnvironment(args[0], s.Version, s.Getenv, s.Out)
+			t, err := gitsync.FromEnvironment(args[0], s.Version, s.Out)
 			if err != nil {
 				return err
 			}

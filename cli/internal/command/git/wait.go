@@ -14,6 +14,9 @@ import (
 // reportTime is how long the task of a source may take to start, and to read its repository.
 const reportTime = 6 * time.Minute
 
+// hintTime is how long that usually takes at most.
+const hintTime = 30 * time.Second
+
 // await follows a source until a request to sync, or with 0 its first commit, has an outcome. It returns what it has last seen.
 func await(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags, name string, request uint64) (last gitspec.Source, _ error) {
 	if w.Detach {
@@ -30,8 +33,12 @@ func await(ctx context.Context, s *command.Shell, api *client.Client, w progress
 		if source.WaitsFor != "" {
 			readingSince = time.Now()
 		}
-		if o.Err == nil && !o.Done && time.Since(readingSince) > reportTime {
+		switch elapsed := time.Since(readingSince); {
+		case o.Err != nil || o.Done:
+		case elapsed > reportTime:
 			o.Err = fmt.Errorf("the task of the source has not reported within %s: %s", reportTime, diagnose(ctx, api, source))
+		case elapsed > hintTime:
+			o.Frame.Header += "; this is taking long, see 'shoal service logs " + source.Service + "'"
 		}
 		return o, nil
 	}
@@ -49,7 +56,7 @@ func diagnose(ctx context.Context, api *client.Client, source gitspec.Source) st
 	if err != nil {
 		return "an admin can run 'shoal why " + source.Service + "'"
 	}
-	return why.Cause + "; its containers must reach the managers' cluster port"
+	return why.Cause + "; on a node with shoal 1.1.0, its containers must reach the managers' cluster port"
 }
 
 func outcomeOf(source gitspec.Source, request uint64) (o progress.Outcome) {
@@ -61,7 +68,7 @@ func outcomeOf(source gitspec.Source, request uint64) (o progress.Outcome) {
 		o.Err = fmt.Errorf("the source of stack %s was paused (%s)", source.Stack, source.Paused)
 	case isHandled && failure.Commit.Hash != "":
 		o.Err = fmt.Errorf("commit %s was not deployed: %s", failure.Commit.Short(), failure.Error)
-	case isHandled && failure.Error != "":
+	case isHandled && failure.Error != "", source.Absence != nil && source.Absence.Overdue:
 		o.Err = fmt.Errorf("%s", failure.Error)
 	case isHandled && d.Outcome == gitspec.Failed:
 		o.Err = fmt.Errorf("commit %s failed: %s; see 'shoal service failures --logs --stack %s'", d.Commit.Short(), d.Error, source.Stack)
@@ -75,6 +82,8 @@ func outcomeOf(source gitspec.Source, request uint64) (o progress.Outcome) {
 		}
 	case source.WaitsFor != "":
 		status = "waiting for " + source.WaitsFor
+	case source.Absence != nil:
+		status = "waiting for the task of the source (" + source.Absence.Task + ")"
 	}
 	if o.Err == nil {
 		o.Frame.Header = "stack " + source.Stack + ": " + status
