@@ -44,7 +44,7 @@ func sharedVolume(t *testing.T, s *harness.Site) {
 	h2 := s.Host(2)
 	serves := func(version string) {
 		t.Helper()
-		harness.HostNamespace(admin.Host).Served(t, harness.At(h2.Addr, 8479), version)
+		harness.HostNamespace(admin.Host).Reaches(t, harness.At(h2.Addr, 8479), version)
 	}
 	admin.Expect(t, writeSharedVolume+"V=1 shoal stack deploy common", 0)
 	worker := s.ContainerOf(t, h2, "common_worker")
@@ -57,9 +57,11 @@ func sharedVolume(t *testing.T, s *harness.Site) {
 	admin.Expect(t, "shoal stack rollback -d common", 0)
 	serves("version 1")
 
-	admin.Expect(t, "sed -i 's/worker:/queue:/; s/1h/1s/' compose.yaml && V=3 shoal stack deploy -d --prune common", 0)
+	admin.Expect(t, "sed -i 's/worker:/queue:/; s/1h/1s/; /depends_on/d' compose.yaml && V=3 shoal stack deploy -d --prune common", 0)
 	serves("version 3")
-	harness.AwaitOutput(t, admin.Host, "why common_queue", "until task common_worker.1 has stopped")
+	for _, service := range []string{"common_queue", "common_migrate"} {
+		harness.AwaitOutput(t, admin.Host, "why "+service, "until task common_worker.1 has stopped")
+	}
 	harness.EngineDocker(t, h2, "kill", worker)
 	s.Converged(t, admin.Host, "common_queue", 1)
 	admin.Expect(t, "shoal stack rm --volumes common", 0)

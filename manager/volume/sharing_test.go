@@ -1,6 +1,7 @@
 package volume_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -51,7 +52,9 @@ func TestVolumeThatIsHandedBackHasOneWriter(t *testing.T) {
 		c.create("store", mounts("data"))
 		c.stopSlowly(func(c *cluster) { c.remove("store") })
 		c.update("db", func(s *swarm.ServiceSpec) { s.TaskTemplate.ContainerSpec.Mounts[0].Source = "data" })
-		c.waits("db", "until task store.1 has stopped")
+		if why := c.why("db"); !strings.Contains(why, "until task store.1 has stopped") {
+			t.Errorf("db does not wait for the service that had its volume: %s", why)
+		}
 	})
 }
 
