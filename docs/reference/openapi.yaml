@@ -1806,6 +1806,13 @@ components:
           format: int64
           type: integer
       type: object
+    gitspec.Absence:
+      properties:
+        Overdue:
+          type: boolean
+        Task:
+          type: string
+      type: object
     gitspec.Commit:
       properties:
         Hash:
@@ -1913,6 +1920,8 @@ components:
       type: object
     gitspec.Source:
       properties:
+        Absence:
+          $ref: '#/components/schemas/gitspec.Absence'
         AwaitsPromotion:
           type: boolean
         Branch:
