@@ -1,30 +1,43 @@
-# A small shop: a front that is published, and what it needs behind it. The image
-# is shoal's sample program, which `make image` builds. `docker stack deploy` takes
-# the file too.
+# A product catalog. Copy .env.example to .env, fill it in, and run `shoal deploy shop`.
+x-app: &app
+  build: .
+  env_file: ${ENV_FILE:-.env}
+  depends_on:
+    migrate: {condition: service_completed_successfully}
+
 services:
-  front:
-    image: web:${VERSION:-1}
-    ports: ["8081:8080"]
-    networks: [front, back]
-    configs: [{source: site, target: /etc/site.conf}]
-    depends_on: [catalogue]
-    deploy:
-      replicas: 2
-      update_config: {order: start-first}
-  catalogue:
-    image: web:1
-    networks: [back]
-    secrets: [password]
+  web:
+    <<: *app
+    volumes: ["uploads:/uploads"]
+    x-route: ${DOMAIN:?set it in .env}:8000
+
+  worker:
+    <<: *app
+    command: [python, worker.py]
+    volumes: ["uploads:/uploads"]
+    stop_grace_period: 2m # it finishes its current job
+
+  migrate:
+    <<: *app
+    command: [python, migrate.py]
+    depends_on:
+      db: {condition: service_healthy}
+
+  report:
+    <<: *app
+    command: [python, report.py]
+    deploy: {mode: replicated-job, x-schedule: "0 3 * * *"}
+
+  db:
+    image: postgres:17
+    environment:
+      POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:?set it in .env}
+    volumes: ["data:/var/lib/postgresql/data"]
     healthcheck:
-      test: ["CMD", "/bin/web", "check", "http://127.0.0.1:8080/"]
-      interval: 1s
+      test: [CMD, pg_isready, -h, 127.0.0.1, -U, postgres]
+      interval: 5s
+      retries: 10
 
-networks:
-  front:
-  back: {internal: true}
-
-configs:
-  site: {file: ./site.conf}
-
-secrets:
-  password: {file: ./password}
+volumes:
+  data:
+  uploads:

@@ -61,11 +61,11 @@ func NothingLeft(t testing.TB, s *Site, stack string) {
 	}
 }
 
-// ShopFiles is a directory of its own with examples/shop.
+// ShopFiles is a directory of its own with testdata/shop.
 func ShopFiles(t testing.TB) string {
 	t.Helper()
 	dir := t.TempDir()
-	Must(t, os.CopyFS(dir, os.DirFS("../../examples/shop")))
+	Must(t, os.CopyFS(dir, os.DirFS("../harness/testdata/shop")))
 	return dir
 }
 
