@@ -1,12 +1,15 @@
 package guide
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"golang.org/x/sync/errgroup"
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
@@ -117,10 +120,26 @@ func (r *Reader) run(t *testing.T, s step) {
 // StandIn builds an image with the name, paths and variables of an official one on every host.
 func StandIn(t *testing.T, s *harness.Site, ref string, system debian.RootFS) {
 	t.Helper()
-	harness.Available(t, s.LoadDebianImages(t.Context(), system))
-	dir, err := filepath.Abs(filepath.Join("..", "guide", "testdata", system.Name))
-	harness.Must(t, err)
+	var builds errgroup.Group
 	for _, h := range s.Hosts() {
-		harness.OnHost(t, h, "DOCKER_BUILDKIT=0 docker -H unix://%s build --network none --tag %s %s", h.DockerSocket(), ref, dir)
+		builds.Go(func() error { return BuildStandIn(t.Context(), h, ref, system) })
 	}
+	harness.Available(t, builds.Wait())
+}
+
+// BuildStandIn is StandIn for one host.
+func BuildStandIn(ctx context.Context, h *lab.Host, ref string, system debian.RootFS) error {
+	base, err := lab.DebianImage(ctx, system)
+	if err != nil {
+		return err
+	}
+	if err := h.LoadImage(ctx, base); err != nil {
+		return err
+	}
+	dir, err := filepath.Abs(filepath.Join("..", "guide", "testdata", system.Name))
+	if err != nil {
+		return err
+	}
+	_, err = h.Run(ctx, "env", "DOCKER_BUILDKIT=0", "docker", "-H", "unix://"+h.DockerSocket(), "build", "--network", "none", "--tag", ref, dir)
+	return err
 }

@@ -144,15 +144,7 @@ func (l *Lab) LoadImage(ctx context.Context, i Image) error {
 // LoadDebianImages loads each file system into all engines as lab/NAME:debian.
 func (l *Lab) LoadDebianImages(ctx context.Context, systems ...debian.RootFS) error {
 	for _, system := range systems {
-		file, err := system.Tar(ctx)
-		if err != nil {
-			return err
-		}
-		layer, err := os.ReadFile(file)
-		if err != nil {
-			return err
-		}
-		tarball, err := Image{Ref: "lab/" + system.Name + ":debian", Names: []string{"sh"}}.archive(layer)
+		tarball, err := DebianImage(ctx, system)
 		if err != nil {
 			return err
 		}
@@ -161,6 +153,19 @@ func (l *Lab) LoadDebianImages(ctx context.Context, systems ...debian.RootFS) er
 		}
 	}
 	return nil
+}
+
+// DebianImage returns the image lab/NAME:debian for [Host.LoadImage].
+func DebianImage(ctx context.Context, system debian.RootFS) ([]byte, error) {
+	file, err := system.Tar(ctx)
+	if err != nil {
+		return nil, err
+	}
+	layer, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	return Image{Ref: "lab/" + system.Name + ":debian", Names: []string{"sh"}}.archive(layer)
 }
 
 func (l *Lab) loadArchive(ctx context.Context, tarball []byte) error {

@@ -66,6 +66,10 @@ func (s System) StartSSH(ctx context.Context, publicKey string, port int) error 
 	if err := s.installSSH(ctx, publicKey, port); err != nil {
 		return err
 	}
+	return s.runSSH(ctx, port)
+}
+
+func (s System) runSSH(ctx context.Context, port int) error {
 	if _, err := s.Shell(ctx, "systemd-run --unit lab-sshd /usr/sbin/sshd -D -e"); err != nil {
 		return err
 	}

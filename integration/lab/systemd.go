@@ -11,14 +11,14 @@ import (
 var bootSystemd string
 
 // privateVar also keeps dpkg from indexing all man pages of this machine, which can take minutes under load.
-const privateVar = `mkdir /run/system/var /run/system/var.work
+const privateVar = `mkdir -p /run/system/var /run/system/var.work
 mount -t overlay -o lowerdir=/var,upperdir=/run/system/var,workdir=/run/system/var.work overlay /var
 rm -f /var/lib/man-db/auto-update`
 
 const privateData = privateVar + `
 mount -t tmpfs -o mode=755 none /home`
 
-// System is systemd inside a host. Changes to /etc, /usr, /var and /home last until the host is powered off.
+// System is systemd inside a host. Changes to /etc, /usr, /var and /home last until the host is powered off; see [Host.KeepSystem].
 type System struct {
 	*Host
 }

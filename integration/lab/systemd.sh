@@ -2,21 +2,25 @@
 # Boots systemd with only its journal and a Docker Engine. /etc, /usr and /var are already private.
 cgroup=$1 engine=$2
 
-rm -rf /run/shoal /etc/shoal /var/lib/shoal /etc/systemd/system/* /usr/lib/systemd/system/*.wants /usr/lib/systemd/system-generators \
-	/usr/lib/systemd/system/docker.* /usr/lib/systemd/system/shoal.service /usr/local/lib/systemd /usr/local/bin/shoal /usr/sbin/policy-rc.d
-cat >/etc/systemd/system/docker.service <<END
-[Unit]
-Wants=systemd-journald.service
-[Service]
-Type=notify
-ExecStart=/usr/bin/env dockerd $engine
-Delegate=yes
-KillMode=process
-END
-hostname >/etc/hostname
-printf '[Journal]\nReadKMsg=no\n' >/etc/systemd/journald.conf
-mkdir /etc/systemd/system/multi-user.target.wants
-ln -s ../docker.service /etc/systemd/system/multi-user.target.wants/
+rm -rf /run/shoal
+if [ ! -e /run/system/installed ]; then
+	rm -rf /etc/shoal /var/lib/shoal /etc/systemd/system/* /usr/lib/systemd/system/*.wants /usr/lib/systemd/system-generators \
+		/usr/lib/systemd/system/docker.* /usr/lib/systemd/system/shoal.service /usr/local/lib/systemd /usr/local/bin/shoal /usr/sbin/policy-rc.d
+	cat >/etc/systemd/system/docker.service <<-END
+	[Unit]
+	Wants=systemd-journald.service
+	[Service]
+	Type=notify
+	ExecStart=/usr/bin/env dockerd $engine
+	Delegate=yes
+	KillMode=process
+	END
+	hostname >/etc/hostname
+	printf '[Journal]\nReadKMsg=no\n' >/etc/systemd/journald.conf
+	mkdir /etc/systemd/system/multi-user.target.wants
+	ln -s ../docker.service /etc/systemd/system/multi-user.target.wants/
+	touch /run/system/installed
+fi
 
 # systemd must see only its own cgroups, and must not change the kernel's global settings.
 mounts=$(awk '$3 ~ /^cgroup/ && $2 ~ "^/sys/fs/cgroup" {print $2, $3, $4}' /proc/mounts | sort -u)

@@ -73,3 +73,11 @@ func Django() RootFS {
 		Programs: []string{"usr/bin/python3", "usr/bin/python3.*"}, Files: files,
 	}
 }
+
+// Flask contains python3 with Flask, Gunicorn and the PostgreSQL driver.
+func Flask() RootFS {
+	return RootFS{
+		Name: "flask", Packages: []string{"python3-flask", "python3-gunicorn", "python3-psycopg2"},
+		Programs: []string{"usr/bin/python3", "usr/bin/python3.*"}, Files: []string{"usr/lib/python3.*", "usr/lib/python3/dist-packages"},
+	}
+}
