@@ -7,6 +7,8 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -33,6 +35,8 @@ type client struct {
 	// Go repeats a GET that fails on a reused connection, so only POSTs reuse theirs.
 	fresh, keptAlive *http.Transport
 	downloadChecksum uint32
+	scheme           string
+	adminPassword    string // sent with POSTs, if set
 }
 
 func newClient(downloadChecksum uint32) *client {
@@ -40,7 +44,17 @@ func newClient(downloadChecksum uint32) *client {
 		fresh:            &http.Transport{DialContext: dialWithSmallBuffer, DisableKeepAlives: true},
 		keptAlive:        &http.Transport{},
 		downloadChecksum: downloadChecksum,
+		scheme:           "http",
 	}
+}
+
+// newHTTPSClient returns a client for one host name.
+func newHTTPSClient(host string, roots *x509.CertPool) *client {
+	c := newClient(0)
+	c.scheme = "https"
+	c.fresh.TLSClientConfig = &tls.Config{ServerName: host, RootCAs: roots}
+	c.keptAlive.TLSClientConfig = c.fresh.TLSClientConfig.Clone()
+	return c
 }
 
 // dialWithSmallBuffer keeps the client's kernel from receiving a download long before it is read.
@@ -66,13 +80,16 @@ func (to target) String() string { return to.host + " through " + to.proxy.Name 
 
 // send makes a GET request, or a POST if there is a body.
 func (c *client) send(ctx context.Context, to target, path string, body []byte) (*http.Response, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+to.proxy.Addr+path, nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.scheme+"://"+to.proxy.Addr+path, nil)
 	if err != nil {
 		return nil, err
 	}
 	request.Host = to.host
 	if body == nil {
 		return c.fresh.RoundTrip(request)
+	}
+	if c.adminPassword != "" {
+		request.SetBasicAuth("admin", c.adminPassword)
 	}
 	// Without GetBody, the transport cannot send the body again.
 	request.Method = http.MethodPost

@@ -85,7 +85,7 @@ func runSeed(t *testing.T, s *stack, seed int, steps []step) {
 	for number, planned := range steps {
 		s.judge(t, number, planned)
 		if number == 0 {
-			s.traffic.start(t, s.client, s.proxies, planned.after)
+			s.traffic.start(t, s.client, s.proxies, planned.after, workloads)
 		}
 	}
 }

@@ -96,14 +96,20 @@ func (s *stack) run(t *testing.T, planned step) (output string, exitCode int) {
 		argv = append(argv, strings.ReplaceAll(arg, stackPlaceholder, s.name))
 	}
 	output, err := h.Run(ctx, argv...)
+	return output, exitCodeOf(ctx, t, err, output)
+}
+
+// exitCodeOf ends the test unless the command has exited before its context ended.
+func exitCodeOf(ctx context.Context, t *testing.T, err error, output string) int {
+	t.Helper()
 	if err == nil {
-		return output, 0
+		return 0
 	}
 	exit, hasExited := errors.AsType[*exec.ExitError](err)
 	if !hasExited || ctx.Err() != nil {
-		t.Fatalf("%s: the command did not return within %s: %v\n%s", planned.name, commandTimeout, err, output)
+		t.Fatalf("the command did not return in time: %v\n%s", err, output)
 	}
-	return output, exit.ExitCode()
+	return exit.ExitCode()
 }
 
 // observe takes a step. It returns the command's output only for the report of a failure.
@@ -129,14 +135,7 @@ func (s *stack) judge(t *testing.T, number int, planned step) {
 	took := o.returned.Sub(o.began)
 	t.Logf("%d. %s on h%d at %s: exit code %d after %.1fs, %d requests",
 		number, o.name, o.host, clock(o.began), o.exitCode, took.Seconds(), len(o.requests))
-	for _, v := range verdicts {
-		if !v.applies(o) {
-			continue
-		}
-		if err := v.check(o); err != nil {
-			t.Errorf("%d. %s: broken promise %q: %v", number, o.name, v.promise, err)
-		}
-	}
+	o.judge(t)
 	if t.Failed() {
 		t.Fatalf("shoal %s returned at %s, and printed:\n%s", strings.Join(o.command, " "), clock(o.returned), output)
 	}

@@ -55,7 +55,7 @@ type traffic struct {
 }
 
 // start runs the workloads until the test ends. Each client uses the proxies in turn.
-func (tr *traffic) start(t *testing.T, c *client, proxies []*lab.Host, routes release) {
+func (tr *traffic) start(t *testing.T, c *client, proxies []*lab.Host, routes release, workloads []workload) {
 	var clients sync.WaitGroup
 	t.Cleanup(clients.Wait)
 	for _, w := range workloads {

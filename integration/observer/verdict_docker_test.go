@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"testing"
 	"time"
 
 	"shoal/api"
@@ -45,6 +46,19 @@ var verdicts = []verdict{
 	{promise: "a failure loses no request from before or after the command", applies: failed, check: lostOnlyMeanwhile},
 	{promise: "the database accepts writes and has every acknowledged row", applies: always, check: keptRows},
 	{promise: "a good change raises no problem", applies: isGood, check: raisedNothing},
+}
+
+// judge reports each verdict that an observation breaks.
+func (o observation) judge(t *testing.T) {
+	t.Helper()
+	for _, v := range verdicts {
+		if !v.applies(o) {
+			continue
+		}
+		if err := v.check(o); err != nil {
+			t.Errorf("%s: broken promise %q: %v", o.name, v.promise, err)
+		}
+	}
 }
 
 func always(observation) bool      { return true }
@@ -137,8 +151,6 @@ type visit struct {
 
 // visitAll requests the pages of every service through every host, all at the same time and only once.
 func (s *stack) visitAll(ctx context.Context, routes release) []visit {
-	ctx, cancel := context.WithTimeout(ctx, visitTimeout)
-	defer cancel()
 	var visits []visit
 	for _, r := range roles {
 		for _, h := range s.proxies {
@@ -147,10 +159,17 @@ func (s *stack) visitAll(ctx context.Context, routes release) []visit {
 			}
 		}
 	}
+	return s.client.visit(ctx, visits)
+}
+
+// visit fills in the results of visits.
+func (c *client) visit(ctx context.Context, visits []visit) []visit {
+	ctx, cancel := context.WithTimeout(ctx, visitTimeout)
+	defer cancel()
 	var all sync.WaitGroup
 	for i := range visits {
 		v := &visits[i]
-		all.Go(func() { v.got, v.err = s.client.fetch(ctx, v.to, v.path, nil) })
+		all.Go(func() { v.got, v.err = c.fetch(ctx, v.to, v.path, nil) })
 	}
 	all.Wait()
 	return visits

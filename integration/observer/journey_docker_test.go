@@ -1,0 +1,172 @@
+//go:build docker
+
+package observer
+
+import (
+	"fmt"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+
+	"shoal/api"
+	"shoal/integration/harness"
+	"shoal/integration/lab"
+)
+
+const (
+	shopDomain    = "shop.example.com"
+	stagingDomain = "staging.example.com"
+	newsDomain    = "news.example.com"
+)
+
+// journeySteps run in order, and each starts from what the previous ones have left.
+var journeySteps = []struct {
+	name     string
+	minHosts int
+	take     func(*journey, *testing.T)
+}{
+	{name: "Install", take: (*journey).install},
+	{name: "CreateCluster", take: (*journey).createCluster},
+	{name: "Deploy", take: (*journey).deploy},
+	{name: "Update", take: (*journey).update},
+	{name: "Inspect", take: (*journey).inspect},
+	{name: "AddGitSource", take: (*journey).addGitSource},
+	{name: "LoseFirstHost", take: (*journey).loseFirstHost},
+	{name: "WorkWithoutIt", take: (*journey).workWithoutFirstHost, minHosts: 3},
+	{name: "FirstHostReturns", take: (*journey).bootFirstHost},
+}
+
+// TestJourney follows the README with examples/shop.
+func TestJourney(t *testing.T) {
+	t.Parallel()
+	t.Run("ThreeHosts", func(t *testing.T) { runJourney(t, 3) })
+	t.Run("OneHost", func(t *testing.T) { runJourney(t, 1) })
+}
+
+func runJourney(t *testing.T, hosts int) {
+	t.Parallel()
+	j := newJourney(t, hosts)
+	for _, s := range journeySteps {
+		if hosts >= s.minHosts && !t.Run(s.name, func(t *testing.T) { s.take(j, t) }) {
+			return
+		}
+	}
+}
+
+// install uses settings with which the build cache has everything. Another architecture would take minutes.
+func (j *journey) install(t *testing.T) {
+	j.run(t, `test "$(id -u)" != 0; test -z "$(command -v docker; command -v shoal)"`)
+	j.run(t, "cd shoal; CGO_ENABLED=0 go run -trimpath ./internal/install -arch "+runtime.GOARCH)
+}
+
+func (j *journey) createCluster(t *testing.T) {
+	command := []string{"shoal cluster create"}
+	for _, h := range j.hosts {
+		command = append(command, "root@"+h.Name)
+	}
+	j.run(t, strings.Join(command, " "))
+	j.save(t, "acme.pem", j.authority.APIRoot)
+	j.run(t, "shoal route settings --acme-email admin@example.com --acme-ca-file acme.pem --acme-directory "+j.authority.Directory)
+}
+
+func (j *journey) deploy(t *testing.T) {
+	j.run(t, "cp -r shoal/examples/shop .")
+	j.save(t, "shop/.env", "DOMAIN="+shopDomain, "POSTGRES_PASSWORD=for-production",
+		"ADMIN_PASSWORD="+j.shop.client.adminPassword, "WEBHOOK_URL="+j.webhook.url)
+	output := j.run(t, "cd shop; shoal deploy shop", "Using compose.yaml, .env\n", "https://"+shopDomain)
+	if builds := strings.Count(output, "RUN pip install"); builds != 1 {
+		t.Errorf("the Dockerfile was built %d times", builds)
+	}
+	j.awaitPage(t, shopDomain, "no products") // the certificate can follow the deploy
+	harness.Contains(t, j.judge(t, "shoal deploy shop", j.shop.startTraffic(t, j.hosts)), "no changes")
+}
+
+// update releases code that needs a migration. The old worker cannot finish its job before the new version serves.
+func (j *journey) update(t *testing.T) {
+	j.version++
+	j.save(t, "shop/migrations/002_price.sql", "alter table products add price integer;")
+	j.run(t, fmt.Sprintf(`sed -i 's/^VERSION = .*/VERSION = "%d"/; s/select id, name/&, price/' shop/web.py`, j.version))
+	clients := j.shop.startTraffic(t, j.hosts)
+	job := j.webhook.holdUntil(t, "the new version while the old worker is busy", func() error {
+		harness.Hold(t, failurePause)
+		return serves(j.shop.visit(t.Context(), j.hosts[:1]), release{App: service{Version: j.version}})
+	})
+	output := j.judge(t, "shoal deploy shop", clients)
+	harness.Contains(t, output, "Restarting shop_migrate, shop_web, shop_worker: another build\n")
+	harness.Must(t, <-job)
+}
+
+func (j *journey) inspect(t *testing.T) {
+	j.run(t, "shoal job run --wait shop_report")
+	j.run(t, "shoal stack logs --tail 5 shop", "Booting worker", "worker stopped", "applied 002_price.sql", "new products", "shop_db")
+	j.run(t, "echo 'table migrations' | shoal exec -i shop_db psql -U postgres", "002_price.sql")
+	j.run(t, "ssh root@h1 ufw status", "LIMIT") // the user is not locked out
+}
+
+// newsCompose needs no build, which a Git source cannot do.
+const newsCompose = `services:
+  web:
+    image: python:3.13-slim
+    init: true
+    command: [python, -m, http.server, --directory, /site]
+    volumes: ["./index.html:/site/index.html:ro"]
+    x-route: ` + newsDomain + `:8000`
+
+func (j *journey) addGitSource(t *testing.T) {
+	j.repository.Push(t, "open", "echo open >index.html; echo "+harness.Quoted(newsCompose)+" >compose.yaml")
+	certificate, err := os.ReadFile(j.gitCAFile)
+	harness.Must(t, err)
+	j.save(t, "git.pem", string(certificate))
+	j.run(t, "shoal git add --interval 5s --ca-file git.pem --grant host:"+newsDomain+" news "+j.gitURL+"/shop.git")
+	j.awaitPage(t, newsDomain, "open")
+}
+
+// loseFirstHost also pushes a commit, which must be deployed as soon as the cluster can.
+func (j *journey) loseFirstHost(t *testing.T) {
+	harness.Must(t, j.hosts[0].PowerOff())
+	j.shop.client.keptAlive.CloseIdleConnections()
+	j.repository.Push(t, "outage", "echo outage >index.html")
+	if len(j.hosts) > 1 {
+		j.run(t, "shoal node ls", "h2", "h3")
+		return
+	}
+	output, exitCode := j.try(t, "shoal node ls")
+	if exitCode == 0 || !strings.Contains(output, "root@h1") {
+		t.Errorf("want an error that names the host, got exit code %d and:\n%s", exitCode, output)
+	}
+}
+
+func (j *journey) workWithoutFirstHost(t *testing.T) {
+	staging := newCatalog(t, stagingDomain, j.roots)
+	j.save(t, "shop/staging.env", "ENV_FILE=staging.env", "DOMAIN="+stagingDomain, "POSTGRES_PASSWORD=for-staging",
+		"ADMIN_PASSWORD="+staging.client.adminPassword)
+	j.run(t, "cd shop; shoal deploy --env-file staging.env staging", "Using compose.yaml, staging.env\n")
+	j.awaitPage(t, stagingDomain, "no products")
+	harness.Must(t, staging.check(t.Context(), j.hosts[1]))
+	j.awaitPage(t, newsDomain, "outage")
+
+	// The shop has one copy of each volume, which the scheduler may have put on h1.
+	if !strings.Contains(j.run(t, "shoal volume ls | grep shop_"), " h1 ") {
+		harness.Must(t, j.shop.check(t.Context(), j.hosts[1]))
+	}
+	harness.WaitFor(t, "h1 among the problems", func() (string, bool) {
+		problems := j.problems(t)
+		return fmt.Sprint(problems), slices.ContainsFunc(problems, func(p api.Problem) bool { return p.Object.Name == "h1" })
+	})
+}
+
+// bootFirstHost expects everything to serve again before the user's next command.
+func (j *journey) bootFirstHost(t *testing.T) {
+	harness.Must(t, lab.System{Host: j.hosts[0]}.BootAgain(t.Context(), sshPort))
+	j.awaitPage(t, shopDomain, "/photos/")
+	j.awaitPage(t, newsDomain, "outage")
+	harness.Must(t, j.shop.check(t.Context(), j.hosts[0]))
+
+	clients := j.shop.startTraffic(t, j.hosts)
+	if len(j.hosts) > 1 {
+		j.judge(t, "shoal deploy shop", clients) // another manager builds now, and lacks h1's build cache
+	}
+	harness.Contains(t, j.judge(t, "shoal deploy shop", clients), "no changes")
+}
