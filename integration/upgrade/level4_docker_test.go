@@ -80,7 +80,7 @@ func (u *teamUpgrade) addSource() {
 	u.repo.Push(u.t, "version 1", writeShop)
 	url, caFile := u.ServeTLS(u.t, u.repo.Handler(u.t, "a-token"))
 	u.cli(u.released, u.manager, "secret create git-token -", "a-token")
-	u.runReleased("git add --interval 5s --secret git-token --ca-file %s shop %s/shop.git", caFile, url)
+	u.runReleased("git add --interval 5s --grant host:shop.test --secret git-token --ca-file %s shop %s/shop.git", caFile, url)
 }
 
 // push waits until every host serves a new commit.
@@ -105,9 +105,11 @@ func (u *teamUpgrade) addProvider() {
 	u.runReleased("provider allow --claim project_id=4711 --role deployer --stack shop gitlab")
 }
 
-// clientCommand returns the start of a command that has nothing but the stored login.
+// clientCommand returns the start of a command that has nothing but the stored login. It does not see
+// the host's daemon, which would take precedence.
 func (u *teamUpgrade) clientCommand(program string) string {
-	return fmt.Sprintf(`env -u DOCKER_HOST -u SHOAL_HOST DOCKER_CONFIG="$PWD" %q`, program)
+	const hideDaemon = `unshare -m sh -ec 'mount -t tmpfs none /run; mount -t tmpfs none /var/lib; exec "$@"' sh`
+	return fmt.Sprintf(`%s env -u DOCKER_HOST -u SHOAL_HOST DOCKER_CONFIG="$PWD" %q`, hideDaemon, program)
 }
 
 func (u *teamUpgrade) logIn(program string) {
