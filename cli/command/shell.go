@@ -51,10 +51,6 @@ func (s *Shell) ConnectionError(err error, hint string) error {
 	if ssh := s.sshTransport(); ssh != nil && ssh.Err() != nil {
 		err = ssh.Err()
 	}
-	store, _ := contexts.Load(s.ConfigDir()) // a damaged file has nothing to select
-	if h.Addr == client.DefaultHost && !hasLocalDaemon() && len(store.All()) > 0 {
-		hint = "no cluster is selected; see 'shoal context ls', and run 'shoal context use NAME'"
-	}
 	switch {
 	case h.Socket() == "":
 		// The request's URL and Docker's advice about its own daemon would mislead.
@@ -73,7 +69,18 @@ func (s *Shell) ConnectionError(err error, hint string) error {
 	case errors.Is(err, fs.ErrPermission):
 		return h.PermissionError()
 	}
+	if h.Addr == client.DefaultHost && !hasLocalDaemon() {
+		hint += "\n" + s.noClusterHint()
+	}
 	return fmt.Errorf("cannot connect to the shoal daemon at %s: %s", h, hint)
+}
+
+func (s *Shell) noClusterHint() string {
+	store, _ := contexts.Load(s.ConfigDir()) // a damaged file has nothing to select
+	if len(store.All()) > 0 {
+		return "To use a stored cluster, see 'shoal context ls', and run 'shoal context use NAME'."
+	}
+	return "To use other hosts, create a cluster with 'shoal cluster create USER@HOST', or connect to one with 'shoal login' or --host."
 }
 
 // InterruptedError adds the reason to the error of a stream that a revocation has cut.

@@ -12,8 +12,6 @@ import (
 	"shoal/cli/command"
 )
 
-const noClusterHint = "To use other hosts, create a cluster with 'shoal cluster create USER@HOST', or connect to one with 'shoal login' or --host."
-
 // Command returns `shoal cluster`.
 func Command(s *command.Shell) *command.Command {
 	return &command.Command{

@@ -20,7 +20,7 @@ import (
 )
 
 // NoDaemonHint follows the error about an unreachable daemon.
-const NoDaemonHint = "is it running? 'shoal init' and 'shoal join' start it\n" + noClusterHint
+const NoDaemonHint = "is it running? 'shoal init' and 'shoal join' start it"
 
 // DaemonFunc runs a node until ctx ends.
 type DaemonFunc = func(ctx context.Context, c node.Config) error

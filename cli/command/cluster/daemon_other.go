@@ -11,7 +11,7 @@ import (
 )
 
 // NoDaemonHint follows the error about an unreachable daemon.
-const NoDaemonHint = "the daemon runs only on Linux\n" + noClusterHint
+const NoDaemonHint = "the daemon runs only on Linux; set --host or SHOAL_HOST to a running manager"
 
 // DaemonFunc is never called on this platform.
 type DaemonFunc = func(context.Context) error
