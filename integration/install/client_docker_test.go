@@ -47,6 +47,7 @@ func TestRemoteClients(t *testing.T) {
 	laptop.eventually("ssh deploy@manager true")
 
 	overSSH(manager, laptop)
+	namedContexts(laptop, addr)
 	socketGroup(manager, laptop)
 	overTLS(manager, laptop)
 	dockerSettings(laptop)

@@ -117,6 +117,7 @@ func TestSetupOverSSH(t *testing.T) {
 	}
 	createInTwoRuns(t, r)
 	addNode(r)
+	followManagers(r)
 	upgradeInTwoRuns(t, r)
 }
 
@@ -151,7 +152,7 @@ func createInTwoRuns(t *testing.T, r *rented) {
 	r.laptop.fails(create, "root@h2: ready", "root@h3: join the cluster", "no-such-key", "Run the same command again")
 	r.hosts[2].succeeds(fixDaemon)
 	out := r.laptop.succeeds(create, "admin@h1: already a manager", "root@h3: joining as a manager", "The default cluster is now ssh://admin@h1")
-	if strings.Contains(out, "uploading") || strings.Contains(out, "SHMTKN") || strings.Contains(out, "WARNING: commands") {
+	if strings.Contains(out, "uploading") || strings.Contains(out, "SHMTKN") || strings.Contains(out, "WARNING: commands") || strings.Contains(out, "cannot use it yet") {
 		t.Error("the second run uploads again, prints a token, or leaves an unusable default")
 	}
 	// Any manager may lead, because a busy machine causes elections.
