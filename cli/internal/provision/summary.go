@@ -36,6 +36,10 @@ func (f *formation) printPlan() {
 	if len(newHosts(f.all)) > 0 && len(f.all) > 1 {
 		fmt.Fprintln(out, "  A test between the hosts confirms or corrects the addresses and roles.")
 	}
+	addsManager := slices.ContainsFunc(newHosts(f.all), func(h *host) bool { return f.placement(h).Manager })
+	if addsManager && f.manager != nil {
+		fmt.Fprintln(out, "  If the round trip needs a longer election timeout, the managers' daemons restart one at a time. Containers keep running.")
+	}
 	fmt.Fprintln(out)
 	for _, h := range f.all {
 		f.printWarnings(h)
