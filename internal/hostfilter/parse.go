@@ -12,7 +12,9 @@ var (
 	nftHook      = regexp.MustCompile(`^type filter hook (\w+)`)
 	nftSet       = regexp.MustCompile(`\{[^{}]*\}`)
 	// nftNoise matches what has no effect on the verdict.
-	nftNoise     = regexp.MustCompile(`\b(comment|prefix) "[^"]*"|\bcounter\b( packets \d+ bytes \d+)?|\blog\b|\b(level|flags all) ?\w*|\bwith .*|;`)
+	nftNoise = regexp.MustCompile(`\b(comment|prefix) "[^"]*"|\bcounter\b( packets \d+ bytes \d+)?|\blog\b|\b(level|flags all) ?\w*|\bwith .*|;`)
+	// nftUsual matches conditions that an ordinary client meets.
+	nftUsual     = regexp.MustCompile(`\blimit rate \d+/\w+( burst \d+ packets)?|\b(meta )?pkttype (host|unicast)`)
 	nftCondition = regexp.MustCompile(`\b(tcp dport|udp dport|th dport|ip6? saddr|ct state|iifname|iif|ip protocol|meta l4proto) (\S+)`)
 	nftVerdict   = regexp.MustCompile(`\b(accept|drop|reject|return|jump|goto)\b *(\S*) *$`)
 )
@@ -59,6 +61,7 @@ func iptablesRule(words []string) rule {
 	options := map[string]*string{
 		"-p": &r.protocols, "--dport": &r.ports, "--dports": &r.ports, "-s": &r.sources, "--state": &r.states, "--ctstate": &r.states,
 		"-i": &r.link, "-j": &r.target, "-g": &r.target, "-m": &ignored, "--comment": &ignored, "--reject-with": &ignored,
+		"--limit": &ignored, "--limit-burst": &ignored,
 	}
 	for i := 0; i < len(words); i++ {
 		if value := options[words[i]]; value != nil && i+1 < len(words) {
@@ -131,6 +134,7 @@ func (c *chain) addStatement(text string, line int, handle string) {
 func nftRule(text string) rule {
 	r := rule{text: text}
 	text = nftNoise.ReplaceAllString(text, "")
+	text = nftUsual.ReplaceAllString(text, "")
 	text = nftSet.ReplaceAllStringFunc(text, strings.NewReplacer("{", "", "}", "", " ", "").Replace)
 	if verdict := nftVerdict.FindStringSubmatch(text); verdict != nil {
 		r.verdict = verdict[1]

@@ -47,6 +47,11 @@ func (c *chain) receives(p Packet) bool {
 	return c.hook == "input" && (c.family == "inet" || c.family == family(p.IPv6))
 }
 
+// selects reports whether the chain has exceptions or bans of its own.
+func (c *chain) selects() bool {
+	return slices.ContainsFunc(c.rules, func(r rule) bool { return r.verdict == "accept" || r.verdict == "return" || r.sources != "" })
+}
+
 func family(ipv6 bool) string {
 	if ipv6 {
 		return "ip6"
@@ -61,7 +66,8 @@ type rule struct {
 	position string // its number for iptables, and its handle for nft
 
 	protocols, ports, sources, states, link string
-	// hasOtherCondition makes it match no packet: a rate limit or a ban list does not decide whether a port is open.
+	// hasOtherCondition makes it match no packet: a ban list does not decide whether a port is open.
+	// A limit on the rate of matches is no such condition, because ordinary traffic is below it.
 	hasOtherCondition bool
 	verdict, target   string // in nftables' terms
 }
@@ -158,7 +164,14 @@ func follow(chains []*chain, c *chain, p Packet, seen map[*chain]bool) block {
 		if i < 0 || seen[chains[i]] {
 			continue
 		}
-		if end := follow(chains, chains[i], p, seen); end.rule != nil || r.verdict == "goto" {
+		end := follow(chains, chains[i], p, seen)
+		// An exception in a chain such as LOGDROP would also apply to the bans that jump there.
+		jump := block{c, &r}
+		dropsAll := end.rule != nil && end.rule.verdict != "accept" && end.isDefault()
+		if dropsAll && (!jump.isDefault() || !end.chain.selects()) {
+			return jump
+		}
+		if end.rule != nil || r.verdict == "goto" {
 			return end
 		}
 	}

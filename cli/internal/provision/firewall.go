@@ -64,7 +64,7 @@ func (r *run) openPlainRules(ctx context.Context, h *host, packets []hostfilter.
 			names, err, strings.Join(change.Commands, "\n    "))
 	}
 	if len(change.Unsaved) > 0 {
-		r.warn("%s: the new %s rules last until a reboot, because shoal found no file to save them in. Add these commands to what loads the host's rules:\n    %s",
+		r.warn("%s: the new %s rules last until a reboot, because shoal found no file that has their chain with one rule on each line. Add these commands to what loads the host's rules:\n    %s",
 			h.Name, names, strings.Join(change.Unsaved, "\n    "))
 	}
 	return nil
