@@ -69,6 +69,9 @@ func Create(ctx context.Context, s *command.Shell, setup Setup, destinations []s
 	if err := f.diagnose(ctx); err != nil {
 		return stopped(ctx, err)
 	}
+	if advice := plan.ManagerShortfall(f.placed, setup.Roles); advice != "" {
+		f.warn("%s", advice)
+	}
 	fmt.Fprintln(s.Out, "\nAll hosts are nodes. Deploy a compose file with 'shoal deploy NAME'.\n"+
 		"Backups are encrypted. Run 'shoal backup --show-key' and keep the key outside the cluster.")
 	return nil
