@@ -2,6 +2,7 @@ package command
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -32,6 +33,19 @@ func (h Host) ignoredSetting(getenv func(string) string) string {
 		return ""
 	}
 	return other.origin
+}
+
+// ConfirmNode asks before a destructive command reaches a node that the user has not named. Advice to
+// run a command "on the node" is easily pasted on a laptop. Scripts are not asked.
+func (s *Shell) ConfirmNode(action string) error {
+	stored := s.connected.stored
+	if stored == nil || stored.Node == "" || !s.mayPrompt() {
+		return nil
+	}
+	if s.Confirm(fmt.Sprintf("The node at %s will %s. Continue?", stored.Node, action)) {
+		return nil
+	}
+	return errors.New("nothing was changed: select another node with --host ssh://USER@HOST")
 }
 
 // UseFileContext applies the x-context of a compose file. Call it before Connect.
@@ -66,7 +80,7 @@ func (s *Shell) UseFileContext(name string) error {
 	case hasFlag:
 		s.Warn([]string{fmt.Sprintf("x-context: the command line overrides %q with %s", name, cmp.Or(s.Host.context, "--host"))})
 	case explicitAddr != "":
-		return fmt.Errorf("x-context ties the file to %q, but SHOAL_HOST has another address: unset SHOAL_HOST, or choose with --context or --host", name)
+		return fmt.Errorf("x-context ties the file to %q at %s, but SHOAL_HOST has another address: unset SHOAL_HOST, or choose with --context or --host", name, wanted.Addr)
 	default:
 		s.Host.context = name
 		if current == nil || current.Name != name {

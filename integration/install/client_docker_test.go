@@ -107,5 +107,5 @@ func dockerSettings(laptop shell) {
 	laptop.fails("DOCKER_HOST=tcp://localhost:12377 shoal service ls", "DOCKER_CERT_PATH")
 	laptop.succeeds("docker context use renewed && shoal service ls", "shop_web")
 	// A stopped local daemon still takes precedence.
-	laptop.fails("mkdir /var/lib/shoal && DOCKER_HOST=ssh://deploy@manager shoal service ls", "unix:///run/shoal/shoal.sock: is it running?")
+	laptop.fails("mkdir /var/lib/shoal && DOCKER_HOST=ssh://deploy@manager shoal service ls", "unix:///run/shoal/shoal.sock (ignoring DOCKER_HOST): is it running?")
 }

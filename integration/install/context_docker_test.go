@@ -9,6 +9,7 @@ func followManagers(r *rented) {
 	const config = lab.SSHHome + "/.ssh/config"
 	r.laptop.succeeds("shoal context ls", "ssh://admin@h1", "ssh://root@h2", "ssh://root@h3")
 	r.laptop.succeeds("sed -i '1i RemoteCommand tmux attach' " + config)
+	r.laptop.fails(inTerminal("n", "shoal leave --force"), "The node at ssh://admin@h1 will leave", "nothing was changed")
 	r.laptop.succeeds("shoal node promote h4 && shoal context ls", "ssh://root@h4:2222")
 	r.laptop.eventually("shoal node demote h4")
 	r.laptop.succeeds("shoal context ls >contexts && ! grep h4 contexts")

@@ -96,6 +96,9 @@ func LeaveCommand(s *command.Shell) *command.Command {
 	return &command.Command{
 		Name: "leave", OnNode: true, Operands: "[OPTIONS]", Short: "Leave the cluster", Flags: f, Max: 0,
 		Run: s.Connected(func(ctx context.Context, api *client.Client, _ []string) error {
+			if err := s.ConfirmNode("leave the cluster"); err != nil {
+				return err
+			}
 			if err := api.SwarmLeave(ctx, force); err != nil {
 				return err
 			}

@@ -81,6 +81,9 @@ func readStack(ctx context.Context, s *command.Shell, d *deployFlags, name strin
 	if err != nil {
 		return nil, err
 	}
+	if !d.plan {
+		s.AnnounceCluster()
+	}
 	if d.refusesService && name != "" {
 		if err := checkNotAService(ctx, api, p); err != nil {
 			return nil, err

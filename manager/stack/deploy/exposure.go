@@ -20,7 +20,7 @@ func exposureWarnings(from, to stackspec.Service) (warnings []string) {
 			continue
 		}
 		known = append(known, port)
-		warnings = append(warnings, fmt.Sprintf("service %s: publishing port %d opens %s to the internet on hosts with a public address, even with ufw: "+
+		warnings = append(warnings, fmt.Sprintf("service %s: publishing container port %d opens %s to the internet on hosts with a public address, even with ufw: "+
 			`remove it from ports; other services do not need it, and you can connect with "shoal port-forward %[1]s %[2]d"`, to.Name, port, database))
 	}
 	return warnings
