@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/docker/cli/cli/config"
@@ -134,14 +135,17 @@ func (s *Shell) SetDefault(addr string) error {
 func (s *Shell) storeContext(c contexts.Context) (name string, _ error) {
 	c.Name = s.newContextName
 	var previous string
+	var replaced []contexts.Context
 	err := contexts.Update(s.ConfigDir(), func(store *contexts.Store) (err error) {
 		if current := store.Current(); current != nil {
 			previous = current.Name
 		}
+		replaced = store.All()
 		c, err = store.Add(c)
 		if previous == c.Name || store.Find(previous) == nil {
 			previous = ""
 		}
+		replaced = slices.DeleteFunc(replaced, func(old contexts.Context) bool { return store.Find(old.Name) != nil })
 		return err
 	})
 	if err != nil {
@@ -150,6 +154,9 @@ func (s *Shell) storeContext(c contexts.Context) (name string, _ error) {
 	if c.Token != "" {
 		fmt.Fprintf(s.Err, "WARNING: the token is stored unencrypted in %s; to use a credential helper, set credsStore in %s\n",
 			contexts.Path(s.ConfigDir()), filepath.Join(s.ConfigDir(), config.ConfigFileName))
+	}
+	for _, old := range replaced {
+		fmt.Fprintf(s.Err, "This login replaces context %q, which had a token for the same address\n", old.Name)
 	}
 	if previous != "" {
 		fmt.Fprintf(s.Err, "The previous cluster stays available with 'shoal context use %s'\n", previous)

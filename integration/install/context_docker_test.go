@@ -18,7 +18,7 @@ func followManagers(r *rented) {
 
 // namedContexts stores one cluster with two credentials, whose rights show which one a command has used.
 func namedContexts(laptop shell, managerAddr string) {
-	laptop.succeeds("shoal login --name production ssh://deploy@manager", `context "production"`)
+	laptop.succeeds("shoal login --name production deploy@manager", `context "production"`)
 	laptop.succeeds("shoal token create -q --role viewer reader >token && shoal login --name readonly tcp://"+managerAddr+":2377 <token",
 		"shoal context use production")
 	laptop.succeeds("shoal context ls --format '{{.Name}} {{.Current}}'", "production false\nreadonly true")
@@ -27,6 +27,9 @@ func namedContexts(laptop shell, managerAddr string) {
 	laptop.fails("shoal "+deploy, "Using the cluster at", `(context "readonly")`, "viewer")
 	laptop.succeeds("echo 'x-context: production' >>tied.yaml && shoal "+deploy, `Using the cluster at ssh://deploy@manager (context "production")`)
 	laptop.fails("shoal --context readonly "+deploy, "overrides", "viewer")
+	// A login that the user's own sessions can join outlasts the command.
+	laptop.succeeds(`printf 'ControlMaster auto\nControlPath /run/own-login\n' >>/etc/ssh/ssh_config
+		shoal --context production stack ls; ssh -O exit deploy@manager; sed -i /^Control/d /etc/ssh/ssh_config`)
 	laptop.succeeds(`shoal stack ls 2>stderr && test ! -s stderr`, "tied")
 	laptop.succeeds("shoal context use production && shoal context rm readonly && DOCKER_HOST=ssh://other.invalid shoal stack rm tied", "ignoring DOCKER_HOST")
 	laptop.succeeds(`shoal logout && test -z "$(shoal context ls -q)"`)

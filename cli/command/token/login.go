@@ -42,6 +42,11 @@ func LoginCommand(s *command.Shell) *command.Command {
 		Name: "login", Operands: "[OPTIONS] [tcp://HOST:PORT... | ssh://[USER@]HOST...]", Short: "Store the addresses of managers and a token", Max: -1, Long: loginHelp, Flags: o.flags,
 		Run: func(ctx context.Context, args []string) error {
 			hosts := client.SplitHosts(cmp.Or(strings.Join(args, ","), s.Host.Addr, s.Getenv("SHOAL_HOST")))
+			for i, host := range hosts {
+				if strings.Contains(host, "@") && !strings.Contains(host, "://") { // as in `cluster create`
+					hosts[i] = "ssh://" + host
+				}
+			}
 			if !slices.ContainsFunc(hosts, func(host string) bool { return !strings.HasPrefix(host, "ssh://") }) {
 				return o.overSSH(ctx, s, hosts)
 			}

@@ -65,7 +65,8 @@ func (s *Store) CheckAvailable(name, host string) error {
 	return nil
 }
 
-// Add stores and selects a context. It replaces an earlier one of the same cluster, whose name is the default.
+// Add stores and selects a context. Without a name, it replaces an earlier one of the same cluster.
+// An address has only one token, so a new token always replaces the earlier one.
 func (s *Store) Add(c Context) (Context, error) {
 	if c.Name != "" {
 		if err := s.CheckAvailable(c.Name, c.Host()); err != nil {
@@ -75,7 +76,8 @@ func (s *Store) Add(c Context) (Context, error) {
 		c.Name = same.Name
 	}
 	for _, old := range s.All() {
-		if old.Name != c.Name && !c.isSameAs(old) {
+		replacesToken := len(c.Hosts) > 0 && c.isSameAs(old)
+		if old.Name != c.Name && !replacesToken {
 			continue
 		}
 		if err := s.Remove(old.Name); err != nil {

@@ -68,7 +68,6 @@ func TestAddDeletesNoOtherCluster(t *testing.T) {
 		name, address, clusterID, want string
 		isRefused                      bool
 	}{
-		{"", "ssh://root@h1", "a", "h1 => h1", false},
 		{"prod", "ssh://root@h1", "a", "prod => prod", false},
 		{"", "ssh://root@h1", "a", "prod => prod", false},
 		{"prod", "ssh://root@h2", "b", "prod => prod", true},
@@ -76,6 +75,7 @@ func TestAddDeletesNoOtherCluster(t *testing.T) {
 		{"", "ssh://root@restored:2222", "c", "prod restored restored-2 => restored-2", false},
 		{"", "ssh://root@h1", "reused", "prod restored restored-2 h1 => h1", false},
 		{"", "ssh://[2001:db8::1]", "d", "prod restored restored-2 h1 2001-db8-1 => 2001-db8-1", false},
+		{"alias", "ssh://root@h1", "a", "prod restored restored-2 h1 2001-db8-1 alias => alias", false},
 	} {
 		c := OverSSH(step.address)
 		c.Name = step.name
@@ -84,7 +84,7 @@ func TestAddDeletesNoOtherCluster(t *testing.T) {
 			t.Fatalf("%+v: got %s, %v", step, names(dir), err)
 		}
 	}
-	if err := Update(dir, func(s *Store) error { return s.Remove(s.Current().Name) }); !strings.HasSuffix(names(dir), "h1 => ") {
+	if err := Update(dir, func(s *Store) error { return s.Remove(s.Current().Name) }); !strings.HasSuffix(names(dir), "db8-1 => ") {
 		t.Errorf("after the removal of the current context: %s, %v", names(dir), err)
 	}
 }

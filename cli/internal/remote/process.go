@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"sync/atomic"
 	"time"
 )
 
@@ -35,9 +36,10 @@ func IsLoginFailure(err error) bool {
 
 // Process is the standard input and output of a remote program.
 type Process struct {
-	cmd    *exec.Cmd
-	stdin  io.WriteCloser
-	stdout *os.File
+	cmd       *exec.Cmd
+	stdin     io.WriteCloser
+	stdout    *os.File
+	firstLine atomic.Pointer[string]
 	// done is closed once err is set.
 	done chan struct{}
 	err  error
@@ -90,8 +92,15 @@ func (p *Process) HasExited() bool {
 	}
 }
 
+// FirstLine returns the start of what has been read.
+func (p *Process) FirstLine() string { return *cmp.Or(p.firstLine.Load(), new("")) }
+
 func (p *Process) Read(b []byte) (int, error) {
 	n, err := p.stdout.Read(b)
+	if n > 0 && p.firstLine.Load() == nil {
+		line, _, _ := bytes.Cut(bytes.TrimSpace(b[:n]), []byte("\n"))
+		p.firstLine.Store(new(string(line)))
+	}
 	return n, p.explain(err)
 }
 

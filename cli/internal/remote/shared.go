@@ -15,6 +15,8 @@ import (
 // ConnectTimeout limits the wait for a host's sshd.
 const ConnectTimeout = 20 * time.Second
 
+const keepLogin = "ControlPersist=60"
+
 // baseOptions override the settings in ~/.ssh/config that are meant for interactive logins.
 func baseOptions() []string {
 	return []string{
@@ -27,8 +29,9 @@ func baseOptions() []string {
 // next minute, because firewalls limit the rate of connections: "ufw limit" refuses the sixth in 30 s.
 type SharedLogin struct {
 	destination Destination
-	// sharing is empty if ssh cannot share logins here, or if the user's own configuration does.
-	sharing []string
+	sharing     []string // options of ssh
+	// isShared is false if ssh cannot share logins here, and ownsSocket also if the user's configuration has a socket.
+	isShared, ownsSocket bool
 }
 
 // NewSharedLogin reads ssh's configuration, and does not connect.
@@ -39,12 +42,21 @@ func NewSharedLogin(ctx context.Context, d Destination) SharedLogin {
 		return l
 	}
 	config, err := runSSH(ctx, nil, l.args("-G"))
-	if err != nil || strings.Contains(config, "\ncontrolpath ") {
+	if err != nil {
 		return l
 	}
+	l.isShared = true
+	if strings.Contains(config, "\ncontrolpath ") {
+		// Otherwise the end of a command would end the user's own sessions that have joined its login.
+		if strings.Contains(config, "\ncontrolpersist no\n") {
+			l.sharing = []string{"-o", keepLogin}
+		}
+		return l
+	}
+	l.ownsSocket = true
 	// Unlike ssh's %C, the whole configuration tells apart equal addresses behind different jump hosts.
 	socket := filepath.Join(dir, fmt.Sprintf("%.16x", sha256.Sum256([]byte(config))))
-	l.sharing = []string{"-o", "ControlMaster=auto", "-o", "ControlPersist=60", "-S", socket}
+	l.sharing = []string{"-o", "ControlMaster=auto", "-o", keepLogin, "-S", socket}
 	return l
 }
 
@@ -60,7 +72,7 @@ func (l SharedLogin) Start(argv ...string) (*Process, error) {
 // Prompt logs in on the terminal, where ssh can ask for a passphrase or about a host key.
 // It reports whether Start can now use that login.
 func (l SharedLogin) Prompt(ctx context.Context) bool {
-	if len(l.sharing) == 0 {
+	if !l.isShared {
 		return false
 	}
 	_, err := runSSH(ctx, nil, append(l.args(), "true"))
@@ -69,7 +81,7 @@ func (l SharedLogin) Prompt(ctx context.Context) bool {
 
 // Expire makes the next program log in again, which applies a change of the user's groups.
 func (l SharedLogin) Expire(ctx context.Context) {
-	if len(l.sharing) > 0 {
+	if l.ownsSocket {
 		_, _ = runSSH(ctx, nil, l.args("-O", "stop")) // it may have ended already
 	}
 }

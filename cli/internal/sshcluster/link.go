@@ -3,6 +3,7 @@ package sshcluster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/url"
 	"strings"
@@ -121,11 +122,18 @@ func (l *link) diagnose(ctx context.Context, err error) error {
 	case remote.IsLoginFailure(err):
 		l.loginErr = err
 		l.retryAt = time.Now().Add(loginPause)
+	case process != nil && isMessage(process.FirstLine()):
+		return fmt.Errorf("the login prints %.200q: use an account that runs commands, with silent startup files", process.FirstLine())
 	case process != nil:
 		l.usesDocker = true
 		return errNoMux
 	}
 	return err
+}
+
+// isMessage reports whether output is neither an HTTP/2 frame nor a daemon's response to a forced docker command.
+func isMessage(line string) bool {
+	return line != "" && !strings.Contains(line, "\x00") && !strings.HasPrefix(line, "HTTP/")
 }
 
 // abandonLogin ends and returns the process if it has never responded. Otherwise, it may carry streams.

@@ -41,6 +41,9 @@ func fakeSSH(dir string, args []string) (code int) {
 	case host == "refusing":
 		fmt.Fprintln(os.Stderr, "Connection refused")
 		return 255
+	case host == "cloud":
+		fmt.Println("Please login as ubuntu")
+		io.Copy(io.Discard, os.Stdin)
 	case program == "docker" || host == "restricted":
 		conn, _ := net.Dial("unix", filepath.Join(dir, host))
 		go io.Copy(conn, os.Stdin)
@@ -181,7 +184,7 @@ func TestErrorNamesEachHost(t *testing.T) {
 	s := newSite(t)
 	s.daemon("reused", api.Version{ClusterID: "theirs", Role: swarm.NodeRoleManager})
 	s.daemon("demoted", api.Version{ClusterID: "ours", Role: swarm.NodeRoleWorker})
-	s.expect(t.Context(), s.transport("refusing", "stopped", "reused", "demoted"), "POST /",
+	s.expect(t.Context(), s.transport("refusing", "stopped", "reused", "demoted", "cloud"), "POST /", "Please login as ubuntu",
 		"ssh://refusing: Connection refused", "ssh://stopped: the shoal daemon is not running",
 		"ssh://reused: the host now belongs to another cluster", "ssh://demoted: the host is not a manager")
 	if s.writes.Load() > 0 {
