@@ -98,7 +98,7 @@ func writerWarning(v *state.View, spec *swarm.ServiceSpec) []string {
 	}
 	replaces := ""
 	if converge.IsJob(spec) == converge.IsJob(&other.Spec) {
-		replaces = "; if one replaces the other, remove the old one first or deploy with --prune"
+		replaces = "; if one replaces the other, remove the old one first (--prune does so once it is no longer in the files)"
 	}
 	return []string{fmt.Sprintf("services %s and %s will write to volume %s at once%s; "+
 		"if that is safe, set x-volume: {shareable: true} or the volume label %s=true",
