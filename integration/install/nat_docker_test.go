@@ -64,8 +64,8 @@ func addRemovedHost(r *rented) {
 	const add = "shoal node add root@h3:2222"
 	r.laptop.fails(add+" --role manager", "already a node with another role", "Nothing was changed")
 	r.laptop.succeeds("shoal node rm --force h3")
-	r.laptop.fails(add, "run 'shoal leave --force' on it first", "Nothing was changed")
-	r.hosts[2].succeeds("shoal leave --force")
+	r.laptop.fails(add+" 2>advice || ! cat advice", "leave --force' first", "Nothing was changed")
+	r.laptop.succeeds(`eval "$(sed -n "s/.*run '\(.*\)' first.*/\1/p" advice)"`, "Node left")
 	r.laptop.succeeds(add, "root@h3:2222: joining as a worker without inbound ports")
 	r.laptop.succeeds(nodeTable, "h3 Ready")
 }

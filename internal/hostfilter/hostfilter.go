@@ -67,7 +67,7 @@ func (h Host) Causes(port uint16) []Cause {
 		for _, b := range set.blocks(packet) {
 			causes = append(causes, Cause{
 				Detail: fmt.Sprintf("%s blocks port %d/tcp with %s", set.name(), port, b),
-				Remedy: fmt.Sprintf("run %s, and add that to the rules that the host loads at boot", set.command(b, packet)),
+				Remedy: fmt.Sprintf("run %s, and add the same rule to those that the host loads at boot", set.command(b, packet)),
 			})
 		}
 	}

@@ -46,5 +46,5 @@ func routeLine(r ingress.RouteStatus, failure string) string {
 	if failure == "" {
 		return fmt.Sprintf("%s is reachable at %s\n", r.Service, r.URL)
 	}
-	return fmt.Sprintf("%s is routed at %s, but %s; unless that is intended, run 'shoal doctor'\n", r.Service, r.URL, failure)
+	return fmt.Sprintf("%s is routed at %s, but %s\n", r.Service, r.URL, failure)
 }

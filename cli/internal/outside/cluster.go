@@ -80,7 +80,10 @@ func Unreachable(ctx context.Context, cluster Cluster, status ingress.Status, ht
 	if len(results) == 0 || dials.Err() != nil {
 		return ""
 	}
-	return results[0].String()
+	if i := slices.IndexFunc(results, func(r Result) bool { return !r.Private }); i >= 0 {
+		return results[i].String() + "; unless that is intended, run 'shoal doctor'"
+	}
+	return results[0].String() + ", which is a private address"
 }
 
 // routePorts returns the ports for HTTP and HTTPS.

@@ -13,6 +13,8 @@ import (
 // oldestForSetup precedes all builds that have the commands which the set-up runs on a new host.
 const oldestForSetup = "1.1.0-0"
 
+const dryRunPassed = "The checks have passed. Nothing was changed."
+
 // rehearse runs the checks that need shoal on the new hosts, from a copy that is not installed.
 // It removes the copies unless the installation follows.
 func (f *formation) rehearse(ctx context.Context) error {
@@ -25,7 +27,7 @@ func (f *formation) rehearse(ctx context.Context) error {
 		f.unstageAll(ctx, added)
 	}
 	if err == nil && f.DryRun {
-		fmt.Fprintln(f.shell.Out, "The checks have passed. Nothing was changed.")
+		fmt.Fprintln(f.shell.Out, dryRunPassed)
 	}
 	if err == nil || ctx.Err() != nil {
 		return stopped(ctx, err)

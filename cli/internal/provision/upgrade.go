@@ -46,7 +46,11 @@ func Upgrade(ctx context.Context, s *command.Shell, manager *client.Client, o Op
 	fmt.Fprintln(s.Out)
 	if o.DryRun {
 		defer u.unstageAll(ctx, u.outdated)
-		return each(u.outdated, func(h *host) error { return u.upload(ctx, h) })
+		err := each(u.outdated, func(h *host) error { return u.upload(ctx, h) })
+		if err == nil {
+			fmt.Fprintln(s.Out, dryRunPassed)
+		}
+		return err
 	}
 	if err := u.apply(ctx, backUp); err != nil {
 		return stopped(ctx, err)

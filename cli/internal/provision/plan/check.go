@@ -1,11 +1,14 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/Masterminds/semver/v3"
+
+	"shoal/internal/shellword"
 )
 
 // Problem is a reason why a host cannot be used, with its remedy.
@@ -48,6 +51,15 @@ func checkUnique(h Host, earlier []Host, members []Member) []string {
 	return nil
 }
 
+// leaveCommand is for the user's computer, where a plain `shoal leave` would reach another node.
+func (h Host) leaveCommand() string {
+	address := shellword.Quote("ssh://" + h.Name)
+	if h.NeedsGroup() {
+		return "ssh -t " + address + " sudo " + cmp.Or(h.Shoal.Path, "shoal") + " leave"
+	}
+	return "shoal --host " + address + " leave"
+}
+
 func checkNew(h Host, clusterID string, binaries map[string]Binary) (texts []string) {
 	if text := checkBinary(h.Facts, binaries); text != "" {
 		texts = append(texts, text)
@@ -57,9 +69,9 @@ func checkNew(h Host, clusterID string, binaries map[string]Binary) (texts []str
 	}
 	switch {
 	case h.ClusterID != "" && h.ClusterID == clusterID:
-		texts = append(texts, "was removed from this cluster: run 'shoal leave --force' on it first, which removes its containers")
+		texts = append(texts, "was removed from this cluster: run '"+h.leaveCommand()+" --force' first, which removes its containers")
 	case h.ClusterID != "":
-		texts = append(texts, fmt.Sprintf("is a node of another cluster (%s): add hosts to that one with 'shoal node add', or run 'shoal leave' on this host", h.ClusterID))
+		texts = append(texts, fmt.Sprintf("is a node of another cluster (%s): add hosts to that one with 'shoal node add', or remove it with '%s'", h.ClusterID, h.leaveCommand()))
 	case h.Shoal.HasState:
 		texts = append(texts, "has the state of a cluster in /var/lib/shoal, but its daemon does not respond: start it with 'systemctl start shoal'")
 	}

@@ -16,16 +16,12 @@ func ManagerShortfall(placed []Placement, roles Roles) string {
 		if p.Manager {
 			managers++
 		} else if !p.Addr.IsValid() {
-			unreachable = append(unreachable, p.Name)
+			unreachable = append(unreachable, fmt.Sprintf("\n  %s must join again first: open its ports, and run '%s' and 'shoal node add %[1]s'", p.Name, p.leaveCommand()))
 		}
 	}
 	if managers >= expected || len(placed) < expected {
 		return ""
 	}
 	advice := fmt.Sprintf("the cluster has %d of the expected %d managers; add more with 'shoal node promote NODE'", managers, expected)
-	if len(unreachable) == 0 {
-		return advice
-	}
-	return advice + fmt.Sprintf("\n  A worker without inbound ports (%s) must join again first: open its ports, "+
-		"run 'shoal leave' on it, and then 'shoal node add HOST' here", strings.Join(unreachable, ", "))
+	return advice + strings.Join(unreachable, "")
 }

@@ -18,7 +18,7 @@ func TestManagerShortfall(t *testing.T) {
 		"as planned":        {[]Placement{manager, manager, manager, blocked}, 0, ""},
 		"two hosts":         {[]Placement{manager, blocked}, 0, ""},
 		"one by choice":     {[]Placement{manager, worker, worker}, 1, ""},
-		"a blocked host":    {[]Placement{manager, worker, blocked}, 0, "(root@h3) must join again"},
+		"a blocked host":    {[]Placement{manager, worker, blocked}, 0, "root@h3 must join again"},
 		"more in a new run": {[]Placement{manager, worker, worker}, 3, "1 of the expected 3"},
 	} {
 		got := ManagerShortfall(c.placed, Roles{Managers: c.requested})
