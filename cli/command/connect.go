@@ -101,16 +101,26 @@ func (s *Shell) sshConfig(h Host) sshcluster.Config {
 	}
 	config.Node = h.stored.Node
 	config.ClusterID = h.stored.ClusterID
+	if s.builtStack != "" {
+		config.Preferred = h.stored.BuilderOf(s.builtStack)
+		config.HeadStart = builderHeadStart
+	}
 	config.Observe = func(found sshcluster.Membership) {
-		if slices.Equal(h.stored.Following(found).Managers, h.stored.Managers) {
-			return
+		if !slices.Equal(h.stored.Following(found).Managers, h.stored.Managers) {
+			s.updateContext(func(c *contexts.Context) { *c = c.Following(found) })
 		}
-		_ = contexts.Update(s.ConfigDir(), func(store *contexts.Store) error { // commands also work with a read-only configuration
-			store.Follow(*h.stored, found)
-			return nil
-		})
 	}
 	return config
+}
+
+// updateContext changes the connected context if it can. Commands also work with a read-only configuration.
+func (s *Shell) updateContext(change func(*contexts.Context)) {
+	_ = contexts.Update(s.ConfigDir(), func(store *contexts.Store) error {
+		if c := store.Latest(*s.connected.stored); c != nil {
+			change(c)
+		}
+		return nil
+	})
 }
 
 // mayPrompt reports whether somebody is watching. Completion and scripts redirect standard error.

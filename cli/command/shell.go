@@ -43,6 +43,7 @@ type Shell struct {
 	warnings    []string
 
 	newContextName string // value of --name
+	builtStack     string // from PreferBuilder
 }
 
 // ConnectionError explains a request that got no response. hint is the advice for a socket without a daemon.

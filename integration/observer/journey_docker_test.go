@@ -164,9 +164,7 @@ func (j *journey) bootFirstHost(t *testing.T) {
 	j.awaitPage(t, newsDomain, "outage")
 	harness.Must(t, j.shop.check(t.Context(), j.hosts[0]))
 
+	// Commands have moved to another manager, but the build must return to h1's cache.
 	clients := j.shop.startTraffic(t, j.hosts)
-	if len(j.hosts) > 1 {
-		j.judge(t, "shoal deploy shop", clients) // another manager builds now, and lacks h1's build cache
-	}
 	harness.Contains(t, j.judge(t, "shoal deploy shop", clients), "no changes")
 }

@@ -20,6 +20,7 @@ import (
 	"shoal/cli/command/service"
 	"shoal/cli/compose"
 	"shoal/cli/format"
+	"shoal/cli/internal/remote"
 	"shoal/cli/kube"
 	"shoal/internal/pin"
 )
@@ -77,6 +78,9 @@ func readStack(ctx context.Context, s *command.Shell, d *deployFlags, name strin
 	if err := s.UseFileContext(p.Context); err != nil {
 		return nil, err
 	}
+	if len(p.Builds) > 0 && !d.plan && !d.compose.noBuild {
+		s.PreferBuilder(p.Name)
+	}
 	api, err := s.Connect()
 	if err != nil {
 		return nil, err
@@ -104,9 +108,13 @@ func readStack(ctx context.Context, s *command.Shell, d *deployFlags, name strin
 		}
 	}
 	built, err := provideImages(ctx, s, api, d, p, rights)
+	if remote.IsLoginFailure(err) {
+		return nil, fmt.Errorf("%w\nThe manager was lost, and nothing was deployed. Run the command again to use another one", err)
+	}
 	if err != nil {
 		return nil, err
 	}
+	s.RecordBuilder()
 	return &p.Spec, resolveImages(ctx, s, api, &d.images, p.Name, &p.Spec, built)
 }
 

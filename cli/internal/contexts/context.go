@@ -44,6 +44,8 @@ type Context struct {
 	ClusterID string `json:",omitempty"`
 	// Managers starts with the one that responded last.
 	Managers []Manager `json:",omitempty"`
+	// Builders has the address of the manager that last built a stack, by stack. The default is Node.
+	Builders map[string]string `json:",omitempty"`
 }
 
 // Manager is a node that is reached over SSH.
@@ -74,6 +76,17 @@ func (c Context) Host() string { return strings.Join(c.Addresses(), ",") }
 // Includes reports whether a value of --host names one of the managers.
 func (c Context) Includes(host string) bool {
 	return slices.ContainsFunc(client.SplitHosts(host), func(address string) bool { return slices.Contains(c.Addresses(), address) })
+}
+
+// BuilderOf returns the address of the manager that has the build cache of a stack.
+func (c Context) BuilderOf(stack string) string { return cmp.Or(c.Builders[stack], c.Node) }
+
+// SetBuilder records where a stack was built.
+func (c *Context) SetBuilder(stack, address string) {
+	if c.Builders == nil {
+		c.Builders = map[string]string{}
+	}
+	c.Builders[stack] = address
 }
 
 // isSameAs reports whether two contexts reach the same cluster in the same way.

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"shoal/api/client"
-	"shoal/cli/internal/sshcluster"
 )
 
 // Store is a user's contexts. Changes last only inside Update.
@@ -74,6 +73,7 @@ func (s *Store) Add(c Context) (Context, error) {
 		}
 	} else if same := s.first(c.isSameAs); same != nil {
 		c.Name = same.Name
+		c.Builders = same.Builders
 	}
 	for _, old := range s.All() {
 		replacesToken := len(c.Hosts) > 0 && c.isSameAs(old)
@@ -139,11 +139,9 @@ func (s *Store) Remove(name string) error {
 	return s.Use(s.file.Current)
 }
 
-// Follow updates the managers of a context, unless another command has removed or replaced it.
-func (s *Store) Follow(used Context, found sshcluster.Membership) {
-	if c := s.Find(used.Name); c != nil && c.isSameAs(used) {
-		*c = c.Following(found)
-	}
+// Latest returns a context that was loaded earlier, or nil if another command has removed or replaced it.
+func (s *Store) Latest(used Context) *Context {
+	return s.first(func(c Context) bool { return c.Name == used.Name && c.isSameAs(used) })
 }
 
 // NotFound returns the error for an unknown name.

@@ -19,11 +19,12 @@ const sshFailed = 255
 type ExitError struct {
 	code   int
 	stderr string
+	host   string
 }
 
 func (e *ExitError) Error() string {
 	if e.code == sshFailed {
-		return cmp.Or(lastLines(e.stderr), "the SSH connection was lost")
+		return cmp.Or(lastLines(e.stderr), "the SSH connection to "+e.host+" was lost")
 	}
 	return cmp.Or(lastLines(e.stderr), fmt.Sprintf("ssh exited with code %d", e.code))
 }
@@ -46,7 +47,7 @@ type Process struct {
 }
 
 // start runs ssh apart from the terminal, so that a command can still use it after Ctrl-C.
-func start(args []string) (*Process, error) {
+func start(host string, args []string) (*Process, error) {
 	// StdoutPipe would discard unread output when ssh exits.
 	stdout, sink, err := os.Pipe()
 	if err != nil {
@@ -70,7 +71,7 @@ func start(args []string) (*Process, error) {
 	go func() {
 		defer close(p.done)
 		if exit, ok := errors.AsType[*exec.ExitError](p.cmd.Wait()); ok {
-			p.err = &ExitError{code: exit.ExitCode(), stderr: stderr.String()}
+			p.err = &ExitError{code: exit.ExitCode(), stderr: stderr.String(), host: host}
 		}
 	}()
 	return p, nil

@@ -129,7 +129,7 @@ func (s *Session) Upload(ctx context.Context, compressed io.Reader, path string)
 // Open starts a program as root, and returns its standard input and output as a connection.
 func (s *Session) Open(_ context.Context, argv ...string) (net.Conn, error) {
 	argv = append([]string{"env", "PATH=" + searchPath}, argv...)
-	process, err := start(s.args(nil, argv...))
+	process, err := start(s.Host, s.args(nil, argv...))
 	if err != nil {
 		return nil, err
 	}

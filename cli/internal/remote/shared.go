@@ -66,7 +66,7 @@ func (l SharedLogin) args(options ...string) []string {
 
 // Start runs a program on the host. It logs in if necessary, but cannot prompt.
 func (l SharedLogin) Start(argv ...string) (*Process, error) {
-	return start(append(l.args(), shellword.Join(argv)))
+	return start(l.destination.Host, append(l.args(), shellword.Join(argv)))
 }
 
 // Prompt logs in on the terminal, where ssh can ask for a passphrase or about a host key.

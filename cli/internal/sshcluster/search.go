@@ -1,6 +1,7 @@
 package sshcluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,10 +42,11 @@ func (t *Transport) choose(ctx context.Context) (*link, error) {
 }
 
 func (t *Transport) search(candidates []*link) (*link, error) {
+	headStart := cmp.Or(t.config.HeadStart, defaultHeadStart)
 	searchBegan := time.Now()
 	found := make([]Membership, len(candidates))
 	mayNeedPrompt := make([]bool, len(candidates))
-	winner, errs := race(t.lifetime, len(candidates), t.headStart, func(ctx context.Context, i int, responds func()) (err error) {
+	winner, errs := race(t.lifetime, len(candidates), headStart, func(ctx context.Context, i int, responds func()) (err error) {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}

@@ -19,6 +19,10 @@ import (
 type Config struct {
 	// Managers are tried in this order.
 	Managers []string
+	// Preferred is tried first, if it is among them.
+	Preferred string
+	// HeadStart replaces defaultHeadStart.
+	HeadStart time.Duration
 	// Node receives the requests of ForNode. Without it, they fail.
 	Node string
 	// ClusterID, if set, excludes the nodes of other clusters.
@@ -31,12 +35,11 @@ type Config struct {
 
 // Transport sends requests and opens connections. It is safe for concurrent use.
 type Transport struct {
-	config    Config
-	lifetime  context.Context
-	stop      func()
-	searches  singleflight.Group
-	node      *link
-	headStart time.Duration
+	config   Config
+	lifetime context.Context
+	stop     func()
+	searches singleflight.Group
+	node     *link
 
 	mu        sync.Mutex
 	managers  []*link // the latest choice is first
@@ -47,7 +50,7 @@ type Transport struct {
 
 // New returns a transport without connecting.
 func New(config Config) (_ *Transport, err error) {
-	t := &Transport{config: config, headStart: defaultHeadStart}
+	t := &Transport{config: config}
 	t.lifetime, t.stop = context.WithCancel(context.Background())
 	for _, address := range config.Managers {
 		l, err := newLink(t.lifetime, address)
@@ -61,7 +64,17 @@ func New(config Config) (_ *Transport, err error) {
 	} else if config.Node != "" {
 		t.node, err = newLink(t.lifetime, config.Node)
 	}
+	if i := slices.Index(config.Managers, config.Preferred); i >= 0 {
+		t.managers = moveToFront(t.managers, t.managers[i])
+	}
 	return t, err
+}
+
+// Address returns that of the manager that was chosen last.
+func (t *Transport) Address() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.managers[0].address
 }
 
 // Close ends all connections.

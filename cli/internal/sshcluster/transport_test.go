@@ -115,7 +115,7 @@ func (s *site) transport(hosts ...string) *Transport {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	transport.headStart = time.Hour // a busy machine must not change the choice
+	transport.config.HeadStart = time.Hour // a busy machine must not change the choice
 	s.t.Cleanup(transport.Close)
 	return transport
 }
