@@ -17,7 +17,7 @@ for host in h1 h2 h3; do ssh root@$host ufw allow ssh; done
 shoal cluster create root@h1 root@h2 root@h3
 cp .docker/shoal-login.json first-is-h1.json
 cp -r shoal/examples/shop .
-printf 'DOMAIN=shop.test\nPOSTGRES_PASSWORD=bench\nADMIN_PASSWORD=bench\n' >shop/.env
+printf 'DOMAIN=` + shopDomain + `\nPOSTGRES_PASSWORD=bench\nADMIN_PASSWORD=bench\n' >shop/.env
 cd shop; shoal deploy shop`
 
 const forgetLogins = `cp first-is-h1.json .docker/shoal-login.json
@@ -29,7 +29,7 @@ func BenchmarkOverSSH(b *testing.B) {
 	laptop, err := lab.NewLaptop(b.Context(), l.Host(4))
 	harness.Must(b, err)
 	for _, h := range l.Hosts()[:3] {
-		harness.Available(b, bootServer(b.Context(), h, laptop.PublicKey))
+		harness.Available(b, bootServer(b.Context(), h, laptop.PublicKey, l.Host(1).Addr))
 	}
 	run := func(script string) float64 {
 		began := time.Now()
