@@ -50,7 +50,7 @@ type Project struct {
 	Name string // of the stack
 	Spec stackspec.Spec
 	// Context is the value of x-context.
-	Context string
+	Context string `json:",omitempty"`
 	// Builds are images that must be built before; services have their Name.
 	Builds []build.Image
 	// Warnings tell what is not as the files may lead to expect, with file and line.

@@ -90,15 +90,14 @@ func (c *converter) taskExtensions(p path, key string, t task.Task) {
 
 // clusterContext returns the value of x-context. With an anchor or a structure, the key is the user's own fragment.
 func (c *converter) clusterContext() (name string) {
-	keys := extension.Context(&name)
-	_, isMapping := c.model[keys[0].Name].(map[string]any)
-	_, isList := c.model[keys[0].Name].([]any)
+	_, isMapping := c.model[contextKey].(map[string]any)
+	_, isList := c.model[contextKey].([]any)
 	switch {
-	case c.origin.anchored[keys[0].Name]:
+	case c.origin.anchored[contextKey]:
 	case isMapping || isList:
-		c.note(at(keys[0].Name), "ignored; to select a cluster, give one name from 'shoal context ls'")
+		c.note(at(contextKey), "ignored; to select a cluster, give one name from 'shoal context ls'")
 	default:
-		extension.Read(keys, extension.New(resolver{c}, nil, c.model))
+		extension.Read(extension.Context(&name), extension.New(resolver{c}, nil, c.model))
 	}
 	return name
 }

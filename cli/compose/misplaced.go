@@ -13,8 +13,9 @@ import (
 )
 
 const (
-	anyName = "NAME" // of a service or a volume, in a pattern
-	hookKey = "x-hook"
+	anyName    = "NAME" // of a service or a volume, in a pattern
+	hookKey    = "x-hook"
+	contextKey = "x-context"
 )
 
 // extensionKey is a place where an extension, or an option inside one, is read.
@@ -122,6 +123,9 @@ func bareName(key string) string {
 // mayBeMeant reports whether a word in the mapping here may stand for k. Simple options have common
 // names, such as group or path, so they count only inside or beside their extension.
 func (k extensionKey) mayBeMeant(here path, word string) bool {
+	if k.name == contextKey { // elsewhere, the word is more likely a build's context or a config's content
+		return here == k.parent && spelling.Resembles(word, bareName(k.name))
+	}
 	isSection := k.hasOptions && strings.HasPrefix(k.parent.last(), "x-")
 	if !k.isOption() || isSection || k.parent == here {
 		return spelling.Resembles(word, bareName(k.name))
