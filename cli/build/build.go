@@ -144,12 +144,12 @@ func (i Image) content() Image {
 // buildGroup builds one image with all names of a group, and adds them to done.
 func (b Builder) buildGroup(ctx context.Context, group []Image, done map[string]built) error {
 	all := group[0]
-	names := all.Name
+	names := []string{all.Name}
 	for _, i := range group[1:] {
 		all.Tags = slices.Concat(all.Tags, []string{i.Name}, i.Tags)
-		names += ", " + i.Name
+		names = append(names, i.Name)
 	}
-	fmt.Fprintf(b.Progress, "%s: building image %s\n", all.Service, names)
+	fmt.Fprintf(b.Progress, "%s: building image %s\n", all.Service, strings.Join(names, ", "))
 	id, err := b.build(ctx, all)
 	if err != nil {
 		return err

@@ -46,11 +46,11 @@ func newCatalog(t *testing.T, domain string, roots *x509.CertPool) *catalog {
 
 // startTraffic browses and uploads until the step ends.
 func (c *catalog) startTraffic(t *testing.T, proxies []*lab.Host) *traffic {
-	browse := func(_ *client, ctx context.Context, to target) error { //nolint:revive // the signature of a method expression
+	browse := func(_ *client, ctx context.Context, to target) error {
 		_, err := c.get(ctx, to.proxy, "/")
 		return err
 	}
-	upload := func(_ *client, ctx context.Context, to target) error { return c.add(ctx, to.proxy) } //nolint:revive // as above
+	upload := func(_ *client, ctx context.Context, to target) error { return c.add(ctx, to.proxy) }
 	clients := &traffic{}
 	clients.start(t, c.client, proxies, release{App: service{Host: c.domain}}, []workload{
 		{name: "request", role: app, clients: 2, pause: 250 * time.Millisecond, send: browse},
