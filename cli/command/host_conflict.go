@@ -64,11 +64,7 @@ func (s *Shell) UseFileContext(name string) error {
 		if hasFlag || explicitAddr != "" {
 			return nil
 		}
-		if len(store.All()) == 0 {
-			s.Warn([]string{fmt.Sprintf("x-context: ignoring %q, because no cluster is stored on this machine", name)})
-			return nil
-		}
-		return fmt.Errorf("x-context: %w; give a cluster that name with 'shoal login --name %s ADDRESS', or select one with --context", contexts.NotFound(name), name)
+		return s.unknownFileContext(store, name)
 	}
 	wanted, err := Host{}.fromName(s.Getenv, name)
 	if err != nil {
@@ -88,4 +84,15 @@ func (s *Shell) UseFileContext(name string) error {
 		}
 	}
 	return nil
+}
+
+func (s *Shell) unknownFileContext(store *contexts.Store, name string) error {
+	if len(store.All()) == 0 {
+		s.Warn([]string{fmt.Sprintf("x-context: ignoring %q, because no cluster is stored on this machine", name)})
+		return nil
+	}
+	if err := contexts.CheckName(name); err != nil {
+		return fmt.Errorf("x-context: invalid name %q: %w; see 'shoal context ls'", name, err)
+	}
+	return fmt.Errorf("x-context: %w; give a cluster that name with 'shoal login --name %s ADDRESS', or select one with --context", contexts.NotFound(name), name)
 }
