@@ -20,6 +20,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/cli/command"
 	"shoal/internal/backoff"
+	"shoal/internal/migration"
 )
 
 const pollInterval = 200 * time.Millisecond
@@ -84,7 +85,7 @@ func (m *Migration) check(ctx context.Context, p *Plan) (err error) {
 		if len(spec.Services) == 0 {
 			continue
 		}
-		preview, refusal := m.Shoal.DeployStack(ctx, "swarm-migration", stackspec.Deploy{Spec: spec, Plan: true})
+		preview, refusal := m.Shoal.DeployStack(ctx, migration.PreviewStack, stackspec.Deploy{Spec: spec, Plan: true})
 		p.Differences = append(p.Differences, preview.Warnings...)
 		err = errors.Join(err, refusal)
 	}

@@ -8,8 +8,16 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/stackspec"
+	"shoal/internal/migration"
 	"shoal/manager/query"
 )
+
+// warnOfExposure skips a migration, whose ports were open on Swarm too.
+func (p *StackPlan) warnOfExposure(n *next) {
+	if p.Out.Stack != migration.PreviewStack {
+		p.Out.Warnings = append(p.Out.Warnings, exposureWarnings(query.Deref(told(p.base, n.wanted.Name)), *n.wanted)...)
+	}
+}
 
 // exposureWarnings names the database ports that a change opens. Compose files often keep them from development.
 func exposureWarnings(from, to stackspec.Service) (warnings []string) {

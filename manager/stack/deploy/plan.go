@@ -197,7 +197,7 @@ func (p *StackPlan) services() error {
 			return err
 		}
 		p.Out.Actions[index].Reason = p.restartReason(n)
-		p.Out.Warnings = append(p.Out.Warnings, exposureWarnings(query.Deref(told(p.base, n.wanted.Name)), *n.wanted)...)
+		p.warnOfExposure(n)
 	}
 	p.checkAuthServices(list)
 	return nil
