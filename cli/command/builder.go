@@ -1,6 +1,7 @@
 package command
 
 import (
+	"slices"
 	"time"
 
 	"shoal/cli/internal/contexts"
@@ -12,6 +13,15 @@ const builderHeadStart = 10 * time.Second
 // PreferBuilder makes Connect start with the manager that has the build cache of a stack.
 func (s *Shell) PreferBuilder(stack string) { s.builtStack = stack }
 
+// builderOf returns the manager to try first. Without a record, that is the host on which colleagues and
+// older clients are most likely to have built, which is not worth a longer wait.
+func builderOf(c contexts.Context, stack string) (address string, headStart time.Duration) {
+	if recorded := c.Builders[stack]; slices.Contains(c.Addresses(), recorded) {
+		return recorded, builderHeadStart
+	}
+	return c.Node, 0
+}
+
 // RecordBuilder stores that the connected manager has built the stack of PreferBuilder.
 func (s *Shell) RecordBuilder() {
 	stored := s.connected.stored
@@ -19,7 +29,7 @@ func (s *Shell) RecordBuilder() {
 		return
 	}
 	address := s.sshTransport().Address()
-	if address != stored.BuilderOf(s.builtStack) {
+	if address != stored.Builders[s.builtStack] {
 		s.updateContext(func(c *contexts.Context) { c.SetBuilder(s.builtStack, address) })
 	}
 }

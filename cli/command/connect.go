@@ -102,8 +102,7 @@ func (s *Shell) sshConfig(h Host) sshcluster.Config {
 	config.Node = h.stored.Node
 	config.ClusterID = h.stored.ClusterID
 	if s.builtStack != "" {
-		config.Preferred = h.stored.BuilderOf(s.builtStack)
-		config.HeadStart = builderHeadStart
+		config.Preferred, config.HeadStart = builderOf(*h.stored, s.builtStack)
 	}
 	config.Observe = func(found sshcluster.Membership) {
 		if !slices.Equal(h.stored.Following(found).Managers, h.stored.Managers) {

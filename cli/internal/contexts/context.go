@@ -44,7 +44,7 @@ type Context struct {
 	ClusterID string `json:",omitempty"`
 	// Managers starts with the one that responded last.
 	Managers []Manager `json:",omitempty"`
-	// Builders has the address of the manager that last built a stack, by stack. The default is Node.
+	// Builders has the address of the manager that last built a stack, by stack.
 	Builders map[string]string `json:",omitempty"`
 }
 
@@ -77,9 +77,6 @@ func (c Context) Host() string { return strings.Join(c.Addresses(), ",") }
 func (c Context) Includes(host string) bool {
 	return slices.ContainsFunc(client.SplitHosts(host), func(address string) bool { return slices.Contains(c.Addresses(), address) })
 }
-
-// BuilderOf returns the address of the manager that has the build cache of a stack.
-func (c Context) BuilderOf(stack string) string { return cmp.Or(c.Builders[stack], c.Node) }
 
 // SetBuilder records where a stack was built.
 func (c *Context) SetBuilder(stack, address string) {
