@@ -70,7 +70,8 @@ func (s *Shell) UseFileContext(name string) error {
 	if err != nil {
 		return fmt.Errorf("x-context: %w", err)
 	}
-	isSameAddr := s.Host.context == "" && explicitAddr != "" && slices.Contains(client.SplitHosts(wanted.Addr), client.SplitHosts(explicitAddr)[0])
+	isOther := func(addr string) bool { return !slices.Contains(client.SplitHosts(wanted.Addr), addr) }
+	isSameAddr := s.Host.context == "" && explicitAddr != "" && !slices.ContainsFunc(client.SplitHosts(explicitAddr), isOther)
 	switch current := store.Current(); {
 	case s.Host.context == name || isSameAddr:
 	case hasFlag:

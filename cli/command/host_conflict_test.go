@@ -61,6 +61,7 @@ func TestFileContext(t *testing.T) {
 		{stored: "prod staging", flags: Host{context: "staging"}, want: "ssh://staging", warnings: 1},
 		{stored: "prod", flags: Host{Addr: "ssh://other"}, want: "ssh://other", warnings: 1},
 		{stored: "prod", variable: "SHOAL_HOST=ssh://other", want: "unset SHOAL_HOST"},
+		{stored: "prod", variable: "SHOAL_HOST=ssh://prod,ssh://other", want: "unset SHOAL_HOST"},
 		{stored: "staging", want: "shoal login --name prod"},
 		{stored: "ci", variable: "SHOAL_HOST=ssh://ci", want: "ssh://ci"},
 		{flags: Host{Addr: "unix:///git.sock"}, want: "unix:///git.sock"},
