@@ -104,14 +104,18 @@ func probeProxies(ctx context.Context, cluster Cluster, status ingress.Status, p
 	probes.SetLimit(maxParallel)
 	for i, n := range nodes {
 		probes.Go(func() error {
-			advertised, _ := netip.ParseAddr(n.Status.Addr) // a node that serves has one
-			target := NewTarget(cmp.Or(n.Description.Hostname, n.ID), advertised, dialedBySSH(ctx, n.Spec.Labels[remote.DestinationLabel]))
-			results[i] = target.Probe(ctx, ports, connects)
+			results[i] = TargetOf(ctx, n).Probe(ctx, ports, connects)
 			return nil
 		})
 	}
 	_ = probes.Wait() // no probe returns an error
 	return results
+}
+
+// TargetOf returns the addresses at which clients would reach a ready node.
+func TargetOf(ctx context.Context, n api.Node) Target {
+	advertised, _ := netip.ParseAddr(n.Status.Addr) // a ready node has one
+	return NewTarget(cmp.Or(n.Description.Hostname, n.ID), advertised, dialedBySSH(ctx, n.Spec.Labels[remote.DestinationLabel]))
 }
 
 // dialedBySSH finds the public address of a node that advertises a private one. It does not log in.
