@@ -29,6 +29,11 @@ const (
 				type filter hook forward priority filter; policy drop;
 			}
 		}' >/etc/nftables.conf; nft -f /etc/nftables.conf`
+	// The ban and the default share a chain.
+	loggingIptables = `iptables -N LOGDROP; iptables -A LOGDROP -m limit --limit 5/min; iptables -A LOGDROP -j DROP
+		for rule in '-m state --state RELATED,ESTABLISHED' '-i lo' '-p tcp --dport 22'; do iptables -A INPUT $rule -j ACCEPT; done
+		iptables -A INPUT -s 192.0.2.9 -j LOGDROP; iptables -A INPUT -j LOGDROP`
+	saveIptables = "; mkdir -p /etc/iptables; iptables-save >/etc/iptables/rules.v4"
 	// This cloud-init finishes, and only then sets up the firewall, when it is asked for the third time.
 	slowCloudInit = `printf '%s\n' '#!/bin/sh' 'echo >>/run/asked; [ $(wc -l </run/asked) -ge 3 ] || exec echo status: running' \
 		'sh /run/user-data; : >/run/user-data; echo status: done' >/usr/bin/cloud-init; chmod +x /usr/bin/cloud-init`
@@ -43,6 +48,7 @@ func noSSHConfig(*lab.Lab) string { return "" }
 func TestRentedHosts(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
+	limitedReject := strings.NewReplacer("input priority filter", "input priority filter; policy drop;", "reject", "limit rate 5/second reject")
 	for name, c := range map[string]struct {
 		server        server
 		prepare, plan string
@@ -53,12 +59,17 @@ func TestRentedHosts(t *testing.T) {
 		"wide private network": {server{}, widePrivateNetwork, "172.28.0.0/14 for the routing mesh", func(r *rented) {
 			r.laptop.succeeds("shoal network inspect shop_default", `"172.24.`)
 		}},
-		"iptables": {server{}, plainIptables + "; mkdir -p /etc/iptables; iptables-save >/etc/iptables/rules.v4", "iptables: allow 80/tcp", func(r *rented) {
+		"iptables": {server{}, plainIptables + saveIptables, "iptables: allow 80/tcp", func(r *rented) {
 			closeAndReload(r, "iptables -S | sed -n '/shoal-setup/s/^-A/iptables -D/p' | sh", "icmp-host-prohibited", "iptables-restore /etc/iptables/rules.v4")
 		}},
 		"nftables": {server{}, plainNftables, "nftables: allow 80/tcp", func(r *rented) {
 			const load = "nft delete table inet filter; nft -f "
 			closeAndReload(r, "grep -v 'dport.*shoal-setup' /etc/nftables.conf >closed; "+load+"./closed", "the rule 'reject", load+"/etc/nftables.conf")
+		}},
+		"iptables with bans": {server{}, loggingIptables + saveIptables, "iptables: allow 80/tcp", banLaptop},
+		"nftables with a rate limit": {server{}, limitedReject.Replace(plainNftables), "nftables: allow 80/tcp", func(r *rented) {
+			r.hosts[0].succeeds("nft delete table inet filter; nft -f /etc/nftables.conf")
+			r.laptop.succeeds(fetchShop)
 		}},
 		"limited SSH": {server{firewall: lab.UFW}, "ufw limit 22/tcp", "ufw: allow", func(r *rented) {
 			r.hosts[0].succeeds("ufw status | tr -s ' '", "22/tcp LIMIT Anywhere")
@@ -98,6 +109,15 @@ func closeAtProvider(r *rented) {
 	t := r.laptop.t
 	harness.OnHost(t, r.Host(1), "ip netns exec nat iptables -A FORWARD -p tcp -m multiport --dports 80,443 -j DROP")
 	r.laptop.succeeds("shoal doctor", "cannot connect to 80/tcp and 443/tcp", "provider's firewall")
+	const publish = `echo 'services: {web: {image: "web:1", ports: ["8080:8080", "8081:8080"]}}' | shoal deploy --resolve-image never -c - ports`
+	public := r.Host(1).Addr
+	harness.OnHost(t, r.Host(1), "ip netns exec nat iptables -A FORWARD -p tcp --dport 8081 -j DROP")
+	r.laptop.succeeds(publish, "is reachable at "+public+":8080/tcp", "is published at "+public+":8081/tcp", "cannot connect to it")
+}
+
+func banLaptop(r *rented) {
+	r.hosts[0].succeeds("iptables-save | sed s/192.0.2.9/" + r.Host(2).Addr + "/ >banned; iptables-restore banned")
+	r.laptop.fails(fetchShop)
 }
 
 // closeAndReload removes the active rules of the set-up, follows doctor's advice, and then loads the rules as a boot does.
@@ -138,9 +158,26 @@ func TestAddDistantManagers(t *testing.T) {
 	harness.Must(t, err)
 	defer stop()
 	r.laptop.succeeds("shoal node add --role manager root@h2 root@h3", "root@h2: waiting for cloud-init", "Election timeout: 2s",
-		"root@h1: opening ports in nftables", "root@h2: the new iptables rules last until a reboot", "iptables -w -I INPUT -s "+r.Host(3).Addr)
+		"root@h1: opening ports in nftables", "root@h2: the new firewall rules last until a reboot", "iptables -w -I INPUT -s "+r.Host(3).Addr)
 	for _, h := range r.hosts {
 		h.succeeds("grep -x 'election-timeout: 2s' /etc/shoal/daemon.yaml")
 	}
 	r.laptop.succeeds("shoal doctor >report && ! grep election report")
+}
+
+// TestClosedClusterPort follows the advice of a set-up that ends with too few managers, as a user other than root.
+func TestClosedClusterPort(t *testing.T) {
+	tiertest.FullOnly(t)
+	t.Parallel()
+	r := rent(t, []server{{}, {}, {}}, noSSHConfig)
+	r.hosts[2].succeeds("iptables -A INPUT -i eth0 -p tcp --dport 2377 -j REJECT")
+	r.laptop.succeeds("shoal cluster create admin@h1 admin@h2 admin@h3 2>advice; cat advice",
+		"iptables blocks port 2377/tcp with the rule", "has 1 of the expected 3 managers")
+	r.hosts[2].succeeds("iptables -D INPUT -i eth0 -p tcp --dport 2377 -j REJECT")
+	r.laptop.succeeds(r.laptop.succeeds(`sed -n "s/.*and run '\(.*\)' and '\(.*\)'/\1; \2/p" advice`), "joining as a worker at "+r.Host(3).Addr)
+	r.laptop.succeeds("shoal node promote h2 h3")
+	r.laptop.eventually(nodeTable + " | sed -n 's/^h[123] Ready //p' | sort | xargs | grep -Fx 'Leader. Reachable. Reachable.'")
+
+	r.hosts[0].succeeds("systemctl stop shoal")
+	r.laptop.eventually("echo value | shoal secret create after-the-loss -")
 }

@@ -18,15 +18,16 @@ func ufwCauses(status string, port uint16) []Cause {
 			return nil
 		case match[3] == "Anywhere":
 			return []Cause{{
-				Detail: fmt.Sprintf("ufw blocks port %d/tcp with the rule '%s'", port, strings.Join(match[1:], " ")),
-				Remedy: "find that rule with ufw status numbered, and remove it with ufw delete",
+				Detail:     fmt.Sprintf("ufw blocks port %d/tcp with the rule '%s'", port, strings.Join(match[1:], " ")),
+				Remedy:     "find that rule with ufw status numbered, and remove it with ufw delete",
+				isExplicit: true,
 			}}
 		}
 	}
 	if !strings.Contains(status, "Status: active") || strings.Contains(status, "allow (incoming)") {
 		return nil
 	}
-	return []Cause{{fmt.Sprintf("ufw has no rule that allows port %d/tcp", port), fmt.Sprintf("run ufw allow %d/tcp", port)}}
+	return []Cause{{Detail: fmt.Sprintf("ufw has no rule that allows port %d/tcp", port), Remedy: fmt.Sprintf("run ufw allow %d/tcp", port)}}
 }
 
 func zoneCauses(zone string, port uint16) []Cause {

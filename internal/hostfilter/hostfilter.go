@@ -57,7 +57,21 @@ func Parse(output string) (h Host) {
 }
 
 // Cause is why a firewall blocks a port.
-type Cause struct{ Detail, Remedy string }
+type Cause struct {
+	Detail, Remedy string
+	// isExplicit means that a rule singles out the port.
+	isExplicit bool
+}
+
+// RuleAgainst describes the rule with which the operator has closed a TCP port, or returns "". Set-up does not override it.
+func (h Host) RuleAgainst(port uint16) string {
+	for _, cause := range h.Causes(port) {
+		if cause.isExplicit {
+			return cause.Detail
+		}
+	}
+	return ""
+}
 
 // Causes returns what blocks a TCP port for IPv4 clients. A port that is open to chosen clients has none.
 func (h Host) Causes(port uint16) []Cause {
@@ -66,8 +80,9 @@ func (h Host) Causes(port uint16) []Cause {
 	for _, set := range h.active {
 		for _, b := range set.blocks(packet) {
 			causes = append(causes, Cause{
-				Detail: fmt.Sprintf("%s blocks port %d/tcp with %s", set.name(), port, b),
-				Remedy: fmt.Sprintf("run %s, and add the same rule to those that the host loads at boot", set.command(b, packet)),
+				Detail:     fmt.Sprintf("%s blocks port %d/tcp with %s", set.name(), port, b),
+				Remedy:     fmt.Sprintf("run %s, and add the same rule to those that the host loads at boot", set.command(b, packet)),
+				isExplicit: !b.isDefault(),
 			})
 		}
 	}

@@ -72,3 +72,16 @@ func TestSavedRulesAreAddedOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyARuleThatNamesThePortIsAgainstIt(t *testing.T) {
+	for rules, want := range map[string]string{
+		iptables("ACCEPT", "INPUT -p tcp --dport 2377 -j DROP"): "iptables blocks port 2377/tcp with the rule '-p tcp --dport 2377 -j DROP' in chain INPUT",
+		"ufw\nStatus: active\n2377  DENY IN  Anywhere\n":        "ufw blocks port 2377/tcp with the rule '2377 DENY Anywhere'",
+		iptables("ACCEPT", "INPUT -j DROP"):                     "",
+		"ufw\nStatus: active\n":                                 "",
+	} {
+		if got := Parse("\n@@ " + rules).RuleAgainst(2377); got != want {
+			t.Errorf("got %q for\n%s", got, rules)
+		}
+	}
+}

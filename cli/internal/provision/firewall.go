@@ -7,6 +7,7 @@ import (
 
 	"shoal/cli/internal/provision/plan"
 	"shoal/internal/hostfilter"
+	"shoal/internal/nodeport"
 	"shoal/internal/shellword"
 )
 
@@ -16,6 +17,7 @@ func (h *host) readFilter(ctx context.Context) error {
 		return fmt.Errorf("read the firewall rules: %w", err)
 	}
 	h.filter = hostfilter.Parse(out)
+	h.ClusterPortRule = h.filter.RuleAgainst(nodeport.Cluster)
 	return nil
 }
 
@@ -29,7 +31,7 @@ func (h *host) firewallsFor(rules []plan.Rule) string {
 }
 
 // allow adds rules to the host's active firewalls.
-func (r *run) allow(ctx context.Context, h *host, rules []plan.Rule) error {
+func (h *host) allow(ctx context.Context, rules []plan.Rule) error {
 	var commands []string
 	for _, command := range h.Firewall.Commands(rules) {
 		commands = append(commands, shellword.Join(command))
@@ -43,11 +45,11 @@ func (r *run) allow(ctx context.Context, h *host, rules []plan.Rule) error {
 	if h.Member == nil {
 		packets = append(packets, hostfilter.Forwarded()...)
 	}
-	return r.openPlainRules(ctx, h, packets)
+	return h.openPlainRules(ctx, packets)
 }
 
 // openPlainRules changes the files first, so that a repeated run can go by the active rules.
-func (r *run) openPlainRules(ctx context.Context, h *host, packets []hostfilter.Packet) error {
+func (h *host) openPlainRules(ctx context.Context, packets []hostfilter.Packet) error {
 	if len(h.filter.Open(packets).Commands) == 0 {
 		return nil
 	}
@@ -63,9 +65,15 @@ func (r *run) openPlainRules(ctx context.Context, h *host, packets []hostfilter.
 		return fmt.Errorf("open ports in %s: %w\n  Run these commands on the host, and add them to the rules that it loads at boot:\n    %s",
 			names, err, strings.Join(change.Commands, "\n    "))
 	}
-	if len(change.Unsaved) > 0 {
-		r.warn("%s: the new %s rules last until a reboot, because shoal found no file that has their chain with one rule on each line. Add these commands to what loads the host's rules:\n    %s",
-			h.Name, names, strings.Join(change.Unsaved, "\n    "))
-	}
+	h.unsavedRules = append(h.unsavedRules, change.Unsaved...)
 	return nil
+}
+
+func (f *formation) warnOfUnsavedRules() {
+	for _, h := range f.all {
+		if len(h.unsavedRules) > 0 {
+			f.warn("%s: the new firewall rules last until a reboot, because shoal found no file that has their chain with one rule on each line. Add these commands to what loads the host's rules:\n    %s",
+				h.Name, strings.Join(h.unsavedRules, "\n    "))
+		}
+	}
 }

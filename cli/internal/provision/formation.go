@@ -132,11 +132,12 @@ func (f *formation) encryption() string {
 
 // apply installs what is missing, chooses addresses and roles, and joins the new hosts.
 func (f *formation) apply(ctx context.Context) error {
+	defer f.warnOfUnsavedRules()
 	err := each(newHosts(f.all), func(h *host) error {
 		if err := f.install(ctx, h); err != nil {
 			return err
 		}
-		return f.allow(ctx, h, plan.ProbeRules(f.placement(h), f.placed))
+		return h.allow(ctx, plan.ProbeRules(f.placement(h), f.placed))
 	})
 	if err != nil {
 		return err
@@ -216,7 +217,7 @@ func (f *formation) checkEncryption() error {
 	return nil
 }
 
-// grantAccess opens the firewall, and lets the SSH user of a manager use its socket.
+// grantAccess opens the firewall, and lets the SSH user use the daemon's socket.
 func (f *formation) grantAccess(ctx context.Context, h *host) error {
 	if !h.isInspected() {
 		return nil
@@ -225,15 +226,16 @@ func (f *formation) grantAccess(ctx context.Context, h *host) error {
 	if names := h.firewallsFor(rules); names != "" {
 		f.progress(h, "opening ports in %s", names)
 	}
-	if err := f.allow(ctx, h, rules); err != nil || !f.joinsGroup(h) {
+	if err := h.allow(ctx, rules); err != nil || !f.joinsGroup(h) {
 		return err
 	}
 	_, err := h.session.Run(ctx, "groupadd -f docker\nusermod -aG docker "+shellword.Quote(h.SSH.User))
 	return err
 }
 
+// joinsGroup includes workers, because commands must reach one after its promotion.
 func (f *formation) joinsGroup(h *host) bool {
-	return f.placement(h).Manager && h.NeedsGroup() && slices.Contains(f.named, h)
+	return h.NeedsGroup() && slices.Contains(f.named, h)
 }
 
 // found creates the cluster. The script also sets the label, so that a lost connection cannot separate the two.

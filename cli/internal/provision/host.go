@@ -33,6 +33,8 @@ type host struct {
 	session *remote.Session
 	api     *client.Client // its daemon, through the session
 	filter  hostfilter.Host
+	// unsavedRules are the commands whose firewall rules a reboot would lose.
+	unsavedRules []string
 	// staged is the path of an uploaded shoal that is not installed yet.
 	staged string
 	// err is why the host could not be inspected.

@@ -127,7 +127,11 @@ func (s *Session) Upload(ctx context.Context, compressed io.Reader, path string)
 }
 
 // Open starts a program as root, and returns its standard input and output as a connection.
-func (s *Session) Open(_ context.Context, argv ...string) (net.Conn, error) {
+// As for a dial, the connection outlasts the context.
+func (s *Session) Open(ctx context.Context, argv ...string) (net.Conn, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
 	argv = append([]string{"env", "PATH=" + searchPath}, argv...)
 	process, err := start(s.Host, s.args(nil, argv...))
 	if err != nil {

@@ -27,6 +27,8 @@ type Host struct {
 	SSH SSH
 	// Advertise is the address that the user has chosen, if any.
 	Advertise netip.Addr
+	// ClusterPortRule describes the firewall rule with which the operator has closed the cluster port, if any.
+	ClusterPortRule string
 	// ClusterID and NodeID are what its daemon reports. They are empty outside a cluster.
 	ClusterID, NodeID string
 	// Member is set if it is a node of the cluster that is being changed.

@@ -194,6 +194,9 @@ func Unreachable(hosts []Host, reach Reach, to Host) string {
 	if len(paths) == 0 {
 		return "has no address in the cluster's IP family"
 	}
+	if to.ClusterPortRule != "" {
+		paths = append(paths, to.ClusterPortRule)
+	}
 	return fmt.Sprintf("port %d/tcp is unreachable %s", nodeport.Cluster, strings.Join(paths, "; "))
 }
 
@@ -202,7 +205,7 @@ func unreachableError(hosts []Host, reach Reach, unreachable ...*Placement) stri
 	for _, p := range unreachable {
 		fmt.Fprintf(&text, "  %s: %s\n", p.Name, Unreachable(hosts, reach, p.Host))
 	}
-	return text.String() + "Open the port in the provider's firewall, or name another address with --advertise-addr HOST=IP."
+	return text.String() + "Open the port in the host's and the provider's firewall, or name another address with --advertise-addr HOST=IP."
 }
 
 // newManagers returns how many of the added hosts become managers. Only eligible ones can.
