@@ -2,9 +2,12 @@ package remote
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"net/netip"
 	"strings"
+
+	"shoal/internal/shellword"
 )
 
 // Route is how ssh reaches a host.
@@ -50,4 +53,13 @@ func parseConfig(text string) (route Route, hostname string) {
 		route.Addrs = []netip.Addr{addr.Unmap()}
 	}
 	return route, hostname
+}
+
+// withProxyAdvice extends the error of a login through a jump host. ssh discards that host's own
+// message, such as "Permission denied", if the login is to be shared.
+func withProxyAdvice(err error, d Destination, route Route) error {
+	if !route.Proxied {
+		return err
+	}
+	return fmt.Errorf("%w\n    To see errors of the jump host or ProxyCommand, run: ssh -S none %s true", err, shellword.Join(d.args()))
 }

@@ -75,7 +75,8 @@ func (s *Session) Login(ctx context.Context) (Login, error) {
 	const script = `echo; echo "shoal-login $(id -u) $(id -un) $(command -v sudo || echo none) $SSH_CONNECTION"`
 	out, err := s.exec(ctx, strings.NewReader(script), "sh")
 	if err != nil {
-		return Login{}, err
+		route, _ := s.Route(ctx) // without it, the error gets no advice
+		return Login{}, withProxyAdvice(err, s.Destination, route)
 	}
 	noise, line, _ := strings.Cut(out, "shoal-login ")
 	fields := strings.Fields(line)

@@ -29,6 +29,7 @@ func baseOptions() []string {
 // next minute, because firewalls limit the rate of connections: "ufw limit" refuses the sixth in 30 s.
 type SharedLogin struct {
 	destination Destination
+	route       Route
 	sharing     []string // options of ssh
 	// isShared is false if ssh cannot share logins here, and ownsSocket also if the user's configuration has a socket.
 	isShared, ownsSocket bool
@@ -46,6 +47,7 @@ func NewSharedLogin(ctx context.Context, d Destination) SharedLogin {
 		return l
 	}
 	l.isShared = true
+	l.route, _ = parseConfig(config)
 	if strings.Contains(config, "\ncontrolpath ") {
 		// Otherwise the end of a command would end the user's own sessions that have joined its login.
 		if strings.Contains(config, "\ncontrolpersist no\n") {
@@ -68,6 +70,9 @@ func (l SharedLogin) args(options ...string) []string {
 func (l SharedLogin) Start(argv ...string) (*Process, error) {
 	return start(l.destination.Host, append(l.args(), shellword.Join(argv)))
 }
+
+// WithAdvice adds the next step to the error of a failed login, where ssh hides the cause.
+func (l SharedLogin) WithAdvice(err error) error { return withProxyAdvice(err, l.destination, l.route) }
 
 // Prompt logs in on the terminal, where ssh can ask for a passphrase or about a host key.
 // It reports whether Start can now use that login.

@@ -120,6 +120,7 @@ func (l *link) diagnose(ctx context.Context, err error) error {
 	switch {
 	case time.Now().Before(l.retryAt):
 	case remote.IsLoginFailure(err):
+		err = l.login().WithAdvice(err)
 		l.loginErr = err
 		l.retryAt = time.Now().Add(loginPause)
 	case process != nil && isMessage(process.FirstLine()):

@@ -76,7 +76,9 @@ func (t *Transport) search(candidates []*link) (*link, error) {
 			l.pause(errs[i])
 		}
 	}
-	if len(candidates) < len(t.config.Managers) {
+	isOnlyNode := len(candidates) == 1 && candidates[0] == t.node
+	hasOtherManagers := slices.ContainsFunc(t.config.Managers, func(address string) bool { return address != t.config.Node })
+	if isOnlyNode && hasOtherManagers {
 		report.WriteString("\nThis command is about one node. To select another, run it with --host and one of the addresses above.")
 	}
 	return nil, t.fail(errors.New("no usable host:" + report.String()))

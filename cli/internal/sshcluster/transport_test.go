@@ -32,13 +32,16 @@ func TestMain(m *testing.M) {
 // fakeSSH reaches the socket in dir that has the name of the host.
 func fakeSSH(dir string, args []string) (code int) {
 	if slices.Contains(args, "-G") {
+		if slices.Contains(args, "proxied") {
+			fmt.Println("proxyjump bastion")
+		}
 		return 0
 	}
 	host, program := args[len(args)-2], strings.Fields(args[len(args)-1])[0]
 	log, _ := os.OpenFile(filepath.Join(dir, "logins"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	fmt.Fprint(log, host, " ")
 	switch {
-	case host == "refusing":
+	case host == "refusing" || host == "proxied":
 		fmt.Fprintln(os.Stderr, "Connection refused")
 		return 255
 	case host == "cloud":
@@ -212,6 +215,21 @@ func TestNodeRequestsNeverFailOver(t *testing.T) {
 	s.expect(ForNode(t.Context()), transport, "POST /swarm/leave", "ssh://h1: the shoal daemon is not running", "--host")
 	s.daemon("h1", api.Version{State: swarm.LocalNodeStateLocked})
 	s.expect(ForNode(t.Context()), transport, "POST /swarm/unlock", "response: h1")
+}
+
+func TestLostNodeThatIsNoLongerAManager(t *testing.T) {
+	s := newSite(t)
+	transport, err := New(Config{Node: "ssh://h1", Managers: []string{"ssh://h2"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer transport.Close()
+	s.expect(ForNode(t.Context()), transport, "GET /", "ssh://h1: the shoal daemon is not running", "--host")
+}
+
+func TestFailedLoginThroughAJumpHost(t *testing.T) {
+	s := newSite(t)
+	s.expect(t.Context(), s.transport("me@proxied"), "GET /", "run: ssh -S none -l me -- proxied true")
 }
 
 func TestHostsWithoutMultiplexing(t *testing.T) {
