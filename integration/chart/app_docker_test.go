@@ -91,7 +91,7 @@ func TestAppUpgradeSurvivesClientAndLeader(t *testing.T) {
 	t.Parallel()
 	const (
 		badMigration = "--set hooks.migrate.command={exit,1}"
-		badService   = "--set command={exit,1}"
+		badService   = "--set command={exit,1},monitor=1m"
 		badCheck     = "--set hooks.check.command={exit,1}"
 	)
 	s := harness.FormSite(t, 3, 3)

@@ -9,7 +9,7 @@ services:
       VERSION: {{ quote .Values.version }}
     deploy:
       replicas: {{ .Values.replicas }}
-      update_config: {parallelism: 0, monitor: 1s}
+      update_config: {parallelism: 0, monitor: {{ .Values.monitor }}}
 {{- if .Values.store }}
   store:
     image: {{ .Values.image }}
