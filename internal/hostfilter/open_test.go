@@ -45,7 +45,7 @@ func TestPlainRules(t *testing.T) {
 	} {
 		h := Parse("\n@@ " + c.rules)
 		if got := h.Causes(443); len(got) != min(len(c.cause), 1) || !strings.Contains(fmt.Sprint(got), c.cause) {
-			t.Errorf("%s: got the causes %q", name, got)
+			t.Errorf("%s: got the causes %+v", name, got)
 		}
 		change := h.Open([]Packet{{Protocol: "tcp", Port: 443}, {Protocol: "tcp", Port: 443, IPv6: true}})
 		if got := change.Commands; len(got) != min(len(c.command), 1) || !strings.Contains(fmt.Sprint(got), c.command) || len(change.Unsaved) != len(got) {
