@@ -19,8 +19,8 @@ import (
 	"shoal/manager/api"
 	"shoal/manager/authz"
 	"shoal/manager/dispatcher"
-	"shoal/manager/internal/consistency"
-	"shoal/manager/internal/membership"
+	"shoal/manager/internal/replication/consistency"
+	"shoal/manager/internal/replication/membership"
 )
 
 // Paths of the internal RPCs that are the manager's own.

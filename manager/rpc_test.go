@@ -16,7 +16,7 @@ import (
 	"shoal/internal/pki"
 	"shoal/internal/wire"
 	"shoal/manager/ca"
-	"shoal/manager/internal/consistency"
+	"shoal/manager/internal/replication/consistency"
 )
 
 // rpcMatrix says for every internal call which roles may make it. A call that

@@ -185,7 +185,7 @@ func homes() map[string][]string {
 		"github.com/ProtonMail/go-crypto":     {"cli/chart/source"},
 		"oras.land/oras-go":                   {"cli/chart/source"},
 		"github.com/mholt/acmez":              {"manager/certificate"},
-		"github.com/wneessen/go-mail":         {"manager/internal/notifier"},
+		"github.com/wneessen/go-mail":         {"manager/internal/controllers/notifier"},
 		"github.com/letsencrypt/pebble":       {"internal/acmetest"},
 		"github.com/robfig/cron":              {"api/jobspec"},
 		"github.com/urfave/cli":               {"cli/command"},
@@ -211,8 +211,8 @@ func homes() map[string][]string {
 
 		"filippo.io/age":            {"cli/internal/agefile"},
 		"github.com/go-git":         {"cli/internal/gitsync"},
-		"github.com/coreos/go-oidc": {"manager/internal/login"},
-		"golang.org/x/oauth2":       {"manager/internal/login"},
+		"github.com/coreos/go-oidc": {"manager/internal/controllers/login"},
+		"golang.org/x/oauth2":       {"manager/internal/controllers/login"},
 
 		"github.com/container-storage-interface": {"worker/internal/csi"},
 		"github.com/kubernetes-csi":              {},

@@ -12,7 +12,7 @@ import (
 	"shoal/api/route"
 	"shoal/manager/authz"
 	"shoal/manager/explain"
-	"shoal/manager/internal/quota"
+	"shoal/manager/internal/rules/quota"
 	"shoal/manager/query"
 	"shoal/manager/rbac"
 	"shoal/raftstore/state"

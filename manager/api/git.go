@@ -9,7 +9,7 @@ import (
 	"shoal/internal/apierr"
 	"shoal/internal/pki"
 	"shoal/manager/authz"
-	"shoal/manager/internal/gitsource"
+	"shoal/manager/internal/controllers/gitsource"
 	"shoal/manager/validate"
 	"shoal/raftstore/state"
 )

@@ -12,7 +12,7 @@ import (
 	"shoal/internal/apierr"
 	"shoal/internal/taskstate"
 	"shoal/manager/control"
-	"shoal/manager/internal/failurelog"
+	"shoal/manager/internal/remote/failurelog"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )

@@ -7,7 +7,7 @@ import (
 	"shoal/api"
 	"shoal/internal/apierr"
 	"shoal/internal/id"
-	"shoal/manager/internal/oneoff"
+	"shoal/manager/internal/controllers/oneoff"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )

@@ -6,7 +6,7 @@ import (
 	"shoal/api/quotaspec"
 	"shoal/internal/apierr"
 	"shoal/manager/authz"
-	"shoal/manager/internal/quota"
+	"shoal/manager/internal/rules/quota"
 	"shoal/raftstore/state"
 )
 

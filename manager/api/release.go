@@ -12,7 +12,7 @@ import (
 	"shoal/internal/id"
 	"shoal/manager/allocator"
 	"shoal/manager/authz"
-	"shoal/manager/internal/gitsource"
+	"shoal/manager/internal/controllers/gitsource"
 	"shoal/manager/release"
 	"shoal/raftstore/state"
 )

@@ -16,7 +16,7 @@ import (
 	"shoal/internal/noderpc"
 	"shoal/manager/binding"
 	"shoal/manager/control"
-	"shoal/manager/internal/proxyreport"
+	"shoal/manager/internal/remote/proxyreport"
 	"shoal/manager/query"
 	"shoal/manager/validate"
 	"shoal/raftstore/state"

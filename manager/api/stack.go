@@ -11,7 +11,7 @@ import (
 	"shoal/internal/id"
 	"shoal/manager/authz"
 	"shoal/manager/control"
-	"shoal/manager/internal/gitsource"
+	"shoal/manager/internal/controllers/gitsource"
 	"shoal/manager/query"
 	"shoal/manager/rbac"
 	"shoal/manager/release"

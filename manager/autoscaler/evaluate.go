@@ -9,7 +9,7 @@ import (
 	"shoal/api/autoscale"
 	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
-	"shoal/manager/internal/quota"
+	"shoal/manager/internal/rules/quota"
 	"shoal/manager/orchestrator/update"
 	"shoal/manager/query"
 	"shoal/manager/scheduler"

@@ -6,7 +6,7 @@ import (
 
 	"shoal/api/autoscale"
 	"shoal/manager/control"
-	"shoal/manager/internal/quota"
+	"shoal/manager/internal/rules/quota"
 	"shoal/raftstore/state"
 )
 

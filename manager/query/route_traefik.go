@@ -8,7 +8,7 @@ import (
 	"shoal/api/ingress"
 	"shoal/api/stackspec"
 	"shoal/internal/traefiklabel"
-	"shoal/manager/internal/traefik"
+	"shoal/manager/internal/rules/traefik"
 	"shoal/raftstore/state"
 )
 

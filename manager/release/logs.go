@@ -8,7 +8,7 @@ import (
 
 	"shoal/api/appspec"
 	"shoal/manager/controller"
-	"shoal/manager/internal/failurelog"
+	"shoal/manager/internal/remote/failurelog"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )

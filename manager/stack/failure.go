@@ -7,7 +7,7 @@ import (
 
 	"shoal/api/stackspec"
 	"shoal/manager/controller"
-	"shoal/manager/internal/failurelog"
+	"shoal/manager/internal/remote/failurelog"
 	"shoal/raftstore/state"
 )
 

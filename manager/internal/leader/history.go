@@ -6,10 +6,10 @@ import (
 	"shoal/api/ingress"
 	"shoal/internal/metric"
 	"shoal/manager/api"
-	"shoal/manager/internal/history"
-	"shoal/manager/internal/notifier"
-	"shoal/manager/internal/problem"
-	"shoal/manager/internal/proxyreport"
+	"shoal/manager/internal/controllers/history"
+	"shoal/manager/internal/controllers/notifier"
+	"shoal/manager/internal/controllers/problem"
+	"shoal/manager/internal/remote/proxyreport"
 	"shoal/raftstore/state"
 )
 

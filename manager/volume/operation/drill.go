@@ -17,8 +17,8 @@ import (
 	"shoal/internal/apierr"
 	"shoal/internal/taskstate"
 	"shoal/manager/binding"
-	"shoal/manager/internal/failurelog"
-	"shoal/manager/internal/oneoff"
+	"shoal/manager/internal/controllers/oneoff"
+	"shoal/manager/internal/remote/failurelog"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )

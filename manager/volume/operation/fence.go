@@ -10,7 +10,7 @@ import (
 	"shoal/api/volumespec"
 	"shoal/manager/binding"
 	"shoal/manager/control"
-	"shoal/manager/internal/oneoff"
+	"shoal/manager/internal/controllers/oneoff"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )

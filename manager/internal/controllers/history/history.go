@@ -16,7 +16,7 @@ import (
 	"shoal/internal/backoff"
 	"shoal/internal/plain"
 	"shoal/manager/controller"
-	"shoal/manager/internal/failurelog"
+	"shoal/manager/internal/remote/failurelog"
 	"shoal/raftstore/state"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/notify"
-	"shoal/manager/internal/problem"
+	"shoal/manager/internal/controllers/problem"
 	"shoal/raftstore/state"
 )
 

@@ -14,7 +14,7 @@ import (
 	"shoal/api/usage"
 	"shoal/internal/backoff"
 	"shoal/manager/controller"
-	"shoal/manager/internal/gitsource"
+	"shoal/manager/internal/controllers/gitsource"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )

@@ -26,7 +26,7 @@ import (
 	"shoal/api/usage"
 	"shoal/internal/taskstate"
 	"shoal/manager/controller"
-	"shoal/manager/internal/problem"
+	"shoal/manager/internal/controllers/problem"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 	"shoal/raftstore/state/statetest"

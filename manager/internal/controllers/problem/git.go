@@ -5,7 +5,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/gitspec"
-	"shoal/manager/internal/gitsource"
+	"shoal/manager/internal/controllers/gitsource"
 	"shoal/raftstore/state"
 )
 

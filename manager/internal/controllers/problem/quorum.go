@@ -9,7 +9,7 @@ import (
 
 	"shoal/api/notify"
 	"shoal/internal/backoff"
-	"shoal/manager/internal/quorum"
+	"shoal/manager/internal/replication/quorum"
 	"shoal/manager/query"
 )
 

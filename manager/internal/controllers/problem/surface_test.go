@@ -11,7 +11,7 @@ import (
 	"shoal/api"
 	"shoal/api/access"
 	"shoal/api/notify"
-	"shoal/manager/internal/problem"
+	"shoal/manager/internal/controllers/problem"
 	"shoal/raftstore/state"
 )
 

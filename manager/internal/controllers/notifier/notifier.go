@@ -19,7 +19,7 @@ import (
 	"shoal/internal/id"
 	"shoal/internal/outbound"
 	"shoal/manager/controller"
-	"shoal/manager/internal/problem"
+	"shoal/manager/internal/controllers/problem"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )

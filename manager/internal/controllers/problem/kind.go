@@ -11,7 +11,7 @@ import (
 	"shoal/api"
 	"shoal/api/notify"
 	"shoal/manager/controller"
-	"shoal/manager/internal/gitsource"
+	"shoal/manager/internal/controllers/gitsource"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
