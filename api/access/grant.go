@@ -63,6 +63,8 @@ func (r Rights) MayRoute(host string) bool { return len(r.Stacks) == 0 || r.Shar
 // MaxEntries limits the stack patterns and the grants of one credential.
 const MaxEntries = 32
 
+var grantPattern = regexp.MustCompile(`^[a-zA-Z0-9_.:*?-]{1,128}$`)
+
 // Validate reports the first invalid field.
 func (r Rights) Validate() error {
 	switch {
@@ -73,15 +75,14 @@ func (r Rights) Validate() error {
 	case len(r.Grants) > 0 && (r.Role == Viewer || r.Unrestricted()):
 		return fmt.Errorf("grants have no effect on the role %s: remove them, or use the role deployer", r.Role)
 	}
-	pattern := regexp.MustCompile(`^[a-zA-Z0-9_.:*?-]{1,128}$`)
 	for _, p := range r.Stacks {
-		if !pattern.MatchString(p) || strings.Contains(p, ":") {
+		if !grantPattern.MatchString(p) || strings.Contains(p, ":") {
 			return fmt.Errorf("invalid stack pattern %.60q: use letters, digits, '_', '.', '-' and the wildcards '*' and '?', one pattern at a time", p)
 		}
 	}
 	for _, g := range r.Grants {
 		kind, p, _ := strings.Cut(string(g), ":")
-		shared := slices.Contains([]Kind{Secret, Config, Volume, Network, Host}, Kind(kind)) && pattern.MatchString(p)
+		shared := slices.Contains([]Kind{Secret, Config, Volume, Network, Host}, Kind(kind)) && grantPattern.MatchString(p)
 		if !shared && !slices.Contains(HostGrants(), g) {
 			return fmt.Errorf("invalid grant %.60q: use one of %s, or secret:, config:, volume:, network: or host: followed by a name pattern", g, HostGrants())
 		}

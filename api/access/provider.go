@@ -104,10 +104,12 @@ func (t ProviderType) IDClaims() []string {
 	}
 }
 
+var providerName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,31}$`)
+
 // Validate reports the first invalid field.
 func (p ProviderSpec) Validate() error {
 	switch {
-	case !regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,31}$`).MatchString(p.Name):
+	case !providerName.MatchString(p.Name):
 		return fmt.Errorf("invalid name %.80q: use 1 to 32 letters, digits, '_', '.' or '-', starting with a letter or digit", p.Name)
 	case p.Type != OIDC && !p.Type.IsCI():
 		return fmt.Errorf("invalid type %.80q: use oidc, github or gitlab", p.Type)
@@ -142,6 +144,8 @@ func CheckIssuerURL(text string) error {
 	return fmt.Errorf("%.100s does not use HTTPS, which is required except on the loopback address", text)
 }
 
+var numericID = regexp.MustCompile(`^[0-9]+$`)
+
 // ValidateFor reports the first invalid field of a rule for a type of provider.
 func (r Rule) ValidateFor(t ProviderType) error {
 	if len(r.Claims) > MaxEntries {
@@ -153,7 +157,7 @@ func (r Rule) ValidateFor(t ProviderType) error {
 		}
 	}
 	isID := func(c Claim) bool {
-		return slices.Contains(t.IDClaims(), c.Name) && regexp.MustCompile(`^[0-9]+$`).MatchString(c.Pattern)
+		return slices.Contains(t.IDClaims(), c.Name) && numericID.MatchString(c.Pattern)
 	}
 	if t.IsCI() && !slices.ContainsFunc(r.Claims, isID) {
 		return fmt.Errorf("a rule for %s needs the numeric ID in %s, because anybody can take over a name that is given up: add --claim %s=NUMBER",

@@ -179,12 +179,14 @@ func (s Spec) Rights() access.Rights {
 	return access.Rights{Role: access.Deployer, Stacks: []string{s.Stack}, Grants: s.Grants}
 }
 
+var invalidInBranch = regexp.MustCompile(`[[:cntrl:] ~^:?*\[\\]|\.\.|^[-/]|/$`)
+
 // Validate reports the first invalid field. Its errors do not quote a URL that may have a password.
 func (s Spec) Validate() error {
 	switch {
 	case s.Interval != 0 && (s.Interval < MinInterval || s.Interval > MaxInterval):
 		return fmt.Errorf("invalid interval %s: use %s to 24h", s.Interval, MinInterval)
-	case s.Branch != "" && (len(s.Branch) > maxTextBytes || regexp.MustCompile(`[[:cntrl:] ~^:?*\[\\]|\.\.|^[-/]|/$`).MatchString(s.Branch)):
+	case s.Branch != "" && (len(s.Branch) > maxTextBytes || invalidInBranch.MatchString(s.Branch)):
 		return fmt.Errorf("invalid branch %.80q: use the name of a branch, such as main", s.Branch)
 	case s.Chart == "" && len(s.Values) > 0:
 		return errors.New("values require a chart: add --chart, or remove --values")
@@ -196,9 +198,11 @@ func (s Spec) Validate() error {
 	return cmp.Or(s.validateURL(), s.validateTrust(), s.validatePaths(), s.Rights().Validate())
 }
 
+var scpLikeURL = regexp.MustCompile(`^\w[\w.-]*@\w[\w.-]*:[^\s@]+$`)
+
 func (s Spec) validateURL() error {
 	const forms = "use https://HOST/PATH, ssh://USER@HOST/PATH or USER@HOST:PATH"
-	isSCPLike := regexp.MustCompile(`^\w[\w.-]*@\w[\w.-]*:[^\s@]+$`).MatchString(s.URL)
+	isSCPLike := scpLikeURL.MatchString(s.URL)
 	u, err := url.Parse(s.URL)
 	switch {
 	case len(s.URL) > maxTextBytes:

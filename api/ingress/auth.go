@@ -86,8 +86,10 @@ func (r Route) checkForwardAuth() error {
 	return nil
 }
 
+var objectName = regexp.MustCompile(`^[a-zA-Z0-9][\w.-]{0,199}$`)
+
 func isName(text string) bool {
-	return regexp.MustCompile(`^[a-zA-Z0-9][\w.-]{0,199}$`).MatchString(text)
+	return objectName.MatchString(text)
 }
 
 func isAbsolutePath(text string) bool {

@@ -34,6 +34,8 @@ func (c *CORS) options() []Option {
 	}
 }
 
+var originPattern = regexp.MustCompile(`^(\*|null|[a-z][a-z0-9+.-]*://((\*\.)?[a-z0-9_.-]+|\[[0-9a-f:]+\])(:\d+)?)$`)
+
 func (c CORS) check() error {
 	tokens := slices.Concat(c.Methods, c.Headers, c.ExposeHeaders)
 	switch {
@@ -45,7 +47,7 @@ func (c CORS) check() error {
 		return errors.New("cors_max_age must not be negative")
 	}
 	for _, origin := range c.Origins {
-		if !regexp.MustCompile(`^(\*|null|[a-z][a-z0-9+.-]*://((\*\.)?[a-z0-9_.-]+|\[[0-9a-f:]+\])(:\d+)?)$`).MatchString(origin) {
+		if !originPattern.MatchString(origin) {
 			return fmt.Errorf("invalid cors_origin %.80q: use one origin in lower case and without a path, such as https://app.example.com", origin)
 		}
 	}

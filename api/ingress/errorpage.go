@@ -49,9 +49,11 @@ func (r *Route) ErrorPage(status int, inMaintenance bool) string {
 	return ""
 }
 
+var errorPageStatus = regexp.MustCompile(`^(|[45](\d\d|xx)|` + MaintenancePage + `)$`)
+
 func (r Route) checkErrorPages() error {
 	for _, p := range r.ErrorPages {
-		if !regexp.MustCompile(`^(|[45](\d\d|xx)|`+MaintenancePage+`)$`).MatchString(p.Status) || !isName(p.Config) {
+		if !errorPageStatus.MatchString(p.Status) || !isName(p.Config) {
 			return fmt.Errorf("invalid error_pages %.80q: use CONFIG, or STATUS:CONFIG with a status such as 404, 5xx or maintenance", p.String())
 		}
 	}

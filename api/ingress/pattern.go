@@ -56,6 +56,8 @@ func (r Route) checkPatterns() error {
 	return nil
 }
 
+var groupReference = regexp.MustCompile(`\$\$|\$(\w+)|\$\{(\w+)\}`)
+
 func (p Pattern) check() error {
 	isBlank := func(c rune) bool { return unicode.IsSpace(c) || unicode.IsControl(c) }
 	if p.Regexp == "" || p.Replacement == "" || strings.ContainsFunc(p.Regexp+p.Replacement, isBlank) {
@@ -65,7 +67,7 @@ func (p Pattern) check() error {
 	if err != nil {
 		return fmt.Errorf("%w: use the syntax of RE2", err)
 	}
-	for _, reference := range regexp.MustCompile(`\$\$|\$(\w+)|\$\{(\w+)\}`).FindAllStringSubmatch(p.Replacement, -1) {
+	for _, reference := range groupReference.FindAllStringSubmatch(p.Replacement, -1) {
 		name := cmp.Or(reference[1], reference[2])
 		number, err := strconv.Atoi(name)
 		isNumbered := err == nil && number <= compiled.NumSubexp()

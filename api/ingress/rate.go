@@ -19,8 +19,10 @@ type Rate struct {
 	Period   time.Duration
 }
 
+var ratePattern = regexp.MustCompile(`^(\d+) */ *([\d.]*)(ms|s|m|h)(?:ec|econd|in|inute|our)?$`)
+
 func parseRate(text string) (Rate, error) {
-	parts := regexp.MustCompile(`^(\d+) */ *([\d.]*)(ms|s|m|h)(?:ec|econd|in|inute|our)?$`).FindStringSubmatch(text)
+	parts := ratePattern.FindStringSubmatch(text)
 	if parts == nil {
 		return Rate{}, errRate
 	}

@@ -101,11 +101,13 @@ func signingKey(secret string) ([]byte, error) {
 	return key, nil
 }
 
+var destinationName = regexp.MustCompile(`^[a-zA-Z0-9][\w.-]{0,63}$`)
+
 // Validate checks the spec. Its errors do not quote the name or the URL, which a user may have swapped.
 func (s Spec) Validate() error {
 	u, err := url.Parse(s.URL)
 	switch {
-	case !regexp.MustCompile(`^[a-zA-Z0-9][\w.-]{0,63}$`).MatchString(s.Name):
+	case !destinationName.MatchString(s.Name):
 		return errors.New("invalid name: use 1 to 64 letters, digits, '_', '.' or '-', starting with a letter or digit")
 	case s.Delay != 0 && (s.Delay < time.Second || s.Delay > time.Hour):
 		return fmt.Errorf("invalid delay %s: use 1s to 1h", s.Delay)

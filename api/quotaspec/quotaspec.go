@@ -140,9 +140,11 @@ func (a Amounts) Validate() error {
 	return nil
 }
 
+var quotaName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,63}$`)
+
 // Validate reports the first invalid field.
 func (s Spec) Validate() error {
-	if !regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,63}$`).MatchString(s.Name) {
+	if !quotaName.MatchString(s.Name) {
 		return fmt.Errorf("invalid name %.80q: use 1 to 64 letters, digits, '_', '.' or '-', starting with a letter or digit", s.Name)
 	}
 	if s.Limits == (Amounts{}) && s.Defaults == (Defaults{}) {

@@ -19,16 +19,22 @@ import (
 	"shoal/cli/build/buildkit"
 )
 
-// needsBuildKit reports whether the classic builder would reject or misread a Dockerfile.
-// Others stay with it: it supports named networks, and needs no registry for a syntax directive.
-func needsBuildKit(dockerfile []byte) bool {
-	text := regexp.MustCompile(`(?m)^[ \t]*#.*\n?`).ReplaceAll(dockerfile, nil)
-	text = regexp.MustCompile(`\\[ \t]*\r?\n`).ReplaceAll(text, nil)
-	return regexp.MustCompile(`(?im)^\s*(ONBUILD\s+)?(` +
+var (
+	commentLine      = regexp.MustCompile(`(?m)^[ \t]*#.*\n?`)
+	lineContinuation = regexp.MustCompile(`\\[ \t]*\r?\n`)
+	buildKitSyntax   = regexp.MustCompile(`(?im)^\s*(ONBUILD\s+)?(` +
 		`RUN\s+--` +
 		`|(COPY|ADD)(\s+--\S+)*\s+--(chmod|link|parents|exclude|checksum|keep-git-dir|unpack)` +
 		`|(RUN|COPY|ADD)(\s.*)?\s\d*<<-?["']?[a-z_]` +
-		`|(ARG|FROM)\s.*\b(TARGET|BUILD)(PLATFORM|OS|ARCH|VARIANT)\b)`).Match(text)
+		`|(ARG|FROM)\s.*\b(TARGET|BUILD)(PLATFORM|OS|ARCH|VARIANT)\b)`)
+)
+
+// needsBuildKit reports whether the classic builder would reject or misread a Dockerfile.
+// Others stay with it: it supports named networks, and needs no registry for a syntax directive.
+func needsBuildKit(dockerfile []byte) bool {
+	text := commentLine.ReplaceAll(dockerfile, nil)
+	text = lineContinuation.ReplaceAll(text, nil)
+	return buildKitSyntax.Match(text)
 }
 
 // prefersBuildKit reports whether a build sets a platform, with which the classic builder fails on the

@@ -40,6 +40,8 @@ const helmIgnore = `# Files that are not part of the chart.
 /*.tgz
 `
 
+var chartNamePattern = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9._-]*$`)
+
 // Create writes a new chart to dir, which must be empty or not exist. The chart is converted
 // from composeFile, or is a starter if that is "". The notices say what the user must know or do.
 func Create(ctx context.Context, dir, composeFile string) (notices []string, err error) {
@@ -48,7 +50,7 @@ func Create(ctx context.Context, dir, composeFile string) (notices []string, err
 		return nil, err
 	}
 	name := filepath.Base(abs)
-	if !regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9._-]*$`).MatchString(name) {
+	if !chartNamePattern.MatchString(name) {
 		return nil, fmt.Errorf("invalid chart name %q: use letters, digits, '.', '_' and '-'", name)
 	}
 	if entries, err := os.ReadDir(dir); len(entries) > 0 || err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -22,6 +22,9 @@ const (
 	maxFormSchemas = 10_000
 )
 
+// Other keys would need escapes in --set.
+var plainKey = regexp.MustCompile(`^[\w-]+$`)
+
 // FormFields returns the scalars of the chart's schema, required ones first. supplied has the values of a release, if any.
 func (c *Chart) FormFields(supplied string) ([]catalog.Field, error) {
 	if len(bytes.TrimSpace(c.helm.Schema)) == 0 {
@@ -35,7 +38,7 @@ func (c *Chart) FormFields(supplied string) ([]catalog.Field, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &form{plainKey: regexp.MustCompile(`^[\w-]+$`)}
+	f := &form{}
 	f.add(schema, catalog.Field{IsRequired: true}, loader.MergeMaps(c.helm.Values, given), 0)
 	fields := slices.Concat(f.required, f.optional)
 	return fields[:min(len(fields), maxFormFields)], nil
@@ -49,7 +52,6 @@ func CheckValues(name, text string) error {
 
 type form struct {
 	required, optional []catalog.Field
-	plainKey           *regexp.Regexp // other keys would need escapes in --set
 	visited            int
 }
 
@@ -68,7 +70,7 @@ func (f *form) add(schema *jsonschema.Schema, field catalog.Field, value any, de
 	}
 	table, _ := value.(values)
 	for _, key := range slices.Sorted(maps.Keys(schema.Properties)) {
-		if f.plainKey.MatchString(key) {
+		if plainKey.MatchString(key) {
 			isRequired := field.IsRequired && slices.Contains(schema.Required, key)
 			isSecret := field.IsSecret || redact.LooksSecret(key)
 			f.add(schema.Properties[key], catalog.Field{Path: joinPath(field.Path, key), IsRequired: isRequired, IsSecret: isSecret}, table[key], depth+1)

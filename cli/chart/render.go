@@ -156,9 +156,11 @@ func (r *renderer) applySettings() {
 	}
 }
 
+var releaseNamePattern = regexp.MustCompile(`^[a-zA-Z0-9]([-_]*[a-zA-Z0-9])*$`)
+
 // prepare computes the values and selects the subcharts.
 func (r *renderer) prepare() error {
-	if !regexp.MustCompile(`^[a-zA-Z0-9]([-_]*[a-zA-Z0-9])*$`).MatchString(r.Release) {
+	if !releaseNamePattern.MatchString(r.Release) {
 		return apierr.Invalid("invalid release name %q: use letters, digits, '-' and '_', starting and ending with a letter or digit", r.Release)
 	}
 	given, err := r.Values.merge(r.Stdin, encryptedValues{r.Decrypt, &r.decrypted})
@@ -202,9 +204,11 @@ func (r *renderer) prepare() error {
 	return err
 }
 
+var typeMismatch = regexp.MustCompile(`type mismatch on ([^:]+):`)
+
 // subchartValuesError rewords an error of Helm that quotes the value.
 func subchartValuesError(err error) error {
-	if m := regexp.MustCompile(`type mismatch on ([^:]+):`).FindStringSubmatch(err.Error()); m != nil {
+	if m := typeMismatch.FindStringSubmatch(err.Error()); m != nil {
 		return fmt.Errorf("%[1]s: the values of a subchart must be a mapping: set %[1]s.KEY instead", m[1])
 	}
 	return err

@@ -77,9 +77,11 @@ func (s *Shell) printDocument() error {
 	return s.PrintJSON(json.RawMessage(data))
 }
 
+var jsonString = regexp.MustCompile(`"(\\.|[^"\\])*"`)
+
 // maskStrings keeps JSON valid even if a hidden value looks like a number or a keyword.
 func maskStrings(data []byte, mask func(string) string) []byte {
-	return regexp.MustCompile(`"(\\.|[^"\\])*"`).ReplaceAllFunc(data, func(literal []byte) []byte {
+	return jsonString.ReplaceAllFunc(data, func(literal []byte) []byte {
 		var text string
 		_ = json.Unmarshal(literal, &text) // it has just been encoded
 		masked, _ := json.Marshal(mask(text))

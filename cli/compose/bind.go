@@ -108,6 +108,11 @@ func (c *converter) createsExplicitly(p path, v types.ServiceVolumeConfig) bool 
 	return v.Bind != nil && bool(v.Bind.CreateHostPath) && c.origin.has(p, "target", v.Target, "bind.create_host_path")
 }
 
+var (
+	systemPath    = regexp.MustCompile(`^/(dev|etc|proc|run|sys|var/run)(/|$)|^/$`)
+	fileExtension = regexp.MustCompile(`[^/]\.[a-zA-Z][a-zA-Z0-9]+$|/\.env$`)
+)
+
 // created reports whether the short syntax asks for a missing source to be created.
 // Unlike Compose, it does not for what is probably a file, belongs to the host, or would
 // stay empty because nothing can write to it. A replica goes to the data that is already here.
@@ -116,14 +121,13 @@ func (c *converter) created(p path, v types.ServiceVolumeConfig, global bool) bo
 		return false
 	}
 	relative := c.origin.relative[v.Source]
-	if !relative && regexp.MustCompile(`^/(dev|etc|proc|run|sys|var/run)(/|$)|^/$`).MatchString(v.Source) || v.ReadOnly && !c.written(v.Source) {
+	if !relative && systemPath.MatchString(v.Source) || v.ReadOnly && !c.written(v.Source) {
 		return false
 	}
 	if info, err := os.Stat(v.Source); err == nil {
 		return info.IsDir() && (global || isEmpty(v.Source))
 	}
-	hasExtension := regexp.MustCompile(`[^/]\.[a-zA-Z][a-zA-Z0-9]+$|/\.env$`).MatchString
-	return !hasExtension(v.Source) && !hasExtension(v.Target)
+	return !fileExtension.MatchString(v.Source) && !fileExtension.MatchString(v.Target)
 }
 
 func isEmpty(dir string) bool {
@@ -200,10 +204,12 @@ func (p *Project) ShippedMounts() (shipped []*mount.Mount) {
 	return shipped
 }
 
+var invalidInName = regexp.MustCompile(`[^a-zA-Z0-9_.-]+`)
+
 // archiveName is the same wherever the project is checked out.
 func (c *converter) archiveName(source string) string {
 	rel := filepath.ToSlash(c.in.short(source))
-	readable := c.stack + "_bind-" + regexp.MustCompile(`[^a-zA-Z0-9_.-]+`).ReplaceAllString(posix.Base(rel), "-")
+	readable := c.stack + "_bind-" + invalidInName.ReplaceAllString(posix.Base(rel), "-")
 	return fmt.Sprintf("%.55s-%.4x", readable, sha256.Sum256([]byte(c.stack+"/"+rel)))
 }
 

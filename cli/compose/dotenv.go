@@ -22,6 +22,8 @@ type brokenEnv struct {
 	needed string          // a variable that was looked up, and that the file may set
 }
 
+var dotenvWord = regexp.MustCompile(`[\pL\pN_.\[\]-]+`)
+
 // readDotEnv adds the variables of the project's .env, or records why it cannot.
 func (in *input) readDotEnv() {
 	in.broken.err = in.readEnv(nil)
@@ -34,7 +36,7 @@ func (in *input) readDotEnv() {
 		return
 	}
 	in.broken.words = map[string]bool{}
-	for _, word := range regexp.MustCompile(`[\pL\pN_.\[\]-]+`).FindAllString(string(text), -1) {
+	for _, word := range dotenvWord.FindAllString(string(text), -1) {
 		in.broken.words[word] = true
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -93,7 +92,7 @@ func (c *converter) encryptedVariables(f types.EnvFile, vars types.Mapping, look
 
 // variableSecret returns a name that is the same wherever the project is checked out.
 func (c *converter) variableSecret(file, variable string) string {
-	readable := c.stack + "_env-" + regexp.MustCompile(`[^a-zA-Z0-9_.-]+`).ReplaceAllString(variable, "-")
+	readable := c.stack + "_env-" + invalidInName.ReplaceAllString(variable, "-")
 	return fmt.Sprintf("%.55s-%.4x", readable, sha256.Sum256([]byte(c.stack+"/"+filepath.ToSlash(c.in.short(file))+"/"+variable)))
 }
 

@@ -64,11 +64,13 @@ func (p *Project) locator(keyOf func(object path, c apierr.Cause) path) problem.
 	}
 }
 
+var wordBoundary = regexp.MustCompile(`([a-z])([A-Z])`)
+
 // keyOfField follows a field from the key of its object, as far as the files have keys for it.
 func (p *Project) keyOfField(key path, c apierr.Cause) path {
 	parent := c.Kind
 	for _, name := range problem.Segments(c.Field) {
-		snakeCase := strings.ToLower(regexp.MustCompile(`([a-z])([A-Z])`).ReplaceAllString(name, "${1}_$2"))
+		snakeCase := strings.ToLower(wordBoundary.ReplaceAllString(name, "${1}_$2"))
 		names := cmp.Or(fieldKeys()[parent+"."+name], fieldKeys()[name], snakeCase+" x-"+strings.ReplaceAll(snakeCase, "_", "-"))
 		key, parent = cmp.Or(p.paths[parent+name], p.firstWritten(key, names), key), name
 	}
@@ -107,9 +109,11 @@ func fieldKeys() map[string]string {
 	}
 }
 
+var quotedText = regexp.MustCompile(`"[^"]*"`)
+
 // keyOfText returns the key below an object that a message is about, or else the object.
 func (p *Project) keyOfText(object path, c apierr.Cause) path {
-	message := strings.ToLower(regexp.MustCompile(`"[^"]*"`).ReplaceAllString(c.Message, ""))
+	message := strings.ToLower(quotedText.ReplaceAllString(c.Message, ""))
 	for entry := range strings.FieldsSeq(apiTerms) {
 		term, keys, _ := strings.Cut(entry, "=")
 		key := object.next(strings.Split(keys, ".")...)

@@ -68,11 +68,13 @@ func lower(words ...*string) {
 	}
 }
 
+var taskTemplate = regexp.MustCompile(`\{\{[^}]*\.(Service|Node|Task)\b`)
+
 // escapeForeignTemplate protects the braces in a variable that holds a template for the
 // application. One that refers to the service, the node or the task is left to validation.
 func (c *converter) escapeForeignTemplate(p path, name, value string) string {
 	_, err := tasktemplate.Scope{}.Expand(value)
-	if err == nil || c.in.rendered != nil || regexp.MustCompile(`\{\{[^}]*\.(Service|Node|Task)\b`).MatchString(value) {
+	if err == nil || c.in.rendered != nil || taskTemplate.MatchString(value) {
 		return value
 	}
 	c.noteAt(p, name, "%s is passed as written: it is not a template of .Service, .Node or .Task", name)

@@ -52,6 +52,11 @@ type header struct {
 	Items    []json.RawMessage `json:"items"` // of a List
 }
 
+var (
+	flowMapping = regexp.MustCompile(`\A(\s*#.*\n)*\s*\{`)
+	firstKey    = regexp.MustCompile(`(?m)^( *)["']?\w[\w-]*["']?:`)
+)
+
 // IsManifest reports whether a YAML or JSON text has a Kubernetes object at its top level.
 // It also recognizes one that has syntax errors.
 func IsManifest(text string) bool {
@@ -59,10 +64,8 @@ func IsManifest(text string) bool {
 		metav1.TypeMeta
 		Services json.RawMessage `json:"services"`
 	}
-	flow := regexp.MustCompile(`\A(\s*#.*\n)*\s*\{`)
-	firstKey := regexp.MustCompile(`(?m)^( *)["']?\w[\w-]*["']?:`)
 	for _, document := range documents(text) {
-		isSmallFlow := flow.MatchString(document) && yamlalias.Check(document) == nil
+		isSmallFlow := flowMapping.MatchString(document) && yamlalias.Check(document) == nil
 		if isSmallFlow && yaml.Unmarshal([]byte(document), &h) == nil && h.Kind+h.APIVersion != "" && h.Services == nil {
 			return true
 		}
@@ -92,6 +95,8 @@ func documents(text string) iter.Seq2[int, string] {
 	}
 }
 
+var documentMarker = regexp.MustCompile(`(?m)^(---|\.\.\.\s*?$)`)
+
 // separators returns where each document but the last ends, and where the next one starts.
 // The YAML parser would silently stop after the first.
 func separators(text string) (found [][]int) {
@@ -101,13 +106,14 @@ func separators(text string) (found [][]int) {
 		found = append(found, []int{end, end})
 	}
 	// As in Helm, a template may have trimmed the line break after the separator.
-	return append(found, regexp.MustCompile(`(?m)^(---|\.\.\.\s*?$)`).FindAllStringIndex(text, -1)...)
+	return append(found, documentMarker.FindAllStringIndex(text, -1)...)
 }
 
+var contentLine = regexp.MustCompile(`(?m)^[ \t]*[^#\s]`)
+
 func decode(f File, aliases *yamlalias.Budget) (objects []*object) {
-	content := regexp.MustCompile(`(?m)^[ \t]*[^#\s]`)
 	for before, document := range documents(f.Text) {
-		first := content.FindStringIndex(document)
+		first := contentLine.FindStringIndex(document)
 		if first == nil {
 			continue
 		}
@@ -131,6 +137,8 @@ func decode(f File, aliases *yamlalias.Budget) (objects []*object) {
 	return objects
 }
 
+var slashComment = regexp.MustCompile(`(?m)^ *//`)
+
 // withAdvice adds the likely cause of a syntax error.
 func withAdvice(problem, document string) string {
 	switch {
@@ -140,15 +148,17 @@ func withAdvice(problem, document string) string {
 		return problem + "; indent with spaces, not tabs"
 	case strings.Contains(document, "\u00a0"):
 		return problem + "; replace the non-breaking spaces (U+00A0)"
-	case regexp.MustCompile(`(?m)^ *//`).MatchString(document):
+	case slashComment.MatchString(document):
 		return problem + "; comments start with #, not //"
 	}
 	return problem
 }
 
+var yamlErrorLine = regexp.MustCompile(`^yaml: line (\d+): ([^\x60]*)$`)
+
 // syntaxError returns the line and the problem, without quoting the file, which may hold secrets.
 func syntaxError(err error) (line int, problem string) {
-	m := regexp.MustCompile(`^yaml: line (\d+): ([^\x60]*)$`).FindStringSubmatch(err.Error())
+	m := yamlErrorLine.FindStringSubmatch(err.Error())
 	if m == nil {
 		return 1, "check anchors and tags, and put values that start with {, * or ! in quotes"
 	}

@@ -108,6 +108,8 @@ func (p *podBuilder) keyVariable(name string, v values, key string) runspec.EnvV
 	return runspec.EnvVar{Name: name, Secret: s.secret, Config: s.config}
 }
 
+var metadataField = regexp.MustCompile(`^metadata\.(labels|annotations)(?:\['(.+)'\])?$`)
+
 // podField returns the text of a downward API field, or the field that the worker fills in.
 func (p *podBuilder) podField(f field, path string) (string, runspec.Field) {
 	dynamic := map[string]runspec.Field{
@@ -124,7 +126,7 @@ func (p *podBuilder) podField(f field, path string) (string, runspec.Field) {
 	}
 	pod := &p.workload.pod
 	sets := map[string]map[string]string{"labels": pod.Labels, "annotations": pod.Annotations}
-	switch m := regexp.MustCompile(`^metadata\.(labels|annotations)(?:\['(.+)'\])?$`).FindStringSubmatch(path); {
+	switch m := metadataField.FindStringSubmatch(path); {
 	case path == "metadata.name":
 		return p.podName(f)
 	case dynamic[path] != "":

@@ -70,9 +70,11 @@ func (t *translator) ingressRules(o *object, spec *networkingv1.IngressSpec, hos
 	return rules
 }
 
+var privateClass = regexp.MustCompile(`(?i)internal|private|intranet|vpn|tailscale|rilb`)
+
 // checkPublicClass refuses a class whose name suggests a controller that only some clients can reach.
 func checkPublicClass(class, advice string) error {
-	if regexp.MustCompile(`(?i)internal|private|intranet|vpn|tailscale|rilb`).MatchString(class) {
+	if privateClass.MatchString(class) {
 		return fmt.Errorf("its class %.60q may not be public, while all routes share the same addresses: %s", class, advice)
 	}
 	return nil

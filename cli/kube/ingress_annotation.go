@@ -62,22 +62,24 @@ func (t *translator) basicAuth(kind, secret string) (string, error) {
 	return cmp.Or(names...), err
 }
 
+var (
+	restrictingAnnotation = regexp.MustCompile(`auth($|[^o]|oriz)|allow|whitelist|deny|block|blacklist|source-range|cidr|acl\b|oidc|jwt|client-c|verify-client|` +
+		`snippet|middleware|plugin|filter|predicate|polic|security|waf|satisfy|passthrough|tls\.options|entrypoints|internal|private|` +
+		`(permanent|temporal)-redirect|/actions\.|/conditions\.|/scheme=`)
+	harmlessAnnotation = regexp.MustCompile(`^[^=]*(cors|allow-http|ssl-policy|(helm\.sh|cert-manager\.io|checksum)/|auth-secret-type=auth-file$|` +
+		`/scheme=internet-facing$|entrypoints=((web|websecure|https?),? *)+$)`)
+	controllerAnnotation = regexp.MustCompile(`ingress|nginx|haproxy|konghq|contour`)
+)
+
 // checkUnmapped judges the annotations of all other controllers by their names.
 func checkUnmapped(o *object, key, value string) error {
-	const (
-		restricting = `auth($|[^o]|oriz)|allow|whitelist|deny|block|blacklist|source-range|cidr|acl\b|oidc|jwt|client-c|verify-client|` +
-			`snippet|middleware|plugin|filter|predicate|polic|security|waf|satisfy|passthrough|tls\.options|entrypoints|internal|private|` +
-			`(permanent|temporal)-redirect|/actions\.|/conditions\.|/scheme=`
-		harmless = `^[^=]*(cors|allow-http|ssl-policy|(helm\.sh|cert-manager\.io|checksum)/|auth-secret-type=auth-file$|` +
-			`/scheme=internet-facing$|entrypoints=((web|websecure|https?),? *)+$)`
-	)
 	name := strings.ToLower(key) + "="
 	switch {
 	case value == "" || key == classAnnotation:
-	case value != "false" && regexp.MustCompile(restricting).MatchString(name) && !regexp.MustCompile(harmless).MatchString(name+value):
+	case value != "false" && restrictingAnnotation.MatchString(name) && !harmlessAnnotation.MatchString(name+value):
 		return errors.New("it may restrict access, and is not supported")
 	case intendedAnnotation(key) != "": // checkMetadata names the right spelling
-	case regexp.MustCompile(`ingress|nginx|haproxy|konghq|contour`).MatchString(name):
+	case controllerAnnotation.MatchString(name):
 		o.at("metadata.annotations").warn("no effect: %q", key)
 	}
 	return nil
@@ -119,13 +121,18 @@ func (t *translator) annotateAccess(o *object, r *ingress.Route, key, value stri
 	return nil
 }
 
+var (
+	serviceHost     = regexp.MustCompile(`^([\w-]+)(\.[\w-]+\.svc(\..+)?)?$`)
+	signInVariables = regexp.MustCompile(`^(https?|\$scheme)://\$(http_)?host|[?&]rd=[^&]*$`)
+)
+
 func (t *translator) externalAuth(o *object, r *ingress.Route, address string) error {
 	errForeign := errors.New("it must name a Service of these files, such as http://oauth2-proxy.default.svc.cluster.local/oauth2/auth")
 	u, err := url.Parse(address)
 	if err != nil || strings.Contains(address, "$") {
 		return errForeign
 	}
-	parts := regexp.MustCompile(`^([\w-]+)(\.[\w-]+\.svc(\..+)?)?$`).FindStringSubmatch(u.Hostname())
+	parts := serviceHost.FindStringSubmatch(u.Hostname())
 	port, _ := strconv.ParseInt(cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme]), 10, 32) // no Service has port 0
 	if parts == nil {
 		return errForeign
@@ -137,7 +144,7 @@ func (t *translator) externalAuth(o *object, r *ingress.Route, address string) e
 	r.ForwardAuth = ingress.AuthService{Service: backends[0].service.Name, Port: backends[0].port, Path: u.RequestURI()}
 	r.AuthHeaders = nginxList(o, "auth-response-headers", "")
 	// The proxy adds the parameter rd itself.
-	r.AuthSignIn = regexp.MustCompile(`^(https?|\$scheme)://\$(http_)?host|[?&]rd=[^&]*$`).ReplaceAllString(nginxValue(o, "auth-signin", ""), "")
+	r.AuthSignIn = signInVariables.ReplaceAllString(nginxValue(o, "auth-signin", ""), "")
 	if strings.Contains(r.AuthSignIn, "$") {
 		return errors.New("its auth-signin has a variable that is not supported")
 	}

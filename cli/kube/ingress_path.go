@@ -44,7 +44,6 @@ const (
 	restAtSegment = "(/|$)(.*)"
 	restAtSlash   = "/(.*)"
 	restOptional  = "/?(.*)"
-	restPattern   = `(\(/\|\$\)\(\.\*\)|/?\??\(\.\*\)|/\.?\*|\.\*|\$)$`
 )
 
 func (t *translator) ingressPath(r routeRule, path networkingv1.HTTPIngressPath, usesRegex bool) routeRule {
@@ -61,6 +60,8 @@ func (t *translator) ingressPath(r routeRule, path networkingv1.HTTPIngressPath,
 	return r
 }
 
+var restOfPath = regexp.MustCompile(`(\(/\|\$\)\(\.\*\)|/?\??\(\.\*\)|/\.?\*|\.\*|\$)$`)
+
 // applyPath returns the pattern at the end of the path. With regular expressions, ingress-nginx
 // ignores the path's type and letter case, and tries the longest first.
 func (r *routeRule) applyPath(text string, kind networkingv1.PathType, usesRegex bool) (rest string) {
@@ -73,7 +74,7 @@ func (r *routeRule) applyPath(text string, kind networkingv1.PathType, usesRegex
 		r.Exact = true
 		return ""
 	}
-	rest = regexp.MustCompile(restPattern).FindString(text)
+	rest = restOfPath.FindString(text)
 	r.Path = strings.TrimSuffix(text, rest)
 	switch rest {
 	case "":
@@ -97,6 +98,8 @@ func (r *routeRule) applyPath(text string, kind networkingv1.PathType, usesRegex
 	return rest
 }
 
+var numberedGroup = regexp.MustCompile(`\$(\d)`)
+
 // applyRewrite replaces the whole path, as nginx does.
 func (r *routeRule) applyRewrite(text, rest, target string) {
 	prefix, keepsRest := strings.CutSuffix(target, fmt.Sprintf("/$%d", strings.Count(rest, "(")))
@@ -105,7 +108,7 @@ func (r *routeRule) applyRewrite(text, rest, target string) {
 		r.Rewrite = cmp.Or(prefix, "/")
 		return
 	}
-	replacement := regexp.MustCompile(`\$(\d)`).ReplaceAllString(target, "$${$1}")
+	replacement := numberedGroup.ReplaceAllString(target, "$${$1}")
 	pattern := ingress.Pattern{Regexp: rewriteRegexp(text), Replacement: replacement}
 	if !strings.HasPrefix(target, "/") {
 		r.err = cmp.Or(r.err, errors.New("rewrite-target must be a path"))

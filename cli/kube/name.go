@@ -15,9 +15,15 @@ const (
 	maxHostname    = 63
 )
 
+var (
+	validServiceName = regexp.MustCompile(`^[a-zA-Z0-9]([-_]*[a-zA-Z0-9])*$`)
+	validValueName   = regexp.MustCompile(`^[a-zA-Z0-9][\w.-]*[a-zA-Z0-9]$`)
+	validHostname    = regexp.MustCompile(`^[a-z0-9-]+$`)
+)
+
 // serviceName returns the name of a workload's service.
 func (t *translator) serviceName(workload string) string {
-	return fit(t.stack+"_"+workload, `^[a-zA-Z0-9]([-_]*[a-zA-Z0-9])*$`, maxServiceName)
+	return fit(t.stack+"_"+workload, validServiceName, maxServiceName)
 }
 
 // namespace returns the namespace in which Helm or kubectl would put an object.
@@ -35,7 +41,7 @@ func valueName(prefix, object, key string) string {
 	if strings.Contains(object, ".") {
 		return hashed(name, object+"/"+key, maxValueName)
 	}
-	return fit(name, `^[a-zA-Z0-9][\w.-]*[a-zA-Z0-9]$`, maxValueName)
+	return fit(name, validValueName, maxValueName)
 }
 
 // ownedName is valueName with a hash where another key needs the same name: keys are case-sensitive,
@@ -53,21 +59,23 @@ func (t *translator) ownedName(o *object, key string, taken map[string][]byte) s
 }
 
 // fit returns name if it is valid, and otherwise a similar name that is.
-func fit(name, pattern string, limit int) string {
-	if len(name) <= limit && regexp.MustCompile(pattern).MatchString(name) {
+func fit(name string, valid *regexp.Regexp, limit int) string {
+	if len(name) <= limit && valid.MatchString(name) {
 		return name
 	}
 	return hashed(name, name, limit)
 }
 
+var invalidInName = regexp.MustCompile(`[^\w-]`)
+
 // hashed returns name with only safe characters, shortened, and with a hash of identity.
 func hashed(name, identity string, limit int) string {
 	suffix := fmt.Sprintf("-%.4x", sha256.Sum256([]byte(identity)))
-	name = regexp.MustCompile(`[^\w-]`).ReplaceAllString(name, "-")
+	name = invalidInName.ReplaceAllString(name, "-")
 	return name[:min(len(name), limit-len(suffix))] + suffix
 }
 
 // hostname returns a DNS label for the name of a workload that leaves room for a suffix.
 func hostname(name string, suffix int) string {
-	return fit(strings.ToLower(strings.ReplaceAll(name, "_", "-")), `^[a-z0-9-]+$`, maxHostname-suffix)
+	return fit(strings.ToLower(strings.ReplaceAll(name, "_", "-")), validHostname, maxHostname-suffix)
 }

@@ -114,13 +114,15 @@ func (r *routeRule) refusal(status int) (ingress.Route, error) {
 	return wider.Refusal(status).Canonical()
 }
 
+var literalPathPrefix = regexp.MustCompile(`^(/[\w-]+)*/?`)
+
 // literalStart returns a valid prefix of all paths that a regular expression matches from their start.
 func literalStart(expression string) string {
 	expression = strings.TrimPrefix(expression, "^")
 	if tree, err := syntax.Parse(expression, syntax.Perl); err == nil && tree.Op == syntax.OpAlternate {
 		return ""
 	}
-	start := regexp.MustCompile(`^(/[\w-]+)*/?`).FindString(expression)
+	start := literalPathPrefix.FindString(expression)
 	isQuantified := start != "" && strings.IndexAny(expression[len(start):], "?*{") == 0
 	if isQuantified {
 		return start[:len(start)-1]

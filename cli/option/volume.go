@@ -11,10 +11,12 @@ import (
 	"github.com/docker/go-units"
 )
 
+var sizePattern = regexp.MustCompile(`^(\d+(?:\.\d+)?) ?(?:([kmgtp])i?)?b?$`)
+
 // VolumeSize parses a positive size. Units are binary, as in Docker: 20G, 20GB, 20Gi
 // and 20GiB are the same.
 func VolumeSize(text string) (int64, error) {
-	m := regexp.MustCompile(`^(\d+(?:\.\d+)?) ?(?:([kmgtp])i?)?b?$`).FindStringSubmatch(strings.ToLower(strings.TrimSpace(text)))
+	m := sizePattern.FindStringSubmatch(strings.ToLower(strings.TrimSpace(text)))
 	if m == nil {
 		return 0, errors.New(`must be a size such as "500M" or "20G"`)
 	}

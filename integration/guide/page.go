@@ -14,9 +14,12 @@ type step struct {
 	output          []string
 }
 
+var (
+	codeBlock = regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```")
+	fileName  = regexp.MustCompile(`^(?:#|--) ([\w.-]+)\n`)
+)
+
 func parse(page string) []step {
-	codeBlock := regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```")
-	fileName := regexp.MustCompile(`^(?:#|--) ([\w.-]+)\n`)
 	var steps []step
 	for _, block := range codeBlock.FindAllStringSubmatch(page, -1) {
 		language, content := block[1], block[2]
@@ -31,11 +34,12 @@ func parse(page string) []step {
 	return steps
 }
 
+var promptLine = regexp.MustCompile(`^(\w+[#$]) (.*)`)
+
 func parseConsole(block string) []step {
-	prompt := regexp.MustCompile(`^(\w+[#$]) (.*)`)
 	var steps []step
 	for line := range strings.Lines(block) {
-		match := prompt.FindStringSubmatch(line)
+		match := promptLine.FindStringSubmatch(line)
 		if match != nil {
 			steps = append(steps, step{prompt: match[1], command: match[2]})
 			continue

@@ -95,16 +95,21 @@ func (r *Reader) expand(text string) string {
 	return text
 }
 
+var (
+	queryCommand = regexp.MustCompile(`^(curl .*https:|shoal \w+ (ls|ps))`)
+	printedToken = regexp.MustCompile(`(SHM[A-Z]+-1-)\S+`)
+)
+
 // run repeats a query until it has the page's output. Other commands must succeed at once.
 func (r *Reader) run(t *testing.T, s step) {
 	t.Helper()
-	isQuery := regexp.MustCompile(`^(curl .*https:|shoal \w+ (ls|ps))`).MatchString(s.command)
+	isQuery := queryCommand.MatchString(s.command)
 	line := "timeout 600 sh -c " + harness.Quoted(r.Setup[s.prompt]+r.expand(s.command)) + " 2>&1"
 	var out string
 	harness.WaitFor(t, s.command, func() (string, bool) {
 		var err error
 		out, err = harness.Typed(t, r.host(t, s), r.Dir, line)
-		for _, token := range regexp.MustCompile(`(SHM[A-Z]+-1-)\S+`).FindAllStringSubmatch(out, -1) {
+		for _, token := range printedToken.FindAllStringSubmatch(out, -1) {
 			r.Replace[token[1]+"..."] = token[0]
 		}
 		want := strings.Split(r.expand(strings.Join(s.output, "\n")), "\n")

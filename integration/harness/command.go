@@ -91,10 +91,12 @@ func WantColumns(t testing.TB, what, table, want string) {
 	}
 }
 
+var columnGap = regexp.MustCompile(` {2,}`)
+
 // columns are the headers of a table, however far apart.
 func columns(table string) string {
 	head, _, _ := strings.Cut(table, "\n")
-	return strings.Join(regexp.MustCompile(` {2,}`).Split(strings.TrimSpace(head), -1), "|")
+	return strings.Join(columnGap.Split(strings.TrimSpace(head), -1), "|")
 }
 
 // User runs shell commands in a directory of a host, with shoal installed.

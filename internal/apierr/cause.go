@@ -68,13 +68,15 @@ type List struct {
 	causes []Cause
 }
 
+var rpcErrorPrefix = regexp.MustCompile(`rpc error: code = \w+ desc = `)
+
 // Add records the errors of an object that are not nil. It omits Swarm's gRPC prefix.
 func (l *List) Add(kind, name string, errs ...error) {
 	for _, err := range errs {
 		if joined, ok := err.(interface{ Unwrap() []error }); ok && err.Error() == errors.Join(joined.Unwrap()...).Error() {
 			l.Add(kind, name, joined.Unwrap()...) // it has no text of its own
 		} else if err != nil {
-			message := regexp.MustCompile(`rpc error: code = \w+ desc = `).ReplaceAllString(err.Error(), "")
+			message := rpcErrorPrefix.ReplaceAllString(err.Error(), "")
 			l.errs = append(l.errs, err)
 			l.causes = append(l.causes, Cause{Kind: kind, Name: name, Field: Field(err), Message: message})
 		}

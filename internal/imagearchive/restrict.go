@@ -101,10 +101,11 @@ type descriptor struct {
 	Digest string `json:"digest"`
 }
 
+var plainEntryName = regexp.MustCompile(`^[A-Za-z0-9._/-]+$`)
+
 // copyFiles returns the files that list the images instead of copying them.
 func (c contents) copyFiles(out *tar.Writer, in *tar.Reader) (lists map[string][]byte, _ error) {
 	// Other bytes at the start of an archive could make the engine decompress it to another one.
-	isPlain := regexp.MustCompile(`^[A-Za-z0-9._/-]+$`).MatchString
 	lists = map[string][]byte{}
 	for {
 		header, err := in.Next()
@@ -115,7 +116,7 @@ func (c contents) copyFiles(out *tar.Writer, in *tar.Reader) (lists map[string][
 			return nil, err
 		}
 		name := path.Clean(header.Name)
-		if !isPlain(header.Name) || !fs.ValidPath(name) {
+		if !plainEntryName.MatchString(header.Name) || !fs.ValidPath(name) {
 			return nil, apierr.Invalid("the image archive contains an unsupported entry %.100q", header.Name)
 		}
 		switch name {

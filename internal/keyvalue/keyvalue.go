@@ -33,12 +33,13 @@ func Split(text, separators string) (fields []string, unclosed string) {
 	return fields, unclosed
 }
 
+var optionStart = regexp.MustCompile(`^\s*[\w-]+(=|$)`)
+
 // Fields is Split at commas for a flag. It also reads the CSV form of --mount, in which a whole
 // field is quoted. It returns at least one field.
 func Fields(text string) ([]string, error) {
-	option := regexp.MustCompile(`^\s*[\w-]+(=|$)`)
 	fields, err := csv.NewReader(strings.NewReader(text)).Read()
-	if err != nil || slices.ContainsFunc(fields[1:], func(field string) bool { return !option.MatchString(field) }) {
+	if err != nil || slices.ContainsFunc(fields[1:], func(field string) bool { return !optionStart.MatchString(field) }) {
 		fields, _ = Split(text, ",")
 	}
 	if len(fields) == 0 {

@@ -14,10 +14,12 @@ const MaxNames = 32
 
 const maxNameLength = 253 // of DNS
 
+const dnsLabel = `[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?`
+
+var dnsName = regexp.MustCompile(`^` + dnsLabel + `(\.` + dnsLabel + `)*$`)
+
 // CheckName validates an extra name for a certificate. Its error continues a sentence about the name.
 func CheckName(name string) error {
-	const label = `[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?`
-	dnsName := regexp.MustCompile(`^` + label + `(\.` + label + `)*$`)
 	if net.ParseIP(name) == nil && (len(name) > maxNameLength || !dnsName.MatchString(name)) {
 		return errors.New("must be a DNS name or an IP address, without a port")
 	}

@@ -24,13 +24,15 @@ type Matcher struct {
 // Alternative has conditions that must all hold.
 type Alternative []Matcher
 
+var ruleToken = regexp.MustCompile("`[^`]+`" + `|"[^"]+"|\w+|&&|\|\||\S`)
+
 // ParseRule returns the alternatives of a rule in the syntax of Traefik 2 or 3.
 // Without anySpelling, other spellings of a matcher's name stay as they are.
 func ParseRule(text string, anySpelling bool) ([]Alternative, error) {
 	if len(text) > maxRuleBytes {
 		return nil, errors.New("its rule is too long")
 	}
-	p := parser{tokens: regexp.MustCompile("`[^`]+`"+`|"[^"]+"|\w+|&&|\|\||\S`).FindAllString(text, -1), anySpelling: anySpelling}
+	p := parser{tokens: ruleToken.FindAllString(text, -1), anySpelling: anySpelling}
 	alternatives := p.or()
 	if p.failed || len(p.tokens) > 0 {
 		return nil, errors.New("its rule is missing or invalid, or has more than 200 alternatives")
@@ -38,10 +40,15 @@ func ParseRule(text string, anySpelling bool) ([]Alternative, error) {
 	return alternatives, nil
 }
 
+var (
+	hostMatcher = regexp.MustCompile(`(?i)\bhost(?:header)?\s*\(([^)]*)`)
+	hostName    = regexp.MustCompile(`[\pL\d_.-]+`)
+)
+
 // Hosts returns the arguments of all Host matchers in a rule, also in one that ParseRule refuses.
 func Hosts(text string) (hosts []string) {
-	for _, call := range regexp.MustCompile(`(?i)\bhost(?:header)?\s*\(([^)]*)`).FindAllStringSubmatch(text, -1) {
-		hosts = append(hosts, regexp.MustCompile(`[\pL\d_.-]+`).FindAllString(call[1], -1)...)
+	for _, call := range hostMatcher.FindAllStringSubmatch(text, -1) {
+		hosts = append(hosts, hostName.FindAllString(call[1], -1)...)
 	}
 	slices.Sort(hosts)
 	return slices.Compact(hosts)

@@ -145,12 +145,12 @@ func classMovedTo(v *state.View, p *state.PersistentVolume, l volumespec.Locatio
 	return ""
 }
 
-// slotPattern matches SERVICE.REPLICA.
-const slotPattern = `^[\w.-]{1,63}\.[1-9]\d{0,6}$`
+// numberedSlot matches SERVICE.REPLICA.
+var numberedSlot = regexp.MustCompile(`^[\w.-]{1,63}\.[1-9]\d{0,6}$`)
 
 // bindToSlot makes a replica use this copy instead of any other.
 func bindToSlot(v *state.View, p *state.PersistentVolume, slot string) ([]state.Change, error) {
-	if !regexp.MustCompile(slotPattern).MatchString(slot) {
+	if !numberedSlot.MatchString(slot) {
 		return nil, apierr.Invalid("slot %q must be a service and a replica number, such as shop_db.1", slot)
 	}
 	if p.Claimed {

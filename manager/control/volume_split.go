@@ -2,7 +2,6 @@ package control
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -81,14 +80,13 @@ func rejoinAdvice(v *state.View, copies []*state.PersistentVolume) []string {
 	}
 	oldest := slices.MinFunc(copies, func(a, b *state.PersistentVolume) int { return a.CreatedAt.Compare(b.CreatedAt) })
 	ref := query.VolumeRef(v, oldest)
-	numbered := regexp.MustCompile(slotPattern)
 	var stop, rebind, start []string
 	for _, p := range copies {
 		if p == oldest {
 			continue
 		}
 		for _, slot := range p.Slots {
-			if !numbered.MatchString(slot) {
+			if !numberedSlot.MatchString(slot) {
 				return nil
 			}
 			rebind = append(rebind, "  shoal volume rebind "+ref+" --slot "+slot)

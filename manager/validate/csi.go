@@ -11,9 +11,11 @@ import (
 	"shoal/manager/query"
 )
 
+var csiDriverName = regexp.MustCompile(`^[a-z0-9]([a-z0-9._-]{0,61}[a-z0-9])?$`)
+
 // isDriverName allows only what is safe as one element of a path.
 func isDriverName(name string) bool {
-	return regexp.MustCompile(`^[a-z0-9]([a-z0-9._-]{0,61}[a-z0-9])?$`).MatchString(name)
+	return csiDriverName.MatchString(name)
 }
 
 func canonicalCSI(r *runspec.Spec) {

@@ -26,6 +26,8 @@ const (
 
 const labelRule = "use up to 63 lower-case letters, digits and '-', starting and ending with a letter or digit"
 
+var dnsLabel = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
+
 // validateNamedEndpoints checks Settings.Endpoints.
 func validateNamedEndpoints(endpoints []api.Endpoint) error {
 	if len(endpoints) == 0 {
@@ -34,22 +36,21 @@ func validateNamedEndpoints(endpoints []api.Endpoint) error {
 	if len(endpoints) > maxEndpoints {
 		return apierr.Invalid("invalid Endpoints: a service can have at most %d", maxEndpoints)
 	}
-	isLabel := regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`).MatchString
 	ports := 0
 	for i, e := range endpoints {
 		field := fmt.Sprintf("Endpoints[%d]", i)
 		ports += len(e.Ports)
 		switch {
-		case !isLabel(e.Name):
+		case !dnsLabel.MatchString(e.Name):
 			return apierr.Invalid("invalid %s.Name %q: %s", field, e.Name, labelRule)
-		case e.Namespace != "" && !isLabel(e.Namespace):
+		case e.Namespace != "" && !dnsLabel.MatchString(e.Namespace):
 			return apierr.Invalid("invalid %s.Namespace %q: %s", field, e.Namespace, labelRule)
 		case slices.ContainsFunc(endpoints[:i], func(o api.Endpoint) bool { return o.Name == e.Name }):
 			return apierr.Invalid("invalid %s.Name: endpoint %s is declared twice; merge their ports", field, e.Name)
 		case ports > maxEndpointPorts:
 			return apierr.Invalid("invalid %s.Ports: the endpoints of a service can have at most %d ports", field, maxEndpointPorts)
 		}
-		if err := cmp.Or(validateEndpointTarget(field, e, isLabel), validateEndpointPorts(field, e.Ports, isLabel)); err != nil {
+		if err := cmp.Or(validateEndpointTarget(field, e, dnsLabel.MatchString), validateEndpointPorts(field, e.Ports, dnsLabel.MatchString)); err != nil {
 			return err
 		}
 	}

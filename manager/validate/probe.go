@@ -97,6 +97,8 @@ func validateProbeCheck(field string, p *runspec.Probe) error {
 	return nil
 }
 
+var headerName = regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$")
+
 // validateHTTPProbe quotes neither the path nor header values, which can contain tokens.
 func validateHTTPProbe(field string, p *runspec.HTTPProbe) error {
 	if u, err := url.Parse(p.Path); len(p.Path) > maxProbeText || strings.ContainsFunc(p.Path, unicode.IsControl) || err == nil && u.Scheme != "" {
@@ -105,9 +107,8 @@ func validateHTTPProbe(field string, p *runspec.HTTPProbe) error {
 	if len(p.Headers) > maxProbeHeaders {
 		return apierr.RPCInvalid("invalid %s.Headers: use at most %d", field, maxProbeHeaders)
 	}
-	token := regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$")
 	for i, h := range p.Headers {
-		if !token.MatchString(h.Name) || len(h.Name)+len(h.Value) > maxProbeText || strings.ContainsAny(h.Value, "\x00\r\n") {
+		if !headerName.MatchString(h.Name) || len(h.Name)+len(h.Value) > maxProbeText || strings.ContainsAny(h.Value, "\x00\r\n") {
 			return apierr.RPCInvalid("invalid %s.Headers[%d], expected a name such as X-Probe and a value on one line, at most %d bytes together", field, i, maxProbeText)
 		}
 	}

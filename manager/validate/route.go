@@ -59,19 +59,20 @@ func Maintenance(m ingress.Maintenance) error {
 	return nil
 }
 
+var serverAddress = regexp.MustCompile(`^([\w.-]{1,253}|[0-9a-fA-F:]+|\[[0-9a-fA-F:]+\])(:\d{1,5})?$`)
+
 func checkDNS(s ingress.DNSSettings) error {
-	isServer := regexp.MustCompile(`^([\w.-]{1,253}|[0-9a-fA-F:]+|\[[0-9a-fA-F:]+\])(:\d{1,5})?$`).MatchString
 	switch {
 	case s == ingress.DNSSettings{}:
 	case s.Provider != ingress.Cloudflare && s.Provider != ingress.RFC2136:
 		return apierr.Invalid("invalid DNS.Provider: set --dns-provider to cloudflare or rfc2136")
 	case s.Secret == "":
 		return apierr.Invalid("invalid DNS.Secret: name the secret with the provider's credentials in --dns-secret")
-	case s.Provider == ingress.RFC2136 && !isServer(s.Server):
+	case s.Provider == ingress.RFC2136 && !serverAddress.MatchString(s.Server):
 		return apierr.Invalid("invalid DNS.Server: give HOST[:PORT] of the server that accepts updates in --dns-server")
 	case s.Provider == ingress.Cloudflare && s.Server != "":
 		return apierr.Invalid("invalid DNS.Server: it is only for rfc2136: add --dns-server none")
-	case s.Resolver != "" && !isServer(s.Resolver):
+	case s.Resolver != "" && !serverAddress.MatchString(s.Resolver):
 		return apierr.Invalid("invalid DNS.Resolver: use HOST[:PORT]")
 	}
 	return nil

@@ -52,13 +52,15 @@ func validateBinds(binds []runspec.Bind) error {
 	return nil
 }
 
+var platformPattern = regexp.MustCompile(`^[a-z0-9_.-]+(/[a-z0-9_.-]+){0,2}$`)
+
 func validateImageRun(r *runspec.Spec) error {
 	switch r.Pull {
 	case "", runspec.PullAlways, runspec.PullMissing, runspec.PullNever:
 	default:
 		return invalid("Pull", "invalid Run.Pull %q, allowed values are always, missing and never", r.Pull)
 	}
-	if r.Platform != "" && !regexp.MustCompile(`^[a-z0-9_.-]+(/[a-z0-9_.-]+){0,2}$`).MatchString(r.Platform) {
+	if r.Platform != "" && !platformPattern.MatchString(r.Platform) {
 		return invalid("Platform", "invalid Run.Platform %q, expected OS[/ARCH[/VARIANT]] in lower case, such as linux/arm64", r.Platform)
 	}
 	switch _, err := digest.Parse(r.ImageID); {

@@ -21,9 +21,11 @@ const (
 	maxEnvBytes       = 128<<10 - 1 // of NAME=VALUE; the kernel's limit
 )
 
+var partNamePattern = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_-]{0,62}$`)
+
 // isPartName reports whether name can identify a container or a volume within a task.
 func isPartName(name string) bool {
-	return regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_-]{0,62}$`).MatchString(name)
+	return partNamePattern.MatchString(name)
 }
 
 // validateTaskParts checks the volumes, variables and further containers of a task.

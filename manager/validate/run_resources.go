@@ -54,10 +54,11 @@ func validateCPU(r *runspec.Resources, nanoCPUs int64) error {
 	return nil
 }
 
+var cpuList = regexp.MustCompile(`^\d{1,5}(-\d{1,5})?(,\d{1,5}(-\d{1,5})?)*$`)
+
 func validateCPUSets(r *runspec.Resources) error {
-	list := regexp.MustCompile(`^\d{1,5}(-\d{1,5})?(,\d{1,5}(-\d{1,5})?)*$`)
 	for field, set := range map[string]string{"CpusetCpus": r.CpusetCpus, "CpusetMems": r.CpusetMems} {
-		if set != "" && !list.MatchString(set) {
+		if set != "" && !cpuList.MatchString(set) {
 			return invalid(field, "Invalid value %s for Run.%s, expected a list such as 0-2,7", set, field)
 		}
 	}
@@ -111,6 +112,8 @@ func validateBlkio(r *runspec.Resources) error {
 	return nil
 }
 
+var deviceRule = regexp.MustCompile(`^[acb] (\d+|\*):(\d+|\*) [rwm]{1,3}$`)
+
 func validateDevices(r *runspec.Resources) error {
 	for i, d := range r.Devices {
 		switch {
@@ -120,9 +123,8 @@ func validateDevices(r *runspec.Resources) error {
 			return invalid("Devices", "invalid Run.Devices[%d].CgroupPermissions %q, allowed values are r, w and m", i, d.CgroupPermissions)
 		}
 	}
-	rule := regexp.MustCompile(`^[acb] (\d+|\*):(\d+|\*) [rwm]{1,3}$`)
 	for i, text := range r.DeviceCgroupRules {
-		if !rule.MatchString(text) {
+		if !deviceRule.MatchString(text) {
 			return invalid("DeviceCgroupRules",
 				"invalid Run.DeviceCgroupRules[%d] %q, expected \"TYPE MAJOR:MINOR MODE\" such as \"c 42:* rwm\"", i, text)
 		}

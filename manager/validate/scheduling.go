@@ -25,6 +25,8 @@ const (
 	maxHostname         = 63
 )
 
+var identityPattern = regexp.MustCompile(`^[a-zA-Z0-9][\w-]*$`)
+
 // validateIdentity checks that each ordinal has a valid hostname.
 func validateIdentity(r *runspec.Spec, spec *swarm.ServiceSpec) error {
 	switch m := spec.Mode; {
@@ -32,7 +34,7 @@ func validateIdentity(r *runspec.Spec, spec *swarm.ServiceSpec) error {
 		return nil
 	case m.Global != nil || m.GlobalJob != nil || m.ReplicatedJob != nil:
 		return apierr.Invalid("invalid Run.Identity: only replicated services have stable identities; remove it, or use mode replicated")
-	case !regexp.MustCompile(`^[a-zA-Z0-9][\w-]*$`).MatchString(r.Identity):
+	case !identityPattern.MatchString(r.Identity):
 		return apierr.Invalid("invalid Run.Identity %q: use letters, digits, '-' and '_', starting with a letter or digit", r.Identity)
 	}
 	last := 0

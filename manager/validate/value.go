@@ -60,10 +60,12 @@ func CheckValueData(k query.ValueKind, spec swarm.SecretSpec) error {
 	return nil
 }
 
+var templateErrorLine = regexp.MustCompile(`^template: :(\d+):`)
+
 // templateError is what may be said of a template that cannot be read: of a
 // secret's only where, as the rest quotes it.
 func templateError(k query.ValueKind, err error) string {
-	if line := regexp.MustCompile(`^template: :(\d+):`).FindStringSubmatch(err.Error()); k == query.SecretValue && line != nil {
+	if line := templateErrorLine.FindStringSubmatch(err.Error()); k == query.SecretValue && line != nil {
 		return "line " + line[1]
 	}
 	if k == query.SecretValue {

@@ -119,13 +119,15 @@ func VolumeClass(c *volumespec.Class) error {
 	)
 }
 
+var nfsServer = regexp.MustCompile(`^[\w:][\w.:-]*$`)
+
 func checkStorage(s *volumespec.Storage) (err error) {
 	nfs := s.Driver == volumespec.NFS
 	plugin := s.Driver == volumespec.Plugin || s.Driver == volumespec.CSI
 	switch {
 	case nfs != (s.Server != ""):
 		return apierr.Invalid("server is required for driver nfs, and not allowed for others")
-	case nfs && !regexp.MustCompile(`^[\w:][\w.:-]*$`).MatchString(s.Server):
+	case nfs && !nfsServer.MatchString(s.Server):
 		return apierr.Invalid("invalid server %q: use a hostname or an IP address", s.Server)
 	case plugin != (s.Plugin != ""):
 		return apierr.Invalid("plugin is required for the drivers plugin and csi, and not allowed for others")

@@ -17,6 +17,8 @@ const (
 	maxTopologies   = 64
 )
 
+var fsTypePattern = regexp.MustCompile(`^[a-z0-9._-]{0,32}$`)
+
 func checkDiskClass(c *volumespec.Class) error {
 	hasSettings := c.Secret != "" || c.FSType != "" || len(c.MountOptions) > 0 || c.SnapshotClass != ""
 	switch {
@@ -24,7 +26,7 @@ func checkDiskClass(c *volumespec.Class) error {
 		return apierr.Invalid("secret, fs type, mount options and snapshot class are allowed only for driver csi")
 	case !c.Traits().Attachable:
 		return nil
-	case !regexp.MustCompile(`^[a-z0-9._-]{0,32}$`).MatchString(c.FSType):
+	case !fsTypePattern.MatchString(c.FSType):
 		return apierr.Invalid("invalid fs type %.100q: use a name such as ext4 or xfs", c.FSType)
 	case slices.Contains(c.MountOptions, "") || len(strings.Join(c.MountOptions, "")) > maxDiskMapBytes:
 		return apierr.Invalid("invalid mount options: use names such as noatime, and at most %d bytes", maxDiskMapBytes)

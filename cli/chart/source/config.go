@@ -137,8 +137,10 @@ func AddRepository(ctx context.Context, name, href string, replace bool, o Optio
 	})
 }
 
+var repositoryName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,99}$`)
+
 func newEntry(name, href string, o Options) (*repo.Entry, error) {
-	if !regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,99}$`).MatchString(name) {
+	if !repositoryName.MatchString(name) {
 		return nil, fmt.Errorf("invalid repository name %q: use up to 100 letters, digits, '_', '.' and '-'", redact(name))
 	}
 	if registry.IsOCI(href) {

@@ -33,9 +33,11 @@ func addSkipCRDsFlag(f *command.Flags, p *bool) {
 	f.Toggle(p, "skip-crds", "Skip the crds/ directories of the chart instead of refusing them")
 }
 
+var stackNamePattern = regexp.MustCompile(`^[a-zA-Z0-9][\w.-]*$`)
+
 func (s *settingFlags) connect(value string) error {
 	for name := range strings.FieldsFuncSeq(value, func(r rune) bool { return r == ',' }) {
-		if !regexp.MustCompile(`^[a-zA-Z0-9][\w.-]*$`).MatchString(name) {
+		if !stackNamePattern.MatchString(name) {
 			return errors.New("must be a name from 'shoal stack ls'")
 		}
 		s.given.Connect = append(s.given.Connect, name)

@@ -35,6 +35,8 @@ func JoinCommand(s *command.Shell) *command.Command {
 	}
 }
 
+var joinTokenPattern = regexp.MustCompile(`^SHMTKN-(1-[0-9a-z]{50}|2-[0-9a-z]{50}-[0-9a-z]{7})-[0-9a-z]{25}$`)
+
 func runJoin(ctx context.Context, s *command.Shell, m *memberFlags, token, remote string) error {
 	if token == "-" {
 		line, err := s.ReadSecret(ctx, "Join token: ")
@@ -49,7 +51,7 @@ func runJoin(ctx context.Context, s *command.Shell, m *memberFlags, token, remot
 	// Tokens are SHMTKN-1-<50 base36>-<25 base36>, or SHMTKN-2 with the time at which
 	// they expire in between; they are secrets, so most of
 	// a wrong one is not shown.
-	if !regexp.MustCompile(`^SHMTKN-(1-[0-9a-z]{50}|2-[0-9a-z]{50}-[0-9a-z]{7})-[0-9a-z]{25}$`).MatchString(token) {
+	if !joinTokenPattern.MatchString(token) {
 		return command.BadFlag("token", format.Ellipsis(token, len("SHMTKN-1-")+1), `must look like "SHMTKN-1-<50 characters>-<25 characters>"; copy all of it`)
 	}
 	addr := remote

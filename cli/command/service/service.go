@@ -128,9 +128,11 @@ func (f *serviceFlags) newSpec(name, mode string, envFiles, args []string) (swar
 	return spec, f.apply(&spec)
 }
 
+var serviceNamePattern = regexp.MustCompile(`^[a-zA-Z0-9](?:[-_]*[A-Za-z0-9]+)*$`)
+
 func checkName(name string) error {
 	const longest = 63 // a DNS label
-	if !regexp.MustCompile(`^[a-zA-Z0-9](?:[-_]*[A-Za-z0-9]+)*$`).MatchString(name) {
+	if !serviceNamePattern.MatchString(name) {
 		return command.BadFlag("name", name, "must be letters and digits, with dashes and underscores between them")
 	}
 	if len(name) > longest {

@@ -80,8 +80,10 @@ func (p positive) Set(s string) error {
 // would compute any exponent.
 type cpus struct{ p *opts.NanoCPUs }
 
+var decimalNumber = regexp.MustCompile(`^[0-9]{0,6}(\.[0-9]+)?$`)
+
 func (c cpus) Set(s string) error {
-	if !regexp.MustCompile(`^[0-9]{0,6}(\.[0-9]+)?$`).MatchString(s) || s == "" {
+	if !decimalNumber.MatchString(s) || s == "" {
 		return errors.New("must be a decimal number from 0 to 999999")
 	}
 	return c.p.Set(s)
@@ -161,8 +163,10 @@ func validateGeneric(s string) (string, error) {
 	return s, nil
 }
 
+var capabilityName = regexp.MustCompile(`^[A-Za-z][A-Za-z_]*$`)
+
 func validateCapability(s string) (string, error) {
-	if !regexp.MustCompile(`^[A-Za-z][A-Za-z_]*$`).MatchString(s) {
+	if !capabilityName.MatchString(s) {
 		return "", errors.New(`must be a capability such as "NET_ADMIN", or "ALL" or "RESET"`)
 	}
 	return s, nil
@@ -171,12 +175,14 @@ func validateCapability(s string) (string, error) {
 // stopSignal is a name or a number.
 type stopSignal struct{ p *string }
 
+var signalName = regexp.MustCompile(`^(?i)(SIG)?[A-Z][A-Z0-9]*([+-][0-9]+)?$`)
+
 func (g stopSignal) Set(s string) error {
 	if n, err := strconv.Atoi(s); err == nil {
 		if n < 1 || n > 64 {
 			return errors.New("must be a signal from 1 to 64")
 		}
-	} else if !regexp.MustCompile(`^(?i)(SIG)?[A-Z][A-Z0-9]*([+-][0-9]+)?$`).MatchString(s) {
+	} else if !signalName.MatchString(s) {
 		return errors.New(`must be a signal such as "SIGTERM" or 15`)
 	}
 	*g.p = s

@@ -50,8 +50,10 @@ func (r *RightsFlags) Request(name string) (access.CreateRequest, error) {
 // lifetime is a positive duration that may also be given in days.
 type lifetime time.Duration
 
+var dayCount = regexp.MustCompile(`^(\d{1,5})d$`)
+
 func (l *lifetime) Set(text string) error {
-	if days := regexp.MustCompile(`^(\d{1,5})d$`).FindStringSubmatch(text); days != nil {
+	if days := dayCount.FindStringSubmatch(text); days != nil {
 		n, _ := strconv.Atoi(days[1]) // the pattern has checked it
 		text = strconv.Itoa(24*n) + "h"
 	}

@@ -82,8 +82,10 @@ func (o *loginOptions) overSSH(ctx context.Context, s *command.Shell, hosts []st
 	return s.LoginOverSSH(ctx, hosts...)
 }
 
+var fingerprintPattern = regexp.MustCompile(`^sha256:[0-9a-fA-F]{64}$`)
+
 func parseCAHash(text string) (string, error) {
-	if !regexp.MustCompile(`^sha256:[0-9a-fA-F]{64}$`).MatchString(text) {
+	if !fingerprintPattern.MatchString(text) {
 		return "", errors.New(`must be "sha256:" and 64 hexadecimal digits`)
 	}
 	return text, nil

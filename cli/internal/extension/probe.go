@@ -81,6 +81,8 @@ func parseProbe(text string) (*runspec.Probe, error) {
 	return p, nil
 }
 
+var openingQuote = regexp.MustCompile(`(^|[\s=])['"]`)
+
 func parseCheck(field string) (*runspec.Probe, error) {
 	kind, value, _ := strings.Cut(field, "=")
 	port, err := option.PortNumber(value)
@@ -95,7 +97,7 @@ func parseCheck(field string) (*runspec.Probe, error) {
 		if strings.TrimSpace(value) == "" {
 			return nil, errors.New("exec needs a command")
 		}
-		if !regexp.MustCompile(`(^|[\s=])['"]`).MatchString(value) { // backslashes and apostrophes are literal
+		if !openingQuote.MatchString(value) { // backslashes and apostrophes are literal
 			return &runspec.Probe{Exec: strings.Fields(value)}, nil
 		}
 		words, err := shellword.Split(value)

@@ -45,19 +45,22 @@ func Locate(err error, locate Locator, byText func(message string) string) error
 	return apierr.Reword(err, strings.Join(lines, "\n"))
 }
 
+var errorSubject = regexp.MustCompile(`^(?:Error response from daemon: )?(\w+) (\S+): (.*)`)
+
 // LocateText locates the lines of a message that begin with "KIND NAME: ".
 func LocateText(message string, locate Locator) string {
-	subject := regexp.MustCompile(`^(?:Error response from daemon: )?(\w+) (\S+): (.*)`)
 	lines := strings.Split(message, "\n")
 	for i, line := range lines {
-		if m := subject.FindStringSubmatch(line); m != nil {
+		if m := errorSubject.FindStringSubmatch(line); m != nil {
 			lines[i] = cmp.Or(locate(apierr.Cause{Kind: m[1], Name: m[2], Message: m[3]}), line)
 		}
 	}
 	return strings.Join(lines, "\n")
 }
 
+var pathSegment = regexp.MustCompile(`\[[^]]*]|[^.[]+`)
+
 // Segments splits a path such as Run.Sidecars[proxy].Env. Subscripts keep their brackets.
 func Segments(path string) []string {
-	return regexp.MustCompile(`\[[^]]*]|[^.[]+`).FindAllString(path, -1)
+	return pathSegment.FindAllString(path, -1)
 }

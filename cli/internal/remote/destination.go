@@ -19,6 +19,8 @@ type Destination struct {
 	User, Host, Port string
 }
 
+var userOrHost = regexp.MustCompile(`^\w[\w.@-]*$`)
+
 // Parse reads [ssh://][USER@]HOST[:PORT]. No part can be mistaken for an option of ssh.
 func Parse(text string) (Destination, error) {
 	var d Destination
@@ -36,11 +38,10 @@ func Parse(text string) (Destination, error) {
 	} else if strings.HasPrefix(d.Host, "[") && strings.HasSuffix(d.Host, "]") {
 		d.Host = d.Host[1 : len(d.Host)-1]
 	}
-	name := regexp.MustCompile(`^\w[\w.@-]*$`)
 	addr, addrErr := netip.ParseAddr(d.Host)
 	port, portErr := strconv.ParseUint(d.Port, 10, 16)
-	isHost := name.MatchString(d.Host) || addrErr == nil && addr.Zone() == ""
-	isUser := !strings.Contains(text, "@") || name.MatchString(d.User)
+	isHost := userOrHost.MatchString(d.Host) || addrErr == nil && addr.Zone() == ""
+	isUser := !strings.Contains(text, "@") || userOrHost.MatchString(d.User)
 	isPort := d.Port == "" || portErr == nil && port > 0
 	if !isHost || !isUser || !isPort {
 		return Destination{}, fmt.Errorf("invalid host %q: use [USER@]HOST[:PORT], such as root@192.0.2.1", text)

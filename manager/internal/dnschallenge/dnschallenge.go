@@ -67,9 +67,11 @@ func New(v *state.View, settings ingress.DNSSettings, transport http.RoundTrippe
 	return s, nil
 }
 
+var apiToken = regexp.MustCompile(`^[\w-]{20,}$`)
+
 func newCloudflare(text string, transport http.RoundTripper) (provider, error) {
 	token := strings.TrimSpace(text)
-	if !regexp.MustCompile(`^[\w-]{20,}$`).MatchString(token) {
+	if !apiToken.MatchString(token) {
 		return nil, errors.New("it must hold only an API token with the permissions Zone:Read and DNS:Edit")
 	}
 	return &cloudflare.Provider{APIToken: token, HTTPClient: &http.Client{Transport: transport, Timeout: requestTimeout}}, nil

@@ -23,17 +23,23 @@ type rfc2136 struct {
 	keyName, algorithm, secret string
 }
 
+var (
+	keyNameField   = regexp.MustCompile(`\bkey\s+"?([\w.-]+)"?\s*\{`)
+	algorithmField = regexp.MustCompile(`\balgorithm\s+"?([\w-]+)"?\s*;`)
+	secretField    = regexp.MustCompile(`\bsecret\s+"([^"]+)"\s*;`)
+)
+
 func newRFC2136(server, keyFile string) (provider, error) {
-	field := func(expression string) string {
-		if match := regexp.MustCompile(expression).FindStringSubmatch(keyFile); match != nil {
+	field := func(pattern *regexp.Regexp) string {
+		if match := pattern.FindStringSubmatch(keyFile); match != nil {
 			return match[1]
 		}
 		return ""
 	}
-	name := field(`\bkey\s+"?([\w.-]+)"?\s*\{`)
+	name := field(keyNameField)
 	p := &rfc2136{
 		server: withPort(server), keyName: dns.CanonicalName(name),
-		algorithm: dns.CanonicalName(field(`\balgorithm\s+"?([\w-]+)"?\s*;`)), secret: field(`\bsecret\s+"([^"]+)"\s*;`),
+		algorithm: dns.CanonicalName(field(algorithmField)), secret: field(secretField),
 	}
 	_, err := base64.StdEncoding.DecodeString(p.secret)
 	isSupported := slices.Contains([]string{dns.HmacSHA1, dns.HmacSHA224, dns.HmacSHA256, dns.HmacSHA384, dns.HmacSHA512}, p.algorithm)

@@ -101,6 +101,8 @@ func (c *converter) convert(root *yaml.Node) {
 	})
 }
 
+var identifierPath = regexp.MustCompile(`^([A-Za-z_]\w* ?)+$`)
+
 // value adds a default to values.yaml, and returns the expression that reads it.
 func (c *converter) value(def *yaml.Node, path ...string) string {
 	parent := c.values
@@ -108,7 +110,7 @@ func (c *converter) value(def *yaml.Node, path ...string) string {
 		parent = yamlnode.Child(parent, key)
 	}
 	yamlnode.Set(parent, path[len(path)-1], def)
-	if regexp.MustCompile(`^([A-Za-z_]\w* ?)+$`).MatchString(strings.Join(path, " ")) {
+	if identifierPath.MatchString(strings.Join(path, " ")) {
 		return ".Values." + strings.Join(path, ".")
 	}
 	keys := make([]string, len(path))
@@ -122,11 +124,12 @@ func (c *converter) value(def *yaml.Node, path ...string) string {
 // would give "<nil>", and default would also replace 0 and false.
 func asText(value string) string { return `(join "" ` + value + ")" }
 
+var ambiguousScalar = regexp.MustCompile(`^(?i:[^a-z_].*|y|n|yes|no|on|off|true|false|null)$`)
+
 // quoteKeys quotes the keys that Helm, which reads YAML 1.1, might not take for strings.
 func quoteKeys(n *yaml.Node) {
-	ambiguous := regexp.MustCompile(`^(?i:[^a-z_].*|y|n|yes|no|on|off|true|false|null)$`)
 	for key, value := range yamlnode.Pairs(n) {
-		if ambiguous.MatchString(key.Value) {
+		if ambiguousScalar.MatchString(key.Value) {
 			key.Style = yaml.DoubleQuotedStyle
 		}
 		quoteKeys(value)

@@ -99,7 +99,9 @@ func (c *converter) environment(key string, service *yaml.Node) {
 	}
 }
 
-func isVariableName(name string) bool { return regexp.MustCompile(`^[A-Za-z_]\w*$`).MatchString(name) }
+var variableName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+
+func isVariableName(name string) bool { return variableName.MatchString(name) }
 
 // inherited returns the expression for a variable that Compose takes from the client.
 func (c *converter) inherited(name string) string {

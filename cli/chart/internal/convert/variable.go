@@ -20,9 +20,10 @@ type part struct {
 	argument []part
 }
 
+var variableStart = regexp.MustCompile(`^\$(?:([A-Za-z_]\w*)|\{([A-Za-z_]\w*)(?:\}|:?([-?+])))`)
+
 // parse splits text at its variables. Nested, it stops after the brace that ends an argument.
 func parse(text string, nested bool) (parts []part, rest string, ok bool) {
-	variable := regexp.MustCompile(`^\$(?:([A-Za-z_]\w*)|\{([A-Za-z_]\w*)(?:\}|:?([-?+])))`)
 	var literal strings.Builder
 	flush := func() {
 		if literal.Len() > 0 {
@@ -31,7 +32,7 @@ func parse(text string, nested bool) (parts []part, rest string, ok bool) {
 		}
 	}
 	for braces := 0; text != ""; {
-		if m := variable.FindStringSubmatch(text); m != nil {
+		if m := variableStart.FindStringSubmatch(text); m != nil {
 			flush()
 			p := part{name: m[1] + m[2], operator: m[3]}
 			if text = text[len(m[0]):]; p.operator != "" {

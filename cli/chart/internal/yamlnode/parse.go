@@ -51,10 +51,12 @@ func Parse(text string) ([]*yaml.Node, *Error) {
 	}
 }
 
+var errorPosition = regexp.MustCompile(`(?:line |\bL)(\d+)(?:, column \d+|\.C\d+)?(?:-[LC.\d]+)?:`)
+
 // SyntaxError converts an error of a YAML parser.
 func SyntaxError(err error) *Error {
 	out := &Error{Problem: err.Error()}
-	if all := regexp.MustCompile(`(?:line |\bL)(\d+)(?:, column \d+|\.C\d+)?(?:-[LC.\d]+)?:`).FindAllStringSubmatchIndex(out.Problem, -1); all != nil {
+	if all := errorPosition.FindAllStringSubmatchIndex(out.Problem, -1); all != nil {
 		last := all[len(all)-1]
 		out.Line, _ = strconv.Atoi(out.Problem[last[2]:last[3]]) // the pattern matched digits
 		out.Problem = out.Problem[last[1]:]

@@ -11,11 +11,13 @@ import (
 	"shoal/cli/internal/extension"
 )
 
+var invalidInKey = regexp.MustCompile(`[^\w-]+`)
+
 // volume adds the volume of a mount to the file, and returns its key.
 func (w *writer) volume(m mount.Mount) string {
 	key, written := w.key(m.Source)
 	if strings.Contains(key, "{{") { // a template is valid as a name, but not as a key
-		key, written = strings.Trim(regexp.MustCompile(`[^\w-]+`).ReplaceAllString(key, "_"), "_"), true
+		key, written = strings.Trim(invalidInKey.ReplaceAllString(key, "_"), "_"), true
 	}
 	o := m.VolumeOptions
 	if o == nil {

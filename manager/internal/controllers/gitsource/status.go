@@ -154,8 +154,10 @@ func laterRevision(v *state.View, s *state.GitSource) (number uint64) {
 	return number
 }
 
+var commitHash = regexp.MustCompile(`^[0-9a-f]{40,64}$`)
+
 func clean(c gitspec.Commit) gitspec.Commit {
-	if !regexp.MustCompile(`^[0-9a-f]{40,64}$`).MatchString(c.Hash) {
+	if !commitHash.MatchString(c.Hash) {
 		return gitspec.Commit{}
 	}
 	return gitspec.Commit{Hash: c.Hash, Subject: plain.Line(c.Subject, maxSubjectBytes)}

@@ -37,10 +37,12 @@ func Credential(p *state.Provider, u User, id string, now time.Time) (*state.Cre
 	return c, nil
 }
 
+var invalidInTokenName = regexp.MustCompile(`[^a-zA-Z0-9_.@-]+`)
+
 // tokenName begins with the user, so that an admin finds the token in a list.
 func tokenName(user, id string) string {
 	const maxUserBytes, idBytes = 50, 8
-	name := strings.TrimLeft(regexp.MustCompile(`[^a-zA-Z0-9_.@-]+`).ReplaceAllString(user, "-"), "_.@-")
+	name := strings.TrimLeft(invalidInTokenName.ReplaceAllString(user, "-"), "_.@-")
 	return strings.TrimPrefix(name[:min(len(name), maxUserBytes)]+"-"+id[:idBytes], "-")
 }
 

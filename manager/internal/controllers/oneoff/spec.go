@@ -110,14 +110,16 @@ func applyRequest(spec *api.ServiceSpec, r api.OneOffRequest) {
 	}
 }
 
+var slotTemplate = regexp.MustCompile(`\{\{\s*\.Task\.Slot\s*\}\}`)
+
 // useSlot gives variables the slot and ordinal of the replica whose data the task mounts.
 func useSlot(spec *api.ServiceSpec, slot int) {
 	if slot == 0 {
 		return
 	}
-	template, env := regexp.MustCompile(`\{\{\s*\.Task\.Slot\s*\}\}`), spec.TaskTemplate.ContainerSpec.Env
+	env := spec.TaskTemplate.ContainerSpec.Env
 	for i := range env {
-		env[i] = template.ReplaceAllString(env[i], strconv.Itoa(slot))
+		env[i] = slotTemplate.ReplaceAllString(env[i], strconv.Itoa(slot))
 	}
 	for i, variable := range spec.Run.Env {
 		if variable.Field == runspec.FieldTaskOrdinal {

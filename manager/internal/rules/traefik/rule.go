@@ -73,6 +73,8 @@ func (c *candidate) applyHost(text string) error {
 	return err
 }
 
+var literalPathPrefix = regexp.MustCompile(`^(/[\w-]+)*/?`)
+
 func (c *candidate) applyPath(matcher, path string) error {
 	isPattern := matcher == "PathRegexp" || strings.Contains(path, "{")
 	_, err := ingress.Route{Host: "any", Port: 1, Path: path, Exact: true}.Canonical()
@@ -85,7 +87,7 @@ func (c *candidate) applyPath(matcher, path string) error {
 	if matcher == "PathRegexp" {
 		path = literalStart(path)
 	}
-	c.Path = regexp.MustCompile(`^(/[\w-]+)*/?`).FindString(path)
+	c.Path = literalPathPrefix.FindString(path)
 	c.StringPrefix = true
 	return cmp.Or(err, errors.New("its path is a pattern"))
 }
