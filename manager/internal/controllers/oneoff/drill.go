@@ -15,7 +15,6 @@ import (
 	"shoal/api/assignment"
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
-	"shoal/manager/control"
 	"shoal/manager/query"
 	"shoal/manager/validate"
 	"shoal/raftstore/state"
@@ -47,13 +46,7 @@ func PlanDrill(v *state.View, parent *state.Service, d Drill, now time.Time) ([]
 	if err := validate.CheckSpec(&spec); err != nil {
 		return nil, err
 	}
-	p := control.Proposal{Now: now, Run: spec.Run, Known: &parent.Spec}
-	p.ID = d.ServiceID
-	p.Spec = spec.ServiceSpec
-	p.RegistryAuth = parent.RegistryAuth
-	p.OneOff = &state.OneOff{ServiceID: parent.ID, DrillID: d.ID}
-	p.SetSettings(spec.Settings)
-	return p.Accept(v, nil)
+	return propose(parent, d.ServiceID, spec, state.OneOff{DrillID: d.ID}, now).Accept(v, nil)
 }
 
 // disconnect leaves only the loopback interface, and no way to the host or the cluster. The hostname

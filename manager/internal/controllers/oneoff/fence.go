@@ -13,7 +13,6 @@ import (
 	"shoal/api/stackspec"
 	"shoal/internal/taskstate"
 	"shoal/manager/binding"
-	"shoal/manager/control"
 	"shoal/manager/query"
 	"shoal/manager/validate"
 	"shoal/raftstore/state"
@@ -49,13 +48,8 @@ func PlanFence(v *state.View, parent *state.Service, serviceID string, target Fe
 	if err := validate.CheckSpec(&spec); err != nil {
 		return nil, err
 	}
-	p := control.Proposal{Now: now, Run: spec.Run, Known: &parent.Spec}
-	p.ID = serviceID
-	p.Spec = spec.ServiceSpec
-	p.RegistryAuth = parent.RegistryAuth
-	p.OneOff = &state.OneOff{ServiceID: parent.ID, Fence: &state.VolumeFence{NodeID: target.NodeID, Epoch: v.Cluster().Era, Index: v.Index()}}
-	p.SetSettings(spec.Settings)
-	return p.Accept(v, nil)
+	fence := &state.VolumeFence{NodeID: target.NodeID, Epoch: v.Cluster().Era, Index: v.Index()}
+	return propose(parent, serviceID, spec, state.OneOff{Fence: fence}, now).Accept(v, nil)
 }
 
 // FenceAttempt returns the temporary job with which parent fences a node, or nil.

@@ -34,8 +34,12 @@ func PlanCreate(v *state.View, parent *state.Service, serviceID string, r api.On
 	if err := checkSecondInstance(v, parent, replica, r); err != nil {
 		return nil, err
 	}
+	purpose := state.OneOff{Slot: replica.Slot}
+	if isGlobal(parent) {
+		purpose.NodeID = replica.NodeID
+	}
 	for {
-		changes, err := propose(parent, replica, serviceID, spec, now).Accept(v, nil)
+		changes, err := propose(parent, serviceID, spec, purpose, now).Accept(v, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -50,15 +54,14 @@ func PlanCreate(v *state.View, parent *state.Service, serviceID string, r api.On
 	}
 }
 
-func propose(parent *state.Service, replica *state.Task, serviceID string, spec api.ServiceSpec, now time.Time) *control.Proposal {
+// propose returns the temporary service of a run, a drill or a fence.
+func propose(parent *state.Service, serviceID string, spec api.ServiceSpec, purpose state.OneOff, now time.Time) *control.Proposal {
+	purpose.ServiceID = parent.ID
 	p := &control.Proposal{Now: now, Run: spec.Run, Known: &parent.Spec}
 	p.ID = serviceID
 	p.Spec = spec.ServiceSpec
 	p.RegistryAuth = parent.RegistryAuth
-	p.OneOff = &state.OneOff{ServiceID: parent.ID, Slot: replica.Slot}
-	if isGlobal(parent) {
-		p.OneOff.NodeID = replica.NodeID
-	}
+	p.OneOff = &purpose
 	p.SetSettings(spec.Settings)
 	return p
 }
