@@ -2,23 +2,8 @@
 package catalog
 
 import (
-	"context"
-
 	"github.com/containerd/errdefs"
-
-	"shoal/api/appspec"
-	"shoal/api/specdiff"
-	"shoal/api/stackspec"
 )
-
-// Catalog is a repository of charts. Its methods are safe for concurrent use.
-type Catalog interface {
-	// Charts returns the newest version of each, by name.
-	Charts() []Chart
-	// Form describes the values of a chart. With the name of a release, its fields have that release's values.
-	Form(ctx context.Context, c Chart, release string) (Form, error)
-	Deploy(ctx context.Context, r Request) (Result, error)
-}
 
 // Chart is an entry of a catalog.
 type Chart struct {
@@ -62,16 +47,6 @@ type Request struct {
 	YAML           string
 	// Revision is that of the plan which the user has seen. Unless it is still the next one, the request is only planned.
 	Revision uint64
-}
-
-// Result is a plan, or an operation that has started.
-type Result struct {
-	IsStarted       bool
-	Revision        uint64
-	From, To        appspec.Content
-	Plan            stackspec.Plan
-	Mask            specdiff.Masker
-	Notes, Warnings []string
 }
 
 // Violation is a value that does not match the schema.

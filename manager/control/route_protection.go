@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"shoal/api/ingress"
+	"shoal/api/routematch"
 	"shoal/api/stackspec"
-	"shoal/internal/routematch"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )

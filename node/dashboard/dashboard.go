@@ -16,7 +16,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"shoal/internal/catalog"
 	"shoal/node/dashboard/pages"
 )
 
@@ -39,7 +38,7 @@ type Config struct {
 	Log       *slog.Logger   // slog.Default()
 	Composer  pages.Composer // optional
 	// Catalog is optional. A daemon must have none, because it renders no user's file.
-	Catalog catalog.Catalog
+	Catalog pages.Catalog
 }
 
 // renderer is the part of package pages that the server uses.

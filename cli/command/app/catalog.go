@@ -14,6 +14,7 @@ import (
 	"shoal/cli/format"
 	"shoal/internal/apierr"
 	"shoal/internal/catalog"
+	"shoal/node/dashboard/pages"
 )
 
 // chartCatalog deploys for the dashboard as the install and upgrade commands do.
@@ -25,7 +26,7 @@ type chartCatalog struct {
 }
 
 // OpenCatalog reads the list of charts once. s must be connected.
-func OpenCatalog(ctx context.Context, s *command.Shell, location string) (catalog.Catalog, error) {
+func OpenCatalog(ctx context.Context, s *command.Shell, location string) (pages.Catalog, error) {
 	charts, err := source.List(ctx, location, source.Options{Out: s.Err})
 	return &chartCatalog{shell: s, charts: charts}, err
 }
@@ -66,18 +67,18 @@ func (c *chartCatalog) Form(ctx context.Context, entry catalog.Chart, name strin
 	return catalog.Form{Fields: fields, Readme: texts.Readme, Values: texts.Values}, err
 }
 
-func (c *chartCatalog) Deploy(ctx context.Context, request catalog.Request) (catalog.Result, error) {
+func (c *chartCatalog) Deploy(ctx context.Context, request catalog.Request) (pages.CatalogResult, error) {
 	c.reading.Lock()
 	defer c.reading.Unlock()
 	shell := *c.shell
 	shell.In = strings.NewReader(request.YAML)
 	shell.Err = io.Discard // the warnings are collected
 	if err := chart.CheckValues("other values", request.YAML); err != nil {
-		return catalog.Result{}, apierr.Invalid("%v", err)
+		return pages.CatalogResult{}, apierr.Invalid("%v", err)
 	}
 	r, err := findRelease(ctx, &shell, request.Release)
 	if err != nil {
-		return catalog.Result{}, err
+		return pages.CatalogResult{}, err
 	}
 	d := &deployFlags{install: !request.IsUpgrade, upgrade: request.IsUpgrade}
 	d.add(&command.Flags{}) // sets the defaults
@@ -87,9 +88,9 @@ func (c *chartCatalog) Deploy(ctx context.Context, request catalog.Request) (cat
 	d.revision.values = chart.ValueFlags{Files: []string{"-"}, SetLiteral: request.Texts, SetJSON: request.Scalars}
 	o, next, err := d.start(ctx, r, request.Chart.Ref)
 	if err != nil {
-		return catalog.Result{}, err
+		return pages.CatalogResult{}, err
 	}
-	result := catalog.Result{
+	result := pages.CatalogResult{
 		IsStarted: !d.options.Plan, Revision: r.NextRevision, From: next.previous, To: next.request.Content, Mask: next.mask, Warnings: shell.Warnings(),
 	}
 	for i := range o.Operation.Steps {

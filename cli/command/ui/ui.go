@@ -14,8 +14,8 @@ import (
 	"shoal/cli/command"
 	"shoal/cli/command/app"
 	"shoal/cli/compose"
-	"shoal/internal/catalog"
 	"shoal/node/dashboard"
+	"shoal/node/dashboard/pages"
 )
 
 // Command returns `shoal ui`.
@@ -34,7 +34,7 @@ func Command(s *command.Shell) *command.Command {
 			if err != nil {
 				return err
 			}
-			var charts catalog.Catalog
+			var charts pages.Catalog
 			if f.Changed("catalog") {
 				if charts, err = app.OpenCatalog(ctx, s, repository); err != nil {
 					return fmt.Errorf("--catalog: %w", err)
@@ -61,7 +61,7 @@ func loopbackAddress(listen string) (netip.AddrPort, error) {
 	return addr, nil
 }
 
-func serve(ctx context.Context, s *command.Shell, api *client.Client, addr netip.AddrPort, charts catalog.Catalog) error {
+func serve(ctx context.Context, s *command.Shell, api *client.Client, addr netip.AddrPort, charts pages.Catalog) error {
 	l, err := net.Listen("tcp", addr.String())
 	if err != nil {
 		return fmt.Errorf("%w; choose another port with --listen", err)

@@ -13,11 +13,31 @@ import (
 	"github.com/containerd/errdefs"
 
 	"shoal/api/appspec"
+	"shoal/api/specdiff"
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
 	"shoal/internal/catalog"
 	"shoal/internal/shellword"
 )
+
+// Catalog is a repository of charts. Its methods are safe for concurrent use.
+type Catalog interface {
+	// Charts returns the newest version of each, by name.
+	Charts() []catalog.Chart
+	// Form describes the values of a chart. With the name of a release, its fields have that release's values.
+	Form(ctx context.Context, c catalog.Chart, release string) (catalog.Form, error)
+	Deploy(ctx context.Context, r catalog.Request) (CatalogResult, error)
+}
+
+// CatalogResult is a plan, or an operation that has started.
+type CatalogResult struct {
+	IsStarted       bool
+	Revision        uint64
+	From, To        appspec.Content
+	Plan            stackspec.Plan
+	Mask            specdiff.Masker
+	Notes, Warnings []string
+}
 
 // The name of a field in a chart's form is one of these and the path of its value.
 const (
@@ -169,7 +189,7 @@ func deployChart(ctx context.Context, r request) (outcome, error) {
 }
 
 // describePlan compares the running services with the new ones, so it also shows the changes by hand that are overwritten.
-func (r request) describePlan(result catalog.Result) (difference, error) {
+func (r request) describePlan(result CatalogResult) (difference, error) {
 	before, after := servicesOfPlan(result.Plan)
 	var notes []string
 	for _, a := range result.Plan.Actions {

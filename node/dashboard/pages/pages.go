@@ -16,8 +16,6 @@ import (
 	"net/http"
 
 	"github.com/containerd/errdefs"
-
-	"shoal/internal/catalog"
 )
 
 //go:embed templates
@@ -30,7 +28,7 @@ type Config struct {
 	// Composer is optional. Without it, definitions and differences are shown as fields of the API.
 	Composer Composer
 	// Catalog is optional. It deploys with its own client, which must be that of every session.
-	Catalog catalog.Catalog
+	Catalog Catalog
 }
 
 // Pages is the handler of all pages and actions.
@@ -38,7 +36,7 @@ type Pages struct {
 	log       *slog.Logger
 	templates *template.Template
 	composer  Composer
-	catalog   catalog.Catalog
+	catalog   Catalog
 	mux       *http.ServeMux
 }
 

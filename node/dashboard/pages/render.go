@@ -7,8 +7,6 @@ import (
 	"net/http"
 	"strings"
 	"time"
-
-	"shoal/internal/catalog"
 )
 
 const (
@@ -26,8 +24,8 @@ type request struct {
 	Session
 	// Problems are loaded for pages, but not for fragments and actions.
 	Problems problemList
-	composer Composer        // may be nil
-	catalog  catalog.Catalog // may be nil
+	composer Composer // may be nil
+	catalog  Catalog  // may be nil
 }
 
 func (p *Pages) newRequest(r *http.Request) request {

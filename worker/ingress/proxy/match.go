@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"shoal/api/ingress"
-	"shoal/internal/routematch"
+	"shoal/api/routematch"
 )
 
 func (x *exchange) findRoute() (status int) {
