@@ -50,17 +50,17 @@ func attachmentKind() kindSpec[*Attachment] {
 }
 
 // Attachment returns the attachment with this id, or nil.
-func (v *View) Attachment(id string) *Attachment { return v.tables.attachments.get(id) }
+func (v *View) Attachment(id string) *Attachment { return tableGet(v.tables.attachments, id) }
 
 // Attachments yields all attachments by id.
-func (v *View) Attachments() iter.Seq[*Attachment] { return v.tables.attachments.prefix("") }
+func (v *View) Attachments() iter.Seq[*Attachment] { return tablePrefix(v.tables.attachments, "") }
 
 // AttachmentsOfNode yields the attachments on a node.
 func (v *View) AttachmentsOfNode(nodeID string) iter.Seq[*Attachment] {
-	return v.tables.attachments.indexes[attachmentByNode].equal(nodeID)
+	return indexEqual(v.tables.attachments.indexes[attachmentByNode], nodeID)
 }
 
 // AttachmentsOfNetwork yields the attachments on a network.
 func (v *View) AttachmentsOfNetwork(networkID string) iter.Seq[*Attachment] {
-	return v.tables.attachments.indexes[attachmentByNetwork].equal(networkID)
+	return indexEqual(v.tables.attachments.indexes[attachmentByNetwork], networkID)
 }

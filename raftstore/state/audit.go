@@ -35,7 +35,7 @@ func auditKind() kindSpec[*Audit] {
 }
 
 // Audits yields what was changed by whom, oldest first.
-func (v *View) Audits() iter.Seq[*Audit] { return v.tables.audits.prefix("") }
+func (v *View) Audits() iter.Seq[*Audit] { return tablePrefix(v.tables.audits, "") }
 
 // AuditCount is how many of them there are.
 func (v *View) AuditCount() int { return v.tables.audits.rows.Len() }

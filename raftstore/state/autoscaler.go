@@ -78,17 +78,19 @@ func scalingDecisionKind() kindSpec[*ScalingDecision] {
 }
 
 // Autoscaler returns the record of a service, or nil.
-func (v *View) Autoscaler(serviceID string) *Autoscaler { return v.tables.autoscalers.get(serviceID) }
+func (v *View) Autoscaler(serviceID string) *Autoscaler {
+	return tableGet(v.tables.autoscalers, serviceID)
+}
 
 // Autoscalers yields all records.
-func (v *View) Autoscalers() iter.Seq[*Autoscaler] { return v.tables.autoscalers.prefix("") }
+func (v *View) Autoscalers() iter.Seq[*Autoscaler] { return tablePrefix(v.tables.autoscalers, "") }
 
 // ScalingDecisions yields the history of a service, oldest first. An empty ID selects all services.
 func (v *View) ScalingDecisions(serviceID string) iter.Seq[*ScalingDecision] {
 	if serviceID != "" {
 		serviceID += "/"
 	}
-	return v.tables.scalingDecisions.prefix(serviceID)
+	return tablePrefix(v.tables.scalingDecisions, serviceID)
 }
 
 // Autoscales reports whether the cluster's feature level allows autoscaling.

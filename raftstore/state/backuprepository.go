@@ -72,10 +72,10 @@ func backupRepositoryKind() kindSpec[*BackupRepository] {
 
 // BackupRepository returns the repository with this name, or nil.
 func (v *View) BackupRepository(name string) *BackupRepository {
-	return v.tables.backupRepositories.get(name)
+	return tableGet(v.tables.backupRepositories, name)
 }
 
 // BackupRepositories yields all repositories by name.
 func (v *View) BackupRepositories() iter.Seq[*BackupRepository] {
-	return v.tables.backupRepositories.prefix("")
+	return tablePrefix(v.tables.backupRepositories, "")
 }

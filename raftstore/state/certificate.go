@@ -73,10 +73,10 @@ func certificateKind() kindSpec[*Certificate] {
 }
 
 // Certificate returns the certificate of a host, or nil.
-func (v *View) Certificate(host string) *Certificate { return v.tables.certificates.get(host) }
+func (v *View) Certificate(host string) *Certificate { return tableGet(v.tables.certificates, host) }
 
 // Certificates yields all certificates by host.
-func (v *View) Certificates() iter.Seq[*Certificate] { return v.tables.certificates.prefix("") }
+func (v *View) Certificates() iter.Seq[*Certificate] { return tablePrefix(v.tables.certificates, "") }
 
 // Issuer is the one object with the ACME account and the internal authority for routes.
 type Issuer struct {
@@ -100,4 +100,4 @@ func issuerKind() kindSpec[*Issuer] {
 }
 
 // Issuer returns the issuer, or nil before the first certificate.
-func (v *View) Issuer() *Issuer { return v.tables.issuers.get(string(KindIssuer)) }
+func (v *View) Issuer() *Issuer { return tableGet(v.tables.issuers, string(KindIssuer)) }

@@ -130,7 +130,7 @@ type Token struct {
 }
 
 // Cluster returns the cluster object, nil before it is initialised.
-func (v *View) Cluster() *Cluster { return v.tables.clusters.get("cluster") }
+func (v *View) Cluster() *Cluster { return tableGet(v.tables.clusters, "cluster") }
 
 // CurrentLevel is the feature level that the cluster uses.
 func (c *Cluster) CurrentLevel() int { return max(1, c.FeatureLevel) }

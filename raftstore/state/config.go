@@ -44,22 +44,22 @@ func newestConfig(a, b *Config) int {
 }
 
 // Config returns the config with this id, or nil.
-func (v *View) Config(id string) *Config { return v.tables.configs.get(id) }
+func (v *View) Config(id string) *Config { return tableGet(v.tables.configs, id) }
 
 // ConfigByName returns the newest version of the config with this name, or nil.
 func (v *View) ConfigByName(name string) *Config { return first(v.ConfigVersions(name)) }
 
 // ConfigVersions yields the versions of a config, newest first.
 func (v *View) ConfigVersions(name string) iter.Seq[*Config] {
-	return v.tables.configs.indexes[byName].equal(name)
+	return indexEqual(v.tables.configs.indexes[byName], name)
 }
 
 // ConfigsByPrefix yields the configs whose id begins with prefix, every version.
 func (v *View) ConfigsByPrefix(prefix string) iter.Seq[*Config] {
-	return v.tables.configs.prefix(prefix)
+	return tablePrefix(v.tables.configs, prefix)
 }
 
 // ConfigsOfStack yields the configs that belong to a stack, every version.
 func (v *View) ConfigsOfStack(name string) iter.Seq[*Config] {
-	return v.tables.configs.indexes[valueByStack].equal(name)
+	return indexEqual(v.tables.configs.indexes[valueByStack], name)
 }

@@ -58,19 +58,19 @@ func credentialKind() kindSpec[*Credential] {
 }
 
 // Credential returns the credential with this ID, or nil.
-func (v *View) Credential(id string) *Credential { return v.tables.credentials.get(id) }
+func (v *View) Credential(id string) *Credential { return tableGet(v.tables.credentials, id) }
 
 // CredentialByName returns the credential with this name, or nil.
 func (v *View) CredentialByName(name string) *Credential {
-	return first(v.tables.credentials.indexes[byName].equal(name))
+	return first(indexEqual(v.tables.credentials.indexes[byName], name))
 }
 
 // CredentialByHash returns the credential of the token with this hash, or nil.
 func (v *View) CredentialByHash(hash string) *Credential {
-	return first(v.tables.credentials.indexes[credentialByHash].equal(hash))
+	return first(indexEqual(v.tables.credentials.indexes[credentialByHash], hash))
 }
 
 // Credentials yields all credentials by name.
 func (v *View) Credentials() iter.Seq[*Credential] {
-	return v.tables.credentials.indexes[byName].prefix("")
+	return indexPrefix(v.tables.credentials.indexes[byName], "")
 }

@@ -57,7 +57,7 @@ func destinationKind() kindSpec[*Destination] {
 }
 
 // Destination returns the destination with this name, or nil.
-func (v *View) Destination(name string) *Destination { return v.tables.destinations.get(name) }
+func (v *View) Destination(name string) *Destination { return tableGet(v.tables.destinations, name) }
 
 // Destinations yields all destinations by name.
-func (v *View) Destinations() iter.Seq[*Destination] { return v.tables.destinations.prefix("") }
+func (v *View) Destinations() iter.Seq[*Destination] { return tablePrefix(v.tables.destinations, "") }

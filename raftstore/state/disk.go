@@ -99,19 +99,19 @@ func diskKind() kindSpec[*Disk] {
 }
 
 // Disk returns the disk of a location, or nil. Whoever may see the location may see its disk.
-func (v *View) Disk(locationID string) *Disk { return v.Whole().tables.disks.get(locationID) }
+func (v *View) Disk(locationID string) *Disk { return tableGet(v.Whole().tables.disks, locationID) }
 
 // Disks yields all disks.
-func (v *View) Disks() iter.Seq[*Disk] { return v.tables.disks.prefix("") }
+func (v *View) Disks() iter.Seq[*Disk] { return tablePrefix(v.tables.disks, "") }
 
 // DisksOfNode yields the disks that have an attachment to a node, in any state.
 func (v *View) DisksOfNode(nodeID string) iter.Seq[*Disk] {
-	return v.tables.disks.indexes[0].equal(nodeID)
+	return indexEqual(v.tables.disks.indexes[0], nodeID)
 }
 
 // VolumeOfDisk returns the volume that has a location on a disk, or nil.
 func (v *View) VolumeOfDisk(locationID string) *PersistentVolume {
-	return first(v.tables.persistentVolumes.indexes[volumeByDisk].equal(locationID))
+	return first(indexEqual(v.tables.persistentVolumes.indexes[volumeByDisk], locationID))
 }
 
 // AttachmentTo returns the attachment to a node. d may be nil.

@@ -35,7 +35,7 @@ func failureKind() kindSpec[*Failure] {
 }
 
 // Failures yields the records by ID.
-func (v *View) Failures() iter.Seq[*Failure] { return v.tables.failures.prefix("") }
+func (v *View) Failures() iter.Seq[*Failure] { return tablePrefix(v.tables.failures, "") }
 
 // FailureCount counts the failures of a service or the failed deploys of a stack, whether or not they have a record.
 type FailureCount struct {
@@ -80,7 +80,11 @@ func failureCountKind() kindSpec[*FailureCount] {
 }
 
 // FailureCount returns the counts of a subject, or nil.
-func (v *View) FailureCount(subject string) *FailureCount { return v.tables.failureCounts.get(subject) }
+func (v *View) FailureCount(subject string) *FailureCount {
+	return tableGet(v.tables.failureCounts, subject)
+}
 
 // FailureCounts yields all counts by subject.
-func (v *View) FailureCounts() iter.Seq[*FailureCount] { return v.tables.failureCounts.prefix("") }
+func (v *View) FailureCounts() iter.Seq[*FailureCount] {
+	return tablePrefix(v.tables.failureCounts, "")
+}

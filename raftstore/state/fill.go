@@ -14,11 +14,11 @@ import (
 // waiting for memory. So the indexes are filled at the end, each in its own order.
 
 // add stores o, and leaves the indexes to fills.
-func (t *table[T]) add(o Object) { t.rows.ReplaceOrInsert(row{key: o.Key(), object: o.(T)}) }
+func (t *tableOps[T]) add(o Object) { t.rows.ReplaceOrInsert(row{key: o.Key(), object: o.(T)}) }
 
 // fills yields what fills each index, which must be empty. They may run at once. It
 // reports false when yield does.
-func (t *table[T]) fills(yield func(fill func()) bool) bool {
+func (t *tableOps[T]) fills(yield func(fill func()) bool) bool {
 	for _, x := range t.indexes {
 		if !yield(func() { t.fill(x) }) {
 			return false
@@ -30,7 +30,7 @@ func (t *table[T]) fills(yield func(fill func()) bool) bool {
 // fillBlock is how many rows are inserted together. Their objects fit in the processor's cache.
 const fillBlock = 512
 
-func (t *table[T]) fill(x index[T]) {
+func (t *tableOps[T]) fill(x index[T]) {
 	for block := range slices.Chunk(t.sortedRows(x), fillBlock) {
 		// Rows in order leave each node half full, and those between them fill it up.
 		for start := range 2 {
@@ -49,10 +49,10 @@ type sortableRow struct {
 }
 
 // sortedRows returns the rows of an index in its order.
-func (t *table[T]) sortedRows(x index[T]) (rows []sortableRow) {
+func (t *tableOps[T]) sortedRows(x index[T]) (rows []sortableRow) {
 	var keys keyBuffer
 	t.rows.Ascend(func(r row) bool {
-		for _, key := range x.keysOf(objectOf[T](r), &keys) {
+		for _, key := range indexKeys(&x, objectOf[T](r), &keys) {
 			if rows == nil {
 				rows = make([]sortableRow, 0, t.rows.Len())
 			}

@@ -27,8 +27,8 @@ func TestIndexesFilledAtTheEnd(t *testing.T) {
 	grown, filled := newTables(), newTables()
 	for i := range 3000 {
 		o := task(i)
-		grown.tasks.put(o)
-		filled.tasks.add(o)
+		opsOf(grown.tasks).put(o)
+		opsOf(filled.tasks).add(o)
 	}
 	filled.fill()
 	compare := func(when string) {
@@ -43,13 +43,13 @@ func TestIndexesFilledAtTheEnd(t *testing.T) {
 	compare("filled")
 	for i := range 4000 {
 		if i%3 == 0 {
-			grown.tasks.delete(strconv.Itoa(i))
-			filled.tasks.delete(strconv.Itoa(i))
+			opsOf(grown.tasks).delete(strconv.Itoa(i))
+			opsOf(filled.tasks).delete(strconv.Itoa(i))
 			continue
 		}
 		o := task(i)
-		grown.tasks.put(o)
-		filled.tasks.put(o)
+		opsOf(grown.tasks).put(o)
+		opsOf(filled.tasks).put(o)
 	}
 	compare("changed afterwards")
 }

@@ -33,7 +33,7 @@ func (v *View) Whole() *View {
 // Object returns the object with this kind and key, or nil.
 func (v *View) Object(k Kind, key string) Object { return v.tables.of(k).lookup(key) }
 
-func (t *table[T]) filtered(f Filter) *table[T] {
+func (t *tableOps[T]) filtered(f Filter) *table[T] {
 	c := t.clone()
 	c.show = f
 	for i := range c.indexes {
@@ -48,8 +48,8 @@ func offer[T Object](show Filter, r row, yield func(T) bool) bool {
 	return !ok || yield(o)
 }
 
-// has reports whether any visible object has this key.
-func (x index[T]) has(key string) bool {
+// indexHas reports whether any visible object has this key.
+func indexHas[T pointer](x index[T], key string) bool {
 	var none T
-	return first(x.equal(key)) != none
+	return first(indexEqual(x, key)) != none
 }

@@ -45,7 +45,7 @@ func gitSourceKind() kindSpec[*GitSource] {
 }
 
 // GitSource returns the source of a stack, or nil.
-func (v *View) GitSource(stack string) *GitSource { return v.tables.gitSources.get(stack) }
+func (v *View) GitSource(stack string) *GitSource { return tableGet(v.tables.gitSources, stack) }
 
 // GitSources yields all sources by the names of their stacks.
-func (v *View) GitSources() iter.Seq[*GitSource] { return v.tables.gitSources.prefix("") }
+func (v *View) GitSources() iter.Seq[*GitSource] { return tablePrefix(v.tables.gitSources, "") }

@@ -80,19 +80,19 @@ func jobRunKind() kindSpec[*JobRun] {
 }
 
 // Job returns the progress of a job, or nil.
-func (v *View) Job(serviceID string) *Job { return v.tables.jobs.get(serviceID) }
+func (v *View) Job(serviceID string) *Job { return tableGet(v.tables.jobs, serviceID) }
 
 // Jobs yields the progress of all jobs that have any.
-func (v *View) Jobs() iter.Seq[*Job] { return v.tables.jobs.prefix("") }
+func (v *View) Jobs() iter.Seq[*Job] { return tablePrefix(v.tables.jobs, "") }
 
 // JobRuns yields the runs of a service, oldest first.
 func (v *View) JobRuns(serviceID string) iter.Seq[*JobRun] {
-	return v.tables.jobRuns.indexes[byService].equal(serviceID)
+	return indexEqual(v.tables.jobRuns.indexes[byService], serviceID)
 }
 
 // JobRun returns the run of a service that has this number, or nil.
 func (v *View) JobRun(serviceID string, number uint64) *JobRun {
-	if r := first(v.tables.jobRuns.indexes[byService].from(serviceID, &JobRun{Number: number})); r != nil && r.Number == number {
+	if r := first(indexFrom(v.tables.jobRuns.indexes[byService], serviceID, &JobRun{Number: number})); r != nil && r.Number == number {
 		return r
 	}
 	return nil

@@ -60,10 +60,10 @@ func register[S any, T interface {
 		newObject:   func() Object { return T(new(S)) },
 		cloneObject: func(o Object) Object { c := *o.(T); return T(&c) },
 		objectName:  func(o Object) string { return spec.name(o.(T)) },
-		table:       func(t *tables) anyTable { return *field(t) },
+		table:       func(t *tables) anyTable { return opsOf(*field(t)) },
 		initTable:   func(t *tables) { *field(t) = newTable(spec.indexes...) },
-		cloneTable:  func(t *tables) { *field(t) = (*field(t)).clone() },
-		filterTable: func(t *tables, f Filter) { *field(t) = (*field(t)).filtered(f) },
+		cloneTable:  func(t *tables) { *field(t) = opsOf(*field(t)).clone() },
+		filterTable: func(t *tables, f Filter) { *field(t) = opsOf(*field(t)).filtered(f) },
 	}
 }
 

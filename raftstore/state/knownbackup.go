@@ -35,7 +35,7 @@ func knownBackupKind() kindSpec[*KnownBackup] {
 }
 
 // KnownBackup returns the record of the backup with this ID, or nil.
-func (v *View) KnownBackup(id string) *KnownBackup { return v.tables.knownBackups.get(id) }
+func (v *View) KnownBackup(id string) *KnownBackup { return tableGet(v.tables.knownBackups, id) }
 
 // KnownBackups yields all records by ID.
-func (v *View) KnownBackups() iter.Seq[*KnownBackup] { return v.tables.knownBackups.prefix("") }
+func (v *View) KnownBackups() iter.Seq[*KnownBackup] { return tablePrefix(v.tables.knownBackups, "") }

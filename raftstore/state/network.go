@@ -59,16 +59,16 @@ func networkKind() kindSpec[*Network] {
 }
 
 // Network returns the network with this id, or nil.
-func (v *View) Network(id string) *Network { return v.tables.networks.get(id) }
+func (v *View) Network(id string) *Network { return tableGet(v.tables.networks, id) }
 
 // NetworkByName returns the network with this name, or nil.
 func (v *View) NetworkByName(name string) *Network {
-	return first(v.tables.networks.indexes[byName].equal(name))
+	return first(indexEqual(v.tables.networks.indexes[byName], name))
 }
 
 // NetworksByPrefix yields the networks whose id begins with prefix.
 func (v *View) NetworksByPrefix(prefix string) iter.Seq[*Network] {
-	return v.tables.networks.prefix(prefix)
+	return tablePrefix(v.tables.networks, prefix)
 }
 
 // Pool is a subnet of a network and where addresses are taken from in it.
@@ -120,26 +120,26 @@ func PortKey(protocol swarm.PortConfigProtocol, port uint32) string {
 // Subnets never overlap, so an address alone says of which network it is.
 func (v *View) AddrUsed(a netip.Addr) bool {
 	key := a.String()
-	return first(v.tables.tasks.indexes[byAddr].equal(key)) != nil ||
-		first(v.tables.services.indexes[byVIP].equal(key)) != nil ||
-		first(v.tables.attachments.indexes[attachmentByAddr].equal(key)) != nil ||
-		first(v.tables.networks.indexes[byGateway].equal(key)) != nil
+	return first(indexEqual(v.tables.tasks.indexes[byAddr], key)) != nil ||
+		first(indexEqual(v.tables.services.indexes[byVIP], key)) != nil ||
+		first(indexEqual(v.tables.attachments.indexes[attachmentByAddr], key)) != nil ||
+		first(indexEqual(v.tables.networks.indexes[byGateway], key)) != nil
 }
 
 // TasksOfAddr yields the tasks that have an address and have not ended. There is
 // more than one only if a static address has moved away from a node that was down.
 func (v *View) TasksOfAddr(a netip.Addr) iter.Seq[*Task] {
-	return v.tables.tasks.indexes[byAddr].equal(a.String())
+	return indexEqual(v.tables.tasks.indexes[byAddr], a.String())
 }
 
 // ServiceOfAddr returns the service that has a as a virtual IP or static address, or nil.
 func (v *View) ServiceOfAddr(a netip.Addr) *Service {
-	return first(v.tables.services.indexes[byVIP].equal(a.String()))
+	return first(indexEqual(v.tables.services.indexes[byVIP], a.String()))
 }
 
 // AttachmentOfAddr returns the attachment that has an address, or nil.
 func (v *View) AttachmentOfAddr(a netip.Addr) *Attachment {
-	return first(v.tables.attachments.indexes[attachmentByAddr].equal(a.String()))
+	return first(indexEqual(v.tables.attachments.indexes[attachmentByAddr], a.String()))
 }
 
 // Networks yields all cluster networks by id.
@@ -147,12 +147,12 @@ func (v *View) Networks() iter.Seq[*Network] { return v.NetworksByPrefix("") }
 
 // NetworkByVNI returns the network with this VXLAN network identifier, or nil.
 func (v *View) NetworkByVNI(vni uint32) *Network {
-	return first(v.tables.networks.indexes[byVNI].equal(vniKey(vni)))
+	return first(indexEqual(v.tables.networks.indexes[byVNI], vniKey(vni)))
 }
 
 // Ingress returns the network that publishes ports, nil if there is none.
 func (v *View) Ingress() *Network {
-	return first(v.tables.networks.indexes[byIngress].equal(""))
+	return first(indexEqual(v.tables.networks.indexes[byIngress], ""))
 }
 
 func vniKey(vni uint32) string { return strconv.FormatUint(uint64(vni), 10) }
@@ -174,5 +174,5 @@ func networkGateways(n *Network, yield func(string)) {
 
 // NetworksOfStack yields the networks that belong to a stack.
 func (v *View) NetworksOfStack(name string) iter.Seq[*Network] {
-	return v.tables.networks.indexes[networkByStack].equal(name)
+	return indexEqual(v.tables.networks.indexes[networkByStack], name)
 }

@@ -114,7 +114,7 @@ func (n *Node) Facts() constraint.Facts {
 func (n *Node) CurrentRole() swarm.NodeRole { return cmp.Or(n.Role, n.Spec.Role) }
 
 // Node returns the node with this id, or nil.
-func (v *View) Node(id string) *Node { return v.tables.nodes.get(id) }
+func (v *View) Node(id string) *Node { return tableGet(v.tables.nodes, id) }
 
 // Nodes yields all nodes by id.
 func (v *View) Nodes() iter.Seq[*Node] { return v.NodesByPrefix("") }
@@ -124,12 +124,12 @@ func (v *View) NodeCount() int { return v.tables.nodes.rows.Len() }
 
 // NodesByPrefix yields the nodes whose id begins with prefix.
 func (v *View) NodesByPrefix(prefix string) iter.Seq[*Node] {
-	return v.tables.nodes.prefix(prefix)
+	return tablePrefix(v.tables.nodes, prefix)
 }
 
 // NodeByMesh returns the node with this place in the mesh, or nil.
 func (v *View) NodeByMesh(index int) *Node {
-	return first(v.tables.nodes.indexes[byMesh].equal(strconv.Itoa(index)))
+	return first(indexEqual(v.tables.nodes.indexes[byMesh], strconv.Itoa(index)))
 }
 
 // Hostname returns the hostname of a node, or else its ID.

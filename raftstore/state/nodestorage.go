@@ -57,7 +57,7 @@ func nodeStorageKind() kindSpec[*NodeStorage] {
 // restored. They may have data that is newer than the cluster's records.
 func (v *View) AwaitedNodes() iter.Seq[*Node] {
 	return func(yield func(*Node) bool) {
-		for s := range v.tables.nodeStorage.indexes[0].equal("") {
+		for s := range indexEqual(v.tables.nodeStorage.indexes[0], "") {
 			if v.Awaits(s.NodeID) && !yield(v.Node(s.NodeID)) {
 				return
 			}
@@ -80,7 +80,7 @@ func (v *View) HasReported(nodeID string) bool {
 }
 
 // NodeStorage returns what a node last reported, or nil.
-func (v *View) NodeStorage(nodeID string) *NodeStorage { return v.tables.nodeStorage.get(nodeID) }
+func (v *View) NodeStorage(nodeID string) *NodeStorage { return tableGet(v.tables.nodeStorage, nodeID) }
 
 // UnreservedSpace returns the space below a class path of a node that no volume has
 // reserved. It reports false if the node has not reported that path.
@@ -109,7 +109,7 @@ func (v *View) TracksVolumes() bool {
 }
 
 // AllNodeStorage yields what all nodes last reported.
-func (v *View) AllNodeStorage() iter.Seq[*NodeStorage] { return v.tables.nodeStorage.prefix("") }
+func (v *View) AllNodeStorage() iter.Seq[*NodeStorage] { return tablePrefix(v.tables.nodeStorage, "") }
 
 // HasRemoteVolume reports whether some node's engine has a remote volume with this name.
 func (v *View) HasRemoteVolume(name string) bool {

@@ -159,22 +159,22 @@ func persistentVolumeKind() kindSpec[*PersistentVolume] {
 
 // PersistentVolume returns the volume with this ID, or nil.
 func (v *View) PersistentVolume(id string) *PersistentVolume {
-	return v.tables.persistentVolumes.get(id)
+	return tableGet(v.tables.persistentVolumes, id)
 }
 
 // PersistentVolumes yields the volumes whose ID begins with prefix.
 func (v *View) PersistentVolumes(prefix string) iter.Seq[*PersistentVolume] {
-	return v.tables.persistentVolumes.prefix(prefix)
+	return tablePrefix(v.tables.persistentVolumes, prefix)
 }
 
 // VolumesNamed yields the volumes with this name, including trashed ones.
 func (v *View) VolumesNamed(name string) iter.Seq[*PersistentVolume] {
-	return v.tables.persistentVolumes.indexes[byName].equal(name)
+	return indexEqual(v.tables.persistentVolumes.indexes[byName], name)
 }
 
 // VolumesOfNode yields the volumes whose location has this node ID, which may be empty.
 func (v *View) VolumesOfNode(nodeID string) iter.Seq[*PersistentVolume] {
-	return v.tables.persistentVolumes.indexes[volumeByNode].equal(nodeID)
+	return indexEqual(v.tables.persistentVolumes.indexes[volumeByNode], nodeID)
 }
 
 // VolumeOfSlot returns the live volume with this name that SERVICE.SLOT is bound to, or nil.
@@ -185,17 +185,17 @@ func (v *View) VolumeOfSlot(name, slot string) *PersistentVolume {
 // VolumesOfSlot yields the live volumes with this name that SERVICE.SLOT is bound to. There
 // are several only while copies compete.
 func (v *View) VolumesOfSlot(name, slot string) iter.Seq[*PersistentVolume] {
-	return v.tables.persistentVolumes.indexes[volumeBySlot].equal(name + "/" + slot)
+	return indexEqual(v.tables.persistentVolumes.indexes[volumeBySlot], name+"/"+slot)
 }
 
 // AvailableVolumes yields the pre-registered volumes of a class that no claim has bound.
 func (v *View) AvailableVolumes(class string) iter.Seq[*PersistentVolume] {
-	return v.tables.persistentVolumes.indexes[volumeAvailable].equal(class)
+	return indexEqual(v.tables.persistentVolumes.indexes[volumeAvailable], class)
 }
 
 // TasksOfVolume yields the tasks that have not ended and are bound to a volume.
 func (v *View) TasksOfVolume(id string) iter.Seq[*Task] {
-	return v.tables.tasks.indexes[byVolume].equal(id)
+	return indexEqual(v.tables.tasks.indexes[byVolume], id)
 }
 
 // VolumeHasTasks reports whether TasksOfVolume yields any task.
@@ -212,7 +212,7 @@ func taskVolumes(t *Task, yield func(string)) {
 
 // ServicesMounting yields the services whose spec has a volume or cluster mount with this source.
 func (v *View) ServicesMounting(source string) iter.Seq[*Service] {
-	return v.tables.services.indexes[serviceByVolume].equal(source)
+	return indexEqual(v.tables.services.indexes[serviceByVolume], source)
 }
 
 func serviceVolumes(s *Service, yield func(string)) {
@@ -231,5 +231,5 @@ func serviceVolumes(s *Service, yield func(string)) {
 
 // VolumeNodeIDs yields the distinct node IDs of all volumes, including those of removed nodes.
 func (v *View) VolumeNodeIDs() iter.Seq[string] {
-	return v.tables.persistentVolumes.indexes[volumeByNode].distinct()
+	return indexDistinct(v.tables.persistentVolumes.indexes[volumeByNode])
 }

@@ -33,7 +33,7 @@ func problemKind() kindSpec[*Problem] {
 }
 
 // Problems yields all problems by ID.
-func (v *View) Problems() iter.Seq[*Problem] { return v.tables.problems.prefix("") }
+func (v *View) Problems() iter.Seq[*Problem] { return tablePrefix(v.tables.problems, "") }
 
 // Problem returns the problem with this ID, or nil.
-func (v *View) Problem(id string) *Problem { return v.tables.problems.get(id) }
+func (v *View) Problem(id string) *Problem { return tableGet(v.tables.problems, id) }

@@ -59,13 +59,15 @@ func usedIDTokenKind() kindSpec[*UsedIDToken] {
 }
 
 // Provider returns the provider with this name, or nil.
-func (v *View) Provider(name string) *Provider { return v.tables.providers.get(name) }
+func (v *View) Provider(name string) *Provider { return tableGet(v.tables.providers, name) }
 
 // Providers yields all providers by name.
-func (v *View) Providers() iter.Seq[*Provider] { return v.tables.providers.prefix("") }
+func (v *View) Providers() iter.Seq[*Provider] { return tablePrefix(v.tables.providers, "") }
 
 // UsedIDToken returns the record with this digest, or nil.
-func (v *View) UsedIDToken(digest string) *UsedIDToken { return v.tables.usedIDTokens.get(digest) }
+func (v *View) UsedIDToken(digest string) *UsedIDToken {
+	return tableGet(v.tables.usedIDTokens, digest)
+}
 
 // UsedIDTokens yields all records.
-func (v *View) UsedIDTokens() iter.Seq[*UsedIDToken] { return v.tables.usedIDTokens.prefix("") }
+func (v *View) UsedIDTokens() iter.Seq[*UsedIDToken] { return tablePrefix(v.tables.usedIDTokens, "") }

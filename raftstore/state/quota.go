@@ -35,10 +35,10 @@ func (q *Quota) meta() *swarm.Meta { return &q.Meta }
 func quotaKind() kindSpec[*Quota] { return kindSpec[*Quota]{level: LevelQuotas, lowDisk: refuseCreate} }
 
 // Quota returns the quota with this name, or nil.
-func (v *View) Quota(name string) *Quota { return v.tables.quotas.get(name) }
+func (v *View) Quota(name string) *Quota { return tableGet(v.tables.quotas, name) }
 
 // Quotas yields all quotas by name.
-func (v *View) Quotas() iter.Seq[*Quota] { return v.tables.quotas.prefix("") }
+func (v *View) Quotas() iter.Seq[*Quota] { return tablePrefix(v.tables.quotas, "") }
 
 // DefaultsFor returns the defaults of the next revision of a service, whose current one may be nil.
 // It keeps those of the current one unless the tasks are replaced.

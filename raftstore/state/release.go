@@ -68,12 +68,12 @@ func releaseContentKind() kindSpec[*ReleaseContent] {
 }
 
 // Release returns the release with this name, or nil.
-func (v *View) Release(name string) *Release { return v.tables.releases.get(name) }
+func (v *View) Release(name string) *Release { return tableGet(v.tables.releases, name) }
 
 // Releases yields all releases by name.
-func (v *View) Releases() iter.Seq[*Release] { return v.tables.releases.prefix("") }
+func (v *View) Releases() iter.Seq[*Release] { return tablePrefix(v.tables.releases, "") }
 
 // ReleaseContent returns the content of a revision, or nil.
 func (v *View) ReleaseContent(release string, n uint64) *ReleaseContent {
-	return v.tables.releaseContents.get(RevisionKey(release, n))
+	return tableGet(v.tables.releaseContents, RevisionKey(release, n))
 }

@@ -45,9 +45,9 @@ func requestKind() kindSpec[*Request] {
 }
 
 // Request returns the outcome of the request with this id, or nil.
-func (v *View) Request(id string) *Request { return v.tables.requests.get(id) }
+func (v *View) Request(id string) *Request { return tableGet(v.tables.requests, id) }
 
 // RequestsByAge yields the remembered requests, oldest first.
 func (v *View) RequestsByAge() iter.Seq[*Request] {
-	return v.tables.requests.indexes[byAge].equal("")
+	return indexEqual(v.tables.requests.indexes[byAge], "")
 }

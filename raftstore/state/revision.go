@@ -77,17 +77,17 @@ func RevisionKey(serviceID string, n uint64) string {
 
 // Revision returns revision n of a service, or nil.
 func (v *View) Revision(serviceID string, n uint64) *Revision {
-	return v.tables.revisions.get(RevisionKey(serviceID, n))
+	return tableGet(v.tables.revisions, RevisionKey(serviceID, n))
 }
 
 // Revisions yields the stored revisions of a service, oldest first.
 func (v *View) Revisions(serviceID string) iter.Seq[*Revision] {
-	return v.tables.revisions.prefix(serviceID + "/")
+	return tablePrefix(v.tables.revisions, serviceID+"/")
 }
 
 // AllRevisions yields the revisions of all services.
 func (v *View) AllRevisions() iter.Seq[*Revision] {
-	return v.tables.revisions.prefix("")
+	return tablePrefix(v.tables.revisions, "")
 }
 
 // RunOf is what the service's spec cannot say of its containers; nil: nothing.
@@ -107,5 +107,5 @@ func (v *View) runAt(serviceID string, number uint64) *runspec.Spec {
 // RevisionsUsing yields the stored revisions that name the secret or config
 // with this id.
 func (v *View) RevisionsUsing(valueID string) iter.Seq[*Revision] {
-	return v.tables.revisions.indexes[revisionByValue].equal(valueID)
+	return indexEqual(v.tables.revisions.indexes[revisionByValue], valueID)
 }

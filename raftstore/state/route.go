@@ -63,7 +63,7 @@ func (v *View) HasRoutes() bool { return first(v.ServicesRouted()) != nil }
 
 // ServicesOfHost yields the services that have a route with this Host.
 func (v *View) ServicesOfHost(host string) iter.Seq[*Service] {
-	return v.tables.services.indexes[serviceByHost].equal(host)
+	return indexEqual(v.tables.services.indexes[serviceByHost], host)
 }
 
 // RouteSettings returns the settings for routes, with defaults.

@@ -46,22 +46,22 @@ func newestSecret(a, b *Secret) int {
 }
 
 // Secret returns the secret with this id, or nil.
-func (v *View) Secret(id string) *Secret { return v.tables.secrets.get(id) }
+func (v *View) Secret(id string) *Secret { return tableGet(v.tables.secrets, id) }
 
 // SecretByName returns the newest version of the secret with this name, or nil.
 func (v *View) SecretByName(name string) *Secret { return first(v.SecretVersions(name)) }
 
 // SecretVersions yields the versions of a secret, newest first.
 func (v *View) SecretVersions(name string) iter.Seq[*Secret] {
-	return v.tables.secrets.indexes[byName].equal(name)
+	return indexEqual(v.tables.secrets.indexes[byName], name)
 }
 
 // SecretsByPrefix yields the secrets whose id begins with prefix, every version.
 func (v *View) SecretsByPrefix(prefix string) iter.Seq[*Secret] {
-	return v.tables.secrets.prefix(prefix)
+	return tablePrefix(v.tables.secrets, prefix)
 }
 
 // SecretsOfStack yields the secrets that belong to a stack, every version.
 func (v *View) SecretsOfStack(name string) iter.Seq[*Secret] {
-	return v.tables.secrets.indexes[valueByStack].equal(name)
+	return indexEqual(v.tables.secrets.indexes[valueByStack], name)
 }

@@ -103,7 +103,7 @@ func (o *OneOff) SharesPolicy() bool { return o != nil && o.DrillID == "" }
 
 // OneOffs yields the temporary jobs of one-off tasks.
 func (v *View) OneOffs() iter.Seq[*Service] {
-	return v.tables.services.indexes[serviceOneOff].equal("")
+	return indexEqual(v.tables.services.indexes[serviceOneOff], "")
 }
 
 // Kind implements Object.
@@ -151,12 +151,12 @@ func serviceKind() kindSpec[*Service] {
 }
 
 // Service returns the service with this id, or nil.
-func (v *View) Service(id string) *Service { return v.tables.services.get(id) }
+func (v *View) Service(id string) *Service { return tableGet(v.tables.services, id) }
 
 // ServiceByName returns the service with this name, upper and lower case
 // being the same, or nil.
 func (v *View) ServiceByName(name string) *Service {
-	return first(v.tables.services.indexes[byName].equal(strings.ToLower(name)))
+	return first(indexEqual(v.tables.services.indexes[byName], strings.ToLower(name)))
 }
 
 // Services yields all services by id.
@@ -164,23 +164,23 @@ func (v *View) Services() iter.Seq[*Service] { return v.ServicesByPrefix("") }
 
 // ServicesByPrefix yields the services whose id begins with prefix.
 func (v *View) ServicesByPrefix(prefix string) iter.Seq[*Service] {
-	return v.tables.services.prefix(prefix)
+	return tablePrefix(v.tables.services, prefix)
 }
 
 // ServicesOfNetwork yields the services whose spec names a cluster network.
 func (v *View) ServicesOfNetwork(networkID string) iter.Seq[*Service] {
-	return v.tables.services.indexes[serviceByNetwork].equal(networkID)
+	return indexEqual(v.tables.services.indexes[serviceByNetwork], networkID)
 }
 
 // ServicesPublished yields the services that publish a port on all nodes, or have routes.
 func (v *View) ServicesPublished() iter.Seq[*Service] {
-	return v.tables.services.indexes[serviceByNetwork].equal("")
+	return indexEqual(v.tables.services.indexes[serviceByNetwork], "")
 }
 
 // ServicesOfPort yields the services that publish this port, in either mode;
 // port is that of the endpoint, so an allocated one counts too.
 func (v *View) ServicesOfPort(protocol swarm.PortConfigProtocol, port uint32) iter.Seq[*Service] {
-	return v.tables.services.indexes[byPort].equal(PortKey(protocol, port))
+	return indexEqual(v.tables.services.indexes[byPort], PortKey(protocol, port))
 }
 
 func serviceVIPs(s *Service, yield func(string)) {
@@ -213,7 +213,7 @@ func servicePorts(s *Service, yield func(string)) {
 // ServicesUsing yields the services whose spec names the secret or config with
 // this id.
 func (v *View) ServicesUsing(valueID string) iter.Seq[*Service] {
-	return v.tables.services.indexes[serviceByValue].equal(valueID)
+	return indexEqual(v.tables.services.indexes[serviceByValue], valueID)
 }
 
 func serviceDependencies(s *Service, yield func(string)) {
@@ -225,12 +225,12 @@ func serviceDependencies(s *Service, yield func(string)) {
 // Dependents yields the services that depend on the one with this name, whether
 // or not there is one.
 func (v *View) Dependents(name string) iter.Seq[*Service] {
-	return v.tables.services.indexes[byDependency].equal(strings.ToLower(name))
+	return indexEqual(v.tables.services.indexes[byDependency], strings.ToLower(name))
 }
 
 // ServicesOfStack yields the services that belong to a stack.
 func (v *View) ServicesOfStack(name string) iter.Seq[*Service] {
-	return v.tables.services.indexes[serviceByStack].equal(name)
+	return indexEqual(v.tables.services.indexes[serviceByStack], name)
 }
 
 // EligibleNodes yields the nodes that are to have a task of a global service or job. Nodes that are down count, as they may return.

@@ -67,10 +67,10 @@ func (s *Stack) Going() bool {
 
 // Stack returns the stack with this name, nil if there is none or only stock
 // clients know it.
-func (v *View) Stack(name string) *Stack { return v.tables.stacks.get(name) }
+func (v *View) Stack(name string) *Stack { return tableGet(v.tables.stacks, name) }
 
 // Stacks yields the stacks that have been deployed as such, by name.
-func (v *View) Stacks() iter.Seq[*Stack] { return v.tables.stacks.prefix("") }
+func (v *View) Stacks() iter.Seq[*Stack] { return tablePrefix(v.tables.stacks, "") }
 
 // StackNames are those of all stacks, whoever deployed them, sorted.
 func (v *View) StackNames() []string {
@@ -80,8 +80,8 @@ func (v *View) StackNames() []string {
 	}
 	t := &v.tables
 	for _, keys := range []iter.Seq[string]{
-		t.services.indexes[serviceByStack].distinct(), t.networks.indexes[networkByStack].distinct(),
-		t.secrets.indexes[valueByStack].distinct(), t.configs.indexes[valueByStack].distinct(),
+		indexDistinct(t.services.indexes[serviceByStack]), indexDistinct(t.networks.indexes[networkByStack]),
+		indexDistinct(t.secrets.indexes[valueByStack]), indexDistinct(t.configs.indexes[valueByStack]),
 	} {
 		for name := range keys {
 			names[name] = true

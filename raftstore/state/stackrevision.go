@@ -64,18 +64,18 @@ func stackRevisionKind() kindSpec[*StackRevision] {
 
 // StackRevision returns revision n of a stack, or nil.
 func (v *View) StackRevision(stack string, n uint64) *StackRevision {
-	return v.tables.stackRevisions.get(RevisionKey(stack, n))
+	return tableGet(v.tables.stackRevisions, RevisionKey(stack, n))
 }
 
 // StackRevisions yields the stored revisions of a stack, oldest first.
 func (v *View) StackRevisions(stack string) iter.Seq[*StackRevision] {
-	return v.tables.stackRevisions.prefix(stack + "/")
+	return tablePrefix(v.tables.stackRevisions, stack+"/")
 }
 
 // StackRevisionsUsing yields the revisions of stacks that need the secret or
 // config with this id to be brought back.
 func (v *View) StackRevisionsUsing(valueID string) iter.Seq[*StackRevision] {
-	return v.tables.stackRevisions.indexes[stackRevisionByValue].equal(valueID)
+	return indexEqual(v.tables.stackRevisions.indexes[stackRevisionByValue], valueID)
 }
 
 // Values yields the ids of the secrets and configs that the revision needs, each

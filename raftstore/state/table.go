@@ -51,6 +51,9 @@ type index[T pointer] struct {
 
 // table holds the objects of one kind. It is changed only between clone and
 // the view that it becomes part of.
+//
+// Neither table nor index may have methods. A View contains them, so the compiler would
+// instantiate each method for every kind in every package that uses a View.
 type table[T pointer] struct {
 	cloning *sync.Mutex        // shared with all clones
 	rows    *btree.BTreeG[row] // by Key
@@ -59,6 +62,11 @@ type table[T pointer] struct {
 
 	oldKeys, newKeys keyBuffer // for reindex
 }
+
+// tableOps is a table with the methods that the registry of kinds needs.
+type tableOps[T pointer] table[T]
+
+func opsOf[T pointer](t *table[T]) *tableOps[T] { return (*tableOps[T])(t) }
 
 func byKey[T pointer](a, b T) int { return strings.Compare(a.Key(), b.Key()) }
 
@@ -104,7 +112,7 @@ func newMultiIndex[T pointer](keys func(T, func(string))) index[T] {
 }
 
 // clone returns a table that can be changed while this one stays as it is.
-func (t *table[T]) clone() *table[T] {
+func (t *tableOps[T]) clone() *table[T] {
 	c := &table[T]{cloning: t.cloning, rows: t.cloneTree(t.rows), indexes: slices.Clone(t.indexes), show: t.show}
 	for i := range c.indexes {
 		c.indexes[i].shared = true
@@ -114,26 +122,27 @@ func (t *table[T]) clone() *table[T] {
 
 // Views share the trees in which they do not differ, and cloning a tree marks
 // its nodes as shared, in the original too: hence the lock. Reading needs none.
-func (t *table[T]) cloneTree(tree *btree.BTreeG[row]) *btree.BTreeG[row] {
+func (t *tableOps[T]) cloneTree(tree *btree.BTreeG[row]) *btree.BTreeG[row] {
 	t.cloning.Lock()
 	defer t.cloning.Unlock()
 	return tree.Clone()
 }
 
-func (t *table[T]) get(key string) (found T) {
-	found, _ = t.lookup(key).(T)
+// tableGet returns the object with this Key, or nil.
+func tableGet[T pointer](t *table[T], key string) (found T) {
+	found, _ = lookup(t.rows, t.show, key).(T)
 	return found
 }
 
 // put stores o and returns the object that it replaces, if there is one.
-func (t *table[T]) put(o T) (old T, replaced bool) {
+func (t *tableOps[T]) put(o T) (old T, replaced bool) {
 	before, replaced := t.rows.ReplaceOrInsert(row{key: o.Key(), object: o})
 	t.reindex(objectOf[T](before), o)
 	return objectOf[T](before), replaced
 }
 
 // delete removes the object with a key and returns it, if there is one.
-func (t *table[T]) delete(key string) (old T, found bool) {
+func (t *tableOps[T]) delete(key string) (old T, found bool) {
 	var none T
 	before, found := t.rows.Delete(row{key: key})
 	t.reindex(objectOf[T](before), none)
@@ -142,11 +151,11 @@ func (t *table[T]) delete(key string) (old T, found bool) {
 
 // reindex puts after in place of before in every index. Either may be nil. Most changes
 // leave an object where it stands, and then its row is written to once.
-func (t *table[T]) reindex(before, after T) {
+func (t *tableOps[T]) reindex(before, after T) {
 	for i := range t.indexes {
 		x := &t.indexes[i]
-		newKeys := x.keysOf(after, &t.newKeys)
-		for _, key := range x.keysOf(before, &t.oldKeys) {
+		newKeys := indexKeys(x, after, &t.newKeys)
+		for _, key := range indexKeys(x, before, &t.oldKeys) {
 			if !slices.Contains(newKeys, key) || x.tie(before, after) != 0 {
 				t.writable(x).Delete(row{key: key, object: before})
 			}
@@ -158,7 +167,7 @@ func (t *table[T]) reindex(before, after T) {
 }
 
 // writable returns the tree of an index, which it clones if other tables use it too.
-func (t *table[T]) writable(x *index[T]) *btree.BTreeG[row] {
+func (t *tableOps[T]) writable(x *index[T]) *btree.BTreeG[row] {
 	if x.shared {
 		x.tree, x.shared = t.cloneTree(x.tree), false
 	}
@@ -171,8 +180,8 @@ type keyBuffer struct {
 	add  func(key string)
 }
 
-// keysOf returns the keys of o, which may be nil. They are valid until buf is used again.
-func (x index[T]) keysOf(o T, buf *keyBuffer) []string {
+// indexKeys returns the keys of o, which may be nil. They are valid until buf is used again.
+func indexKeys[T pointer](x *index[T], o T, buf *keyBuffer) []string {
 	var none T
 	if o == none {
 		return nil
@@ -185,11 +194,15 @@ func (x index[T]) keysOf(o T, buf *keyBuffer) []string {
 	return buf.keys
 }
 
-// prefix yields the objects whose Key begins with prefix, in order.
-func (t *table[T]) prefix(prefix string) iter.Seq[T] { return under[T](t.rows, t.show, prefix) }
+// tablePrefix yields the objects whose Key begins with prefix, in order.
+func tablePrefix[T pointer](t *table[T], prefix string) iter.Seq[T] {
+	return under[T](t.rows, t.show, prefix)
+}
 
-// prefix yields the objects whose key begins with prefix, in order.
-func (x index[T]) prefix(prefix string) iter.Seq[T] { return under[T](x.tree, x.show, prefix) }
+// indexPrefix yields the objects whose key begins with prefix, in order.
+func indexPrefix[T pointer](x index[T], prefix string) iter.Seq[T] {
+	return under[T](x.tree, x.show, prefix)
+}
 
 func under[T pointer](tree *btree.BTreeG[row], show Filter, prefix string) iter.Seq[T] {
 	return func(yield func(T) bool) {
@@ -199,8 +212,8 @@ func under[T pointer](tree *btree.BTreeG[row], show Filter, prefix string) iter.
 	}
 }
 
-// equal yields the objects with this key in order.
-func (x index[T]) equal(key string) iter.Seq[T] {
+// indexEqual yields the objects with this key in order.
+func indexEqual[T pointer](x index[T], key string) iter.Seq[T] {
 	return func(yield func(T) bool) {
 		x.tree.AscendGreaterOrEqual(row{key: key}, func(r row) bool {
 			return r.key == key && offer(x.show, r, yield)
@@ -208,9 +221,9 @@ func (x index[T]) equal(key string) iter.Seq[T] {
 	}
 }
 
-// from yields the objects with this key from the one that start would be
+// indexFrom yields the objects with this key from the one that start would be
 // beside, in order.
-func (x index[T]) from(key string, start T) iter.Seq[T] {
+func indexFrom[T pointer](x index[T], key string, start T) iter.Seq[T] {
 	return func(yield func(T) bool) {
 		x.tree.AscendGreaterOrEqual(row{key: key, object: start}, func(r row) bool {
 			return r.key == key && offer(x.show, r, yield)
@@ -218,9 +231,9 @@ func (x index[T]) from(key string, start T) iter.Seq[T] {
 	}
 }
 
-// distinct yields the keys that there are, each once, in order. What it costs
+// indexDistinct yields the keys that there are, each once, in order. What it costs
 // follows their number, not that of the objects.
-func (x index[T]) distinct() iter.Seq[string] {
+func indexDistinct[T pointer](x index[T]) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for next, found := "", true; found; next += "\x00" { // the least key after next
 			found = false
@@ -228,7 +241,7 @@ func (x index[T]) distinct() iter.Seq[string] {
 				next, found = r.key, true
 				return false
 			})
-			if found && (x.show == nil || x.has(next)) && !yield(next) {
+			if found && (x.show == nil || indexHas(x, next)) && !yield(next) {
 				return
 			}
 		}
@@ -237,7 +250,7 @@ func (x index[T]) distinct() iter.Seq[string] {
 
 // apply carries out a change and says what it did; neither Old nor New is set
 // if that is nothing.
-func (t *table[T]) apply(c Change) (e Event) {
+func (t *tableOps[T]) apply(c Change) (e Event) {
 	if c.put != nil {
 		e.New = c.put
 		if old, ok := t.put(c.put.(T)); ok {
@@ -251,15 +264,17 @@ func (t *table[T]) apply(c Change) (e Event) {
 	return e
 }
 
-func (t *table[T]) lookup(key string) Object {
-	r, ok := t.rows.Get(row{key: key})
+func (t *tableOps[T]) lookup(key string) Object { return lookup(t.rows, t.show, key) }
+
+func lookup(rows *btree.BTreeG[row], show Filter, key string) Object {
+	r, ok := rows.Get(row{key: key})
 	if !ok {
 		return nil
 	}
-	return t.show.apply(r.object)
+	return show.apply(r.object)
 }
 
-func (t *table[T]) all(yield func(Object) bool) {
+func (t *tableOps[T]) all(yield func(Object) bool) {
 	t.rows.Ascend(func(r row) bool { return offer(t.show, r, yield) })
 }
 

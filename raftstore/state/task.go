@@ -146,25 +146,25 @@ func taskStage(t *Task) (string, bool) {
 }
 
 // Task returns the task with this id, or nil.
-func (v *View) Task(id string) *Task { return v.tables.tasks.get(id) }
+func (v *View) Task(id string) *Task { return tableGet(v.tables.tasks, id) }
 
 // Tasks yields all tasks by id.
 func (v *View) Tasks() iter.Seq[*Task] { return v.TasksByPrefix("") }
 
 // TasksByPrefix yields the tasks whose id begins with prefix.
 func (v *View) TasksByPrefix(prefix string) iter.Seq[*Task] {
-	return v.tables.tasks.prefix(prefix)
+	return tablePrefix(v.tables.tasks, prefix)
 }
 
 // TasksOfService yields the tasks of a service by slot, then id.
 func (v *View) TasksOfService(serviceID string) iter.Seq[*Task] {
-	return v.tables.tasks.indexes[byService].equal(serviceID)
+	return indexEqual(v.tables.tasks.indexes[byService], serviceID)
 }
 
 // TasksOfSlot yields the tasks of one slot of a service by id.
 func (v *View) TasksOfSlot(serviceID string, slot int) iter.Seq[*Task] {
 	return func(yield func(*Task) bool) {
-		for t := range v.tables.tasks.indexes[byService].from(serviceID, &Task{Slot: slot}) {
+		for t := range indexFrom(v.tables.tasks.indexes[byService], serviceID, &Task{Slot: slot}) {
 			if t.Slot != slot || !yield(t) {
 				return
 			}
@@ -174,22 +174,22 @@ func (v *View) TasksOfSlot(serviceID string, slot int) iter.Seq[*Task] {
 
 // TasksOfNode yields the tasks that have been given to a node by id.
 func (v *View) TasksOfNode(nodeID string) iter.Seq[*Task] {
-	return v.tables.tasks.indexes[byNode].equal(nodeID)
+	return indexEqual(v.tables.tasks.indexes[byNode], nodeID)
 }
 
 // TasksByContainer yields the tasks whose container's id begins with prefix.
 func (v *View) TasksByContainer(prefix string) iter.Seq[*Task] {
-	return v.tables.tasks.indexes[byContainer].prefix(prefix)
+	return indexPrefix(v.tables.tasks.indexes[byContainer], prefix)
 }
 
 // TasksNew yields the tasks whose status is New: the allocator's work.
 func (v *View) TasksNew() iter.Seq[*Task] {
-	return v.tables.tasks.indexes[byStage].equal(stageNew)
+	return indexEqual(v.tables.tasks.indexes[byStage], stageNew)
 }
 
 // TasksPending yields the tasks whose status is Pending: the scheduler's work.
 func (v *View) TasksPending() iter.Seq[*Task] {
-	return v.tables.tasks.indexes[byStage].equal(stagePending)
+	return indexEqual(v.tables.tasks.indexes[byStage], stagePending)
 }
 
 // TaskNetwork is a network that a task is on, with its addresses there, one for
@@ -204,13 +204,13 @@ type TaskNetwork struct {
 
 // TasksOfNetwork yields the tasks on a network that have not ended.
 func (v *View) TasksOfNetwork(networkID string) iter.Seq[*Task] {
-	return v.tables.tasks.indexes[byNetwork].equal(networkID)
+	return indexEqual(v.tables.tasks.indexes[byNetwork], networkID)
 }
 
 // TasksLeaving yields the running tasks that are to stop and are still known as
 // backends somewhere: their nodes wait for Withdrawn.
 func (v *View) TasksLeaving() iter.Seq[*Task] {
-	return v.tables.tasks.indexes[byStage].equal(stageLeaving)
+	return indexEqual(v.tables.tasks.indexes[byStage], stageLeaving)
 }
 
 func taskAddrs(t *Task, yield func(string)) {

@@ -30,4 +30,4 @@ func trialKind() kindSpec[*Trial] {
 }
 
 // Trial returns the trial with an id, nil if there is none.
-func (v *View) Trial(id string) *Trial { return v.tables.trials.get(id) }
+func (v *View) Trial(id string) *Trial { return tableGet(v.tables.trials, id) }

@@ -32,7 +32,7 @@ func volumeKind() kindSpec[*Volume] {
 }
 
 // Volume returns the volume with this name, or nil.
-func (v *View) Volume(name string) *Volume { return v.tables.volumes.get(name) }
+func (v *View) Volume(name string) *Volume { return tableGet(v.tables.volumes, name) }
 
 // Volumes yields all volumes by name.
-func (v *View) Volumes() iter.Seq[*Volume] { return v.tables.volumes.prefix("") }
+func (v *View) Volumes() iter.Seq[*Volume] { return tablePrefix(v.tables.volumes, "") }

@@ -37,10 +37,10 @@ func volumeClaimKind() kindSpec[*VolumeClaim] {
 }
 
 // VolumeClaim returns the claim with this name, or nil.
-func (v *View) VolumeClaim(name string) *VolumeClaim { return v.tables.volumeClaims.get(name) }
+func (v *View) VolumeClaim(name string) *VolumeClaim { return tableGet(v.tables.volumeClaims, name) }
 
 // VolumeClaims yields all claims by name.
-func (v *View) VolumeClaims() iter.Seq[*VolumeClaim] { return v.tables.volumeClaims.prefix("") }
+func (v *View) VolumeClaims() iter.Seq[*VolumeClaim] { return tablePrefix(v.tables.volumeClaims, "") }
 
 // ClaimOf returns the claim that a volume is bound to, or nil.
 func (v *View) ClaimOf(p *PersistentVolume) *VolumeClaim {

@@ -31,7 +31,7 @@ func volumeClassKind() kindSpec[*VolumeClass] {
 
 // VolumeClasses returns all classes, including the built-in one. Exactly one is the default.
 func (v *View) VolumeClasses() (classes []volumespec.Class) {
-	for c := range v.tables.volumeClasses.prefix("") {
+	for c := range tablePrefix(v.tables.volumeClasses, "") {
 		classes = append(classes, c.Spec)
 	}
 	builtIn := slices.IndexFunc(classes, func(c volumespec.Class) bool { return c.Name == volumespec.DefaultClass })

@@ -128,24 +128,26 @@ func (o *VolumeOperation) HasVolume(id string) bool {
 }
 
 // VolumeOperation returns the operation with this ID, or nil.
-func (v *View) VolumeOperation(id string) *VolumeOperation { return v.tables.volumeOperations.get(id) }
+func (v *View) VolumeOperation(id string) *VolumeOperation {
+	return tableGet(v.tables.volumeOperations, id)
+}
 
 // VolumeOperations yields the operations whose ID begins with prefix.
 func (v *View) VolumeOperations(prefix string) iter.Seq[*VolumeOperation] {
-	return v.tables.volumeOperations.prefix(prefix)
+	return tablePrefix(v.tables.volumeOperations, prefix)
 }
 
 // OperationsOfVolume yields the current and recent operations on a volume.
 func (v *View) OperationsOfVolume(id string) iter.Seq[*VolumeOperation] {
-	return v.tables.volumeOperations.indexes[operationByVolume].equal(id)
+	return indexEqual(v.tables.volumeOperations.indexes[operationByVolume], id)
 }
 
 // ActiveVolumeOperations yields the operations that have steps or garbage left.
 func (v *View) ActiveVolumeOperations() iter.Seq[*VolumeOperation] {
-	return v.tables.volumeOperations.indexes[operationActive].equal("")
+	return indexEqual(v.tables.volumeOperations.indexes[operationActive], "")
 }
 
 // PastVolumeOperations yields the operations that users started and that are not active.
 func (v *View) PastVolumeOperations() iter.Seq[*VolumeOperation] {
-	return v.tables.volumeOperations.indexes[operationHistory].equal("")
+	return indexEqual(v.tables.volumeOperations.indexes[operationHistory], "")
 }

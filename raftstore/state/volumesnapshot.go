@@ -51,5 +51,5 @@ func (v *View) VolumeSnapshots(volumeID string) iter.Seq[*VolumeSnapshot] {
 	if volumeID != "" {
 		volumeID += "/"
 	}
-	return v.tables.volumeSnapshots.prefix(volumeID)
+	return tablePrefix(v.tables.volumeSnapshots, volumeID)
 }
