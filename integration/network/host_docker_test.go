@@ -61,7 +61,7 @@ func hostNetworking(t *testing.T, first, second lab.HostConfig) {
 	harness.OnHost(t, lan, "sysctl -qw net.ipv4.ip_forward=0 net.ipv6.conf.all.forwarding=0")
 	_, err := lan.Start(t.Context(), "web", harness.WebBin(t))
 	harness.Must(t, err)
-	for _, args := range []string{"--attachable --subnet 10.77.1.0/24 front", "--ipv6 back", "--ipv6 --opt encrypted vault", "--ipv6 --internal inside"} {
+	for _, args := range []string{"--attachable --subnet 10.77.1.0/24 front", "--ipv6 back", "--ipv6 --opt encrypted vault", "--ipv6 --internal --attachable inside"} {
 		harness.Shoal(t, h1, strings.Fields("network create "+args)...)
 	}
 	for _, m := range isolationMembers() {

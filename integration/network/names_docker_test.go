@@ -4,6 +4,7 @@ package network
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -26,7 +27,15 @@ func taskHostnames(t *testing.T, s *harness.Site) {
 	h, lan := s.Host(1), s.Host(3)
 	stranger := s.RunService(t, h, "stranger", "--network inside --hostname web -p 8200:8080")
 	s.TaskNamespace(t, h, "web").Resolves(t, "web", s.VIP(t, "web", "front"))
-	s.TaskNamespace(t, s.Host(2), "hidden").Resolves(t, "web", stranger.Addrs(t, "eth0")[0])
+	for _, on := range s.Hosts()[:2] { // as a program does: some engines leave it to the second server in resolv.conf
+		want := stranger.Addrs(t, "eth0")[0]
+		harness.WaitFor(t, "a task and a container on "+on.Name+" to resolve web to "+want, func() (string, bool) {
+			inTask := lookup(t, s, on, "hidden", "web")
+			alone, err := harness.TryDocker(t, on, "run", "--rm", "--network", "inside", harness.Image, "lookup", "web")
+			isResolved := slices.Contains(inTask, want) && slices.Contains(strings.Fields(alone), want)
+			return fmt.Sprint(inTask, alone, err), isResolved
+		})
+	}
 	harness.HostNamespace(lan).Reaches(t, harness.At(s.Host(2).Addr, 8200), "hello from web ")
 	stranger.Reaches(t, harness.At(lan.Addr, 8080), "hello from h3")
 	harness.Shoal(t, h, "service", "rm", "stranger")

@@ -10,6 +10,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 
 	"shoal/internal/apierr"
+	"shoal/internal/nameserver"
 	workernetwork "shoal/worker/network"
 )
 
@@ -95,7 +96,11 @@ func (s *containerSpec) encode(places []*place, version string) ([]byte, error) 
 	}
 	var dns []string
 	_ = unmarshalField(s.host, "Dns", &dns) // another type: the engine says so
-	if err := setField(&s.host, "Dns", append([]string{places[0].Gateway.String()}, dns...)); err != nil {
+	servers := append([]string{places[0].Gateway.String()}, dns...)
+	if !slices.ContainsFunc(places, func(p *place) bool { return !p.Internal }) {
+		servers = nameserver.WithFallbacks(servers)
+	}
+	if err := setField(&s.host, "Dns", servers); err != nil {
 		return nil, err
 	}
 	if err := s.label(places, len(dns) > 0); err != nil {

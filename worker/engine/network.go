@@ -54,6 +54,8 @@ type Endpoint struct {
 type Attachment struct {
 	Endpoints []Endpoint   // none: what its NetworkMode says
 	DNS       []netip.Addr // resolvers that it asks first
+	// IsInternal means that the engine gives it no way out of its networks.
+	IsInternal bool
 }
 
 // endpointsLabel holds how many networks a container is to be connected to: one

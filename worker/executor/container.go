@@ -18,6 +18,7 @@ import (
 	"shoal/api/assignment"
 	"shoal/api/runspec"
 	"shoal/internal/apierr"
+	"shoal/internal/nameserver"
 	"shoal/worker/engine"
 )
 
@@ -102,6 +103,9 @@ func attached(s engine.Spec, a engine.Attachment) engine.Spec {
 		host.DNS = append(host.DNS, addr.String())
 	}
 	host.DNS = append(host.DNS, s.HostConfig.DNS...)
+	if a.IsInternal {
+		host.DNS = nameserver.WithFallbacks(host.DNS)
+	}
 	s.HostConfig = &host
 	return s
 }

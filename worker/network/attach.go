@@ -61,6 +61,7 @@ func (n *Network) Attach(ctx context.Context, t assignment.Task) (engine.Attachm
 		}
 		a.Endpoints = append(a.Endpoints, engine.Endpoint{NetworkID: id})
 	}
+	a.IsInternal = !hasDefaultRoute(t, locals) && !needsGateway(t, k, locals)
 	n.metrics.attach.Observe(time.Since(began).Seconds())
 	return a, nil
 }

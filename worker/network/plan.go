@@ -57,11 +57,16 @@ func gatewaySpec(self assignment.Peer, clusterID string, mtu int) engine.Network
 // needsGateway reports whether a task joins the gateway network besides locals,
 // the engine's networks of its overlays.
 func needsGateway(t assignment.Task, k assignment.Known, locals []engine.Network) bool {
-	if slices.ContainsFunc(locals, func(n engine.Network) bool { return !n.Internal }) || hasLocalRoute(t) {
+	if hasDefaultRoute(t, locals) {
 		return false
 	}
 	onLocal := slices.ContainsFunc(t.Networks, func(n assignment.TaskNetwork) bool { return n.Local != nil })
 	return len(locals) == 0 && !onLocal || t.Spec.HasHostPorts() || onExternalNetwork(t, k)
+}
+
+// hasDefaultRoute reports whether a task gets one without the gateway network.
+func hasDefaultRoute(t assignment.Task, locals []engine.Network) bool {
+	return slices.ContainsFunc(locals, func(n engine.Network) bool { return !n.Internal }) || hasLocalRoute(t)
 }
 
 // onExternalNetwork reports whether one of a task's overlays is not internal.
