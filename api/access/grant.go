@@ -2,9 +2,10 @@ package access
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"shoal/internal/lazyregexp"
 )
 
 // Grant is an exception for a deployer: one of the constants, or KIND:PATTERN for
@@ -63,7 +64,7 @@ func (r Rights) MayRoute(host string) bool { return len(r.Stacks) == 0 || r.Shar
 // MaxEntries limits the stack patterns and the grants of one credential.
 const MaxEntries = 32
 
-var grantPattern = regexp.MustCompile(`^[a-zA-Z0-9_.:*?-]{1,128}$`)
+var grantPattern = lazyregexp.New(`^[a-zA-Z0-9_.:*?-]{1,128}$`)
 
 // Validate reports the first invalid field.
 func (r Rights) Validate() error {

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"shoal/internal/lazyregexp"
 )
 
 // ProvidersPath is the route of providers.
@@ -104,7 +106,7 @@ func (t ProviderType) IDClaims() []string {
 	}
 }
 
-var providerName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,31}$`)
+var providerName = lazyregexp.New(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,31}$`)
 
 // Validate reports the first invalid field.
 func (p ProviderSpec) Validate() error {

@@ -4,10 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"shoal/internal/lazyregexp"
 )
 
 // AuthService is a routed service whose 2xx response admits a request.
@@ -86,7 +87,7 @@ func (r Route) checkForwardAuth() error {
 	return nil
 }
 
-var objectName = regexp.MustCompile(`^[a-zA-Z0-9][\w.-]{0,199}$`)
+var objectName = lazyregexp.New(`^[a-zA-Z0-9][\w.-]{0,199}$`)
 
 func isName(text string) bool {
 	return objectName.MatchString(text)

@@ -10,10 +10,11 @@ import (
 	"fmt"
 	"net/mail"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"shoal/internal/lazyregexp"
 )
 
 // Path is the route of the destinations.
@@ -101,7 +102,7 @@ func signingKey(secret string) ([]byte, error) {
 	return key, nil
 }
 
-var destinationName = regexp.MustCompile(`^[a-zA-Z0-9][\w.-]{0,63}$`)
+var destinationName = lazyregexp.New(`^[a-zA-Z0-9][\w.-]{0,63}$`)
 
 // Validate checks the spec. Its errors do not quote the name or the URL, which a user may have swapped.
 func (s Spec) Validate() error {

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/docker/go-units"
 
 	"shoal/api/access"
+	"shoal/internal/lazyregexp"
 )
 
 // Path is the route of quotas.
@@ -140,7 +140,7 @@ func (a Amounts) Validate() error {
 	return nil
 }
 
-var quotaName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,63}$`)
+var quotaName = lazyregexp.New(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,63}$`)
 
 // Validate reports the first invalid field.
 func (s Spec) Validate() error {

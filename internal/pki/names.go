@@ -4,9 +4,10 @@ import (
 	"crypto/x509"
 	"errors"
 	"net"
-	"regexp"
 	"slices"
 	"strings"
+
+	"shoal/internal/lazyregexp"
 )
 
 // MaxNames limits the extra names in a certificate, which is sent in every handshake.
@@ -16,7 +17,7 @@ const maxNameLength = 253 // of DNS
 
 const dnsLabel = `[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?`
 
-var dnsName = regexp.MustCompile(`^` + dnsLabel + `(\.` + dnsLabel + `)*$`)
+var dnsName = lazyregexp.New(`^` + dnsLabel + `(\.` + dnsLabel + `)*$`)
 
 // CheckName validates an extra name for a certificate. Its error continues a sentence about the name.
 func CheckName(name string) error {

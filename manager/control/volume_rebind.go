@@ -2,7 +2,6 @@ package control
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +10,7 @@ import (
 
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
+	"shoal/internal/lazyregexp"
 	"shoal/internal/taskstate"
 	"shoal/manager/binding"
 	"shoal/manager/query"
@@ -146,7 +146,7 @@ func classMovedTo(v *state.View, p *state.PersistentVolume, l volumespec.Locatio
 }
 
 // numberedSlot matches SERVICE.REPLICA.
-var numberedSlot = regexp.MustCompile(`^[\w.-]{1,63}\.[1-9]\d{0,6}$`)
+var numberedSlot = lazyregexp.New(`^[\w.-]{1,63}\.[1-9]\d{0,6}$`)
 
 // bindToSlot makes a replica use this copy instead of any other.
 func bindToSlot(v *state.View, p *state.PersistentVolume, slot string) ([]state.Change, error) {

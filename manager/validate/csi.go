@@ -1,17 +1,17 @@
 package validate
 
 import (
-	"regexp"
 	"slices"
 
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
 	"shoal/api/runspec"
+	"shoal/internal/lazyregexp"
 	"shoal/manager/query"
 )
 
-var csiDriverName = regexp.MustCompile(`^[a-z0-9]([a-z0-9._-]{0,61}[a-z0-9])?$`)
+var csiDriverName = lazyregexp.New(`^[a-z0-9]([a-z0-9._-]{0,61}[a-z0-9])?$`)
 
 // isDriverName allows only what is safe as one element of a path.
 func isDriverName(name string) bool {

@@ -3,7 +3,6 @@ package validate
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 	"shoal/api/runspec"
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
+	"shoal/internal/lazyregexp"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
 )
@@ -26,7 +26,7 @@ const (
 
 const labelRule = "use up to 63 lower-case letters, digits and '-', starting and ending with a letter or digit"
 
-var dnsLabel = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
+var dnsLabel = lazyregexp.New(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
 
 // validateNamedEndpoints checks Settings.Endpoints.
 func validateNamedEndpoints(endpoints []api.Endpoint) error {

@@ -9,6 +9,7 @@ import (
 
 	"shoal/api/netpolicy"
 	"shoal/internal/apierr"
+	"shoal/internal/lazyregexp"
 )
 
 // Limits of a policy. Each port of a rule becomes an nftables rule for each task.
@@ -46,7 +47,7 @@ func checkRules(direction string, rules netpolicy.Rules) error {
 
 var (
 	policyName      = regexp.MustCompile(`^[\w.-]*$`)
-	policyCondition = regexp.MustCompile(`^(![\w./-]+|[\w./-]+(!?=[\w.-]{0,63}(\|[\w.-]{0,63})*)?)$`)
+	policyCondition = lazyregexp.New(`^(![\w./-]+|[\w./-]+(!?=[\w.-]{0,63}(\|[\w.-]{0,63})*)?)$`)
 )
 
 func ruleProblem(r netpolicy.Rule) string {

@@ -5,7 +5,6 @@ import (
 	"net/mail"
 	"net/netip"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	"shoal/api/ingress"
 	"shoal/internal/apierr"
 	"shoal/internal/constraint"
+	"shoal/internal/lazyregexp"
 )
 
 // checkRoutes makes the routes of the setting canonical.
@@ -59,7 +59,7 @@ func Maintenance(m ingress.Maintenance) error {
 	return nil
 }
 
-var serverAddress = regexp.MustCompile(`^([\w.-]{1,253}|[0-9a-fA-F:]+|\[[0-9a-fA-F:]+\])(:\d{1,5})?$`)
+var serverAddress = lazyregexp.New(`^([\w.-]{1,253}|[0-9a-fA-F:]+|\[[0-9a-fA-F:]+\])(:\d{1,5})?$`)
 
 func checkDNS(s ingress.DNSSettings) error {
 	switch {

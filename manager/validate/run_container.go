@@ -3,7 +3,6 @@ package validate
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -13,6 +12,7 @@ import (
 
 	"shoal/api/runspec"
 	"shoal/internal/apierr"
+	"shoal/internal/lazyregexp"
 )
 
 const (
@@ -21,7 +21,7 @@ const (
 	maxEnvBytes       = 128<<10 - 1 // of NAME=VALUE; the kernel's limit
 )
 
-var partNamePattern = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_-]{0,62}$`)
+var partNamePattern = lazyregexp.New(`^[a-zA-Z0-9][a-zA-Z0-9_-]{0,62}$`)
 
 // isPartName reports whether name can identify a container or a volume within a task.
 func isPartName(name string) bool {

@@ -1,13 +1,13 @@
 package validate
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 
 	"shoal/api/volumespec"
 	"shoal/internal/apierr"
+	"shoal/internal/lazyregexp"
 )
 
 const (
@@ -17,7 +17,7 @@ const (
 	maxTopologies   = 64
 )
 
-var fsTypePattern = regexp.MustCompile(`^[a-z0-9._-]{0,32}$`)
+var fsTypePattern = lazyregexp.New(`^[a-z0-9._-]{0,32}$`)
 
 func checkDiskClass(c *volumespec.Class) error {
 	hasSettings := c.Secret != "" || c.FSType != "" || len(c.MountOptions) > 0 || c.SnapshotClass != ""

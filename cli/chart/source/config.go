@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -19,6 +18,8 @@ import (
 	"helm.sh/helm/v4/pkg/registry"
 	"helm.sh/helm/v4/pkg/repo/v1"
 	"sigs.k8s.io/yaml"
+
+	"shoal/internal/lazyregexp"
 )
 
 func configPath(o Options) (string, error) {
@@ -137,7 +138,7 @@ func AddRepository(ctx context.Context, name, href string, replace bool, o Optio
 	})
 }
 
-var repositoryName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,99}$`)
+var repositoryName = lazyregexp.New(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,99}$`)
 
 func newEntry(name, href string, o Options) (*repo.Entry, error) {
 	if !repositoryName.MatchString(name) {

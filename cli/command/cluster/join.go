@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"shoal/api/client"
 	"shoal/cli/command"
 	"shoal/cli/format"
+	"shoal/internal/lazyregexp"
 	"shoal/internal/nodeport"
 )
 
@@ -35,7 +35,7 @@ func JoinCommand(s *command.Shell) *command.Command {
 	}
 }
 
-var joinTokenPattern = regexp.MustCompile(`^SHMTKN-(1-[0-9a-z]{50}|2-[0-9a-z]{50}-[0-9a-z]{7})-[0-9a-z]{25}$`)
+var joinTokenPattern = lazyregexp.New(`^SHMTKN-(1-[0-9a-z]{50}|2-[0-9a-z]{50}-[0-9a-z]{7})-[0-9a-z]{25}$`)
 
 func runJoin(ctx context.Context, s *command.Shell, m *memberFlags, token, remote string) error {
 	if token == "-" {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"shoal/cli/command"
 	"shoal/cli/internal/oidclogin"
 	"shoal/cli/option"
+	"shoal/internal/lazyregexp"
 )
 
 const loginHelp = `Reads the token from standard input or a prompt, and checks it. The addresses default to --host or SHOAL_HOST.
@@ -82,7 +82,7 @@ func (o *loginOptions) overSSH(ctx context.Context, s *command.Shell, hosts []st
 	return s.LoginOverSSH(ctx, hosts...)
 }
 
-var fingerprintPattern = regexp.MustCompile(`^sha256:[0-9a-fA-F]{64}$`)
+var fingerprintPattern = lazyregexp.New(`^sha256:[0-9a-fA-F]{64}$`)
 
 func parseCAHash(text string) (string, error) {
 	if !fingerprintPattern.MatchString(text) {

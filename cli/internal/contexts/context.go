@@ -14,13 +14,14 @@ import (
 	"shoal/api/client"
 	"shoal/cli/internal/remote"
 	"shoal/cli/internal/sshcluster"
+	"shoal/internal/lazyregexp"
 )
 
 // Default is Docker's name for using no stored context.
 const Default = "default"
 
 var (
-	namePattern    = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.+-]{0,252}$`)
+	namePattern    = lazyregexp.New(`^[a-zA-Z0-9][a-zA-Z0-9_.+-]{0,252}$`)
 	invalidInNames = regexp.MustCompile(`[^a-zA-Z0-9.]+`)
 )
 

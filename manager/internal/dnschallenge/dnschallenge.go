@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"strings"
 	"time"
 	"unicode"
@@ -15,6 +14,7 @@ import (
 	"github.com/libdns/libdns"
 
 	"shoal/api/ingress"
+	"shoal/internal/lazyregexp"
 	"shoal/raftstore/state"
 )
 
@@ -67,7 +67,7 @@ func New(v *state.View, settings ingress.DNSSettings, transport http.RoundTrippe
 	return s, nil
 }
 
-var apiToken = regexp.MustCompile(`^[\w-]{20,}$`)
+var apiToken = lazyregexp.New(`^[\w-]{20,}$`)
 
 func newCloudflare(text string, transport http.RoundTripper) (provider, error) {
 	token := strings.TrimSpace(text)

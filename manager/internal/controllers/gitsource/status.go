@@ -3,7 +3,6 @@ package gitsource
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"shoal/api/gitspec"
 	"shoal/api/stackspec"
 	"shoal/internal/apierr"
+	"shoal/internal/lazyregexp"
 	"shoal/internal/plain"
 	"shoal/manager/query"
 	"shoal/raftstore/state"
@@ -154,7 +154,7 @@ func laterRevision(v *state.View, s *state.GitSource) (number uint64) {
 	return number
 }
 
-var commitHash = regexp.MustCompile(`^[0-9a-f]{40,64}$`)
+var commitHash = lazyregexp.New(`^[0-9a-f]{40,64}$`)
 
 func clean(c gitspec.Commit) gitspec.Commit {
 	if !commitHash.MatchString(c.Hash) {
