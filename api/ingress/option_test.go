@@ -76,6 +76,12 @@ func TestParseNamesTheFault(t *testing.T) {
 func FuzzParse(f *testing.F) {
 	f.Add(`a.test/v1:80,allow=10.0.0.0/8,"header=A:b,""c",timeout=1s`)
 	f.Add(`a.test:80,forward_auth=a:1/b,forward_auth_header=c,rate_limit=1/m,error_pages=404:d,redirect_pattern=^(.*)$ ${1}/ 301,use=e`)
+	f.Add("b\xfccher.test:80") // Latin-1
+	for _, option := range new(Route).Options() {
+		for _, value := range []string{"1", "1s", "true", "a", "/a", "A:b", "https://a.test", "^/(a) /$1"} {
+			f.Add("a.test:80," + option.Name + "=" + value)
+		}
+	}
 	f.Fuzz(func(t *testing.T, text string) {
 		r, err := Parse(text)
 		if err != nil {
@@ -83,6 +89,38 @@ func FuzzParse(f *testing.F) {
 		}
 		if again, err := Parse(r.String()); err != nil || !reflect.DeepEqual(r, again) {
 			t.Errorf("%q becomes %q, and then %q: %v", text, r, again, err)
+		}
+	})
+}
+
+func FuzzSharedOptions(f *testing.F) {
+	f.Add("a.test:80,allow=10.0.0.0/8,set_header=A:b", "allow=10.1.0.0/16,basic_auth=users,compress,response_header=A:c")
+	f.Add("a.test:80,tls=internal,rate_limit=1/s", "forward_auth=a:1/b,client_ca=ca,rate_limit=5/10s,error_pages=5xx:d")
+	f.Fuzz(func(t *testing.T, route, options string) {
+		shared, err := ParseShared("s", options)
+		if err != nil {
+			return
+		}
+		text := shared.Options.String()
+		if again, err := ParseShared("s", text); text != "" && (err != nil || !reflect.DeepEqual(shared, again)) {
+			t.Errorf("%q becomes %q, and then %q: %v", options, text, again.Options, err)
+		}
+		r, err := Parse(route)
+		if err != nil {
+			return
+		}
+		combined, err := r.With(shared.Options)
+		if err != nil {
+			return
+		}
+		for _, part := range []Route{r, shared.Options} {
+			losesSubnets := len(part.Allow) > 0 && len(combined.Allow) == 0
+			losesPassword := part.BasicAuth != "" && combined.BasicAuth != part.BasicAuth
+			losesLogin := part.ForwardAuth != AuthService{} && combined.ForwardAuth != part.ForwardAuth
+			losesCA := part.ClientCA != "" && combined.ClientCA != part.ClientCA
+			if losesSubnets || losesPassword || losesLogin || losesCA {
+				t.Errorf("%q lifts a restriction of %q", combined, part)
+			}
 		}
 	})
 }

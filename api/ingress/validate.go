@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"golang.org/x/net/http/httpguts"
 	"golang.org/x/net/idna"
@@ -85,6 +86,9 @@ func (r Route) checkMatch() error {
 func CanonicalHost(host string) (string, error) {
 	if host == AnyHost {
 		return host, nil
+	}
+	if !utf8.ValidString(host) { // idna would encode a replacement character
+		return "", fmt.Errorf("invalid host %.80q: write it in UTF-8", host)
 	}
 	domain := strings.TrimPrefix(host, "*.")
 	ascii, err := idna.New(idna.MapForLookup(), idna.VerifyDNSLength(true), idna.CheckHyphens(false)).ToASCII(strings.TrimSuffix(domain, "."))

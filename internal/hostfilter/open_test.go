@@ -85,3 +85,28 @@ func TestOnlyARuleThatNamesThePortIsAgainstIt(t *testing.T) {
 		}
 	}
 }
+
+func FuzzRules(f *testing.F) {
+	f.Add(iptables("DROP", "INPUT -s 192.0.2.0/24 -p tcp -m multiport --dports 80,443 -j ACCEPT; INPUT -j own; own -j REJECT"))
+	f.Add(nft("drop", `tcp dport { ssh, http } ct state new accept comment "web"; jump in; counter reject # handle 7`))
+	f.Add("ufw\nStatus: active\nDefault: deny (incoming)\n70:90/tcp  ALLOW IN  Anywhere\n")
+	f.Add("firewalld\npublic\n  target: default\n  services: http ssh\n  ports: 400-500/tcp\n")
+	f.Fuzz(func(t *testing.T, rules string) {
+		h := Parse("\n@@ " + rules + "\n@@ " + strings.Replace(rules, "\n", " /etc/rules\n", 1))
+		packets := []Packet{{Protocol: "tcp", Port: 443}}
+		if commands := h.Open(packets).Commands; len(h.Causes(443)) == 0 && len(commands) > 0 {
+			t.Errorf("nothing blocks the port, but set-up would run %q", commands)
+		}
+		for _, file := range h.saved {
+			remaining := file.lines
+			for _, line := range file.edited(packets) {
+				if len(remaining) > 0 && line == remaining[0] {
+					remaining = remaining[1:]
+				}
+			}
+			if len(remaining) > 0 {
+				t.Errorf("the saved rules lose the line %q", remaining[0])
+			}
+		}
+	})
+}

@@ -79,6 +79,9 @@ func (a *Archive) index() error {
 		}
 		name := path.Clean(header.Name)
 		end := content + (header.Size+blockBytes-1)/blockBytes*blockBytes
+		if header.Size > 0 && header.Typeflag != tar.TypeReg { // tar stores less than that, or nothing
+			return fmt.Errorf("entry %.100q has a size, but is no regular file", name)
+		}
 		a.entries = append(a.entries, entry{name, start, end})
 		start = end
 		if header.Typeflag == tar.TypeSymlink { // engines before 25 link a layer that occurs twice

@@ -20,7 +20,7 @@ import (
 // file is a symbolic link if its content starts with "->".
 type file struct{ name, content string }
 
-func archiveOf(t *testing.T, files ...file) *bytes.Buffer {
+func archiveOf(t testing.TB, files ...file) *bytes.Buffer {
 	t.Helper()
 	var archive bytes.Buffer
 	out := tar.NewWriter(&archive)
@@ -38,7 +38,7 @@ func archiveOf(t *testing.T, files ...file) *bytes.Buffer {
 	return &archive
 }
 
-func must(t *testing.T, err error) {
+func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -114,7 +114,7 @@ func layout(config string, blobs ...string) []file {
 	return []file{{"index.json", index}, {"oci-layout", "{}"}, {manifestFile, "[]"}, {"config", config}, {"manifest", manifest}}
 }
 
-func gzipped(t *testing.T, content string) string {
+func gzipped(t testing.TB, content string) string {
 	t.Helper()
 	var out bytes.Buffer
 	w := gzip.NewWriter(&out)

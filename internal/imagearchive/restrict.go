@@ -101,11 +101,11 @@ type descriptor struct {
 	Digest string `json:"digest"`
 }
 
+// Other bytes at the start of an archive could make the engine decompress it to another one.
 var plainEntryName = regexp.MustCompile(`^[A-Za-z0-9._/-]+$`)
 
 // copyFiles returns the files that list the images instead of copying them.
 func (c contents) copyFiles(out *tar.Writer, in *tar.Reader) (lists map[string][]byte, _ error) {
-	// Other bytes at the start of an archive could make the engine decompress it to another one.
 	lists = map[string][]byte{}
 	for {
 		header, err := in.Next()

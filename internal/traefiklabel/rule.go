@@ -41,7 +41,8 @@ func ParseRule(text string, anySpelling bool) ([]Alternative, error) {
 }
 
 var (
-	hostMatcher = regexp.MustCompile(`(?i)\bhost(?:header)?\s*\(([^)]*)`)
+	// A parenthesis in a quoted argument does not end the list.
+	hostMatcher = regexp.MustCompile(`(?i)\bhost(?:header)?\s*\(((?:\s*(?:"[^"]*"|\x60[^\x60]*\x60)\s*,)*[^)]*)`)
 	hostName    = regexp.MustCompile(`[\pL\d_.-]+`)
 )
 
