@@ -4,13 +4,14 @@ import argparse
 import logging
 import subprocess
 import sys
+from collections.abc import Callable
 
 import psycopg2
 
 from . import backup, patroni, server
 from .common import Failure
 
-COMMANDS = {
+COMMANDS: dict[str, Callable[..., None]] = {
     "serve": server.serve,
     "check": patroni.check_version,
     "set-up": patroni.set_up,
@@ -20,12 +21,12 @@ COMMANDS = {
 }
 
 
-def main():
+def main() -> None:
     logging.basicConfig(stream=sys.stdout, format="postgres-ha: %(message)s", level=logging.INFO)
     parser = argparse.ArgumentParser(prog="postgres-ha", description=__doc__)
     commands = parser.add_subparsers(required=True, metavar="COMMAND")
     for name, function in COMMANDS.items():
-        command = commands.add_parser(name, help=function.__doc__.splitlines()[0])
+        command = commands.add_parser(name, help=function.__doc__)
         command.set_defaults(function=function)
         if function is backup.restore:
             command.add_argument("databases", nargs="*", metavar="DATABASE", help="the default is all in the dump")

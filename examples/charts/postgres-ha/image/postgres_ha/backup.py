@@ -11,6 +11,7 @@ import subprocess
 import tempfile
 import time
 import urllib.parse
+from collections.abc import Iterator
 
 from psycopg2 import sql
 from psycopg2.extensions import make_dsn
@@ -23,19 +24,19 @@ ROLES = "roles.sql"
 PSQL = ["psql", "--no-psqlrc", "--quiet", "--output", os.devnull, "--set", "ON_ERROR_STOP=1"]
 
 
-def run(*command, **options):
-    return subprocess.run(command, check=True, **options)
+def run(*command: str | pathlib.Path, script: str | None = None, stdout: int | None = None) -> None:
+    subprocess.run(command, check=True, input=script, stdout=stdout, text=True)
 
 
 @contextlib.contextmanager
-def exclusive():
+def exclusive() -> Iterator[None]:
     """Keeps a dump and a restore apart."""
     with open(pathlib.Path(tempfile.gettempdir(), "postgres-ha.lock"), "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         yield
 
 
-def dump():
+def dump() -> None:
     """Replace the dump with one of all roles and databases"""
     new = VOLUME / "incomplete"
     with exclusive():
@@ -53,7 +54,7 @@ def dump():
         new.rename(DUMP)
 
 
-def dumped():
+def dumped() -> dict[str, pathlib.Path]:
     """Returns the file of each database."""
     files = {urllib.parse.unquote(file.stem): file for file in sorted(DUMP.glob("*.dump"))}
     if not files:
@@ -61,7 +62,7 @@ def dumped():
     return files
 
 
-def restore_roles():
+def restore_roles() -> None:
     """Creates the missing roles. Existing ones keep their passwords, which the release's secrets must match."""
     with cursor() as database:
         database.execute("SELECT quote_ident(rolname) FROM pg_roles")
@@ -71,14 +72,15 @@ def restore_roles():
         statement = re.match(r"(?:CREATE ROLE (.+);$|ALTER ROLE (.+?) WITH )", line)
         if statement is None or (statement[1] or statement[2]) not in existing:
             script.append(line)
-    run(*PSQL, "--single-transaction", "--file", "-", input="\n".join(script), text=True)
+    run(*PSQL, "--single-transaction", "--file", "-", script="\n".join(script))
 
 
-def load(file):
+def load(file: pathlib.Path) -> None:
     """Creates a database from its dump. Until that is complete, only superusers can connect."""
     source = subprocess.Popen(["pg_restore", "--create", "--no-tablespaces", "--file", "-", file], stdout=subprocess.PIPE)
     limit = "0,/^CREATE DATABASE /{/^CREATE DATABASE /s/;$/ CONNECTION LIMIT = 0;/}"
     limited = subprocess.Popen(["sed", limit], stdin=source.stdout, stdout=subprocess.PIPE)
+    assert source.stdout and limited.stdout
     source.stdout.close()
     with limited.stdout:
         status = subprocess.call(PSQL, stdin=limited.stdout)
@@ -86,18 +88,18 @@ def load(file):
         raise Failure(f"cannot restore {file.name}")
 
 
-def execute(statement, *names):
+def execute(statement: str, *names: str) -> None:
     with cursor() as database:
         database.execute(sql.SQL(statement).format(*map(sql.Identifier, names)))
 
 
-def query(statement, *values):
+def query(statement: str, *values: str) -> list[tuple[object, ...]]:
     with cursor() as database:
         database.execute(statement, values)
         return database.fetchall()
 
 
-def replace(name, file):
+def replace(name: str, file: pathlib.Path) -> None:
     """Restores a database, and keeps the one that it replaces under another name."""
     former = f"{name.encode()[:39].decode(errors='ignore')}_before_{time.strftime('%Y%m%d_%H%M%S')}"
     exists = bool(query("SELECT FROM pg_database WHERE datname = %s", name))
@@ -119,7 +121,7 @@ def replace(name, file):
         logging.info('the former one is closed, and takes space until you run: DROP DATABASE "%s"', former)
 
 
-def restore_all(files):
+def restore_all(files: dict[str, pathlib.Path]) -> None:
     restore_roles()
     for name, file in files.items():
         if name == "postgres":  # Patroni is connected to it
@@ -128,7 +130,7 @@ def restore_all(files):
             replace(name, file)
 
 
-def restore(databases):
+def restore(databases: list[str]) -> None:
     """Replace databases on the primary with those of the dump"""
     with exclusive():
         files = dumped()
@@ -138,7 +140,7 @@ def restore(databases):
         restore_all({name: files[name] for name in databases or files})
 
 
-def verify():
+def verify() -> None:
     """Restore the dump into a temporary server"""
     files = dumped()
     with tempfile.TemporaryDirectory() as directory:

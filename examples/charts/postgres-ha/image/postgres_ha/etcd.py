@@ -4,6 +4,7 @@ import base64
 import json
 import shutil
 import subprocess
+from typing import Literal, TypedDict
 
 from .common import DATA, address, name_of, own_name, request
 
@@ -11,65 +12,80 @@ DIRECTORY = DATA / "etcd"
 SIZE = 3
 
 
-def members():
+class Member(TypedDict, total=False):
+    ID: str
+    name: str
+    peerURLs: list[str]
+
+
+class Response(TypedDict, total=False):
+    """The fields that are read from etcd's responses. It omits empty ones."""
+
+    header: dict[str, str]
+    leader: str
+    members: list[Member]
+
+
+def members() -> list[str]:
     return [name_of(number) for number in range(SIZE)]
 
 
-def is_member():
+def is_member() -> bool:
     return own_name() in members()
 
 
-def has_data():
+def has_data() -> bool:
     return (DIRECTORY / "member" / "wal").exists()
 
 
-def erase():
+def erase() -> None:
     if DIRECTORY.exists():
         shutil.rmtree(DIRECTORY)
 
 
-def client_hosts():
+def client_hosts() -> list[str]:
     """A member uses only itself, so that the loss of another host delays no request."""
     if is_member():
         return ["127.0.0.1:2379"]
     return [f"{address(name)}:2379" for name in members()]
 
 
-def peer_url(name):
+def peer_url(name: str) -> str:
     return f"http://{address(name)}:2380"
 
 
-def call(host, path, body):
-    return json.loads(request(f"http://{host}/v3/{path}", body))
+def call(host: str, path: str, body: object) -> Response:
+    response: Response = json.loads(request(f"http://{host}/v3/{path}", body))
+    return response
 
 
-def put(key, value):
+def put(key: str, value: str) -> None:
     encoded = {"key": base64.b64encode(key.encode()).decode(), "value": base64.b64encode(value.encode()).decode()}
     call("127.0.0.1:2379", "kv/put", encoded)
 
 
-def awaits_former_members():
+def awaits_former_members() -> bool:
     """Reports whether other members have run before. One that has only been added has no name."""
     listed = call("127.0.0.1:2379", "cluster/member/list", {})["members"]
     return sum("name" in member for member in listed) > 1
 
 
-def join(through):
+def join(through: str) -> list[str]:
     """Replaces this server's member, whose data is lost, and returns the names of all members."""
     host = f"{address(through)}:2379"
     own_urls = [peer_url(own_name())]
     listed = call(host, "cluster/member/list", {"linearizable": True})["members"]
     own = next((member for member in listed if member["peerURLs"] == own_urls), None)
-    has_started = own is not None and "name" in own
-    if has_started:
+    if own is not None and "name" in own:  # it has run before
         call(host, "cluster/member/remove", {"ID": own["ID"]})
-    if has_started or own is None:
+        own = None
+    if own is None:
         listed = call(host, "cluster/member/add", {"peerURLs": own_urls})["members"]
     urls = [member["peerURLs"][0] for member in listed]
     return [name for name in members() if peer_url(name) in urls]
 
 
-def start(names, state):
+def start(names: list[str], state: Literal["new", "existing"]) -> subprocess.Popen[bytes]:
     """Starts the member. etcd ignores both arguments if it has data."""
     return subprocess.Popen([
         "etcd", "--name", own_name(), "--data-dir", DIRECTORY, "--log-level", "error",
@@ -81,7 +97,7 @@ def start(names, state):
     ])
 
 
-def lead_elsewhere():
+def lead_elsewhere() -> None:
     """Passes the leadership on, if this member has it.
 
     A new leader of etcd renews all leases. That would delay the failover if its predecessor was lost with the primary.

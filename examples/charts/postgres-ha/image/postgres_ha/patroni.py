@@ -9,12 +9,14 @@ import pathlib
 import shutil
 import subprocess
 import tempfile
+from collections.abc import Callable
+from typing import TypedDict
 
 from psycopg2 import sql
 from psycopg2.extensions import encrypt_password
 
 from . import etcd
-from .common import DATA, RUN, UNAVAILABLE, Failure, address, cursor, ordinal, own_name, request, secret
+from .common import DATA, RUN, UNAVAILABLE, Failure, address, cursor, ordinal, own_name, request, secret, select_value
 
 PGDATA = DATA / "postgres"
 SCOPE = "postgres"
@@ -27,7 +29,14 @@ SHARED_PARAMETERS = {
 }
 
 
-def check_version():
+class Member(TypedDict, total=False):
+    name: str
+    host: str
+    role: str
+    state: str
+
+
+def check_version() -> None:
     """Refuse a version of Patroni that can lose commits"""
     version = importlib.metadata.version("patroni")
     if int(version.split(".")[0]) < 4:
@@ -37,12 +46,12 @@ def check_version():
         )
 
 
-def has_database():
+def has_database() -> bool:
     """pg_basebackup writes this file last."""
     return (PGDATA / "global" / "pg_control").exists()
 
 
-def parameters():
+def parameters() -> dict[str, object]:
     """Returns the settings for postgresql.conf."""
     volume_mb = shutil.disk_usage(DATA).total >> 20
     return {
@@ -52,7 +61,7 @@ def parameters():
     }
 
 
-def check_parameters():
+def check_parameters() -> None:
     """Patroni would drop an invalid setting, and continue."""
     with tempfile.TemporaryDirectory() as directory:
         pathlib.Path(directory, "postgresql.conf").touch()
@@ -62,7 +71,7 @@ def check_parameters():
         raise Failure(f"correct the chart's value parameters: {result.stderr.strip()}")
 
 
-def shared_settings():
+def shared_settings() -> dict[str, object]:
     """Returns the settings that all servers read from etcd."""
     shared = {name: value for name, value in parameters().items() if name in SHARED_PARAMETERS}
     return {
@@ -80,7 +89,7 @@ def shared_settings():
     }
 
 
-def own_settings():
+def own_settings() -> dict[str, object]:
     host = address(own_name())
     return {
         "scope": SCOPE,
@@ -101,7 +110,7 @@ def own_settings():
             "pgpass": str(RUN / "pgpass"),
             "use_unix_socket": True,
             "use_unix_socket_repl": True,
-            "parameters": {**parameters(), "unix_socket_directories": str(RUN)},
+            "parameters": dict(parameters(), unix_socket_directories=str(RUN)),
             "pg_hba": [
                 "local all all trust",
                 "local replication all trust",
@@ -120,12 +129,12 @@ def own_settings():
     }
 
 
-def publish_settings():
+def publish_settings() -> None:
     """Patroni would read them from its file only once, when it creates the database."""
     etcd.put(f"/service/{SCOPE}/config", json.dumps(shared_settings()))
 
 
-def start(may_create_database):
+def start(may_create_database: bool) -> subprocess.Popen[bytes]:
     settings = own_settings()
     if may_create_database:
         settings["bootstrap"] = {
@@ -140,7 +149,7 @@ def start(may_create_database):
     return subprocess.Popen(["patroni", path], env={**os.environ, "TMPDIR": str(RUN)})
 
 
-def passes(check):
+def passes(check: str) -> bool:
     try:
         request(f"{URL}/{check}")
     except UNAVAILABLE:
@@ -148,16 +157,17 @@ def passes(check):
     return True
 
 
-def members():
-    return json.loads(request(f"{URL}/cluster"))["members"]
+def members() -> list[Member]:
+    listed: list[Member] = json.loads(request(f"{URL}/cluster"))["members"]
+    return listed
 
 
-def post(path, body, timeout):
+def post(path: str, body: object, timeout: float) -> str:
     credentials = base64.b64encode(f"patroni:{secret('api-password')}".encode()).decode()
     return request(f"{URL}/{path}", body, {"Authorization": f"Basic {credentials}"}, timeout).decode()
 
 
-def hand_over(refuse_clients):
+def hand_over(refuse_clients: Callable[[], None]) -> None:
     """Makes a standby the primary. An update begins with the highest ordinal, which it will not stop again."""
     standbys = [member["name"] for member in members() if member.get("state") == "streaming"]
     if not standbys:
@@ -173,38 +183,37 @@ def hand_over(refuse_clients):
             logging.warning("cannot hand over to %s: %s", candidate, error)
 
 
-def set_up(event):
+def set_up(event: list[str]) -> None:
     """Create the application's role and database on the primary, and set its password"""
     if "replica" in event:  # a callback gets the role
         return
     username = os.environ["USERNAME"]
     name = os.environ["DATABASE"]
     with cursor(options="-c synchronous_commit=local") as database:
-        database.execute("SELECT pg_is_in_recovery()")
-        if database.fetchone()[0]:
+        if select_value(database, "SELECT pg_is_in_recovery()"):
             return
         database.execute("SELECT FROM pg_roles WHERE rolname = %s", [username])
         verb = "ALTER" if database.rowcount else "CREATE"
-        verifier = encrypt_password(secret("password"), username, database, "scram-sha-256")
+        verifier = encrypt_password(secret("password"), username, database, "scram-sha-256")  # type: ignore[no-untyped-call]
         database.execute(sql.SQL(verb + " ROLE {} LOGIN PASSWORD %s").format(sql.Identifier(username)), [verifier])
         database.execute("SELECT FROM pg_database WHERE datname = %s", [name])
         if not database.rowcount:
             database.execute(sql.SQL("CREATE DATABASE {} OWNER {}").format(sql.Identifier(name), sql.Identifier(username)))
 
 
-def has_missed_wal():
+def has_missed_wal() -> bool:
     """Reports whether this standby needs WAL that the primary has removed. It would wait for it for ever."""
     listed = members()
     primary = next((member for member in listed if member["role"] == "leader" and member["state"] == "running"), None)
     if primary is None or primary["name"] == own_name():
         return False
     with cursor() as own:
-        own.execute("SELECT greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())")
-        position = own.fetchone()[0]
+        position = select_value(own, "SELECT greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())")
     with cursor(host=primary["host"], password=secret("superuser-password")) as database:
         # A file's name is its timeline, followed by its position.
-        database.execute(
+        is_removed = select_value(
+            database,
             "SELECT substr(pg_walfile_name(%s), 9) < min(substr(name, 9)) FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}$'",
-            [position],
+            position,
         )
-        return bool(database.fetchone()[0])
+        return bool(is_removed)

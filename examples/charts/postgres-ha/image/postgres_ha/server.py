@@ -5,7 +5,10 @@ import logging
 import os
 import shutil
 import signal
+import subprocess
 import threading
+from collections.abc import Callable
+from typing import TypeVar, cast
 
 import psycopg2
 
@@ -15,10 +18,13 @@ from .common import UNAVAILABLE, Failure, address, own_name, request
 START_RETRY_SECONDS = 0.5
 REPAIR_SECONDS = 5
 
+Result = TypeVar("Result")
+Survey = dict[str, status.Stored | None]
 
-def survey():
+
+def survey() -> Survey:
     """Returns what each other etcd member stores, or None for one that does not respond."""
-    stored = {}
+    stored: Survey = {}
     for name in etcd.members():
         if name == own_name():
             continue
@@ -29,17 +35,17 @@ def survey():
     return stored
 
 
-def with_database(others):
+def with_database(others: Survey) -> list[str]:
     return [name for name, stored in others.items() if stored and stored["database"]]
 
 
-def is_last_copy(others):
+def is_last_copy(others: Survey) -> bool:
     """Reports whether an operator has given up the volumes of the two other members."""
     are_empty = all(stored is not None and not any(stored.values()) for stored in others.values())
     return are_empty and patroni.has_database()
 
 
-def start_etcd():
+def start_etcd() -> subprocess.Popen[bytes]:
     """Returns the process, or raises the reason to wait."""
     if etcd.has_data():
         return etcd.start([own_name()], "existing")
@@ -59,13 +65,13 @@ def start_etcd():
     return etcd.start(etcd.members(), "new")
 
 
-def require_responses(others):
+def require_responses(others: Survey) -> None:
     missing = [name for name, stored in others.items() if stored is None]
     if missing:  # a new, empty database must not replace the one that they may have
         raise Failure(f"waiting for {' and '.join(missing)}, because this server's volume is empty")
 
 
-def may_create_database():
+def may_create_database() -> bool:
     """Patroni asks only etcd whether a database exists, and a new etcd does not know of the last copy."""
     if patroni.has_database() or not etcd.is_member():
         return False
@@ -77,12 +83,12 @@ def may_create_database():
 
 
 class Server:
-    def __init__(self):
+    def __init__(self) -> None:
         self.status = status.Status()
         self.stopping = threading.Event()
-        self.processes = []  # in the order of their starts
+        self.processes: list[subprocess.Popen[bytes]] = []  # in the order of their starts
 
-    def retry(self, step):
+    def retry(self, step: Callable[[], Result]) -> Result:
         """Repeats a step until it succeeds, and logs each new reason."""
         reason = None
         while not self.stopping.is_set():
@@ -97,12 +103,13 @@ class Server:
             self.stopping.wait(START_RETRY_SECONDS)
         raise SystemExit(0)
 
-    def check_processes(self):
+    def check_processes(self) -> None:
         for process in self.processes:
             if process.poll() is not None:
-                raise Failure(f"{process.args[0]} has exited with status {process.returncode}")
+                program = cast(list[str], process.args)[0]
+                raise Failure(f"{program} has exited with status {process.returncode}")
 
-    def start(self):
+    def start(self) -> None:
         self.status.start()
         if etcd.is_member():
             self.processes.append(self.retry(start_etcd))
@@ -111,18 +118,18 @@ class Server:
             self.retry(remove_partial_copy)
         self.processes.append(patroni.start(self.retry(may_create_database)))
 
-    def publish_settings(self):
+    def publish_settings(self) -> None:
         self.check_last_copy()
         patroni.publish_settings()
 
-    def check_last_copy(self):
+    def check_last_copy(self) -> None:
         """The other members cannot rejoin an etcd that has lost its majority, so the next task creates a new one."""
         if etcd.is_member() and is_last_copy(survey()) and etcd.awaits_former_members():
             self.stop()
             etcd.erase()
             raise SystemExit("postgres-ha: restarting, because this server has the last copy of the data")
 
-    def repair(self):
+    def repair(self) -> None:
         if patroni.passes("primary") and etcd.is_member():
             etcd.lead_elsewhere()
         if status.is_ready():
@@ -132,7 +139,7 @@ class Server:
             logging.warning("copying the database again, because the primary no longer has the WAL that this standby needs")
             patroni.post("reinitialize", {}, timeout=30)
 
-    def run(self):
+    def run(self) -> None:
         self.start()
         while not self.stopping.wait(REPAIR_SECONDS):
             self.check_processes()
@@ -143,14 +150,14 @@ class Server:
         if patroni.passes("primary"):
             patroni.hand_over(self.status.refuse_clients)
 
-    def stop(self):
+    def stop(self) -> None:
         while self.processes:
             process = self.processes.pop()
             process.terminate()
             process.wait()
 
 
-def remove_partial_copy():
+def remove_partial_copy() -> None:
     """Patroni does not start on what an interrupted pg_basebackup has left."""
     if not os.listdir(patroni.PGDATA):
         return
@@ -159,7 +166,7 @@ def remove_partial_copy():
     shutil.rmtree(patroni.PGDATA)
 
 
-def serve():
+def serve() -> None:
     """Run etcd, Patroni and PostgreSQL"""
     patroni.check_version()
     patroni.check_parameters()

@@ -6,6 +6,7 @@ import json
 import threading
 import time
 import urllib.error
+from typing import TypedDict
 
 from . import etcd, patroni
 from .common import UNAVAILABLE, request
@@ -15,7 +16,14 @@ POLL_SECONDS = 0.25
 VALID_SECONDS = 3
 
 
-def is_ready():
+class Stored(TypedDict):
+    """What a server's volume holds."""
+
+    etcd: bool
+    database: bool
+
+
+def is_ready() -> bool:
     """Reports whether another server may be stopped."""
     return patroni.passes("readiness") and patroni.passes("read-only-quorum")
 
@@ -25,16 +33,16 @@ class Status(http.server.ThreadingHTTPServer):
 
     request_queue_size = 1024
 
-    def __init__(self):
+    def __init__(self) -> None:
         super().__init__(("", PORT), Handler)
         self.is_handing_over = False
-        self.role = (False, 0)  # whether this is the primary, and when Patroni was asked
+        self.role = (False, 0.0)  # whether this is the primary, and when Patroni was asked
 
-    def start(self):
-        for target in self.serve_forever, self.poll:
-            threading.Thread(target=target, daemon=True).start()
+    def start(self) -> None:
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+        threading.Thread(target=self.poll, daemon=True).start()
 
-    def poll(self):
+    def poll(self) -> None:
         while True:
             asked_at = time.monotonic()
             try:
@@ -46,10 +54,10 @@ class Status(http.server.ThreadingHTTPServer):
                 pass  # the last result expires
             time.sleep(POLL_SECONDS)
 
-    def refuse_clients(self):
+    def refuse_clients(self) -> None:
         self.is_handing_over = True
 
-    def primary_status(self):
+    def primary_status(self) -> http.HTTPStatus:
         """After one 404, a proxy sends no new clients. After several other errors, it also closes their connections."""
         is_primary, asked_at = self.role
         if self.is_handing_over:
@@ -58,24 +66,26 @@ class Status(http.server.ThreadingHTTPServer):
             return http.HTTPStatus.SERVICE_UNAVAILABLE
         return http.HTTPStatus.OK if is_primary else http.HTTPStatus.NOT_FOUND
 
-    def handle_error(self, *_):
+    def handle_error(self, *_: object) -> None:
         """Proxies reset their connections once they have the status."""
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
-    def do_GET(self):
+    server: Status
+
+    def do_GET(self) -> None:
         if self.path == "/primary":
             self.respond(self.server.primary_status())
         elif self.path == "/ready":
             self.respond(http.HTTPStatus.OK if is_ready() else http.HTTPStatus.SERVICE_UNAVAILABLE)
         else:
-            self.respond(http.HTTPStatus.OK, json.dumps({"etcd": etcd.has_data(), "database": patroni.has_database()}))
+            self.respond(http.HTTPStatus.OK, json.dumps(Stored(etcd=etcd.has_data(), database=patroni.has_database())))
 
-    def respond(self, status, body=""):
+    def respond(self, status: http.HTTPStatus, body: str = "") -> None:
         self.send_response(status)
-        self.send_header("Content-Length", len(body))
+        self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body.encode())
 
-    def log_message(self, *_):
+    def log_message(self, format: str, *_: object) -> None:
         pass
