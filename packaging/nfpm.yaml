@@ -21,6 +21,8 @@ contents:
   - {src: root/usr/share/zsh/site-functions/_shoal, dst: /usr/share/zsh/vendor-completions/_shoal, packager: deb}
   - {src: root/usr/share/man/man1/*, dst: /usr/share/man/man1/}
   - {src: LICENSE, dst: /usr/share/doc/shoal/copyright}
+  # Not below doc, which minimal systems leave out.
+  - {src: THIRD-PARTY-LICENSES, dst: /usr/share/licenses/shoal/THIRD-PARTY-LICENSES}
   - {src: root/etc/shoal/daemon.yaml, dst: /etc/shoal/daemon.yaml, type: config|noreplace}
 scripts:
   postinstall: postinstall

@@ -54,6 +54,8 @@ func TestDebianPackage(t *testing.T) {
 		h.fails("systemctl is-active shoal", "inactive")
 	}
 	manager.succeeds("dpkg --listfiles shoal | grep -e service-create -e compl", "man1/shoal-service-create.1.gz", "completions/shoal", "_shoal", "shoal.fish")
+	manager.succeeds("grep hashicorp/raft@ /usr/share/licenses/shoal/THIRD-PARTY-LICENSES")
+	manager.succeeds("tar -tf "+dist+"/old/*.tar.gz | grep LICENSE", "/LICENSE\n", "/THIRD-PARTY-LICENSES\n")
 	manager.succeeds("echo 'metrics-addr: 127.0.0.1:9323' >>/etc/shoal/daemon.yaml")
 	manager.succeeds("shoal init --state-dir /var/lib/cluster --advertise-addr "+l.Host(1).Addr, "docker context create shoal")
 	worker.succeeds("shoal join --token " + strings.TrimSpace(manager.succeeds("shoal join-token -q worker")) + " " + l.Host(1).Addr)
