@@ -4,6 +4,7 @@ package dashboard
 
 import (
 	"fmt"
+	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -42,9 +43,14 @@ func newBrowser(t *testing.T, host *lab.Host) *browser {
 	b := &browser{t: t, page: chromium.Start(t, host)}
 	// Leaving a page aborts its polls. Chromium reports real network errors separately.
 	b.expectErrors("htmx:error: Failed to fetch")
+	// A poll can time out beside deploys and backups, and is repeated. A page or an action must not.
+	isPoll := map[proto.NetworkRequestID]bool{}
 	var watching sync.WaitGroup
 	watching.Go(b.page.EachEvent(
 		func(e *proto.LogEntryAdded) {
+			if isPoll[e.Entry.NetworkRequestID] && strings.Contains(e.Entry.Text, "status of 504 ") {
+				return
+			}
 			if e.Entry.Level == proto.LogLogEntryLevelError || e.Entry.Source == proto.LogLogEntrySourceSecurity {
 				b.report(e.Entry.Text + " " + e.Entry.URL)
 			}
@@ -57,7 +63,10 @@ func newBrowser(t *testing.T, host *lab.Host) *browser {
 		func(e *proto.RuntimeExceptionThrown) {
 			b.report(e.ExceptionDetails.Text + fmt.Sprint(e.ExceptionDetails.Exception))
 		},
-		func(e *proto.NetworkRequestWillBeSent) { b.checkRequest(e.Request.URL) },
+		func(e *proto.NetworkRequestWillBeSent) {
+			isPoll[e.RequestID] = e.Type == proto.NetworkResourceTypeFetch && e.Request.Method == http.MethodGet
+			b.checkRequest(e.Request.URL)
+		},
 		func(e *proto.NetworkWebSocketCreated) { b.checkRequest("http" + strings.TrimPrefix(e.URL, "ws")) },
 	))
 	t.Cleanup(func() {

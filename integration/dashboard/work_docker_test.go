@@ -67,7 +67,6 @@ func (s *scenario) awaitShop(want string) {
 }
 
 func (s *scenario) readCompose() {
-	s.expectErrors(`status of 504 `) // a poll can time out beside deploys and backups, and is repeated
 	for _, h := range s.cluster.managers {
 		harness.EngineDocker(s.t, h, "tag", image, localImage+":1")
 		harness.EngineDocker(s.t, h, "tag", image, localImage+":2")

@@ -10,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"shoal/api"
-	"shoal/api/notify"
 	"shoal/api/volumespec"
 	"shoal/integration/harness"
 	"shoal/integration/lab"
@@ -51,17 +49,12 @@ func TestProtectionRestores(t *testing.T) {
 	// The drained node had the only place for a standby copy. That problem lasts until a copy is complete,
 	// and each restore cancels the copy that is in progress.
 	harness.WaitFor(t, "a new standby copy, and no problems", func() (string, bool) {
-		listed := slices.DeleteFunc(listProblems(t, d.Host(1)), dependsOnSpeed)
+		listed := listProblems(t, d.Host(1))
 		return fmt.Sprintf("%+v", listed), len(listed) == 0
 	})
 	if volumes := d.shoal(t, "volume", "ls", "--quiet"); strings.Contains(volumes, "verify-") {
 		t.Errorf("a drill has left a volume:\n%s", volumes)
 	}
-}
-
-// dependsOnSpeed reports whether a busy machine is enough to cause a problem. Benchmarks measure the pauses.
-func dependsOnSpeed(p api.Problem) bool {
-	return p.Kind == notify.VolumePaused
 }
 
 // plannedWork must lose no write. It gets the host that has the data.

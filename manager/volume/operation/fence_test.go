@@ -143,3 +143,33 @@ func TestFenceNeedsNoConfirmedLease(t *testing.T) {
 		}
 	})
 }
+
+// The end of a lease lets a fence power a host off, so each condition alone must prevent it.
+func TestUnconfirmedLeaseEndsOnlyOnALostNode(t *testing.T) {
+	const after = 15 * time.Second // of the volume db
+	for name, c := range map[string]struct {
+		downFor, silence time.Duration
+		isLocal, ends    bool
+	}{
+		"lost":                        {downFor: after, silence: after + leaseMargin, ends: true},
+		"ready":                       {silence: time.Hour},
+		"down only briefly":           {downFor: after - time.Second, silence: time.Hour},
+		"heard from, or a new leader": {downFor: time.Hour, silence: after + leaseMargin - time.Second},
+		"local data":                  {downFor: time.Hour, silence: time.Hour, isLocal: true},
+	} {
+		withFence(t, func(w *world) {
+			w.power("a", c.downFor == 0)
+			w.editNode("a", func(n *state.Node) { n.DownSince = time.Now().Add(-c.downFor) })
+			p := *w.volume("db")
+			p.Lease = nil
+			if c.isLocal {
+				p.Location.Storage = volumespec.Storage{Driver: volumespec.Directory}
+			}
+			pl := &failoverPlanner{Planner: Planner{v: w.View(), now: time.Now()}, silence: c.silence}
+			hasEnded := pl.endUnconfirmedLease(&p)
+			if hasEnded != c.ends || hasEnded != (len(pl.changes) == 1) {
+				w.t.Errorf("%s: ended is %t with %d changes, want %t", name, hasEnded, len(pl.changes), c.ends)
+			}
+		})
+	}
+}

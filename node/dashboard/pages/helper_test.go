@@ -15,6 +15,7 @@ import (
 	"shoal/api"
 	"shoal/api/access"
 	"shoal/api/client"
+	"shoal/cli/compose"
 	"shoal/internal/httperr"
 	"shoal/internal/wire"
 	managerapi "shoal/manager/api"
@@ -39,7 +40,8 @@ type cluster struct {
 }
 
 func newCluster(tb testing.TB, store *statetest.Store) *cluster {
-	c := &cluster{TB: tb, store: store, pages: New(Config{Log: slog.New(slog.NewTextHandler(tb.Output(), nil))}), routes: http.NewServeMux()}
+	config := Config{Log: slog.New(slog.NewTextHandler(tb.Output(), nil)), Composer: compose.Describer{}}
+	c := &cluster{TB: tb, store: store, pages: New(config), routes: http.NewServeMux()}
 	leader, err := managerapi.New(managerapi.Config{Store: store, Linearizable: c.view, Problems: c.listProblems, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		tb.Fatal(err)

@@ -162,7 +162,7 @@ func TestSecretsAreHidden(t *testing.T) {
 	c := newShop(t, "shop")
 	secrets := []string{"password-of", "sensitive-value"}
 	c.get("/services/web").expect(http.StatusOK, "DB_PASSWORD").without(secrets...)
-	c.get("/services/web/diff?from=1&to=2").expect(http.StatusOK, "<del>web:1</del><ins>web:2</ins>", "DSN=(hidden)").without(secrets...)
+	c.get("/services/web/diff?from=1&to=2").expect(http.StatusOK, "<del>    image: web:1</del><ins>    image: web:2</ins>", "DSN: (hidden)").without(secrets...)
 	c.get("/releases/shop/diff?from=1&to=2").expect(http.StatusOK, "<del>11</del><ins>12</ins>", "(hidden)").without(secrets...)
 	c.get("/services/web/diff?from=7&to=2").expect(http.StatusNotFound, "Revision 7 of web is not stored")
 }
