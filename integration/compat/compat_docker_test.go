@@ -208,7 +208,8 @@ func (d *side) addRegistry(t *testing.T, l *lab.Lab) {
 
 func build(t *testing.T, bin, web string) *lab.Lab {
 	t.Helper()
-	l := lab.ForTest(t, lab.Config{Hosts: hosts, Shoal: bin, EngineArgs: []string{"--node-generic-resource", "gpu=2"}})
+	recordedOn := []lab.HostConfig{{Engine: "installed"}} // Swarm's responses differ between engines
+	l := lab.ForTest(t, lab.Config{Hosts: hosts, Shoal: bin, PerHost: recordedOn, EngineArgs: []string{"--node-generic-resource", "gpu=2"}})
 	if err := l.LoadImage(t.Context(), lab.WebImage("web:1", web)); err != nil {
 		t.Fatal(err)
 	}

@@ -1,11 +1,14 @@
 package harness
 
 import (
+	"maps"
+	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/integration/internal/budget"
 )
 
 // Scenario is a test that shares a site with others.
@@ -14,14 +17,14 @@ type Scenario func(*testing.T, *Site)
 // Scenarios are scenarios by the names of their subtests.
 type Scenarios map[string]Scenario
 
-// Parallel runs scenarios at the same time, and waits for them. Each must have its
+// Parallel runs as many scenarios at once as the machine has room for, and waits for all. Each must have its
 // own names and ports, and must leave nodes and daemons alone.
 func (s *Site) Parallel(t *testing.T, scenarios Scenarios) {
-	var all sync.WaitGroup
-	for name, scenario := range scenarios {
-		all.Go(func() { t.Run(name, func(t *testing.T) { scenario(t, s) }) })
+	var subtests []func()
+	for _, name := range slices.Sorted(maps.Keys(scenarios)) {
+		subtests = append(subtests, func() { t.Run(name, func(t *testing.T) { scenarios[name](t, s) }) })
 	}
-	all.Wait()
+	Must(t, budget.RunScenarios(len(s.Hosts()), subtests))
 }
 
 // Alone runs a scenario that disturbs the cluster, after it has removed the services

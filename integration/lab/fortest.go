@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"shoal/integration/internal/budget"
 	"shoal/integration/lab/debian"
 	"shoal/internal/tiertest"
 )
@@ -15,13 +16,14 @@ import (
 // must have left nothing; when it failed, the ends of the daemons' logs are
 // printed first, and all logs are kept (see KeepLogs). Without cfg.PerHost,
 // hosts run the engine that $SHOAL_LAB_ENGINE names.
-// The test is skipped if a download fails.
+// It waits until the machine has room for the hosts. The test is skipped if a download fails.
 func ForTest(t testing.TB, cfg Config) *Lab {
 	t.Helper()
 	if cfg.PerHost == nil {
 		cfg.PerHost = []HostConfig{{Engine: os.Getenv("SHOAL_LAB_ENGINE")}}
 	}
 	cfg.Name = cmp.Or(cfg.Name, t.Name())
+	budget.ReserveHosts(t, cfg.Hosts)
 	l, err := New(t.Context(), cfg)
 	if errors.Is(err, debian.ErrDownload) {
 		tiertest.Unavailable(t, err)

@@ -10,11 +10,9 @@ import (
 	"shoal/integration/lab"
 )
 
-// TestDockerSeesNetworks is what the docker command line prints of networks, on
+// dockerSeesNetworks is what the docker command line prints of networks, on
 // a manager and on a worker, and what becomes of the places of containers.
-func TestDockerSeesNetworks(t *testing.T) {
-	t.Parallel()
-	s := harness.FormSite(t, 2, 1)
+func dockerSeesNetworks(t *testing.T, s *harness.Site) {
 	manager, worker := s.Host(1), s.Host(2)
 	id := harness.Docker(t, manager, "network", "create", "-d", "overlay", "--attachable", "--subnet", "10.77.0.0/24", "--label", "a=b", "front")
 	harness.Docker(t, manager, "network", "create", "lan")

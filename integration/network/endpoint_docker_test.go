@@ -16,9 +16,7 @@ import (
 
 const inDefault = ".default.svc.cluster.local"
 
-func TestEndpoints(t *testing.T) {
-	t.Parallel()
-	s := harness.FormSite(t, 2, 1)
+func namedEndpoints(t *testing.T, s *harness.Site) {
 	h := s.Host(1)
 	harness.Shoal(t, h, "network", "create", "--ipv6", "front")
 	s.CreateService(t, "web", "--mode global --network front -e UDP_ADDR=:9000 --hostname web-{{.Node.Hostname}} "+
@@ -45,6 +43,7 @@ func TestEndpoints(t *testing.T) {
 			harness.Must(t, h.Daemon().Kill9())
 			hasRecords(t, task, "_http._tcp.site"+inDefault, dns.TypeSRV, "0 1 81 site"+inDefault+".")
 			hasRecords(t, task, "missing"+inDefault, dns.TypeA, "NXDOMAIN")
+			harness.StartDaemon(t, h)
 		}},
 	} {
 		t.Run(part.name, func(t *testing.T) { part.run(t, s, task) })

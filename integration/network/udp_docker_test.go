@@ -36,23 +36,21 @@ func allAnswered(t *testing.T, clients []*harness.UDPClient, want string) {
 	}
 }
 
-// TestUDPClientsKeepTheirSocket has clients that send before the rules for them exist.
-func TestUDPClientsKeepTheirSocket(t *testing.T) {
-	t.Parallel()
-	s := harness.FormSite(t, 2, 1)
+// udpClientsKeepTheirSocket has clients that send before the rules for them exist.
+func udpClientsKeepTheirSocket(t *testing.T, s *harness.Site) {
 	h1, h2 := s.Host(1), s.Host(2)
-	harness.Shoal(t, h1, "network", "create", "front")
-	task := s.RunService(t, h1, "client", "--network front")
+	harness.Shoal(t, h1, "network", "create", "datagrams")
+	task := s.RunService(t, h1, "client", "--network datagrams")
 
 	clients := append(udpClients(t, 7002, h1, h2), harness.HostNamespace(h1).StartUDP(t, "127.0.0.1:7002"))
 	hostMode := harness.Outside.StartUDP(t, harness.At(h2.Addr, 7003))
 	hostMode.AwaitUntranslated(t, h2)
 	s.CreateService(t, "direct", echoFlags+"--constraint node.hostname==h2 -p mode=host,published=7003,target=7000,protocol=udp")
-	s.RunService(t, h2, "echo", echoFlags+"--network front -p 7002:7000/udp")
+	s.RunService(t, h2, "echo", echoFlags+"--network datagrams -p 7002:7000/udp")
 	allAnswered(t, clients, "echo to ")
 	hostMode.Answered(t, "direct to ")
 
-	vip := s.VIP(t, "echo", "front")
+	vip := s.VIP(t, "echo", "datagrams")
 	// The firewall's own rules keep conntrack at work while shoal's are missing.
 	harness.Must(t, h1.Daemon().Pause())
 	const firewall = "table inet own { chain in { type filter hook input priority 0; ct state invalid drop; }; }"

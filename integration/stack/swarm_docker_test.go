@@ -16,16 +16,15 @@ import (
 // TestStacksWrittenForSwarm deploys files from h1. They are in its /run, which h2 does not share.
 func TestStacksWrittenForSwarm(t *testing.T) {
 	tiertest.FullOnly(t)
-	s := harness.FormSite(t, 3, 1, lab.HostConfig{Engine: "28"}, lab.HostConfig{Engine: "installed"}, lab.HostConfig{Engine: "28"})
+	s := harness.FormSite(t, 3, 1, lab.HostConfig{Engine: "newest"}, lab.HostConfig{Engine: "installed"}, lab.HostConfig{Engine: "newest"})
+	scenarios := harness.Scenarios{}
 	for name, run := range map[string]func(*testing.T, *harness.Site, project){
 		"binds": missingBinds, "takeover": takeover, "periodic": periodicAndAbsent,
 		"slow": slowDependency, "elsewhere": anotherNode, "broken": failureLogs, "refused": refusalHasLine, "data": dataIsNotReplaced,
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			run(t, s, project{t, s.Host(1), name})
-		})
+		scenarios[name] = func(t *testing.T, s *harness.Site) { run(t, s, project{t, s.Host(1), name}) }
 	}
+	s.Parallel(t, scenarios)
 }
 
 // project is a directory on a host, and the stack of the same name.

@@ -25,10 +25,8 @@ volumes:
   data: {x-claim: {}}
 `
 
-// TestDatabaseMovesToAnotherClass also restores a snapshot of the moved database, and deploys its unchanged claim again.
-func TestDatabaseMovesToAnotherClass(t *testing.T) {
-	t.Parallel()
-	s := harness.FormSite(t, 1, 1)
+// databaseMovesToAnotherClass also restores a snapshot of the moved database, and deploys its unchanged claim again.
+func databaseMovesToAnotherClass(t *testing.T, s *harness.Site) {
 	harness.Available(t, s.LoadDebianImages(t.Context(), debian.PostgreSQL()))
 	user := harness.User{Host: s.Host(1), Dir: t.TempDir()}
 	harness.Must(t, os.WriteFile(filepath.Join(user.Dir, "compose.yaml"), []byte(classCompose), 0o600))

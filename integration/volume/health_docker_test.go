@@ -12,10 +12,8 @@ import (
 	"shoal/integration/harness"
 )
 
-// TestHealthChecksBetweenSnapshots pauses a task more often than its check is due.
-func TestHealthChecksBetweenSnapshots(t *testing.T) {
-	t.Parallel()
-	s := harness.FormSite(t, 1, 1)
+// healthChecksBetweenSnapshots pauses a task more often than its check is due.
+func healthChecksBetweenSnapshots(t *testing.T, s *harness.Site) {
 	h := s.Host(1)
 	file := writeTo(t, t.TempDir(), "compose.yaml", `
 services:

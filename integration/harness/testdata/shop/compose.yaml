@@ -17,7 +17,7 @@ services:
     secrets: [password]
     healthcheck:
       test: ["CMD", "/bin/web", "check", "http://127.0.0.1:8080/"]
-      interval: 1s
+      interval: 3s
 
 networks:
   front:

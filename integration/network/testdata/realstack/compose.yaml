@@ -3,7 +3,7 @@ x-nginx: &nginx
   image: lab/nginx:debian
   command: [sh, -c, 'sed "s/VERSION/${VERSION}/" /nginx.conf >/run/nginx.conf && exec nginx -c /run/nginx.conf']
   stop_signal: SIGQUIT
-  healthcheck: {test: [CMD, wget, -qO-, "http://127.0.0.1/health"], interval: 2s, start_period: 2m}
+  healthcheck: {test: [CMD, wget, -qO-, "http://127.0.0.1/health"], interval: 4s, start_period: 2m}
   networks: [front]
   deploy:
     replicas: 2 # fewer than nodes, so that one node has to forward
@@ -32,7 +32,7 @@ services:
         fi
         exec postgres -h '*' -k /tmp
     stop_signal: SIGINT
-    healthcheck: {test: [CMD, pg_isready, -h, 127.0.0.1, -U, postgres], interval: 2s, start_period: 2m}
+    healthcheck: {test: [CMD, pg_isready, -h, 127.0.0.1, -U, postgres], interval: 4s, start_period: 2m}
     secrets: [password]
     volumes: ["db:/data"]
     networks: [back]
@@ -40,7 +40,7 @@ services:
   cache:
     image: lab/redis:debian
     command: [redis-server, --protected-mode, "no", --dir, /data, --appendonly, "yes"]
-    healthcheck: {test: [CMD, redis-cli, ping], interval: 2s, start_period: 2m}
+    healthcheck: {test: [CMD, redis-cli, ping], interval: 4s, start_period: 2m}
     volumes: ["cache:/data"]
     networks: [back]
     deploy: {placement: {constraints: [node.hostname == h3]}}

@@ -22,7 +22,7 @@ services:
         fi
         exec postgres -h '*' -k /tmp
     stop_signal: SIGINT
-    healthcheck: {test: [CMD, pg_isready, -h, 127.0.0.1, -U, postgres], interval: 2s, start_period: 2m}
+    healthcheck: {test: [CMD, pg_isready, -h, 127.0.0.1, -U, postgres], interval: 4s, start_period: 2m}
     secrets: [password]
     volumes: [db:/data]
   migrate:
@@ -35,7 +35,7 @@ services:
     command: [python3, -m, gunicorn, notes.wsgi]
     volumes: [./gunicorn.conf.py:/app/gunicorn.conf.py:ro]
     ports: ["8080:8080"]
-    healthcheck: {test: [CMD, wget, -qO-, "http://127.0.0.1:8080/"], interval: 2s, start_period: 2m}
+    healthcheck: {test: [CMD, wget, -qO-, "http://127.0.0.1:8080/"], interval: 4s, start_period: 2m}
     depends_on:
       migrate: {condition: service_completed_successfully}
     deploy:

@@ -1,0 +1,16 @@
+//go:build docker
+
+package volume
+
+import (
+	"testing"
+
+	"shoal/integration/harness"
+)
+
+func TestOneHost(t *testing.T) {
+	t.Parallel()
+	s := harness.FormSite(t, 1, 1)
+	s.Alone(t, "AnotherClass", databaseMovesToAnotherClass)
+	s.Alone(t, "HealthChecks", healthChecksBetweenSnapshots)
+}
