@@ -29,7 +29,7 @@ func TestEngineDifferences(t *testing.T) {
 		Engine: "newest", ContainerdStore: true,
 		// The proxy also catches the engine's fallback from the mirror to the real Hub.
 		EngineArgs: []string{"--registry-mirror=http://" + hubMirror, "--https-proxy=http://" + hubMirror, "--no-proxy=0.0.0.0/0"},
-	}, lab.HostConfig{Engine: "installed"}, lab.HostConfig{Engine: "28"})
+	}, lab.HostConfig{Engine: "installed"}, lab.HostConfig{Engine: "newest"})
 	t.Run("ContainerNetworks", func(t *testing.T) { containersShowClusterNetworks(t, s) })
 	t.Run("Events", func(t *testing.T) { eventsKeepLegacyFields(t, s) })
 	t.Run("Transfer", func(t *testing.T) {
@@ -51,7 +51,7 @@ func TestEngineDifferences(t *testing.T) {
 func TestLayersOnTheContainerdStore(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
-	s := harness.FormSite(t, 3, 1, lab.HostConfig{Engine: "28", ContainerdStore: true})
+	s := harness.FormSite(t, 3, 1, lab.HostConfig{Engine: "newest", ContainerdStore: true})
 	s.Alone(t, "ChangedLayers", changedLayers)
 	s.Alone(t, "Uploads", uploads)
 	s.Alone(t, "Previews", previewsLeaveNothing)

@@ -29,7 +29,7 @@ import (
 func TestRegistryErrors(t *testing.T) {
 	t.Parallel()
 	plainHTTP := []string{"--insecure-registry=0.0.0.0/0"}
-	s := harness.FormSite(t, 2, 1, lab.HostConfig{EngineArgs: plainHTTP}, lab.HostConfig{Engine: "28", ContainerdStore: true, EngineArgs: plainHTTP})
+	s := harness.FormSite(t, 2, 1, lab.HostConfig{EngineArgs: plainHTTP}, lab.HostConfig{Engine: "newest", ContainerdStore: true, EngineArgs: plainHTTP})
 	scenarios := harness.Scenarios{}
 	for store, h := range map[string]*lab.Host{"classic": s.Host(1), "containerd": s.Host(2)} {
 		scenarios["WrongTag/"+store] = func(t *testing.T, s *harness.Site) { wrongTag(t, s, h) }

@@ -46,10 +46,10 @@ docker image inspect --format 'built for {{.Architecture}}' cross-worker`
 func TestBuildKit(t *testing.T) {
 	t.Parallel()
 	for name, config := range map[string]lab.HostConfig{
-		"installed": {}, "28": {Engine: "28"}, "containerd": {Engine: "28", ContainerdStore: true},
+		"installed": {}, "newest": {Engine: "newest"}, "containerd": {Engine: "newest", ContainerdStore: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if name != "28" {
+			if name != "newest" {
 				tiertest.FullOnly(t)
 			}
 			buildWithBuildKit(t, config)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -17,18 +18,26 @@ import (
 func TestHostsRunTheirOwnEngineAndFirewall(t *testing.T) {
 	tiertest.FullOnly(t)
 	l := ForTest(t, Config{Hosts: 3, PerHost: []HostConfig{
-		{Engine: "28", ContainerdStore: true, Firewall: UFW},
+		{Engine: "newest", ContainerdStore: true, Firewall: UFW},
 		{Engine: "26", IptablesLegacy: true, EngineArgs: []string{"--label", "rack=7"}},
 		{Firewall: Firewalld},
 	}})
 	if err := l.LoadImage(t.Context(), WebImage("web:1", webProgram(t))); err != nil {
 		t.Fatal(err)
 	}
+	dir, err := engineDir(t.Context(), "newest")
+	if err != nil {
+		t.Fatal(err)
+	}
+	newest, err := command(t.Context(), "", filepath.Join(dir, "dockerd"), "--version")
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, c := range []struct {
 		host          int
 		command, want string
 	}{
-		{1, "docker version -f v{{.Server.Version}}", "v28."},
+		{1, "docker version -f {{.Server.Version}},", strings.Fields(newest)[2]},
 		{1, "docker info -f {{.DriverStatus}}", "io.containerd.snapshotter"},
 		{1, "docker run --rm web:1 echo hello", "hello"},
 		{1, "ufw status verbose", "deny (incoming)"},

@@ -21,7 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ErrDownload marks packages that are neither cached nor available from the mirror.
+// ErrDownload marks packages that are not cached while the mirror is unavailable. A wrong name is another error.
 var ErrDownload = errors.New("could not be downloaded")
 
 //go:embed download.sh
@@ -93,13 +93,25 @@ func (b Bundle) build(ctx context.Context, script string) (string, error) {
 	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o755)); err != nil {
 		return "", err
 	}
-	if err := shell(ctx, dir, downloadScript, append([]string{b.Suite, string(b.Dependencies)}, b.Packages...)...); err != nil {
-		return "", fmt.Errorf("%s %w: %w", b.Name, ErrDownload, err)
+	if err := b.download(ctx, dir); err != nil {
+		return "", err
 	}
 	if err := shell(ctx, dir, script+b.Setup); err != nil {
 		return "", fmt.Errorf("unpack %s: %w", b.Name, err)
 	}
 	return dir, os.WriteFile(complete, nil, 0o644)
+}
+
+func (b Bundle) download(ctx context.Context, dir string) error {
+	const mirrorUnavailable = 75 // see download.sh
+	err := shell(ctx, dir, downloadScript, append([]string{b.Suite, string(b.Dependencies)}, b.Packages...)...)
+	if err == nil {
+		return nil
+	}
+	if exit, hasExited := errors.AsType[*exec.ExitError](err); hasExited && exit.ExitCode() == mirrorUnavailable {
+		return fmt.Errorf("%s %w: %w", b.Name, ErrDownload, err)
+	}
+	return fmt.Errorf("find the packages of %s: %w", b.Name, err)
 }
 
 // dir returns the bundle's place in the cache, which changes with its definition.

@@ -29,6 +29,7 @@ engine/dockerd --version >version
 
 // Engine returns a directory with dockerd, docker, containerd and runc. The
 // version is "26", "28" or "newest", which is whatever Debian forky contains.
+// Tests must not ask for "28", because that suite moves on.
 func Engine(ctx context.Context, version string) (string, error) {
 	suite, ok := map[string]string{"26": "trixie", "28": "forky", "newest": "forky"}[version]
 	if !ok {
@@ -46,7 +47,7 @@ func Engine(ctx context.Context, version string) (string, error) {
 		return "", err
 	}
 	if version != "newest" && !strings.Contains(string(found), "version "+version+".") {
-		return "", fmt.Errorf("engine %s %w: Debian %s contains %s", version, ErrDownload, suite, strings.TrimSpace(string(found)))
+		return "", fmt.Errorf("engine %s: Debian %s now contains %s; use newest", version, suite, strings.TrimSpace(string(found)))
 	}
 	return filepath.Join(dir, "engine"), nil
 }
