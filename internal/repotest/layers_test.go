@@ -8,19 +8,21 @@ import (
 	"testing"
 )
 
-// layers maps each package of the diagram in ARCHITECTURE.md to its row, from the top.
+const layersFile = "internal/repotest/testdata/layers.txt"
+
+// layers maps each package of layersFile to its layer, from the top.
 type layers map[string]int
 
 func readLayers(t *testing.T) layers {
-	_, diagram, _ := strings.Cut(read(t, "ARCHITECTURE.md"), "```text\n")
-	diagram, _, _ = strings.Cut(diagram, "```")
 	rows := layers{}
-	for row, line := range strings.Split(diagram, "\n") {
-		_, packages, _ := strings.Cut(line, "  ")
-		for group := range strings.FieldsSeq(packages) {
-			prefix, names, _ := strings.Cut(strings.TrimSuffix(group, "}"), "{")
-			for name := range strings.SplitSeq(names, ",") {
-				rows[prefix+name] = row
+	row := 0
+	for line := range strings.Lines(read(t, layersFile)) {
+		line, _, _ = strings.Cut(line, "#")
+		for word := range strings.FieldsSeq(line) {
+			if strings.HasSuffix(word, ":") {
+				row++
+			} else {
+				rows[word] = row
 			}
 		}
 	}
@@ -68,7 +70,7 @@ func TestImportsPointDown(t *testing.T) {
 		}
 		from := rows.of(f.pkg)
 		if from == "" {
-			t.Errorf("%s: add package %s to the diagram in ARCHITECTURE.md", f.path, f.pkg)
+			t.Errorf("%s: add package %s to %s", f.path, f.pkg, layersFile)
 			continue
 		}
 		delete(unused, from)
@@ -79,12 +81,12 @@ func TestImportsPointDown(t *testing.T) {
 				t.Errorf("%s imports %s, which is for tests only", f.path, to)
 			case strings.HasPrefix(from, "manager/") && rows[rows.of(to)] == rows[from]:
 			case rows.of(to) != from && rows[rows.of(to)] <= rows[from]:
-				t.Errorf("%s imports %s, which is not below it in ARCHITECTURE.md", f.path, to)
+				t.Errorf("%s imports %s, which is not below it in %s", f.path, to, layersFile)
 			}
 		}
 	}
 	for pkg := range unused {
-		t.Errorf("ARCHITECTURE.md lists %s, which does not exist", pkg)
+		t.Errorf("%s lists %s, which does not exist", layersFile, pkg)
 	}
 }
 
@@ -115,7 +117,17 @@ func bans() []ban {
 	pure := "the domain decides the same on every node, so it has no clock, chance, I/O or log"
 	noHTTP := "controllers call this logic too; HTTP belongs in manager/api"
 	dashboard := "node/dashboard is low in the diagram only to limit what it imports"
+	noRaft := "only manager/internal/replication works on Raft itself; take a store as an interface"
+	onlyState := []string{"shoal/raftstore/state"}
 	return []ban{
+		{"manager/internal/controllers", "shoal/raftstore", onlyState, noRaft},
+		{"manager/internal/remote", "shoal/raftstore", onlyState, noRaft},
+		{"manager/internal/rules", "shoal/raftstore", onlyState, noRaft},
+		{"manager/internal/remote", "shoal/manager/control", nil, "it reads from nodes, and changes nothing"},
+		{"manager/internal/replication", "shoal/manager/control", nil, "it does not change users' objects"},
+		{"manager/internal/rules", "shoal/manager/controller", nil, pure},
+		{"manager/internal/rules", "os", nil, pure},
+		{"manager/internal/rules", "log/slog", nil, pure},
 		{"worker", "shoal/manager", nil, "a worker runs where no manager does"},
 		{"worker", "shoal/raftstore", nil, "a worker knows assignments, not the cluster's state"},
 		{"manager", "shoal/worker", nil, "manager and worker share the wire types and nothing else"},
