@@ -29,8 +29,20 @@ LINT    := $(GO) tool -modfile=internal/tools/lint/go.mod golangci-lint
 LINT_BASE := 14f17c6105bac6139b96ec7c0ade69cf21778d9b
 # The last release, whose exported Go API must stay.
 RELEASE := 927f90aa94214a98f4c13d19b1b2203a38b5c5cf
+# The releases from which the upgrade tests start. Only the full tier needs the first.
+COMMIT_0.1.0 := 14f17c6105bac6139b96ec7c0ade69cf21778d9b
+COMMIT_0.2.0 := da7a03ca87cf612d93f7207bdbb93940dc116a4c
+COMMIT_1.0.0 := d4eb0181571bbcc9e5ae2e85821dcd3e77602222
+COMMIT_1.1.0 := 927f90aa94214a98f4c13d19b1b2203a38b5c5cf
+RELEASES := $(if $(SHOAL_FULL),0.1.0) 0.2.0 1.0.0 1.1.0
 BUILT   := setup build
-PREPARE := $(BUILT) bin/docker bin/oauth2-proxy
+PREPARE := $(BUILT) bin/docker
+# The further programs of single test packages. make builds them, so that no test's time limit includes that.
+NEEDS_integration/ingress := bin/oauth2-proxy
+NEEDS_integration/network := $(if $(SHOAL_FULL),bin/dockerd)
+NEEDS_integration/install := bin/nfpm
+NEEDS_integration/upgrade := $(RELEASES:%=bin/releases/%/shoal)
+NEEDS    = $(foreach package,$(PKGS),$(NEEDS_$(package)))
 PREPARE_VM := setup-vm build dist
 PREPARE_TEST := setup-test build
 CHECKS  := race-build
@@ -38,6 +50,10 @@ REPORTS := $(CURDIR)/bin
 REPORT  := docker
 export SHOAL_NOT_TESTED = $(REPORTS)/not-tested.log
 GOTESTSUM := $(TOOL) gotestsum
+WATCH   := $(GO) run ./internal/testwatch -expected .ci/skips -log $(SHOAL_NOT_TESTED) $(if $(SHOAL_STRICT),-strict)
+# $(call watched,NAME,VARIABLES) is go test with a check of its skips. It keeps all output in bin/NAME.json.
+watched = $(GOTESTSUM) --format $(if $(filter -v,$(ARGS)),standard-verbose,pkgname) --format-hide-empty-pkg --hide-summary skipped \
+	--jsonfile $(REPORTS)/$(1).json --ignore-non-json-output-lines --raw-command -- $(WATCH) env $(2) $(TEST) -json
 DEMO    := /tmp/shoal-demo
 # The programs that tests run on the lab, so that no test builds its own, and where a failure keeps its logs.
 BINARIES = SHOAL_TEST_LOGS=$(REPORTS)/test-logs SHOAL_LAB_ENGINE=$(ENGINE) SHOAL_BIN=$(CURDIR)/bin/shoal WEB_BIN=$(CURDIR)/bin/web LOOPCSI_BIN=$(CURDIR)/bin/loopcsi DOCKER_BIN=$(CURDIR)/bin/docker
@@ -45,9 +61,11 @@ CAMPAIGNS := TestNetworks$$|TestNetworkFaults|TestNetworkChaos|TestDisks|TestNot
 COMPARED := ServiceCreate|ServiceList|TaskList|DeployStack|OneOf5000|TenThousandTasksInAHundredNetworks|Schedule100kTasks1kNodes|Statuses2000|Update|ApplyTasks
 N       ?= 5
 ENGINE  ?= installed
-# How many packages run at once on real engines, and how many tests in each. Four labs keep two cores busy.
-JOBS    ?= 2
-PARALLEL ?= 2
+# How many packages are started at once on real engines, and how many tests in each. Their labs then wait for
+# room in integration/internal/budget.
+CORES   := $(shell getconf _NPROCESSORS_ONLN)
+JOBS    ?= $(shell echo $$(($(CORES) + 2)))
+PARALLEL ?= $(CORES)
 PLATFORMS ?= darwin-arm64 windows-amd64
 DIST_PLATFORMS ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64 windows-amd64
 PREFIX  ?= /usr/local
@@ -63,11 +81,13 @@ DOCKER_FILES = $(shell grep -rl --include='*_docker_test.go' '^//go:build docker
 DOCKER_PKGS = $(sort $(patsubst ./%/,%,$(dir $(DOCKER_FILES))))
 DOCKER_TESTS = ^($(shell sed -n 's/^func \(Test[A-Za-z0-9_]*\).t .*/\1/p' $(DOCKER_FILES) | paste -sd '|'))$$
 # make docker runs the packages of make e2e by default, the longest first. make test runs smoke.
-LONGEST := $(addprefix integration/,network compat ingress service volume upgrade observer install stack guide)
-PKGS ?= $(LONGEST) $(filter-out $(LONGEST) integration/smoke integration/vm,$(DOCKER_PKGS))
+LONGEST := $(addprefix integration/,observer volume network stack upgrade service install compat dashboard image guide ingress)
+E2E_PKGS = $(LONGEST) $(filter-out $(LONGEST) integration/smoke integration/vm,$(DOCKER_PKGS))
+PKGS ?= $(if $(PART),$(filter $(foreach part,$(PART),$(PKGS_$(part))),$(E2E_PKGS)),$(E2E_PKGS))
 
-# The parts of make test-full. Each is a list of targets, or of packages for make docker.
-PARTS := unit race engine cluster network service stack observer volume upgrade clients vm
+# The parts of make e2e and make test-full. Each is a list of packages for make docker, or of targets.
+E2E_PARTS := engine cluster network service stack observer volume upgrade clients
+PARTS := unit race $(E2E_PARTS) vm
 TARGETS_unit := unit integration
 TARGETS_race := race cross
 TARGETS_vm   := test-vm
@@ -81,25 +101,37 @@ PKGS_volume  := integration/volume
 PKGS_upgrade := $(addprefix integration/,upgrade install)
 PKGS_clients := $(addprefix integration/,compat dashboard)
 
-# each runs the given targets, also after a failure, and prints their times. verdict then reports the failures.
+# each runs the given targets, also after a failure, and prints their times. verdict then reports the skips and failures.
+begin = mkdir -p $(REPORTS); : >$(SHOAL_NOT_TESTED)
 each = failed=$${failed-}; for target in $(1); do began=$$SECONDS; \
 	$(MAKE) --no-print-directory BUILT= PREPARE= $$target || failed+=" $$target"; echo "== $$target took $$((SECONDS - began)) s"; done
-verdict = echo "== $@ took $$SECONDS s"; [ -z "$$failed" ] || { echo "FAILED:$$failed"; exit 1; }
+verdict = sort -u $(SHOAL_NOT_TESTED); echo "== $@ took $$SECONDS s"; [ -z "$$failed" ] || { echo "FAILED:$$failed"; exit 1; }
 
 # Packages whose goroutines share state and whose tests are quick under the race detector.
-CONCURRENT := ./internal/limit ./internal/parallel ./gossip ./raftstore/state ./overlay/dns \
-	./manager/dispatcher ./manager/logs ./manager/relay ./manager/watch ./worker/session ./worker/executor ./worker/probe
+CONCURRENT := ./internal/limit ./internal/parallel ./gossip ./raftstore ./raftstore/state ./overlay/dns \
+	./manager/dispatcher ./manager/logs ./manager/relay ./manager/watch ./worker/session ./worker/executor ./worker/probe \
+	./worker/ingress/proxy
 
-.PHONY: help setup setup-test setup-vm build install dist cross image fmt lint vet test e2e test-full test-vm smoke unit race race-short race-build integration docker swarm chaos sim model bench bench-lab bench-release demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
+.PHONY: help ci modules setup setup-test setup-lint setup-vm build install dist cross image fmt lint lint-python lint-workflows vet test e2e test-full nightly test-vm smoke unit race race-short race-build integration docker swarm chaos sim model bench bench-lab bench-release demo demo-down lab lab-swarm lab-down check golden fuzz cover sizes deps vuln clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+
+ci: ## run CI, in which an unlisted skip is a failure, or some parts: make ci PART='lint network'
+	.ci/run $(PART)
+
+modules: ## download the Go modules of shoal and of the tools of CI, with retries
+	@for dir in . internal/tools internal/tools/{lint,actionlint,docker,nfpm,oauth2-proxy}; do \
+		bash internal/tools/retry $(GO) mod download -modfile=$$dir/go.mod; done
 
 setup: ## install what is missing on a bare Debian 12, and start Docker if it does not run
 	@bash internal/tools/setup
 
 setup-test: ## install only what make test needs, if that is possible
 	@bash internal/tools/setup test
+
+setup-lint: ## install only what make lint needs, if that is possible
+	@bash internal/tools/setup lint
 
 setup-vm: ## like setup, with QEMU
 	@bash internal/tools/setup vm
@@ -131,6 +163,9 @@ bin/docker: internal/tools/docker/go.mod
 bin/oauth2-proxy: internal/tools/oauth2-proxy/go.mod
 	$(GO) build -modfile=$< -ldflags '-s -w' -o $@ github.com/oauth2-proxy/oauth2-proxy/v7
 
+bin/releases/%/shoal:
+	bash internal/tools/build-release $(COMMIT_$*) $(@D)
+
 # Debian has no Engine 29.
 bin/dockerd: internal/tools/engine/go.mod
 	$(GO) build -modfile=$< -tags exclude_graphdriver_btrfs -o $@ \
@@ -144,9 +179,18 @@ image: build setup ## build the sample image web:1 on the local engine
 fmt: ## format all Go files (gofumpt, goimports)
 	$(LINT) fmt ./...
 
-lint: vet ## run go vet on all code, golangci-lint on new code, and apidiff against the last release
+lint: vet lint-python lint-workflows ## run all linters (golangci-lint only on new code), and apidiff against the last release
 	bash internal/tools/lint-new $(LINT_BASE) $(LINT)
 	bash internal/tools/api-check $(RELEASE)
+
+lint-python: setup-lint ## run flake8 and mypy on the chart postgres-ha
+	@hash flake8 mypy || exec bash internal/tools/not-tested "$@: it needs flake8 and mypy"; \
+	cd examples/charts/postgres-ha/image; \
+	flake8 --max-line-length 140 postgres_ha; \
+	mypy --strict --cache-dir $(CURDIR)/bin/mypy --package postgres_ha
+
+lint-workflows: ## run actionlint on the GitHub workflows
+	$(GO) tool -modfile=internal/tools/actionlint/go.mod actionlint .github/workflows/*.yml
 
 vet: ## run go vet, also over the files that need an engine
 	$(GO) vet -tags $(GOTAGS),docker ./...
@@ -154,56 +198,60 @@ vet: ## run go vet, also over the files that need an engine
 # The tests often wait, so the race build runs beside them at low priority.
 # The in-process clusters leave the processors nearly idle, so the last two targets run meanwhile.
 test: $(if $(BUILT),$(PREPARE_TEST)) ## run unit tests, in-process clusters, the model test, one scenario on real engines and a short race run
-	@: >$(SHOAL_NOT_TESTED); nice -n 19 $(MAKE) --no-print-directory $(CHECKS) >$(REPORTS)/race-build.log 2>&1 & \
+	@$(begin); nice -n 19 $(MAKE) --no-print-directory $(CHECKS) >$(REPORTS)/race-build.log 2>&1 & \
 	$(call each,unit); \
 	$(MAKE) --no-print-directory integration >$(REPORTS)/integration.log 2>&1 & \
 	$(call each,smoke race-short); \
-	wait $$! || failed+=" integration"; wait; cat $(REPORTS)/integration.log; sort -u $(SHOAL_NOT_TESTED); $(verdict)
+	wait $$! || failed+=" integration"; wait; cat $(REPORTS)/integration.log; $(verdict)
 
-e2e: $(PREPARE) ## run a scenario for every capability on real engines, and print the time of each
-	@$(call each,docker); $(verdict)
+e2e: $(PREPARE) ## run a scenario for every capability on real engines, or some parts: make e2e PART=network
+	$(if $(filter-out $(E2E_PARTS),$(PART)),$(error PART must be among: $(E2E_PARTS)))
+	@$(begin); $(call each,docker); $(verdict)
 
 test-full: $(PREPARE) ## run the slow tests, more engines and the whole race run, or some parts: make test-full PART='network vm'
 	$(if $(filter-out $(PARTS),$(PART)),$(error PART must be among: $(PARTS)))
-	@export SHOAL_FULL=1; $(call each,$(addprefix part-,$(or $(PART),$(PARTS)))); $(verdict)
+	@$(begin); export SHOAL_FULL=1; $(call each,$(addprefix part-,$(or $(PART),$(PARTS)))); $(verdict)
+
+nightly: ## run today's part of make test-full; each has its turn
+	parts=($(PARTS)); day=$$(($$(date +%s) / 86400)); \
+	SHOAL_STRICT=1 $(MAKE) --no-print-directory modules test-full PART=$${parts[day % $(words $(PARTS))]}
 
 part-%:
 	@$(MAKE) --no-print-directory -k $(or $(TARGETS_$*),docker PKGS='$(PKGS_$*)' REPORT=$* JOBS=1)
 
 smoke: $(BUILT) ## run the tutorial on three fresh hosts
-	$(BINARIES) $(TEST) -tags $(GOTAGS),docker -count 1 $(ARGS) ./integration/smoke
+	@$(BINARIES) $(call watched,$@) -tags $(GOTAGS),docker -count 1 $(ARGS) ./integration/smoke
 
 test-vm: DIST_PLATFORMS = linux-amd64
 test-vm: $(PREPARE_VM) ## install the package on Debian 13 under QEMU, reboot it and cut its power: make test-vm RUN=reboot
 	SHOAL_FULL=1 SHOAL_DEB=$$(echo $(CURDIR)/bin/dist/shoal_*_amd64.deb) $(BINARIES) \
-	$(TEST) -tags $(GOTAGS),docker -count 1 -timeout 60m -v $(if $(RUN),-run '/($(RUN))') $(ARGS) ./integration/vm
+	$(call watched,vm) -tags $(GOTAGS),docker -count 1 -timeout 60m $(if $(RUN),-run '/($(RUN))') $(ARGS) ./integration/vm
 
 unit: ## run the tests that need neither Docker nor root
-	$(TEST) -timeout 20m $(ARGS) $(UNIT)
+	@$(call watched,$@) -timeout 20m $(ARGS) $(UNIT)
 
 race: ## run the unit tests under the race detector
-	SHOAL_FULL= CGO_ENABLED=1 $(TEST) -race -short -timeout 60m $(ARGS) $(UNIT)
+	@SHOAL_FULL= $(call watched,$@,CGO_ENABLED=1) -race -short -timeout 60m $(ARGS) $(UNIT)
 
 race-short: ## run the concurrent packages under the race detector
-	command -v "$$($(GO) env CC)" >/dev/null || { echo "NOT TESTED: $@: it needs a C compiler" | tee -a $(SHOAL_NOT_TESTED); exit 0; }; \
-	SHOAL_FULL= CGO_ENABLED=1 $(TEST) -race -short -timeout 20m $(ARGS) $(CONCURRENT)
+	@command -v "$$($(GO) env CC)" >/dev/null || exec bash internal/tools/not-tested "$@: it needs a C compiler"; \
+	SHOAL_FULL= $(call watched,$@,CGO_ENABLED=1) -race -short -timeout 20m $(ARGS) $(CONCURRENT)
 
 race-build: ## compile the packages of race-short into the build cache
 	@CGO_ENABLED=1 $(TEST) -race -run '^$$' $(CONCURRENT) >/dev/null
 
 integration: ## run whole clusters in one process, the simulator and the model test
-	$(TEST) -timeout 30m $(ARGS) $(filter shoal/integration/%,$(PACKAGES))
+	@$(call watched,$@) -timeout 30m $(ARGS) $(filter shoal/integration/%,$(PACKAGES))
 
 # These tests often wait, so several run at once. Results are not cached: go test cannot see changes to engines or to bin/.
-docker: $(PREPARE) ## run tests that need a real engine or the lab: make docker PKGS=integration/network RUN=TestNetworks ENGINE=28
-	@: >$(SHOAL_NOT_TESTED); status=0; \
-	$(BINARIES) \
-	$(GOTESTSUM) --format $(if $(filter -v,$(ARGS)),standard-verbose,pkgname) --hide-summary skipped \
-		--jsonfile $(REPORTS)/$(REPORT).json --raw-command -- \
-		$(TEST) -json -tags $(GOTAGS),docker -count 1 -p $(JOBS) -parallel $(PARALLEL) -timeout 40m \
-		-run '$(or $(value RUN),$(DOCKER_TESTS))' $(ARGS) $(addprefix shoal/,$(PKGS)) || status=$$?; \
-	$(GOTESTSUM) tool slowest --threshold 1s --jsonfile $(REPORTS)/$(REPORT).json; \
-	cat $(SHOAL_NOT_TESTED); exit $$status
+# The newest engine starts a container with half the CPU time of Debian 12's, which the full tier covers.
+ifeq ($(origin ENGINE),file)
+docker: ENGINE = $(if $(SHOAL_FULL),installed,newest)
+endif
+docker: $(PREPARE) $(NEEDS) ## run tests that need a real engine or the lab: make docker PKGS=integration/network RUN=TestNetworks ENGINE=26
+	@$(BINARIES) $(call watched,$(REPORT)) -tags $(GOTAGS),docker -count 1 -p $(JOBS) -parallel $(PARALLEL) \
+		-timeout $(if $(SHOAL_FULL),100m,50m) -run '$(or $(value RUN),$(DOCKER_TESTS))' $(ARGS) $(addprefix shoal/,$(PKGS))
+	@$(GOTESTSUM) tool slowest --threshold 1s --jsonfile $(REPORTS)/$(REPORT).json
 
 swarm: setup build bin/docker ## record the Docker Swarm responses that make e2e compares with
 	SHOAL_FULL=1 UPDATE_GOLDEN=1 $(BINARIES) $(TEST) -tags $(GOTAGS),docker -count 1 -timeout 60m -v $(ARGS) ./integration/compat
@@ -230,7 +278,7 @@ bench: $(PREPARE_VM) bin/proxies ## run the benchmarks, each beside its baseline
 	$(MAKE) --no-print-directory bench-release
 	SHOAL_GROWTH=all $(MAKE) --no-print-directory bench-release RUN=SnapshotAndRestart///tasks=1000000
 
-bench-lab: $(BUILT) ## run the benchmarks on real engines: make bench-lab RUN=AgainstSwarm/Scale ENGINE=28
+bench-lab: $(BUILT) ## run the benchmarks on real engines: make bench-lab RUN=AgainstSwarm/Scale ENGINE=newest
 	SHOAL_DEB=$$(compgen -G '$(CURDIR)/bin/dist/shoal_*_amd64.deb') $(BINARIES) \
 	$(TEST) -p 1 -tags $(GOTAGS),docker -run '^$$' -bench '$(or $(value RUN),.)' -timeout 3h $(ARGS) ./integration/...
 
@@ -244,7 +292,7 @@ demo: image ## form a one-node cluster here; deploy, update and roll back an app
 demo-down: ## remove what `make demo` left running
 	@DEMO=$(DEMO) bash examples/demo down
 
-lab: setup build ## form a cluster of N hosts on this machine, each with its own engine: make lab N=5 ENGINE=28
+lab: setup build ## form a cluster of N hosts on this machine, each with its own engine: make lab N=5 ENGINE=newest
 	bin/shoallab up -n $(N) -engine $(ENGINE) -web bin/web $(ARGS)
 
 lab-swarm: setup build ## the same with Docker Swarm, to compare with
@@ -259,8 +307,8 @@ check: fmt lint unit race-short sizes ## what must be green before a commit
 golden: ## rewrite golden files; read the diff
 	UPDATE_GOLDEN=1 $(TEST) $$(grep -rl --include='*_test.go' --exclude='*_docker_test.go' UPDATE_GOLDEN . | xargs -r -n1 dirname | sort -u)
 
-fuzz: ## fuzz every target for FUZZTIME
-	@grep -rHo --include='*_test.go' '^func Fuzz[A-Za-z0-9]*' . | while IFS=: read -r file f; do \
+fuzz: ## run every fuzz target, or those whose file or name matches: make fuzz RUN=imagearchive FUZZTIME=2m
+	@grep -rHo --include='*_test.go' '^func Fuzz[A-Za-z0-9]*' . | grep -E '$(RUN)' | while IFS=: read -r file f; do \
 		$(TEST) -run '^$$' -fuzz "^$${f#func }$$" -fuzztime $(FUZZTIME) "$$(dirname "$$file")"; done
 
 cover: ## test coverage by package, and bin/cover.html

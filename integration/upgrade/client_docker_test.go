@@ -13,7 +13,7 @@ import (
 func TestCLIWaitsOnAReleasedManager(t *testing.T) {
 	tiertest.FullOnly(t)
 	current := harness.ShoalBin(t)
-	t.Setenv("SHOAL_BIN", releasedProgram(t))
+	t.Setenv("SHOAL_BIN", releasedProgram(t, level1Release))
 	h := harness.FormSite(t, 2, 1).Host(1)
 	const create = "create --wait-timeout 2m --no-resolve-image --name "
 	for _, c := range []struct{ line, failure string }{

@@ -83,9 +83,9 @@ func newStatefulUpgrade(t *testing.T) *statefulUpgrade {
 	return &statefulUpgrade{upgrade: u, via: u.Host(1), data: map[string]string{}}
 }
 
-func newReleasedCluster(t *testing.T, commit string, hosts, managers int, perHost ...lab.HostConfig) *upgrade {
+func newReleasedCluster(t *testing.T, version string, hosts, managers int, perHost ...lab.HostConfig) *upgrade {
 	u := &upgrade{
-		t: t, released: buildRelease(t, commit), current: harness.ShoalBin(t),
+		t: t, released: releasedProgram(t, version), current: harness.ShoalBin(t),
 		installed: filepath.Join(t.TempDir(), "shoal"), upgraded: map[*lab.Host]bool{},
 	}
 	harness.Must(t, os.Symlink(u.released, u.installed))

@@ -5,11 +5,9 @@ package upgrade
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"shoal/integration/harness"
@@ -17,45 +15,13 @@ import (
 	"shoal/internal/tiertest"
 )
 
-// The commits of the releases, by their feature level.
-const (
-	level1Release = "14f17c6105bac6139b96ec7c0ade69cf21778d9b"
-	level2Release = "da7a03ca87cf612d93f7207bdbb93940dc116a4c"
-	level3Release = "d4eb0181571bbcc9e5ae2e85821dcd3e77602222"
-	level4Release = "927f90aa94214a98f4c13d19b1b2203a38b5c5cf"
-)
-
-// releasedProgram builds version 0.1.0.
-func releasedProgram(t testing.TB) string {
-	t.Helper()
-	return buildRelease(t, level1Release)
-}
-
-// buildRelease builds a release from the repository's history.
-func buildRelease(t testing.TB, commit string) string {
-	t.Helper()
-	building.Lock()
-	defer building.Unlock()
-	dir := t.TempDir()
-	if out, err := exec.Command("git", "-C", "../..", "archive", "-o", filepath.Join(dir, "source.tar"), commit).CombinedOutput(); err != nil {
-		tiertest.Unavailable(t, fmt.Errorf("the release is not in this clone: %w: %s", err, out))
-	}
-	build := exec.Command("sh", "-c", "tar xf source.tar && CGO_ENABLED=0 go build -trimpath -tags hashicorpmetrics -ldflags=-s -o shoal .")
-	build.Dir = dir
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build the release: %v: %s", err, out)
-	}
-	return filepath.Join(dir, "shoal")
-}
-
-// building lets parallel tests share the build cache, instead of compiling the same packages side by side.
-var building sync.Mutex
-
 // TestNetworksOfTheReleaseAreUpgraded replaces the daemons under containers that
 // are on the shared gateway network of feature level 1.
 func TestNetworksOfTheReleaseAreUpgraded(t *testing.T) {
 	tiertest.FullOnly(t)
-	current, installed := harness.ShoalBin(t), releasedProgram(t)
+	current := harness.ShoalBin(t)
+	installed := filepath.Join(t.TempDir(), "shoal")
+	harness.Must(t, os.Symlink(releasedProgram(t, level1Release), installed))
 	t.Setenv("SHOAL_BIN", installed)
 	s := harness.FormSite(t, 3, 1, lab.HostConfig{Engine: "installed"}, lab.HostConfig{Engine: "newest"})
 	h1, h2, h3 := s.Host(1), s.Host(2), s.Host(3)

@@ -68,7 +68,7 @@ func TestUpgradeWorkersFirst(t *testing.T) {
 func newUpgrade(t *testing.T) *upgrade {
 	dir := t.TempDir()
 	u := &upgrade{
-		t: t, released: releasedProgram(t), current: harness.ShoalBin(t),
+		t: t, released: releasedProgram(t, level1Release), current: harness.ShoalBin(t),
 		installed: filepath.Join(dir, "shoal"), backup: filepath.Join(dir, "backup"),
 		upgraded: map[*lab.Host]bool{}, objects: map[string]any{},
 	}

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"go/parser"
 	"go/token"
+	"os"
 	"os/exec"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,21 +16,28 @@ import (
 	"shoal/internal/tiertest"
 )
 
-// Other programs can import a released package, so all its exported names must then stay.
-func TestNewPackagesAreInternal(t *testing.T) {
-	release := regexp.MustCompile(`(?m)^RELEASE := (\w+)$`).FindStringSubmatch(read(t, "Makefile"))
-	if release == nil {
-		t.Fatal("the Makefile does not set RELEASE")
+// filesOf lists the files of the commit in a variable of the Makefile.
+func filesOf(t *testing.T, variable string) []string {
+	t.Helper()
+	commit := regexp.MustCompile(`(?m)^` + variable + ` := (\w+)$`).FindStringSubmatch(read(t, "Makefile"))
+	if commit == nil {
+		t.Fatal("the Makefile does not set", variable)
 	}
-	cmd := exec.CommandContext(t.Context(), "git", "ls-tree", "-r", "-z", "--name-only", release[1])
+	cmd := exec.CommandContext(t.Context(), "git", "ls-tree", "-r", "-z", "--name-only", commit[1])
 	cmd.Dir = root
 	out, err := cmd.Output()
 	if err != nil {
-		tiertest.Unavailable(t, fmt.Errorf("list the files of commit %.7s: %w; run git fetch --unshallow", release[1], err))
+		_, _ = os.Stat(filepath.Join(root, ".git/shallow")) // invalidates the cached result when the history arrives
+		tiertest.Unavailable(t, fmt.Errorf("list the files of commit %.7s: %w; run git fetch --unshallow", commit[1], err))
 	}
-	for _, pkg := range newPublicPackages(goFiles(t), strings.Split(string(out), "\x00")) {
-		t.Errorf("package %s is new since release %.7s, and other programs could import it. Move it to %s, or below api/ if it is meant for them.",
-			pkg, release[1], path.Join(path.Dir(pkg), "internal", path.Base(pkg)))
+	return strings.Split(string(out), "\x00")
+}
+
+// Other programs can import a released package, so all its exported names must then stay.
+func TestNewPackagesAreInternal(t *testing.T) {
+	for _, pkg := range newPublicPackages(goFiles(t), filesOf(t, "RELEASE")) {
+		t.Errorf("package %s is new since the last release, and other programs could import it. Move it to %s, or below api/ if it is meant for them.",
+			pkg, path.Join(path.Dir(pkg), "internal", path.Base(pkg)))
 	}
 }
 

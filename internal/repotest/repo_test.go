@@ -25,9 +25,15 @@ type file struct {
 	fset *token.FileSet
 }
 
+// parsedFiles is shared by the tests, none of which is parallel.
+var parsedFiles []file
+
 // goFiles parses all Go files of the module, those behind build tags too.
 func goFiles(t *testing.T) []file {
 	t.Helper()
+	if parsedFiles != nil {
+		return parsedFiles
+	}
 	var files []file
 	fset := token.NewFileSet()
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
@@ -64,6 +70,7 @@ func goFiles(t *testing.T) []file {
 	if len(files) < 10 {
 		t.Fatalf("only %d Go files found from %s", len(files), root)
 	}
+	parsedFiles = files
 	return files
 }
 

@@ -20,12 +20,13 @@ func commandsOf(t *testing.T, full string, targets ...string) (commands [][]stri
 	t.Helper()
 	read(t, "Makefile") // invalidates the cached result when the Makefile changes
 	cmd := exec.CommandContext(t.Context(), "make", append([]string{
-		"-s", "PREPARE=", "PREPARE_VM=", "BUILT=", "CHECKS=help", "PLATFORMS=", "REPORTS=" + t.TempDir(),
+		"-s", "PREPARE=", "PREPARE_VM=", "BUILT=", "CHECKS=help", "PLATFORMS=", "NEEDS=", "WATCH=",
+		"REPORTS=" + t.TempDir(),
 		`GOTEST=sh -c 'echo "test full=$$SHOAL_FULL" "$$@"' sh`,
 		`GOTESTSUM=sh -c 'while [ $$# -gt 0 ]; do [ "$$1" != -- ] || { shift; exec "$$@"; }; shift; done' sh`,
 	}, targets...)...)
 	cmd.Dir = root
-	cmd.Env = append(os.Environ(), "MAKEFLAGS=", "SHOAL_FULL=", "RUN=", "ARGS=", "PART=")
+	cmd.Env = append(os.Environ(), "MAKEFLAGS=", "SHOAL_FULL=", "RUN=", "ARGS=", "PART=", "SHOAL_STRICT=")
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("make %s: %v\n%s", targets, err, out)
@@ -122,7 +123,7 @@ base=$(git rev-parse HEAD~2)
 		"single commit":  {`git clone -q --depth 1 "file://$PWD" ../clone && cd ../clone`, "", true},
 		"no repository":  {"rm -rf .git", "", true},
 	} {
-		cmd := exec.CommandContext(t.Context(), "sh", "-ec", history+c.prepare+`; bash -c "$0" lint-new "$base" echo`, read(t, "internal/tools/lint-new"))
+		cmd := exec.CommandContext(t.Context(), "sh", "-ec", history+c.prepare+`; bash "$0" "$base" echo`, tool(t, "lint-new"))
 		cmd.Dir, cmd.Env = t.TempDir(), []string{"PATH=" + os.Getenv("PATH")}
 		out, err := cmd.CombinedOutput()
 		_, args, _ := strings.Cut(string(out), "run --new-from-rev ")

@@ -5,7 +5,6 @@ package tiertest
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"testing"
 )
 
@@ -17,7 +16,7 @@ func Full() bool { return os.Getenv("SHOAL_FULL") != "" || Soak() }
 // themselves, so their tests may check timing.
 func Soak() bool { return os.Getenv("SHOAL_CHAOS") != "" }
 
-// FullOnly leaves a test or subtest out of `make test` and `make e2e`.
+// FullOnly leaves a test or subtest out of `make test` and `make e2e`. Add it to .ci/skips.
 func FullOnly(t testing.TB) {
 	t.Helper()
 	if !Full() {
@@ -34,19 +33,8 @@ func NeedsRoot(t testing.TB, purpose string) {
 }
 
 // Unavailable skips a test because something it needs could not be obtained.
-// go test hides skipped tests, so the reason is also appended to the file
-// $SHOAL_NOT_TESTED, which make prints at the end.
+// make reports such a test as not tested, and CI fails.
 func Unavailable(t testing.TB, reason error) {
 	t.Helper()
-	message := fmt.Sprintf("NOT TESTED: %s: %v", t.Name(), reason)
-	if path := os.Getenv("SHOAL_NOT_TESTED"); path != "" {
-		_ = os.MkdirAll(filepath.Dir(path), 0o755) // the next call reports a failure
-		f, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
-		if err != nil {
-			t.Fatal(message, err)
-		}
-		defer f.Close()
-		fmt.Fprintln(f, message)
-	}
-	t.Skip(message)
+	t.Skip(reason)
 }

@@ -57,7 +57,7 @@ func TestOnlyAProcessWithoutProgressStalls(t *testing.T) {
 func TestActivityCountsReadsFromTheCache(t *testing.T) {
 	before, err := activityOf(os.Getpid())
 	if errors.Is(err, fs.ErrNotExist) {
-		t.Skip("NOT TESTED: the kernel has no I/O accounting")
+		t.Skip("the kernel has no I/O accounting")
 	}
 	program, readErr := os.ReadFile("/proc/self/exe")
 	after, afterErr := activityOf(os.Getpid())
@@ -85,7 +85,7 @@ func TestOnlyABlockedRsyncStalls(t *testing.T) {
 		_ = shell.Wait() // its context has ended
 	})
 	if _, err := os.Stat(fmt.Sprintf("/proc/%d/task/%[1]d/children", child)); err != nil {
-		t.Skip("NOT TESTED: the kernel does not list children")
+		t.Skip("the kernel does not list children")
 	}
 	stalls := func() (err error) {
 		synctest.Test(t, func(t *testing.T) {
@@ -98,7 +98,7 @@ func TestOnlyABlockedRsyncStalls(t *testing.T) {
 	awaitState := func(isBlocked bool) {
 		for a, err := activityOf(child); a.isBlocked != isBlocked || err != nil; a, err = activityOf(child) {
 			if errors.Is(err, fs.ErrNotExist) {
-				t.Skip("NOT TESTED: the kernel has no I/O accounting")
+				t.Skip("the kernel has no I/O accounting")
 			}
 			runtime.Gosched()
 		}
