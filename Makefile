@@ -37,12 +37,12 @@ COMMIT_1.1.0 := 927f90aa94214a98f4c13d19b1b2203a38b5c5cf
 RELEASES := $(if $(SHOAL_FULL),0.1.0) 0.2.0 1.0.0 1.1.0
 BUILT   := setup build
 PREPARE := $(BUILT) bin/docker
-# The further programs of single test packages. make builds them, so that no test's time limit includes that.
+# Programs that single test packages need. make builds them, so that no test's time limit includes that.
 NEEDS_integration/ingress := bin/oauth2-proxy
 NEEDS_integration/network := $(if $(SHOAL_FULL),bin/dockerd)
 NEEDS_integration/install := bin/nfpm
 NEEDS_integration/upgrade := $(RELEASES:%=bin/releases/%/shoal)
-NEEDS    = $(foreach package,$(PKGS),$(NEEDS_$(package)))
+NEEDS    = $(foreach package,$(patsubst ./%,%,$(PKGS:/=)),$(NEEDS_$(package)))
 PREPARE_VM := setup-vm build dist
 PREPARE_TEST := setup-test build
 CHECKS  := race-build
@@ -50,7 +50,7 @@ REPORTS := $(CURDIR)/bin
 REPORT  := docker
 export SHOAL_NOT_TESTED = $(REPORTS)/not-tested.log
 GOTESTSUM := $(TOOL) gotestsum
-WATCH   := $(GO) run ./internal/testwatch -expected .ci/skips -log $(SHOAL_NOT_TESTED) $(if $(SHOAL_STRICT),-strict)
+WATCH   := $(GO) run ./internal/testwatch -expected .ci/skips -log $(SHOAL_NOT_TESTED) $(if $(filter 1,$(SHOAL_STRICT)),-strict)
 # $(call watched,NAME,VARIABLES) is go test with a check of its skips. It keeps all output in bin/NAME.json.
 watched = $(GOTESTSUM) --format $(if $(filter -v,$(ARGS)),standard-verbose,pkgname) --format-hide-empty-pkg --hide-summary skipped \
 	--jsonfile $(REPORTS)/$(1).json --ignore-non-json-output-lines --raw-command -- $(WATCH) env $(2) $(TEST) -json
@@ -164,7 +164,7 @@ bin/oauth2-proxy: internal/tools/oauth2-proxy/go.mod
 	$(GO) build -modfile=$< -ldflags '-s -w' -o $@ github.com/oauth2-proxy/oauth2-proxy/v7
 
 bin/releases/%/shoal:
-	bash internal/tools/build-release $(COMMIT_$*) $(@D)
+	bash internal/tools/build-release $(or $(COMMIT_$*),$(error set COMMIT_$* in the Makefile)) $(@D)
 
 # Debian has no Engine 29.
 bin/dockerd: internal/tools/engine/go.mod
@@ -249,6 +249,7 @@ ifeq ($(origin ENGINE),file)
 docker: ENGINE = $(if $(SHOAL_FULL),installed,newest)
 endif
 docker: $(PREPARE) $(NEEDS) ## run tests that need a real engine or the lab: make docker PKGS=integration/network RUN=TestNetworks ENGINE=26
+	$(if $(PKGS),,$(error PART must be among: $(E2E_PARTS)))
 	@$(BINARIES) $(call watched,$(REPORT)) -tags $(GOTAGS),docker -count 1 -p $(JOBS) -parallel $(PARALLEL) \
 		-timeout $(if $(SHOAL_FULL),100m,50m) -run '$(or $(value RUN),$(DOCKER_TESTS))' $(ARGS) $(addprefix shoal/,$(PKGS))
 	@$(GOTESTSUM) tool slowest --threshold 1s --jsonfile $(REPORTS)/$(REPORT).json

@@ -18,3 +18,6 @@ jobs:
     with:
       target: ci
       part: ${{ matrix.part }}
+  other-systems:
+    uses: ./.github/workflows/make.yml
+    with: {target: cross}

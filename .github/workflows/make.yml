@@ -14,7 +14,10 @@ jobs:
     container:
       image: golang:1.26-bookworm
       options: --privileged --init --cgroupns=host
-      volumes: [/tmp, /var/lib/docker] # an engine cannot keep its data on the container's overlay
+      volumes:
+        - /tmp # an engine cannot keep its data on the container's overlay
+        - /var/lib/docker
+        - /lib/modules:/lib/modules:ro
     env:
       # The checkout belongs to the runner's user.
       GIT_CONFIG_COUNT: 1

@@ -8,8 +8,8 @@ import (
 )
 
 var (
-	licenseFile = regexp.MustCompile(`(?i)^((un)?licen[sc]e|copying)([._-].*)?$`)
-	noticeFile  = regexp.MustCompile(`(?i)^(notice|patents)(\.txt|\.md)?$`)
+	licenseFile = regexp.MustCompile(`(?i)^((un|apache-)?licen[sc]e|copying)([._-].*)?$`)
+	noticeFile  = regexp.MustCompile(`(?i)^(notice|patents|copyright|third-party)(\.txt|\.md)?$`)
 	// otherFile matches source code, and the licenses of documentation.
 	otherFile = regexp.MustCompile(`\.(go|docs)$`)
 )

@@ -9,8 +9,10 @@ import (
 )
 
 func TestNoticesOfTheProgram(t *testing.T) {
-	if _, err := os.ReadFile("../../go.sum"); err != nil { // a new module invalidates the cached result
-		t.Fatal(err)
+	for _, path := range []string{"../../go.sum", "../../node/dashboard/pages/static/vendor"} {
+		if _, err := os.Stat(path); err != nil { // a new library invalidates the cached result
+			t.Fatal(err)
+		}
 	}
 	var out strings.Builder
 	if err := run(&out, []string{"linux-amd64", "shoal"}); err != nil {
@@ -18,7 +20,7 @@ func TestNoticesOfTheProgram(t *testing.T) {
 	}
 	for _, want := range []string{
 		"\ngithub.com/hashicorp/raft@v", "LICENSE (MPL-2.0)", "\nThe Go standard library\n", "\nxterm\n", "--- NOTICE\n",
-		"--- internal/snapref/LICENSE (BSD-3-Clause)",
+		"--- internal/snapref/LICENSE (BSD-3-Clause)", "--- THIRD-PARTY\n", "--- COPYRIGHT\n",
 	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the notices lack %q", want)

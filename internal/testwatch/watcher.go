@@ -29,11 +29,14 @@ type watcher struct {
 
 	lastMessages      map[testID]string
 	ran, refusedSkips int
+	isComplete        map[string]bool // by package
+	endedEarly        []string
 }
 
 // watch copies events to their end. Its error is about skips: failures show in the exit status of go test.
 func (w *watcher) watch(events io.Reader) error {
 	w.lastMessages = map[testID]string{}
+	w.isComplete = map[string]bool{}
 	lines := bufio.NewScanner(events)
 	lines.Buffer(nil, 16<<20)
 	for lines.Scan() {
@@ -49,6 +52,8 @@ func (w *watcher) watch(events io.Reader) error {
 		return lines.Err()
 	case w.refusedSkips > 0:
 		return fmt.Errorf("skipped tests that %s does not list: %d", w.list, w.refusedSkips)
+	case w.isStrict && len(w.endedEarly) > 0:
+		return fmt.Errorf("TestMain has not run the tests of %s", strings.Join(w.endedEarly, ", "))
 	case w.isStrict && w.ran == 0:
 		return errors.New("no test has run")
 	}
@@ -63,6 +68,10 @@ func (w *watcher) handle(e event) (isReplaced bool) {
 		w.print(e.testID, w.pressure())
 	case e.Action == "pass" && isTest:
 		w.ran++
+	case e.Action == "pass" && !w.isComplete[e.Package]:
+		w.endedEarly = append(w.endedEarly, e.Package)
+	case e.Output == "PASS\n": // printed by testing.M.Run
+		w.isComplete[e.Package] = true
 	case e.Action == "skip" && isTest:
 		return w.judgeSkip(e.testID)
 	case e.Action == "output":

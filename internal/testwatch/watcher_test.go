@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -73,5 +74,15 @@ func TestRunFails(t *testing.T) {
 		if err := run(list, os.DevNull, true, []string{c.command}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
+	}
+}
+
+func TestPackageMustRunItsTests(t *testing.T) {
+	events := ended("TestA", "pass", "") + `{"Action":"output","Package":"shoal/p","Output":"PASS\n"}
+{"Action":"pass","Package":"shoal/p"}
+{"Action":"pass","Package":"shoal/q"}`
+	w := watcher{out: io.Discard, isStrict: true}
+	if err := w.watch(strings.NewReader(events)); err == nil || !strings.HasSuffix(err.Error(), "tests of shoal/q") {
+		t.Errorf("got %v", err)
 	}
 }

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	slotsPerCore = 5
+	slotsPerCore = 6
 	// Scenarios look for slots more often, so that running labs finish before others start.
 	scenarioPoll = 100 * time.Millisecond
 	labPoll      = 500 * time.Millisecond
