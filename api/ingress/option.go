@@ -228,7 +228,13 @@ func expandShortForm(text string) (fields []string) {
 }
 
 // String returns the route in the form that Parse reads.
-func (r Route) String() string { return formatOptions(r.Options()) }
+func (r Route) String() string {
+	endsWithSpace := r.Path != strings.TrimSpace(r.Path)
+	if endsWithSpace && !r.Exact && !r.StringPrefix {
+		r.Path += "/" // Parse would trim the space, and the route would match other requests
+	}
+	return formatOptions(r.Options())
+}
 
 func formatOptions(options []Option) string {
 	var fields []string

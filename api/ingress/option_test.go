@@ -14,6 +14,8 @@ func TestParse(t *testing.T) {
 		"*.a.test:80,tls=internal,exact":     "host=*.a.test,path=/,exact=true,port=80,tls=internal",
 		"a.test,redirect=https://b.test":     "host=a.test,redirect=https://b.test",
 		`a.test:80,"set_header=x-a: 1, 2"`:   `host=a.test,port=80,"set_header=X-A:1, 2"`,
+		"a.test:80//":                        "host=a.test,port=80",
+		"a.test:80/v1//":                     "host=a.test,path=/v1,port=80",
 		"*.a.test:80":                        "host=*.a.test,port=80",
 		"a.test/x/:80,string_prefix,tls=dns": "host=a.test,path=/x/,string_prefix=true,port=80,tls=dns",
 		"a.test/:80,string_prefix":           "host=a.test,port=80",
@@ -77,6 +79,7 @@ func FuzzParse(f *testing.F) {
 	f.Add(`a.test/v1:80,allow=10.0.0.0/8,"header=A:b,""c",timeout=1s`)
 	f.Add(`a.test:80,forward_auth=a:1/b,forward_auth_header=c,rate_limit=1/m,error_pages=404:d,redirect_pattern=^(.*)$ ${1}/ 301,use=e`)
 	f.Add("b\xfccher.test:80") // Latin-1
+	f.Add("a.test:80/ /")
 	for _, option := range new(Route).Options() {
 		for _, value := range []string{"1", "1s", "true", "a", "/a", "A:b", "https://a.test", "^/(a) /$1"} {
 			f.Add("a.test:80," + option.Name + "=" + value)

@@ -50,16 +50,17 @@ func (r Route) Canonical() (Route, error) {
 }
 
 func (r *Route) canonicalizePath() {
+	if !r.Exact && !r.StringPrefix {
+		r.Path = strings.TrimRight(r.Path, "/")
+	}
 	matchesAll := r.Path == "" || r.Path == "/"
 	if matchesAll {
+		r.Path = ""
 		r.StringPrefix = false
 		r.IgnoreCase = false
 	}
-	switch {
-	case r.Exact:
+	if r.Exact {
 		r.Path = cmp.Or(r.Path, "/")
-	case !r.StringPrefix:
-		r.Path = strings.TrimSuffix(r.Path, "/")
 	}
 }
 
