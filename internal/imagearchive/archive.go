@@ -96,14 +96,19 @@ func (a *Archive) index() error {
 	if len(images) != 1 {
 		return fmt.Errorf("the archive has %d images instead of one", len(images))
 	}
-	for _, name := range images[0].Layers {
+	a.layers = resolveLinks(images[0].Layers, links)
+	return nil
+}
+
+func resolveLinks(names []string, links map[string]string) (files []string) {
+	for _, name := range names {
 		name = path.Clean(name)
 		if target, isLink := links[name]; isLink {
 			name = target
 		}
-		a.layers = append(a.layers, name)
+		files = append(files, name)
 	}
-	return nil
+	return files
 }
 
 // Without returns the archive without its lowest layers, and the size of that. An engine that has
