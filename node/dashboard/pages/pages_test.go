@@ -165,6 +165,10 @@ func TestSecretsAreHidden(t *testing.T) {
 	c.get("/services/web/diff?from=1&to=2").expect(http.StatusOK, "<del>    image: web:1</del><ins>    image: web:2</ins>", "DSN: (hidden)").without(secrets...)
 	c.get("/releases/shop/diff?from=1&to=2").expect(http.StatusOK, "<del>11</del><ins>12</ins>", "(hidden)").without(secrets...)
 	c.get("/services/web/diff?from=7&to=2").expect(http.StatusNotFound, "Revision 7 of web is not stored")
+
+	c.pages = New(Config{}) // as a program without a Composer shows them
+	c.get("/services/web/diff?from=1&to=2").expect(http.StatusOK, "<del>web:1</del><ins>web:2</ins>", "DSN=(hidden)").without(secrets...)
+	c.get("/releases/shop/diff?from=1&to=2").expect(http.StatusOK, "<del>11</del><ins>12</ins>", "(hidden)").without(secrets...)
 }
 
 func TestPagesShowOnlyTheUsersStacks(t *testing.T) {
