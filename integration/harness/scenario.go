@@ -42,12 +42,7 @@ func (s *Site) removeServices(t *testing.T) {
 	via := s.Host(1)
 	stacks := strings.Fields(Shoal(t, via, "stack", "ls", "--format", "{{.Name}}"))
 	if len(stacks) > 0 {
-		// Without waiting for each: a later stack may use the network of an earlier one.
-		Shoal(t, via, append([]string{"stack", "rm", "--detach"}, stacks...)...)
-		WaitFor(t, "the stacks to be removed", func() (string, bool) {
-			left := Shoal(t, via, "stack", "ls", "--format", "{{.Name}}")
-			return left, left == ""
-		})
+		Shoal(t, via, append([]string{"stack", "rm"}, stacks...)...)
 	}
 	services, err := s.API[via].ServiceList(t.Context(), swarm.ServiceListOptions{})
 	Must(t, err)

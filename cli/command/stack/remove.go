@@ -30,25 +30,63 @@ func stackRemove(s *command.Shell) *command.Command {
 		Long:  "Waits until the stack's tasks have stopped and its networks, secrets and configs are removed.\nVolumes are kept, unless --volumes is given.",
 		Flags: f, Min: 1, Max: -1, Completes: "stack",
 		Run: s.Connected(func(ctx context.Context, api *client.Client, args []string) error {
-			var errs []error
-			for _, name := range args {
-				err := checkStack(name)
-				if err == nil {
-					err = removeStack(ctx, s, api, w, name, o)
-				}
-				if exit, ok := errors.AsType[*command.ExitError](err); ok {
-					return exit // a timeout or Ctrl-C is for all
-				}
-				errs = append(errs, err)
-			}
-			return errors.Join(errs...)
+			return removeStacks(ctx, s, api, w, args, o)
 		}),
 	}
 }
 
 type removeFlags struct{ dryRun, volumes bool }
 
-func removeStack(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags, name string, o removeFlags) error {
+// removeStacks removes stacks in the given order. One that is blocked is waited for at the end, because a later
+// stack may be what uses its network.
+func removeStacks(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags, names []string, o removeFlags) error {
+	var errs []error
+	var blocked []*removal
+	for i, name := range names {
+		r, err := startRemoval(ctx, s, api, name, o)
+		if r != nil && !w.Detach {
+			r.yields = i < len(names)-1
+			err = r.wait(ctx, s, api, w)
+		}
+		switch {
+		case isAbandoned(err):
+			return err
+		case errors.Is(err, errBlocked):
+			blocked = append(blocked, r)
+		default:
+			errs = append(errs, err)
+		}
+	}
+	for _, r := range blocked {
+		r.yields = false
+		err := r.wait(ctx, s, api, w)
+		if isAbandoned(err) {
+			return err
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
+}
+
+// isAbandoned reports a timeout or Ctrl-C, which applies to all stacks.
+func isAbandoned(err error) bool {
+	return errors.As(err, new(*command.ExitError))
+}
+
+var errBlocked = errors.New("the removal waits for an object that is in use")
+
+// removal is a stack that the cluster is removing.
+type removal struct {
+	name    string
+	volumes []stackspec.Volume
+	yields  bool // wait may return errBlocked
+}
+
+// startRemoval returns nil if there is nothing to wait for.
+func startRemoval(ctx context.Context, s *command.Shell, api *client.Client, name string, o removeFlags) (*removal, error) {
+	if err := checkStack(name); err != nil {
+		return nil, err
+	}
 	verb := "Would remove"
 	remove := api.RemoveStack
 	var volumes []stackspec.Volume
@@ -67,12 +105,20 @@ func removeStack(ctx context.Context, s *command.Shell, api *client.Client, w pr
 	}
 	if errdefs.IsNotFound(err) {
 		fmt.Fprintln(s.Err, "Nothing found in stack:", name)
-		return nil
+		return nil, nil
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	warnOfRelease(ctx, s, api, name)
+	printRemoved(s, verb, had, volumes)
+	if o.dryRun {
+		return nil, nil
+	}
+	return &removal{name: name, volumes: volumes}, nil
+}
+
+func printRemoved(s *command.Shell, verb string, had stackspec.Stack, volumes []stackspec.Volume) {
 	for _, p := range had.Services {
 		fmt.Fprintln(s.Out, verb, "service", p.Name)
 	}
@@ -91,14 +137,6 @@ func removeStack(ctx context.Context, s *command.Shell, api *client.Client, w pr
 		}
 		fmt.Fprintln(s.Out, verb, "volume", volume.Name, "(to the trash)")
 	}
-	if w.Detach || o.dryRun {
-		return nil
-	}
-	err = awaitRemoval(ctx, s, api, w, name)
-	for _, volume := range volumes {
-		s.WarnOfTrashedDisks(ctx, api, volume.Name)
-	}
-	return err
 }
 
 // listVolumes returns stackErr, that of the stack's inspection, unless the stack has left volumes.
@@ -115,9 +153,10 @@ func listVolumes(ctx context.Context, api *client.Client, name string, stackErr 
 	return volumes, err
 }
 
-// awaitRemoval ends when nobody knows the stack any more.
-func awaitRemoval(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags, name string) error {
-	return progress.Watch(ctx, w.Timeout, progress.Display(s, w.Quiet), func(ctx context.Context) (progress.Outcome, error) {
+// wait ends when the stack no longer exists.
+func (r *removal) wait(ctx context.Context, s *command.Shell, api *client.Client, w progress.WaitFlags) error {
+	name := r.name
+	err := progress.Watch(ctx, w.Timeout, progress.Display(s, w.Quiet), func(ctx context.Context) (progress.Outcome, error) {
 		now, err := api.InspectStack(ctx, name)
 		if errdefs.IsNotFound(err) {
 			return progress.Outcome{Frame: format.Frame{Header: "stack " + name + ": removed"}, Done: true}, nil
@@ -129,6 +168,10 @@ func awaitRemoval(ctx context.Context, s *command.Shell, api *client.Client, w p
 		if now.Phase != stackspec.Removing {
 			return progress.Outcome{Frame: f, Err: fmt.Errorf("stack %s was redeployed during removal", name)}, nil
 		}
+		isBlocked := now.Message != "" // a removal has no other message
+		if isBlocked && r.yields {
+			return progress.Outcome{Frame: f, Err: errBlocked}, nil
+		}
 		return progress.Outcome{Frame: f}, nil
 	}, func(last format.Frame) error {
 		if ctx.Err() == nil {
@@ -137,6 +180,13 @@ func awaitRemoval(ctx context.Context, s *command.Shell, api *client.Client, w p
 		fmt.Fprintln(s.Err, "The removal continues in background.")
 		return &command.ExitError{Code: command.CodeInterrupted}
 	})
+	if errors.Is(err, errBlocked) {
+		return err
+	}
+	for _, volume := range r.volumes {
+		s.WarnOfTrashedDisks(ctx, api, volume.Name)
+	}
+	return err
 }
 
 func warnOfRelease(ctx context.Context, s *command.Shell, api *client.Client, name string) {
