@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/http/cookiejar"
 	"net/url"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -86,7 +85,7 @@ func (s *site) login(t *testing.T) {
 	hash, err := bcrypt.GenerateFromPassword([]byte("secret"), bcrypt.MinCost)
 	harness.Must(t, err)
 	s.write(t, "users", "reader:"+string(hash)+"\n")
-	s.write(t, "guarded.yaml", fmt.Sprintf(guardedStack, filepath.Join(filepath.Dir(harness.ShoalBin(t)), "oauth2-proxy")))
+	s.write(t, "guarded.yaml", fmt.Sprintf(guardedStack, harness.Prebuilt(t, "bin/oauth2-proxy")))
 	s.user.Expect(t, deploy, 0)
 	s.roots.AppendCertsFromPEM([]byte(s.user.Expect(t, "shoal route ca", 0)))
 	const toLogin = "302 Found /oauth2/sign_in?rd=https%3A%2F%2Fwiki.internal%2Fhealthz"

@@ -16,13 +16,12 @@ import (
 // packages builds the release files of a binary, in two versions.
 func packages(t *testing.T, binary string) (dir string) {
 	t.Helper()
-	const script = `make -s bin/nfpm
-		platform=linux-$(go env GOARCH)
+	const script = `platform=linux-$(go env GOARCH)
 		mkdir "$BIN/$platform" && cp "$1" "$BIN/" && cp "$1" "$BIN/$platform/"
-		bash packaging/dist "$BIN/old" bin/nfpm v1.0.0-rc.1 $platform
-		bash packaging/dist "$BIN/new" bin/nfpm v1.0.0-2-gabc123 $platform`
+		bash packaging/dist "$BIN/old" "$2" v1.0.0-rc.1 $platform
+		bash packaging/dist "$BIN/new" "$2" v1.0.0-2-gabc123 $platform`
 	dir = t.TempDir()
-	cmd := exec.CommandContext(t.Context(), "sh", "-euc", script, "sh", binary)
+	cmd := exec.CommandContext(t.Context(), "sh", "-euc", script, "sh", binary, harness.Prebuilt(t, "bin/nfpm"))
 	cmd.Dir, cmd.Env = filepath.Join("..", ".."), append(os.Environ(), "BIN="+dir)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

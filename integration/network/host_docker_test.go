@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -36,15 +35,9 @@ func TestHostNetworkingOnEngine29(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
 	dir := t.TempDir()
-	build := exec.CommandContext(t.Context(), "make", "-s", "-C", "../..", "bin/dockerd")
-	out, err := build.CombinedOutput()
-	if err != nil {
-		t.Fatalf("make bin/dockerd: %v\n%s", err, out)
-	}
+	daemon := harness.Prebuilt(t, "bin/dockerd")
 	packaged, err := debian.Engine(t.Context(), "newest")
 	harness.Available(t, err)
-	daemon, err := filepath.Abs("../../bin/dockerd")
-	harness.Must(t, err)
 	harness.Must(t, os.Symlink(daemon, filepath.Join(dir, "dockerd")))
 	for _, name := range []string{"docker", "docker-proxy", "containerd", "containerd-shim-runc-v2", "runc"} {
 		harness.Must(t, os.Symlink(filepath.Join(packaged, name), filepath.Join(dir, name)))

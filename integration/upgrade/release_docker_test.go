@@ -3,13 +3,9 @@
 package upgrade
 
 import (
-	"fmt"
-	"os"
-	"path/filepath"
 	"testing"
 
 	"shoal/integration/harness"
-	"shoal/internal/tiertest"
 )
 
 // The releases, by their feature level. The Makefile has their commits.
@@ -23,10 +19,5 @@ const (
 // releasedProgram returns the program of a release, which all tests share. Its directory also has examples/charts.
 func releasedProgram(t testing.TB, version string) string {
 	t.Helper()
-	program, err := filepath.Abs(filepath.Join("../../bin/releases", version, "shoal"))
-	harness.Must(t, err)
-	if _, err := os.Stat(program); err != nil {
-		tiertest.Unavailable(t, fmt.Errorf("release %s is not built: run make bin/releases/%[1]s/shoal", version))
-	}
-	return program
+	return harness.Prebuilt(t, "bin/releases/"+version+"/shoal")
 }
