@@ -41,9 +41,9 @@ func Spool(dir string, source io.Reader) (*Archive, error) {
 	}
 	_ = os.Remove(file.Name()) // Windows refuses this while it is open, so Close tries again
 	a := &Archive{file: file}
-	_, err = io.Copy(file, source)
+	size, err := io.Copy(file, source)
 	if err == nil {
-		err = a.index()
+		err = a.index(size)
 	}
 	if err != nil {
 		a.Close()
@@ -58,7 +58,7 @@ func (a *Archive) Close() {
 	_ = os.Remove(a.file.Name())
 }
 
-func (a *Archive) index() error {
+func (a *Archive) index(size int64) error {
 	if _, err := a.file.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
@@ -92,6 +92,9 @@ func (a *Archive) index() error {
 				return fmt.Errorf("read %s: %w", manifestFile, err)
 			}
 		}
+	}
+	if start > size { // the reader accepts a file that ends within an entry's padding
+		return io.ErrUnexpectedEOF
 	}
 	if len(images) != 1 {
 		return fmt.Errorf("the archive has %d images instead of one", len(images))

@@ -32,6 +32,7 @@ func FuzzSpool(f *testing.F) {
 	const sizeAt = 124
 	copy(sizedLink[2*blockBytes+sizeAt:], "00000100000")
 	f.Add(sizedLink)
+	f.Add(archiveOf(f, file{manifestFile, "[{}]"}).Bytes()[:blockBytes+len("[{}]")])
 	dir := f.TempDir()
 	f.Fuzz(func(t *testing.T, input []byte) {
 		input = withChecksums(input)
