@@ -158,7 +158,7 @@ func (v *View) TasksByPrefix(prefix string) iter.Seq[*Task] {
 
 // TasksOfService yields the tasks of a service by slot, then id.
 func (v *View) TasksOfService(serviceID string) iter.Seq[*Task] {
-	return indexEqual(v.tables.tasks.indexes[byService], serviceID)
+	return v.tasksWith(byService, serviceID)
 }
 
 // TasksOfSlot yields the tasks of one slot of a service by id.
@@ -174,7 +174,7 @@ func (v *View) TasksOfSlot(serviceID string, slot int) iter.Seq[*Task] {
 
 // TasksOfNode yields the tasks that have been given to a node by id.
 func (v *View) TasksOfNode(nodeID string) iter.Seq[*Task] {
-	return indexEqual(v.tables.tasks.indexes[byNode], nodeID)
+	return v.tasksWith(byNode, nodeID)
 }
 
 // TasksByContainer yields the tasks whose container's id begins with prefix.
@@ -184,12 +184,12 @@ func (v *View) TasksByContainer(prefix string) iter.Seq[*Task] {
 
 // TasksNew yields the tasks whose status is New: the allocator's work.
 func (v *View) TasksNew() iter.Seq[*Task] {
-	return indexEqual(v.tables.tasks.indexes[byStage], stageNew)
+	return v.tasksWith(byStage, stageNew)
 }
 
 // TasksPending yields the tasks whose status is Pending: the scheduler's work.
 func (v *View) TasksPending() iter.Seq[*Task] {
-	return indexEqual(v.tables.tasks.indexes[byStage], stagePending)
+	return v.tasksWith(byStage, stagePending)
 }
 
 // TaskNetwork is a network that a task is on, with its addresses there, one for
@@ -204,13 +204,13 @@ type TaskNetwork struct {
 
 // TasksOfNetwork yields the tasks on a network that have not ended.
 func (v *View) TasksOfNetwork(networkID string) iter.Seq[*Task] {
-	return indexEqual(v.tables.tasks.indexes[byNetwork], networkID)
+	return v.tasksWith(byNetwork, networkID)
 }
 
 // TasksLeaving yields the running tasks that are to stop and are still known as
 // backends somewhere: their nodes wait for Withdrawn.
 func (v *View) TasksLeaving() iter.Seq[*Task] {
-	return indexEqual(v.tables.tasks.indexes[byStage], stageLeaving)
+	return v.tasksWith(byStage, stageLeaving)
 }
 
 func taskAddrs(t *Task, yield func(string)) {
@@ -257,4 +257,15 @@ func (v *View) StorableStatus(s taskstate.Status) taskstate.Status {
 		s.Anonymous = nil
 	}
 	return s
+}
+
+// tasksWith is indexEqual for tasks. Other packages cannot inline that generic function,
+// so each of their loops over it allocates.
+func (v *View) tasksWith(index int, key string) iter.Seq[*Task] {
+	return func(yield func(*Task) bool) { v.yieldTasks(index, key, yield) }
+}
+
+//go:noinline
+func (v *View) yieldTasks(index int, key string, yield func(*Task) bool) {
+	indexEqual(v.tables.tasks.indexes[index], key)(yield)
 }
