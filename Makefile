@@ -308,9 +308,10 @@ check: fmt lint unit race-short sizes ## what must be green before a commit
 golden: ## rewrite golden files; read the diff
 	UPDATE_GOLDEN=1 $(TEST) $$(grep -rl --include='*_test.go' --exclude='*_docker_test.go' UPDATE_GOLDEN . | xargs -r -n1 dirname | sort -u)
 
+# By default, minimizing one large input may take a minute of FUZZTIME.
 fuzz: ## run every fuzz target, or those whose file or name matches: make fuzz RUN=imagearchive FUZZTIME=2m
 	@grep -rHo --include='*_test.go' '^func Fuzz[A-Za-z0-9]*' . | grep -E '$(RUN)' | while IFS=: read -r file f; do \
-		$(TEST) -run '^$$' -fuzz "^$${f#func }$$" -fuzztime $(FUZZTIME) "$$(dirname "$$file")"; done
+		$(TEST) -run '^$$' -fuzz "^$${f#func }$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x "$$(dirname "$$file")"; done
 
 cover: ## test coverage by package, and bin/cover.html
 	$(TEST) -coverprofile bin/cover.out $(UNIT)
