@@ -174,12 +174,14 @@ func (s suite) images(t *testing.T) {
 	}
 }
 
+// handlesSignals passes once the probe has installed its signal handler. Until then, SIGTERM ends it with code 2.
+func handlesSignals() *container.HealthConfig {
+	return &container.HealthConfig{Test: []string{"CMD", "/probe", "check", "ok"}, Interval: 100 * time.Millisecond, Retries: 1000}
+}
+
 func (s suite) life(t *testing.T) {
 	spec := s.spec("serve")
-	// Healthy means here that the program has come to heed signals.
-	spec.Config.Healthcheck = &container.HealthConfig{
-		Test: []string{"CMD", "/probe", "check", "ok"}, Interval: 100 * time.Millisecond, Retries: 1000,
-	}
+	spec.Config.Healthcheck = handlesSignals()
 	id := s.create(t, spec)
 	if c := s.inspect(t, id); c.State != engine.Created || c.PID != 0 || c.Labels[label] != s.run {
 		t.Errorf("created: %+v", c)
@@ -224,7 +226,9 @@ func (s suite) gracePeriod(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			spec := s.spec("ignore")
 			spec.Config.StopTimeout = new(1)
+			spec.Config.Healthcheck = handlesSignals()
 			id := s.start(t, spec)
+			s.until(t, id, func(c *engine.Container) bool { return c.Health == engine.Healthy })
 			before := time.Now()
 			if err := s.e.Stop(t.Context(), id, opts); err != nil {
 				t.Errorf("stop: %v", err)
