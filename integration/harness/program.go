@@ -2,14 +2,12 @@ package harness
 
 import (
 	"cmp"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
 	"testing"
 
 	"shoal/integration/lab"
-	"shoal/internal/tiertest"
 )
 
 // program is the one that the environment names, or else built here; under
@@ -31,17 +29,6 @@ func ShoalBin(t testing.TB) string { return program(t, "SHOAL_BIN", "shoal") }
 
 // WebBin returns the path of the sample program.
 func WebBin(t testing.TB) string { return program(t, "WEB_BIN", "shoal/examples/web") }
-
-// Prebuilt returns the path of a program that make builds before the tests, such as bin/nfpm.
-func Prebuilt(t testing.TB, target string) string {
-	t.Helper()
-	path, err := filepath.Abs(filepath.Join("../..", target))
-	Must(t, err)
-	if _, err := os.Stat(path); err != nil {
-		tiertest.Unavailable(t, fmt.Errorf("%s is not built: run make %[1]s", target))
-	}
-	return path
-}
 
 // Setting returns the number in an environment variable, or a default.
 func Setting(t testing.TB, name string, otherwise int) int {

@@ -18,6 +18,7 @@ import (
 
 	"shoal/integration/harness"
 	"shoal/integration/lab"
+	"shoal/internal/tiertest"
 )
 
 // oauth2-proxy checks the passwords of a file, so it contacts no provider.
@@ -85,7 +86,7 @@ func (s *site) login(t *testing.T) {
 	hash, err := bcrypt.GenerateFromPassword([]byte("secret"), bcrypt.MinCost)
 	harness.Must(t, err)
 	s.write(t, "users", "reader:"+string(hash)+"\n")
-	s.write(t, "guarded.yaml", fmt.Sprintf(guardedStack, harness.Prebuilt(t, "bin/oauth2-proxy")))
+	s.write(t, "guarded.yaml", fmt.Sprintf(guardedStack, tiertest.Prebuilt(t, "bin/oauth2-proxy")))
 	s.user.Expect(t, deploy, 0)
 	s.roots.AppendCertsFromPEM([]byte(s.user.Expect(t, "shoal route ca", 0)))
 	const toLogin = "302 Found /oauth2/sign_in?rd=https%3A%2F%2Fwiki.internal%2Fhealthz"

@@ -21,7 +21,7 @@ func packages(t *testing.T, binary string) (dir string) {
 		bash packaging/dist "$BIN/old" "$2" v1.0.0-rc.1 $platform
 		bash packaging/dist "$BIN/new" "$2" v1.0.0-2-gabc123 $platform`
 	dir = t.TempDir()
-	cmd := exec.CommandContext(t.Context(), "sh", "-euc", script, "sh", binary, harness.Prebuilt(t, "bin/nfpm"))
+	cmd := exec.CommandContext(t.Context(), "sh", "-euc", script, "sh", binary, tiertest.Prebuilt(t, "bin/nfpm"))
 	cmd.Dir, cmd.Env = filepath.Join("..", ".."), append(os.Environ(), "BIN="+dir)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -35,7 +35,7 @@ func TestHostNetworkingOnEngine29(t *testing.T) {
 	tiertest.FullOnly(t)
 	t.Parallel()
 	dir := t.TempDir()
-	daemon := harness.Prebuilt(t, "bin/dockerd")
+	daemon := tiertest.Prebuilt(t, "bin/dockerd")
 	packaged, err := debian.Engine(t.Context(), "newest")
 	harness.Available(t, err)
 	harness.Must(t, os.Symlink(daemon, filepath.Join(dir, "dockerd")))

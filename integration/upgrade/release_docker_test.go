@@ -5,7 +5,7 @@ package upgrade
 import (
 	"testing"
 
-	"shoal/integration/harness"
+	"shoal/internal/tiertest"
 )
 
 // The releases, by their feature level. The Makefile has their commits.
@@ -19,5 +19,5 @@ const (
 // releasedProgram returns the program of a release, which all tests share. Its directory also has examples/charts.
 func releasedProgram(t testing.TB, version string) string {
 	t.Helper()
-	return harness.Prebuilt(t, "bin/releases/"+version+"/shoal")
+	return tiertest.Prebuilt(t, "bin/releases/"+version+"/shoal")
 }

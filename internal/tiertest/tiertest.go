@@ -5,6 +5,7 @@ package tiertest
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"testing"
 )
 
@@ -37,4 +38,18 @@ func NeedsRoot(t testing.TB, purpose string) {
 func Unavailable(t testing.TB, reason error) {
 	t.Helper()
 	t.Skip(reason)
+}
+
+// Prebuilt returns the path of a program that make builds before the tests, such as bin/nfpm.
+// The test must be in a package directly below integration.
+func Prebuilt(t testing.TB, target string) string {
+	t.Helper()
+	path, err := filepath.Abs(filepath.Join("../..", target))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(path); err != nil {
+		Unavailable(t, fmt.Errorf("%s is not built: run make %[1]s", target))
+	}
+	return path
 }
