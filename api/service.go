@@ -80,6 +80,8 @@ type Service struct {
 	PreviousSpec *ServiceSpec `json:",omitempty"`
 	// Rollout is the state of the last update, if that was a canary or blue-green update.
 	Rollout *rollout.Status `json:",omitempty"`
+	// Verdict is about the last update. Lists omit it.
+	Verdict *Verdict `json:",omitempty"`
 }
 
 // Task is Docker's task with an extended spec.

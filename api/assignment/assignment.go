@@ -86,9 +86,10 @@ type Task struct {
 	// Spec is filled in by the receiver from Down.Specs; see Spec.
 	Spec *Spec `json:"-"`
 	// The receiver fills these in from the task's Service. PublishedPorts are the container's side of TCP ports.
-	PortChecks      []PortCheck `json:"-"`
-	PublishedPorts  []uint16    `json:"-"`
-	RouteGeneration uint64      `json:"-"`
+	PortChecks      []PortCheck    `json:"-"`
+	Requests        []RouteRequest `json:"-"`
+	PublishedPorts  []uint16       `json:"-"`
+	RouteGeneration uint64         `json:"-"`
 }
 
 // NeedsImage reports whether a task that has come so far may still need its

@@ -146,6 +146,8 @@ type Service struct {
 	HoldTime time.Duration `json:"holdTime,omitempty"`
 	// FormerPorts are where the outdated tasks of an update listen, by the Match of each route whose port has changed.
 	FormerPorts map[string]uint16 `json:"formerPorts,omitempty"`
+	// Expected has Matches until an update has passed.
+	Expected *Expectation `json:"expected,omitempty"`
 	// Traffic requires CapabilityTraffic. See Known.Distance.
 	Traffic api.TrafficPolicy `json:"traffic,omitempty"`
 }

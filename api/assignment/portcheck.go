@@ -23,8 +23,7 @@ type PortCheck struct {
 func (s Service) PortChecks() []PortCheck {
 	var checks []PortCheck
 	for _, r := range s.Routes {
-		turnsOff := func(other ingress.Route) bool { return other.Port == r.Port && other.PortCheck == ingress.PortCheckOff }
-		if r.Port == 0 || slices.ContainsFunc(s.Routes, turnsOff) {
+		if !hasPortCheck(s.Routes, r.Port) {
 			continue
 		}
 		i := slices.IndexFunc(checks, func(c PortCheck) bool { return c.Port == r.Port })
@@ -36,6 +35,11 @@ func (s Service) PortChecks() []PortCheck {
 		checks[i].FormerPort = max(checks[i].FormerPort, s.FormerPort(r))
 	}
 	return checks
+}
+
+func hasPortCheck(routes []ingress.Route, port uint16) bool {
+	turnsOff := func(r ingress.Route) bool { return r.Port == port && r.PortCheck == ingress.PortCheckOff }
+	return port != 0 && !slices.ContainsFunc(routes, turnsOff)
 }
 
 // FormerPort returns where proxies reach the outdated tasks of an update for a route, or 0.

@@ -102,7 +102,7 @@ func (r *Route) exchangeOptions() []Option {
 		repeated("error_pages", "Config with an HTML page, as CONFIG, STATUS:CONFIG or maintenance:CONFIG", &r.ErrorPages, parseErrorPage),
 		keyvalue.Single("timeout", "Longest wait for the response header", &r.Timeout, keyvalue.ParseDuration),
 		keyvalue.Single("max_body", "Largest request body", &r.MaxBody, units.RAMInBytes),
-		keyvalue.Single("port_check", "Time for a new task to listen on the port, or off; the default is 5m", &r.PortCheck, parsePortCheck),
+		keyvalue.Single("port_check", "Time for a new task to listen and respond, or off; the default is 5m", &r.PortCheck, parsePortCheck),
 	}
 }
 

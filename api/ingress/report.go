@@ -31,11 +31,13 @@ type Traffic struct {
 type Outcomes struct {
 	Requests uint64 `json:",omitempty"`
 	Failures uint64 `json:",omitempty"`
+	// Stalled is how many requests are waiting for a response now, and have been for several seconds.
+	Stalled uint64 `json:",omitempty"`
 }
 
 // Plus returns the sum.
 func (o Outcomes) Plus(other Outcomes) Outcomes {
-	return Outcomes{Requests: o.Requests + other.Requests, Failures: o.Failures + other.Failures}
+	return Outcomes{Requests: o.Requests + other.Requests, Failures: o.Failures + other.Failures, Stalled: o.Stalled + other.Stalled}
 }
 
 // Since returns what was added after an earlier total. Lower counts are those of a proxy that has restarted.
@@ -43,5 +45,5 @@ func (o Outcomes) Since(earlier Outcomes) Outcomes {
 	if o.Requests < earlier.Requests || o.Failures < earlier.Failures {
 		return o
 	}
-	return Outcomes{Requests: o.Requests - earlier.Requests, Failures: o.Failures - earlier.Failures}
+	return Outcomes{Requests: o.Requests - earlier.Requests, Failures: o.Failures - earlier.Failures, Stalled: o.Stalled}
 }

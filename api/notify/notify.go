@@ -37,6 +37,13 @@ const (
 	PathBroken         Kind = "network.broken"
 	GitFailing         Kind = "git.failing"
 	ClearText          Kind = "network.unencrypted"
+
+	DeployRegressed  Kind = "deploy.regressed"
+	WaitOverdue      Kind = "wait.overdue"
+	OutOfMemory      Kind = "service.out_of_memory"
+	RouteDegraded    Kind = "route.degraded"
+	RouteUnprotected Kind = "route.unprotected"
+	TwoWriters       Kind = "volume.two_writers"
 )
 
 // Severity says how urgent a problem is.

@@ -217,6 +217,8 @@ func rpcRoutes() []Route {
 		{"POST /rpc/prepull", NodeRPC, Create, Images, managers()},
 		{"GET /rpc/usage/", NodeRPC, Get, Tasks, managers()},
 		{"GET /rpc/ingress", NodeRPC, Get, Services, managers()},
+		{"POST /rpc/route-check", NodeRPC, Create, Diagnostics, managers()},
+		{"GET /rpc/node-certificate", NodeRPC, Get, Nodes, managers()},
 		{"POST /rpc/volumes/", NodeRPC, Update, Volumes, managers()},
 		{"POST /rpc/volume-data", NodeRPC, Get, Volumes, nodes()}, // the handler checks the ticket
 		{"/rpc/engine/", NodeRPC, Impersonate, Containers, managers()},

@@ -2,6 +2,7 @@ package runspec
 
 import (
 	"cmp"
+	"slices"
 	"time"
 )
 
@@ -55,4 +56,13 @@ type TCPProbe struct{ Port uint16 }
 type GRPCProbe struct {
 	Port    uint16
 	Service string `json:",omitempty"`
+}
+
+// HasReadinessProbe reports whether any container has one. s may be nil.
+func (s *Spec) HasReadinessProbe() bool {
+	if s == nil {
+		return false
+	}
+	has := func(p *Probes) bool { return p != nil && p.Readiness != nil }
+	return has(s.Probes) || slices.ContainsFunc(s.Sidecars, func(c Container) bool { return has(c.Probes) })
 }

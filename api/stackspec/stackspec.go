@@ -173,6 +173,10 @@ type Progress struct {
 	Rollout *rollout.Status `json:",omitempty"`
 	// Stopped means that its stack is stopped.
 	Stopped bool `json:",omitempty"`
+	// Verdict is about its last update.
+	Verdict *api.Verdict `json:",omitempty"`
+	// DownBefore means that the stack's last deploy does not wait for it, because it was down already and has not changed.
+	DownBefore bool `json:",omitempty"`
 }
 
 // Revision is one accepted deploy of a stack.

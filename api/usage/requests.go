@@ -9,12 +9,17 @@ import (
 // RecentWindow is the period of Requests.Recent.
 const RecentWindow = 10 * time.Second
 
+// StallTime is shorter than the default monitor period of an update.
+const StallTime = 2 * time.Second
+
 // Requests are those that a node's proxy has sent to the tasks of one revision.
 type Requests struct {
 	ServiceID string `json:"serviceID"`
 	// Revision is 0 for the requests that wait for a task, or have found none.
 	Revision uint64 `json:"revision,omitempty"`
 	InFlight int    `json:"inFlight,omitempty"`
+	// Stalled are the requests in flight that have waited for their response header for over StallTime.
+	Stalled uint64 `json:"stalled,omitempty"`
 	// Total only grows while the revision has tasks, unless the daemon restarts,
 	// or the service has no other revision and has been idle for ten minutes.
 	Total  Counts `json:"total,omitzero"`
@@ -29,6 +34,8 @@ type Counts struct {
 	// Failures are responses with a 5xx status or a gRPC server error, and requests without a complete response.
 	// A body can break off long after its request was counted, so a period may have more failures than requests.
 	Failures uint64 `json:"failures,omitempty"`
+	// Unanswered are requests whose client waited for at least a second, and left before the response header.
+	Unanswered uint64 `json:"unanswered,omitempty"`
 	// Latency is a histogram of the time to the response header. Bucket i ends at 2^(i/8) ms.
 	Latency []uint64 `json:"latency,omitempty"`
 	Trial   Trial    `json:"trial,omitzero"`
@@ -72,7 +79,9 @@ func sumFrom(buckets []uint64, first int) (sum uint64) {
 }
 
 // Empty reports whether nothing has been counted.
-func (c Counts) Empty() bool { return c.Requests == 0 && c.Failures == 0 && c.Trial == Trial{} }
+func (c Counts) Empty() bool {
+	return c.Requests == 0 && c.Failures == 0 && c.Unanswered == 0 && c.Trial == Trial{}
+}
 
 // Observe adds a request.
 func (c *Counts) Observe(latency time.Duration, failed bool) {
@@ -87,6 +96,7 @@ func (c *Counts) Observe(latency time.Duration, failed bool) {
 func (c *Counts) Add(other Counts) {
 	c.Requests += other.Requests
 	c.Failures += other.Failures
+	c.Unanswered += other.Unanswered
 	c.Latency = addBuckets(c.Latency, other.Latency)
 	c.Trial.Add(other.Trial)
 }
@@ -105,6 +115,7 @@ func (c Counts) Since(earlier Counts) (Counts, bool) {
 		return Counts{}, false
 	}
 	added := Counts{Requests: c.Requests - earlier.Requests, Failures: c.Failures - earlier.Failures, Latency: slices.Clone(c.Latency), Trial: trial}
+	added.Unanswered = c.Unanswered - min(earlier.Unanswered, c.Unanswered)
 	for i, n := range earlier.Latency {
 		if added.Latency[i] < n {
 			return Counts{}, false

@@ -1011,6 +1011,31 @@ components:
           format: int64
           type: integer
       type: object
+    api.Verdict:
+      properties:
+        DecidedAt:
+          format: date-time
+          type: string
+        Message:
+          type: string
+        Previous:
+          format: int64
+          type: integer
+        Reason:
+          type: string
+        Revision:
+          format: int64
+          type: integer
+        RolledBack:
+          type: boolean
+        StartedAt:
+          format: date-time
+          type: string
+        State:
+          type: string
+        Warning:
+          type: string
+      type: object
     api.Version:
       properties:
         ApiVersion:
@@ -3034,6 +3059,8 @@ components:
         Desired:
           format: int64
           type: integer
+        DownBefore:
+          type: boolean
         Failed:
           type: boolean
         Failures:
@@ -3066,6 +3093,8 @@ components:
         UpdatedAt:
           format: date-time
           type: string
+        Verdict:
+          $ref: '#/components/schemas/api.Verdict'
       type: object
     overview.Task:
       properties:
@@ -4035,6 +4064,8 @@ components:
         Desired:
           format: int64
           type: integer
+        DownBefore:
+          type: boolean
         Failed:
           type: boolean
         ID:
@@ -4050,6 +4081,8 @@ components:
           type: integer
         Stopped:
           type: boolean
+        Verdict:
+          $ref: '#/components/schemas/api.Verdict'
       type: object
     stackspec.Revision:
       properties:

@@ -44,3 +44,13 @@ func SameImage(running, asked string) bool {
 	wanted, _ := reference.TagNameOnly(b).(reference.Tagged)
 	return ok && a.Name() == b.Name() && tagged.Tag() == wanted.Tag()
 }
+
+// SameRepository reports whether two images have the same name, whatever their tags and digests are.
+func SameRepository(a, b string) bool {
+	first, errFirst := reference.ParseNormalizedNamed(a)
+	second, errSecond := reference.ParseNormalizedNamed(b)
+	if errFirst != nil || errSecond != nil {
+		return a == b
+	}
+	return first.Name() == second.Name()
+}

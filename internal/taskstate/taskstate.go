@@ -131,6 +131,10 @@ type Status struct {
 	Provisional bool `json:"provisional,omitempty" level:"4"`
 	// Anonymous is data that the main container has written outside its named mounts.
 	Anonymous *AnonymousData `json:"anonymous,omitempty" level:"4"`
+	// Response is what keeps a new task starting although it listens: an HTTP status, or -1 for none.
+	Response int `json:"response,omitempty" level:"5"`
+	// OOMKills counts the processes that were killed for lack of memory while their container kept running.
+	OOMKills int `json:"oomKills,omitempty" level:"5"`
 }
 
 // Restart describes the end of a container that was started again within its task. It is immutable.

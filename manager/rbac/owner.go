@@ -58,6 +58,8 @@ func serviceOf(object state.Object) (id string, revision uint64, ok bool) {
 		return o.Record.ServiceID, 0, true
 	case *state.FailureCount:
 		return o.Subject, 0, true
+	case *state.Verdict:
+		return o.ServiceID, 0, true
 	case *state.Autoscaler:
 		return o.ServiceID, 0, true
 	case *state.ScalingDecision:

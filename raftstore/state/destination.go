@@ -42,6 +42,8 @@ type TrackedProblem struct {
 	ChangedAt time.Time
 	// Flapping means that it has returned soon after it ended.
 	Flapping bool `json:",omitempty"`
+	// Variants identify the causes and versions with which it was announced, separated by spaces.
+	Variants string `json:",omitempty" level:"5"`
 }
 
 // Kind implements Object.

@@ -53,6 +53,8 @@ type FailureCount struct {
 	// Deploy is the last failed deploy, until another one succeeds.
 	Deploy      failure.Failure `json:",omitzero"`
 	LastSuccess time.Time       `json:",omitzero"` // of a job
+	// LastOOM is the last kill for lack of memory.
+	LastOOM failure.Failure `json:",omitzero" level:"5"`
 }
 
 // StackSubject returns the Subject that counts the failed deploys of a stack.

@@ -34,6 +34,8 @@ type Job struct {
 	// Last is the result of run LastNumber, the most recent that started and has finished.
 	Last       jobspec.Status `json:",omitzero"`
 	LastNumber uint64         `json:",omitempty"`
+	// FailedRound is when all its predecessors had last run, but not all with success.
+	FailedRound time.Time `json:",omitzero" level:"5"`
 }
 
 // JobRun is one execution of a job. Its tasks have Number as their JobIteration.

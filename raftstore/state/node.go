@@ -67,7 +67,47 @@ type Node struct {
 	Left bool `json:",omitempty" level:"4"`
 	// DownAfter overrides the cluster's setting unless it is 0. Read it through View.DownAfter.
 	DownAfter time.Duration `json:",omitempty" level:"4"`
+	// Reachable says whether the heartbeats of a ready node arrive. Read it through Connection.
+	Reachable *bool `json:",omitempty" level:"5"`
 }
+
+// Connection is what the leader knows of a node's daemon.
+type Connection int
+
+// The states of a connection.
+const (
+	NodeRemoved     Connection = iota
+	NodeDown                   // or it has never connected
+	NodeUnreachable            // its heartbeats are missing, but it is not declared down
+	NodeRestarting             // its daemon has announced a restart
+	NodeConnected
+)
+
+// Connection returns the state of n, which may be nil.
+func (n *Node) Connection() Connection {
+	if n == nil {
+		return NodeRemoved
+	}
+	isReachable := n.Status.Message == "" // all that is stored below LevelVerdicts
+	if n.Reachable != nil {
+		isReachable = *n.Reachable
+	}
+	switch {
+	case n.Status.State != swarm.NodeStateReady:
+		return NodeDown
+	case !isReachable:
+		return NodeUnreachable
+	case n.Restarting:
+		return NodeRestarting
+	}
+	return NodeConnected
+}
+
+// Connected reports whether the daemon of n, which may be nil, is running and sends heartbeats.
+func (n *Node) Connected() bool { return n.Connection() == NodeConnected }
+
+// InContact is Connected, but also accepts the short restart of a daemon.
+func (n *Node) InContact() bool { return n.Connection() >= NodeRestarting }
 
 // LevelNamesakes is the feature level from which Node.Left and NodeStorage.Namesakes are stored.
 const LevelNamesakes = 4

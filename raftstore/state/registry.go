@@ -48,6 +48,7 @@ type tables struct {
 	backupRepositories *table[*BackupRepository]
 	knownBackups       *table[*KnownBackup]
 	failures           *table[*Failure]
+	verdicts           *table[*Verdict]
 	failureCounts      *table[*FailureCount]
 	destinations       *table[*Destination]
 	problems           *table[*Problem]
@@ -103,4 +104,5 @@ var kinds = []*kindInfo{
 	register(providerKind(), func(t *tables) **table[*Provider] { return &t.providers }),
 	register(usedIDTokenKind(), func(t *tables) **table[*UsedIDToken] { return &t.usedIDTokens }),
 	register(gitSourceKind(), func(t *tables) **table[*GitSource] { return &t.gitSources }),
+	register(verdictKind(), func(t *tables) **table[*Verdict] { return &t.verdicts }),
 }

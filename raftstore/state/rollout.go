@@ -93,6 +93,7 @@ func (v *View) UndoUpdate(s *Service) *Revision {
 		s.RestoreRouting(previous.Routing)
 	}
 	s.PreviousSpec, s.PreviousRevision, s.UpdateResumed = nil, 0, time.Time{}
+	s.Trial = nil
 	v.KeepReplicas(s, &failed)
 	s.DropOrdinalSettings(previous.Run)
 	return v.Revise(s, previous.Run, previous.Number)

@@ -80,6 +80,12 @@ type Service struct {
 	Traffic api.TrafficPolicy `json:",omitempty" level:"4"`
 	// Stopped means that its stack was stopped: it keeps its spec and its slots, and has no tasks.
 	Stopped bool `json:",omitempty" level:"4"`
+	// Trial is nil after a rollback, and until the first update of a service without routes.
+	Trial *UpdateTrial `json:",omitempty" level:"5"`
+	// LostProtections describes the logins and allow lists that an automatic rollback has removed, until the next deploy.
+	LostProtections []string `json:",omitempty" level:"5"`
+	// Supersedes is the ID of a service that left the stack's files when this one took over its volume.
+	Supersedes string `json:",omitempty" level:"5"`
 }
 
 // OneOff names the replica whose volumes a one-off task uses.

@@ -42,6 +42,8 @@ type Stack struct {
 	Protected []volumespec.Claim `json:",omitempty" level:"3"`
 	// TrashVolumes names the claims and plain volumes that this removal has yet to move to the trash.
 	TrashVolumes []string `json:",omitempty" level:"4"`
+	// DownBefore are the IDs of the services that this deploy or rollback has not changed, and that were down before it.
+	DownBefore []string `json:",omitempty" level:"5"`
 }
 
 // Kind implements Object.

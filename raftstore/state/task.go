@@ -52,7 +52,7 @@ type Task struct {
 	UsedBinds []string `json:",omitempty" level:"2"`
 	// RunningSince is the index from which a task with Networks runs with its current addresses.
 	RunningSince uint64 `json:",omitempty" level:"3"`
-	// SteadySince is the earlier UpdatedAt if the last status has only confirmed a provisional one. Read it with ChangedAt.
+	// SteadySince is the earlier UpdatedAt if the last status has only confirmed a provisional one or counted a kill. Read it with ChangedAt.
 	SteadySince time.Time `json:",omitzero" level:"4"`
 	// HoldsSlot means that it was stopped with its stack, and gets a replacement whatever the restart policy is.
 	HoldsSlot bool `json:",omitempty" level:"4"`
@@ -256,6 +256,9 @@ func (v *View) StorableStatus(s taskstate.Status) taskstate.Status {
 	if s.Anonymous != nil && !v.HasLevel(LevelProblems) {
 		s.Anonymous = nil
 	}
+	if s.OOMKills != 0 && !v.HasLevel(LevelVerdicts) {
+		s.OOMKills = 0
+	}
 	return s
 }
 
@@ -265,6 +268,8 @@ func (v *View) tasksWith(index int, key string) iter.Seq[*Task] {
 	return func(yield func(*Task) bool) { v.yieldTasks(index, key, yield) }
 }
 
+// yieldTasks is not inlined, so that callers rely on this package's escape analysis of yield.
+//
 //go:noinline
 func (v *View) yieldTasks(index int, key string, yield func(*Task) bool) {
 	indexEqual(v.tables.tasks.indexes[index], key)(yield)

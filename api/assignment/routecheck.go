@@ -1,0 +1,118 @@
+package assignment
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"shoal/api/ingress"
+)
+
+// RouteCheckPath is where a node takes a RouteCheck from a manager. It returns a Response for each request.
+const RouteCheckPath = "/rpc/route-check"
+
+// MaxRouteRequests limits the routes of a service whose paths are requested.
+const MaxRouteRequests = 8
+
+// RouteCheck asks a node how one of its tasks responds.
+type RouteCheck struct {
+	TaskID   string         `json:"taskID"`
+	Requests []RouteRequest `json:"requests"`
+	Timeout  time.Duration  `json:"timeout"`
+}
+
+// RouteRequest is a GET request for the path of a route, as a proxy would forward it.
+type RouteRequest struct {
+	Match    string           `json:"match"` // of the route
+	Port     uint16           `json:"port"`
+	Protocol ingress.Protocol `json:"protocol,omitempty"`
+	Host     string           `json:"host,omitempty"`
+	Path     string           `json:"path"`
+	Headers  []ingress.Header `json:"headers,omitempty"`
+}
+
+// Response is an HTTP status, or NoResponse.
+type Response int
+
+// NoResponse means that a request timed out, or that its connection failed.
+const NoResponse Response = -1
+
+// Works accepts client errors and redirects, because the request has no credentials and its path may not exist.
+func (r Response) Works() bool { return r > 0 && r < http.StatusInternalServerError }
+
+// MayBeStarting reports whether programs, or the web servers in front of them, respond like this while they start.
+func (r Response) MayBeStarting() bool {
+	return r == NoResponse || r == http.StatusBadGateway || r == http.StatusServiceUnavailable || r == http.StatusGatewayTimeout
+}
+
+// Describe says what the request has got.
+func (r RouteRequest) Describe(got Response) string {
+	if got == NoResponse {
+		return fmt.Sprintf("GET %s%s gets no response", r.Host, r.Path)
+	}
+	return fmt.Sprintf("GET %s%s gets the status %d", r.Host, r.Path, got)
+}
+
+// RouteRequests returns the requests for the routes that accept GET and have a port check.
+func RouteRequests(routes []ingress.Route) (requests []RouteRequest) {
+	for _, r := range routes {
+		acceptsGet := r.Method == "" || r.Method == http.MethodGet
+		if len(requests) == MaxRouteRequests || !acceptsGet || r.Preview || !hasPortCheck(routes, r.Port) {
+			continue
+		}
+		requests = append(requests, requestFor(r))
+	}
+	return requests
+}
+
+func requestFor(r ingress.Route) RouteRequest {
+	const client = "192.0.2.1" // reserved for documentation
+	scheme := "https"
+	port := "443"
+	if r.TLS == ingress.TLSOff {
+		scheme = "http"
+		port = "80"
+	}
+	host := strings.Replace(r.Host, "*", "www", 1)
+	if r.Host == ingress.AnyHost {
+		host = ""
+	}
+	forwarded := []ingress.Header{
+		{Name: "X-Forwarded-Proto", Value: scheme},
+		{Name: "X-Forwarded-Host", Value: host},
+		{Name: "X-Forwarded-Port", Value: port},
+		{Name: "X-Forwarded-For", Value: client},
+		{Name: "X-Real-Ip", Value: client},
+	}
+	return RouteRequest{
+		Match: r.Match(), Port: r.Port, Protocol: r.Protocol, Host: host, Path: cmp.Or(r.Rewrite, r.Path, "/"),
+		Headers: slices.Concat(forwarded, r.Headers, r.SetHeaders, r.AddHeaders),
+	}
+}
+
+// Expectation names the routes on which the new tasks of an update must respond before they are ready.
+type Expectation struct {
+	Revision uint64   `json:"revision"` // the first one of the new version
+	Matches  []string `json:"matches,omitempty"`
+}
+
+// ExpectedRequests returns the requests that a starting task of a revision must serve. nil means that it keeps
+// those that it has, so that a rollback or another update does not make a rejected task ready.
+func (s Service) ExpectedRequests(revision uint64) []RouteRequest {
+	if s.Expected == nil || revision < s.Expected.Revision {
+		return nil
+	}
+	requests := []RouteRequest{}
+	if len(s.Expected.Matches) == 0 {
+		return requests
+	}
+	for _, r := range RouteRequests(s.Routes) {
+		if slices.Contains(s.Expected.Matches, r.Match) {
+			requests = append(requests, r)
+		}
+	}
+	return requests
+}

@@ -1,0 +1,141 @@
+package state
+
+import (
+	"iter"
+	"time"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"shoal/api"
+	"shoal/api/assignment"
+)
+
+// KindVerdict is the kind of Verdict.
+const KindVerdict Kind = "verdict"
+
+// LevelVerdicts is the feature level of verdicts, and of the fields that came with them.
+const LevelVerdicts = 5
+
+// UpdateTrial identifies the version of a service that the leader judges.
+type UpdateTrial struct {
+	// Revision introduced the version, and Previous is the one that it replaced; 0: it is the first.
+	Revision uint64
+	Previous uint64 `json:",omitempty"`
+	// StartedAt changes when a user tries a failed version again.
+	StartedAt time.Time
+	// Accepted means that a user has resumed the update despite its responses.
+	Accepted bool `json:",omitempty"`
+}
+
+// Verdict is the result of an UpdateTrial. It is separate from the service, so that it does not conflict with users' updates.
+type Verdict struct {
+	ServiceID string
+	swarm.Meta
+	Result   api.Verdict
+	Baseline Baseline `json:",omitzero"`
+	// Working are the routes on which the last good version has responded, by their Match. They
+	// are the next baseline if the service sleeps then.
+	Working []string `json:",omitempty"`
+}
+
+// Baseline is how the previous version behaved just before an update.
+type Baseline struct {
+	// Routes are those on whose path it responded without a server error, by their Match.
+	Routes []string `json:",omitempty"`
+	// Total are all its requests that proxies remember, and Recent those of usage.RecentWindow.
+	Total, Recent RequestCount `json:",omitzero"`
+	Stalled       uint64       `json:",omitempty"`
+	Crashing      bool         `json:",omitempty"`
+}
+
+// RequestCount counts requests. Failures include those that got no response.
+type RequestCount struct{ Requests, Failures uint64 }
+
+// Kind implements Object.
+func (*Verdict) Kind() Kind { return KindVerdict }
+
+// Key implements Object.
+func (r *Verdict) Key() string { return r.ServiceID }
+
+func (r *Verdict) meta() *swarm.Meta { return &r.Meta }
+
+func verdictKind() kindSpec[*Verdict] {
+	return kindSpec[*Verdict]{level: LevelVerdicts, lowDisk: allowCreate}
+}
+
+// IsAbout reports whether r is the verdict of a trial. Both may be nil.
+func (r *Verdict) IsAbout(t *UpdateTrial) bool {
+	return r != nil && t != nil && r.Result.Revision == t.Revision && r.Result.StartedAt.Equal(t.StartedAt)
+}
+
+// Verdict returns the stored verdict of a service, which may be about an earlier trial, or nil.
+func (v *View) Verdict(serviceID string) *Verdict { return tableGet(v.tables.verdicts, serviceID) }
+
+// Verdicts yields all verdicts by service.
+func (v *View) Verdicts() iter.Seq[*Verdict] { return tablePrefix(v.tables.verdicts, "") }
+
+// VerdictOf returns the verdict on the version of s, or on the failed one that a rollback has replaced, or nil.
+func (v *View) VerdictOf(s *Service) *api.Verdict {
+	switch stored := v.Verdict(s.ID); {
+	case stored.IsAbout(s.Trial):
+		return &stored.Result
+	case s.Trial != nil:
+		return &v.NextVerdict(s).Result
+	case stored != nil && stored.Result.State == api.VerdictFailed:
+		result := stored.Result
+		result.RolledBack = true
+		return &result
+	}
+	return nil
+}
+
+// NextVerdict returns a copy of the verdict on the trial of s, or a pending one if none is stored.
+func (v *View) NextVerdict(s *Service) *Verdict {
+	stored := v.Verdict(s.ID)
+	if stored.IsAbout(s.Trial) {
+		return new(*stored)
+	}
+	t := s.Trial
+	next := &Verdict{ServiceID: s.ID, Result: api.Verdict{Revision: t.Revision, Previous: t.Previous, State: api.VerdictPending, StartedAt: t.StartedAt}}
+	if stored != nil {
+		next.Working = stored.Working
+	}
+	if isRetry := stored != nil && stored.Result.Revision == t.Revision; isRetry && !t.Accepted {
+		next.Baseline = stored.Baseline
+	}
+	return next
+}
+
+// FailVerdict records why the update of s has failed, unless it has no trial or that has passed.
+func (v *View) FailVerdict(s *Service, reason api.VerdictReason, message string, now time.Time) []Change {
+	if current := v.VerdictOf(s); !current.Is(api.VerdictPending) && !current.Is(api.VerdictFailed) {
+		return nil
+	}
+	next := v.NextVerdict(s)
+	next.Result.State = api.VerdictFailed
+	next.Result.Reason = reason
+	next.Result.Message = message
+	next.Result.Warning = ""
+	next.Result.DecidedAt = now
+	return []Change{Put(next)}
+}
+
+// ComparesResponses reports whether the version of s must respond as well as its predecessor.
+func (s *Service) ComparesResponses() bool {
+	return s.Routed() && s.Trial != nil && s.Trial.Previous != 0 && !s.Trial.Accepted
+}
+
+// Expectation returns what the starting tasks of s must serve by a verdict, which may be nil.
+func (s *Service) Expectation(r *Verdict) *assignment.Expectation {
+	isOfVersion := s.Trial != nil && r != nil && r.Result.Revision == s.Trial.Revision // a retry keeps the baseline
+	if !isOfVersion || s.Trial.Previous == 0 {
+		return nil
+	}
+	expected := &assignment.Expectation{Revision: s.Trial.Revision}
+	hasPassed := r.Result.Is(api.VerdictPassed) || r.Result.Is(api.VerdictRegressed)
+	ignoresFailures := s.Spec.UpdateConfig != nil && s.Spec.UpdateConfig.FailureAction == swarm.UpdateFailureActionContinue
+	if s.ComparesResponses() && !hasPassed && !ignoresFailures {
+		expected.Matches = r.Baseline.Routes
+	}
+	return expected
+}
