@@ -100,6 +100,7 @@ func (c *requestCounts) report(last []usage.Requests, now time.Time) []usage.Req
 		k := key{r.ServiceID, r.Revision}
 		r.Total, r.Recent, r.InFlight = sums[k].Total, r.Recent.Plus(sums[k].Recent), r.InFlight+sums[k].InFlight
 		r.Open = r.Open.Plus(sums[k].Open)
+		r.Stalled += sums[k].Stalled
 		sums[k] = r
 	}
 	return slices.Collect(maps.Values(sums))

@@ -42,6 +42,7 @@ type backend struct {
 	connectedAt  atomic.Pointer[time.Time] // for the first time
 	active       atomic.Int32              // requests
 	ordinary     atomic.Int32              // those that are not streams; the task is stopped after them
+	stalled      atomic.Int32              // those that have waited for their response for usage.StallTime
 	unrouted     atomic.Bool               // its service has no routes any more
 
 	// Guarded by pool.mu.

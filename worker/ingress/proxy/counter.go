@@ -35,6 +35,14 @@ func (p *pool) countLateFailure(revision uint64, now time.Time) {
 	c.untaken.Failures++
 }
 
+func (p *pool) countUnanswered(revision uint64, now time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c := p.counterLocked(revision)
+	c.second(now).Unanswered++
+	c.untaken.Unanswered++
+}
+
 func (c *counter) second(now time.Time) *usage.Counts {
 	second := &c.seconds[now.Unix()%int64(len(c.seconds))]
 	if second.unix != now.Unix() {
@@ -82,7 +90,9 @@ func (p *pool) take(now time.Time) (list []usage.Requests) {
 		return nil
 	}
 	inFlight := map[uint64]int{0: p.traffic.InFlight}
+	stalled := map[uint64]uint64{}
 	for _, b := range p.backends {
+		stalled[b.revision.Load()] += loadStalled(&b.stalled)
 		n := int(b.active.Load())
 		inFlight[b.revision.Load()] += n
 		inFlight[0] -= n
@@ -91,6 +101,7 @@ func (p *pool) take(now time.Time) (list []usage.Requests) {
 		recent, idle := c.recent(now)
 		list = append(list, usage.Requests{
 			ServiceID: p.id, Revision: revision, InFlight: inFlight[revision], Total: c.untaken, Recent: recent, Open: c.openAges(now),
+			Stalled: stalled[revision],
 		})
 		c.untaken, inFlight[revision] = usage.Counts{}, 0
 		if idle && len(c.open) == 0 {
@@ -99,7 +110,7 @@ func (p *pool) take(now time.Time) (list []usage.Requests) {
 	}
 	for revision, n := range inFlight {
 		if n > 0 {
-			list = append(list, usage.Requests{ServiceID: p.id, Revision: revision, InFlight: n})
+			list = append(list, usage.Requests{ServiceID: p.id, Revision: revision, InFlight: n, Stalled: stalled[revision]})
 		}
 	}
 	return list

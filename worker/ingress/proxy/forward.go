@@ -213,7 +213,9 @@ func (x *exchange) tryPort(b *backend, port uint16, key transportKey, out *http.
 		out.Body = x.body
 	}
 	sentAt := time.Now()
+	stall := watchForStall(b, x.route.outcomes)
 	res, err := b.transport(key).RoundTrip(out)
+	stall.end()
 	x.latency = b.latency(sentAt)
 	return res, err
 }

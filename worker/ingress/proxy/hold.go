@@ -13,22 +13,27 @@ import (
 const (
 	maxHeld     = 1024
 	maxHoldTime = time.Minute // for a sleeping service
-	holdPoll    = 100 * time.Millisecond
+	// lossHoldTime outlasts the time until a lost node is declared down, and its tasks get replacements.
+	lossHoldTime = 15 * time.Second
+	holdPoll     = 100 * time.Millisecond
 )
 
-// send sends the request to a task, and holds it while the service wakes or is updated.
+// send sends the request to a task, and holds it while the service wakes or is updated, or its node may be lost.
 func (x *exchange) send(out *http.Request) (*http.Response, error) {
+	mayHaveLostNode := false
 	for held := false; ; held = true {
 		res, sends, err := x.tryTasks(out)
 		if sends > 0 {
 			return res, err
 		}
+		mayHaveLostNode = mayHaveLostNode || slices.ContainsFunc(x.failed, failedAttempt.suggestsLostNode)
 		x.followRoute()
 		tasks := x.route.pool
 		if time.Since(x.startedAt) >= tasks.holdLimit(x.route.Timeout) {
 			return nil, err
 		}
-		ok, wake := tasks.hold(held, time.Now())
+		awaitsReplacement := mayHaveLostNode && time.Since(x.startedAt) < lossHoldTime
+		ok, wake := tasks.hold(held, awaitsReplacement, time.Now())
 		if !ok {
 			if errors.Is(err, errNoTask) { // one may have been added since
 				res, _, err = x.tryTasks(out)
@@ -77,7 +82,7 @@ func (p *pool) holdLimit(timeout time.Duration) time.Duration {
 }
 
 // hold reports whether a request that found no task may wait, and whether to ask for a task. With ok, call release.
-func (p *pool) hold(heldBefore bool, now time.Time) (ok, wake bool) {
+func (p *pool) hold(heldBefore, awaitsReplacement bool, now time.Time) (ok, wake bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	// Without a port check, a task is serving before it listens.
@@ -85,7 +90,7 @@ func (p *pool) hold(heldBefore bool, now time.Time) (ok, wake bool) {
 	waking := starting && (p.wake || heldBefore)
 	asleep := p.wake && len(p.serving) == 0
 	updating := p.holdTime > 0
-	expectsTask := asleep || waking || updating
+	expectsTask := asleep || waking || updating || awaitsReplacement
 	if !expectsTask || p.held >= maxHeld {
 		return false, false
 	}

@@ -19,6 +19,13 @@ type failedAttempt struct {
 	withdrawn bool
 }
 
+// suggestsLostNode reports whether nothing came back from the task's node.
+func (a failedAttempt) suggestsLostNode() bool {
+	hungUntilWithdrawn := a.withdrawn && a.latency >= dialTimeout
+	neverConnected := !a.sent && !a.withdrawn
+	return !a.refused && (neverConnected || hungUntilWithdrawn)
+}
+
 func (x *exchange) noteFailure(b *backend, err error) failedAttempt {
 	a := failedAttempt{
 		revision: b.revision.Load(), latency: x.latency, sent: !errors.As(err, new(dialError)),
@@ -42,6 +49,9 @@ func (x *exchange) count(res *http.Response) {
 		}
 		counted = append(counted, last.revision)
 		tasks.count(last.revision, last.latency, !last.withdrawn && !x.clientFailed(), now)
+		if x.clientFailed() && !x.uploading() && last.latency >= abandonTime {
+			tasks.countUnanswered(last.revision, now)
+		}
 	case statusInTrailer(res):
 		x.isCall = true
 	default:

@@ -14,7 +14,10 @@ const abandonTime = time.Second
 
 // routeOutcomes counts the requests of a route by what their clients got. Unlike the counts
 // of revisions, it ignores the attempts that a retry has hidden.
-type routeOutcomes struct{ successes, failures atomic.Uint64 }
+type routeOutcomes struct {
+	successes, failures atomic.Uint64
+	stalled             atomic.Int32
+}
 
 func (o *routeOutcomes) add(hasFailed bool) {
 	if hasFailed {
@@ -59,13 +62,14 @@ func (p *pool) routeTotalsLocked() (totals map[string]ingress.Outcomes) {
 	for match, o := range p.outcomes {
 		failures := o.failures.Load()
 		requests := o.successes.Load() + failures
-		if requests == 0 {
+		stalled := loadStalled(&o.stalled)
+		if requests == 0 && stalled == 0 {
 			continue
 		}
 		if totals == nil {
 			totals = map[string]ingress.Outcomes{}
 		}
-		totals[match] = ingress.Outcomes{Requests: requests, Failures: failures}
+		totals[match] = ingress.Outcomes{Requests: requests, Failures: failures, Stalled: stalled}
 	}
 	return totals
 }
