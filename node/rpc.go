@@ -40,6 +40,8 @@ func (m *member) rpcs() authz.Handlers {
 		"POST " + assignment.PrepullPath:       wire.Handle(m.worker.Prepull),
 		"GET " + usage.Path:                    m.worker.ServeUsage,
 		"GET " + ingress.ReportPath:            wire.HandleJSON(m.worker.IngressReport),
+		"POST " + assignment.RouteCheckPath:    wire.HandleJSON(m.worker.CheckRoutes),
+		"GET " + assignment.CertificatePath:    wire.HandleJSON(m.certificateValidity),
 		"POST " + volumerpc.Path:               m.serveVolumes,
 		"POST " + volume.DataPath:              m.serveVolumeData,
 		relay.Path + "/":                       m.engineDoor().ServeHTTP,

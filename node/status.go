@@ -13,6 +13,7 @@ import (
 
 	"shoal/api"
 	"shoal/api/access"
+	"shoal/api/assignment"
 	"shoal/internal/pki"
 	"shoal/internal/wire"
 	"shoal/manager"
@@ -170,10 +171,15 @@ func (m *member) certificateHealth() api.Finding {
 	case left < 0:
 		f.Level, f.Detail = api.Bad, "expired on "+leaf.NotAfter.UTC().Format(time.RFC3339)
 		f.Remedy = "check the system clock; the certificate is renewed automatically when a manager is reachable"
-	case left < leaf.NotAfter.Sub(leaf.NotBefore)/10: // it is renewed after 80 % at the latest
+	case assignment.Validity{NotBefore: leaf.NotBefore, NotAfter: leaf.NotAfter}.RenewalOverdue(time.Now()):
 		f.Level, f.Remedy = api.Warn, "renewal is overdue: check the daemon log"
 	}
 	return f
+}
+
+func (m *member) certificateValidity(http.ResponseWriter, *http.Request) (assignment.Validity, error) {
+	leaf := m.credential.Load().Leaf() // the connection of this request has needed it
+	return assignment.Validity{NotBefore: leaf.NotBefore, NotAfter: leaf.NotAfter}, nil
 }
 
 // livez says that nothing in the daemon is stuck for good, so that a restart would

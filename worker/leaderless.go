@@ -23,6 +23,9 @@ func (w *Worker) StoppedServices() (stopped []StoppedService) {
 			continue
 		}
 		reason := cmp.Or(w.executor.RestartBlocker(t), "it is restarted after a delay")
+		if w.isOutdated.Load() {
+			reason = "the node was off for over a day, so only a manager can start it again"
+		}
 		stopped = append(stopped, StoppedService{Name: t.ServiceName, Stack: t.Spec.ServiceLabels[stackspec.Label], Reason: reason})
 	}
 	slices.SortFunc(stopped, func(a, b StoppedService) int {

@@ -74,7 +74,10 @@ func (w *Worker) LostPeers() []assignment.Peer { return w.network.LostPeers() }
 // onSession notes whether the node's state is current. A manager without a leader ends its sessions.
 func (w *Worker) onSession(open bool) {
 	w.hasSession.Store(open)
-	w.executor.SetManaged(open)
+	if open {
+		w.isOutdated.Store(false)
+	}
+	w.executor.SetManaged(open || w.isOutdated.Load())
 	if told := w.cfg.Session.OnSession; told != nil {
 		told(open)
 	}

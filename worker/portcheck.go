@@ -2,11 +2,17 @@ package worker
 
 import (
 	"context"
+	"encoding/json"
+	"io"
 	"net"
+	"net/http"
 	"net/netip"
+	"slices"
 
 	"shoal/api/assignment"
+	"shoal/internal/apierr"
 	"shoal/worker/ingress"
+	"shoal/worker/internal/routecheck"
 )
 
 func changesServices(down assignment.Down) bool {
@@ -32,6 +38,7 @@ func (w *Worker) withPortChecks(tasks []assignment.Task) []assignment.Task {
 			checks[s.ID] = s.PortChecks()
 		}
 		t.PortChecks = checks[s.ID]
+		t.Requests = s.ExpectedRequests(t.Revision)
 		for _, p := range s.Ports {
 			if p.Protocol == "tcp" {
 				t.PublishedPorts = append(t.PublishedPorts, p.Target)
@@ -46,13 +53,46 @@ func (w *Worker) dialMesh(ctx context.Context, t assignment.Task, to netip.AddrP
 	if err := w.network.AwaitPolicy(ctx, t, to.Addr()); err != nil {
 		return err
 	}
+	conn, err := w.dialAsProxy(ctx, to)
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}
+
+func (w *Worker) dialAsProxy(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 	var from netip.Addr
 	if k := w.network.Known(); k != nil {
 		from = ingress.SourceAddr(*k, w.cfg.NodeID)
 	}
 	conn, err := new(net.Dialer).DialTCP(ctx, "tcp4", netip.AddrPortFrom(from, 0), to)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return conn.Close()
+	return conn, nil
+}
+
+func (w *Worker) sendRequest(ctx context.Context, to netip.Addr, r assignment.RouteRequest) assignment.Response {
+	return routecheck.Send(ctx, w.dialAsProxy, to, r)
+}
+
+// CheckRoutes tells a manager how a task of this node responds on the paths of its routes.
+func (w *Worker) CheckRoutes(_ http.ResponseWriter, r *http.Request) ([]assignment.Response, error) {
+	const maxBytes = 1 << 20
+	var check assignment.RouteCheck
+	if err := json.NewDecoder(io.LimitReader(r.Body, maxBytes)).Decode(&check); err != nil {
+		return nil, apierr.Invalid("route check: %v", err)
+	}
+	if len(check.Requests) > assignment.MaxRouteRequests {
+		return nil, apierr.Invalid("route check: more than %d requests", assignment.MaxRouteRequests)
+	}
+	var task assignment.Endpoint
+	if k := w.network.Known(); k != nil {
+		task = k.Endpoints[check.TaskID]
+	}
+	i := slices.IndexFunc(task.Mesh, netip.Addr.Is4)
+	if i < 0 || task.NodeID != w.cfg.NodeID || w.plane == nil {
+		return nil, apierr.NotFound("task", check.TaskID)
+	}
+	return routecheck.Sample(r.Context(), w.dialAsProxy, task.Mesh[i], check), nil
 }

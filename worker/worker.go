@@ -132,6 +132,7 @@ type Worker struct {
 	close    func() error       // of the engine
 
 	hasSession atomic.Bool
+	isOutdated atomic.Bool // see maxAbsence
 }
 
 // New returns a worker that holds what it held when it last ran.
@@ -179,6 +180,7 @@ func New(cfg Config) (*Worker, error) {
 		Network: w.network, Report: w.report, OnEngine: w.onEngine,
 		Values: w.values, Files: files, Volumes: volumes, Fetch: cfg.FetchImage, Configure: configure, Sockets: cfg.Sockets,
 		TaskVolumes: w.newTaskVolumes(fileDir), NodeAddr: w.nodeAddr, Leases: w.openLeases(), DialMesh: dialMesh,
+		SendRequest:  w.sendRequest,
 		ImageVolumes: w.imageVolumes(), FetchMissing: w.fetchMissing(),
 		Offline: os.Getenv("DOCKER_SERVICE_PREFER_OFFLINE_IMAGE") == "1",
 		Log:     cfg.Log, Registerer: cfg.Registerer,
@@ -304,8 +306,10 @@ func (w *Worker) Run(ctx context.Context) error {
 		w.network.SetTaskState(t.ID, t.Status.State)
 	}
 	w.executor.Set(w.withPortChecks(tasks), false)
-	w.executor.SetManaged(false)
+	w.isOutdated.Store(wasLongAbsent(w.cfg.Dir, time.Now()))
+	w.executor.SetManaged(w.isOutdated.Load())
 	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return w.recordRunning(ctx) })
 	group.Go(func() error { return w.network.Run(ctx) })
 	group.Go(func() error { return w.executor.Run(ctx) })
 	group.Go(func() error { return w.presence.while(ctx, w.log, w.session.Run) })

@@ -117,6 +117,8 @@ type Event struct {
 	ContainerID string
 	Name        string
 	Labels      map[string]string
+	// OOMKill means that the kernel has killed one of its processes. An inspection does not show that on every engine.
+	OOMKill bool
 }
 
 // StopOptions say how to stop a container. Zero values leave it to what the

@@ -47,7 +47,7 @@ func (e *Engine) Watch(ctx context.Context, label, value string, notify func(Eve
 	for {
 		select {
 		case m := <-messages:
-			notify(Event{ContainerID: m.Actor.ID, Name: m.Actor.Attributes["name"], Labels: m.Actor.Attributes})
+			notify(Event{ContainerID: m.Actor.ID, Name: m.Actor.Attributes["name"], Labels: m.Actor.Attributes, OOMKill: m.Action == events.ActionOOM})
 		case err := <-errs:
 			if ctx.Err() != nil {
 				return ctx.Err()

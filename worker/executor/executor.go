@@ -75,6 +75,8 @@ type Config struct {
 	Configure func(t assignment.Task, c *engine.Container) ([]netip.Addr, error)
 	// DialMesh connects to a task as a proxy does, and closes the connection; nil: the ports of routes are not checked.
 	DialMesh func(context.Context, assignment.Task, netip.AddrPort) error
+	// SendRequest sends a request to a task as a proxy does. It is required for tasks that have Requests.
+	SendRequest func(context.Context, netip.Addr, assignment.RouteRequest) assignment.Response
 	// Values and Files: nil refuses tasks that have secrets or configs.
 	Values Values
 	Files  Files
@@ -230,6 +232,9 @@ func (e *Executor) watch(ctx context.Context) error {
 				e.cfg.OnEngine(true)
 				e.inbox.connect()
 				return
+			}
+			if ev.OOMKill {
+				e.inbox.add(func(n *news) { n.oomKills = append(n.oomKills, keyOf(ev.Labels)) })
 			}
 			e.inbox.touch(keyOf(ev.Labels))
 		})

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,16 +22,17 @@ const testCluster, testNode = "cluster1", "node1"
 
 // harness runs an executor on a fake engine inside a synctest bubble.
 type harness struct {
-	t      *testing.T
-	fake   *engine.Fake
-	x      *Executor
-	net    Network // nil: none
-	values Values  // nil: none
-	files  Files   // nil: none
-	fetch  func(ctx context.Context, imageID string) (io.ReadCloser, error)
-	dial   func(context.Context, assignment.Task, netip.AddrPort) error // nil: ports are not checked
-	cancel context.CancelFunc
-	ended  chan struct{}
+	t        *testing.T
+	fake     *engine.Fake
+	x        *Executor
+	net      Network // nil: none
+	values   Values  // nil: none
+	files    Files   // nil: none
+	fetch    func(ctx context.Context, imageID string) (io.ReadCloser, error)
+	dial     func(context.Context, assignment.Task, netip.AddrPort) error // nil: ports are not checked
+	response atomic.Int32                                                 // of all tasks
+	cancel   context.CancelFunc
+	ended    chan struct{}
 
 	mu   sync.Mutex
 	seen map[string][]taskstate.Status
@@ -65,6 +67,9 @@ func (h *harness) boot() {
 		Engine: h.fake, NodeID: testNode, ClusterID: testCluster, Network: h.net, Values: h.values, Files: h.files, Fetch: h.fetch, Report: h.report,
 		Backlog: func(int) (int, error) { return 0, nil },
 		Log:     discard(), DialMesh: h.dial,
+		SendRequest: func(context.Context, netip.Addr, assignment.RouteRequest) assignment.Response {
+			return assignment.Response(h.response.Load())
+		},
 	})
 	if err != nil {
 		h.t.Fatal(err)

@@ -22,6 +22,7 @@ type news struct {
 	isSet    bool // tasks holds something
 	complete bool
 	touched  map[memberKey]bool
+	oomKills []memberKey
 	results  []result
 	listing  *listing
 	connect  bool  // the engine is there, again

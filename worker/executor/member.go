@@ -57,6 +57,7 @@ type member struct {
 	parted bool        // it has been told to stop, and what precedes that was run
 	prober *prober     // nil until its probes have started
 	ports  routePorts
+	oom    oomKills
 
 	healthCheck *prober // set while the engine's health check is suspended
 
@@ -96,7 +97,8 @@ func (e *Executor) members(yield func(*member) bool) {
 // update takes the container's share of a newer assignment, and reports whether it changes anything.
 func (m *member) update(a assignment.Task, now time.Time) bool {
 	withdrawn := a.Withdrawn && !m.task.Withdrawn
-	hasOtherRoutes := a.RouteGeneration != m.task.RouteGeneration || !slices.Equal(a.PortChecks, m.task.PortChecks)
+	hasOtherRoutes := a.RouteGeneration != m.task.RouteGeneration || !slices.Equal(a.PortChecks, m.task.PortChecks) ||
+		!slices.EqualFunc(a.Requests, m.task.Requests, sameRequest)
 	changed := a.Desired > m.task.Desired || withdrawn || hasOtherRoutes
 	if a.Desired >= taskstate.Shutdown && m.stopBy.IsZero() {
 		m.stopBy = now.Add(withdrawTime + a.DrainTime)

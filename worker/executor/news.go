@@ -25,6 +25,9 @@ func (e *Executor) take(ctx context.Context, n news) map[string]bool {
 	for _, r := range n.results {
 		e.takeResult(r, touched)
 	}
+	for _, key := range n.oomKills {
+		e.noteOOMKill(key)
+	}
 	for key := range n.touched {
 		if m := e.member(key); m != nil {
 			m.stale, touched[key.taskID] = true, true

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"net/netip"
+	"reflect"
 	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/docker/docker/api/types/mount"
+
 	"shoal/api/assignment"
-	"shoal/api/runspec"
 	"shoal/internal/listeners"
 	"shoal/internal/taskstate"
 	"shoal/overlay"
@@ -23,9 +25,10 @@ type routePorts struct {
 	passed []uint16 // they are not checked again
 
 	// While a check runs:
-	pending []assignment.PortCheck
-	status  *atomic.Pointer[portcheck.Status]
-	cancel  context.CancelFunc
+	pending  []assignment.PortCheck
+	requests []assignment.RouteRequest
+	status   *atomic.Pointer[portcheck.Status]
+	cancel   context.CancelFunc
 }
 
 func (p *routePorts) stop() {
@@ -63,7 +66,8 @@ func (e *Executor) syncPortCheck(ctx context.Context, m *member) {
 	if m.unchecked && !m.canCheckPorts() {
 		pending = nil
 	}
-	if !slices.Equal(pending, p.pending) {
+	hasOtherRequests := len(pending) > 0 && !slices.EqualFunc(m.expectedRequests(), p.requests, sameRequest)
+	if !slices.Equal(pending, p.pending) || hasOtherRequests {
 		p.stop()
 		e.startPortCheck(ctx, m, pending)
 	}
@@ -87,7 +91,7 @@ func (m *member) canCheckPorts() bool {
 
 // uncheckedPorts returns the ports that must still accept a connection.
 func (m *member) uncheckedPorts() (pending []assignment.PortCheck) {
-	if len(m.task.PortChecks) == 0 || hasReadinessProbe(hooksOf(m.task)) {
+	if len(m.task.PortChecks) == 0 || new(hooksOf(m.task)).HasReadinessProbe() {
 		return nil
 	}
 	for _, c := range m.task.PortChecks {
@@ -101,9 +105,28 @@ func (m *member) uncheckedPorts() (pending []assignment.PortCheck) {
 	return pending
 }
 
-func hasReadinessProbe(run runspec.Spec) bool {
-	has := func(p *runspec.Probes) bool { return p != nil && p.Readiness != nil }
-	return has(run.Probes) || slices.ContainsFunc(run.Sidecars, func(c runspec.Container) bool { return has(c.Probes) })
+// expectedRequests returns those that must work before the task is ready for the first time.
+func (m *member) expectedRequests() []assignment.RouteRequest {
+	if m.status.State >= taskstate.Running || m.owner.isRestartedLocally() {
+		return nil
+	}
+	return m.task.Requests
+}
+
+func sameRequest(a, b assignment.RouteRequest) bool { return reflect.DeepEqual(a, b) }
+
+func hasWritableMount(t assignment.Task) bool {
+	isWritable := func(m mount.Mount) bool { return !m.ReadOnly && m.Type != mount.TypeTmpfs }
+	return t.Spec != nil && t.Spec.Task.ContainerSpec != nil && slices.ContainsFunc(t.Spec.Task.ContainerSpec.Mounts, isWritable)
+}
+
+func newVolumes(t assignment.Task) (names []string) {
+	for _, v := range t.Volumes {
+		if v.Create {
+			names = append(names, v.Source)
+		}
+	}
+	return names
 }
 
 // meshAddr returns the address to which proxies connect, or the zero value.
@@ -128,6 +151,7 @@ func (e *Executor) startPortCheck(ctx context.Context, m *member, ports []assign
 	check := portcheck.Check{
 		Ports: ports, Addr: m.owner.meshAddr(), Started: started,
 		Replacement: !started && !m.task.NewRelease, Published: m.task.PublishedPorts,
+		Stateful: hasWritableMount(assigned), NewVolumes: newVolumes(assigned), Requests: m.expectedRequests(), Send: e.cfg.SendRequest,
 		Dial:      func(ctx context.Context, to netip.AddrPort) error { return e.cfg.DialMesh(ctx, assigned, to) },
 		Listeners: func() []netip.AddrPort { return listenersOf(pid) },
 	}
@@ -135,6 +159,7 @@ func (e *Executor) startPortCheck(ctx context.Context, m *member, ports []assign
 	status.Store(new(check.Waiting()))
 	ctx, cancel := context.WithCancel(ctx)
 	m.ports.pending = ports
+	m.ports.requests = check.Requests
 	m.ports.status = status
 	m.ports.cancel = cancel
 	e.steps.Go(func() error {
@@ -169,6 +194,7 @@ func observePorts(k known, now time.Time) step {
 		s.Message = "started"
 	}
 	s.ClosedPort = k.portStatus.ClosedPort
+	s.Response = int(k.portStatus.Response)
 	if !k.unchecked || s.ClosedPort != 0 {
 		s.RouteGeneration = k.task.RouteGeneration
 	}

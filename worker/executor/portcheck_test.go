@@ -2,6 +2,7 @@ package executor
 
 import (
 	"context"
+	"net/http"
 	"net/netip"
 	"sync"
 	"syscall"
@@ -158,4 +159,34 @@ func TestStopWaitsForTheDrainTime(t *testing.T) {
 		h.after(withdrawTime)
 		h.want("a", taskstate.Shutdown, "")
 	})
+}
+
+func TestNewReleaseStartsUntilItResponds(t *testing.T) {
+	for name, end := range map[string]func(*harness, *assignment.Task){
+		"it has warmed up":    func(h *harness, _ *assignment.Task) { h.response.Store(http.StatusUnauthorized) },
+		"its user accepts it": func(_ *harness, a *assignment.Task) { a.Requests = []assignment.RouteRequest{} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				h, open := withPortChecks(t)
+				open.Store(80, true)
+				h.response.Store(http.StatusServiceUnavailable)
+				a := networked("a", taskstate.Running)
+				a.Requests = []assignment.RouteRequest{{Port: 80, Path: "/"}}
+				h.assignRouted(a, 80)
+				a.Requests = nil // as after a rollback
+				h.assignRouted(a, 80)
+				h.after(10 * time.Minute)
+				h.wantPorts(taskstate.Starting, taskstate.ReasonPortClosed)
+				before := h.last("a").Response
+				end(h, &a)
+				h.assignRouted(a, 80)
+				h.after(time.Second)
+				h.wantPorts(taskstate.Running, taskstate.NoReason)
+				if after := h.last("a").Response; before != http.StatusServiceUnavailable || after != 0 {
+					t.Errorf("reported the response %d, and then %d", before, after)
+				}
+			})
+		})
+	}
 }

@@ -119,6 +119,9 @@ func (t *task) add(a assignment.Task, r role, spec *runspec.Container) *member {
 func (t *task) update(a assignment.Task, now time.Time) bool {
 	old := t.main.task
 	a.Desired, a.Withdrawn, a.Spec = max(a.Desired, old.Desired), a.Withdrawn || old.Withdrawn, cmp.Or(a.Spec, old.Spec)
+	if a.Requests == nil {
+		a.Requests = old.Requests
+	}
 	a.CheckEarly = a.CheckEarly || old.CheckEarly // the task that it replaces may be gone
 	if t.isRestartedLocally() {
 		a = t.adaptRestarted(a)
@@ -195,6 +198,7 @@ func (e *Executor) advanceMember(ctx context.Context, m *member) (gone bool) {
 		e.syncProbes(ctx, m)
 		e.syncHealthCheck(ctx, m)
 		e.syncPortCheck(ctx, m)
+		e.reportOOMKills(m)
 		s := m.owner.restrict(m, next(m.known, time.Now()))
 		if s.status.State.Terminal() && m.owner.mayRestart(m, time.Now()) {
 			e.restart(ctx, m, s.status)
@@ -241,6 +245,7 @@ func (e *Executor) setStatus(m *member, s taskstate.Status) bool {
 func (e *Executor) report(t *task, s taskstate.Status) {
 	s.Restart = t.restarted
 	s.Anonymous = t.status.Anonymous
+	s.OOMKills = t.status.OOMKills
 	if !same(t.status, s) || s.Restart != t.status.Restart && !t.status.State.Terminal() {
 		t.status = s
 		e.cfg.Report(t.main.taskID, t.published())

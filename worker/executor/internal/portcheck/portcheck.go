@@ -1,4 +1,4 @@
-// Package portcheck waits until a task accepts connections on the ports of its routes.
+// Package portcheck waits until a task accepts connections on the ports of its routes, and responds where its predecessor did.
 //
 // It never gives up and stops nothing. It only reports when the time has run out, and managers
 // decide whether that fails an update.
@@ -42,6 +42,8 @@ type Status struct {
 	Message string
 	// ClosedPort is set, without a Reason, for a replacement that need not wait for this port any longer.
 	ClosedPort uint16
+	// Response is set while the ports are open, and a request fails.
+	Response assignment.Response
 }
 
 // Check is the check of one task.
@@ -54,6 +56,13 @@ type Check struct {
 	Published   []uint16
 	// Started means that the task was running before it got these ports.
 	Started bool
+	// Stateful means that the task can write to a volume, which it may initialize while it listens only on loopback.
+	Stateful bool
+	// NewVolumes are those that no task has used before.
+	NewVolumes []string
+	// Requests must work once the ports are open.
+	Requests []assignment.RouteRequest
+	Send     func(context.Context, netip.Addr, assignment.RouteRequest) assignment.Response
 	// Dial connects as a proxy does, and closes the connection.
 	Dial func(context.Context, netip.AddrPort) error
 	// Listeners returns the listening TCP sockets of the task. They only explain a failure.
@@ -77,7 +86,7 @@ func (c Check) Run(ctx context.Context, report func(Status)) {
 		servesInPart := !w.partialSince.IsZero() && time.Since(w.partialSince) >= partialWait
 		switch {
 		case err == nil:
-			report(Status{})
+			c.awaitResponses(ctx, report)
 			return
 		case !servesInPart:
 			w.explain(w.Ports[0], err, time.Now())
@@ -147,13 +156,16 @@ func (w *wait) explain(p assignment.PortCheck, err error, now time.Time) {
 	if isElsewhere && errors.Is(err, syscall.ECONNREFUSED) {
 		w.elsewhereSince = cmp.Or(w.elsewhereSince, now)
 		cause = "the container listens on it only at " + describeAddr(addr)
-		remedy = "make the program listen on 0.0.0.0"
+		remedy = "make the program listen on 0.0.0.0, or allow more time with the route option port_check"
 	} else {
 		w.elsewhereSince = time.Time{}
 	}
 	if since, limit := w.timeout(p); now.Sub(since) >= limit && w.partialSince.IsZero() {
 		w.timedOut = true
 		message := fmt.Sprintf("%s%d within %s: %s; %s", taskstate.MessagePortTimeout, p.Port, limit, cause, remedy)
+		if len(w.NewVolumes) > 0 && !w.Started {
+			message += "; the new volume " + strings.Join(w.NewVolumes, ", ") + " may be only partly initialized"
+		}
 		w.report(Status{Reason: taskstate.ReasonPortTimeout, Message: message})
 		return
 	}
@@ -171,7 +183,7 @@ func (w *wait) timeout(p assignment.PortCheck) (since time.Time, limit time.Dura
 		return w.began, p.Timeout
 	case w.Started:
 		return w.began, shortTimeout
-	case !w.elsewhereSince.IsZero():
+	case !w.elsewhereSince.IsZero() && !w.Stateful:
 		return w.elsewhereSince, shortTimeout
 	}
 	return w.began, ingress.DefaultPortCheck

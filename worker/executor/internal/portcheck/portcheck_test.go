@@ -61,16 +61,17 @@ func TestRun(t *testing.T) {
 		program program
 		want    string
 	}{
-		"slow start":              {Check{Ports: one}, program{time.Minute, "0.0.0.0:80"}, "1m0s: passed"},
-		"after the timeout":       {Check{Ports: one}, program{10 * time.Minute, "0.0.0.0:80"}, "10m0s: passed"},
-		"one of two suffices":     {Check{Ports: two, Replacement: true}, program{0, "0.0.0.0:81 127.0.0.1:80"}, "30s: ready without 80"},
-		"published port suffices": {Check{Ports: one, Replacement: true, Published: []uint16{81}}, program{0, "0.0.0.0:81"}, "30s: ready without 80"},
-		"other ports do not":      {Check{Ports: one, Replacement: true}, program{0, "0.0.0.0:81"}, "5m0s: no connection"},
-		"former port":             {Check{Ports: []assignment.PortCheck{{Port: 80, FormerPort: 81}}}, program{0, "0.0.0.0:81"}, "0s: passed"},
-		"never listens":           {Check{Ports: one}, program{}, "5m0s: no connection to route port 80 within 5m0s: connection refused; correct"},
-		"second port closed":      {Check{Ports: two}, program{0, "0.0.0.0:80"}, "5m0s: no connection to route port 81 within"},
-		"running task":            {Check{Ports: one, Started: true}, program{}, "10s: no connection to route port 80 within 10s"},
-		"own timeout":             {Check{Ports: patient}, program{0, "127.0.0.1:80"}, "20m0s: no connection to route port 80 within 20m0s"},
+		"slow start":                 {Check{Ports: one}, program{time.Minute, "0.0.0.0:80"}, "1m0s: passed"},
+		"after the timeout":          {Check{Ports: one}, program{10 * time.Minute, "0.0.0.0:80"}, "10m0s: passed"},
+		"one of two suffices":        {Check{Ports: two, Replacement: true}, program{0, "0.0.0.0:81 127.0.0.1:80"}, "30s: ready without 80"},
+		"published port suffices":    {Check{Ports: one, Replacement: true, Published: []uint16{81}}, program{0, "0.0.0.0:81"}, "30s: ready without 80"},
+		"other ports do not":         {Check{Ports: one, Replacement: true}, program{0, "0.0.0.0:81"}, "5m0s: no connection"},
+		"former port":                {Check{Ports: []assignment.PortCheck{{Port: 80, FormerPort: 81}}}, program{0, "0.0.0.0:81"}, "0s: passed"},
+		"never listens":              {Check{Ports: one}, program{}, "5m0s: no connection to route port 80 within 5m0s: connection refused; correct"},
+		"second port closed":         {Check{Ports: two}, program{0, "0.0.0.0:80"}, "5m0s: no connection to route port 81 within"},
+		"running task":               {Check{Ports: one, Started: true}, program{}, "10s: no connection to route port 80 within 10s"},
+		"own timeout":                {Check{Ports: patient}, program{0, "127.0.0.1:80"}, "20m0s: no connection to route port 80 within 20m0s"},
+		"fills a volume on loopback": {Check{Ports: one, Stateful: true}, program{0, "127.0.0.1:80"}, "5m0s: no connection to route port 80 within 5m0s"},
 		"other port": {
 			Check{Ports: one},
 			program{0, "127.0.0.11:41234 0.0.0.0:3000 [::]:3000"},

@@ -1,0 +1,85 @@
+// Package routecheck requests the paths of routes from a task, to compare a new version with its predecessor.
+package routecheck
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"sync"
+
+	"shoal/api/assignment"
+	"shoal/api/ingress"
+)
+
+const (
+	userAgent      = "shoal-port-check"
+	maxHeaderBytes = 1 << 20
+)
+
+// Dial connects to a task.
+type Dial func(context.Context, netip.AddrPort) (net.Conn, error)
+
+// Send returns the status of one request. It follows no redirect, and does not wait for the body.
+func Send(ctx context.Context, dial Dial, addr netip.Addr, r assignment.RouteRequest) assignment.Response {
+	transport := &http.Transport{
+		DialContext: func(context.Context, string, string) (net.Conn, error) {
+			return dial(ctx, netip.AddrPortFrom(addr, r.Port))
+		},
+		TLSClientConfig:        &tls.Config{InsecureSkipVerify: true}, // as in the proxy
+		DisableKeepAlives:      true,
+		MaxResponseHeaderBytes: maxHeaderBytes,
+		Protocols:              new(http.Protocols),
+	}
+	defer transport.CloseIdleConnections()
+	transport.Protocols.SetHTTP1(r.Protocol != ingress.H2C)
+	transport.Protocols.SetHTTP2(r.Protocol == ingress.HTTPS)
+	transport.Protocols.SetUnencryptedHTTP2(r.Protocol == ingress.H2C)
+	response, err := transport.RoundTrip(newRequest(addr, r).WithContext(ctx))
+	if err != nil {
+		return assignment.NoResponse
+	}
+	defer response.Body.Close()
+	return assignment.Response(response.StatusCode)
+}
+
+func newRequest(addr netip.Addr, r assignment.RouteRequest) *http.Request {
+	header := http.Header{"User-Agent": {userAgent}, "Accept": {"*/*"}}
+	for _, h := range r.Headers {
+		header.Set(h.Name, h.Value)
+		if h.Value == "" {
+			header.Del(h.Name)
+		}
+	}
+	target := &url.URL{Scheme: "http", Host: cmp.Or(header.Get("Host"), r.Host, addr.String()), Path: r.Path}
+	if r.Protocol == ingress.HTTPS {
+		target.Scheme = "https"
+	}
+	return &http.Request{Method: http.MethodGet, URL: target, Header: header}
+}
+
+// Sample returns the usual response to each request of a check.
+func Sample(ctx context.Context, dial Dial, addr netip.Addr, check assignment.RouteCheck) []assignment.Response {
+	ctx, cancel := context.WithTimeout(ctx, check.Timeout)
+	defer cancel()
+	responses := make([]assignment.Response, len(check.Requests))
+	var requests sync.WaitGroup
+	for i, r := range check.Requests {
+		requests.Go(func() { responses[i] = bestOfThree(ctx, dial, addr, r) })
+	}
+	requests.Wait()
+	return responses
+}
+
+// bestOfThree keeps one chance error or success from deciding. The first response of a slow task has to do.
+func bestOfThree(ctx context.Context, dial Dial, addr netip.Addr, r assignment.RouteRequest) assignment.Response {
+	first := Send(ctx, dial, addr, r)
+	second := Send(ctx, dial, addr, r)
+	if first.Works() == second.Works() || ctx.Err() != nil {
+		return first
+	}
+	return Send(ctx, dial, addr, r)
+}
