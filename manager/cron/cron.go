@@ -132,8 +132,10 @@ func touched(v *state.View, events []state.Event, dirty map[string]bool) {
 			}
 		case *state.Job:
 			dirty[o.ServiceID] = true
+			markFollowers(v, v.Service(o.ServiceID), dirty)
 		case *state.JobRun:
 			dirty[o.ServiceID] = true
+			markFollowers(v, v.Service(o.ServiceID), dirty)
 		case *state.FailureCount:
 			markFollowers(v, v.Service(o.Subject), dirty)
 		case *state.Task:
